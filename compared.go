@@ -195,6 +195,9 @@ func (n *Node) compared(ctx context.Context, patience time.Duration) (c compared
 // ofCluster says whether a command is none of an operation, but of the nodes among themselves.
 func ofCluster(command []byte) bool {
 	d := codec.NewDecoder(command)
-	kind := d.Byte()
-	return kind == tellsProgram || kind == tellsPanic || kind == tellsHash
+	switch d.Byte() {
+	case tellsProgram, tellsPanic, tellsHash, beginsRelease, holdsUpgrades:
+		return true
+	}
+	return false
 }

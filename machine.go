@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/codec"
@@ -53,7 +54,9 @@ const (
 	tellsPanic                // see panicMark
 	tellsHash                 // an encoded hashTold follows
 	asksComparison
-	asksNewer // the names of an operation and of a field follow
+	asksNewer     // the names of an operation and of a field follow
+	beginsRelease // see programs.begin; as a query: is that needless?
+	holdsUpgrades // a bool follows
 )
 
 // A reply begins with one of these. JSON follows.
@@ -124,6 +127,8 @@ func (m *machine[S]) version() int { return max(1, m.app.since, m.Members.Versio
 // tellStatus tells the node what it shows of the state.
 func (m *machine[S]) tellStatus() {
 	m.reports.version.Store(int64(m.version()))
+	m.reports.begun.Store(m.Members.Common > 0)
+	m.reports.held.Store(m.Members.Held)
 	if lacks := m.Members.Lacks; lacks != m.reports.lacks.Load() {
 		m.reports.lacks.Store(lacks)
 	}
@@ -170,6 +175,10 @@ func (m *machine[S]) run(ctx *statemachine.Context, what task, command []byte) (
 		case command[0] == tellsHash:
 			m.wrong = m.compare(ctx, command)
 			return nil // it may come of one node alone, and is no result
+		case command[0] == beginsRelease:
+			reply = m.Members.begin()
+		case command[0] == holdsUpgrades:
+			reply = m.Members.hold(command[1:])
 		default:
 			reply = m.Members.tell(command[1:])
 		}
@@ -206,6 +215,15 @@ func (m *machine[S]) Query(ctx *statemachine.Context, query []byte) []byte {
 	}
 	if len(query) > 0 && query[0] == asksNewer {
 		return m.newer(ctx.Members, query[1:])
+	}
+	if len(query) > 0 && query[0] == beginsRelease {
+		return codec.AppendBool(nil, m.Members.Common > 0 && slices.Equal(m.Members.Counted, ctx.Members))
+	}
+	if refused := m.tooEarly(query); refused != nil {
+		return refused
+	}
+	if m.MustWait(query) { // the state has changed since its caller looked
+		return refuse(&Error{Code: "not_ready"})
 	}
 	var reply []byte
 	if !m.look(query, func() { reply = m.do(ctx, query) }) {
@@ -285,7 +303,7 @@ func readRefusal(reply []byte) *web.Refusal {
 // MustWait says whether there is nothing yet for a command or a query.
 func (m *machine[S]) MustWait(encoded []byte) (wait bool) {
 	o, in, err := m.decode(encoded)
-	if err == nil && o.ready != nil {
+	if err == nil && o.ready != nil && (!o.read || m.tooEarly(encoded) == nil) {
 		m.look(encoded, func() { wait = !o.ready(m.state, in) })
 	}
 	return wait

@@ -29,7 +29,7 @@ func (m *machine[S]) newer(members []uint64, query []byte) []byte {
 }
 
 // newer is a web.Newer.
-func newer(operation, field string, ask func(query []byte) []byte) *web.Refusal {
+func newer(operation, field string, ask web.Ask) *web.Refusal {
 	query := codec.AppendString(codec.AppendString([]byte{asksNewer}, operation), field)
 	have := ask(query)
 	if len(have) == 0 {

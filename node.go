@@ -1,12 +1,10 @@
 package drystone
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -144,7 +142,7 @@ func nodeOf(s *server.Server) (n *Node, err error) {
 		n.stop()
 	}()
 	n.calls, err = client.New(client.Options{
-		Endpoints: []string{"localhost"}, Fixed: true, HTTP: &http.Client{Transport: n},
+		Endpoints: []string{"localhost"}, Fixed: true, HTTP: &http.Client{Transport: inProcess{n}},
 	})
 	return n, err
 }
@@ -202,18 +200,19 @@ func (a *App[S]) routes(r *reports) func(*web.API) {
 		front.Upgraded(func() api.Application {
 			return api.Application{
 				State: int(r.version.Load()), Program: a.version(), Lacks: r.lacks.Load().(string),
+				Held: r.held.Load(),
 			}
 		})
-		a.addTo(front)
+		a.addTo(front, r)
 	}
 }
 
 // addTo adds the operations to the front of a node.
-func (a *App[S]) addTo(front *web.API) {
+func (a *App[S]) addTo(front *web.API, r *reports) {
 	front.Say(a.words)
 	front.Newer(newer)
 	for _, o := range a.operations {
-		c := web.Call{
+		front.AddCall(web.Call{
 			Name: o.name, Help: o.help, Read: o.read, Wait: o.ready != nil,
 			Input: jsonvalue.Schema(o.in), Output: jsonvalue.Schema(o.out),
 			Encode: func(body []byte) ([]byte, error) {
@@ -223,19 +222,21 @@ func (a *App[S]) addTo(front *web.API) {
 				}
 				return o.encode(in), nil
 			},
-			Answer: answerOf,
-		}
-		if !o.read {
-			c.Admit = admitter()
-		}
-		front.AddCall(c)
+			Admit: a.admitter(o, r), Answer: answerOf,
+		})
 	}
+	front.AddRoute(holdCall)
 }
+
+// beginPatience is how long a new cluster waits for all members to tell of their programs. As
+// often, a node whose release has not begun looks whether the members that lacked it have left.
+const beginPatience = 2 * time.Second
 
 // tell has the log know what this node's program knows, and what panics here.
 func (a *App[S]) tell(ctx context.Context, n *Node, reports *reports) {
 	now, _ := n.server.Node().Status(ctx, 0) // it waits for nothing
 	n.tell(ctx, a.program(now.NodeID).command())
+	late := time.Tick(beginPatience)
 	for {
 		for _, t := range reports.take() {
 			n.tell(ctx, panicked{t, now.NodeID}.command())
@@ -244,6 +245,10 @@ func (a *App[S]) tell(ctx context.Context, n *Node, reports *reports) {
 		case <-ctx.Done():
 			return
 		case <-reports.more:
+		case <-late:
+			if int(reports.version.Load()) < a.version() || reports.lacks.Load() != "" {
+				n.tell(ctx, []byte{beginsRelease})
+			}
 		}
 	}
 }
@@ -315,37 +320,6 @@ func (n *Node) Close() error {
 	n.closing.Store(true)
 	return n.server.Close(ctx)
 }
-
-// RoundTrip makes the node a transport of its own client.
-func (n *Node) RoundTrip(r *http.Request) (*http.Response, error) {
-	if n.closing.Load() {
-		return nil, http.ErrServerClosed
-	}
-	w := &response{header: http.Header{}}
-	r = r.Clone(web.WithCaller(r.Context()))
-	r.Host, r.RequestURI = r.URL.Host, r.URL.RequestURI()
-	n.ServeHTTP(w, r)
-	if w.status == 0 {
-		w.status = http.StatusOK
-	}
-	// It is for clients far away: here it would hold up all other calls, too.
-	w.header.Del("Retry-After")
-	return &http.Response{
-		StatusCode: w.status, Header: w.header, Request: r, ContentLength: int64(w.body.Len()),
-		Body: io.NopCloser(&w.body),
-	}, nil
-}
-
-// response gathers an answer in memory.
-type response struct {
-	header http.Header
-	status int
-	body   bytes.Buffer
-}
-
-func (w *response) Header() http.Header         { return w.header }
-func (w *response) Write(b []byte) (int, error) { return w.body.Write(b) }
-func (w *response) WriteHeader(status int)      { w.status = status }
 
 // answerOf makes the answer to a caller of the machine's reply.
 func answerOf(reply []byte) ([]byte, *web.Refusal) {

@@ -101,6 +101,8 @@ func readPanicked(command []byte) (p panicked, ok bool) {
 type reports struct {
 	version atomic.Int64 // 0: nothing was applied yet
 	lacks   atomic.Value // a string: see programs.Lacks
+	begun   atomic.Bool  // the members have agreed on a first version
+	held    atomic.Bool  // see programs.Held
 
 	mu   sync.Mutex
 	all  []thing

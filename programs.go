@@ -1,18 +1,16 @@
 package drystone
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"sync/atomic"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/codec"
 	"github.com/drystone-store/drystone/internal/exact"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -47,10 +45,7 @@ type programs struct {
 	Failed  int                 // Common when an upgrade panicked last
 	Timed   bool                // all that had told had a timer at one moment: it runs from then on
 	Lacks   string              // which members lack what others have, in words; "": none does
-}
-
-var errNeedsUpgrade = &Error{
-	Status: 503, Code: "needs_upgrade", Title: "Not all nodes have this operation yet",
+	Held    bool                // Known, Common and Timed stay as they are: see holdCall
 }
 
 func (a *App[S]) program(node uint64) program {
@@ -93,6 +88,18 @@ func (p *programs) tell(encoded []byte) (reply []byte) {
 	}
 	p.Told[told.Node] = told
 	p.Counted = nil
+	return []byte{hasResult}
+}
+
+// begin gives a new cluster the lowest version of those members that have told theirs. Like any
+// command, it also has the machine notice that the members have changed: see meet.
+func (p *programs) begin() (reply []byte) {
+	if p.Common == 0 {
+		for _, told := range p.Told {
+			p.Common = min(cmp.Or(p.Common, told.Version), told.Version)
+		}
+		p.Counted = nil
+	}
 	return []byte{hasResult}
 }
 
@@ -184,7 +191,10 @@ func (m *machine[S]) upgrade(ctx *statemachine.Context) {
 // count notes what all of these members know, unless one has not told yet.
 func (p *programs) count(members []uint64) {
 	p.Counted = slices.Clone(members)
-	p.Timed, p.Lacks = p.Timed || p.haveTimer(members), p.lacks(members)
+	if p.Lacks = p.lacks(members); p.Held && p.Known != nil {
+		return
+	}
+	p.Timed = p.Timed || p.haveTimer(members)
 	common := 0
 	for _, node := range members {
 		told, ok := p.Told[node]
@@ -261,69 +271,4 @@ func (p *programs) haveTimer(members []uint64) (have bool) {
 		have = have || ok
 	}
 	return have
-}
-
-// know says whether all members have an operation with these fields in its input. Until all have
-// told, those count that have.
-func (p *programs) know(operation string, fields []string) bool {
-	has := func(known []string) bool {
-		return !slices.ContainsFunc(fields, func(f string) bool { return !slices.Contains(known, f) })
-	}
-	if p.Known != nil {
-		return has(p.Known[operation])
-	}
-	for _, told := range p.Told {
-		if !has(told.Operations[operation]) {
-			return false
-		}
-	}
-	return true
-}
-
-// The answers to asksPrograms.
-const (
-	lacked    = iota // by members, whose names follow: the command must not get into the log
-	known            // by all
-	wellKnown        // for good, with any input that this program allows
-)
-
-// known says whether all members have the operation of a command, with the input that it has.
-func (m *machine[S]) known(members []uint64, command []byte) []byte {
-	d := codec.NewDecoder(command)
-	d.Byte()
-	name := d.String()
-	kind, fields, err := exact.Names(d.Take(uint64(d.Len())))
-	o := m.app.operation(name)
-	switch {
-	case err != nil || o == nil || !m.Members.know(name, append(fields, kind)):
-		nodes := m.Members.lacking(members, name, append(fields, kind))
-		return append([]byte{lacked}, words.Nodes(nodes)...)
-	case m.Members.Known != nil && m.Members.know(name, o.needs()):
-		return []byte{wellKnown}
-	}
-	return []byte{known}
-}
-
-// needs are the kind of an operation's input, and the names of its fields.
-func (o *operation[S]) needs() []string {
-	return append([]string{o.input.Kind()}, o.input.Fields()...)
-}
-
-// admitter returns what keeps an operation out of the log while a member lacks it: see web.Call.
-func admitter() func(command []byte, ask func(query []byte) []byte) *web.Refusal {
-	var always atomic.Bool
-	return func(command []byte, ask func(query []byte) []byte) *web.Refusal {
-		if always.Load() {
-			return nil
-		}
-		answer := ask(append([]byte{asksPrograms}, command...))
-		if len(answer) > 0 && answer[0] == lacked {
-			refused := *errNeedsUpgrade
-			refused.Detail = "An older program, which does not know the operation or a field of its " +
-				"input, runs on " + string(answer[1:]) + "."
-			return readRefusal(refuse(&refused))
-		}
-		always.Store(len(answer) == 1 && answer[0] == wellKnown)
-		return nil
-	}
 }

@@ -46,6 +46,8 @@ type Status struct {
 	AppProgram int `json:"app_program"`
 	// AppLacks says what programs of members lack that others have, while a new release is rolled out.
 	AppLacks string `json:"app_lacks"`
+	// AppHeld says that the setting hold-upgrades keeps a new release from beginning.
+	AppHeld bool `json:"app_held"`
 
 	Raw json.RawMessage `json:"-"` // the whole reply, with fields that this client does not know
 }

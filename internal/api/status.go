@@ -63,6 +63,7 @@ type Application struct {
 	Program int `json:"app_program,omitempty"` // the highest that the node's program knows
 
 	Lacks string `json:"app_lacks,omitempty"` // what programs of members lack that others have, in words
+	Held  bool   `json:"app_held,omitempty"`  // the setting hold-upgrades
 }
 
 // Loads says that the node belongs to a cluster, and takes no part before it has loaded its data.

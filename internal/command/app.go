@@ -83,6 +83,9 @@ func (a App) completed() *App {
 	return &a
 }
 
+// isService says whether the application was declared with package drystone.
+func (a *App) isService() bool { return len(a.manual().Calls()) > 0 }
+
 // env is the name of a setting in the environment.
 func (a *App) env(setting string) string {
 	return strings.ToUpper(strings.ReplaceAll(a.Name+"_"+setting, "-", "_"))

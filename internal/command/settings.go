@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -32,11 +33,16 @@ The first nodes set them from their flags; later flags count for nothing.`,
 				if err != nil {
 					return err
 				}
+				held, err := g.app.held(ctx, cl, meta.Index)
+				if err != nil {
+					return err
+				}
 				if g.JSON {
 					return PrintJSON(c.OutOrStdout(), struct {
 						Settings client.Settings `json:"settings"`
+						Held     *bool           `json:"hold_upgrades,omitempty"`
 						Index    uint64          `json:"index"`
-					}{all, meta.Index})
+					}{all, held, meta.Index})
 				}
 				t := Table{Header: []string{"SETTING", "VALUE", ""}}
 				flags := settingsAsFlags(all)
@@ -44,6 +50,10 @@ The first nodes set them from their flags; later flags count for nothing.`,
 				for _, name := range settingFlags {
 					f := flags.Lookup(name)
 					t.Add(name, f.Value.String(), strings.TrimPrefix(f.Usage, "cluster setting: "))
+				}
+				if held != nil {
+					t.Add(holdUpgrades, strconv.FormatBool(*held), "a new release does not begin, so "+
+						"nodes can go back")
 				}
 				t.Print(c.OutOrStdout())
 				return nil
@@ -57,7 +67,10 @@ The first nodes set them from their flags; later flags count for nothing.`,
 		Args: Exactly("NAME", "VALUE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			name := strings.ReplaceAll(word(args[0]), "_", "-")
-			change, err := settingChange(name, args[1])
+			if name == holdUpgrades && g.app.isService() {
+				return g.hold(c, args[1])
+			}
+			change, err := g.app.settingChange(name, args[1])
 			if err != nil {
 				return err
 			}
@@ -80,13 +93,22 @@ The first nodes set them from their flags; later flags count for nothing.`,
 		ValidArgsFunction: func(_ *cobra.Command, args []string, start string) (
 			[]string, cobra.ShellCompDirective,
 		) {
-			names := slices.DeleteFunc(slices.Clone(settingFlags), func(name string) bool {
+			names := slices.DeleteFunc(g.app.settings(), func(name string) bool {
 				return len(args) > 0 || !strings.HasPrefix(name, start)
 			})
 			return names, cobra.ShellCompDirectiveNoFileComp
 		},
 	})
 	return c
+}
+
+// settings are the names of all that the application has, as people type them.
+func (a *App) settings() []string {
+	names := slices.Clone(settingFlags)
+	if a.isService() {
+		names = append(names, holdUpgrades)
+	}
+	return names
 }
 
 // settingNames are those of settingFlags over HTTP, in the same order.
@@ -103,7 +125,7 @@ func newSettingFlags() (*serveFlags, *pflag.FlagSet) {
 
 // describeSettings says what a setting is for where that differs from the store's.
 func (a *App) describeSettings(flags *pflag.FlagSet) {
-	if len(a.manual().Calls()) > 0 {
+	if a.isService() {
 		flags.Lookup("max-value-bytes").Usage = "cluster setting: the input of an operation may have " +
 			"6 times as many bytes, and 64 KiB more"
 	}
@@ -121,10 +143,10 @@ func settingsAsFlags(all client.Settings) *pflag.FlagSet {
 }
 
 // settingChange reads a setting as it is typed behind the flag of serve.
-func settingChange(name, value string) (client.Settings, error) {
+func (a *App) settingChange(name, value string) (client.Settings, error) {
 	at := slices.Index(settingFlags, name)
 	if at < 0 {
-		return nil, Misused("there is no setting %q; there are %s", name, words.List(settingFlags))
+		return nil, Misused("there is no setting %q; there are %s", name, words.List(a.settings()))
 	}
 	f, flags := newSettingFlags()
 	flag := flags.Lookup(name)

@@ -46,6 +46,10 @@ func (o *clusterView) programs() bool {
 
 // upgradeWords says which nodes keep a service from its next version; "": none does.
 func (o *clusterView) upgradeWords() string {
+	if best := o.knowsBest(); best != nil && best.Held {
+		return "upgrade: held, so nodes can go back to the release before; `settings set " +
+			holdUpgrades + " false` lets a new one begin"
+	}
 	newest, old := 0, []uint64(nil)
 	for _, n := range o.Nodes {
 		if n.Status != nil {
@@ -62,6 +66,10 @@ func (o *clusterView) upgradeWords() string {
 	}
 	if len(old) == 0 {
 		return ""
+	}
+	if best := o.knowsBest(); best != nil && best.State == newest {
+		return fmt.Sprintf("upgrade: version %d has begun, and the release on %s is too old for it",
+			newest, words.Nodes(old))
 	}
 	return fmt.Sprintf("upgrade: version %d begins once all members have its release; an older one "+
 		"runs on %s", newest, words.Nodes(old))

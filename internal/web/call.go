@@ -27,10 +27,13 @@ type Call struct {
 	Encode func(body []byte) ([]byte, error)
 	// Admit says why a command must not go to the log now; nil: any may. ask asks the machine, as the
 	// log has it by now.
-	Admit func(command []byte, ask func(query []byte) []byte) *Refusal
+	Admit func(command []byte, ask Ask) *Refusal
 	// Answer makes the answer of the machine's reply, or says why the application refused.
 	Answer func(reply []byte) (body []byte, refused *Refusal)
 }
+
+// Ask asks the machine of this node; nil: it has not answered.
+type Ask = func(query []byte) (reply []byte)
 
 // Refusal is an error of an application.
 type Refusal struct {
@@ -43,6 +46,12 @@ type Refusal struct {
 // AddCall registers an operation. It panics if there is a route of that name: a mistake in the
 // program.
 func (a *API) AddCall(c Call) {
+	a.AddRoute(c)
+	a.calls = append(a.calls, c)
+}
+
+// AddRoute is AddCall for what is no operation of the application, and so not among Calls.
+func (a *API) AddRoute(c Call) {
 	taken, _ := a.routes.find("/v1/"+c.Name, nil)
 	assert(taken == nil,
 		"drystone: the operation "+c.Name+" needs another name: there is a route /v1/"+c.Name)
@@ -50,7 +59,6 @@ func (a *API) AddCall(c Call) {
 		a.turns = &turns{queues: map[string]*queue{}}
 	}
 	c.inQuery = c.fields()
-	a.calls = append(a.calls, c)
 	if a.told == nil {
 		a.told = c.told
 	}
@@ -154,10 +162,9 @@ func (x *Exchange) call(c *Call) {
 	}
 	var reply []byte
 	switch {
+	case c.Read && c.Wait:
+		reply, ok = x.readWhenReady(c, encoded, o)
 	case c.Read:
-		if c.Wait && !x.waitToRead(encoded, &o) {
-			return
-		}
 		var res api.ReadResult
 		res, ok = x.Query(encoded, o)
 		reply = res.Reply
@@ -185,8 +192,9 @@ func (x *Exchange) askMachine(query []byte) (reply []byte, ok bool) {
 	res := x.api.service.Query(x.ctx, query, api.ReadOptions{})
 	if res.Code != "" {
 		x.failRead(res.Code, api.ReadOptions{})
+		return nil, false
 	}
-	return res.Reply, res.Code == ""
+	return res.Reply, true
 }
 
 // told puts the machine's reply to any call into words, for whoever asks later what became of it.
@@ -279,6 +287,21 @@ func (x *Exchange) writeWhenReady(command []byte) (reply []byte, ok bool) {
 		x.submitted = false
 		index = max(index, res.Index)
 	}
+}
+
+// readWhenReady answers a read once there is something for it. If that is gone before the read
+// runs, the machine says so, and it waits on. It has failed the exchange when it returns false.
+func (x *Exchange) readWhenReady(c *Call, query []byte, o api.ReadOptions) (reply []byte, ok bool) {
+	for x.waitToRead(query, &o) {
+		res, ok := x.Query(query, o)
+		if !ok {
+			break
+		}
+		if _, no := c.Answer(res.Reply); no == nil || no.Own || no.Code != string(codeNotReady) {
+			return res.Reply, true
+		}
+	}
+	return nil, false
 }
 
 // waitToRead waits until the machine has something for a read. It has failed the exchange when it

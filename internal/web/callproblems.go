@@ -57,7 +57,7 @@ func (r *Refusal) problem(read bool) problem {
 	next := cmp.Or(r.Next, explainOwn("").Next)
 	for _, e := range callExplanations {
 		if e.Code == r.Code && !r.Own {
-			next = e.Next
+			next = cmp.Or(r.Next, e.Next)
 		}
 	}
 	p := problem{

@@ -17,7 +17,7 @@ import (
 // Newer says why this node lacks an operation, or a field of its input, that a newer program on
 // another node has; nil: none has it. field is its name in JSON; "": it is about the operation. ask
 // asks the machine of this node.
-type Newer func(operation, field string, ask func(query []byte) []byte) *Refusal
+type Newer func(operation, field string, ask Ask) *Refusal
 
 // Newer sets how the front finds out what newer programs have.
 func (a *API) Newer(n Newer) { a.newer = n }
