@@ -7,8 +7,8 @@ import (
 )
 
 // Map is an ordered map for states that grow large: a snapshot takes it over in no time, however
-// large it is. Keys are numbers, texts, and arrays and structs of them, which are compared field by
-// field. The zero Map is empty and ready.
+// large it is. Keys are numbers, texts, times, and arrays and structs of them, which are compared
+// field by field. A time in a key comes back in UTC. The zero Map is empty and ready.
 //
 // A value that has pointers, slices or Go maps in it must not be changed in place: set a new one. A
 // Map that was assigned to a variable is not the same one any more: change it where it is.
@@ -42,3 +42,7 @@ func (m *Map[K, V]) BackwardFrom(k K) iter.Seq2[K, V] { return m.rows.BackwardFr
 // Rank returns how many keys are below k, which need not be in the map. It is quick in a large map,
 // too: the place of a player is Len less the Rank of the score.
 func (m *Map[K, V]) Rank(k K) int { return m.rows.Rank(k) }
+
+// At returns the key that has this Rank, with its value: At(0) is the lowest. It reports false
+// unless 0 <= rank < Len. It is as quick as Rank.
+func (m *Map[K, V]) At(rank int) (K, V, bool) { return m.rows.At(rank) }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,7 +14,7 @@ import (
 )
 
 // key is how the keys of a map are written: as texts in the order of the keys. Numbers go by size,
-// texts by their bytes, arrays and structs field by field.
+// texts by their bytes, times by their instants, arrays and structs field by field.
 type key struct {
 	reflect.Type
 	fields []int // of a struct, without blanks
@@ -22,6 +23,9 @@ type key struct {
 
 func keyOf(t reflect.Type, path string) (*key, error) {
 	k := &key{Type: t}
+	if t == timeType {
+		return k, nil
+	}
 	add := func(of reflect.Type) error {
 		part, err := keyOf(of, path)
 		k.parts = append(k.parts, part)
@@ -45,15 +49,15 @@ func keyOf(t reflect.Type, path string) (*key, error) {
 		}
 		return k, nil
 	}
-	if t == reflect.TypeFor[*time.Location]() {
-		return nil, fmt.Errorf("%s cannot be saved: a time is no key, but its UnixMilli is", path)
-	}
 	return nil, fmt.Errorf("%s cannot be saved: keys are numbers, texts, and arrays and structs of "+
 		"them, and %s is none", path, t)
 }
 
 // kind is what data says of the keys of a map. The order of a struct's fields is part of it.
 func (k *key) kind() string {
+	if k.Type == timeType {
+		return "t"
+	}
 	switch k.Kind() {
 	case reflect.Array:
 		return "(" + strconv.Itoa(k.Len()) + k.parts[0].kind() + ")"
@@ -66,6 +70,11 @@ func (k *key) kind() string {
 	}
 	kind, _ := kindOf(k.Type, "", 0)
 	return kind
+}
+
+// hasTime says whether there is a time in such keys.
+func (k *key) hasTime() bool {
+	return k.Type == timeType || slices.ContainsFunc(k.parts, (*key).hasTime)
 }
 
 // length is how many parts an array or a struct has.
@@ -103,6 +112,11 @@ func (k *key) of(v reflect.Value) string {
 
 func (k *key) append(dst []byte, v reflect.Value) []byte {
 	const sign = 1 << 63
+	if k.Type == timeType {
+		at := (*time.Time)(unsafe.Pointer(v.UnsafeAddr()))
+		dst = binary.BigEndian.AppendUint64(dst, uint64(at.Unix())^sign)
+		return binary.BigEndian.AppendUint32(dst, uint32(at.Nanosecond()))
+	}
 	switch k.Kind() {
 	case reflect.String:
 		// A text ends with 0 1, and a 0 in it is 0 255: it comes before all that begin with it.
@@ -145,6 +159,15 @@ func (k *key) read(text string) (reflect.Value, bool) {
 
 func (k *key) take(text string, v reflect.Value) (rest string, ok bool) {
 	const sign = 1 << 63
+	if k.Type == timeType {
+		if len(text) < 12 {
+			return "", false
+		}
+		seconds := int64(binary.BigEndian.Uint64([]byte(text[:8])) ^ sign)
+		ns := int64(binary.BigEndian.Uint32([]byte(text[8:12])))
+		v.Set(reflect.ValueOf(time.Unix(seconds, ns).UTC()))
+		return text[12:], ns < 1e9
+	}
 	switch k.Kind() {
 	case reflect.String:
 		for i := 0; i+1 < len(text); i++ {

@@ -86,6 +86,10 @@ func kindOf(t reflect.Type, path string, depth int) (string, error) {
 		if err != nil {
 			return "", err
 		}
+		if k.hasTime() { // Go tells equal instants apart by the addresses of their zones
+			return "", fmt.Errorf("%s cannot be saved: a time is no key of a Go map. Take its "+
+				"UnixMilli, or a drystone.Map", path)
+		}
 		return of(kindTable+k.kind(), t.Elem())
 	}
 	if t.Kind() == reflect.Interface {

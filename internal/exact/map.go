@@ -9,8 +9,8 @@ import (
 
 // Map is an ordered map that is copied in constant time: a copy made by Type.Copy shares all that
 // neither side has changed since. Assignment makes no copy, as with Go's own maps. Keys are
-// numbers, texts, and arrays and structs of them, in the order of their fields. The zero Map is
-// empty and ready.
+// numbers, texts, times, and arrays and structs of them, in the order of their fields. The zero Map
+// is empty and ready.
 //
 // Values belong to the Map: one that is changed in place, through a pointer or a slice in it, is
 // changed in copies, too.
@@ -84,6 +84,15 @@ func (m *Map[K, V]) Rank(k K) int {
 		return 0
 	}
 	return m.rows.Rank(textOf(k))
+}
+
+// At returns the key that has rank keys below it, with its value, and whether there is one.
+func (m *Map[K, V]) At(rank int) (k K, v V, found bool) {
+	if rank < 0 || rank >= m.Len() {
+		return k, v, false
+	}
+	text, v, _ := m.rows.At(rank)
+	return keyFrom[K](text), v, true
 }
 
 func (m *Map[K, V]) walk(how func(*rows[V]) iter.Seq2[string, V]) iter.Seq2[K, V] {

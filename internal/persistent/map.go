@@ -127,6 +127,25 @@ func (m *Map[K, V]) Rank(k K) (below int) {
 	return below
 }
 
+// At returns the key that has rank keys below it, with its value, and whether there is one.
+func (m *Map[K, V]) At(rank int) (k K, v V, found bool) {
+	if rank < 0 || rank >= m.Len() {
+		return k, v, false
+	}
+	n := m.root
+	for !n.leaf() {
+		i := 0
+		for ; rank > n.kids[i].size; i++ {
+			rank -= n.kids[i].size + 1
+		}
+		if rank == n.kids[i].size {
+			return n.keys[i], n.values[i], true
+		}
+		n = n.kids[i]
+	}
+	return n.keys[rank], n.values[rank], true
+}
+
 // Floor returns the highest key that is not above k, with its value, and whether there is one.
 func (m *Map[K, V]) Floor(k K) (floor K, v V, found bool) {
 	for n := m.root; n != nil; {
