@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/web"
@@ -71,7 +72,7 @@ func (l *Log) watch(ctx context.Context) error {
 	return nil
 }
 
-// Node returns the node of the log: to see how it is, or to propose with options.
+// Node returns the node of the log: to wait for its end, or to serve its status and members.
 func (l *Log) Node() *Node { return l.node }
 
 // Committed yields what all nodes do in the same order. The end of the loop's body means that it is
@@ -107,7 +108,17 @@ const (
 // cluster gave it. It is applied once, whatever happens to nodes and connections. The error is an
 // *Error, which says what became of the command.
 func (l *Log) Propose(ctx context.Context, command []byte) (result []byte, err error) {
-	err = l.node.Write(ctx, proposes, command, &result)
+	return l.ProposeOnce(ctx, "", command)
+}
+
+// ProposeOnce is Propose with a request id of 1 to 128 visible ASCII characters; "": it has none. A
+// repeat with that id, at any node, gets the first result and is not applied again. That holds for
+// --request-retention, 10 minutes by default. Another command under the id fails as key_reused.
+// After ErrUnknown of Propose, the id to repeat it with is Error.RequestID.
+func (l *Log) ProposeOnce(ctx context.Context, id string, command []byte) (
+	result []byte, err error,
+) {
+	err = l.node.With(client.Once(id)).Write(ctx, proposes, command, &result)
 	return result, err
 }
 

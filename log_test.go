@@ -406,3 +406,24 @@ func TestLoopEnds(t *testing.T) {
 		t.Errorf("after all that it has version %d after %d snapshots, %v", r.Version, last.restored, err)
 	}
 }
+
+// A command that is repeated with its id is applied once: at any node, and after all restarted.
+func TestProposeOnce(t *testing.T) {
+	t.Parallel()
+	c := newTables(t, 3)
+	command, want := `{"Key":"x","Version":-1}`, `{"Value":"","Version":1,"Done":true}`
+	for range 2 {
+		for i := range c.nodes {
+			got, err := c.at(i).log.ProposeOnce(t.Context(), "id-1", []byte(command))
+			if err != nil || string(got) != want {
+				t.Errorf("node %d answers %s, %v", i, got, err)
+			}
+		}
+		c.stop(c.all()...)
+		c.start(c.all()...)
+	}
+	_, err := c.at(0).log.ProposeOnce(t.Context(), "id-1", []byte("{}"))
+	if !errors.Is(err, &drystone.Error{Code: "key_reused"}) {
+		t.Errorf("another command under the id: %v", err)
+	}
+}

@@ -36,7 +36,7 @@ func handler(commands *drystone.Log) http.HandlerFunc {
 		value, err := io.ReadAll(r.Body)
 		command := strings.Join([]string{r.Method, r.URL.EscapedPath(), string(value)}, "\n")
 		if err == nil {
-			value, err = commands.Propose(r.Context(), []byte(command))
+			value, err = commands.ProposeOnce(r.Context(), r.Header.Get("Request-Id"), []byte(command))
 		}
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)

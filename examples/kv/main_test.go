@@ -28,10 +28,12 @@ func (n *node) open(t *testing.T) {
 }
 
 // ask sends a request to a node, and returns the answer.
-func (n *node) ask(t *testing.T, method, name, value string) string {
+func (n *node) ask(t *testing.T, id, method, name, value string) string {
 	t.Helper()
 	answer := httptest.NewRecorder()
-	handler(n.log)(answer, httptest.NewRequest(method, name, strings.NewReader(value)))
+	request := httptest.NewRequest(method, name, strings.NewReader(value))
+	request.Header.Set("Request-Id", id)
+	handler(n.log)(answer, request)
 	body, _ := io.ReadAll(answer.Body)
 	if answer.Code != 200 {
 		t.Fatalf("%s %s: %d %s", method, name, answer.Code, body)
@@ -56,18 +58,19 @@ func TestOneOfThreeMayStop(t *testing.T) {
 		n.open(t)
 		nodes = append(nodes, n)
 	}
-	nodes[0].ask(t, "PUT", "/color", "gr")
+	nodes[0].ask(t, "", "PUT", "/color", "gr")
 	want := "gr"
 	for i, stopped := range nodes {
 		if err := stopped.log.Close(); err != nil {
 			t.Fatal(err)
 		}
 		want += fmt.Sprint(i)
-		if got := nodes[(i+1)%3].ask(t, "POST", "/color", fmt.Sprint(i)); got != want {
+		if got := nodes[(i+1)%3].ask(t, want, "POST", "/color", fmt.Sprint(i)); got != want {
 			t.Errorf("without node %d it is %q, not %q", i+1, got, want)
 		}
 		stopped.open(t)
-		if got := stopped.ask(t, "GET", "/color", ""); got != want {
+		stopped.ask(t, want, "POST", "/color", fmt.Sprint(i)) // a repeat appends nothing
+		if got := stopped.ask(t, "", "GET", "/color", ""); got != want {
 			t.Errorf("node %d has %q again, not %q", i+1, got, want)
 		}
 	}
