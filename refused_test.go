@@ -46,6 +46,13 @@ func TestRefusalsAreFinal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
+	errNoKey := &drystone.Error{Status: 404, Code: "not_found", Title: "No such key"}
+	if err := c.Read(t.Context(), "misspelled", nil, nil); err == nil || errors.Is(err, errNoKey) {
+		t.Errorf("a wrong route is taken for an error of the application: %v", err)
+	}
+	if _, err := read.Call(t.Context(), c, problem{404, "not_found"}); !errors.Is(err, errNoKey) {
+		t.Errorf("an error of the application is not recognized: %v", err)
+	}
 	for status, code := range map[int]string{
 		404: "not_found", 408: "late", 409: "not_ready", 429: "too_many", 502: "no_answer",
 		503: "no_leader", 504: "outcome_unknown",

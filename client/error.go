@@ -154,9 +154,13 @@ func (e *Error) name() string {
 }
 
 // Is matches the variables of this package that begin with Err, and any *Error with the same code.
+// But an error that an application has declared, with a Title or a Status, never matches one of the
+// cluster: a wrong route is no missing key, though both may have the code not_found.
 func (e *Error) Is(target error) bool {
 	if other, ok := target.(*Error); ok {
-		return e.Code == other.Code
+		declared := other.Outcome == "" && (other.Title != "" || other.Status != 0)
+		ofCluster := e.Outcome != "" && !e.Refused
+		return e.Code == other.Code && !(declared && ofCluster)
 	}
 	if e.Refused { // its code may be one that a node has, too
 		return target == ErrRefused || target == ErrNotApplied
