@@ -23,3 +23,9 @@ func StartSilent[S any](a *App[S], o Options) (*Node, error) {
 func Tell[S any](ctx context.Context, a *App[S], n *Node, id uint64) {
 	n.tell(ctx, a.program(id).command())
 }
+
+// StaleMs is how old the state of a node may be, once it has executed what it has.
+func StaleMs(ctx context.Context, n *Node) uint64 {
+	s, _ := n.server.Node().Status(ctx, 0)
+	return s.StaleMs
+}

@@ -8,6 +8,9 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
+// byKey is a way to end a cluster that is not detached.
+const byKey = "Ctrl-C, or "
+
 // banner is what dev prints once: where things are, and what to try at a node.
 func (s *supervisor) banner(took time.Duration, url string) string {
 	var b strings.Builder
@@ -33,7 +36,7 @@ func (s *supervisor) banner(took time.Duration, url string) string {
 	line("kill a node", fmt.Sprintf("%s dev kill %d%s   (and start %[2]d, pause %[2]d, resume %[2]d)",
 		s.app.Name, victim, dir))
 	line("look", s.app.Name+" dev status"+dir)
-	line("end", "Ctrl-C, or "+s.app.Name+" dev down"+dir)
+	line("end", byKey+s.app.Name+" dev down"+dir)
 	b.WriteByte('\n')
 	return b.String()
 }

@@ -54,7 +54,12 @@ func (s *supervisor) serveControl(l net.Listener) {
 				len(s.nodes)))
 			return
 		}
-		if err := n.act(r.Context(), r.PathValue("action")); err != nil {
+		action := r.PathValue("action")
+		err := n.act(r.Context(), action)
+		if err == nil && (action == "start" || action == "restart") && s.majorityRuns() {
+			err = n.catchesUp(r.Context())
+		}
+		if err != nil {
 			refuse(w, err)
 			return
 		}
@@ -67,6 +72,16 @@ func (s *supervisor) serveControl(l net.Listener) {
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
 	// It ends with the listener, which run closes.
 	_ = server.Serve(l)
+}
+
+func (s *supervisor) majorityRuns() bool {
+	running := 0
+	for _, n := range s.nodes {
+		if n.view().State == devRunning {
+			running++
+		}
+	}
+	return running > len(s.nodes)/2
 }
 
 func (s *supervisor) node(id string) *devNode {

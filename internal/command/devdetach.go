@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -126,6 +127,7 @@ func runDetached(f *devFlags, stderr io.Writer) error {
 	})
 	defer patience.Stop()
 	err := superviseDev(f, stderr, func(banner string) {
+		banner = strings.Replace(banner, byKey, "", 1)
 		fmt.Fprint(stderr, banner)
 		tell(readyNote{Banner: banner})
 	})

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/process"
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -219,6 +220,30 @@ func (n *devNode) serves(ctx context.Context) error {
 				WithNext("Its log may say why: %s", n.site.Log)
 		}
 	}
+}
+
+// leaderPatience is how long a node that was started may look for a leader. It may be cut off.
+const leaderPatience = 1500 * time.Millisecond
+
+// catchesUp waits until a node that serves has executed the log, for at most stopPatience. A
+// program that is too old for the log ends only then, and a loop of restarts must stop there.
+func (n *devNode) catchesUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, stopPatience)
+	defer cancel()
+	url := "http://" + n.site.HTTP
+	for began, look := time.Now(), time.Tick(10*time.Millisecond); ctx.Err() == nil; <-look {
+		if state := n.view().State; state == devEnded {
+			return n.endedAtStart()
+		} else if state != devRunning || answers(ctx, url+"/readyz") {
+			break
+		}
+		s, err := askStatus(ctx, url, "")
+		if err == nil && s.LeaderID == 0 && s.Health != api.HealthNeedsUpgrade &&
+			time.Since(began) > leaderPatience {
+			break
+		}
+	}
+	return nil
 }
 
 // endedAtStart returns an error with the last lines of a node, which may say how to repair it.

@@ -68,6 +68,7 @@ type API struct {
 	told     Told                   // nil: the application tells nothing later
 	calls    []Call                 // in the order in which they were added
 	upgraded func() api.Application // nil: the application has no versions
+	executed atomic.Bool            // see Exchange.hasExecuted
 	newer    Newer                  // nil: all nodes have the same program
 	turns    *turns                 // nil: no operation waits (Call)
 	maxValue atomic.Uint64          // max_value_bytes as last seen; 0: not yet

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -78,9 +79,27 @@ func readyz(x *Exchange) {
 		x.Fail(codeInternal, "The node did not tell its state.")
 	case code != "":
 		x.Fail(code, detail)
+	case !x.hasExecuted():
+		x.Fail(codeBehind, fmt.Sprintf("Node %d executes its log: it has applied up to index %d of %d.",
+			s.NodeID, s.Applied, max(s.Applied, s.Commit)))
 	default:
 		x.Send(http.StatusOK, textType, []byte("ok\n"))
 	}
+}
+
+// hasExecuted says whether this node has once been through all that it knew to be committed. After
+// a start, that may take much longer than to hear of it. A read is answered behind those entries.
+func (x *Exchange) hasExecuted() bool {
+	if x.api.executed.Load() {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(x.r.Context(), factsTimeout)
+	defer cancel()
+	o := api.ReadOptions{Kind: api.SettingsQuery, Consistency: api.Stale}
+	if x.api.service.Query(ctx, nil, o).Code == "" {
+		x.api.executed.Store(true)
+	}
+	return x.api.executed.Load()
 }
 
 func unready(s api.Status) (api.Code, string) {
