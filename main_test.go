@@ -3,7 +3,9 @@ package drystone_test
 import (
 	"context"
 	"errors"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -17,7 +19,15 @@ import (
 
 // TestMain makes this binary the program of an application when it is called by its name.
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"jobs": func() { program().Main() }})
+	testscript.Main(m, map[string]func(){
+		"jobs": func() { program().Main() },
+		"votes": func() { // a file in its directory says which release it is
+			if _, err := os.Stat("old"); err == nil {
+				release(1).Main()
+			}
+			release(2).Main()
+		},
+	})
 }
 
 // program is the job queue with a worker on each node, which fails at one job.
@@ -70,6 +80,7 @@ func TestMainProgram(t *testing.T) {
 		{"member list", 0, "leader"},
 		{"status", 0, "`jobs dev start 2`"},
 		{"dev start 2", 0, "node 2 is running"},
+		{"take --help", 0, "It waits until there is something for it"},
 		{"take --help", 0, "jobs take TEXT"},
 		{"settings set Hold_Upgrades TRUE", 0, "hold-upgrades is true on all nodes"},
 		{"settings --json", 0, `"hold_upgrades":true`},
@@ -100,5 +111,30 @@ func TestMainProgram(t *testing.T) {
 		if time.Now().After(end) {
 			t.Fatalf("the worker has not ended its node: %s", d.Errors())
 		}
+	}
+}
+
+// A restart fails if the program is too old for the log, so a loop of restarts stops at one node.
+func TestRestartWithOldRelease(t *testing.T) {
+	votes, err := exec.LookPath("votes")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	proc.StartDev(t, votes, dir, "--base-port", strconv.Itoa(proc.FreeBase(t, 3)))
+	run := func(args ...string) ([]byte, error) {
+		c := exec.CommandContext(t.Context(), votes, args...)
+		c.Dir = dir
+		return c.CombinedOutput()
+	}
+	if said, err := run("new-write"); err != nil {
+		t.Fatalf("%s", said)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "old"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	said, err := run("dev", "restart", "1")
+	if err == nil || !strings.Contains(string(said), "node 1 has ended at its start") {
+		t.Errorf("%v: %s", err, said)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -15,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -51,6 +53,10 @@ func (o *operation) command(g *Globals, root *cobra.Command) *cobra.Command {
 		Example:     "  " + o.example(g.app.Name),
 		Annotations: map[string]string{operationMark: "yes"},
 		Args: func(c *cobra.Command, args []string) error {
+			if missing := len(args) == 0 && !o.needsNothing(); g.key != "" && (o.Read || missing) &&
+				!g.JSON {
+				c.PrintErrf("--key is the idempotency key of a write, and no input of %s\n", o.Name)
+			}
 			if o.in.Kind == "null" {
 				return NoArguments(c, args)
 			}
@@ -65,13 +71,17 @@ func (o *operation) command(g *Globals, root *cobra.Command) *cobra.Command {
 				return err
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-				return o.call(ctx, g, c, cl, in)
+				return o.blameRelease(o.call(ctx, g, c, cl, in), in)
 			})
 		},
 	}
 	o.addFields(c)
 	if o.Help != "" {
 		c.Long = c.Short + ".\n\n" + o.kind() + "."
+	}
+	if o.Wait {
+		c.Long = cmp.Or(c.Long, c.Short+".") + "\nIt waits until there is something for it, as long " +
+			"as --timeout allows; then the exit status is 4."
 	}
 	if len(o.fields) > 0 {
 		c.Long = cmp.Or(c.Long, c.Short+".") +
@@ -117,7 +127,9 @@ func (o *operation) kind() string {
 	} else if in := o.in.Words(); in != "" {
 		short += "; takes " + in
 	}
-	if out := o.out.Words(); out != "" {
+	if o.out.Kind == "array" {
+		short += "; answers a list in JSON"
+	} else if out := o.out.Words(); out != "" {
 		short += "; answers " + out
 	}
 	return short
@@ -186,7 +198,7 @@ func (o *operation) argument(g *Globals, c *cobra.Command, args []string) (json.
 	case len(args) == 0 && len(given) == 0:
 		return json.RawMessage("null"), nil
 	case len(args) == 0:
-		return json.Marshal(given)
+		return jsonvalue.Plain(given)
 	case len(given) > 0:
 		return nil, Misused("%q and flags for its fields exclude each other", args[0])
 	}
@@ -199,6 +211,18 @@ func (o *operation) argument(g *Globals, c *cobra.Command, args []string) (json.
 		return nil, Misused("%s %q: %v", o.Name, args[0], err)
 	}
 	return in, nil
+}
+
+// blameRelease mends the advice of an error about an input that this program takes itself.
+func (o *operation) blameRelease(err error, in json.RawMessage) error {
+	if e := new(client.Error); errors.As(err, &e) && e.Code == "bad_json" && !e.Refused {
+		if _, wrong := o.Encode(in); wrong == nil {
+			e.Code = "needs_upgrade"
+			e.Next = "This program takes that input, so " + e.Endpoint + " runs another release. " +
+				"Upgrade the nodes first."
+		}
+	}
+	return err
 }
 
 // call calls the operation, and prints its answer.
@@ -304,6 +328,9 @@ func arranged(root *cobra.Command, args []string) []string {
 			values = append(values, word)
 		default:
 			var flag *pflag.Flag
+			if name, _, _ := strings.Cut(word[1:], "="); c.Flags().Lookup(name) != nil {
+				rest = append([]string{"-" + word}, rest[1:]...) // one dash, as Go's own programs take
+			}
 			flag, n = flagAt(c.Flags(), rest)
 			if flag != nil && flag.NoOptDefVal == "" && n == 1 && !strings.Contains(word, "=") {
 				return args // its value is missing, and must not be the -- that follows here

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http/httptest"
@@ -49,6 +50,7 @@ var counter = &App{Name: "counter", Routes: func(a *web.API) {
 		"MaxItems": {"anyOf": [{"type": "null"}, {"type": "integer"}]},
 		"tags": {"type": "array", "items": {"type": "string"}},
 		"urgent": {"type": "boolean"}, "help": {"type": "boolean"}}}`))
+	a.AddCall(echo("all", `{"type": "array", "items": {"type": "object"}}`))
 	a.AddCall(refused(404, "no_such_thing"))
 	a.AddCall(refused(409, "too_late"))
 }}
@@ -106,6 +108,10 @@ func TestOperation(t *testing.T) {
 			`{"result":6,"index":26,"request_id":"K1","replayed":false}` + "\n"},
 		// A key before the command is that of the request.
 		{"--key|K2|--json|put|--key|a", "", 0, `{"result":{"Key":"a"},"index":27,"request_id":"K2","replayed":false}` + "\n"},
+		{"put|-max-items|3|-key=a&b", "", 0, `{"Key":"a&b","MaxItems":3}` + "\n"},
+		{`all|{"a":1,"b":2}`, "", 0, `[{"a":1,"b":2}]` + "\n"},
+		{`all|{"a":1},{"a":2}`, "", 0, `[{"a":1},{"a":2}]` + "\n"},
+		{"greet|--key|a", "", ExitUsage, "--key is the idempotency key of a write, and no input"},
 	} {
 		var out, errs bytes.Buffer
 		status := counter.Run(strings.Split(c.typed, "|"), strings.NewReader(c.in), &out, &errs)
@@ -257,5 +263,20 @@ func TestFlagOf(t *testing.T) {
 		if got := flagOf(field); got != want {
 			t.Errorf("%s: --%s, want --%s", field, got, want)
 		}
+	}
+}
+
+// TestOlderNodes: if the program takes an input and the nodes do not, the input is not to blame.
+func TestOlderNodes(t *testing.T) {
+	old := echo("put", "")
+	old.Encode = func([]byte) ([]byte, error) { return nil, errors.New(`there is no field "urgent"`) }
+	node := httptest.NewServer(web.New(webtest.New(), web.Config{
+		Logger: slog.New(slog.DiscardHandler), Routes: func(a *web.API) { a.AddCall(old) },
+	}))
+	defer node.Close()
+	var out bytes.Buffer
+	status := counter.Run([]string{"--endpoints", node.URL, "put", "--urgent"}, nil, &out, &out)
+	if status != ExitFailed || !strings.Contains(out.String(), "runs another release") {
+		t.Errorf("exit status %d: %s", status, out.String())
 	}
 }

@@ -4,6 +4,7 @@ package jsonvalue
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf8"
 )
 
@@ -32,6 +32,10 @@ func Read(body []byte, p any) error {
 	}
 	if halfPair(body) {
 		return errors.New("half of a surrogate pair is no character")
+	}
+	// A json.RawMessage keeps spaces. Without them, equal inputs are one command, whoever sent them.
+	if compact := new(bytes.Buffer); json.Compact(compact, body) == nil {
+		body = compact.Bytes()
 	}
 	text, err := reform(body, reflect.TypeOf(p).Elem(), read)
 	if err != nil {
@@ -100,11 +104,30 @@ func repeated(d *json.Decoder) (name string, twice bool) {
 // UnknownField is the error of a body with a field that the type does not have.
 type UnknownField struct {
 	Name   string
+	owner  string // the field that it is in, or "the operation"
 	wanted string
 }
 
+// unknownIn finds the first such field in the JSON of a value of type t, which owner has.
+func unknownIn(text json.RawMessage, t reflect.Type, name, owner string) error {
+	if !hasFields(t) || writesItself(t) {
+		return nil
+	}
+	var members map[string]json.RawMessage
+	if t.Kind() == reflect.Struct && memberType(t, name) == nil &&
+		json.Unmarshal(text, &members) == nil && members[name] != nil {
+		return &UnknownField{name, owner, kindOf(t)}
+	}
+	_, err := inside(text, t, func(member string, value json.RawMessage, t reflect.Type) (
+		json.RawMessage, error,
+	) {
+		return value, unknownIn(value, t, name, cmp.Or(member, owner))
+	})
+	return err
+}
+
 func (u *UnknownField) Error() string {
-	return fmt.Sprintf("there is no field %q; the operation needs %s", u.Name, u.wanted)
+	return fmt.Sprintf("there is no field %q; %s needs %s", u.Name, u.owner, u.wanted)
 }
 
 // ReadResult reads a result into the value at p. A node with a later program may have written
@@ -220,7 +243,12 @@ func inWords(err error, body []byte, p any) error {
 		return fmt.Errorf("the body is %s, and the operation needs %s", found(kind.Value), wanted(p))
 	case strings.HasPrefix(err.Error(), "json: unknown field "):
 		name, _ := strconv.Unquote(strings.TrimPrefix(err.Error(), "json: unknown field "))
-		return &UnknownField{name, wanted(p)}
+		const whole = "the operation"
+		t := reflect.TypeOf(p).Elem()
+		if within := unknownIn(body, t, name, whole); within != nil && !isNone(t) {
+			return within
+		}
+		return &UnknownField{name, whole, wanted(p)}
 	case errors.As(err, &syntax), errors.Is(err, io.ErrUnexpectedEOF):
 		if reflect.TypeOf(p).Elem().Kind() == reflect.String && body[0] != '"' {
 			return fmt.Errorf("the body is no JSON: a text has quotes, as in %q", body[:min(len(body), 40)])
@@ -229,118 +257,4 @@ func inWords(err error, body []byte, p any) error {
 			strings.TrimPrefix(err.Error(), "json: "), wanted(p))
 	}
 	return errors.New(strings.TrimPrefix(err.Error(), "json: "))
-}
-
-// Write writes the value at p.
-func Write(p any) ([]byte, error) {
-	text, err := plain(p)
-	if err != nil {
-		return nil, err
-	}
-	return reform(text, reflect.TypeOf(p).Elem(), written)
-}
-
-// plain is json.Marshal, but & and < stay as they are.
-func plain(v any) ([]byte, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	err := e.Encode(v)
-	return bytes.TrimSpace(b.Bytes()), err
-}
-
-var durationType, timeType = reflect.TypeFor[time.Duration](), reflect.TypeFor[time.Time]()
-
-// forms change the JSON of values of some types.
-type forms map[reflect.Type]func(json.RawMessage) (json.RawMessage, error)
-
-// A duration is a text for people, and a number of nanoseconds for encoding/json.
-var (
-	read    = forms{durationType: toNumber, timeType: toTime}
-	written = forms{durationType: toText}
-)
-
-func toText(value json.RawMessage) (json.RawMessage, error) {
-	var ns int64
-	if err := json.Unmarshal(value, &ns); err != nil {
-		return nil, err
-	}
-	return json.Marshal(time.Duration(ns).String())
-}
-
-func toNumber(value json.RawMessage) (json.RawMessage, error) {
-	var text string
-	if json.Unmarshal(value, &text) != nil {
-		return nil, fmt.Errorf(`%s is no duration; one is a text, as in "30s"`, value)
-	}
-	d, ok := ParseDuration(text)
-	if !ok {
-		return nil, fmt.Errorf(`%q is no duration; one is as in "30s" or "1h30m"`, text)
-	}
-	return json.Marshal(int64(d))
-}
-
-// layouts are how people type times. Without a zone they are in UTC.
-var layouts = []string{
-	time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", "2006-01-02T15:04", time.DateOnly,
-}
-
-func toTime(value json.RawMessage) (json.RawMessage, error) {
-	var text string
-	if json.Unmarshal(value, &text) != nil {
-		return nil, fmt.Errorf(`%s is no time; one is a text, as in "2030-12-31T23:59:59Z"`, value)
-	}
-	typed := strings.Replace(strings.ToUpper(strings.TrimSpace(text)), " ", "T", 1)
-	for _, layout := range layouts {
-		if at, err := time.Parse(layout, typed); err == nil {
-			return json.Marshal(at)
-		}
-	}
-	return nil, fmt.Errorf(`%q is no time; one is as in "2030-12-31T23:59:59Z" or "2030-12-31"`, text)
-}
-
-// reform changes all values that have a form in the JSON of a value of type t.
-func reform(text json.RawMessage, t reflect.Type, all forms) (json.RawMessage, error) {
-	if !all.within(t, nil) || bytes.Equal(bytes.TrimSpace(text), []byte("null")) {
-		return text, nil
-	}
-	if change := all[t]; change != nil {
-		return change(text)
-	}
-	return inside(text, t, func(name string, value json.RawMessage, t reflect.Type) (
-		json.RawMessage, error,
-	) {
-		value, err := reform(value, t, all)
-		if err != nil && name != "" {
-			err = fmt.Errorf("the field %s: %w", name, err)
-		}
-		return value, err
-	})
-}
-
-// within says whether encoding/json finds something with a form in values of type t. around are the
-// structs around it.
-func (all forms) within(t reflect.Type, around []reflect.Type) bool {
-	if all[t] != nil {
-		return true
-	}
-	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
-		return false
-	}
-	switch t.Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		return all.within(t.Elem(), around)
-	case reflect.Struct:
-		for _, outer := range around {
-			if outer == t {
-				return false
-			}
-		}
-		for i := range t.NumField() {
-			if f := t.Field(i); f.IsExported() && all.within(f.Type, append(around, t)) {
-				return true
-			}
-		}
-	}
-	return false
 }

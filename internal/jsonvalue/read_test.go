@@ -1,6 +1,7 @@
 package jsonvalue
 
 import (
+	"encoding/json"
 	"testing"
 	"time"
 )
@@ -36,6 +37,13 @@ func TestJSON(t *testing.T) {
 		{"5 6", new(int), "something follows the end of the value"},
 		{`{"key":"a","wert":1}`, new(pair),
 			`there is no field "wert"; the operation needs an object, as in {"Key":…,"Value":…}`},
+		{`{"all":[{"key":"a"},{"wert":1}]}`, new(struct{ All []*pair }),
+			`there is no field "wert"; all needs an object, as in {"Key":…,"Value":…}`},
+		{"null", new([]int), "[]"},
+		{`{"a&b":null,"c":["null"]}`, new(map[string][]string), `{"a&b":[],"c":["null"]}`},
+		{`[null,{"a":null}]`, new([]json.RawMessage), `[null,{"a":null}]`},
+		{`[null,[null]]`, new([]any), `[null,[null]]`},
+		{`{"for":"1s"}`, new(struct{ lease }), `{"for":"1s","Names":{},"Next":null}`},
 		{`{"key":1}`, new(pair), `the field Key is a number, and must be a text, as in "x"`},
 		{`{"next":{"names":[]}}`, new(lease), "the field Next.Names is a list, and must be an object, as in {}"},
 		{`{"n":"5"}`, new(struct{ N int }), "the field N is a text, and must be a whole number"},
@@ -49,7 +57,7 @@ func TestJSON(t *testing.T) {
 		{`"1m"`, new(time.Duration), `"1m0s"`},
 		{"60", new(time.Duration), `60 is no duration; one is a text, as in "30s"`},
 		{`{"for":"90s","next":{"for":"1ms","names":{"a":"2s"}}}`, new(lease),
-			`{"for":"1m30s","Names":null,"Next":{"for":"1ms","Names":{"a":"2s"},"Next":null}}`},
+			`{"for":"1m30s","Names":{},"Next":{"for":"1ms","Names":{"a":"2s"},"Next":null}}`},
 		{`"2030-12-24"`, new(time.Time), `"2030-12-24T00:00:00Z"`},
 		{`" 2030-12-24 18:00"`, new(time.Time), `"2030-12-24T18:00:00Z"`},
 		{`"2030-12-24t18:00:00.5+01:00"`, new(time.Time), `"2030-12-24T18:00:00.5+01:00"`},
@@ -67,5 +75,14 @@ func TestJSON(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%q: %s\n  instead of %s", c.body, got, c.want)
 		}
+	}
+}
+
+// Spaces do not make another input, so a write can be repeated with another client.
+func TestRawJSONHasNoSpaces(t *testing.T) {
+	var in struct{ Value json.RawMessage }
+	err := Read([]byte(`{"value": {"a": [1, "x & y"]}}`), &in)
+	if want := `{"a":[1,"x & y"]}`; err != nil || string(in.Value) != want {
+		t.Errorf("got %s, %v; want %s", in.Value, err, want)
 	}
 }

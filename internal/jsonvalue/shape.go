@@ -133,7 +133,7 @@ func inside(
 			continue
 		}
 		if isObject {
-			quoted, _ := json.Marshal(name)
+			quoted, _ := Plain(name)
 			value = append(append(quoted, ':'), value...)
 		}
 		parts = append(parts, value)

@@ -11,7 +11,7 @@ import (
 
 // WriteInput writes an input as Write does, without its fields that are zero.
 func WriteInput(in any) ([]byte, error) {
-	text, err := plain(in)
+	text, err := Plain(in)
 	if err != nil || in == nil {
 		return text, err
 	}

@@ -117,7 +117,7 @@ func (c *Call) describe() string {
 
 func (x *Exchange) call(c *Call) {
 	o, ok, input := api.ReadOptions{}, false, []byte(nil)
-	if c.Read && x.failNewerParameter(c) {
+	if c.Read && x.failNewerParameter(c) || x.failTimeoutParameter(c) {
 		return
 	}
 	if c.Read {

@@ -140,7 +140,7 @@ func TestInputInParameters(t *testing.T) {
 		"find?name=x&limit=5":                    `{"Name":"x","limit":5}`,
 		"find?Name=5&all=true&consistency=stale": `{"Name":"5","all":true}`,
 		"find?tags=[1]&max_stale=1s":             `{"tags":[1]}`,
-		"find?name=it%27s+%3Cme%3E":              `{"Name":"it's \u003cme\u003e"}`,
+		"find?name=it%27s+%3Cme%3E":              `{"Name":"it's <me>"}`,
 	} {
 		f.call("GET", "/v1/"+asked, nil).want(t, 200, want+"\n")
 	}
@@ -214,4 +214,16 @@ func TestAdmissionAsksTheLog(t *testing.T) {
 	}
 	minority(f.service)
 	f.app(c, `"jobs"`, "1s").wantProblem(t, 503, "no_leader", "not_applied")
+}
+
+// Whoever guesses at a parameter for the time to wait learns of the header.
+func TestTimeoutAsParameter(t *testing.T) {
+	f := newFront(t)
+	f.api.AddCall(take)
+	for _, guess := range []string{"timeout=1s", "wait=1s"} {
+		a := f.curl("/v1/take?"+guess, `"jobs"`)
+		if a.status != http.StatusBadRequest || !strings.Contains(a.body, "Drystone-Timeout: 30s") {
+			t.Errorf("%s: %d %s", guess, a.status, a.body)
+		}
+	}
 }

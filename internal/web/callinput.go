@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/jsonvalue"
 )
 
 // The input of a read may be after the ?, so that curl and browsers need no body: the fields of an
@@ -81,7 +83,7 @@ func (c *Call) inputOf(p *Parameters) (body []byte, ok bool) {
 	if len(ReadSchema(c.Input).Properties) == 0 {
 		return input[inputParameter], true
 	}
-	body, err := json.Marshal(input)
+	body, err := jsonvalue.Plain(input)
 	assert(err == nil, "web: a parameter was not read as JSON")
 	return body, true
 }

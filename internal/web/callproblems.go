@@ -73,6 +73,23 @@ func (r *Refusal) problem(read bool) problem {
 	return p
 }
 
+// failTimeoutParameter names the header to a caller who has guessed at a parameter. It returns
+// false if there is no such guess.
+func (x *Exchange) failTimeoutParameter(c *Call) bool {
+	for _, guess := range []string{"timeout", "wait", "wait_ms"} {
+		if x.r.URL.RawQuery == "" || !x.r.URL.Query().Has(guess) {
+			continue
+		}
+		if _, isField := c.fieldLike(guess); !isField {
+			p := newProblem(codeBadParameter, "This route has no parameter "+quoted(guess)+".")
+			p.next = "A header says how long to wait, as in `Drystone-Timeout: 30s`."
+			x.fail(p)
+			return true
+		}
+	}
+	return false
+}
+
 // inputInBody refuses parameters for a write. It has failed the exchange when it returns false.
 func (x *Exchange) inputInBody(c *Call) bool {
 	if x.r.URL.RawQuery == "" {

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/jsonvalue"
 )
 
 // Schema is what must be known of a JSON schema to read what people type: on a command line, or
@@ -120,11 +122,14 @@ func (s Schema) Read(text string) (json.RawMessage, error) {
 		return nil, errors.New("this is no JSON; a text that begins like this goes into quotes of " +
 			"its own")
 	case s.Kind == "string", s.Kind == "" && !json.Valid([]byte(text)):
-		return json.Marshal(text)
+		return jsonvalue.Plain(text)
 	}
 	value := strings.TrimSpace(text)
 	typed := value != "" && value != "null" && value[0] != '['
-	if s.Kind == "array" && s.Items != nil && typed {
+	if s.Kind == "array" && s.Items != nil && typed && value[0] == '{' &&
+		s.Items.Plain().Kind != "string" { // objects have commas of their own
+		value = "[" + value + "]"
+	} else if s.Kind == "array" && s.Items != nil && typed {
 		var items []string
 		for text := range strings.SplitSeq(value, ",") {
 			item, err := s.Items.Plain().Read(strings.TrimSpace(text))

@@ -1,0 +1,106 @@
+package jsonvalue
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+)
+
+var durationType, timeType = reflect.TypeFor[time.Duration](), reflect.TypeFor[time.Time]()
+
+// forms change the JSON of values of some types.
+type forms map[reflect.Type]func(json.RawMessage) (json.RawMessage, error)
+
+// A duration is a text for people, and a number of nanoseconds for encoding/json.
+var (
+	read    = forms{durationType: toNumber, timeType: toTime}
+	written = forms{durationType: toText}
+)
+
+func toText(value json.RawMessage) (json.RawMessage, error) {
+	var ns int64
+	if err := json.Unmarshal(value, &ns); err != nil {
+		return nil, err
+	}
+	return json.Marshal(time.Duration(ns).String())
+}
+
+func toNumber(value json.RawMessage) (json.RawMessage, error) {
+	var text string
+	if json.Unmarshal(value, &text) != nil {
+		return nil, fmt.Errorf(`%s is no duration; one is a text, as in "30s"`, value)
+	}
+	d, ok := ParseDuration(text)
+	if !ok {
+		return nil, fmt.Errorf(`%q is no duration; one is as in "30s" or "1h30m"`, text)
+	}
+	return json.Marshal(int64(d))
+}
+
+// layouts are how people type times. Without a zone they are in UTC.
+var layouts = []string{
+	time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", "2006-01-02T15:04", time.DateOnly,
+}
+
+func toTime(value json.RawMessage) (json.RawMessage, error) {
+	var text string
+	if json.Unmarshal(value, &text) != nil {
+		return nil, fmt.Errorf(`%s is no time; one is a text, as in "2030-12-31T23:59:59Z"`, value)
+	}
+	typed := strings.Replace(strings.ToUpper(strings.TrimSpace(text)), " ", "T", 1)
+	for _, layout := range layouts {
+		if at, err := time.Parse(layout, typed); err == nil {
+			return json.Marshal(at)
+		}
+	}
+	return nil, fmt.Errorf(`%q is no time; one is as in "2030-12-31T23:59:59Z" or "2030-12-31"`, text)
+}
+
+// reform changes all values that have a form in the JSON of a value of type t.
+func reform(text json.RawMessage, t reflect.Type, all forms) (json.RawMessage, error) {
+	if !all.within(t, nil) || bytes.Equal(bytes.TrimSpace(text), []byte("null")) {
+		return text, nil
+	}
+	if change := all[t]; change != nil {
+		return change(text)
+	}
+	return inside(text, t, func(name string, value json.RawMessage, t reflect.Type) (
+		json.RawMessage, error,
+	) {
+		value, err := reform(value, t, all)
+		if err != nil && name != "" {
+			err = fmt.Errorf("the field %s: %w", name, err)
+		}
+		return value, err
+	})
+}
+
+// within says whether encoding/json finds something with a form in values of type t. around are the
+// structs around it.
+func (all forms) within(t reflect.Type, around []reflect.Type) bool {
+	if all[t] != nil {
+		return true
+	}
+	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
+		return false
+	}
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return all.within(t.Elem(), around)
+	case reflect.Struct:
+		for _, outer := range around {
+			if outer == t {
+				return false
+			}
+		}
+		for i := range t.NumField() {
+			if f := t.Field(i); (f.IsExported() || f.Anonymous) && all.within(f.Type, append(around, t)) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,45 @@
+package jsonvalue
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+)
+
+// Write writes the value at p. A slice or a map that is nil is an empty one: callers in other
+// languages cannot loop over null.
+func Write(p any) ([]byte, error) {
+	text, err := Plain(p)
+	if err != nil {
+		return nil, err
+	}
+	t := reflect.TypeOf(p).Elem()
+	if text, err = filled("", text, t); err != nil {
+		return nil, err
+	}
+	return reform(text, t, written)
+}
+
+// filled puts [] and {} in the place of each null that stands for a slice or a map.
+func filled(_ string, text json.RawMessage, t reflect.Type) (json.RawMessage, error) {
+	switch {
+	case !bytes.Contains(text, []byte("null")) || writesItself(t) || t.Kind() == reflect.Interface:
+		return text, nil
+	case string(text) != "null":
+		return inside(text, t, filled)
+	case t.Kind() == reflect.Map:
+		return []byte("{}"), nil
+	case t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8:
+		return []byte("[]"), nil
+	}
+	return text, nil
+}
+
+// Plain is json.Marshal, but & and < stay as they are.
+func Plain(v any) ([]byte, error) {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	err := e.Encode(v)
+	return bytes.TrimSpace(b.Bytes()), err
+}
