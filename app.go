@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/exact"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 )
@@ -73,14 +74,16 @@ func mustName(what, name string) {
 }
 
 // Timer sets what happens as time passes: leases that end, values that expire. do does what is due
-// by Context.LogTime, and returns how long it is until something is due next; 0: nothing is. It
-// reads that from the state, so timers survive restarts. It runs when something is due, and after
-// writes. If a later release is the first with a timer, it begins once all members run that.
+// by Context.LogTime, and returns how long it is until something is due next; 0: nothing will be.
+// So it must also do what is due exactly now. It reads that from the state, so timers survive
+// restarts. It runs when something is due, before any later write, and after each write. If a later
+// release is the first with a timer, it begins once all members run that.
 func (a *App[S]) Timer(do func(*S, *Context) time.Duration) { a.timer = do }
 
 // Upgrade changes the state for a later release, once, when all members run a program that knows
 // that version. Versions count from 2. From then on Context.Version is at least that, so operations
-// can rely on the change. change may be nil: then only the version rises.
+// can rely on the change. change may be nil: then only the version rises. A new cluster runs all
+// upgrades before its first operation.
 func (a *App[S]) Upgrade(version int, change func(*S, *Context)) {
 	if last := a.version(); version != last+1 {
 		panic(fmt.Sprintf("drystone: the next upgrade is to version %d, not %d", last+1, version))
@@ -223,7 +226,8 @@ func declare[S, In, Out any](
 		text, refused := answerOf(reply)
 		if refused != nil {
 			return nil, &Error{
-				Status: refused.Status, Code: refused.Code, Detail: refused.Detail, Next: refused.Next,
+				Status: refused.Status, Code: refused.Code, Title: refused.Title, Detail: refused.Detail,
+				Next: refused.Next, Refused: refused.Own, Outcome: client.OutcomeNotApplied, RetrySafe: true,
 			}
 		}
 		out := new(Out)

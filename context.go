@@ -14,7 +14,7 @@ type Context struct {
 	// makes, and a fencing token: a later one is greater.
 	Op uint64
 	// LogTime is the time since the cluster began, not counting times without a majority. It never
-	// goes back. Leases and timers go by it.
+	// goes back. Leases and timers go by it. A read sees it, and Now, as of the last write or timer.
 	LogTime time.Duration
 	// Now is the date and time, in UTC, of the node that led at that moment. It is as wrong as that
 	// node's clock, and can go back. So it is for records and dates, and LogTime for how long

@@ -35,7 +35,8 @@ func (a *App[S]) inside() *application.Application {
 	}
 	for _, o := range a.operations {
 		shown.Operations = append(shown.Operations, application.Operation{
-			Name: o.name, Read: o.read, In: o.in, Out: o.out, Encode: o.encode, Result: o.result,
+			Name: o.name, Read: o.read, In: o.in, Out: o.out, Waits: o.ready != nil,
+			Encode: o.encode, Result: o.result,
 		})
 	}
 	return shown

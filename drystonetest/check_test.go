@@ -99,10 +99,15 @@ var lateTimer = map[string]struct {
 	want []string
 }{
 	"timer-clock": {func(b *board, _ *drystone.Context) time.Duration {
-		b.Last = time.Now().Format(time.DateOnly)
+		if len(b.Scores) > 0 {
+			b.Last = time.Now().Format(time.DateOnly)
+		}
 		return 0
 	}, []string{"the timer, which runs after score(", "field .Last differs", "It reads the clock"}},
 	"timer-panic": {func(b *board, _ *drystone.Context) time.Duration {
+		if len(b.Scores) == 0 {
+			return 0
+		}
 		return time.Duration(b.Seen[0][0])
 	}, []string{"the timer, which runs after score(", " panics: "}},
 }
@@ -298,7 +303,7 @@ func TestUpgrade(t *testing.T) {
 		return
 	}
 	for name, want := range map[string]string{
-		"another answer": "has another answer in the new release: 2 for 1",
+		"another answer": "has another answer in the new release.",
 		"another state":  "the field .Done of the state is not as in the old release",
 		"another field": "has another answer in the new release: its fields Most and limit are new. " +
 			"Tag a new field of a result with `json:\",omitzero\"`",

@@ -5,4 +5,7 @@
 // All nodes do the same writes, and must come to the same state. An operation that asks the clock,
 // draws random numbers, follows the order of a Go map or prints an address breaks that. Check names
 // the operation, and the field of the state that differs.
+//
+// Upgrade does so for two releases. For tests of your own, NewMachine gives a state with a clock
+// that you move, and Start a real cluster.
 package drystonetest

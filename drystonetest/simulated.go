@@ -1,7 +1,6 @@
 package drystonetest
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -14,25 +13,23 @@ import (
 const clusters = 6
 
 // simulate runs the application in whole clusters, in simulated time. Nodes crash and lose what
-// they had not synced, networks part, disks fail and fill up, and members are replaced.
-func simulate(t *testing.T, all *application.Application) {
+// they had not synced, networks part, disks fail and fill up, and members are replaced. Clients
+// make the calls of the histories.
+func simulate(t *testing.T, all *application.Application, seen *tally) {
 	t.Helper()
+	next := 0
 	a := &sim.Application{
-		New: func() statemachine.Machine { return all.New() },
+		New: func() statemachine.Machine { return begun(all) },
 		Draw: func(below func(int) int, read bool) []byte {
-			r := rand.New(rand.NewPCG(uint64(below(1<<30)), uint64(below(1<<30))))
-			var among []application.Operation
-			for _, o := range all.Operations {
-				if o.Read == read {
-					among = append(among, o)
-				}
+			among := seen.commands
+			if read {
+				among = seen.queries
 			}
 			if len(among) == 0 {
 				return nil
 			}
-			o := among[r.IntN(len(among))]
-			draws := newDrawer(r)
-			return o.Encode(inputOf(t, &o, &draws))
+			next += 1 + below(2) // nearly in their order, in which they build on each other
+			return among[next%len(among)]
 		},
 		Differ: func(a, b statemachine.Machine) (string, bool) {
 			field, differ := a.(application.Copy).Differ(b.(application.Copy))
@@ -46,12 +43,4 @@ func simulate(t *testing.T, all *application.Application) {
 				clusters, r.Property, r.Detail)
 		}
 	}
-}
-
-// inputOf draws an input: from the test's generator, if it has one.
-func inputOf(t *testing.T, o *application.Operation, d *drawer) any {
-	if next, ok := generators.Load(generated{t, o.Name}); ok {
-		return next.(func(*rand.Rand) any)(d.Rand)
-	}
-	return d.value(o.In)
 }

@@ -12,51 +12,39 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/application"
-	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
 // Upgrade checks that a new release of an application can take the place of an old one, node by
 // node. It runs random histories of the old release in both. While old nodes take part, the new
-// release must give the same answers, come to the same state, and open what the old one has saved.
-// Then the state is upgraded (App.Upgrade), which must come out the same on all nodes.
+// release must give the same answers to writes, come to the same state, and open what the old one
+// has saved. Then the state is upgraded (App.Upgrade), which must come out the same on all nodes.
+// From there the new release goes on as in Check, and the invariants must hold.
 //
-// Operations are called as Check does, with Inputs for those of the old release.
+// Operations are called as Check does. A changed rule is found only if an input reaches it: give
+// Inputs on both sides of it.
 //
 // Keep the old release's functions, or a copy of them, for as long as somebody may upgrade from it.
-func Upgrade[Old, New any](t *testing.T, from *drystone.App[Old], to *drystone.App[New]) {
+func Upgrade[Old, New any](
+	t *testing.T, from *drystone.App[Old], to *drystone.App[New], invariants ...func(*New) error,
+) {
 	t.Helper()
-	before, after, done := application.Of(from), application.Of(to), map[string]int{}
-	for history := range uint64(histories) {
-		r := rand.New(rand.NewPCG(history, 1))
-		old := &run{
-			t: t, app: before, now: before.New(),
-			draws: newDrawer(r), done: done, holds: func() error { return nil },
-		}
-		later := &run{t: t, app: after}
-		if after.Since > 1 { // it takes over where the old release has upgraded the state
-			at := statemachine.Context{Members: []uint64{1}}
-			old.now.Apply(&at, before.Program)
-		}
-		later.now = later.restored(old.saved()())
+	before, after := application.Of(from), application.Of(to)
+	seen := newTally(before)
+	histories(t, seen, func(r *rand.Rand) {
+		t.Helper()
+		old, later := newRun(t, before, r, seen), newRun(t, after, r, newTally(after))
+		old.upgrade()
 		old.told = later
-		for range r.IntN(stepsMost) {
-			if finding := old.step(); finding != "" {
-				t.Fatalf("%s\n%s", finding, old.story())
-			}
-			if r.IntN(10) == 0 {
-				later.now = later.restored(old.saved()())
-			}
+		for range 2 { // a node with the new release may begin with a snapshot of any time
+			later.now = later.restored(old.saved()())
+			old.steps(r.IntN(stepsMost / 2))
 		}
-		finding := later.compare("the upgrade", false, func(c application.Copy) []byte {
-			at := old.at
-			at.Op, at.Members = at.Op+1, []uint64{1}
-			return c.Apply(&at, after.Program)
-		})
-		if finding != "" {
-			t.Fatalf("%s\n%s", finding, old.story())
-		}
-	}
-	mustHaveDone(t, before, done)
+		later.at, later.draws, later.calls = old.at, old.draws, old.calls
+		later.holds = allHold(invariants)
+		later.upgrade()
+		later.calls = append(later.calls, "the upgrade")
+		later.steps(r.IntN(stepsMost / 4))
+	})
 }
 
 // waits says how a release changes what is done, and when.
@@ -66,19 +54,20 @@ const waits = "Old nodes do it the old way. So do it the new way `if ctx.Version
 // same has the new release do what the old one did, which led to a state that saved returns. It
 // returns how they differ.
 func (h *run) same(
-	what string, reply []byte, saved func() []byte, do func(application.Copy) []byte,
+	what string, read bool, reply []byte, saved func() []byte, do func(application.Copy) []byte,
 ) string {
 	got, panicked := h.guarded(h.now, do)
 	switch {
 	case panicked != "":
 		return what + " panics in the new release: " + panicked
-	case !bytes.Equal(got, reply) && onlyAdds(got, reply) != nil:
+	case read: // it runs on one node, and may answer as that likes
+	case !bytes.Equal(got, reply) && !isRefusal(got) && onlyAdds(got, reply) != nil:
 		return fmt.Sprintf("%s has another answer in the new release: %s. Tag a new field of a result "+
 			"with `json:\",omitzero\"`, and leave it zero at first. %s", what, areNew(onlyAdds(got, reply)),
 			waits)
 	case !bytes.Equal(got, reply):
-		return what + " has another answer in the new release: " + shown(got) + " for " + shown(reply) +
-			". " + waits
+		return what + " has another answer in the new release.\n\told: " + shown(reply) + "\n\tnew: " +
+			shown(got) + "\n" + waits
 	}
 	if field, differ := h.now.Differ(h.restored(saved())); differ {
 		return fmt.Sprintf("after %s, the field %s of the state is not as in the old release. %s", what,

@@ -23,6 +23,7 @@ type Application struct {
 type Operation struct {
 	Name    string
 	Read    bool
+	Waits   bool // its callers may have to
 	In, Out reflect.Type
 	Encode  func(in any) []byte // the command or query; in points to an In
 	// Result reads a reply: a pointer to an Out, or the error that the operation returned.

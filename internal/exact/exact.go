@@ -110,7 +110,7 @@ func (t *Type) Decode(b []byte, p any) error {
 
 // Write writes the encoding of the value at p.
 func (t *Type) Write(to io.Writer, p any) (int64, error) {
-	e := Encoder{to: to, buffer: make([]byte, 0, 2*flushBytes)}
+	e := Encoder{to: to}
 	e.text(t.kind)
 	t.encode(&e, pointerOf(p))
 	e.flush()

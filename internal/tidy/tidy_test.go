@@ -58,7 +58,7 @@ var layers = map[string][]string{
 		"words", "proof/torture/proxy"},
 	// Beside the root package, which may import everything below the command line.
 	"application":  {"statemachine"},
-	"drystonetest": {"application", "jsonvalue", "statemachine", "ports", "proof/sim"},
+	"drystonetest": {"client", "application", "jsonvalue", "statemachine", "ports", "proof/sim"},
 	"client":       {}, // alone, it can be imported under the path that it had at first
 	"jsonvalue":    {},
 	"tidy":         {},

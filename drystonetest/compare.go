@@ -1,0 +1,173 @@
+package drystonetest
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/drystone-store/drystone/internal/application"
+)
+
+// tries is how often something is repeated that may come out differently each time.
+const tries = 40
+
+// saved is the state in a snapshot that was taken now, and is written only later.
+func (h *run) saved() func() []byte {
+	frozen := h.now.Snapshot()
+	return func() []byte {
+		var b bytes.Buffer
+		if _, err := frozen.WriteTo(&b); err != nil {
+			h.t.Fatalf("the state cannot be saved: %v", err)
+		}
+		return b.Bytes()
+	}
+}
+
+func (h *run) restored(saved []byte) application.Copy {
+	c := h.app.New()
+	from := bytes.NewReader(saved)
+	err := c.Restore(from)
+	if err == nil {
+		_, err = io.Copy(io.Discard, from)
+	}
+	if err != nil {
+		h.t.Fatalf("a saved state cannot be restored: %v", err)
+	}
+	return c
+}
+
+// compare does something with copies of the state, and returns how they differ afterwards.
+func (h *run) compare(what string, reads bool, do func(application.Copy) []byte) string {
+	before := h.saved()()
+	later, other := h.saved(), h.restored(before)
+	if field, differ := h.now.Differ(other); differ {
+		return fmt.Sprintf("before %s: the field %s is not restored as it was saved", what, field)
+	}
+	reply, panicked := h.guarded(h.now, do)
+	culprit := func() string {
+		if h.isTimer(what, before, do) {
+			return "the timer, which runs after " + what + ","
+		}
+		return what
+	}
+	if panicked != "" {
+		return culprit() + " panics: " + panicked
+	}
+	if field, differ := h.restored(later()).Differ(h.restored(before)); differ {
+		return fmt.Sprintf("%s changes the field %s in place, and with it a snapshot that was taken "+
+			"before. Set a new value in its Map.", culprit(), field)
+	}
+	refused := isRefusal(reply) && !reads
+	if field, differ := h.now.Differ(other); differ && (reads || refused) &&
+		!h.isTimer(what, before, do) {
+		if refused {
+			return fmt.Sprintf("%s returns an error, and has changed the field %s. An error says that "+
+				"nothing was done.", what, field)
+		}
+		return fmt.Sprintf("%s changes the field %s. Declare it with drystone.Write.", what, field)
+	}
+	if h.told != nil {
+		return h.told.same(what, h.reading, reply, h.saved(), do)
+	}
+	if how := h.differs(other, reply, do); how != "" {
+		return fmt.Sprintf("%s is not the same on all nodes: %s. %s", culprit(), how,
+			h.cause(before, do))
+	}
+	return ""
+}
+
+// isTimer says whether it is the timer that does something wrong: it runs after each write, and
+// without it nothing is wrong.
+func (h *run) isTimer(what string, before []byte, do func(application.Copy) []byte) bool {
+	if h.app.Untimed == nil || what == theTimer {
+		return false
+	}
+	app := *h.app
+	app.New, app.Untimed = app.Untimed, nil
+	alone := &run{t: h.t, app: &app}
+	for range tries {
+		alone.now = alone.restored(before)
+		if alone.compare(what, false, do) != "" {
+			return false
+		}
+	}
+	return true
+}
+
+// differs does the same with another copy, at midnight of the first of January 2000, and says how
+// it comes out.
+func (h *run) differs(
+	other application.Copy, reply []byte, do func(application.Copy) []byte,
+) string {
+	var again []byte
+	synctest.Test(h.t, func(*testing.T) { again, _ = h.guarded(other, do) })
+	if field, differ := h.now.Differ(other); differ {
+		return "the field " + field + " differs"
+	}
+	if !bytes.Equal(reply, again) {
+		return fmt.Sprintf("it returns %s and %s", shown(reply), shown(again))
+	}
+	return ""
+}
+
+func isRefusal(reply []byte) bool { return len(reply) > 0 && reply[0] == 1 }
+
+// shown is a reply for people.
+func shown(reply []byte) string {
+	text := reply[min(1, len(reply)):]
+	var e struct {
+		Status                    int
+		Code, Title, Detail, Next string
+	}
+	if !isRefusal(reply) || json.Unmarshal(text, &e) != nil {
+		return string(text)
+	}
+	said := slices.DeleteFunc([]string{e.Title, e.Detail, e.Next}, func(s string) bool {
+		return s == ""
+	})
+	return fmt.Sprintf("the error %d %s (%s)", e.Status, e.Code, strings.Join(said, "; "))
+}
+
+// cause tells why an operation differs. When the time of day stands still and it does not, it was
+// that, unless it only ever differs from the copy that has always run.
+func (h *run) cause(before []byte, do func(application.Copy) []byte) string {
+	was := h.now
+	defer func() { h.now = was }()
+	for range tries {
+		h.now = h.restored(before)
+		var reply []byte
+		synctest.Test(h.t, func(*testing.T) { reply, _ = h.guarded(h.now, do) })
+		if h.differs(h.restored(before), reply, do) != "" {
+			return "Random numbers come from Context.Rand. The order of a Go map and the address of a " +
+				"value are different on each node: sort the keys, and print values."
+		}
+	}
+	for range tries {
+		h.now = h.restored(before)
+		reply, _ := h.guarded(h.now, do)
+		if h.differs(h.restored(before), reply, do) != "" {
+			return "It reads the clock: use Context.LogTime for what expires, and Context.Now for records."
+		}
+	}
+	return "It changes something by way of something else: a pointer into a slice, a slice of " +
+		"a slice, or a variable that a Map was assigned to. In a state that was saved and read back, " +
+		"each has a copy of its own. Keep an index, and change things where they are."
+}
+
+// guarded does something, and says where it panics.
+func (h *run) guarded(
+	c application.Copy, do func(application.Copy) []byte,
+) (reply []byte, where string) {
+	defer func() {
+		if p := recover(); p != nil {
+			where = fmt.Sprintf("%v\n%s", p, debug.Stack())
+		}
+	}()
+	return do(c), ""
+}

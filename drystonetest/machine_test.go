@@ -1,0 +1,41 @@
+package drystonetest
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone"
+)
+
+func TestMachine(t *testing.T) {
+	app := drystone.New[queue]("queue")
+	add := drystone.Write(app, "add", (*queue).add)
+	take := drystone.WriteWhen(app, "take", (*queue).hasJob, (*queue).take)
+	done := drystone.Write(app, "done", (*queue).done)
+	app.Timer((*queue).expire)
+	app.Upgrade(2, func(q *queue, ctx *drystone.Context) { q.Ends = ctx.Now })
+	m, ctx := NewMachine(app), t.Context()
+	if !m.State().Ends.Equal(Began()) {
+		t.Errorf("the upgrade has left %v", m.State().Ends)
+	}
+	job, _ := add.Call(ctx, m, "a")
+	if got, err := take.Call(ctx, m, time.Hour); err != nil || got != job {
+		t.Fatalf("took %d and not %d, %v", got, job, err)
+	}
+	m.Advance(time.Hour - time.Millisecond)
+	if _, err := take.Call(ctx, m, time.Hour); !errors.Is(err, drystone.ErrNotReady) {
+		t.Errorf("before the lease ends: %v", err)
+	}
+	m.Advance(time.Millisecond)
+	if _, err := done.Call(ctx, m, job); !errors.Is(err, drystone.ErrRefused) {
+		t.Errorf("after the lease has ended: %v", err)
+	}
+	if passed := m.Now().Sub(Began()); passed != time.Hour {
+		t.Errorf("%v have passed", passed)
+	}
+	if m.Read(ctx, "add", "a", nil) == nil || m.Write(ctx, "ad", "a", nil) == nil ||
+		m.Write(ctx, "add", 5, nil) == nil || m.State().Added != 1 {
+		t.Error("a wrong call is done")
+	}
+}

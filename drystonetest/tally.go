@@ -1,0 +1,63 @@
+package drystonetest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/application"
+)
+
+// tally is what became of the calls of all histories.
+type tally struct {
+	app      *application.Application
+	done     map[string]int               // by operation
+	refusals map[string]map[string]string // by operation and error: a call that got it
+
+	commands, queries [][]byte // for simulated clusters
+}
+
+// refusalsMost is how many different errors of an operation people are shown.
+const refusalsMost = 4
+
+func newTally(app *application.Application) *tally {
+	return &tally{app: app, done: map[string]int{}, refusals: map[string]map[string]string{}}
+}
+
+// refuse notes why a call of an operation was not done.
+func (t *tally) refuse(operation, call, why string) {
+	if t.refusals[operation] == nil {
+		t.refusals[operation] = map[string]string{}
+	}
+	if all := t.refusals[operation]; len(all) < refusalsMost && all[why] == "" {
+		all[why] = call
+	}
+}
+
+// undone has a finding for each write that was never done.
+func (t *tally) undone() (findings []string) {
+	for _, o := range t.app.Operations {
+		if o.Read || t.done[o.Name] > 0 {
+			continue
+		}
+		text := o.Name + " has refused each time, or waited, so nothing is known of what it does:"
+		for _, why := range slices.Sorted(maps.Keys(t.refusals[o.Name])) {
+			text += fmt.Sprintf("\n\t%s: %s", t.refusals[o.Name][why], why)
+		}
+		findings = append(findings, text+"\nGive it inputs that it takes, or the operations that must "+
+			"come before it: with drystonetest.Inputs, or with InputsFrom if they depend on the state.")
+	}
+	return findings
+}
+
+// String says how often each write was done.
+func (t *tally) String() string {
+	var all []string
+	for _, o := range t.app.Operations {
+		if !o.Read {
+			all = append(all, fmt.Sprint(o.Name, " ", t.done[o.Name]))
+		}
+	}
+	return "writes that were done: " + strings.Join(all, ", ")
+}

@@ -1,0 +1,70 @@
+package drystonetest
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/application"
+)
+
+// theTimer is what the timer is called that runs because something is due.
+const theTimer = "the timer"
+
+// expired returns a copy of the state on which the timer has run once more, so many ms from now;
+// nil: it has panicked.
+func (h *run) expired(afterMs uint64) application.Copy {
+	again, at := h.restored(h.saved()()), h.at
+	at.LogTime, at.Now = at.LogTime+afterMs, at.Now+afterMs
+	if _, panicked := h.guarded(again, func(c application.Copy) []byte {
+		c.Expire(&at)
+		return nil
+	}); panicked != "" {
+		return nil
+	}
+	return again
+}
+
+// leaves says whether the timer has left something undone that is due just now, and has said 0 of
+// the time until then. A timer that changes the state whenever it runs is not suspected.
+func (h *run) leaves() string {
+	if h.told != nil || h.now.Due() > 0 {
+		return ""
+	}
+	now, next, later := h.expired(0), h.expired(1), h.expired(2)
+	if now == nil || next == nil || later == nil {
+		return ""
+	}
+	field, does := now.Differ(next)
+	if _, always := next.Differ(later); !does || always {
+		return ""
+	}
+	return fmt.Sprintf("the timer returns 0, which says that nothing will be due, but 1 ms later it "+
+		"changes the field %s. It must also do what is due exactly now.", field)
+}
+
+// forgets says whether the timer, asked again at once, names an earlier time. An idle cluster would
+// sleep through that.
+func (h *run) forgets() string {
+	due, at := h.now.Due(), h.at
+	if h.told != nil || h.app.Untimed == nil || due > 0 && due <= at.LogTime {
+		return ""
+	}
+	again := h.expired(0)
+	if again == nil {
+		return ""
+	}
+	next := again.Due()
+	if next == 0 || due > 0 && next >= due {
+		return ""
+	}
+	says := "that nothing is due"
+	if due > 0 {
+		says = fmt.Sprintf("that something is due in %s", inWords(due-at.LogTime))
+	}
+	return fmt.Sprintf("the timer says %s; asked again, it says in %s. It must count what it has "+
+		"just set itself: a loop over a Map shows what was there when it began", says,
+		inWords(next-at.LogTime))
+}
+
+// inWords writes milliseconds of log time as people do: 1.5s.
+func inWords(ms uint64) string { return (time.Duration(ms) * time.Millisecond).String() }
