@@ -199,7 +199,7 @@ func TestUnknownOperation(t *testing.T) {
 
 // TestOperationNamedLikeACommand: the program does not start, and says what to change.
 func TestOperationNamedLikeACommand(t *testing.T) {
-	for _, name := range []string{"status", "dev", "help", "completion"} {
+	for _, name := range []string{"status", "dev", "help", "completion", "events", "faults"} {
 		for _, read := range []bool{false, true} {
 			a := &App{Name: "counter", Routes: func(a *web.API) {
 				c := echo(name, "")

@@ -53,7 +53,7 @@ func (a *API) AddCall(c Call) {
 // AddRoute is AddCall for what is no operation of the application, and so not among Calls.
 func (a *API) AddRoute(c Call) {
 	taken, _ := a.routes.find("/v1/"+c.Name, nil)
-	assert(taken == nil,
+	assert(taken == nil && c.Name != "faults", // which only some nodes have
 		"drystone: the operation "+c.Name+" needs another name: there is a route /v1/"+c.Name)
 	if c.Wait && a.turns == nil {
 		a.turns = &turns{queues: map[string]*queue{}}

@@ -38,6 +38,31 @@ func TestReleasedPackages(t *testing.T) {
 	}
 }
 
+// TestFrameworkNames: packages drystone and drystonetest export just what their lists have. A name
+// is added there on purpose, for none may change or go afterwards.
+func TestFrameworkNames(t *testing.T) {
+	hidden := regexp.MustCompile(`^func \*?[a-z]`) // a method of a type that is not exported
+	for name, dir := range map[string]string{"drystone": ".", "drystonetest": "drystonetest"} {
+		list := filepath.Join("testdata", name+".txt")
+		text, err := os.ReadFile(list)
+		if err != nil {
+			t.Fatal(err)
+		}
+		promised := strings.Split(strings.TrimSpace(string(text)), "\n")
+		for _, line := range exported(t, filepath.Join(moduleRoot(t), dir)) {
+			line = strings.Join(strings.Fields(line), " ")
+			if i := slices.Index(promised, line); i >= 0 {
+				promised = slices.Delete(promised, i, i+1)
+			} else if !hidden.MatchString(line) {
+				t.Errorf("%s lacks: %s", list, line)
+			}
+		}
+		for _, line := range promised {
+			t.Errorf("package %s had %s", name, line)
+		}
+	}
+}
+
 // exported returns the exported declarations of a package, one on each line, without the names of
 // parameters.
 func exported(t *testing.T, dir string) (all []string) {
