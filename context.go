@@ -13,7 +13,7 @@ type Context struct {
 	// Op numbers the writes of a cluster. No two have the same, so it is an id for what the operation
 	// makes, and a fencing token: a later one is greater.
 	Op uint64
-	// LogTime is the time since the cluster began, not counting times without a majority. It never
+	// LogTime is the time since the cluster began, not counting times in which no node ran. It never
 	// goes back. Leases and timers go by it. A read sees it, and Now, as of the last write or timer.
 	LogTime time.Duration
 	// Now is the date and time, in UTC, of the node that led at that moment. It is as wrong as that

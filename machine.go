@@ -333,6 +333,9 @@ func (m *machine[S]) Expire(ctx *statemachine.Context) {
 	m.tick(ctx)
 }
 
+// Dated says that the timer may compare dates with Context.Now.
+func (m *machine[S]) Dated() {}
+
 // timed runs the timer, and returns the log time at which it is due next.
 func (m *machine[S]) timed(ctx *Context) time.Duration {
 	if m.app.timer == nil { // this release does without

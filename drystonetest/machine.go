@@ -56,6 +56,16 @@ func (m *Machine[S]) Advance(d time.Duration) {
 	moveTo(end)
 }
 
+// Outage lets time pass in which no node runs: Context.Now goes on, and LogTime does not. Then the
+// timer runs, if it waits for anything.
+func (m *Machine[S]) Outage(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.at.Now += uint64(max(0, d.Milliseconds())); m.now.Due() > 0 {
+		m.now.Expire(&m.at)
+	}
+}
+
 // Write calls an operation that changes the state, by its name. Its error is a *drystone.Error if
 // the operation refuses or would wait.
 func (m *Machine[S]) Write(_ context.Context, operation string, in, out any) error {

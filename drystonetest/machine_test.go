@@ -23,6 +23,10 @@ func TestMachine(t *testing.T) {
 	if got, err := take.Call(ctx, m, time.Hour); err != nil || got != job {
 		t.Fatalf("took %d and not %d, %v", got, job, err)
 	}
+	looked := m.State().Looked
+	if m.Outage(2 * time.Hour); m.State().Looked != looked+1 {
+		t.Error("the timer does not run after an outage")
+	}
 	m.Advance(time.Hour - time.Millisecond)
 	if _, err := take.Call(ctx, m, time.Hour); !errors.Is(err, drystone.ErrNotReady) {
 		t.Errorf("before the lease ends: %v", err)
@@ -31,7 +35,7 @@ func TestMachine(t *testing.T) {
 	if _, err := done.Call(ctx, m, job); !errors.Is(err, drystone.ErrRefused) {
 		t.Errorf("after the lease has ended: %v", err)
 	}
-	if passed := m.Now().Sub(Began()); passed != time.Hour {
+	if passed := m.Now().Sub(Began()); passed != 3*time.Hour {
 		t.Errorf("%v have passed", passed)
 	}
 	if m.Read(ctx, "add", "a", nil) == nil || m.Write(ctx, "ad", "a", nil) == nil ||

@@ -13,16 +13,17 @@ const dueSince = 3
 // leader has to append an entry although nobody asks for anything. Entries that it has appended
 // already may do it, so those are applied first. A disk without any room keeps that for elections.
 func (r *Replica) isDue(stamp uint64) bool {
-	return r.due > 0 && r.due <= stamp && r.applied >= uint64(r.lead.last) &&
-		r.space.cluster < api.SpaceNone
+	return r.due > 0 && (r.due <= stamp || r.calendar.dated && r.correction(stamp) > 0) &&
+		r.applied >= uint64(r.lead.last) && r.space.cluster < api.SpaceNone
 }
 
 // calendar is what people take the time from. The log has the calendar time at which its own time
-// began, and leaders correct that. Nothing else depends on it.
+// began, and leaders correct that.
 type calendar struct {
 	start uint64 // of log time, as of the entry applied last, in ms since 1970; 0: not known
 	zero  int64  // what this node's calendar showed at its monotonic 0
 	known bool
+	dated bool // things may be due by it: see statemachine.Dated
 }
 
 // calendarMs is by how much the log's calendar may be off: most entries need no correction.

@@ -144,7 +144,7 @@ func (r *Replica) AppliedEntries(done []statemachine.EntryDone) {
 		d := &done[i]
 		assert(d.Index == r.applied+1 && d.Index <= r.handed, "applied what was not next")
 		r.applied, r.appliedTerm, r.version = d.Index, raft.Term(d.Term), d.Version
-		r.due, r.calendar.start = d.Due, d.Calendar
+		r.due, r.calendar.start, r.calendar.dated = d.Due, d.Calendar, d.Dated
 		r.clock.learn(d.LogTime, r.now)
 		for j := range d.Batches {
 			r.onBatchDone(d.Batches[j])

@@ -17,7 +17,8 @@ import (
 func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDone, error) {
 	assert(index == s.point.Index+1, "an entry is not the log's next")
 	assert(term >= s.point.Term, "the terms of a log never fall")
-	done := EntryDone{Index: index, Term: term}
+	done := EntryDone{Index: index, Term: term, Dated: s.dated}
+	calendar := s.point.Calendar
 	switch kind {
 	case EntryCommand:
 		// Everything is decoded before anything is changed: an entry is applied whole or not.
@@ -45,7 +46,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	s.nodes.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.expireSessions()
 	if kind == EntryCommand {
-		s.expire()
+		s.expire(s.dated && s.point.Calendar != calendar)
 		done.Batches = s.applyBatches()
 		s.scratch.release()
 		s.giveWay()

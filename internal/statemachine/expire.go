@@ -3,9 +3,9 @@ package statemachine
 // timedSince is the cluster version from which on all members know that things fall due.
 const timedSince = 3
 
-// expire lets the machine do what is due, before the requests of an entry.
-func (s *State) expire() {
-	if due := s.due(); due == 0 || due > s.point.LogTime {
+// expire lets the machine do what is due, before the requests of an entry. early: see Dated.
+func (s *State) expire(early bool) {
+	if due := s.due(); due == 0 || due > s.point.LogTime && !early {
 		return
 	}
 	defer s.namePanic()

@@ -63,6 +63,11 @@ type Timed interface {
 	Expire(ctx *Context)
 }
 
+// Dated marks a Timed machine in which things may fall due by Context.Now. That leaps ahead of log
+// time after all nodes were down. So while anything will be due, Expire also runs when the calendar
+// is corrected, and a leader appends an entry to correct it.
+type Dated interface{ Dated() }
+
 // Freeing is an optional part of a Machine with commands that give room back. On a full disk they
 // are all that is taken. It must depend on the command alone: it is asked from other goroutines.
 type Freeing interface{ Frees(cmd []byte) bool }

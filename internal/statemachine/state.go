@@ -44,6 +44,7 @@ type State struct {
 	versioned Versioned // the machine, or nil
 	waiter    Waiter    // the machine, or nil
 	timed     Timed     // the machine, or nil
+	dated     bool      // the machine is Dated
 	options   Options
 
 	point       Point
@@ -77,6 +78,7 @@ func New(m Machine, o Options) *State {
 	s.versioned, _ = m.(Versioned)
 	s.waiter, _ = m.(Waiter)
 	s.timed, _ = m.(Timed)
+	_, s.dated = m.(Dated)
 	s.keys, s.kept = newKeyTable(), newReplyTable[nodeRequest]()
 	s.slots, s.clients = newReplyTable[slotID](), newClientSessions()
 	return s

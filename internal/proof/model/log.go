@@ -26,6 +26,8 @@ type Log struct {
 	keys, slots, numbers table
 	kept                 table // results whose callers were left without them, by their nodes' names
 	fences               table // of requests by their nodes' names
+
+	lastCalendar uint64 // as of the entry before
 }
 
 // Machine executes commands. A statemachine.Machine that is a Waiter is one, and so is Store.
@@ -120,7 +122,10 @@ func (l *Log) Apply(stamp, raise uint64, batches []api.Batch) (all []Done) {
 	l.Index++
 	l.LogTime, l.Version = max(l.LogTime, stamp), max(l.Version, raise)
 	l.expire()
-	if due := l.Due(); due > 0 && due <= l.LogTime {
+	_, dated := l.timed.(statemachine.Dated)
+	corrected := l.Calendar != l.lastCalendar
+	l.lastCalendar = l.Calendar
+	if due := l.Due(); due > 0 && (due <= l.LogTime || dated && corrected) {
 		ctx := l.Context()
 		l.timed.Expire(ctx)
 		l.Op = ctx.Op
