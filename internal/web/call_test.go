@@ -2,13 +2,18 @@ package web
 
 import (
 	"errors"
+	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
 // take is an operation of an application: it pops, and waits until there is something.
@@ -226,4 +231,27 @@ func TestTimeoutAsParameter(t *testing.T) {
 			t.Errorf("%s: %d %s", guess, a.status, a.body)
 		}
 	}
+}
+
+// What comes in the last moment of a wait is left for others: the answer might not arrive in time.
+func TestNoTryAtTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		front := New(webtest.New(), Config{Logger: slog.New(slog.DiscardHandler), Routes: Store})
+		front.AddCall(take)
+		post := func(path, body string) string {
+			answer := httptest.NewRecorder()
+			front.ServeHTTP(answer,
+				httptest.NewRequest("POST", "http://localhost"+path, strings.NewReader(body)))
+			return answer.Body.String()
+		}
+		began := time.Now()
+		time.AfterFunc(9940*time.Millisecond, func() { post("/v1/stacks/jobs/push", "a") })
+		got := post("/v1/take", `"jobs"`)
+		if !strings.Contains(got, "not_ready") || time.Since(began) < 9940*time.Millisecond {
+			t.Errorf("after %v: %s", time.Since(began), got)
+		}
+		if got := post("/v1/take", `"jobs"`); got != "\"a\"\n" {
+			t.Errorf("the next caller gets %s", got)
+		}
+	})
 }

@@ -118,6 +118,7 @@ func (x *Exchange) failInput(c *Call, err error, asked bool) {
 	case asked:
 		p = newProblem(codeBadParameter, p.detail)
 	case x.r.Method != http.MethodPost:
+		p.detail = strings.Replace(p.detail, "The body is empty", "There is no input", 1)
 		p.next = "Give it as a parameter, as in " + x.mount() + x.path + "?" + c.exampleQuery() + "."
 	default:
 		p.next = "Send an input as in " + string(in.Example()) + "."

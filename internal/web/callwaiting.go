@@ -1,0 +1,176 @@
+package web
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+)
+
+// turns let those wait at this node, one behind the other, who ask for the same. Only the first
+// looks at the state when it changes, and goes to the log once there is something for it.
+type turns struct {
+	mu     sync.Mutex
+	queues map[string]*queue // by command
+}
+
+type queue struct {
+	first chan struct{} // who has put something in is the first
+	users int
+}
+
+// wait returns once it is the caller's turn. It fails when ctx ends before.
+func (t *turns) wait(ctx context.Context, command string) (end func(), ok bool) {
+	t.mu.Lock()
+	q := t.queues[command]
+	if q == nil {
+		q = &queue{first: make(chan struct{}, 1)}
+		t.queues[command] = q
+	}
+	q.users++
+	t.mu.Unlock()
+	select {
+	case q.first <- struct{}{}:
+		ok = true
+	case <-ctx.Done():
+	}
+	return func() {
+		if ok {
+			<-q.first
+		}
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if q.users--; q.users == 0 {
+			delete(t.queues, command)
+		}
+	}, ok
+}
+
+// tryTime is how much time a caller who has waited must have left to go to the log. The first in
+// the queue is often the next to give up, and would take a job without hearing of it.
+const tryTime = 200 * time.Millisecond
+
+// writeWhenReady carries a command to the log once there is something for it. It has failed the
+// exchange when it returns false.
+func (x *Exchange) writeWhenReady(command []byte) (reply []byte, ok bool) {
+	off, ok := x.mayWait()
+	if !ok {
+		return nil, false
+	}
+	defer off()
+	ctx, cancel := x.waiting()
+	defer cancel()
+	until, _ := ctx.Deadline()
+	lastTry := until.Add(-min(tryTime, x.timeout/3))
+	// A repeat finds its answer in the log, whether there is anything or not.
+	index, look := uint64(0), !x.repeatable()
+	end := func() {}
+	defer func() { end() }()
+	for waits := false; ; {
+		if look {
+			found := x.look(ctx, command, api.ReadOptions{Consistency: api.Stale, MinIndex: index})
+			if found.Code != "" {
+				return nil, x.failNotReady(found.Code)
+			}
+			if index = found.Index + 1; must(found) {
+				if !waits {
+					waits = true
+					if end, ok = x.api.turns.wait(ctx, string(command)); !ok {
+						return nil, x.failNotReady("")
+					}
+				}
+				continue
+			}
+			if waits && time.Now().After(lastTry) {
+				end() // the next one may have more time
+				end = func() {}
+				<-ctx.Done()
+				return nil, x.failNotReady("")
+			}
+		}
+		look = true
+		r := x.request(api.MachineCommand, command)
+		r.Try, x.submitted = true, true
+		res, id := x.api.service.Do(x.ctx, r)
+		if res.Code != api.CodeMustWait {
+			res, ok = x.done(res, id)
+			return res.Reply, ok
+		}
+		x.submitted = false
+		index = max(index, res.Index)
+	}
+}
+
+// readWhenReady answers a read once there is something for it. If that is gone before the read
+// runs, the machine says so, and it waits on. It has failed the exchange when it returns false.
+func (x *Exchange) readWhenReady(c *Call, query []byte, o api.ReadOptions) (reply []byte, ok bool) {
+	for x.waitToRead(query, &o) {
+		res, ok := x.Query(query, o)
+		if !ok {
+			break
+		}
+		if _, no := c.Answer(res.Reply); no == nil || no.Own || no.Code != string(codeNotReady) {
+			return res.Reply, true
+		}
+	}
+	return nil, false
+}
+
+// waitToRead waits until the machine has something for a read. It has failed the exchange when it
+// returns false.
+func (x *Exchange) waitToRead(query []byte, o *api.ReadOptions) bool {
+	off, ok := x.mayWait()
+	if !ok {
+		return false
+	}
+	defer off()
+	ctx, cancel := x.waiting()
+	defer cancel()
+	for how := *o; ; how.Consistency, how.MaxStaleMs = api.Stale, 0 {
+		found := x.look(ctx, query, how)
+		if found.Code != "" {
+			return x.failNotReady(found.Code)
+		}
+		if how.MinIndex = found.Index + 1; !must(found) {
+			o.MinIndex = found.Index
+			return true
+		}
+	}
+}
+
+// waiting ends with the exchange's time, and when the client seems to have left.
+func (x *Exchange) waiting() (context.Context, context.CancelFunc) {
+	until, _ := x.ctx.Deadline()
+	return context.WithDeadline(x.r.Context(), until)
+}
+
+// look asks whether there is nothing yet for a command or a query.
+func (x *Exchange) look(ctx context.Context, asked []byte, o api.ReadOptions) api.ReadResult {
+	if ctx.Err() != nil {
+		return api.ReadResult{Code: api.CodeNoLeader}
+	}
+	o.Kind = api.WaitQuery
+	return x.api.service.Query(ctx, asked, o)
+}
+
+func must(r api.ReadResult) bool { return len(r.Reply) > 0 && r.Reply[0] == 1 }
+
+// failNotReady ends a wait. It returns false.
+func (x *Exchange) failNotReady(code api.Code) bool {
+	if x.r.Context().Err() != nil {
+		x.failLeft("request")
+		return false
+	}
+	if code == "" || x.ctx.Err() != nil || code == api.CodeNoLeader {
+		if s, ok := x.status(); ok && s.LeaderID != 0 {
+			x.Fail(codeNotReady, "The operation "+strings.TrimPrefix(x.path, "/v1/")+" waits until there "+
+				"is something for it, and there was nothing in time.")
+			return false
+		}
+		code = api.CodeNoLeader
+	}
+	x.failRefused(code)
+	return false
+}
