@@ -78,6 +78,7 @@ func TestDamagedNodeNamesItsWayBack(t *testing.T) {
 			wantOK(t, "--endpoints", all, "push", "s", value)
 		}
 		n.Kill()
+		c.WaitLeader() // without one, the advice is longer
 		damage(t, n)
 		n.Start()
 		if status := n.Exited(); status != command.ExitFailed {

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 )
 
 var (
+	consumersCount = flag.Int("consumers", 9, "how many wait for items in TestConsumers")
 	consumersItems = flag.Int("consumers.items", 60, "items that TestConsumers pushes")
 	consumersKills = flag.Int("consumers.kills", 2, "SIGKILLs of the leader in TestConsumers")
 )
@@ -23,6 +25,9 @@ var (
 // TestConsumers: consumers wait on every node for the items that producers push, while leaders are
 // killed. All repeat their requests under keys until they are answered. Each item goes to exactly
 // one consumer, whether he pops or reserves it.
+//
+// Every fourth request vanishes: its client closes the connection while it waits, and never repeats
+// it. The test then asks the cluster whether that request has taken an item.
 func TestConsumers(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
@@ -35,17 +40,22 @@ func consume(t *testing.T, c *proc.Cluster, take string) {
 	urls := c.URLs()
 	post(urls[0]+"/v1/stacks/"+take+"/push", take, "v-first")
 	limit := time.Now().Add(10 * time.Minute) // for items that never come
-	var left atomic.Int64
+	var left, vanished atomic.Int64
 	left.Store(int64(*consumersItems) + 1)
 	var mu sync.Mutex
 	taken := map[string]string{}
 	var consumers, producers sync.WaitGroup
-	for i := range 9 {
+	for i := range *consumersCount {
 		consumers.Go(func() {
 			web := newWeb(t)
 			for n := 0; left.Load() > 0 && time.Now().Before(limit); n++ {
 				key := fmt.Sprintf("%s-%d-%d", take, i, n)
-				for _, value := range takeWaiting(t, web, urls, take, key) {
+				wait := takeWaiting
+				if (i+n)%4 == 0 {
+					wait = vanish
+					vanished.Add(1)
+				}
+				for _, value := range wait(t, web, urls, take, key) {
 					left.Add(-1)
 					mu.Lock()
 					if taken[value] != "" {
@@ -86,23 +96,48 @@ func consume(t *testing.T, c *proc.Cluster, take string) {
 	if rest := items(t, urls[0], take); len(rest) != 0 {
 		t.Errorf("nobody took %q", rest)
 	}
+	t.Logf("%d waiters, %d dead leaders, %d requests vanished: %d items, each to one",
+		*consumersCount, *consumersKills, vanished.Load(), len(taken))
 }
 
 // takeWaiting takes what arrives within a short wait, and repeats the request until it is answered.
-// What it reserves does not return while the test runs.
 func takeWaiting(t *testing.T, web *http.Client, urls []string, take, key string) []string {
-	options := map[string]string{"pop": `{"wait_ms":700}`, "reserve": `{"wait_ms":700,"lease_ms":3600000}`}
+	return valuesOf(t, untilOK(t, web, func() *http.Request { return waitingPost(urls, take, key) }))
+}
+
+// vanish begins to wait, and leaves. It returns what the request has taken all the same.
+func vanish(t *testing.T, web *http.Client, urls []string, take, key string) []string {
+	ctx, leave := context.WithTimeout(t.Context(), rand.N(300*time.Millisecond))
+	defer leave()
+	sendBy(web, waitingPost(urls, take, key).WithContext(ctx))
 	body := untilOK(t, web, func() *http.Request {
-		r := keyedPost(urls[rand.IntN(len(urls))]+"/v1/stacks/"+take+"/"+take, key, options[take])
-		r.Header.Set("Content-Type", "application/json")
+		r := keyedPost(urls[rand.IntN(len(urls))]+"/v1/requests/"+key+"/fence", "", "")
+		r.Header.Del("Idempotency-Key")
 		return r
 	})
+	fate := struct{ Result json.RawMessage }{[]byte("{}")}
+	if err := json.Unmarshal([]byte(body), &fate); err != nil {
+		t.Errorf("%v: %s", err, body)
+	}
+	return valuesOf(t, string(fate.Result))
+}
+
+// waitingPost asks any node for an item. What it reserves does not return while the test runs.
+func waitingPost(urls []string, take, key string) *http.Request {
+	options := map[string]string{"pop": `{"wait_ms":700}`, "reserve": `{"wait_ms":700,"lease_ms":3600000}`}
+	r := keyedPost(urls[rand.IntN(len(urls))]+"/v1/stacks/"+take+"/"+take, key, options[take])
+	r.Header.Set("Content-Type", "application/json")
+	return r
+}
+
+// valuesOf returns the items in the reply to a pop or a reserve.
+func valuesOf(t *testing.T, body string) []string {
 	var reply struct {
 		Values []string
 		Value  string
 	}
 	if err := json.Unmarshal([]byte(body), &reply); err != nil {
-		t.Errorf("%s %s: %v: %s", take, key, err, body)
+		t.Errorf("%v: %s", err, body)
 	}
 	if reply.Value != "" {
 		reply.Values = []string{reply.Value}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -35,6 +37,7 @@ func TestUpgrade(t *testing.T) {
 			if failed > 0 {
 				t.Errorf("upgrade of node %d: %d writes through the other nodes failed", n.ID, failed)
 			}
+			askForNews(t, c, i == len(c.Nodes)-1)
 		}
 		judgeUsers(t, c, all)
 	})
@@ -55,6 +58,40 @@ func TestUpgrade(t *testing.T) {
 		}
 		judgeUsers(t, c, all)
 	})
+}
+
+// askForNews asks each node for writes that the first release does not know. All refuse them before
+// the log until the last one is upgraded, so an old node never meets one.
+func askForNews(t *testing.T, c *proc.Cluster, upgraded bool) {
+	var all sync.WaitGroup
+	for _, n := range c.Nodes {
+		if upgraded {
+			n.WaitStatus("the new version", func(s api.Status) bool { return s.ClusterVersion >= 3 })
+		}
+		for route, body := range map[string]string{
+			"PUT kv/k?ttl=1s": `{"value":"v"}`,
+			"POST kv/n/incr":  `{"by":1}`, "POST decide/d": `{"value":"dawn"}`,
+			"POST txn":                 `{"then":[{"do":"push","stack":"news","value":"1"}]}`,
+			"POST stacks/news/reserve": `{}`, "PUT settings": `{"max_sessions":9999}`,
+		} {
+			all.Go(func() {
+				eventually(t, func() (int, string, http.Header) {
+					return post(n.URL()+"/v1/stacks/news/push", "news", "1")
+				})
+				status, said, _ := eventually(t, func() (int, string, http.Header) {
+					method, path, _ := strings.Cut(route, " ")
+					r := keyedPost(n.URL()+"/v1/"+path, fmt.Sprint(n.ID, path), body)
+					r.Method = method
+					r.Header.Set("Content-Type", "application/json")
+					return send(r)
+				})
+				if upgraded && status/100 != 2 || !upgraded && !strings.Contains(said, "not_applied") {
+					t.Errorf("node %d, all upgraded: %v: %s: %d %s", n.ID, upgraded, route, status, said)
+				}
+			})
+		}
+	}
+	all.Wait()
 }
 
 func upgrade(t *testing.T, n *proc.Node) {
