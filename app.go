@@ -135,7 +135,8 @@ type Operation[In, Out any] struct {
 func (o *Operation[In, Out]) Name() string { return o.name }
 
 // Help sets what the command line and openapi.json say of the operation, such as "Adds to the
-// count", and returns the operation. Fields of its input have a tag: `help:"how many jobs"`.
+// count", and returns the operation. Fields of its input may have tags:
+// `help:"how many jobs" example:"3"`.
 func (o *Operation[In, Out]) Help(text string) *Operation[In, Out] {
 	*o.help = text
 	return o

@@ -137,4 +137,11 @@ func TestRestartWithOldRelease(t *testing.T) {
 	if err == nil || !strings.Contains(string(said), "node 1 has ended at its start") {
 		t.Errorf("%v: %s", err, said)
 	}
+	until(t, "the leader is killed", func() bool {
+		said, _ := run("dev", "kill", "Leader")
+		return strings.Contains(string(said), " is killed")
+	})
+	if said, _ := run("dev", "kill", "leader"); !strings.Contains(string(said), "no node leads now") {
+		t.Errorf("with one node of three: %s", said)
+	}
 }

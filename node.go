@@ -43,8 +43,8 @@ type Options struct {
 
 	Log *slog.Logger // nil: nothing is logged
 
-	// Flags are any others of `serve`, written as on the command line: "--heartbeat=20ms". The
-	// reference of the command line has them all.
+	// Flags are any others of `serve`, written as on the command line: "--heartbeat=20ms".
+	// `drystone serve --help` lists them.
 	Flags []string
 }
 

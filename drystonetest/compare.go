@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/application"
 )
 
@@ -37,7 +38,9 @@ func (h *run) restored(saved []byte) application.Copy {
 		_, err = io.Copy(io.Discard, from)
 	}
 	if err != nil {
-		h.t.Fatalf("a saved state cannot be restored: %v", err)
+		// Here it is known which release is the newer one.
+		cause, _, _ := strings.Cut(err.Error(), ": "+api.ErrNeedsUpgrade.Error())
+		h.t.Fatalf("a saved state cannot be restored: %s", cause)
 	}
 	return c
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/jsonvalue"
 )
 
 // drawer draws values of any type.
@@ -32,6 +34,8 @@ const (
 	seenMost  = 32
 	depthMost = 4
 )
+
+var longText = strings.Repeat("long", 65)
 
 func (d *drawer) fill(v reflect.Value, depth int) {
 	if seen := d.seen[v.Type()]; len(seen) > 0 && d.IntN(2) == 0 {
@@ -65,7 +69,7 @@ func (d *drawer) fill(v reflect.Value, depth int) {
 		v.SetFloat([]float64{0, 1, 0.1, -2.5, 1e9}[d.IntN(5)])
 	case reflect.String:
 		v.SetString(mostly(d, []string{"a", "b", "c", "d", "anna", "zoë", "two words", ""},
-			"Anna", " a ", "a/b", "/a", "a.b", "7", "a@example.com", strings.Repeat("long", 65)))
+			"Anna", " a ", "a/b", "/a", "a.b", "7", "a@example.com", longText))
 	case reflect.Pointer:
 		if depth < depthMost && d.IntN(4) > 0 {
 			v.Set(reflect.New(v.Type().Elem()))
@@ -100,10 +104,10 @@ func mostly[T any](d *drawer, usual []T, rare ...T) T {
 	return usual[d.IntN(len(usual))]
 }
 
-// fields fills a struct. Like people, it often leaves fields out: some exclude each other. A text
-// may be a word of its field's help, which tends to name the choices.
+// fields fills a struct. Like people, it often leaves fields out: some exclude each other. A field
+// may have its example, or a word of its help, which tends to name the choices.
 func (d *drawer) fields(v reflect.Value, depth int) {
-	sparse := d.IntN(2) == 0
+	sparse, usual := d.IntN(2) == 0, d.IntN(4) == 0
 	for i := range v.NumField() {
 		f, of := v.Field(i), v.Type().Field(i)
 		words := strings.Fields(of.Tag.Get("help"))
@@ -111,6 +115,9 @@ func (d *drawer) fields(v reflect.Value, depth int) {
 		case of.Anonymous && f.Kind() == reflect.Struct && !f.CanSet():
 			d.fields(f, depth)
 		case !f.CanSet() || of.Tag.Get("json") == "-": // it cannot be sent
+		case of.Tag.Get("example") != "" && (usual || d.IntN(3) == 0):
+			// Example has checked that it can be read.
+			_ = jsonvalue.Read(jsonvalue.Example(of), f.Addr().Interface())
 		case sparse && d.IntN(2) == 0:
 		case f.Kind() == reflect.String && len(words) > 0 && d.IntN(6) == 0:
 			f.SetString(strings.Trim(words[d.IntN(len(words))], `.,;:()"'`))

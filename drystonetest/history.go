@@ -82,7 +82,7 @@ func (h *run) report(finding string) {
 	if len(story) > 0 {
 		finding += "\nIt was done after:\n\t" + strings.Join(story, "\n\t")
 	}
-	h.t.Fatal(finding)
+	h.t.Fatal(strings.ReplaceAll(finding, longText, fmt.Sprintf("long…(%d bytes)", len(longText))))
 }
 
 // broken says which invariant does not hold after something was done; "": all do.

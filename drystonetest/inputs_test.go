@@ -38,13 +38,15 @@ func TestCheckGoesDeep(t *testing.T) {
 	type order struct {
 		Queue string
 		Kind  string `help:"mail or print"`
+		Zone  string `example:"eu-1"`
 		At    time.Time
 		After time.Duration
 	}
 	type stages struct{ Jobs drystone.Map[job, int] }
 	app := drystone.New[stages]("stages")
 	drystone.Write(app, "order", func(s *stages, ctx *drystone.Context, o order) (job, error) {
-		if o.Kind != "mail" && o.Kind != "print" || o.Queue == "" || !o.At.IsZero() && o.After != 0 {
+		if o.Kind != "mail" && o.Kind != "print" || o.Queue == "" || o.Zone != "eu-1" ||
+			!o.At.IsZero() && o.After != 0 {
 			return job{}, errors.New("no such order")
 		}
 		j := job{Queue: o.Queue, ID: 1000 + ctx.Op}

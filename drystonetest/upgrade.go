@@ -29,10 +29,10 @@ func Upgrade[Old, New any](
 ) {
 	t.Helper()
 	before, after := application.Of(from), application.Of(to)
-	seen := newTally(before)
+	seen, seenLater := newTally(before), newTally(after)
 	histories(t, seen, func(r *rand.Rand) {
 		t.Helper()
-		old, later := newRun(t, before, r, seen), newRun(t, after, r, newTally(after))
+		old, later := newRun(t, before, r, seen), newRun(t, after, r, seenLater)
 		old.upgrade()
 		old.told = later
 		for range 2 { // a node with the new release may begin with a snapshot of any time
@@ -45,6 +45,7 @@ func Upgrade[Old, New any](
 		later.calls = append(later.calls, "the upgrade")
 		later.steps(r.IntN(stepsMost / 4))
 	})
+	t.Logf("at version %d, after the upgrade: %v", after.Version, seenLater)
 }
 
 // waits says how a release changes what is done, and when.

@@ -94,9 +94,11 @@ func newDevAction(f *devFlags, g *Globals, action string) *cobra.Command {
 	return &cobra.Command{
 		Use:   action + " N",
 		Short: devActionWords[action],
+		Long:  devActionWords[action] + ". N is its number, or the word leader.",
 		Args:  Exactly("N"),
 		RunE: func(c *cobra.Command, args []string) error {
-			if n, err := strconv.ParseUint(args[0], 10, 32); err != nil || n == 0 {
+			node := word(args[0])
+			if n, err := strconv.ParseUint(node, 10, 32); (err != nil || n == 0) && node != "leader" {
 				return Misused("%q is no node number", args[0])
 			}
 			control, err := f.app.dialDev(f.dir)
@@ -104,7 +106,7 @@ func newDevAction(f *devFlags, g *Globals, action string) *cobra.Command {
 				return err
 			}
 			var v devView
-			if err := control.ask(c.Context(), http.MethodPost, "/"+args[0]+"/"+action, &v); err != nil {
+			if err := control.ask(c.Context(), http.MethodPost, "/"+node+"/"+action, &v); err != nil {
 				return err
 			}
 			if g.JSON {

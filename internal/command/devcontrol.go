@@ -49,6 +49,12 @@ func (s *supervisor) serveControl(l net.Listener) {
 	})
 	mux.HandleFunc("POST /{node}/{action}", func(w http.ResponseWriter, r *http.Request) {
 		n := s.node(r.PathValue("node"))
+		if r.PathValue("node") == "leader" {
+			if n = s.leader(r.Context()); n == nil {
+				refuse(w, Failed("no node leads now").WithNext("Repeat it, or name a node by its number."))
+				return
+			}
+		}
 		if n == nil {
 			refuse(w, Failed("there is no node %s here: nodes are 1 to %d", r.PathValue("node"),
 				len(s.nodes)))
@@ -72,6 +78,21 @@ func (s *supervisor) serveControl(l net.Listener) {
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
 	// It ends with the listener, which run closes.
 	_ = server.Serve(l)
+}
+
+// leader returns the node that leads the latest term; nil: none of those that run does.
+func (s *supervisor) leader(ctx context.Context) (leader *devNode) {
+	term := uint64(0)
+	for _, n := range s.nodes {
+		if n.view().State != devRunning {
+			continue
+		}
+		status, err := askStatus(ctx, "http://"+n.site.HTTP, "")
+		if err == nil && status.LeaderID == n.site.ID && status.Term > term {
+			leader, term = n, status.Term
+		}
+	}
+	return leader
 }
 
 func (s *supervisor) majorityRuns() bool {

@@ -253,7 +253,9 @@ func (n *devNode) endedAtStart() error {
 	f := Failed("node %d has ended at its start (%s)", n.site.ID, n.detail)
 	words := ""
 	for _, line := range n.said {
-		words += strings.TrimPrefix(line, "  ") + "\n"
+		if line != n.app.Name+": "+n.cause { // the detail has that
+			words += strings.TrimPrefix(line, "  ") + "\n"
+		}
 	}
 	return f.WithNext("%sIts log is %s", words, n.site.Log)
 }

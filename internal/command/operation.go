@@ -122,6 +122,9 @@ func (o *operation) kind() string {
 	if o.Read {
 		short = "Read the state"
 	}
+	if o.Wait {
+		short = "Wait, then " + strings.ToLower(short)
+	}
 	if fields := o.in.Fields(); len(fields) > 0 {
 		short += "; takes " + words.List(fields)
 	} else if in := o.in.Words(); in != "" {
@@ -179,7 +182,12 @@ func (o *operation) addFields(c *cobra.Command) {
 		}
 		f := &field{Schema: o.in.Properties[name].Plain()}
 		o.fields[name] = f
-		added := c.Flags().VarPF(f, flag, "", cmp.Or(f.Description, f.Words()))
+		usage := cmp.Or(f.Description, f.Words())
+		for _, inner := range f.Fields() {
+			of := f.Properties[inner].Plain()
+			usage += "\n  " + inner + ": " + cmp.Or(of.Description, of.Words())
+		}
+		added := c.Flags().VarPF(f, flag, "", usage)
 		if f.Kind == "boolean" {
 			added.NoOptDefVal = "true"
 		}
@@ -282,13 +290,17 @@ func (o *operation) example(program string) string {
 	case o.in.Kind == "string":
 		typed = append(typed, words.Shell(strings.Trim(string(o.in.Example()), `"`)))
 	case len(o.in.Properties) > 0:
+		var values map[string]json.RawMessage
+		_ = json.Unmarshal(o.in.Example(), &values) // it is an object
 		for _, name := range o.in.Fields() {
-			if flagOf(name) == helpFlag {
+			text := string(values[name])
+			if flagOf(name) == helpFlag || text == "" || text == "false" {
 				continue
 			}
 			typed = append(typed, "--"+flagOf(name))
-			if f := o.in.Properties[name].Plain(); f.Kind != "boolean" {
-				typed = append(typed, words.Shell(strings.Trim(string(f.Example()), `"`)))
+			if o.in.Properties[name].Plain().Kind != "boolean" {
+				_ = json.Unmarshal(values[name], &text) // a text is typed without its quotes
+				typed = append(typed, words.Shell(text))
 			}
 		}
 	case o.in.Kind != "null":

@@ -6,9 +6,11 @@ import (
 	"io"
 	"log/slog"
 	"net/http/httptest"
+	"reflect"
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
@@ -278,5 +280,19 @@ func TestOlderNodes(t *testing.T) {
 	status := counter.Run([]string{"--endpoints", node.URL, "put", "--urgent"}, nil, &out, &out)
 	if status != ExitFailed || !strings.Contains(out.String(), "runs another release") {
 		t.Errorf("exit status %d: %s", status, out.String())
+	}
+}
+
+// TestExampleTags: the example has the fields that the application has chosen, and no others.
+func TestExampleTags(t *testing.T) {
+	type change struct {
+		Key    string   `example:"a&b c"`
+		Zip    string   `example:"12345"`
+		Tags   []string `example:"[\"x\"]"`
+		Delete bool
+	}
+	o := newOperation(echo("set", jsonvalue.Schema(reflect.TypeFor[change]())))
+	if got, want := o.example("kv"), `kv set --key 'a&b c' --tags '["x"]' --zip 12345`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

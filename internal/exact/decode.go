@@ -123,8 +123,9 @@ func (t *Type) lacks(text string) error {
 			if t.of.NumField() == 1 {
 				of = "a " + t.of.String() // people do not know its field
 			}
-			return lacking(of + " has keys or values of another type in the data. They cannot change: " +
-				"take a new field, and fill it in an upgrade")
+			return lacking(of + " has keys or values of another type in the data. They cannot change, " +
+				"and a key cannot get more fields: keep this Map as it was, add a second one to the " +
+				"state, and fill that in an upgrade")
 		}
 		if f.name == name {
 			return lacking(fmt.Sprintf("the field %s of %s is %s in the data, and %s here", name, t.of,

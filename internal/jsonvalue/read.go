@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -227,9 +228,20 @@ func field(err *json.UnmarshalTypeError) string {
 	return "the field " + err.Field + ": "
 }
 
+// pathInJSON takes the names of embedded structs out of a path of fields within a type.
+func pathInJSON(t reflect.Type, path string) string {
+	names := Names(t)
+	return cmp.Or(strings.Join(slices.DeleteFunc(strings.Split(path, "."), func(name string) bool {
+		return !slices.Contains(names, name)
+	}), "."), path)
+}
+
 func inWords(err error, body []byte, p any) error {
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError
+	if errors.As(err, &kind) {
+		kind.Field = pathInJSON(reflect.TypeOf(p), kind.Field)
+	}
 	switch {
 	case errors.As(err, &kind) && kind.Value != "number" &&
 		strings.Trim(kind.Value, "number 0123456789") == "":

@@ -39,6 +39,7 @@ func TestJSON(t *testing.T) {
 			`there is no field "wert"; the operation needs an object, as in {"Key":…,"Value":…}`},
 		{`{"all":[{"key":"a"},{"wert":1}]}`, new(struct{ All []*pair }),
 			`there is no field "wert"; all needs an object, as in {"Key":…,"Value":…}`},
+		{`{"key":1}`, new(struct{ pair }), `the field Key is a number, and must be a text, as in "x"`},
 		{"null", new([]int), "[]"},
 		{`{"a&b":null,"c":["null"]}`, new(map[string][]string), `{"a&b":[],"c":["null"]}`},
 		{`[null,{"a":null}]`, new([]json.RawMessage), `[null,{"a":null}]`},

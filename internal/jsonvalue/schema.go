@@ -78,10 +78,34 @@ func objectSchema(t reflect.Type, within []reflect.Type) string {
 			return "{}"
 		}
 	}
-	var members []string
+	var members, example []string
 	for _, m := range membersOf(t) {
-		members = append(members, strconv.Quote(m.name)+": "+
-			described(schemaWithin(m.kind, append(within, t)), m.help))
+		name := strconv.Quote(m.name)
+		members = append(members, name+": "+
+			described(schemaWithin(m.kind, append(within, t)), m.field.Tag.Get("help")))
+		if value := Example(m.field); value != nil {
+			example = append(example, name+":"+string(value))
+		}
 	}
-	return fmt.Sprintf(`{"type": "object", "properties": {%s}}`, strings.Join(members, ", "))
+	schema := fmt.Sprintf(`{"type": "object", "properties": {%s}`, strings.Join(members, ", "))
+	if len(example) > 0 {
+		schema += `, "examples": [{` + strings.Join(example, ",") + "}]"
+	}
+	return schema + "}"
+}
+
+// Example is the JSON of a field's tag "example", in which a text needs no quotes; nil: it has
+// none. It panics if that is no value of the field: a mistake in the program.
+func Example(f reflect.StructField) json.RawMessage {
+	text := f.Tag.Get("example")
+	if text == "" {
+		return nil
+	}
+	for _, value := range []string{text, quote(text)} {
+		if Read([]byte(value), reflect.New(f.Type).Interface()) == nil {
+			return json.RawMessage(value)
+		}
+	}
+	panic(fmt.Sprintf("drystone: the example of the field %s is %q, and must be %s", f.Name, text,
+		kindOf(f.Type)))
 }

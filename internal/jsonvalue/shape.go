@@ -16,7 +16,7 @@ type member struct {
 	kind   reflect.Type
 	depth  int // of structs that are embedded
 	tagged bool
-	help   string // from its tag; "": it has none
+	field  reflect.StructField
 }
 
 var shapes sync.Map // of membersOf, by type
@@ -61,8 +61,7 @@ func fieldsWithin(t reflect.Type, within []reflect.Type) (all []member) {
 		case embeds && name == "":
 			all = append(all, fieldsWithin(inner, append(within, t))...)
 		default:
-			m := member{name: name, kind: f.Type, depth: len(within), tagged: name != "",
-				help: f.Tag.Get("help")}
+			m := member{name: name, kind: f.Type, depth: len(within), tagged: name != "", field: f}
 			if !m.tagged {
 				m.name = f.Name
 			}

@@ -57,13 +57,15 @@ var layers = map[string][]string{
 	"generals": {"raft", "api", "statemachine", "store", "wire", "node", "web", "server", "ports",
 		"words", "proof/torture/proxy"},
 	// Beside the root package, which may import everything below the command line.
-	"application":  {"statemachine"},
-	"drystonetest": {"client", "application", "jsonvalue", "statemachine", "ports", "proof/sim"},
-	"client":       {}, // alone, it can be imported under the path that it had at first
-	"jsonvalue":    {},
-	"tidy":         {},
-	"ports":        {},
-	"process":      {},
+	"application": {"statemachine"},
+	"drystonetest": {
+		"client", "api", "application", "jsonvalue", "statemachine", "ports", "proof/sim",
+	},
+	"client":    {}, // alone, it can be imported under the path that it had at first
+	"jsonvalue": {},
+	"tidy":      {},
+	"ports":     {},
+	"process":   {},
 	// Socket options that Go's package net does not offer.
 	"sockets":       {},
 	"bench":         {},
