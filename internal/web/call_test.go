@@ -236,14 +236,7 @@ func TestTimeoutAsParameter(t *testing.T) {
 // What comes in the last moment of a wait is left for others: the answer might not arrive in time.
 func TestNoTryAtTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		front := New(webtest.New(), Config{Logger: slog.New(slog.DiscardHandler), Routes: Store})
-		front.AddCall(take)
-		post := func(path, body string) string {
-			answer := httptest.NewRecorder()
-			front.ServeHTTP(answer,
-				httptest.NewRequest("POST", "http://localhost"+path, strings.NewReader(body)))
-			return answer.Body.String()
-		}
+		post := inBubble()
 		began := time.Now()
 		time.AfterFunc(9940*time.Millisecond, func() { post("/v1/stacks/jobs/push", "a") })
 		got := post("/v1/take", `"jobs"`)
@@ -254,4 +247,34 @@ func TestNoTryAtTheDeadline(t *testing.T) {
 			t.Errorf("the next caller gets %s", got)
 		}
 	})
+}
+
+// A repeat that waits beside the first request gets the same answer.
+func TestRepeatOfAWaitingCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		post, got := inBubble(), make(chan string)
+		for range 2 {
+			go func() { got <- post("/v1/take", `"jobs"`, "K") }()
+			synctest.Wait()
+		}
+		post("/v1/stacks/jobs/push", "a")
+		if first, repeat := <-got, <-got; first != "\"a\"\n" || repeat != first {
+			t.Errorf("one key has the answers %s and %s", first, repeat)
+		}
+	})
+}
+
+// inBubble returns a way to post to a new front without a network, so that time can be simulated.
+func inBubble() (post func(path, body string, key ...string) string) {
+	front := New(webtest.New(), Config{Logger: slog.New(slog.DiscardHandler), Routes: Store})
+	front.AddCall(take)
+	return func(path, body string, key ...string) string {
+		answer := httptest.NewRecorder()
+		r := httptest.NewRequest("POST", "http://localhost"+path, strings.NewReader(body))
+		for _, k := range key {
+			r.Header.Set("Idempotency-Key", k)
+		}
+		front.ServeHTTP(answer, r)
+		return answer.Body.String()
+	}
 }

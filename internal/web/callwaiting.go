@@ -21,8 +21,8 @@ type queue struct {
 	users int
 }
 
-// wait returns once it is the caller's turn. It fails when ctx ends before.
-func (t *turns) wait(ctx context.Context, command string) (end func(), ok bool) {
+// wait returns once it is the caller's turn, or ctx has ended. end may be called many times.
+func (t *turns) wait(ctx context.Context, command string) (end func()) {
 	t.mu.Lock()
 	q := t.queues[command]
 	if q == nil {
@@ -31,12 +31,13 @@ func (t *turns) wait(ctx context.Context, command string) (end func(), ok bool) 
 	}
 	q.users++
 	t.mu.Unlock()
+	ok := false
 	select {
 	case q.first <- struct{}{}:
 		ok = true
 	case <-ctx.Done():
 	}
-	return func() {
+	return sync.OnceFunc(func() {
 		if ok {
 			<-q.first
 		}
@@ -45,10 +46,10 @@ func (t *turns) wait(ctx context.Context, command string) (end func(), ok bool) 
 		if q.users--; q.users == 0 {
 			delete(t.queues, command)
 		}
-	}, ok
+	})
 }
 
-// tryTime is how much time a caller who has waited must have left to go to the log. The first in
+// tryTime is how much time a caller who waits must have left to go to the log. The first in
 // the queue is often the next to give up, and would take a job without hearing of it.
 const tryTime = 200 * time.Millisecond
 
@@ -60,10 +61,11 @@ func (x *Exchange) writeWhenReady(command []byte) (reply []byte, ok bool) {
 		return nil, false
 	}
 	defer off()
-	ctx, cancel := x.waiting()
+	whole, cancel := x.waiting()
 	defer cancel()
-	until, _ := ctx.Deadline()
-	lastTry := until.Add(-min(tryTime, x.timeout/3))
+	until, _ := whole.Deadline()
+	ctx, cancel := context.WithDeadline(whole, until.Add(-min(tryTime, x.timeout/3)))
+	defer cancel()
 	// A repeat finds its answer in the log, whether there is anything or not.
 	index, look := uint64(0), !x.repeatable()
 	end := func() {}
@@ -71,23 +73,19 @@ func (x *Exchange) writeWhenReady(command []byte) (reply []byte, ok bool) {
 	for waits := false; ; {
 		if look {
 			found := x.look(ctx, command, api.ReadOptions{Consistency: api.Stale, MinIndex: index})
-			if found.Code != "" {
+			index = found.Index + 1
+			switch {
+			case found.Code == "" && !must(found), x.isSettled():
+			case found.Code != "":
+				if end(); ctx.Err() != nil { // the next one may have more time
+					<-whole.Done()
+				}
 				return nil, x.failNotReady(found.Code)
-			}
-			if index = found.Index + 1; must(found) {
+			default:
 				if !waits {
-					waits = true
-					if end, ok = x.api.turns.wait(ctx, string(command)); !ok {
-						return nil, x.failNotReady("")
-					}
+					waits, end = true, x.api.turns.wait(ctx, string(command))
 				}
 				continue
-			}
-			if waits && time.Now().After(lastTry) {
-				end() // the next one may have more time
-				end = func() {}
-				<-ctx.Done()
-				return nil, x.failNotReady("")
 			}
 		}
 		look = true
@@ -101,6 +99,19 @@ func (x *Exchange) writeWhenReady(command []byte) (reply []byte, ok bool) {
 		x.submitted = false
 		index = max(index, res.Index)
 	}
+}
+
+// isSettled says whether the log has the answer to this write by now: another copy of it was
+// served, or somebody has fenced it.
+func (x *Exchange) isSettled() bool {
+	if !x.repeatable() {
+		return false
+	}
+	id := api.RequestID{Key: x.key, Session: x.session.Session, Seq: x.session.Seq}
+	found := x.api.service.Query(x.ctx, api.EncodeRequestID(nil, id),
+		api.ReadOptions{Kind: api.RequestQuery, Consistency: api.Stale})
+	fate, err := api.DecodeFate(found.Reply)
+	return err == nil && (fate.State == api.FateApplied || fate.State == api.FateFenced)
 }
 
 // readWhenReady answers a read once there is something for it. If that is gone before the read
