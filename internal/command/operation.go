@@ -63,6 +63,9 @@ func (o *operation) command(g *Globals, root *cobra.Command) *cobra.Command {
 			if len(args) == 0 && o.needsNothing() {
 				return nil
 			}
+			if len(args) > 1 && len(o.fields) > 0 {
+				return Misused("%s takes its fields as flags, as in: %s", o.Name, o.example(g.app.Name))
+			}
 			return Exactly(o.in.Name())(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {

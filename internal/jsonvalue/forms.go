@@ -84,7 +84,7 @@ func (all forms) within(t reflect.Type, around []reflect.Type) bool {
 	if all[t] != nil {
 		return true
 	}
-	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
+	if writesItself(t) {
 		return false
 	}
 	switch t.Kind() {

@@ -162,6 +162,9 @@ func kindOf(t reflect.Type) string {
 	if t == timeType {
 		return `a time, as in "2030-12-31T23:59:59Z"`
 	}
+	if isText(t) {
+		return "a text"
+	}
 	switch t.Kind() {
 	case reflect.Pointer:
 		return kindOf(t.Elem())

@@ -23,6 +23,9 @@ func schemaWithin(t reflect.Type, within []reflect.Type) string {
 	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
 		return "{}"
 	}
+	if isText(t) {
+		return `{"type": "string"}`
+	}
 	switch t.Kind() {
 	case reflect.Bool:
 		return `{"type": "boolean"}`

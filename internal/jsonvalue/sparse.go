@@ -1,6 +1,7 @@
 package jsonvalue
 
 import (
+	"encoding"
 	"encoding/json"
 	"reflect"
 	"sync"
@@ -56,6 +57,11 @@ func writesItself(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
 	return p.Implements(reflect.TypeFor[json.Marshaler]()) ||
 		p.Implements(reflect.TypeFor[json.Unmarshaler]())
+}
+
+// isText says whether a type has a form of its own that is a text, as netip.Addr has.
+func isText(t reflect.Type) bool {
+	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
 var zeros sync.Map // of zeroFields, by type
