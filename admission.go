@@ -37,10 +37,11 @@ func (p *programs) know(operation string, fields []string) bool {
 
 // The answers to asksPrograms.
 const (
-	lacked    = iota // by members, whose names follow: the command must not get into the log
-	known            // by all
-	wellKnown        // for good, with any input that this program allows
-	held             // by all, but upgrades are held: the command must not get into the log
+	lacked      = iota // by members, whose names follow: the command must not get into the log
+	known              // by all
+	wellKnown          // until the programs change, with any input that this program allows
+	held               // by all, but upgrades are held: the command must not get into the log
+	notUpgraded        // likewise, for the upgrade that comes with it has panicked
 )
 
 // known says whether all members have the operation of a command, with the input that it has.
@@ -58,6 +59,8 @@ func (m *machine[S]) known(members []uint64, command []byte) []byte {
 			return append([]byte{lacked}, words.Nodes(nodes)...)
 		case m.Members.Held:
 			return []byte{held}
+		case m.Members.behind():
+			return []byte{notUpgraded}
 		}
 		return []byte{lacked}
 	case m.Members.Known != nil && m.Members.know(name, o.needs()):
@@ -81,6 +84,9 @@ func unadmitted(answer []byte) (reply []byte) {
 		refused.Title = "Upgrades are held"
 		refused.Detail = "The operation or a field of its input is new, and upgrades are held."
 		refused.Next = "`settings set hold-upgrades false` lets the new release begin. Then repeat it."
+	case answer[0] == notUpgraded:
+		refused.Detail = "The operation or a field of its input is new, and its upgrade has panicked."
+		refused.Next = "`status` says how to mend the upgrade. Then repeat it."
 	case len(answer) == 1:
 		refused.Detail = "The members have changed, and have yet to compare their programs."
 	default:
@@ -101,24 +107,27 @@ func (m *machine[S]) tooEarly(query []byte) (reply []byte) {
 
 // admitter returns web.Call.Admit for an operation, at a node whose machine reports to r.
 func (a *App[S]) admitter(o *operation[S], r *reports) func([]byte, web.Ask) *web.Refusal {
-	var always atomic.Bool
+	var wellKnownAt atomic.Uint64 // r.counts
 	return func(command []byte, ask web.Ask) *web.Refusal {
-		// A new cluster runs the upgrades when its members have told their versions, which takes a
-		// moment. Until then a call would follow the rules of the first release.
-		for len(a.upgrades) > 0 && !r.begun.Load() {
+		// A new cluster runs upgrades and timer when its members have told of their programs, which
+		// takes a moment. Until then a call would follow the rules of the first release.
+		for (len(a.upgrades) > 0 || a.timer != nil && !o.read) && !r.begun.Load() {
 			if ask([]byte{beginsRelease}) == nil {
 				return nil // the call has failed
 			}
 			time.Sleep(5 * time.Millisecond)
 		}
-		if o.read || always.Load() {
+		counts := r.counts.Load()
+		if o.read || counts > 0 && wellKnownAt.Load() == counts {
 			return nil
 		}
 		answer := ask(append([]byte{asksPrograms}, command...))
 		if reply := unadmitted(answer); reply != nil {
 			return readRefusal(reply)
 		}
-		always.Store(len(answer) == 1 && answer[0] == wellKnown)
+		if len(answer) == 1 && answer[0] == wellKnown {
+			wellKnownAt.Store(counts)
+		}
 		return nil
 	}
 }

@@ -25,6 +25,7 @@ import (
 // such as status, panics in Main or Start.
 type App[S any] struct {
 	name       string
+	help       string
 	state      *exact.Type     // nil: it can only be saved in a way of its own,
 	unfit      error           // for this reason
 	operations []*operation[S] // in the order of their declaration
@@ -55,6 +56,12 @@ func New[S any](name string) *App[S] {
 	mustName("the application", name)
 	state, err := exact.For[S]()
 	return &App[S]{name: name, state: state, unfit: err, compares: compareEvery}
+}
+
+// Help sets what the program says of itself at the top of --help, and returns the application.
+func (a *App[S]) Help(text string) *App[S] {
+	a.help = text
+	return a
 }
 
 // mustSave panics if nobody knows how to save the state.

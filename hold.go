@@ -25,6 +25,7 @@ var holdCall = web.Call{
 // hold executes the command of holdCall.
 func (p *programs) hold(encoded []byte) (reply []byte) {
 	d := codec.NewDecoder(encoded)
-	p.Held, p.Counted = d.Bool(), nil
+	p.Held = d.Bool()
+	p.begin() // so that there is a release to hold on to
 	return strconv.AppendBool([]byte{hasResult}, p.Held)
 }

@@ -18,20 +18,15 @@ func (a *App[S]) inside() *application.Application {
 	a.mustSave()
 	tested := *a
 	tested.reckless = true
-	copyOf := func(app *App[S]) application.Copy {
-		m := app.machine()
-		m.Members.Timed = a.timer != nil // as if the nodes had told
-		return m
-	}
 	shown := &application.Application{
-		Name: a.name, New: func() application.Copy { return copyOf(&tested) },
+		Name: a.name, New: func() application.Copy { return tested.machine() },
 		Since:   a.since,
 		Program: a.program(1).command(), Version: a.version(),
 	}
 	if a.timer != nil {
 		untimed := tested
 		untimed.timer = nil
-		shown.Untimed = func() application.Copy { return copyOf(&untimed) }
+		shown.Untimed = func() application.Copy { return untimed.machine() }
 	}
 	for _, o := range a.operations {
 		shown.Operations = append(shown.Operations, application.Operation{

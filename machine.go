@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/application"
 	"github.com/drystone-store/drystone/internal/codec"
 	"github.com/drystone-store/drystone/internal/exact"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
@@ -264,6 +265,8 @@ func (m *machine[S]) context(ctx *statemachine.Context) *Context {
 	}
 	if ctx.Now > 0 {
 		c.Now = time.UnixMilli(int64(ctx.Now)).UTC()
+	} else if m.app.reckless { // a simulated cluster may write before it has a calendar
+		c.Now = application.Began.Add(c.LogTime)
 	}
 	return c
 }
@@ -437,6 +440,7 @@ func (m *machine[S]) Restore(from io.Reader) error {
 	}
 	m.state, m.replicated, m.due, m.past = state, h.replicated, h.Due, past[S]{}
 	m.saved, m.sum = h.Hash, nil
+	m.reports.counts.Add(1)
 	m.tellStatus()
 	return nil
 }

@@ -290,7 +290,7 @@ func TestReleases(t *testing.T) {
 	}
 	ctx.Members = []uint64{1, 2}
 	both(plain)
-	expect("the old member has left", wellKnown, wellKnown, "")
+	expect("the old member has left", known, notUpgraded, "")
 	if upgraded != 1 || b.state.Rows["version"] != "" {
 		t.Errorf("%d upgrades that panicked have left %v", upgraded, b.state.Rows)
 	}
@@ -304,6 +304,7 @@ func TestReleases(t *testing.T) {
 	for node := range uint64(4) {
 		tell(now.program(node + 1))
 	}
+	expect("the upgrade is mended", wellKnown, wellKnown, "")
 	if upgraded != 2 || b.context(ctx).Version != 3 || b.state.Rows["version"] != "2" {
 		t.Errorf("%d upgrades, version %d, %v", upgraded, b.Members.Version, b.state.Rows)
 	}

@@ -19,7 +19,7 @@ func (a *App[S]) Main() {
 	a.mustSave()
 	panicked := newReports()
 	program := command.App{
-		Name: a.name, Routes: a.routes(panicked),
+		Name: a.name, Long: a.help, Routes: a.routes(panicked),
 		Machine: func(log *slog.Logger) statemachine.Machine {
 			m := a.machine()
 			m.log, m.reports = log, panicked

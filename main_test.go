@@ -46,7 +46,7 @@ func program() *drystone.App[queue] {
 		}
 		return nil
 	})
-	return s.app
+	return s.app.Help("Hands out jobs.")
 }
 
 // TestMainProgram runs a cluster and talks to it, by the commands of an application's program.
@@ -86,6 +86,7 @@ func TestMainProgram(t *testing.T) {
 		{"settings --json", 0, `"hold_upgrades":true`},
 		{"status", 0, "upgrade: held"},
 		{"settings set hold-upgrades maybe", 2, "true or false is needed"},
+		{"--help", 0, "Hands out jobs.\n"},
 		{"version", 0, "jobs "},
 		{"explain needs-upgrade", 0, "Bring all nodes to one release"},
 		{"explain lease_lost", 0, "An error of this application's own"},

@@ -246,7 +246,8 @@ func (a *App[S]) tell(ctx context.Context, n *Node, reports *reports) {
 			return
 		case <-reports.more:
 		case <-late:
-			if int(reports.version.Load()) < a.version() || reports.lacks.Load() != "" {
+			if !reports.begun.Load() || int(reports.version.Load()) < a.version() ||
+				reports.lacks.Load() != "" {
 				n.tell(ctx, []byte{beginsRelease})
 			}
 		}
@@ -262,9 +263,12 @@ func (n *Node) tell(ctx context.Context, told []byte) {
 			end()
 			return
 		}
-		done, _ := n.server.Node().Do(once, api.Request{Kind: api.MachineCommand, Command: told})
-		end()
-		if done.Outcome == api.Applied {
+		done := false
+		if known.Code == "" { // a release that is too old for the log does not come so far
+			res, _ := n.server.Node().Do(once, api.Request{Kind: api.MachineCommand, Command: told})
+			done = res.Outcome == api.Applied
+		}
+		if end(); done {
 			return
 		}
 		select {

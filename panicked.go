@@ -99,10 +99,11 @@ func readPanicked(command []byte) (p panicked, ok bool) {
 // reports are what a machine says to its node: the panics that the node has yet to tell, the last
 // ones, and the version of the state.
 type reports struct {
-	version atomic.Int64 // 0: nothing was applied yet
-	lacks   atomic.Value // a string: see programs.Lacks
-	begun   atomic.Bool  // the members have agreed on a first version
-	held    atomic.Bool  // see programs.Held
+	version atomic.Int64  // 0: nothing was applied yet
+	lacks   atomic.Value  // a string: see programs.Lacks
+	begun   atomic.Bool   // the members have agreed on a first version
+	held    atomic.Bool   // see programs.Held
+	counts  atomic.Uint64 // rises whenever programs.Known may change
 
 	mu   sync.Mutex
 	all  []thing

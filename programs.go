@@ -1,7 +1,6 @@
 package drystone
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -39,13 +38,14 @@ func (p program) command() []byte { return programType.Append([]byte{tellsProgra
 type programs struct {
 	Told    map[uint64]program
 	Counted []uint64            // the members, when it was last seen what they know
-	Known   map[string][]string // what all have known at one moment; nil: not all have told yet
+	Known   map[string][]string // what may get into the log; nil: not all have told yet
 	Common  int                 // the highest version that all have known; 0: not all have told yet
 	Version int                 // to which the state was upgraded; 0 stands for 1
 	Failed  int                 // Common when an upgrade panicked last
-	Timed   bool                // all that had told had a timer at one moment: it runs from then on
+	Timed   bool                // all had a timer at one moment: it runs from then on
 	Lacks   string              // which members lack what others have, in words; "": none does
-	Held    bool                // Known, Common and Timed stay as they are: see holdCall
+	Held    bool                // nothing is added to Known, Common and Timed: see holdCall
+	Hasty   bool                // a new cluster does not wait until all have told
 }
 
 func (a *App[S]) program(node uint64) program {
@@ -91,15 +91,10 @@ func (p *programs) tell(encoded []byte) (reply []byte) {
 	return []byte{hasResult}
 }
 
-// begin gives a new cluster the lowest version of those members that have told theirs. Like any
+// begin lets a new cluster begin with those members that have told of their programs. Like any
 // command, it also has the machine notice that the members have changed: see meet.
 func (p *programs) begin() (reply []byte) {
-	if p.Common == 0 {
-		for _, told := range p.Told {
-			p.Common = min(cmp.Or(p.Common, told.Version), told.Version)
-		}
-		p.Counted = nil
-	}
+	p.Hasty, p.Counted = true, nil
 	return []byte{hasResult}
 }
 
@@ -111,6 +106,7 @@ func (m *machine[S]) meet(ctx *statemachine.Context) {
 	if slices.Equal(p.Counted, ctx.Members) {
 		return
 	}
+	m.reports.counts.Add(1)
 	m.try(ctx, aCount, nil)
 	for p.Version < p.Common && p.Failed < p.Common {
 		if m.wrong = m.app.knows(p.Version + 1); m.wrong != nil {
@@ -140,7 +136,7 @@ func unread(err error) error {
 
 // Warning says so if the state could not be upgraded.
 func (m *machine[S]) Warning() string {
-	if p := &m.Members; max(1, p.Version) < p.Common {
+	if p := &m.Members; p.behind() {
 		return fmt.Sprintf("the upgrade of the state to version %d panicked, so the state is as before: "+
 			"the logs of the nodes say where. Mend it in a release that has one more version (Upgrade): it "+
 			"is tried again when all nodes run that",
@@ -185,46 +181,51 @@ func (m *machine[S]) upgrade(ctx *statemachine.Context) {
 			u.change(m.state, m.context(ctx))
 		}
 	}
+	m.Members.count(ctx.Members)
 	m.tellVersion(ctx)
 }
 
-// count notes what all of these members know, unless one has not told yet.
+// count notes what these members have in common. What one of them lacks is not known from now on:
+// it may have gone back to an older release. Nothing is added before all have told, while upgrades
+// are held, or before the state has had the upgrades that come with it.
 func (p *programs) count(members []uint64) {
-	p.Counted = slices.Clone(members)
-	if p.Lacks = p.lacks(members); p.Held && p.Known != nil {
-		return
-	}
-	p.Timed = p.Timed || p.haveTimer(members)
-	common := 0
+	p.Counted, p.Lacks = slices.Clone(members), p.lacks(members)
+	var told []program
 	for _, node := range members {
-		told, ok := p.Told[node]
-		if !ok {
-			return
-		}
-		if common == 0 || told.Version < common {
-			common = told.Version
+		if one, ok := p.Told[node]; ok {
+			told = append(told, one)
 		}
 	}
-	if common == 0 {
+	first, all := p.Common == 0, len(told) == len(members)
+	if !first {
+		p.Known = shared(p.Known, told)
+	}
+	if len(told) == 0 || first && !all && !p.Hasty || !first && (!all || p.Held) {
 		return
 	}
-	p.Common = max(p.Common, common)
-	if p.Known == nil {
-		p.Known = map[string][]string{}
+	oldest := slices.MinFunc(told, func(a, b program) int { return a.Version - b.Version })
+	p.Common = max(p.Common, oldest.Version)
+	if first || !p.behind() {
+		p.Known = shared(told[0].Operations, told)
+		p.Timed = p.Timed || !slices.ContainsFunc(told, func(one program) bool { return !one.Timer })
 	}
-	for name, fields := range p.Told[members[0]].Operations {
-		all := slices.Clone(p.Known[name])
+}
+
+// behind says whether the state lacks an upgrade that all members know.
+func (p *programs) behind() bool { return max(1, p.Version) < p.Common }
+
+// shared returns those operations and fields that all of these programs have.
+func shared(operations map[string][]string, all []program) map[string][]string {
+	common := map[string][]string{}
+	for name, fields := range operations {
 		for _, f := range fields {
-			if !slices.ContainsFunc(members, func(node uint64) bool {
-				return !slices.Contains(p.Told[node].Operations[name], f)
-			}) {
-				all = append(all, f)
+			lacks := func(p program) bool { return !slices.Contains(p.Operations[name], f) }
+			if !slices.ContainsFunc(all, lacks) {
+				common[name] = append(common[name], f)
 			}
 		}
-		if slices.Sort(all); len(all) > 0 {
-			p.Known[name] = slices.Compact(all)
-		}
 	}
+	return common
 }
 
 // lacking are those of the members that have told of their programs, and lack an operation or one
@@ -259,16 +260,4 @@ func (p *programs) lacks(members []uint64) string {
 		}
 	}
 	return ""
-}
-
-// haveTimer says whether all of these members that have told have a timer, and one has.
-func (p *programs) haveTimer(members []uint64) (have bool) {
-	for _, node := range members {
-		told, ok := p.Told[node]
-		if ok && !told.Timer {
-			return false
-		}
-		have = have || ok
-	}
-	return have
 }

@@ -27,7 +27,7 @@ func Check[S any](t *testing.T, app *drystone.App[S], invariants ...func(*S) err
 	t.Helper()
 	all := application.Of(app)
 	seen := newTally(all)
-	histories(t, seen, func(r *rand.Rand) {
+	histories(t, []*tally{seen}, func(r *rand.Rand) {
 		t.Helper()
 		h := newRun(t, all, r, seen)
 		h.holds = allHold(invariants)
@@ -44,7 +44,7 @@ const (
 )
 
 // histories runs many of them, and fails the test if a write was done in none.
-func histories(t *testing.T, seen *tally, one func(*rand.Rand)) {
+func histories(t *testing.T, tallies []*tally, one func(*rand.Rand)) {
 	t.Helper()
 	const variable = "DRYSTONETEST_HISTORIES"
 	count := historiesUsual
@@ -53,11 +53,19 @@ func histories(t *testing.T, seen *tally, one func(*rand.Rand)) {
 			t.Fatalf("%s=%s in the environment: a whole number from 1 on is needed", variable, text)
 		}
 	}
-	for n := 0; n < count || n < historiesMore && len(seen.undone()) > 0; n++ {
+	undone := func() (findings []string) {
+		for _, seen := range tallies {
+			findings = append(findings, seen.undone()...)
+		}
+		return findings
+	}
+	for n := 0; n < count || n < historiesMore && len(undone()) > 0; n++ {
 		one(rand.New(rand.NewPCG(uint64(n), 0)))
 	}
-	t.Log(seen)
-	for _, finding := range seen.undone() {
+	for _, seen := range tallies {
+		t.Log(seen)
+	}
+	for _, finding := range undone() {
 		t.Error(finding)
 	}
 }

@@ -116,6 +116,9 @@ func (h *run) differs(
 	if !bytes.Equal(reply, again) {
 		return fmt.Sprintf("it returns %s and %s", shown(reply), shown(again))
 	}
+	if h.now.Due() != other.Due() {
+		return "the timer returns different times"
+	}
 	return ""
 }
 

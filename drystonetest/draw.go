@@ -23,11 +23,28 @@ func newDrawer(r *rand.Rand) drawer {
 	return drawer{Rand: r, now: Began(), seen: map[reflect.Type][]reflect.Value{}}
 }
 
-// value returns a pointer to a value of a type.
+// value returns a pointer to a value of a type, as a caller can send it. A type with a form of its
+// own, such as an enum, may have none for most values; then it may be the zero value.
 func (d *drawer) value(t reflect.Type) any {
-	p := reflect.New(t)
-	d.fill(p.Elem(), 0)
-	return p.Interface()
+	for range tries {
+		p := reflect.New(t)
+		d.fill(p.Elem(), 0)
+		if in := sent(p); in != nil {
+			return in
+		}
+	}
+	return reflect.New(t).Interface()
+}
+
+// sent returns what a node gets when a caller sends the value at p; nil: it gets nothing.
+func sent(p reflect.Value) any {
+	defer func() { _ = recover() }()
+	in := reflect.New(p.Type().Elem()).Interface()
+	text, err := jsonvalue.WriteInput(p.Interface())
+	if err != nil || jsonvalue.Read(text, in) != nil {
+		return nil
+	}
+	return in
 }
 
 const (

@@ -16,11 +16,12 @@ import (
 
 // Began is Context.Now when a Machine or a history of Check begins. A history takes a minute or so,
 // and leaps to what is due within a year. So Inputs can give times that pass meanwhile.
-func Began() time.Time { return time.UnixMilli(1_800_000_000_000).UTC() }
+func Began() time.Time { return application.Began }
 
 // Inputs has Check and Upgrade call an operation with what next returns, in this test and its
 // subtests. Without it the inputs are drawn from few values, most of them small, and from what
-// earlier calls and their results held, so that they often meet.
+// earlier calls and their results held, so that they often meet. A next that is nil says that the
+// operation is retired, and may refuse all of those.
 //
 // Upgrade uses it for the operation of that name in both releases, unless each has its own. It
 // leaves out the fields that one of them lacks.
@@ -28,7 +29,7 @@ func Inputs[In, Out any](
 	t *testing.T, o *drystone.Operation[In, Out], next func(*rand.Rand) In,
 ) {
 	register(t, &generator{
-		operation: o.Name(), in: reflect.TypeFor[In](),
+		operation: o.Name(), in: reflect.TypeFor[In](), retired: next == nil,
 		next: func(r *rand.Rand, _ any) any { return new(next(r)) },
 	})
 }
@@ -48,6 +49,7 @@ func InputsFrom[S, In, Out any](
 type generator struct {
 	test, operation string
 	in, state       reflect.Type // state nil: any will do
+	retired         bool
 	next            func(r *rand.Rand, state any) (in any)
 }
 
@@ -86,7 +88,10 @@ func (h *run) generator(o *application.Operation) (found *generator) {
 // input returns a pointer to an input of an operation.
 func (h *run) input(o *application.Operation) any {
 	g := h.generator(o)
-	if g == nil {
+	if g != nil && g.retired {
+		h.seen.excused[o.Name] = true
+	}
+	if g == nil || g.retired {
 		return h.draws.value(o.In)
 	}
 	given := g.next(h.draws.Rand, h.now.State())

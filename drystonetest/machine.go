@@ -20,22 +20,23 @@ import (
 // test moves. It is a drystone.Caller, and safe for several goroutines. A call that would wait ends
 // at once with drystone.ErrNotReady, a panic reaches the test, and workers (App.Go) do not run.
 type Machine[S any] struct {
-	mu  sync.Mutex
-	app *application.Application
-	now application.Copy
-	at  statemachine.Context
+	mu   sync.Mutex
+	app  *application.Application
+	now  application.Copy
+	at   statemachine.Context
+	last statemachine.Context // of the last write or timer, which is what a read sees
 }
 
 // NewMachine returns the state of a new cluster, with all upgrades done, at the time Began.
 func NewMachine[S any](app *drystone.App[S]) *Machine[S] {
 	all := application.Of(app)
-	return &Machine[S]{app: all, now: begun(all), at: beginning()}
+	return &Machine[S]{app: all, now: begun(all), at: beginning(), last: beginning()}
 }
 
 // State returns the state itself, to look at between calls.
 func (m *Machine[S]) State() *S { return m.now.State().(*S) }
 
-// Now returns the Context.Now of the next operation.
+// Now returns the Context.Now of the next write.
 func (m *Machine[S]) Now() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -51,7 +52,8 @@ func (m *Machine[S]) Advance(d time.Duration) {
 	end := m.at.LogTime + uint64(max(0, d.Milliseconds()))
 	for due := m.now.Due(); due > 0 && due <= end; due = m.now.Due() {
 		moveTo(due)
-		m.now.Expire(&m.at)
+		m.last = m.at
+		m.now.Expire(&m.last)
 	}
 	moveTo(end)
 }
@@ -62,7 +64,8 @@ func (m *Machine[S]) Outage(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.at.Now += uint64(max(0, d.Milliseconds())); m.now.Due() > 0 {
-		m.now.Expire(&m.at)
+		m.last = m.at
+		m.now.Expire(&m.last)
 	}
 }
 
@@ -106,7 +109,10 @@ func (m *Machine[S]) call(name string, read bool, in, out any) error {
 			Outcome: client.OutcomeNotApplied, RetrySafe: true,
 		}
 	}
-	reply := execute(m.now, m.at, o, encoded)
+	if !o.Read {
+		m.last = m.at
+	}
+	reply := execute(m.now, m.last, o, encoded)
 	if _, err := o.Result(reply); err != nil || out == nil {
 		return err
 	}

@@ -14,6 +14,7 @@ type tally struct {
 	app      *application.Application
 	done     map[string]int               // by operation
 	refusals map[string]map[string]string // by operation and error: a call that got it
+	excused  map[string]bool              // operations that need not be done
 
 	commands, queries [][]byte // for simulated clusters
 }
@@ -22,7 +23,10 @@ type tally struct {
 const refusalsMost = 4
 
 func newTally(app *application.Application) *tally {
-	return &tally{app: app, done: map[string]int{}, refusals: map[string]map[string]string{}}
+	return &tally{
+		app: app, done: map[string]int{}, refusals: map[string]map[string]string{},
+		excused: map[string]bool{},
+	}
 }
 
 // refuse notes why a call of an operation was not done.
@@ -38,7 +42,7 @@ func (t *tally) refuse(operation, call, why string) {
 // undone has a finding for each write that was never done.
 func (t *tally) undone() (findings []string) {
 	for _, o := range t.app.Operations {
-		if o.Read || t.done[o.Name] > 0 {
+		if o.Read || t.excused[o.Name] || t.done[o.Name] > 0 {
 			continue
 		}
 		text := o.Name + " has refused each time, or waited, so nothing is known of what it does:"
@@ -46,7 +50,8 @@ func (t *tally) undone() (findings []string) {
 			text += fmt.Sprintf("\n\t%s: %s", t.refusals[o.Name][why], why)
 		}
 		findings = append(findings, text+"\nGive it inputs that it takes, or the operations that must "+
-			"come before it: with drystonetest.Inputs, or with InputsFrom if they depend on the state.")
+			"come before it: with drystonetest.Inputs, or with InputsFrom if they depend on the state. "+
+			"If it is meant to refuse everything, give Inputs nil.")
 	}
 	return findings
 }
@@ -59,5 +64,5 @@ func (t *tally) String() string {
 			all = append(all, fmt.Sprint(o.Name, " ", t.done[o.Name]))
 		}
 	}
-	return "writes that were done: " + strings.Join(all, ", ")
+	return fmt.Sprintf("writes done at version %d: %s", t.app.Version, strings.Join(all, ", "))
 }

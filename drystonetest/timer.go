@@ -57,6 +57,11 @@ func (h *run) forgets() string {
 	if next == 0 || due > 0 && next >= due {
 		return ""
 	}
+	for range tries {
+		if again.Expire(&at); due > 0 && again.Due() != next {
+			return "" // it draws its times, from Context.Rand
+		}
+	}
 	says := "that nothing is due"
 	if due > 0 {
 		says = fmt.Sprintf("that something is due in %s", inWords(due-at.LogTime))

@@ -30,7 +30,10 @@ func Upgrade[Old, New any](
 	t.Helper()
 	before, after := application.Of(from), application.Of(to)
 	seen, seenLater := newTally(before), newTally(after)
-	histories(t, seen, func(r *rand.Rand) {
+	for _, o := range before.Operations {
+		seenLater.excused[o.Name] = true // only those that are new must be done after the upgrade
+	}
+	histories(t, []*tally{seen, seenLater}, func(r *rand.Rand) {
 		t.Helper()
 		old, later := newRun(t, before, r, seen), newRun(t, after, r, seenLater)
 		old.upgrade()
@@ -43,9 +46,8 @@ func Upgrade[Old, New any](
 		later.holds = allHold(invariants)
 		later.upgrade()
 		later.calls = append(later.calls, "the upgrade")
-		later.steps(r.IntN(stepsMost / 4))
+		later.steps(r.IntN(stepsMost / 2))
 	})
-	t.Logf("at version %d, after the upgrade: %v", after.Version, seenLater)
 }
 
 // waits says how a release changes what is done, and when.
@@ -70,9 +72,13 @@ func (h *run) same(
 		return what + " has another answer in the new release.\n\told: " + shown(reply) + "\n\tnew: " +
 			shown(got) + "\n" + waits
 	}
-	if field, differ := h.now.Differ(h.restored(saved())); differ {
+	old := h.restored(saved())
+	if field, differ := h.now.Differ(old); differ {
 		return fmt.Sprintf("after %s, the field %s of the state is not as in the old release. %s", what,
 			field, waits)
+	}
+	if h.now.Due() != old.Due() {
+		return "after " + what + ", the timer returns another time than in the old release. " + waits
 	}
 	return ""
 }

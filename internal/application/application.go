@@ -4,9 +4,13 @@ package application
 
 import (
 	"reflect"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
+
+// Began is the date at which log time begins in tests.
+var Began = time.UnixMilli(1_800_000_000_000).UTC()
 
 // Application is one without its types.
 type Application struct {
