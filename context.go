@@ -13,8 +13,9 @@ type Context struct {
 	// Op numbers the writes of a cluster. No two have the same, so it is an id for what the operation
 	// makes, and a fencing token: a later one is greater.
 	Op uint64
-	// LogTime is the time since the cluster began, not counting times in which no node ran. It never
-	// goes back. Leases and timers go by it. A read sees it, and Now, as of the last write or timer.
+	// LogTime is the time since the cluster began. It never goes back. After all nodes were down
+	// together, it goes on from the last entry of the log.
+	// Leases and timers go by it. A read sees it, and Now, as of the last write or timer.
 	LogTime time.Duration
 	// Now is the date and time, in UTC, of the node that led at that moment. It is as wrong as that
 	// node's clock, and can go back. So it is for records and dates, and LogTime for how long

@@ -9,16 +9,14 @@ import (
 // dueSince is the cluster version from which on entries may hold calendars, or be for what is due.
 const dueSince = 3
 
-// isDue says whether something in the state is due at a stamp (statemachine.Timed), so that a
-// leader has to append an entry although nobody asks for anything. Entries that it has appended
-// already may do it, so those are applied first. A disk without any room keeps that for elections.
+// isDue says whether a leader must append an entry unasked: something is due at a stamp, or would
+// come late by a wrong clock. Its earlier entries may do. A full disk keeps its room for elections.
 func (r *Replica) isDue(stamp uint64) bool {
-	return r.due > 0 && (r.due <= stamp || r.calendar.dated && r.correction(stamp) > 0) &&
-		r.applied >= uint64(r.lead.last) && r.space.cluster < api.SpaceNone
+	return r.due > 0 && r.applied >= uint64(r.lead.last) && r.space.cluster < api.SpaceNone &&
+		(r.due <= stamp || r.lead.restamp || r.calendar.dated && r.correction(stamp) > 0)
 }
 
-// calendar is what people take the time from. The log has the calendar time at which its own time
-// began, and leaders correct that.
+// calendar is the time for people. The log has the date of its own time 0, and leaders correct it.
 type calendar struct {
 	start uint64 // of log time, as of the entry applied last, in ms since 1970; 0: not known
 	zero  int64  // what this node's calendar showed at its monotonic 0

@@ -153,3 +153,28 @@ func TestTheCalendarIsCorrected(t *testing.T) {
 	}
 	w.settle()
 }
+
+// TestRollingRestartKeepsLogTime: what will be due is not put off by the time since the last entry.
+func TestRollingRestartKeepsLogTime(t *testing.T) {
+	for seed := range uint64(6) {
+		o := defaults(3, seed)
+		o.dueMs = 3_600_000
+		w := newWorld(t, o)
+		for _, n := range w.nodes {
+			n.replica.Agree(n.replica.Status().Members, dueSince)
+		}
+		l := w.elect()
+		w.push(l, 0)
+		w.run(60_000)
+		behind := w.now - l.replica.clock.read(w.now)
+		for _, n := range w.nodes {
+			n.crash()
+			w.run(1000)
+			n.start()
+			w.run(1000)
+		}
+		if now := w.now - w.elect().replica.clock.read(w.now); now > behind+200 {
+			t.Errorf("seed %d: log time has lost %d ms", seed, now-behind)
+		}
+	}
+}

@@ -25,6 +25,7 @@ type leadership struct {
 	last     raft.Index // the newest entry of this leadership
 	raised   uint64     // the cluster version that one of its entries raises to; 0: none does
 	calendar uint64     // what one of its entries corrects the calendar to; 0: none does
+	restamp  bool       // a peer may have started, and lost the log time since the last entry
 
 	asks  []ask     // for a read index, since the last round
 	round readRound // under way in the engine
@@ -183,7 +184,7 @@ func (r *Replica) propose() {
 		return
 	}
 	r.clock.issued(r.now)
-	l.raised, l.calendar = max(l.raised, raise), cmp.Or(correction, l.calendar)
+	l.raised, l.calendar, l.restamp = max(l.raised, raise), cmp.Or(correction, l.calendar), false
 	l.flight = append(l.flight[:0], l.queue[:count]...)
 	l.queue = slices.Delete(l.queue, 0, count)
 	for i := range l.flight {

@@ -135,7 +135,8 @@ func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
 		return
 	}
 	if from != r.config.ID {
-		l.spaces[from] = peerSpace{space: m.Space, sentAt: l.spaces[from].sentAt}
+		l.restamp = l.restamp || l.spaces[from].boot != id>>32
+		l.spaces[from] = peerSpace{boot: id >> 32, space: m.Space, sentAt: l.spaces[from].sentAt}
 		r.touched = true
 	}
 	at := slices.IndexFunc(l.asks, func(a ask) bool { return a.from == from })

@@ -21,6 +21,7 @@ type space struct {
 
 // peerSpace is what a node has told its leader; one that told nothing has enough.
 type peerSpace struct {
+	boot   uint64 // of the peer, in which it said so
 	space  api.Space
 	sentAt uint64 // when it last got entries with content though it had no room
 }
