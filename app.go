@@ -164,7 +164,11 @@ func (o *Operation[In, Out]) Call(ctx context.Context, through Caller, in In) (o
 	}
 	text, err := jsonvalue.WriteInput(&in)
 	if err != nil {
-		return out, fmt.Errorf("%s cannot be sent: %w", o.name, err)
+		return out, &Error{
+			Status: 400, Code: "bad_request", Title: "The input cannot be sent", Next: "Mend the input.",
+			Detail:  fmt.Sprintf("The input of %s cannot be sent as JSON: %v.", o.name, err),
+			Outcome: client.OutcomeNotApplied, RetrySafe: true,
+		}
 	}
 	var answer answer[Out]
 	err = call(ctx, o.name, json.RawMessage(text), &answer)

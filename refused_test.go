@@ -2,6 +2,7 @@ package drystone_test
 
 import (
 	"errors"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -79,5 +80,14 @@ func TestRefusalsAreFinal(t *testing.T) {
 				t.Errorf("%s, %d %s: is taken for another error", name, status, code)
 			}
 		}
+	}
+}
+
+func TestInputThatCannotBeSent(t *testing.T) {
+	scale := drystone.Write(drystone.New[votes]("votes"), "scale",
+		func(*votes, *drystone.Context, float64) (int, error) { return 0, nil })
+	_, err := scale.Call(t.Context(), new(drystone.Node), math.NaN())
+	if e, ok := err.(*drystone.Error); !ok || e.Status != 400 || !e.Is(drystone.ErrNotApplied) {
+		t.Errorf("%#v", err)
 	}
 }

@@ -33,3 +33,21 @@ func TestTypeThatIsAText(t *testing.T) {
 		t.Errorf("schema %s; but: %v", s, Read([]byte("1"), new(level)))
 	}
 }
+
+// A null that somebody means is sent, wherever it is. A field without a value is not.
+func TestNullIsAValue(t *testing.T) {
+	type change struct{ V json.RawMessage }
+	null := change{[]byte("null")}
+	got, err := WriteInput(&struct {
+		change
+		Inner, None change
+		Pointer     *change
+		List        []change
+		ByID        map[int]change
+	}{null, null, change{}, &null, []change{{}, null}, map[int]change{1: null, 2: {}}})
+	want := `{"V":null,"Inner":{"V":null},"Pointer":{"V":null},"List":[{},{"V":null}],` +
+		`"ByID":{"1":{"V":null},"2":{}}}`
+	if err != nil || string(got) != want {
+		t.Errorf("got %s, %v\nwant %s", got, err, want)
+	}
+}

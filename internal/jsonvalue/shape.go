@@ -59,7 +59,10 @@ func fieldsWithin(t reflect.Type, within []reflect.Type) (all []member) {
 		switch embeds := f.Anonymous && inner.Kind() == reflect.Struct; {
 		case f.Tag.Get("json") == "-", !f.IsExported() && !embeds:
 		case embeds && name == "":
-			all = append(all, fieldsWithin(inner, append(within, t))...)
+			for _, m := range fieldsWithin(inner, append(within, t)) {
+				m.field.Index = slices.Concat(f.Index, m.field.Index)
+				all = append(all, m)
+			}
 		default:
 			m := member{name: name, kind: f.Type, depth: len(within), tagged: name != "", field: f}
 			if !m.tagged {

@@ -1,8 +1,10 @@
 package jsonvalue
 
 import (
+	"bytes"
 	"encoding"
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"sync"
 )
@@ -17,15 +19,15 @@ func WriteInput(in any) ([]byte, error) {
 		return text, err
 	}
 	t := reflect.TypeOf(in)
-	if text, err = sparse(text, t); err != nil {
+	if text, err = sparse(text, t, reflect.ValueOf(in)); err != nil {
 		return nil, err
 	}
 	return reform(text, t, written)
 }
 
-// sparse leaves out the fields that are zero in the JSON of a value of type t. What a type reads or
-// writes by itself stays as it is.
-func sparse(text json.RawMessage, t reflect.Type) (json.RawMessage, error) {
+// sparse leaves out the fields that are zero in the JSON of a value v of type t. What a type reads
+// or writes by itself stays as it is. So does a null that is not zero, as in a json.RawMessage.
+func sparse(text json.RawMessage, t reflect.Type, v reflect.Value) (json.RawMessage, error) {
 	if !hasFields(t) || writesItself(t) {
 		return text, nil
 	}
@@ -33,14 +35,38 @@ func sparse(text json.RawMessage, t reflect.Type) (json.RawMessage, error) {
 	if t.Kind() == reflect.Struct {
 		zero = zeroFields(t)
 	}
+	next := partsOf(v)
 	return inside(text, t, func(name string, value json.RawMessage, t reflect.Type) (
 		json.RawMessage, error,
 	) {
-		if none, ok := zero[name]; ok && none == string(value) {
+		part := next(name)
+		meant := bytes.Contains(value, []byte("null")) && part.IsValid() && !part.IsZero()
+		if none, ok := zero[name]; ok && none == string(value) && !meant {
 			return nil, nil
 		}
-		return sparse(value, t)
+		return sparse(value, t, part)
 	})
+}
+
+// partsOf returns a function that gives the parts of a value as inside meets them in its JSON. One
+// that it cannot find is not valid.
+func partsOf(v reflect.Value) (next func(name string) reflect.Value) {
+	named, item := map[string]reflect.Value{}, -1
+	switch v.Kind() {
+	case reflect.Pointer:
+		named[""] = v.Elem()
+	case reflect.Slice, reflect.Array:
+		return func(string) reflect.Value { item++; return v.Index(item) }
+	case reflect.Map:
+		for key, value := range v.Seq2() {
+			named[fmt.Sprint(key)] = value
+		}
+	case reflect.Struct:
+		for _, m := range membersOf(v.Type()) {
+			named[m.name], _ = v.FieldByIndexErr(m.field.Index) // or it is in a nil pointer
+		}
+	}
+	return func(name string) reflect.Value { return named[name] }
 }
 
 // hasFields says whether there may be structs in the JSON of a type.
