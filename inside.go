@@ -1,6 +1,8 @@
 package drystone
 
 import (
+	"time"
+
 	"github.com/drystone-store/drystone/internal/application"
 )
 
@@ -25,7 +27,7 @@ func (a *App[S]) inside() *application.Application {
 	}
 	if a.timer != nil {
 		untimed := tested
-		untimed.timer = nil
+		untimed.timer = func(*S, *Context) time.Duration { return 0 }
 		shown.Untimed = func() application.Copy { return untimed.machine() }
 	}
 	for _, o := range a.operations {

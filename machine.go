@@ -341,9 +341,6 @@ func (m *machine[S]) Dated() {}
 
 // timed runs the timer, and returns the log time at which it is due next.
 func (m *machine[S]) timed(ctx *Context) time.Duration {
-	if m.app.timer == nil { // this release does without
-		return 0
-	}
 	after := m.app.timer(m.state, ctx)
 	if after <= 0 {
 		return 0
@@ -425,7 +422,7 @@ func (m *machine[S]) Restore(from io.Reader) error {
 	if err := headType.Decode(text, &h); err != nil {
 		return unread(err)
 	}
-	if err := m.app.knows(h.Members.Version); err != nil {
+	if err := m.app.follows(&h.Members); err != nil {
 		return err
 	}
 	if m.app.restore != nil {

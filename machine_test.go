@@ -310,7 +310,7 @@ func TestReleases(t *testing.T) {
 	}
 }
 
-// A release may be the first with a timer, or do without one again. Nodes never differ by that.
+// A release may be the first with a timer. Once that runs, a node without it stops.
 func TestNewTimer(t *testing.T) {
 	old, now := newTable(), newTable()
 	now.Timer(func(t *table, ctx *Context) time.Duration {
@@ -339,13 +339,15 @@ func TestNewTimer(t *testing.T) {
 	if _, err := b.Snapshot().WriteTo(&saved); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.Restore(&saved); err != nil {
-		t.Fatal(err)
+	if err := a.Restore(&saved); err == nil || !strings.Contains(err.Error(), "runs a timer") {
+		t.Errorf("a release without the timer opens the snapshot: %v", err)
 	}
-	ctx.LogTime = 1000
-	if a.Expire(ctx); a.Due() > 0 {
-		t.Errorf("without a timer, something is due at %d", a.Due())
-	}
+	defer func() {
+		if recover() == nil {
+			t.Error("a release without the timer goes on with the log")
+		}
+	}()
+	a.Apply(ctx, now.program(1).command())
 }
 
 // A release may hash the state in another way. It opens what the one before has saved, and nodes

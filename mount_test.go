@@ -1,6 +1,7 @@
 package drystone_test
 
 import (
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
@@ -39,6 +40,17 @@ func TestMounted(t *testing.T) {
 	defer c.Close()
 	if _, err := s.add.Call(ctx, c, "one"); err != nil {
 		t.Error(err)
+	}
+	described, err := http.Get(urls[0] + "/openapi.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer described.Body.Close()
+	text, _ := io.ReadAll(described.Body)
+	for _, want := range []string{`"url": "/our/jobs"`, `"title": "jobs"`} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("openapi.json lacks %s", want)
+		}
 	}
 	known := slices.Sorted(slices.Values(c.Endpoints()))
 	if slices.Sort(urls); !slices.Equal(known, urls) {

@@ -209,6 +209,7 @@ func (a *App[S]) routes(r *reports) func(*web.API) {
 
 // addTo adds the operations to the front of a node.
 func (a *App[S]) addTo(front *web.API, r *reports) {
+	front.Describe(func() []byte { return fmt.Appendf(nil, `{"info": {"title": %q}}`, a.name) })
 	front.Say(a.words)
 	front.Newer(newer)
 	for _, o := range a.operations {
@@ -229,7 +230,7 @@ func (a *App[S]) addTo(front *web.API, r *reports) {
 }
 
 // beginPatience is how long a new cluster waits for all members to tell of their programs. As
-// often, a node whose release has not begun looks whether the members that lacked it have left.
+// often, a node looks whether the members have changed, which may let its release begin.
 const beginPatience = 2 * time.Second
 
 // tell has the log know what this node's program knows, and what panics here.
@@ -246,10 +247,7 @@ func (a *App[S]) tell(ctx context.Context, n *Node, reports *reports) {
 			return
 		case <-reports.more:
 		case <-late:
-			if !reports.begun.Load() || int(reports.version.Load()) < a.version() ||
-				reports.lacks.Load() != "" {
-				n.tell(ctx, []byte{beginsRelease})
-			}
+			n.tell(ctx, []byte{beginsRelease})
 		}
 	}
 }

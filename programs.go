@@ -38,13 +38,14 @@ func (p program) command() []byte { return programType.Append([]byte{tellsProgra
 type programs struct {
 	Told    map[uint64]program
 	Counted []uint64            // the members, when it was last seen what they know
-	Known   map[string][]string // what may get into the log; nil: not all have told yet
+	Begun   map[string][]string // what all had when nothing held a new release back
+	Known   map[string][]string // what all have of that now; nil: not all have told yet
 	Common  int                 // the highest version that all have known; 0: not all have told yet
 	Version int                 // to which the state was upgraded; 0 stands for 1
 	Failed  int                 // Common when an upgrade panicked last
 	Timed   bool                // all had a timer at one moment: it runs from then on
 	Lacks   string              // which members lack what others have, in words; "": none does
-	Held    bool                // nothing is added to Known, Common and Timed: see holdCall
+	Held    bool                // nothing is added to Begun, Common and Timed: see holdCall
 	Hasty   bool                // a new cluster does not wait until all have told
 }
 
@@ -114,6 +115,9 @@ func (m *machine[S]) meet(ctx *statemachine.Context) {
 		}
 		m.try(ctx, anUpgrade, nil)
 	}
+	if m.wrong = m.app.follows(p); m.wrong != nil {
+		panic(m.wrong)
+	}
 }
 
 // knows says why this release cannot go on with a state that has a version; nil: it can.
@@ -123,6 +127,15 @@ func (a *App[S]) knows(version int) error {
 	}
 	return fmt.Errorf("the cluster is at version %d of %s, and this release ends with version %d: %w",
 		version, a.name, a.version(), api.ErrNeedsUpgrade)
+}
+
+// follows is knows for all that has begun in a cluster.
+func (a *App[S]) follows(p *programs) error {
+	if p.Timed && a.timer == nil {
+		return fmt.Errorf("the cluster runs a timer of %s, and this release has none: %w. If this "+
+			"release is the newer one, it must keep a timer", a.name, api.ErrNeedsUpgrade)
+	}
+	return a.knows(p.Version)
 }
 
 // unread says of an error whether a newer release has written what cannot be read.
@@ -185,7 +198,7 @@ func (m *machine[S]) upgrade(ctx *statemachine.Context) {
 	m.tellVersion(ctx)
 }
 
-// count notes what these members have in common. What one of them lacks is not known from now on:
+// count notes what these members have in common. What one of them lacks is not known meanwhile:
 // it may have gone back to an older release. Nothing is added before all have told, while upgrades
 // are held, or before the state has had the upgrades that come with it.
 func (p *programs) count(members []uint64) {
@@ -198,15 +211,19 @@ func (p *programs) count(members []uint64) {
 	}
 	first, all := p.Common == 0, len(told) == len(members)
 	if !first {
-		p.Known = shared(p.Known, told)
+		p.Known = shared(p.Begun, told)
 	}
 	if len(told) == 0 || first && !all && !p.Hasty || !first && (!all || p.Held) {
 		return
 	}
 	oldest := slices.MinFunc(told, func(a, b program) int { return a.Version - b.Version })
 	p.Common = max(p.Common, oldest.Version)
+	if first { // where a new cluster begins must not depend on the release that executes this
+		p.Version = slices.MinFunc(told, func(a, b program) int { return a.Since - b.Since }).Since
+	}
 	if first || !p.behind() {
-		p.Known = shared(told[0].Operations, told)
+		p.Begun = shared(told[0].Operations, told)
+		p.Known = p.Begun
 		p.Timed = p.Timed || !slices.ContainsFunc(told, func(one program) bool { return !one.Timer })
 	}
 }

@@ -58,9 +58,9 @@ func TestSecondRollout(t *testing.T) {
 	r.start(r.old, 1, 2, 3)
 	r.start(r.now, 1, 2, 3)
 	r.expect("")
-	r.apply(holdsUpgrades, 1)
 	r.start(r.old, 2, 3)
 	r.expect("runs on nodes 2 and 3")
+	r.apply(holdsUpgrades, 1)
 	r.start(r.now, 2, 3)
 	r.expect("upgrades are held")
 	r.apply(holdsUpgrades, 0)
@@ -96,5 +96,28 @@ func TestHoldBeforeAllHaveTold(t *testing.T) {
 	r.start(r.now, 1, 2, 3)
 	if r.expect("upgrades are held"); r.m.version() != 1 {
 		t.Error("the state was upgraded")
+	}
+}
+
+// A node tries a release that has dropped a write, and goes back.
+func TestHeldRollbackKeepsAWrite(t *testing.T) {
+	r := newRollout(t)
+	r.start(r.now, 1, 2, 3)
+	r.apply(holdsUpgrades, 1)
+	r.start(r.old, 3)
+	r.expect("runs on node 3")
+	r.start(r.now, 3)
+	r.expect("")
+}
+
+// A cluster has begun with Since. A release that still has the upgrade must not run it there.
+func TestBackFromSince(t *testing.T) {
+	since, before := newRollout(t), newRollout(t)
+	since.now.Since(2)
+	before.now.Upgrade(2, func(*table, *Context) { t.Error("the upgrade runs") })
+	since.start(since.now, 1, 2, 3)
+	before.start(since.now, 1, 2, 3)
+	if since.m.Op != before.m.Op || before.m.version() != 2 {
+		t.Errorf("ops %d and %d, version %d", since.m.Op, before.m.Op, before.m.version())
 	}
 }

@@ -98,7 +98,8 @@ func (g *Globals) callWords(err error) error {
 	case e.Code == "no_leader": // a read that may be stale is for HTTP
 		f.Next, _, _ = strings.Cut(f.Next, " `?")
 	case e.Code == "not_found":
-		f.Next = "Another service answers at " + e.Endpoint + ", or another release of this one."
+		f.Next = "Another service answers at " + e.Endpoint + ", or another release of this one. " +
+			"If the command is new, upgrade the nodes first."
 	case e.Code == "not_ready":
 		f.Status, f.Next = ExitNothing, "Repeat it to wait on. With --timeout 1m it waits for a minute."
 	case g.unmet && e.Code == client.CodeNoAnswer && e.Outcome == client.OutcomeNotApplied &&

@@ -186,8 +186,9 @@ func (o *operation) addFields(c *cobra.Command) {
 		f := &field{Schema: o.in.Properties[name].Plain()}
 		o.fields[name] = f
 		usage := cmp.Or(f.Description, f.Words())
-		for _, inner := range f.Fields() {
-			of := f.Properties[inner].Plain()
+		object := cmp.Or(f.Items, &f.Schema).Plain()
+		for _, inner := range object.Fields() {
+			of := object.Properties[inner].Plain()
 			usage += "\n  " + inner + ": " + cmp.Or(of.Description, of.Words())
 		}
 		added := c.Flags().VarPF(f, flag, "", usage)
@@ -210,6 +211,8 @@ func (o *operation) argument(g *Globals, c *cobra.Command, args []string) (json.
 		return json.RawMessage("null"), nil
 	case len(args) == 0:
 		return jsonvalue.Plain(given)
+	case len(given) > 0 && (args[0] == "true" || args[0] == "false"):
+		return nil, Misused("a flag takes %s after an equals sign, as in --name=%[1]s", args[0])
 	case len(given) > 0:
 		return nil, Misused("%q and flags for its fields exclude each other", args[0])
 	}

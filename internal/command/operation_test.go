@@ -113,6 +113,7 @@ func TestOperation(t *testing.T) {
 		{"put|-max-items|3|-key=a&b", "", 0, `{"Key":"a&b","MaxItems":3}` + "\n"},
 		{`all|{"a":1,"b":2}`, "", 0, `[{"a":1,"b":2}]` + "\n"},
 		{`all|{"a":1},{"a":2}`, "", 0, `[{"a":1},{"a":2}]` + "\n"},
+		{"put|--urgent|false", "", ExitUsage, "after an equals sign"},
 		{"put|a|3", "", ExitUsage, "as flags, as in: counter put --key hello"},
 		{"greet|--key|a", "", ExitUsage, "--key is the idempotency key of a write, and no input"},
 	} {

@@ -145,18 +145,8 @@ func (x *Exchange) call(c *Call) {
 		}
 		return
 	}
-	if c.Admit != nil {
-		answered := true
-		refused := c.Admit(encoded, func(query []byte) (reply []byte) {
-			reply, answered = x.askMachine(query)
-			return reply
-		})
-		if answered && refused != nil {
-			x.fail(refused.problem(false))
-		}
-		if !answered || refused != nil {
-			return
-		}
+	if !x.admit(c, encoded) {
+		return
 	}
 	var reply []byte
 	switch {
@@ -167,7 +157,7 @@ func (x *Exchange) call(c *Call) {
 		res, ok = x.Query(encoded, o)
 		reply = res.Reply
 	case c.Wait:
-		reply, ok = x.writeWhenReady(encoded)
+		reply, ok = x.writeWhenReady(c, encoded)
 	default:
 		var res api.Result
 		res, ok = x.Do(encoded)
@@ -182,6 +172,22 @@ func (x *Exchange) call(c *Call) {
 		return
 	}
 	x.Send(http.StatusOK, jsonType, append(answer, '\n'))
+}
+
+// admit asks Call.Admit. It has failed the exchange when it returns false.
+func (x *Exchange) admit(c *Call, encoded []byte) bool {
+	if c.Admit == nil {
+		return true
+	}
+	answered := true
+	refused := c.Admit(encoded, func(query []byte) (reply []byte) {
+		reply, answered = x.askMachine(query)
+		return reply
+	})
+	if answered && refused != nil {
+		x.fail(refused.problem(false))
+	}
+	return answered && refused == nil
 }
 
 // askMachine returns what the machine answers once it has all that the log has by now: a node that

@@ -236,7 +236,7 @@ func TestTimeoutAsParameter(t *testing.T) {
 // What comes in the last moment of a wait is left for others: the answer might not arrive in time.
 func TestNoTryAtTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		post := inBubble()
+		post := inBubble(take)
 		began := time.Now()
 		time.AfterFunc(9940*time.Millisecond, func() { post("/v1/stacks/jobs/push", "a") })
 		got := post("/v1/take", `"jobs"`)
@@ -252,22 +252,44 @@ func TestNoTryAtTheDeadline(t *testing.T) {
 // A repeat that waits beside the first request gets the same answer.
 func TestRepeatOfAWaitingCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		post, got := inBubble(), make(chan string)
-		for range 2 {
-			go func() { got <- post("/v1/take", `"jobs"`, "K") }()
+		post, got, began := inBubble(take), make(chan string), time.Now()
+		for _, key := range []string{"K", "another", "K"} {
+			go func() { got <- post("/v1/take", `"jobs"`, key) }()
 			synctest.Wait()
 		}
 		post("/v1/stacks/jobs/push", "a")
 		if first, repeat := <-got, <-got; first != "\"a\"\n" || repeat != first {
 			t.Errorf("one key has the answers %s and %s", first, repeat)
 		}
+		if time.Since(began) > time.Second {
+			t.Errorf("the repeat is answered after %v", time.Since(began))
+		}
+		<-got
+	})
+}
+
+// A member may lose an operation while its caller waits.
+func TestAdmittedAfterTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, began := take, time.Now()
+		c.Admit = func([]byte, Ask) *Refusal {
+			if time.Since(began) == 0 {
+				return nil
+			}
+			return &Refusal{Status: 503, Code: "needs_upgrade", Title: "Not all nodes have it"}
+		}
+		post := inBubble(c)
+		time.AfterFunc(time.Second, func() { post("/v1/stacks/jobs/push", "a") })
+		if got := post("/v1/take", `"jobs"`); !strings.Contains(got, "needs_upgrade") {
+			t.Error(got)
+		}
 	})
 }
 
 // inBubble returns a way to post to a new front without a network, so that time can be simulated.
-func inBubble() (post func(path, body string, key ...string) string) {
+func inBubble(c Call) (post func(path, body string, key ...string) string) {
 	front := New(webtest.New(), Config{Logger: slog.New(slog.DiscardHandler), Routes: Store})
-	front.AddCall(take)
+	front.AddCall(c)
 	return func(path, body string, key ...string) string {
 		answer := httptest.NewRecorder()
 		r := httptest.NewRequest("POST", "http://localhost"+path, strings.NewReader(body))

@@ -21,8 +21,9 @@ type queue struct {
 	users int
 }
 
-// wait returns once it is the caller's turn, or ctx has ended. end may be called many times.
-func (t *turns) wait(ctx context.Context, command string) (end func()) {
+// wait returns once it is the caller's turn, or ctx has ended, or its request is settled, which it
+// asks now and then. end may be called many times.
+func (t *turns) wait(ctx context.Context, command string, settled func() bool) (end func()) {
 	t.mu.Lock()
 	q := t.queues[command]
 	if q == nil {
@@ -32,11 +33,28 @@ func (t *turns) wait(ctx context.Context, command string) (end func()) {
 	q.users++
 	t.mu.Unlock()
 	ok := false
+	ctx, leave := context.WithCancel(ctx)
+	var asking sync.WaitGroup
+	asking.Go(func() { // beside the wait, so that the caller keeps its place
+		defer leave()
+		for again := time.Tick(500 * time.Millisecond); ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-again:
+				if settled() {
+					return
+				}
+			}
+		}
+	})
 	select {
 	case q.first <- struct{}{}:
 		ok = true
 	case <-ctx.Done():
 	}
+	leave()
+	asking.Wait()
 	return sync.OnceFunc(func() {
 		if ok {
 			<-q.first
@@ -55,7 +73,7 @@ const tryTime = 200 * time.Millisecond
 
 // writeWhenReady carries a command to the log once there is something for it. It has failed the
 // exchange when it returns false.
-func (x *Exchange) writeWhenReady(command []byte) (reply []byte, ok bool) {
+func (x *Exchange) writeWhenReady(c *Call, command []byte) (reply []byte, ok bool) {
 	off, ok := x.mayWait()
 	if !ok {
 		return nil, false
@@ -83,10 +101,13 @@ func (x *Exchange) writeWhenReady(command []byte) (reply []byte, ok bool) {
 				return nil, x.failNotReady(found.Code)
 			default:
 				if !waits {
-					waits, end = true, x.api.turns.wait(ctx, string(command))
+					waits, end = true, x.api.turns.wait(ctx, string(command), x.isSettled)
 				}
 				continue
 			}
+		}
+		if waits && !x.admit(c, command) { // a member may have gone back to an older release
+			return nil, false
 		}
 		look = true
 		r := x.request(api.MachineCommand, command)

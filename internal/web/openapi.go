@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
@@ -36,7 +37,8 @@ func (a *API) OpenAPI() []byte {
 func (a *API) addOpenAPI() {
 	document := sync.OnceValue(a.OpenAPI)
 	a.Handle(http.MethodGet, "/openapi.json", func(x *Exchange) {
-		x.Send(http.StatusOK, jsonType, document())
+		server := `"url": ` + string(appendString(nil, cmp.Or(x.mount(), "/")))
+		x.Send(http.StatusOK, jsonType, bytes.Replace(document(), []byte(`"url": "/"`), []byte(server), 1))
 	})
 }
 
