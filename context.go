@@ -43,6 +43,7 @@ type None *struct{}
 //
 //	var ErrNoKey = &drystone.Error{Status: 404, Code: "no_such_key", Title: "no such key"}
 //
-// Its caller gets an equal one: errors.Is(err, ErrNoKey) compares codes. Any other error of an
-// operation reaches its caller with the code "refused" and status 409.
+// Its caller gets an equal one: errors.Is(err, ErrNoKey) compares codes, and is false for an error
+// of the cluster that has the same one. Any other error of an operation reaches its caller with the
+// code "refused" and status 409.
 type Error = client.Error

@@ -64,6 +64,9 @@ func TestMainProgram(t *testing.T) {
 		out, _ := c.CombinedOutput()
 		return string(out), c.ProcessState.ExitCode()
 	}
+	if said, _ := run("status"); strings.Contains(said, "at entry 0") {
+		t.Errorf("the banner comes before the nodes have caught up: %s", said)
+	}
 	if !strings.Contains(d.Banner(), "curl -d '\"hello\"' http://") {
 		t.Errorf("the banner proposes nothing: %s", d.Banner())
 	}
@@ -89,6 +92,7 @@ func TestMainProgram(t *testing.T) {
 		{"--help", 0, "Hands out jobs.\n"},
 		{"version", 0, "jobs "},
 		{"explain needs-upgrade", 0, "Bring all nodes to one release"},
+		{"explain not_found", 0, `"refused":true`},
 		{"explain lease_lost", 0, "An error of this application's own"},
 		{"--timeout 100ms take 1m", 4, "With --timeout 1m it waits for a minute"},
 	} {

@@ -285,10 +285,15 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 		if _, limited := caller.Deadline(); err.Code == codeNotReady && k.byName {
 			// It has waited, and may go on at once, for as long as its caller does. Each time may leave
 			// something in the log, so the node is asked to wait for long.
+			waited := k.waits
 			err.retryAfter, pause, k.waits = 0, firstPause, true
 			if limited {
 				cancel()
 				ctx, cancel = progress.limit(caller, max(c.timeout, waitPart))
+			}
+			// The node has answered a little early. One more write would go to the log in that moment.
+			if waited && k.write && timeLeft(ctx) < 3*shortestAttempt {
+				return reply{}, progress.giveUp(ctx, k)
 			}
 		}
 		way.failed(e, err)

@@ -224,7 +224,7 @@ func (s *supervisor) stopAll(signals <-chan os.Signal) error {
 	return errors.Join(failures...)
 }
 
-// announce prints the banner once the cluster has a leader, or says what it waits for.
+// announce prints the banner once the nodes have a leader and its log, or says what it waits for.
 func (s *supervisor) announce(ctx context.Context, ready func(string)) {
 	began := time.Now()
 	look := time.NewTicker(10 * time.Millisecond)
@@ -233,6 +233,13 @@ func (s *supervisor) announce(ctx context.Context, ready func(string)) {
 	for {
 		for _, n := range s.nodes {
 			if answers(ctx, "http://"+n.site.HTTP+"/readyz") {
+				var others sync.WaitGroup
+				for _, other := range s.nodes {
+					others.Go(func() { _ = other.catchesUp(ctx) }) // one that ends says so itself
+				}
+				if others.Wait(); ctx.Err() != nil {
+					return
+				}
 				ready(s.banner(time.Since(began), s.firstMember(ctx, "http://"+n.site.HTTP)))
 				return
 			}

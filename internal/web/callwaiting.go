@@ -95,7 +95,7 @@ func (x *Exchange) writeWhenReady(c *Call, command []byte) (reply []byte, ok boo
 			switch {
 			case found.Code == "" && !must(found), x.isSettled():
 			case found.Code != "":
-				if end(); ctx.Err() != nil { // the next one may have more time
+				if end(); found.Code == api.CodeNoLeader { // its time is up; the next one may have more
 					<-whole.Done()
 				}
 				return nil, x.failNotReady(found.Code)

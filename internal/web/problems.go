@@ -342,7 +342,12 @@ func (a *API) Explain(code string) (Explanation, bool) {
 	i := slices.IndexFunc(all, func(e Explanation) bool { return e.Code == code })
 	switch {
 	case i >= 0:
-		return all[i], true
+		e := all[i]
+		if len(a.calls) > 0 && code != "refused" {
+			e.Cause += ` But if the error has "refused":true, this page is not about it: an operation ` +
+				"of the application has chosen the same code, and the error's title says why."
+		}
+		return e, true
 	case len(a.calls) > 0 && ownCode.MatchString(code):
 		return explainOwn(code), true
 	}
