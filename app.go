@@ -227,6 +227,7 @@ func declare[S, In, Out any](
 	}
 	mustSend("the input of "+name, new(In))
 	mustSend("the result of "+name, new(Out))
+	jsonvalue.Schema(reflect.TypeFor[In]()) // it panics at a wrong example
 	o := &operation[S]{
 		name: name, read: read, input: input, in: reflect.TypeFor[In](), out: reflect.TypeFor[Out](),
 	}

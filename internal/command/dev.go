@@ -28,6 +28,7 @@ commands of dev act on the running cluster from another terminal.`,
   drystone dev --nodes 5 --detach
   drystone dev --dir second --base-port 12389
   drystone dev kill 2
+  drystone dev kill leader
   drystone dev -- --log-level debug`,
 		Args: func(c *cobra.Command, args []string) error {
 			if c.ArgsLenAtDash() != 0 && len(args) > 0 {

@@ -291,10 +291,13 @@ func TestExampleTags(t *testing.T) {
 		Key    string   `example:"a&b c"`
 		Zip    string   `example:"12345"`
 		Tags   []string `example:"[\"x\"]"`
+		Also   []string `example:"a, b"`
+		IDs    []int    `json:"ids" example:"1,2"`
 		Delete bool
 	}
 	o := newOperation(echo("set", jsonvalue.Schema(reflect.TypeFor[change]())))
-	if got, want := o.example("kv"), `kv set --key 'a&b c' --tags '["x"]' --zip 12345`; got != want {
+	if got, want := o.example("kv"), `kv set --also '["a","b"]' --key 'a&b c' --tags '["x"]' `+
+		`--zip 12345 --ids '[1,2]'`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

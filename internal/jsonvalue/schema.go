@@ -97,14 +97,19 @@ func objectSchema(t reflect.Type, within []reflect.Type) string {
 	return schema + "}"
 }
 
-// Example is the JSON of a field's tag "example", in which a text needs no quotes; nil: it has
+// Example is the JSON of a field's tag "example", which is written as a flag would be; nil: it has
 // none. It panics if that is no value of the field: a mistake in the program.
 func Example(f reflect.StructField) json.RawMessage {
 	text := f.Tag.Get("example")
 	if text == "" {
 		return nil
 	}
-	for _, value := range []string{text, quote(text)} {
+	var items []string
+	for item := range strings.SplitSeq(text, ",") {
+		items = append(items, quote(strings.TrimSpace(item)))
+	}
+	texts := "[" + strings.Join(items, ",") + "]"
+	for _, value := range []string{text, quote(text), "[" + text + "]", texts} {
 		if Read([]byte(value), reflect.New(f.Type).Interface()) == nil {
 			return json.RawMessage(value)
 		}
