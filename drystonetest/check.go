@@ -39,7 +39,7 @@ func Check[S any](t *testing.T, app *drystone.App[S], invariants ...func(*S) err
 
 const (
 	historiesUsual = 60
-	historiesMore  = 400 // at most, while a write was never done
+	historiesMore  = 180 // at most, while a write was never done
 	stepsMost      = 100 // of each
 )
 

@@ -108,8 +108,7 @@ func (h *run) steps(count int) {
 	most := len(h.saved()()) + stateBytesMost
 	for ; count > 0 && len(among) > 0; count-- {
 		h.passTime()
-		o := among[h.draws.IntN(len(among))]
-		in := h.choose(o)
+		o, in := h.choose(among)
 		h.call(o, in)
 		switch {
 		case len(h.saved()()) > most:
@@ -146,14 +145,27 @@ func (h *run) passTime() {
 	h.calls = append(h.calls, theTimer)
 }
 
-// choose draws an input. Most times it looks for one that the operation takes, on a copy of the
-// state: by chance alone, few histories would get beyond the first checks.
-func (h *run) choose(o *application.Operation) (in any) {
-	if in = h.input(o); h.draws.IntN(4) == 0 {
-		return in
+// choose draws an operation and its input. By chance alone, few histories get beyond the first
+// checks. So it mostly looks for an input that is taken, and prefers writes that were rarely done.
+func (h *run) choose(among []*application.Operation) (o *application.Operation, in any) {
+	if rare := h.seen.rare(); len(rare) > 0 {
+		o = rare[h.draws.IntN(len(rare))]
+		if in, taken := h.search(o); taken {
+			return o, in
+		}
 	}
+	if o = among[h.draws.IntN(len(among))]; h.draws.IntN(4) == 0 {
+		return o, h.input(o)
+	}
+	in, _ = h.search(o)
+	return o, in
+}
+
+// search looks for an input that an operation takes now, on a copy of the state.
+func (h *run) search(o *application.Operation) (in any, taken bool) {
 	scratch := h.restored(h.saved()())
 	for range candidates {
+		in = h.input(o)
 		encoded, waits := o.Encode(in), false
 		reply, _ := h.guarded(scratch, func(c application.Copy) []byte {
 			if waits = c.MustWait(encoded); waits {
@@ -162,11 +174,10 @@ func (h *run) choose(o *application.Operation) (in any) {
 			return execute(c, h.at, o, encoded)
 		})
 		if !waits && !isRefusal(reply) { // or it panics, which the real call will show
-			break
+			return in, true
 		}
-		in = h.input(o)
 	}
-	return in
+	return in, false
 }
 
 // execute has a copy of the state do an operation, and returns the reply.

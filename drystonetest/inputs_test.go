@@ -43,7 +43,7 @@ func TestCheckGoesDeep(t *testing.T) {
 		After time.Duration
 	}
 	type stages struct{ Jobs drystone.Map[job, int] }
-	app := drystone.New[stages]("stages")
+	app, completed := drystone.New[stages]("stages"), map[job]bool{}
 	drystone.Write(app, "order", func(s *stages, ctx *drystone.Context, o order) (job, error) {
 		if o.Kind != "mail" && o.Kind != "print" || o.Queue == "" || o.Zone != "eu-1" ||
 			!o.At.IsZero() && o.After != 0 {
@@ -58,13 +58,18 @@ func TestCheckGoesDeep(t *testing.T) {
 			if at, ok := s.Jobs.Get(j); !ok || at != stage {
 				return job{}, errors.New("not now")
 			}
+			if name == "complete" {
+				completed[j] = true
+			}
 			s.Jobs.Delete(j)
 			j.Lease = 7919 * ctx.Op
 			s.Jobs.Set(j, stage+1)
 			return j, nil
 		})
 	}
-	Check(t, app)
+	if Check(t, app); len(completed) < 10 {
+		t.Errorf("only %d jobs came to the end", len(completed))
+	}
 }
 
 // safe opens only with what no result tells.

@@ -39,6 +39,20 @@ func (t *tally) refuse(operation, call, why string) {
 	}
 }
 
+// rare returns the writes that were done less than half as often as another.
+func (t *tally) rare() (writes []*application.Operation) {
+	most := 0
+	for _, count := range t.done {
+		most = max(most, count)
+	}
+	for i, o := range t.app.Operations {
+		if !o.Read && 2*t.done[o.Name] < most {
+			writes = append(writes, &t.app.Operations[i])
+		}
+	}
+	return writes
+}
+
 // undone has a finding for each write that was never done.
 func (t *tally) undone() (findings []string) {
 	for _, o := range t.app.Operations {
