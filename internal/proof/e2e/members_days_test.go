@@ -194,7 +194,7 @@ func TestJoinerPaused(t *testing.T) {
 	m.grow()
 	last := m.nodes[3]
 	m.x.leaves(last.URL(), true)
-	m.x.drop(last.URL())
+	m.x.drop(last.URL()).busy.Wait() // a client at a paused node would hang there
 	last.Pause()
 	m.x.goesOn(200)
 	mustAdmin(t, "DELETE", url+"/v1/members/5", "")

@@ -23,8 +23,9 @@ var patient = &http.Client{
 // port is a member that accepts requests.
 type port struct {
 	url     string
-	leaving atomic.Bool // it is being removed: it may refuse requests, with an explanation
-	dead    atomic.Bool // it was killed: it need not answer
+	leaving atomic.Bool    // it is being removed: it may refuse requests, with an explanation
+	dead    atomic.Bool    // it was killed: it need not answer
+	busy    sync.WaitGroup // counts the requests that are under way
 }
 
 // traffic has writers, with keys and without, and readers, which use all members. A request may
@@ -104,23 +105,26 @@ func (x *traffic) leaves(url string, killed bool) {
 	}
 }
 
-// drop sends no more requests to a member.
-func (x *traffic) drop(url string) {
+// drop sends no more requests to a member. It returns its port, or nil if it had none.
+func (x *traffic) drop(url string) *port {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for i, p := range x.ports {
 		if p.url == url {
 			x.ports = append(x.ports[:i:i], x.ports[i+1:]...)
-			return
+			return p
 		}
 	}
+	return nil
 }
 
-// pick returns a random member.
+// pick returns a random member, and counts a request as under way there.
 func (x *traffic) pick() *port {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.ports[rand.IntN(len(x.ports))]
+	p := x.ports[rand.IntN(len(x.ports))]
+	p.busy.Add(1)
+	return p
 }
 
 // write pushes a value. With a key it repeats that until a member acknowledges it; without a key it
@@ -139,6 +143,7 @@ func (x *traffic) write(value string, keyed bool) {
 		}
 		x.sent.Add(1)
 		code, body, _ := sendBy(patient, req)
+		p.busy.Done()
 		if code == http.StatusOK {
 			told = acknowledged
 		} else if this := x.refused(p, "push "+value, code, body); told != unknown {
@@ -170,6 +175,7 @@ func (x *traffic) read() {
 		panic(err)
 	}
 	code, body, _ := sendBy(patient, req)
+	p.busy.Done()
 	var got struct{ Size int64 }
 	switch {
 	case code == http.StatusNotFound && least == 0:
