@@ -19,6 +19,11 @@ type Packed struct {
 	pages  Map[string, *page]
 	length int
 	epoch  uint64
+
+	// top is the last of the pages, and topFrom its key. A restore sets keys in ascending order, and
+	// so never has to search for their page.
+	top     *page
+	topFrom string
 }
 
 // page holds records: the lengths of key and value, as varints, and both. They are in the order of
@@ -36,12 +41,14 @@ func (m *Packed) Len() int { return m.length }
 // Fork returns a map with the same content that may be changed; m may only be read from now on. It
 // takes constant time.
 func (m *Packed) Fork() Packed {
-	return Packed{pages: m.pages.Fork(), length: m.length, epoch: m.epoch + 1}
+	fork := *m
+	fork.pages, fork.epoch = m.pages.Fork(), m.epoch+1
+	return fork
 }
 
 // Get returns the value of k, and whether there is one. It is valid until the next change.
 func (m *Packed) Get(k string) (value []byte, found bool) {
-	_, p, found := m.pages.Floor(k)
+	_, p, found := m.pageOf(k)
 	if !found {
 		return nil, false
 	}
@@ -100,7 +107,7 @@ func (m *Packed) All() iter.Seq2[[]byte, []byte] { return m.From("") }
 // From yields the keys ≥ from with their values, in ascending order.
 func (m *Packed) From(from string) iter.Seq2[[]byte, []byte] {
 	return func(yield func(k, v []byte) bool) {
-		first, p, found := m.pages.Floor(from)
+		first, p, found := m.pageOf(from)
 		if !found {
 			return
 		}
@@ -142,9 +149,31 @@ func (p *page) find(k string) (at, end int) {
 	return len(p.records), len(p.records)
 }
 
+// pageOf returns the page for k, and its key in the map of pages. Only a new map has none.
+func (m *Packed) pageOf(k string) (first string, p *page, found bool) {
+	if k >= m.topFrom {
+		return m.topFrom, m.top, m.top != nil
+	}
+	return m.pages.Floor(k)
+}
+
+func (m *Packed) setPage(first string, p *page) {
+	m.pages.Set(first, p)
+	if first >= m.topFrom {
+		m.topFrom, m.top = first, p
+	}
+}
+
+func (m *Packed) deletePage(first string) {
+	m.pages.Delete(first)
+	if first == m.topFrom {
+		m.topFrom, m.top, _ = m.pages.Floor(first)
+	}
+}
+
 // owned returns the page for k, which may be changed, and its key in the map of pages.
 func (m *Packed) owned(k string) (first string, p *page) {
-	first, p, found := m.pages.Floor(k)
+	first, p, found := m.pageOf(k)
 	switch {
 	case !found:
 		p = &page{epoch: m.epoch}
@@ -153,7 +182,7 @@ func (m *Packed) owned(k string) (first string, p *page) {
 	default:
 		p = &page{epoch: m.epoch, records: slices.Clone(p.records), behind: p.behind, run: p.run}
 	}
-	m.pages.Set(first, p)
+	m.setPage(first, p)
 	return first, p
 }
 
@@ -161,7 +190,7 @@ func (m *Packed) owned(k string) (first string, p *page) {
 func (p *page) replace(at, end, size int) []byte {
 	old := p.records
 	length := len(old) - (end - at) + size
-	if length > cap(old) || length < cap(old)/4 {
+	if length > cap(old) || length < min(len(old), cap(old)/4) {
 		p.records = slices.Grow([]byte(nil), length+length/8)[:length]
 		copy(p.records, old[:at])
 	} else {
@@ -195,16 +224,19 @@ func (m *Packed) divide(p *page, at, end, size int) {
 	if cut == 0 {
 		k, _, _ := split(p.records)
 		p.records, q.records = nil, p.records
-		m.pages.Set(string(k), q)
+		m.setPage(string(k), q)
 		return
 	}
-	q.records = slices.Clone(p.records[cut:])
+	if inOrder && p == m.top && cut == len(p.records) && size <= pageBytes/4 {
+		q.records = make([]byte, 0, pageBytes) // it will fill as the one before did
+	}
+	q.records = append(q.records, p.records[cut:]...)
 	p.records = p.records[:cut]
 	var last []byte
 	for rest := p.records; len(rest) > 0; {
 		last, _, rest = split(rest)
 	}
-	m.pages.Set(string(last)+"\x00", q) // whatever comes between the two is for the new one
+	m.setPage(string(last)+"\x00", q) // whatever comes between the two is for the new one
 }
 
 // middle returns where the second half of a page begins, which has at least two records.
@@ -223,7 +255,7 @@ func (p *page) middle() int {
 // merge puts the records of the next page behind those of one that has few, if both have.
 func (m *Packed) merge(first string, p *page) {
 	if len(p.records) == 0 && first != "" {
-		m.pages.Delete(first) // its keys are for the page before
+		m.deletePage(first) // its keys are for the page before
 		return
 	}
 	for next, q := range m.pages.From(first) {
@@ -232,7 +264,7 @@ func (m *Packed) merge(first string, p *page) {
 		}
 		if len(p.records)+len(q.records) <= pageBytes/2 {
 			copy(p.replace(len(p.records), len(p.records), len(q.records)), q.records)
-			m.pages.Delete(next)
+			m.deletePage(next)
 		}
 		return
 	}

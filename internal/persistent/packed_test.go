@@ -80,6 +80,9 @@ func comparePacked(t *rapid.T, m *Packed, want map[string]string) {
 			t.Fatalf("Get(%s) is %q, %v", from, v, ok)
 		}
 	}
+	if first, p, _ := m.pages.Floor("\xff"); first != m.topFrom || p != m.top {
+		t.Fatalf("the last page is from %q, and the top is another, from %q", first, m.topFrom)
+	}
 	last := []byte(nil)
 	for first, p := range m.pages.All() {
 		if len(p.records) == 0 {
@@ -158,4 +161,23 @@ func BenchmarkPacked(b *testing.B) {
 			m.Set(at(i), []byte("9876543210"))
 		}
 	})
+}
+
+// A restore sets all keys in ascending order, so a restart takes as long as that does.
+func TestPackedGrowsInOrderByWholePages(t *testing.T) {
+	keys, value := make([]string, 10_000), make([]byte, 100)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("key-%08d", i)
+	}
+	var m Packed
+	allocations := testing.AllocsPerRun(1, func() {
+		m = Packed{}
+		for _, k := range keys {
+			m.Set(k, value)
+		}
+	})
+	// A page needs itself, its records, its key, and its share of the tree.
+	if each := allocations / float64(m.pages.Len()); each > 4 {
+		t.Errorf("a page takes %.1f allocations", each)
+	}
 }
