@@ -156,7 +156,7 @@ func (g *Globals) check(c *cobra.Command) error {
 		g.Timeout = d
 	}
 	if g.Timeout < time.Millisecond || g.Timeout > time.Minute {
-		return Misused("--timeout %v: 1ms to 1m", g.Timeout)
+		return Misused("--timeout %v: a duration from 1ms to 1m is needed", g.Timeout)
 	}
 	if _, ok := client.ParseKey(g.key); given("key") && !ok {
 		return Misused("--key %q: 1 to 128 visible ASCII characters are needed, bare or in quotes", g.key)
