@@ -92,7 +92,7 @@ func TestBadConditions(t *testing.T) {
 	for _, headers := range [][]string{
 		{"If-Match", "*", "If-None-Match", "*"}, {"If-None-Match", `"r3"`}, {"If-Match", "3"},
 		{"If-Match", `"r3", "r4"`}, {"If-Match", "r03"}, {"If-Match", "r-3"},
-		{"If-Match", "r99999999999999999999"},
+		{"If-Match", "r99999999999999999999"}, {"If-Match", ""}, {"If-None-Match", ""},
 	} {
 		f.call("PUT", "/v1/kv/k", []byte("a"), headers...).
 			wantProblem(t, 400, "bad_request", "not_applied")
@@ -110,6 +110,23 @@ func TestBadConditions(t *testing.T) {
 	if after := f.service.Ops(); after != before {
 		t.Errorf("%d requests took effect", after-before)
 	}
+}
+
+// A write that cannot look at a condition refuses it, and is not done as if there were none.
+func TestConditionsOfOtherWrites(t *testing.T) {
+	f := newFront(t)
+	f.call("PUT", "/v1/stacks/s", nil, "If-None-Match", "*").want(t, 201, `{"name":"s","size":0}`+"\n")
+	before := f.service.Ops()
+	for _, c := range [][4]string{
+		{"POST", "/v1/kv/n/incr", "If-Match", `"r1"`}, {"POST", "/v1/kv/n/incr", "If-None-Match", "*"},
+		{"POST", "/v1/txn", "If-Match", "*"}, {"DELETE", "/v1/stacks/s", "If-Match", `"r1"`},
+	} {
+		f.call(c[0], c[1], nil, c[2], c[3]).wantProblem(t, 400, "bad_request", "not_applied")
+	}
+	if after := f.service.Ops(); after != before {
+		t.Errorf("%d requests took effect", after-before)
+	}
+	f.call("DELETE", "/v1/stacks/s", nil, "If-Match", "*").want(t, 200, `{"deleted":true}`+"\n")
 }
 
 // A repeat of a write gets the first reply, with its ETag.

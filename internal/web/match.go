@@ -11,33 +11,45 @@ import (
 // readMatch reads what the headers If-Match and If-None-Match expect of the thing that the request
 // is about. It has failed the exchange when it returns false.
 func (q *asked) readMatch() bool {
-	for _, f := range q.fields {
-		at, ok := f.Value.(*operation.Match)
-		if !ok {
-			continue
-		}
-		one := strings.Join(q.r.Header["If-Match"], ", ")
-		none := strings.Join(q.r.Header["If-None-Match"], ", ")
-		switch {
-		case one != "" && none != "":
-			q.Fail(codeBadRequest, "The request has an If-Match and an If-None-Match: one of them is all "+
-				"that can hold.")
-			return false
-		case none != "" && none != "*":
-			q.Fail(codeBadRequest, fmt.Sprintf("The If-None-Match is %s; a write takes *, for a key that "+
-				"is missing.", quoted(none)))
-			return false
-		case none != "":
-			*at = operation.Missing
-		case one != "":
-			if *at, ok = parseMatch(one); !ok {
-				q.Fail(codeBadRequest, fmt.Sprintf("The If-Match is %s; it must be * or the one ETag that the "+
-					"key came with, as in \"r12\".", quoted(one)))
-				return false
-			}
+	ones, nones := q.r.Header["If-Match"], q.r.Header["If-None-Match"]
+	if ones == nil && nones == nil {
+		return true
+	}
+	one, none := strings.Join(ones, ", "), strings.Join(nones, ", ")
+	at, ok, wrong := matchOf(q.fields), false, ""
+	switch {
+	case at == nil && q.operation.Needs == 0 && one+none == "*":
+		// The routes of the first release have always taken this.
+	case at == nil:
+		wrong = "The request has an If-Match or an If-None-Match, and only PUT and DELETE of a key look " +
+			"at those. POST /v1/txn does any operation under a condition."
+	case ones != nil && nones != nil:
+		wrong = "The request has an If-Match and an If-None-Match: one of them is all that can hold."
+	case none == "*":
+		*at = operation.Missing
+	case nones != nil:
+		wrong = fmt.Sprintf("The If-None-Match is %s; a write takes *, for a key that is missing.",
+			quoted(none))
+	default:
+		if *at, ok = parseMatch(one); !ok {
+			wrong = fmt.Sprintf("The If-Match is %s; it must be * or the one ETag that the key came with, "+
+				"as in \"r12\".", quoted(one))
 		}
 	}
-	return true
+	if wrong != "" {
+		q.Fail(codeBadRequest, wrong)
+	}
+	return wrong == ""
+}
+
+// matchOf returns the field that takes the condition; nil: the operation has none.
+func matchOf(fields []operation.Field) *operation.Match {
+	for _, f := range fields {
+		if at, ok := f.Value.(*operation.Match); ok {
+			return at
+		}
+	}
+	return nil
 }
 
 // knows says whether a reader has this revision already, by its If-None-Match.
