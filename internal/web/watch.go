@@ -21,6 +21,9 @@ const (
 	watchPause = 10 * time.Millisecond
 	// watchStale ends a watch at a node that has heard no leader for so long: another may know more.
 	watchStale = 10 * time.Second
+	// watchProgress is after how long without an event a watcher hears that the node has gone on.
+	// Otherwise he would resume at his last event, which changes of other keys may have pushed out.
+	watchProgress = time.Second
 )
 
 // watch is a client who watches keys, and how far he is.
@@ -28,6 +31,7 @@ type watch struct {
 	*Exchange
 	store.GetChanges
 	index uint64 // that the last answer reflected
+	told  uint64 // the op in the last id that was sent
 }
 
 func (a *API) addWatch() {
@@ -65,6 +69,9 @@ func (w *watch) begin() bool {
 		}
 		o.Consistency = api.Stale
 	case p.values.Has("from"):
+		if op, ok := parseRevision(strings.Trim(p.Text("from"), `"`)); ok {
+			p.values.Set("from", strconv.FormatUint(op, 10))
+		}
 		w.After = max(1, p.Number("from", 0, 0, 1<<63)) - 1
 		o.Consistency = api.Stale
 	default: // from now on: after all that was answered before
@@ -87,61 +94,91 @@ func (w *watch) run() {
 		return
 	}
 	defer cancel()
-	told, silent := w.After, time.Now()
 	// Who comes back before the first event has to know where he began.
 	events := fmt.Appendf(nil, "id: %d\n\n", w.After)
-	if w.Part > 0 {
+	if w.told = w.After; w.Part > 0 {
 		events = []byte(":\n\n")
 	}
-	for w.send(events) {
+	for silent := time.Now(); w.send(events); {
 		if events != nil {
 			silent = time.Now()
 		}
-		reply, ok := w.look(ctx)
-		if !ok {
+		if events, ok = w.look(ctx); !ok {
+			w.end()
 			return
 		}
-		if events = appendEvents(nil, reply.Changes); events == nil {
-			if w.wait(ctx); ctx.Err() != nil {
-				return
-			}
-			if time.Since(silent) >= streamSilence {
-				events = []byte(":\n\n")
-				if w.After > told { // or he would have to begin at the last event that was for him
-					events = fmt.Appendf(nil, "id: %d\n\n", w.After)
-				}
-			}
+		if events == nil {
+			events = w.idle(ctx, time.Since(silent))
 		}
-		told = max(told, w.After)
 	}
 }
 
-// look asks the node for what is new. A client who is too slow begins anew, and hears then that
-// some of it is gone.
-func (w *watch) look(ctx context.Context) (store.Reply, bool) {
+// look returns the events that are new; nil: there are none. It says false when the watch is over.
+// A client who is too slow begins anew, and hears then that some of it is gone.
+func (w *watch) look(ctx context.Context) (events []byte, ok bool) {
+	if ctx.Err() != nil {
+		return nil, false
+	}
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
 	res := w.api.service.Query(ctx, store.EncodeQuery(nil, w.GetChanges),
 		api.ReadOptions{Consistency: api.Stale, MaxStaleMs: uint64(watchStale.Milliseconds())})
 	if res.Code != "" {
-		return store.Reply{}, false
+		return nil, false
 	}
 	w.index = res.Index
 	reply := decodeReply(res.Reply)
 	if n := len(reply.Changes); n > 0 {
 		w.After, w.Part = reply.Changes[n-1].Op, reply.Changes[n-1].Part
+		w.told = w.After
 	}
 	if reply.Revision > w.After {
 		w.After, w.Part = reply.Revision, 0
 	}
-	return reply, reply.Code == store.OK
+	return appendEvents(nil, reply.Changes), reply.Code == store.OK
 }
 
-// wait returns when the node has applied more, or after a while.
-func (w *watch) wait(ctx context.Context) {
+// idle returns a sign of life if one is due after so much silence. Otherwise it waits.
+func (w *watch) idle(ctx context.Context, silence time.Duration) (events []byte) {
+	switch {
+	case w.After > w.told && silence >= watchProgress:
+		return w.appendProgress(nil)
+	case w.After > w.told:
+		w.wait(ctx, watchProgress-silence)
+	case silence >= streamSilence:
+		return []byte(":\n\n")
+	default:
+		w.wait(ctx, streamSilence-silence)
+	}
+	return nil
+}
+
+// end tells the client how far a node that stops has come, so that another one goes on from there.
+func (w *watch) end() {
+	if !w.api.drains() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(w.r.Context(), watchProgress)
+	defer cancel()
+	if events, ok := w.look(ctx); ok {
+		w.send(w.appendProgress(events))
+	}
+}
+
+// appendProgress adds an id without an event, if the node has gone on since the last id.
+func (w *watch) appendProgress(events []byte) []byte {
+	if w.After <= w.told {
+		return events
+	}
+	w.told = w.After
+	return fmt.Appendf(events, "id: %d\n\n", w.After)
+}
+
+// wait returns when the node has applied more, or after the longest time.
+func (w *watch) wait(ctx context.Context, longest time.Duration) {
 	pause := time.NewTimer(watchPause)
 	defer pause.Stop()
-	ctx, cancel := context.WithTimeout(ctx, streamSilence)
+	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
 	_, _ = w.api.service.Status(ctx, w.index+1)
 	select {

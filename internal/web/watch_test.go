@@ -93,10 +93,36 @@ func TestWatch(t *testing.T) {
 		f.watch("?from=1", id).hears(events[i+1:]...)
 	}
 	f.watch("?from=5", "").hears(events[1:]...)
+	f.watch("?from=r5", "").hears(events[1:]...)
 	f.api.Drain()
 	if all.lines.Scan(); all.lines.Scan() {
 		t.Errorf("a node that stops says %q", all.lines.Text())
 	}
+}
+
+// passes reads until the node says that there was nothing up to an op.
+func (w *watcher) passes(id string) {
+	w.t.Helper()
+	for w.lines.Scan() {
+		if w.lines.Text() == "id: "+id {
+			return
+		}
+	}
+	w.t.Errorf("the node has not said that it is at %s", id)
+}
+
+// Changes of other keys push the last event of a watcher out of what nodes keep. So a node tells
+// him how far it is, soon and when it stops. He goes on from there, and has missed nothing.
+func TestWatchOfQuietKeys(t *testing.T) {
+	f := newFront(t)
+	w := f.watch("?prefix=quiet", "")
+	f.call("PUT", "/v1/kv/other", []byte("x"))
+	late := time.AfterFunc(streamSilence-time.Second, w.leave)
+	defer late.Stop()
+	w.passes("2")
+	f.call("PUT", "/v1/kv/other", []byte("y"))
+	f.api.Drain()
+	w.passes("3")
 }
 
 func TestBadWatches(t *testing.T) {
@@ -105,7 +131,7 @@ func TestBadWatches(t *testing.T) {
 		f.call("GET", "/v1/watch", nil, "Last-Event-ID", id).
 			wantProblem(t, 400, "bad_request", "not_applied")
 	}
-	f.call("GET", "/v1/watch?from=r3", nil).wantProblem(t, 400, "bad_parameter", "not_applied")
+	f.call("GET", "/v1/watch?from=r", nil).wantProblem(t, 400, "bad_parameter", "not_applied")
 	f.service.With(func(s *local) { s.Refuse = api.CodeNoLeader })
 	f.call("GET", "/v1/watch", nil).wantProblem(t, 503, "no_leader", "not_applied")
 }
