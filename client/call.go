@@ -23,6 +23,7 @@ type call struct {
 	waits       bool              // the node is asked to wait: one attempt may take all the time
 	alone       bool              // a node can answer it without a majority
 	byName      bool              // of a Caller: some nodes may not have it yet, and it may wait
+	makesRoom   bool              // it may be what ends table_full, so it does not wait for that
 	patience    patience
 
 	// The identity of a write. A read has none.
@@ -303,7 +304,8 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 		case err.Code == codeNotReady && k.byName: // it waits on
 		case err.Code == codeNotFound && k.byName: // a node with a later program may have it
 			way.drop(e)
-		case err.Code == codeNeedsUpgrade && time.Since(progress.began) > upgradePatience:
+		case err.Code == codeNeedsUpgrade && time.Since(progress.began) > upgradePatience,
+			err.Code == codeTableFull && k.makesRoom:
 			return reply{}, progress.verdict(k, err)
 		case err.hopeless, err.Code == CodeOtherCluster,
 			err.Code == CodeNotDrystone && !passing(err.Status):

@@ -85,6 +85,7 @@ const (
 	codeNoSuchStack    = "no_such_stack"
 	codeReplyForgotten = "reply_forgotten"
 	codeSessionExpired = "session_expired"
+	codeTableFull      = "table_full"
 	codeWindowFull     = "window_full"
 )
 

@@ -103,10 +103,10 @@ var explanations = byStatus(slices.Concat(memberExplanations, sessionExplanation
 		fateNothing, "Mend the parameter that the message names.",
 	}, {
 		"empty_body", []int{http.StatusBadRequest}, "There is no value", []string{notApplied},
-		"A push without a body: most likely the data was forgotten.",
+		"The value is in the body, and there is none: most likely the data was forgotten.",
 		fateNothing,
-		"Give the value: `curl -d VALUE …`, or several: `curl --json '{\"values\":[\"1\",\"2\"]}' …`. " +
-			"To push an empty value, send `{\"values\":[\"\"]}` as application/json, or an empty body typed " +
+		"Give the value: `curl -d VALUE …`. A push takes several, too: " +
+			"`curl --json '{\"values\":[\"1\",\"2\"]}' …`. For an empty value, send an empty body typed " +
 			"application/octet-stream.",
 	}, {
 		"bad_idempotency_key", []int{http.StatusBadRequest}, "The Idempotency-Key cannot be used",
@@ -173,7 +173,7 @@ var explanations = byStatus(slices.Concat(memberExplanations, sessionExplanation
 		"A value is larger than the setting max_value_bytes, or a body larger than any such value " +
 			"needs.",
 		fateNothing,
-		"Push smaller values, or fewer at a time. The limit is in `GET /v1/status` under settings.",
+		"Send smaller values, or fewer at a time. The limit is in `GET /v1/status` under settings.",
 	}, {
 		"unsupported_media_type", []int{http.StatusUnsupportedMediaType},
 		"The body is of a type this route does not take", []string{notApplied},
@@ -210,7 +210,8 @@ var explanations = byStatus(slices.Concat(memberExplanations, sessionExplanation
 		"Replies are kept for --request-retention so that a repeat gets the first one's, and " +
 			"nothing is dropped early; now they fill --max-requests-bytes.",
 		fateNothing,
-		"Repeat it later, or send requests that need no repeating without a key.",
+		"Repeat it later, or send requests that need no repeating without a key. " +
+			"`drystone settings set max-requests-bytes SIZE` makes more room.",
 	}, {
 		"internal", []int{http.StatusInternalServerError}, "A fault in the server",
 		[]string{notApplied},

@@ -1,0 +1,25 @@
+package main
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+)
+
+// The setting that makes room for replies can be changed when there is none.
+func TestSettingsInAFullTable(t *testing.T) {
+	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))
+	for _, c := range []struct {
+		command string
+		done    bool
+	}{
+		{"settings set max-requests-bytes 1", true}, {"--timeout 300ms push jobs 1", false},
+		{"--timeout 300ms --key mine settings set max-requests-bytes 1MiB", false},
+		{"settings set max-requests-bytes 1MiB", true}, {"push jobs 1", true},
+	} {
+		var said bytes.Buffer
+		if status := app.Run(strings.Fields(c.command), nil, &said, &said); (status == 0) != c.done {
+			t.Errorf("%s: exit status %d: %s", c.command, status, said.String())
+		}
+	}
+}
