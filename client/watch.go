@@ -15,8 +15,8 @@ import (
 // WatchOptions are the options of Watch.
 type WatchOptions struct {
 	Prefix string // only keys that begin with this
-	// After is the ID of the last event that you know. "": events begin with what changes after the
-	// call has reached a node.
+	// After is the ID of the last event that you know, or the Revision that you have read. "": events
+	// begin with what changes after the call has reached a node.
 	After string
 }
 
@@ -45,7 +45,7 @@ const watchSilence = 40 * time.Second
 // you can go on from the last event; or ErrCompacted, if no node knows all events since After.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		w := watch{client: c, prefix: o.Prefix, last: o.After, yield: yield}
+		w := watch{client: c, prefix: o.Prefix, last: strings.TrimPrefix(o.After, "r"), yield: yield}
 		for pause := firstPause; ; pause = min(2*pause, lastPause) {
 			// This read finds a node that is well.
 			one := url.Values{"limit": {"1"}}

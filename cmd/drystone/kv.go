@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -33,13 +35,13 @@ of standard input, byte for byte.`,
 			if o.TTL < 0 || c.Flags().Changed("ttl") && o.TTL == 0 {
 				return command.Misused("--ttl %s: it must be above 0", o.TTL)
 			}
-			values, err := g.Values(c, args[1:])
+			value, err := g.Value(c, args[1])
 			if err != nil {
 				return err
 			}
 			o.WriteOptions = g.Write()
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-				r, err := cl.Put(ctx, args[0], values[0], o)
+				r, err := cl.Put(ctx, args[0], value, o)
 				if err != nil {
 					return err
 				}
@@ -52,8 +54,18 @@ of standard input, byte for byte.`,
 	return c
 }
 
+var revisionForm = regexp.MustCompile(`^r[0-9]+$`)
+
 // addCondition adds the flags that say what a key must be like for a write.
 func addCondition(c *cobra.Command, is *client.Condition) {
+	// A variable of a script may be empty. That must not make the write unconditional.
+	c.PreRunE = func(c *cobra.Command, _ []string) error {
+		is.Revision = strings.Trim(is.Revision, "\" \t\r\n")
+		if c.Flags().Changed("if-revision") && !revisionForm.MatchString(is.Revision) {
+			return command.Misused("--if-revision %q: a revision is needed, as in r12", is.Revision)
+		}
+		return nil
+	}
 	c.Flags().StringVar(&is.Revision, "if-revision", "", "only if the key has this revision")
 	c.Flags().BoolVar(&is.Exists, "if-exists", false, "only if there is such a key")
 	if c.Name() == "put" {

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // ending is what values in one stream end with: a newline, or a zero byte, which no text has.
@@ -24,16 +25,42 @@ func (e *ending) byte() byte {
 
 // values reads those of standard input. The last one may lack its end.
 func (e *ending) values(g *command.Globals, c *cobra.Command) ([][]byte, error) {
-	stream, err := g.Values(c, []string{"-"})
+	read := readTextLines
+	if e.null {
+		read = readZeroEnded
+	}
+	values, err := read(g, c)
 	if err != nil {
 		return nil, err
-	}
-	values := bytes.Split(stream[0], []byte{e.byte()})
-	if last := len(values) - 1; len(values[last]) == 0 {
-		values = values[:last]
 	}
 	if len(values) == 0 {
 		return nil, command.Failed("standard input is empty: there is nothing to push")
 	}
 	return values, nil
+}
+
+// readZeroEnded takes the bytes as they are.
+func readZeroEnded(g *command.Globals, c *cobra.Command) ([][]byte, error) {
+	stream, err := g.Value(c, "-")
+	if len(stream) == 0 {
+		return nil, err
+	}
+	return bytes.Split(bytes.TrimSuffix(stream, []byte{0}), []byte{0}), nil
+}
+
+// readTextLines takes a text as any editor may have saved it. An empty line is no value.
+func readTextLines(g *command.Globals, c *cobra.Command) (lines [][]byte, err error) {
+	text, err := g.Text(c, "-")
+	empty := 0
+	for line := range bytes.Lines(text) {
+		if line = bytes.TrimRight(line, "\r\n"); len(line) > 0 {
+			lines = append(lines, line)
+		} else {
+			empty++
+		}
+	}
+	if empty > 0 && len(lines) > 0 && !g.JSON {
+		c.PrintErrf("leaving out %s; -0 takes empty values, too\n", words.Plural(empty, "empty line"))
+	}
+	return lines, err
 }

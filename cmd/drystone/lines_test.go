@@ -2,8 +2,10 @@ package main
 
 import (
 	"bytes"
+	"encoding/binary"
 	"strings"
 	"testing"
+	"unicode/utf16"
 )
 
 // Values go through a pipe and come out as they were, also with newlines in them. The shell can ask
@@ -11,8 +13,8 @@ import (
 func TestStreamsOfValues(t *testing.T) {
 	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))
 	for _, c := range []struct{ command, stdin, stdout string }{
-		{"push jobs --lines", "one\n\ntwo words\r\nlast", "4\n"},
-		{"pop jobs --count 9", "", "last\ntwo words\r\n\none\n"},
+		{"push jobs --lines", "one\n\n two words\r\nl\xe4st", "3\n"},
+		{"pop jobs --count 9", "", "l\xe4st\n two words\none\n"},
 		{"push jobs -0", "one\nline\x00two\x00", "2\n"},
 		{"pop jobs -0 --count 2", "", "two\x00one\nline\x00"},
 		{"push jobs --lines", "", "drystone: standard input is empty: there is nothing to push\n"},
@@ -31,4 +33,39 @@ func TestStreamsOfValues(t *testing.T) {
 			t.Errorf("%s: %q, not %q; %s", c.command, out.String(), c.stdout, errs.String())
 		}
 	}
+}
+
+// A text on standard input means the same, however an editor has saved it.
+func TestTextsAsSaved(t *testing.T) {
+	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))
+	run := func(command, stdin, want string) {
+		t.Helper()
+		var out, errs bytes.Buffer
+		if app.Run(strings.Fields(command), strings.NewReader(stdin), &out, &errs) != 0 {
+			out = errs
+		}
+		if !strings.HasPrefix(out.String(), want) {
+			t.Errorf("%s < %q: %q, not %q", command, stdin, out.String(), want)
+		}
+	}
+	in16 := func(order binary.AppendByteOrder, text string) string {
+		var units []byte
+		for _, unit := range utf16.Encode([]rune(text)) {
+			units = order.AppendUint16(units, unit)
+		}
+		return string(units)
+	}
+	for _, saved := range []func(string) string{
+		func(s string) string { return "\ufeff" + s },
+		func(s string) string { return "\n" + strings.ReplaceAll(s, "\n", "\r\n\r\n") },
+		func(s string) string { return in16(binary.LittleEndian, "\ufeff"+s) },
+		func(s string) string { return in16(binary.BigEndian, s) },
+	} {
+		run("push jobs --lines", saved("one\nzwölf\n"), "2\n")
+		run("txn -", saved(`{"then":[{"do":"pop","stack":"jobs","count":9}]}`+"\n"), "zwölf\none\n")
+	}
+	run("push jobs --lines", "\r\n\n", "drystone: standard input is empty")
+	run("push jobs --lines", "a\x00\x00\x00", "drystone: standard input: it is in UTF-32LE")
+	run("txn -", "", "drystone: the transaction is empty")
+	run("txn -", "{", "drystone: the transaction is no JSON: unexpected end")
 }

@@ -20,7 +20,7 @@ func newPushCommand(g *command.Globals) *cobra.Command {
 The stack is created if there is none. All values are pushed, or none.
 
 The value - is all of standard input, byte for byte: printf adds no newline, echo does. With --lines
-each line of standard input is a value.`,
+each line of standard input that is not empty is a value, without its CR or LF. -0 changes no byte.`,
 		Example: `  drystone push jobs one two
   printf 'any bytes' | drystone push jobs -
   ls | drystone push files --lines

@@ -72,12 +72,16 @@ func printReserved(c *cobra.Command, g *command.Globals, stack string, r client.
 	case r.Empty:
 		return nil
 	}
-	times := ""
-	if r.Deliveries > 1 {
-		times = fmt.Sprintf(", given out %d times", r.Deliveries)
-	}
-	c.PrintErrf("lease %d of stack %q%s\n", r.Lease, stack, times)
+	printLease(c, stack, r.Lease, r.Deliveries)
 	return command.PrintValues(c.OutOrStdout(), [][]byte{r.Value})
+}
+
+func printLease(c *cobra.Command, stack string, lease, deliveries uint64) {
+	times := ""
+	if deliveries > 1 {
+		times = fmt.Sprintf(", given out %d times", deliveries)
+	}
+	c.PrintErrf("lease %d of stack %q%s\n", lease, stack, times)
 }
 
 // newLeaseCommands are what is done with a lease.

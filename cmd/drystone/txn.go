@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
-	"strconv"
+	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -25,12 +27,9 @@ lists them. What the steps answer is printed as their own commands print it.`,
     {"do":"pop","stack":"jobs"}]}'`,
 		Args: command.Exactly("TRANSACTION"),
 		RunE: func(c *cobra.Command, args []string) error {
-			values, err := g.Values(c, args)
+			text, asked, err := readTxn(g, c, args[0])
 			if err != nil {
 				return err
-			}
-			if !json.Valid(values[0]) {
-				return command.Misused("the transaction is no JSON: a shell needs it in single quotes")
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				var meta client.Meta
@@ -39,7 +38,7 @@ lists them. What the steps answer is printed as their own commands print it.`,
 					Results   []json.RawMessage `json:"results"`
 				}
 				o := client.CallOptions{WriteOptions: g.Write(), Meta: &meta}
-				if err := cl.With(o).Write(ctx, "txn", json.RawMessage(values[0]), &out); err != nil {
+				if err := cl.With(o).Write(ctx, "txn", text, &out); err != nil {
 					return err
 				}
 				w := g.Wrote(c, meta)
@@ -50,15 +49,13 @@ lists them. What the steps answer is printed as their own commands print it.`,
 						command.Wrote
 					}{out.Succeeded, out.Results, w})
 				}
+				steps := asked.Then
 				if !out.Succeeded {
 					c.PrintErrln("a condition does not hold, so else was done")
+					steps = asked.Else
 				}
-				for _, result := range out.Results {
-					lines, err := linesOf(result)
-					if err == nil {
-						err = command.PrintValues(c.OutOrStdout(), lines)
-					}
-					if err != nil {
+				for i, result := range out.Results[:min(len(steps), len(out.Results))] {
+					if err := steps[i].print(c, result); err != nil {
 						return err
 					}
 				}
@@ -68,27 +65,55 @@ lists them. What the steps answer is printed as their own commands print it.`,
 	}
 }
 
-// linesOf is what the command of an operation prints of its reply.
-func linesOf(reply json.RawMessage) ([][]byte, error) {
-	var r client.Result
-	var has struct{ Value, Values, Revision, Size, Stacks, Keys, Name json.RawMessage }
-	if err := json.Unmarshal(reply, &r); err != nil {
-		return nil, err
+// txnSteps are what the command must know of a transaction to print its results.
+type txnSteps struct{ Then, Else []txnStep }
+
+type txnStep struct{ Do, Stack string }
+
+// readTxn reads a transaction, and refuses what is no JSON. The cluster says what else is wrong.
+func readTxn(g *command.Globals, c *cobra.Command, arg string) (
+	text json.RawMessage, steps txnSteps, err error,
+) {
+	if text, err = g.Text(c, arg); err != nil {
+		return nil, steps, err
 	}
-	if err := json.Unmarshal(reply, &has); err != nil {
-		return nil, err
-	}
+	var syntax *json.SyntaxError
 	switch {
-	case r.Value != nil:
-		return [][]byte{r.Value}, nil
-	case has.Value != nil, has.Values != nil:
-		return r.Values, nil
-	case has.Revision != nil:
-		return [][]byte{[]byte(r.Revision)}, nil
-	case has.Size != nil && has.Name == nil:
-		return [][]byte{strconv.AppendUint(nil, r.Size, 10)}, nil
-	case has.Stacks != nil, has.Keys != nil:
-		return [][]byte{reply}, nil
+	case !errors.As(json.Unmarshal(text, &steps), &syntax):
+	case len(bytes.TrimSpace(text)) == 0:
+		err = command.Misused("the transaction is empty")
+	case arg == "-":
+		err = command.Misused("the transaction is no JSON: %v, at byte %d", syntax, syntax.Offset)
+	default:
+		err = command.Misused("the transaction is no JSON: a shell needs it in single quotes")
 	}
-	return nil, nil
+	return text, steps, err
+}
+
+// print prints the reply to a step as the command of its operation does.
+func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
+	var r client.Result
+	var has struct{ Values, Revision, Size, Stacks, Keys json.RawMessage }
+	if err := errors.Join(json.Unmarshal(reply, &r), json.Unmarshal(reply, &has)); err != nil {
+		return err
+	}
+	if r.Lease > 0 {
+		printLease(c, s.Stack, r.Lease, r.Deliveries)
+	}
+	var lines [][]byte
+	switch {
+	case r.Empty:
+		c.PrintErrf("stack %q is empty\n", s.Stack)
+	case r.Value != nil:
+		lines = [][]byte{r.Value}
+	case has.Values != nil:
+		lines = r.Values
+	case has.Revision != nil:
+		lines = [][]byte{[]byte(r.Revision)}
+	case has.Size != nil && !strings.HasPrefix(s.Do, "create"):
+		lines = [][]byte{has.Size}
+	case has.Stacks != nil, has.Keys != nil:
+		lines = [][]byte{reply}
+	}
+	return command.PrintValues(c.OutOrStdout(), lines)
 }

@@ -3,12 +3,15 @@ package main
 import (
 	"context"
 	"fmt"
+	"regexp"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/command"
 )
+
+var afterForm = regexp.MustCompile(`^(|r[0-9]+|[0-9]+(\.[1-9][0-9]*)?)$`)
 
 func newKVWatch(g *command.Globals) *cobra.Command {
 	var o client.WatchOptions
@@ -21,6 +24,10 @@ new value, with tabs between them. --json tells the id of each change, too: --af
   drystone --json kv watch --after 17`,
 		Args: command.NoArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if !afterForm.MatchString(o.After) {
+				return command.Misused("--after %q: the id of a change or a revision is needed, as in 17 or r17",
+					o.After)
+			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for e, err := range cl.Watch(ctx, o) {
 					if err == nil {
@@ -38,7 +45,7 @@ new value, with tabs between them. --json tells the id of each change, too: --af
 		},
 	}
 	c.Flags().StringVar(&o.Prefix, "prefix", "", "only keys that begin with this")
-	c.Flags().StringVar(&o.After, "after", "", "begin after the event with this id (default now)")
+	c.Flags().StringVar(&o.After, "after", "", "begin after this id or revision (default now)")
 	return c
 }
 

@@ -240,6 +240,15 @@ func (g *Globals) Values(c *cobra.Command, args []string) ([][]byte, error) {
 	return values, nil
 }
 
+// Value is Values for one argument.
+func (g *Globals) Value(c *cobra.Command, arg string) ([]byte, error) {
+	values, err := g.Values(c, []string{arg})
+	if err != nil {
+		return nil, err
+	}
+	return values[0], nil
+}
+
 // Texts are values for JSON: text, or all of them in base64 when one is no UTF-8.
 func Texts(values [][]byte) (texts []string, encoding string) {
 	for _, v := range values {

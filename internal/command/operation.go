@@ -216,11 +216,15 @@ func (o *operation) argument(g *Globals, c *cobra.Command, args []string) (json.
 	case len(given) > 0:
 		return nil, Misused("%q and flags for its fields exclude each other", args[0])
 	}
-	values, err := g.Values(c, args)
+	read := g.Text
+	if o.in.Encoding == "base64" {
+		read = g.Value
+	}
+	value, err := read(c, args[0])
 	if err != nil {
 		return nil, err
 	}
-	in, err := o.in.Read(string(values[0]))
+	in, err := o.in.Read(string(value))
 	if err != nil {
 		return nil, Misused("%s %q: %v", o.Name, args[0], err)
 	}

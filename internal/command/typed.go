@@ -105,8 +105,25 @@ func readText(path string) (string, error) {
 	if err != nil {
 		return "", errors.New(words.File(err))
 	}
-	encoding := web.EncodingOf(raw)
-	switch encoding {
+	if raw, err = inUTF8(raw); err != nil {
+		return "", err
+	}
+	if !utf8.Valid(raw) {
+		line := 1
+		for text := range bytes.Lines(raw) {
+			if !utf8.Valid(text) {
+				break
+			}
+			line++
+		}
+		return "", fmt.Errorf("line %d is not UTF-8, but may be Latin-1: save the file as UTF-8", line)
+	}
+	return string(raw), nil
+}
+
+// inUTF8 returns a text without a byte-order mark, and in UTF-8 if it was in UTF-16.
+func inUTF8(raw []byte) ([]byte, error) {
+	switch encoding := web.EncodingOf(raw); encoding {
 	case "":
 	case "UTF-16LE", "UTF-16BE":
 		units := make([]uint16, len(raw)/2)
@@ -119,19 +136,23 @@ func readText(path string) (string, error) {
 		}
 		raw = []byte(string(utf16.Decode(units)))
 	default:
-		return "", fmt.Errorf("it is in %s: save it as UTF-8", encoding)
+		return nil, fmt.Errorf("it is in %s: save it as UTF-8", encoding)
 	}
-	if !utf8.Valid(raw) {
-		line := 1
-		for text := range bytes.Lines(raw) {
-			if !utf8.Valid(text) {
-				break
-			}
-			line++
-		}
-		return "", fmt.Errorf("line %d is not UTF-8, but may be Latin-1: save the file as UTF-8", line)
+	return bytes.TrimPrefix(raw, []byte(byteOrderMark)), nil
+}
+
+// Text returns an argument that is a text, and not any bytes. For - it is standard input, which may
+// be in UTF-16 and have a byte-order mark.
+func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
+	raw, err := g.Value(c, arg)
+	if err != nil {
+		return nil, err
 	}
-	return strings.TrimPrefix(string(raw), byteOrderMark), nil
+	text, err := inUTF8(raw)
+	if err != nil {
+		return nil, Misused("standard input: %v", err)
+	}
+	return text, nil
 }
 
 // word is one of a few words in any letter case.
