@@ -52,9 +52,14 @@ func toTime(value json.RawMessage) (json.RawMessage, error) {
 	}
 	typed := strings.Replace(strings.ToUpper(strings.TrimSpace(text)), " ", "T", 1)
 	for _, layout := range layouts {
-		if at, err := time.Parse(layout, typed); err == nil {
-			return json.Marshal(at)
+		at, err := time.Parse(layout, typed)
+		if err != nil {
+			continue
 		}
+		if year := at.UTC().Year(); year < 0 || year > 9999 { // JSON could not send it back in UTC
+			return nil, fmt.Errorf("%q is in the year %d of UTC; times are from 0 to 9999", text, year)
+		}
+		return json.Marshal(at)
 	}
 	return nil, fmt.Errorf(`%q is no time; one is as in "2030-12-31T23:59:59Z" or "2030-12-31"`, text)
 }

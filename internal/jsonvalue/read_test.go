@@ -62,6 +62,8 @@ func TestJSON(t *testing.T) {
 		{`"2030-12-24"`, new(time.Time), `"2030-12-24T00:00:00Z"`},
 		{`" 2030-12-24 18:00"`, new(time.Time), `"2030-12-24T18:00:00Z"`},
 		{`"2030-12-24t18:00:00.5+01:00"`, new(time.Time), `"2030-12-24T18:00:00.5+01:00"`},
+		{`"9999-12-31T23:59-05:00"`, new(time.Time),
+			`"9999-12-31T23:59-05:00" is in the year 10000 of UTC; times are from 0 to 9999`},
 		{`{"at":"24.12.2030"}`, new(struct{ At time.Time }),
 			`the field at: "24.12.2030" is no time; one is as in "2030-12-31T23:59:59Z" or "2030-12-31"`},
 		{`{"next":{"for":"soon"}}`, new(lease),

@@ -37,7 +37,7 @@ func schemaWithin(t reflect.Type, within []reflect.Type) string {
 		if isNone(t) {
 			return `{"type": "null"}`
 		}
-		return fmt.Sprintf(`{"anyOf": [{"type": "null"}, %s]}`, schemaWithin(t.Elem(), within))
+		return orNull + schemaWithin(t.Elem(), within) + "]}"
 	case reflect.Slice:
 		if t.Elem().Kind() == reflect.Uint8 {
 			return `{"type": ["string", "null"], "contentEncoding": "base64"}`
@@ -54,6 +54,9 @@ func schemaWithin(t reflect.Type, within []reflect.Type) string {
 	return `{"type": "integer"}`
 }
 
+// orNull is how the schema of a pointer begins.
+const orNull = `{"anyOf": [{"type": "null"}, `
+
 // described adds what a field is for to its schema, before what is said of its kind.
 func described(schema, help string) string {
 	if help == "" {
@@ -63,6 +66,10 @@ func described(schema, help string) string {
 	if of, ok := strings.CutPrefix(schema, kind); ok {
 		quoted := quote(strings.TrimSuffix(help, ".") + ". ")
 		return kind[:len(kind)-1] + quoted[:len(quoted)-1] + of
+	}
+	if of, ok := strings.CutPrefix(schema, orNull+kind); ok {
+		form, _, _ := strings.Cut(of, `"`)
+		help = strings.TrimSuffix(help, ".") + ". " + form
 	}
 	if schema == "{}" {
 		return `{"description": ` + quote(help) + "}"

@@ -16,6 +16,7 @@ func TestHelp(t *testing.T) {
 		Within time.Duration   `help:"until it ends."`
 		At     time.Time       `help:"now if left out"`
 		Any    json.RawMessage `help:"anything"`
+		Until  *time.Time      `help:"never if left out"`
 	}
 	var schema struct {
 		Properties map[string]struct{ Description string }
@@ -25,8 +26,10 @@ func TestHelp(t *testing.T) {
 		t.Fatalf("%v: %s", err, text)
 	}
 	for name, want := range map[string]string{
-		"Plain": "", "Count": `say "how many"`, "Over": "until it ends.", "Any": "anything",
+		"Plain": "", "Count": `say "how many"`, "Any": "anything",
+		"Over":   "until it ends. A duration, as in 1m30s.",
 		"At":     "now if left out. A time, as in 2030-12-31T23:59:59Z; without a zone it is in UTC.",
+		"Until":  "never if left out. A time, as in 2030-12-31T23:59:59Z; without a zone it is in UTC.",
 		"Within": "until it ends. A duration, as in 1m30s.",
 	} {
 		if got := schema.Properties[name].Description; got != want {

@@ -22,8 +22,10 @@ var callExplanations = []Explanation{{
 }, {
 	"panicked", []int{http.StatusInternalServerError}, "The operation panicked",
 	[]string{notApplied},
-	"There is a mistake in the application. The log of each node says where.",
-	fateRefused, "Mend the application, and give the nodes the new release.",
+	"There is a mistake in the application: the operation panicked, or JSON cannot say its result. " +
+		"The log of each node says where.",
+	fateRefused, "Mend the operation, or a result of it that JSON cannot say, and give the nodes " +
+		"the new release.",
 }, {
 	"needs_upgrade", []int{http.StatusServiceUnavailable}, "Not all nodes have this operation yet",
 	[]string{notApplied},
