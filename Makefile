@@ -62,7 +62,7 @@ pictures: chromium ## docs/pictures, of a cluster that it starts
 
 chromium:
 	@for b in chromium chromium-browser google-chrome; do command -v $$b && break; done || \
-	  { apt-get update && apt-get install -y chromium; }
+	  { apt-get update && apt-get install -y --no-install-recommends chromium fonts-liberation; }
 
 types: ## types of the page's scripts; needs npm
 	npx --yes --package=typescript@7.1.2 tsc -p internal/web/page
