@@ -83,10 +83,11 @@ func unadmitted(answer []byte) (reply []byte) {
 	case answer[0] == held:
 		refused.Title = "Upgrades are held"
 		refused.Detail = "The operation or a field of its input is new, and upgrades are held."
-		refused.Next = "`settings set hold-upgrades false` lets the new release begin. Then repeat it."
+		refused.Next = "`drystone settings set hold-upgrades false` lets the new release begin. " +
+			"Then repeat it."
 	case answer[0] == notUpgraded:
 		refused.Detail = "The operation or a field of its input is new, and its upgrade has panicked."
-		refused.Next = "`status` says how to mend the upgrade. Then repeat it."
+		refused.Next = "`drystone status` says how to mend the upgrade. Then repeat it."
 	case len(answer) == 1:
 		refused.Detail = "The members have changed, and have yet to compare their programs."
 	default:

@@ -87,7 +87,7 @@ func TestMainProgram(t *testing.T) {
 		{"take --help", 0, "jobs take TEXT"},
 		{"settings set Hold_Upgrades TRUE", 0, "hold-upgrades is true on all nodes"},
 		{"settings --json", 0, `"hold_upgrades":true`},
-		{"status", 0, "upgrade: held"},
+		{"status", 0, "release before; `jobs settings set hold-upgrades false`"},
 		{"settings set hold-upgrades maybe", 2, "true or false is needed"},
 		{"--help", 0, "Hands out jobs.\n"},
 		{"version", 0, "jobs "},

@@ -1,6 +1,7 @@
 package drystone_test
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -51,6 +52,12 @@ func TestMounted(t *testing.T) {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("openapi.json lacks %s", want)
 		}
+	}
+	promote := c.With(client.CallOptions{WriteOptions: client.WriteOptions{NoKey: true}})
+	var e *client.Error
+	if err := promote.Write(ctx, "members/9/promote", nil, nil); !errors.As(err, &e) ||
+		!strings.Contains(e.Next, "`jobs member list`") {
+		t.Errorf("the advice has no command of this program: %#v", err)
 	}
 	known := slices.Sorted(slices.Values(c.Endpoints()))
 	if slices.Sort(urls); !slices.Equal(known, urls) {

@@ -210,6 +210,7 @@ func (a *App[S]) routes(r *reports) func(*web.API) {
 // addTo adds the operations to the front of a node.
 func (a *App[S]) addTo(front *web.API, r *reports) {
 	front.Describe(func() []byte { return fmt.Appendf(nil, `{"info": {"title": %q}}`, a.name) })
+	front.Program(a.name)
 	front.Say(a.words)
 	front.Newer(newer)
 	for _, o := range a.operations {

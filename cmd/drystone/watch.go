@@ -25,8 +25,7 @@ new value, with tabs between them. --json tells the id of each change, too: --af
 		Args: command.NoArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !afterForm.MatchString(o.After) {
-				return command.Misused("--after %q: the id of a change or a revision is needed, as in 17 or r17",
-					o.After)
+				return command.Misused("--after %q: an id or a revision is needed, as in 17 or r17", o.After)
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for e, err := range cl.Watch(ctx, o) {

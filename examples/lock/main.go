@@ -23,7 +23,7 @@ type End struct {
 // Lock is one that somebody holds.
 type Lock struct {
 	Token uint64        // of who holds it
-	Ends  time.Duration // in log time, which goes on only while the cluster works
+	Ends  time.Duration // in log time, which stands still while no node runs
 }
 
 // Ask is for a lock. It ends after a while unless it is asked for again with its token.

@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"regexp"
 	"runtime/debug"
 	"strings"
 
@@ -113,17 +112,5 @@ func (a *App) showCommand(address string) string {
 	return "  curl 'http://" + address + a.Shows + "?consistency=stale'"
 }
 
-// ofAll matches commands that every application has, and what names another process (processOf).
-var ofAll = regexp.MustCompile(`process \d+ \(.*|\bdrystone (dev|serve|request|member|leader|` +
-	`settings|status|inspect|explain|completion|version)\b`)
-
-// named puts the program's name into the commands of a text. Nodes, the client and this package
-// write them as those of drystone. The command line of another process stays as it is.
-func (a *App) named(text string) string {
-	return ofAll.ReplaceAllStringFunc(text, func(found string) string {
-		if command, ours := strings.CutPrefix(found, "drystone "); ours {
-			return a.Name + " " + command
-		}
-		return found
-	})
-}
+// named puts the program's name into the commands of a text.
+func (a *App) named(text string) string { return words.OfProgram(a.Name, text) }

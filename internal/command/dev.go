@@ -23,7 +23,8 @@ func newDevCommand(g *Globals) *cobra.Command {
 		Long: `Run a cluster of real node processes on this machine, until Ctrl-C or drystone dev down.
 
 Data is kept and resumed by the next run. One node that dies never stops the others. The other
-commands of dev act on the running cluster from another terminal.`,
+commands of dev act on the running cluster from another terminal. Each node has its log in the file
+node-N/log, and that of the start before in log.1.`,
 		Example: `  drystone dev
   drystone dev --nodes 5 --detach
   drystone dev --dir second --base-port 12389

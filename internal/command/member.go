@@ -60,8 +60,9 @@ itself when it is started with --join.`,
 			do:    (*client.Client).RemoveMember,
 		}, "Remove a node for good; its number is never used again", ""),
 		newEvictCommand(g, &eviction{
-			verb: "replace", done: "the data directory of node %d is no member any more%s: move it " +
-				"away, and start the node as before; it joins with an empty one",
+			verb: "replace", done: "the data directory of node %d is no member any more%s: if the " +
+				"node runs with an empty one, it joins now. Otherwise move the old one away, and start the " +
+				"node as before",
 			loses: "Its data directory would be of no more use: it must start with an empty one, and " +
 				"copy all data from the others.",
 			do: (*client.Client).ReplaceMember,

@@ -34,7 +34,9 @@ Exit status: 0 when a node answered; with --check, 1 unless all is well.`,
 			o.judge()
 			o.Next = o.advise(g.command(), o.isDev(g.app))
 			if !g.JSON {
-				o.print(c.OutOrStdout())
+				var text strings.Builder
+				o.print(&text)
+				fmt.Fprint(c.OutOrStdout(), g.app.named(text.String()))
 			} else if err := PrintJSON(c.OutOrStdout(), o); err != nil {
 				return err
 			}

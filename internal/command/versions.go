@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/words"
@@ -44,12 +45,18 @@ func (o *clusterView) programs() bool {
 	})
 }
 
-// upgradeWords says which nodes keep a service from its next version; "": none does.
+// upgradeWords says what keeps a service from its next release, a line for each; "": nothing does.
 func (o *clusterView) upgradeWords() string {
+	lines := o.olderWords()
 	if best := o.knowsBest(); best != nil && best.Held {
-		return "upgrade: held, so nodes can go back to the release before; `settings set " +
+		lines += "\nupgrade: held, so nodes can go back to the release before; `drystone settings set " +
 			holdUpgrades + " false` lets a new one begin"
 	}
+	return strings.TrimPrefix(lines, "\n")
+}
+
+// olderWords says which nodes have an older release; "": none has.
+func (o *clusterView) olderWords() string {
 	newest, old := 0, []uint64(nil)
 	for _, n := range o.Nodes {
 		if n.Status != nil {

@@ -35,6 +35,9 @@ func TestVersionsInStatus(t *testing.T) {
 		{shown("v1", api.Application{State: 1, Program: 1, Lacks: "node 2 lacks cancel"},
 			api.Application{State: 1, Program: 1}),
 			[]string{"upgrade: node 2 lacks cancel, so nobody can use that yet"}, "program"},
+		{shown("v1", api.Application{State: 1, Program: 1, Lacks: "node 2 lacks cancel", Held: true},
+			api.Application{State: 1, Program: 1}),
+			[]string{"upgrade: node 2 lacks cancel, so nobody can use that yet\nupgrade: held"}, "program"},
 		{shown("v2", api.Application{State: 2, Program: 2}, api.Application{State: 2, Program: 2}),
 			[]string{"ok      2        program v2\n", "ok      2        program v1\n"}, "upgrade:"},
 	} {

@@ -150,7 +150,7 @@ func (v *View) health() (api.Health, string) {
 			health = api.HealthQuarantined
 		}
 		if v.Refusal != "" {
-			reason = "this node does not take part: " + v.Refusal
+			reason = v.Refusal
 		}
 		return health, reason
 	case disk.Space >= api.SpaceLow:

@@ -46,7 +46,7 @@ var layers = map[string][]string{
 	"host":   {"raft", "api", "statemachine", "replica", "members", "wire", "storage"},
 	"events": {"raft", "api", "replica"},
 	"web": {"api", "events", "jsonvalue", "statemachine", "operation", "store", "sockets",
-		"web/page"},
+		"web/page", "words"},
 	"web/page":    {},
 	"web/webtest": {"api", "statemachine", "store"},
 	"server":      {"events", "node", "web"},

@@ -65,6 +65,7 @@ type API struct {
 	origins  *http.CrossOriginProtection
 	routes   router
 	manual   manual
+	program  string                 // see Program
 	told     Told                   // nil: the application tells nothing later
 	calls    []Call                 // in the order in which they were added
 	upgraded func() api.Application // nil: the application has no versions

@@ -21,8 +21,8 @@ func (q *asked) readMatch() bool {
 	case at == nil && q.operation.Needs == 0 && one+none == "*":
 		// The routes of the first release have always taken this.
 	case at == nil:
-		wrong = "The request has an If-Match or an If-None-Match, and only PUT and DELETE of a key look " +
-			"at those. POST /v1/txn does any operation under a condition."
+		wrong = "The request has an If-Match or an If-None-Match, and only PUT and DELETE of a key " +
+			"look at those. POST /v1/txn does any operation under a condition."
 	case ones != nil && nones != nil:
 		wrong = "The request has an If-Match and an If-None-Match: one of them is all that can hold."
 	case none == "*":

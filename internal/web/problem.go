@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // problem is an error on its way to a client: RFC 9457, with what a program needs to decide
@@ -97,6 +98,9 @@ func (x *Exchange) Fail(code api.Code, detail string) { x.fail(newProblem(code, 
 
 func (x *Exchange) fail(p problem) {
 	p.mount, p.requestID, p.step = x.mount(), x.ID(), x.step
+	if !p.refused {
+		p.detail, p.next = x.api.named(p.detail), x.api.named(p.next)
+	}
 	x.told.Outcome, x.told.Code = p.outcome, string(p.code)
 	h := x.w.Header()
 	h["Drystone-Request-Id"] = []string{p.requestID}
@@ -110,6 +114,16 @@ func (x *Exchange) fail(p problem) {
 		return
 	}
 	x.Send(p.status, problemType, p.appendJSON(nil))
+}
+
+// Program sets the name that commands have in advice, in place of drystone.
+func (a *API) Program(name string) { a.program = name }
+
+func (a *API) named(text string) string {
+	if a.program == "" {
+		return text
+	}
+	return words.OfProgram(a.program, text)
 }
 
 // dateProblem says which index the problem reflects. One that was not decided in the log, nor by a

@@ -47,6 +47,7 @@ func showStatus(x *Exchange) {
 	if s.Version == "" {
 		s.Version = x.api.config.Version
 	}
+	s.Reason = x.api.named(s.Reason)
 	if x.api.upgraded != nil {
 		s.Application = x.api.upgraded()
 	}
