@@ -3,7 +3,6 @@ package generals
 import (
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/store"
@@ -25,33 +24,33 @@ func (c *camp) routes(front *web.API, i int) {
 		x.Send(http.StatusOK, textType, fmt.Appendf(nil, format+"\n", of...))
 	}
 	line(http.MethodPost, "/attack", func(x *web.Exchange) {
-		if !x.BeginWrite() {
-			return
-		}
 		body, ok := x.Body()
-		hour := strings.TrimSpace(string(body))
 		if !ok {
 			return
 		}
-		if hour == "" {
-			x.Fail(api.CodeBadCommand, "the body must be an hour, as in midnight")
+		hour, err := ParseHour(string(body))
+		if err != nil {
+			x.Fail(api.CodeBadCommand, fmt.Sprintf("the hour %v: send one as the body, as in midnight", err))
 			return
 		}
-		c.say(general(i), "proposes "+hour)
-		result, ok := x.Do(store.EncodeCommand(nil, store.Decide{Name: decision, Value: []byte(hour)}))
-		if !ok {
-			c.say(general(i), "learns nothing, and must not attack")
+		// He asks for as long as his caller waits.
+		if decided := c.ask(x.Request().Context(), x.Service(), i, hour); decided != "" {
+			answer(x, "%s", decided)
 			return
 		}
-		decided := hourOf(result.Reply)
-		c.say(general(i), "learns that they attack at "+decided)
-		answer(x, "%s", decided)
+		c.learnsNothing(i, "his caller has left")
+		x.Fail(api.CodeNoLeader, "")
 	})
 	commit := func(x *web.Exchange) {
 		_, o, ok := x.ReadParameters()
 		if !ok || !x.Begin() {
 			return
 		}
+		if hour := read(x.Request().Context(), x.Service()); hour != "" {
+			answer(x, "%s", hour)
+			return
+		}
+		// Only a majority can say that there is none.
 		result, ok := x.Query(store.EncodeQuery(nil, store.GetDecision{Name: decision}), o)
 		if !ok {
 			return
@@ -82,13 +81,4 @@ func (c *camp) routes(front *web.API, i int) {
 		}
 		answer(x, "yes")
 	})
-}
-
-// hourOf is the hour in a reply; "": it has none.
-func hourOf(reply []byte) string {
-	r, err := store.DecodeReply(reply)
-	if err != nil || len(r.Values) != 1 {
-		return ""
-	}
-	return string(r.Values[0])
 }

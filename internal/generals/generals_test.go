@@ -1,7 +1,6 @@
 package generals
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -21,39 +20,40 @@ var hours = [Count]string{"dawn", "noon", "midnight"}
 // Whoever is captured, and whatever is lost: all who have an hour have the same, and it is one that
 // somebody proposed. Two of three can decide, and one alone never does.
 func TestOneHour(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name     string
 		loss     float64
 		captured [Count]bool
-		decides  int // so many generals, at least
+		decides  int // so many generals
 	}{
 		{"all", 0.3, [Count]bool{}, 3},
 		{"reliable", 0, [Count]bool{}, 3},
 		{"one is captured", 0.3, [Count]bool{1: true}, 2},
 		{"one is left", 0, [Count]bool{true, false, true}, 0},
+		{"none is left", 0, [Count]bool{true, true, true}, 0},
+		{"no messenger arrives", 1, [Count]bool{}, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			var story bytes.Buffer
+			var story reader
 			o := Options{
 				Loss: c.loss, Delay: 5 * time.Millisecond, Captured: c.captured, Hours: hours, Story: &story,
-			}
-			if c.decides > 0 { // however slow this machine is
-				o.Wait = time.Minute
 			}
 			all, err := Run(t.Context(), o)
 			if err != nil {
 				t.Fatal(err)
 			}
 			var decided []string
-			for i, a := range all {
-				if a.Hour != "" {
-					decided = append(decided, a.Hour)
-				} else if a.Why == "" {
+			for i, hour := range all {
+				if hour != "" {
+					decided = append(decided, hour)
+				} else if !c.captured[i] &&
+					!strings.Contains(story.String(), general(i)+" learns nothing: no") {
 					t.Errorf("general %d is not told why he has no hour", i+1)
 				}
 			}
-			if len(decided) < c.decides || c.decides == 0 && len(decided) > 0 {
+			if len(decided) != c.decides {
 				t.Errorf("%d generals have an hour", len(decided))
 			}
 			if len(slices.Compact(decided)) > 1 ||
@@ -64,8 +64,10 @@ func TestOneHour(t *testing.T) {
 			if len(decided) > 0 {
 				end = "attack at " + decided[0]
 			}
-			if !strings.Contains(story.String(), end) {
-				t.Errorf("the story does not say %q:\n%s", end, &story)
+			story.endsWith(t, end)
+			before, _, _ := strings.Cut(story.String(), " proposes ")
+			if strings.Contains(before, "proposal") {
+				t.Errorf("a proposal is caught before anybody has made one:\n%s", &story)
 			}
 		})
 	}
@@ -156,8 +158,10 @@ func TestCalls(t *testing.T) {
 	if got := call(0, "POST", "/commit", ""); got != "404 no hour is decided yet\n" {
 		t.Errorf("before anything is decided: %s", got)
 	}
-	if got := call(1, "POST", "/attack", ""); !strings.HasPrefix(got, "400 ") {
-		t.Errorf("an attack at no hour: %s", got)
+	for _, hour := range []string{"", " ", "a\nb", strings.Repeat("x", maxHourBytes+1)} {
+		if got := call(1, "POST", "/attack", hour); !strings.HasPrefix(got, "400 ") {
+			t.Errorf("an attack at %q: %s", hour, got)
+		}
 	}
 	votes := ""
 	for i := range Count {
@@ -176,4 +180,17 @@ func TestCalls(t *testing.T) {
 	if strings.Count(votes, "200 no\n") != 1 || strings.Count(votes, "200 yes\n") != 2 {
 		t.Errorf("votes: %q", votes)
 	}
+}
+
+// An hour that is accepted fits into one line of the story, and is never taken for no hour.
+func FuzzParseHour(f *testing.F) {
+	for _, s := range []string{" dawn\n", "", " ", "a\nb"} {
+		f.Add(s)
+	}
+	f.Fuzz(func(t *testing.T, s string) {
+		hour, err := ParseHour(s)
+		if err == nil && (hour == "" || hour != strings.TrimSpace(hour) || strings.Contains(hour, "\n")) {
+			t.Errorf("%q is the hour %q", s, hour)
+		}
+	})
 }
