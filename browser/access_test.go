@@ -3,8 +3,6 @@ package browser
 import (
 	_ "embed"
 	"testing"
-
-	"github.com/chromedp/chromedp"
 )
 
 // axe looks for what keeps people from using a page. testdata/axe/README.md says whose it is.
@@ -24,8 +22,7 @@ func TestAccess(t *testing.T) {
 	p.press(".tour", "Somebody must lead\nThe leader dies, and the others choose another.")
 	p.run("drystone.pick(1)")
 	p.accessible("a lesson, and a node")
-	p.do(chromedp.KeyEvent("?"))
-	p.wait("help", `document.querySelector("dialog")?.open`)
+	p.key("?", "help", `document.querySelector("dialog")?.open`)
 	p.accessible("help")
 }
 
@@ -35,11 +32,8 @@ func (p *tab) accessible(what string) {
 	p.run(axe + `;"" // what it returns cannot travel`)
 	for _, scheme := range []string{"light", "dark"} {
 		p.theme(scheme)
-		findings := value[[]string](p, `new Promise((done) => {
-			drystone.player.paused = true; // axe takes its time
-			drystone.draw();
-			setTimeout(done, 50);
-		}).then(() => axe.run({ resultTypes: ["violations"] })).then((r) => {
+		p.show("drystone.player.paused = true") // axe takes its time
+		findings := value[[]string](p, `axe.run({ resultTypes: ["violations"] }).then((r) => {
 			if (r.passes.length < 10) throw new Error("axe looked at nothing");
 			return r.violations.map((v) => v.help + ", " + v.nodes.length + " times: " + v.nodes[0].html);
 		})`)

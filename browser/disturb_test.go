@@ -28,7 +28,7 @@ func TestPartition(t *testing.T) {
 	p.run(`memory = drystone.recording.flights.findLast((f) => f.event.type === "AppendEntries").start
 		drystone.speed(1 / 200), drystone.seek(memory + 1), drystone.player.paused = true`)
 	p.picture("ring.webp", "")
-	p.run("drystone.player.live()")
+	p.show("drystone.player.live()")
 
 	p.run(`answers = [], pushes = setInterval(async () => {
 		const cut = drystone.scene.faults[0]?.id;
@@ -59,11 +59,10 @@ func TestPartition(t *testing.T) {
 	p.picture("logs.webp", "#logs")
 
 	p.run("drystone.player.live(), drystone.seek(memory.at + 200)")
-	p.do(chromedp.KeyEvent(","))
-	p.wait("time before the cut", `!drystone.scene.faults.length && drystone.scene.leader?.id === 1`)
-	p.do(chromedp.KeyEvent("b"))
-	p.wait("cluster that is whole again", `!drystone.scene.faults.length && drystone.player.follows &&
-		drystone.scene.leader && drystone.scene.nodes.every((n) =>
+	p.key(",", "time before the cut", `!drystone.scene.faults.length &&
+		drystone.scene.leader?.id === 1`)
+	p.key("b", "cluster that is whole again", `!drystone.scene.faults.length &&
+		drystone.player.follows && drystone.scene.leader && drystone.scene.nodes.every((n) =>
 		n.state.commit === drystone.scene.leader.state.last)`)
 }
 

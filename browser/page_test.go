@@ -40,7 +40,7 @@ func TestLiveCluster(t *testing.T) {
 	p.says("Recording")
 	p.wait("whole recording", fmt.Sprintf(`drystone.source.kind === "file" &&
 		drystone.recording.events.length === %d && drystone.recording.leaders.length > 1`, events))
-	p.run("drystone.seek(drystone.recording.last)")
+	p.show("drystone.seek(drystone.recording.last)")
 	p.wait("leader at its end", "drystone.scene.leader")
 }
 
@@ -48,15 +48,22 @@ func TestLiveCluster(t *testing.T) {
 func TestKeys(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 3)+"#model5", 390, 844)
-	p.wait("leader", "drystone.scene.leader")
-	p.run("drystone.speed(1); memory = drystone.scene.leader.state.term")
+	// That somebody leads is not enough for the next key: a leader stays until it hears of a later
+	// term, and then there is none for a while. One that all follow stays for good in the model.
+	const calm = `(({ leader, nodes }) => leader && nodes.every(({ life, state }) => life === "up" &&
+		state.term === leader.state.term && state.commit === leader.state.last))(drystone.scene)`
+	const term = "drystone.scene.leader.state.term"
+	const next = calm + " && " + term + " > memory && (memory = " + term + ")"
+	p.run("drystone.speed(1); memory = 0")
+	p.wait("leader", next)
 	for _, c := range []struct{ key, does, want string }{
 		{"c", "request", "drystone.recording.requests.length > 0"},
-		{"r", "next leader", "drystone.scene.leader?.state.term > memory"},
-		{"a", "candidates", `drystone.recording.notes.filter(e => e.rule === "C.1").length > 4`},
-		{"b", "leader", "drystone.scene.leader"},
+		{"r", "next leader", next},
+		{"a", "candidates", `drystone.recording.notes.filter(e => e.rule === "C.1" &&
+			e.term === memory + 1).length === 4`},
+		{"b", "next leader", next},
 		{"l", "nodes that stand still", `drystone.scene.nodes.some(n => n.life === "paused")`},
-		{"b", "nodes that go on", `drystone.scene.nodes.every(n => n.life === "up")`},
+		{"b", "nodes that go on", calm},
 		{"m", "message", "drystone.picked.message && drystone.player.paused"},
 		{kb.Escape, "no message", "!drystone.picked.message"},
 		{" ", "play", "!drystone.player.paused"},
@@ -66,14 +73,14 @@ func TestKeys(t *testing.T) {
 		{kb.ArrowLeft, "step back", "drystone.player.at < memory"},
 		{kb.ArrowRight, "step ahead", "drystone.player.at === memory"},
 		{",", "way back", "drystone.player.back && drystone.player.at < memory"},
-		{"0", "present", "drystone.player.follows && !drystone.player.back"},
-		{".", "pause", "drystone.player.paused"},
+		{"0", "present", `drystone.player.follows && !drystone.player.back &&
+			drystone.player.at === drystone.edge`},
+		{".", "pause", "drystone.player.paused && (memory = " + term + ")"},
 		{"f", "fork", `drystone.told.startsWith("The future is open again")`},
-		{"t", "leader", "drystone.scene.leader"},
+		{"t", "next leader", next},
 		{"?", "help", `document.querySelector("dialog")?.open`},
 	} {
-		p.do(chromedp.KeyEvent(c.key))
-		p.wait(c.does+" after "+c.key, c.want)
+		p.key(c.key, c.does, c.want)
 	}
 	p.do(chromedp.Click(chromedp.CSS("dialog .close")))
 	p.wait("page without help", `!document.querySelector("dialog")`)

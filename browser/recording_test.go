@@ -32,13 +32,12 @@ func TestSimulatorRun(t *testing.T) {
 	p.wait("run", `drystone.source.kind === "file" && drystone.recording.source === "sim" &&
 		drystone.recording.leaders.length > 0`)
 
-	p.run(`drystone.seek(drystone.recording.leaders.at(-1).at + 200); drystone.player.paused = true`)
+	p.show(`drystone.seek(drystone.recording.leaders.at(-1).at + 200); drystone.player.paused = true`)
 	p.wait("leader of the run", "memory = drystone.scene.leader")
-	p.do(chromedp.KeyEvent("f"))
-	p.says("This is a model that begins where the cluster stood")
+	p.key("f", "model", `document.body.innerText.includes(
+		"This is a model that begins where the cluster stood")`)
 	p.run("drystone.speed(1)")
-	p.do(chromedp.KeyEvent("c"))
-	p.wait("answer in the branch", `drystone.source.kind === "model" &&
+	p.key("c", "answer in the branch", `drystone.source.kind === "model" &&
 		drystone.recording.requests.some((r) => r.outcome === "applied")`)
 	if !value[bool](p, `drystone.scene.leader.state.log.some((e) => memory.state.log.some((old) =>
 		old.index === e.index && old.term === e.term))`) {
@@ -62,7 +61,7 @@ func TestTortureRun(t *testing.T) {
 	p.choose(file, chromedp.Click(chromedp.CSS(".source button[title^='Open']")))
 	p.wait("run", `drystone.source.kind === "file" && drystone.recording.source === "torture" &&
 		drystone.recording.leaders.length > 0`)
-	p.run(`drystone.player.paused = true; drystone.tab = "numbers"
+	p.show(`drystone.player.paused = true; drystone.tab = "numbers"
 		drystone.seek(drystone.recording.faults[0].at + 100)`)
 	p.wait("dead node", `drystone.scene.nodes.some((n) => n.life === "down")`)
 	p.wait("reason", `document.querySelector(".middle").textContent.includes("kill -9 of")`)

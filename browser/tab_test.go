@@ -141,19 +141,51 @@ func (p *tab) wait(what, expression string) {
 	}
 }
 
+// watch has the page look at an expression after each frame, from when a script calls look(). saw
+// says whether it has held.
+func (p *tab) watch(expression string) {
+	p.Helper()
+	p.run(fmt.Sprintf(`saw = false, look = () => {
+		const { tick } = drystone;
+		drystone.tick = (now) => {
+			tick.call(drystone, now);
+			if (%s) saw = true, drystone.tick = tick;
+		};
+	}`, expression))
+}
+
+// key presses a key, and waits until an expression holds in a frame after it. wait is not enough:
+// it may find the scene from before the key, or come too late for what lasts only a while.
+func (p *tab) key(key, what, expression string) {
+	p.Helper()
+	p.watch(expression)
+	p.run(`addEventListener("keydown", look, { once: true })`)
+	p.do(chromedp.KeyEvent(key))
+	p.wait(fmt.Sprintf("%s after %q", what, key), "saw")
+}
+
+// show runs a script, and waits until the page has drawn what it did. Until then the scene and the
+// panels are those from before.
+func (p *tab) show(script string) {
+	p.Helper()
+	p.watch("true")
+	p.run(script + "\ndrystone.draw(), look()")
+	p.wait("next frame", "saw")
+}
+
 // says waits for words on the page.
 func (p *tab) says(words string) {
 	p.Helper()
 	p.wait(fmt.Sprintf("%q", words), fmt.Sprintf("document.body.innerText.includes(%q)", words))
 }
 
-// press clicks the first button with this text, below an element.
+// press clicks the first button with this text, below an element. It finds and clicks in one
+// step, since a frame in between may take the button away.
 func (p *tab) press(below, text string) {
 	p.Helper()
 	button := fmt.Sprintf(`[...document.querySelectorAll(%q)].find(
 		b => b.innerText.trim() === %q && !b.disabled)`, below+" button", text)
-	p.wait("button "+text, "!!"+button)
-	p.run(button + ".click()")
+	p.wait("button "+text, "((b) => b && (b.click(), true))("+button+")")
 }
 
 // cluster starts some nodes, and returns the address of the first.

@@ -19,7 +19,7 @@ func TestManyTabs(t *testing.T) {
 		p.run("drystone.tick = () => {}") // drawing all of them takes long
 		tabs = append(tabs, p)
 	}
-	window.run("SharedWorker = undefined; drystone.live()") // some browsers have none
+	window.show("SharedWorker = undefined; drystone.live()") // some browsers have none
 	window.says("All 3 answer")
 	tabs[0].close()
 	for _, p := range tabs[1:] {
