@@ -89,3 +89,17 @@ func TestKeys(t *testing.T) {
 		t.Error("a phone has to scroll sideways")
 	}
 }
+
+// A short message is seen also if the next frame comes late, and then it goes.
+func TestMessageBeforeLateFrame(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 3)+"#model3", 1280, 800)
+	p.run(`drystone.say("hello"), memory = performance.now();
+		seen = [6000, 10000, 12000].map((late) => {
+			drystone.tick(memory + late);
+			return document.querySelector("#told")?.textContent || "nothing";
+		})`)
+	if got, want := value[string](p, "String(seen)"), "hello,hello,nothing"; got != want {
+		t.Errorf("frames after 6, 10 and 12 seconds show %s, want %s", got, want)
+	}
+}

@@ -113,7 +113,7 @@ export class App {
   /** @param {string} text */
   say(text) {
     this.told = text;
-    this.toldUntil = performance.now() + 5000;
+    this.toldUntil = 0; // its time begins when it is drawn, or a late frame would never show it
     this.draw();
   }
 
@@ -204,6 +204,7 @@ export class App {
     if (now - this.drawn < (this.hurried ? 4 * panelMs : panelMs)) return;
     this.drawn = now;
     document.body.classList.toggle("learning", !!this.memory.lesson);
+    this.toldUntil ||= now + 5000;
     if (this.toldUntil < now) this.told = "";
     const { rate, p50 } = ratesAt(this.recording, player.at, 2000);
     this.rate = rate < 0.5 ? [] : [`${Math.round(rate).toLocaleString("en")} ${rate < 1.5 ? "request" : "requests"}/s`, `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)} ms`];
