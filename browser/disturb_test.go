@@ -17,9 +17,13 @@ func TestPartition(t *testing.T) {
 		(drystone.source.call("POST", "v1/leader/transfer", { to: 1 }), false))`
 	p.wait("leader that serves this page", lead)
 
-	p.wait("heartbeat of the leader: there will be more", `(({ from, event }) => from === 1 &&
-		event.type === "Heartbeat")(drystone.picked.message || { event: {} }) || (drystone.player.live(),
-		dispatchEvent(new KeyboardEvent("keydown", { key: "m" })), false)`)
+	// M pauses, and goes through the messages of one scene. If none of them is the right one, the
+	// player goes on until the next look: else the scene would stay the same for ever.
+	p.wait("heartbeat of the leader: there will be more", `drystone.scene.flights.some(() => {
+		dispatchEvent(new KeyboardEvent("keydown", { key: "m" }));
+		const { message } = drystone.picked;
+		return message?.from === 1 && message.event.type === "Heartbeat";
+	}) || (drystone.player.live(), false)`)
 	p.press(".details", "Lose the next one like it")
 	p.wait("lost message", "drystone.recording.flights.some((f) => f.lost)")
 	p.run("drystone.pick(0); drystone.player.live()")
