@@ -51,10 +51,13 @@ func readZeroEnded(g *command.Globals, c *cobra.Command) ([][]byte, error) {
 // readTextLines takes a text as any editor may have saved it. An empty line is no value.
 func readTextLines(g *command.Globals, c *cobra.Command) (lines [][]byte, err error) {
 	text, err := g.Text(c, "-")
+	if !bytes.Contains(text, []byte("\n")) {
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	}
 	empty := 0
 	for line := range bytes.Lines(text) {
-		if line = bytes.TrimRight(line, "\r\n"); len(line) > 0 {
-			lines = append(lines, line)
+		if len(bytes.TrimSpace(line)) > 0 {
+			lines = append(lines, bytes.TrimRight(line, "\r\n"))
 		} else {
 			empty++
 		}

@@ -58,6 +58,7 @@ func TestTextsAsSaved(t *testing.T) {
 	for _, saved := range []func(string) string{
 		func(s string) string { return "\ufeff" + s },
 		func(s string) string { return "\n" + strings.ReplaceAll(s, "\n", "\r\n\r\n") },
+		func(s string) string { return strings.ReplaceAll(s, "\n", "\r \t\r") },
 		func(s string) string { return in16(binary.LittleEndian, "\ufeff"+s) },
 		func(s string) string { return in16(binary.BigEndian, s) },
 	} {
