@@ -13,21 +13,22 @@ import (
 // ErrRevisionMismatch.
 type Condition struct {
 	Revision string // the one that Value, Written or Key had; "": any
-	Missing  bool   // there is no such key
+	Missing  bool   // there is no such key; not together with the other two
 	Exists   bool   // there is one
 }
 
-// headers are the condition as HTTP has it.
+// headers are the condition as HTTP has it. A node refuses both together.
 func (c *Condition) headers() map[string]string {
-	switch {
-	case c.Missing:
-		return map[string]string{"If-None-Match": "*"}
-	case c.Revision != "":
-		return map[string]string{"If-Match": strconv.Quote(c.Revision)}
-	case c.Exists:
-		return map[string]string{"If-Match": "*"}
+	headers := map[string]string{}
+	if c.Missing {
+		headers["If-None-Match"] = "*"
 	}
-	return nil
+	if c.Revision != "" {
+		headers["If-Match"] = strconv.Quote(c.Revision)
+	} else if c.Exists {
+		headers["If-Match"] = "*"
+	}
+	return headers
 }
 
 // PutOptions are the options of Put.
@@ -49,7 +50,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions
 		method: http.MethodPut, path: keyPath(key), query: url.Values{}, headers: o.If.headers(),
 		body: value, contentType: bytesType,
 	}
-	if o.TTL > 0 {
+	if o.TTL != 0 { // a node refuses one that is negative
 		k.query.Set("ttl", o.TTL.String())
 	}
 	var out Written

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -103,7 +104,8 @@ func (c *Client) aboutLease(
 	return c.write(ctx, k, o, nil)
 }
 
-// milliseconds rounds up, so that a short time is not taken for none.
+// milliseconds rounds away from 0, so that a short time is not taken for none. A node refuses a
+// negative one.
 func milliseconds(d time.Duration) int64 {
-	return int64((max(0, d) + time.Millisecond - 1) / time.Millisecond)
+	return d.Milliseconds() + int64(cmp.Compare(d%time.Millisecond, 0))
 }

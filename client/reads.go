@@ -14,7 +14,7 @@ import (
 // write that was answered before it began.
 type ReadOptions struct {
 	Stale    bool          // accept an older state, which needs no majority
-	MaxStale time.Duration // with Stale: the greatest age of that state; 0: any
+	MaxStale time.Duration // with Stale: the greatest age of that state; 0 or less: any
 	MinIndex uint64        // wait until the node has applied this index
 }
 

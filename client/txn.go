@@ -1,12 +1,15 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
+	"reflect"
+	"slices"
+	"time"
 	"unicode/utf8"
 )
 
@@ -22,41 +25,39 @@ type Txn struct {
 //	Fields{"key": "color", "revision": "r12"}
 //	Fields{"do": "put", "key": "color", "value": "red"}
 //
-// A value is a string or a []byte, and values are a list of either.
+// A value is a string or a []byte, or of a type made of one, and values are a list of those. A ttl
+// or a lease_ms may be a time.Duration.
 type Fields map[string]any
 
 // MarshalJSON writes values as text, or in base64 if one is not UTF-8.
 func (f Fields) MarshalJSON() ([]byte, error) {
-	values, inBase64 := map[string][]string{}, false
 	out := map[string]any{}
-	maps.Copy(out, f)
+	values, inBase64 := map[string][]string{}, false
 	for name, v := range f {
-		switch v := v.(type) {
-		case []byte:
-			values[name] = []string{string(v)}
-		case string:
-			if name == "value" {
-				values[name] = []string{v}
-			} else if !utf8.ValidString(v) {
-				return nil, fmt.Errorf("the field %s is not UTF-8: %q", name, v)
+		text, isText := textOf(reflect.ValueOf(v))
+		d, isDuration := v.(time.Duration)
+		switch {
+		case name == "value" || name == "values":
+			all, err := valuesOf(name, v)
+			if err != nil {
+				return nil, err
 			}
-		case []string:
-			values[name] = v
-		case [][]byte:
-			values[name] = make([]string, len(v))
-			for i := range v {
-				values[name][i] = string(v[i])
-			}
-		}
-	}
-	for _, all := range values {
-		for _, v := range all {
-			inBase64 = inBase64 || !utf8.ValidString(v)
+			values[name] = all
+			inBase64 = inBase64 || slices.ContainsFunc(all, notUTF8)
+		case isText && notUTF8(text):
+			return nil, fmt.Errorf("the field %s is not UTF-8: %q", name, text)
+		case isText:
+			out[name] = text
+		case isDuration && name == "ttl":
+			out[name] = d.String()
+		case isDuration:
+			out[name] = milliseconds(d)
+		default:
+			out[name] = v
 		}
 	}
 	for name, all := range values {
 		if inBase64 {
-			all = append([]string{}, all...)
 			for i, v := range all {
 				all[i] = base64.StdEncoding.EncodeToString([]byte(v))
 			}
@@ -67,6 +68,41 @@ func (f Fields) MarshalJSON() ([]byte, error) {
 		}
 	}
 	return json.Marshal(out)
+}
+
+func notUTF8(s string) bool { return !utf8.ValidString(s) }
+
+// valuesOf returns what the field value or values has.
+func valuesOf(name string, v any) ([]string, error) {
+	list := reflect.ValueOf(v)
+	if name == "value" {
+		list = reflect.ValueOf([]any{v})
+	}
+	if list.Kind() != reflect.Slice && list.Kind() != reflect.Array {
+		return nil, fmt.Errorf("the field values is of type %T, and must be a list", v)
+	}
+	all := make([]string, list.Len())
+	for i := range all {
+		var ok bool
+		if all[i], ok = textOf(list.Index(i)); !ok {
+			return nil, fmt.Errorf("the field %s has %v; a value is a string or a []byte", name,
+				list.Index(i))
+		}
+	}
+	return all, nil
+}
+
+// textOf returns the bytes of a string or a []byte, whatever its type is called.
+func textOf(v reflect.Value) (text string, ok bool) {
+	switch {
+	case v.Kind() == reflect.Interface:
+		return textOf(v.Elem())
+	case v.Kind() == reflect.String:
+		return v.String(), true
+	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8:
+		return string(v.Bytes()), true
+	}
+	return "", false
 }
 
 // TxnResult is the result of Txn.
@@ -86,6 +122,10 @@ type Result struct {
 	Won      bool
 
 	Lease, Deliveries uint64 // of reserve
+
+	Keys   []Key   // of listKeys
+	Stacks []Stack // of listStacks
+	Next   string  // of both: the after of the next part; "" at the end
 }
 
 // UnmarshalJSON takes values as text, or in base64 when the object says so.
@@ -101,13 +141,14 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 
 		Lease, Deliveries uint64
 	}
-	err := json.Unmarshal(data, &in)
+	var list listReply
+	err := cmp.Or(json.Unmarshal(data, &in), json.Unmarshal(data, &list))
 	if err != nil {
 		return err
 	}
 	*r = Result{
 		Empty: in.Empty, Size: in.Size, Revision: in.Revision, Won: in.Won, Lease: in.Lease,
-		Deliveries: in.Deliveries,
+		Deliveries: in.Deliveries, Keys: list.Keys, Stacks: list.Stacks, Next: list.next,
 	}
 	var text string
 	switch {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"iter"
 	"net/http"
@@ -41,8 +42,9 @@ type Event struct {
 const watchSilence = 40 * time.Second
 
 // Watch tells each change of a key once, in their order. When a node fails, it goes on at another
-// one. It ends with an error: that of the context; one that says that no node answers, after which
-// you can go on from the last event; or ErrCompacted, if no node knows all events since After.
+// one: at once, or after 40 seconds if the node only falls silent. It ends with an error: that of
+// the context; one that says that no node answers, after which you can go on from the last event;
+// or ErrCompacted, if no node knows all events since After.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w := watch{client: c, prefix: o.Prefix, last: strings.TrimPrefix(o.After, "r"), yield: yield}
@@ -50,6 +52,9 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, err
 			// This read finds a node that is well.
 			one := url.Values{"limit": {"1"}}
 			meta, err := c.read(ctx, "/v1/kv", one, ReadOptions{}, nil)
+			if e := new(Error); w.heard && ctx.Err() != nil && errors.As(err, &e) && e.Status == 0 {
+				e.Detail, e.Next = "The watch has ended with its context.", "Go on after the last event."
+			}
 			if err != nil {
 				yield(Event{}, err)
 				return
@@ -83,6 +88,7 @@ type watch struct {
 	prefix string
 	last   string // the ID of the last event
 	yield  func(Event, error) bool
+	heard  bool // a node has begun to send events
 	left   bool // the caller wants no more
 }
 
@@ -111,6 +117,7 @@ func (w *watch) listen(ctx context.Context, endpoint string) *Error {
 		body, _ := io.ReadAll(io.LimitReader(reply.Body, maxProblemBytes))
 		return errorOf(endpoint, reply.StatusCode, reply.Header, body)
 	}
+	w.heard = true
 	lines := bufio.NewReader(reply.Body)
 	id, event := "", Event{}
 	for !w.left {
