@@ -69,7 +69,8 @@ var clusterScenes = []cliScene{
 		"kv put n 1 --ttl 0s", "kv list", "kv list --revisions --limit 1", "--json kv list --prefix n",
 		"kv delete n --if-revision r2", "kv delete n", "--json kv delete color", "kv delete color",
 		"kv put a b c", "kv put color", "kv put color x --if-revision=",
-		"kv delete color --if-revision 12", "kv watch --after last", "kv"}},
+		"kv delete color --if-revision 12", "kv watch --after last", "kv watch --after=",
+		"kv incr m --by 010", "kv incr m --by -08", "kv incr m --by x", "kv"}},
 	{"decisions", nil, []string{"decide hour", "decide hour dawn", "decide hour noon",
 		"--json decide hour noon", "--json decide hour", "kv get hour", "decide", "decide a b c"}},
 	{"transaction", nil, []string{
@@ -80,7 +81,7 @@ var clusterScenes = []cliScene{
 		`txn {"then":[{"do":"pop","stack":"jobs"},{"do":"get","key":"none"}]}`,
 		`txn {"then":[{"do":"fly"}]}`, "txn then", "size jobs",
 		`txn {"then":[{"do":"describe","stack":"jobs"},{"do":"reserve","stack":"jobs"},` +
-			`{"do":"pop","stack":"jobs"},{"do":"create","stack":"new"}]}`}},
+			`{"do":"pop","stack":"jobs"},{"do":"create","stack":"new"},{"do":"listStacks"}]}`}},
 	{"leases", nil, []string{"push jobs one two", "--key k1 reserve jobs --lease 1m", "ack jobs 4",
 		"ack jobs 4", "--json reserve jobs --max-deliveries 1", "--json extend jobs 7 --lease 1h",
 		"nack jobs 7", "reserve jobs.dead --bottom", "nack jobs.dead 10", "reserve jobs.dead",

@@ -22,7 +22,8 @@ func newTxnCommand(g *command.Globals) *cobra.Command {
 read from standard input.
 
 A step has the name of its operation, as do, and the fields that this has over HTTP: openapi.json
-lists them. What the steps answer is printed as their own commands print it.`,
+lists them. So a step that lists has a limit of 100, unless it says another. What the steps answer
+is printed as their own commands print it.`,
 		Example: `  drystone txn '{"if":[{"key":"lock","exists":false}],"then":[{"do":"put","key":"lock","value":"me"},
     {"do":"pop","stack":"jobs"}]}'`,
 		Args: command.Exactly("TRANSACTION"),
@@ -93,7 +94,7 @@ func readTxn(g *command.Globals, c *cobra.Command, arg string) (
 // print prints the reply to a step as the command of its operation does.
 func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	var r client.Result
-	var has struct{ Values, Revision, Size, Stacks, Keys json.RawMessage }
+	var has struct{ Values, Revision, Size json.RawMessage }
 	if err := errors.Join(json.Unmarshal(reply, &r), json.Unmarshal(reply, &has)); err != nil {
 		return err
 	}
@@ -112,8 +113,12 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 		lines = [][]byte{[]byte(r.Revision)}
 	case has.Size != nil && !strings.HasPrefix(s.Do, "create"):
 		lines = [][]byte{has.Size}
-	case has.Stacks != nil, has.Keys != nil:
-		lines = [][]byte{reply}
+	}
+	for _, k := range r.Keys {
+		lines = append(lines, []byte(k.Key))
+	}
+	for _, k := range r.Stacks {
+		lines = append(lines, []byte(k.Name))
 	}
 	return command.PrintValues(c.OutOrStdout(), lines)
 }

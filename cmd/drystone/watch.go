@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/command"
 )
 
-var afterForm = regexp.MustCompile(`^(|r[0-9]+|[0-9]+(\.[1-9][0-9]*)?)$`)
+var afterForm = regexp.MustCompile(`^(r[0-9]+|[0-9]+(\.[1-9][0-9]*)?)$`)
 
 func newKVWatch(g *command.Globals) *cobra.Command {
 	var o client.WatchOptions
@@ -24,7 +24,7 @@ new value, with tabs between them. --json tells the id of each change, too: --af
   drystone --json kv watch --after 17`,
 		Args: command.NoArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if !afterForm.MatchString(o.After) {
+			if c.Flags().Changed("after") && !afterForm.MatchString(o.After) {
 				return command.Misused("--after %q: an id or a revision is needed, as in 17 or r17", o.After)
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {

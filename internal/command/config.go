@@ -161,7 +161,7 @@ func valueWords(f *pflag.Flag, err error) string {
 		return "a number is needed"
 	case "uint16":
 		return "a whole number up to 65535 is needed"
-	case "uint64", "int":
+	case "uint64", "int", "int64":
 		if errors.Is(err, strconv.ErrRange) {
 			return "that is more than this machine can count"
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -41,10 +42,15 @@ func (s spelled) Set(text string) error {
 	return s.Value.Set(d.String())
 }
 
-// trimmed takes a number with the spaces that wc prints before it, and TRUE for true.
+// trimmed takes a number with the spaces that wc prints before it, and TRUE for true. The zeros
+// that date prints before a number do not make it octal.
 type trimmed struct{ pflag.Value }
 
-func (t trimmed) Set(text string) error { return t.Value.Set(word(text)) }
+var leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
+
+func (t trimmed) Set(text string) error {
+	return t.Value.Set(leadingZeros.ReplaceAllString(word(text), "$1$2"))
+}
 
 // spellFlags lets the durations, numbers and switches of a command and its subcommands accept more
 // ways to write them. A number without a unit is in seconds, except for settings of a node that are
@@ -70,7 +76,7 @@ func spell(f *pflag.Flag, bare bool) {
 		if f.DefValue == "0s" {
 			f.DefValue = "" // the help then says nothing of it, as ever
 		}
-	case "bool", "int", "uint16", "uint64", "float64":
+	case "bool", "int", "int64", "uint16", "uint64", "float64":
 		f.Value = trimmed{f.Value}
 	}
 }

@@ -102,7 +102,7 @@ func describe(o *store.Operation) string {
 	case o.Read:
 		shared, body = "Consistency MaxStale MinIndex Timeout", ""
 		if o.Raw {
-			shared = "IfChanged " + shared
+			shared = "IfMatch IfChanged " + shared
 		}
 	case expects(o):
 		shared = "IfMatch IfNoneMatch " + shared
@@ -292,6 +292,8 @@ func describeProblems(o *store.Operation) []string {
 		if expects(o) {
 			others = "412=RevisionMismatch " + others
 		}
+	case o.Raw:
+		others = "412=RevisionMismatch 409=WrongType "
 	case nothing != "":
 		others = "409=WrongType "
 	}

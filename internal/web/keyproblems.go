@@ -32,7 +32,7 @@ var keyExplanations = []Explanation{
 		"Propose one with `POST /v1/decide/{name}`, or ask again later.",
 	}, {
 		"revision_mismatch", []int{http.StatusPreconditionFailed}, "The key is not as expected",
-		[]string{applied},
+		[]string{applied, notApplied},
 		"The request has an If-Match with another revision than the key's, or the key is missing; or " +
 			"it has `If-None-Match: *`, and the key is there.",
 		fateInLog,

@@ -26,6 +26,8 @@ func TestKeyRoutes(t *testing.T) {
 		{"GET /v1/kv/k", "", 200, "b c", "r6"},
 		{"GET /v1/kv/k", `If-None-Match: W/"r6"`, 304, "", "r6"},
 		{"GET /v1/kv/k", `If-None-Match: "r4"`, 200, "b c", "r6"},
+		{"GET /v1/kv/k", `If-Match: "r6"`, 200, "b c", "r6"},
+		{"GET /v1/kv/k", `If-Match: "r4"`, 412, "revision_mismatch", ""},
 		{"HEAD /v1/kv/k", "", 200, "", "r6"},
 		{"GET /v1/kv/k?consistency=stale", "", 200, "b c", "r6"},
 		{`PUT /v1/kv/k {"value":"/w==","encoding":"base64"}`, "", 200, `{"revision":"r8"}`, "r8"},

@@ -22,7 +22,7 @@ func (q *asked) readMatch() bool {
 		// The routes of the first release have always taken this.
 	case at == nil:
 		wrong = "The request has an If-Match or an If-None-Match, and only PUT and DELETE of a key " +
-			"look at those. POST /v1/txn does any operation under a condition."
+			"write by those. POST /v1/txn does any operation under a condition."
 	case ones != nil && nones != nil:
 		wrong = "The request has an If-Match and an If-None-Match: one of them is all that can hold."
 	case none == "*":
@@ -52,10 +52,9 @@ func matchOf(fields []operation.Field) *operation.Match {
 	return nil
 }
 
-// knows says whether a reader has this revision already, by its If-None-Match.
-func (q *asked) knows(revision uint64) bool {
-	known := strings.Join(q.r.Header["If-None-Match"], ",")
-	for one := range strings.SplitSeq(known, ",") {
+// names says whether a reader's If-Match or If-None-Match has this revision.
+func (q *asked) names(header string, revision uint64) bool {
+	for one := range strings.SplitSeq(strings.Join(q.r.Header[header], ","), ",") {
 		if m, ok := parseMatch(strings.TrimSpace(one)); ok && m.Met(true, revision) {
 			return true
 		}

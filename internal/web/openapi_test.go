@@ -112,6 +112,7 @@ var days = func() (all []day) {
 		day{headers: "Content-Length: 99999999\r\n"}, // and no byte of it comes
 		day{headers: "Content-Length: 1000\r\nDrystone-Timeout: 20ms\r\n"},
 		day{headers: "Idempotency-Key: used\r\n"}, day{headers: "If-None-Match: *\r\n"},
+		day{headers: "If-Match: \"r1\"\r\n", only: "getKey"},
 		day{cluster: refusing(api.CodeOverload)},
 		day{cluster: refusing(api.CodeSessionExpired),
 			never: reads + " openSession freeRequest freeRequestInSession"},

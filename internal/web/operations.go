@@ -132,6 +132,10 @@ func (q *asked) write() {
 
 // answer sends the reply.
 func (q *asked) answer(r *store.Reply, index uint64) {
+	if q.operation.Raw && q.r.Header["If-Match"] != nil && !q.names("If-Match", r.Revision) {
+		q.failStore(store.RevisionMismatch, q.subject(), notApplied)
+		return
+	}
 	status := http.StatusOK
 	if r.Revision > 0 {
 		q.w.Header()["ETag"] = []string{`"` + revision(r.Revision) + `"`}
@@ -141,7 +145,7 @@ func (q *asked) answer(r *store.Reply, index uint64) {
 		q.w.Header()["Drystone-Empty"] = headerTrue
 		q.SendNothing()
 		return
-	case q.operation.Raw && q.knows(r.Revision):
+	case q.operation.Raw && q.names("If-None-Match", r.Revision):
 		q.sendNothing(http.StatusNotModified)
 		return
 	case q.bytes, q.operation.Raw:

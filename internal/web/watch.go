@@ -143,13 +143,10 @@ func (w *watch) idle(ctx context.Context, silence time.Duration) (events []byte)
 	switch {
 	case w.After > w.told && silence >= watchProgress:
 		return w.appendProgress(nil)
-	case w.After > w.told:
-		w.wait(ctx, watchProgress-silence)
 	case silence >= streamSilence:
 		return []byte(":\n\n")
-	default:
-		w.wait(ctx, streamSilence-silence)
 	}
+	w.wait(ctx)
 	return nil
 }
 
@@ -174,11 +171,11 @@ func (w *watch) appendProgress(events []byte) []byte {
 	return fmt.Appendf(events, "id: %d\n\n", w.After)
 }
 
-// wait returns when the node has applied more, or after the longest time.
-func (w *watch) wait(ctx context.Context, longest time.Duration) {
+// wait returns when the node has applied more, or after a while: it may have lost its leader.
+func (w *watch) wait(ctx context.Context) {
 	pause := time.NewTimer(watchPause)
 	defer pause.Stop()
-	ctx, cancel := context.WithTimeout(ctx, longest)
+	ctx, cancel := context.WithTimeout(ctx, watchProgress)
 	defer cancel()
 	_, _ = w.api.service.Status(ctx, w.index+1)
 	select {
