@@ -12,6 +12,7 @@ import (
 // tally is what became of the calls of all histories.
 type tally struct {
 	app      *application.Application
+	when     string                       // in words
 	done     map[string]int               // by operation
 	refusals map[string]map[string]string // by operation and error: a call that got it
 	excused  map[string]bool              // operations that need not be done
@@ -25,7 +26,7 @@ const refusalsMost = 4
 func newTally(app *application.Application) *tally {
 	return &tally{
 		app: app, done: map[string]int{}, refusals: map[string]map[string]string{},
-		excused: map[string]bool{},
+		excused: map[string]bool{}, when: fmt.Sprint("at version ", app.Version),
 	}
 }
 
@@ -78,5 +79,5 @@ func (t *tally) String() string {
 			all = append(all, fmt.Sprint(o.Name, " ", t.done[o.Name]))
 		}
 	}
-	return fmt.Sprintf("writes done at version %d: %s", t.app.Version, strings.Join(all, ", "))
+	return fmt.Sprintf("writes done %s: %s", t.when, strings.Join(all, ", "))
 }

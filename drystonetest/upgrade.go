@@ -30,6 +30,7 @@ func Upgrade[Old, New any](
 	t.Helper()
 	before, after := application.Of(from), application.Of(to)
 	seen, seenLater := newTally(before), newTally(after)
+	seen.when, seenLater.when = "before the upgrade", "after the upgrade"
 	for _, o := range before.Operations {
 		seenLater.excused[o.Name] = true // only those that are new must be done after the upgrade
 	}
