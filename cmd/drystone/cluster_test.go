@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/command"
@@ -131,6 +132,24 @@ func TestUnknownOutcomeIsSettledByItsKey(t *testing.T) {
 	out := wantOK(t, "--endpoints", strings.Join(c.URLs(), ","), "size", stack)
 	if out != "1\n" {
 		t.Errorf("the stack holds %s", out)
+	}
+}
+
+// A cluster is not well while it waits for a node that was replaced: no other node may be stopped.
+func TestCheckDuringAReplacement(t *testing.T) {
+	t.Parallel()
+	c := proc.Start(t, proc.Options{Binary: self(t)})
+	all := strings.Join(c.URLs(), ",")
+	c.Node(2).Kill()
+	wantOK(t, "--endpoints", all, "--timeout", "1m", "member", "replace", "2")
+	for end := time.Now().Add(proc.Patience); ; { // a busy machine may have an election meanwhile
+		out, errs, status := drystone(t, "--endpoints", all, "status", "--check")
+		if status != command.ExitFailed || time.Now().After(end) {
+			t.Fatalf("exit status %d: %s%s", status, out, errs)
+		}
+		if strings.Contains(out, "node 2 has yet to join\nStart node 2 with an empty") {
+			return
+		}
 	}
 }
 

@@ -33,7 +33,7 @@ func (o *clusterView) advise(command string, dev bool) string {
 	var do []string
 	switch {
 	case o.Verdict == "ok":
-		return ""
+		return o.adviseExpected(command)
 	case len(o.strangers()) > 0:
 		return "Check the addresses in --endpoints, and in --cluster of each node."
 	case o.Verdict == "diverged":
@@ -121,11 +121,12 @@ func (o *clusterView) isDev(a *App) bool {
 	})
 }
 
-// allWell decides the exit status of --check: the verdict is ok, all learners answer, and no node
-// has a warning.
+// allWell decides the exit status of --check: the verdict is ok, no node has a warning, and none
+// has yet to join or to become a voter. People stop the next node when it says yes.
 func (o *clusterView) allWell() bool {
 	if best := o.knowsBest(); o.Verdict != "ok" || best == nil || best.Warning != "" {
 		return false
 	}
-	return !slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Learner && n.Status == nil })
+	learns := slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Learner })
+	return !learns && len(o.Expected) == 0 && !o.unsure
 }

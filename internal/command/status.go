@@ -31,6 +31,9 @@ Exit status: 0 when a node answered; with --check, 1 unless all is well.`,
 			if !o.answered() {
 				return g.callWords(o.nobodyAnswers(len(g.endpoints) > 0))
 			}
+			if o.knowsBest().Role == "leader" {
+				o.askExpected(c.Context(), g.Token)
+			}
 			o.judge()
 			o.Next = o.advise(g.command(), o.isDev(g.app))
 			if !g.JSON {
@@ -60,7 +63,10 @@ type clusterView struct {
 	Term    uint64     `json:"term"`
 	Nodes   []nodeView `json:"nodes"`
 
-	missing int // voters, for a majority
+	Expected []uint64 `json:"expected,omitempty"` // nodes that have yet to join
+
+	missing int  // voters, for a majority
+	unsure  bool // whether some are expected
 }
 
 type nodeView struct {
@@ -229,7 +235,9 @@ func (o *clusterView) judge() {
 		if n.Voter {
 			voters++
 		} else {
-			others = append(others, n.asideWords())
+			if !slices.Contains(o.Expected, n.ID) {
+				others = append(others, n.asideWords())
+			}
 			continue
 		}
 		if n.Status == nil {
@@ -286,6 +294,9 @@ func (o *clusterView) judge() {
 	default:
 		o.Verdict = "ok"
 		o.Reason = fmt.Sprintf("node %d leads; %s, and %s", o.Leader, count, spareWords(up-majority))
+	}
+	for _, id := range o.Expected {
+		others = append(others, fmt.Sprintf("node %d has yet to join", id))
 	}
 	o.Reason = strings.Join(append([]string{o.Reason}, others...), "; ")
 }

@@ -93,6 +93,7 @@ func TestAdvice(t *testing.T) {
 	}{
 		{"whole", []nodeView{leader, follower}, false, true, ""},
 		{"a silent learner", []nodeView{leader, learner(4, nil)}, false, false, ""},
+		{"a learner", []nodeView{leader, learner(4, follower.Status)}, false, false, ""},
 		{"a warning", []nodeView{warns, follower}, false, false, ""},
 		{"one away", []nodeView{leader, follower, silent(3)}, false, false, "Start node 3 again, with " +
 			"the same flags"},

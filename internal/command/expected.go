@@ -1,0 +1,48 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// A node that was replaced or added is no member before it has joined, so no status names it. The
+// cluster lacks it all the same.
+
+// askExpected asks the node that knows best which nodes the cluster waits for.
+func (o *clusterView) askExpected(ctx context.Context, token string) {
+	best := o.knowsBest()
+	at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.Status == best })
+	cl, err := client.New(client.Options{
+		Endpoints: []string{o.Nodes[at].HTTP}, Fixed: true, Token: token, Timeout: statusPatience,
+	})
+	if o.unsure = err != nil; o.unsure {
+		return
+	}
+	defer cl.Close()
+	m, err := cl.Members(ctx, client.ReadOptions{Stale: true})
+	o.Expected, o.unsure = m.Invited, err != nil
+	for _, member := range m.Members { // it may have joined since the nodes gave their status
+		if !slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
+			return n.ID == member.ID && (n.Voter || n.Learner)
+		}) {
+			o.Expected = append(o.Expected, member.ID)
+		}
+	}
+}
+
+// adviseExpected says what to do about nodes that have yet to join; "": there are none.
+func (o *clusterView) adviseExpected(command string) string {
+	switch {
+	case o.unsure:
+		return "The leader has not said whether a node has yet to join: look again."
+	case len(o.Expected) == 0:
+		return ""
+	}
+	return fmt.Sprintf("Start %s with an empty data directory; one that runs so joins in a moment. "+
+		"If it is not to come, run `%s member remove %d`.",
+		words.Nodes(o.Expected), command, o.Expected[0])
+}
