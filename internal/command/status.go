@@ -382,7 +382,10 @@ func (o *clusterView) print(w io.Writer) {
 			continue
 		}
 		var notes []string
-		if s.Health != api.HealthOK {
+		switch {
+		case s.Health == api.HealthQuarantined && s.ClusterID == "" && slices.Contains(o.Expected, n.ID):
+			notes = append(notes, "it was replaced, and joins in a moment") // it has not heard so yet
+		case s.Health != api.HealthOK:
 			notes = append(notes, s.Reason)
 		}
 		if s.Engine != replica.Native.Name {

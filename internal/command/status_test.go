@@ -117,6 +117,22 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
+// A node that was just replaced still asks for that. One with its old directory has true advice.
+func TestJustReplaced(t *testing.T) {
+	for cluster, want := range map[string]string{"": "joins in a moment\n", "c1": "its reason\n"} {
+		replaced := told(2, "follower", api.HealthQuarantined, 0, "")
+		replaced.Voter, replaced.Status.ClusterID, replaced.Status.Engine = false, cluster, "native"
+		o := &clusterView{
+			Nodes: []nodeView{told(1, "leader", api.HealthOK, 9, "aa"), replaced}, Expected: []uint64{2},
+		}
+		o.judge()
+		var b strings.Builder
+		if o.print(&b); !strings.Contains(b.String(), want) || o.allWell() {
+			t.Errorf("there is no %q, or all is well, in\n%s", want, b.String())
+		}
+	}
+}
+
 // TestWhoIsAMember: the status lists the members that the newest leader reports, not those of a
 // node that was removed or away.
 func TestWhoIsAMember(t *testing.T) {
