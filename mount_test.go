@@ -53,6 +53,9 @@ func TestMounted(t *testing.T) {
 			t.Errorf("openapi.json lacks %s", want)
 		}
 	}
+	if strings.Contains(string(text), `"license"`) {
+		t.Error("openapi.json gives the service a license that its author has not chosen")
+	}
 	promote := c.With(client.CallOptions{WriteOptions: client.WriteOptions{NoKey: true}})
 	var e *client.Error
 	if err := promote.Write(ctx, "members/9/promote", nil, nil); !errors.As(err, &e) ||
