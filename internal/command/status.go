@@ -246,7 +246,6 @@ func (o *clusterView) judge() {
 		}
 		s := n.Status
 		if s.Health == api.HealthQuarantined {
-			silent = append(silent, name)
 			idle = append(idle, "; "+name+" takes no part: "+s.Reason)
 			continue
 		}
@@ -268,6 +267,10 @@ func (o *clusterView) judge() {
 	majority := voters/2 + 1
 	o.missing = max(0, majority-up)
 	count := fmt.Sprintf("%d of %s answer", up, words.Plural(voters, "voter"))
+	away := "" // who is silent
+	if len(silent) > 0 {
+		away = "; " + words.List(silent) + " silent"
+	}
 	switch {
 	case len(o.strangers()) > 0:
 		o.Verdict = "diverged"
@@ -278,17 +281,17 @@ func (o *clusterView) judge() {
 		o.Verdict, o.Reason = "bootstrapping", strings.Join(waiting, "; ")
 	case up < majority:
 		o.Verdict = "no_leader"
-		o.Reason = fmt.Sprintf("%s and %d are needed: writes and linearizable reads are refused; %s "+
-			"silent", count, majority, words.List(silent)) + strings.Join(idle, "")
+		o.Reason = fmt.Sprintf("%s and %d are needed: writes and linearizable reads are refused",
+			count, majority) + away + strings.Join(idle, "")
 	case o.Leader == 0:
 		o.Verdict, o.Reason = "no_leader", count+", but none leads"
 		if len(unwell) > 0 {
 			o.Reason += ": " + strings.Join(unwell, "; ")
 		}
-	case len(silent) > 0:
+	case up < voters:
 		o.Verdict = "degraded"
-		o.Reason = fmt.Sprintf("node %d leads; %s; %s, and %s", o.Leader, words.List(silent)+" silent",
-			count, spareWords(up-majority)) + strings.Join(idle, "")
+		o.Reason = fmt.Sprintf("node %d leads%s; %s, and %s", o.Leader, away, count,
+			spareWords(up-majority)) + strings.Join(idle, "")
 	case len(unwell) > 0:
 		o.Verdict, o.Reason = "degraded", strings.Join(unwell, "; ")
 	default:

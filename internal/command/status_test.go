@@ -61,7 +61,7 @@ func TestVerdict(t *testing.T) {
 		{"slow disk", []nodeView{leader, told(2, "follower", api.HealthDiskStalled, 8, "bb")},
 			"degraded", "node 2 is disk_stalled: its reason"},
 		{"one wiped", []nodeView{leader, follower, told(3, "follower", api.HealthQuarantined, 0, "")},
-			"degraded", "node 3 silent; 2 of 3 voters answer, and none of them may fail; node 3 takes no " +
+			"degraded", "node 1 leads; 2 of 3 voters answer, and none of them may fail; node 3 takes no " +
 				"part: its reason"},
 		{"one wiped, one away", []nodeView{leader, silent(2),
 			told(3, "follower", api.HealthQuarantined, 0, "")}, "no_leader",
