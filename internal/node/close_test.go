@@ -81,13 +81,22 @@ func (g *gate) release() {
 	}
 }
 
+// idle writes "first", and returns its index once that is the last one. A new leader has entries of
+// its own, which a test must not take for those of its requests.
+func idle(t *testing.T, n *Node) uint64 {
+	t.Helper()
+	leads(t, n)
+	last := do(t, n, "first").Index
+	eventually(t, "the status shows it", func() bool { return n.status().LastIndex == last })
+	return last
+}
+
 // What is in the log and not committed is unknown, and has the name that will settle it.
 func TestCloseWithRequestsInTheLog(t *testing.T) {
 	mem, g := disk.NewMem(1), new(gate)
 	mem.SetHook(g.hook)
 	n := alone(t, mem)
-	leads(t, n)
-	before := n.status().LastIndex
+	before := idle(t, n)
 	g.hold()
 	type answer struct {
 		result api.Result
@@ -112,7 +121,7 @@ func TestCloseWithRequestsInTheLog(t *testing.T) {
 	// And indeed: it became durable after all.
 	n = alone(t, mem)
 	leads(t, n)
-	if got := tapeOf(t, n); got != "a" {
+	if got := tapeOf(t, n); got != "first a" {
 		t.Errorf("read %q", got)
 	}
 }
@@ -156,7 +165,7 @@ func TestCloseWaitsForCallersOnly(t *testing.T) {
 	mem, g := disk.NewMem(1), new(gate)
 	mem.SetHook(g.hook)
 	n := alone(t, mem)
-	leads(t, n)
+	idle(t, n)
 	g.hold()
 	if r, _ := sentInTime(t, n, "a"); r.Outcome != api.Unknown {
 		t.Errorf("got %+v", r)

@@ -56,8 +56,7 @@ func TestWhatIsCancelledIsSettled(t *testing.T) {
 	mem, g := disk.NewMem(1), new(gate)
 	mem.SetHook(g.hook)
 	n := alone(t, mem)
-	leads(t, n)
-	before := n.status().LastIndex
+	before := idle(t, n)
 	g.hold()
 	ctx, cancel := context.WithCancel(context.Background())
 	named := make(chan string, 1)
