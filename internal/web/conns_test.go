@@ -2,6 +2,7 @@ package web
 
 import (
 	"bufio"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -124,6 +125,16 @@ func TestWaitersLeaveRoom(t *testing.T) {
 		}
 	}
 	f.waitFor(0) // a reply arrives a moment before its place is free
+	// Without a cluster, pops that race for an item answer that there is none, and items are left.
+	f.call("DELETE", "/v1/stacks/jobs", nil)
+	// At the limit a new connection may be refused, or closed for the next one. So begin with none.
+	for _, k := range waiting {
+		k.conn.Close()
+	}
+	f.waitUntil("no connection is left", func() bool {
+		f.client.CloseIdleConnections()
+		return len(f.conns.conns) == 0
+	})
 	f.wait(t, 9)
 }
 
@@ -177,11 +188,19 @@ func (f *front) wait(t *testing.T, n int) (waiting []*kept) {
 
 // waitFor returns once so many pops wait.
 func (f *front) waitFor(n int) {
+	f.waitUntil(fmt.Sprint(n, " pops wait"), func() bool { return f.conns.waiters == n })
+}
+
+// waitUntil returns once something holds, which is asked under the listener's lock.
+func (f *front) waitUntil(what string, holds func() bool) {
 	look := time.NewTicker(time.Millisecond)
 	defer look.Stop()
-	for waiters := -1; waiters != n; <-look.C {
+	for done, began := false, time.Now(); !done; <-look.C {
+		if time.Since(began) > 50*time.Second {
+			f.t.Fatal("waited in vain until " + what)
+		}
 		f.conns.mu.Lock()
-		waiters = f.conns.waiters
+		done = holds()
 		f.conns.mu.Unlock()
 	}
 }
