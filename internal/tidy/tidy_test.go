@@ -90,6 +90,7 @@ var layers = map[string][]string{
 	"proof/proc":     {"api", "ports", "process"},
 	"proof/rafttest": {"raft", "replica"},
 	"proof/mutants":  {},
+	"proof/slow":     {},
 }
 
 // pure packages are deterministic: equal inputs give equal outputs.

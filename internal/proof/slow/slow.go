@@ -1,0 +1,77 @@
+// Package slow sorts tests into the two suites, and records each test that a run leaves out.
+//
+// `make test` passes with Go and make alone, in a few minutes. `make test-slow` runs the tests that
+// call [Only]. To run one of those by hand:
+//
+//	DRYSTONE_TEST_SLOW=1 go test ./internal/proof/e2e -run TestChaos
+//
+// No test is skipped in any other way, so the Makefile can name all that a run left out.
+package slow
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"testing"
+)
+
+const (
+	// slowVariable, if not empty, turns the slow suite on.
+	slowVariable = "DRYSTONE_TEST_SLOW"
+	// completeVariable, if not empty, fails a test that lacks something. CI sets it.
+	completeVariable = "DRYSTONE_TEST_COMPLETE"
+	// notesVariable names a file that gets a line for each skipped test: the reason, a tab, the test.
+	notesVariable = "DRYSTONE_TEST_NOTES"
+)
+
+// Only skips the test unless the slow suite runs. Call it in the body of the Test function, or of
+// a subtest written there, and not in a helper: the Makefile finds the slow tests by this call.
+func Only(tb testing.TB) {
+	tb.Helper()
+	if os.Getenv(slowVariable) == "" {
+		skip(tb, "slow (make test-slow runs them)")
+	}
+}
+
+// Needs skips the test if one of the programs is not on the PATH. In CI it fails the test instead.
+func Needs(tb testing.TB, programs ...string) {
+	tb.Helper()
+	for _, program := range programs {
+		if _, err := exec.LookPath(program); err != nil {
+			Lacks(tb, program)
+		}
+	}
+}
+
+// Lacks skips the test because it needs something that this machine does not have, such as "root"
+// or "the git history". In CI it fails the test instead, so that CI leaves nothing out.
+func Lacks(tb testing.TB, what string) {
+	tb.Helper()
+	if os.Getenv(completeVariable) != "" {
+		tb.Fatalf("this test needs %s, and %s forbids leaving it out", what, completeVariable)
+	}
+	skip(tb, "missing "+what)
+}
+
+func skip(tb testing.TB, reason string) {
+	tb.Helper()
+	if path := os.Getenv(notesVariable); path != "" {
+		if err := appendLine(path, reason+"\t"+tb.Name()); err != nil {
+			tb.Fatalf("record that the test is left out: %v", err)
+		}
+	}
+	tb.Skipf("left out: %s", reason)
+}
+
+// appendLine uses a single write, because the tests of many packages append at the same time.
+func appendLine(path, line string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err := fmt.Fprintln(f, line); err != nil {
+		f.Close()
+		return err
+	}
+	return f.Close()
+}

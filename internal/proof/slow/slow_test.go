@@ -1,0 +1,45 @@
+package slow
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestOutcomes runs itself in a child process, which calls the function that is under test.
+func TestOutcomes(t *testing.T) {
+	const callVariable = "SLOW_TEST_CALL"
+	switch os.Getenv(callVariable) {
+	case "only":
+		Only(t)
+		return
+	case "present":
+		Needs(t, os.Args[0])
+		return
+	case "missing":
+		Needs(t, os.Args[0], "no-such-program")
+		return
+	}
+	for _, c := range []struct{ call, variable, outcome, notes string }{
+		{"only", "", "SKIP", "slow (make test-slow runs them)\tTestOutcomes\n"},
+		{"only", completeVariable, "SKIP", "slow (make test-slow runs them)\tTestOutcomes\n"},
+		{"only", slowVariable, "PASS", ""},
+		{"present", completeVariable, "PASS", ""},
+		{"missing", "", "SKIP", "missing no-such-program\tTestOutcomes\n"},
+		{"missing", completeVariable, "FAIL", ""},
+	} {
+		path := filepath.Join(t.TempDir(), "notes")
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^TestOutcomes$")
+		child.Env = []string{callVariable + "=" + c.call, notesVariable + "=" + path}
+		if c.variable != "" {
+			child.Env = append(child.Env, c.variable+"=1")
+		}
+		out, _ := child.CombinedOutput()
+		notes, _ := os.ReadFile(path)
+		if !strings.Contains(string(out), "--- "+c.outcome) || string(notes) != c.notes {
+			t.Errorf("%+v: the notes are %q after\n%s", c, notes, out)
+		}
+	}
+}
