@@ -14,6 +14,11 @@ type Context struct {
 	Settings api.Settings
 	Members  []uint64 // of the cluster, as of the entry; nil: Options.Members was not given
 
+	// Version is the cluster version as of the entry (api.ClusterVersion); 0 stands for 1. A rule
+	// that changes what an entry does applies only from the version that introduced it, so that
+	// entries written by older releases keep their effect.
+	Version uint64
+
 	// Now is what the leader's calendar shows, in ms since 1970, to a second or so. It is for people
 	// who read records, and for nothing else: it may jump, and go back. 0: the cluster has had no
 	// calendar yet, for a member is older than cluster version 3.
@@ -66,7 +71,7 @@ func (c *Context) Offer(name string, count int) {
 // enter prepares the context for the next call of the machine.
 func (c *Context) enter(p Point, settings *api.Settings) *Context {
 	c.Index, c.Op, c.LogTime, c.Settings = p.Index, p.Op, p.LogTime, *settings
-	c.seed, c.Now = 0, 0
+	c.Version, c.seed, c.Now = p.Version, 0, 0
 	if p.Calendar > 0 {
 		c.Now = p.Calendar + p.LogTime
 	}

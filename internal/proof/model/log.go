@@ -153,7 +153,7 @@ func (l *Log) Due() uint64 {
 // Context is where a command runs now, or a query.
 func (l *Log) Context() *statemachine.Context {
 	ctx := &statemachine.Context{
-		Index: l.Index, Op: l.Op, LogTime: l.LogTime, Settings: l.Settings,
+		Index: l.Index, Op: l.Op, LogTime: l.LogTime, Settings: l.Settings, Version: l.Version,
 	}
 	if l.Calendar > 0 {
 		ctx.Now = l.Calendar + l.LogTime
