@@ -33,17 +33,20 @@ func TestHeir(t *testing.T) {
 // nor is it tried again to give it to who did not take it.
 func TestOnward(t *testing.T) {
 	s := &raft.Status{Leader: 3, Hard: raft.HardState{CurrentTerm: 7}}
+	s.Members.Voters = []raft.NodeID{1, 2, 3}
 	for _, c := range []struct {
-		to     uint64
-		begun  raft.Term
-		want   uint64
-		failed bool
+		to    uint64
+		begun raft.Term
+		want  uint64
+		code  api.Code
 	}{
-		{0, 0, 0, false}, {0, 7, 0, false}, {0, 6, 3, false},
-		{2, 0, 2, false}, {2, 7, 2, false}, {3, 6, 3, false}, {2, 6, 2, true},
+		{0, 0, 0, ""}, {0, 7, 0, ""}, {0, 6, 3, ""},
+		{2, 0, 2, ""}, {2, 7, 2, ""}, {3, 6, 3, ""}, {2, 6, 2, api.CodeTransferFailed},
+		{99, 0, 99, ""}, {99, 7, 99, ""}, {99, 6, 99, api.CodeNotVoter},
 	} {
 		q, refused := Onward(api.AdminRequest{Op: api.AdminTransfer, Node: c.to}, c.begun, s)
-		if q.Node != c.want || (refused != nil) != c.failed {
+		if q.Node != c.want || (refused == nil) != (c.code == "") ||
+			refused != nil && refused.Code != c.code {
 			t.Errorf("to %d, begun in %d: to %d, %+v", c.to, c.begun, q.Node, refused)
 		}
 	}

@@ -46,8 +46,7 @@ func (t *Transfer) Step(e Engine, now uint64) (done bool, verdict *Refusal) {
 	case t.To == 0:
 		return false, Refuse(api.CodeNotVoter, "no other voter answers, so there is nobody to lead")
 	case !s.Members.IsVoter(t.To) || at < 0:
-		return false, Refuse(api.CodeNotVoter,
-			"node %d is no voter of this cluster, so it cannot lead", t.To)
+		return false, notVoter(t.To)
 	case s.Progress[at].QuietTicks > t.Clock.Quiet:
 		return false, Refuse(api.CodeMemberUnreachable, "node %d does not answer node %d, which leads",
 			t.To, s.ID)
@@ -56,6 +55,10 @@ func (t *Transfer) Step(e Engine, now uint64) (done bool, verdict *Refusal) {
 		return false, NotLeader
 	}
 	return false, nil
+}
+
+func notVoter(id raft.NodeID) *Refusal {
+	return Refuse(api.CodeNotVoter, "node %d is no voter of this cluster, so it cannot lead", id)
 }
 
 // Onward returns a request as it is sent to the leader of now, if the leader of an earlier term
@@ -67,7 +70,10 @@ func Onward(q api.AdminRequest, begun raft.Term, s *raft.Status) (api.AdminReque
 	if q.Op != api.AdminTransfer || begun == 0 || begun == s.Hard.CurrentTerm {
 		return q, nil
 	}
-	if q.Node != 0 && raft.NodeID(q.Node) != s.Leader {
+	if to := raft.NodeID(q.Node); to != 0 && to != s.Leader {
+		if !s.Members.IsVoter(to) { // transfer_failed would invite a retry that cannot succeed
+			return q, notVoter(to)
+		}
 		return q, Refuse(api.CodeTransferFailed, "node %d was to take over, and node %d leads", q.Node,
 			s.Leader)
 	}
