@@ -179,7 +179,19 @@ func TestService(t *testing.T) {
 		}
 	}
 	for _, through := range []drystone.Caller{nodes[0], remote} {
-		_, err = s.take.Call(within(t, 200*time.Millisecond), through, time.Minute)
+		// If the log or the answer is slower than the deadline, the outcome is rightly unknown. Then
+		// the write must resolve as not applied, and the caller needs a longer deadline.
+		for deadline := 200 * time.Millisecond; ; deadline *= 2 {
+			_, err = s.take.Call(within(t, deadline), through, time.Minute)
+			var e *drystone.Error
+			if !errors.Is(err, client.ErrUnknown) || !errors.As(err, &e) {
+				break
+			}
+			fate, err := remote.Settle(ctx, e.RequestID)
+			if err != nil || fate.Outcome != client.OutcomeFenced {
+				t.Fatalf("%v\n  resolves as %+v, %v", e, fate, err)
+			}
+		}
 		if !errors.Is(err, drystone.ErrNotReady) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("who waits in vain hears: %v", err)
 		}

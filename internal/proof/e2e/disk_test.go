@@ -146,7 +146,7 @@ func TestSlowDisks(t *testing.T) {
 			before := leader.WaitStatus("its term", func(api.Status) bool { return true })
 			for _, n := range c.Nodes {
 				if all || n == leader {
-					slow(t, n, 300*time.Millisecond)
+					slowDown(t, n, 300*time.Millisecond)
 				}
 			}
 			l := &load{stack: "slow", urls: c.URLs(), each: 1 << 30, clients: 4}

@@ -15,8 +15,8 @@ import (
 )
 
 // hangable builds a drystone in which one function is replaced (testdata/hanging): its fdatasync
-// can be controlled by hold and slow. With -disk.strace it returns the unchanged binary, which
-// strace controls.
+// can be controlled by hold and slowDown. With -disk.strace it returns the unchanged binary,
+// which strace controls.
 func hangable(t *testing.T) string {
 	t.Helper()
 	if *diskStrace {
@@ -75,8 +75,8 @@ func hold(t *testing.T, n *proc.Node) (release func()) {
 	}
 }
 
-// slow makes every fdatasync of a node take longer from now on.
-func slow(t *testing.T, n *proc.Node, pause time.Duration) {
+// slowDown makes every fdatasync of a node take longer from now on.
+func slowDown(t *testing.T, n *proc.Node, pause time.Duration) {
 	t.Helper()
 	if *diskStrace {
 		t.Cleanup(strace(t, n, pause))

@@ -49,8 +49,10 @@ func TestSessions(t *testing.T) {
 		o := s.openFirst()
 		lived.Go(func() { s.live(o) })
 	}
-	for range 8 {
-		openers.Go(s.openMany)
+	abandoned := s.fill(limit)
+	openers.Go(func() { s.openMany(abandoned) })
+	for range 7 {
+		openers.Go(func() { s.openMany(nil) })
 	}
 	before := s.halfway(c, limit)
 	openers.Wait()
@@ -197,9 +199,32 @@ func (s *sessions) live(o *session) {
 	}
 }
 
-// openMany opens sessions, and uses, closes or abandons each.
-func (s *sessions) openMany() {
-	var idle []*session
+// fill opens sessions until one is refused, and returns them. It opens more than the limit at once:
+// one after the other, they would expire faster than a busy machine opens them.
+func (s *sessions) fill(limit uint64) (all []*session) {
+	for end := time.Now().Add(proc.Patience); s.full.Load() == 0 && !s.t.Failed(); {
+		if time.Now().After(end) {
+			s.t.Errorf("%d sessions were opened, and none was refused", s.opened.Load())
+		}
+		burst := make([]*session, limit+1)
+		var openers sync.WaitGroup
+		for i := range burst {
+			openers.Go(func() { burst[i] = s.open() })
+		}
+		openers.Wait()
+		now := s.logTime()
+		for _, o := range burst {
+			if o != nil {
+				o.log, all = now, append(all, o)
+			}
+		}
+	}
+	return all
+}
+
+// openMany opens sessions, and uses, closes or abandons each. It checks that they expire, as well
+// as the idle sessions that it is given.
+func (s *sessions) openMany(idle []*session) {
 	for s.opened.Load() < int64(*sessionsOpened) && !s.t.Failed() {
 		o := s.open()
 		if o == nil {
