@@ -4,6 +4,7 @@ SEEDS ?= 1000
 FUZZTIME ?= 10s
 VALUES ?= 100000,1000000
 EXPLORETIME ?= 10m
+STATICCHECK = $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 help: ## what there is
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
@@ -11,7 +12,7 @@ help: ## what there is
 build: ## ./drystone
 	$(GO) build -o drystone ./cmd/drystone
 
-quick: ## format, vet and the short tests; under a minute
+quick: ## format, vet and the short tests
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) vet ./...
 	$(GO) test -short ./...
@@ -19,10 +20,10 @@ quick: ## format, vet and the short tests; under a minute
 check: ## everything a reviewer asks for, without writing to the tree
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
-	$(GO) mod tidy -diff
-	$(GO) vet ./...
+	for module in . browser examples/*; do \
+	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; \
+	done
 	$(GO) vet -tags invariants ./raft
-	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
 	$(GO) test -count=1 ./internal/tidy
 
 fix: ## format the tree and tidy go.mod
@@ -34,35 +35,24 @@ golden: ## rewrite the golden scripts; read the diff, commit only what you can e
 	$(GO) test ./raft -run Scripts -rewrite
 	@git --no-pager diff --stat -- raft/testdata
 
-# These rooms start no goroutine, or only nodes that others test, and worlds of the simulator share nothing:
-# the race detector has nothing to find there, and takes ten times as long. The longer runs are: make sim, reach, explore, tears, mutants and fuzz,
-# and the flags of e2e/e2e_test.go.
-PURE = raft drystonetest $(addprefix internal/,api codec etcdraft exact host members operation persistent replica \
-	statemachine storage storage/wal store proof/explore proof/seeds proof/sim)
-
-# They wait for real clusters most of the time. So they begin first, and others run beside them.
-SLOW = $(addprefix ./internal/,proof/e2e proof/docs node web)
-
-# A program with the race detector would wait a second before it ends, and the tests start hundreds.
-test: export GORACE = atexit_sleep_ms=10
 # Without tables for debuggers the tests, and the programs that they build, are linked in half the time.
-test: export GOFLAGS += -ldflags=-w
-test: ## all tests, race detector on where there are goroutines
-	$(GO) test -timeout 14m $(PURE:%=./%)
-	$(GO) test -race -p 3 -timeout 14m $(SLOW) $(filter-out $(addprefix %/drystone/,$(PURE) $(SLOW:./%=%)),$(shell $(GO) list ./...))
-	$(GO) test -race -run 'TestSizes|TestPrepareBesideAppend' ./internal/proof/sim ./internal/storage/wal
-	for d in examples/*/; do (cd $$d && $(GO) vet . && $(GO) test .) || exit 1; done
-	$(MAKE) browser
+test test-slow race browser pictures: export GOFLAGS += -ldflags=-w
+SUITE = GO='$(GO)' sh internal/proof/slow/suite.sh
 
-browser: chromium ## the page in a real browser; installs Chromium on Debian if there is none
-	cd browser && $(GO) vet . && $(GO) test -count=1 .
+test: ## the tests that need only Go and make; ends by naming what it left out
+	@$(SUITE) fast
 
-pictures: chromium ## docs/pictures, of a cluster that it starts
+test-slow: ## the rest: long runs of real clusters, the race detector, the browser
+	@$(SUITE) slow race browser
+
+race: ## the packages that start goroutines, with the race detector; needs a C compiler
+	@$(SUITE) race
+
+browser: ## the page in a real browser; needs Chromium
+	@$(SUITE) browser
+
+pictures: ## docs/pictures, of a cluster that it starts; needs Chromium
 	cd browser && $(GO) test -count=1 -run 'TestLiveCluster|TestPartition' . -pictures ../docs/pictures
-
-chromium:
-	@for b in chromium chromium-browser google-chrome; do command -v $$b && break; done || \
-	  { apt-get update && apt-get install -y --no-install-recommends chromium fonts-liberation; }
 
 types: ## types of the page's scripts; needs npm
 	npx --yes --package=typescript@7.1.2 tsc -p internal/web/page
@@ -107,5 +97,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: scale help build quick check fix golden test browser pictures chromium types sim reach explore mutants fuzz bench compare module
+.PHONY: scale help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz bench compare module
 .DEFAULT_GOAL := help

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/ports"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 var hours = [Count]string{"dawn", "noon", "midnight"}
@@ -104,10 +105,7 @@ func serve(t *testing.T) [Count]string {
 // The curl lines of docs/generals.md are typed as they stand there, but for the ports, and print
 // what stands below them.
 func TestCurlLines(t *testing.T) {
-	if _, err := exec.LookPath("curl"); err != nil {
-		t.Log("there is no curl on this machine: nothing is tested")
-		return
-	}
+	slow.Needs(t, "curl")
 	page, err := os.ReadFile("../../docs/generals.md")
 	if err != nil {
 		t.Fatal(err)

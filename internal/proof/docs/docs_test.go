@@ -20,25 +20,29 @@ import (
 
 	"github.com/drystone-store/drystone/internal/ports"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 
 const root = "../../.."
 
-var pages = []string{
-	"docs/service.md", "README.md", "docs/http.md", "docs/faults.md", "docs/lock.md",
-	"docs/members.md", "docs/once.md", "docs/queue.md", "docs/tutorial.md",
-}
-
 // installing is the part of the README that TestInstall of package e2e follows.
 var installing = regexp.MustCompile(`(?s)\n## Install\n.*?\n## What it promises\n`)
 
 func TestPages(t *testing.T) {
-	if _, err := exec.LookPath("curl"); err != nil {
-		t.Log("there is no curl on this machine: nothing is tested")
-		return
-	}
+	followPages(t, "README.md", "docs/http.md", "docs/faults.md", "docs/members.md", "docs/once.md",
+		"docs/queue.md", "docs/tutorial.md")
+}
+
+// TestPagesThatCompile follows the pages whose readers build programs.
+func TestPagesThatCompile(t *testing.T) {
+	slow.Only(t)
+	followPages(t, "docs/service.md", "docs/lock.md")
+}
+
+func followPages(t *testing.T, pages ...string) {
+	slow.Needs(t, "curl")
 	for _, page := range pages {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
@@ -106,8 +110,9 @@ func furnish(t *testing.T, home string, base int) []string {
 // to others.
 func spared(typed string, base int) string {
 	typed = strings.ReplaceAll(typed, "${i}2380", fmt.Sprintf("$((i * 10000 + %d))", base+1-10_000))
+	typed = strings.Replace(typed, "go run ./cmd/drystone ", "./drystone ", 1) // see TestFirstCommand
 	switch {
-	case typed == "make test\n": // it is what runs
+	case strings.HasPrefix(typed, "make test"): // it is what runs
 		return "true\n"
 	case typed == "go build -o drystone ./cmd/drystone\n":
 		return "test -x drystone\n"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 var (
@@ -19,6 +20,7 @@ var (
 // TestLogCatchUp: a follower that was away gets a large part of the log while writes go on.
 // Meanwhile no node takes the leader for dead.
 func TestLogCatchUp(t *testing.T) {
+	slow.Only(t)
 	c := proc.Start(t, proc.Options{Flags: []string{
 		"--trailing-bytes", "8GiB", "--snapshot-bytes", "8GiB", "--snapshot-entries", "1000000000",
 		"--election", electionTimeout(),

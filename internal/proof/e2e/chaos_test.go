@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 // TestChaosKillLeader: eight clients push keyed values through random nodes while the leader is
 // killed again and again. Every value is there exactly once, and all nodes agree.
 func TestChaosKillLeader(t *testing.T) {
+	slow.Only(t)
 	for _, nodes := range []int{5, 3, 1} {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			for run := range *chaosRuns {

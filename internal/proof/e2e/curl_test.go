@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 var curlKills = flag.Int("curl.kills", 3, "SIGKILLs of the leader that the curl of TestCurl meets")
@@ -23,6 +24,8 @@ var curlKills = flag.Int("curl.kills", 3, "SIGKILLs of the leader that the curl 
 // killed, just before or after the request has arrived, and the answer is lost. In the end one item
 // is on the stack.
 func TestCurl(t *testing.T) {
+	slow.Only(t)
+	slow.Needs(t, "curl")
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	urls := c.URLs()
 	attempts, killed := make(chan struct{}), make(chan struct{})
@@ -81,28 +84,13 @@ func TestCurl(t *testing.T) {
 
 // pushRepeating pushes v with a key, and repeats that until it succeeds.
 func pushRepeating(t *testing.T, url string) (answer string, err error) {
-	if path, err := exec.LookPath("curl"); err == nil {
-		cmd := exec.CommandContext(t.Context(), path, "--silent", "--show-error", "--retry", "20",
-			"--retry-all-errors", "--retry-delay", "1", "-H", `Idempotency-Key: "k1"`, "-d", "v", url)
-		var words bytes.Buffer
-		cmd.Stderr = &words
-		out, err := cmd.Output()
-		if err != nil {
-			t.Logf("curl: %s", words.String())
-		}
-		return string(out), err
+	cmd := exec.CommandContext(t.Context(), "curl", "--silent", "--show-error", "--retry", "20",
+		"--retry-all-errors", "--retry-delay", "1", "-H", `Idempotency-Key: "k1"`, "-d", "v", url)
+	var words bytes.Buffer
+	cmd.Stderr = &words
+	out, err := cmd.Output()
+	if err != nil {
+		t.Logf("curl: %s", words.String())
 	}
-	for range 21 {
-		r, err := http.NewRequest(http.MethodPost, url, strings.NewReader("v"))
-		if err != nil {
-			return "", err
-		}
-		r.Header.Set("Idempotency-Key", `"k1"`)
-		status, body, _ := send(r)
-		if status == http.StatusOK {
-			return body, nil
-		}
-		<-time.After(time.Second)
-	}
-	return "", http.ErrServerClosed
+	return string(out), err
 }

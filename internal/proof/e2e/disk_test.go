@@ -10,10 +10,11 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
-// The long runs, with the unchanged binary, in this directory. They need strace
-// (apt-get install strace):
+// The long runs, with the unchanged binary, in this directory. They need strace, and
+// DRYSTONE_TEST_SLOW=1 in the environment:
 //
 //	go test . -run LeaderDiskHangs -disk.strace -disk.held 60s -v
 //	go test . -run SlowDisks -disk.strace -disk.slow 20s -v
@@ -29,6 +30,7 @@ var (
 // reports what is wrong, answers each request by its deadline and claims nothing that it does not
 // know, and becomes a follower when its disk works again.
 func TestLeaderDiskHangs(t *testing.T) {
+	slow.Only(t)
 	const diskTimeout, election = 2 * time.Second, 500 * time.Millisecond
 	c := proc.Start(t, proc.Options{Binary: hangable(t), Flags: []string{
 		"--disk-timeout", diskTimeout.String(), "--election", election.String(),
@@ -133,6 +135,7 @@ func checkTruth(t *testing.T, url string, all []asked) {
 // TestSlowDisks: every fdatasync takes 300 ms longer, which is the default election timeout. There
 // is no election, and writes go on.
 func TestSlowDisks(t *testing.T) {
+	slow.Only(t)
 	binary := hangable(t)
 	for _, all := range []bool{true, false} {
 		name := "leader"

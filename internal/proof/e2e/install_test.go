@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 const modulePath = "github.com/drystone-store/drystone"
@@ -17,6 +18,8 @@ const modulePath = "github.com/drystone-store/drystone"
 // TestInstall follows the README outside the checkout. It installs drystone from a git URL, starts
 // `drystone dev`, and runs the README's program, which has a module of its own and uses the client.
 func TestInstall(t *testing.T) {
+	slow.Only(t)
+	slow.Needs(t, "git")
 	t.Parallel()
 	home := t.TempDir()
 	repository := makeRepository(t)
@@ -132,6 +135,8 @@ func runShell(t *testing.T, dir string, env []string, script string) (out string
 // TestModulePath: `make module` gives the whole tree another path. Every import still leads to a
 // package, and no file keeps the old path.
 func TestModulePath(t *testing.T) {
+	slow.Only(t)
+	slow.Needs(t, "git", "make")
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "drystone")
 	clone := exec.Command("git", "clone", "--quiet", makeRepository(t), dir)

@@ -12,11 +12,13 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 // TestHandOver: the leader is told to stop while a client writes every 5 ms through the other
 // nodes. The leader hands over leadership first, so no write fails.
 func TestHandOver(t *testing.T) {
+	slow.Only(t)
 	c := proc.Start(t, proc.Options{})
 	leaderless(t, c, "SIGTERM", func(leader *proc.Node) {
 		before, _ := statusOf(leader.URL())
@@ -33,6 +35,7 @@ func TestHandOver(t *testing.T) {
 // TestFailover: the leader is killed instead. The others notice by their connections, and send the
 // writes that it had not answered to the next leader. So writes are delayed, and none fails.
 func TestFailover(t *testing.T) {
+	slow.Only(t)
 	c := proc.Start(t, proc.Options{})
 	leaderless(t, c, "SIGKILL", (*proc.Node).Kill)
 }
@@ -127,6 +130,7 @@ func postPatiently(url, key, body string) (int, string) {
 // requests before it ends. Those that it never sent to another node are reported as not applied;
 // for the others, the answer has an id by which the client can find the outcome.
 func TestStopWithoutAMajority(t *testing.T) {
+	slow.Only(t)
 	t.Parallel() // it waits most of the time
 	c := proc.Start(t, proc.Options{})
 	leader := c.WaitLeader()

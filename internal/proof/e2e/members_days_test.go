@@ -10,6 +10,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 // newMoves starts three members with load. Their logs are so short that a new node needs a
@@ -64,6 +65,7 @@ func waitLetIn(t *testing.T, n *proc.Node) {
 // after it has restored it, and while it becomes a voter. Each time the others go on, and the new
 // node continues after its restart.
 func TestJoinerKilled(t *testing.T) {
+	slow.Only(t)
 	m := newMoves(t, 3)
 	defer m.x.halt()
 	m.x.goesOn(100)
@@ -94,6 +96,7 @@ func TestJoinerKilled(t *testing.T) {
 // answer says in words what is known. The change is made once or not at all, and can be requested
 // again.
 func TestLeaderKilledInAChange(t *testing.T) {
+	slow.Only(t)
 	m := newMoves(t, 3)
 	defer m.x.halt()
 	m.x.goesOn(40)

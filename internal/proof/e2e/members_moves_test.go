@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 // TestGrowReplaceShrink: a cluster grows from one node to five, each of the five is replaced, and
 // it shrinks to three. The leader is removed as well. Meanwhile clients read and write through all
 // members. Only a member that is being removed may refuse a request.
 func TestGrowReplaceShrink(t *testing.T) {
+	slow.Only(t)
 	m := newMoves(t, 1)
 	defer m.x.halt()
 	m.x.goesOn(200)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
 )
 
@@ -53,6 +54,7 @@ type onceClient struct {
 // logs are short. Each pushed value is there once, each popped value went to one key, and all
 // answers to the same key are equal, byte for byte.
 func TestOnce(t *testing.T) {
+	slow.Only(t)
 	c := startLined(t, proc.Options{Flags: small})
 	var urls []string
 	for _, n := range c.Nodes {

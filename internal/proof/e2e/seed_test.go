@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/process"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 // seedCall sends one of the six original calls: POST with a plain body, and an answer of one line.
@@ -74,6 +75,7 @@ func TestSeedCalls(t *testing.T) {
 // TestManyPushes tests B2 and B5: no update is lost, with one client or with eight, and there is no
 // limit of 100 items.
 func TestManyPushes(t *testing.T) {
+	slow.Only(t)
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 5})
 	one := &load{stack: "one", urls: c.URLs()[:1], each: 1000, clients: 1}

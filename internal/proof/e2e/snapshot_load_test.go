@@ -15,6 +15,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 var (
@@ -30,6 +31,7 @@ const snapshotEntries = 50
 // docs/limits.md allows, and in the end all are equal. Then the same, with the sender killed at
 // random moments.
 func TestSnapshotUnderLoad(t *testing.T) {
+	slow.Only(t)
 	state := *snapshotMB << 20
 	f := &far{t: t, state: state, each: max(state/5000, 1<<10), c: proc.Start(t, proc.Options{
 		Flags: []string{

@@ -15,6 +15,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 // TestUpgrade: three nodes of the first release are upgraded one by one. Meanwhile programs push
@@ -23,6 +24,7 @@ import (
 // run, a node is killed as well while old and new nodes work together. No acknowledged push is lost
 // or done twice, and the nodes agree.
 func TestUpgrade(t *testing.T) {
+	slow.Only(t)
 	t.Parallel()
 	old := proc.Released(t)
 	users := map[string]string{

@@ -16,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/process"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 var (
@@ -27,6 +28,7 @@ var (
 // random, and so is the leader. Some items kill every worker that has them. In the end each item
 // was acknowledged once, or is a dead one, and none is lost.
 func TestWorkers(t *testing.T) {
+	slow.Only(t)
 	t.Parallel()
 	cluster := proc.Start(t, proc.Options{Nodes: 3})
 	c := newClient(t, time.Minute, cluster.URLs()...)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
 )
@@ -75,7 +76,10 @@ func TestEveryFault(t *testing.T) {
 	s := r.storm
 	for i, c := range classes {
 		if c.name == "diskfull" && r.cluster.noted != "" {
-			t.Logf("no small disk here: %s", r.cluster.noted)
+			t.Run(c.name, func(t *testing.T) {
+				t.Log(r.cluster.noted)
+				slow.Lacks(t, "the right to mount a file system")
+			})
 			continue
 		}
 		detail, lift := c.strike(s)

@@ -1,0 +1,87 @@
+#!/bin/sh
+# Runs the suites that its arguments name (fast, slow, race, browser), then prints what was left out
+# and why. The Makefile calls it from the root of the repository. It installs nothing.
+#
+# Package slow, in this directory, explains the variables DRYSTONE_TEST_*.
+set -u
+GO=${GO:-go}
+DRYSTONE_TEST_NOTES=$(mktemp) || exit 1
+export DRYSTONE_TEST_NOTES
+trap 'rm -f "$DRYSTONE_TEST_NOTES"' EXIT
+trap 'exit 130' INT TERM
+
+# gotest never takes results from the cache: a cached test would not record that it is left out.
+# `make check` runs vet. More packages than cores run at a time, since tests of clusters mostly wait.
+gotest() { $GO test -count=1 -vet=off -p 4 -timeout 20m "$@"; }
+
+# note records a reason, and what is left out for it.
+note() { printf '%s\t%s\n' "$1" "$2" >>"$DRYSTONE_TEST_NOTES"; }
+
+# lacks is slow.Lacks for a whole suite.
+lacks() {
+	note "missing $1" "$2"
+	[ -z "${DRYSTONE_TEST_COMPLETE:-}" ]
+}
+
+suite_fast() {
+	note "slow (make test-slow runs them)" "the race detector"
+	note "slow (make test-slow runs them)" "the browser tests"
+	# The packages that take longest begin first.
+	gotest ./internal/proof/e2e . ./internal/node ./drystonetest ./internal/proof/sim ./... || result=1
+	for example in examples/*/; do
+		(cd "$example" && gotest .) || result=1
+	done
+}
+
+# suite_slow runs only the tests that call slow.Only.
+suite_slow() {
+	files=$(find . -name '*_test.go' ! -path './browser/*' ! -path '*/testdata/*' ! -path '*/.*' \
+		-exec grep -l 'slow\.Only(' {} +)
+	tests=$(awk -F '[ (]' '/^func / { name = $2 } /slow\.Only\(/ && name ~ /^Test/ { print name }' $files |
+		sort -u | paste -s -d '|' -)
+	packages=$(for file in $files; do dirname "$file"; done | sort -u)
+	DRYSTONE_TEST_SLOW=1 gotest -run "^($tests)\$" $packages || result=1
+}
+
+# The race detector runs where goroutines share memory. Elsewhere it has nothing to find, and takes
+# ten times as long. It also turns on the deep checks of package raft.
+suite_race() {
+	if [ "$($GO env CGO_ENABLED)" != 1 ] || ! command -v "$($GO env CC | cut -d ' ' -f 1)" >/dev/null; then
+		lacks "a C compiler" "the race detector" || result=1
+		return
+	fi
+	without='raft|drystonetest|internal/(api|codec|etcdraft|exact|host|members|operation|replica'
+	without="$without|storage|storage/wal|tidy|proof/(contract|docs|e2e|explore|mutants|seeds|sim))"
+	# A program would wait a second before it ends, and the tests start hundreds.
+	export GORACE=atexit_sleep_ms=10
+	gotest -race $($GO list ./... | grep -vE "^$($GO list -m)/($without)\$") || result=1
+	gotest -race -run 'TestSizes|TestPrepareBesideAppend' ./internal/proof/sim ./internal/storage/wal ||
+		result=1
+}
+
+suite_browser() {
+	for program in chromium chromium-browser google-chrome; do
+		if command -v $program >/dev/null; then
+			(cd browser && gotest .) || result=1
+			return
+		fi
+	done
+	lacks chromium "the browser tests" || result=1
+}
+
+failed=
+for suite in "$@"; do
+	result=0
+	"suite_$suite"
+	[ $result = 0 ] || failed="$failed $suite"
+done
+
+echo
+if [ -z "$failed" ]; then echo "All tests that ran have passed."; else echo "FAILED:$failed"; fi
+[ -s "$DRYSTONE_TEST_NOTES" ] || echo "Nothing was left out."
+sort -u "$DRYSTONE_TEST_NOTES" | awk -F '\t' '
+	$1 != reason { printf "%sLeft out, %s:\n ", (NR > 1 ? "\n" : ""), $1; reason = $1; width = 0; comma = "" }
+	width + length($2) > 94 { printf ",\n "; width = 0; comma = "" }
+	{ printf "%s %s", comma, $2; width += length($2) + 2; comma = "," }
+	END { if (NR > 0) print "" }'
+[ -z "$failed" ]

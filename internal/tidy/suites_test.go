@@ -1,0 +1,32 @@
+package tidy
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestNoTestIsLost checks that a test is skipped only through package slow, which records it, and
+// that `make test-slow` finds each slow test: it looks for the call in the Test function itself.
+func TestNoTestIsLost(t *testing.T) {
+	skips := regexp.MustCompile(`\b(t|tb)\.(Skip|Skipf|SkipNow)\(`)
+	slow := regexp.MustCompile(`slow\.Only\(`)
+	for _, s := range sources(t) {
+		if s.room == "proof/slow" {
+			continue
+		}
+		inTest := false
+		for i, line := range s.lines {
+			if strings.HasPrefix(line, "func ") {
+				inTest = strings.HasPrefix(line, "func Test")
+			}
+			if s.test && skips.MatchString(line) {
+				t.Errorf("%s:%d skips a test: use package slow", s.path, i+1)
+			}
+			ownModule := s.room == "browser" || strings.HasPrefix(s.room, "examples/")
+			if slow.MatchString(line) && (!inTest || ownModule) {
+				t.Errorf("%s:%d: call slow.Only in a Test function of the main module", s.path, i+1)
+			}
+		}
+	}
+}
