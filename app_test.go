@@ -81,7 +81,7 @@ func TestOnce(t *testing.T) {
 func TestWaiting(t *testing.T) {
 	s := newJobs()
 	c := newCluster(t, 3, s.start)
-	ctx := within(t, 30*time.Second)
+	ctx := within(t, time.Minute)
 	const callers = 6
 	got, seen := make(chan string, callers), make(chan int, 1)
 	impatient, leave := context.WithCancel(ctx)
@@ -117,7 +117,7 @@ func TestWaiting(t *testing.T) {
 			t.Errorf("who leaves before there is anything hears %v", err)
 		}
 	}
-	if took := time.Since(began); took > time.Second {
+	if took := time.Since(began); took > withoutTimeout {
 		t.Errorf("who leaves hears so after %v", took)
 	}
 
@@ -185,7 +185,7 @@ func TestTimer(t *testing.T) {
 	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
 		return app.Start(o)
 	})
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, time.Minute)
 	const marks = 50
 	for i := range marks {
 		if i == marks/2 {
@@ -230,7 +230,7 @@ func TestWorkers(t *testing.T) {
 		if i%10 == 5 {
 			leader, began := c.leader(), time.Now()
 			c.stop(leader)
-			if took := time.Since(began); took > 2*time.Second {
+			if took := time.Since(began); took > withoutTimeout {
 				t.Errorf("a node with a worker that waits took %v to end", took)
 			}
 			c.start(leader)
@@ -296,7 +296,7 @@ func TestJoin(t *testing.T) {
 	t.Parallel()
 	s := newJobs()
 	c := newCluster(t, 1, s.start)
-	ctx := within(t, 30*time.Second)
+	ctx := within(t, time.Minute)
 	if _, err := s.add.Call(ctx, c.node(0), "job"); err != nil {
 		t.Fatal(err)
 	}

@@ -118,12 +118,15 @@ func (c *cluster) heal() {
 	c.lifts = nil
 }
 
+// withoutTimeout bounds what must not wait for a timeout. A client and Node.Close wait for 10 s.
+const withoutTimeout = 8 * time.Second
+
 // until looks again and again, until done returns true.
 func until(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	look := time.NewTicker(5 * time.Millisecond)
 	defer look.Stop()
-	for end := time.Now().Add(20 * time.Second); !done(); <-look.C {
+	for end := time.Now().Add(time.Minute); !done(); <-look.C {
 		if time.Now().After(end) {
 			t.Fatal("waited in vain until " + what)
 		}

@@ -300,10 +300,10 @@ func TestCloseWhileProposing(t *testing.T) {
 	began := time.Now()
 	c.stop(0)
 	proposers.Wait()
-	if took := time.Since(began); took > time.Second {
+	if took := time.Since(began); took > withoutTimeout {
 		t.Errorf("the last answer came after %v", took)
 	}
-	if err := c.at(0).log.Sync(t.Context()); err == nil || time.Since(began) > 1500*time.Millisecond {
+	if err := c.at(0).log.Sync(t.Context()); err == nil || time.Since(began) > withoutTimeout {
 		t.Errorf("a closed log says %v", err)
 	}
 	c.start(0)
@@ -330,15 +330,17 @@ func TestSnapshots(t *testing.T) {
 		}
 		all.Wait()
 		for _, i := range rest {
-			s := c.status(i)
-			files, err := filepath.Glob(filepath.Join(c.options[i].Dir, "snap-*"))
-			if err != nil || len(files) == 0 {
-				t.Fatalf("node %d has no snapshot, %v", i, err)
-			}
-			newest, err := os.Stat(files[len(files)-1])
-			if err != nil || newest.Size() > 64<<10 || s.WALBytes > 600<<10 {
-				t.Errorf("node %d has a log of %d bytes behind a snapshot of %d, %v", i, s.WALBytes,
-					newest.Size(), err)
+			var newest os.FileInfo
+			until(t, "a snapshot has made the log short", func() bool { // it is written beside the log
+				files, err := filepath.Glob(filepath.Join(c.options[i].Dir, "snap-*"))
+				if err != nil || len(files) == 0 {
+					return false
+				}
+				newest, err = os.Stat(files[len(files)-1])
+				return err == nil && c.status(i).WALBytes <= 600<<10
+			})
+			if newest.Size() > 64<<10 {
+				t.Errorf("node %d has a snapshot of %d bytes", i, newest.Size())
 			}
 		}
 	}

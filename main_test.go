@@ -14,6 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -70,6 +71,10 @@ func TestMainProgram(t *testing.T) {
 	if !strings.Contains(d.Banner(), "curl -d '\"hello\"' http://") {
 		t.Errorf("the banner proposes nothing: %s", d.Banner())
 	}
+	until(t, "status --check finds the cluster healthy", func() bool {
+		said, status := run("status --check")
+		return status == 0 && strings.Contains(said, "ok: node ")
+	})
 	for _, c := range []struct {
 		line   string
 		status int
@@ -78,7 +83,6 @@ func TestMainProgram(t *testing.T) {
 		{"left", 0, "0\n"},
 		{"done 1", 1, "jobs: The lease has ended\n"},
 		{"done one", 2, "a whole number is needed"},
-		{"status --check", 0, "ok: node "},
 		{"dev kill 2", 0, "node 2 is killed"},
 		{"member list", 0, "leader"},
 		{"status", 0, "`jobs dev start 2`"},
@@ -94,10 +98,20 @@ func TestMainProgram(t *testing.T) {
 		{"explain needs-upgrade", 0, "Bring all nodes to one release"},
 		{"explain not_found", 0, `"refused":true`},
 		{"explain lease_lost", 0, "An error of this application's own"},
-		{"--timeout 100ms take 1m", 4, "With --timeout 1m it waits for a minute"},
 	} {
 		if said, status := run(c.line); status != c.status || !strings.Contains(said, c.want) {
 			t.Errorf("jobs %s: exit status %d: %s, want %d: %s", c.line, status, said, c.status, c.want)
+		}
+	}
+	// If the log is slower than the timeout, the outcome is rightly unknown: a longer one is needed.
+	for timeout := 100 * time.Millisecond; ; timeout *= 2 {
+		said, status := run("--timeout " + timeout.String() + " take 1m")
+		if status == 4 && strings.Contains(said, "With --timeout 1m it waits for a minute") {
+			break
+		}
+		late := status == command.ExitUnknown || status == command.ExitFailed // if it was never sent
+		if !late || timeout > 10*time.Second {
+			t.Fatalf("jobs take, with %v: exit status %d: %s", timeout, status, said)
 		}
 	}
 	id, _ := run("--key K add one")

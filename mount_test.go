@@ -62,6 +62,9 @@ func TestMounted(t *testing.T) {
 		!strings.Contains(e.Next, "`jobs member list`") {
 		t.Errorf("the advice has no command of this program: %#v", err)
 	}
+	until(t, "the cluster is healthy", func() bool {
+		return exec.CommandContext(ctx, "jobs", "--endpoints", urls[0], "status", "--check").Run() == nil
+	})
 	known := slices.Sorted(slices.Values(c.Endpoints()))
 	if slices.Sort(urls); !slices.Equal(known, urls) {
 		t.Errorf("the client knows %q, and the nodes are at %q", known, urls)

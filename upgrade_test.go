@@ -3,6 +3,7 @@ package drystone_test
 import (
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -109,8 +110,11 @@ func TestRollingUpgrade(t *testing.T) {
 		if i == 2 {
 			break
 		}
-		_, err := book2.Call(within(t, 300*time.Millisecond), c.node(i), booking2{"a", 1, "text"})
-		_, fault := closing.Call(within(t, 300*time.Millisecond), c.node(i), "a")
+		var fault error
+		var other sync.WaitGroup // each call waits a while for the upgrade
+		other.Go(func() { _, fault = closing.Call(ctx, c.node(i), "a") })
+		_, err := book2.Call(ctx, c.node(i), booking2{"a", 1, "text"})
+		other.Wait()
 		if !errors.Is(err, needsUpgrade) || !errors.Is(fault, needsUpgrade) {
 			t.Errorf("what an old member lacks is answered with %v and %v", err, fault)
 		}

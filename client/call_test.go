@@ -149,21 +149,26 @@ func TestDoubtStays(t *testing.T) {
 		"only broken": {[]step{breaks}, ErrUnknown, "no_answer"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := newNode(t, c.steps...)
-			_, err := push(newClient(t, 150*time.Millisecond, n.URL), "mine")
-			var e *Error
-			if !errors.As(err, &e) || !errors.Is(err, c.is) || e.Code != c.code || e.RequestID != "mine" {
-				t.Errorf("%v (%+v)", err, e)
-			}
-			if e.Detail == "" || e.Next == "" {
-				t.Errorf("%+v", e)
-			}
+			overPipes(t, func(t *testing.T) {
+				n := newNode(t, c.steps...)
+				_, err := push(newClient(t, 150*time.Millisecond, n.URL), "mine")
+				var e *Error
+				if !errors.As(err, &e) || !errors.Is(err, c.is) || e.Code != c.code ||
+					e.RequestID != "mine" {
+					t.Errorf("%v (%+v)", err, e)
+				}
+				if e.Detail == "" || e.Next == "" {
+					t.Errorf("%+v", e)
+				}
+			})
 		})
 	}
 }
 
 // If nothing listens at any endpoint, nothing was sent, and the error names every endpoint.
-func TestUnreachable(t *testing.T) {
+func TestUnreachable(t *testing.T) { overPipes(t, testUnreachable) }
+
+func testUnreachable(t *testing.T) {
 	a, b := nowhere(t), nowhere(t)
 	_, err := push(newClient(t, 100*time.Millisecond, a, b), "")
 	var e *Error
@@ -185,7 +190,9 @@ func TestUnreachable(t *testing.T) {
 
 // If one node was silent and another refused the connection later, the error tells of the silent
 // one, because that left the outcome unknown.
-func TestUnreachableAfterDoubt(t *testing.T) {
+func TestUnreachableAfterDoubt(t *testing.T) { overPipes(t, testUnreachableAfterDoubt) }
+
+func testUnreachableAfterDoubt(t *testing.T) {
 	broken, none := newNode(t, breaks), nowhere(t)
 	_, err := push(newClient(t, 300*time.Millisecond, broken.URL, none), "")
 	var e *Error
@@ -196,7 +203,9 @@ func TestUnreachableAfterDoubt(t *testing.T) {
 }
 
 // A node that hangs leaves enough time for the others, and the next call does not begin with it.
-func TestHangingNode(t *testing.T) {
+func TestHangingNode(t *testing.T) { overPipes(t, testHangingNode) }
+
+func testHangingNode(t *testing.T) {
 	bad, good := newNode(t, hangs), newNode(t, pushed)
 	c := newClient(t, 3*time.Second, bad.URL, good.URL)
 	for range 2 {
@@ -215,7 +224,9 @@ func TestHangingNode(t *testing.T) {
 }
 
 // Both the caller's context and the client's timeout end a call, and the error explains which.
-func TestDeadlines(t *testing.T) {
+func TestDeadlines(t *testing.T) { overPipes(t, testDeadlines) }
+
+func testDeadlines(t *testing.T) {
 	n := newNode(t, hangs)
 	const soon, long = 80 * time.Millisecond, time.Hour
 	for name, c := range map[string]struct {

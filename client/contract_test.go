@@ -222,8 +222,7 @@ const (
 func newLine(t *testing.T, inner http.Handler, fate func(int, *http.Request) loss) *line {
 	t.Helper()
 	l := &line{inner: inner, fate: fate}
-	l.Server = httptest.NewServer(l)
-	t.Cleanup(l.Close)
+	l.Server = serve(t, l)
 	return l
 }
 

@@ -21,7 +21,9 @@ func TestNoAttemptInTime(t *testing.T) {
 
 // The error of a write without a key has the id of the attempt that may have taken effect, not of
 // one that was refused.
-func TestNameOfTheDoubt(t *testing.T) {
+func TestNameOfTheDoubt(t *testing.T) { overPipes(t, testNameOfTheDoubt) }
+
+func testNameOfTheDoubt(t *testing.T) {
 	refuses, silent := newNode(t, fails(503, "draining", "not_applied")), newNode(t, hangs)
 	c := newClient(t, 600*time.Millisecond, refuses.URL, silent.URL)
 	_, err := c.Push(context.Background(), "s", [][]byte{[]byte("x")},
@@ -34,7 +36,9 @@ func TestNameOfTheDoubt(t *testing.T) {
 
 // A write may have been applied in one call and be refused when another call repeats it. Its
 // outcome stays unknown.
-func TestDoubtOutlivesItsCall(t *testing.T) {
+func TestDoubtOutlivesItsCall(t *testing.T) { overPipes(t, testDoubtOutlivesItsCall) }
+
+func testDoubtOutlivesItsCall(t *testing.T) {
 	n := newNode(t, breaks, fails(503, "no_leader", "not_applied"))
 	c := newClient(t, 300*time.Millisecond, n.URL)
 	for range 2 {

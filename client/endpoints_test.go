@@ -41,6 +41,9 @@ func newLearner(t *testing.T, o Options) *Client {
 	if o.Timeout == 0 {
 		o.Timeout = soon
 	}
+	if o.HTTP == nil {
+		o.HTTP = httpOf(t)
+	}
 	c, err := New(o)
 	if err != nil {
 		t.Fatal(err)
@@ -232,7 +235,9 @@ func (*whim) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // A node that belongs to no cluster yet may answer, unless the client knows its cluster.
-func TestFormingCluster(t *testing.T) {
+func TestFormingCluster(t *testing.T) { overPipes(t, testFormingCluster) }
+
+func testFormingCluster(t *testing.T) {
 	n := newNode(t, fails(503, "bootstrapping", "not_applied"), pushed)
 	n.about.Store(`{"cluster_id":"","node_id":1,"health":"bootstrapping","reason":"Waits for node 2.",` +
 		`"members":[{"id":2,"http":"127.0.0.1:1"}]}`)
@@ -284,7 +289,9 @@ func TestBadEndpointsRest(t *testing.T) {
 }
 
 // If a caller cancels a call, that does not count as a failure of the node.
-func TestLeavingBlamesNobody(t *testing.T) {
+func TestLeavingBlamesNobody(t *testing.T) { overPipes(t, testLeavingBlamesNobody) }
+
+func testLeavingBlamesNobody(t *testing.T) {
 	n := newNode(t, hangs, pushed)
 	c := newLearner(t, Options{Endpoints: []string{nowhere(t), n.URL}})
 	ctx, cancel := context.WithCancel(context.Background())

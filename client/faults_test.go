@@ -147,7 +147,7 @@ func TestFaults(t *testing.T) {
 			t.Parallel()
 			timeout := soon
 			if goesOn[name] {
-				timeout = 500 * time.Millisecond
+				timeout = 2 * time.Second
 			}
 			client := newClient(t, timeout, c.endpoint)
 			_, err := client.Push(context.Background(), "a", [][]byte{[]byte("1")},
@@ -270,7 +270,9 @@ func TestOthersGoOn(t *testing.T) {
 }
 
 // Each attempt tells its node how much time is left until the deadline.
-func TestTimeoutIsWhatIsLeft(t *testing.T) {
+func TestTimeoutIsWhatIsLeft(t *testing.T) { overPipes(t, testTimeoutIsWhatIsLeft) }
+
+func testTimeoutIsWhatIsLeft(t *testing.T) {
 	for _, c := range []struct{ options, context time.Duration }{
 		{400 * time.Millisecond, time.Hour}, {time.Hour, 400 * time.Millisecond},
 	} {

@@ -39,8 +39,9 @@ func TestParseKey(t *testing.T) {
 
 // The id in an error leads to that request and no other, whatever its key looks like. For instance,
 // a date used as a key must not be taken for an id that a node gave to another request.
-func TestNameOfAnUnknownRequest(t *testing.T) {
-	t.Parallel()
+func TestNameOfAnUnknownRequest(t *testing.T) { overPipes(t, testNameOfAnUnknownRequest) }
+
+func testNameOfAnUnknownRequest(t *testing.T) {
 	for _, key := range []string{"order-17", "2026.11.22", "1/2", `"quoted"`} {
 		server := newCluster()
 		l := newLine(t, server, always(silence))

@@ -3,7 +3,6 @@ package client
 import (
 	"io"
 	"log"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -38,8 +37,7 @@ func newNode(t *testing.T, steps ...step) *node {
 	t.Helper()
 	n := &node{steps: steps}
 	n.about.Store(`{"cluster_id":"c","node_id":1,"health":"ok"}`)
-	n.Server = httptest.NewServer(n)
-	t.Cleanup(n.Close)
+	n.Server = serve(t, n)
 	return n
 }
 
@@ -103,17 +101,14 @@ func hangs(_ http.ResponseWriter, r *http.Request) bool {
 // nowhere returns an address that refuses connections, since nothing listens there.
 func nowhere(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := listen(t)
 	defer l.Close()
 	return "http://" + l.Addr().String()
 }
 
 func newClient(t *testing.T, timeout time.Duration, endpoints ...string) *Client {
 	t.Helper()
-	c, err := New(Options{Endpoints: endpoints, Timeout: timeout})
+	c, err := New(Options{Endpoints: endpoints, Timeout: timeout, HTTP: httpOf(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

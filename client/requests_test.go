@@ -75,7 +75,9 @@ func silently(t *testing.T, c *Client, l *line, lost loss, value string) *Error 
 }
 
 // Settle turns an unknown outcome into a known one, which never changes again.
-func TestSettle(t *testing.T) {
+func TestSettle(t *testing.T) { overPipes(t, testSettle) }
+
+func testSettle(t *testing.T) {
 	ctx := context.Background()
 	server := newCluster()
 	l := newLine(t, server, never)
@@ -128,7 +130,9 @@ func TestSettle(t *testing.T) {
 
 // If a fence gets no answer, the outcome of the request stays unknown, and the error has the id of
 // the request.
-func TestFenceWithoutAnswer(t *testing.T) {
+func TestFenceWithoutAnswer(t *testing.T) { overPipes(t, testFenceWithoutAnswer) }
+
+func testFenceWithoutAnswer(t *testing.T) {
 	n := newNode(t, breaks)
 	_, err := newClient(t, 100*time.Millisecond, n.URL).Fence(context.Background(), "a/b")
 	var e *Error

@@ -206,7 +206,9 @@ func TestFullSession(t *testing.T) {
 }
 
 // A write without an answer can be repeated with its number, or settled with its id.
-func TestUnknownInSession(t *testing.T) {
+func TestUnknownInSession(t *testing.T) { overPipes(t, testUnknownInSession) }
+
+func testUnknownInSession(t *testing.T) {
 	server := newCluster()
 	l := newLine(t, server, never)
 	c := newClient(t, soon, l.URL)

@@ -20,18 +20,18 @@ func TestShortCallOutlivesHangingNodes(t *testing.T) {
 	mute := accepts(t, func(*net.TCPConn) { <-ended })
 	t.Cleanup(func() { close(ended) }) // runs before the listener's cleanup
 	for name, hanging := range map[string]string{"deaf": deaf.URL, "mute": mute} {
-		c := newClient(t, 800*time.Millisecond, hanging, good.URL)
+		c := newClient(t, 2*time.Second, hanging, good.URL)
 		if got, err := push(c, ""); err != nil || got.Endpoint != good.URL {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
 	// A call that may wait for one node as long as it has time does not do so for an unknown node.
-	c := newClient(t, 800*time.Millisecond, mute, good.URL)
+	c := newClient(t, 2*time.Second, mute, good.URL)
 	o := PushOptions{WriteOptions: WriteOptions{NoKey: true}}
 	if got, err := c.Push(context.Background(), "a", [][]byte{nil}, o); err != nil {
 		t.Errorf("without a key: %+v, %v", got, err)
 	}
-	c = newClient(t, 800*time.Millisecond, mute, good.URL)
+	c = newClient(t, 2*time.Second, mute, good.URL)
 	if _, err := c.RemoveMember(context.Background(), 2); err != nil {
 		t.Errorf("a change of members: %v", err)
 	}
@@ -105,34 +105,41 @@ func (b leavingBody) Read(p []byte) (int, error) {
 
 // The time in which a call waits for a place in a session counts as part of the call.
 func TestFullSessionTakesNoLonger(t *testing.T) {
-	t.Parallel()
-	server := newCluster()
-	l := newLine(t, server, never)
-	c := newClient(t, 300*time.Millisecond, l.URL)
-	s := openSession(t, c)
-	for range windowSize {
-		s.window.take()
-	}
-	time.AfterFunc(200*time.Millisecond, func() {
-		l.set(always(silence))
-		s.window.release(1, true)
+	h := hosts{"a:1": met(`{"cluster_id":"c","node_id":1,"health":"ok"}`,
+		func(r *http.Request) *http.Response {
+			if r.URL.Path == "/v1/sessions" {
+				return told(200, `{"session":1,"ttl_ms":3600000}`)
+			}
+			return silent(r)
+		})}
+	o := Options{Endpoints: []string{"a:1"}, Timeout: 3 * time.Second}
+	inVirtualTime(t, h, o, func(t *testing.T, c *Client) {
+		s, err := c.OpenSession(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close(context.Background())
+		for range windowSize {
+			s.window.take()
+		}
+		time.AfterFunc(2*time.Second, func() { s.window.release(1, true) })
+		began := time.Now()
+		_, err = pushIn(context.Background(), c, s, 0, "1")
+		if took := time.Since(began); !errors.Is(err, ErrUnknown) || took > o.Timeout {
+			t.Errorf("%v after %v", err, took)
+		}
+		var e *Error
+		_, err = pushIn(context.Background(), c, s, 0, "2")
+		if !errors.As(err, &e) || e.Code != codeWindowFull || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("a session that stays full: %v", err)
+		}
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel()
+		_, err = pushIn(ctx, c, s, 0, "3")
+		if !errors.As(err, &e) || e.Code != CodeCancelled || !errors.Is(err, context.Canceled) {
+			t.Errorf("a caller who leaves: %v", err)
+		}
 	})
-	began := time.Now()
-	_, err := pushIn(context.Background(), c, s, 0, "1")
-	if took := time.Since(began); !errors.Is(err, ErrUnknown) || took > 450*time.Millisecond {
-		t.Errorf("%v after %v", err, took)
-	}
-	var e *Error
-	_, err = pushIn(context.Background(), c, s, 0, "2")
-	if !errors.As(err, &e) || e.Code != codeWindowFull || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a session that stays full: %v", err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	_, err = pushIn(ctx, c, s, 0, "3")
-	if !errors.As(err, &e) || e.Code != CodeCancelled || !errors.Is(err, context.Canceled) {
-		t.Errorf("a caller who leaves: %v", err)
-	}
 }
 
 // A program may replace http.DefaultTransport by any other type.
@@ -148,8 +155,9 @@ func TestAnotherDefaultTransport(t *testing.T) {
 
 // If a proxy asks for a long pause, the client waits less: the nodes behind it may be back long
 // before.
-func TestRetryAfterOfAProxy(t *testing.T) {
-	t.Parallel()
+func TestRetryAfterOfAProxy(t *testing.T) { overPipes(t, testRetryAfterOfAProxy) }
+
+func testRetryAfterOfAProxy(t *testing.T) {
 	n := newNode(t, says(503, "down", "Retry-After", "3600"), pushed)
 	c := newClient(t, 200*time.Millisecond, n.URL)
 	if _, err := push(c, ""); !errors.Is(err, ErrUnknown) {

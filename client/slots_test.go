@@ -24,7 +24,9 @@ func placeOf(t *testing.T, key string) (name string, number uint64) {
 
 // TestSlotsAreUsedAgain: however many writes a client makes, the cluster remembers only a few of
 // them. It keeps those with an unknown outcome.
-func TestSlotsAreUsedAgain(t *testing.T) {
+func TestSlotsAreUsedAgain(t *testing.T) { overPipes(t, testSlotsAreUsedAgain) }
+
+func testSlotsAreUsedAgain(t *testing.T) {
 	n := newNode(t, pushed)
 	c := newClient(t, time.Second, n.URL)
 	for range 3 * idleSlots {

@@ -91,8 +91,9 @@ func TestPopWaitsInASession(t *testing.T) {
 }
 
 // An answer is accepted if it comes after the usual time, but within the time that the wait adds.
-func TestPopOutlivesTheTimeout(t *testing.T) {
-	t.Parallel()
+func TestPopOutlivesTheTimeout(t *testing.T) { overPipes(t, testPopOutlivesTheTimeout) }
+
+func testPopOutlivesTheTimeout(t *testing.T) {
 	n := newNode(t, func(w http.ResponseWriter, r *http.Request) bool {
 		<-time.After(300 * time.Millisecond)
 		return says(200, `{"values":["1"],"empty":false,"size":0,"index":7}`)(w, r)

@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 // lastCommands returns the commands in the last lines of a node's log.
@@ -72,10 +73,10 @@ var damages = map[string]func(t *testing.T, n *proc.Node){
 func TestDamagedNodeNamesItsWayBack(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Binary: self(t)})
-	all, n := strings.Join(c.URLs(), ","), c.Node(3)
+	n := c.Node(3)
 	for name, damage := range damages {
 		for _, value := range []string{"one", "two", "three", "four"} {
-			wantOK(t, "--endpoints", all, "push", "s", value)
+			wantOK(t, "--endpoints", n.URL(), "push", "s", value) // so that it has them
 		}
 		n.Kill()
 		c.WaitLeader() // without one, the advice is longer
@@ -126,6 +127,10 @@ func TestDamagedNodeAmongTooFew(t *testing.T) {
 		for _, value := range []string{"one", "two", "three", "four"} {
 			wantOK(t, "--endpoints", n.URL(), "push", "s", value)
 		}
+		last := n.WaitStatus("its log", func(api.Status) bool { return true }).Applied
+		for _, other := range c.Nodes { // the last write may not have reached all of them yet
+			other.WaitStatus("all writes", func(s api.Status) bool { return s.Applied >= last })
+		}
 		n.Kill()
 		if nodes == 3 {
 			c.Node(3).Kill()
@@ -148,10 +153,13 @@ func TestDamagedNodeAmongTooFew(t *testing.T) {
 		case 2: // what the other has can be read
 			commands := lastCommands(t, log)
 			shown := strings.ReplaceAll(commands[0], "STACK", "s")
-			out, err := exec.CommandContext(t.Context(), "sh", "-c", shown).Output()
-			if err != nil || !strings.Contains(string(out), `"four"`) {
-				t.Errorf("%s: %v: %s", shown, err, out)
-			}
+			t.Run("read", func(t *testing.T) {
+				slow.Needs(t, "curl")
+				out, err := exec.CommandContext(t.Context(), "sh", "-c", shown).Output()
+				if err != nil || !strings.Contains(string(out), `"four"`) {
+					t.Errorf("%s: %v: %s", shown, err, out)
+				}
+			})
 		}
 	}
 }

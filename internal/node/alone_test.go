@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
 )
@@ -13,14 +12,17 @@ import (
 func TestWhatIsLeftAlone(t *testing.T) {
 	c := newCluster(t, 3)
 	c.start(1, 2, 3)
+	c.leader()
 	for range 5 {
-		do(t, c.nodes[c.leader()], "x")
+		// A majority need not include node 1, so wait until it has each write, too.
+		index := do(t, c.nodes[1], "x").Index
+		eventually(t, "it is durable", func() bool { return c.nodes[1].status().Durable >= index })
 	}
 	for id := uint64(1); id <= 3; id++ {
 		c.kill(id)
 	}
 	c.start(1)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	stale := api.ReadOptions{Consistency: api.Stale}
 	eventually(t, "it shows what it had", func() bool {

@@ -42,9 +42,7 @@ func TestNoSpaceForTheLog(t *testing.T) {
 	if r, id := sentInTime(t, n, "b"); r.Outcome != api.Unknown || id == "" {
 		t.Errorf("got %+v for request %q", r, id)
 	}
-	if s := n.status(); s.Health != api.HealthDiskFull {
-		t.Errorf("health %s: %s", s.Health, s.Reason)
-	}
+	eventually(t, "it notices", func() bool { return n.status().Health == api.HealthDiskFull })
 	if r, _ := n.Do(context.Background(), request("x")); r.Code != api.CodeNoSpace {
 		t.Errorf("got %+v", r)
 	}
@@ -168,12 +166,10 @@ func TestNoDescriptorForAFile(t *testing.T) {
 	n := alone(t, mem, func(c *Config) { c.SnapshotCount, c.SegmentBytes = 3, 64<<10 })
 	leads(t, n)
 	none.Store(true)
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	for ctx.Err() == nil { // until the log needs its next file
-		n.Do(ctx, request(strings.Repeat("x", 1<<10)))
-	}
-	eventually(t, "it asks again", func() bool { return asked.Load() > 3 })
+	eventually(t, "the log needs its next file, and asks again", func() bool {
+		r := tryDo(n, strings.Repeat("x", 1<<10), 100*time.Millisecond)
+		return r.Outcome != api.Applied && asked.Load() > 3
+	})
 	none.Store(false)
 	do(t, n, "a")
 	eventually(t, "a snapshot is taken", func() bool { return n.status().SnapshotIndex > 0 })

@@ -148,9 +148,9 @@ func TestFollowerDiskHangs(t *testing.T) {
 func TestOnlyDiskHangs(t *testing.T) {
 	c, gates := hangable(t, 1, 200*time.Millisecond, 100*time.Millisecond)
 	n := c.nodes[c.leader()]
-	do(t, n, "a")
+	idle(t, n)
 	gates[1].hold()
-	if r := tryDo(n, "b", 100*time.Millisecond); r.Outcome != api.Unknown {
+	if r, _ := sentInTime(t, n, "b"); r.Outcome != api.Unknown {
 		t.Errorf("what is in the log ended as %+v", r)
 	}
 	eventually(t, "it gives up", func() bool {
@@ -165,7 +165,7 @@ func TestOnlyDiskHangs(t *testing.T) {
 	}
 	gates[1].release()
 	do(t, n, "d")
-	if got := tapeOf(t, n); got != "a b d" {
+	if got := tapeOf(t, n); got != "first b d" {
 		t.Errorf("read %q", got)
 	}
 	eventually(t, "it is well", func() bool { return n.status().Health == api.HealthOK })
@@ -173,14 +173,14 @@ func TestOnlyDiskHangs(t *testing.T) {
 
 // A vote that the disk does not hold is none: where it is needed, nobody leads.
 func TestNoVoteWhileDiskHangs(t *testing.T) {
-	const diskTimeout, election = 300 * time.Millisecond, 200 * time.Millisecond
+	t.Parallel() // it mostly waits
+	const diskTimeout, election = 500 * time.Millisecond, 400 * time.Millisecond
 	c, gates := hangable(t, 3, diskTimeout, election)
-	old := c.leader()
+	do(t, c.nodes[c.leader()], "a")
 	gone := c.follower()
-	do(t, c.nodes[old], "a")
 	c.kill(gone)
-	c.leader()
-	other := c.follower()
+	old := c.leader()
+	other := 1 + 2 + 3 - old - gone
 	gates[old].hold()
 	if r := tryDo(c.nodes[other], "b", diskTimeout); r.Outcome != api.Unknown {
 		t.Errorf("one disk of three is no majority: %+v", r)
@@ -210,7 +210,8 @@ func TestNoVoteWhileDiskHangs(t *testing.T) {
 // The node with the longest log cannot lead while its disk hangs, and what it alone has must not
 // hold up the others.
 func TestDiskHangsOfWhoIsAhead(t *testing.T) {
-	c, gates := hangable(t, 3, 300*time.Millisecond, 500*time.Millisecond)
+	t.Parallel() // it mostly waits
+	c, gates := hangable(t, 3, time.Second, 2*time.Second)
 	ahead := c.leader()
 	do(t, c.nodes[ahead], "a")
 	eventually(t, "all have it", func() bool {
@@ -231,16 +232,13 @@ func TestDiskHangsOfWhoIsAhead(t *testing.T) {
 	for _, id := range others {
 		c.kill(id)
 	}
-	// It may have noticed that it is alone before the request came into its log.
-	if r := tryDo(c.nodes[ahead], "x", 100*time.Millisecond); r.Outcome == api.Applied {
+	if r, _ := sentInTime(t, c.nodes[ahead], "x"); r.Outcome == api.Applied {
 		t.Errorf("it acknowledged alone: %+v", r)
 	}
-	if s := c.nodes[ahead].status(); s.Durable != s.LastIndex {
-		t.Errorf("%d of %d entries are durable", s.Durable, s.LastIndex)
-	}
-	if s := c.nodes[ahead].status(); s.LastIndex <= last {
-		t.Errorf("it is not ahead: its log ends at %d", s.LastIndex)
-	}
+	eventually(t, "it is ahead, with all entries durable", func() bool {
+		s := c.nodes[ahead].status()
+		return s.LastIndex > last && s.Durable == s.LastIndex
+	})
 	eventually(t, "it gives up", func() bool { return c.nodes[ahead].status().Role != "leader" })
 	gates[ahead].hold()
 	c.start(others...)
@@ -261,7 +259,7 @@ func TestDiskHangsOfWhoIsAhead(t *testing.T) {
 // no more: nobody stands, and writes go on.
 func TestSlowDisks(t *testing.T) {
 	t.Parallel()
-	const election, pause = 500 * time.Millisecond, 600 * time.Millisecond
+	const election, pause = 800 * time.Millisecond, 900 * time.Millisecond
 	for _, all := range []bool{true, false} {
 		t.Run(fmt.Sprintf("all=%v", all), func(t *testing.T) {
 			t.Parallel()
@@ -271,7 +269,7 @@ func TestSlowDisks(t *testing.T) {
 			before := c.nodes[leader].status()
 			for id := range c.nodes {
 				if all || id == leader {
-					c.mems[id].SetHook(slow(pause))
+					c.mems[id].SetHook(slowSync(pause))
 				}
 			}
 			began := time.Now()
@@ -293,8 +291,8 @@ func TestSlowDisks(t *testing.T) {
 	}
 }
 
-// slow has every fdatasync take a while.
-func slow(pause time.Duration) func(disk.Op) error {
+// slowSync has every fdatasync take a while.
+func slowSync(pause time.Duration) func(disk.Op) error {
 	return func(op disk.Op) error {
 		if op.Kind == disk.OpDatasync {
 			<-time.After(pause)

@@ -27,7 +27,6 @@ func fullCluster(t *testing.T) *cluster {
 		config := c.configs[id]
 		config.Machine = func() statemachine.Machine { return &brief{} }
 		config.SegmentBytes, config.SnapshotBytes, config.TrailingBytes = 1<<20, 2<<20, 64<<10
-		config.Election = 600 * time.Millisecond // large requests keep a busy machine busy for long
 		c.configs[id], c.mems[id] = config, disk.NewMem(id)
 	}
 	c.start(1, 2, 3)

@@ -28,6 +28,10 @@ func TestMain(m *testing.M) {
 // patience is how long a test waits for what must come; it bounds failures only.
 const patience = time.Minute
 
+// election is the election timeout of clusters. It is long enough that a busy machine does not
+// depose a leader. Nodes do not wait for it to replace a leader whose connections have closed.
+const election = 600 * time.Millisecond
+
 // sentInTime returns the answer to a request that was sent to the log before its time was up. On a
 // busy machine that takes more than one try.
 func sentInTime(t *testing.T, n *Node, text string) (r api.Result, id string) {
@@ -116,7 +120,7 @@ func newCluster(t testing.TB, n int) *cluster {
 		addresses[id] = l.Addr().String()
 		c.configs[id] = Config{
 			ID: id, Cluster: addresses, Dir: t.TempDir(), PeerListener: l,
-			Heartbeat: 20 * time.Millisecond, Election: 150 * time.Millisecond,
+			Heartbeat: 20 * time.Millisecond, Election: election,
 			Machine: func() statemachine.Machine { return &tape{} },
 			Logger:  slog.New(slog.NewTextHandler(testWriter{t}, nil)),
 		}

@@ -191,13 +191,18 @@ func TestDeadlinesWithoutLeader(t *testing.T) {
 	n := c.nodes[1]
 	// Who only asks for pre-votes needs two more answers to lead, and nobody is there to give them.
 	eventually(t, "no leader is left", func() bool { return n.status().Role == "pre_candidate" })
-	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
-	defer cancel()
-	r, id := n.Do(ctx, request("a"))
+	var r api.Result
+	var id string
+	eventually(t, "the loop takes a request before its deadline", func() bool {
+		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+		defer cancel()
+		r, id = n.Do(ctx, request("a"))
+		return r.Code != api.CodeExpired
+	})
 	if r.Outcome != api.NotApplied || r.Code != api.CodeNoLeader || id == "" {
 		t.Errorf("request %q: %+v", id, r)
 	}
-	ctx, cancel = context.WithTimeout(context.Background(), 100*time.Millisecond)
+	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
 	if r := n.Query(ctx, nil, api.ReadOptions{}); r.Code != api.CodeNoLeader {
 		t.Errorf("read: %+v", r)

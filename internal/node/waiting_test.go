@@ -219,7 +219,7 @@ func TestWhoSeemsToHaveLeftDoesNotWait(t *testing.T) {
 	leave()
 	for _, want := range []string{"it", ""} {
 		r, _ := n.DoOffered(ctx, request("take"), api.Wait{
-			For: "shelf", AtMostMs: 1 << 20, TimeoutMs: 1000,
+			For: "shelf", AtMostMs: 1 << 20, TimeoutMs: uint64(patience.Milliseconds()),
 		})
 		if string(r.Reply) != want || want == "" && r.Code != api.CodeExpired {
 			t.Errorf("%+v, want %q", r, want)
@@ -284,7 +284,7 @@ func TestWhatStandsBehindATryIsNotMissed(t *testing.T) {
 	eventually(t, "it is on its way", under(2))
 	got := make(chan api.Result)
 	go func() {
-		r, _ := take(n, "", 5*time.Second)
+		r, _ := take(n, "", patience/2)
 		got <- r
 	}()
 	eventually(t, "the try is behind it", under(3))

@@ -15,11 +15,11 @@ import (
 
 // breakable starts a cluster that makes faults. Nobody stands by himself within the election
 // timeout.
-func breakable(t *testing.T, election time.Duration) *broken {
+func breakable(t *testing.T, election, diskTimeout time.Duration) *broken {
 	t.Helper()
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)
 	b := &broken{t, three(t, func(c *node.Config) {
-		c.Faults, c.Election, c.DiskTimeout = true, election, 200*time.Millisecond
+		c.Faults, c.Election, c.DiskTimeout = true, election, diskTimeout
 	})}
 	post(t, b.url(1)+"/v1/stacks/s/push", "a")
 	return b
@@ -88,14 +88,15 @@ func (b *broken) leader() (leader uint64, others [2]uint64) {
 // A leader that is cut off commits nothing, and another is elected. Once it is healed, it gives up
 // what it had written.
 func TestCutOffLeader(t *testing.T) {
-	b := breakable(t, time.Second)
+	t.Parallel() // it mostly waits
+	b := breakable(t, 2*time.Second, patience)
 	old, others := b.leader()
 	b.ask(others[0], "POST", "", fmt.Sprintf(`{"cut":[%d]}`, old))
 	r, err := http.NewRequest("POST", b.url(old)+"/v1/stacks/s/push", strings.NewReader("lost"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header.Set("Drystone-Timeout", "200ms")
+	r.Header.Set("Drystone-Timeout", "1s") // long enough to reach the log
 	reply, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +122,8 @@ func TestCutOffLeader(t *testing.T) {
 
 // A leader whose disk hangs gives up, and follows again once it works.
 func TestStalledDisk(t *testing.T) {
-	b := breakable(t, 300*time.Millisecond)
+	t.Parallel() // it mostly waits
+	b := breakable(t, time.Second, time.Second)
 	old, others := b.leader()
 	made := b.ask(others[0], "POST", "", fmt.Sprintf(`{"disk":%d,"stall_ms":600000}`, old))
 	post(t, b.url(others[0])+"/v1/stacks/s/push", "b")
@@ -138,7 +140,7 @@ func TestStalledDisk(t *testing.T) {
 
 // One message is lost, and nothing else. The write arrives all the same.
 func TestDroppedMessage(t *testing.T) {
-	b := breakable(t, time.Second)
+	b := breakable(t, 5*time.Second, patience)
 	leader, others := b.leader()
 	b.ask(others[0], "POST", "",
 		fmt.Sprintf(`{"id":"one","link":[%d,%d],"drop":1,"type":"AppendEntries"}`, leader, others[1]))
@@ -168,7 +170,7 @@ func TestDroppedMessage(t *testing.T) {
 
 // Nobody would stand for two minutes: an election takes place because timers run out on request.
 func TestFiredElection(t *testing.T) {
-	b := breakable(t, 2*time.Minute)
+	b := breakable(t, 2*time.Minute, patience)
 	old, others := b.leader()
 	b.ask(old, "POST", "", fmt.Sprintf(`{"cut":[%d]}`, old))
 	again := time.NewTicker(100 * time.Millisecond)

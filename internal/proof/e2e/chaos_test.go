@@ -106,9 +106,9 @@ func TestAllKilled(t *testing.T) {
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	l := &load{stack: "cut", urls: c.URLs(), each: 1 << 30, clients: 4}
 	l.start(t)
-	finished := make(chan struct{})
 	for cut := range *powerCuts {
-		waitAcks(l, l.acks.Load()+100+int64(cut%7)*13, finished)
+		acks := l.acks.Load() + 100 + int64(cut%7)*13
+		waitFor(t, "more acknowledged writes", func() bool { return l.acks.Load() >= acks })
 		for _, n := range c.Nodes {
 			n.Kill()
 		}

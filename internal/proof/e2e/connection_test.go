@@ -19,7 +19,7 @@ import (
 // node stops and closes the connections. Every push is answered, and only those with status 200 are
 // on the stack.
 func TestDrain(t *testing.T) {
-	c := proc.Start(t, proc.Options{Nodes: 3})
+	c := proc.Start(t, steady())
 	const clients = 16
 	for round, leads := range []bool{true, false, true} {
 		c.WaitReady()

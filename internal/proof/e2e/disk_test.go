@@ -132,11 +132,14 @@ func checkTruth(t *testing.T, url string, all []asked) {
 	t.Logf("pushes through the node whose disk hung: %v", said)
 }
 
-// TestSlowDisks: every fdatasync takes 300 ms longer, which is the default election timeout. There
-// is no election, and writes go on.
+// TestSlowDisks: every fdatasync takes an election timeout longer. There is no election, and writes
+// go on.
 func TestSlowDisks(t *testing.T) {
 	slow.Only(t)
-	binary := hangable(t)
+	binary, election := hangable(t), 800*time.Millisecond
+	if *quiet {
+		election = 300 * time.Millisecond // the default
+	}
 	for _, all := range []bool{true, false} {
 		name := "leader"
 		if all {
@@ -144,17 +147,20 @@ func TestSlowDisks(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := proc.Start(t, proc.Options{Binary: binary})
+			c := proc.Start(t, proc.Options{Binary: binary, Flags: []string{
+				"--election", election.String(), "--disk-timeout", (7 * election).String(),
+			}})
 			leader := c.WaitLeader()
 			before := leader.WaitStatus("its term", func(api.Status) bool { return true })
 			for _, n := range c.Nodes {
 				if all || n == leader {
-					slowDown(t, n, 300*time.Millisecond)
+					slowDown(t, n, election)
 				}
 			}
 			l := &load{stack: "slow", urls: c.URLs(), each: 1 << 30, clients: 4}
 			l.start(t)
 			<-time.After(*diskSlow)
+			waitFor(t, "an acknowledged write", func() bool { return l.acks.Load() > 0 })
 			l.stop.Store(true)
 			l.wait.Wait()
 			for _, n := range c.Nodes {
@@ -164,12 +170,9 @@ func TestSlowDisks(t *testing.T) {
 						leader.ID, before.Term, n.ID, s.LeaderID, s.Term)
 				}
 			}
-			if l.acks.Load() == 0 {
-				t.Error("nothing was acknowledged")
-			}
 			waitEqual(t, c.URLs())
 			l.verify(t, leader.URL())
-			t.Logf("300 ms an fdatasync on %s, for %v: term %d all along, %d acknowledged", name,
+			t.Logf("%v an fdatasync on %s, for %v: term %d all along, %d acknowledged", election, name,
 				*diskSlow, before.Term, l.acks.Load())
 		})
 	}

@@ -46,6 +46,9 @@ func electionTimeout() string {
 	return "1500ms"
 }
 
+// steady returns the options of a cluster whose leader stays, unless the test ends it.
+func steady() proc.Options { return proc.Options{Flags: []string{"--election", electionTimeout()}} }
+
 func TestMain(m *testing.M) {
 	if name := os.Getenv(workerName); name != "" { // this process is one of TestWorkers
 		if err := work(name); err != nil {

@@ -47,22 +47,25 @@ func TestFreeze(t *testing.T) {
 		frozen += d
 	}
 	c.WaitReady()
+	waitFor(t, "each node answers a read", func() bool { return len(b.reads()) == 3 })
 	b.stop.Store(true)
 	b.wait.Wait()
 	waitEqual(t, c.URLs())
 	r := b.judge(t)
-	reads := map[int]int{} // by node
+	t.Logf("%d stops of %v in all, %d terms led; %d requests, %v reads by node, %d stacks, the "+
+		"longest of %d operations, %d open; judged in %v", *freezes, frozen.Round(time.Millisecond),
+		len(terms), r.Ops, b.reads(), r.Stacks, r.Longest, r.Open, r.Took.Round(time.Millisecond))
+}
+
+// reads counts the reads that were answered, by node.
+func (b *book) reads() map[int]int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	reads := map[int]int{}
 	for _, op := range b.ops {
 		if op.Outcome == history.Applied && op.Op != history.Push && op.Op != history.Pop {
 			reads[op.Node]++
 		}
 	}
-	for node := range 3 {
-		if reads[node+1] == 0 {
-			t.Errorf("node %d answered no read", node+1)
-		}
-	}
-	t.Logf("%d stops of %v in all, %d terms led; %d requests, %v reads by node, %d stacks, the "+
-		"longest of %d operations, %d open; judged in %v", *freezes, frozen.Round(time.Millisecond),
-		len(terms), r.Ops, reads, r.Stacks, r.Longest, r.Open, r.Took.Round(time.Millisecond))
+	return reads
 }

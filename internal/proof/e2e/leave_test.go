@@ -1,9 +1,11 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +21,7 @@ import (
 // nodes. The leader hands over leadership first, so no write fails.
 func TestHandOver(t *testing.T) {
 	slow.Only(t)
-	c := proc.Start(t, proc.Options{})
+	c := proc.Start(t, steady())
 	leaderless(t, c, "SIGTERM", func(leader *proc.Node) {
 		before, _ := statusOf(leader.URL())
 		if status := leader.Stop(); status != 0 {
@@ -132,7 +134,7 @@ func postPatiently(url, key, body string) (int, string) {
 func TestStopWithoutAMajority(t *testing.T) {
 	slow.Only(t)
 	t.Parallel() // it waits most of the time
-	c := proc.Start(t, proc.Options{})
+	c := proc.Start(t, proc.Options{Flags: []string{"--election", "2s"}})
 	leader := c.WaitLeader()
 	others := c.Followers()
 	for _, n := range others {
@@ -141,9 +143,15 @@ func TestStopWithoutAMajority(t *testing.T) {
 	var mu sync.Mutex
 	codes := map[string]int{}
 	var callers sync.WaitGroup
-	ask := func(method, path string) {
+	ask := func(method, path string) { // returns once the request is sent
+		sent, end := context.WithCancel(t.Context())
+		defer func() { <-sent.Done() }()
+		ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{
+			WroteRequest: func(httptrace.WroteRequestInfo) { end() },
+		})
 		callers.Go(func() {
-			r, err := http.NewRequest(method, leader.URL()+path, strings.NewReader("v"))
+			defer end()
+			r, err := http.NewRequestWithContext(ctx, method, leader.URL()+path, strings.NewReader("v"))
 			if err != nil {
 				t.Error(err)
 				return
@@ -178,6 +186,10 @@ func TestStopWithoutAMajority(t *testing.T) {
 	for range each {
 		ask(http.MethodPost, "/v1/stacks/s/push")
 		ask(http.MethodGet, "/v1/stacks/s/top")
+	}
+	// Connections are accepted in order: once a new one is served, the node has all the others.
+	if reply, err := newWeb(t).Get(leader.URL() + "/livez"); err == nil {
+		reply.Body.Close()
 	}
 	if status := leader.Stop(); status != 0 {
 		t.Errorf("it ended with status %d", status)

@@ -12,7 +12,7 @@ import (
 
 // TestMemberCommands: the commands for members do the same as the HTTP routes, and print the same.
 func TestMemberCommands(t *testing.T) {
-	c := proc.Start(t, proc.Options{Nodes: 3})
+	c := proc.Start(t, steady())
 	run := func(status int, want string, args ...string) {
 		t.Helper()
 		var out bytes.Buffer

@@ -11,16 +11,17 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
 )
 
 // newMoves starts three members with load. Their logs are so short that a new node needs a
 // snapshot.
-func newMoves(t *testing.T, nodes int) *moves {
+func newMoves(t *testing.T, nodes int, flags ...string) *moves {
 	t.Helper()
-	c := proc.Start(t, proc.Options{Nodes: nodes, Flags: []string{
+	c := proc.Start(t, proc.Options{Nodes: nodes, Flags: append([]string{
 		"--snapshot-entries", "100", "--snapshot-bytes", "4KiB", "--trailing-bytes", "4KiB",
 		"--segment-bytes", "1MiB",
-	}})
+	}, flags...)})
 	m := &moves{t: t, c: c, nodes: c.Nodes[:nodes:nodes]}
 	m.x = newTraffic(t, "moves", c.Node(1).URL())
 	for _, n := range c.Nodes[1:] {
@@ -176,9 +177,18 @@ func TestJoinerPaused(t *testing.T) {
 	m := newMoves(t, 3)
 	defer m.x.halt()
 	m.x.goesOn(40)
-	n := m.c.Join(m.nodes[0].Peer)
+	// It gets no entries before it is paused. Otherwise it might be a voter by then.
+	n := m.c.Add("--join", "--cluster", m.nodes[0].Peer)
+	link, err := proxy.Listen(n.Peer, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(link.Close)
+	lift := link.Impose(proxy.Faults{Loss: 1})
+	n.Start("--advertise-peer", link.Address())
 	waitLetIn(t, n)
 	n.Pause()
+	lift()
 	m.x.goesOn(200)
 	url := m.nodes[1].URL()
 	list, ok := membersOf(url)

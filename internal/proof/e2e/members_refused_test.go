@@ -102,7 +102,7 @@ func TestShrinkThatLosesTheQuorum(t *testing.T) {
 // TestAllKilledInAChange: all nodes are killed between the two steps of a change. After the restart
 // the change is complete or lost, the same on all nodes, and can be requested again.
 func TestAllKilledInAChange(t *testing.T) {
-	m := newMoves(t, 4)
+	m := newMoves(t, 4, steady().Flags...)
 	defer m.x.halt()
 	m.x.goesOn(20)
 	leader := m.leader()

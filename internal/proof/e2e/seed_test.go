@@ -146,11 +146,11 @@ func TestNoQuorum(t *testing.T) {
 			req, _ := http.NewRequest(http.MethodPost, url, strings.NewReader(value))
 			req.Header.Set("Drystone-Timeout", "1s")
 			began := time.Now()
-			code, body, _ := send(req)
+			code, body, _ := sendBy(patient, req)
 			if code == 200 || code == 0 {
 				t.Errorf("push without a majority: %d %s", code, body)
 			}
-			if took := time.Since(began); took > 2500*time.Millisecond {
+			if took := time.Since(began); took > time.Second+lateness() {
 				t.Errorf("an answer due in 1 s took %v", took)
 			}
 			mu.Lock()
@@ -161,7 +161,7 @@ func TestNoQuorum(t *testing.T) {
 	wait.Wait()
 	read, _ := http.NewRequest("GET", leader.URL()+"/v1/stacks/s/top", nil)
 	read.Header.Set("Drystone-Timeout", "1s")
-	if code, body, _ := send(read); code != 503 {
+	if code, body, _ := sendBy(patient, read); code != 503 {
 		t.Errorf("linearizable read without a majority: %d %s", code, body)
 	}
 	if code, body, _ := get(leader.URL() + "/v1/stacks/s/top?consistency=stale"); code != 200 {

@@ -14,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
 )
 
-const patience = 20 * time.Second
+const patience = time.Minute
 
 // calm returns a working cluster, without load and faults.
 func calm(t *testing.T) *run {

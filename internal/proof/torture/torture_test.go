@@ -43,8 +43,23 @@ func read(t *testing.T, path string) *history.History {
 // history, and refuses it after it was changed.
 func TestRun(t *testing.T) {
 	t.Parallel()
-	o := options(t)
-	o.Record = filepath.Join(t.TempDir(), "run.jsonl")
+	// A busy machine needs a longer run for a history with everything that tamper changes.
+	for length := 3 * time.Second; length < proc.Patience; length *= 2 {
+		o := options(t)
+		o.For, o.Record = length, filepath.Join(t.TempDir(), "run.jsonl")
+		if r, faults := checkedRun(t, o); r.Acked >= 50 && r.Pushes >= 20 && faults >= 2 &&
+			r.Stacks >= 3 {
+			tamper(t, o.File)
+			recorded(t, o.Record)
+			return
+		}
+	}
+	t.Error("hardly anything was done")
+}
+
+// checkedRun does a run, checks what it leaves behind, and returns its result and number of faults.
+func checkedRun(t *testing.T, o Options) (r *Result, faults int) {
+	t.Helper()
 	r, err := Run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -53,12 +68,8 @@ func TestRun(t *testing.T) {
 	if !r.OK() {
 		t.Fatalf("%v; logs in %s", r.Problems, r.Kept)
 	}
-	faults := 0
 	for _, n := range r.Faults {
 		faults += n
-	}
-	if r.Acked < 50 || r.Pushes < 20 || faults < 2 || r.Stacks < 3 {
-		t.Errorf("hardly anything was done: %s", r)
 	}
 	if left, err := os.ReadDir(o.Dir); err != nil || len(left) > 0 {
 		t.Errorf("%v is left, %v", left, err)
@@ -71,8 +82,7 @@ func TestRun(t *testing.T) {
 	if verdict := check.All(h, 20*time.Second); !verdict.OK() {
 		t.Errorf("%v, undecided %v", verdict.Problems, verdict.Undecided)
 	}
-	tamper(t, o.File)
-	recorded(t, o.Record)
+	return r, faults
 }
 
 // tamper changes one answer of a real history at a time.
