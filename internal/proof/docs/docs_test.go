@@ -110,7 +110,7 @@ func furnish(t *testing.T, home string, base int) []string {
 // to others.
 func spared(typed string, base int) string {
 	typed = strings.ReplaceAll(typed, "${i}2380", fmt.Sprintf("$((i * 10000 + %d))", base+1-10_000))
-	typed = strings.Replace(typed, "go run ./cmd/drystone ", "./drystone ", 1) // see TestFirstCommand
+	typed = strings.Replace(typed, "go run ./cmd/drystone ", "./drystone ", 1)
 	switch {
 	case strings.HasPrefix(typed, "make test"): // it is what runs
 		return "true\n"

@@ -14,7 +14,7 @@ import (
 )
 
 // The long runs, with the unchanged binary, in this directory. They need strace, and
-// DRYSTONE_TEST_SLOW=1 in the environment:
+// TEST_SLOW=1 in the environment:
 //
 //	go test . -run LeaderDiskHangs -disk.strace -disk.held 60s -v
 //	go test . -run SlowDisks -disk.strace -disk.slow 20s -v

@@ -1,6 +1,6 @@
 // Package e2e tests real processes over loopback: what users do, and what goes wrong in production.
 // The runs of `make test` and `make test-slow` are short. Flags make them longer. In this
-// directory, with DRYSTONE_TEST_SLOW=1 in the environment:
+// directory, with TEST_SLOW=1 in the environment:
 //
 //	go test . -run Chaos -chaos.runs 20
 //	go test . -engine etcd

@@ -3,7 +3,7 @@
 // `make test` passes with Go and make alone, in a few minutes. `make test-slow` runs the tests that
 // call [Only]. To run one of those by hand:
 //
-//	DRYSTONE_TEST_SLOW=1 go test ./internal/proof/e2e -run TestChaos
+//	TEST_SLOW=1 go test ./internal/proof/e2e -run TestChaos
 //
 // No test is skipped in any other way, so the Makefile can name all that a run left out.
 package slow
@@ -15,13 +15,14 @@ import (
 	"testing"
 )
 
+// These names do not begin with DRYSTONE_, since nodes inherit them and would warn of such a name.
 const (
 	// slowVariable, if not empty, turns the slow suite on.
-	slowVariable = "DRYSTONE_TEST_SLOW"
+	slowVariable = "TEST_SLOW"
 	// completeVariable, if not empty, fails a test that lacks something. CI sets it.
-	completeVariable = "DRYSTONE_TEST_COMPLETE"
+	completeVariable = "TEST_COMPLETE"
 	// notesVariable names a file that gets a line for each skipped test: the reason, a tab, the test.
-	notesVariable = "DRYSTONE_TEST_NOTES"
+	notesVariable = "TEST_NOTES"
 )
 
 // Only skips the test unless the slow suite runs. Call it in the body of the Test function, or of

@@ -2,12 +2,12 @@
 # Runs the suites that its arguments name (fast, slow, race, browser), then prints what was left out
 # and why. The Makefile calls it from the root of the repository. It installs nothing.
 #
-# Package slow, in this directory, explains the variables DRYSTONE_TEST_*.
+# Package slow, in this directory, explains the variables TEST_*.
 set -u
 GO=${GO:-go}
-DRYSTONE_TEST_NOTES=$(mktemp) || exit 1
-export DRYSTONE_TEST_NOTES
-trap 'rm -f "$DRYSTONE_TEST_NOTES"' EXIT
+TEST_NOTES=$(mktemp) || exit 1
+export TEST_NOTES
+trap 'rm -f "$TEST_NOTES"' EXIT
 trap 'exit 130' INT TERM
 
 # gotest never takes results from the cache: a cached test would not record that it is left out.
@@ -15,12 +15,12 @@ trap 'exit 130' INT TERM
 gotest() { $GO test -count=1 -vet=off -p 4 -timeout 20m "$@"; }
 
 # note records a reason, and what is left out for it.
-note() { printf '%s\t%s\n' "$1" "$2" >>"$DRYSTONE_TEST_NOTES"; }
+note() { printf '%s\t%s\n' "$1" "$2" >>"$TEST_NOTES"; }
 
 # lacks is slow.Lacks for a whole suite.
 lacks() {
 	note "missing $1" "$2"
-	[ -z "${DRYSTONE_TEST_COMPLETE:-}" ]
+	[ -z "${TEST_COMPLETE:-}" ]
 }
 
 suite_fast() {
@@ -40,7 +40,7 @@ suite_slow() {
 	tests=$(awk -F '[ (]' '/^func / { name = $2 } /slow\.Only\(/ && name ~ /^Test/ { print name }' $files |
 		sort -u | paste -s -d '|' -)
 	packages=$(for file in $files; do dirname "$file"; done | sort -u)
-	DRYSTONE_TEST_SLOW=1 gotest -run "^($tests)\$" $packages || result=1
+	TEST_SLOW=1 gotest -run "^($tests)\$" $packages || result=1
 }
 
 # The race detector runs where goroutines share memory. Elsewhere it has nothing to find, and takes
@@ -78,8 +78,8 @@ done
 
 echo
 if [ -z "$failed" ]; then echo "All tests that ran have passed."; else echo "FAILED:$failed"; fi
-[ -s "$DRYSTONE_TEST_NOTES" ] || echo "Nothing was left out."
-sort -u "$DRYSTONE_TEST_NOTES" | awk -F '\t' '
+[ -s "$TEST_NOTES" ] || echo "Nothing was left out."
+sort -u "$TEST_NOTES" | awk -F '\t' '
 	$1 != reason { printf "%sLeft out, %s:\n ", (NR > 1 ? "\n" : ""), $1; reason = $1; width = 0; comma = "" }
 	width + length($2) > 94 { printf ",\n "; width = 0; comma = "" }
 	{ printf "%s %s", comma, $2; width += length($2) + 2; comma = "," }
