@@ -36,6 +36,7 @@ const (
 	phaseWork                // clients go on until enough is acknowledged
 	phaseStuck               // the leader's disk hangs: another must lead
 	phaseSlow                // the leader's disk is slow: it must lead on
+	phaseLink                // a follower's link is slow: it must catch up
 	phaseQuiet               // nothing new begins; what is under way ends
 	phaseSettle              // each node takes a write, shows a read, and says that it is well
 )
@@ -235,6 +236,12 @@ func (w *world) onCheck() {
 		}
 		if w.trial.leader.slow > 0 && w.slowOver() || w.now-w.phaseSince > 60*second {
 			w.trial.leader.slow = 0
+			w.enter(w.tryLink())
+		}
+	case phaseLink:
+		if w.linkOver() {
+			w.link = linkTrial{}
+			w.net.mend()
 			w.enter(phaseQuiet)
 		}
 	case phaseQuiet:

@@ -63,6 +63,8 @@ var (
 	markMoved         = newMark("member moved")       // the log has a member's new address
 	markHandedOver    = newMark("handed over")        // it stopped after another was elected
 
+	markSlowCatchUp = newMark("slow catch-up") // a follower caught up while the leader took snapshots
+
 	markVague  = newMark("vague hint")      // a refusal hinted at less than its sender knew
 	markEcho   = newMark("former boot")     // an answer came to an earlier boot of its node
 	markHeld   = newMark("held for paused") // messages to a paused node arrived after the pause

@@ -8,6 +8,7 @@ type network struct {
 	severed [hostsMax][hostsMax]uint64 // what was sent before is lost: an event's number
 	clogged [hostsMax][hostsMax]int64  // nothing arrives before
 	last    [hostsMax][hostsMax]int64  // when the newest thing on a link arrives
+	free    [hostsMax][hostsMax]int64  // when a slow link has carried all that was sent
 	old     [32]packet                 // of long ago, to be delivered again
 }
 
@@ -21,12 +22,15 @@ type packet struct {
 func (p packet) copy() packet { return packet{p.conn, append([]byte(nil), p.body...)} }
 
 // send puts something on its way; take is called when it arrives. It is false if that is lost.
-func (w *world) send(from, to *server, take func()) bool {
-	n, delay := &w.net, int64(50)
+func (w *world) send(from, to *server, take func()) bool { return w.sendAfter(0, from, to, take) }
+
+// sendAfter is like send, with an additional delay.
+func (w *world) sendAfter(delay int64, from, to *server, take func()) bool {
+	n := &w.net
 	if w.healing {
-		delay += n.random.spread(300)
+		delay += 50 + n.random.spread(300)
 	} else {
-		delay = w.plan.delayMin + n.random.spread(w.plan.delayMean)
+		delay += w.plan.delayMin + n.random.spread(w.plan.delayMean)
 	}
 	if n.cut[from.index][to.index] || !w.healing && n.random.chance(w.plan.loss) {
 		return false
@@ -38,7 +42,7 @@ func (w *world) send(from, to *server, take func()) bool {
 // say puts a message on its way, and perhaps repeats it, or one of long ago.
 func (w *world) say(p packet) {
 	n := &w.net
-	if !w.send(p.conn.from, p.conn.to, p.arrives) || w.healing {
+	if !w.sendAfter(w.throttle(p), p.conn.from, p.conn.to, p.arrives) || w.healing {
 		return
 	}
 	if n.random.chance(w.plan.duplicate) {

@@ -84,7 +84,8 @@ type plan struct {
 	retryMs  uint64
 	weighed  bool // a snapshot waits until the log outweighs the last one, as on a node
 
-	trials bool // of the leader's disk, at the end
+	trials    bool // of the leader's disk, at the end
+	slowLinks bool // snapshots travel slowly during the faults, and the trials include a slow link
 
 	clients    int
 	thinkMean  int64
@@ -226,5 +227,6 @@ func draw(r *random, nodes int) plan {
 	}
 	p.timeoutMs = pick(r, []uint64{10_000}, []uint64{300, 2000, 10_000}, []uint64{1000})
 	p.waits = pick(r, 0, 50_000, 300_000, 900_000)
+	p.slowLinks = r.below(3) == 0
 	return p
 }

@@ -14,17 +14,18 @@ import (
 // shipment is a snapshot on its way to a peer (§7, Figure 13): its file, over a connection of its
 // own. Which one begins when is decided by package host.
 type shipment struct {
-	to   raft.NodeID
-	term raft.Term // in which its sender leads
-	boot uint32    // of the sender
-	meta raft.SnapshotMeta
-	file []byte // nil: it could not be read
+	to     raft.NodeID
+	term   raft.Term // in which its sender leads
+	boot   uint32    // of the sender
+	meta   raft.SnapshotMeta
+	file   []byte // nil: it could not be read
+	pieces int    // that have arrived
 }
 
 // errLost ends a shipment for which no disk is to blame.
 var errLost = errors.New("lost on its way")
 
-// shipWithin is when a sender takes a shipment for lost.
+// shipWithin is how long a sender waits for progress before it takes a shipment for lost.
 const shipWithin = 2 * second
 
 // ship has snapshots sent to peers that are too far behind for AppendEntries.
@@ -45,9 +46,27 @@ func (h *server) beginShipments() {
 			h.ends(s, ms, errLost)
 			continue
 		}
-		h.ends(s, shipWithin, errLost)
-		h.world.send(h, c.to, func() { c.to.onShipment(c, s) })
+		h.sendPiece(c, s)
 	}
+}
+
+// sendPiece sends the next piece of a snapshot: on a link that is not slow, all the rest.
+func (h *server) sendPiece(c *conn, s *shipment) {
+	w, pieces := h.world, s.pieces
+	w.after(shipWithin, h, func() {
+		if s.pieces == pieces {
+			h.ends(s, 0, errLost)
+		}
+	})
+	if !w.slowTransfer(h, c.to) {
+		w.send(h, c.to, func() { c.to.onShipment(c, s, len(s.file)) })
+		return
+	}
+	w.after(slowPieceTime, h, func() {
+		if h.shipments[s.to] == s {
+			w.send(h, c.to, func() { c.to.onShipment(c, s, len(s.file)/slowPieces+1) })
+		}
+	})
 }
 
 // load reads the newest snapshot.
@@ -97,15 +116,16 @@ func (h *server) ends(s *shipment, after int64, err error) {
 	})
 }
 
-// onShipment takes a snapshot that came from a leader, and says so: the leader's core then sends
-// InstallSnapshot, and this one's decides about it.
-func (h *server) onShipment(c *conn, s *shipment) {
+// onShipment takes a piece of a snapshot that came from a leader, and reports the last one: the
+// leader's core then sends InstallSnapshot, and this one's decides about it.
+func (h *server) onShipment(c *conn, s *shipment, length int) {
 	w := h.world
 	if h.replica == nil || c.from.boot != s.boot || !h.hears(c) {
 		return
 	}
-	length, lost := len(s.file), error(nil)
-	breaks := !w.healing && w.net.random.chance(4*w.plan.loss)
+	lost := error(nil)
+	breaks := !w.healing && w.net.random.chance(4*w.plan.loss) ||
+		length < len(s.file) && w.net.random.chance(slowBreakChance)
 	if breaks || c.from.core.Status().Hard.CurrentTerm > s.term { // who leads no more stops sending
 		length, lost = w.net.random.below(length), errLost
 		w.reach(markShipBroke)
@@ -114,17 +134,27 @@ func (h *server) onShipment(c *conn, s *shipment) {
 	if err != nil || h.store.Holds(s.meta) {
 		use = host.ForShipment
 	}
-	if _, over := h.fared(use, "save a received snapshot", err); !over {
-		c.from.ends(s, w.plan.delayMin, errors.Join(err, lost))
+	if _, over := h.fared(use, "save a received snapshot", err); over {
+		return
 	}
+	s.pieces++
+	if err = errors.Join(err, lost); err == nil && h.needs(s) {
+		c.from.sendPiece(c, s)
+		return
+	}
+	c.from.ends(s, w.plan.delayMin, err)
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// take receives a snapshot up to some length, and goes on with what there is of it, as package
+func (h *server) needs(s *shipment) bool {
+	return host.NeedsSnapshot(s.meta, h.core.Status().Commit, h.store)
+}
+
+// take receives so many more bytes of a snapshot. It goes on with what there is of it, as package
 // transport does.
-func (h *server) take(s *shipment, length int) error {
-	if !host.NeedsSnapshot(s.meta, h.core.Status().Commit, h.store) {
+func (h *server) take(s *shipment, more int) error {
+	if !h.needs(s) {
 		return nil
 	}
 	in, err := h.store.Receive(s.meta, int64(len(s.file)))
@@ -135,6 +165,7 @@ func (h *server) take(s *shipment, length int) error {
 	if err == nil && sum != crc32.Checksum(s.file[:have], castagnoli) {
 		have, err = 0, in.Restart()
 	}
+	length := min(int(have)+more, len(s.file))
 	if err == nil && int(have) < length {
 		err = in.Write(s.file[have:length])
 	}

@@ -11,7 +11,7 @@
 // contacts, joining and administer (a node among others), loop, writer and applier (a node without
 // goroutines), clock and flags, network, faults, diskfaults, rot, disks, operators, clients,
 // sessions, keys, waiting, settle and oracle, truth and what is settled in it,
-// check and configurations, live and trials.
+// check and configurations, live, trials and slowlink.
 package sim
 
 import (
