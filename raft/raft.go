@@ -76,6 +76,9 @@ type Raft struct {
 	snapshot SnapshotMeta // the last one taken or received
 	configs  []configAt   // the snapshot's and every later one in the log; the last is in force
 
+	retainAfter Index // see Retain
+	retainBytes int
+
 	disk     disk
 	applying applying
 

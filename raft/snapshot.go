@@ -5,8 +5,8 @@ package raft
 // Figure 13). This package decides when.
 
 // Compact tells this node that it has a durable snapshot of its state machine as of meta. The log
-// before it is dropped, except for TrailingBytes. A snapshot older than the last one changes
-// nothing.
+// before it is dropped, except for TrailingBytes and what Retain asks for. A snapshot older than the
+// last one changes nothing.
 func (r *Raft) Compact(meta SnapshotMeta) {
 	at := meta.LastIncludedIndex
 	if at <= r.snapshot.LastIncludedIndex {
@@ -20,10 +20,16 @@ func (r *Raft) Compact(meta SnapshotMeta) {
 	meta.Members = own
 	r.snapshot = meta
 	r.forgetConfigs(at)
-	r.log.compact(r.log.trailing(at, r.config.TrailingBytes) - 1)
+	retained := max(r.retainAfter, r.log.trailing(at, r.retainBytes)-1)
+	r.log.compact(min(retained, r.log.trailing(at, r.config.TrailingBytes)-1))
 	r.rule(Compaction, LogCompacted, 0, Position{at, meta.LastIncludedTerm}, r.log.base)
 	r.check()
 }
+
+// Retain makes later calls of Compact keep the entries after an index, for a follower that is
+// catching up. Of the entries that a snapshot includes, it keeps only the last maxBytes. Each call
+// replaces the one before; with maxBytes 0 nothing is retained.
+func (r *Raft) Retain(after Index, maxBytes int) { r.retainAfter, r.retainBytes = after, maxBytes }
 
 // shipTo asks the host to send a peer a snapshot that reaches the beginning of this log.
 func (r *Raft) shipTo(p *progress) {

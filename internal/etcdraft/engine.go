@@ -48,6 +48,9 @@ type Engine struct {
 	tracked raft.Members // the one that the RawNode goes by
 	peers   []peer       // of a leader: all other members, ascending
 
+	retainAfter raft.Index // see Retain
+	retainBytes int
+
 	disk        disk
 	appliable   raft.Index // committed and durable here
 	lastApplied raft.Index // handed out in Ready.Apply, or covered by the snapshot restored

@@ -13,7 +13,8 @@ import (
 // Until the peer answers that, etcd counts it as waiting for a snapshot.
 
 // Compact says that a snapshot of the machine at meta is durable on this node. The log before it
-// is forgotten, but for TrailingBytes. An older one than the last does nothing.
+// is forgotten, but for TrailingBytes and what Retain asks for. An older one than the last does
+// nothing.
 func (e *Engine) Compact(meta raft.SnapshotMeta) {
 	at := meta.LastIncludedIndex
 	if at <= e.log.snapshot.LastIncludedIndex {
@@ -28,8 +29,14 @@ func (e *Engine) Compact(meta raft.SnapshotMeta) {
 	meta.Members = own
 	e.log.snapshot = meta
 	e.configs = slices.Clone(e.configs[e.configOf(at):])
-	e.log.compact(e.log.trailing(at, e.config.TrailingBytes) - 1)
+	retained := max(e.retainAfter, e.log.trailing(at, e.retainBytes)-1)
+	e.log.compact(min(retained, e.log.trailing(at, e.config.TrailingBytes)-1))
 	e.settle()
+}
+
+// Retain makes later calls of Compact keep the entries after an index, as raft.Raft does.
+func (e *Engine) Retain(after raft.Index, maxBytes int) {
+	e.retainAfter, e.retainBytes = after, maxBytes
 }
 
 // shipTo asks the host to send a peer a snapshot, from whose end on this log can go on.

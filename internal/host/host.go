@@ -26,6 +26,8 @@ type Host struct {
 	promoter members.Promoter
 	changing bool // a change of the members that this node began by itself is under way
 
+	catchingUp []raft.NodeID // followers for which this leader retains its log
+
 	callers callers
 	admin   admin
 
@@ -85,7 +87,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 		h.reportApplied(&e.Applied[i])
 	}
 	for _, meta := range e.Saved {
-		r.Engine().Compact(meta)
+		h.compact(meta)
 		// A received snapshot may be the log's beginning by now, and its Append not durable yet.
 		h.release(min(r.Status().FirstIndex, meta.LastIncludedIndex+1))
 	}
@@ -222,6 +224,9 @@ type Effects struct {
 	Restore *raft.SnapshotMeta // replace the state by this snapshot, before Apply; nil: keep it
 	Release raft.Index         // the log is not needed before it any more; 0: nothing new
 
+	// CatchingUp lists the followers that needed a snapshot and have not caught up; nil: no change.
+	CatchingUp *[]raft.NodeID
+
 	// Background are functions that take long. Call what they return in the loop (Events.Calls).
 	Background []func() (then func())
 }
@@ -243,8 +248,8 @@ func (h *Host) Ready(now uint64) (Effects, bool) {
 	}
 	out := h.out
 	h.out = Effects{}
-	more = more || out.Restore != nil || out.Release > 0 || len(out.Background)+len(out.Answers)+
-		len(out.ReadAnswers)+len(out.Forward) > 0
+	more = more || out.Restore != nil || out.Release > 0 || out.CatchingUp != nil ||
+		len(out.Background)+len(out.Answers)+len(out.ReadAnswers)+len(out.Forward) > 0
 	fx.Answers = append(fx.Answers, out.Answers...)
 	fx.ReadAnswers = append(fx.ReadAnswers, out.ReadAnswers...)
 	fx.Forward = append(fx.Forward, out.Forward...)

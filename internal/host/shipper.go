@@ -3,6 +3,7 @@ package host
 import (
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -21,6 +22,55 @@ type Shipper struct {
 	waiting  []raft.SnapshotSend // one a peer
 	underWay []raft.NodeID
 	failed   map[raft.NodeID]failure
+
+	catchingUp []raft.NodeID
+	pinned     []pin // between two attempts; only of peers that are catching up
+}
+
+// pin is the snapshot that a transfer began with. It stays open, and so readable, although newer
+// snapshots replace it: the next attempt sends only the bytes that the peer lacks.
+type pin struct {
+	to   raft.NodeID
+	file *storage.Outgoing
+}
+
+// Pin keeps the snapshot of an attempt that has ended for the next one. If it returns false, the
+// caller must close the file.
+func (s *Shipper) Pin(to raft.NodeID, file *storage.Outgoing) bool {
+	if !slices.Contains(s.catchingUp, to) {
+		return false
+	}
+	s.pinned = append(s.pinned, pin{to, file})
+	return true
+}
+
+// Resume hands the snapshot that is pinned for a peer to the caller; nil: there is none. If the log
+// no longer continues from it, it is returned as outdated instead, and the caller must close it.
+func (s *Shipper) Resume(x raft.SnapshotSend) (file, outdated *storage.Outgoing) {
+	at := slices.IndexFunc(s.pinned, func(p pin) bool { return p.to == x.To })
+	if at < 0 {
+		return nil, nil
+	}
+	file = s.pinned[at].file
+	s.pinned = slices.Delete(s.pinned, at, at+1)
+	if file.Meta.LastIncludedIndex < x.AtLeast {
+		return nil, file
+	}
+	return file, nil
+}
+
+// SetCatchingUp takes Effects.CatchingUp. It returns the snapshots that were pinned for other
+// peers, which the caller must close.
+func (s *Shipper) SetCatchingUp(peers []raft.NodeID) (unpinned []*storage.Outgoing) {
+	s.catchingUp = peers
+	s.pinned = slices.DeleteFunc(s.pinned, func(p pin) bool {
+		if slices.Contains(peers, p.to) {
+			return false
+		}
+		unpinned = append(unpinned, p.file)
+		return true
+	})
+	return unpinned
 }
 
 // failure is how often shipments to a peer have failed in a row, and when the next one may begin.
@@ -75,6 +125,9 @@ func (s *Shipper) End(now uint64, to raft.NodeID, ok, full bool) Ended {
 		return e
 	}
 	e.Failures = s.failed[to].times + 1
+	if now > s.failed[to].until+2*shipPauseMax { // a transfer that ran for long is resumed soon
+		e.Failures = 1
+	}
 	e.PauseMs = min(uint64(shipPauseMin)<<min(e.Failures-1, 10), shipPauseMax)
 	if full {
 		e.PauseMs = min(e.PauseMs, shipPauseFull)

@@ -13,7 +13,9 @@ const changeMs = 10_000
 // and hangs up on those that were removed. A leader promotes learners that have caught up, and has
 // the log say where members have moved to.
 func (h *Host) tendMembers() {
-	inForce, leads := h.replica.Status().Members, h.replica.Status().Role == raft.Leader
+	s := h.replica.Status()
+	h.trackCatchUps(&s)
+	inForce, leads := s.Members, s.Role == raft.Leader
 	h.setInForce(inForce)
 	moved := false
 	h.config.Membership(func(m *Membership) {

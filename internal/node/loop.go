@@ -79,7 +79,7 @@ func (n *member) carryOut(fx *host.Effects, out outbox) {
 	n.send(out, fx.Send, fx.Forward)
 	n.writer.push(fx)
 	n.applier.push(fx)
-	n.shipper.push(fx.Ship)
+	n.shipper.push(fx)
 	n.administer(fx)
 	n.waiters.answer(fx.Answers, fx.ReadAnswers)
 }

@@ -145,6 +145,7 @@ func (n *member) fail(err error) {
 func (n *member) close() {
 	n.halt()
 	n.running.Wait()
+	n.shipper.close()
 	n.store.Close()
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/host"
@@ -22,16 +23,60 @@ type shipper struct {
 	giveUp map[raft.NodeID]context.CancelFunc // those under way; used as the shared part is
 }
 
-func (s *shipper) push(sends []raft.SnapshotSend) {
-	if len(sends) == 0 {
+func (s *shipper) push(fx *host.Effects) {
+	if len(fx.Ship) == 0 && fx.CatchingUp == nil {
 		return
 	}
 	s.with(func(h *host.Shipper) {
-		for _, peer := range h.Push(sends) {
+		if fx.CatchingUp != nil {
+			for _, o := range h.SetCatchingUp(*fx.CatchingUp) {
+				s.node.running.Go(func() { o.Close() }) // freeing a removed file waits for the disk
+			}
+		}
+		for _, peer := range h.Push(fx.Ship) {
 			s.giveUp[peer]()
 		}
 		s.begin(h)
 	})
+}
+
+// close closes the pinned snapshots, after all transfers have ended.
+func (s *shipper) close() {
+	s.with(func(h *host.Shipper) {
+		for _, o := range h.SetCatchingUp(nil) {
+			o.Close()
+		}
+	})
+}
+
+// open returns the snapshot of the last attempt if the log still continues from it, and otherwise
+// the newest.
+func (s *shipper) open(x raft.SnapshotSend) (*storage.Outgoing, error) {
+	var pinned, outdated *storage.Outgoing
+	s.with(func(h *host.Shipper) { pinned, outdated = h.Resume(x) })
+	if pinned != nil {
+		return pinned, nil
+	}
+	if outdated != nil {
+		s.node.config.Logger.Warn("a snapshot transfer starts over with a newer snapshot: more was "+
+			"written meanwhile than the leader retains of its log", "peer", x.To)
+		outdated.Close()
+	}
+	return s.node.store.OpenOutgoing()
+}
+
+// pin keeps a snapshot for the next attempt, or closes it. After a success the peer may still be
+// offered it again, if its answer to InstallSnapshot is slow.
+func (s *shipper) pin(to raft.NodeID, o *storage.Outgoing, err error) {
+	var refused *transport.ShipError // the peer has dropped its part
+	var unreadable *fs.PathError
+	pinned := false
+	if !errors.As(err, &refused) && !errors.As(err, &unreadable) {
+		s.with(func(h *host.Shipper) { pinned = h.Pin(to, o) })
+	}
+	if !pinned {
+		o.Close()
+	}
 }
 
 // begin begins what may begin.
@@ -49,12 +94,12 @@ func (s *shipper) begin(h *host.Shipper) {
 
 func (s *shipper) ship(ctx context.Context, x raft.SnapshotSend) (raft.SnapshotMeta, error) {
 	began := time.Now()
-	o, err := s.node.store.OpenOutgoing()
+	o, err := s.open(x)
 	if err != nil {
 		s.replaceDamaged(err)
 		return raft.SnapshotMeta{}, err
 	}
-	defer o.Close()
+	defer func() { s.pin(x.To, o, err) }()
 	if o.Meta.LastIncludedIndex < x.AtLeast {
 		return o.Meta, fmt.Errorf("the newest snapshot is of entry %d, and one of %d is needed",
 			o.Meta.LastIncludedIndex, x.AtLeast)

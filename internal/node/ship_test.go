@@ -308,7 +308,7 @@ func size(t *testing.T, n *node.Node, stack string) uint64 {
 }
 
 // TestSlowReceiver: while one peer takes nothing of its snapshot, it keeps its leader, the others
-// go on, and the leader forgets its log; when the line is free again it gets there.
+// go on, and the leader retains the log behind it; when the line is free again it gets there.
 func TestSlowReceiver(t *testing.T) {
 	x := newTrio(t)
 	leader := x.leader()
@@ -326,8 +326,11 @@ func TestSlowReceiver(t *testing.T) {
 	x.start(away)
 	x.wait("part of the snapshot", func() bool { return hasPart(t, x.configs[away].Dir) })
 	before, term := x.status(leader), x.status(away).Term
-	for x.status(leader).FirstIndex == before.FirstIndex {
+	for x.status(leader).SnapshotIndex == before.SnapshotIndex {
 		x.must(leader, push("more", strings.Repeat("v", 1<<20)))
+	}
+	if first := x.status(leader).FirstIndex; first > before.SnapshotIndex+1 {
+		t.Errorf("the log begins at %d, behind the snapshot of %d", first, before.SnapshotIndex)
 	}
 	s := x.status(away)
 	if s.LeaderID != uint64(leader) || s.Term != term || s.Applied > last {

@@ -14,6 +14,7 @@ type Engine interface {
 	Persisted(seq uint64)
 	Applied(raft.Index)
 	Shipped(raft.NodeID, raft.SnapshotMeta, bool)
+	Retain(after raft.Index, maxBytes int) // entries that Compact keeps for a follower
 	Compact(raft.SnapshotMeta)
 	Ready() (raft.Ready, bool)
 	Status() raft.Status

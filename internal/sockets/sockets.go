@@ -11,7 +11,7 @@ import (
 // LimitUnacked closes a connection if data stays unacknowledged for longer than limit. Without it,
 // the system repeats lost packets after longer and longer pauses. After half a minute without a
 // network, it may wait for another half a minute. On systems without such a limit (see
-// KnowsUnacked) it does nothing.
+// KnowsUnacked) it does nothing. A limit of 0 removes the limit.
 func LimitUnacked(conn net.Conn, limit time.Duration) error {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
@@ -26,6 +26,14 @@ func LimitUnacked(conn net.Conn, limit time.Duration) error {
 		return err
 	}
 	return set
+}
+
+// WindowClosed reports whether data waits because the receiver's window is closed, while the
+// receiver still answers. It is false on systems that do not tell.
+func WindowClosed(conn *net.TCPConn) (closed bool) {
+	raw, err := conn.SyscallConn()
+	return err == nil && raw.Control(func(fd uintptr) { closed = windowClosed(int(fd)) }) == nil &&
+		closed
 }
 
 // Descriptors is how many descriptors this process may have now: that can be lowered while it runs.

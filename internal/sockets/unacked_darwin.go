@@ -10,6 +10,6 @@ import (
 const KnowsUnacked = true
 
 func limitUnacked(fd int, limit time.Duration) error {
-	seconds := max(1, int(limit/time.Second))
+	seconds := int((limit + time.Second - 1) / time.Second)
 	return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_RXT_CONNDROPTIME, seconds)
 }

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"os"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/sockets"
 	"github.com/drystone-store/drystone/internal/wire"
 )
 
@@ -32,7 +34,12 @@ const (
 	// than that takes.
 	burstBytes = 256 << 10
 
-	maxWriteBytes = 1 << 20 // in one write, under one deadline
+	// A blocked write is woken only when much of the system's buffer is free, which takes long on a
+	// slow link. So it is retried this often in a timeout, to see whether any bytes have left.
+	checksPerTimeout = 5
+
+	// A peer that answers, but keeps its window closed, has so many times the WriteTimeout.
+	throttledTimeouts = 12
 
 	// A buffer up to this size is kept while nothing is sent. A larger one is given up, because it may
 	// have been needed only once.
@@ -226,26 +233,53 @@ func (p *peer) silent() bool {
 	return time.Since(p.asked) > limit
 }
 
+// writeAll writes frames for as long as the connection takes any bytes of them.
 func (p *peer) writeAll(l *link, frames []byte) error {
-	for len(frames) > 0 {
-		piece := frames[:min(len(frames), maxWriteBytes)]
-		l.conn.SetWriteDeadline(time.Now().Add(p.t.config.WriteTimeout))
-		if _, err := l.conn.Write(piece); err != nil {
+	for moved := time.Now(); ; {
+		l.conn.SetWriteDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
+		n, err := l.conn.Write(frames)
+		if frames = frames[n:]; n > 0 && err != nil {
+			moved = time.Now()
+		}
+		if !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(moved) >= p.stallLimit(l) {
 			return err
 		}
-		frames = frames[len(piece):]
 	}
-	return nil
+}
+
+// stallLimit returns how long a connection may take no data.
+func (p *peer) stallLimit(l *link) time.Duration {
+	if l.throttled.Load() {
+		return throttledTimeouts * p.t.config.WriteTimeout
+	}
+	return p.t.config.WriteTimeout
 }
 
 // watch reads from a connection on which nothing should arrive. So it notices a broken connection
 // before the next write does.
+//
+// It also notices a closed window. A slow proxy opens its window in large steps, many seconds
+// apart, and the system would close the connection as if the peer were unreachable.
 func (p *peer) watch(l *link) {
+	tcp, _ := l.conn.(*net.TCPConn)
 	var b [1]byte
-	_, err := l.conn.Read(b[:])
-	if err == nil {
-		p.t.counters.badFrames.Add(1)
-		err = errors.New("the acceptor of a connection sent something")
+	for wasClosed := false; ; {
+		if tcp != nil {
+			tcp.SetReadDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
+		}
+		_, err := l.conn.Read(b[:])
+		if err == nil {
+			p.t.counters.badFrames.Add(1)
+			err = errors.New("the acceptor of a connection sent something")
+		}
+		if tcp == nil || !errors.Is(err, os.ErrDeadlineExceeded) {
+			p.breaks(l, err)
+			return
+		}
+		closed := sockets.WindowClosed(tcp)
+		if throttled := closed || wasClosed; l.throttled.Swap(throttled) != throttled {
+			sockets.LimitUnacked(tcp, p.stallLimit(l)) // tune has logged it if this cannot work
+		}
+		wasClosed = closed
 	}
-	p.breaks(l, err)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/wire"
@@ -45,6 +46,8 @@ type link struct {
 	hello  wire.Hello
 	broken chan struct{} // closed when the connection has ended
 	once   sync.Once
+
+	throttled atomic.Bool // the receiver's window was closed a moment ago: see watch
 }
 
 func newLink(conn net.Conn, h wire.Hello) *link {

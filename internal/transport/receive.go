@@ -135,6 +135,11 @@ func (p *peer) takeInto(in Incoming, b *bulk, offer wire.ShipOffer) error {
 	if err := b.say(wire.ShipHave{Bytes: uint64(have), Sum: sum}); err != nil {
 		return &brokenError{err}
 	}
+	return b.receiving(func() error { return p.takeChunks(in, b, have) })
+}
+
+// takeChunks stores the chunks that follow the bytes of earlier tries, and commits the file.
+func (p *peer) takeChunks(in Incoming, b *bulk, have int64) error {
 	for first := true; ; first = false {
 		m, err := b.hear()
 		if err != nil {

@@ -8,10 +8,12 @@ import (
 	"hash/crc32"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/sockets"
 	"github.com/drystone-store/drystone/internal/wire"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -82,6 +84,8 @@ func (p *peer) ship(ctx context.Context, s Shipment) error {
 		return errors.New("overtaken by a newer start of the peer")
 	}
 	defer p.untrack(l)
+	// The system's timeout would end a transfer whose receiver opens its window seldom.
+	sockets.LimitUnacked(conn, 0)
 	b := newBulk(conn, bufio.NewReaderSize(conn, handshakeBuffer), p.t.config.ShipTimeout)
 	return b.send(s)
 }
@@ -171,8 +175,12 @@ func (s Shipment) read(from, to int64, buf []byte, take func(int64, []byte) erro
 	return nil
 }
 
+// pieceBytes is the size of the chunks that are sent. A receiver keeps only whole chunks, so a slow
+// connection must last for one of them.
+const pieceBytes = 32 << 10
+
 func (b *bulk) sendFrom(s Shipment, from int64, sum uint32) error {
-	err := s.read(from, s.Bytes, make([]byte, wire.ShipChunkBytes),
+	err := s.read(from, s.Bytes, make([]byte, pieceBytes),
 		func(offset int64, piece []byte) error {
 			sum = crc32.Update(sum, castagnoli, piece)
 			return b.say(wire.ShipChunk{Offset: uint64(offset), Data: piece})
@@ -213,6 +221,7 @@ type bulk struct {
 	in      *bufio.Reader
 	timeout time.Duration
 	moved   atomic.Int64 // when data last moved in either direction; ns since began
+	arrived atomic.Bool  // data was read since the last report of progress
 	began   time.Time
 	body    []byte // of the last frame heard
 
@@ -247,27 +256,27 @@ func (p patient) Read(buf []byte) (int, error) {
 			continue
 		}
 		p.b.moves()
+		p.b.arrived.Store(n > 0)
 		return n, err
 	}
 }
 
-// shipWriteBytes is written under one deadline.
-const shipWriteBytes = 32 << 10
-
+// say writes a message. It waits as long as anything moves on the connection.
 func (b *bulk) say(m wire.ShipMessage) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.out = wire.AppendShipFrame(b.out[:0], m)
-	for rest := b.out; len(rest) > 0; {
-		piece := rest[:min(len(rest), shipWriteBytes)]
-		b.conn.SetWriteDeadline(time.Now().Add(b.timeout))
-		if _, err := b.conn.Write(piece); err != nil {
+	b.moves() // a wait begins
+	for rest := b.out; ; {
+		b.conn.SetWriteDeadline(time.Now().Add(b.timeout / checksPerTimeout))
+		n, err := b.conn.Write(rest)
+		if rest = rest[n:]; n > 0 {
+			b.moves()
+		}
+		if !errors.Is(err, os.ErrDeadlineExceeded) || b.idle() >= b.timeout {
 			return err
 		}
-		b.moves()
-		rest = rest[len(piece):]
 	}
-	return nil
 }
 
 // hear returns the next message that is no ShipAlive. Its content is valid until the next call.
@@ -290,6 +299,17 @@ func (b *bulk) hear() (wire.ShipMessage, error) {
 
 // busy runs f, which may take long, and meanwhile tells the other side that this one is alive.
 func (b *bulk) busy(f func() error) error {
+	return b.report(func() bool { return true }, f)
+}
+
+// receiving runs f, and meanwhile tells the sender that data still arrives. The sender cannot see
+// that: buffers on the way may hold minutes of data.
+func (b *bulk) receiving(f func() error) error {
+	return b.report(func() bool { return b.arrived.Swap(false) }, f)
+}
+
+// report runs f, and meanwhile sends ShipAlive a few times in each timeout, if alive returns true.
+func (b *bulk) report(alive func() bool, f func() error) error {
 	done := make(chan struct{})
 	var telling sync.WaitGroup
 	telling.Go(func() {
@@ -300,7 +320,7 @@ func (b *bulk) busy(f func() error) error {
 			case <-done:
 				return
 			case <-again.C:
-				if b.say(wire.ShipAlive{}) != nil {
+				if alive() && b.say(wire.ShipAlive{}) != nil {
 					return // the next message after f fails in the same way
 				}
 			}

@@ -107,7 +107,7 @@ func (h *server) carryOut(fx *host.Effects) {
 		h.applier.queue = append(h.applier.queue, *fx)
 		h.startApply()
 	}
-	h.ship(fx.Ship)
+	h.ship(fx)
 	h.operate(fx)
 	h.answer(fx)
 }

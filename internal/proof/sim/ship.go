@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/wire"
 	"github.com/drystone-store/drystone/raft"
@@ -18,8 +19,9 @@ type shipment struct {
 	term   raft.Term // in which its sender leads
 	boot   uint32    // of the sender
 	meta   raft.SnapshotMeta
-	file   []byte // nil: it could not be read
-	pieces int    // that have arrived
+	file   []byte            // nil: it could not be read
+	source *storage.Outgoing // open until the shipment ends
+	pieces int               // that have arrived
 }
 
 // errLost ends a shipment for which no disk is to blame.
@@ -29,11 +31,16 @@ var errLost = errors.New("lost on its way")
 const shipWithin = 2 * second
 
 // ship has snapshots sent to peers that are too far behind for AppendEntries.
-func (h *server) ship(sends []raft.SnapshotSend) {
-	for _, peer := range h.shipper.Push(sends) {
+func (h *server) ship(fx *host.Effects) {
+	if fx.CatchingUp != nil {
+		for _, o := range h.shipper.SetCatchingUp(*fx.CatchingUp) {
+			o.Close()
+		}
+	}
+	for _, peer := range h.shipper.Push(fx.Ship) {
 		h.ends(h.shipments[peer], 0, errLost)
 	}
-	if len(sends) > 0 {
+	if len(fx.Ship) > 0 {
 		h.beginShipments()
 	}
 }
@@ -69,14 +76,21 @@ func (h *server) sendPiece(c *conn, s *shipment) {
 	})
 }
 
-// load reads the newest snapshot.
+// load reads the snapshot of the last attempt, or else the newest.
 func (h *server) load(x raft.SnapshotSend) *shipment {
 	s := &shipment{to: x.To, term: x.Term, boot: h.boot}
-	o, err := h.store.OpenOutgoing()
+	o, outdated := h.shipper.Resume(x)
+	if outdated != nil {
+		outdated.Close()
+	}
+	var err error
+	if o == nil {
+		o, err = h.store.OpenOutgoing()
+	}
 	if err == nil {
 		s.file = make([]byte, o.Bytes)
 		_, err = o.ReadAt(s.file, 0)
-		o.Close()
+		s.source = o
 	}
 	switch {
 	case h.struck(err):
@@ -103,6 +117,9 @@ func (h *server) ends(s *shipment, after int64, err error) {
 			return
 		}
 		delete(h.shipments, s.to)
+		if s.source != nil && (s.file == nil || disk.IsFull(err) || !h.shipper.Pin(s.to, s.source)) {
+			s.source.Close()
+		}
 		ended := h.shipper.End(h.clock(), s.to, err == nil, disk.IsFull(err))
 		h.beginShipments()
 		if err != nil {

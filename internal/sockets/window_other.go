@@ -1,0 +1,5 @@
+//go:build !linux
+
+package sockets
+
+func windowClosed(int) bool { return false }
