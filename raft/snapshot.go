@@ -5,8 +5,8 @@ package raft
 // Figure 13). This package decides when.
 
 // Compact tells this node that it has a durable snapshot of its state machine as of meta. The log
-// before it is dropped, except for TrailingBytes and what Retain asks for. A snapshot older than the
-// last one changes nothing.
+// before it is dropped, except for TrailingBytes and what Retain asks for. A snapshot older than
+// the last one changes nothing.
 func (r *Raft) Compact(meta SnapshotMeta) {
 	at := meta.LastIncludedIndex
 	if at <= r.snapshot.LastIncludedIndex {
