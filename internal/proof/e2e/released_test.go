@@ -27,7 +27,7 @@ func TestReleasedData(t *testing.T) {
 	}{"native": {164, "74d726856d9340be"}, "etcd": {163, "c050d0c8f410cf84"}} {
 		t.Run(engine, func(t *testing.T) {
 			dir := t.TempDir()
-			proc.ReleasedData(t, engine, dir)
+			proc.ReleasedData(t, proc.Release01, engine, dir)
 			c := proc.New(t, proc.Options{Dir: dir, Flags: []string{"--engine", engine}})
 			one := c.Node(1)
 			one.Start()

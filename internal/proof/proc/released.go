@@ -25,18 +25,26 @@ type Release struct {
 	Binary string // drystone, built from them
 }
 
-const firstRelease = "2caf2db"
+// The commits of the releases.
+const (
+	Release01 = "2caf2db"
+	Release02 = "89072c3"
+)
 
-// buildReleased builds the release and keeps the result in the user's cache directory, since
+var building sync.Mutex
+
+// buildReleased builds a release and keeps the result in the user's cache directory, since
 // compiling takes a while and the result never changes.
-var buildReleased = sync.OnceValues(func() (r Release, err error) {
+func buildReleased(commit string) (r Release, err error) {
+	building.Lock()
+	defer building.Unlock()
 	cache, err := os.UserCacheDir()
 	if err != nil { // there is no home directory
 		cache = os.TempDir()
 	}
 	cache = filepath.Join(cache, "drystone-tests")
-	home := filepath.Join(cache, firstRelease+"-"+runtime.Version())
-	r = Release{Commit: firstRelease, Source: home, Binary: filepath.Join(home, "drystone")}
+	home := filepath.Join(cache, commit+"-"+runtime.Version())
+	r = Release{Commit: commit, Source: home, Binary: filepath.Join(home, "drystone")}
 	if _, err := os.Stat(r.Binary); err == nil {
 		return r, nil
 	}
@@ -49,7 +57,7 @@ var buildReleased = sync.OnceValues(func() (r Release, err error) {
 		return r, err
 	}
 	defer os.RemoveAll(temp)
-	if err := unpack(firstRelease+"/source.tar.gz", temp); err != nil {
+	if err := unpack(commit+"/source.tar.gz", temp); err != nil {
 		return r, err
 	}
 	build := exec.Command("go", "build", "-buildvcs=false", "-o", "drystone", "./cmd/drystone")
@@ -61,23 +69,29 @@ var buildReleased = sync.OnceValues(func() (r Release, err error) {
 		return r, err
 	}
 	return r, nil
-})
+}
 
 // Released returns the first release, built.
 func Released(tb testing.TB) Release {
 	tb.Helper()
-	r, err := buildReleased()
+	return ReleasedAt(tb, Release01)
+}
+
+// ReleasedAt returns the release of a commit, built.
+func ReleasedAt(tb testing.TB, commit string) Release {
+	tb.Helper()
+	r, err := buildReleased(commit)
 	if err != nil {
-		tb.Fatalf("build %s: %v", firstRelease, err)
+		tb.Fatalf("build %s: %v", commit, err)
 	}
 	return r
 }
 
-// ReleasedData unpacks into dir what three nodes of the first release left when they were killed:
+// ReleasedData unpacks into dir what three nodes of a release left when they were killed:
 // their data directories, laid out as a Cluster has them, and expected.json.
-func ReleasedData(tb testing.TB, engine, dir string) {
+func ReleasedData(tb testing.TB, commit, engine, dir string) {
 	tb.Helper()
-	if err := unpack(firstRelease+"/"+engine+".tar.gz", dir); err != nil {
+	if err := unpack(commit+"/"+engine+".tar.gz", dir); err != nil {
 		tb.Fatal(err)
 	}
 }

@@ -1,0 +1,68 @@
+package e2e
+
+import (
+	"flag"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
+)
+
+var slowLinkKB = flag.Int("slowlink.kb", 1500, "state that TestSlowLink transfers, in KiB")
+
+// TestSlowLink: a follower gets its snapshot at 64 KiB/s while writes go on and the leader takes
+// newer snapshots. The link breaks once. The follower needs one snapshot, and then the log.
+func TestSlowLink(t *testing.T) {
+	slow.Only(t)
+	const rate = 64 << 10
+	c := startLined(t, proc.Options{Flags: append([]string{"--election", "3s"}, small...)})
+	leader, away := c.WaitLeader(), c.Followers()[0]
+	left := now(t, away)
+	away.Kill()
+	state := int64(*slowLinkKB) << 10
+	fill(t, leader.URL(), "state", int(state), 16<<10)
+	for newestSnapshot(leader) < state {
+		churn(t, leader, left.LastIndex, 2)
+	}
+	link := c.lines[[2]uint64{leader.ID, away.ID}]
+	link.Impose(proxy.Faults{Rate: rate})
+	w := startWriters("light", 25*time.Millisecond, leader.URL())
+	defer w.end()
+	before, began := now(t, leader), time.Now()
+	away.Start("--advertise-peer", link.Address())
+	pace := time.NewTicker(100 * time.Millisecond)
+	defer pace.Stop()
+	await := func(what string, done func() bool) {
+		for ; !done(); <-pace.C {
+			if time.Since(began) > proc.Patience+3*time.Duration(state/rate)*time.Second {
+				t.Fatalf("timeout while waiting for %s:\n%s\n%s", what, leader.Log(), away.Log())
+			}
+		}
+	}
+	await("half of the snapshot", func() bool { return received(away) > state/2 })
+	await("a newer snapshot", func() bool {
+		return now(t, leader).SnapshotIndex > before.SnapshotIndex || restores(away) > 0
+	})
+	link.Cut()
+	await("the log", func() bool {
+		commit := now(t, leader).Commit
+		<-pace.C
+		return now(t, away).Applied >= commit
+	})
+	after := now(t, leader)
+	t.Logf("%d KiB and %d entries in %v; the leader's snapshot went from entry %d to %d",
+		*slowLinkKB, after.Commit-before.Commit, time.Since(began).Round(time.Second),
+		before.SnapshotIndex, after.SnapshotIndex)
+	offered := map[string]bool{}
+	for line := range strings.Lines(away.Log()) {
+		if _, details, found := strings.Cut(line, "receives a snapshot"); found {
+			offered[details] = true
+		}
+	}
+	if len(offered) != 1 || restores(away) != 1 {
+		t.Errorf("the follower needed more than one snapshot:\n%s", away.Log())
+	}
+}

@@ -1,0 +1,123 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
+)
+
+// TestUpgrade02: three nodes of release 0.2 are upgraded one by one, under a load of stacks, keys,
+// TTLs, leases and transactions. No call fails, a watcher misses no change, old and new nodes have
+// equal states, and the cluster version rises only after the last node.
+func TestUpgrade02(t *testing.T) {
+	slow.Only(t)
+	old := proc.ReleasedAt(t, proc.Release02)
+	c := proc.Start(t, proc.Options{Binary: old.Binary, Flags: small})
+	l := &mixedLoad{t: t, client: newClient(t, proc.Patience, c.URLs()...)}
+	ctx, cancel := context.WithTimeout(t.Context(), 5*proc.Patience)
+	l.changes.put(ctx, t, l.client, "watched/first", "")
+	after := fmt.Sprint("r", l.changes.inOrder()[0].revision)
+	var heard []change
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() {
+		for e, err := range l.client.Watch(ctx, client.WatchOptions{Prefix: "watched/", After: after}) {
+			if err != nil {
+				t.Errorf("watch: %v", err)
+				return
+			}
+			if heard = append(heard, newChange(e.Revision, e.Key, e.Value)); e.Key == "watched/last" {
+				return
+			}
+		}
+	})
+	l.run(c, func() {})
+	for _, n := range c.Nodes {
+		if v := now(t, c.WaitLeader()).ClusterVersion; v != 3 {
+			t.Errorf("cluster version %d before node %d is upgraded", v, n.ID)
+		}
+		l.run(c, func() { upgrade(t, n) })
+	}
+	for _, n := range c.Nodes {
+		n.WaitStatus("the new cluster version", func(s api.Status) bool {
+			return s.ClusterVersion == api.ClusterVersion
+		})
+	}
+	l.run(c, func() {})
+	l.changes.put(ctx, t, l.client, "watched/last", "")
+	watching.Wait()
+	if want := l.changes.inOrder()[1:]; !slices.Equal(heard, want) {
+		t.Errorf("the watcher received %d changes, which differ from the %d made", len(heard), len(want))
+	}
+	if _, count, _ := getKey(t, c.Node(1), "rounds"); count != fmt.Sprint(l.rounds.Load()) {
+		t.Errorf("%d transactions counted to %s", l.rounds.Load(), count)
+	}
+	waitFor(t, "all TTLs to end", func() bool {
+		var list struct{ Keys []any }
+		read(t, c.Node(1).URL()+"/v1/kv?prefix=ttl", &list)
+		return len(list.Keys) == 0
+	})
+	waitEqual(t, c.URLs())
+}
+
+// mixedLoad writes keys, TTLs, leases and transactions in rounds.
+type mixedLoad struct {
+	t       *testing.T
+	client  *client.Client
+	changes changed
+	rounds  atomic.Int64
+}
+
+// run writes during step and for some rounds after it. Then it compares the states of the nodes.
+func (l *mixedLoad) run(c *proc.Cluster, step func()) {
+	var stop atomic.Bool
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer stop.Store(true)
+	urls := c.URLs()
+	writing.Go(func() {
+		for !stop.Load() && !l.t.Failed() {
+			l.round(urls)
+		}
+	})
+	step()
+	goal := l.rounds.Load() + 20
+	waitFor(l.t, "more rounds", func() bool { return l.rounds.Load() >= goal || l.t.Failed() })
+	stop.Store(true)
+	writing.Wait()
+	waitEqual(l.t, urls)
+}
+
+func (l *mixedLoad) round(urls []string) {
+	round, tries := l.rounds.Load(), 0
+	call := func(method, path, body string) {
+		status, reply, _ := eventually(l.t, func() (int, string, http.Header) {
+			tries++
+			key := fmt.Sprint(round, strings.ReplaceAll(path, "/", "-"))
+			r := keyedPost(urls[(int(round)+tries)%len(urls)]+"/v1/"+path, key, body)
+			r.Method = method
+			r.Header.Set("Content-Type", "application/json")
+			return send(r)
+		})
+		if status/100 != 2 {
+			l.t.Errorf("%s %s: %d %s", method, path, status, reply)
+		}
+	}
+	l.changes.put(l.t.Context(), l.t, l.client, fmt.Sprint("watched/", round%7), fmt.Sprint(round))
+	call(http.MethodPut, fmt.Sprintf("kv/ttl%d?ttl=100ms", round), `{"value":"v"}`)
+	call(http.MethodPost, "txn",
+		`{"then":[{"do":"incr","key":"rounds","by":1},{"do":"push","stack":"leased","value":"v"}]}`)
+	call(http.MethodPost, "stacks/leased/reserve", `{"lease_ms":50,"max_deliveries":3}`)
+	l.rounds.Add(1)
+}
