@@ -272,6 +272,18 @@ func (s *script) cmdMisdirect(args []string) error {
 	return p.do(func() error { p.raft.Step(m); return nil })
 }
 
+// cmdRetain has later snapshots keep the entries after an index, up to so many bytes.
+func (s *script) cmdRetain(args []string) error {
+	p, rest, err := s.one(args)
+	if err != nil || p.raft == nil || len(rest) != 2 {
+		return errors.Join(err, errors.New("retain n1 5 1000, where n1 is up"))
+	}
+	after, errAfter := parseNumber(rest[0])
+	maxBytes, errBytes := parseNumber(rest[1])
+	p.raft.Retain(Index(after), int(maxBytes))
+	return errors.Join(errAfter, errBytes)
+}
+
 // cmdCompact makes a snapshot durable, of everything that is applied or up to an index, and tells
 // the core. The term is needed if the log no longer has the entry: compact n1 2@1.
 func (s *script) cmdCompact(args []string) error {

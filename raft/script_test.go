@@ -157,7 +157,7 @@ func init() {
 		"wipe": (*script).cmdWipe, "crash": (*script).cmdCrash, "restart": (*script).cmdRestart,
 		"busy":  (*script).cmdBusy,
 		"drain": (*script).cmdDrain, "applied": (*script).cmdApplied,
-		"compact": (*script).cmdCompact, "ship": (*script).cmdShip,
+		"compact": (*script).cmdCompact, "retain": (*script).cmdRetain, "ship": (*script).cmdShip,
 	}
 }
 

@@ -45,14 +45,15 @@ type recording struct {
 // recorded is a node's core and the ear at it.
 type recorded struct {
 	replica.Engine
-	rec    *recording
-	id     raft.NodeID
-	was    raft.Status
-	up     bool
-	line   int     // the last one about it
-	log    mirror  // what was handed to its disk
-	disk   mirror  // what it knows to be durable
-	writes []write // all that is between the two
+	retains bool // the last call of Retain asked for entries
+	rec     *recording
+	id      raft.NodeID
+	was     raft.Status
+	up      bool
+	line    int     // the last one about it
+	log     mirror  // what was handed to its disk
+	disk    mirror  // what it knows to be durable
+	writes  []write // all that is between the two
 }
 
 // write is one, and the line from which it came.
@@ -230,6 +231,14 @@ func (n *recorded) Propose(entry []byte) error {
 
 func (n *recorded) Transfer(to raft.NodeID) error {
 	return n.asked(n.Engine.Transfer(to), "transfer n%d n%d", n.id, to)
+}
+
+func (n *recorded) Retain(after raft.Index, maxBytes int) {
+	if maxBytes > 0 || n.retains {
+		n.add("retain n%d %d %d", n.id, after, maxBytes)
+	}
+	n.retains = maxBytes > 0
+	n.Engine.Retain(after, maxBytes)
 }
 
 func (n *recorded) Compact(meta raft.SnapshotMeta) {
