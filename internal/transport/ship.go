@@ -175,12 +175,8 @@ func (s Shipment) read(from, to int64, buf []byte, take func(int64, []byte) erro
 	return nil
 }
 
-// pieceBytes is the size of the chunks that are sent. A receiver keeps only whole chunks, so a slow
-// connection must last for one of them.
-const pieceBytes = 32 << 10
-
 func (b *bulk) sendFrom(s Shipment, from int64, sum uint32) error {
-	err := s.read(from, s.Bytes, make([]byte, pieceBytes),
+	err := s.read(from, s.Bytes, make([]byte, wire.ShipChunkBytes),
 		func(offset int64, piece []byte) error {
 			sum = crc32.Update(sum, castagnoli, piece)
 			return b.say(wire.ShipChunk{Offset: uint64(offset), Data: piece})

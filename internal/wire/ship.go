@@ -10,11 +10,12 @@ import (
 // much of it is already on its disk. The sender goes on from there, or from the beginning, in
 // chunks, and ends with the checksum of the whole file. The receiver answers with its verdict.
 
-// ShipChunkBytes is how much of a snapshot a sender puts into one chunk.
-const ShipChunkBytes = 256 << 10
+// ShipChunkBytes is how much of a snapshot a sender puts into one chunk. A receiver keeps only
+// whole chunks, so a slow connection must last for one of them.
+const ShipChunkBytes = 32 << 10
 
-// MaxShipBytes bounds the body of every ShipMessage.
-const MaxShipBytes = ShipChunkBytes + 4<<10
+// MaxShipBytes bounds the body of every ShipMessage. Release 0.2 sends chunks of 256 KiB.
+const MaxShipBytes = 256<<10 + 4<<10
 
 // ShipMessage is one of ShipOffer, ShipHave, ShipChunk, ShipEnd, ShipVerdict and ShipAlive.
 type ShipMessage interface{ appendTo(dst []byte) []byte }
