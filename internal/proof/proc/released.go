@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -97,7 +98,12 @@ func ReleasedData(tb testing.TB, commit, engine, dir string) {
 }
 
 func unpack(archive, dir string) error {
-	f, err := released.Open("testdata/released/" + archive)
+	return Unpack(released, "testdata/released/"+archive, dir)
+}
+
+// Unpack extracts a .tar.gz archive into dir.
+func Unpack(from fs.FS, archive, dir string) error {
+	f, err := from.Open(archive)
 	if err != nil {
 		return err
 	}
