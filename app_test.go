@@ -393,7 +393,9 @@ func TestNobodyAgrees(t *testing.T) {
 	}
 	until(t, "all nodes warn", func() bool {
 		return !slices.ContainsFunc(c.all(), func(i int) bool {
-			return !strings.Contains(c.status(i).Warning, "no majority has the same one")
+			s := c.status(i)
+			return !strings.Contains(s.Warning, "no majority has the same one") ||
+				s.Health != "degraded" || !strings.Contains(s.Reason, "different states")
 		})
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
+	"io"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -60,7 +61,7 @@ func (m *machine[S]) compare(ctx *statemachine.Context, command []byte) error {
 		switch m.sum = nil; {
 		case !m.Members.equal(ctx.Members): // a release may hash or save the state in another way
 		case m.app.hash == nil && m.app.freeze == nil:
-			m.sum = &sum{at: ctx.Op, results: m.Results, state: m.app.state.Copy(m.state)}
+			m.sum = &sum{at: ctx.Op, results: m.Results, write: m.content(ctx.Version)}
 			c.Hash = 0
 		default:
 			c.Hash = m.Hash()
@@ -84,7 +85,9 @@ func (m *machine[S]) compare(ctx *statemachine.Context, command []byte) error {
 	}
 	agree := count[most] > len(ctx.Members)/2
 	if agree || missing == 0 {
+		was := c.Split
 		c.Split = !agree
+		m.logSplit(was)
 	}
 	if own := m.hashThere(); !agree || own == 0 || own == most {
 		return nil
@@ -95,12 +98,43 @@ func (m *machine[S]) compare(ctx *statemachine.Context, command []byte) error {
 		"If it stops again, replace it (member replace)", c.At)
 }
 
+// exactSharing is the cluster version from which the hash keeps a pointer shared between a Map and
+// a field, as a snapshot does.
+const exactSharing = 4
+
+// content freezes the state, and returns a function that writes the bytes to be hashed.
+func (m *machine[S]) content(version uint64) func(io.Writer) (int64, error) {
+	if version >= exactSharing {
+		return m.app.state.Freeze(m.state).WriteContent
+	}
+	state := m.app.state.Copy(m.state)
+	return func(to io.Writer) (int64, error) { return m.app.state.Write(to, state) }
+}
+
+// Diverged reports whether the last comparison found no majority with the same state.
+func (m *machine[S]) Diverged() bool { return m.Compared.Split }
+
+// logSplit logs that the nodes have begun to differ, or agree again.
+func (m *machine[S]) logSplit(was bool) {
+	switch {
+	case m.log == nil || m.Compared.Split == was:
+	case was:
+		m.log.Info("a majority of the nodes has the same state again")
+	default:
+		m.log.Error(splitWarning)
+	}
+}
+
+const splitWarning = "the nodes have different states, and no majority has the same one: an " +
+	"operation does not do the same on all of them. Keep the node whose state is right, and " +
+	"replace the others (member replace)"
+
 // sum is the hash of a state as it was at one place of the log. Equal states are saved as the same
 // bytes, also if a release has new fields that are zero.
 type sum struct {
 	at      uint64
-	results uint64 // hash of those until there
-	state   any    // a copy of it, until it is hashed
+	results uint64                         // hash of those until there
+	write   func(io.Writer) (int64, error) // a copy of the state; nil once it is hashed
 	hash    atomic.Uint64
 	took    atomic.Int64
 }
@@ -118,9 +152,9 @@ func (m *machine[S]) hashThere() uint64 {
 func (m *machine[S]) compared() compared {
 	c := compared{comparison: m.Compared}
 	if s := m.sum; s != nil {
-		if s.state != nil {
-			go s.compute(m.app.state, s.state)
-			s.state = nil
+		if s.write != nil {
+			go s.compute(s.write)
+			s.write = nil
 		}
 		c.Took = time.Duration(s.took.Load())
 	}
@@ -128,9 +162,9 @@ func (m *machine[S]) compared() compared {
 	return c
 }
 
-func (s *sum) compute(of *exact.Type, state any) {
+func (s *sum) compute(write func(io.Writer) (int64, error)) {
 	began, h := time.Now(), fnv.New64a()
-	if _, err := of.Write(h, state); err != nil {
+	if _, err := write(h); err != nil {
 		return // it cannot be saved, either, which tells people more
 	}
 	s.took.Store(int64(time.Since(began)))
@@ -164,7 +198,7 @@ func (n *Node) compares(ctx context.Context, every time.Duration) {
 		if _, told := c.Told[node.NodeID]; c.Hash != 0 && !told {
 			tell(hashTold{node.NodeID, c.At, c.Hash})
 		}
-		if c.Writes > 0 && node.LeaderID == node.NodeID && len(node.Members) > 1 &&
+		if (c.Writes > 0 || c.Split) && node.LeaderID == node.NodeID && len(node.Members) > 1 &&
 			time.Since(began) >= comparingMost*c.Took {
 			tell(hashTold{})
 			began = time.Now()

@@ -367,7 +367,7 @@ func (m *machine[S]) Snapshot() io.WriterTo {
 	if m.app.freeze != nil {
 		f.state = m.app.freeze(m.state)
 	} else {
-		f.state = written{m.app.state, m.app.state.Copy(m.state)}
+		f.state = m.app.state.Freeze(m.state)
 	}
 	return f
 }
@@ -403,15 +403,6 @@ func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	return int64(before) + n, err
 }
 
-// written is a copy of a state that is written as exact does.
-type written struct {
-	of    *exact.Type
-	state any
-}
-
-// WriteTo writes it.
-func (w written) WriteTo(to io.Writer) (int64, error) { return w.of.Write(to, w.state) }
-
 // Restore replaces the state by that of a snapshot.
 func (m *machine[S]) Restore(from io.Reader) error {
 	text, err := codec.ReadBytes(from)
@@ -437,6 +428,7 @@ func (m *machine[S]) Restore(from io.Reader) error {
 	}
 	m.state, m.replicated, m.due, m.past = state, h.replicated, h.Due, past[S]{}
 	m.saved, m.sum = h.Hash, nil
+	m.logSplit(false)
 	m.reports.counts.Add(1)
 	m.tellStatus()
 	return nil

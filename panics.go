@@ -24,12 +24,12 @@ type call struct {
 
 // moment is what matters of a statemachine.Context.
 type moment struct {
-	index, op, logTime, now uint64
-	members                 []uint64
+	index, op, logTime, now, version uint64
+	members                          []uint64
 }
 
 func momentOf(ctx *statemachine.Context) moment {
-	return moment{ctx.Index, ctx.Op, ctx.LogTime, ctx.Now, ctx.Members}
+	return moment{ctx.Index, ctx.Op, ctx.LogTime, ctx.Now, ctx.Version, ctx.Members}
 }
 
 // past is how a machine came to its present state.
@@ -122,6 +122,7 @@ func (m *machine[S]) goBack() {
 func (m *machine[S]) repeat(c *call) {
 	m.run(&statemachine.Context{
 		Index: c.at.index, Op: c.at.op, LogTime: c.at.logTime, Now: c.at.now, Members: c.at.members,
+		Version: c.at.version,
 	}, c.what, c.command)
 }
 

@@ -156,9 +156,7 @@ func (m *machine[S]) Warning() string {
 			max(1, p.Version)+1)
 	}
 	if m.Compared.Split {
-		return "the nodes have different states, and no majority has the same one: an operation " +
-			"does not do the same on all of them. Keep the node whose state is right, and replace the " +
-			"others (member replace)"
+		return splitWarning
 	}
 	return ""
 }

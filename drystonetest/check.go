@@ -33,6 +33,7 @@ func Check[S any](t *testing.T, app *drystone.App[S], invariants ...func(*S) err
 		h.holds = allHold(invariants)
 		h.upgrade()
 		h.steps(r.IntN(stepsMost))
+		h.fallDueTogether()
 	})
 	simulate(t, all, seen)
 }

@@ -34,6 +34,7 @@ type run struct {
 	told  *run                  // does the same in another release; nil: there is none
 
 	calls   []string // what has changed something, before the step that is under way
+	frozen  bool     // no time passes between the steps
 	reading bool     // that step is about a read
 }
 
@@ -107,7 +108,11 @@ func (h *run) steps(count int) {
 	}
 	most := len(h.saved()()) + stateBytesMost
 	for ; count > 0 && len(among) > 0; count-- {
-		h.passTime()
+		if h.frozen {
+			h.at.Index++
+		} else {
+			h.passTime()
+		}
 		o, in := h.choose(among)
 		h.call(o, in)
 		switch {

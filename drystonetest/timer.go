@@ -73,3 +73,35 @@ func (h *run) forgets() string {
 
 // inWords writes milliseconds of log time as people do: 1.5s.
 func inWords(ms uint64) string { return (time.Duration(ms) * time.Millisecond).String() }
+
+// fallDueTogether ends a history with calls at one moment, and then runs the timer late, as after
+// a long election. A timer that follows the order of a Go map differs only if several things are
+// due at once. Go often repeats the order of a small map, so each run is repeated.
+func (h *run) fallDueTogether() {
+	h.t.Helper()
+	const calls, repeats = 20, 8
+	if h.app.Untimed == nil {
+		return
+	}
+	h.frozen = true
+	h.steps(calls)
+	h.reading = false
+	for _, late := range []time.Duration{5 * time.Second, 2 * time.Minute, 26 * time.Hour} {
+		due := h.now.Due()
+		if due == 0 || due > h.at.LogTime+uint64(365*24*time.Hour/time.Millisecond) {
+			return
+		}
+		ms := max(due, h.at.LogTime) - h.at.LogTime + uint64(late.Milliseconds())
+		h.at.LogTime, h.at.Now = h.at.LogTime+ms, h.at.Now+ms
+		before := h.saved()()
+		for range repeats {
+			h.now = h.restored(before)
+			h.report(h.compare(theTimer, false, func(c application.Copy) []byte {
+				at := h.at
+				c.Expire(&at)
+				return nil
+			}))
+		}
+		h.calls = append(h.calls, theTimer)
+	}
+}

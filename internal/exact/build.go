@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"unsafe"
 )
 
@@ -119,7 +120,19 @@ func (b *builder) marshaler(t *Type, _ string) error {
 		}
 		return all
 	}
+	// A value that is read back as zero, such as an empty list that becomes nil, counts as zero.
+	// Otherwise the restored state would have other bytes than the original.
+	zeroBytes := sync.OnceValues(func() (own string, readAsZero bool) {
+		defer func() { _ = recover() }() // the type may not accept its zero value
+		v := reflect.New(t.of)
+		all := append(nil, v.UnsafePointer())
+		return string(all), v.Interface().(unmarshaler).UnmarshalBinary(all) == nil && v.Elem().IsZero()
+	})
 	t.zero = func(p unsafe.Pointer) bool { return reflect.NewAt(t.of, p).Elem().IsZero() }
+	t.vanishes = func(p unsafe.Pointer) bool {
+		own, readAsZero := zeroBytes()
+		return t.zero(p) || readAsZero && string(append(nil, p)) == own
+	}
 	t.encode = func(e *Encoder, p unsafe.Pointer) {
 		own := append(nil, p)
 		e.text(string(own))
@@ -166,22 +179,31 @@ func (b *builder) object(t *Type, path string) error {
 		filled := func(f *field) bool { return !f.zero(unsafe.Add(p, f.offset)) }
 		return !slices.ContainsFunc(t.fields, filled)
 	}
-	t.encode = func(e *Encoder, p unsafe.Pointer) { e.object(t, p) }
-	t.decode = func(d *Decoder, p unsafe.Pointer) { d.object(t, p) }
-	t.differ = func(met *Pairs, p, q unsafe.Pointer) (string, bool) {
-		for _, f := range t.fields {
-			if path, yes := f.differ(met, unsafe.Add(p, f.offset), unsafe.Add(q, f.offset)); yes {
-				return place(f.name) + path, true
+	t.vanishes = func(p unsafe.Pointer) bool {
+		filled := func(f *field) bool { return !f.omitted(unsafe.Add(p, f.offset)) }
+		return !slices.ContainsFunc(t.fields, filled)
+	}
+	t.encode = func(e *Encoder, p unsafe.Pointer) { e.descend(func() { e.object(t, p) }) }
+	t.decode = func(d *Decoder, p unsafe.Pointer) { d.descend(func() { d.object(t, p) }) }
+	t.differ = func(met *Pairs, p, q unsafe.Pointer) (path string, yes bool) {
+		met.descend(func() {
+			for _, f := range t.fields {
+				if path, yes = f.differ(met, unsafe.Add(p, f.offset), unsafe.Add(q, f.offset)); yes {
+					path = place(f.name) + path
+					return
+				}
 			}
-		}
-		return "", false
+		})
+		return path, yes
 	}
 	t.copied = func(c *copier, p unsafe.Pointer) {
-		for _, f := range t.fields {
-			if f.copied != nil {
-				f.copied(c, unsafe.Add(p, f.offset))
+		c.descend(func() {
+			for _, f := range t.fields {
+				if f.copied != nil {
+					f.copied(c, unsafe.Add(p, f.offset))
+				}
 			}
-		}
+		})
 	}
 	return nil
 }

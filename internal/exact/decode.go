@@ -15,6 +15,7 @@ import (
 // is zero.
 type Decoder struct {
 	source
+	depth
 	named  []named
 	stream bool // fields are named where they come first
 	met    []met
@@ -61,7 +62,8 @@ func (d *Decoder) object(t *Type, p unsafe.Pointer) {
 		}
 		at := unsafe.Add(p, f.offset)
 		f.decode(d, at)
-		if f.at <= last || d.Err() == nil && f.zero(at) {
+		// A type with its own encoding may read a value back as zero. A snapshot must open anyway.
+		if f.at <= last || !d.stream && d.Err() == nil && f.zero(at) {
 			d.malformed()
 		}
 		last = f.at

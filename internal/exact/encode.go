@@ -3,6 +3,7 @@ package exact
 import (
 	"encoding/binary"
 	"io"
+	"time"
 	"unsafe"
 )
 
@@ -19,6 +20,12 @@ type Encoder struct {
 	named []*field
 	next  int // the place in named of the field that probably comes next
 	met   map[met]uint64
+
+	depth
+	copies    map[met]unsafe.Pointer    // see Frozen
+	content   bool                      // see Frozen.WriteContent
+	zones     map[string]*time.Location // by name; nil: it cannot be loaded
+	zoneRules bool                      // every zone with transitions is named: see savedZone
 }
 
 // met is something that a pointer points to.
@@ -35,11 +42,26 @@ func (e *Encoder) flush() {
 	e.buffer = e.buffer[:0]
 }
 
-func (e *Encoder) uint(n uint64) { e.buffer = binary.AppendUvarint(e.buffer, n) }
+// spill writes the buffer of a stream if it is full.
+func (e *Encoder) spill() {
+	if e.to != nil && len(e.buffer) >= flushBytes {
+		e.flush()
+	}
+}
+
+func (e *Encoder) uint(n uint64) {
+	e.spill()
+	e.buffer = binary.AppendUvarint(e.buffer, n)
+}
 
 func (e *Encoder) text(s string) {
 	e.uint(uint64(len(s)))
+	for ; e.to != nil && len(s) > flushBytes; s = s[flushBytes:] {
+		e.buffer = append(e.buffer, s[:flushBytes]...)
+		e.flush()
+	}
 	e.buffer = append(e.buffer, s...)
+	e.spill()
 }
 
 // object writes a struct: the fields that are not zero, each with its number and its value, and 0.
@@ -47,16 +69,13 @@ func (e *Encoder) text(s string) {
 func (e *Encoder) object(t *Type, p unsafe.Pointer) {
 	for _, f := range t.fields {
 		at := unsafe.Add(p, f.offset)
-		if f.zero(at) {
+		if f.omitted(at) {
 			continue
 		}
 		e.name(f)
 		f.encode(e, at)
 	}
 	e.uint(0)
-	if e.to != nil && len(e.buffer) >= flushBytes {
-		e.flush()
-	}
 }
 
 func (e *Encoder) name(f *field) {
@@ -83,6 +102,9 @@ func (e *Encoder) pointer(to *Type, p unsafe.Pointer) {
 	if p == nil {
 		e.uint(0)
 		return
+	}
+	if copied := e.copies[met{p, to}]; copied != nil {
+		p = copied
 	}
 	if n, again := e.met[met{p, to}]; again {
 		e.uint(n)

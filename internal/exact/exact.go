@@ -28,6 +28,8 @@ type Type struct {
 	zero   func(unsafe.Pointer) bool
 	encode func(*Encoder, unsafe.Pointer)
 	decode func(*Decoder, unsafe.Pointer)
+	// vanishes reports whether a value is zero once it is read back; nil: only zero values are.
+	vanishes func(unsafe.Pointer) bool
 	// copied replaces what a copy made by assignment shares with its original; nil: they share
 	// nothing that can change.
 	copied func(*copier, unsafe.Pointer)
@@ -110,9 +112,12 @@ func (t *Type) Decode(b []byte, p any) error {
 
 // Write writes the encoding of the value at p.
 func (t *Type) Write(to io.Writer, p any) (int64, error) {
-	e := Encoder{to: to}
+	return t.write(&Encoder{to: to}, pointerOf(p))
+}
+
+func (t *Type) write(e *Encoder, p unsafe.Pointer) (int64, error) {
 	e.text(t.kind)
-	t.encode(&e, pointerOf(p))
+	t.encode(e, p)
 	e.flush()
 	return e.written, e.err
 }
@@ -137,14 +142,7 @@ func (t *Type) Kind() string { return t.kind }
 
 // Copy returns a pointer to a copy of the value at p. What is in a Map is shared between the two,
 // and copied when either changes, so the time does not grow with it. Everything else is copied now.
-func (t *Type) Copy(p any) any {
-	to := reflect.New(t.of)
-	to.Elem().Set(reflect.ValueOf(p).Elem())
-	if t.copied != nil {
-		t.copied(&copier{}, to.UnsafePointer())
-	}
-	return to.Interface()
-}
+func (t *Type) Copy(p any) any { return t.copyWith(&copier{}, p) }
 
 // Differ returns where the values at a and b differ, as in ".Jobs[3].Due"; false: they are equal.
 func (t *Type) Differ(a, b any) (path string, yes bool) {
@@ -172,6 +170,14 @@ func (t *Type) Fields() []string {
 	add(t)
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// omitted reports whether a field with the value at p is left out of the encoding.
+func (t *Type) omitted(p unsafe.Pointer) bool {
+	if t.vanishes != nil {
+		return t.vanishes(p)
+	}
+	return t.zero(p)
 }
 
 func pointerOf(p any) unsafe.Pointer { return reflect.ValueOf(p).UnsafePointer() }

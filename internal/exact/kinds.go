@@ -211,6 +211,7 @@ func (b *builder) scalar(t *Type, _ string) error {
 }
 
 func (e *Encoder) float(f float64) {
+	e.spill()
 	n := math.Float64bits(f)
 	for shift := 0; shift < 64; shift += 8 {
 		e.buffer = append(e.buffer, byte(n>>shift))

@@ -11,6 +11,7 @@ import (
 
 // copier makes copies that share nothing with their originals that can change.
 type copier struct {
+	depth
 	made map[met]unsafe.Pointer // what pointers point to, by the original
 }
 
@@ -140,7 +141,10 @@ func (b *builder) list(t *Type, path string) error {
 
 // Pairs are what pointers point to in two values that are being compared. Each pair is compared
 // once: it may be within itself, as in a list that goes both ways.
-type Pairs struct{ met map[pair]bool }
+type Pairs struct {
+	depth
+	met map[pair]bool
+}
 
 type pair struct {
 	a, b unsafe.Pointer

@@ -29,6 +29,44 @@ func zoneOf(t time.Time) string {
 	return ""
 }
 
+// savedZone is the zone name that a snapshot has. A zone with transitions needs its name also if
+// that has no slash, as CET has not. The name of a fixed zone is only a label: loading it would
+// fail, or give another zone.
+func (e *Encoder) savedZone(t time.Time) string {
+	name := zoneOf(t)
+	if !e.zoneRules || name == local || t.Location() == time.UTC {
+		return name
+	}
+	if start, end := t.ZoneBounds(); name == "" && start.IsZero() && end.IsZero() {
+		return ""
+	}
+	name = t.Location().String()
+	zone, tried := e.zones[name]
+	if !tried {
+		zone, _ = time.LoadLocation(name) // nil: it is no name of the database
+		if e.zones == nil {
+			e.zones = map[string]*time.Location{}
+		}
+		e.zones[name] = zone
+	}
+	if zone == nil || name == local {
+		return ""
+	}
+	_, offset := t.Zone()
+	if _, loaded := t.In(zone).Zone(); loaded != offset {
+		return ""
+	}
+	return name
+}
+
+// ruleZone is zoneOf without the labels of fixed zones, which a snapshot does not keep.
+func ruleZone(t time.Time) string {
+	if start, end := t.ZoneBounds(); start.IsZero() && end.IsZero() && t.Location() != time.Local {
+		return ""
+	}
+	return zoneOf(t)
+}
+
 func appendTime(dst []byte, t time.Time) []byte {
 	all, err := t.AppendBinary(dst)
 	if err != nil { // it cannot have an offset of one minute to the west
@@ -52,8 +90,11 @@ func (b *builder) time(t *Type, _ string) error {
 	t.zero = func(p unsafe.Pointer) bool { return *at(p) == time.Time{} }
 	t.encode = func(e *Encoder, p unsafe.Pointer) {
 		own := appendTime(nil, *at(p))
-		if e.to != nil {
-			own = append(own, zoneOf(*at(p))...)
+		switch {
+		case e.content:
+			own = append(own, ruleZone(*at(p))...)
+		case e.to != nil:
+			own = append(own, e.savedZone(*at(p))...)
 		}
 		e.text(string(own))
 	}
@@ -69,7 +110,11 @@ func (b *builder) time(t *Type, _ string) error {
 			d.Fail(fmt.Errorf("a time cannot be read: %w", err))
 			return
 		}
-		if _, offset := at(p).Zone(); zone != "" {
+		_, offset := at(p).Zone()
+		if last := len(own) - 1; d.stream && own[0] > 1 && int8(own[last]) < 0 {
+			offset -= 256 // package time writes the seconds of an offset signed, and reads them unsigned
+		}
+		if zone != "" {
 			*at(p) = at(p).In(d.zone(zone))
 		} else if at(p).Location() != time.UTC {
 			*at(p) = at(p).In(time.FixedZone("", offset))
@@ -77,7 +122,8 @@ func (b *builder) time(t *Type, _ string) error {
 	}
 	t.differ = func(_ *Pairs, p, q unsafe.Pointer) (string, bool) {
 		a, b := *at(p), *at(q)
-		return "", string(appendTime(nil, a)) != string(appendTime(nil, b)) || zoneOf(a) != zoneOf(b)
+		return "", string(appendTime(nil, a)) != string(appendTime(nil, b)) ||
+			ruleZone(a) != ruleZone(b)
 	}
 	return nil
 }

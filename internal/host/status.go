@@ -40,6 +40,7 @@ type State struct {
 	Requests    uint64
 	Used, Room  uint64 // of the table of stored replies, in bytes
 	Warning     string // of the machine; "": none
+	Diverged    bool   // no majority of the nodes has the same state
 }
 
 // StateOf is what others may see of a state.
@@ -47,7 +48,7 @@ func StateOf(s *statemachine.State) *State {
 	a := &State{Point: s.Point(), Hash: s.Hash(), Sessions: s.Sessions(), Requests: s.Requests()}
 	a.Settings, a.SettingsSet = s.Settings()
 	a.Used, a.Room = s.KeysRoom()
-	a.Warning = s.Warning()
+	a.Warning, a.Diverged = s.Warning(), s.Diverged()
 	return a
 }
 
@@ -167,6 +168,8 @@ func (v *View) health() (api.Health, string) {
 	case disk.Full:
 		return api.HealthDiskFull, "the disk with " + disk.Name + " has no room for a snapshot or the " +
 			"next log segment: make some soon, or writes are refused"
+	case v.Applied.Diverged:
+		return api.HealthDegraded, leads + "; the nodes have different states, and no majority agrees"
 	case len(silent) > 0:
 		return api.HealthDegraded, leads + "; " + SilentWords(silent) + " this node"
 	case table == TableFull:

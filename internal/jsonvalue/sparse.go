@@ -18,6 +18,9 @@ func WriteInput(in any) ([]byte, error) {
 	if err != nil || in == nil {
 		return text, err
 	}
+	if err := CheckStrings(text, in); err != nil {
+		return nil, err
+	}
 	t := reflect.TypeOf(in)
 	if text, err = sparse(text, t, reflect.ValueOf(in)); err != nil {
 		return nil, err

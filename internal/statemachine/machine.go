@@ -29,6 +29,10 @@ type Hasher interface{ Hash() uint64 }
 // Warner is an optional part of a Machine that says what people should see to; "": nothing.
 type Warner interface{ Warning() string }
 
+// Diverger is an optional part of a Machine that compares its replicas. Diverged reports whether no
+// majority has the same state.
+type Diverger interface{ Diverged() bool }
+
 // Versioned is an optional part of a Machine whose later versions add commands. A node that does
 // not understand a command stops applying, before the entry that holds it, and needs an upgrade;
 // without Versioned its replies would differ from those of nodes that do.

@@ -241,3 +241,9 @@ func (s *State) version() byte {
 	}
 	return 1
 }
+
+// Diverged reports whether the machine has found that no majority of replicas has the same state.
+func (s *State) Diverged() bool {
+	machine, ok := s.machine.(Diverger)
+	return ok && machine.Diverged()
+}

@@ -1,0 +1,51 @@
+package jsonvalue
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"unicode/utf8"
+)
+
+// CheckStrings returns an error if v, whose JSON is text, has a string that is not UTF-8. Package
+// json replaces such bytes, so different strings would become equal.
+func CheckStrings(text []byte, v any) error {
+	if !bytes.Contains(text, []byte(`\ufffd`)) {
+		return nil
+	}
+	return checkStrings(reflect.ValueOf(v))
+}
+
+func checkStrings(v reflect.Value) (err error) {
+	if !v.IsValid() || writesItself(v.Type()) || isText(v.Type()) {
+		return nil
+	}
+	check := func(part reflect.Value) {
+		if err == nil {
+			err = checkStrings(part)
+		}
+	}
+	switch v.Kind() {
+	case reflect.String:
+		if !utf8.ValidString(v.String()) {
+			return fmt.Errorf("the string %.40q is not valid UTF-8; use []byte for binary data", v.String())
+		}
+	case reflect.Pointer, reflect.Interface:
+		check(v.Elem())
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			check(v.Index(i))
+		}
+	case reflect.Map:
+		for rows := v.MapRange(); rows.Next(); {
+			check(rows.Key())
+			check(rows.Value())
+		}
+	case reflect.Struct:
+		for _, m := range membersOf(v.Type()) {
+			field, _ := v.FieldByIndexErr(m.field.Index) // not valid within a nil pointer
+			check(field)
+		}
+	}
+	return err
+}
