@@ -53,18 +53,20 @@ func listCommand(
 	c.Flags().StringVar(&o.Prefix, "prefix", "", "only names that begin with this")
 	c.Flags().StringVar(&o.After, "after", "", "only names after this")
 	c.Flags().Uint64Var(&o.Limit, "limit", 0, "at most so many (default all)")
+	command.ZeroMeansDefault(c.Flags(), "limit")
 	c.Flags().BoolVar(adds, more, false, more+" too, after a tab")
 	return c
 }
 
 func (l *listed) print(c *cobra.Command, g *command.Globals, more bool) error {
+	name := command.Cell(c.OutOrStdout(), l.name)
 	switch {
 	case g.JSON:
 		return command.PrintJSON(c.OutOrStdout(), l.json)
 	case more:
-		_, err := fmt.Fprintf(c.OutOrStdout(), "%s\t%v\n", l.name, l.more)
+		_, err := fmt.Fprintf(c.OutOrStdout(), "%s\t%v\n", name, l.more)
 		return err
 	}
-	_, err := fmt.Fprintln(c.OutOrStdout(), l.name)
+	_, err := fmt.Fprintln(c.OutOrStdout(), name)
 	return err
 }

@@ -92,6 +92,7 @@ func newLeaseCommands(g *command.Globals) []*cobra.Command {
 			return c.Extend(ctx, stack, lease, later, g.Write())
 		})
 	extend.Flags().DurationVar(&later, "lease", later, "when the lease ends, counted from now")
+	command.ZeroMeansDefault(extend.Flags(), "lease")
 	return []*cobra.Command{
 		leaseCommand(g, "ack", "Say that a reserved value is done with: it is gone", "was acknowledged",
 			func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {

@@ -43,7 +43,7 @@ can be left out of it is, as long as the same property breaks. Exit status 1 say
 			if !noShrink {
 				run.Shrink = seeds.ShrinkTime
 			}
-			if w := c.ErrOrStderr(); command.IsTerminal(w) {
+			if w := command.Terminal(c.ErrOrStderr()); w != nil {
 				run.Progress = w
 			}
 			ok, err := run.Run(c.OutOrStdout())
@@ -78,6 +78,7 @@ can be left out of it is, as long as the same property breaks. Exit status 1 say
 	f.BoolVar(&run.Script, "script", false, "print the run as a golden script for raft/testdata")
 	f.BoolVar(&run.Events, "trace", false, "a line for every event, on standard output")
 	f.StringVar(&format, "trace-format", "text", "text, or json: a recording for the page of a node")
+	command.ZeroMeansDefault(f, "for", "nodes", "time", "ops", "workers", "clients")
 	f.BoolVar(&run.KeepOn, "keep-going", false, "do not stop at the first seed that fails")
 	return c
 }

@@ -128,6 +128,7 @@ func newStackItems(g *command.Globals) *cobra.Command {
 	}
 	c.Flags().Uint64Var(&offset, "offset", 0, "skip so many from the top")
 	c.Flags().Uint64Var(&limit, "limit", 0, "at most so many (default all)")
+	command.ZeroMeansDefault(c.Flags(), "limit")
 	return c
 }
 

@@ -62,6 +62,7 @@ Exit status 1 says that something broke; the nodes' directories are then kept.`,
 		"(default drawn)")
 	f.StringVar(&o.File, "out", "", "file for the history (default torture-SEED.jsonl)")
 	f.StringVar(&o.Record, "record", "", "write what the nodes do to this file, to watch it again")
+	command.ZeroMeansDefault(f, "out", "record")
 	f.IntVar(&o.Clients, "clients", 12, "clients at a time, 1 to 200")
 	f.Float64Var(&o.Rate, "rate", 300, "operations that clients begin in a second, all together")
 	return c
@@ -145,7 +146,7 @@ func runTorture(o torture.Options, stdout, stderr io.Writer) error {
 	case r.Interrupted:
 		return command.Failed("interrupted; no process is left, and the history so far is in %s", o.File)
 	}
-	fmt.Fprintf(stderr, "now: drystone check %s\n", words.Shell(o.File))
+	fmt.Fprintf(stderr, "now: drystone check %s\n", words.ShellPath(o.File))
 	return nil
 }
 
@@ -178,11 +179,7 @@ func tortureWords(whole time.Duration, p torture.Progress) string {
 type progressLine struct{ terminal *os.File }
 
 func newProgressLine(w io.Writer) *progressLine {
-	f, ok := w.(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) {
-		return &progressLine{}
-	}
-	return &progressLine{f}
+	return &progressLine{command.Terminal(w)}
 }
 
 func (l *progressLine) show(words string) {

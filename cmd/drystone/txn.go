@@ -115,10 +115,10 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 		lines = [][]byte{has.Size}
 	}
 	for _, k := range r.Keys {
-		lines = append(lines, []byte(k.Key))
+		lines = append(lines, []byte(command.Cell(c.OutOrStdout(), k.Key)))
 	}
 	for _, k := range r.Stacks {
-		lines = append(lines, []byte(k.Name))
+		lines = append(lines, []byte(command.Cell(c.OutOrStdout(), k.Name)))
 	}
 	return command.PrintValues(c.OutOrStdout(), lines)
 }

@@ -50,9 +50,9 @@ new value, with tabs between them. --json tells the id of each change, too: --af
 
 func printEvent(c *cobra.Command, g *command.Globals, e client.Event) error {
 	if !g.JSON {
-		line := e.Type + "\t" + e.Key
+		line := e.Type + "\t" + command.Cell(c.OutOrStdout(), e.Key)
 		if e.Type == client.EventPut {
-			line += "\t" + string(e.Value)
+			line += "\t" + command.Cell(c.OutOrStdout(), string(e.Value))
 		}
 		_, err := fmt.Fprintln(c.OutOrStdout(), line)
 		return err

@@ -27,6 +27,7 @@ import (
 // Call runs one client command. Ctrl-C ends it, and it still says what became of the request. A
 // second Ctrl-C ends the program at once.
 func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client) error) error {
+	g.warnOfEmptyVariables(c)
 	cl, err := client.New(client.Options{
 		Endpoints: g.Servers(), Token: g.Token, Timeout: g.Timeout,
 	})
@@ -140,6 +141,7 @@ func (g *Globals) explainUnknown(e *client.Error, f *Failure) {
 		return // and the client says why
 	}
 	command, with := g.typed.again(e.RequestID, g.stdin, g.app.env("token"))
+	f.quotesUser = true
 	f.Next = "This settles it, and never does it twice" + with + ":\n  " + command
 	if g.keyed {
 		f.Next = whileKnown(e.RepeatWithin) + ", this settles it, and never does it twice" + with +

@@ -1,20 +1,134 @@
 package command
 
 import (
+	"bytes"
 	"context"
+	"embed"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
-// completionPatience is how long somebody waits who has pressed the tab key.
-const completionPatience = time.Second
+// The completion scripts of cobra pass the command line and the candidates through eval, so they
+// run a command that is part of a key's name. For bash, zsh and fish the program has scripts of its
+// own, which call candidatesCommand. Cobra's hidden command __complete still serves PowerShell and
+// scripts that were saved from older releases, and offers them only names that need no quotes.
+
+//go:embed completion
+var completionScripts embed.FS
+
+// candidatesCommand is the hidden command that the scripts call: see printCandidates.
+const candidatesCommand = "__candidates"
+
+// completionTimeout is how long the tab key waits for a cluster.
+const completionTimeout = time.Second
+
+// completion is a run of candidatesCommand.
+type completion struct {
+	afterDashes bool     // the word follows --, so it may begin with a dash
+	names       []string // kept apart from cobra's output, which trims spaces
+}
+
+// addCompletion adds the commands help and completion, with the output of the root command.
+func addCompletion(root *cobra.Command) {
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	family, _, _ := root.Find([]string{"completion"})
+	name := root.Name()
+	fill := strings.NewReplacer("PROGRAM", name, "FUNCTION", strings.ReplaceAll(name, "-", "_"))
+	for _, c := range Family(family).Commands() {
+		script, err := completionScripts.ReadFile("completion/" + c.Name())
+		if err != nil {
+			continue // cobra's script stays
+		}
+		if before, rest, ok := strings.Cut(c.Long, "This script depends on"); ok {
+			_, after, _ := strings.Cut(rest, "\n\n") // ours does not need the package bash-completion
+			c.Long = before + after
+		}
+		c.RunE = func(c *cobra.Command, _ []string) error {
+			text := fill.Replace(string(script))
+			if plain, _ := c.Flags().GetBool("no-descriptions"); plain {
+				text = strings.Replace(text, candidatesCommand+" "+c.Name(),
+					candidatesCommand+" "+c.Name()+"-plain", 1)
+			}
+			_, err := io.WriteString(c.OutOrStdout(), text)
+			return err
+		}
+	}
+}
+
+// printCandidates prints a line that is "files" if the shell may complete file names, and then the
+// candidates for the last word, one a line. The arguments are one of
+//
+//	bash LINE WORD   the line up to the cursor, and its end that readline replaces
+//	zsh LINE
+//	fish WORD…
+//
+// For bash a candidate is the quoted replacement of WORD. For the others it is a whole word without
+// quotes, and may have a description after a tab, unless the shell's name ends with -plain.
+func (g *Globals) printCandidates(root *cobra.Command, args []string, w io.Writer) {
+	if len(args) < 2 {
+		return
+	}
+	shell, plain := strings.CutSuffix(args[0], "-plain")
+	typed, fixed := args[1:], shellLine{}
+	if shell != "fish" {
+		typed = splitLine(args[1], os.Getenv).words
+	}
+	if len(typed) < 2 {
+		return
+	}
+	if shell == "bash" {
+		fixed = splitLine(strings.TrimSuffix(args[1], args[len(args)-1]), os.Getenv)
+	}
+	candidates, files := g.candidates(root, typed[1:])
+	fmt.Fprintln(w, map[bool]string{true: "files", false: "words"}[files])
+	for _, candidate := range candidates {
+		word, _, _ := strings.Cut(candidate, "\t")
+		switch {
+		case !strings.HasPrefix(word, typed[len(typed)-1]):
+		case shell == "bash":
+			if rest, ok := fixed.complete(word); ok {
+				fmt.Fprintln(w, rest)
+			}
+		case plain:
+			fmt.Fprintln(w, word)
+		default:
+			fmt.Fprintln(w, candidate)
+		}
+	}
+}
+
+// candidates returns the completions of the last argument, and whether it may be a file's name.
+func (g *Globals) candidates(root *cobra.Command, args []string) (all []string, files bool) {
+	g.completion = &completion{afterDashes: slices.Contains(args[:len(args)-1], "--")}
+	var out bytes.Buffer
+	root.SetOut(&out)
+	root.SetErr(io.Discard)
+	root.SetArgs(append([]string{cobra.ShellCompRequestCmd}, args...))
+	if root.Execute() != nil {
+		return nil, false
+	}
+	lines := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
+	last := len(lines) - 1
+	directive, err := strconv.Atoi(strings.TrimPrefix(lines[last], ":"))
+	files = err == nil && cobra.ShellCompDirective(directive) == cobra.ShellCompDirectiveDefault
+	return append(lines[:last], g.completion.names...), files
+}
 
 // Names completes the first argument of a command with names that the cluster has. list returns
-// those that begin with a prefix, or the first ones. Without an answer there are none.
+// those that begin with a prefix, or the first ones. Without an answer there are none. A name with
+// control characters is never offered, because shells print the candidates. A name that would be
+// taken for a flag is offered only after --.
 func (g *Globals) Names(
 	list func(ctx context.Context, cl *client.Client, prefix string) ([]string, error),
 ) cobra.CompletionFunc {
@@ -23,19 +137,22 @@ func (g *Globals) Names(
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		cl, err := client.New(client.Options{
-			Endpoints: g.Servers(), Token: g.Token, Timeout: completionPatience,
+			Endpoints: g.Servers(), Token: g.Token, Timeout: completionTimeout,
 		})
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		defer cl.Close()
 		all, _ := list(context.Background(), cl, start)
-		var names []string
+		var plain []string
 		for _, name := range all {
-			if !strings.ContainsAny(name, "\t\r\n") { // which the shell would take for something else
-				names = append(names, name)
+			switch flag, ours := strings.HasPrefix(name, "-"), g.completion; {
+			case ours != nil && words.Printable(name) && (!flag || ours.afterDashes):
+				ours.names = append(ours.names, name)
+			case words.IsPlain(name) && !flag:
+				plain = append(plain, name)
 			}
 		}
-		return names, cobra.ShellCompDirectiveNoFileComp
+		return plain, cobra.ShellCompDirectiveNoFileComp
 	}
 }

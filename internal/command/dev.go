@@ -73,6 +73,7 @@ node-N/log, and that of the start before in log.1.`,
 	c.Flags().StringVar(&f.record, "record", "", "write what the cluster does to this file, to "+
 		"watch it again; .gz compresses it")
 	c.Flags().BoolVar(&f.detach, "detach", false, "return once the cluster is up; it runs on")
+	ZeroMeansDefault(c.Flags(), "engine", "record")
 	c.Flags().IntVar(&f.readyFD, "ready-fd", 0, "")
 	// Only dev --detach uses it, for the process that it starts.
 	_ = c.Flags().MarkHidden("ready-fd")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // goodbyePatience is how long a node waits for the dev cluster that is about to end it.
@@ -213,7 +214,7 @@ func (f *devFlags) fault(c *cobra.Command, g *Globals, method, id string, a *api
 	if id != "" {
 		url += "/" + neturl.PathEscape(id)
 	}
-	curl := "curl " + url
+	curl := "curl " + words.Shell(url)
 	var body []byte
 	switch {
 	case a != nil:
@@ -223,9 +224,9 @@ func (f *devFlags) fault(c *cobra.Command, g *Globals, method, id string, a *api
 		if body, err = requestOf(a); err != nil {
 			return err
 		}
-		curl = fmt.Sprintf("curl -d '%s' %s", body, url)
+		curl = "curl -d " + words.Shell(string(body)) + " " + words.Shell(url)
 	case method == http.MethodDelete:
-		curl = "curl -X DELETE " + url
+		curl = "curl -X DELETE " + words.Shell(url)
 	}
 	list, text, err := askFaults(c.Context(), g, method, "http://"+url, body)
 	switch {

@@ -302,7 +302,7 @@ func (a *App) dirFlag(dir string) string {
 	if usual, err := filepath.Abs(a.dir()); err == nil && usual == dir {
 		return ""
 	}
-	return " --dir " + dir
+	return " --dir " + words.Shell(dir)
 }
 
 // controlAddress is the path of the control socket. The kernel takes at most 107 bytes, so a long

@@ -67,7 +67,7 @@ func (g *Globals) isHealthy(ctx context.Context, id uint64) bool {
 
 // confirm asks the user at a terminal. In a script it does not ask.
 func (e *eviction) confirm(c *cobra.Command, id uint64) error {
-	if e.yes || !term.IsTerminal(int(os.Stdin.Fd())) || !IsTerminal(c.ErrOrStderr()) {
+	if e.yes || !term.IsTerminal(int(os.Stdin.Fd())) || Terminal(c.ErrOrStderr()) == nil {
 		return nil
 	}
 	c.PrintErrf("Node %d is up and healthy. %s\nDo you want to %s node %d? [y/N] ", id, e.loses,

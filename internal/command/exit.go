@@ -27,6 +27,9 @@ type Failure struct {
 	Text   string // a sentence without a full stop
 	Next   string // what to do; "" when the sentence says it all
 	json   string // with --json: printed instead of the rest
+	// quotesUser: Next has the user's own arguments, in which "drystone dev" is not to be replaced
+	// by the name of a service.
+	quotesUser bool
 }
 
 // Error returns the sentence.
@@ -58,15 +61,19 @@ func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 	if !errors.As(err, &f) {
 		f = Misused("%s", parserWords(err.Error(), c))
 	}
+	named := a.named
+	if f.quotesUser {
+		named = func(text string) string { return text }
+	}
 	if f.json != "" {
-		fmt.Fprintln(stderr, a.named(f.json))
+		fmt.Fprintln(stderr, named(f.json))
 		return f.Status
 	}
 	if f.Text != "" {
 		fmt.Fprintf(stderr, "%s: %s\n", a.Name, a.named(f.Text))
 	}
 	if f.Next != "" {
-		fmt.Fprintf(stderr, "  %s\n", strings.ReplaceAll(a.named(f.Next), "\n", "\n  "))
+		fmt.Fprintf(stderr, "  %s\n", strings.ReplaceAll(named(f.Next), "\n", "\n  "))
 	}
 	if f.Status == ExitUsage && f.Text != "" {
 		fmt.Fprintf(stderr, "  `%s --help` shows how it is used\n", c.CommandPath())

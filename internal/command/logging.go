@@ -3,13 +3,17 @@ package command
 import (
 	"bytes"
 	"context"
+	"encoding"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/lmittmann/tint"
-	"golang.org/x/term"
+
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // newLogger writes to w: text for people, in colour on a terminal, or a line of JSON for each. It
@@ -32,17 +36,20 @@ func (a *App) newLogger(w io.Writer, format, level string) (*slog.Logger, *logQu
 	switch word(format) {
 	case "json":
 		handler = func(w io.Writer) slog.Handler {
-			return slog.NewJSONHandler(w, &slog.HandlerOptions{Level: least})
+			return slog.NewJSONHandler(escaping{w}, &slog.HandlerOptions{Level: least})
 		}
 	case "text":
-		plain := !IsTerminal(w) || os.Getenv("NO_COLOR") != ""
+		plain := Terminal(w) == nil || os.Getenv("NO_COLOR") != ""
 		handler = func(w io.Writer) slog.Handler {
 			return tint.NewTextHandler(w, &tint.Options{
-				Level: least, TimeFormat: logTimeFormat, NoColor: plain,
+				Level: least, TimeFormat: logTimeFormat, NoColor: plain, ReplaceAttr: escapeAttr,
 			})
 		}
 	default:
 		return nil, nil, Misused("--log-format %s: text or json is needed", format)
+	}
+	if raw := Terminal(w); raw != nil {
+		w = raw // the handlers escape what they must, and may add colours
 	}
 	queue := a.newLogQueue(w, func(lines int) []byte {
 		var line bytes.Buffer
@@ -58,7 +65,43 @@ func (a *App) newLogger(w io.Writer, format, level string) (*slog.Logger, *logQu
 
 const logTimeFormat = "2006-01-02 15:04:05.000"
 
-func IsTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
+// escaping escapes control characters in whole lines of the log. A log is escaped wherever it goes,
+// because people read its file on a terminal later.
+type escaping struct{ to io.Writer }
+
+func (e escaping) Write(p []byte) (int, error) {
+	_, err := io.WriteString(e.to, words.Escape(string(p)))
+	return len(p), err
+}
+
+// escapeAttr escapes a message or an attribute for the text format, whose own colours must get
+// through to the terminal.
+func escapeAttr(groups []string, a slog.Attr) slog.Attr {
+	// With colours, tint turns the four characters \x1b into an escape character.
+	escape := func(s string) string { return strings.ReplaceAll(words.Escape(s), `\x1b`, `\u001b`) }
+	a.Key = escape(a.Key)
+	text := ""
+	switch a.Value.Kind() {
+	case slog.KindString:
+		text = a.Value.String()
+	case slog.KindAny:
+		switch v := a.Value.Any().(type) {
+		case slog.Level:
+		case []byte:
+			text = string(v)
+		case encoding.TextMarshaler:
+			raw, _ := v.MarshalText() // tint reports the error
+			text = string(raw)
+		default:
+			text = fmt.Sprintf("%+v", v)
+		}
+	}
+	escaped := escape(text)
+	if a.Key == slog.MessageKey && len(groups) == 0 { // it gets no quotes, and must not forge a line
+		escaped = strings.ReplaceAll(escaped, "\n", `\n`)
+	}
+	if escaped != text {
+		a.Value = slog.StringValue(escaped)
+	}
+	return a
 }

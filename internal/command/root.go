@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,6 +30,8 @@ type Globals struct {
 	done      bool   // it was applied: if something fails now, only its answer is lost
 	unmet     bool   // no node has answered yet
 	asked     string // the request that a command asks about; "" for none
+
+	completion *completion // nil unless a shell asks for candidates
 }
 
 const defaultTimeout = 10 * time.Second
@@ -38,26 +41,62 @@ func (a *App) Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int 
 	a = a.completed()
 	g := &Globals{app: a}
 	root := newRoot(g)
+	stdout, flushOut := guardTerminal(stdout)
+	defer flushOut()
+	stderr, flushErr := guardTerminal(stderr)
+	defer flushErr()
 	out := &output{to: stdout}
 	root.SetIn(stdin)
 	root.SetOut(out)
 	root.SetErr(stderr)
 	addCompletion(root)
 	g.addOperations(root)
-	root.SetArgs(arranged(root, args))
+	if len(args) > 0 && args[0] == candidatesCommand {
+		g.printCandidates(root, args[1:], out)
+		return ExitOK
+	}
+	root.SetArgs(arranged(root, impliedServe(root, args)))
 	c, err := root.ExecuteC()
 	return a.report(g.unwritten(out, err), c, stderr)
 }
 
-// addCompletion adds the commands of the parser, with the output of the root command.
-func addCompletion(root *cobra.Command) {
-	root.InitDefaultHelpCmd()
-	root.InitDefaultCompletionCmd()
-	for _, c := range root.Commands() {
-		if c.Name() == "completion" {
-			Family(c)
-		}
+// impliedServe returns the arguments with "serve" in front if they have a flag of serve and no
+// command. A word that is not the value of a flag is taken for a mistyped command.
+func impliedServe(root *cobra.Command, args []string) []string {
+	if c, _, err := root.Find(args); err != nil || c != root {
+		return args
 	}
+	serve, _, _ := root.Find([]string{"serve"})
+	implied, unknownFlag, stray := false, false, []string(nil)
+	for rest := args; len(rest) > 0; {
+		flag, n := flagAt(serve.Flags(), rest)
+		implied = implied || flag != nil && !flag.Hidden
+		if flag == nil {
+			flag, n = flagAt(root.PersistentFlags(), rest)
+		}
+		switch {
+		case flag != nil:
+		case strings.HasPrefix(rest[0], "-"):
+			unknownFlag = true // the next word may be its value
+		case !unknownFlag:
+			stray = append(stray, rest[0])
+		}
+		rest = rest[n:]
+	}
+	if !implied {
+		return args
+	}
+	if len(stray) == 0 {
+		return append([]string{"serve"}, args...)
+	}
+	switch c, _, _ := root.Find(stray[:1]); c {
+	case root:
+		return stray[:1]
+	case serve: // after a switch, as in --join serve, where the parser took it for a value
+		at := slices.Index(args, "serve")
+		return slices.Concat(args[at:at+1], args[:at], args[at+1:])
+	}
+	return args
 }
 
 func newRoot(g *Globals) *cobra.Command {
@@ -87,7 +126,10 @@ Exit status: 0 applied or read; 1 refused or failed, nothing was done, safe to r
 			}
 			return &Failure{Status: ExitUsage, Text: "a command is needed"}
 		},
-		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return g.check(c) },
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+			g.warnOfDefaults(c)
+			return g.check(c)
+		},
 	}
 	root.SetFlagErrorFunc(flagWords)
 	p := root.PersistentFlags()

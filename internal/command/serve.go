@@ -38,7 +38,7 @@ func newServeCommand(g *Globals) *cobra.Command {
 
 Every flag is also a variable in the environment (--log-level is ` + g.app.env("log-level") + `) and a key of
 the TOML file that --config names (log-level = "debug"). Flags win over the environment, which
-wins over the file.`,
+wins over the file. With one of these flags the word serve may be left out.`,
 		Example: `  drystone serve
   drystone serve --id 1 --cluster http://127.0.0.1:12379 --port 12380
   drystone serve --id 2 --cluster 10.0.0.1:12379,10.0.0.2:12379,10.0.0.3:12379 \
@@ -70,13 +70,16 @@ wins over the file.`,
 			for _, name := range strange {
 				logger.Warn("this environment variable is no setting of "+f.app.Name, "name", name)
 			}
+			for _, warning := range f.app.defaultWarnings(c.LocalNonPersistentFlags(), from) {
+				logger.Warn(warning)
+			}
 			s := &running{
 				flags: &f, plan: plan, engine: engine, from: from, log: logger,
 				given: shown(c.LocalNonPersistentFlags(), from),
 			}
 			if err := s.run(); err != nil {
 				// Write it through the log's queue, because standard error may hang.
-				return &Failure{Status: f.app.report(err, c, lines)}
+				return &Failure{Status: f.app.report(err, c, escaping{lines})}
 			}
 			return nil
 		},

@@ -115,6 +115,9 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 	fs.Var(&f.maxRequestsBytes, "max-requests-bytes", "cluster setting: room for stored replies")
 	fs.DurationVar(&f.requestRetention, "request-retention", millis(settings.RequestRetentionMs),
 		"cluster setting: log time for which an idempotency key is remembered")
+
+	ZeroMeansDefault(fs, "cluster", "dir", "peer", "http", "advertise-peer", "advertise-http",
+		"trailing-bytes", "config")
 }
 
 func millis(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -72,7 +72,7 @@ func damaged(p *servePlan, d *wal.DamageError) error {
 	w := findWayBack(p)
 	return Failed("%s is damaged: file %s, offset %d: %s", p.dir, d.File, d.Offset, d.Detail).
 		WithNext("Acknowledged data may be missing there, so node %d takes no part. "+
-			"`%s inspect %s` shows what is left.\n%s", p.id, program(), words.Shell(w.dir), w.words())
+			"`%s inspect %s` shows what is left.\n%s", p.id, program(), words.ShellPath(w.dir), w.words())
 }
 
 // endWords returns an error that says why a node has ended by itself.

@@ -54,6 +54,9 @@ func (a *App) Tune(c *node.Config, http string, flags []string) error {
 	c.Engine, c.Flags = engine, map[string]string{}
 	fs.Visit(func(given *pflag.Flag) {
 		c.Flags[given.Name] = strings.TrimSpace(given.Value.String())
+		if warning := zeroWarning(given); warning != "" && c.Logger != nil {
+			c.Logger.Warn("Options.Flags: " + warning)
+		}
 	})
 	return nil
 }

@@ -186,7 +186,7 @@ func (w *wayBack) moveWords() string {
 		return "Move all files in " + words.Shell(w.dir) + " to another place, and leave the directory " +
 			"there.\n"
 	}
-	return "  mv " + words.Shell(w.dir) + " " + words.Shell(w.aside) + "\n"
+	return "  mv " + words.ShellPath(w.dir) + " " + words.ShellPath(w.aside) + "\n"
 }
 
 // program is the command line up to the subcommand, for a node that answers.

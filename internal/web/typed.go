@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // What people type and programs save, beside the one form that the documents have.
@@ -66,10 +68,11 @@ func (x *Exchange) failUntyped(body []byte, fields []jsonField) {
 	text := bytes.TrimSpace(body)
 	options := fmt.Sprintf(`'{"%s":1}'`, fields[0].name)
 	switch isObject := bytes.HasPrefix(text, []byte("{")); {
-	case isObject && (len(text) > 200 || bytes.ContainsFunc(text, unprintable)):
+	case isObject && (len(text) > 200 || !words.Printable(string(text)) ||
+		bytes.ContainsRune(text, '`')):
 		options = "@FILE"
 	case isObject:
-		options = shellQuoted(string(text))
+		options = words.Shell(string(text))
 	}
 	p.next = "Type it as JSON: " + x.curl("--json "+options)
 	x.fail(p)
@@ -77,7 +80,10 @@ func (x *Exchange) failUntyped(body []byte, fields []jsonField) {
 
 // curl is the line that sends this request with another body.
 func (x *Exchange) curl(body string) string {
-	line, url := "`curl ", "http://"+x.r.Host+x.mount()+x.path
+	line, target := "`curl ", x.mount()+x.path
+	if dotSegment.MatchString(target) {
+		line += "--path-as-is "
+	}
 	if x.r.Method != http.MethodPost || body == "" {
 		line += "-X " + x.r.Method + " "
 	}
@@ -85,20 +91,24 @@ func (x *Exchange) curl(body string) string {
 		line += body + " "
 	}
 	if q := x.r.URL.RawQuery; q != "" {
-		url += "?" + q
+		target += "?" + q
 	}
-	return line + shellQuoted(url) + "`"
+	return line + words.Shell("http://"+x.r.Host+escapeTarget(target)) + "`"
 }
 
-func unprintable(r rune) bool { return r < ' ' || r == utf8.RuneError }
+// dotSegment matches a path that curl would shorten: a name may be . or .. here.
+var dotSegment = regexp.MustCompile(`(?i)/(\.|%2e){1,2}(/|$)`)
 
-// plainWord needs no quotes in a shell.
-var plainWord = regexp.MustCompile(`^[a-zA-Z0-9_./:%,=@-]+$`)
-
-// shellQuoted is a word as a shell reads it back.
-func shellQuoted(s string) string {
-	if plainWord.MatchString(s) {
-		return s
+// escapeTarget percent-encodes the bytes that a client sent as they are, although a URL may not
+// have them. curl takes brackets and braces for globs, and a terminal acts on control characters.
+func escapeTarget(target string) string {
+	var out strings.Builder
+	for _, c := range []byte(target) {
+		if c <= ' ' || c > '~' || strings.IndexByte("[]{}\\\"#<>^`|", c) >= 0 {
+			fmt.Fprintf(&out, "%%%02X", c)
+		} else {
+			out.WriteByte(c)
+		}
 	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	return out.String()
 }

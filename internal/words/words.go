@@ -50,18 +50,6 @@ func Span(d time.Duration) string {
 	return Plural(int(d/time.Minute), "minute")
 }
 
-// Shell is a word as a shell reads it back.
-func Shell(s string) string {
-	safe := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' ||
-			strings.ContainsRune("-_./:,=@%+", r)
-	}
-	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !safe(r) }) < 0 {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
 // Cause is the text of the innermost error, which mostly comes from the system.
 func Cause(err error) string {
 	for {
