@@ -166,7 +166,7 @@ func metaOf(h http.Header) Meta {
 	return Meta{
 		Index: number("Drystone-Index"), Term: number("Drystone-Term"),
 		StaleMs: number("Drystone-Stale-Ms"), RequestID: h.Get("Drystone-Request-Id"),
-		Replayed: isReplay(h),
+		Replayed: isReplay(h), Op: number("Drystone-Op"), hasOp: h.Get("Drystone-Op") != "",
 	}
 }
 

@@ -23,6 +23,7 @@ type call struct {
 	waits       bool              // the node is asked to wait: one attempt may take all the time
 	alone       bool              // a node can answer it without a majority
 	byName      bool              // of a Caller: some nodes may not have it yet, and it may wait
+	blocks      bool              // of a Caller: the operation is known to wait
 	makesRoom   bool              // it may be what ends table_full, so it does not wait for that
 	patience    patience
 
@@ -61,7 +62,10 @@ func (k *call) forgotten() bool {
 
 // Meta is what each reply has besides its content.
 type Meta struct {
-	Index     uint64 // the log index that the reply reflects
+	Index uint64 // the log index that the reply reflects
+	// Op is the op that a read of the data reflects. As WatchOptions.After, in decimal, it gives
+	// exactly the changes after the read. It is 0 for writes, and from nodes of release 0.2.
+	Op        uint64
 	Term      uint64 // reads only
 	StaleMs   uint64 // stale reads only: time since the node was up to date with a leader
 	RequestID string // writes only: the name of the request, for Client.Request
@@ -69,6 +73,7 @@ type Meta struct {
 	Endpoint  string // the address that answered
 
 	status int
+	hasOp  bool // the node has sent Op, which may be 0
 }
 
 type reply struct {
@@ -83,7 +88,7 @@ type WriteOptions struct {
 	// ParseKey reads it. A write that is repeated with its key gets the first result, for the time
 	// that Client.Retention returns. "": the client makes a key. The cluster keeps that one for the
 	// same time if the outcome is unknown, and otherwise until this process has made some 256 more
-	// writes.
+	// writes; a reply above 1 KiB is freed sooner, see Client.FreeReplies.
 	Key string
 	// Session sends the write as the next of a session, instead of under a key.
 	Session *Session
@@ -164,11 +169,14 @@ func (o *ReadOptions) read(k call) call {
 
 func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 	r, err := c.do(ctx, k)
+	if err != nil && k.mustFence(err) {
+		r, err = c.fenceCancelled(ctx, k, err)
+	}
+	if k.slot != nil && (err == nil || err.Outcome == OutcomeApplied) {
+		k.slot.stored(c, len(r.body))
+	}
 	if err != nil {
 		return Meta{}, err
-	}
-	if k.slot != nil {
-		k.slot.reply = len(r.body)
 	}
 	if k.key != "" && r.RequestID == k.key {
 		r.RequestID = nameOf(k.key)

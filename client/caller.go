@@ -14,6 +14,9 @@ type CallOptions struct {
 	WriteOptions
 	ReadOptions
 	Meta *Meta // gets what each reply tells beside its content; nil: nobody wants it
+	// Waits says that the operation may wait. If the context is cancelled, such a write is fenced even
+	// under a Key or Seq of the caller, which cannot be used again then.
+	Waits bool
 }
 
 // Caller calls operations by name, with the same options each time. It has all that a cluster
@@ -24,7 +27,8 @@ type CallOptions struct {
 // be nil. Applications have durations as texts, so their fields are of type Duration here.
 //
 // An operation may wait until there is something for it. Then the call waits as long as its context
-// allows, or Options.Timeout if that has no deadline, and ends with ErrNotReady.
+// allows, or Options.Timeout if that has no deadline, and ends with ErrNotReady. If the context of
+// a write is cancelled, the client fences it: see Time in the package's documentation.
 type Caller struct {
 	client  *Client
 	options CallOptions
@@ -63,6 +67,7 @@ func (c Caller) Write(ctx context.Context, operation string, in, out any) error 
 	if unfit != nil {
 		return unfit
 	}
+	k.blocks = c.options.Waits
 	meta, err := c.client.write(ctx, k, c.options.WriteOptions, out)
 	return c.told(meta, err)
 }

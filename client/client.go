@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -37,6 +38,10 @@ type Options struct {
 	// DefaultTimeout.
 	Timeout time.Duration
 	HTTP    *http.Client // the client uses a copy; nil: a new one with a connection pool
+	// KeepReplies leaves large replies in the cluster until the next write or FreeReplies, so that a
+	// program can retry a write under Meta.RequestID if it fails to deliver the result. false: a reply
+	// above 256 KiB is freed before its call returns, and Close frees those above 1 KiB.
+	KeepReplies bool
 }
 
 // Client calls a cluster. Many goroutines can use it at the same time. It starts no goroutine; only
@@ -47,12 +52,14 @@ type Client struct {
 	timeout time.Duration
 	http    *http.Client
 	doubts  doubts
+
+	keepReplies bool
 }
 
 // New returns a client, which connects when it is first used. The error says which option is wrong:
 // an endpoint that is no address, or a negative timeout.
 func New(o Options) (*Client, error) {
-	c := &Client{token: o.Token, timeout: o.Timeout}
+	c := &Client{token: o.Token, timeout: o.Timeout, keepReplies: o.KeepReplies}
 	if c.timeout < 0 {
 		return nil, errors.New("the timeout is negative")
 	}
@@ -97,8 +104,16 @@ func normalEndpoint(e string) (string, error) {
 // named.
 func (c *Client) Endpoints() []string { return c.pool.urls() }
 
-// Close closes idle connections.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+// Close frees the large replies that the cluster keeps for this client, as FreeReplies does, for a
+// second at most. Then it closes idle connections.
+func (c *Client) Close() {
+	if !c.keepReplies {
+		ctx, cancel := context.WithTimeout(context.Background(), freeTimeout)
+		defer cancel()
+		_ = c.FreeReplies(ctx) // what is left expires with the retention
+	}
+	c.http.CloseIdleConnections()
+}
 
 // NewKey returns a fresh Idempotency-Key. Its 128 random bits make it unique.
 func NewKey() string { return rand.Text() }

@@ -62,6 +62,13 @@
 // and at least as long as a node asks for with Retry-After. Other calls go on meanwhile, unless the
 // node has too much to do or takes no part.
 //
+// There is one exception. A proxy may keep a waiting write alive after its caller has left, and the
+// write would take the next item. So if the context of a waiting Pop or Reserve, or of a write by
+// name, is cancelled, the client fences the request, for two seconds at most. If the request was
+// already applied, the call fetches its result and succeeds. Otherwise the error is ErrNotApplied,
+// or ErrUnknown if the cluster did not answer. A write with NoKey cannot be fenced, and a write by
+// name under your own Key or Seq is fenced only with CallOptions.Waits.
+//
 // # Nodes
 //
 // Any node takes any call. One endpoint is enough: the client learns the others from it, and
@@ -75,4 +82,8 @@
 //
 // Reads are linearizable: on any node, they see every write that was answered before they began.
 // With ReadOptions you can allow older answers, which need no majority.
+//
+// To keep a copy of keys up to date, call Watch with WatchOptions.List. It yields the keys with
+// their values, and then their changes, without a gap. To watch from a read of your own, pass its
+// Meta.Op as WatchOptions.After.
 package client

@@ -154,6 +154,16 @@ func (p *pool) failed(e *endpoint, err *Error) {
 	e.rested = now.Add(e.pause/2 + rand.N(e.pause/2))
 }
 
+// overloaded notes that the endpoint at a URL has refused a watch, and asks for a backoff. The next
+// call begins with another endpoint.
+func (p *pool) overloaded(url string, retryAfter time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i := slices.IndexFunc(p.all, func(e *endpoint) bool { return e.url == url }); i >= 0 {
+		p.all[i].busy, p.current = time.Now().Add(retryAfter), p.all[(i+1)%len(p.all)]
+	}
+}
+
 // turnFrom lets the next call begin with another endpoint, after a caller has left this one because
 // it was silent for long. It gets no pause, because it may still have answered.
 func (p *pool) turnFrom(e *endpoint) {

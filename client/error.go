@@ -27,7 +27,8 @@ var (
 	// ErrLeaseLost: the lease of a reserved item has ended. The item went back to its stack, and
 	// somebody else may have it by now. Nothing was done.
 	ErrLeaseLost = errors.New("the lease has ended")
-	// ErrCompacted: no node knows all events that Watch was asked for. List the keys, and watch anew.
+	// ErrCompacted: no node knows all events that Watch was asked for. Watch again with
+	// WatchOptions.List.
 	ErrCompacted = errors.New("the events are not known any more")
 	// ErrSessionExpired: the session is gone, and the write will not be executed any more. The error
 	// is also ErrUnknown if it may have been executed before, and otherwise ErrNotApplied.
@@ -87,6 +88,7 @@ const (
 	codeSessionExpired = "session_expired"
 	codeTableFull      = "table_full"
 	codeWindowFull     = "window_full"
+	codeWrongType      = "wrong_type"
 )
 
 // Error says why a call has no result. A node reported it, or the client could not reach one.
@@ -109,6 +111,9 @@ type Error struct {
 
 	// Step is the step of a transaction that the error is about, from 1; 0: none.
 	Step int `json:"step,omitempty"`
+
+	// Op is Meta.Op of a read that found nothing, as with ErrNoSuchKey; otherwise 0.
+	Op uint64 `json:"-"`
 
 	// Replayed: this is the answer to an earlier request with the same identity. Nothing new was done.
 	Replayed bool `json:"replayed,omitempty"`

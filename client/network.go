@@ -24,7 +24,7 @@ func errorOf(endpoint string, status int, header http.Header, body []byte) *Erro
 	if e.Code == CodeNotDrystone { // a proxy asks for the pause; the nodes may be back much earlier
 		e.retryAfter = min(e.retryAfter, lastRest)
 	}
-	e.Replayed = isReplay(header)
+	e.Replayed, e.Op = isReplay(header), metaOf(header).Op
 	return e
 }
 

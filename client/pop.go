@@ -20,6 +20,9 @@ type PopOptions struct {
 	// the caller is the last in the queue again. With a Key or Seq of the caller, one node waits for
 	// the whole time, at most a day. Such a wait should be much shorter than Client.Retention.
 	// Otherwise the outcome is unknown if the answer is lost.
+	//
+	// If the context is cancelled, the client fences the pop, and returns the items if it had already
+	// taken them. A fenced Key cannot be used again.
 	Wait time.Duration
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 	"strconv"
 	"sync"
 )
@@ -27,7 +28,15 @@ const lightReply = 1024
 type slot struct {
 	name  string
 	last  uint64
-	reply int // size of the last reply in bytes, which the cluster keeps
+	reply int     // size of the last reply in bytes, which the cluster keeps
+	owner *Client // whose write has that reply, if it is above lightReply
+}
+
+// stored notes that the cluster keeps a new reply in the slot.
+func (s *slot) stored(c *Client, bytes int) {
+	if s.reply, s.owner = bytes, nil; bytes > lightReply {
+		s.owner = c
+	}
 }
 
 // next returns the key of the slot's next write. The numbers grow by random steps. Otherwise two
@@ -59,7 +68,8 @@ func (s *slots) take() (free slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n := len(s.heavy); n > 0 {
-		free, s.heavy = s.heavy[n-1], s.heavy[:n-1]
+		free = s.heavy[n-1]
+		s.heavy = slices.Delete(s.heavy, n-1, n)
 	} else if len(s.light)-s.first >= idleSlots {
 		free = s.light[s.first]
 		if s.first++; s.first == idleSlots {
@@ -84,7 +94,6 @@ func (s *slots) put(free slot) {
 func (c *Client) writeInSlot(ctx context.Context, k call, out any) (Meta, error) {
 	for {
 		s := resting.take()
-		s.reply = 0
 		k.key, k.slot = s.next(), &s
 		meta, err := c.send(ctx, k, out)
 		var e *Error
@@ -94,6 +103,10 @@ func (c *Client) writeInSlot(ctx context.Context, k call, out any) (Meta, error)
 			return meta, err
 		case errors.As(err, &e) && e.Code == codeReplyForgotten:
 			continue // a copy of this process has used the slot since; nothing was done
+		case err == nil && s.reply > hugeReply && !c.keepReplies:
+			freeing, cancel := context.WithTimeout(ctx, freeTimeout)
+			_ = c.free(freeing, &s) // if it fails, the slot's next write or Close frees the reply
+			cancel()
 		}
 		resting.put(s)
 		return meta, err

@@ -9,6 +9,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -16,9 +17,19 @@ import (
 // WatchOptions are the options of Watch.
 type WatchOptions struct {
 	Prefix string // only keys that begin with this
-	// After is the ID of the last event that you know, or the Revision that you have read. "": events
-	// begin with what changes after the call has reached a node.
+	// After is the ID of the last event that you know, or the Meta.Op of a read in decimal, or the
+	// Revision that you have read. "": events begin with what changes after the call has reached a
+	// node.
 	After string
+	// List begins with the keys that exist: an EventPut without an ID for each, in the order of their
+	// names, and then one EventListed. The changes follow. Applied in order to an empty map, the
+	// events give the keys as they are, and no key ever goes back to an older value.
+	//
+	// The listing is not a snapshot: each key has the value that it had when it was read, so a
+	// transaction during the listing may show in part until its events have come. A delete or an
+	// expiry may name a key that was not listed. It takes one read for each key. List excludes After,
+	// and ends with ErrNeedsUpgrade at a node of release 0.2.
+	List bool
 }
 
 // The values of Event.Type.
@@ -26,6 +37,7 @@ const (
 	EventPut    = "put"
 	EventDelete = "delete"
 	EventExpire = "expire"
+	EventListed = "listed" // ends the listing of WatchOptions.List; it has an ID and no Key
 )
 
 // Event is a change of a key.
@@ -42,42 +54,32 @@ type Event struct {
 const watchSilence = 40 * time.Second
 
 // Watch tells each change of a key once, in their order. When a node fails, it goes on at another
-// one: at once, or after 40 seconds if the node only falls silent. It ends with an error: that of
-// the context; one that says that no node answers, after which you can go on from the last event;
-// or ErrCompacted, if no node knows all events since After.
+// one: at once, or after 40 seconds if the node only falls silent. While nodes are overloaded, it
+// backs off and retries. It ends with an error: that of the context; one that says that no node
+// answers, after which you can go on from the last event; or ErrCompacted, if no node knows all
+// events since After, or the cluster has not reached After.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		w := watch{client: c, prefix: o.Prefix, last: strings.TrimPrefix(o.After, "r"), yield: yield}
-		for pause := firstPause; ; pause = min(2*pause, lastPause) {
-			// This read finds a node that is well.
-			one := url.Values{"limit": {"1"}}
-			meta, err := c.read(ctx, "/v1/kv", one, ReadOptions{}, nil)
-			if e := new(Error); w.heard && ctx.Err() != nil && errors.As(err, &e) && e.Status == 0 {
-				e.Detail, e.Next = "The watch has ended with its context.", "Go on after the last event."
+		w := watch{
+			client: c, prefix: o.Prefix, last: strings.TrimPrefix(o.After, "r"), yield: yield,
+			listed: map[string]uint64{},
+		}
+		var err error
+		switch {
+		case o.List && o.After != "":
+			err = &Error{
+				Code: codeBadRequest, Title: "The request makes no sense", Outcome: OutcomeNotApplied,
+				RetrySafe: true, Detail: "A watch begins with a list or after an event, not both.",
+				Next: "Leave out List or After.",
 			}
-			if err != nil {
-				yield(Event{}, err)
-				return
-			}
-			refused := w.listen(ctx, meta.Endpoint)
-			for _, other := range c.Endpoints() {
-				if refused == nil || refused.Code != codeCompacted {
-					break
-				}
-				if other != meta.Endpoint && w.listen(ctx, other) == nil {
-					refused = nil
-				}
-			}
-			switch {
-			case w.left:
-				return
-			case refused != nil && refused.final():
-				yield(Event{}, refused)
-				return
-			case refused == nil:
-				pause = firstPause
-			}
-			rest(ctx, 0, pause)
+		case o.List:
+			err = w.list(ctx)
+		}
+		if err == nil {
+			err = w.follow(ctx)
+		}
+		if err != nil {
+			yield(Event{}, err)
 		}
 	}
 }
@@ -88,8 +90,87 @@ type watch struct {
 	prefix string
 	last   string // the ID of the last event
 	yield  func(Event, error) bool
-	heard  bool // a node has begun to send events
-	left   bool // the caller wants no more
+	heard  bool              // a node has begun to send events
+	left   bool              // the caller wants no more
+	listed map[string]uint64 // revisions of the keys that were listed as of an op after the start
+}
+
+// emit yields an event, and reports whether the caller wants more.
+func (w *watch) emit(e Event) bool {
+	w.left = !w.yield(e, nil)
+	return !w.left
+}
+
+// follow yields changes from one node after another. It returns nil when the caller wants no more.
+func (w *watch) follow(ctx context.Context) error {
+	c := w.client
+	for pause := firstPause; !w.left; pause = min(2*pause, lastPause) {
+		// This read finds a node that is well.
+		meta, err := untilAdmitted(ctx, func() (Meta, error) {
+			return c.read(ctx, "/v1/kv", url.Values{"limit": {"1"}}, ReadOptions{}, nil)
+		})
+		if e := new(Error); w.heard && ctx.Err() != nil && errors.As(err, &e) && e.Status == 0 {
+			e.Detail, e.Next = "The watch has ended with its context.", "Go on after the last event."
+		}
+		if err != nil {
+			return err
+		}
+		if w.last == "" && meta.hasOp { // so that nothing is missed while the watch is refused
+			w.last = strconv.FormatUint(meta.Op, 10)
+		}
+		before := w.last
+		refused := w.listen(ctx, meta.Endpoint)
+		if refused != nil && refused.Code == codeCompacted {
+			refused = w.listenElsewhere(ctx, refused)
+		}
+		switch {
+		case w.left:
+			return nil
+		case refused != nil && refused.final():
+			return refused
+		case refused != nil && refused.Status == http.StatusTooManyRequests:
+			c.pool.overloaded(refused.Endpoint, refused.retryAfter)
+		case w.last != before:
+			pause = firstPause
+		}
+		rest(ctx, 0, pause)
+	}
+	return nil
+}
+
+// listenElsewhere asks the other nodes for events that one node does not have any more. If one of
+// them is overloaded, that is the error, because it may have the events.
+func (w *watch) listenElsewhere(ctx context.Context, compacted *Error) *Error {
+	result := compacted
+	for _, other := range w.client.Endpoints() {
+		if other == compacted.Endpoint {
+			continue
+		}
+		refused := w.listen(ctx, other)
+		if refused == nil {
+			return nil
+		}
+		if refused.Status == http.StatusTooManyRequests {
+			result = refused
+		}
+	}
+	if result != compacted {
+		rest(ctx, result.retryAfter, firstPause)
+	}
+	return result
+}
+
+// untilAdmitted retries a read for as long as nodes answer that they are overloaded. A watch has no
+// deadline, so it outlasts an overload that is longer than Options.Timeout.
+func untilAdmitted[T any](ctx context.Context, read func() (T, error)) (T, error) {
+	for {
+		result, err := read()
+		var e *Error
+		if !errors.As(err, &e) || e.Status != http.StatusTooManyRequests || ctx.Err() != nil {
+			return result, err
+		}
+		rest(ctx, e.retryAfter, lastPause)
+	}
 }
 
 // listen passes on the events of one node, until it sends no more. An error says that it sends
@@ -140,9 +221,8 @@ func (w *watch) listen(ctx context.Context, endpoint string) *Error {
 			if id != "" {
 				w.last = id
 			}
-			if event.Type != "" {
-				event.ID = w.last
-				w.left = !w.yield(event, nil)
+			if event.ID = w.last; event.Type != "" && !w.wasListed(&event) {
+				w.emit(event)
 			}
 			event = Event{}
 		}

@@ -24,24 +24,46 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Call runs one client command. Ctrl-C ends it, and it still says what became of the request. A
-// second Ctrl-C ends the program at once.
+// Call runs one client command. Ctrl-C ends it, and it still says what became of the request; one
+// that waits is fenced. A second Ctrl-C ends the program at once. A large reply under a key that
+// the client made is freed once it has been printed.
 func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client) error) error {
 	g.warnOfEmptyVariables(c)
 	cl, err := client.New(client.Options{
-		Endpoints: g.Servers(), Token: g.Token, Timeout: g.Timeout,
+		Endpoints: g.Servers(), Token: g.Token, Timeout: g.Timeout, KeepReplies: true,
 	})
 	if err != nil {
 		return Misused("--endpoints: %v", err)
 	}
 	defer cl.Close()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := interruptible()
 	defer stop()
-	defer context.AfterFunc(ctx, stop)()
 	defer g.sayWhomItAsks(c, cl)()
 	err = do(ctx, cl)
 	g.unmet = cl.Retention() == 0
+	if err == nil && g.out.err() == nil {
+		// The answer is delivered, so nobody will ask for it again. A failure changes nothing for the
+		// user: the reply then expires with the retention.
+		freeing, cancel := context.WithTimeout(context.Background(), freeTimeout)
+		defer cancel()
+		_ = cl.FreeReplies(freeing)
+	}
 	return g.callWords(err)
+}
+
+// freeTimeout is how long a command that has printed its answer tries to free the stored reply.
+const freeTimeout = 3 * time.Second
+
+// interruptible returns a context that ends with Ctrl-C, SIGTERM, or the loss of the terminal.
+// Another signal ends the process, unless it is the echo of the first one.
+func interruptible() (context.Context, context.CancelFunc) {
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
+	keep := context.AfterFunc(ctx, func() { time.AfterFunc(echoPatience, stop) })
+	return ctx, func() { keep(); stop() }
 }
 
 // sayWhomItAsks names the nodes if none has answered for a while. If no node runs, the command
@@ -101,6 +123,13 @@ func (g *Globals) callWords(err error) error {
 	case e.Code == "not_found":
 		f.Next = "Another service answers at " + e.Endpoint + ", or another release of this one. " +
 			"If the command is new, upgrade the nodes first."
+	case e.Code == client.CodeCancelled && g.keyed && e.Outcome == client.OutcomeNotApplied:
+		f.Next = "Nothing was done. Run the command again to retry."
+		if g.key != "" && strings.Contains(e.Detail, "fenced") {
+			f.Next = "Nothing was done. To retry, give another --key: this one is fenced."
+		}
+	case e.Code == "compacted":
+		f.Next = "`" + g.command() + " kv watch --list` prints the keys as they are, and then their changes."
 	case e.Code == "not_ready":
 		f.Status, f.Next = ExitNothing, "Repeat it to wait on. With --timeout 1m it waits for a minute."
 	case g.unmet && e.Code == client.CodeNoAnswer && e.Outcome == client.OutcomeNotApplied &&

@@ -263,7 +263,7 @@ func (o *operation) call(
 		}
 		return o.print(c.OutOrStdout(), answer.Result)
 	}
-	options.WriteOptions = g.Write()
+	options.WriteOptions, options.Waits = g.Write(), o.Wait
 	if err := cl.With(options).Write(ctx, o.Name, in, &answer.Result); err != nil {
 		return err
 	}

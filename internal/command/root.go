@@ -22,6 +22,7 @@ type Globals struct {
 	Token   string
 
 	app       *App
+	out       *output
 	endpoints []string
 	key       string
 	typed     commandLine
@@ -46,6 +47,7 @@ func (a *App) Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int 
 	stderr, flushErr := guardTerminal(stderr)
 	defer flushErr()
 	out := &output{to: stdout}
+	g.out = out
 	root.SetIn(stdin)
 	root.SetOut(out)
 	root.SetErr(stderr)

@@ -1,0 +1,59 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// A node stops a waiting write when its connection closes. But a proxy may keep that connection
+// open after the caller has gone, and the write would then take the next item for nobody. So the
+// client fences a waiting write whose context is cancelled.
+
+// fenceTimeout is how long a cancelled call goes on, at most, to fence its write.
+const fenceTimeout = 2 * time.Second
+
+// mustFence reports whether a write that ended with err may still be waiting at a node. Any
+// operation that is called by name may wait. But a fence uses up the write's identity, so one that
+// the caller chose is fenced only if the write is known to wait.
+func (k *call) mustFence(err *Error) bool {
+	if !k.write || err.Outcome != OutcomeUnknown || !errors.Is(err.cause, context.Canceled) ||
+		k.key == "" && k.session == nil {
+		return false
+	}
+	ownIdentity := k.slot != nil || k.session != nil && !k.again
+	return k.patience.wait > 0 || k.blocks || k.byName && ownIdentity
+}
+
+// fenceCancelled resolves the unknown outcome of a cancelled write. It returns the reply if the
+// write was applied, an error with ErrNotApplied if it never will be, and cancelled itself if the
+// cluster does not answer in time.
+func (c *Client) fenceCancelled(ctx context.Context, k call, cancelled *Error) (reply, *Error) {
+	ctx = context.WithoutCancel(ctx)
+	fencing, cancel := context.WithTimeout(ctx, fenceTimeout)
+	defer cancel()
+	fate, err := c.Fence(fencing, cancelled.RequestID)
+	switch {
+	case err != nil, fate.Outcome == OutcomeForgotten, k.forgotten():
+		return reply{}, cancelled
+	case fate.Outcome == OutcomeFenced && len(fate.Result) == 0:
+		fenced := *cancelled
+		fenced.Outcome, fenced.RetrySafe, fenced.RepeatWithin = OutcomeNotApplied, true, 0
+		fenced.Detail = "The call was cancelled, and its request was fenced: it took nothing, and " +
+			"never will."
+		fenced.Next = "To wait again, make a new call. If you gave it a key, choose another one."
+		return reply{}, &fenced
+	}
+	// It was executed. A retry gets the stored reply or refusal, in the form that the call expects.
+	k.again, k.patience, k.blocks = true, patience{}, false
+	r, failed := c.do(ctx, k)
+	r.Replayed = false // to the caller it is the first answer
+	if failed == nil {
+		return r, nil
+	}
+	if failed.Outcome == OutcomeUnknown {
+		return reply{}, cancelled
+	}
+	failed.Replayed = false
+	return reply{}, failed
+}

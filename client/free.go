@@ -1,0 +1,65 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// The cluster keeps the reply to a slot's last write until the next write in that slot. A process
+// that ends, or pauses, would leave its large replies in the deduplication table for the whole
+// retention, and a full table refuses the writes of all clients.
+
+// hugeReply is the size in bytes above which a reply is freed before its call returns. The extra
+// round trip costs little beside the transfer.
+const hugeReply = 256 << 10
+
+// freeTimeout is the longest time that a call, or Close, spends on freeing replies.
+const freeTimeout = time.Second
+
+// FreeReplies makes the cluster drop the replies above 1 KiB that it still keeps for this client's
+// finished writes. It touches only writes under keys that the client made, and none whose outcome
+// is unknown. A late copy of such a write is still refused. Close does the same unless
+// Options.KeepReplies is set. After an error the replies stay, for the retention at most.
+func (c *Client) FreeReplies(ctx context.Context) error {
+	for {
+		s, found := resting.takeHeavy(c)
+		if !found {
+			return nil
+		}
+		err := c.free(ctx, &s)
+		resting.put(s)
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// free replaces the reply in a slot with that of a write without effect: it frees a request that
+// never existed. Forget would not do: it lets the slot's last number be executed again, so a late
+// copy of the write would take effect twice.
+func (c *Client) free(ctx context.Context, s *slot) error {
+	k := call{
+		method: http.MethodDelete, path: requestPath("slot:" + s.name), write: true, idempotent: true,
+		makesRoom: true, key: s.next(),
+	}
+	if _, err := c.do(ctx, k); err != nil {
+		return err
+	}
+	s.reply, s.owner = 0, nil
+	return nil
+}
+
+// takeHeavy removes a slot with a large reply to a write of c.
+func (s *slots) takeHeavy(c *Client) (free slot, found bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := slices.IndexFunc(s.heavy, func(h slot) bool { return h.owner == c })
+	if i < 0 {
+		return slot{}, false
+	}
+	free = s.heavy[i]
+	s.heavy = slices.Delete(s.heavy, i, i+1)
+	return free, true
+}

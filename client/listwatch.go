@@ -1,0 +1,83 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+)
+
+// A listing takes many reads: pages of names, and then each value. The watch begins at the op of
+// the first page, so it has every change that a later read may or may not have seen. A key whose
+// value was read after such a change is noted with its revision, and its events up to that revision
+// are dropped. So no key goes back to an older value, and none of its changes comes twice.
+
+// listPage is how many names a listing asks for at a time.
+const listPage = 1000
+
+// list yields the keys with their values, then EventListed, and sets where the watch begins.
+func (w *watch) list(ctx context.Context) error {
+	var start uint64
+	o := ListOptions{Prefix: w.prefix, Limit: listPage}
+	for first := true; first || o.After != ""; first = false {
+		page, err := untilAdmitted(ctx, func() (KeyList, error) { return w.client.ListKeys(ctx, o) })
+		if err != nil {
+			return err
+		}
+		if first && !page.hasOp {
+			return cannotList(page.Endpoint)
+		}
+		if first {
+			start = page.Op
+		}
+		// Any state from the page's on will do, and such a read needs no round trip to the leader.
+		recent := ReadOptions{Stale: true, MinIndex: page.Index}
+		for _, k := range page.Keys {
+			v, err := untilAdmitted(ctx, func() (Value, error) { return w.client.Get(ctx, k.Key, recent) })
+			if errors.Is(err, ErrNoSuchKey) || errors.Is(err, &Error{Code: codeWrongType}) {
+				continue // it was deleted since
+			}
+			if err != nil {
+				return err
+			}
+			if op := opOf(v.Revision); op > start {
+				w.listed[k.Key] = op
+			}
+			if !w.emit(Event{Type: EventPut, Key: k.Key, Value: v.Value, Revision: v.Revision}) {
+				return nil
+			}
+		}
+		o.After = page.Next
+	}
+	w.last = strconv.FormatUint(start, 10)
+	w.emit(Event{ID: w.last, Type: EventListed})
+	return nil
+}
+
+// wasListed reports whether the listing has already shown the effect of an event.
+func (w *watch) wasListed(e *Event) bool {
+	revision, found := w.listed[e.Key]
+	if found && opOf(e.ID) > revision {
+		delete(w.listed, e.Key)
+		return false
+	}
+	return found
+}
+
+// opOf returns the op of a revision such as r12, or of an event's ID such as 12 or 12.3.
+func opOf(id string) uint64 {
+	digits, _, _ := strings.Cut(strings.TrimPrefix(id, "r"), ".")
+	op, _ := strconv.ParseUint(digits, 10, 64)
+	return op
+}
+
+func cannotList(endpoint string) *Error {
+	return &Error{
+		Code: codeNeedsUpgrade, Title: "The node cannot list and then watch", Endpoint: endpoint,
+		Outcome: OutcomeNotApplied, RetrySafe: true,
+		Detail: "The reply of " + endpoint + " has no Drystone-Op header, so changes between the " +
+			"list and the watch could be missed. The node runs release 0.2 or older, or a proxy drops " +
+			"the header.",
+		Next: "Upgrade the nodes, or watch without a list.",
+	}
+}

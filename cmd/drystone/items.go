@@ -1,0 +1,108 @@
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command"
+)
+
+func newStackItems(g *command.Globals) *cobra.Command {
+	var r itemRange
+	c := &cobra.Command{
+		Use:   "items STACK",
+		Short: "Show a stack's values from the top, and leave them there",
+		Long: `Show a stack's values from the top, and leave them there. A long stack is read in pages. If it
+changes meanwhile, a note on standard error says that values may be missing or doubled.`,
+		Args: command.Exactly("STACK"),
+		RunE: func(c *cobra.Command, args []string) error {
+			r.stack = args[0]
+			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+				shown, err := r.read(ctx, cl, func(p client.ListedItems) error { return printItems(c, g, p) })
+				if err == nil && r.changed(ctx, cl, shown) {
+					c.PrintErrln("note: the stack changed while it was read; values may be missing or doubled")
+				}
+				return err
+			})
+		},
+	}
+	c.Flags().Uint64Var(&r.offset, "offset", 0, "skip so many from the top")
+	c.Flags().Uint64Var(&r.limit, "limit", 0, "at most so many (default all)")
+	command.ZeroMeansDefault(c.Flags(), "limit")
+	return c
+}
+
+// itemRange is the part of a stack that is shown.
+type itemRange struct {
+	stack         string
+	offset, limit uint64 // a limit of 0: all
+}
+
+// itemPass sums up one pass over the pages of a range.
+type itemPass struct {
+	digest   [sha256.Size]byte // of all values
+	resized  bool              // the size of the stack differed between pages
+	oneState bool              // all pages reflect the same log index
+}
+
+// read passes each page of the range to visit.
+func (r itemRange) read(
+	ctx context.Context, cl *client.Client, visit func(client.ListedItems) error,
+) (itemPass, error) {
+	pass, hash := itemPass{oneState: true}, sha256.New()
+	var first client.ListedItems
+	for done := uint64(0); r.limit == 0 || done < r.limit; {
+		limit := uint64(itemsPage)
+		if r.limit > 0 {
+			limit = min(limit, r.limit-done)
+		}
+		page, err := cl.Items(ctx, r.stack, r.offset+done, limit, client.ReadOptions{})
+		if err == nil {
+			err = visit(page)
+		}
+		if err != nil {
+			return pass, err
+		}
+		if done == 0 {
+			first.Index, first.Size = page.Index, page.Size
+		}
+		pass.resized = pass.resized || page.Size != first.Size
+		pass.oneState = pass.oneState && page.Index == first.Index
+		for _, value := range page.Values {
+			fmt.Fprintf(hash, "%d:%s", len(value), value)
+		}
+		if done += uint64(len(page.Values)); len(page.Values) == 0 || r.offset+done >= page.Size {
+			break
+		}
+	}
+	hash.Sum(pass.digest[:0])
+	return pass, nil
+}
+
+// changed reports whether the pages of a pass may not fit together. A queue at work keeps its size,
+// and the log index moves with any write in the cluster, so neither tells. In that case the range
+// is read a second time: if it has the same values, the stack stood still.
+func (r itemRange) changed(ctx context.Context, cl *client.Client, shown itemPass) bool {
+	if shown.resized || shown.oneState {
+		return shown.resized
+	}
+	again, err := r.read(ctx, cl, func(client.ListedItems) error { return nil })
+	return err != nil || again.digest != shown.digest
+}
+
+func printItems(c *cobra.Command, g *command.Globals, r client.ListedItems) error {
+	if !g.JSON {
+		return command.PrintValues(c.OutOrStdout(), r.Values)
+	}
+	texts, encoding := command.Texts(r.Values)
+	return command.PrintJSON(c.OutOrStdout(), struct {
+		Values   []string `json:"values"`
+		Encoding string   `json:"encoding,omitempty"`
+		Size     uint64   `json:"size"`
+		Index    uint64   `json:"index"`
+	}{texts, encoding, r.Size, r.Index})
+}
