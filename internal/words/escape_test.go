@@ -22,7 +22,8 @@ func TestEscape(t *testing.T) {
 	const value = "\x1b\x7f\u009b\u202e\\"
 	encoded, _ := json.Marshal(value)
 	escaped, back := Escape(string(encoded)), ""
-	if err := json.Unmarshal([]byte(escaped), &back); err != nil || back != value || !Printable(escaped) {
+	err := json.Unmarshal([]byte(escaped), &back)
+	if err != nil || back != value || !Printable(escaped) {
 		t.Errorf("escaped JSON %s reads as %q, %v", escaped, back, err)
 	}
 }
