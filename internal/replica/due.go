@@ -13,7 +13,24 @@ const dueSince = 3
 // come late by a wrong clock. Its earlier entries may do. A full disk keeps its room for elections.
 func (r *Replica) isDue(stamp uint64) bool {
 	return r.due > 0 && r.applied >= uint64(r.lead.last) && r.space.cluster < api.SpaceNone &&
-		(r.due <= stamp || r.lead.restamp || r.calendar.dated && r.correction(stamp) > 0)
+		(r.due <= stamp || r.lead.restamp || r.clockEntryDue(stamp) ||
+			r.calendar.dated && r.correction(stamp) > 0)
+}
+
+// Bounds of the interval between clock entries, in ms.
+const (
+	minClockEntryMs = 500
+	maxClockEntryMs = 10_000
+)
+
+// clockEntryDue reports whether to record the log time ahead of the next deadline, r.due. A restart
+// of all nodes loses the time since the last entry, so without such entries a TTL would never end
+// on a quiet node that restarts often. The interval is a sixteenth of this leadership's age or of
+// the time left, whichever is less: a stable cluster with distant deadlines writes little.
+func (r *Replica) clockEntryDue(stamp uint64) bool {
+	interval := min(r.now-r.lead.since, r.due-min(r.due, stamp)) / 16
+	return r.space.cluster < api.SpaceLow &&
+		stamp-r.clock.stamp >= min(max(interval, minClockEntryMs), maxClockEntryMs)
 }
 
 // calendar is the time for people. The log has the date of its own time 0, and leaders correct it.

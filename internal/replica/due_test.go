@@ -178,3 +178,23 @@ func TestRollingRestartKeepsLogTime(t *testing.T) {
 		}
 	}
 }
+
+// TestFrequentRestartsKeepLogTime: a quiet node that restarts every 3 s still ends a TTL of 30 s.
+func TestFrequentRestartsKeepLogTime(t *testing.T) {
+	o := defaults(1, 1)
+	o.dueMs = 30_000
+	w := newWorld(t, o)
+	n := w.elect()
+	n.replica.Agree(n.replica.Status().Members, dueSince)
+	w.push(n, 0)
+	w.until(1000, "something will be due", func() bool { return n.state.Point().Due > 0 })
+	for range 13 {
+		w.run(3000)
+		n.crash()
+		n.start()
+	}
+	w.run(1000)
+	if at := n.state.Point(); at.Due != 0 || at.LogTime < 30_000 {
+		t.Errorf("after 40 s: %+v", at)
+	}
+}

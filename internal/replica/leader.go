@@ -10,7 +10,8 @@ import (
 
 // leadership is what a node holds while it leads in one term. Each term gets a new one.
 type leadership struct {
-	term raft.Term
+	term  raft.Term
+	since uint64 // monotonic ms at which it began
 
 	queue      []held // batches to propose, in order of arrival
 	queueBytes int

@@ -206,7 +206,7 @@ func (r *Replica) observe() {
 		r.stepDown()
 	}
 	if leads && r.lead == nil {
-		r.lead = &leadership{term: term, spaces: make(map[raft.NodeID]peerSpace)}
+		r.lead = &leadership{term: term, since: r.now, spaces: make(map[raft.NodeID]peerSpace)}
 	}
 	if leads {
 		r.weighSpace(s.Members)
