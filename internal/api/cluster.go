@@ -8,5 +8,5 @@ package api
 //	1  what the first release knows
 //	2  slots; keys count less, and leave an eighth of the table to others
 //	3  things that fall due, keys, decisions, transactions, reserved items
-//	4  results and transactions have bounds; expiry is spread over entries
+//	4  results, pushes and the cost of a batch have bounds
 const ClusterVersion = 4

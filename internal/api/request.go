@@ -140,6 +140,9 @@ type Result struct {
 	Op       uint64 // of the first execution
 	Replayed bool   // an earlier request under the same identity was executed
 	Serial   uint64 // of the request, when known: with Node and Boot it names it
+
+	// Rope holds a long reply in place of Reply, only within package statemachine.
+	Rope *Rope
 }
 
 // Wait is how long a request may wait, and for what.

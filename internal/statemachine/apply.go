@@ -62,6 +62,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 // applyBatches applies the decoded batches and returns what became of this boot's own.
 func (s *State) applyBatches() (own []BatchDone) {
 	defer s.namePanic()
+	deliver := s.delivery()
 	for i := range s.scratch.batches {
 		b := &s.scratch.batches[i]
 		done := BatchDone{Number: b.Number}
@@ -70,6 +71,7 @@ func (s *State) applyBatches() (own []BatchDone) {
 			done.Results = s.applyBatch(b)
 		}
 		if b.Node == s.options.Node && b.Boot == s.options.Boot {
+			done.Results = deliver.results(done.Results)
 			own = append(own, done)
 		}
 	}
@@ -79,7 +81,7 @@ func (s *State) applyBatches() (own []BatchDone) {
 // applyBatch applies a batch that comes in order and keeps its results in its node's session.
 func (s *State) applyBatch(b *api.Batch) []api.Result {
 	results := make([]api.Result, len(b.Requests))
-	s.batch = b
+	s.batch, s.spent = b, s.nodes.find(b.Node, b.Boot).outstanding(b.Ack)
 	for i := range b.Requests {
 		s.results = results[:i]
 		results[i] = s.applyRequest(&b.Requests[i], b)
@@ -118,10 +120,10 @@ func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 	if code != "" {
 		return s.refuse(r, code)
 	}
-	reply = s.replies.keep(reply)
-	s.remember(r, print, reply)
+	held := s.hold(reply)
+	s.remember(r, print, held)
 	return api.Result{
-		Outcome: api.Applied, Reply: reply,
+		Outcome: api.Applied, Reply: held.flat, Rope: held.rope,
 		Index: s.point.Index, Op: s.point.Op, Serial: r.Serial,
 	}
 }
@@ -153,10 +155,16 @@ func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
 	}
 	s.point.Op++
 	ctx := s.context.enter(s.point, &s.settings)
+	ctx.Allowance = s.allowance(r.Command)
 	s.inMachine = true
 	reply = s.machine.Apply(ctx, r.Command)
 	assert(ctx.Op == s.point.Op, "a request is one op")
 	s.inMachine = false
+	if ctx.Overdrawn() {
+		s.point.Op--
+		return nil, api.CodeOverload
+	}
+	s.spent += ctx.Cost
 	return reply, ""
 }
 

@@ -24,6 +24,14 @@ type Context struct {
 	// calendar yet, for a member is older than cluster version 3.
 	Now uint64
 
+	// Allowance bounds the Cost of a command of a Metered machine; 0: there is no bound. Cost is set
+	// by the machine: about how many bytes it has copied, hashed or returned.
+	Allowance, Cost int
+
+	// LongReply may be set by a Metered machine whose reply is too long to be built in one piece. It
+	// replaces what Apply returns.
+	LongReply *api.Rope
+
 	watched bool    // a WaitQuery was asked: somebody may wait for offers
 	offers  []Offer // of the entry that is being applied
 
@@ -31,6 +39,9 @@ type Context struct {
 	source rand.PCG
 	random *rand.Rand // of source
 }
+
+// Overdrawn reports whether the command costs more than it may. It is then refused.
+func (c *Context) Overdrawn() bool { return c.Allowance > 0 && c.Cost > c.Allowance }
 
 // seedOfRand sets the generators of this package apart from others seeded with a counter.
 const seedOfRand = mixA ^ mixC
@@ -72,6 +83,7 @@ func (c *Context) Offer(name string, count int) {
 func (c *Context) enter(p Point, settings *api.Settings) *Context {
 	c.Index, c.Op, c.LogTime, c.Settings = p.Index, p.Op, p.LogTime, *settings
 	c.Version, c.seed, c.Now = p.Version, 0, 0
+	c.Allowance, c.Cost = 0, 0
 	if p.Calendar > 0 {
 		c.Now = p.Calendar + p.LogTime
 	}

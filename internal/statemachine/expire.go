@@ -13,7 +13,7 @@ func (s *State) expire(early bool) {
 	s.inMachine = true
 	s.timed.Expire(ctx)
 	due := s.due()
-	assert(due == 0 || due > s.point.LogTime, "the machine has not done all that is due")
+	assert(due == 0 || due > s.point.LogTime || s.meters(), "the machine has not done all that is due")
 	s.inMachine = false
 	s.point.Op = ctx.Op
 }

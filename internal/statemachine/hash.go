@@ -1,6 +1,10 @@
 package statemachine
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/drystone-store/drystone/internal/api"
+)
 
 // The state hash tells replicas that differ from replicas that agree. It is a sum of the hashes
 // of rows, so that a change costs the rows it touches. It finds accidents, not forgeries.
@@ -36,12 +40,38 @@ func HashBytes(seed uint64, b []byte) uint64 { return hash(seed, b) }
 func HashString(seed uint64, s string) uint64 { return hash(seed, s) }
 
 func hash[T ~string | ~[]byte](seed uint64, s T) uint64 {
-	h := Mix(seed, uint64(len(s)))
+	h, rest := hashBlocks(Mix(seed, uint64(len(s))), s)
+	return hashTail(h, rest)
+}
+
+// hashRope hashes a rope as HashBytes does its content.
+func hashRope(seed uint64, r *api.Rope) uint64 {
+	h := Mix(seed, uint64(r.Len()))
+	block := make([]byte, 0, 16) // that spans two pieces
+	for piece := range r.All() {
+		n := min(len(piece), cap(block)-len(block))
+		if block = append(block, piece[:n]...); len(block) == cap(block) {
+			h, _ = hashBlocks(h, block)
+			h, piece = hashBlocks(h, piece[n:])
+			block = append(block[:0], piece...)
+		}
+	}
+	return hashTail(h, block)
+}
+
+// hashBlocks adds all whole blocks of 16 bytes to a hash, and returns the rest of s.
+func hashBlocks[T ~string | ~[]byte](h uint64, s T) (uint64, T) {
 	i := 0
 	for ; len(s)-i >= 16; i += 16 {
 		h = fold(word(s[i:i+8])^mixA^h, word(s[i+8:i+16])^mixB) ^ bits.RotateLeft64(h, 29)
 	}
-	if len(s)-i >= 8 {
+	return h, s[i:]
+}
+
+// hashTail finishes a hash with the last bytes, which are less than a block.
+func hashTail[T ~string | ~[]byte](h uint64, s T) uint64 {
+	i := 0
+	if len(s) >= 8 {
 		h = Mix(h, word(s[i:i+8]))
 		i += 8
 	}

@@ -76,12 +76,12 @@ func (s *State) roomFor(r *api.Request) bool {
 
 // remember stores the reply of the op that was just executed under the request's identity, as its
 // result has it.
-func (s *State) remember(r *api.Request, print fingerprint, reply []byte) {
+func (s *State) remember(r *api.Request, print fingerprint, reply body) {
 	id := &r.Identity
 	switch {
 	case id.Session != 0:
 		s.storeInSession(id.Session, &sessionReply{
-			seq: id.Seq, print: print, index: s.point.Index, op: s.point.Op, reply: outlasting(reply),
+			seq: id.Seq, print: print, index: s.point.Index, op: s.point.Op, reply: reply.outlasting(),
 		})
 	case id.Key != "":
 		key := keyID{id.Scope, id.Key}
@@ -91,7 +91,7 @@ func (s *State) remember(r *api.Request, print fingerprint, reply []byte) {
 		}
 		s.keys.store(&keyRow{
 			id: key, print: print, state: api.FateApplied, storedAt: s.point.LogTime,
-			index: s.point.Index, op: s.point.Op, reply: outlasting(reply),
+			index: s.point.Index, op: s.point.Op, reply: reply.outlasting(),
 		})
 	default:
 		return

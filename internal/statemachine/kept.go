@@ -35,7 +35,7 @@ func (s *State) keep(session *nodeSession, serials []uint64) {
 func (s *State) keepFate(id nodeRequest, f api.Fate) {
 	s.kept.store(&keptRow{
 		id: id, state: f.State, code: f.Result.Code, storedAt: s.point.LogTime,
-		index: f.Result.Index, op: f.Result.Op, reply: outlasting(f.Result.Reply),
+		index: f.Result.Index, op: f.Result.Op, reply: bodyOf(&f.Result).outlasting(),
 	})
 }
 

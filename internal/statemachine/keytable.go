@@ -25,7 +25,7 @@ type keyTable struct {
 type packedRow struct {
 	next  *packedRow // whose key has the same hash
 	data  string
-	large *[]byte // a reply that is shared with others; nil: it is in data
+	large *body // a reply that is shared with others; nil: it is in data
 }
 
 // rowView is what data holds, in its order there.
@@ -49,13 +49,13 @@ func (t *keyTable) pack(row *keyRow) *packedRow {
 	b = codec.AppendString(codec.AppendString(b, row.id.scope), row.id.key)
 	b = binary.AppendUvarint(binary.AppendUvarint(b, row.index), row.op)
 	b = append(b, row.print[:]...)
-	b = binary.AppendUvarint(b, uint64(len(row.reply)))
+	b = binary.AppendUvarint(b, uint64(row.reply.len()))
 	p := &packedRow{}
-	if len(row.reply) > smallReply {
+	if row.reply.len() > smallReply {
 		large := row.reply // and not all of row
 		p.large = &large
 	} else {
-		b = append(b, row.reply...)
+		b = append(b, row.reply.flat...)
 	}
 	p.data, t.buffer = string(b), b
 	return p
@@ -91,7 +91,7 @@ func (v *rowView) bytes() uint64 { return v.id.bytes() + v.replyBytes + rowBytes
 func (p *packedRow) hash(v *rowView) uint64 {
 	h := Mix(Mix(Mix(HashString(v.id.hash(), v.print), v.storedAt), v.index), v.op)
 	if p.large != nil {
-		h = HashBytes(h, *p.large)
+		h = p.large.hash(h)
 	} else {
 		h = HashString(h, v.reply)
 	}
@@ -105,7 +105,7 @@ func (p *packedRow) row() *keyRow {
 	v := p.view()
 	row := &keyRow{
 		id: v.id, state: v.state, storedAt: v.storedAt, index: v.index, op: v.op, order: v.order,
-		reply: clone([]byte(v.reply)),
+		reply: body{flat: clone([]byte(v.reply))},
 	}
 	copy(row.print[:], v.print)
 	if p.large != nil {

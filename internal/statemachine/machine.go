@@ -63,8 +63,18 @@ type Timed interface {
 	// Due is the log time at which something is due next, in ms; 0: nothing ever is. It is asked
 	// after each entry.
 	Due() uint64
-	// Expire does all that is due by Context.LogTime: afterwards Due is later than that, or 0.
+	// Expire does all that is due by Context.LogTime: afterwards Due is later than that, or 0. From
+	// cluster version 4 on, a Metered machine may leave some of it to the next entries.
 	Expire(ctx *Context)
+}
+
+// Metered is an optional part of a Machine whose small commands can be expensive, or have very long
+// replies. Its Apply sets Context.Cost, and changes nothing if that exceeds Context.Allowance. Its
+// long replies are stored without copies.
+type Metered interface {
+	// Withheld returns the reply that a caller gets in place of one that is longer than
+	// MaxDeliveredBytes. It says that the command was executed.
+	Withheld() []byte
 }
 
 // Dated marks a Timed machine in which things may fall due by Context.Now. That leaps ahead of log

@@ -25,12 +25,14 @@ type nodeSession struct {
 	retiredAt uint64
 	results   persistent.Deque[batchResults] // of batches acked+1 to number, from the bottom
 	sum       uint64                         // of results[].hash
+	long      int                            // sum of results[].long
 }
 
 // batchResults are the results of one batch. They never change: snapshots and hosts share them.
 type batchResults struct {
 	results []api.Result
 	hash    uint64
+	long    int // see longBytes
 }
 
 // nodeSessions are few: one for each node, and those of boots within the retention.
@@ -143,12 +145,13 @@ func (t *nodeSessions) evict(logTime, retentionMs uint64) {
 // add stores the results of the session's next batch and drops those that ack covers.
 func (n *nodeSession) add(results []api.Result, ack uint64) {
 	n.number++
-	batch := batchResults{results: results, hash: hashResults(n.number, results)}
+	batch := batchResults{results, hashResults(n.number, results), longBytes(results)}
 	n.results.PushTop(batch)
-	n.sum += batch.hash
+	n.sum, n.long = n.sum+batch.hash, n.long+batch.long
 	// A node cannot know the results of this very batch yet.
 	for ack = min(ack, n.number-1); n.acked < ack; n.acked++ {
-		n.sum -= n.results.PopBottom().hash
+		oldest := n.results.PopBottom()
+		n.sum, n.long = n.sum-oldest.hash, n.long-oldest.long
 	}
 }
 
@@ -210,19 +213,20 @@ func hashResults(number uint64, results []api.Result) uint64 {
 
 // replyHashes are those of longer replies that repeats share, by address: a batch may hold
 // thousands of repeats of one request, and each reply is hashed once.
-type replyHashes map[*byte]uint64
+type replyHashes map[any]uint64
 
 func (known *replyHashes) of(r *api.Result) uint64 {
-	if !r.Replayed || len(r.Reply) <= smallReply {
-		return HashBytes(mixB, r.Reply)
+	reply := bodyOf(r)
+	if !r.Replayed || reply.len() <= smallReply {
+		return reply.hash(mixB)
 	}
-	hash, found := (*known)[&r.Reply[0]]
+	hash, found := (*known)[reply.identity()]
 	if !found {
-		hash = HashBytes(mixB, r.Reply)
+		hash = reply.hash(mixB)
 		if *known == nil {
 			*known = replyHashes{}
 		}
-		(*known)[&r.Reply[0]] = hash
+		(*known)[reply.identity()] = hash
 	}
 	return hash
 }

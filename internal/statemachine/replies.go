@@ -35,7 +35,7 @@ type replyRow[ID replyID] struct {
 	storedAt uint64        // log time, ms
 	index    uint64
 	op       uint64
-	reply    []byte
+	reply    body
 	order    uint64 // of storing
 	number   uint64 // of the request in its slot
 }
@@ -58,13 +58,13 @@ func newReplyTable[ID replyID]() replyTable[ID] {
 }
 
 func (r *replyRow[ID]) bytes() uint64 {
-	return r.id.bytes() + uint64(len(r.reply)) + rowBytes
+	return r.id.bytes() + uint64(r.reply.len()) + rowBytes
 }
 
 func (r *replyRow[ID]) hash() uint64 {
 	h := HashBytes(r.id.hash(), r.print[:])
 	h = Mix(Mix(Mix(h, r.storedAt), r.index), r.op)
-	h = HashBytes(h, r.reply)
+	h = r.reply.hash(h)
 	if r.number != 0 {
 		h = Mix(h, r.number)
 	}
@@ -86,7 +86,8 @@ func (r *replyRow[ID]) fate() api.Fate {
 	case api.FateApplied:
 		f.Result = api.Result{
 			Outcome:  api.Applied,
-			Reply:    r.reply,
+			Reply:    r.reply.flat,
+			Rope:     r.reply.rope,
 			Index:    r.index,
 			Op:       r.op,
 			Replayed: true,

@@ -41,7 +41,7 @@ func (s *State) Restore(r io.Reader) error {
 
 // readTables reads everything but the machine's part into a new state.
 func (s *State) readTables(from *codec.Reader) (*header, error) {
-	r := &replyReader{Reader: from}
+	r := &replyReader{Reader: from, ropes: s.metered != nil}
 	var magic [len(snapshotMagic)]byte
 	r.Full(magic[:])
 	if r.Err() == nil && string(magic[:]) != snapshotMagic {
@@ -166,8 +166,9 @@ func readResults(r *replyReader) []api.Result {
 	count := r.Uvarint()
 	results := make([]api.Result, 0, min(count, 64))
 	for ; count > 0 && r.Err() == nil; count-- {
+		outcome, code, reply := api.Outcome(r.Byte()), api.Code(r.String()), r.reply()
 		result := api.Result{
-			Outcome: api.Outcome(r.Byte()), Code: api.Code(r.String()), Reply: r.reply(),
+			Outcome: outcome, Code: code, Reply: reply.flat, Rope: reply.rope,
 			Index: r.Uvarint(), Op: r.Uvarint(), Replayed: r.Bool(), Serial: r.Uvarint(),
 		}
 		if result.Outcome != api.Applied && result.Outcome != api.NotApplied {

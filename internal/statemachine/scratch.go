@@ -133,15 +133,6 @@ type replyArena struct{ chunk []byte }
 // smallReply is how long a reply may be to share a chunk. A longer one has memory of its own.
 const smallReply = replyChunk / 4
 
-// outlasting returns a kept reply for a longer time: a copy of a small one, which shares a chunk,
-// and a longer one itself, so that it is in memory once.
-func outlasting(reply []byte) []byte {
-	if len(reply) > smallReply {
-		return reply
-	}
-	return clone(reply)
-}
-
 // keep returns a copy of reply, nil when it is empty.
 func (a *replyArena) keep(reply []byte) []byte {
 	if len(reply) > smallReply {

@@ -31,7 +31,7 @@ type sessionReply struct {
 	fenced bool
 	index  uint64
 	op     uint64
-	reply  []byte
+	reply  body
 }
 
 // clientSessions are bounded by Settings.MaxSessions.
@@ -45,14 +45,14 @@ type clientSessions struct {
 	hash    uint64
 }
 
-func (r *sessionReply) bytes() uint64 { return uint64(len(r.reply)) + rowBytes }
+func (r *sessionReply) bytes() uint64 { return uint64(r.reply.len()) + rowBytes }
 
 func (r *sessionReply) hash() uint64 {
 	h := HashBytes(Mix(mixB, r.seq), r.print[:])
 	if r.fenced {
 		h = Mix(h, mixD)
 	}
-	return HashBytes(Mix(Mix(h, r.index), r.op), r.reply)
+	return r.reply.hash(Mix(Mix(h, r.index), r.op))
 }
 
 func (r *sessionReply) fate() api.Fate {
@@ -60,7 +60,8 @@ func (r *sessionReply) fate() api.Fate {
 		return api.Fate{State: api.FateFenced}
 	}
 	return api.Fate{State: api.FateApplied, Result: api.Result{
-		Outcome: api.Applied, Reply: r.reply, Index: r.index, Op: r.op, Replayed: true,
+		Outcome: api.Applied, Reply: r.reply.flat, Rope: r.reply.rope,
+		Index: r.index, Op: r.op, Replayed: true,
 	}}
 }
 

@@ -78,10 +78,10 @@ func (s *State) roomInSlot(slot slotID) bool {
 	return s.room(slot.bytes() + rowBytes)
 }
 
-func (s *State) storeInSlot(slot slotID, number uint64, print fingerprint, reply []byte) {
+func (s *State) storeInSlot(slot slotID, number uint64, print fingerprint, reply body) {
 	s.slots.store(&replyRow[slotID]{
 		id: slot, number: number, print: print, state: api.FateApplied, storedAt: s.point.LogTime,
-		index: s.point.Index, op: s.point.Op, reply: outlasting(reply),
+		index: s.point.Index, op: s.point.Op, reply: reply.outlasting(),
 	})
 }
 

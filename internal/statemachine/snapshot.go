@@ -72,7 +72,7 @@ func (s *State) freeze(f *frozen) {
 
 // WriteTo writes the snapshot.
 func (f *frozen) WriteTo(to io.Writer) (int64, error) {
-	w := &replyWriter{Writer: codec.NewWriter(to), numbers: map[*byte]uint64{}}
+	w := &replyWriter{Writer: codec.NewWriter(to), numbers: map[any]uint64{}}
 	w.Write([]byte(snapshotMagic))
 	w.Byte(f.version)
 	f.header.write(w)
@@ -217,7 +217,7 @@ func (n *nodeSession) write(w *replyWriter) {
 func writeResult(w *replyWriter, r *api.Result) {
 	w.Byte(byte(r.Outcome))
 	w.String(string(r.Code))
-	w.reply(r.Reply)
+	w.reply(bodyOf(r))
 	w.Uvarint(r.Index)
 	w.Uvarint(r.Op)
 	w.Bool(r.Replayed)

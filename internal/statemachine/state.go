@@ -44,6 +44,7 @@ type State struct {
 	versioned Versioned // the machine, or nil
 	waiter    Waiter    // the machine, or nil
 	timed     Timed     // the machine, or nil
+	metered   Metered   // the machine, or nil
 	dated     bool      // the machine is Dated
 	options   Options
 
@@ -63,6 +64,7 @@ type State struct {
 	inMachine bool         // the machine is executing a command
 	batch     *api.Batch   // that is being applied
 	results   []api.Result // of its requests so far: their session has them only when it is done
+	spent     int          // of its budget; see batchBudget
 	scratch   scratch
 	replies   replyArena
 
@@ -78,6 +80,7 @@ func New(m Machine, o Options) *State {
 	s.versioned, _ = m.(Versioned)
 	s.waiter, _ = m.(Waiter)
 	s.timed, _ = m.(Timed)
+	s.metered, _ = m.(Metered)
 	_, s.dated = m.(Dated)
 	s.keys, s.kept = newKeyTable(), newReplyTable[nodeRequest]()
 	s.slots, s.clients = newReplyTable[slotID](), newClientSessions()
@@ -103,6 +106,8 @@ func (s *State) Answer(kind api.QueryKind, q []byte) []byte {
 	if kind == api.PendingQuery && fate.State == api.FateAbsent {
 		fate.State = api.FatePending
 	}
+	deliver := s.delivery()
+	fate.Result = deliver.result(fate.Result)
 	return api.EncodeFate(nil, fate)
 }
 
@@ -161,7 +166,9 @@ func (s *State) Lookup(node, boot, number uint64) ([]api.Result, bool) {
 	if session == nil {
 		return nil, false
 	}
-	return session.lookup(number)
+	deliver := s.delivery()
+	results, found := session.lookup(number)
+	return deliver.results(results), found
 }
 
 // Batches returns the results of all of a node's batches that Lookup finds, and the number of the
@@ -171,9 +178,10 @@ func (s *State) Batches(node, boot uint64) (first uint64, results [][]api.Result
 	if session == nil {
 		return 0, nil
 	}
+	deliver := s.delivery()
 	for number := session.acked + 1; number <= session.number; number++ {
 		r, _ := session.lookup(number)
-		results = append(results, r)
+		results = append(results, deliver.results(r))
 	}
 	return session.acked + 1, results
 }
@@ -182,7 +190,8 @@ func (s *State) Batches(node, boot uint64) (first uint64, results [][]api.Result
 // would be executed or is fenced.
 func (s *State) LookupKey(scope, key string) (api.Result, bool) {
 	fate := s.fateOfKey(keyID{scope, key})
-	return fate.Result, fate.State == api.FateApplied
+	deliver := s.delivery()
+	return deliver.result(fate.Result), fate.State == api.FateApplied
 }
 
 // Hash returns the hash of everything replicated, in constant time. Equal states have equal

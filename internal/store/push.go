@@ -40,6 +40,9 @@ func (s *Store) push(ctx *statemachine.Context, c Push) Reply {
 	if !validName(c.Stack) || !validEnd(c.End) {
 		return Reply{Code: BadRequest}
 	}
+	if len(c.Values) > MaxValues && ctx.Version >= bounded {
+		return Reply{Code: TooManyValues}
+	}
 	for _, value := range c.Values {
 		if uint64(len(value)) > ctx.Settings.MaxValueBytes {
 			return Reply{Code: TooLarge}
@@ -57,6 +60,7 @@ func (s *Store) push(ctx *statemachine.Context, c Push) Reply {
 		k.push(value, c.End)
 	}
 	s.changed(k)
+	s.cost += touchCost * len(c.Values)
 	ctx.Offer(c.Stack, len(c.Values))
 	return Reply{Created: !found, Size: k.size()}
 }

@@ -40,7 +40,7 @@ type KeyInfo struct {
 }
 
 // MaxReplyBytes bounds the values in one reply: a Pop, or Items, ends early rather than pass it,
-// but not before its first item.
+// but not before its first item. A transaction whose results pass it together fails.
 const MaxReplyBytes = 16 << 20
 
 // Code is how a command or query ended.
@@ -60,6 +60,10 @@ const (
 	Undecided
 	Compacted // the changes that were asked for are not known any more
 	LeaseLost // it has ended
+
+	ResultsTooLarge // those of a transaction pass MaxReplyBytes together
+	ResultsWithheld // see Store.Withheld
+	TooManyValues   // more than MaxValues
 
 	nextCode
 )

@@ -26,9 +26,10 @@ type Store struct {
 	hash            uint64 // sum over all names
 	epoch           uint64 // counts forks: a stack of an earlier epoch is shared with one
 
-	room       int    // for more values in the reply; below 0 when the first ones took more
-	row, reply []byte // memory of the last ones, used again
-	operations *operation.Set[Store, Reply]
+	room            int    // for more values in the reply; below 0 when the first ones took more
+	cost, allowance int    // of the command; see statemachine.Context
+	row, reply      []byte // memory of the last ones, used again
+	operations      *operation.Set[Store, Reply]
 }
 
 // New returns an empty store.
@@ -53,7 +54,15 @@ const replyKept = 64 << 10
 // Apply executes an encoded Command and returns an encoded Reply, valid until the next call.
 // What can't be decoded or is out of bounds is answered BadRequest, and changes nothing.
 func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) []byte {
-	return s.answer(ctx, Operations.Write(cmd), cmd)
+	var before Store
+	if ctx.Allowance > 0 {
+		before = s.fork()
+	}
+	reply := s.answer(ctx, Operations.Write(cmd), cmd)
+	if ctx.Cost = s.cost; ctx.Overdrawn() {
+		s.rollBack(before)
+	}
+	return reply
 }
 
 // Query answers an encoded Query with an encoded Reply, valid until the next call.
@@ -62,10 +71,11 @@ func (s *Store) Query(ctx *statemachine.Context, q []byte) []byte {
 }
 
 func (s *Store) answer(ctx *statemachine.Context, o *Operation, encoded []byte) []byte {
-	s.room = MaxReplyBytes
+	s.room, s.cost, s.allowance = MaxReplyBytes, 0, ctx.Allowance
 	r := Reply{Code: BadRequest}
 	if a, err := o.Decode(encoded); err == nil {
 		r = o.Do(s, ctx, a)
+		s.cost += r.cost()
 		if !o.Read {
 			r.Kind = Kind(o.Kind)
 		}
@@ -80,7 +90,7 @@ func (s *Store) answer(ctx *statemachine.Context, o *Operation, encoded []byte) 
 // fits takes the bytes of a value that follows some others from the room in the reply. It says
 // false if the value must wait for the next one. The first always fits.
 func (s *Store) fits(value string, others int) bool {
-	if others > 0 && len(value) > s.room {
+	if others > 0 && (len(value) > s.room || s.overdrawn(MaxReplyBytes-s.room)) {
 		return false
 	}
 	s.room -= len(value)

@@ -32,6 +32,7 @@ func (s *Store) remove(t *table, name string) {
 
 // count takes a row into bytes and hash, or with -1 out of them.
 func (s *Store) count(t *table, name string, row []byte, times int) {
+	s.cost += len(name) + len(row) + touchCost
 	s.bytes += uint64(times) * uint64(len(name)+len(row)+rowBytes)
 	s.hash += uint64(times) * statemachine.HashBytes(statemachine.HashString(t.seed, name), row)
 	switch t {

@@ -90,7 +90,7 @@ func (c *Txn) Steps(held bool) []Step {
 }
 
 func (s *Store) txn(ctx *statemachine.Context, c Txn) Reply {
-	t := TxnReply{Held: true}
+	t := results{TxnReply: TxnReply{Held: true}}
 	for _, condition := range c.If {
 		if !condition.Valid() {
 			return Reply{Code: BadRequest}
@@ -100,18 +100,25 @@ func (s *Store) txn(ctx *statemachine.Context, c Txn) Reply {
 	if max(len(c.If), len(c.Then), len(c.Else)) > MaxSteps {
 		return Reply{Code: BadRequest}
 	}
-	before := s.fork()
+	before, sum := s.fork(), 0
+	t.count = len(c.Steps(t.Held))
 	for i, step := range c.Steps(t.Held) {
+		if ctx.Version >= bounded {
+			s.room = MaxReplyBytes // a step has the result that it would have alone
+		}
 		r := s.step(ctx, step)
+		s.cost += r.cost()
+		if sum += r.resultBytes(); sum > MaxReplyBytes && ctx.Version >= bounded || s.overdrawn(0) {
+			r.Code = ResultsTooLarge
+		}
 		if r.Code != OK {
 			// A pop may have been offered what is not there now. It waits on.
-			*s = before
-			s.fork()
+			s.rollBack(before)
 			return Reply{Code: r.Code, Txn: &TxnReply{Held: t.Held, Failed: uint64(i + 1)}}
 		}
-		t.Steps = append(t.Steps, StepReply{step.Do, EncodeReply(nil, r)})
+		t.add(step.Do, r)
 	}
-	return Reply{Txn: &t}
+	return t.reply(ctx)
 }
 
 // step does one operation. None is a transaction.

@@ -243,7 +243,16 @@ func storeProblem(code store.Code, of subject, outcome string) problem {
 		}
 		return p
 	}
-	if code == store.TooLarge {
+	switch code {
+	case store.ResultsTooLarge:
+		return storeErrors.problem(codeResultsTooLarge,
+			"The results pass 16 MiB together, the limit of one transaction. No step was done.")
+	case store.ResultsWithheld:
+		return storeErrors.problem(codeResultsWithheld, "")
+	case store.TooManyValues:
+		return newProblem(codeValueTooLarge,
+			fmt.Sprintf("One push may have at most %d values.", store.MaxValues))
+	case store.TooLarge:
 		return newProblem(codeValueTooLarge,
 			"A value is larger than the setting max_value_bytes allows.")
 	}

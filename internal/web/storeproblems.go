@@ -12,6 +12,9 @@ const (
 	codeNoSuchStack api.Code = "no_such_stack"
 	codeWrongType   api.Code = "wrong_type"
 	codeLeaseLost   api.Code = "lease_lost"
+
+	codeResultsTooLarge api.Code = "results_too_large"
+	codeResultsWithheld api.Code = "results_withheld"
 )
 
 // storeErrors has the rows of the store.
@@ -41,5 +44,17 @@ var storeExplanations = slices.Concat(keyExplanations, []Explanation{
 			"somebody else may have it by now.",
 		"Leave what depends on the value undone, or undo it. To keep a value for longer, reserve it " +
 			"with a higher lease_ms, or extend the lease in time.",
+	}, {
+		"results_too_large", []int{http.StatusRequestEntityTooLarge},
+		"The results of the transaction pass 16 MiB", []string{notApplied},
+		"The values and names in the results of a transaction may have 16 MiB together.",
+		"No step was done. The field step names the one that passed the limit.",
+		"Read or take less in one transaction.",
+	}, {
+		"results_withheld", []int{http.StatusConflict},
+		"The transaction was applied, but its results pass 32 MiB", []string{applied},
+		"Before cluster version 4, a transaction is applied however large its results are.",
+		"All steps were done, but the results are not delivered.",
+		"Do not send it again. Read the values with several requests.",
 	},
 })

@@ -41,6 +41,9 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, store.Reply
 		}
 		return s, store.Reply{Size: s.Size()}
 	case store.Push:
+		if len(c.Values) > store.MaxValues && ctx.Version >= boundedSince {
+			return s, store.Reply{Code: store.TooManyValues}
+		}
 		return s.push(c, ctx.Settings.MaxValueBytes)
 	}
 	if s == nil {

@@ -128,7 +128,8 @@ func doTo[T comparable](was Thing, do func(T) (T, store.Reply)) (Thing, store.Re
 	now, reply := do(thing)
 	var nothing T
 	switch {
-	case was != nil && !ok && reply.Code != store.TooLarge: // which it would be under any name
+	case was != nil && !ok && reply.Code != store.TooLarge && reply.Code != store.TooManyValues:
+		// These two are the answer under any name.
 		return was, store.Reply{Code: store.WrongType}
 	case was != nil && !ok:
 		return was, reply

@@ -9,6 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 )
 
+// boundedSince is the cluster version from which on results and pushes have bounds.
+const boundedSince = 4
+
 // txn does a transaction, and puts everything back if a step of it cannot be done.
 func (s *Store) txn(ctx *statemachine.Context, c store.Txn) store.Reply {
 	reply := store.TxnReply{Held: true}
@@ -19,9 +22,20 @@ func (s *Store) txn(ctx *statemachine.Context, c store.Txn) store.Reply {
 	for name, changes := range before {
 		before[name] = slices.Clone(changes)
 	}
+	sum := 0
 	for i, step := range c.Steps(reply.Held) {
 		o := store.Operations.Named(step.Do)
 		r := s.write(ctx, o, step.Encoded)
+		sum += len(bytes.Join(r.Values, nil))
+		for _, info := range r.Stacks {
+			sum += len(info.Name)
+		}
+		for _, info := range r.Keys {
+			sum += len(info.Key)
+		}
+		if sum > store.MaxReplyBytes && ctx.Version >= boundedSince {
+			r.Code = store.ResultsTooLarge
+		}
 		if r.Code != store.OK {
 			s.things = before
 			return store.Reply{Code: r.Code,
