@@ -8,5 +8,5 @@ package api
 //	1  what the first release knows
 //	2  slots; keys count less, and leave an eighth of the table to others
 //	3  things that fall due, keys, decisions, transactions, reserved items
-//	4  results, pushes and the cost of a batch have bounds
+//	4  results, pushes and the cost of a batch have bounds; expiry is spread over entries
 const ClusterVersion = 4

@@ -38,7 +38,8 @@ func (s *Store) leased(c Ack) (k *stack, name string, code Code) {
 		return nil, "", s.missing(c.Stack, NoSuchStack)
 	}
 	name = numbered(c.Stack, c.Lease)
-	if _, found = s.leases.Get(name); !found {
+	row, found := s.leases.Get(name)
+	if l, _ := readLease(row); !found || s.expired(l.ends) {
 		return nil, "", LeaseLost
 	}
 	return k, name, OK

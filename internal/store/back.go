@@ -22,19 +22,26 @@ func (b *back) Record(r *codec.Record) {
 	r.Varint(&b.place)
 }
 
-// take takes the item at an end off a stack that is not empty and is being changed. It returns how
-// often the item was given out before.
-func (s *Store) take(name string, k *stack, end End) (item string, deliveries uint64) {
-	if b, found := s.backAt(name, k, end); found {
-		deliveries = b.deliveries
+// take takes the item at an end off a stack that is not empty and is being changed. It also returns
+// how often the item was given out before, and its place when it was first taken.
+func (s *Store) take(name string, k *stack, end End) (item string, b back) {
+	if key, r, found := k.returnedAt(end); found {
+		k.returns.Delete(key)
+		k.countReturned(key, r, -1)
+		return r.value, back{deliveries: r.deliveries, place: slotOf(key).place}
+	}
+	b, found := s.backAt(name, k, end)
+	if !found {
+		b.place = int64(k.outermost(end))
+	} else {
 		s.remove(&s.returned, numbered(name, k.outermost(end)))
 	}
-	return k.pop(end), deliveries
+	return k.pop(end), b
 }
 
-// backAt says whether the item at an end of a stack that is not empty has returned.
+// backAt says whether the item at an end of a stack that is not empty has returned into the deque.
 func (s *Store) backAt(name string, k *stack, end End) (b back, found bool) {
-	if s.returned.Len() == 0 {
+	if _, _, inSlot := k.returnedAt(end); inSlot || s.returned.Len() == 0 {
 		return back{}, false
 	}
 	row, found := s.returned.Get(numbered(name, k.outermost(end)))
@@ -52,7 +59,8 @@ func (s *Store) put(name string, k *stack, item string, b *back) {
 	}
 }
 
-// maxPassed bounds how many items one that returns is put behind, and so what its return costs.
+// maxPassed bounds how many items of the deque one that returns is put behind. Items return there
+// only before cluster version 4, or behind an item that did.
 const maxPassed = 100
 
 // giveBack ends a lease whose item was not acknowledged. The item returns to the end from which it
@@ -84,7 +92,11 @@ func (s *Store) giveBack(ctx *statemachine.Context, name string) {
 		value, _ := s.take(to, k, b.end)
 		passed = append(passed, item{value, outer})
 	}
-	s.put(to, k, string(l.value), &b)
+	if ctx.Version >= bounded && b.deliveries > 0 && len(passed) == 0 {
+		k.insert(string(l.value), b)
+	} else {
+		s.put(to, k, string(l.value), &b)
+	}
 	for _, i := range slices.Backward(passed) {
 		s.put(to, k, i.value, &i.back)
 	}

@@ -14,14 +14,16 @@ import (
 // replica applies one batch of node 1 with each entry.
 type replica struct {
 	*statemachine.State
+	machine         *store.Store
 	t               *testing.T
 	version, serial uint64
 }
 
 // newReplica returns a state in which the key "big" has a value of 1 MiB.
 func newReplica(t *testing.T, version uint64) *replica {
-	r := &replica{t: t, version: version,
-		State: statemachine.New(store.New(), statemachine.Options{Node: 1, Boot: 1})}
+	m := store.New()
+	r := &replica{t: t, version: version, machine: m,
+		State: statemachine.New(m, statemachine.Options{Node: 1, Boot: 1})}
 	r.do("", store.PutKey{Key: "big", Value: bytes.Repeat([]byte("0123456789abcdef"), 1<<16)})
 	return r
 }

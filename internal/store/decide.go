@@ -41,6 +41,7 @@ func (s *Store) decide(ctx *statemachine.Context, c Decide) Reply {
 	case s.taken(c.Name):
 		return Reply{Code: WrongType}
 	}
+	s.vacate(c.Name)
 	s.set(&s.decisions, c.Name, append(binary.AppendUvarint(nil, ctx.Index), c.Value...))
 	r := s.decision(c.Name)
 	r.Created = true

@@ -32,5 +32,6 @@ func (s *Store) deleteStack(_ *statemachine.Context, c DeleteStack) Reply {
 	s.stacks.Delete(c.Stack)
 	s.bytes -= k.bytes + uint64(len(c.Stack)) + stackBytes
 	s.hash -= k.hash()
+	s.returns -= k.returns.Len()
 	return Reply{}
 }

@@ -33,10 +33,67 @@ func (s *Store) Due() uint64 {
 	return 0
 }
 
-// Expire deletes the keys whose time is over, and ends such leases. Each takes an op. Keys come in
-// the order of their ends, and then leases, the one that was given out last first: so its item is
-// put behind no other.
+// Bounds on the expiry that one entry begins with: keys and leases, and their cost. Changing one
+// needs a cluster version.
+const (
+	MaxExpired    = 1024
+	maxExpiryCost = 4 << 20
+)
+
+// Expire deletes keys whose time is over, and ends such leases, in the order of their deadlines.
+// Each takes an op. What passes the bounds is left to later entries, and is invisible until then.
 func (s *Store) Expire(ctx *statemachine.Context) {
+	s.now, s.cost = ctx.LogTime, 0
+	if ctx.Version < bounded {
+		s.expireAll(ctx)
+		return
+	}
+	for n := 0; n < MaxExpired && s.cost < maxExpiryCost && s.expired(s.Due()); n++ {
+		s.op = ctx.NextOp()
+		s.expireFirst(ctx)
+	}
+}
+
+// keepUp expires one overdue row for each TTL that a command has set, under the command's op. So
+// clients cannot create keys faster than they are removed.
+func (s *Store) keepUp(ctx *statemachine.Context) {
+	for ; s.ttls > 0 && s.cost < maxExpiryCost && s.expired(s.Due()); s.ttls-- {
+		s.expireFirst(ctx)
+	}
+}
+
+// expired reports whether a deadline has passed; 0 is none.
+func (s *Store) expired(deadline uint64) bool { return deadline > 0 && deadline <= s.now }
+
+// expireFirst expires the row with the earliest deadline, which has passed.
+func (s *Store) expireFirst(ctx *statemachine.Context) {
+	var first string
+	for due := range s.due.All() {
+		first = string(due)
+		break
+	}
+	if name := first[9:]; Type(first[8]) == leaseRow {
+		s.giveBack(ctx, name)
+	} else {
+		s.vacate(name)
+	}
+}
+
+// vacate removes the key of a name if it has expired. A write calls it before it uses the name, so
+// that watchers get the expiry once, and before the write.
+func (s *Store) vacate(name string) {
+	if s.due.Len() == 0 {
+		return
+	}
+	if row, found := s.keys.Get(name); found && s.expired(readKey(row).expires) {
+		s.remove(&s.keys, name)
+		s.note(s.op, Expired, name, nil)
+	}
+}
+
+// expireAll is Expire before cluster version 4, which has no bound. Keys come in the order of their
+// ends, and then leases, the one that was given out last first: so its item is put behind no other.
+func (s *Store) expireAll(ctx *statemachine.Context) {
 	var keys, leases []string
 	for due := range s.due.All() {
 		if binary.BigEndian.Uint64(due) > ctx.LogTime {

@@ -20,7 +20,10 @@ func (s *Store) key(name string) (k key, found bool) {
 	if !found {
 		return key{}, false
 	}
-	return readKey(row), true
+	if k = readKey(row); s.expired(k.expires) {
+		return key{}, false
+	}
+	return k, true
 }
 
 // readKey reads a row, which the value is a part of.
@@ -31,6 +34,7 @@ func readKey(row []byte) (k key) {
 }
 
 func (s *Store) setKey(ctx *statemachine.Context, name string, k key) {
+	s.vacate(name)
 	s.note(ctx.Op, Put, name, k.value)
 	row := binary.AppendUvarint(s.row[:0], k.revision)
 	row = binary.AppendUvarint(row, k.expires)

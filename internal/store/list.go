@@ -65,15 +65,26 @@ func (q *ListKeys) Record(r *codec.Record) { (*ListStacks)(q).Record(r) }
 // Fields are what callers say.
 func (q *ListKeys) Fields() []operation.Field { return (*ListStacks)(q).Fields() }
 
+// maxSkipped bounds the expired keys that a list passes over. The page then ends early, with Next.
+const maxSkipped = 100_000
+
 func (s *Store) listKeys(_ *statemachine.Context, q ListKeys) Reply {
 	var r Reply
-	limit, prefix := listed(q.Limit), []byte(q.Prefix)
+	limit, prefix, skipped := listed(q.Limit), []byte(q.Prefix), 0
 	for name, row := range s.keys.From(max(q.Prefix, q.After)) {
 		if string(name) == q.After {
 			continue
 		}
 		if !bytes.HasPrefix(name, prefix) {
 			break
+		}
+		if s.expired(readKey(row).expires) {
+			s.cost += touchCost
+			if skipped++; skipped == maxSkipped {
+				r.Next = string(name)
+				break
+			}
+			continue
 		}
 		if len(r.Keys) == limit {
 			r.Next = r.Keys[limit-1].Key

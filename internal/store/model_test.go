@@ -158,18 +158,23 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 		type moment struct {
 			view  io.WriterTo
 			index uint64
+			time  uint64
 			hash  uint64
 			bytes uint64
 		}
 		var moments []moment
 		s, other, m := store.New(), store.New(), model.NewStore()
 		ctx, ops := *testContext, uint64(0)
+		ctx.Version = 3
 		same := func(of any, want, got []byte) {
 			if !bytes.Equal(want, got) {
 				rt.Fatalf("%+v (-want +got):\n%s", of, cmp.Diff(decoded(t, want), decoded(t, got)))
 			}
 		}
 		for range rapid.IntRange(1, 60).Draw(rt, "commands") {
+			if rapid.IntRange(0, 9).Draw(rt, "upgrade") == 0 {
+				ctx.Version = 4
+			}
 			ctx.Index++
 			ctx.Op += 2
 			ctx.LogTime += rapid.SampledFrom([]uint64{0, 1, 60}).Draw(rt, "ms")
@@ -198,18 +203,18 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			same(q, m.Query(&ctx, encoded), s.Query(&ctx, encoded))
 			switch rapid.IntRange(0, 9).Draw(rt, "freeze") {
 			case 0:
-				moments = append(moments, moment{s.Snapshot(), ctx.Index, s.Hash(), s.Bytes()})
+				moments = append(moments, moment{s.Snapshot(), ctx.Index, ctx.LogTime, s.Hash(), s.Bytes()})
 			case 1:
 				s = restored(t, s.Snapshot())
 			}
 		}
-		moments = append(moments, moment{s.Snapshot(), ctx.Index, s.Hash(), s.Bytes()})
+		moments = append(moments, moment{s.Snapshot(), ctx.Index, ctx.LogTime, s.Hash(), s.Bytes()})
 		for _, at := range moments {
 			r := restored(t, at.view)
 			if r.Hash() != at.hash || r.Bytes() != at.bytes {
 				rt.Fatalf("a frozen view has another hash, or %d bytes", r.Bytes())
 			}
-			ctx.Index = at.index
+			ctx.Index, ctx.LogTime = at.index, at.time
 			compareContent(rt, &ctx, r, m)
 		}
 	})
@@ -246,7 +251,9 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 			same(store.Items{Stack: name})
 			count += 256
 			for _, item := range x.Items {
-				if count += len(item.Value) + 32; item.Deliveries > 0 {
+				if count += len(item.Value) + 32; item.InSlot {
+					count += 25 + 32
+				} else if item.Deliveries > 0 {
 					row := append(binary.AppendUvarint(nil, item.Deliveries), byte(item.End))
 					count += 2 + len(name) + 8 + len(binary.AppendVarint(row, item.Place)) + 16
 				}

@@ -52,6 +52,7 @@ func (s *Store) putKey(ctx *statemachine.Context, c PutKey) Reply {
 	now := key{revision: ctx.Op, value: c.Value}
 	if c.TTL > 0 {
 		now.expires = ctx.LogTime + min(uint64(c.TTL), longestTTL)
+		s.ttls++
 	}
 	s.setKey(ctx, c.Key, now)
 	return Reply{Created: !found, Revision: ctx.Op}

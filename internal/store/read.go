@@ -90,9 +90,8 @@ func (s *Store) items(_ *statemachine.Context, q Items) Reply {
 		return r
 	}
 	limit := listed(q.Limit)
-	for i := k.items.Len() - 1 - int(q.Offset); i >= 0 && len(r.Values) < limit; i-- {
-		item := k.items.At(i)
-		if !s.fits(item, len(r.Values)) {
+	for item := range k.fromTop(q.Offset) {
+		if len(r.Values) == limit || !s.fits(item, len(r.Values)) {
 			break
 		}
 		r.Values = append(r.Values, []byte(item))

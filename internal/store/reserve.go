@@ -61,11 +61,14 @@ func (s *Store) reserve(ctx *statemachine.Context, c Reserve) Reply {
 	}
 	k = s.change(c.Stack, k)
 	place := int64(k.outermost(c.End))
-	item, deliveries := s.take(c.Stack, k, c.End)
+	item, b := s.take(c.Stack, k, c.End)
+	if ctx.Version >= bounded {
+		place = b.place // so it returns to the same place each time
+	}
 	s.changed(k)
 	l := lease{
-		ends: ctx.LogTime + min(c.LeaseMs, longestTTL), deliveries: deliveries + 1, most: c.MaxDeliveries,
-		end: c.End, place: place, value: []byte(item),
+		ends: ctx.LogTime + min(c.LeaseMs, longestTTL), deliveries: b.deliveries + 1,
+		most: c.MaxDeliveries, end: c.End, place: place, value: []byte(item),
 	}
 	s.setLease(name, &l)
 	return Reply{

@@ -13,10 +13,11 @@ import (
 // A snapshot stream is: the magic, whose last byte is the version; from version 2 on, the op of the
 // last change of a key; the stacks, then the keys, the decisions, and what stacks have besides
 // items, each in the order of their names, with type and content; the type 0; and the hash of the
-// whole. A store is written in the lowest version that can hold it: version 1 has only stacks.
+// whole. A store is written in the lowest version that can hold it: version 1 has only stacks,
+// and only in version 3 does each stack end with the items in its slots.
 const (
 	snapshotMagic   = "drystone store "
-	snapshotVersion = 2
+	snapshotVersion = 3
 )
 
 // typeEnd stands where another thing would have its type.
@@ -38,6 +39,9 @@ var errContradiction = errors.New("the snapshot contradicts itself")
 type frozen Store
 
 func (f *frozen) version() byte {
+	if f.returns > 0 {
+		return 3
+	}
 	if f.decisions.Len()+f.leases.Len()+f.returned.Len() > 0 || f.history.last > 0 {
 		return 2
 	}
@@ -56,9 +60,12 @@ func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 		w.Byte(byte(Stack))
 		w.String(name)
 		w.Uint64(uint64(k.items.Lo()))
-		w.Uvarint(k.size())
+		w.Uvarint(uint64(k.items.Len()))
 		for item := range k.items.All() {
 			w.String(item)
+		}
+		if f.version() >= 3 {
+			k.writeReturns(w)
 		}
 	}
 	writeRows(w, Key, &f.keys)
@@ -127,7 +134,7 @@ func (s *Store) read(r *codec.Reader) error {
 		case !validName(name), name <= last, s.taken(name):
 			r.Fail(errContradiction)
 		case next == Stack:
-			s.readStack(r, name)
+			s.readStack(r, name, version)
 		default:
 			s.readRow(r, next, name)
 		}
@@ -157,7 +164,7 @@ func (s *Store) readRow(r *codec.Reader, of Type, name string) {
 	s.set(t, name, row)
 }
 
-func (s *Store) readStack(r *codec.Reader, name string) {
+func (s *Store) readStack(r *codec.Reader, name string, version byte) {
 	k := s.create(name)
 	s.hash -= k.hash()
 	lo := int64(r.Uint64())
@@ -168,6 +175,9 @@ func (s *Store) readStack(r *codec.Reader, name string) {
 	k.items = persistent.NewDequeAt[string](lo)
 	for left := r.Uvarint(); left > 0 && r.Err() == nil; left-- {
 		k.add(r.String(), Top)
+	}
+	if version >= 3 {
+		k.readReturns(r)
 	}
 	s.changed(k)
 }

@@ -25,13 +25,14 @@ const (
 type stack struct {
 	epoch    uint64
 	nameHash uint64
-	items    persistent.Deque[string] // top is the top
-	bytes    uint64                   // of the items, as Bytes counts
-	sum      uint64                   // of the hashes of the items
+	items    persistent.Deque[string]             // top is the top
+	returns  persistent.Map[string, returnedItem] // by slot
+	bytes    uint64                               // of the items, as Bytes counts
+	sum      uint64                               // of the hashes of the items
 }
 
 // size returns the number of items.
-func (k *stack) size() uint64 { return uint64(k.items.Len()) }
+func (k *stack) size() uint64 { return uint64(k.items.Len() + k.returns.Len()) }
 
 // hash covers the name, the items and their positions: those of an emptied stack too, for they
 // decide about the hash of what is pushed next.
@@ -86,6 +87,9 @@ func (k *stack) outermost(end End) uint64 {
 
 // end returns the item at an end of a stack that is not empty.
 func (k *stack) end(end End) string {
+	if _, item, found := k.returnedAt(end); found {
+		return item.value
+	}
 	if end == Top {
 		return k.items.At(k.items.Len() - 1)
 	}
@@ -94,6 +98,7 @@ func (k *stack) end(end End) string {
 
 // create adds an empty stack.
 func (s *Store) create(name string) *stack {
+	s.vacate(name)
 	k := &stack{epoch: s.epoch, nameHash: statemachine.HashString(hashSeed, name)}
 	s.stacks.Set(name, k)
 	s.bytes += uint64(len(name)) + stackBytes
@@ -105,11 +110,12 @@ func (s *Store) create(name string) *stack {
 func (s *Store) change(name string, k *stack) *stack {
 	s.bytes -= k.bytes
 	s.hash -= k.hash()
+	s.returns -= k.returns.Len()
 	if k.epoch == s.epoch {
 		return k
 	}
 	fork := *k
-	fork.epoch, fork.items = s.epoch, k.items.Fork()
+	fork.epoch, fork.items, fork.returns = s.epoch, k.items.Fork(), k.returns.Fork()
 	s.stacks.Set(name, &fork)
 	return &fork
 }
@@ -117,5 +123,6 @@ func (s *Store) change(name string, k *stack) *stack {
 // changed takes a stack's row back into bytes and hash.
 func (s *Store) changed(k *stack) {
 	s.bytes += k.bytes
+	s.returns += k.returns.Len()
 	s.hash += k.hash()
 }

@@ -24,11 +24,14 @@ type Store struct {
 	history         history
 	bytes           uint64
 	hash            uint64 // sum over all names
+	returns         int    // how many items of all stacks are in slots
 	epoch           uint64 // counts forks: a stack of an earlier epoch is shared with one
 
 	room            int    // for more values in the reply; below 0 when the first ones took more
 	cost, allowance int    // of the command; see statemachine.Context
 	row, reply      []byte // memory of the last ones, used again
+	now, op         uint64 // log time and op of the command
+	ttls            int    // how many TTLs the command has set
 	operations      *operation.Set[Store, Reply]
 }
 
@@ -62,6 +65,7 @@ func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 	if ctx.Cost = s.cost; ctx.Overdrawn() {
 		s.rollBack(before)
 	}
+	s.keepUp(ctx)
 	return reply
 }
 
@@ -72,6 +76,7 @@ func (s *Store) Query(ctx *statemachine.Context, q []byte) []byte {
 
 func (s *Store) answer(ctx *statemachine.Context, o *Operation, encoded []byte) []byte {
 	s.room, s.cost, s.allowance = MaxReplyBytes, 0, ctx.Allowance
+	s.now, s.op, s.ttls = ctx.LogTime, ctx.Op, 0
 	r := Reply{Code: BadRequest}
 	if a, err := o.Decode(encoded); err == nil {
 		r = o.Do(s, ctx, a)

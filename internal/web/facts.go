@@ -36,7 +36,7 @@ func refusal(code api.Code, s api.Status) string {
 		return fmt.Sprintf("Node %d is shutting down; another node takes the request.", s.NodeID)
 	case api.CodeOverload:
 		return fmt.Sprintf("With this one, the requests that wait on node %d would pass its "+
-			"--max-inflight-bytes, or 32 MiB of replies. %s", s.NodeID, leadership(s))
+			"--max-inflight-bytes. %s", s.NodeID, leadership(s))
 	case api.CodeNoSpace:
 		if s.Health == api.HealthDiskFull {
 			return fmt.Sprintf("Node %d: %s", s.NodeID, stopped(s.Reason))

@@ -17,9 +17,19 @@ func (s *Store) Due() uint64 {
 	return slices.MinFunc(all, func(a, b due) int { return cmp.Compare(a.at, b.at) }).at
 }
 
-// Expire deletes the keys whose time is over, and ends such leases.
+// Expire deletes the keys whose time is over, and ends such leases. It does all at once: no
+// history that it is compared with has more than store.MaxExpired of them in one entry.
 func (s *Store) Expire(ctx *statemachine.Context) {
-	for _, d := range s.due() {
+	all := s.due()
+	if ctx.Version >= boundedSince { // by deadline; then keys by name, and leases by stack and number
+		slices.SortFunc(all, func(a, b due) int {
+			x, y := min(a.lease, 1), min(b.lease, 1)
+			return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(x, y),
+				cmp.Compare(x*uint64(len(a.name)), y*uint64(len(b.name))),
+				cmp.Compare(a.name, b.name), cmp.Compare(a.lease, b.lease))
+		})
+	}
+	for _, d := range all {
 		switch {
 		case d.at > ctx.LogTime:
 		case d.lease > 0:

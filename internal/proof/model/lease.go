@@ -26,11 +26,17 @@ func (s *Stack) reserve(c store.Reserve, ctx *statemachine.Context) (*Stack, sto
 	now := s.clone()
 	place := s.Bottom
 	if c.End == store.Top {
-		place += int64(len(s.Items)) - 1
+		place--
+		for _, item := range s.Items {
+			place += item.positions()
+		}
 	}
 	l := Lease{
 		Item: now.take(c.End), Number: ctx.Op, Ends: ctx.LogTime + min(c.LeaseMs, 1<<62),
 		Most: c.MaxDeliveries,
+	}
+	if l.Deliveries > 0 && ctx.Version >= boundedSince {
+		place = l.Place
 	}
 	l.Deliveries++
 	l.End, l.Place = c.End, place
@@ -82,7 +88,7 @@ func (s *Store) giveBack(ctx *statemachine.Context, name string, lease uint64) {
 		there := s.things.at(ctx.Index, dead)
 		others, isStack := there.(*Stack)
 		if l.Most == 0 || l.Deliveries < l.Most || there != nil && !isStack || len(dead) > 512 {
-			now.back(l.Item)
+			now.back(l.Item, ctx.Version >= boundedSince)
 			return
 		}
 		others = others.clone()
@@ -93,21 +99,23 @@ func (s *Store) giveBack(ctx *statemachine.Context, name string, lease uint64) {
 }
 
 // back puts an item back to the end from which it was taken, behind those that are back there and
-// had lain further out.
-func (s *Stack) back(item Item) {
+// had lain further out. It passes only items of one sort, and at most 100 that are in no slots.
+func (s *Stack) back(item Item, slots bool) {
 	var passed []Item
-	for len(s.Items) > 0 && len(passed) < 100 {
+	for len(s.Items) > 0 && (len(passed) < 100 || passed[0].InSlot) {
 		outer := s.Items[len(s.Items)-1]
 		beyond := outer.Place > item.Place
 		if item.End == store.Bottom {
 			outer = s.Items[0]
 			beyond = outer.Place < item.Place
 		}
-		if outer.Deliveries == 0 || outer.End != item.End || !beyond {
+		if outer.Deliveries == 0 || outer.End != item.End || !beyond ||
+			len(passed) > 0 && outer.InSlot != passed[0].InSlot {
 			break
 		}
 		passed = append(passed, s.take(item.End))
 	}
+	item.InSlot = slots && (len(passed) == 0 || passed[0].InSlot)
 	s.put(item, item.End)
 	for _, outer := range slices.Backward(passed) {
 		s.put(outer, outer.End)

@@ -21,6 +21,14 @@ type Item struct {
 	Deliveries uint64 // how often it was given out
 	End        store.End
 	Place      int64 // if it was given out: its position then, at that end
+	InSlot     bool  // it returned under cluster version 4, and takes no position
+}
+
+func (i Item) positions() int64 {
+	if i.InSlot {
+		return 0
+	}
+	return 1
 }
 
 // Size is how many items there are.
@@ -116,7 +124,7 @@ func (s *Stack) put(item Item, end store.End) {
 	at := len(s.Items)
 	if end == store.Bottom {
 		at = 0
-		s.Bottom--
+		s.Bottom -= item.positions()
 	}
 	s.Items = slices.Insert(s.Items, at, item)
 }
@@ -125,7 +133,7 @@ func (s *Stack) take(end store.End) Item {
 	at := len(s.Items) - 1
 	if end == store.Bottom {
 		at = 0
-		s.Bottom++
+		s.Bottom += s.Items[0].positions()
 	}
 	item := s.Items[at]
 	s.Items = slices.Delete(s.Items, at, at+1)

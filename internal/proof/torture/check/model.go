@@ -9,6 +9,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -63,7 +64,7 @@ func (t things) ended(name string, by uint64) (all []things) {
 		for _, l := range x.Leases {
 			if l.Ends <= by {
 				s := model.StoreOf(maps.All(t))
-				s.Apply(&statemachine.Context{Index: 1},
+				s.Apply(&statemachine.Context{Index: 1, Version: api.ClusterVersion},
 					store.Operations.Encode(nil, store.Nack{Stack: name, Lease: l.Number}))
 				all = append(all, maps.Collect(s.All(1)))
 			}

@@ -1,0 +1,136 @@
+package store
+
+import (
+	"encoding/binary"
+	"iter"
+	"math"
+	"sort"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// An item whose lease ends goes behind the items that returned before it and had lain further out.
+// In the deque that would move all of them. So from cluster version 4 on, returned items are in an
+// ordered map beside the deque, each in a gap between two positions: a return is O(log n).
+
+// slot is where a returned item lies. Slots are ordered by their fields, from bottom to top.
+type slot struct {
+	gap   int64 // below the deque's item at this position
+	end   End   // to which it returned; Bottom comes first
+	place int64 // its position when it was first taken
+	tie   int64 // among items of equal place, the one that returned last is outermost
+}
+
+const (
+	slotBytes = 25
+	signBit   = 1 << 63
+)
+
+func (at slot) key() string {
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, slotBytes), uint64(at.gap)^signBit)
+	b = binary.BigEndian.AppendUint64(append(b, byte(Bottom-at.end)), uint64(at.place)^signBit)
+	return string(binary.BigEndian.AppendUint64(b, uint64(at.tie)^signBit))
+}
+
+func slotOf(key string) slot {
+	number := func(at int) int64 {
+		return int64(binary.BigEndian.Uint64([]byte(key[at:at+8])) ^ signBit)
+	}
+	return slot{number(0), Bottom - End(key[8]), number(9), number(17)}
+}
+
+// returnedItem is the item in a slot.
+type returnedItem struct {
+	value      string
+	deliveries uint64
+}
+
+// gapAt returns the gap beyond an end of the deque.
+func (k *stack) gapAt(end End) int64 {
+	if end == Top {
+		return k.items.Hi()
+	}
+	return k.items.Lo()
+}
+
+// returnedAt returns the outermost item at an end, if it is in a slot.
+func (k *stack) returnedAt(end End) (key string, item returnedItem, found bool) {
+	rank := 0
+	if end == Top {
+		rank = k.returns.Len() - 1
+	}
+	key, item, found = k.returns.At(rank)
+	return key, item, found && slotOf(key).gap == k.gapAt(end)
+}
+
+// insert puts a returned item into its slot.
+func (k *stack) insert(value string, b back) {
+	at := slot{k.gapAt(b.end), b.end, b.place, math.MaxInt64}
+	inward, outward := -1, int64(1)
+	if b.end == Bottom {
+		at.tie, inward, outward = math.MinInt64, 0, -1
+	}
+	key, _, found := k.returns.At(k.returns.Rank(at.key()) + inward)
+	if at.tie = 0; found {
+		if next := slotOf(key); next.gap == at.gap && next.end == at.end && next.place == at.place {
+			at.tie = next.tie + outward
+		}
+	}
+	k.setReturned(at.key(), returnedItem{value, b.deliveries})
+}
+
+func (k *stack) setReturned(key string, item returnedItem) {
+	k.returns.Set(key, item)
+	k.countReturned(key, item, 1)
+}
+
+// countReturned takes an item into the stack's bytes and hash, or with -1 out of them.
+func (k *stack) countReturned(key string, item returnedItem, times int) {
+	h := statemachine.Mix(statemachine.HashString(k.nameHash, key), item.deliveries)
+	k.sum += uint64(times) * statemachine.HashString(h, item.value)
+	k.bytes += uint64(times) * uint64(len(item.value)+slotBytes+2*itemBytes)
+}
+
+// fromTop yields the items from the top down, after skipping offset, which is below the size.
+func (k *stack) fromTop(offset uint64) iter.Seq[string] {
+	height := func(rank int) int { // how many items lie below the returned item of this rank
+		key, _, _ := k.returns.At(rank)
+		return int(slotOf(key).gap-k.items.Lo()) + rank
+	}
+	return func(yield func(string) bool) {
+		i := int(k.size() - 1 - offset)
+		returned := sort.Search(k.returns.Len(), func(rank int) bool { return height(rank) > i })
+		for more := true; more && i >= 0; i-- {
+			if returned > 0 && height(returned-1) == i {
+				returned--
+				_, item, _ := k.returns.At(returned)
+				more = yield(item.value)
+			} else {
+				more = yield(k.items.At(i - returned))
+			}
+		}
+	}
+}
+
+func (k *stack) writeReturns(w *codec.Writer) {
+	w.Uvarint(uint64(k.returns.Len()))
+	for key, item := range k.returns.All() {
+		w.String(key)
+		w.Uvarint(item.deliveries)
+		w.String(item.value)
+	}
+}
+
+func (k *stack) readReturns(r *codec.Reader) {
+	for left, last := r.Uvarint(), ""; left > 0 && r.Err() == nil; left-- {
+		key, deliveries, value := r.String(), r.Uvarint(), r.String()
+		if len(key) != slotBytes || key <= last || deliveries == 0 || !validEnd(slotOf(key).end) ||
+			slotOf(key).gap < k.items.Lo() || slotOf(key).gap > k.items.Hi() {
+			r.Fail(errContradiction)
+			return
+		}
+		k.setReturned(key, returnedItem{value, deliveries})
+		last = key
+	}
+}
