@@ -86,7 +86,7 @@ var layers = map[string][]string{
 	"proof/torture/proxy":   {"wire"},
 	"proof/torture/history": {},
 	"proof/torture/check": {"proof/torture/history", "proof/model", "statemachine", "store",
-		"operation"},
+		"operation", "api"},
 	"proof/proc":     {"api", "ports", "process"},
 	"proof/rafttest": {"raft", "replica"},
 	"proof/mutants":  {},

@@ -21,7 +21,7 @@ type scene struct {
 }
 
 var scenes = slices.Concat(refusals, memberScenes, clusterScenes, sessionScenes, callScenes,
-	malformedScenes, keyScenes, leaseScenes, faultScenes)
+	malformedScenes, keyScenes, leaseScenes, txnScenes, faultScenes)
 
 // Every scene reads as its golden file has it.
 func TestScenes(t *testing.T) {

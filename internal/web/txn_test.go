@@ -3,6 +3,8 @@ package web
 import (
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/store"
 )
 
 // Transactions, with every reply byte for byte.
@@ -88,4 +90,15 @@ func TestBadTransactions(t *testing.T) {
 	if after := f.service.Ops(); after != before {
 		t.Errorf("%d requests took effect", after-before)
 	}
+}
+
+var txnScenes = []scene{
+	{"results_too_large", fine, func(f *front) answer {
+		f.call("PUT", "/v1/kv/big", []byte(strings.Repeat("x", 1<<20)))
+		const get = `{"do":"get","key":"big"}`
+		return f.json("POST", "/v1/txn", `{"then":[`+strings.Repeat(get+",", 16)+get+`]}`)
+	}},
+	{"results_withheld", func(s *local) { s.Reply = store.New().Withheld() }, func(f *front) answer {
+		return f.json("POST", "/v1/txn", `{"then":[{"do":"listKeys"}]}`)
+	}},
 }
