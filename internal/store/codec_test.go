@@ -102,6 +102,7 @@ func FuzzDecodeCommand(f *testing.F) {
 		store.Push{Stack: "a", Values: values("1", "")}, store.Pop{Stack: "b", Count: 300},
 		store.PutKey{Key: "a", Value: []byte("1"), Match: operation.Missing},
 		store.IncrKey{Key: "a", By: -300}, store.DeleteKey{Key: "a", Match: operation.MatchRevision(7)},
+		store.DeleteKey{Key: "a", Match: operation.MatchRevision(7, 300)},
 		store.Decide{Name: "a", Value: []byte("x")},
 		store.Txn{If: []store.Condition{{Of: store.Key, Name: "a", Is: store.HasValue}},
 			Then: []store.Step{doing(store.Push{Stack: "b"})}, Else: []store.Step{{Do: "fly"}}},
@@ -190,4 +191,18 @@ func FuzzRestore(f *testing.F) {
 		apply(t, s, store.DeleteStack{Stack: "a"})
 		query(t, s, store.ListKeys{})
 	})
+}
+
+// A list of revisions has its own encoding, and the other conditions keep that of release 0.2.
+func TestMatchEncoding(t *testing.T) {
+	for want, m := range map[string]operation.Match{
+		"\x00": operation.Anything, "\x01": operation.Missing, "\x02": operation.Present,
+		"\x03": operation.MatchRevision(), "\x0a": operation.MatchRevision(7, 7),
+		"\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x02\x01\x05": operation.MatchRevision(5, 1, 5),
+	} {
+		got := store.EncodeCommand(nil, store.DeleteKey{Key: "k", Match: m})
+		if string(got) != "\x06\x01k"+want {
+			t.Errorf("%+v is encoded as %q", m, got)
+		}
+	}
 }

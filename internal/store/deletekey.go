@@ -17,7 +17,7 @@ func (DeleteKey) command() {}
 // Record is its encoding.
 func (c *DeleteKey) Record(r *codec.Record) {
 	r.String(&c.Key)
-	r.Uvarint((*uint64)(&c.Match))
+	c.Match.Record(r)
 }
 
 // Fields are what callers say.

@@ -56,7 +56,10 @@ func drawArgument(t *rapid.T, o *store.Operation) any {
 		case *operation.Duration:
 			*v = operation.Duration(rapid.SampledFrom([]int{0, 0, 1, 50, 1 << 62}).Draw(t, f.Name))
 		case *operation.Match:
-			*v = operation.Match(rapid.SampledFrom([]int{0, 0, 0, 0, 1, 2, 3, 7, 20}).Draw(t, f.Name))
+			*v = rapid.SampledFrom([]operation.Match{{}, {}, {}, {}, {}, operation.Missing,
+				operation.Present, operation.MatchRevision(), operation.MatchRevision(4),
+				operation.MatchRevision(17), operation.MatchRevision(2, 4, 6, 10, 14, 20, 30),
+			}).Draw(t, f.Name)
 		case *[]byte:
 			*v = []byte(rapid.SampledFrom([]string{"", "1", "-9", "x", "more than 8 bytes"}).Draw(t, f.Name))
 		case operation.Choice:

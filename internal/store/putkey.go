@@ -21,7 +21,7 @@ func (c *PutKey) Record(r *codec.Record) {
 	r.String(&c.Key)
 	r.Bytes(&c.Value)
 	r.Uvarint((*uint64)(&c.TTL))
-	r.Uvarint((*uint64)(&c.Match))
+	c.Match.Record(r)
 }
 
 // Fields are what callers say.

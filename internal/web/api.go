@@ -170,6 +170,9 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			quoted(r.Method), quoted(x.path), n.allow[0]))
 		return
 	}
+	if !x.checkWriteHeaders(n) {
+		return
+	}
 	h(x)
 	x.tell()
 }

@@ -36,36 +36,6 @@ func describeOperations() []byte {
 	return []byte(object(0, member("paths", object(2, paths...)), describeSteps()))
 }
 
-// describeSteps is the schema of what a transaction can do.
-func describeSteps() string {
-	var verbs []string
-	properties := []string{"", encodingOfValues}
-	known := map[string]bool{}
-	add := func(name, schema string) {
-		if !known[name] {
-			properties = append(properties, member(name, schema))
-		}
-		known[name] = true
-	}
-	for _, o := range inSteps {
-		for _, name := range []string{o.Name, verb(o)} {
-			if !slices.Contains(verbs, name) {
-				verbs = append(verbs, name)
-			}
-		}
-		for _, f := range stepFields(o.New()) {
-			if f.In == operation.Path {
-				f.Name = naming(o)
-			}
-			add(f.Name, `{"description": "As in the route of the operation."}`)
-		}
-	}
-	add("value", `{"type": "string"}`)
-	properties[0] = member("do", `{"enum": ["`+strings.Join(verbs, `", "`)+`"]}`)
-	return member("components", object(2, member("schemas", object(4,
-		member("Step", schema(6, []string{"do"}, properties))))))
-}
-
 // object is one of JSON with a member a line, indented by so much. Members that are empty are left
 // out.
 func object(indent int, members ...string) string { return block(indent, "{", "}", members) }
@@ -176,7 +146,7 @@ const encodingOfValues = `"encoding": {"enum": ["", "base64"], "description": "b
 
 func describeBody(fields []operation.Field) string {
 	var properties, required []string
-	values, holds := "", ""
+	values, holds, needed := "", "", false
 	for _, f := range fields {
 		if f.In != operation.Body {
 			continue
@@ -186,6 +156,8 @@ func describeBody(fields []operation.Field) string {
 			holds, values, f.About = f.Name, aboutValues+f.About, ""
 		case *[]byte:
 			holds, values, f.About = f.Name, aboutValue+f.About, ""
+		case *[]store.Step:
+			needed = true
 		}
 		if f.Missing() {
 			required = append(required, f.Name)
@@ -196,7 +168,7 @@ func describeBody(fields []operation.Field) string {
 	case properties == nil:
 		return member("requestBody", component("requestBodies", "Nothing"))
 	case holds == "":
-		return member("requestBody", object(8,
+		return member("requestBody", object(8, fmt.Sprintf(`"required": %t`, needed || required != nil),
 			`"content": {"application/json": {"schema": `+schema(10, required, properties)+`}}`))
 	}
 	return member("requestBody", object(8, `"required": true`,

@@ -109,6 +109,9 @@ func (q *asked) readFields() bool {
 	if !give(nil, q.fields) { // there must be some
 		return q.readValues(&values, fields) && give(values, q.fields)
 	}
+	if _, isTxn := q.argument.(*store.Txn); isTxn {
+		return q.readTxn(fields)
+	}
 	if !q.readOptions(fields...) {
 		return false
 	}
@@ -235,12 +238,13 @@ func fieldChoice(name string, c operation.Choice) jsonField {
 // here means something else.
 func (x *Exchange) readOptions(fields ...jsonField) bool {
 	body, ok := x.readBody(jsonBody)
-	switch {
-	case !ok:
-		return false
-	case len(body) == 0:
-		return true
-	case !x.typedAsJSON(body, fields):
+	return ok && (len(body) == 0 || x.parseBody(body, fields))
+}
+
+// parseBody reads an object from a body that must be typed as JSON. If it returns false, it has
+// already sent the error response.
+func (x *Exchange) parseBody(body []byte, fields []jsonField) bool {
+	if !x.typedAsJSON(body, fields) {
 		return false
 	}
 	if err := readObject(body, fields...); err != nil {

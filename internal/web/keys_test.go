@@ -93,7 +93,8 @@ func TestBadConditions(t *testing.T) {
 	before := f.service.Ops()
 	for _, headers := range [][]string{
 		{"If-Match", "*", "If-None-Match", "*"}, {"If-None-Match", `"r3"`}, {"If-Match", "3"},
-		{"If-Match", `"r3", "r4"`}, {"If-Match", "r03"}, {"If-Match", "r-3"},
+		{"If-Match", `"r3", *`}, {"If-Match", `"r3", x`}, {"If-Match", `"r3" "r4"`}, {"If-Match", ","},
+		{"If-Match", `"x"`}, {"If-Match", "r03"}, {"If-Match", "r-3"},
 		{"If-Match", "r99999999999999999999"}, {"If-Match", ""}, {"If-None-Match", ""},
 	} {
 		f.call("PUT", "/v1/kv/k", []byte("a"), headers...).

@@ -2,9 +2,12 @@ package web
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/operation"
 )
 
@@ -16,7 +19,7 @@ func (q *asked) readMatch() bool {
 		return true
 	}
 	one, none := strings.Join(ones, ", "), strings.Join(nones, ", ")
-	at, ok, wrong := matchOf(q.fields), false, ""
+	at, wrong := matchOf(q.fields), ""
 	switch {
 	case at == nil && q.operation.Needs == 0 && one+none == "*":
 		// The routes of the first release have always taken this.
@@ -31,15 +34,76 @@ func (q *asked) readMatch() bool {
 		wrong = fmt.Sprintf("The If-None-Match is %s; a write takes *, for a key that is missing.",
 			quoted(none))
 	default:
-		if *at, ok = parseMatch(one); !ok {
-			wrong = fmt.Sprintf("The If-Match is %s; it must be * or the one ETag that the key came with, "+
-				"as in \"r12\".", quoted(one))
-		}
+		*at, wrong = parseIfMatch(one)
 	}
 	if wrong != "" {
 		q.Fail(codeBadRequest, wrong)
+		return false
 	}
-	return wrong == ""
+	return at == nil || at.Revisions == nil || q.allowsMatchList()
+}
+
+// allowsMatchList reports whether all members can apply a write with several revisions. If it
+// returns false, it has already sent the error response.
+func (x *Exchange) allowsMatchList() bool {
+	if x.api.clusterVersion.Load() < operation.ListVersion {
+		if s, ok := x.status(); ok && s.ClusterVersion < operation.ListVersion {
+			p := newProblem(api.CodeNeedsUpgrade, fmt.Sprintf("An If-Match with several revisions needs "+
+				"cluster version %d, and the cluster has %d.", operation.ListVersion, s.ClusterVersion))
+			p.next = "Send one revision, or retry when all members are upgraded."
+			x.fail(p)
+			return false
+		}
+	}
+	return x.isKnown(operation.ListVersion)
+}
+
+// maxMatchTags bounds the ETags in the If-Match of a write, which go into the log.
+const maxMatchTags = 128
+
+// parseIfMatch parses the If-Match of a write, or returns what is wrong with it. In a list, a
+// quoted tag that is not a revision is valid and matches nothing.
+func parseIfMatch(header string) (m operation.Match, wrong string) {
+	if header == "*" {
+		return operation.Present, ""
+	}
+	tags := splitTags(header)
+	if len(tags) > maxMatchTags {
+		return m, fmt.Sprintf("The If-Match has %d ETags; the limit is %d.", len(tags), maxMatchTags)
+	}
+	var revisions []uint64
+	valid := len(tags) > 0
+	for _, tag := range tags {
+		if op, ok := parseTag(tag); ok {
+			revisions = append(revisions, op)
+		} else {
+			valid = valid && len(tags) > 1 && quotedTag.MatchString(tag)
+		}
+	}
+	if !valid {
+		return m, fmt.Sprintf("The If-Match is %s; it must be *, the ETag that the key came with, as in "+
+			"\"r12\", or a list, as in \"r12\", \"r15\".", quoted(header))
+	}
+	return operation.MatchRevision(revisions...), ""
+}
+
+var quotedTag = regexp.MustCompile(`^(W/)?"[^"]*"$`)
+
+// splitTags returns the items of a list of ETags, without empty ones. A tag may hold a comma.
+func splitTags(list string) (tags []string) {
+	start, inQuotes := 0, false
+	for i := 0; i <= len(list); i++ {
+		switch {
+		case i == len(list) || list[i] == ',' && !inQuotes:
+			if tag := strings.TrimSpace(list[start:i]); tag != "" {
+				tags = append(tags, tag)
+			}
+			start = i + 1
+		case list[i] == '"':
+			inQuotes = !inQuotes
+		}
+	}
+	return tags
 }
 
 // matchOf returns the field that takes the condition; nil: the operation has none.
@@ -54,21 +118,16 @@ func matchOf(fields []operation.Field) *operation.Match {
 
 // names says whether a reader's If-Match or If-None-Match has this revision.
 func (q *asked) names(header string, revision uint64) bool {
-	for one := range strings.SplitSeq(strings.Join(q.r.Header[header], ","), ",") {
-		if m, ok := parseMatch(strings.TrimSpace(one)); ok && m.Met(true, revision) {
-			return true
-		}
-	}
-	return false
+	tags := splitTags(strings.Join(q.r.Header[header], ","))
+	return slices.ContainsFunc(tags, func(tag string) bool {
+		op, ok := parseTag(tag)
+		return tag == "*" || ok && op == revision
+	})
 }
 
-// parseMatch reads * or a revision: r12, in quotes or bare. A proxy may have marked it as weak.
-func parseMatch(text string) (operation.Match, bool) {
-	if text == "*" {
-		return operation.Present, true
-	}
-	op, ok := parseRevision(strings.Trim(strings.TrimPrefix(text, "W/"), `"`))
-	return operation.MatchRevision(op), ok
+// parseTag reads a revision: r12, in quotes or bare. A proxy may have marked it as weak.
+func parseTag(tag string) (op uint64, ok bool) {
+	return parseRevision(strings.Trim(strings.TrimPrefix(tag, "W/"), `"`))
 }
 
 // parseRevision reads a revision as replies have it.

@@ -102,7 +102,7 @@ var replyFields = map[string]replyField{
 	"succeeded": {`{"type": "boolean"}`, false, func(dst []byte, a *answered) []byte {
 		return strconv.AppendBool(dst, a.reply.Txn.Held)
 	}},
-	"results": {`{"type": "array", "items": {"type": "object"}}`, false,
+	"results": {`{"type": "array", "items": {"$ref": "#/components/schemas/StepResult"}}`, false,
 		func(dst []byte, a *answered) []byte { return append(dst, a.results...) }},
 	"won": {`{"type": "boolean"}`, false, func(dst []byte, a *answered) []byte {
 		return strconv.AppendBool(dst, a.reply.Created)

@@ -22,6 +22,8 @@ type routeNode struct {
 	allow   []string // the value of the Allow header
 	named   bool     // param is the name of a thing, which may hold a slash
 	line    Handler  // not nil: errors are one line of text; see HandleLine
+
+	conditional bool // its handlers check If-Match and If-None-Match
 }
 
 // add registers a handler. pattern begins with a slash; a segment {…} takes any one segment, and

@@ -24,6 +24,8 @@ var describedWatch []byte
 func Store(a *API) {
 	for _, o := range store.Operations.All {
 		a.addOperation(o)
+		_, path := o.Path()
+		a.routes.setConditional(path)
 	}
 	a.addWatch()
 	a.addSeed()

@@ -45,6 +45,20 @@ func stepFields(a operation.Argument) []operation.Field {
 	})
 }
 
+// readTxn reads the body of a transaction. An empty body is most likely a file or a variable that
+// was missing, and must not be answered with "succeeded". If it returns false, it has already sent
+// the error response.
+func (x *Exchange) readTxn(fields []jsonField) bool {
+	body, ok := x.readBody(jsonBody)
+	if ok && len(body) == 0 {
+		p := newProblem(codeEmptyBody, "The request has no body, and the transaction is in the body.")
+		p.next = "Send the transaction as JSON: " + x.curl("--json @FILE")
+		x.fail(p)
+		return false
+	}
+	return ok && x.parseBody(body, fields)
+}
+
 // condition reads what a transaction expects of one thing.
 func (j *jsonReader) condition(c *store.Condition) *jsonError {
 	things, tests := 0, 0

@@ -1,8 +1,12 @@
 package web
 
 import (
+	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/drystone-store/drystone/internal/store"
 )
@@ -101,4 +105,34 @@ var txnScenes = []scene{
 	{"results_withheld", func(s *local) { s.Reply = store.New().Withheld() }, func(f *front) answer {
 		return f.json("POST", "/v1/txn", `{"then":[{"do":"listKeys"}]}`)
 	}},
+}
+
+func TestTransactionWithoutABody(t *testing.T) {
+	f := newFront(t)
+	f.call("POST", "/v1/txn", nil).wantProblem(t, 400, "empty_body", "not_applied")
+	f.json("POST", "/v1/txn", "").wantProblem(t, 400, "empty_body", "not_applied")
+}
+
+// The schemas of steps and results refuse what is mistyped. The harness checks that they allow all
+// that the other tests send and receive.
+func TestTransactionSchemas(t *testing.T) {
+	for schema, texts := range map[string][]string{
+		"Step": {
+			`{"do":"pop"}`, `{"do":"pop","stack":"a","count":"1"}`, `{"do":"put","key":"a"}`,
+			`{"do":"push","stack":"a","value":"b","create":"false"}`, `{"do":"incr","key":"a","ttl":"1s"}`,
+			`{"do":"ack","stack":"a"}`,
+		},
+		"StepResult": {`{}`, `{"size":"1"}`, `{"revision":1}`},
+	} {
+		for _, text := range texts {
+			var value any
+			if err := json.Unmarshal([]byte(text), &value); err != nil {
+				t.Fatal(err)
+			}
+			var invalid *jsonschema.ValidationError
+			if err := served().validate("/components/schemas/"+schema, value); !errors.As(err, &invalid) {
+				t.Errorf("%s as a %s: %v", text, schema, err)
+			}
+		}
+	}
 }
