@@ -32,6 +32,7 @@ type AdminRequest struct {
 	Query    string    `json:"query,omitempty"` // read; in base64
 	Kind     QueryKind `json:"kind,omitempty"`
 	MinIndex uint64    `json:"min_index,omitempty"`
+	MaxReply uint64    `json:"max_reply,omitempty"` // from cluster version 4 on
 }
 
 // AdminReply says what came of a request. If it was refused, Code and Detail say why.
@@ -42,7 +43,8 @@ type AdminReply struct {
 	Index   uint64  `json:"index,omitempty"`  // of the log, that shows it
 	Commit  uint64  `json:"commit,omitempty"` // of the leader, as it answered
 	Term    uint64  `json:"term,omitempty"`
-	StaleMs uint64  `json:"-"` // with Stale: since the node asked heard a leader
+	Op      uint64  `json:"op,omitempty"` // read; from cluster version 4 on
+	StaleMs uint64  `json:"-"`            // with Stale: since the node asked heard a leader
 
 	Leader  uint64         `json:"leader,omitempty"`
 	Joint   bool           `json:"joint,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/drystone-store/drystone/internal/codec"
 )
@@ -13,7 +14,7 @@ import (
 // later one take part for as long as nobody uses what is new.
 const (
 	entryVersion = 3
-	batchVersion = 3
+	batchVersion = 4
 )
 
 // A batch begins with a version byte and these fields, fixed in place so that a leader reads and
@@ -42,7 +43,8 @@ const (
 	hasSession              // Session, Seq, Ack
 	hasBudget               // BudgetMs
 	isTry                   // Try; no bytes
-	knownFields = hasKey | hasSession | hasBudget | isTry
+	hasMaxReply             // MaxReply
+	knownFields = hasKey | hasSession | hasBudget | isTry | hasMaxReply
 )
 
 // ErrNeedsUpgrade says that bytes were written by a later version than this one.
@@ -72,7 +74,7 @@ func EncodeBatch(dst []byte, b Batch) []byte {
 }
 
 // version is the lowest that can hold b: version 1 has no Keep, and no kinds of requests but the
-// first two; version 2 has no Try.
+// first two; version 2 has no Try; version 3 has no MaxReply.
 func (b *Batch) version() byte {
 	version := byte(1)
 	if len(b.Keep) > 0 {
@@ -80,10 +82,12 @@ func (b *Batch) version() byte {
 	}
 	for i := range b.Requests {
 		switch r := &b.Requests[i]; {
+		case r.MaxReply != 0:
+			return 4
 		case r.Try:
-			return 3
+			version = 3
 		case r.Kind > SettingsCommand:
-			version = 2
+			version = max(version, 2)
 		}
 	}
 	return version
@@ -104,6 +108,9 @@ func appendRequest(dst []byte, r *Request) []byte {
 		assert(r.Kind == MachineCommand, "only the machine's commands can wait")
 		fields |= isTry
 	}
+	if r.MaxReply != 0 {
+		fields |= hasMaxReply
+	}
 	dst = append(dst, byte(r.Kind), fields)
 	dst = binary.AppendUvarint(dst, r.Serial)
 	if fields&hasKey != 0 {
@@ -117,6 +124,9 @@ func appendRequest(dst []byte, r *Request) []byte {
 	}
 	if fields&hasBudget != 0 {
 		dst = binary.AppendUvarint(dst, r.BudgetMs)
+	}
+	if fields&hasMaxReply != 0 {
+		dst = binary.AppendUvarint(dst, r.MaxReply)
 	}
 	return codec.AppendBytes(dst, r.Command)
 }
@@ -216,6 +226,11 @@ func decodeRequest(d *codec.Decoder, r *Request) {
 	}
 	if fields&hasBudget != 0 {
 		if r.BudgetMs = d.Uvarint(); r.BudgetMs == 0 {
+			d.Fail(codec.ErrMalformed)
+		}
+	}
+	if fields&hasMaxReply != 0 {
+		if r.MaxReply = d.Uvarint(); r.MaxReply == 0 || r.MaxReply > math.MaxInt32 {
 			d.Fail(codec.ErrMalformed)
 		}
 	}

@@ -53,9 +53,19 @@ type Request struct {
 	BudgetMs uint64 // time it had left when its batch was encoded; 0: no deadline
 	// Try refuses a MachineCommand with CodeMustWait if the machine, a Waiter, says that it must
 	// wait. It is no part of the command: a repeat without it is the same request.
-	Try     bool
-	Command []byte // at most 1 GiB; the machine's own encoding
+	Try bool
+	// MaxReply refuses a MachineCommand with CodeLargeReply if its reply would be much longer than
+	// this many bytes; 0: there is no limit. Like Try, it is no part of the command. It needs cluster
+	// version MaxReplySince, and a machine that is Metered.
+	MaxReply uint64
+	Command  []byte // at most 1 GiB; the machine's own encoding
 }
+
+// MaxReplySince is the cluster version that introduced Request.MaxReply.
+const MaxReplySince = 4
+
+// SmallReply is the length in bytes up to which a reply needs no part of a node's byte budget.
+const SmallReply = 32 << 10
 
 // Batch is what one node sends in one piece. The batches of one (Node, Boot) are numbered from 1
 // and applied strictly in order: repeats are skipped, and a batch behind a missing one is refused.
@@ -116,6 +126,7 @@ const (
 	CodeReplyForgotten  Code = "reply_forgotten"   // Seq is not above Ack: nothing was done now
 	CodeWindowFull      Code = "window_full"       // Seq is more than SessionWindow above Ack
 	CodeMustWait        Code = "must_wait"         // Try, and there is nothing to be had yet
+	CodeLargeReply      Code = "large_reply"       // it would pass MaxReply; no client sees it
 )
 
 // Codes decided by a node.

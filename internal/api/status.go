@@ -123,6 +123,7 @@ type ReadOptions struct {
 	Consistency Consistency
 	MaxStaleMs  uint64 // with Stale: refuse when the node's state may be older; 0: any
 	MinIndex    uint64 // wait until the node has applied this
+	MaxReply    uint64 // in bytes; a longer reply is refused with CodeLargeReply. 0: there is no limit
 }
 
 // ReadResult is a read's answer, or why there is none (Code).
@@ -130,6 +131,7 @@ type ReadResult struct {
 	Code    Code
 	Reply   []byte
 	Index   uint64 // applied when it was read
+	Op      uint64 // of the last request applied then; 0: a leader of release 0.2 has answered
 	Term    uint64
 	StaleMs uint64 // with Stale: since the node was up to date with a leader, or led a majority
 }

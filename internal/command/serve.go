@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/drystone-store/drystone/internal/memory"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/server"
@@ -61,7 +62,8 @@ wins over the file. With one of these flags the word serve may be left out.`,
 				return err
 			}
 			defer outlivePipes()()
-			setBallast()
+			heap := memory.NewGuard()
+			defer heap.Close()
 			logger, lines, err := f.app.newLogger(c.ErrOrStderr(), f.logFormat, f.logLevel)
 			if err != nil {
 				return err
@@ -74,7 +76,7 @@ wins over the file. With one of these flags the word serve may be left out.`,
 				logger.Warn(warning)
 			}
 			s := &running{
-				flags: &f, plan: plan, engine: engine, from: from, log: logger,
+				flags: &f, plan: plan, engine: engine, from: from, log: logger, heap: heap,
 				given: shown(c.LocalNonPersistentFlags(), from),
 			}
 			if err := s.run(); err != nil {
@@ -97,6 +99,7 @@ type running struct {
 	from   sources
 	given  map[string]string
 	log    *slog.Logger
+	heap   *memory.Guard
 
 	*server.Server
 	endWork func() // and waits until it has ended
@@ -247,7 +250,9 @@ func (s *running) config(http, peers net.Listener) server.Config {
 		Machine: func() statemachine.Machine { return f.app.Machine(s.log) }, Logger: s.log,
 	}
 	f.tune(&c)
-	config := server.Config{HTTP: p.httpListen, Listener: http, Routes: f.app.Routes, Node: c}
+	config := server.Config{
+		HTTP: p.httpListen, Listener: http, Routes: f.app.Routes, Node: c, MemoryLow: s.heap.Low,
+	}
 	if f.dev != "" {
 		config.Process = f.app.processOf(f.dev)
 	}

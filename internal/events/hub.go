@@ -180,7 +180,7 @@ func (h *Hub) Past(time time.Duration) Position {
 }
 
 // After returns the events after a Position, each a JSON object, and the Position after them. If
-// there is a gap, it begins with the first that it has.
+// there is a gap, it begins with the first that it has. It returns about maxBatchBytes at most.
 func (h *Hub) After(p Position) (lines [][]byte, end Position, gap bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -188,11 +188,15 @@ func (h *Hub) After(p Position) (lines [][]byte, end Position, gap bool) {
 	if p.life != h.life || p.next < first || p.next > h.next {
 		p.next, gap = first, true
 	}
-	for _, t := range h.told[p.next-first:] {
-		lines = append(lines, t.line)
+	for size := 0; p.next < h.next && size < maxBatchBytes; p.next++ {
+		line := h.told[p.next-first].line
+		lines, size = append(lines, line), size+len(line)
 	}
-	return lines, Position{h.life, h.next}, gap
+	return lines, Position{h.life, p.next}, gap
 }
+
+// maxBatchBytes bounds what a slow listener holds of the events.
+const maxBatchBytes = 16 << 10
 
 // Cursor says how far somebody is in the events of each node.
 type Cursor map[uint64]Position

@@ -56,6 +56,11 @@ func TestHubKeepsTheLast(t *testing.T) {
 		h.Tell(Fault{ID: "f", Text: long})
 	}
 	lines, end, gap := h.After(from)
+	for more, next, _ := h.After(end); len(more) > 0; more, next, _ = h.After(end) {
+		if lines, end = append(lines, more...), next; len(more) > 1 {
+			t.Errorf("one batch has %d events of 1 MiB", len(more))
+		}
+	}
 	if len(lines) != 7 || !gap || end != h.Now() {
 		t.Errorf("it keeps %d events of 1 MiB, gap %v", len(lines), gap)
 	}

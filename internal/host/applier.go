@@ -82,9 +82,11 @@ func (a *Applier) Apply(entries []raft.Entry) ([]statemachine.EntryDone, error) 
 // Answer answers a query from the state as it is.
 func (a *Applier) Answer(q *replica.Query) api.ReadResult {
 	at := a.State.Point()
-	return api.ReadResult{
-		Reply: a.State.Answer(q.Kind, q.Query), Index: at.Index, Term: at.Term, StaleMs: q.StaleMs,
+	reply, ok := a.State.AnswerWithin(q.Kind, q.Query, q.MaxReply)
+	if !ok {
+		return api.ReadResult{Code: api.CodeLargeReply}
 	}
+	return api.ReadResult{Reply: reply, Index: at.Index, Op: at.Op, Term: at.Term, StaleMs: q.StaleMs}
 }
 
 // Freeze returns the state as it is now, to be saved as a snapshot while the applier goes on.

@@ -108,13 +108,23 @@ func (h *Host) readAtLeader(q Read) {
 		Op: api.AdminRead, Query: base64.StdEncoding.EncodeToString(q.Query), Kind: q.Options.Kind,
 		MinIndex: q.Options.MinIndex,
 	}
+	if h.replica.Version() >= api.MaxReplySince {
+		ask.MaxReply = q.Options.MaxReply
+	}
 	h.Administer(ask, max(q.Until, h.now)-h.now, func(r api.AdminReply) {
+		if r.Code == api.CodeLargeReply {
+			h.out.ReadAnswers = append(h.out.ReadAnswers, replica.ReadAnswer{
+				Ticket: q.Ticket, Result: api.ReadResult{Code: r.Code},
+			})
+			return
+		}
 		if r.Code != "" { // the answer is too large for a message, or the leader is of an older version
 			h.readHere(&q)
 			return
 		}
 		h.out.ReadAnswers = append(h.out.ReadAnswers, replica.ReadAnswer{
-			Ticket: q.Ticket, Result: api.ReadResult{Reply: r.Answer, Index: r.Index, Term: r.Term},
+			Ticket: q.Ticket,
+			Result: api.ReadResult{Reply: r.Answer, Index: r.Index, Op: r.Op, Term: r.Term},
 		})
 	})
 }

@@ -165,10 +165,13 @@ func (h *Host) readState(x *execution, q Read, then func(api.ReadResult)) {
 	h.await(x, refusal)
 	q.Until = x.until
 	h.readFor(0, q, func(r api.ReadResult) {
-		if r.Code != "" {
-			x.end(refusal.Reply())
-		} else {
+		switch r.Code {
+		case "":
 			then(r)
+		case api.CodeLargeReply:
+			x.end(api.AdminReply{Code: r.Code, Outcome: api.NotApplied})
+		default:
+			x.end(refusal.Reply())
 		}
 	})
 }
@@ -197,9 +200,12 @@ func (h *Host) readForPeer(x *execution) {
 		x.end(members.NotLeader.Reply())
 		return
 	}
-	o := api.ReadOptions{Kind: q.Kind, MinIndex: q.MinIndex}
+	o := api.ReadOptions{Kind: q.Kind, MinIndex: q.MinIndex, MaxReply: q.MaxReply}
 	h.readState(x, Read{Query: query, Options: o}, func(r api.ReadResult) {
 		out := api.AdminReply{Outcome: api.Applied, Answer: r.Reply, Index: r.Index, Term: r.Term}
+		if h.replica.Version() >= api.MaxReplySince {
+			out.Op = r.Op
+		}
 		if len(r.Reply) > api.MaxRequestBytes {
 			out = api.AdminReply{Code: api.CodeValueTooLarge, Outcome: api.NotApplied}
 		}

@@ -81,9 +81,11 @@ func (h *Host) wait(s *Submit) {
 func (h *Host) look(w *waiter, kind api.QueryKind, query []byte, then func(api.ReadResult)) {
 	w.step, w.stepEnds = reading, h.stepEnds(w)
 	h.callers.earliest = min(h.callers.earliest, w.stepEnds)
-	q := Read{Query: query, Options: api.ReadOptions{Kind: kind}, Until: w.stepEnds}
+	q := Read{
+		Query: query, Options: api.ReadOptions{Kind: kind, MaxReply: api.SmallReply}, Until: w.stepEnds,
+	}
 	h.readFor(w.Ticket, q, func(r api.ReadResult) {
-		if r.Code != "" {
+		if r.Code != "" && r.Code != api.CodeLargeReply {
 			h.refuse(w, r.Code)
 		} else {
 			then(r)
@@ -94,6 +96,10 @@ func (h *Host) look(w *waiter, kind api.QueryKind, query []byte, then func(api.R
 // lookUpFate reads what the log knows of a request.
 func (h *Host) lookUpFate(w *waiter, then func(api.FateState)) {
 	h.look(w, api.RequestQuery, api.EncodeRequestID(nil, w.id()), func(r api.ReadResult) {
+		if r.Code == api.CodeLargeReply { // only a request that was applied has a reply
+			then(api.FateApplied)
+			return
+		}
 		fate, _ := api.DecodeFate(r.Reply) // which the state has just encoded
 		then(fate.State)
 	})

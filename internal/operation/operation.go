@@ -34,7 +34,6 @@ type About struct {
 	Bytes   bool     // a caller who accepts application/octet-stream gets the value alone
 	Raw     bool     // every caller gets the value alone, but for a transaction
 	Makes   bool     // it makes what is missing
-	Own     bool     // each node answers from what it has seen itself, so that answers differ
 
 	Frees bool   // it gives room back: it is taken on a full disk, too
 	Needs uint64 // the cluster version from which on all members know it; 0: they always do

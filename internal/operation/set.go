@@ -4,7 +4,7 @@ import "reflect"
 
 // Set is all that can be done to a state of type S.
 type Set[S, R any] struct {
-	All    []*Operation[S, R] // as they were declared, but for those that are a node's Own
+	All    []*Operation[S, R] // as they were declared
 	writes []*Operation[S, R] // by kind; nil where there is none
 	reads  []*Operation[S, R]
 	byType map[reflect.Type]*Operation[S, R] // of the struct that is their argument
@@ -13,11 +13,8 @@ type Set[S, R any] struct {
 // NewSet returns a set. It panics when a kind stands for two arguments, which is a mistake in the
 // program.
 func NewSet[S, R any](all ...*Operation[S, R]) *Set[S, R] {
-	s := &Set[S, R]{byType: map[reflect.Type]*Operation[S, R]{}}
+	s := &Set[S, R]{All: all, byType: map[reflect.Type]*Operation[S, R]{}}
 	for _, o := range all {
-		if !o.Own {
-			s.All = append(s.All, o)
-		}
 		list, argument := &s.writes, reflect.TypeOf(o.said)
 		if o.Read {
 			list = &s.reads

@@ -25,10 +25,11 @@ type Outgoing struct {
 
 // Query is a read that may run now.
 type Query struct {
-	Ticket  Ticket
-	Kind    api.QueryKind
-	Query   []byte
-	StaleMs uint64 // of a stale read: how old the state may be, or statemachine.NeverHeardMs
+	Ticket   Ticket
+	Kind     api.QueryKind
+	Query    []byte
+	MaxReply uint64 // see api.ReadOptions
+	StaleMs  uint64 // of a stale read: how old the state may be, or statemachine.NeverHeardMs
 }
 
 // Answer is the outcome of a Submit.

@@ -37,6 +37,7 @@ type reader struct {
 	flight     uint64 // and this one, if it asks about a request and the route stays
 	stale      bool
 	maxStaleMs uint64
+	maxReply   uint64
 	asked      bool // it waited for a round
 }
 
@@ -61,6 +62,7 @@ type readRound struct {
 func (r *Replica) Read(t Ticket, q []byte, opts api.ReadOptions, timeoutMs uint64) {
 	rd := reader{
 		ticket: t, kind: opts.Kind, query: q, deadline: r.deadline(timeoutMs), need: opts.MinIndex,
+		maxReply: opts.MaxReply,
 	}
 	size := readBytes(&rd)
 	r.inflightBytes += size
@@ -235,7 +237,7 @@ func (r *Replica) serveReads() {
 		if max(rd.need, rd.flight) > r.handed {
 			return false
 		}
-		query := Query{Ticket: rd.ticket, Kind: rd.kind, Query: rd.query}
+		query := Query{Ticket: rd.ticket, Kind: rd.kind, Query: rd.query, MaxReply: rd.maxReply}
 		if rd.stale && !rd.asked { // else it sees all there was when it came
 			query.StaleMs = r.StaleMs()
 			if rd.maxStaleMs != 0 && query.StaleMs > rd.maxStaleMs {

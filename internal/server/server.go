@@ -3,6 +3,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,8 +13,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/watch"
 	"github.com/drystone-store/drystone/internal/web"
 )
 
@@ -33,6 +37,9 @@ type Config struct {
 	// Process does something to the process of a node of this cluster; see web.Config. nil: nobody
 	// can.
 	Process func(ctx context.Context, node uint64, do string, wait bool) error
+
+	// MemoryLow reports whether the heap has no room for more large values; nil: it always has.
+	MemoryLow func() bool
 
 	// Routes adds the application's routes to the front; nil: it has none.
 	Routes func(*web.API)
@@ -79,6 +86,15 @@ func Start(c Config) (*Server, error) {
 	}
 	told := events.NewHub(c.Node.ID)
 	c.Node.Engine, c.Node.Witness = told.Watcher().Watch(c.Node.Engine), told
+	inFlight := budget.New(cmp.Or(c.Node.MaxInflight, web.DefaultBudgetBytes))
+	changes := watch.NewHub(inFlight)
+	if newMachine := c.Node.Machine; newMachine != nil {
+		c.Node.Machine = func() statemachine.Machine {
+			m := newMachine()
+			changes.Attach(m)
+			return m
+		}
+	}
 	n, err := node.Open(c.Node)
 	if err != nil {
 		closeListener(c.Node.PeerListener)
@@ -89,6 +105,7 @@ func Start(c Config) (*Server, error) {
 	s.front = web.New(n, web.Config{
 		Hosts:  append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
 		Logger: log, Version: c.Node.Version, Routes: c.Routes, Events: told, Process: c.Process,
+		Budget: inFlight, MemoryLow: c.MemoryLow, Changes: changes,
 	})
 	served := make(chan error, 1)
 	if listener != nil {

@@ -102,6 +102,9 @@ func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 		print = fingerprintOf(r.Kind, r.Command)
 	}
 	if settled, found := s.recall(r, print); found {
+		if r.MaxReply > 0 && uint64(bodyOf(&settled).len()) > r.MaxReply {
+			return s.refuse(r, api.CodeLargeReply)
+		}
 		return settled
 	}
 	if s.fences.has(nodeRequest{b.Node, b.Boot, r.Serial}) {
@@ -155,14 +158,14 @@ func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
 	}
 	s.point.Op++
 	ctx := s.context.enter(s.point, &s.settings)
-	ctx.Allowance = s.allowance(r.Command)
+	ctx.Allowance, code = s.allowance(r)
 	s.inMachine = true
 	reply = s.machine.Apply(ctx, r.Command)
 	assert(ctx.Op == s.point.Op, "a request is one op")
 	s.inMachine = false
 	if ctx.Overdrawn() {
 		s.point.Op--
-		return nil, api.CodeOverload
+		return nil, code
 	}
 	s.spent += ctx.Cost
 	return reply, ""

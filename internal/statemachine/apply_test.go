@@ -294,7 +294,7 @@ func TestAnEntryThatCannotBeUnderstoodChangesNothing(t *testing.T) {
 	good := api.EncodeBatch(nil, api.Batch{Node: 1, Boot: 1, Number: 1,
 		Requests: []api.Request{command("good")}})
 	laterBatch := slices.Clone(good)
-	laterBatch[0] = 4
+	laterBatch[0] = 5
 	entry := func(batches ...[]byte) []byte {
 		return api.EncodeEntry(nil, api.Entry{Stamp: 9, Batches: batches})
 	}

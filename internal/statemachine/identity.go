@@ -61,7 +61,10 @@ func (s *State) repeat(r *api.Request, f api.Fate, sameCommand bool) api.Result 
 
 // roomFor says whether the request's reply may be stored.
 func (s *State) roomFor(r *api.Request) bool {
-	switch {
+	switch limit := s.settings.MaxRequestsBytes; {
+	case r.MaxReply > api.SmallReply && r.Identity != (api.Identity{}) &&
+		!s.roomWithin(0, limit-limit/4): // a few large replies must not shut out all small ones
+		return false
 	case r.Identity.Session != 0:
 		return s.room(rowBytes)
 	case r.Identity.Key != "":

@@ -22,12 +22,17 @@ const (
 // meters reports whether the costs of the machine's commands are bounded as of this entry.
 func (s *State) meters() bool { return s.metered != nil && s.point.Version >= meteredSince }
 
-// allowance returns Context.Allowance for the next command of the batch.
-func (s *State) allowance(command []byte) int {
-	if s.spent < batchBudget || !s.meters() {
-		return 0
+// allowance returns Context.Allowance for the next request of the batch, and the code with which
+// the request is refused if it costs more.
+func (s *State) allowance(r *api.Request) (int, api.Code) {
+	switch own := 2 * len(r.Command); {
+	case !s.meters():
+	case s.spent >= batchBudget && (r.MaxReply == 0 || r.MaxReply > cheapCost):
+		return cheapCost + own, api.CodeOverload
+	case r.MaxReply > 0:
+		return int(r.MaxReply) + own, api.CodeLargeReply
 	}
-	return cheapCost + 2*len(command)
+	return 0, ""
 }
 
 // longBytes sums the long replies of a batch. A duplicate shares the reply that is stored.

@@ -87,6 +87,29 @@ func New(m Machine, o Options) *State {
 	return s
 }
 
+// AnswerWithin is Answer, but returns false if the reply would be longer than maxReply bytes,
+// unless that is 0. It does not build such a reply if the machine is Metered.
+func (s *State) AnswerWithin(kind api.QueryKind, q []byte, maxReply uint64) ([]byte, bool) {
+	switch {
+	case maxReply == 0:
+	case kind == api.MachineQuery:
+		ctx := s.context.enter(s.point, &s.settings)
+		ctx.Allowance = int(maxReply)
+		reply := s.machine.Query(ctx, q)
+		if ctx.Overdrawn() || uint64(len(reply)) > maxReply {
+			return nil, false
+		}
+		return clone(reply), true
+	case kind == api.RequestQuery, kind == api.PendingQuery:
+		if id, err := api.DecodeRequestID(q); err == nil {
+			if fate := s.fate(id); uint64(bodyOf(&fate.Result).len()) > maxReply {
+				return nil, false
+			}
+		}
+	}
+	return s.Answer(kind, q), true
+}
+
 // Answer answers a query of any kind, as of Point.
 func (s *State) Answer(kind api.QueryKind, q []byte) []byte {
 	switch kind {

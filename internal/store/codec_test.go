@@ -63,7 +63,6 @@ func TestRepliesSurviveEncoding(t *testing.T) {
 		{Size: 2, Values: values("x"), Lease: 300, Deliveries: 2},
 		{Size: 2, Reserved: 1},
 		{Created: true, Index: 7, Values: values("dawn")},
-		{Revision: 9, Changes: []store.Change{{Op: 2, Part: 1, Event: store.Expired, Key: "a"}}},
 		{Code: store.NoSuchKey, Txn: &store.TxnReply{Held: true, Failed: 3}},
 		{Txn: &store.TxnReply{Steps: []store.StepReply{{Do: "push", Reply: []byte("x")}}}},
 		{
@@ -150,7 +149,6 @@ func FuzzDecodeReply(f *testing.F) {
 	f.Add(store.EncodeReply(nil, store.Reply{Created: true, Size: 3, Values: values("x", ""),
 		Stacks: []store.StackInfo{{Name: "a", Size: 1}}, Next: "a"}))
 	f.Add(store.EncodeReply(nil, store.Reply{Txn: &store.TxnReply{Held: true, Failed: 2}}))
-	f.Add(store.EncodeReply(nil, store.Reply{Changes: []store.Change{{Op: 2, Part: 1, Key: "a"}}}))
 	f.Fuzz(func(t *testing.T, encoded []byte) {
 		r, err := store.DecodeReply(encoded)
 		if err == nil && !bytes.Equal(store.EncodeReply(nil, r), encoded) {

@@ -43,6 +43,7 @@ const (
 // Expire deletes keys whose time is over, and ends such leases, in the order of their deadlines.
 // Each takes an op. What passes the bounds is left to later entries, and is invisible until then.
 func (s *Store) Expire(ctx *statemachine.Context) {
+	defer s.history.publish()
 	s.now, s.cost = ctx.LogTime, 0
 	if ctx.Version < bounded {
 		s.expireAll(ctx)

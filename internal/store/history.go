@@ -1,36 +1,11 @@
 package store
 
-import (
-	"sort"
-	"strings"
+import "github.com/drystone-store/drystone/internal/statemachine"
 
-	"github.com/drystone-store/drystone/internal/codec"
-	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/persistent"
-	"github.com/drystone-store/drystone/internal/statemachine"
-)
-
-// history has the last changes of keys, for those who watch them. It is no part of the replicated
-// state: a node has what it has applied itself since it was started or got a snapshot. last is one,
-// so that every node knows whether it has all that came after an op.
-type history struct {
-	changes persistent.Deque[Change] // the newest is the top
-	bytes   int
-	since   uint64 // the changes of all later ops are there
-	last    uint64 // the op of the last change there ever was
-}
-
-// MaxHistoryBytes bounds the names and values of changes that are kept, and changeBytes is what
-// each counts besides.
-const (
-	MaxHistoryBytes = 16 << 20
-	changeBytes     = 64
-)
-
-// Change is what became of a key.
+// Change is a put, a deletion or an expiry of a key.
 type Change struct {
 	Op    uint64
-	Part  uint64 // counts the changes of one op, from 1; 0: the last one, most often the only one
+	Part  uint64 // numbers the changes of one op, from 1
 	Event Event
 	Key   string
 	Value string // after a Put
@@ -46,6 +21,25 @@ const (
 	Expired
 )
 
+// Observer receives the changes of keys, in the goroutine that applies the log. It must not block.
+type Observer interface {
+	// Changed receives all changes of one or more ops, in order. The slice is valid for the call.
+	Changed([]Change)
+	// Restored reports that a snapshot has replaced the store. lastOp is the op of its last change.
+	Restored(lastOp uint64)
+}
+
+// Observe sets the observer of the store. Call it before the first command.
+func (s *Store) Observe(o Observer) { s.history.observer = o }
+
+// history collects the changes of the command that is being applied. Only last is replicated: by it
+// a node that restores a snapshot knows whether its watchers have missed a change.
+type history struct {
+	last     uint64 // the op of the last change
+	observer Observer
+	pending  []Change // a transaction that fails drops its part of them
+}
+
 const historySeed = 0x68697374 // "hist"
 
 func hashOfLast(op uint64) uint64 {
@@ -55,91 +49,39 @@ func hashOfLast(op uint64) uint64 {
 	return statemachine.Mix(historySeed, op)
 }
 
-// note adds a change to the history.
+// note records a change.
 func (s *Store) note(op uint64, event Event, key string, value []byte) {
 	h := &s.history
 	s.hash += hashOfLast(op) - hashOfLast(h.last)
 	h.last = op
-	h.changes.PushTop(Change{Op: op, Event: event, Key: key, Value: string(value)})
-	h.bytes += len(key) + len(value) + changeBytes
-	for h.bytes > MaxHistoryBytes {
-		oldest := h.changes.PopBottom()
-		h.bytes -= len(oldest.Key) + len(oldest.Value) + changeBytes
-		h.since = oldest.Op
+	if h.observer == nil {
+		return
+	}
+	part := uint64(1)
+	if n := len(h.pending); n > 0 && h.pending[n-1].Op == op {
+		part = h.pending[n-1].Part + 1
+	}
+	h.pending = append(h.pending, Change{op, part, event, key, string(value)})
+}
+
+// maxPendingKept is how many changes the history keeps memory for between commands.
+const maxPendingKept = 1024
+
+// publish passes the recorded changes to the observer. They are final by now.
+func (h *history) publish() {
+	if len(h.pending) == 0 {
+		return
+	}
+	h.observer.Changed(h.pending)
+	clear(h.pending)
+	if h.pending = h.pending[:0]; cap(h.pending) > maxPendingKept {
+		h.pending = nil
 	}
 }
 
-// Record is its encoding.
-func (c *Change) Record(r *codec.Record) {
-	r.Uvarint(&c.Op)
-	r.Uvarint(&c.Part)
-	r.Byte((*byte)(&c.Event))
-	r.String(&c.Key)
-	r.String(&c.Value)
-}
-
-type changes []Change
-
-func (c *changes) Record(r *codec.Record) { codec.List(r, (*[]Change)(c)) }
-
-// GetChanges asks for changes of keys, in their order: those after op After, or after a part of
-// that one. It is asked of a node that may lag behind, and so is no operation as the others are.
-type GetChanges struct {
-	Prefix      string
-	After, Part uint64 // as a Change has them
-	Limit       uint64
-}
-
-func (GetChanges) query() {}
-
-// Record is its encoding.
-func (q *GetChanges) Record(r *codec.Record) {
-	r.String(&q.Prefix)
-	r.Uvarint(&q.After)
-	r.Uvarint(&q.Part)
-	r.Uvarint(&q.Limit)
-}
-
-// Fields are what callers say.
-func (q *GetChanges) Fields() []operation.Field {
-	return []operation.Field{{Name: "prefix", In: operation.Query, Value: &q.Prefix,
-		About: "Only keys that begin with this."}}
-}
-
-// getChanges answers with changes. If some of them are gone, the code is Compacted.
-func (s *Store) getChanges(ctx *statemachine.Context, q GetChanges) Reply {
-	h := &s.history
-	if q.After < h.since || q.After == h.since && q.Part > 0 {
-		return Reply{Code: Compacted}
+// restored takes over the observer of the store that a snapshot replaces.
+func (h *history) restored(old *history) {
+	if h.observer = old.observer; h.observer != nil {
+		h.observer.Restored(h.last)
 	}
-	r := Reply{Revision: ctx.Op}
-	all := h.changes.Len()
-	first := sort.Search(all, func(i int) bool {
-		op := h.changes.At(i).Op
-		return op > q.After || op == q.After && q.Part > 0
-	})
-	op, part := uint64(0), uint64(0)
-	for i := first; i < all; i++ {
-		c := h.changes.At(i)
-		if part++; c.Op != op {
-			op, part = c.Op, 1
-		}
-		if !strings.HasPrefix(c.Key, q.Prefix) || c.Op == q.After && part <= q.Part {
-			continue
-		}
-		n := len(r.Changes)
-		if n > 0 && r.Changes[n-1].Op != c.Op {
-			r.Changes[n-1].Part = 0
-		}
-		if n == listed(q.Limit) || !s.fits(c.Value, n) {
-			r.Revision = 0
-			return r
-		}
-		c.Part = part
-		r.Changes = append(r.Changes, c)
-	}
-	if n := len(r.Changes); n > 0 {
-		r.Changes[n-1].Part = 0
-	}
-	return r
 }

@@ -42,20 +42,14 @@ const (
 	kindGetKey
 	kindListKeys
 	kindGetDecision
-	kindGetChanges
 )
 
 // withKeys is the cluster version from which on there is more than stacks that are pushed and
 // popped.
 const withKeys = 3
 
-// Watch tells what becomes of keys. Its replies follow each other for as long as somebody listens.
-var Watch = operation.Read(kindGetChanges, (*Store).getChanges, GetChanges{}, operation.About{
-	Name: "watch", Route: "GET /v1/watch", Type: "key",
-	Summary: "Hear of each change of a key, in server-sent events",
-	Own:     true,
-	Needs:   withKeys,
-})
+// WatchNeeds is the cluster version from which on keys can be watched.
+const WatchNeeds = withKeys
 
 // Operations are all that a store can do. ARCHITECTURE.md says what a new one takes.
 var Operations = operation.NewSet(
@@ -224,6 +218,4 @@ var Operations = operation.NewSet(
 		Reply:   []string{"succeeded", "results", "index"},
 		Needs:   withKeys,
 	}),
-
-	Watch,
 )

@@ -17,10 +17,9 @@ type Reply struct {
 	Stacks   []StackInfo
 	Keys     []KeyInfo
 	Next     string // of a list: give it as After for the rest; "" at the end
-	Revision uint64 // of the key; of Changes: the op up to which they are all, 0: there are more
+	Revision uint64 // of the key
 	Index    uint64 // of the entry that decided
 	Txn      *TxnReply
-	Changes  []Change
 
 	Lease      uint64 // of the item that was reserved; 0: there was none
 	Deliveries uint64 // how often it was given out
@@ -58,7 +57,7 @@ const (
 	NotANumber       // the value of the key
 	Overflow         // the sum is no number of 64 bits
 	Undecided
-	Compacted // the changes that were asked for are not known any more
+	_         // unused; stored replies hold the numbers of the codes below
 	LeaseLost // it has ended
 
 	ResultsTooLarge // those of a transaction pass MaxReplyBytes together
@@ -77,7 +76,7 @@ const (
 	hasRevision
 	hasIndex
 	hasTxn
-	hasChanges
+	_        // unused; stored replies hold the bits below
 	hasLease // Lease, Deliveries and Reserved
 )
 
@@ -90,7 +89,6 @@ func (r *Reply) has() uint64 {
 		mark(hasRevision, r.Revision > 0) |
 		mark(hasIndex, r.Index > 0) |
 		mark(hasTxn, r.Txn != nil) |
-		mark(hasChanges, len(r.Changes) > 0) |
 		mark(hasLease, r.Lease|r.Deliveries|r.Reserved > 0)
 }
 
@@ -137,9 +135,6 @@ func EncodeReply(dst []byte, r Reply) []byte {
 		dst = binary.AppendUvarint(dst, r.Deliveries)
 		dst = binary.AppendUvarint(dst, r.Reserved)
 	}
-	if fields&hasChanges != 0 {
-		dst = codec.Encode(dst, (*changes)(&r.Changes))
-	}
 	if fields&hasTxn != 0 {
 		dst = codec.Encode(dst, r.Txn)
 	}
@@ -177,16 +172,11 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	if fields&hasLease != 0 {
 		r.Lease, r.Deliveries, r.Reserved = d.Uvarint(), d.Uvarint(), d.Uvarint()
 	}
-	rest := func(record interface{ Record(*codec.Record) }) {
-		if err := codec.Decode(d.Take(uint64(d.Len())), record); err != nil {
-			d.Fail(err)
-		}
-	}
 	if fields&hasTxn != 0 {
 		r.Txn = &TxnReply{}
-		rest(r.Txn)
-	} else if fields&hasChanges != 0 {
-		rest((*changes)(&r.Changes))
+		if err := codec.Decode(d.Take(uint64(d.Len())), r.Txn); err != nil {
+			d.Fail(err)
+		}
 	}
 	// Equal replies have equal encodings.
 	if fields != r.has() || r.Kind >= nextKind || r.Code >= nextCode {

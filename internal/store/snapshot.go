@@ -93,6 +93,7 @@ func (s *Store) Restore(r io.Reader) error {
 	if err := fresh.read(from); err != nil {
 		return fmt.Errorf("restore the store: %w", err)
 	}
+	fresh.history.restored(&s.history)
 	*s = *fresh
 	return nil
 }
@@ -113,7 +114,7 @@ func (s *Store) read(r *codec.Reader) error {
 	}
 	if version > 1 {
 		op := r.Uvarint()
-		s.history = history{since: op, last: op}
+		s.history.last = op
 		s.hash += hashOfLast(op)
 	}
 	last, kind := "", Stack

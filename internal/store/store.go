@@ -66,12 +66,15 @@ func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 		s.rollBack(before)
 	}
 	s.keepUp(ctx)
+	s.history.publish()
 	return reply
 }
 
 // Query answers an encoded Query with an encoded Reply, valid until the next call.
 func (s *Store) Query(ctx *statemachine.Context, q []byte) []byte {
-	return s.answer(ctx, Operations.Read(q), q)
+	reply := s.answer(ctx, Operations.Read(q), q)
+	ctx.Cost = s.cost
+	return reply
 }
 
 func (s *Store) answer(ctx *statemachine.Context, o *Operation, encoded []byte) []byte {
@@ -84,6 +87,9 @@ func (s *Store) answer(ctx *statemachine.Context, o *Operation, encoded []byte) 
 		if !o.Read {
 			r.Kind = Kind(o.Kind)
 		}
+	}
+	if s.overdrawn(0) {
+		return nil // it is refused
 	}
 	reply := EncodeReply(s.reply[:0], r)
 	if cap(reply) <= replyKept {

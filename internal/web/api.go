@@ -18,7 +18,9 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/watch"
 )
 
 // Service is what the front needs of a node. ctx carries the deadline, by which each method
@@ -46,6 +48,13 @@ type Config struct {
 	Version string       // reported by a Service that names none
 	Routes  func(*API)   // adds those of the application; nil: it has none
 	Events  *events.Hub  // what the node tells; nil: nothing, and the others are not asked
+
+	// Budget bounds the bodies and replies in flight; nil: DefaultBudgetBytes of its own.
+	Budget *budget.Budget
+	// MemoryLow reports whether the node's heap has no room for more large values; nil: it always has.
+	MemoryLow func() bool
+	// Changes has the changes of the node's store, for watchers; nil: no key ever changes.
+	Changes *watch.Hub
 
 	// Process does something to the process of a node, one of api.ProcessActions. With wait it
 	// returns once that is done. nil: nobody can.
@@ -92,6 +101,12 @@ func New(s Service, c Config) *API {
 	if c.Others == nil {
 		c.Others = peers.Transport
 	}
+	if c.Budget == nil {
+		c.Budget = budget.New(DefaultBudgetBytes)
+	}
+	if c.Changes == nil {
+		c.Changes = watch.NewHub(c.Budget)
+	}
 	a := &API{
 		service: s, config: c, hosts: hostSet(c.Hosts), origins: http.NewCrossOriginProtection(),
 		replyPatience: replyPatience, versionPatience: versionPatience,
@@ -134,6 +149,7 @@ func (a *API) drains() bool { return a.draining.Err() != nil }
 // ServeHTTP answers one request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := &Exchange{api: a, w: w, r: r, arrived: time.Now(), path: sentPath(r.URL)}
+	x.claim = a.config.Budget.Claim()
 	defer x.end()
 	w.Header()["Cache-Control"] = noStore
 	n, params := a.routes.find(x.path, x.space[:0])
@@ -180,6 +196,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // end releases what an exchange holds, and turns a panic of a handler into a reply: one request's
 // mistake must not end the node.
 func (x *Exchange) end() {
+	x.claim.Release()
 	if x.cancel != nil {
 		x.cancel()
 	}

@@ -144,6 +144,12 @@ func (x *Exchange) readBody(k bodyKind) ([]byte, bool) {
 	body, err := x.readUpTo(k)
 	ended()
 	stop()
+	if code, refused := err.(refusedBody); refused {
+		x.claim.Release()
+		x.r.Header.Del("Expect") // the client has been asked for its body, so the rest can be drained
+		x.failRefused(api.Code(code))
+		return nil, false
+	}
 	if err != nil {
 		x.failBody(err)
 		return nil, false
@@ -152,7 +158,8 @@ func (x *Exchange) readBody(k bodyKind) ([]byte, bool) {
 		x.failTooLarge(k, uint64(len(body)), bound)
 		return nil, false
 	}
-	x.bodyEnded = true
+	x.bodyEnded, x.bodyClaim = true, claimOfBody(int64(cap(body)))
+	x.claim.Set(x.bodyClaim)
 	return body, true
 }
 
@@ -174,26 +181,44 @@ func (x *Exchange) boundBody() (stop func() bool) {
 	})
 }
 
-// readUpTo reads to the end, or until the body is known to be too large.
-func (x *Exchange) readUpTo(k bodyKind) ([]byte, error) {
-	if n := x.r.ContentLength; n >= 0 {
-		body := make([]byte, n)
-		_, err := io.ReadFull(x.r.Body, body)
-		return body, err
-	}
-	var body []byte
-	for {
-		bound, ok := x.allows(k, uint64(len(body)))
-		if !ok {
+// firstBodyBytes is what is allocated for a body before any of it has arrived.
+const firstBodyBytes = 4 << 10
+
+// readUpTo reads to the end, or until the body is known to be too large. The buffer doubles as the
+// bytes arrive, so a length that was only announced costs nothing.
+func (x *Exchange) readUpTo(k bodyKind) (body []byte, err error) {
+	announced := x.r.ContentLength
+	for int64(len(body)) != announced {
+		if len(body) == cap(body) {
+			whole := announced
+			if announced < 0 {
+				bound, ok := x.allows(k, uint64(len(body)))
+				if !ok {
+					return body, nil
+				}
+				whole = int64(bound) + 1
+			}
+			size := min(whole, max(firstBodyBytes, 2*int64(len(body))))
+			if code := x.claimBody(size, whole); code != "" {
+				return nil, refusedBody(code)
+			}
+			body = append(make([]byte, 0, size), body...)
+		}
+		n, err := x.r.Body.Read(body[len(body):cap(body)])
+		switch body = body[:len(body)+n]; {
+		case err == io.EOF && int64(len(body)) >= announced:
 			return body, nil
-		}
-		more, err := io.ReadAll(io.LimitReader(x.r.Body, int64(bound)-int64(len(body))+1))
-		body = append(body, more...)
-		if err != nil || uint64(len(body)) <= bound {
-			return body, err
+		case err != nil:
+			return nil, err
 		}
 	}
+	return body, nil
 }
+
+// refusedBody is the code with which a body is refused before its end.
+type refusedBody api.Code
+
+func (r refusedBody) Error() string { return string(r) }
 
 // How much of a body that nobody asked for is read all the same, and how long a piece of it may
 // take.

@@ -20,6 +20,7 @@ type Call struct {
 	Input, Output string // JSON schemas, for openapi.json
 
 	inQuery map[string]Schema // see fields
+	replies *replySize
 
 	// Encode makes the command or the query of a body. The error is for whoever sent it.
 	Encode func(body []byte) ([]byte, error)
@@ -56,7 +57,7 @@ func (a *API) AddRoute(c Call) {
 	if c.Wait && a.turns == nil {
 		a.turns = &turns{queues: map[string]*queue{}}
 	}
-	c.inQuery = c.fields()
+	c.inQuery, c.replies = c.fields(), &replySize{}
 	if a.told == nil {
 		a.told = c.told
 	}
@@ -160,7 +161,7 @@ func (x *Exchange) call(c *Call) {
 		reply, ok = x.writeWhenReady(c, encoded)
 	default:
 		var res api.Result
-		res, ok = x.Do(encoded)
+		res, ok = x.done(x.doCall(c, x.request(api.MachineCommand, encoded)))
 		reply = res.Reply
 	}
 	if !ok {
@@ -171,7 +172,8 @@ func (x *Exchange) call(c *Call) {
 		x.fail(refused.problem(c.Read))
 		return
 	}
-	x.Send(http.StatusOK, jsonType, append(answer, '\n'))
+	x.holdReply(len(reply) + len(answer))
+	x.sendRendered(http.StatusOK, jsonType, literal(answer, []byte("\n")))
 }
 
 // admit asks Call.Admit. It has failed the exchange when it returns false.
@@ -202,10 +204,10 @@ func (x *Exchange) askMachine(query []byte) (reply []byte, ok bool) {
 }
 
 // told puts the machine's reply to any call into words, for whoever asks later what became of it.
-func (c Call) told(res api.Result) (body []byte, refused *problem, ok bool) {
+func (c Call) told(res api.Result) (body renderer, refused *problem, ok bool) {
 	answer, no := c.Answer(res.Reply)
 	if no == nil {
-		return answer, nil, json.Valid(answer)
+		return literal(answer), nil, json.Valid(answer)
 	}
 	p := no.problem(false)
 	return nil, &p, no.Code != string(codeInternal)

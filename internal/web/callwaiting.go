@@ -111,13 +111,14 @@ func (x *Exchange) writeWhenReady(c *Call, command []byte) (reply []byte, ok boo
 		}
 		look = true
 		r := x.request(api.MachineCommand, command)
-		r.Try, x.submitted = true, true
-		res, id := x.api.service.Do(x.ctx, r)
+		r.Try = true
+		res, id := x.doCall(c, r)
 		if res.Code != api.CodeMustWait {
 			res, ok = x.done(res, id)
 			return res.Reply, ok
 		}
 		x.submitted = false
+		x.holdReply(0)
 		index = max(index, res.Index)
 	}
 }
@@ -130,7 +131,10 @@ func (x *Exchange) isSettled() bool {
 	}
 	id := api.RequestID{Key: x.key, Session: x.session.Session, Seq: x.session.Seq}
 	found := x.api.service.Query(x.ctx, api.EncodeRequestID(nil, id),
-		api.ReadOptions{Kind: api.RequestQuery, Consistency: api.Stale})
+		api.ReadOptions{Kind: api.RequestQuery, Consistency: api.Stale, MaxReply: api.SmallReply})
+	if found.Code == api.CodeLargeReply { // only a request that was applied has a reply
+		return true
+	}
 	fate, err := api.DecodeFate(found.Reply)
 	return err == nil && (fate.State == api.FateApplied || fate.State == api.FateFenced)
 }

@@ -202,13 +202,17 @@ func components(kind, all string) (members []string) {
 }
 
 func describeResponses(o *store.Operation) []string {
-	headers, replayed := "Drystone-Index=Index Drystone-Term=Term Drystone-Stale-Ms=StaleMs", ""
+	headers, replayed := "Drystone-Index=Index Drystone-Term=Term Drystone-Stale-Ms=StaleMs "+
+		"Drystone-Op=Op", ""
 	if !o.Read {
 		headers = "Drystone-Index=Index Drystone-Request-Id=RequestId"
 		replayed = " Idempotency-Replayed=Replayed"
 	}
 	if o.MayWait() {
 		headers += "IfSent"
+	}
+	if o.Type == "transaction" {
+		headers += " Drystone-Op=Op"
 	}
 	if o.Bytes {
 		headers = "Vary=Vary " + headers

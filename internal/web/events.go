@@ -124,26 +124,32 @@ func (l *listener) run(ctx context.Context, local bool) {
 	pause := time.NewTicker(eventsPause)
 	defer pause.Stop()
 	sent, looked := time.Now(), time.Time{}
-	text := fmt.Appendf(nil, "id: %s\n\n", l.at)
-	for l.send(text) {
-		if text != nil {
-			sent = time.Now()
-		}
+	ok := l.send(ctx, literal(fmt.Appendf(nil, "id: %s\n\n", l.at)))
+	for backlog := false; ok; {
 		if !local && time.Since(looked) > rosterPause {
 			others.look(ctx)
 			looked = time.Now()
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-pause.C:
+		if !backlog {
+			select {
+			case <-ctx.Done():
+				return
+			case <-pause.C:
+			}
 		}
-		text = l.append(nil, l.own())
-		for _, b := range others.next() {
-			text = l.append(text, b)
-		}
-		if text == nil && time.Since(sent) >= streamSilence {
-			text = []byte(":\n\n")
+		own := l.own()
+		batches := append([]batch{own}, others.next()...)
+		backlog = len(own.lines) > 1 && own.end != l.hub.Now() || len(batches) > cap(others.heard)
+		switch {
+		case len(batches) > 1 || own.gap || len(own.lines) > 0:
+			ok, sent = l.send(ctx, func(dst []byte, out *pieces) []byte {
+				for _, b := range batches {
+					dst = l.append(dst, b, out)
+				}
+				return dst
+			}), time.Now()
+		case time.Since(sent) >= streamSilence:
+			ok, sent = l.send(ctx, literal([]byte(":\n\n"))), time.Now()
 		}
 	}
 }
@@ -156,7 +162,7 @@ func (l *listener) own() batch {
 }
 
 // append puts a batch into server-sent events. The last has the id.
-func (l *listener) append(dst []byte, b batch) []byte {
+func (l *listener) append(dst []byte, b batch, out *pieces) []byte {
 	if b.gap {
 		dst = fmt.Appendf(dst, "event: gap\ndata: {\"node\":%d}\n\n", b.node)
 	}
@@ -167,7 +173,7 @@ func (l *listener) append(dst []byte, b batch) []byte {
 		if i == len(b.lines)-1 {
 			dst = fmt.Appendf(dst, "id: %s\n", l.at)
 		}
-		dst = append(append(append(dst, "data: "...), line...), "\n\n"...)
+		dst = out.flush(append(append(append(dst, "data: "...), line...), "\n\n"...))
 	}
 	return dst
 }

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 )
@@ -43,6 +44,8 @@ type Exchange struct {
 	bodyEnded  bool           // nothing of the body is left to be read
 	sent       bool           // the reply has begun
 	applied    []string       // how far the node was when it was last asked, as a header's value
+	claim      budget.Claim   // on the bytes of the body and of the reply
+	bodyClaim  int64          // the part of claim that is for the body
 	told       events.Request // to those who listen; without an Operation they hear nothing
 }
 
@@ -68,39 +71,6 @@ func (x *Exchange) conclude() {
 	if x.api.drains() {
 		x.w.Header()["Connection"] = headerClose
 	}
-}
-
-// Send sends a whole reply.
-func (x *Exchange) Send(status int, contentType []string, body []byte) {
-	x.conclude()
-	x.sent = true
-	h := x.w.Header()
-	h["Content-Type"] = contentType
-	h["X-Content-Type-Options"] = noSniff
-	h["Content-Length"] = []string{strconv.Itoa(len(body))}
-	x.w.WriteHeader(status)
-	if x.r.Method != http.MethodHead {
-		x.write(body)
-	}
-}
-
-const (
-	// Smaller replies leave at once, into the connection's buffers.
-	largeReply = 64 << 10
-	// replyPatience is how long a client may take for each MiB of its reply, which is held until then.
-	replyPatience = 5 * time.Second
-)
-
-// write sends the body. An error means that the client left: nobody is there to be told.
-func (x *Exchange) write(body []byte) {
-	if len(body) <= largeReply {
-		x.w.Write(body)
-		return
-	}
-	c, most := http.NewResponseController(x.w), time.Duration(1+len(body)>>20)*x.api.replyPatience
-	_ = c.SetWriteDeadline(time.Now().Add(most))
-	x.w.Write(body)
-	_ = c.SetWriteDeadline(time.Time{}) // the connection may be kept
 }
 
 // SendNothing answers 204.

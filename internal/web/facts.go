@@ -35,8 +35,9 @@ func refusal(code api.Code, s api.Status) string {
 	case api.CodeDraining:
 		return fmt.Sprintf("Node %d is shutting down; another node takes the request.", s.NodeID)
 	case api.CodeOverload:
-		return fmt.Sprintf("With this one, the requests that wait on node %d would pass its "+
-			"--max-inflight-bytes. %s", s.NodeID, leadership(s))
+		return fmt.Sprintf("With this one, the bodies and replies in flight at node %d would pass "+
+			"its --max-inflight-bytes, or its next log entry would do too much work. %s", s.NodeID,
+			leadership(s))
 	case api.CodeNoSpace:
 		if s.Health == api.HealthDiskFull {
 			return fmt.Sprintf("Node %d: %s", s.NodeID, stopped(s.Reason))

@@ -34,13 +34,13 @@ func FuzzNames(f *testing.F) {
 				a.wantProblem(t, 400, "bad_name", notApplied)
 				continue
 			case slices.Contains(want, name):
-				a.want(t, 200, string(appendStack(nil, name, 0))+"\n")
+				a.want(t, 200, string(appendStack(nil, name, 0, &pieces{}))+"\n")
 				continue
 			}
-			a.want(t, 201, string(appendStack(nil, name, 0))+"\n")
+			a.want(t, 201, string(appendStack(nil, name, 0, &pieces{}))+"\n")
 			// As Go writes it, and as the calls of old have it: the same stack.
 			m.call("GET", "/v1/stacks/"+url.PathEscape(name), "").
-				want(t, 200, string(appendStack(nil, name, 0))+"\n")
+				want(t, 200, string(appendStack(nil, name, 0, &pieces{}))+"\n")
 			if line := strings.TrimRight(name, "\r"); line == name {
 				m.call("POST", "/sId", name+"\n").want(t, 200, name+"\n")
 			}

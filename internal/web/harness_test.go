@@ -38,6 +38,7 @@ func newFront(t *testing.T, hosts ...string) *front {
 	f.api = New(f.service, Config{
 		Hosts: hosts, Logger: log, Version: "test", Routes: Store, Others: f.others, Process: process,
 	})
+	f.api.config.Changes.Attach(f.service.Store)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

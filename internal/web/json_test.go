@@ -56,7 +56,7 @@ func FuzzJSON(f *testing.F) {
 				t.Fatalf("%q: values[%d] is %q, the library's %q", data, i, v, std.Values[i])
 			}
 		}
-		rendered := append([]byte(`{"values":`), appendValues(nil, b.values, false)...)
+		rendered := append([]byte(`{"values":`), appendValues(nil, b.values, false, &pieces{})...)
 		again, err := readPushBody(append(rendered, '}'))
 		if err != nil || len(again.values) != len(b.values) {
 			t.Fatalf("%s cannot be read back: %v", rendered, err)
@@ -68,7 +68,7 @@ func FuzzJSON(f *testing.F) {
 		}
 		if decodeValues(b.values) == nil {
 			for i, v := range again.values {
-				if got := string(appendValue(nil, b.values[i], true)); got != `"`+string(v)+`"` {
+				if got := string(appendValue(nil, b.values[i], true, &pieces{})); got != `"`+string(v)+`"` {
 					t.Fatalf("%q decoded and encoded is %s", v, got)
 				}
 			}

@@ -10,14 +10,16 @@ import (
 	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/store"
 )
 
 // jsonReader reads the small objects that requests are, strictly: no unknown or repeated field,
 // nothing after the end, no other type than expected, and no string that is not Unicode. A
 // lenient reader would change a value, or ignore a misspelled option, in silence.
 type jsonReader struct {
-	data []byte
-	pos  int
+	data   []byte
+	pos    int
+	values int // in the steps of the list that is being read
 }
 
 // jsonError is what is wrong, and under which code.
@@ -287,10 +289,18 @@ func (j *jsonReader) hex4() (rune, *jsonError) {
 func (j *jsonReader) texts(dst *[][]byte) *jsonError {
 	*dst = [][]byte{}
 	return j.array("an array of strings, as in [\"10\"],", func() *jsonError {
+		if len(*dst) == store.MaxValues {
+			return tooManyValues()
+		}
 		s, err := j.text("a string")
 		*dst = append(*dst, s)
 		return err
 	})
+}
+
+func tooManyValues() *jsonError {
+	return &jsonError{codeValueTooLarge,
+		fmt.Sprintf("One request may have at most %d values.", store.MaxValues)}
 }
 
 // array reads an array, each of its items by a call.

@@ -6,19 +6,23 @@ import (
 	"unicode/utf8"
 )
 
-// Replies are small and always of the same shape, so they are appended by hand: no reflection,
+// Replies are always of the same shape, so they are appended by hand: no reflection,
 // and equal results give equal bytes.
 
 const hexDigits = "0123456789abcdef"
 
 // appendString appends a JSON string. s is UTF-8; what is not becomes U+FFFD.
 func appendString(dst []byte, s string) []byte {
-	dst = append(dst, '"')
+	return append(appendEscaped(append(dst, '"'), s), '"')
+}
+
+// appendEscaped appends the content of a JSON string, without its quotes.
+func appendEscaped[V string | []byte](dst []byte, s V) []byte {
 	start := 0
 	for i := 0; i < len(s); {
 		c := s[i]
 		if c >= utf8.RuneSelf {
-			r, n := utf8.DecodeRuneInString(s[i:])
+			r, n := utf8.DecodeRuneInString(string(s[i:min(len(s), i+utf8.UTFMax)]))
 			if r == utf8.RuneError && n == 1 {
 				dst = append(dst, s[start:i]...)
 				dst = append(dst, "\ufffd"...)
@@ -48,28 +52,35 @@ func appendString(dst []byte, s string) []byte {
 		i++
 		start = i
 	}
-	dst = append(dst, s[start:]...)
-	return append(dst, '"')
+	return append(dst, s[start:]...)
 }
 
-// appendValue appends bytes as a JSON string, in base64 if the object that holds them says so.
-func appendValue(dst, value []byte, inBase64 bool) []byte {
-	if !inBase64 {
-		return appendString(dst, string(value))
-	}
+// appendValue appends a value as a JSON string, in base64 if the object that holds it says so.
+func appendValue[V string | []byte](dst []byte, value V, inBase64 bool, out *pieces) []byte {
 	dst = append(dst, '"')
-	dst = base64.StdEncoding.AppendEncode(dst, value)
-	return append(dst, '"')
+	for len(value) > 0 && !out.failed {
+		n := min(len(value), stepBytes)
+		if inBase64 {
+			dst = base64.StdEncoding.AppendEncode(dst, []byte(value[:n]))
+		} else {
+			for back := 1; back < utf8.UTFMax && n < len(value) && !utf8.RuneStart(value[n]); back++ {
+				n-- // a step must not end within a character
+			}
+			dst = appendEscaped(dst, value[:n])
+		}
+		dst, value = out.flush(dst), value[n:]
+	}
+	return out.flush(append(dst, '"'))
 }
 
 // appendValues appends an array.
-func appendValues(dst []byte, values [][]byte, inBase64 bool) []byte {
+func appendValues(dst []byte, values [][]byte, inBase64 bool, out *pieces) []byte {
 	dst = append(dst, '[')
 	for i, v := range values {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendValue(dst, v, inBase64)
+		dst = appendValue(dst, v, inBase64, out)
 	}
 	return append(dst, ']')
 }

@@ -49,8 +49,9 @@ var keyExplanations = []Explanation{
 		"compacted", []int{http.StatusGone}, "The node does not know those changes any more",
 		[]string{notApplied},
 		"A node keeps the last changes of keys, up to 16 MiB, and those alone that it has seen since " +
-			"it was started or got a snapshot.",
+			"it was started or got a snapshot. An id that the cluster has not reached is refused too.",
 		fateNothing,
-		"Ask another node. If none has them, list the keys, read them, and watch from then on.",
+		"Ask another node. If none has them, read the keys again, and watch from the Drystone-Op of " +
+			"the first read.",
 	},
 }

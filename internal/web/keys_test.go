@@ -171,7 +171,7 @@ var keyScenes = []scene{
 		f.curl("/v1/stacks/jobs/push", "1")
 		return f.call("PUT", "/v1/kv/jobs", []byte("red"))
 	}},
-	{"compacted", answering(store.Compacted), get("/v1/watch?from=3")},
+	{"compacted", func(*local) {}, get("/v1/watch?from=99")},
 	{"json_as_a_value", fine, func(f *front) answer {
 		return f.json("PUT", "/v1/kv/color", `{"red":255}`)
 	}},

@@ -20,7 +20,7 @@ func TestNames(t *testing.T) {
 	f := newFront(t)
 	for i, name := range names {
 		path := "/v1/stacks/" + everyByte(name)
-		f.call("PUT", path, nil).want(t, 201, string(appendStack(nil, name, 0))+"\n")
+		f.call("PUT", path, nil).want(t, 201, string(appendStack(nil, name, 0, &pieces{}))+"\n")
 		value := fmt.Sprint("value ", i)
 		if a := f.curl(path+"/push", value); a.status != 200 {
 			t.Errorf("%q: %d %s", name, a.status, a.body)
@@ -103,7 +103,7 @@ func everyByte(s string) string {
 
 // A name that came by another protocol may be no UTF-8: it is listed in base64.
 func TestListedNameThatIsNoText(t *testing.T) {
-	got := string(appendStack(nil, "\xff", 3))
+	got := string(appendStack(nil, "\xff", 3, &pieces{}))
 	if want := `{"name":"/w==","size":3,"encoding":"base64"}`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -121,7 +121,7 @@ var days = func() (all []day) {
 		day{cluster: func(s *local) {
 			s.Reply = store.EncodeReply(nil, store.Reply{Code: store.WrongType})
 		}, never: "listStacks listKeys watch"},
-		day{cluster: answering(store.Compacted), only: "watch"},
+		day{headers: "Last-Event-ID: 99999\r\n", only: "watch"},
 		day{cluster: func(s *local) { s.StatusErr = fmt.Errorf("the node has stopped") }},
 		day{cluster: func(s *local) { s.View.LeaderID = 0 }},
 		day{cluster: func(s *local) { s.Faultless = true }},

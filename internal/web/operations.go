@@ -3,6 +3,8 @@ package web
 import (
 	"context"
 	"net/http"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -158,15 +160,47 @@ func (q *asked) answer(r *store.Reply, index uint64) {
 	if c, ok := q.argument.(*store.Txn); ok {
 		a.steps = c.Steps(r.Txn.Held)
 	}
-	body := appendReply(make([]byte, 0, 128), q.operation.Reply, a)
-	q.Send(status, jsonType, append(body, '\n'))
+	q.sendRendered(status, jsonType, func(dst []byte, out *pieces) []byte {
+		a.out = out
+		return append(appendReply(dst, q.operation.Reply, a), '\n')
+	})
 }
 
 // execute carries a command of the store to the log. It has failed the exchange when it returns
 // false; otherwise the command found what it needed, at an index.
 func (x *Exchange) execute(command []byte, of subject) (store.Reply, uint64, bool) {
-	res, ok := x.Do(command)
+	if !x.BeginWrite() {
+		return store.Reply{}, 0, false
+	}
+	res, ok := x.done(x.doWithinBudget(x.storeRequest(command)))
 	return x.executed(res, ok, of)
+}
+
+// storeRequest is the request for a command of the store. If the reply may hold values, the request
+// allows a small reply only, so that it needs no part of the byte budget.
+func (x *Exchange) storeRequest(command []byte) api.Request {
+	r := x.request(api.MachineCommand, command)
+	if returnsValues(store.Operations.Write(command)) && x.hasVersion(api.MaxReplySince) {
+		r.MaxReply = api.SmallReply
+	}
+	return r
+}
+
+func returnsValues(o *store.Operation) bool {
+	return slices.ContainsFunc(o.Reply, func(field string) bool {
+		return field == "value" || field == "values" || field == "results"
+	})
+}
+
+// hasVersion reports whether the cluster has reached a version, without waiting for it.
+func (x *Exchange) hasVersion(version uint64) bool {
+	known := &x.api.clusterVersion
+	if known.Load() < version {
+		if s, ok := x.status(); ok && s.ClusterVersion >= version {
+			known.Store(s.ClusterVersion)
+		}
+	}
+	return known.Load() >= version
 }
 
 // executed takes what became of a command.
@@ -183,6 +217,9 @@ func (x *Exchange) executed(res api.Result, ok bool, of subject) (store.Reply, u
 		x.failStore(reply.Code, of, applied)
 		return reply, 0, false
 	}
+	if of.txn != nil { // it may have read keys
+		x.setOp(res.Op)
+	}
 	return reply, res.Index, true
 }
 
@@ -192,10 +229,20 @@ func (x *Exchange) ask(query []byte, of subject, o api.ReadOptions) (store.Reply
 	if !ok {
 		return store.Reply{}, false
 	}
+	if !x.plain { // the legacy routes stay as they are
+		x.setOp(res.Op)
+	}
 	reply := decodeReply(res.Reply)
 	if reply.Code != store.OK {
 		x.failStore(reply.Code, of, notApplied)
 		return reply, false
 	}
 	return reply, true
+}
+
+// setOp sets the header with the op that a reply reflects, from which a client can watch.
+func (x *Exchange) setOp(op uint64) {
+	if op > 0 {
+		x.w.Header()["Drystone-Op"] = []string{strconv.FormatUint(op, 10)}
+	}
 }

@@ -152,7 +152,7 @@ func (x *Exchange) Query(q []byte, o api.ReadOptions) (api.ReadResult, bool) {
 	if !x.Begin() {
 		return api.ReadResult{}, false
 	}
-	res := x.api.service.Query(x.ctx, q, o)
+	res := x.queryWithinBudget(q, o)
 	if res.Code != "" {
 		x.failRead(res.Code, o)
 		return res, false

@@ -26,8 +26,10 @@ type answered struct {
 	reply    *store.Reply
 	index    uint64
 	steps    []store.Step // of a transaction, if the request is known
-	results  []byte       // of these
 	inBase64 bool
+	out      *pieces
+	// appendResults is answered.results. replyFields cannot name that method, which uses it.
+	appendResults func(a *answered, dst []byte) []byte
 }
 
 // replyField is a field of a reply: what openapi.json says of it, and how it is written.
@@ -73,25 +75,25 @@ var replyFields = map[string]replyField{
 		return append(dst, "true"...)
 	}},
 	"values": {`{"type": "array", "items": {"type": "string"}}`, true, func(dst []byte, a *answered) []byte {
-		return appendValues(dst, a.reply.Values, a.inBase64)
+		return appendValues(dst, a.reply.Values, a.inBase64, a.out)
 	}},
 	"value": {`{"type": ["string", "null"]}`, true, func(dst []byte, a *answered) []byte {
 		if len(a.reply.Values) == 0 {
 			return append(dst, "null"...)
 		}
-		return appendValue(dst, a.reply.Values[0], a.inBase64)
+		return appendValue(dst, a.reply.Values[0], a.inBase64, a.out)
 	}},
 	"empty": {`{"type": "boolean"}`, false, func(dst []byte, a *answered) []byte {
 		return strconv.AppendBool(dst, len(a.reply.Values) == 0)
 	}},
 	"stacks": {`{"type": "array", "items": {"$ref": "#/components/schemas/Stack"}}`, true,
-		func(dst []byte, a *answered) []byte { return appendStacks(dst, a.reply.Stacks) }},
+		func(dst []byte, a *answered) []byte { return appendStacks(dst, a.reply.Stacks, a.out) }},
 	"next": {`{"type": "string", "description": "Ask for what is after this; empty on the last page."}`,
 		true, func(dst []byte, a *answered) []byte {
-			return appendValue(dst, []byte(a.reply.Next), a.inBase64)
+			return appendValue(dst, a.reply.Next, a.inBase64, a.out)
 		}},
 	"keys": {`{"type": "array", "items": {"$ref": "#/components/schemas/Key"}}`, true,
-		func(dst []byte, a *answered) []byte { return appendKeys(dst, a.reply.Keys) }},
+		func(dst []byte, a *answered) []byte { return appendKeys(dst, a.reply.Keys, a.out) }},
 	"revision": {`{"$ref": "#/components/schemas/Revision"}`, false,
 		func(dst []byte, a *answered) []byte {
 			return appendString(dst, revision(a.reply.Revision))
@@ -103,7 +105,7 @@ var replyFields = map[string]replyField{
 		return strconv.AppendBool(dst, a.reply.Txn.Held)
 	}},
 	"results": {`{"type": "array", "items": {"$ref": "#/components/schemas/StepResult"}}`, false,
-		func(dst []byte, a *answered) []byte { return append(dst, a.results...) }},
+		func(dst []byte, a *answered) []byte { return a.appendResults(a, dst) }},
 	"won": {`{"type": "boolean"}`, false, func(dst []byte, a *answered) []byte {
 		return strconv.AppendBool(dst, a.reply.Created)
 	}},
@@ -118,9 +120,7 @@ func revision(op uint64) string { return "r" + strconv.FormatUint(op, 10) }
 // appendReply appends an object with these fields of a reply.
 func appendReply(dst []byte, fields []string, a answered) []byte {
 	a.inBase64 = needsBase64(a.reply.Values...) || !utf8.ValidString(a.reply.Next)
-	if a.reply.Txn != nil {
-		a.results = a.appendResults(nil)
-	}
+	a.appendResults = (*answered).results
 	for i, f := range fields {
 		if f == "reserved" && a.reply.Reserved == 0 {
 			continue // a stack that is no queue is described as ever
@@ -134,20 +134,19 @@ func appendReply(dst []byte, fields []string, a answered) []byte {
 	return append(dst, '}')
 }
 
-func appendStacks(dst []byte, stacks []store.StackInfo) []byte {
+func appendStacks(dst []byte, stacks []store.StackInfo, out *pieces) []byte {
 	dst = append(dst, '[')
 	for i, s := range stacks {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendStack(dst, s.Name, s.Size)
+		dst = appendStack(dst, s.Name, s.Size, out)
 	}
 	return append(dst, ']')
 }
 
-// appendStack appends a stack's line. Names that came by another protocol may be any bytes.
-// appendResults appends the reply to each step of a transaction.
-func (a *answered) appendResults(dst []byte) []byte {
+// results appends the reply to each step of a transaction.
+func (a *answered) results(dst []byte) []byte {
 	dst = append(dst, '[')
 	for i, s := range a.reply.Txn.Steps {
 		o, reply := store.Operations.Named(s.Do), decodeReply(s.Reply)
@@ -158,14 +157,15 @@ func (a *answered) appendResults(dst []byte) []byte {
 			fields = o.Later
 		}
 		dst = append(dst, ","[:min(i, 1)]...)
-		dst = appendReply(dst, fields, answered{name: name, reply: &reply, index: a.index})
+		dst = appendReply(dst, fields, answered{name: name, reply: &reply, index: a.index, out: a.out})
 	}
 	return append(dst, ']')
 }
 
-func appendStack(dst []byte, name string, size uint64) []byte {
+// appendStack appends a stack's line. Names that came by another protocol may be any bytes.
+func appendStack(dst []byte, name string, size uint64, out *pieces) []byte {
 	inBase64 := !utf8.ValidString(name)
-	dst = appendValue(append(dst, `{"name":`...), []byte(name), inBase64)
+	dst = appendValue(append(dst, `{"name":`...), name, inBase64, out)
 	dst = appendNumber(dst, `,"size":`, size)
 	if inBase64 {
 		dst = append(dst, encodedBase64...)
@@ -173,14 +173,14 @@ func appendStack(dst []byte, name string, size uint64) []byte {
 	return append(dst, '}')
 }
 
-func appendKeys(dst []byte, keys []store.KeyInfo) []byte {
+func appendKeys(dst []byte, keys []store.KeyInfo, out *pieces) []byte {
 	dst = append(dst, '[')
 	for i, k := range keys {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
 		inBase64 := !utf8.ValidString(k.Key)
-		dst = appendValue(append(dst, `{"key":`...), []byte(k.Key), inBase64)
+		dst = appendValue(append(dst, `{"key":`...), k.Key, inBase64, out)
 		dst = appendString(append(dst, `,"revision":`...), revision(k.Revision))
 		if inBase64 {
 			dst = append(dst, encodedBase64...)
@@ -222,7 +222,6 @@ var aboutNames = map[store.Code]struct {
 	store.Undecided:        {codeUndecided, "Nothing was decided under the name %[2]s."},
 	store.WrongType:        {codeWrongType, "The name %[2]s stands for something that is no %[1]s."},
 	store.RevisionMismatch: {codeRevisionMismatch, "The key %[2]s is not as the request expects it."},
-	store.Compacted:        {codeCompacted, ""},
 	store.NotANumber:       {codeNotANumber, "The value of the key %[2]s is no whole number."},
 	store.LeaseLost: {codeLeaseLost, "The stack %[2]s has no such lease: it has ended, or was " +
 		"acknowledged."},

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -136,9 +135,10 @@ func fenceRequest(x *Exchange) {
 }
 
 // addResult adds what a request was answered to its fate as a fence has it, at an index: that is
-// without, for it may be large. What this node has applied tells; false if it was freed meanwhile.
+// without, for it may be large. What this node has applied tells; false if it was freed meanwhile,
+// or the byte budget has no room for it.
 func (x *Exchange) addResult(id api.RequestID, fate *api.Fate, index uint64) bool {
-	known := x.api.service.Query(x.ctx, api.EncodeRequestID(nil, id), api.ReadOptions{
+	known := x.queryWithinBudget(api.EncodeRequestID(nil, id), api.ReadOptions{
 		Kind: api.RequestQuery, Consistency: api.Stale, MinIndex: index,
 	})
 	now, err := api.DecodeFate(known.Reply)
@@ -172,46 +172,48 @@ func freeRequest(x *Exchange) {
 // sendFate says what became of a request. One that was refused in the log, or by an application,
 // can never apply, as if it had been fenced: its result says why.
 func (x *Exchange) sendFate(id api.RequestID, fate api.Fate) {
-	outcome, result := fate.State.String(), []byte(nil)
+	outcome, result := fate.State.String(), renderer(nil)
 	switch fate.State {
 	case api.FateApplied:
 		var done bool
-		if result, done = x.appendResult([]byte(`,"result":`), id, fate.Result); !done {
+		if result, done = x.renderResult(id, fate.Result); !done {
 			outcome = api.FateFenced.String()
 		}
 	case api.FateRefused:
 		p := newProblem(fate.Result.Code, "")
 		p.mount, p.requestID = x.mount(), nameOf(id)
-		outcome, result = api.FateFenced.String(), trimLine(p.appendJSON([]byte(`,"result":`)))
+		outcome, result = api.FateFenced.String(), literal(trimLine(p.appendJSON(nil)))
 	}
-	body := slices.Concat([]byte(`{"outcome":"`+outcome+`"`), result)
-	x.Send(http.StatusOK, jsonType, append(body, "}\n"...))
+	x.sendRendered(http.StatusOK, jsonType, func(dst []byte, out *pieces) []byte {
+		if dst = append(dst, `{"outcome":"`+outcome+`"`...); result != nil {
+			dst = result(append(dst, `,"result":`...), out)
+		}
+		return append(dst, "}\n"...)
+	})
 }
 
 // Told puts the reply of the application's machine to a write into JSON, or into the problem that
 // the caller was told. The log keeps that reply, and not the question: what the body had of that is
 // missing. ok is false for what is no such reply.
-type Told func(res api.Result) (body []byte, refused *problem, ok bool)
+type Told func(res api.Result) (body renderer, refused *problem, ok bool)
 
 // Tell sets how the replies of the application read for whoever asks later what became of a
 // request.
 func (a *API) Tell(t Told) { a.told = t }
 
-// appendResult appends what a request was answered. done is false if the application refused it.
-func (x *Exchange) appendResult(dst []byte, id api.RequestID, res api.Result) (
-	all []byte, done bool,
-) {
+// renderResult renders the reply that a request got. done is false if the application refused it.
+func (x *Exchange) renderResult(id api.RequestID, res api.Result) (result renderer, done bool) {
 	if x.api.told != nil {
 		body, refused, ok := x.api.told(res)
 		if ok && refused != nil {
 			refused.mount, refused.requestID = x.mount(), nameOf(id)
-			return trimLine(refused.appendJSON(dst)), refused.outcome == applied
+			return literal(trimLine(refused.appendJSON(nil))), refused.outcome == applied
 		}
 		if ok {
-			return append(dst, body...), true
+			return body, true
 		}
 	}
-	return appendManaged(dst, res), true
+	return literal(appendManaged(nil, res)), true
 }
 
 // appendManaged appends the result of a request about sessions, requests or settings: their replies

@@ -73,10 +73,8 @@ func (x *Exchange) seedStack(line []byte) (string, bool) {
 
 func stackNamed(name string) subject { return subject{of: "stack", name: name} }
 
-// sendLine sends a copy: what the log replied is kept, and is not ours to append to.
 func (x *Exchange) sendLine(line []byte) {
-	body := append(make([]byte, 0, len(line)+1), line...)
-	x.Send(http.StatusOK, textType, append(body, '\n'))
+	x.sendRendered(http.StatusOK, textType, literal(line, []byte("\n")))
 }
 
 func seedCreate(x *Exchange, line []byte) {

@@ -39,7 +39,7 @@ func Store(a *API) {
 }
 
 // toldByStore puts the store's reply to a write into words, for whoever asks later.
-func toldByStore(res api.Result) (body []byte, refused *problem, ok bool) {
+func toldByStore(res api.Result) (body renderer, refused *problem, ok bool) {
 	reply, err := store.DecodeReply(res.Reply)
 	if err != nil || reply.Kind == 0 {
 		return nil, nil, false
@@ -56,5 +56,7 @@ func toldByStore(res api.Result) (body []byte, refused *problem, ok bool) {
 	if fields == nil {
 		fields = o.Reply
 	}
-	return appendReply(nil, fields, answered{reply: &reply, index: res.Index}), nil, true
+	return func(dst []byte, out *pieces) []byte {
+		return appendReply(dst, fields, answered{reply: &reply, index: res.Index, out: out})
+	}, nil, true
 }

@@ -11,6 +11,9 @@ import (
 // streamSilence is after how long without an event a sign of life is sent.
 const streamSilence = 15 * time.Second
 
+// streamTimeoutFactor is how many times replyPatience a client may take no events.
+const streamTimeoutFactor = 6
+
 var streamType = []string{"text/event-stream"}
 
 // stream begins the reply. The context ends when the client leaves, or the node is about to. It is
@@ -28,13 +31,30 @@ func (x *Exchange) stream() (ctx context.Context, end func(), ok bool) {
 	return ctx, func() { stop(); cancel() }, true
 }
 
-// send sends events at once. It says false if the client takes nothing any more.
-func (x *Exchange) send(events []byte) bool {
-	if events == nil {
-		return true
-	}
+// send sends events at once, in pieces. It returns false if the client takes nothing any more, or
+// when abort ends.
+func (x *Exchange) send(abort context.Context, events renderer) bool {
 	c := http.NewResponseController(x.w)
-	_ = c.SetWriteDeadline(time.Now().Add(time.Duration(1+len(events)>>20) * x.api.replyPatience))
-	_, err := x.w.Write(events)
-	return err == nil && c.Flush() == nil
+	return inPieces(events, func(piece []byte) bool {
+		_ = c.SetWriteDeadline(time.Now().Add(streamTimeoutFactor * x.api.replyPatience))
+		if abort.Err() != nil { // checked second, or the line above could undo interruptOn
+			return false
+		}
+		_, err := x.w.Write(piece)
+		return err == nil
+	}) && c.Flush() == nil
+}
+
+// interruptOn makes a blocked send fail when abort ends. Call stop before the handler returns.
+func (x *Exchange) interruptOn(abort context.Context) (stop func()) {
+	done := make(chan struct{})
+	cancel := context.AfterFunc(abort, func() {
+		defer close(done)
+		_ = http.NewResponseController(x.w).SetWriteDeadline(time.Now())
+	})
+	return func() {
+		if !cancel() {
+			<-done
+		}
+	}
 }

@@ -136,9 +136,11 @@ func (j *jsonReader) step(s *store.Step) *jsonError {
 		}
 	}
 	err := j.objectOf(&values, fields...)
-	switch {
+	switch j.values += len(values); {
 	case err != nil:
 		return err
+	case j.values > store.MaxValues:
+		return tooManyValues()
 	case has["value"] && has["values"]:
 		return &jsonError{codeBadRequest, "It has a value and values: give one of the two."}
 	case namesThing(o) && operation.Name(a) == "":
@@ -183,6 +185,7 @@ func fieldList[T any](
 	name string, dst *[]T, at *int, read func(*jsonReader, *T) *jsonError,
 ) jsonField {
 	return jsonField{name, func(j *jsonReader) *jsonError {
+		j.values = 0
 		return j.array("an array of objects", func() *jsonError {
 			var one T
 			err := read(j, &one)

@@ -1,6 +1,8 @@
 package web
 
 import (
+	"time"
+
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/store"
 )
@@ -13,12 +15,7 @@ func (q *asked) wait(command []byte, of subject) (store.Reply, uint64, bool) {
 		return store.Reply{}, 0, false
 	}
 	defer off()
-	q.submitted = true
-	res, id := q.api.service.DoOffered(q.r.Context(), q.request(api.MachineCommand, command),
-		api.Wait{
-			For: of.name, AtMostMs: q.waitMs, TimeoutMs: uint64(max(1, q.timeout.Milliseconds())),
-		})
-	q.beginAgain()
+	res, id := q.doWhenOffered(q.storeRequest(command), of.name)
 	if res.Code == api.CodeExpired && q.r.Context().Err() != nil {
 		q.failLeft(q.operation.Name)
 		return store.Reply{}, 0, false
@@ -45,6 +42,28 @@ func (q *asked) wait(command []byte, of subject) (store.Reply, uint64, bool) {
 	// That is of reads. A name it has none: nobody could ever tell what became of it.
 	delete(q.w.Header(), "Drystone-Term")
 	return reply, found.Index, true
+}
+
+// doWhenOffered waits for an offer, and then carries the request to the log. A waiting request
+// holds no budget: if it meets a large value, it claims the bytes and tries again, and if another
+// request was faster, it releases them and waits on.
+func (q *asked) doWhenOffered(r api.Request, offer string) (res api.Result, id string) {
+	q.bodyClaim, q.submitted = 0, true // the body had only options, which are in the command now
+	until := time.Now().Add(time.Duration(q.waitMs) * time.Millisecond)
+	for waitMs := q.waitMs; ; waitMs = uint64(max(0, time.Until(until).Milliseconds())) {
+		q.claim.Release()
+		res, id = q.api.service.DoOffered(q.r.Context(), r, api.Wait{
+			For: offer, AtMostMs: waitMs, TimeoutMs: uint64(max(1, q.timeout.Milliseconds())),
+		})
+		if q.beginAgain(); res.Code != api.CodeLargeReply {
+			return res, id
+		}
+		try := r
+		try.Try = true
+		if res, id = q.doLarger(try); res.Code != api.CodeMustWait {
+			return res, id
+		}
+	}
 }
 
 // failLeft answers a client who seems to have left while something of his waited.

@@ -135,3 +135,31 @@ func TestBadWatches(t *testing.T) {
 	f.service.With(func(s *local) { s.Refuse = api.CodeNoLeader })
 	f.call("GET", "/v1/watch", nil).wantProblem(t, 503, "no_leader", "not_applied")
 }
+
+// Every read has the op that it reflects, and a watch from it gets exactly the later changes.
+func TestReadThenWatch(t *testing.T) {
+	f := newFront(t)
+	f.call("PUT", "/v1/kv/a", []byte("1"))
+	f.call("POST", "/v1/stacks/s/push", []byte("1"))
+	for _, path := range []string{"/v1/kv/a", "/v1/kv/missing", "/v1/kv", "/v1/stacks/s/top"} {
+		if op := f.call("GET", path, nil).header.Get("Drystone-Op"); op != "3" {
+			t.Errorf("%s reflects op %q", path, op)
+		}
+	}
+	op := f.json("POST", "/v1/txn", `{"then":[{"do":"get","key":"a"}]}`).header.Get("Drystone-Op")
+	f.call("PUT", "/v1/kv/b", []byte("2"))
+	f.watch("", op).hears(`5 put {"key":"b","value":"2","revision":"r5"}`)
+}
+
+func TestWatchFromTheFuture(t *testing.T) {
+	f := newFront(t)
+	f.call("GET", "/v1/watch", nil, "Last-Event-ID", "2").
+		wantProblem(t, 410, "compacted", "not_applied")
+	f.service.With(func(s *local) {
+		if last := s.Reads[len(s.Reads)-1]; last.Consistency != api.Linearizable {
+			t.Error("it was refused without a linearizable read, though the node may only lag")
+		}
+	})
+	f.call("GET", "/v1/watch?from=3", nil).wantProblem(t, 410, "compacted", "not_applied")
+	f.watch("?from=2", "").passes("1")
+}

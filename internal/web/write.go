@@ -123,6 +123,7 @@ func (x *Exchange) done(res api.Result, id string) (api.Result, bool) {
 	}
 	switch res.Outcome {
 	case api.Applied:
+		x.holdReply(len(res.Reply))
 		return res, true
 	case api.NotApplied:
 		x.failRefused(res.Code)
@@ -199,6 +200,9 @@ func (x *Exchange) failRefused(code api.Code) {
 		p.outcome, p.retrySafe = unknown, true
 		p.next = "Read what it would have changed. If it is wanted again, send it under another key."
 		x.fail(p)
+		return
+	case code == codeMemoryLow:
+		x.failMemoryLow()
 		return
 	case code == api.CodeKeyReused:
 		x.Fail(code, "The Idempotency-Key "+quoted(x.key)+" stands for another command.")

@@ -4,7 +4,6 @@
 package webtest
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 // Service answers as a node does. Change it by With.
 type Service struct {
 	mu      sync.Mutex
+	Store   *store.Store
 	state   *statemachine.State
 	number  uint64        // of the last batch
 	serial  uint64        // of the last request
@@ -49,12 +49,8 @@ type Service struct {
 
 // New returns the leader of three nodes, all of which answer.
 func New() *Service {
-	s := &Service{
-		state: statemachine.New(
-			store.New(),
-			statemachine.Options{Node: 1, Boot: 1},
-		), grown: make(chan struct{}),
-	}
+	s := &Service{Store: store.New(), grown: make(chan struct{})}
+	s.state = statemachine.New(s.Store, statemachine.Options{Node: 1, Boot: 1})
 	s.View = api.Status{ClusterVersion: api.ClusterVersion,
 		Version: "test", Engine: "local", NodeID: 1, LeaderID: 1, Term: 3, Role: "leader",
 		Health: api.HealthOK, Reason: "node 1 leads", Members: Contact(-1, 20, 20),
@@ -191,19 +187,18 @@ func (s *Service) Query(ctx context.Context, q []byte, o api.ReadOptions) api.Re
 	if o.MinIndex > s.Index {
 		return api.ReadResult{Code: api.CodeNoLeader}
 	}
-	reply := s.Reply
+	reply, ok := s.state.AnswerWithin(o.Kind, q, o.MaxReply)
 	switch {
-	case o.Kind == api.WaitQuery, o.Kind == api.SettingsQuery:
-		reply = s.state.Answer(o.Kind, q)
+	case o.Kind == api.MachineQuery && s.Reply != nil:
+		reply = s.Reply
+	case !ok:
+		return api.ReadResult{Code: api.CodeLargeReply}
 	case o.Kind == api.RequestQuery:
-		reply = s.state.Answer(o.Kind, q)
 		if f, err := api.DecodeFate(reply); s.Pending && err == nil && f.State == api.FateAbsent {
 			reply = api.EncodeFate(nil, api.Fate{State: api.FatePending})
 		}
-	case reply == nil:
-		reply = bytes.Clone(s.state.Query(q))
 	}
-	return api.ReadResult{Reply: reply, Index: s.Index, Term: 3, StaleMs: 7}
+	return api.ReadResult{Reply: reply, Index: s.Index, Op: s.state.Point().Op, Term: 3, StaleMs: 7}
 }
 
 // Status waits until an index is applied.
@@ -212,6 +207,7 @@ func (s *Service) Status(ctx context.Context, applied uint64) (api.Status, error
 		s.mu.Lock()
 		v, grown, err, hasty := s.View, s.grown, s.StatusErr, s.Hasty
 		v.Applied, v.StateHash = s.Index, fmt.Sprintf("%016x", s.state.Hash())
+		v.Op = s.state.Point().Op
 		v.Settings, _ = s.state.Settings()
 		v.Requests, v.Sessions = s.state.Requests(), s.state.Sessions()
 		if v.Commit == 0 {

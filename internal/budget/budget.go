@@ -1,0 +1,154 @@
+// Package budget bounds the memory that requests in flight take at one node: their bodies, their
+// replies until the client has read them, and the backlogs of watchers. Every protocol of a node
+// draws on the same Budget.
+//
+// A request has one Claim, which grows before the request allocates and is released when the
+// request ends. Claims that do not fit wait in the order of their arrival.
+package budget
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+)
+
+// Budget is a number of bytes that claims share. Its methods may be called from any goroutine.
+type Budget struct {
+	size int64
+
+	mu      sync.Mutex
+	used    int64
+	queue   []*waiter // ascending by ticket
+	parked  int64     // the part of used that waiting claims hold
+	tickets uint64
+}
+
+// waiter is a claim that waits to grow.
+type waiter struct {
+	claim   *Claim
+	want    int64
+	granted chan struct{}
+}
+
+// New returns a budget of size bytes.
+func New(size int64) *Budget { return &Budget{size: size} }
+
+// Size returns the size of the budget in bytes.
+func (b *Budget) Size() int64 { return b.size }
+
+// Usage returns how many bytes are claimed, and how many claims wait for more.
+func (b *Budget) Usage() (bytes int64, waiting int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.used, len(b.queue)
+}
+
+// Claim returns an empty claim. It costs nothing until it grows.
+func (b *Budget) Claim() Claim { return Claim{budget: b} }
+
+// Claim is the part of a Budget that one request holds. It is not safe for concurrent use, and must
+// not be copied once it holds bytes.
+type Claim struct {
+	budget *Budget
+	bytes  int64
+	ticket uint64 // its place in the queue, which it keeps when it waits again; 0: it never waited
+}
+
+// Wait grows the claim to total bytes, and waits until they are free. If ctx ends first, it returns
+// ctx's error and the claim is unchanged.
+func (c *Claim) Wait(ctx context.Context, total int64) error {
+	if total <= c.bytes {
+		return nil
+	}
+	b, w := c.budget, &waiter{claim: c, want: total, granted: make(chan struct{})}
+	b.enqueue(w)
+	select {
+	case <-w.granted:
+		return nil
+	case <-ctx.Done():
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	i := slices.Index(b.queue, w)
+	if i < 0 { // granted at the last moment
+		return nil
+	}
+	b.queue, b.parked = slices.Delete(b.queue, i, i+1), b.parked-c.bytes
+	b.grant()
+	return ctx.Err()
+}
+
+// Try grows the claim to total bytes if at least half of the budget stays free, and reports whether
+// it did. It is for memory that a client holds for an unknown time, such as a partial upload.
+func (c *Claim) Try(total int64) bool {
+	if total <= c.bytes {
+		return true
+	}
+	b := c.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.used+total-c.bytes > b.size/2 {
+		return false
+	}
+	b.used, c.bytes = b.used+total-c.bytes, total
+	return true
+}
+
+// Set makes the claim total bytes, without waiting. It is for memory that is in use already, so it
+// may overdraw the budget: other claims then wait until the excess is released.
+func (c *Claim) Set(total int64) {
+	if total == c.bytes {
+		return
+	}
+	b := c.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.used, c.bytes = b.used+total-c.bytes, total
+	b.grant()
+}
+
+// Release gives back all that the claim holds.
+func (c *Claim) Release() { c.Set(0) }
+
+func (b *Budget) enqueue(w *waiter) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	c := w.claim
+	if c.ticket == 0 {
+		b.tickets++
+		c.ticket = b.tickets
+	}
+	at, _ := slices.BinarySearchFunc(b.queue, c.ticket, func(w *waiter, ticket uint64) int {
+		return cmp.Compare(w.claim.ticket, ticket)
+	})
+	b.queue, b.parked = slices.Insert(b.queue, at, w), b.parked+c.bytes
+	b.grant()
+}
+
+// grant serves the waiting claims that fit, oldest first.
+//
+// A large claim leaves a quarter of the budget free, and smaller claims may pass it, so that a few
+// huge replies do not block all other traffic. If waiting claims hold all that is used, nothing
+// would ever be released: the oldest claim then overdraws the budget. That rule also serves a claim
+// that is larger than the whole budget.
+func (b *Budget) grant() {
+	largeBlocked, allBlocked := false, false
+	b.queue = slices.DeleteFunc(b.queue, func(w *waiter) bool {
+		large, limit := w.want > b.size/16, b.size
+		if large {
+			limit -= b.size / 4
+		}
+		if allBlocked || large && largeBlocked {
+			return false
+		}
+		c := w.claim
+		if b.used+w.want-c.bytes > limit && b.used > b.parked {
+			largeBlocked, allBlocked = true, !large
+			return false
+		}
+		b.used, b.parked, c.bytes = b.used+w.want-c.bytes, b.parked-c.bytes, w.want
+		close(w.granted)
+		return true
+	})
+}

@@ -1,0 +1,48 @@
+package memory
+
+import (
+	"testing"
+	"testing/fstest"
+)
+
+func TestLimit(t *testing.T) {
+	const ram = "MemTotal:        8000 kB\nMemFree: 1 kB\n"
+	for name, c := range map[string]struct {
+		files map[string]string
+		want  int64
+	}{
+		"no Linux": {nil, unlimited},
+		"RAM": {map[string]string{
+			"proc/meminfo": ram, "proc/self/limits": "Max data size   unlimited  unlimited  bytes\n",
+			"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "max\n",
+		}, 8000 << 10},
+		"ulimit": {map[string]string{
+			"proc/meminfo":     ram,
+			"proc/self/limits": "Max file size 1 1 bytes\nMax data size   500  900  bytes\n",
+		}, 500},
+		"a parent group": {map[string]string{
+			"proc/meminfo": ram, "proc/self/cgroup": "0::/a/b\n",
+			"sys/fs/cgroup/a/b/memory.max": "700\n", "sys/fs/cgroup/a/memory.max": "600\n",
+		}, 600},
+		"a container with version 1": {map[string]string{
+			"proc/meminfo": ram, "proc/self/cgroup": "3:cpu:/x\n2:memory:/not/mounted\n",
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "400\n",
+		}, 400},
+	} {
+		root := fstest.MapFS{}
+		for file, text := range c.files {
+			root[file] = &fstest.MapFile{Data: []byte(text)}
+		}
+		if got := limitIn(root); got != c.want {
+			t.Errorf("%s: the limit is %d, not %d", name, got, c.want)
+		}
+	}
+}
+
+func TestSoftLimit(t *testing.T) {
+	for live, want := range map[int64]int64{0: 500, 400: 500, 600: 750, 990: 900} {
+		if got := softLimit(1000, live); got != want {
+			t.Errorf("with %d of 1000 live, the soft limit is %d, not %d", live, got, want)
+		}
+	}
+}

@@ -1,0 +1,190 @@
+package e2e
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+var (
+	largestClients = flag.Int("largest.clients", 60, "clients of TestLargest for each request")
+	largestFor     = flag.Duration("largest.for", time.Second, "how long they keep their connections")
+)
+
+// TestLargest sends the largest request of each operation, and the request with its largest reply,
+// from many clients that read slowly or never, to three nodes that have 512 MiB each. No node ends,
+// an ordinary client is answered meanwhile, and all nodes restart under the same limit.
+func TestLargest(t *testing.T) {
+	slow.Only(t)
+	if runtime.GOOS != "linux" {
+		slow.Lacks(t, "Linux, whose ulimit -d bounds the heap")
+	}
+	o := steady()
+	o.Binary = filepath.Join(t.TempDir(), "limited")
+	script := fmt.Sprintf("#!/bin/sh\nulimit -d %d && exec '%s' \"$@\"\n", 512<<10, proc.Binary(t))
+	if err := os.WriteFile(o.Binary, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	c := limited{proc.Start(t, o), t}
+	for _, operation := range store.Operations.All {
+		c.fill()
+		for _, r := range pastLimits(t, operation) {
+			status, body := c.send(c.Node(1), r.rawRequest)
+			if status != 400 && status != 413 || !strings.Contains(body, r.limit) {
+				t.Errorf("%s past the limit of %s: %d %.300s", operation.Name, r.limit, status, body)
+			}
+		}
+		// The first has the largest reply, and the second also the largest body.
+		r := largestOf(t, operation, "")
+		c.crowd(operation.Name, r)
+		if !operation.Read {
+			c.crowd(operation.Name+", padded", r.padded(maxBodyBytes))
+		}
+	}
+	c.fill()
+	c.until200(rawRequest{"POST", "/v1/stacks/" + largeName("stack") + "/pop", `{"count":16}`, "kept"})
+	c.crowd("a stored reply", rawRequest{method: "GET", path: "/v1/requests/kept"})
+	c.crowd("events", rawRequest{method: "GET", path: "/v1/events?past_ms=600000"})
+	var puts sync.WaitGroup
+	puts.Go(func() {
+		for range 40 {
+			c.send(c.Node(1), rawRequest{"PUT", "/v1/kv/watched", `{"value":` + largeValue + "}", ""})
+		}
+	})
+	c.crowd("watch", rawRequest{method: "GET", path: "/v1/watch"})
+	puts.Wait()
+	for _, n := range c.Nodes {
+		t.Logf("node %d had %d MiB at most", n.ID, peakRSS(n))
+		n.Kill()
+	}
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	c.WaitReady()
+	c.crowd("after the restart", largestOf(t, store.Operations.Named("items"), ""))
+}
+
+// limited is a cluster whose nodes have little memory.
+type limited struct {
+	*proc.Cluster
+	t *testing.T
+}
+
+// fill leaves a stack, a key and a decision that have the largest replies, and nothing else.
+func (c limited) fill() {
+	stack, value := "/v1/stacks/"+largeName("stack"), `{"value":`+largeValue+"}"
+	c.until200(rawRequest{method: "PUT", path: stack})
+	c.until200(rawRequest{method: "DELETE", path: stack})
+	for range 20 {
+		c.until200(rawRequest{"POST", stack + "/push", `{"values":[` + largeValue + "]}", ""})
+	}
+	c.until200(rawRequest{"PUT", "/v1/kv/" + largeName("key"), value, ""})
+	c.until200(rawRequest{"POST", "/v1/decide/" + largeName("decision"), value, ""})
+}
+
+// until200 retries a request while the node is still busy with the clients before.
+func (c limited) until200(r rawRequest) {
+	c.t.Helper()
+	for end, again := time.Now().Add(2*time.Minute), time.Tick(100*time.Millisecond); ; <-again {
+		status, body := c.send(c.Node(1), r)
+		if status == 200 || status == 201 || status == 404 && r.method == "DELETE" {
+			return
+		}
+		if c.alive(r.method); time.Now().After(end) {
+			c.t.Fatalf("%s %.30s: %d %.300s", r.method, r.path, status, body)
+		}
+	}
+}
+
+func (c limited) send(n *proc.Node, r rawRequest) (status int, body string) {
+	request, err := http.NewRequest(r.method, n.URL()+r.path, strings.NewReader(r.body))
+	if err != nil {
+		return 0, err.Error()
+	}
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Drystone-Timeout", "60s")
+	if r.key != "" {
+		request.Header.Set("Idempotency-Key", r.key)
+	}
+	reply, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer reply.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(reply.Body, 4096))
+	return reply.StatusCode, string(text)
+}
+
+func (c limited) alive(when string) {
+	c.t.Helper()
+	for _, n := range c.Nodes {
+		if log := n.Log(); !n.Running() {
+			at := max(0, strings.Index(log, "fatal error"))
+			c.t.Fatalf("%s: node %d has ended: %.2000s", when, n.ID, log[at:])
+		}
+	}
+}
+
+// crowd sends a request from many clients at once, and meanwhile uses each node as an ordinary
+// client would.
+func (c limited) crowd(name string, r rawRequest) {
+	c.t.Helper()
+	ctx, cancel := context.WithCancel(context.Background())
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer cancel()
+	for i := range *largestClients {
+		clients.Go(func() { stall(ctx, c.Nodes[i%3].HTTP, r, i%2 == 0) })
+	}
+	var longest time.Duration
+	again := time.Tick(50 * time.Millisecond)
+	for end, i := time.Now().Add(*largestFor), 0; i < 3 || time.Now().Before(end); i++ {
+		<-again
+		for _, ordinary := range []rawRequest{
+			{"POST", "/v1/stacks/ordinary/push", `{"values":["1"]}`, fmt.Sprint(time.Now().UnixNano())},
+			{"POST", "/v1/stacks/ordinary/pop", "", fmt.Sprint("pop", time.Now().UnixNano())},
+		} {
+			began := time.Now()
+			if status, body := c.send(c.Nodes[i%3], ordinary); status != 200 {
+				c.alive(name)
+				c.t.Fatalf("%s: an ordinary client gets %d %s", name, status, body)
+			}
+			longest = max(longest, time.Since(began))
+		}
+	}
+	c.alive(name)
+	c.t.Logf("%-22s an ordinary request took %v at most", name, longest.Round(time.Millisecond))
+}
+
+// stall sends a request, and reads its reply slowly or not at all until ctx ends. The node may
+// refuse the request or close the connection, so errors are expected.
+func stall(ctx context.Context, address string, r rawRequest, reads bool) {
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	fmt.Fprintf(conn, "%s %s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"+
+		"Content-Length: %d\r\n\r\n", r.method, r.path, len(r.body))
+	io.Copy(conn, io.LimitReader(strings.NewReader(r.body), maxBodyBytes)) // in pieces
+	for again := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-again {
+		if reads {
+			io.CopyN(io.Discard, conn, 32<<10)
+		}
+	}
+}
