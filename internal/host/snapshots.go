@@ -6,6 +6,7 @@ import "github.com/drystone-store/drystone/internal/api"
 type Snapshots struct {
 	Due       LogSize // one is due after so many entries, or so many bytes
 	LastBytes int64   // the size of the newest
+	MemoryLow bool    // the log takes memory that the node is short of
 
 	saved  LogSize // what was applied before the newest
 	again  bool    // the newest is damaged, or the last one found no room
@@ -20,6 +21,7 @@ func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
 	entries, bytes := applied.Entries-s.saved.Entries, applied.Bytes-s.saved.Bytes
 	worth := bytes > s.LastBytes || s.Due.Entries == 1 // a large state is not saved for little
 	due := (entries >= s.Due.Entries || bytes >= s.Due.Bytes) && worth
+	due = due || s.MemoryLow && bytes >= max(s.Due.Bytes, s.LastBytes)/4
 	// On a full disk, a snapshot frees the log before it, and what callers have deleted.
 	due = due || s.again || entries > 0 && disk.left >= api.SpaceLow
 	if !due || s.saving || now < s.pause && disk.free <= 2*s.free {

@@ -81,3 +81,15 @@ func TestSnapshotsOnAFullDisk(t *testing.T) {
 		t.Error("it is saved again when all is well")
 	}
 }
+
+func TestSnapshotsComeSoonerWhenMemoryIsLow(t *testing.T) {
+	s := Snapshots{Due: LogSize{Entries: 1000, Bytes: 100}, LastBytes: 400}
+	if s.Begin(0, LogSize{Entries: 1, Bytes: 100}, DiskSpace{}) {
+		t.Error("a snapshot is due before the log outweighs the last one")
+	}
+	s.MemoryLow = true
+	if s.Begin(0, LogSize{Entries: 1, Bytes: 99}, DiskSpace{}) ||
+		!s.Begin(0, LogSize{Entries: 1, Bytes: 100}, DiskSpace{}) {
+		t.Error("with low memory, a snapshot must be due at a quarter of the last one")
+	}
+}

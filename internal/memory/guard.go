@@ -25,7 +25,7 @@ const ballastBytes = 32 << 20
 // NewGuard starts a guard. It leaves the collector alone if GOMEMLIMIT is set.
 func NewGuard() *Guard {
 	g := &Guard{collect: make(chan struct{}, 1), closed: make(chan struct{})}
-	g.limit.Store(limitIn(os.DirFS("/")))
+	g.limit.Store(currentLimit())
 	go g.run(debug.SetMemoryLimit(-1) == unlimited)
 	return g
 }
@@ -47,6 +47,12 @@ func (g *Guard) Low() bool {
 	return live > half
 }
 
+func currentLimit() int64 {
+	mapped := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}
+	metrics.Read(mapped)
+	return limitIn(os.DirFS("/"), int64(mapped[0].Value.Uint64()))
+}
+
 func heapBytes() (live, withGarbage int64) {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(s)
@@ -61,7 +67,9 @@ func (g *Guard) run(tune bool) {
 	}
 	second := time.NewTicker(time.Second)
 	defer second.Stop()
-	for mayCollect := time.Now(); ; {
+	var collected time.Time
+	var took time.Duration
+	for {
 		limit := g.limit.Load()
 		live, _ := heapBytes()
 		if live > 3*ballastBytes || limit < 32*ballastBytes { // it is not needed, or too dear
@@ -75,11 +83,15 @@ func (g *Guard) run(tune bool) {
 		case <-g.closed:
 			return
 		case <-second.C:
-			g.limit.Store(limitIn(os.DirFS("/")))
+			g.limit.Store(currentLimit())
 		case <-g.collect:
-			if began := time.Now(); began.After(mayCollect) {
+			// Collect for a tenth of the time at most, and rarely if little has been allocated.
+			live, withGarbage := heapBytes()
+			if idle := time.Since(collected); idle > 10*took &&
+				(withGarbage-live > limit/32 || idle > 2*time.Second) {
+				began := time.Now()
 				runtime.GC()
-				mayCollect = time.Now().Add(10 * time.Since(began))
+				collected, took = time.Now(), time.Since(began)
 			}
 		}
 	}

@@ -15,8 +15,15 @@ const unlimited = math.MaxInt64
 // limitIn returns the least of the machine's memory, the limits of the process's control groups and
 // its limit on data (ulimit -d), in bytes. root is the file system of Linux; other systems have
 // none of its files, and so no known limit.
-func limitIn(root fs.FS) int64 {
+//
+// The limit on data counts addresses, also those of thread stacks that are never touched. So all
+// that is mapped beyond the bytes of Go's runtime, goBytes, is taken off it, and a tenth of the
+// rest for the gaps in the heap.
+func limitIn(root fs.FS, goBytes int64) int64 {
 	limit := number(root, "proc/self/limits", "Max data size")
+	if kB := number(root, "proc/self/status", "VmData:"); limit != unlimited && kB != unlimited {
+		limit = max(limit/2, (limit-max(0, kB<<10-goBytes))/10*9)
+	}
 	if kB := number(root, "proc/meminfo", "MemTotal:"); kB != unlimited {
 		limit = min(limit, kB<<10)
 	}

@@ -20,6 +20,9 @@ func TestLimit(t *testing.T) {
 			"proc/meminfo":     ram,
 			"proc/self/limits": "Max file size 1 1 bytes\nMax data size   500  900  bytes\n",
 		}, 500},
+		"ulimit, less the stacks": {map[string]string{
+			"proc/self/limits": "Max data size 4096000 4096000\n", "proc/self/status": "VmData: 2000 kB\n",
+		}, 2700 << 10},
 		"a parent group": {map[string]string{
 			"proc/meminfo": ram, "proc/self/cgroup": "0::/a/b\n",
 			"sys/fs/cgroup/a/b/memory.max": "700\n", "sys/fs/cgroup/a/memory.max": "600\n",
@@ -33,7 +36,7 @@ func TestLimit(t *testing.T) {
 		for file, text := range c.files {
 			root[file] = &fstest.MapFile{Data: []byte(text)}
 		}
-		if got := limitIn(root); got != c.want {
+		if got := limitIn(root, 1000<<10); got != c.want {
 			t.Errorf("%s: the limit is %d, not %d", name, got, c.want)
 		}
 	}

@@ -61,3 +61,16 @@ func (u *untilStopped) Write(b []byte) (int, error) {
 		return u.to.Write(b)
 	}
 }
+
+// SetMemoryLow sets whether the node is short of memory. It then saves snapshots sooner, because
+// the log since the last snapshot is in memory.
+func (n *Node) SetMemoryLow(low bool) {
+	m := n.joined()
+	if m == nil {
+		return
+	}
+	m.applier.snapshots.with(func(s *host.Snapshots) { s.MemoryLow = low })
+	if low {
+		m.applier.wake.ring()
+	}
+}

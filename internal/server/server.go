@@ -53,6 +53,8 @@ type Server struct {
 	http  *http.Server  // nil: the caller serves the handler
 	conns *web.Listener // of http
 
+	memoryLow func() bool // see Config
+
 	loaded chan struct{}
 	end    sync.Once
 	done   chan struct{}
@@ -102,6 +104,7 @@ func Start(c Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{node: n, told: told, loaded: make(chan struct{}), done: make(chan struct{})}
+	s.memoryLow = c.MemoryLow
 	s.front = web.New(n, web.Config{
 		Hosts:  append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
 		Logger: log, Version: c.Node.Version, Routes: c.Routes, Events: told, Process: c.Process,
@@ -189,6 +192,9 @@ func (s *Server) run(served <-chan error) {
 	for {
 		select {
 		case <-health.C:
+			if s.memoryLow != nil {
+				s.node.SetMemoryLow(s.memoryLow())
+			}
 			if v, err := s.node.Status(context.Background(), 0); err == nil {
 				s.told.SetHealth(string(v.Health), v.Reason)
 			}

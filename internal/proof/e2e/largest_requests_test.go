@@ -15,6 +15,7 @@ import (
 const (
 	maxValueBytes = 1 << 20
 	maxBodyBytes  = 6*maxValueBytes + 64<<10
+	maxWaitMs     = 24 * 60 * 60 * 1000
 )
 
 // largeValue is the largest value as a JSON string, in which each of its bytes takes six.
@@ -26,6 +27,11 @@ type rawRequest struct{ method, path, body, key string }
 
 func (r rawRequest) padded(bytes int) rawRequest {
 	r.body += strings.Repeat(" ", bytes-len(r.body))
+	return r
+}
+
+func (r rawRequest) withoutWait() rawRequest {
+	r.body = strings.Replace(r.body, fmt.Sprint(`"wait_ms":`, maxWaitMs), `"wait_ms":0`, 1)
 	return r
 }
 
@@ -80,8 +86,7 @@ func largestField(t *testing.T, o *store.Operation, f operation.Field, past bool
 			return fmt.Sprint(max(f.Most, f.Least)), 0
 		}
 	case operation.Wait:
-		const day = 24 * 60 * 60 * 1000
-		return fmt.Sprint(day + more), day
+		return fmt.Sprint(maxWaitMs + more), maxWaitMs
 	case *[]store.Condition:
 		condition := fmt.Sprintf(`{"key":%q,"exists":true}`, largeName("key"))
 		return "[" + repeated(condition, store.MaxSteps+more) + "]", store.MaxSteps

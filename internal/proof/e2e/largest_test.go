@@ -52,7 +52,13 @@ func TestLargest(t *testing.T) {
 		r := largestOf(t, operation, "")
 		c.crowd(operation.Name, r)
 		if !operation.Read {
-			c.crowd(operation.Name+", padded", r.padded(maxBodyBytes))
+			r = r.padded(maxBodyBytes)
+			c.crowd(operation.Name+", padded", r)
+		}
+		// It is legal: only the state, or the load, may refuse it.
+		if status, body := c.send(c.Node(2), r.withoutWait()); status < 200 || status == 400 ||
+			status == 413 || status >= 500 {
+			t.Errorf("the largest %s gets %d %.300s", operation.Name, status, body)
 		}
 	}
 	c.fill()
@@ -134,7 +140,7 @@ func (c limited) alive(when string) {
 	for _, n := range c.Nodes {
 		if log := n.Log(); !n.Running() {
 			at := max(0, strings.Index(log, "fatal error"))
-			c.t.Fatalf("%s: node %d has ended: %.2000s", when, n.ID, log[at:])
+			c.t.Fatalf("%s: node %d has ended: %.200s", when, n.ID, log[at:])
 		}
 	}
 }
