@@ -80,3 +80,38 @@ func TestDevFaults(t *testing.T) {
 	wantOK(t, "--endpoints="+nodes[0].HTTP, "push", "s", "one")
 	d.until("running ended running")
 }
+
+// A node that is killed under an idempotency key is killed once, also if it took the request
+// itself and no other node has the reply.
+func TestDevFaultKeys(t *testing.T) {
+	t.Parallel()
+	d := startDev(t, t.TempDir(), "--nodes", "1", "--base-port", strconv.Itoa(proc.FreeBase(t, 1)))
+	url := "http://" + readDevRecord(t, d.dir).Nodes[0].HTTP + "/v1/faults"
+	order := func(do string) (status int, replayed bool) {
+		t.Helper()
+		r, err := http.NewRequest("POST", url, strings.NewReader(`{"node":1,"do":"`+do+`"}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Header.Set("Idempotency-Key", "k")
+		r.Close = true
+		reply, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer reply.Body.Close()
+		return reply.StatusCode, reply.Header.Get("Idempotency-Replayed") == "true"
+	}
+	if status, replayed := order("kill"); status != 200 || replayed {
+		t.Fatalf("the first kill: %d, replayed %t", status, replayed)
+	}
+	d.until("killed")
+	d.dev(command.ExitOK, "start", "1")
+	if status, _ := order("pause"); status != 422 {
+		t.Errorf("another action under the key: %d", status)
+	}
+	if status, replayed := order("kill"); status != 200 || !replayed {
+		t.Errorf("the retry: %d, replayed %t", status, replayed)
+	}
+	d.until("running")
+}

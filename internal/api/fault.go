@@ -35,6 +35,12 @@ type Fault struct {
 // MaxFaultMs is the longest that a fault may delay a message or a write.
 const MaxFaultMs = 600_000
 
+// MaxFaultNodes is how many nodes a fault may list.
+const MaxFaultNodes = 1000
+
+// MaxFaults is how many faults may last at one node. Each message is checked against all of them.
+const MaxFaults = 256
+
 // MessageTypes are the types of raft's messages, as a Fault names them.
 var MessageTypes = []string{"RequestVote", "VoteReply", "PreVote", "PreVoteReply", "AppendEntries",
 	"AppendReply", "Heartbeat", "HeartbeatReply", "InstallSnapshot", "SnapshotReply", "TimeoutNow"}
@@ -162,18 +168,18 @@ func share(of float64) string { return strconv.FormatFloat(100*of, 'g', 4, 64) +
 
 // Nodes names nodes: "node 1", "nodes 1 and 2".
 func Nodes(ids []uint64) string {
-	text := ""
+	text := []byte("nodes ")
+	if len(ids) == 1 {
+		text = []byte("node ")
+	}
 	for i, id := range ids {
 		switch {
 		case i > 0 && i == len(ids)-1:
-			text += " and "
+			text = append(text, " and "...)
 		case i > 0:
-			text += ", "
+			text = append(text, ", "...)
 		}
-		text += strconv.FormatUint(id, 10)
+		text = strconv.AppendUint(text, id, 10)
 	}
-	if len(ids) == 1 {
-		return "node " + text
-	}
-	return "nodes " + text
+	return string(text)
 }

@@ -12,13 +12,15 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
 // The control socket of a running dev cluster speaks HTTP:
 //
 //	GET  /            what runs (devState)
-//	POST /N/ACTION    act on node N
+//	POST /N/ACTION    act on node N; with ?key=K&request=R only once for K (devResult)
+//	GET  /N/ACTION    look up ?key=K&request=R, and do nothing (devResult)
 //	POST /down        end everything
 //
 // An error comes as 409 with a devRefusal.
@@ -28,6 +30,14 @@ type devState struct {
 	PID   int       `json:"pid"`
 	Dir   string    `json:"dir"`
 	Nodes []devView `json:"nodes"`
+}
+
+// devResult is the answer to an action on a node. If one of the flags is set, nothing was done.
+type devResult struct {
+	devView
+	Replayed  bool `json:"replayed,omitempty"`   // it was done under its idempotency key before
+	KeyReused bool `json:"key_reused,omitempty"` // the key stands for another request
+	TableFull bool `json:"table_full,omitempty"`
 }
 
 // devRefusal is a failure on its way through the socket.
@@ -60,16 +70,32 @@ func (s *supervisor) serveControl(l net.Listener) {
 				len(s.nodes)))
 			return
 		}
-		action := r.PathValue("action")
-		err := n.act(r.Context(), action)
-		if err == nil && (action == "start" || action == "restart") && s.majorityRuns() {
+		action, key := r.PathValue("action"), r.FormValue("key")
+		ctx := r.Context()
+		if key != "" { // the caller may be the node that ends, and the key must still be stored
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+			defer cancel()
+		}
+		_, replayed, err := s.keys.Do(ctx, key, r.FormValue("request"), func() ([]byte, error) {
+			return nil, n.act(ctx, action)
+		})
+		if err == nil && !replayed && (action == "start" || action == "restart") && s.majorityRuns() {
 			err = n.catchesUp(r.Context())
 		}
-		if err != nil {
+		result := devResult{
+			n.view(), replayed, errors.Is(err, web.ErrKeyReused), errors.Is(err, web.ErrKeyTableFull),
+		}
+		if err != nil && !result.KeyReused && !result.TableFull {
 			refuse(w, err)
 			return
 		}
-		replyJSON(w, http.StatusOK, n.view())
+		replyJSON(w, http.StatusOK, result)
+	})
+	mux.HandleFunc("GET /{node}/{action}", func(w http.ResponseWriter, r *http.Request) {
+		request, _ := s.keys.Find(r.FormValue("key"))
+		known, same := request != "", request == r.FormValue("request")
+		replyJSON(w, http.StatusOK, devResult{Replayed: known && same, KeyReused: known && !same})
 	})
 	mux.HandleFunc("POST /down", func(w http.ResponseWriter, r *http.Request) {
 		s.once.Do(func() { close(s.down) })

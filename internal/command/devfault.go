@@ -24,24 +24,37 @@ import (
 const goodbyePatience = 200 * time.Millisecond
 
 // processOf returns how a node has its dev cluster act on a node: see web.Config.
-func (a *App) processOf(dir string) func(context.Context, uint64, string, bool) error {
-	return func(ctx context.Context, node uint64, do string, wait bool) error {
+func (a *App) processOf(dir string) web.ProcessFunc {
+	return func(ctx context.Context, action web.ProcessAction) (replayed bool, err error) {
 		control, err := a.dialDev(dir)
 		if err != nil {
-			return err
+			return false, err
 		}
-		if !wait {
+		if !action.Wait {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, goodbyePatience)
 			defer cancel()
 		}
-		var v devView
-		err = control.ask(ctx, http.MethodPost, fmt.Sprintf("/%d/%s", node, do), &v)
-		var f *Failure
-		if errors.As(err, &f) {
-			return &web.ProcessError{Detail: a.named(f.Text), Next: a.named(f.Next)}
+		route := fmt.Sprintf("/%d/%s", action.Node, action.Do)
+		method := http.MethodPost
+		if action.Key != "" {
+			route += "?" + neturl.Values{"key": {action.Key}, "request": {action.Request}}.Encode()
 		}
-		return err
+		if action.Check {
+			method = http.MethodGet
+		}
+		var result devResult
+		err = control.ask(ctx, method, route, &result)
+		var f *Failure
+		switch {
+		case errors.As(err, &f):
+			return false, &web.ProcessError{Detail: a.named(f.Text), Next: a.named(f.Next)}
+		case result.KeyReused:
+			return false, web.ErrKeyReused
+		case result.TableFull:
+			return false, web.ErrKeyTableFull
+		}
+		return result.Replayed, err
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -32,6 +33,7 @@ type supervisor struct {
 	down   chan struct{}
 	once   sync.Once
 	lost   chan *Failure // all nodes have ended by themselves before the cluster was up
+	keys   web.KeyTable  // of the actions that nodes have asked for
 }
 
 // devFlags are the flags of dev.

@@ -61,17 +61,22 @@ func (f *Faults) tell(a *api.Fault, healed bool) {
 	}
 }
 
-// Add begins a fault of a link or a disk. It takes the place of one with the same ID.
-func (f *Faults) Add(a api.Fault) {
+// Add begins a fault of a link or a disk. It takes the place of one with the same ID. It
+// returns false, and does nothing, if more than api.MaxFaults would last.
+func (f *Faults) Add(a api.Fault) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
-		return
+		return true
 	}
 	f.heal(func(old *fault) bool { return old.ID == a.ID })
+	if len(f.all) >= api.MaxFaults {
+		return false
+	}
 	f.all = append(f.all, &fault{Fault: a, healed: make(chan struct{}), left: a.Drop})
 	f.tell(&a, false)
 	f.recount()
+	return true
 }
 
 // List returns the faults that last, oldest first.

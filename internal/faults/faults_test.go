@@ -183,3 +183,17 @@ func TestStall(t *testing.T) {
 		}
 	})
 }
+
+func TestFaultsAreBounded(t *testing.T) {
+	f := New(1, func(raft.NodeID, []wire.Message) {}, nil)
+	defer f.Close()
+	add := func(id int) bool { return f.Add(api.Fault{ID: string(rune(id)), Cut: []uint64{2}}) }
+	for id := 1; id <= api.MaxFaults+1; id++ {
+		if added := add(id); added != (id <= api.MaxFaults) {
+			t.Fatalf("fault %d is added: %t", id, added)
+		}
+	}
+	if !add(1) || len(f.List()) != api.MaxFaults {
+		t.Errorf("a fault cannot be replaced, or %d last", len(f.List()))
+	}
+}

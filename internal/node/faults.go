@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/wire"
@@ -26,7 +27,9 @@ func (n *Node) MakesFaults() bool { return n.faults != nil }
 // this node's messages, disk or clock. The answer says why it cannot be; "": it is made.
 func (n *Node) Impose(ctx context.Context, a api.Fault) (refusal string) {
 	if a.Clock == 0 {
-		n.faults.Add(a)
+		if !n.faults.Add(a) {
+			return fmt.Sprintf("the node has %d faults, which is the limit: heal some first", api.MaxFaults)
+		}
 		return ""
 	}
 	m, code := n.serving()

@@ -36,7 +36,7 @@ type Config struct {
 
 	// Process does something to the process of a node of this cluster; see web.Config. nil: nobody
 	// can.
-	Process func(ctx context.Context, node uint64, do string, wait bool) error
+	Process web.ProcessFunc
 
 	// MemoryLow reports whether the heap has no room for more large values; nil: it always has.
 	MemoryLow func() bool

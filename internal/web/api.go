@@ -56,9 +56,8 @@ type Config struct {
 	// Changes has the changes of the node's store, for watchers; nil: no key ever changes.
 	Changes *watch.Hub
 
-	// Process does something to the process of a node, one of api.ProcessActions. With wait it
-	// returns once that is done. nil: nobody can.
-	Process func(ctx context.Context, node uint64, do string, wait bool) error
+	// Process does something to the process of a node, one of api.ProcessActions. nil: nobody can.
+	Process ProcessFunc
 	Others  http.RoundTripper // asks other nodes of the cluster; nil: over TCP
 }
 

@@ -18,10 +18,13 @@ import (
 type faultList struct {
 	Faults []api.Fault `json:"faults"`
 	Silent []uint64    `json:"silent"` // nodes that were asked, and did not answer or do not do it
+
+	executed bool // of a write: a part was done now, and not replayed
 }
 
-func (l *faultList) add(more []api.Fault) {
-	for _, f := range more {
+func (l *faultList) add(more faultList) {
+	l.executed = l.executed || more.executed
+	for _, f := range more.Faults {
 		if !slices.ContainsFunc(l.Faults, func(g api.Fault) bool { return g.ID == f.ID }) {
 			l.Faults = append(l.Faults, f)
 		}
@@ -29,16 +32,21 @@ func (l *faultList) add(more []api.Fault) {
 }
 
 // hear adds what another node has answered.
-func (l *faultList) hear(id uint64, more []api.Fault, err error) {
+func (l *faultList) hear(id uint64, more faultList, err error) {
 	l.add(more)
-	var refused *problem
-	if none := errors.As(err, &refused) && refused.code == codeNoSuchFault; err != nil && !none {
+	if err != nil && !isNoSuchFault(err) {
 		l.Silent = append(l.Silent, id)
 		slices.Sort(l.Silent)
 	}
 }
 
-func (x *Exchange) sendFaults(l faultList) {
+func isNoSuchFault(err error) bool {
+	var refused *problem
+	return errors.As(err, &refused) && refused.code == codeNoSuchFault
+}
+
+// encode returns the list in JSON. Equal lists give equal bytes.
+func (l faultList) encode() []byte {
 	if l.Faults == nil {
 		l.Faults = []api.Fault{}
 	}
@@ -48,45 +56,83 @@ func (x *Exchange) sendFaults(l faultList) {
 	slices.SortFunc(l.Faults, func(f, g api.Fault) int { return strings.Compare(f.ID, g.ID) })
 	body, err := json.Marshal(l)
 	assert(err == nil, "web: faults cannot be rendered")
-	x.Send(http.StatusOK, jsonType, append(body, '\n'))
+	return body
+}
+
+func decodeFaults(encoded []byte) *faultList {
+	var l faultList
+	assert(json.Unmarshal(encoded, &l) == nil, "web: stored faults cannot be decoded")
+	return &l
+}
+
+func (x *Exchange) sendFaults(l faultList) {
+	x.Send(http.StatusOK, jsonType, append(l.encode(), '\n'))
+}
+
+// otherNodes returns the members besides this node; none for a local request.
+func (q *faultRequest) otherNodes() (others []*api.MemberStatus) {
+	s, ok := q.status()
+	if q.local || !ok {
+		return nil
+	}
+	for _, m := range s.Members {
+		if m.ID != s.NodeID {
+			others = append(others, &m)
+		}
+	}
+	return others
+}
+
+// eachNode calls do for all nodes at once, and waits for the calls.
+func eachNode(nodes []*api.MemberStatus, do func(*api.MemberStatus)) {
+	var each sync.WaitGroup
+	for _, m := range nodes {
+		each.Go(func() { do(m) })
+	}
+	each.Wait()
 }
 
 // collect asks all other nodes the same, at once. With local it asks nobody.
-func (x *Exchange) collect(local bool, method, path, body string) (all faultList) {
-	s, ok := x.status()
-	if local || !ok {
-		return all
-	}
+func (q *faultRequest) collect(method, path, body string) (all faultList) {
 	var mu sync.Mutex
-	var each sync.WaitGroup
-	for _, m := range s.Members {
-		if m.ID == s.NodeID {
-			continue
-		}
-		each.Go(func() {
-			faults, err := x.askNode(&m, method, path, body)
-			mu.Lock()
-			defer mu.Unlock()
-			all.hear(m.ID, faults, err)
-		})
-	}
-	each.Wait()
+	eachNode(q.otherNodes(), func(m *api.MemberStatus) {
+		faults, err := q.askNode(m, method, path, body)
+		mu.Lock()
+		defer mu.Unlock()
+		all.hear(m.ID, faults, err)
+	})
 	return all
 }
+
+// maxFaultReplyBytes bounds the reply of another node. api.MaxFaults faults fit.
+const maxFaultReplyBytes = 1 << 20
 
 // nodePatience is how long another node may take to answer. One that is dead or frozen never does.
 const nodePatience = 2 * time.Second
 
-// askNode sends another node a request about its own faults. An error is a *problem that the node
-// has answered with, or says that it does not answer.
-func (x *Exchange) askNode(m *api.MemberStatus, method, path, body string) ([]api.Fault, error) {
+// askNode sends another node a request about its own faults. An error is that of callNode.
+func (x *Exchange) askNode(m *api.MemberStatus, method, path, body string) (faultList, error) {
+	var list faultList
+	header, err := x.callNode(x.ctx, m, method, path+"?local=true", body, &list)
+	if err != nil {
+		return faultList{}, err
+	}
+	list.executed = header["Idempotency-Replayed"] == nil
+	return list, nil
+}
+
+// callNode sends another node a request, with the client's idempotency key, and decodes the reply
+// into out. An error is a *problem that the node has answered with, or says that it does not
+// answer.
+func (x *Exchange) callNode(
+	ctx context.Context, m *api.MemberStatus, method, path, body string, out any,
+) (http.Header, error) {
 	if m.HTTP == "" {
 		return nil, errors.New("its address is not known yet")
 	}
-	ctx, cancel := context.WithTimeout(x.ctx, nodePatience)
+	ctx, cancel := context.WithTimeout(ctx, nodePatience)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, method, baseURL(m.HTTP)+path+"?local=true",
-		strings.NewReader(body))
+	r, err := http.NewRequestWithContext(ctx, method, baseURL(m.HTTP)+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -99,19 +145,20 @@ func (x *Exchange) askNode(m *api.MemberStatus, method, path, body string) ([]ap
 	if token := x.r.Header.Get("Authorization"); token != "" {
 		r.Header.Set("Authorization", token)
 	}
+	if x.key != "" {
+		r.Header["Idempotency-Key"] = x.r.Header["Idempotency-Key"]
+	}
 	reply, err := x.api.config.Others.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
 	defer reply.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(reply.Body, 1<<20))
+	text, err := io.ReadAll(io.LimitReader(reply.Body, maxFaultReplyBytes))
 	if err != nil {
 		return nil, err
 	}
 	if reply.StatusCode == http.StatusOK {
-		var list faultList
-		err := json.Unmarshal(text, &list)
-		return list.Faults, err
+		return reply.Header, json.Unmarshal(text, out)
 	}
 	var p struct{ Code, Detail, Next string }
 	if err := json.Unmarshal(text, &p); err != nil || p.Code == "" {

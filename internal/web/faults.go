@@ -38,14 +38,15 @@ func (a *API) addFaults() {
 	if !ok {
 		return
 	}
-	on := func(method, pattern string, do func(*Exchange, Faulty, bool)) {
+	keys := &faultKeys{}
+	on := func(method, pattern string, do func(*faultRequest), parameters ...string) {
 		a.Handle(method, pattern, func(x *Exchange) {
-			p, ok := x.Parameters("local")
+			p, ok := x.Parameters(parameters...)
 			if !ok {
 				return
 			}
 			local := p.Bool("local", false)
-			if !p.ok || !x.Begin() {
+			if !p.ok || !x.Begin() || method != http.MethodGet && !x.BeginWrite() {
 				return
 			}
 			if !node.MakesFaults() {
@@ -55,96 +56,117 @@ func (a *API) addFaults() {
 				x.fail(p)
 				return
 			}
-			do(x, node, local)
+			do(&faultRequest{Exchange: x, node: node, keys: keys, local: local})
 		})
 	}
-	on(http.MethodGet, "/v1/faults", (*Exchange).listFaults)
-	on(http.MethodPost, "/v1/faults", (*Exchange).makeFault)
-	on(http.MethodDelete, "/v1/faults", (*Exchange).healFaults)
-	on(http.MethodDelete, "/v1/faults/{id}", (*Exchange).healFaults)
+	on(http.MethodGet, "/v1/faults", (*faultRequest).listFaults, "local")
+	on(http.MethodPost, "/v1/faults", (*faultRequest).makeFault, "local")
+	on(http.MethodDelete, "/v1/faults", (*faultRequest).healFaults, "local")
+	on(http.MethodDelete, "/v1/faults/{id}", (*faultRequest).healFaults, "local")
+	on(http.MethodGet, faultRecordPath+"{key}", (*faultRequest).showRecord)
+	on(http.MethodPut, faultRecordPath+"{key}", (*faultRequest).storeRecord)
 }
 
-func (x *Exchange) listFaults(node Faulty, local bool) {
-	all := x.collect(local, http.MethodGet, "/v1/faults", "")
-	all.add(node.Faults())
-	x.sendFaults(all)
+func (q *faultRequest) listFaults() {
+	all := q.collect(http.MethodGet, "/v1/faults", "")
+	all.add(faultList{Faults: q.node.Faults()})
+	q.sendFaults(all)
 }
 
 // healFaults ends the fault that the path names, or all.
-func (x *Exchange) healFaults(node Faulty, local bool) {
+func (q *faultRequest) healFaults() {
 	id, path := "", "/v1/faults"
-	if len(x.params) > 0 {
+	if len(q.params) > 0 {
 		var ok bool
-		if id, ok = x.Name(0); !ok {
+		if id, ok = q.Name(0); !ok {
 			return
 		}
-		path += "/" + x.params[0]
+		path += "/" + q.params[0]
 	}
-	if !x.readAny() {
+	if !q.readAny() || !q.isNew("heal "+id) {
 		return
 	}
-	healed := x.collect(local, http.MethodDelete, path, "")
-	healed.add(node.Heal(id))
-	if id != "" && len(healed.Faults) == 0 {
-		detail := "There is no fault " + quoted(id) + "."
-		if len(healed.Silent) > 0 {
-			detail += " There was no answer from " + api.Nodes(healed.Silent) + "."
+	missing := newProblem(codeNoSuchFault, "There is no fault "+quoted(id)+".")
+	here, err := q.doPart(func() ([]api.Fault, error) {
+		if healed := q.node.Heal(id); id == "" || len(healed) > 0 {
+			return healed, nil
 		}
-		x.Fail(codeNoSuchFault, detail)
+		return nil, &missing
+	})
+	if err != nil && !isNoSuchFault(err) {
+		q.failFault(err)
 		return
 	}
-	x.sendFaults(healed)
+	healed := q.collect(http.MethodDelete, path, "")
+	if healed.add(here); id != "" && len(healed.Faults) == 0 {
+		if len(healed.Silent) > 0 {
+			missing.detail += " There was no answer from " + api.Nodes(healed.Silent) + "."
+		}
+		q.fail(missing)
+		return
+	}
+	q.finish(healed)
 }
 
 // makeFault has the nodes that can carry it out make a fault. With local, that is this one.
-func (x *Exchange) makeFault(node Faulty, local bool) {
-	f, ok := x.readFault()
+func (q *faultRequest) makeFault() {
+	f, ok := q.readFault()
 	if !ok {
 		return
 	}
-	if f.Node > 0 {
-		x.actOnProcess(f)
+	body, err := json.Marshal(f)
+	assert(err == nil, "web: a fault cannot be rendered")
+	if !q.isNew("make " + string(body)) {
 		return
 	}
-	s, known := x.status()
+	if f.Node > 0 {
+		q.actOnProcess(f)
+		return
+	}
+	s, known := q.status()
 	if !known {
-		x.Fail(codeInternal, "The node did not tell its state.")
+		q.Fail(codeInternal, "The node did not tell its state.")
 		return
 	}
 	by := carrier(&f)
 	for _, id := range slices.Concat(f.Link, f.Cut, []uint64{by}) {
 		if id > 0 && memberOf(s, id) == nil {
-			x.Fail(api.CodeNoSuchMember, fmt.Sprintf("Node %d is no member.", id))
+			q.Fail(api.CodeNoSuchMember, fmt.Sprintf("Node %d is no member.", id))
 			return
 		}
 	}
-	body, err := json.Marshal(f)
-	assert(err == nil, "web: a fault cannot be rendered")
 	var made faultList
-	switch {
-	case local || by == s.NodeID:
-	case by == 0:
-		made = x.collect(false, http.MethodPost, "/v1/faults", string(body))
-	default:
-		faults, err := x.askNode(memberOf(s, by), http.MethodPost, "/v1/faults", string(body))
-		var refused *problem
-		switch {
-		case errors.As(err, &refused):
-			x.fail(*refused)
-		case err != nil:
-			x.Fail(codeNodeSilent, fmt.Sprintf("Node %d would have to do it, and does not answer.", by))
-		default:
-			x.sendFaults(faultList{Faults: faults})
+	if q.local || by == s.NodeID || by == 0 {
+		made, err = q.impose(f)
+	} else {
+		made, err = q.askNode(memberOf(s, by), http.MethodPost, "/v1/faults", string(body))
+		if err != nil && !errors.As(err, new(*problem)) {
+			q.Fail(codeNodeSilent, fmt.Sprintf("Node %d would have to do it, and does not answer.", by))
+			return
 		}
+	}
+	if err != nil {
+		q.failFault(err)
 		return
 	}
-	if refusal := node.Impose(x.ctx, f); refusal != "" {
-		x.Fail(codeFaultRefused, sentence(refusal))
-		return
+	if by == 0 {
+		others := q.collect(http.MethodPost, "/v1/faults", string(body))
+		others.add(made)
+		made = others
 	}
-	f.Text = f.Says()
-	made.add([]api.Fault{f})
-	x.sendFaults(made)
+	q.finish(made)
+}
+
+// impose makes a fault at this node.
+func (q *faultRequest) impose(f api.Fault) (faultList, error) {
+	return q.doPart(func() ([]api.Fault, error) {
+		if refusal := q.node.Impose(q.ctx, f); refusal != "" {
+			p := newProblem(codeFaultRefused, sentence(refusal))
+			return nil, &p
+		}
+		f.Text = f.Says()
+		return []api.Fault{f}, nil
+	})
 }
 
 // carrier is the node that carries out a fault: of a link, the one that sends. 0: all nodes do.
@@ -167,7 +189,8 @@ func memberOf(s api.Status, id uint64) *api.MemberStatus {
 func (x *Exchange) readFault() (f api.Fault, ok bool) {
 	ok = x.readAny(
 		fieldText("id", &f.ID), fieldText("text", &f.Text),
-		fieldNumbers("link", &f.Link), fieldNumbers("cut", &f.Cut),
+		fieldNumbers("link", &f.Link, api.MaxFaultNodes),
+		fieldNumbers("cut", &f.Cut, api.MaxFaultNodes),
 		fieldOneOf("type", &f.Type, api.MessageTypes...),
 		fieldShare("loss", &f.Loss), fieldShare("duplicate", &f.Duplicate),
 		fieldNumber("delay_ms", &f.DelayMs, 0), fieldNumber("drop", &f.Drop, 1),
@@ -183,12 +206,37 @@ func (x *Exchange) readFault() (f api.Fault, ok bool) {
 		x.Fail(codeBadRequest, mistake)
 		return f, false
 	}
-	if f.ID == "" {
+	// The text is made here. A node that stands twice in a cut would be looked at for each message.
+	seen := map[uint64]bool{}
+	f.Text, f.Cut = "", slices.DeleteFunc(f.Cut, func(id uint64) (twice bool) {
+		twice, seen[id] = seen[id], true
+		return twice
+	})
+	switch {
+	case f.ID != "":
+	case x.key != "": // a retry on any node names the same fault
+		f.ID = digestOf(x.key)[:12]
+	default:
 		const least = 36 * 36 * 36 // of four characters
 		f.ID = strconv.FormatUint(least+rand.Uint64N(35*least), 36)
 	}
 	return f, x.checkName(f.ID)
 }
+
+// ProcessAction is something to be done to the process of a node.
+type ProcessAction struct {
+	Node uint64
+	Do   string // one of api.ProcessActions
+	Wait bool   // return once it is done
+
+	Key     string // idempotency key: the action is done once for it; "": none
+	Request string // with Key: identifies what was asked under it
+	Check   bool   // only look up Key, and do nothing
+}
+
+// ProcessFunc carries out an action, and reports whether it had been done under its key before. The
+// error is a *ProcessError, or one of those of KeyTable.Do.
+type ProcessFunc func(context.Context, ProcessAction) (replayed bool, err error)
 
 // ProcessError says why nothing is done to a process, and what to do next.
 type ProcessError struct{ Detail, Next string }
@@ -196,40 +244,37 @@ type ProcessError struct{ Detail, Next string }
 func (e *ProcessError) Error() string { return e.Detail }
 
 // actOnProcess has whoever started the nodes do something to the process of one of them.
-func (x *Exchange) actOnProcess(f api.Fault) {
-	act := x.api.config.Process
+func (q *faultRequest) actOnProcess(f api.Fault) {
+	act := q.api.config.Process
 	if act == nil {
 		p := newProblem(codeFaultRefused, "Nobody who could do that has started this node.")
 		p.next = "The nodes of `drystone dev` can be killed so. End others with the tools that started them."
-		x.fail(p)
+		q.fail(p)
 		return
 	}
-	f.Text = f.Says()
-	done := func() {
-		if told := x.api.config.Events; told != nil {
-			told.TellFault(f.ID, f, false, f.Text)
-		}
-		x.sendFaults(faultList{Faults: []api.Fault{f}})
-	}
 	// What ends or freezes this node is done once the caller has the answer.
-	s, _ := x.status()
+	s, _ := q.status()
 	itself := f.Node == s.NodeID && f.Do != "start" && f.Do != "resume"
-	if itself {
-		done()
-		// Nobody is there to be told of an error.
-		_ = http.NewResponseController(x.w).Flush()
+	action := ProcessAction{
+		Node: f.Node, Do: f.Do, Wait: true, Key: q.key, Request: q.digest, Check: itself,
 	}
-	err := act(x.ctx, f.Node, f.Do, !itself)
-	var refused *ProcessError
-	switch {
-	case itself:
-	case errors.As(err, &refused):
-		p := newProblem(codeFaultRefused, sentence(refused.Detail))
-		p.next = cmp.Or(refused.Next, p.next)
-		x.fail(p)
-	case err != nil:
-		x.Fail(codeFaultRefused, sentence(err.Error()))
-	default:
-		done()
+	replayed := false
+	if !itself || q.key != "" {
+		var err error
+		if replayed, err = act(q.ctx, action); err != nil {
+			q.failFault(err)
+			return
+		}
+	}
+	f.Text = f.Says()
+	if told := q.api.config.Events; told != nil && !replayed {
+		told.TellFault(f.ID, f, false, f.Text)
+	}
+	q.finish(faultList{Faults: []api.Fault{f}, executed: !replayed})
+	if itself && !replayed {
+		// Nobody is there to be told of an error.
+		_ = http.NewResponseController(q.w).Flush()
+		action.Wait, action.Check = false, false
+		_, _ = act(context.WithoutCancel(q.ctx), action)
 	}
 }

@@ -38,11 +38,11 @@ func (o *neighbours) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // process is what a dev cluster does to its nodes.
-func process(_ context.Context, node uint64, do string, _ bool) error {
-	if node == 3 && do == "kill" {
-		return &ProcessError{"node 3 isn't running: it is killed", "`drystone dev start 3` starts it."}
+func process(_ context.Context, a ProcessAction) (replayed bool, err error) {
+	if a.Node == 3 && a.Do == "kill" {
+		err = &ProcessError{"node 3 isn't running: it is killed", "`drystone dev start 3` starts it."}
 	}
-	return nil
+	return false, err
 }
 
 func listOf(t *testing.T, a answer) (l faultList) {

@@ -53,11 +53,15 @@ func fieldNumber(name string, dst *uint64, least uint64) jsonField {
 	return jsonField{name, func(j *jsonReader) *jsonError { return j.number(name, dst, least) }}
 }
 
-// fieldNumbers reads an array of numbers from 1 on.
-func fieldNumbers(name string, dst *[]uint64) jsonField {
+// fieldNumbers reads an array of at most limit numbers, each from 1 on.
+func fieldNumbers(name string, dst *[]uint64, limit int) jsonField {
 	return jsonField{name, func(j *jsonReader) *jsonError {
 		*dst = []uint64{}
 		return j.array(name+" as an array of numbers, as in [1,2],", func() *jsonError {
+			if len(*dst) == limit {
+				return &jsonError{codeBadRequest, fmt.Sprintf("%s has too many numbers; the limit is %d.",
+					name, limit)}
+			}
 			var n uint64
 			err := j.number("a number in "+name, &n, 1)
 			*dst = append(*dst, n)

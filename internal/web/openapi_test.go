@@ -57,6 +57,8 @@ var samples = map[string][]string{
 	"makeFault":              {`POST /v1/faults {"link":[1,2],"loss":1}`, `POST /v1/faults {"disk":3,"stall_ms":9}`, `POST /v1/faults {"clock":1,"fire":"election"}`},
 	"healFaults":             {"DELETE /v1/faults"},
 	"healFault":              {"DELETE /v1/faults/a"},
+	"showFaultReply":         {"GET /v1/faults/replies/used"},
+	"storeFaultReply":        faultReplySamples,
 	"status":                 {"GET /v1/status", "GET /v1/status?applied=99"},
 	"events":                 {"GET /v1/events?local=1", "GET /v1/events?past_ms=-1"},
 	"livez":                  {"GET /livez"},
@@ -142,6 +144,7 @@ func TestEveryOperation(t *testing.T) {
 			}
 			f := newFront(t)
 			f.call("PUT", "/v1/stacks/full", nil, "Idempotency-Key", "used")
+			f.json("PUT", "/v1/faults/replies/used", faultReply("a"))
 			f.open()
 			for _, sample := range samples[o.id] {
 				for _, d := range days {
@@ -173,6 +176,11 @@ func TestEveryOperation(t *testing.T) {
 				f.wait(t, 9)
 				f.ask(samples[o.id][0], day{})
 				f.json("POST", "/v1/stacks/jobs/push", `{"values":["1","2","3","4","5","6","7","8","9"]}`)
+			}
+			if strings.Contains(o.path, "/faults") && o.method != http.MethodGet {
+				f.fillFaultReplies()
+				f.ask(strings.Replace(samples[o.id][0], "new", "newer", 1),
+					day{headers: "Idempotency-Key: one-more\r\n"})
 			}
 			f.held.exchanges()
 			for _, status := range slices.Sorted(maps.Keys(o.responses)) {
