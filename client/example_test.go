@@ -11,9 +11,11 @@ import (
 	"os"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/watch"
 	"github.com/drystone-store/drystone/internal/web"
 )
 
@@ -28,14 +30,20 @@ func oneNode() (address string, stop func()) {
 	front, err := net.Listen("tcp", "127.0.0.1:0")
 	must(err)
 	address = front.Addr().String()
+	changes := watch.NewHub(budget.New(web.DefaultBudgetBytes))
 	n, err := node.Open(node.Config{
 		ID: 1, Cluster: map[uint64]string{1: peers.Addr().String()}, Dir: dir, PeerListener: peers,
 		AdvertiseHTTP: address, Logger: quiet,
-		Machine: func() statemachine.Machine { return store.New() },
+		Machine: func() statemachine.Machine {
+			s := store.New()
+			changes.Attach(s)
+			return s
+		},
 	})
 	must(err)
 	must(n.Load())
-	server := web.NewServer(web.New(n, web.Config{Logger: quiet, Routes: web.Store}), quiet)
+	config := web.Config{Logger: quiet, Routes: web.Store, Changes: changes}
+	server := web.NewServer(web.New(n, config), quiet)
 	done := make(chan error)
 	go func() { done <- server.Serve(front) }()
 	return address, func() {
