@@ -103,7 +103,9 @@ func TestBudgetCountsWhatHasArrived(t *testing.T) {
 	defer conn.Close()
 	io.WriteString(conn, "POST /v1/txn HTTP/1.1\r\nHost: localhost\r\nDrystone-Timeout: 60\r\n"+
 		"Content-Length: 6000000\r\n\r\n"+strings.Repeat(" ", 100_000))
-	f.budgetIs("a part of a body", func(bytes int64, _ int) bool { return bytes == bodyCopies*128<<10 })
+	f.budgetIs("a part of a body", func(bytes int64, _ int) bool {
+		return bytes == bodyCopies*128<<10
+	})
 	conn.Close()
 	f.budgetIs("after its client has left", unused)
 }

@@ -231,6 +231,7 @@ func TestReadOptions(t *testing.T) {
 		for _, path := range []string{"", "/top", "/size", "/items"} {
 			a := f.call("GET", "/v1/stacks/a"+path+c.query, nil)
 			got := f.service.Reads[len(f.service.Reads)-1]
+			c.want.MaxReply = api.SmallReply
 			stale := a.header.Get("Drystone-Stale-Ms")
 			if a.status != 200 || got != c.want || (stale == "7") != (c.want.Consistency == api.Stale) {
 				t.Errorf("%s%s: %d, asked %+v, stale %q", path, c.query, a.status, got, stale)
