@@ -3,8 +3,6 @@ package drystone
 import (
 	"context"
 	"fmt"
-	"hash/fnv"
-	"io"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -59,9 +57,13 @@ func (m *machine[S]) compare(ctx *statemachine.Context, command []byte) error {
 	if told == (hashTold{}) {
 		*c = comparison{At: ctx.Op, Hash: m.Results, Told: map[uint64]uint64{}, Split: c.Split}
 		switch m.sum = nil; {
+		case ctx.Version < exactSince:
+			// A member may run release 0.2, which restores and hashes some states differently. This
+			// node tells no hash and has none to compare, so neither side can stop the other.
+			c.Hash = 0
 		case !m.Members.equal(ctx.Members): // a release may hash or save the state in another way
 		case m.app.hash == nil && m.app.freeze == nil:
-			m.sum = &sum{at: ctx.Op, results: m.Results, write: m.content(ctx.Version)}
+			m.sum = &sum{at: ctx.Op, results: m.Results, state: m.app.state.Freeze(m.state)}
 			c.Hash = 0
 		default:
 			c.Hash = m.Hash()
@@ -98,19 +100,6 @@ func (m *machine[S]) compare(ctx *statemachine.Context, command []byte) error {
 		"If it stops again, replace it (member replace)", c.At)
 }
 
-// exactSharing is the cluster version from which the hash keeps a pointer shared between a Map and
-// a field, as a snapshot does.
-const exactSharing = 4
-
-// content freezes the state, and returns a function that writes the bytes to be hashed.
-func (m *machine[S]) content(version uint64) func(io.Writer) (int64, error) {
-	if version >= exactSharing {
-		return m.app.state.Freeze(m.state).WriteContent
-	}
-	state := m.app.state.Copy(m.state)
-	return func(to io.Writer) (int64, error) { return m.app.state.Write(to, state) }
-}
-
 // Diverged reports whether the last comparison found no majority with the same state.
 func (m *machine[S]) Diverged() bool { return m.Compared.Split }
 
@@ -129,12 +118,12 @@ const splitWarning = "the nodes have different states, and no majority has the s
 	"operation does not do the same on all of them. Keep the node whose state is right, and " +
 	"replace the others (member replace)"
 
-// sum is the hash of a state as it was at one place of the log. Equal states are saved as the same
-// bytes, also if a release has new fields that are zero.
+// sum is the hash of a state as it was at one place of the log. Equal states have the same hash,
+// whatever their pointers share, and also if a release has new fields that are zero.
 type sum struct {
 	at      uint64
-	results uint64                         // hash of those until there
-	write   func(io.Writer) (int64, error) // a copy of the state; nil once it is hashed
+	results uint64        // hash of those until there
+	state   *exact.Frozen // nil once it is hashed
 	hash    atomic.Uint64
 	took    atomic.Int64
 }
@@ -152,9 +141,9 @@ func (m *machine[S]) hashThere() uint64 {
 func (m *machine[S]) compared() compared {
 	c := compared{comparison: m.Compared}
 	if s := m.sum; s != nil {
-		if s.write != nil {
-			go s.compute(s.write)
-			s.write = nil
+		if s.state != nil {
+			go s.compute(s.state)
+			s.state = nil
 		}
 		c.Took = time.Duration(s.took.Load())
 	}
@@ -162,13 +151,14 @@ func (m *machine[S]) compared() compared {
 	return c
 }
 
-func (s *sum) compute(write func(io.Writer) (int64, error)) {
-	began, h := time.Now(), fnv.New64a()
-	if _, err := write(h); err != nil {
+func (s *sum) compute(state *exact.Frozen) {
+	began := time.Now()
+	hash, err := state.Hash()
+	if err != nil {
 		return // it cannot be saved, either, which tells people more
 	}
 	s.took.Store(int64(time.Since(began)))
-	s.hash.Store(max(1, statemachine.Mix(s.results, h.Sum64())))
+	s.hash.Store(max(1, statemachine.Mix(s.results, hash)))
 }
 
 // equal says whether all of these members run a release with the same version.

@@ -26,7 +26,7 @@ type machine[S any] struct {
 
 	saved    uint64 // Hash in the snapshot that this state is from; 0: it has changed since
 	sum      *sum   // of the state where the nodes compare; nil: there is none, see comparison.Hash
-	past     past[S]
+	past     past
 	foreseen map[panicked]bool // what the log of this node says about entries to come
 	wrong    error             // this node has done what the others could not do; nil: it has not
 	reports  *reports          // of what has panicked here
@@ -41,7 +41,12 @@ type replicated struct {
 	Panics  panics
 
 	Compared comparison
+	Exact    bool // the cluster has reached exactSince
 }
+
+// exactSince is the cluster version from which snapshots have the extended format, nodes compare
+// their states by exact.Frozen.Hash, and the result of a write must be UTF-8.
+const exactSince = 4
 
 func (a *App[S]) machine() *machine[S] {
 	return &machine[S]{app: a, state: new(S), reports: newReports()}
@@ -150,6 +155,7 @@ const (
 func (m *machine[S]) run(ctx *statemachine.Context, what task, command []byte) (reply []byte) {
 	m.Op++
 	m.saved = 0
+	m.Exact = m.Exact || ctx.Version >= exactSince
 	switch what {
 	case theTimer:
 		m.due = m.timed(m.context(ctx))
@@ -248,6 +254,9 @@ func (m *machine[S]) do(ctx *statemachine.Context, encoded []byte) []byte {
 		return encodeRefusal(err, true)
 	}
 	text, err := jsonvalue.Write(out)
+	if err == nil && (o.read || ctx.Version >= exactSince) {
+		err = jsonvalue.CheckStrings(text, out)
+	}
 	if err != nil {
 		err = fmt.Errorf("the result of %s cannot be sent: %w", o.name, err)
 		if !o.read {
@@ -367,7 +376,9 @@ func (m *machine[S]) Snapshot() io.WriterTo {
 	if m.app.freeze != nil {
 		f.state = m.app.freeze(m.state)
 	} else {
-		f.state = m.app.state.Freeze(m.state)
+		state := m.app.state.Freeze(m.state)
+		state.Legacy = !m.Exact
+		f.state = state
 	}
 	return f
 }
@@ -426,7 +437,7 @@ func (m *machine[S]) Restore(from io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("the state of %s: %w", m.app.name, unread(err))
 	}
-	m.state, m.replicated, m.due, m.past = state, h.replicated, h.Due, past[S]{}
+	m.state, m.replicated, m.due, m.past = state, h.replicated, h.Due, past{}
 	m.saved, m.sum = h.Hash, nil
 	m.logSplit(false)
 	m.reports.counts.Add(1)

@@ -360,7 +360,7 @@ func TestNewHash(t *testing.T) {
 	before := statemachine.New(a, statemachine.Options{})
 	after := statemachine.New(b, statemachine.Options{})
 	put := old.operation("put").encode(&pair{"k", "v"})
-	ctx := &statemachine.Context{Members: []uint64{1, 2}}
+	ctx := &statemachine.Context{Members: []uint64{1, 2}, Version: exactSince}
 	a.Apply(ctx, put)
 	var saved bytes.Buffer
 	if _, err := before.Snapshot().WriteTo(&saved); err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/drystone-store/drystone/internal/exact"
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
@@ -33,12 +34,12 @@ func momentOf(ctx *statemachine.Context) moment {
 }
 
 // past is how a machine came to its present state.
-type past[S any] struct {
-	head   *head       // nil: none was kept yet
-	state  *S          // nil: the application saves its state in a way of its own
-	frozen io.WriterTo // by that
-	calls  []call      // after that
-	bytes  int         // that they take
+type past struct {
+	head   *head         // nil: none was kept yet
+	state  *exact.Frozen // nil: the application saves its state in a way of its own
+	frozen io.WriterTo   // by that
+	calls  []call        // after that
+	bytes  int           // that they take
 
 	copying, spent time.Duration // for the copy, and for the calls after it
 }
@@ -92,11 +93,11 @@ func (m *machine[S]) try(ctx *statemachine.Context, what task, command []byte) (
 // remember keeps a copy of the state as it is.
 func (m *machine[S]) remember() {
 	began := time.Now()
-	m.past = past[S]{head: headType.Copy(&head{replicated: m.replicated, Due: m.due}).(*head)}
+	m.past = past{head: headType.Copy(&head{replicated: m.replicated, Due: m.due}).(*head)}
 	if m.app.freeze != nil {
 		m.past.frozen = m.app.freeze(m.state)
 	} else {
-		m.past.state = m.app.state.Copy(m.state).(*S)
+		m.past.state = m.app.state.Freeze(m.state)
 	}
 	m.past.copying = time.Since(began)
 }
@@ -104,8 +105,10 @@ func (m *machine[S]) remember() {
 // goBack brings the state back to before the call that panicked.
 func (m *machine[S]) goBack() {
 	p := m.past
-	m.replicated, m.due, m.state = p.head.replicated, p.head.Due, p.state
-	if p.frozen != nil {
+	m.replicated, m.due = p.head.replicated, p.head.Due
+	if p.state != nil {
+		m.state = p.state.Thaw().(*S)
+	} else {
 		var saved bytes.Buffer
 		_, err := p.frozen.WriteTo(&saved)
 		m.state = new(S)

@@ -24,7 +24,8 @@ type CallOptions struct {
 //
 // An operation is named by its path behind /v1/, as in "stacks/jobs/size"; a name within the path
 // is percent-encoded. in is sent as JSON, and the reply is decoded into out as JSON is; either may
-// be nil. Applications have durations as texts, so their fields are of type Duration here.
+// be nil. Applications have durations as texts, so their fields are of type Duration here. An
+// input with a string that is not UTF-8 is refused before it is sent.
 //
 // An operation may wait until there is something for it. Then the call waits as long as its context
 // allows, or Options.Timeout if that has no deadline, and ends with ErrNotReady. If the context of
@@ -108,11 +109,15 @@ func named(method, operation string, in any) (k call, unfit error) {
 	var text bytes.Buffer
 	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(in); err != nil {
+	err := e.Encode(in)
+	if err == nil {
+		err = checkStrings(text.Bytes(), in)
+	}
+	if err != nil {
 		return k, &Error{
 			Code: codeBadRequest, Title: "The request makes no sense", Outcome: OutcomeNotApplied,
 			Detail: "The input of " + operation + " cannot be sent: " + err.Error() + ".", RetrySafe: true,
-			Next: "Mend its type.",
+			Next: "Fix the input, or its type.",
 		}
 	}
 	k.body, k.contentType = text.Bytes(), "application/json"

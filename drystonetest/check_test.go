@@ -21,7 +21,12 @@ type board struct {
 	First  []string
 	Rows   drystone.Map[string, []int]
 	N      int
+	Inner  *int
+	Tree   []branch
+	Holds  map[int]time.Duration
 }
+
+type branch struct{ Branches []branch }
 
 func (b *board) score(_ *drystone.Context, player string) (int, error) {
 	if b.Scores == nil {
@@ -67,6 +72,21 @@ var mistakes = map[string]struct {
 		b.First[0] += "!"
 		return "", nil
 	}, false, []string{"shared(", "the field .Seen[0] differs", "a slice of a slice"}},
+	"inner-pointer": {func(b *board, _ *drystone.Context, _ string) (string, error) {
+		if b.Inner == nil {
+			b.Inner = &b.N
+		}
+		*b.Inner++
+		return "", nil
+	}, false, []string{"inner-pointer(", "the field .N differs", "a pointer into a struct"}},
+	"cycle": {func(b *board, _ *drystone.Context, _ string) (string, error) {
+		b.Tree = make([]branch, 1)
+		b.Tree[0].Branches = b.Tree
+		return "", nil
+	}, false, []string{"cannot be saved", "[]drystonetest.branch contains itself"}},
+	"not-utf8": {func(*board, *drystone.Context, string) (string, error) {
+		return "é"[:1], nil
+	}, false, []string{"not-utf8(", "is not valid UTF-8"}},
 	"half-done": {func(b *board, _ *drystone.Context, _ string) (string, error) {
 		b.N++
 		return "", errors.New("no")
@@ -104,6 +124,32 @@ var lateTimer = map[string]struct {
 		}
 		return 0
 	}, []string{"the timer, which runs after score(", "field .Last differs", "It reads the clock"}},
+	// Each score adds a hold of 1 ms, so holds end together only if no time passes between calls.
+	"timer-order": {func(b *board, ctx *drystone.Context) (next time.Duration) {
+		scored := 0
+		for _, n := range b.Scores {
+			scored += n
+		}
+		if b.Holds == nil {
+			b.Holds = map[int]time.Duration{}
+		}
+		if scored > b.N {
+			b.N, b.Holds[scored] = scored, ctx.LogTime+time.Millisecond
+		}
+		var ended []string
+		for id, until := range b.Holds {
+			if until > ctx.LogTime {
+				next = time.Millisecond
+				continue
+			}
+			ended = append(ended, fmt.Sprint(id))
+			delete(b.Holds, id)
+		}
+		if len(ended) >= 15 { // more than random steps bring together
+			b.Seen = ended
+		}
+		return next
+	}, []string{"the timer is not the same on all nodes", "field .Seen[", "order of a Go map"}},
 	"timer-panic": {func(b *board, _ *drystone.Context) time.Duration {
 		if len(b.Scores) == 0 {
 			return 0

@@ -161,9 +161,10 @@ func (h *run) cause(before []byte, do func(application.Copy) []byte) string {
 			return "It reads the clock: use Context.LogTime for what expires, and Context.Now for records."
 		}
 	}
-	return "It changes something by way of something else: a pointer into a slice, a slice of " +
-		"a slice, or a variable that a Map was assigned to. In a state that was saved and read back, " +
-		"each has a copy of its own. Keep an index, and change things where they are."
+	return "It changes something by way of something else: a pointer into a struct or a slice, " +
+		"a slice of a slice, or a variable that a Map was assigned to. In a state that was saved and " +
+		"read back, each has a copy of its own. Keep an index, and change things where they are. Or " +
+		"it depends on something that a type's own encoding leaves out, such as nil versus empty."
 }
 
 // guarded does something, and says where it panics.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/application"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -40,7 +41,9 @@ type run struct {
 
 // beginning is where each history begins, in a cluster of one node.
 func beginning() statemachine.Context {
-	return statemachine.Context{Members: []uint64{1}, Now: uint64(Began().UnixMilli())}
+	return statemachine.Context{
+		Members: []uint64{1}, Now: uint64(Began().UnixMilli()), Version: api.ClusterVersion,
+	}
 }
 
 // begun returns the state of a new cluster.

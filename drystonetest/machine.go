@@ -97,6 +97,9 @@ func (m *Machine[S]) call(name string, read bool, in, out any) error {
 	input := reflect.New(o.In).Interface()
 	text, err := jsonvalue.Plain(in)
 	if err == nil {
+		err = jsonvalue.CheckStrings(text, in)
+	}
+	if err == nil {
 		err = jsonvalue.Read(text, input)
 	}
 	if err != nil {

@@ -35,6 +35,10 @@ func (b *builder) build(t reflect.Type, path string) (*Type, error) {
 		make = b.part
 	case t == timeType:
 		make = b.time
+	case t == locationType:
+		make = b.location
+	case marshals(t) && wrapsTime(t):
+		make = b.wrappedTime
 	case marshals(t):
 		make = b.marshaler
 	case t.Kind() == reflect.Struct:
@@ -60,6 +64,8 @@ type Part interface {
 	Decode(*Decoder)
 	// Copied is called on a copy made by assignment, and makes it one that neither side can change.
 	Copied()
+	// Rebuild replaces its content by a copy, and calls change with the address of each value.
+	Rebuild(change func(unsafe.Pointer))
 	Differ(met *Pairs, other any) (path string, yes bool)
 }
 
@@ -73,7 +79,13 @@ func (b *builder) part(t *Type, path string) error {
 	t.zero = func(p unsafe.Pointer) bool { return at(p).ExactZero() }
 	t.encode = func(e *Encoder, p unsafe.Pointer) { at(p).Encode(e) }
 	t.decode = func(d *Decoder, p unsafe.Pointer) { at(p).Decode(d) }
-	t.copied = func(_ *copier, p unsafe.Pointer) { at(p).Copied() }
+	t.copied = func(c *copier, p unsafe.Pointer) {
+		if c.affects[value] && value.copied != nil {
+			at(p).Rebuild(func(v unsafe.Pointer) { value.copied(c, v) })
+		} else {
+			at(p).Copied()
+		}
+	}
 	t.differ = func(met *Pairs, p, q unsafe.Pointer) (string, bool) { return at(p).Differ(met, at(q)) }
 	return nil
 }

@@ -16,10 +16,11 @@ import (
 type Decoder struct {
 	source
 	depth
-	named  []named
-	stream bool // fields are named where they come first
-	met    []met
-	zones  map[string]*time.Location // by name
+	named    []named
+	stream   bool // fields are named where they come first
+	met      []met
+	extended bool                      // see Frozen.Legacy
+	zones    map[string]*time.Location // by name
 }
 
 // named is a field that was named. Each struct names its own fields.
@@ -138,16 +139,17 @@ func (t *Type) lacks(text string) error {
 		name, words(kind), t.of))
 }
 
-func (d *Decoder) pointer(to *Type, p *unsafe.Pointer) {
+// reference reads what Encoder.reference wrote, and returns it. It calls first where a value
+// follows, which must add the reference to d.met before it reads the value.
+func (d *Decoder) reference(of *Type, table bool, first func() unsafe.Pointer) unsafe.Pointer {
 	switch n := d.Uvarint(); {
 	case n == 0:
 	case n == 1:
-		*p = to.make()
-		d.met = append(d.met, met{*p, to})
-		to.decode(d, *p)
-	case n-2 < uint64(len(d.met)) && d.met[n-2].Type == to:
-		*p = d.met[n-2].at
+		return first()
+	case n-2 < uint64(len(d.met)) && d.met[n-2].Type == of && d.met[n-2].table == table:
+		return d.met[n-2].at
 	default:
 		d.malformed()
 	}
+	return nil
 }

@@ -22,16 +22,28 @@ type Encoder struct {
 	met   map[met]uint64
 
 	depth
-	copies    map[met]unsafe.Pointer    // see Frozen
-	content   bool                      // see Frozen.WriteContent
+	open      map[visit]bool            // see acyclic
+	copies    copies                    // see Frozen
+	graph     *graph                    // see Frozen.Hash; nil: the bytes are to be read back
+	extended  bool                      // see Frozen.Legacy
 	zones     map[string]*time.Location // by name; nil: it cannot be loaded
 	zoneRules bool                      // every zone with transitions is named: see savedZone
 }
 
-// met is something that a pointer points to.
+// met is a reference: the target of a pointer, or a Go map.
 type met struct {
 	at unsafe.Pointer
 	*Type
+	table bool // at is a Go map of that type, and not the address of a value
+}
+
+// write writes what is referred to.
+func (m met) write(e *Encoder) {
+	if m.table {
+		m.rows(e, m.at)
+	} else {
+		m.encode(e, m.at)
+	}
 }
 
 func (e *Encoder) flush() {
@@ -96,24 +108,27 @@ func (e *Encoder) name(f *field) {
 	}
 }
 
-// pointer writes what a pointer points to: 0 for nil; 1 and the value where it comes first; and
-// then its number, from 2. So what two pointers share is shared after it was read back, too.
-func (e *Encoder) pointer(to *Type, p unsafe.Pointer) {
-	if p == nil {
+// reference writes what is referred to: 0 for nil; 1 and the value where it comes first; and then
+// its number, from 2. So what two references share is shared after it was read back, too.
+func (e *Encoder) reference(ref met) {
+	if ref.at == nil {
 		e.uint(0)
 		return
 	}
-	if copied := e.copies[met{p, to}]; copied != nil {
-		p = copied
+	ref = e.copies.of(ref)
+	if e.graph != nil {
+		e.uint(1)
+		e.graph.link(ref)
+		return
 	}
-	if n, again := e.met[met{p, to}]; again {
+	if n, again := e.met[ref]; again {
 		e.uint(n)
 		return
 	}
 	if e.met == nil {
 		e.met = map[met]uint64{}
 	}
-	e.met[met{p, to}] = uint64(len(e.met)) + 2
+	e.met[ref] = uint64(len(e.met)) + 2
 	e.uint(1)
-	to.encode(e, p)
+	ref.write(e)
 }

@@ -12,6 +12,7 @@ import (
 	"io"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"unsafe"
 
@@ -28,6 +29,8 @@ type Type struct {
 	zero   func(unsafe.Pointer) bool
 	encode func(*Encoder, unsafe.Pointer)
 	decode func(*Decoder, unsafe.Pointer)
+	// rows writes the content of a Go map, which it gets itself and not by its address.
+	rows func(*Encoder, unsafe.Pointer)
 	// vanishes reports whether a value is zero once it is read back; nil: only zero values are.
 	vanishes func(unsafe.Pointer) bool
 	// copied replaces what a copy made by assignment shares with its original; nil: they share
@@ -116,7 +119,12 @@ func (t *Type) Write(to io.Writer, p any) (int64, error) {
 }
 
 func (t *Type) write(e *Encoder, p unsafe.Pointer) (int64, error) {
-	e.text(t.kind)
+	if e.extended {
+		e.text(extended + t.kind)
+		e.met = map[met]uint64{{p, t, false}: 2}
+	} else {
+		e.text(t.kind)
+	}
 	t.encode(e, p)
 	e.flush()
 	return e.written, e.err
@@ -125,14 +133,20 @@ func (t *Type) write(e *Encoder, p unsafe.Pointer) (int64, error) {
 // Read reads what Write wrote into the value at p, which must be zero, and from to its end.
 func (t *Type) Read(from io.Reader, p any) error {
 	d := newStreamDecoder(from)
-	t.expect(d)
+	if t.expect(d); d.extended {
+		d.met = []met{{pointerOf(p), t, false}}
+	}
 	t.decode(d, pointerOf(p))
 	return d.End()
 }
 
 // expect reads the kind of the data, which must be that of the type.
 func (t *Type) expect(d *Decoder) {
-	if kind := d.String(); d.Err() == nil && kind != t.kind {
+	kind := d.String()
+	if d.stream {
+		kind, d.extended = strings.CutPrefix(kind, extended)
+	}
+	if d.Err() == nil && kind != t.kind {
 		d.Fail(fmt.Errorf("the data is %s, and %s is %s", words(kind), t.of, words(t.kind)))
 	}
 }
@@ -142,7 +156,7 @@ func (t *Type) Kind() string { return t.kind }
 
 // Copy returns a pointer to a copy of the value at p. What is in a Map is shared between the two,
 // and copied when either changes, so the time does not grow with it. Everything else is copied now.
-func (t *Type) Copy(p any) any { return t.copyWith(&copier{}, p) }
+func (t *Type) Copy(p any) any { return t.copyWith(&copier{}, pointerOf(p)).Interface() }
 
 // Differ returns where the values at a and b differ, as in ".Jobs[3].Due"; false: they are equal.
 func (t *Type) Differ(a, b any) (path string, yes bool) {
@@ -152,24 +166,32 @@ func (t *Type) Differ(a, b any) (path string, yes bool) {
 // Fields are the names and kinds of all fields that a value may have, at any depth, in order.
 func (t *Type) Fields() []string {
 	var all []string
-	seen := map[*Type]bool{}
-	var add func(*Type)
-	add = func(t *Type) {
-		if seen[t] {
-			return
-		}
-		seen[t] = true
-		for _, f := range t.fields {
+	for _, in := range t.within() {
+		for _, f := range in.fields {
 			all = append(all, f.text)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// within returns t and all types that its values may contain or refer to.
+func (t *Type) within() []*Type {
+	all := []*Type{t}
+	add := func(in *Type) {
+		if !slices.Contains(all, in) {
+			all = append(all, in)
+		}
+	}
+	for i := 0; i < len(all); i++ {
+		for _, f := range all[i].fields {
 			add(f.Type)
 		}
-		for _, part := range t.parts {
+		for _, part := range all[i].parts {
 			add(part)
 		}
 	}
-	add(t)
-	slices.Sort(all)
-	return slices.Compact(all)
+	return all
 }
 
 // omitted reports whether a field with the value at p is left out of the encoding.

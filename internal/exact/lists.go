@@ -9,12 +9,6 @@ import (
 	"unsafe"
 )
 
-// copier makes copies that share nothing with their originals that can change.
-type copier struct {
-	depth
-	made map[met]unsafe.Pointer // what pointers point to, by the original
-}
-
 func (t *Type) make() unsafe.Pointer { return reflect.New(t.of).UnsafePointer() }
 
 // A list, a table or bytes are written with their length and 1 more. 0 is for nil, which people and
@@ -60,6 +54,7 @@ func (b *builder) list(t *Type, path string) error {
 	}
 	t.parts = []*Type{item}
 	list, size := t.of.Kind() == reflect.Slice, t.of.Elem().Size()
+	nested := list && nests(t.of)
 	// items are the first of a list, and how many there are.
 	items := func(p unsafe.Pointer) (unsafe.Pointer, int) {
 		if !list {
@@ -79,6 +74,16 @@ func (b *builder) list(t *Type, path string) error {
 		}
 		return true
 	}
+	if !list {
+		t.vanishes = func(p unsafe.Pointer) bool {
+			for i := range t.of.Len() {
+				if !item.omitted(unsafe.Add(p, uintptr(i)*size)) {
+					return false
+				}
+			}
+			return true
+		}
+	}
 	t.encode = func(e *Encoder, p unsafe.Pointer) {
 		first, length := items(p)
 		if list && reflect.NewAt(t.of, p).Elem().IsNil() {
@@ -86,8 +91,15 @@ func (b *builder) list(t *Type, path string) error {
 			return
 		}
 		e.uint(uint64(length) + 1)
-		for i := range length {
-			item.encode(e, unsafe.Add(first, uintptr(i)*size))
+		write := func() {
+			for i := range length {
+				item.encode(e, unsafe.Add(first, uintptr(i)*size))
+			}
+		}
+		if nested {
+			e.acyclic(t, first, length, write)
+		} else {
+			write()
 		}
 	}
 	t.decode = func(d *Decoder, p unsafe.Pointer) {
@@ -113,7 +125,15 @@ func (b *builder) list(t *Type, path string) error {
 	t.copied = func(c *copier, p unsafe.Pointer) {
 		v := reflect.NewAt(t.of, p).Elem()
 		if list && !v.IsNil() {
+			original := span{met{v.UnsafePointer(), t, false}, v.Len()}
+			if own, again := c.lists[original]; again {
+				v.Set(own)
+				return
+			}
 			own := reflect.MakeSlice(t.of, v.Len(), v.Len())
+			if nested {
+				c.lists[original] = own
+			}
 			reflect.Copy(own, v)
 			v.Set(own)
 		}
@@ -128,13 +148,16 @@ func (b *builder) list(t *Type, path string) error {
 	t.differ = func(met *Pairs, p, q unsafe.Pointer) (string, bool) {
 		a, n := items(p)
 		b, m := items(q)
+		if nested && n == m && n > 0 && met.again(pair{a, b, t, n}) {
+			return "", false
+		}
 		for i := range min(n, m) {
 			at := uintptr(i) * size
 			if path, yes := item.differ(met, unsafe.Add(a, at), unsafe.Add(b, at)); yes {
 				return "[" + strconv.Itoa(i) + "]" + path, true
 			}
 		}
-		return "", n != m || t.zero(p) != t.zero(q)
+		return "", n != m || list && t.zero(p) != t.zero(q)
 	}
 	return nil
 }
@@ -147,8 +170,9 @@ type Pairs struct {
 }
 
 type pair struct {
-	a, b unsafe.Pointer
-	*Type
+	a, b   unsafe.Pointer
+	*Type      // of the pointers, slices or Go maps
+	length int // of slices
 }
 
 func (p *Pairs) again(one pair) bool {
@@ -167,19 +191,25 @@ func (b *builder) pointer(t *Type, path string) error {
 	}
 	t.parts = []*Type{to}
 	t.zero = func(p unsafe.Pointer) bool { return *(*unsafe.Pointer)(p) == nil }
-	t.encode = func(e *Encoder, p unsafe.Pointer) { e.pointer(to, *(*unsafe.Pointer)(p)) }
-	t.decode = func(d *Decoder, p unsafe.Pointer) { d.pointer(to, (*unsafe.Pointer)(p)) }
+	t.encode = func(e *Encoder, p unsafe.Pointer) {
+		e.reference(met{*(*unsafe.Pointer)(p), to, false})
+	}
+	t.decode = func(d *Decoder, p unsafe.Pointer) {
+		*(*unsafe.Pointer)(p) = d.reference(to, false, func() unsafe.Pointer {
+			target := to.make()
+			d.met = append(d.met, met{target, to, false})
+			to.decode(d, target)
+			return target
+		})
+	}
 	t.copied = func(c *copier, p unsafe.Pointer) {
-		original := met{*(*unsafe.Pointer)(p), to}
-		if original.at == nil {
+		original := c.frozen.of(met{*(*unsafe.Pointer)(p), to, false})
+		if original.at == nil || c.keeps(t) {
 			return
 		}
 		own := c.made[original]
 		if own == nil {
 			own = to.make()
-			if c.made == nil {
-				c.made = map[met]unsafe.Pointer{}
-			}
 			c.made[original] = own // before what is in it, which may point back
 			reflect.NewAt(to.of, own).Elem().Set(reflect.NewAt(to.of, original.at).Elem())
 			if to.copied != nil {
@@ -193,7 +223,7 @@ func (b *builder) pointer(t *Type, path string) error {
 		if a == nil || b == nil || a == b {
 			return "", a != b
 		}
-		if met.again(pair{a, b, to}) {
+		if met.again(pair{a, b, t, 0}) {
 			return "", false // or it is found where they were met first
 		}
 		return to.differ(met, a, b)
@@ -237,24 +267,34 @@ func (b *builder) table(t *Type, path string) error {
 		return all
 	}
 	t.zero = func(p unsafe.Pointer) bool { return at(p).IsNil() }
-	t.encode = func(e *Encoder, p unsafe.Pointer) {
-		if at(p).IsNil() {
-			e.uint(0)
-			return
-		}
-		all := sorted(p)
+	t.rows = func(e *Encoder, table unsafe.Pointer) {
+		all := sorted(unsafe.Pointer(&table))
 		e.uint(uint64(len(all)) + 1)
 		for _, one := range all {
 			e.text(one.key)
 			row.encode(e, one.value)
 		}
 	}
-	t.decode = func(d *Decoder, p unsafe.Pointer) {
+	nested := nests(t.of)
+	t.encode = func(e *Encoder, p unsafe.Pointer) {
+		switch table := at(p).UnsafePointer(); {
+		case table == nil || e.extended || e.graph != nil:
+			e.reference(met{table, t, true})
+		case nested:
+			e.acyclic(t, table, 0, func() { t.rows(e, e.copies.of(met{table, t, true}).at) })
+		default:
+			t.rows(e, e.copies.of(met{table, t, true}).at)
+		}
+	}
+	readRows := func(d *Decoder, p unsafe.Pointer) {
 		length, there := d.length()
 		if !there {
 			return
 		}
 		v, last := reflect.MakeMap(t.of), ""
+		if d.extended {
+			d.met = append(d.met, met{v.UnsafePointer(), t, true})
+		}
 		for i := uint64(0); i < length && d.Err() == nil; i++ {
 			k := d.String()
 			value := reflect.New(t.of.Elem())
@@ -269,11 +309,28 @@ func (b *builder) table(t *Type, path string) error {
 		}
 		at(p).Set(v)
 	}
-	t.copied = func(c *copier, p unsafe.Pointer) {
-		if at(p).IsNil() {
+	t.decode = func(d *Decoder, p unsafe.Pointer) {
+		if !d.extended {
+			readRows(d, p)
 			return
 		}
+		*(*unsafe.Pointer)(p) = d.reference(t, true, func() unsafe.Pointer {
+			readRows(d, p)
+			return at(p).UnsafePointer()
+		})
+	}
+	t.copied = func(c *copier, p unsafe.Pointer) {
+		original := c.frozen.of(met{at(p).UnsafePointer(), t, true})
+		if original.at == nil || c.keeps(t) {
+			return
+		}
+		if own := c.made[original]; own != nil {
+			*(*unsafe.Pointer)(p) = own
+			return
+		}
+		*(*unsafe.Pointer)(p) = original.at
 		own := reflect.MakeMapWithSize(t.of, at(p).Len())
+		c.made[original] = own.UnsafePointer() // before its rows, which may refer to it
 		for rows := at(p).MapRange(); rows.Next(); {
 			value := reflect.New(t.of.Elem())
 			value.Elem().Set(rows.Value())
@@ -285,6 +342,9 @@ func (b *builder) table(t *Type, path string) error {
 		at(p).Set(own)
 	}
 	t.differ = func(met *Pairs, p, q unsafe.Pointer) (string, bool) {
+		if nested && met.again(pair{at(p).UnsafePointer(), at(q).UnsafePointer(), t, 0}) {
+			return "", false
+		}
 		a, b := sorted(p), sorted(q)
 		for i := range min(len(a), len(b)) {
 			if a[i].key != b[i].key {

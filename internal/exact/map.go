@@ -3,6 +3,7 @@ package exact
 import (
 	"iter"
 	"reflect"
+	"unsafe"
 
 	"github.com/drystone-store/drystone/internal/persistent"
 )
@@ -192,6 +193,18 @@ func (m *Map[K, V]) Decode(d *Decoder) {
 func (m *Map[K, V]) Copied() {
 	if m.rows != nil {
 		m.rows.frozen = true
+	}
+}
+
+// Rebuild replaces its rows by new ones, whose values change has seen.
+func (m *Map[K, V]) Rebuild(change func(unsafe.Pointer)) {
+	old := m.rows
+	if m.rows = nil; old == nil {
+		return
+	}
+	for text, v := range old.All() {
+		change(unsafe.Pointer(&v))
+		m.set(text, v)
 	}
 }
 

@@ -1,6 +1,7 @@
 package exact
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"strings"
@@ -59,7 +60,18 @@ func (e *Encoder) savedZone(t time.Time) string {
 	return name
 }
 
-// ruleZone is zoneOf without the labels of fixed zones, which a snapshot does not keep.
+// labelled precedes the name of a fixed zone, which is only a label.
+const labelled = "="
+
+// fixedZone is what the extended format has for a zone that cannot be loaded by its name.
+func (e *Encoder) fixedZone(t time.Time) string {
+	if label, _ := t.Zone(); e.extended && label != "" && t.Location() != time.UTC {
+		return labelled + label
+	}
+	return ""
+}
+
+// ruleZone is zoneOf without the labels of fixed zones, which the legacy format does not keep.
 func ruleZone(t time.Time) string {
 	if start, end := t.ZoneBounds(); start.IsZero() && end.IsZero() && t.Location() != time.Local {
 		return ""
@@ -91,10 +103,10 @@ func (b *builder) time(t *Type, _ string) error {
 	t.encode = func(e *Encoder, p unsafe.Pointer) {
 		own := appendTime(nil, *at(p))
 		switch {
-		case e.content:
+		case e.graph != nil:
 			own = append(own, ruleZone(*at(p))...)
 		case e.to != nil:
-			own = append(own, e.savedZone(*at(p))...)
+			own = append(own, cmp.Or(e.savedZone(*at(p)), e.fixedZone(*at(p)))...)
 		}
 		e.text(string(own))
 	}
@@ -114,7 +126,9 @@ func (b *builder) time(t *Type, _ string) error {
 		if last := len(own) - 1; d.stream && own[0] > 1 && int8(own[last]) < 0 {
 			offset -= 256 // package time writes the seconds of an offset signed, and reads them unsigned
 		}
-		if zone != "" {
+		if label, fixed := strings.CutPrefix(zone, labelled); fixed && d.extended {
+			*at(p) = at(p).In(time.FixedZone(label, offset))
+		} else if zone != "" {
 			*at(p) = at(p).In(d.zone(zone))
 		} else if at(p).Location() != time.UTC {
 			*at(p) = at(p).In(time.FixedZone("", offset))

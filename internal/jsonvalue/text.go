@@ -2,6 +2,9 @@ package jsonvalue
 
 import (
 	"bytes"
+	"encoding"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"unicode/utf8"
@@ -10,6 +13,9 @@ import (
 // CheckStrings returns an error if v, whose JSON is text, has a string that is not UTF-8. Package
 // json replaces such bytes, so different strings would become equal.
 func CheckStrings(text []byte, v any) error {
+	if !utf8.Valid(text) {
+		return errors.New("JSON that a value wrote itself is not valid UTF-8")
+	}
 	if !bytes.Contains(text, []byte(`\ufffd`)) {
 		return nil
 	}
@@ -17,8 +23,21 @@ func CheckStrings(text []byte, v any) error {
 }
 
 func checkStrings(v reflect.Value) (err error) {
-	if !v.IsValid() || writesItself(v.Type()) || isText(v.Type()) {
+	if !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
 		return nil
+	}
+	if v.CanInterface() {
+		own := v
+		if v.CanAddr() {
+			own = v.Addr()
+		}
+		switch own := own.Interface().(type) {
+		case json.Marshaler:
+			return nil
+		case encoding.TextMarshaler:
+			text, _ := own.MarshalText() // it has just succeeded
+			v = reflect.ValueOf(string(text))
+		}
 	}
 	check := func(part reflect.Value) {
 		if err == nil {

@@ -109,14 +109,16 @@ func (s Schema) Example() json.RawMessage {
 	return text
 }
 
+var errNotUTF8 = errors.New("a text in UTF-8 is needed")
+
 // Read makes JSON of a value as people type it: a text as it is, a list with commas between its
 // items or in JSON, and all else in JSON.
 func (s Schema) Read(text string) (json.RawMessage, error) {
 	switch {
 	case s.Kind == "string" && s.Encoding == "base64":
 		return json.Marshal(base64.StdEncoding.EncodeToString([]byte(text)))
-	case s.Kind == "string" && !utf8.ValidString(text):
-		return nil, errors.New("a text in UTF-8 is needed")
+	case (s.Kind == "string" || s.Kind == "") && !utf8.ValidString(text):
+		return nil, errNotUTF8
 	case s.Kind == "" && !json.Valid([]byte(text)) &&
 		strings.IndexAny(strings.TrimSpace(text), `{["`) == 0:
 		return nil, errors.New("this is no JSON; a text that begins like this goes into quotes of " +
@@ -139,6 +141,9 @@ func (s Schema) Read(text string) (json.RawMessage, error) {
 			items = append(items, string(item))
 		}
 		value = "[" + strings.Join(items, ",") + "]"
+	}
+	if !utf8.ValidString(value) {
+		return nil, errNotUTF8
 	}
 	if !json.Valid([]byte(value)) || !s.allows(value) {
 		return nil, errors.New(s.Words() + " is needed, as in " + string(s.Example()))

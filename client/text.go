@@ -1,0 +1,66 @@
+package client
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"reflect"
+)
+
+// checkStrings returns an error if in, whose JSON is text, has a string that is not UTF-8. Package
+// json replaces such bytes by an escape, so different strings would become equal.
+func checkStrings(text []byte, in any) error {
+	if !bytes.Contains(text, []byte(`\ufffd`)) {
+		return nil
+	}
+	if s := brokenString(reflect.ValueOf(in)); s != "" {
+		return fmt.Errorf("the string %.40q is not valid UTF-8; use []byte for binary data", s)
+	}
+	return nil
+}
+
+// brokenString returns a string in the JSON of v that is not UTF-8, or "" if there is none.
+func brokenString(v reflect.Value) (s string) {
+	if !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
+		return ""
+	}
+	if v.CanInterface() {
+		own := v
+		if v.CanAddr() {
+			own = v.Addr()
+		}
+		switch own := own.Interface().(type) {
+		case json.Marshaler:
+			return ""
+		case encoding.TextMarshaler:
+			text, _ := own.MarshalText() // it has just succeeded
+			v = reflect.ValueOf(string(text))
+		}
+	}
+	look := func(part reflect.Value) {
+		if s == "" {
+			s = brokenString(part)
+		}
+	}
+	switch v.Kind() {
+	case reflect.String:
+		if notUTF8(v.String()) {
+			return v.String()
+		}
+	case reflect.Pointer, reflect.Interface:
+		look(v.Elem())
+	case reflect.Slice, reflect.Array, reflect.Map:
+		for key, value := range v.Seq2() {
+			look(key)
+			look(value)
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if f := v.Type().Field(i); (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" {
+				look(v.Field(i))
+			}
+		}
+	}
+	return s
+}

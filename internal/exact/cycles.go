@@ -1,0 +1,64 @@
+package exact
+
+import (
+	"fmt"
+	"reflect"
+	"unsafe"
+)
+
+// span identifies a slice or a Go map.
+type span struct {
+	met
+	length int
+}
+
+// visit is a span that is being written, and how many references were known when that began.
+type visit struct {
+	span
+	known int
+}
+
+// nests reports whether a value of type t can contain another without a pointer between them.
+func nests(t reflect.Type) bool {
+	seen := map[reflect.Type]bool{}
+	var reaches func(reflect.Type) bool
+	reaches = func(from reflect.Type) bool {
+		if from == t || seen[from] {
+			return from == t
+		}
+		seen[from] = true
+		switch kind := from.Kind(); {
+		case isPart(from):
+			return reaches(reflect.New(from).Interface().(Part).ExactValue())
+		case kind == reflect.Slice, kind == reflect.Array, kind == reflect.Map:
+			return reaches(from.Elem())
+		case kind == reflect.Struct:
+			for i := range from.NumField() {
+				if reaches(from.Field(i).Type) {
+					return true
+				}
+			}
+		}
+		return false
+	}
+	return reaches(t.Elem())
+}
+
+// acyclic calls write, unless this slice or Go map is being written already and no new reference
+// has been met since. That would never end, so the encoding fails.
+func (e *Encoder) acyclic(t *Type, at unsafe.Pointer, length int, write func()) {
+	v := visit{span{met{at, t, false}, length}, len(e.met)}
+	if e.err == nil && e.open[v] {
+		e.err = fmt.Errorf("a %s contains itself, and cannot be saved: let the cycle go through a "+
+			"pointer, or keep an index", t.of)
+	}
+	if e.err != nil {
+		return
+	}
+	if e.open == nil {
+		e.open = map[visit]bool{}
+	}
+	e.open[v] = true
+	write()
+	delete(e.open, v)
+}
