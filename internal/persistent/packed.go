@@ -24,6 +24,11 @@ type Packed struct {
 	// so never has to search for their page.
 	top     *page
 	topFrom string
+
+	// drained is the page whose first record the last Delete removed, and drainedFrom its key; nil
+	// after any change to pages. Expiry deletes keys in ascending order, and so searches once a page.
+	drained     *page
+	drainedFrom string
 }
 
 // page holds records: the lengths of key and value, as varints, and both. They are in the order of
@@ -87,18 +92,38 @@ func (m *Packed) Set(k string, v []byte) {
 
 // Delete removes k and reports whether it was there.
 func (m *Packed) Delete(k string) bool {
-	// Looked up first: a miss must not copy a page.
-	if _, found := m.Get(k); !found {
+	first, p, found := m.pageOf(k)
+	if !found {
 		return false
 	}
-	first, p := m.owned(k)
 	at, end := p.find(k)
+	if at == end {
+		return false
+	}
+	if p.epoch != m.epoch { // only now: a miss must not copy a page
+		_, p = m.owned(k)
+	}
 	p.replace(at, end, 0)
 	m.length--
+	if m.drained = nil; at == 0 {
+		m.drainedFrom, m.drained = first, p
+	}
 	if len(p.records) < pageBytes/4 {
 		m.merge(first, p)
 	}
 	return true
+}
+
+// First returns the lowest key without a search, or nil if there is none. It is valid until the
+// next change.
+func (m *Packed) First() []byte {
+	for _, p := range m.pages.All() {
+		if len(p.records) > 0 {
+			k, _, _ := split(p.records)
+			return k
+		}
+	}
+	return nil
 }
 
 // All yields every key with its value, in ascending order. Both are valid until the next change.
@@ -154,11 +179,17 @@ func (m *Packed) pageOf(k string) (first string, p *page, found bool) {
 	if k >= m.topFrom {
 		return m.topFrom, m.top, m.top != nil
 	}
+	if p := m.drained; p != nil && len(p.records) > 0 {
+		if next, _, _ := split(p.records); string(next) == k {
+			return m.drainedFrom, p, true
+		}
+	}
 	return m.pages.Floor(k)
 }
 
 func (m *Packed) setPage(first string, p *page) {
 	m.pages.Set(first, p)
+	m.drained = nil
 	if first >= m.topFrom {
 		m.topFrom, m.top = first, p
 	}
@@ -166,6 +197,7 @@ func (m *Packed) setPage(first string, p *page) {
 
 func (m *Packed) deletePage(first string) {
 	m.pages.Delete(first)
+	m.drained = nil
 	if first == m.topFrom {
 		m.topFrom, m.top, _ = m.pages.Floor(first)
 	}

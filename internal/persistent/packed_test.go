@@ -72,6 +72,10 @@ func comparePacked(t *rapid.T, m *Packed, want map[string]string) {
 		}
 	}
 	compare("", keys)
+	first := m.First()
+	if (first == nil) != (len(keys) == 0) || first != nil && string(first) != keys[0] {
+		t.Fatalf("First is %q, of %d keys", first, len(keys))
+	}
 	for range 3 {
 		from := fmt.Sprintf("k%04d", rapid.IntRange(0, 3000).Draw(t, "from"))
 		at, found := slices.BinarySearch(keys, from)
@@ -82,6 +86,9 @@ func comparePacked(t *rapid.T, m *Packed, want map[string]string) {
 	}
 	if first, p, _ := m.pages.Floor("\xff"); first != m.topFrom || p != m.top {
 		t.Fatalf("the last page is from %q, and the top is another, from %q", first, m.topFrom)
+	}
+	if p, _ := m.pages.Get(m.drainedFrom); m.drained != nil && m.drained != p {
+		t.Fatalf("the drained page is not the one from %q", m.drainedFrom)
 	}
 	last := []byte(nil)
 	for first, p := range m.pages.All() {

@@ -27,10 +27,10 @@ func (s *Store) schedule(of Type, name string, at uint64, times int) {
 
 // Due is the log time at which a key expires or a lease ends next; 0 if none ever does.
 func (s *Store) Due() uint64 {
-	for due := range s.due.All() {
-		return binary.BigEndian.Uint64(due)
+	if s.due.Len() == 0 {
+		return 0
 	}
-	return 0
+	return binary.BigEndian.Uint64(s.due.First())
 }
 
 // Bounds on the expiry that one entry begins with: keys and leases, and their cost. Changing one
@@ -68,11 +68,7 @@ func (s *Store) expired(deadline uint64) bool { return deadline > 0 && deadline 
 
 // expireFirst expires the row with the earliest deadline, which has passed.
 func (s *Store) expireFirst(ctx *statemachine.Context) {
-	var first string
-	for due := range s.due.All() {
-		first = string(due)
-		break
-	}
+	first := string(s.due.First())
 	if name := first[9:]; Type(first[8]) == leaseRow {
 		s.giveBack(ctx, name)
 	} else {
@@ -87,7 +83,8 @@ func (s *Store) vacate(name string) {
 		return
 	}
 	if row, found := s.keys.Get(name); found && s.expired(readKey(row).expires) {
-		s.remove(&s.keys, name)
+		s.count(&s.keys, name, row, -1)
+		s.keys.Delete(name)
 		s.note(s.op, Expired, name, nil)
 	}
 }
