@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/torture/check"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
@@ -172,7 +173,7 @@ func (r *run) prepare(out io.Writer) {
 	o := &r.options
 	r.out = history.NewWriter(out, history.Header{
 		Version: o.Version, Seed: o.Seed, Began: r.began.UTC().Format(time.RFC3339), Nodes: o.Nodes,
-		Clients: o.Clients, Engine: o.Engine, Flags: o.Flags,
+		Clients: o.Clients, Engine: o.Engine, Flags: o.Flags, ClusterVersion: api.ClusterVersion,
 	})
 	r.watch = newWatch(r.cluster)
 	r.caller = newCaller(r.cluster, r.now)

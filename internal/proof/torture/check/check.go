@@ -66,6 +66,7 @@ func Quick(h *history.History) *Report {
 		}
 	}
 	for _, p := range r.parts {
+		p.version = h.Header.ClusterVersion
 		r.Longest = max(r.Longest, len(p.acts))
 	}
 	deeds := deedsOf(acts)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -40,7 +39,7 @@ func (t things) due(r *request) []things {
 	all := []things{t}
 	for i := 0; i < len(all); i++ {
 		for _, name := range r.names {
-			for _, next := range all[i].ended(name, uint64(r.ret/1e6+clockSlackMs)) {
+			for _, next := range all[i].ended(name, uint64(r.ret/1e6+clockSlackMs), r.part.version) {
 				if !slices.ContainsFunc(all, next.equal) {
 					all = append(all, next)
 				}
@@ -52,7 +51,7 @@ func (t things) due(r *request) []things {
 
 // ended returns t without the key of that name, or with a reserved item back on the stack, for each
 // time that can be over by then.
-func (t things) ended(name string, by uint64) (all []things) {
+func (t things) ended(name string, by, version uint64) (all []things) {
 	switch x := t[name].(type) {
 	case *model.Key:
 		if x.Expires > 0 && x.Expires <= by {
@@ -64,7 +63,7 @@ func (t things) ended(name string, by uint64) (all []things) {
 		for _, l := range x.Leases {
 			if l.Ends <= by {
 				s := model.StoreOf(maps.All(t))
-				s.Apply(&statemachine.Context{Index: 1, Version: api.ClusterVersion},
+				s.Apply(&statemachine.Context{Index: 1, Version: version},
 					store.Operations.Encode(nil, store.Nack{Stack: name, Lease: l.Number}))
 				all = append(all, maps.Collect(s.All(1)))
 			}

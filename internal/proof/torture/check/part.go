@@ -12,6 +12,8 @@ import (
 type part struct {
 	things []string // by name
 	acts   []*act
+
+	version uint64 // the cluster version, which decides where a returned item lies
 }
 
 func (p *part) String() string {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -36,7 +35,7 @@ func requestsOf(p *part) (all []*request) {
 		// can have been.
 		r.context = statemachine.Context{
 			Index: 1, Op: unknownOp + uint64(i), LogTime: uint64(a.call / int64(time.Millisecond)),
-			Version: api.ClusterVersion,
+			Version: p.version,
 		}
 		r.context.Settings.MaxValueBytes = math.MaxUint64
 		for _, d := range a.deeds() {

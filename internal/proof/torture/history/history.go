@@ -79,6 +79,9 @@ type Header struct {
 	Clients int               `json:"clients"`
 	Engine  string            `json:"engine"`
 	Flags   map[string]string `json:"flags,omitempty"` // as given
+
+	// ClusterVersion is that of the nodes. It is 0 in the histories of releases up to 0.2.
+	ClusterVersion uint64 `json:"cluster_version,omitempty"`
 }
 
 // Op is one request of a client, with its answer. Requests with the same key are repeats of one
