@@ -91,11 +91,14 @@ compare: build ## pushes a second and CPU per push: ./drystone beside A=another-
 scale: ## what keys and items cost, by how many there are: VALUES=1000000,10000000
 	$(GO) run ./internal/bench/scale -values $(VALUES)
 
+interference: build ## what mass expiry and unrelated watchers cost a node and its writes (Linux)
+	$(GO) run ./internal/bench/interference ./drystone
+
 module: ## give the module a path of your own in every file: MODULE=example.com/me/drystone
 	@test -n "$(MODULE)" || { echo "MODULE=PATH is needed: the new path"; exit 1; }
 	old=$$($(GO) list -m) && grep -rlIF "$$old" --exclude-dir=.git . | \
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: scale help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz bench compare module
+.PHONY: scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz bench compare module
 .DEFAULT_GOAL := help
