@@ -270,6 +270,9 @@ func (q *faultRequest) actOnProcess(f api.Fault) {
 	if told := q.api.config.Events; told != nil && !replayed {
 		told.TellFault(f.ID, f, false, f.Text)
 	}
+	if f.Do == "pause" { // the node would not take the reply, and the caller would wait for that
+		q.reached = slices.DeleteFunc(q.reached, func(m *api.MemberStatus) bool { return m.ID == f.Node })
+	}
 	q.finish(faultList{Faults: []api.Fault{f}, executed: !replayed})
 	if itself && !replayed {
 		// Nobody is there to be told of an error.
