@@ -3,8 +3,6 @@ package web
 import (
 	"strings"
 	"testing"
-
-	"github.com/drystone-store/drystone/internal/store"
 )
 
 // The life of a key, and of a decision, with every reply byte for byte.
@@ -144,10 +142,6 @@ func TestARepeatedPut(t *testing.T) {
 	}
 	f.call("GET", "/v1/requests/once", nil).
 		want(t, 200, `{"outcome":"applied","result":{"revision":"r2","index":2}}`+"\n")
-}
-
-func answering(code store.Code) func(*local) {
-	return func(s *local) { s.Reply = store.EncodeReply(nil, store.Reply{Code: code}) }
 }
 
 var keyScenes = []scene{
