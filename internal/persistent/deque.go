@@ -90,6 +90,7 @@ func (d *Deque[T]) PopTop() T {
 	if len(d.top) == 0 && d.midLo < d.midHi {
 		d.midHi -= chunkItems
 		d.top, d.topShared = slices.Clone(d.take(d.midHi)[:]), false
+		release(&d.bottom)
 	}
 	d.hi--
 	if len(d.top) == 0 {
@@ -97,14 +98,17 @@ func (d *Deque[T]) PopTop() T {
 		return popFirst(&d.bottom)
 	}
 	own(&d.top, &d.topShared)
-	return popLast(&d.top)
+	v := popLast(&d.top)
+	release(&d.top)
+	return v
 }
 
 // PopBottom removes the item at the bottom and returns it. The deque must not be empty.
 func (d *Deque[T]) PopBottom() T {
 	assert(d.lo < d.hi, "pop from an empty deque")
 	if len(d.bottom) == 0 && d.midLo < d.midHi {
-		d.bottom, d.bottomShared = slices.Clone(d.take(d.midLo)[:]), false
+		own(&d.bottom, &d.bottomShared)
+		d.bottom = append(d.bottom, d.take(d.midLo)[:]...)
 		slices.Reverse(d.bottom)
 		d.midLo += chunkItems
 	}
@@ -114,7 +118,11 @@ func (d *Deque[T]) PopBottom() T {
 		return popFirst(&d.top)
 	}
 	own(&d.bottom, &d.bottomShared)
-	return popLast(&d.bottom)
+	v := popLast(&d.bottom)
+	if d.midLo == d.midHi { // else the next chunk reuses the memory: a queue makes no garbage here
+		release(&d.bottom)
+	}
+	return v
 }
 
 // At returns the item i places above the bottom one. i is at least 0 and below Len.
@@ -178,7 +186,6 @@ func popLast[T any](end *[]T) T {
 	v := (*end)[last]
 	(*end)[last] = zero
 	*end = (*end)[:last]
-	release(end)
 	return v
 }
 

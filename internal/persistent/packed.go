@@ -3,6 +3,7 @@ package persistent
 import (
 	"encoding/binary"
 	"iter"
+	"math/bits"
 	"slices"
 )
 
@@ -108,7 +109,9 @@ func (m *Packed) Delete(k string) bool {
 	if m.drained = nil; at == 0 {
 		m.drainedFrom, m.drained = first, p
 	}
-	if len(p.records) < pageBytes/4 {
+	// Finding the next page takes a search, so a small page tries again only when it has halved.
+	left := uint(len(p.records))
+	if left < pageBytes/4 && bits.Len(left) < bits.Len(left+uint(end-at)) {
 		m.merge(first, p)
 	}
 	return true
