@@ -265,6 +265,9 @@ func describeProblems(o *store.Operation) []string {
 	case !o.Read:
 		others = "408=BodyTimeout 409=Conflict 410=Gone 413=TooLarge 415=MediaType 422=KeyReused "
 		late = " 504=Unknown"
+		if o.Type == "transaction" {
+			others = strings.Replace(others, "=TooLarge", "=TransactionTooLarge", 1)
+		}
 		if expects(o) {
 			others = "412=RevisionMismatch " + others
 		}

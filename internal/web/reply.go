@@ -247,7 +247,9 @@ func storeProblem(code store.Code, of subject, outcome string) problem {
 		return storeErrors.problem(codeResultsTooLarge,
 			"The results pass 16 MiB together, the limit of one transaction. No step was done.")
 	case store.ResultsWithheld:
-		return storeErrors.problem(codeResultsWithheld, "")
+		p := storeErrors.problem(codeResultsWithheld, "")
+		p.retrySafe = false // its steps were done
+		return p
 	case store.TooManyValues:
 		return newProblem(codeValueTooLarge,
 			fmt.Sprintf("One push may have at most %d values.", store.MaxValues))

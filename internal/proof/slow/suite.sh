@@ -76,6 +76,13 @@ for suite in "$@"; do
 	[ $result = 0 ] || failed="$failed $suite"
 done
 
+# The race suite leaves out the slow tests, which have run if the slow suite has.
+case " $* " in *" slow "*)
+	notes=$(grep -v '^slow ' "$TEST_NOTES")
+	printf '%s' "$notes" >"$TEST_NOTES"
+	;;
+esac
+
 echo
 if [ -z "$failed" ]; then echo "All tests that ran have passed."; else echo "FAILED:$failed"; fi
 [ -s "$TEST_NOTES" ] || echo "Nothing was left out."
