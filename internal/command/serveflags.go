@@ -88,8 +88,8 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 	fs.Var(&f.segmentBytes, "segment-bytes", "size of a log file")
 	fs.Var(&f.trailingBytes, "trailing-bytes", "log kept behind a snapshot, "+
 		"so that a short absence needs none")
-	fs.Var(&f.maxInflightBytes, "max-inflight-bytes", "waiting requests; more is refused as "+
-		"overload, before the log")
+	fs.Var(&f.maxInflightBytes, "max-inflight-bytes", "bodies and replies in flight; past it, "+
+		"a request waits or is refused as overload")
 
 	engines := f.app.engines()
 	fs.StringVar(&f.engine, "engine", engines[0].Name, "which Raft, "+engines.String()+

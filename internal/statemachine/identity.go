@@ -61,10 +61,7 @@ func (s *State) repeat(r *api.Request, f api.Fate, sameCommand bool) api.Result 
 
 // roomFor says whether the request's reply may be stored.
 func (s *State) roomFor(r *api.Request) bool {
-	switch limit := s.settings.MaxRequestsBytes; {
-	case r.MaxReply > api.SmallReply && r.Identity != (api.Identity{}) &&
-		!s.roomWithin(0, limit-limit/4): // a few large replies must not shut out all small ones
-		return false
+	switch {
 	case r.Identity.Session != 0:
 		return s.room(rowBytes)
 	case r.Identity.Key != "":
@@ -72,7 +69,11 @@ func (s *State) roomFor(r *api.Request) bool {
 		if slot, number := s.slotOf(id); number > 0 {
 			return s.roomInSlot(slot)
 		}
-		return s.roomWithin(s.keyNeeds(id), s.keysLimit())
+		limit := s.keysLimit()
+		if r.MaxReply > api.SmallReply { // a few large replies must not shut out all small ones
+			limit = s.settings.MaxRequestsBytes / 4 * 3
+		}
+		return s.roomWithin(s.keyNeeds(id), limit)
 	}
 	return true
 }
