@@ -129,6 +129,21 @@ func TestCompacted(t *testing.T) {
 	}
 }
 
+// The history that a watcher scans without the lock does not change under it.
+func TestScanSeesAFrozenHistory(t *testing.T) {
+	f := newFixture(t, 0)
+	w, _ := f.watch("")
+	f.put("k", mebibyte, 3)
+	scanned := f.history
+	if _, err := w.Next(); err != nil {
+		t.Fatal(err)
+	}
+	f.put("k", mebibyte, 20)
+	if first := scanned.At(0); first.Op != 1 {
+		t.Errorf("the first change has become that of op %d", first.Op)
+	}
+}
+
 // Watchers that read while changes arrive get each of theirs once, in order, in whole ops.
 func TestConcurrentWatchers(t *testing.T) {
 	const last, parts = 3000, 3

@@ -57,8 +57,8 @@ func (w *Watcher) Next() ([]store.Change, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for w.confirm(); !w.ended && !w.idle; w.confirm() {
-		history, held, after := h.history.Fork(), w.held, w.sent
-		w.woken = false
+		history, held, after := h.history, w.held, w.sent
+		h.history, w.woken = history.Fork(), false // only the fork may be changed
 		h.mu.Unlock() // a scan may be long, and the applier must not wait for it
 		batch := w.scan(held, &history, after)
 		h.mu.Lock()
