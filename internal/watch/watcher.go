@@ -59,7 +59,7 @@ func (w *Watcher) Next() ([]store.Change, error) {
 	for w.confirm(); !w.ended && !w.idle; w.confirm() {
 		history, held, after := h.history, w.held, w.sent
 		h.history, w.woken = history.Fork(), false // only the fork may be changed
-		h.mu.Unlock() // a scan may be long, and the applier must not wait for it
+		h.mu.Unlock()                              // a scan may be long, and the applier must not wait for it
 		batch := w.scan(held, &history, after)
 		h.mu.Lock()
 		if len(batch) > 0 {
