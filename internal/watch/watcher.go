@@ -57,9 +57,10 @@ func (w *Watcher) Next() ([]store.Change, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for w.confirm(); !w.ended && !w.idle; w.confirm() {
+		// After a fork only the new side may be changed, so the hub goes on with it.
 		history, held, after := h.history, w.held, w.sent
-		h.history, w.woken = history.Fork(), false // only the fork may be changed
-		h.mu.Unlock()                              // a scan may be long, and the applier must not wait for it
+		h.history, w.woken = history.Fork(), false
+		h.mu.Unlock() // a scan may be long, and the applier must not wait for it
 		batch := w.scan(held, &history, after)
 		h.mu.Lock()
 		if len(batch) > 0 {
