@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/idempotency"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -84,7 +84,8 @@ func (s *supervisor) serveControl(l net.Listener) {
 			err = n.catchesUp(r.Context())
 		}
 		result := devResult{
-			n.view(), replayed, errors.Is(err, web.ErrKeyReused), errors.Is(err, web.ErrKeyTableFull),
+			n.view(), replayed,
+			errors.Is(err, idempotency.ErrKeyReused), errors.Is(err, idempotency.ErrTableFull),
 		}
 		if err != nil && !result.KeyReused && !result.TableFull {
 			refuse(w, err)

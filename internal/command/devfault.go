@@ -16,7 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/idempotency"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -24,8 +25,8 @@ import (
 const goodbyePatience = 200 * time.Millisecond
 
 // processOf returns how a node has its dev cluster act on a node: see web.Config.
-func (a *App) processOf(dir string) web.ProcessFunc {
-	return func(ctx context.Context, action web.ProcessAction) (replayed bool, err error) {
+func (a *App) processOf(dir string) faults.ProcessFunc {
+	return func(ctx context.Context, action faults.ProcessAction) (replayed bool, err error) {
 		control, err := a.dialDev(dir)
 		if err != nil {
 			return false, err
@@ -48,11 +49,11 @@ func (a *App) processOf(dir string) web.ProcessFunc {
 		var f *Failure
 		switch {
 		case errors.As(err, &f):
-			return false, &web.ProcessError{Detail: a.named(f.Text), Next: a.named(f.Next)}
+			return false, &faults.ProcessError{Detail: a.named(f.Text), Next: a.named(f.Next)}
 		case result.KeyReused:
-			return false, web.ErrKeyReused
+			return false, idempotency.ErrKeyReused
 		case result.TableFull:
-			return false, web.ErrKeyTableFull
+			return false, idempotency.ErrTableFull
 		}
 		return result.Replayed, err
 	}

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/idempotency"
 	"github.com/drystone-store/drystone/internal/process"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -32,8 +32,8 @@ type supervisor struct {
 	words  *logQueue // messages for the user; a terminal that is stopped delays no node
 	down   chan struct{}
 	once   sync.Once
-	lost   chan *Failure // all nodes have ended by themselves before the cluster was up
-	keys   web.KeyTable  // of the actions that nodes have asked for
+	lost   chan *Failure     // all nodes have ended by themselves before the cluster was up
+	keys   idempotency.Table // of the actions that nodes have asked for
 }
 
 // devFlags are the flags of dev.

@@ -19,7 +19,6 @@ import (
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/internal/storage/wal"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -129,7 +128,7 @@ func readText(path string) (string, error) {
 
 // inUTF8 returns a text without a byte-order mark, and in UTF-8 if it was in UTF-16.
 func inUTF8(raw []byte) ([]byte, error) {
-	switch encoding := web.EncodingOf(raw); encoding {
+	switch encoding := words.EncodingOf(raw); encoding {
 	case "":
 	case "UTF-16LE", "UTF-16BE":
 		units := make([]uint16, len(raw)/2)

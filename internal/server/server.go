@@ -15,6 +15,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/faults"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/watch"
@@ -36,7 +37,7 @@ type Config struct {
 
 	// Process does something to the process of a node of this cluster; see web.Config. nil: nobody
 	// can.
-	Process web.ProcessFunc
+	Process faults.ProcessFunc
 
 	// MemoryLow reports whether the heap has no room for more large values; nil: it always has.
 	MemoryLow func() bool

@@ -20,6 +20,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/faults"
 	"github.com/drystone-store/drystone/internal/watch"
 )
 
@@ -57,7 +58,7 @@ type Config struct {
 	Changes *watch.Hub
 
 	// Process does something to the process of a node, one of api.ProcessActions. nil: nobody can.
-	Process ProcessFunc
+	Process faults.ProcessFunc
 	Others  http.RoundTripper // asks other nodes of the cluster; nil: over TCP
 }
 

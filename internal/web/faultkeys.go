@@ -12,6 +12,8 @@ import (
 	"sync"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/idempotency"
 	"github.com/drystone-store/drystone/internal/operation"
 )
 
@@ -23,8 +25,8 @@ import (
 
 // faultKeys are a node's deduplication tables for faults. They hold faultLists in JSON.
 type faultKeys struct {
-	parts   KeyTable // what this node did itself
-	replies KeyTable // what the client was answered
+	parts   idempotency.Table // what this node did itself
+	replies idempotency.Table // what the client was answered
 }
 
 // faultRecord is what a node has stored under an idempotency key.
@@ -91,9 +93,9 @@ func (q *faultRequest) isNew(request string) bool {
 		q.w.Header()["Idempotency-Replayed"] = headerTrue
 		q.sendFaults(*records[replay].Reply)
 	case reused:
-		q.failFault(ErrKeyReused)
-	case q.keys.replies.full():
-		q.failFault(ErrKeyTableFull)
+		q.failFault(idempotency.ErrKeyReused)
+	case q.keys.replies.Full():
+		q.failFault(idempotency.ErrTableFull)
 	default:
 		return true
 	}
@@ -198,14 +200,14 @@ func (q *faultRequest) storeRecord() {
 // failFault sends the error response for a write that was not done.
 func (q *faultRequest) failFault(err error) {
 	var refused *problem
-	var ofProcess *ProcessError
+	var ofProcess *faults.ProcessError
 	switch {
-	case errors.Is(err, ErrKeyReused):
+	case errors.Is(err, idempotency.ErrKeyReused):
 		q.failRefused(api.CodeKeyReused)
-	case errors.Is(err, ErrKeyTableFull):
+	case errors.Is(err, idempotency.ErrTableFull):
 		p := newProblem(api.CodeTableFull, fmt.Sprintf("The replies to faults with an Idempotency-Key "+
-			"fill their table: %d MiB is the limit, and each is kept for %.0f minutes.", keyTableBytes>>20,
-			keyRetention.Minutes()))
+			"fill their table: %d MiB is the limit, and each is kept for %.0f minutes.",
+			idempotency.MaxBytes>>20, idempotency.Retention.Minutes()))
 		p.next = "Retry later, or send the request without a key."
 		q.fail(p)
 	case errors.As(err, &refused):

@@ -9,10 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/idempotency"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -27,7 +26,7 @@ var faultReplySamples = []string{
 
 func (f *front) fillFaultReplies() {
 	record := strings.Replace(faultReply("a"), "[]",
-		`[{"id":"a","text":"`+strings.Repeat("x", keyTableBytes/9)+`"}]`, 1)
+		`[{"id":"a","text":"`+strings.Repeat("x", idempotency.MaxBytes/9)+`"}]`, 1)
 	for i := range 9 {
 		f.json("PUT", fmt.Sprint("/v1/faults/replies/", i), record)
 	}
@@ -136,29 +135,6 @@ func TestFaultKeysAtOnce(t *testing.T) {
 	if all.Wait(); c.count() != 1 || executed.Load() != 1 {
 		t.Errorf("%d faults, and %d replies that are not replayed", c.count(), executed.Load())
 	}
-}
-
-func TestKeyTableRetention(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var table KeyTable
-		refused := errors.New("refused")
-		check := func(key string, fails error, wantReplayed bool, want error) {
-			t.Helper()
-			_, replayed, err := table.Do(t.Context(), key, "r", func() ([]byte, error) {
-				return make([]byte, keyTableBytes), fails
-			})
-			if replayed != wantReplayed || !errors.Is(err, want) {
-				t.Errorf("%s: replayed %t, %v", key, replayed, err)
-			}
-		}
-		check("a", refused, false, refused)
-		check("a", nil, false, nil)
-		<-time.After(keyRetention - time.Second)
-		check("a", nil, true, nil)
-		check("b", nil, false, ErrKeyTableFull)
-		<-time.After(time.Second)
-		check("b", nil, false, nil)
-	})
 }
 
 func TestFaultWithManyNodes(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/faults"
 )
 
 // Faulty is a Service that makes things go wrong on request.
@@ -223,26 +224,6 @@ func (x *Exchange) readFault() (f api.Fault, ok bool) {
 	return f, x.checkName(f.ID)
 }
 
-// ProcessAction is something to be done to the process of a node.
-type ProcessAction struct {
-	Node uint64
-	Do   string // one of api.ProcessActions
-	Wait bool   // return once it is done
-
-	Key     string // idempotency key: the action is done once for it; "": none
-	Request string // with Key: identifies what was asked under it
-	Check   bool   // only look up Key, and do nothing
-}
-
-// ProcessFunc carries out an action, and reports whether it had been done under its key before. The
-// error is a *ProcessError, or one of those of KeyTable.Do.
-type ProcessFunc func(context.Context, ProcessAction) (replayed bool, err error)
-
-// ProcessError says why nothing is done to a process, and what to do next.
-type ProcessError struct{ Detail, Next string }
-
-func (e *ProcessError) Error() string { return e.Detail }
-
 // actOnProcess has whoever started the nodes do something to the process of one of them.
 func (q *faultRequest) actOnProcess(f api.Fault) {
 	act := q.api.config.Process
@@ -255,7 +236,7 @@ func (q *faultRequest) actOnProcess(f api.Fault) {
 	// What ends or freezes this node is done once the caller has the answer.
 	s, _ := q.status()
 	itself := f.Node == s.NodeID && f.Do != "start" && f.Do != "resume"
-	action := ProcessAction{
+	action := faults.ProcessAction{
 		Node: f.Node, Do: f.Do, Wait: true, Key: q.key, Request: q.digest, Check: itself,
 	}
 	replayed := false

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/faults"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -38,9 +39,11 @@ func (o *neighbours) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // process is what a dev cluster does to its nodes.
-func process(_ context.Context, a ProcessAction) (replayed bool, err error) {
+func process(_ context.Context, a faults.ProcessAction) (replayed bool, err error) {
 	if a.Node == 3 && a.Do == "kill" {
-		err = &ProcessError{"node 3 isn't running: it is killed", "`drystone dev start 3` starts it."}
+		err = &faults.ProcessError{
+			Detail: "node 3 isn't running: it is killed", Next: "`drystone dev start 3` starts it.",
+		}
 	}
 	return false, err
 }

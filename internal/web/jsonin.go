@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // jsonReader reads the small objects that requests are, strictly: no unknown or repeated field,
@@ -44,7 +45,7 @@ type jsonField struct {
 // readObject reads a whole body as one object of the fields given, each optional.
 func readObject(data []byte, fields ...jsonField) *jsonError {
 	j := &jsonReader{data: data}
-	if e := EncodingOf(data); e != "" {
+	if e := words.EncodingOf(data); e != "" {
 		return &jsonError{codeBadJSON, "The body is in " + e + ", and JSON is UTF-8: `iconv -f " + e +
 			" -t UTF-8` converts it."}
 	}

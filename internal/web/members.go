@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // Administrator is a Service that knows who its cluster's members are. What is asked of it goes to
@@ -117,7 +118,7 @@ func (x *Exchange) readPeer(peer *string) bool {
 // looksLikeJSON says whether a body was meant to be an object, in whatever encoding.
 func looksLikeJSON(body []byte) bool {
 	body = bytes.TrimSpace(bytes.TrimPrefix(body, byteOrderMark))
-	return bytes.HasPrefix(body, []byte("{")) || EncodingOf(body) != ""
+	return bytes.HasPrefix(body, []byte("{")) || words.EncodingOf(body) != ""
 }
 
 // readAny reads an optional body of JSON, however it is typed: no value could be meant.

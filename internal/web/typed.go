@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -15,32 +14,6 @@ import (
 
 // word is one of a few words in any letter case.
 func word(s string) string { return strings.ToLower(strings.TrimSpace(s)) }
-
-// encodings are told by how a text in ASCII begins in them, the longer ones first.
-var encodings = []struct{ name, begins string }{
-	{"UTF-32LE", "\xff\xfe\x00\x00"}, {"UTF-32BE", "\x00\x00\xfe\xff"}, {"UTF-16LE", "\xff\xfe"},
-	{"UTF-16BE", "\xfe\xff"}, {"UTF-32LE", "?\x00\x00\x00"}, {"UTF-32BE", "\x00\x00\x00?"},
-	{"UTF-16LE", "?\x00"}, {"UTF-16BE", "\x00?"},
-}
-
-// EncodingOf names the encoding of a text that begins in ASCII, or with a mark, and is not UTF-8;
-// "" when it may be that.
-func EncodingOf(text []byte) string {
-	for _, e := range encodings {
-		if len(text) < len(e.begins) {
-			continue
-		}
-		ok := true
-		for i := range len(e.begins) {
-			c := e.begins[i]
-			ok = ok && (text[i] == c || c == '?' && text[i] != 0 && text[i] < utf8.RuneSelf)
-		}
-		if ok {
-			return e.name
-		}
-	}
-	return ""
-}
 
 // fromLatin1 is the text that bytes are in Latin-1.
 func fromLatin1(s string) string {

@@ -1,0 +1,142 @@
+// Package idempotency deduplicates requests that do not go through the log, such as injected
+// faults, by their idempotency keys.
+package idempotency
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// Bounds of a Table. The size of an entry is its reply plus entryOverhead.
+const (
+	Retention     = 10 * time.Minute
+	MaxBytes      = 8 << 20
+	entryOverhead = 512
+)
+
+// Errors of Table.Do. The request was not executed.
+var (
+	ErrKeyReused = errors.New("the idempotency key was used for a different request")
+	ErrTableFull = errors.New("the table of idempotency keys is full")
+)
+
+// Table stores the reply for each idempotency key for ten minutes, in the memory of one process.
+// Once it holds 8 MiB it rejects new keys; it never evicts a reply early. The zero value is an
+// empty table. A Table is safe for concurrent use.
+type Table struct {
+	mu      sync.Mutex
+	entries map[string]*entry
+	stored  []*entry // the entries that have a reply, oldest first
+	bytes   int
+}
+
+type entry struct {
+	key, request string
+	done         chan struct{} // closed when the reply is stored, or the entry is dropped
+	reply        []byte
+	expires      time.Time // zero while the request is executed
+}
+
+// Do calls do once for a key, and returns its reply. request is a digest of the request. A
+// duplicate waits for the first call, and gets its reply with replayed set. An error is not stored,
+// so the key can be used again. With an empty key, Do only calls do.
+func (t *Table) Do(ctx context.Context, key, request string, do func() ([]byte, error)) (
+	reply []byte, replayed bool, err error,
+) {
+	if key == "" {
+		reply, err = do()
+		return reply, false, err
+	}
+	for {
+		e, first, err := t.claim(key, request)
+		if err != nil {
+			return nil, false, err
+		}
+		if first {
+			reply, err = t.execute(e, do)
+			return reply, false, err
+		}
+		select {
+		case <-e.done:
+			if !e.expires.IsZero() {
+				return e.reply, true, nil
+			}
+		case <-ctx.Done():
+			return nil, false, ctx.Err()
+		}
+	}
+}
+
+// Find returns the request and reply stored under a key, or "". The reply is nil while the request
+// is in progress.
+func (t *Table) Find(key string) (request string, reply []byte) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.expire(); t.entries[key] == nil {
+		return "", nil
+	}
+	return t.entries[key].request, t.entries[key].reply
+}
+
+// Full reports whether a new key would be rejected.
+func (t *Table) Full() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.expire()
+	return t.bytes >= MaxBytes
+}
+
+// claim returns the entry of a key. If it is new, the caller must execute it.
+func (t *Table) claim(key, request string) (e *entry, first bool, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.expire()
+	switch e = t.entries[key]; {
+	case e != nil && e.request != request:
+		return nil, false, ErrKeyReused
+	case e != nil:
+		return e, false, nil
+	case t.bytes >= MaxBytes:
+		return nil, false, ErrTableFull
+	case t.entries == nil:
+		t.entries = map[string]*entry{}
+	}
+	e = &entry{key: key, request: request, done: make(chan struct{})}
+	t.entries[key] = e
+	t.bytes += entryOverhead
+	return e, true, nil
+}
+
+// execute stores the reply of do in a claimed entry, or drops the entry if do fails or panics.
+func (t *Table) execute(e *entry, do func() ([]byte, error)) (reply []byte, err error) {
+	returned := false
+	defer func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if returned && err == nil {
+			e.reply, e.expires = reply, time.Now().Add(Retention)
+			t.stored, t.bytes = append(t.stored, e), t.bytes+len(reply)
+		} else {
+			t.drop(e)
+		}
+		close(e.done)
+	}()
+	reply, err = do()
+	returned = true
+	return reply, err
+}
+
+// expire drops the replies whose retention is over. It is called with mu held, as is drop.
+func (t *Table) expire() {
+	for now := time.Now(); len(t.stored) > 0 && !now.Before(t.stored[0].expires); {
+		t.drop(t.stored[0])
+		t.stored[0], t.stored = nil, t.stored[1:]
+	}
+}
+
+func (t *Table) drop(e *entry) {
+	delete(t.entries, e.key)
+	t.bytes -= entryOverhead + len(e.reply)
+}
