@@ -45,7 +45,7 @@ of standard input, byte for byte.`,
 				if err != nil {
 					return err
 				}
-				return printWritten(c, g, r.Meta, "revision", r.Revision)
+				return printResult(c, g, r.Meta, "revision", r.Revision)
 			})
 		},
 	}
@@ -74,8 +74,8 @@ func addCondition(c *cobra.Command, is *client.Condition) {
 	}
 }
 
-// printWritten prints the one thing that a write answered, or with --json more, under this name.
-func printWritten(
+// printResult prints the one thing that a write answered, or with --json more, under this name.
+func printResult(
 	c *cobra.Command, g *command.Globals, meta client.Meta, name string, it any,
 ) error {
 	w := g.Wrote(c, meta)
@@ -87,11 +87,11 @@ func printWritten(
 	if err != nil {
 		return err
 	}
-	told, err := json.Marshal(w)
+	fields, err := json.Marshal(w)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(c.OutOrStdout(), "{%q:%s,%s\n", name, value, told[1:])
+	_, err = fmt.Fprintf(c.OutOrStdout(), "{%q:%s,%s\n", name, value, fields[1:])
 	return err
 }
 
@@ -138,7 +138,7 @@ missing counts as 0.`,
 				if err != nil {
 					return err
 				}
-				return printWritten(c, g, r.Meta, "value", r.Value)
+				return printResult(c, g, r.Meta, "value", r.Value)
 			})
 		},
 	}
@@ -151,11 +151,11 @@ func newKVList(g *command.Globals) *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List keys by name"}
 	return listCommand(g, c, "revisions", &revisions,
 		func(ctx context.Context, cl *client.Client, o client.ListOptions) (
-			lines []listed, next string, err error,
+			lines []listEntry, next string, err error,
 		) {
 			r, err := cl.ListKeys(ctx, o)
 			for _, k := range r.Keys {
-				lines = append(lines, listed{k.Key, k.Revision, k})
+				lines = append(lines, listEntry{k.Key, k.Revision, k})
 			}
 			return lines, r.Next, err
 		})
@@ -175,7 +175,7 @@ func newKVDelete(g *command.Globals) *cobra.Command {
 					return err
 				}
 				if g.JSON {
-					return printWritten(c, g, meta, "deleted", true)
+					return printResult(c, g, meta, "deleted", true)
 				}
 				g.Wrote(c, meta)
 				c.PrintErrf("key %q was deleted\n", args[0])

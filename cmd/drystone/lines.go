@@ -9,14 +9,14 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// ending is what values in one stream end with: a newline, or a zero byte, which no text has.
-type ending struct{ null bool }
+// delimiter is what values in one stream end with: a newline, or a zero byte, which no text has.
+type delimiter struct{ null bool }
 
-func (e *ending) add(c *cobra.Command, about string) {
+func (e *delimiter) add(c *cobra.Command, about string) {
 	c.Flags().BoolVarP(&e.null, "null", "0", false, about)
 }
 
-func (e *ending) byte() byte {
+func (e *delimiter) byte() byte {
 	if e.null {
 		return 0
 	}
@@ -24,10 +24,10 @@ func (e *ending) byte() byte {
 }
 
 // values reads those of standard input. The last one may lack its end.
-func (e *ending) values(g *command.Globals, c *cobra.Command) ([][]byte, error) {
+func (e *delimiter) values(g *command.Globals, c *cobra.Command) ([][]byte, error) {
 	read := readTextLines
 	if e.null {
-		read = readZeroEnded
+		read = readNulTerminated
 	}
 	values, err := read(g, c)
 	if err != nil {
@@ -39,8 +39,8 @@ func (e *ending) values(g *command.Globals, c *cobra.Command) ([][]byte, error) 
 	return values, nil
 }
 
-// readZeroEnded takes the bytes as they are.
-func readZeroEnded(g *command.Globals, c *cobra.Command) ([][]byte, error) {
+// readNulTerminated takes the bytes as they are.
+func readNulTerminated(g *command.Globals, c *cobra.Command) ([][]byte, error) {
 	stream, err := g.Value(c, "-")
 	if len(stream) == 0 {
 		return nil, err

@@ -10,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/command"
 )
 
-// listed is a line of a list.
-type listed struct {
+// listEntry is a line of a list.
+type listEntry struct {
 	name string
 	more any // what a flag adds, after a tab
 	json any
@@ -21,7 +21,7 @@ type listed struct {
 // each line.
 func listCommand(
 	g *command.Globals, c *cobra.Command, more string, adds *bool,
-	page func(context.Context, *client.Client, client.ListOptions) ([]listed, string, error),
+	page func(context.Context, *client.Client, client.ListOptions) ([]listEntry, string, error),
 ) *cobra.Command {
 	var o client.ListOptions
 	c.Args = command.NoArguments
@@ -58,7 +58,7 @@ func listCommand(
 	return c
 }
 
-func (l *listed) print(c *cobra.Command, g *command.Globals, more bool) error {
+func (l *listEntry) print(c *cobra.Command, g *command.Globals, more bool) error {
 	name := command.Cell(c.OutOrStdout(), l.name)
 	switch {
 	case g.JSON:

@@ -12,12 +12,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 )
 
-// longestWait is as long as a node waits.
-const longestWait = 24 * time.Hour
+// maxWait is as long as a node waits.
+const maxWait = 24 * time.Hour
 
 func checkWait(wait time.Duration) error {
-	if wait < 0 || wait > longestWait {
-		return command.Misused("--wait %s: from 0 to %s", wait, longestWait)
+	if wait < 0 || wait > maxWait {
+		return command.Misused("--wait %s: from 0 to %s", wait, maxWait)
 	}
 	return nil
 }
@@ -27,7 +27,7 @@ func newPopCommand(g *command.Globals) *cobra.Command {
 		count  uint64
 		bottom bool
 		wait   time.Duration
-		end    ending
+		end    delimiter
 	)
 	c := &cobra.Command{
 		Use:   "pop STACK",

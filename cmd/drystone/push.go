@@ -12,7 +12,7 @@ import (
 
 func newPushCommand(g *command.Globals) *cobra.Command {
 	var bottom, mustExist, lines bool
-	var end ending
+	var end delimiter
 	c := &cobra.Command{
 		Use:   "push STACK VALUE...",
 		Short: "Push values; the last becomes the top",

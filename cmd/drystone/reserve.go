@@ -126,7 +126,7 @@ func leaseCommand(
 					return err
 				}
 				if g.JSON {
-					return printWritten(c, g, meta, "lease", lease)
+					return printResult(c, g, meta, "lease", lease)
 				}
 				g.Wrote(c, meta)
 				c.PrintErrf("lease %d of stack %q %s\n", lease, args[0], done)

@@ -80,11 +80,11 @@ func newStackList(g *command.Globals) *cobra.Command {
 	var sizes bool
 	return listCommand(g, &cobra.Command{Use: "list", Short: "List stacks by name"}, "sizes", &sizes,
 		func(ctx context.Context, cl *client.Client, o client.ListOptions) (
-			lines []listed, next string, err error,
+			lines []listEntry, next string, err error,
 		) {
 			r, err := cl.ListStacks(ctx, o)
 			for _, s := range r.Stacks {
-				lines = append(lines, listed{s.Name, s.Size, s})
+				lines = append(lines, listEntry{s.Name, s.Size, s})
 			}
 			return lines, r.Next, err
 		})

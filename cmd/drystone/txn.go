@@ -28,7 +28,7 @@ is printed as their own commands print it.`,
     {"do":"pop","stack":"jobs"}]}'`,
 		Args: command.Exactly("TRANSACTION"),
 		RunE: func(c *cobra.Command, args []string) error {
-			text, asked, err := readTxn(g, c, args[0])
+			text, branches, err := readTxn(g, c, args[0])
 			if err != nil {
 				return err
 			}
@@ -50,10 +50,10 @@ is printed as their own commands print it.`,
 						command.Wrote
 					}{out.Succeeded, out.Results, w})
 				}
-				steps := asked.Then
+				steps := branches.Then
 				if !out.Succeeded {
 					c.PrintErrln("a condition does not hold, so else was done")
-					steps = asked.Else
+					steps = branches.Else
 				}
 				for i, result := range out.Results[:min(len(steps), len(out.Results))] {
 					if err := steps[i].print(c, result); err != nil {

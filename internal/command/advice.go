@@ -34,7 +34,7 @@ func (o *clusterView) advise(command string, dev bool) string {
 	switch {
 	case o.Verdict == "ok":
 		return o.adviseExpected(command)
-	case len(o.strangers()) > 0:
+	case len(o.clusterMismatch()) > 0:
 		return "Check the addresses in --endpoints, and in --cluster of each node."
 	case o.Verdict == "diverged":
 		if !strings.HasPrefix(command, "drystone") {
@@ -45,7 +45,7 @@ func (o *clusterView) advise(command string, dev bool) string {
 		}
 		return "Keep all data directories, and report this: it is a fault of drystone."
 	case len(silent) > 0:
-		do = append(do, startAgain(silent, o.missing, dev))
+		do = append(do, adviseRestart(silent, o.missing, dev))
 		if o.Verdict == "degraded" {
 			do = append(do, fmt.Sprintf("If a node's data directory is lost or damaged: `%s member "+
 				"replace %d`, then start it with an empty one.", command, silent[0]))
@@ -68,9 +68,9 @@ func (o *clusterView) advise(command string, dev bool) string {
 	return strings.Join(do, " ")
 }
 
-// nobodyAnswers returns an error with the reason for each node that was asked. named: the user has
-// named the nodes.
-func (o *clusterView) nobodyAnswers(named bool) error {
+// unreachableError returns an error with the reason for each node that was asked. named: the user
+// has named the nodes.
+func (o *clusterView) unreachableError(named bool) error {
 	var why []string
 	for _, n := range o.Nodes {
 		why = append(why, fmt.Sprintf("%s (%s)", n.HTTP, n.Error))
@@ -89,9 +89,9 @@ func (o *clusterView) nobodyAnswers(named bool) error {
 	return e
 }
 
-// startAgain returns the command that starts the silent nodes, if it is known. missing is how many
-// more are needed for a majority; 0: there is one.
-func startAgain(silent []uint64, missing int, dev bool) string {
+// adviseRestart returns the command that starts the silent nodes, if it is known. missing is how
+// many more are needed for a majority; 0: there is one.
+func adviseRestart(silent []uint64, missing int, dev bool) string {
 	enough := ""
 	if missing > 0 && missing < len(silent) {
 		enough = fmt.Sprintf(" %d of them are enough for a majority.", missing)
@@ -121,12 +121,12 @@ func (o *clusterView) isDev(a *App) bool {
 	})
 }
 
-// allWell decides the exit status of --check: the verdict is ok, no node has a warning, and none
-// has yet to join or to become a voter. People stop the next node when it says yes.
-func (o *clusterView) allWell() bool {
-	if best := o.knowsBest(); o.Verdict != "ok" || best == nil || best.Warning != "" {
+// fullyHealthy decides the exit status of --check: the verdict is ok, no node has a warning, and
+// none has yet to join or to become a voter. People stop the next node when it says yes.
+func (o *clusterView) fullyHealthy() bool {
+	if best := o.bestStatus(); o.Verdict != "ok" || best == nil || best.Warning != "" {
 		return false
 	}
 	learns := slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Learner })
-	return !learns && len(o.Expected) == 0 && !o.unsure
+	return !learns && len(o.Expected) == 0 && !o.expectedUnknown
 }

@@ -65,8 +65,8 @@ func (s *byteSize) String() string {
 
 func (s *byteSize) Type() string { return "SIZE" }
 
-// sizeWords is for people: one decimal, binary units.
-func sizeWords(n uint64) string {
+// formatSize is for people: one decimal, binary units.
+func formatSize(n uint64) string {
 	for i := 3; i >= 0; i-- {
 		if u := sizeUnits[i]; n >= uint64(u.bytes) {
 			return fmt.Sprintf("%.1f %s", float64(n)/float64(u.bytes), u.suffix)

@@ -38,9 +38,9 @@ func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client
 	defer cl.Close()
 	ctx, stop := interruptible()
 	defer stop()
-	defer g.sayWhomItAsks(c, cl)()
+	defer g.startWaitNotice(c, cl)()
 	err = do(ctx, cl)
-	g.unmet = cl.Retention() == 0
+	g.noContact = cl.Retention() == 0
 	if err == nil && g.out.err() == nil {
 		// The answer is delivered, so nobody will ask for it again. A failure changes nothing for the
 		// user: the reply then expires with the retention.
@@ -48,7 +48,7 @@ func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client
 		defer cancel()
 		_ = cl.FreeReplies(freeing)
 	}
-	return g.callWords(err)
+	return g.callFailure(err)
 }
 
 // freeTimeout is how long a command that has printed its answer tries to free the stored reply.
@@ -66,20 +66,20 @@ func interruptible() (context.Context, context.CancelFunc) {
 	return ctx, func() { keep(); stop() }
 }
 
-// sayWhomItAsks names the nodes if none has answered for a while. If no node runs, the command
+// startWaitNotice names the nodes if none has answered for a while. If no node runs, the command
 // would otherwise be silent until its timeout.
-func (g *Globals) sayWhomItAsks(c *cobra.Command, cl *client.Client) (stop func()) {
-	said := make(chan struct{})
+func (g *Globals) startWaitNotice(c *cobra.Command, cl *client.Client) (stop func()) {
+	printed := make(chan struct{})
 	t := time.AfterFunc(time.Second, func() {
-		defer close(said)
+		defer close(printed)
 		if cl.Retention() == 0 && !g.JSON { // no node has said even that
-			c.PrintErrf("%s; still asking %s\n", cmp.Or(g.noCluster(), "no node answers yet"),
+			c.PrintErrf("%s; still asking %s\n", cmp.Or(g.noDevClusterNotice(), "no node answers yet"),
 				strings.Join(cl.Endpoints(), ", "))
 		}
 	})
 	return func() {
 		if !t.Stop() {
-			<-said
+			<-printed
 		}
 	}
 }
@@ -91,8 +91,8 @@ func (g *Globals) Write() client.WriteOptions {
 	return client.WriteOptions{Key: g.key}
 }
 
-// callWords turns the error of a call into a message and an exit status.
-func (g *Globals) callWords(err error) error {
+// callFailure turns the error of a call into a message and an exit status.
+func (g *Globals) callFailure(err error) error {
 	var e *client.Error
 	if !errors.As(err, &e) {
 		return err
@@ -107,12 +107,12 @@ func (g *Globals) callWords(err error) error {
 			f.Status = ExitNothing
 		}
 		if e.Replayed {
-			f.Next = answeredBefore(e)
+			f.Next = replayNotice(e)
 		}
 	case e.Status == http.StatusNotFound && e.Code != "not_found" && e.Code != client.CodeNotDrystone:
 		f.Status, f.Next = ExitNothing, ""
 		if e.Replayed {
-			f.Next = answeredBefore(e)
+			f.Next = replayNotice(e)
 		}
 	case e.Code == "bad_name": // a command line encodes by itself
 		f.Next = "A name has 1 to 512 bytes of UTF-8."
@@ -132,7 +132,7 @@ func (g *Globals) callWords(err error) error {
 		f.Next = "`" + g.command() + " kv watch --list` prints the keys as they are, and then their changes."
 	case e.Code == "not_ready":
 		f.Status, f.Next = ExitNothing, "Repeat it to wait on. With --timeout 1m it waits for a minute."
-	case g.unmet && e.Code == client.CodeNoAnswer && e.Outcome == client.OutcomeNotApplied &&
+	case g.noContact && e.Code == client.CodeNoAnswer && e.Outcome == client.OutcomeNotApplied &&
 		strings.Contains(e.Detail, "broke the connection"): // as a node does with who is no peer
 		f.Next += " If that port is the one for peers, HTTP is at the next."
 	case e.Outcome == client.OutcomeUnknown:
@@ -140,7 +140,7 @@ func (g *Globals) callWords(err error) error {
 		g.explainUnknown(e, f)
 	}
 	g.blameProxy(e, f)
-	g.blameDirectory(e, f)
+	g.addDevClusterHint(e, f)
 	if g.JSON {
 		if f.Next != "" {
 			e.Next = f.Next
@@ -152,7 +152,7 @@ func (g *Globals) callWords(err error) error {
 	return f
 }
 
-func answeredBefore(e *client.Error) string {
+func replayNotice(e *client.Error) string {
 	return "This is the answer to an earlier request with the key " + e.RequestID +
 		"; nothing new was done."
 }
@@ -160,8 +160,8 @@ func answeredBefore(e *client.Error) string {
 // explainUnknown adds the name of a request whose outcome is unknown, and the commands that settle
 // it.
 func (g *Globals) explainUnknown(e *client.Error, f *Failure) {
-	if g.asked != "" { // it was asked what became of another
-		f.Next = "This may be repeated as often as you like:\n  " + g.fenceCommand(g.asked)
+	if g.queriedID != "" { // it was asked what became of another
+		f.Next = "This may be repeated as often as you like:\n  " + g.fenceCommand(g.queriedID)
 		return
 	}
 	f.Text += "\n  The outcome of request " + e.RequestID + " is unknown: it may have taken effect, " +
@@ -169,18 +169,18 @@ func (g *Globals) explainUnknown(e *client.Error, f *Failure) {
 	if !e.RetrySafe {
 		return // and the client says why
 	}
-	command, with := g.typed.again(e.RequestID, g.stdin, g.app.env("token"))
+	command, with := g.cmdline.retryCommand(e.RequestID, g.stdin, g.app.env("token"))
 	f.quotesUser = true
 	f.Next = "This settles it, and never does it twice" + with + ":\n  " + command
 	if g.keyed {
-		f.Next = whileKnown(e.RepeatWithin) + ", this settles it, and never does it twice" + with +
+		f.Next = formatRetryWindow(e.RepeatWithin) + ", this settles it, and never does it twice" + with +
 			":\n  " + command + "\nAnd this tells what became of it, and keeps it from being done " +
 			"later:\n  " + g.fenceCommand(e.RequestID)
 	}
 }
 
-// whileKnown begins a sentence about what holds while the cluster knows a key.
-func whileKnown(left time.Duration) string {
+// formatRetryWindow begins a sentence about what holds while the cluster knows a key.
+func formatRetryWindow(left time.Duration) string {
 	if left == 0 {
 		return "While the cluster remembers its key"
 	}
@@ -204,9 +204,9 @@ func (g *Globals) command() string {
 	return program() + " --endpoints " + words.Shell(strings.Join(g.endpoints, ","))
 }
 
-// mostBytes returns the largest value that the cluster takes, or that any cluster takes if no node
-// answers soon.
-func (g *Globals) mostBytes() int64 {
+// maxValueBytes returns the largest value that the cluster takes, or that any cluster takes if no
+// node answers soon.
+func (g *Globals) maxValueBytes() int64 {
 	cl, err := client.New(client.Options{
 		Endpoints: g.Servers(), Token: g.Token, Timeout: min(g.Timeout, time.Second),
 	})
@@ -223,28 +223,28 @@ func (g *Globals) mostBytes() int64 {
 
 // stdinValue returns the value for the argument -: all of standard input, byte for byte. If it is
 // too large for any cluster, it is refused before all of it is read.
-func (g *Globals) stdinValue(in io.Reader, most int64) ([]byte, error) {
+func (g *Globals) stdinValue(in io.Reader, limit int64) ([]byte, error) {
 	over := func(size string) error {
 		e, _ := g.app.manual().Explain("value_too_large")
-		return g.callWords(&client.Error{
+		return g.callFailure(&client.Error{
 			Code: e.Code, Title: e.Title, Outcome: client.OutcomeNotApplied, RetrySafe: true,
 			Detail: fmt.Sprintf("Standard input has %s bytes; the setting max_value_bytes allows %d.", size,
-				most), RequestID: cmp.Or(g.key, client.NewKey()), Next: e.Next,
+				limit), RequestID: cmp.Or(g.key, client.NewKey()), Next: e.Next,
 		})
 	}
 	if f, ok := in.(*os.File); ok {
 		info, err := f.Stat()
 		at, unknown := f.Seek(0, io.SeekCurrent)
-		if err == nil && unknown == nil && info.Mode().IsRegular() && info.Size()-at > most {
+		if err == nil && unknown == nil && info.Mode().IsRegular() && info.Size()-at > limit {
 			return nil, over(strconv.FormatInt(info.Size()-at, 10))
 		}
 	}
-	value, err := io.ReadAll(io.LimitReader(in, most+1))
+	value, err := io.ReadAll(io.LimitReader(in, limit+1))
 	if err != nil {
 		return nil, Failed("standard input can't be read: %s", words.Cause(err))
 	}
-	if int64(len(value)) > most {
-		return nil, over("more than " + strconv.FormatInt(most, 10))
+	if int64(len(value)) > limit {
+		return nil, over("more than " + strconv.FormatInt(limit, 10))
 	}
 	return value, nil
 }
@@ -262,7 +262,7 @@ func (g *Globals) Values(c *cobra.Command, args []string) ([][]byte, error) {
 			return nil, Misused("- stands twice, but there is one standard input")
 		}
 		g.stdin = true
-		v, err := g.stdinValue(c.InOrStdin(), g.mostBytes())
+		v, err := g.stdinValue(c.InOrStdin(), g.maxValueBytes())
 		if err != nil {
 			return nil, err
 		}
@@ -308,7 +308,7 @@ type Wrote struct {
 // Wrote is called as soon as a write was applied. From then on a closed standard output must not
 // end the program, because it must still say that the write was applied.
 func (g *Globals) Wrote(c *cobra.Command, m client.Meta) Wrote {
-	g.done = true
+	g.applied = true
 	signal.Ignore(syscall.SIGPIPE)
 	g.key = cmp.Or(g.key, m.RequestID)
 	if m.Replayed && !g.JSON {

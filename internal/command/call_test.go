@@ -13,7 +13,7 @@ import (
 
 // The command that settles a write is the typed one with its key added. It must tell flags from
 // values in the same way as the parser.
-func TestAgain(t *testing.T) {
+func TestRetryCommand(t *testing.T) {
 	const token = ", with your token, as --token or DRYSTONE_TOKEN"
 	for want, args := range map[string][]string{
 		`drystone --key K push s 'it'\''s'`:          {"push", "s", "it's"},
@@ -33,13 +33,13 @@ func TestAgain(t *testing.T) {
 		}
 		leaf.InheritedFlags() // parsing does this, too
 		l := commandLineOf(leaf, append([]string{"drystone"}, args...))
-		command, with := l.again("K", false, app.env("token"))
+		command, with := l.retryCommand("K", false, app.env("token"))
 		if command+with != want {
 			t.Errorf("%q is settled by %s%s, want %s", args, command, with, want)
 		}
 	}
-	l := commandLine{typed: []string{"./bin/a b", "push", "s", "-"}}
-	if command, with := l.again("K", true, ""); command != "'./bin/a b' --key K push s -" ||
+	l := commandLine{args: []string{"./bin/a b", "push", "s", "-"}}
+	if command, with := l.retryCommand("K", true, ""); command != "'./bin/a b' --key K push s -" ||
 		with != ", with the same standard input" {
 		t.Error(command, with)
 	}
@@ -66,14 +66,14 @@ func TestFenceCommand(t *testing.T) {
 
 // The command that asks for the outcome of a request has the exit status that the write would have
 // had.
-func TestFateStatus(t *testing.T) {
+func TestOutcomeExitStatus(t *testing.T) {
 	for outcome, want := range map[string]int{
 		client.OutcomeApplied: ExitOK, client.OutcomeFenced: ExitFailed,
 		client.OutcomePending: ExitUnknown, client.OutcomeForgotten: ExitUnknown,
 		client.OutcomeAbsent: ExitNothing,
 	} {
 		for _, inJSON := range []bool{false, true} {
-			err := (&Globals{app: app, JSON: inJSON}).fateStatus("K", outcome, 10*time.Minute)
+			err := (&Globals{app: app, JSON: inJSON}).outcomeError("K", outcome, 10*time.Minute)
 			var f *Failure
 			switch {
 			case want == ExitOK && err == nil:
@@ -92,7 +92,7 @@ func TestFenceOfAnOldKey(t *testing.T) {
 		"1.2.3":    "request 1.2.3 was not applied, and never will be",
 		"1/2":      "request 1/2 was not applied, and never will be",
 	} {
-		err := (&Globals{app: app}).fateStatus(id, client.OutcomeFenced, 10*time.Minute)
+		err := (&Globals{app: app}).outcomeError(id, client.OutcomeFenced, 10*time.Minute)
 		if err == nil || err.Error() != want {
 			t.Errorf("%v, want %s", err, want)
 		}
@@ -100,7 +100,7 @@ func TestFenceOfAnOldKey(t *testing.T) {
 }
 
 // An error with an unknown outcome has the request's id and both ways to settle it, also in JSON.
-func TestUnknownInWords(t *testing.T) {
+func TestUnknownOutcomeMessage(t *testing.T) {
 	unknown := func() error {
 		return &client.Error{
 			Code: client.CodeNoAnswer, Outcome: client.OutcomeUnknown, Detail: "No answer came.",
@@ -108,18 +108,18 @@ func TestUnknownInWords(t *testing.T) {
 		}
 	}
 	g := &Globals{app: app, key: "K", keyed: true}
-	g.typed.typed = []string{"drystone", "push"}
+	g.cmdline.args = []string{"drystone", "push"}
 	var f *Failure
-	if !errors.As(g.callWords(unknown()), &f) || f.Status != ExitUnknown ||
+	if !errors.As(g.callFailure(unknown()), &f) || f.Status != ExitUnknown ||
 		!strings.Contains(f.Text, "outcome of request K is unknown") ||
 		!strings.Contains(f.Next, "For the next 9 minutes") ||
 		!strings.Contains(f.Next, "--key K ") || !strings.Contains(f.Next, "request --fence K") {
 		t.Errorf("%+v", f)
 	}
 	g.JSON = true
-	var told struct{ Next, Outcome, RequestID string }
-	if errors.As(g.callWords(unknown()), &f); json.Unmarshal([]byte(f.json), &told) != nil ||
-		told.Outcome != "unknown" || !strings.Contains(told.Next, "request --fence K") ||
+	var body struct{ Next, Outcome, RequestID string }
+	if errors.As(g.callFailure(unknown()), &f); json.Unmarshal([]byte(f.json), &body) != nil ||
+		body.Outcome != "unknown" || !strings.Contains(body.Next, "request --fence K") ||
 		!strings.Contains(f.json, `"request_id":"K"`) {
 		t.Errorf("%s", f.json)
 	}
@@ -128,11 +128,11 @@ func TestUnknownInWords(t *testing.T) {
 	late := &client.Error{
 		Outcome: client.OutcomeUnknown, Detail: "No answer came.", RequestID: "K", Next: "Look first.",
 	}
-	if errors.As(g.callWords(late), &f); f.Status != ExitUnknown || f.Next != late.Next {
+	if errors.As(g.callFailure(late), &f); f.Status != ExitUnknown || f.Next != late.Next {
 		t.Errorf("%+v", f)
 	}
-	g = &Globals{app: app, asked: "K"}
-	if errors.As(g.callWords(unknown()), &f); f.Status != ExitUnknown ||
+	g = &Globals{app: app, queriedID: "K"}
+	if errors.As(g.callFailure(unknown()), &f); f.Status != ExitUnknown ||
 		strings.Contains(f.Next, "--key") || !strings.Contains(f.Next, "request --fence K") {
 		t.Errorf("%+v", f)
 	}
@@ -142,7 +142,7 @@ func TestUnknownInWords(t *testing.T) {
 func TestNoClusterHere(t *testing.T) {
 	t.Chdir(t.TempDir())
 	refused := func(g *Globals, code string) string {
-		return g.callWords(&client.Error{
+		return g.callFailure(&client.Error{
 			Code: code, Detail: "Nothing listens there.", Outcome: client.OutcomeNotApplied,
 		}).Error()
 	}

@@ -29,7 +29,7 @@ func newEvictCommand(g *Globals, e *eviction, short, long string) *cobra.Command
 		Use: e.verb + " N", Short: short, Args: Exactly("N"),
 		Long: strings.TrimSpace(long + "\n\nAt a terminal it asks first if that node is up and healthy."),
 		RunE: func(c *cobra.Command, args []string) error {
-			id, err := memberNumber(args[0])
+			id, err := nodeIDArg(args[0])
 			if err != nil {
 				return err
 			}

@@ -59,7 +59,7 @@ func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 	}
 	var f *Failure
 	if !errors.As(err, &f) {
-		f = Misused("%s", parserWords(err.Error(), c))
+		f = Misused("%s", formatParserError(err.Error(), c))
 	}
 	named := a.named
 	if f.quotesUser {
@@ -81,8 +81,8 @@ func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 	return f.Status
 }
 
-// parserWords rewrites the errors of the command line parser in full sentences.
-func parserWords(s string, c *cobra.Command) string {
+// formatParserError rewrites the errors of the command line parser in full sentences.
+func formatParserError(s string, c *cobra.Command) string {
 	head, rest, _ := strings.Cut(s, "\n")
 	if name, ok := strings.CutPrefix(head, "unknown flag: --"); ok && len(name) > 2 {
 		c.Flags().VisitAll(func(f *pflag.Flag) {

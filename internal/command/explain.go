@@ -35,7 +35,7 @@ func newExplainCommand(g *Globals) *cobra.Command {
 			manual := g.app.manual()
 			e, ok := manual.Explain(code)
 			if !ok {
-				return noSuchCode(manual, args[0], code)
+				return unknownCodeError(manual, args[0], code)
 			}
 			if g.JSON {
 				return PrintJSON(c.OutOrStdout(), explanationJSON(e))
@@ -58,8 +58,8 @@ func newExplainCommand(g *Globals) *cobra.Command {
 	return c
 }
 
-// noSuchCode names codes that are like the one asked for.
-func noSuchCode(manual *web.API, asked, code string) error {
+// unknownCodeError names codes that are like the one asked for.
+func unknownCodeError(manual *web.API, asked, code string) error {
 	var near []string
 	for _, e := range manual.Explanations() {
 		if code != "" && (strings.Contains(e.Code, code) || strings.Contains(code, e.Code)) {

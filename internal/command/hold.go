@@ -13,8 +13,8 @@ import (
 // of its own, and status shows it.
 const holdUpgrades = "hold-upgrades"
 
-// held returns the setting as of an index, or later; nil: the application is no service.
-func (a *App) held(ctx context.Context, cl *client.Client, index uint64) (*bool, error) {
+// upgradesHeld returns the setting as of an index, or later; nil: the application is no service.
+func (a *App) upgradesHeld(ctx context.Context, cl *client.Client, index uint64) (*bool, error) {
 	if !a.isService() {
 		return nil, nil
 	}
@@ -22,8 +22,8 @@ func (a *App) held(ctx context.Context, cl *client.Client, index uint64) (*bool,
 	return &s.AppHeld, err
 }
 
-// hold changes the setting to a value as it was typed.
-func (g *Globals) hold(c *cobra.Command, value string) error {
+// setHoldUpgrades changes the setting to a value as it was typed.
+func (g *Globals) setHoldUpgrades(c *cobra.Command, value string) error {
 	hold, err := strconv.ParseBool(word(value))
 	if err != nil {
 		return Misused("%s %s: true or false is needed", holdUpgrades, value)

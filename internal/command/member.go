@@ -108,7 +108,7 @@ func newLeaderCommand(g *Globals) *cobra.Command {
 			var to uint64
 			if len(args) == 1 {
 				var err error
-				if to, err = memberNumber(args[0]); err != nil {
+				if to, err = nodeIDArg(args[0]); err != nil {
 					return err
 				}
 			}
@@ -122,7 +122,7 @@ func newLeaderCommand(g *Globals) *cobra.Command {
 	return c
 }
 
-func memberNumber(text string) (uint64, error) {
+func nodeIDArg(text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n == 0 {
 		return 0, Misused("%q is no node number: a whole number from 1 is needed", text)
@@ -133,7 +133,7 @@ func memberNumber(text string) (uint64, error) {
 func (g *Globals) changeMember(c *cobra.Command, text, done string,
 	do func(context.Context, *client.Client, uint64) (client.Members, error),
 ) error {
-	id, err := memberNumber(text)
+	id, err := nodeIDArg(text)
 	if err != nil {
 		return err
 	}

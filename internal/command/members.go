@@ -84,7 +84,7 @@ func checkAddress(address string) (string, error) {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n > 65535 {
 		return "", fmt.Errorf("%q: the port must be a number up to 65535", address)
 	}
-	if strings.ContainsFunc(address, noHost) {
+	if strings.ContainsFunc(address, invalidInHost) {
 		return "", fmt.Errorf("%q is no address: no host has such a name", address)
 	}
 	if !members.Valid("", address) {
@@ -93,8 +93,8 @@ func checkAddress(address string) (string, error) {
 	return address, nil
 }
 
-// noHost says whether a character can stand in no host's name.
-func noHost(c rune) bool {
+// invalidInHost says whether a character can stand in no host's name.
+func invalidInHost(c rune) bool {
 	return unicode.IsSpace(c) || unicode.IsControl(c) || strings.ContainsRune("=/,@?#", c)
 }
 

@@ -51,12 +51,12 @@ func advertised(text string) (string, error) {
 
 // memberURL is the URL of a member that was told to a caller of another node, by this scheme. Only
 // https counts in what a member says of itself: http may be what stands before a server with TLS.
-func memberURL(told, scheme string) string {
-	said, bare, ok := strings.Cut(told, "://")
+func memberURL(address, scheme string) string {
+	own, bare, ok := strings.Cut(address, "://")
 	if !ok {
-		bare = told
-	} else if said == "https" {
-		scheme = said
+		bare = address
+	} else if own == "https" {
+		scheme = own
 	}
 	return scheme + "://" + strings.TrimRight(bare, "/")
 }

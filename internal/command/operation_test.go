@@ -195,7 +195,7 @@ func TestUnknownOperation(t *testing.T) {
 		"counter --token t put --key a": "counter --key K put --key a",
 	} {
 		l := commandLineOf(put, strings.Fields(typed))
-		if command, _ := l.again("K", false, ""); command != want {
+		if command, _ := l.retryCommand("K", false, ""); command != want {
 			t.Errorf("%s is settled by %s, want %s", typed, command, want)
 		}
 	}

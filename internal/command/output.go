@@ -97,9 +97,9 @@ func (o *output) err() error {
 	return o.first
 }
 
-// unwritten returns the error of a command, or an error if its answer could not be written. If the
-// command was a write, the error says that it was applied.
-func (g *Globals) unwritten(o *output, err error) error {
+// checkOutput returns the error of a command, or an error if its answer could not be written. If
+// the command was a write, the error says that it was applied.
+func (g *Globals) checkOutput(o *output, err error) error {
 	var f *Failure
 	lost := o.err()
 	if lost == nil || errors.As(err, &f) && f.Status != ExitNothing {
@@ -109,10 +109,10 @@ func (g *Globals) unwritten(o *output, err error) error {
 	if errors.Is(lost, syscall.EPIPE) {
 		why = "nobody reads it any more"
 	}
-	if !g.done {
+	if !g.applied {
 		return Failed("standard output can't be written: %s", why)
 	}
-	command, with := g.typed.again(g.key, g.stdin, g.app.env("token"))
+	command, with := g.cmdline.retryCommand(g.key, g.stdin, g.app.env("token"))
 	return &Failure{
 		Status: ExitUnknown, quotesUser: true,
 		Text: fmt.Sprintf("request %s was applied, but standard output can't be written: %s", g.key,

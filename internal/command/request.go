@@ -40,7 +40,7 @@ before that, it is said that it was not applied within that time.`,
 			if !validID(id) {
 				return Misused("%q is no request: visible ASCII characters are needed", id)
 			}
-			g.asked = id
+			g.queriedID = id
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				if forget {
 					if err := cl.Forget(ctx, id); err != nil {
@@ -63,10 +63,10 @@ before that, it is said that it was not applied within that time.`,
 				if err != nil {
 					return err
 				}
-				if err := printFate(c, g, id, fate); err != nil {
+				if err := printOutcome(c, g, id, fate); err != nil {
 					return err
 				}
-				return g.fateStatus(id, fate.Outcome, cl.Retention())
+				return g.outcomeError(id, fate.Outcome, cl.Retention())
 			})
 		},
 	}
@@ -81,7 +81,7 @@ func validID(id string) bool {
 		strings.IndexFunc(id, func(r rune) bool { return r <= ' ' || r > '~' }) < 0
 }
 
-func printFate(c *cobra.Command, g *Globals, id string, fate client.Fate) error {
+func printOutcome(c *cobra.Command, g *Globals, id string, fate client.Fate) error {
 	if g.JSON {
 		return PrintJSON(c.OutOrStdout(), struct {
 			RequestID string          `json:"request_id"`
@@ -102,9 +102,9 @@ func printFate(c *cobra.Command, g *Globals, id string, fate client.Fate) error 
 	return nil
 }
 
-// fateStatus returns the exit status that the write itself would have had. The cluster knows
+// outcomeError returns the exit status that the write itself would have had. The cluster knows
 // nothing about a key after the retention.
-func (g *Globals) fateStatus(id, outcome string, retention time.Duration) error {
+func (g *Globals) outcomeError(id, outcome string, retention time.Duration) error {
 	within, from := "", ""
 	if api.ParseRequestID("", id).Key != "" {
 		known := "the time that the cluster remembers"

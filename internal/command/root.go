@@ -25,12 +25,12 @@ type Globals struct {
 	out       *output
 	endpoints []string
 	key       string
-	typed     commandLine
+	cmdline   commandLine
 	keyed     bool   // the command is a write that the log knows by its key
 	stdin     bool   // one of its values is standard input
-	done      bool   // it was applied: if something fails now, only its answer is lost
-	unmet     bool   // no node has answered yet
-	asked     string // the request that a command asks about; "" for none
+	applied   bool   // it was applied: if something fails now, only its answer is lost
+	noContact bool   // no node has answered yet
+	queriedID string // the request that a command asks about; "" for none
 
 	completion *completion // nil unless a shell asks for candidates
 }
@@ -59,7 +59,7 @@ func (a *App) Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int 
 	}
 	root.SetArgs(arranged(root, impliedServe(root, args)))
 	c, err := root.ExecuteC()
-	return a.report(g.unwritten(out, err), c, stderr)
+	return a.report(g.checkOutput(out, err), c, stderr)
 }
 
 // impliedServe returns the arguments with "serve" in front if they have a flag of serve and no
@@ -133,7 +133,7 @@ Exit status: 0 applied or read; 1 refused or failed, nothing was done, safe to r
 			return g.check(c)
 		},
 	}
-	root.SetFlagErrorFunc(flagWords)
+	root.SetFlagErrorFunc(flagError)
 	p := root.PersistentFlags()
 	p.Var(&addressList{all: &g.endpoints}, "endpoints",
 		"nodes to ask, by comma: host:port, or a URL (default the dev cluster's)")
@@ -160,24 +160,24 @@ Exit status: 0 applied or read; 1 refused or failed, nothing was done, safe to r
 	if a.Commands != nil {
 		root.AddCommand(a.Commands(g)...)
 	}
-	spellFlags(root)
-	a.nameIn(root)
+	relaxFlags(root)
+	a.renameInHelp(root)
 	return root
 }
 
-// nameIn puts the program's name into the help of a command and its subcommands.
-func (a *App) nameIn(c *cobra.Command) {
+// renameInHelp puts the program's name into the help of a command and its subcommands.
+func (a *App) renameInHelp(c *cobra.Command) {
 	c.Long, c.Example = a.named(c.Long), a.named(c.Example)
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) { f.Usage = a.named(f.Usage) })
 	for _, sub := range c.Commands() {
-		a.nameIn(sub)
+		a.renameInHelp(sub)
 	}
 }
 
 // check completes the global flags from the environment, and checks them.
 func (g *Globals) check(c *cobra.Command) error {
 	given := func(name string) bool { return c.Root().PersistentFlags().Lookup(name).Changed }
-	g.typed = commandLineOf(c, os.Args)
+	g.cmdline = commandLineOf(c, os.Args)
 	if given("endpoints") && len(g.endpoints) == 0 {
 		return Misused("--endpoints is empty: host:port is needed, or no such flag")
 	}
@@ -232,9 +232,9 @@ func (g *Globals) Servers() []string {
 	return urls
 }
 
-// noCluster says that there is no dev cluster to ask, and that no other was named; "" if there is
-// one. Then the usual ports are asked, where that of another directory may run.
-func (g *Globals) noCluster() string {
+// noDevClusterNotice says that there is no dev cluster to ask, and that no other was named; "" if
+// there is one. Then the usual ports are asked, where that of another directory may run.
+func (g *Globals) noDevClusterNotice() string {
 	if len(g.endpoints) > 0 {
 		return ""
 	}
@@ -247,10 +247,10 @@ func (g *Globals) noCluster() string {
 	return "no dev cluster runs in this directory"
 }
 
-// blameDirectory adds noCluster to the error of a call that no node has answered, or one of another
-// application.
-func (g *Globals) blameDirectory(e *client.Error, f *Failure) {
-	words := g.noCluster()
+// addDevClusterHint adds noDevClusterNotice to the error of a call that no node has answered, or
+// one of another application.
+func (g *Globals) addDevClusterHint(e *client.Error, f *Failure) {
+	words := g.noDevClusterNotice()
 	if words == "" || e.Code != client.CodeUnreachable && e.Code != "not_found" {
 		return
 	}
@@ -259,14 +259,14 @@ func (g *Globals) blameDirectory(e *client.Error, f *Failure) {
 	f.Next = "`drystone dev` starts one on this machine; --endpoints names the nodes of another."
 }
 
-// flagWords turns the parser's errors into ours.
-func flagWords(c *cobra.Command, err error) error {
+// flagError turns the parser's errors into ours.
+func flagError(c *cobra.Command, err error) error {
 	var value *pflag.InvalidValueError
 	if errors.As(err, &value) {
 		return Misused("--%s %s: %s", value.GetFlag().Name, value.GetValue(),
 			valueWords(value.GetFlag(), errors.Unwrap(err)))
 	}
-	return Misused("%s", parserWords(err.Error(), c))
+	return Misused("%s", formatParserError(err.Error(), c))
 }
 
 func unknownCommand(c *cobra.Command, name string) error {

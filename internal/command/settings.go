@@ -33,7 +33,7 @@ The first nodes set them from their flags; later flags count for nothing.`,
 				if err != nil {
 					return err
 				}
-				held, err := g.app.held(ctx, cl, meta.Index)
+				held, err := g.app.upgradesHeld(ctx, cl, meta.Index)
 				if err != nil {
 					return err
 				}
@@ -68,7 +68,7 @@ The first nodes set them from their flags; later flags count for nothing.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			name := strings.ReplaceAll(word(args[0]), "_", "-")
 			if name == holdUpgrades && g.app.isService() {
-				return g.hold(c, args[1])
+				return g.setHoldUpgrades(c, args[1])
 			}
 			change, err := g.app.settingChange(name, args[1])
 			if err != nil {

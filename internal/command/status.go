@@ -29,10 +29,10 @@ Exit status: 0 when a node answered; with --check, 1 unless all is well.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			o := observe(c.Context(), g)
 			if !o.answered() {
-				return g.callWords(o.nobodyAnswers(len(g.endpoints) > 0))
+				return g.callFailure(o.unreachableError(len(g.endpoints) > 0))
 			}
-			if o.knowsBest().Role == "leader" {
-				o.askExpected(c.Context(), g.Token)
+			if o.bestStatus().Role == "leader" {
+				o.fetchExpected(c.Context(), g.Token)
 			}
 			o.judge()
 			o.Next = o.advise(g.command(), o.isDev(g.app))
@@ -43,7 +43,7 @@ Exit status: 0 when a node answered; with --check, 1 unless all is well.`,
 			} else if err := PrintJSON(c.OutOrStdout(), o); err != nil {
 				return err
 			}
-			if check && !o.allWell() {
+			if check && !o.fullyHealthy() {
 				return &Failure{Status: ExitFailed} // standard output says why
 			}
 			return nil
@@ -65,8 +65,8 @@ type clusterView struct {
 
 	Expected []uint64 `json:"expected,omitempty"` // nodes that have yet to join
 
-	missing int  // voters, for a majority
-	unsure  bool // whether some are expected
+	missing         int  // voters, for a majority
+	expectedUnknown bool // whether some are expected
 }
 
 type nodeView struct {
@@ -88,11 +88,11 @@ func observe(ctx context.Context, g *Globals) *clusterView {
 }
 
 // observeFrom is observe without the node at the URL but, which does not answer.
-func observeFrom(ctx context.Context, urls []string, token, but string) *clusterView {
+func observeFrom(ctx context.Context, urls []string, token, skipURL string) *clusterView {
 	var each sync.WaitGroup
 	var mu sync.Mutex
 	var views []*nodeView // in the order in which they were asked
-	asked := map[string]bool{but: true}
+	asked := map[string]bool{skipURL: true}
 	var ask func(urls []string)
 	ask = func(urls []string) { // at once: one that hangs must not take the time of the others
 		mu.Lock()
@@ -105,8 +105,8 @@ func observeFrom(ctx context.Context, urls []string, token, but string) *cluster
 			v := &nodeView{}
 			views = append(views, v)
 			each.Go(func() {
-				*v = look(ctx, url, token)
-				ask(v.told())
+				*v = fetchNode(ctx, url, token)
+				ask(v.memberURLs())
 			})
 		}
 	}
@@ -116,14 +116,14 @@ func observeFrom(ctx context.Context, urls []string, token, but string) *cluster
 	for _, v := range views {
 		o.add(*v)
 	}
-	o.nameSilent()
+	o.mergeMembership()
 	slices.SortStableFunc(o.Nodes, func(a, b nodeView) int {
 		return cmp.Or(cmp.Compare(a.ID-1, b.ID-1), cmp.Compare(a.HTTP, b.HTTP)) // unknown ones last
 	})
 	return o
 }
 
-func look(ctx context.Context, url, token string) nodeView {
+func fetchNode(ctx context.Context, url, token string) nodeView {
 	v := nodeView{HTTP: strings.TrimPrefix(url, "http://")}
 	s, err := askStatus(ctx, url, token)
 	if err != nil {
@@ -146,8 +146,8 @@ func (v *nodeView) url(m api.MemberStatus) string {
 	return memberURL(m.HTTP, scheme)
 }
 
-// told returns the addresses of the members that a node knows.
-func (v *nodeView) told() (urls []string) {
+// memberURLs returns the addresses of the members that a node knows.
+func (v *nodeView) memberURLs() (urls []string) {
 	if v.Status == nil {
 		return nil
 	}
@@ -169,23 +169,23 @@ func (o *clusterView) add(v nodeView) {
 	o.Nodes = append(o.Nodes, v)
 }
 
-// nameSilent marks the members, as the node with the newest state knows them. It fills in what
+// mergeMembership marks the members, as the node with the newest state knows them. It fills in what
 // others know of nodes that don't answer, and adds members whose address no node knows.
-func (o *clusterView) nameSilent() {
-	for _, teller := range o.Nodes {
-		if teller.Status == nil {
+func (o *clusterView) mergeMembership() {
+	for _, source := range o.Nodes {
+		if source.Status == nil {
 			continue
 		}
-		for _, m := range teller.Status.Members {
+		for _, m := range source.Status.Members {
 			for i := range o.Nodes {
 				n := &o.Nodes[i]
-				if n.ID == 0 && m.HTTP != "" && n.HTTP == strings.TrimPrefix(teller.url(m), "http://") {
+				if n.ID == 0 && m.HTTP != "" && n.HTTP == strings.TrimPrefix(source.url(m), "http://") {
 					n.ID = m.ID
 				}
 			}
 		}
 	}
-	if best := o.knowsBest(); best != nil {
+	if best := o.bestStatus(); best != nil {
 		for _, m := range best.Members {
 			at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.ID == m.ID })
 			if at < 0 {
@@ -205,9 +205,9 @@ func (o *clusterView) nameSilent() {
 	}
 }
 
-// knowsBest returns the status of the newest leader, or else of the node that has applied most. A
+// bestStatus returns the status of the newest leader, or else of the node that has applied most. A
 // node that was removed or away may have an old list of members.
-func (o *clusterView) knowsBest() (best *api.Status) {
+func (o *clusterView) bestStatus() (best *api.Status) {
 	rank := func(s *api.Status) []uint64 {
 		if s.Role == "leader" {
 			return []uint64{1, s.Term, s.Applied}
@@ -236,7 +236,7 @@ func (o *clusterView) judge() {
 			voters++
 		} else {
 			if !slices.Contains(o.Expected, n.ID) {
-				others = append(others, n.asideWords())
+				others = append(others, n.formatNonVoter())
 			}
 			continue
 		}
@@ -272,9 +272,10 @@ func (o *clusterView) judge() {
 		away = "; " + words.List(silent) + " silent"
 	}
 	switch {
-	case len(o.strangers()) > 0:
+	case len(o.clusterMismatch()) > 0:
 		o.Verdict = "diverged"
-		o.Reason = "the endpoints belong to different clusters: " + strings.Join(o.strangers(), "; ")
+		o.Reason = "the endpoints belong to different clusters: " +
+			strings.Join(o.clusterMismatch(), "; ")
 	case o.diverged() != "":
 		o.Verdict, o.Reason = "diverged", o.diverged()
 	case len(waiting) > 0:
@@ -291,12 +292,12 @@ func (o *clusterView) judge() {
 	case up < voters:
 		o.Verdict = "degraded"
 		o.Reason = fmt.Sprintf("node %d leads%s; %s, and %s", o.Leader, away, count,
-			spareWords(up-majority)) + strings.Join(idle, "")
+			formatTolerance(up-majority)) + strings.Join(idle, "")
 	case len(unwell) > 0:
 		o.Verdict, o.Reason = "degraded", strings.Join(unwell, "; ")
 	default:
 		o.Verdict = "ok"
-		o.Reason = fmt.Sprintf("node %d leads; %s, and %s", o.Leader, count, spareWords(up-majority))
+		o.Reason = fmt.Sprintf("node %d leads; %s, and %s", o.Leader, count, formatTolerance(up-majority))
 	}
 	for _, id := range o.Expected {
 		others = append(others, fmt.Sprintf("node %d has yet to join", id))
@@ -304,8 +305,8 @@ func (o *clusterView) judge() {
 	o.Reason = strings.Join(append([]string{o.Reason}, others...), "; ")
 }
 
-// asideWords describes a node that does not vote: a learner, or no member.
-func (n *nodeView) asideWords() string {
+// formatNonVoter describes a node that does not vote: a learner, or no member.
+func (n *nodeView) formatNonVoter() string {
 	behind := ""
 	if n.Lag != nil && *n.Lag > 0 {
 		behind = fmt.Sprintf(", behind by %d", *n.Lag)
@@ -322,7 +323,7 @@ func (n *nodeView) asideWords() string {
 		behind)
 }
 
-func spareWords(n int) string {
+func formatTolerance(n int) string {
 	switch n {
 	case 0:
 		return "none of them may fail"
@@ -332,8 +333,8 @@ func spareWords(n int) string {
 	return fmt.Sprintf("%d of them may fail", n)
 }
 
-// strangers lists the clusters, when there is more than one.
-func (o *clusterView) strangers() (out []string) {
+// clusterMismatch lists the clusters, when there is more than one.
+func (o *clusterView) clusterMismatch() (out []string) {
 	seen := map[string]bool{}
 	for _, n := range o.Nodes {
 		if n.Status != nil && n.Status.ClusterID != "" && !seen[n.Status.ClusterID] {
@@ -369,7 +370,7 @@ func (o *clusterView) print(w io.Writer) {
 	if !o.hasVersions() {
 		t.Without = "VERSION"
 	}
-	mixed := o.programs()
+	mixed := o.mixedBinaries()
 	for _, n := range o.Nodes {
 		id := "?"
 		if n.ID != 0 {
@@ -399,7 +400,7 @@ func (o *clusterView) print(w io.Writer) {
 		}
 		number := func(v uint64) string { return strconv.FormatUint(v, 10) }
 		t.Add(id, n.HTTP, s.Role, number(s.Term), number(s.Applied), number(s.Commit),
-			sizeWords(s.WALBytes), string(s.Health), versionWords(s.Application),
+			formatSize(s.WALBytes), string(s.Health), formatVersion(s.Application),
 			strings.Join(notes, "; "))
 	}
 	t.Print(w)
@@ -407,10 +408,10 @@ func (o *clusterView) print(w io.Writer) {
 	if o.Next != "" {
 		fmt.Fprintln(w, o.Next)
 	}
-	if upgrade := o.upgradeWords(); upgrade != "" {
+	if upgrade := o.formatUpgrade(); upgrade != "" {
 		fmt.Fprintln(w, upgrade)
 	}
-	if best := o.knowsBest(); best != nil && best.Warning != "" {
+	if best := o.bestStatus(); best != nil && best.Warning != "" {
 		fmt.Fprintf(w, "warning: %s\n", best.Warning)
 	}
 	voters := 0

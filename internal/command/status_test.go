@@ -7,8 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-// told returns the status of a voter that answers.
-func told(id uint64, role string, health api.Health, applied uint64, hash string) nodeView {
+// upVoter returns the status of a voter that answers.
+func upVoter(id uint64, role string, health api.Health, applied uint64, hash string) nodeView {
 	return nodeView{ID: id, Answers: true, Voter: true, HTTP: "h", Status: &api.Status{
 		NodeID: id, Role: role, Term: 4, Health: health, Reason: "its reason", Applied: applied,
 		StateHash: hash, ClusterID: "c1",
@@ -20,14 +20,14 @@ func learner(id uint64, s *api.Status) nodeView {
 	return nodeView{ID: id, Learner: true, Lag: &lag, Status: s}
 }
 
-func silent(id uint64) nodeView { return nodeView{ID: id, Voter: true} }
+func downVoter(id uint64) nodeView { return nodeView{ID: id, Voter: true} }
 
 func TestVerdict(t *testing.T) {
-	leader := told(1, "leader", api.HealthOK, 9, "aa")
-	follower := told(2, "follower", api.HealthOK, 8, "bb")
-	stranger := told(3, "follower", api.HealthOK, 9, "aa")
+	leader := upVoter(1, "leader", api.HealthOK, 9, "aa")
+	follower := upVoter(2, "follower", api.HealthOK, 8, "bb")
+	stranger := upVoter(3, "follower", api.HealthOK, 9, "aa")
 	stranger.Status.ClusterID = "c2"
-	forming := told(1, "follower", api.HealthBootstrapping, 0, "")
+	forming := upVoter(1, "follower", api.HealthBootstrapping, 0, "")
 	forming.Status.ClusterID = ""
 	for _, c := range []struct {
 		name    string
@@ -35,7 +35,7 @@ func TestVerdict(t *testing.T) {
 		verdict string
 		words   string
 	}{
-		{"a learner", []nodeView{leader, follower, told(3, "follower", api.HealthOK, 9, "aa"),
+		{"a learner", []nodeView{leader, follower, upVoter(3, "follower", api.HealthOK, 9, "aa"),
 			learner(4, &api.Status{NodeID: 4, Role: "learner", Health: api.HealthDegraded})}, "ok",
 			"3 of 3 voters answer, and 1 of them may fail; node 4 is a learner, behind by 7"},
 		{"a silent learner", []nodeView{leader, learner(4, nil)}, "ok",
@@ -46,27 +46,27 @@ func TestVerdict(t *testing.T) {
 		{"one that asks to join", []nodeView{leader, {ID: 6, Status: &api.Status{NodeID: 6,
 			Health: api.HealthBootstrapping, Reason: "this node asks to join"}}}, "ok",
 			"node 6 is no member: this node asks to join"},
-		{"whole", []nodeView{leader, follower, told(3, "follower", api.HealthOK, 9, "aa")}, "ok",
+		{"whole", []nodeView{leader, follower, upVoter(3, "follower", api.HealthOK, 9, "aa")}, "ok",
 			"node 1 leads; 3 of 3 voters answer, and 1 of them may fail"},
-		{"one away", []nodeView{leader, follower, silent(3)}, "degraded",
+		{"one away", []nodeView{leader, follower, downVoter(3)}, "degraded",
 			"node 3 silent; 2 of 3 voters answer, and none of them may fail"},
-		{"minority", []nodeView{leader, silent(2), silent(3)}, "no_leader",
+		{"minority", []nodeView{leader, downVoter(2), downVoter(3)}, "no_leader",
 			"1 of 3 voters answer and 2 are needed"},
-		{"nobody leads", []nodeView{told(1, "candidate", api.HealthNoLeader, 9, "aa"), follower},
+		{"nobody leads", []nodeView{upVoter(1, "candidate", api.HealthNoLeader, 9, "aa"), follower},
 			"no_leader", "none leads: node 1 is no_leader: its reason"},
-		{"forming", []nodeView{forming, silent(2)}, "bootstrapping", "node 1: its reason"},
+		{"forming", []nodeView{forming, downVoter(2)}, "bootstrapping", "node 1: its reason"},
 		{"one that loads its data", []nodeView{leader,
-			told(2, "follower", api.HealthBootstrapping, 0, "")}, "degraded",
+			upVoter(2, "follower", api.HealthBootstrapping, 0, "")}, "degraded",
 			"node 2 is bootstrapping: its reason"},
-		{"slow disk", []nodeView{leader, told(2, "follower", api.HealthDiskStalled, 8, "bb")},
+		{"slow disk", []nodeView{leader, upVoter(2, "follower", api.HealthDiskStalled, 8, "bb")},
 			"degraded", "node 2 is disk_stalled: its reason"},
-		{"one wiped", []nodeView{leader, follower, told(3, "follower", api.HealthQuarantined, 0, "")},
+		{"one wiped", []nodeView{leader, follower, upVoter(3, "follower", api.HealthQuarantined, 0, "")},
 			"degraded", "node 1 leads; 2 of 3 voters answer, and none of them may fail; node 3 takes no " +
 				"part: its reason"},
-		{"one wiped, one away", []nodeView{leader, silent(2),
-			told(3, "follower", api.HealthQuarantined, 0, "")}, "no_leader",
+		{"one wiped, one away", []nodeView{leader, downVoter(2),
+			upVoter(3, "follower", api.HealthQuarantined, 0, "")}, "no_leader",
 			"1 of 3 voters answer and 2 are needed"},
-		{"another state", []nodeView{leader, told(2, "follower", api.HealthOK, 9, "bb")}, "diverged",
+		{"another state", []nodeView{leader, upVoter(2, "follower", api.HealthOK, 9, "bb")}, "diverged",
 			"nodes 1 and 2 have both applied entry 9"},
 		{"another cluster", []nodeView{leader, follower, stranger}, "diverged", "h is of c2"},
 	} {
@@ -80,9 +80,9 @@ func TestVerdict(t *testing.T) {
 
 // TestAdvice: the status says what to do about each problem, and nothing if there is none.
 func TestAdvice(t *testing.T) {
-	leader := told(1, "leader", api.HealthOK, 9, "aa")
-	follower := told(2, "follower", api.HealthOK, 8, "bb")
-	warns := told(1, "leader", api.HealthOK, 9, "aa")
+	leader := upVoter(1, "leader", api.HealthOK, 9, "aa")
+	follower := upVoter(2, "follower", api.HealthOK, 8, "bb")
+	warns := upVoter(1, "leader", api.HealthOK, 9, "aa")
 	warns.Status.Warning = "its table is half full"
 	for _, c := range []struct {
 		name  string
@@ -95,24 +95,25 @@ func TestAdvice(t *testing.T) {
 		{"a silent learner", []nodeView{leader, learner(4, nil)}, false, false, ""},
 		{"a learner", []nodeView{leader, learner(4, follower.Status)}, false, false, ""},
 		{"a warning", []nodeView{warns, follower}, false, false, ""},
-		{"one away", []nodeView{leader, follower, silent(3)}, false, false, "Start node 3 again, with " +
-			"the same flags"},
-		{"one away of dev", []nodeView{leader, follower, silent(3)}, true, false, "dev start 3`."},
-		{"two away", []nodeView{leader, silent(2), silent(3)}, false, false, "Start nodes 2 and 3 " +
-			"again, with the same flags and data directory. One of them is enough for a majority."},
-		{"a full disk", []nodeView{leader, told(2, "follower", api.HealthDiskFull, 9, "aa")}, false,
+		{"one away", []nodeView{leader, follower, downVoter(3)}, false, false,
+			"Start node 3 again, with the same flags"},
+		{"one away of dev", []nodeView{leader, follower, downVoter(3)}, true, false, "dev start 3`."},
+		{"two away", []nodeView{leader, downVoter(2), downVoter(3)}, false, false,
+			"Start nodes 2 and 3 again, with the same flags and data directory. " +
+				"One of them is enough for a majority."},
+		{"a full disk", []nodeView{leader, upVoter(2, "follower", api.HealthDiskFull, 9, "aa")}, false,
 			false, "Make room on the disk of node 2"},
-		{"one that loads its data", []nodeView{told(1, "follower", api.HealthBootstrapping, 0, "")},
+		{"one that loads its data", []nodeView{upVoter(1, "follower", api.HealthBootstrapping, 0, "")},
 			false, false, "Give node 1 the time"},
-		{"nobody leads", []nodeView{told(1, "candidate", api.HealthNoLeader, 9, "aa"), follower}, false,
-			false, "look again"},
+		{"nobody leads", []nodeView{upVoter(1, "candidate", api.HealthNoLeader, 9, "aa"), follower},
+			false, false, "look again"},
 	} {
 		o := &clusterView{Nodes: c.nodes}
 		o.judge()
 		next := o.advise("drystone", c.dev)
 		if !strings.Contains(next, c.words) || (c.words == "") != (next == "") ||
-			o.allWell() != c.well {
-			t.Errorf("%s: %v, %q; want %v, %q", c.name, o.allWell(), next, c.well, c.words)
+			o.fullyHealthy() != c.well {
+			t.Errorf("%s: %v, %q; want %v, %q", c.name, o.fullyHealthy(), next, c.well, c.words)
 		}
 	}
 }
@@ -120,32 +121,32 @@ func TestAdvice(t *testing.T) {
 // A node that was just replaced still asks for that. One with its old directory has true advice.
 func TestJustReplaced(t *testing.T) {
 	for cluster, want := range map[string]string{"": "joins in a moment\n", "c1": "its reason\n"} {
-		replaced := told(2, "follower", api.HealthQuarantined, 0, "")
+		replaced := upVoter(2, "follower", api.HealthQuarantined, 0, "")
 		replaced.Voter, replaced.Status.ClusterID, replaced.Status.Engine = false, cluster, "native"
 		o := &clusterView{
-			Nodes: []nodeView{told(1, "leader", api.HealthOK, 9, "aa"), replaced}, Expected: []uint64{2},
+			Nodes: []nodeView{upVoter(1, "leader", api.HealthOK, 9, "aa"), replaced}, Expected: []uint64{2},
 		}
 		o.judge()
 		var b strings.Builder
-		if o.print(&b); !strings.Contains(b.String(), want) || o.allWell() {
+		if o.print(&b); !strings.Contains(b.String(), want) || o.fullyHealthy() {
 			t.Errorf("there is no %q, or all is well, in\n%s", want, b.String())
 		}
 	}
 }
 
-// TestWhoIsAMember: the status lists the members that the newest leader reports, not those of a
+// TestMergeMembership: the status lists the members that the newest leader reports, not those of a
 // node that was removed or away.
-func TestWhoIsAMember(t *testing.T) {
-	leader := told(1, "leader", api.HealthOK, 9, "aa")
+func TestMergeMembership(t *testing.T) {
+	leader := upVoter(1, "leader", api.HealthOK, 9, "aa")
 	leader.Voter, leader.Status.Members = false, []api.MemberStatus{
 		{ID: 1, Voter: true}, {ID: 2, Voter: true, HTTP: "h2"}, {ID: 4},
 	}
-	removed := told(3, "follower", api.HealthQuarantined, 5, "bb")
+	removed := upVoter(3, "follower", api.HealthQuarantined, 5, "bb")
 	removed.Voter, removed.Status.Members = false, []api.MemberStatus{
 		{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}, {ID: 9, Voter: true},
 	}
 	o := &clusterView{Nodes: []nodeView{removed, leader, {HTTP: "h2", Error: "no answer"}}}
-	o.nameSilent()
+	o.mergeMembership()
 	for _, n := range o.Nodes {
 		voter, learner := n.ID <= 2, n.ID == 4
 		if n.Voter != voter || n.Learner != learner || n.ID == 9 || n.ID == 0 {

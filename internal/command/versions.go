@@ -12,9 +12,9 @@ import (
 
 // What status shows while nodes get a new release one by one.
 
-// versionWords says to which version of a service a node's state was upgraded, and whether its
+// formatVersion says to which version of a service a node's state was upgraded, and whether its
 // program knows more.
-func versionWords(a api.Application) string {
+func formatVersion(a api.Application) string {
 	switch {
 	case a.State == 0:
 		return "-"
@@ -31,8 +31,8 @@ func (o *clusterView) hasVersions() bool {
 	})
 }
 
-// programs says whether the nodes run different programs.
-func (o *clusterView) programs() bool {
+// mixedBinaries says whether the nodes run different programs.
+func (o *clusterView) mixedBinaries() bool {
 	first := ""
 	return slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
 		if n.Status == nil {
@@ -45,18 +45,18 @@ func (o *clusterView) programs() bool {
 	})
 }
 
-// upgradeWords says what keeps a service from its next release, a line for each; "": nothing does.
-func (o *clusterView) upgradeWords() string {
-	lines := o.olderWords()
-	if best := o.knowsBest(); best != nil && best.Held {
+// formatUpgrade says what keeps a service from its next release, a line for each; "": nothing does.
+func (o *clusterView) formatUpgrade() string {
+	lines := o.formatOutdated()
+	if best := o.bestStatus(); best != nil && best.Held {
 		lines += "\nupgrade: held, so nodes can go back to the release before; `drystone settings set " +
 			holdUpgrades + " false` lets a new one begin"
 	}
 	return strings.TrimPrefix(lines, "\n")
 }
 
-// olderWords says which nodes have an older release; "": none has.
-func (o *clusterView) olderWords() string {
+// formatOutdated says which nodes have an older release; "": none has.
+func (o *clusterView) formatOutdated() string {
 	newest, old := 0, []uint64(nil)
 	for _, n := range o.Nodes {
 		if n.Status != nil {
@@ -68,13 +68,13 @@ func (o *clusterView) olderWords() string {
 			old = append(old, n.ID)
 		}
 	}
-	if best := o.knowsBest(); len(old) == 0 && best != nil && best.Lacks != "" {
+	if best := o.bestStatus(); len(old) == 0 && best != nil && best.Lacks != "" {
 		return "upgrade: " + best.Lacks + ", so nobody can use that yet"
 	}
 	if len(old) == 0 {
 		return ""
 	}
-	if best := o.knowsBest(); best != nil && best.State == newest {
+	if best := o.bestStatus(); best != nil && best.State == newest {
 		return fmt.Sprintf("upgrade: version %d has begun, and the release on %s is too old for it",
 			newest, words.Nodes(old))
 	}

@@ -12,12 +12,12 @@ func TestVersionsInStatus(t *testing.T) {
 	shown := func(program string, versions ...api.Application) string {
 		o := &clusterView{}
 		for i, v := range versions {
-			n := told(uint64(i+1), "follower", api.HealthOK, 9, "aa")
+			n := upVoter(uint64(i+1), "follower", api.HealthOK, 9, "aa")
 			n.Status.Engine, n.Status.Version, n.Status.Application = "native", "v1", v
 			o.Nodes = append(o.Nodes, n)
 		}
 		o.Nodes[0].Status.Version = program
-		o.Nodes = append(o.Nodes, silent(9))
+		o.Nodes = append(o.Nodes, downVoter(9))
 		var b strings.Builder
 		o.print(&b)
 		return b.String()

@@ -13,7 +13,7 @@ import (
 )
 
 // A settings file works however an editor or a shell has saved it.
-func TestFilesAsTheyAreSaved(t *testing.T) {
+func TestConfigFileEncodings(t *testing.T) {
 	const text = "id = 7\n\n# é\nlog-level = \"WARN\"\nheartbeat = \"20 ms\"\n"
 	windows := strings.ReplaceAll(text, "\n", "\r\n")
 	wide := func(s string, low int) string {
@@ -67,7 +67,7 @@ func TestFilesAsTheyAreSaved(t *testing.T) {
 }
 
 // Endpoints, tokens and times are accepted in the forms in which people type or copy them.
-func TestGlobalsAsTheyAreTyped(t *testing.T) {
+func TestGlobalFlagForms(t *testing.T) {
 	for _, k := range []string{"DRYSTONE_ENDPOINTS", "DRYSTONE_TOKEN", "DRYSTONE_TIMEOUT"} {
 		t.Setenv(k, "")
 	}
@@ -113,7 +113,7 @@ func TestGlobalsAsTheyAreTyped(t *testing.T) {
 }
 
 // A node never creates its files in a directory that belongs to something else.
-func TestDirectoryOfSomethingElse(t *testing.T) {
+func TestCheckDirForeignFiles(t *testing.T) {
 	const segment = "wal-0000000000000001-0123456789abcdef"
 	for files, want := range map[string]string{
 		"": "", "lost+found .DS_Store": "", "LOCK": "", "spare identity.tmp": "",
@@ -141,7 +141,7 @@ func TestDirectoryOfSomethingElse(t *testing.T) {
 }
 
 // The error names the file that this user can't open, not its directory.
-func TestFileOfSomebodyElse(t *testing.T) {
+func TestPermissionErrorNamesFile(t *testing.T) {
 	denied := fmt.Errorf("open the log: %w",
 		&fs.PathError{Op: "open", Path: "d/spare", Err: syscall.EACCES})
 	err := startWords(&servePlan{dir: "d"}, denied)

@@ -12,19 +12,19 @@ import (
 // A node that was replaced or added is no member before it has joined, so no status names it. The
 // cluster lacks it all the same.
 
-// askExpected asks the node that knows best which nodes the cluster waits for.
-func (o *clusterView) askExpected(ctx context.Context, token string) {
-	best := o.knowsBest()
+// fetchExpected asks the node that knows best which nodes the cluster waits for.
+func (o *clusterView) fetchExpected(ctx context.Context, token string) {
+	best := o.bestStatus()
 	at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.Status == best })
 	cl, err := client.New(client.Options{
 		Endpoints: []string{o.Nodes[at].HTTP}, Fixed: true, Token: token, Timeout: statusPatience,
 	})
-	if o.unsure = err != nil; o.unsure {
+	if o.expectedUnknown = err != nil; o.expectedUnknown {
 		return
 	}
 	defer cl.Close()
 	m, err := cl.Members(ctx, client.ReadOptions{Stale: true})
-	o.Expected, o.unsure = m.Invited, err != nil
+	o.Expected, o.expectedUnknown = m.Invited, err != nil
 	for _, member := range m.Members { // it may have joined since the nodes gave their status
 		if !slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
 			return n.ID == member.ID && (n.Voter || n.Learner)
@@ -37,7 +37,7 @@ func (o *clusterView) askExpected(ctx context.Context, token string) {
 // adviseExpected says what to do about nodes that have yet to join; "": there are none.
 func (o *clusterView) adviseExpected(command string) string {
 	switch {
-	case o.unsure:
+	case o.expectedUnknown:
 		return "The leader has not said whether a node has yet to join: look again."
 	case len(o.Expected) == 0:
 		return ""

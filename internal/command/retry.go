@@ -14,9 +14,9 @@ import (
 
 // commandLine is the command as it was typed, so that it can be shown to the user again.
 type commandLine struct {
-	typed []string // what may be printed
-	keyed bool     // --key is among them
-	token bool     // --token was given; it is not printed, because output may end up in logs
+	args     []string // what may be printed
+	hasKey   bool     // --key is among them
+	hasToken bool     // --token was given; it is not printed, because output may end up in logs
 }
 
 // program is the name by which this one was called.
@@ -25,24 +25,24 @@ func program() string { return words.Shell(os.Args[0]) }
 // commandLineOf separates flags and values like the parser: after -- there are no flags, and a flag
 // that needs a value takes the next word.
 func commandLineOf(c *cobra.Command, args []string) (l commandLine) {
-	rest, ofProgram := args[1:], c.Root().PersistentFlags()
+	rest, global := args[1:], c.Root().PersistentFlags()
 	before := true // the command, where all flags are the program's
 	for len(rest) > 0 && rest[0] != "--" {
 		before = before && strings.HasPrefix(rest[0], "-")
 		flag, n := flagAt(c.Flags(), rest)
 		if flag != nil && before {
-			flag = cmp.Or(ofProgram.Lookup(flag.Name), flag)
+			flag = cmp.Or(global.Lookup(flag.Name), flag)
 		}
 		switch {
-		case flag != nil && flag == ofProgram.Lookup("token"):
-			l.token = true
+		case flag != nil && flag == global.Lookup("token"):
+			l.hasToken = true
 		default:
-			l.keyed = l.keyed || flag != nil && flag == ofProgram.Lookup("key")
-			l.typed = append(l.typed, rest[:n]...)
+			l.hasKey = l.hasKey || flag != nil && flag == global.Lookup("key")
+			l.args = append(l.args, rest[:n]...)
 		}
 		rest = rest[n:]
 	}
-	l.typed = append(append([]string{args[0]}, l.typed...), rest...)
+	l.args = append(append([]string{args[0]}, l.args...), rest...)
 	return l
 }
 
@@ -60,22 +60,22 @@ func flagAt(known *pflag.FlagSet, line []string) (flag *pflag.Flag, n int) {
 	return flag, 1
 }
 
-// again returns the command that repeats a write safely: the same one with its key. with says what
-// else it needs; token is the variable with the token.
-func (l commandLine) again(key string, stdin bool, token string) (command, with string) {
-	typed := l.typed
-	if !l.keyed {
-		typed = slices.Insert(slices.Clone(typed), 1, "--key", key)
+// retryCommand returns the command that repeats a write safely: the same one with its key. with
+// says what else it needs; token is the variable with the token.
+func (l commandLine) retryCommand(key string, stdin bool, token string) (command, with string) {
+	args := l.args
+	if !l.hasKey {
+		args = slices.Insert(slices.Clone(args), 1, "--key", key)
 	}
 	var quoted []string
-	for _, w := range typed {
+	for _, w := range args {
 		quoted = append(quoted, words.Shell(w))
 	}
 	var needs []string
 	if stdin {
 		needs = append(needs, "the same standard input")
 	}
-	if l.token {
+	if l.hasToken {
 		needs = append(needs, "your token, as --token or "+token)
 	}
 	if len(needs) > 0 {

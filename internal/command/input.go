@@ -26,13 +26,13 @@ import (
 
 const byteOrderMark = "\ufeff"
 
-// spelled takes a duration as people spell it: "10 s" and "2 min", too.
-type spelled struct {
+// lenientDuration takes a duration as people spell it: "10 s" and "2 min", too.
+type lenientDuration struct {
 	pflag.Value
 	bare bool // a number alone is seconds
 }
 
-func (s spelled) Set(text string) error {
+func (s lenientDuration) Set(text string) error {
 	d, ok := jsonvalue.ParseDuration(text)
 	if _, err := time.ParseDuration(strings.TrimSpace(text)); !ok || err != nil && !s.bare &&
 		strings.Trim(text, " 0123456789.") == "" {
@@ -41,42 +41,42 @@ func (s spelled) Set(text string) error {
 	return s.Value.Set(d.String())
 }
 
-// trimmed takes a number with the spaces that wc prints before it, and TRUE for true. The zeros
-// that date prints before a number do not make it octal.
-type trimmed struct{ pflag.Value }
+// lenientScalar takes a number with the spaces that wc prints before it, and TRUE for true. The
+// zeros that date prints before a number do not make it octal.
+type lenientScalar struct{ pflag.Value }
 
 var leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
 
-func (t trimmed) Set(text string) error {
+func (t lenientScalar) Set(text string) error {
 	return t.Value.Set(leadingZeros.ReplaceAllString(word(text), "$1$2"))
 }
 
-// spellFlags lets the durations, numbers and switches of a command and its subcommands accept more
+// relaxFlags lets the durations, numbers and switches of a command and its subcommands accept more
 // ways to write them. A number without a unit is in seconds, except for settings of a node that are
 // usually short: there it is an error, because it might mean milliseconds.
-func spellFlags(c *cobra.Command) {
+func relaxFlags(c *cobra.Command) {
 	each := func(f *pflag.Flag) { spell(f, c.Name() != "serve") }
 	c.PersistentFlags().VisitAll(each)
 	c.Flags().VisitAll(each)
 	for _, sub := range c.Commands() {
-		spellFlags(sub)
+		relaxFlags(sub)
 	}
 }
 
-// spell is spellFlags for one flag. bare: a duration may be a number alone.
+// spell is relaxFlags for one flag. bare: a duration may be a number alone.
 func spell(f *pflag.Flag, bare bool) {
 	switch f.Value.(type) {
-	case spelled, trimmed:
+	case lenientDuration, lenientScalar:
 		return
 	}
 	switch f.Value.Type() {
 	case "duration":
-		f.Value = spelled{f.Value, bare}
+		f.Value = lenientDuration{f.Value, bare}
 		if f.DefValue == "0s" {
 			f.DefValue = "" // the help then says nothing of it, as ever
 		}
 	case "bool", "int", "int64", "uint16", "uint64", "float64":
-		f.Value = trimmed{f.Value}
+		f.Value = lenientScalar{f.Value}
 	}
 }
 
@@ -110,7 +110,7 @@ func readText(path string) (string, error) {
 	if err != nil {
 		return "", errors.New(words.File(err))
 	}
-	if raw, err = inUTF8(raw); err != nil {
+	if raw, err = toUTF8(raw); err != nil {
 		return "", err
 	}
 	if !utf8.Valid(raw) {
@@ -126,8 +126,8 @@ func readText(path string) (string, error) {
 	return string(raw), nil
 }
 
-// inUTF8 returns a text without a byte-order mark, and in UTF-8 if it was in UTF-16.
-func inUTF8(raw []byte) ([]byte, error) {
+// toUTF8 returns a text without a byte-order mark, and in UTF-8 if it was in UTF-16.
+func toUTF8(raw []byte) ([]byte, error) {
 	switch encoding := words.EncodingOf(raw); encoding {
 	case "":
 	case "UTF-16LE", "UTF-16BE":
@@ -153,7 +153,7 @@ func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := inUTF8(raw)
+	text, err := toUTF8(raw)
 	if err != nil {
 		return nil, Misused("standard input: %v", err)
 	}
@@ -173,8 +173,8 @@ func cleanToken(text string) (string, error) {
 	return text, nil
 }
 
-// holdsNode says whether a directory has files that only a node makes.
-func holdsNode(dir string) bool {
+// isDataDir says whether a directory has files that only a node makes.
+func isDataDir(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool {
 		return e.Name() == "identity" && e.Type().IsRegular() || wal.IsSegment(e.Name())
@@ -186,7 +186,7 @@ func nodesWithin(dir string) string {
 	var found []string
 	for _, pattern := range []string{"data", filepath.Join("*", "data")} {
 		all, _ := filepath.Glob(filepath.Join(dir, pattern)) // no pattern is malformed
-		found = append(found, slices.DeleteFunc(all, func(d string) bool { return !holdsNode(d) })...)
+		found = append(found, slices.DeleteFunc(all, func(d string) bool { return !isDataDir(d) })...)
 	}
 	if len(found) == 0 {
 		return ""
@@ -198,7 +198,7 @@ func nodesWithin(dir string) string {
 // and desktops put everywhere are ignored.
 func checkDir(dir string) error {
 	entries, err := os.ReadDir(dir)
-	if err != nil || holdsNode(dir) {
+	if err != nil || isDataDir(dir) {
 		return nil // the node says it, if it needs the directory
 	}
 	var names []string
@@ -216,11 +216,11 @@ func checkDir(dir string) error {
 		return Failed("%s is no data directory of a node", dir).WithNext("%s", within)
 	}
 	const few = 3
-	said := strings.Join(names[:min(few, len(names))], ", ")
+	list := strings.Join(names[:min(few, len(names))], ", ")
 	if more := len(names) - few; more > 0 {
-		said += fmt.Sprintf(" and %d more", more)
+		list += fmt.Sprintf(" and %d more", more)
 	}
-	return Failed("%s is no data directory of a node: it holds %s", dir, said).
+	return Failed("%s is no data directory of a node: it holds %s", dir, list).
 		WithNext("Nothing was changed. Give the node a directory of its own with --dir: an empty one,\n" +
 			"or one that is not there yet.")
 }
