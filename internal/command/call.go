@@ -146,7 +146,7 @@ func (g *Globals) callFailure(err error) error {
 			e.Next = f.Next
 		}
 		if line, err := json.Marshal(e); err == nil {
-			f.json = string(line)
+			f.JSON = string(line)
 		}
 	}
 	return f
@@ -170,7 +170,7 @@ func (g *Globals) explainUnknown(e *client.Error, f *Failure) {
 		return // and the client says why
 	}
 	command, with := g.cmdline.retryCommand(e.RequestID, g.stdin, g.app.env("token"))
-	f.quotesUser = true
+	f.QuotesUser = true
 	f.Next = "This settles it, and never does it twice" + with + ":\n  " + command
 	if g.keyed {
 		f.Next = formatRetryWindow(e.RepeatWithin) + ", this settles it, and never does it twice" + with +

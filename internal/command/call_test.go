@@ -118,10 +118,10 @@ func TestUnknownOutcomeMessage(t *testing.T) {
 	}
 	g.JSON = true
 	var body struct{ Next, Outcome, RequestID string }
-	if errors.As(g.callFailure(unknown()), &f); json.Unmarshal([]byte(f.json), &body) != nil ||
+	if errors.As(g.callFailure(unknown()), &f); json.Unmarshal([]byte(f.JSON), &body) != nil ||
 		body.Outcome != "unknown" || !strings.Contains(body.Next, "request --fence K") ||
-		!strings.Contains(f.json, `"request_id":"K"`) {
-		t.Errorf("%s", f.json)
+		!strings.Contains(f.JSON, `"request_id":"K"`) {
+		t.Errorf("%s", f.JSON)
 	}
 	// Once the cluster may have forgotten the key, no command is printed that would execute it again.
 	g = &Globals{app: app, key: "K", keyed: true}

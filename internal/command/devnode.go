@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/logqueue"
 	"github.com/drystone-store/drystone/internal/process"
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -341,9 +342,9 @@ func logLine(line string) (text string, worth, leveled bool) {
 		return line, strings.Contains(line, `"level":"WARN"`) ||
 			strings.Contains(line, `"level":"ERROR"`), true
 	}
-	if len(line) > len(logTimeFormat) {
-		if _, err := time.Parse(logTimeFormat, line[:len(logTimeFormat)]); err == nil {
-			text = line[len(logTimeFormat)+1:]
+	if len(line) > len(logqueue.TimeFormat) {
+		if _, err := time.Parse(logqueue.TimeFormat, line[:len(logqueue.TimeFormat)]); err == nil {
+			text = line[len(logqueue.TimeFormat)+1:]
 			return text, strings.HasPrefix(text, "WRN") || strings.HasPrefix(text, "ERR"), true
 		}
 	}

@@ -18,7 +18,9 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/bind"
 	"github.com/drystone-store/drystone/internal/idempotency"
+	"github.com/drystone-store/drystone/internal/logqueue"
 	"github.com/drystone-store/drystone/internal/process"
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -29,7 +31,7 @@ type supervisor struct {
 	dir    string // absolute
 	record *devRecord
 	nodes  []*devNode
-	words  *logQueue // messages for the user; a terminal that is stopped delays no node
+	words  *logqueue.Queue // messages for the user; a terminal that is stopped delays no node
 	down   chan struct{}
 	once   sync.Once
 	lost   chan *Failure     // all nodes have ended by themselves before the cluster was up
@@ -83,11 +85,11 @@ func superviseDev(f *devFlags, stderr io.Writer, ready func(banner string)) erro
 	if err := record.chooseEngine(dir, f.engine, old); err != nil {
 		return err
 	}
-	defer outlivePipes()()
-	news := f.app.newLogQueue(stderr, func(lines int) []byte {
+	defer logqueue.IgnoreSIGPIPE()()
+	news := logqueue.New(f.app.Name, stderr, func(lines int) []byte {
 		return fmt.Appendf(nil, "%s missing here: nobody read them\n", words.Plural(lines, "line"))
 	})
-	defer news.close()
+	defer news.Close()
 	s := &supervisor{
 		app: f.app, dir: dir, record: record, words: news, down: make(chan struct{}),
 		lost: make(chan *Failure, 1),
@@ -173,7 +175,9 @@ func (s *supervisor) probePorts(ctx context.Context) error {
 			{fmt.Sprintf("peers of node %d", site.ID), site.Peer},
 			{fmt.Sprintf("HTTP of node %d", site.ID), site.HTTP},
 		} {
-			l, err := listen(ctx, p.what, p.address, func(why string) { fmt.Fprintln(s.words, why) })
+			l, err := bind.Listen(ctx, p.what, p.address, func(why string) {
+				fmt.Fprintln(s.words, why)
+			})
 			if err != nil {
 				return s.record.elsewhere(err)
 			}

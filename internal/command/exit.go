@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/internal/failure"
 )
 
 // Exit statuses of all commands.
@@ -21,35 +23,14 @@ const (
 	ExitTorn    = 6 // inspect
 )
 
-// Failure is an error for the user: a sentence, what to do next, and the exit status.
-type Failure struct {
-	Status int
-	Text   string // a sentence without a full stop
-	Next   string // what to do; "" when the sentence says it all
-	json   string // with --json: printed instead of the rest
-	// quotesUser: Next has the user's own arguments, in which "drystone dev" is not to be replaced
-	// by the name of a service.
-	quotesUser bool
-}
+// Failure is an error for the user: a message, what to do next, and the exit status.
+type Failure = failure.Error
 
-// Error returns the sentence.
-func (f *Failure) Error() string { return f.Text }
+// Failed returns a Failure with exit status 1.
+func Failed(format string, args ...any) *Failure { return failure.New(format, args...) }
 
-// Failed is a failure of status 1.
-func Failed(format string, args ...any) *Failure {
-	return &Failure{Status: ExitFailed, Text: fmt.Sprintf(format, args...)}
-}
-
-// Misused is a failure of status 2: the command line, the environment or the file is wrong.
-func Misused(format string, args ...any) *Failure {
-	return &Failure{Status: ExitUsage, Text: fmt.Sprintf(format, args...)}
-}
-
-// WithNext adds what to do.
-func (f *Failure) WithNext(format string, args ...any) *Failure {
-	f.Next = fmt.Sprintf(format, args...)
-	return f
-}
+// Misused returns a Failure with exit status 2: the command line, environment or file is invalid.
+func Misused(format string, args ...any) *Failure { return failure.Usage(format, args...) }
 
 // report prints an error in words and returns the exit status. An error that is no failure comes
 // from the command line parser.
@@ -62,11 +43,11 @@ func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 		f = Misused("%s", formatParserError(err.Error(), c))
 	}
 	named := a.named
-	if f.quotesUser {
+	if f.QuotesUser {
 		named = func(text string) string { return text }
 	}
-	if f.json != "" {
-		fmt.Fprintln(stderr, named(f.json))
+	if f.JSON != "" {
+		fmt.Fprintln(stderr, named(f.JSON))
 		return f.Status
 	}
 	if f.Text != "" {

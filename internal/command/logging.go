@@ -13,12 +13,15 @@ import (
 
 	"github.com/lmittmann/tint"
 
+	"github.com/drystone-store/drystone/internal/logqueue"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
 // newLogger writes to w: text for people, in colour on a terminal, or a line of JSON for each. It
 // never waits for w. Whoever ends the program closes the queue first, or the last lines are lost.
-func (a *App) newLogger(w io.Writer, format, level string) (*slog.Logger, *logQueue, error) {
+func (a *App) newLogger(w io.Writer, format, level string) (
+	*slog.Logger, *logqueue.Queue, error,
+) {
 	var least slog.Level
 	switch word(level) {
 	case "debug":
@@ -42,7 +45,7 @@ func (a *App) newLogger(w io.Writer, format, level string) (*slog.Logger, *logQu
 		plain := Terminal(w) == nil || os.Getenv("NO_COLOR") != ""
 		handler = func(w io.Writer) slog.Handler {
 			return tint.NewTextHandler(w, &tint.Options{
-				Level: least, TimeFormat: logTimeFormat, NoColor: plain, ReplaceAttr: escapeAttr,
+				Level: least, TimeFormat: logqueue.TimeFormat, NoColor: plain, ReplaceAttr: escapeAttr,
 			})
 		}
 	default:
@@ -51,7 +54,7 @@ func (a *App) newLogger(w io.Writer, format, level string) (*slog.Logger, *logQu
 	if raw := Terminal(w); raw != nil {
 		w = raw // the handlers escape what they must, and may add colours
 	}
-	queue := a.newLogQueue(w, func(lines int) []byte {
+	queue := logqueue.New(a.Name, w, func(lines int) []byte {
 		var line bytes.Buffer
 		r := slog.NewRecord(time.Now(), slog.LevelWarn, "lines are missing here: nobody read this log, "+
 			"or it could not be written", 0)
@@ -62,8 +65,6 @@ func (a *App) newLogger(w io.Writer, format, level string) (*slog.Logger, *logQu
 	})
 	return slog.New(handler(queue)), queue, nil
 }
-
-const logTimeFormat = "2006-01-02 15:04:05.000"
 
 // escaping escapes control characters in whole lines of the log. A log is escaped wherever it goes,
 // because people read its file on a terminal later.

@@ -114,7 +114,7 @@ func (g *Globals) checkOutput(o *output, err error) error {
 	}
 	command, with := g.cmdline.retryCommand(g.key, g.stdin, g.app.env("token"))
 	return &Failure{
-		Status: ExitUnknown, quotesUser: true,
+		Status: ExitUnknown, QuotesUser: true,
 		Text: fmt.Sprintf("request %s was applied, but standard output can't be written: %s", g.key,
 			why),
 		Next: "While the cluster remembers its key, this prints its answer again, and does nothing " +

@@ -12,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/drystone-store/drystone/internal/bind"
+	"github.com/drystone-store/drystone/internal/logqueue"
 	"github.com/drystone-store/drystone/internal/memory"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/replica"
@@ -61,14 +63,14 @@ wins over the file. With one of these flags the word serve may be left out.`,
 			if err := checkDir(plan.dir); err != nil {
 				return err
 			}
-			defer outlivePipes()()
+			defer logqueue.IgnoreSIGPIPE()()
 			heap := memory.NewGuard()
 			defer heap.Close()
 			logger, lines, err := f.app.newLogger(c.ErrOrStderr(), f.logFormat, f.logLevel)
 			if err != nil {
 				return err
 			}
-			defer lines.close()
+			defer lines.Close()
 			for _, name := range strange {
 				logger.Warn("this environment variable is no setting of "+f.app.Name, "name", name)
 			}
@@ -115,12 +117,12 @@ func (s *running) run() error {
 	// Ports first: a busy one is reported before anything of the directory is touched.
 	asked, listening := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	defer listening()
-	listener, err := listen(asked, "HTTP", s.plan.httpListen, s.waits)
+	listener, err := bind.Listen(asked, "HTTP", s.plan.httpListen, s.waits)
 	if err != nil {
 		return err
 	}
 	defer listener.Close()
-	peers, err := listen(asked, "peers", s.plan.peerListen, s.waits)
+	peers, err := bind.Listen(asked, "peers", s.plan.peerListen, s.waits)
 	if err != nil {
 		return err
 	}

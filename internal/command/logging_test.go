@@ -2,10 +2,10 @@ package command
 
 import (
 	"bytes"
-	"fmt"
 	"strings"
-	"syscall"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/logqueue"
 )
 
 // gate is a writer that blocks until it is opened.
@@ -33,10 +33,10 @@ func TestLogReaderStalls(t *testing.T) {
 		}
 		const lines = 10
 		for i := range lines {
-			log.Error(strings.Repeat("x", logQueueBytes/4), "line", i)
+			log.Error(strings.Repeat("x", logqueue.MaxBytes/4), "line", i)
 		}
 		close(g.open)
-		queue.close()
+		queue.Close()
 		text := g.text.String()
 		if !strings.Contains(text, c.notice) {
 			t.Errorf("%s: nothing says that lines are missing: %.300s", c.format, text)
@@ -47,37 +47,5 @@ func TestLogReaderStalls(t *testing.T) {
 		if !strings.Contains(text, c.line+"9") {
 			t.Errorf("%s: the last line is lost", c.format)
 		}
-	}
-}
-
-// fullDisk is a writer that accepts half a line, then nothing, then everything.
-type fullDisk struct {
-	text  bytes.Buffer
-	calls int
-}
-
-func (f *fullDisk) Write(p []byte) (int, error) {
-	f.calls++
-	switch {
-	case f.calls == 1:
-		n, _ := f.text.Write(p[:len(p)/2])
-		return n, syscall.ENOSPC
-	case f.calls < 4:
-		return 0, syscall.ENOSPC
-	}
-	return f.text.Write(p)
-}
-
-// TestLogDiskFull: lines that can't be written are counted, and half a line does not spoil the next
-// one.
-func TestLogDiskFull(t *testing.T) {
-	f := &fullDisk{}
-	queue := app.newLogQueue(f, func(n int) []byte { return fmt.Appendf(nil, "%d missing\n", n) })
-	for i := range 5 {
-		fmt.Fprintf(queue, "line %d\n", i)
-	}
-	queue.close()
-	if got, want := f.text.String(), "lin\n3 missing\nline 3\nline 4\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

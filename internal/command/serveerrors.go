@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/bind"
 	"github.com/drystone-store/drystone/internal/host"
 	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -42,7 +43,7 @@ func startWords(p *servePlan, err error) error {
 	case errors.As(err, &damage):
 		return damaged(p, damage)
 	case errors.Is(err, syscall.EADDRINUSE), errors.Is(err, syscall.EADDRNOTAVAIL):
-		return bindWords("peers", p.peerListen, err)
+		return bind.Error("peers", p.peerListen, err)
 	case disk.IsFull(disk.Full(err)):
 		return Failed("no space left for %s", p.dir).WithNext("Make room on that disk, a few MiB are "+
 			"enough, or raise the user's quota, and start node %d again.", p.id)

@@ -1,0 +1,165 @@
+// Package bind opens the TCP ports of a node. It retries a busy port, and its errors name the
+// process that uses the port.
+package bind
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/failure"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+const (
+	// busyTimeout is how long Listen retries a busy port. The process that uses it may be about to
+	// exit.
+	busyTimeout = 3 * time.Second
+
+	// transientTimeout replaces busyTimeout if only an outgoing connection uses the port. The kernel
+	// keeps the port of a closed connection in TIME_WAIT for a minute.
+	transientTimeout = 65 * time.Second
+)
+
+// Listen listening on a TCP address, and retries while the port is busy. purpose names the port in
+// messages, as in "HTTP". Listen calls notify once if it waits for longer than busyTimeout.
+func Listen(ctx context.Context, purpose, address string, notify func(message string)) (
+	net.Listener, error,
+) {
+	start, notified := time.Now(), false
+	retry := time.NewTicker(50 * time.Millisecond)
+	defer retry.Stop()
+	var config net.ListenConfig
+	for {
+		l, err := config.Listen(context.Background(), "tcp", address)
+		if err == nil {
+			return l, nil
+		}
+		if !errors.Is(err, syscall.EADDRINUSE) || time.Since(start) > transientTimeout {
+			return nil, Error(purpose, address, err)
+		}
+		if !notified && time.Since(start) > busyTimeout {
+			_, port, _ := net.SplitHostPort(address)
+			owner := findOwner(port)
+			if !owner.transient {
+				return nil, Error(purpose, address, err)
+			}
+			notified = true
+			notify(fmt.Sprintf("port %s (%s) is in use by %s; waiting for it to become free", port,
+				purpose, owner.description))
+		}
+		select {
+		case <-ctx.Done():
+			return nil, Error(purpose, address, err)
+		case <-retry.C:
+		}
+	}
+}
+
+// Error converts the error of listening on an address into a message for the user.
+func Error(purpose, address string, err error) error {
+	_, port, _ := net.SplitHostPort(address)
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		owner := findOwner(port)
+		f := failure.New("port %s (%s) is in use by %s", port, purpose, owner.description)
+		if owner.transient {
+			return f.WithNext("No process is listening on it. Retry in a minute, or choose a port " +
+				"outside the ephemeral range:\nbelow 32768 on most machines.")
+		}
+		return f.WithNext("Stop that program, or choose another port.")
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return failure.New("%s address %s does not belong to this machine", purpose, address)
+	case errors.Is(err, syscall.EACCES):
+		return failure.New("%s address %s: no permission to listen on port %s", purpose, address, port)
+	}
+	var dns *net.DNSError
+	if errors.As(err, &dns) {
+		return failure.New("%s address %s: cannot resolve host %s", purpose, address, dns.Name)
+	}
+	return failure.New("cannot listen on %s address %s: %s", purpose, address, words.Cause(err))
+}
+
+// owner is the listener or connection that occupies a port.
+type owner struct {
+	description string
+	transient   bool // it is a connection, so the port will become free
+}
+
+// findOwner looks up the owner of a TCP port in /proc, as far as this user has access.
+func findOwner(port string) owner {
+	const (
+		stateTimeWait = "06"
+		stateListen   = "0A"
+	)
+	unknown := owner{description: "another program"}
+	n, err := strconv.Atoi(port)
+	if err != nil {
+		return unknown
+	}
+	sockets := socketsAt(n)
+	if socket, listening := sockets[stateListen]; listening {
+		return owner{description: describeProcess(socket, unknown.description)}
+	}
+	for state, socket := range sockets {
+		if state != stateTimeWait {
+			return owner{"a connection of " + describeProcess(socket, unknown.description), true}
+		}
+	}
+	if len(sockets) > 0 {
+		return owner{"a connection that was closed recently", true}
+	}
+	return unknown
+}
+
+// describeProcess returns the PID and command line of the process that has a socket open, or
+// fallback if it finds none.
+func describeProcess(socket, fallback string) string {
+	links, _ := filepath.Glob("/proc/[0-9]*/fd/*")
+	for _, link := range links {
+		if target, err := os.Readlink(link); err != nil || target != socket {
+			continue
+		}
+		pid := strings.Split(link, "/")[2]
+		command, _ := os.ReadFile("/proc/" + pid + "/cmdline")
+		cmdline := strings.TrimSpace(strings.ReplaceAll(string(command), "\x00", " "))
+		if cmdline == "" {
+			return "process " + pid
+		}
+		if len(cmdline) > 80 {
+			cmdline = cmdline[:80] + "…"
+		}
+		return fmt.Sprintf("process %s (%s)", pid, cmdline)
+	}
+	return fallback
+}
+
+// socketsAt returns the kernel's names ("socket:[123]") of the sockets on a local port, one for
+// each TCP state.
+func socketsAt(port int) map[string]string {
+	sockets := map[string]string{}
+	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		text, err := os.ReadFile(table)
+		if err != nil {
+			continue
+		}
+		for line := range strings.Lines(string(text)) {
+			field := strings.Fields(line)
+			if len(field) < 10 {
+				continue
+			}
+			_, hex, _ := strings.Cut(field[1], ":")
+			if n, err := strconv.ParseUint(hex, 16, 16); err == nil && int(n) == port {
+				sockets[field[3]] = "socket:[" + field[9] + "]"
+			}
+		}
+	}
+	return sockets
+}

@@ -1,0 +1,43 @@
+// Package failure defines the error that a command reports to its user: a message, advice on what
+// to do next, and an exit status.
+package failure
+
+import "fmt"
+
+// Exit statuses of the errors that New and Usage return.
+const (
+	StatusFailed = 1
+	StatusUsage  = 2
+)
+
+// Error is an error for the user of the command line.
+type Error struct {
+	Status int    // exit status
+	Text   string // the cause: a sentence without a full stop
+	Next   string // what to do next; may be empty
+	JSON   string // with --json: printed instead of Text and Next
+
+	// QuotesUser is set if Next contains the user's own arguments. "drystone dev" in them must not be
+	// replaced by the name of a service.
+	QuotesUser bool
+}
+
+// Error returns Text.
+func (e *Error) Error() string { return e.Text }
+
+// New returns an error with exit status 1.
+func New(format string, args ...any) *Error {
+	return &Error{Status: StatusFailed, Text: fmt.Sprintf(format, args...)}
+}
+
+// Usage returns an error with exit status 2, for an invalid command line, environment variable or
+// configuration file.
+func Usage(format string, args ...any) *Error {
+	return &Error{Status: StatusUsage, Text: fmt.Sprintf(format, args...)}
+}
+
+// WithNext sets the advice on what to do next, and returns e.
+func (e *Error) WithNext(format string, args ...any) *Error {
+	e.Next = fmt.Sprintf(format, args...)
+	return e
+}
