@@ -7,7 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/codec"
 	"github.com/drystone-store/drystone/internal/exact"
-	"github.com/drystone-store/drystone/internal/web"
+	op "github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -106,10 +106,10 @@ func (m *machine[S]) tooEarly(query []byte) (reply []byte) {
 	return unadmitted(m.known(m.Members.Counted, query))
 }
 
-// admitter returns web.Call.Admit for an operation, at a node whose machine reports to r.
-func (a *App[S]) admitter(o *operation[S], r *reports) func([]byte, web.Ask) *web.Refusal {
+// admitter returns op.Description.Admit for an operation, at a node whose machine reports to r.
+func (a *App[S]) admitter(o *operation[S], r *reports) func([]byte, op.Ask) *op.Refusal {
 	var wellKnownAt atomic.Uint64 // r.counts
-	return func(command []byte, ask web.Ask) *web.Refusal {
+	return func(command []byte, ask op.Ask) *op.Refusal {
 		// A new cluster runs upgrades and timer when its members have told of their programs, which
 		// takes a moment. Until then a call would follow the rules of the first release.
 		for (len(a.upgrades) > 0 || a.timer != nil && !o.read) && !r.begun.Load() {

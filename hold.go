@@ -5,21 +5,21 @@ import (
 
 	"github.com/drystone-store/drystone/internal/codec"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
-	"github.com/drystone-store/drystone/internal/web"
+	op "github.com/drystone-store/drystone/internal/operation"
 )
 
 // holdCall changes the setting hold-upgrades. While it is true, the cluster acts as if one member
 // still ran the release before. So nothing new gets into the log, and every node can go back.
-var holdCall = web.Call{
-	Name:  "settings/hold-upgrades",
-	Help:  "Keep a new release from beginning, so that nodes can go back to the one before",
-	Input: `{"type": "boolean"}`, Output: `{"type": "boolean"}`,
-	Encode: func(body []byte) ([]byte, error) {
+var holdCall = op.Description{
+	Name:    "settings/hold-upgrades",
+	Summary: "Keep a new release from beginning, so that nodes can go back to the one before",
+	Input:   `{"type": "boolean"}`, Output: `{"type": "boolean"}`,
+	ParseInput: func(body []byte) ([]byte, error) {
 		var hold bool
 		err := jsonvalue.Read(body, &hold)
 		return codec.AppendBool([]byte{holdsUpgrades}, hold), err
 	},
-	Answer: answerOf,
+	FormatResult: answerOf,
 }
 
 // hold executes the command of holdCall.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
+	op "github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/web"
 )
@@ -130,23 +131,23 @@ func (l *Log) Sync(ctx context.Context) error { return l.node.Read(ctx, syncs, n
 func (l *Log) Close() error { return l.node.Close() }
 
 func (l *Log) routes(front *web.API) {
-	front.AddCall(web.Call{
+	front.AddCall(op.Description{
 		Name: proposes, Input: jsonvalue.Schema(bytesType), Output: jsonvalue.Schema(bytesType),
-		Encode: func(body []byte) (command []byte, err error) {
+		ParseInput: func(body []byte) (command []byte, err error) {
 			if json.Unmarshal(body, &command) != nil {
 				return nil, errors.New(`a command is a text in base64, as in "aGVsbG8="`)
 			}
 			return command, nil
 		},
-		Answer: func(reply []byte) ([]byte, *web.Refusal) {
+		FormatResult: func(reply []byte) ([]byte, *op.Refusal) {
 			text, _ := json.Marshal(reply) // bytes can always be written
 			return text, nil
 		},
 	})
-	front.AddCall(web.Call{
+	front.AddCall(op.Description{
 		Name: syncs, Read: true, Input: jsonvalue.Schema(noneType), Output: jsonvalue.Schema(noneType),
-		Encode: func([]byte) ([]byte, error) { return nil, nil },
-		Answer: func([]byte) ([]byte, *web.Refusal) { return []byte("null"), nil },
+		ParseInput:   func([]byte) ([]byte, error) { return nil, nil },
+		FormatResult: func([]byte) ([]byte, *op.Refusal) { return []byte("null"), nil },
 	})
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/drystone-store/drystone/internal/codec"
 	"github.com/drystone-store/drystone/internal/exact"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
+	op "github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/web"
 )
 
 // machine is an application as the log executes it: one copy of the state.
@@ -286,7 +286,7 @@ func refuse(err error) []byte { return encodeRefusal(err, false) }
 // encodeRefusal is the reply of an error, which may be the application's own.
 func encodeRefusal(err error, own bool) []byte {
 	e := refusalOf(err)
-	r := web.Refusal{
+	r := op.Refusal{
 		Own: own, Status: e.Status, Code: e.Code, Title: e.Title, Detail: e.Detail, Next: e.Next,
 	}
 	text, err := json.Marshal(r)
@@ -304,10 +304,10 @@ func resultOf(reply []byte) []byte {
 	return reply
 }
 
-func readRefusal(reply []byte) *web.Refusal {
-	r := &web.Refusal{}
+func readRefusal(reply []byte) *op.Refusal {
+	r := &op.Refusal{}
 	if len(reply) == 0 || json.Unmarshal(reply[1:], r) != nil {
-		*r = web.Refusal{Status: 500, Code: "internal", Title: "The reply cannot be read"}
+		*r = op.Refusal{Status: 500, Code: "internal", Title: "The reply cannot be read"}
 	}
 	return r
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/codec"
-	"github.com/drystone-store/drystone/internal/web"
+	op "github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -29,7 +29,7 @@ func (m *machine[S]) newer(members []uint64, query []byte) []byte {
 }
 
 // newer is a web.Newer.
-func newer(operation, field string, ask web.Ask) *web.Refusal {
+func newer(operation, field string, ask op.Ask) *op.Refusal {
 	query := codec.AppendString(codec.AppendString([]byte{asksNewer}, operation), field)
 	have := ask(query)
 	if len(have) == 0 {

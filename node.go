@@ -19,6 +19,7 @@ import (
 	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/node"
+	op "github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/web"
@@ -214,17 +215,17 @@ func (a *App[S]) addTo(front *web.API, r *reports) {
 	front.Say(a.words)
 	front.Newer(newer)
 	for _, o := range a.operations {
-		front.AddCall(web.Call{
-			Name: o.name, Help: o.help, Read: o.read, Wait: o.ready != nil,
+		front.AddCall(op.Description{
+			Name: o.name, Summary: o.help, Read: o.read, Waits: o.ready != nil,
 			Input: jsonvalue.Schema(o.in), Output: jsonvalue.Schema(o.out),
-			Encode: func(body []byte) ([]byte, error) {
+			ParseInput: func(body []byte) ([]byte, error) {
 				in := o.input.New()
 				if err := jsonvalue.Read(body, in); err != nil {
 					return nil, err
 				}
 				return o.encode(in), nil
 			},
-			Admit: a.admitter(o, r), Answer: answerOf,
+			Admit: a.admitter(o, r), FormatResult: answerOf,
 		})
 	}
 	front.AddRoute(holdCall)
@@ -325,7 +326,7 @@ func (n *Node) Close() error {
 }
 
 // answerOf makes the answer to a caller of the machine's reply.
-func answerOf(reply []byte) ([]byte, *web.Refusal) {
+func answerOf(reply []byte) ([]byte, *op.Refusal) {
 	if len(reply) > 0 && reply[0] == hasResult {
 		return reply[1:], nil
 	}

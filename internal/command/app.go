@@ -30,7 +30,7 @@ type App struct {
 	Example string // commands of its own, for --help: indented, a line each
 
 	Machine func(*slog.Logger) statemachine.Machine
-	Routes  func(*web.API) // as in web.Config; each web.Call is a command, too
+	Routes  func(*web.API) // as in web.Config; each op.Description is a command, too
 
 	// Work runs beside each node, once it has loaded its data, until the context ends; nil: nothing
 	// does. Its error ends the node.

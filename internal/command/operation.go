@@ -17,20 +17,22 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
-	"github.com/drystone-store/drystone/internal/web"
+	op "github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// operation is the command of an operation that the application has declared (web.Call), as in
+// operation is the command of an operation that the application has declared, as in
 // `counter add 5`.
 type operation struct {
-	web.Call
-	in, out web.Schema
+	op.Description
+	in, out jsonvalue.TypeInfo
 	fields  map[string]*field // of an object, by their names; nil: it has none
 }
 
-func newOperation(call web.Call) *operation {
-	return &operation{Call: call, in: web.ReadSchema(call.Input), out: web.ReadSchema(call.Output)}
+func newOperation(call op.Description) *operation {
+	return &operation{
+		Description: call, in: jsonvalue.InfoOf(call.Input), out: jsonvalue.InfoOf(call.Output),
+	}
 }
 
 // addOperations adds those of the application. It panics if one is named like another command: a
@@ -79,10 +81,10 @@ func (o *operation) command(g *Globals, root *cobra.Command) *cobra.Command {
 		},
 	}
 	o.addFields(c)
-	if o.Help != "" {
+	if o.Summary != "" {
 		c.Long = c.Short + ".\n\n" + o.kind() + "."
 	}
-	if o.Wait {
+	if o.Waits {
 		c.Long = cmp.Or(c.Long, c.Short+".") + "\nIt waits until there is something for it, as long " +
 			"as --timeout allows; then the exit status is 4."
 	}
@@ -114,8 +116,8 @@ func (o *operation) usage() string {
 
 // short says what the application says of the operation, or else what is known of any.
 func (o *operation) short() string {
-	if o.Help != "" {
-		return strings.TrimSuffix(o.Help, ".")
+	if o.Summary != "" {
+		return strings.TrimSuffix(o.Summary, ".")
 	}
 	return o.kind()
 }
@@ -125,7 +127,7 @@ func (o *operation) kind() string {
 	if o.Read {
 		short = "Read the state"
 	}
-	if o.Wait {
+	if o.Waits {
 		short = "Wait, then " + strings.ToLower(short)
 	}
 	if fields := o.in.Fields(); len(fields) > 0 {
@@ -146,7 +148,7 @@ const helpFlag = "help"
 
 // field is a flag for a field of an object.
 type field struct {
-	web.Schema
+	jsonvalue.TypeInfo
 	value json.RawMessage // nil: not given
 }
 
@@ -183,10 +185,10 @@ func (o *operation) addFields(c *cobra.Command) {
 		if c.Flags().Lookup(flag) != nil || flag == helpFlag {
 			continue // of two that are spelled alike, the other is given in JSON
 		}
-		f := &field{Schema: o.in.Properties[name].Plain()}
+		f := &field{TypeInfo: o.in.Properties[name].Plain()}
 		o.fields[name] = f
 		usage := cmp.Or(f.Description, f.Words())
-		object := cmp.Or(f.Items, &f.Schema).Plain()
+		object := cmp.Or(f.Items, &f.TypeInfo).Plain()
 		for _, inner := range object.Fields() {
 			of := object.Properties[inner].Plain()
 			usage += "\n  " + inner + ": " + cmp.Or(of.Description, of.Words())
@@ -234,7 +236,7 @@ func (o *operation) argument(g *Globals, c *cobra.Command, args []string) (json.
 // blameRelease mends the advice of an error about an input that this program takes itself.
 func (o *operation) blameRelease(err error, in json.RawMessage) error {
 	if e := new(client.Error); errors.As(err, &e) && e.Code == "bad_json" && !e.Refused {
-		if _, wrong := o.Encode(in); wrong == nil {
+		if _, wrong := o.ParseInput(in); wrong == nil {
 			e.Code = "needs_upgrade"
 			e.Next = "This program takes that input, so " + e.Endpoint + " runs another release. " +
 				"Upgrade the nodes first."
@@ -263,7 +265,7 @@ func (o *operation) call(
 		}
 		return o.print(c.OutOrStdout(), answer.Result)
 	}
-	options.WriteOptions, options.Waits = g.Write(), o.Wait
+	options.WriteOptions, options.Waits = g.Write(), o.Waits
 	if err := cl.With(options).Write(ctx, o.Name, in, &answer.Result); err != nil {
 		return err
 	}

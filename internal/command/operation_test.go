@@ -11,28 +11,29 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/jsonvalue"
+	op "github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
 // echo is an operation that answers what it was sent. The store counts how often it was executed.
-func echo(name, kind string) web.Call {
+func echo(name, kind string) op.Description {
 	var sent []byte
-	return web.Call{
+	return op.Description{
 		Name: name, Input: kind, Output: kind,
-		Encode: func(body []byte) ([]byte, error) {
+		ParseInput: func(body []byte) ([]byte, error) {
 			sent = body
 			return store.EncodeCommand(nil, store.Push{Stack: name, Values: [][]byte{body}}), nil
 		},
-		Answer: func([]byte) ([]byte, *web.Refusal) { return sent, nil },
+		FormatResult: func([]byte) ([]byte, *op.Refusal) { return sent, nil },
 	}
 }
 
-func refused(status int, code string) web.Call {
+func refused(status int, code string) op.Description {
 	c := echo(strings.ReplaceAll(code, "_", "-"), `{"type": "null"}`)
-	c.Answer = func([]byte) ([]byte, *web.Refusal) {
-		return nil, &web.Refusal{
+	c.FormatResult = func([]byte) ([]byte, *op.Refusal) {
+		return nil, &op.Refusal{
 			Own: true, Status: status, Code: code, Title: "No", Detail: "It is " + code,
 		}
 	}
@@ -138,11 +139,11 @@ func TestHelpOfOperation(t *testing.T) {
 	app := &App{Name: "counter", Routes: func(a *web.API) {
 		c := echo("take", `{"type": "object", "properties": {"count":
 			{"description": "how many jobs", "type": "integer"}}}`)
-		c.Help = "Takes jobs away."
+		c.Summary = "Takes jobs away."
 		a.AddCall(c)
 		none := refused(404, "no_job")
-		none.Answer = func([]byte) ([]byte, *web.Refusal) {
-			return nil, &web.Refusal{
+		none.FormatResult = func([]byte) ([]byte, *op.Refusal) {
+			return nil, &op.Refusal{
 				Own: true, Status: 404, Code: "no_job", Title: "No job", Next: "Add one.",
 			}
 		}
@@ -273,7 +274,7 @@ func TestFlagOf(t *testing.T) {
 // TestOlderNodes: if the program takes an input and the nodes do not, the input is not to blame.
 func TestOlderNodes(t *testing.T) {
 	old := echo("put", "")
-	old.Encode = func([]byte) ([]byte, error) { return nil, errors.New(`there is no field "urgent"`) }
+	old.ParseInput = func([]byte) ([]byte, error) { return nil, errors.New(`there is no field "urgent"`) }
 	node := httptest.NewServer(web.New(webtest.New(), web.Config{
 		Logger: slog.New(slog.DiscardHandler), Routes: func(a *web.API) { a.AddCall(old) },
 	}))

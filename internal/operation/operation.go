@@ -4,9 +4,6 @@
 package operation
 
 import (
-	"net/url"
-	"strings"
-
 	"github.com/drystone-store/drystone/internal/codec"
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
@@ -20,66 +17,16 @@ type Argument interface {
 	Fields() []Field
 }
 
-// About says what an operation is called, and where.
-type About struct {
-	Name    string   // its operationId in openapi.json
-	Route   string   // as in "POST /v1/stacks/{name}/push"
-	Type    string   // what {name} stands for, as in "stack"
-	Command Command  // zero: it has none, or one that is written by hand
-	Summary string   // a line for people
-	Answer  string   // what a reply of status 200 holds
-	Created string   // what status 201 means; "": it is never answered
-	Reply   []string // the fields of the reply
-	Later   []string // those that can be told when the request is not known; nil: the same
-	Bytes   bool     // a caller who accepts application/octet-stream gets the value alone
-	Raw     bool     // every caller gets the value alone, but for a transaction
-	Makes   bool     // it makes what is missing
-
-	Frees bool   // it gives room back: it is taken on a full disk, too
-	Needs uint64 // the cluster version from which on all members know it; 0: they always do
-}
-
-// Command is an operation on the command line.
-type Command struct {
-	Use   string // as in "size STACK"
-	Short string // a line for people
-}
-
-// Path is the method and the path of the route.
-func (a *About) Path() (method, path string) {
-	method, path, _ = strings.Cut(a.Route, " ")
-	return method, path
-}
-
-// Call is what a client calls the operation on the thing of that name: its path behind /v1/.
-func (a *About) Call(name string) string {
-	_, path := a.Path()
-	return strings.Replace(strings.TrimPrefix(path, "/v1/"), "{name}", Segment(name), 1)
-}
-
-// Segment encodes a name as one segment of a path. Clients take "." and ".." for directories unless
-// they are encoded.
-func Segment(name string) string {
-	switch name {
-	case ".":
-		return "%2E"
-	case "..":
-		return "%2E%2E"
-	}
-	return url.PathEscape(name)
-}
-
 // Operation is one thing that can be done to a state of type S, which answers with an R.
 type Operation[S, R any] struct {
-	About
+	Description
 	Kind byte // begins its encoding for ever; writes and reads count apart, from 1
-	Read bool // it changes nothing
 
-	said  any // the argument of a caller who says nothing
-	point func(any) Argument
-	value func(Argument) any
-	ready func(*S, Argument) bool // nil: it never waits
-	do    func(*S, *statemachine.Context, Argument) R
+	defaults any // the argument with its default values
+	point    func(any) Argument
+	value    func(Argument) any
+	ready    func(*S, Argument) bool // nil: it never waits
+	do       func(*S, *statemachine.Context, Argument) R
 }
 
 // argument is a pointer to an In.
@@ -88,12 +35,13 @@ type argument[In any] interface {
 	Argument
 }
 
-// Write declares an operation that changes the state. What a caller leaves out is as in said.
+// Write declares an operation that changes the state. Fields that a caller omits have their
+// values from defaults.
 func Write[S, In, R any, P argument[In]](
-	kind byte, do func(*S, *statemachine.Context, In) R, said In, a About,
+	kind byte, do func(*S, *statemachine.Context, In) R, defaults In, d Description,
 ) *Operation[S, R] {
 	return &Operation[S, R]{
-		About: a, Kind: kind, said: said,
+		Description: d, Kind: kind, defaults: defaults,
 		point: func(v any) Argument { in := v.(In); return P(&in) },
 		value: func(a Argument) any { return *a.(P) },
 		do:    func(s *S, ctx *statemachine.Context, a Argument) R { return do(s, ctx, *a.(P)) },
@@ -103,25 +51,27 @@ func Write[S, In, R any, P argument[In]](
 // WriteWhen declares a write whose callers may wait until ready says that there is something for
 // it.
 func WriteWhen[S, In, R any, P argument[In]](
-	kind byte, ready func(*S, In) bool, do func(*S, *statemachine.Context, In) R, said In, a About,
+	kind byte, ready func(*S, In) bool, do func(*S, *statemachine.Context, In) R,
+	defaults In, d Description,
 ) *Operation[S, R] {
-	o := Write[S, In, R, P](kind, do, said, a)
+	o := Write[S, In, R, P](kind, do, defaults, d)
+	o.Waits = true
 	o.ready = func(s *S, a Argument) bool { return ready(s, *a.(P)) }
 	return o
 }
 
 // Read declares an operation that changes nothing. Several may share a kind and its argument, and
-// differ in what is said and shown.
+// differ in their defaults and reply fields.
 func Read[S, In, R any, P argument[In]](
-	kind byte, do func(*S, *statemachine.Context, In) R, said In, a About,
+	kind byte, do func(*S, *statemachine.Context, In) R, defaults In, d Description,
 ) *Operation[S, R] {
-	o := Write[S, In, R, P](kind, do, said, a)
+	o := Write[S, In, R, P](kind, do, defaults, d)
 	o.Read = true
 	return o
 }
 
-// New returns the argument of a caller who says nothing.
-func (o *Operation[S, R]) New() Argument { return o.point(o.said) }
+// New returns the argument with its default values.
+func (o *Operation[S, R]) New() Argument { return o.point(o.defaults) }
 
 // Value returns the struct that an argument points to.
 func (o *Operation[S, R]) Value(a Argument) any { return o.value(a) }

@@ -43,11 +43,11 @@ func (c *counter) count(*statemachine.Context, down) uint64 { return c.n }
 
 func counting(more ...*operation.Operation[counter, uint64]) *operation.Set[counter, uint64] {
 	return operation.NewSet(append(more,
-		operation.Write(1, (*counter).up, up{By: 1}, operation.About{Name: "up"}),
+		operation.Write(1, (*counter).up, up{By: 1}, operation.Description{Name: "up"}),
 		operation.WriteWhen(2, (*counter).isAboveZero, (*counter).down, down{},
-			operation.About{Name: "down", Route: "POST /v1/counters/{name}/down"}),
-		operation.Read(1, (*counter).count, down{}, operation.About{Name: "count"}),
-		operation.Read(1, (*counter).count, down{Name: "all"}, operation.About{Name: "countAll"}),
+			operation.Description{Name: "down", Route: "POST /v1/counters/{name}/down"}),
+		operation.Read(1, (*counter).count, down{}, operation.Description{Name: "count"}),
+		operation.Read(1, (*counter).count, down{Name: "all"}, operation.Description{Name: "countAll"}),
 	)...)
 }
 
@@ -110,7 +110,7 @@ func TestAKindStandsForOneThing(t *testing.T) {
 					t.Errorf("kind %d is declared", kind)
 				}
 			}()
-			counting(operation.Write(kind, (*counter).down, down{}, operation.About{Name: "again"}))
+			counting(operation.Write(kind, (*counter).down, down{}, operation.Description{Name: "again"}))
 		}()
 	}
 }

@@ -15,7 +15,7 @@ type Set[S, R any] struct {
 func NewSet[S, R any](all ...*Operation[S, R]) *Set[S, R] {
 	s := &Set[S, R]{All: all, byType: map[reflect.Type]*Operation[S, R]{}}
 	for _, o := range all {
-		list, argument := &s.writes, reflect.TypeOf(o.said)
+		list, argument := &s.writes, reflect.TypeOf(o.defaults)
 		if o.Read {
 			list = &s.reads
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/watch"
 )
 
@@ -74,15 +75,15 @@ type API struct {
 	origins  *http.CrossOriginProtection
 	routes   router
 	manual   manual
-	program  string                 // see Program
-	told     Told                   // nil: the application tells nothing later
-	calls    []Call                 // in the order in which they were added
-	upgraded func() api.Application // nil: the application has no versions
-	executed atomic.Bool            // see Exchange.hasExecuted
-	newer    Newer                  // nil: all nodes have the same program
-	turns    *turns                 // nil: no operation waits (Call)
-	maxValue atomic.Uint64          // max_value_bytes as last seen; 0: not yet
-	draining context.Context        // done once the node shuts down
+	program  string                  // see Program
+	told     Told                    // nil: the application tells nothing later
+	calls    []operation.Description // in the order in which they were added
+	upgraded func() api.Application  // nil: the application has no versions
+	executed atomic.Bool             // see Exchange.hasExecuted
+	newer    Newer                   // nil: all nodes have the same program
+	turns    *turns                  // nil: no operation waits (Call)
+	maxValue atomic.Uint64           // max_value_bytes as last seen; 0: not yet
+	draining context.Context         // done once the node shuts down
 	drain    context.CancelFunc
 
 	clusterVersion atomic.Uint64 // as last seen

@@ -136,7 +136,7 @@ func (x *Exchange) doLarger(r api.Request) (api.Result, string) {
 type replySize struct{ bytes atomic.Int64 }
 
 // doCall carries a write of a service to the log, with the bytes of its likely reply claimed.
-func (x *Exchange) doCall(c *Call, r api.Request) (api.Result, string) {
+func (x *Exchange) doCall(c *call, r api.Request) (api.Result, string) {
 	likely := c.replies.bytes.Load()
 	if likely > api.SmallReply {
 		if refusal := x.waitForBudget(x.bodyClaim + 2*likely); refusal != "" { // it is copied to JSON

@@ -7,54 +7,31 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/operation"
 )
 
-// Call is an operation of an application, at /v1/NAME: JSON in and JSON out, whatever the type of
-// the body says.
-type Call struct {
-	Name string
-	Help string // what it does; "": nobody has said it
-	Read bool   // it changes nothing; also by GET
-	Wait bool   // callers wait until the machine has something for it, as long as their timeout allows
-
-	Input, Output string // JSON schemas, for openapi.json
-
-	inQuery map[string]Schema // see fields
+// call is an operation of a service, at /v1/NAME: JSON in and JSON out.
+type call struct {
+	operation.Description
+	inQuery map[string]jsonvalue.TypeInfo // see fields
 	replies *replySize
-
-	// Encode makes the command or the query of a body. The error is for whoever sent it.
-	Encode func(body []byte) ([]byte, error)
-	// Admit says why a command must not go to the log now; nil: any may. ask asks the machine, as the
-	// log has it by now.
-	Admit func(command []byte, ask Ask) *Refusal
-	// Answer makes the answer of the machine's reply, or says why the application refused.
-	Answer func(reply []byte) (body []byte, refused *Refusal)
-}
-
-// Ask asks the machine of this node; nil: it has not answered.
-type Ask = func(query []byte) (reply []byte)
-
-// Refusal is an error of an application.
-type Refusal struct {
-	Own                 bool `json:",omitempty"` // an operation returned it; false: drystone did
-	Status              int  // HTTP, from 400 on
-	Code, Title, Detail string
-	Next                string `json:",omitempty"` // what the caller can do; "": what is usual
 }
 
 // AddCall registers an operation. It panics if there is a route of that name: a mistake in the
 // program.
-func (a *API) AddCall(c Call) {
+func (a *API) AddCall(c operation.Description) {
 	a.AddRoute(c)
 	a.calls = append(a.calls, c)
 }
 
 // AddRoute is AddCall for what is no operation of the application, and so not among Calls.
-func (a *API) AddRoute(c Call) {
+func (a *API) AddRoute(d operation.Description) {
+	c := call{Description: d}
 	taken, _ := a.routes.find("/v1/"+c.Name, nil)
 	assert(taken == nil && c.Name != "faults", // which only some nodes have
 		"drystone: the operation "+c.Name+" needs another name: there is a route /v1/"+c.Name)
-	if c.Wait && a.turns == nil {
+	if c.Waits && a.turns == nil {
 		a.turns = &turns{queues: map[string]*queue{}}
 	}
 	c.inQuery, c.replies = c.fields(), &replySize{}
@@ -73,10 +50,10 @@ func (a *API) AddRoute(c Call) {
 }
 
 // Calls are the operations that were added, in their order.
-func (a *API) Calls() []Call { return a.calls }
+func (a *API) Calls() []operation.Description { return a.calls }
 
 // describe is the call's part of openapi.json.
-func (c *Call) describe() string {
+func (c *call) describe() string {
 	shared, others := "IdempotencyKey Session Seq Ack Timeout",
 		"408=BodyTimeout 410=Gone 413=TooLarge 415=MediaType 422=KeyReused 504=Unknown"
 	if c.Read {
@@ -97,8 +74,8 @@ func (c *Call) describe() string {
 		`"description": "An error of the application's own."`,
 		`"content": {"application/problem+json": {"schema": `+component("schemas", "Problem")+`}}`)))
 	summary := ""
-	if c.Help != "" {
-		summary = member("summary", strconv.Quote(c.Help))
+	if c.Summary != "" {
+		summary = member("summary", strconv.Quote(c.Summary))
 	}
 	ways := []string{member("post", object(0,
 		member("operationId", strconv.Quote(c.Name)), summary,
@@ -114,7 +91,7 @@ func (c *Call) describe() string {
 	return object(0, member("paths", object(0, member("/v1/"+c.Name, object(0, ways...)))))
 }
 
-func (x *Exchange) call(c *Call) {
+func (x *Exchange) call(c *call) {
 	o, ok, input := api.ReadOptions{}, false, []byte(nil)
 	if c.Read && x.failNewerParameter(c) || x.failTimeoutParameter(c) {
 		return
@@ -139,7 +116,7 @@ func (x *Exchange) call(c *Call) {
 		x.Fail(codeBadRequest, "The input is in the body, and in the parameters, too.")
 		return
 	}
-	encoded, err := c.Encode(append(body, input...))
+	encoded, err := c.ParseInput(append(body, input...))
 	if err != nil {
 		if !x.failNewerField(c, err) {
 			x.failInput(c, err, input != nil)
@@ -151,13 +128,13 @@ func (x *Exchange) call(c *Call) {
 	}
 	var reply []byte
 	switch {
-	case c.Read && c.Wait:
+	case c.Read && c.Waits:
 		reply, ok = x.readWhenReady(c, encoded, o)
 	case c.Read:
 		var res api.ReadResult
 		res, ok = x.Query(encoded, o)
 		reply = res.Reply
-	case c.Wait:
+	case c.Waits:
 		reply, ok = x.writeWhenReady(c, encoded)
 	default:
 		var res api.Result
@@ -167,9 +144,9 @@ func (x *Exchange) call(c *Call) {
 	if !ok {
 		return
 	}
-	answer, refused := c.Answer(reply)
+	answer, refused := c.FormatResult(reply)
 	if refused != nil {
-		x.fail(refused.problem(c.Read))
+		x.fail(refusalProblem(refused, c.Read))
 		return
 	}
 	x.holdReply(len(reply) + len(answer))
@@ -177,7 +154,7 @@ func (x *Exchange) call(c *Call) {
 }
 
 // admit asks Call.Admit. It has failed the exchange when it returns false.
-func (x *Exchange) admit(c *Call, encoded []byte) bool {
+func (x *Exchange) admit(c *call, encoded []byte) bool {
 	if c.Admit == nil {
 		return true
 	}
@@ -187,7 +164,7 @@ func (x *Exchange) admit(c *Call, encoded []byte) bool {
 		return reply
 	})
 	if answered && refused != nil {
-		x.fail(refused.problem(false))
+		x.fail(refusalProblem(refused, false))
 	}
 	return answered && refused == nil
 }
@@ -204,11 +181,11 @@ func (x *Exchange) askMachine(query []byte) (reply []byte, ok bool) {
 }
 
 // told puts the machine's reply to any call into words, for whoever asks later what became of it.
-func (c Call) told(res api.Result) (body renderer, refused *problem, ok bool) {
-	answer, no := c.Answer(res.Reply)
+func (c call) told(res api.Result) (body renderer, refused *problem, ok bool) {
+	answer, no := c.FormatResult(res.Reply)
 	if no == nil {
 		return literal(answer), nil, json.Valid(answer)
 	}
-	p := no.problem(false)
+	p := refusalProblem(no, false)
 	return nil, &p, no.Code != string(codeInternal)
 }

@@ -12,30 +12,31 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
 // take is an operation of an application: it pops, and waits until there is something.
-var take = Call{
-	Name: "take", Wait: true, Input: `{"type":"string"}`, Output: `{"type":"string"}`,
-	Encode: func(body []byte) ([]byte, error) {
+var take = operation.Description{
+	Name: "take", Waits: true, Input: `{"type":"string"}`, Output: `{"type":"string"}`,
+	ParseInput: func(body []byte) ([]byte, error) {
 		if len(body) == 0 {
 			return nil, errors.New("the body is empty, and the operation needs a text")
 		}
 		return store.EncodeCommand(nil, store.Pop{Stack: strings.Trim(string(body), `"`), Count: 1}), nil
 	},
-	Answer: func(reply []byte) ([]byte, *Refusal) {
+	FormatResult: func(reply []byte) ([]byte, *operation.Refusal) {
 		r := decodeReply(reply)
 		if r.Code != store.OK {
-			return nil, &Refusal{Status: 410, Code: "lease_lost", Title: "The lease has ended"}
+			return nil, &operation.Refusal{Status: 410, Code: "lease_lost", Title: "The lease has ended"}
 		}
 		return appendString(nil, string(r.Values[0])), nil
 	},
 }
 
 // app calls an operation of an application, which openapi.json does not have here.
-func (f *front) app(c Call, body, timeout string) answer {
+func (f *front) app(c operation.Description, body, timeout string) answer {
 	f.t.Helper()
 	if n, _ := f.api.routes.find("/v1/"+c.Name, nil); n == nil {
 		f.api.AddCall(c)
@@ -48,15 +49,15 @@ var callScenes = []scene{
 	{"application_bad_body", fine, func(f *front) answer { return f.app(take, "", "1s") }},
 	{"application_refused", fine, func(f *front) answer {
 		lost := take
-		lost.Wait = false
+		lost.Waits = false
 		return f.app(lost, `"jobs"`, "1s")
 	}},
 	{"application_refused_plainly", fine, ends("refused", 409, "There are none.")},
 	{"application_panicked", fine, ends("panicked", 500, "take panicked, and nothing was changed.")},
 	{"application_needs_upgrade", fine, func(f *front) answer {
 		later := take
-		later.Admit = func([]byte, func([]byte) []byte) *Refusal {
-			return &Refusal{Status: 503, Code: "needs_upgrade", Title: "Not all nodes have it yet"}
+		later.Admit = func([]byte, func([]byte) []byte) *operation.Refusal {
+			return &operation.Refusal{Status: 503, Code: "needs_upgrade", Title: "Not all nodes have it yet"}
 		}
 		return f.app(later, `"jobs"`, "1s")
 	}},
@@ -66,8 +67,8 @@ var callScenes = []scene{
 func ends(code string, status int, detail string) func(*front) answer {
 	return func(f *front) answer {
 		c := take
-		c.Wait, c.Answer = false, func([]byte) ([]byte, *Refusal) {
-			return nil, &Refusal{Status: status, Code: code, Title: "It ended", Detail: detail}
+		c.Waits, c.FormatResult = false, func([]byte) ([]byte, *operation.Refusal) {
+			return nil, &operation.Refusal{Status: status, Code: code, Title: "It ended", Detail: detail}
 		}
 		return f.app(c, `"jobs"`, "1s")
 	}
@@ -121,17 +122,17 @@ func TestCallLeft(t *testing.T) {
 // The input of a read by GET is after the ?: fields by their names, and anything else as value.
 func TestInputInParameters(t *testing.T) {
 	f := newFront(t)
-	echo := func(name, input string) Call {
+	echo := func(name, input string) operation.Description {
 		var sent string
-		return Call{
+		return operation.Description{
 			Name: name, Read: true, Input: input, Output: `{}`,
-			Encode: func(body []byte) ([]byte, error) {
+			ParseInput: func(body []byte) ([]byte, error) {
 				if sent = string(body); sent == "" || strings.Contains(sent, "never") {
 					return nil, errors.New("that is no duration")
 				}
 				return store.EncodeQuery(nil, store.GetStack{Stack: "a"}), nil
 			},
-			Answer: func([]byte) ([]byte, *Refusal) { return []byte(sent), nil },
+			FormatResult: func([]byte) ([]byte, *operation.Refusal) { return []byte(sent), nil },
 		}
 	}
 	f.api.AddCall(echo("count", `{"type":"integer"}`))
@@ -209,9 +210,9 @@ func TestOwnCodes(t *testing.T) {
 func TestAdmissionAsksTheLog(t *testing.T) {
 	f := newFront(t)
 	c := take
-	c.Admit = func(_ []byte, ask func([]byte) []byte) *Refusal {
+	c.Admit = func(_ []byte, ask func([]byte) []byte) *operation.Refusal {
 		ask(store.EncodeQuery(nil, store.ListStacks{}))
-		return &Refusal{Status: 503, Code: "needs_upgrade", Title: "Not all nodes have it yet"}
+		return &operation.Refusal{Status: 503, Code: "needs_upgrade", Title: "Not all nodes have it yet"}
 	}
 	f.app(c, `"jobs"`, "1s").wantProblem(t, 503, "needs_upgrade", "not_applied")
 	if r := f.service.Reads; len(r) != 1 || r[0].Consistency != api.Linearizable {
@@ -272,11 +273,11 @@ func TestRepeatOfAWaitingCall(t *testing.T) {
 func TestAdmittedAfterTheWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, began := take, time.Now()
-		c.Admit = func([]byte, Ask) *Refusal {
+		c.Admit = func([]byte, operation.Ask) *operation.Refusal {
 			if time.Since(began) == 0 {
 				return nil
 			}
-			return &Refusal{Status: 503, Code: "needs_upgrade", Title: "Not all nodes have it"}
+			return &operation.Refusal{Status: 503, Code: "needs_upgrade", Title: "Not all nodes have it"}
 		}
 		post := inBubble(c)
 		time.AfterFunc(time.Second, func() { post("/v1/stacks/jobs/push", "a") })
@@ -287,7 +288,7 @@ func TestAdmittedAfterTheWait(t *testing.T) {
 }
 
 // inBubble returns a way to post to a new front without a network, so that time can be simulated.
-func inBubble(c Call) (post func(path, body string, key ...string) string) {
+func inBubble(c operation.Description) (post func(path, body string, key ...string) string) {
 	front := New(webtest.New(), Config{Logger: slog.New(slog.DiscardHandler), Routes: Store})
 	front.AddCall(c)
 	return func(path, body string, key ...string) string {

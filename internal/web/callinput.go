@@ -19,13 +19,13 @@ const inputParameter = "value"
 
 // fields are the schemas of what may stand after the ? for the input. A field with the name of a
 // parameter that every read has can be given in a body only.
-func (c *Call) fields() map[string]Schema {
-	in := ReadSchema(c.Input)
+func (c *call) fields() map[string]jsonvalue.TypeInfo {
+	in := jsonvalue.InfoOf(c.Input)
 	switch {
 	case !c.Read || in.Kind == "null":
 		return nil
 	case len(in.Properties) == 0:
-		return map[string]Schema{inputParameter: in}
+		return map[string]jsonvalue.TypeInfo{inputParameter: in}
 	}
 	for _, name := range readParameters {
 		delete(in.Properties, name)
@@ -34,7 +34,7 @@ func (c *Call) fields() map[string]Schema {
 }
 
 // fieldLike finds a field by its name in any case, as in a body.
-func (c *Call) fieldLike(name string) (field string, ok bool) {
+func (c *call) fieldLike(name string) (field string, ok bool) {
 	if _, ok := c.inQuery[name]; ok {
 		return name, true
 	}
@@ -47,7 +47,7 @@ func (c *Call) fieldLike(name string) (field string, ok bool) {
 }
 
 // inputParameters are the names of the parameters for the input, also as this request spells them.
-func (x *Exchange) inputParameters(c *Call) []string {
+func (x *Exchange) inputParameters(c *call) []string {
 	names := slices.Sorted(maps.Keys(c.inQuery))
 	for name := range x.r.URL.Query() {
 		if _, ok := c.fieldLike(name); ok && !slices.Contains(names, name) {
@@ -59,7 +59,7 @@ func (x *Exchange) inputParameters(c *Call) []string {
 
 // inputOf makes a body of the parameters; nil: none of them is for the input. It has failed the
 // exchange when it returns false.
-func (c *Call) inputOf(p *Parameters) (body []byte, ok bool) {
+func (c *call) inputOf(p *Parameters) (body []byte, ok bool) {
 	input := map[string]json.RawMessage{}
 	for _, name := range slices.Sorted(maps.Keys(p.values)) {
 		field, ok := c.fieldLike(name)
@@ -80,7 +80,7 @@ func (c *Call) inputOf(p *Parameters) (body []byte, ok bool) {
 	if len(input) == 0 {
 		return nil, true
 	}
-	if len(ReadSchema(c.Input).Properties) == 0 {
+	if len(jsonvalue.InfoOf(c.Input).Properties) == 0 {
 		return input[inputParameter], true
 	}
 	body, err := jsonvalue.Plain(input)
@@ -89,7 +89,7 @@ func (c *Call) inputOf(p *Parameters) (body []byte, ok bool) {
 }
 
 // exampleQuery is what may stand after the ?.
-func (c *Call) exampleQuery() string {
+func (c *call) exampleQuery() string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(c.inQuery)) {
 		value := strings.Trim(string(c.inQuery[name].Plain().Example()), `"`)
@@ -112,10 +112,10 @@ func (a *API) operationPaths(x *Exchange) string {
 }
 
 // describeFields are the parameters for the input in openapi.json.
-func (c *Call) describeFields() (parameters []string) {
+func (c *call) describeFields() (parameters []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.inQuery)) {
 		field := c.inQuery[name]
-		schema := `"schema": ` + string(field.text)
+		schema := `"schema": ` + string(field.Text)
 		switch field.Plain().Kind {
 		case "boolean", "integer", "number", "string":
 		default:

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/operation"
 )
 
 // The errors of operations of applications. Each application has more of its own, which only its
@@ -55,7 +57,7 @@ func explainOwn(code string) Explanation {
 
 // problem is the error as callers get it. A write is in the log by then, and still not applied:
 // people take that for done.
-func (r *Refusal) problem(read bool) problem {
+func refusalProblem(r *operation.Refusal, read bool) problem {
 	next := cmp.Or(r.Next, explainOwn("").Next)
 	for _, e := range callExplanations {
 		if e.Code == r.Code && !r.Own {
@@ -77,7 +79,7 @@ func (r *Refusal) problem(read bool) problem {
 
 // failTimeoutParameter names the header to a caller who has guessed at a parameter. It returns
 // false if there is no such guess.
-func (x *Exchange) failTimeoutParameter(c *Call) bool {
+func (x *Exchange) failTimeoutParameter(c *call) bool {
 	for _, guess := range []string{"timeout", "wait", "wait_ms"} {
 		if x.r.URL.RawQuery == "" || !x.r.URL.Query().Has(guess) {
 			continue
@@ -93,7 +95,7 @@ func (x *Exchange) failTimeoutParameter(c *Call) bool {
 }
 
 // inputInBody refuses parameters for a write. It has failed the exchange when it returns false.
-func (x *Exchange) inputInBody(c *Call) bool {
+func (x *Exchange) inputInBody(c *call) bool {
 	if x.r.URL.RawQuery == "" {
 		return true
 	}
@@ -102,7 +104,7 @@ func (x *Exchange) inputInBody(c *Call) bool {
 	if x.r.URL.Query().Has("consistency") {
 		p.detail = "The operation " + c.Name + " changes the state, and was called as a read."
 		p.next = "Call it as a write: by POST without parameters, or with Write in Go."
-	} else if in := ReadSchema(c.Input); in.Kind != "null" {
+	} else if in := jsonvalue.InfoOf(c.Input); in.Kind != "null" {
 		p.next = "Send an input as in " + string(in.Example()) + "."
 	}
 	x.fail(p)
@@ -111,9 +113,9 @@ func (x *Exchange) inputInBody(c *Call) bool {
 
 // failInput says that a call has no input, or a wrong one, and what it takes. asked: it was after
 // the ?.
-func (x *Exchange) failInput(c *Call, err error, asked bool) {
+func (x *Exchange) failInput(c *call, err error, asked bool) {
 	p := newProblem(codeBadJSON, strings.ToUpper(err.Error()[:1])+err.Error()[1:]+".")
-	in := ReadSchema(c.Input)
+	in := jsonvalue.InfoOf(c.Input)
 	switch {
 	case in.Kind == "null":
 		p.next = "Leave the input out."

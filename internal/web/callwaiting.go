@@ -73,7 +73,7 @@ const tryTime = 200 * time.Millisecond
 
 // writeWhenReady carries a command to the log once there is something for it. It has failed the
 // exchange when it returns false.
-func (x *Exchange) writeWhenReady(c *Call, command []byte) (reply []byte, ok bool) {
+func (x *Exchange) writeWhenReady(c *call, command []byte) (reply []byte, ok bool) {
 	off, ok := x.mayWait()
 	if !ok {
 		return nil, false
@@ -141,13 +141,13 @@ func (x *Exchange) isSettled() bool {
 
 // readWhenReady answers a read once there is something for it. If that is gone before the read
 // runs, the machine says so, and it waits on. It has failed the exchange when it returns false.
-func (x *Exchange) readWhenReady(c *Call, query []byte, o api.ReadOptions) (reply []byte, ok bool) {
+func (x *Exchange) readWhenReady(c *call, query []byte, o api.ReadOptions) (reply []byte, ok bool) {
 	for x.waitToRead(query, &o) {
 		res, ok := x.Query(query, o)
 		if !ok {
 			break
 		}
-		if _, no := c.Answer(res.Reply); no == nil || no.Own || no.Code != string(codeNotReady) {
+		if _, no := c.FormatResult(res.Reply); no == nil || no.Own || no.Code != string(codeNotReady) {
 			return res.Reply, true
 		}
 	}

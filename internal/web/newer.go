@@ -9,6 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/operation"
 )
 
 // While a new release of an application is rolled out, nodes with the old one are asked for what
@@ -17,7 +18,7 @@ import (
 // Newer says why this node lacks an operation, or a field of its input, that a newer program on
 // another node has; nil: none has it. field is its name in JSON; "": it is about the operation. ask
 // asks the machine of this node.
-type Newer func(operation, field string, ask Ask) *Refusal
+type Newer func(operation, field string, ask operation.Ask) *operation.Refusal
 
 // Newer sets how the front finds out what newer programs have.
 func (a *API) Newer(n Newer) { a.newer = n }
@@ -32,7 +33,7 @@ func (x *Exchange) failNewer(operation, field string) bool {
 	}
 	refused := x.api.newer(operation, field, x.askSoon)
 	if refused != nil {
-		x.fail(refused.problem(false))
+		x.fail(refusalProblem(refused, false))
 	}
 	return refused != nil
 }
@@ -51,7 +52,7 @@ func (x *Exchange) failNewerOperation() bool {
 }
 
 // failNewerParameter is failNewer for what stands after the ?.
-func (x *Exchange) failNewerParameter(c *Call) bool {
+func (x *Exchange) failNewerParameter(c *call) bool {
 	for _, name := range slices.Sorted(maps.Keys(x.r.URL.Query())) {
 		_, known := c.fieldLike(name)
 		if !known && !slices.Contains(readParameters, name) && x.failNewer(c.Name, name) {
@@ -62,7 +63,7 @@ func (x *Exchange) failNewerParameter(c *Call) bool {
 }
 
 // failNewerField is failNewer for a body that cannot be read.
-func (x *Exchange) failNewerField(c *Call, err error) bool {
+func (x *Exchange) failNewerField(c *call, err error) bool {
 	var unknown *jsonvalue.UnknownField
 	return errors.As(err, &unknown) && x.failNewer(c.Name, unknown.Name)
 }

@@ -1,4 +1,4 @@
-package web
+package jsonvalue
 
 import "testing"
 
@@ -9,7 +9,7 @@ func TestSchemaRefusesBrokenText(t *testing.T) {
 		`{"type": "array", "items": {}}`, `{"type": "object"}`,
 	} {
 		for _, text := range []string{"a\xff", "\"a\xff\"", "[\"a\xff\"]", "{\"k\": \"a\xff\"}"} {
-			if got, err := ReadSchema(schema).Read(text); err == nil {
+			if got, err := InfoOf(schema).Read(text); err == nil {
 				t.Errorf("%s reads %q as %q", schema, text, got)
 			}
 		}

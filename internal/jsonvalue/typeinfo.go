@@ -1,4 +1,4 @@
-package web
+package jsonvalue
 
 import (
 	"bytes"
@@ -10,36 +10,34 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/drystone-store/drystone/internal/jsonvalue"
 )
 
-// Schema is what must be known of a JSON schema to read what people type: on a command line, or
-// after the ? of a URL.
-type Schema struct {
-	Type        any               `json:"type"` // a name, or a list of them
-	AnyOf       []Schema          `json:"anyOf"`
-	Properties  map[string]Schema `json:"properties"`
-	Items       *Schema           `json:"items"`           // of a list
-	Encoding    string            `json:"contentEncoding"` // base64: any bytes
-	Description string            `json:"description"`
-	Examples    []json.RawMessage `json:"examples"`
+// TypeInfo is the part of a JSON schema that is needed to parse a value from a command line or a
+// query string.
+type TypeInfo struct {
+	Type        any                 `json:"type"` // a name, or a list of them
+	AnyOf       []TypeInfo          `json:"anyOf"`
+	Properties  map[string]TypeInfo `json:"properties"`
+	Items       *TypeInfo           `json:"items"`           // of a list
+	Encoding    string              `json:"contentEncoding"` // base64: any bytes
+	Description string              `json:"description"`
+	Examples    []json.RawMessage   `json:"examples"`
 
 	Kind     string `json:"-"` // null, boolean, integer, number, string, array or object; "": any
 	Optional bool   `json:"-"` // or null
 
-	text []byte // the whole schema
+	Text []byte `json:"-"` // the whole schema
 }
 
 // UnmarshalJSON reads a schema.
-func (s *Schema) UnmarshalJSON(text []byte) error {
-	type plain Schema
-	s.text = bytes.Clone(text)
+func (s *TypeInfo) UnmarshalJSON(text []byte) error {
+	type plain TypeInfo
+	s.Text = bytes.Clone(text)
 	return json.Unmarshal(text, (*plain)(s))
 }
 
-// ReadSchema reads that of an operation. An empty one allows any value.
-func ReadSchema(text string) (s Schema) {
+// InfoOf decodes a schema that Schema has generated. An empty schema allows any value.
+func InfoOf(text string) (s TypeInfo) {
 	if text != "" && json.Unmarshal([]byte(text), &s) != nil {
 		panic("no JSON schema: " + text)
 	}
@@ -47,7 +45,7 @@ func ReadSchema(text string) (s Schema) {
 }
 
 // Plain returns the schema of the values that are not null, for one that allows both.
-func (s Schema) Plain() Schema {
+func (s TypeInfo) Plain() TypeInfo {
 	for _, one := range s.AnyOf {
 		if one = one.Plain(); one.Kind != "null" {
 			one.Optional, one.Description = true, cmp.Or(s.Description, one.Description)
@@ -82,13 +80,13 @@ var kinds = map[string]struct{ name, words, example string }{
 }
 
 // Name is what a usage line calls a value; "" for none.
-func (s Schema) Name() string { return kinds[s.Kind].name }
+func (s TypeInfo) Name() string { return kinds[s.Kind].name }
 
 // Words says what kind of value it is; "" for none.
-func (s Schema) Words() string { return kinds[s.Kind].words }
+func (s TypeInfo) Words() string { return kinds[s.Kind].words }
 
 // Example is a value in JSON.
-func (s Schema) Example() json.RawMessage {
+func (s TypeInfo) Example() json.RawMessage {
 	if len(s.Examples) > 0 {
 		return s.Examples[0]
 	}
@@ -113,7 +111,7 @@ var errNotUTF8 = errors.New("a text in UTF-8 is needed")
 
 // Read makes JSON of a value as people type it: a text as it is, a list with commas between its
 // items or in JSON, and all else in JSON.
-func (s Schema) Read(text string) (json.RawMessage, error) {
+func (s TypeInfo) Read(text string) (json.RawMessage, error) {
 	switch {
 	case s.Kind == "string" && s.Encoding == "base64":
 		return json.Marshal(base64.StdEncoding.EncodeToString([]byte(text)))
@@ -124,7 +122,7 @@ func (s Schema) Read(text string) (json.RawMessage, error) {
 		return nil, errors.New("this is no JSON; a text that begins like this goes into quotes of " +
 			"its own")
 	case s.Kind == "string", s.Kind == "" && !json.Valid([]byte(text)):
-		return jsonvalue.Plain(text)
+		return Plain(text)
 	}
 	value := strings.TrimSpace(text)
 	typed := value != "" && value != "null" && value[0] != '['
@@ -152,7 +150,7 @@ func (s Schema) Read(text string) (json.RawMessage, error) {
 }
 
 // allows says whether a value in JSON is of the right kind, by its first character.
-func (s Schema) allows(value string) bool {
+func (s TypeInfo) allows(value string) bool {
 	kind := "number"
 	switch value[0] {
 	case '{':
@@ -171,4 +169,4 @@ func (s Schema) allows(value string) bool {
 }
 
 // Fields are the names of an object's fields, in order.
-func (s Schema) Fields() []string { return slices.Sorted(maps.Keys(s.Properties)) }
+func (s TypeInfo) Fields() []string { return slices.Sorted(maps.Keys(s.Properties)) }

@@ -1,0 +1,85 @@
+package operation
+
+import (
+	"net/url"
+	"strings"
+)
+
+// Description describes an operation to the layers above the state machine: the gateway, the
+// protocols, the OpenAPI document and the command line. The store and services share it.
+type Description struct {
+	Name    string // the operationId in openapi.json, and the label in events
+	Route   string // HTTP method and path, as in "POST /v1/stacks/{name}/push"
+	Summary string // one line for help texts; may be empty
+
+	Read  bool // it does not change the state
+	Waits bool // a caller may block until the operation is ready
+	Frees bool // it frees space, so a node with a full disk still accepts it
+
+	// Needs is the first cluster version in which all members support the operation; 0: any.
+	Needs uint64
+	// Admit returns the reason why a command must not enter the log now, or nil. A service uses it
+	// to keep out what an older release on another member cannot execute. Admit may be nil.
+	Admit func(command []byte, ask Ask) *Refusal
+
+	// A service's operation takes and returns JSON.
+	Input, Output string // JSON schemas
+	// ParseInput converts a JSON input to a command or query. Its error is meant for the caller.
+	ParseInput func(json []byte) ([]byte, error)
+	// FormatResult converts the state machine's reply to JSON, or returns the refusal in it.
+	FormatResult func(reply []byte) (json []byte, refused *Refusal)
+
+	// An operation of the store takes the Fields of its Argument, and returns named fields.
+	Type    string   // what {name} in the route names, as in "stack"
+	Command Command  // zero if it has no command, or a handwritten one
+	Answer  string   // describes a reply with status 200
+	Created string   // describes a reply with status 201; "": there is none
+	Reply   []string // the fields of the reply
+	Later   []string // the fields that a lookup of the request returns; nil: the same
+	Bytes   bool     // a caller that accepts application/octet-stream gets the bare value
+	Raw     bool     // every caller gets the bare value, except within a transaction
+	Makes   bool     // it creates the named object if that is missing
+}
+
+// Command describes an operation's subcommand on the command line.
+type Command struct {
+	Use   string // as in "size STACK"
+	Short string // one line for the list of commands
+}
+
+// Ask runs a query on the local state machine. It returns nil if no reply came in time.
+type Ask = func(query []byte) (reply []byte)
+
+// Refusal is an error that a service's state machine returns in place of a result. It is stored as
+// JSON in replies, so the names of its fields must not change.
+type Refusal struct {
+	Own                 bool `json:",omitempty"` // the service's own code returned it, not drystone
+	Status              int  // HTTP status, 400 or above
+	Code, Title, Detail string
+	Next                string `json:",omitempty"` // advice for the caller; "": the code's default
+}
+
+// Path returns the method and the path of the route.
+func (d *Description) Path() (method, path string) {
+	method, path, _ = strings.Cut(d.Route, " ")
+	return method, path
+}
+
+// Call returns the name by which a client calls the operation on a named object: its path after
+// /v1/.
+func (d *Description) Call(name string) string {
+	_, path := d.Path()
+	return strings.Replace(strings.TrimPrefix(path, "/v1/"), "{name}", Segment(name), 1)
+}
+
+// Segment encodes a name as one segment of a path. It also encodes "." and "..", which HTTP clients
+// would resolve as directories.
+func Segment(name string) string {
+	switch name {
+	case ".":
+		return "%2E"
+	case "..":
+		return "%2E%2E"
+	}
+	return url.PathEscape(name)
+}
