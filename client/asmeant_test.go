@@ -90,7 +90,7 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 	for _, last = range c.Watch(ctx, client.WatchOptions{After: "r0"}) {
 		cancel()
 	}
-	if !errors.Is(last, context.Canceled) || !strings.Contains(last.Error(), "watch has ended") {
+	if !errors.Is(last, context.Canceled) || !strings.Contains(last.Error(), "watch ended") {
 		t.Error(last)
 	}
 }

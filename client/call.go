@@ -60,17 +60,18 @@ func (k *call) forgotten() bool {
 	return !k.known.IsZero() && time.Until(k.known) < shortestAttempt
 }
 
-// Meta is what each reply has besides its content.
+// Meta is the metadata that comes with every reply.
 type Meta struct {
 	Index uint64 // the log index that the reply reflects
-	// Op is the op that a read of the data reflects. As WatchOptions.After, in decimal, it gives
-	// exactly the changes after the read. It is 0 for writes, and from nodes of release 0.2.
+	// Op is the operation number that a read reflects; the cluster numbers the requests that it
+	// executes. As WatchOptions.After, in decimal, it selects exactly the changes after the read. It
+	// is 0 for writes, and from nodes of release 0.2.
 	Op        uint64
-	Term      uint64 // reads only
-	StaleMs   uint64 // stale reads only: time since the node was up to date with a leader
-	RequestID string // writes only: the name of the request, for Client.Request
-	Replayed  bool   // this is the answer to an earlier request with the same identity
-	Endpoint  string // the address that answered
+	Term      uint64 // reads only: the node's Raft term
+	StaleMs   uint64 // stale reads only: ms since the node was up to date with a leader
+	RequestID string // writes only: the request ID, for Client.Request
+	Replayed  bool   // the request was a duplicate, and this is the stored reply
+	Endpoint  string // the endpoint that responded
 
 	status int
 	hasOp  bool // the node has sent Op, which may be 0
@@ -84,19 +85,21 @@ type reply struct {
 
 // WriteOptions are the options of all writes.
 type WriteOptions struct {
-	// Key is the Idempotency-Key: 1 to 128 visible ASCII characters, with or without quotes, as
-	// ParseKey reads it. A write that is repeated with its key gets the first result, for the time
-	// that Client.Retention returns. "": the client makes a key. The cluster keeps that one for the
-	// same time if the outcome is unknown, and otherwise until this process has made some 256 more
-	// writes; a reply above 1 KiB is freed sooner, see Client.FreeReplies.
+	// Key is the idempotency key: 1 to 128 visible ASCII characters, with or without quotes (see
+	// ParseKey). A retry with the same key gets the first result, for the period that Client.Retention
+	// returns.
+	//
+	// If Key is empty, the client generates a key. The cluster stores its reply for the same period if
+	// the outcome is unknown, and otherwise until this process has made about 256 more writes. A reply
+	// above 1 KiB is freed sooner: see Client.FreeReplies.
 	Key string
-	// Session sends the write as the next of a session, instead of under a key.
+	// Session identifies the write by the session's next sequence number, instead of by a key.
 	Session *Session
-	// Seq repeats a write of the session whose outcome is unknown: it is the number in Error.Seq. 0: a
-	// new write.
+	// Seq retries a write of the session whose outcome is unknown: pass Error.Seq. Zero starts a new
+	// write.
 	Seq uint64
-	// NoKey sends the write without an identity, so that the cluster need not remember it. The client
-	// then repeats it only if it is certain that it was not applied.
+	// NoKey sends the write without an identity, so the cluster stores no reply and cannot deduplicate
+	// it. The client then retries it only if it was certainly not applied.
 	NoKey bool
 }
 
@@ -125,22 +128,23 @@ func (c *Client) write(ctx context.Context, k call, o WriteOptions, out any) (Me
 // check refuses options that contradict each other.
 func (o *WriteOptions) check() error {
 	refused := &Error{
-		Code: codeBadRequest, Title: "The request makes no sense", Outcome: OutcomeNotApplied,
-		RetrySafe: true, RequestID: o.Key, Next: "Mend the options of the call.",
+		Code: codeBadRequest, Title: "Invalid request", Outcome: OutcomeNotApplied,
+		RetrySafe: true, RequestID: o.Key, Next: "Fix the options of the call.",
 	}
 	_, valid := ParseKey(o.Key)
 	switch {
 	case o.Key != "" && !valid:
-		refused.Code, refused.Title = codeBadKey, "The Idempotency-Key cannot be used"
-		refused.Detail = fmt.Sprintf("The key %.200q is not 1 to 128 visible ASCII characters, bare "+
-			"or in quotes.", o.Key)
-		refused.Next = "Choose another; a random UUID does well."
+		refused.Code, refused.Title = codeBadKey, "Invalid idempotency key"
+		refused.Detail = fmt.Sprintf("The idempotency key %.200q is invalid: it must be 1 to 128 "+
+			"visible ASCII characters, with or without quotes.", o.Key)
+		refused.Next = "Use another key, such as a random UUID."
 	case o.Session != nil && (o.Key != "" || o.NoKey):
-		refused.Detail = "A write of a session has its place in it, and no key."
+		refused.Detail = "Session cannot be combined with Key or NoKey: a sequence number identifies " +
+			"the write."
 	case o.Key != "" && o.NoKey:
-		refused.Detail = "A write has a key or none."
+		refused.Detail = "Key and NoKey cannot both be set."
 	case o.Session == nil && o.Seq != 0:
-		refused.Detail = "A Seq means nothing without its Session."
+		refused.Detail = "Seq is set, but Session is not."
 	default:
 		return nil
 	}
@@ -188,7 +192,7 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 		if k.byName && json.Valid(r.body) {
 			return r.Meta, unfitResult(k, err)
 		}
-		e := strange(r.Endpoint, r.status, r.Endpoint+" answers something that cannot be read.")
+		e := strange(r.Endpoint, r.status, r.Endpoint+" sent a response that cannot be decoded.")
 		return r.Meta, (&attempts{}).verdict(k, e)
 	}
 	return r.Meta, nil
@@ -197,13 +201,13 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 // unfitResult says that the caller has another type for a result.
 func unfitResult(k call, err error) *Error {
 	e := &Error{
-		Code: codeBadResult, Title: "The result has another type", Outcome: OutcomeNotApplied,
-		Detail:    "The answer was read into a value that it does not fit: " + err.Error() + ".",
+		Code: codeBadResult, Title: "Result type mismatch", Outcome: OutcomeNotApplied,
+		Detail:    "The reply cannot be decoded into the given value: " + err.Error() + ".",
 		RetrySafe: true, RequestID: k.key,
-		Next: "Mend the type of that value. A duration is a Duration of package client.",
+		Next: "Fix the type of that value. For a duration, use client.Duration.",
 	}
 	if k.write {
-		e.Outcome, e.Detail = OutcomeApplied, "The write was done. "+e.Detail
+		e.Outcome, e.Detail = OutcomeApplied, "The write was applied. "+e.Detail
 	}
 	return e
 }
@@ -235,12 +239,12 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 	defer func() { cancel() }()
 	if ctx.Err() != nil {
 		e := unreached("", false, ctx.Err())
-		e.Detail = "The time was up before the request could be sent."
+		e.Detail = "The context ended before the request could be sent."
 		progress.note(ctx, e)
 		return reply{}, progress.giveUp(ctx, k)
 	}
 	if k.forgotten() { // an earlier call's
-		progress.note(ctx, &Error{Code: codeOutcomeUnknown, Title: "The outcome is unknown",
+		progress.note(ctx, &Error{Code: codeOutcomeUnknown, Title: "Unknown outcome",
 			Outcome: OutcomeUnknown, Detail: "An earlier attempt may have taken effect."})
 		return reply{}, progress.verdict(k, progress.last)
 	}

@@ -175,7 +175,7 @@ func testUnreachable(t *testing.T) {
 	if !errors.As(err, &e) || e.Code != CodeUnreachable || !errors.Is(err, ErrNotApplied) {
 		t.Fatalf("%v", err)
 	}
-	for _, word := range []string{a, b, "nothing listens there"} {
+	for _, word := range []string{a, b, "nothing is listening there"} {
 		if !strings.Contains(err.Error(), word) {
 			t.Errorf("%q does not say %q", err, word)
 		}

@@ -9,60 +9,61 @@ import (
 	"time"
 )
 
-// CallOptions are those of a Caller.
+// CallOptions are the options of a Caller.
 type CallOptions struct {
 	WriteOptions
 	ReadOptions
-	Meta *Meta // gets what each reply tells beside its content; nil: nobody wants it
-	// Waits says that the operation may wait. If the context is cancelled, such a write is fenced even
-	// under a Key or Seq of the caller, which cannot be used again then.
+	Meta *Meta // if not nil, receives the metadata of each reply
+	// Waits declares that the operation may block. If the context is cancelled, the client then fences
+	// the write even under the caller's own Key or Seq, which cannot be used again afterwards.
 	Waits bool
 }
 
-// Caller calls operations by name, with the same options each time. It has all that a cluster
-// offers, also what has no method here.
+// Caller calls operations by name, with the same options each time. It reaches every operation of a
+// cluster, including those for which Client has no method.
 //
-// An operation is named by its path behind /v1/, as in "stacks/jobs/size"; a name within the path
-// is percent-encoded. in is sent as JSON, and the reply is decoded into out as JSON is; either may
-// be nil. Applications have durations as texts, so their fields are of type Duration here. An
-// input with a string that is not UTF-8 is refused before it is sent.
+// An operation's name is its path after /v1/, such as "stacks/jobs/size", with names in the path
+// percent-encoded. in is encoded as JSON, and the reply is decoded into out; either may be nil.
+// Applications encode durations as strings, so use Duration for those fields. An input with a
+// string that is not valid UTF-8 is rejected before it is sent.
 //
-// An operation may wait until there is something for it. Then the call waits as long as its context
-// allows, or Options.Timeout if that has no deadline, and ends with ErrNotReady. If the context of
-// a write is cancelled, the client fences it: see Time in the package's documentation.
+// An operation may block until it is ready. The call then waits until the deadline of its context,
+// or for Options.Timeout if there is none, and fails with ErrNotReady. If the context of a write is
+// cancelled, the client fences the write: see "Timeouts and backoff" in the package documentation.
 type Caller struct {
 	client  *Client
 	options CallOptions
 }
 
-// Once returns the options of a write that is done once, however often it is called with this key.
+// Once returns options with an idempotency key: a write is executed once, however often it is
+// called with this key within Client.Retention.
 func Once(key string) CallOptions { return CallOptions{WriteOptions: WriteOptions{Key: key}} }
 
-// With returns a Caller with options.
+// With returns a Caller that uses o for every call.
 func (c *Client) With(o CallOptions) Caller { return Caller{c, o} }
 
-// Write calls an operation that changes something, by its name: see Caller.
+// Write calls a write operation by name, with default options. See Caller.
 func (c *Client) Write(ctx context.Context, operation string, in, out any) error {
 	return c.With(CallOptions{}).Write(ctx, operation, in, out)
 }
 
-// Read calls an operation that changes nothing, by its name: see Caller.
+// Read calls a read-only operation by name, with default options. See Caller.
 func (c *Client) Read(ctx context.Context, operation string, in, out any) error {
 	return c.With(CallOptions{}).Read(ctx, operation, in, out)
 }
 
-// Write calls an operation as the next write of the session, by its name: see Caller.
+// Write calls a write operation by name, with the session's next sequence number. See Caller.
 func (s *Session) Write(ctx context.Context, operation string, in, out any) error {
 	o := CallOptions{WriteOptions: WriteOptions{Session: s}}
 	return s.client.With(o).Write(ctx, operation, in, out)
 }
 
-// Read calls an operation that changes nothing, by its name: see Caller.
+// Read calls a read-only operation by name, with default options. See Caller.
 func (s *Session) Read(ctx context.Context, operation string, in, out any) error {
 	return s.client.Read(ctx, operation, in, out)
 }
 
-// Write calls an operation that changes something: by POST.
+// Write calls a write operation, with POST. Errors are of type *Error.
 func (c Caller) Write(ctx context.Context, operation string, in, out any) error {
 	k, unfit := named(http.MethodPost, operation, in)
 	if unfit != nil {
@@ -73,8 +74,8 @@ func (c Caller) Write(ctx context.Context, operation string, in, out any) error 
 	return c.told(meta, err)
 }
 
-// Read calls an operation that changes nothing: by GET, or by POST when there is an in. It is
-// refused for one that does change something.
+// Read calls a read-only operation, with GET, or with POST if in is not nil. The node rejects the
+// call if the operation is a write. Errors are of type *Error.
 func (c Caller) Read(ctx context.Context, operation string, in, out any) error {
 	method := http.MethodGet
 	if in != nil {
@@ -115,7 +116,7 @@ func named(method, operation string, in any) (k call, unfit error) {
 	}
 	if err != nil {
 		return k, &Error{
-			Code: codeBadRequest, Title: "The request makes no sense", Outcome: OutcomeNotApplied,
+			Code: codeBadRequest, Title: "Invalid request", Outcome: OutcomeNotApplied,
 			Detail: "The input of " + operation + " cannot be sent: " + err.Error() + ".", RetrySafe: true,
 			Next: "Fix the input, or its type.",
 		}
@@ -124,14 +125,14 @@ func named(method, operation string, in any) (k call, unfit error) {
 	return k, nil
 }
 
-// Duration is a time.Duration that is a text in JSON, such as "1m30s", as operations of
-// applications take and return it.
+// Duration is a time.Duration that is encoded in JSON as a string such as "1m30s". The operations
+// of applications take and return durations in this form.
 type Duration time.Duration
 
-// MarshalText writes it as time.Duration.String does.
+// MarshalText formats d like time.Duration.String.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
 
-// UnmarshalText reads what time.ParseDuration does.
+// UnmarshalText parses text with time.ParseDuration.
 func (d *Duration) UnmarshalText(text []byte) error {
 	parsed, err := time.ParseDuration(string(text))
 	*d = Duration(parsed)

@@ -12,40 +12,40 @@ import (
 	"time"
 )
 
-// DefaultEndpoints are the nodes of a development cluster on this machine.
+// DefaultEndpoints are the nodes of the local development cluster that `drystone dev` starts.
 var DefaultEndpoints = []string{
 	"http://127.0.0.1:12380", "http://127.0.0.1:22380", "http://127.0.0.1:32380",
 }
 
-// DefaultTimeout is the longest time of a call, unless Options or the context of the call set
-// another.
+// DefaultTimeout is the timeout of a call if Options.Timeout is zero.
 const DefaultTimeout = 10 * time.Second
 
-// Options are the settings of a client. The zero value is for the development cluster.
+// Options configure a Client. The zero value connects to the local development cluster.
 type Options struct {
-	// Endpoints are addresses of nodes: host:port, or URLs, with the path at which a node is mounted
-	// in somebody's own server. Any node takes any call, and names the others. None:
-	// DefaultEndpoints.
+	// Endpoints are addresses of nodes, as host:port or as URLs. A URL may have a path, if the node is
+	// mounted in another HTTP server. One is enough: the client discovers the others. If empty,
+	// DefaultEndpoints is used.
 	Endpoints []string
-	// Fixed uses only the endpoints given, and not those that the cluster names. Set it behind a load
-	// balancer, or if the advertised addresses cannot be reached from here.
+	// Fixed turns off discovery, so that only Endpoints are used. Set it behind a load balancer, or if
+	// the addresses that the nodes advertise are unreachable from the client.
 	Fixed bool
-	// Cluster is the id of the cluster. The client sends nothing to nodes of another one. "": the
-	// cluster of the first node that answers.
+	// Cluster is the expected cluster ID. The client sends no request to nodes of another cluster. If
+	// empty, the client adopts the ID of the first node that responds.
 	Cluster string
 	Token   string // sent as a bearer token; "" for none
-	// Timeout is the longest time of a call with all its repeats. Its context can end it earlier. 0:
-	// DefaultTimeout.
+	// Timeout limits a call, including all its retries. The call's context can end it earlier. Zero
+	// means DefaultTimeout; a negative value is an error.
 	Timeout time.Duration
-	HTTP    *http.Client // the client uses a copy; nil: a new one with a connection pool
-	// KeepReplies leaves large replies in the cluster until the next write or FreeReplies, so that a
-	// program can retry a write under Meta.RequestID if it fails to deliver the result. false: a reply
-	// above 256 KiB is freed before its call returns, and Close frees those above 1 KiB.
+	HTTP    *http.Client // is copied; if nil, the client creates one with a connection pool
+	// KeepReplies leaves large replies in the cluster's deduplication table until the next write or
+	// FreeReplies, so that a program that fails to deliver a result can fetch it again by retrying
+	// with Meta.RequestID. By default, a reply above 256 KiB is freed before its call returns, and
+	// Close frees those above 1 KiB.
 	KeepReplies bool
 }
 
-// Client calls a cluster. Many goroutines can use it at the same time. It starts no goroutine; only
-// a Session has a timer.
+// Client sends requests to a cluster, with retries and failover. It is safe for concurrent use. It
+// starts no goroutine; only a Session has a keepalive timer.
 type Client struct {
 	pool    pool
 	token   string
@@ -56,8 +56,8 @@ type Client struct {
 	keepReplies bool
 }
 
-// New returns a client, which connects when it is first used. The error says which option is wrong:
-// an endpoint that is no address, or a negative timeout.
+// New returns a client, which connects when it is first used. It returns an error if an endpoint is
+// not a valid address or the timeout is negative.
 func New(o Options) (*Client, error) {
 	c := &Client{token: o.Token, timeout: o.Timeout, keepReplies: o.KeepReplies}
 	if c.timeout < 0 {
@@ -91,8 +91,8 @@ func normalEndpoint(e string) (string, error) {
 	u, err := url.Parse(full)
 	if err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") ||
 		u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-		return "", fmt.Errorf("the endpoint %q is no address: write host:port, or a URL such as "+
-			"http://host:port/path", e)
+		return "", fmt.Errorf("the endpoint %q is not a valid address: use host:port, or a URL such "+
+			"as http://host:port/path", e)
 	}
 	// If one character of the endpoint should be escaped and is not, net/http escapes the whole path
 	// again, and loses an escaped slash in the name of a stack.
@@ -100,12 +100,11 @@ func normalEndpoint(e string) (string, error) {
 	return host.String() + strings.TrimRight(u.EscapedPath(), "/"), nil
 }
 
-// Endpoints returns the addresses in use, as URLs: those given, and those that the cluster has
-// named.
+// Endpoints returns the URLs of the configured and the discovered endpoints.
 func (c *Client) Endpoints() []string { return c.pool.urls() }
 
-// Close frees the large replies that the cluster keeps for this client, as FreeReplies does, for a
-// second at most. Then it closes idle connections.
+// Close frees this client's large replies in the cluster (see FreeReplies), with a timeout of one
+// second, unless Options.KeepReplies is set. Then it closes idle connections.
 func (c *Client) Close() {
 	if !c.keepReplies {
 		ctx, cancel := context.WithTimeout(context.Background(), freeTimeout)
@@ -115,5 +114,5 @@ func (c *Client) Close() {
 	c.http.CloseIdleConnections()
 }
 
-// NewKey returns a fresh Idempotency-Key. Its 128 random bits make it unique.
+// NewKey returns a new idempotency key with 128 random bits.
 func NewKey() string { return rand.Text() }

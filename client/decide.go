@@ -7,15 +7,15 @@ import (
 	"net/url"
 )
 
-// Decision is the first value that anybody proposed under a name. It never changes.
+// Decision is a write-once value: the first value that was proposed under a name. It never changes.
 type Decision struct {
 	Meta
 	Value []byte
-	Won   bool   // this call proposed it
+	Won   bool   // this call's proposal was the first
 	At    uint64 // the log index at which it was decided
 }
 
-// UnmarshalJSON takes a value as text, or in base64 when the object says so.
+// UnmarshalJSON decodes a node's reply, including a base64-encoded value.
 func (d *Decision) UnmarshalJSON(data []byte) error {
 	var in struct {
 		Value, Encoding string
@@ -30,7 +30,8 @@ func (d *Decision) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// Decide proposes a value, and returns what was decided: the first value that anybody proposed.
+// Decide proposes a value for a name, and returns the decision: the first value that any client
+// proposed.
 func (c *Client) Decide(ctx context.Context, name string, value []byte, o WriteOptions) (
 	Decision, error,
 ) {
@@ -41,7 +42,7 @@ func (c *Client) Decide(ctx context.Context, name string, value []byte, o WriteO
 	return out, err
 }
 
-// GetDecision returns what was decided. If nothing was, the error is ErrUndecided.
+// GetDecision returns the decision for a name, or ErrUndecided if no value was proposed yet.
 func (c *Client) GetDecision(ctx context.Context, name string, o ReadOptions) (Decision, error) {
 	var out Decision
 	meta, err := c.read(ctx, decisionPath(name), url.Values{}, o, &out)

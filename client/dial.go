@@ -12,7 +12,7 @@ import (
 // sent after that.
 
 // errNotMet says that a call has no connection and may not open one.
-var errNotMet = errors.New("it has to be asked first who is there")
+var errNotMet = errors.New("the node's cluster ID must be checked on a new connection")
 
 type mayDialKey struct{}
 

@@ -1,4 +1,4 @@
-// Package client is the Go client of drystone, over HTTP and with the standard library only.
+// Package client is the Go client of drystone. It speaks HTTP and uses only the standard library.
 //
 //	c, err := client.New(client.Options{Endpoints: []string{"127.0.0.1:12380"}})
 //	…
@@ -6,82 +6,83 @@
 //	_, err = c.Push(ctx, "jobs", [][]byte{[]byte("one")}, client.PushOptions{})
 //	job, err := c.Pop(ctx, "jobs", client.PopOptions{})
 //
-// Besides stacks there are keys (Put, Get, Incr, Watch), decisions (Decide), and transactions over
-// all of them (Txn).
+// Besides stacks there are keys (Put, Get, Incr, Watch), write-once decisions (Decide), and
+// transactions over all of them (Txn).
 //
-// # Once
+// # Retries and deduplication
 //
-// A network may lose the answer to a write that took effect. So every write has an identity. The
-// cluster executes writes with the same identity once, and gives each of them the first answer. The
-// client can therefore repeat a write by itself, on any node, until it has an answer or the time is
-// up. There are four kinds of identity:
+// The network may lose the response to a write that took effect. So every write has an identity,
+// by which the cluster deduplicates it: the first copy is executed, and every duplicate gets the
+// stored reply. The client can therefore retry a write on any node, until it has a response or the
+// call times out. There are four kinds of identity:
 //
-//   - A key that the client makes, if you give none. The cluster remembers only the writes that
-//     have no final answer yet, so there is no limit to their number. A write whose outcome is
-//     unknown can be repeated with Error.RequestID as its key, for as long as with a key of your
-//     own.
-//   - A key of your own, WriteOptions.Key. Take it from your data, such as an order number, if your
-//     program may crash and repeat the write after it starts again. The cluster keeps the reply for
-//     ten minutes, unless it is set otherwise. A later repeat is a new write; the client itself
-//     does not repeat a write after that time.
-//   - A number in a Session, WriteOptions.Session. The cluster keeps only replies that the client
-//     may still ask for.
-//   - None, WriteOptions.NoKey. The cluster remembers nothing, and the client repeats the write
-//     only if it knows that it was not applied.
+//   - An idempotency key that the client generates. This is the default. The cluster drops the
+//     replies to finished writes as new ones arrive, so the number of writes is not limited. If the
+//     outcome is unknown, you can retry with Error.RequestID as WriteOptions.Key, for as long as
+//     with a key of your own.
+//   - An idempotency key of your own, WriteOptions.Key. Derive it from your data, such as an order
+//     number, if your program may crash and retry the write after it restarts. The cluster stores
+//     the reply for the retention period, ten minutes by default. A later retry is executed as a new
+//     write, so the client stops retrying before that period ends.
+//   - A sequence number in a Session, WriteOptions.Session. The cluster stores only the replies that
+//     the client has not acknowledged.
+//   - None, WriteOptions.NoKey. The cluster stores nothing, and the client retries only if the write
+//     was certainly not applied.
 //
 // # Outcomes
 //
-// A call that fails returns an *Error, which says what became of the request. Test it with
-// errors.Is:
+// A call that fails returns an *Error with the outcome of the request. Test it with errors.Is:
 //
-//   - ErrNotApplied: nothing was done, and this call will do nothing later. No connection was made,
-//     or a node said so. A read that fails is always of this kind.
-//   - ErrUnknown: the write may have taken effect, or may do so later. It was sent, and the time
-//     was up before an answer came.
+//   - ErrNotApplied: the request had no effect, and will have none later. Either it was never sent,
+//     or a node rejected it. A failed read always has this outcome.
+//   - ErrUnknown: the write may have taken effect, or may do so later. It was sent, and the call
+//     ended before a response arrived.
 //   - neither: the request was executed, and its result is this error, for example ErrNoSuchStack.
 //
 // All errors of the package are of type *Error, except those of New. An Error has a code, which
-// docs/errors.md and `drystone explain` describe, the cause, what to do next, and the name of the
-// request. An empty stack is no error.
+// docs/errors.md and `drystone explain` describe, the cause, advice, and the request ID. An empty
+// stack is not an error.
 //
-// After ErrUnknown you can repeat the call with its key, Error.RequestID, or in its session with
-// Error.Seq. It is executed now unless it was before. Or call Settle: it returns whether the write
-// was applied, and with what result, and makes sure that it never will be if it was not. With a
-// key, both work for the time in Error.RepeatWithin.
+// After ErrUnknown you can retry the call with Error.RequestID as its key, or in its session with
+// Error.Seq. The write is then executed unless it already was. Or you can resolve the unknown
+// outcome with Client.Settle. It returns the request's status (a Fate), with the result if the write
+// was applied. Otherwise it fences the request: the cluster records that it must never be executed.
+// With an idempotency key, both work for the duration in Error.RepeatWithin.
 //
 // # Work queues
 //
-// An item that was popped is gone if the program dies with it. Reserve takes an item for a time
-// instead, and Ack says that it is done with. Without that it returns to the stack.
+// A popped item is lost if the program crashes before it has processed it. Reserve leases an item
+// instead, and Ack deletes it when the work is done. If the lease expires first, the item returns to
+// its stack.
 //
-// # Time
+// # Timeouts and backoff
 //
-// A call with all its repeats takes no longer than its context and Options.Timeout allow. Each
-// attempt tells the node how much time is left, so that nodes do not work for callers who have
-// left. When all nodes have failed, the client pauses before it asks them again: longer each time,
-// and at least as long as a node asks for with Retry-After. Other calls go on meanwhile, unless the
-// node has too much to do or takes no part.
+// A call, with all its retries, ends at the deadline of its context or after Options.Timeout,
+// whichever comes first. Each attempt sends the remaining time to the node, so that nodes do not
+// work on abandoned requests. When all nodes have failed, the client backs off before it tries them
+// again: exponentially from 10 ms to 500 ms with jitter, and at least as long as a node's
+// Retry-After header demands. That header delays other calls only if the node is overloaded or out
+// of service.
 //
-// There is one exception. A proxy may keep a waiting write alive after its caller has left, and the
-// write would take the next item. So if the context of a waiting Pop or Reserve, or of a write by
-// name, is cancelled, the client fences the request, for two seconds at most. If the request was
-// already applied, the call fetches its result and succeeds. Otherwise the error is ErrNotApplied,
-// or ErrUnknown if the cluster did not answer. A write with NoKey cannot be fenced, and a write by
-// name under your own Key or Seq is fenced only with CallOptions.Waits.
+// A call outlives its context in one case. A proxy may keep a blocked write alive after its caller
+// has gone, and the write would take the next item. So if the context of a blocked Pop or Reserve,
+// or of a Caller's write, is cancelled, the client spends up to two seconds on fencing the request.
+// If the request was already applied, the call fetches its result and succeeds. Otherwise the error
+// is ErrNotApplied, or ErrUnknown if the cluster did not respond. A write with NoKey cannot be
+// fenced, and a Caller's write under your own Key or Seq is fenced only with CallOptions.Waits.
 //
-// # Nodes
+// # Endpoints and failover
 //
-// Any node takes any call. One endpoint is enough: the client learns the others from it, and
-// follows changes of the members. A node that fails is not asked for a while, and a node that says
-// that it can do nothing is asked last. Before a call uses a new connection, the client asks which
-// cluster the node belongs to. A node of another cluster gets no request, because it would execute
-// a repeated write again. The cluster is that of the first node that answers, unless
-// Options.Cluster names one.
+// Any node accepts any call. One endpoint is enough: the client discovers the others from it, and
+// follows membership changes. It skips a failed node for a while, and tries a node that reports
+// itself unavailable last. Before it uses a new connection, the client checks the node's cluster ID.
+// It sends no request to a node of another cluster, which could not deduplicate a retry. The
+// expected ID is Options.Cluster, or else the ID of the first node that responds.
 //
 // # Reads
 //
-// Reads are linearizable: on any node, they see every write that was answered before they began.
-// With ReadOptions you can allow older answers, which need no majority.
+// Reads are linearizable: on any node, they see every write that completed before they began.
+// ReadOptions can allow stale reads, which need no majority.
 //
 // To keep a copy of keys up to date, call Watch with WatchOptions.List. It yields the keys with
 // their values, and then their changes, without a gap. To watch from a read of your own, pass its

@@ -218,21 +218,22 @@ func (p *pool) learn(e *endpoint, s *Status) *Error {
 		return nil // send the call: the node answers that it is not ready
 	case s.ClusterID == "":
 		return &Error{
-			Code: codeBootstrapping, Title: "The node belongs to no cluster", Endpoint: e.url,
+			Code: codeBootstrapping, Title: "The node has not joined a cluster", Endpoint: e.url,
 			Status: http.StatusServiceUnavailable,
-			Detail: fmt.Sprintf("%s belongs to no cluster yet: %s.", e.url,
+			Detail: fmt.Sprintf("%s has not joined a cluster yet: %s.", e.url,
 				strings.TrimSuffix(s.Reason, ".")),
-			Next: "Send it to another node.",
+			Next: "Send the request to another node.",
 		}
 	case p.cluster == "":
 		p.cluster = s.ClusterID
 	case p.cluster != s.ClusterID:
 		return &Error{
 			Code: CodeOtherCluster, Title: "The node belongs to another cluster", Endpoint: e.url,
-			Detail: fmt.Sprintf("%s belongs to cluster %s, and this client to %s.", e.url, s.ClusterID,
+			Detail: fmt.Sprintf("%s belongs to cluster %s, but this client uses cluster %s.", e.url,
+				s.ClusterID,
 				p.cluster),
-			Next: "Check the addresses. A cluster that was restored or made anew is another one: make " +
-				"a new client for it.",
+			Next: "Check the endpoints. A restored or recreated cluster has a new ID: create a new " +
+				"client for it.",
 		}
 	}
 	e.node, e.member = s.NodeID, time.Now()
@@ -246,10 +247,10 @@ func (p *pool) learn(e *endpoint, s *Status) *Error {
 	if (s.Health == codeNoLeader || s.Health == codeQuarantined) && len(p.all) > 1 {
 		// It would refuse the call only after its time is up. The next round asks it anyway.
 		return &Error{
-			Code: s.Health, Title: "The node can do nothing now", Endpoint: e.url, useless: true,
+			Code: s.Health, Title: "Node unavailable", Endpoint: e.url, useless: true,
 			Status: http.StatusServiceUnavailable,
-			Detail: fmt.Sprintf("%s can do nothing now: %s.", e.url, strings.TrimSuffix(s.Reason, ".")),
-			Next:   "Repeat it.",
+			Detail: fmt.Sprintf("%s is unavailable: %s.", e.url, strings.TrimSuffix(s.Reason, ".")),
+			Next:   "Retry the request.",
 		}
 	}
 	return nil
@@ -259,8 +260,9 @@ func (s *Status) retention() time.Duration {
 	return time.Duration(s.Settings["request_retention_ms"]) * time.Millisecond
 }
 
-// Retention returns how long the cluster keeps the answer to a write with a key. A later repeat is
-// executed as a new write. 0: no node has said it yet.
+// Retention returns the cluster's retention period: how long it stores the reply to a write with an
+// idempotency key. A later retry is executed as a new write. Retention returns 0 until a node has
+// responded.
 func (c *Client) Retention() time.Duration {
 	c.pool.mu.Lock()
 	defer c.pool.mu.Unlock()

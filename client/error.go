@@ -9,42 +9,46 @@ import (
 
 // Errors to test for with errors.Is.
 var (
-	// ErrUnknown: the write may have taken effect, or may do so later. Repeat it with Error.RequestID
-	// as its key, or in its session with Error.Seq: then it cannot take effect twice. With a key this
-	// holds for the time in Error.RepeatWithin. Or call Client.Settle.
+	// ErrUnknown means that the write may have taken effect, or may do so later. Retry it with
+	// Error.RequestID as its key, or in its session with Error.Seq: the cluster deduplicates it. With
+	// a key, this holds for the duration in Error.RepeatWithin. Or resolve it with Client.Settle.
 	ErrUnknown = errors.New("the outcome is unknown")
-	// ErrNotApplied: nothing was done, and nothing will be. Repeating it is safe, but gets the same
-	// answer if the error is ErrRefused, too.
+	// ErrNotApplied means that the request had no effect, and never will. A retry is safe, but gets
+	// the same error if it is also ErrRefused.
 	ErrNotApplied = errors.New("not applied")
-	// ErrNoSuchStack: there is no stack of that name.
+	// ErrNoSuchStack means that the stack does not exist.
 	ErrNoSuchStack = errors.New("no such stack")
-	// ErrNoSuchKey: there is no key of that name, or it has expired.
+	// ErrNoSuchKey means that the key does not exist, or has expired.
 	ErrNoSuchKey = errors.New("no such key")
-	// ErrUndecided: nobody has proposed a value yet.
-	ErrUndecided = errors.New("nothing was decided")
-	// ErrRevisionMismatch: the key is not as PutOptions or DeleteOptions expect it. Nothing was done.
-	ErrRevisionMismatch = errors.New("the key is not as expected")
-	// ErrLeaseLost: the lease of a reserved item has ended. The item went back to its stack, and
-	// somebody else may have it by now. Nothing was done.
+	// ErrUndecided means that no value was proposed for the decision yet.
+	ErrUndecided = errors.New("not decided yet")
+	// ErrRevisionMismatch means that the key does not meet the Condition of a Put or Delete. Nothing
+	// was changed.
+	ErrRevisionMismatch = errors.New("revision mismatch")
+	// ErrLeaseLost means that the lease on a reserved item has ended. The item returned to its stack,
+	// and another worker may have reserved it. Nothing was changed.
 	ErrLeaseLost = errors.New("the lease has ended")
-	// ErrCompacted: no node knows all events that Watch was asked for. Watch again with
+	// ErrCompacted means that no node still has all the events that Watch needs. Watch again with
 	// WatchOptions.List.
-	ErrCompacted = errors.New("the events are not known any more")
-	// ErrSessionExpired: the session is gone, and the write will not be executed any more. The error
-	// is also ErrUnknown if it may have been executed before, and otherwise ErrNotApplied.
-	ErrSessionExpired = errors.New("the session is gone")
-	// ErrNotReady: an operation waited for something, as a worker does for a job, and there was
-	// nothing in time. Nothing was done.
-	ErrNotReady = errors.New("there was nothing for it in time")
-	// ErrRefused: an operation of an application refuses, for a reason of its own, which is in the
-	// error. Nothing was changed, and a repeat gets the same answer.
-	ErrRefused = errors.New("the application refused")
-	// ErrNoLeader: no majority of the nodes answers, or they are electing a leader. Nothing was done.
-	ErrNoLeader = errors.New("no leader answers")
-	// ErrNeedsUpgrade: a node runs an older release of the application, which lacks the operation or a
-	// field of its input. Nothing was done.
-	ErrNeedsUpgrade = errors.New("not all nodes have this operation yet")
-	// ErrPanicked: the operation has a mistake, which is in the log of the nodes. Nothing was changed.
+	ErrCompacted = errors.New("the events were compacted")
+	// ErrSessionExpired means that the session has expired or was closed, so the write can no longer
+	// be executed. The error is also ErrUnknown if an earlier attempt may have been executed, and
+	// otherwise ErrNotApplied.
+	ErrSessionExpired = errors.New("the session has expired")
+	// ErrNotReady means that a blocking operation timed out before it became ready, as when a worker
+	// waits for a job and none arrives. Nothing was changed.
+	ErrNotReady = errors.New("timed out waiting for the operation to become ready")
+	// ErrRefused means that an application's operation rejected the request by returning an error,
+	// whose reason is in the Error. Nothing was changed, and a retry gets the same error.
+	ErrRefused = errors.New("the application rejected the request")
+	// ErrNoLeader means that a majority of the nodes is unreachable, or an election is in progress.
+	// Nothing was changed.
+	ErrNoLeader = errors.New("no leader")
+	// ErrNeedsUpgrade means that a node runs an older release of the application, which lacks the
+	// operation or a field of its input. Nothing was changed.
+	ErrNeedsUpgrade = errors.New("not all nodes support this operation yet")
+	// ErrPanicked means that an application's operation panicked. The nodes log the details. Nothing
+	// was changed.
 	ErrPanicked = errors.New("the operation panicked")
 )
 
@@ -55,17 +59,18 @@ const (
 	OutcomeUnknown    = "unknown"
 )
 
-// Error codes of the client. All others come from the nodes, and are in docs/errors.md.
+// Error codes that the client produces. All other codes come from the nodes. docs/errors.md
+// describes them.
 const (
-	// CodeUnreachable: no endpoint took a connection.
+	// CodeUnreachable means that no endpoint accepted a connection.
 	CodeUnreachable = "unreachable"
-	// CodeNoAnswer: a request was sent, and no answer came.
+	// CodeNoAnswer means that the request was sent, but no response arrived.
 	CodeNoAnswer = "no_answer"
-	// CodeCancelled: the caller's context was cancelled.
+	// CodeCancelled means that the caller's context was cancelled.
 	CodeCancelled = "cancelled"
-	// CodeNotDrystone: a program other than drystone answered.
+	// CodeNotDrystone means that the response came from a server other than drystone, such as a proxy.
 	CodeNotDrystone = "not_drystone"
-	// CodeOtherCluster: a node of another cluster listens at the endpoint.
+	// CodeOtherCluster means that the node at the endpoint belongs to another cluster.
 	CodeOtherCluster = "other_cluster"
 
 	codeBadRequest     = "bad_request"
@@ -91,39 +96,41 @@ const (
 	codeWrongType      = "wrong_type"
 )
 
-// Error says why a call has no result. A node reported it, or the client could not reach one.
+// Error describes a failed call: its cause, the outcome of the request, and what to do next. It
+// comes from a node, or from the client if no node responded.
 type Error struct {
-	Code    string `json:"code"`
-	Title   string `json:"title"`
-	Status  int    `json:"status"` // HTTP; 0 when the client gave up by itself
-	Detail  string `json:"detail"` // the cause, a sentence
-	Outcome string `json:"outcome"`
-	// RequestID is the name of a write, for Client.Settle. If the write has a key, it is the key, in
-	// quotes if it could be taken for another name, and can be used as WriteOptions.Key. Otherwise the
-	// node or the session gave the name.
+	Code    string `json:"code"`    // stable and machine-readable; see docs/errors.md
+	Title   string `json:"title"`   // a short summary of the code
+	Status  int    `json:"status"`  // the HTTP status; 0 if no response was received
+	Detail  string `json:"detail"`  // the cause, as a sentence
+	Outcome string `json:"outcome"` // OutcomeApplied, OutcomeNotApplied or OutcomeUnknown
+	// RequestID identifies a write, for Client.Settle. If the write has an idempotency key, RequestID
+	// is that key, quoted if it looks like another kind of ID, and can be used as WriteOptions.Key.
+	// Otherwise the node or the session assigned it.
 	RequestID string `json:"request_id"`
-	RetrySafe bool   `json:"retry_safe"` // if you repeat it unchanged, it cannot take effect twice
-	Next      string `json:"next"`       // what to do about it
-	Endpoint  string `json:"-"`          // the address that reported it; "" if none did
+	RetrySafe bool   `json:"retry_safe"` // an unchanged retry cannot take effect twice
+	Next      string `json:"next"`       // advice: what to do next
+	Endpoint  string `json:"-"`          // the endpoint that failed; "" if none was tried
 
-	// Refused: an operation of an application has returned this error, with this code and status.
+	// Refused reports that an application's operation returned this error, with this code and status.
 	Refused bool `json:"refused,omitempty"`
 
-	// Step is the step of a transaction that the error is about, from 1; 0: none.
+	// Step is the number of the transaction step that failed, counted from 1, or 0.
 	Step int `json:"step,omitempty"`
 
 	// Op is Meta.Op of a read that found nothing, as with ErrNoSuchKey; otherwise 0.
 	Op uint64 `json:"-"`
 
-	// Replayed: this is the answer to an earlier request with the same identity. Nothing new was done.
+	// Replayed reports that the request was a duplicate, and this is the stored reply. Nothing was
+	// executed again.
 	Replayed bool `json:"replayed,omitempty"`
 
-	Session string `json:"session,omitempty"` // of a write in one
-	Seq     uint64 `json:"seq,omitempty"`     // its number there: see WriteOptions.Seq
+	Session string `json:"session,omitempty"` // the session ID, if the write has one
+	Seq     uint64 `json:"seq,omitempty"`     // the sequence number: see WriteOptions.Seq
 
-	// RepeatWithin says for how long after the end of the call the cluster still recognises a repeat
-	// of the write by its key. 0: the write has no key, or no node has said how long the cluster keeps
-	// it.
+	// RepeatWithin is the retry window: how long after the end of the call the cluster still
+	// deduplicates the write by its idempotency key. It is 0 if the write has no key, or the client
+	// has not learned the cluster's retention period.
 	RepeatWithin time.Duration `json:"-"`
 
 	cause      error         // the context's error, if that ended the call
@@ -135,7 +142,7 @@ type Error struct {
 	useless    bool          // the node says that it cannot reach a majority
 }
 
-// Error returns the cause, the code, and what became of the request.
+// Error returns the cause, the code, and the outcome of the request.
 func (e *Error) Error() string {
 	text := strings.TrimSuffix(e.Detail, ".")
 	if text == "" {
@@ -154,14 +161,14 @@ func (e *Error) Error() string {
 // name is the name of the request in a message.
 func (e *Error) name() string {
 	if e.RequestID == "" {
-		return "the request, which has no name,"
+		return "the request, which has no ID,"
 	}
 	return "request " + e.RequestID
 }
 
-// Is matches the variables of this package that begin with Err, and any *Error with the same code.
-// But an error that an application has declared, with a Title or a Status, never matches one of the
-// cluster: a wrong route is no missing key, though both may have the code not_found.
+// Is matches this package's Err variables, and any *Error with the same code. But an error that an
+// application declares, with a Title or a Status, never matches an error of the cluster: an unknown
+// route is not the application's missing record, though both may have the code not_found.
 func (e *Error) Is(target error) bool {
 	if other, ok := target.(*Error); ok {
 		declared := other.Outcome == "" && (other.Title != "" || other.Status != 0)
@@ -202,6 +209,6 @@ func (e *Error) Is(target error) bool {
 	return false
 }
 
-// Unwrap gives the context's error, if the context ended the call. Methods for one operation, such
-// as Push, also return context.DeadlineExceeded if Options.Timeout did.
+// Unwrap returns the context's error, if the context ended the call. If Options.Timeout ended it,
+// Unwrap returns context.DeadlineExceeded, except for the calls of a Caller.
 func (e *Error) Unwrap() error { return e.cause }

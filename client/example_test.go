@@ -70,8 +70,8 @@ func Example() {
 	defer c.Close()
 	ctx := context.Background()
 
-	// The order's number is the key: if this program crashes here and begins again, the order is
-	// still pushed once.
+	// The order number is the idempotency key: if this program crashes here and restarts, the order is
+	// still pushed only once.
 	o := client.PushOptions{WriteOptions: client.WriteOptions{Key: "order-17"}}
 	for range 2 {
 		p, err := c.Push(ctx, "orders", [][]byte{[]byte("17: two stones")}, o)
@@ -108,7 +108,7 @@ func ExampleError() {
 	case errors.Is(err, client.ErrUnknown):
 		fmt.Println("it may have taken effect")
 	case errors.Is(err, client.ErrNotApplied):
-		fmt.Println("nothing was done")
+		fmt.Println("not applied")
 	}
 	var e *client.Error
 	if errors.As(err, &e) {
@@ -116,7 +116,7 @@ func ExampleError() {
 	}
 	// Output:
 	// no such stack: true
-	// nothing was done
+	// not applied
 	// cancelled not_applied true
 }
 
@@ -154,7 +154,7 @@ func ExampleClient_Settle() {
 	defer c.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 
-	lose.then = cancel // the node executes the push, but the program does not get the answer
+	lose.then = cancel // the node executes the push, but the response is lost
 	_, err = c.Push(ctx, "wall", [][]byte{[]byte("basalt")}, client.PushOptions{})
 	var e *client.Error
 	if !errors.As(err, &e) || !errors.Is(err, client.ErrUnknown) {
@@ -166,7 +166,7 @@ func ExampleClient_Settle() {
 	must(err)
 	fmt.Println(fate.Outcome, fate.Final())
 
-	// A request that has not arrived until now will never be executed.
+	// Settle fences a request that has not arrived yet, so it will never be executed.
 	fate, err = c.Settle(context.Background(), client.NewKey())
 	must(err)
 	fmt.Println(fate.Outcome, fate.Final())
@@ -176,7 +176,7 @@ func ExampleClient_Settle() {
 	// fenced true
 }
 
-// answerLost loses the answer to the next write, and then calls a function.
+// answerLost drops the response to the next write, and then calls a function.
 type answerLost struct {
 	http.Transport
 	then func()

@@ -96,14 +96,14 @@ func TestFaults(t *testing.T) {
 		is       error
 		words    string
 	}{
-		"refused":      {nowhere(t), CodeUnreachable, ErrNotApplied, "nothing listens there"},
+		"refused":      {nowhere(t), CodeUnreachable, ErrNotApplied, "nothing is listening there"},
 		"no such host": {"http://no-such-host.invalid", CodeUnreachable, ErrNotApplied, "host name"},
 		// The reset may arrive before dialling has ended, so either code is right.
 		"reset at once": {accepts(t, resets), "", ErrNotApplied, "broke the connection"},
 		"closed at once": {
 			accepts(t, func(*net.TCPConn) {}), CodeNoAnswer, ErrNotApplied, "broke the connection",
 		},
-		"not HTTP": {accepts(t, answers("220 smtp\r\n")), CodeNoAnswer, ErrNotApplied, "not in HTTP"},
+		"not HTTP": {accepts(t, answers("220 smtp\r\n")), CodeNoAnswer, ErrNotApplied, "not HTTP"},
 		"not TLS": {
 			strings.Replace(plain.URL, "http:", "https:", 1), CodeUnreachable, ErrNotApplied, "TLS",
 		},
@@ -130,9 +130,10 @@ func TestFaults(t *testing.T) {
 			"broke the connection",
 		},
 		"another shape": {
-			wire(t, answers(head+"2\r\n\r\n[]")), CodeNotDrystone, ErrUnknown, "read",
+			wire(t, answers(head+"2\r\n\r\n[]")), CodeNotDrystone, ErrUnknown, "decoded",
 		},
-		"a stranger's":   {newNode(t, page(200, "{}")).URL, CodeNotDrystone, ErrUnknown, "words"},
+		"a stranger's": {newNode(t, page(200, "{}")).URL, CodeNotDrystone, ErrUnknown,
+			"not a drystone"},
 		"a proxy's page": {newNode(t, says(502, "<html>")).URL, CodeNotDrystone, ErrUnknown, "502"},
 		"a proxy's 504":  {newNode(t, says(504, "")).URL, CodeNotDrystone, ErrUnknown, "504"},
 		"a redirect": {
@@ -141,7 +142,7 @@ func TestFaults(t *testing.T) {
 		"an outcome that is none": {
 			newNode(t, fails(503, "no_leader", "maybe")).URL, CodeNotDrystone, ErrUnknown, "503",
 		},
-		"silence": {newNode(t, hangs).URL, CodeNoAnswer, ErrUnknown, "in time"},
+		"silence": {newNode(t, hangs).URL, CodeNoAnswer, ErrUnknown, "timed out"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

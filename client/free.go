@@ -18,10 +18,10 @@ const hugeReply = 256 << 10
 // freeTimeout is the longest time that a call, or Close, spends on freeing replies.
 const freeTimeout = time.Second
 
-// FreeReplies makes the cluster drop the replies above 1 KiB that it still keeps for this client's
-// finished writes. It touches only writes under keys that the client made, and none whose outcome
-// is unknown. A late copy of such a write is still refused. Close does the same unless
-// Options.KeepReplies is set. After an error the replies stay, for the retention at most.
+// FreeReplies removes the replies above 1 KiB to this client's finished writes from the cluster's
+// deduplication table. It affects only writes with generated keys, and none whose outcome is
+// unknown. A late duplicate of such a write is still rejected. Close calls it unless
+// Options.KeepReplies is set. If it fails, the replies expire after the retention period.
 func (c *Client) FreeReplies(ctx context.Context) error {
 	for {
 		s, found := resting.takeHeavy(c)

@@ -8,8 +8,8 @@ import (
 // maxKeyBytes bounds a key, without its quotes.
 const maxKeyBytes = 128
 
-// ParseKey reads the value of an Idempotency-Key header. Quotes around it are not part of the key.
-// ok is false unless the key has 1 to 128 visible ASCII characters.
+// ParseKey parses the value of an Idempotency-Key header. Surrounding quotes are not part of the
+// key. ok is false unless the key has 1 to 128 visible ASCII characters.
 func ParseKey(text string) (key string, ok bool) {
 	key = text
 	if strings.HasPrefix(text, `"`) {
@@ -42,7 +42,8 @@ func unquote(text string) (string, bool) {
 	return "", false
 }
 
-// QuoteKey puts a key in quotes.
+// QuoteKey returns the key in double quotes, with its quotes and backslashes escaped. ParseKey
+// reverses it.
 func QuoteKey(key string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(key) + `"`
 }

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// Condition is what a key must be like for a write. If it is not, nothing is done, and the error is
-// ErrRevisionMismatch.
+// Condition is a precondition on a key, for compare-and-swap. If it does not hold, the write
+// changes nothing and fails with ErrRevisionMismatch. The zero value always holds.
 type Condition struct {
-	Revision string // the one that Value, Written or Key had; "": any
-	Missing  bool   // there is no such key; not together with the other two
-	Exists   bool   // there is one
+	Revision string // the key must have this revision, from a Value, Written or Key; "": any
+	Missing  bool   // the key must not exist; cannot be combined with the other fields
+	Exists   bool   // the key must exist
 }
 
 // headers are the condition as HTTP has it. A node refuses both together.
@@ -35,16 +35,17 @@ func (c *Condition) headers() map[string]string {
 type PutOptions struct {
 	WriteOptions
 	If  Condition
-	TTL time.Duration // the key expires after this time, unless it is put anew; 0: never
+	TTL time.Duration // the key expires after this time unless it is put again; 0: never
 }
 
 // Written is the result of Put.
 type Written struct {
 	Meta
-	Revision string // of the key, which each write changes
+	Revision string // the key's new revision; every write changes it
 }
 
-// Put gives a key a value, which is any sequence of bytes, in place of the one it has.
+// Put sets a key to a value, which may be any bytes. It returns ErrRevisionMismatch if o.If does
+// not hold.
 func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions) (Written, error) {
 	k := call{
 		method: http.MethodPut, path: keyPath(key), query: url.Values{}, headers: o.If.headers(),
@@ -66,7 +67,7 @@ type Value struct {
 	Revision string
 }
 
-// Get returns the value of a key. If there is no such key, the error is ErrNoSuchKey.
+// Get returns the value and the revision of a key, or ErrNoSuchKey.
 func (c *Client) Get(ctx context.Context, key string, o ReadOptions) (Value, error) {
 	k := call{method: http.MethodGet, path: keyPath(key), query: url.Values{}}
 	r, err := c.do(ctx, o.read(k))
@@ -83,7 +84,8 @@ type DeleteOptions struct {
 	If Condition
 }
 
-// Delete deletes a key. If there is no such key, the error is ErrNoSuchKey.
+// Delete deletes a key. It returns ErrNoSuchKey if the key does not exist, and ErrRevisionMismatch
+// if o.If does not hold.
 func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (Meta, error) {
 	k := call{method: http.MethodDelete, path: keyPath(key), headers: o.If.headers()}
 	return c.write(ctx, k, o.WriteOptions, nil)
@@ -95,8 +97,8 @@ type Sum struct {
 	Value int64
 }
 
-// Incr adds to a key whose value is a whole number in decimal text, and returns the sum. A key that
-// is missing counts as 0. It keeps the time at which it expires.
+// Incr atomically adds by to a key whose value is a decimal integer, and returns the sum. A missing
+// key counts as 0. The key keeps its expiry time.
 func (c *Client) Incr(ctx context.Context, key string, by int64, o WriteOptions) (Sum, error) {
 	k := call{method: http.MethodPost, path: keyPath(key) + "/incr", contentType: "application/json"}
 	k.body = marshal(struct {
@@ -108,13 +110,13 @@ func (c *Client) Incr(ctx context.Context, key string, by int64, o WriteOptions)
 	return out, err
 }
 
-// Key is a key in a list.
+// Key is an entry of a KeyList.
 type Key struct {
 	Key      string `json:"key"`
 	Revision string `json:"revision"`
 }
 
-// UnmarshalJSON takes a name as text, or in base64 when the object says so.
+// UnmarshalJSON decodes a node's reply, including a base64-encoded name.
 func (k *Key) UnmarshalJSON(data []byte) error {
 	var in struct{ Key, Revision, Encoding string }
 	if err := json.Unmarshal(data, &in); err != nil {
@@ -127,14 +129,14 @@ func (k *Key) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// KeyList is a part of all keys, by name.
+// KeyList is one page of keys, sorted by name.
 type KeyList struct {
 	Meta
 	Keys []Key
-	Next string // the value of After for the next part; "" at the end
+	Next string // ListOptions.After for the next page; "" on the last page
 }
 
-// ListKeys lists keys by name.
+// ListKeys returns one page of keys, sorted by name, without their values.
 func (c *Client) ListKeys(ctx context.Context, o ListOptions) (KeyList, error) {
 	var in listReply
 	meta, err := c.read(ctx, "/v1/kv", o.query(), o.ReadOptions, &in)

@@ -12,29 +12,30 @@ import (
 type ReserveOptions struct {
 	WriteOptions
 	End End
-	// Lease is how long the item is reserved. The cluster counts from when it executes the request, so
-	// a worker who counts from when he sent it is done in time. 0: 30 seconds.
+	// Lease is how long the item stays reserved. The cluster counts from when it executes the request,
+	// so it is safe for a worker to count from when it sent the request. Zero means 30 seconds.
 	Lease time.Duration
-	// MaxDeliveries moves an item that was given out so often to the stack NAME.dead when its lease
-	// ends, so that an item which no worker can process does not come again for ever. 0: it does.
+	// MaxDeliveries limits redelivery. When the lease on an item that was delivered this many times
+	// ends, the item moves to the dead-letter stack NAME.dead. Zero means no limit.
 	MaxDeliveries uint64
-	Wait          time.Duration // as PopOptions.Wait
+	Wait          time.Duration // see PopOptions.Wait
 }
 
-// Reserved is the result of Reserve. An empty stack is no error.
+// Reserved is the result of Reserve. An empty stack is not an error.
 type Reserved struct {
 	Meta
 	Value []byte
 	Empty bool // there was no item
-	// Lease is for Ack, Nack and Extend. Each is higher than all before it. So another system can use
-	// it as a fencing token: it refuses whoever comes with a lower one than it has seen.
+	// Lease is the lease ID, for Ack, Nack and Extend. Lease IDs only increase, so another system can
+	// use them as fencing tokens: it rejects a request with a lower ID than one it has seen.
 	Lease      uint64
-	Deliveries uint64 // how often the item was given out, this time too
+	Deliveries uint64 // how many times the item was delivered, including this time
 }
 
-// Reserve takes an item for a time. Ack says that it is done with. Without that it returns to the
-// end from which it was taken, so that no item is lost with a worker. A worker who is late may not
-// be the only one who has it.
+// Reserve leases an item from a stack. Call Ack when the item is processed. If the lease expires
+// first, the item returns to the end from which it was taken, so a crashed worker loses no item.
+// Delivery is at least once: after its lease expires, a slow worker may share the item with
+// another.
 func (c *Client) Reserve(ctx context.Context, stack string, o ReserveOptions) (
 	r Reserved, err error,
 ) {
@@ -56,7 +57,7 @@ func (c *Client) Reserve(ctx context.Context, stack string, o ReserveOptions) (
 	return r, err
 }
 
-// UnmarshalJSON takes a value as text, or in base64 when the object says so.
+// UnmarshalJSON decodes a node's reply, including a base64-encoded value.
 func (r *Reserved) UnmarshalJSON(data []byte) error {
 	var in struct {
 		Lease, Deliveries uint64
@@ -71,22 +72,24 @@ func (r *Reserved) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// Ack says that a reserved item is done with: it is gone. If its lease has ended, the error is
-// ErrLeaseLost.
+// Ack acknowledges a reserved item as processed, and deletes it. It returns ErrLeaseLost if the
+// lease has ended.
 func (c *Client) Ack(
 	ctx context.Context, stack string, lease uint64, o WriteOptions,
 ) (Meta, error) {
 	return c.aboutLease(ctx, stack, "/ack", lease, 0, o)
 }
 
-// Nack returns a reserved item at once, as the end of its lease would.
+// Nack releases a reserved item at once, as if its lease had expired. It returns ErrLeaseLost if
+// the lease has ended.
 func (c *Client) Nack(
 	ctx context.Context, stack string, lease uint64, o WriteOptions,
 ) (Meta, error) {
 	return c.aboutLease(ctx, stack, "/nack", lease, 0, o)
 }
 
-// Extend lets a lease end so much later than now, instead of when it would. 0: 30 seconds.
+// Extend sets a lease to expire at now plus later; zero means 30 seconds. It returns ErrLeaseLost
+// if the lease has ended.
 func (c *Client) Extend(
 	ctx context.Context, stack string, lease uint64, later time.Duration, o WriteOptions,
 ) (Meta, error) {

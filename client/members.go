@@ -9,25 +9,25 @@ import (
 	"strings"
 )
 
-// Members lists the members of the cluster.
+// Members is the membership of the cluster.
 type Members struct {
 	Meta
 	Members []Member `json:"members"`
 	Leader  uint64   `json:"leader_id"`
-	Joint   bool     `json:"joint"`   // a change of members is under way
-	Invited []uint64 `json:"invited"` // numbers that a new node may join with
-	Removed []uint64 `json:"removed"` // numbers that are never used again
+	Joint   bool     `json:"joint"`   // a membership change is in progress
+	Invited []uint64 `json:"invited"` // node IDs with which a new node may join
+	Removed []uint64 `json:"removed"` // IDs of removed nodes, which are never reused
 }
 
-// Members returns the members of the cluster, as the leader knows them. With ReadOptions.Stale any
-// node answers with what it has applied. The other options are ignored.
+// Members returns the membership according to the leader. With ReadOptions.Stale, any node responds
+// with the membership that it has applied. The other options are ignored.
 func (c *Client) Members(ctx context.Context, o ReadOptions) (out Members, err error) {
 	out.Meta, err = c.read(ctx, "/v1/members", url.Values{}, ReadOptions{Stale: o.Stale}, &out)
 	return out, err
 }
 
-// AddMember lets a node with this number join. The node must have been started with --join, and
-// answer at the peer address.
+// AddMember lets the node with this ID join the cluster. The node must have been started with
+// --join, and be reachable at the peer address (host:port).
 func (c *Client) AddMember(ctx context.Context, id uint64, peer string) (Members, error) {
 	body, err := json.Marshal(struct {
 		ID   uint64 `json:"id"`
@@ -39,18 +39,18 @@ func (c *Client) AddMember(ctx context.Context, id uint64, peer string) (Members
 	return c.members(ctx, http.MethodPost, "/v1/members", body)
 }
 
-// PromoteMember makes a learner that has caught up a voter.
+// PromoteMember promotes a learner that has caught up to a voter.
 func (c *Client) PromoteMember(ctx context.Context, id uint64) (Members, error) {
 	return c.members(ctx, http.MethodPost, memberPath(id)+"/promote", nil)
 }
 
-// ReplaceMember removes a member whose data directory is lost, and lets a node with an empty one
-// join under its number.
+// ReplaceMember removes a member whose data directory is lost, and lets a node with an empty
+// directory join under the same ID.
 func (c *Client) ReplaceMember(ctx context.Context, id uint64) (Members, error) {
 	return c.members(ctx, http.MethodPost, memberPath(id)+"/replace", nil)
 }
 
-// RemoveMember removes a member for good; its number is never used again.
+// RemoveMember removes a member permanently. Its ID is never reused.
 func (c *Client) RemoveMember(ctx context.Context, id uint64) (Members, error) {
 	return c.members(ctx, http.MethodDelete, memberPath(id), nil)
 }
@@ -58,9 +58,9 @@ func (c *Client) RemoveMember(ctx context.Context, id uint64) (Members, error) {
 // transferPath is the only change that may do more when it is repeated.
 const transferPath = "/v1/leader/transfer"
 
-// TransferLeadership hands leadership to a voter, or with 0 to the one with the most complete log.
-// With 0 the client repeats the call only if it is certain that it was not done, because each
-// repeat would move leadership once more.
+// TransferLeadership transfers leadership to a voter, or, if to is 0, to the voter with the most
+// up-to-date log. With 0 the client retries only if the transfer certainly did not happen, because
+// each retry would move leadership again.
 func (c *Client) TransferLeadership(ctx context.Context, to uint64) (Members, error) {
 	var body []byte
 	if to != 0 {

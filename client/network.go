@@ -36,29 +36,30 @@ func isOutcome(s string) bool {
 // may have passed the request on to a node, so the outcome is unknown.
 func strange(endpoint string, status int, detail string) *Error {
 	return &Error{
-		Code: CodeNotDrystone, Title: "Something else answered", Status: status,
+		Code: CodeNotDrystone, Title: "Not a drystone node", Status: status,
 		Outcome: OutcomeUnknown, Endpoint: endpoint, RetrySafe: true, Detail: detail,
-		Next: "Check the address of the endpoint, and any proxy on the way.",
+		Next: "Check the endpoint's address, and any proxy in between.",
 	}
 }
 
 // stranger is strange with a text for answers in another format.
 func stranger(endpoint string, status int) *Error {
-	return strange(endpoint, status, fmt.Sprintf("%s answers %d %s, but not in the words of "+
-		"drystone: something else listens there, or stands in between.", endpoint, status,
+	return strange(endpoint, status, fmt.Sprintf("%s responded with %d %s, but is not a drystone "+
+		"node: another server listens there, or a proxy is in between.", endpoint, status,
 		http.StatusText(status)))
 }
 
 // unreached is the error of an endpoint that gave no answer.
 func unreached(endpoint string, sent bool, err error) *Error {
 	e := &Error{
-		Code: CodeUnreachable, Title: "No connection", Outcome: OutcomeNotApplied, RetrySafe: true,
+		Code: CodeUnreachable, Title: "Endpoint unreachable", Outcome: OutcomeNotApplied, RetrySafe: true,
 		Endpoint: endpoint, Detail: endpoint + " " + inWords(err) + ".", hopeless: hopeless(err),
-		Next: "Check that the nodes run (drystone dev status) and that the endpoints are theirs.",
+		Next: "Check that the nodes are running (drystone dev status) and that the endpoints are " +
+			"correct.",
 	}
 	if sent {
-		e.Code, e.Title, e.Outcome = CodeNoAnswer, "No answer", OutcomeUnknown
-		e.Next = "Repeat it."
+		e.Code, e.Title, e.Outcome = CodeNoAnswer, "No response", OutcomeUnknown
+		e.Next = "Retry the request."
 	}
 	return e
 }
@@ -81,31 +82,31 @@ func inWords(err error) string {
 	var timeout interface{ Timeout() bool }
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "refuses the connection: nothing listens there"
+		return "refused the connection: nothing is listening there"
 	case errors.As(err, &dns):
 		return "has a host name that cannot be resolved"
 	case errors.As(err, &certificate):
-		return "shows a certificate that is not trusted: " + certificate.Err.Error()
+		return "presented an untrusted certificate: " + certificate.Err.Error()
 	case errors.As(err, &record), errors.Is(err, http.ErrSchemeMismatch):
-		return "does not speak TLS: its address may begin with http:// instead of https://"
+		return "does not speak TLS: try http:// instead of https://"
 	case errors.As(err, &alert):
-		return "breaks off the TLS handshake: " + alert.Error()
+		return "aborted the TLS handshake: " + alert.Error()
 	case errors.Is(err, http.ErrServerClosed):
 		return "is closed"
 	case errors.Is(err, context.Canceled):
-		return "was not waited for: the caller left"
+		return "had not responded when the call was cancelled"
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return "did not answer in time"
+		return "timed out"
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE), errors.Is(err, io.EOF),
 		errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, net.ErrClosed), errors.Is(err, errNotMet):
-		return "broke the connection before it had answered"
+		return "broke the connection before it responded"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		return "cannot be reached from here"
+		return "is unreachable: no route to the host"
 	case strings.Contains(err.Error(), "malformed HTTP"):
-		return "answers, but not in HTTP"
+		return "sent a response that is not HTTP"
 	}
 	for next := errors.Unwrap(err); next != nil; next = errors.Unwrap(err) {
 		err = next // the innermost says it without the request around it
 	}
-	return "could not be asked: " + err.Error()
+	return "failed: " + err.Error()
 }

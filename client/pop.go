@@ -10,27 +10,26 @@ import (
 // PopOptions are the options of Pop.
 type PopOptions struct {
 	WriteOptions
-	Count uint64 // 0: one
+	Count uint64 // the maximum number of items to take; 0 means 1
 	End   End
-	// Wait is how long to wait for an item if the stack is empty or does not exist. 0: do not wait.
-	// The client's Timeout begins when there is an item; the deadline of the context includes the
-	// wait.
+	// Wait is how long to block if the stack is empty or does not exist. Zero does not block.
+	// Options.Timeout is added to the wait; the deadline of the context includes it.
 	//
-	// The client asks a node to wait for half a minute at a time, in case the node hangs. Each time,
-	// the caller is the last in the queue again. With a Key or Seq of the caller, one node waits for
-	// the whole time, at most a day. Such a wait should be much shorter than Client.Retention.
-	// Otherwise the outcome is unknown if the answer is lost.
+	// The client long-polls for 30 seconds at a time, in case the node hangs, and each poll joins the
+	// end of the node's wait queue. With the caller's own Key or Seq, one node waits for the whole
+	// time, at most a day. Such a wait should be much shorter than Client.Retention: otherwise the
+	// outcome is unknown if the response is lost.
 	//
-	// If the context is cancelled, the client fences the pop, and returns the items if it had already
-	// taken them. A fenced Key cannot be used again.
+	// If the context is cancelled, the client fences the pop, and returns the items if the pop had
+	// already taken them. A fenced Key cannot be used again.
 	Wait time.Duration
 }
 
-// Popped is the result of Pop. An empty stack is no error.
+// Popped is the result of Pop. An empty stack is not an error.
 type Popped struct {
 	Meta
-	Values [][]byte // in the order taken
-	Empty  bool     // there was nothing to take
+	Values [][]byte // in the order in which they were popped
+	Empty  bool     // the stack had no items
 	Size   uint64   // items left
 }
 
@@ -38,8 +37,8 @@ type Popped struct {
 // parts.
 const waitPart = 30 * time.Second
 
-// Pop takes items from one end of a stack. Callers who wait at the same node are served in their
-// order.
+// Pop removes and returns items from one end of a stack. It returns ErrNoSuchStack if the stack
+// does not exist. Calls that block at the same node are served first come, first served.
 func (c *Client) Pop(ctx context.Context, stack string, o PopOptions) (p Popped, err error) {
 	k := call{method: http.MethodPost, path: stackPath(stack) + "/pop"}
 	ask := func(wait time.Duration) []byte {

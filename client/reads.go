@@ -11,22 +11,22 @@ import (
 )
 
 // ReadOptions are the options of all reads. The zero value is a linearizable read: it sees every
-// write that was answered before it began.
+// write that completed before it began.
 type ReadOptions struct {
-	Stale    bool          // accept an older state, which needs no majority
-	MaxStale time.Duration // with Stale: the greatest age of that state; 0 or less: any
-	MinIndex uint64        // wait until the node has applied this index
+	Stale    bool          // read the node's local state, which may be old but needs no majority
+	MaxStale time.Duration // with Stale: the maximum age of that state; 0 or less: no limit
+	MinIndex uint64        // wait until the node has applied this log index
 }
 
 // Stack describes a stack.
 type Stack struct {
 	Name string `json:"name"`
-	Size uint64 `json:"size"` // items
-	// Reserved is how many items more are reserved now. Only GetStack tells it.
+	Size uint64 `json:"size"` // the number of items
+	// Reserved is the number of leased items, which Size does not include. Only GetStack sets it.
 	Reserved uint64 `json:"reserved,omitempty"`
 }
 
-// UnmarshalJSON takes a name as text, or in base64 when the object says so.
+// UnmarshalJSON decodes a node's reply, including a base64-encoded name.
 func (s *Stack) UnmarshalJSON(data []byte) error {
 	var in struct {
 		Name, Encoding string
@@ -42,14 +42,14 @@ func (s *Stack) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// GetStack describes a stack.
+// GetStack returns the size of a stack and its number of reserved items, or ErrNoSuchStack.
 func (c *Client) GetStack(ctx context.Context, stack string, o ReadOptions) (Stack, Meta, error) {
 	var out Stack
 	meta, err := c.read(ctx, stackPath(stack), url.Values{}, o, &out)
 	return out, meta, err
 }
 
-// Size returns how many items a stack holds.
+// Size returns the number of items in a stack, or ErrNoSuchStack.
 func (c *Client) Size(ctx context.Context, stack string, o ReadOptions) (uint64, error) {
 	var out struct{ Size uint64 }
 	_, err := c.read(ctx, stackPath(stack)+"/size", url.Values{}, o, &out)
@@ -60,25 +60,26 @@ func (c *Client) Size(ctx context.Context, stack string, o ReadOptions) (uint64,
 type Topmost struct {
 	Meta
 	Value []byte
-	Empty bool // there is none
+	Empty bool // the stack has no items
 	Size  uint64
 }
 
-// Top returns the item on top, and leaves it there.
+// Top returns the top item without removing it, or ErrNoSuchStack. An empty stack is not an error.
 func (c *Client) Top(ctx context.Context, stack string, o ReadOptions) (Topmost, error) {
 	var in topReply
 	meta, err := c.read(ctx, stackPath(stack)+"/top", url.Values{}, o, &in)
 	return Topmost{Meta: meta, Value: in.value, Empty: in.Empty, Size: in.Size}, err
 }
 
-// ListedItems is a part of a stack.
+// ListedItems is one page of a stack's items.
 type ListedItems struct {
 	Meta
 	Values [][]byte // from the top
 	Size   uint64   // of the whole stack
 }
 
-// Items lists items from the top, after skipping offset; limit 0 is the node's own.
+// Items returns up to limit items from the top of a stack, after skipping offset items. A limit of
+// 0 selects the node's default.
 func (c *Client) Items(ctx context.Context, stack string, offset, limit uint64, o ReadOptions) (
 	ListedItems, error,
 ) {
@@ -93,19 +94,19 @@ func (c *Client) Items(ctx context.Context, stack string, offset, limit uint64, 
 // ListOptions are the options of ListStacks and ListKeys.
 type ListOptions struct {
 	ReadOptions
-	Prefix string
-	After  string // begin after this name
-	Limit  uint64 // 0: the node's own
+	Prefix string // list only names with this prefix
+	After  string // list only names after this one; pass the previous page's Next
+	Limit  uint64 // the maximum number of names; 0 selects the node's default
 }
 
-// StackList is a part of all stacks, by name.
+// StackList is one page of stacks, sorted by name.
 type StackList struct {
 	Meta
 	Stacks []Stack
-	Next   string // the value of After for the next part; "" at the end
+	Next   string // ListOptions.After for the next page; "" on the last page
 }
 
-// ListStacks lists stacks by name.
+// ListStacks returns one page of stacks, sorted by name.
 func (c *Client) ListStacks(ctx context.Context, o ListOptions) (StackList, error) {
 	var in listReply
 	meta, err := c.read(ctx, "/v1/stacks", o.query(), o.ReadOptions, &in)
@@ -226,5 +227,5 @@ func decoded(s, encoding string) ([]byte, error) {
 	case "base64":
 		return base64.StdEncoding.DecodeString(s)
 	}
-	return nil, fmt.Errorf("the encoding %q is unknown", encoding)
+	return nil, fmt.Errorf("unknown encoding %q", encoding)
 }

@@ -9,32 +9,34 @@ import (
 
 // The values of Fate.Outcome, besides OutcomeApplied.
 const (
-	// OutcomePending: it is on its way to the log.
+	// OutcomePending means that the request was received, and is not applied yet.
 	OutcomePending = "pending"
-	// OutcomeFenced: it was not applied, and never will be.
+	// OutcomeFenced means that the request was not applied, and never will be.
 	OutcomeFenced = "fenced"
-	// OutcomeForgotten: the cluster knew it once, and has dropped its reply.
+	// OutcomeForgotten means that the cluster has dropped the request's reply from its deduplication
+	// table.
 	OutcomeForgotten = "forgotten"
-	// OutcomeAbsent: the cluster does not know it. It may still arrive, unless it is fenced.
+	// OutcomeAbsent means that the cluster has no record of the request. It may still arrive and be
+	// executed, unless you fence it.
 	OutcomeAbsent = "absent"
 )
 
-// Fate is what became of a request.
+// Fate is the status of a write request: its outcome, and its result if it was applied.
 type Fate struct {
 	Meta    `json:"-"`
 	Outcome string          `json:"outcome"`
-	Result  json.RawMessage `json:"result"` // the reply to one that was applied
+	Result  json.RawMessage `json:"result"` // the stored reply, if the request was applied
 }
 
-// Final says whether the outcome can no longer change.
+// Final reports whether the outcome can no longer change.
 func (f *Fate) Final() bool {
 	return f.Outcome == OutcomeApplied || f.Outcome == OutcomeFenced ||
 		f.Outcome == OutcomeForgotten
 }
 
-// Request returns what became of a write. id is Error.RequestID, Meta.RequestID, or the key. Put a
-// key in quotes with QuoteKey if it looks like a name that a node or a session gives, such as 1.2.3
-// or 1/2.
+// Request returns the status of a write, without changing it. id is Error.RequestID,
+// Meta.RequestID, or the idempotency key. Quote a key with QuoteKey if it looks like an ID that a
+// node or a session assigns, such as 1.2.3 or 1/2.
 func (c *Client) Request(ctx context.Context, id string) (fate Fate, err error) {
 	if err := checkID(id); err != nil {
 		return fate, err
@@ -43,24 +45,24 @@ func (c *Client) Request(ctx context.Context, id string) (fate Fate, err error) 
 	return fate, err
 }
 
-// Fence makes the outcome of a write final. It returns the result if the write was applied, and
-// makes sure that it never will be if it was not.
+// Fence makes the outcome of a write final. If the write was applied, Fence returns its result.
+// Otherwise the cluster records that the write must never be executed.
 func (c *Client) Fence(ctx context.Context, id string) (fate Fate, err error) {
 	fate.Meta, err = c.onRequest(ctx, http.MethodPost, id, "/fence", &fate)
 	return fate, err
 }
 
-// Forget deletes the reply that the cluster keeps for repeats. A repeat with the same key is then
-// executed as a new write.
+// Forget removes a write's reply from the cluster's deduplication table. A retry with the same
+// idempotency key is then executed as a new write.
 func (c *Client) Forget(ctx context.Context, id string) error {
 	_, err := c.onRequest(ctx, http.MethodDelete, id, "", nil)
 	return err
 }
 
-// Settle makes an unknown outcome final: OutcomeApplied, OutcomeFenced, or after a long time
-// OutcomeForgotten. It fences the write only if it was not applied. For a write with a key,
-// OutcomeFenced says that it was not applied within Client.Retention; the cluster does not know
-// about earlier times.
+// Settle resolves an unknown outcome. It looks up the request's status, and fences the request
+// unless that is final. The outcome is OutcomeApplied, OutcomeFenced, or, long after the write,
+// OutcomeForgotten. For a write with an idempotency key, OutcomeFenced means that it was not
+// applied within the last Client.Retention: the cluster has no record of earlier requests.
 func (c *Client) Settle(ctx context.Context, id string) (Fate, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout) // of both
 	defer cancel()
@@ -85,9 +87,9 @@ func checkID(id string) error {
 		return nil
 	}
 	return &Error{
-		Code: codeBadRequest, Title: "The request has no name", Outcome: OutcomeNotApplied,
-		RetrySafe: true, Detail: "A request is asked for by its id, and this one is empty.",
-		Next: "Give writes a key to be able to ask for them.",
+		Code: codeBadRequest, Title: "Missing request ID", Outcome: OutcomeNotApplied,
+		RetrySafe: true, Detail: "The request ID is empty.",
+		Next: "Send writes with an idempotency key, so that you can look up their status.",
 	}
 }
 

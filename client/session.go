@@ -12,18 +12,18 @@ import (
 	"time"
 )
 
-// Session is a sequence of numbered writes. Each takes effect at most once, as with a key. The
-// cluster stores less for it, because each write says up to which number the client has the
-// replies. Use it as WriteOptions.Session.
+// Session deduplicates writes by sequence number. Each write takes effect at most once, as with an
+// idempotency key, but the cluster stores less, because each write acknowledges the replies that
+// the client has received. Use it as WriteOptions.Session.
 //
-// Many goroutines can share a session. Their writes are numbered in the order in which they begin,
-// and do not wait for each other. A write that begins after another one has returned also takes
-// effect after it. If 1,024 writes are without an answer, the next one waits.
+// A Session is safe for concurrent use. Writes are numbered in the order in which they begin, and
+// do not wait for each other. A write that begins after another has returned also takes effect
+// after it. At most 1,024 writes can be in flight; the next one blocks.
 //
-// A write whose outcome is unknown can be repeated with its number, WriteOptions.Seq, until 1,024
-// others have followed it.
+// A write whose outcome is unknown can be retried with WriteOptions.Seq, until 1,024 later writes
+// have begun.
 //
-// The client keeps the session alive until it is closed.
+// The client sends keepalives until the session is closed.
 type Session struct {
 	client *Client
 	id     string
@@ -50,12 +50,13 @@ func (c *Client) OpenSession(ctx context.Context) (*Session, error) {
 	meta, err := c.write(ctx, k, WriteOptions{}, &out)
 	if err != nil {
 		if e := (*Error)(nil); errors.As(err, &e) && e.Outcome == OutcomeUnknown {
-			e.Next = "Open another: one that nobody uses ends by itself."
+			e.Next = "Open another session: an unused one expires by itself."
 		}
 		return nil, err
 	}
 	if out.Session == "" || out.TTLMs == 0 {
-		e := strange(meta.Endpoint, meta.status, meta.Endpoint+" answers something that is no session.")
+		e := strange(meta.Endpoint, meta.status, meta.Endpoint+" sent a response without a valid "+
+			"session.")
 		return nil, (&attempts{}).verdict(call{write: true, id: meta.RequestID}, e)
 	}
 	s := &Session{
@@ -81,10 +82,12 @@ func (id *sessionID) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*string)(id))
 }
 
-// ID returns the cluster's name for the session.
+// ID returns the session ID that the cluster assigned.
 func (s *Session) ID() string { return s.id }
 
-// Close ends the session. Wait for its writes first: after that their outcome may stay unknown.
+// Close stops the keepalives and ends the session in the cluster. Wait for the session's writes
+// first: afterwards their outcome may remain unknown. Closing a closed or expired session returns
+// nil.
 func (s *Session) Close(ctx context.Context) error {
 	s.mu.Lock()
 	known := !s.gone && !s.closed
@@ -121,12 +124,12 @@ func (s *Session) write(ctx context.Context, k call, seq uint64, out any) (Meta,
 			outcome = OutcomeUnknown
 		}
 		return Meta{}, &Error{
-			Code: codeBadRequest, Title: "The write cannot be repeated", Outcome: outcome,
+			Code: codeBadRequest, Title: "The write cannot be retried", Outcome: outcome,
 			RetrySafe: outcome == OutcomeNotApplied, Session: s.id, Seq: seq,
-			Detail: fmt.Sprintf("Write %d of session %s is not one whose outcome is unknown: it is under "+
-				"way, has been answered, was given up after %d others, or was never sent.", seq, s.id,
+			Detail: fmt.Sprintf("Write %d of session %s cannot be retried: it is in flight, already has "+
+				"a response, was abandoned after %d later writes, or was never sent.", seq, s.id,
 				windowSize),
-			Next: "Repeat only what an Error with ErrUnknown names by its Seq.",
+			Next: "Set Seq only to the Error.Seq of a write that failed with ErrUnknown.",
 		}
 	}
 	for k.seq == 0 {
@@ -149,7 +152,7 @@ func (s *Session) send(ctx context.Context, k call, out any) (Meta, error) {
 	s.mu.Unlock()
 	if over {
 		progress := attempts{doubt: k.again}
-		return Meta{}, progress.verdict(k, &Error{Code: codeSessionExpired, Title: "The session is gone"})
+		return Meta{}, progress.verdict(k, &Error{Code: codeSessionExpired, Title: "Session expired"})
 	}
 	meta, err := s.client.send(ctx, k, out)
 	s.heard(err)
@@ -164,14 +167,14 @@ func (s *Session) waitForRoom(ctx context.Context, full <-chan struct{}) error {
 	case <-ctx.Done():
 	}
 	e := &Error{
-		Code: codeWindowFull, Title: "The session is full", Outcome: OutcomeNotApplied, RetrySafe: true,
+		Code: codeWindowFull, Title: "Session window full", Outcome: OutcomeNotApplied, RetrySafe: true,
 		Session: s.id, cause: ctx.Err(),
-		Detail: fmt.Sprintf("%d writes of session %s are under way, and it takes no more at a time.",
+		Detail: fmt.Sprintf("%d writes of session %s are in flight, which is the maximum.",
 			windowSize, s.id),
-		Next: "Repeat it when some of them have returned.",
+		Next: "Retry when some of them have returned.",
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
-		e.Code, e.Title = CodeCancelled, "The caller left"
+		e.Code, e.Title = CodeCancelled, "Call cancelled"
 	}
 	return e
 }

@@ -7,8 +7,8 @@ import (
 	"net/url"
 )
 
-// Settings are the same on all nodes of a cluster, and change what requests do. Their names are in
-// openapi.json, as max_value_bytes.
+// Settings are the replicated, cluster-wide settings, by name, such as max_value_bytes. The
+// cluster's openapi.json lists them.
 type Settings map[string]uint64
 
 // Settings returns all settings.
@@ -17,8 +17,9 @@ func (c *Client) Settings(ctx context.Context, o ReadOptions) (all Settings, met
 	return all, meta, err
 }
 
-// ChangeSettings changes those that are named, and returns all of them. If the cluster has no room
-// to remember a key that the client has made, the change is sent without one: it may make room.
+// ChangeSettings changes the given settings, and returns all settings. If o is zero and the
+// deduplication table is full, the change is sent without an idempotency key, because it may be the
+// change that raises the table's limit.
 func (c *Client) ChangeSettings(ctx context.Context, change Settings, o WriteOptions) (
 	all Settings, meta Meta, err error,
 ) {

@@ -23,17 +23,17 @@ const (
 type PushOptions struct {
 	WriteOptions
 	End       End
-	MustExist bool // fail if there is no such stack, instead of creating it
+	MustExist bool // fail with ErrNoSuchStack instead of creating the stack
 }
 
 // Pushed is the result of Push.
 type Pushed struct {
 	Meta
-	Size uint64 // items in the stack afterwards
+	Size uint64 // the number of items after the push
 }
 
-// Push pushes values in order, so the last one is the first to be popped at that end. A value is
-// any sequence of bytes.
+// Push pushes values onto one end of a stack, in order, so the last value is popped first at that
+// end. A value may be any bytes. Push creates the stack unless o.MustExist is set.
 func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o PushOptions) (
 	Pushed, error,
 ) {
@@ -83,10 +83,10 @@ func pushBody(values [][]byte, end End) []byte {
 type Created struct {
 	Meta
 	Created bool   // false: the stack existed, and was not changed
-	Size    uint64 // items in it
+	Size    uint64 // the number of items
 }
 
-// CreateStack creates a stack. A stack that exists is not changed.
+// CreateStack creates an empty stack. An existing stack is not changed.
 func (c *Client) CreateStack(ctx context.Context, stack string, o WriteOptions) (Created, error) {
 	var out Created
 	k := call{method: http.MethodPut, path: stackPath(stack)}
@@ -95,7 +95,7 @@ func (c *Client) CreateStack(ctx context.Context, stack string, o WriteOptions) 
 	return out, err
 }
 
-// DeleteStack deletes a stack with its items.
+// DeleteStack deletes a stack and its items.
 func (c *Client) DeleteStack(ctx context.Context, stack string, o WriteOptions) (Meta, error) {
 	return c.write(ctx, call{method: http.MethodDelete, path: stackPath(stack)}, o, nil)
 }

@@ -25,8 +25,8 @@ type Status struct {
 	LastIndex     uint64 `json:"last_index"`
 	SnapshotIndex uint64 `json:"snapshot_index"`
 	LogTimeMs     uint64 `json:"log_time_ms"`
-	// ClusterVersion is the version of the formats that all nodes use; 0 if the node is too old to say
-	// it.
+	// ClusterVersion is the format version that all nodes use, or 0 if the node's release does not
+	// report it.
 	ClusterVersion uint64            `json:"cluster_version"`
 	StateHash      string            `json:"state_hash"` // at Applied
 	WALBytes       uint64            `json:"wal_bytes"`
@@ -37,22 +37,23 @@ type Status struct {
 	Settings       map[string]uint64 `json:"settings"`
 	Health         string            `json:"health"`
 	Reason         string            `json:"reason"`
-	Warning        string            `json:"warning"` // a problem that is coming; "": none
+	Warning        string            `json:"warning"` // an impending problem; "": none
 	Flags          map[string]string `json:"flags"`
 	UptimeMs       uint64            `json:"uptime_ms"`
-	// AppVersion is the version to which the application's state was upgraded, and AppProgram the
-	// highest that this node's program knows. 0: the application has none.
+	// AppVersion is the version to which the application's state was upgraded, and AppProgram is the
+	// highest version that this node's binary supports. Both are 0 if the application has no versions.
 	AppVersion int `json:"app_version"`
 	AppProgram int `json:"app_program"`
-	// AppLacks says what programs of members lack that others have, while a new release is rolled out.
+	// AppLacks describes, during a rolling upgrade, what some members' releases do not support yet.
 	AppLacks string `json:"app_lacks"`
-	// AppHeld says that the setting hold-upgrades keeps a new release from beginning.
+	// AppHeld reports that the setting hold-upgrades keeps a new release from being activated.
 	AppHeld bool `json:"app_held"`
 
-	Raw json.RawMessage `json:"-"` // the whole reply, with fields that this client does not know
+	Raw json.RawMessage `json:"-"` // the whole reply, including fields unknown to this client
 }
 
-// Member is a member of the cluster as a node sees it. Only a leader gives Match and Lag.
+// Member is a cluster member as one node sees it. Only a leader reports Match, the highest log
+// index replicated to the member, and Lag, the number of entries that the member is behind.
 type Member struct {
 	ID        uint64  `json:"id"`
 	Peer      string  `json:"peer"`
@@ -61,13 +62,13 @@ type Member struct {
 	Voter     bool    `json:"voter"`
 	Match     *uint64 `json:"match"`
 	Lag       *uint64 `json:"lag"`
-	ContactMs *uint64 `json:"contact_ms"` // time since it was heard; nil: never, or not connected
+	ContactMs *uint64 `json:"contact_ms"` // ms since last contact; nil: never, or not connected
 }
 
 // StatusOptions are the options of Client.Status.
 type StatusOptions struct {
-	Endpoint string // ask this node and no other; "": any
-	Applied  uint64 // wait until the node has applied this index
+	Endpoint string // query only this node; "": any node
+	Applied  uint64 // wait until the node has applied this log index
 }
 
 // Status returns the state of one node.
@@ -80,8 +81,8 @@ func (c *Client) Status(ctx context.Context, o StatusOptions) (Status, error) {
 		normal, err := normalEndpoint(o.Endpoint)
 		if err != nil {
 			return out, &Error{
-				Code: codeBadRequest, Title: "The request makes no sense", Outcome: OutcomeNotApplied,
-				RetrySafe: true, Detail: err.Error(), Next: "Mend the options of the call.",
+				Code: codeBadRequest, Title: "Invalid request", Outcome: OutcomeNotApplied,
+				RetrySafe: true, Detail: err.Error(), Next: "Fix the options of the call.",
 			}
 		}
 		k.endpoint = normal
@@ -91,7 +92,7 @@ func (c *Client) Status(ctx context.Context, o StatusOptions) (Status, error) {
 		return out, err
 	}
 	if json.Unmarshal(r.body, &out) != nil {
-		e := strange(r.Endpoint, r.status, r.Endpoint+" answers something that cannot be read.")
+		e := strange(r.Endpoint, r.status, r.Endpoint+" sent a response that cannot be decoded.")
 		return out, (&attempts{}).verdict(k, e)
 	}
 	out.Raw = r.body

@@ -13,23 +13,24 @@ import (
 	"unicode/utf8"
 )
 
-// Txn is a transaction: if all conditions hold, it does all steps of Then, and otherwise all of
-// Else. If one of them cannot be done, none is, and Error.Step tells which.
+// Txn is an atomic transaction. If all conditions in If hold, it executes the steps of Then, and
+// otherwise those of Else. If a step fails, no step takes effect, and Error.Step is its number.
 type Txn struct {
 	If         []Fields
 	Then, Else []Fields
 }
 
-// Fields are a condition or a step of a transaction, with the fields that POST /v1/txn has:
+// Fields is one condition or step of a transaction, with the JSON fields of POST /v1/txn:
 //
 //	Fields{"key": "color", "revision": "r12"}
 //	Fields{"do": "put", "key": "color", "value": "red"}
 //
-// A value is a string or a []byte, or of a type made of one, and values are a list of those. A ttl
-// or a lease_ms may be a time.Duration.
+// The field value is a string or a []byte, or a type based on one, and values is a slice of these.
+// The fields ttl and lease_ms may be a time.Duration.
 type Fields map[string]any
 
-// MarshalJSON writes values as text, or in base64 if one is not UTF-8.
+// MarshalJSON encodes values as strings, or in base64 if any is not valid UTF-8. It returns an
+// error if a value has another type, or if another field is not valid UTF-8.
 func (f Fields) MarshalJSON() ([]byte, error) {
 	out := map[string]any{}
 	values, inBase64 := map[string][]string{}, false
@@ -45,7 +46,7 @@ func (f Fields) MarshalJSON() ([]byte, error) {
 			values[name] = all
 			inBase64 = inBase64 || slices.ContainsFunc(all, notUTF8)
 		case isText && notUTF8(text):
-			return nil, fmt.Errorf("the field %s is not UTF-8: %q", name, text)
+			return nil, fmt.Errorf("the field %s is not valid UTF-8: %q", name, text)
 		case isText:
 			out[name] = text
 		case isDuration && name == "ttl":
@@ -79,13 +80,13 @@ func valuesOf(name string, v any) ([]string, error) {
 		list = reflect.ValueOf([]any{v})
 	}
 	if list.Kind() != reflect.Slice && list.Kind() != reflect.Array {
-		return nil, fmt.Errorf("the field values is of type %T, and must be a list", v)
+		return nil, fmt.Errorf("the field values must be a slice, not %T", v)
 	}
 	all := make([]string, list.Len())
 	for i := range all {
 		var ok bool
 		if all[i], ok = textOf(list.Index(i)); !ok {
-			return nil, fmt.Errorf("the field %s has %v; a value is a string or a []byte", name,
+			return nil, fmt.Errorf("the field %s contains %v; a value must be a string or a []byte", name,
 				list.Index(i))
 		}
 	}
@@ -108,13 +109,14 @@ func textOf(v reflect.Value) (text string, ok bool) {
 // TxnResult is the result of Txn.
 type TxnResult struct {
 	Meta
-	Succeeded bool     // the conditions held, and Then was done
-	Results   []Result // of each step that was done
+	Succeeded bool     // the conditions held, and Then was executed
+	Results   []Result // one for each executed step
 }
 
-// Result is that of one step. It has what the operation answers, and otherwise zeros.
+// Result is the result of one transaction step. Fields that the step's operation does not return
+// are zero.
 type Result struct {
-	Value    []byte // of get, top and decide; after incr, the number in decimal text
+	Value    []byte // of get, top and decide; of incr, the sum in decimal
 	Values   [][]byte
 	Empty    bool
 	Size     uint64
@@ -125,10 +127,10 @@ type Result struct {
 
 	Keys   []Key   // of listKeys
 	Stacks []Stack // of listStacks
-	Next   string  // of both: the after of the next part; "" at the end
+	Next   string  // of both: the field after for the next page; "" on the last page
 }
 
-// UnmarshalJSON takes values as text, or in base64 when the object says so.
+// UnmarshalJSON decodes a node's reply, including base64-encoded values.
 func (r *Result) UnmarshalJSON(data []byte) error {
 	var in struct {
 		Value    json.RawMessage
@@ -168,7 +170,8 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// Txn does a transaction.
+// Txn executes a transaction. A condition that does not hold is not an error: see
+// TxnResult.Succeeded.
 func (c *Client) Txn(ctx context.Context, t Txn, o WriteOptions) (TxnResult, error) {
 	body, err := json.Marshal(struct {
 		If   []Fields `json:"if,omitempty"`
@@ -177,8 +180,8 @@ func (c *Client) Txn(ctx context.Context, t Txn, o WriteOptions) (TxnResult, err
 	}{t.If, t.Then, t.Else})
 	if err != nil {
 		return TxnResult{}, &Error{
-			Code: codeBadRequest, Title: "The request makes no sense", Outcome: OutcomeNotApplied,
-			Detail: err.Error() + ".", RetrySafe: true, Next: "Mend the transaction.",
+			Code: codeBadRequest, Title: "Invalid request", Outcome: OutcomeNotApplied,
+			Detail: err.Error() + ".", RetrySafe: true, Next: "Fix the transaction.",
 		}
 	}
 	k := call{method: http.MethodPost, path: "/v1/txn", body: body, contentType: "application/json"}

@@ -65,11 +65,11 @@ func (a *attempts) refused() bool { return a.last != nil && a.last.Status != 0 }
 // its time.
 func allBusy(wait time.Duration) *Error {
 	return &Error{
-		Code: codeOverload, Title: "The nodes have too much to do", RetrySafe: true,
+		Code: codeOverload, Title: "All nodes are overloaded", RetrySafe: true,
 		Status: http.StatusTooManyRequests, Outcome: OutcomeNotApplied,
-		Detail: fmt.Sprintf("All nodes asked not to be called for another %v.",
+		Detail: fmt.Sprintf("All nodes asked the client to back off for another %v.",
 			wait.Round(time.Millisecond)),
-		Next: "Repeat it after that.",
+		Next: "Retry after that time.",
 	}
 }
 
@@ -81,7 +81,7 @@ func (a *attempts) verdict(k call, e *Error) *Error {
 	if !k.write { // a read has no effect
 		v.Outcome, v.RetrySafe = OutcomeNotApplied, true
 		if v.Status == 0 && v.Code == CodeNoAnswer {
-			v.Next = "Repeat it."
+			v.Next = "Retry the request."
 		}
 		return &v
 	}
@@ -97,8 +97,8 @@ func (a *attempts) verdict(k call, e *Error) *Error {
 		v.Outcome = OutcomeNotApplied // it was the first attempt
 	case v.Refused: // this is what came of the write, whichever attempt it was
 	case a.doubt && v.Outcome == OutcomeNotApplied && v.Code != codeKeyReused && v.Code != codeFenced:
-		v.Code, v.Title, v.Outcome = codeOutcomeUnknown, "The outcome is unknown", OutcomeUnknown
-		v.Detail = "An earlier attempt may have taken effect. The last answer was: " + e.Detail
+		v.Code, v.Title, v.Outcome = codeOutcomeUnknown, "Unknown outcome", OutcomeUnknown
+		v.Detail = "An earlier attempt may have taken effect. The last attempt failed: " + e.Detail
 		v.Next = ""
 	}
 	switch v.Outcome {
@@ -120,7 +120,7 @@ func (a *attempts) verdict(k call, e *Error) *Error {
 		}
 	case OutcomeNotApplied:
 		if v.Status == 0 && v.Code == CodeNoAnswer {
-			v.Next = "Repeat it: nothing was done."
+			v.Next = "Retry the request: it was not applied."
 		}
 	}
 	return &v
@@ -130,40 +130,41 @@ func (a *attempts) verdict(k call, e *Error) *Error {
 func (k *call) wayOut(e *Error) string {
 	switch {
 	case k.idempotent:
-		return "Repeat it: doing it twice is doing it once."
+		return "Retry the request: it is idempotent."
 	case k.forgotten():
-		return "Read what it would have changed before you repeat it: the cluster may have forgotten " +
-			"its key, and would do it again."
+		return "Check whether the write took effect before you retry: its idempotency key may have " +
+			"expired, and the cluster would execute it again."
 	case k.key != "":
-		within := "while the cluster remembers it"
+		within := "before the key expires"
 		if e.RepeatWithin > 0 {
 			within = fmt.Sprintf("within %v", e.RepeatWithin.Truncate(100*time.Millisecond))
 		}
-		return "Repeat it with the same key " + within + ": it cannot take effect twice. Client.Settle " +
-			"tells until then what became of it, without a repeat."
+		return "Retry with the same idempotency key " + within + ": the write cannot take effect " +
+			"twice. Until then, Client.Settle resolves the outcome without a retry."
 	case k.session != nil:
-		return "Repeat it with the same Seq of its session: it cannot take effect twice. Client.Settle " +
-			"tells what became of it without a repeat."
+		return "Retry in the same session with the same Seq: the write cannot take effect twice. " +
+			"Client.Settle resolves the outcome without a retry."
 	case k.path == transferPath:
-		return "Look at who leads before you repeat it: leadership may move once more."
+		return "Check which node is the leader before you retry: a retry may move leadership again."
 	case e.RequestID != "":
-		return "Client.Settle tells what became of it, and makes it final."
+		return "Call Client.Settle to resolve the outcome."
 	}
-	return "Read what it would have changed before you repeat it. With a key a repeat is always safe."
+	return "Check whether the write took effect before you retry. With an idempotency key, a retry " +
+		"is always safe."
 }
 
 // expired returns the error of a write whose session is gone. It will not be executed any more.
 // Whether it was depends on the attempts before.
 func (a *attempts) expired(v *Error) *Error {
 	v.Outcome, v.RetrySafe = OutcomeNotApplied, true
-	v.Next = "Open another session and repeat it there."
+	v.Next = "Open a new session and retry the write in it."
 	fate := "This write was not applied, and never will be."
 	if a.doubt {
 		v.Outcome, v.RetrySafe = OutcomeUnknown, false
-		v.Next = "Read what it would have changed before you repeat it in another session."
-		fate = "This write will not execute any more, but an earlier attempt may have taken effect."
+		v.Next = "Check whether the write took effect before you retry it in a new session."
+		fate = "This write can no longer be executed, but an earlier attempt may have taken effect."
 	}
-	v.Detail = fmt.Sprintf("Session %s is gone: it was closed, or not used for too long. %s",
+	v.Detail = fmt.Sprintf("Session %s has expired or was closed. %s",
 		v.Session, fate)
 	return v
 }
@@ -177,15 +178,15 @@ func (a *attempts) giveUp(ctx context.Context, k call) *Error {
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
 		v.cause = ctx.Err()
-		v.Code, v.Title = CodeCancelled, "The caller left"
-		v.Detail = "The call was cancelled before an answer came."
+		v.Code, v.Title = CodeCancelled, "Call cancelled"
+		v.Detail = "The call was cancelled before a response arrived."
 		return v
 	}
 	switch v.Code {
 	case CodeUnreachable:
 		v.Detail = strings.Join(a.reasons, " ")
 	case CodeNoAnswer:
-		v.Detail = fmt.Sprintf("No answer came within %v: %s",
+		v.Detail = fmt.Sprintf("No response within %v: %s",
 			time.Since(a.began).Round(time.Millisecond), strings.Join(a.reasons, " "))
 	}
 	return v

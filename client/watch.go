@@ -16,19 +16,19 @@ import (
 
 // WatchOptions are the options of Watch.
 type WatchOptions struct {
-	Prefix string // only keys that begin with this
-	// After is the ID of the last event that you know, or the Meta.Op of a read in decimal, or the
-	// Revision that you have read. "": events begin with what changes after the call has reached a
-	// node.
+	Prefix string // watch only keys with this prefix
+	// After is the position after which events begin: the ID of the last event that you received, the
+	// Meta.Op of a read in decimal, or a Revision that you read. If empty, events begin when the call
+	// reaches a node.
 	After string
-	// List begins with the keys that exist: an EventPut without an ID for each, in the order of their
-	// names, and then one EventListed. The changes follow. Applied in order to an empty map, the
-	// events give the keys as they are, and no key ever goes back to an older value.
+	// List makes the watch begin with the existing keys: an EventPut without an ID for each, sorted by
+	// name, and then one EventListed. The changes follow. Applied in order to an empty map, the events
+	// produce the current keys, and no key ever goes back to an older value.
 	//
 	// The listing is not a snapshot: each key has the value that it had when it was read, so a
-	// transaction during the listing may show in part until its events have come. A delete or an
-	// expiry may name a key that was not listed. It takes one read for each key. List excludes After,
-	// and ends with ErrNeedsUpgrade at a node of release 0.2.
+	// concurrent transaction may be partly visible until its events arrive. A delete or an expiry may
+	// name a key that was not listed. The listing takes one read for each key. List cannot be combined
+	// with After, and fails with ErrNeedsUpgrade at a node of release 0.2.
 	List bool
 }
 
@@ -45,19 +45,21 @@ type Event struct {
 	ID       string // for WatchOptions.After
 	Type     string
 	Key      string
-	Value    []byte // after a put
-	Revision string // that the change has made
+	Value    []byte // the new value, for EventPut
+	Revision string // the revision that the change created
 }
 
 // watchSilence is after how long without a sign of life another node is asked. Nodes give one every
 // 15 seconds.
 const watchSilence = 40 * time.Second
 
-// Watch tells each change of a key once, in their order. When a node fails, it goes on at another
-// one: at once, or after 40 seconds if the node only falls silent. While nodes are overloaded, it
-// backs off and retries. It ends with an error: that of the context; one that says that no node
-// answers, after which you can go on from the last event; or ErrCompacted, if no node knows all
-// events since After, or the cluster has not reached After.
+// Watch yields each change of a key once, in order. When a node fails, Watch resumes at another
+// node: at once, or after 40 seconds if the node only stops responding. While nodes are overloaded,
+// it backs off and retries.
+//
+// The sequence ends with an error: the context's error; an error that no node responds, after which
+// you can resume from the last event; or ErrCompacted, if no node has all events since After, or
+// the cluster has not reached After.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w := watch{
@@ -68,9 +70,9 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, err
 		switch {
 		case o.List && o.After != "":
 			err = &Error{
-				Code: codeBadRequest, Title: "The request makes no sense", Outcome: OutcomeNotApplied,
-				RetrySafe: true, Detail: "A watch begins with a list or after an event, not both.",
-				Next: "Leave out List or After.",
+				Code: codeBadRequest, Title: "Invalid request", Outcome: OutcomeNotApplied,
+				RetrySafe: true, Detail: "List and After cannot both be set.",
+				Next: "Set only one of them.",
 			}
 		case o.List:
 			err = w.list(ctx)
@@ -110,7 +112,8 @@ func (w *watch) follow(ctx context.Context) error {
 			return c.read(ctx, "/v1/kv", url.Values{"limit": {"1"}}, ReadOptions{}, nil)
 		})
 		if e := new(Error); w.heard && ctx.Err() != nil && errors.As(err, &e) && e.Status == 0 {
-			e.Detail, e.Next = "The watch has ended with its context.", "Go on after the last event."
+			e.Detail, e.Next = "The watch ended because its context is done.", "To resume, set After to "+
+				"the ID of the last event."
 		}
 		if err != nil {
 			return err
@@ -215,7 +218,7 @@ func (w *watch) listen(ctx context.Context, endpoint string) *Error {
 			event.Type = value
 		case "data":
 			if json.Unmarshal([]byte(value), &event) != nil {
-				return strange(endpoint, reply.StatusCode, endpoint+" sends events that cannot be read.")
+				return strange(endpoint, reply.StatusCode, endpoint+" sent an event that cannot be decoded.")
 			}
 		case "":
 			if id != "" {
@@ -230,7 +233,7 @@ func (w *watch) listen(ctx context.Context, endpoint string) *Error {
 	return nil
 }
 
-// UnmarshalJSON takes a value as text, or in base64 when the object says so.
+// UnmarshalJSON decodes the data of a node's event, including a base64-encoded value.
 func (e *Event) UnmarshalJSON(data []byte) error {
 	var in struct {
 		Key, Revision, Encoding string

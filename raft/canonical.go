@@ -8,10 +8,10 @@ import (
 // The canonical form of a state or a message, for comparing them. Nodes have other names in it, so
 // that two states that differ only in the numbers of their nodes have the same form.
 
-// AppendState appends the state in its canonical form, with the names that as gives to nodes.
-// Timers, the state of the random generator and the numbers of writes are left out. Two cores with
-// the same form therefore answer equal inputs alike, except for when their timers fire, and whether
-// they vote for others while they hear a leader.
+// AppendState appends the state in a canonical form, for model checking; as renames the nodes. It
+// omits timers, the random generator and the sequence numbers of writes. Two nodes with the same
+// form therefore respond alike to equal inputs, except for when their timers fire, and whether they
+// grant votes while they have a live leader.
 func (r *Raft) AppendState(dst []byte, as func(NodeID) NodeID) []byte {
 	c := canonical{dst, as}
 	d, a := &r.disk, &r.applying
@@ -67,7 +67,7 @@ func (m Message) AppendCanonical(dst []byte, as func(NodeID) NodeID) []byte {
 	return c.dst
 }
 
-// AppendCanonical appends the write in its canonical form, without its number.
+// AppendCanonical appends the write in its canonical form, without Seq. See Raft.AppendState.
 func (a Append) AppendCanonical(dst []byte, as func(NodeID) NodeID) []byte {
 	c := canonical{dst, as}
 	c.hard(a.Hard)

@@ -5,10 +5,10 @@
 // # What it is for
 //
 // A group of nodes agrees on one log. An entry is committed when a majority has it on disk. It is
-// then never lost or replaced, whatever nodes crash, pause or are cut off, as long as disks keep
-// what they acknowledged. "The paper" is Ongaro and Ousterhout, In Search of an Understandable
+// then never lost or replaced, whichever nodes crash, pause or are partitioned, as long as disks
+// keep what they acknowledged. "The paper" is Ongaro and Ousterhout, In Search of an Understandable
 // Consensus Algorithm (extended version); "thesis" is Ongaro's. Fig2/AE.3 is the third rule of
-// AppendEntries in Figure 2 of the paper.
+// AppendEntries in Figure 2 of the paper. DIFFERS(n) refers to entry n of docs/divergence.md.
 //
 // # How to read it
 //
@@ -19,11 +19,11 @@
 //	role, election          Figure 4; §5.2, §5.4.1, pre-vote (thesis §9.6)
 //	replication, progress   §5.3, heartbeats, check-quorum (thesis §6.2)
 //	commit, quorum          §5.4.2, Figure 8; majorities, single and joint
-//	log, durability         the log in memory; what of it is on disk (thesis §10.2.1)
+//	log, durability         the log in memory; its durable part (thesis §10.2.1)
 //	snapshot                §7, Figure 13
 //	membership              §6, learners
 //	read, transfer          thesis §6.4 and §3.10
-//	rule, format            what is traced, and in which words
+//	rule, format            trace events and their formatting
 //	invariants              what must always hold
 //
 // # The contract with the host
@@ -31,7 +31,7 @@
 // The host feeds inputs (Tick, Step, Propose, …) from one goroutine and drains Ready:
 //
 //	for rd, ok := r.Ready(); ok; rd, ok = r.Ready() {
-//		send(rd.Send)                       // at once, while the disk works
+//		send(rd.Send)                       // at once, in parallel with the write
 //		write(rd.Append, func() {           // in order; then, and only then:
 //			send(rd.Append.After)
 //			r.Persisted(rd.Append.Seq)      // back on the one goroutine
@@ -45,5 +45,5 @@
 // may commit the entry before that. Only entries that are committed and on this node's disk are
 // given to the state machine.
 //
-// Slices in a Ready, and entry data everywhere, are shared: read them, never write.
+// Slices in a Ready, and entry data everywhere, are shared and must not be modified.
 package raft

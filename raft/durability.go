@@ -46,8 +46,8 @@ func (r *Raft) stalled() bool {
 
 func (r *Raft) hard() HardState { return HardState{r.currentTerm, r.votedFor} }
 
-// Persisted says that every Append up to seq is durable. The host may acknowledge only the last
-// of several; an older or repeated acknowledgement does nothing.
+// Persisted reports to the node that every Append up to seq is durable. The host may acknowledge
+// only the last of several. An older or duplicate acknowledgement is ignored.
 func (r *Raft) Persisted(seq uint64) {
 	d := &r.disk
 	assert(seq <= d.seq, "acknowledges a write that was never handed out")
@@ -128,7 +128,8 @@ type chunk struct {
 	bytes int
 }
 
-// Applied says that the machine has applied everything up to i, or restored a snapshot of i.
+// Applied reports to the node that the state machine has applied all entries up to i, or has
+// restored a snapshot at index i.
 func (r *Raft) Applied(i Index) {
 	assert(i <= r.lastApplied, "applied what was never handed out")
 	a := &r.applying
@@ -142,9 +143,9 @@ func (r *Raft) Applied(i Index) {
 	r.check()
 }
 
-// Ready returns everything that the host must do since the last call, or false if there is nothing.
-// Pass on all inputs that are there before you call it: one write and one message to each peer then
-// carry the result of all of them.
+// Ready returns the work that has accumulated for the host since the last call, or false if there
+// is none. Feed all pending inputs before you call it, so that their results are batched into one
+// write and one message to each peer.
 func (r *Raft) Ready() (Ready, bool) {
 	if l, ok := r.role.(*leader); ok {
 		r.replicate(l)

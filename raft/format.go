@@ -107,12 +107,12 @@ var wordings = [reasonCount]wording{
 	LeaderRemoved: {false, "{a.i} is committed without this node: gives up leadership"},
 }
 
-// Refused reports whether the event says that something was not done.
+// Refused reports whether the event records a rejection.
 func (e Event) Refused() bool {
 	return e.Kind == EventDecided && e.Reason < reasonCount && wordings[e.Reason].refused
 }
 
-// String is the event's line, without a newline.
+// String formats the event as one line, without a newline.
 func (e Event) String() string {
 	head := ""
 	switch e.Kind {
@@ -129,7 +129,7 @@ func (e Event) String() string {
 	return column(fmt.Sprintf("n%d@%d %s", e.Node, e.Term, head)) + e.Text()
 }
 
-// Text is what the event says, without who says it and the rule that it follows.
+// Text describes the event, without its node and its rule.
 func (e Event) Text() string {
 	switch e.Kind {
 	case EventSent:
@@ -225,7 +225,8 @@ func (m Message) String() string {
 	return column(fmt.Sprintf("n%d@%d → n%d", m.From, m.Term, m.To)) + bodyString(m.Body)
 }
 
-// Text is what the message says, without sender, receiver and term. The first word is its type.
+// Text describes the message, without sender, receiver and term. Its first word is the message
+// type.
 func (m Message) Text() string { return bodyString(m.Body) }
 
 func bodyString(body Body) string {
@@ -346,7 +347,8 @@ func (s ProgressState) String() string {
 	return fmt.Sprintf("ProgressState(%d)", uint8(s))
 }
 
-// String is a status in one line: match→next of every peer on a leader.
+// String formats the status as one line. On a leader it includes matchIndex→nextIndex of every
+// peer.
 func (s Status) String() string {
 	role := s.Role.String()
 	if s.Role == Follower && s.Leader != 0 {
@@ -367,7 +369,7 @@ func (s Status) String() string {
 	return b.String()
 }
 
-// String is the state of a node, for the message of an assertion that fails.
+// String formats the node's state, for the message of a failed assertion.
 func (r *Raft) String() string {
 	return fmt.Sprintf("%v voted=n%d snapshot=%v base=%v handed=%d applied=%d writes=%d members=%v",
 		r.Status(), r.votedFor, r.snapshot, r.log.base, r.lastApplied, r.applying.applied,

@@ -226,9 +226,9 @@ const (
 	directoryVersion = 2
 )
 
-// EncodeMembers appends the data of an EntryConfig: a version byte, then Voters, Next and
-// Learners, each a 4-byte count and 8-byte IDs, little endian; in version 2 then a Directory that
-// is not empty, to the end.
+// EncodeMembers appends the data of an EntryConfig to dst: a version byte, then Voters, Next and
+// Learners, each as a 4-byte count and 8-byte IDs, little endian. In version 2, a non-empty
+// Directory takes the remaining bytes.
 func EncodeMembers(dst []byte, m Members) []byte {
 	version := byte(membersVersion)
 	if len(m.Directory) > 0 {
@@ -246,8 +246,8 @@ func EncodeMembers(dst []byte, m Members) []byte {
 
 var errMembers = errors.New("cannot read membership")
 
-// DecodeMembers reads what EncodeMembers wrote. The error says what is wrong with b. The result
-// does not share memory with b, and takes at most a few times as much.
+// DecodeMembers decodes the output of EncodeMembers, and returns an error if b is malformed. The
+// result does not share memory with b, and its size is at most a small multiple of len(b).
 func DecodeMembers(b []byte) (Members, error) {
 	if len(b) == 0 {
 		return Members{}, fmt.Errorf("%w: it is empty", errMembers)

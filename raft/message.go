@@ -7,56 +7,58 @@ type Message struct {
 	Body     Body
 }
 
-// Body is one of the types below. No other package can add one.
+// Body is the payload of a Message: one of this package's RPC and reply types. Other packages
+// cannot implement it.
 type Body interface{ body() }
 
 type (
-	// RequestVote asks for a vote (§5.2). With PreVote it only asks whether the receiver would vote
-	// (thesis §9.6). Its term is then the one that the sender would stand in, and no receiver takes
-	// it over.
+	// RequestVote asks for a vote (§5.2). With PreVote it only asks whether the receiver would grant
+	// its vote (thesis §9.6). The message's term is then the term in which the sender would campaign,
+	// and the receiver does not adopt it.
 	RequestVote struct {
 		LastLogIndex Index
 		LastLogTerm  Term
 		PreVote      bool
 		Transfer     bool // thesis §3.10: the leader asked for this election
 	}
-	// VoteReply answers RequestVote.
+	// VoteReply is the response to RequestVote.
 	VoteReply struct {
 		Granted bool
 		PreVote bool
 	}
-	// AppendEntries replicates log entries (§5.3). Without entries it only asks whether the logs
-	// agree at PrevLogIndex.
+	// AppendEntries replicates log entries (§5.3). Without entries it only checks whether the logs
+	// match at PrevLogIndex.
 	AppendEntries struct {
 		PrevLogIndex Index
 		PrevLogTerm  Term
 		Entries      []Entry
 		LeaderCommit Index
 	}
-	// AppendReply answers AppendEntries.
+	// AppendReply is the response to AppendEntries.
 	AppendReply struct {
 		Success      bool
-		MatchIndex   Index // Success: the log is durable and equal to the leader's up to here
-		PrevLogIndex Index // refused: that of the refused message, so that a late reply is noticed
-		HintIndex    Index // refused: the last index that may agree (§5.3, last paragraph)
-		HintTerm     Term  // refused: the term of the entry at HintIndex
+		MatchIndex   Index // on success: the log is durable and matches the leader's up to here
+		PrevLogIndex Index // on rejection: copied from the request, to detect a stale reply
+		HintIndex    Index // on rejection: the last index that may match (§5.3, last paragraph)
+		HintTerm     Term  // on rejection: the term of the entry at HintIndex
 	}
-	// Heartbeat shows that the leader is alive (§5.2) and confirms that for reads (thesis §6.4).
+	// Heartbeat maintains the leader's authority (§5.2), and confirms its leadership for linearizable
+	// reads (thesis §6.4). Read numbers the round of confirmation.
 	Heartbeat struct {
 		Commit     Index // min(matchIndex of the receiver, commitIndex)
 		Read       uint64
-		CommitTerm Term // of the leader's entry at Commit; 0 if its log does not have it any more
+		CommitTerm Term // of the leader's entry at Commit; 0 if that entry was compacted
 	}
-	// HeartbeatReply answers Heartbeat, with the same Read.
+	// HeartbeatReply is the response to Heartbeat, with the same Read.
 	HeartbeatReply struct {
 		Read uint64
 	}
-	// InstallSnapshot says that a snapshot is complete on the receiver's disk (§7, Figure 13). The
-	// hosts have transferred it.
+	// InstallSnapshot tells the receiver to install a snapshot (§7, Figure 13) that the hosts have
+	// already transferred to its disk.
 	InstallSnapshot struct{ Meta SnapshotMeta }
-	// SnapshotReply answers InstallSnapshot.
+	// SnapshotReply is the response to InstallSnapshot.
 	SnapshotReply struct{ MatchIndex Index }
-	// TimeoutNow asks its receiver to stand at once (thesis §3.10).
+	// TimeoutNow tells its receiver to start an election at once (thesis §3.10).
 	TimeoutNow struct{}
 )
 

@@ -5,13 +5,12 @@ type ProgressState uint8
 
 // The ways to send entries to a peer.
 const (
-	// ProgressProbe: it is not known where the logs agree; one AppendEntries at a time.
+	// ProgressProbe searches for the last matching entry, with one AppendEntries at a time.
 	ProgressProbe ProgressState = iota
-	// ProgressReplicate: the logs agree; entries are sent without waiting for replies
-	// (thesis §10.2.1).
+	// ProgressReplicate pipelines entries without waiting for replies, because the logs match (thesis
+	// §10.2.1).
 	ProgressReplicate
-	// ProgressSnapshot: the leader's log does not have the entries any more; the peer needs a snapshot
-	// (§7).
+	// ProgressSnapshot sends a snapshot, because the entries that the peer needs were compacted (§7).
 	ProgressSnapshot
 )
 

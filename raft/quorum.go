@@ -36,8 +36,8 @@ func (m Members) quorum(inFavour func(NodeID) bool) bool {
 	return majority(m.Voters, inFavour) && (!m.Joint() || majority(m.Next, inFavour))
 }
 
-// Quorum reports whether the nodes in favour could decide together: a majority of the voters, and
-// while the configuration is joint of the new voters as well (§6).
+// Quorum reports whether the nodes for which inFavour returns true form a quorum: a majority of the
+// voters, and during joint consensus also a majority of the new voters (§6).
 func (m Members) Quorum(inFavour func(NodeID) bool) bool { return m.quorum(inFavour) }
 
 // quorumIndex is the highest index that a quorum has reached.

@@ -6,24 +6,24 @@ import (
 	"math/rand/v2"
 )
 
-// Config has the settings of a Raft. Times are in ticks, and sizes in bytes of entries. Zero stands
-// for the default in parentheses.
+// Config configures a Raft. Times are in ticks, and sizes in bytes of entries. Zero selects the
+// default in parentheses. Trace, if not nil, receives every Event.
 type Config struct {
 	ID             NodeID
 	Seed           uint64 // the only source of randomness: election jitter
-	HeartbeatTicks int    // time between the heartbeats of a leader (5)
+	HeartbeatTicks int    // the leader's heartbeat interval (5)
 	ElectionTicks  int    // election timeouts are drawn from [ElectionTicks, 2·ElectionTicks) (30)
-	DiskTicks      int    // a leader whose oldest write is older gives up leadership; 0: never
+	DiskTicks      int    // a leader steps down if a write is pending for longer; 0: never
 	MaxAppendBytes int    // in one AppendEntries; one entry may exceed it alone (1 MiB)
-	MaxInflight    int    // AppendEntries to one follower that it has not answered (64)
-	InflightBytes  int    // of the entries in them; one message may exceed it alone (8 MiB)
-	Admitted       Index  // of the configuration that admitted this directory; 0: the first one
-	TrailingBytes  int    // of log kept before a snapshot, for followers that are a little behind
+	MaxInflight    int    // unacknowledged AppendEntries for each follower (64)
+	InflightBytes  int    // entry bytes in those messages; one message may exceed it alone (8 MiB)
+	Admitted       Index  // index of the configuration that added this data directory; 0: the first
+	TrailingBytes  int    // log kept before a snapshot, for followers that are slightly behind
 	MaxApplyBytes  int    // handed out in Ready.Apply and not yet reported Applied (16 MiB)
 	Trace          func(Event)
 }
 
-// WithDefaults replaces zeros by the defaults, for this engine or another one with the same Config.
+// WithDefaults returns c with each zero setting replaced by its default.
 func (c Config) WithDefaults() Config {
 	set := func(v *int, byDefault int) {
 		if *v <= 0 {
@@ -41,7 +41,7 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
-// Restored is what a node finds on its own disk when it starts. Entries may begin before the end of
+// Restored is the persistent state that a node reads from its disk at startup. Entries may overlap
 // the snapshot. In a new cluster, Snapshot has index zero and the first configuration.
 type Restored struct {
 	Hard     HardState
@@ -50,8 +50,8 @@ type Restored struct {
 	Commit   Index // the newest Append.Commit on the disk; entries after it may be committed too
 }
 
-// Raft is the consensus of one node. It changes only when its methods are called. It is not safe
-// for concurrent use.
+// Raft is the consensus state of one node. It changes only when its methods are called. It is not
+// safe for concurrent use.
 type Raft struct {
 	config Config
 	id     NodeID
@@ -134,7 +134,8 @@ func (r *Raft) restore(d Restored) {
 	r.applying.applied = at.Index
 }
 
-// Tick passes one unit of time.
+// Tick advances the node's logical clock by one tick, which drives heartbeats and election
+// timeouts.
 func (r *Raft) Tick() {
 	r.now++
 	switch role := r.role.(type) {
@@ -203,8 +204,8 @@ func (r *Raft) leader() NodeID {
 	return 0
 }
 
-// Unreachable tells this node that the connection to another one broke. A killed leader is then
-// replaced without waiting for an election timeout. The hint may be wrong: it is never unsafe.
+// Unreachable reports to the node that its connection to a peer broke. A crashed leader is then
+// replaced without waiting for an election timeout. A false report is never unsafe.
 func (r *Raft) Unreachable(id NodeID) {
 	switch role := r.role.(type) {
 	case *follower:
@@ -234,31 +235,30 @@ type Status struct {
 	LastIndex     Index
 	LastTerm      Term // of the entry at LastIndex
 	SnapshotIndex Index
-	Members       Members // the one in force
-	MembersIndex  Index   // of its entry, or of the snapshot that has it
+	Members       Members // the current configuration
+	MembersIndex  Index   // index of that configuration's entry, or of its snapshot
 	CommittedTerm bool    // whether an entry of the current term is committed
-	QuietTicks    int     // since a leader was heard (2^30 and more: never); 0 on a leader
+	QuietTicks    int     // ticks since a leader's last message (2^30 or more: never); 0 on a leader
 	Progress      []Progress
 
-	// The election timer of a node that does not lead: it asks for votes when WaitedTicks gets to
-	// TimeoutTicks.
+	// The election timer of a non-leader: it times out when WaitedTicks reaches TimeoutTicks.
 	WaitedTicks, TimeoutTicks int
-	Votes                     []Vote // of a candidate or pre-candidate: the answers so far
+	Votes                     []Vote // on a candidate or pre-candidate: the responses so far
 }
 
-// Vote is what a voter has answered to a candidate.
+// Vote is one voter's response to a candidate.
 type Vote struct {
 	From    NodeID
 	Granted bool
 }
 
-// Progress is what a leader knows of one peer.
+// Progress is the leader's replication state for one peer: matchIndex and nextIndex of Figure 2.
 type Progress struct {
 	ID         NodeID
 	Match      Index
 	Next       Index
 	State      ProgressState
-	QuietTicks int // since anything was heard of it
+	QuietTicks int // ticks since the last message from the peer
 }
 
 // Status returns the state of this node. It allocates. Callers must not change the lists in it.
@@ -294,8 +294,8 @@ func (r *Raft) Status() Status {
 	return s
 }
 
-// Tail returns the last entries of the log, at most so many, and fewer when the log in memory is
-// shorter. They are for reading only.
+// Tail returns up to most entries from the end of the in-memory log. The caller must not modify
+// them.
 func (r *Raft) Tail(most int) []Entry {
 	return r.log.entries[max(0, len(r.log.entries)-most):]
 }
@@ -310,21 +310,21 @@ func (e NotLeaderError) Error() string {
 	return fmt.Sprintf("not leader (leader is n%d)", e.Leader)
 }
 
-// Errors that pass: the same call can succeed later.
+// Transient errors: a retry of the same call can succeed.
 var (
-	// ErrTransferring: leadership is being handed over; ask the next leader.
-	ErrTransferring = errors.New("leadership is being handed over")
-	// ErrTermNotCommitted: no entry of this leader's term is committed yet.
+	// ErrTransferring means that a leadership transfer is in progress. Retry at the next leader.
+	ErrTransferring = errors.New("leadership transfer in progress")
+	// ErrTermNotCommitted means that the leader has not yet committed an entry of its term.
 	ErrTermNotCommitted = errors.New("the leader has not yet committed an entry of its term")
-	// ErrChangePending: the membership change before this one is not complete.
-	ErrChangePending = errors.New("another membership change is under way")
+	// ErrChangePending means that the previous membership change is not complete.
+	ErrChangePending = errors.New("another membership change is in progress")
 )
 
-// Errors that stay: the same call fails again.
+// Permanent errors: a retry of the same call fails again.
 var (
-	// ErrNotVoter: leadership can only go to another voter.
+	// ErrNotVoter means that the target of a leadership transfer is not another voter.
 	ErrNotVoter = errors.New("not another voter of this cluster")
-	// ErrBadMembers: no voter, a list that does not ascend, a node both voter and learner, or a
-	// configuration that is joint already.
-	ErrBadMembers = errors.New("not a valid membership")
+	// ErrBadMembers means that a configuration has no voter, has an unsorted list, names a node as
+	// both voter and learner, or is already joint.
+	ErrBadMembers = errors.New("invalid membership")
 )

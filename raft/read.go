@@ -33,9 +33,10 @@ func (d *reads) newest() uint64 {
 	return d.rounds[len(d.rounds)-1].key()
 }
 
-// Read asks for an index at which a read is linearizable. Ready.Reads returns it. It may never
-// come, because leadership or messages were lost: then ask again with another id. id must not be
-// zero, and no node may use the same one twice, even after a restart. Errors: NotLeaderError.
+// Read requests an index at which a read is linearizable (ReadIndex, thesis §6.4). Ready.Reads
+// returns it. It may never arrive if leadership or messages are lost: then retry with another id.
+// id must not be zero, and no node may use the same id twice, even after a restart. Errors:
+// NotLeaderError.
 func (r *Raft) Read(id uint64) error {
 	assert(id != 0, "a read without an ID")
 	l, err := r.leading()

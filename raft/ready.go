@@ -1,14 +1,15 @@
 package raft
 
-// Ready is what the host must do now. It may do the parts in parallel, with one exception: a
-// received snapshot is restored only after the Append that names it is durable, and later entries
-// are applied only after that. Within each part the order matters, also from one Ready to the next.
+// Ready is the work that the host must do now. It may do the parts in parallel, with one exception:
+// a received snapshot is restored only after the Append that names it is durable, and later entries
+// are applied only after that. The host must keep the order within each part, also from one Ready
+// to the next.
 type Ready struct {
 	Append Append         // one atomic write, to be made durable; nothing to write if Seq is 0
 	Send   []Message      // can be sent before Append is durable (thesis §10.2.1)
 	Apply  []Entry        // committed, and durable on this node: apply them in order
 	Reads  []ReadGrant    // serve once the machine has applied ReadGrant.Index
-	Ship   []SnapshotSend // peers too far behind for AppendEntries (§7)
+	Ship   []SnapshotSend // snapshot transfers to peers too far behind for AppendEntries (§7)
 }
 
 // Append is a write to the log. Appends come with consecutive Seq and must reach the disk in that
@@ -16,10 +17,10 @@ type Ready struct {
 type Append struct {
 	Seq      uint64        // 1 for the first; 0 means there is nothing to write
 	Hard     HardState     // term and vote, always current, in the same record
-	Snapshot *SnapshotMeta // non-nil: a received snapshot becomes the log's beginning
+	Snapshot *SnapshotMeta // if not nil, the log now starts at this received snapshot
 	KeepLog  bool          // with Snapshot: the log after it is kept; this package never asks for it
-	Entries  []Entry       // drop everything from Entries[0].Index on, then append
-	Commit   Index         // the present commitIndex: a hint for the next start, DIFFERS(12)
+	Entries  []Entry       // truncate the log from Entries[0].Index on, then append these
+	Commit   Index         // the current commitIndex, as a hint for a restart: DIFFERS(12)
 	After    []Message     // to be sent once the Append is durable: votes, acknowledgements …
 }
 
@@ -29,9 +30,9 @@ type ReadGrant struct {
 	Index Index
 }
 
-// SnapshotSend asks the host to send a peer a snapshot with an index of at least AtLeast, and to
-// report the result with Raft.Shipped. The peer then gets an InstallSnapshot. The receiving host
-// may also pass that message to its own Raft as soon as the snapshot is on its disk, with the
+// SnapshotSend asks the host to transfer a snapshot with an index of at least AtLeast to a peer,
+// and to report the result with Raft.Shipped. The peer then gets an InstallSnapshot. The receiving
+// host may also pass that message to its own Raft as soon as the snapshot is on its disk, with the
 // sender as From and this Term.
 type SnapshotSend struct {
 	To      NodeID

@@ -21,7 +21,7 @@ const (
 	A2 // a higher term makes a follower
 
 	F1 // followers: respond to candidates and leaders
-	F2 // election timeout without leader or vote granted: stand
+	F2 // election timeout without leader or vote granted: become a candidate
 
 	C1 // candidates: increment the term, vote for self, reset the timer, ask for votes
 	C2 // votes from a majority: leader
@@ -30,7 +30,7 @@ const (
 
 	L1 // leaders: heartbeats upon election and when idle
 	L2 // a command: append it, answer when applied
-	L3 // last log index ≥ nextIndex: send; step back when refused
+	L3 // last log index ≥ nextIndex: send; on rejection, decrement and retry
 	L4 // commit what a majority holds, if it is of this term
 
 	IS1 // InstallSnapshot: reply immediately if term < currentTerm
@@ -50,17 +50,18 @@ const (
 	ParallelDisk   // thesis §10.2.1
 	Membership     // §6, thesis §4.3
 	Compaction     // §7
-	LeaderDisk     // DIFFERS(4): a leader whose disk hangs gives up
+	LeaderDisk     // DIFFERS(4): a leader whose disk stalls steps down
 	ConnectionLost // DIFFERS(5): a follower whose connection to the leader breaks asks for pre-votes
 	Protocol       // a message that no correct peer sends is dropped
 
 	ruleCount
 )
 
-// Reason says why a decision was made. format.go has the text of each.
+// Reason is the cause of a traced decision. Event.Text describes it. In the names, "stand" means to
+// campaign for election, and "stand back" to defer to another candidate.
 type Reason uint8
 
-// Reasons, by the file that gives them.
+// The reasons, grouped by the file that traces them.
 const (
 	NoReason Reason = iota
 
@@ -131,21 +132,21 @@ const (
 	reasonCount
 )
 
-// EventKind says what an Event is about.
+// EventKind is the type of an Event.
 type EventKind uint8
 
 // The kinds of events.
 const (
-	// EventDecided: a rule was followed, or refused something.
+	// EventDecided records that a rule was applied, or rejected something.
 	EventDecided EventKind = iota
-	// EventSent: a message left.
+	// EventSent records that a message was sent.
 	EventSent
-	// EventDisk: an Append was handed out, with the messages that wait for it.
+	// EventDisk records that Ready returned an Append, with the messages that wait for it.
 	EventDisk
 )
 
-// Event is one line of a trace: a decision with its rule, a message, or a write. The Reason says
-// which of Peer, A and B are used.
+// Event is one line of a trace: a decision with its rule, a sent message, or a disk write. Reason
+// determines which of Peer, A and B are set.
 type Event struct {
 	Kind   EventKind
 	Node   NodeID

@@ -4,9 +4,9 @@ package raft
 // needs them gets the snapshot (Figure 13). The host writes and sends the files (steps 2 to 4 of
 // Figure 13). This package decides when.
 
-// Compact tells this node that it has a durable snapshot of its state machine as of meta. The log
-// before it is dropped, except for TrailingBytes and what Retain asks for. A snapshot older than
-// the last one changes nothing.
+// Compact reports to the node that the host has a durable snapshot of the state machine at meta.
+// The node discards the log before it, except for TrailingBytes and the entries that Retain
+// protects. A snapshot older than the last one is ignored.
 func (r *Raft) Compact(meta SnapshotMeta) {
 	at := meta.LastIncludedIndex
 	if at <= r.snapshot.LastIncludedIndex {
@@ -41,8 +41,9 @@ func (r *Raft) shipTo(p *progress) {
 	})
 }
 
-// Shipped reports the result of a SnapshotSend. With ok the snapshot is complete and durable on the
-// peer's disk. Otherwise it is sent again when the peer is next heard.
+// Shipped reports the result of the snapshot transfer that a SnapshotSend requested. If ok is true,
+// the snapshot is complete and durable on the peer's disk. Otherwise the transfer is retried after
+// the peer's next message.
 func (r *Raft) Shipped(to NodeID, meta SnapshotMeta, ok bool) {
 	if l, leads := r.role.(*leader); leads {
 		p := l.peer(to)

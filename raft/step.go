@@ -1,7 +1,7 @@
 package raft
 
-// Step takes a message from a peer. The host has checked that m.From is the sender. Messages may be
-// lost, late, repeated and in any order.
+// Step processes a message from a peer. The host must have checked that m.From is the sender.
+// Messages may be lost, delayed, duplicated and reordered.
 func (r *Raft) Step(m Message) {
 	if m.To != r.id || m.From == r.id || m.From == 0 || m.Body == nil {
 		r.rule(Protocol, Misaddressed, m.From, Position{}, Position{})

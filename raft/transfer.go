@@ -9,9 +9,9 @@ type transfer struct {
 	sent    bool
 }
 
-// Transfer begins to hand leadership to another voter. Until it is done, proposals are refused.
-// After ElectionTicks it is given up, and this node continues to lead. Errors: NotLeaderError,
-// ErrNotVoter.
+// Transfer starts a leadership transfer to another voter (thesis §3.10). Proposals are rejected
+// while it is in progress. It is aborted after ElectionTicks, and this node remains the leader.
+// Errors: NotLeaderError, ErrNotVoter.
 func (r *Raft) Transfer(to NodeID) error {
 	l, err := r.leading()
 	if err != nil {

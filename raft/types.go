@@ -2,15 +2,15 @@ package raft
 
 // These are types of their own, so that an Index cannot be passed as a Term.
 type (
-	// NodeID is the number of a node. Zero stands for none.
+	// NodeID identifies a node. Zero means no node.
 	NodeID uint64
-	// Term is a term of leadership (§5.1). It is zero before the first election.
+	// Term is an election term (§5.1). It is zero before the first election.
 	Term uint64
 	// Index is a position in the log (§5.3). The first entry has index 1.
 	Index uint64
 )
 
-// EntryKind says what Entry.Data is for.
+// EntryKind determines how Entry.Data is interpreted.
 type EntryKind uint8
 
 const (
@@ -36,16 +36,16 @@ type HardState struct {
 	VotedFor    NodeID
 }
 
-// Members is a configuration. While it is joint (§6, C-old,new), Voters are the old voters and Next
-// the new ones; otherwise Next is empty. Each list ascends. Directory holds what the host wants to
-// keep with the configuration, at most MaxDirectoryBytes; this package does not read it. A Members
-// is never changed once it is made.
+// Members is a cluster configuration. During joint consensus (§6, C-old,new), Voters are the old
+// voters and Next the new ones; otherwise Next is empty. Each list is sorted in ascending order.
+// Directory is opaque data that the host stores with the configuration, at most MaxDirectoryBytes.
+// A Members must not be modified after it is created.
 type Members struct {
 	Voters, Next, Learners []NodeID
 	Directory              []byte
 }
 
-// MaxDirectoryBytes is the limit of Members.Directory, so that a configuration fits into one
+// MaxDirectoryBytes is the maximum size of Members.Directory, so that a configuration fits into one
 // message.
 const MaxDirectoryBytes = 128 << 10
 
@@ -68,7 +68,7 @@ const (
 	Leader
 )
 
-// Position identifies an entry: its index, and its term, since an index can be written again.
+// Position identifies an entry by index and term, because an uncommitted index can be overwritten.
 type Position struct {
 	Index Index
 	Term  Term
