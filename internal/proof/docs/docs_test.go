@@ -27,8 +27,8 @@ func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 
 const root = "../../.."
 
-// installing is the part of the README that TestInstall of package e2e follows.
-var installing = regexp.MustCompile(`(?s)\n## Install\n.*?\n## What it promises\n`)
+// installing matches the section of the README that TestInstall of package e2e follows instead.
+var installing = regexp.MustCompile(`(?s)\n## Install\n.*?\n## `)
 
 func TestPages(t *testing.T) {
 	followPages(t, "README.md", "docs/http.md", "docs/faults.md", "docs/members.md", "docs/once.md",
@@ -48,7 +48,7 @@ func followPages(t *testing.T, pages ...string) {
 			t.Parallel()
 			text, err := os.ReadFile(filepath.Join(root, page))
 			must(t, err)
-			text = installing.ReplaceAll(text, nil)
+			text = installing.ReplaceAll(text, []byte("\n## "))
 			home, base := t.TempDir(), freeBase(t)
 			m := openTerminal(t, home, furnish(t, home, base))
 			for _, s := range readSteps(t, withPorts(t, base, string(text))) {

@@ -15,8 +15,8 @@ import (
 
 const modulePath = "github.com/drystone-store/drystone"
 
-// TestInstall follows the README outside the checkout. It installs drystone from a git URL, starts
-// `drystone dev`, and runs the README's program, which has a module of its own and uses the client.
+// TestInstall follows the README and docs/client.md outside the checkout. It installs drystone from
+// a git URL, starts `drystone dev`, and runs the client program in a module of its own.
 func TestInstall(t *testing.T) {
 	slow.Only(t)
 	slow.Needs(t, "git")
@@ -24,14 +24,18 @@ func TestInstall(t *testing.T) {
 	home := t.TempDir()
 	repository := makeRepository(t)
 	base := proc.FreeBase(t, 3)
-	readme, err := os.ReadFile(filepath.Join(moduleRoot(t), "README.md"))
-	if err != nil {
-		t.Fatal(err)
+	var pages []byte
+	for _, name := range []string{"README.md", "docs/client.md"} {
+		page, err := os.ReadFile(filepath.Join(moduleRoot(t), name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages = append(pages, page...)
 	}
 	text := strings.NewReplacer(
 		"https://git.example.com/drystone.git", "file://"+repository,
 		"127.0.0.1:12380", proc.Loopback(base+1),
-	).Replace(string(readme))
+	).Replace(string(pages))
 	env := installEnvironment(t, home)
 
 	install, found := strings.CutSuffix(commands(t, text, "## Install"), "drystone dev\n")
@@ -44,7 +48,7 @@ func TestInstall(t *testing.T) {
 	program := filepath.Join(home, "jobs")
 	source := regexp.MustCompile("(?s)```go\n(package main\n.*?)```").FindStringSubmatch(text)
 	if source == nil {
-		t.Fatal("the README has no program")
+		t.Fatal("docs/client.md has no program")
 	}
 	if err := os.Mkdir(program, 0o700); err != nil {
 		t.Fatal(err)
@@ -54,9 +58,9 @@ func TestInstall(t *testing.T) {
 	}
 	// The program needs the exported variables, too.
 	exports := regexp.MustCompile(`(?m)^export .*\n`).FindString(install)
-	out := runShell(t, program, env, exports+commands(t, text, "## From Go"))
+	out := runShell(t, program, env, exports+commands(t, text, "## A first program"))
 	if !strings.HasSuffix(out, "\n[one]\n") {
-		t.Errorf("the README's program printed %s", out)
+		t.Errorf("the program of docs/client.md printed %s", out)
 	}
 }
 
@@ -116,7 +120,7 @@ func commands(t *testing.T, text, heading string) (script string) {
 		}
 	}
 	if !found || script == "" {
-		t.Fatalf("the README has no commands under %q", heading)
+		t.Fatalf("there are no commands under %q", heading)
 	}
 	return script
 }
