@@ -155,10 +155,3 @@ type Result struct {
 	// Rope holds a long reply in place of Reply, only within package statemachine.
 	Rope *Rope
 }
-
-// Wait is how long a request may wait, and for what.
-type Wait struct {
-	For       string // the name under which the machine offers it
-	AtMostMs  uint64
-	TimeoutMs uint64 // of each step that is not waiting: from its beginning to its answer
-}

@@ -115,7 +115,13 @@ const (
 	// SettingsQuery asks for the settings. There is no query, and the reply is an encoded
 	// SettingsChange.
 	SettingsQuery
+	// TryQuery is a MachineQuery that is refused with CodeMustWait if the machine, a Waiter, is not
+	// ready for it. A node never sends it to a peer.
+	TryQuery
 )
+
+// Ready decodes the reply to a WaitQuery: it reports whether the command can run now.
+func Ready(reply []byte) bool { return len(reply) > 0 && reply[0] == 0 }
 
 // ReadOptions are what a reader asks for.
 type ReadOptions struct {

@@ -28,12 +28,15 @@ type alone struct {
 	written                 uint64
 	entries                 []raft.Entry
 	queries                 []replica.Query
+	queried                 int // how many queries the applier has answered
 }
 
-func newAlone(t *testing.T) *alone {
+func newAlone(t *testing.T) *alone { return newAloneWith(t, &shelf{}) }
+
+func newAloneWith(t *testing.T, m statemachine.Machine) *alone {
 	a := &alone{
 		t: t, answers: map[replica.Ticket]api.Result{}, reads: map[replica.Ticket]api.ReadResult{},
-		state: statemachine.New(&shelf{}, statemachine.Options{Node: 1, Boot: 1}),
+		state: statemachine.New(m, statemachine.Options{Node: 1, Boot: 1}),
 	}
 	engine := replica.Native.New(raft.Config{
 		ID: 1, HeartbeatTicks: 1, ElectionTicks: 5, DiskTicks: 100, MaxAppendBytes: 1 << 20,
@@ -77,6 +80,9 @@ func (a *alone) run() {
 				a.answers[x.Ticket] = x.Result
 			}
 			for _, x := range fx.ReadAnswers {
+				if was, twice := a.reads[x.Ticket]; twice {
+					a.t.Errorf("read %d is answered %+v, and was %+v", x.Ticket, x.Result, was)
+				}
 				a.reads[x.Ticket] = x.Result
 			}
 		}
@@ -105,7 +111,8 @@ func (a *alone) apply() bool {
 		a.events.Applied = append(a.events.Applied, Applied{Entries: done})
 	}
 	for _, q := range a.queries {
-		r := api.ReadResult{Reply: a.state.Answer(q.Kind, q.Query), Index: a.state.Point().Index}
+		r := (&Applier{State: a.state}).Answer(&q)
+		a.queried++
 		if _, yes := OwnRead(q.Ticket); yes {
 			a.events.Calls = append(a.events.Calls, func() {
 				a.host.TakeOwnRead(replica.ReadAnswer{Ticket: q.Ticket, Result: r})
@@ -134,7 +141,7 @@ func (a *alone) put(thing string) replica.Ticket {
 // take takes a thing from the shelf, and waits for it if it must.
 func (a *alone) take(key string, atMostMs uint64) replica.Ticket {
 	return a.submit(api.Request{Identity: api.Identity{Key: key}, Command: []byte("take")},
-		&api.Wait{For: "shelf", AtMostMs: atMostMs, TimeoutMs: 1000})
+		&api.Wait{Names: []string{"shelf"}, AtMostMs: atMostMs, TimeoutMs: 1000})
 }
 
 // fateOf asks what became of a request.
@@ -156,6 +163,9 @@ func (a *alone) fateOf(id api.RequestID) api.FateState {
 func (a *alone) wants(t replica.Ticket, want string) {
 	a.t.Helper()
 	r, got := a.answers[t]
+	if read, ok := a.reads[t]; ok {
+		r, got = api.Result{Reply: read.Reply, Code: read.Code}, true
+	}
 	switch {
 	case !got && want != "":
 		a.t.Errorf("request %d has no answer, want %q", t, want)

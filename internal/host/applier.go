@@ -81,8 +81,14 @@ func (a *Applier) Apply(entries []raft.Entry) ([]statemachine.EntryDone, error) 
 
 // Answer answers a query from the state as it is.
 func (a *Applier) Answer(q *replica.Query) api.ReadResult {
-	at := a.State.Point()
-	reply, ok := a.State.AnswerWithin(q.Kind, q.Query, q.MaxReply)
+	at, kind := a.State.Point(), q.Kind
+	if kind == api.TryQuery {
+		if !api.Ready(a.State.Answer(api.WaitQuery, q.Query)) {
+			return api.ReadResult{Code: api.CodeMustWait, Index: at.Index}
+		}
+		kind = api.MachineQuery
+	}
+	reply, ok := a.State.AnswerWithin(kind, q.Query, q.MaxReply)
 	if !ok {
 		return api.ReadResult{Code: api.CodeLargeReply}
 	}

@@ -9,49 +9,56 @@ import (
 	"github.com/drystone-store/drystone/internal/replica"
 )
 
-// Submit is a request of a caller. It is answered in Effects.Answers, exactly once.
+// Submit is a client's write. It is answered exactly once, in Effects.Answers.
 type Submit struct {
 	Ticket  replica.Ticket
 	Request api.Request
-	Until   uint64    // when it must be answered, in ms; not with Wait
-	Wait    *api.Wait // what it may wait for, and for how long; nil: it never waits
+	Until   uint64    // deadline in ms; ignored with Wait
+	Wait    *api.Wait // blocks the write until it is ready; nil: it never blocks
 }
 
-// Read is a read of a caller.
+// Read is a client's read. It comes out once: in Effects.Queries for the applier to answer, or
+// answered in Effects.ReadAnswers.
 type Read struct {
 	Ticket  replica.Ticket
 	Query   []byte
 	Options api.ReadOptions
-	Until   uint64 // when it must be answered, in ms
+	Until   uint64 // deadline in ms; ignored with Wait
+
+	// Wait blocks a MachineQuery until it is ready; nil: it never blocks. Such a read is always
+	// answered in Effects.ReadAnswers: with CodeMustWait if the wait ends first, and with CodeExpired
+	// if it is cancelled.
+	Wait *api.Wait
 }
 
-// never is later than everything.
+// never is a time later than every deadline.
 const never = ^uint64(0)
 
-// ownRead marks the tickets of requests and reads that the host makes itself. The rest of such a
-// ticket is that of the caller for whom the host makes it, or a number with the mark forNobody.
+// ownRead marks the tickets of the reads and proposals that the host makes itself. The other bits
+// are the ticket of the client's request that they serve, or a counter marked with noClient.
 const (
-	ownRead   replica.Ticket = 1 << 63
-	forNobody replica.Ticket = 1 << 62 // above the tickets of all callers
+	ownRead  replica.Ticket = 1 << 63
+	noClient replica.Ticket = 1 << 62 // above the tickets of all clients
 )
 
-// OwnRead says whether a read is the host's own (TakeOwnRead), and for which caller; 0: for none.
-func OwnRead(t replica.Ticket) (caller replica.Ticket, yes bool) {
-	if t&forNobody != 0 {
+// OwnRead reports whether the host made a read itself, and returns the ticket of the client's
+// request that the read serves, or 0. The result of such a read must go to TakeOwnRead.
+func OwnRead(t replica.Ticket) (client replica.Ticket, own bool) {
+	if t&noClient != 0 {
 		return 0, true
 	}
 	return t &^ ownRead, t&ownRead != 0
 }
 
-// callers are the requests that this node answers in several steps. The replica has all others.
+// callers holds the requests that the host answers in several steps. The replica holds all others.
 type callers struct {
-	waiters  []*waiter // ascending by ticket
+	waiters  []*waiter // sorted by ticket
 	queues   waitQueues
-	earliest uint64 // endLateSteps has nothing to do before, in ms
+	earliest uint64 // ms; no waiter times out before
+	watching bool   // see watchState
 
-	// What follows from the reads that the host makes itself, by their tickets.
-	reads    map[replica.Ticket]func(api.ReadResult)
-	lastRead replica.Ticket // counts those for nobody
+	reads    map[replica.Ticket]func(api.ReadResult) // continuations of the host's own reads
+	lastRead replica.Ticket                          // counts the reads that serve no client
 }
 
 func (c *callers) find(t replica.Ticket) (at int, found bool) {
@@ -65,10 +72,22 @@ func (c *callers) add(w *waiter) {
 	c.waiters = slices.Insert(c.waiters, at, w)
 }
 
+// remove forgets a request that has its answer. For took, see waitQueues.leave.
+func (c *callers) remove(w *waiter, took bool) {
+	w.step = answered
+	if at, found := c.find(w.Ticket); found {
+		c.waiters = slices.Delete(c.waiters, at, at+1)
+		delete(c.reads, ownRead|w.Ticket)
+	}
+	if w.queues != nil {
+		c.queues.leave(w, took)
+	}
+}
+
 func (h *Host) submit(s *Submit) {
 	switch {
 	case s.Wait != nil:
-		h.wait(s)
+		h.wait(&waiter{Submit: *s})
 	case s.Until <= h.now:
 		h.refuse(&waiter{Submit: *s}, api.CodeExpired)
 	default:
@@ -85,78 +104,88 @@ func (h *Host) toReplica(t replica.Ticket, r api.Request, until uint64) {
 
 func (h *Host) read(q *Read) {
 	if q.Options.Kind == api.RequestQuery {
-		if id, err := api.DecodeRequestID(q.Query); err == nil && h.has(id) {
+		if id, err := api.DecodeRequestID(q.Query); err == nil && h.isPending(id) {
 			q.Options.Kind = api.PendingQuery
 		}
 	}
-	if h.space >= api.SpaceLow && !h.draining && q.Options.Consistency == api.Linearizable {
-		if s := h.replica.Status(); s.Leader != 0 && s.Leader != s.ID {
-			h.readAtLeader(*q)
-			return
-		}
+	switch {
+	case q.Wait != nil:
+		h.wait(&waiter{Submit: Submit{Ticket: q.Ticket, Wait: q.Wait}, read: new(*q)})
+	case h.readsAtLeader(q.Options):
+		h.readAtLeader(*q)
+	default:
+		h.readHere(q)
 	}
-	h.readHere(q)
 }
 
 func (h *Host) readHere(q *Read) {
 	h.replica.Read(q.Ticket, q.Query, q.Options, max(q.Until, h.now+1)-h.now)
 }
 
-// readAtLeader has the leader answer a read. This node's disk is full, so its state may be old.
+// readsAtLeader reports whether the leader must answer a read: a follower with a full disk cannot
+// append entries, so its state may never reach the read index.
+func (h *Host) readsAtLeader(o api.ReadOptions) bool {
+	if h.space < api.SpaceLow || h.draining || o.Consistency != api.Linearizable {
+		return false
+	}
+	s := h.replica.Status()
+	return s.Leader != 0 && s.Leader != s.ID
+}
+
+// readAtLeader forwards a read to the leader, and falls back to this node if that fails.
 func (h *Host) readAtLeader(q Read) {
-	ask := api.AdminRequest{
+	request := api.AdminRequest{
 		Op: api.AdminRead, Query: base64.StdEncoding.EncodeToString(q.Query), Kind: q.Options.Kind,
 		MinIndex: q.Options.MinIndex,
 	}
 	if h.replica.Version() >= api.MaxReplySince {
-		ask.MaxReply = q.Options.MaxReply
+		request.MaxReply = q.Options.MaxReply
 	}
-	h.Administer(ask, max(q.Until, h.now)-h.now, func(r api.AdminReply) {
-		if r.Code == api.CodeLargeReply {
-			h.out.ReadAnswers = append(h.out.ReadAnswers, replica.ReadAnswer{
-				Ticket: q.Ticket, Result: api.ReadResult{Code: r.Code},
-			})
-			return
-		}
-		if r.Code != "" { // the answer is too large for a message, or the leader is of an older version
+	h.Administer(request, max(q.Until, h.now)-h.now, func(r api.AdminReply) {
+		a := replica.ReadAnswer{Ticket: q.Ticket}
+		switch r.Code {
+		case "":
+			a.Result = api.ReadResult{Reply: r.Answer, Index: r.Index, Op: r.Op, Term: r.Term}
+		case api.CodeLargeReply:
+			a.Result.Code = r.Code
+		default: // the reply is too large for a message, or the leader runs an older release
 			h.readHere(&q)
 			return
 		}
-		h.out.ReadAnswers = append(h.out.ReadAnswers, replica.ReadAnswer{
-			Ticket: q.Ticket,
-			Result: api.ReadResult{Reply: r.Answer, Index: r.Index, Op: r.Op, Term: r.Term},
-		})
+		if _, own := OwnRead(a.Ticket); own {
+			h.TakeOwnRead(a)
+		} else {
+			h.out.ReadAnswers = append(h.out.ReadAnswers, a)
+		}
 	})
 }
 
-// readFor reads this node's state for the host itself: for a caller, or for nobody (0). then is
-// called once, unless the caller has its answer before.
-func (h *Host) readFor(caller replica.Ticket, q Read, then func(api.ReadResult)) {
+// readOwn reads this node's state for the host itself, and calls then once with the result.
+func (h *Host) readOwn(q Read, then func(api.ReadResult)) {
 	c := &h.callers
-	if caller == 0 {
-		c.lastRead++
-		caller = forNobody | c.lastRead
-	}
-	q.Ticket = ownRead | caller
+	c.lastRead++
+	q.Ticket = ownRead | noClient | c.lastRead
 	c.reads[q.Ticket] = then
 	h.readHere(&q)
 }
 
-// TakeOwnRead takes the answer to a read that the host made itself.
+// TakeOwnRead continues with the result of a read that the host made itself (OwnRead). It ignores
+// the result if the request that needed it has been answered meanwhile.
 func (h *Host) TakeOwnRead(a replica.ReadAnswer) {
-	if then := h.callers.reads[a.Ticket]; then != nil { // or else it is late
+	if then := h.callers.reads[a.Ticket]; then != nil {
 		delete(h.callers.reads, a.Ticket)
 		then(a.Result)
 	}
 }
 
-// has says whether a request waits at this node. It takes time linear in what waits.
-func (h *Host) has(id api.RequestID) bool {
+// isPending reports whether a request is in progress at this node. It takes linear time.
+func (h *Host) isPending(id api.RequestID) bool {
 	return h.replica.Waits(id) ||
 		slices.ContainsFunc(h.callers.waiters, func(w *waiter) bool { return w.id() == id })
 }
 
-// cancel answers a caller who has left, or seems to have. Who may wait still takes what is there.
+// cancel answers a request whose client has disconnected, or seems to have. A write that may block
+// finishes an attempt that is under way, and unless it is strict, it takes what is already there.
 func (h *Host) cancel(t replica.Ticket) {
 	at, found := h.callers.find(t)
 	if !found {
@@ -164,61 +193,74 @@ func (h *Host) cancel(t replica.Ticket) {
 		return
 	}
 	w := h.callers.waiters[at]
-	if w.cancelled = true; w.step == sleeping {
+	w.cancelled = true
+	switch {
+	case w.step == proposed:
+		if w.Wait != nil && w.Wait.AbortOnCancel {
+			h.replica.Leave(ownRead | t)
+		}
+	case w.step == sleeping || w.read != nil || w.strict():
+		if w.step == querying {
+			h.replica.Leave(ownRead | t) // frees the read's share of the bytes in flight
+		}
 		h.refuse(w, api.CodeExpired)
 	}
 }
 
-// refuse answers a request that is not in the log.
+// refuse answers a request of which no attempt is on its way to the log.
 func (h *Host) refuse(w *waiter, code api.Code) {
-	h.answer(w, api.Result{Outcome: api.NotApplied, Code: code}, false)
+	if w.read != nil {
+		h.answerRead(w, api.ReadResult{Code: code})
+	} else {
+		h.answer(w, api.Result{Outcome: api.NotApplied, Code: code}, false)
+	}
 }
 
-// answer gives a request its answer. took says whether it took what was offered to it.
+// answer sends a write its result. For took, see waitQueues.leave.
 func (h *Host) answer(w *waiter, r api.Result, took bool) {
 	h.out.Answers = append(h.out.Answers, replica.Answer{Ticket: w.Ticket, Result: r})
-	if at, found := h.callers.find(w.Ticket); found {
-		h.callers.waiters = slices.Delete(h.callers.waiters, at, at+1)
-		delete(h.callers.reads, ownRead|w.Ticket)
-	}
-	if w.queue != nil {
-		h.callers.queues.leave(w, took)
-	}
-	w.step = ended
+	h.callers.remove(w, took)
 }
 
-// refuseWaiters refuses those in a step, because the node stops.
-func (h *Host) refuseWaiters(in step) {
+// answerRead sends a blocking read its result.
+func (h *Host) answerRead(w *waiter, r api.ReadResult) {
+	h.out.ReadAnswers = append(h.out.ReadAnswers, replica.ReadAnswer{Ticket: w.Ticket, Result: r})
+	h.callers.remove(w, false)
+}
+
+// refuseWaiters refuses the waiters that are in one of the steps, because the node shuts down.
+func (h *Host) refuseWaiters(steps ...step) {
 	for _, w := range slices.Clone(h.callers.waiters) {
-		if w.step == in {
+		if slices.Contains(steps, w.step) {
 			h.refuse(w, api.CodeDraining)
 		}
 	}
 }
 
-// takeAnswers takes out of the replica's effects the answers that are for the host itself.
+// takeAnswers removes from the replica's effects the answers that are for the host itself, and
+// handles them.
 func (h *Host) takeAnswers(fx *replica.Effects) {
 	fx.Answers = slices.DeleteFunc(fx.Answers, func(a replica.Answer) bool {
-		mine := a.Ticket&ownRead != 0 || a.Fenced != nil
-		if mine {
-			h.takeResult(&a)
+		own := a.Ticket&ownRead != 0 || a.Fenced != nil
+		if own {
+			h.onResult(&a)
 		}
-		return mine
+		return own
 	})
 	fx.ReadAnswers = slices.DeleteFunc(fx.ReadAnswers, func(a replica.ReadAnswer) bool {
-		_, mine := OwnRead(a.Ticket)
-		if mine {
+		_, own := OwnRead(a.Ticket)
+		if own {
 			h.TakeOwnRead(a)
 		}
-		return mine
+		return own
 	})
 }
 
-// Queued shows who waits for an offer: the offer's name, the request's ID, and whether it sleeps.
-func (h *Host) Queued(show func(name string, id api.RequestID, sleeps bool)) {
+// Queued calls visit for each request in a wait queue, in the order of the tickets.
+func (h *Host) Queued(visit func(t replica.Ticket, id api.RequestID, sleeps bool)) {
 	for _, w := range h.callers.waiters {
-		if w.queue != nil {
-			show(w.queue.name, w.id(), w.step == sleeping)
+		if w.queues != nil {
+			visit(w.Ticket, w.id(), w.step == sleeping)
 		}
 	}
 }

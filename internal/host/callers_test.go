@@ -48,7 +48,7 @@ func TestWhatWaitsIsPending(t *testing.T) {
 	a := newAlone(t)
 	a.diskHangs = true
 	x := a.submit(api.Request{Identity: api.Identity{Key: "log"}, Command: []byte("put it")}, nil)
-	waits := func(key string) bool { return a.host.has(api.RequestID{Key: key}) }
+	waits := func(key string) bool { return a.host.isPending(api.RequestID{Key: key}) }
 	if waits("other") || !waits("log") {
 		t.Error("what waits in the log is not told from what does not")
 	}

@@ -164,7 +164,7 @@ func (h *Host) readState(x *execution, q Read, then func(api.ReadResult)) {
 		"still leads", h.replica.Status().ID)
 	h.await(x, refusal)
 	q.Until = x.until
-	h.readFor(0, q, func(r api.ReadResult) {
+	h.readOwn(q, func(r api.ReadResult) {
 		switch r.Code {
 		case "":
 			then(r)

@@ -112,7 +112,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 	if e.Ticked {
 		r.SetCalendar(e.Calendar)
 		r.Tick()
-		h.endLateSteps()
+		h.expireWaiters()
 		h.tendMembers()
 	}
 	h.advanceAdmin()
@@ -128,7 +128,7 @@ func (h *Host) drain() {
 		h.draining, h.drainEnds = true, h.now+handoverPatience*h.config.Clock.Election
 	}
 	h.replica.Drain()
-	h.refuseWaiters(sleeping)
+	h.refuseWaiters(sleeping, lapsed)
 }
 
 // HandOver hands leadership to another node once this one drains (Events.Drain), so that nobody
@@ -205,7 +205,7 @@ func (h *Host) release(before raft.Index) {
 // reportApplied tells the replica, and the requests that wait here, what the applier has done.
 func (h *Host) reportApplied(a *Applied) {
 	h.replica.AppliedEntries(a.Entries)
-	h.callers.queues.hear(a.Entries)
+	h.callers.queues.onApplied(a.Entries)
 	for i := range a.Entries {
 		if config := a.Entries[i].Config; config != nil {
 			h.setApplied(config)
@@ -214,7 +214,7 @@ func (h *Host) reportApplied(a *Applied) {
 	if r := a.Restored; r != nil {
 		h.replica.Restored(r.Point, r.Lookup)
 		h.setApplied(r.Config)
-		h.callers.queues.offerAll(r.Point.Index) // nobody knows what the entries before it offered
+		h.callers.queues.onRestored(r.Point.Index)
 	}
 }
 
@@ -261,7 +261,7 @@ func (h *Host) Ready(now uint64) (Effects, bool) {
 func (h *Host) Abandon(now uint64, e *Events) {
 	e.Received, e.Lost, e.Drain, e.Ticked = nil, nil, true, false
 	h.Handle(now, e)
-	h.refuseWaiters(reading)
+	h.refuseWaiters(querying)
 	h.replica.Abandon()
 	h.abandonAdmin()
 }

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -8,138 +9,243 @@ import (
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
-// waitQueues hold the requests that wait at this node for offers of its machine
-// (statemachine.Context.Offer), with a queue for each name under which something is offered. An
-// offer wakes those that have slept longest, and they try to get it through the log. If another
-// node was faster, they sleep on in their places. The zero value is empty.
+// waitQueues holds the blocked requests of this node, and decides which of them an applied entry
+// wakes. The zero value is empty.
+//
+// A request with names is in the queue of each name, and an offer of n items wakes the first n
+// sleepers. A request without names is in the queue of its command, and after any entry the first
+// sleeper checks for the whole queue whether the command is ready.
 type waitQueues struct {
-	queues map[string]*waitQueue // none is empty
-	// named are those with a key or in a session, by their ID with Seq 0. Repeats may wait, too.
-	named map[api.RequestID][]*waiter
-	woken []*waiter // since takeWoken was called last, in order
+	byKey    map[queueKey]*waitQueue // no queue is empty
+	commands []*waitQueue            // the queues of commands, oldest first
+
+	// byID has the requests with an idempotency key or in a session, by sessionOrKey. A request and
+	// its duplicates may wait at the same time.
+	byID  map[api.RequestID][]*waiter
+	woken []*waiter // since the last call of takeWoken, in order
 }
 
-// waitQueue is all who wait for the same, in order of arrival. Those that sleep have found nothing.
+// queueKey identifies a queue: by the name of an offer, or by the bytes of a command or query.
+type queueKey struct {
+	name      string
+	isCommand bool
+}
+
+// compare orders keys, so that the order of a map never decides which request goes first.
+func (k queueKey) compare(other queueKey) int {
+	switch {
+	case k.isCommand == other.isCommand:
+		return cmp.Compare(k.name, other.name)
+	case k.isCommand:
+		return 1
+	}
+	return -1
+}
+
+// waitQueue has the requests that wait for the same thing, in order of arrival. A request keeps its
+// place while it is awake.
 type waitQueue struct {
-	name    string
-	offered uint64 // index of the entry with the newest offer
+	queueKey
 	waiters []*waiter
+	offered uint64 // index of the newest entry that made an offer, or of a restored snapshot
+
+	// Only in the queue of a command:
+	changed  uint64 // index of the newest applied entry
+	blocked  uint64 // newest index at which the command was found not ready
+	checking bool   // a waiter is awake on behalf of the queue
 }
 
-// join adds a request at the end of a queue. It does not sleep yet: first it looks for itself.
-func (q *waitQueues) join(name string, w *waiter) {
-	if q.queues == nil {
-		q.queues, q.named = make(map[string]*waitQueue), make(map[api.RequestID][]*waiter)
+// join appends w to the queues of names or, without names, to the queue of its command. w is not
+// asleep yet: it has to find out first that it is not ready.
+func (qs *waitQueues) join(w *waiter, names []string) {
+	if qs.byKey == nil {
+		qs.byKey, qs.byID = make(map[queueKey]*waitQueue), make(map[api.RequestID][]*waiter)
 	}
-	at := q.queues[name]
-	if at == nil {
-		at = &waitQueue{name: name}
-		q.queues[name] = at
+	if len(names) == 0 {
+		qs.enqueue(w, queueKey{name: string(w.command()), isCommand: true})
 	}
-	w.queue = at
-	at.waiters = append(at.waiters, w)
-	if w.id() != (api.RequestID{}) {
-		q.named[group(w.id())] = append(q.named[group(w.id())], w)
+	for _, name := range names {
+		qs.enqueue(w, queueKey{name: name})
+	}
+	if w.hasID() {
+		id := sessionOrKey(w.id())
+		qs.byID[id] = append(qs.byID[id], w)
 	}
 }
 
-func group(id api.RequestID) api.RequestID {
+func (qs *waitQueues) enqueue(w *waiter, key queueKey) {
+	q := qs.byKey[key]
+	switch {
+	case q == nil:
+		q = &waitQueue{queueKey: key}
+		qs.byKey[key] = q
+		if key.isCommand {
+			qs.commands = append(qs.commands, q)
+		}
+	case q.waiters[len(q.waiters)-1] == w: // the name is given twice
+		return
+	}
+	q.waiters, w.queues = append(q.waiters, w), append(w.queues, q)
+}
+
+// sessionOrKey returns id without its sequence number, which all requests of a session share.
+func sessionOrKey(id api.RequestID) api.RequestID {
 	id.Seq = 0
 	return id
 }
 
-// hear wakes those for whom there is something in these entries.
-func (q *waitQueues) hear(entries []statemachine.EntryDone) {
-	if len(q.queues) == 0 {
+// onApplied wakes the requests that newly applied entries concern.
+func (qs *waitQueues) onApplied(entries []statemachine.EntryDone) {
+	if len(qs.byKey) == 0 || len(entries) == 0 {
 		return
 	}
 	for i := range entries {
 		d := &entries[i]
 		for _, o := range d.Offers {
-			q.offer(d.Index, o.Name, o.Count)
+			qs.offer(d.Index, o.Name, o.Count)
 		}
 		for _, id := range d.Settled {
-			q.settle(d.Index, id)
+			qs.resolve(d.Index, id)
+		}
+	}
+	for _, q := range qs.commands {
+		q.changed = entries[len(entries)-1].Index
+		qs.checkIfChanged(q)
+	}
+}
+
+// onRestored wakes every sleeper for an attempt, because a snapshot does not record what the
+// entries up to its index offered or resolved.
+func (qs *waitQueues) onRestored(index uint64) {
+	for _, key := range slices.SortedFunc(maps.Keys(qs.byKey), queueKey.compare) {
+		q := qs.byKey[key]
+		if q.offered = max(q.offered, index); q.isCommand {
+			q.changed = index
+			qs.wakeAll(q)
+		} else {
+			qs.wakeFirst(q, len(q.waiters))
 		}
 	}
 }
 
-// offer wakes the first count sleepers of a queue, for what an entry offers.
-func (q *waitQueues) offer(index uint64, name string, count int) {
-	if at := q.queues[name]; at != nil && count > 0 {
-		at.offered = index
-		q.wakeFirst(at, count)
+// offer wakes the first count sleepers of a name, for the items that the entry at index offers.
+func (qs *waitQueues) offer(index uint64, name string, count int) {
+	if q := qs.byKey[queueKey{name: name}]; q != nil && count > 0 {
+		q.offered = index
+		qs.wakeFirst(q, count)
 	}
 }
 
-// offerAll wakes everybody: the state has changed up to an index, and no entry says what it offers.
-func (q *waitQueues) offerAll(index uint64) {
-	for _, name := range slices.Sorted(maps.Keys(q.queues)) {
-		at := q.queues[name]
-		at.offered = max(at.offered, index)
-		q.wakeFirst(at, len(at.waiters))
-	}
-}
-
-func (q *waitQueues) wakeFirst(at *waitQueue, count int) {
-	for _, w := range at.waiters {
-		if count == 0 {
-			return
-		}
-		if w.step == sleeping {
-			w.forOffer = true
-			q.wake(w)
-			count--
-		}
-	}
-}
-
-func (q *waitQueues) wake(w *waiter) {
-	w.step = woken
-	q.woken = append(q.woken, w)
-}
-
-// takeWoken returns those that were woken since the last call.
-func (q *waitQueues) takeWoken() []*waiter {
-	all := q.woken
-	q.woken = nil
-	return all
-}
-
-// settle wakes those whose answer is known since an entry (statemachine.EntryDone.Settled): a
-// repeat of the request was faster, or it was fenced, or its session has ended.
-func (q *waitQueues) settle(index uint64, id api.RequestID) {
-	for _, w := range q.named[group(id)] {
+// resolve wakes the requests whose outcome the entry at index has decided: a duplicate was
+// executed, the request was fenced, or its session ended (id.Seq is 0).
+func (qs *waitQueues) resolve(index uint64, id api.RequestID) {
+	for _, w := range qs.byID[sessionOrKey(id)] {
 		if id.Seq == 0 || id == w.id() {
-			if w.settledAt = index; w.step == sleeping {
-				q.wake(w)
+			if w.resolvedAt = index; w.step == sleeping {
+				qs.wake(w)
 			}
 		}
 	}
 }
 
-// sleep lets a request sleep. An entry from unseen on that has something for it wakes it at once.
-func (q *waitQueues) sleep(w *waiter, unseen uint64) {
-	w.step, w.forOffer = sleeping, false
-	if max(w.queue.offered, w.settledAt) >= unseen {
-		q.wake(w)
+// checkIfChanged wakes the first sleeper of a command's queue for a readiness check, if the state
+// has changed since the command was last found not ready. One check runs at a time.
+func (qs *waitQueues) checkIfChanged(q *waitQueue) {
+	if q.changed > q.blocked && !q.checking {
+		q.checking = qs.wakeFirst(q, 1) > 0
 	}
 }
 
-// leave takes a request out of its queue. If an offer woke it in vain, the next one is woken.
-func (q *waitQueues) leave(w *waiter, took bool) {
-	is := func(x *waiter) bool { return x == w }
-	w.step = ended
-	if w.id() != (api.RequestID{}) {
-		if rest := slices.DeleteFunc(q.named[group(w.id())], is); len(rest) > 0 {
-			q.named[group(w.id())] = rest
-		} else {
-			delete(q.named, group(w.id()))
+// wakeFirst wakes up to count sleepers on behalf of q, and returns how many it woke.
+func (qs *waitQueues) wakeFirst(q *waitQueue, count int) (n int) {
+	for _, w := range q.waiters {
+		if n == count {
+			break
+		}
+		if w.step == sleeping {
+			w.wokenBy = q
+			qs.wake(w)
+			n++
 		}
 	}
-	if w.queue.waiters = slices.DeleteFunc(w.queue.waiters, is); len(w.queue.waiters) == 0 {
-		delete(q.queues, w.queue.name)
-	} else if w.forOffer && !took {
-		q.wakeFirst(w.queue, 1)
+	return n
+}
+
+// wakeAll wakes all sleepers of q, each for an attempt of its own.
+func (qs *waitQueues) wakeAll(q *waitQueue) {
+	for _, w := range q.waiters {
+		if w.step == sleeping {
+			qs.wake(w)
+		}
 	}
+}
+
+func (qs *waitQueues) wake(w *waiter) {
+	w.step = woken
+	qs.woken = append(qs.woken, w)
+}
+
+// takeWoken returns the requests that were woken since the last call.
+func (qs *waitQueues) takeWoken() []*waiter {
+	all := qs.woken
+	qs.woken = nil
+	return all
+}
+
+// sleep puts w to sleep: it was not ready as of the entry at index blocked. If an entry from
+// w.unseen on has made an offer to w or has resolved it, w is woken again at once.
+func (qs *waitQueues) sleep(w *waiter, blocked uint64) {
+	w.step = sleeping
+	w.dropWakeUp()
+	for _, q := range w.queues {
+		if w.step == sleeping && max(q.offered, w.resolvedAt) >= w.unseen {
+			qs.wake(w)
+		}
+		if q.isCommand {
+			q.blocked = max(q.blocked, blocked)
+			qs.checkIfChanged(q)
+		}
+	}
+}
+
+// leave removes w from its queues; took reports whether its attempt was executed. Unless w has used
+// the wake-up that it got, the next sleeper gets it. A request with several names may have taken an
+// item of another name, so it always passes its wake-up on.
+func (qs *waitQueues) leave(w *waiter, took bool) {
+	if w.hasID() {
+		id := sessionOrKey(w.id())
+		if qs.byID[id] = remove(qs.byID[id], w); len(qs.byID[id]) == 0 {
+			delete(qs.byID, id)
+		}
+	}
+	wokenBy, used := w.dropWakeUp(), took && len(w.queues) == 1
+	for _, q := range w.queues {
+		switch q.waiters = remove(q.waiters, w); {
+		case len(q.waiters) == 0:
+			delete(qs.byKey, q.queueKey)
+			if q.isCommand {
+				qs.commands = remove(qs.commands, q)
+			}
+		case q.isCommand:
+			qs.checkIfChanged(q)
+		case q == wokenBy && !used:
+			qs.wakeFirst(q, 1)
+		}
+	}
+	w.queues = nil
+}
+
+// dropWakeUp ends w's turn in the queue that woke it, and returns that queue, or nil.
+func (w *waiter) dropWakeUp() *waitQueue {
+	q := w.wokenBy
+	if q != nil {
+		q.checking, w.wokenBy = false, nil
+	}
+	return q
+}
+
+// remove returns s without x, which it must contain.
+func remove[T comparable](s []T, x T) []T {
+	at := slices.Index(s, x)
+	return slices.Delete(s, at, at+1)
 }

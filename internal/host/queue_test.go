@@ -11,7 +11,7 @@ import (
 
 // named is a waiter with a key or in a session, or with neither.
 func named(id api.RequestID) *waiter {
-	return &waiter{step: reading, Submit: Submit{Request: api.Request{Identity: api.Identity{
+	return &waiter{step: querying, Submit: Submit{Request: api.Request{Identity: api.Identity{
 		Key: id.Key, Session: id.Session, Seq: id.Seq,
 	}}}}
 }
@@ -32,7 +32,7 @@ func TestNoOfferIsLost(t *testing.T) {
 		settle := func(id api.RequestID) {
 			if id != (api.RequestID{}) {
 				settled[id] = true
-				q.settle(index, id)
+				q.resolve(index, id)
 			}
 		}
 		name := func() api.RequestID {
@@ -53,7 +53,8 @@ func TestNoOfferIsLost(t *testing.T) {
 			if found || repeats {
 				leave(i, !repeats)
 			} else {
-				q.sleep(w, at)
+				w.unseen = at
+				q.sleep(w, at-1)
 			}
 		}
 		push := func() {
@@ -66,7 +67,7 @@ func TestNoOfferIsLost(t *testing.T) {
 			switch rapid.IntRange(0, 8).Draw(t, "step") {
 			case 0, 1:
 				w := named(name())
-				q.join("shelf", w)
+				q.join(w, []string{"shelf"})
 				all = append(all, w)
 			case 2:
 				push()
@@ -117,8 +118,8 @@ func TestNoOfferIsLost(t *testing.T) {
 		for len(all) > 0 {
 			leave(0, false)
 		}
-		if len(q.queues) != 0 || len(q.named) != 0 {
-			t.Fatalf("nobody is left, and there are %d queues, %v", len(q.queues), q.named)
+		if len(q.byKey) != 0 || len(q.byID) != 0 {
+			t.Fatalf("nobody is left, and there are %d queues, %v", len(q.byKey), q.byID)
 		}
 	})
 }
@@ -126,8 +127,9 @@ func TestNoOfferIsLost(t *testing.T) {
 // joined is a request that has looked in vain, and waits for the newest offer to come.
 func joined(q *waitQueues, id api.RequestID) *waiter {
 	w := named(id)
-	q.join("shelf", w)
-	q.sleep(w, 1)
+	q.join(w, []string{"shelf"})
+	w.unseen = 1
+	q.sleep(w, 0)
 	return w
 }
 
@@ -149,13 +151,14 @@ func TestTheFirstInLineIsWokenFirst(t *testing.T) {
 func TestNobodyIsWokenTwice(t *testing.T) {
 	var q waitQueues
 	w := named(api.RequestID{})
-	q.join("shelf", w)
+	q.join(w, []string{"shelf"})
 	q.offer(1, "shelf", 1)
-	q.offerAll(1)
+	q.onRestored(1)
 	if len(q.takeWoken()) != 0 {
 		t.Error("it is woken while it looks")
 	}
-	q.sleep(w, 1) // what was offered meanwhile it has not seen
+	w.unseen = 1
+	q.sleep(w, 0) // what was offered meanwhile it has not seen
 	q.offer(2, "shelf", 1)
 	if woken := q.takeWoken(); len(woken) != 1 {
 		t.Errorf("it is woken %d times, not once", len(woken))
@@ -168,7 +171,7 @@ func TestAllOfASessionAreWokenWhenItEnds(t *testing.T) {
 	first := joined(&q, api.RequestID{Session: 1, Seq: 1})
 	second := joined(&q, api.RequestID{Session: 1, Seq: 2})
 	other := joined(&q, api.RequestID{Session: 2, Seq: 1})
-	q.settle(1, api.RequestID{Session: 1})
+	q.resolve(1, api.RequestID{Session: 1})
 	if first.step != woken || second.step != woken || other.step != sleeping {
 		t.Error(first.step, second.step, other.step)
 	}
@@ -179,7 +182,7 @@ func TestARepeatIsWokenWhenTheFirstIsServed(t *testing.T) {
 	first, other := joined(&q, api.RequestID{Key: "k"}), joined(&q, api.RequestID{Key: "l"})
 	repeat := joined(&q, api.RequestID{Key: "k"})
 	q.offer(1, "shelf", 1)
-	q.settle(2, first.id())
+	q.resolve(2, first.id())
 	q.leave(first, true)
 	if repeat.step != woken || other.step != sleeping {
 		t.Error(repeat.step, other.step)

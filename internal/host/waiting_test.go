@@ -62,7 +62,7 @@ func TestAFinalAnswerMayOutlastTheWait(t *testing.T) {
 func TestWhoWaitsIsNotExecutedAfterItsKeyIsForgotten(t *testing.T) {
 	a := newAlone(t)
 	x := a.take("k", 1000)
-	a.host.callers.queues.hear([]statemachine.EntryDone{{
+	a.host.callers.queues.onApplied([]statemachine.EntryDone{{
 		Index: 1 << 40, Settled: []api.RequestID{{Key: "k"}},
 	}})
 	a.run()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
@@ -54,7 +55,7 @@ func onShelf(c *Config) { c.Machine = func() statemachine.Machine { return &shel
 func take(n *Node, key string, atMost time.Duration) (api.Result, string) {
 	return n.DoOffered(context.Background(),
 		api.Request{Identity: api.Identity{Key: key}, Command: []byte("take")},
-		api.Wait{For: "shelf", AtMostMs: uint64(atMost.Milliseconds()),
+		api.Wait{Names: []string{"shelf"}, AtMostMs: uint64(atMost.Milliseconds()),
 			TimeoutMs: uint64(patience.Milliseconds())})
 }
 
@@ -69,7 +70,7 @@ func (c *member) inLoop(f func()) {
 // queued counts who waits at a node, and how many of them look or try at this moment.
 func queued(n *Node) (waiting, awake int) {
 	n.joined().inLoop(func() {
-		n.joined().host.Queued(func(_ string, _ api.RequestID, sleeps bool) {
+		n.joined().host.Queued(func(_ replica.Ticket, _ api.RequestID, sleeps bool) {
 			if waiting++; !sleeps {
 				awake++
 			}
@@ -219,7 +220,7 @@ func TestWhoSeemsToHaveLeftDoesNotWait(t *testing.T) {
 	leave()
 	for _, want := range []string{"it", ""} {
 		r, _ := n.DoOffered(ctx, request("take"), api.Wait{
-			For: "shelf", AtMostMs: 1 << 20, TimeoutMs: uint64(patience.Milliseconds()),
+			Names: []string{"shelf"}, AtMostMs: 1 << 20, TimeoutMs: uint64(patience.Milliseconds()),
 		})
 		if string(r.Reply) != want || want == "" && r.Code != api.CodeExpired {
 			t.Errorf("%+v, want %q", r, want)
@@ -233,7 +234,7 @@ func TestWhoWaitsIsNotForgotten(t *testing.T) {
 	got := make(chan api.Result)
 	wait := func(ctx context.Context) {
 		r, _ := n.DoOffered(ctx, request("take"), api.Wait{
-			For: "shelf", AtMostMs: uint64(time.Hour.Milliseconds()), TimeoutMs: 1000,
+			Names: []string{"shelf"}, AtMostMs: uint64(time.Hour.Milliseconds()), TimeoutMs: 1000,
 		})
 		got <- r
 	}

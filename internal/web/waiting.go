@@ -53,7 +53,8 @@ func (q *asked) doWhenOffered(r api.Request, offer string) (res api.Result, id s
 	for waitMs := q.waitMs; ; waitMs = uint64(max(0, time.Until(until).Milliseconds())) {
 		q.claim.Release()
 		res, id = q.api.service.DoOffered(q.r.Context(), r, api.Wait{
-			For: offer, AtMostMs: waitMs, TimeoutMs: uint64(max(1, q.timeout.Milliseconds())),
+			Names: []string{offer}, AtMostMs: waitMs,
+			TimeoutMs: uint64(max(1, q.timeout.Milliseconds())),
 		})
 		if q.beginAgain(); res.Code != api.CodeLargeReply {
 			return res, id

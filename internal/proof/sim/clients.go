@@ -395,7 +395,7 @@ func (c *clients) idle() bool {
 	busy := slices.ContainsFunc(c.all, func(x client) bool { return x.op >= 0 })
 	for _, h := range c.world.hosts {
 		if h.node != nil {
-			h.node.Queued(func(string, api.RequestID, bool) { busy = true })
+			h.node.Queued(func(replica.Ticket, api.RequestID, bool) { busy = true })
 		}
 	}
 	return !busy

@@ -20,7 +20,8 @@ func (c *clients) wait(ticket replica.Ticket, a *attempt) *api.Wait {
 	if w.healing {
 		atMost, timeout = 200, a.timeoutMs
 	}
-	wait := &api.Wait{For: c.names[c.ops[a.op].stack], AtMostMs: atMost, TimeoutMs: timeout}
+	names := []string{c.names[c.ops[a.op].stack]}
+	wait := &api.Wait{Names: names, AtMostMs: atMost, TimeoutMs: timeout}
 	// It may look, recall, try, review and ask at its end.
 	a.waits, a.timeoutMs = true, atMost+8*wait.TimeoutMs
 	// A client is tired by its own clock. By that of a slow node which stands still it would wait for
@@ -78,7 +79,7 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 func (c *clients) checkQueues(h *server) {
 	w, at := c.world, uint64(h.replica.Status().Applied)
 	waiting, awake := uint64(0), uint64(0)
-	h.node.Queued(func(name string, id api.RequestID, sleeps bool) {
+	h.node.Queued(func(_ replica.Ticket, id api.RequestID, sleeps bool) {
 		if waiting++; !sleeps {
 			awake++
 			return

@@ -31,7 +31,8 @@ func queueFor(w *world, h *server, items uint64) replica.Ticket {
 // TestWaitingNotices breaks what is checked of those who wait, by hand.
 func TestWaitingNotices(t *testing.T) {
 	sleeps := func(w *world, h *server) {
-		ticket, wait := queueFor(w, h, 0), &api.Wait{For: "other", AtMostMs: 1 << 20, TimeoutMs: 1000}
+		ticket := queueFor(w, h, 0)
+		wait := &api.Wait{Names: []string{"other"}, AtMostMs: 1 << 20, TimeoutMs: 1000}
 		h.events.Submits = append(h.events.Submits, host.Submit{
 			Ticket: ticket, Wait: wait, Request: api.Request{Command: popOther},
 		})
