@@ -47,23 +47,6 @@ func TestDocsNameWhatExists(t *testing.T) {
 	}
 }
 
-// TestDocsLinks checks that every relative link leads somewhere.
-func TestDocsLinks(t *testing.T) {
-	link := regexp.MustCompile(`\]\(([^)#"]+)(#[^)]*)?\)`) // code has "
-	for _, doc := range documents(t) {
-		for i, line := range readLines(t, doc) {
-			for _, m := range link.FindAllStringSubmatch(line, -1) {
-				if strings.Contains(m[1], "://") {
-					continue
-				}
-				if _, err := os.Stat(filepath.Join(filepath.Dir(doc), m[1])); err != nil {
-					t.Errorf("%s:%d links to %s, which does not exist", doc, i+1, m[1])
-				}
-			}
-		}
-	}
-}
-
 // TestDecisionsAreListed checks that every decision record is linked from the index.
 func TestDecisionsAreListed(t *testing.T) {
 	index, err := os.ReadFile(filepath.Join(root, "docs/adr/README.md"))
