@@ -55,7 +55,11 @@ func (n *Node) do(ctx context.Context, s host.Submit) (api.Result, string) {
 	case a := <-answered:
 		result = a.result
 	case <-ctx.Done():
-		n.leave(ctx, ticket)
+		if s.Wait != nil { // the host does not know ctx's deadline
+			n.cancel(ticket)
+		} else {
+			n.leave(ctx, ticket)
+		}
 		result = (<-answered).result
 	}
 	result.Code = n.whyRefused(result.Code)
@@ -68,8 +72,12 @@ func (n *Node) do(ctx context.Context, s host.Submit) (api.Result, string) {
 // leave tells the loop of a caller who does not wait until its deadline.
 func (n *Node) leave(ctx context.Context, t replica.Ticket) {
 	if ctx.Err() == context.Canceled {
-		n.inbox.put(func(p *host.Events) { p.Cancelled = append(p.Cancelled, t) })
+		n.cancel(t)
 	}
+}
+
+func (n *Node) cancel(t replica.Ticket) {
+	n.inbox.put(func(p *host.Events) { p.Cancelled = append(p.Cancelled, t) })
 }
 
 // serving is this node as a member, or why it serves no callers.
@@ -115,6 +123,30 @@ func (n *Node) Query(ctx context.Context, q []byte, o api.ReadOptions) api.ReadR
 	case <-ctx.Done(): // the applier may be busy for longer
 		n.leave(ctx, ticket)
 		return api.ReadResult{Code: api.CodeNoLeader}
+	}
+}
+
+// QueryWhenReady is Query for a read that blocks until it is ready, as long as w allows. It returns
+// CodeMustWait if the wait ends first, and CodeExpired if ctx does.
+func (n *Node) QueryWhenReady(
+	ctx context.Context, q []byte, o api.ReadOptions, w api.Wait,
+) api.ReadResult {
+	if _, code := n.serving(); code != "" {
+		return api.ReadResult{Code: code}
+	}
+	ticket, answered := n.waiters.add()
+	defer n.waiters.remove(ticket)
+	read := host.Read{Ticket: ticket, Query: q, Options: o, Wait: &w}
+	if !n.inbox.put(func(p *host.Events) { p.Reads = append(p.Reads, read) }) {
+		return api.ReadResult{Code: n.whyRefused(api.CodeDraining)}
+	}
+	select {
+	case a := <-answered:
+		a.read.Code = n.whyRefused(a.read.Code)
+		return a.read
+	case <-ctx.Done():
+		n.cancel(ticket)
+		return api.ReadResult{Code: api.CodeExpired}
 	}
 }
 

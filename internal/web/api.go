@@ -35,6 +35,8 @@ type Service interface {
 	// ctx has no deadline: w says how long the wait may be, and each step beside it. What waited in
 	// vain, and has no identity, is not applied, with CodeMustWait.
 	DoOffered(ctx context.Context, r api.Request, w api.Wait) (api.Result, string)
+	// QueryWhenReady is Query for a read that blocks until the machine is ready for it.
+	QueryWhenReady(ctx context.Context, q []byte, o api.ReadOptions, w api.Wait) api.ReadResult
 	// Query answers a read.
 	Query(ctx context.Context, q []byte, o api.ReadOptions) api.ReadResult
 	// Status waits until the node has applied an index; 0 does not wait.
@@ -81,7 +83,6 @@ type API struct {
 	upgraded func() api.Application  // nil: the application has no versions
 	executed atomic.Bool             // see Exchange.hasExecuted
 	newer    Newer                   // nil: all nodes have the same program
-	turns    *turns                  // nil: no operation waits (Call)
 	maxValue atomic.Uint64           // max_value_bytes as last seen; 0: not yet
 	draining context.Context         // done once the node shuts down
 	drain    context.CancelFunc

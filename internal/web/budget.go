@@ -135,6 +135,13 @@ func (x *Exchange) doLarger(r api.Request) (api.Result, string) {
 // eighth with each shorter one.
 type replySize struct{ bytes atomic.Int64 }
 
+func (s *replySize) observe(res api.Result) {
+	n, likely := int64(len(res.Reply)), s.bytes.Load()
+	if res.Outcome == api.Applied && max(n, likely) > api.SmallReply {
+		s.bytes.Store(max(n, likely-likely/8))
+	}
+}
+
 // doCall carries a write of a service to the log, with the bytes of its likely reply claimed.
 func (x *Exchange) doCall(c *call, r api.Request) (api.Result, string) {
 	likely := c.replies.bytes.Load()
@@ -144,8 +151,6 @@ func (x *Exchange) doCall(c *call, r api.Request) (api.Result, string) {
 		}
 	}
 	res, id := x.doWithinBudget(r)
-	if n := int64(len(res.Reply)); res.Outcome == api.Applied && max(n, likely) > api.SmallReply {
-		c.replies.bytes.Store(max(n, likely-likely/8))
-	}
+	c.replies.observe(res)
 	return res, id
 }

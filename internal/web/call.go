@@ -31,9 +31,6 @@ func (a *API) AddRoute(d operation.Description) {
 	taken, _ := a.routes.find("/v1/"+c.Name, nil)
 	assert(taken == nil && c.Name != "faults", // which only some nodes have
 		"drystone: the operation "+c.Name+" needs another name: there is a route /v1/"+c.Name)
-	if c.Waits && a.turns == nil {
-		a.turns = &turns{queues: map[string]*queue{}}
-	}
 	c.inQuery, c.replies = c.fields(), &replySize{}
 	if a.told == nil {
 		a.told = c.told

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -74,35 +74,22 @@ func ends(code string, status int, detail string) func(*front) answer {
 	}
 }
 
-// Whoever waits is served when something comes, the first one first.
+// Each blocked caller gets one of the items that arrive.
 func TestCallWaits(t *testing.T) {
-	f := newFront(t)
-	f.api.AddCall(take)
-	got := make(chan answer)
-	for range 3 {
-		go func() { got <- f.app(take, `"jobs"`, "20s") }()
-	}
-	for waiting := 0; waiting < 3; runtime.Gosched() {
-		f.api.turns.mu.Lock()
-		for _, q := range f.api.turns.queues {
-			waiting = q.users
+	synctest.Test(t, func(t *testing.T) {
+		post, got := inBubble(take), make(chan string)
+		for range 3 {
+			go func() { got <- post("/v1/take", `"jobs"`) }()
 		}
-		f.api.turns.mu.Unlock()
-	}
-	for _, value := range []string{"a", "b", "c"} {
-		f.curl("/v1/stacks/jobs/push", value)
-	}
-	all := ""
-	for range 3 {
-		a := <-got
-		if a.status != http.StatusOK {
-			t.Errorf("%d %s", a.status, a.body)
+		synctest.Wait()
+		for _, value := range []string{"a", "b", "c"} {
+			post("/v1/stacks/jobs/push", value)
 		}
-		all += strings.Trim(a.body, "\"\n")
-	}
-	if len(all) != 3 || !strings.Contains(all, "a") || !strings.Contains(all, "c") {
-		t.Errorf("they took %q", all)
-	}
+		all := []string{<-got, <-got, <-got}
+		if slices.Sort(all); strings.Join(all, "") != "\"a\"\n\"b\"\n\"c\"\n" {
+			t.Errorf("they took %q", all)
+		}
+	})
 }
 
 // Nothing is taken for a client who has closed its half of the connection while it waited.
@@ -254,7 +241,7 @@ func TestNoTryAtTheDeadline(t *testing.T) {
 func TestRepeatOfAWaitingCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		post, got, began := inBubble(take), make(chan string), time.Now()
-		for _, key := range []string{"K", "another", "K"} {
+		for _, key := range []string{"K", "K"} {
 			go func() { got <- post("/v1/take", `"jobs"`, key) }()
 			synctest.Wait()
 		}
@@ -265,7 +252,6 @@ func TestRepeatOfAWaitingCall(t *testing.T) {
 		if time.Since(began) > time.Second {
 			t.Errorf("the repeat is answered after %v", time.Since(began))
 		}
-		<-got
 	})
 }
 

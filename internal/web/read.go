@@ -157,13 +157,17 @@ func (x *Exchange) Query(q []byte, o api.ReadOptions) (api.ReadResult, bool) {
 		x.failRead(res.Code, o)
 		return res, false
 	}
+	x.setReadHeaders(res, o)
+	return res, true
+}
+
+func (x *Exchange) setReadHeaders(res api.ReadResult, o api.ReadOptions) {
 	h := x.w.Header()
 	h["Drystone-Index"] = []string{strconv.FormatUint(res.Index, 10)}
 	h["Drystone-Term"] = []string{strconv.FormatUint(res.Term, 10)}
 	if o.Consistency == api.Stale {
 		h["Drystone-Stale-Ms"] = []string{strconv.FormatUint(res.StaleMs, 10)}
 	}
-	return res, true
 }
 
 // failRead says why there is no answer. A node that has not come as far as the reader asked, and

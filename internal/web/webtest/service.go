@@ -143,40 +143,63 @@ func (s *Service) Do(ctx context.Context, r api.Request) (api.Result, string) {
 
 // DoOffered waits for what is pushed, or not, as the day is.
 func (s *Service) DoOffered(ctx context.Context, r api.Request, w api.Wait) (api.Result, string) {
-	over := time.NewTimer(time.Duration(w.AtMostMs) * time.Millisecond)
-	defer over.Stop()
-	for {
+	slept, code := s.await(ctx, r, w)
+	if code == api.CodeMustWait && !w.Strict && r.Identity != (api.Identity{}) {
+		code = ""
+	}
+	if code == "" && slept && w.Admit != nil {
+		code = w.Admit(func(q []byte) []byte { return s.Query(ctx, q, api.ReadOptions{}).Reply })
+	}
+	if code != "" {
+		return api.Result{Outcome: api.NotApplied, Code: code}, ""
+	}
+	step, cancel := context.WithTimeout(ctx, time.Duration(w.TimeoutMs)*time.Millisecond)
+	defer cancel()
+	res, id := s.Do(step, r)
+	if res.Code == api.CodeMustWait { // another request was faster
+		return s.DoOffered(ctx, r, w)
+	}
+	return res, id
+}
+
+// QueryWhenReady answers a read once it is ready.
+func (s *Service) QueryWhenReady(
+	ctx context.Context, q []byte, o api.ReadOptions, w api.Wait,
+) api.ReadResult {
+	if _, code := s.await(ctx, api.Request{Command: q}, w); code != "" {
+		return api.ReadResult{Code: code}
+	}
+	return s.Query(ctx, q, o)
+}
+
+// await returns when r is ready or is a duplicate, or with the code that ends its wait.
+func (s *Service) await(ctx context.Context, r api.Request, w api.Wait) (slept bool, _ api.Code) {
+	over := time.After(time.Duration(w.AtMostMs) * time.Millisecond)
+	timeout := time.After(time.Duration(w.TimeoutMs) * time.Millisecond)
+	for ; ; slept = true {
 		s.mu.Lock()
 		grown := s.grown
-		waits := s.Refuse == "" && s.state.Answer(api.WaitQuery, r.Command)[0] == 1
+		_, duplicate := s.state.LookupKey(r.Identity.Scope, r.Identity.Key)
+		ready := s.Refuse != "" || duplicate || api.Ready(s.state.Answer(api.WaitQuery, r.Command))
 		s.mu.Unlock()
-		if !waits {
-			break
+		if ready {
+			return slept, ""
 		}
 		select {
 		case <-grown:
-			continue
-		case <-over.C:
+		case <-over:
+			if w.Strict {
+				<-timeout
+			}
+			return true, api.CodeMustWait
 		case <-ctx.Done():
-			return api.Result{Outcome: api.NotApplied, Code: api.CodeExpired}, ""
+			return true, api.CodeExpired
 		}
-		if r.Identity == (api.Identity{}) {
-			return api.Result{Outcome: api.NotApplied, Code: api.CodeMustWait}, ""
-		}
-		break
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(w.TimeoutMs)*time.Millisecond)
-	defer cancel()
-	return s.Do(ctx, r)
 }
 
 // Query answers a read, or not, as the day is.
 func (s *Service) Query(ctx context.Context, q []byte, o api.ReadOptions) api.ReadResult {
-	if o.Kind == api.WaitQuery { // whoever waits for something waits for the next entry, too
-		if _, err := s.Status(ctx, o.MinIndex); err != nil {
-			return api.ReadResult{Code: api.CodeNoLeader}
-		}
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.noteDeadline(ctx)
