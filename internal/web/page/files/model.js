@@ -160,7 +160,7 @@ export class Model {
   stand(s) {
     Object.assign(s, { role: "candidate", term: s.term + 1, vote: s.id, leader: 0, votes: { [s.id]: true } });
     this.reset(s);
-    this.decide(s, "C.1", `stands, votes for itself, last ${position(last(s))}`);
+    this.decide(s, "C.1", `becomes candidate, votes for itself, last ${position(last(s))}`);
     this.ask(s);
     this.lead(s);
     this.show(s);
@@ -188,7 +188,7 @@ export class Model {
     s.peers = {};
     const next = last(s).index + 1;
     for (const p of this.others(s)) s.peers[p] = { match: 0, next, tried: next, heard: this.now };
-    this.decide(s, "C.2", `a majority voted: leader, last ${position(last(s))}`);
+    this.decide(s, "C.2", `won a majority: becomes leader, last ${position(last(s))}`);
     this.append(s, "noop", "");
   }
 
@@ -316,7 +316,7 @@ export class Model {
     }
     this.tell({ ...told(w), at: this.now, node: w.to, kind: "got", from: w.from });
     if (w.term > s.term) {
-      if (s.role !== "follower") this.decide(s, "A.2", `n${w.from} is in term ${w.term}: follower`);
+      if (s.role !== "follower") this.decide(s, "A.2", `n${w.from} is in term ${w.term}: becomes follower`);
       if (s.role === "leader") this.reset(s);
       Object.assign(s, { term: w.term, vote: 0, role: "follower", leader: 0, votes: {}, peers: {} });
     }
@@ -396,8 +396,8 @@ function onRequestVote(m, s, w) {
     m.reset(s);
     m.decide(s, "RV.2", `votes for n${w.from}: its last ${f.lastLogIndex}@${f.lastLogTerm} is not behind ${position(mine)}`);
   } else {
-    const why = w.term < s.term ? `names term ${w.term}, behind ${s.term}`
-      : !free ? `voted for n${s.vote}` : `its last ${f.lastLogIndex}@${f.lastLogTerm} is behind ${position(mine)}`;
+    const why = w.term < s.term ? `is in stale term ${w.term}, behind ${s.term}`
+      : !free ? `already voted for n${s.vote}` : `its last ${f.lastLogIndex}@${f.lastLogTerm} is behind ${position(mine)}`;
     m.decide(s, "RV.2", `n${w.from}: ${why}`, true);
   }
   m.send(s, w.from, "VoteReply", granted ? "granted" : "refused", !granted, { voteGranted: granted });
