@@ -17,6 +17,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/node"
 	op "github.com/drystone-store/drystone/internal/operation"
@@ -143,7 +144,7 @@ func nodeOf(s *server.Server) (n *Node, err error) {
 		n.stop()
 	}()
 	n.calls, err = client.New(client.Options{
-		Endpoints: []string{"localhost"}, Fixed: true, HTTP: &http.Client{Transport: inProcess{n}},
+		Endpoints: []string{"localhost"}, Fixed: true, HTTP: httpclient.InProcess(inProcess{n}),
 	})
 	return n, err
 }

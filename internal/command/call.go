@@ -29,9 +29,9 @@ import (
 // the client made is freed once it has been printed.
 func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client) error) error {
 	g.warnOfEmptyVariables(c)
-	cl, err := client.New(client.Options{
-		Endpoints: g.Servers(), Token: g.Token, Timeout: g.Timeout, KeepReplies: true,
-	})
+	options := clientOptions(g.Servers(), g.Token, g.Timeout)
+	options.KeepReplies = true
+	cl, err := client.New(options)
 	if err != nil {
 		return Misused("--endpoints: %v", err)
 	}
@@ -207,9 +207,7 @@ func (g *Globals) command() string {
 // maxValueBytes returns the largest value that the cluster takes, or that any cluster takes if no
 // node answers soon.
 func (g *Globals) maxValueBytes() int64 {
-	cl, err := client.New(client.Options{
-		Endpoints: g.Servers(), Token: g.Token, Timeout: min(g.Timeout, time.Second),
-	})
+	cl, err := client.New(clientOptions(g.Servers(), g.Token, min(g.Timeout, time.Second)))
 	if err != nil {
 		return node.MaxValueBytes
 	}

@@ -136,9 +136,7 @@ func (g *Globals) Names(
 		if len(args) > 0 || g.check(c) != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		cl, err := client.New(client.Options{
-			Endpoints: g.Servers(), Token: g.Token, Timeout: completionTimeout,
-		})
+		cl, err := client.New(clientOptions(g.Servers(), g.Token, completionTimeout))
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}

@@ -2,17 +2,16 @@ package command
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
 	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/httpclient"
 )
 
 func newDevCommand(g *Globals) *cobra.Command {
@@ -186,7 +185,7 @@ func printDevStatus(ctx context.Context, w io.Writer, asJSON bool, state *devSta
 			continue
 		}
 		each.Go(func() {
-			if s, err := askStatus(ctx, "http://"+v.HTTP, ""); err == nil {
+			if s, err := httpclient.Status(ctx, "http://"+v.HTTP, ""); err == nil {
 				lines[i].Role, lines[i].Health, lines[i].Reason = s.Role, s.Health, s.Reason
 			} else {
 				lines[i].Reason = "does not answer"
@@ -214,33 +213,4 @@ func printDevStatus(ctx context.Context, w io.Writer, asJSON bool, state *devSta
 	}
 	t.Print(w)
 	return nil
-}
-
-// statusPatience is the longest time to wait for the status of one node.
-const statusPatience = 2 * time.Second
-
-// askStatus returns the status of one node.
-func askStatus(ctx context.Context, endpoint, token string) (*api.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusPatience)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/v1/status", nil)
-	if err != nil {
-		return nil, err
-	}
-	if token != "" {
-		r.Header.Set("Authorization", "Bearer "+token)
-	}
-	reply, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return nil, err
-	}
-	defer reply.Body.Close()
-	if reply.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("answers %s", reply.Status)
-	}
-	var s api.Status
-	if err := json.NewDecoder(io.LimitReader(reply.Body, 16<<20)).Decode(&s); err != nil {
-		return nil, fmt.Errorf("answers what is no status of drystone")
-	}
-	return &s, nil
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/idempotency"
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -114,7 +115,7 @@ func (s *supervisor) leader(ctx context.Context) (leader *devNode) {
 		if n.view().State != devRunning {
 			continue
 		}
-		status, err := askStatus(ctx, "http://"+n.site.HTTP, "")
+		status, err := httpclient.Status(ctx, "http://"+n.site.HTTP, "")
 		if err == nil && status.LeaderID == n.site.ID && status.Term > term {
 			leader, term = n, status.Term
 		}
@@ -197,19 +198,8 @@ func (a *App) dialDev(dir string) (*devControl, error) {
 	if err != nil {
 		return nil, Failed("--dir %s: %s", dir, words.Cause(err))
 	}
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		path, done, err := controlAddress(dir)
-		if err != nil {
-			return nil, err
-		}
-		defer done()
-		var d net.Dialer
-		return d.DialContext(ctx, "unix", path)
-	}
-	return &devControl{app: a, dir: dir, http: &http.Client{
-		Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true},
-		Timeout:   time.Minute,
-	}}, nil
+	locate := func() (string, func(), error) { return controlAddress(dir) }
+	return &devControl{app: a, dir: dir, http: httpclient.Unix(locate, time.Minute)}, nil
 }
 
 // ask calls a route of the control socket.
@@ -220,7 +210,7 @@ func (c *devControl) ask(ctx context.Context, method, route string, answer any) 
 	}
 	reply, err := c.http.Do(r)
 	if err != nil {
-		if isTimeout(err) {
+		if httpclient.IsTimeout(err) {
 			return Failed("the dev cluster in %s doesn't answer", c.dir)
 		}
 		return c.notRunning()
@@ -246,11 +236,6 @@ func (c *devControl) ask(ctx context.Context, method, route string, answer any) 
 func (c *devControl) notRunning() *Failure {
 	return Failed("no dev cluster runs in %s", c.dir).
 		WithNext("`drystone dev%s` starts one.", c.app.dirFlag(c.dir))
-}
-
-func isTimeout(err error) bool {
-	var t interface{ Timeout() bool }
-	return errors.As(err, &t) && t.Timeout()
 }
 
 // down ends the cluster and waits until it has ended.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/idempotency"
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -287,20 +288,13 @@ func askFaults(ctx context.Context, g *Globals, method, url string, body []byte)
 ) {
 	ctx, cancel := context.WithTimeout(ctx, g.Timeout)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+	reply, err := httpclient.Do(ctx, method, url, g.Token, body)
 	if err != nil {
-		return list, nil, err
-	}
-	if g.Token != "" {
-		r.Header.Set("Authorization", "Bearer "+g.Token)
-	}
-	reply, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return list, nil, Failed("%s: %s", url, networkWords(err))
+		return list, nil, Failed("%s: %s", url, httpclient.FormatError(err))
 	}
 	defer reply.Body.Close()
 	if text, err = io.ReadAll(io.LimitReader(reply.Body, 1<<20)); err != nil {
-		return list, nil, Failed("%s: %s", url, networkWords(err))
+		return list, nil, Failed("%s: %s", url, httpclient.FormatError(err))
 	}
 	if reply.StatusCode == http.StatusOK && json.Unmarshal(text, &list) == nil {
 		return list, text, nil

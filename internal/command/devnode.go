@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/logqueue"
 	"github.com/drystone-store/drystone/internal/process"
 	"github.com/drystone-store/drystone/internal/words"
@@ -204,7 +205,7 @@ func (n *devNode) serves(ctx context.Context) error {
 	look := time.NewTicker(10 * time.Millisecond)
 	defer look.Stop()
 	for loads := false; ; {
-		if s, err := askStatus(ctx, "http://"+n.site.HTTP, ""); err == nil {
+		if s, err := httpclient.Status(ctx, "http://"+n.site.HTTP, ""); err == nil {
 			if loads = s.Loads(); !loads {
 				return nil
 			}
@@ -238,7 +239,7 @@ func (n *devNode) catchesUp(ctx context.Context) error {
 		} else if state != devRunning || answers(ctx, url+"/readyz") {
 			break
 		}
-		s, err := askStatus(ctx, url, "")
+		s, err := httpclient.Status(ctx, url, "")
 		if err == nil && s.LeaderID == 0 && s.Health != api.HealthNeedsUpgrade &&
 			time.Since(began) > leaderPatience {
 			break
@@ -263,11 +264,7 @@ func (n *devNode) endedAtStart() error {
 
 // answers says whether a URL answers 200.
 func answers(ctx context.Context, url string) bool {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return false
-	}
-	reply, err := http.DefaultClient.Do(r)
+	reply, err := httpclient.Do(ctx, http.MethodGet, url, "", nil)
 	if err != nil {
 		return false
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/bind"
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/idempotency"
 	"github.com/drystone-store/drystone/internal/logqueue"
 	"github.com/drystone-store/drystone/internal/process"
@@ -270,7 +271,7 @@ func (s *supervisor) announce(ctx context.Context, ready func(string)) {
 // firstMember returns the URL of the first node that is still a member. ready is a node that knows
 // the members.
 func (s *supervisor) firstMember(ctx context.Context, ready string) string {
-	status, err := askStatus(ctx, ready, "")
+	status, err := httpclient.Status(ctx, ready, "")
 	if err != nil {
 		return ready
 	}

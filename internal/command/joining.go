@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -16,9 +17,9 @@ import (
 func (o *clusterView) fetchExpected(ctx context.Context, token string) {
 	best := o.bestStatus()
 	at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.Status == best })
-	cl, err := client.New(client.Options{
-		Endpoints: []string{o.Nodes[at].HTTP}, Fixed: true, Token: token, Timeout: statusPatience,
-	})
+	options := clientOptions([]string{o.Nodes[at].HTTP}, token, httpclient.StatusTimeout)
+	options.Fixed = true
+	cl, err := client.New(options)
 	if o.expectedUnknown = err != nil; o.expectedUnknown {
 		return
 	}

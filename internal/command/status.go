@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -125,9 +126,9 @@ func observeFrom(ctx context.Context, urls []string, token, skipURL string) *clu
 
 func fetchNode(ctx context.Context, url, token string) nodeView {
 	v := nodeView{HTTP: strings.TrimPrefix(url, "http://")}
-	s, err := askStatus(ctx, url, token)
+	s, err := httpclient.Status(ctx, url, token)
 	if err != nil {
-		v.Error = networkWords(err)
+		v.Error = httpclient.FormatError(err)
 		if proxy, _ := proxyWords([]string{url}); proxy != "" {
 			v.Error += "; " + proxy
 		}

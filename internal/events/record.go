@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/httpclient"
 )
 
 const (
@@ -66,19 +68,14 @@ func (r *Recording) End() error {
 
 // recorder puts the events of all nodes in their order.
 type recorder struct {
-	client *http.Client
-	at     Cursor
+	at Cursor
 
 	mu   sync.Mutex
 	out  *Writer
 	held []moment // ascending
 }
 
-func newRecorder(out *Writer) *recorder {
-	return &recorder{out: out, client: &http.Client{
-		Transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true},
-	}}
-}
+func newRecorder(out *Writer) *recorder { return &recorder{out: out} }
 
 // run takes what the nodes tell until ctx ends.
 func (r *recorder) run(ctx context.Context, addresses []string) {
@@ -116,7 +113,7 @@ func (r *recorder) listen(ctx context.Context, address string) {
 	if r.at != nil {
 		q.Header.Set("Last-Event-ID", r.at.String())
 	}
-	reply, err := r.client.Do(q)
+	reply, err := httpclient.Direct.Do(q)
 	if err != nil {
 		return
 	}

@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"net"
-	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/host"
@@ -47,14 +45,4 @@ func (c *member) administer(fx *host.Effects) {
 	for _, f := range fx.Background {
 		c.running.Go(func() { c.call(f()) })
 	}
-}
-
-// reachable tries an address that others are to connect to.
-func reachable(address string, timeoutMs uint64) bool {
-	conn, err := net.DialTimeout("tcp", address, time.Duration(timeoutMs)*time.Millisecond)
-	if err != nil {
-		return false
-	}
-	conn.Close()
-	return true
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/transport"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -119,7 +120,7 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 	n.host = host.New(n.replica, host.Config{
 		Boot: n.boot, Clock: members.Clock{Election: ms(c.Election), Quiet: c.ticks(c.Election)},
 		Applied: state.Config(), Membership: n.withMembership,
-		Store: n.store, Reserve: c.reserveBytes(), Reach: reachable,
+		Store: n.store, Reserve: c.reserveBytes(), Reach: transport.Reachable,
 	})
 	n.writer = &writer{node: n, wake: make(bell, 1), out: make(outbox)}
 	n.applier = &applier{

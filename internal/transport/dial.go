@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	dialTimeout = 2 * time.Second
-
 	// The pause before a peer that does not answer is dialled again. It doubles from the first to the
 	// second, less a random part of at most half.
 	dialPauseMin = 40 * time.Millisecond
@@ -47,11 +45,6 @@ const (
 )
 
 var errRefused = errors.New("refused")
-
-func dialTCP(ctx context.Context, address string) (net.Conn, error) {
-	d := net.Dialer{Timeout: dialTimeout}
-	return d.DialContext(ctx, "tcp", address)
-}
 
 // dial keeps a connection to the peer until ctx ends, and writes what is queued.
 func (p *peer) dial(ctx context.Context) {

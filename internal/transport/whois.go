@@ -3,7 +3,6 @@ package transport
 import (
 	"bufio"
 	"context"
-	"net"
 
 	"github.com/drystone-store/drystone/internal/wire"
 )
@@ -11,8 +10,7 @@ import (
 // WhoIs asks the node at a peer address for its hello. The question contains nothing about this
 // node and changes nothing. A node with a damaged data directory finds the others in this way.
 func WhoIs(ctx context.Context, address string) (wire.Hello, error) {
-	d := net.Dialer{Timeout: dialTimeout}
-	conn, err := d.DialContext(ctx, "tcp", address)
+	conn, err := dialTCP(ctx, address)
 	if err != nil {
 		return wire.Hello{}, err
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/watch"
 )
@@ -101,7 +102,7 @@ func New(s Service, c Config) *API {
 		c.Logger = slog.Default()
 	}
 	if c.Others == nil {
-		c.Others = peers.Transport
+		c.Others = httpclient.Direct.Transport
 	}
 	if c.Budget == nil {
 		c.Budget = budget.New(DefaultBudgetBytes)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -83,7 +84,7 @@ func TestEventsResume(t *testing.T) {
 // version.
 func TestEventsOfAbsentNodes(t *testing.T) {
 	f := newFront(t)
-	f.api.config.Events, f.api.config.Others = events.NewHub(1), peers.Transport
+	f.api.config.Events, f.api.config.Others = events.NewHub(1), httpclient.Direct.Transport
 	frozen, err := net.Listen("tcp", "127.0.0.1:0") // the system takes connections for it
 	if err != nil {
 		t.Fatal(err)

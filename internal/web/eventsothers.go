@@ -121,15 +121,6 @@ func (n *other) pass(ctx context.Context, b batch) {
 	}
 }
 
-// peers has the connections to the fronts of other nodes.
-var peers = &http.Client{
-	Transport: &http.Transport{
-		DisableKeepAlives: true, DisableCompression: true,
-		ExpectContinueTimeout: time.Hour, // a body leaves once the node asks for it: see askNode
-	},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-}
-
 // baseURL is what the paths of a node are added to. Members say host:port, or a URL.
 func baseURL(told string) string {
 	if !strings.Contains(told, "://") {

@@ -2,38 +2,23 @@ package command
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"slices"
 	"strings"
-	"syscall"
+	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/httpclient"
 )
 
-// networkWords says why a node can't be reached, without the library's own words.
-func networkWords(err error) string {
-	var dns *net.DNSError
-	switch {
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return "nothing listens there"
-	case errors.Is(err, context.Canceled):
-		return "interrupted"
-	case errors.As(err, &dns):
-		return "the name " + dns.Name + " has no address"
-	case isTimeout(err), errors.Is(err, context.DeadlineExceeded):
-		return "no answer in time"
-	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
-		strings.HasSuffix(err.Error(), "EOF"):
-		return "it closed the connection"
+// clientOptions returns the options for every client that the command line creates.
+func clientOptions(endpoints []string, token string, timeout time.Duration) client.Options {
+	return client.Options{
+		Endpoints: endpoints, Token: token, Timeout: timeout, HTTP: httpclient.Default,
 	}
-	return words.Cause(err)
 }
 
 // proxyWords names the first of these nodes that is asked through a proxy, and says how to avoid

@@ -1,0 +1,37 @@
+package httpclient
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"syscall"
+
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// FormatError returns the cause of a failed request, without the method, URL and system call that
+// net/http puts before it.
+func FormatError(err error) string {
+	var dns *net.DNSError
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return "connection refused"
+	case errors.Is(err, context.Canceled):
+		return "interrupted"
+	case errors.As(err, &dns):
+		return "cannot resolve host " + dns.Name
+	case IsTimeout(err), errors.Is(err, context.DeadlineExceeded):
+		return "timed out"
+	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
+		strings.HasSuffix(err.Error(), "EOF"):
+		return "connection closed by the server"
+	}
+	return words.Cause(err)
+}
+
+// IsTimeout reports whether a request failed because of a timeout.
+func IsTimeout(err error) bool {
+	var t interface{ Timeout() bool }
+	return errors.As(err, &t) && t.Timeout()
+}
