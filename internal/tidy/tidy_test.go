@@ -46,11 +46,13 @@ var layers = map[string][]string{
 	"host":   {"raft", "api", "statemachine", "replica", "members", "wire", "storage"},
 	"events": {"raft", "api", "replica", "httpclient"},
 	"web": {"api", "events", "jsonvalue", "statemachine", "operation", "store", "sockets",
+		"openapi", "store/storehttp",
 		"web/page", "words", "budget", "watch", "faults", "idempotency", "httpclient"},
 	"budget":      {},
 	"idempotency": {},
 	"memory":      {},
 	"watch":       {"budget", "persistent", "store"},
+	"openapi":     {"jsonvalue", "operation"},
 	"web/page":    {},
 	"web/webtest": {"api", "statemachine", "store"},
 	"server":      {"budget", "events", "faults", "node", "statemachine", "watch", "web"},
@@ -76,6 +78,8 @@ var layers = map[string][]string{
 	"tidy":      {},
 	"ports":     {},
 	"process":   {},
+	// The store's HTTP interface.
+	"store/storehttp": {"openapi", "operation", "store"},
 	// Socket options that Go's package net does not offer.
 	"sockets":            {},
 	"bench":              {},

@@ -3,8 +3,6 @@ package web
 import (
 	"encoding/json"
 	"net/http"
-	"strconv"
-	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
@@ -43,50 +41,11 @@ func (a *API) AddRoute(d operation.Description) {
 	if c.Read {
 		a.Handle(http.MethodGet, "/v1/"+c.Name, answer)
 	}
-	a.Describe(func() []byte { return []byte(c.describe()) })
+	a.describeCall(c.Description, c.inQuery)
 }
 
 // Calls are the operations that were added, in their order.
 func (a *API) Calls() []operation.Description { return a.calls }
-
-// describe is the call's part of openapi.json.
-func (c *call) describe() string {
-	shared, others := "IdempotencyKey Session Seq Ack Timeout",
-		"408=BodyTimeout 410=Gone 413=TooLarge 415=MediaType 422=KeyReused 504=Unknown"
-	if c.Read {
-		shared, others = "Consistency MaxStale MinIndex Timeout", "413=TooLarge 415=MediaType"
-	}
-	var parameters []string
-	for name := range strings.FieldsSeq(shared) {
-		parameters = append(parameters, component("parameters", name))
-	}
-	schema := func(of string) string {
-		return object(0, member("content", object(0, member("application/json", `{"schema": `+of+`}`))))
-	}
-	responses := append([]string{
-		member("200", strings.Replace(schema(c.Output), "{", `{"description": "The result.", `, 1)),
-	}, components("responses", "400=BadRequest 403=Forbidden "+others+
-		" 429=Busy 500=Fault 503=Unavailable")...)
-	responses = append(responses, member("default", object(0,
-		`"description": "An error of the application's own."`,
-		`"content": {"application/problem+json": {"schema": `+component("schemas", "Problem")+`}}`)))
-	summary := ""
-	if c.Summary != "" {
-		summary = member("summary", strconv.Quote(c.Summary))
-	}
-	ways := []string{member("post", object(0,
-		member("operationId", strconv.Quote(c.Name)), summary,
-		member("parameters", block(0, "[", "]", parameters)),
-		member("requestBody", schema(c.Input)),
-		member("responses", object(0, responses...))))}
-	if c.Read {
-		ways = append(ways, member("get", object(0,
-			member("operationId", strconv.Quote(c.Name+"ByGet")), summary,
-			member("parameters", block(0, "[", "]", append(c.describeFields(), parameters...))),
-			member("responses", object(0, responses...)))))
-	}
-	return object(0, member("paths", object(0, member("/v1/"+c.Name, object(0, ways...)))))
-}
 
 func (x *Exchange) call(c *call) {
 	o, ok, input := api.ReadOptions{}, false, []byte(nil)

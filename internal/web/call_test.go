@@ -166,10 +166,10 @@ func TestInputInParameters(t *testing.T) {
 	if !strings.HasSuffix(p.Next, " /v1/count, /v1/list, /v1/find, /v1/take.") {
 		t.Error(p.Next)
 	}
-	document := string(f.api.OpenAPI())
+	document := strings.Join(strings.Fields(string(f.api.OpenAPI())), "")
 	for _, want := range []string{
-		`{"name": "limit", "in": "query", "schema": {"anyOf":[{"type":"null"},{"type":"integer"}]}}`,
-		`{"name": "tags", "in": "query", "content": {"application/json": {"schema": {"type":"array"}}}}`,
+		`{"name":"limit","in":"query","schema":{"anyOf":[{"type":"null"},{"type":"integer"}]}}`,
+		`{"name":"tags","in":"query","content":{"application/json":{"schema":{"type":"array"}}}}`,
 	} {
 		if !strings.Contains(document, want) {
 			t.Errorf("openapi.json has no %s", want)

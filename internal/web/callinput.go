@@ -2,7 +2,6 @@ package web
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"net/url"
 	"slices"
@@ -109,19 +108,4 @@ func (a *API) operationPaths(x *Exchange) string {
 		paths = append(paths, "…")
 	}
 	return strings.Join(paths, ", ")
-}
-
-// describeFields are the parameters for the input in openapi.json.
-func (c *call) describeFields() (parameters []string) {
-	for _, name := range slices.Sorted(maps.Keys(c.inQuery)) {
-		field := c.inQuery[name]
-		schema := `"schema": ` + string(field.Text)
-		switch field.Plain().Kind {
-		case "boolean", "integer", "number", "string":
-		default:
-			schema = `"content": {"application/json": {` + schema + `}}`
-		}
-		parameters = append(parameters, fmt.Sprintf(`{"name": %q, "in": "query", %s}`, name, schema))
-	}
-	return parameters
 }

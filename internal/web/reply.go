@@ -32,86 +32,73 @@ type answered struct {
 	appendResults func(a *answered, dst []byte) []byte
 }
 
-// replyField is a field of a reply: what openapi.json says of it, and how it is written.
-type replyField struct {
-	schema string
-	text   bool // it holds texts, which are in base64 when one of them is not UTF-8
-	append func(dst []byte, a *answered) []byte
-}
-
 // calledBy has the fields that callers know by another name.
 var calledBy = map[string]string{"number": "value", "decided": "index"}
 
 func called(field string) string { return cmp.Or(calledBy[field], field) }
 
 // replyFields are all that the operations of the store answer with.
-var replyFields = map[string]replyField{
-	"name": {`{"type": "string"}`, true, func(dst []byte, a *answered) []byte {
+var replyFields = map[string]func(dst []byte, a *answered) []byte{
+	"name": func(dst []byte, a *answered) []byte {
 		return appendString(dst, a.name)
-	}},
-	"size": {`{"$ref": "#/components/schemas/Count"}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"size": func(dst []byte, a *answered) []byte {
 		return strconv.AppendUint(dst, a.reply.Size, 10)
-	}},
-	"reserved": {`{"$ref": "#/components/schemas/Count"}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"reserved": func(dst []byte, a *answered) []byte {
 		return strconv.AppendUint(dst, a.reply.Reserved, 10)
-	}},
-	"lease": {`{"type": ["integer", "null"]}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"lease": func(dst []byte, a *answered) []byte {
 		if a.reply.Lease == 0 {
 			return append(dst, "null"...)
 		}
 		return strconv.AppendUint(dst, a.reply.Lease, 10)
-	}},
-	"deliveries": {`{"type": "integer", "description": "How often the value was given out, this time too."}`,
-		false, func(dst []byte, a *answered) []byte {
-			return strconv.AppendUint(dst, a.reply.Deliveries, 10)
-		}},
-	"index": {`{"$ref": "#/components/schemas/Index"}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"deliveries": func(dst []byte, a *answered) []byte {
+		return strconv.AppendUint(dst, a.reply.Deliveries, 10)
+	},
+	"index": func(dst []byte, a *answered) []byte {
 		return strconv.AppendUint(dst, a.index, 10)
-	}},
-	"created": {`{"type": "boolean"}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"created": func(dst []byte, a *answered) []byte {
 		return strconv.AppendBool(dst, a.reply.Created)
-	}},
-	"deleted": {`{"const": true}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"deleted": func(dst []byte, a *answered) []byte {
 		return append(dst, "true"...)
-	}},
-	"values": {`{"type": "array", "items": {"type": "string"}}`, true, func(dst []byte, a *answered) []byte {
+	},
+	"values": func(dst []byte, a *answered) []byte {
 		return appendValues(dst, a.reply.Values, a.inBase64, a.out)
-	}},
-	"value": {`{"type": ["string", "null"]}`, true, func(dst []byte, a *answered) []byte {
+	},
+	"value": func(dst []byte, a *answered) []byte {
 		if len(a.reply.Values) == 0 {
 			return append(dst, "null"...)
 		}
 		return appendValue(dst, a.reply.Values[0], a.inBase64, a.out)
-	}},
-	"empty": {`{"type": "boolean"}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"empty": func(dst []byte, a *answered) []byte {
 		return strconv.AppendBool(dst, len(a.reply.Values) == 0)
-	}},
-	"stacks": {`{"type": "array", "items": {"$ref": "#/components/schemas/Stack"}}`, true,
-		func(dst []byte, a *answered) []byte { return appendStacks(dst, a.reply.Stacks, a.out) }},
-	"next": {`{"type": "string", "description": "Ask for what is after this; empty on the last page."}`,
-		true, func(dst []byte, a *answered) []byte {
-			return appendValue(dst, a.reply.Next, a.inBase64, a.out)
-		}},
-	"keys": {`{"type": "array", "items": {"$ref": "#/components/schemas/Key"}}`, true,
-		func(dst []byte, a *answered) []byte { return appendKeys(dst, a.reply.Keys, a.out) }},
-	"revision": {`{"$ref": "#/components/schemas/Revision"}`, false,
-		func(dst []byte, a *answered) []byte {
-			return appendString(dst, revision(a.reply.Revision))
-		}},
-	"number": {`{"type": "integer"}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"stacks": func(dst []byte, a *answered) []byte { return appendStacks(dst, a.reply.Stacks, a.out) },
+	"next": func(dst []byte, a *answered) []byte {
+		return appendValue(dst, a.reply.Next, a.inBase64, a.out)
+	},
+	"keys": func(dst []byte, a *answered) []byte { return appendKeys(dst, a.reply.Keys, a.out) },
+	"revision": func(dst []byte, a *answered) []byte {
+		return appendString(dst, revision(a.reply.Revision))
+	},
+	"number": func(dst []byte, a *answered) []byte {
 		return append(dst, a.reply.Values[0]...)
-	}},
-	"succeeded": {`{"type": "boolean"}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"succeeded": func(dst []byte, a *answered) []byte {
 		return strconv.AppendBool(dst, a.reply.Txn.Held)
-	}},
-	"results": {`{"type": "array", "items": {"$ref": "#/components/schemas/StepResult"}}`, false,
-		func(dst []byte, a *answered) []byte { return a.appendResults(a, dst) }},
-	"won": {`{"type": "boolean"}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"results": func(dst []byte, a *answered) []byte { return a.appendResults(a, dst) },
+	"won": func(dst []byte, a *answered) []byte {
 		return strconv.AppendBool(dst, a.reply.Created)
-	}},
-	"decided": {`{"$ref": "#/components/schemas/Index"}`, false, func(dst []byte, a *answered) []byte {
+	},
+	"decided": func(dst []byte, a *answered) []byte {
 		return strconv.AppendUint(dst, a.reply.Index, 10)
-	}},
+	},
 }
 
 // revision is how callers write the op that changed a key last.
@@ -126,7 +113,7 @@ func appendReply(dst []byte, fields []string, a answered) []byte {
 			continue // a stack that is no queue is described as ever
 		}
 		dst = append(append(append(dst, "{,"[min(i, 1)], '"'), called(f)...), `":`...)
-		dst = replyFields[f].append(dst, &a)
+		dst = replyFields[f](dst, &a)
 	}
 	if a.inBase64 {
 		dst = append(dst, encodedBase64...)

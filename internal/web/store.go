@@ -1,23 +1,10 @@
 package web
 
 import (
-	_ "embed"
-
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/storehttp"
 )
-
-//go:embed store.json
-var describedStore []byte
-
-//go:embed keys.json
-var describedKeys []byte
-
-//go:embed txn.json
-var describedTxn []byte
-
-//go:embed watch.json
-var describedWatch []byte
 
 // Store adds the built-in store to a front: the routes of its operations, and the six calls of the
 // service that came before it.
@@ -29,10 +16,7 @@ func Store(a *API) {
 	}
 	a.addWatch()
 	a.addSeed()
-	for _, part := range [][]byte{describedStore, describedKeys, describedTxn, describedWatch} {
-		a.Describe(func() []byte { return part })
-	}
-	a.Describe(describeOperations)
+	a.Describe(storehttp.OpenAPI)
 	a.AddErrors(aboutStoreErrors, storeExplanations...)
 	a.Tell(toldByStore)
 	a.Say(store.Words)

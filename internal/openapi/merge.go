@@ -1,0 +1,73 @@
+package openapi
+
+import (
+	"bytes"
+	"encoding/json"
+)
+
+// Merge returns the indented JSON of a document with parts added to it, one after the other.
+//
+// Objects are merged member by member. A part's new members and array items go before the existing
+// ones, so that an application's routes come first. Any other value of a part replaces the existing
+// one. Merge panics on malformed JSON, which is a programming error.
+func Merge(document []byte, parts ...[]byte) []byte {
+	merged := readValue(document)
+	for _, part := range parts {
+		merged = merge(merged, readValue(part))
+	}
+	var text bytes.Buffer
+	must(json.Indent(&text, encode(merged), "", "  "))
+	return append(text.Bytes(), '\n')
+}
+
+func merge(base, part any) any {
+	switch part := part.(type) {
+	case []json.RawMessage:
+		if base, ok := base.([]json.RawMessage); ok {
+			return append(part, base...)
+		}
+	case Object[any]:
+		if base, ok := base.(Object[any]); ok {
+			return mergeObjects(base, part)
+		}
+	}
+	return part
+}
+
+func mergeObjects(base, part Object[any]) Object[any] {
+	var added Object[any]
+	for _, m := range part {
+		if existing, ok := base.Get(m.Name); ok {
+			base.Set(m.Name, merge(existing, m.Value))
+		} else {
+			added = append(added, m)
+		}
+	}
+	return append(added, base...)
+}
+
+// readValue converts JSON to an Object[any], a []json.RawMessage or, for a scalar, a
+// json.RawMessage. Scalars stay text, because a float64 would round large integers.
+func readValue(text json.RawMessage) any {
+	switch text = bytes.TrimSpace(text); {
+	case bytes.HasPrefix(text, []byte("{")):
+		var members Object[json.RawMessage]
+		must(json.Unmarshal(text, &members))
+		object := make(Object[any], len(members))
+		for i, m := range members {
+			object[i] = Member[any]{m.Name, readValue(m.Value)}
+		}
+		return object
+	case bytes.HasPrefix(text, []byte("[")):
+		var items []json.RawMessage
+		must(json.Unmarshal(text, &items))
+		return items
+	}
+	return text
+}
+
+func must(err error) {
+	if err != nil {
+		panic("openapi: malformed JSON: " + err.Error())
+	}
+}

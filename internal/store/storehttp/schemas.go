@@ -1,0 +1,222 @@
+package storehttp
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/openapi"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+// maxWaitMs is the longest time for which an operation may wait: one day.
+const maxWaitMs = 24 * 60 * 60 * 1000
+
+var (
+	stringSchema  = openapi.Schema{Type: "string"}
+	booleanSchema = openapi.Schema{Type: "boolean"}
+)
+
+func arrayOf(items openapi.Schema) openapi.Schema {
+	return openapi.Schema{Type: "array", Items: &items}
+}
+
+// closedObject returns the schema of an object that allows only the properties that are set later.
+func closedObject() openapi.Schema {
+	return openapi.Schema{Type: "object", AdditionalProperties: new(false)}
+}
+
+// fieldSchema returns the schema of a field of an argument. The field's value is the default.
+func fieldSchema(f operation.Field) openapi.Schema {
+	var s openapi.Schema
+	switch v := f.Value.(type) {
+	case *uint64:
+		s = openapi.Schema{Type: "integer", Minimum: &f.Least}
+		if f.In == operation.Query { // in a body, a larger number is clamped
+			s.Maximum = f.Most
+		}
+		if !f.Missing() {
+			s.Default = *v
+		}
+	case *int64:
+		s = openapi.Schema{Type: "integer", Default: *v}
+	case operation.Wait:
+		s = openapi.Schema{Type: "integer", Minimum: new(uint64(0)), Maximum: maxWaitMs, Default: 0}
+	case *operation.Not:
+		s = openapi.Schema{Type: "boolean", Default: !*v}
+		if f.In == operation.Query {
+			s = openapi.Schema{
+				Enum: []string{"true", "false", "1", "0"}, Default: strconv.FormatBool(!bool(*v)),
+			}
+		}
+	case *[]store.Condition:
+		s = arrayOf(openapi.SchemaRef("Condition"))
+	case *[]store.Step:
+		s = arrayOf(openapi.SchemaRef("Step"))
+	case *operation.Duration:
+		return openapi.Schema{Type: "string", MinLength: 1}
+	case operation.Choice:
+		return openapi.SchemaRef(v.Schema)
+	case *[][]byte:
+		return openapi.Schema{Type: "array", MinItems: 1, Items: &stringSchema}
+	default:
+		return stringSchema
+	}
+	if f.In == operation.Body { // a parameter has its description beside its schema
+		s.Description = f.About
+	}
+	return s
+}
+
+// The descriptions of a body that holds several values, and of a body that holds one.
+const (
+	valuesBody = `A body typed application/json, or …+json, holds values; it is UTF-8, with or without a ` +
+		`byte-order mark. Any other, also what curl -d sends, is the bytes of one value, as they are: several are ` +
+		`sent as with curl --json '{"values":["1","2"]}'. `
+	valueBody = `The bytes of the value, as they are. A body typed application/json, or …+json, has it in ` +
+		`the field value. `
+)
+
+// encodingField is the schema of the field that accompanies values in a request.
+var encodingField = openapi.Schema{
+	Enum:        []string{"", "base64"},
+	Description: "base64: all values are, being bytes of any kind. Empty is as if left out.",
+}
+
+// requestBody returns the body of a write whose argument has these fields.
+func requestBody(fields []operation.Field) *openapi.RequestBody {
+	object := closedObject()
+	values, hasSteps := "", false // values is the body's description, if it holds values
+	for _, f := range fields {
+		if f.In != operation.Body {
+			continue
+		}
+		required := f.Missing()
+		switch f.Value.(type) {
+		case *[][]byte:
+			values, required = valuesBody+f.About, true
+		case *[]byte:
+			values, required = valueBody+f.About, true
+		case *[]store.Step:
+			hasSteps = true
+		}
+		if required {
+			object.Required = append(object.Required, f.Name)
+		}
+		object.Properties.Set(f.Name, fieldSchema(f))
+	}
+	if object.Properties == nil {
+		return openapi.RequestBodyRef("Nothing")
+	}
+	content := openapi.Content{}
+	if values != "" {
+		object.Properties.Set("encoding", encodingField)
+		content[openapi.OctetStream] = openapi.MediaType{Schema: openapi.Schema{}}
+	}
+	content[openapi.JSON] = openapi.MediaType{Schema: object}
+	return &openapi.RequestBody{
+		Required:    new(hasSteps || object.Required != nil),
+		Description: strings.TrimSpace(values), Content: content,
+	}
+}
+
+// replySchemas describes each field that a declaration can name in operation.Description.Reply.
+var replySchemas = map[string]struct {
+	schema  openapi.Schema
+	name    string // the field's name in JSON, if it differs
+	strings bool   // it holds strings, so the reply may have the field "encoding"
+}{
+	"name":      {schema: stringSchema, strings: true},
+	"size":      {schema: openapi.SchemaRef("Count")},
+	"reserved":  {schema: openapi.SchemaRef("Count")},
+	"index":     {schema: openapi.SchemaRef("Index")},
+	"created":   {schema: booleanSchema},
+	"deleted":   {schema: openapi.Schema{Const: true}},
+	"values":    {schema: arrayOf(stringSchema), strings: true},
+	"value":     {schema: openapi.Schema{Type: []string{"string", "null"}}, strings: true},
+	"empty":     {schema: booleanSchema},
+	"lease":     {schema: openapi.Schema{Type: []string{"integer", "null"}}},
+	"stacks":    {schema: arrayOf(openapi.SchemaRef("Stack")), strings: true},
+	"keys":      {schema: arrayOf(openapi.SchemaRef("Key")), strings: true},
+	"revision":  {schema: openapi.SchemaRef("Revision")},
+	"number":    {schema: openapi.Schema{Type: "integer"}, name: "value"},
+	"succeeded": {schema: booleanSchema},
+	"results":   {schema: arrayOf(openapi.SchemaRef("StepResult"))},
+	"won":       {schema: booleanSchema},
+	"decided":   {schema: openapi.SchemaRef("Index"), name: "index"},
+	"deliveries": {schema: openapi.Schema{
+		Type: "integer", Description: "How often the value was given out, this time too.",
+	}},
+	"next": {strings: true, schema: openapi.Schema{
+		Type: "string", Description: "Ask for what is after this; empty on the last page.",
+	}},
+}
+
+// replySchema returns the schema of a reply with these fields.
+func replySchema(fields []string) openapi.Schema {
+	if slices.Contains(fields, "name") { // only a stack's description includes its name
+		return openapi.SchemaRef("Stack")
+	}
+	object, hasStrings := closedObject(), false
+	for _, field := range fields {
+		f, ok := replySchemas[field]
+		if !ok {
+			panic("storehttp: the reply field " + field + " has no schema")
+		}
+		name := cmp.Or(f.name, field)
+		object.Required = append(object.Required, name)
+		object.Properties.Set(name, f.schema)
+		hasStrings = hasStrings || f.strings
+	}
+	if hasStrings {
+		object.Properties.Set("encoding", openapi.SchemaRef("Encoding"))
+	}
+	return object
+}
+
+// stepSchemas returns the schemas of a transaction's steps and results: one of each for every
+// operation, and Step and StepResult, which allow any of them.
+func stepSchemas() (schemas openapi.Object[openapi.Schema]) {
+	anyStep := openapi.Schema{Description: "One operation, with the fields of its route."}
+	anyResult := openapi.Schema{Description: "The reply to the step at the same position."}
+	for _, o := range stepOperations {
+		step, result := capitalize(o.Name)+"Step", capitalize(o.Name)+"Result"
+		schemas.Set(step, stepSchema(o))
+		schemas.Set(result, replySchema(o.Reply))
+		anyStep.AnyOf = append(anyStep.AnyOf, openapi.SchemaRef(step))
+		anyResult.AnyOf = append(anyResult.AnyOf, openapi.SchemaRef(result))
+	}
+	schemas.Set("Step", anyStep)
+	schemas.Set("StepResult", anyResult)
+	return schemas
+}
+
+// stepSchema returns the schema of an operation as a step. The name in its path and its query
+// parameters are JSON fields there.
+func stepSchema(o *store.Operation) openapi.Schema {
+	object := closedObject()
+	object.Required = []string{"do"}
+	object.Properties.Set("do", openapi.Schema{
+		Type: "string", Enum: slices.Compact([]string{o.Name, stepVerb(o)}),
+		Description: o.Summary + ".",
+	})
+	for _, f := range stepFields(o.New()) {
+		if f.In == operation.Path {
+			f.Name = nameField(o)
+		}
+		if _, isValue := f.Value.(*[]byte); isValue || f.In == operation.Path || f.Missing() {
+			object.Required = append(object.Required, f.Name)
+		}
+		f.In = operation.Body
+		object.Properties.Set(f.Name, fieldSchema(f))
+		if f.Name == "values" {
+			object.Properties.Set("value", openapi.Schema{
+				Type: "string", Description: "One value. Give either this or values.",
+			})
+		}
+	}
+	object.Properties.Set("encoding", encodingField)
+	return object
+}

@@ -1,0 +1,47 @@
+package storehttp
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+// In JSON, a step of a transaction is an operation with the fields of its route, such as
+// {"do":"put","key":"color","value":"red"}.
+
+// stepOperations are the operations that can be a step.
+var stepOperations = slices.DeleteFunc(slices.Clone(store.Operations.All), isTransaction)
+
+func isTransaction(o *store.Operation) bool { return o.Type == "transaction" }
+
+// takesName reports whether an operation acts on one named stack, key or decision.
+func takesName(o *store.Operation) bool { return strings.Contains(o.Route, "{name}") }
+
+// nameField returns the field of a step that holds the object's name, and so implies its type.
+func nameField(o *store.Operation) string {
+	if o.Type == "decision" {
+		return "name"
+	}
+	return o.Type
+}
+
+// stepVerb returns the short name of an operation in a step: "put" for putKey.
+func stepVerb(o *store.Operation) string {
+	if !takesName(o) {
+		return o.Name
+	}
+	return strings.TrimSuffix(o.Name, capitalize(o.Type))
+}
+
+// stepFields returns the fields that an operation has in a step. A step has no conditions of its
+// own, and cannot wait.
+func stepFields(a operation.Argument) []operation.Field {
+	return slices.DeleteFunc(a.Fields(), func(f operation.Field) bool {
+		_, waits := f.Value.(operation.Wait)
+		return waits || f.In == operation.Header
+	})
+}
+
+func capitalize(name string) string { return strings.ToUpper(name[:1]) + name[1:] }
