@@ -1,179 +1,147 @@
 package drystone
 
 import (
-	"bytes"
-	"cmp"
 	"fmt"
-	"io"
-	"runtime/debug"
-	"time"
-	"unsafe"
+	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/drystone-store/drystone/internal/exact"
-	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
-// An operation that panics does so on every node. So a machine can go back to before it: from a
-// copy of the state it repeats the calls since then, without the one that panicked.
+// What has panicked must stay undone, also when a later release mends it: that release executes the
+// same log when a node starts, and the caller was told that nothing was changed. So each node tells
+// the log what has panicked. A node that starts looks through its log first, and leaves out what
+// has panicked on a majority.
 
-// call is something that was done to the state. There may be very many.
-type call struct {
-	at      moment
-	what    task
-	command []byte
+// panicked names something that was done to the state, and panicked on a node.
+type panicked struct {
+	thing
+	Node uint64
 }
 
-// moment is what matters of a statemachine.Context.
-type moment struct {
-	index, op, logTime, now, version uint64
-	members                          []uint64
+// thing is the same on all nodes.
+type thing struct {
+	Op      uint64 // statemachine.Context.Op
+	Task    task
+	Version int // of the state
 }
 
-func momentOf(ctx *statemachine.Context) moment {
-	return moment{ctx.Index, ctx.Op, ctx.LogTime, ctx.Now, ctx.Version, ctx.Members}
+var panickedType = must(exact.For[panicked]())
+
+// panicsMost is how many panics the state remembers, the last ones.
+const panicsMost = 1000
+
+// panics are those that the state remembers.
+type panics struct {
+	Here []thing    // on this node, or on others before this node came to it
+	Told []panicked // by the nodes
 }
 
-// past is how a machine came to its present state.
-type past struct {
-	head   *head         // nil: none was kept yet
-	state  *exact.Frozen // nil: the application saves its state in a way of its own
-	frozen io.WriterTo   // by that
-	calls  []call        // after that
-	bytes  int           // that they take
-
-	copying, spent time.Duration // for the copy, and for the calls after it
+func newest[T any](all []T, more T) []T {
+	all = append(all, more)
+	return slices.Clip(all[max(0, len(all)-panicsMost):])
 }
 
-// The state is copied again when there are many calls, but never for more than a small part of the
-// time, unless they would take much memory.
-const (
-	pastCalls  = 256
-	pastBytes  = 64 << 20
-	callBytes  = int(unsafe.Sizeof(call{}))
-	copyingMax = 20 // the calls take so many times as long as the copy
-)
-
-// try does something to the state. If that panics, nothing has happened, and it returns false.
-func (m *machine[S]) try(ctx *statemachine.Context, what task, command []byte) (
-	reply []byte, ok bool,
-) {
-	if m.app.reckless {
-		return m.run(ctx, what, command), true
-	}
-	if m.past.head == nil {
-		m.remember()
-	}
-	t := thing{ctx.Op, what, m.Members.Version}
-	began := time.Now()
-	c := call{at: momentOf(ctx), what: what, command: bytes.Clone(command)}
-	if m.mustLeaveOut(t, ctx.Members) {
-		m.leaveOut(c.at, t)
-		return nil, false
-	}
-	defer func() {
-		if p := recover(); p != nil {
-			m.tellPanic(c, p)
-			m.goBack()
-			m.leaveOut(c.at, t)
-			m.reports.add(t)
-			reply, ok = nil, false
+// majority says whether most members have told that something panicked there.
+func (t thing) majority(members []uint64, told func(panicked) bool) bool {
+	count := 0
+	for _, node := range members {
+		if told(panicked{t, node}) {
+			count++
 		}
-	}()
-	reply = m.run(ctx, what, command)
+	}
+	return count > len(members)/2
+}
+
+func (p *panics) has(of panicked) bool { return slices.Contains(p.Told, of) }
+
+// tell notes what a node has said. It fails if this node has done what cannot be done.
+func (p *panics) tell(of panicked, members []uint64) error {
+	if !p.has(of) {
+		p.Told = newest(p.Told, of)
+	}
+	forgotten := len(p.Here) == panicsMost && of.Op <= p.Here[0].Op // of that op, it may be half
+	if forgotten || slices.Contains(p.Here, of.thing) || !of.majority(members, p.has) {
+		return nil
+	}
+	return fmt.Errorf("write %d of the log panicked on the other nodes, and this node has done it, "+
+		"with another release of the program. Start this node again. If it stops again, replace it "+
+		"(member replace)", of.Op)
+}
+
+// Foresees is how the commands begin that Foresee must see.
+func (m *machine[S]) Foresees() string { return panicMark }
+
+// Foresee is told what the log says before its turn comes.
+func (m *machine[S]) Foresee(command []byte) {
+	if p, ok := readPanicked(command); ok {
+		if m.foreseen == nil {
+			m.foreseen = map[panicked]bool{}
+		}
+		m.foreseen[p] = true
+	}
+}
+
+// panicMark is what a command that tells of a panic begins with. It is long, so that entries
+// without one are passed over quickly.
+const panicMark = string(rune(tellsPanic)) + "it has panicked"
+
+func (p panicked) command() []byte { return panickedType.Append([]byte(panicMark), &p) }
+
+func readPanicked(command []byte) (p panicked, ok bool) {
+	if len(command) < len(panicMark) || string(command[:len(panicMark)]) != panicMark {
+		return p, false
+	}
+	return p, panickedType.Decode(command[len(panicMark):], &p) == nil
+}
+
+// reports are what a machine says to its node: the panics that the node has yet to tell, the last
+// ones, and the version of the state.
+type reports struct {
+	version atomic.Int64  // 0: nothing was applied yet
+	lacks   atomic.Value  // a string: see programs.Lacks
+	begun   atomic.Bool   // the members have agreed on a first version
+	held    atomic.Bool   // see programs.Held
+	counts  atomic.Uint64 // rises whenever programs.Known may change
+
+	mu   sync.Mutex
+	all  []thing
+	more chan struct{}
+}
+
+func newReports() *reports {
+	r := &reports{more: make(chan struct{}, 1)}
+	r.lacks.Store("")
+	return r
+}
+
+func (r *reports) add(t thing) {
+	r.mu.Lock()
+	r.all = newest(r.all, t)
+	r.mu.Unlock()
+	select {
+	case r.more <- struct{}{}:
+	default:
+	}
+}
+
+func (r *reports) take() (all []thing) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all, r.all = r.all, nil
+	return all
+}
+
+// mustLeaveOut says whether most nodes have told that something panicked, before its turn comes
+// here.
+func (m *machine[S]) mustLeaveOut(t thing, members []uint64) bool {
+	return len(m.foreseen) > 0 && t.majority(members, func(p panicked) bool { return m.foreseen[p] })
+}
+
+// leaveOut notes that something has panicked, or has on other nodes.
+func (m *machine[S]) leaveOut(at moment, t thing) {
+	c := call{at: at, what: itPanicked, command: panicked{thing: t}.command()}
+	m.repeat(&c)
 	m.past.calls = append(m.past.calls, c)
-	m.past.bytes += callBytes + len(command)
-	m.past.spent += time.Since(began)
-	x := &m.past
-	if x.bytes > pastBytes || len(x.calls) >= pastCalls && x.spent > copyingMax*x.copying {
-		m.remember()
-	}
-	return reply, true
-}
-
-// remember keeps a copy of the state as it is.
-func (m *machine[S]) remember() {
-	began := time.Now()
-	m.past = past{head: headType.Copy(&head{replicated: m.replicated, Due: m.due}).(*head)}
-	if m.app.freeze != nil {
-		m.past.frozen = m.app.freeze(m.state)
-	} else {
-		m.past.state = m.app.state.Freeze(m.state)
-	}
-	m.past.copying = time.Since(began)
-}
-
-// goBack brings the state back to before the call that panicked.
-func (m *machine[S]) goBack() {
-	p := m.past
-	m.replicated, m.due = p.head.replicated, p.head.Due
-	if p.state != nil {
-		m.state = p.state.Thaw().(*S)
-	} else {
-		var saved bytes.Buffer
-		_, err := p.frozen.WriteTo(&saved)
-		m.state = new(S)
-		if err = cmp.Or(err, m.app.restore(m.state, &saved)); err != nil {
-			panic(fmt.Errorf("the state of %s before a panic cannot be restored: %w", m.app.name, err))
-		}
-	}
-	for i := range p.calls {
-		m.repeat(&p.calls[i])
-	}
-	m.remember()
-}
-
-func (m *machine[S]) repeat(c *call) {
-	m.run(&statemachine.Context{
-		Index: c.at.index, Op: c.at.op, LogTime: c.at.logTime, Now: c.at.now, Members: c.at.members,
-		Version: c.at.version,
-	}, c.what, c.command)
-}
-
-// look does something that changes nothing: a read, or to see whether a call must wait. If that
-// panics, it returns false.
-func (m *machine[S]) look(asked []byte, do func()) (ok bool) {
-	if !m.app.reckless {
-		defer func() {
-			if p := recover(); p != nil {
-				m.report(m.nameOf(asked)+" panicked as it looked at the state", p)
-				ok = false
-			}
-		}()
-	}
-	do()
-	return true
-}
-
-// tellPanic writes where it was into the log of this node.
-func (m *machine[S]) tellPanic(c call, p any) {
-	what := "the timer"
-	switch c.what {
-	case aCommand:
-		what = m.nameOf(c.command)
-	case anUpgrade:
-		what = "the upgrade"
-	}
-	m.report(what+" panicked, on this node as on all others; the state is as before", p,
-		"index", c.at.index, "op", c.at.op)
-}
-
-func (m *machine[S]) report(what string, panicked any, where ...any) {
-	if m.log != nil {
-		m.log.Error(what, append(where, "panic", fmt.Sprint(panicked), "stack", string(debug.Stack()))...)
-	}
-}
-
-// nameOf says what a command calls.
-func (m *machine[S]) nameOf(command []byte) string {
-	if o, _, err := m.decode(command); err == nil {
-		return "the operation " + o.name
-	}
-	return "an operation"
-}
-
-func errPanicked(name string) *Error {
-	return &Error{
-		Status: 500, Code: "panicked", Title: "The operation panicked",
-		Detail: name + " panicked, and nothing was changed. The log of each node says where.",
-	}
 }
