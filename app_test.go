@@ -4,148 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/ports"
 )
-
-func within(t *testing.T, patience time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	t.Cleanup(cancel)
-	return ctx
-}
-
-// insist calls an operation under a key, at one node after the other, until one answers.
-func insist[In, Out any](
-	ctx context.Context, c *cluster, o *drystone.Operation[In, Out], key string, in In,
-) (out Out, err error) {
-	for {
-		n := c.node(rand.N(len(c.nodes)))
-		with := client.CallOptions{WriteOptions: client.WriteOptions{Key: key}}
-		once, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
-		out, err = o.Call(once, n.With(with), in)
-		cancel()
-		if err == nil || ctx.Err() != nil {
-			return out, err
-		}
-	}
-}
-
-// A call that is repeated under its key, anywhere and at any time, is executed once.
-func TestOnce(t *testing.T) {
-	t.Parallel()
-	s := newJobs()
-	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
-		o.Flags = []string{"--snapshot-entries=10", "--trailing-bytes=1"}
-		return s.app.Start(o)
-	})
-	ctx := within(t, time.Minute)
-	const callers, calls = 10, 10
-	var all sync.WaitGroup
-	for i := range callers {
-		all.Go(func() {
-			for j := range calls {
-				job := fmt.Sprintf("%d.%d", i, j)
-				first, err := insist(ctx, c, s.add, job, job)
-				again, fault := insist(ctx, c, s.add, job, job)
-				if err != nil || fault != nil || first != again {
-					t.Errorf("%s is number %d, %v, and number %d, %v", job, first, err, again, fault)
-				}
-			}
-		})
-	}
-	for range 2 {
-		leader := c.leader()
-		c.cutOff(leader)
-		c.leader(c.others(leader)...)
-		c.heal()
-		leader = c.leader()
-		c.stop(leader)
-		c.start(leader)
-	}
-	all.Wait()
-	if n, err := s.left.Call(ctx, c.node(0), nil); err != nil || n != callers*calls {
-		t.Errorf("%d jobs are there, %v", n, err)
-	}
-	c.settle()
-}
-
-// Whoever waits gets something, whatever happens to leaders; and who has left takes nothing.
-func TestWaiting(t *testing.T) {
-	s := newJobs()
-	c := newCluster(t, 3, s.start)
-	ctx := within(t, time.Minute)
-	const callers = 6
-	got, seen := make(chan string, callers), make(chan int, 1)
-	impatient, leave := context.WithCancel(ctx)
-	left := make(chan error, callers)
-	for i := range callers {
-		go func() {
-			job, err := insist(ctx, c, s.take, fmt.Sprint("taker-", i), time.Minute)
-			if err != nil {
-				t.Error(err)
-			}
-			got <- job.Job
-		}()
-		go func() {
-			_, err := s.take.Call(impatient, c.node(i%3), time.Minute)
-			left <- err
-		}()
-	}
-	go func() {
-		n, err := insist(ctx, c, s.given, "", callers)
-		if err != nil {
-			t.Error(err)
-		}
-		seen <- n
-	}()
-	c.leader()
-	began := time.Now()
-	leave()
-	unsure := 0 // a call that is on its way to the log may take something yet
-	for range callers {
-		if err := <-left; errors.Is(err, client.ErrUnknown) {
-			unsure++
-		} else if !errors.Is(err, client.ErrNotApplied) {
-			t.Errorf("who leaves before there is anything hears %v", err)
-		}
-	}
-	if took := time.Since(began); took > withoutTimeout {
-		t.Errorf("who leaves hears so after %v", took)
-	}
-
-	leader := c.leader()
-	c.cutOff(leader)
-	for i := range callers + unsure {
-		if _, err := insist(ctx, c, s.add, fmt.Sprint(i), fmt.Sprint(i)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	jobs := map[string]bool{}
-	for range callers {
-		jobs[<-got] = true
-	}
-	c.stop(leader)
-	c.heal()
-	c.start(leader)
-	if n := <-seen; n < callers || n > callers+unsure || len(jobs) != callers {
-		t.Errorf("%d jobs were given away, and they got %v", n, jobs)
-	}
-	if n, err := s.left.Call(ctx, c.node(leader), nil); err != nil || n > unsure {
-		t.Errorf("%d jobs are left, %v", n, err)
-	}
-}
 
 // clock is a state that changes by itself.
 type clock struct {
-	marks drystone.Map[uint64, string] // by number of the operation
+	marks drystone.Map[uint64, string] // by Context.Op
 	Next  time.Duration
 	Ticks int
 	Marks int
@@ -175,8 +44,8 @@ func (c *clock) ended(drystone.None) bool { return c.Ticks == 100 }
 
 func (c *clock) count(*drystone.Context, drystone.None) (int, error) { return c.marks.Len(), nil }
 
-// Timers go on without anybody's calls, under any leader. What they do has numbers of its own.
-func TestTimer(t *testing.T) {
+// The timer runs without any calls, under any leader, and each run has its own op number.
+func TestTimerRunsWithoutCalls(t *testing.T) {
 	t.Parallel()
 	app := drystone.New[clock]("clock")
 	app.Timer((*clock).tick)
@@ -205,8 +74,9 @@ func TestTimer(t *testing.T) {
 	c.settle()
 }
 
-// Workers do each job at least once. They end with their node, and it ends with an error of theirs.
-func TestWorkers(t *testing.T) {
+// Workers do each job at least once. They stop with their node, and a worker's error stops the
+// node.
+func TestWorkersRunAndStop(t *testing.T) {
 	s := newJobs()
 	const jobs = 30
 	worked := make(chan string, 10*jobs)
@@ -220,7 +90,7 @@ func TestWorkers(t *testing.T) {
 				return errors.New("the job is bad")
 			}
 			worked <- job.Job
-			_, _ = s.done.Call(ctx, n, job.Lease) // or somebody does it again
+			_, _ = s.done.Call(ctx, n, job.Lease) // if this fails, another worker repeats the job
 		}
 		return nil
 	})
@@ -263,8 +133,9 @@ func TestWorkers(t *testing.T) {
 	}
 }
 
-// An operation that panics does so on each node, and again at each start. Nobody else notices.
-func TestPanic(t *testing.T) {
+// An operation that panics is rolled back on each node, and again after each restart. Other calls
+// are not affected.
+func TestPanicIsRolledBackOnAllNodes(t *testing.T) {
 	t.Parallel()
 	s := newJobs()
 	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
@@ -291,44 +162,13 @@ func TestPanic(t *testing.T) {
 	}
 }
 
-// A node may join a cluster that runs, and take the place of another.
-func TestJoin(t *testing.T) {
-	t.Parallel()
-	s := newJobs()
-	c := newCluster(t, 1, s.start)
-	ctx := within(t, time.Minute)
-	if _, err := s.add.Call(ctx, c.node(0), "job"); err != nil {
-		t.Fatal(err)
-	}
-	free, err := ports.Free(2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, port := range free {
-		n, err := s.app.Start(drystone.Options{
-			ID: uint64(i + 2), Dir: t.TempDir(), Join: true, Cluster: []string{c.options[0].Peer},
-			Peer: ports.Loopback(port),
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer n.Close()
-		if left, err := s.left.Call(ctx, n, nil); err != nil || left != 1 {
-			t.Errorf("the new node %d has %d jobs, %v", i+2, left, err)
-		}
-		if _, err := s.add.Call(ctx, n, ""); !errors.Is(err, &drystone.Error{Code: "refused"}) {
-			t.Errorf("the new node %d writes: %v", i+2, err)
-		}
-	}
-}
-
-// A node whose state is another one than that of most nodes stops, instead of showing it, also if
-// no result has shown it yet. The others go on, and an honest cluster does.
-func TestDivergence(t *testing.T) {
+// A node whose state differs from the majority's stops, even if no result has revealed the
+// difference yet. The other nodes continue, and a cluster without divergence loses no node.
+func TestDivergenceStopsMinority(t *testing.T) {
 	t.Parallel()
 	for _, wrong := range []string{"", "eve", "somebody that nobody votes for"} {
 		app := drystone.New[votes]("votes")
-		drystone.CompareEvery(app, 50*time.Millisecond)
+		drystone.SetCompareInterval(app, 50*time.Millisecond)
 		c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 			app := *app
 			drystone.Write(&app, "vote", func(v *votes, _ *drystone.Context, name string) (int, error) {
@@ -364,7 +204,7 @@ func TestDivergence(t *testing.T) {
 			}
 			continue
 		}
-		if err := <-ended; err == nil || !strings.Contains(err.Error(), "is not that of most nodes") {
+		if err := <-ended; err == nil || !strings.Contains(err.Error(), "diverged from the majority") {
 			t.Errorf("the node that differs has ended with %v", err)
 		}
 		for _, i := range []int{0, 2} {
@@ -375,11 +215,12 @@ func TestDivergence(t *testing.T) {
 	}
 }
 
-// If no majority has the same state, nobody can say who is right. No node stops, and all warn.
-func TestNobodyAgrees(t *testing.T) {
+// If no majority has the same state, there is no correct one to choose. No node stops, and all
+// warn.
+func TestDivergenceWithoutMajorityWarns(t *testing.T) {
 	t.Parallel()
 	app := drystone.New[votes]("votes")
-	drystone.CompareEvery(app, 50*time.Millisecond)
+	drystone.SetCompareInterval(app, 50*time.Millisecond)
 	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 		app := *app
 		drystone.Write(&app, "vote", func(v *votes, _ *drystone.Context, _ string) (int, error) {
@@ -394,8 +235,50 @@ func TestNobodyAgrees(t *testing.T) {
 	until(t, "all nodes warn", func() bool {
 		return !slices.ContainsFunc(c.all(), func(i int) bool {
 			s := c.status(i)
-			return !strings.Contains(s.Warning, "no majority has the same one") ||
+			return !strings.Contains(s.Warning, "no majority agrees") ||
 				s.Health != "degraded" || !strings.Contains(s.Reason, "different states")
 		})
 	})
+}
+
+// A date passes while all nodes are down and log time stands still. The timer handles it before the
+// next write, and also if no write comes.
+func TestTimerSeesDateAfterOutage(t *testing.T) {
+	t.Parallel()
+	type season struct{ Ends time.Time }
+	const lasts = 3 * time.Second
+	app := drystone.New[season]("season")
+	open := drystone.Write(app, "open", func(s *season, ctx *drystone.Context, _ int) (int, error) {
+		s.Ends = ctx.Now.Add(lasts)
+		return 0, nil
+	})
+	isOver := func(s *season, _ *drystone.Context, _ int) (bool, error) { return s.Ends.IsZero(), nil }
+	write := drystone.Write(app, "write", isOver)
+	app.Timer(func(s *season, ctx *drystone.Context) time.Duration {
+		if s.Ends.After(ctx.Now) {
+			return time.Hour // of log time, so only the wall clock can wake it in this test
+		}
+		s.Ends = time.Time{}
+		return 0
+	})
+	wait := drystone.ReadWhen(app, "wait", func(s *season, _ int) bool { return s.Ends.IsZero() },
+		isOver)
+	for _, first := range []*drystone.Operation[int, bool]{write, wait} {
+		t.Run(first.Name(), func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 1, func(_ int, o drystone.Options) (*drystone.Node, error) {
+				return app.Start(o)
+			})
+			drystone.Announce(t.Context(), app, c.node(0), 1)
+			if _, err := open.Call(t.Context(), c.node(0), 0); err != nil {
+				t.Fatal(err)
+			}
+			c.stop(0)
+			<-time.After(lasts + time.Second)
+			c.start(0)
+			if over, err := first.Call(t.Context(), c.node(0), 0); err != nil || !over {
+				t.Errorf("the season is over: %v, %v", over, err)
+			}
+		})
+	}
 }

@@ -2,6 +2,7 @@ package drystone_test
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,18 +15,18 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
 )
 
-// cluster is one in this process. Its nodes are numbered from 0. Each reaches each other one over a
-// line of its own, which can fail.
+// cluster is a cluster in this process. Its nodes are indexed from 0. Each pair of nodes is
+// connected through a proxy that can inject faults.
 type cluster struct {
 	t       *testing.T
 	open    func(i int, o drystone.Options) (*drystone.Node, error)
 	options []drystone.Options
-	nodes   []atomic.Pointer[drystone.Node] // those that were closed, too
+	nodes   []atomic.Pointer[drystone.Node] // including closed ones
 	lines   [][]*proxy.Line                 // from, to; nil from a node to itself
 	lifts   []func()
 }
 
-// newCluster starts nodes. open is called again at each start of one.
+// newCluster starts size nodes. It calls open each time that a node starts.
 func newCluster(
 	t *testing.T, size int, open func(i int, o drystone.Options) (*drystone.Node, error),
 ) *cluster {
@@ -66,7 +67,7 @@ func (c *cluster) all() (nodes []int) {
 	return nodes
 }
 
-// others are all nodes but these.
+// others returns all nodes except the given ones.
 func (c *cluster) others(but ...int) []int {
 	return slices.DeleteFunc(c.all(), func(i int) bool { return slices.Contains(but, i) })
 }
@@ -82,7 +83,7 @@ func (c *cluster) start(nodes ...int) {
 	}
 }
 
-// stop closes nodes at the same time. One that is closed already stays so.
+// stop closes nodes concurrently. Closing a closed node does nothing.
 func (c *cluster) stop(nodes ...int) {
 	var closing sync.WaitGroup
 	for _, i := range nodes {
@@ -93,7 +94,7 @@ func (c *cluster) stop(nodes ...int) {
 	closing.Wait()
 }
 
-// impose adds faults to the lines from some nodes to others.
+// impose injects faults into the links from some nodes to others.
 func (c *cluster) impose(f proxy.Faults, from, to []int) {
 	for _, i := range from {
 		for _, j := range to {
@@ -104,13 +105,13 @@ func (c *cluster) impose(f proxy.Faults, from, to []int) {
 	}
 }
 
-// cutOff parts nodes from all others. They reach each other.
+// cutOff partitions the given nodes from all others.
 func (c *cluster) cutOff(nodes ...int) {
 	c.impose(proxy.Faults{Loss: 1}, nodes, c.others(nodes...))
 	c.impose(proxy.Faults{Loss: 1}, c.others(nodes...), nodes)
 }
 
-// heal ends all faults of lines.
+// heal removes all injected faults.
 func (c *cluster) heal() {
 	for _, lift := range c.lifts {
 		lift()
@@ -121,7 +122,7 @@ func (c *cluster) heal() {
 // withoutTimeout bounds what must not wait for a timeout. A client and Node.Close wait for 10 s.
 const withoutTimeout = 8 * time.Second
 
-// until looks again and again, until done returns true.
+// until polls until done returns true, and fails the test after a minute.
 func until(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	look := time.NewTicker(5 * time.Millisecond)
@@ -136,7 +137,7 @@ func until(t *testing.T, what string, done func() bool) {
 func (c *cluster) status(i int) (s client.Status) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	_ = c.node(i).Read(ctx, "status", nil, &s) // one that has no status says nothing
+	_ = c.node(i).Read(ctx, "status", nil, &s) // the status stays zero if the node does not respond
 	return s
 }
 
@@ -159,7 +160,7 @@ func (c *cluster) leader(among ...int) (leader int) {
 	return leader
 }
 
-// settle waits until all nodes have applied the same, and compares their states.
+// settle waits until all nodes have applied the same entries, and compares their state hashes.
 func (c *cluster) settle() {
 	c.t.Helper()
 	var first client.Status
@@ -175,4 +176,26 @@ func (c *cluster) settle() {
 		}
 		return equal
 	})
+}
+
+func within(t *testing.T, timeout time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// callUntilDone retries a call with the same idempotency key at random nodes until it succeeds.
+func callUntilDone[In, Out any](
+	ctx context.Context, c *cluster, o *drystone.Operation[In, Out], key string, in In,
+) (out Out, err error) {
+	for {
+		n := c.node(rand.N(len(c.nodes)))
+		with := client.CallOptions{WriteOptions: client.WriteOptions{Key: key}}
+		once, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+		out, err = o.Call(once, n.With(with), in)
+		cancel()
+		if err == nil || ctx.Err() != nil {
+			return out, err
+		}
+	}
 }

@@ -4,30 +4,36 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/application"
 )
 
-// Context is where an operation runs. It has what differs from run to run, and is the same on every
-// node: use it in place of time.Now and of package rand. In a unit test a literal will do.
+// Context gives an operation the time, a unique number and random numbers, with the same values on
+// every node. Use it in place of time.Now and package rand. A unit test can pass a literal.
 type Context struct {
-	// Op numbers the writes of a cluster. No two have the same, so it is an id for what the operation
-	// makes, and a fencing token: a later one is greater.
+	// Op is the sequence number of the write. It is unique in the cluster and increases with each
+	// write, so it serves as an ID for whatever the operation creates, and as a fencing token.
 	Op uint64
-	// LogTime is the time since the cluster began. It never goes back. After all nodes were down
-	// together, it goes on from the last entry of the log.
-	// Leases and timers go by it. A read sees it, and Now, as of the last write or timer.
+
+	// LogTime is the time since the cluster was created, in whole milliseconds. It is monotonic, so
+	// use it for leases and timers. It does not advance while all nodes are down: after such an
+	// outage it continues from the last log entry.
+	//
+	// A read sees LogTime and Now as of the last write or the last run of the timer.
 	LogTime time.Duration
-	// Now is the date and time, in UTC, of the node that led at that moment. It is as wrong as that
-	// node's clock, and can go back. So it is for records and dates, and LogTime for how long
-	// something lasts.
+
+	// Now is the leader's wall-clock time, in UTC. It is only as accurate as that node's clock, and
+	// can go backwards. Use it for timestamps and dates, and LogTime for durations.
 	Now time.Time
-	// Version is the highest version of the application that all members know: see App.Upgrade.
+
+	// Version is the version of the application's state, starting at 1. It rises once all members
+	// run a release that declares a higher one: see [App.Upgrade].
 	Version int
 
 	random *rand.Rand
 }
 
-// Rand returns random numbers, which are the same on every node. They are no secret to anybody.
+// Rand returns a generator that yields the same numbers on every node. It is seeded from Op and
+// LogTime, so its numbers are predictable: do not use them for secrets.
 func (c *Context) Rand() *rand.Rand {
 	if c.random == nil {
 		c.random = rand.New(rand.NewPCG(c.Op, uint64(c.LogTime)))
@@ -35,15 +41,6 @@ func (c *Context) Rand() *rand.Rand {
 	return c.random
 }
 
-// None is the type of an input or a result that there is none of. It is nil.
-type None *struct{}
-
-// Error is why an operation refused, or why a call has no result. An operation returns one with
-// Status, Code and Title:
-//
-//	var ErrNoKey = &drystone.Error{Status: 404, Code: "no_such_key", Title: "no such key"}
-//
-// Its caller gets an equal one: errors.Is(err, ErrNoKey) compares codes, and is false for an error
-// of the cluster that has the same one. Any other error of an operation reaches its caller with the
-// code "refused" and status 409.
-type Error = client.Error
+func newContext(c application.Context) *Context {
+	return &Context{Op: c.Op, LogTime: c.LogTime, Now: c.Now, Version: c.Version}
+}

@@ -1,4 +1,4 @@
-// Package drystone makes a replicated, fault-tolerant service of a Go type and functions on it.
+// Package drystone turns a Go type and its methods into a replicated, fault-tolerant service.
 //
 //	type Counter struct{ N int }
 //
@@ -10,12 +10,24 @@
 //		app.Main()
 //	}
 //
-// `counter dev` runs a cluster of this on one machine, and `counter add 5` or `curl -d 5
-// localhost:12380/v1/add` answers 5. A program with a command line of its own calls Start.
+// With this program, `counter dev` runs a cluster on one machine, and `counter add 5` or
+// `curl -d 5 localhost:12380/v1/add` prints 5.
 //
-// Three or five nodes run the same program. Each has a copy of the state in memory, and a log on
-// its disk. A write is answered once a majority has it on disk, and is executed once, also when its
-// caller repeats it. Any minority of the nodes can fail.
+// # Model
 //
-// Programs that apply the log themselves use OpenLog.
+// A cluster is usually three or five nodes that run the same program. Each node keeps a copy of the
+// state in memory and a Raft log on disk. A write is acknowledged once a majority has it on disk,
+// and every node executes the writes in the same order, so operations must be deterministic: see
+// [Write]. A write that is retried with the same idempotency key is executed once. The service
+// stays available while any minority of the nodes is down.
+//
+// # Overview
+//
+// [New] returns an [App]. [Write], [Read], [WriteWhen] and [ReadWhen] declare its operations, which
+// receive a [Context]. A [Map] holds the parts of the state that grow large. [App.Main] runs the
+// application with a complete command line, and [App.Start] runs a [Node] inside a program of your
+// own. [Operation.Call] calls an operation, and returns an [Error] if that fails.
+//
+// [OpenLog] provides only the replicated log, for a program that manages its own state. Package
+// drystonetest checks that an application is deterministic.
 package drystone

@@ -1,28 +1,75 @@
 package drystone
 
-import "github.com/drystone-store/drystone/client"
+import (
+	"cmp"
+	"errors"
+	"strings"
 
-// Errors of calls, beside those of the application. Test for them with errors.Is. If a write ends
-// with any error but ErrUnknown, it has changed nothing. Only the code bad_result says that it was
-// done, and that the result does not fit the caller's type.
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/operation"
+)
+
+// Error is the error of a failed call; [client.Error] documents its fields. To refuse a call, an
+// operation returns an Error with Status, Code and Title:
+//
+//	var ErrNoKey = &drystone.Error{Status: 404, Code: "no_such_key", Title: "no such key"}
+//
+// The caller receives an equal error, so errors.Is(err, ErrNoKey) is true. It compares codes, but
+// never matches an error of the cluster that happens to have the same code.
+//
+// Status is an HTTP status from 400 to 599; any other value becomes 409. An error of another type
+// reaches the caller with status 409 and the code "refused".
+type Error = client.Error
+
+// Errors that any call can return, in addition to the application's own. Test for them with
+// errors.Is.
+//
+// A write that fails with any error but ErrUnknown has changed nothing. The one exception is the
+// code "bad_result": the write was applied, but its result does not fit the caller's type.
 var (
-	// ErrNotReady: a call waited until there is something for it, and there was nothing in time.
-	// Nothing was done. See WriteWhen.
+	// ErrNotReady means that a blocking call timed out before its operation was ready. Nothing was
+	// changed. See [WriteWhen].
 	ErrNotReady = client.ErrNotReady
-	// ErrRefused: an operation has returned this error. Nothing was changed, and a repeat gets the
-	// same answer.
+
+	// ErrRefused matches every error that an operation itself returned. Nothing was changed, and a
+	// retry of the same request returns the same error.
 	ErrRefused = client.ErrRefused
-	// ErrNotApplied: nothing was done, and nothing will be. Repeating the call is safe, but gets the
-	// same answer if the error is ErrRefused, too.
+
+	// ErrNotApplied means that the call had no effect, and never will. It is safe to retry, but if
+	// the error also matches ErrRefused, the retry returns the same error.
 	ErrNotApplied = client.ErrNotApplied
-	// ErrUnknown: the write may have taken effect, or may do so later. Repeat it with its key, which
-	// is in Error.RequestID: then it is done once.
+
+	// ErrUnknown means that the outcome is unknown: the write may have been applied, or may be
+	// applied later. Retry it with Error.RequestID as its idempotency key, and it is applied once.
 	ErrUnknown = client.ErrUnknown
-	// ErrNoLeader: no majority of the nodes answers. Nothing was done.
+
+	// ErrNoLeader means that no majority of the nodes is reachable. Nothing was changed.
 	ErrNoLeader = client.ErrNoLeader
-	// ErrNeedsUpgrade: a node runs an older release, which lacks the operation or a field of its
-	// input. Nothing was done.
+
+	// ErrNeedsUpgrade means that a node runs an older release, which lacks the operation or a field
+	// of its input. Nothing was changed.
 	ErrNeedsUpgrade = client.ErrNeedsUpgrade
-	// ErrPanicked: the operation panicked. Nothing was changed.
+
+	// ErrPanicked means that the operation panicked. Nothing was changed.
 	ErrPanicked = client.ErrPanicked
 )
+
+// newRefusal converts an operation's error to the form in which replies store it, or returns nil if
+// there is no error. Stored replies are hashed, so the conversion must not change.
+func newRefusal(err error) *operation.Refusal {
+	if e, ok := err.(*Error); err == nil || ok && e == nil { // a nil *Error is no error either
+		return nil
+	}
+	var e *Error
+	if !errors.As(err, &e) {
+		return application.WithDefaults(operation.Refusal{Own: true, Detail: err.Error()})
+	}
+	detail := e.Detail
+	if error(e) != err && detail == "" { // the message of the wrapping error becomes the detail
+		detail = strings.ReplaceAll(err.Error(), e.Error(), cmp.Or(e.Title, e.Code)) + "."
+	}
+	return application.WithDefaults(operation.Refusal{
+		Own: true, Status: e.Status, Code: e.Code, Title: e.Title, Detail: detail, Next: e.Next,
+	})
+}

@@ -17,7 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
 )
 
-var linearTime = flag.Duration("linear.time", 3*time.Second, "how long TestLinearizable has faults")
+var linearTime = flag.Duration("linear.time", 3*time.Second, "how long faults are injected")
 
 // asked is one operation on a table: a put, or a get of its key.
 type asked struct {
@@ -54,7 +54,7 @@ var rowModel = porcupine.Model{
 	},
 }
 
-// history is what clients asked, when, and what they were told.
+// history records the clients' calls, with their times and results.
 type history struct {
 	began time.Time
 	mu    sync.Mutex
@@ -108,9 +108,8 @@ func (h *history) answered() (n int) {
 	return n
 }
 
-// Whatever happens to nodes and lines, all answers are those of one table that does one thing after
-// the other.
-func TestLinearizable(t *testing.T) {
+// The history of all calls is linearizable, whichever nodes and links fail.
+func TestLinearizableUnderFaults(t *testing.T) {
 	c := newTables(t, 5, "--heartbeat=20ms", "--election=100ms", "--snapshot-bytes=16KiB",
 		"--segment-bytes=64KiB", "--trailing-bytes=4KiB")
 	h := &history{began: time.Now()}

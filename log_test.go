@@ -148,7 +148,7 @@ func (c *tables) agree() {
 	}
 }
 
-func TestProposers(t *testing.T) {
+func TestLogConcurrentProposals(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 3, 5} {
 		c := newTables(t, size)
@@ -176,8 +176,8 @@ func TestProposers(t *testing.T) {
 	}
 }
 
-// Whoever leads may stop; what it had acknowledged stays.
-func TestLeaderStops(t *testing.T) {
+// Acknowledged commands survive when the leader stops.
+func TestLogLeaderStops(t *testing.T) {
 	t.Parallel()
 	c := newTables(t, 3)
 	for round := range 3 {
@@ -195,19 +195,19 @@ func TestLeaderStops(t *testing.T) {
 	c.agree()
 }
 
-// A leader without a majority acknowledges nothing. Whoever asks it hears so by the deadline, or
-// soon after the majority is back.
-func TestLeaderCutOff(t *testing.T) {
+// A leader without a majority acknowledges nothing. Its callers get an error by their deadline, or
+// a reply soon after the majority is back.
+func TestLogLeaderPartitioned(t *testing.T) {
 	c := newTables(t, 5)
 	c.add(0, "x")
 	leader := c.leader()
 	c.cutOff(leader, c.others(leader)[0])
 	const proposals = 100
-	propose := func(key string, patience time.Duration) <-chan error {
+	propose := func(key string, timeout time.Duration) <-chan error {
 		results := make(chan error, proposals)
 		for range proposals {
 			go func() {
-				ctx, cancel := context.WithTimeout(t.Context(), patience)
+				ctx, cancel := context.WithTimeout(t.Context(), timeout)
 				defer cancel()
 				_, err := c.at(leader).put(ctx, put{key, "", -1})
 				results <- err
@@ -256,7 +256,7 @@ func TestLeaderCutOff(t *testing.T) {
 	c.agree()
 }
 
-func TestAllRestart(t *testing.T) {
+func TestLogAllNodesRestart(t *testing.T) {
 	t.Parallel()
 	c := newTables(t, 3)
 	for round := range 2 {
@@ -271,8 +271,8 @@ func TestAllRestart(t *testing.T) {
 	c.agree()
 }
 
-// Whoever proposes while the node closes, or afterwards, has an answer at once.
-func TestCloseWhileProposing(t *testing.T) {
+// Propose returns promptly while the node closes, and afterwards.
+func TestLogCloseWhileProposing(t *testing.T) {
 	c := newTables(t, 3)
 	c.add(0, "x")
 	var proposers sync.WaitGroup
@@ -310,9 +310,9 @@ func TestCloseWhileProposing(t *testing.T) {
 	c.agree()
 }
 
-// A node that was away for long gets a snapshot. Neither the log nor the snapshot grows with the
+// A node that was down for long gets a snapshot. Neither the log nor the snapshot grows with the
 // number of commands.
-func TestSnapshots(t *testing.T) {
+func TestLogSnapshots(t *testing.T) {
 	t.Parallel()
 	c := newTables(t, 3, "--snapshot-bytes=32KiB", "--segment-bytes=64KiB", "--trailing-bytes=4KiB")
 	c.add(0, "x")
@@ -358,8 +358,8 @@ func TestSnapshots(t *testing.T) {
 	c.agree()
 }
 
-// A log whose program does not apply it closes, and one whose loop has ended ends by itself.
-func TestLoopEnds(t *testing.T) {
+// A log can be closed although its loop never started, and it stops by itself when its loop ends.
+func TestLogLoopEnds(t *testing.T) {
 	t.Parallel()
 	options := drystone.Options{
 		Dir: t.TempDir(), Flags: []string{"--snapshot-entries=10", "--trailing-bytes=1"},
@@ -409,8 +409,9 @@ func TestLoopEnds(t *testing.T) {
 	}
 }
 
-// A command that is repeated with its id is applied once: at any node, and after all restarted.
-func TestProposeOnce(t *testing.T) {
+// A command that is retried with its id is applied once: at any node, and after all nodes have
+// restarted.
+func TestLogProposeOnce(t *testing.T) {
 	t.Parallel()
 	c := newTables(t, 3)
 	command, want := `{"Key":"x","Version":-1}`, `{"Value":"","Version":1,"Done":true}`

@@ -50,30 +50,30 @@ func program() *drystone.App[queue] {
 	return s.app.Help("Hands out jobs.")
 }
 
-// TestMainProgram runs a cluster and talks to it, by the commands of an application's program.
-func TestMainProgram(t *testing.T) {
+// TestMainCommands runs a cluster and talks to it, by the commands of an application's program.
+func TestMainCommands(t *testing.T) {
 	jobs, err := exec.LookPath("jobs")
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir, base := t.TempDir(), proc.FreeBase(t, 3)
 	d := proc.StartDev(t, jobs, dir, "--base-port", strconv.Itoa(base))
-	run := func(line string) (said string, status int) {
+	run := func(line string) (output string, status int) {
 		t.Helper()
 		c := exec.CommandContext(t.Context(), jobs, strings.Fields(line)...)
 		c.Args[0], c.Dir = "jobs", dir
 		out, _ := c.CombinedOutput()
 		return string(out), c.ProcessState.ExitCode()
 	}
-	if said, _ := run("status"); strings.Contains(said, "at entry 0") {
-		t.Errorf("the banner comes before the nodes have caught up: %s", said)
+	if output, _ := run("status"); strings.Contains(output, "at entry 0") {
+		t.Errorf("the banner comes before the nodes have caught up: %s", output)
 	}
 	if !strings.Contains(d.Banner(), "curl -d '\"hello\"' http://") {
 		t.Errorf("the banner proposes nothing: %s", d.Banner())
 	}
 	until(t, "status --check finds the cluster healthy", func() bool {
-		said, status := run("status --check")
-		return status == 0 && strings.Contains(said, "ok: node ")
+		output, status := run("status --check")
+		return status == 0 && strings.Contains(output, "ok: node ")
 	})
 	for _, c := range []struct {
 		line   string
@@ -99,27 +99,27 @@ func TestMainProgram(t *testing.T) {
 		{"explain not_found", 0, `"refused":true`},
 		{"explain lease_lost", 0, "An error of this application's own"},
 	} {
-		if said, status := run(c.line); status != c.status || !strings.Contains(said, c.want) {
-			t.Errorf("jobs %s: exit status %d: %s, want %d: %s", c.line, status, said, c.status, c.want)
+		if output, status := run(c.line); status != c.status || !strings.Contains(output, c.want) {
+			t.Errorf("jobs %s: exit status %d: %s, want %d: %s", c.line, status, output, c.status, c.want)
 		}
 	}
 	// If the log is slower than the timeout, the outcome is rightly unknown: a longer one is needed.
 	for timeout := 100 * time.Millisecond; ; timeout *= 2 {
-		said, status := run("--timeout " + timeout.String() + " take 1m")
-		if status == 4 && strings.Contains(said, "With --timeout 1m it waits for a minute") {
+		output, status := run("--timeout " + timeout.String() + " take 1m")
+		if status == 4 && strings.Contains(output, "With --timeout 1m it waits for a minute") {
 			break
 		}
 		late := status == command.ExitUnknown || status == command.ExitFailed // if it was never sent
 		if !late || timeout > 10*time.Second {
-			t.Fatalf("jobs take, with %v: exit status %d: %s", timeout, status, said)
+			t.Fatalf("jobs take, with %v: exit status %d: %s", timeout, status, output)
 		}
 	}
 	id, _ := run("--key K add one")
-	if said, _ := run("request K"); said != "applied\n"+id {
-		t.Errorf("the answer was %s, and later it is %s", id, said)
+	if output, _ := run("request K"); output != "applied\n"+id {
+		t.Errorf("the answer was %s, and later it is %s", id, output)
 	}
-	if said, status := run("add impossible"); status != 0 {
-		t.Fatalf("exit status %d: %s", status, said)
+	if output, status := run("add impossible"); status != 0 {
+		t.Fatalf("exit status %d: %s", status, output)
 	}
 	again := time.NewTicker(10 * time.Millisecond)
 	defer again.Stop()
@@ -134,7 +134,7 @@ func TestMainProgram(t *testing.T) {
 }
 
 // A restart fails if the program is too old for the log, so a loop of restarts stops at one node.
-func TestRestartWithOldRelease(t *testing.T) {
+func TestMainRestartWithOldRelease(t *testing.T) {
 	votes, err := exec.LookPath("votes")
 	if err != nil {
 		t.Fatal(err)
@@ -146,21 +146,22 @@ func TestRestartWithOldRelease(t *testing.T) {
 		c.Dir = dir
 		return c.CombinedOutput()
 	}
-	if said, err := run("new-write"); err != nil {
-		t.Fatalf("%s", said)
+	if output, err := run("new-write"); err != nil {
+		t.Fatalf("%s", output)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "old"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	said, err := run("dev", "restart", "1")
-	if err == nil || !strings.Contains(string(said), "node 1 has ended at its start") {
-		t.Errorf("%v: %s", err, said)
+	output, err := run("dev", "restart", "1")
+	if err == nil || !strings.Contains(string(output), "node 1 has ended at its start") {
+		t.Errorf("%v: %s", err, output)
 	}
 	until(t, "the leader is killed", func() bool {
-		said, _ := run("dev", "kill", "Leader")
-		return strings.Contains(string(said), " is killed")
+		output, _ := run("dev", "kill", "Leader")
+		return strings.Contains(string(output), " is killed")
 	})
-	if said, _ := run("dev", "kill", "leader"); !strings.Contains(string(said), "no node leads now") {
-		t.Errorf("with one node of three: %s", said)
+	output, _ = run("dev", "kill", "leader")
+	if !strings.Contains(string(output), "no node leads now") {
+		t.Errorf("with one node of three: %s", output)
 	}
 }

@@ -6,43 +6,46 @@ import (
 	"github.com/drystone-store/drystone/internal/exact"
 )
 
-// Map is an ordered map for states that grow large: a snapshot takes it over in no time, however
-// large it is. Keys are numbers, texts, times, and arrays and structs of them, which are compared
-// field by field. A time in a key comes back in UTC. The zero Map is empty and ready.
+// Map is an ordered map for the parts of a state that grow large. A snapshot captures it in
+// constant time, whatever its size. The zero Map is empty and ready to use.
 //
-// A value that has pointers, slices or Go maps in it must not be changed in place: set a new one. A
-// Map that was assigned to a variable is not the same one any more: change it where it is.
+// Keys are numbers, strings, times, or arrays and structs of them, which are compared field by
+// field. A time in a key is returned in UTC.
+//
+// Values are shared with snapshots. If a value contains pointers, slices or Go maps, do not modify
+// it in place: call Set with a new value. Assigning a Map to a variable makes an independent copy,
+// so call Set and Delete on the Map in the state.
 type Map[K comparable, V any] struct{ rows exact.Map[K, V] }
 
 // Len returns the number of keys.
 func (m *Map[K, V]) Len() int { return m.rows.Len() }
 
-// Get returns the value of k, and whether there is one.
+// Get returns the value of k, and reports whether k is present.
 func (m *Map[K, V]) Get(k K) (V, bool) { return m.rows.Get(k) }
 
-// Set gives k the value v.
+// Set sets the value of k to v.
 func (m *Map[K, V]) Set(k K, v V) { m.rows.Set(k, v) }
 
-// Delete removes k, and reports whether it was there.
+// Delete removes k, and reports whether it was present.
 func (m *Map[K, V]) Delete(k K) bool { return m.rows.Delete(k) }
 
-// All yields all keys with their values, the lowest first. The loop may change the map: it goes on
-// with what was there when it began.
+// All returns an iterator over the keys and values in ascending order of keys. The loop body may
+// modify the map: the iterator yields the entries as they were when the loop began.
 func (m *Map[K, V]) All() iter.Seq2[K, V] { return m.rows.All() }
 
-// From yields the keys from k on with their values, as All does.
+// From is like [Map.All], but starts at the first key that is greater than or equal to k.
 func (m *Map[K, V]) From(k K) iter.Seq2[K, V] { return m.rows.From(k) }
 
-// Backward yields all keys with their values, the highest first, as All does.
+// Backward is like [Map.All], in descending order.
 func (m *Map[K, V]) Backward() iter.Seq2[K, V] { return m.rows.Backward() }
 
-// BackwardFrom yields the keys from k down with their values, the highest first, as All does.
+// BackwardFrom is like [Map.Backward], but starts at the last key that is less than or equal to k.
 func (m *Map[K, V]) BackwardFrom(k K) iter.Seq2[K, V] { return m.rows.BackwardFrom(k) }
 
-// Rank returns how many keys are below k, which need not be in the map. It is quick in a large map,
-// too: the place of a player is Len less the Rank of the score.
+// Rank returns the number of keys that are less than k, which need not be present. It takes
+// logarithmic time. In a leaderboard keyed by score, a player's place is Len minus Rank.
 func (m *Map[K, V]) Rank(k K) int { return m.rows.Rank(k) }
 
-// At returns the key that has this Rank, with its value: At(0) is the lowest. It reports false
-// unless 0 <= rank < Len. It is as quick as Rank.
+// At returns the key with the given [Map.Rank], and its value: At(0) returns the smallest key. It
+// reports false unless 0 <= rank < Len. It takes logarithmic time.
 func (m *Map[K, V]) At(rank int) (K, V, bool) { return m.rows.At(rank) }

@@ -8,16 +8,19 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/ports"
 )
 
-// Nodes may be mounted in servers of somebody's own. Clients and the command line find all of them
-// by the URL of one.
-func TestMounted(t *testing.T) {
+// Nodes can be mounted in the user's own HTTP servers. Clients and the command line discover all of
+// them from one URL.
+func TestNodeMounted(t *testing.T) {
 	t.Parallel()
 	s := newJobs()
 	urls := make([]string, 3)
@@ -80,9 +83,78 @@ func TestMounted(t *testing.T) {
 	}
 }
 
-func TestMountedNowhere(t *testing.T) {
+func TestNodeMountedWithInvalidURL(t *testing.T) {
 	_, err := newJobs().app.Start(drystone.Options{Dir: t.TempDir(), URL: "ftp://example.com/jobs"})
 	if err == nil || !strings.Contains(err.Error(), "Options.URL: ftp://example.com/jobs: ") {
 		t.Error(err)
+	}
+}
+
+// A node that knows the commit index is still not ready while it applies the entries that it
+// missed.
+func TestNodeReadyAfterCatchingUp(t *testing.T) {
+	t.Parallel()
+	slow := make(chan struct{})
+	goOn := sync.OnceFunc(func() { close(slow) })
+	defer goOn()
+	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
+		app := drystone.New[votes]("votes")
+		drystone.Write(app, "work", func(*votes, *drystone.Context, drystone.None) (int, error) {
+			if i == 2 {
+				<-slow
+			}
+			return 0, nil
+		})
+		return app.Start(o)
+	})
+	c.settle()
+	c.stop(2)
+	if err := c.node(0).Write(t.Context(), "work", nil, nil); err != nil {
+		t.Fatal(err)
+	}
+	c.start(2)
+	ready := func() bool {
+		answer := httptest.NewRecorder()
+		c.node(2).ServeHTTP(answer, httptest.NewRequest("GET", "http://localhost/readyz", nil))
+		return answer.Code == http.StatusOK
+	}
+	until(t, "the node has heard how far the others are", func() bool {
+		return drystone.StaleMs(t.Context(), c.node(2)) != api.NeverHeardMs
+	})
+	if ready() {
+		t.Error("it is ready before it has executed the log")
+	}
+	goOn()
+	until(t, "it is ready", ready)
+}
+
+// A node can join a running cluster, and then serves reads and writes.
+func TestNodeJoinsCluster(t *testing.T) {
+	t.Parallel()
+	s := newJobs()
+	c := newCluster(t, 1, s.start)
+	ctx := within(t, time.Minute)
+	if _, err := s.add.Call(ctx, c.node(0), "job"); err != nil {
+		t.Fatal(err)
+	}
+	free, err := ports.Free(2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, port := range free {
+		n, err := s.app.Start(drystone.Options{
+			ID: uint64(i + 2), Dir: t.TempDir(), Join: true, Cluster: []string{c.options[0].Peer},
+			Peer: ports.Loopback(port),
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer n.Close()
+		if left, err := s.left.Call(ctx, n, nil); err != nil || left != 1 {
+			t.Errorf("the new node %d has %d jobs, %v", i+2, left, err)
+		}
+		if _, err := s.add.Call(ctx, n, ""); !errors.Is(err, &drystone.Error{Code: "refused"}) {
+			t.Errorf("the new node %d writes: %v", i+2, err)
+		}
 	}
 }

@@ -3,9 +3,13 @@ package drystone_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os/exec"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -110,7 +114,7 @@ func newJobs() *jobs {
 
 func (s *jobs) start(_ int, o drystone.Options) (*drystone.Node, error) { return s.app.Start(o) }
 
-func TestService(t *testing.T) {
+func TestCallJobQueue(t *testing.T) {
 	s := newJobs()
 	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 		o.HTTP = "127.0.0.1:0"
@@ -145,7 +149,7 @@ func TestService(t *testing.T) {
 		t.Errorf("an error without a code: %v", err)
 	}
 
-	// Callers wait for a job, wherever it comes from.
+	// Blocked callers get a job, whichever node it is added at.
 	got := make(chan taken)
 	for _, n := range nodes {
 		go func() {
@@ -170,7 +174,7 @@ func TestService(t *testing.T) {
 		t.Errorf("took %q", all)
 	}
 
-	// Nobody is done in time, so the jobs come back, though nobody writes.
+	// No job is finished in time, so the timer returns the jobs although nothing is written.
 	for again := ""; len(again) < 3; {
 		job, err := s.take.Call(ctx, remote, time.Minute)
 		must(err)
@@ -198,52 +202,8 @@ func TestService(t *testing.T) {
 	}
 }
 
-func TestOptions(t *testing.T) {
-	app := newJobs().app
-	for want, o := range map[string]drystone.Options{
-		"node 4 is not among the 2 of Options.Cluster": {ID: 4, Cluster: []string{"a:1", "b:1"}},
-		`address 2 of Options.Cluster is ""`:           {Cluster: []string{"a:1", ""}},
-		`address 1 of Options.Cluster is "127.0.0.1"`:  {Cluster: []string{"127.0.0.1"}},
-		"a:1 stands twice in Options.Cluster":          {Cluster: []string{"a:1", "a:1"}},
-		"--dir is a field of Options":                  {Flags: []string{"--dir=x"}},
-		"unknown flag: --heart":                        {Flags: []string{"--heart=5ms"}},
-		`"5ms" is no flag`:                             {Flags: []string{"5ms"}},
-		"--heartbeat 1ms is too short":                 {Flags: []string{"--heartbeat", "1ms"}},
-		"Options.HTTP 0.0.0.0:0 can be reached":        {HTTP: "0.0.0.0:0"},
-		"whoever reaches that address": {
-			HTTP: "0.0.0.0:0", Flags: []string{"--insecure-bind", "--enable-faults"},
-		},
-	} {
-		o.Dir = t.TempDir()
-		n, err := app.Start(o)
-		if err == nil {
-			n.Close()
-		}
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%+v: %v\n  instead of %s", o, err, want)
-		}
-	}
-	n, err := app.Start(drystone.Options{Dir: t.TempDir(), HTTP: "127.0.0.1:0",
-		Flags: []string{"--snapshot-entries=2", "--election", "100ms", "--enable-faults"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
-	faults := httptest.NewRecorder()
-	n.ServeHTTP(faults, httptest.NewRequest(http.MethodGet, "http://localhost/v1/faults", nil))
-	if faults.Code != http.StatusOK {
-		t.Errorf("with --enable-faults, /v1/faults says %s", faults.Body)
-	}
-	for range 5 {
-		if err := n.Write(t.Context(), "add", "job", nil); err != nil {
-			t.Error(err)
-		}
-	}
-}
-
-// Programs that do not have the types of an application call its operations by name, with types of
-// their own.
-func TestByName(t *testing.T) {
+// A program without the application's types calls its operations by name, with its own types.
+func TestCallByName(t *testing.T) {
 	type plan struct {
 		Every time.Duration `json:"every"`
 		Job   string
@@ -272,7 +232,7 @@ func TestByName(t *testing.T) {
 	}
 	var unfit struct{ Every int }
 	var e *drystone.Error
-	err = n.Read(t.Context(), "set", in, nil) // it would be done again with each repeat
+	err = n.Read(t.Context(), "set", in, nil) // each retry would execute it again
 	if !errors.Is(err, drystone.ErrNotApplied) || !strings.Contains(err.Error(), "called as a read") {
 		t.Errorf("a write that is called as a read: %v", err)
 	}
@@ -283,5 +243,269 @@ func TestByName(t *testing.T) {
 	err = n.Write(t.Context(), "set", func() {}, nil)
 	if !errors.As(err, &e) || e.Code != "bad_request" || e.Outcome != "not_applied" {
 		t.Errorf("an input that cannot be sent: %v", err)
+	}
+}
+
+// A blocking read never sees a state for which it is not ready, however quickly the state changes.
+func TestReadWhenSeesReadyState(t *testing.T) {
+	t.Parallel()
+	type lamp struct{ On bool }
+	app := drystone.New[lamp]("lamp")
+	flip := drystone.Write(app, "flip", func(l *lamp, _ *drystone.Context, _ int) (bool, error) {
+		l.On = !l.On
+		return l.On, nil
+	})
+	lit := drystone.ReadWhen(app, "lit", func(l *lamp, _ int) bool { return l.On },
+		func(l *lamp, _ *drystone.Context, _ int) (bool, error) { return l.On, nil })
+	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+		return app.Start(o)
+	})
+	var flips sync.WaitGroup
+	t.Cleanup(flips.Wait)
+	for i := range 3 {
+		flips.Go(func() {
+			for t.Context().Err() == nil {
+				flip.Call(t.Context(), c.node(i), 0)
+			}
+		})
+	}
+	for i := range 100 {
+		if on, err := lit.Call(within(t, time.Minute), c.node(i%3), 0); err != nil || !on {
+			t.Fatalf("read %d: the lamp is on: %v, %v", i, on, err)
+		}
+	}
+}
+
+// A call that is retried with its idempotency key, at any node and any time, is executed once.
+func TestCallRetryIsExecutedOnce(t *testing.T) {
+	t.Parallel()
+	s := newJobs()
+	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+		o.Flags = []string{"--snapshot-entries=10", "--trailing-bytes=1"}
+		return s.app.Start(o)
+	})
+	ctx := within(t, time.Minute)
+	const callers, calls = 10, 10
+	var all sync.WaitGroup
+	for i := range callers {
+		all.Go(func() {
+			for j := range calls {
+				job := fmt.Sprintf("%d.%d", i, j)
+				first, err := callUntilDone(ctx, c, s.add, job, job)
+				again, fault := callUntilDone(ctx, c, s.add, job, job)
+				if err != nil || fault != nil || first != again {
+					t.Errorf("%s is number %d, %v, and number %d, %v", job, first, err, again, fault)
+				}
+			}
+		})
+	}
+	for range 2 {
+		leader := c.leader()
+		c.cutOff(leader)
+		c.leader(c.others(leader)...)
+		c.heal()
+		leader = c.leader()
+		c.stop(leader)
+		c.start(leader)
+	}
+	all.Wait()
+	if n, err := s.left.Call(ctx, c.node(0), nil); err != nil || n != callers*calls {
+		t.Errorf("%d jobs are there, %v", n, err)
+	}
+	c.settle()
+}
+
+// Every blocked caller gets a job across leader changes, and a canceled call takes none.
+func TestWriteWhenSurvivesLeaderChange(t *testing.T) {
+	s := newJobs()
+	c := newCluster(t, 3, s.start)
+	ctx := within(t, time.Minute)
+	const callers = 6
+	got, seen := make(chan string, callers), make(chan int, 1)
+	impatient, leave := context.WithCancel(ctx)
+	left := make(chan error, callers)
+	for i := range callers {
+		go func() {
+			job, err := callUntilDone(ctx, c, s.take, fmt.Sprint("taker-", i), time.Minute)
+			if err != nil {
+				t.Error(err)
+			}
+			got <- job.Job
+		}()
+		go func() {
+			_, err := s.take.Call(impatient, c.node(i%3), time.Minute)
+			left <- err
+		}()
+	}
+	go func() {
+		n, err := callUntilDone(ctx, c, s.given, "", callers)
+		if err != nil {
+			t.Error(err)
+		}
+		seen <- n
+	}()
+	c.leader()
+	began := time.Now()
+	leave()
+	unsure := 0 // a canceled call that is already in flight may still take a job
+	for range callers {
+		if err := <-left; errors.Is(err, client.ErrUnknown) {
+			unsure++
+		} else if !errors.Is(err, client.ErrNotApplied) {
+			t.Errorf("who leaves before there is anything hears %v", err)
+		}
+	}
+	if took := time.Since(began); took > withoutTimeout {
+		t.Errorf("who leaves hears so after %v", took)
+	}
+
+	leader := c.leader()
+	c.cutOff(leader)
+	for i := range callers + unsure {
+		if _, err := callUntilDone(ctx, c, s.add, fmt.Sprint(i), fmt.Sprint(i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	jobs := map[string]bool{}
+	for range callers {
+		jobs[<-got] = true
+	}
+	c.stop(leader)
+	c.heal()
+	c.start(leader)
+	if n := <-seen; n < callers || n > callers+unsure || len(jobs) != callers {
+		t.Errorf("%d jobs were given away, and they got %v", n, jobs)
+	}
+	if n, err := s.left.Call(ctx, c.node(leader), nil); err != nil || n > unsure {
+		t.Errorf("%d jobs are left, %v", n, err)
+	}
+}
+
+// The setting max_value_bytes bounds the input of an operation as a whole, as the flag's help says.
+func TestCallWithLargestInput(t *testing.T) {
+	t.Parallel()
+	app := drystone.New[votes]("votes")
+	size := drystone.Write(app, "size", func(_ *votes, _ *drystone.Context, text string) (int, error) {
+		return len(text), nil
+	})
+	n, err := app.Start(drystone.Options{
+		Dir: t.TempDir(), Flags: []string{"--election=100ms", "--max-value-bytes=1000"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	const most = 6*1000 + 64<<10 - len("\"\"\n")
+	if got, err := size.Call(t.Context(), n, strings.Repeat("x", most)); err != nil || got != most {
+		t.Errorf("the largest input has %d bytes, %v", got, err)
+	}
+	_, err = size.Call(t.Context(), n, strings.Repeat("x", most+1))
+	if e, ok := err.(*client.Error); !ok || e.Code != "value_too_large" {
+		t.Errorf("an input that is too large: %v", err)
+	}
+	help, err := exec.Command("jobs", "serve", "--help").CombinedOutput()
+	const want = "the input of an operation may have 6 times as many bytes, and 64 KiB more"
+	if err != nil || !strings.Contains(string(help), want) {
+		t.Errorf("the help does not say %q: %v\n%s", want, err, help)
+	}
+}
+
+// A blocking write that has timed out is not retried just before its deadline. That attempt would
+// enter the log, and on a busy machine its outcome would be unknown.
+func TestWriteWhenIsNotRetriedAtDeadline(t *testing.T) {
+	t.Parallel()
+	s := newJobs()
+	n := newCluster(t, 1, s.start).node(0)
+	if _, err := s.done.Call(t.Context(), n, 1); !errors.Is(err, drystone.ErrRefused) {
+		t.Fatal(err)
+	}
+	var attempts atomic.Int64
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/take" {
+			attempts.Add(1)
+		}
+		n.ServeHTTP(w, r)
+	}))
+	defer front.Close()
+	c, err := client.New(client.Options{Endpoints: []string{front.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_, err = s.take.Call(within(t, 3*time.Second), c, time.Minute)
+	// The first attempt gets only a part of the time. A late reply may cause more attempts.
+	if err == nil || errors.Is(err, drystone.ErrNotReady) && attempts.Load() > 2 {
+		t.Errorf("after %d attempts: %v", attempts.Load(), err)
+	}
+}
+
+// A type without a JSON encoding is rejected when the operation is declared.
+func TestDeclareTypeWithoutJSON(t *testing.T) {
+	panicOf := func(declare func(*drystone.App[votes])) (message string) {
+		defer func() { message = fmt.Sprint(recover()) }()
+		declare(drystone.New[votes]("votes"))
+		return ""
+	}
+	got := panicOf(func(app *drystone.App[votes]) {
+		type result struct{ Rows map[booking]int }
+		drystone.Read(app, "rows", func(*votes, *drystone.Context, int) (result, error) {
+			return result{}, nil
+		})
+	})
+	const unsupported = "cannot be sent: JSON does not support the type "
+	if !strings.Contains(got, "the result of rows "+unsupported+"map[") {
+		t.Errorf("a result: %s", got)
+	}
+	got = panicOf(func(app *drystone.App[votes]) {
+		drystone.Read(app, "turn", func(*votes, *drystone.Context, complex128) (int, error) {
+			return 0, nil
+		})
+	})
+	if !strings.Contains(got, "the input of turn "+unsupported+"complex128") {
+		t.Errorf("an input: %s", got)
+	}
+}
+
+type invalidText struct{}
+
+func (invalidText) MarshalText() ([]byte, error) { return []byte("\xff"), nil }
+
+// A string that is not valid UTF-8 is rejected in every input and result. U+FFFD itself is valid.
+func TestCallWithInvalidUTF8(t *testing.T) {
+	t.Parallel()
+	app := drystone.New[accounts]("accounts")
+	drystone.Write(app, "book", (*accounts).book)
+	echo := drystone.Write(app, "echo", func(_ *accounts, _ *drystone.Context, s string) (
+		string, error,
+	) {
+		return s, nil
+	})
+	cut := drystone.Read(app, "cut", func(_ *accounts, _ *drystone.Context, s string) (
+		map[string]int, error,
+	) {
+		return map[string]int{s[:1]: 1}, nil
+	})
+	n, err := app.Start(drystone.Options{Dir: t.TempDir(), Flags: []string{"--election=100ms"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	ctx := t.Context()
+	_, typed := echo.Call(ctx, n, "a\xff")
+	_, result := cut.Call(ctx, n, "é")
+	for way, err := range map[string]error{
+		"Call": typed, "a result": result,
+		"Write":       n.Write(ctx, "book", &booking{To: "\xff"}, nil),
+		"Read":        n.Read(ctx, "cut", "\xff", nil),
+		"a key":       n.Write(ctx, "book", map[string]any{"\xff": 1}, nil),
+		"MarshalText": n.Write(ctx, "echo", invalidText{}, nil),
+	} {
+		var e *client.Error
+		if !errors.As(err, &e) || !strings.Contains(e.Detail, "not valid UTF-8") {
+			t.Errorf("%s: %v", way, err)
+		}
+	}
+	if got, err := echo.Call(ctx, n, "\ufffd \\ufffd"); err != nil || got != "\ufffd \\ufffd" {
+		t.Errorf("a valid string becomes %q, %v", got, err)
 	}
 }

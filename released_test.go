@@ -1,98 +1,57 @@
-package drystone
+package drystone_test
 
 import (
-	"bytes"
-	"encoding/json"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
 	"testing"
-	"time"
 
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
-// ledger has a field of each kind that data can hold.
-type ledger struct {
-	Rows  Map[ledgerKey, ledgerRow]
-	names map[string]int
-	Ends  time.Duration
-}
-
-type ledgerKey struct {
-	At   time.Time
-	Name string
-	Op   uint64
-}
-
-type ledgerRow struct {
-	Name string
-	Sum  int
-	Part float64
-	Open bool
-	Tags []string
-	Pair [2]uint8
-	Raw  []byte
-	At   time.Time
-	For  time.Duration
-	Next *ledgerRow
-}
-
-func newLedger() *App[ledger] {
-	app := New[ledger]("ledger")
-	Write(app, "enter", func(l *ledger, ctx *Context, r ledgerRow) (ledgerRow, error) {
-		if r.Name == "" {
-			return r, &Error{Status: 400, Code: "no_name", Title: "A name is needed"}
-		}
-		l.names[r.Name] = ctx.Rand().IntN(r.Sum) // it panics at 0
-		l.Rows.Set(ledgerKey{ctx.Now, r.Name, ctx.Op}, r)
-		l.Ends = ctx.LogTime + r.For
-		return r, nil
-	})
-	app.Timer(func(l *ledger, ctx *Context) time.Duration { return l.Ends - ctx.LogTime })
-	app.Upgrade(2, func(l *ledger, _ *Context) { l.names = map[string]int{} })
-	return app
-}
-
-// recorded is what a node of the ledger has executed, and then saved.
-type recorded struct {
-	Commands [][]byte
-	Replies  []string
-	Snapshot []byte
-}
-
-// replay executes commands, one a second, in a new cluster of one node.
-func replay(commands [][]byte) (m *machine[ledger], replies []string) {
-	m = newLedger().machine()
-	for i, command := range commands {
-		n := uint64(i + 1)
-		replies = append(replies, string(m.Apply(&statemachine.Context{
-			Index: n, Op: n, LogTime: 1000 * n, Now: 1_800_000_000_000 + 1000*n, Members: []uint64{1},
-		}, command)))
-	}
-	return m, replies
-}
-
-// The log of a service that was built on the first release of this package gives the same answers,
-// ids and random numbers today, and its snapshot opens. The file must never be written again.
-func TestReleasedService(t *testing.T) {
-	var then recorded
-	text, err := os.ReadFile("testdata/service-1.json")
-	if err != nil || json.Unmarshal(text, &then) != nil {
-		t.Fatal("the record cannot be read: ", err)
-	}
-	m, replies := replay(then.Commands)
-	for i, want := range then.Replies {
-		if replies[i] != want {
-			t.Errorf("command %d is answered with %q, and was with %q", i, replies[i], want)
+// A service written against release 0.2 builds with this tree, and opens the data that it wrote
+// then. The test builds a copy in which free ports replace the fixed ones.
+func TestReleasedService02(t *testing.T) {
+	t.Parallel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
-	saved := newLedger().machine()
-	if err := saved.Restore(bytes.NewReader(then.Snapshot)); err != nil {
-		t.Fatal(err)
+	source, data := t.TempDir(), t.TempDir()
+	program := filepath.Join(source, "service")
+	must(os.CopyFS(source, os.DirFS("testdata/89072c3/service")))
+	must(proc.Unpack(os.DirFS(source), "service.tar.gz", data))
+	c := proc.New(t, proc.Options{Dir: data, Binary: program})
+	addresses := []string{"127.0.0.1:32140", proc.Loopback(proc.FreePorts(t, 1)[0])}
+	for i, n := range c.Nodes {
+		addresses = append(addresses, "127.0.0.1:321"+strconv.Itoa(i+1)+"1", n.HTTP)
 	}
-	if field, differ := m.Differ(saved); differ || saved.state.Rows.Len() != 2 {
-		t.Errorf("the field %s differs; the snapshot has %d rows", field, saved.state.Rows.Len())
+	for _, name := range []string{"visits.go", "journal.go"} {
+		text, err := os.ReadFile(filepath.Join(source, name))
+		must(err)
+		moved := strings.NewReplacer(addresses...).Replace(string(text))
+		must(os.WriteFile(filepath.Join(source, name), []byte(moved), 0o600))
 	}
-	if m.Hash() != saved.Hash() || m.Due() != saved.Due() || m.Op != saved.Op {
-		t.Error("a node that executes the log differs from one that has the snapshot")
+	run := func(name string, args ...string) {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), name, args...)
+		cmd.Dir = source
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s %v: %v\n%s", name, args, err, out)
+		}
 	}
+	tree, err := os.Getwd()
+	must(err)
+	run("go", "mod", "edit", "-replace", "github.com/drystone-store/drystone="+tree)
+	run("go", "build", "-mod=mod", "-buildvcs=false", "-o", program, ".")
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	c.WaitReady()
+	run(program, "visit", "compare", data)
+	run(program, "visit", "compare-journal", data)
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/application"
 )
 
 // Check calls the operations of an application in many random orders, on several copies of its
@@ -25,7 +24,7 @@ import (
 // Each run tries the same 60 histories. DRYSTONETEST_HISTORIES=1000 in the environment tries more.
 func Check[S any](t *testing.T, app *drystone.App[S], invariants ...func(*S) error) {
 	t.Helper()
-	all := application.Of(app)
+	all := underTest(app)
 	seen := newTally(all)
 	histories(t, []*tally{seen}, func(r *rand.Rand) {
 		t.Helper()

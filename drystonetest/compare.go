@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/application"
@@ -30,8 +31,8 @@ func (h *run) saved() func() []byte {
 	}
 }
 
-func (h *run) restored(saved []byte) application.Copy {
-	c := h.app.New()
+func (h *run) restored(saved []byte) *application.Machine {
+	c := h.app.NewMachine()
 	from := bytes.NewReader(saved)
 	err := c.Restore(from)
 	if err == nil {
@@ -46,7 +47,7 @@ func (h *run) restored(saved []byte) application.Copy {
 }
 
 // compare does something with copies of the state, and returns how they differ afterwards.
-func (h *run) compare(what string, reads bool, do func(application.Copy) []byte) string {
+func (h *run) compare(what string, reads bool, do func(*application.Machine) []byte) string {
 	before := h.saved()()
 	later, other := h.saved(), h.restored(before)
 	if field, differ := h.now.Differ(other); differ {
@@ -87,13 +88,13 @@ func (h *run) compare(what string, reads bool, do func(application.Copy) []byte)
 
 // isTimer says whether it is the timer that does something wrong: it runs after each write, and
 // without it nothing is wrong.
-func (h *run) isTimer(what string, before []byte, do func(application.Copy) []byte) bool {
-	if h.app.Untimed == nil || what == theTimer {
+func (h *run) isTimer(what string, before []byte, do func(*application.Machine) []byte) bool {
+	if h.app.Timer == nil || h.untimed || what == theTimer {
 		return false
 	}
 	app := *h.app
-	app.New, app.Untimed = app.Untimed, nil
-	alone := &run{t: h.t, app: &app}
+	app.Timer = func(any, application.Context) time.Duration { return 0 }
+	alone := &run{t: h.t, app: &app, untimed: true}
 	for range tries {
 		alone.now = alone.restored(before)
 		if alone.compare(what, false, do) != "" {
@@ -106,7 +107,7 @@ func (h *run) isTimer(what string, before []byte, do func(application.Copy) []by
 // differs does the same with another copy, at midnight of the first of January 2000, and says how
 // it comes out.
 func (h *run) differs(
-	other application.Copy, reply []byte, do func(application.Copy) []byte,
+	other *application.Machine, reply []byte, do func(*application.Machine) []byte,
 ) string {
 	var again []byte
 	synctest.Test(h.t, func(*testing.T) { again, _ = h.guarded(other, do) })
@@ -142,7 +143,7 @@ func shown(reply []byte) string {
 
 // cause tells why an operation differs. When the time of day stands still and it does not, it was
 // that, unless it only ever differs from the copy that has always run.
-func (h *run) cause(before []byte, do func(application.Copy) []byte) string {
+func (h *run) cause(before []byte, do func(*application.Machine) []byte) string {
 	was := h.now
 	defer func() { h.now = was }()
 	for range tries {
@@ -169,7 +170,7 @@ func (h *run) cause(before []byte, do func(application.Copy) []byte) string {
 
 // guarded does something, and says where it panics.
 func (h *run) guarded(
-	c application.Copy, do func(application.Copy) []byte,
+	c *application.Machine, do func(*application.Machine) []byte,
 ) (reply []byte, where string) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -26,8 +26,8 @@ const (
 // run is one history.
 type run struct {
 	t     *testing.T
-	app   *application.Application
-	now   application.Copy
+	app   *application.App
+	now   *application.Machine
 	at    statemachine.Context
 	draws drawer
 	seen  *tally
@@ -35,6 +35,7 @@ type run struct {
 	told  *run                  // does the same in another release; nil: there is none
 
 	calls   []string // what has changed something, before the step that is under way
+	untimed bool     // the application's timer was replaced with one that does nothing
 	frozen  bool     // no time passes between the steps
 	reading bool     // that step is about a read
 }
@@ -47,28 +48,30 @@ func beginning() statemachine.Context {
 }
 
 // begun returns the state of a new cluster.
-func begun(app *application.Application) application.Copy {
-	c, at := app.New(), beginning()
-	c.Apply(&at, app.Program)
+func begun(app *application.App) *application.Machine {
+	c, at := app.NewMachine(), beginning()
+	c.Apply(&at, app.Announcement(1))
 	return c
 }
 
-func newRun(t *testing.T, app *application.Application, r *rand.Rand, seen *tally) *run {
-	return &run{t: t, app: app, now: app.New(), at: beginning(), draws: newDrawer(r), seen: seen}
+func newRun(t *testing.T, app *application.App, r *rand.Rand, seen *tally) *run {
+	return &run{
+		t: t, app: app, now: app.NewMachine(), at: beginning(), draws: newDrawer(r), seen: seen,
+	}
 }
 
 // upgrade brings the state to the last version.
 func (h *run) upgrade() {
 	h.t.Helper()
 	what := "the upgrade"
-	if h.app.Version <= max(1, h.app.Since) {
+	if h.app.Version() <= max(1, h.app.Since) {
 		what = "the start of the release"
 	}
 	h.at.Op++
 	h.reading = false
-	h.report(h.compare(what, false, func(c application.Copy) []byte {
+	h.report(h.compare(what, false, func(c *application.Machine) []byte {
 		at := h.at
-		return c.Apply(&at, h.app.Program)
+		return c.Apply(&at, h.app.Announcement(1))
 	}))
 	h.report(h.broken(what))
 }
@@ -106,7 +109,7 @@ func (h *run) steps(count int) {
 	var among []*application.Operation
 	for i := range h.app.Operations {
 		for range []int{1, 4, 8}[h.draws.IntN(3)] {
-			among = append(among, &h.app.Operations[i])
+			among = append(among, h.app.Operations[i])
 		}
 	}
 	most := len(h.saved()()) + stateBytesMost
@@ -144,7 +147,7 @@ func (h *run) passTime() {
 		return
 	}
 	h.reading = false
-	h.report(h.compare(theTimer, false, func(c application.Copy) []byte {
+	h.report(h.compare(theTimer, false, func(c *application.Machine) []byte {
 		at := h.at
 		c.Expire(&at)
 		return nil
@@ -175,7 +178,7 @@ func (h *run) search(o *application.Operation) (in any, taken bool) {
 	for range candidates {
 		in = h.input(o)
 		encoded, waits := o.Encode(in), false
-		reply, _ := h.guarded(scratch, func(c application.Copy) []byte {
+		reply, _ := h.guarded(scratch, func(c *application.Machine) []byte {
 			if waits = c.MustWait(encoded); waits {
 				return nil
 			}
@@ -190,7 +193,7 @@ func (h *run) search(o *application.Operation) (in any, taken bool) {
 
 // execute has a copy of the state do an operation, and returns the reply.
 func execute(
-	c application.Copy, at statemachine.Context, o *application.Operation, encoded []byte,
+	c *application.Machine, at statemachine.Context, o *application.Operation, encoded []byte,
 ) []byte {
 	if o.Read {
 		return bytes.Clone(c.Query(&at, encoded))
@@ -207,8 +210,8 @@ func (h *run) call(o *application.Operation, in any) {
 	}
 	call, encoded := fmt.Sprintf("%s(%s)", o.Name, text), o.Encode(in)
 	h.reading = o.Read
-	if o.Waits {
-		h.report(h.compare("whether "+call+" must wait", true, func(c application.Copy) []byte {
+	if o.Ready != nil {
+		h.report(h.compare("whether "+call+" must wait", true, func(c *application.Machine) []byte {
 			return fmt.Append([]byte{0}, c.MustWait(encoded))
 		}))
 	}
@@ -220,14 +223,14 @@ func (h *run) call(o *application.Operation, in any) {
 		h.at.Op++
 	}
 	var reply []byte
-	h.report(h.compare(call, o.Read, func(c application.Copy) []byte {
+	h.report(h.compare(call, o.Read, func(c *application.Machine) []byte {
 		got := execute(c, h.at, o, encoded)
 		if c == h.now {
 			reply = got
 		}
 		return got
 	}))
-	out, refused := o.Result(reply)
+	out, refused := readResult(o, reply)
 	if refused != nil {
 		h.seen.refuse(o.Name, call, shown(reply))
 		return

@@ -16,7 +16,7 @@ import (
 
 // Began is Context.Now when a Machine or a history of Check begins. A history takes a minute or so,
 // and leaps to what is due within a year. So Inputs can give times that pass meanwhile.
-func Began() time.Time { return application.Began }
+func Began() time.Time { return application.TestEpoch }
 
 // Inputs has Check and Upgrade call an operation with what next returns, in this test and its
 // subtests. Without it the inputs are drawn from few values, most of them small, and from what

@@ -21,15 +21,15 @@ import (
 // at once with drystone.ErrNotReady, a panic reaches the test, and workers (App.Go) do not run.
 type Machine[S any] struct {
 	mu   sync.Mutex
-	app  *application.Application
-	now  application.Copy
+	app  *application.App
+	now  *application.Machine
 	at   statemachine.Context
 	last statemachine.Context // of the last write or timer, which is what a read sees
 }
 
 // NewMachine returns the state of a new cluster, with all upgrades done, at the time Began.
 func NewMachine[S any](app *drystone.App[S]) *Machine[S] {
-	all := application.Of(app)
+	all := underTest(app)
 	return &Machine[S]{app: all, now: begun(all), at: beginning(), last: beginning()}
 }
 
@@ -84,13 +84,13 @@ func (m *Machine[S]) Read(_ context.Context, operation string, in, out any) erro
 func (m *Machine[S]) call(name string, read bool, in, out any) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	i := slices.IndexFunc(m.app.Operations, func(o application.Operation) bool {
+	i := slices.IndexFunc(m.app.Operations, func(o *application.Operation) bool {
 		return o.Name == name
 	})
 	if i < 0 {
 		return fmt.Errorf("%s has no operation %s", m.app.Name, name)
 	}
-	o := &m.app.Operations[i]
+	o := m.app.Operations[i]
 	if read && !o.Read {
 		return fmt.Errorf("%s changes the state, and was called as a read", name)
 	}
@@ -116,8 +116,29 @@ func (m *Machine[S]) call(name string, read bool, in, out any) error {
 		m.last = m.at
 	}
 	reply := execute(m.now, m.last, o, encoded)
-	if _, err := o.Result(reply); err != nil || out == nil {
+	if _, err := readResult(o, reply); err != nil || out == nil {
 		return err
 	}
 	return json.Unmarshal(reply[1:], out)
+}
+
+// underTest returns a copy of an application's declarations in which panics reach the test.
+func underTest[S any](public *drystone.App[S]) *application.App {
+	app := *application.Of(public)
+	app.UnderTest = true
+	return &app
+}
+
+// readResult returns a pointer to the result in a reply. If the operation refused the call, it
+// returns the *drystone.Error that a caller would receive.
+func readResult(o *application.Operation, reply []byte) (out any, err error) {
+	result, refused := application.FormatResult(reply)
+	if refused != nil {
+		return nil, &drystone.Error{
+			Status: refused.Status, Code: refused.Code, Title: refused.Title, Detail: refused.Detail,
+			Next: refused.Next, Refused: refused.Own, Outcome: client.OutcomeNotApplied, RetrySafe: true,
+		}
+	}
+	out = reflect.New(o.Out).Interface()
+	return out, jsonvalue.ReadResult(result, out)
 }

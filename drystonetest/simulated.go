@@ -15,7 +15,7 @@ const clusters = 6
 // simulate runs the application in whole clusters, in simulated time. Nodes crash and lose what
 // they had not synced, networks part, disks fail and fill up, and members are replaced. Clients
 // make the calls of the histories.
-func simulate(t *testing.T, all *application.Application, seen *tally) {
+func simulate(t *testing.T, all *application.App, seen *tally) {
 	t.Helper()
 	next := 0
 	a := &sim.Application{
@@ -32,7 +32,7 @@ func simulate(t *testing.T, all *application.Application, seen *tally) {
 			return among[next%len(among)]
 		},
 		Differ: func(a, b statemachine.Machine) (string, bool) {
-			field, differ := a.(application.Copy).Differ(b.(application.Copy))
+			field, differ := a.(*application.Machine).Differ(b.(*application.Machine))
 			return "field " + field, differ
 		},
 	}

@@ -11,7 +11,7 @@ import (
 
 // tally is what became of the calls of all histories.
 type tally struct {
-	app      *application.Application
+	app      *application.App
 	when     string                       // in words
 	done     map[string]int               // by operation
 	refusals map[string]map[string]string // by operation and error: a call that got it
@@ -23,10 +23,10 @@ type tally struct {
 // refusalsMost is how many different errors of an operation people are shown.
 const refusalsMost = 4
 
-func newTally(app *application.Application) *tally {
+func newTally(app *application.App) *tally {
 	return &tally{
 		app: app, done: map[string]int{}, refusals: map[string]map[string]string{},
-		excused: map[string]bool{}, when: fmt.Sprint("at version ", app.Version),
+		excused: map[string]bool{}, when: fmt.Sprint("at version ", app.Version()),
 	}
 }
 
@@ -48,7 +48,7 @@ func (t *tally) rare() (writes []*application.Operation) {
 	}
 	for i, o := range t.app.Operations {
 		if !o.Read && 2*t.done[o.Name] < most {
-			writes = append(writes, &t.app.Operations[i])
+			writes = append(writes, t.app.Operations[i])
 		}
 	}
 	return writes

@@ -12,10 +12,10 @@ const theTimer = "the timer"
 
 // expired returns a copy of the state on which the timer has run once more, so many ms from now;
 // nil: it has panicked.
-func (h *run) expired(afterMs uint64) application.Copy {
+func (h *run) expired(afterMs uint64) *application.Machine {
 	again, at := h.restored(h.saved()()), h.at
 	at.LogTime, at.Now = at.LogTime+afterMs, at.Now+afterMs
-	if _, panicked := h.guarded(again, func(c application.Copy) []byte {
+	if _, panicked := h.guarded(again, func(c *application.Machine) []byte {
 		c.Expire(&at)
 		return nil
 	}); panicked != "" {
@@ -46,7 +46,7 @@ func (h *run) leaves() string {
 // sleep through that.
 func (h *run) forgets() string {
 	due, at := h.now.Due(), h.at
-	if h.told != nil || h.app.Untimed == nil || due > 0 && due <= at.LogTime {
+	if h.told != nil || h.app.Timer == nil || due > 0 && due <= at.LogTime {
 		return ""
 	}
 	again := h.expired(0)
@@ -80,7 +80,7 @@ func inWords(ms uint64) string { return (time.Duration(ms) * time.Millisecond).S
 func (h *run) fallDueTogether() {
 	h.t.Helper()
 	const calls, repeats = 20, 8
-	if h.app.Untimed == nil {
+	if h.app.Timer == nil {
 		return
 	}
 	h.frozen = true
@@ -96,7 +96,7 @@ func (h *run) fallDueTogether() {
 		before := h.saved()()
 		for range repeats {
 			h.now = h.restored(before)
-			h.report(h.compare(theTimer, false, func(c application.Copy) []byte {
+			h.report(h.compare(theTimer, false, func(c *application.Machine) []byte {
 				at := h.at
 				c.Expire(&at)
 				return nil

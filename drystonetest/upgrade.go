@@ -28,7 +28,7 @@ func Upgrade[Old, New any](
 	t *testing.T, from *drystone.App[Old], to *drystone.App[New], invariants ...func(*New) error,
 ) {
 	t.Helper()
-	before, after := application.Of(from), application.Of(to)
+	before, after := underTest(from), underTest(to)
 	seen, seenLater := newTally(before), newTally(after)
 	seen.when, seenLater.when = "before the upgrade", "after the upgrade"
 	for _, o := range before.Operations {
@@ -58,7 +58,7 @@ const waits = "Old nodes do it the old way. So do it the new way `if ctx.Version
 // same has the new release do what the old one did, which led to a state that saved returns. It
 // returns how they differ.
 func (h *run) same(
-	what string, read bool, reply []byte, saved func() []byte, do func(application.Copy) []byte,
+	what string, read bool, reply []byte, saved func() []byte, do func(*application.Machine) []byte,
 ) string {
 	got, panicked := h.guarded(h.now, do)
 	switch {

@@ -69,7 +69,7 @@ var layers = map[string][]string{
 	"generals": {"raft", "api", "statemachine", "store", "wire", "node", "web", "server", "ports",
 		"words", "proof/torture/proxy"},
 	// Beside the root package, which may import everything below the command line.
-	"application": {"statemachine"},
+	"application": {"api", "codec", "exact", "jsonvalue", "operation", "statemachine", "words"},
 	"drystonetest": {
 		"client", "api", "application", "jsonvalue", "statemachine", "ports", "proof/sim",
 	},

@@ -13,9 +13,9 @@ import (
 	"github.com/drystone-store/drystone/client"
 )
 
-// What an operation refuses is its answer: no caller repeats it, whatever its status and code mean
-// when a node says them.
-func TestRefusalsAreFinal(t *testing.T) {
+// An operation's error is final. No caller retries it, even if the same status and code would be
+// transient in an error of the cluster.
+func TestErrorOfOperationIsNotRetried(t *testing.T) {
 	t.Parallel()
 	app := drystone.New[votes]("votes")
 	type problem struct {
@@ -83,7 +83,7 @@ func TestRefusalsAreFinal(t *testing.T) {
 	}
 }
 
-func TestInputThatCannotBeSent(t *testing.T) {
+func TestErrorForInputWithoutJSON(t *testing.T) {
 	scale := drystone.Write(drystone.New[votes]("votes"), "scale",
 		func(*votes, *drystone.Context, float64) (int, error) { return 0, nil })
 	_, err := scale.Call(t.Context(), new(drystone.Node), math.NaN())

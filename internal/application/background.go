@@ -1,0 +1,137 @@
+package application
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+)
+
+// Node is what the background tasks need of a running node.
+type Node interface {
+	Status(ctx context.Context, applied uint64) (api.Status, error)
+	Query(ctx context.Context, query []byte, o api.ReadOptions) api.ReadResult
+	Do(ctx context.Context, r api.Request) (api.Result, string)
+}
+
+const (
+	// startInterval is how long a new cluster waits for all members to announce their releases. It
+	// is also how often a node checks for a membership change, which may enable a new release.
+	startInterval = 2 * time.Second
+
+	// defaultCompareInterval is how often the nodes compare their states, if there were writes.
+	defaultCompareInterval = 30 * time.Second
+	// The leader waits hashPauseFactor times as long as the last hash took before it starts the next
+	// comparison.
+	hashPauseFactor = 100
+
+	attemptTimeout = 10 * time.Second      // for one attempt to submit a control command
+	retryBackoff   = 50 * time.Millisecond // between such attempts
+)
+
+// Run submits this node's control commands until ctx is canceled: its announcement, its panic
+// reports and its state hashes. The node must have loaded its data.
+func (i *Instance) Run(ctx context.Context, n Node) {
+	var wg sync.WaitGroup
+	wg.Go(func() { i.reportLoop(ctx, n) })
+	i.compareLoop(ctx, n)
+	wg.Wait()
+}
+
+// reportLoop announces this node's release, and then reports each step that panics on this node.
+func (i *Instance) reportLoop(ctx context.Context, n Node) {
+	status, _ := n.Status(ctx, 0) // does not block for index 0
+	Submit(ctx, n, i.App.Announcement(status.NodeID))
+	tick := time.Tick(startInterval)
+	for {
+		for _, id := range i.panics.drain() {
+			Submit(ctx, n, panicReport{id, status.NodeID}.command())
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-i.panics.added:
+		case <-tick:
+			Submit(ctx, n, []byte{kindStart})
+		}
+	}
+}
+
+// Submit appends a control command to the log, unless the state reflects it already. It retries
+// until the command is applied or ctx is canceled.
+func Submit(ctx context.Context, n Node, command []byte) {
+	for ctx.Err() == nil && !trySubmit(ctx, n, command) {
+		select {
+		case <-ctx.Done():
+		case <-time.After(retryBackoff):
+		}
+	}
+}
+
+// trySubmit makes one attempt for Submit. It first sends the command as a query, which returns
+// whether the command is redundant. The query fails on a node whose release is too old for the log,
+// so such a release is never announced.
+func trySubmit(ctx context.Context, n Node, command []byte) (done bool) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	redundant := n.Query(ctx, command, api.ReadOptions{})
+	if redundant.Code != "" {
+		return false
+	}
+	if len(redundant.Reply) > 0 && redundant.Reply[0] == 1 {
+		return true
+	}
+	result, _ := n.Do(ctx, api.Request{Kind: api.MachineCommand, Command: command})
+	return result.Outcome == api.Applied
+}
+
+// compareLoop reports this node's hash for each comparison. While the node is the leader, it also
+// starts the comparisons.
+func (i *Instance) compareLoop(ctx context.Context, n Node) {
+	interval := i.App.CompareInterval
+	ticker, lastStart := time.NewTicker(interval), time.Time{}
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		status, _ := n.Status(ctx, 0)
+		submit := func(r hashReport) {
+			n.Do(ctx, api.Request{Kind: api.MachineCommand, Command: r.command()})
+		}
+		c := queryComparison(ctx, n, min(interval/4, time.Second))
+		if _, reported := c.Told[status.NodeID]; c.Hash != 0 && !reported {
+			submit(hashReport{status.NodeID, c.At, c.Hash})
+		}
+		if (c.Writes > 0 || c.Split) && status.LeaderID == status.NodeID && len(status.Members) > 1 &&
+			time.Since(lastStart) >= hashPauseFactor*c.Took {
+			submit(hashReport{})
+			lastStart = time.Now()
+		}
+		cancel()
+	}
+}
+
+// queryComparison returns the local machine's comparisonStatus, or the zero value if the query
+// fails. If the hash is not ready, it queries once more after delay.
+func queryComparison(ctx context.Context, n Node, delay time.Duration) (c comparisonStatus) {
+	for range 2 {
+		result := n.Query(ctx, []byte{kindComparison}, api.ReadOptions{Consistency: api.Stale})
+		c = comparisonStatus{}
+		if result.Code != "" || comparisonStatusType.Decode(result.Reply, &c) != nil {
+			return comparisonStatus{}
+		}
+		if c.At == 0 || c.Hash != 0 {
+			return c
+		}
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+		}
+	}
+	return c
+}

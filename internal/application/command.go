@@ -1,0 +1,92 @@
+package application
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/codec"
+)
+
+// The first byte of a command or query is its kind. The values are stored in the log.
+const (
+	kindOperation  = 1 + iota // followed by the operation's name and its encoded input
+	kindAnnounce              // followed by a release; as a query: is it announced already?
+	kindSupport               // query, followed by a command: do all members support it?
+	kindPanic                 // see panicPrefix; as a query: is the report in the state already?
+	kindHash                  // followed by a hashReport
+	kindComparison            // query: returns the comparisonStatus
+	kindNewer                 // query, followed by an operation's and a field's name: who has them?
+	kindStart                 // see releases.start; as a query: would the command be redundant?
+	kindHold                  // followed by a bool, the new value of hold-upgrades
+)
+
+// kindOf returns the kind of a command or query, or 0 if it is empty.
+func kindOf(encoded []byte) byte {
+	if len(encoded) == 0 {
+		return 0
+	}
+	return encoded[0]
+}
+
+// isControl reports whether a command coordinates the nodes, rather than calling an operation.
+func isControl(command []byte) bool {
+	switch kindOf(command) {
+	case kindAnnounce, kindPanic, kindHash, kindStart, kindHold:
+		return true
+	}
+	return false
+}
+
+// Encode returns the command or query that calls the operation. in is a pointer to its input.
+func (o *Operation) Encode(in any) []byte {
+	return o.input.Append(codec.AppendString([]byte{kindOperation}, o.Name), in)
+}
+
+// OperationName returns the name of the operation that a command calls, or "" for a control
+// command.
+func OperationName(command []byte) string {
+	d := codec.NewDecoder(command)
+	if d.Byte() != kindOperation {
+		return ""
+	}
+	return d.String()
+}
+
+// decode returns the operation that a command or query calls, and a pointer to its input.
+func (a *App) decode(encoded []byte) (o *Operation, in any, err error) {
+	d := codec.NewDecoder(encoded)
+	if d.Byte() != kindOperation {
+		return nil, nil, codec.ErrMalformed
+	}
+	name := d.String()
+	input := d.Take(uint64(d.Len()))
+	if d.Err() != nil {
+		return nil, nil, d.Err()
+	}
+	if o = a.Operation(name); o == nil {
+		return nil, nil, fmt.Errorf("this program has no operation %s", name)
+	}
+	in = o.input.New()
+	if err := o.input.Decode(input, in); err != nil {
+		return o, in, fmt.Errorf("%s: %w", name, err)
+	}
+	return o, in, nil
+}
+
+// Understands reports whether this release has the command's operation and every field of its
+// input. If not, the node stops rather than diverge. A malformed command counts as understood,
+// because every release refuses it.
+func (m *Machine) Understands(command []byte) bool {
+	if isControl(command) {
+		return true
+	}
+	_, _, err := m.app.decode(command)
+	return err == nil || errors.Is(err, codec.ErrMalformed)
+}
+
+// Lacks returns an error that names the missing operation or field of a command for which
+// Understands returned false.
+func (m *Machine) Lacks(command []byte) error {
+	_, _, err := m.app.decode(command)
+	return err
+}

@@ -1,0 +1,161 @@
+package application
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/exact"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// Nodes compare their states through the log. The leader appends a command that starts a
+// comparison. Each node hashes its state as of that command, and reports the hash with another
+// command. A node whose hash differs from the majority's stops, so that it serves no more wrong
+// results.
+
+// comparison is the most recent comparison. It is stored.
+type comparison struct {
+	At     uint64            // statemachine.Context.Op of the starting command; 0 before the first
+	Hash   uint64            // this node's hash at At; 0 if it is in Machine.stateHash, or is unknown
+	Told   map[uint64]uint64 // the reported hashes, by node
+	Writes int               // the number of operations since At
+	Split  bool              // the last complete comparison had no majority
+}
+
+// comparisonStatus is the reply to a kindComparison query.
+type comparisonStatus struct {
+	comparison
+	Took time.Duration // how long it took to hash the state
+}
+
+// hashReport is the command by which a node reports its hash. The zero value starts a new
+// comparison instead. It is stored.
+type hashReport struct{ Node, At, Hash uint64 }
+
+var hashReportType, comparisonStatusType = mustType[hashReport](), mustType[comparisonStatus]()
+
+func (r hashReport) command() []byte { return hashReportType.Append([]byte{kindHash}, &r) }
+
+// compare executes a kindHash command. It returns an error if this node's state differs from the
+// majority's.
+func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
+	var report hashReport
+	if hashReportType.Decode(command[1:], &report) != nil {
+		return nil
+	}
+	if report == (hashReport{}) {
+		m.startComparison(ctx)
+		return nil
+	}
+	c := &m.Compared
+	if report.At != c.At {
+		return nil // the report belongs to an earlier comparison
+	}
+	c.Told[report.Node] = report.Hash
+	votes := map[uint64]int{}
+	var commonest uint64
+	missing := len(ctx.Members)
+	for _, node := range ctx.Members {
+		if hash, ok := c.Told[node]; ok {
+			missing--
+			if votes[hash]++; votes[hash] > votes[commonest] {
+				commonest = hash
+			}
+		}
+	}
+	majority := votes[commonest] > len(ctx.Members)/2
+	if majority || missing == 0 {
+		wasSplit := c.Split
+		c.Split = !majority
+		m.logSplit(wasSplit)
+	}
+	if own := m.comparedHash(); !majority || own == 0 || own == commonest {
+		return nil
+	}
+	return fmt.Errorf("this node's state has diverged from the majority, at or before write %d of "+
+		"the log: an operation is not deterministic, or this release changes one without checking "+
+		"Context.Version. Start the node with a release that behaves like the previous one. "+
+		"If it stops again, replace it (member replace)", c.At)
+}
+
+// startComparison starts a comparison at the current command, and chooses this node's hash for it.
+func (m *Machine) startComparison(ctx *statemachine.Context) {
+	c := &m.Compared
+	*c = comparison{At: ctx.Op, Told: map[uint64]uint64{}, Split: c.Split}
+	m.stateHash = nil
+	switch {
+	case ctx.Version < exactSince:
+		// A member may run drystone 0.2, which restores and hashes some states differently. This
+		// node reports no hash and has none to compare, so neither side can stop the other.
+	case !m.Members.sameVersion(ctx.Members):
+		c.Hash = m.Results // the releases may hash or save the state differently
+	case m.app.Hash == nil && m.app.Freeze == nil:
+		m.stateHash = &stateHash{at: ctx.Op, results: m.Results, state: m.app.stateType.Freeze(m.state)}
+	default:
+		c.Hash = m.Hash()
+	}
+}
+
+// Diverged reports whether the last comparison found no majority with the same state.
+func (m *Machine) Diverged() bool { return m.Compared.Split }
+
+// logSplit logs a change of comparison.Split.
+func (m *Machine) logSplit(wasSplit bool) {
+	switch {
+	case m.log == nil || m.Compared.Split == wasSplit:
+	case wasSplit:
+		m.log.Info("a majority of the nodes has the same state again")
+	default:
+		m.log.Error(splitWarning)
+	}
+}
+
+const splitWarning = "the nodes have different states, and no majority agrees: an operation is " +
+	"not deterministic. Keep the node whose state is correct, and replace the others " +
+	"(member replace)"
+
+// stateHash is the hash of the whole state at the start of a comparison, which is computed in the
+// background. Equal states have the same hash, however their pointers are shared, and even if one
+// release has additional fields that are zero.
+type stateHash struct {
+	at      uint64        // comparison.At
+	results uint64        // replicated.Results at that point
+	state   *exact.Frozen // nil once the computation has started
+	hash    atomic.Uint64 // 0 until it has finished
+	took    atomic.Int64  // a time.Duration
+}
+
+func (s *stateHash) compute(state *exact.Frozen) {
+	start := time.Now()
+	hash, err := state.Hash()
+	if err != nil {
+		return // a snapshot of this state fails too, with an error that the user sees
+	}
+	s.took.Store(int64(time.Since(start)))
+	s.hash.Store(max(1, statemachine.Mix(s.results, hash)))
+}
+
+// comparedHash returns this node's hash for the current comparison, or 0 if it has none yet.
+func (m *Machine) comparedHash() uint64 {
+	if m.stateHash != nil && m.stateHash.at == m.Compared.At {
+		return m.stateHash.hash.Load()
+	}
+	return m.Compared.Hash
+}
+
+// comparisonStatus returns the progress of the current comparison. The first call starts the
+// goroutine that hashes the state. Starting it on demand means that a node which replays its log
+// does not hash the state for every past comparison.
+func (m *Machine) comparisonStatus() comparisonStatus {
+	status := comparisonStatus{comparison: m.Compared}
+	if s := m.stateHash; s != nil {
+		if s.state != nil {
+			go s.compute(s.state)
+			s.state = nil
+		}
+		status.Took = time.Duration(s.took.Load())
+	}
+	status.Hash = m.comparedHash()
+	return status
+}

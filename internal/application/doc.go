@@ -1,0 +1,49 @@
+// Package application is the engine behind package drystone. It runs a user's Go type and functions
+// as a replicated state machine.
+//
+// # The problem
+//
+// Raft gives all nodes the same log. They reach the same state only if they also run the same
+// deterministic code, and user code does not always qualify. It can panic halfway through a change.
+// During a rolling upgrade, the members run different releases of it. And a bug can make it
+// nondeterministic. This package undoes the first, coordinates the second and detects the third.
+//
+// # Terms
+//
+//   - An App holds the declarations of one release. Package drystone fills it in.
+//   - A Machine is one copy of the state, and implements statemachine.Machine. It does no I/O.
+//   - An Instance connects the Machine of one node to that node's other goroutines.
+//   - A command is the content of a write in the log, and a query is that of a read. Most call an
+//     operation. Control commands are those that the nodes send to coordinate (command.go).
+//   - A reply holds either a JSON result or a refusal, which is an error for the caller (reply.go).
+//   - A step is one atomic change of the state: a command, a run of the timer, or an upgrade.
+//   - A release is one build of the user's program. A node announces in the log which operations,
+//     input fields and versions its release supports.
+//   - The version is a number in the state, which upgrades raise. It belongs to the application,
+//     and is unrelated to the cluster version, which covers drystone's own formats.
+//
+// # Flow
+//
+// Before a call enters the log, the node that received it checks that every member's release can
+// execute it (admission.go). Machine.Apply then runs the operation, any upgrades that have become
+// possible, and the timer, each as a step (machine.go, releases.go, upgrade.go).
+//
+// If a step panics, the machine restores its last checkpoint and replays the steps after it
+// (rollback.go). The node then reports the panic in the log, so that a later release, in which the
+// step would succeed, skips it as well (panics.go).
+//
+// The leader periodically starts a comparison, in which each node reports the hash of its state at
+// one log position. A node that differs from the majority stops (comparison.go).
+//
+// A state machine cannot append to the log itself. Instance.Run submits the announcements and
+// reports for it, through the small interface Node (background.go).
+//
+// LogMachine is separate from all this: it is the state machine of drystone.Log (log.go).
+//
+// # Stored formats
+//
+// Package exact encodes a struct by the names of its fields, and an embedded struct by the name of
+// its type. So the field names of the types marked "stored" must not change, and neither must the
+// name of an embedded one. The node's state hash covers the replies to writes, including the
+// wording of their refusals.
+package application

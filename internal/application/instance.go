@@ -1,0 +1,85 @@
+package application
+
+import (
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// Instance is an application on one node. Only the node's applier may touch the Machine, so the
+// machine publishes here what request handlers and background tasks need. An Instance is safe for
+// concurrent use.
+type Instance struct {
+	App *App
+
+	version  atomic.Int64  // of the state; 0 until the first command is applied
+	mismatch atomic.Value  // the string in releases.Lacks
+	started  atomic.Bool   // the members have agreed on a first version
+	held     atomic.Bool   // releases.Held
+	epoch    atomic.Uint64 // increases whenever releases.Known may have changed
+
+	panics panicQueue // steps that panicked on this node, and are not reported yet
+}
+
+// NewInstance returns an instance for one node. It panics if the state cannot be saved.
+func (a *App) NewInstance() *Instance {
+	if a.stateErr != nil && a.Freeze == nil {
+		panic("drystone: " + a.stateErr.Error())
+	}
+	i := &Instance{App: a, panics: panicQueue{added: make(chan struct{}, 1)}}
+	i.mismatch.Store("")
+	return i
+}
+
+// NewMachine returns the node's state machine, with a zero state. log may be nil.
+func (i *Instance) NewMachine(log *slog.Logger) statemachine.Machine { return i.newMachine(log) }
+
+// NewMachine returns a state machine that belongs to no node, for tests.
+func (a *App) NewMachine() *Machine { return a.NewInstance().newMachine(nil) }
+
+func (i *Instance) newMachine(log *slog.Logger) *Machine {
+	return &Machine{app: i.App, instance: i, log: log, state: i.App.newState()}
+}
+
+// Status returns the application's part of the node's status.
+func (i *Instance) Status() api.Application {
+	return api.Application{
+		State: int(i.version.Load()), Program: i.App.Version(), Lacks: i.mismatch.Load().(string),
+		Held: i.held.Load(),
+	}
+}
+
+// Operations describes the application's operations, in the order of their declaration.
+func (i *Instance) Operations() (all []operation.Description) {
+	for _, o := range i.App.Operations {
+		all = append(all, operation.Description{
+			Name: o.Name, Summary: o.Help, Read: o.Read, Waits: o.Ready != nil,
+			Input: jsonvalue.Schema(o.In), Output: jsonvalue.Schema(o.Out),
+			Admit: i.admitFunc(o), ParseInput: o.parseInput, FormatResult: FormatResult,
+		})
+	}
+	return all
+}
+
+// parseInput converts a JSON input to the operation's command or query.
+func (o *Operation) parseInput(json []byte) ([]byte, error) {
+	in := o.input.New()
+	if err := jsonvalue.Read(json, in); err != nil {
+		return nil, err
+	}
+	return o.Encode(in), nil
+}
+
+// publishStatus copies the version and the rollout status to the instance.
+func (m *Machine) publishStatus() {
+	m.instance.version.Store(int64(m.version()))
+	m.instance.started.Store(m.Members.Common > 0)
+	m.instance.held.Store(m.Members.Held)
+	if mismatch := m.Members.Lacks; mismatch != m.instance.mismatch.Load() {
+		m.instance.mismatch.Store(mismatch)
+	}
+}

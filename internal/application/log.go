@@ -1,0 +1,103 @@
+package application
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"io"
+	"reflect"
+
+	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// LogMachine is the state machine of a drystone.Log. The program owns the state, so the machine
+// passes each command, snapshot and restore on to the program's loop.
+type LogMachine struct {
+	// Deliver blocks until the loop has handled the task. It fails if the loop has ended.
+	Deliver func(LogTask) (reply []byte, err error)
+
+	results uint64 // running hash of all commands and their results
+}
+
+// LogTask holds the exported fields of drystone.Entry, which documents them.
+type LogTask struct {
+	Index   uint64
+	Command []byte
+	Restore io.Reader
+	Save    io.Writer
+}
+
+var (
+	bytesSchema = jsonvalue.Schema(reflect.TypeFor[[]byte]())
+	noneSchema  = jsonvalue.Schema(reflect.TypeFor[*struct{}]())
+)
+
+// Propose is the write of a LogMachine. Its input and its result are byte strings.
+var Propose = operation.Description{
+	Name: "propose", Input: bytesSchema, Output: bytesSchema,
+	ParseInput: func(body []byte) (command []byte, err error) {
+		if json.Unmarshal(body, &command) != nil {
+			return nil, errors.New(`a command must be a base64 string, such as "aGVsbG8="`)
+		}
+		return command, nil
+	},
+	FormatResult: func(reply []byte) ([]byte, *operation.Refusal) {
+		result, _ := json.Marshal(reply) // cannot fail for a []byte
+		return result, nil
+	},
+}
+
+// Sync is the read of a LogMachine. It has no result, and serves only as a read barrier.
+var Sync = operation.Description{
+	Name: "sync", Read: true, Input: noneSchema, Output: noneSchema,
+	ParseInput:   func([]byte) ([]byte, error) { return nil, nil },
+	FormatResult: func([]byte) ([]byte, *operation.Refusal) { return []byte("null"), nil },
+}
+
+// Apply passes a copy of the command to the loop, which may keep it, and returns the loop's reply.
+func (m *LogMachine) Apply(ctx *statemachine.Context, command []byte) []byte {
+	reply := m.mustDeliver(LogTask{Index: ctx.Index, Command: bytes.Clone(command)})
+	m.results = statemachine.HashBytes(statemachine.HashBytes(m.results, command), reply)
+	return reply
+}
+
+// Query executes Sync. There is nothing to do: the node runs it after all earlier commands.
+func (m *LogMachine) Query(*statemachine.Context, []byte) []byte { return nil }
+
+// Hash returns the hash of all commands and their results.
+func (m *LogMachine) Hash() uint64 { return m.results }
+
+// Snapshot has the loop write its state to memory. No command is applied meanwhile.
+func (m *LogMachine) Snapshot() io.WriterTo {
+	state := bytes.NewBuffer(binary.LittleEndian.AppendUint64(nil, m.results))
+	m.mustDeliver(LogTask{Save: state})
+	return bytes.NewReader(state.Bytes())
+}
+
+// Restore has the loop replace its state with a snapshot.
+func (m *LogMachine) Restore(from io.Reader) error {
+	var results [8]byte
+	if _, err := io.ReadFull(from, results[:]); err != nil {
+		return err
+	}
+	if _, err := m.Deliver(LogTask{Restore: from}); err != nil {
+		return err
+	}
+	if _, err := io.Copy(io.Discard, from); err != nil { // reading to the end verifies the checksum
+		return err
+	}
+	m.results = binary.LittleEndian.Uint64(results[:])
+	return nil
+}
+
+// mustDeliver is Deliver for methods that cannot return an error. Its panic stops the node.
+func (m *LogMachine) mustDeliver(task LogTask) (reply []byte) {
+	reply, err := m.Deliver(task)
+	if err != nil {
+		panic(err)
+	}
+	return reply
+}

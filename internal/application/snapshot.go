@@ -1,0 +1,90 @@
+package application
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/exact"
+)
+
+// snapshotHeader precedes the application's state in a snapshot. It is stored.
+type snapshotHeader struct {
+	replicated
+	Due  time.Duration // Machine.due
+	Hash uint64        // Machine.Hash
+}
+
+var snapshotHeaderType = mustType[snapshotHeader]()
+
+// mustType returns the encoding of one of this package's own types.
+func mustType[T any]() *exact.Type {
+	t, err := exact.For[T]()
+	if err != nil {
+		panic("drystone: " + err.Error())
+	}
+	return t
+}
+
+// snapshot is a point-in-time view of a machine.
+type snapshot struct {
+	header []byte
+	state  io.WriterTo
+}
+
+// Snapshot returns a view of the machine that another goroutine can write while commands continue.
+func (m *Machine) Snapshot() io.WriterTo {
+	h := snapshotHeader{replicated: m.replicated, Due: m.due, Hash: m.Hash()}
+	s := &snapshot{header: snapshotHeaderType.Append(nil, &h)}
+	if m.app.Freeze != nil {
+		s.state = m.app.Freeze(m.state)
+	} else {
+		state := m.app.stateType.Freeze(m.state)
+		state.Legacy = !m.Exact
+		s.state = state
+	}
+	return s
+}
+
+// WriteTo writes the header with its length, and then the state.
+func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
+	headerBytes, err := to.Write(codec.AppendBytes(nil, s.header))
+	if err != nil {
+		return int64(headerBytes), err
+	}
+	stateBytes, err := s.state.WriteTo(to)
+	return int64(headerBytes) + stateBytes, err
+}
+
+// Restore replaces the machine's state with a snapshot. The error wraps api.ErrNeedsUpgrade if the
+// snapshot needs a newer release.
+func (m *Machine) Restore(from io.Reader) error {
+	header, err := codec.ReadBytes(from)
+	if err != nil {
+		return err
+	}
+	state, h := m.app.newState(), snapshotHeader{}
+	if err := snapshotHeaderType.Decode(header, &h); err != nil {
+		return explainMissingField(err)
+	}
+	if err := m.app.checkCompatible(&h.Members); err != nil {
+		return err
+	}
+	if m.app.Restore != nil {
+		if err = m.app.Restore(state, from); err == nil {
+			_, err = io.Copy(io.Discard, from) // reading to the end verifies the checksum
+		}
+	} else {
+		err = m.app.stateType.Read(from, state)
+	}
+	if err != nil {
+		return fmt.Errorf("the state of %s: %w", m.app.Name, explainMissingField(err))
+	}
+	m.state, m.replicated, m.due, m.undo = state, h.replicated, h.Due, undoLog{}
+	m.restoredHash, m.stateHash = h.Hash, nil
+	m.logSplit(false)
+	m.instance.epoch.Add(1)
+	m.publishStatus()
+	return nil
+}

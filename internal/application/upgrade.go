@@ -1,0 +1,107 @@
+package application
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/exact"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// updateVersion recomputes what all members support, after a membership change or a new
+// announcement, and runs the upgrades that all of them have. It panics if the cluster has moved
+// beyond this release.
+//
+// An upgrade that panicked is retried only when all members have a release with a higher version.
+// Otherwise it could succeed on the members that have the fix, and panic on the others.
+func (m *Machine) updateVersion(ctx *statemachine.Context) {
+	r := &m.Members
+	if slices.Equal(r.Counted, ctx.Members) {
+		return
+	}
+	m.instance.epoch.Add(1)
+	m.tryStep(ctx, stepRecount, nil)
+	for r.Version < r.Common && r.Failed < r.Common {
+		if m.fatal = m.app.checkVersion(r.Version + 1); m.fatal != nil {
+			panic(m.fatal)
+		}
+		m.tryStep(ctx, stepUpgrade, nil)
+	}
+	if m.fatal = m.app.checkCompatible(r); m.fatal != nil {
+		panic(m.fatal)
+	}
+}
+
+// upgrade raises the state's version by one, and runs the application's migration for it.
+func (m *Machine) upgrade(ctx *statemachine.Context) {
+	m.Members.Version = max(m.Members.Version+1, m.app.Since)
+	for _, u := range m.app.Upgrades {
+		if u.Version == m.Members.Version && u.Change != nil {
+			u.Change(m.state, m.context(ctx))
+		}
+	}
+	m.Members.recount(ctx.Members)
+	if m.log != nil && m.Members.Version > 1 {
+		m.log.Info("upgraded the application's state", "version", m.Members.Version, "index", ctx.Index)
+	}
+}
+
+// Warning returns a message for the node's status if an upgrade panicked or the nodes have
+// diverged, and "" otherwise.
+func (m *Machine) Warning() string {
+	if m.Members.upgradePending() {
+		return fmt.Sprintf("the upgrade of the state to version %d panicked and was rolled back: the "+
+			"nodes' logs have the stack trace. Fix it in a release that declares one more version "+
+			"(App.Upgrade); it is retried when all nodes run that release", max(1, m.Members.Version)+1)
+	}
+	if m.Compared.Split {
+		return splitWarning
+	}
+	return ""
+}
+
+// checkVersion returns an error if this release is too old for a state with the given version.
+func (a *App) checkVersion(version int) error {
+	if version <= a.Version() {
+		return nil
+	}
+	return fmt.Errorf("the cluster is at version %d of %s, but this release supports versions only "+
+		"up to %d: %w", version, a.Name, a.Version(), api.ErrNeedsUpgrade)
+}
+
+// checkCompatible returns an error if this release lacks the cluster's version or its timer.
+func (a *App) checkCompatible(r *releases) error {
+	if r.Timed && a.Timer == nil {
+		return fmt.Errorf("the cluster runs a timer of %s, but this release has none: %w. If this "+
+			"release is the newer one, it must keep a timer", a.Name, api.ErrNeedsUpgrade)
+	}
+	return a.checkVersion(r.Version)
+}
+
+// checkSince returns an error if the state is older than this release supports (App.Since).
+func (m *Machine) checkSince() error {
+	version := max(1, m.Members.Version)
+	if version >= m.app.Since {
+		return nil
+	}
+	older := func(r release) bool { return r.Since < m.app.Since }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(m.Members.Told)), older) {
+		return nil // no older release ever ran: the cluster is new, and has no version yet
+	}
+	return fmt.Errorf("this node has data from version %d of %s, but this release needs version %d "+
+		"or later. Run the previous release on this node again, with --snapshot-entries 1, until "+
+		"`status` shows a snapshot; then start this release", version, m.app.Name, m.app.Since)
+}
+
+// explainMissingField adds api.ErrNeedsUpgrade and advice to a decoding error, if the cause is a
+// field that this release does not have.
+func explainMissingField(err error) error {
+	if errors.Is(err, exact.ErrLacks) {
+		return fmt.Errorf("%w: %w. If this release is the newer one, it must keep that field: see "+
+			"App.Since", err, api.ErrNeedsUpgrade)
+	}
+	return err
+}

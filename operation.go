@@ -1,0 +1,163 @@
+package drystone
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/operation"
+)
+
+// Operation is a declared operation with input type In and result type Out. [Write], [Read],
+// [WriteWhen] and [ReadWhen] return one.
+//
+// Inputs and results travel as JSON, so their strings must be valid UTF-8. The four functions panic
+// if In or Out has no JSON encoding, if In cannot be saved in the log, if do is nil, or if the name
+// is already taken or breaks the rules for names at [New].
+type Operation[In, Out any] struct {
+	declared *application.Operation
+}
+
+// None is the type of an absent input or result. Its value is nil.
+type None *struct{}
+
+// Caller sends calls of operations to a cluster. It is implemented by [*Node] for a node in this
+// process, and by [*client.Client] and [*client.Session] for remote nodes. Both methods send in as
+// JSON, and decode the result into out unless out is nil.
+type Caller interface {
+	Write(ctx context.Context, operation string, in, out any) error
+	Read(ctx context.Context, operation string, in, out any) error
+}
+
+// Write declares an operation that changes the state.
+//
+// do runs on every node, so it must be deterministic: it may depend on the state, the [Context] and
+// its input, but not on the clock, random numbers, the iteration order of a Go map or any I/O.
+//
+// If do returns an error, it must have left the state unchanged, and the caller receives the error:
+// see [Error]. If do panics, its changes are rolled back, and the caller receives [ErrPanicked].
+func Write[S, In, Out any](
+	a *App[S], name string, do func(*S, *Context, In) (Out, error),
+) *Operation[In, Out] {
+	return declare(a, name, false, nil, do)
+}
+
+// Read declares an operation that does not change the state. do runs only on the node that receives
+// the call, and by default sees every write that was acknowledged before the call began.
+func Read[S, In, Out any](
+	a *App[S], name string, do func(*S, *Context, In) (Out, error),
+) *Operation[In, Out] {
+	return declare(a, name, true, nil, do)
+}
+
+// WriteWhen is like [Write], but a call blocks until ready returns true.
+//
+// A call waits until its context's deadline, or for the caller's timeout (10 seconds by default) if
+// the context has none. It then fails with [ErrNotReady]. Each node serves its waiting calls in the
+// order of their arrival. Every node calls ready again when it executes the operation, so ready
+// must be deterministic, too.
+func WriteWhen[S, In, Out any](
+	a *App[S], name string, ready func(*S, In) bool, do func(*S, *Context, In) (Out, error),
+) *Operation[In, Out] {
+	return declare(a, name, false, ready, do)
+}
+
+// ReadWhen is like [Read], but a call blocks until ready returns true, as with [WriteWhen].
+func ReadWhen[S, In, Out any](
+	a *App[S], name string, ready func(*S, In) bool, do func(*S, *Context, In) (Out, error),
+) *Operation[In, Out] {
+	return declare(a, name, true, ready, do)
+}
+
+// Name returns the name that the operation was declared with.
+func (o *Operation[In, Out]) Name() string { return o.declared.Name }
+
+// Help sets the operation's summary for --help and openapi.json, such as "Adds to the count", and
+// returns o. To document the fields of the input, tag them: `help:"number of jobs" example:"3"`.
+func (o *Operation[In, Out]) Help(text string) *Operation[In, Out] {
+	o.declared.Help = text
+	return o
+}
+
+// Call calls the operation through a node or a client, and returns its result. A non-nil error is
+// an [*Error].
+func (o *Operation[In, Out]) Call(ctx context.Context, through Caller, in In) (out Out, err error) {
+	call := through.Write
+	if o.declared.Read {
+		call = through.Read
+	}
+	input, err := jsonvalue.WriteInput(&in)
+	if err != nil {
+		return out, &Error{
+			Status: 400, Code: "bad_request", Title: "The input cannot be sent", Next: "Fix the input.",
+			Detail:  fmt.Sprintf("The input of %s cannot be encoded as JSON: %v.", o.Name(), err),
+			Outcome: client.OutcomeNotApplied, RetrySafe: true,
+		}
+	}
+	var r result[Out]
+	err = call(ctx, o.Name(), json.RawMessage(input), &r)
+	return r.value, err
+}
+
+// result decodes a result in the JSON form that nodes write, in which durations are strings.
+type result[Out any] struct{ value Out }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (r *result[Out]) UnmarshalJSON(data []byte) error {
+	return jsonvalue.ReadResult(data, &r.value)
+}
+
+// declare checks an operation and adds it to a. ready is nil if its calls never block.
+func declare[S, In, Out any](
+	a *App[S], name string, read bool, ready func(*S, In) bool,
+	do func(*S, *Context, In) (Out, error),
+) *Operation[In, Out] {
+	app := application.Of(a)
+	mustBeValidName("operation", name)
+	if app.Operation(name) != nil {
+		panic("drystone: duplicate operation name " + name)
+	}
+	if do == nil {
+		panic("drystone: the function of operation " + name + " is nil")
+	}
+	o, err := application.NewOperation[In, Out](name, read)
+	if err != nil {
+		panic(fmt.Sprintf("drystone: the input of %s: %v", name, err))
+	}
+	mustHaveJSON("the input of "+name, new(In))
+	mustHaveJSON("the result of "+name, new(Out))
+	jsonvalue.Schema(o.In) // panics if an example tag is invalid
+	o.Do = func(s any, c application.Context, in any) (any, *operation.Refusal) {
+		out, err := do(s.(*S), newContext(c), *in.(*In))
+		return &out, newRefusal(err)
+	}
+	if ready != nil {
+		o.Ready = func(s, in any) bool { return ready(s.(*S), *in.(*In)) }
+	}
+	app.Operations = append(app.Operations, o)
+	return &Operation[In, Out]{declared: o}
+}
+
+// mustHaveJSON panics if the type that zero points to has no JSON encoding, or would lose all its
+// content in JSON.
+func mustHaveJSON(subject string, zero any) {
+	var unsupported *json.UnsupportedTypeError
+	func() {
+		defer func() { _ = recover() }() // a MarshalJSON method may panic on the zero value
+		_, err := json.Marshal(zero)
+		errors.As(err, &unsupported)
+	}()
+	if unsupported != nil {
+		panic(fmt.Sprintf("drystone: %s cannot be sent: JSON does not support the type %s", subject,
+			unsupported.Type))
+	}
+	if opaque := jsonvalue.Mute(reflect.TypeOf(zero).Elem()); opaque != nil {
+		panic(fmt.Sprintf("drystone: %s cannot be sent: %s has no fields that JSON encodes. Export its "+
+			"fields; in place of a drystone.Map, send a slice or a Go map", subject, opaque))
+	}
+}
