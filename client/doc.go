@@ -22,12 +22,12 @@
 //     with a key of your own.
 //   - An idempotency key of your own, WriteOptions.Key. Derive it from your data, such as an order
 //     number, if your program may crash and retry the write after it restarts. The cluster stores
-//     the reply for the retention period, ten minutes by default. A later retry is executed as a new
-//     write, so the client stops retrying before that period ends.
-//   - A sequence number in a Session, WriteOptions.Session. The cluster stores only the replies that
-//     the client has not acknowledged.
-//   - None, WriteOptions.NoKey. The cluster stores nothing, and the client retries only if the write
-//     was certainly not applied.
+//     the reply for the retention period, ten minutes by default. A later retry is executed as a
+//     new write, so the client stops retrying before that period ends.
+//   - A sequence number in a Session, WriteOptions.Session. The cluster stores only the replies
+//     that the client has not acknowledged.
+//   - None, WriteOptions.NoKey. The cluster stores nothing, and the client retries only if the
+//     write was certainly not applied.
 //
 // # Outcomes
 //
@@ -45,15 +45,15 @@
 //
 // After ErrUnknown you can retry the call with Error.RequestID as its key, or in its session with
 // Error.Seq. The write is then executed unless it already was. Or you can resolve the unknown
-// outcome with Client.Settle. It returns the request's status (a Fate), with the result if the write
-// was applied. Otherwise it fences the request: the cluster records that it must never be executed.
-// With an idempotency key, both work for the duration in Error.RepeatWithin.
+// outcome with Client.Settle. It returns the request's status (a Fate), with the result if the
+// write was applied. Otherwise it fences the request: the cluster records that it must never be
+// executed. With an idempotency key, both work for the duration in Error.RepeatWithin.
 //
 // # Work queues
 //
 // A popped item is lost if the program crashes before it has processed it. Reserve leases an item
-// instead, and Ack deletes it when the work is done. If the lease expires first, the item returns to
-// its stack.
+// instead, and Ack deletes it when the work is done. If the lease expires first, the item returns
+// to its stack.
 //
 // # Timeouts and backoff
 //
@@ -75,8 +75,8 @@
 //
 // Any node accepts any call. One endpoint is enough: the client discovers the others from it, and
 // follows membership changes. It skips a failed node for a while, and tries a node that reports
-// itself unavailable last. Before it uses a new connection, the client checks the node's cluster ID.
-// It sends no request to a node of another cluster, which could not deduplicate a retry. The
+// itself unavailable last. Before it uses a new connection, the client checks the node's cluster
+// ID. It sends no request to a node of another cluster, which could not deduplicate a retry. The
 // expected ID is Options.Cluster, or else the ID of the first node that responds.
 //
 // # Reads

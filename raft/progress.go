@@ -7,8 +7,8 @@ type ProgressState uint8
 const (
 	// ProgressProbe searches for the last matching entry, with one AppendEntries at a time.
 	ProgressProbe ProgressState = iota
-	// ProgressReplicate pipelines entries without waiting for replies, because the logs match (thesis
-	// §10.2.1).
+	// ProgressReplicate pipelines entries without waiting for replies, because the logs match
+	// (thesis §10.2.1).
 	ProgressReplicate
 	// ProgressSnapshot sends a snapshot, because the entries that the peer needs were compacted (§7).
 	ProgressSnapshot

@@ -23,12 +23,12 @@ func newBenchCommand(g *command.Globals) *cobra.Command {
 	var o bench.Options
 	c := &cobra.Command{
 		Use:   "bench",
-		Short: "Measure how many pushes a second a cluster takes",
-		Long: `Push to a running cluster as fast as it answers: each connection sends its next request when it
-has the reply to the last one. Connections take the endpoints in turn. The values go to a stack of
-this run alone, which is deleted in the end; until then the nodes hold it in memory.
+		Short: "Measure the throughput and latency of pushes to a cluster",
+		Long: `Push to a running cluster in a closed loop: each connection sends its next request when it has
+the previous response. Connections are assigned to the endpoints round-robin. The values go to a
+temporary stack, which the nodes hold in memory until bench deletes it at the end.
 
-On the machine of the nodes, this command takes processor time from them.`,
+If bench runs on the same machine as the nodes, it competes with them for CPU.`,
 		Example: `  drystone bench                                    64 connections for 10 seconds
   drystone bench --connections 256 --keyed --pops   with idempotency keys, and a pop for each push
   drystone --json bench --for 1m --size 1024`,
@@ -37,18 +37,19 @@ On the machine of the nodes, this command takes processor time from them.`,
 			const most = 10_000
 			switch {
 			case o.Connections < 1 || o.Connections > most:
-				return command.Misused("--connections %d: 1 to %d", o.Connections, most)
+				return command.Misused("--connections %d: must be from 1 to %d", o.Connections, most)
 			case o.ValueBytes < 0 || o.ValueBytes > 1<<30:
-				return command.Misused("--size %d: 0 to 1 GiB", o.ValueBytes)
+				return command.Misused("--size %d: must be from 0 to 1 GiB", o.ValueBytes)
 			case o.For < 100*time.Millisecond || o.For > 24*time.Hour:
-				return command.Misused("--for %v: 100ms to 24h", o.For)
+				return command.Misused("--for %v: must be from 100ms to 24h", o.For)
 			case o.WarmUp < 0 || o.WarmUp > time.Hour:
-				return command.Misused("--warm-up %v: 0s to 1h", o.WarmUp)
+				return command.Misused("--warm-up %v: must be from 0s to 1h", o.WarmUp)
 			}
 			for _, url := range g.Servers() {
 				address, ok := strings.CutPrefix(url, "http://")
 				if !ok || strings.Contains(address, "/") {
-					return command.Misused("--endpoints %s: bench measures nodes themselves, at host:port", url)
+					return command.Misused("--endpoints %s: bench connects directly to nodes, so use host:port",
+						url)
 				}
 				o.Endpoints = append(o.Endpoints, address)
 			}
@@ -57,10 +58,10 @@ On the machine of the nodes, this command takes processor time from them.`,
 		},
 	}
 	f := c.Flags()
-	f.IntVar(&o.Connections, "connections", 64, "connections at a time, 1 to 10000")
+	f.IntVar(&o.Connections, "connections", 64, "number of concurrent connections, 1 to 10000")
 	f.DurationVar(&o.For, "for", 10*time.Second, "how long to measure")
-	f.DurationVar(&o.WarmUp, "warm-up", time.Second, "how long to load the cluster before that")
-	f.IntVar(&o.ValueBytes, "size", 128, "bytes of each value")
+	f.DurationVar(&o.WarmUp, "warm-up", time.Second, "how long to send requests before measuring")
+	f.IntVar(&o.ValueBytes, "size", 128, "size of each value in bytes")
 	f.BoolVar(&o.Keyed, "keyed", false, "give each request an idempotency key")
 	f.BoolVar(&o.Pops, "pops", false, "pop a value after each push")
 	return c
@@ -83,7 +84,7 @@ func runBench(g *command.Globals, o bench.Options, stdout, stderr io.Writer) err
 		printBench(stdout, r)
 	}
 	if err == nil && r.Push.Count == 0 {
-		return command.Failed("no push was applied").WithNext("drystone status says how the cluster is.")
+		return command.Failed("no push was applied").WithNext("Run `drystone status` to check the cluster's health.")
 	}
 	return err
 }

@@ -20,14 +20,15 @@ func newCheckCommand() *cobra.Command {
 	limit := time.Minute
 	c := &cobra.Command{
 		Use:   "check FILE",
-		Short: "Judge the history of a torture run",
-		Long: `Judge the history that drystone torture wrote: whether each acknowledged write took effect
-once, whether repeats under one key got one answer, whether indexes never go back, and whether all
-answers are linearizable. Stacks, keys and decisions are judged each by itself, unless transactions
-connect them. What breaks is shown in a page of HTML beside the file.
+		Short: "Check the history of a torture run for linearizability",
+		Long: `Check a history that drystone torture recorded: each acknowledged write took effect exactly
+once, all retries with one idempotency key got the same response, log indexes never decrease,
+watchers received every change in order, and all responses are linearizable. Each stack, key and
+decision is checked separately, unless transactions connect them. Violations are visualized in
+FILE.html.
 
-Exit status: 0 all of it holds; 1 something does not; 3 not decided in time, which is no verdict;
-5 the file is damaged or no history.`,
+Exit status: 0 all properties hold; 1 a property is violated; 3 the search timed out without a
+verdict; 5 the file is damaged or is not a history.`,
 		Example: "  drystone check torture-7.jsonl",
 		Args:    command.Exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -43,7 +44,7 @@ Exit status: 0 all of it holds; 1 something does not; 3 not decided in time, whi
 			return judged(args[0], r, limit)
 		},
 	}
-	c.Flags().DurationVar(&limit, "limit", limit, "how long to search for orders, all in all")
+	c.Flags().DurationVar(&limit, "limit", limit, "total timeout of the linearizability search")
 	return c
 }
 
@@ -58,11 +59,11 @@ func readHistory(path string) (*history.History, error) {
 	switch {
 	case errors.As(err, &bad):
 		return nil, &command.Failure{
-			Status: command.ExitCorrupt, Text: fmt.Sprintf("%s is no whole history: %s", path, bad),
-			Next: "A history is what `drystone torture` writes when it ends. Nothing was judged.",
+			Status: command.ExitCorrupt, Text: fmt.Sprintf("%s is not a complete history: %s", path, bad),
+			Next: "Nothing was checked. Pass a file that `drystone torture` has finished writing.",
 		}
 	case err != nil:
-		return nil, command.Failed("%s can't be read: %s", path, words.File(err))
+		return nil, command.Failed("cannot read %s: %s", path, words.File(err))
 	}
 	return h, nil
 }
@@ -74,10 +75,10 @@ func printVerdict(out io.Writer, h *history.History, r *check.Report) {
 		words.Plural(h.Header.Nodes, "node"),
 		h.Header.Engine, h.Header.Seed, words.Plural(len(h.Faults), "fault"), float64(h.End.AtNs)/1e9)
 	if h.End.Interrupted {
-		fmt.Fprintln(out, "the run was interrupted: stacks were not read at its end")
+		fmt.Fprintln(out, "the run was interrupted, so the stacks' final contents were not read")
 	}
 	if r.Unread > 0 {
-		fmt.Fprintf(out, "%s not read whole at the end: what is lost there was not looked for\n",
+		fmt.Fprintf(out, "%s not fully read at the end: lost values would not be detected there\n",
 			words.Plural(r.Unread, "stack"))
 	}
 	broken := map[string][]string{}
@@ -86,14 +87,14 @@ func printVerdict(out io.Writer, h *history.History, r *check.Report) {
 	}
 	t := command.Table{Header: []string{"  PROPERTY", "VERDICT", ""}}
 	for _, x := range []struct{ property, holds string }{
-		{check.Once, fmt.Sprintf("%s acknowledged, each there once or popped once",
+		{check.Once, fmt.Sprintf("%s acknowledged, each still present or popped exactly once",
 			words.Plural(r.Pushes, "value"))},
-		{check.Repeats, fmt.Sprintf("%s under a key, all with the first answer",
-			words.Plural(r.Repeated, "repeat"))},
-		{check.Monotone, "no index goes back"},
-		{check.Watched, fmt.Sprintf("%s of keys, each told once and in its place",
+		{check.Repeats, fmt.Sprintf("%s with an idempotency key, all given the first response",
+			words.Plural(r.Repeated, "duplicate request"))},
+		{check.Monotone, "log indexes never decrease"},
+		{check.Watched, fmt.Sprintf("%s of keys, each delivered once and in order",
 			words.Plural(r.Events, "change"))},
-		{check.Linearizable, fmt.Sprintf("%s, the longest of %s; %s of unknown outcome",
+		{check.Linearizable, fmt.Sprintf("%s, the largest with %s; %s with an unknown outcome",
 			searched(r), words.Plural(r.Longest, "operation"), words.Plural(r.Open, "operation"))},
 	} {
 		switch texts := broken[x.property]; {
@@ -136,30 +137,30 @@ func searched(r *check.Report) string {
 // judged is the verdict as an exit status, with a picture of what broke.
 func judged(path string, r *check.Report, limit time.Duration) error {
 	if len(r.Problems) > 0 {
-		f := command.Failed("the history breaks what drystone promises: %s", r.Problems[0])
+		f := command.Failed("the history violates a guarantee: %s", r.Problems[0])
 		picture := path + ".html"
 		page, err := os.Create(picture)
 		if err != nil {
-			return f.WithNext("%s can't be written: %s", picture, words.File(err))
+			return f.WithNext("cannot write %s: %s", picture, words.File(err))
 		}
 		defer page.Close()
 		stacks, err := r.Picture(page)
 		switch {
 		case err != nil:
-			return f.WithNext("%s can't be written: %s", picture, words.File(err))
+			return f.WithNext("cannot write %s: %s", picture, words.File(err))
 		case len(stacks) == 0:
 			os.Remove(picture)
 			return f
 		}
-		return f.WithNext("%s shows %s in time: open it in a browser", picture, words.List(stacks))
+		return f.WithNext("Open %s in a browser to see the timeline of %s.", picture, words.List(stacks))
 	}
 	if len(r.Undecided) > 0 {
 		return &command.Failure{
 			Status: command.ExitUnknown,
-			Text: fmt.Sprintf("not decided: the search for an order did not end within %v on %s", limit,
+			Text: fmt.Sprintf("not decided: the linearizability search timed out after %v on %s", limit,
 				words.List(r.Undecided)),
-			Next: "That is no verdict. --limit gives it longer; many outcomes that were never known " +
-				"on one stack can make it hopeless.",
+			Next: "This is neither a pass nor a failure. Raise --limit to search longer. Many unknown " +
+				"outcomes on one stack can make the search infeasible.",
 		}
 	}
 	return nil

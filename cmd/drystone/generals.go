@@ -32,12 +32,13 @@ func newGeneralsCommand() *cobra.Command {
 	var g generalsFlags
 	c := &cobra.Command{
 		Use:   "generals",
-		Short: "Watch three generals agree on one hour, though their messengers get lost",
-		Long: `Three generals are around a city, and two of them can take it if they attack at one hour. They
-can only send messengers, and some of those are caught. Each general proposes an hour.
+		Short: "Demonstrate consensus: three generals agree on an hour despite lost messages",
+		Long: `Three generals surround a city. They can take it if at least two attack at the same hour. Each
+general proposes an hour, but they can only send messengers, and some messengers are caught.
 
-They are three nodes of a real cluster in this process, and what they decide is told in the words of
-its log: n1@2 is node 1 in term 2, and 3@2 is entry 3 of term 2. docs/generals.md explains it.`,
+Each general is a node of a real Raft cluster in this process, and each messenger is a message
+between nodes. The output shows their elections and commits, after a legend.
+docs/generals.md explains more.`,
 		Example: `  drystone generals
   drystone generals --loss 0.5 --capture 2
   drystone generals --serve               then: curl -X POST localhost:10000/attack -d midnight`,
@@ -61,17 +62,17 @@ its log: n1@2 is node 1 in term 2, and 3@2 is entry 3 of term 2. docs/generals.m
 		},
 	}
 	f := c.Flags()
-	f.Float64Var(&g.loss, "loss", 0.3, "the share of messengers that are caught, from 0 to 1")
+	f.Float64Var(&g.loss, "loss", 0.3, "probability that a message is lost, from 0 to 1")
 	f.DurationVar(&g.delay, "delay", 200*time.Millisecond,
-		"a messenger takes so long, or up to twice that; at most 1s")
+		"minimum delay of a message, at most 1s; a message takes up to twice as long")
 	f.IntSliceVar(&g.captured, "capture", nil,
-		"these generals are captured before they propose, as in 2 or 1,3")
-	f.StringVar(&g.hours, "hours", "dawn,noon,midnight", "what the generals propose")
-	f.BoolVar(&g.reliable, "reliable", false, "all messengers arrive, at once")
+		"crash these generals before they propose, such as 2 or 1,3")
+	f.StringVar(&g.hours, "hours", "dawn,noon,midnight", "the hours that the three generals propose")
+	f.BoolVar(&g.reliable, "reliable", false, "deliver every message, without delay")
 	f.BoolVar(&g.unreliable, "unreliable", false,
-		"some do not, as --loss and --delay say; so it is without a flag")
+		"lose and delay messages according to --loss and --delay; this is the default")
 	f.BoolVar(&g.serve, "serve", false,
-		"serve at ports 10000 to 10002 until Ctrl-C, and let people propose")
+		"accept proposals over HTTP on ports 10000 to 10002, until Ctrl-C")
 	return c
 }
 
@@ -79,13 +80,13 @@ its log: n1@2 is node 1 in term 2, and 3@2 is entry 3 of term 2. docs/generals.m
 func (g *generalsFlags) options(given func(flag string) bool) (o generals.Options, err error) {
 	switch {
 	case !(g.loss >= 0 && g.loss <= 1): // NaN is neither
-		return o, command.Misused("--loss %v: a number from 0 to 1 is needed, as in 0.3", g.loss)
+		return o, command.Misused("--loss %v: must be a number from 0 to 1, such as 0.3", g.loss)
 	case g.delay < 0:
-		return o, command.Misused("--delay %v: a time from 0s to %v is needed", g.delay,
+		return o, command.Misused("--delay %v: must be from 0s to %v", g.delay,
 			generals.MaxDelay)
 	case g.delay > generals.MaxDelay:
-		return o, command.Misused("--delay %v: a time from 0s to %v is needed; slower messengers "+
-			"can't open a connection in the 5s that a node waits for it", g.delay, generals.MaxDelay)
+		return o, command.Misused("--delay %v: must be from 0s to %v; with a longer delay, a "+
+			"handshake exceeds the nodes' 5s connection timeout", g.delay, generals.MaxDelay)
 	}
 	if err := g.conflict(given); err != nil {
 		return o, err
@@ -101,7 +102,7 @@ func (g *generalsFlags) options(given func(flag string) bool) (o generals.Option
 	}
 	hours := strings.Split(g.hours, ",")
 	if len(hours) != generals.Count {
-		return o, command.Misused("--hours needs three, as in dawn,noon,midnight")
+		return o, command.Misused("--hours must list three hours, such as dawn,noon,midnight")
 	}
 	for i, hour := range hours {
 		if o.Hours[i], err = generals.ParseHour(hour); err != nil {
@@ -114,24 +115,24 @@ func (g *generalsFlags) options(given func(flag string) bool) (o generals.Option
 // conflict refuses two flags of which one would have to be ignored.
 func (g *generalsFlags) conflict(given func(flag string) bool) error {
 	exclude := func(flag, other, why string) error {
-		return command.Misused("%s and %s exclude each other: %s", flag, other, why)
+		return command.Misused("%s cannot be combined with %s: %s", flag, other, why)
 	}
 	loss, delay := fmt.Sprint("--loss ", g.loss), fmt.Sprint("--delay ", g.delay)
 	switch {
 	case g.reliable && g.unreliable:
-		return exclude("--reliable", "--unreliable", "either all messengers arrive, or not")
+		return exclude("--reliable", "--unreliable", "they are opposites")
 	case g.reliable && given("loss") && g.loss > 0:
-		return exclude("--reliable", loss, "reliable messengers are never caught")
+		return exclude("--reliable", loss, "a reliable network loses no messages")
 	case g.reliable && given("delay") && g.delay > 0:
-		return exclude("--reliable", delay, "reliable messengers arrive at once")
+		return exclude("--reliable", delay, "a reliable network has no delay")
 	case g.unreliable && g.loss == 0:
-		return exclude("--unreliable", loss, "some unreliable messengers are caught")
+		return exclude("--unreliable", loss, "an unreliable network loses some messages")
 	case g.serve && given("hours"):
-		return exclude("--serve", "--hours", "the callers propose the hours")
+		return exclude("--serve", "--hours", "the HTTP clients propose the hours")
 	case g.serve && given("capture"):
 		return exclude("--serve", "--capture", "all three generals serve")
 	case g.serve && g.loss == 1:
-		return exclude("--serve", loss, "no caller would ever get an hour")
+		return exclude("--serve", loss, "no hour could ever be decided")
 	}
 	return nil
 }
@@ -149,8 +150,8 @@ func serveGenerals(ctx context.Context, o generals.Options) error {
 General 1 is at port 10000, 2 at 10001, 3 at 10002:
   curl -X POST localhost:10000/attack -d midnight
   curl -X POST localhost:10001/attack -d noon
-  curl localhost:10002/commit        what was decided
-  curl localhost:10000/heartbeat     who leads
+  curl localhost:10002/commit        the decided hour
+  curl localhost:10000/heartbeat     the current leader
   curl localhost:10000/vote          whether general 1 would vote for another
 
 `)

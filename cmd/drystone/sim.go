@@ -15,20 +15,21 @@ func newSimCommand() *cobra.Command {
 	var story uint64
 	c := &cobra.Command{
 		Use:   "sim",
-		Short: "Run simulated clusters whose disks, networks and clocks fail",
-		Long: `Run whole clusters in one process and in simulated time: the code that serve runs, on
-disks, networks and clocks that fail in every way they know. A seed decides all that happens, so a
-run that breaks a property can be repeated exactly.
+		Short: "Run deterministic simulations with disk, network and clock faults",
+		Long: `Run whole clusters in one process, in simulated time. The nodes run the same code as
+drystone serve, while the simulator injects disk, network and clock faults and checks Raft's safety
+properties. A seed determines the whole run, so every failure can be replayed exactly.
 
-A run that broke a property is printed with the command that repeats it, and then shrunk: whatever
-can be left out of it is, as long as the same property breaks. Exit status 1 says that one broke.`,
-		Example: `  drystone sim --seeds 1000          a thousand clusters, from seed 1 on
-  drystone sim --seed 7 --trace      one cluster, with a line for every event
-  drystone sim --scenario figure8    a story instead of chance; list prints them all`,
+If a run violates a property, sim prints the command that replays it, and then shrinks it: it
+removes faults and clients as long as the same property is violated. The exit status is then 1.`,
+		Example: `  drystone sim --seeds 1000          run seeds 1 to 1000
+  drystone sim --seed 7 --trace      run one seed, and print every event
+  drystone sim --story 7             summarize its elections, crashes and partitions
+  drystone sim --scenario figure8    run a scripted scenario; --scenario list names them all`,
 		Args: command.NoArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("seeds") && run.Runs < 1 {
-				return command.Misused("--seeds %d: at least 1", run.Runs)
+				return command.Misused("--seeds %d: must be at least 1", run.Runs)
 			}
 			var err error
 			if run.Engine, err = engines.Named(engine); err != nil {
@@ -38,7 +39,7 @@ can be left out of it is, as long as the same property breaks. Exit status 1 say
 				run.Story, run.Seed = true, story
 			}
 			if run.JSON = format == "json"; !run.JSON && format != "text" {
-				return command.Misused("--trace-format %s: text or json", format)
+				return command.Misused("--trace-format %s: must be text or json", format)
 			}
 			if !noShrink {
 				run.Shrink = seeds.ShrinkTime
@@ -51,34 +52,38 @@ can be left out of it is, as long as the same property breaks. Exit status 1 say
 				return command.Misused("%v", err)
 			}
 			if !ok {
-				return command.Failed("a property broke, as told above with the command that repeats it")
+				return command.Failed("a property was violated; the command that replays the run is above")
 			}
 			return nil
 		},
 	}
 	f := c.Flags()
 	f.Uint64Var(&run.Seed, "seed", 1, "the first seed")
-	f.IntVar(&run.Runs, "seeds", 1, "so many seeds, one after the other")
-	f.DurationVar(&run.For, "for", 0, "seeds until so much real time has passed (default --seeds)")
-	f.StringVar(&engine, "engine", engines[0].Name, "which Raft, "+engines.String())
-	f.IntVar(&run.Nodes, "nodes", 0, "size of the cluster, 1 to 7 (default the seed decides)")
-	f.DurationVar(&run.Duration, "time", 0, "simulated time with faults (default 1m0s)")
-	f.IntVar(&run.MinOps, "ops", 0, "operations acknowledged in a run, at least (default 1000)")
-	f.IntVar(&run.Workers, "workers", 0, "runs at a time (default one for each processor)")
+	f.IntVar(&run.Runs, "seeds", 1, "number of consecutive seeds to run")
+	f.DurationVar(&run.For, "for", 0, "run seeds for this much real time (default --seeds)")
+	f.StringVar(&engine, "engine", engines[0].Name, "Raft implementation: "+engines.String())
+	f.IntVar(&run.Nodes, "nodes", 0, "number of nodes, 1 to 7 (default chosen by the seed)")
+	f.DurationVar(&run.Duration, "time", 0, "simulated time during which faults are injected "+
+		"(default 1m0s)")
+	f.IntVar(&run.MinOps, "ops", 0, "minimum number of acknowledged operations in a run (default "+
+		"1000)")
+	f.IntVar(&run.Workers, "workers", 0, "number of parallel runs (default one for each processor)")
 	f.StringVar(&run.Scenario, "scenario", "",
-		"a story instead of chance: its name, or your FILE.txt; list prints them all")
-	f.IntVar(&run.Clients, "clients", 0, "so many clients (default the seed decides)")
-	f.StringVar(&run.Only, "only", "", "classes of faults, like kill,power: no others strike; or none")
+		"run a scripted scenario instead of random faults: a name, FILE.txt, or list")
+	f.IntVar(&run.Clients, "clients", 0, "number of clients (default chosen by the seed)")
+	f.StringVar(&run.Only, "only", "", "inject only these fault classes, such as kill,power; or none")
 	f.StringVar(&run.Faults, "faults", "",
-		"of the faults that would strike, only these, like 3,7-9; or none")
-	f.StringVar(&run.Calm, "calm", "", "what never happens by chance: loss, duplicate, replay, "+
-		"reorder, skew; or all")
-	f.BoolVar(&noShrink, "no-shrink", false, "do not look for a smaller run than one that failed")
-	f.Uint64Var(&story, "story", 0, "tell in plain words what happens to this seed")
+		"inject only the faults with these sequence numbers, such as 3,7-9; or none")
+	f.StringVar(&run.Calm, "calm", "", "turn off background faults: loss, duplicate, replay, "+
+		"reorder, skew, flags; or all")
+	f.BoolVar(&noShrink, "no-shrink", false, "do not shrink a failing run")
+	f.Uint64Var(&story, "story", 0, "print the run of this seed as a timeline of elections, "+
+		"crashes and partitions")
 	f.BoolVar(&run.Script, "script", false, "print the run as a golden script for raft/testdata")
-	f.BoolVar(&run.Events, "trace", false, "a line for every event, on standard output")
-	f.StringVar(&format, "trace-format", "text", "text, or json: a recording for the page of a node")
+	f.BoolVar(&run.Events, "trace", false, "print every event to standard output")
+	f.StringVar(&format, "trace-format", "text", "trace format: text, or json for a recording that "+
+		"a node's web page can play")
 	command.ZeroMeansDefault(f, "for", "nodes", "time", "ops", "workers", "clients")
-	f.BoolVar(&run.KeepOn, "keep-going", false, "do not stop at the first seed that fails")
+	f.BoolVar(&run.KeepOn, "keep-going", false, "continue after a seed fails")
 	return c
 }

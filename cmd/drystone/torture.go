@@ -28,18 +28,19 @@ func newTortureCommand() *cobra.Command {
 	faults := "all"
 	c := &cobra.Command{
 		Use:   "torture",
-		Short: "Run a real cluster through bad days, and write down what clients saw",
-		Long: `Start a cluster of real processes on this machine, in a temporary directory, and let faults
-loose on it while clients use stacks, keys, decisions and transactions: nodes are killed, paused and
-stopped, disks fill up, links between nodes and from clients lose, double, delay, hold back and
-break. Then all heals, and the end is checked: each acknowledged write took effect once, and all
-nodes hold the same.
+		Short: "Inject faults into a real cluster, and record the clients' history",
+		Long: `Start a cluster of real processes on this machine, in a temporary directory, and inject faults
+while clients use stacks, keys, decisions and transactions. Nodes are killed, paused and restarted,
+and disks fill up. Links between nodes and from clients are partitioned, and lose, duplicate and
+delay messages. Then all faults heal, and torture checks that each acknowledged write took effect
+exactly once and that all nodes have the same state.
 
-What clients asked and were told goes to a file; drystone check judges it. Faults are ` +
+The clients' requests and responses go to a history file, which drystone check verifies.
+Fault classes: ` +
 			strings.Join(torture.FaultNames(), ",") + `.
 
-Exit status 1 says that something broke; the nodes' directories are then kept.`,
-		Example: `  drystone torture                                   a minute, five nodes, all faults
+The exit status is 1 if a check fails. The nodes' directories and logs are then kept.`,
+		Example: `  drystone torture                                   one minute, five nodes, all faults
   drystone torture --for 10m --faults kill,partition
   drystone torture --seed 7 --out seven.jsonl && drystone check seven.jsonl`,
 		Args: command.NoArguments,
@@ -54,17 +55,18 @@ Exit status 1 says that something broke; the nodes' directories are then kept.`,
 		},
 	}
 	f := c.Flags()
-	f.IntVar(&o.Nodes, "nodes", 5, "size of the cluster, 1 to 9")
-	f.DurationVar(&o.For, "for", time.Minute, "how long faults come")
-	f.StringVar(&faults, "faults", faults, "which faults, by comma; all, or none")
-	f.StringVar(&o.Engine, "engine", "native", "which Raft the nodes run")
-	f.Uint64Var(&o.Seed, "seed", 0, "decides which faults come and what clients ask, not when "+
-		"(default drawn)")
-	f.StringVar(&o.File, "out", "", "file for the history (default torture-SEED.jsonl)")
-	f.StringVar(&o.Record, "record", "", "write what the nodes do to this file, to watch it again")
+	f.IntVar(&o.Nodes, "nodes", 5, "number of nodes, 1 to 9")
+	f.DurationVar(&o.For, "for", time.Minute, "how long to inject faults")
+	f.StringVar(&faults, "faults", faults, "comma-separated fault classes; all, or none")
+	f.StringVar(&o.Engine, "engine", "native", "Raft implementation of the nodes")
+	f.Uint64Var(&o.Seed, "seed", 0, "random seed for the faults and the requests; it does not fix "+
+		"their timing (default random)")
+	f.StringVar(&o.File, "out", "", "write the history to this file (default torture-SEED.jsonl)")
+	f.StringVar(&o.Record, "record", "", "record the nodes' events to this file, for playback on a "+
+		"node's web page")
 	command.ZeroMeansDefault(f, "out", "record")
-	f.IntVar(&o.Clients, "clients", 12, "clients at a time, 1 to 200")
-	f.Float64Var(&o.Rate, "rate", 300, "operations that clients begin in a second, all together")
+	f.IntVar(&o.Clients, "clients", 12, "number of concurrent clients, 1 to 200")
+	f.Float64Var(&o.Rate, "rate", 300, "operations per second, for all clients together")
 	return c
 }
 
@@ -72,13 +74,13 @@ Exit status 1 says that something broke; the nodes' directories are then kept.`,
 func completeTorture(o *torture.Options, faults string, given map[string]string) error {
 	switch {
 	case o.Nodes < 1 || o.Nodes > torture.NodesMax:
-		return command.Misused("--nodes %d: 1 to %d", o.Nodes, torture.NodesMax)
+		return command.Misused("--nodes %d: must be from 1 to %d", o.Nodes, torture.NodesMax)
 	case o.For < time.Second || o.For > 24*time.Hour:
-		return command.Misused("--for %v: 1s to 24h", o.For)
+		return command.Misused("--for %v: must be from 1s to 24h", o.For)
 	case o.Clients < 1 || o.Clients > 200:
-		return command.Misused("--clients %d: 1 to 200", o.Clients)
+		return command.Misused("--clients %d: must be from 1 to 200", o.Clients)
 	case !(o.Rate > 0 && o.Rate <= 100_000):
-		return command.Misused("--rate %v: above 0, to 100000", o.Rate)
+		return command.Misused("--rate %v: must be above 0 and at most 100000", o.Rate)
 	}
 	switch faults {
 	case "all":
@@ -88,7 +90,7 @@ func completeTorture(o *torture.Options, faults string, given map[string]string)
 		o.Faults = strings.Split(faults, ",")
 		for _, name := range o.Faults {
 			if !slices.Contains(torture.FaultNames(), name) {
-				return command.Misused("--faults %s: there is no fault %q; there are %s, and all and none",
+				return command.Misused("--faults %s: unknown fault class %q; use all, none, or some of %s",
 					faults, name, strings.Join(torture.FaultNames(), ", "))
 			}
 		}
@@ -98,7 +100,7 @@ func completeTorture(o *torture.Options, faults string, given map[string]string)
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return command.Failed("the path of this program is not known: %s", words.Cause(err))
+		return command.Failed("cannot find the path of this executable: %s", words.Cause(err))
 	}
 	o.Binary, o.Flags = self, given
 	return nil
@@ -123,12 +125,12 @@ func runTorture(o torture.Options, stdout, stderr io.Writer) error {
 	line.clear()
 	switch {
 	case ctx.Err() != nil && err != nil:
-		return command.Failed("interrupted before the cluster stood")
+		return command.Failed("interrupted before the cluster had formed")
 	case err != nil:
 		return cannotBegin(err)
 	}
 	if r.LeftOut != "" {
-		fmt.Fprintf(stderr, "left out: %s\n", r.LeftOut)
+		fmt.Fprintf(stderr, "skipped: %s", r.LeftOut)
 	}
 	const most = 10
 	for i, p := range r.Problems {
@@ -141,12 +143,13 @@ func runTorture(o torture.Options, stdout, stderr io.Writer) error {
 	fmt.Fprintln(stdout, r)
 	switch {
 	case r.Kept != "":
-		return command.Failed("something broke, as told above; the nodes' directories and logs are in %s",
-			r.Kept).WithNext("The history may tell more: drystone check %s", o.File)
+		return command.Failed("a check failed (see above); the nodes' directories and logs are in %s",
+			r.Kept).WithNext("For more details, check the history: drystone check %s", o.File)
 	case r.Interrupted:
-		return command.Failed("interrupted; no process is left, and the history so far is in %s", o.File)
+		return command.Failed("interrupted; all nodes were stopped, and the history so far is in %s",
+			o.File)
 	}
-	fmt.Fprintf(stderr, "now: drystone check %s\n", words.ShellPath(o.File))
+	fmt.Fprintf(stderr, "next: drystone check %s\n", words.ShellPath(o.File))
 	return nil
 }
 
@@ -157,20 +160,20 @@ func cannotBegin(err error) error {
 	if errors.As(err, &path) {
 		text = path.Path + ": " + words.File(err)
 	}
-	return command.Failed("the run could not begin: %s", text)
+	return command.Failed("cannot start the run: %s", text)
 }
 
 // tortureWords is a run's progress in a line.
 func tortureWords(whole time.Duration, p torture.Progress) string {
 	leader := "no leader"
 	if p.Leader != 0 {
-		leader = fmt.Sprintf("node %d leads", p.Leader)
+		leader = fmt.Sprintf("leader %d", p.Leader)
 	}
-	now := "all well"
+	now := "none"
 	if len(p.FaultsRunning) > 0 {
 		now = strings.Join(p.FaultsRunning, " ")
 	}
-	return fmt.Sprintf("%s %s/%s  %d ops, %d acked, %d unknown  %s, term %d  %d faults, now: %s",
+	return fmt.Sprintf("%s %s/%s  %d ops, %d acked, %d unknown  %s, term %d  %d faults, active: %s",
 		p.Doing, p.At.Round(time.Second), whole, p.Ops, p.Acked, p.Unknown, leader, p.Term,
 		p.FaultsSoFar, now)
 }

@@ -79,7 +79,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	all.Wait()
 	measured := min(time.Since(begin), o.For)
 	if measured <= 0 {
-		return nil, errors.New("it was ended before the warm-up was over")
+		return nil, errors.New("interrupted during the warm-up")
 	}
 	return sum(o, workers, measured), remove(o, stack)
 }
@@ -157,7 +157,7 @@ func connect(ctx context.Context, address string, give time.Time) (net.Conn, err
 func remove(o Options, stack string) error {
 	c, err := connect(context.Background(), o.Endpoints[0], time.Now().Add(o.Timeout+grace))
 	if err != nil {
-		return fmt.Errorf("the stack %s is left: %w", stack, err)
+		return fmt.Errorf("cannot delete the temporary stack %s: %w", stack, err)
 	}
 	defer c.Close()
 	code := ""
@@ -165,7 +165,7 @@ func remove(o Options, stack string) error {
 		code, err = newReplies(c).next()
 	}
 	if err != nil || code != "" && code != "no_such_stack" {
-		return fmt.Errorf("the stack %s is left: %s (%v)", stack, code, err)
+		return fmt.Errorf("cannot delete the temporary stack %s: %s (%v)", stack, code, err)
 	}
 	return nil
 }

@@ -76,7 +76,8 @@ func TestErrorsAreCountedByCode(t *testing.T) {
 	s := newServer(t)
 	s.node.With(func(n *webtest.Service) { n.Refuse = api.CodeNoLeader })
 	r, err := s.run(t, Options{})
-	if err == nil || !strings.Contains(err.Error(), "is left: no_leader") {
+	if err == nil || !strings.Contains(err.Error(), "cannot delete the temporary stack") ||
+		!strings.Contains(err.Error(), ": no_leader") {
 		t.Errorf("the stack cannot be deleted, but it says %v", err)
 	}
 	if r.Push.Count != 0 || r.Errors["no_leader"] == 0 || len(r.Errors) != 1 {

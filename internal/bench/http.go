@@ -71,7 +71,7 @@ type replies struct{ from *bufio.Reader }
 
 func newReplies(c net.Conn) replies { return replies{bufio.NewReader(c)} }
 
-var errReply = errors.New("this is no reply of a node")
+var errReply = errors.New("the response is not from a drystone node")
 
 // next reads one reply. Its code is "" when the request was applied.
 func (r replies) next() (code string, err error) {

@@ -30,7 +30,8 @@ func (c *camp) routes(front *web.API, i int) {
 		}
 		hour, err := ParseHour(string(body))
 		if err != nil {
-			x.Fail(api.CodeBadCommand, fmt.Sprintf("the hour %v: send one as the body, as in midnight", err))
+			x.Fail(api.CodeBadCommand, fmt.Sprintf("the hour %v: send an hour as the request body, such "+
+				"as midnight", err))
 			return
 		}
 		// He asks for as long as his caller waits.
@@ -38,7 +39,7 @@ func (c *camp) routes(front *web.API, i int) {
 			answer(x, "%s", decided)
 			return
 		}
-		c.learnsNothing(i, "his caller has left")
+		c.learnsNothing(i, "the HTTP client disconnected")
 		x.Fail(api.CodeNoLeader, "")
 	})
 	commit := func(x *web.Exchange) {
@@ -69,10 +70,10 @@ func (c *camp) routes(front *web.API, i int) {
 	}
 	line(http.MethodGet, "/heartbeat", func(x *web.Exchange) {
 		if s := status(x); s.LeaderID > 0 {
-			answer(x, "general %d leads in term %d", s.LeaderID, s.Term)
+			answer(x, "general %d is the leader in term %d", s.LeaderID, s.Term)
 			return
 		}
-		answer(x, "nobody leads")
+		answer(x, "no leader")
 	})
 	line(http.MethodGet, "/vote", func(x *web.Exchange) {
 		if s := status(x); s.LeaderID == s.NodeID {

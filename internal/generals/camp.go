@@ -48,20 +48,20 @@ func pitch(ctx context.Context, o Options) (c *camp, err error) {
 	c = &camp{options: o, story: &story{to: o.Story, json: o.JSON, began: time.Now()}}
 	c.ctx, c.stop = context.WithCancel(ctx)
 	if c.dir, err = os.MkdirTemp("", "generals-"); err != nil {
-		return c, fmt.Errorf("the generals can't keep their logs in %s: %s", os.TempDir(),
+		return c, fmt.Errorf("cannot create the nodes' data directory in %s: %s", os.TempDir(),
 			words.Cause(err))
 	}
 	free, err := ports.Free(Count)
 	if err != nil {
-		return c, fmt.Errorf("the generals find no free ports: %s", words.Cause(err))
+		return c, fmt.Errorf("cannot find free ports for the nodes: %s", words.Cause(err))
 	}
 	for i := range c.nodes {
 		var refused *net.OpError
 		switch err := c.start(i, free); {
 		case errors.As(err, &refused) && refused.Addr != nil:
-			return c, fmt.Errorf("general %d can't serve at %s: %s", i+1, refused.Addr, words.Cause(err))
+			return c, fmt.Errorf("general %d cannot listen on %s: %s", i+1, refused.Addr, words.Cause(err))
 		case err != nil:
-			return c, fmt.Errorf("the node of general %d can't start: %s", i+1, words.Cause(err))
+			return c, fmt.Errorf("the node of general %d cannot start: %s", i+1, words.Cause(err))
 		}
 	}
 	return c, nil

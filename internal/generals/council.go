@@ -34,7 +34,7 @@ func (c *camp) meet() {
 	defer sign.Stop()
 	for {
 		var late []string
-		text := "The generals still have no leader."
+		text := "No leader is elected yet."
 		for i, n := range c.nodes {
 			s, _ := n.Node().Status(c.ctx, 0) // it waits for nothing
 			if s.ClusterVersion != api.ClusterVersion {
@@ -48,7 +48,7 @@ func (c *camp) meet() {
 			return
 		}
 		if text == "" {
-			text = still(late, "wait") + " for the first entries of the log."
+			text = still(late, "wait") + " for the first log entries."
 		}
 		select {
 		case <-look.C:
@@ -70,16 +70,16 @@ func (c *camp) council() (known [Count]string) {
 			return known
 		case captured:
 			c.capture(i)
-			c.story.tell(deed("captured", i, "is captured", ""))
+			c.story.tell(deed("captured", i, "is captured: the node crashes", ""))
 		default:
 			asking = append(asking, i)
 		}
 	}
 	hopeless := ""
 	if c.options.Loss >= 1 {
-		hopeless = "no messenger arrives, and alone he cannot know what the others do"
+		hopeless = "every message is lost, so no proposal can be committed"
 	} else if len(asking) < majority {
-		hopeless = "no majority answers, and alone he cannot know what the others do"
+		hopeless = "a majority is down, so no proposal can be committed"
 	}
 
 	ctx, cancel := context.WithCancel(c.ctx)
@@ -109,7 +109,7 @@ func (c *camp) council() (known [Count]string) {
 			for _, i := range asking {
 				names = append(names, general(i))
 			}
-			c.story.tell(event{Kind: "waits", Text: still(names, "ask") + " for the hour."})
+			c.story.tell(event{Kind: "waits", Text: still(names, "wait") + " for a committed hour."})
 		}
 	}
 	return known
@@ -178,7 +178,7 @@ func (c *camp) learnsNothing(i int, why string) {
 	c.story.tell(deed("learns_nothing", i, "learns nothing: "+why, ""))
 }
 
-// still says who goes on with something: "General 1 still asks".
+// still says who goes on with something: "General 1 still waits".
 func still(names []string, verb string) string {
 	if len(names) == 1 {
 		verb += "s"

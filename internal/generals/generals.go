@@ -39,7 +39,7 @@ type Options struct {
 }
 
 // ErrInterrupted says that the context ended before the story did.
-var ErrInterrupted = errors.New("interrupted before the story had ended")
+var ErrInterrupted = errors.New("interrupted before the run had finished")
 
 // ParseHour returns an hour without the spaces around it. The error follows the words "the hour".
 func ParseHour(s string) (string, error) {
@@ -47,7 +47,7 @@ func ParseHour(s string) (string, error) {
 	case s == "":
 		return "", errors.New("is empty")
 	case len(s) > maxHourBytes || strings.ContainsFunc(s, unicode.IsControl):
-		return "", fmt.Errorf("is more than one line of %d bytes", maxHourBytes)
+		return "", fmt.Errorf("must be one line of at most %d bytes", maxHourBytes)
 	}
 	return s, nil
 }
@@ -60,9 +60,10 @@ func Run(ctx context.Context, o Options) (known [Count]string, err error) {
 	if err != nil {
 		return known, err
 	}
+	c.story.printLegend()
 	c.story.tell(event{
 		Kind: "begin",
-		Text: "Each general needs the same hour as one more of them, or he must not attack.",
+		Text: "A general attacks only at an hour that a majority, 2 of 3, has committed.",
 	})
 	if o.Loss < 1 { // or they would never meet
 		c.meet()
@@ -87,15 +88,16 @@ func Serve(ctx context.Context, o Options, ready func()) error {
 	if err != nil {
 		return err
 	}
+	c.story.printLegend()
 	if c.meet(); c.ctx.Err() == nil {
-		c.story.tell(event{Kind: "ready", Text: "The generals wait for you."})
+		c.story.tell(event{Kind: "ready", Text: "The generals are ready for proposals."})
 		c.story.pause(ready)
 	}
 	<-c.ctx.Done()
 	if err := c.failure(); err != nil {
 		return err
 	}
-	c.story.end(event{Kind: "end", Outcome: "stopped", Text: "The generals go home."})
+	c.story.end(event{Kind: "end", Outcome: "stopped", Text: "The generals have stopped."})
 	return nil
 }
 
@@ -103,7 +105,7 @@ func Serve(ctx context.Context, o Options, ready func()) error {
 func ending(known [Count]string, interrupted bool) event {
 	if interrupted {
 		return event{
-			Kind: "end", Outcome: "interrupted", Text: "The story is interrupted, and nobody attacks.",
+			Kind: "end", Outcome: "interrupted", Text: "The run was interrupted, and nobody attacks.",
 		}
 	}
 	e := event{Kind: "end", Outcome: "attack"}
@@ -115,10 +117,11 @@ func ending(known [Count]string, interrupted bool) event {
 	}
 	if len(names) < majority {
 		return event{
-			Kind: "end", Outcome: "no_attack", Text: "Nobody attacks. It takes two who know the same hour.",
+			Kind: "end", Outcome: "no_attack", Text: "Nobody attacks. An attack needs two generals who " +
+				"know the same hour.",
 		}
 	}
-	e.Text = words.List(names) + " attack at " + e.Hour + ", the hour that came first in the log."
+	e.Text = words.List(names) + " attack at " + e.Hour + ", the first proposal in the committed log."
 	return e
 }
 

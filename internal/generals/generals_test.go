@@ -45,12 +45,13 @@ func TestOneHour(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			why := map[bool]string{true: "every message is lost", false: "a majority is down"}
 			var decided []string
 			for i, hour := range all {
 				if hour != "" {
 					decided = append(decided, hour)
 				} else if !c.captured[i] &&
-					!strings.Contains(story.String(), general(i)+" learns nothing: no") {
+					!strings.Contains(story.String(), general(i)+" learns nothing: "+why[c.loss == 1]) {
 					t.Errorf("general %d is not told why he has no hour", i+1)
 				}
 			}

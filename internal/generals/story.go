@@ -38,6 +38,26 @@ type story struct {
 	to io.Writer // nil: nobody listens, or the story has ended
 }
 
+// legend explains the notation of the lines that come from Raft's trace.
+const legend = `Legend
+  n1@2       node 1 (General 1) in term 2; each election starts a new term
+  3@2        the log entry at index 3, from term 2; "last" is a node's last entry
+  n1@2 → n3  a message from node 1 to node 3; "lost" means that its messenger was caught
+  C.1, RV.2  a rule in Figure 2 of the Raft paper: C candidates, L leaders, RV RequestVote
+  PreVote    a trial vote that a node must win before it starts an election
+  commit     a majority has the entry on disk, so it can no longer be lost
+
+`
+
+// printLegend prints the legend, unless the output is JSON.
+func (s *story) printLegend() {
+	s.pause(func() {
+		if s.to != nil && !s.json {
+			fmt.Fprint(s.to, legend)
+		}
+	})
+}
+
 // tell adds a line.
 func (s *story) tell(e event) {
 	s.pause(func() { s.write(e) })
@@ -76,7 +96,7 @@ func (s *story) write(e event) {
 func (s *story) caught(m wire.Message) {
 	if m.Raft == nil {
 		if from := proposer(m.Peer); from > 0 {
-			text := fmt.Sprintf("a messenger with the proposal of General %d is caught", from)
+			text := fmt.Sprintf("the proposal of General %d is lost on its way to the leader", from)
 			s.tell(event{Kind: "caught", General: from, Text: text})
 		}
 		return
@@ -93,7 +113,7 @@ func (s *story) caught(m wire.Message) {
 	e := raft.Event{
 		Kind: raft.EventSent, Node: m.Raft.From, Term: m.Raft.Term, Peer: m.Raft.To, Message: *m.Raft,
 	}
-	s.tell(event{Kind: "caught", General: int(e.Node), Text: e.String() + ": is caught"})
+	s.tell(event{Kind: "caught", General: int(e.Node), Text: e.String() + ": lost"})
 }
 
 // proposer is the number of the general whose proposal a message carries; 0: it carries none.

@@ -51,7 +51,7 @@ func TestAsksOn(t *testing.T) {
 	signs := 0
 	c.story.mu.Lock()
 	story.on = func(line string) {
-		if !strings.Contains(line, "still ask for the hour") {
+		if !strings.Contains(line, "still wait for a committed hour") {
 			return
 		}
 		if signs++; signs == hopelessSigns+2 {
@@ -75,7 +75,7 @@ func TestEnding(t *testing.T) {
 		{[Count]string{"noon", "", "noon"}, false, "attack", "General 1 and General 3 attack at noon"},
 		{[Count]string{}, false, "no_attack", "Nobody attacks."},
 		{[Count]string{1: "noon"}, false, "no_attack", "Nobody attacks."},
-		{[Count]string{1: "noon"}, true, "interrupted", "The story is interrupted"},
+		{[Count]string{1: "noon"}, true, "interrupted", "The run was interrupted"},
 	} {
 		e := ending(c.known, c.interrupted)
 		if e.Outcome != c.outcome || !strings.HasPrefix(e.Text, c.text) ||
@@ -88,7 +88,8 @@ func TestEnding(t *testing.T) {
 // Ctrl-C ends the story with a sentence, whenever it comes.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
-	for _, at := range []string{"Each general", "is captured", "proposes", "still asks"} {
+	for _, at := range []string{"A general attacks", "is captured", "proposes", "still waits for a " +
+		"committed"} {
 		t.Run(at, func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithCancel(t.Context())
@@ -102,7 +103,7 @@ func TestInterrupted(t *testing.T) {
 			if !errors.Is(err, ErrInterrupted) {
 				t.Errorf("the error is %v", err)
 			}
-			story.endsWith(t, "The story is interrupted")
+			story.endsWith(t, "The run was interrupted")
 		})
 	}
 }
@@ -115,7 +116,7 @@ func TestPortInUse(t *testing.T) {
 	defer l.Close()
 	address := l.Addr().String()
 	err = Serve(t.Context(), Options{HTTP: [Count]string{1: address}}, func() {})
-	want := "general 2 can't serve at " + address + ": address already in use"
+	want := "general 2 cannot listen on " + address + ": address already in use"
 	if err == nil || err.Error() != want {
 		t.Errorf("the error is %v", err)
 	}

@@ -103,10 +103,10 @@ func (h *hunt) try(m *mutant) (o outcome, err error) {
 func saysWhatItIs(binary string, m *mutant) error {
 	out, err := exec.Command(binary, "version").Output()
 	if err != nil {
-		return fmt.Errorf("ask the binary what it is: %w", err)
+		return fmt.Errorf("query the binary's version: %w", err)
 	}
 	if !strings.Contains(string(out), fmt.Sprintf(versionSuffix, m.id)) {
-		return fmt.Errorf("the binary takes itself for %s", out)
+		return fmt.Errorf("the binary reports the unexpected version %s", out)
 	}
 	return nil
 }

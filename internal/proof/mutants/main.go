@@ -14,16 +14,18 @@ import (
 func main() {
 	var c command
 	var only string
-	flag.StringVar(&only, "only", "", "these mutants, by id, with commas (default all)")
+	flag.StringVar(&only, "only", "", "comma-separated IDs of the mutants to run (default all)")
 	flag.IntVar(&c.limits.runs, "runs", 5,
-		"runs of the simulator, each from another seed; 0: only the other tests")
-	flag.IntVar(&c.limits.seeds, "seeds", 20_000, "seeds of all runs of a mutant together")
-	flag.DurationVar(&c.limits.within, "cap", 10*time.Minute, "real time of all runs of a mutant")
-	flag.IntVar(&c.limits.workers, "workers", 1, "worlds of a mutant at a time")
-	flag.IntVar(&c.jobs, "jobs", runtime.NumCPU(), "mutants at a time")
-	flag.BoolVar(&c.layers, "layers", true, "try the other tests as well")
+		"simulator runs for each mutant, from different seeds; 0: only the other tests")
+	flag.IntVar(&c.limits.seeds, "seeds", 20_000, "maximum number of seeds for each mutant, over "+
+		"all runs")
+	flag.DurationVar(&c.limits.within, "cap", 10*time.Minute, "timeout for each mutant, over all runs")
+	flag.IntVar(&c.limits.workers, "workers", 1, "parallel simulations for each mutant")
+	flag.IntVar(&c.jobs, "jobs", runtime.NumCPU(), "number of mutants to run in parallel")
+	flag.BoolVar(&c.layers, "layers", true, "also run the other tests")
 	flag.BoolVar(&c.write, "write", false, "write the table in docs/proof.md")
-	flag.StringVar(&c.output, "o", "", "only build the binary of the mutant that -only names, here")
+	flag.StringVar(&c.output, "o", "", "only build the binary of the mutant that -only names, at "+
+		"this path")
 	flag.Parse()
 	if only != "" {
 		c.only = strings.Split(only, ",")
@@ -67,12 +69,12 @@ func (c *command) run() error {
 	defer os.RemoveAll(temp)
 	if c.output != "" {
 		if len(c.only) != 1 {
-			return fmt.Errorf("-o wants one mutant, named by -only")
+			return fmt.Errorf("-o needs exactly one mutant, named by -only")
 		}
 		return buildBinary(code, temp, c.output, chosen[0])
 	}
 	if c.write && c.limits.runs == 0 {
-		return fmt.Errorf("-write wants runs of the simulator")
+		return fmt.Errorf("-write needs at least one simulator run")
 	}
 	h := hunt{tree: code, temp: temp, limits: c.limits, layers: c.layers, jobs: max(c.jobs, 1),
 		told: newProgress(os.Stderr, len(chosen))}

@@ -95,7 +95,7 @@ func TestTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := "before\n" + tableBegin + "\n" + tableHead +
-		"| A1 | one | One Vote ×2, nobody ×1 | 3 | 30 | 2 | scripts: 5.2/late_vote; explorer |\n" +
+		"| A1 | one | One Vote ×2, survived ×1 | 3 | 30 | 2 | scripts: 5.2/late_vote; explorer |\n" +
 		"| A2 | two | old | 1 | 1 | 1 | x |\n\nkilled 2\n" + tableEnd + "\nafter\n"
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -115,9 +115,9 @@ func TestRowsOfSurvivors(t *testing.T) {
 		want string
 	}{
 		{outcome{seeds: none, tried: 20_000},
-			"| F9 | nine | nobody ×2 | — | 20000 | 0 | — |\n"},
+			"| F9 | nine | survived ×2 | — | 20000 | 0 | — |\n"},
 		{outcome{seeds: none, tried: 300},
-			"| F9 | nine | nobody ×2 (time was up after 10m0s, at 300 of 20000 seeds) " +
+			"| F9 | nine | survived ×2 (timed out after 10m0s, at 300 of 20000 seeds) " +
 				"| — | 300 | 0 | — |\n"},
 		{outcome{seeds: []int{7, 9}, by: []string{"Crash", "Crash"}, tried: 16},
 			"| F9 | nine | Crash ×2 | 7 | 16 | 0 | — |\n"},
@@ -133,7 +133,7 @@ func TestSummary(t *testing.T) {
 	killed := outcome{seeds: []int{4}, by: []string{"One Vote"}}
 	lives := outcome{seeds: []int{survived}}
 	a1, a2 := &mutant{id: "A1"}, &mutant{id: "A2"}
-	const most = "At most for each: 1 runs, 100 seeds, 1m0s.\n"
+	const most = "Limits for each mutant: 1 runs, 100 seeds, 1m0s.\n"
 	for _, c := range []struct {
 		name     string
 		mutants  []*mutant
@@ -142,7 +142,7 @@ func TestSummary(t *testing.T) {
 		good     bool
 	}{
 		{"all", []*mutant{a1, a2}, []outcome{killed, killed},
-			"killed 2 of 2 in 0s, 0 at a time; half of them took 4 seeds at most. " + most +
+			"killed 2 of 2 in 0s, 0 at a time; the median is 4 seeds. " + most +
 				"required: all of A1.\n", true},
 		{"a required one lives", []*mutant{a1}, []outcome{lives},
 			"killed 0 of 1 in 0s, 0 at a time. " + most +

@@ -58,9 +58,10 @@ func (s *summary) text() string {
 	fmt.Fprintf(&b, "killed %d of %d in %v, %d at a time", s.killed, s.of,
 		s.took.Round(time.Second), s.jobs)
 	if s.median != survived {
-		fmt.Fprintf(&b, "; half of them took %d seeds at most", s.median)
+		fmt.Fprintf(&b, "; the median is %d seeds", s.median)
 	}
-	fmt.Fprintf(&b, ". At most for each: %d runs, %d seeds, %v.\n", s.limits.runs, s.limits.seeds,
+	fmt.Fprintf(&b, ". Limits for each mutant: %d runs, %d seeds, %v.\n", s.limits.runs,
+		s.limits.seeds,
 		s.limits.within)
 	if len(s.survived) > 0 {
 		fmt.Fprintf(&b, "not killed: %s.\n", strings.Join(s.survived, ", "))

@@ -14,13 +14,13 @@ import (
 const (
 	tableBegin = "<!-- mutants: written by make mutants -->"
 	tableEnd   = "<!-- mutants: end -->"
-	tableHead  = "| | bug | killed by | median seeds | of | seconds | other tests |\n" +
+	tableHead  = "| | bug | killed by | median seeds | total seeds | seconds | other tests |\n" +
 		"|---|---|---|---|---|---|---|\n"
 )
 
 // row returns a mutant's line of the table.
 func row(m *mutant, o *outcome, l limits) string {
-	by, median := "**nobody**", "—"
+	by, median := "**survived**", "—"
 	if n := o.median(); n != survived {
 		median = strconv.Itoa(n)
 	}
@@ -28,13 +28,13 @@ func row(m *mutant, o *outcome, l limits) string {
 		by = tally(o.by)
 	}
 	if n := o.survivals(); n > 0 && len(o.seeds) > 1 {
-		by = strings.TrimPrefix(fmt.Sprintf("%s, nobody ×%d", tally(o.by), n), ", ")
+		by = strings.TrimPrefix(fmt.Sprintf("%s, survived ×%d", tally(o.by), n), ", ")
 	}
 	if l.runs == 0 {
 		by = "not tried"
 	}
 	if o.survivals() > 0 && o.tried < l.seeds {
-		by += fmt.Sprintf(" (time was up after %v, at %d of %d seeds)", l.within, o.tried, l.seeds)
+		by += fmt.Sprintf(" (timed out after %v, at %d of %d seeds)", l.within, o.tried, l.seeds)
 	}
 	return fmt.Sprintf("| %s | %s | %s | %s | %d | %d | %s |\n", m.id, m.title, by, median, o.tried,
 		o.took.Round(time.Second)/time.Second, joined(o.tests))
@@ -77,7 +77,7 @@ func replaceTable(text string, all []mutant, rows map[string]string, summary str
 	head, rest, begins := strings.Cut(text, tableBegin+"\n")
 	old, tail, ends := strings.Cut(rest, tableEnd)
 	if !begins || !ends {
-		return "", fmt.Errorf("the lines are missing between which the table stands")
+		return "", fmt.Errorf("the markers around the table of mutants are missing")
 	}
 	known := map[string]string{}
 	for line := range strings.Lines(old) {

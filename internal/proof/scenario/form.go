@@ -89,9 +89,9 @@ func (a *attempts) mistake(words []string) error {
 	case a.wrong != nil:
 		return a.wrong
 	case a.furthest == len(words):
-		return errors.New("it ends too early; what can follow: " + fits)
+		return errors.New("the line is incomplete; expected one of: " + fits)
 	case fits == "":
-		return fmt.Errorf("%q is too much", strings.Join(words[a.furthest:], " "))
+		return fmt.Errorf("unexpected %q at the end of the line", strings.Join(words[a.furthest:], " "))
 	}
-	return fmt.Errorf("%q does not fit; what can stand there: %s", words[a.furthest], fits)
+	return fmt.Errorf("unexpected %q; expected one of: %s", words[a.furthest], fits)
 }

@@ -29,12 +29,12 @@ func Load(name string, settings, steps []string) (*Scenario, error) {
 	if strings.HasSuffix(name, ".txt") {
 		read, file = os.ReadFile, name
 	} else if !slices.Contains(Names(), name) {
-		return nil, fmt.Errorf("there is no scenario %q; --scenario list tells them all, and "+
-			"one of your own is named by its file, FILE.txt", name)
+		return nil, fmt.Errorf("unknown scenario %q; --scenario list prints the built-in ones, and "+
+			"the name of your own file must end in .txt", name)
 	}
 	text, err := read(file)
 	if err != nil {
-		return nil, fmt.Errorf("the scenario cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read the scenario: %w", err)
 	}
 	// Some editors begin a file with a byte-order mark.
 	return Parse(strings.TrimSuffix(name, ".txt"), strings.TrimPrefix(string(text), "\ufeff"),

@@ -57,7 +57,7 @@ func Parse(name, text string, settings, steps []string) (*Scenario, error) {
 		var err error
 		p.attempts = attempts{}
 		if x, ok := p.find(line, "", settings); ok && len(s.Steps) > 0 {
-			err = errors.New("settings stand before the first step")
+			err = errors.New("settings must come before the first step")
 		} else if ok {
 			s.Settings = append(s.Settings, x)
 		} else if x, ok := p.find(line, "[at MOMENT] ", steps); ok {
@@ -71,9 +71,9 @@ func Parse(name, text string, settings, steps []string) (*Scenario, error) {
 	}
 	switch {
 	case s.Title == "":
-		return nil, fmt.Errorf("%s.txt: it begins with a comment that says what it shows", name)
+		return nil, fmt.Errorf("%s.txt: a scenario must begin with a comment that describes it", name)
 	case len(s.Steps) == 0:
-		return nil, fmt.Errorf("%s.txt: nothing happens in it", name)
+		return nil, fmt.Errorf("%s.txt: the scenario has no steps", name)
 	}
 	return s, nil
 }

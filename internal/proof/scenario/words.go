@@ -28,8 +28,8 @@ var capitals = map[string]string{
 	"VALUE":    "a value",
 	"VALUES":   "values, the top first, or nothing",
 	"OUTCOMES": "applied, not-applied, unknown or unanswered",
-	"TIME":     "a time, like 500ms or 2s",
-	"MOMENT":   "a time, like 500ms or 2s",
+	"TIME":     "a duration, like 500ms or 2s",
+	"MOMENT":   "a duration, like 500ms or 2s",
 }
 
 var (
@@ -120,7 +120,7 @@ func (p *parser) readNodes(words []string) int {
 	for _, name := range nodes {
 		number, numbered := NodeNumber(name)
 		if number > p.nodes {
-			p.refuse("there is no %s among %d nodes", name, p.nodes)
+			p.refuse("%s does not exist in a cluster of %d nodes", name, p.nodes)
 			return 0
 		}
 		if !numbered && !slices.Contains(groups, name) && p.names[name] != aNode {
@@ -137,7 +137,7 @@ func (p *parser) readNext(word string) bool {
 	case p.nodes == mostNodes:
 		return p.refuse("a cluster has at most %d nodes", mostNodes)
 	case number != p.nodes+1:
-		return p.refuse("the next new node is n%d", p.nodes+1)
+		return p.refuse("the next new node must be n%d", p.nodes+1)
 	}
 	p.nodes, p.line.Count = number, number
 	return true
@@ -158,7 +158,8 @@ func (p *parser) readTime(word string) (time.Duration, bool) {
 	d, err := time.ParseDuration(word)
 	if err != nil || d <= 0 || d > longest {
 		digit := word[0] >= '0' && word[0] <= '9'
-		return 0, digit && p.refuse("%q is not a time, like 500ms or 2s, of at most %v", word, longest)
+		return 0, digit && p.refuse("%q is not a duration, like 500ms or 2s, of at most %v", word,
+			longest)
 	}
 	return max(d, time.Microsecond), true
 }
@@ -171,10 +172,10 @@ func (p *parser) declares(name, of string) bool {
 	switch {
 	case numbered || slices.Contains(slices.Concat(groups, reserved), name) ||
 		!nameForm.MatchString(name):
-		return p.refuse("%q cannot be a name: those are small letters, digits and dashes, but not n1 "+
-			"or words like leader and via", name)
+		return p.refuse("invalid name %q: use lowercase letters, digits and dashes, but no node such "+
+			"as n1 and no keyword such as leader or via", name)
 	case was != "" && was != of:
-		return p.refuse("%q is the name of a %s already", name, was)
+		return p.refuse("%q is already the name of a %s", name, was)
 	}
 	p.names[name] = of
 	p.line.Names = append(p.line.Names, name)

@@ -1,4 +1,5 @@
-// Package seeds is `drystone sim`: it runs one simulated cluster or many, tells how far it is and what
+// Package seeds is `drystone sim`: it runs one simulated cluster or many, tells how far it is and
+// what
 // came of them, and shrinks a run that failed.
 package seeds
 
@@ -40,15 +41,15 @@ func (c *Command) check() error {
 	several := c.Runs > 1 || c.For > 0
 	switch {
 	case min(int64(c.For), int64(min(c.Runs, c.Workers))) < 0:
-		return errors.New("a negative number makes no sense here")
+		return errors.New("--seeds, --for and --workers must not be negative")
 	case c.Script && (c.Events || several):
-		return errors.New("a script is of one seed, and no trace")
+		return errors.New("--script needs a single seed, and cannot be combined with --trace")
 	case c.Story && (c.Events || c.Script || several):
-		return errors.New("a story is of one seed, and neither trace nor script")
+		return errors.New("--story needs a single seed, and cannot be combined with --trace or --script")
 	case c.Events && several:
-		return errors.New("a trace is of one seed")
+		return errors.New("--trace needs a single seed")
 	case c.JSON && !c.Events:
-		return errors.New("--trace-format is for --trace")
+		return errors.New("--trace-format needs --trace")
 	}
 	return c.Options.Check()
 }
@@ -112,7 +113,7 @@ func (c *Command) shrink(r *sim.Report, out io.Writer) {
 	})
 	c.tell("")
 	if !s.Smaller() {
-		fmt.Fprintf(out, "nothing can be left out of it (%d tries)\n", s.Tries)
+		fmt.Fprintf(out, "the run cannot be shrunk (%d tries)\n", s.Tries)
 	} else {
 		fmt.Fprintf(out, "shrunk from %d to %d lines of trace and from %d to %d faults in %d tries\n",
 			s.LinesBefore, s.LinesAfter, r.Faults, s.Report.Faults, s.Tries)

@@ -37,7 +37,7 @@ func cuts(links string, who map[int]uint64) string {
 	for machine, theirs := range deaf {
 		if !slices.Equal(theirs, one) && !slices.Equal(theirs, other) ||
 			!slices.Contains(one, machine) && !slices.Contains(other, machine) {
-			return "the network was in pieces"
+			return "the network had several partitions"
 		}
 	}
 	if len(one) > len(other) || len(one) == len(other) && one[0] > other[0] {
@@ -46,15 +46,15 @@ func cuts(links string, who map[int]uint64) string {
 	a, b := nodesOn(one, who), nodesOn(other, who)
 	switch {
 	case !heard[one[0]]:
-		return b + " did not hear " + a
+		return b + " received no messages from " + a
 	case !said[one[0]]:
-		return a + " did not hear " + b
+		return a + " received no messages from " + b
 	}
 	was := " was"
 	if len(one) > 1 {
 		was = " were"
 	}
-	return a + was + " cut off from " + b
+	return a + was + " partitioned from " + b
 }
 
 // nodesOn names the nodes of machines.

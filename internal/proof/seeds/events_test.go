@@ -62,8 +62,9 @@ func TestStory(t *testing.T) {
 	o := sim.Options{Seed: 2, Nodes: 3, Duration: 3 * time.Second, MinOps: 10}
 	text := mustRun(t, Command{Options: o, Story: true})
 	for _, want := range []string{
-		"3 nodes, seed 2.\n\n", " heard no leader and asked for votes in term 1. Node",
-		" voted for it: it led.\n", "none that was acknowledged was lost.\n",
+		"3 nodes, seed 2.\n\nLegend", " reached its election timeout and became a candidate in term " +
+			"1. Node",
+		" voted for it, and it became leader.\n", "no acknowledged write was lost.\n",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in\n%s", want, text)
@@ -75,10 +76,10 @@ func TestCuts(t *testing.T) {
 	who := map[int]uint64{1: 1, 2: 2, 3: 3, 4: 3} // node 3 has a new machine
 	for links, want := range map[string]string{
 		"nowhere":             "",
-		"1↛2 1↛3 2↛1 3↛1":     "node 1 was cut off from nodes 2 and 3",
-		"2↛1 3↛1":             "node 1 did not hear nodes 2 and 3",
-		"1↛2 1↛3":             "nodes 2 and 3 did not hear node 1",
-		"1↛2 2↛1 2↛3 3↛2 3↛4": "the network was in pieces",
+		"1↛2 1↛3 2↛1 3↛1":     "node 1 was partitioned from nodes 2 and 3",
+		"2↛1 3↛1":             "node 1 received no messages from nodes 2 and 3",
+		"1↛2 1↛3":             "nodes 2 and 3 received no messages from node 1",
+		"1↛2 2↛1 2↛3 3↛2 3↛4": "the network had several partitions",
 		"1↛9 9↛1":             "",
 	} {
 		if got := cuts(links, who); got != want {

@@ -84,33 +84,34 @@ const (
 var mishaps = []mishap{
 	{line: "killed", words: "was killed", state: down},
 	{line: "power lost", words: "lost power", state: down},
-	{line: "died: ", words: "died: {…}", state: down},
+	{line: "died: ", words: "crashed: {…}", state: down},
 	{line: "goes down", words: "went down", state: down},
-	{line: "is gone", words: "was gone for ever", state: down},
-	{line: "stops, for it cannot ", words: "stopped, because it could not {…}", state: down},
+	{line: "is lost permanently", words: "was lost permanently", state: down},
+	{line: "stops because it cannot ", words: "stopped, because it could not {…}", state: down},
 	{line: "stops: ", words: "stopped: {…}", state: down},
-	{line: "paused", words: "was frozen", state: frozen},
-	{line: "resume", words: "went on", mends: true, runs: true},
+	{line: "paused", words: "was paused", state: frozen},
+	{line: "resume", words: "resumed", mends: true, runs: true},
 	{line: "start", words: "started", mends: true, runs: true},
-	{line: "the disk hangs", words: "had a disk that hung"},
+	{line: "the disk hangs", words: "had a disk stall"},
 	{line: "the disk fills up", words: "had a full disk"},
-	{line: "the disk has room again", words: "had room on its disk again", mends: true},
-	{line: "its directory is emptied", words: "lost all that was on its disk"},
-	{line: "its directory is set back", words: "was set back to an older copy of its disk"},
-	{line: "its true directory is back", words: "had its true disk back", minor: true, mends: true},
+	{line: "the disk has free space again", words: "had free disk space again", mends: true},
+	{line: "its directory is emptied", words: "had its data directory wiped"},
+	{line: "its directory is set back", words: "had its data directory replaced by an older copy"},
+	{line: "its current directory is restored", words: "had its data directory restored", minor: true,
+		mends: true},
 	{line: "its disk is repaired", words: "had its disk repaired", minor: true, mends: true},
-	{line: "rot at ", words: "had a disk that lost bits", minor: true},
-	{line: "the clock jumps ahead", words: "had a clock that jumped ahead", minor: true},
-	{line: "links clogged", words: "heard others late", minor: true},
+	{line: "rot at ", words: "had bit rot on its disk", minor: true},
+	{line: "the clock jumps ahead", words: "had its clock jump ahead", minor: true},
+	{line: "links clogged", words: "had its messages delayed", minor: true},
 	{line: "a connection breaks", words: "lost a connection", minor: true},
-	{line: "trial: ", words: "had a last test: {…}"},
+	{line: "recovery test: ", words: "began a recovery test: {…}"},
 	{line: "a new machine", words: "got a new machine", mends: true},
 	{line: "blackout", words: "all nodes lost power"},
 	{line: "network cut: ", words: "{…}", cuts: true},
-	{line: "network mended", words: "the network was mended", mends: true, cuts: true},
-	{line: "no more faults", words: "the faults ended", mends: true},
-	{line: "all is well", words: "all nodes were well again", minor: true, mends: true},
-	{line: "FAIL ", words: "a property broke: {…}"},
+	{line: "network healed", words: "the network healed", mends: true, cuts: true},
+	{line: "no more faults", words: "random fault injection ended", mends: true},
+	{line: "all nodes are healthy", words: "all nodes were healthy again", minor: true, mends: true},
+	{line: "FAIL ", words: "a property was violated: {…}"},
 }
 
 // mishapOf finds what a line says went wrong, in words; false: nothing did.
@@ -124,7 +125,7 @@ func (e *ear) mishapOf(line string) (mishap, string, bool) {
 		case m.cuts:
 			rest = cuts(rest, e.who)
 			m.mends = rest == ""
-			rest = cmp.Or(rest, "the network was mended")
+			rest = cmp.Or(rest, "the network healed")
 		case m.state != asItWas: // the cause, without its details
 			rest, _, _ = strings.Cut(rest, ":")
 		}

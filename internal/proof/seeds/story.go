@@ -47,7 +47,8 @@ func tell(o sim.Options, out io.Writer) (sim.Report, error) {
 	if o.Scenario != "" {
 		what = "scenario " + o.Scenario
 	}
-	_, err := fmt.Fprintf(out, "%d nodes, %s.\n\n%s\n%s\n", r.Nodes, what, s, ending(&r))
+	_, err := fmt.Fprintf(out, "%d nodes, %s.\n\n%s\n%s\n%s\n", r.Nodes, what, story.Legend, s,
+		ending(&r))
 	return r, err
 }
 
@@ -55,11 +56,11 @@ func tell(o sim.Options, out io.Writer) (sim.Report, error) {
 func ending(r *sim.Report) string {
 	if !r.OK() {
 		why, _, _ := strings.Cut(r.Detail, "\n")
-		return fmt.Sprintf("This must never happen: %s. %s\nreplay: %s", r.Property, why,
+		return fmt.Sprintf("Property violated: %s. %s\nreplay: %s", r.Property, why,
 			r.Replay())
 	}
-	return fmt.Sprintf("After %.0f s the log has %d committed entries, the same on all nodes. "+
-		"The clients had %d\nanswers. Each write was carried out once, and none that was "+
-		"acknowledged was lost.",
+	return fmt.Sprintf("After %.0f s the log has %d committed entries, the same on all nodes. The "+
+		"clients received %d\nacknowledgements. No write was executed twice, and no acknowledged "+
+		"write was lost.",
 		r.Simulated.Seconds(), r.Committed, r.Acked)
 }

@@ -80,8 +80,8 @@ func (h *server) apply(one []raft.Entry) {
 func (h *server) restore(meta *raft.SnapshotMeta) bool {
 	w, x := h.world, &h.applier
 	if meta != nil && !h.record.durable.holds(meta.LastIncludedIndex, meta.LastIncludedTerm) {
-		w.fail(durableFirst, "n%d is to restore the snapshot of %d, with which its log does not begin "+
-			"on disk", h.id, meta.LastIncludedIndex)
+		w.fail(durableFirst, "n%d is about to restore the snapshot at index %d, but its log on disk "+
+			"does not start there", h.id, meta.LastIncludedIndex)
 	}
 	restored, err := x.Restore(meta, h.store)
 	if h.failed("restore a received snapshot", err) {
@@ -91,7 +91,8 @@ func (h *server) restore(meta *raft.SnapshotMeta) bool {
 		return true
 	}
 	if at := restored.Point.Index; at < uint64(meta.LastIncludedIndex) {
-		w.fail("Snapshots", "n%d is to restore the snapshot of %d and finds that of %d", h.id,
+		w.fail("Snapshots", "n%d is about to restore the snapshot at index %d, but finds the one at "+
+			"index %d", h.id,
 			meta.LastIncludedIndex, at)
 	}
 	x.snapshots.Restored(x.Applied, h.store.SnapshotBytes())

@@ -136,7 +136,7 @@ func (c *checker) observe(h *server) {
 		h.fail(monotony, "has first %d snapshot %d applied %d commit %d last %d, which are out of order",
 			s.FirstIndex, s.SnapshotIndex, s.Applied, s.Commit, s.LastIndex)
 	case s.LastIndex == m.last() && s.LastTerm != m.lastTerm():
-		h.fail(logMatching, "takes the last entry of its log for %d@%d; its disk got %d@%d", s.LastIndex,
+		h.fail(logMatching, "reports %d@%d as its last entry, but wrote %d@%d to disk", s.LastIndex,
 			s.LastTerm, m.last(), m.lastTerm())
 	}
 	if s.Role == raft.Leader && !leadsOn {
@@ -162,7 +162,8 @@ func (c *checker) elected(h *server) {
 	w, term := c.world, h.seen.status.Hard.CurrentTerm
 	now := office{h.index, h.boot}
 	if was, ok := c.leaders[term]; ok && was != now {
-		h.fail(electionSafety, "is elected in term %d after n%d", term, w.hosts[was.machine].id)
+		h.fail(electionSafety, "is elected in term %d, in which n%d was already elected", term,
+			w.hosts[was.machine].id)
 	}
 	c.leaders[term] = now
 	w.reach(markElected)
@@ -205,7 +206,7 @@ func (c *checker) commits(h *server, from raft.Index) {
 		}
 	}
 	if raft.Index(len(c.committed)) < commit {
-		h.fail(stateMachineSafety, "knows entry %d to be committed and nobody else does", commit)
+		h.fail(stateMachineSafety, "considers entry %d committed, but no leader has committed it", commit)
 	}
 	if commit > known {
 		c.onQuorum(h)
@@ -218,7 +219,8 @@ func (c *checker) counted(h *server, from raft.Index) {
 	s := &h.seen.status
 	term, ok := h.record.handed.term(s.Commit)
 	if s.Commit > from && ok && term != s.Hard.CurrentTerm {
-		h.fail(ownTerm, "leads term %d and commits entry %d of term %d", s.Hard.CurrentTerm, s.Commit,
+		h.fail(ownTerm, "leads term %d, but commits entry %d of the earlier term %d by counting replicas",
+			s.Hard.CurrentTerm, s.Commit,
 			term)
 	}
 }
@@ -228,7 +230,7 @@ func (c *checker) matches(h *server, was []raft.Progress) {
 	for _, now := range h.seen.status.Progress {
 		for _, p := range was {
 			if p.ID == now.ID && p.Match > now.Match {
-				h.fail(monotony, "leads term %d and takes matchIndex of n%d from %d back to %d",
+				h.fail(monotony, "leads term %d and lowers matchIndex of n%d from %d to %d",
 					h.seen.status.Hard.CurrentTerm, p.ID, p.Match, now.Match)
 			}
 		}
@@ -262,7 +264,7 @@ func (c *checker) applying(h *server, e *raft.Entry) {
 		h.fail(stateMachineSafety, "applies entry %d, which is not committed", e.Index)
 	}
 	if term := c.committed[e.Index-1].term; e.Term != term || !c.chain.has(e) {
-		h.fail(stateMachineSafety, "applies another entry %d@%d than the %d@%d that was committed",
+		h.fail(stateMachineSafety, "applies an entry %d@%d that differs from the committed entry %d@%d",
 			e.Index, e.Term, e.Index, term)
 	}
 	if t := &c.world.truth; uint64(e.Index) == t.Index+1 {
@@ -287,7 +289,7 @@ func (c *checker) applied(h *server, s *statemachine.State) {
 		c.world.Digest = mix(c.world.Digest, hash)
 	}
 	if was.hash != hash {
-		h.fail(equalState, "has state %016x at entry %d, another node had %016x", hash, at.Index,
+		h.fail(equalState, "has state hash %016x at entry %d, but another node had %016x", hash, at.Index,
 			was.hash)
 	}
 }

@@ -80,7 +80,7 @@ func (c *checker) noted(h *server, e *raft.Entry, leads bool) {
 	if f == nil {
 		m, err := raft.DecodeMembers(e.Data)
 		if err != nil {
-			h.fail("Wire", "writes the configuration %d@%d: %v", e.Index, e.Term, err)
+			h.fail("Wire", "writes the invalid configuration %d@%d: %v", e.Index, e.Term, err)
 		}
 		f = members.ConfigurationOf(m)
 		c.configs[positionOf(e)] = f
@@ -112,7 +112,7 @@ func (c *checker) caughtUp(h *server, f *configuration, at raft.Index) {
 			h.fail(caughtUpFirst, "makes n%d a voter at entry %d, whose disk does not have entry %d", id,
 				at, enough)
 		case !c.lately(h, r):
-			h.fail(caughtUpFirst, "makes n%d a voter at entry %d, and has not heard it lately", id, at)
+			h.fail(caughtUpFirst, "makes n%d a voter at entry %d without recent contact with it", id, at)
 		}
 	}
 }
@@ -132,8 +132,8 @@ func (c *checker) enoughLeft(h *server, f *configuration, at raft.Index) {
 	leaves := func(id raft.NodeID) bool { return !slices.Contains(f.Next, id) }
 	there := func(r *record) bool { return c.lately(h, r) }
 	if f.Joint() && slices.ContainsFunc(f.Voters, leaves) && !c.most(f, f.Next, there) {
-		h.fail(enoughLeft, "changes the voters from %v to %v at entry %d, and has not heard a majority "+
-			"of those lately", f.Voters, f.Next, at)
+		h.fail(enoughLeft, "changes the voters from %v to %v at entry %d without recent contact with "+
+			"a majority of the new voters", f.Voters, f.Next, at)
 	}
 }
 
@@ -141,7 +141,8 @@ func (c *checker) enoughLeft(h *server, f *configuration, at raft.Index) {
 func (c *checker) configured(h *server) {
 	v, now := &h.seen, c.inForce(&h.record.handed)
 	if !now.Equal(v.status.Members) {
-		h.fail(logDecides, "goes by %v of entry %d; its snapshot and log say %v", v.status.Members,
+		h.fail(logDecides, "uses the configuration %v of entry %d, but its snapshot and log have %v",
+			v.status.Members,
 			v.status.MembersIndex, now.Members)
 	}
 	if now != v.inForce {
@@ -156,8 +157,8 @@ func (c *checker) oneByOne(h *server) {
 	log := h.record.handed.configs
 	for i, at := range log {
 		if i+1 < len(log) && !c.isCommitted(at) || !c.committedTerm(at.Term) {
-			h.fail(oneChange, "has changes of the membership in its log at %v; that at entry %d, or any "+
-				"entry of its term, was not committed before the next step", log, at.Index)
+			h.fail(oneChange, "has membership changes in its log at %v, but the change at entry %d, or "+
+				"an entry of its term, was not committed before the next step", log, at.Index)
 		}
 	}
 }
@@ -223,8 +224,8 @@ func (c *checker) meant(was, now *configuration, at raft.Index) {
 		asked, ever := c.replaces[e.Node]
 		if now.Roster.Vacant(e.Node) && members.IsMember(was.Members, e.Node) &&
 			!was.Roster.Vacant(e.Node) && (!ever || asked < c.admitted[held.Incarnation]) {
-			c.world.fail(directories, "entry %d dismisses the directory of n%d, which was let in after "+
-				"anybody asked for another", at, e.Node)
+			c.world.fail(directories, "entry %d removes the data directory of n%d, which joined after "+
+				"the replacement was requested", at, e.Node)
 		}
 	}
 }
@@ -234,7 +235,7 @@ func (c *checker) meant(was, now *configuration, at raft.Index) {
 func (c *checker) rosterMoves(was, now *configuration, at raft.Index) {
 	for _, e := range was.Roster {
 		if _, ok := now.Roster.Find(e.Node, e.Incarnation); e.Incarnation != "" && !ok {
-			c.world.fail(directories, "entry %d forgets a directory that n%d had", at, e.Node)
+			c.world.fail(directories, "entry %d drops the record of a data directory of n%d", at, e.Node)
 		}
 	}
 	for _, id := range now.All() {
@@ -244,8 +245,8 @@ func (c *checker) rosterMoves(was, now *configuration, at raft.Index) {
 		same := held.Incarnation == before.Incarnation
 		waits := !had || was.Roster.Vacant(uint64(id)) && held.Generation > before.Generation
 		if !ok || same != stays || !stays && !waits {
-			c.world.fail(directories, "entry %d: n%d is a member with directory %+v; it was one: %v, "+
-				"with %+v", at, id, held, stays, before)
+			c.world.fail(directories, "entry %d: n%d is a member with directory %+v; previously member: "+
+				"%v, with %+v", at, id, held, stays, before)
 		}
 	}
 }
@@ -262,17 +263,19 @@ func (c *checker) hears(h *server, from *record, m *wire.Message) {
 	h.ears[from] = h.ticks
 	switch {
 	case from.rolledBack:
-		h.fail(oldDirectory, "hears n%d, whose directory was set back", from.node)
+		h.fail(oldDirectory, "accepts a message from n%d, whose data directory was replaced by an "+
+			"older copy", from.node)
 	case h.identity.Removed != "": // it only waits until it leaves, and nobody listens to it
 	case h.follows != nil && h.follows.Dismissed(uint64(from.node), from.incarnation):
-		h.fail(oldDirectory, "hears n%d (%v), and has applied its removal", from.node, m.Raft)
+		h.fail(oldDirectory, "accepts a message from n%d (%v) after applying its removal", from.node,
+			m.Raft)
 	}
 }
 
 // met checks whom a member gets to know: directories that some configuration names.
 func (c *checker) met(h *server, incarnation string) {
 	if h.identity.Cluster != "" && !c.known[incarnation] {
-		h.fail(oldDirectory, "takes directory %.8s, which no configuration names", incarnation)
+		h.fail(oldDirectory, "accepts the data directory %.8s, which no configuration names", incarnation)
 	}
 }
 
@@ -299,7 +302,7 @@ func (c *checker) stepped(h *server, m *raft.Message, loyal bool) {
 		}
 	case raft.RequestVote:
 		if loyal && h.core.Status().Hard.CurrentTerm > h.heard.term {
-			h.fail(noDisruption, "leaves n%d, whom it hears, for n%d, which asks for votes in term %d",
+			h.fail(noDisruption, "abandons its live leader n%d for n%d, a candidate in term %d",
 				h.heard.leader, m.From, m.Term)
 		}
 	}
@@ -310,7 +313,7 @@ func (c *checker) stepped(h *server, m *raft.Message, loyal bool) {
 func (c *checker) opened(h *server) {
 	b := stream{uint64(h.id), h.identity.Boot}
 	if c.boots[b] && !h.record.rolledBack {
-		h.fail(directories, "starts as boot %d for the second time", b.boot)
+		h.fail(directories, "reuses the boot number %d", b.boot)
 	}
 	c.boots[b] = c.boots[b] || !h.record.rolledBack
 	h.record.boot = b.boot

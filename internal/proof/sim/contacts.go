@@ -51,8 +51,8 @@ func (h *server) contact(id raft.NodeID) *contact {
 func (h *server) hello(to uint64) wire.Hello {
 	hello := h.membership.Hello()
 	if hello.Cluster != h.identity.Cluster || hello.Boot != h.identity.Boot {
-		h.world.fail(durableFirst, "n%d says that it belongs to cluster %q in boot %d; its disk has %q "+
-			"and %d", h.id, hello.Cluster, hello.Boot, h.identity.Cluster, h.identity.Boot)
+		h.world.fail(durableFirst, "n%d announces cluster %q and boot %d, but its disk has %q and %d",
+			h.id, hello.Cluster, hello.Boot, h.identity.Cluster, h.identity.Boot)
 	}
 	hello.Protocol, hello.To = wire.Protocol, to
 	return hello
@@ -217,7 +217,8 @@ func (h *server) meets(p *contact, side **conn, c *conn, hello wire.Hello) {
 		h.drops(p)
 	}
 	if c.speaker.rolledBack || c.listener.rolledBack {
-		h.fail(oldDirectory, "meets n%d, and the directory of one of them was set back", p.id)
+		h.fail(oldDirectory, "connects to n%d, although the data directory of one of them is an older "+
+			"copy", p.id)
 	}
 	h.world.check.met(h, hello.Incarnation)
 	*side, p.hello = c, hello

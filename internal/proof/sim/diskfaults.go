@@ -43,7 +43,7 @@ func (h *server) failed(what string, err error) bool {
 	default:
 		h.fail("Recovery", "cannot %s: %v", what, err)
 	}
-	w.trace.line(h, "stops, for it cannot %s: %v", what, err)
+	w.trace.line(h, "stops because it cannot %s: %v", what, err)
 	h.crash(lifeKilled)
 	if w.random.below(2) == 0 {
 		h.mem.Evict()
@@ -92,7 +92,7 @@ func (h *server) fill() {
 	}
 	w.disturb(w.random.spread(pick(&w.random, 3*second, 60*second)), func() {
 		h.mem.SetQuota(0)
-		w.trace.line(h, "the disk has room again")
+		w.trace.line(h, "the disk has free space again")
 		if w.random.below(3) == 0 { // whoever made room starts the node again
 			w.disturb(w.random.spread(second), func() { w.strike(faultKill, h) })
 		}
@@ -113,7 +113,7 @@ func (h *server) fared(use host.Use, what string, err error) (full, over bool) {
 		return false, true
 	}
 	if full {
-		w.trace.line(h, "has no room to %s", what)
+		w.trace.line(h, "has no disk space to %s", what)
 	}
 	free, _ := h.store.Free() // a disk in memory knows
 	was := s.Full()
@@ -122,7 +122,7 @@ func (h *server) fared(use host.Use, what string, err error) (full, over bool) {
 		h.onDisk(0, h.onPrepare)
 	}
 	if left := s.Left(); left != h.events.Space {
-		w.trace.line(h, "room for the log: %d (0 is enough, 5 little, 6 none)", left)
+		w.trace.line(h, "space for the log: %d (0 is enough, 5 little, 6 none)", left)
 		h.events.Space = left
 		w.after(0, h, h.loop)
 	}
@@ -155,7 +155,7 @@ const trueAlarm = "True Alarm"
 func (h *server) mustStop(err error) {
 	misses := h.record.short.Index > 0 && errors.Is(err, host.ErrSetBack)
 	if !misses && !h.record.rolledBack {
-		h.fail(trueAlarm, "stops, and its directory is whole: %v", err)
+		h.fail(trueAlarm, "stops, although its data directory is intact: %v", err)
 	}
 	h.givesUp(err.Error())
 }

@@ -125,7 +125,7 @@ func (h *server) takeFromShelf() {
 		return
 	}
 	h.crash(lifePower)
-	h.world.trace.line(h, "its true directory is back")
+	h.world.trace.line(h, "its current directory is restored")
 	h.use(x.shelf.mem, x.shelf.record)
 	*x = disks{}
 }

@@ -62,7 +62,7 @@ func (g *agenda) pop() event {
 func (w *world) add(delay int64, e event) {
 	const most = 1 << 18
 	if len(w.agenda.heap) == most {
-		w.fail(liveness, "ever more is about to happen: nodes never stop answering each other")
+		w.fail(liveness, "the event queue keeps growing: the nodes never stop exchanging messages")
 	}
 	e.at = w.now + max(delay, 0)
 	w.agenda.push(e)

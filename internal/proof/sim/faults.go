@@ -134,7 +134,7 @@ func (w *world) strike(f fault, h *server) {
 		w.upset(h)
 	case faultTransfer:
 		if l := w.leader(); l != nil && h != l {
-			w.trace.line(l, "is asked to hand over")
+			w.trace.line(l, "is asked to transfer leadership")
 			l.transfer(h.id)
 		}
 	}
@@ -143,7 +143,7 @@ func (w *world) strike(f fault, h *server) {
 // mend ends a partition.
 func (w *world) mend() {
 	w.net.mend()
-	w.trace.line(nil, "network mended")
+	w.trace.line(nil, "network healed")
 }
 
 func (w *world) pause(h *server) {

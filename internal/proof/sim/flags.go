@@ -88,7 +88,8 @@ func (h *server) outdated(code wire.HelloCode) {
 // understood checks that a node's state is none that its program could not have.
 func (c *checker) understood(h *server, at statemachine.Point) {
 	if at.Version > h.knows {
-		h.fail(newerNeeded, "is at entry %d, where the cluster has version %d; its program knows %d",
+		h.fail(newerNeeded, "is at entry %d, where the cluster version is %d, but its binary supports "+
+			"only %d",
 			at.Index, at.Version, h.knows)
 	}
 	c.world.reachIf(at.Version > 0 && h.upgraded, markRaised)

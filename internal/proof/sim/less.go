@@ -60,16 +60,16 @@ func (o *Options) Check() error {
 	err := o.checkLists()
 	switch {
 	case o.Nodes < 0 || o.Nodes > nodesMax:
-		return fmt.Errorf("a cluster has 1 to %d nodes, or 0 for the seed to draw", nodesMax)
+		return fmt.Errorf("--nodes must be from 1 to %d, or 0 to let the seed choose", nodesMax)
 	case min(int64(o.Duration), int64(min(o.MinOps, o.Clients))) < 0:
-		return errors.New("a negative number makes no sense here")
+		return errors.New("--time, --ops and --clients must not be negative")
 	case o.Clients > clientsMax:
-		return fmt.Errorf("there are at most %d clients", clientsMax)
+		return fmt.Errorf("--clients must be at most %d", clientsMax)
 	case err != nil || o.Scenario == "" || o.Scenario == "list":
 		return err
 	case o.Nodes > 0 || o.Duration > 0 || o.Only+o.Faults+o.Calm != "" || o.Clients > 0:
-		return errors.New("a scenario says itself what there is and what goes wrong: " +
-			"no --nodes, --time, --clients, --only, --faults or --calm")
+		return errors.New("a scenario defines its own cluster and faults, so it cannot be combined " +
+			"with --nodes, --time, --clients, --only, --faults or --calm")
 	}
 	_, err = scenarioNamed(o.Scenario)
 	return err
@@ -90,7 +90,7 @@ func (o *Options) checkLists() error {
 				if known == "" {
 					known = "numbers like 3,7-9"
 				}
-				return fmt.Errorf("--%s %s: there is no %q; say none or all, or some of %s", flag, list,
+				return fmt.Errorf("--%s %s: unknown value %q; use none, all, or some of %s", flag, list,
 					item, known)
 			}
 		}

@@ -82,7 +82,7 @@ func (w *world) stable(h *server) {
 	}
 	w.elections++
 	if w.elections > electionsHealthy {
-		h.fail("Stability", "is the leader number %d since the last fault", w.elections)
+		h.fail("Stability", "is leader number %d since the last fault", w.elections)
 	}
 }
 
@@ -120,7 +120,7 @@ func (w *world) chooseCore() {
 				w.net.cut[i][h.index] = r.below(2) == 0
 			}
 		}
-		w.trace.line(h, "stays ill")
+		w.trace.line(h, "stays faulty")
 	}
 	w.cutHung()
 	w.trace.partition()
@@ -172,7 +172,7 @@ func (w *world) inForceAt(hosts []*server) []*configuration {
 
 // cureAll makes all nodes and links well.
 func (w *world) cureAll() {
-	w.trace.line(nil, "all is well")
+	w.trace.line(nil, "all nodes are healthy")
 	w.net.mend()
 	for _, h := range w.hosts {
 		h.ill = false
@@ -208,7 +208,7 @@ func (w *world) onCheck() {
 	missing := int64(max(0, w.Options.MinOps-c.acked))
 	switch w.phase {
 	case phaseCore:
-		w.within(coreWithin, "a majority that nothing disturbs gets nothing done")
+		w.within(coreWithin, "a healthy majority makes no progress")
 		outgrown := w.outgrown()
 		w.reachIf(outgrown, markOutgrown)
 		if outgrown || c.acked >= w.coreGoal {
@@ -217,7 +217,7 @@ func (w *world) onCheck() {
 			w.enter(phaseWork)
 		}
 	case phaseWork:
-		w.within(convergeWithin+w.missing*perOperation, "operations are still to be acknowledged")
+		w.within(convergeWithin+w.missing*perOperation, "too few operations are acknowledged")
 		if l := w.triable(); missing == 0 && w.now-w.phaseSince > 500*ms && l != nil {
 			w.tryStuck(l)
 			w.enter(phaseStuck)
@@ -245,7 +245,7 @@ func (w *world) onCheck() {
 			w.enter(phaseQuiet)
 		}
 	case phaseQuiet:
-		w.within(settleWithin, "operations are still without an outcome")
+		w.within(settleWithin, "some operations still have no outcome")
 		if c.idle() && w.converged() {
 			w.enter(phaseSettle)
 			w.probe()
@@ -254,7 +254,7 @@ func (w *world) onCheck() {
 		// A node says that its disk is full until it has tried again, after a pause that grows with
 		// the time that a snapshot takes.
 		w.within(convergeWithin+200*w.plan.saveMean,
-			"the nodes have not caught up, or do not say that all is well")
+			"the nodes have not caught up, or do not report that they are healthy")
 		if c.idle() && w.converged() && w.allSayOK() {
 			w.check.ends()
 			w.done = true
@@ -274,7 +274,7 @@ func (c *checker) ends() {
 	w := c.world
 	for i := w.probes; i < len(w.clients.ops); i++ {
 		if op := &w.clients.ops[i]; op.outcome != api.Applied && op.code != api.CodeMustWait {
-			w.fail(liveness, "a fresh %v through a healthy cluster ends with outcome %d", op, op.outcome)
+			w.fail(liveness, "a new %v on a healthy cluster ends with outcome %d", op, op.outcome)
 		}
 	}
 	for _, h := range w.machinesOf(c.latest()) {
@@ -282,11 +282,12 @@ func (c *checker) ends() {
 		s := h.core.Status()
 		behind := uint64(s.LastIndex - s.SnapshotIndex)
 		if behind > h.flags.snapEntries+late && !w.plan.weighed {
-			h.fail(shortLog, "has %d entries behind its last snapshot, and takes one after %d", behind,
+			h.fail(shortLog, "has %d entries after its last snapshot, but should take a snapshot after %d",
+				behind,
 				h.flags.snapEntries)
 		}
 		if !h.replica.Idle() {
-			h.fail("Quiescence", "holds something for callers that are gone")
+			h.fail("Quiescence", "still holds state for callers that are gone")
 		}
 	}
 }

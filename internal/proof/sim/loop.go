@@ -70,7 +70,7 @@ func (h *server) ready(now uint64, carryOut func(*host.Effects)) {
 			return
 		}
 		if turns == mostTurns {
-			h.fail(liveness, "is never done")
+			h.fail(liveness, "never becomes idle")
 		}
 		h.world.check.ready(h, &fx.Effects)
 		carryOut(fx)
@@ -141,7 +141,7 @@ func (h *server) sendRaft(m *raft.Message) {
 // send puts a message on the connection to a peer; without one it is lost.
 func (h *server) send(to raft.NodeID, m wire.Message) {
 	if to == h.id || to == 0 {
-		h.fail("Addressing", "sends to n%d", to)
+		h.fail("Addressing", "sends a message to the invalid destination n%d", to)
 	}
 	if c := h.contact(to).out; c != nil {
 		p := packet{c, wire.EncodeMessage(make([]byte, 0, 128), m)} // most are short

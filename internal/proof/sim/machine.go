@@ -31,10 +31,12 @@ type draws struct {
 
 func (d *draws) drew(op, number uint64) {
 	if was, ok := d.of[op]; ok && was != number {
-		d.wrong = fmt.Sprintf("op %d draws %016x, and %016x on another replica", op, number, was)
+		d.wrong = fmt.Sprintf("op %d draws the random number %016x, but %016x on another replica", op,
+			number, was)
 	}
 	if other, ok := d.by[number]; ok && other != op {
-		d.wrong = fmt.Sprintf("op %d draws %016x, which op %d has drawn", op, number, other)
+		d.wrong = fmt.Sprintf("op %d draws the random number %016x, which op %d has already drawn", op,
+			number, other)
 	}
 	d.of[op], d.by[number] = number, op
 }
@@ -69,6 +71,7 @@ func (t *truth) same(h *server) {
 	}
 	field, differ := t.world.Options.application.Differ(h.machine, t.application)
 	if differ {
-		h.fail(equalState, "has another %s at entry %d than a node that never stopped", field, t.Index)
+		h.fail(equalState, "has a different %s at entry %d than a node that never stopped", field,
+			t.Index)
 	}
 }

@@ -102,7 +102,7 @@ func (h *server) onIdentity() {
 		if h.replaces != 0 {
 			w.reach(h.replaces)
 		}
-		w.trace.line(h, "is let into the cluster")
+		w.trace.line(h, "joins the cluster")
 	default:
 		w.trace.line(h, "formed cluster %s", id.Cluster[:8])
 	}

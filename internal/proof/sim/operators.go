@@ -171,7 +171,7 @@ func (o *operators) replace() {
 		o.add(h.id)
 	case 1, 2: // it is gone for ever, as far as anybody knows
 		if next := o.add(h.id); next != nil {
-			w.trace.line(h, "is gone")
+			w.trace.line(h, "is lost permanently")
 			h.gone, next.replaces = true, markReplacedDead
 			h.crash(lifePower)
 		}
@@ -239,23 +239,23 @@ func (c *checker) told(a *answered) {
 	held, _ := f.Roster.Holder(q.Node)
 	switch {
 	case q.Op == api.AdminTransfer && q.Node != 0 && !c.ledSince(a):
-		wrong = "nobody was elected since it was asked to, and that one never led"
+		wrong = "no election has happened since the request, and the target was never leader"
 	case r.Index > uint64(len(c.committed)):
-		wrong = "that is not committed"
+		wrong = "that entry is not committed"
 	case at && member && q.Op == api.AdminRemove:
 		wrong = "it is a member there"
 	case at && member && q.Op == api.AdminReplace && held.Generation == 0 && !f.Roster.Vacant(q.Node):
 		wrong = "its first directory is a member there"
 	case at && q.Op == api.AdminPromote && !f.IsVoter(raft.NodeID(q.Node)):
-		wrong = "it is no voter there"
+		wrong = "it is not a voter there"
 	case at && q.Op == api.AdminJoin && !(named && member):
-		wrong = "it is no member there"
+		wrong = "it is not a member there"
 	case at && q.Op == api.AdminAdd && !member && !f.Roster.Vacant(q.Node):
-		wrong = "its number does not wait"
+		wrong = "its node ID is not vacant"
 	default:
 		return
 	}
-	a.by.fail(toldMembers, "answers that %s of n%d is done at entry %d; %s", q.Op, q.Node, r.Index,
+	a.by.fail(toldMembers, "reports that %s of n%d is done at entry %d, but %s", q.Op, q.Node, r.Index,
 		wrong)
 }
 

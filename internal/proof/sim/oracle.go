@@ -21,7 +21,7 @@ func (c *clients) executed(b *api.Batch, r *api.Request, result *api.Result) {
 	w, named := c.world, api.RequestID{Node: b.Node, Boot: b.Boot, Serial: r.Serial}
 	ticket := c.tickets[named]
 	if ticket == 0 {
-		w.fail(exactlyOnce, "entry %d holds request %v, which nobody made", w.truth.Index, named)
+		w.fail(exactlyOnce, "entry %d holds request %v, which no client sent", w.truth.Index, named)
 	}
 	a := &c.attempts[ticket-1]
 	op := &c.ops[a.op]
@@ -35,8 +35,8 @@ func (c *clients) executed(b *api.Batch, r *api.Request, result *api.Result) {
 	case result.Replayed:
 		return
 	case a.outcome == api.NotApplied:
-		w.fail(exactlyOnce, "the %v takes effect at entry %d by attempt %d, of which its client was "+
-			"told that it never can", op, result.Index, ticket)
+		w.fail(exactlyOnce, "the %v takes effect at entry %d by attempt %d, although its client was "+
+			"told that the attempt was not applied", op, result.Index, ticket)
 	case op.done != nil:
 		w.fail(exactlyOnce, "the %v takes effect at entry %d and at entry %d", op, op.done.Index,
 			result.Index)
@@ -56,19 +56,20 @@ func (c *clients) dropped(named api.RequestID) {
 		return
 	}
 	if a := &c.attempts[ticket-1]; a.outcome == api.Unknown && a.named == named {
-		c.world.fail(rightAnswer, "the result of request %v is dropped at entry %d; its client was told "+
-			"that it is unknown", named, c.world.truth.Index)
+		c.world.fail(rightAnswer, "the result of request %v is dropped at entry %d, although its "+
+			"client was told that the outcome is unknown", named, c.world.truth.Index)
 	}
 }
 
 // attemptOf is the attempt that an answer of h is for. There is one answer to each.
 func (c *clients) attemptOf(h *server, ticket replica.Ticket) *attempt {
 	if ticket == 0 || int(ticket) > len(c.attempts) {
-		h.fail(rightAnswer, "answers ticket %d, which it never got", ticket)
+		h.fail(rightAnswer, "answers ticket %d, which it never received", ticket)
 	}
 	a := &c.attempts[ticket-1]
 	if a.node != h.index || a.boot != h.boot || a.answered {
-		h.fail(rightAnswer, "answers ticket %d twice, or that of n%d or another boot", ticket, a.node+1)
+		h.fail(rightAnswer, "answers ticket %d twice, or a ticket of n%d or of another boot", ticket,
+			a.node+1)
 	}
 	a.answered = true
 	return a
@@ -184,7 +185,7 @@ func (c *clients) checkReadAt(h *server, a *attempt, result *api.ReadResult, sta
 		h.fail(linearizability, "reads at entry %d; entry %d was acknowledged before the read began", at,
 			a.floor)
 	case at < a.options.MinIndex:
-		h.fail(rightAnswer, "reads at entry %d, asked for at least %d", at, a.options.MinIndex)
+		h.fail(rightAnswer, "reads at entry %d, below the minimum index %d", at, a.options.MinIndex)
 	case at > c.world.truth.Index:
 		h.fail(stateMachineSafety, "reads at entry %d, which is not committed", at)
 	}
@@ -202,11 +203,12 @@ func (c *checker) ages(h *server, a *attempt, r *api.ReadResult) {
 		missing := c.committed[r.Index].at
 		age := uint64(max(0, h.watch.now(a.shown)-h.watch.now(missing)) / ms)
 		if missing < min(a.shown, a.began) && r.StaleMs+ageSlackMs < age {
-			h.fail(honestAge, "says of a stale read that it is %d ms old; entry %d is not in it, and was "+
-				"committed %d ms before", r.StaleMs, r.Index+1, age)
+			h.fail(honestAge, "reports a stale read as %d ms old, but it lacks entry %d, which was "+
+				"committed %d ms earlier", r.StaleMs, r.Index+1, age)
 		}
 	}
 	if most := a.options.MaxStaleMs; most != 0 && r.StaleMs > most {
-		h.fail(honestAge, "serves a stale read that is %d ms old; %d ms was wanted", r.StaleMs, most)
+		h.fail(honestAge, "serves a stale read that is %d ms old, above the limit of %d ms", r.StaleMs,
+			most)
 	}
 }

@@ -20,7 +20,7 @@ func (c *checker) identity(h *server) {
 	case id.Boot < r.boot && id.Removed == "":
 		wrong = "boot number went back"
 	case held != nil && held != r && !r.rolledBack:
-		wrong = "incarnation is that of another one"
+		wrong = "incarnation equals that of another directory"
 	case id.Cluster != "" && c.cluster != "" && id.Cluster != c.cluster:
 		wrong = "cluster is the second that one set of nodes has formed"
 	}
@@ -64,7 +64,7 @@ func (c *checker) restored(h *server, found *raft.Restored) {
 	unknown := func(e raft.Entry) bool { return !c.chain.has(&e) }
 	if !held || slices.ContainsFunc(found.Entries, unknown) {
 		h.fail(durability, "recovered %v, snapshot %d, log up to %d@%d; its disk had acknowledged %v, "+
-			"snapshot %d, log up to %d@%d (%d writes were under way)", is.hard, at, is.last(),
+			"snapshot %d, log up to %d@%d (%d writes were in flight)", is.hard, at, is.last(),
 			is.lastTerm(), r.durable.hard, max(r.saved, r.durable.base), r.durable.last(),
 			r.durable.lastTerm(), len(r.pending))
 	}

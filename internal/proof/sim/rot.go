@@ -244,7 +244,7 @@ func (h *server) gotOver(found *storage.Restored) {
 		r.last.Term > 0 && !m.holds(r.last.Index, r.last.Term)):
 		w.reach(markRotNewest)
 		h.record.short = r.last
-		w.trace.line(h, "misses without a word what was written last")
+		w.trace.line(h, "silently loses its last writes")
 	case strings.Contains(found.Torn, "passed over"):
 		w.reach(markRotSnapshot)
 	default:
@@ -321,7 +321,8 @@ func (w *world) handOver(h *server) {
 	}
 	for _, id := range w.check.inForce(&l.record.handed).Voters {
 		if c := l.contact(id); c.out != nil && id != l.id && id != h.id && c.out.to.up {
-			w.trace.line(l, "is asked to hand over to somebody who asks the others what they have")
+			w.trace.line(l, "is asked to transfer leadership, so that a new leader probes the followers' "+
+				"logs")
 			l.transfer(id)
 			return
 		}

@@ -218,7 +218,7 @@ func (s *story) machines(names []string) (all []*server) {
 func (s *story) machine(names []string) *server {
 	all := s.machines(names)
 	if len(all) > 1 {
-		s.fail("%s means %d nodes; one is wanted", strings.Join(names, ","), len(all))
+		s.fail("%s matches %d nodes, but the step needs exactly one", strings.Join(names, ","), len(all))
 	}
 	return all[0]
 }

@@ -80,7 +80,7 @@ func each(is string, do func(*story, *server, *line)) func(*story, *line) {
 		for _, h := range s.machines(l.Nodes[0]) {
 			switch {
 			case is == "up" && !h.up:
-				s.fail("n%d is down already", h.id)
+				s.fail("n%d is already down", h.id)
 			case is == "down" && h.up:
 				s.fail("n%d is up; kill it first", h.id)
 			}
@@ -96,7 +96,8 @@ func (s *story) let(l *line) {
 	}
 	all := s.machines(l.Nodes[0])
 	if len(all) < len(l.Names) {
-		s.fail("%s means %d nodes; %d are wanted", strings.Join(l.Nodes[0], ","), len(all), len(l.Names))
+		s.fail("%s matches %d nodes, but the step needs %d", strings.Join(l.Nodes[0], ","), len(all),
+			len(l.Names))
 	}
 	for i, name := range l.Names {
 		s.nodes[name] = all[i]
@@ -135,7 +136,7 @@ func sends(verb string) func(*story, *line) {
 func (s *story) attempt(client int, l *line) {
 	h := s.machine(l.Nodes[0])
 	if !h.up || h.replica == nil {
-		s.fail("n%d takes no requests", h.id)
+		s.fail("n%d does not accept requests", h.id)
 	}
 	timeout := cmp.Or(l.Time, 5*time.Second)
 	s.world.clients.attempt(client, h, uint64(timeout.Milliseconds()))
@@ -148,10 +149,10 @@ func (s *story) again(l *line) {
 	c := &s.world.clients.all[op.client]
 	switch {
 	case op.key == "":
-		s.fail("%s has no key, so its repetition would be another request; push it keyed", name)
+		s.fail("%s has no idempotency key, so a retry would be a new request; push it with the "+
+			"keyword keyed", name)
 	case c.waiting:
-		s.fail("%s has no answer yet, so its client does not repeat it; wait for one, like "+
-			"`wait %s unknown`; a push `within 1s` gets one sooner", name, name)
+		s.fail("%s has no response yet, so its client cannot retry it; wait for one, like `wait %s unknown`; a push `within 1s` gets one sooner", name, name)
 	}
 	op.outcome, op.ended, c.op = 0, 0, s.requests[name]
 	s.attempt(op.client, l)
@@ -208,7 +209,7 @@ func operator(op api.AdminOp) func(*story, *line) {
 	return func(s *story, l *line) {
 		h, leader := s.machine(l.Nodes[0]), s.world.leader()
 		if leader == nil {
-			s.fail("there is no leader to be asked")
+			s.fail("there is no leader to send the request to")
 		}
 		leader.asked(api.AdminRequest{Op: op, Node: uint64(h.id)}, 10_000)
 	}
@@ -233,7 +234,7 @@ func (s *story) rot(h *server, _ *line) {
 			return
 		}
 	}
-	s.fail("its log has no entry to rot")
+	s.fail("its log has no entry to corrupt")
 }
 
 // spoil flips bits of a file.

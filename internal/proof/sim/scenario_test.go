@@ -40,27 +40,28 @@ func play(t *testing.T, text string) *world {
 // TestScenarioFails: what a scenario expects and is not so breaks its property.
 func TestScenarioFails(t *testing.T) {
 	for steps, why := range map[string]string{
-		"expect no leader":                         `line 2, "expect no leader": that is not so`,
-		"kill leader\nkill n1,n2,n3":               "is down already",
+		"expect no leader":                         `line 2, "expect no leader": the condition does not hold`,
+		"kill leader\nkill n1,n2,n3":               "is already down",
 		"start n1":                                 "is up; kill it first",
 		"wipe n1":                                  "is up; kill it first",
-		"isolate leader\nexpect calm for 5s":       "that is not so",
-		"push a via leader as p\nexpect p applied": "(`wait` waits until it is); p is unanswered; ",
-		"push a via n1 keyed as p\nagain p via n2": "p has no answer yet",
-		"wait reached torn within 20ms":            "that is not so",
-		"wait n1, n2, n3 down within 20ms":         "that is not so",
-		"expect n1 saving":                         "that is not so",
+		"isolate leader\nexpect calm for 5s":       "the condition does not hold",
+		"push a via leader as p\nexpect p applied": "(`wait` waits until it does); p is unanswered; ",
+		"push a via n1 keyed as p\nagain p via n2": "p has no response yet",
+		"wait reached torn within 20ms":            "the condition does not hold",
+		"wait n1, n2, n3 down within 20ms":         "the condition does not hold",
+		"expect n1 saving":                         "the condition does not hold",
 		"push a via leader as p\nwait p unknown": "p is applied, shows nothing, " +
 			"is committed at entry 3, is on the disk of n1, is on the disk of n2",
-		"push a via leader as p\nwait p lost":        "is committed at entry 3",
-		"kill n1\npush a via n1 as p":                "n1 takes no requests",
-		"pop via leader as p\nwait p shows x":        "p is applied, shows nothing",
-		"read via leader as r\nwait r shows x":       "r is applied, shows nothing; ",
-		"push a via n1 as p\nagain p via n1":         "p has no key",
-		"let a, b, c = followers":                    "followers means 2 nodes; 3 are wanted",
-		"kill all\nkill leader":                      "there is no leader now",
-		"remove all":                                 "all means 3 nodes; one is wanted",
-		"kill n1\nrot n1\nstart n1\nexpect n1 up":    `"expect n1 up": that is not so`,
+		"push a via leader as p\nwait p lost":  "is committed at entry 3",
+		"kill n1\npush a via n1 as p":          "n1 does not accept requests",
+		"pop via leader as p\nwait p shows x":  "p is applied, shows nothing",
+		"read via leader as r\nwait r shows x": "r is applied, shows nothing; ",
+		"push a via n1 as p\nagain p via n1":   "p has no idempotency key",
+		"let a, b, c = followers":              "followers matches 2 nodes, but the step needs 3",
+		"kill all\nkill leader":                "there is no leader now",
+		"remove all": "all matches 3 nodes, but the step needs " +
+			"exactly one",
+		"kill n1\nrot n1\nstart n1\nexpect n1 up":    `"expect n1 up": the condition does not hold`,
 		"push a via n1 as p\nexpect p written by n1": "p is unanswered; members",
 	} {
 		r := play(t, steps).report()
@@ -77,8 +78,8 @@ func TestScenarioList(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, line := range []string{
-		"\nchain                         A chain: the leader and one follower do not hear each other; ",
-		"\nsnapshot-over-divergent-tail  A snapshot onto a log that went astray: ",
+		"\nchain                         A chain: the leader and one follower are partitioned ",
+		"\nsnapshot-over-divergent-tail  A snapshot replaces a divergent log: ",
 	} {
 		if !strings.Contains(out.String(), line) {
 			t.Errorf("%q is missing in\n%s", line, out.String())

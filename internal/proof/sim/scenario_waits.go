@@ -97,11 +97,11 @@ func waits() (all []rule) {
 		all = append(all, rule{"wait " + c.form + " [within TIME]", func(s *story, l *line) {
 			s.waits = !c.holds(s, l)
 			if s.waits && s.waited() > cmp.Or(l.Time, 10*time.Second) {
-				s.fail("that is not so%s", s.facts(l))
+				s.fail("the condition does not hold%s", s.facts(l))
 			}
 		}}, rule{"expect " + c.form + " [for TIME]", func(s *story, l *line) {
 			if !c.holds(s, l) {
-				s.fail("that is not so (`wait` waits until it is)%s", s.facts(l))
+				s.fail("the condition does not hold (`wait` waits until it does)%s", s.facts(l))
 			}
 			s.waits = s.waited() < l.Time
 		}})

@@ -18,7 +18,7 @@ func (c *clients) named(h *server, ticket replica.Ticket, serial uint64) {
 	a := &c.attempts[ticket-1]
 	a.named = api.RequestID{Node: uint64(h.id), Boot: h.identity.Boot, Serial: serial}
 	if c.tickets[a.named] != 0 {
-		h.fail(rightAnswer, "calls two requests %v", a.named)
+		h.fail(rightAnswer, "assigns the ID %v to two requests", a.named)
 	}
 	c.tickets[a.named] = int(ticket)
 	if c.ops[a.op].about == nil && c.random.chance(c.world.plan.asks) {
@@ -130,7 +130,7 @@ func (c *clients) checkFate(h *server, id api.RequestID, encoded []byte, index u
 	w := c.world
 	f, err := api.DecodeFate(encoded)
 	if err != nil {
-		h.fail("Wire", "tells a fate: %v", err)
+		h.fail("Wire", "returns an invalid request status: %v", err)
 	}
 	if f.State == api.FatePending { // the log knows nothing of it
 		w.reach(markFatePending)
@@ -138,7 +138,8 @@ func (c *clients) checkFate(h *server, id api.RequestID, encoded []byte, index u
 	}
 	want := w.truth.Fate(id, index)
 	if !bytes.Equal(api.EncodeFate(nil, f), api.EncodeFate(nil, want)) {
-		h.fail(rightAnswer, "says of request %v as of entry %d: %+v; the log says %+v", id, index, f,
+		h.fail(rightAnswer, "reports the status of request %v at entry %d as %+v; the log says %+v", id,
+			index, f,
 			want)
 	}
 	if f.State == api.FateApplied {
@@ -178,8 +179,8 @@ func (c *clients) checkPromises(named api.RequestID, id *api.Identity, x *api.Re
 	session := api.RequestID{Scope: id.Scope, Session: id.Session}
 	for _, name := range []api.RequestID{named, id.RequestID(), session} {
 		if at := c.promised[name]; at > 0 {
-			c.world.fail(exactlyOnce, "request %v (%v) takes effect at entry %d; when entry %d was "+
-				"committed somebody was told that it never can", named, name, x.Index, at)
+			c.world.fail(exactlyOnce, "request %v (%v) takes effect at entry %d, although a client was "+
+				"told, when entry %d was committed, that it never would", named, name, x.Index, at)
 		}
 	}
 }
@@ -202,7 +203,8 @@ func (c *clients) refusedFor(h *server, a *attempt, r *api.Result) {
 		// Only who knows a request can mean it: nobody does by its node's name before it is answered.
 		if id == (api.RequestID{}) || t.Fate(id, r.Index).State != api.FateFenced &&
 			t.Fate(id, t.Index).State != api.FateFenced {
-			h.fail(rightAnswer, "says that request %v (%v) was fenced; nobody meant it", a.named, id)
+			h.fail(rightAnswer, "reports that request %v (%v) was fenced, but no client fenced it", a.named,
+				id)
 		}
 	}
 }

@@ -94,13 +94,13 @@ func (h *server) load(x raft.SnapshotSend) *shipment {
 	}
 	switch {
 	case h.struck(err):
-		h.world.trace.line(h, "cannot read a snapshot to ship: %v", err)
+		h.world.trace.line(h, "cannot read a snapshot to send: %v", err)
 		s.file = nil
 		return s
 	case err != nil && err != io.EOF:
-		h.fail("Snapshots", "cannot read its newest: %v", err)
+		h.fail("Snapshots", "cannot read its newest snapshot: %v", err)
 	case o.Meta.LastIncludedIndex < x.AtLeast:
-		h.fail("Snapshots", "is asked to ship a snapshot of %d at least; its newest is of %d",
+		h.fail("Snapshots", "must send a snapshot of at least index %d, but its newest is at index %d",
 			x.AtLeast, o.Meta.LastIncludedIndex)
 	}
 	offer := wire.ShipMessage(wire.ShipOffer{Meta: o.Meta})

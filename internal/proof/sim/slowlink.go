@@ -59,7 +59,7 @@ func (w *world) tryLink() phase {
 	for _, h := range w.machinesOf(w.check.latest()) {
 		if h != l && h.up && h.core != nil {
 			w.link = linkTrial{leader: l, follower: h, term: l.seen.status.Hard.CurrentTerm}
-			w.trace.line(h, "trial: cut off until it needs a snapshot")
+			w.trace.line(h, "recovery test: partitioned until it needs a snapshot")
 			w.isolate(h, 0)
 			return phaseLink
 		}
@@ -78,7 +78,7 @@ func (w *world) linkOver() bool {
 	switch {
 	case !t.slow && leader.FirstIndex > follower.LastIndex+1:
 		t.slow, t.snapshot = true, leader.SnapshotIndex
-		w.trace.line(t.follower, "trial: its links are slow")
+		w.trace.line(t.follower, "recovery test: its links are slow")
 		w.mend()
 		w.enter(phaseLink)
 	case !t.slow:

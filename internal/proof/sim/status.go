@@ -41,12 +41,12 @@ func (c *checker) says(h *server) api.Status {
 	case s.LeaderID != 0 && (!led || c.world.hosts[o.machine].id != raft.NodeID(s.LeaderID)):
 		wrong = "that node was not elected in that term"
 	case s.Applied > s.Commit || s.Commit > uint64(len(c.committed)):
-		wrong = "not all of that is committed"
+		wrong = "not all of those entries are committed"
 	case s.Health == api.HealthOK:
 		wrong = c.world.serves(h, &v)
 	}
 	if wrong != "" {
-		h.fail(honestStatus, "says %s (%s), leader n%d in term %d, applied %d of %d; %s", s.Health,
+		h.fail(honestStatus, "reports %s (%s), leader n%d in term %d, applied %d of %d, but %s", s.Health,
 			s.Reason, s.LeaderID, s.Term, s.Applied, s.Commit, wrong)
 	}
 	return s
@@ -65,7 +65,7 @@ func (w *world) serves(h *server, v *host.View) string {
 	const patience = 5 * second // by the slowest clock
 	switch {
 	case h.core == nil || h.identity.Removed != "":
-		return "it takes no part"
+		return "it does not take part"
 	case v.Disk.StalledMs > v.Disk.TimeoutMs:
 		return "its disk hangs"
 	case w.phase == phaseCore && w.healing && h.ill && w.now-max(w.phaseSince, h.halted) > patience &&
@@ -75,7 +75,7 @@ func (w *world) serves(h *server, v *host.View) string {
 				return ""
 			}
 		}
-		return "it is cut off from everybody"
+		return "it is partitioned from all nodes"
 	}
 	return ""
 }

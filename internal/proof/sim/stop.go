@@ -49,7 +49,8 @@ func (h *server) goesIf(handedOver bool) {
 		w.reach(markHandedOver)
 	} else if s.Role == raft.Leader && h.clock() < asked.at+4*h.memberClock().Election &&
 		slices.ContainsFunc(s.Progress, there) {
-		w.fail(handsOver, "n%d stops while it leads, and hears others: %+v", h.id, s.Progress)
+		w.fail(handsOver, "n%d stops without transferring leadership, although it has live "+
+			"followers: %+v", h.id, s.Progress)
 	}
 	w.after(0, h, func() { h.crash(lifeKilled) })
 }

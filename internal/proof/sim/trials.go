@@ -39,7 +39,7 @@ func (w *world) triable() *server {
 
 func (w *world) try(l *server, disk string) {
 	w.trial = trial{leader: l, began: w.now, elections: w.elections}
-	w.trace.line(l, "trial: the disk %s", disk)
+	w.trace.line(l, "recovery test: the disk %s", disk)
 }
 
 // tryStuck lets the leader's disk hang for a minute, or until another node leads.
@@ -62,7 +62,7 @@ func (w *world) stuckOver() bool {
 	case w.now >= t.leader.stalled:
 		return true
 	case w.now-t.began > w.trialBound():
-		w.fail(diskTimeout, "n%d leads on, %d ms after its disk began to hang; %s", t.leader.id,
+		w.fail(diskTimeout, "n%d is still leader %d ms after its disk stalled; %s", t.leader.id,
 			(w.now-t.began)/ms, w.diagnosis())
 	}
 	return false
@@ -78,7 +78,8 @@ func (w *world) trySlow(l *server) {
 func (w *world) slowOver() bool {
 	t := &w.trial
 	if w.elections > t.elections {
-		w.fail(diskTimeout, "another leader than n%d is elected, whose disk is slow but in time",
+		w.fail(diskTimeout, "n%d loses its leadership, although its slow disk stays within the disk "+
+			"timeout",
 			t.leader.id)
 	}
 	if w.now-t.began < w.trialBound()/2 {

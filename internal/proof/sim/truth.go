@@ -134,7 +134,8 @@ func (t *truth) results(h *server, d *statemachine.EntryDone) {
 	})
 	same := func(a model.Done, b statemachine.BatchDone) bool { return a.Same(&b) }
 	if !slices.EqualFunc(own, d.Batches, same) {
-		h.fail(rightAnswer, "says that its batches in entry %d came to %+v; the log says %+v", d.Index,
+		h.fail(rightAnswer, "reports the results of its batches in entry %d as %+v; the log says %+v",
+			d.Index,
 			d.Batches, own)
 	}
 }

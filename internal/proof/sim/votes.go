@@ -33,7 +33,7 @@ func (c *checker) chooses(h *server, from, to raft.HardState) {
 		h.fail(oneVote, "voted for n%d in term %d, now for n%d", from.VotedFor, to.CurrentTerm,
 			to.VotedFor)
 	case to.VotedFor != 0 && to.VotedFor != h.id && !asked:
-		h.fail(oneVote, "votes for n%d in term %d, in which that one never asked", to.VotedFor,
+		h.fail(oneVote, "votes for n%d in term %d, in which that node was not a candidate", to.VotedFor,
 			to.CurrentTerm)
 	case to.VotedFor != 0 && c.world.now < h.stalled:
 		c.world.reach(markStuckVote)
@@ -89,16 +89,16 @@ func (c *checker) stands(h *server) {
 	asks := s.Role == raft.PreCandidate || s.Role == raft.Candidate
 	switch {
 	case asks && !h.record.rolledBack && !c.maybeVoter(h, base):
-		h.fail(votersOnly, "asks for votes, and no configuration in its log, from entry %d on, makes it "+
-			"a voter with this directory", base)
+		h.fail(votersOnly, "requests votes, although no configuration in its log from entry %d on "+
+			"makes its data directory a voter", base)
 	case v.since == 0:
 		v.since = h.ticks + 1
 	case v.stirred || s.Role != raft.Follower:
 		v.stirred = true
 	case h.ticks-v.since > 2*int64(c.world.plan.raft.ElectionTicks)+10 && !h.writer.busy &&
 		c.maybeVoter(h, s.Commit) && (s.LastIndex > 0 || h.identity.Admitted == 0): // or nobody told it
-		h.fail(votersOnly, "is a voter by the configuration of entry %d or a later one, hears nobody, "+
-			"and does not ask for votes", s.Commit)
+		h.fail(votersOnly, "is a voter in the configuration of entry %d or later and has no leader, "+
+			"but does not campaign", s.Commit)
 	}
 }
 
@@ -110,7 +110,8 @@ func (c *checker) silent(h *server, m *raft.Message) {
 	since := max(h.record.removed, h.halted)
 	if h.record.removed > 0 && m.Term > h.record.lastTerm && (asks || votes && vote.Granted) &&
 		h.watch.now(c.world.now)-h.watch.now(since) > 2*int64(h.memberClock().Election)*ms {
-		h.fail(votersOnly, "knows that it was removed, and takes part in the election of term %d", m.Term)
+		h.fail(votersOnly, "has learned of its removal, but takes part in the election of term %d",
+			m.Term)
 	}
 }
 
@@ -118,7 +119,7 @@ func (c *checker) silent(h *server, m *raft.Message) {
 func (c *checker) leads(h *server) {
 	s := &h.seen.status
 	if s.Role == raft.Leader && s.MembersIndex <= s.Commit && !s.Members.IsVoter(h.id) {
-		h.fail(votersOnly, "leads term %d on; entry %d, which removes it, is committed",
+		h.fail(votersOnly, "still leads term %d, although entry %d, which removes it, is committed",
 			s.Hard.CurrentTerm, s.MembersIndex)
 	}
 }

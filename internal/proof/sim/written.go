@@ -8,7 +8,7 @@ import "github.com/drystone-store/drystone/raft"
 func (c *checker) handedOver(h *server, a *raft.Append) {
 	v, m := &h.seen, &h.record.handed
 	if a.Seq != v.seq+1 {
-		h.fail(monotony, "has Append %d follow Append %d", a.Seq, v.seq)
+		h.fail(monotony, "issues Append %d after Append %d", a.Seq, v.seq)
 	}
 	v.seq = a.Seq
 	if a.Hard != m.hard {
@@ -49,8 +49,8 @@ func (c *checker) appends(h *server, entries []raft.Entry, leads bool) {
 	for i := range entries {
 		e, prev := &entries[i], m.lastTerm()
 		if e.Index != m.last()+1 || e.Term < prev || !c.chain.match(e, prev) {
-			h.fail(logMatching, "puts entry %d@%d behind %d@%d: it is not the next, or another one was "+
-				"seen there", e.Index, e.Term, m.last(), prev)
+			h.fail(logMatching, "appends entry %d@%d after %d@%d: there is a gap, or another log has a "+
+				"different entry there", e.Index, e.Term, m.last(), prev)
 		}
 		if e.Kind == raft.EntryConfig {
 			c.noted(h, e, leads)
@@ -62,11 +62,11 @@ func (c *checker) appends(h *server, entries []raft.Entry, leads bool) {
 // toApply checks an entry that a core hands out as committed.
 func (c *checker) toApply(h *server, e *raft.Entry) {
 	if e.Index != h.seen.applied+1 {
-		h.fail(monotony, "is to apply entry %d after %d", e.Index, h.seen.applied)
+		h.fail(monotony, "is about to apply entry %d after entry %d", e.Index, h.seen.applied)
 	}
 	h.seen.applied = e.Index
 	if !h.record.durable.holds(e.Index, e.Term) {
-		h.fail(durableFirst, "is to apply entry %d@%d, which is not on its disk", e.Index, e.Term)
+		h.fail(durableFirst, "is about to apply entry %d@%d, which is not on its disk", e.Index, e.Term)
 	}
 }
 
@@ -106,7 +106,8 @@ func (c *checker) leaves(h *server, m *raft.Message) {
 		has = body.MatchIndex
 	}
 	if m.Term > d.hard.CurrentTerm || m.Term == d.hard.CurrentTerm && has > d.last() {
-		h.fail(durableFirst, "speaks in term %d of entry %d; its disk knows term %d and ends at entry %d",
+		h.fail(durableFirst, "sends a message in term %d about entry %d, but its disk has term %d and "+
+			"ends at entry %d",
 			m.Term, has, d.hard.CurrentTerm, d.last())
 	}
 }

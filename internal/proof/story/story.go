@@ -44,7 +44,7 @@ const (
 
 var kindNames = [kinds][2]string{
 	{"election", "elections"}, {"crash", "crashes"},
-	{"cut of the network", "cuts of the network"}, {"rollback", "rollbacks"},
+	{"partition", "partitions"}, {"rollback", "rollbacks"},
 }
 
 // node is what the story knows of one.
@@ -98,12 +98,12 @@ func (s *Story) Decided(at time.Duration, e *raft.Event) {
 	switch e.Reason {
 	case raft.NoLeaderHeard:
 		if n.why == "" {
-			n.why = "heard no leader"
+			n.why = "reached its election timeout"
 		}
 	case raft.LeaderForgotten:
-		n.why = fmt.Sprintf("lost the connection to node %d, its leader,", e.Peer)
+		n.why = fmt.Sprintf("lost the connection to its leader, node %d,", e.Peer)
 	case raft.ToldToStand:
-		n.why = fmt.Sprintf("was told by node %d to take over,", e.Peer)
+		n.why = fmt.Sprintf("received a leadership transfer from node %d", e.Peer)
 	case raft.Follows:
 		n.why = ""
 	case raft.StandForElection:
@@ -116,30 +116,30 @@ func (s *Story) Decided(at time.Duration, e *raft.Event) {
 	case raft.MajorityVoted:
 		s.wins(id, n)
 	case raft.QuorumSilent:
-		s.Tell(at, Other, "node %d heard no majority any more, and gave up leadership.", id)
+		s.Tell(at, Other, "node %d lost contact with the majority and stepped down.", id)
 	case raft.DiskHangs:
-		s.Tell(at, Other, "node %d gave up leadership, because its disk hung.", id)
+		s.Tell(at, Other, "node %d stepped down, because its disk was stalled.", id)
 	case raft.LeaderRemoved:
-		s.Tell(at, Other, "node %d was removed from the cluster, and gave up leadership.", id)
+		s.Tell(at, Other, "node %d was removed from the cluster and stepped down.", id)
 	case raft.Conflicts:
-		s.Tell(at, Rollback, "node %d took back its log from entry %d on, which no majority had, and "+
-			"went on with that of node %d.", id, e.A.Index, e.Peer)
+		s.Tell(at, Rollback, "node %d rolled back its uncommitted entries from index %d on, and "+
+			"replaced them with those of node %d.", id, e.A.Index, e.Peer)
 	case raft.SnapshotSaved:
-		s.Tell(at, Other, "node %d was far behind, and got a snapshot of the first %d entries.", id,
+		s.Tell(at, Other, "node %d was far behind, and installed a snapshot up to index %d.", id,
 			e.A.Index)
 	}
 }
 
 // wins tells of an election, as of when the winner stood.
 func (s *Story) wins(id uint64, n *node) {
-	text := fmt.Sprintf("node %d %s and asked for votes in term %d. ", id, n.why, n.term)
+	text := fmt.Sprintf("node %d %s and became a candidate in term %d. ", id, n.why, n.term)
 	if s.vain > 2 {
 		text = fmt.Sprintf("after %d elections without a winner, ", s.vain-1) + text
 	}
 	if slices.Sort(n.voters); len(n.voters) == 0 {
-		text += "Its own vote was enough: it led."
+		text += "It became leader with its own vote."
 	} else {
-		text += capital(words.Nodes(n.voters)) + " voted for it: it led."
+		text += capital(words.Nodes(n.voters)) + " voted for it, and it became leader."
 	}
 	s.Tell(n.stands, Election, "%s", text)
 	s.leader, s.vain, n.why = id, 0, ""
@@ -166,9 +166,9 @@ func (s *Story) Falls(at time.Duration, id uint64, how string) {
 func (s *Story) Starts(id uint64) { s.node(id).runs = true }
 
 func (s *Story) returns(at time.Duration, n *node) {
-	n.fell.text += " It was back after " + span(at-n.fell.at)
+	n.fell.text += " It recovered after " + span(at-n.fell.at)
 	if n.vain > 0 {
-		n.fell.text += ", and " + words.Plural(n.vain, "start") + " in vain"
+		n.fell.text += ", and " + words.Plural(n.vain, "failed restart")
 	}
 	n.fell.text += "."
 	n.fell = nil
@@ -202,6 +202,15 @@ func span(d time.Duration) string {
 	return seconds(d)
 }
 
+// Legend explains the terms that a story uses.
+const Legend = `Legend (times are simulated)
+  term       a numbered period that starts with an election and has at most one leader
+  candidate  a node that requests votes; it becomes leader if a majority votes for it
+  committed  stored by a majority and never lost; an uncommitted entry can be rolled back
+  partition  messages between some nodes are lost, until the network heals
+  snapshot   a copy of the state, sent to a node that needs entries which the leader has discarded
+`
+
 // So many sentences are told of the beginning and of the end.
 const firstTold, lastTold = 30, 10
 
@@ -215,7 +224,7 @@ func (s *Story) String() string {
 	var b strings.Builder
 	write(&b, first)
 	if len(between) > 0 {
-		fmt.Fprintf(&b, "      …  It went on like this until %s: %s.\n", seconds(last[0].at),
+		fmt.Fprintf(&b, "      …  Omitted until %s: %s.\n", seconds(last[0].at),
 			sum(between))
 	}
 	write(&b, last)

@@ -36,14 +36,14 @@ func TestStory(t *testing.T) {
 	decided(1, 4, raft.MajorityVoted, 0)
 	decided(2, 4, raft.Conflicts, 1)
 	want := []string{
-		"  0.2 s  Node 2 heard no leader and asked for votes in term 3. Nodes 1 and 3 voted for it: " +
-			"it led.",
+		"  0.2 s  Node 2 reached its election timeout and became a candidate in term 3. Nodes 1 and 3 " +
+			"voted for it, and it became leader.",
 		"  0.6 s  Node 2 was cut off from nodes 1 and 3, for 1.0 s.",
-		"  0.6 s  Node 2, the leader, lost power. It was back after 0.4 s, and 1 start in vain.",
-		"  0.8 s  Node 1 lost the connection to node 2, its leader, and asked for votes in term 4. Its " +
-			"own vote was enough: it led.",
-		"  1.0 s  Node 2 took back its log from entry 7 on, which no majority had, and went on with " +
-			"that of node 1.", "",
+		"  0.6 s  Node 2, the leader, lost power. It recovered after 0.4 s, and 1 failed restart.",
+		"  0.8 s  Node 1 lost the connection to its leader, node 2, and became a candidate in term 4. " +
+			"It became leader with its own vote.",
+		"  1.0 s  Node 2 rolled back its uncommitted entries from index 7 on, and replaced them with " +
+			"those of node 1.", "",
 	}
 	if got := strings.Split(s.String(), "\n"); !slices.Equal(got, want) {
 		t.Errorf("told\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -98,7 +98,7 @@ func (c *cluster) connect() error {
 // mountSmallDisks gives the last count nodes a small disk each. They are less than a majority, so
 // that the others can go on.
 func (c *cluster) mountSmallDisks(starter process.Starter, count int) {
-	err := errors.New("a cluster of this size has no node to spare")
+	err := errors.New("a cluster of this size cannot lose a node")
 	if count > 0 {
 		err = apart(starter)
 	}
@@ -224,7 +224,7 @@ func (c *cluster) settle(ctx context.Context, w *watch, patience time.Duration) 
 		select {
 		case <-again.C:
 		case <-ctx.Done():
-			return fmt.Sprintf("the nodes did not come together within %v of the last fault: %s",
+			return fmt.Sprintf("the nodes did not converge within %v of the last fault: %s",
 				patience, viewWords(views))
 		}
 	}
@@ -234,7 +234,7 @@ func viewWords(views []view) string {
 	var all []string
 	for i, v := range views {
 		if !v.ok {
-			all = append(all, fmt.Sprintf("node %d does not answer", i+1))
+			all = append(all, fmt.Sprintf("node %d does not respond", i+1))
 			continue
 		}
 		all = append(all, fmt.Sprintf("node %d is %s in term %d, applied %d of %d, leader %d, %s: %s",

@@ -45,7 +45,7 @@ func (l *listener) run(ctx context.Context) {
 				after = ""
 				stream++
 			case errors.As(err, &refused) && !expected[refused.Code] && ctx.Err() == nil:
-				l.wrong = fmt.Sprintf("who watches keys was answered %s: %s", refused.Code, refused.Detail)
+				l.wrong = fmt.Sprintf("the watcher received the error %s: %s", refused.Code, refused.Detail)
 			}
 		}
 	}
@@ -56,7 +56,7 @@ func (l *listener) hear(stream int, e *client.Event) {
 		Stream: stream, ID: e.ID, Event: e.Type, Key: e.Key, Value: string(e.Value), AtNs: l.now(),
 	}
 	if err := event.Revision.UnmarshalText([]byte(e.Revision)); err != nil {
-		l.wrong = fmt.Sprintf("who watches keys heard of %+v", e)
+		l.wrong = fmt.Sprintf("the watcher received the unexpected event %+v", e)
 		return
 	}
 	l.out.Event(event)

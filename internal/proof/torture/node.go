@@ -56,7 +56,7 @@ func (n *node) start() error {
 	n.doomed = false
 	n.process, err = n.starter.Start(cmd, n.ended)
 	if err != nil {
-		return fmt.Errorf("node %d can't be started: %w", n.id, err)
+		return fmt.Errorf("cannot start node %d: %w", n.id, err)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (n *node) lastWords() string {
 		return ""
 	}
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-	return "; it said last: " + strings.Join(lines[max(0, len(lines)-2):], " / ")
+	return "; its final log lines: " + strings.Join(lines[max(0, len(lines)-2):], " / ")
 }
 
 // doom notes that the process is about to be ended, and returns it; nil if none was started.

@@ -162,7 +162,7 @@ func (s *storm) respawn(ctx context.Context) {
 		rest(ctx, watchPause)
 		for _, e := range s.cluster.takeEnded() {
 			at := s.now() - time.Since(e.at).Nanoseconds()
-			s.accuse("node %d ended by itself at %.3fs: %s", e.node.id, float64(at)/1e9, e.how)
+			s.accuse("node %d exited unexpectedly at %.3fs: %s", e.node.id, float64(at)/1e9, e.how)
 			s.out.Fault(history.Fault{
 				Class: "ended", Detail: fmt.Sprintf("node %d: %s", e.node.id, e.how), FromNs: max(0, at),
 				ToNs: s.now(),

@@ -77,14 +77,14 @@ func (s *storm) some(front bool) (words string, lines []*proxy.Line) {
 		all = all[len(s.cluster.front):]
 	}
 	if s.random.IntN(4) == 0 {
-		return "all lines", all
+		return "all links", all
 	}
 	for _, line := range all {
 		if s.random.IntN(2) == 0 {
 			lines = append(lines, line)
 		}
 	}
-	return fmt.Sprintf("%d of %d lines", len(lines), len(all)), lines
+	return fmt.Sprintf("%d of %d links", len(lines), len(all)), lines
 }
 
 func strikeLoss(s *storm) (string, func()) {
@@ -97,14 +97,14 @@ func strikeLoss(s *storm) (string, func()) {
 func strikeDuplicate(s *storm) (string, func()) {
 	share := 0.05 + 0.6*s.random.Float64()
 	words, lines := s.some(false)
-	return fmt.Sprintf("%.0f%% of messages doubled on %s", 100*share, words),
+	return fmt.Sprintf("%.0f%% of messages duplicated on %s", 100*share, words),
 		impose(lines, proxy.Faults{Duplicate: share})
 }
 
 func strikeDelay(s *storm) (string, func()) {
 	delay := time.Duration(2+s.random.IntN(150)) * time.Millisecond
 	words, lines := s.some(true)
-	return fmt.Sprintf("%v to %v late on %s", delay, 2*delay, words),
+	return fmt.Sprintf("messages delayed by %v to %v on %s", delay, 2*delay, words),
 		impose(lines, proxy.Faults{Delay: delay})
 }
 
@@ -112,7 +112,7 @@ func strikeDelay(s *storm) (string, func()) {
 func strikeSlow(s *storm) (string, func()) {
 	words, lines := s.some(true)
 	if s.random.IntN(2) == 0 {
-		return "held back on " + words,
+		return "messages held back on " + words,
 			impose(lines, proxy.Faults{Hold: s.random.IntN(3) > 0, HoldBack: true})
 	}
 	rate := 1 << (10 + s.random.IntN(6))
@@ -137,12 +137,12 @@ func strikeOneway(s *storm) (string, func()) {
 		node = leader - 1
 	}
 	var lines []*proxy.Line
-	words := fmt.Sprintf("nothing from node %d", node+1)
+	words := fmt.Sprintf("no messages from node %d", node+1)
 	switch s.random.IntN(3) {
 	case 0:
 		lines = s.links([]int{node}, s.others(node))
 	case 1:
-		words = fmt.Sprintf("nothing to node %d", node+1)
+		words = fmt.Sprintf("no messages to node %d", node+1)
 		lines = s.links(s.others(node), []int{node})
 	default:
 		if n > 1 {
@@ -228,11 +228,11 @@ func strikeDiskFull(s *storm) (string, func()) {
 	}
 	s.watch.sawDiskFull(chosen.id) // forgets an earlier report
 	if err := chosen.disk.fill(); err != nil {
-		s.accuse("the disk of node %d can't be filled: %v", chosen.id, err)
+		s.accuse("cannot fill the disk of node %d: %v", chosen.id, err)
 	}
 	return fmt.Sprintf("the disk of node %d is full", chosen.id), func() {
 		if err := chosen.disk.free(); err != nil {
-			s.accuse("the disk of node %d can't be freed: %v", chosen.id, err)
+			s.accuse("cannot free the disk of node %d: %v", chosen.id, err)
 		}
 		if s.watch.sawDiskFull(chosen.id) {
 			s.noticeDiskFull()

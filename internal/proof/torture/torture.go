@@ -142,7 +142,8 @@ func Run(ctx context.Context, o Options) (_ *Result, err error) {
 		r.cluster.finish() // so that the files no longer change when they are copied
 		r.result.Kept = home
 		if err := r.cluster.keep(); err != nil {
-			r.result.Problems = append(r.result.Problems, fmt.Sprintf("a small disk can't be saved: %v",
+			r.result.Problems = append(r.result.Problems, fmt.Sprintf("cannot save the contents of a "+
+				"tmpfs disk: %v",
 				err))
 		}
 	}
@@ -154,14 +155,14 @@ func (r *run) faults() ([]string, error) {
 	names := slices.Clone(r.options.Faults)
 	for _, name := range names {
 		if !slices.Contains(FaultNames(), name) {
-			return nil, fmt.Errorf("there is no fault %q", name)
+			return nil, fmt.Errorf("unknown fault class %q", name)
 		}
 	}
 	if i := slices.Index(names, "diskfull"); i >= 0 && r.cluster.noted != "" {
 		names = slices.Delete(names, i, i+1)
-		r.result.LeftOut = "diskfull, which needs the right to mount a small disk: " + r.cluster.noted
+		r.result.LeftOut = "diskfull, which needs permission to mount a tmpfs: " + r.cluster.noted
 		if len(names) == 0 {
-			return nil, errors.New("the only fault of this run is impossible: " + r.result.LeftOut)
+			return nil, errors.New("the only selected fault class is unavailable: " + r.result.LeftOut)
 		}
 	}
 	return names, nil
@@ -205,7 +206,7 @@ func (r *run) start(ctx context.Context) error {
 			return nil
 		}
 		if ended := r.cluster.takeEnded(); len(ended) > 0 {
-			return fmt.Errorf("node %d ended before it served: %s", ended[0].node.id, ended[0].how)
+			return fmt.Errorf("node %d exited during startup: %s", ended[0].node.id, ended[0].how)
 		}
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
@@ -266,7 +267,7 @@ func (r *run) hearAll(ctx context.Context) {
 		}
 	}
 	if ctx.Err() == nil {
-		r.accuse("who watches keys did not hear of a change %v after the last fault", lastPatience)
+		r.accuse("the watcher had not received a change %v after the last fault", lastPatience)
 	}
 }
 
@@ -292,12 +293,12 @@ func (r *run) judge(ctx context.Context, file *os.File) {
 	_, _, res.Led = r.watch.leading()
 
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		r.accuse("the history can't be read again: %v", err)
+		r.accuse("cannot read the history back: %v", err)
 		return
 	}
 	h, err := history.Read(file)
 	if err != nil {
-		r.accuse("the history can't be read again: %v", err)
+		r.accuse("cannot read the history back: %v", err)
 		return
 	}
 	verdict := check.Quick(h)
@@ -359,7 +360,7 @@ func (r *Result) String() string {
 		verdict = "interrupted"
 	}
 	if r.Faults["diskfull"] > 0 {
-		faults = append(faults, fmt.Sprintf("(%d disks told as full)", r.DiskFull))
+		faults = append(faults, fmt.Sprintf("(%d disks reported full)", r.DiskFull))
 	}
 	return fmt.Sprintf("ops=%d acked=%d refused=%d unknown=%d pushed=%d stacks=%d faults: %s "+
 		"elections=%d term=%d took=%s %s", r.Ops, r.Acked, r.Refused, r.Unknown, r.Pushes, r.Stacks,

@@ -57,7 +57,8 @@ func actsOf(h *history.History) (acts []*act, problems []Problem) {
 // add adds a request, and returns how it contradicts those before, "" if it does not.
 func (a *act) add(op *history.Op) string {
 	if a.op.Op != op.Op || a.op != op && !reflect.DeepEqual(a.op.Args, op.Args) {
-		return fmt.Sprintf("the key %s stands for two operations: %s and %s", op.Key, asked(a.op),
+		return fmt.Sprintf("the idempotency key %s is used for two operations: %s and %s", op.Key,
+			asked(a.op),
 			asked(op))
 	}
 	a.call = min(a.call, op.CallNs)
@@ -70,11 +71,13 @@ func (a *act) add(op *history.Op) string {
 			a.fate, a.answer, a.ret = done, op, op.ReturnNs
 		}
 		if before != nil && !sameAnswer(before, op) {
-			return fmt.Sprintf("%s under the key %s was answered %s by node %d, and %s by node %d",
+			return fmt.Sprintf("%s with the idempotency key %s got the response %s from node %d, but %s "+
+				"from node %d",
 				asked(op), op.Key, told(before), before.Node, told(op), op.Node)
 		}
 		if op.Key == "" && op.Result != nil && op.Result.Replayed {
-			return fmt.Sprintf("%s without a key was answered as a repeat, by node %d", asked(op), op.Node)
+			return fmt.Sprintf("%s has no idempotency key, but node %d answered it as a duplicate",
+				asked(op), op.Node)
 		}
 	}
 	return ""

@@ -107,7 +107,7 @@ func All(h *history.History, limit time.Duration) *Report {
 		case porcupine.Ok:
 		case porcupine.Illegal:
 			r.Problems = append(r.Problems, Problem{Linearizable, p.things[0], fmt.Sprintf("%s: no order "+
-				"of %d operations fits both their times and their answers", p, len(p.acts))})
+				"of %d operations is consistent with both their timing and their responses", p, len(p.acts))})
 		default:
 			r.Undecided = append(r.Undecided, p.String())
 		}

@@ -17,8 +17,8 @@ func monotone(acts []*act) []Problem {
 		case a.index() > 0:
 			begun = append(begun, a)
 		case a.answer != nil && a.answer.Result != nil: // an answer without an index is a problem
-			return []Problem{{Monotone, a.thing(), fmt.Sprintf("%s by client %d, begun at %.6fs, was "+
-				"answered without an index", asked(a.op), a.op.Client, seconds(a.call))}}
+			return []Problem{{Monotone, a.thing(), fmt.Sprintf("%s by client %d, begun at %.6fs, got a "+
+				"response without a log index", asked(a.op), a.op.Client, seconds(a.call))}}
 		}
 	}
 	ended := slices.Clone(begun)
@@ -33,8 +33,9 @@ func monotone(acts []*act) []Problem {
 			ended = ended[1:]
 		}
 		if highest != nil && a.index() < highest.index() {
-			return []Problem{{Monotone, a.thing(), fmt.Sprintf("%s by client %d, begun at %.6fs, reflects "+
-				"index %d, though %d had been told by then (client %d, %.6fs)", asked(a.op), a.op.Client,
+			return []Problem{{Monotone, a.thing(), fmt.Sprintf("%s by client %d, begun at %.6fs, "+
+				"reflects index %d, although index %d had already been returned (client %d, %.6fs)",
+				asked(a.op), a.op.Client,
 				seconds(a.call), a.index(), highest.index(), highest.op.Client, seconds(highest.ret))}}
 		}
 	}
@@ -53,8 +54,8 @@ func revisions(key string, deeds []deed) (values map[history.Revision]string, pr
 		}
 		revision := d.result.Revision
 		if other := writes[revision]; other != nil && other != d.act {
-			problems = append(problems, Problem{Monotone, key, fmt.Sprintf("key %s: revision %s is of two "+
-				"writes: %s, and %s", key, revision, asked(other.op), asked(d.op))})
+			problems = append(problems, Problem{Monotone, key, fmt.Sprintf("key %s: revision %s belongs "+
+				"to two writes: %s, and %s", key, revision, asked(other.op), asked(d.op))})
 		}
 		values[revision], writes[revision] = d.args.Value, d.act
 	}
@@ -64,8 +65,8 @@ func revisions(key string, deeds []deed) (values map[history.Revision]string, pr
 		}
 		revision, value := d.result.Revision, d.result.Values[0]
 		if known, ok := values[revision]; ok && known != value {
-			problems = append(problems, Problem{Monotone, key, fmt.Sprintf("key %s: revision %s is %q, and "+
-				"%q", key, revision, known, value)})
+			problems = append(problems, Problem{Monotone, key, fmt.Sprintf("key %s: revision %s has two "+
+				"values: %q and %q", key, revision, known, value)})
 		}
 		values[revision] = value
 	}

@@ -99,8 +99,8 @@ func onceOnStack(stack string, deeds []deed) (problems []Problem) {
 	for _, v := range slices.Sorted(maps.Keys(counts)) {
 		c := counts[v]
 		if c.out > c.pushed+c.perhaps {
-			problems = append(problems, Problem{Once, stack, fmt.Sprintf("stack %s: %q was pushed %d× "+
-				"at most, and came out %d×", stack, v, c.pushed+c.perhaps, c.out)})
+			problems = append(problems, Problem{Once, stack, fmt.Sprintf("stack %s: %q was pushed at "+
+				"most %d×, but appeared %d×", stack, v, c.pushed+c.perhaps, c.out)})
 		}
 		for range c.pushed - c.out {
 			missing = append(missing, v)
@@ -108,7 +108,8 @@ func onceOnStack(stack string, deeds []deed) (problems []Problem) {
 	}
 	if last != nil && len(missing) > swallowed {
 		problems = append(problems, Problem{Once, stack, fmt.Sprintf("stack %s: %d acknowledged "+
-			"values are gone, and pops of unknown outcome and leases can have taken %d: %.10q", stack,
+			"values are missing, but leases and pops with an unknown outcome account for at most %d: %.10q",
+			stack,
 			len(missing), swallowed, missing)})
 	}
 	return problems
@@ -143,8 +144,8 @@ func sum(key string, deeds []deed) []Problem {
 	}
 	n, err := strconv.ParseInt(value, 10, 64)
 	if at := big.NewInt(n); err != nil || at.Cmp(least) < 0 || at.Cmp(most) > 0 {
-		return []Problem{{Once, key, fmt.Sprintf("key %s: %q at the end is not what was added, which is "+
-			"%v to %v", key, value, least, most)}}
+		return []Problem{{Once, key, fmt.Sprintf("key %s: the final value %q is not the sum of its "+
+			"increments, which is from %v to %v", key, value, least, most)}}
 	}
 	return nil
 }
@@ -170,7 +171,7 @@ func decided(name string, deeds []deed) []Problem {
 				"index %d", name, first.Values[0], first.Decided, value, d.result.Decided)}}
 		}
 		if !proposed[value] {
-			return []Problem{{Once, name, fmt.Sprintf("decision %s is %q, which nobody proposed", name,
+			return []Problem{{Once, name, fmt.Sprintf("decision %s is %q, which no client proposed", name,
 				value)}}
 		}
 	}

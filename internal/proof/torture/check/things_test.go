@@ -390,13 +390,13 @@ func TestWatched(t *testing.T) {
 		"all":           {[]history.Event{a, b, c, deleted, d, sum}, ""},
 		"a part":        {[]history.Event{b, c}, ""},
 		"nothing":       {nil, ""},
-		"one missing":   {[]history.Event{a, c}, `r7 of key k is "b", and was told as []`},
+		"one missing":   {[]history.Event{a, c}, `r7 of key k is "b", but the watcher received []`},
 		"one twice":     {[]history.Event{a, b, b, c}, "event 7 of key k came after event 7"},
 		"disorder":      {[]history.Event{a, c, b}, "event 7 of key k came after event 9"},
 		"two of one":    {[]history.Event{c, sum, d}, "event 11.1 of key k came after event 11"},
-		"another value": {[]history.Event{a, hears("7", "put", "c"), c}, `r7 of key k is "b", and was told as ["c"]`},
-		"never done":    {[]history.Event{a, hears("6", "put", "x"), b}, "which nobody has done"},
-		"never expired": {[]history.Event{a, hears("6", "expire", ""), b}, "which nobody has done"},
+		"another value": {[]history.Event{a, hears("7", "put", "c"), c}, `r7 of key k is "b", but the watcher received ["c"]`},
+		"never done":    {[]history.Event{a, hears("6", "put", "x"), b}, "which no client requested"},
+		"never expired": {[]history.Event{a, hears("6", "expire", ""), b}, "which no client requested"},
 	} {
 		story := &tale{}
 		story.put("a", 5)

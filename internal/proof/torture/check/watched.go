@@ -42,7 +42,7 @@ func (r *Report) watched(events []history.Event, deeds map[string][]deed) {
 			broken(e.Key, "event %s of key %s came after event %s", e.ID, e.Key, last.ID)
 		}
 		if !possible(e, deeds[e.Key]) {
-			broken(e.Key, "event %s is %s %q of key %s, which nobody has done", e.ID, e.Event, e.Value,
+			broken(e.Key, "event %s is %s %q of key %s, which no client requested", e.ID, e.Event, e.Value,
 				e.Key)
 		}
 		s.last, before[e.Stream] = e.Revision, e
@@ -58,7 +58,8 @@ func (r *Report) watched(events []history.Event, deeds map[string][]deed) {
 				s := streams[number]
 				told, value := s.changes[change{key, revision}], values[revision]
 				if revision >= s.first && revision <= s.last && !slices.Contains(told, value) {
-					broken(key, "revision %s of key %s is %q, and was told as %q, among those from %s to %s",
+					broken(key, "revision %s of key %s is %q, but the watcher received %q, among the events "+
+						"from %s to %s",
 						revision, key, value, told, s.first, s.last)
 				}
 			}

@@ -193,7 +193,7 @@ func (r *Revision) UnmarshalText(text []byte) error {
 	digits, ok := strings.CutPrefix(string(text), "r")
 	n, err := strconv.ParseUint(digits, 10, 62)
 	if !ok || err != nil || n == 0 {
-		return fmt.Errorf("%q is no revision", text)
+		return fmt.Errorf("invalid revision %q", text)
 	}
 	*r = Revision(n)
 	return nil

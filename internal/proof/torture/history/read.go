@@ -31,7 +31,7 @@ func Read(in io.Reader) (*History, error) {
 	for lines.Scan() {
 		n++
 		if h.End.Type != "" {
-			return nil, &Error{n, "something follows the last line"}
+			return nil, &Error{n, "data follows the end record"}
 		}
 		if text := h.add(lines.Bytes(), n == 1); text != "" {
 			return nil, &Error{n, text}
@@ -45,8 +45,8 @@ func Read(in io.Reader) (*History, error) {
 	case n == 0:
 		return nil, &Error{1, "the file is empty"}
 	case h.End.Type == "":
-		return nil, &Error{n, "is the last, and the line that ends a history is missing: the run " +
-			"was cut off, or the file is cut short"}
+		return nil, &Error{n, "is the last, but the end record is missing: the run was killed, or the " +
+			"file is truncated"}
 	}
 	return h, nil
 }
@@ -57,11 +57,11 @@ func (h *History) add(line []byte, first bool) string {
 		Type string `json:"type"`
 	}
 	if err := json.Unmarshal(line, &head); err != nil {
-		return "is not an object of JSON: " + lineWords(line)
+		return "is not a JSON object: " + lineWords(line)
 	}
 	if first != (head.Type == "header") {
 		if first {
-			return "is no header: this is not the beginning of a history"
+			return "is not a header: this is not the beginning of a history"
 		}
 		return "is a second header"
 	}
@@ -100,12 +100,12 @@ func (h *History) add(line []byte, first bool) string {
 			return text
 		}
 		if e := &h.End; e.Ops != len(h.Ops) || e.Faults != len(h.Faults) || e.Events != len(h.Events) {
-			return fmt.Sprintf("counts %d operations, %d faults and %d events, and %d, %d and %d are "+
-				"there: lines are missing or were added", e.Ops, e.Faults, e.Events, len(h.Ops),
+			return fmt.Sprintf("counts %d operations, %d faults and %d events, but the file has %d, %d "+
+				"and %d: lines are missing or were added", e.Ops, e.Faults, e.Events, len(h.Ops),
 				len(h.Faults), len(h.Events))
 		}
 	default:
-		return fmt.Sprintf("is of the type %q, which there is not", head.Type)
+		return fmt.Sprintf("has the unknown type %q", head.Type)
 	}
 	return ""
 }
@@ -115,7 +115,7 @@ func (h *History) addHeader(line []byte) string {
 		Format int `json:"format"`
 	}
 	if err := json.Unmarshal(line, &head); err == nil && (head.Format < 1 || head.Format > Version) {
-		return fmt.Sprintf("is of format %d; this version reads 1 to %d", head.Format, Version)
+		return fmt.Sprintf("has format %d; this release reads formats 1 to %d", head.Format, Version)
 	}
 	return strictly(line, &h.Header)
 }

@@ -13,14 +13,14 @@ func (op *Op) wrong() string {
 	switch op.Outcome {
 	case Applied, NotApplied, Unknown:
 	default:
-		return fmt.Sprintf("there is no outcome %q", op.Outcome)
+		return fmt.Sprintf("unknown outcome %q", op.Outcome)
 	}
 	answered := op.Outcome == Applied && !IsAnswer(op.Code)
 	switch {
 	case op.CallNs < 0 || op.ReturnNs < op.CallNs:
 		return fmt.Sprintf("an operation is called at %d and returns at %d", op.CallNs, op.ReturnNs)
 	case op.Key != "" && !op.Writes():
-		return "a read has a key"
+		return "a read has an idempotency key"
 	case answered && op.Code != "":
 		return fmt.Sprintf("an operation was applied with the code %q", op.Code)
 	case answered != (op.Result != nil):
@@ -46,13 +46,13 @@ func (a *Args) wrong(operation string) string {
 	case Txn:
 		return a.wrongTxn()
 	default:
-		return fmt.Sprintf("there is no operation %q", operation)
+		return fmt.Sprintf("unknown operation %q", operation)
 	}
 	switch {
 	case name == "":
 		return "an operation names no " + kind
 	case name != a.Stack+a.Key+a.Name || a.If != nil || a.Then != nil || a.Else != nil:
-		return fmt.Sprintf("a %s is about more than one %s", operation, kind)
+		return fmt.Sprintf("a %s names more than one %s", operation, kind)
 	case operation == Push && len(a.Values) == 0:
 		return "a push has no values"
 	case operation == Pop && a.Count < 1:
@@ -64,7 +64,7 @@ func (a *Args) wrong(operation string) string {
 	}
 	if a.TTL != "" {
 		if ttl, err := time.ParseDuration(a.TTL); err != nil || ttl < time.Millisecond {
-			return fmt.Sprintf("a key lives for %q", a.TTL)
+			return fmt.Sprintf("invalid TTL %q", a.TTL)
 		}
 	}
 	return ""
@@ -72,7 +72,7 @@ func (a *Args) wrong(operation string) string {
 
 func (a *Args) wrongTxn() string {
 	if a.Thing() != "" {
-		return "a transaction names a thing outside its steps"
+		return "a transaction names a stack, key or decision outside its steps"
 	}
 	for i := range a.If {
 		c := &a.If[i]
@@ -83,14 +83,14 @@ func (a *Args) wrongTxn() string {
 			}
 		}
 		if tests != 1 || c.Thing() == "" || c.Thing() != c.Stack+c.Key+c.Name {
-			return "a condition is not one about one thing"
+			return "a condition must test exactly one stack, key or decision"
 		}
 	}
 	for _, steps := range [][]Step{a.Then, a.Else} {
 		for i := range steps {
 			s := &steps[i]
 			if s.Do == Txn {
-				return "a transaction is a step of another"
+				return "a transaction is nested in another"
 			}
 			if text := s.wrong(s.Do); text != "" {
 				return text
@@ -117,7 +117,7 @@ func (r *Result) wrong(operation string, a *Args) string {
 	case operation == Get && len(r.Values) != 1:
 		return fmt.Sprintf("a get returns %d values", len(r.Values))
 	case operation == Reserve && (r.Lease > 0) != (len(r.Values) == 1):
-		return fmt.Sprintf("lease %d is of %d values", r.Lease, len(r.Values))
+		return fmt.Sprintf("lease %d covers %d values", r.Lease, len(r.Values))
 	case len(r.Results) != len(steps):
 		return fmt.Sprintf("%d steps have %d results", len(steps), len(r.Results))
 	}
@@ -133,9 +133,9 @@ func (r *Result) wrong(operation string, a *Args) string {
 func (e *Event) wrong() string {
 	switch {
 	case e.Event != Put && e.Event != Delete && e.Event != Expire:
-		return fmt.Sprintf("a key has an event %q", e.Event)
+		return fmt.Sprintf("unknown event type %q", e.Event)
 	case e.Key == "" || e.Revision == 0:
-		return "an event is of no key, or of no revision"
+		return "an event has no key or no revision"
 	}
 	return ""
 }
