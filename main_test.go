@@ -153,7 +153,7 @@ func TestMainRestartWithOldRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	output, err := run("dev", "restart", "1")
-	if err == nil || !strings.Contains(string(output), "node 1 has ended at its start") {
+	if err == nil || !strings.Contains(string(output), "node 1 exited during startup") {
 		t.Errorf("%v: %s", err, output)
 	}
 	until(t, "the leader is killed", func() bool {
@@ -161,7 +161,7 @@ func TestMainRestartWithOldRelease(t *testing.T) {
 		return strings.Contains(string(output), " is killed")
 	})
 	output, _ = run("dev", "kill", "leader")
-	if !strings.Contains(string(output), "no node leads now") {
+	if !strings.Contains(string(output), "the cluster has no leader") {
 		t.Errorf("with one node of three: %s", output)
 	}
 }

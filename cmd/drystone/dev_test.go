@@ -163,7 +163,7 @@ func TestDev(t *testing.T) {
 
 	// From another terminal.
 	_, errs := d.dev(command.ExitFailed)
-	if !strings.Contains(errs, "runs in "+dir+" already (process ") {
+	if !strings.Contains(errs, "already running in "+dir+" (process ") {
 		t.Errorf("a second supervisor: %s", errs)
 	}
 	d.dev(command.ExitOK, "kill", "2")
@@ -175,7 +175,7 @@ func TestDev(t *testing.T) {
 		t.Error(out)
 	}
 	_, errs = d.dev(command.ExitFailed, "kill", "2")
-	if !strings.Contains(errs, "node 2 isn't running") {
+	if !strings.Contains(errs, "node 2 is not running") {
 		t.Error(errs)
 	}
 	_, errs = d.dev(command.ExitFailed, "pause", "9")
@@ -205,7 +205,7 @@ func TestDev(t *testing.T) {
 	gone(t, pids[1:2])
 	d.dev(command.ExitOK, "start", "2")
 	d.dev(command.ExitOK, "start", "3")
-	if !strings.Contains(d.Errors(), "node 3 has ended by itself (signal: killed)") {
+	if !strings.Contains(d.Errors(), "node 3 exited unexpectedly (signal: killed)") {
 		t.Errorf("dev says: %s", d.Errors())
 	}
 
@@ -236,7 +236,7 @@ func TestDev(t *testing.T) {
 
 	// Another number of nodes than the data has is refused, unless the data may be deleted.
 	_, errs = d.dev(command.ExitFailed, "--nodes", "1")
-	if !strings.Contains(errs, "holds a cluster of 3") {
+	if !strings.Contains(errs, "contains a cluster of 3") {
 		t.Error(errs)
 	}
 	base = strconv.Itoa(proc.FreeBase(t, 1))
@@ -290,7 +290,7 @@ func TestDevWithoutNodes(t *testing.T) {
 	for _, detach := range []string{"--detach", "--detach=false"} {
 		d := &devRun{t: t, dir: t.TempDir()}
 		_, errs := d.dev(command.ExitFailed, "--base-port", base, detach, "--", "--bogus")
-		if !strings.Contains(errs, "drystone: all nodes have ended at their start") ||
+		if !strings.Contains(errs, "drystone: all nodes exited during startup") ||
 			!strings.Contains(errs, "unknown flag: --bogus") {
 			t.Errorf("%s: %s", detach, errs)
 		}

@@ -67,7 +67,7 @@ func TestDevFaults(t *testing.T) {
 	d.dev(command.ExitOK, "fault", "heal", id)
 	d.dev(command.ExitFailed, "fault", "heal", id)
 	if out, errs := d.dev(command.ExitOK, "fault", "list"); out != "" ||
-		!strings.Contains(errs, "there are no faults") {
+		!strings.Contains(errs, "no active faults") {
 		t.Error(out, errs)
 	}
 	for _, misused := range []string{"link 1", "link 1 1 --loss 1", "link 1 2", "cut 1,x", "disk 1",

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/dev"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -112,12 +113,12 @@ func adviseRestart(silent []uint64, missing int, dev bool) string {
 
 // isDev says whether all nodes are those of the dev cluster in this directory.
 func (o *clusterView) isDev(a *App) bool {
-	r, err := readDevRecord(a.dir())
+	r, err := dev.ReadLayout(a.dir())
 	if err != nil || r == nil || r.PID == 0 {
 		return false
 	}
 	return !slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
-		return !slices.ContainsFunc(r.Nodes, func(s devSite) bool { return s.HTTP == n.HTTP })
+		return !slices.ContainsFunc(r.Nodes, func(s dev.NodeSpec) bool { return s.HTTP == n.HTTP })
 	})
 }
 

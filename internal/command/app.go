@@ -91,7 +91,7 @@ func (a *App) env(setting string) string {
 }
 
 // dir is the directory of a dev cluster for which none is given.
-func (a *App) dir() string { return a.Name + "-data" }
+func (a *App) dir() string { return a.devProgram().DefaultDir() }
 
 func (a *App) port() int {
 	if a.Port == 0 {

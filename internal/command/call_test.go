@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/dev"
 )
 
 // The command that settles a write is the typed one with its key added. It must tell flags from
@@ -164,7 +165,7 @@ func TestNoClusterHere(t *testing.T) {
 	if err := os.Mkdir(app.dir(), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := (&devRecord{}).write(app.dir()); err != nil {
+	if err := (&dev.Layout{}).Write(app.dir()); err != nil {
 		t.Fatal(err)
 	}
 	got := refused(&Globals{app: app}, client.CodeUnreachable)

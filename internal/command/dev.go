@@ -1,29 +1,43 @@
 package command
 
 import (
-	"context"
+	"cmp"
 	"fmt"
-	"io"
-	"net/http"
 	"strconv"
-	"sync"
+	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/httpclient"
+	"github.com/drystone-store/drystone/internal/dev"
 )
 
-func newDevCommand(g *Globals) *cobra.Command {
-	f := &devFlags{app: g.app}
-	c := &cobra.Command{
-		Use:   "dev [flags] [-- FLAGS OF EVERY NODE]",
-		Short: "Run a whole cluster on this machine",
-		Long: `Run a cluster of real node processes on this machine, until Ctrl-C or drystone dev down.
+// devProgram returns the description of the application that package dev needs.
+func (a *App) devProgram() dev.Program {
+	return dev.Program{
+		Name: a.Name, BasePort: a.port() - 1, StopTimeout: stopPatience, Examples: a.Try,
+	}
+}
 
-Data is kept and resumed by the next run. One node that dies never stops the others. The other
-commands of dev act on the running cluster from another terminal. Each node has its log in the file
-node-N/log, and that of the start before in log.1.`,
+// devCommands has the flags that `dev` shares with its subcommands.
+type devCommands struct {
+	*Globals
+	program dev.Program
+	options dev.Options
+}
+
+func newDevCommand(g *Globals) *cobra.Command {
+	d := &devCommands{Globals: g, program: g.app.devProgram()}
+	o, engines := &d.options, g.app.engines()
+	var detach bool
+	var readyFD int
+	c := &cobra.Command{
+		Use:   "dev [flags] [-- NODE FLAGS]",
+		Short: "Run a whole cluster on this machine",
+		Long: `Run a cluster on this machine, one process per node, until Ctrl-C or drystone dev down.
+
+The data is kept, and the next run resumes it. If a node exits, the others keep running. Use the
+subcommands from another terminal to control the running cluster. Flags after -- are passed to
+every node. Each node logs to node-N/log; the log of its previous start is node-N/log.1.`,
 		Example: `  drystone dev
   drystone dev --nodes 5 --detach
   drystone dev --dir second --base-port 12389
@@ -32,7 +46,7 @@ node-N/log, and that of the start before in log.1.`,
   drystone dev -- --log-level debug`,
 		Args: func(c *cobra.Command, args []string) error {
 			if c.ArgsLenAtDash() != 0 && len(args) > 0 {
-				return Misused("drystone dev %s: there is no such command; dev knows kill, stop, start, "+
+				return Misused("unknown command %q; the commands of drystone dev are kill, stop, start, "+
 					"restart, pause, resume, fault, status and down", args[0])
 			}
 			return nil
@@ -40,177 +54,139 @@ node-N/log, and that of the start before in log.1.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			for _, name := range []string{"nodes", "base-port", "port-step"} {
 				if n, err := c.Flags().GetInt(name); err == nil && n < 1 && c.Flags().Changed(name) {
-					return Misused("--%s %d: at least 1", name, n)
+					return Misused("--%s %d: must be at least 1", name, n)
 				}
 			}
-			if _, err := g.app.engines().Named(f.engine); err != nil && f.engine != "" {
+			if _, err := engines.Named(o.Engine); err != nil && o.Engine != "" {
 				return err
 			}
-			f.forNodes = args
+			o.NodeFlags = args
 			switch {
-			case f.readyFD > 0:
-				return runDetached(f, c.ErrOrStderr())
-			case f.detach:
-				return detachDev(f, c.OutOrStdout())
+			case readyFD > 0:
+				return d.program.RunDetached(*o, readyFD, c.ErrOrStderr())
+			case detach:
+				return dev.Detach(*o, c.OutOrStdout())
 			}
-			return superviseDev(f, c.ErrOrStderr(), func(banner string) {
+			return d.program.Run(*o, c.ErrOrStderr(), func(banner string) {
 				fmt.Fprint(c.OutOrStdout(), banner)
 			})
 		},
 	}
-	c.PersistentFlags().StringVar(&f.dir, "dir", g.app.dir(), "directory of the cluster")
-	c.Flags().IntVar(&f.nodes, "nodes", 0, "number of nodes (default as before, or 3)")
-	c.Flags().IntVar(&f.ports.base, "base-port", 0, fmt.Sprintf("peer port of node 1; nodes 2 and 3 "+
-		"are 10000 and 20000 above, others behind them, HTTP one above each (default as before, or %d)",
-		g.app.port()-1))
-	c.Flags().IntVar(&f.ports.step, "port-step", 0, "ports from each node to the next, instead; "+
-		"a node takes 3")
-	engines := g.app.engines()
-	c.Flags().StringVar(&f.engine, "engine", "", "which Raft, "+engines.String()+
-		" (default as before, or "+engines[0].Name+")")
-	c.Flags().BoolVar(&f.reset, "reset", false, "remove the data of earlier runs first")
-	c.Flags().StringVar(&f.record, "record", "", "write what the cluster does to this file, to "+
-		"watch it again; .gz compresses it")
-	c.Flags().BoolVar(&f.detach, "detach", false, "return once the cluster is up; it runs on")
-	ZeroMeansDefault(c.Flags(), "engine", "record")
-	c.Flags().IntVar(&f.readyFD, "ready-fd", 0, "")
-	// Only dev --detach uses it, for the process that it starts.
-	_ = c.Flags().MarkHidden("ready-fd")
-	for _, action := range devActions {
-		c.AddCommand(newDevAction(f, g, action))
-	}
-	c.AddCommand(newDevFault(f, g), newDevStatus(f, g), newDevDown(f))
+	c.PersistentFlags().StringVar(&o.Dir, "dir", d.program.DefaultDir(), "directory of the cluster")
+	f := c.Flags()
+	f.IntVar(&o.Nodes, "nodes", 0, "number of nodes (default as in the previous run, or 3)")
+	f.IntVar(&o.Ports.Base, "base-port", 0, fmt.Sprintf("peer port of node 1; nodes 2 and 3 add "+
+		"10000 and 20000, further nodes 10 each; a node's HTTP port is its peer port + 1 (default as "+
+		"in the previous run, or %d)", d.program.BasePort))
+	f.IntVar(&o.Ports.Step, "port-step", 0, "fixed distance between the ports of consecutive nodes, "+
+		"at least 3")
+	f.StringVar(&o.Engine, "engine", "", "Raft implementation: "+engines.String()+
+		" (default as in the previous run, or "+engines[0].Name+")")
+	f.BoolVar(&o.Reset, "reset", false, "delete the data of previous runs first")
+	f.StringVar(&o.Record, "record", "", "record the cluster's events to this file for replay; "+
+		"compressed if the name ends in .gz")
+	f.BoolVar(&detach, "detach", false, "run in the background, and return once the cluster is ready")
+	ZeroMeansDefault(f, "engine", "record")
+	f.IntVar(&readyFD, "ready-fd", 0, "")
+	_ = f.MarkHidden("ready-fd") // only dev.Detach passes it
+	c.AddCommand(
+		d.newActionCommand("kill", "Kill a node (SIGKILL)"),
+		d.newActionCommand("stop", "Stop a node gracefully (SIGTERM)"),
+		d.newActionCommand("start", "Start a node that is not running"),
+		d.newActionCommand("restart", "Stop a node and start it again"),
+		d.newActionCommand("pause", "Suspend a node (SIGSTOP)"),
+		d.newActionCommand("resume", "Resume a suspended node (SIGCONT)"),
+		d.newFaultCommand(), d.newStatusCommand(), d.newDownCommand(),
+	)
 	return c
 }
 
-var devActionWords = map[string]string{
-	"kill":    "End a node at once (SIGKILL)",
-	"stop":    "End a node gracefully (SIGTERM)",
-	"start":   "Start a node that has ended",
-	"restart": "Stop a node and start it",
-	"pause":   "Freeze a node (SIGSTOP)",
-	"resume":  "Let a frozen node go on (SIGCONT)",
-}
-
-func newDevAction(f *devFlags, g *Globals, action string) *cobra.Command {
+func (d *devCommands) newActionCommand(action, short string) *cobra.Command {
 	return &cobra.Command{
 		Use:   action + " N",
-		Short: devActionWords[action],
-		Long:  devActionWords[action] + ". N is its number, or the word leader.",
+		Short: short,
+		Long:  short + `. N is a node ID, or "leader".`,
 		Args:  Exactly("N"),
 		RunE: func(c *cobra.Command, args []string) error {
 			node := word(args[0])
-			if n, err := strconv.ParseUint(node, 10, 32); (err != nil || n == 0) && node != "leader" {
-				return Misused("%q is no node number", args[0])
+			if _, err := devNodeIDs(args[0]); err != nil && node != "leader" {
+				return err
 			}
-			control, err := f.app.dialDev(f.dir)
+			cluster, err := d.program.NewClient(d.options.Dir)
 			if err != nil {
 				return err
 			}
-			var v devView
-			if err := control.ask(c.Context(), http.MethodPost, "/"+node+"/"+action, &v); err != nil {
+			info, err := cluster.Do(c.Context(), node, action)
+			if err != nil {
 				return err
 			}
-			if g.JSON {
-				return PrintJSON(c.OutOrStdout(), v)
+			if d.JSON {
+				return PrintJSON(c.OutOrStdout(), info)
 			}
-			fmt.Fprintf(c.ErrOrStderr(), "node %d is %s\n", v.ID, v.words())
+			fmt.Fprintf(c.ErrOrStderr(), "node %d is %s\n", info.ID, info.FormatState())
 			return nil
 		},
 	}
 }
 
-func (v *devView) words() string {
-	switch {
-	case v.PID != 0:
-		return fmt.Sprintf("%s (process %d)", v.State, v.PID)
-	case v.Detail != "":
-		return fmt.Sprintf("%s (%s)", v.State, v.Detail)
-	}
-	return v.State
-}
-
-func newDevDown(f *devFlags) *cobra.Command {
+func (d *devCommands) newDownCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "down",
-		Short: "End the cluster; its data is kept",
+		Short: "Stop the cluster and keep its data",
 		Args:  NoArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
-			control, err := f.app.dialDev(f.dir)
+			cluster, err := d.program.NewClient(d.options.Dir)
 			if err != nil {
 				return err
 			}
-			if err := control.down(c.Context()); err != nil {
+			if err := cluster.Down(c.Context()); err != nil {
 				return err
 			}
-			fmt.Fprintf(c.ErrOrStderr(), "the dev cluster has ended; its data stays in %s\n", control.dir)
+			fmt.Fprintf(c.ErrOrStderr(), "stopped the dev cluster; its data is kept in %s\n", cluster.Dir)
 			return nil
 		},
 	}
 }
 
-func newDevStatus(f *devFlags, g *Globals) *cobra.Command {
+func (d *devCommands) newStatusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the processes of the cluster",
 		Args:  NoArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
-			control, err := f.app.dialDev(f.dir)
+			cluster, err := d.program.NewClient(d.options.Dir)
 			if err != nil {
 				return err
 			}
-			var state devState
-			if err := control.ask(c.Context(), http.MethodGet, "/", &state); err != nil {
+			status, err := cluster.Status(c.Context())
+			if err != nil {
 				return err
 			}
-			return printDevStatus(c.Context(), c.OutOrStdout(), g.JSON, &state)
+			if d.JSON {
+				return PrintJSON(c.OutOrStdout(), status)
+			}
+			t := Table{Header: []string{"NODE", "STATE", "PID", "HTTP", "ROLE", "HEALTH", ""}}
+			for _, n := range status.Nodes {
+				pid, note := "-", n.Detail
+				if n.PID != 0 {
+					pid, note = strconv.Itoa(n.PID), n.Reason
+				}
+				t.Add(strconv.FormatUint(n.ID, 10), n.State, pid, n.HTTP, cmp.Or(n.Role, "-"),
+					cmp.Or(string(n.Health), "-"), note)
+			}
+			t.Print(c.OutOrStdout())
+			return nil
 		},
 	}
 }
 
-// devLine is a node of a dev cluster, with its status.
-type devLine struct {
-	devView
-	Role   string     `json:"role,omitempty"`
-	Health api.Health `json:"health,omitempty"`
-	Reason string     `json:"reason,omitempty"`
-}
-
-func printDevStatus(ctx context.Context, w io.Writer, asJSON bool, state *devState) error {
-	lines := make([]devLine, len(state.Nodes))
-	var each sync.WaitGroup
-	for i, v := range state.Nodes {
-		lines[i].devView = v
-		if v.State != devRunning {
-			continue
+func devNodeIDs(args ...string) (ids []uint64, err error) {
+	for _, arg := range args {
+		id, err := strconv.ParseUint(strings.TrimSpace(arg), 10, 32)
+		if err != nil || id == 0 {
+			return nil, Misused("invalid node ID %q", arg)
 		}
-		each.Go(func() {
-			if s, err := httpclient.Status(ctx, "http://"+v.HTTP, ""); err == nil {
-				lines[i].Role, lines[i].Health, lines[i].Reason = s.Role, s.Health, s.Reason
-			} else {
-				lines[i].Reason = "does not answer"
-			}
-		})
+		ids = append(ids, id)
 	}
-	each.Wait()
-	if asJSON {
-		return PrintJSON(w, struct {
-			PID   int       `json:"pid"`
-			Dir   string    `json:"dir"`
-			Nodes []devLine `json:"nodes"`
-		}{state.PID, state.Dir, lines})
-	}
-	t := Table{Header: []string{"NODE", "STATE", "PID", "HTTP", "ROLE", "HEALTH", ""}}
-	for _, l := range lines {
-		pid, words := "-", l.Reason
-		if l.PID != 0 {
-			pid = strconv.Itoa(l.PID)
-		} else {
-			words = l.Detail
-		}
-		t.Add(strconv.FormatUint(l.ID, 10), l.State, pid, l.HTTP, dash(l.Role),
-			dash(string(l.Health)), words)
-	}
-	t.Print(w)
-	return nil
+	return ids, nil
 }

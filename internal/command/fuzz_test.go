@@ -1,7 +1,6 @@
 package command
 
 import (
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -118,44 +117,6 @@ func FuzzConfig(f *testing.F) {
 		again, q, _, err := serving("", environ)
 		if err != nil || !reflect.DeepEqual(p, q) || *flags != *again {
 			t.Errorf("%q: %+v %+v, and of %q: %+v %+v %v", text, flags, p, environ, again, q, err)
-		}
-	})
-}
-
-// FuzzDevRecord reads the record that an earlier run may have left. Either it is refused with an
-// explanation, or it reads the same after it was written.
-func FuzzDevRecord(f *testing.F) {
-	for _, text := range []string{
-		`{"pid":1,"base_port":12379,"engine":"native","nodes":[{"id":1,"peer":"h:1"}]}`, `{`, `null`,
-		`{"pid":-1,"nodes":[{}]}`, `{"base_port":1e99}`, `[]`,
-	} {
-		f.Add(text)
-	}
-	dir := f.TempDir()
-	f.Fuzz(func(t *testing.T, text string) {
-		err := os.WriteFile(filepath.Join(dir, devRecordName), []byte(text), 0o600)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, err := readDevRecord(dir)
-		if err != nil {
-			var bad *Failure
-			if !errors.As(err, &bad) || bad.Text == "" || bad.Next == "" {
-				t.Errorf("refused with %#v", err)
-			}
-			return
-		}
-		if err := r.write(dir); err != nil {
-			t.Fatal(err)
-		}
-		again, err := readDevRecord(dir)
-		a, _ := json.Marshal(r)
-		b, _ := json.Marshal(again)
-		if err != nil || string(a) != string(b) {
-			t.Errorf("%s becomes %s, %v", a, b, err)
-		}
-		if plan, err := planDev(dir, 0, devPorts{}, 12379, r); err == nil && len(plan.Nodes) == 0 {
-			t.Errorf("%s leads to no nodes", a)
 		}
 	})
 }

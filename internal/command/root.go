@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/dev"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 )
 
@@ -219,17 +220,7 @@ func (g *Globals) Servers() []string {
 	if len(g.endpoints) > 0 {
 		return g.endpoints
 	}
-	r, err := readDevRecord(g.app.dir())
-	if err != nil || r == nil || len(r.Nodes) == 0 {
-		if r, err = planDev("", defaultDevNodes, devPorts{}, g.app.port()-1, nil); err != nil {
-			return nil
-		}
-	}
-	var urls []string
-	for _, n := range r.Nodes {
-		urls = append(urls, "http://"+n.HTTP)
-	}
-	return urls
+	return g.app.devProgram().Endpoints()
 }
 
 // noDevClusterNotice says that there is no dev cluster to ask, and that no other was named; "" if
@@ -238,7 +229,7 @@ func (g *Globals) noDevClusterNotice() string {
 	if len(g.endpoints) > 0 {
 		return ""
 	}
-	switch r, err := readDevRecord(g.app.dir()); {
+	switch r, err := dev.ReadLayout(g.app.dir()); {
 	case err != nil || r != nil && r.PID != 0:
 		return ""
 	case r != nil:

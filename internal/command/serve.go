@@ -19,6 +19,7 @@ import (
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // stopPatience is the longest time of a graceful stop, in which open requests are answered.
@@ -256,7 +257,7 @@ func (s *running) config(http, peers net.Listener) server.Config {
 		HTTP: p.httpListen, Listener: http, Routes: f.app.Routes, Node: c, MemoryLow: s.heap.Low,
 	}
 	if f.dev != "" {
-		config.Process = f.app.processOf(f.dev)
+		config.Process = f.app.devProgram().ProcessFunc(f.dev)
 	}
 	return config
 }
@@ -264,7 +265,7 @@ func (s *running) config(http, peers net.Listener) server.Config {
 // warn logs settings that are allowed but rarely intended.
 func (s *running) warn() {
 	if n := len(s.plan.members); n%2 == 0 && !s.flags.join {
-		s.log.Warn(evenWords(n))
+		s.log.Warn(words.EvenClusterWarning(n))
 	}
 	if s.flags.unsafeNoFsync {
 		s.log.Warn("--unsafe-no-fsync: a power cut can take back what was acknowledged")

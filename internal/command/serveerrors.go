@@ -119,15 +119,6 @@ func endWords(p *servePlan, err error) error {
 	return Failed("the node has ended: %v", err)
 }
 
-// evenWords warns of an even number of nodes: one node fewer would tolerate as many failures.
-func evenWords(n int) string {
-	if n == 2 {
-		return "2 nodes tolerate no failure: both are needed for a majority; 1 or 3 serve better"
-	}
-	return fmt.Sprintf("%d nodes tolerate no more failures than %d: a majority is %d of them", n, n-1,
-		n/2+1)
-}
-
 type settingDifference struct {
 	flag          string
 	here, cluster any

@@ -422,6 +422,6 @@ func (o *clusterView) print(w io.Writer) {
 		}
 	}
 	if voters > 0 && voters%2 == 0 {
-		fmt.Fprintf(w, "note: %s\n", evenWords(voters))
+		fmt.Fprintf(w, "note: %s\n", words.EvenClusterWarning(voters))
 	}
 }

@@ -16,7 +16,7 @@ func FormatError(err error) string {
 	var dns *net.DNSError
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "connection refused"
+		return "nothing is listening"
 	case errors.Is(err, context.Canceled):
 		return "interrupted"
 	case errors.As(err, &dns):

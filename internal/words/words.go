@@ -42,6 +42,16 @@ func Nodes(ids []uint64) string {
 	return "nodes " + List(numbers)
 }
 
+// EvenClusterWarning returns the warning for an even number of voters: a cluster with one node
+// fewer tolerates as many failures.
+func EvenClusterWarning(n int) string {
+	if n == 2 {
+		return "2 nodes tolerate no failure, because a majority needs both; use 1 or 3 nodes"
+	}
+	return fmt.Sprintf("%d nodes tolerate no more failures than %d, because a majority needs %d", n,
+		n-1, n/2+1)
+}
+
 // Span is a time, rounded down: "90 seconds", "10 minutes".
 func Span(d time.Duration) string {
 	if d < 2*time.Minute {

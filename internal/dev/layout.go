@@ -1,0 +1,243 @@
+package dev
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/failure"
+	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+const (
+	defaultNodes = 3
+	layoutFile   = "dev.json"
+)
+
+// Layout is the content of dev.json. The next run resumes the nodes that it lists, and the client
+// commands read their default endpoints from it.
+type Layout struct {
+	PID    int        `json:"pid"` // of the supervisor; 0 once it has exited
+	Base   int        `json:"base_port"`
+	Step   int        `json:"port_step,omitempty"`
+	Engine string     `json:"engine,omitempty"` // "": native
+	Nodes  []NodeSpec `json:"nodes"`
+}
+
+// NodeSpec has the addresses and paths of one node.
+type NodeSpec struct {
+	ID   uint64 `json:"id"`
+	Peer string `json:"peer"`
+	HTTP string `json:"http"`
+	Dir  string `json:"dir"` // data directory
+	Log  string `json:"log"`
+}
+
+func (n NodeSpec) url() string { return "http://" + n.HTTP }
+
+// Ports are the values of --base-port and --port-step. Zero means the value of the previous run, or
+// else the default.
+type Ports struct{ Base, Step int }
+
+// placeNodes assigns ports and directories to n nodes. Each node takes three consecutive ports: for
+// peers, HTTP and RESP.
+//
+// By default the first three nodes start at base, base+10,000 and base+20,000. Further nodes follow
+// in steps of ten, because higher ports are in the ephemeral range. If that does not fit, all nodes
+// are ten apart. An explicit step applies between all nodes.
+func placeNodes(dir string, n int, ports Ports) ([]NodeSpec, error) {
+	base, step := ports.Base, ports.Step
+	if n < 1 {
+		return nil, failure.Usage("--nodes %d: must be at least 1", n)
+	}
+	if base < 1 {
+		return nil, failure.Usage("--base-port %d: must be at least 1", base)
+	}
+	if step != 0 && step < 3 {
+		return nil, failure.Usage("--port-step %d: must be at least 3, because a node uses 3 ports", step)
+	}
+	const maxPort, extraPorts, near, far, farNodes = 65535, 2, 10, 10_000, 3
+	port := func(i int) int {
+		return base + far*min(i, farNodes-1) + near*max(0, i-farNodes+1)
+	}
+	if step > 0 || port(n-1)+extraPorts > maxPort {
+		step = cmp.Or(step, near)
+		port = func(i int) int { return base + step*i }
+	}
+	if port(n-1)+extraPorts > maxPort {
+		return nil, failure.Usage("--base-port %d with --nodes %d: the ports would exceed %d", base, n,
+			maxPort)
+	}
+	var specs []NodeSpec
+	for i := range n {
+		port := port(i)
+		home := filepath.Join(dir, fmt.Sprintf("node-%d", i+1))
+		specs = append(specs, NodeSpec{
+			ID:   uint64(i + 1),
+			Peer: loopback(port),
+			HTTP: loopback(port + 1),
+			Dir:  filepath.Join(home, "data"),
+			Log:  filepath.Join(home, "log"),
+		})
+	}
+	return specs, nil
+}
+
+func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+
+// planLayout returns the layout of a run. old is the layout of the previous run, or nil; a cluster
+// keeps its number of nodes. defaultBase applies if neither ports nor old has a base port.
+func planLayout(dir string, nodes int, ports Ports, defaultBase int, old *Layout) (*Layout, error) {
+	if old != nil && len(old.Nodes) > 0 {
+		switch {
+		case nodes == 0:
+			nodes = len(old.Nodes)
+		case nodes != len(old.Nodes):
+			return nil, failure.New("%s contains a cluster of %s, and --nodes cannot resize it", dir,
+				words.Plural(len(old.Nodes), "node")).
+				WithNext("Omit --nodes to resume it, add --reset to delete it, or choose another --dir.")
+		}
+		ports.Base, ports.Step = cmp.Or(ports.Base, old.Base), cmp.Or(ports.Step, old.Step)
+	}
+	nodes, ports.Base = cmp.Or(nodes, defaultNodes), cmp.Or(ports.Base, defaultBase)
+	specs, err := placeNodes(dir, nodes, ports)
+	if err != nil {
+		return nil, err
+	}
+	if old != nil && ports == (Ports{old.Base, old.Step}) {
+		// Keep the stored addresses: an earlier release may have assigned ports by another rule.
+		for i := range min(len(specs), len(old.Nodes)) {
+			specs[i].Peer, specs[i].HTTP = old.Nodes[i].Peer, old.Nodes[i].HTTP
+		}
+	}
+	return &Layout{Base: ports.Base, Step: ports.Step, Nodes: specs}, nil
+}
+
+// chooseEngine sets the engine of a run. An existing cluster keeps its engine, so it is an error to
+// request another one.
+func (l *Layout) chooseEngine(dir, requested string, old *Layout) error {
+	l.Engine = requested
+	if old != nil && len(old.Nodes) > 0 {
+		l.Engine = old.Engine
+	}
+	l.Engine = cmp.Or(l.Engine, replica.Native.Name)
+	if requested != "" && requested != l.Engine {
+		return failure.New("%s contains a cluster with the %s engine, and --engine cannot change it",
+			dir, l.Engine).
+			WithNext("Omit --engine to resume it, add --reset to delete it, or choose another --dir.")
+	}
+	return nil
+}
+
+// ReadLayout reads the layout in a cluster's directory. It returns nil if there is none.
+func ReadLayout(dir string) (*Layout, error) {
+	path := filepath.Join(dir, layoutFile)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, failure.New("%s: %s", path, words.File(err))
+	}
+	l := &Layout{}
+	if json.Unmarshal(text, l) != nil {
+		return nil, failure.New("%s is not a valid drystone dev layout", path).
+			WithNext("If you no longer need the cluster, remove the file or start over with --reset.")
+	}
+	return l, nil
+}
+
+// Write replaces the layout in a cluster's directory atomically.
+func (l *Layout) Write(dir string) error {
+	text, err := json.MarshalIndent(l, "", "  ")
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(dir, layoutFile)
+	if err := os.WriteFile(path+".new", append(text, '\n'), 0o600); err != nil {
+		return failure.New("%s: %s", path, words.File(err))
+	}
+	if err := os.Rename(path+".new", path); err != nil {
+		return failure.New("%s: %s", path, words.File(err))
+	}
+	return nil
+}
+
+// Endpoints returns the URLs of the cluster in the default directory. If there is no such cluster,
+// it returns those of a cluster with default ports.
+func (p Program) Endpoints() (urls []string) {
+	l, err := ReadLayout(p.DefaultDir())
+	if err != nil || l == nil || len(l.Nodes) == 0 {
+		if l, err = planLayout("", defaultNodes, Ports{}, p.BasePort, nil); err != nil {
+			return nil
+		}
+	}
+	for _, n := range l.Nodes {
+		urls = append(urls, n.url())
+	}
+	return urls
+}
+
+// clusterFlag returns the value of --cluster for the nodes.
+func (l *Layout) clusterFlag() string {
+	var members []string
+	for _, n := range l.Nodes {
+		members = append(members, fmt.Sprintf("%d=%s", n.ID, n.Peer))
+	}
+	return strings.Join(members, ",")
+}
+
+// removeCluster removes the layout and the nodes' directories, and leaves other files alone.
+func removeCluster(dir string) error {
+	homes, err := filepath.Glob(filepath.Join(dir, "node-[0-9]*"))
+	if err != nil {
+		return err
+	}
+	for _, path := range append(homes, filepath.Join(dir, layoutFile)) {
+		if err := os.RemoveAll(path); err != nil {
+			return failure.New("cannot remove %s: %s", path, words.File(err))
+		}
+	}
+	return nil
+}
+
+// suggestBasePort adds a base port at which all ports are free to the error of a busy port. The
+// usual cause of that error is a second dev cluster on the machine.
+func (l *Layout) suggestBasePort(err error) error {
+	const step, attempts = 10, 200
+	var f *failure.Error
+	if !errors.As(err, &f) {
+		return err
+	}
+	for base := l.Base + step; base <= l.Base+step*attempts; base += step {
+		specs, err := placeNodes("", len(l.Nodes), Ports{base, l.Step})
+		if err == nil && portsFree(specs) {
+			return f.WithNext("%s\nWith --base-port %d all ports of this cluster are free.", f.Next, base)
+		}
+	}
+	return err
+}
+
+// portsFree reports whether the peer, HTTP and RESP ports of all nodes are free.
+func portsFree(specs []NodeSpec) bool {
+	for _, n := range specs {
+		_, port, _ := net.SplitHostPort(n.Peer)
+		first, _ := strconv.Atoi(port) // placeNodes formatted it
+		for port := first; port < first+3; port++ {
+			l, err := net.Listen("tcp", loopback(port))
+			if err != nil {
+				return false
+			}
+			l.Close()
+		}
+	}
+	return true
+}

@@ -1,0 +1,287 @@
+package dev
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/bind"
+	"github.com/drystone-store/drystone/internal/failure"
+	"github.com/drystone-store/drystone/internal/httpclient"
+	"github.com/drystone-store/drystone/internal/idempotency"
+	"github.com/drystone-store/drystone/internal/logqueue"
+	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// Options are the flags of `dev`.
+type Options struct {
+	Dir       string
+	Nodes     int // 0: as in the previous run, or 3
+	Ports     Ports
+	Engine    string   // "": as in the previous run, or native
+	Reset     bool     // delete the data of previous runs first
+	Record    string   // file to record the cluster's events to; "": none
+	NodeFlags []string // passed to every node
+}
+
+// supervisor runs the nodes of a cluster as child processes.
+type supervisor struct {
+	program Program
+	dir     string // absolute
+	layout  *Layout
+	nodes   []*node
+	console io.Writer // messages for the user; never blocks, so a suspended terminal delays no node
+
+	down        chan struct{} // closed by `dev down`
+	downOnce    sync.Once
+	startFailed chan error        // all nodes exited before the cluster was ready
+	keys        idempotency.Table // deduplicates the actions that nodes request
+}
+
+// Run runs a cluster until it receives a signal or `dev down`. It calls ready once, with the
+// banner, when the cluster serves requests. Warnings of the nodes go to stderr.
+func (p Program) Run(o Options, stderr io.Writer, ready func(banner string)) error {
+	dir, err := createDir(o.Dir)
+	if err != nil {
+		return err
+	}
+	unlock, err := p.lock(dir)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	layout, err := p.prepareLayout(dir, o)
+	if err != nil {
+		return err
+	}
+	defer logqueue.IgnoreSIGPIPE()()
+	console := logqueue.New(p.Name, stderr, func(dropped int) []byte {
+		return fmt.Appendf(nil, "%s dropped: the output was blocked\n", words.Plural(dropped, "line"))
+	})
+	defer console.Close()
+	if n := len(layout.Nodes); n%2 == 0 {
+		fmt.Fprintln(console, "warning:", words.EvenClusterWarning(n))
+	}
+	s := &supervisor{
+		program: p, dir: dir, layout: layout, console: console, down: make(chan struct{}),
+		startFailed: make(chan error, 1),
+	}
+	return s.run(o, ready)
+}
+
+// prepareLayout combines the options with the layout of the previous run. With o.Reset it deletes
+// the data, but the previous layout still provides the defaults.
+func (p Program) prepareLayout(dir string, o Options) (*Layout, error) {
+	old, err := ReadLayout(dir)
+	if o.Reset {
+		if old != nil {
+			o.Nodes, o.Engine = cmp.Or(o.Nodes, len(old.Nodes)), cmp.Or(o.Engine, old.Engine)
+			o.Ports = Ports{cmp.Or(o.Ports.Base, old.Base), cmp.Or(o.Ports.Step, old.Step)}
+		}
+		old, err = nil, removeCluster(dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	layout, err := planLayout(dir, o.Nodes, o.Ports, p.BasePort, old)
+	if err != nil {
+		return nil, err
+	}
+	return layout, layout.chooseEngine(dir, o.Engine, old)
+}
+
+func (s *supervisor) run(o Options, ready func(string)) error {
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP, os.Interrupt)
+	defer signal.Stop(signals)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+
+	if err := s.probePorts(ctx); err != nil {
+		return err
+	}
+	control, err := listenControl(s.dir)
+	if err != nil {
+		return err
+	}
+	defer control.Close()
+	s.layout.PID = os.Getpid()
+	if err := s.layout.Write(s.dir); err != nil {
+		return err
+	}
+	starter := process.NewStarter()
+	for _, spec := range s.layout.Nodes {
+		n := &node{
+			program: s.program, spec: spec, clusterDir: s.dir, starter: starter, console: s.console,
+			args: s.serveArgs(spec, o.NodeFlags),
+		}
+		s.nodes = append(s.nodes, n)
+		if err := n.start(); err != nil {
+			return errors.Join(err, s.stopAll(nil))
+		}
+	}
+	stopRecording, err := s.startRecording(o.Record)
+	if err != nil {
+		return errors.Join(err, s.stopAll(nil))
+	}
+	go s.serveControl(control)
+	go s.awaitReady(ctx, ready)
+
+	var startErr error
+	select {
+	case <-s.down:
+	case <-signals:
+	case startErr = <-s.startFailed:
+	}
+	cancel()
+	fmt.Fprintln(s.console, "stopping all nodes; their data is kept in", s.dir)
+	err = errors.Join(s.stopAll(signals), stopRecording())
+	s.layout.PID = 0
+	return errors.Join(startErr, err, s.layout.Write(s.dir))
+}
+
+// probePorts returns an error if a port is busy, so that no node is started in vain.
+func (s *supervisor) probePorts(ctx context.Context) error {
+	notify := func(message string) { fmt.Fprintln(s.console, message) }
+	for _, spec := range s.layout.Nodes {
+		for _, p := range []struct{ purpose, address string }{
+			{fmt.Sprintf("peers of node %d", spec.ID), spec.Peer},
+			{fmt.Sprintf("HTTP of node %d", spec.ID), spec.HTTP},
+		} {
+			l, err := bind.Listen(ctx, p.purpose, p.address, notify)
+			if err != nil {
+				return s.layout.suggestBasePort(err)
+			}
+			l.Close()
+		}
+	}
+	return nil
+}
+
+func (s *supervisor) serveArgs(spec NodeSpec, extra []string) []string {
+	args := []string{
+		"serve", "--id", strconv.FormatUint(spec.ID, 10), "--cluster", s.layout.clusterFlag(),
+		"--peer", spec.Peer, "--http", spec.HTTP, "--dir", spec.Dir,
+		"--engine", s.layout.Engine, "--enable-faults", "--dev", s.dir,
+	}
+	return append(args, extra...)
+}
+
+// stopAll stops all nodes gracefully. A further signal kills the nodes that are still running.
+func (s *supervisor) stopAll(signals <-chan os.Signal) error {
+	var wg sync.WaitGroup
+	errs := make([]error, len(s.nodes))
+	for i, n := range s.nodes {
+		wg.Go(func() {
+			n.actionMu.Lock()
+			defer n.actionMu.Unlock()
+			if n.alive() {
+				errs[i] = n.terminate(stateStopped)
+			}
+		})
+	}
+	stopped := make(chan struct{})
+	go func() {
+		wg.Wait()
+		close(stopped)
+	}()
+	select {
+	case <-stopped:
+	case <-signals:
+		for _, n := range s.nodes {
+			n.mu.Lock()
+			if n.aliveLocked() {
+				// The node's goroutine above waits for the process, and reports any error.
+				_ = n.process.Signal(syscall.SIGKILL)
+			}
+			n.mu.Unlock()
+		}
+		<-stopped
+	}
+	return errors.Join(errs...)
+}
+
+// awaitReady calls ready with the banner once there is a leader and the nodes have caught up. If
+// all nodes exit before that, it sends the error to s.startFailed.
+func (s *supervisor) awaitReady(ctx context.Context, ready func(string)) {
+	start := time.Now()
+	poll := time.NewTicker(10 * time.Millisecond)
+	defer poll.Stop()
+	warned := false
+	for {
+		for _, n := range s.nodes {
+			if n.ready(ctx) {
+				var wg sync.WaitGroup
+				for _, other := range s.nodes {
+					wg.Go(func() { _ = other.awaitCatchUp(ctx) }) // onExit reports a node that exits
+				}
+				if wg.Wait(); ctx.Err() != nil {
+					return
+				}
+				ready(s.banner(time.Since(start), s.firstMemberURL(ctx, n.spec.url())))
+				return
+			}
+		}
+		if err := s.startError(); err != nil {
+			s.startFailed <- err
+			return
+		}
+		if !warned && time.Since(start) > 10*time.Second {
+			warned = true
+			fmt.Fprintf(s.console, "no leader after 10 s; check the nodes with `drystone dev status%s`, "+
+				"or read their logs in %s\n", s.program.dirFlag(s.dir), s.dir)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-poll.C:
+		}
+	}
+}
+
+// startError returns an error with the exit message of the first node if all nodes have exited on
+// their own, and nil otherwise.
+func (s *supervisor) startError() error {
+	for _, n := range s.nodes {
+		if n.info().State != stateExited {
+			return nil
+		}
+	}
+	n := s.nodes[0]
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f := failure.New("all nodes exited during startup (%s)", n.detail)
+	if len(n.exitLines) > 0 {
+		f.Text = fmt.Sprintf("all nodes exited during startup; node %d printed:\n  %s", n.spec.ID,
+			strings.Join(n.exitLines, "\n  "))
+	}
+	return f.WithNext("See its log: %s", n.spec.Log)
+}
+
+// firstMemberURL returns the URL of the first node that has not been removed from the cluster. It
+// gets the members from the node at readyURL, and falls back to that URL.
+func (s *supervisor) firstMemberURL(ctx context.Context, readyURL string) string {
+	status, err := httpclient.Status(ctx, readyURL, "")
+	if err != nil {
+		return readyURL
+	}
+	for _, n := range s.nodes {
+		sameID := func(m api.MemberStatus) bool { return m.ID == n.spec.ID }
+		if slices.ContainsFunc(status.Members, sameID) {
+			return n.spec.url()
+		}
+	}
+	return readyURL
+}
