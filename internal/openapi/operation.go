@@ -79,23 +79,23 @@ func (d *Document) AddOperation(op *operation.Description, s Signature) {
 
 func successResponses(op *operation.Description, s Signature) map[string]Response {
 	ok := Response{
-		Description: cmp.Or(op.Answer, "The result."), Headers: s.Headers,
+		Description: cmp.Or(op.Answer, "The operation's result."), Headers: s.Headers,
 		Content: Content{JSON: {s.Result}},
 	}
 	responses := map[string]Response{}
 	switch {
 	case op.Bytes:
-		ok.Description += " Raw bytes when Accept asks for application/octet-stream."
+		ok.Description += " With Accept: application/octet-stream, the body is the raw value."
 		ok.Content[OctetStream] = MediaType{Schema{}}
 		headers := map[string]Header{"Drystone-Empty": HeaderRef("Empty")}
 		maps.Copy(headers, s.Headers)
 		responses["204"] = Response{
-			Description: "Raw bytes were asked for, and the stack is empty.", Headers: headers,
+			Description: "The client asked for raw bytes, and the stack is empty.", Headers: headers,
 		}
 	case op.Raw:
 		ok.Content = Content{OctetStream: {Schema{}}}
 		responses["304"] = Response{
-			Description: "The value is that of the If-None-Match.", Headers: s.Headers,
+			Description: "The value still has the ETag given in If-None-Match.", Headers: s.Headers,
 		}
 	}
 	responses["200"] = ok

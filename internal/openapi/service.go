@@ -17,7 +17,7 @@ func ServiceSignature(op *operation.Description, query map[string]jsonvalue.Type
 		Body:   &RequestBody{Content: Content{JSON: {rawSchema(op.Input)}}},
 		Result: rawSchema(op.Output),
 		Problems: map[string]Response{"default": {
-			Description: "An error of the application's own.",
+			Description: "An error that the service defines.",
 			Content:     Content{problemJSON: {SchemaRef("Problem")}},
 		}},
 	}

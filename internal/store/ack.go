@@ -24,7 +24,7 @@ func (c *Ack) Record(r *codec.Record) {
 func (c *Ack) Fields() []operation.Field {
 	return []operation.Field{
 		fieldName(&c.Stack),
-		{Name: "lease", Value: &c.Lease, Least: 1, About: "As reserve answered it."},
+		{Name: "lease", Value: &c.Lease, Least: 1, About: "The lease ID that reserve returned."},
 	}
 }
 

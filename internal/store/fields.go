@@ -2,7 +2,7 @@ package store
 
 import "github.com/drystone-store/drystone/internal/operation"
 
-// What several operations are asked with.
+// This file holds the types and fields that the arguments of several operations share.
 
 // End is an end of a stack.
 type End uint8
@@ -35,13 +35,14 @@ func fieldEnd(at *End) operation.Field {
 }
 
 func fieldWait() operation.Field {
-	return operation.Field{Name: "wait_ms", Value: operation.Wait{}, About: "How long to wait for a " +
-		"value when there is none, also for the stack. The deadline begins when there is one."}
+	return operation.Field{Name: "wait_ms", Value: operation.Wait{}, About: "How many milliseconds " +
+		"to wait for a value if the stack is empty or missing. The request's timeout starts when a " +
+		"value is available."}
 }
 
 func fieldLimit(at *uint64, most uint64) operation.Field {
 	return operation.Field{Name: "limit", In: operation.Query, Value: at, Least: 1, Most: most,
-		About: "At most so many."}
+		About: "The maximum number of results."}
 }
 
 func fieldMatch(at *operation.Match) operation.Field {

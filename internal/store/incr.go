@@ -27,7 +27,7 @@ func (c *IncrKey) Record(r *codec.Record) {
 func (c *IncrKey) Fields() []operation.Field {
 	return []operation.Field{
 		fieldName(&c.Key),
-		{Name: "by", Value: &c.By, About: "What is added; below 0 it counts down."},
+		{Name: "by", Value: &c.By, About: "The amount to add; may be negative."},
 	}
 }
 

@@ -28,9 +28,9 @@ func (q *ListStacks) Record(r *codec.Record) {
 func (q *ListStacks) Fields() []operation.Field {
 	return []operation.Field{
 		{Name: "prefix", In: operation.Query, Value: &q.Prefix,
-			About: "Only names that begin with this."},
+			About: "List only names with this prefix."},
 		{Name: "after", In: operation.Query, Value: &q.After,
-			About: "Only names after this: the next of the page before."},
+			About: "List only names after this one. Pass the field next of the previous page."},
 		fieldLimit(&q.Limit, 1000),
 	}
 }

@@ -28,7 +28,7 @@ func (c *Pop) Fields() []operation.Field {
 		fieldName(&c.Stack),
 		// An entry that takes without end would hold up every replica.
 		{Name: "count", Value: &c.Count, Least: 1, Most: MaxListed,
-			About: "At most so many are taken, and never more than 10000."},
+			About: "The maximum number of values to pop. A number above 10000 counts as 10000."},
 		fieldWait(),
 		fieldEnd(&c.End),
 	}

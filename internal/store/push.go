@@ -28,10 +28,10 @@ func (c *Push) Record(r *codec.Record) {
 func (c *Push) Fields() []operation.Field {
 	return []operation.Field{
 		fieldName(&c.Stack),
-		{Name: "values", Value: &c.Values, About: "All values are pushed, or none."},
+		{Name: "values", Value: &c.Values, About: "The push is atomic: it adds all values, or none."},
 		fieldEnd(&c.End),
 		{Name: "create", In: operation.Query, Value: (*operation.Not)(&c.MustExist),
-			About: "false: refuse, instead of creating the stack."},
+			About: "If false, fail instead of creating a missing stack."},
 	}
 }
 

@@ -30,7 +30,7 @@ func (c *PutKey) Fields() []operation.Field {
 		fieldName(&c.Key),
 		{Name: "value", Value: &c.Value},
 		{Name: "ttl", In: operation.Query, Value: &c.TTL,
-			About: "Delete the key after this time, as in 30s, unless it is put anew."},
+			About: "Time to live, such as 30s. The key then expires, unless it was put again."},
 		fieldMatch(&c.Match),
 	}
 }

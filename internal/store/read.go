@@ -72,7 +72,8 @@ func (q *Items) Record(r *codec.Record) {
 func (q *Items) Fields() []operation.Field {
 	return []operation.Field{
 		fieldName(&q.Stack),
-		{Name: "offset", In: operation.Query, Value: &q.Offset, About: "Skip so many from the top."},
+		{Name: "offset", In: operation.Query, Value: &q.Offset,
+			About: "The number of values to skip, from the top."},
 		fieldLimit(&q.Limit, MaxListed),
 	}
 }

@@ -49,9 +49,9 @@ func (s *Step) Record(r *codec.Record) {
 // Fields are what callers say.
 func (c *Txn) Fields() []operation.Field {
 	return []operation.Field{
-		{Name: "if", Value: &c.If, About: "All must hold. None: it is as if they did."},
-		{Name: "then", Value: &c.Then, About: "What is done if they hold, in this order."},
-		{Name: "else", Value: &c.Else, About: "What is done if one does not."},
+		{Name: "if", Value: &c.If, About: "The conditions, which must all hold. May be empty."},
+		{Name: "then", Value: &c.Then, About: "The steps to execute, in order, if all conditions hold."},
+		{Name: "else", Value: &c.Else, About: "The steps to execute, in order, if a condition fails."},
 	}
 }
 

@@ -72,17 +72,17 @@ func fieldSchema(f operation.Field) openapi.Schema {
 
 // The descriptions of a body that holds several values, and of a body that holds one.
 const (
-	valuesBody = `A body typed application/json, or …+json, holds values; it is UTF-8, with or without a ` +
-		`byte-order mark. Any other, also what curl -d sends, is the bytes of one value, as they are: several are ` +
-		`sent as with curl --json '{"values":["1","2"]}'. `
-	valueBody = `The bytes of the value, as they are. A body typed application/json, or …+json, has it in ` +
-		`the field value. `
+	valuesBody = `With the type application/json or …+json, the body is an object with values, in UTF-8 ` +
+		`with or without a byte-order mark: curl --json '{"values":["1","2"]}'. With any other type, ` +
+		`including the type that curl -d sends, the body is the raw bytes of one value. `
+	valueBody = "The raw bytes of the value. With the type application/json or …+json, the body is " +
+		"an object with the field value. "
 )
 
 // encodingField is the schema of the field that accompanies values in a request.
 var encodingField = openapi.Schema{
 	Enum:        []string{"", "base64"},
-	Description: "base64: all values are, being bytes of any kind. Empty is as if left out.",
+	Description: "base64 if all values are base64-encoded bytes. An empty string means no encoding.",
 }
 
 // requestBody returns the body of a write whose argument has these fields.
@@ -147,10 +147,10 @@ var replySchemas = map[string]struct {
 	"won":       {schema: booleanSchema},
 	"decided":   {schema: openapi.SchemaRef("Index"), name: "index"},
 	"deliveries": {schema: openapi.Schema{
-		Type: "integer", Description: "How often the value was given out, this time too.",
+		Type: "integer", Description: "How many times the value was delivered, including this time.",
 	}},
 	"next": {strings: true, schema: openapi.Schema{
-		Type: "string", Description: "Ask for what is after this; empty on the last page.",
+		Type: "string", Description: "Pass this as after to get the next page; empty on the last page.",
 	}},
 }
 
@@ -180,7 +180,7 @@ func replySchema(fields []string) openapi.Schema {
 // operation, and Step and StepResult, which allow any of them.
 func stepSchemas() (schemas openapi.Object[openapi.Schema]) {
 	anyStep := openapi.Schema{Description: "One operation, with the fields of its route."}
-	anyResult := openapi.Schema{Description: "The reply to the step at the same position."}
+	anyResult := openapi.Schema{Description: "The result of the step at the same position."}
 	for _, o := range stepOperations {
 		step, result := capitalize(o.Name)+"Step", capitalize(o.Name)+"Result"
 		schemas.Set(step, stepSchema(o))
@@ -213,7 +213,7 @@ func stepSchema(o *store.Operation) openapi.Schema {
 		object.Properties.Set(f.Name, fieldSchema(f))
 		if f.Name == "values" {
 			object.Properties.Set("value", openapi.Schema{
-				Type: "string", Description: "One value. Give either this or values.",
+				Type: "string", Description: "A single value. Cannot be combined with values.",
 			})
 		}
 	}
