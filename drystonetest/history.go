@@ -211,6 +211,7 @@ func (h *run) call(o *application.Operation, in any) {
 	call, encoded := fmt.Sprintf("%s(%s)", o.Name, text), o.Encode(in)
 	h.reading = o.Read
 	if o.Ready != nil {
+		h.seen.blocking[string(encoded)] = true
 		h.report(h.compare("whether "+call+" must wait", true, func(c *application.Machine) []byte {
 			return fmt.Append([]byte{0}, c.MustWait(encoded))
 		}))

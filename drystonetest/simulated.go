@@ -31,6 +31,7 @@ func simulate(t *testing.T, all *application.App, seen *tally) {
 			next += 1 + below(2) // nearly in their order, in which they build on each other
 			return among[next%len(among)]
 		},
+		Waits: func(encoded []byte) bool { return seen.blocking[string(encoded)] },
 		Differ: func(a, b statemachine.Machine) (string, bool) {
 			field, differ := a.(*application.Machine).Differ(b.(*application.Machine))
 			return "field " + field, differ

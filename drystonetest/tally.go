@@ -18,6 +18,8 @@ type tally struct {
 	excused  map[string]bool              // operations that need not be done
 
 	commands, queries [][]byte // for simulated clusters
+
+	blocking map[string]bool // the commands and queries of operations that wait until they are ready
 }
 
 // refusalsMost is how many different errors of an operation people are shown.
@@ -27,6 +29,7 @@ func newTally(app *application.App) *tally {
 	return &tally{
 		app: app, done: map[string]int{}, refusals: map[string]map[string]string{},
 		excused: map[string]bool{}, when: fmt.Sprint("at version ", app.Version()),
+		blocking: map[string]bool{},
 	}
 }
 

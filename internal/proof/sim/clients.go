@@ -90,6 +90,9 @@ type attempt struct {
 	identity  api.Identity
 	named     api.RequestID // what its node called it last
 	waits     bool          // for something, if it must
+	strict    *api.Wait     // how it waits, if it is an application's
+	slept     bool          // it was seen asleep in a wait queue
+	takenAt   uint64        // ms of its node's clock
 	taken     bool          // its node has it
 	answered  bool
 	outcome   api.Outcome
@@ -222,7 +225,10 @@ func (c *clients) begin(i int) {
 		if !(r.chance(p.reuse) && c.reuse(&op)) && !(r.chance(p.inSession) && c.inSession(&op, i)) {
 			c.keyed(&op)
 		}
-		op.waits = op.waits && op.kind == api.MachineCommand && c.world.Options.application == nil
+		op.waits = op.waits && op.kind == api.MachineCommand
+	}
+	if c.world.Options.application != nil {
+		op.waits = c.blocks(&op)
 	}
 	c.add(i, op)
 }
@@ -279,9 +285,13 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 				a.options.MaxStaleMs = maxStaleMs
 			}
 		}
-		h.events.Reads = append(h.events.Reads, host.Read{
+		q := host.Read{
 			Ticket: ticket, Query: op.command, Options: a.options, Until: h.clock() + a.timeoutMs,
-		})
+		}
+		if op.waits {
+			q.Wait = c.wait(ticket, &a)
+		}
+		h.events.Reads = append(h.events.Reads, q)
 	} else {
 		// Who asks, so that the truth can tell which attempt the log holds.
 		a.identity = op.identity("a" + strconv.Itoa(int(ticket)))
@@ -292,11 +302,12 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 			Ticket: ticket, Until: h.clock() + a.timeoutMs,
 			Request: api.Request{
 				Identity: a.identity, Kind: op.kind, Command: op.command,
-				Try: c.world.Options.application != nil && op.kind == api.MachineCommand,
 			},
 		}
 		if op.waits && c.random.below(8) > 0 { // or it is repeated without
 			s.Wait = c.wait(ticket, &a)
+		} else { // an application never executes a command that is not ready
+			s.Request.Try = w.Options.application != nil && op.kind == api.MachineCommand
 		}
 		op.open++
 		h.events.Submits = append(h.events.Submits, s)
@@ -357,6 +368,7 @@ func (c *clients) settle(i int, outcome api.Outcome) {
 		c.end(i)
 	case op.read, x.scripted, !refused && !op.identified(),
 		refused && slices.Contains(hopeless, op.code),
+		refused && op.code == api.CodeMustWait && c.world.healing && c.world.truth.application != nil,
 		refused && (c.random.below(4) == 0 || c.world.phase >= phaseQuiet && x.tries > 3):
 		c.end(i)
 	default:

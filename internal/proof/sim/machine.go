@@ -54,6 +54,8 @@ type Application struct {
 	New func() statemachine.Machine // a Waiter, too
 	// Draw returns a command or a query. below returns a number from 0 on, and below n.
 	Draw func(below func(n int) int, read bool) []byte
+	// Waits reports whether a command or query blocks until it is ready; nil: none does.
+	Waits func(encoded []byte) bool
 	// Differ tells where two machines differ; false: they are equal.
 	Differ func(a, b statemachine.Machine) (field string, yes bool)
 }

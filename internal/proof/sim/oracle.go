@@ -37,6 +37,9 @@ func (c *clients) executed(b *api.Batch, r *api.Request, result *api.Result) {
 	case a.outcome == api.NotApplied:
 		w.fail(exactlyOnce, "the %v takes effect at entry %d by attempt %d, although its client was "+
 			"told that the attempt was not applied", op, result.Index, ticket)
+	case a.strict != nil && !r.Try:
+		w.fail(strictWait, "the %v takes effect at entry %d, whether it is ready or not", op,
+			result.Index)
 	case op.done != nil:
 		w.fail(exactlyOnce, "the %v takes effect at entry %d and at entry %d", op, op.done.Index,
 			result.Index)
@@ -153,7 +156,7 @@ func (c *clients) onRead(h *server, ticket replica.Ticket, result *api.ReadResul
 		w.reachIf(result.Index > h.state.Point().Index, markElsewhere)
 	}
 	if x := &c.all[op.client]; x.waiting && x.ticket == ticket {
-		op.result.Reply = result.Reply
+		op.result.Reply, op.code = result.Reply, result.Code
 		c.floor = max(c.floor, result.Index)
 		c.settle(op.client, outcome)
 	}

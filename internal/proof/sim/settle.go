@@ -16,6 +16,7 @@ func (c *clients) named(h *server, ticket replica.Ticket, serial uint64) {
 		return
 	}
 	a := &c.attempts[ticket-1]
+	c.checkStrictStart(h, a)
 	a.named = api.RequestID{Node: uint64(h.id), Boot: h.identity.Boot, Serial: serial}
 	if c.tickets[a.named] != 0 {
 		h.fail(rightAnswer, "assigns the ID %v to two requests", a.named)

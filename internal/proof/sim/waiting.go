@@ -16,6 +16,9 @@ const noOfferLost = "No Offer Lost"
 // wait lets an attempt wait for an item.
 func (c *clients) wait(ticket replica.Ticket, a *attempt) *api.Wait {
 	w, r := c.world, &c.random
+	if w.Options.application != nil {
+		return c.waitStrictly(ticket, a)
+	}
 	atMost, timeout := pick(r, uint64(100), 2000, 10_000), pick(r, 30, 300, a.timeoutMs)
 	if w.healing {
 		atMost, timeout = 200, a.timeoutMs
@@ -62,6 +65,10 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 		return
 	}
 	w, a := c.world, &c.attempts[client-1]
+	if a.strict != nil && q.Kind != api.RequestQuery {
+		c.checkReadiness(h, q, r)
+		return
+	}
 	c.checkReadAt(h, a, r, false)
 	var want []byte
 	if q.Kind == api.RequestQuery {
@@ -79,12 +86,12 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 func (c *clients) checkQueues(h *server) {
 	w, at := c.world, uint64(h.replica.Status().Applied)
 	waiting, awake := uint64(0), uint64(0)
-	h.node.Queued(func(_ replica.Ticket, id api.RequestID, sleeps bool) {
+	h.node.Queued(func(t replica.Ticket, id api.RequestID, sleeps bool) {
 		if waiting++; !sleeps {
 			awake++
 			return
 		}
-		if id == (api.RequestID{}) {
+		if c.attempts[t-1].slept = true; id == (api.RequestID{}) {
 			return
 		}
 		f := w.truth.Fate(id, at)
@@ -97,7 +104,9 @@ func (c *clients) checkQueues(h *server) {
 	if awake == waiting {
 		return
 	}
-	if items := w.truth.size(c.names[w.plan.stacks], at); awake < items {
+	if w.Options.application != nil {
+		c.checkSleepers(h, at)
+	} else if items := w.truth.size(c.names[w.plan.stacks], at); awake < items {
 		w.fail(noOfferLost, "%d wait at n%d, %d of them are awake; as of entry %d there are %d items",
 			waiting, h.id, awake, at, items)
 	}
@@ -107,7 +116,8 @@ func (c *clients) checkQueues(h *server) {
 // that, and notes of each request whether it may wait there.
 func (c *clients) hands(h *server, e *host.Events) (questions []int) {
 	for i := range e.Submits {
-		c.attempts[e.Submits[i].Ticket-1].taken = true
+		a := &c.attempts[e.Submits[i].Ticket-1]
+		a.taken, a.takenAt = true, h.clock()
 	}
 	for i := range e.Reads {
 		t := e.Reads[i].Ticket

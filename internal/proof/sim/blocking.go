@@ -1,0 +1,120 @@
+package sim
+
+import (
+	"bytes"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// This file has the blocking writes and reads of an Application. They wait as those of a service
+// do: strictly, and without names (api.Wait).
+
+// strictWait is broken if a request that waits strictly runs when it is not ready, or too late.
+const strictWait = "Strict Wait"
+
+// blocks draws whether an operation of an application waits until it is ready. After the faults few
+// do, because the cluster must then complete operations at a certain rate.
+func (c *clients) blocks(op *operation) bool {
+	a := c.world.Options.application
+	if a.Waits == nil || op.about != nil || op.kind != api.MachineCommand || !a.Waits(op.command) {
+		return false
+	}
+	return !c.world.healing || c.random.below(8) == 0
+}
+
+// waitStrictly draws how an attempt of an application waits, and when its client leaves.
+func (c *clients) waitStrictly(ticket replica.Ticket, a *attempt) *api.Wait {
+	w, r := c.world, &c.random
+	a.waits, a.timeoutMs = true, min(a.timeoutMs, pick(r, uint64(100), 600, 2000))
+	if w.healing {
+		a.timeoutMs = 200
+	}
+	a.strict = &api.Wait{
+		AtMostMs: a.timeoutMs, TimeoutMs: a.timeoutMs, Strict: true, AbortOnCancel: r.below(2) == 0,
+	}
+	if !c.ops[a.op].read {
+		a.strict.AtMostMs -= min(200, a.timeoutMs/3)
+		a.strict.Admit = c.drawAdmit()
+	}
+	if r.below(4) == 0 {
+		unnoticed := r.below(2) == 0
+		w.always(r.between(0, int64(a.timeoutMs)*ms), func() { c.onHangUp(uint64(ticket), unnoticed) })
+	}
+	c.crowded = w.hosts[a.node]
+	return a.strict
+}
+
+// drawAdmit draws a version gate, which may need a query and may refuse.
+func (c *clients) drawAdmit() func(ask func([]byte) []byte) api.Code {
+	r := &c.random
+	var query []byte
+	if r.below(2) == 0 {
+		query = c.world.Options.application.Draw(r.below, true)
+	}
+	code := api.Code("")
+	if r.below(8) == 0 {
+		code = api.CodeNeedsUpgrade
+	}
+	return func(ask func([]byte) []byte) api.Code {
+		if query != nil {
+			ask(query)
+		}
+		return code
+	}
+}
+
+// checkStrictStart checks an attempt that a node is about to propose, before it gets its name. Only
+// the first attempt, and one that replaces a fenced one, may start after api.Wait.AtMostMs.
+func (c *clients) checkStrictStart(h *server, a *attempt) {
+	if a.strict == nil || a.named == (api.RequestID{}) || h.clock() < a.takenAt+a.strict.AtMostMs {
+		return
+	}
+	if last := c.world.truth.Result(a.named); last == nil || last.Code != api.CodeFenced {
+		h.fail(strictWait, "proposes the %v after %d ms; no attempt may start after %d ms",
+			&c.ops[a.op], h.clock()-a.takenAt, a.strict.AtMostMs)
+	}
+}
+
+// checkReadiness checks the result of a readiness check or of a blocking read against the log. The
+// log's copy of the application has no history, so results as of older entries go unchecked.
+func (c *clients) checkReadiness(h *server, q *replica.Query, r *api.ReadResult) {
+	t := &c.world.truth
+	if r.Index != t.Index || q.Kind == api.MachineQuery {
+		return
+	}
+	want := !t.application.(statemachine.Waiter).MustWait(q.Query)
+	ready := q.Kind == api.WaitQuery && api.Ready(r.Reply) || q.Kind == api.TryQuery && r.Code == ""
+	switch {
+	case ready != want:
+		h.fail(rightAnswer, "finds %q ready at entry %d: %v; in the log: %v", q.Query, r.Index, ready,
+			want)
+	case ready && q.Kind == api.TryQuery && !bytes.Equal(r.Reply, t.answer(q.Query, r.Index)):
+		h.fail(rightAnswer, "answers the blocking read %q at entry %d with %q, unlike the log", q.Query,
+			r.Index, r.Reply)
+	}
+}
+
+// checkSleepers checks that no wake-up is lost: once the host has been told of every applied entry,
+// a command that is ready has a request that is awake, or none that sleeps.
+func (c *clients) checkSleepers(h *server, applied uint64) {
+	if h.state.Point().Index != applied {
+		return
+	}
+	var sleepers []*operation
+	covered := map[string]bool{} // commands with a request that is awake, or that were checked
+	h.node.Queued(func(t replica.Ticket, _ api.RequestID, sleeps bool) {
+		if op := &c.ops[c.attempts[t-1].op]; sleeps {
+			sleepers = append(sleepers, op)
+		} else {
+			covered[string(op.command)] = true
+		}
+	})
+	for _, op := range sleepers {
+		if !covered[string(op.command)] && !h.machine.(statemachine.Waiter).MustWait(op.command) {
+			h.fail(noOfferLost, "lets the %v sleep, although it is ready at entry %d", op, applied)
+		}
+		covered[string(op.command)] = true
+	}
+}
