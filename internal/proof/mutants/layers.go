@@ -43,6 +43,7 @@ var otherLayers = []layer{
 	own("raft"), own("internal/api"), own("internal/statemachine"), own("internal/replica"),
 	own("internal/store"), own("internal/members"), own("internal/storage/wal"),
 	own("internal/storage/snapshot"), own("internal/storage"),
+	{"service", "internal/proof/sim", []string{"-test.run=^TestBlockingService$"}},
 	{"scenarios", "internal/proof/sim", []string{"-test.run=^TestScenarios$"}}, own("internal/node"),
 }
 
