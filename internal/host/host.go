@@ -1,8 +1,3 @@
-// Package host is one node as a value: it makes all decisions, without goroutines, clock or I/O.
-//
-// A node's loop has a Host, its writer a Writer, its applier an Applier. Package node runs them
-// with goroutines, files and sockets, and the simulator in virtual time. So a condition that loses
-// data when it is wrong belongs here, where the simulator tests it.
 package host
 
 import (

@@ -1,6 +1,3 @@
-// Package statemachine turns a deterministic machine into a replicated one: requests with an
-// identity that is checked when they are applied, node sessions, a clock carried by the log,
-// settings that all replicas share, and a hash by which replicas compare themselves.
 package statemachine
 
 import "io"
@@ -48,11 +45,12 @@ type Foreseer interface {
 	Foresee(cmd []byte)
 }
 
-// Waiter is an optional part of a Machine with commands that may have to wait for others, as a pop
-// waits for an item. Nothing waits in the log. A request that was refused because of Request.Try
-// waits at its node until the machine offers something (Context.Offer), and is tried again.
+// Waiter is an optional part of a Machine with commands or queries that may block, as a pop waits
+// for an item. Nothing waits in the log: a request with Request.Try is refused if it is not ready,
+// and waits at its node (api.Wait). It is woken by a Context.Offer under one of its names or, if it
+// has no names, after any entry.
 type Waiter interface {
-	// MustWait says whether a command would find nothing now. It changes nothing.
+	// MustWait reports whether a command or query would block now. It must not change the state.
 	MustWait(cmd []byte) bool
 }
 

@@ -1,0 +1,79 @@
+// Package host is one node as a value. It makes all of the node's decisions, but does no I/O,
+// starts no goroutine and reads no clock. Equal inputs give equal outputs.
+//
+// # What it is for
+//
+// Raft and the state machine are not yet a node. Something must decide when a received snapshot may
+// replace the state, which log files may be deleted, which peer is listened to, what a full disk
+// still allows, and when a blocked request runs. A mistake in any of these loses data or blocks a
+// client for ever, and shows only under rare combinations of faults. So these decisions are made
+// here. Package node carries them out with goroutines, files and sockets, and the simulator carries
+// out the same decisions in virtual time.
+//
+// # Terms
+//
+//	loop       the goroutine that owns the Host, and through it the replica and Raft
+//	writer     the goroutine that makes log entries durable; Writer decides for it
+//	applier    the goroutine that owns the replicated state; Applier and Snapshots decide for it
+//	ticket     the number by which a client's request is matched with its answer
+//	waiter     a request that the host answers in several steps, usually because it may block
+//	attempt    one proposal of a blocking write, or one run of a blocking read
+//	offer      a machine's notice that an entry has made items available under a name
+//	drain      the start of a shutdown: new requests are refused, and leadership is handed over
+//
+// # The flow
+//
+// The loop collects what has happened in Events, passes them to Handle, and drains Ready:
+//
+//	h.Handle(now, &events)
+//	for fx, more := h.Ready(now); more; fx, more = h.Ready(now) {
+//		send(fx.Send, fx.Forward)            // at once, in parallel with the write
+//		write(fx.Append)                     // comes back as Events.Persisted
+//		apply(fx.Restore, fx.Apply)          // comes back as Events.Applied
+//		query(fx.Queries)                    // after Apply; see OwnRead
+//		answer(fx.Answers, fx.ReadAnswers)
+//	}
+//
+// The loop never waits for a disk, a peer or the state machine, so heartbeats leave in time. Work
+// that takes long is returned in Effects.Background, and its continuation comes back in
+// Events.Calls.
+//
+// # Blocking requests
+//
+// A write or read with an api.Wait blocks until the machine is ready for it. It waits at the node
+// that received it, and nothing waits in the log (docs/adr/0013-waiting.md).
+//
+//  1. The request joins a wait queue for each of its names or, without names, the queue of its
+//     command. It joins before it reads the state, so no entry can fall between the two.
+//  2. It finds out whether it is ready, by a readiness check (api.WaitQuery) or by an attempt. If
+//     it is not, it sleeps, and records the index up to which it has seen the log.
+//  3. An offer of n items wakes the first n sleepers of that name. In the queue of a command, any
+//     entry wakes the first sleeper, which checks this node's state for the whole queue. So the
+//     cost of an entry does not grow with the number of equal waiters.
+//  4. A woken request makes an attempt. The log refuses a write that is no longer ready
+//     (api.Request.Try), as the applier does a read (api.TryQuery). The request then sleeps again
+//     in its old place, unless an entry that it has not seen wakes it at once.
+//  5. A woken request that leaves without its item passes the wake-up on to the next sleeper.
+//
+// A write with an idempotency key or in a session is also woken when an entry decides its outcome:
+// a duplicate was executed, it was fenced, or its session ended. A restored snapshot wakes all
+// sleepers, because it does not record what its entries offered.
+//
+// # Time
+//
+// Raft counts ticks. The host and the replica get monotonic milliseconds with each input, and all
+// their deadlines are in that time. Deadlines are checked at each tick, so an answer may be up to
+// one tick late. The wall clock comes in with a tick (Events.Calendar), and is only passed on to
+// the log. The state machine has a clock of its own: see package statemachine.
+//
+// # How to read it
+//
+//	host, events                      inputs and effects; drain and shutdown
+//	callers, waiting, queue           clients' requests; the steps of a waiter; the wait queues
+//	writer, applier                   group commit; applying entries and answering queries
+//	snapshots, shipper, catchup       when to take, send and compact behind a snapshot
+//	guard, space                      messages that must not reach Raft; a full disk
+//	membership, contacts, joining     identity, handshakes, forming and joining a cluster
+//	admin, execution, upkeep          membership changes: relayed, executed, begun by the leader
+//	status, view, outages, timeout    what the node reports and logs; a forced election timeout
+package host

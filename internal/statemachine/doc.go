@@ -1,0 +1,84 @@
+// Package statemachine applies the log. It wraps a deterministic Machine in a State, which adds
+// what every replicated machine needs: exactly-once execution, a replicated clock, cluster-wide
+// settings, snapshots, and a hash by which replicas are compared. It does no I/O of its own, starts
+// no goroutine and reads no clock. Equal entries give equal states and equal results.
+//
+// # What it is for
+//
+// Raft gives every node the same entries in the same order, but a request can be in the log twice:
+// a client retries after a timeout, and a node sends a batch again after a change of leader. Only
+// the state machine sees both copies in a fixed order, so duplicates are detected here (thesis
+// §6.3). For the same reason, every decision that can differ between two moments, such as whether a
+// deadline has passed or a table is full, is made here, from replicated data alone.
+//
+// # Terms
+//
+//	batch                requests of one node that travel under one number; an entry holds several
+//	node session         the batches of one boot of a node, applied in order and once each
+//	op                   the number of an executed request
+//	deduplication table  stored replies, by idempotency key, by slot, or by number in a session
+//	slot                 an idempotency key with a counter; each request replaces the one before
+//	client session       requests that a client numbers and acknowledges; it expires by log time
+//	retention            how long a stored reply is kept (api.Settings.RequestRetentionMs)
+//	fate                 a request's status: applied, refused, fenced, forgotten or absent
+//	request fence        a record that keeps a request that was not executed from ever being so
+//	cluster version      the newest rules that all members support; it is raised through the log
+//
+// # The flow
+//
+// State.Apply decodes a whole entry before it changes anything. It then advances log time, evicts
+// stored replies and sessions that have expired, lets a Timed machine do what is due, and applies
+// each batch that is next in its node session. For each request it asks, in this order:
+//
+//  1. Is it a duplicate? Then it gets the stored reply, even after a fence or its deadline.
+//  2. Is it fenced?
+//  3. Has its deadline passed?
+//  4. Is it an attempt (api.Request.Try) for which a Waiter is not ready?
+//  5. Is the deduplication table too full for its reply?
+//
+// If all answers are no, the machine executes the request as the next op, and the reply is stored
+// under the request's identity. A refusal is never stored, so a refused request may be retried.
+// The order is part of what clients are promised (docs/requests.md). EntryDone returns the results
+// of this node's own batches, and what blocked requests need to be woken.
+//
+// # Time
+//
+// The state knows only log time: milliseconds since the cluster began. Leaders stamp it on entries,
+// and it never goes back. Deadlines, retention, sessions and whatever expires in a Timed machine go
+// by it. When something is due and no request comes, the leader appends an entry for it. A restart
+// of all nodes loses the time since the last entry, so while anything will be due, an idle leader
+// also appends an entry now and then.
+//
+// The wall clock (Context.Now) is for records and dates alone. A leader puts its own into the log
+// when the log's is more than a second off, and a Dated machine's Expire runs then.
+//
+// # What one entry may cost
+//
+// Every node applies every entry, and applies it again after a restart. An entry that takes too
+// much memory or time therefore takes it from the whole cluster, so its cost is bounded here. The
+// bounds decide what an entry does. They apply from cluster version 4 on (Context.Version), and
+// changing one needs another version. docs/limits.md has the numbers.
+//
+//   - A command is bounded by its machine. A Metered machine reports the bytes that each command
+//     read, changed or returned, and changes nothing if they exceed Context.Allowance.
+//   - A batch has a budget. Once it is spent, cheap commands still run, and costly ones are refused
+//     with api.CodeOverload. Long replies that the batch's node has not acknowledged count too,
+//     because every replica holds them.
+//   - A long reply is stored as an api.Rope, whose equal pieces are in memory once. Hashes and
+//     snapshots depend only on its content, and a caller gets plain bytes. So a transaction from
+//     before version 4 that reads one value 128 times replays with its old state hash, and without
+//     128 copies.
+//   - Expiry is spread over entries. Each entry evicts a bounded number of stored replies, and a
+//     Metered machine may leave part of what is due to the next entries. The leader appends entries
+//     until nothing is due, and writes go in between.
+//
+// # How to read it
+//
+//	machine, context                     what a machine implements, and what it is given
+//	state, apply, done                   the State; applying an entry; its results
+//	nodes                                node sessions
+//	identity, keys, slots, sessions      the deduplication table and client sessions
+//	settle, fences, kept                 request status, request fences, results kept for queries
+//	expire, meter, body                  what is due; the budget of a batch; long replies
+//	snapshot, restore, hash              the snapshot format; the state hash
+package statemachine
