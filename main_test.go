@@ -87,7 +87,7 @@ func TestMainCommands(t *testing.T) {
 		{"member list", 0, "leader"},
 		{"status", 0, "`jobs dev start 2`"},
 		{"dev start 2", 0, "node 2 is running"},
-		{"take --help", 0, "It waits until there is something for it"},
+		{"take --help", 0, "blocks until the operation is ready"},
 		{"take --help", 0, "jobs take TEXT"},
 		{"settings set Hold_Upgrades TRUE", 0, "hold-upgrades is true on all nodes"},
 		{"settings --json", 0, `"hold_upgrades":true`},

@@ -67,7 +67,11 @@ func commands(g *command.Globals) (all []*cobra.Command) {
 		newKVCommand(g), newDecideCommand(g), newTxnCommand(g))
 	group("use", newReserveCommand(g))
 	group("use", newLeaseCommands(g)...)
-	group("use", newOperationCommands(g)...)
+	for _, o := range store.Operations.All {
+		if o.Command.Use != "" {
+			all = append(all, command.NewOperationCommand(g, o.Description))
+		}
+	}
 	group("look", newSimCommand(), newGeneralsCommand(),
 		newTortureCommand(), newCheckCommand(), newBenchCommand(g))
 	for _, c := range all {

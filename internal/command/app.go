@@ -30,7 +30,7 @@ type App struct {
 	Example string // commands of its own, for --help: indented, a line each
 
 	Machine func(*slog.Logger) statemachine.Machine
-	Routes  func(*web.API) // as in web.Config; each op.Description is a command, too
+	Routes  func(*web.API) // as in web.Config; each operation of a service also becomes a command
 
 	// Work runs beside each node, once it has loaded its data, until the context ends; nil: nothing
 	// does. Its error ends the node.
@@ -58,14 +58,14 @@ func (a App) completed() *App {
 			a.Version = info.Main.Version
 		}
 	}
-	var write, read *operation // the first of each
+	var write, read *operationCommand // the first of each
 	for _, call := range a.manual().Calls() {
-		o := newOperation(call)
+		o := describeCommand(call)
 		switch {
 		case !o.Read:
 			write = cmp.Or(write, o)
 			continue
-		case a.Shows == "" && o.needsNothing():
+		case a.Shows == "" && o.inputIsOptional():
 			a.Shows = "/v1/" + o.Name
 		}
 		read = cmp.Or(read, o)

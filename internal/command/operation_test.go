@@ -10,37 +10,39 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/drystone-store/drystone/internal/jsonvalue"
-	op "github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
-// echo is an operation that answers what it was sent. The store counts how often it was executed.
-func echo(name, kind string) op.Description {
+// echo returns an operation whose result is its input. Each call pushes to a stack of the store.
+func echo(name, kind string) operation.Description {
 	var sent []byte
-	return op.Description{
+	return operation.Description{
 		Name: name, Input: kind, Output: kind,
 		ParseInput: func(body []byte) ([]byte, error) {
 			sent = body
 			return store.EncodeCommand(nil, store.Push{Stack: name, Values: [][]byte{body}}), nil
 		},
-		FormatResult: func([]byte) ([]byte, *op.Refusal) { return sent, nil },
+		FormatResult: func([]byte) ([]byte, *operation.Refusal) { return sent, nil },
 	}
 }
 
-func refused(status int, code string) op.Description {
+func refused(status int, code string) operation.Description {
 	c := echo(strings.ReplaceAll(code, "_", "-"), `{"type": "null"}`)
-	c.FormatResult = func([]byte) ([]byte, *op.Refusal) {
-		return nil, &op.Refusal{
+	c.FormatResult = func([]byte) ([]byte, *operation.Refusal) {
+		return nil, &operation.Refusal{
 			Own: true, Status: status, Code: code, Title: "No", Detail: "It is " + code,
 		}
 	}
 	return c
 }
 
-// counter is an application with operations of every kind.
+// counter is a service with an operation for every kind of input.
 var counter = &App{Name: "counter", Routes: func(a *web.API) {
 	for name, kind := range map[string]string{
 		"add": "integer", "scale": "number", "greet": "string", "set": "boolean", "reset": "null",
@@ -58,17 +60,18 @@ var counter = &App{Name: "counter", Routes: func(a *web.API) {
 	a.AddCall(refused(409, "too_late"))
 }}
 
-// TestOperation: what is typed reaches the operation as JSON, and its answer is printed.
+// TestOperation checks that arguments and flags reach the operation as JSON, and that the command
+// prints the result.
 func TestOperation(t *testing.T) {
 	quiet := web.Config{Logger: slog.New(slog.DiscardHandler), Routes: counter.Routes}
 	node := httptest.NewServer(web.New(webtest.New(), quiet))
 	defer node.Close()
 	t.Setenv("COUNTER_ENDPOINTS", node.URL)
 	for _, c := range []struct {
-		typed  string // words, by |
+		args   string // separated by |
 		in     string
 		status int
-		said   string // standard output; of an error, some of its words
+		want   string // standard output, or a part of the error message
 	}{
 		{"add|5", "", 0, "5\n"},
 		{"add|-5", "", 0, "-5\n"},
@@ -103,47 +106,81 @@ func TestOperation(t *testing.T) {
 		{"put|--urgent|--key", "", ExitUsage, "--key"},
 		{"put|--max-items|a", "", ExitUsage, "--max-items a: a whole number is needed"},
 		{`put|{"Key":"b"}`, "", 0, `{"Key":"b"}` + "\n"},
-		{`put|{"Key":"b"}|--key|c`, "", ExitUsage, "exclude each other"},
+		{`put|{"Key":"b"}|--key|c`, "", ExitUsage, "cannot be combined with flags"},
 		{"no-such-thing", "", ExitNothing, "counter: It is no_such_thing"},
 		{"too-late", "", ExitFailed, "counter: It is too_late"},
 		{"ad|5", "", ExitUsage, "did you mean add"},
 		{"--json|--key|K1|add|6", "", 0,
 			`{"result":6,"index":26,"request_id":"K1","replayed":false}` + "\n"},
-		// A key before the command is that of the request.
+		// --key before the command is the idempotency key.
 		{"--key|K2|--json|put|--key|a", "", 0, `{"result":{"Key":"a"},"index":27,"request_id":"K2","replayed":false}` + "\n"},
 		{"put|-max-items|3|-key=a&b", "", 0, `{"Key":"a&b","MaxItems":3}` + "\n"},
 		{`all|{"a":1,"b":2}`, "", 0, `[{"a":1,"b":2}]` + "\n"},
 		{`all|{"a":1},{"a":2}`, "", 0, `[{"a":1},{"a":2}]` + "\n"},
 		{"put|--urgent|false", "", ExitUsage, "after an equals sign"},
 		{"put|a|3", "", ExitUsage, "as flags, as in: counter put --key hello"},
-		{"greet|--key|a", "", ExitUsage, "--key is the idempotency key of a write, and no input"},
+		{"greet|--key|a", "", ExitUsage, "--key is the idempotency key of a write, not an input"},
 	} {
 		var out, errs bytes.Buffer
-		status := counter.Run(strings.Split(c.typed, "|"), strings.NewReader(c.in), &out, &errs)
-		said := out.String()
-		if status != ExitOK || strings.HasSuffix(c.said, `"`) {
-			if said += errs.String(); strings.Contains(said, c.said) {
-				said = c.said
+		status := counter.Run(strings.Split(c.args, "|"), strings.NewReader(c.in), &out, &errs)
+		got := out.String()
+		if status != ExitOK || strings.HasSuffix(c.want, `"`) {
+			if got += errs.String(); strings.Contains(got, c.want) {
+				got = c.want
 			}
 		}
-		if status != c.status || said != c.said {
-			t.Errorf("%s: exit status %d: %s%s, want %d: %s", c.typed, status, out.String(), errs.String(),
-				c.status, c.said)
+		if status != c.status || got != c.want {
+			t.Errorf("%s: exit status %d: %s%s, want %d: %s", c.args, status, out.String(), errs.String(),
+				c.status, c.want)
 		}
 	}
 }
 
-// TestHelpOfOperation: what an application says of an operation, and of its fields, is in the help;
-// and what it says to do about an error is with the error.
-func TestHelpOfOperation(t *testing.T) {
+// TestOperationOnNamedObject checks the commands of the store's operations: the argument goes into
+// the path, and the command prints the first field of the reply.
+func TestOperationOnNamedObject(t *testing.T) {
+	quiet := web.Config{Logger: slog.New(slog.DiscardHandler), Routes: web.Store}
+	node := httptest.NewServer(web.New(webtest.New(), quiet))
+	defer node.Close()
+	pushed, err := node.Client().Post(node.URL+"/v1/stacks/a%2Fb/push", "application/json",
+		strings.NewReader(`{"values":["1","2","3"]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pushed.Body.Close()
+	pop := store.Operations.Named("pop").Description
+	pop.Command, pop.Reply = operation.Command{Use: "pop STACK"}, []string{"size"}
+	app := &App{Name: "store", Commands: func(g *Globals) []*cobra.Command {
+		return []*cobra.Command{
+			NewOperationCommand(g, store.Operations.Named("size").Description),
+			NewOperationCommand(g, pop),
+		}
+	}}
+	for _, c := range []struct{ args, want string }{
+		{"size a/b", "3"},
+		{"--json size a/b", `{"size":3}`},
+		{"pop a/b", "2"},
+		{"--key K --json pop a/b", `{"size":1,"index":4,"request_id":"K","replayed":false}`},
+	} {
+		var out bytes.Buffer
+		status := app.Run(strings.Fields("--endpoints "+node.URL+" "+c.args), nil, &out, &out)
+		if status != ExitOK || out.String() != c.want+"\n" {
+			t.Errorf("%s: exit status %d: %s, want %s", c.args, status, &out, c.want)
+		}
+	}
+}
+
+// TestOperationHelp checks that the help includes the descriptions of an operation and its fields,
+// and that an error includes the service's advice.
+func TestOperationHelp(t *testing.T) {
 	app := &App{Name: "counter", Routes: func(a *web.API) {
 		c := echo("take", `{"type": "object", "properties": {"count":
 			{"description": "how many jobs", "type": "integer"}}}`)
 		c.Summary = "Takes jobs away."
 		a.AddCall(c)
 		none := refused(404, "no_job")
-		none.FormatResult = func([]byte) ([]byte, *op.Refusal) {
-			return nil, &op.Refusal{
+		none.FormatResult = func([]byte) ([]byte, *operation.Refusal) {
+			return nil, &operation.Refusal{
 				Own: true, Status: 404, Code: "no_job", Title: "No job", Next: "Add one.",
 			}
 		}
@@ -153,24 +190,24 @@ func TestHelpOfOperation(t *testing.T) {
 	node := httptest.NewServer(web.New(webtest.New(), quiet))
 	defer node.Close()
 	t.Setenv("COUNTER_ENDPOINTS", node.URL)
-	for typed, want := range map[string][]string{
+	for line, want := range map[string][]string{
 		"--help":      {"take ", "Takes jobs away\n"},
 		"take --help": {"Takes jobs away.\n\nChange the state; takes count", "how many jobs"},
 		"no-job":      {"No job\n  Nothing was changed. Add one.\n"},
 	} {
 		var out bytes.Buffer
-		app.Run(strings.Fields(typed), nil, &out, &out)
+		app.Run(strings.Fields(line), nil, &out, &out)
 		for _, text := range want {
 			if !strings.Contains(out.String(), text) {
-				t.Errorf("%s lacks %q:\n%s", typed, text, out.String())
+				t.Errorf("%s lacks %q:\n%s", line, text, out.String())
 			}
 		}
 	}
 }
 
-// TestUnknownOperation: the command that settles a write has the key of the request where no field
-// of the operation is meant.
-func TestUnknownOperation(t *testing.T) {
+// TestOperationUnknownOutcome checks that the suggested retry puts the idempotency key before the
+// command, where a field named key cannot shadow it.
+func TestOperationUnknownOutcome(t *testing.T) {
 	service := webtest.New()
 	service.With(func(s *webtest.Service) { s.Lose = true })
 	quiet := web.Config{Logger: slog.New(slog.DiscardHandler), Routes: counter.Routes}
@@ -189,20 +226,20 @@ func TestUnknownOperation(t *testing.T) {
 		t.Fatal(err)
 	}
 	put.InheritedFlags()
-	for typed, want := range map[string]string{
+	for line, want := range map[string]string{
 		"counter put --key a":           "counter --key K put --key a",
 		"counter --key K put --key a":   "counter --key K put --key a",
 		"counter --json put --key=a":    "counter --key K --json put --key=a",
 		"counter --token t put --key a": "counter --key K put --key a",
 	} {
-		l := commandLineOf(put, strings.Fields(typed))
+		l := commandLineOf(put, strings.Fields(line))
 		if command, _ := l.retryCommand("K", false, ""); command != want {
-			t.Errorf("%s is settled by %s, want %s", typed, command, want)
+			t.Errorf("%s is retried as %s, want %s", line, command, want)
 		}
 	}
 }
 
-// TestOperationNamedLikeACommand: the program does not start, and says what to change.
+// TestOperationNamedLikeACommand checks that the program panics at startup, and names the conflict.
 func TestOperationNamedLikeACommand(t *testing.T) {
 	for _, name := range []string{"status", "dev", "help", "completion", "events", "faults"} {
 		for _, read := range []bool{false, true} {
@@ -211,20 +248,20 @@ func TestOperationNamedLikeACommand(t *testing.T) {
 				c.Read = read
 				a.AddCall(c)
 			}}
-			said := func() (said any) {
-				defer func() { said = recover() }()
+			panicked := func() (value any) {
+				defer func() { value = recover() }()
 				return a.Run([]string{"version"}, nil, io.Discard, io.Discard)
 			}()
 			want := "drystone: the operation " + name + " needs another name: there is a "
-			if text, ok := said.(string); !ok || !strings.HasPrefix(text, want) {
-				t.Errorf("%s: %v", name, said)
+			if text, ok := panicked.(string); !ok || !strings.HasPrefix(text, want) {
+				t.Errorf("%s: %v", name, panicked)
 			}
 		}
 	}
 }
 
-// TestWhatIsProposed: the help and the banner of dev propose commands that work.
-func TestWhatIsProposed(t *testing.T) {
+// TestOperationExamples checks the commands that the help and the banner of dev suggest.
+func TestOperationExamples(t *testing.T) {
 	a := App{Name: "kv", Routes: func(a *web.API) {
 		get := echo("get", `{"type": "string"}`)
 		get.Read = true
@@ -271,8 +308,9 @@ func TestFlagOf(t *testing.T) {
 	}
 }
 
-// TestOlderNodes: if the program takes an input and the nodes do not, the input is not to blame.
-func TestOlderNodes(t *testing.T) {
+// TestOperationOlderNodes checks the advice to upgrade when nodes reject an input that the command
+// accepts.
+func TestOperationOlderNodes(t *testing.T) {
 	old := echo("put", "")
 	old.ParseInput = func([]byte) ([]byte, error) { return nil, errors.New(`there is no field "urgent"`) }
 	node := httptest.NewServer(web.New(webtest.New(), web.Config{
@@ -286,8 +324,8 @@ func TestOlderNodes(t *testing.T) {
 	}
 }
 
-// TestExampleTags: the example has the fields that the application has chosen, and no others.
-func TestExampleTags(t *testing.T) {
+// TestOperationExampleTags checks that the example has exactly the fields with an example tag.
+func TestOperationExampleTags(t *testing.T) {
 	type change struct {
 		Key    string   `example:"a&b c"`
 		Zip    string   `example:"12345"`
@@ -296,7 +334,7 @@ func TestExampleTags(t *testing.T) {
 		IDs    []int    `json:"ids" example:"1,2"`
 		Delete bool
 	}
-	o := newOperation(echo("set", jsonvalue.Schema(reflect.TypeFor[change]())))
+	o := describeCommand(echo("set", jsonvalue.Schema(reflect.TypeFor[change]())))
 	if got, want := o.example("kv"), `kv set --also '["a","b"]' --key 'a&b c' --tags '["x"]' `+
 		`--zip 12345 --ids '[1,2]'`; got != want {
 		t.Errorf("got %s, want %s", got, want)

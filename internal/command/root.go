@@ -58,7 +58,7 @@ func (a *App) Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int 
 		g.printCandidates(root, args[1:], out)
 		return ExitOK
 	}
-	root.SetArgs(arranged(root, impliedServe(root, args)))
+	root.SetArgs(reorderArguments(root, impliedServe(root, args)))
 	c, err := root.ExecuteC()
 	return a.report(g.checkOutput(out, err), c, stderr)
 }
