@@ -89,10 +89,10 @@ func TestMainCommands(t *testing.T) {
 		{"dev start 2", 0, "node 2 is running"},
 		{"take --help", 0, "blocks until the operation is ready"},
 		{"take --help", 0, "jobs take TEXT"},
-		{"settings set Hold_Upgrades TRUE", 0, "hold-upgrades is true on all nodes"},
+		{"settings set Hold_Upgrades TRUE", 0, "hold-upgrades is now true on all nodes"},
 		{"settings --json", 0, `"hold_upgrades":true`},
 		{"status", 0, "release before; `jobs settings set hold-upgrades false`"},
-		{"settings set hold-upgrades maybe", 2, "true or false is needed"},
+		{"settings set hold-upgrades maybe", 2, "must be true or false"},
 		{"--help", 0, "Hands out jobs.\n"},
 		{"version", 0, "jobs "},
 		{"explain needs-upgrade", 0, "Bring all nodes to one release"},
@@ -106,7 +106,7 @@ func TestMainCommands(t *testing.T) {
 	// If the log is slower than the timeout, the outcome is rightly unknown: a longer one is needed.
 	for timeout := 100 * time.Millisecond; ; timeout *= 2 {
 		output, status := run("--timeout " + timeout.String() + " take 1m")
-		if status == 4 && strings.Contains(output, "With --timeout 1m it waits for a minute") {
+		if status == 4 && strings.Contains(output, "With --timeout 1m it waits up to a minute") {
 			break
 		}
 		late := status == command.ExitUnknown || status == command.ExitFailed // if it was never sent

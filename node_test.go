@@ -73,7 +73,7 @@ func TestNodeMounted(t *testing.T) {
 		t.Errorf("the client knows %q, and the nodes are at %q", known, urls)
 	}
 	for line, want := range map[string]string{
-		"left": "1\n", "status --check": "3 of 3 voters answer", "member list": urls[2],
+		"left": "1\n", "status --check": "3 of 3 voters available", "member list": urls[2],
 	} {
 		typed := append([]string{"--endpoints", urls[0] + "/"}, strings.Fields(line)...)
 		out, err := exec.CommandContext(ctx, "jobs", typed...).CombinedOutput()

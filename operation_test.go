@@ -404,7 +404,7 @@ func TestCallWithLargestInput(t *testing.T) {
 		t.Errorf("an input that is too large: %v", err)
 	}
 	help, err := exec.Command("jobs", "serve", "--help").CombinedOutput()
-	const want = "the input of an operation may have 6 times as many bytes, and 64 KiB more"
+	const want = "limits an operation's input to 6 times this size plus 64 KiB"
 	if err != nil || !strings.Contains(string(help), want) {
 		t.Errorf("the help does not say %q: %v\n%s", want, err, help)
 	}

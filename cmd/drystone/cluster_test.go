@@ -147,7 +147,7 @@ func TestCheckDuringAReplacement(t *testing.T) {
 		if status != command.ExitFailed || time.Now().After(end) {
 			t.Fatalf("exit status %d: %s%s", status, out, errs)
 		}
-		if strings.Contains(out, "node 2 has yet to join\nStart node 2 with an empty") {
+		if strings.Contains(out, "node 2 has not joined yet\nStart node 2 with an empty") {
 			return
 		}
 	}
@@ -167,17 +167,17 @@ func TestNoQuorum(t *testing.T) {
 		t.Errorf("exit status %d: %s%s", status, out, errs)
 	}
 	out = wantOK(t, "--endpoints", all, "status")
-	if !strings.Contains(out, "no_leader: 1 of 3 voters answer and 2 are needed") ||
-		!strings.Contains(out, "node 1 and node 3 silent") ||
-		!strings.Contains(out, "\nStart nodes 1 and 3 again") {
+	if !strings.Contains(out, "no_leader: 1 of 3 voters available, but a majority is 2") ||
+		!strings.Contains(out, "node 1 and node 3 unreachable") ||
+		!strings.Contains(out, "\nRestart nodes 1 and 3") {
 		t.Error(out)
 	}
 	checked, errs, status := drystone(t, "--endpoints", all, "status", "--check")
-	if status != command.ExitFailed || !strings.Contains(checked, "\nStart nodes 1 and 3 again") {
+	if status != command.ExitFailed || !strings.Contains(checked, "\nRestart nodes 1 and 3") {
 		t.Errorf("with --check: exit status %d: %s%s", status, checked, errs)
 	}
 	// One running node is enough to get the status of the whole cluster.
-	if out := wantOK(t, "--endpoints", left.URL(), "status"); strings.Count(out, "silent") < 2 {
+	if out := wantOK(t, "--endpoints", left.URL(), "status"); strings.Count(out, "unreachable") < 2 {
 		t.Error(out)
 	}
 }

@@ -12,9 +12,12 @@ import (
 func newDecideCommand(g *command.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "decide NAME [VALUE]",
-		Short: "Propose a value, and print what was decided",
-		Long: `Propose a value, and print what was decided: the first value that anybody proposed under the
-name wins, for ever. Without a value it only prints that. Exit status 4 says that nothing was decided.`,
+		Short: "Propose a write-once value and print the winner",
+		Long: `Propose VALUE for the decision NAME, and print the decided value. The first
+proposal wins, and a decision never changes.
+
+Without VALUE, only print the decided value. The exit status is 4 if nothing has
+been decided yet.`,
 		Example: `  drystone decide leader node-7
   drystone decide leader`,
 		Args: func(_ *cobra.Command, args []string) error {

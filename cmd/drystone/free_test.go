@@ -15,7 +15,7 @@ func TestCommandsFreeLargeReplies(t *testing.T) {
 		flags   []string
 		outcome string
 	}{
-		{10, nil, "applied"}, {2000, nil, "reply is gone"}, {2000, []string{"--key", "k"}, "applied"},
+		{10, nil, "applied"}, {2000, nil, "no longer stored"}, {2000, []string{"--key", "k"}, "applied"},
 	} {
 		n.txn(`{"do":"push","stack":"s","value":"` + strings.Repeat("x", c.bytes) + `"}`)
 		var popped struct {

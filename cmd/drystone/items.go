@@ -15,23 +15,25 @@ func newStackItems(g *command.Globals) *cobra.Command {
 	var r itemRange
 	c := &cobra.Command{
 		Use:   "items STACK",
-		Short: "Show a stack's values from the top, and leave them there",
-		Long: `Show a stack's values from the top, and leave them there. A long stack is read in pages. If it
-changes meanwhile, a note on standard error says that values may be missing or doubled.`,
+		Short: "Print a stack's values without removing them",
+		Long: `Print a stack's values from top to bottom without removing them.
+
+A long stack is read in pages. If it changes between pages, a note on standard
+error warns that values may be missing or duplicated.`,
 		Args: command.Exactly("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.stack = args[0]
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				shown, err := r.read(ctx, cl, func(p client.ListedItems) error { return printItems(c, g, p) })
 				if err == nil && r.changed(ctx, cl, shown) {
-					c.PrintErrln("note: the stack changed while it was read; values may be missing or doubled")
+					c.PrintErrln("note: the stack changed while it was read; values may be missing or duplicated")
 				}
 				return err
 			})
 		},
 	}
-	c.Flags().Uint64Var(&r.offset, "offset", 0, "skip so many from the top")
-	c.Flags().Uint64Var(&r.limit, "limit", 0, "at most so many (default all)")
+	c.Flags().Uint64Var(&r.offset, "offset", 0, "skip the top `N` values")
+	c.Flags().Uint64Var(&r.limit, "limit", 0, "print at most `N` values (default all)")
 	command.ZeroMeansDefault(c.Flags(), "limit")
 	return c
 }

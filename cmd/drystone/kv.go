@@ -14,7 +14,7 @@ import (
 )
 
 func newKVCommand(g *command.Globals) *cobra.Command {
-	c := command.Family(&cobra.Command{Use: "kv", Short: "Put, get, count, list and delete keys"})
+	c := command.Family(&cobra.Command{Use: "kv", Short: "Read, write and watch keys"})
 	c.AddCommand(newKVPut(g), newKVGet(g), newKVIncr(g), newKVList(g), newKVDelete(g),
 		newKVWatch(g))
 	return c
@@ -24,16 +24,16 @@ func newKVPut(g *command.Globals) *cobra.Command {
 	var o client.PutOptions
 	c := &cobra.Command{
 		Use:   "put KEY VALUE",
-		Short: "Give a key a value, and print its revision",
-		Long: `Give a key a value, in place of the one it has, and print its new revision. The value - is all
-of standard input, byte for byte.`,
+		Short: "Set the value of a key",
+		Long: `Set the value of a key, replacing any existing value, and print the key's new
+revision. If VALUE is "-", the value is all of standard input, byte for byte.`,
 		Example: `  drystone kv put color red
   drystone kv put color blue --if-revision r12
   drystone kv put lock me --if-missing --ttl 30s`,
 		Args: command.Exactly("KEY", "VALUE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.TTL < 0 || c.Flags().Changed("ttl") && o.TTL == 0 {
-				return command.Misused("--ttl %s: it must be above 0", o.TTL)
+				return command.Misused("invalid --ttl %s: must be greater than 0", o.TTL)
 			}
 			value, err := g.Value(c, args[1])
 			if err != nil {
@@ -49,7 +49,7 @@ of standard input, byte for byte.`,
 			})
 		},
 	}
-	c.Flags().DurationVar(&o.TTL, "ttl", 0, "delete the key after this time, unless it is put anew")
+	c.Flags().DurationVar(&o.TTL, "ttl", 0, "delete the key after this time, unless it is put again")
 	addCondition(c, &o.If)
 	return c
 }
@@ -62,14 +62,15 @@ func addCondition(c *cobra.Command, is *client.Condition) {
 	c.PreRunE = func(c *cobra.Command, _ []string) error {
 		is.Revision = strings.Trim(is.Revision, "\" \t\r\n")
 		if c.Flags().Changed("if-revision") && !revisionForm.MatchString(is.Revision) {
-			return command.Misused("--if-revision %q: a revision is needed, as in r12", is.Revision)
+			return command.Misused("invalid --if-revision %q: must be a revision, such as r12", is.Revision)
 		}
 		return nil
 	}
-	c.Flags().StringVar(&is.Revision, "if-revision", "", "only if the key has this revision")
-	c.Flags().BoolVar(&is.Exists, "if-exists", false, "only if there is such a key")
+	c.Flags().StringVar(&is.Revision, "if-revision", "", "fail unless the key has this revision, "+
+		"such as r12")
+	c.Flags().BoolVar(&is.Exists, "if-exists", false, "fail unless the key exists")
 	if c.Name() == "put" {
-		c.Flags().BoolVar(&is.Missing, "if-missing", false, "only if there is no such key")
+		c.Flags().BoolVar(&is.Missing, "if-missing", false, "fail if the key already exists")
 		c.MarkFlagsMutuallyExclusive("if-revision", "if-exists", "if-missing")
 	}
 }
@@ -99,7 +100,7 @@ func newKVGet(g *command.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key",
-		Long:  `Print the value of a key. Exit status 4 says that there is no such key.`,
+		Long:  `Print the value of a key. The exit status is 4 if the key does not exist.`,
 		Args:  command.Exactly("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -126,9 +127,9 @@ func newKVIncr(g *command.Globals) *cobra.Command {
 	var by int64
 	c := &cobra.Command{
 		Use:   "incr KEY",
-		Short: "Add to the number of a key, and print the sum",
-		Long: `Add to a key whose value is a whole number in decimal text, and print the sum. A key that is
-missing counts as 0.`,
+		Short: "Increment the integer value of a key",
+		Long: `Increment a key atomically, and print its new value. The value must be a decimal
+integer. A key that does not exist counts as 0.`,
 		Example: `  drystone kv incr visits
   drystone kv incr stock --by -3`,
 		Args: command.Exactly("KEY"),
@@ -142,13 +143,13 @@ missing counts as 0.`,
 			})
 		},
 	}
-	c.Flags().Int64Var(&by, "by", 1, "what is added; below 0 it counts down")
+	c.Flags().Int64Var(&by, "by", 1, "amount to add; a negative amount decrements")
 	return c
 }
 
 func newKVList(g *command.Globals) *cobra.Command {
 	var revisions bool
-	c := &cobra.Command{Use: "list", Short: "List keys by name"}
+	c := &cobra.Command{Use: "list", Short: "List keys, sorted by name"}
 	return listCommand(g, c, "revisions", &revisions,
 		func(ctx context.Context, cl *client.Client, o client.ListOptions) (
 			lines []listEntry, next string, err error,

@@ -63,7 +63,7 @@ func readTextLines(g *command.Globals, c *cobra.Command) (lines [][]byte, err er
 		}
 	}
 	if empty > 0 && len(lines) > 0 && !g.JSON {
-		c.PrintErrf("leaving out %s; -0 takes empty values, too\n", words.Plural(empty, "empty line"))
+		c.PrintErrf("skipping %s; use -0 to push empty values\n", words.Plural(empty, "empty line"))
 	}
 	return lines, err
 }

@@ -66,7 +66,8 @@ func TestTextsAsSaved(t *testing.T) {
 		run("txn -", saved(`{"then":[{"do":"pop","stack":"jobs","count":9}]}`+"\n"), "zwölf\none\n")
 	}
 	run("push jobs --lines", "\r\n\n", "drystone: standard input is empty")
-	run("push jobs --lines", "a\x00\x00\x00", "drystone: standard input: it is in UTF-32LE")
+	run("push jobs --lines", "a\x00\x00\x00", "drystone: standard input: unsupported encoding "+
+		"UTF-32LE")
 	run("txn -", "", "drystone: the transaction is empty")
-	run("txn -", "{", "drystone: the transaction is no JSON: unexpected end")
+	run("txn -", "{", "drystone: the transaction is not valid JSON: unexpected end")
 }

@@ -50,11 +50,11 @@ func listCommand(
 			return nil
 		})
 	}
-	c.Flags().StringVar(&o.Prefix, "prefix", "", "only names that begin with this")
-	c.Flags().StringVar(&o.After, "after", "", "only names after this")
-	c.Flags().Uint64Var(&o.Limit, "limit", 0, "at most so many (default all)")
+	c.Flags().StringVar(&o.Prefix, "prefix", "", "list only names with this prefix")
+	c.Flags().StringVar(&o.After, "after", "", "list only names that sort after this name")
+	c.Flags().Uint64Var(&o.Limit, "limit", 0, "list at most `N` names (default all)")
 	command.ZeroMeansDefault(c.Flags(), "limit")
-	c.Flags().BoolVar(adds, more, false, more+" too, after a tab")
+	c.Flags().BoolVar(adds, more, false, "also print "+more+", separated by a tab")
 	return c
 }
 

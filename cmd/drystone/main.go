@@ -38,9 +38,10 @@ var engines = command.Engines{
 // app is the built-in store.
 var app = &command.App{
 	Name: "drystone", Version: version,
-	Short: "Stacks, keys and decisions that survive the loss of machines",
-	Long: `drystone keeps stacks, keys and decisions on a cluster of nodes that agree by Raft: what was
-acknowledged survives the loss of a minority of them.`,
+	Short: "A fault-tolerant replicated store for stacks, keys and decisions",
+	Long: `drystone is a fault-tolerant store for stacks, keys and write-once decisions.
+It replicates data with Raft, so acknowledged writes survive the loss of any
+minority of the nodes.`,
 	Example: `  drystone push jobs "one" "two"
   drystone pop jobs
   drystone kv put color red`,

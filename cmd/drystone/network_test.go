@@ -81,7 +81,7 @@ func TestProxyKeepsWrites(t *testing.T) {
 	c.Env = append(c.Environ(), "HTTP_PROXY=", "no_proxy=", "NO_PROXY=", "http_proxy="+proxy.URL)
 	out, _ := c.CombinedOutput()
 	if status := c.ProcessState.ExitCode(); status != command.ExitUnknown ||
-		!strings.Contains(string(out), "or may yet; http://node.example:12380 is asked through") {
+		!strings.Contains(string(out), "applied later; http://node.example:12380 is asked through") {
 		t.Errorf("exit status %d: %s", status, out)
 	}
 }

@@ -73,7 +73,7 @@ func TestAnswerThatCannotBePrinted(t *testing.T) {
 		errs, status := to(t, full, append([]string{"--endpoints", node},
 			strings.Fields(line)...)...)
 		if status != command.ExitFailed ||
-			errs != "drystone: standard output can't be written: no space left on device\n" {
+			errs != "drystone: cannot write to standard output: no space left on device\n" {
 			t.Errorf("%s: exit status %d: %s", line, status, errs)
 		}
 	}

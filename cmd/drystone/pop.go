@@ -17,7 +17,7 @@ const maxWait = 24 * time.Hour
 
 func checkWait(wait time.Duration) error {
 	if wait < 0 || wait > maxWait {
-		return command.Misused("--wait %s: from 0 to %s", wait, maxWait)
+		return command.Misused("invalid --wait %s: must be between 0 and %s", wait, maxWait)
 	}
 	return nil
 }
@@ -31,11 +31,14 @@ func newPopCommand(g *command.Globals) *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "pop STACK",
-		Short: "Take values off a stack",
-		Long: `Take values off the top of a stack and print them, one a line, in the order taken.
-Exit status 4 says that there was nothing to take. With --wait it waits for a value, also for the
-stack; --timeout is for the rest. With --key besides, the wait should be well below the time for
-which the cluster remembers a key, 10 minutes unless it is set otherwise.`,
+		Short: "Remove and print values from a stack",
+		Long: `Remove values from the top of a stack, and print them one per line in the order
+removed. The exit status is 4 if the stack is empty or does not exist.
+
+With --wait, block until a value is available, even if the stack does not exist
+yet. The wait does not count towards --timeout. If you also use --key, keep the
+wait well below the time for which the cluster keeps idempotency keys (the
+setting request-retention, 10 minutes by default).`,
 		Example: `  drystone pop jobs
   drystone pop jobs --count 10
   drystone pop jobs --bottom
@@ -43,11 +46,9 @@ which the cluster remembers a key, 10 minutes unless it is set otherwise.`,
   drystone pop files --count 10 -0 | xargs -0 rm`,
 		Args: command.Exactly("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
-			if count == 0 {
-				return command.Misused("--count 0: at least 1")
-			}
-			if count > store.MaxListed {
-				return command.Misused("--count %d: %d is the most at a time", count, uint64(store.MaxListed))
+			if count == 0 || count > store.MaxListed {
+				return command.Misused("invalid --count %d: must be between 1 and %d", count,
+					uint64(store.MaxListed))
 			}
 			if err := checkWait(wait); err != nil {
 				return err
@@ -71,10 +72,10 @@ which the cluster remembers a key, 10 minutes unless it is set otherwise.`,
 			})
 		},
 	}
-	end.add(c, "end each value with a zero byte instead of a newline, as for xargs -0")
-	c.Flags().Uint64Var(&count, "count", 1, "take up to so many, 10000 at most")
-	c.Flags().BoolVar(&bottom, "bottom", false, "take from the bottom")
-	c.Flags().DurationVar(&wait, "wait", 0, "how long to wait for a value")
+	end.add(c, "end each value with NUL instead of a newline, for xargs -0")
+	c.Flags().Uint64Var(&count, "count", 1, "pop up to `N` values, at most 10000")
+	c.Flags().BoolVar(&bottom, "bottom", false, "pop from the bottom instead of the top")
+	c.Flags().DurationVar(&wait, "wait", 0, "wait up to this long for a value")
 	return c
 }
 

@@ -15,12 +15,15 @@ func newPushCommand(g *command.Globals) *cobra.Command {
 	var end delimiter
 	c := &cobra.Command{
 		Use:   "push STACK VALUE...",
-		Short: "Push values; the last becomes the top",
-		Long: `Push values in order, so that the last becomes the top, and print the stack's new size.
-The stack is created if there is none. All values are pushed, or none.
+		Short: "Push values onto a stack",
+		Long: `Push values onto a stack in order, so that the last one ends up on top, and print
+the stack's new size. The push is atomic. The stack is created if it does not
+exist.
 
-The value - is all of standard input, byte for byte: printf adds no newline, echo does. With --lines
-each line of standard input that is not empty is a value, without its CR or LF. -0 changes no byte.`,
+If VALUE is "-", the value is all of standard input, byte for byte (echo adds a
+newline, printf does not). With --lines, each non-empty line of standard input
+is a value, without its CR or LF. With -0, values on standard input are
+separated by NUL bytes and are pushed unchanged.`,
 		Example: `  drystone push jobs one two
   printf 'any bytes' | drystone push jobs -
   ls | drystone push files --lines
@@ -31,9 +34,9 @@ each line of standard input that is not empty is a value, without its CR or LF. 
 			}
 			switch len(args) {
 			case 0:
-				return command.Misused("STACK and VALUE are missing")
+				return command.Misused("missing STACK and VALUE")
 			case 1:
-				return command.Misused("VALUE is missing; - reads it from standard input")
+				return command.Misused(`missing VALUE; use "-" to read it from standard input`)
 			}
 			return nil
 		},
@@ -67,9 +70,9 @@ each line of standard input that is not empty is a value, without its CR or LF. 
 			})
 		},
 	}
-	c.Flags().BoolVar(&lines, "lines", false, "push each line of standard input")
-	end.add(c, "push what ends with a zero byte in standard input, as from find -print0")
-	c.Flags().BoolVar(&bottom, "bottom", false, "push at the bottom: the last becomes the lowest")
-	c.Flags().BoolVar(&mustExist, "must-exist", false, "refuse, instead of creating the stack")
+	c.Flags().BoolVar(&lines, "lines", false, "push each line of standard input as a value")
+	end.add(c, "read NUL-separated values from standard input, as from find -print0")
+	c.Flags().BoolVar(&bottom, "bottom", false, "push onto the bottom; the last value ends up lowest")
+	c.Flags().BoolVar(&mustExist, "must-exist", false, "fail if the stack does not exist")
 	return c
 }

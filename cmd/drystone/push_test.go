@@ -48,8 +48,8 @@ func TestTooLargeFromStandardInput(t *testing.T) {
 		"more than 100 bytes": app.Run([]string{"push", "s", "-"}, pipe, &out, &errs),
 		"1099511627776 bytes": app.Run([]string{"--json", "push", "s", "-"}, file, &out, &errs),
 	} {
-		if status != command.ExitFailed || !strings.Contains(errs.String(), "Standard input has "+size+
-			"; the setting max_value_bytes allows 100") {
+		if status != command.ExitFailed || !strings.Contains(errs.String(), "too large: "+size+
+			", and max_value_bytes is 100") {
 			t.Errorf("exit %d, %s", status, errs.String())
 		}
 	}

@@ -17,18 +17,21 @@ func newReserveCommand(g *command.Globals) *cobra.Command {
 	bottom := false
 	c := &cobra.Command{
 		Use:   "reserve STACK",
-		Short: "Take a value for a time: it returns unless it is acknowledged",
-		Long: `Take the top value for a time, and print it. The number of its lease goes to standard error, or
-with --json beside the value. When the value is done with, say so with ack. Otherwise it returns to
-the stack when the lease ends, so that it is not lost with the worker who had it. Exit status 4 says
-that there was nothing to take.`,
+		Short: "Lease a value from a stack until it is acknowledged",
+		Long: `Take the top value of a stack under a lease, and print it. The lease ID is
+printed to standard error, or with --json next to the value.
+
+Run "drystone ack" once the value has been processed. If the lease expires first,
+the value returns to the stack, so it is not lost when a worker crashes.
+
+The exit status is 4 if the stack is empty or does not exist.`,
 		Example: `  drystone reserve jobs --wait 1m
   drystone reserve jobs --bottom --lease 5m --max-deliveries 3
   drystone ack jobs 12`,
 		Args: command.Exactly("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.Lease <= 0 {
-				return command.Misused("--lease %s: it must be above 0", o.Lease)
+				return command.Misused("invalid --lease %s: must be greater than 0", o.Lease)
 			}
 			if err := checkWait(o.Wait); err != nil {
 				return err
@@ -48,11 +51,12 @@ that there was nothing to take.`,
 			})
 		},
 	}
-	c.Flags().DurationVar(&o.Lease, "lease", o.Lease, "when the lease ends, unless it is extended")
+	c.Flags().DurationVar(&o.Lease, "lease", o.Lease, "time until the lease expires, unless it is "+
+		"extended")
 	c.Flags().Uint64Var(&o.MaxDeliveries, "max-deliveries", 0,
-		"a value that was given out so often moves to the stack STACK.dead (default no limit)")
-	c.Flags().BoolVar(&bottom, "bottom", false, "take from the bottom")
-	c.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait for a value")
+		"move a value to STACK.dead after `N` failed deliveries (default no limit)")
+	c.Flags().BoolVar(&bottom, "bottom", false, "reserve from the bottom instead of the top")
+	c.Flags().DurationVar(&o.Wait, "wait", 0, "wait up to this long for a value")
 	return c
 }
 
@@ -79,7 +83,7 @@ func printReserved(c *cobra.Command, g *command.Globals, stack string, r client.
 func printLease(c *cobra.Command, stack string, lease, deliveries uint64) {
 	times := ""
 	if deliveries > 1 {
-		times = fmt.Sprintf(", given out %d times", deliveries)
+		times = fmt.Sprintf(", delivered %d times", deliveries)
 	}
 	c.PrintErrf("lease %d of stack %q%s\n", lease, stack, times)
 }
@@ -87,18 +91,18 @@ func printLease(c *cobra.Command, stack string, lease, deliveries uint64) {
 // newLeaseCommands are what is done with a lease.
 func newLeaseCommands(g *command.Globals) []*cobra.Command {
 	later := 30 * time.Second
-	extend := leaseCommand(g, "extend", "Give a lease more time, from now on", "was extended",
+	extend := leaseCommand(g, "extend", "Extend the lease on a reserved value", "was extended",
 		func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
 			return c.Extend(ctx, stack, lease, later, g.Write())
 		})
-	extend.Flags().DurationVar(&later, "lease", later, "when the lease ends, counted from now")
+	extend.Flags().DurationVar(&later, "lease", later, "time from now until the lease expires")
 	command.ZeroMeansDefault(extend.Flags(), "lease")
 	return []*cobra.Command{
-		leaseCommand(g, "ack", "Say that a reserved value is done with: it is gone", "was acknowledged",
+		leaseCommand(g, "ack", "Acknowledge a reserved value, which deletes it", "was acknowledged",
 			func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
 				return c.Ack(ctx, stack, lease, g.Write())
 			}),
-		leaseCommand(g, "nack", "Return a reserved value at once", "has ended",
+		leaseCommand(g, "nack", "Return a reserved value to its stack now", "was released",
 			func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
 				return c.Nack(ctx, stack, lease, g.Write())
 			}),
@@ -118,7 +122,7 @@ func leaseCommand(
 		RunE: func(c *cobra.Command, args []string) error {
 			lease, err := strconv.ParseUint(args[1], 10, 64)
 			if err != nil || lease == 0 {
-				return command.Misused("LEASE %s: it must be the number that reserve told", args[1])
+				return command.Misused("invalid LEASE %q: must be the lease ID that reserve printed", args[1])
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				meta, err := do(ctx, cl, args[0], lease)

@@ -265,7 +265,7 @@ var varying = []struct {
 	{regexp.MustCompile(`front-[0-9a-z]+`), "front-…"},
 	{regexp.MustCompile(`within [0-9.]+m?s`), "within …"},
 	{regexp.MustCompile(`\b(slot:)?[A-Z2-7]{26}\b(:\d+)?`), "KEY"},
-	{regexp.MustCompile(`stderr: no node answers yet; .*\n`), ""},
+	{regexp.MustCompile(`stderr: no node has responded yet; .*\n`), ""},
 }
 
 // bareWords are error texts of Go's library, or of a wrong format string. They tell users nothing.

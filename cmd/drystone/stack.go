@@ -22,7 +22,7 @@ func newStackCommand(g *command.Globals) *cobra.Command {
 func newStackCreate(g *command.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "create STACK",
-		Short: "Create a stack; one that stands is left alone",
+		Short: "Create a stack if it does not exist",
 		Args:  command.Exactly("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -42,7 +42,7 @@ func newStackCreate(g *command.Globals) *cobra.Command {
 				if r.Created {
 					c.PrintErrf("stack %q was created\n", args[0])
 				} else {
-					c.PrintErrf("stack %q stood already; it holds %s\n", args[0],
+					c.PrintErrf("stack %q already exists and has %s\n", args[0],
 						words.Plural(int(r.Size), "value"))
 				}
 				return nil
@@ -54,7 +54,7 @@ func newStackCreate(g *command.Globals) *cobra.Command {
 func newStackDelete(g *command.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete STACK",
-		Short: "Delete a stack with its values",
+		Short: "Delete a stack and all its values",
 		Args:  command.Exactly("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -78,7 +78,8 @@ func newStackDelete(g *command.Globals) *cobra.Command {
 
 func newStackList(g *command.Globals) *cobra.Command {
 	var sizes bool
-	return listCommand(g, &cobra.Command{Use: "list", Short: "List stacks by name"}, "sizes", &sizes,
+	return listCommand(g, &cobra.Command{Use: "list", Short: "List stacks, sorted by name"}, "sizes",
+		&sizes,
 		func(ctx context.Context, cl *client.Client, o client.ListOptions) (
 			lines []listEntry, next string, err error,
 		) {

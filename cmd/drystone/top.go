@@ -13,9 +13,9 @@ import (
 func newTopCommand(g *command.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "top STACK",
-		Short: "Show the top value",
-		Long: `Print the value on top of a stack and leave it there. Exit status 4 says that there is
-none.`,
+		Short: "Print the top value of a stack without removing it",
+		Long: `Print the top value of a stack without removing it. The exit status is 4 if the
+stack is empty or does not exist.`,
 		Args: command.Exactly("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {

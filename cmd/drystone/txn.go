@@ -16,16 +16,19 @@ import (
 func newTxnCommand(g *command.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "txn TRANSACTION",
-		Short: "Do several operations as one: all of them, or none",
-		Long: `Do a transaction, which is an object in JSON: if all conditions of "if" hold, it does all of
-"then", and otherwise all of "else". If one of them cannot be done, none is. The transaction - is
-read from standard input.
+		Short: "Run several operations as one atomic transaction",
+		Long: `Run a transaction, given as a JSON object. If all conditions in "if" hold, the
+steps in "then" run; otherwise the steps in "else" run. If any step fails, none
+is applied. If TRANSACTION is "-", it is read from standard input.
 
-A step has the name of its operation, as do, and the fields that this has over HTTP: openapi.json
-lists them. So a step that lists has a limit of 100, unless it says another. What the steps answer
-is printed as their own commands print it.`,
-		Example: `  drystone txn '{"if":[{"key":"lock","exists":false}],"then":[{"do":"put","key":"lock","value":"me"},
-    {"do":"pop","stack":"jobs"}]}'`,
+Each step names its operation in "do", and has the same fields and defaults as
+that operation's HTTP request; see /openapi.json on any node. For example, a
+list step returns at most 100 names unless it sets "limit". Each step's result
+is printed in the same format as by the corresponding command.`,
+		Example: `  drystone txn '{
+    "if":   [{"key":"lock","exists":false}],
+    "then": [{"do":"put","key":"lock","value":"me"}, {"do":"pop","stack":"jobs"}]
+  }'`,
 		Args: command.Exactly("TRANSACTION"),
 		RunE: func(c *cobra.Command, args []string) error {
 			text, branches, err := readTxn(g, c, args[0])
@@ -52,7 +55,7 @@ is printed as their own commands print it.`,
 				}
 				steps := branches.Then
 				if !out.Succeeded {
-					c.PrintErrln("a condition does not hold, so else was done")
+					c.PrintErrln(`a condition is false, so the "else" branch ran`)
 					steps = branches.Else
 				}
 				for i, result := range out.Results[:min(len(steps), len(out.Results))] {
@@ -84,9 +87,10 @@ func readTxn(g *command.Globals, c *cobra.Command, arg string) (
 	case len(bytes.TrimSpace(text)) == 0:
 		err = command.Misused("the transaction is empty")
 	case arg == "-":
-		err = command.Misused("the transaction is no JSON: %v, at byte %d", syntax, syntax.Offset)
+		err = command.Misused("the transaction is not valid JSON: %v, at byte %d", syntax,
+			syntax.Offset)
 	default:
-		err = command.Misused("the transaction is no JSON: a shell needs it in single quotes")
+		err = command.Misused("the transaction is not valid JSON: in a shell, put it in single quotes")
 	}
 	return text, steps, err
 }

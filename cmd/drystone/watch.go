@@ -17,23 +17,25 @@ func newKVWatch(g *command.Globals) *cobra.Command {
 	var o client.WatchOptions
 	c := &cobra.Command{
 		Use:   "watch",
-		Short: "Show each change of a key, until Ctrl-C",
-		Long: `Show each change of a key as it happens, until Ctrl-C: what happened, the key, and after
-a put the new value, with tabs between them. --json tells the id of each change, too: --after goes
-on behind one.
+		Short: "Print changes to keys as they happen",
+		Long: `Print changes to keys as they happen, until Ctrl-C. Each line has the event (put,
+delete or expire), the key, and for a put the new value, separated by tabs.
+With --json each event also has an ID, which --after accepts to resume a watch.
 
-With --list it first prints each key that exists as a put, and no change is missed between the list
-and the watch. The end of the list is a line on standard error, or with --json the event "listed".`,
+With --list, every existing key is first printed as a put, and no change is
+missed between the list and the watch. The end of the list is marked by a line
+on standard error, or with --json by the event "listed".`,
 		Example: `  drystone kv watch --prefix config/
   drystone kv watch --prefix config/ --list
   drystone --json kv watch --after 17`,
 		Args: command.NoArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("after") && !afterForm.MatchString(o.After) {
-				return command.Misused("--after %q: an id or a revision is needed, as in 17 or r17", o.After)
+				return command.Misused("invalid --after %q: must be an event ID or a revision, such as 17 "+
+					"or r17", o.After)
 			}
 			if o.List && o.After != "" {
-				return command.Misused("--list and --after exclude each other")
+				return command.Misused("--list and --after cannot be used together")
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for e, err := range cl.Watch(ctx, o) {
@@ -51,9 +53,9 @@ and the watch. The end of the list is a line on standard error, or with --json t
 			})
 		},
 	}
-	c.Flags().StringVar(&o.Prefix, "prefix", "", "only keys that begin with this")
-	c.Flags().StringVar(&o.After, "after", "", "begin after this id or revision (default now)")
-	c.Flags().BoolVar(&o.List, "list", false, "begin with the keys that exist, and their values")
+	c.Flags().StringVar(&o.Prefix, "prefix", "", "watch only keys with this prefix")
+	c.Flags().StringVar(&o.After, "after", "", "start after this event ID or revision (default now)")
+	c.Flags().BoolVar(&o.List, "list", false, "first print the existing keys and their values")
 	return c
 }
 
@@ -65,7 +67,7 @@ func printEvent(c *cobra.Command, g *command.Globals, e client.Event) error {
 			Event string `json:"event"`
 		}{e.ID, e.Type})
 	case e.Type == client.EventListed:
-		c.PrintErrf("all keys are listed; the changes after %s follow\n", e.ID)
+		c.PrintErrf("listed all keys; watching for changes after %s\n", e.ID)
 		return nil
 	case !g.JSON:
 		line := e.Type + "\t" + command.Cell(c.OutOrStdout(), e.Key)

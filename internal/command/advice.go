@@ -36,32 +36,33 @@ func (o *clusterView) advise(command string, dev bool) string {
 	case o.Verdict == "ok":
 		return o.adviseExpected(command)
 	case len(o.clusterMismatch()) > 0:
-		return "Check the addresses in --endpoints, and in --cluster of each node."
+		return "Check the addresses in --endpoints, and in each node's --cluster flag."
 	case o.Verdict == "diverged":
 		if !strings.HasPrefix(command, "drystone") {
-			return "An operation does not do the same on all nodes, or a release has changed what one " +
-				"does without Context.Version: drystonetest.Check and Upgrade find it. Start the nodes that " +
-				"differ from the others with a release that does the same as before. Those that still " +
-				"differ need an empty directory (" + command + " member replace)."
+			return "An operation is not deterministic, or a release changed an operation's behaviour " +
+				"without checking Context.Version; drystonetest.Check and drystonetest.Upgrade detect both. " +
+				"Restart the diverged nodes with a release that behaves as before. Replace any node that " +
+				"still differs with an empty data directory (`" + command + " member replace`)."
 		}
-		return "Keep all data directories, and report this: it is a fault of drystone."
+		return "This is a bug in drystone. Keep all data directories, and report it."
 	case len(silent) > 0:
 		do = append(do, adviseRestart(silent, o.missing, dev))
 		if o.Verdict == "degraded" {
-			do = append(do, fmt.Sprintf("If a node's data directory is lost or damaged: `%s member "+
-				"replace %d`, then start it with an empty one.", command, silent[0]))
+			do = append(do, fmt.Sprintf("If a node's data directory is lost or damaged, run `%s member "+
+				"replace %d`, then start the node with an empty directory.", command, silent[0]))
 		} else if o.Verdict == "no_leader" {
-			do = append(do, "A node that can't start says why in its last words, and how it comes back.")
+			do = append(do, "If a node fails to start, its exit message gives the cause and the steps to "+
+				"recover.")
 		}
 	case o.Verdict == "no_leader" && len(full)+len(stalled)+len(waits)+len(loading) == 0:
-		do = append(do, "An election takes a moment: look again. If this lasts, the logs of the nodes "+
-			"say why.")
+		do = append(do, "An election may be in progress: check again in a moment. If there is still "+
+			"no leader, see the nodes' logs.")
 	}
 	if len(loading) > 0 {
-		do = append(do, "Give "+words.List(loading)+" the time to load all data.")
+		do = append(do, "Wait for "+words.List(loading)+" to finish loading data.")
 	}
 	if len(full) > 0 {
-		do = append(do, "Make room on the disk of "+words.List(full)+": writes go on by themselves.")
+		do = append(do, "Free disk space on "+words.List(full)+"; writes resume automatically.")
 	}
 	if len(stalled) > 0 {
 		do = append(do, "Check the disk of "+words.List(stalled)+".")
@@ -77,15 +78,15 @@ func (o *clusterView) unreachableError(named bool) error {
 		why = append(why, fmt.Sprintf("%s (%s)", n.HTTP, n.Error))
 	}
 	e := &client.Error{
-		Code: client.CodeUnreachable, Title: "No node answers", RetrySafe: true,
-		Outcome: client.OutcomeNotApplied, Detail: "no node answers: " + strings.Join(why, ", "),
-		Next: "Is a cluster running? `drystone dev` starts one on this machine; --endpoints names " +
-			"another.",
+		Code: client.CodeUnreachable, Title: "No node is reachable", RetrySafe: true,
+		Outcome: client.OutcomeNotApplied,
+		Detail:  "no node is reachable: " + strings.Join(why, ", "),
+		Next: "Is a cluster running? Start a local one with `drystone dev`, or connect to another " +
+			"with --endpoints.",
 	}
 	if named {
-		e.Next = "Start the nodes again, with the same flags and data directories: more than half of " +
-			"them are needed.\nIf they run, check the addresses in --endpoints. The log of each node says " +
-			"why it ended."
+		e.Next = "Restart the nodes with the same flags and data directories; a majority must be up. " +
+			"Each node's log shows why it exited.\nIf they are running, check the addresses in --endpoints."
 	}
 	return e
 }
@@ -95,20 +96,20 @@ func (o *clusterView) unreachableError(named bool) error {
 func adviseRestart(silent []uint64, missing int, dev bool) string {
 	enough := ""
 	if missing > 0 && missing < len(silent) {
-		enough = fmt.Sprintf(" %d of them are enough for a majority.", missing)
+		enough = fmt.Sprintf(" Any %d of them are enough for a majority.", missing)
 		if missing == 1 {
 			enough = " One of them is enough for a majority."
 		}
 	}
 	if !dev {
-		return "Start " + words.Nodes(silent) + " again, with the same flags and data directory." + enough
+		return "Restart " + words.Nodes(silent) + " with the same flags and data directory." + enough
 	}
 	var commands []string
 	for _, id := range silent {
 		commands = append(commands, fmt.Sprintf("`%s dev start %d`", program(), id))
 	}
-	return "Run " + words.List(commands) + "." + enough + " If that ends again, `" + program() +
-		" dev status` says why."
+	return "Run " + words.List(commands) + "." + enough + " If a node exits again, `" + program() +
+		" dev status` shows why."
 }
 
 // isDev says whether all nodes are those of the dev cluster in this directory.

@@ -25,7 +25,7 @@ var sizeUnits = []sizeUnit{
 }
 
 func (s *byteSize) Set(text string) error {
-	whole := fmt.Errorf("%q is no size: give bytes, or a whole number with a unit, as in 64MiB", text)
+	invalid := errors.New("must be a number of bytes, or an integer with a unit such as 64MiB")
 	number := strings.TrimSpace(text)
 	unit := ""
 	if i := strings.IndexFunc(number, func(r rune) bool { return r < '0' || r > '9' }); i >= 0 {
@@ -33,7 +33,7 @@ func (s *byteSize) Set(text string) error {
 	}
 	n, err := strconv.ParseInt(number, 10, 64)
 	if errors.Is(err, strconv.ErrSyntax) {
-		return whole
+		return invalid
 	}
 	times := int64(1)
 	if unit != "" {
@@ -41,12 +41,12 @@ func (s *byteSize) Set(text string) error {
 			return strings.EqualFold(u.suffix, unit)
 		})
 		if i < 0 {
-			return whole
+			return invalid
 		}
 		times = sizeUnits[i].bytes
 	}
 	if err != nil || n > math.MaxInt64/times {
-		return fmt.Errorf("%q is more than this machine can count", text)
+		return errors.New("value out of range")
 	}
 	*s = byteSize(n * times)
 	return nil

@@ -33,7 +33,7 @@ func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client
 	options.KeepReplies = true
 	cl, err := client.New(options)
 	if err != nil {
-		return Misused("--endpoints: %v", err)
+		return Misused("invalid --endpoints: %v", err)
 	}
 	defer cl.Close()
 	ctx, stop := interruptible()
@@ -73,7 +73,7 @@ func (g *Globals) startWaitNotice(c *cobra.Command, cl *client.Client) (stop fun
 	t := time.AfterFunc(time.Second, func() {
 		defer close(printed)
 		if cl.Retention() == 0 && !g.JSON { // no node has said even that
-			c.PrintErrf("%s; still asking %s\n", cmp.Or(g.noDevClusterNotice(), "no node answers yet"),
+			c.PrintErrf("%s; still trying %s\n", cmp.Or(g.noDevClusterNotice(), "no node has responded yet"),
 				strings.Join(cl.Endpoints(), ", "))
 		}
 	})
@@ -115,26 +115,30 @@ func (g *Globals) callFailure(err error) error {
 			f.Next = replayNotice(e)
 		}
 	case e.Code == "bad_name": // a command line encodes by itself
-		f.Next = "A name has 1 to 512 bytes of UTF-8."
+		f.Next = "A name must be 1 to 512 bytes of valid UTF-8."
 	case e.Code == "bad_json":
-		f.Status, f.Next = ExitUsage, "Mend the value that you gave."
-	case e.Code == "no_leader": // a read that may be stale is for HTTP
-		f.Next, _, _ = strings.Cut(f.Next, " `?")
+		f.Status, f.Next = ExitUsage, "Fix the value and run the command again."
+	case e.Code == "no_leader": // the server's advice includes stale reads, which only HTTP offers
+		f.Next = "Retry: an election may be in progress. If the error persists, restart enough nodes " +
+			"for a majority."
 	case e.Code == "not_found":
-		f.Next = "Another service answers at " + e.Endpoint + ", or another release of this one. " +
-			"If the command is new, upgrade the nodes first."
+		f.Next = "The server at " + e.Endpoint + " is a different service, or a different release of " +
+			"this one. If the command is new, upgrade the nodes first."
 	case e.Code == client.CodeCancelled && g.keyed && e.Outcome == client.OutcomeNotApplied:
-		f.Next = "Nothing was done. Run the command again to retry."
+		f.Next = "The request was not applied. Run the command again to retry."
 		if g.key != "" && strings.Contains(e.Detail, "fenced") {
-			f.Next = "Nothing was done. To retry, give another --key: this one is fenced."
+			f.Next = "The request was not applied. To retry, use a new --key: this key is fenced and " +
+				"cannot be used again."
 		}
 	case e.Code == "compacted":
-		f.Next = "`" + g.command() + " kv watch --list` prints the keys as they are, and then their changes."
+		f.Next = "Run `" + g.command() + " kv watch --list` to print the current keys and watch from " +
+			"there."
 	case e.Code == "not_ready":
-		f.Status, f.Next = ExitNothing, "Repeat it to wait on. With --timeout 1m it waits for a minute."
-	case g.noContact && e.Code == client.CodeNoAnswer && e.Outcome == client.OutcomeNotApplied &&
-		strings.Contains(e.Detail, "broke the connection"): // as a node does with who is no peer
-		f.Next += " If that port is the one for peers, HTTP is at the next."
+		f.Status, f.Next = ExitNothing, "Run the command again to keep waiting. With --timeout 1m it "+
+			"waits up to a minute."
+	case g.noContact && e.Code == client.CodeNoAnswer && e.Outcome == client.OutcomeNotApplied:
+		// A node closes an HTTP connection to its peer port without a response.
+		f.Next += " Check that the endpoint is a node's HTTP port, which is usually its peer port + 1."
 	case e.Outcome == client.OutcomeUnknown:
 		f.Status = ExitUnknown
 		g.explainUnknown(e, f)
@@ -153,38 +157,39 @@ func (g *Globals) callFailure(err error) error {
 }
 
 func replayNotice(e *client.Error) string {
-	return "This is the answer to an earlier request with the key " + e.RequestID +
-		"; nothing new was done."
+	return "This is the stored reply to an earlier request with idempotency key " + e.RequestID +
+		"; nothing was applied again."
 }
 
 // explainUnknown adds the name of a request whose outcome is unknown, and the commands that settle
 // it.
 func (g *Globals) explainUnknown(e *client.Error, f *Failure) {
 	if g.queriedID != "" { // it was asked what became of another
-		f.Next = "This may be repeated as often as you like:\n  " + g.fenceCommand(g.queriedID)
+		f.Next = "It is always safe to retry this command:\n  " + g.fenceCommand(g.queriedID)
 		return
 	}
-	f.Text += "\n  The outcome of request " + e.RequestID + " is unknown: it may have taken effect, " +
-		"or may yet."
+	f.Text += "\n  The outcome of request " + e.RequestID + " is unknown: it may have been " +
+		"applied, or may be applied later."
 	if !e.RetrySafe {
 		return // and the client says why
 	}
 	command, with := g.cmdline.retryCommand(e.RequestID, g.stdin, g.app.env("token"))
 	f.QuotesUser = true
-	f.Next = "This settles it, and never does it twice" + with + ":\n  " + command
+	const retry = "To retry without applying it twice, run this"
+	f.Next = retry + with + ":\n  " + command
 	if g.keyed {
-		f.Next = formatRetryWindow(e.RepeatWithin) + ", this settles it, and never does it twice" + with +
-			":\n  " + command + "\nAnd this tells what became of it, and keeps it from being done " +
-			"later:\n  " + g.fenceCommand(e.RequestID)
+		f.Next = retry + " " + formatRetryWindow(e.RepeatWithin) + with + ":\n  " + command +
+			"\nOr get its outcome, and cancel it if it has not been applied:\n  " +
+			g.fenceCommand(e.RequestID)
 	}
 }
 
 // formatRetryWindow begins a sentence about what holds while the cluster knows a key.
 func formatRetryWindow(left time.Duration) string {
 	if left == 0 {
-		return "While the cluster remembers its key"
+		return "before the idempotency key expires"
 	}
-	return "For the next " + words.Span(left)
+	return "within " + words.Span(left)
 }
 
 // fenceCommand is the command that settles a request without repeating it.
@@ -226,8 +231,9 @@ func (g *Globals) stdinValue(in io.Reader, limit int64) ([]byte, error) {
 		e, _ := g.app.manual().Explain("value_too_large")
 		return g.callFailure(&client.Error{
 			Code: e.Code, Title: e.Title, Outcome: client.OutcomeNotApplied, RetrySafe: true,
-			Detail: fmt.Sprintf("Standard input has %s bytes; the setting max_value_bytes allows %d.", size,
-				limit), RequestID: cmp.Or(g.key, client.NewKey()), Next: e.Next,
+			Detail: fmt.Sprintf("Standard input is too large: %s bytes, and max_value_bytes is %d.",
+				size, limit),
+			RequestID: cmp.Or(g.key, client.NewKey()), Next: e.Next,
 		})
 	}
 	if f, ok := in.(*os.File); ok {
@@ -239,7 +245,7 @@ func (g *Globals) stdinValue(in io.Reader, limit int64) ([]byte, error) {
 	}
 	value, err := io.ReadAll(io.LimitReader(in, limit+1))
 	if err != nil {
-		return nil, Failed("standard input can't be read: %s", words.Cause(err))
+		return nil, Failed("cannot read standard input: %s", words.Cause(err))
 	}
 	if int64(len(value)) > limit {
 		return nil, over("more than " + strconv.FormatInt(limit, 10))
@@ -257,7 +263,7 @@ func (g *Globals) Values(c *cobra.Command, args []string) ([][]byte, error) {
 			continue
 		}
 		if g.stdin {
-			return nil, Misused("- stands twice, but there is one standard input")
+			return nil, Misused(`"-" is given twice, but standard input can be read only once`)
 		}
 		g.stdin = true
 		v, err := g.stdinValue(c.InOrStdin(), g.maxValueBytes())
@@ -310,8 +316,8 @@ func (g *Globals) Wrote(c *cobra.Command, m client.Meta) Wrote {
 	signal.Ignore(syscall.SIGPIPE)
 	g.key = cmp.Or(g.key, m.RequestID)
 	if m.Replayed && !g.JSON {
-		c.PrintErrf("this is the answer to an earlier request with the key %s; nothing new was done\n",
-			g.key)
+		c.PrintErrf("this is the stored reply to an earlier request with idempotency key %s; nothing "+
+			"was applied again\n", g.key)
 	}
 	return Wrote{m.Index, m.RequestID, m.Replayed}
 }

@@ -15,7 +15,7 @@ import (
 // The command that settles a write is the typed one with its key added. It must tell flags from
 // values in the same way as the parser.
 func TestRetryCommand(t *testing.T) {
-	const token = ", with your token, as --token or DRYSTONE_TOKEN"
+	const token = ", with your token in --token or DRYSTONE_TOKEN"
 	for want, args := range map[string][]string{
 		`drystone --key K push s 'it'\''s'`:          {"push", "s", "it's"},
 		"drystone push s '' --key K":                 {"push", "s", "", "--key", "K"},
@@ -113,7 +113,7 @@ func TestUnknownOutcomeMessage(t *testing.T) {
 	var f *Failure
 	if !errors.As(g.callFailure(unknown()), &f) || f.Status != ExitUnknown ||
 		!strings.Contains(f.Text, "outcome of request K is unknown") ||
-		!strings.Contains(f.Next, "For the next 9 minutes") ||
+		!strings.Contains(f.Next, "within 9 minutes") ||
 		!strings.Contains(f.Next, "--key K ") || !strings.Contains(f.Next, "request --fence K") {
 		t.Errorf("%+v", f)
 	}
@@ -147,7 +147,7 @@ func TestNoClusterHere(t *testing.T) {
 			Code: code, Detail: "Nothing listens there.", Outcome: client.OutcomeNotApplied,
 		}).Error()
 	}
-	here := "no dev cluster runs in this directory; Nothing listens there"
+	here := "no dev cluster is running in this directory; Nothing listens there"
 	for _, code := range []string{client.CodeUnreachable, "not_found"} {
 		if got := refused(&Globals{app: app}, code); got != here {
 			t.Errorf("%s: %s", code, got)

@@ -57,7 +57,7 @@ func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "  %s\n", strings.ReplaceAll(named(f.Next), "\n", "\n  "))
 	}
 	if f.Status == ExitUsage && f.Text != "" {
-		fmt.Fprintf(stderr, "  `%s --help` shows how it is used\n", c.CommandPath())
+		fmt.Fprintf(stderr, "  Run `%s --help` for usage.\n", c.CommandPath())
 	}
 	return f.Status
 }
@@ -77,8 +77,8 @@ func formatParserError(s string, c *cobra.Command) string {
 		if len(words) == 1 || words[1] != strings.ToUpper(words[1]) { // it takes no values
 			return head
 		}
-		return head + " (a value that begins with - goes after --: " + c.CommandPath() + " " + words[1] +
-			" -- -1)"
+		return head + " (put -- before a value that starts with a dash: " + c.CommandPath() + " " +
+			words[1] + " -- -1)"
 	}
 	if strings.HasPrefix(head, "unknown command ") {
 		// "Did you mean this?" follows, one suggestion a line.

@@ -20,7 +20,11 @@ func (a *App) manual() *web.API {
 func newExplainCommand(g *Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explain [CODE]",
-		Short: "Explain an error code, or list all",
+		Short: "Explain an error code, or list all codes",
+		Long: `Explain an error code: its cause, whether the request was applied, and what to
+do. Without CODE, list all error codes. This command needs no cluster.`,
+		Example: `  drystone explain
+  drystone explain no_leader`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil
@@ -66,11 +70,11 @@ func unknownCodeError(manual *web.API, asked, code string) error {
 			near = append(near, e.Code)
 		}
 	}
-	f := &Failure{Status: ExitNothing, Text: fmt.Sprintf("there is no code %q", asked)}
+	f := &Failure{Status: ExitNothing, Text: fmt.Sprintf("unknown error code %q", asked)}
 	if len(near) > 0 {
 		f.Text += "; did you mean " + strings.Join(near, " or ") + "?"
 	}
-	return f.WithNext("`drystone explain` lists them all.")
+	return f.WithNext("Run `drystone explain` to list all codes.")
 }
 
 func listCodes(c *cobra.Command, g *Globals) error {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // holdUpgrades is a setting that only services have. It is part of their state, so it has a route
@@ -26,7 +27,7 @@ func (a *App) upgradesHeld(ctx context.Context, cl *client.Client, index uint64)
 func (g *Globals) setHoldUpgrades(c *cobra.Command, value string) error {
 	hold, err := strconv.ParseBool(word(value))
 	if err != nil {
-		return Misused("%s %s: true or false is needed", holdUpgrades, value)
+		return Misused("invalid %s %s: must be true or false", holdUpgrades, words.Shell(value))
 	}
 	return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 		var meta client.Meta
@@ -40,7 +41,7 @@ func (g *Globals) setHoldUpgrades(c *cobra.Command, value string) error {
 				Wrote
 			}{hold, wrote})
 		}
-		c.PrintErrf("%s is %v on all nodes\n", holdUpgrades, hold)
+		c.PrintErrf("%s is now %v on all nodes\n", holdUpgrades, hold)
 		return nil
 	})
 }

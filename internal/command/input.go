@@ -36,7 +36,7 @@ func (s lenientDuration) Set(text string) error {
 	d, ok := jsonvalue.ParseDuration(text)
 	if _, err := time.ParseDuration(strings.TrimSpace(text)); !ok || err != nil && !s.bare &&
 		strings.Trim(text, " 0123456789.") == "" {
-		return errors.New("no duration")
+		return errors.New("invalid duration")
 	}
 	return s.Value.Set(d.String())
 }
@@ -121,7 +121,8 @@ func readText(path string) (string, error) {
 			}
 			line++
 		}
-		return "", fmt.Errorf("line %d is not UTF-8, but may be Latin-1: save the file as UTF-8", line)
+		return "", fmt.Errorf("line %d is not valid UTF-8 (it may be Latin-1): save the file as UTF-8",
+			line)
 	}
 	return string(raw), nil
 }
@@ -141,7 +142,7 @@ func toUTF8(raw []byte) ([]byte, error) {
 		}
 		raw = []byte(string(utf16.Decode(units)))
 	default:
-		return nil, fmt.Errorf("it is in %s: save it as UTF-8", encoding)
+		return nil, fmt.Errorf("unsupported encoding %s: save it as UTF-8", encoding)
 	}
 	return bytes.TrimPrefix(raw, []byte(byteOrderMark)), nil
 }
@@ -167,8 +168,7 @@ func word(text string) string { return strings.ToLower(strings.TrimSpace(text)) 
 func cleanToken(text string) (string, error) {
 	text = strings.TrimSpace(strings.Trim(text, byteOrderMark))
 	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", Misused("the token has a space, a line break or a letter beyond ASCII within: it is " +
-			"one word of visible ASCII characters")
+		return "", Misused("invalid token: must be printable ASCII without spaces or line breaks")
 	}
 	return text, nil
 }
@@ -191,7 +191,7 @@ func nodesWithin(dir string) string {
 	if len(found) == 0 {
 		return ""
 	}
-	return "There is data of nodes in " + strings.Join(found, ", ") + "."
+	return "Found node data in " + strings.Join(found, ", ") + "."
 }
 
 // checkDir returns an error if a directory has files of another program. Files that file systems
@@ -213,14 +213,13 @@ func checkDir(dir string) error {
 		return nil
 	}
 	if within := nodesWithin(dir); within != "" {
-		return Failed("%s is no data directory of a node", dir).WithNext("%s", within)
+		return Failed("%s is not a node's data directory", dir).WithNext("%s", within)
 	}
 	const few = 3
 	list := strings.Join(names[:min(few, len(names))], ", ")
 	if more := len(names) - few; more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
-	return Failed("%s is no data directory of a node: it holds %s", dir, list).
-		WithNext("Nothing was changed. Give the node a directory of its own with --dir: an empty one,\n" +
-			"or one that is not there yet.")
+	return Failed("%s is not a node's data directory: it contains %s", dir, list).
+		WithNext("Nothing was changed. Use --dir to give the node a new or empty directory.")
 }

@@ -57,8 +57,8 @@ func TestConfigFileEncodings(t *testing.T) {
 		}
 	}
 	for saved, want := range map[string]string{
-		strings.ReplaceAll(text, "é", "\xe9"): "line 3 is not UTF-8, but may be Latin-1",
-		"i\x00\x00\x00":                       "it is in UTF-32LE: save it as UTF-8",
+		strings.ReplaceAll(text, "é", "\xe9"): "line 3 is not valid UTF-8 (it may be Latin-1)",
+		"i\x00\x00\x00":                       "unsupported encoding UTF-32LE: save it as UTF-8",
 	} {
 		if _, err := given(saved); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", saved, err, want)
@@ -75,16 +75,17 @@ func TestGlobalFlagForms(t *testing.T) {
 	for _, c := range []struct{ endpoints, want string }{
 		{"a:1,b:2", both}, {"HTTP://a:1/ , b:2", both},
 		{byteOrderMark + "a:1\r\n\r\nhttp://b:2/\r\n", both},
-		{":1", "http://localhost:1"}, {"", "--endpoints is empty: host:port is needed, or no such flag"},
-		{"a:65536", `--endpoints "a:65536": the port must be a number up to 65535`},
-		{"a", `--endpoints "a" is no address: host and port are needed, as in 127.0.0.1:12380`},
-		{"a:1/v1", "--endpoints a:1/v1: leave /v1 out: what is asked for is added to it"},
-		{"a:1/b/v1/add/", "--endpoints a:1/b/v1/add/: leave /v1/add out: what is " +
-			"asked for is added to it"},
+		{":1", "http://localhost:1"}, {"", "--endpoints is empty: give host:port, or omit the flag"},
+		{"a:65536", `invalid --endpoints "a:65536": the port must be a number from 0 to 65535`},
+		{"a", `invalid --endpoints "a": the address must be host:port, such as 127.0.0.1:12380`},
+		{"a:1/v1", `invalid --endpoints "a:1/v1": remove /v1; the client appends the route itself`},
+		{"a:1/b/v1/add/",
+			`invalid --endpoints "a:1/b/v1/add/": remove /v1/add; the client appends the route itself`},
 		{"a:1/b/,https://x/b%2Fc/d,https://x:2", "http://a:1/b https://x/b%2Fc/d https://x:2"},
 		{"[::1]/b", "http://[::1]/b"},
-		{"a:1/b?c", "--endpoints a:1/b?c is no address: one is as http://host:port/path"},
-		{"ftp://a:1", "--endpoints ftp://a:1: host:port or http://host:port is needed"},
+		{"a:1/b?c", `invalid --endpoints "a:1/b?c": the URL must have the form http://host:port/path`},
+		{"ftp://a:1",
+			`invalid --endpoints "ftp://a:1": the address must be host:port or an http or https URL`},
 	} {
 		for _, fromFlag := range []bool{true, false} {
 			g := &Globals{app: app}
@@ -118,8 +119,8 @@ func TestCheckDirForeignFiles(t *testing.T) {
 	for files, want := range map[string]string{
 		"": "", "lost+found .DS_Store": "", "LOCK": "", "spare identity.tmp": "",
 		"identity notes.txt": "", segment + " notes.txt": "",
-		"notes.txt": "it holds notes.txt", "LOCK c b a e d": "it holds a, b, c and 2 more",
-		"wal-paper.jpg x": "it holds x", "data/identity log": "is no data directory",
+		"notes.txt": "it contains notes.txt", "LOCK c b a e d": "it contains a, b, c and 2 more",
+		"wal-paper.jpg x": "it contains x", "data/identity log": "is not a node's data directory",
 	} {
 		dir := t.TempDir()
 		for _, name := range strings.Fields(files) {

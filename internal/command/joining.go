@@ -39,11 +39,11 @@ func (o *clusterView) fetchExpected(ctx context.Context, token string) {
 func (o *clusterView) adviseExpected(command string) string {
 	switch {
 	case o.expectedUnknown:
-		return "The leader has not said whether a node has yet to join: look again."
+		return "The leader did not report whether any node has yet to join: check again."
 	case len(o.Expected) == 0:
 		return ""
 	}
-	return fmt.Sprintf("Start %s with an empty data directory; one that runs so joins in a moment. "+
-		"If it is not to come, run `%s member remove %d`.",
+	return fmt.Sprintf("Start %s with an empty data directory; if that is done, it joins shortly. "+
+		"To cancel the join, run `%s member remove %d`.",
 		words.Nodes(o.Expected), command, o.Expected[0])
 }

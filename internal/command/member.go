@@ -15,12 +15,15 @@ import (
 )
 
 func newMemberCommand(g *Globals) *cobra.Command {
-	c := Family(&cobra.Command{Use: "member", Short: "List, add, replace and remove the nodes"})
+	c := Family(&cobra.Command{Use: "member", Short: "Manage cluster membership"})
 	c.AddCommand(
 		&cobra.Command{
-			Use: "list", Short: "Who belongs to the cluster", Args: NoArguments,
-			Long: `Who belongs to the cluster, as its leader knows it. If none answers within half of
---timeout, it is what one node has applied, and standard error says so.`,
+			Use: "list", Short: "List the members of the cluster", Args: NoArguments,
+			Long: `List the members of the cluster, as reported by the leader. LAG is the number of
+log entries by which a member is behind the leader.
+
+If no leader responds within half of --timeout, the list comes from another node
+and may be stale. A note on standard error then names that node.`,
 			RunE: func(c *cobra.Command, _ []string) error {
 				return g.members(c, "", func(ctx context.Context, cl *client.Client) (
 					client.Members, error,
@@ -30,11 +33,14 @@ func newMemberCommand(g *Globals) *cobra.Command {
 			},
 		},
 		&cobra.Command{
-			Use: "add N ADDRESS", Short: "Let a node join under a number, as a learner first",
-			Long: `Let a node join under a number. It is running with --join already, and answers at
-that peer address; a node that is let in by nobody in particular needs no such word, and joins by
-itself when it is started with --join.`,
-			Args: Exactly("N", "ADDRESS"),
+			Use: "add N ADDRESS", Short: "Add node N to the cluster as a learner",
+			Long: `Add node N to the cluster as a learner. It becomes a voter once it has caught up
+with the log. The node must already be running with --join, and the leader must
+be able to reach it at the peer address ADDRESS.
+
+This command is optional: a node started with --join asks to join by itself.`,
+			Example: "  drystone member add 4 10.0.0.4:12379",
+			Args:    Exactly("N", "ADDRESS"),
 			RunE: func(c *cobra.Command, args []string) error {
 				return g.changeMember(c, args[0], "node %d may join", func(ctx context.Context,
 					cl *client.Client, id uint64,
@@ -44,10 +50,13 @@ itself when it is started with --join.`,
 			},
 		},
 		&cobra.Command{
-			Use: "promote N", Short: "Make a learner that has caught up a voter now",
+			Use: "promote N", Short: "Promote learner N to a voter",
+			Long: `Promote learner N to a voter now. This fails if the learner has not caught up
+with the log. Without this command, the leader promotes a learner automatically
+once it has caught up.`,
 			Args: Exactly("N"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return g.changeMember(c, args[0], "node %d is a voter", func(ctx context.Context,
+				return g.changeMember(c, args[0], "node %d is now a voter", func(ctx context.Context,
 					cl *client.Client, id uint64,
 				) (client.Members, error) {
 					return cl.PromoteMember(ctx, id)
@@ -56,20 +65,21 @@ itself when it is started with --join.`,
 		},
 		newEvictCommand(g, &eviction{
 			verb: "remove", done: "node %d was removed%s",
-			loses: "It loses its place for good, and its number is never used again.",
+			loses: "Removal is permanent, and its ID can never be reused.",
 			do:    (*client.Client).RemoveMember,
-		}, "Remove a node for good; its number is never used again", ""),
+		}, "Remove node N permanently; its ID cannot be reused", ""),
 		newEvictCommand(g, &eviction{
-			verb: "replace", done: "the data directory of node %d is no member any more%s: if the " +
-				"node runs with an empty one, it joins now. Otherwise move the old one away, and start the " +
-				"node as before",
-			loses: "Its data directory would be of no more use: it must start with an empty one, and " +
-				"copy all data from the others.",
+			verb: "replace",
+			done: "node %d was marked for replacement%s. If it is running with an empty data directory, " +
+				"it joins now. Otherwise move the old directory away, and start the node as before",
+			loses: "Its data directory would become unusable: the node would have to start with an empty " +
+				"one and copy all data from the other nodes.",
 			do: (*client.Client).ReplaceMember,
-		}, "Let a node whose data directory is lost come back empty",
-			`Let a node whose data directory is lost or damaged come back under its number. The
-directory that it had is no member any more. Move it away, and start the node as before: it joins
-with an empty directory, copies the data from the others, and votes again once it has caught up.`),
+		}, "Let node N rejoin with an empty data directory",
+			`Let node N rejoin under the same ID after its data directory was lost or damaged.
+The cluster rejects the old directory from then on. Move it away, and start the
+node as before: it joins with an empty directory, copies the data from the other
+nodes, and becomes a voter again once it has caught up.`),
 	)
 	return c
 }
@@ -89,15 +99,17 @@ func (g *Globals) listMembers(ctx context.Context, c *cobra.Command, cl *client.
 	if failed != nil {
 		return m, err
 	}
-	c.PrintErrf("no leader answers; this is what %s has applied, up to index %d\n", stale.Endpoint,
-		stale.Index)
+	c.PrintErrf("no leader is reachable; this list is from %s at log index %d and may be stale\n",
+		stale.Endpoint, stale.Index)
 	return stale, nil
 }
 
 func newLeaderCommand(g *Globals) *cobra.Command {
-	c := Family(&cobra.Command{Use: "leader", Short: "Hand leadership over"})
+	c := Family(&cobra.Command{Use: "leader", Short: "Manage cluster leadership"})
 	c.AddCommand(&cobra.Command{
-		Use: "transfer [N]", Short: "Hand leadership to node N, or to the best of the others",
+		Use: "transfer [N]", Short: "Transfer leadership to another voter",
+		Long: `Transfer leadership to node N. Without N, the leader chooses the most up-to-date
+of the other voters.`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil
@@ -112,7 +124,7 @@ func newLeaderCommand(g *Globals) *cobra.Command {
 					return err
 				}
 			}
-			return g.members(c, "leadership was handed over", func(ctx context.Context,
+			return g.members(c, "leadership was transferred", func(ctx context.Context,
 				cl *client.Client,
 			) (client.Members, error) {
 				return cl.TransferLeadership(ctx, to)
@@ -125,7 +137,7 @@ func newLeaderCommand(g *Globals) *cobra.Command {
 func nodeIDArg(text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n == 0 {
-		return 0, Misused("%q is no node number: a whole number from 1 is needed", text)
+		return 0, Misused("invalid node ID %q: must be a positive integer", text)
 	}
 	return n, nil
 }
@@ -192,13 +204,13 @@ func printMembers(c *cobra.Command, m client.Members) error {
 		return err
 	}
 	if m.Joint {
-		c.PrintErrln("a change is under way")
+		c.PrintErrln("a membership change is in progress")
 	}
 	if len(m.Invited) > 0 {
-		c.PrintErrf("%s may join\n", words.Nodes(m.Invited))
+		c.PrintErrf("invited, but not yet joined: %s\n", words.Nodes(m.Invited))
 	}
 	if len(m.Removed) > 0 {
-		c.PrintErrf("removed, and never used again: %s\n", words.Nodes(m.Removed))
+		c.PrintErrf("removed (IDs cannot be reused): %s\n", words.Nodes(m.Removed))
 	}
 	return nil
 }

@@ -29,18 +29,18 @@ func parseMembers(text string) (memberList, error) {
 		if name, address, ok := strings.Cut(item, "="); ok {
 			n, err := strconv.ParseUint(strings.TrimSpace(name), 10, 64)
 			if err != nil || n == 0 {
-				return nil, fmt.Errorf("%q: a node number before = is 1 or more", item)
+				return nil, fmt.Errorf("%q: the node ID before = must be a positive integer", item)
 			}
 			id, item = n, strings.TrimSpace(address)
 		} else if numbered {
-			return nil, fmt.Errorf("%q has no number, but others have: number all or none", item)
+			return nil, fmt.Errorf("%q has no node ID: give an ID for every address or for none", item)
 		}
 		address, err := peerAddress(item)
 		if err != nil {
 			return nil, err
 		}
 		if other, ok := list[id]; ok {
-			return nil, fmt.Errorf("node %d is named twice, as %s and %s", id, other, address)
+			return nil, fmt.Errorf("node %d is listed twice, as %s and %s", id, other, address)
 		}
 		for other, taken := range list {
 			if taken == address {
@@ -56,7 +56,8 @@ func parseMembers(text string) (memberList, error) {
 func peerAddress(text string) (string, error) {
 	address, scheme := bareAddress(text)
 	if scheme != "http" {
-		return "", fmt.Errorf("%s: nodes don't speak TLS in this version; give http://h:p or h:p", text)
+		return "", fmt.Errorf("%s: this version does not support TLS between nodes; use host:port or "+
+			"http://host:port", text)
 	}
 	return checkAddress(address)
 }
@@ -78,17 +79,16 @@ func bareAddress(text string) (address, scheme string) {
 func checkAddress(address string) (string, error) {
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return "", fmt.Errorf("%q is no address: host and port are needed, as in 127.0.0.1:12379",
-			address)
+		return "", fmt.Errorf("%q: the address must be host:port, such as 127.0.0.1:12379", address)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n > 65535 {
-		return "", fmt.Errorf("%q: the port must be a number up to 65535", address)
+		return "", fmt.Errorf("%q: the port must be a number from 0 to 65535", address)
 	}
 	if strings.ContainsFunc(address, invalidInHost) {
-		return "", fmt.Errorf("%q is no address: no host has such a name", address)
+		return "", fmt.Errorf("%q: the host name contains an invalid character", address)
 	}
 	if !members.Valid("", address) {
-		return "", fmt.Errorf("%.60q…: an address has at most 300 bytes, of UTF-8", address)
+		return "", fmt.Errorf("%.60q…: an address must be at most 300 bytes of UTF-8", address)
 	}
 	return address, nil
 }

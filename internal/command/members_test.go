@@ -24,15 +24,15 @@ func TestParseMembers(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"a":            "no address",
+		"a":            "must be host:port",
 		"a:x":          "port",
 		"a:70000":      "port",
-		"a:1,":         "no address",
+		"a:1,":         "must be host:port",
 		"a:1,a:1":      "nodes 1 and 2 have the same address",
-		"1=a:1,1=b:1":  "named twice",
-		"1=a:1,b:1":    "number all or none",
-		"0=a:1":        "1 or more",
-		"x=a:1":        "1 or more",
+		"1=a:1,1=b:1":  "listed twice",
+		"1=a:1,b:1":    "for every address or for none",
+		"0=a:1":        "positive integer",
+		"x=a:1":        "positive integer",
 		"https://a:1":  "TLS",
 		"http://a:1/x": "port",
 	} {

@@ -14,7 +14,7 @@ import (
 func nodeURL(text string) (string, error) {
 	address, scheme := bareAddress(text)
 	if scheme != "http" && scheme != "https" {
-		return "", fmt.Errorf("%s: host:port or http://host:port is needed", text)
+		return "", fmt.Errorf("%q: the address must be host:port or an http or https URL", text)
 	}
 	host, path, mounted := strings.Cut(address, "/")
 	if strings.HasPrefix(host, ":") { // as one listens on it
@@ -30,12 +30,12 @@ func nodeURL(text string) (string, error) {
 	}
 	mount, route, isRoute := strings.Cut("/"+path+"/", "/v1/")
 	if isRoute {
-		return "", fmt.Errorf("%s: leave /%s out: what is asked for is added to it", text,
+		return "", fmt.Errorf("%q: remove /%s; the client appends the route itself", text,
 			strings.TrimSuffix("v1/"+route, "/"))
 	}
 	mount = strings.TrimRight(mount, "/")
 	if _, err := url.Parse(mount); err != nil || strings.ContainsAny(mount, "?# ") {
-		return "", fmt.Errorf("%s is no address: one is as http://host:port/path", text)
+		return "", fmt.Errorf("%q: the URL must have the form http://host:port/path", text)
 	}
 	return scheme + "://" + host + mount, nil
 }

@@ -107,17 +107,17 @@ func (g *Globals) checkOutput(o *output, err error) error {
 	}
 	why := words.Cause(lost)
 	if errors.Is(lost, syscall.EPIPE) {
-		why = "nobody reads it any more"
+		why = "the reader closed the pipe"
 	}
 	if !g.applied {
-		return Failed("standard output can't be written: %s", why)
+		return Failed("cannot write to standard output: %s", why)
 	}
 	command, with := g.cmdline.retryCommand(g.key, g.stdin, g.app.env("token"))
 	return &Failure{
 		Status: ExitUnknown, QuotesUser: true,
-		Text: fmt.Sprintf("request %s was applied, but standard output can't be written: %s", g.key,
-			why),
-		Next: "While the cluster remembers its key, this prints its answer again, and does nothing " +
-			"twice" + with + ":\n  " + command,
+		Text: fmt.Sprintf("request %s was applied, but writing its reply to standard output failed: %s",
+			g.key, why),
+		Next: "To print the reply without applying the request twice, run this " +
+			formatRetryWindow(0) + with + ":\n  " + command,
 	}
 }

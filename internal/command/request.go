@@ -18,27 +18,35 @@ func newRequestCommand(g *Globals) *cobra.Command {
 	var fence, forget bool
 	c := &cobra.Command{
 		Use:   "request ID",
-		Short: "Tell what became of a write, or settle it",
-		Long: `Tell what became of a write, and print the reply to it if it was applied. ID is its
-idempotency key, or the request id of the error that it ended with. A key that looks like such an
-id, as 1.2.3 or 1/2, goes into quotes of its own: '"1.2.3"'.
+		Short: "Show or resolve the outcome of a write",
+		Long: `Show the outcome of a write, and print its reply if it was applied.
 
-Exit status 0 says that it was applied; 1 that it was fenced: it was not applied, and never will be;
-3 that it is pending, or was forgotten; 4 that nothing is known of it, and it may still come.
---fence makes an end of that: afterwards it was applied, or it never will be.
+ID is the write's idempotency key, or the request ID from its error message. If
+a key looks like a request ID, such as 1.2.3 or 1/2, put it in double quotes:
+'"1.2.3"'.
 
-A key is known for 10 minutes, unless the cluster's setting is another: of a write that was applied
-before that, it is said that it was not applied within that time.`,
+--fence resolves an unknown outcome: if the write has not been applied yet, it
+is fenced, which means that it never will be.
+
+The cluster keeps an idempotency key for 10 minutes by default (the setting
+request-retention). An older write is reported as not found, or as not applied
+within that time, even if it was applied earlier.
+
+Exit status:
+  0  the write was applied
+  1  the write is fenced: it was not applied, and never will be
+  3  the write is pending, or its reply is no longer stored
+  4  the cluster has no record of the write, which may still arrive`,
 		Example: `  drystone request order-17
   drystone request --fence order-17`,
 		Args: Exactly("ID"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if fence && forget {
-				return Misused("--fence and --forget exclude each other")
+				return Misused("--fence and --forget cannot be used together")
 			}
 			id := args[0]
 			if !validID(id) {
-				return Misused("%q is no request: visible ASCII characters are needed", id)
+				return Misused("invalid request ID %q: must be printable ASCII without spaces", id)
 			}
 			g.queriedID = id
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -52,7 +60,7 @@ before that, it is said that it was not applied within that time.`,
 							Kept      bool   `json:"kept"`
 						}{id, false})
 					}
-					c.PrintErrf("no reply to request %s is kept any more\n", id)
+					c.PrintErrf("the reply to request %s is no longer stored\n", id)
 					return nil
 				}
 				ask := cl.Request
@@ -70,8 +78,8 @@ before that, it is said that it was not applied within that time.`,
 			})
 		},
 	}
-	c.Flags().BoolVar(&fence, "fence", false, "settle it: it was applied, or it never will be")
-	c.Flags().BoolVar(&forget, "forget", false, "free the reply that is kept for a repeat")
+	c.Flags().BoolVar(&fence, "fence", false, "cancel the write if it has not been applied yet")
+	c.Flags().BoolVar(&forget, "forget", false, "delete the reply that is stored for retries")
 	return c
 }
 
@@ -107,7 +115,7 @@ func printOutcome(c *cobra.Command, g *Globals, id string, fate client.Fate) err
 func (g *Globals) outcomeError(id, outcome string, retention time.Duration) error {
 	within, from := "", ""
 	if api.ParseRequestID("", id).Key != "" {
-		known := "the time that the cluster remembers"
+		known := "the retention period"
 		if retention > 0 {
 			known = "the last " + words.Span(retention)
 		}
@@ -119,22 +127,24 @@ func (g *Globals) outcomeError(id, outcome string, retention time.Duration) erro
 		return nil
 	case client.OutcomeFenced:
 		f = Failed("request %s was not applied%s, and never will be", id, within).
-			WithNext("If it is wanted after all, do it under another key.")
+			WithNext("If you still want the write, send it again with a new --key.")
 	case client.OutcomeForgotten:
 		f = &Failure{
-			Status: ExitUnknown, Text: fmt.Sprintf("request %s is over, and its reply is gone", id),
-			Next: "Read what it would have changed.",
+			Status: ExitUnknown,
+			Text:   fmt.Sprintf("request %s has finished, but its reply is no longer stored", id),
+			Next:   "Read the affected data to find out whether it was applied.",
 		}
 	case client.OutcomeAbsent:
 		f = &Failure{
 			Status: ExitNothing,
-			Text:   fmt.Sprintf("nothing is known of request %s%s; it may still come", id, from),
-			Next:   "This makes an end of that:\n  " + g.fenceCommand(id),
+			Text:   fmt.Sprintf("no record of request %s%s; it may still arrive", id, from),
+			Next:   "To make sure that it is never applied, run:\n  " + g.fenceCommand(id),
 		}
 	default:
 		f = &Failure{
 			Status: ExitUnknown, Text: fmt.Sprintf("request %s is %s", id, outcome),
-			Next: "This settles it:\n  " + g.fenceCommand(id),
+			Next: "To get its final outcome, and cancel it if it has not been applied, run:\n  " +
+				g.fenceCommand(id),
 		}
 	}
 	if g.JSON { // standard output has said it

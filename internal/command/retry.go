@@ -76,7 +76,7 @@ func (l commandLine) retryCommand(key string, stdin bool, token string) (command
 		needs = append(needs, "the same standard input")
 	}
 	if l.hasToken {
-		needs = append(needs, "your token, as --token or "+token)
+		needs = append(needs, "your token in --token or "+token)
 	}
 	if len(needs) > 0 {
 		with = ", with " + strings.Join(needs, " and ")

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/dev"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // Globals are the flags that every client command takes, and what follows from them.
@@ -109,10 +110,16 @@ func newRoot(g *Globals) *cobra.Command {
 		Short: a.Short,
 		Long: strings.TrimSpace(a.Long + `
 
-Values go to standard output, one a line; everything else goes to standard error.
-Exit status: 0 applied or read; 1 refused or failed, nothing was done, safe to repeat;
-2 usage; 3 outcome unknown; 4 nothing there.`),
-		Example: "  drystone dev                   a cluster on this machine\n" +
+Values are printed to standard output, one per line. All other messages go to
+standard error.
+
+Exit status:
+  0  success
+  1  rejected or failed; the request was not applied and is safe to retry
+  2  usage error
+  3  unknown outcome; the write may have been applied, or may be applied later
+  4  not found, or empty`),
+		Example: "  drystone dev                   # start a local cluster\n" +
 			strings.TrimRight(a.Example, "\n"),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -127,7 +134,7 @@ Exit status: 0 applied or read; 1 refused or failed, nothing was done, safe to r
 			if err := c.Help(); err != nil {
 				return err
 			}
-			return &Failure{Status: ExitUsage, Text: "a command is needed"}
+			return &Failure{Status: ExitUsage, Text: "no command given"}
 		},
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
 			g.warnOfDefaults(c)
@@ -137,16 +144,19 @@ Exit status: 0 applied or read; 1 refused or failed, nothing was done, safe to r
 	root.SetFlagErrorFunc(flagError)
 	p := root.PersistentFlags()
 	p.Var(&addressList{all: &g.endpoints}, "endpoints",
-		"nodes to ask, by comma: host:port, or a URL (default the dev cluster's)")
-	p.BoolVar(&g.JSON, "json", false, "answer in JSON")
-	p.StringVar(&g.key, "key", "", "idempotency key: makes repeating a write safe")
-	p.DurationVar(&g.Timeout, "timeout", defaultTimeout, "answer within this, at most 1m")
-	p.StringVar(&g.Token, "token", "", "bearer token")
+		"comma-separated nodes, each host:port or a URL (default the dev cluster)")
+	p.BoolVar(&g.JSON, "json", false, "print results and errors as JSON")
+	p.StringVar(&g.key, "key", "", "idempotency key, which makes a write safe to retry")
+	p.DurationVar(&g.Timeout, "timeout", defaultTimeout, "time limit for a request, at most 1m")
+	p.StringVar(&g.Token, "token", "", "bearer token to send with each request")
 	p.SortFlags = false
 
-	root.AddGroup(&cobra.Group{ID: "run", Title: "Run:"},
-		&cobra.Group{ID: "use", Title: "Use:"}, &cobra.Group{ID: "change", Title: "Change:"},
-		&cobra.Group{ID: "look", Title: "Look:"})
+	root.AddGroup(
+		&cobra.Group{ID: "run", Title: "Run nodes:"},
+		&cobra.Group{ID: "use", Title: "Read and write data:"},
+		&cobra.Group{ID: "change", Title: "Manage the cluster:"},
+		&cobra.Group{ID: "look", Title: "Diagnose and test:"},
+	)
 	group := func(id string, commands ...*cobra.Command) {
 		for _, c := range commands {
 			c.GroupID = id
@@ -180,7 +190,7 @@ func (g *Globals) check(c *cobra.Command) error {
 	given := func(name string) bool { return c.Root().PersistentFlags().Lookup(name).Changed }
 	g.cmdline = commandLineOf(c, os.Args)
 	if given("endpoints") && len(g.endpoints) == 0 {
-		return Misused("--endpoints is empty: host:port is needed, or no such flag")
+		return Misused("--endpoints is empty: give host:port, or omit the flag")
 	}
 	if v := os.Getenv(g.app.env("endpoints")); v != "" && !given("endpoints") {
 		g.endpoints = splitAddresses(v)
@@ -195,20 +205,21 @@ func (g *Globals) check(c *cobra.Command) error {
 	if v := os.Getenv(g.app.env("timeout")); v != "" && !given("timeout") {
 		d, ok := jsonvalue.ParseDuration(v)
 		if !ok {
-			return Misused("%s=%q in the environment: a duration is needed, such as 10s",
+			return Misused("invalid %s=%q in the environment: must be a duration, such as 10s",
 				g.app.env("timeout"), v)
 		}
 		g.Timeout = d
 	}
 	if g.Timeout < time.Millisecond || g.Timeout > time.Minute {
-		return Misused("--timeout %v: a duration from 1ms to 1m is needed", g.Timeout)
+		return Misused("invalid --timeout %v: must be between 1ms and 1m", g.Timeout)
 	}
 	if _, ok := client.ParseKey(g.key); given("key") && !ok {
-		return Misused("--key %q: 1 to 128 visible ASCII characters are needed, bare or in quotes", g.key)
+		return Misused("invalid --key %q: must be 1 to 128 printable ASCII characters without spaces, "+
+			"optionally in double quotes", g.key)
 	}
 	for i, e := range g.endpoints {
 		if g.endpoints[i], err = nodeURL(e); err != nil {
-			return Misused("--endpoints %v", err)
+			return Misused("invalid --endpoints %v", err)
 		}
 	}
 	return nil
@@ -235,7 +246,7 @@ func (g *Globals) noDevClusterNotice() string {
 	case r != nil:
 		return "the dev cluster in this directory is down"
 	}
-	return "no dev cluster runs in this directory"
+	return "no dev cluster is running in this directory"
 }
 
 // addDevClusterHint adds noDevClusterNotice to the error of a call that no node has answered, or
@@ -247,21 +258,21 @@ func (g *Globals) addDevClusterHint(e *client.Error, f *Failure) {
 	}
 	f.Text = words + "; " + f.Text
 	e.Detail = strings.ToUpper(words[:1]) + words[1:] + ". " + e.Detail
-	f.Next = "`drystone dev` starts one on this machine; --endpoints names the nodes of another."
+	f.Next = "Start a local cluster with `drystone dev`, or connect to another with --endpoints."
 }
 
 // flagError turns the parser's errors into ours.
 func flagError(c *cobra.Command, err error) error {
 	var value *pflag.InvalidValueError
 	if errors.As(err, &value) {
-		return Misused("--%s %s: %s", value.GetFlag().Name, value.GetValue(),
+		return Misused("invalid --%s %s: %s", value.GetFlag().Name, words.Shell(value.GetValue()),
 			valueWords(value.GetFlag(), errors.Unwrap(err)))
 	}
 	return Misused("%s", formatParserError(err.Error(), c))
 }
 
 func unknownCommand(c *cobra.Command, name string) error {
-	f := Misused("there is no command %q", name)
+	f := Misused("unknown command %q", name)
 	c.SuggestionsMinimumDistance = 2 // letters that may be wrong
 	if near := c.SuggestionsFor(name); len(near) > 0 {
 		f.Text += "; did you mean " + strings.Join(near, " or ") + "?"
@@ -272,7 +283,7 @@ func unknownCommand(c *cobra.Command, name string) error {
 // NoArguments is for a command that takes none.
 func NoArguments(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return Misused("%q is too much: this command takes no arguments", args[0])
+		return Misused("unexpected argument %q: this command takes no arguments", args[0])
 	}
 	return nil
 }
@@ -281,10 +292,10 @@ func NoArguments(_ *cobra.Command, args []string) error {
 func Exactly(names ...string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) < len(names) {
-			return Misused("%s is missing", strings.Join(names[len(args):], " and "))
+			return Misused("missing %s", strings.Join(names[len(args):], " and "))
 		}
 		if len(args) > len(names) {
-			return Misused("%q is too much: %s is all this command takes", args[len(names)],
+			return Misused("unexpected argument %q: this command takes only %s", args[len(names)],
 				strings.Join(names, " "))
 		}
 		return nil
@@ -304,7 +315,7 @@ func Family(c *cobra.Command) *cobra.Command {
 		for _, sub := range c.Commands() {
 			names = append(names, sub.Name())
 		}
-		return Misused("%s needs one of %s", c.Name(), strings.Join(names, ", "))
+		return Misused("%s requires a subcommand: %s", c.Name(), strings.Join(names, ", "))
 	}
 	return c
 }

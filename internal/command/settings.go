@@ -16,9 +16,12 @@ import (
 
 func newSettingsCommand(g *Globals) *cobra.Command {
 	c := &cobra.Command{
-		Use: "settings", Short: "Show or change what is the same on all nodes",
-		Long: `Show the settings of the cluster. They are the same on all nodes, and change what requests do.
-The first nodes set them from their flags; later flags count for nothing.`,
+		Use: "settings", Short: "Show or change cluster-wide settings",
+		Long: `Show the cluster-wide settings. They affect how requests are applied, so they are
+replicated to all nodes.
+
+The first leader initializes them from its flags. After that the flags have no
+effect, and only "drystone settings set" changes a setting.`,
 		Example: `  drystone settings
   drystone settings set max-value-bytes 4MiB`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -52,8 +55,8 @@ The first nodes set them from their flags; later flags count for nothing.`,
 					t.Add(name, f.Value.String(), strings.TrimPrefix(f.Usage, "cluster setting: "))
 				}
 				if held != nil {
-					t.Add(holdUpgrades, strconv.FormatBool(*held), "a new release does not begin, so "+
-						"nodes can go back")
+					t.Add(holdUpgrades, strconv.FormatBool(*held), "keep a new release inactive, so that nodes "+
+						"can be rolled back")
 				}
 				t.Print(c.OutOrStdout())
 				return nil
@@ -61,7 +64,7 @@ The first nodes set them from their flags; later flags count for nothing.`,
 		},
 	}
 	c.AddCommand(&cobra.Command{
-		Use: "set NAME VALUE", Short: "Change a setting, on all nodes at once",
+		Use: "set NAME VALUE", Short: "Change a cluster-wide setting",
 		Example: `  drystone settings set max-value-bytes 4MiB
   drystone settings set request-retention 1h`,
 		Args: Exactly("NAME", "VALUE"),
@@ -86,7 +89,7 @@ The first nodes set them from their flags; later flags count for nothing.`,
 						Wrote
 					}{all, w})
 				}
-				c.PrintErrf("%s is %s on all nodes\n", name, settingsAsFlags(all).Lookup(name).Value)
+				c.PrintErrf("%s is now %s on all nodes\n", name, settingsAsFlags(all).Lookup(name).Value)
 				return nil
 			})
 		},
@@ -126,8 +129,8 @@ func newSettingFlags() (*serveFlags, *pflag.FlagSet) {
 // describeSettings says what a setting is for where that differs from the store's.
 func (a *App) describeSettings(flags *pflag.FlagSet) {
 	if a.isService() {
-		flags.Lookup("max-value-bytes").Usage = "cluster setting: the input of an operation may have " +
-			"6 times as many bytes, and 64 KiB more"
+		flags.Lookup("max-value-bytes").Usage = "cluster setting: limits an operation's input to 6 " +
+			"times this size plus 64 KiB"
 	}
 }
 
@@ -146,13 +149,13 @@ func settingsAsFlags(all client.Settings) *pflag.FlagSet {
 func (a *App) settingChange(name, value string) (client.Settings, error) {
 	at := slices.Index(settingFlags, name)
 	if at < 0 {
-		return nil, Misused("there is no setting %q; there are %s", name, words.List(a.settings()))
+		return nil, Misused("unknown setting %q; the settings are %s", name, words.List(a.settings()))
 	}
 	f, flags := newSettingFlags()
 	flag := flags.Lookup(name)
 	spell(flag, false)
 	if err := flag.Value.Set(value); err != nil {
-		return nil, Misused("%s %s: %s", name, value, valueWords(flag, err))
+		return nil, Misused("invalid %s %s: %s", name, words.Shell(value), valueWords(flag, err))
 	}
 	if err := f.checkBounds(); err != nil {
 		return nil, Misused("%s", strings.TrimPrefix(err.Error(), "--"))

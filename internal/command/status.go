@@ -22,10 +22,12 @@ func newStatusCommand(g *Globals) *cobra.Command {
 	check := false
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Show the whole cluster, with a verdict",
-		Long: `Show the whole cluster, with a verdict, and what to do if not all is well.
+		Short: "Show the state and health of the cluster",
+		Long: `Show the state of every node, and the health of the cluster: ok, degraded,
+no_leader, bootstrapping or diverged. If there is a problem, show how to fix it.
 
-Exit status: 0 when a node answered; with --check, 1 unless all is well.`,
+The exit status is 0 if any node responded. With --check it is 0 only if the
+cluster is ok, has no warnings, and no node is still joining or a learner.`,
 		Args: NoArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			o := observe(c.Context(), g)
@@ -50,7 +52,7 @@ Exit status: 0 when a node answered; with --check, 1 unless all is well.`,
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&check, "check", false, "exit 1 unless all is well")
+	c.Flags().BoolVar(&check, "check", false, "exit with status 1 unless the cluster is fully healthy")
 	return c
 }
 
@@ -192,7 +194,7 @@ func (o *clusterView) mergeMembership() {
 			if at < 0 {
 				at = len(o.Nodes)
 				o.Nodes = append(o.Nodes, nodeView{
-					ID: m.ID, HTTP: m.HTTP, Error: "has not been heard of",
+					ID: m.ID, HTTP: m.HTTP, Error: "no contact so far",
 				})
 			}
 			n := &o.Nodes[at]
@@ -247,7 +249,7 @@ func (o *clusterView) judge() {
 		}
 		s := n.Status
 		if s.Health == api.HealthQuarantined {
-			idle = append(idle, "; "+name+" takes no part: "+s.Reason)
+			idle = append(idle, "; "+name+" is quarantined: "+s.Reason)
 			continue
 		}
 		up++
@@ -267,10 +269,10 @@ func (o *clusterView) judge() {
 	}
 	majority := voters/2 + 1
 	o.missing = max(0, majority-up)
-	count := fmt.Sprintf("%d of %s answer", up, words.Plural(voters, "voter"))
+	count := fmt.Sprintf("%d of %s available", up, words.Plural(voters, "voter"))
 	away := "" // who is silent
 	if len(silent) > 0 {
-		away = "; " + words.List(silent) + " silent"
+		away = "; " + words.List(silent) + " unreachable"
 	}
 	switch {
 	case len(o.clusterMismatch()) > 0:
@@ -283,25 +285,26 @@ func (o *clusterView) judge() {
 		o.Verdict, o.Reason = "bootstrapping", strings.Join(waiting, "; ")
 	case up < majority:
 		o.Verdict = "no_leader"
-		o.Reason = fmt.Sprintf("%s and %d are needed: writes and linearizable reads are refused",
+		o.Reason = fmt.Sprintf("%s, but a majority is %d: writes and linearizable reads are rejected",
 			count, majority) + away + strings.Join(idle, "")
 	case o.Leader == 0:
-		o.Verdict, o.Reason = "no_leader", count+", but none leads"
+		o.Verdict, o.Reason = "no_leader", count+", but no leader is elected"
 		if len(unwell) > 0 {
 			o.Reason += ": " + strings.Join(unwell, "; ")
 		}
 	case up < voters:
 		o.Verdict = "degraded"
-		o.Reason = fmt.Sprintf("node %d leads%s; %s, and %s", o.Leader, away, count,
+		o.Reason = fmt.Sprintf("node %d is the leader%s; %s, %s", o.Leader, away, count,
 			formatTolerance(up-majority)) + strings.Join(idle, "")
 	case len(unwell) > 0:
 		o.Verdict, o.Reason = "degraded", strings.Join(unwell, "; ")
 	default:
 		o.Verdict = "ok"
-		o.Reason = fmt.Sprintf("node %d leads; %s, and %s", o.Leader, count, formatTolerance(up-majority))
+		o.Reason = fmt.Sprintf("node %d is the leader; %s, %s", o.Leader, count,
+			formatTolerance(up-majority))
 	}
 	for _, id := range o.Expected {
-		others = append(others, fmt.Sprintf("node %d has yet to join", id))
+		others = append(others, fmt.Sprintf("node %d has not joined yet", id))
 	}
 	o.Reason = strings.Join(append([]string{o.Reason}, others...), "; ")
 }
@@ -310,28 +313,26 @@ func (o *clusterView) judge() {
 func (n *nodeView) formatNonVoter() string {
 	behind := ""
 	if n.Lag != nil && *n.Lag > 0 {
-		behind = fmt.Sprintf(", behind by %d", *n.Lag)
+		behind = fmt.Sprintf(" with a lag of %d", *n.Lag)
 	}
 	switch {
 	case !n.Learner && n.Status != nil:
-		return fmt.Sprintf("node %d is no member: %s", n.ID, n.Status.Reason)
+		return fmt.Sprintf("node %d is not a member: %s", n.ID, n.Status.Reason)
 	case !n.Learner:
-		return fmt.Sprintf("node %d is no member", n.ID)
+		return fmt.Sprintf("node %d is not a member", n.ID)
 	case n.Status == nil:
-		return fmt.Sprintf("node %d is a learner%s, and silent: it counts for nothing", n.ID, behind)
+		return fmt.Sprintf("node %d is an unreachable learner%s, which does not affect the majority",
+			n.ID, behind)
 	}
 	return fmt.Sprintf("node %d is a learner%s: it becomes a voter once it has caught up", n.ID,
 		behind)
 }
 
 func formatTolerance(n int) string {
-	switch n {
-	case 0:
-		return "none of them may fail"
-	case 1:
-		return "1 of them may fail"
+	if n == 0 {
+		return "cannot tolerate a failure"
 	}
-	return fmt.Sprintf("%d of them may fail", n)
+	return "can tolerate " + words.Plural(n, "failure")
 }
 
 // clusterMismatch lists the clusters, when there is more than one.
@@ -340,7 +341,7 @@ func (o *clusterView) clusterMismatch() (out []string) {
 	for _, n := range o.Nodes {
 		if n.Status != nil && n.Status.ClusterID != "" && !seen[n.Status.ClusterID] {
 			seen[n.Status.ClusterID] = true
-			out = append(out, fmt.Sprintf("%s is of %s", n.HTTP, n.Status.ClusterID))
+			out = append(out, fmt.Sprintf("%s is in cluster %s", n.HTTP, n.Status.ClusterID))
 		}
 	}
 	if len(out) == 1 {
@@ -355,8 +356,8 @@ func (o *clusterView) diverged() string {
 		for _, b := range o.Nodes[i+1:] {
 			if a.Status != nil && b.Status != nil && a.Status.Applied == b.Status.Applied &&
 				a.Status.StateHash != b.Status.StateHash && a.Status.Applied > 0 {
-				return fmt.Sprintf("nodes %d and %d have both applied entry %d and hold different "+
-					"states (%s, %s): one of them is wrong", a.ID, b.ID, a.Status.Applied,
+				return fmt.Sprintf("nodes %d and %d have both applied entry %d but have different "+
+					"state hashes (%s, %s)", a.ID, b.ID, a.Status.Applied,
 					a.Status.StateHash, b.Status.StateHash)
 			}
 		}
@@ -383,13 +384,13 @@ func (o *clusterView) print(w io.Writer) {
 			if n.Learner {
 				role = "learner"
 			}
-			t.Add(id, dash(n.HTTP), role, "-", "-", "-", "-", "silent", "-", n.Error)
+			t.Add(id, dash(n.HTTP), role, "-", "-", "-", "-", "unreachable", "-", n.Error)
 			continue
 		}
 		var notes []string
 		switch {
 		case s.Health == api.HealthQuarantined && s.ClusterID == "" && slices.Contains(o.Expected, n.ID):
-			notes = append(notes, "it was replaced, and joins in a moment") // it has not heard so yet
+			notes = append(notes, "replaced, and about to join") // its own reason is out of date
 		case s.Health != api.HealthOK:
 			notes = append(notes, s.Reason)
 		}
@@ -397,7 +398,7 @@ func (o *clusterView) print(w io.Writer) {
 			notes = append(notes, "engine "+s.Engine)
 		}
 		if mixed {
-			notes = append(notes, "program "+dash(s.Version))
+			notes = append(notes, "release "+dash(s.Version))
 		}
 		number := func(v uint64) string { return strconv.FormatUint(v, 10) }
 		t.Add(id, n.HTTP, s.Role, number(s.Term), number(s.Applied), number(s.Commit),

@@ -37,23 +37,23 @@ func TestVerdict(t *testing.T) {
 	}{
 		{"a learner", []nodeView{leader, follower, upVoter(3, "follower", api.HealthOK, 9, "aa"),
 			learner(4, &api.Status{NodeID: 4, Role: "learner", Health: api.HealthDegraded})}, "ok",
-			"3 of 3 voters answer, and 1 of them may fail; node 4 is a learner, behind by 7"},
+			"3 of 3 voters available, can tolerate 1 failure; node 4 is a learner with a lag of 7"},
 		{"a silent learner", []nodeView{leader, learner(4, nil)}, "ok",
-			"node 4 is a learner, behind by 7, and silent"},
+			"node 4 is an unreachable learner with a lag of 7"},
 		{"one removed", []nodeView{leader, {ID: 5, Status: &api.Status{NodeID: 5,
 			Health: api.HealthQuarantined, Reason: "node 5 was removed"}}}, "ok",
-			"node 5 is no member: node 5 was removed"},
+			"node 5 is not a member: node 5 was removed"},
 		{"one that asks to join", []nodeView{leader, {ID: 6, Status: &api.Status{NodeID: 6,
 			Health: api.HealthBootstrapping, Reason: "this node asks to join"}}}, "ok",
-			"node 6 is no member: this node asks to join"},
+			"node 6 is not a member: this node asks to join"},
 		{"whole", []nodeView{leader, follower, upVoter(3, "follower", api.HealthOK, 9, "aa")}, "ok",
-			"node 1 leads; 3 of 3 voters answer, and 1 of them may fail"},
+			"node 1 is the leader; 3 of 3 voters available, can tolerate 1 failure"},
 		{"one away", []nodeView{leader, follower, downVoter(3)}, "degraded",
-			"node 3 silent; 2 of 3 voters answer, and none of them may fail"},
+			"node 3 unreachable; 2 of 3 voters available, cannot tolerate a failure"},
 		{"minority", []nodeView{leader, downVoter(2), downVoter(3)}, "no_leader",
-			"1 of 3 voters answer and 2 are needed"},
+			"1 of 3 voters available, but a majority is 2"},
 		{"nobody leads", []nodeView{upVoter(1, "candidate", api.HealthNoLeader, 9, "aa"), follower},
-			"no_leader", "none leads: node 1 is no_leader: its reason"},
+			"no_leader", "no leader is elected: node 1 is no_leader: its reason"},
 		{"forming", []nodeView{forming, downVoter(2)}, "bootstrapping", "node 1: its reason"},
 		{"one that loads its data", []nodeView{leader,
 			upVoter(2, "follower", api.HealthBootstrapping, 0, "")}, "degraded",
@@ -61,14 +61,14 @@ func TestVerdict(t *testing.T) {
 		{"slow disk", []nodeView{leader, upVoter(2, "follower", api.HealthDiskStalled, 8, "bb")},
 			"degraded", "node 2 is disk_stalled: its reason"},
 		{"one wiped", []nodeView{leader, follower, upVoter(3, "follower", api.HealthQuarantined, 0, "")},
-			"degraded", "node 1 leads; 2 of 3 voters answer, and none of them may fail; node 3 takes no " +
-				"part: its reason"},
+			"degraded", "node 1 is the leader; 2 of 3 voters available, cannot tolerate a failure; node " +
+				"3 is quarantined: its reason"},
 		{"one wiped, one away", []nodeView{leader, downVoter(2),
 			upVoter(3, "follower", api.HealthQuarantined, 0, "")}, "no_leader",
-			"1 of 3 voters answer and 2 are needed"},
+			"1 of 3 voters available, but a majority is 2"},
 		{"another state", []nodeView{leader, upVoter(2, "follower", api.HealthOK, 9, "bb")}, "diverged",
 			"nodes 1 and 2 have both applied entry 9"},
-		{"another cluster", []nodeView{leader, follower, stranger}, "diverged", "h is of c2"},
+		{"another cluster", []nodeView{leader, follower, stranger}, "diverged", "h is in cluster c2"},
 	} {
 		o := &clusterView{Nodes: c.nodes}
 		o.judge()
@@ -96,17 +96,17 @@ func TestAdvice(t *testing.T) {
 		{"a learner", []nodeView{leader, learner(4, follower.Status)}, false, false, ""},
 		{"a warning", []nodeView{warns, follower}, false, false, ""},
 		{"one away", []nodeView{leader, follower, downVoter(3)}, false, false,
-			"Start node 3 again, with the same flags"},
+			"Restart node 3 with the same flags"},
 		{"one away of dev", []nodeView{leader, follower, downVoter(3)}, true, false, "dev start 3`."},
 		{"two away", []nodeView{leader, downVoter(2), downVoter(3)}, false, false,
-			"Start nodes 2 and 3 again, with the same flags and data directory. " +
+			"Restart nodes 2 and 3 with the same flags and data directory. " +
 				"One of them is enough for a majority."},
 		{"a full disk", []nodeView{leader, upVoter(2, "follower", api.HealthDiskFull, 9, "aa")}, false,
-			false, "Make room on the disk of node 2"},
+			false, "Free disk space on node 2"},
 		{"one that loads its data", []nodeView{upVoter(1, "follower", api.HealthBootstrapping, 0, "")},
-			false, false, "Give node 1 the time"},
+			false, false, "Wait for node 1 to finish loading"},
 		{"nobody leads", []nodeView{upVoter(1, "candidate", api.HealthNoLeader, 9, "aa"), follower},
-			false, false, "look again"},
+			false, false, "check again"},
 	} {
 		o := &clusterView{Nodes: c.nodes}
 		o.judge()
@@ -120,7 +120,7 @@ func TestAdvice(t *testing.T) {
 
 // A node that was just replaced still asks for that. One with its old directory has true advice.
 func TestJustReplaced(t *testing.T) {
-	for cluster, want := range map[string]string{"": "joins in a moment\n", "c1": "its reason\n"} {
+	for cluster, want := range map[string]string{"": "about to join\n", "c1": "its reason\n"} {
 		replaced := upVoter(2, "follower", api.HealthQuarantined, 0, "")
 		replaced.Voter, replaced.Status.ClusterID, replaced.Status.Engine = false, cluster, "native"
 		o := &clusterView{

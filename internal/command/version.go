@@ -11,7 +11,7 @@ import (
 func newVersionCommand(g *Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Show the version",
+		Short: "Print the version",
 		Args:  NoArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			v := struct {

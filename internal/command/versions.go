@@ -19,7 +19,7 @@ func formatVersion(a api.Application) string {
 	case a.State == 0:
 		return "-"
 	case a.Program > a.State:
-		return fmt.Sprintf("%d, has %d", a.State, a.Program)
+		return fmt.Sprintf("%d (supports %d)", a.State, a.Program)
 	}
 	return strconv.Itoa(a.State)
 }
@@ -49,8 +49,8 @@ func (o *clusterView) mixedBinaries() bool {
 func (o *clusterView) formatUpgrade() string {
 	lines := o.formatOutdated()
 	if best := o.bestStatus(); best != nil && best.Held {
-		lines += "\nupgrade: held, so nodes can go back to the release before; `drystone settings set " +
-			holdUpgrades + " false` lets a new one begin"
+		lines += "\nupgrade: on hold, so nodes can be rolled back to the previous release; run " +
+			"`drystone settings set " + holdUpgrades + " false` to activate a new release"
 	}
 	return strings.TrimPrefix(lines, "\n")
 }
@@ -69,15 +69,15 @@ func (o *clusterView) formatOutdated() string {
 		}
 	}
 	if best := o.bestStatus(); len(old) == 0 && best != nil && best.Lacks != "" {
-		return "upgrade: " + best.Lacks + ", so nobody can use that yet"
+		return "upgrade: " + best.Lacks + ", so clients cannot use that yet"
 	}
 	if len(old) == 0 {
 		return ""
 	}
 	if best := o.bestStatus(); best != nil && best.State == newest {
-		return fmt.Sprintf("upgrade: version %d has begun, and the release on %s is too old for it",
+		return fmt.Sprintf("upgrade: version %d is active, but the release on %s is too old for it",
 			newest, words.Nodes(old))
 	}
-	return fmt.Sprintf("upgrade: version %d begins once all members have its release; an older one "+
-		"runs on %s", newest, words.Nodes(old))
+	return fmt.Sprintf("upgrade: version %d becomes active once all members support it; waiting "+
+		"for a newer release on %s", newest, words.Nodes(old))
 }

@@ -29,17 +29,20 @@ func TestVersionsInStatus(t *testing.T) {
 	}{
 		{shown("v1", api.Application{}, api.Application{}), []string{"HEALTH\n", "ok\n"}, "VERSION"},
 		{shown("v1", api.Application{State: 1, Program: 2}, api.Application{State: 1, Program: 1}),
-			[]string{"HEALTH  VERSION\n", "ok      1, has 2\n", "ok      1\n", "silent  -\n",
-				"upgrade: version 2 begins once all members have its release; an older one runs on node 2"},
-			"program"},
+			[]string{"HEALTH       VERSION\n", "ok           1 (supports 2)\n", "ok           1\n",
+				"unreachable  -\n", "upgrade: version 2 becomes active once all members support it; " +
+					"waiting for a newer release on node 2"},
+			"release v"},
 		{shown("v1", api.Application{State: 1, Program: 1, Lacks: "node 2 lacks cancel"},
 			api.Application{State: 1, Program: 1}),
-			[]string{"upgrade: node 2 lacks cancel, so nobody can use that yet"}, "program"},
+			[]string{"upgrade: node 2 lacks cancel, so clients cannot use that yet"}, "release v"},
 		{shown("v1", api.Application{State: 1, Program: 1, Lacks: "node 2 lacks cancel", Held: true},
 			api.Application{State: 1, Program: 1}),
-			[]string{"upgrade: node 2 lacks cancel, so nobody can use that yet\nupgrade: held"}, "program"},
+			[]string{"upgrade: node 2 lacks cancel, so clients cannot use that yet\nupgrade: on hold"},
+			"release v"},
 		{shown("v2", api.Application{State: 2, Program: 2}, api.Application{State: 2, Program: 2}),
-			[]string{"ok      2        program v2\n", "ok      2        program v1\n"}, "upgrade:"},
+			[]string{"ok           2        release v2\n", "ok           2        release v1\n"},
+			"upgrade:"},
 	} {
 		for _, want := range c.want {
 			if !strings.Contains(c.got, want) {

@@ -75,7 +75,7 @@ func Cause(err error) string {
 func File(err error) string {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return "there is no such file"
+		return "no such file or directory"
 	case errors.Is(err, fs.ErrPermission):
 		return "permission denied"
 	}

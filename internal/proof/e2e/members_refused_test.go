@@ -90,7 +90,7 @@ func TestShrinkThatLosesTheQuorum(t *testing.T) {
 	cmd := exec.Command(proc.Binary(t), "member", "list", "--timeout", "1s", "--endpoints", url)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Run(); err != nil || !strings.Contains(out.String(), others[0].Peer) ||
-		!strings.Contains(out.String(), "no leader answers; this is what "+url+" has applied") {
+		!strings.Contains(out.String(), "no leader is reachable; this list is from "+url+" at") {
 		t.Errorf("member list: %v\n%s", err, out.String())
 	}
 
