@@ -19,7 +19,7 @@ func TestAccess(t *testing.T) {
 		p.press(".tabs", tab)
 		p.accessible(tab)
 	}
-	p.press(".tour", "Somebody must lead\nThe leader dies, and the others choose another.")
+	p.press(".tour", "Leader election\nThe leader crashes, and the followers elect a new one.")
 	p.run("drystone.pick(1)")
 	p.accessible("a lesson, and a node")
 	p.key("?", "help", `document.querySelector("dialog")?.open`)

@@ -17,7 +17,7 @@ var orders string
 func TestRunningCheck(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 3), 1280, 800)
-	p.says("All 3 answer")
+	p.says("All 3 nodes respond")
 	p.do(chromedp.Click(chromedp.CSS(".checked input")))
 	p.wait("operations", "drystone.source.check.checked > 10")
 	p.press(".tabs", "Faults")

@@ -12,7 +12,7 @@ import (
 func TestPartition(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 5), 1280, 800)
-	p.says("All 5 answer")
+	p.says("All 5 nodes respond")
 	const lead = `!drystone.scene.faults.length && (drystone.scene.leader?.id === 1 ||
 		(drystone.source.call("POST", "v1/leader/transfer", { to: 1 }), false))`
 	p.wait("leader that serves this page", lead)
@@ -24,11 +24,11 @@ func TestPartition(t *testing.T) {
 		const { message } = drystone.picked;
 		return message?.from === 1 && message.event.type === "Heartbeat";
 	}) || (drystone.player.live(), false)`)
-	p.press(".details", "Lose the next one like it")
+	p.press(".details", "Drop the next such message")
 	p.wait("lost message", "drystone.recording.flights.some((f) => f.lost)")
 	p.run("drystone.pick(0); drystone.player.live()")
 	p.press("#panel", "Push")
-	p.says("the stack has 1")
+	p.says("stack size 1")
 	p.run(`memory = drystone.recording.flights.findLast((f) => f.event.type === "AppendEntries").start
 		drystone.speed(1 / 200), drystone.seek(memory + 1), drystone.player.paused = true`)
 	p.picture("ring.webp", "")

@@ -19,8 +19,8 @@ func TestLessons(t *testing.T) {
 	p.run(fmt.Sprintf(`setInterval(() => drystone.player.speed = %v, 1)`, haste))
 	p.press(".tabs", "Lessons")
 	number := 0
-	for i, lesson := range []string{"Somebody must lead", "One list, many copies", "A split vote",
-		"Cut in two", "The trap of Figure 8", "The generals"} {
+	for i, lesson := range []string{"Leader election", "Log replication", "A split vote",
+		"Network partition", "The trap of Figure 8", "The generals"} {
 		p.do(chromedp.Click(chromedp.CSS(fmt.Sprintf(".tour li:nth-child(%d) button", i+1))))
 		p.says(lesson)
 		for step, done := 1, false; !done; step++ {

@@ -13,22 +13,22 @@ import (
 func TestLiveCluster(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 5), 1280, 800)
-	p.says("All 5 answer")
+	p.says("All 5 nodes respond")
 	p.wait("messages", "drystone.recording.flights.some(f => f.end < Infinity)")
 
 	p.wait("button to push", `document.querySelector("#panel .strong")`)
 	p.run(`(b => [1, 2].forEach(detail => b.dispatchEvent(new MouseEvent("click",
 		{ detail, bubbles: true }))))(document.querySelector("#panel .strong"))`) // a double click
-	p.says("A repeat, with the first answer: the stack has 1")
+	p.says("Duplicate, with the stored reply: stack size 1")
 	p.press(".tabs", "Data")
 	p.wait("value on the stack", `/^hello\s+jobs 1/.test(document.querySelector(".stacks")?.innerText)`)
 
 	p.press(".tabs", "Lessons")
-	p.press(".tour", "Somebody must lead\nThe leader dies, and the others choose another.")
-	p.press(".lesson", "I see them")
-	p.press(".lesson", "Go on")
+	p.press(".tour", "Leader election\nThe leader crashes, and the followers elect a new one.")
+	p.press(".lesson", "I see the heartbeats")
+	p.press(".lesson", "Next")
 	p.press(".lesson", "Kill the leader")
-	p.says("Nobody had to be asked to repair anything")
+	p.says("The cluster recovered without an operator")
 	p.picture("lesson.webp", "")
 
 	events := value[int](p, `(async () => {
@@ -76,7 +76,7 @@ func TestKeys(t *testing.T) {
 		{"0", "present", `drystone.player.follows && !drystone.player.back &&
 			drystone.player.at === drystone.edge`},
 		{".", "pause", "drystone.player.paused && (memory = " + term + ")"},
-		{"f", "fork", `drystone.told.startsWith("The future is open again")`},
+		{"f", "fork", `drystone.told.startsWith("Forked")`},
 		{"t", "next leader", next},
 		{"?", "help", `document.querySelector("dialog")?.open`},
 	} {

@@ -27,7 +27,7 @@ func TestSimulatorRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := open(t, cluster(t, 3), 1280, 800)
-	p.says("All 3 answer")
+	p.says("All 3 nodes respond")
 	p.choose(file, chromedp.Click(chromedp.CSS(".source button[title^='Open']")))
 	p.wait("run", `drystone.source.kind === "file" && drystone.recording.source === "sim" &&
 		drystone.recording.leaders.length > 0`)
@@ -35,7 +35,7 @@ func TestSimulatorRun(t *testing.T) {
 	p.show(`drystone.seek(drystone.recording.leaders.at(-1).at + 200); drystone.player.paused = true`)
 	p.wait("leader of the run", "memory = drystone.scene.leader")
 	p.key("f", "model", `document.body.innerText.includes(
-		"This is a model that begins where the cluster stood")`)
+		"This is a model, copied from the cluster's state")`)
 	p.run("drystone.speed(1)")
 	p.key("c", "answer in the branch", `drystone.source.kind === "model" &&
 		drystone.recording.requests.some((r) => r.outcome === "applied")`)
@@ -57,7 +57,7 @@ func TestTortureRun(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	p := open(t, cluster(t, 3), 1280, 800)
-	p.says("All 3 answer")
+	p.says("All 3 nodes respond")
 	p.choose(file, chromedp.Click(chromedp.CSS(".source button[title^='Open']")))
 	p.wait("run", `drystone.source.kind === "file" && drystone.recording.source === "torture" &&
 		drystone.recording.leaders.length > 0`)

@@ -49,6 +49,7 @@ func open(t testing.TB, url string, width, height int) *tab {
 	flags := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.Flag("explicitly-allowed-ports", address.Port()), // any may be drawn
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
+		chromedp.Flag("disable-gpu", true),
 		chromedp.WindowSize(width, height), chromedp.WSURLReadTimeout(patience))
 	if os.Geteuid() == 0 { // Chromium does not start as root with its sandbox
 		flags = append(flags, chromedp.NoSandbox)

@@ -15,12 +15,12 @@ func TestManyTabs(t *testing.T) {
 	var tabs []*tab
 	for range 7 {
 		p := openIn(t, window.ctx, url, 1280, 800)
-		p.says("All 3 answer")
+		p.says("All 3 nodes respond")
 		p.run("drystone.tick = () => {}") // drawing all of them takes long
 		tabs = append(tabs, p)
 	}
 	window.show("SharedWorker = undefined; drystone.live()") // some browsers have none
-	window.says("All 3 answer")
+	window.says("All 3 nodes respond")
 	tabs[0].close()
 	for _, p := range tabs[1:] {
 		p.run(`drystone.source.call("POST", "v1/stacks/s/push", "x").then((r) => {
@@ -36,9 +36,9 @@ func TestManyTabs(t *testing.T) {
 func TestNodeOfThePageDies(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 3), 1280, 800)
-	p.says("All 3 answer")
+	p.says("All 3 nodes respond")
 	p.run(`drystone.source.call("POST", "v1/faults", { node: 1, do: "kill" })`)
-	p.says("Its node does not answer, and a page may ask no other.")
+	p.says("The page reconnects when that node is back.")
 	p.picture("dead.png", "")
 	next := value[string](p, `document.querySelector(".verdict a").href`)
 	start := strings.NewReader(`{"node":1,"do":"start"}`)
@@ -50,7 +50,7 @@ func TestNodeOfThePageDies(t *testing.T) {
 	if r.StatusCode != http.StatusOK {
 		t.Fatalf("%s: %s", next, r.Status)
 	}
-	p.says("All 3 answer")
+	p.says("All 3 nodes respond")
 	p.press("#panel", "Push")
-	p.says("the stack has 1")
+	p.says("stack size 1")
 }

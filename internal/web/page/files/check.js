@@ -104,7 +104,7 @@ export function Checked({ check }) {
   };
   return html`<section class="card checked">
     <label class="check"><input type="checkbox" checked=${check.run > 0} onChange=${turn} />
-      <span>Check the cluster all the time<small>The page writes and reads a key of its own, a few times a second.</small></span></label>
+      <span>Check linearizability continuously<small>Writes and reads a test key a few times per second.</small></span></label>
     ${check.wrong.length > 0 ? html`<${Wrong} check=${check} />` : check.checked > 0 && html`<p class="fine"><b aria-hidden="true">✓</b>
       <span>${String(check)}<small>${check.unconfirmed > 0 && `${check.unconfirmed.toLocaleString("en")} of them were not confirmed: they may have happened, or may yet.`}</small></span></p>`}
   </section>`;
@@ -116,7 +116,7 @@ function Wrong({ check }) {
   const ms = (/** @type {number} */ at) => (at === Infinity ? "?" : (at - began).toFixed(1));
   return html`<p class="why"><b>Not linearizable.</b> These operations on the key <code>${check.key}</code> contradict each other:
       whatever their order, one has the wrong answer.</p>
-    <table class="fields"><thead><tr><th>operation</th><th>from ms</th><th>to ms</th></tr></thead>
-      <tbody>${check.wrong.map((o) => html`<tr><th>${o.does === "write" ? `put ${o.value}` : `get: ${o.value ?? "there is none"}`}</th>
+    <table class="fields"><thead><tr><th>operation</th><th>start (ms)</th><th>end (ms)</th></tr></thead>
+      <tbody>${check.wrong.map((o) => html`<tr><th>${o.does === "write" ? `put ${o.value}` : `get: ${o.value ?? "not found"}`}</th>
         <td>${ms(o.begin)}</td><td>${ms(o.end)}</td></tr>`)}</tbody></table>`;
 }

@@ -51,7 +51,7 @@ const field = (id) => /** @type {HTMLInputElement} */ (document.getElementById(i
 /** @param {{app:App}} p */
 export function Corner({ app }) {
   const m = memory(app);
-  const fail = () => app.say("A name has at least one character.");
+  const fail = () => app.say("The name must not be empty.");
   const stack = (/** @type {string} */ verb) => (/** @type {any} */ e) => {
     const name = field("stack");
     if (!name) return fail();
@@ -68,9 +68,9 @@ export function Corner({ app }) {
   };
   const keyed = html`<label class="check"><input type="checkbox" checked=${m.keyed}
     onChange=${(/** @type {any} */ e) => { m.keyed = e.target.checked; app.draw(); }} />
-    <span>With an <code>Idempotency-Key</code><small>${m.keyed ? "However often the request arrives, it is done once." : "Each request that arrives is done."}</small></span></label>`;
+    <span>With an <code>Idempotency-Key</code><small>${m.keyed ? "A duplicate gets the stored reply, and has no effect." : "Every duplicate is executed again."}</small></span></label>`;
   return html`
-    <p>Send a request to the cluster. <strong>Double-click</strong> a button to send the same one twice.</p>
+    <p>Send a request to the cluster. <strong>Double-click</strong> a button to send it twice.</p>
     ${app.source.data ? html`<div class="form">
       <label>Stack<input id="stack" defaultValue="jobs" maxlength="512" /></label>
       <label>Value<input id="value" defaultValue="hello" /></label>
@@ -93,8 +93,8 @@ function Answer({ app, s }) {
   const tone = !r ? "wait" : replayed ? "same" : ok ? "good" : "bad";
   return html`<li class=${tone}>
     <b>${!r ? "…" : replayed ? "=" : ok ? "✓" : "✕"}</b>
-    <span>${s.says}<small>${!r ? "waits for a majority" : replayed ? "A repeat, with the first answer: " : ""}${r && says(r)}</small></span>
-    <button type="button" class="plain" title="Send the very same request again" onClick=${() => send(app, s.call, s.says)}>Again</button>
+    <span>${s.says}<small>${!r ? "waiting for a majority" : replayed ? "Duplicate, with the stored reply: " : ""}${r && says(r)}</small></span>
+    <button type="button" class="plain" title="Send the same request again" onClick=${() => send(app, s.call, s.says)}>Retry</button>
   </li>`;
 }
 
@@ -104,7 +104,7 @@ function says({ status, body, ms }) {
   if (status === 0 || status >= 400) return body?.detail || `status ${status}`;
   if (body?.empty) return `the stack is empty${time}`;
   if (body?.values) return `got ${body.values.join(", ")}; ${body.size} left${time}`;
-  if (body?.size !== undefined) return `the stack has ${body.size}${time}`;
+  if (body?.size !== undefined) return `stack size ${body.size}${time}`;
   if (body?.revision) return `revision ${body.revision}${time}`;
   return `${typeof body === "string" ? body : JSON.stringify(body)}${time}`;
 }
@@ -131,6 +131,6 @@ function Operations({ app }) {
     }
     clicked(app, e, { method: o.method, path: o.path, body }, `${o.name} ${text}`);
   };
-  return html`<div class="form one"><label>Argument, in JSON<input id="argument" placeholder="5" /></label>
+  return html`<div class="form one"><label>Argument (JSON)<input id="argument" placeholder="5" /></label>
     <span class="buttons">${m.operations.map((o) => html`<button type="button" onClick=${go(o)}>${o.name}</button>`)}</span></div>`;
 }

@@ -22,7 +22,7 @@ async function refresh(app) {
   const get = (/** @type {string} */ path) => source.call("GET", path, undefined, { "Drystone-Timeout": "2s" });
   const [stacks, keys] = await Promise.all([get(`v1/stacks?limit=${most}`), get(`v1/kv?limit=${most}`)]);
   const bad = [stacks, keys].find((r) => r.status !== 200);
-  m.trouble = bad ? bad.body?.detail || "This node does not answer." : "";
+  m.trouble = bad ? bad.body?.detail || "This node does not respond." : "";
   if (!bad) {
     const items = await Promise.all((stacks.body.stacks || []).map((/** @type {any} */ s) => get(`v1/stacks/${encodeURIComponent(s.name)}/items?limit=5`)));
     m.stacks = (stacks.body.stacks || []).map((/** @type {any} */ s, /** @type {number} */ i) => ({ ...s, values: items[i].body?.values || [] }));
@@ -69,13 +69,13 @@ export function Data({ app }) {
     <div class="stacks">${m.stacks.map((/** @type {any} */ s) => html`<figure key=${s.name}>
       <ol>${s.values.map((/** @type {any} */ v) => html`<li>${text(v)}</li>`)}${s.size > s.values.length && html`<li class="rest">${s.size - s.values.length} more</li>`}</ol>
       <figcaption>${s.name} <small>${s.size}</small></figcaption></figure>`)}
-      ${!m.stacks.length && !m.trouble && html`<p class="none">There are none. Push a value, and its stack stands.</p>`}</div>
+      ${!m.stacks.length && !m.trouble && html`<p class="none">No stacks yet. Push a value to create one.</p>`}</div>
     <h2>Keys</h2>
     ${m.keys.length ? html`<table class="fields"><tbody>${m.keys.map((/** @type {any} */ k) => html`<tr key=${k.key}><th>${k.key}</th><td>${k.value}</td><td><small>${k.revision}</small></td></tr>`)}</tbody></table>`
-      : html`<p class="none">There are none.</p>`}
+      : html`<p class="none">No keys yet.</p>`}
     <h2>Decisions</h2>
     ${decided.length > 0 && html`<table class="fields"><tbody>${decided.map(([name, value]) => html`<tr key=${name}><th>${name}</th><td>${value}</td></tr>`)}</tbody></table>`}
-    <form class="look" onSubmit=${look}><label>Look up a decision<input name="decision" placeholder="its name" /></label><button>Look</button></form>
-    ${m.more && html`<p class="none">There are more than are shown here; <code>drystone stack list</code> and <code>drystone kv list</code> have all.</p>`}
-    ${!app.player.follows && html`<p class="none">This is how the data are now, not at the moment that the ring shows.</p>`}`;
+    <form class="look" onSubmit=${look}><label>Look up a decision<input name="decision" placeholder="name" /></label><button>Get</button></form>
+    ${m.more && html`<p class="none">The list is truncated; <code>drystone stack list</code> and <code>drystone kv list</code> show everything.</p>`}
+    ${!app.player.follows && html`<p class="none">This is the current data, not the data at the moment that the ring shows.</p>`}`;
 }

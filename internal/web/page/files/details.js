@@ -9,11 +9,11 @@ import { name, names } from "./verdict.js";
 
 /** What a click can do to a node. @type {(n:Node)=>[string, string, string][]} */
 const actions = (n) => {
-  if (n.life === "paused") return [["resume", "Resume", "goes on where it stood"], ["kill", "Kill", "SIGKILL"]];
-  if (n.life === "down" || n.life === "silent") return [["start", "Start", "starts it from its disk"]];
+  if (n.life === "paused") return [["resume", "Resume", "SIGCONT: continue the paused process"], ["kill", "Kill", "SIGKILL"]];
+  if (n.life === "down" || n.life === "silent") return [["start", "Start", "Start the node from its data directory"]];
   return [
-    ["kill", "Kill", "SIGKILL: it says nothing to anybody"], ["stop", "Stop", "SIGTERM: it hands over first"],
-    ["restart", "Restart", "kills and starts it"], ["pause", "Pause", "SIGSTOP: it stands still, and does not notice"],
+    ["kill", "Kill", "SIGKILL: crash without warning"], ["stop", "Stop", "SIGTERM: transfer leadership, then shut down"],
+    ["restart", "Restart", "Kill the node and start it again"], ["pause", "Pause", "SIGSTOP: freeze the process"],
   ];
 };
 
@@ -22,9 +22,9 @@ export function NodeActions({ app, n }) {
   return html`<div class="buttons">
     ${actions(n).map(([does, text, title]) => html`<${Do} key=${does} app=${app} title=${title}
       calls=${fault({ node: n.id, do: does })}>${text}<//>`)}
-    ${n.life === "up" && n.state.role !== "leader" && html`<${Do} app=${app} title="Its election timer runs out"
+    ${n.life === "up" && n.state.role !== "leader" && html`<${Do} app=${app} title="Expire this node's election timer"
       calls=${fault({ clock: n.id, fire: "election" })}>Time out<//>`}
-    <${Do} app=${app} title="No message passes between it and the others" calls=${fault({ cut: [n.id] })}>Cut off<//>
+    <${Do} app=${app} title="Partition this node from all others" calls=${fault({ cut: [n.id] })}>Isolate<//>
   </div>`;
 }
 
@@ -44,8 +44,8 @@ function NodeFields({ app, n }) {
   const t = s.timer;
   const snapshot = typeof s.snapshot === "object" ? s.snapshot?.index : s.snapshot;
   const rows = [
-    ["role", s.role?.replaceAll("_", " ")], ["currentTerm", s.term], ["votedFor", s.vote ? name(s.vote) : "nobody"],
-    ["leader", s.leader ? name(s.leader) : "not known"], ["commitIndex", s.commit], ["lastApplied", s.applied],
+    ["role", s.role?.replaceAll("_", " ")], ["currentTerm", s.term], ["votedFor", s.vote ? name(s.vote) : "none"],
+    ["leader", s.leader ? name(s.leader) : "unknown"], ["commitIndex", s.commit], ["lastApplied", s.applied],
     ["log", s.last ? `${s.first} to ${s.last}` : "empty"], ["on disk", s.durable], ["snapshot", snapshot || "none"],
     ["timer", t && s.role !== "leader" ? `${Math.round(n.timer * t.timeout_ms)} of ${Math.round(t.timeout_ms)} ms` : ""],
     ["votes", s.votes ? Object.entries(s.votes).map(([id, v]) => `n${id} ${v ? "yes" : "no"}`).join(", ") : ""],
@@ -54,7 +54,7 @@ function NodeFields({ app, n }) {
     ${s.health && s.health !== "ok" && html`<p class="why">${s.reason || s.health}</p>`}
     <dl>${rows.map(([k, v]) => html`<dt>${k}</dt><dd>${v}</dd>`)}</dl>
     ${s.role === "leader" && s.peers?.length && html`<table class="fields"><thead><tr><th>node</th><th>matchIndex</th>
-      <th>nextIndex</th><th>heard</th></tr></thead><tbody>${s.peers.map((p) => html`<tr><th>${name(p.id)}</th>
+      <th>nextIndex</th><th>last contact</th></tr></thead><tbody>${s.peers.map((p) => html`<tr><th>${name(p.id)}</th>
       <td>${p.match}</td><td>${p.next}</td><td>${p.quiet_ms === undefined ? "" : `${p.quiet_ms} ms ago`}</td></tr>`)}</tbody></table>`}
     ${app.source.faults && html`<${NodeActions} app=${app} n=${n} />`}`;
 }
@@ -71,11 +71,11 @@ function Message({ app, flight }) {
     <p>${e.text}</p>
     <dl><dt>sent</dt><dd>${sent}</dd>
       <dt>${flight.lost ? "lost" : "took"}</dt>
-      <dd>${flight.lost || (took === Infinity ? "on its way" : `${took.toFixed(2)} ms`)}</dd>
-      ${e.refused !== undefined && /Reply/.test(e.type || "") && html`<dt>answer</dt><dd>${e.refused ? "− no" : "+ yes"}</dd>`}
+      <dd>${flight.lost || (took === Infinity ? "in flight" : `${took.toFixed(2)} ms`)}</dd>
+      ${e.refused !== undefined && /Reply/.test(e.type || "") && html`<dt>result</dt><dd>${e.refused ? "− rejected" : "+ accepted"}</dd>`}
       <dt>term</dt><dd>${e.term}</dd>
       ${Object.entries(e.fields || {}).filter(([k]) => k !== "term").map(([k, v]) => html`<dt>${k}</dt><dd>${value(v)}</dd>`)}
     </dl>
     ${app.source.faults && html`<div class="buttons"><${Do} app=${app}
-      calls=${fault({ link: [flight.from, flight.to], type: e.type, drop: 1 })}>Lose the next one like it<//></div>`}`;
+      calls=${fault({ link: [flight.from, flight.to], type: e.type, drop: 1 })}>Drop the next such message<//></div>`}`;
 }

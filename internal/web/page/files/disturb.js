@@ -10,17 +10,17 @@ import { name } from "./verdict.js";
 
 /** @type {[string, string, any][]} */
 const disturbances = [
-  ["cut", "Cut", { loss: 1 }], ["loss", "Lose 30 %", { loss: 0.3 }], ["delay", "Delay 200 ms", { delay_ms: 200 }],
-  ["duplicate", "Repeat 30 %", { duplicate: 0.3 }], ["drop", "Lose the next", { drop: 1 }],
+  ["cut", "Cut", { loss: 1 }], ["loss", "Drop 30 %", { loss: 0.3 }], ["delay", "Delay 200 ms", { delay_ms: 200 }],
+  ["duplicate", "Duplicate 30 %", { duplicate: 0.3 }], ["drop", "Drop the next", { drop: 1 }],
 ];
 
 /** @param {{app:App}} p */
 export function Disturb({ app }) {
   const { scene, source } = app;
   if (!source.faults) {
-    return html`<p>${source.kind === "file" ? "A recording cannot be disturbed." : html`This node takes no faults. Start it with <code>--enable-faults</code> where nothing of value is.`}</p>
-      <p>A model of this cluster can be disturbed at once. It runs in this page, and the cluster does not notice it.</p>
-      <div class="buttons"><button type="button" class="strong" onClick=${() => app.model()}>Disturb a model of it</button></div>`;
+    return html`<p>${source.kind === "file" ? "Faults cannot be injected into a recording." : html`Fault injection is disabled on this node. Enable it with <code>--enable-faults</code>, but only on a test cluster.`}</p>
+      <p>You can inject faults into a model of this cluster instead. It runs inside this page, and does not affect the cluster.</p>
+      <div class="buttons"><button type="button" class="strong" onClick=${() => app.model()}>Use a model</button></div>`;
   }
   const ids = scene.nodes.map((n) => n.id);
   const m = (app.memory.link ||= { from: ids[0], to: ids[1], both: true });
@@ -29,23 +29,23 @@ export function Disturb({ app }) {
     onChange=${(/** @type {any} */ e) => { m[end] = Number(e.target.value); app.draw(); }}>
     ${ids.map((id) => html`<option value=${id}>${name(id)}</option>`)}</select>`;
   return html`
-    ${scene.faults.length > 0 && html`<section class="force"><h2>In force</h2><ul>${scene.faults.map((e) => html`<li key=${e.id}>
+    ${scene.faults.length > 0 && html`<section class="force"><h2>Active faults</h2><ul>${scene.faults.map((e) => html`<li key=${e.id}>
       <span>${says(e)}</span><${Do} app=${app} calls=${{ method: "DELETE", path: `v1/faults/${e.id}` }}>Heal<//></li>`)}</ul></section>`}
     <div class="buttons"><${Do} app=${app} kind="strong" calls=${resumeAll(app)}>Heal and resume all<//></div>
-    <h2>Scenes</h2>
+    <h2>Scenarios</h2>
     <div class="buttons">${keys.filter((k) => k.name).map((k) => html`<button type="button" key=${k.name} title=${k.does}
       onClick=${() => { k.run(app); app.draw(); }}>${k.name} <kbd>${k.shown[0]}</kbd></button>`)}</div>
     <h2>Nodes</h2>
     <ul class="nodes">${scene.nodes.map((n) => html`<li key=${n.id}><b>${name(n.id)}</b><small>${doing(n, scene)}</small><${NodeActions} app=${app} n=${n} /></li>`)}</ul>
     <h2>Links</h2>
-    <p>Draw a line across the ring to part the nodes on its sides. Or choose a link:</p>
-    <div class="link">${choose("from")} <button type="button" aria-pressed=${m.both} title="One way, or both"
+    <p>Draw a line across the ring to partition the nodes on its two sides. Or choose a link:</p>
+    <div class="link">${choose("from")} <button type="button" aria-pressed=${m.both} title="Affect one direction of the link, or both"
       onClick=${() => { m.both = !m.both; app.draw(); }}>${m.both ? "⇄ both ways" : "→ one way"}</button> ${choose("to")}</div>
     <div class="buttons">${disturbances.map(([key, text, what]) => html`<${Do} key=${key} app=${app}
       calls=${ends.map((link) => fault({ link, ...what }))}>${text}<//>`)}</div>
     <h2>Disks</h2>
     <ul class="nodes">${scene.nodes.map((n) => html`<li key=${n.id}><b>${name(n.id)}</b><div class="buttons">
-      <${Do} app=${app} calls=${fault({ disk: n.id, stall_ms: 5000 })} title="The next write hangs">Hang 5 s<//>
+      <${Do} app=${app} calls=${fault({ disk: n.id, stall_ms: 5000 })} title="Stall the next disk write for 5 s">Stall 5 s<//>
       <${Do} app=${app} calls=${fault({ disk: n.id, fail_sync: true })} title="The next fsync fails, and the node stops">Fail fsync<//>
     </div></li>`)}</ul>
     <${Line} app=${app} />`;
@@ -54,19 +54,19 @@ export function Disturb({ app }) {
 /** @type {Object<string, string>} */
 const done = {
   kill: "was killed", stop: "was stopped", start: "was started", restart: "was restarted",
-  pause: "was frozen", resume: "goes on",
+  pause: "was paused", resume: "was resumed",
 };
 
 /** A fault in words; nodes send theirs. @param {import("./events.js").Event} e */
 export function says(e) {
   const f = e.fault || {};
   if (e.text) return e.text;
-  if (f.cut) return `${f.cut.map(name).join(", ")} cut off from the others`;
+  if (f.cut) return `${f.cut.map(name).join(", ")} partitioned from the others`;
   if (f.node) return `${name(f.node)} ${done[f.do] || f.do}`;
-  if (f.clock) return `${name(f.clock)}: its election timer runs out`;
-  if (f.disk) return `${name(f.disk)}: ${f.fail_sync ? "its next fsync fails" : `its disk hangs for ${f.stall_ms} ms`}`;
-  const what = f.loss === 1 ? "nothing arrives" : f.loss ? `${Math.round(f.loss * 100)} % are lost`
-    : f.drop ? `the next ${f.drop} are lost` : f.delay_ms ? `${f.delay_ms} ms late` : "some arrive twice";
+  if (f.clock) return `${name(f.clock)}: its election timer expires`;
+  if (f.disk) return `${name(f.disk)}: ${f.fail_sync ? "its next fsync fails" : `its disk stalls for ${f.stall_ms} ms`}`;
+  const what = f.loss === 1 ? "all messages are dropped" : f.loss ? `${Math.round(f.loss * 100)} % of messages are dropped`
+    : f.drop ? `the next ${f.drop} are dropped` : f.delay_ms ? `messages are delayed by ${f.delay_ms} ms` : "some messages are duplicated";
   return `${name(f.link?.[0])} → ${name(f.link?.[1])}${f.type ? `, ${f.type}` : ""}: ${what}`;
 }
 

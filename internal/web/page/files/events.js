@@ -104,8 +104,8 @@ export async function open(file) {
   const { header, events, bad } = parse(await new Response(stream).text());
   if (events.length === 0) {
     throw new Error(
-      "This file has no events. A recording has one JSON object a line; " +
-        "Save on this page writes one.",
+      "This file contains no events. A recording has one JSON object per line; " +
+        "the Save button writes one.",
     );
   }
   if (header && header.version > 1) {

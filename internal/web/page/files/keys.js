@@ -16,40 +16,40 @@ const standing = (app) => app.scene.nodes.filter((n) => n.life === "up" && n.sta
 function disturb(app, calls) {
   if (app.source.faults) return app.do(calls);
   app.tab = "faults";
-  return app.say("This cluster takes no faults. A model of it does: press F.");
+  return app.say("Fault injection is disabled on this cluster. Press F to use a model of it.");
 }
 
 /** @type {Key[]} */
 export const keys = [
-  { keys: [" ", "."], shown: ["space", "."], does: "pause, or play", run: (app) => app.player.toggle() },
+  { keys: [" ", "."], shown: ["space", "."], does: "pause or play", run: (app) => app.player.toggle() },
   { keys: [","], shown: [","], does: "play backwards", run: (app) => app.player.rewind() },
-  { keys: ["ArrowLeft"], shown: ["←"], does: "a step back", run: (app) => step(app, -1) },
-  { keys: ["ArrowRight"], shown: ["→"], does: "a step ahead", run: (app) => step(app, 1) },
+  { keys: ["ArrowLeft"], shown: ["←"], does: "step back", run: (app) => step(app, -1) },
+  { keys: ["ArrowRight"], shown: ["→"], does: "step forward", run: (app) => step(app, 1) },
   { keys: ["-"], shown: ["−"], does: "slower", run: (app) => app.player.slower(1) },
   { keys: ["+", "="], shown: ["+"], does: "faster", run: (app) => app.player.slower(-1) },
-  { keys: ["End", "0"], shown: ["0"], does: "to the present", run: (app) => app.player.live() },
+  { keys: ["End", "0"], shown: ["0"], does: "jump to the present", run: (app) => app.player.live() },
   { keys: ["c"], shown: ["C"], does: "send a client request", run: request },
   {
     keys: ["r"], shown: ["R"], name: "Restart the leader", does: "restart the leader",
     run: (app) => app.scene.leader && disturb(app, [fault({ node: app.scene.leader.id, do: "restart" })]),
   },
   {
-    keys: ["t"], shown: ["T"], name: "Spread timers", does: "spread the timers: one node stands for election, and wins",
+    keys: ["t"], shown: ["T"], name: "Spread timers", does: "spread the election timers: one node campaigns and wins",
     run: (app) => {
       const best = standing(app).sort((a, b) => (b.state.last || 0) - (a.state.last || 0))[0];
       if (best) disturb(app, [fault({ clock: best.id, fire: "election" })]);
     },
   },
   {
-    keys: ["a"], shown: ["A"], name: "Align timers", does: "align the timers: all stand at once, and may split the vote",
+    keys: ["a"], shown: ["A"], name: "Align timers", does: "align the election timers: all followers campaign at once, and may split the vote",
     run: (app) => disturb(app, standing(app).map((n) => fault({ clock: n.id, fire: "election" }))),
   },
-  { keys: ["l"], shown: ["L"], name: "Log replication", does: "log replication: nodes that missed entries; then press B", run: replication },
-  { keys: ["b"], shown: ["B"], does: "resume and heal all", run: (app) => disturb(app, resumeAll(app)) },
-  { keys: ["f"], shown: ["F"], name: "Fork", does: "fork: go on from this moment in another way, on a model", run: (app) => app.fork() },
-  { keys: ["m"], shown: ["M"], does: "look at a message; again: at the next one", run: nextMessage },
-  { keys: ["Escape"], shown: ["esc"], does: "close what was opened", run: (app) => app.pick(0) },
-  { keys: ["?"], shown: ["?"], does: "this help", run: (app) => { app.help = !app.help; } },
+  { keys: ["l"], shown: ["L"], name: "Log replication", does: "log replication: make some nodes miss entries; then press B", run: replication },
+  { keys: ["b"], shown: ["B"], does: "resume all nodes and heal all faults", run: (app) => disturb(app, resumeAll(app)) },
+  { keys: ["f"], shown: ["F"], name: "Fork", does: "fork: continue from this moment on a model", run: (app) => app.fork() },
+  { keys: ["m"], shown: ["M"], does: "inspect a message; press again for the next one", run: nextMessage },
+  { keys: ["Escape"], shown: ["esc"], does: "close the details", run: (app) => app.pick(0) },
+  { keys: ["?"], shown: ["?"], does: "show this help", run: (app) => { app.help = !app.help; } },
 ];
 
 /** @type {(app:App, way:number)=>void} */
@@ -63,7 +63,7 @@ function nextMessage(app) {
   const beats = (/** @type {{flight:import("./recording.js").Flight}} */ f) => Number(/^Heartbeat/.test(f.flight.event.type || ""));
   const flights = app.scene.flights.filter((f) => f.way > 0.05 && f.way < 0.95)
     .sort((a, b) => beats(a) - beats(b) || b.way - a.way).map((f) => f.flight);
-  if (!flights.length) return app.say("No message is on its way.");
+  if (!flights.length) return app.say("No message is in flight.");
   app.player.paused = true;
   app.player.follows = false;
   const at = flights.findIndex((f) => f.number === app.picked.message?.number);
@@ -79,7 +79,7 @@ async function replication(app) {
   if (!app.source.faults) return disturb(app, []);
   await app.do(rest.map((n) => fault({ node: n.id, do: "pause" })));
   for (let i = 0; i < 3; i++) request(app);
-  app.say("Press B to let the others go on, and watch them catch up.");
+  app.say("Press B to resume the other nodes, and watch them catch up.");
 }
 
 /** @type {(app:App, e:KeyboardEvent)=>void} */

@@ -7,7 +7,7 @@ import { name, names } from "./verdict.js";
 /** @param {Run} l */
 const newLeader = (l) => {
   const s = l.scene.leader;
-  return s && (s.state.term || 0) > l.memory.term ? `${name(s.id)} leads term ${s.state.term}. Nobody had to be asked to repair anything.` : "";
+  return s && (s.state.term || 0) > l.memory.term ? `${name(s.id)} is the leader of term ${s.state.term}. The cluster recovered without an operator.` : "";
 };
 
 /** Remembers who leads; the node that serves this page must not be killed. @param {Run} l */
@@ -31,21 +31,21 @@ const asking = ["PreVote", "RequestVote"];
 
 /** @type {Lesson} */
 const election = {
-  id: "election", title: "Somebody must lead", nodes: 3,
-  about: "The leader dies, and the others choose another.",
+  id: "election", title: "Leader election", nodes: 3,
+  about: "The leader crashes, and the followers elect a new one.",
   steps: [
     {
-      say: "These nodes keep copies of one list, the log. One of them decides what comes next in it: the leader, marked ★. Dots are its heartbeats. They say: I am still here.\nTime is counted in terms. Each begins with an election and has one leader at most, and its number gives the nodes their colour.",
-      watch: "Look at the arcs around the others. Each heartbeat fills them again.", button: "I see them", run: begin,
+      say: "Each node keeps a copy of the same log. One node, the leader (★), decides the order of its entries. The dots are its heartbeats, which tell the followers that it is alive.\nRaft divides time into numbered terms. Each term begins with an election and has at most one leader. A node's colour shows its term.",
+      watch: "The arc around each follower is its election timer. Every heartbeat resets it.", button: "I see the heartbeats", run: begin,
     },
     {
-      say: "Now the leader is killed. Nobody tells the others. They only notice the silence, and their arcs run out.\nThe first one whose arc is empty asks for votes (?). Whoever gets a yes (+) from a majority leads.",
-      watch: "Every node votes once in a term, and only for a node whose log is not behind its own. A majority is more than half of all nodes, dead or alive: two of three, or three of five. So no term can have two leaders.", button: "Kill the leader",
+      say: "Now the leader is killed. Its heartbeats stop, and the followers' election timers run out.\nThe first follower to time out becomes a candidate and sends RequestVote (?). A candidate that gets votes (+) from a majority becomes the leader.",
+      watch: "Each node votes at most once per term, and only for a candidate whose log is at least as up to date as its own. A majority is more than half of all nodes, running or not: two of three, or three of five. So no term can have two leaders.", button: "Kill the leader",
       run: async (l) => { await begin(l); await l.fault({ node: l.memory.leader, do: "kill" }); }, happened: newLeader,
     },
     {
-      say: "The old leader comes back. It remembers its own term, until it hears of the later one. Each new leader begins with an entry in the log, also if nobody has asked for anything.",
-      button: "Start it again", run: (l) => l.fault({ node: l.memory.leader, do: "start" }),
+      say: "The old leader restarts as a follower. It keeps its old term until a message shows it the newer one. Each new leader first appends a no-op entry to the log, even without a client request.",
+      button: "Restart it", run: (l) => l.fault({ node: l.memory.leader, do: "start" }),
       happened: (l) => {
         const s = l.node(l.memory.leader)?.state;
         return s?.role === "follower" && s.leader ? `${name(l.memory.leader)} follows ${name(s.leader)} in term ${s.term}.` : "";
@@ -56,18 +56,18 @@ const election = {
 
 /** @type {Lesson} */
 const replication = {
-  id: "replication", title: "One list, many copies", nodes: 3,
-  about: "A value reaches a majority, and then it counts.",
+  id: "replication", title: "Log replication", nodes: 3,
+  about: "An entry is committed once a majority has it.",
   steps: [
     {
-      say: "A request becomes an entry in the leader's log. The leader sends it to the others. Once the leader knows that a majority has it on disk, it is committed, and tells the client: it will not be lost if a node dies.\nA message may get lost on the way. Then no answer comes, and the leader sends it again.",
-      watch: "Below the ring, an entry begins as an outline and is then filled.", button: "Push a value",
+      say: "The leader appends each request to its log, and sends the entry to the followers with AppendEntries. Once a majority has it on disk, the entry is committed: it survives crashes, so the leader responds to the client.\nIf a message is lost, the leader gets no acknowledgement and retries.",
+      watch: "In the logs below the ring, an entry is an outline until it is committed.", button: "Push a value",
       run: async (l) => { await l.calm(); l.memory.reply = null; push(l, "hello").then((r) => (l.memory.reply = r)); },
-      happened: (l) => (l.memory.reply?.status < 300 ? `A majority has it, and the client was told.` : ""),
+      happened: (l) => (l.memory.reply?.status < 300 ? `The entry is committed, and the client has its response.` : ""),
     },
     {
-      say: "One node is paused. It misses three values. The others are a majority, so the work goes on. One of three nodes may fail, or two of five.",
-      watch: "The paused node's row stays short. Nothing is lost if the leader dies, too: two majorities always share a node, and that one has what was committed.", button: "Pause one, and push three",
+      say: "One follower is paused, and misses three values. The other nodes are still a majority, so they keep committing. A cluster of three tolerates one failure, and a cluster of five tolerates two.",
+      watch: "The paused node's log stays short. Nothing is lost even if the leader crashes too: any two majorities share a node, and that node has every committed entry.", button: "Pause one, and push three",
       run: async (l) => {
         const id = (l.memory.late = l.order[1]);
         await l.fault({ node: id, do: "pause" });
@@ -76,12 +76,12 @@ const replication = {
       happened: (l) => ((l.node(l.memory.late)?.state.last || 0) < (l.scene.leader?.state.commit || 0) ? `Three values are committed without ${name(l.memory.late)}.` : ""),
     },
     {
-      say: "The paused node goes on, as if no time had passed. It may even stand for election first, in a new term, because it has heard nobody. Then the leader finds the last entry that both have, and sends all that follows.",
-      watch: "Under its row, ● is how far the leader knows it to be equal. What is before ▲ was sent, and may be lost.", button: "Let it go on",
+      say: "The paused node resumes. Its election timer may run out first, so it may briefly campaign. Then the leader finds the last entry on which their logs match, and sends all later entries.",
+      watch: "Under its log, ● is matchIndex: the last entry that the leader knows to be replicated. ▲ is nextIndex: the next entry to send.", button: "Resume it",
       run: (l) => l.fault({ node: l.memory.late, do: "resume" }),
       happened: (l) => {
         const n = l.node(l.memory.late);
-        return n?.life === "up" && (n.state.commit || 0) >= (l.scene.leader?.state.commit || Infinity) ? `${name(n.id)} has everything again.` : "";
+        return n?.life === "up" && (n.state.commit || 0) >= (l.scene.leader?.state.commit || Infinity) ? `${name(n.id)} has caught up.` : "";
       },
     },
   ],
@@ -98,7 +98,7 @@ function split(l) {
   for (const [term, ids] of stood) {
     const won = l.app.recording.leaders.some((x) => x.term === term);
     const left = l.scene.voters.length - 1 - ids.size; // votes that somebody could still get
-    if (!won && ids.size > 1 && 2 * (1 + left) <= l.scene.voters.length) return `In term ${term}, ${names([...ids].sort())} stood at once. Each voted for itself, and nobody won.`;
+    if (!won && ids.size > 1 && 2 * (1 + left) <= l.scene.voters.length) return `In term ${term}, ${names([...ids].sort())} became candidates at once. Each voted for itself, and none won a majority.`;
   }
   return "";
 }
@@ -106,11 +106,11 @@ function split(l) {
 /** @type {Lesson} */
 const splitVote = {
   id: "split-vote", title: "A split vote", nodes: 3,
-  about: "Several stand at once, and nobody wins.",
+  about: "Several candidates campaign at once, and none wins.",
   steps: [
     {
-      say: "The leader dies, and this time the arcs of the others run out together. Each votes for itself, and then asks the others. So many votes are gone that nobody can get a majority in this term.",
-      watch: "Beside each candidate are its votes: + yes, − no, · no answer.", button: "Make them stand at once",
+      say: "The leader crashes, and this time the followers' election timers run out together. Each becomes a candidate and votes for itself. The votes are split, so no candidate can win a majority in this term.",
+      watch: "Beside each candidate are its votes: + granted, − rejected, · no reply yet.", button: "Time out all followers",
       run: async (l) => {
         await begin(l);
         const rest = l.scene.voters.filter((id) => id !== l.memory.leader);
@@ -128,20 +128,20 @@ const splitVote = {
       happened: split,
     },
     {
-      say: "What now? The arcs differ in length, by chance. Whoever's runs out first tries again, in a new term. Sooner or later one is alone in asking.",
-      button: "Let them try again", happened: newLeader,
+      say: "Election timeouts are randomized, so the timers now run out at different moments. The first candidate to time out starts a new term, and soon one wins before the others campaign.",
+      button: "Wait for the next election", happened: newLeader,
     },
   ],
 };
 
 /** @type {Lesson} */
 const partition = {
-  id: "partition", title: "Cut in two", nodes: 3,
-  about: "A minority goes on dreaming, and wakes up.",
+  id: "partition", title: "Network partition", nodes: 3,
+  about: "A leader in the minority cannot commit, and rolls back later.",
   steps: [
     {
-      say: "The network breaks. The leader is on the smaller side. It still takes a value, and cannot get it to a majority. After a second it tells the client so: the outcome is unknown. The client may send the request again under the same name, its key, and it is not done twice.\nThe larger side elects a leader of its own.",
-      watch: "In the old leader's log, the value stays an outline. The larger side fills the same place with something else.", button: "Cut the network",
+      say: "The network is partitioned, with the leader in the minority. It still accepts a push, but cannot replicate it to a majority. After a second the request times out with an unknown outcome. The client can retry safely with the same idempotency key.\nThe majority elects a new leader.",
+      watch: "In the old leader's log, the entry stays uncommitted: an outline. The majority commits a different entry at the same index.", button: "Partition the network",
       run: async (l) => {
         await l.calm();
         if (l.self) await l.transfer(l.self);
@@ -149,23 +149,23 @@ const partition = {
         const old = l.scene.leader;
         l.memory = { term: old?.state.term, leader: old?.id, index: (old?.state.last || 0) + 1, reply: null };
         await l.fault({ cut: [...new Set([l.memory.leader, ...few])] });
-        push(l, "a dream", "1s").then((r) => (l.memory.reply = r));
+        push(l, "minority write", "1s").then((r) => (l.memory.reply = r));
       },
       happened: (l) => {
         const e = l.entry(l.memory.leader, l.memory.index);
         if (e?.term === l.memory.term) l.memory.seen = true;
         const s = l.scene.leader;
         if (!l.memory.seen || !l.memory.reply || !s || (s.state.term || 0) <= l.memory.term || s.id === l.memory.leader) return "";
-        return `${name(s.id)} leads term ${s.state.term} on the larger side. Entry ${l.memory.index} waits on the smaller one.`;
+        return `${name(s.id)} is the majority's leader in term ${s.state.term}. Entry ${l.memory.index} is uncommitted in the minority.`;
       },
     },
     {
-      say: "The network heals. The old leader hears of the later term, and follows. What only the smaller side had conflicts with what the majority has. So it is deleted there, on each node.",
-      watch: "The entry of the old term is replaced by one of the new term.", button: "Heal the network",
+      say: "The partition heals. The old leader sees the higher term, and follows the new leader. The minority's uncommitted entries conflict with the new leader's log, so they are deleted.",
+      watch: "The entry from the old term is replaced by one from the new term.", button: "Heal the network",
       run: (l) => l.call("DELETE", "v1/faults"),
       happened: (l) => {
         const e = l.entry(l.memory.leader, l.memory.index);
-        return e && e.term > l.memory.term ? `${name(l.memory.leader)} has rolled its value back: entry ${e.index} is now of term ${e.term}. Its client was never told that it was stored.` : "";
+        return e && e.term > l.memory.term ? `${name(l.memory.leader)} has rolled back its entry: index ${e.index} is now from term ${e.term}. The lost push was never acknowledged.` : "";
       },
     },
   ],
@@ -174,11 +174,11 @@ const partition = {
 /** @type {Lesson} */
 const figure8 = {
   id: "figure8", title: "The trap of Figure 8", nodes: 5,
-  about: "An entry is on a majority, and is lost all the same. It must not count.",
+  about: "An entry is stored on a majority, and can still be overwritten.",
   steps: [
     {
-      say: "The rules that you have seen are called Raft. This is their finest point, from Figure 8 of the Raft paper. A leader, call it A, gets a value to one other node only, B. What it sends to the rest is lost (~).",
-      watch: "Two logs have one entry more than the others.", button: "Set it up",
+      say: "This is Raft's subtlest rule, from Figure 8 of the paper. The leader, A, replicates an entry to only one follower, B. Its AppendEntries to the other nodes are lost (~).",
+      watch: "Two logs have one more entry than the others.", button: "Set it up",
       run: async (l) => {
         await begin(l);
         const [a, b, e, ...rest] = l.order;
@@ -188,11 +188,11 @@ const figure8 = {
       },
       happened: (l) => {
         const { a, b, index, old } = l.memory;
-        return l.entry(a, index)?.term === old && l.entry(b, index)?.term === old ? `${name(a)} (A) and ${name(b)} (B) have entry ${index} of term ${old}. It is not committed.` : "";
+        return l.entry(a, index)?.term === old && l.entry(b, index)?.term === old ? `${name(a)} (A) and ${name(b)} (B) have entry ${index} from term ${old}. It is not committed.` : "";
       },
     },
     {
-      say: ({ memory: { a, b, e } }) => `A (${name(a)}) dies, and B (${name(b)}), which could take its place, is paused. Another node, C (${name(e)}), is elected by the rest, and begins its term with an entry of its own, at the same place of the log. It reaches nobody.`,
+      say: ({ memory: { a, b, e } }) => `A (${name(a)}) crashes, and B (${name(b)}) is paused. The other nodes elect C (${name(e)}), which appends an entry of its own term at the same index. That entry reaches no other node.`,
       button: "Kill A",
       run: async (l) => {
         const { a, b, e, rest } = l.memory;
@@ -202,12 +202,12 @@ const figure8 = {
       },
       happened: (l) => {
         const mine = l.entry(l.memory.e, l.memory.index);
-        return mine && mine.term > l.memory.old ? `${name(l.memory.e)} (C) has another entry ${mine.index}, of term ${mine.term}.` : "";
+        return mine && mine.term > l.memory.old ? `${name(l.memory.e)} (C) has a different entry ${mine.index}, from term ${mine.term}.` : "";
       },
     },
     {
-      say: ({ memory: { a, e } }) => `C (${name(e)}) dies, and A (${name(a)}) returns. It leads again, and goes on where it was: its old entry reaches the others. Now a majority has it, and A knows (●). Is it safe? A does not count it, because it is of an earlier term.`,
-      watch: "A majority has the entry, and it is still an outline. A's next entry, of its own term, would make both safe. It reaches nobody.", button: "Let A return",
+      say: ({ memory: { a, e } }) => `C (${name(e)}) crashes, and A (${name(a)}) restarts. A is elected again, and resumes replicating its old entry. Now a majority stores it, as matchIndex (●) shows. But A does not commit it, because it is from an earlier term.`,
+      watch: "A majority has the entry, but it is still an outline. Committing A's next entry, from its current term, would commit both. That entry reaches no other node.", button: "Restart A",
       run: async (l) => {
         const { a, e, rest, index, old } = l.memory;
         await l.fault({ node: e, do: "kill" });
@@ -223,12 +223,12 @@ const figure8 = {
       happened: (l) => {
         const { index, old, a } = l.memory;
         const have = l.scene.leader?.state.peers?.filter((p) => p.match >= index && l.entry(p.id, index)?.term === old);
-        return have && have.length > 1 && (l.node(a)?.state.commit || 0) < index ? `A majority has entry ${index} of term ${old}, and it is not committed.` : "";
+        return have && have.length > 1 && (l.node(a)?.state.commit || 0) < index ? `A majority has entry ${index} from term ${old}, but it is not committed.` : "";
       },
     },
     {
-      say: ({ memory: { a, e } }) => `A (${name(a)}) dies once more, B goes on, and C (${name(e)}) returns. Its last entry is of a later term, so the others may vote for it. It overwrites the old entry on all nodes that run. Had A told its client that the value was stored, it would have lied.`,
-      button: "Let C return",
+      say: ({ memory: { a, e } }) => `A (${name(a)}) crashes again, B resumes, and C (${name(e)}) restarts. C's last entry has a later term, so the others may vote for it. As leader, C overwrites the old entry on every running node. Had A acknowledged that entry, an acknowledged write would now be lost.`,
+      button: "Restart C",
       run: async (l) => {
         const { a, b, e, rest } = l.memory;
         await l.fault({ node: a, do: "kill" });
@@ -241,7 +241,7 @@ const figure8 = {
       happened: (l) => {
         const { index, old, b, e, rest } = l.memory;
         const gone = [b, e, ...rest].every((id) => (l.entry(id, index)?.term || 0) > old);
-        return gone ? `Entry ${index} of term ${old} was on a majority, and is gone from all that run. That is why a leader counts only entries of its own term (§5.4.2 of the paper). Once a majority has one of those, nobody can be elected whose log ends with an older term. So all that stands before it is safe, too.` : "";
+        return gone ? `Entry ${index} from term ${old} was on a majority, and is now gone from every running node. That is why a leader commits by counting replicas only for entries of its own term (§5.4.2). Once a majority has such an entry, no node whose log ends in an older term can be elected, so all earlier entries are committed too.` : "";
       },
     },
   ],
@@ -250,11 +250,11 @@ const figure8 = {
 /** @type {Lesson} */
 const generals = {
   id: "generals", title: "The generals", nodes: 3, data: true,
-  about: "Messengers get lost, and all attack at the same hour.",
+  about: "Messages are lost, but all nodes agree on one hour.",
   steps: [
     {
-      say: "Generals camp around a city, one at each node. They win only if a majority attacks, all at one hour, and three of ten messengers are caught.\nTwo generals could never be sure: a majority of two is both, and whoever sends the last messenger does not know whether he arrived. Of three or more, some may stay unheard.\nDawn, noon and night are proposed at once, and each becomes an entry in the log. The first that is committed is the hour, for ever. Whoever was not reached is sent another messenger, and does not attack before he knows.",
-      watch: "✕ is a messenger who was caught.", button: "Propose three hours",
+      say: "Generals surround a city, one at each node. They win only if a majority attacks at the same hour, and 30 % of their messages are lost.\nTwo generals could never be sure: a majority of two is both, and the sender of the last message cannot know whether it arrived. With three or more, a majority does not need every general.\nDawn, noon and night are proposed at once, and each becomes a log entry. The first committed proposal decides the hour, permanently. The leader retries lost messages, and no general attacks before learning the decision.",
+      watch: "✕ marks a lost message.", button: "Propose three hours",
       run: async (l) => {
         await l.calm();
         const ids = l.scene.voters;
@@ -266,15 +266,15 @@ const generals = {
       },
       happened: (l) => {
         const [first, ...rest] = l.memory.hours;
-        if (first && rest.every((/** @type {string} */ h) => h === first)) return `All three who proposed an hour were told: ${first}.`;
-        throw new Error("A messenger was caught too often, and an answer is missing. Ask again: the hour stays the same.");
+        if (first && rest.every((/** @type {string} */ h) => h === first)) return `All three proposals got the same response: ${first}.`;
+        throw new Error("Too many messages were lost, and a request timed out. Retry this step.");
       },
     },
     {
-      say: "Midnight is proposed, too late. It becomes an entry, too, but the first one counts. What was decided stays decided, whoever asks.",
+      say: "Midnight is proposed too late. It becomes a log entry too, but only the first proposal counts: a decision never changes.",
       button: "Propose midnight",
       run: async (l) => { l.memory.late = (await l.call("POST", `v1/decide/${l.memory.name}`, "midnight")).body?.value; },
-      happened: (l) => (l.memory.late && l.memory.late === l.memory.hours[0] ? `The answer is still: ${l.memory.late}.` : ""),
+      happened: (l) => (l.memory.late && l.memory.late === l.memory.hours[0] ? `The decision is still ${l.memory.late}.` : ""),
     },
   ],
 };

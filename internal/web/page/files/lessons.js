@@ -78,7 +78,7 @@ export class Run {
   async fault(...bodies) {
     const answers = await Promise.all(bodies.map((b) => this.call("POST", "v1/faults", b)));
     const bad = answers.find((r) => r.status !== 200 && r.status !== 201);
-    if (bad) throw new Error(bad.body?.detail || `A fault was answered with ${bad.status}.`);
+    if (bad) throw new Error(bad.body?.detail || `Fault injection failed with status ${bad.status}.`);
   }
 
   /** Heals all faults but those on messages of some types. @param {string[]} types */
@@ -98,8 +98,8 @@ export class Run {
   async until(holds, ms = patienceMs) {
     const began = this.app.edge;
     while (!holds()) {
-      if (this.app.edge - began > ms) throw new Error("That took too long. Try this step again.");
-      if (this.app.memory.lesson !== this) throw new Error("The lesson was left.");
+      if (this.app.edge - began > ms) throw new Error("This step timed out. Try it again.");
+      if (this.app.memory.lesson !== this) throw new Error("The lesson was closed.");
       await new Promise((go) => setTimeout(go, 20));
     }
   }
@@ -205,9 +205,9 @@ export function Lessons({ app }) {
   const run = app.memory.lesson;
   if (run) return html`<${Walk} app=${app} run=${run} />`;
   const where = app.source.kind === "live" && app.source.faults
-    ? "They happen on this cluster, for real: stop nothing that others need."
-    : "They happen on a model in this page. A cluster that was started with faults enabled is used itself.";
-  return html`<p>Six short lessons show how machines agree, though some of them fail. ${where}</p>
+    ? "They inject real faults into this cluster, so do not run them while others depend on it."
+    : "They run on a model inside this page. If the cluster was started with --enable-faults, they use the cluster itself.";
+  return html`<p>Six short lessons show how Raft keeps nodes in agreement while some of them fail. ${where}</p>
     <ol class="tour">${lessons.map((l) => html`<li key=${l.id}><button type="button" onClick=${() => begin(app, l)}>
       <b>${l.title}</b><span>${l.about}</span></button></li>`)}</ol>`;
 }
@@ -227,8 +227,8 @@ function Walk({ app, run }) {
     ${run.trouble && html`<p class="why">${run.trouble}</p>`}
     ${phase === "happened" && run.proof && html`<p class="proof"><b>✓</b> ${run.proof}</p>`}
     <div class="buttons">
-      ${phase === "happened" ? html`<button type="button" class="strong" onClick=${() => run.next()}>${last ? "Done" : "Go on"}</button>
-          ${run.proof && html`<button type="button" onClick=${again}>See it again, slowly</button>`}`
+      ${phase === "happened" ? html`<button type="button" class="strong" onClick=${() => run.next()}>${last ? "Done" : "Next"}</button>
+          ${run.proof && html`<button type="button" onClick=${again}>Replay slowly</button>`}`
         : html`<button type="button" class="strong" disabled=${phase === "runs"} onClick=${() => run.go()}>${phase === "runs" ? "Watch the ring…" : step.button}</button>`}
     </div>
     <${Line} app=${app} />

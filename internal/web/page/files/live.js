@@ -55,7 +55,7 @@ export async function call(method, path, body, headers = {}) {
     const ms = performance.now() - began;
     return { status: r.status, headers: r.headers, ms, body: parsed(text, r.headers.get("Content-Type") || "") };
   } catch {
-    const detail = "The node that serves this page does not answer.";
+    const detail = "The node that serves this page does not respond.";
     return { status: 0, headers: null, ms: performance.now() - began, body: { detail } };
   }
 }
@@ -149,8 +149,8 @@ export class Live {
       return;
     }
     const r = await call("GET", refused ? "v1/events?local=?" : "livez");
-    if (r.status === 0) this.trouble = "Its node does not answer, and a page may ask no other. This one goes on by itself when the node is back.";
-    else if (refused) this.trouble = r.body?.detail || "This node does not tell its events.";
+    if (r.status === 0) this.trouble = "The node that serves this page does not respond. The page reconnects when that node is back.";
+    else if (refused) this.trouble = r.body?.detail || "This node does not provide an event stream.";
   }
 
   /** @param {string} data */
@@ -233,7 +233,7 @@ export class File {
 
   /** @returns {Promise<Reply>} */
   async call() {
-    return { status: 0, headers: null, ms: 0, body: { detail: "This is a recording: it cannot be changed." } };
+    return { status: 0, headers: null, ms: 0, body: { detail: "A recording is read-only." } };
   }
 
   close() {}

@@ -17,8 +17,8 @@ export function Logs({ scene, columns, pick }) {
   return html`<table>
     <caption><span>Logs</span>
       <small><i class="key done">3</i> committed; the number is its term</small>
-      <small><i class="key">3</i> not yet</small>
-      <small><b class="match">●</b> match: the leader knows it is there</small><small><b class="next">▲</b> next: what is before it was sent</small>
+      <small><i class="key">3</i> uncommitted</small>
+      <small><b class="match">●</b> matchIndex: replicated</small><small><b class="next">▲</b> nextIndex: next to send</small>
     </caption>
     <thead><tr><td></td>${indexes.map((i) => ((last - i) % 5 === 0 ? html`<th scope="col">${i}</th>` : html`<td></td>`))}<td></td></tr></thead>
     <tbody>${scene.nodes.map((n) => html`<tr key=${n.id} class=${n.life}>

@@ -84,11 +84,11 @@ export class App {
     if (source instanceof Modelled) {
       source.fork(this.player.at);
       this.player.follows = true;
-      this.say("The future is open again: what came after this moment is forgotten.");
+      this.say("Forked: the events after this moment were discarded.");
       return;
     }
     this.model();
-    this.say("This is a model that begins where the cluster stood. The cluster does not notice it.");
+    this.say("This is a model, copied from the cluster's state. It does not affect the cluster.");
   }
 
   /** @param {number} at */
@@ -126,7 +126,7 @@ export class App {
     this.present();
     const answers = await Promise.all(calls.map((c) => this.source.call(c.method, c.path, c.body, c.headers)));
     const bad = answers.find((r) => r.status === 0 || r.status >= 400);
-    if (bad) this.say(bad.body?.detail || `The answer was ${bad.status}.`);
+    if (bad) this.say(bad.body?.detail || `The request failed with status ${bad.status}.`);
     this.draw();
     return answers;
   }
@@ -154,7 +154,7 @@ export class App {
     try {
       const read = await open(file);
       this.play(new File(read));
-      if (read.bad) this.say(`${read.bad} lines of this file are no events, and were left out.`);
+      if (read.bad) this.say(`Skipped ${read.bad} lines of this file that are not events.`);
     } catch (err) {
       this.say(err instanceof Error ? err.message : String(err));
     }

@@ -274,7 +274,7 @@ export class Model {
       const due = Math.max(ahead, this.now + wait + 8 + 8 * this.chance() + rule.delay_ms); // as TCP does
       this.tell({ ...told(wire), at: this.now, node: from.id, kind: "sent", to });
       if (this.chance() < rule.loss) {
-        this.tell({ ...told(wire), at: this.now + 6, node: from.id, kind: "lost", from: from.id, to, why: "a fault on the link" });
+        this.tell({ ...told(wire), at: this.now + 6, node: from.id, kind: "lost", from: from.id, to, why: "an injected link fault" });
       } else {
         this.state.wires.push({ ...wire, due });
       }

@@ -66,11 +66,11 @@ export class Modelled {
       const e = s.log[w.index - s.base.index - 1];
       if (!e || s.commit < w.index) continue;
       if (e.term === w.term) this.answer(w, "applied", reply(200, this.data_().replies.get(w.index)));
-      else this.answer(w, "not_applied", problem(409, "Another leader's entry took its place: it was not applied."));
+      else this.answer(w, "not_applied", problem(409, "A new leader overwrote the entry. The request was not applied."));
       return true;
     }
     if (this.model.now < w.due) return false;
-    this.answer(w, "unknown", problem(504, "No majority wrote it down in time. It may still be applied, or not."));
+    this.answer(w, "unknown", problem(504, "The request timed out before a majority stored it. Its outcome is unknown: it may still be applied."));
     return true;
   }
 
@@ -111,7 +111,7 @@ export class Modelled {
     const does = kind === "kv" ? (method === "DELETE" ? "delete" : "put") : kind === "decide" ? "decide" : verb;
     const leader = this.model.state.servers
       .filter((s) => s.up && !s.paused && s.role === "leader").sort((a, b) => b.term - a.term)[0];
-    if (!leader) return problem(503, "There is no leader. The request was not applied: send it again.");
+    if (!leader) return problem(503, "There is no leader. The request was not applied: retry it.");
     const value = typeof body === "string" ? body : body?.value ?? "";
     const shown = value.length > 40 ? `${value.length.toLocaleString("en")} bytes` : JSON.stringify(value);
     const text = `${does} ${name}${value && ` ${shown}`}`;
@@ -258,11 +258,11 @@ function read(data, kind, name, verb) {
     return reply(200, { next: "", stacks: list(data.stacks).map((s) => ({ name: s, size: data.stacks.get(s).length })) });
   }
   if (kind === "kv" && name) {
-    return data.keys.has(name) ? reply(200, data.keys.get(name).value) : problem(404, "There is no such key.");
+    return data.keys.has(name) ? reply(200, data.keys.get(name).value) : problem(404, "The key does not exist.");
   }
   if (kind === "kv") {
     return reply(200, { next: "", keys: list(data.keys).map((k) => ({ key: k, revision: data.keys.get(k).revision })) });
   }
   if (kind === "decide" && data.decisions.has(name)) return reply(200, { value: data.decisions.get(name), won: false });
-  return problem(404, "Nothing was decided under this name.");
+  return problem(404, "No value has been decided under this name.");
 }

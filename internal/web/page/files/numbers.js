@@ -20,11 +20,11 @@ export function Numbers({ app }) {
   const commit = Math.max(0, ...app.scene.nodes.map((n) => n.state.commit || 0));
   const curves = app.memo("curves", () => curvesOf(r, player.at));
   return html`
-    <dl class="large"><div><dt>requests a second</dt><dd>${Math.round(now.rate).toLocaleString("en")}</dd></div>
-      <div><dt>half within</dt><dd>${ms(now.p50)}</dd></div><div><dt>99 of 100 within</dt><dd>${ms(now.p99)}</dd></div></dl>
-    <${Curve} of=${curves.rate} unit="requests/s" title="Requests a second, last minute" />
-    <${Curve} of=${curves.p99} unit="ms" title="99 of 100 answered within, last minute" />
-    <h2>Lag</h2>
+    <dl class="large"><div><dt>requests/s</dt><dd>${Math.round(now.rate).toLocaleString("en")}</dd></div>
+      <div><dt>median latency</dt><dd>${ms(now.p50)}</dd></div><div><dt>p99 latency</dt><dd>${ms(now.p99)}</dd></div></dl>
+    <${Curve} of=${curves.rate} unit="requests/s" title="Requests per second, last minute" />
+    <${Curve} of=${curves.p99} unit="ms" title="99th percentile latency, last minute" />
+    <h2>Replication lag</h2>
     <ul class="lags">${app.scene.nodes.map((n) => {
       const behind = Math.max(0, commit - (n.state.applied || 0));
       const width = Math.min(100, behind ? 8 + 20 * Math.log10(behind) : 0);
@@ -33,11 +33,11 @@ export function Numbers({ app }) {
     <h2>Leaders</h2>
     <ol class="leaders">${r.leaders.filter((l) => l.at <= player.at).slice(-6).reverse().map((l) => html`<li key=${l.term}>
       <i class=${`stone ${hue(l.term)}`}></i>term ${l.term}<b>${name(l.node)}</b>
-      <button type="button" class="plain" onClick=${() => { player.seek(l.at - 300); app.speed(1 / 20); }}>See its election</button></li>`)}</ol>
-    <h2>What happened</h2>
+      <button type="button" class="plain" onClick=${() => { player.seek(l.at - 300); app.speed(1 / 20); }}>Replay election</button></li>`)}</ol>
+    <h2>Events</h2>
     <ol class="notes">${notesBefore(r, player.at, 14).map((e) => html`<li key=${`${e.at} ${e.node} ${e.text}`} class=${e.refused ? "refused" : ""}>
       <small>${clock(e.at - r.first)}</small><b>${e.node ? name(e.node) : ""}</b><span>${e.rule ? html`<em>${e.rule}</em> ` : ""}${e.kind === "fault" ? `${e.healed ? "healed: " : ""}${says(e)}` : e.text || e.what || e.kind}</span></li>`)}</ol>
-    ${r.skipped > 0 && html`<p class="none">Under load, nodes tell a part of their messages: ${r.skipped.toLocaleString("en")} were left out.</p>`}`;
+    ${r.skipped > 0 && html`<p class="none">Under load, nodes report only a sample of their messages: ${r.skipped.toLocaleString("en")} were skipped.</p>`}`;
 }
 
 /** @type {(r:import("./recording.js").Recording, at:number)=>{rate:number[], p99:number[]}} */

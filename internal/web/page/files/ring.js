@@ -75,7 +75,7 @@ function links(scene, at) {
     lines.push(html`<g class=${cut ? "cut" : "slow"}>
       <line x1=${p.x} y1=${p.y} x2=${(p.x + q.x) / 2} y2=${(p.y + q.y) / 2} />
       <text x=${x} y=${y + 6} text-anchor="middle">${cut ? "✕" : "~"}</text>
-      <title>${`From ${name(from)} to ${name(to)}: ${cut ? "nothing arrives" : "disturbed"}`}</title></g>`);
+      <title>${`From ${name(from)} to ${name(to)}: ${cut ? "partitioned" : "faulty link"}`}</title></g>`);
   }
   return lines;
 }
@@ -84,17 +84,17 @@ function links(scene, at) {
 export function doing(n, scene) {
   if (n.life === "down") return "down";
   if (n.life === "paused") return "paused";
-  if (n.life === "silent") return "not heard";
+  if (n.life === "silent") return "unreachable";
   if (n.state.health && !["ok", "no_leader", "degraded"].includes(n.state.health)) {
     return n.state.health.replaceAll("_", " ");
   }
   const s = n.state;
-  if (s.role === "leader") return scene.leader === n ? "leader" : "old leader";
+  if (s.role === "leader") return scene.leader === n ? "leader" : "stale leader";
   if (s.role === "candidate") {
     const yes = Object.values(s.votes || {}).filter(Boolean).length;
     return `${yes} of ${scene.voters.length} votes`;
   }
-  if (s.role === "pre_candidate") return "asks around";
+  if (s.role === "pre_candidate") return "pre-vote";
   if (s.role === "learner") return "learner";
   return s.leader ? `follows ${name(s.leader)}` : "follower";
 }

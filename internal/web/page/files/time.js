@@ -35,7 +35,7 @@ export function Time({ app }) {
       <svg viewBox="0 0 300 20" preserveAspectRatio="none" aria-hidden="true"><path d=${app.memo("busy", () => busy(recording, first, span))} /></svg>
       ${marks(recording, first, span)}
       <i class="head" style=${{ left: `${at * 100}%` }}></i>
-      <input type="range" min="0" max="1" step="0.0001" value=${at} aria-label="Moment"
+      <input type="range" min="0" max="1" step="0.0001" value=${at} aria-label="Playback position"
         aria-valuetext=${`${clock(player.at - first)} of ${clock(span)}`} onInput=${seek} />
     </div>
     <output class="now">${clock(player.at - first)}<small>${live ? "" : behind > 50 ? ` −${clock(behind)}` : ""}</small></output>

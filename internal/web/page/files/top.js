@@ -12,9 +12,9 @@ const signs = { good: "✓", warn: "!", bad: "✕", wait: "…" };
 /** @param {{app:App}} p */
 export function Top({ app }) {
   const { source } = app;
-  const blind = { tone: /** @type {const} */ ("bad"), head: "This page cannot see the cluster", rest: source.trouble };
+  const blind = { tone: /** @type {const} */ ("bad"), head: "Disconnected from the cluster", rest: source.trouble };
   const check = source instanceof Live ? source.check : null;
-  const wrong = { tone: /** @type {const} */ ("bad"), head: "Not linearizable", rest: "“Try it” has operations that contradict each other." };
+  const wrong = { tone: /** @type {const} */ ("bad"), head: "Not linearizable", rest: "“Try it” lists the operations that contradict each other." };
   const v = source.trouble ? blind : check?.wrong.length ? wrong : verdict(app.scene);
   const choose = () => {
     const input = Object.assign(document.createElement("input"), { type: "file", accept: ".gz,.jsonl,.json,.txt" });
@@ -27,10 +27,10 @@ export function Top({ app }) {
       <h1>${v.head}</h1><p>${v.rest}${source.trouble ? others(source) : check && v !== wrong && check.run > 0 && html`<span aria-live="off"> ${String(check)}.</span>`}</p></div>
     <div class="source">
       <span class=${`what ${source.kind}`}>${sources[source.kind]}</span>
-      ${source.kind !== "live" && html`<button type="button" onClick=${() => app.live()}>To the cluster</button>`}
+      ${source.kind !== "live" && html`<button type="button" onClick=${() => app.live()}>Back to the cluster</button>`}
       <button type="button" onClick=${choose} title="Open a recording, or a trace of the simulator">Open</button>
-      <button type="button" onClick=${() => app.save()} title="Save what was recorded as a file">Save</button>
-      <button type="button" class="plain" onClick=${theme} aria-label="Light or dark" title="Light or dark">◐</button>
+      <button type="button" onClick=${() => app.save()} title="Save the recorded events to a file">Save</button>
+      <button type="button" class="plain" onClick=${theme} aria-label="Toggle dark mode" title="Toggle dark mode">◐</button>
       <button type="button" class="plain" onClick=${() => { app.help = true; app.draw(); }} aria-label="Help" title="Help ( ? )">?</button>
     </div>`;
 }
@@ -40,7 +40,7 @@ function others(source) {
   const rest = (source.status?.members || []).filter((/** @type {any} */ m) => m.id !== source.status.node_id && m.http);
   const address = (/** @type {string} */ http) => (http.includes("://") ? http : `${location.protocol}//${http}/`);
   const links = rest.map((/** @type {any} */ m) => html` <a href=${address(m.http)}>n${m.id}</a>`);
-  return links.length > 0 && html` The same page:${links}`;
+  return links.length > 0 && html` Open it on another node:${links}`;
 }
 
 function theme() {

@@ -24,15 +24,15 @@ export function verdict(s) {
     return n && n.life === "up" && reached(s, id);
   });
   const spare = answer.length - majority;
-  const count = `${answer.length} of ${s.voters.length} answer`;
+  const count = `${answer.length} of ${s.voters.length} nodes respond`;
   if (s.leader && spare >= 0) {
     const head = `${name(s.leader.id)} leads term ${s.leader.state.term}`;
     if (spare === 0) {
       const alone = s.voters.length === 1;
-      const rest = alone ? "It is alone: there is no copy." : `${count}. Losing one more stops writes.`;
+      const rest = alone ? "It is the only node, so the data is not replicated." : `${count}. One more failure stops writes.`;
       return { tone: "warn", head, rest };
     }
-    const all = answer.length === s.voters.length ? `All ${s.voters.length} answer` : count;
+    const all = answer.length === s.voters.length ? `All ${s.voters.length} nodes respond` : count;
     const may = `${numbers[spare] || spare} ${all === count ? "more " : ""}may fail`;
     return { tone: all === count ? "warn" : "good", head, rest: `${all}. ${may[0].toUpperCase()}${may.slice(1)}.` };
   }
@@ -47,10 +47,10 @@ export function verdict(s) {
     return { tone: "bad", head: "No writes: too few nodes", rest: `${count}; ${majority} are needed to elect a leader.` };
   }
   if (stand.length) {
-    const asks = stand.length === 1 ? "asks" : "ask";
-    return { tone: "wait", head: "An election is on", rest: `${names(stand.map((n) => n.id))} ${asks} for votes.` };
+    const verb = stand.length === 1 ? "is" : "are";
+    return { tone: "wait", head: "Election in progress", rest: `${names(stand.map((n) => n.id))} ${verb} requesting votes.` };
   }
-  return { tone: "wait", head: "No leader yet", rest: "The first timer that runs out starts an election." };
+  return { tone: "wait", head: "No leader yet", rest: "The first node whose election timer expires starts an election." };
 }
 
 /**
