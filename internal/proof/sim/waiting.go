@@ -77,7 +77,8 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 		want = codec.AppendBool(nil, w.truth.store.MustWaitAt(r.Index, c.ops[a.op].command))
 	}
 	if !bytes.Equal(r.Reply, want) {
-		h.fail(rightAnswer, "finds %v, of kind %d, for ticket %d as of entry %d; the log says %v",
+		h.fail(rightAnswer, "returns %v for the query of kind %d, ticket %d, at entry %d; the log "+
+			"says %v",
 			r.Reply, q.Kind, client, r.Index, want)
 	}
 }
@@ -98,7 +99,8 @@ func (c *clients) checkQueues(h *server) {
 		// Its client has gone on, in the session or the slot: it is told when it tries.
 		passed := f.State == api.FateForgotten && (id.Key != "" || w.truth.Open(id, at))
 		if f.State != api.FateAbsent && !passed {
-			w.fail(noOfferLost, "request %v sleeps at n%d; as of entry %d it is %s", id, h.id, at, f.State)
+			w.fail(noOfferLost, "request %v is still blocked at n%d, although its status at entry %d is %s",
+				id, h.id, at, f.State)
 		}
 	})
 	if awake == waiting {
@@ -107,7 +109,8 @@ func (c *clients) checkQueues(h *server) {
 	if w.Options.application != nil {
 		c.checkSleepers(h, at)
 	} else if items := w.truth.size(c.names[w.plan.stacks], at); awake < items {
-		w.fail(noOfferLost, "%d wait at n%d, %d of them are awake; as of entry %d there are %d items",
+		w.fail(noOfferLost, "%d requests wait at n%d and only %d were woken, although at entry %d "+
+			"there are %d items",
 			waiting, h.id, awake, at, items)
 	}
 }
@@ -168,7 +171,8 @@ func (c *clients) checkPending(h *server, a *attempt, reply []byte) {
 	f, err := api.DecodeFate(reply)
 	wrong := f.State == api.FatePending && !a.mayWait || f.State == api.FateAbsent && a.mustWait
 	if err == nil && wrong {
-		c.world.fail(rightAnswer, "n%d says that request %v is %v; it may wait there: %v, and must: %v",
+		c.world.fail(rightAnswer, "n%d reports the status of request %v as %v; may be waiting there: "+
+			"%v, must be: %v",
 			h.id, c.ops[a.op].about, f.State, a.mayWait, a.mustWait)
 	}
 }
