@@ -7,9 +7,9 @@
 //
 // Raft gives every node the same entries in the same order, but a request can be in the log twice:
 // a client retries after a timeout, and a node sends a batch again after a change of leader. Only
-// the state machine sees both copies in a fixed order, so duplicates are detected here (thesis
-// §6.3). For the same reason, every decision that can differ between two moments, such as whether a
-// deadline has passed or a table is full, is made here, from replicated data alone.
+// the state machine sees both copies in a fixed order, so duplicates are detected here
+// (thesis §6.3). For the same reason, every decision that can differ between two moments, such as
+// whether a deadline has passed or a table is full, is made here, from replicated data alone.
 //
 // # Terms
 //
