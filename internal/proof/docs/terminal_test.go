@@ -128,7 +128,7 @@ func (m *terminal) runBeside(s step) {
 	typed := strings.TrimSuffix(strings.TrimSuffix(s.typed, "\n"), " &")
 	m.do(fmt.Sprintf("{ %s & } >%s 2>&1", typed, log))
 	if s.shows == "" && strings.Contains(s.typed, " dev ") {
-		s.shows = "…\nend Ctrl-C…\n…"
+		s.shows = "…\nstop Ctrl-C…\n…"
 	}
 	for until := time.Now().Add(patience); s.shows != ""; {
 		printed, err := os.ReadFile(log)
