@@ -18,7 +18,8 @@ var (
 	// notInAnchor matches the characters that GitHub drops from a heading to make its anchor.
 	notInAnchor = regexp.MustCompile(`[^\pL\pN_ -]`)
 	// pathSpan matches a code span that begins with a path of two or more elements, or a Go file.
-	pathSpan = regexp.MustCompile("^`(?:\\./)?((?:[\\w.-]+/)+[\\w.*-]*|[\\w-]+\\.go)[`:]")
+	// A path that begins with ./ is in the reader's working directory, and does not match.
+	pathSpan = regexp.MustCompile("^`((?:\\.?\\w[\\w.-]*/)+[\\w.*-]*|[\\w-]+\\.go)[`:]")
 	testName = regexp.MustCompile(`\b(?:Test|Benchmark|Fuzz)[A-Z]\w*`)
 )
 
