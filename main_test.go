@@ -82,7 +82,7 @@ func TestMainCommands(t *testing.T) {
 	}{
 		{"left", 0, "0\n"},
 		{"done 1", 1, "jobs: The lease has ended\n"},
-		{"done one", 2, "a whole number is needed"},
+		{"done one", 2, "expected an integer"},
 		{"dev kill 2", 0, "node 2 is killed"},
 		{"member list", 0, "leader"},
 		{"status", 0, "`jobs dev start 2`"},

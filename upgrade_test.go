@@ -634,9 +634,9 @@ func TestUpgradeOutdatedReleaseStops(t *testing.T) {
 	}{
 		"version": {release(2), item2{By: 1}, nil, "the cluster is at version 2 of tally, but this " +
 			"release supports versions only up to 1"},
-		"input": {release(1), item2{1, "x"}, nil, "add: the data has a field Name"},
+		"input": {release(1), item2{1, "x"}, nil, "add: the stored data has a field Name"},
 		"snapshot": {release(1), item2{1, "x"}, []string{"--snapshot-entries=1", "--trailing-bytes=1"},
-			"the data has a field Last"},
+			"the stored data has a field Last"},
 		"version of a snapshot": {release(2), item2{By: 1},
 			[]string{"--snapshot-entries=1", "--trailing-bytes=1"}, "the cluster is at version 2"},
 	} {

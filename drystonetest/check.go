@@ -10,18 +10,24 @@ import (
 	"github.com/drystone-store/drystone"
 )
 
-// Check calls the operations of an application in many random orders, on several copies of its
-// state: one that has always run, and others that were saved and restored, at another time of day.
-// All must come to the same state and results. Operations that refuse must change nothing, reads
-// too, and what a snapshot holds must stay as it was. After each change the invariants hold. Then
-// whole clusters run the application in simulated time, while nodes crash, networks part and disks
-// fail. The state has had all upgrades, as in a new cluster; Upgrade tests the time before.
+// Check tests that an application is deterministic. It runs random sequences of calls, called
+// histories, on several copies of the state: one that is never restarted, and others that are
+// restored from snapshots and see a different system clock. It checks that
 //
-// The test fails at the first difference, which names the operation and the field. It fails, too,
-// if a write refuses whatever it is called with: then nobody has seen what it does. Inputs gives it
-// better ones. `go test -v` shows how often each write was done.
+//   - all copies reach the same state and return the same results;
+//   - reads, and writes that return an error, do not change the state;
+//   - later writes do not change an earlier snapshot;
+//   - each invariant returns nil after every change.
 //
-// Each run tries the same 60 histories. DRYSTONETEST_HISTORIES=1000 in the environment tries more.
+// It then runs the application in simulated clusters, with crashes, network partitions and disk
+// failures. As in a new cluster, all upgrades have run; [Upgrade] tests the time before them.
+//
+// The test fails at the first violation, with the operation and the field. It also fails if a write
+// never succeeds, because that write is then untested: give it valid inputs with [Inputs].
+// `go test -v` shows how often each write succeeded.
+//
+// Every run uses the same 60 histories, or up to 180 while a write has not succeeded. To run more,
+// set an environment variable such as DRYSTONETEST_HISTORIES=1000.
 func Check[S any](t *testing.T, app *drystone.App[S], invariants ...func(*S) error) {
 	t.Helper()
 	all := underTest(app)
@@ -50,7 +56,7 @@ func histories(t *testing.T, tallies []*tally, one func(*rand.Rand)) {
 	count := historiesUsual
 	if text := strings.TrimSpace(os.Getenv(variable)); text != "" {
 		if count, _ = strconv.Atoi(text); count < 1 {
-			t.Fatalf("%s=%s in the environment: a whole number from 1 on is needed", variable, text)
+			t.Fatalf("%s=%s in the environment: expected a positive integer", variable, text)
 		}
 	}
 	undone := func() (findings []string) {

@@ -90,7 +90,7 @@ var mistakes = map[string]struct {
 	"half-done": {func(b *board, _ *drystone.Context, _ string) (string, error) {
 		b.N++
 		return "", errors.New("no")
-	}, false, []string{"half-done(", "returns an error, and has changed the field .N"}},
+	}, false, []string{"half-done(", "returns an error, but has changed the field .N"}},
 	"in-place": {func(b *board, _ *drystone.Context, player string) (string, error) {
 		row, found := b.Rows.Get(player)
 		if !found {
@@ -149,7 +149,7 @@ var lateTimer = map[string]struct {
 			b.Seen = ended
 		}
 		return next
-	}, []string{"the timer is not the same on all nodes", "field .Seen[", "order of a Go map"}},
+	}, []string{"the timer is not deterministic", "field .Seen[", "order of a Go map"}},
 	"timer-panic": {func(b *board, _ *drystone.Context) time.Duration {
 		if len(b.Scores) == 0 {
 			return 0
@@ -349,9 +349,9 @@ func TestUpgrade(t *testing.T) {
 		return
 	}
 	for name, want := range map[string]string{
-		"another answer": "has another answer in the new release.",
-		"another state":  "the field .Done of the state is not as in the old release",
-		"another field": "has another answer in the new release: its fields Most and limit are new. " +
+		"another answer": "has a different result in the new release.",
+		"another state":  "the field .Done of the state differs from the old release",
+		"another field": "a different result in the new release: its fields Most and limit are new. " +
 			"Tag a new field of a result with `json:\",omitzero\"`",
 	} {
 		again := exec.CommandContext(t.Context(), os.Args[0], "-test.run", "^TestUpgrade$")
@@ -370,7 +370,7 @@ func TestUpgradeOfState(t *testing.T) {
 	}{
 		"clock": {func(q *queue, _ *drystone.Context) {
 			q.Done = int(time.Now().Unix())
-		}, "the upgrade is not the same on all nodes: the field .Done differs"},
+		}, "the upgrade is not deterministic: the field .Done differs"},
 		"panic": {func(q *queue, _ *drystone.Context) { panic("no") }, "the upgrade panics: no"},
 	}
 	old, now := drystone.New[queue]("queue"), drystone.New[queue]("queue")
@@ -427,7 +427,7 @@ func TestCheckReaches(t *testing.T) {
 				}
 				return 0
 			})
-		}, "the timer says that nothing is due; asked again, it says in 1h0m0s"},
+		}, "the timer returns 0, but 1h0m0s when it runs again"},
 		"durations": {func(app *drystone.App[queue]) {
 			type rest struct{ For time.Duration }
 			drystone.Write(app, "rest", func(_ *queue, _ *drystone.Context, r rest) (rest, error) {
@@ -459,12 +459,12 @@ func TestCheckReaches(t *testing.T) {
 				return nil, nil
 			})
 			app.Upgrade(2, nil)
-		}, "shut has refused each time"},
+		}, "shut never succeeded"},
 		"never": {func(app *drystone.App[queue]) {
 			drystone.Write(app, "shut", func(*queue, *drystone.Context, string) (drystone.None, error) {
 				return nil, errors.New("closed")
 			})
-		}, "shut has refused each time"},
+		}, "shut never succeeded"},
 	}
 	if p, ok := plants[os.Getenv(mistake)]; ok {
 		app := drystone.New[queue]("queue")

@@ -11,19 +11,20 @@ import (
 	"github.com/drystone-store/drystone/internal/ports"
 )
 
-// Cluster are the nodes that Start has started. The one at index 0 has the ID 1. To stop one, close
-// it.
+// Cluster holds the nodes that [Start] started. The node at index i has the ID i+1. To stop a node,
+// close it.
 type Cluster []*drystone.Node
 
-// starts has a func() (*drystone.Node, error) for each node that a test has, which starts it again.
+// starts maps each running node to the func() (*drystone.Node, error) that restarts it.
 var starts sync.Map
 
-// patience is how long a cluster may take to elect a leader, on a busy machine.
-const patience = 30 * time.Second
+// electionTimeout is how long a cluster may take to elect a leader, on a busy machine.
+const electionTimeout = 30 * time.Second
 
-// Start runs three nodes of an application in the test's process, until the test ends, and returns
-// when they have a leader. They keep their data in temporary directories, and talk to each other
-// over loopback. flags are as drystone.Options.Flags: "--snapshot-entries=10".
+// Start runs a cluster of three nodes in the test's process, and returns once it has a leader. The
+// nodes keep their data in temporary directories, communicate over loopback, and are closed when
+// the test ends. flags are passed as [drystone.Options.Flags], such as "--snapshot-entries=10". The
+// test fails if a node cannot start, or if there is no leader within 30 seconds.
 func Start[S any](t testing.TB, app *drystone.App[S], flags ...string) Cluster {
 	t.Helper()
 	nodes := make(Cluster, 3)
@@ -54,12 +55,13 @@ func Start[S any](t testing.TB, app *drystone.App[S], flags ...string) Cluster {
 	return nodes
 }
 
-// Restart closes the node at index i, if it runs, and starts a new one on its data in its place.
+// Restart closes the node at index i if it is running, and replaces it with a new node on the same
+// data directory. The test fails if that node cannot start.
 func (c Cluster) Restart(t testing.TB, i int) {
 	t.Helper()
 	start, ok := starts.Load(c[i])
 	if !ok {
-		t.Fatalf("the node at index %d is not from drystonetest.Start", i)
+		t.Fatalf("the node at index %d was not started by drystonetest.Start", i)
 	}
 	c[i].Close()
 	n, err := start.(func() (*drystone.Node, error))()
@@ -69,7 +71,8 @@ func (c Cluster) Restart(t testing.TB, i int) {
 	c[i] = n
 }
 
-// Leader returns the index of the node that leads. The test fails if none does within 30 seconds.
+// Leader waits for a leader that a majority follows, and returns its index. The test fails if there
+// is none within 30 seconds.
 func (c Cluster) Leader(t testing.TB) int {
 	t.Helper()
 	return c.leader(t, len(c)/2+1)
@@ -79,7 +82,7 @@ func (c Cluster) Leader(t testing.TB) int {
 func (c Cluster) leader(t testing.TB, followers int) int {
 	t.Helper()
 	look := time.Tick(10 * time.Millisecond)
-	for end := time.Now().Add(patience); time.Now().Before(end); <-look {
+	for end := time.Now().Add(electionTimeout); time.Now().Before(end); <-look {
 		all, follow := make([]client.Status, len(c)), map[uint64]int{}
 		for i, n := range c {
 			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
@@ -93,6 +96,7 @@ func (c Cluster) leader(t testing.TB, followers int) int {
 			}
 		}
 	}
-	t.Fatalf("no node leads after %v: %d of %d must run for that", patience, followers, len(c))
+	t.Fatalf("no leader after %v: at least %d of the %d nodes must be running", electionTimeout,
+		followers, len(c))
 	return 0
 }

@@ -41,7 +41,7 @@ func (h *run) restored(saved []byte) *application.Machine {
 	if err != nil {
 		// Here it is known which release is the newer one.
 		cause, _, _ := strings.Cut(err.Error(), ": "+api.ErrNeedsUpgrade.Error())
-		h.t.Fatalf("a saved state cannot be restored: %s", cause)
+		h.t.Fatalf("a snapshot cannot be restored: %s", cause)
 	}
 	return c
 }
@@ -51,7 +51,7 @@ func (h *run) compare(what string, reads bool, do func(*application.Machine) []b
 	before := h.saved()()
 	later, other := h.saved(), h.restored(before)
 	if field, differ := h.now.Differ(other); differ {
-		return fmt.Sprintf("before %s: the field %s is not restored as it was saved", what, field)
+		return fmt.Sprintf("before %s: the field %s differs after a snapshot and restore", what, field)
 	}
 	reply, panicked := h.guarded(h.now, do)
 	culprit := func() string {
@@ -64,23 +64,24 @@ func (h *run) compare(what string, reads bool, do func(*application.Machine) []b
 		return culprit() + " panics: " + panicked
 	}
 	if field, differ := h.restored(later()).Differ(h.restored(before)); differ {
-		return fmt.Sprintf("%s changes the field %s in place, and with it a snapshot that was taken "+
-			"before. Set a new value in its Map.", culprit(), field)
+		return fmt.Sprintf("%s changes the field %s in place, which also changes an earlier "+
+			"snapshot. Call Set on its Map with a new value instead.", culprit(), field)
 	}
 	refused := isRefusal(reply) && !reads
 	if field, differ := h.now.Differ(other); differ && (reads || refused) &&
 		!h.isTimer(what, before, do) {
 		if refused {
-			return fmt.Sprintf("%s returns an error, and has changed the field %s. An error says that "+
-				"nothing was done.", what, field)
+			return fmt.Sprintf("%s returns an error, but has changed the field %s. An operation "+
+				"that returns an error must leave the state unchanged.", what, field)
 		}
-		return fmt.Sprintf("%s changes the field %s. Declare it with drystone.Write.", what, field)
+		return fmt.Sprintf("%s changes the field %s. Only a write may do that: declare it with "+
+			"drystone.Write.", what, field)
 	}
 	if h.told != nil {
 		return h.told.same(what, h.reading, reply, h.saved(), do)
 	}
 	if how := h.differs(other, reply, do); how != "" {
-		return fmt.Sprintf("%s is not the same on all nodes: %s. %s", culprit(), how,
+		return fmt.Sprintf("%s is not deterministic: %s. %s", culprit(), how,
 			h.cause(before, do))
 	}
 	return ""
@@ -115,10 +116,10 @@ func (h *run) differs(
 		return "the field " + field + " differs"
 	}
 	if !bytes.Equal(reply, again) {
-		return fmt.Sprintf("it returns %s and %s", shown(reply), shown(again))
+		return fmt.Sprintf("it returns %s on one node and %s on another", shown(reply), shown(again))
 	}
 	if h.now.Due() != other.Due() {
-		return "the timer returns different times"
+		return "the timer returns different durations"
 	}
 	return ""
 }
@@ -151,21 +152,21 @@ func (h *run) cause(before []byte, do func(*application.Machine) []byte) string 
 		var reply []byte
 		synctest.Test(h.t, func(*testing.T) { reply, _ = h.guarded(h.now, do) })
 		if h.differs(h.restored(before), reply, do) != "" {
-			return "Random numbers come from Context.Rand. The order of a Go map and the address of a " +
-				"value are different on each node: sort the keys, and print values."
+			return "It probably depends on random numbers, the iteration order of a Go map or the " +
+				"address of a value. Use Context.Rand, sort the keys, and print values, not pointers."
 		}
 	}
 	for range tries {
 		h.now = h.restored(before)
 		reply, _ := h.guarded(h.now, do)
 		if h.differs(h.restored(before), reply, do) != "" {
-			return "It reads the clock: use Context.LogTime for what expires, and Context.Now for records."
+			return "It reads the clock: use Context.LogTime for deadlines, and Context.Now for timestamps."
 		}
 	}
-	return "It changes something by way of something else: a pointer into a struct or a slice, " +
-		"a slice of a slice, or a variable that a Map was assigned to. In a state that was saved and " +
-		"read back, each has a copy of its own. Keep an index, and change things where they are. Or " +
-		"it depends on something that a type's own encoding leaves out, such as nil versus empty."
+	return "It probably modifies data through an alias: a pointer into a struct or a slice, a slice " +
+		"of a slice, or a variable that a Map was assigned to. After a snapshot is restored, each " +
+		"alias has its own copy. Store an index instead, and modify the data where it is. Or it " +
+		"depends on something that a type's own encoding omits, such as nil versus empty."
 }
 
 // guarded does something, and says where it panics.

@@ -1,11 +1,12 @@
-// Package drystonetest finds what would make the nodes of an application differ, before users do.
+// Package drystonetest tests applications that are built on package drystone.
 //
 //	func TestCounter(t *testing.T) { drystonetest.Check(t, app) }
 //
-// All nodes do the same writes, and must come to the same state. An operation that asks the clock,
-// draws random numbers, follows the order of a Go map or prints an address breaks that. Check names
-// the operation, and the field of the state that differs.
+// All nodes execute the same writes, and must reach the same state. An operation breaks that if it
+// reads the clock, draws random numbers, depends on the iteration order of a Go map or prints an
+// address. [Check] finds such nondeterminism, and names the operation and the field that differs.
+// [Upgrade] checks in the same way that two releases can run in one cluster.
 //
-// Upgrade does so for two releases. For tests of your own, NewMachine gives a state with a clock
-// that you move, and Start a real cluster.
+// For your own tests, [NewMachine] returns one copy of the state with a fake clock, and [Start]
+// runs a real cluster in the test's process.
 package drystonetest

@@ -87,7 +87,7 @@ func (h *run) report(finding string) {
 		story = append([]string{fmt.Sprintf("… %d more", more)}, story[more:]...)
 	}
 	if len(story) > 0 {
-		finding += "\nIt was done after:\n\t" + strings.Join(story, "\n\t")
+		finding += "\nPreceding calls:\n\t" + strings.Join(story, "\n\t")
 	}
 	h.t.Fatal(strings.ReplaceAll(finding, longText, fmt.Sprintf("long…(%d bytes)", len(longText))))
 }
@@ -212,12 +212,12 @@ func (h *run) call(o *application.Operation, in any) {
 	h.reading = o.Read
 	if o.Ready != nil {
 		h.seen.blocking[string(encoded)] = true
-		h.report(h.compare("whether "+call+" must wait", true, func(c *application.Machine) []byte {
+		h.report(h.compare("the ready function of "+call, true, func(c *application.Machine) []byte {
 			return fmt.Append([]byte{0}, c.MustWait(encoded))
 		}))
 	}
 	if h.now.MustWait(encoded) {
-		h.seen.refuse(o.Name, call, "it waits")
+		h.seen.refuse(o.Name, call, "it blocks")
 		return
 	}
 	if !o.Read {

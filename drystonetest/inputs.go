@@ -14,17 +14,18 @@ import (
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 )
 
-// Began is Context.Now when a Machine or a history of Check begins. A history takes a minute or so,
-// and leaps to what is due within a year. So Inputs can give times that pass meanwhile.
+// Began returns the value of Context.Now at which every [Machine] and every history of [Check]
+// starts. A history covers about a minute, and may jump to a timer deadline up to a year ahead. Use
+// Began in [Inputs] to generate dates that pass during the history.
 func Began() time.Time { return application.TestEpoch }
 
-// Inputs has Check and Upgrade call an operation with what next returns, in this test and its
-// subtests. Without it the inputs are drawn from few values, most of them small, and from what
-// earlier calls and their results held, so that they often meet. A next that is nil says that the
-// operation is retired, and may refuse all of those.
+// Inputs makes [Check] and [Upgrade] call the operation o with inputs from next, in this test and
+// its subtests. By default, inputs are drawn from a few mostly small values, and from earlier
+// inputs and results, so that calls often refer to the same things. A nil next marks the operation
+// as retired: it gets the default inputs, and may refuse them all.
 //
-// Upgrade uses it for the operation of that name in both releases, unless each has its own. It
-// leaves out the fields that one of them lacks.
+// Upgrade uses next for the operation of that name in both releases, unless each has its own
+// generator. It omits the fields that a release's input lacks.
 func Inputs[In, Out any](
 	t *testing.T, o *drystone.Operation[In, Out], next func(*rand.Rand) In,
 ) {
@@ -34,8 +35,8 @@ func Inputs[In, Out any](
 	})
 }
 
-// InputsFrom is Inputs for those that depend on the state, such as the id of a job that has failed.
-// next must not change the state. Upgrade uses it for each release whose state is an S.
+// InputsFrom is like [Inputs], for inputs that depend on the state, such as the ID of a failed job.
+// next must not modify the state. [Upgrade] uses it for each release whose state has type S.
 func InputsFrom[S, In, Out any](
 	t *testing.T, o *drystone.Operation[In, Out], next func(*rand.Rand, *S) In,
 ) {
@@ -101,7 +102,8 @@ func (h *run) input(o *application.Operation) any {
 	in := reflect.New(o.In).Interface()
 	text, err := jsonvalue.WriteInput(given)
 	if err != nil || jsonvalue.ReadResult(text, in) != nil {
-		h.t.Fatalf("Inputs gives %s the %s %s, which does not fit its %s", o.Name, g.in, text, o.In)
+		h.t.Fatalf("the generator for %s returned the %s %s, which does not convert to its input type %s",
+			o.Name, g.in, text, o.In)
 	}
 	return in
 }

@@ -167,5 +167,5 @@ func TestTimerThatIsDueExactlyNow(t *testing.T) {
 		}
 		return q.Ends.Sub(ctx.Now)
 	})
-	finds(t, func() { Check(t, app) }, "It must also do what is due exactly now")
+	finds(t, func() { Check(t, app) }, "It must also handle deadlines that equal")
 }

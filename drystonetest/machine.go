@@ -16,9 +16,10 @@ import (
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
-// Machine is one copy of an application's state, without a cluster, and with a clock that only the
-// test moves. It is a drystone.Caller, and safe for several goroutines. A call that would wait ends
-// at once with drystone.ErrNotReady, a panic reaches the test, and workers (App.Go) do not run.
+// Machine is one copy of an application's state, without a cluster, and with a fake clock that only
+// the test advances. It implements [drystone.Caller], and is safe for concurrent use. Unlike on a
+// node, a call that would block fails at once with [drystone.ErrNotReady], a panic reaches the
+// test, and workers ([drystone.App.Go]) do not run.
 type Machine[S any] struct {
 	mu   sync.Mutex
 	app  *application.App
@@ -27,13 +28,14 @@ type Machine[S any] struct {
 	last statemachine.Context // of the last write or timer, which is what a read sees
 }
 
-// NewMachine returns the state of a new cluster, with all upgrades done, at the time Began.
+// NewMachine returns a machine with the state of a new cluster: all upgrades have run, and the
+// clock shows [Began].
 func NewMachine[S any](app *drystone.App[S]) *Machine[S] {
 	all := underTest(app)
 	return &Machine[S]{app: all, now: begun(all), at: beginning(), last: beginning()}
 }
 
-// State returns the state itself, to look at between calls.
+// State returns the state itself, not a copy. Access it only between calls.
 func (m *Machine[S]) State() *S { return m.now.State().(*S) }
 
 // Now returns the Context.Now of the next write.
@@ -43,8 +45,8 @@ func (m *Machine[S]) Now() time.Time {
 	return time.UnixMilli(int64(m.at.Now)).UTC()
 }
 
-// Advance lets time pass, in whole milliseconds; none if d is below that. The timer runs each time
-// that it is due meanwhile.
+// Advance moves the clock forward by d, rounded down to milliseconds; a negative d counts as 0. The
+// timer runs at each of its deadlines on the way.
 func (m *Machine[S]) Advance(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -58,8 +60,8 @@ func (m *Machine[S]) Advance(d time.Duration) {
 	moveTo(end)
 }
 
-// Outage lets time pass in which no node runs: Context.Now goes on, and LogTime does not. Then the
-// timer runs, if it waits for anything.
+// Outage simulates that all nodes are down for d: Context.Now advances, and Context.LogTime does
+// not. Then the timer runs once, if it has a deadline.
 func (m *Machine[S]) Outage(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -69,13 +71,14 @@ func (m *Machine[S]) Outage(d time.Duration) {
 	}
 }
 
-// Write calls an operation that changes the state, by its name. Its error is a *drystone.Error if
-// the operation refuses or would wait.
+// Write calls the named write with the input in, and decodes its result into out unless out is nil.
+// The error is a [*drystone.Error] if the operation refuses the call or would block, and a plain
+// error if the operation does not exist or the input is invalid.
 func (m *Machine[S]) Write(_ context.Context, operation string, in, out any) error {
 	return m.call(operation, false, in, out)
 }
 
-// Read calls an operation that changes nothing, as Write does.
+// Read is like [Machine.Write], for an operation that does not change the state.
 func (m *Machine[S]) Read(_ context.Context, operation string, in, out any) error {
 	return m.call(operation, true, in, out)
 }
@@ -92,7 +95,7 @@ func (m *Machine[S]) call(name string, read bool, in, out any) error {
 	}
 	o := m.app.Operations[i]
 	if read && !o.Read {
-		return fmt.Errorf("%s changes the state, and was called as a read", name)
+		return fmt.Errorf("%s is a write, but was called as a read", name)
 	}
 	input := reflect.New(o.In).Interface()
 	text, err := jsonvalue.Plain(in)
@@ -103,12 +106,12 @@ func (m *Machine[S]) call(name string, read bool, in, out any) error {
 		err = jsonvalue.Read(text, input)
 	}
 	if err != nil {
-		return fmt.Errorf("%s does not take this input: %w", name, err)
+		return fmt.Errorf("invalid input for %s: %w", name, err)
 	}
 	encoded := o.Encode(input)
 	if m.now.MustWait(encoded) {
 		return &drystone.Error{
-			Status: 409, Code: "not_ready", Title: "There is nothing for " + name + " yet",
+			Status: 409, Code: "not_ready", Title: "The operation " + name + " is not ready",
 			Outcome: client.OutcomeNotApplied, RetrySafe: true,
 		}
 	}

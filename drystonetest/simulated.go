@@ -40,8 +40,8 @@ func simulate(t *testing.T, all *application.App, seen *tally) {
 	for seed := range uint64(clusters) {
 		o := sim.Options{Seed: seed + 1, Nodes: 3 + int(seed%2)*2, Duration: 5 * time.Second, MinOps: 100}
 		if r := sim.RunApplication(o, a); !r.OK() {
-			t.Fatalf("in a simulated cluster of %d nodes, cluster %d of %d: %s: %s", r.Nodes, seed+1,
-				clusters, r.Property, r.Detail)
+			t.Fatalf("simulated cluster %d of %d, with %d nodes, violates %s: %s", seed+1, clusters,
+				r.Nodes, r.Property, r.Detail)
 		}
 	}
 }

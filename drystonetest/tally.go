@@ -63,13 +63,13 @@ func (t *tally) undone() (findings []string) {
 		if o.Read || t.excused[o.Name] || t.done[o.Name] > 0 {
 			continue
 		}
-		text := o.Name + " has refused each time, or waited, so nothing is known of what it does:"
+		text := o.Name + " never succeeded, so it is untested. Every call was refused or blocked:"
 		for _, why := range slices.Sorted(maps.Keys(t.refusals[o.Name])) {
 			text += fmt.Sprintf("\n\t%s: %s", t.refusals[o.Name][why], why)
 		}
-		findings = append(findings, text+"\nGive it inputs that it takes, or the operations that must "+
-			"come before it: with drystonetest.Inputs, or with InputsFrom if they depend on the state. "+
-			"If it is meant to refuse everything, give Inputs nil.")
+		findings = append(findings, text+"\nSupply valid inputs for it, or for the operations that "+
+			"must precede it, with drystonetest.Inputs, or with InputsFrom if they depend on the state. "+
+			"If it is meant to refuse every call, pass nil to Inputs.")
 	}
 	return findings
 }
@@ -82,5 +82,5 @@ func (t *tally) String() string {
 			all = append(all, fmt.Sprint(o.Name, " ", t.done[o.Name]))
 		}
 	}
-	return fmt.Sprintf("writes done %s: %s", t.when, strings.Join(all, ", "))
+	return fmt.Sprintf("successful writes %s: %s", t.when, strings.Join(all, ", "))
 }

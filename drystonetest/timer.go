@@ -38,8 +38,8 @@ func (h *run) leaves() string {
 	if _, always := next.Differ(later); !does || always {
 		return ""
 	}
-	return fmt.Sprintf("the timer returns 0, which says that nothing will be due, but 1 ms later it "+
-		"changes the field %s. It must also do what is due exactly now.", field)
+	return fmt.Sprintf("the timer returns 0, which means that it has no deadline, but 1 ms later "+
+		"it changes the field %s. It must also handle deadlines that equal Context.LogTime.", field)
 }
 
 // forgets says whether the timer, asked again at once, names an earlier time. An idle cluster would
@@ -62,13 +62,13 @@ func (h *run) forgets() string {
 			return "" // it draws its times, from Context.Rand
 		}
 	}
-	says := "that nothing is due"
+	first := "0"
 	if due > 0 {
-		says = fmt.Sprintf("that something is due in %s", inWords(due-at.LogTime))
+		first = inWords(due - at.LogTime)
 	}
-	return fmt.Sprintf("the timer says %s; asked again, it says in %s. It must count what it has "+
-		"just set itself: a loop over a Map shows what was there when it began", says,
-		inWords(next-at.LogTime))
+	return fmt.Sprintf("the timer returns %s, but %s when it runs again at once. Its result must "+
+		"include the deadlines that it has just set: a loop over a Map does not see keys that were "+
+		"added during the loop", first, inWords(next-at.LogTime))
 }
 
 // inWords writes milliseconds of log time as people do: 1.5s.

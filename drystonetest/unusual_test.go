@@ -112,5 +112,5 @@ func TestUpgradeTriesNewWrites(t *testing.T) {
 	drystone.Write(now, "shut", func(*count, *drystone.Context, int) (int, error) {
 		return 0, errors.New("closed")
 	})
-	finds(t, func() { Upgrade(t, counting[int](), now) }, "shut has refused each time")
+	finds(t, func() { Upgrade(t, counting[int](), now) }, "shut never succeeded")
 }

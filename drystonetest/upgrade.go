@@ -14,16 +14,17 @@ import (
 	"github.com/drystone-store/drystone/internal/application"
 )
 
-// Upgrade checks that a new release of an application can take the place of an old one, node by
-// node. It runs random histories of the old release in both. While old nodes take part, the new
-// release must give the same answers to writes, come to the same state, and open what the old one
-// has saved. Then the state is upgraded (App.Upgrade), which must come out the same on all nodes.
-// From there the new release goes on as in Check, and the invariants must hold.
+// Upgrade tests that the release to can replace the release from in a rolling upgrade.
 //
-// Operations are called as Check does. A changed rule is found only if an input reaches it: give
-// Inputs on both sides of it.
+// It runs random histories of the old release's operations on both releases. While old nodes are
+// members, the new release must return the same results for writes, reach the same state, and
+// restore the old release's snapshots. Then the state is upgraded ([drystone.App.Upgrade]), which
+// must be deterministic. From there the new release is tested as in [Check], with the invariants.
 //
-// Keep the old release's functions, or a copy of them, for as long as somebody may upgrade from it.
+// Inputs are generated as in Check. A changed rule is found only if an input reaches it, so use
+// [Inputs] to cover both sides of it.
+//
+// Keep the old release's functions, or a copy of them, for as long as you support upgrades from it.
 func Upgrade[Old, New any](
 	t *testing.T, from *drystone.App[Old], to *drystone.App[New], invariants ...func(*New) error,
 ) {
@@ -51,9 +52,10 @@ func Upgrade[Old, New any](
 	})
 }
 
-// waits says how a release changes what is done, and when.
-const waits = "Old nodes do it the old way. So do it the new way `if ctx.Version >= N`, and declare that " +
-	"version with App.Upgrade(N, nil): it comes when all nodes have the new release."
+// useVersion is the advice for a release that changes what a write or the timer does.
+const useVersion = "Old nodes keep the old behavior. Put the new behavior behind `if ctx.Version >= N`, " +
+	"and declare that version with App.Upgrade(N, nil): it takes effect when all nodes run the " +
+	"new release."
 
 // same has the new release do what the old one did, which led to a state that saved returns. It
 // returns how they differ.
@@ -66,20 +68,22 @@ func (h *run) same(
 		return what + " panics in the new release: " + panicked
 	case read: // it runs on one node, and may answer as that likes
 	case !bytes.Equal(got, reply) && !isRefusal(got) && onlyAdds(got, reply) != nil:
-		return fmt.Sprintf("%s has another answer in the new release: %s. Tag a new field of a result "+
-			"with `json:\",omitzero\"`, and leave it zero at first. %s", what, areNew(onlyAdds(got, reply)),
-			waits)
+		return fmt.Sprintf("%s has a different result in the new release: %s. Tag a new field of a "+
+			"result with `json:\",omitzero\"`, and leave it zero until the upgrade. %s", what,
+			areNew(onlyAdds(got, reply)),
+			useVersion)
 	case !bytes.Equal(got, reply):
-		return what + " has another answer in the new release.\n\told: " + shown(reply) + "\n\tnew: " +
-			shown(got) + "\n" + waits
+		return what + " has a different result in the new release.\n\told: " + shown(reply) +
+			"\n\tnew: " + shown(got) + "\n" + useVersion
 	}
 	old := h.restored(saved())
 	if field, differ := h.now.Differ(old); differ {
-		return fmt.Sprintf("after %s, the field %s of the state is not as in the old release. %s", what,
-			field, waits)
+		return fmt.Sprintf("after %s, the field %s of the state differs from the old release. %s", what,
+			field, useVersion)
 	}
 	if h.now.Due() != old.Due() {
-		return "after " + what + ", the timer returns another time than in the old release. " + waits
+		return "after " + what + ", the timer returns a different duration than in the old release. " +
+			useVersion
 	}
 	return ""
 }

@@ -1,4 +1,4 @@
-// Command counter counts, on several machines: each may fail, and the count goes on.
+// Command counter is a replicated counter, which survives the failure of any minority of its nodes.
 package main
 
 import "github.com/drystone-store/drystone"

@@ -1,5 +1,5 @@
-// Command generals lets generals on several hills agree on one hour, though their messengers get
-// lost.
+// Command generals lets generals on several hills agree on the hour of an attack, although their
+// messengers can get lost. The first proposal that is committed wins.
 package main
 
 import (
@@ -22,7 +22,7 @@ func (p *Plan) Attack(_ *drystone.Context, hour string) (string, error) {
 	return p.Hour, nil
 }
 
-// Commit returns the hour, once there is one.
+// Commit returns the agreed hour.
 func (p *Plan) Commit(*drystone.Context, drystone.None) (string, error) { return p.Hour, nil }
 
 func (p *Plan) decided(drystone.None) bool { return p.Hour != "" }
@@ -30,7 +30,7 @@ func (p *Plan) decided(drystone.None) bool { return p.Hour != "" }
 var (
 	app    = drystone.New[Plan]("generals")
 	attack = drystone.Write(app, "attack", (*Plan).Attack)
-	commit = drystone.ReadWhen(app, "commit", (*Plan).decided, (*Plan).Commit) // callers wait for it
+	commit = drystone.ReadWhen(app, "commit", (*Plan).decided, (*Plan).Commit) // blocks until decided
 )
 
 func main() { app.Main() }

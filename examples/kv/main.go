@@ -1,5 +1,5 @@
-// Command kv keeps texts under names, on several machines. It has a server of its own: handlers
-// propose commands to a log, and one loop applies what is committed, in the same order everywhere.
+// Command kv is a replicated key-value store with its own HTTP server. Handlers propose commands to
+// a log, and one loop applies the committed commands, in the same order on every node.
 package main
 
 import (
@@ -14,9 +14,9 @@ import (
 )
 
 func main() {
-	id := flag.Uint64("id", 1, "number of this node, from 1")
-	cluster := flag.String("cluster", "127.0.0.1:7001", "where the nodes reach each other, in order")
-	address := flag.String("http", "127.0.0.1:8001", "where to serve")
+	id := flag.Uint64("id", 1, "ID of this node, starting at 1")
+	cluster := flag.String("cluster", "127.0.0.1:7001", "peer addresses, in the order of node IDs")
+	address := flag.String("http", "127.0.0.1:8001", "HTTP listen address")
 	flag.Parse()
 	commands, err := drystone.OpenLog(drystone.Options{ID: *id, Cluster: strings.Split(*cluster, ",")})
 	must(err)
@@ -30,7 +30,8 @@ func must(err error) {
 	}
 }
 
-// handler proposes GET, PUT and POST, which appends, of a name such as /color.
+// handler proposes each request as a command. The path is the key, such as /color. GET reads its
+// value, PUT sets it, and POST appends to it.
 func handler(commands *drystone.Log) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		value, err := io.ReadAll(r.Body)

@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone"
 )
 
-// node is one of three in this process.
+// node is one of three nodes in this process.
 type node struct {
 	options drystone.Options
 	log     *drystone.Log
@@ -41,7 +41,7 @@ func (n *node) ask(t *testing.T, id, method, name, value string) string {
 	return string(body)
 }
 
-// Whichever node stops, the others go on, and it catches up when it comes back.
+// The cluster keeps serving while any one node is down, and that node catches up after its restart.
 func TestOneOfThreeMayStop(t *testing.T) {
 	var nodes []*node
 	cluster := make([]string, 3)
@@ -69,7 +69,7 @@ func TestOneOfThreeMayStop(t *testing.T) {
 			t.Errorf("without node %d it is %q, not %q", i+1, got, want)
 		}
 		stopped.open(t)
-		stopped.ask(t, want, "POST", "/color", fmt.Sprint(i)) // a repeat appends nothing
+		stopped.ask(t, want, "POST", "/color", fmt.Sprint(i)) // a retry appends nothing
 		if got := stopped.ask(t, "", "GET", "/color", ""); got != want {
 			t.Errorf("node %d has %q again, not %q", i+1, got, want)
 		}

@@ -1,5 +1,5 @@
-// Command lock gives out locks that end by themselves. Whoever gets one gets a token with it: a
-// later token is higher, so what the lock protects can refuse whoever is late.
+// Command lock is a lock service whose locks expire. Each holder gets a fencing token. Later tokens
+// are higher, so the protected resource can reject a holder whose lock has expired.
 package main
 
 import (
@@ -8,32 +8,32 @@ import (
 	"github.com/drystone-store/drystone"
 )
 
-// Locks are those that are held, by name.
+// Locks is the state: the locks that are held, by name, and their deadlines.
 type Locks struct {
 	held drystone.Map[string, Lock]
-	ends drystone.Map[End, bool] // the next one is the first
+	ends drystone.Map[End, bool] // the earliest deadline comes first
 }
 
-// End is when a lock ends, unless it was prolonged or given back.
+// End is the time at which a lock expires, unless it is renewed or released before.
 type End struct {
 	At   time.Duration
 	Name string
 }
 
-// Lock is one that somebody holds.
+// Lock is a held lock.
 type Lock struct {
-	Token uint64        // of who holds it
+	Token uint64        // the holder's fencing token
 	Ends  time.Duration // in log time, which stands still while no node runs
 }
 
-// Ask is for a lock. It ends after a while unless it is asked for again with its token.
+// Ask is a request for a lock. The lock expires unless it is renewed by a request with its token.
 type Ask struct {
 	Name  string
-	For   time.Duration // 0: a minute
-	Token uint64        // 0: of who has none yet
+	For   time.Duration // 0 means one minute
+	Token uint64        // 0 to acquire the lock, or the holder's token to renew it
 }
 
-// ErrLost tells who was too late that the lock is somebody else's by now.
+// ErrLost is returned to a caller whose lock has expired.
 var ErrLost = &drystone.Error{Status: 410, Code: "lock_lost", Title: "The lock has ended"}
 
 func (l *Locks) free(a Ask) bool {
@@ -46,7 +46,7 @@ func (l *Locks) lock(ctx *drystone.Context, a Ask) (uint64, error) {
 	case a.Token != 0 && (!held || lock.Token != a.Token):
 		return 0, ErrLost
 	case a.Token == 0:
-		a.Token = ctx.Op // no two operations have the same, and later ones have more
+		a.Token = ctx.Op // unique, and higher for later writes
 	}
 	if a.For <= 0 {
 		a.For = time.Minute
@@ -65,7 +65,7 @@ func (l *Locks) unlock(_ *drystone.Context, a Ask) (drystone.None, error) {
 	return nil, nil
 }
 
-// expire ends the locks whose time is over, and returns when the next one ends.
+// expire releases the expired locks, and returns the time until the next deadline.
 func (l *Locks) expire(ctx *drystone.Context) (next time.Duration) {
 	for e := range l.ends.All() {
 		if e.At > ctx.LogTime {
@@ -81,7 +81,7 @@ func (l *Locks) expire(ctx *drystone.Context) (next time.Duration) {
 
 var (
 	app = drystone.New[Locks]("lock")
-	// Whoever calls lock waits until it is free.
+	// A call of lock blocks until the lock is free.
 	lock   = drystone.WriteWhen(app, "lock", (*Locks).free, (*Locks).lock)
 	unlock = drystone.Write(app, "unlock", (*Locks).unlock)
 )

@@ -16,7 +16,7 @@ func TestLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	next := make(chan uint64)
-	go func() { // waits, and gets it when it is free
+	go func() { // blocks until the lock is free
 		token, err := lock.Call(ctx, nodes[1], Ask{Name: "printer", For: 50 * time.Millisecond})
 		if err != nil {
 			t.Error(err)
@@ -34,7 +34,7 @@ func TestLock(t *testing.T) {
 	if second <= first {
 		t.Errorf("the token %d comes after %d", second, first)
 	}
-	// The second one does nothing, so its lock ends by itself.
+	// The second holder never renews, so its lock expires.
 	third, err := lock.Call(ctx, nodes[2], Ask{Name: "printer"})
 	if err != nil || third <= second {
 		t.Errorf("the third has the token %d, %v", third, err)

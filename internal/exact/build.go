@@ -128,7 +128,7 @@ func (b *builder) marshaler(t *Type, _ string) error {
 	append := func(dst []byte, p unsafe.Pointer) []byte {
 		all, err := at(p).(appender).AppendBinary(dst)
 		if err != nil {
-			panic(fmt.Sprintf("%s cannot be written: %v", t.of, err))
+			panic(fmt.Sprintf("%s.AppendBinary failed: %v", t.of, err))
 		}
 		return all
 	}
@@ -152,7 +152,7 @@ func (b *builder) marshaler(t *Type, _ string) error {
 	t.decode = func(d *Decoder, p unsafe.Pointer) {
 		if own := slices.Clone(d.Bytes()); d.Err() == nil {
 			if err := at(p).(unmarshaler).UnmarshalBinary(own); err != nil {
-				d.Fail(fmt.Errorf("%s cannot be read: %w", t.of, err))
+				d.Fail(fmt.Errorf("%s.UnmarshalBinary failed: %w", t.of, err))
 			}
 		}
 	}

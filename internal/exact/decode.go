@@ -107,7 +107,7 @@ func (t *Type) field(text string) *field {
 }
 
 // ErrLacks says that data has a field that a type does not have, or has as another kind.
-var ErrLacks = errors.New("the type lacks a field of the data")
+var ErrLacks = errors.New("the stored data has a field that the type lacks")
 
 // lacking is an ErrLacks in words.
 type lacking string
@@ -126,16 +126,16 @@ func (t *Type) lacks(text string) error {
 			if t.of.NumField() == 1 {
 				of = "a " + t.of.String() // people do not know its field
 			}
-			return lacking(of + " has keys or values of another type in the data. They cannot change, " +
-				"and a key cannot get more fields: keep this Map as it was, add a second one to the " +
-				"state, and fill that in an upgrade")
+			return lacking(of + " has a different key or value type in the stored data. These types " +
+				"cannot change, and a key cannot gain fields: keep this Map as it was, add a second one " +
+				"to the state, and fill it in an upgrade")
 		}
 		if f.name == name {
-			return lacking(fmt.Sprintf("the field %s of %s is %s in the data, and %s here", name, t.of,
+			return lacking(fmt.Sprintf("the field %s of %s is stored as %s, but is now %s", name, t.of,
 				words(kind), words(f.kind)))
 		}
 	}
-	return lacking(fmt.Sprintf("the data has a field %s, which is %s, and %s has none of that name",
+	return lacking(fmt.Sprintf("the stored data has a field %s (%s) that %s does not have",
 		name, words(kind), t.of))
 }
 

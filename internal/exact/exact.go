@@ -147,7 +147,7 @@ func (t *Type) expect(d *Decoder) {
 		kind, d.extended = strings.CutPrefix(kind, extended)
 	}
 	if d.Err() == nil && kind != t.kind {
-		d.Fail(fmt.Errorf("the data is %s, and %s is %s", words(kind), t.of, words(t.kind)))
+		d.Fail(fmt.Errorf("the stored data is %s, but %s is %s", words(kind), t.of, words(t.kind)))
 	}
 }
 

@@ -249,7 +249,7 @@ func TestAnotherKey(t *testing.T) {
 	var a older
 	a.Rows.Set(1, true)
 	err := now.Decode(was.Append(nil, &a), &later{})
-	if !errors.Is(err, exact.ErrLacks) || !strings.Contains(err.Error(), "keys or values of another") {
+	if !errors.Is(err, exact.ErrLacks) || !strings.Contains(err.Error(), "different key or value") {
 		t.Error(err)
 	}
 }
@@ -280,7 +280,7 @@ func TestReleases(t *testing.T) {
 	}
 	l.Jobs[1].Urgent = true
 	err := was.Decode(now.Append(nil, &l), new(older))
-	if err == nil || !strings.Contains(err.Error(), "has a field Urgent, which is true or false") {
+	if err == nil || !strings.Contains(err.Error(), "has a field Urgent (a bool)") {
 		t.Errorf("a field that older programs lack: %v", err)
 	}
 	type other struct{ Jobs string }
@@ -355,8 +355,8 @@ func TestWhatCannotBeSaved(t *testing.T) {
 		{struct{ A struct{ Call func() } }{}, ".A.Call cannot be saved: it is a func"},
 		{struct{ Any map[string]any }{}, ".Any"},
 		{struct{ C chan int }{}, ".C cannot be saved: it is a chan"},
-		{struct{ M map[*int]int }{}, "keys are numbers, texts"},
-		{loop{}, "put a struct into"},
+		{struct{ M map[*int]int }{}, "is not a valid key type"},
+		{loop{}, "nested too deeply"},
 	} {
 		_, err := exact.Of(reflect.TypeOf(c.of))
 		if err == nil || !strings.Contains(err.Error(), c.want) {

@@ -49,8 +49,8 @@ func keyOf(t reflect.Type, path string) (*key, error) {
 		}
 		return k, nil
 	}
-	return nil, fmt.Errorf("%s cannot be saved: keys are numbers, texts, and arrays and structs of "+
-		"them, and %s is none", path, t)
+	return nil, fmt.Errorf("%s cannot be saved: %s is not a valid key type; use numbers, strings, "+
+		"times, or arrays and structs of them", path, t)
 }
 
 // kind is what data says of the keys of a map. The order of a struct's fields is part of it.

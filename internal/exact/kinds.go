@@ -34,7 +34,7 @@ func isPart(t reflect.Type) bool {
 
 func kindOf(t reflect.Type, path string, depth int) (string, error) {
 	if depth > deepest {
-		return "", fmt.Errorf("%s cannot be saved: put a struct into %s", path, t)
+		return "", fmt.Errorf("%s cannot be saved: %s is nested too deeply; add a struct", path, t)
 	}
 	of := func(kind string, parts ...reflect.Type) (string, error) {
 		for _, part := range parts {
@@ -87,14 +87,14 @@ func kindOf(t reflect.Type, path string, depth int) (string, error) {
 			return "", err
 		}
 		if k.hasTime() { // Go tells equal instants apart by the addresses of their zones
-			return "", fmt.Errorf("%s cannot be saved: a time is no key of a Go map. Take its "+
-				"UnixMilli, or a drystone.Map", path)
+			return "", fmt.Errorf("%s cannot be saved: a time cannot be the key of a Go map; use "+
+				"its UnixMilli, or a drystone.Map", path)
 		}
 		return of(kindTable+k.kind(), t.Elem())
 	}
 	if t.Kind() == reflect.Interface {
-		return "", fmt.Errorf("%s cannot be saved: it may hold any type. Any JSON fits a json.RawMessage",
-			path)
+		return "", fmt.Errorf("%s cannot be saved: it is an interface; for arbitrary JSON, use "+
+			"json.RawMessage", path)
 	}
 	return "", fmt.Errorf("%s cannot be saved: it is a %s", path, t.Kind())
 }
@@ -111,21 +111,21 @@ func words(kind string) string {
 	rest := kind[1:]
 	switch kind[:1] {
 	case kindBool:
-		return "true or false"
+		return "a bool"
 	case kindInt:
-		return "a whole number"
+		return "an integer"
 	case kindUint:
-		return "a whole number without a sign"
+		return "an unsigned integer"
 	case kindFloat, kindComplex:
-		return "a number"
+		return "a floating-point number"
 	case kindText:
-		return "text"
+		return "a string"
 	case kindBytes:
-		return "bytes"
+		return "a byte string"
 	case kindList:
-		return "a list (each is " + words(rest) + ")"
+		return "a list (each element is " + words(rest) + ")"
 	case kindPointer:
-		return "a pointer (to what is " + words(rest) + ")"
+		return "a pointer to " + words(rest)
 	case kindObject:
 		return "a struct"
 	case kindOwn:
@@ -138,7 +138,9 @@ func words(kind string) string {
 func (b *builder) scalar(t *Type, _ string) error {
 	value := func(p unsafe.Pointer) reflect.Value { return reflect.NewAt(t.of, p).Elem() }
 	t.zero = func(p unsafe.Pointer) bool { return value(p).IsZero() }
-	tooLarge := func(d *Decoder, n any) { d.Fail(fmt.Errorf("%v does not fit into %s", n, t.of)) }
+	tooLarge := func(d *Decoder, n any) {
+		d.Fail(fmt.Errorf("the stored value %v overflows %s", n, t.of))
+	}
 	switch t.kind {
 	case kindBool:
 		t.encode = func(e *Encoder, p unsafe.Pointer) {

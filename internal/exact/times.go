@@ -119,7 +119,7 @@ func (b *builder) time(t *Type, _ string) error {
 			return
 		}
 		if err := at(p).UnmarshalBinary(own); err != nil {
-			d.Fail(fmt.Errorf("a time cannot be read: %w", err))
+			d.Fail(fmt.Errorf("invalid stored time: %w", err))
 			return
 		}
 		_, offset := at(p).Zone()
@@ -149,8 +149,8 @@ func (d *Decoder) zone(name string) *time.Location {
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil {
-		d.Fail(fmt.Errorf("the data has times in the zone %q, which this machine does not know; a "+
-			"program that imports time/tzdata has all zones with it", name))
+		d.Fail(fmt.Errorf("the stored data uses the time zone %q, which this machine does not have; "+
+			"import time/tzdata to embed all zones in the program", name))
 		return time.UTC
 	}
 	if d.zones == nil {

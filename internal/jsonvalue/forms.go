@@ -31,11 +31,11 @@ func toText(value json.RawMessage) (json.RawMessage, error) {
 func toNumber(value json.RawMessage) (json.RawMessage, error) {
 	var text string
 	if json.Unmarshal(value, &text) != nil {
-		return nil, fmt.Errorf(`%s is no duration; one is a text, as in "30s"`, value)
+		return nil, fmt.Errorf(`%s is not a duration: use a string, such as "30s"`, value)
 	}
 	d, ok := ParseDuration(text)
 	if !ok {
-		return nil, fmt.Errorf(`%q is no duration; one is as in "30s" or "1h30m"`, text)
+		return nil, fmt.Errorf(`%q is not a valid duration, such as "30s" or "1h30m"`, text)
 	}
 	return json.Marshal(int64(d))
 }
@@ -48,7 +48,7 @@ var layouts = []string{
 func toTime(value json.RawMessage) (json.RawMessage, error) {
 	var text string
 	if json.Unmarshal(value, &text) != nil {
-		return nil, fmt.Errorf(`%s is no time; one is a text, as in "2030-12-31T23:59:59Z"`, value)
+		return nil, fmt.Errorf(`%s is not a time: use a string, such as "2030-12-31T23:59:59Z"`, value)
 	}
 	typed := strings.Replace(strings.ToUpper(strings.TrimSpace(text)), " ", "T", 1)
 	for _, layout := range layouts {
@@ -57,11 +57,11 @@ func toTime(value json.RawMessage) (json.RawMessage, error) {
 			continue
 		}
 		if year := at.UTC().Year(); year < 0 || year > 9999 { // JSON could not send it back in UTC
-			return nil, fmt.Errorf("%q is in the year %d of UTC; times are from 0 to 9999", text, year)
+			return nil, fmt.Errorf("%q is in the year %d in UTC; years must be 0 to 9999", text, year)
 		}
 		return json.Marshal(at)
 	}
-	return nil, fmt.Errorf(`%q is no time; one is as in "2030-12-31T23:59:59Z" or "2030-12-31"`, text)
+	return nil, fmt.Errorf(`%q is not a valid time, such as "2030-12-31T23:59:59Z" or "2030-12-31"`, text)
 }
 
 // reform changes all values that have a form in the JSON of a value of type t.

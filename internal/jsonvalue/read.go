@@ -23,16 +23,16 @@ func Read(body []byte, p any) error {
 		if k := reflect.TypeOf(p).Elem().Kind(); k == reflect.Struct || k == reflect.Pointer {
 			return nil
 		}
-		return errors.New("the body is empty, and the operation needs " + wanted(p))
+		return errors.New("the body is empty, but the operation needs " + wanted(p))
 	}
 	if len(body) > 1 && (body[0] == 0xff && body[1] == 0xfe || body[0] == 0xfe && body[1] == 0xff) {
-		return errors.New("the body is in UTF-16, and JSON is UTF-8")
+		return errors.New("the body is UTF-16, but JSON must be UTF-8")
 	}
 	if !utf8.Valid(body) {
-		return errors.New("the body is no UTF-8, as JSON must be")
+		return errors.New("the body is not valid UTF-8, which JSON requires")
 	}
 	if halfPair(body) {
-		return errors.New("half of a surrogate pair is no character")
+		return errors.New("a string has an unpaired surrogate escape")
 	}
 	// A json.RawMessage keeps spaces. Without them, equal inputs are one command, whoever sent them.
 	if compact := new(bytes.Buffer); json.Compact(compact, body) == nil {
@@ -53,7 +53,7 @@ func Read(body []byte, p any) error {
 		return inWords(err, body, p)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return errors.New("something follows the end of the value")
+		return errors.New("unexpected data after the JSON value")
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func unknownIn(text json.RawMessage, t reflect.Type, name, owner string) error {
 }
 
 func (u *UnknownField) Error() string {
-	return fmt.Sprintf("there is no field %q; %s needs %s", u.Name, u.owner, u.wanted)
+	return fmt.Sprintf("unknown field %q; %s needs %s", u.Name, u.owner, u.wanted)
 }
 
 // ReadResult reads a result into the value at p. A node with a later program may have written
@@ -144,7 +144,7 @@ func ReadResult(text []byte, p any) error {
 // wanted says what a body must hold.
 func wanted(p any) string {
 	if isNone(reflect.TypeOf(p).Elem()) {
-		return "none"
+		return "no input"
 	}
 	return kindOf(reflect.TypeOf(p).Elem())
 }
@@ -163,28 +163,28 @@ func kindOf(t reflect.Type) string {
 		return `a time, as in "2030-12-31T23:59:59Z"`
 	}
 	if isText(t) {
-		return "a text"
+		return "a string"
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
 		return kindOf(t.Elem())
 	case reflect.String:
-		return `a text, as in "x"`
+		return `a string, as in "x"`
 	case reflect.Bool:
 		return "true or false"
 	case reflect.Slice, reflect.Array:
 		if t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 {
-			return `a text in base64, as in "aGVsbG8="`
+			return `a base64 string, as in "aGVsbG8="`
 		}
-		return "a list, as in [" + itemOf(t.Elem()) + "]"
+		return "an array, as in [" + itemOf(t.Elem()) + "]"
 	case reflect.Struct, reflect.Map:
 		return "an object, as in " + example(t)
 	case reflect.Float32, reflect.Float64:
 		return "a number"
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return "a whole number from 0 on"
+		return "a non-negative integer"
 	}
-	return "a whole number"
+	return "an integer"
 }
 
 // itemOf is an example of what a list holds.
@@ -201,11 +201,11 @@ func found(value string) string {
 	case rest != "": // the number itself
 		return rest
 	case kind == "string":
-		return "a text"
+		return "a string"
 	case kind == "bool":
-		return "true or false"
+		return "a boolean"
 	case kind == "array":
-		return "a list"
+		return "an array"
 	case kind == "object":
 		return "an object"
 	}
@@ -250,12 +250,12 @@ func inWords(err error, body []byte, p any) error {
 		strings.Trim(kind.Value, "number 0123456789") == "":
 		return fmt.Errorf("%s%s is too large for %s", field(kind), found(kind.Value), kind.Type)
 	case errors.As(err, &kind) && kind.Field != "":
-		return fmt.Errorf("the field %s is %s, and must be %s", kind.Field, found(kind.Value),
+		return fmt.Errorf("the field %s is %s, but must be %s", kind.Field, found(kind.Value),
 			kindOf(kind.Type))
 	case errors.As(err, &kind) && strings.HasPrefix(kind.Value, "number "):
-		return fmt.Errorf("%s does not fit: it must be %s", kind.Value, kindOf(kind.Type))
+		return fmt.Errorf("%s is invalid: it must be %s", kind.Value, kindOf(kind.Type))
 	case errors.As(err, &kind):
-		return fmt.Errorf("the body is %s, and the operation needs %s", found(kind.Value), wanted(p))
+		return fmt.Errorf("the body is %s, but the operation needs %s", found(kind.Value), wanted(p))
 	case strings.HasPrefix(err.Error(), "json: unknown field "):
 		name, _ := strconv.Unquote(strings.TrimPrefix(err.Error(), "json: unknown field "))
 		const whole = "the operation"
@@ -266,9 +266,10 @@ func inWords(err error, body []byte, p any) error {
 		return &UnknownField{name, whole, wanted(p)}
 	case errors.As(err, &syntax), errors.Is(err, io.ErrUnexpectedEOF):
 		if reflect.TypeOf(p).Elem().Kind() == reflect.String && body[0] != '"' {
-			return fmt.Errorf("the body is no JSON: a text has quotes, as in %q", body[:min(len(body), 40)])
+			return fmt.Errorf("the body is not valid JSON: quote a string, as in %q",
+				body[:min(len(body), 40)])
 		}
-		return fmt.Errorf("the body is no JSON (%s); the operation needs %s",
+		return fmt.Errorf("the body is not valid JSON (%s); the operation needs %s",
 			strings.TrimPrefix(err.Error(), "json: "), wanted(p))
 	}
 	return errors.New(strings.TrimPrefix(err.Error(), "json: "))

@@ -121,6 +121,6 @@ func Example(f reflect.StructField) json.RawMessage {
 			return json.RawMessage(value)
 		}
 	}
-	panic(fmt.Sprintf("drystone: the example of the field %s is %q, and must be %s", f.Name, text,
+	panic(fmt.Sprintf("drystone: the example of the field %s is %q, but must be %s", f.Name, text,
 		kindOf(f.Type)))
 }

@@ -14,7 +14,7 @@ import (
 // json replaces such bytes, so different strings would become equal.
 func CheckStrings(text []byte, v any) error {
 	if !utf8.Valid(text) {
-		return errors.New("JSON that a value wrote itself is not valid UTF-8")
+		return errors.New("the output of a MarshalJSON method is not valid UTF-8")
 	}
 	if !bytes.Contains(text, []byte(`\ufffd`)) {
 		return nil

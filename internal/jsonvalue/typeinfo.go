@@ -39,7 +39,7 @@ func (s *TypeInfo) UnmarshalJSON(text []byte) error {
 // InfoOf decodes a schema that Schema has generated. An empty schema allows any value.
 func InfoOf(text string) (s TypeInfo) {
 	if text != "" && json.Unmarshal([]byte(text), &s) != nil {
-		panic("no JSON schema: " + text)
+		panic("invalid JSON schema: " + text)
 	}
 	return s.Plain()
 }
@@ -70,13 +70,13 @@ func (s TypeInfo) Plain() TypeInfo {
 // kinds has the name of a kind of value in a usage line, its words, and an example.
 var kinds = map[string]struct{ name, words, example string }{
 	"null":    {"", "", "null"},
-	"":        {"JSON", "a value in JSON", "{}"},
+	"":        {"JSON", "a JSON value", "{}"},
 	"boolean": {"BOOLEAN", "true or false", "true"},
-	"integer": {"NUMBER", "a whole number", "5"},
+	"integer": {"NUMBER", "an integer", "5"},
 	"number":  {"NUMBER", "a number", "1.5"},
-	"string":  {"TEXT", "a text", `"hello"`},
-	"array":   {"LIST", "a list, with commas or in JSON", "[]"},
-	"object":  {"OBJECT", "an object in JSON", "{}"},
+	"string":  {"TEXT", "a string", `"hello"`},
+	"array":   {"LIST", "a list, comma-separated or in JSON", "[]"},
+	"object":  {"OBJECT", "a JSON object", "{}"},
 }
 
 // Name is what a usage line calls a value; "" for none.
@@ -107,7 +107,7 @@ func (s TypeInfo) Example() json.RawMessage {
 	return text
 }
 
-var errNotUTF8 = errors.New("a text in UTF-8 is needed")
+var errNotUTF8 = errors.New("not valid UTF-8")
 
 // Read makes JSON of a value as people type it: a text as it is, a list with commas between its
 // items or in JSON, and all else in JSON.
@@ -119,8 +119,8 @@ func (s TypeInfo) Read(text string) (json.RawMessage, error) {
 		return nil, errNotUTF8
 	case s.Kind == "" && !json.Valid([]byte(text)) &&
 		strings.IndexAny(strings.TrimSpace(text), `{["`) == 0:
-		return nil, errors.New("this is no JSON; a text that begins like this goes into quotes of " +
-			"its own")
+		return nil, errors.New("not valid JSON; to pass a string that begins with a bracket or a " +
+			"quote, write it as a JSON string")
 	case s.Kind == "string", s.Kind == "" && !json.Valid([]byte(text)):
 		return Plain(text)
 	}
@@ -144,7 +144,7 @@ func (s TypeInfo) Read(text string) (json.RawMessage, error) {
 		return nil, errNotUTF8
 	}
 	if !json.Valid([]byte(value)) || !s.allows(value) {
-		return nil, errors.New(s.Words() + " is needed, as in " + string(s.Example()))
+		return nil, errors.New("expected " + s.Words() + ", such as " + string(s.Example()))
 	}
 	return json.RawMessage(value), nil
 }

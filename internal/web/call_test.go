@@ -138,9 +138,9 @@ func TestInputInParameters(t *testing.T) {
 		f.call("GET", "/v1/"+asked, nil).want(t, 200, want+"\n")
 	}
 	for asked, want := range map[string]string{
-		"count?value=x":         `The parameter value is "x": a whole number is needed, as in 5.`,
+		"count?value=x":         `The parameter value is "x": expected an integer, such as 5.`,
 		"count?valeu=5":         `no parameter "valeu"; it has value for the input, and consistency, max_stale, min_index.`,
-		"find?limit=5.5":        `The parameter limit is "5.5": a whole number is needed, as in 5.`,
+		"find?limit=5.5":        `The parameter limit is "5.5": expected an integer, such as 5.`,
 		"find?name=x&Name=y":    `The parameter Name is given twice.`,
 		"find?name=x&name=y":    `The parameter name is given 2 times.`,
 		"find?nam=x":            `no parameter "nam"; it has Name, all, limit, tags, consistency, `,
