@@ -41,19 +41,27 @@ func TestPagesThatCompile(t *testing.T) {
 	followPages(t, "docs/service.md", "docs/lock.md")
 }
 
+// sequels lists the pages that continue another page, in its shell and its directory.
+var sequels = map[string][]string{
+	"docs/service.md": {"docs/service-upgrades.md", "docs/service-reference.md"},
+}
+
 func followPages(t *testing.T, pages ...string) {
 	slow.Needs(t, "curl")
 	for _, page := range pages {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
-			text, err := os.ReadFile(filepath.Join(root, page))
-			must(t, err)
-			text = installing.ReplaceAll(text, []byte("\n## "))
 			home, base := t.TempDir(), freeBase(t)
 			m := openTerminal(t, home, furnish(t, home, base))
-			for _, s := range readSteps(t, withPorts(t, base, string(text))) {
-				s.typed = spared(s.typed, base)
-				m.follow(s)
+			for _, page := range append([]string{page}, sequels[page]...) {
+				t.Log(page) // failures name only the line
+				text, err := os.ReadFile(filepath.Join(root, page))
+				must(t, err)
+				text = installing.ReplaceAll(text, []byte("\n## "))
+				for _, s := range readSteps(t, withPorts(t, base, string(text))) {
+					s.typed = spared(s.typed, base)
+					m.follow(s)
+				}
 			}
 		})
 	}
