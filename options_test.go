@@ -16,12 +16,12 @@ func TestOptionsAreValidated(t *testing.T) {
 		`address 2 of Options.Cluster is ""`:          {Cluster: []string{"a:1", ""}},
 		`address 1 of Options.Cluster is "127.0.0.1"`: {Cluster: []string{"127.0.0.1"}},
 		"duplicate address a:1 in Options.Cluster":    {Cluster: []string{"a:1", "a:1"}},
-		"--dir is a field of Options":                 {Flags: []string{"--dir=x"}},
+		"--dir is not allowed here":                 {Flags: []string{"--dir=x"}},
 		"unknown flag: --heart":                       {Flags: []string{"--heart=5ms"}},
 		`"5ms" is no flag`:                            {Flags: []string{"5ms"}},
 		"--heartbeat 1ms is too short":                {Flags: []string{"--heartbeat", "1ms"}},
 		"Options.HTTP 0.0.0.0:0 can be reached":       {HTTP: "0.0.0.0:0"},
-		"whoever reaches that address": {
+		"anyone who can reach that address": {
 			HTTP: "0.0.0.0:0", Flags: []string{"--insecure-bind", "--enable-faults"},
 		},
 	} {

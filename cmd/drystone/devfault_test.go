@@ -56,7 +56,8 @@ func TestDevFaults(t *testing.T) {
 
 	_, errs := d.dev(command.ExitOK, "fault", "link", "1", "2", "--delay", "10ms", "--loss", "0.1")
 	by := `curl -d '{"link":[1,2],"loss":0.1,"delay_ms":10}' ` + nodes[0].HTTP + "/v1/faults\n"
-	if !strings.Contains(errs, "10 % are lost, all come 10 ms late") || !strings.Contains(errs, by) {
+	if !strings.Contains(errs, "10 % are lost, all are delayed by 10 ms") ||
+		!strings.Contains(errs, by) {
 		t.Error(errs)
 	}
 	out, _ := d.dev(command.ExitOK, "fault", "list")

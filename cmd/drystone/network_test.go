@@ -51,8 +51,8 @@ func TestProxyIsNamed(t *testing.T) {
 				c.Env = append(c.Environ(), "HTTP_PROXY=", "no_proxy=", "NO_PROXY=",
 					"http_proxy=http://me:secret@"+address)
 				out, err := c.CombinedOutput()
-				text, named := string(out), "the proxy http://"+address+", which the variable http_proxy"
-				_, around, _ := strings.Cut(text, "With no_proxy=")
+				text, named := string(out), "the proxy http://"+address+", set by the variable http_proxy"
+				_, around, _ := strings.Cut(text, "Set no_proxy=")
 				hosts, _, _ := strings.Cut(around, " ")
 				if err == nil || !strings.Contains(text, named) || strings.Contains(text, "secret") ||
 					hosts != "node.example,two.example" && hosts != "two.example,node.example" {
@@ -81,7 +81,7 @@ func TestProxyKeepsWrites(t *testing.T) {
 	c.Env = append(c.Environ(), "HTTP_PROXY=", "no_proxy=", "NO_PROXY=", "http_proxy="+proxy.URL)
 	out, _ := c.CombinedOutput()
 	if status := c.ProcessState.ExitCode(); status != command.ExitUnknown ||
-		!strings.Contains(string(out), "applied later; http://node.example:12380 is asked through") {
+		!strings.Contains(string(out), "applied later; requests to http://node.example:12380 use") {
 		t.Errorf("exit status %d: %s", status, out)
 	}
 }

@@ -40,7 +40,7 @@ var clusterScenes = []cliScene{
 	{"no_quorum_members", func(s *webtest.Service) {
 		away(s)
 		s.Admin = api.AdminReply{Code: api.CodeNoLeader, Outcome: api.NotApplied,
-			Detail: "no leader answered in time"}
+			Detail: "timed out waiting for the leader"}
 	}, []string{"member remove 2", "leader transfer"}},
 	{"just_elected", func(s *webtest.Service) {
 		away(s)
@@ -54,11 +54,11 @@ var clusterScenes = []cliScene{
 		[]string{"--key k1 push jobs 1", "--key k1 --json push jobs 1", "push jobs two\u00a0words"}},
 	{"unknown_member", func(s *webtest.Service) {
 		s.Admin = api.AdminReply{Code: api.CodeOutcomeUnknown, Outcome: api.Unknown,
-			Detail: "the change was begun, and a majority has not confirmed it yet"}
+			Detail: "the membership change has started, but a majority has not confirmed it yet"}
 	}, []string{"member remove 2"}},
 	{"unknown_transfer", func(s *webtest.Service) {
 		s.Admin = api.AdminReply{Code: api.CodeOutcomeUnknown, Outcome: api.Unknown,
-			Detail: "the transfer was begun, and nobody leads yet"}
+			Detail: "the leadership transfer has started, but there is no leader yet"}
 	}, []string{"leader transfer", "leader transfer 2"}},
 	{"replayed", nil, []string{"--key k1 push jobs 1", "--key k1 push jobs 1",
 		"--key k1 --json push jobs 1", "size jobs", "--key k2 pop none", "push none 1",
@@ -100,18 +100,18 @@ var clusterScenes = []cliScene{
 	{"draining", refusing(api.CodeDraining), []string{"push jobs 1"}},
 	{"bootstrapping", func(s *webtest.Service) {
 		s.Refuse, s.View.Health = api.CodeBootstrapping, api.HealthBootstrapping
-		s.View.Reason = "the first start waits for node 2, node 3"
+		s.View.Reason = "bootstrap is waiting for node 2, node 3"
 	}, []string{"push jobs 1"}},
 	{"wiped", func(s *webtest.Service) {
 		s.Refuse, s.View.Health = api.CodeQuarantined, api.HealthQuarantined
-		s.View.Reason = "node 1 comes with another data directory; if the old one is lost, run " +
+		s.View.Reason = "node 1 has a different data directory; if the old one is lost, run " +
 			"`drystone member replace 1`"
 	}, []string{"push jobs 1", "top jobs"}},
 	{"disk_full", func(s *webtest.Service) {
 		s.Refuse = api.CodeNoSpace
 		s.View.Health = api.HealthDiskFull
-		s.View.Reason = "the disk with d is full: this node refuses writes, and goes on by itself once " +
-			"there is room. Make some, or delete what is not needed any more"
+		s.View.Reason = "the disk with d is full: this node rejects writes, and resumes automatically " +
+			"once space is available. Free disk space, or delete data that is no longer needed"
 	}, []string{"--key k1 push jobs 1"}},
 	{"too_large", nil, []string{"push jobs 12345678901"}},
 	{"bad_name", nil, []string{"top \xff", "stack create " + strings.Repeat("n", 513)}},
@@ -121,19 +121,20 @@ var clusterScenes = []cliScene{
 		"push --must-exist jobs 1", "stack delete jobs", "stack items jobs"}},
 	{"deleted", nil, []string{"stack create jobs", "--key k1 stack delete jobs",
 		"--key k1 stack delete jobs", "stack delete jobs"}},
-	{"member_exists", admin(api.CodeMemberExists, "node 2 is a member"),
+	{"member_exists", admin(api.CodeMemberExists, "node 2 is already a member"),
 		[]string{"member add 2 127.0.0.1:22379"}},
 	{"number_used", admin(api.CodeNumberUsed, "node 4 was removed, and numbers are never used "+
 		"again: choose another"), []string{"member add 4 127.0.0.1:42379"}},
-	{"member_unreachable", admin(api.CodeMemberUnreachable, "node 1, which leads, gets no "+
-		"connection to node 6 at 127.0.0.1:1"), []string{"member add 6 127.0.0.1:1"}},
+	{"member_unreachable", admin(api.CodeMemberUnreachable, "the leader, node 1, cannot "+
+		"connect to node 6 at 127.0.0.1:1"), []string{"member add 6 127.0.0.1:1"}},
 	{"learner_behind", admin(api.CodeLearnerBehind, "node 4 has not caught up with the log"),
 		[]string{"member promote 4"}},
-	{"unsafe_change", admin(api.CodeUnsafeChange, "without node 2 there are 2 voters, of which 1 "+
-		"answer and 2 are needed"), []string{"member remove 2", "--json member remove 2"}},
-	{"no_such_member", admin(api.CodeNoSuchMember, "node 9 is no member"),
+	{"unsafe_change", admin(api.CodeUnsafeChange, "without node 2 there would be "+
+		"2 voters, 1 of them responding, but a quorum needs 2"),
+		[]string{"member remove 2", "--json member remove 2"}},
+	{"no_such_member", admin(api.CodeNoSuchMember, "node 9 is not a member"),
 		[]string{"member remove 9", "member replace 9"}},
-	{"not_a_voter", admin(api.CodeNotVoter, "node 4 is no voter of this cluster"),
+	{"not_a_voter", admin(api.CodeNotVoter, "node 4 is not a voter in this cluster"),
 		[]string{"leader transfer 4"}},
 	{"transfer_failed", admin(api.CodeTransferFailed, "node 2 did not take over within an "+
 		"election timeout"), []string{"leader transfer 2"}},
@@ -148,7 +149,7 @@ var clusterScenes = []cliScene{
 func away(s *webtest.Service) {
 	s.Refuse, s.View.LeaderID, s.View.Role = api.CodeNoLeader, 0, "pre_candidate"
 	s.View.Health, s.View.Reason = api.HealthNoLeader, "no leader: this node reaches 1 of 3 voters, "+
-		"itself included, and 2 are needed"
+		"including itself, but a quorum needs 2"
 	s.View.Members = webtest.Contact(-1, 9_000, 9_000)
 }
 

@@ -60,27 +60,27 @@ func (f *Fault) Mistake() string {
 	ofDisk := f.StallMs > 0 || f.FailSync
 	switch {
 	case subjects != 1:
-		return `A fault is about one thing: "link":[1,2], "cut":[1], "disk":1, "clock":1 or "node":1.`
+		return `A fault needs exactly one target: "link":[1,2], "cut":[1], "disk":1, "clock":1 or "node":1.`
 	case ofLink && f.Link == nil:
-		return `loss, delay_ms, duplicate, drop and type belong to a link: {"link":[1,2],"loss":0.3}.`
+		return `loss, delay_ms, duplicate, drop and type apply only to a link: {"link":[1,2],"loss":0.3}.`
 	case ofDisk && f.Disk == 0:
-		return `stall_ms and fail_sync belong to a disk, as in {"disk":1,"stall_ms":5000}.`
+		return `stall_ms and fail_sync apply only to a disk, as in {"disk":1,"stall_ms":5000}.`
 	case f.Fire != "" && f.Clock == 0:
-		return `fire belongs to a clock, as in {"clock":1,"fire":"election"}.`
+		return `fire applies only to a clock, as in {"clock":1,"fire":"election"}.`
 	case f.Do != "" && f.Node == 0:
-		return `do belongs to a node, as in {"node":2,"do":"kill"}.`
+		return `do applies only to a node, as in {"node":2,"do":"kill"}.`
 	case f.Link != nil:
 		return f.mistakeOfLink()
 	case f.Cut != nil && len(f.Cut) == 0:
-		return `A cut needs the nodes that are cut off from all others: {"cut":[1]}.`
+		return `A cut needs the nodes to partition from all others: {"cut":[1]}.`
 	case f.Disk > 0 && (f.StallMs > 0) == f.FailSync:
-		return `A disk hangs or fails: {"disk":1,"stall_ms":5000} or {"disk":1,"fail_sync":true}.`
+		return `A disk fault is either {"disk":1,"stall_ms":5000} or {"disk":1,"fail_sync":true}.`
 	case f.StallMs > MaxFaultMs:
-		return fmt.Sprintf("stall_ms is %d; %d is the most.", f.StallMs, MaxFaultMs)
+		return fmt.Sprintf("stall_ms is %d; the maximum is %d.", f.StallMs, MaxFaultMs)
 	case f.Clock > 0 && f.Fire == "":
-		return `A clock needs the timer that runs out: {"clock":1,"fire":"election"}.`
+		return `A clock fault needs the timer to fire: {"clock":1,"fire":"election"}.`
 	case f.Node > 0 && f.Do == "":
-		return `A node needs what is done to it, as in {"node":2,"do":"kill"}: ` +
+		return `A node fault needs an action, as in {"node":2,"do":"kill"}: ` +
 			strings.Join(ProcessActions, ", ") + "."
 	}
 	return ""
@@ -89,13 +89,13 @@ func (f *Fault) Mistake() string {
 func (f *Fault) mistakeOfLink() string {
 	switch {
 	case len(f.Link) != 2 || f.Link[0] == f.Link[1]:
-		return "A link has the numbers of two nodes: [1,2] is what node 1 sends to node 2."
+		return "A link needs two different node IDs: [1,2] is the link from node 1 to node 2."
 	case f.Loss == 0 && f.Duplicate == 0 && f.DelayMs == 0 && f.Drop == 0:
-		return `A link needs what goes wrong on it: loss (1 cuts it), delay_ms, duplicate or drop.`
+		return `A link fault needs an effect: loss (1 cuts the link), delay_ms, duplicate or drop.`
 	case f.Drop > 0 && (f.Loss > 0 || f.Duplicate > 0 || f.DelayMs > 0):
-		return "drop ends by itself, and stands alone: make two faults."
+		return "drop cannot be combined with other effects: inject two faults."
 	case f.DelayMs > MaxFaultMs:
-		return fmt.Sprintf("delay_ms is %d; %d is the most.", f.DelayMs, MaxFaultMs)
+		return fmt.Sprintf("delay_ms is %d; the maximum is %d.", f.DelayMs, MaxFaultMs)
 	}
 	return ""
 }
@@ -121,18 +121,18 @@ func (f *Fault) Says() string {
 	case f.Link != nil:
 		return f.saysOfLink()
 	case f.FailSync:
-		return fmt.Sprintf("The next fsync of node %d fails, and the node stops: it cannot know what "+
-			"its disk holds. Start it again then.", f.Disk)
+		return fmt.Sprintf("The next fsync of node %d fails. The node then exits, because the "+
+			"contents of its disk are unknown, and must be restarted.", f.Disk)
 	case f.Disk > 0:
-		return fmt.Sprintf("The disk of node %d hangs for %d ms from its next write on.", f.Disk,
+		return fmt.Sprintf("The disk of node %d stalls for %d ms at its next write.", f.Disk,
 			f.StallMs)
 	case f.Clock > 0:
-		return fmt.Sprintf("The election timer of node %d has run out. It asks for votes, and gets none "+
-			"from those that still hear a leader.", f.Clock)
+		return fmt.Sprintf("The election timer of node %d has fired. It requests votes, which nodes "+
+			"in contact with a leader deny.", f.Clock)
 	}
 	done := map[string]string{
-		"kill": "is killed", "stop": "is stopped", "start": "is started", "restart": "is started again",
-		"pause": "is frozen", "resume": "goes on",
+		"kill": "is killed", "stop": "is stopped", "start": "is started", "restart": "is restarted",
+		"pause": "is paused", "resume": "is resumed",
 	}
 	return fmt.Sprintf("Node %d %s.", f.Node, done[f.Do])
 }
@@ -159,7 +159,7 @@ func (f *Fault) saysOfLink() string {
 		what = append(what, share(f.Duplicate)+" arrive twice")
 	}
 	if f.DelayMs > 0 {
-		what = append(what, fmt.Sprintf("all come %d ms late", f.DelayMs))
+		what = append(what, fmt.Sprintf("all are delayed by %d ms", f.DelayMs))
 	}
 	return strings.ToUpper(many[:1]) + many[1:] + path + ": " + strings.Join(what, ", ") + "."
 }

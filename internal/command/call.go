@@ -62,7 +62,7 @@ func interruptible() (context.Context, context.CancelFunc) {
 		signals = append(signals, syscall.SIGHUP)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
-	keep := context.AfterFunc(ctx, func() { time.AfterFunc(echoPatience, stop) })
+	keep := context.AfterFunc(ctx, func() { time.AfterFunc(signalDebounce, stop) })
 	return ctx, func() { keep(); stop() }
 }
 
@@ -143,7 +143,7 @@ func (g *Globals) callFailure(err error) error {
 		f.Status = ExitUnknown
 		g.explainUnknown(e, f)
 	}
-	g.blameProxy(e, f)
+	g.addProxyHint(e, f)
 	g.addDevClusterHint(e, f)
 	if g.JSON {
 		if f.Next != "" {

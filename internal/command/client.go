@@ -21,10 +21,10 @@ func clientOptions(endpoints []string, token string, timeout time.Duration) clie
 	}
 }
 
-// proxyWords names the first of these nodes that is asked through a proxy, and says how to avoid
-// the proxy for all of them. It returns "" if there is none. A proxy variable that is set for a
-// whole machine is seldom meant for a cluster.
-func proxyWords(nodes []string) (words, next string) {
+// describeProxy reports the proxy for the first of the nodes that is reached through one, and how
+// to bypass it for all of them. It returns "" if no proxy applies. A machine-wide proxy variable
+// is rarely meant for a cluster.
+func describeProxy(nodes []string) (hint, next string) {
 	variable := "HTTP_PROXY"
 	if os.Getenv(variable) == "" {
 		variable = "http_proxy"
@@ -43,41 +43,41 @@ func proxyWords(nodes []string) (words, next string) {
 			hosts = append(hosts, host)
 		}
 		switch {
-		case words != "":
+		case hint != "":
 		case err != nil:
-			words = fmt.Sprintf("the variable %s has to name a proxy, and does not", variable)
+			hint = fmt.Sprintf("the variable %s is not a valid proxy URL", variable)
 		default:
-			words = fmt.Sprintf("%s is asked through the proxy %s, which the variable %s names", node,
+			hint = fmt.Sprintf("requests to %s use the proxy %s, set by the variable %s", node,
 				bareProxy(proxy), variable)
 		}
 	}
-	if words == "" {
+	if hint == "" {
 		return "", ""
 	}
-	return words, fmt.Sprintf("With no_proxy=%s in the environment it goes there without a proxy.",
+	return hint, fmt.Sprintf("Set no_proxy=%s in the environment to bypass the proxy.",
 		strings.Join(hosts, ","))
 }
 
-// bareProxy is a proxy without the name and password that are in its address.
+// bareProxy returns a proxy's URL without the user name and password.
 func bareProxy(u *url.URL) string {
 	return (&url.URL{Scheme: cmp.Or(u.Scheme, "http"), Host: u.Host}).String()
 }
 
-// blameProxy adds the proxy to the error of a call that no node has answered.
-func (g *Globals) blameProxy(e *client.Error, f *Failure) {
+// addProxyHint adds the proxy, if there is one, to the error of a call that reached no node.
+func (g *Globals) addProxyHint(e *client.Error, f *Failure) {
 	if e.Status != 0 && e.Code != client.CodeNotDrystone && f.Status != ExitUnknown {
 		return
 	}
-	asked := g.Servers()
+	endpoints := g.Servers()
 	if e.Endpoint != "" {
-		asked = []string{e.Endpoint}
+		endpoints = []string{e.Endpoint}
 	}
-	words, _ := proxyWords(asked)
-	if words == "" {
+	hint, _ := describeProxy(endpoints)
+	if hint == "" {
 		return
 	}
-	_, next := proxyWords(slices.Concat(asked, g.Servers()))
-	f.Text = strings.TrimSuffix(f.Text, ".") + "; " + words
-	e.Detail = strings.TrimSuffix(e.Detail, ".") + "; " + words + "."
+	_, next := describeProxy(slices.Concat(endpoints, g.Servers()))
+	f.Text = strings.TrimSuffix(f.Text, ".") + "; " + hint
+	e.Detail = strings.TrimSuffix(e.Detail, ".") + "; " + hint + "."
 	f.Next = strings.TrimPrefix(f.Next+"\n"+next, "\n")
 }

@@ -76,7 +76,7 @@ func (a *App) fill(flags *pflag.FlagSet, environ []string) (
 			return
 		}
 		if setErr := f.Value.Set(value); setErr != nil {
-			err = Misused("%s=%q in the environment: %s", a.env(f.Name), value, valueWords(f, setErr))
+			err = Misused("%s=%q in the environment: %s", a.env(f.Name), value, formatValueError(f, setErr))
 		}
 		from[f.Name] = fromEnvironment
 	})
@@ -103,14 +103,14 @@ func fillFromFile(flags *pflag.FlagSet, from sources, path string) error {
 	if _, err := toml.Decode(text, &keys); err != nil {
 		var parse toml.ParseError
 		if errors.As(err, &parse) {
-			return Misused("%s is not TOML: line %d: %s", path, parse.Position.Line, parse.Message)
+			return Misused("%s is not valid TOML: line %d: %s", path, parse.Position.Line, parse.Message)
 		}
-		return Misused("%s is not TOML: %v", path, err)
+		return Misused("%s is not valid TOML: %v", path, err)
 	}
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		f := flags.Lookup(strings.ReplaceAll(key, "_", "-"))
 		if f == nil || f.Name == "config" || f.Name == "help" {
-			return Misused("%s: there is no setting %q", path, key)
+			return Misused("%s: unknown setting %q", path, key)
 		}
 		value, err := tomlText(keys[key])
 		if err != nil {
@@ -120,7 +120,7 @@ func fillFromFile(flags *pflag.FlagSet, from sources, path string) error {
 			continue
 		}
 		if err := f.Value.Set(value); err != nil {
-			return Misused("%s: %s = %s: %s", path, key, value, valueWords(f, err))
+			return Misused("%s: %s = %s: %s", path, key, value, formatValueError(f, err))
 		}
 		from[f.Name] = fromFile
 	}
@@ -147,25 +147,25 @@ func tomlText(v any) (string, error) {
 		}
 		return strings.Join(items, ","), nil
 	}
-	return "", fmt.Errorf("a text, a whole number, true or false, or a list of them is needed")
+	return "", fmt.Errorf("must be a string, an integer, a boolean, or an array of these")
 }
 
-// valueWords says what is wrong with a flag's value, without the parser's own words.
-func valueWords(f *pflag.Flag, err error) string {
+// formatValueError describes the values that a flag accepts, in place of the parser's error.
+func formatValueError(f *pflag.Flag, err error) string {
 	switch f.Value.Type() {
 	case "bool":
-		return "true or false is needed"
+		return "must be true or false"
 	case "duration":
-		return "a duration is needed, such as 50ms, 2s or 10m"
+		return "must be a duration, such as 50ms, 2s or 10m"
 	case "float64":
-		return "a number is needed"
+		return "must be a number"
 	case "uint16":
-		return "a whole number up to 65535 is needed"
+		return "must be an integer from 0 to 65535"
 	case "uint64", "int", "int64":
 		if errors.Is(err, strconv.ErrRange) {
-			return "that is more than this machine can count"
+			return "the number is out of range"
 		}
-		return "a whole number is needed"
+		return "must be a whole number"
 	}
 	return err.Error()
 }

@@ -48,7 +48,7 @@ func zeroWarning(f *pflag.Flag) string {
 }
 
 func emptyVariableWarning(name string) string {
-	return name + " is empty in the environment, and counts as not set"
+	return name + " is empty in the environment, and is ignored"
 }
 
 // isEmptyVariable reports whether a variable is set, to the empty string.

@@ -14,7 +14,7 @@ import (
 // devProgram returns the description of the application that package dev needs.
 func (a *App) devProgram() dev.Program {
 	return dev.Program{
-		Name: a.Name, BasePort: a.port() - 1, StopTimeout: stopPatience, Examples: a.Try,
+		Name: a.Name, BasePort: a.port() - 1, StopTimeout: stopTimeout, Examples: a.Try,
 	}
 }
 

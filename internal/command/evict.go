@@ -27,7 +27,8 @@ type eviction struct {
 func newEvictCommand(g *Globals, e *eviction, short, long string) *cobra.Command {
 	c := &cobra.Command{
 		Use: e.verb + " N", Short: short, Args: Exactly("N"),
-		Long: strings.TrimSpace(long + "\n\nAt a terminal it asks first if that node is up and healthy."),
+		Long: strings.TrimSpace(long + "\n\nOn a terminal, it asks for confirmation if the node is " +
+			"up and healthy."),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := nodeIDArg(args[0])
 			if err != nil {
@@ -50,7 +51,8 @@ func newEvictCommand(g *Globals, e *eviction, short, long string) *cobra.Command
 	if long == "" {
 		c.Long = short + ".\n" + strings.TrimSpace(c.Long)
 	}
-	c.Flags().BoolVar(&e.yes, "yes", false, "don't ask, even if the node is up and healthy")
+	c.Flags().BoolVar(&e.yes, "yes", false, "do not ask for confirmation, even if the node is "+
+		"up and healthy")
 	return c
 }
 
@@ -79,6 +81,6 @@ func (e *eviction) confirm(c *cobra.Command, id uint64) error {
 	if err != nil {
 		c.PrintErrln()
 	}
-	return Failed("node %d stays as it is: nothing was done", id).
-		WithNext("--yes goes on without a question.")
+	return Failed("cancelled for node %d: nothing was done", id).
+		WithNext("Use --yes to skip the confirmation.")
 }

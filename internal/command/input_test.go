@@ -145,7 +145,7 @@ func TestCheckDirForeignFiles(t *testing.T) {
 func TestPermissionErrorNamesFile(t *testing.T) {
 	denied := fmt.Errorf("open the log: %w",
 		&fs.PathError{Op: "open", Path: "d/spare", Err: syscall.EACCES})
-	err := startWords(&servePlan{dir: "d"}, denied)
+	err := startError(&servePlan{dir: "d"}, denied)
 	if got := err.Error(); got != "d/spare: permission denied" {
 		t.Error(got)
 	}

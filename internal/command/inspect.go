@@ -23,14 +23,14 @@ import (
 func newInspectCommand(g *Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "inspect DIR",
-		Short: "Check a data directory, without changing it",
-		Long: `Read a data directory and say what it holds and whether it is whole. Nothing is changed.
-Under a node that runs, the last write may look torn.
+		Short: "Check a data directory without changing it",
+		Long: `List the contents of a data directory and verify its checksums. Nothing is changed.
+If the node is running, its last write may appear torn.
 
-Exit status: 0 clean; 6 a torn tail, which the next start cuts (the last write was not finished
-and never acknowledged); 5 corrupt, with the first bad file and offset.`,
+Exit status: 0 clean; 6 torn tail (the last write was incomplete and never acknowledged, and the
+next start truncates it); 5 corrupt (the output names the first bad file and offset).`,
 		Example: strings.ReplaceAll(`  NAME inspect NAME-1
-  NAME inspect NAME-1 --json    a line for every record`, "NAME", g.app.Name),
+  NAME inspect NAME-1 --json    one line per record`, "NAME", g.app.Name),
 		Args: Exactly("DIR"),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(args[0])
@@ -50,7 +50,7 @@ func dataDir(path string) (string, error) {
 	case err != nil:
 		return "", Failed("%s: %s", path, words.File(err))
 	case !info.IsDir():
-		return "", Failed("%s is a file; a node's data directory is needed", path)
+		return "", Failed("%s is a file, not a node's data directory", path)
 	}
 	for _, dir := range []string{path, filepath.Join(path, "data")} {
 		entries, err := os.ReadDir(dir)
@@ -63,7 +63,7 @@ func dataDir(path string) (string, error) {
 			}
 		}
 	}
-	return "", Failed("%s is no data directory of a node: it has neither log nor identity", path).
+	return "", Failed("%s is not a node's data directory: it has no log and no identity file", path).
 		WithNext("%s", nodesWithin(path))
 }
 
@@ -105,7 +105,7 @@ func (i *inspection) run() error {
 		return Failed("%s: %s", fileOf(err, i.dir), words.File(err))
 	}
 	if i.report, err = storage.Check(dir, i.visit); err != nil {
-		return Failed("%s can't be read: %s", fileOf(err, i.dir), words.File(err))
+		return Failed("cannot read %s: %s", fileOf(err, i.dir), words.File(err))
 	}
 	if i.json {
 		i.snapshotLines()
@@ -178,9 +178,9 @@ func (i *inspection) print() {
 	if len(i.report.Snapshots) > 0 {
 		t = Table{Header: []string{"SNAPSHOT", "ENTRY", "TERM", "BYTES", ""}}
 		for _, s := range i.report.Snapshots {
-			state := "whole"
+			state := "intact"
 			if s.Damage != nil {
-				state = fmt.Sprintf("bad at %d: %s", s.Damage.Offset, s.Damage.Detail)
+				state = fmt.Sprintf("damaged at offset %d: %s", s.Damage.Offset, s.Damage.Detail)
 			}
 			t.Add(s.Name, fmt.Sprint(s.Index), fmt.Sprint(s.Term), fmt.Sprint(s.Bytes), state)
 		}
@@ -205,10 +205,11 @@ func (i *inspection) conclude(v wal.Verdict) error {
 		if snapshot.IsFile(v.File) {
 			return f.WithNext("That snapshot is damaged. The next start removes it and uses an older one.")
 		}
-		return f.WithNext("The last write was not finished. It was never acknowledged, and the next " +
-			"start cuts it.")
+		return f.WithNext("The last write is incomplete. It was never acknowledged, and the next " +
+			"start truncates it.")
 	}
 	f := &Failure{Status: ExitCorrupt, Text: fmt.Sprintf("corrupt at %s: %s", at, v.Detail)}
-	return f.WithNext("What was durable there can't be read, so a node doesn't start on it. Start " +
-		"the node all the\nsame: its last words name the commands that bring it back.")
+	return f.WithNext("Durable data is unreadable, so the node refuses to start on this " +
+		"directory. Try to start it\n" +
+		"anyway: its exit message lists the commands that recover it.")
 }

@@ -33,7 +33,7 @@ func (a *App) newLogger(w io.Writer, format, level string) (
 	case "error":
 		least = slog.LevelError
 	default:
-		return nil, nil, Misused("--log-level %s: debug, info, warn or error is needed", level)
+		return nil, nil, Misused("--log-level %s: must be debug, info, warn or error", level)
 	}
 	var handler func(io.Writer) slog.Handler
 	switch word(format) {
@@ -49,15 +49,15 @@ func (a *App) newLogger(w io.Writer, format, level string) (
 			})
 		}
 	default:
-		return nil, nil, Misused("--log-format %s: text or json is needed", format)
+		return nil, nil, Misused("--log-format %s: must be text or json", format)
 	}
 	if raw := Terminal(w); raw != nil {
 		w = raw // the handlers escape what they must, and may add colours
 	}
 	queue := logqueue.New(a.Name, w, func(lines int) []byte {
 		var line bytes.Buffer
-		r := slog.NewRecord(time.Now(), slog.LevelWarn, "lines are missing here: nobody read this log, "+
-			"or it could not be written", 0)
+		r := slog.NewRecord(time.Now(), slog.LevelWarn, "dropped log lines: the log output was "+
+			"blocked or failed", 0)
 		r.Add("lines", lines)
 		// A buffer takes all.
 		_ = handler(&line).Handle(context.Background(), r)

@@ -23,8 +23,8 @@ func (g *gate) Write(p []byte) (int, error) {
 // lines. The log says where lines are missing, in its own format.
 func TestLogReaderStalls(t *testing.T) {
 	for _, c := range []struct{ format, notice, line string }{
-		{"text", " WRN lines are missing here: ", " line="},
-		{"json", `"level":"WARN","msg":"lines are missing here: `, `,"line":`},
+		{"text", " WRN dropped log lines: ", " line="},
+		{"json", `"level":"WARN","msg":"dropped log lines: `, `,"line":`},
 	} {
 		g := &gate{open: make(chan struct{})}
 		log, queue, err := app.newLogger(g, c.format, "error")

@@ -20,36 +20,37 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// neighbourPatience is how long a node with a damaged directory waits for the answers of the
-// others.
-const neighbourPatience = 2 * time.Second
+// peerQueryTimeout is how long a node with a damaged directory waits for responses from its peers.
+const peerQueryTimeout = 2 * time.Second
 
-// wayBack has what is needed to say how a node with a damaged or lost data directory can come back:
-// whether others have the data, and whether they can replace the directory now.
-type wayBack struct {
-	app    *App
-	id     uint64
-	dir    string       // absolute
-	aside  string       // where to move it; "": it can't be renamed
-	others bool         // the directory or --cluster names other nodes
-	view   *clusterView // what the others say; nil: none of them answers
+// recovery has the facts for the instructions on recovering a node whose data directory is damaged
+// or lost: whether other nodes have the data, and whether they have a quorum to replace the
+// directory.
+type recovery struct {
+	app      *App
+	id       uint64
+	dir      string       // absolute
+	aside    string       // new name for the damaged directory; "": it cannot be renamed
+	hasPeers bool         // the directory or --cluster names other nodes
+	view     *clusterView // the cluster as the other nodes report it; nil: none responds
 }
 
-// findWayBack asks the other nodes, so that the message has commands that work now.
-func findWayBack(p *servePlan) *wayBack {
+// planRecovery queries the other nodes, so that the instructions fit the current state of the
+// cluster.
+func planRecovery(p *servePlan) *recovery {
 	dir, err := filepath.Abs(p.dir)
 	if err != nil {
 		dir = p.dir
 	}
-	w := &wayBack{app: p.app, id: p.id, dir: dir, aside: asideOf(dir)}
-	var id storage.Identity // zero if it is damaged too
+	r := &recovery{app: p.app, id: p.id, dir: dir, aside: asidePath(dir)}
+	var id storage.Identity // stays zero if the identity file is damaged too
 	if d, err := disk.OS(dir); err == nil {
 		id, _ = storage.LoadIdentity(d)
 	}
 	addresses := slices.Clone(p.join)
 	for _, peer := range id.Peers {
 		if peer.Node != p.id {
-			w.others = true
+			r.hasPeers = true
 			addresses = append(addresses, peer.Peer)
 		}
 	}
@@ -58,34 +59,37 @@ func findWayBack(p *servePlan) *wayBack {
 			addresses = append(addresses, a)
 		}
 	}
-	w.others = w.others || id.Admitted > 0 || len(addresses) > 0
+	r.hasPeers = r.hasPeers || id.Admitted > 0 || len(addresses) > 0
 	slices.Sort(addresses)
-	ctx, cancel := context.WithTimeout(context.Background(), neighbourPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), peerQueryTimeout)
 	defer cancel()
-	urls := webOf(ctx, slices.Compact(addresses), func(h wire.Hello) bool {
+	urls := discoverURLs(ctx, slices.Compact(addresses), func(h wire.Hello) bool {
 		return h.Node != p.id && (id.Cluster == "" || h.Cluster == id.Cluster)
 	})
 	if len(urls) == 0 {
-		return w
+		return r
 	}
 	if o := observeFrom(ctx, urls, "", memberURL(p.advertiseHTTP, "http")); o.answered() {
 		o.judge()
-		w.view = o
+		r.view = o
 	}
-	return w
+	return r
 }
 
-// webOf returns the URLs of the nodes that answer at these peer addresses.
-func webOf(ctx context.Context, addresses []string, wanted func(wire.Hello) bool) (urls []string) {
-	var each sync.WaitGroup
+// discoverURLs returns the HTTP URLs of the nodes that respond at the given peer addresses with a
+// hello that accept approves.
+func discoverURLs(ctx context.Context, addresses []string, accept func(wire.Hello) bool) (
+	urls []string,
+) {
+	var wg sync.WaitGroup
 	var mu sync.Mutex
 	for _, a := range addresses {
 		if a == "" {
 			continue
 		}
-		each.Go(func() {
+		wg.Go(func() {
 			h, err := transport.WhoIs(ctx, a)
-			if err != nil || h.HTTP == "" || !wanted(h) {
+			if err != nil || h.HTTP == "" || !accept(h) {
 				return
 			}
 			mu.Lock()
@@ -93,14 +97,14 @@ func webOf(ctx context.Context, addresses []string, wanted func(wire.Hello) bool
 			urls = append(urls, memberURL(h.HTTP, "http"))
 		})
 	}
-	each.Wait()
+	wg.Wait()
 	slices.Sort(urls)
 	return urls
 }
 
-// asideOf is a free name beside a directory; "" if it can't be renamed: a mount point, a link, or
-// something in a directory where this user may not write.
-func asideOf(dir string) string {
+// asidePath returns an unused name to which a damaged directory can be renamed. It returns "" if
+// the directory is a mount point or a symbolic link, or if its parent is not writable.
+func asidePath(dir string) string {
 	parent := filepath.Dir(dir)
 	in, err := os.Lstat(dir)
 	if err != nil || !in.IsDir() || unix.Access(parent, unix.W_OK) != nil {
@@ -126,83 +130,84 @@ func device(f os.FileInfo) uint64 {
 	return 0
 }
 
-// words returns what to do, complete enough for people who read nothing else.
-func (w *wayBack) words() string {
-	if w.view == nil && !w.others {
-		return w.aloneWords()
+// instructions returns all steps of the recovery, so that the operator needs no other
+// documentation.
+func (r *recovery) instructions() string {
+	if r.view == nil && !r.hasPeers {
+		return r.formatSingleNode()
 	}
-	then := fmt.Sprintf("To bring node %d back, run:\n%s", w.id, w.commands())
-	voters, up, silent := w.counted()
+	steps := fmt.Sprintf("To recover node %d, run:\n%s", r.id, r.commands())
+	voters, up, down := r.countVoters()
 	needed := len(voters)/2 + 1
-	if len(voters) == 2 && slices.Contains(voters, w.id) {
-		return w.pairWords(voters)
+	if len(voters) == 2 && slices.Contains(voters, r.id) {
+		return r.formatTwoNodes(voters)
 	}
-	// Counted here: a leader may not have noticed yet that it has lost its majority.
-	if up >= needed && w.view.Leader != 0 {
-		return "The other nodes have the data. " + then
+	// Count the voters here, because a leader may not have noticed yet that it lost its quorum.
+	if up >= needed && r.view.Leader != 0 {
+		return "The other nodes have the data. " + steps
 	}
-	first := "None of them answers. Start them first: more than half of all nodes must run, without " +
-		"this one."
+	condition := "None of them is responding. Start them first: a majority of the cluster must be " +
+		"running without this node."
 	if len(voters) > 0 && up < needed {
-		first = fmt.Sprintf("They can replace node %d's directory once %d of the %d voters run: start "+
-			"%s first.", w.id, needed, len(voters), words.Nodes(silent))
+		condition = fmt.Sprintf("They can replace node %d's directory once %d of the %d voters are "+
+			"running: start %s first.", r.id, needed, len(voters), words.Nodes(down))
 	} else if len(voters) > 0 {
-		first = "None of them leads yet; `" + w.program() + " status` shows when one does."
+		condition = "They have no leader yet; `" + r.program() + " status` shows when one is elected."
 	}
-	return "The other nodes have the data. " + first + "\n" + then +
-		"\nIf too few nodes can be started again, keep all directories." + w.readWords()
+	return "The other nodes have the data. " + condition + "\n" + steps +
+		"\nIf you cannot restart enough nodes, keep all data directories." + r.formatStaleRead()
 }
 
-// counted are the voters, by the word of the others; how many of the others answer, and who does
-// not.
-func (w *wayBack) counted() (voters []uint64, up int, silent []uint64) {
-	if w.view == nil {
+// countVoters returns the voters as the other nodes report them. up and down cover the voters
+// other than this node: how many respond, and which do not.
+func (r *recovery) countVoters() (voters []uint64, up int, down []uint64) {
+	if r.view == nil {
 		return nil, 0, nil
 	}
-	for _, n := range w.view.Nodes {
+	for _, n := range r.view.Nodes {
 		if !n.Voter {
 			continue
 		}
 		voters = append(voters, n.ID)
 		switch {
-		case n.ID == w.id:
+		case n.ID == r.id:
 		case n.Answers:
 			up++
 		default:
-			silent = append(silent, n.ID)
+			down = append(down, n.ID)
 		}
 	}
-	return voters, up, silent
+	return voters, up, down
 }
 
-// commands replace the directory.
-func (w *wayBack) commands() string {
-	return fmt.Sprintf("  %s member replace %d\n%sThen start node %d again as before. It joins with "+
-		"an empty directory and copies the data.", w.program(), w.id, w.moveWords(), w.id)
+// commands returns the commands that replace the directory.
+func (r *recovery) commands() string {
+	return fmt.Sprintf("  %s member replace %d\n"+
+		"%sThen start node %d with the same flags. It joins with an empty directory and "+
+		"copies the data.", r.program(), r.id, r.formatMove(), r.id)
 }
 
-func (w *wayBack) moveWords() string {
-	if w.aside == "" {
-		return "Move all files in " + words.Shell(w.dir) + " to another place, and leave the directory " +
-			"there.\n"
+func (r *recovery) formatMove() string {
+	if r.aside == "" {
+		return "Move all files in " + words.Shell(r.dir) + " elsewhere, but keep the directory itself.\n"
 	}
-	return "  mv " + words.ShellPath(w.dir) + " " + words.ShellPath(w.aside) + "\n"
+	return "  mv " + words.ShellPath(r.dir) + " " + words.ShellPath(r.aside) + "\n"
 }
 
-// program is the command line up to the subcommand, for a node that answers.
-func (w *wayBack) program() string {
-	urls := w.urls()
+// program returns the start of a command line whose --endpoints are the responding voters.
+func (r *recovery) program() string {
+	urls := r.urls()
 	if len(urls) == 0 {
 		return program() + " --endpoints HOST:PORT"
 	}
 	return program() + " --endpoints " + words.Shell(strings.Join(urls, ","))
 }
 
-func (w *wayBack) urls() (urls []string) {
-	if w.view == nil {
+func (r *recovery) urls() (urls []string) {
+	if r.view == nil {
 		return nil
 	}
-	for _, n := range w.view.Nodes {
+	for _, n := range r.view.Nodes {
 		if n.Answers && n.Voter {
 			urls = append(urls, n.HTTP)
 		}
@@ -210,42 +215,43 @@ func (w *wayBack) urls() (urls []string) {
 	return urls
 }
 
-// readWords tell how to read what single nodes have without a leader, behind other words.
-func (w *wayBack) readWords() string {
-	if w.app.Shows == "" {
+// formatStaleRead returns lines to append to the instructions, on reading data without a leader.
+func (r *recovery) formatStaleRead() string {
+	if r.app.Shows == "" {
 		return ""
 	}
 	at := "HOST:PORT"
-	if urls := w.urls(); len(urls) > 0 {
+	if urls := r.urls(); len(urls) > 0 {
 		at = urls[0]
 	}
-	return "\nA node that runs without a leader still shows what it has:\n" + w.app.showCommand(at)
+	return "\nA running node serves stale reads even without a leader:\n" + r.app.showCommand(at)
 }
 
-// pairWords is the text for a cluster of two nodes, where none can work without the other.
-func (w *wayBack) pairWords(voters []uint64) string {
+// formatTwoNodes returns the instructions for a cluster of two nodes, which has no quorum without
+// this node.
+func (r *recovery) formatTwoNodes(voters []uint64) string {
 	other := voters[0]
-	if other == w.id {
+	if other == r.id {
 		other = voters[1]
 	}
-	read := w.readWords()
+	read := r.formatStaleRead()
 	if read != "" {
-		read += "\nPush that to a new cluster, of 3 nodes."
+		read += "\nWrite that data to a new cluster of 3 nodes."
 	}
-	return fmt.Sprintf("Node %d has the data too, but can't replace node %d alone: of 2 nodes, both "+
-		"are needed for every change.\nSo this cluster can't go on. Keep both directories.",
-		other, w.id) + read
+	return fmt.Sprintf("Node %d also has the data, but cannot replace node %d alone: with 2 "+
+		"nodes, every change needs both.\n"+
+		"This cluster cannot be recovered. Keep both directories.",
+		other, r.id) + read
 }
 
-// aloneWords is the text for a node that knows no others.
-func (w *wayBack) aloneWords() string {
-	return fmt.Sprintf("No other node is known that has the data.\n"+
-		"If you have a copy of the directory, made while the node was stopped, put it back: what was "+
-		"written since then is lost.\n"+
-		"Without a copy, this keeps the damaged files and begins with an empty store:\n%s"+
-		"Then start node %d again.\n"+
-		"If other nodes have joined this one, they have the data. Then run this first:\n"+
+// formatSingleNode returns the instructions for a node without known peers.
+func (r *recovery) formatSingleNode() string {
+	return fmt.Sprintf("No other node is known to have the data.\n"+
+		"If you have a backup of the directory, taken while the node was stopped, restore it; later "+
+		"writes are lost.\nWithout a backup, keep the damaged files and start with an empty store:\n"+
+		"%sThen start node %d again.\n"+
+		"If other nodes have joined this node, they have the data. In that case, first run:\n"+
 		"  %s member replace %d\n"+
 		"and start node %d with --join, and with the peer address of one of them in --cluster.",
-		w.moveWords(), w.id, w.program(), w.id, w.id)
+		r.formatMove(), r.id, r.program(), r.id, r.id)
 }

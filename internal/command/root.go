@@ -266,7 +266,7 @@ func flagError(c *cobra.Command, err error) error {
 	var value *pflag.InvalidValueError
 	if errors.As(err, &value) {
 		return Misused("invalid --%s %s: %s", value.GetFlag().Name, words.Shell(value.GetValue()),
-			valueWords(value.GetFlag(), errors.Unwrap(err)))
+			formatValueError(value.GetFlag(), errors.Unwrap(err)))
 	}
 	return Misused("%s", formatParserError(err.Error(), c))
 }

@@ -22,27 +22,27 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// stopPatience is the longest time of a graceful stop, in which open requests are answered.
-const stopPatience = 10 * time.Second
+// stopTimeout is how long a graceful stop waits for the requests in progress.
+const stopTimeout = 10 * time.Second
 
-// echoPatience is how long a second signal counts as the same one. timeout(1) and others send a
-// signal to the process and then to its group.
-const echoPatience = 100 * time.Millisecond
+// signalDebounce is how long after a signal another one counts as the same signal. timeout(1) and
+// other tools signal the process and then its group.
+const signalDebounce = 100 * time.Millisecond
 
-// loadPatience is how long a stop waits for a node that still loads its data. No request waits for
-// it, and the directory is valid at any moment.
-const loadPatience = time.Second
+// loadStopTimeout replaces stopTimeout while the node is loading its data. No request is in
+// progress then, and the directory is consistent at any moment.
+const loadStopTimeout = time.Second
 
 func newServeCommand(g *Globals) *cobra.Command {
 	f := serveFlags{app: g.app}
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Run one node",
-		Long: `Run one node of a cluster until SIGTERM or Ctrl-C ends it; a second one ends it at once.
+		Long: `Run one node of a cluster until SIGTERM or Ctrl-C. A second signal stops it immediately.
 
-Every flag is also a variable in the environment (--log-level is ` + g.app.env("log-level") + `) and a key of
-the TOML file that --config names (log-level = "debug"). Flags win over the environment, which
-wins over the file. With one of these flags the word serve may be left out.`,
+Every flag is also an environment variable (--log-level is ` + g.app.env("log-level") + `) and a key in
+the TOML file given with --config (log-level = "debug"). Flags override the environment, which
+overrides the file. If any of these flags is given, the word serve may be omitted.`,
 		Example: `  drystone serve
   drystone serve --id 1 --cluster http://127.0.0.1:12379 --port 12380
   drystone serve --id 2 --cluster 10.0.0.1:12379,10.0.0.2:12379,10.0.0.3:12379 \
@@ -73,7 +73,8 @@ wins over the file. With one of these flags the word serve may be left out.`,
 			}
 			defer lines.Close()
 			for _, name := range strange {
-				logger.Warn("this environment variable is no setting of "+f.app.Name, "name", name)
+				logger.Warn("ignoring an environment variable that is "+
+					"not a setting of "+f.app.Name, "name", name)
 			}
 			for _, warning := range f.app.defaultWarnings(c.LocalNonPersistentFlags(), from) {
 				logger.Warn(warning)
@@ -141,10 +142,10 @@ func (s *running) run() error {
 	select {
 	case err := <-started:
 		if err != nil {
-			return startWords(s.plan, err)
+			return startError(s.plan, err)
 		}
 	case sig := <-signals: // a disk may hang
-		s.log.Info("stopped before it had started", "signal", sig.String())
+		s.log.Info("stopped during startup", "signal", sig.String())
 		return nil
 	}
 	s.warn()
@@ -154,9 +155,9 @@ func (s *running) run() error {
 	case sig := <-signals:
 		return s.stop(signals, "signal", sig.String())
 	case err := <-failed:
-		return errors.Join(Failed("the node has ended: %v", err), s.stop(signals, "error", err))
+		return errors.Join(Failed("the node has stopped: %v", err), s.stop(signals, "error", err))
 	case <-s.Done():
-		return endWords(s.plan, s.Err())
+		return exitError(s.plan, s.Err())
 	}
 }
 
@@ -188,28 +189,29 @@ func (s *running) waits(why string) { s.log.Warn(why) }
 // stop ends the node gracefully, and logs why. Another signal ends it at once, and so does a limit,
 // because a disk may hang.
 func (s *running) stop(signals <-chan os.Signal, why ...any) error {
-	what, limit := "no new requests, those under way are answered", stopPatience+server.Grace
+	what, limit := "rejecting new requests, and finishing those in progress",
+		stopTimeout+server.Grace
 	select {
 	case <-s.Loaded():
 	default:
-		what, limit = "what was being loaded stays as it is", loadPatience
+		what, limit = "loading is aborted, and the data is unchanged", loadStopTimeout
 	}
 	s.log.Info("stopping: "+what, why...)
-	ctx, cancel := context.WithTimeout(context.Background(), stopPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		s.endWork()
 		if err := s.Close(ctx); err != nil {
-			s.log.Warn(err.Error(), "bound", stopPatience)
+			s.log.Warn(err.Error(), "bound", stopTimeout)
 		}
 	}()
 	if sig := another(signals, time.Now(), earlier(stopped, limit)); sig != nil {
-		return Failed("ended at once by a second signal (%s); the log on disk is whole", sig)
+		return Failed("stopped immediately by a second signal (%s); the log on disk is intact", sig)
 	}
 	if err := s.Err(); err != nil { // it had failed as the signal came
-		return endWords(s.plan, err)
+		return exitError(s.plan, err)
 	}
 	s.log.Info("stopped")
 	return nil
@@ -236,7 +238,7 @@ func another(signals <-chan os.Signal, first time.Time, stopped <-chan struct{})
 		case <-stopped:
 			return nil
 		case sig := <-signals:
-			if time.Since(first) > echoPatience {
+			if time.Since(first) > signalDebounce {
 				return sig
 			}
 		}
@@ -268,10 +270,10 @@ func (s *running) warn() {
 		s.log.Warn(words.EvenClusterWarning(n))
 	}
 	if s.flags.unsafeNoFsync {
-		s.log.Warn("--unsafe-no-fsync: a power cut can take back what was acknowledged")
+		s.log.Warn("--unsafe-no-fsync: a power failure can lose acknowledged writes")
 	}
 	if s.flags.insecureBind {
-		s.log.Warn("--insecure-bind: anyone who reaches these addresses can read and write")
+		s.log.Warn("--insecure-bind: anyone who can reach these addresses can read and write")
 	}
 }
 
@@ -296,7 +298,7 @@ func (s *running) compareSettings(ctx context.Context) {
 		}
 		for _, d := range settingDifferences(s.flags.settings(), status.Settings) {
 			if s.from[d.flag] != fromDefault {
-				s.log.Warn("a flag differs from the cluster's setting, which counts", "flag", "--"+d.flag,
+				s.log.Warn("ignoring a flag that differs from the cluster's setting", "flag", "--"+d.flag,
 					"here", d.here, "cluster", d.cluster)
 			}
 		}

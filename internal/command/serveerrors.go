@@ -15,8 +15,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// startWords returns an error that says why a node does not start, and what to do.
-func startWords(p *servePlan, err error) error {
+// startError converts the error that prevented a node from starting into a message with advice.
+func startError(p *servePlan, err error) error {
 	var (
 		foreign *storage.ForeignError
 		log     *wal.ForeignError
@@ -25,98 +25,105 @@ func startWords(p *servePlan, err error) error {
 	)
 	switch {
 	case errors.As(err, &foreign) && foreign.Newer:
-		return Failed("%s: %v", p.dir, err).WithNext("Start this node with that version. Nothing was " +
-			"changed.")
+		return Failed("%s: %v", p.dir, err).WithNext("Start this node with the newer release. " +
+			"Nothing was changed.")
 	case errors.As(err, &foreign):
-		return foreignWords(p, foreign)
+		return foreignDirError(p, foreign)
 	case errors.As(err, &log):
-		return foreignWords(p, log)
+		return foreignDirError(p, log)
 	case errors.Is(err, api.ErrNeedsUpgrade):
-		return outdated(p, err)
+		return outdatedError(p, err)
 	case errors.As(err, &locked):
-		holder := "another process"
+		owner := "another process"
 		if locked.PID != 0 {
-			holder = fmt.Sprintf("process %d", locked.PID)
+			owner = fmt.Sprintf("process %d", locked.PID)
 		}
-		return Failed("directory %s is in use by %s", p.dir, holder).
-			WithNext("One process at a time. End that one, or choose another --dir.")
+		return Failed("directory %s is in use by %s", p.dir, owner).
+			WithNext("Only one process can use a data directory. Stop that process, or choose " +
+				"another --dir.")
 	case errors.As(err, &damage):
-		return damaged(p, damage)
+		return damageError(p, damage)
 	case errors.Is(err, syscall.EADDRINUSE), errors.Is(err, syscall.EADDRNOTAVAIL):
 		return bind.Error("peers", p.peerListen, err)
 	case disk.IsFull(disk.Full(err)):
-		return Failed("no space left for %s", p.dir).WithNext("Make room on that disk, a few MiB are "+
-			"enough, or raise the user's quota, and start node %d again.", p.id)
+		return Failed("no space left for %s", p.dir).WithNext("Free a few MiB on that disk, or raise "+
+			"the user's quota, and start node %d again.", p.id)
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EROFS):
-		return Failed("%s: %s", fileOf(err, p.dir), words.File(err)).WithNext("The user who starts the "+
-			"node must be able to read and write its directory %s,\nand every file in it.", p.dir)
+		return Failed("%s: %s", fileOf(err, p.dir), words.File(err)).WithNext("The user who runs the "+
+			"node needs read and write access to the data directory %s\n"+
+			"and to every file in it.", p.dir)
 	case errors.Is(err, syscall.EIO):
-		return Failed("the disk under %s can't be read: %v", p.dir, err).WithNext("Check the disk, and "+
-			"start node %d again. If the files stay unreadable:\n%s", p.id, findWayBack(p).words())
+		return Failed("cannot read the disk with %s: %v", p.dir, err).WithNext("Check the disk, "+
+			"and start node %d again. If the files are still unreadable:\n"+
+			"%s", p.id, planRecovery(p).instructions())
 	}
-	return Failed("node can't start: %v", err)
+	return Failed("cannot start the node: %v", err)
 }
 
-func foreignWords(p *servePlan, err error) error {
+func foreignDirError(p *servePlan, err error) error {
 	return Failed("%s: %v", p.dir, err).WithNext("Give this node its own directory with --dir, or " +
-		"start the node that this one belongs to.\nNothing was changed.")
+		"start the node that owns this directory.\n" +
+		"Nothing was changed.")
 }
 
-// outdated returns an error that says that the program is older than what it was started with.
-func outdated(p *servePlan, err error) error {
+// outdatedError returns the error for a binary that is too old for its data or its cluster.
+func outdatedError(p *servePlan, err error) error {
 	return Failed("node %d has stopped: %v", p.id, err).WithNext("Use the same flags and data " +
-		"directory. Nothing is lost, and the other nodes go on without this one.")
+		"directory. No data is lost, and the other nodes keep running without this node.")
 }
 
-// damaged returns an error that says how to bring back a node whose data directory is damaged.
-func damaged(p *servePlan, d *wal.DamageError) error {
-	w := findWayBack(p)
+// damageError returns the error for a damaged data directory, with instructions for recovery.
+func damageError(p *servePlan, d *wal.DamageError) error {
+	r := planRecovery(p)
 	return Failed("%s is damaged: file %s, offset %d: %s", p.dir, d.File, d.Offset, d.Detail).
-		WithNext("Acknowledged data may be missing there, so node %d takes no part. "+
-			"`%s inspect %s` shows what is left.\n%s", p.id, program(), words.ShellPath(w.dir), w.words())
+		WithNext("Acknowledged data may be missing, so node %d cannot participate. `%s inspect %s` "+
+			"shows what is left.\n%s", p.id, program(), words.ShellPath(r.dir), r.instructions())
 }
 
-// endWords returns an error that says why a node has ended by itself.
-func endWords(p *servePlan, err error) error {
+// exitError converts the error that stopped a running node into a message with advice.
+func exitError(p *servePlan, err error) error {
 	var (
 		load   *server.LoadError
 		listen *server.ListenError
 		damage *wal.DamageError
 	)
 	switch {
-	case err == nil: // the application has ended it
+	case err == nil: // the application closed the server
 		return nil
 	case errors.As(err, &load):
-		return startWords(p, load.Cause)
+		return startError(p, load.Cause)
 	case errors.As(err, &listen):
-		return Failed("the HTTP port %s gave up: %s", listen.Address, words.Cause(listen.Cause))
+		return Failed("the HTTP listener on %s failed: %s", listen.Address, words.Cause(listen.Cause))
 	case errors.As(err, &damage):
-		return damaged(p, damage)
+		return damageError(p, damage)
 	case errors.Is(err, api.ErrNeedsUpgrade):
-		return outdated(p, err)
+		return outdatedError(p, err)
 	case errors.Is(err, host.ErrSetBack):
-		return Failed("%s lacks what this node had acknowledged: it is an older copy, or its disk has "+
-			"lost it", p.dir).WithNext("If the newer directory still exists, put it back and start the "+
-			"node again. If it is lost:\n%s", findWayBack(p).words())
+		return Failed("%s is missing entries that this node has acknowledged: it is an older copy, "+
+			"or the "+
+			"disk lost "+
+			"them", p.dir).WithNext("If the newer directory still exists, restore it and start the "+
+			"node again. If it is lost:\n%s", planRecovery(p).instructions())
 	case errors.Is(err, host.ErrForked):
-		look := ""
+		readHint := ""
 		if p.app.Shows != "" {
-			look = " To see what it holds, stop the other nodes, start this one, and run:\n" +
+			readHint = " To read its data, stop the other nodes, start this node, and run:\n" +
 				p.app.showCommand(p.advertiseHTTP)
 		}
-		return Failed("%s holds acknowledged data that the other nodes have lost: one of them runs "+
-			"on an older copy of its directory, or its disk has lost it", p.dir).
-			WithNext("Keep this directory.%s\nTo go on with what the other nodes have, run:\n%s", look,
-				findWayBack(p).commands())
+		return Failed("%s contains acknowledged data that the other nodes have lost: one of them is "+
+			"running on an older copy of its data directory, or its disk lost the data", p.dir).
+			WithNext("Keep this directory.%s\n"+
+				"To continue with the data of the other nodes, run:\n%s", readHint,
+				planRecovery(p).commands())
 	case disk.IsFull(disk.Full(err)):
-		return Failed("no space left for %s: the node has ended, so that nothing is acknowledged "+
-			"that is not durable", p.dir).WithNext("Make room and start it again.")
+		return Failed("no space left for %s: the node has stopped, because it cannot make "+
+			"writes durable", p.dir).WithNext("Free disk space, and start the node again.")
 	case errors.Is(err, syscall.EIO):
-		return Failed("the disk under %s failed: %v", p.dir, err).WithNext("What it holds of the last " +
-			"write is unknown, so the node has ended. Check the disk and start it again:\n" +
-			"it reads back what is there.")
+		return Failed("the disk with %s failed: %v", p.dir, err).WithNext("The node has stopped, " +
+			"because the outcome of its last write is unknown. Check the disk, and start the node\n" +
+			"again: it recovers from the data on disk.")
 	}
-	return Failed("the node has ended: %v", err)
+	return Failed("the node has stopped: %v", err)
 }
 
 type settingDifference struct {

@@ -62,59 +62,61 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 	f.maxValueBytes = byteSize(settings.MaxValueBytes)
 	f.maxRequestsBytes = byteSize(settings.MaxRequestsBytes)
 
-	fs.Uint64Var(&f.id, "id", 1, "number of this node; never reused after removal")
-	fs.StringVar(&f.cluster, "cluster", "", "peer addresses of all nodes, by comma: "+
-		"http://h:p or h:p in order, or id=h:p (default this node alone)")
+	fs.Uint64Var(&f.id, "id", 1, "ID of this node; the ID of a removed node cannot be reused")
+	fs.StringVar(&f.cluster, "cluster", "", "comma-separated peer addresses of all nodes: "+
+		"http://h:p or h:p in the order of their IDs, or id=h:p (default only this node)")
 	fs.Uint16Var(&f.port, "port", uint16(f.app.port()),
-		"HTTP on 127.0.0.1 at this port; short for --http")
-	fs.BoolVar(&f.join, "join", false, "join the running cluster named in --cluster")
+		"HTTP port on 127.0.0.1; shorthand for --http")
+	fs.BoolVar(&f.join, "join", false, "join the running cluster given in --cluster")
 	fs.StringVar(&f.dir, "dir", "", "data directory, locked while in use (default "+f.app.Name+"-N)")
 	fs.StringVar(&f.peer, "peer", "", "address to listen on for peers "+
 		"(default this node's entry of --cluster)")
 	fs.StringVar(&f.http, "http", "", "address to listen on for HTTP (default 127.0.0.1:PORT)")
-	fs.StringVar(&f.advertisePeer, "advertise-peer", "", "peer address that others are told "+
-		"(default the one listened on)")
-	fs.StringVar(&f.advertiseHTTP, "advertise-http", "", "HTTP address, or URL, that "+
-		"others are told (default the one listened on)")
+	fs.StringVar(&f.advertisePeer, "advertise-peer", "", "peer address to advertise to other "+
+		"nodes (default the listen address)")
+	fs.StringVar(&f.advertiseHTTP, "advertise-http", "", "HTTP address or URL to advertise to "+
+		"clients and nodes (default the listen address)")
 
 	fs.DurationVar(&f.heartbeat, "heartbeat", 50*time.Millisecond,
-		"a leader speaks at least this often")
+		"interval between the leader's heartbeats")
 	fs.DurationVar(&f.election, "election", 300*time.Millisecond,
-		"election timeout T, drawn from [T, 2T)")
+		"election timeout T; each timeout is random in [T, 2T)")
 	fs.DurationVar(&f.diskTimeout, "disk-timeout", 2*time.Second,
-		"a leader whose write hangs longer gives up leadership")
-	fs.Uint64Var(&f.snapshotEntries, "snapshot-entries", 100_000, "snapshot after so many entries")
-	fs.Var(&f.snapshotBytes, "snapshot-bytes", "snapshot after so many bytes of log")
-	fs.Var(&f.segmentBytes, "segment-bytes", "size of a log file")
-	fs.Var(&f.trailingBytes, "trailing-bytes", "log kept behind a snapshot, "+
-		"so that a short absence needs none")
-	fs.Var(&f.maxInflightBytes, "max-inflight-bytes", "bodies and replies in flight; past it, "+
-		"a request waits or is refused as overload")
+		"a leader steps down if a disk write stalls for longer than this")
+	fs.Uint64Var(&f.snapshotEntries, "snapshot-entries", 100_000, "take a snapshot after this "+
+		"many log entries")
+	fs.Var(&f.snapshotBytes, "snapshot-bytes", "take a snapshot after this many bytes of log")
+	fs.Var(&f.segmentBytes, "segment-bytes", "size of a log segment file")
+	fs.Var(&f.trailingBytes, "trailing-bytes", "log to retain behind a snapshot, so that a "+
+		"lagging follower can catch up without a snapshot transfer")
+	fs.Var(&f.maxInflightBytes, "max-inflight-bytes", "limit on request and reply bytes in "+
+		"flight; beyond it, requests wait or are rejected with overload")
 
 	engines := f.app.engines()
-	fs.StringVar(&f.engine, "engine", engines[0].Name, "which Raft, "+engines.String()+
-		"; fixed at a directory's first start")
+	fs.StringVar(&f.engine, "engine", engines[0].Name, "Raft implementation: "+engines.String()+
+		"; cannot be changed after the first start")
 	fs.BoolVar(&f.enableFaults, "enable-faults", false,
-		"let callers make things go wrong: /v1/faults, on loopback alone")
+		"enable fault injection at /v1/faults; requires a loopback address")
 	fs.StringVar(&f.dev, "dev", "", "")
 	// Only dev uses it, for its nodes.
 	_ = fs.MarkHidden("dev")
 	fs.BoolVar(&f.insecureBind, "insecure-bind", false,
-		"allow an address that other machines can reach, without TLS and tokens")
-	fs.StringVar(&f.logFormat, "log-format", "text", "text or json")
-	fs.StringVar(&f.logLevel, "log-level", "info", "debug, info, warn or error")
+		"allow listen addresses that other machines can reach, without TLS or authentication")
+	fs.StringVar(&f.logFormat, "log-format", "text", "log format: text or json")
+	fs.StringVar(&f.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	fs.BoolVar(&f.unsafeNoFsync, "unsafe-no-fsync", false,
-		"acknowledge writes that a power cut may take back")
-	fs.StringVar(&f.config, "config", "", "TOML file with any of these as keys")
+		"skip fsync; a power failure can lose acknowledged writes")
+	fs.StringVar(&f.config, "config", "", "TOML configuration file, with flag names as keys")
 
-	fs.Var(&f.maxValueBytes, "max-value-bytes", "cluster setting: largest value")
+	fs.Var(&f.maxValueBytes, "max-value-bytes", "cluster setting: maximum size of a value")
 	fs.Uint64Var(&f.maxSessions, "max-sessions", settings.MaxSessions,
-		"cluster setting: client sessions at a time")
+		"cluster setting: maximum number of client sessions")
 	fs.DurationVar(&f.sessionTTL, "session-ttl", millis(settings.SessionTTLMs),
-		"cluster setting: log time after which an idle session ends")
-	fs.Var(&f.maxRequestsBytes, "max-requests-bytes", "cluster setting: room for stored replies")
+		"cluster setting: log time after which an idle session expires")
+	fs.Var(&f.maxRequestsBytes, "max-requests-bytes", "cluster setting: maximum size of the "+
+		"deduplication table")
 	fs.DurationVar(&f.requestRetention, "request-retention", millis(settings.RequestRetentionMs),
-		"cluster setting: log time for which an idempotency key is remembered")
+		"cluster setting: log time for which an idempotency key is retained")
 
 	ZeroMeansDefault(fs, "cluster", "dir", "peer", "http", "advertise-peer", "advertise-http",
 		"trailing-bytes", "config")
@@ -159,7 +161,7 @@ type servePlan struct {
 // plan checks the flags. from tells which of them were given, and where.
 func (f *serveFlags) plan(from sources) (*servePlan, error) {
 	if f.id == 0 {
-		return nil, Misused("--id 0: nodes are numbered from 1")
+		return nil, Misused("--id 0: node IDs start at 1")
 	}
 	if err := f.checkBounds(); err != nil {
 		return nil, err
@@ -193,7 +195,7 @@ func (p *servePlan) setAddresses(f *serveFlags, from sources) error {
 	switch rank := from.rank("http") - from.rank("port"); {
 	case f.http == "" || rank < 0:
 	case rank == 0:
-		return Misused("--port %d and --http %s name the same thing twice; give one", f.port, f.http)
+		return Misused("--port %d and --http %s both set the HTTP address; use only one", f.port, f.http)
 	default:
 		if p.httpListen, err = peerAddress(f.http); err != nil {
 			return Misused("--http %s", ofHTTP(err))
@@ -215,7 +217,7 @@ func (p *servePlan) setAddresses(f *serveFlags, from sources) error {
 		}
 		p.members = memberList{f.id: own}
 	case !listed:
-		return Misused("--id %d is not in --cluster, which names %s", f.id, words.Nodes(p.members.ids()))
+		return Misused("--id %d is not in --cluster, which lists %s", f.id, words.Nodes(p.members.ids()))
 	}
 	p.peerListen, p.advertisePeer, p.advertiseHTTP = own, own, f.advertiseHTTP
 	if f.peer != "" {
@@ -248,8 +250,8 @@ func (p *servePlan) setAddresses(f *serveFlags, from sources) error {
 		}
 	}
 	if f.join && everywhere(p.advertisePeer) {
-		return Misused("--join needs --advertise-peer with the address that the others reach this "+
-			"node at: nobody elsewhere can use %s", p.advertisePeer)
+		return Misused("--join requires --advertise-peer with an address at which the other nodes "+
+			"can reach this node: they cannot connect to %s", p.advertisePeer)
 	}
 	return nil
 }
@@ -289,8 +291,8 @@ func (p *servePlan) joinAddress(f *serveFlags, own string) (string, error) {
 		}
 	}
 	if len(p.join) == 0 {
-		return "", Misused("--join needs --cluster with the peer address of a node to join, other " +
-			"than this one's")
+		return "", Misused("--join requires --cluster with the peer address of another node " +
+			"in the cluster")
 	}
 	return own, nil
 }
@@ -312,18 +314,18 @@ func (f *serveFlags) checkBounds() error {
 		{"session-ttl", f.sessionTTL}, {"request-retention", f.requestRetention},
 	} {
 		if d.value < time.Millisecond {
-			return Misused("--%s %v is too short: at least 1ms", d.name, d.value)
+			return Misused("--%s %v is too short: the minimum is 1ms", d.name, d.value)
 		}
 	}
 	if f.heartbeat < 5*time.Millisecond {
-		return Misused("--heartbeat %v is too short: at least 5ms", f.heartbeat)
+		return Misused("--heartbeat %v is too short: the minimum is 5ms", f.heartbeat)
 	}
 	if f.election < 2*f.heartbeat {
-		return Misused("--election %v is shorter than two heartbeats of %v: followers would stand "+
+		return Misused("--election %v is shorter than two heartbeats of %v: followers would campaign "+
 			"against a healthy leader", f.election, f.heartbeat)
 	}
 	if f.snapshotEntries == 0 {
-		return Misused("--snapshot-entries 0: at least 1")
+		return Misused("--snapshot-entries 0: must be at least 1")
 	}
 	for _, s := range []struct {
 		name     string
@@ -336,11 +338,12 @@ func (f *serveFlags) checkBounds() error {
 		{"max-requests-bytes", f.maxRequestsBytes, 1},
 	} {
 		if s.n < s.least {
-			return Misused("--%s %s is too small: at least %s", s.name, s.n.String(), s.least.String())
+			return Misused("--%s %s is too small: the minimum is %s",
+				s.name, s.n.String(), s.least.String())
 		}
 	}
 	if most := byteSize(node.MaxValueBytes); f.maxValueBytes > most {
-		return Misused("--max-value-bytes %s is too large: at most %s", f.maxValueBytes.String(),
+		return Misused("--max-value-bytes %s is too large: the maximum is %s", f.maxValueBytes.String(),
 			most.String())
 	}
 	return nil
@@ -352,15 +355,15 @@ func (f *serveFlags) checkFaults(http string) error {
 	if !f.enableFaults || http == "" || checkLoopback("--http", http) == nil {
 		return nil
 	}
-	return Misused("--enable-faults with --http %s: whoever reaches that address could make "+
-		"things go wrong", http).WithNext("Use 127.0.0.1, or leave --enable-faults out.")
+	return Misused("--enable-faults with --http %s: anyone who can reach that address "+
+		"could inject faults", http).WithNext("Use 127.0.0.1, or omit --enable-faults.")
 }
 
 // checkLoopback refuses an address that other machines can reach.
 func checkLoopback(flag, address string) error {
 	host, _, _ := net.SplitHostPort(address)
-	reach := Failure{Status: ExitUsage, Next: "Nothing here asks who is calling yet. Use 127.0.0.1, " +
-		"or say --insecure-bind if the network itself is trusted."}
+	reach := Failure{Status: ExitUsage, Next: "Nodes do not authenticate callers. Use 127.0.0.1, " +
+		"or add --insecure-bind if you trust the network."}
 	if host == "" {
 		reach.Text = fmt.Sprintf("%s %s listens on every interface of this machine", flag, address)
 		return &reach
@@ -369,7 +372,7 @@ func checkLoopback(flag, address string) error {
 	if ips[0] == nil {
 		var err error
 		if ips, err = net.LookupIP(host); err != nil || len(ips) == 0 {
-			return Failed("%s %s: the name %s has no address here", flag, address, host)
+			return Failed("%s %s: cannot resolve host %s", flag, address, host)
 		}
 	}
 	if slices.ContainsFunc(ips, func(ip net.IP) bool { return !ip.IsLoopback() }) {

@@ -155,7 +155,7 @@ func (a *App) settingChange(name, value string) (client.Settings, error) {
 	flag := flags.Lookup(name)
 	spell(flag, false)
 	if err := flag.Value.Set(value); err != nil {
-		return nil, Misused("invalid %s %s: %s", name, words.Shell(value), valueWords(flag, err))
+		return nil, Misused("invalid %s %s: %s", name, words.Shell(value), formatValueError(flag, err))
 	}
 	if err := f.checkBounds(); err != nil {
 		return nil, Misused("%s", strings.TrimPrefix(err.Error(), "--"))

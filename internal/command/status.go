@@ -131,7 +131,7 @@ func fetchNode(ctx context.Context, url, token string) nodeView {
 	s, err := httpclient.Status(ctx, url, token)
 	if err != nil {
 		v.Error = httpclient.FormatError(err)
-		if proxy, _ := proxyWords([]string{url}); proxy != "" {
+		if proxy, _ := describeProxy([]string{url}); proxy != "" {
 			v.Error += "; " + proxy
 		}
 		return v

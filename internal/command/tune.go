@@ -21,11 +21,12 @@ func (a *App) Tune(c *node.Config, http string, flags []string) error {
 		return Misused("Options.Flags: %v", err)
 	}
 	if fs.NArg() > 0 {
-		return Misused("Options.Flags: %q is no flag; one is as --heartbeat=50ms", fs.Arg(0))
+		return Misused("Options.Flags: %q is not a flag; write flags like --heartbeat=50ms", fs.Arg(0))
 	}
 	for _, name := range placed {
 		if fs.Changed(name) {
-			return Misused("Options.Flags: --%s is a field of Options", name)
+			return Misused("Options.Flags: --%s is not allowed here; set the field of Options instead",
+				name)
 		}
 	}
 	if err := f.checkBounds(); err != nil {

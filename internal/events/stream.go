@@ -40,7 +40,7 @@ func (s Stream) Next() (Batch, error) {
 		case "id":
 			at, ok := ParseCursor(string(value))
 			if !ok {
-				return b, errors.New("the id of an event is malformed")
+				return b, errors.New("malformed event ID")
 			}
 			b.At = at
 		case "data":

@@ -123,7 +123,7 @@ func (h *Host) advanceRelay(x *relay) {
 		x.end(h.replyOfRemoved(x, &s))
 	case here: // the execution ends in time
 	case h.now >= x.until:
-		x.end(x.noAnswer(api.CodeNoLeader, "no leader answered in time"))
+		x.end(x.noAnswer(api.CodeNoLeader, "timed out waiting for the leader"))
 	case h.now < x.pause || x.id != 0:
 	case x.request.Stale:
 		h.ask(x, &s, s.ID, x.request)
@@ -179,7 +179,7 @@ func (x *relay) noAnswer(code api.Code, detail string) api.AdminReply {
 	if !x.request.Stale && (x.begun != 0 || x.id != 0) {
 		return api.AdminReply{
 			Code: api.CodeOutcomeUnknown, Outcome: api.Unknown,
-			Detail: detail + ", and one may have begun: look at the members before you ask again",
+			Detail: detail + ", and the change may have started: check the member list before you retry",
 		}
 	}
 	return members.Refuse(code, "%s", detail).Reply()

@@ -35,7 +35,7 @@ func (a *Applier) Restore(wanted *raft.SnapshotMeta, disk *storage.Store) (*Rest
 	}
 	defer content.Close()
 	if err := a.State.Restore(content); err != nil {
-		return nil, fmt.Errorf("the snapshot of entry %d: %w", found.LastIncludedIndex, err)
+		return nil, fmt.Errorf("snapshot at entry %d: %w", found.LastIncludedIndex, err)
 	}
 	// The results of this node's batches come out nowhere else, and the loop must not use the state.
 	first, results := a.State.Batches(a.Node, a.Boot)
@@ -100,7 +100,7 @@ func (a *Applier) Freeze() (raft.SnapshotMeta, io.WriterTo, error) {
 	at := a.State.Point()
 	members, err := raft.DecodeMembers(a.State.Config())
 	if err != nil {
-		return raft.SnapshotMeta{}, nil, fmt.Errorf("membership as of entry %d: %w", at.Index, err)
+		return raft.SnapshotMeta{}, nil, fmt.Errorf("membership at entry %d: %w", at.Index, err)
 	}
 	return raft.SnapshotMeta{
 		LastIncludedIndex: raft.Index(at.Index), LastIncludedTerm: raft.Term(at.Term), Members: members,

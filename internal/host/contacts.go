@@ -84,7 +84,7 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 		!members.IsMember(m.self.Applied.Members, uint64(by)) {
 		return // it left the cluster, not this node
 	}
-	text := fmt.Sprintf("node %d refuses this node: %s", by, strings.TrimSuffix(r.Detail, "."))
+	text := fmt.Sprintf("node %d rejected this node: %s", by, strings.TrimSuffix(r.Detail, "."))
 	c := m.contact(uint64(by))
 	if c.refusal != text {
 		level := Error
@@ -102,7 +102,7 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 		m.remove(r.Detail) // one peer is enough: it speaks of a committed entry
 	case wire.HelloVacant:
 		if m.first != nil && m.next == nil {
-			m.note(Info, "the cluster expects this node to join, and so it asks to")
+			m.note(Info, "the cluster expects this node to join; sending a join request")
 			m.askToJoin()
 		}
 	}

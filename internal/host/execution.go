@@ -66,9 +66,9 @@ func (h *Host) reconfigure(x *execution) {
 		h.change(x, plan)
 		return
 	}
-	unreachable := members.Refuse(api.CodeMemberUnreachable, "node %d, which leads, gets no "+
-		"connection to node %d at %s: is it started with --join, and is that the address others reach "+
-		"it at (--advertise-peer)?", s.ID, q.Node, q.Peer)
+	unreachable := members.Refuse(api.CodeMemberUnreachable, "the leader, node %d, cannot connect "+
+		"to node %d at %s: check that it is running with --join, and that other nodes can reach it "+
+		"at this address (--advertise-peer)", s.ID, q.Node, q.Peer)
 	h.await(x, unreachable)
 	timeoutMs := min(x.until-h.now, reachMs)
 	h.beside(func() func() {
@@ -137,7 +137,7 @@ func (h *Host) transfer(x *execution, t *members.Transfer) {
 	done, verdict := t.Step(h.replica.Engine(), h.now)
 	if verdict == nil && !done && h.now >= x.until {
 		verdict = &members.Refusal{Code: api.CodeOutcomeUnknown, Outcome: api.Unknown,
-			Detail: "the transfer was begun, and nobody leads yet"}
+			Detail: "the leadership transfer has started, but there is no leader yet"}
 	}
 	if done || verdict != nil {
 		h.finish(x, 0, verdict)
@@ -160,8 +160,8 @@ func (h *Host) finish(x *execution, index raft.Index, verdict *members.Refusal) 
 
 // readState reads this node's state, and goes on with what was read.
 func (h *Host) readState(x *execution, q Read, then func(api.ReadResult)) {
-	refusal := members.Refuse(api.CodeNoLeader, "node %d cannot read its state, or make sure that it "+
-		"still leads", h.replica.Status().ID)
+	refusal := members.Refuse(api.CodeNoLeader, "node %d cannot read its state, or cannot confirm "+
+		"that it is still the leader", h.replica.Status().ID)
 	h.await(x, refusal)
 	q.Until = x.until
 	h.readOwn(q, func(r api.ReadResult) {

@@ -12,17 +12,17 @@ import (
 
 var (
 	// ErrSetBack ends a node when a leader counts more of its log than its disk holds.
-	ErrSetBack = errors.New("the data directory lacks entries that this node had acknowledged: " +
-		"it is an older copy, or its disk has lost them")
+	ErrSetBack = errors.New("the data directory is missing entries that this node has " +
+		"acknowledged: it is an older copy, or the disk lost them")
 
 	// ErrForked ends a node that holds committed entries in whose place the others have put new ones.
-	ErrForked = errors.New("the other nodes have lost committed entries that this one holds, and " +
-		"went on without them: one of them runs on an older copy of its directory, or its disk has " +
-		"lost them")
+	ErrForked = errors.New("the other nodes lost committed entries that this node has, and " +
+		"continued without them: one of them is running on an older copy of its data directory, or " +
+		"its disk lost them")
 
 	// ErrFenced ends a node whose number a newer process has in the log.
 	ErrFenced = errors.New("another process has started as this node, with a copy of its data " +
-		"directory: this one can take no requests any more")
+		"directory: this process can no longer accept requests")
 )
 
 // Err is why the node must stop. It is nil while the node can go on.

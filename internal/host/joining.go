@@ -44,8 +44,8 @@ func (m *Membership) compareFounders() {
 	known := m.self.Applied.All()
 	same := func(a raft.NodeID, b uint64) bool { return uint64(a) == b }
 	if !slices.EqualFunc(known, m.self.Listed, same) {
-		m.note(Warn, "--cluster differs from the cluster that this directory belongs to; "+
-			"the directory decides, the flag only gives addresses",
+		m.note(Warn, "--cluster differs from the cluster stored in the data directory; using the "+
+			"stored membership, and only the addresses from the flag",
 			"directory", fmt.Sprint(known), "flag", fmt.Sprint(m.self.Listed))
 	}
 }
@@ -92,17 +92,17 @@ func (m *Membership) JoinAnswered(address string, r *wire.HelloReply) {
 	if j == nil || m.next != nil {
 		return
 	}
-	text := fmt.Sprintf("nobody answers at %s", address)
+	text := fmt.Sprintf("no response from %s", address)
 	switch {
 	case r == nil:
 	case r.Code != wire.HelloOK:
-		text = fmt.Sprintf("node %d refuses this node: %s", r.Hello.Node, r.Detail)
+		text = fmt.Sprintf("node %d rejected this node: %s", r.Hello.Node, r.Detail)
 	default:
 		err := m.admitted(r.Grant)
 		if err == nil {
 			return
 		}
-		text = fmt.Sprintf("node %d answers something that cannot be: %v", r.Hello.Node, err)
+		text = fmt.Sprintf("node %d sent an invalid response: %v", r.Hello.Node, err)
 	}
 	if r != nil {
 		j.refusal, j.code = text, r.Code
@@ -110,7 +110,7 @@ func (m *Membership) JoinAnswered(address string, r *wire.HelloReply) {
 		j.refusal = text
 	}
 	if j.told[address] != text {
-		m.note(Warn, "not let into the cluster yet", "cause", text)
+		m.note(Warn, "not admitted to the cluster yet", "cause", text)
 	}
 	j.told[address] = text
 	if j.asked++; j.asked < len(j.addresses) {
@@ -144,8 +144,9 @@ func (m *Membership) admitted(grant string) error {
 func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire.HelloReply) {
 	id := &m.self.Identity
 	if h.Cluster != "" && h.Cluster != id.Cluster {
-		return q, wire.HelloReply{Code: wire.HelloOtherCluster, Detail: fmt.Sprintf("node %d "+
-			"belongs to cluster %s, this is node %d of cluster %s", h.Node, h.Cluster, id.Node,
+		return q, wire.HelloReply{Code: wire.HelloOtherCluster, Detail: fmt.Sprintf("cluster ID "+
+			"mismatch: node %d belongs to cluster %s, but this is node %d of cluster %s",
+			h.Node, h.Cluster, id.Node,
 			id.Cluster)}
 	}
 	return api.AdminRequest{
@@ -177,9 +178,9 @@ func (m *Membership) LeftOut() bool {
 func (m *Membership) Waits() string {
 	if m.joining != nil {
 		if m.joining.refusal != "" {
-			return "this node asks to join: " + m.joining.refusal
+			return "this node is waiting to join: " + m.joining.refusal
 		}
-		return "this node asks to join the cluster"
+		return "this node is waiting to join the cluster"
 	}
 	if m.first == nil {
 		return ""
@@ -189,14 +190,14 @@ func (m *Membership) Waits() string {
 		for _, id := range missing {
 			names = append(names, fmt.Sprintf("node %d", id))
 		}
-		return "the first start waits for " + strings.Join(names, ", ") +
-			": a new cluster begins once every node of --cluster has met every other"
+		return "bootstrap is waiting for " + strings.Join(names, ", ") +
+			": a new cluster forms once all nodes in --cluster have connected to each other"
 	}
 	by := m.dividedBy(m.first.Form(m.self.Identity).Cluster)
 	if by == nil {
-		return "everybody has been met, and the cluster forms"
+		return "all nodes are connected, and the cluster is forming"
 	}
-	return fmt.Sprintf("node %d has formed cluster %s with other data directories than those "+
-		"met by this node: one was emptied meanwhile. If node %d holds no data yet, empty its "+
-		"directory too, and the first start goes on", by.node, by.hello.Cluster, by.node)
+	return fmt.Sprintf("node %d formed cluster %s with different data directories than this node "+
+		"has seen: one of them was emptied during bootstrap. If node %d has no data yet, empty its "+
+		"directory too, and bootstrap will continue", by.node, by.hello.Cluster, by.node)
 }

@@ -133,7 +133,7 @@ func (m *Membership) Saved() {
 	} else if enters {
 		what := "the cluster has formed"
 		if m.joining != nil {
-			what = "let into the cluster, as a learner first"
+			what = "joined the cluster as a learner"
 		}
 		m.note(Info, what, "cluster", m.self.Identity.Cluster)
 		m.enter()

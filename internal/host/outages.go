@@ -44,10 +44,11 @@ func (l *outageLog) look(now uint64, v *View, tell func(level int, text string, 
 	case leader == 0:
 		l.noLeader(now, v, tell)
 	case l.toldLost:
-		tell(Info, fmt.Sprintf("node %d leads: a majority is back, and writes go on", leader),
+		tell(Info, fmt.Sprintf("node %d is the leader: quorum is restored, and writes are "+
+			"accepted again", leader),
 			"term", term, "after", seconds(now-l.lostAt))
 	case leader != l.leader:
-		tell(Info, fmt.Sprintf("node %d leads", leader), "term", term)
+		tell(Info, fmt.Sprintf("node %d is the leader", leader), "term", term)
 	}
 	if leader != 0 {
 		l.leader, l.toldLost, l.lostAt = leader, false, 0
@@ -55,7 +56,7 @@ func (l *outageLog) look(now uint64, v *View, tell func(level int, text string, 
 	l.silences = slices.DeleteFunc(l.silences, func(s silence) bool {
 		back := !slices.Contains(silent, s.node)
 		if back && s.told && slices.Contains(v.Raft.Members.Voters, raft.NodeID(s.node)) {
-			tell(Info, fmt.Sprintf("node %d answers again", s.node), "after", seconds(now-s.since))
+			tell(Info, fmt.Sprintf("node %d is responding again", s.node), "after", seconds(now-s.since))
 		}
 		return back
 	})
@@ -69,7 +70,7 @@ func (l *outageLog) look(now uint64, v *View, tell func(level int, text string, 
 		s := &l.silences[at]
 		if leader != 0 && !s.told && now-s.since >= l.patience(s.since == l.began) {
 			s.told = true
-			tell(Warn, SilentWords([]uint64{node})+" this node")
+			tell(Warn, SilentWords([]uint64{node})+" to this node")
 		}
 	}
 }
@@ -95,7 +96,8 @@ func (l *outageLog) noLeader(now uint64, v *View, tell func(int, string, ...any)
 	for i, s := range l.silences { // this line tells of them, too
 		l.silences[i].told = s.told || slices.Contains(v.Silent(), s.node)
 	}
-	tell(Warn, v.WhyNoLeader()+". Until a node leads, writes and linearizable reads are refused")
+	tell(Warn, v.WhyNoLeader()+". Writes and linearizable reads are rejected until a "+
+		"leader is elected")
 }
 
 func seconds(ms uint64) string {

@@ -26,8 +26,8 @@ func TestOutageLog(t *testing.T) {
 		}
 	}
 	lost := led(0, 0, 2, 3)
-	const why = "no leader: this node reaches 1 of 3 voters, itself included, and 2 are needed; " +
-		"nodes 2 and 3 do not answer"
+	const why = "no leader: this node reaches 1 of 3 voters, including itself, but a quorum needs " +
+		"2; nodes 2 and 3 are not responding"
 	for _, c := range []struct {
 		name  string
 		looks []look
@@ -37,26 +37,26 @@ func TestOutageLog(t *testing.T) {
 			{0, lost}, {2_000, lost}, {10_000, lost},
 			{11_000, led(2, 1, 3)}, {20_000, led(2, 1, 3)},
 			{21_000, led(2, 1)}, {60_000, led(2, 1)},
-		}, []string{`INFO msg="` + why + `"`, `INFO msg="node 2 leads" term=1`}},
+		}, []string{`INFO msg="` + why + `"`, `INFO msg="node 2 is the leader" term=1`}},
 		{"an election, and a quick restart", []look{
 			{0, led(1, 1)}, {60_000, led(0, 1, 1)},
 			{60_500, led(2, 2, 1)}, {61_000, led(2, 2)},
-		}, []string{`INFO msg="node 1 leads" term=1`, `INFO msg="node 2 leads" term=2`}},
+		}, []string{`INFO msg="node 1 is the leader" term=1`, `INFO msg="node 2 is the leader" term=2`}},
 		{"one node away for long", []look{
 			{0, led(1, 1)}, {60_000, led(1, 1, 3)}, {62_000, led(1, 1, 3)},
 			{90_000, led(1, 1, 3)}, {100_000, led(1, 1)},
-		}, []string{`INFO msg="node 1 leads" term=1`, `WARN msg="node 3 does not answer this node"`,
-			`INFO msg="node 3 answers again" after=40s`}},
+		}, []string{`INFO msg="node 1 is the leader" term=1`, `WARN msg="node 3 is not responding to this node"`,
+			`INFO msg="node 3 is responding again" after=40s`}},
 		{"a majority lost and back", []look{
 			{0, led(2, 1)}, {60_000, lost}, {62_000, lost}, {80_000, lost},
 			{90_000, led(3, 4, 2)}, {99_000, led(3, 4)},
-		}, []string{`INFO msg="node 2 leads" term=1`,
-			`WARN msg="` + why + `. Until a node leads, writes and linearizable reads are refused"`,
-			`INFO msg="node 3 leads: a majority is back, and writes go on" term=4 after=30s`,
-			`INFO msg="node 3 answers again" after=30s`, `INFO msg="node 2 answers again" after=39s`}},
+		}, []string{`INFO msg="node 2 is the leader" term=1`,
+			`WARN msg="` + why + `. Writes and linearizable reads are rejected until a leader is elected"`,
+			`INFO msg="node 3 is the leader: quorum is restored, and writes are accepted again" term=4 after=30s`,
+			`INFO msg="node 3 is responding again" after=30s`, `INFO msg="node 2 is responding again" after=39s`}},
 		{"others that never start", []look{{0, lost}, {2_000, lost}, {31_000, lost}},
-			[]string{`INFO msg="` + why + `"`, `WARN msg="` + why + `. Until a node leads, writes and ` +
-				`linearizable reads are refused"`}},
+			[]string{`INFO msg="` + why + `"`, `WARN msg="` + why + `. Writes and linearizable reads ` +
+				`are rejected until a leader is elected"`}},
 	} {
 		var told []string
 		tell := func(level int, text string, details ...any) {

@@ -135,7 +135,7 @@ func (v *View) Member(of raft.Members, id raft.NodeID) api.MemberStatus {
 
 // health is the node's verdict on itself, and a sentence that explains it.
 func (v *View) health() (api.Health, string) {
-	leads := fmt.Sprintf("node %d leads", v.Raft.Leader)
+	leads := fmt.Sprintf("node %d is the leader", v.Raft.Leader)
 	silent, disk := v.Silent(), &v.Disk
 	table, _ := v.Applied.TableWarning()
 	switch {
@@ -155,10 +155,11 @@ func (v *View) health() (api.Health, string) {
 		}
 		return health, reason
 	case disk.Space >= api.SpaceLow:
-		return api.HealthDiskFull, "the disk with " + disk.Name + " is full: this node refuses writes, " +
-			"and goes on by itself once there is room. Make some, or delete what is not needed any more"
+		return api.HealthDiskFull, "the disk with " + disk.Name + " is full: this node rejects " +
+			"writes, and resumes automatically once space is available. Free disk space, or delete " +
+			"data that is no longer needed"
 	case disk.StalledMs > disk.TimeoutMs:
-		return api.HealthDiskStalled, fmt.Sprintf("a write to %s has not finished for %.1fs", disk.Name,
+		return api.HealthDiskStalled, fmt.Sprintf("a write to %s has been stalled for %.1fs", disk.Name,
 			float64(disk.StalledMs)/1000)
 	case v.Raft.Leader == 0:
 		return api.HealthNoLeader, v.WhyNoLeader()
@@ -166,14 +167,14 @@ func (v *View) health() (api.Health, string) {
 		return api.HealthDegraded, fmt.Sprintf("%s; this node is catching up, at entry %d", leads,
 			v.Applied.Point.Index)
 	case disk.Full:
-		return api.HealthDiskFull, "the disk with " + disk.Name + " has no room for a snapshot or the " +
-			"next log segment: make some soon, or writes are refused"
+		return api.HealthDiskFull, "the disk with " + disk.Name + " has no space for a snapshot or " +
+			"the next log segment: free disk space soon, or writes will be rejected"
 	case v.Applied.Diverged:
 		return api.HealthDegraded, leads + "; the nodes have different states, and no majority agrees"
 	case len(silent) > 0:
-		return api.HealthDegraded, leads + "; " + SilentWords(silent) + " this node"
+		return api.HealthDegraded, leads + "; " + SilentWords(silent) + " to this node"
 	case table == TableFull:
-		return api.HealthDegraded, leads + "; the table of stored replies is full"
+		return api.HealthDegraded, leads + "; the deduplication table is full"
 	}
 	return api.HealthOK, leads
 }
@@ -204,21 +205,22 @@ func (v *View) WhyNoLeader() string {
 	voters := len(v.Raft.Members.Voters)
 	reached, needed := voters-len(silent), voters/2+1
 	if reached < needed {
-		return fmt.Sprintf("no leader: this node reaches %d of %d voters, itself included, and %d "+
-			"are needed; %s", reached, voters, needed, SilentWords(silent))
+		return fmt.Sprintf("no leader: this node reaches %d of %d voters, including itself, but a "+
+			"quorum needs %d; %s", reached, voters, needed, SilentWords(silent))
 	}
-	return fmt.Sprintf("no leader yet: %d of %d voters are in reach, an election is due", reached,
+	return fmt.Sprintf("no leader yet: %d of %d voters are reachable, waiting for an election",
+		reached,
 		voters)
 }
 
 // SilentWords say who does not answer: "nodes 2 and 3 do not answer".
 func SilentWords(ids []uint64) string {
 	if len(ids) == 1 {
-		return fmt.Sprintf("node %d does not answer", ids[0])
+		return fmt.Sprintf("node %d is not responding", ids[0])
 	}
 	names := strings.Fields(strings.Trim(fmt.Sprint(ids), "[]"))
 	last := len(names) - 1
-	return "nodes " + strings.Join(names[:last], ", ") + " and " + names[last] + " do not answer"
+	return "nodes " + strings.Join(names[:last], ", ") + " and " + names[last] + " are not responding"
 }
 
 // Levels of TableWarning.
@@ -226,16 +228,16 @@ const TableHalf, TableFull = 1, 2
 
 // TableWarning warns of a table of stored replies that is half full, or full; 0: it is neither.
 func (a *State) TableWarning() (level int, text string) {
-	const what = "Replies to writes with an Idempotency-Key are kept for request_retention_ms. The " +
-		"Go client and sessions need little room for any number of writes; what is never repeated " +
-		"needs no key"
+	const what = "Replies to writes with an Idempotency-Key are kept for request_retention_ms. " +
+		"The Go client and sessions use little space for any number of writes, and a write that is " +
+		"never retried needs no key"
 	switch {
 	case a.Used >= a.Room-a.Room/64: // the last row needs some room, too
-		return TableFull, "the table of stored replies is full: writes with a new Idempotency-Key are " +
-			"refused until older replies are dropped. " + what
+		return TableFull, "the deduplication table is full: writes with a new Idempotency-Key are " +
+			"rejected until older replies expire. " + what
 	case a.Used > a.Room/2:
-		return TableHalf, fmt.Sprintf("the table of stored replies is %d %% full; once it is full, "+
-			"writes with a new Idempotency-Key are refused. %s", a.Used*100/a.Room, what)
+		return TableHalf, fmt.Sprintf("the deduplication table is %d %% full; once it is full, "+
+			"writes with a new Idempotency-Key are rejected. %s", a.Used*100/a.Room, what)
 	}
 	return 0, ""
 }

@@ -13,9 +13,9 @@ func (h *Host) TimeOut() (refusal string) {
 	s := engine.Status()
 	switch {
 	case s.Role == raft.Leader:
-		return fmt.Sprintf("node %d leads, and a leader has no election timer", s.ID)
+		return fmt.Sprintf("node %d is the leader, and a leader has no election timer", s.ID)
 	case !s.Members.IsVoter(s.ID):
-		return fmt.Sprintf("node %d has no vote, so it never stands for election", s.ID)
+		return fmt.Sprintf("node %d is not a voter, so it never campaigns", s.ID)
 	}
 	// A write under way then seems to have taken that long, too: the node asks a heartbeat later.
 	for range s.TimeoutTicks - s.WaitedTicks {

@@ -39,9 +39,9 @@ func (h *Host) tendMembers() {
 	case h.changing:
 	case due != 0:
 		h.execute(api.AdminRequest{Op: api.AdminPromote, Node: uint64(due)}, changeMs,
-			h.changes("a learner has caught up and is a voter now", "member", due))
+			h.changes("promoted a learner to voter after it caught up", "member", due))
 	case moved:
-		answer := h.changes("the log tells where a member is now that has moved")
+		answer := h.changes("recorded the new address of a member in the log")
 		h.change(h.begin(api.AdminRequest{}, changeMs, answer), members.Relocation)
 	}
 }

@@ -35,7 +35,8 @@ func (c *Change) Step(e Engine) (raft.Index, *Refusal) {
 		return s.MembersIndex, nil
 	case s.Role != raft.Leader || whole:
 		// The next leader may still complete it.
-		return 0, refusal(api.CodeNoLeader, api.Unknown, "the leader changed during the change")
+		return 0, refusal(api.CodeNoLeader, api.Unknown, "the leader changed during the "+
+			"membership change")
 	}
 	return 0, nil
 }
@@ -63,7 +64,7 @@ func (c *Change) propose(e Engine, s raft.Status) (raft.Index, *Refusal) {
 	case err == nil:
 		c.begun = &to
 	case errors.Is(err, raft.ErrBadMembers):
-		return 0, Refuse(api.CodeUnsafeChange, "the change leads to no valid membership")
+		return 0, Refuse(api.CodeUnsafeChange, "the change would result in an invalid membership")
 	case errors.As(err, new(raft.NotLeaderError)):
 		return 0, NotLeader
 	}
@@ -79,7 +80,7 @@ func Target(s raft.Status, next Plan, where func(Entry) string) (raft.Members, *
 	to.Directory = RosterOf(to).Located(where).Encode(nil)
 	if len(to.Directory) > raft.MaxDirectoryBytes {
 		return raft.Members{}, Refuse(api.CodeUnsafeChange,
-			"the list of all members that ever were is full")
+			"the roster of current and former members is full")
 	}
 	return to, nil
 }
@@ -90,11 +91,11 @@ func (c *Change) Overdue() *Refusal {
 	case c.begun == nil && c.waits != nil:
 		return c.waits
 	case c.begun == nil:
-		return Refuse(api.CodeNoLeader, "an earlier change of the membership is not complete, or "+
-			"this leader is not established yet")
+		return Refuse(api.CodeNoLeader, "an earlier membership change is still in progress, or the "+
+			"leader has not committed an entry in its term yet")
 	}
 	return refusal(api.CodeOutcomeUnknown, api.Unknown,
-		"the change was begun, and a majority has not confirmed it yet")
+		"the membership change has started, but a majority has not confirmed it yet")
 }
 
 // Begun says whether the change was proposed. Then it may take place even if nobody waits for it.

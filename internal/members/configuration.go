@@ -82,7 +82,7 @@ func Legible(entries []raft.Entry, m raft.Members) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("a membership in the log: %w: %w", err, api.ErrNeedsUpgrade)
+		return fmt.Errorf("decode a membership entry: %w: %w", err, api.ErrNeedsUpgrade)
 	}
 	return nil
 }
@@ -104,13 +104,14 @@ func (c *Configuration) Parting(node uint64, cluster string) string {
 	if c.Roster.Vacant(node) || IsMember(c.Members, node) {
 		return replacedWords(node, cluster)
 	}
-	return fmt.Sprintf("node %d was removed from cluster %s: stop it, its data directory is of no "+
-		"more use", node, cluster)
+	return fmt.Sprintf("node %d was removed from cluster %s: stop it; its data directory can no "+
+		"longer be used", node, cluster)
 }
 
 func replacedWords(node uint64, cluster string) string {
-	return fmt.Sprintf("the data directory of node %d was removed from cluster %s, to be replaced by "+
-		"an empty one: stop the node, move the directory away, and start the node again", node, cluster)
+	return fmt.Sprintf("the data directory of node %d was removed from cluster %s and must be "+
+		"replaced by an empty one: stop the node, move the directory away, and restart the node",
+		node, cluster)
 }
 
 // admits says whether a directory is that of a member.
@@ -149,17 +150,17 @@ func (c *Configuration) Knows(h wire.Hello, cluster string) wire.HelloReply {
 	case h.Cluster == cluster:
 		return wire.HelloReply{}
 	case c.Roster.Vacant(h.Node):
-		return refuse(wire.HelloVacant, "node %d is expected to join cluster %s, and has not asked "+
-			"to: start it with --join", h.Node, cluster)
+		return refuse(wire.HelloVacant, "node %d is expected to join cluster %s, but has not sent a "+
+			"join request: start it with --join", h.Node, cluster)
 	case known && member:
-		return refuse(wire.HelloWiped, "node %d comes with another data directory than the one "+
-			"that belongs to cluster %s, so it does not take part. If the old directory still exists, "+
-			"start the node with it. If it is lost, run `drystone member replace %d`: then this one "+
-			"joins by itself", h.Node, cluster, h.Node)
+		return refuse(wire.HelloWiped, "node %d has a different data directory than the one "+
+			"registered in cluster %s, so it cannot participate. If the old directory still exists, "+
+			"start the node with it. If it is lost, run `drystone member replace %d`; the node then "+
+			"joins automatically", h.Node, cluster, h.Node)
 	case known:
-		return refuse(wire.HelloUsed, "the number %d belonged to a node that was removed from cluster "+
-			"%s, and numbers are never used again: choose another --id", h.Node, cluster)
+		return refuse(wire.HelloUsed, "node ID %d belonged to a node that was removed from cluster "+
+			"%s, and IDs are never reused: choose another --id", h.Node, cluster)
 	}
-	return refuse(wire.HelloNotMember, "node %d is no member of cluster %s: --join lets it ask to "+
-		"become one", h.Node, cluster)
+	return refuse(wire.HelloNotMember, "node %d is not a member of cluster %s: start it with "+
+		"--join to add it", h.Node, cluster)
 }

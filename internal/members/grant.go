@@ -36,10 +36,11 @@ func NewGrant(member storage.Identity, joiner uint64, r api.AdminReply) Grant {
 func (g Grant) Enter(id storage.Identity) (storage.Identity, error) {
 	id = id.Form(g.Peers)
 	if id.Cluster != g.Cluster {
-		return id, fmt.Errorf("cluster %s does not have the first members that it names", g.Cluster)
+		return id, fmt.Errorf("the ID of cluster %s does not match the initial members that it sent",
+			g.Cluster)
 	}
 	if !g.sensible(id.Peers) {
-		return id, fmt.Errorf("what cluster %s says to the node that it lets in cannot be", g.Cluster)
+		return id, fmt.Errorf("cluster %s sent an invalid response to the join request", g.Cluster)
 	}
 	id.Admitted, id.Boot = g.Admitted, max(id.Boot, g.Boots)+1
 	return id, nil

@@ -29,13 +29,13 @@ func (n Self) Check(h wire.Hello) wire.HelloReply {
 			"points to the wrong node", id.Node, h.To)
 	}
 	if h.Node == id.Node {
-		return refuse(wire.HelloWrongNode, "both sides are node %d: two nodes were started with one "+
-			"--id", id.Node)
+		return refuse(wire.HelloWrongNode, "both nodes have ID %d: two nodes were started "+
+			"with the same --id", id.Node)
 	}
 	if h.Node == 0 || h.Incarnation == "" || !Valid(h.Incarnation, h.Peer) {
 		// This enters the roster, which every node must be able to read for ever.
-		return refuse(wire.HelloVersion, "node %d does not name its data directory and its address as "+
-			"node %d knows such names", h.Node, id.Node)
+		return refuse(wire.HelloVersion, "node %d sent a node ID, incarnation or peer address that "+
+			"is not valid for node %d", h.Node, id.Node)
 	}
 	if id.Cluster == "" && n.Asking {
 		return refuse(wire.HelloNotNow, "node %d has not joined a cluster yet", id.Node)
@@ -51,15 +51,15 @@ func (n Self) Check(h wire.Hello) wire.HelloReply {
 		return wire.HelloReply{Code: wire.HelloOK}
 	}
 	if h.Cluster != "" && h.Cluster != id.Cluster {
-		return refuse(wire.HelloOtherCluster, "node %d belongs to cluster %s, this is node %d of "+
-			"cluster %s", h.Node, h.Cluster, id.Node, id.Cluster)
+		return refuse(wire.HelloOtherCluster, "cluster ID mismatch: node %d belongs to cluster %s, "+
+			"but this is node %d of cluster %s", h.Node, h.Cluster, id.Node, id.Cluster)
 	}
 	if n.InForce != nil && !n.InForce.Speaks(h.Node, h.Incarnation) {
 		return refuse(wire.HelloRemoved, "%s", replacedWords(h.Node, id.Cluster))
 	}
 	if h.Cluster == "" && n.Applied.admits(h) && !n.firstStart(h) {
-		return refuse(wire.HelloVacant, "node %d was let into cluster %s, and has not heard so: it asks "+
-			"again", h.Node, id.Cluster)
+		return refuse(wire.HelloVacant, "node %d was admitted to cluster %s, but has not received "+
+			"the response: it will retry its join request", h.Node, id.Cluster)
 	}
 	if verdict := n.Applied.Knows(h, id.Cluster); verdict.Code != wire.HelloOK {
 		return verdict
@@ -77,8 +77,9 @@ func (n Self) Outdated(h wire.Hello) wire.HelloReply {
 }
 
 func outdated(node, knows, needs uint64) string {
-	return fmt.Sprintf("node %d runs an older drystone, which knows cluster version %d; this cluster "+
-		"has version %d. Start node %d with the program that the other nodes run", node, max(1, knows),
+	return fmt.Sprintf("node %d runs an older drystone that supports cluster version %d, but this "+
+		"cluster is at version %d. Start node %d with the release that the other nodes run",
+		node, max(1, knows),
 		needs, node)
 }
 

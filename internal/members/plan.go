@@ -22,14 +22,15 @@ func PlanFor(q api.AdminRequest, quiet int) (Plan, *Refusal) {
 	switch q.Op {
 	case api.AdminAdd:
 		if q.Node == 0 || !Valid("", q.Peer) {
-			return nil, Refuse(api.CodeBadCommand, "a member has a number from 1 and an address")
+			return nil, Refuse(api.CodeBadCommand, "a member needs a node ID of at least 1 and "+
+				"a peer address")
 		}
 		return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 			return invited(s, r, q)
 		}, nil
 	case api.AdminJoin:
 		if !Valid(q.Incarnation, q.Peer) || q.Incarnation == "" || q.Node == 0 {
-			return nil, Refuse(api.CodeBadCommand, "the request to join says too little of the node")
+			return nil, Refuse(api.CodeBadCommand, "the join request is incomplete")
 		}
 		return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 			return admitted(s, r, q)
@@ -47,7 +48,7 @@ func PlanFor(q api.AdminRequest, quiet int) (Plan, *Refusal) {
 			return dismissed(s, r, q.Node, q.Op == api.AdminReplace, quiet)
 		}, nil
 	}
-	return nil, Refuse(api.CodeBadCommand, "no node knows how to %q", q.Op)
+	return nil, Refuse(api.CodeBadCommand, "unknown membership operation %q", q.Op)
 }
 
 // NeedsReach says whether the address in a request must be tried before the plan is carried out. A
@@ -90,16 +91,17 @@ const maxVacant = 64
 // invited lets a number be taken by the next directory that asks to join with it.
 func invited(s raft.Status, r Roster, q api.AdminRequest) (raft.Members, *Refusal) {
 	if IsMember(s.Members, q.Node) {
-		return raft.Members{}, Refuse(api.CodeMemberExists, "node %d is a member", q.Node)
+		return raft.Members{}, Refuse(api.CodeMemberExists, "node %d is already a member", q.Node)
 	}
 	if !r.Vacant(q.Node) && r.Vacancies() >= maxVacant {
-		return raft.Members{}, Refuse(api.CodeBadCommand, "%d numbers wait for a node already: start "+
-			"those nodes, or take a number back with `drystone member remove N`", maxVacant)
+		return raft.Members{}, Refuse(api.CodeBadCommand, "%d node IDs are already reserved for "+
+			"nodes that have not joined: start those nodes, or release an ID with `drystone "+
+			"member remove N`", maxVacant)
 	}
 	next, err := r.Invite(q.Node, q.Peer, false)
 	if err != nil {
-		return raft.Members{}, Refuse(api.CodeNumberUsed, "node %d was removed, and numbers are "+
-			"never used again: choose another", q.Node)
+		return raft.Members{}, Refuse(api.CodeNumberUsed, "node %d was removed, and node IDs are "+
+			"never reused: choose another ID", q.Node)
 	}
 	return with(slices.Clone(s.Members.Voters), slices.Clone(s.Members.Learners), next), nil
 }
@@ -109,15 +111,15 @@ func admitted(s raft.Status, r Roster, q api.AdminRequest) (raft.Members, *Refus
 	next, e, err := r.Admit(q.Node, q.Incarnation, q.Peer, IsMember(s.Members, q.Node))
 	switch {
 	case errors.Is(err, errMember):
-		return raft.Members{}, Refuse(api.CodeMemberExists, "node %d is a member with another data "+
-			"directory: choose another --id, or, if that directory is lost, run `drystone member "+
-			"replace %d`", q.Node, q.Node)
+		return raft.Members{}, Refuse(api.CodeMemberExists, "node %d is already a member with a "+
+			"different data directory: choose another --id, or, if that directory is lost, run "+
+			"`drystone member replace %d`", q.Node, q.Node)
 	case errors.Is(err, errGone):
-		return raft.Members{}, Refuse(api.CodeNumberUsed, "this data directory was node %d's, which "+
-			"was removed: a removed node cannot come back with what it holds", q.Node)
+		return raft.Members{}, Refuse(api.CodeNumberUsed, "this data directory belonged to node %d, "+
+			"which was removed: a removed node cannot rejoin with its old data", q.Node)
 	case err != nil:
-		return raft.Members{}, Refuse(api.CodeNumberUsed, "node %d was removed, and numbers are never "+
-			"used again: choose another --id", q.Node)
+		return raft.Members{}, Refuse(api.CodeNumberUsed, "node %d was removed, and node IDs are "+
+			"never reused: choose another --id", q.Node)
 	case IsMember(s.Members, e.Node):
 		return raft.Members{}, nil
 	}
@@ -133,10 +135,10 @@ func promoted(s raft.Status, r Roster, node uint64, quiet int) (raft.Members, *R
 	case s.Members.IsVoter(id):
 		return raft.Members{}, nil
 	case !IsMember(s.Members, node):
-		return raft.Members{}, Refuse(api.CodeNoSuchMember, "node %d is no member", node)
+		return raft.Members{}, Refuse(api.CodeNoSuchMember, "node %d is not a member", node)
 	case !CaughtUp(s, id, quiet):
-		return raft.Members{}, Refuse(api.CodeLearnerBehind, "node %d has not caught up with the log, "+
-			"or does not answer: it becomes a voter by itself when it has", node)
+		return raft.Members{}, Refuse(api.CodeLearnerBehind, "node %d has not caught up with the "+
+			"log, or is not responding: it is promoted to voter automatically once it has caught up", node)
 	}
 	voters := append(slices.Clone(s.Members.Voters), id)
 	return with(voters, without(s.Members.Learners, node), r), nil
@@ -155,10 +157,10 @@ func dismissed(s raft.Status, r Roster, node uint64, replace bool, quiet int) (
 			return with(slices.Clone(s.Members.Voters), slices.Clone(s.Members.Learners),
 				r.Withdraw(node)), nil
 		case known:
-			return raft.Members{}, Refuse(api.CodeNumberUsed, "node %d was removed, and numbers are "+
-				"never used again: start a node with another --id and --join", node)
+			return raft.Members{}, Refuse(api.CodeNumberUsed, "node %d was removed, and node IDs are "+
+				"never reused: start a node with another --id and --join", node)
 		}
-		return raft.Members{}, Refuse(api.CodeNoSuchMember, "node %d is no member", node)
+		return raft.Members{}, Refuse(api.CodeNoSuchMember, "node %d is not a member", node)
 	}
 	voters := without(s.Members.Voters, node)
 	if verdict := safe(s, voters, node, quiet); verdict != nil {
@@ -178,8 +180,8 @@ func dismissed(s raft.Status, r Roster, node uint64, replace bool, quiet int) (
 // more.
 func safe(s raft.Status, voters []raft.NodeID, node uint64, quiet int) *Refusal {
 	if len(voters) == 0 {
-		return Refuse(api.CodeUnsafeChange, "node %d is the last voter: without it there is no "+
-			"cluster. Let another node join first", node)
+		return Refuse(api.CodeUnsafeChange, "node %d is the last voter, and a cluster needs at least "+
+			"one: add another node first", node)
 	}
 	answers, unheard, needed := 0, 0, len(voters)/2+1
 	for _, id := range voters {
@@ -194,9 +196,9 @@ func safe(s raft.Status, voters []raft.NodeID, node uint64, quiet int) *Refusal 
 	if answers >= needed {
 		return nil
 	}
-	verdict := Refuse(api.CodeUnsafeChange, "without node %d there are %d voters, of which %d answer "+
-		"and %d are needed: the cluster would stop. Bring the others back first", node,
-		len(voters), answers, needed)
+	verdict := Refuse(api.CodeUnsafeChange, "without node %d there would be %d voters, %d of them "+
+		"responding, but a quorum needs %d: the cluster would become unavailable. Bring the other "+
+		"nodes back first", node, len(voters), answers, needed)
 	verdict.Passing = answers+unheard >= needed
 	return verdict
 }

@@ -26,7 +26,8 @@ func refusal(code api.Code, outcome api.Outcome, detail string) *Refusal {
 }
 
 // NotLeader has a request sent again, to the next leader.
-var NotLeader = Refuse(api.CodeNoLeader, "the node asked does not lead any more")
+var NotLeader = Refuse(api.CodeNoLeader, "the node that received the request is no "+
+	"longer the leader")
 
 // Reply is the refusal as an answer.
 func (r *Refusal) Reply() api.AdminReply {

@@ -33,11 +33,11 @@ const MaxGeneration = 1<<12 - 1
 
 // Why a directory is not let in.
 var (
-	errMember = errors.New("the number belongs to another directory, which is a member")
-	errSpent  = errors.New("the number belonged to a node that was removed, and numbers are never " +
-		"used again")
-	errGone = errors.New("this directory belonged to the cluster and was removed")
-	errFull = errors.New("the number has been replaced too often")
+	errMember = errors.New("the node ID belongs to a member with a different data directory")
+	errSpent  = errors.New("the node ID belonged to a node that was removed, and IDs " +
+		"are never reused")
+	errGone = errors.New("this data directory was removed from the cluster")
+	errFull = errors.New("the node's data directory has been replaced too many times")
 )
 
 // Find returns a directory's entry.

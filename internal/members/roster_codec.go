@@ -66,7 +66,7 @@ func DecodeRoster(b []byte) (Roster, error) {
 		return nil, nil
 	}
 	if b[0] != version {
-		return nil, fmt.Errorf("%w: version %d is not %d", ErrMalformed, b[0], version)
+		return nil, fmt.Errorf("%w: version %d, expected %d", ErrMalformed, b[0], version)
 	}
 	d := codec.NewDecoder(b[1:])
 	count := int(d.Uint32())
@@ -84,7 +84,7 @@ func DecodeRoster(b []byte) (Roster, error) {
 			break
 		}
 		if !e.valid() || len(r) > 0 && compare(r[len(r)-1], e) >= 0 {
-			return nil, fmt.Errorf("%w: entry %d makes no sense there", ErrMalformed, len(r))
+			return nil, fmt.Errorf("%w: entry %d is invalid or out of order", ErrMalformed, len(r))
 		}
 		r = append(r, e)
 	}

@@ -29,7 +29,7 @@ func (t *Transfer) Step(e Engine, now uint64) (done bool, verdict *Refusal) {
 	if t.begun {
 		if s.Role == raft.Leader && now-t.beganT > 2*t.Clock.Election {
 			return false, Refuse(api.CodeTransferFailed, "node %d did not take over within an election "+
-				"timeout; node %d leads on", t.To, s.ID)
+				"timeout; node %d is still the leader", t.To, s.ID)
 		}
 		return s.Leader != 0 && s.Leader != s.ID, nil
 	}
@@ -44,11 +44,13 @@ func (t *Transfer) Step(e Engine, now uint64) (done bool, verdict *Refusal) {
 	case t.To == s.ID:
 		return true, nil
 	case t.To == 0:
-		return false, Refuse(api.CodeNotVoter, "no other voter answers, so there is nobody to lead")
+		return false, Refuse(api.CodeNotVoter, "no other voter is responding, so none can take "+
+			"over leadership")
 	case !s.Members.IsVoter(t.To) || at < 0:
 		return false, notVoter(t.To)
 	case s.Progress[at].QuietTicks > t.Clock.Quiet:
-		return false, Refuse(api.CodeMemberUnreachable, "node %d does not answer node %d, which leads",
+		return false, Refuse(api.CodeMemberUnreachable, "node %d is not responding to the "+
+			"leader, node %d",
 			t.To, s.ID)
 	}
 	if e.Transfer(t.To) != nil {
@@ -58,7 +60,8 @@ func (t *Transfer) Step(e Engine, now uint64) (done bool, verdict *Refusal) {
 }
 
 func notVoter(id raft.NodeID) *Refusal {
-	return Refuse(api.CodeNotVoter, "node %d is no voter of this cluster, so it cannot lead", id)
+	return Refuse(api.CodeNotVoter, "node %d is not a voter in this cluster, so it cannot "+
+		"become the leader", id)
 }
 
 // Onward returns a request as it is sent to the leader of now, if the leader of an earlier term
@@ -74,7 +77,8 @@ func Onward(q api.AdminRequest, begun raft.Term, s *raft.Status) (api.AdminReque
 		if !s.Members.IsVoter(to) { // transfer_failed would invite a retry that cannot succeed
 			return q, notVoter(to)
 		}
-		return q, Refuse(api.CodeTransferFailed, "node %d was to take over, and node %d leads", q.Node,
+		return q, Refuse(api.CodeTransferFailed, "leadership was to be transferred to node %d, but "+
+			"node %d is the leader", q.Node,
 			s.Leader)
 	}
 	q.Node = uint64(s.Leader)

@@ -46,17 +46,17 @@ func TestOutageInTheLog(t *testing.T) {
 	c.start(1, 2, 3)
 	c.leader()
 	eventually(t, "the leader is told", func() bool {
-		return strings.Contains(log.String(), " leads\"")
+		return strings.Contains(log.String(), " is the leader\"")
 	})
 	c.kill(2)
 	c.kill(3)
 	// It leads until it notices; then it says once what is missing.
 	eventually(t, "the loss is told", func() bool {
-		return strings.Contains(log.String(), "nodes 2 and 3 do not answer")
+		return strings.Contains(log.String(), "nodes 2 and 3 are not responding")
 	})
 	c.start(2)
 	eventually(t, "its end is told", func() bool {
-		return strings.Contains(log.String(), "a majority is back")
+		return strings.Contains(log.String(), "quorum is restored")
 	})
 	if n := strings.Count(log.String(), "level=WARN msg=\"no leader: "); n != 1 {
 		t.Errorf("the loss is told %d times:\n%s", n, log)

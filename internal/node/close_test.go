@@ -210,7 +210,7 @@ func TestCloseBeforeTheClusterForms(t *testing.T) {
 	c := newCluster(t, 3)
 	c.start(1, 2)
 	eventually(t, "they meet", func() bool {
-		return strings.HasPrefix(c.nodes[1].status().Reason, "the first start waits for node 3:")
+		return strings.HasPrefix(c.nodes[1].status().Reason, "bootstrap is waiting for node 3:")
 	})
 	n := c.nodes[1]
 	c.stop(1)

@@ -71,14 +71,14 @@ type Config struct {
 
 func (c *Config) setDefaults() error {
 	if c.ID == 0 {
-		return fmt.Errorf("node number 0: numbers begin at 1")
+		return fmt.Errorf("invalid node ID 0: node IDs start at 1")
 	}
 	if _, ok := c.Cluster[c.ID]; !ok && len(c.Cluster) > 0 && len(c.Join) == 0 {
-		return fmt.Errorf("node %d is not among the %d nodes of the cluster list",
+		return fmt.Errorf("node %d is not among the %d nodes of the configured cluster",
 			c.ID, len(c.Cluster))
 	}
 	if c.Machine == nil {
-		return fmt.Errorf("no machine to replicate")
+		return fmt.Errorf("no state machine is configured")
 	}
 	fill(&c.Heartbeat, 50*time.Millisecond)
 	fill(&c.Election, 300*time.Millisecond)
@@ -100,10 +100,11 @@ func (c *Config) setDefaults() error {
 	}
 	if c.Election < 2*c.Heartbeat {
 		return fmt.Errorf("election timeout %v is less than two heartbeats of %v: followers would "+
-			"stand against a healthy leader", c.Election, c.Heartbeat)
+			"campaign against a healthy leader", c.Election, c.Heartbeat)
 	}
 	if c.Settings.MaxValueBytes > MaxValueBytes {
-		return fmt.Errorf("values of %d bytes: a request may have %d", c.Settings.MaxValueBytes,
+		return fmt.Errorf("maximum value size of %d bytes is too large: the limit for a request is %d",
+			c.Settings.MaxValueBytes,
 			MaxValueBytes)
 	}
 	return nil

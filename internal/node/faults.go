@@ -28,13 +28,14 @@ func (n *Node) MakesFaults() bool { return n.faults != nil }
 func (n *Node) Impose(ctx context.Context, a api.Fault) (refusal string) {
 	if a.Clock == 0 {
 		if !n.faults.Add(a) {
-			return fmt.Sprintf("the node has %d faults, which is the limit: heal some first", api.MaxFaults)
+			return fmt.Sprintf("the node has reached the limit of %d active faults: heal some first",
+				api.MaxFaults)
 		}
 		return ""
 	}
 	m, code := n.serving()
 	if code != "" {
-		return "the node takes no part in its cluster yet"
+		return "the node is not participating in its cluster yet"
 	}
 	answer := make(chan string, 1)
 	if !m.call(func() { answer <- m.host.TimeOut() }) {

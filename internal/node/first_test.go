@@ -20,7 +20,7 @@ func TestFirstStart(t *testing.T) {
 	for _, id := range []uint64{1, 2} {
 		n := c.nodes[id]
 		eventually(t, "both wait for node 3", func() bool {
-			return strings.HasPrefix(n.status().Reason, "the first start waits for node 3:")
+			return strings.HasPrefix(n.status().Reason, "bootstrap is waiting for node 3:")
 		})
 		if s := n.status(); s.Health != api.HealthBootstrapping || s.ClusterID != "" ||
 			s.Term != 0 || len(s.Members) != 3 {
@@ -243,8 +243,8 @@ func TestFrozenVoters(t *testing.T) {
 	n := c.nodes[1]
 	eventually(t, "both are connected, and neither answers", func() bool {
 		s := n.status()
-		return s.Reason == "no leader: this node reaches 1 of 3 voters, itself included, and 2 are "+
-			"needed; nodes 2 and 3 do not answer" && s.Members[1].ContactMs != nil &&
+		return s.Reason == "no leader: this node reaches 1 of 3 voters, including itself, but a "+
+			"quorum needs 2; nodes 2 and 3 are not responding" && s.Members[1].ContactMs != nil &&
 			s.Members[2].ContactMs != nil
 	})
 }
@@ -260,7 +260,7 @@ func TestDividedStart(t *testing.T) {
 	}
 	n := c.nodes[1]
 	eventually(t, "it says what is wrong", func() bool {
-		return strings.HasPrefix(n.status().Reason, "node 2 has formed cluster "+other)
+		return strings.HasPrefix(n.status().Reason, "node 2 formed cluster "+other)
 	})
 	if s := n.status(); s.Health != api.HealthBootstrapping || s.ClusterID != "" {
 		t.Errorf("%+v", s)
@@ -283,7 +283,7 @@ func TestRefusalEnds(t *testing.T) {
 	})
 	n := c.nodes[1]
 	eventually(t, "it is refused", func() bool {
-		return strings.HasSuffix(n.status().Reason, "node 2 refuses this node: for now")
+		return strings.HasSuffix(n.status().Reason, "node 2 rejected this node: for now")
 	})
 	g.change(map[raft.NodeID]string{1: c.configs[1].Cluster[1]}, func() {
 		g.verdict = wire.HelloReply{}

@@ -33,10 +33,11 @@ type loading struct {
 func (l *loading) String() string {
 	const mb = 1e6
 	if all := l.snapshot.Load(); all > 0 {
-		return fmt.Sprintf("this node loads its snapshot: %d %% of %.0f MB",
+		return fmt.Sprintf("this node is loading its snapshot: %d %% of %.0f MB",
 			min(99, 100*l.restored.Load()/all), float64(all)/mb)
 	}
-	return fmt.Sprintf("this node reads its data directory: %.0f MB so far", float64(l.read.Load())/mb)
+	return fmt.Sprintf("this node is reading its data directory: %.0f MB so far",
+		float64(l.read.Load())/mb)
 }
 
 // errClosed ends what a closed node need not finish.

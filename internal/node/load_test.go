@@ -56,7 +56,7 @@ func TestLoadingNodeAnswers(t *testing.T) {
 	go func() { loaded <- n.Load() }()
 	<-slow.held
 	s := n.status()
-	if !s.Loads() || !strings.HasPrefix(s.Reason, "this node reads its data directory: ") {
+	if !s.Loads() || !strings.HasPrefix(s.Reason, "this node is reading its data directory: ") {
 		t.Errorf("%s: %s", s.Health, s.Reason)
 	}
 	if r, _ := n.Do(t.Context(), request("b")); r.Outcome != api.NotApplied ||
@@ -64,7 +64,7 @@ func TestLoadingNodeAnswers(t *testing.T) {
 		t.Errorf("a request: %+v", r)
 	}
 	a := n.Administer(t.Context(), api.AdminRequest{Op: api.AdminList})
-	if a.Code != api.CodeBootstrapping || !strings.HasPrefix(a.Detail, "this node reads its data ") {
+	if a.Code != api.CodeBootstrapping || !strings.HasPrefix(a.Detail, "this node is reading ") {
 		t.Errorf("asked for the members: %+v", a)
 	}
 	closed := make(chan error)
@@ -89,12 +89,12 @@ func TestLoadingNodeAnswers(t *testing.T) {
 func TestLoadingWords(t *testing.T) {
 	var l loading
 	l.read.Store(120e6)
-	if got := l.String(); got != "this node reads its data directory: 120 MB so far" {
+	if got := l.String(); got != "this node is reading its data directory: 120 MB so far" {
 		t.Error(got)
 	}
 	l.snapshot.Store(300e6)
 	l.restored.Store(100e6)
-	if got := l.String(); got != "this node loads its snapshot: 33 % of 300 MB" {
+	if got := l.String(); got != "this node is loading its snapshot: 33 % of 300 MB" {
 		t.Error(got)
 	}
 }

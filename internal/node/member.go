@@ -83,8 +83,8 @@ func (n *Node) openMember() error {
 func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 	c := &n.config
 	if restored.Torn != "" {
-		c.Logger.Warn("the log ended in an unfinished write, which was cut; nothing acknowledged "+
-			"was in it", "where", restored.Torn)
+		c.Logger.Warn("truncated a torn write at the end of the log; it contained no "+
+			"acknowledged data", "where", restored.Torn)
 	}
 	machine := c.Machine()
 	state := statemachine.New(machine, statemachine.Options{

@@ -77,7 +77,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		n.faults = faults.New(config.ID, n.deliver, config.Witness)
 		dir = n.faults.Dir(dir)
 	}
-	n.dir = &patientDir{Dir: dir, log: config.Logger, ending: n.ending, read: &n.loading.read}
+	n.dir = &retryDir{Dir: dir, log: config.Logger, ending: n.ending, read: &n.loading.read}
 	defer func() {
 		if err != nil {
 			n.release()
@@ -119,7 +119,7 @@ func (n *Node) now() uint64 { return ms(time.Since(n.started)) }
 
 // fail ends the node. Done says so to its process, and broken connections to its peers.
 func (n *Node) fail(err error) {
-	n.config.Logger.Error("the node stops", "cause", err)
+	n.config.Logger.Error("stopping the node after a fatal error", "cause", err)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.err != nil || n.closed {
@@ -148,7 +148,7 @@ func (n *Node) Close(ctx context.Context) error {
 	select {
 	case <-n.closing:
 		n.mu.Unlock()
-		return errors.New("the node was closed before")
+		return errors.New("the node is already closed")
 	default:
 	}
 	close(n.closing)

@@ -32,7 +32,7 @@ func (n *Node) accept(from raft.NodeID, meta raft.SnapshotMeta, size int64) (
 	if err != nil {
 		return nil, c.refuse(err)
 	}
-	c.config.Logger.Info("receives a snapshot", "peer", from, "index", meta.LastIncludedIndex,
+	c.config.Logger.Info("receiving a snapshot", "peer", from, "index", meta.LastIncludedIndex,
 		"bytes", size)
 	return &incoming{member: c, to: in, from: from, meta: meta, size: size, began: time.Now()}, nil
 }

@@ -10,78 +10,82 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// scarcePause is how often a file is tried again for which there was no descriptor.
-const scarcePause = 50 * time.Millisecond
+// descriptorRetryInterval is the backoff between attempts to open a file when the process is out
+// of file descriptors.
+const descriptorRetryInterval = 50 * time.Millisecond
 
-// patientDir waits for a descriptor when there is none left: no disk has failed, and connections
-// come and go. A write that waits long counts as one that hangs, so the node gives up leadership.
-type patientDir struct {
+// retryDir retries opening a file while the process is out of file descriptors. That is no disk
+// failure, and it passes when connections close. A write that waits too long counts as stalled, so
+// a leader steps down.
+type retryDir struct {
 	disk.Dir
-	log    *slog.Logger
-	ending <-chan struct{} // the node ends: nothing is waited for
-	waits  atomic.Bool
-	read   *atomic.Int64 // counts bytes
+	log     *slog.Logger
+	ending  <-chan struct{} // closed when the node stops, which ends the retries
+	waiting atomic.Bool
+	read    *atomic.Int64 // bytes read so far
 }
 
-func noDescriptor(err error) bool {
+func isOutOfDescriptors(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// try repeats what opens a file. It had no effect as long as it fails for want of a descriptor.
-func try[T any](d *patientDir, open func() (T, error)) (T, error) {
+// retryOpen calls open until it no longer fails for lack of descriptors, or the node stops. Such a
+// failure has no side effect, so the retry is safe.
+func retryOpen[T any](d *retryDir, open func() (T, error)) (T, error) {
 	v, err := open()
-	for noDescriptor(err) {
-		if !d.waits.Swap(true) {
-			d.log.Warn("no descriptor is left for a file of the data directory: the node waits until one "+
-				"is free", "cause", err)
+	for isOutOfDescriptors(err) {
+		if !d.waiting.Swap(true) {
+			d.log.Warn("out of file descriptors: waiting to open a file in the data directory",
+				"cause", err)
 		}
 		select {
 		case <-d.ending:
 			return v, err
-		case <-time.After(scarcePause):
+		case <-time.After(descriptorRetryInterval):
 		}
-		if v, err = open(); !noDescriptor(err) && d.waits.Swap(false) {
-			d.log.Info("there are descriptors for files again")
+		if v, err = open(); !isOutOfDescriptors(err) && d.waiting.Swap(false) {
+			d.log.Info("file descriptors are available again")
 		}
 	}
 	return v, err
 }
 
-func (d *patientDir) Create(name string) (disk.File, error) {
-	return try(d, func() (disk.File, error) { return d.Dir.Create(name) })
+func (d *retryDir) Create(name string) (disk.File, error) {
+	return retryOpen(d, func() (disk.File, error) { return d.Dir.Create(name) })
 }
 
-func (d *patientDir) Open(name string) (disk.File, error) {
-	return d.counted(try(d, func() (disk.File, error) { return d.Dir.Open(name) }))
+func (d *retryDir) Open(name string) (disk.File, error) {
+	return d.countReads(retryOpen(d, func() (disk.File, error) { return d.Dir.Open(name) }))
 }
 
-func (d *patientDir) OpenRead(name string) (disk.File, error) {
-	return d.counted(try(d, func() (disk.File, error) { return d.Dir.OpenRead(name) }))
+func (d *retryDir) OpenRead(name string) (disk.File, error) {
+	return d.countReads(retryOpen(d, func() (disk.File, error) { return d.Dir.OpenRead(name) }))
 }
 
-func (d *patientDir) counted(f disk.File, err error) (disk.File, error) {
+func (d *retryDir) countReads(f disk.File, err error) (disk.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return countedFile{f, d.read}, nil
+	return countingFile{f, d.read}, nil
 }
 
-// countedFile counts what is read from it, so that a long start can say how far it is.
-type countedFile struct {
+// countingFile counts the bytes read from a file, so that a slow start can report its progress.
+type countingFile struct {
 	disk.File
 	read *atomic.Int64
 }
 
-func (f countedFile) ReadAt(b []byte, off int64) (int, error) {
+func (f countingFile) ReadAt(b []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(b, off)
 	f.read.Add(int64(n))
 	return n, err
 }
 
-func (d *patientDir) List() ([]string, error) { return try(d, d.Dir.List) }
+func (d *retryDir) List() ([]string, error) { return retryOpen(d, d.Dir.List) }
 
-// Sync opens the directory. No sync that was begun is repeated: that would fail otherwise.
-func (d *patientDir) Sync() error {
-	_, err := try(d, func() (struct{}, error) { return struct{}{}, d.Dir.Sync() })
+// Sync retries only the opening of the directory. A failed fsync returns a different error, and is
+// never retried.
+func (d *retryDir) Sync() error {
+	_, err := retryOpen(d, func() (struct{}, error) { return struct{}{}, d.Dir.Sync() })
 	return err
 }

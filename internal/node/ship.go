@@ -58,8 +58,8 @@ func (s *shipper) open(x raft.SnapshotSend) (*storage.Outgoing, error) {
 		return pinned, nil
 	}
 	if outdated != nil {
-		s.node.config.Logger.Warn("a snapshot transfer starts over with a newer snapshot: more was "+
-			"written meanwhile than the leader retains of its log", "peer", x.To)
+		s.node.config.Logger.Warn("restarting a snapshot transfer with a newer snapshot: the leader "+
+			"has compacted the log entries that follow the old one", "peer", x.To)
 		outdated.Close()
 	}
 	return s.node.store.OpenOutgoing()
@@ -101,7 +101,8 @@ func (s *shipper) ship(ctx context.Context, x raft.SnapshotSend) (raft.SnapshotM
 	}
 	defer func() { s.pin(x.To, o, err) }()
 	if o.Meta.LastIncludedIndex < x.AtLeast {
-		return o.Meta, fmt.Errorf("the newest snapshot is of entry %d, and one of %d is needed",
+		return o.Meta, fmt.Errorf("the latest snapshot is at entry %d, but the follower needs "+
+			"one at entry %d",
 			o.Meta.LastIncludedIndex, x.AtLeast)
 	}
 	err = s.node.peers.Ship(ctx, x.To, transport.Shipment{
@@ -111,7 +112,7 @@ func (s *shipper) ship(ctx context.Context, x raft.SnapshotSend) (raft.SnapshotM
 		s.replaceDamaged(s.node.store.Verify(o))
 	}
 	if err == nil {
-		s.node.config.Logger.Info("shipped a snapshot", "peer", x.To,
+		s.node.config.Logger.Info("sent a snapshot", "peer", x.To,
 			"index", o.Meta.LastIncludedIndex, "bytes", o.Bytes,
 			"ms", time.Since(began).Milliseconds())
 	}
@@ -128,7 +129,7 @@ func refusedAs(err error, code wire.ShipCode) bool {
 func (s *shipper) replaceDamaged(err error) {
 	var damage *disk.DamageError
 	if errors.As(err, &damage) {
-		s.node.config.Logger.Error("a snapshot on this disk is damaged; a new one is taken", "cause", err)
+		s.node.config.Logger.Error("a local snapshot is damaged; taking a new one", "cause", err)
 		s.node.applier.snapshots.with((*host.Snapshots).Damaged)
 		s.node.applier.wake.ring()
 	}
@@ -144,10 +145,10 @@ type led struct {
 
 func (l led) ReadAt(b []byte, off int64) (int, error) {
 	if f := l.node.faults; f != nil && f.CutsOff(l.to) {
-		return 0, errors.New("a fault that was made on purpose cuts the link")
+		return 0, errors.New("the link is cut by an injected fault")
 	}
 	if l.node.seen.Load().status.Hard.CurrentTerm > l.term {
-		return 0, errors.New("this node does not lead in that term any more")
+		return 0, errors.New("this node is no longer the leader of that term")
 	}
 	return l.Outgoing.ReadAt(b, off)
 }
@@ -170,7 +171,7 @@ func (s *shipper) end(x host.Shipped, err error) {
 	}
 	pause := time.Duration(ended.PauseMs) * time.Millisecond
 	if n := ended.Failures; n&(n-1) == 0 { // a peer's disk may be full for days
-		s.node.config.Logger.Warn("a snapshot was not shipped", "peer", x.To, "cause", err,
+		s.node.config.Logger.Warn("snapshot transfer failed", "peer", x.To, "cause", err,
 			"again_in", pause, "failures", n)
 	}
 	select {

@@ -390,7 +390,7 @@ func TestDamagedSnapshotIsReplaced(t *testing.T) {
 	x.start(away)
 	x.equal()
 	x.restored(away)
-	if !x.log.has("a new one is taken", leader) {
+	if !x.log.has("taking a new one", leader) {
 		t.Error(x.log.String())
 	}
 }

@@ -50,7 +50,7 @@ func (n *member) keepSpare() {
 		err := n.store.Prepare()
 		if disk.IsFull(err) {
 			if other := n.store.GiveWay(); other != nil {
-				n.fail(fmt.Errorf("make room on a full disk: %w", other))
+				n.fail(fmt.Errorf("free space on a full disk: %w", other))
 				return
 			}
 		} else if err != nil {
@@ -86,11 +86,11 @@ func (n *member) learnSpace(use host.Use, err error) {
 		switch {
 		case !was && s.Full():
 			n.spare.ring() // keepSpare tries again from now on
-			n.config.Logger.Error("the disk is full: this node refuses writes once the log has only its "+
-				"reserve left, and goes on answering reads. Make room, or delete what is not needed any "+
-				"more", "dir", n.config.Dir, "cause", err)
+			n.config.Logger.Error("the disk is full: this node keeps serving reads, but rejects writes "+
+				"once the log has only its reserved space left. Free disk space, or delete data that is "+
+				"no longer needed", "dir", n.config.Dir, "cause", err)
 		case was && !s.Full():
-			n.config.Logger.Info("the disk has room again", "dir", n.config.Dir)
+			n.config.Logger.Info("disk space is available again", "dir", n.config.Dir)
 		}
 		if left := s.Left(); left != before {
 			n.inbox.put(func(p *host.Events) { p.Space = left })

@@ -67,7 +67,7 @@ func TestTheTableFillsUp(t *testing.T) {
 	if s := n.status(); s.Health != api.HealthDegraded || !strings.Contains(s.Warning, "is full") {
 		t.Errorf("in the end it is %s, %s", s.Health, s.Warning)
 	}
-	half, full := log.count("50 % full"), log.count("the table of stored replies is full")
+	half, full := log.count("50 % full"), log.count("the deduplication table is full")
 	if half != 1 || full != 1 {
 		t.Errorf("the log warns %d times of a half, and %d times of a full table", half, full)
 	}

@@ -36,13 +36,13 @@ func (b *Bootstrap) Meet(p PeerIdentity) (changed bool, err error) {
 	i := b.find(p.Node)
 	switch {
 	case i < 0:
-		return false, fmt.Errorf("node %d is not one of the configured cluster", p.Node)
+		return false, fmt.Errorf("node %d is not in the configured cluster", p.Node)
 	case p.Incarnation == "":
-		return false, fmt.Errorf("node %d doesn't name its incarnation", p.Node)
+		return false, fmt.Errorf("node %d did not send its incarnation", p.Node)
 	case b.peers[i] == p:
 		return false, nil
 	case p.Node == b.self:
-		return false, fmt.Errorf("another node calls itself node %d", p.Node)
+		return false, fmt.Errorf("another node also has ID %d", p.Node)
 	}
 	b.peers[i] = p
 	return true, nil

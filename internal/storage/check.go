@@ -31,7 +31,7 @@ type Checked struct {
 func Check(dir disk.Dir, visit func(wal.Record)) (Report, error) {
 	id, err := examine(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = damaged(0, "it is missing")
+		err = damaged(0, "the file is missing")
 	}
 	out := Report{Identity: id, Nameless: id.Incarnation == ""}
 	damage, err := damageOf(err)
@@ -74,7 +74,7 @@ func Check(dir disk.Dir, visit func(wal.Record)) (Report, error) {
 	case len(r.damaged) > 0:
 		d := out.find(r.damaged[0]).Damage
 		out.Verdict = wal.Verdict{Class: wal.TornTail, File: d.File, Offset: d.Offset,
-			Detail: d.Detail + "; the log reaches back to an older snapshot"}
+			Detail: d.Detail + "; the node can recover from an older snapshot and the log"}
 	}
 	return out, nil
 }

@@ -34,17 +34,18 @@ func examine(dir disk.Dir) (Identity, error) {
 	switch {
 	case isNew && held != "":
 		// It is not known how this node has voted.
-		return id, damaged(0, "it is missing, while "+held+" is there")
+		return id, damaged(0, "the file is missing, but "+held+" exists")
 	case isNew:
 		return id, err
 	case !hasMark && id.Version > 1:
-		return id, &disk.DamageError{File: wal.MarkName, Detail: "it is missing"}
+		return id, &disk.DamageError{File: wal.MarkName, Detail: "the file is missing"}
 	case mark.Boot > id.Boot:
-		return id, damaged(0, fmt.Sprintf("it is an older copy: it counts %d starts, and %s tells of %d",
+		return id, damaged(0, fmt.Sprintf("the file is an older copy: its boot count is %d, "+
+			"but %s records %d",
 			id.Boot, wal.MarkName, mark.Boot))
 	case id.Cluster == "" && held != "":
 		// A node has neither log nor snapshot before it belongs to a cluster.
-		return id, damaged(0, "it is an older copy: it names no cluster, while "+held+" is there")
+		return id, damaged(0, "the file is an older copy: it has no cluster ID, but "+held+" exists")
 	}
 	return id, nil
 }

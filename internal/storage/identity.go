@@ -100,7 +100,7 @@ func (id Identity) encode() ([]byte, error) {
 	b = append(b, '\n')
 	b = fmt.Appendf(b, "%08x\n", crc32.Checksum(b, castagnoli))
 	if len(b) > identityMax {
-		return nil, fmt.Errorf("encode identity: %d bytes are too many", len(b))
+		return nil, fmt.Errorf("encode identity: %d bytes exceed the maximum size", len(b))
 	}
 	return b, nil
 }
@@ -109,7 +109,7 @@ func decodeIdentity(b []byte) (Identity, error) {
 	line, sum, found := bytes.Cut(b, []byte("\n"))
 	want := fmt.Sprintf("%08x\n", crc32.Checksum(b[:min(len(b), len(line)+1)], castagnoli))
 	if !found || string(sum) != want {
-		return Identity{}, damaged(0, "it fails its checksum")
+		return Identity{}, damaged(0, "checksum mismatch")
 	}
 	var v struct{ Version int }
 	if err := json.Unmarshal(line, &v); err != nil {
@@ -117,11 +117,11 @@ func decodeIdentity(b []byte) (Identity, error) {
 	}
 	if v.Version > identityVersion {
 		return Identity{}, &ForeignError{File: identityName, Newer: true, Detail: fmt.Sprintf(
-			"was written by a newer drystone: its identity has format version %d, and this program "+
-				"knows no later one than %d", v.Version, identityVersion)}
+			"was written by a newer drystone: its identity has format version %d, but this binary "+
+				"supports only up to version %d", v.Version, identityVersion)}
 	}
 	if v.Version < 1 {
-		return Identity{}, damaged(0, fmt.Sprintf("format version %d is not known to this program",
+		return Identity{}, damaged(0, fmt.Sprintf("unsupported format version %d",
 			v.Version))
 	}
 	var id Identity
@@ -182,7 +182,7 @@ func LoadIdentity(dir disk.Dir) (Identity, error) {
 		return Identity{}, fmt.Errorf("open identity: %w", err)
 	}
 	if size > identityMax {
-		return Identity{}, damaged(identityMax, "it is too long")
+		return Identity{}, damaged(identityMax, "the file is too large")
 	}
 	b := make([]byte, size)
 	if n, err := file.ReadAt(b, 0); n < len(b) {
@@ -249,7 +249,7 @@ func (id Identity) mustServe(want Identity) error {
 		return &ForeignError{Detail: fmt.Sprintf("belongs to node %d, not to node %d", id.Node,
 			want.Node)}
 	case id.Engine != want.Engine:
-		return &ForeignError{Detail: fmt.Sprintf("was written with the engine %s, not with %s",
+		return &ForeignError{Detail: fmt.Sprintf("was written by the %s engine, not by %s",
 			id.Engine, want.Engine)}
 	case id.Cluster != want.Cluster && id.Cluster != "" && want.Cluster != "":
 		return &ForeignError{Detail: fmt.Sprintf("belongs to cluster %s, not to cluster %s",

@@ -105,7 +105,7 @@ func TestForeignDirectory(t *testing.T) {
 		says   string
 	}{
 		{func(i *Identity) { i.Node = 4 }, "belongs to node 3, not to node 4"},
-		{func(i *Identity) { i.Engine = "etcd" }, "engine native, not with etcd"},
+		{func(i *Identity) { i.Engine = "etcd" }, "native engine, not by etcd"},
 		{func(i *Identity) { i.Cluster = hex32("0") }, "not to cluster 0000"},
 	} {
 		w := want(3)

@@ -98,7 +98,7 @@ func (in *Incoming) Restart() error {
 func (in *Incoming) Write(b []byte) error {
 	assert(in.known, "storage: what there is of a snapshot is known before more is added")
 	if int64(len(b)) > in.size-in.have {
-		return in.damage("more bytes arrived than were announced")
+		return in.damage("received more bytes than the sender announced")
 	}
 	// Fig13/3: write the piece at its offset: they come in order, so that is where the last one ended.
 	if _, err := in.file.WriteAt(b, in.have); err != nil {
@@ -121,9 +121,9 @@ func (in *Incoming) Write(b []byte) error {
 func (in *Incoming) Commit(sum uint32) error {
 	switch {
 	case in.have != in.size:
-		return in.damage(fmt.Sprintf("it ends after %d of %d bytes", in.have, in.size))
+		return in.damage(fmt.Sprintf("the snapshot ends after %d of %d bytes", in.have, in.size))
 	case in.sum != sum:
-		return in.damage("it is not what the sender read")
+		return in.damage("the checksum differs from the sender's")
 	}
 	if err := in.file.Datasync(); err != nil {
 		return in.failed(err)

@@ -25,7 +25,7 @@ func (s *Store) restore(found wal.Recovered, o Options) (reading, error) {
 	if found.New && len(s.snapshots) > 0 {
 		// A log begins before the first snapshot is saved.
 		return reading{}, &disk.DamageError{File: s.snapshots[0].Name,
-			Detail: "the snapshot is there, and the log that it belongs to is missing"}
+			Detail: "the snapshot exists, but its log is missing"}
 	}
 	out := reading{log: found}
 	out.Raft = raft.Restored{Hard: found.Hard, Entries: found.Entries, Commit: found.Commit}
@@ -39,7 +39,7 @@ func (s *Store) restore(found wal.Recovered, o Options) (reading, error) {
 			if firstDamage == nil {
 				firstDamage = p.damage
 			}
-			said = append(said, "passed over: "+p.damage.Error())
+			said = append(said, "skipped a snapshot: "+p.damage.Error())
 		}
 	}
 	if s.base.Name == "" {
@@ -48,7 +48,7 @@ func (s *Store) restore(found wal.Recovered, o Options) (reading, error) {
 				return reading{}, firstDamage
 			}
 			return reading{}, &disk.DamageError{File: snapshotOf(found), Detail: fmt.Sprintf(
-				"the log begins behind entry %d, and no snapshot reaches it", found.PrevIndex)}
+				"the log starts after entry %d, but no snapshot covers the entries up to it", found.PrevIndex)}
 		}
 		meta = raft.SnapshotMeta{Members: o.InitialMembers}
 	} else {

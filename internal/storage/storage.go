@@ -88,7 +88,7 @@ func read(dir disk.Dir, id Identity, o Options, visit func(wal.Record)) (*Store,
 	}
 	if id.Cluster != "" {
 		if n, err := hex.Decode(options.Cluster[:], []byte(id.Cluster)); err != nil || n != 16 {
-			return nil, reading{}, damaged(0, "the cluster's id is not 32 hexadecimal digits")
+			return nil, reading{}, damaged(0, "the cluster ID is not 32 hexadecimal digits")
 		}
 	}
 	snapshots, err := snapshot.List(dir)
@@ -98,7 +98,8 @@ func read(dir disk.Dir, id Identity, o Options, visit func(wal.Record)) (*Store,
 	log, found, err := wal.Read(dir, options, visit)
 	var foreign *wal.ForeignError
 	if errors.As(err, &foreign) {
-		err = &ForeignError{Detail: "holds another's log: " + foreign.Error(), File: foreign.File}
+		err = &ForeignError{Detail: "contains the log of another " +
+			"node or cluster: " + foreign.Error(), File: foreign.File}
 	}
 	if err != nil {
 		return nil, reading{}, err

@@ -76,7 +76,7 @@ func (t *Transport) accept() {
 		}
 		if err != nil {
 			pause = min(max(2*pause, 5*time.Millisecond), acceptPauseMax)
-			t.warn("accept", 0, "cannot accept peers", "cause", err)
+			t.warn("accept", 0, "cannot accept peer connections", "cause", err)
 			select {
 			case <-time.After(pause):
 			case <-t.ctx.Done():
@@ -106,7 +106,7 @@ func (t *Transport) serve(conn net.Conn) {
 		// A connection that ends without a hello is a port check, or a peer that connects again.
 		if !errors.Is(err, errRefused) && !errors.Is(err, io.EOF) && t.ctx.Err() == nil {
 			t.counters.failedHandshakes.Add(1)
-			t.warn("handshake", 0, "a connection to the peer port did not say a proper hello",
+			t.warn("handshake", 0, "invalid handshake on the peer port",
 				"address", conn.RemoteAddr(), "cause", err)
 		}
 		return
@@ -224,7 +224,8 @@ func (p *peer) addressed(m wire.Message) error {
 		return nil
 	}
 	if m.Raft.From != p.id || uint64(m.Raft.To) != p.t.self {
-		return fmt.Errorf("node %d sent a message from node %d to node %d", p.id, m.Raft.From,
+		return fmt.Errorf("node %d sent a misaddressed message, from node %d to node %d",
+			p.id, m.Raft.From,
 			m.Raft.To)
 	}
 	return nil

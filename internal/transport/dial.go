@@ -93,7 +93,7 @@ func (p *peer) failedDial(err error, failures int) {
 	p.mu.Unlock()
 	address := p.miss()
 	if failures == failuresToTell {
-		p.t.log.Info("a peer can't be reached yet", "peer", p.id, "address", address,
+		p.t.log.Info("cannot connect to a peer; retrying", "peer", p.id, "address", address,
 			"cause", innermost(err))
 	}
 }
@@ -128,7 +128,7 @@ func (p *peer) connect(ctx context.Context) (*link, error) {
 	}
 	l := newLink(conn, h)
 	if !p.establish(ctx, l, false) {
-		return nil, errors.New("overtaken by a newer connection")
+		return nil, errors.New("superseded by a newer connection")
 	}
 	p.t.log.Debug("connected to a peer", "peer", p.id, "address", address)
 	return l, nil
@@ -211,7 +211,7 @@ func (p *peer) write(ctx context.Context, l *link) {
 	}
 }
 
-var errSilent = errors.New("what was sent had no answer in time")
+var errSilent = errors.New("timed out waiting for a response from the peer")
 
 // silent notes that something was sent, and says whether the peer has not answered for too long.
 // Called with mu held.
@@ -263,7 +263,7 @@ func (p *peer) watch(l *link) {
 		_, err := l.conn.Read(b[:])
 		if err == nil {
 			p.t.counters.badFrames.Add(1)
-			err = errors.New("the acceptor of a connection sent something")
+			err = errors.New("the peer sent unexpected data on a one-way connection")
 		}
 		if tcp == nil || !errors.Is(err, os.ErrDeadlineExceeded) {
 			p.breaks(l, err)

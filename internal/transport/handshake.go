@@ -17,7 +17,7 @@ import (
 func (t *Transport) tune(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		if err := sockets.LimitUnacked(conn, t.config.WriteTimeout); err != nil {
-			t.log.Debug("a connection has no time limit on unacknowledged data", "cause", err)
+			t.log.Debug("cannot set a timeout for unacknowledged data on a connection", "cause", err)
 		}
 		tcp.SetKeepAliveConfig(net.KeepAliveConfig{
 			Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 5,
@@ -39,22 +39,25 @@ func (t *Transport) judge(h wire.Hello) wire.HelloReply {
 		return wire.HelloReply{Code: code, Detail: fmt.Sprintf(format, args...)}
 	}
 	if h.Protocol < wire.MinProtocol {
-		return refuse(wire.HelloVersion, "node %d speaks protocol %d, node %d at least %d",
+		return refuse(wire.HelloVersion, "protocol mismatch: node %d uses version %d, but node %d "+
+			"requires at least %d",
 			h.Node, h.Protocol, t.self, wire.MinProtocol)
 	}
 	if h.To != t.self {
 		return refuse(wire.HelloWrongNode, "this is node %d, not node %d", t.self, h.To)
 	}
 	if h.Node == t.self || h.Node == 0 {
-		return refuse(wire.HelloWrongNode, "a peer of node %d calls itself node %d", t.self, h.Node)
+		return refuse(wire.HelloWrongNode, "a peer of node %d sent the invalid node ID %d",
+			t.self, h.Node)
 	}
 	t.mu.Lock()
 	known := t.peers[raft.NodeID(h.Node)]
 	t.mu.Unlock()
 	if known != nil && known.stale(h) {
-		return refuse(wire.HelloWiped, "node %d was met with a later state of its data directory than "+
-			"this one, which is an older copy: what it has forgotten counts. Put the newer one back, or, "+
-			"if it is lost, run `drystone member replace %d`", h.Node, h.Node)
+		return refuse(wire.HelloWiped, "node %d was seen before with a newer state of its data "+
+			"directory, so this is an older copy that may be missing votes or acknowledged entries. "+
+			"Restore the newer directory, or, if it is lost, run `drystone member replace %d`",
+			h.Node, h.Node)
 	}
 	reply := t.handler.Check(h)
 	reply.Hello = wire.Hello{}
@@ -68,7 +71,7 @@ func (t *Transport) refusing(node uint64, address net.Addr, r wire.HelloReply) {
 	if r.Code == wire.HelloVacant || r.Code == wire.HelloNotNow {
 		level = slog.LevelInfo // it joins, or starts, and tries again
 	}
-	t.tell(level, "refuses "+string(r.Code), raft.NodeID(node), "this node refuses a peer",
+	t.tell(level, "refuses "+string(r.Code), raft.NodeID(node), "rejected a peer",
 		"peer", node, "address", address, "code", r.Code, "detail", r.Detail)
 }
 
@@ -117,13 +120,13 @@ func (t *Transport) expect(h wire.Hello, to raft.NodeID, features uint64) wire.H
 	if h.Node != uint64(to) {
 		return wire.HelloReply{
 			Code:   wire.HelloWrongNode,
-			Detail: fmt.Sprintf("node %d answers at the address of node %d", h.Node, to),
+			Detail: fmt.Sprintf("node %d responded at the address of node %d", h.Node, to),
 		}
 	}
 	if h.Features&features != features {
 		return wire.HelloReply{
 			Code:   wire.HelloVersion,
-			Detail: fmt.Sprintf("node %d takes no snapshots from peers", to),
+			Detail: fmt.Sprintf("node %d does not accept snapshots from peers", to),
 		}
 	}
 	return wire.HelloReply{}

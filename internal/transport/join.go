@@ -33,7 +33,7 @@ func (t *Transport) Join(ctx context.Context, address string) (wire.HelloReply, 
 	}
 	body, err := wire.ReadFrame(bufio.NewReader(conn), wire.MaxJoinBytes, nil)
 	if err != nil {
-		return wire.HelloReply{}, fmt.Errorf("no answer to the request to join: %w", err)
+		return wire.HelloReply{}, fmt.Errorf("no response to the join request: %w", err)
 	}
 	return wire.DecodeHelloReply(body)
 }
@@ -45,11 +45,13 @@ func (t *Transport) letJoin(conn net.Conn, h wire.Hello) error {
 	defer cancel()
 	conn.SetDeadline(time.Now().Add(JoinTimeout))
 	reply := wire.HelloReply{Code: wire.HelloWrongNode,
-		Detail: fmt.Sprintf("this is node %d too: choose another --id", t.self)}
+		Detail: fmt.Sprintf("node ID %d is already in use by the node that received the join "+
+			"request: choose another --id", t.self)}
 	switch {
 	case h.Protocol < wire.MinProtocol:
 		reply.Code = wire.HelloVersion
-		reply.Detail = fmt.Sprintf("node %d speaks protocol %d, node %d at least %d", h.Node,
+		reply.Detail = fmt.Sprintf("protocol mismatch: node %d uses version %d, but node %d "+
+			"requires at least %d", h.Node,
 			h.Protocol, t.self, wire.MinProtocol)
 	case h.Node != t.self && h.Node != 0:
 		reply = t.config.Join(ctx, h)

@@ -148,8 +148,8 @@ func (p *peer) send(messages []wire.Message) {
 	p.mu.Unlock()
 	signal(p.wake)
 	if dropped > 0 && connected {
-		p.t.warn("dropped", p.id, "messages to a peer were dropped: it takes them slower than "+
-			"they come, or one is too large", "peer", p.id, "messages", dropped)
+		p.t.warn("dropped", p.id, "dropped messages to a peer: its send queue is full, or a "+
+			"message is too large", "peer", p.id, "messages", dropped)
 	}
 }
 
@@ -243,7 +243,7 @@ func (p *peer) breaks(l *link, cause error) {
 	p.mu.Unlock()
 	l.close()
 	if tell {
-		p.t.log.Debug("connection with a peer broke", "peer", p.id, "cause", cause)
+		p.t.log.Debug("lost the connection to a peer", "peer", p.id, "cause", cause)
 		p.t.handler.Lost(p.id)
 	}
 }

@@ -79,7 +79,7 @@ func (p *peer) receiveShip(l *link, r *bufio.Reader) {
 	end()
 	var broken *brokenError
 	if errors.As(err, &broken) {
-		p.t.log.Info("a snapshot ends half-way", "peer", p.id, "cause", broken.error)
+		p.t.log.Info("a snapshot transfer was interrupted", "peer", p.id, "cause", broken.error)
 		return
 	}
 	verdict := wire.ShipVerdict{}
@@ -145,7 +145,7 @@ func (p *peer) takeChunks(in Incoming, b *bulk, have int64) error {
 		if err != nil {
 			p.t.countBad(err)
 			if errors.Is(err, wire.ErrChecksum) {
-				return &ShipError{wire.ShipDamaged, "a piece was altered on its way"}
+				return &ShipError{wire.ShipDamaged, "a snapshot chunk was corrupted in transit"}
 			}
 			return &brokenError{err}
 		}
@@ -162,7 +162,7 @@ func (p *peer) takeChunks(in Incoming, b *bulk, have int64) error {
 			if m.Offset != uint64(have) {
 				p.t.counters.badFrames.Add(1)
 				return &ShipError{wire.ShipDamaged, fmt.Sprintf(
-					"a piece for offset %d came where %d is next", m.Offset, have)}
+					"received a snapshot chunk for offset %d, expected offset %d", m.Offset, have)}
 			}
 			if err := in.Write(m.Data); err != nil {
 				return err

@@ -35,7 +35,7 @@ type ShipError struct {
 }
 
 func (e *ShipError) Error() string {
-	return fmt.Sprintf("the snapshot was not taken (%s): %s", e.Code, e.Detail)
+	return fmt.Sprintf("the peer rejected the snapshot (%s): %s", e.Code, e.Detail)
 }
 
 // Ship sends a snapshot over a connection of its own. It returns nil when the peer has it complete
@@ -48,7 +48,7 @@ func (t *Transport) Ship(ctx context.Context, to raft.NodeID, s Shipment) error 
 	p := t.peers[to]
 	t.mu.Unlock()
 	if p == nil {
-		return fmt.Errorf("ship a snapshot: node %d is no peer", to)
+		return fmt.Errorf("send a snapshot: node %d is not a peer", to)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -57,7 +57,7 @@ func (t *Transport) Ship(ctx context.Context, to raft.NodeID, s Shipment) error 
 		if ctx.Err() != nil {
 			err = ctx.Err()
 		}
-		return fmt.Errorf("ship a snapshot to node %d: %w", to, err)
+		return fmt.Errorf("send a snapshot to node %d: %w", to, err)
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func (p *peer) ship(ctx context.Context, s Shipment) error {
 	address, dialled := p.where(), p.cancel != nil
 	p.mu.Unlock()
 	if !dialled {
-		return errors.New("its address is not known")
+		return errors.New("the peer's address is unknown")
 	}
 	conn, err := p.t.config.Dial(ctx, address)
 	if err != nil {
@@ -81,7 +81,7 @@ func (p *peer) ship(ctx context.Context, s Shipment) error {
 	}
 	l := newLink(conn, shaken.hello)
 	if !p.track(l) {
-		return errors.New("overtaken by a newer start of the peer")
+		return errors.New("the peer has restarted")
 	}
 	defer p.untrack(l)
 	// The system's timeout would end a transfer whose receiver opens its window seldom.
@@ -207,7 +207,7 @@ func verdictError(v wire.ShipVerdict) error {
 }
 
 func unexpected(m wire.ShipMessage) error {
-	return fmt.Errorf("%w: a %T is out of turn", wire.ErrMalformed, m)
+	return fmt.Errorf("%w: unexpected message %T", wire.ErrMalformed, m)
 }
 
 // bulk is a connection that carries one snapshot. It fails if nothing has moved in either direction

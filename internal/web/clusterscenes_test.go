@@ -58,11 +58,11 @@ var clusterScenes = []scene{
 	}},
 	{"bootstrapping_readyz", func(s *local) {
 		s.View.Health = api.HealthBootstrapping
-		s.View.Reason = "the first start waits for node 2, node 3: a new cluster begins once every " +
-			"node of --cluster has met every other"
+		s.View.Reason = "bootstrap is waiting for node 2, node 3: a new cluster forms once all " +
+			"nodes in --cluster have connected to each other"
 	}, get("/readyz")},
-	{"wiped", quarantinedFor("this node does not take part: node 3 is known to the cluster with " +
-		"another data directory; if that one is lost, `drystone member replace 3`"), pushing()},
+	{"wiped", quarantinedFor("node 3 has a different data directory than the one registered in " +
+		"the cluster; if the old one is lost, run `drystone member replace 3`"), pushing()},
 	{"removed", quarantinedFor("node 3 was removed from the cluster"), get("/v1/stacks/jobs")},
 	{"removed_while_writing", with(quarantinedFor("node 3 was removed from the cluster"),
 		func(s *local) { s.Refuse, s.Lose = "", true }), pushing(keyed, "k1")},
@@ -73,13 +73,13 @@ var clusterScenes = []scene{
 	{"disk_full", func(s *local) {
 		s.Refuse = api.CodeNoSpace
 		s.View.Health = api.HealthDiskFull
-		s.View.Reason = "the disk with d is full: this node refuses writes, and goes on by itself once " +
-			"there is room. Make some, or delete what is not needed any more"
+		s.View.Reason = "the disk with d is full: this node rejects writes, and resumes automatically " +
+			"once space is available. Free disk space, or delete data that is no longer needed"
 	}, pushing(keyed, "k1")},
 	{"disks_full_elsewhere", refusing(api.CodeNoSpace), pushing()},
 	{"disk_stalled", func(s *local) {
 		s.Refuse, s.View.LeaderID = api.CodeNoLeader, 0
-		s.View.Health, s.View.Reason = api.HealthDiskStalled, "a write to d has not finished for 3s"
+		s.View.Health, s.View.Reason = api.HealthDiskStalled, "a write to d has been stalled for 3s"
 	}, pushing()},
 	{"overload_read", refusing(api.CodeOverload), get("/v1/stacks/jobs")},
 	{"overload_old_call", refusing(api.CodeOverload), curling("/sPush", "1,10")},
@@ -141,7 +141,8 @@ var clusterScenes = []scene{
 			"Transfer-Encoding: chunked\r\n\r\nzz\r\n")
 	}},
 	{"patch", fine, asking("PATCH", "/v1/stacks/jobs", "")},
-	{"member_no_leader", with(minority, adminRefuses(api.CodeNoLeader, "no leader answered in time")),
+	{"member_no_leader", with(minority,
+		adminRefuses(api.CodeNoLeader, "timed out waiting for the leader")),
 		asking("DELETE", "/v1/members/2", "")},
 	{"member_last_voter", adminRefuses(api.CodeUnsafeChange, "node 1 is the last voter: without it "+
 		"there is no cluster"), asking("DELETE", "/v1/members/1", "")},

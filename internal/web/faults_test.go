@@ -42,7 +42,7 @@ func (o *neighbours) RoundTrip(r *http.Request) (*http.Response, error) {
 func process(_ context.Context, a faults.ProcessAction) (replayed bool, err error) {
 	if a.Node == 3 && a.Do == "kill" {
 		err = &faults.ProcessError{
-			Detail: "node 3 isn't running: it is killed", Next: "`drystone dev start 3` starts it.",
+			Detail: "node 3 is not running: its state is killed", Next: "Start it with `drystone dev start 3`.",
 		}
 	}
 	return false, err
@@ -133,7 +133,7 @@ func TestNoFault(t *testing.T) {
 func TestProcessFaults(t *testing.T) {
 	f := newFront(t)
 	for _, c := range []struct{ body, text string }{
-		{`{"node":2,"do":"kill"}`, "Node 2 is killed."}, {`{"node":1,"do":"pause"}`, "Node 1 is frozen."},
+		{`{"node":2,"do":"kill"}`, "Node 2 is killed."}, {`{"node":1,"do":"pause"}`, "Node 1 is paused."},
 		{`{"node":3,"do":"start"}`, "Node 3 is started."},
 	} {
 		if got := listOf(t, f.json("POST", "/v1/faults", c.body)); got.Faults[0].Text != c.text {

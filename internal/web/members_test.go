@@ -22,30 +22,30 @@ func asking(method, path, body string) func(*front) answer {
 }
 
 var memberScenes = []scene{
-	{"no_such_member", adminRefuses(api.CodeNoSuchMember, "node 9 is no member"),
+	{"no_such_member", adminRefuses(api.CodeNoSuchMember, "node 9 is not a member"),
 		asking("DELETE", "/v1/members/9", "")},
-	{"member_exists", adminRefuses(api.CodeMemberExists, "node 2 is a member"),
+	{"member_exists", adminRefuses(api.CodeMemberExists, "node 2 is already a member"),
 		asking("POST", "/v1/members", `{"id":2,"peer":"127.0.0.1:22379"}`)},
 	{"number_used", adminRefuses(api.CodeNumberUsed, "node 4 was removed, and numbers are never "+
 		"used again: choose another"), asking("POST", "/v1/members", `{"id":4}`)},
-	{"member_unreachable", adminRefuses(api.CodeMemberUnreachable, "node 1, which leads, gets no "+
-		"connection to node 6 at 127.0.0.1:1"),
+	{"member_unreachable", adminRefuses(api.CodeMemberUnreachable, "the leader, node 1, cannot "+
+		"connect to node 6 at 127.0.0.1:1"),
 		asking("POST", "/v1/members", `{"id":6,"peer":"127.0.0.1:1"}`)},
 	{"learner_behind", adminRefuses(api.CodeLearnerBehind, "node 4 has not caught up with the log"),
 		asking("POST", "/v1/members/4/promote", "")},
-	{"unsafe_change", adminRefuses(api.CodeUnsafeChange, "without node 2 there are 2 voters, of "+
-		"which 1 answer and 2 are needed"), asking("DELETE", "/v1/members/2", "")},
-	{"not_a_voter", adminRefuses(api.CodeNotVoter, "node 4 is no voter of this cluster"),
+	{"unsafe_change", adminRefuses(api.CodeUnsafeChange, "without node 2 there would be "+
+		"2 voters, 1 of them responding, but a quorum needs 2"), asking("DELETE", "/v1/members/2", "")},
+	{"not_a_voter", adminRefuses(api.CodeNotVoter, "node 4 is not a voter in this cluster"),
 		asking("POST", "/v1/leader/transfer", `{"to":4}`)},
 	{"transfer_failed", adminRefuses(api.CodeTransferFailed, "node 2 did not take over"),
 		asking("POST", "/v1/leader/transfer", `{"to":2}`)},
 	{"outcome_unknown_member", func(s *local) {
 		s.Admin = api.AdminReply{Code: api.CodeOutcomeUnknown, Outcome: api.Unknown,
-			Detail: "the change was begun, and a majority has not confirmed it yet"}
+			Detail: "the membership change has started, but a majority has not confirmed it yet"}
 	}, asking("POST", "/v1/members/2/replace", "")},
 	{"outcome_unknown_transfer", func(s *local) {
 		s.Admin = api.AdminReply{Code: api.CodeOutcomeUnknown, Outcome: api.Unknown,
-			Detail: "the transfer was begun, and nobody leads yet"}
+			Detail: "the leadership transfer has started, but there is no leader yet"}
 	}, func(f *front) answer {
 		f.json("POST", "/v1/leader/transfer", `{"to":2}`, keyed, "k1")
 		return f.json("POST", "/v1/leader/transfer", `{}`, keyed, "k2")

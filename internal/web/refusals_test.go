@@ -117,7 +117,7 @@ var refusals = []scene{
 	}},
 	{"bootstrapping", func(s *local) {
 		s.Refuse = api.CodeBootstrapping
-		s.View.Reason = "the first start waits for node 2, node 3"
+		s.View.Reason = "bootstrap is waiting for node 2, node 3"
 	}, pushing()},
 	{"quarantined", func(s *local) {
 		s.Refuse, s.View.Reason = api.CodeQuarantined, "segment 4 is damaged at byte 4096"

@@ -100,7 +100,7 @@ func (c *cursor) head() (kind uint8, err error) {
 		return 0, fmt.Errorf("%w: body of %d bytes", ErrMalformed, c.Len())
 	}
 	if version := c.Byte(); version != Version {
-		return 0, fmt.Errorf("%w %d, this is %d", ErrVersion, version, Version)
+		return 0, fmt.Errorf("%w %d, expected %d", ErrVersion, version, Version)
 	}
 	return c.Byte(), nil
 }

@@ -52,7 +52,7 @@ func ReadFrame(r *bufio.Reader, max int, buf []byte) ([]byte, error) {
 	length := binary.LittleEndian.Uint32(header)
 	sum := binary.LittleEndian.Uint32(header[4:])
 	if uint64(length) > uint64(max) {
-		return nil, fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, length, max)
+		return nil, fmt.Errorf("%w: %d bytes, the maximum is %d", ErrTooLarge, length, max)
 	}
 	if length < minBodyBytes {
 		return nil, fmt.Errorf("%w: frame of %d bytes", ErrMalformed, length)

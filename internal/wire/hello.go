@@ -125,7 +125,7 @@ func DecodeHello(b []byte) (Hello, error) {
 		return Hello{}, err
 	}
 	if kind != kindHello {
-		return Hello{}, fmt.Errorf("%w: kind %d where a hello belongs", ErrMalformed, kind)
+		return Hello{}, fmt.Errorf("%w: expected a hello, got kind %d", ErrMalformed, kind)
 	}
 	h := Hello{Protocol: c.Uint32(), Node: c.Uint64(), To: c.Uint64(), Boot: c.Uint64()}
 	var last uint8
@@ -182,7 +182,7 @@ func DecodeHelloReply(b []byte) (HelloReply, error) {
 		return HelloReply{}, err
 	}
 	if kind != kindHelloReply {
-		return HelloReply{}, fmt.Errorf("%w: kind %d where an answer to a hello belongs",
+		return HelloReply{}, fmt.Errorf("%w: expected a hello reply, got kind %d",
 			ErrMalformed, kind)
 	}
 	var r HelloReply
@@ -205,7 +205,7 @@ func DecodeHelloReply(b []byte) (HelloReply, error) {
 			r.Grant = c.text(value)
 		}
 	}
-	if err := c.err("answer to a hello"); err != nil {
+	if err := c.err("hello reply"); err != nil {
 		return HelloReply{}, err
 	}
 	return r, nil

@@ -126,10 +126,11 @@ func DecodeShip(b []byte) (ShipMessage, error) {
 	case kindShipAlive:
 		m = ShipAlive{}
 	default:
-		return nil, fmt.Errorf("%w: kind %d where part of a shipment belongs", ErrMalformed, kind)
+		return nil, fmt.Errorf("%w: expected a snapshot transfer message, got kind %d",
+			ErrMalformed, kind)
 	}
 	c.skipTagged()
-	if err := c.err("part of a shipment"); err != nil {
+	if err := c.err("snapshot transfer message"); err != nil {
 		return nil, err
 	}
 	return m, nil

@@ -33,8 +33,8 @@ func TestMemberCommands(t *testing.T) {
 	run(0, c.Node(3).Peer, "member", "list")
 	run(0, `"voter":true`, "member", "list", "--json")
 	run(2, "whole number", "member", "remove", "three")
-	run(4, "Node 9 is no member", "member", "remove", "9")
-	run(1, "is a member", "member", "add", "2", c.Node(2).Peer)
+	run(4, "Node 9 is not a member", "member", "remove", "9")
+	run(1, "is already a member", "member", "add", "2", c.Node(2).Peer)
 	run(0, "node 2 is a voter", "member", "promote", "2")
 	next := c.Followers()[0]
 	run(0, "handed over", "leader", "transfer", string(rune('0'+next.ID)))

@@ -58,7 +58,7 @@ func waitFor(t *testing.T, what string, ok func() bool) {
 func waitLetIn(t *testing.T, n *proc.Node) {
 	t.Helper()
 	waitFor(t, "it is let in", func() bool {
-		return strings.Contains(n.Log(), "let into the cluster")
+		return strings.Contains(n.Log(), "joined the cluster")
 	})
 }
 
@@ -71,7 +71,7 @@ func TestJoinerKilled(t *testing.T) {
 	defer m.x.halt()
 	m.x.goesOn(100)
 	for _, moment := range []string{
-		"let into the cluster", "received a snapshot", "restored a snapshot", "a change to voter",
+		"joined the cluster", "received a snapshot", "restored a snapshot", "a change to voter",
 	} {
 		n := m.c.Join(m.nodes[0].Peer)
 		waitFor(t, moment, func() bool {

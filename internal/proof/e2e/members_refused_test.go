@@ -162,7 +162,7 @@ func TestRemovedNodeRestarts(t *testing.T) {
 			t.Errorf("it ended with status %d", status)
 		}
 	}
-	if n := strings.Count(gone.Log(), "its data directory is of no more use"); n > 12 {
+	if n := strings.Count(gone.Log(), "its data directory can no longer be used"); n > 12 {
 		t.Errorf("it says so %d times\n%s", n, gone.Log())
 	}
 }

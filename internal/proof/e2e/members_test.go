@@ -117,7 +117,7 @@ func TestWhoMayNotJoin(t *testing.T) {
 	lost := c.Add("--join", "--cluster", c.Node(1).Peer, "--advertise-peer", "127.0.0.1:1")
 	lost.Start()
 	lost.WaitStatus("to be refused", func(s api.Status) bool {
-		return strings.Contains(s.Reason, "gets no connection to node 4")
+		return strings.Contains(s.Reason, "cannot connect to node 4")
 	})
 	serves("an unreachable joiner")
 	lost.Kill()
@@ -128,7 +128,7 @@ func TestWhoMayNotJoin(t *testing.T) {
 	stranger.Kill()
 	stranger.Start("--join", "--cluster", fmt.Sprintf("1=%s,2=%s", stranger.Peer, c.Node(2).Peer))
 	stranger.WaitReady()
-	if log := c.Node(2).Log() + stranger.Log(); strings.Contains(log, "let into the cluster") {
+	if log := c.Node(2).Log() + stranger.Log(); strings.Contains(log, "joined the cluster") {
 		t.Error("a member of another cluster was let in")
 	}
 
@@ -139,7 +139,7 @@ func TestWhoMayNotJoin(t *testing.T) {
 	c.Node(3).Wipe()
 	c.Node(3).Start("--join")
 	c.Node(3).WaitStatus("to be refused", func(s api.Status) bool {
-		return strings.Contains(s.Reason, "never used again")
+		return strings.Contains(s.Reason, "never reused")
 	})
 	refusedWith(t, "number_used", "POST", url+"/v1/members", `{"id":3}`)
 	refusedWith(t, "number_used", "POST", url+"/v1/members/3/replace", "")

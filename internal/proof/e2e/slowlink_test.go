@@ -58,7 +58,7 @@ func TestSlowLink(t *testing.T) {
 		before.SnapshotIndex, after.SnapshotIndex)
 	offered := map[string]bool{}
 	for line := range strings.Lines(away.Log()) {
-		if _, details, found := strings.Cut(line, "receives a snapshot"); found {
+		if _, details, found := strings.Cut(line, "receiving a snapshot"); found {
 			offered[details] = true
 		}
 	}

@@ -245,7 +245,7 @@ func (h *server) gotOver(found *storage.Restored) {
 		w.reach(markRotNewest)
 		h.record.short = r.last
 		w.trace.line(h, "silently loses its last writes")
-	case strings.Contains(found.Torn, "passed over"):
+	case strings.Contains(found.Torn, "skipped a snapshot"):
 		w.reach(markRotSnapshot)
 	default:
 		w.reach(markRotHarmless)

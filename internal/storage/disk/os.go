@@ -15,11 +15,11 @@ import (
 // a log holds its users' data.
 func OS(path string) (Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
-		return nil, fmt.Errorf("make data directory: %w", err)
+		return nil, fmt.Errorf("create data directory: %w", err)
 	}
 	if unused(path) {
 		if err := syncAbove(path); err != nil {
-			return nil, fmt.Errorf("make data directory: %w", err)
+			return nil, fmt.Errorf("create data directory: %w", err)
 		}
 	}
 	return osDir(path), nil

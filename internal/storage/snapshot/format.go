@@ -32,7 +32,7 @@ func decodeMeta(b []byte) (raft.SnapshotMeta, error) {
 	d := codec.NewDecoder(b)
 	m := ReadMeta(&d)
 	if err := d.End(); err != nil {
-		return raft.SnapshotMeta{}, fmt.Errorf("the description: %w", err)
+		return raft.SnapshotMeta{}, fmt.Errorf("snapshot metadata: %w", err)
 	}
 	return m, nil
 }

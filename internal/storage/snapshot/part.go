@@ -27,7 +27,7 @@ func Part(meta raft.SnapshotMeta) Info {
 func Parts(dir disk.Dir) ([]Info, error) {
 	names, err := dir.List()
 	if err != nil {
-		return nil, fmt.Errorf("list parts of snapshots: %w", err)
+		return nil, fmt.Errorf("list partial snapshots: %w", err)
 	}
 	var list []Info
 	for i := len(names) - 1; i >= 0; i-- {
@@ -62,7 +62,8 @@ func Adopt(dir disk.Dir, meta raft.SnapshotMeta) (Info, error) {
 	}
 	defer r.Close()
 	if !found.Members.Equal(meta.Members) {
-		return Info{}, r.damage(fmt.Sprintf("it is of the members %v, and was offered as of %v",
+		return Info{}, r.damage(fmt.Sprintf("the snapshot has the members %v, but the "+
+			"sender announced %v",
 			found.Members, meta.Members))
 	}
 	for err == nil {

@@ -32,7 +32,7 @@ func (r *reader) damage(detail string) error {
 // fill reads n bytes from the current offset, within the file.
 func (r *reader) fill(n int) ([]byte, error) {
 	if int64(n) > r.size-r.off {
-		return nil, r.damage("the file ends too early")
+		return nil, r.damage("unexpected end of file")
 	}
 	if cap(r.buf) < n {
 		r.buf = make([]byte, n)
@@ -57,22 +57,22 @@ func (r *reader) begin() (m raft.SnapshotMeta, err error) {
 		return m, err
 	}
 	if !bytes.Equal(b[:4], headMagic) {
-		return m, r.damage("it doesn't begin as a snapshot")
+		return m, r.damage("the file does not start with a snapshot header")
 	}
 	version, length := binary.LittleEndian.Uint32(b[4:]), binary.LittleEndian.Uint32(b[8:])
 	sum, crc := binary.LittleEndian.Uint32(b[12:]), crc32.Checksum(b[:12], castagnoli)
 	if length > maxMetaBytes {
-		return m, r.damage("the head fails its checksum")
+		return m, r.damage("header checksum mismatch")
 	}
 	if b, err = r.fill(headBytes + int(length)); err != nil {
 		return m, err
 	}
 	b = b[headBytes:]
 	if crc32.Update(crc, castagnoli, b) != sum {
-		return m, r.damage("the head fails its checksum")
+		return m, r.damage("header checksum mismatch")
 	}
 	if version != formatVersion {
-		return m, r.damage(fmt.Sprintf("format version %d is not known to this program", version))
+		return m, r.damage(fmt.Sprintf("unsupported format version %d", version))
 	}
 	if m, err = decodeMeta(b); err != nil {
 		return m, r.damage(err.Error())
@@ -108,14 +108,14 @@ func (r *reader) next() error {
 		return r.end()
 	}
 	if n > maxChunkBytes {
-		return r.damage(fmt.Sprintf("a chunk of %d bytes", n))
+		return r.damage(fmt.Sprintf("invalid chunk size of %d bytes", n))
 	}
 	if b, err = r.fill(chunkHead + n); err != nil {
 		return err
 	}
 	b = b[chunkHead:]
 	if chunkCRC(r.head, r.foot.chunks, b) != sum {
-		return r.damage(fmt.Sprintf("chunk %d fails its checksum", r.foot.chunks))
+		return r.damage(fmt.Sprintf("checksum mismatch in chunk %d", r.foot.chunks))
 	}
 	r.off += int64(chunkHead + n)
 	r.foot.chunks++
@@ -131,13 +131,13 @@ func (r *reader) end() error {
 	}
 	switch f, ok := decodeFoot(b, r.head); {
 	case !ok:
-		return r.damage("the foot fails its checksum")
+		return r.damage("footer checksum mismatch")
 	case f != r.foot:
-		return r.damage(fmt.Sprintf("%d bytes in %d chunks, and the foot says %d in %d",
+		return r.damage(fmt.Sprintf("read %d bytes in %d chunks, but the footer records %d in %d",
 			r.foot.length, r.foot.chunks, f.length, f.chunks))
 	}
 	if r.off += footBytes; r.off != r.size {
-		return r.damage("bytes follow the foot")
+		return r.damage("unexpected data after the footer")
 	}
 	return io.EOF
 }

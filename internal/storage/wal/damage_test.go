@@ -221,7 +221,7 @@ func TestTornOrDamaged(t *testing.T) {
 		{"the last group's payload", name, beforeLast + headerBytes + 3, ""},
 		{"the first group of the newest segment", name, 60, "durable up to group"},
 		{"the header of the newest segment's first group", name, 10, "durable up to group"},
-		{"the first group of an older segment", older, 60, "fails to check"},
+		{"the first group of an older segment", older, 60, "is invalid"},
 	} {
 		mem := h.mem.Clone()
 		if err := mem.Flip(c.file, c.off, 0x10); err != nil {

@@ -118,14 +118,15 @@ func (r *replay) onGroup(f *segmentFile, g group) error {
 
 func (r *replay) onRecord(rec record, first bool) error {
 	if first != (rec.kind == recordStart) {
-		return fmt.Errorf("a start record stands where none belongs, or is missing")
+		return fmt.Errorf("a start record is missing or misplaced")
 	}
 	switch rec.kind {
 	case recordStart:
 		return r.onStart(rec.start)
 	case recordHard:
 		if rec.hard.CurrentTerm < r.l.tail.hard.CurrentTerm {
-			return fmt.Errorf("term %d after term %d", rec.hard.CurrentTerm, r.l.tail.hard.CurrentTerm)
+			return fmt.Errorf("the term decreases: term %d follows term %d",
+				rec.hard.CurrentTerm, r.l.tail.hard.CurrentTerm)
 		}
 		r.l.tail.hard = rec.hard
 	case recordCommit:
@@ -152,7 +153,8 @@ func (r *replay) onStart(s start) error {
 		return nil
 	}
 	if s.last != l.tail.last || s.lastTerm != l.tail.lastTerm {
-		return fmt.Errorf("segment continues a log that ends with entry %d of term %d, not %d of term %d",
+		return fmt.Errorf("the segment continues from entry %d of term %d, but the log ends with "+
+			"entry %d of term %d",
 			s.last, s.lastTerm, l.tail.last, l.tail.lastTerm)
 	}
 	return nil
@@ -161,7 +163,8 @@ func (r *replay) onStart(s start) error {
 func (r *replay) onSnapshot(m raft.SnapshotMeta, keep bool) error {
 	l := r.l
 	if keep && m.LastIncludedIndex > l.tail.last {
-		return fmt.Errorf("snapshot %d keeps a log that ends with entry %d",
+		return fmt.Errorf("the snapshot record for entry %d retains the log, but the log "+
+			"ends with entry %d",
 			m.LastIncludedIndex, l.tail.last)
 	}
 	l.onSnapshot(m, keep)
@@ -175,7 +178,7 @@ func (r *replay) onSnapshot(m raft.SnapshotMeta, keep bool) error {
 func (r *replay) onEntry(e raft.Entry) error {
 	l, found := r.l, &r.recovered
 	if e.Index == 0 || e.Index > l.tail.last+1 {
-		return fmt.Errorf("entry %d follows entry %d", e.Index, l.tail.last)
+		return fmt.Errorf("entry %d is out of sequence after entry %d", e.Index, l.tail.last)
 	}
 	l.onEntries([]raft.Entry{e})
 	if e.Index <= found.PrevIndex {

@@ -110,12 +110,12 @@ func padding(n int) int { return -n & (alignBytes - 1) }
 // decodeRecord reads the record at the beginning of b and returns its length. Entry.Data aliases b.
 func decodeRecord(b []byte) (r record, n int, err error) {
 	if len(b) < alignBytes {
-		return record{}, 0, fmt.Errorf("record of %d bytes", len(b))
+		return record{}, 0, fmt.Errorf("record is too short: %d bytes", len(b))
 	}
 	switch r.kind = b[0]; r.kind {
 	case recordStart:
 		if version := b[1]; version == 0 || version > formatVersion {
-			return record{}, 0, fmt.Errorf("format version %d is not known to this program", version)
+			return record{}, 0, fmt.Errorf("unsupported format version %d", version)
 		}
 		n, err = fixed(b, 2, startBytes)
 		if err == nil {
@@ -148,7 +148,7 @@ func decodeRecord(b []byte) (r record, n int, err error) {
 // fixed checks that a record of n bytes is there, and that its first word is zero from byte from.
 func fixed(b []byte, from, n int) (int, error) {
 	if len(b) < n {
-		return 0, fmt.Errorf("%s record is cut short", kindNames[b[0]])
+		return 0, fmt.Errorf("%s record is truncated", kindNames[b[0]])
 	}
 	return n, reserved(b[from:alignBytes])
 }
@@ -177,7 +177,7 @@ func decodeStart(b []byte) start {
 
 func decodeSnapshot(b []byte) (m raft.SnapshotMeta, n int, err error) {
 	if b[1] > 1 {
-		return m, 0, fmt.Errorf("snapshot record keeps %d", b[1])
+		return m, 0, fmt.Errorf("snapshot record has the invalid keep flag %d", b[1])
 	}
 	d := codec.NewDecoder(b[alignBytes:])
 	m = snapshot.ReadMeta(&d)
@@ -190,7 +190,7 @@ func decodeSnapshot(b []byte) (m raft.SnapshotMeta, n int, err error) {
 
 func decodeEntry(b []byte) (e raft.Entry, n int, err error) {
 	if len(b) < entryBytes {
-		return e, 0, fmt.Errorf("entry record is cut short")
+		return e, 0, fmt.Errorf("entry record is truncated")
 	}
 	if err := reserved(b[2:4]); err != nil {
 		return e, 0, err
@@ -198,7 +198,7 @@ func decodeEntry(b []byte) (e raft.Entry, n int, err error) {
 	n = entryBytes
 	size := int(binary.LittleEndian.Uint32(b[4:]))
 	if size > MaxEntryBytes || size+padding(size) > len(b)-n {
-		return e, 0, fmt.Errorf("entry record of %d bytes is cut short", size)
+		return e, 0, fmt.Errorf("entry record of %d bytes is truncated", size)
 	}
 	e = raft.Entry{
 		Kind:  raft.EntryKind(b[1]),

@@ -64,7 +64,7 @@ func (l *Log) tidy() (changed bool, err error) {
 			continue
 		}
 		if err := l.shorten(s); err != nil {
-			return changed, fmt.Errorf("cut the end of segment %s: %w", s.name, err)
+			return changed, fmt.Errorf("truncate segment %s: %w", s.name, err)
 		}
 	}
 	return changed, nil

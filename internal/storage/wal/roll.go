@@ -18,7 +18,7 @@ const (
 // begin writes the first segment of a new log. If it is missing later, it was lost.
 func (l *Log) begin() error {
 	if err := l.write(append([]byte(nil), noHeader[:]...)); err != nil {
-		return fmt.Errorf("begin log: %w", err)
+		return fmt.Errorf("create log: %w", err)
 	}
 	return nil
 }

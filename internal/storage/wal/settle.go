@@ -45,11 +45,11 @@ func Settle(dir disk.Dir) error {
 func refresh(dir disk.Dir, name string) error {
 	file, err := dir.Open(name)
 	if err != nil {
-		return fmt.Errorf("settle log: %w", err)
+		return fmt.Errorf("sync recovered log: %w", err)
 	}
 	defer file.Close()
 	if err := file.Refresh(); err != nil {
-		return fmt.Errorf("settle log: %w", err)
+		return fmt.Errorf("sync recovered log: %w", err)
 	}
 	return nil
 }

@@ -35,8 +35,8 @@ func (l *Log) rollOntoReady(need int64) (*segment, disk.File, error) {
 	case need <= l.reserve:
 		return l.takeReady(s, reserveName, &l.reserve)
 	}
-	return nil, nil, &disk.FullError{Err: fmt.Errorf("a group of %d bytes has no room in the %d that "+
-		"are reserved: %w", need, max(l.spare, l.reserve), syscall.ENOSPC)}
+	return nil, nil, &disk.FullError{Err: fmt.Errorf("a write of %d bytes does not fit in the %d "+
+		"reserved bytes: %w", need, max(l.spare, l.reserve), syscall.ENOSPC)}
 }
 
 // Rolled says whether a segment was begun since the last Prepare. If so, call Prepare again.
@@ -149,7 +149,7 @@ func GiveWay(dir disk.Dir) (bool, error) {
 			return true, nil
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
-			return false, fmt.Errorf("make room for a start: %w", err)
+			return false, fmt.Errorf("free space for startup: %w", err)
 		}
 	}
 	return false, nil

@@ -94,7 +94,7 @@ func (f *segmentFile) readFirst(dir disk.Dir) error {
 	}
 	r, _, err := decodeRecord(f.first.payload)
 	if err == nil && r.kind != recordStart {
-		err = fmt.Errorf("segment begins with a record of kind %d", r.kind)
+		err = fmt.Errorf("segment starts with a record of kind %d, not with a start record", r.kind)
 	}
 	if err != nil {
 		return &DamageError{File: f.name, Offset: headerBytes, Detail: err.Error()}
@@ -131,7 +131,7 @@ func (s *survey) link() error {
 		f := &s.files[i]
 		if f.ok && f.gen < oldest.gen {
 			return &DamageError{File: oldest.name, Detail: fmt.Sprintf(
-				"it continues generation %d, which is missing, while %s is there",
+				"the segment continues generation %d, which is missing, although %s exists",
 				oldest.start.previous, f.name)}
 		}
 	}

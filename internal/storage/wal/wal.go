@@ -61,7 +61,7 @@ type Damage struct {
 }
 
 func (d *Damage) String() string {
-	return fmt.Sprintf("%s: torn write cut at byte %d (%d bytes)", d.File, d.Offset, d.Cut)
+	return fmt.Sprintf("%s: truncated a torn write at byte %d (%d bytes)", d.File, d.Offset, d.Cut)
 }
 
 // DamageError says that something is wrong that was durable before.

@@ -49,7 +49,8 @@ func (s *survey) walk(visit func(f *segmentFile, g group) error) (finding, error
 		if i+1 < len(s.chain) {
 			next := s.files[s.chain[i+1]].name
 			if !f.ok {
-				return end, &DamageError{File: f.name, Detail: "its first group fails to check, and " +
+				return end, &DamageError{File: f.name, Detail: "the segment's first write group " +
+					"is invalid, but " +
 					next + " continues it"}
 			}
 			if end.number < last {
@@ -63,7 +64,7 @@ func (s *survey) walk(visit func(f *segmentFile, g group) error) (finding, error
 		if whole := int64(f.start.size); f.size < whole {
 			// A crash cannot do that: the length was durable before the first group was written.
 			return end, &DamageError{File: f.name, Offset: f.size, Detail: fmt.Sprintf(
-				"the file ends here, and was made with %d bytes", whole)}
+				"the file ends here, but it was created with %d bytes", whole)}
 		}
 	}
 	if len(s.chain) == 0 {
@@ -119,13 +120,15 @@ func (s *survey) holdsMark(end *finding, tail *segmentFile) error {
 	}
 	switch {
 	case m.Group == 0:
-		return &DamageError{File: m.file(), Detail: "the log is missing, and it had begun"}
+		return &DamageError{File: m.file(), Detail: "the log was created, but is missing"}
 	case at < 0 || s.files[at].name != m.file():
 		return &DamageError{File: m.file(), Detail: fmt.Sprintf(
-			"it is missing, and %s says that the log was durable up to group %d in it", MarkName, m.Group)}
+			"the file is missing, but %s records that it was durable up to write group %d",
+			MarkName, m.Group)}
 	case !counts:
 		return &DamageError{File: m.file(), Detail: fmt.Sprintf(
-			"it begins with no whole group, and %s says that the log was durable up to group %d in it",
+			"the file does not start with a complete write group, but %s records that it was durable up "+
+				"to write group %d",
 			MarkName, m.Group)}
 	case tail != nil && tail.gen == m.gen:
 		return lost(tail.name, tail.end, end.number, m.Group, MarkName)
@@ -135,7 +138,7 @@ func (s *survey) holdsMark(end *finding, tail *segmentFile) error {
 
 func lost(file string, off int64, number, durable uint64, witness string) error {
 	return &DamageError{File: file, Offset: off, Detail: fmt.Sprintf(
-		"group %d fails to check, and %s says that the log was durable up to group %d",
+		"write group %d is invalid, but %s records that the log was durable up to group %d",
 		number+1, witness, durable)}
 }
 

@@ -19,7 +19,7 @@ func (s *Service) Impose(_ context.Context, f api.Fault) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f.Clock > 0 {
-		return "node 1 leads, and a leader has no election timer"
+		return "node 1 is the leader, and a leader has no election timer"
 	}
 	f.Text = f.Says()
 	s.Made = append(s.Made, f)

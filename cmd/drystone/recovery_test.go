@@ -70,7 +70,7 @@ var damages = map[string]func(t *testing.T, n *proc.Node){
 
 // A damaged node prints commands that repair it. After these the node works again, with all data.
 // That holds for every kind of damage, and also if the node was already replaced.
-func TestDamagedNodeNamesItsWayBack(t *testing.T) {
+func TestRecoveryCommandsRepairDamage(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Binary: self(t)})
 	n := c.Node(3)
@@ -88,7 +88,7 @@ func TestDamagedNodeNamesItsWayBack(t *testing.T) {
 		commands := lastCommands(t, n.Log())
 		if len(commands) != 2 || !strings.HasSuffix(commands[0], " member replace 3") ||
 			!strings.HasPrefix(commands[1], "mv "+n.Dir+" ") {
-			t.Fatalf("%s: the way back is %q\n%s", name, commands, n.Log())
+			t.Fatalf("%s: the recovery commands are %q\n%s", name, commands, n.Log())
 		}
 		obey(t, commands[:1])
 		n.Start() // with the damaged directory: it prints the same
@@ -118,9 +118,9 @@ func TestDamagedNodeNamesItsWayBack(t *testing.T) {
 func TestDamagedNodeAmongTooFew(t *testing.T) {
 	t.Parallel()
 	for nodes, want := range map[int][]string{
-		1: {"No other node is known that has the data", "put it back", "    mv "},
-		2: {"can't replace node 2 alone", "Keep both directories", "consistency=stale"},
-		3: {"once 2 of the 3 voters run: start node 3 first", " member replace 2\n", "    mv "},
+		1: {"No other node is known to have the data", "restore it", "    mv "},
+		2: {"cannot replace node 2 alone", "Keep both directories", "consistency=stale"},
+		3: {"once 2 of the 3 voters are running: start node 3 first", " member replace 2\n", "    mv "},
 	} {
 		c := proc.Start(t, proc.Options{Binary: self(t), Nodes: nodes})
 		n := c.Node(uint64(min(nodes, 2)))
