@@ -14,24 +14,24 @@ import (
 // advise says what to do if something is wrong. command is the command line up to the subcommand.
 // dev: these are the nodes of the dev cluster in this directory.
 func (o *clusterView) advise(command string, dev bool) string {
-	var silent, waits []uint64
+	var unreachable, quarantined []uint64
 	var full, stalled, loading []string
 	for _, n := range o.Nodes {
 		switch {
 		case !n.Voter:
 		case n.Status == nil:
-			silent = append(silent, n.ID)
+			unreachable = append(unreachable, n.ID)
 		case n.Status.Loads():
 			loading = append(loading, fmt.Sprintf("node %d", n.ID))
 		case n.Status.Health == api.HealthQuarantined:
-			waits = append(waits, n.ID) // its reason says what to do
+			quarantined = append(quarantined, n.ID) // its reason says what to do
 		case n.Status.Health == api.HealthDiskFull:
 			full = append(full, fmt.Sprintf("node %d", n.ID))
 		case n.Status.Health == api.HealthDiskStalled:
 			stalled = append(stalled, fmt.Sprintf("node %d", n.ID))
 		}
 	}
-	var do []string
+	var steps []string
 	switch {
 	case o.Verdict == "ok":
 		return o.adviseExpected(command)
@@ -45,67 +45,68 @@ func (o *clusterView) advise(command string, dev bool) string {
 				"still differs with an empty data directory (`" + command + " member replace`)."
 		}
 		return "This is a bug in drystone. Keep all data directories, and report it."
-	case len(silent) > 0:
-		do = append(do, adviseRestart(silent, o.missing, dev))
+	case len(unreachable) > 0:
+		steps = append(steps, adviseRestart(unreachable, o.missing, dev))
 		if o.Verdict == "degraded" {
-			do = append(do, fmt.Sprintf("If a node's data directory is lost or damaged, run `%s member "+
-				"replace %d`, then start the node with an empty directory.", command, silent[0]))
+			steps = append(steps, fmt.Sprintf("If a node's data directory is lost or damaged, run `%s "+
+				"member "+
+				"replace %d`, then start the node with an empty directory.", command, unreachable[0]))
 		} else if o.Verdict == "no_leader" {
-			do = append(do, "If a node fails to start, its exit message gives the cause and the steps to "+
-				"recover.")
+			steps = append(steps, "If a node fails to start, its exit message gives the cause and the "+
+				"steps to recover.")
 		}
-	case o.Verdict == "no_leader" && len(full)+len(stalled)+len(waits)+len(loading) == 0:
-		do = append(do, "An election may be in progress: check again in a moment. If there is still "+
-			"no leader, see the nodes' logs.")
+	case o.Verdict == "no_leader" && len(full)+len(stalled)+len(quarantined)+len(loading) == 0:
+		steps = append(steps, "An election may be in progress: check again in a moment. If there is "+
+			"still no leader, see the nodes' logs.")
 	}
 	if len(loading) > 0 {
-		do = append(do, "Wait for "+words.List(loading)+" to finish loading data.")
+		steps = append(steps, "Wait for "+words.List(loading)+" to finish loading data.")
 	}
 	if len(full) > 0 {
-		do = append(do, "Free disk space on "+words.List(full)+"; writes resume automatically.")
+		steps = append(steps, "Free disk space on "+words.List(full)+"; writes resume automatically.")
 	}
 	if len(stalled) > 0 {
-		do = append(do, "Check the disk of "+words.List(stalled)+".")
+		steps = append(steps, "Check the disk of "+words.List(stalled)+".")
 	}
-	return strings.Join(do, " ")
+	return strings.Join(steps, " ")
 }
 
 // unreachableError returns an error with the reason for each node that was asked. named: the user
 // has named the nodes.
-func (o *clusterView) unreachableError(named bool) error {
-	var why []string
+func (o *clusterView) unreachableError(explicit bool) error {
+	var causes []string
 	for _, n := range o.Nodes {
-		why = append(why, fmt.Sprintf("%s (%s)", n.HTTP, n.Error))
+		causes = append(causes, fmt.Sprintf("%s (%s)", n.HTTP, n.Error))
 	}
 	e := &client.Error{
 		Code: client.CodeUnreachable, Title: "No node is reachable", RetrySafe: true,
 		Outcome: client.OutcomeNotApplied,
-		Detail:  "no node is reachable: " + strings.Join(why, ", "),
+		Detail:  "no node is reachable: " + strings.Join(causes, ", "),
 		Next: "Is a cluster running? Start a local one with `drystone dev`, or connect to another " +
 			"with --endpoints.",
 	}
-	if named {
+	if explicit {
 		e.Next = "Restart the nodes with the same flags and data directories; a majority must be up. " +
 			"Each node's log shows why it exited.\nIf they are running, check the addresses in --endpoints."
 	}
 	return e
 }
 
-// adviseRestart returns the command that starts the silent nodes, if it is known. missing is how
-// many more are needed for a majority; 0: there is one.
-func adviseRestart(silent []uint64, missing int, dev bool) string {
+// adviseRestart returns the command that starts the unreachable nodes, if it is known. missing is
+// how many more are needed for a majority; 0: there is one.
+func adviseRestart(unreachable []uint64, missing int, dev bool) string {
 	enough := ""
-	if missing > 0 && missing < len(silent) {
+	if missing > 0 && missing < len(unreachable) {
 		enough = fmt.Sprintf(" Any %d of them are enough for a majority.", missing)
 		if missing == 1 {
 			enough = " One of them is enough for a majority."
 		}
 	}
 	if !dev {
-		return "Restart " + words.Nodes(silent) + " with the same flags and data directory." + enough
+		return "Restart " + words.Nodes(unreachable) + " with the same flags and data directory." + enough
 	}
 	var commands []string
-	for _, id := range silent {
+	for _, id := range unreachable {
 		commands = append(commands, fmt.Sprintf("`%s dev start %d`", program(), id))
 	}
 	return "Run " + words.List(commands) + "." + enough + " If a node exits again, `" + program() +
@@ -129,6 +130,6 @@ func (o *clusterView) fullyHealthy() bool {
 	if best := o.bestStatus(); o.Verdict != "ok" || best == nil || best.Warning != "" {
 		return false
 	}
-	learns := slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Learner })
-	return !learns && len(o.Expected) == 0 && !o.expectedUnknown
+	hasLearner := slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Learner })
+	return !hasLearner && len(o.Expected) == 0 && !o.expectedUnknown
 }

@@ -50,8 +50,8 @@ type App struct {
 	front *web.API // see manual
 }
 
-// completed returns the application with what it leaves out.
-func (a App) completed() *App {
+// withDefaults returns the application with what it leaves out.
+func (a App) withDefaults() *App {
 	if a.Version == "" {
 		a.Version = "dev"
 		if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Main.Version, "v") {

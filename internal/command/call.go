@@ -194,11 +194,11 @@ func formatRetryWindow(left time.Duration) string {
 
 // fenceCommand is the command that settles a request without repeating it.
 func (g *Globals) fenceCommand(id string) string {
-	typed := []string{g.command(), "request", "--fence"}
+	args := []string{g.command(), "request", "--fence"}
 	if strings.HasPrefix(id, "-") {
-		typed = append(typed, "--")
+		args = append(args, "--")
 	}
-	return strings.Join(append(typed, words.Shell(id)), " ")
+	return strings.Join(append(args, words.Shell(id)), " ")
 }
 
 // command is the command line up to the subcommand, for the same nodes.

@@ -80,22 +80,22 @@ func (g *Globals) printCandidates(root *cobra.Command, args []string, w io.Write
 		return
 	}
 	shell, plain := strings.CutSuffix(args[0], "-plain")
-	typed, fixed := args[1:], shellLine{}
+	input, fixed := args[1:], shellLine{}
 	if shell != "fish" {
-		typed = splitLine(args[1], os.Getenv).words
+		input = splitLine(args[1], os.Getenv).words
 	}
-	if len(typed) < 2 {
+	if len(input) < 2 {
 		return
 	}
 	if shell == "bash" {
 		fixed = splitLine(strings.TrimSuffix(args[1], args[len(args)-1]), os.Getenv)
 	}
-	candidates, files := g.candidates(root, typed[1:])
+	candidates, files := g.candidates(root, input[1:])
 	fmt.Fprintln(w, map[bool]string{true: "files", false: "words"}[files])
 	for _, candidate := range candidates {
 		word, _, _ := strings.Cut(candidate, "\t")
 		switch {
-		case !strings.HasPrefix(word, typed[len(typed)-1]):
+		case !strings.HasPrefix(word, input[len(input)-1]):
 		case shell == "bash":
 			if rest, ok := fixed.complete(word); ok {
 				fmt.Fprintln(w, rest)

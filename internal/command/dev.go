@@ -108,7 +108,7 @@ func (d *devCommands) newActionCommand(action, short string) *cobra.Command {
 		Long:  short + `. N is a node ID, or "leader".`,
 		Args:  Exactly("N"),
 		RunE: func(c *cobra.Command, args []string) error {
-			node := word(args[0])
+			node := keyword(args[0])
 			if _, err := devNodeIDs(args[0]); err != nil && node != "leader" {
 				return err
 			}

@@ -22,7 +22,7 @@ func (e Engines) String() string { return strings.Join(e.names(), " or ") }
 // Named returns the engine that a flag names.
 func (e Engines) Named(name string) (replica.EngineKind, error) {
 	for _, kind := range e {
-		if kind.Name == word(name) {
+		if kind.Name == keyword(name) {
 			return kind, nil
 		}
 	}

@@ -25,7 +25,7 @@ func (a *App) upgradesHeld(ctx context.Context, cl *client.Client, index uint64)
 
 // setHoldUpgrades changes the setting to a value as it was typed.
 func (g *Globals) setHoldUpgrades(c *cobra.Command, value string) error {
-	hold, err := strconv.ParseBool(word(value))
+	hold, err := strconv.ParseBool(keyword(value))
 	if err != nil {
 		return Misused("invalid %s %s: must be true or false", holdUpgrades, words.Shell(value))
 	}

@@ -48,14 +48,14 @@ type lenientScalar struct{ pflag.Value }
 var leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
 
 func (t lenientScalar) Set(text string) error {
-	return t.Value.Set(leadingZeros.ReplaceAllString(word(text), "$1$2"))
+	return t.Value.Set(leadingZeros.ReplaceAllString(keyword(text), "$1$2"))
 }
 
 // relaxFlags lets the durations, numbers and switches of a command and its subcommands accept more
 // ways to write them. A number without a unit is in seconds, except for settings of a node that are
 // usually short: there it is an error, because it might mean milliseconds.
 func relaxFlags(c *cobra.Command) {
-	each := func(f *pflag.Flag) { spell(f, c.Name() != "serve") }
+	each := func(f *pflag.Flag) { relaxFlag(f, c.Name() != "serve") }
 	c.PersistentFlags().VisitAll(each)
 	c.Flags().VisitAll(each)
 	for _, sub := range c.Commands() {
@@ -63,8 +63,8 @@ func relaxFlags(c *cobra.Command) {
 	}
 }
 
-// spell is relaxFlags for one flag. bare: a duration may be a number alone.
-func spell(f *pflag.Flag, bare bool) {
+// relaxFlag is relaxFlags for one flag. bare: a duration may be a number alone.
+func relaxFlag(f *pflag.Flag, bare bool) {
 	switch f.Value.(type) {
 	case lenientDuration, lenientScalar:
 		return
@@ -161,8 +161,8 @@ func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
 	return text, nil
 }
 
-// word is one of a few words in any letter case.
-func word(text string) string { return strings.ToLower(strings.TrimSpace(text)) }
+// keyword is one of a few words in any letter case.
+func keyword(text string) string { return strings.ToLower(strings.TrimSpace(text)) }
 
 // cleanToken removes spaces and line ends, which a file or a copied line adds to a token.
 func cleanToken(text string) (string, error) {
@@ -181,8 +181,9 @@ func isDataDir(dir string) bool {
 	})
 }
 
-// nodesWithin names the data directories further down, as dev lays them out; "" when there is none.
-func nodesWithin(dir string) string {
+// nestedDataHint names the data directories further down, as dev lays them out; "" when there is
+// none.
+func nestedDataHint(dir string) string {
 	var found []string
 	for _, pattern := range []string{"data", filepath.Join("*", "data")} {
 		all, _ := filepath.Glob(filepath.Join(dir, pattern)) // no pattern is malformed
@@ -212,7 +213,7 @@ func checkDir(dir string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	if within := nodesWithin(dir); within != "" {
+	if within := nestedDataHint(dir); within != "" {
 		return Failed("%s is not a node's data directory", dir).WithNext("%s", within)
 	}
 	const few = 3

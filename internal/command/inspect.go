@@ -64,7 +64,7 @@ func dataDir(path string) (string, error) {
 		}
 	}
 	return "", Failed("%s is not a node's data directory: it has no log and no identity file", path).
-		WithNext("%s", nodesWithin(path))
+		WithNext("%s", nestedDataHint(path))
 }
 
 // inspection reads one directory.

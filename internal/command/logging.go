@@ -23,7 +23,7 @@ func (a *App) newLogger(w io.Writer, format, level string) (
 	*slog.Logger, *logqueue.Queue, error,
 ) {
 	var least slog.Level
-	switch word(level) {
+	switch keyword(level) {
 	case "debug":
 		least = slog.LevelDebug
 	case "info":
@@ -36,7 +36,7 @@ func (a *App) newLogger(w io.Writer, format, level string) (
 		return nil, nil, Misused("--log-level %s: must be debug, info, warn or error", level)
 	}
 	var handler func(io.Writer) slog.Handler
-	switch word(format) {
+	switch keyword(format) {
 	case "json":
 		handler = func(w io.Writer) slog.Handler {
 			return slog.NewJSONHandler(escaping{w}, &slog.HandlerOptions{Level: least})

@@ -62,8 +62,11 @@ func peerAddress(text string) (string, error) {
 	return checkAddress(address)
 }
 
-// ofHTTP are the words of checkAddress about an address for HTTP: its example is one for peers.
-func ofHTTP(err error) string { return strings.ReplaceAll(err.Error(), ":12379", ":12380") }
+// formatHTTPAddressError are the words of checkAddress about an address for HTTP: its example is
+// one for peers.
+func formatHTTPAddressError(err error) string {
+	return strings.ReplaceAll(err.Error(), ":12379", ":12380")
+}
 
 // bareAddress removes spaces, http:// and a slash at the end from an address.
 func bareAddress(text string) (address, scheme string) {

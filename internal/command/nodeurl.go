@@ -26,7 +26,7 @@ func nodeURL(text string) (string, error) {
 		checked += ":443" // a URL may leave it to its scheme
 	}
 	if _, err := checkAddress(checked); err != nil {
-		return "", errors.New(ofHTTP(err))
+		return "", errors.New(formatHTTPAddressError(err))
 	}
 	mount, route, isRoute := strings.Cut("/"+path+"/", "/v1/")
 	if isRoute {
@@ -40,8 +40,8 @@ func nodeURL(text string) (string, error) {
 	return scheme + "://" + host + mount, nil
 }
 
-// advertised is a nodeURL as others are told it: host:port, if that says all.
-func advertised(text string) (string, error) {
+// advertisedURL is a nodeURL as others are told it: host:port, if that says all.
+func advertisedURL(text string) (string, error) {
 	u, err := nodeURL(text)
 	if bare, ok := strings.CutPrefix(u, "http://"); ok && !strings.Contains(bare, "/") {
 		u = bare

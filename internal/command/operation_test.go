@@ -219,7 +219,7 @@ func TestOperationUnknownOutcome(t *testing.T) {
 	if status != ExitUnknown || !strings.Contains(errs.String(), "request --fence ") {
 		t.Errorf("exit status %d: %s", status, errs.String())
 	}
-	root := newRoot(&Globals{app: counter.completed()})
+	root := newRoot(&Globals{app: counter.withDefaults()})
 	(&Globals{app: counter}).addOperations(root)
 	put, _, err := root.Find([]string{"put"})
 	if err != nil {
@@ -272,7 +272,7 @@ func TestOperationExamples(t *testing.T) {
 		list.Read = true
 		a.AddCall(list)
 	}}
-	got := a.completed()
+	got := a.withDefaults()
 	if want := "  kv put --key hello --value 5 --ttl 30s\n  kv get hello\n"; got.Example != want {
 		t.Errorf("got %q, want %q", got.Example, want)
 	}

@@ -69,7 +69,7 @@ func planRecovery(p *servePlan) *recovery {
 	if len(urls) == 0 {
 		return r
 	}
-	if o := observeFrom(ctx, urls, "", memberURL(p.advertiseHTTP, "http")); o.answered() {
+	if o := observeFrom(ctx, urls, "", memberURL(p.advertiseHTTP, "http")); o.anyReachable() {
 		o.judge()
 		r.view = o
 	}

@@ -41,7 +41,7 @@ const defaultTimeout = 10 * time.Second
 
 // Run is the whole program: arguments in, exit status out.
 func (a *App) Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	a = a.completed()
+	a = a.withDefaults()
 	g := &Globals{app: a}
 	root := newRoot(g)
 	stdout, flushOut := guardTerminal(stdout)

@@ -198,7 +198,7 @@ func (p *servePlan) setAddresses(f *serveFlags, from sources) error {
 		return Misused("--port %d and --http %s both set the HTTP address; use only one", f.port, f.http)
 	default:
 		if p.httpListen, err = peerAddress(f.http); err != nil {
-			return Misused("--http %s", ofHTTP(err))
+			return Misused("--http %s", formatHTTPAddressError(err))
 		}
 	}
 	if p.members, err = parseMembers(f.cluster); err != nil {
@@ -245,7 +245,7 @@ func (p *servePlan) setAddresses(f *serveFlags, from sources) error {
 		}
 	}
 	if p.advertiseHTTP != "" {
-		if p.advertiseHTTP, err = advertised(p.advertiseHTTP); err != nil {
+		if p.advertiseHTTP, err = advertisedURL(p.advertiseHTTP); err != nil {
 			return Misused("--advertise-http %v", err)
 		}
 	}

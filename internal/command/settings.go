@@ -69,7 +69,7 @@ effect, and only "drystone settings set" changes a setting.`,
   drystone settings set request-retention 1h`,
 		Args: Exactly("NAME", "VALUE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			name := strings.ReplaceAll(word(args[0]), "_", "-")
+			name := strings.ReplaceAll(keyword(args[0]), "_", "-")
 			if name == holdUpgrades && g.app.isService() {
 				return g.setHoldUpgrades(c, args[1])
 			}
@@ -153,7 +153,7 @@ func (a *App) settingChange(name, value string) (client.Settings, error) {
 	}
 	f, flags := newSettingFlags()
 	flag := flags.Lookup(name)
-	spell(flag, false)
+	relaxFlag(flag, false)
 	if err := flag.Value.Set(value); err != nil {
 		return nil, Misused("invalid %s %s: %s", name, words.Shell(value), formatValueError(flag, err))
 	}

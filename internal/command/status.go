@@ -31,7 +31,7 @@ cluster is ok, has no warnings, and no node is still joining or a learner.`,
 		Args: NoArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			o := observe(c.Context(), g)
-			if !o.answered() {
+			if !o.anyReachable() {
 				return g.callFailure(o.unreachableError(len(g.endpoints) > 0))
 			}
 			if o.bestStatus().Role == "leader" {
@@ -203,7 +203,7 @@ func (o *clusterView) mergeMembership() {
 	}
 	// Once other nodes have named the members, an address without an answer that belongs to none of
 	// them is left out.
-	if o.answered() {
+	if o.anyReachable() {
 		o.Nodes = slices.DeleteFunc(o.Nodes, func(n nodeView) bool { return n.ID == 0 })
 	}
 }
@@ -225,14 +225,14 @@ func (o *clusterView) bestStatus() (best *api.Status) {
 	return best
 }
 
-func (o *clusterView) answered() bool {
+func (o *clusterView) anyReachable() bool {
 	return slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Answers })
 }
 
 // judge reaches the verdict. The first that applies counts.
 func (o *clusterView) judge() {
 	var voters, up int
-	var silent, idle, waiting, unwell, others []string // idle: who answers, and takes no part
+	var unreachable, quarantined, waiting, unhealthy, others []string
 	for _, n := range o.Nodes {
 		name := fmt.Sprintf("node %d", n.ID)
 		if n.Voter {
@@ -244,12 +244,12 @@ func (o *clusterView) judge() {
 			continue
 		}
 		if n.Status == nil {
-			silent = append(silent, name)
+			unreachable = append(unreachable, name)
 			continue
 		}
 		s := n.Status
 		if s.Health == api.HealthQuarantined {
-			idle = append(idle, "; "+name+" is quarantined: "+s.Reason)
+			quarantined = append(quarantined, "; "+name+" is quarantined: "+s.Reason)
 			continue
 		}
 		up++
@@ -264,15 +264,15 @@ func (o *clusterView) judge() {
 		case s.Health == api.HealthBootstrapping && !s.Loads():
 			waiting = append(waiting, name+": "+s.Reason)
 		default:
-			unwell = append(unwell, fmt.Sprintf("%s is %s: %s", name, s.Health, s.Reason))
+			unhealthy = append(unhealthy, fmt.Sprintf("%s is %s: %s", name, s.Health, s.Reason))
 		}
 	}
 	majority := voters/2 + 1
 	o.missing = max(0, majority-up)
 	count := fmt.Sprintf("%d of %s available", up, words.Plural(voters, "voter"))
-	away := "" // who is silent
-	if len(silent) > 0 {
-		away = "; " + words.List(silent) + " unreachable"
+	down := "" // who is unreachable
+	if len(unreachable) > 0 {
+		down = "; " + words.List(unreachable) + " unreachable"
 	}
 	switch {
 	case len(o.clusterMismatch()) > 0:
@@ -286,18 +286,18 @@ func (o *clusterView) judge() {
 	case up < majority:
 		o.Verdict = "no_leader"
 		o.Reason = fmt.Sprintf("%s, but a majority is %d: writes and linearizable reads are rejected",
-			count, majority) + away + strings.Join(idle, "")
+			count, majority) + down + strings.Join(quarantined, "")
 	case o.Leader == 0:
 		o.Verdict, o.Reason = "no_leader", count+", but no leader is elected"
-		if len(unwell) > 0 {
-			o.Reason += ": " + strings.Join(unwell, "; ")
+		if len(unhealthy) > 0 {
+			o.Reason += ": " + strings.Join(unhealthy, "; ")
 		}
 	case up < voters:
 		o.Verdict = "degraded"
-		o.Reason = fmt.Sprintf("node %d is the leader%s; %s, %s", o.Leader, away, count,
-			formatTolerance(up-majority)) + strings.Join(idle, "")
-	case len(unwell) > 0:
-		o.Verdict, o.Reason = "degraded", strings.Join(unwell, "; ")
+		o.Reason = fmt.Sprintf("node %d is the leader%s; %s, %s", o.Leader, down, count,
+			formatTolerance(up-majority)) + strings.Join(quarantined, "")
+	case len(unhealthy) > 0:
+		o.Verdict, o.Reason = "degraded", strings.Join(unhealthy, "; ")
 	default:
 		o.Verdict = "ok"
 		o.Reason = fmt.Sprintf("node %d is the leader; %s, %s", o.Leader, count,

@@ -47,7 +47,7 @@ func (a *App) Tune(c *node.Config, http string, flags []string) error {
 		return err
 	}
 	if c.AdvertiseHTTP != "" {
-		if c.AdvertiseHTTP, err = advertised(c.AdvertiseHTTP); err != nil {
+		if c.AdvertiseHTTP, err = advertisedURL(c.AdvertiseHTTP); err != nil {
 			return Misused("Options.URL: %v", err)
 		}
 	}
