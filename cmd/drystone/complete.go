@@ -10,7 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/command"
 )
 
-// completeNames lets the shell complete names: wherever a command takes a STACK or a KEY first.
+// completeNames enables shell completion for each command whose first argument is STACK or KEY.
 func completeNames(g *command.Globals, c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		completeNames(g, sub)

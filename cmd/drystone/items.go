@@ -38,13 +38,13 @@ error warns that values may be missing or duplicated.`,
 	return c
 }
 
-// itemRange is the part of a stack that is shown.
+// itemRange is the part of a stack to print.
 type itemRange struct {
 	stack         string
-	offset, limit uint64 // a limit of 0: all
+	offset, limit uint64 // limit 0 means no limit
 }
 
-// itemPass sums up one pass over the pages of a range.
+// itemPass summarizes one pass over the pages of a range.
 type itemPass struct {
 	digest   [sha256.Size]byte // of all values
 	resized  bool              // the size of the stack differed between pages
@@ -85,9 +85,9 @@ func (r itemRange) read(
 	return pass, nil
 }
 
-// changed reports whether the pages of a pass may not fit together. A queue at work keeps its size,
-// and the log index moves with any write in the cluster, so neither tells. In that case the range
-// is read a second time: if it has the same values, the stack stood still.
+// changed reports whether the pages of a pass may be inconsistent. A busy queue can keep its size,
+// and any write in the cluster advances the log index, so neither is conclusive. In that case
+// changed reads the range again, and compares the digests.
 func (r itemRange) changed(ctx context.Context, cl *client.Client, shown itemPass) bool {
 	if shown.resized || shown.oneState {
 		return shown.resized

@@ -56,9 +56,9 @@ revision. If VALUE is "-", the value is all of standard input, byte for byte.`,
 
 var revisionForm = regexp.MustCompile(`^r[0-9]+$`)
 
-// addCondition adds the flags that say what a key must be like for a write.
+// addCondition adds the flags that make a write conditional on the key's state.
 func addCondition(c *cobra.Command, is *client.Condition) {
-	// A variable of a script may be empty. That must not make the write unconditional.
+	// An empty --if-revision, as from an unset shell variable, must not make the write unconditional.
 	c.PreRunE = func(c *cobra.Command, _ []string) error {
 		is.Revision = strings.Trim(is.Revision, "\" \t\r\n")
 		if c.Flags().Changed("if-revision") && !revisionForm.MatchString(is.Revision) {
@@ -75,16 +75,17 @@ func addCondition(c *cobra.Command, is *client.Condition) {
 	}
 }
 
-// printResult prints the one thing that a write answered, or with --json more, under this name.
+// printResult prints the single result of a write. With --json it prints an object that has the
+// result in the field name, followed by the fields of command.Wrote.
 func printResult(
-	c *cobra.Command, g *command.Globals, meta client.Meta, name string, it any,
+	c *cobra.Command, g *command.Globals, meta client.Meta, name string, result any,
 ) error {
 	w := g.Wrote(c, meta)
 	if !g.JSON {
-		_, err := fmt.Fprintln(c.OutOrStdout(), it)
+		_, err := fmt.Fprintln(c.OutOrStdout(), result)
 		return err
 	}
-	value, err := json.Marshal(it)
+	value, err := json.Marshal(result)
 	if err != nil {
 		return err
 	}

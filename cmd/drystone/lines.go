@@ -9,7 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// delimiter is what values in one stream end with: a newline, or a zero byte, which no text has.
+// delimiter is the byte that separates values in a stream: a newline, or NUL with the flag -0.
 type delimiter struct{ null bool }
 
 func (e *delimiter) add(c *cobra.Command, about string) {
@@ -23,7 +23,7 @@ func (e *delimiter) byte() byte {
 	return '\n'
 }
 
-// values reads those of standard input. The last one may lack its end.
+// values reads delimited values from standard input. The final delimiter is optional.
 func (e *delimiter) values(g *command.Globals, c *cobra.Command) ([][]byte, error) {
 	read := readTextLines
 	if e.null {
@@ -39,7 +39,7 @@ func (e *delimiter) values(g *command.Globals, c *cobra.Command) ([][]byte, erro
 	return values, nil
 }
 
-// readNulTerminated takes the bytes as they are.
+// readNulTerminated splits standard input at NUL bytes, and leaves the values unchanged.
 func readNulTerminated(g *command.Globals, c *cobra.Command) ([][]byte, error) {
 	stream, err := g.Value(c, "-")
 	if len(stream) == 0 {
@@ -48,7 +48,8 @@ func readNulTerminated(g *command.Globals, c *cobra.Command) ([][]byte, error) {
 	return bytes.Split(bytes.TrimSuffix(stream, []byte{0}), []byte{0}), nil
 }
 
-// readTextLines takes a text as any editor may have saved it. An empty line is no value.
+// readTextLines splits standard input at LF, CRLF or CR, and skips blank lines. It accepts UTF-16
+// and a byte-order mark.
 func readTextLines(g *command.Globals, c *cobra.Command) (lines [][]byte, err error) {
 	text, err := g.Text(c, "-")
 	if !bytes.Contains(text, []byte("\n")) {

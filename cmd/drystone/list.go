@@ -10,15 +10,15 @@ import (
 	"github.com/drystone-store/drystone/internal/command"
 )
 
-// listEntry is a line of a list.
+// listEntry is one line of a list command's output.
 type listEntry struct {
 	name string
-	more any // what a flag adds, after a tab
+	more any // the optional second column
 	json any
 }
 
-// listCommand makes c list names in pages, with the flags for that. The flag more adds something to
-// each line.
+// listCommand makes c a command that lists names, fetching them with page. more names the flag that
+// enables the second column, and adds points to its value.
 func listCommand(
 	g *command.Globals, c *cobra.Command, more string, adds *bool,
 	page func(context.Context, *client.Client, client.ListOptions) ([]listEntry, string, error),

@@ -1,11 +1,10 @@
-// Command drystone is a replicated store of stacks, keys and decisions, one binary for all of it: a
-// node (serve), a whole cluster on this machine (dev), the client commands (push, pop, …) and the
-// tools.
+// Command drystone is a replicated store for stacks, keys and decisions. One binary contains the
+// node (serve), a local cluster (dev), the client commands (push, pop, …) and the test tools.
 //
-// Values go to standard output alone, raw, one a line; everything else goes to standard error.
-// Exit status: 0 applied or read, 1 refused or failed (nothing done, safe to repeat), 2 usage,
-// 3 outcome unknown, 4 nothing there. inspect has its own: 0 clean, 5 corrupt, 6 torn tail; and
-// check: 0 all holds, 1 something is broken, 3 not decided, 5 no whole history.
+// Raw values are printed to standard output, one per line. All other messages go to standard error.
+// The exit status is 0 for success, 1 if the request was not applied and is safe to retry, 2 for a
+// usage error, 3 for an unknown outcome, and 4 for not found or empty. The commands inspect and
+// check have their own exit statuses; see their help.
 package main
 
 import (
@@ -26,7 +25,7 @@ import (
 // version is set by a release build: -ldflags "-X main.version=1.2.3".
 var version = "dev"
 
-// engines are those that --engine chooses from.
+// engines are the Raft implementations that --engine accepts.
 var engines = command.Engines{
 	replica.Native,
 	{
@@ -56,7 +55,7 @@ minority of the nodes.`,
 
 func main() { os.Exit(app.Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
 
-// commands are those of the store, beside those that every application has.
+// commands returns the store's own commands; package command adds the shared ones.
 func commands(g *command.Globals) (all []*cobra.Command) {
 	group := func(id string, commands ...*cobra.Command) {
 		for _, c := range commands {

@@ -12,7 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 )
 
-// maxWait is as long as a node waits.
+// maxWait is the longest wait that a node accepts.
 const maxWait = 24 * time.Hour
 
 func checkWait(wait time.Duration) error {

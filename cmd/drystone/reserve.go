@@ -88,7 +88,7 @@ func printLease(c *cobra.Command, stack string, lease, deliveries uint64) {
 	c.PrintErrf("lease %d of stack %q%s\n", lease, stack, times)
 }
 
-// newLeaseCommands are what is done with a lease.
+// newLeaseCommands returns the commands ack, nack and extend.
 func newLeaseCommands(g *command.Globals) []*cobra.Command {
 	later := 30 * time.Second
 	extend := leaseCommand(g, "extend", "Extend the lease on a reserved value", "was extended",

@@ -10,7 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// itemsPage is how many names or values are asked for at a time.
+// itemsPage is the number of names or values that one request fetches.
 const itemsPage = 1000
 
 func newStackCommand(g *command.Globals) *cobra.Command {

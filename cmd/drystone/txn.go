@@ -69,12 +69,12 @@ is printed in the same format as by the corresponding command.`,
 	}
 }
 
-// txnSteps are what the command must know of a transaction to print its results.
+// txnSteps holds the parts of a transaction that are needed to print its results.
 type txnSteps struct{ Then, Else []txnStep }
 
 type txnStep struct{ Do, Stack string }
 
-// readTxn reads a transaction, and refuses what is no JSON. The cluster says what else is wrong.
+// readTxn reads a transaction, and checks that it is valid JSON. The cluster validates the rest.
 func readTxn(g *command.Globals, c *cobra.Command, arg string) (
 	text json.RawMessage, steps txnSteps, err error,
 ) {
@@ -95,7 +95,7 @@ func readTxn(g *command.Globals, c *cobra.Command, arg string) (
 	return text, steps, err
 }
 
-// print prints the reply to a step as the command of its operation does.
+// print prints a step's reply in the format of the corresponding command.
 func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	var r client.Result
 	var has struct{ Values, Revision, Size json.RawMessage }

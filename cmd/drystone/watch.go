@@ -43,7 +43,7 @@ on standard error, or with --json by the event "listed".`,
 						err = printEvent(c, g, e)
 					}
 					switch {
-					case ctx.Err() != nil: // it is how this command ends
+					case ctx.Err() != nil: // Ctrl-C is the normal way to end a watch
 						return nil
 					case err != nil:
 						return err

@@ -11,8 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// advise says what to do if something is wrong. command is the command line up to the subcommand.
-// dev: these are the nodes of the dev cluster in this directory.
+// advise returns the steps that fix the cluster's problems, or "" if it has none. command is the
+// command line up to the subcommand. dev is true for the dev cluster of the current directory.
 func (o *clusterView) advise(command string, dev bool) string {
 	var unreachable, quarantined []uint64
 	var full, stalled, loading []string
@@ -24,7 +24,7 @@ func (o *clusterView) advise(command string, dev bool) string {
 		case n.Status.Loads():
 			loading = append(loading, fmt.Sprintf("node %d", n.ID))
 		case n.Status.Health == api.HealthQuarantined:
-			quarantined = append(quarantined, n.ID) // its reason says what to do
+			quarantined = append(quarantined, n.ID) // the node's own reason has the advice
 		case n.Status.Health == api.HealthDiskFull:
 			full = append(full, fmt.Sprintf("node %d", n.ID))
 		case n.Status.Health == api.HealthDiskStalled:
@@ -71,8 +71,8 @@ func (o *clusterView) advise(command string, dev bool) string {
 	return strings.Join(steps, " ")
 }
 
-// unreachableError returns an error with the reason for each node that was asked. named: the user
-// has named the nodes.
+// unreachableError returns the error for a cluster in which no node responded, with each node's
+// cause. explicit is true if the user gave the endpoints.
 func (o *clusterView) unreachableError(explicit bool) error {
 	var causes []string
 	for _, n := range o.Nodes {
@@ -92,8 +92,8 @@ func (o *clusterView) unreachableError(explicit bool) error {
 	return e
 }
 
-// adviseRestart returns the command that starts the unreachable nodes, if it is known. missing is
-// how many more are needed for a majority; 0: there is one.
+// adviseRestart returns the advice for unreachable voters; for a dev cluster it has the exact
+// commands. missing is the number of voters that a majority still needs, or 0.
 func adviseRestart(unreachable []uint64, missing int, dev bool) string {
 	enough := ""
 	if missing > 0 && missing < len(unreachable) {
@@ -113,7 +113,7 @@ func adviseRestart(unreachable []uint64, missing int, dev bool) string {
 		" dev status` shows why."
 }
 
-// isDev says whether all nodes are those of the dev cluster in this directory.
+// isDev reports whether all nodes belong to the dev cluster of the current directory.
 func (o *clusterView) isDev(a *App) bool {
 	r, err := dev.ReadLayout(a.dir())
 	if err != nil || r == nil || r.PID == 0 {
@@ -124,8 +124,9 @@ func (o *clusterView) isDev(a *App) bool {
 	})
 }
 
-// fullyHealthy decides the exit status of --check: the verdict is ok, no node has a warning, and
-// none has yet to join or to become a voter. People stop the next node when it says yes.
+// fullyHealthy reports whether status --check succeeds: the verdict is ok, there is no warning, and
+// no node is still joining or a learner. It is strict because a rolling restart stops the next node
+// as soon as the check passes.
 func (o *clusterView) fullyHealthy() bool {
 	if best := o.bestStatus(); o.Verdict != "ok" || best == nil || best.Warning != "" {
 		return false

@@ -1,7 +1,7 @@
-// Package command is the command line of an application: the program with which people run its
-// nodes, look at its clusters and change them. App says what is the application's own.
+// Package command implements the command line that drystone and every service share: the commands
+// that run nodes, and those that inspect and manage a cluster. App describes one application.
 //
-// Values go to standard output alone, one a line; everything else goes to standard error.
+// Values are printed to standard output, one per line. All other messages go to standard error.
 package command
 
 import (
@@ -20,37 +20,39 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// App is what the command line must know of an application. All else is the same for every one.
-// What is left out follows from the operations: the calls that Routes adds.
+// App describes an application to the command line. For a service, the examples and the default of
+// Shows are derived from the operations that Routes registers.
 type App struct {
-	Name    string // of the program, as people type it
-	Version string // "": that of the module it was built from
-	Short   string // what it is, in a line
-	Long    string // what it does, for --help
-	Example string // commands of its own, for --help: indented, a line each
+	Name    string // the name of the executable
+	Version string // default: the version of the main module
+	Short   string // one-line description
+	Long    string // description for --help
+	Example string // example commands for --help, indented, one per line
 
 	Machine func(*slog.Logger) statemachine.Machine
 	Routes  func(*web.API) // as in web.Config; each operation of a service also becomes a command
 
-	// Work runs beside each node, once it has loaded its data, until the context ends; nil: nothing
-	// does. Its error ends the node.
+	// Work, if not nil, runs in each node from the time the node has loaded its data until the context
+	// is cancelled. If it returns an error, the node exits.
 	Work func(context.Context, *server.Server) error
 
-	// Commands returns more commands. Their GroupID is run, use, change or look.
+	// Commands returns the application's own commands. Each GroupID is run, use, change or look.
 	Commands func(*Globals) []*cobra.Command
 
-	// Try has what dev proposes to type, after a word for it. URL is replaced by that of a node.
+	// Try lists the commands that the dev banner suggests, as pairs of label and command line. The
+	// word URL is replaced by a node's URL.
 	Try [][2]string
-	// Shows is the path of a read that shows data, with names in capitals.
+	// Shows is the HTTP path of a read that displays the data, with placeholders in capitals. Recovery
+	// advice includes it.
 	Shows string
 
-	Port    int     // for HTTP, of the first node; peers use the port below; 0: 12380
-	Engines Engines // nil: replica.Native alone
+	Port    int     // HTTP port of node 1, default 12380; its peer port is one lower
+	Engines Engines // default: only replica.Native
 
 	front *web.API // see manual
 }
 
-// withDefaults returns the application with what it leaves out.
+// withDefaults returns a copy of a with the version, the examples and Shows filled in.
 func (a App) withDefaults() *App {
 	if a.Version == "" {
 		a.Version = "dev"
@@ -58,7 +60,7 @@ func (a App) withDefaults() *App {
 			a.Version = info.Main.Version
 		}
 	}
-	var write, read *operationCommand // the first of each
+	var write, read *operationCommand // the first operation of each kind
 	for _, call := range a.manual().Calls() {
 		o := describeCommand(call)
 		switch {
@@ -82,15 +84,15 @@ func (a App) withDefaults() *App {
 	return &a
 }
 
-// isService says whether the application was declared with package drystone.
+// isService reports whether the application was declared with package drystone.
 func (a *App) isService() bool { return len(a.manual().Calls()) > 0 }
 
-// env is the name of a setting in the environment.
+// env returns the name of the environment variable for a flag, such as DRYSTONE_LOG_LEVEL.
 func (a *App) env(setting string) string {
 	return strings.ToUpper(strings.ReplaceAll(a.Name+"_"+setting, "-", "_"))
 }
 
-// dir is the directory of a dev cluster for which none is given.
+// dir returns the default directory of the dev cluster.
 func (a *App) dir() string { return a.devProgram().DefaultDir() }
 
 func (a *App) port() int {
@@ -107,10 +109,10 @@ func (a *App) engines() Engines {
 	return a.Engines
 }
 
-// showCommand shows what a single node has, also without a leader.
+// showCommand returns a curl command that reads one node's data, even if there is no leader.
 func (a *App) showCommand(address string) string {
 	return "  curl 'http://" + address + a.Shows + "?consistency=stale'"
 }
 
-// named puts the program's name into the commands of a text.
+// named replaces "drystone" with the application's name in the commands that text mentions.
 func (a *App) named(text string) string { return words.OfProgram(a.Name, text) }

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// byteSize is a flag value such as 64MiB, in any letter case. Units of 1024 end in iB, or are one
-// letter, as in dd and docker; units of 1000 end in B.
+// byteSize is a flag value such as 64MiB. Units are case-insensitive. KiB and K mean 1024 bytes, as
+// in dd and docker; kB means 1000.
 type byteSize int64
 
 type sizeUnit struct {
@@ -52,7 +52,7 @@ func (s *byteSize) Set(text string) error {
 	return nil
 }
 
-// String prints the largest binary unit that loses nothing.
+// String formats the size in the largest binary unit that divides it exactly.
 func (s *byteSize) String() string {
 	n := int64(*s)
 	for i := 3; i >= 0; i-- {
@@ -65,7 +65,7 @@ func (s *byteSize) String() string {
 
 func (s *byteSize) Type() string { return "SIZE" }
 
-// formatSize is for people: one decimal, binary units.
+// formatSize formats a size for display, in binary units with one decimal.
 func formatSize(n uint64) string {
 	for i := 3; i >= 0; i-- {
 		if u := sizeUnits[i]; n >= uint64(u.bytes) {

@@ -24,9 +24,11 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Call runs one client command. Ctrl-C ends it, and it still says what became of the request; one
-// that waits is fenced. A second Ctrl-C ends the program at once. A large reply under a key that
-// the client made is freed once it has been printed.
+// Call runs do with a client for the cluster, and converts its error to a Failure.
+//
+// Ctrl-C cancels the context, and the command still reports the request's outcome; a blocking write
+// is fenced. A second Ctrl-C exits immediately. After a successful command, Call frees any large
+// reply that the cluster stores under a generated idempotency key.
 func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client) error) error {
 	g.warnOfEmptyVariables(c)
 	options := clientOptions(g.Servers(), g.Token, g.Timeout)
@@ -42,8 +44,8 @@ func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client
 	err = do(ctx, cl)
 	g.noContact = cl.Retention() == 0
 	if err == nil && g.out.err() == nil {
-		// The answer is delivered, so nobody will ask for it again. A failure changes nothing for the
-		// user: the reply then expires with the retention.
+		// The reply was printed, so the request will not be retried. If freeing fails, the reply expires
+		// at the end of the retention period.
 		freeing, cancel := context.WithTimeout(context.Background(), freeTimeout)
 		defer cancel()
 		_ = cl.FreeReplies(freeing)
@@ -51,14 +53,14 @@ func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client
 	return g.callFailure(err)
 }
 
-// freeTimeout is how long a command that has printed its answer tries to free the stored reply.
+// freeTimeout limits the time that a command spends on freeing its stored reply.
 const freeTimeout = 3 * time.Second
 
-// interruptible returns a context that ends with Ctrl-C, SIGTERM, or the loss of the terminal.
-// Another signal ends the process, unless it is the echo of the first one.
+// interruptible returns a context that is cancelled by SIGINT, SIGTERM or SIGHUP. A second signal
+// kills the process, unless it follows so soon that it is a duplicate of the first.
 func interruptible() (context.Context, context.CancelFunc) {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores SIGHUP
 		signals = append(signals, syscall.SIGHUP)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
@@ -66,13 +68,13 @@ func interruptible() (context.Context, context.CancelFunc) {
 	return ctx, func() { keep(); stop() }
 }
 
-// startWaitNotice names the nodes if none has answered for a while. If no node runs, the command
-// would otherwise be silent until its timeout.
+// startWaitNotice prints the endpoints if no node has responded after a second. Without it, a
+// command would print nothing until its timeout when the cluster is down.
 func (g *Globals) startWaitNotice(c *cobra.Command, cl *client.Client) (stop func()) {
 	printed := make(chan struct{})
 	t := time.AfterFunc(time.Second, func() {
 		defer close(printed)
-		if cl.Retention() == 0 && !g.JSON { // no node has said even that
+		if cl.Retention() == 0 && !g.JSON { // the first response of any node sets the retention
 			c.PrintErrf("%s; still trying %s\n", cmp.Or(g.noDevClusterNotice(), "no node has responded yet"),
 				strings.Join(cl.Endpoints(), ", "))
 		}
@@ -84,14 +86,15 @@ func (g *Globals) startWaitNotice(c *cobra.Command, cl *client.Client) (stop fun
 	}
 }
 
-// Write returns the options of a write. Without --key the client makes a key, which is in its
-// answer and in its error.
+// Write marks the command as a write, and returns its options. Without --key the client generates
+// an idempotency key, and returns it in the reply or the error.
 func (g *Globals) Write() client.WriteOptions {
 	g.keyed = true
 	return client.WriteOptions{Key: g.key}
 }
 
-// callFailure turns the error of a call into a message and an exit status.
+// callFailure converts a client error to a Failure. It replaces the server's advice where that is
+// written for HTTP clients. Other errors are returned unchanged.
 func (g *Globals) callFailure(err error) error {
 	var e *client.Error
 	if !errors.As(err, &e) {
@@ -114,7 +117,7 @@ func (g *Globals) callFailure(err error) error {
 		if e.Replayed {
 			f.Next = replayNotice(e)
 		}
-	case e.Code == "bad_name": // a command line encodes by itself
+	case e.Code == "bad_name": // the server's advice on percent-encoding does not apply here
 		f.Next = "A name must be 1 to 512 bytes of valid UTF-8."
 	case e.Code == "bad_json":
 		f.Status, f.Next = ExitUsage, "Fix the value and run the command again."
@@ -161,17 +164,17 @@ func replayNotice(e *client.Error) string {
 		"; nothing was applied again."
 }
 
-// explainUnknown adds the name of a request whose outcome is unknown, and the commands that settle
-// it.
+// explainUnknown adds the request ID to the failure of a write with an unknown outcome, and the
+// commands that resolve it.
 func (g *Globals) explainUnknown(e *client.Error, f *Failure) {
-	if g.queriedID != "" { // it was asked what became of another
+	if g.queriedID != "" { // the request command itself failed
 		f.Next = "It is always safe to retry this command:\n  " + g.fenceCommand(g.queriedID)
 		return
 	}
 	f.Text += "\n  The outcome of request " + e.RequestID + " is unknown: it may have been " +
 		"applied, or may be applied later."
 	if !e.RetrySafe {
-		return // and the client says why
+		return // the error's own advice explains why a retry is unsafe
 	}
 	command, with := g.cmdline.retryCommand(e.RequestID, g.stdin, g.app.env("token"))
 	f.QuotesUser = true
@@ -184,7 +187,8 @@ func (g *Globals) explainUnknown(e *client.Error, f *Failure) {
 	}
 }
 
-// formatRetryWindow begins a sentence about what holds while the cluster knows a key.
+// formatRetryWindow formats the time that is left until an idempotency key expires; 0 means
+// unknown.
 func formatRetryWindow(left time.Duration) string {
 	if left == 0 {
 		return "before the idempotency key expires"
@@ -192,7 +196,7 @@ func formatRetryWindow(left time.Duration) string {
 	return "within " + words.Span(left)
 }
 
-// fenceCommand is the command that settles a request without repeating it.
+// fenceCommand returns the command line that resolves a request's outcome without retrying it.
 func (g *Globals) fenceCommand(id string) string {
 	args := []string{g.command(), "request", "--fence"}
 	if strings.HasPrefix(id, "-") {
@@ -201,7 +205,8 @@ func (g *Globals) fenceCommand(id string) string {
 	return strings.Join(append(args, words.Shell(id)), " ")
 }
 
-// command is the command line up to the subcommand, for the same nodes.
+// command returns the program's name with the --endpoints in use, as the start of a suggested
+// command line.
 func (g *Globals) command() string {
 	if len(g.endpoints) == 0 {
 		return program()
@@ -209,8 +214,8 @@ func (g *Globals) command() string {
 	return program() + " --endpoints " + words.Shell(strings.Join(g.endpoints, ","))
 }
 
-// maxValueBytes returns the largest value that the cluster takes, or that any cluster takes if no
-// node answers soon.
+// maxValueBytes returns the cluster's limit on the size of a value. If no node responds within a
+// second, it returns the highest limit that a cluster can have.
 func (g *Globals) maxValueBytes() int64 {
 	cl, err := client.New(clientOptions(g.Servers(), g.Token, min(g.Timeout, time.Second)))
 	if err != nil {
@@ -224,8 +229,8 @@ func (g *Globals) maxValueBytes() int64 {
 	return node.MaxValueBytes
 }
 
-// stdinValue returns the value for the argument -: all of standard input, byte for byte. If it is
-// too large for any cluster, it is refused before all of it is read.
+// stdinValue returns all of standard input, byte for byte. It fails as soon as the input is known
+// to exceed limit, without reading the rest.
 func (g *Globals) stdinValue(in io.Reader, limit int64) ([]byte, error) {
 	over := func(size string) error {
 		e, _ := g.app.manual().Explain("value_too_large")
@@ -253,8 +258,8 @@ func (g *Globals) stdinValue(in io.Reader, limit int64) ([]byte, error) {
 	return value, nil
 }
 
-// Values returns the values given as arguments; - stands for standard input. It asks for the size
-// limit only then, because arguments are never that long.
+// Values returns the arguments as values; "-" means standard input. It fetches the cluster's size
+// limit only for standard input, which may be endless.
 func (g *Globals) Values(c *cobra.Command, args []string) ([][]byte, error) {
 	var values [][]byte
 	for _, a := range args {
@@ -275,7 +280,7 @@ func (g *Globals) Values(c *cobra.Command, args []string) ([][]byte, error) {
 	return values, nil
 }
 
-// Value is Values for one argument.
+// Value is like Values for a single argument.
 func (g *Globals) Value(c *cobra.Command, arg string) ([]byte, error) {
 	values, err := g.Values(c, []string{arg})
 	if err != nil {
@@ -284,7 +289,8 @@ func (g *Globals) Value(c *cobra.Command, arg string) ([]byte, error) {
 	return values[0], nil
 }
 
-// Texts are values for JSON: text, or all of them in base64 when one is no UTF-8.
+// Texts encodes values as JSON strings. If any value is not valid UTF-8, all are base64-encoded and
+// encoding is "base64".
 func Texts(values [][]byte) (texts []string, encoding string) {
 	for _, v := range values {
 		if !utf8.Valid(v) {
@@ -302,15 +308,16 @@ func Texts(values [][]byte) (texts []string, encoding string) {
 	return texts, encoding
 }
 
-// Wrote is what --json tells of every write.
+// Wrote holds the fields that the --json output of every write includes.
 type Wrote struct {
 	Index     uint64 `json:"index"`
 	RequestID string `json:"request_id"`
 	Replayed  bool   `json:"replayed"`
 }
 
-// Wrote is called as soon as a write was applied. From then on a closed standard output must not
-// end the program, because it must still say that the write was applied.
+// Wrote records that the command's write was applied; call it before printing the reply. It ignores
+// SIGPIPE from then on, so that the command can still report the outcome on standard error if
+// standard output is closed.
 func (g *Globals) Wrote(c *cobra.Command, m client.Meta) Wrote {
 	g.applied = true
 	signal.Ignore(syscall.SIGPIPE)
@@ -322,5 +329,5 @@ func (g *Globals) Wrote(c *cobra.Command, m client.Meta) Wrote {
 	return Wrote{m.Index, m.RequestID, m.Replayed}
 }
 
-// Nothing is a failure of status 4: what was asked for is empty or missing.
+// Nothing returns a Failure with exit status 4: the requested item is empty or does not exist.
 func Nothing(text string) error { return &Failure{Status: ExitNothing, Text: text} }

@@ -12,8 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/dev"
 )
 
-// The command that settles a write is the typed one with its key added. It must tell flags from
-// values in the same way as the parser.
+// The retry command is the original command line plus its idempotency key. Building it must tell
+// flags from values as the parser does.
 func TestRetryCommand(t *testing.T) {
 	const token = ", with your token in --token or DRYSTONE_TOKEN"
 	for want, args := range map[string][]string{
@@ -36,7 +36,7 @@ func TestRetryCommand(t *testing.T) {
 		l := commandLineOf(leaf, append([]string{"drystone"}, args...))
 		command, with := l.retryCommand("K", false, app.env("token"))
 		if command+with != want {
-			t.Errorf("%q is settled by %s%s, want %s", args, command, with, want)
+			t.Errorf("%q is resolved by %s%s, want %s", args, command, with, want)
 		}
 	}
 	l := commandLine{args: []string{"./bin/a b", "push", "s", "-"}}
@@ -55,7 +55,7 @@ func TestFenceCommand(t *testing.T) {
 		"it's": `drystone request --fence 'it'\''s'`,
 	} {
 		if got := g.fenceCommand(id); got != want {
-			t.Errorf("%s is settled by %s, want %s", id, got, want)
+			t.Errorf("%s is resolved by %s, want %s", id, got, want)
 		}
 	}
 	g.endpoints = []string{"http://a:1", "http://b:2"}
@@ -100,7 +100,7 @@ func TestFenceOfAnOldKey(t *testing.T) {
 	}
 }
 
-// An error with an unknown outcome has the request's id and both ways to settle it, also in JSON.
+// The error for an unknown outcome has the request ID and both ways to resolve it, also in JSON.
 func TestUnknownOutcomeMessage(t *testing.T) {
 	unknown := func() error {
 		return &client.Error{
@@ -139,7 +139,7 @@ func TestUnknownOutcomeMessage(t *testing.T) {
 	}
 }
 
-// Who names no nodes, and has no dev cluster in this directory, may be in the wrong one.
+// A user who gives no endpoints and has no dev cluster here may be in the wrong directory.
 func TestNoClusterHere(t *testing.T) {
 	t.Chdir(t.TempDir())
 	refused := func(g *Globals, code string) string {

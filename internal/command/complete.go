@@ -18,10 +18,10 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// The completion scripts of cobra pass the command line and the candidates through eval, so they
-// run a command that is part of a key's name. For bash, zsh and fish the program has scripts of its
-// own, which call candidatesCommand. Cobra's hidden command __complete still serves PowerShell and
-// scripts that were saved from older releases, and offers them only names that need no quotes.
+// Cobra's completion scripts pass the command line and the candidates through eval, so they would
+// execute a command embedded in a key's name. For bash, zsh and fish we ship our own scripts, which
+// call candidatesCommand. Cobra's hidden __complete command still serves PowerShell and scripts
+// saved from older releases, but offers them only names that need no quoting.
 
 //go:embed completion
 var completionScripts embed.FS
@@ -32,13 +32,13 @@ const candidatesCommand = "__candidates"
 // completionTimeout is how long the tab key waits for a cluster.
 const completionTimeout = time.Second
 
-// completion is a run of candidatesCommand.
+// completion is the state of one run of candidatesCommand.
 type completion struct {
 	afterDashes bool     // the word follows --, so it may begin with a dash
 	names       []string // kept apart from cobra's output, which trims spaces
 }
 
-// addCompletion adds the commands help and completion, with the output of the root command.
+// addCompletion adds the help and completion commands. Set the root command's output first.
 func addCompletion(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
@@ -48,7 +48,7 @@ func addCompletion(root *cobra.Command) {
 	for _, c := range Family(family).Commands() {
 		script, err := completionScripts.ReadFile("completion/" + c.Name())
 		if err != nil {
-			continue // cobra's script stays
+			continue // keep cobra's script for this shell
 		}
 		if before, rest, ok := strings.Cut(c.Long, "This script depends on"); ok {
 			_, after, _ := strings.Cut(rest, "\n\n") // ours does not need the package bash-completion
@@ -125,10 +125,10 @@ func (g *Globals) candidates(root *cobra.Command, args []string) (all []string, 
 	return append(lines[:last], g.completion.names...), files
 }
 
-// Names completes the first argument of a command with names that the cluster has. list returns
-// those that begin with a prefix, or the first ones. Without an answer there are none. A name with
-// control characters is never offered, because shells print the candidates. A name that would be
-// taken for a flag is offered only after --.
+// Names returns a function that completes a command's first argument with names from the cluster.
+// list returns the first page of names with a prefix; if it fails, nothing is offered. Names with
+// control characters are never offered, because shells print the candidates. Names that start with
+// a dash are offered only after --.
 func (g *Globals) Names(
 	list func(ctx context.Context, cl *client.Client, prefix string) ([]string, error),
 ) cobra.CompletionFunc {

@@ -15,12 +15,12 @@ import (
 // Exit statuses of all commands.
 const (
 	ExitOK      = 0
-	ExitFailed  = 1 // refused or failed: not applied, safe to repeat
+	ExitFailed  = 1 // rejected or failed: not applied, safe to retry
 	ExitUsage   = 2
 	ExitUnknown = 3 // the outcome is unknown
 	ExitNothing = 4 // empty stack, missing name
-	ExitCorrupt = 5 // inspect
-	ExitTorn    = 6 // inspect
+	ExitCorrupt = 5 // inspect found corruption
+	ExitTorn    = 6 // inspect found a torn tail
 )
 
 // Failure is an error for the user: a message, what to do next, and the exit status.
@@ -32,8 +32,8 @@ func Failed(format string, args ...any) *Failure { return failure.New(format, ar
 // Misused returns a Failure with exit status 2: the command line, environment or file is invalid.
 func Misused(format string, args ...any) *Failure { return failure.Usage(format, args...) }
 
-// report prints an error in words and returns the exit status. An error that is no failure comes
-// from the command line parser.
+// report prints err to stderr, and returns the exit status. An error that is not a Failure comes
+// from the command-line parser, so it is a usage error.
 func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 	if err == nil {
 		return ExitOK
@@ -62,7 +62,8 @@ func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 	return f.Status
 }
 
-// formatParserError rewrites the errors of the command line parser in full sentences.
+// formatParserError shortens an error of the command-line parser to one line, and adds a suggestion
+// where it has one.
 func formatParserError(s string, c *cobra.Command) string {
 	head, rest, _ := strings.Cut(s, "\n")
 	if name, ok := strings.CutPrefix(head, "unknown flag: --"); ok && len(name) > 2 {
@@ -74,7 +75,7 @@ func formatParserError(s string, c *cobra.Command) string {
 	}
 	if strings.HasPrefix(head, "unknown shorthand flag: '") && strings.Contains(head, " in -") {
 		words := strings.Fields(c.Use)
-		if len(words) == 1 || words[1] != strings.ToUpper(words[1]) { // it takes no values
+		if len(words) == 1 || words[1] != strings.ToUpper(words[1]) { // the command takes no arguments
 			return head
 		}
 		return head + " (put -- before a value that starts with a dash: " + c.CommandPath() + " " +

@@ -9,7 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/web"
 )
 
-// manual is a front that serves nobody. It knows the errors that nodes answer with.
+// manual returns an API that is never served. It is used to look up the application's operations
+// and error codes.
 func (a *App) manual() *web.API {
 	if a.front == nil {
 		a.front = web.New(nil, web.Config{Routes: a.Routes})
@@ -62,15 +63,15 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 	return c
 }
 
-// unknownCodeError names codes that are like the one asked for.
-func unknownCodeError(manual *web.API, asked, code string) error {
+// unknownCodeError returns the error for an unknown code, and suggests similar codes.
+func unknownCodeError(manual *web.API, arg, code string) error {
 	var near []string
 	for _, e := range manual.Explanations() {
 		if code != "" && (strings.Contains(e.Code, code) || strings.Contains(code, e.Code)) {
 			near = append(near, e.Code)
 		}
 	}
-	f := &Failure{Status: ExitNothing, Text: fmt.Sprintf("unknown error code %q", asked)}
+	f := &Failure{Status: ExitNothing, Text: fmt.Sprintf("unknown error code %q", arg)}
 	if len(near) > 0 {
 		f.Text += "; did you mean " + strings.Join(near, " or ") + "?"
 	}

@@ -2,7 +2,7 @@ package command
 
 import "unicode"
 
-// flagOf is the flag for a field: --max-items for MaxItems and max_items.
+// flagOf returns the flag name for a field: max-items for both MaxItems and max_items.
 func flagOf(field string) string {
 	var flag []rune
 	letters := []rune(field)

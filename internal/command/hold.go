@@ -10,11 +10,12 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// holdUpgrades is a setting that only services have. It is part of their state, so it has a route
-// of its own, and status shows it.
+// holdUpgrades names a setting that only services have. Unlike the other settings it is stored in
+// the service's state, so it is written through its own route and read from the status.
 const holdUpgrades = "hold-upgrades"
 
-// upgradesHeld returns the setting as of an index, or later; nil: the application is no service.
+// upgradesHeld returns the value of holdUpgrades at the given log index or later. It returns nil if
+// the application is not a service.
 func (a *App) upgradesHeld(ctx context.Context, cl *client.Client, index uint64) (*bool, error) {
 	if !a.isService() {
 		return nil, nil
@@ -23,7 +24,7 @@ func (a *App) upgradesHeld(ctx context.Context, cl *client.Client, index uint64)
 	return &s.AppHeld, err
 }
 
-// setHoldUpgrades changes the setting to a value as it was typed.
+// setHoldUpgrades parses value as a boolean, and sets holdUpgrades to it.
 func (g *Globals) setHoldUpgrades(c *cobra.Command, value string) error {
 	hold, err := strconv.ParseBool(keyword(value))
 	if err != nil {

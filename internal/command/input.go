@@ -22,14 +22,15 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Input as people type it, and as their editors save it.
+// This file normalizes user input: flag values as people type them or as scripts produce them, and
+// files in the encodings that editors save.
 
 const byteOrderMark = "\ufeff"
 
-// lenientDuration takes a duration as people spell it: "10 s" and "2 min", too.
+// lenientDuration is a duration flag that also accepts forms such as "10 s" and "2 min".
 type lenientDuration struct {
 	pflag.Value
-	bare bool // a number alone is seconds
+	bare bool // accept a number without a unit, as seconds
 }
 
 func (s lenientDuration) Set(text string) error {
@@ -41,8 +42,8 @@ func (s lenientDuration) Set(text string) error {
 	return s.Value.Set(d.String())
 }
 
-// lenientScalar takes a number with the spaces that wc prints before it, and TRUE for true. The
-// zeros that date prints before a number do not make it octal.
+// lenientScalar is a number or boolean flag that ignores letter case, surrounding spaces (from wc)
+// and leading zeros (from date), which would otherwise make a number octal.
 type lenientScalar struct{ pflag.Value }
 
 var leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
@@ -51,9 +52,9 @@ func (t lenientScalar) Set(text string) error {
 	return t.Value.Set(leadingZeros.ReplaceAllString(keyword(text), "$1$2"))
 }
 
-// relaxFlags lets the durations, numbers and switches of a command and its subcommands accept more
-// ways to write them. A number without a unit is in seconds, except for settings of a node that are
-// usually short: there it is an error, because it might mean milliseconds.
+// relaxFlags makes the duration, number and boolean flags of c and its subcommands lenient. A
+// duration without a unit is in seconds, except under serve: its timeouts are short, so the user
+// might mean milliseconds, and a missing unit is an error.
 func relaxFlags(c *cobra.Command) {
 	each := func(f *pflag.Flag) { relaxFlag(f, c.Name() != "serve") }
 	c.PersistentFlags().VisitAll(each)
@@ -63,7 +64,7 @@ func relaxFlags(c *cobra.Command) {
 	}
 }
 
-// relaxFlag is relaxFlags for one flag. bare: a duration may be a number alone.
+// relaxFlag makes one flag lenient. If bare is true, a duration may omit its unit.
 func relaxFlag(f *pflag.Flag, bare bool) {
 	switch f.Value.(type) {
 	case lenientDuration, lenientScalar:
@@ -73,14 +74,15 @@ func relaxFlag(f *pflag.Flag, bare bool) {
 	case "duration":
 		f.Value = lenientDuration{f.Value, bare}
 		if f.DefValue == "0s" {
-			f.DefValue = "" // the help then says nothing of it, as ever
+			f.DefValue = "" // pflag hides a zero default only for its own duration type
 		}
 	case "bool", "int", "int64", "uint16", "uint64", "float64":
 		f.Value = lenientScalar{f.Value}
 	}
 }
 
-// addressList is a flag of addresses, by comma, by space or a line each, as a file may have them.
+// addressList is a flag whose addresses are separated by commas, spaces or line breaks, so that it
+// accepts the contents of a file.
 type addressList struct {
 	all   *[]string
 	given bool
@@ -104,7 +106,8 @@ func splitAddresses(text string) []string {
 	})
 }
 
-// readText reads a file of settings as UTF-8, also if an editor or a shell of Windows wrote it.
+// readText reads a configuration file, and converts it to UTF-8 if it was saved as UTF-16, as
+// Windows tools do.
 func readText(path string) (string, error) {
 	raw, err := os.ReadFile(path)
 	if err != nil {
@@ -127,7 +130,7 @@ func readText(path string) (string, error) {
 	return string(raw), nil
 }
 
-// toUTF8 returns a text without a byte-order mark, and in UTF-8 if it was in UTF-16.
+// toUTF8 converts UTF-16 to UTF-8, and removes a byte-order mark. It rejects UTF-32.
 func toUTF8(raw []byte) ([]byte, error) {
 	switch encoding := words.EncodingOf(raw); encoding {
 	case "":
@@ -147,8 +150,8 @@ func toUTF8(raw []byte) ([]byte, error) {
 	return bytes.TrimPrefix(raw, []byte(byteOrderMark)), nil
 }
 
-// Text returns an argument that is a text, and not any bytes. For - it is standard input, which may
-// be in UTF-16 and have a byte-order mark.
+// Text is like Value for an argument that is text rather than raw bytes. It converts UTF-16 to
+// UTF-8, and removes a byte-order mark.
 func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
 	raw, err := g.Value(c, arg)
 	if err != nil {
@@ -161,10 +164,11 @@ func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
 	return text, nil
 }
 
-// keyword is one of a few words in any letter case.
+// keyword normalizes a case-insensitive argument.
 func keyword(text string) string { return strings.ToLower(strings.TrimSpace(text)) }
 
-// cleanToken removes spaces and line ends, which a file or a copied line adds to a token.
+// cleanToken trims the whitespace that a file or the clipboard adds to a token, and validates the
+// rest.
 func cleanToken(text string) (string, error) {
 	text = strings.TrimSpace(strings.Trim(text, byteOrderMark))
 	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
@@ -173,7 +177,7 @@ func cleanToken(text string) (string, error) {
 	return text, nil
 }
 
-// isDataDir says whether a directory has files that only a node makes.
+// isDataDir reports whether dir contains a node's identity file or a log segment.
 func isDataDir(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool {
@@ -181,8 +185,8 @@ func isDataDir(dir string) bool {
 	})
 }
 
-// nestedDataHint names the data directories further down, as dev lays them out; "" when there is
-// none.
+// nestedDataHint returns a sentence that lists the data directories of a dev cluster below dir, or
+// "" if there are none.
 func nestedDataHint(dir string) string {
 	var found []string
 	for _, pattern := range []string{"data", filepath.Join("*", "data")} {
@@ -195,12 +199,12 @@ func nestedDataHint(dir string) string {
 	return "Found node data in " + strings.Join(found, ", ") + "."
 }
 
-// checkDir returns an error if a directory has files of another program. Files that file systems
-// and desktops put everywhere are ignored.
+// checkDir returns an error if dir contains files of another program. It ignores hidden files and
+// lost+found.
 func checkDir(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil || isDataDir(dir) {
-		return nil // the node says it, if it needs the directory
+		return nil // the node reports an unreadable directory when it opens it
 	}
 	var names []string
 	for _, e := range entries {

@@ -10,10 +10,10 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// A node that was replaced or added is no member before it has joined, so no status names it. The
-// cluster lacks it all the same.
+// A node that was added or replaced is not a member until it has joined, so no node's status lists
+// it. The status command still reports it, because the cluster is incomplete without it.
 
-// fetchExpected asks the node that knows best which nodes the cluster waits for.
+// fetchExpected asks the leader which nodes have yet to join, and sets o.Expected.
 func (o *clusterView) fetchExpected(ctx context.Context, token string) {
 	best := o.bestStatus()
 	at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.Status == best })
@@ -26,7 +26,7 @@ func (o *clusterView) fetchExpected(ctx context.Context, token string) {
 	defer cl.Close()
 	m, err := cl.Members(ctx, client.ReadOptions{Stale: true})
 	o.Expected, o.expectedUnknown = m.Invited, err != nil
-	for _, member := range m.Members { // it may have joined since the nodes gave their status
+	for _, member := range m.Members { // a node may have joined since the statuses were fetched
 		if !slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
 			return n.ID == member.ID && (n.Voter || n.Learner)
 		}) {
@@ -35,7 +35,7 @@ func (o *clusterView) fetchExpected(ctx context.Context, token string) {
 	}
 }
 
-// adviseExpected says what to do about nodes that have yet to join; "": there are none.
+// adviseExpected returns the advice for nodes that have yet to join, or "" if there are none.
 func (o *clusterView) adviseExpected(command string) string {
 	switch {
 	case o.expectedUnknown:

@@ -84,7 +84,8 @@ nodes, and becomes a voter again once it has caught up.`),
 	return c
 }
 
-// listMembers asks the leader, and without one whoever answers.
+// listMembers reads the membership from the leader. If there is no leader, it falls back to a stale
+// read from any node.
 func (g *Globals) listMembers(ctx context.Context, c *cobra.Command, cl *client.Client) (
 	client.Members, error,
 ) {
@@ -156,8 +157,8 @@ func (g *Globals) changeMember(c *cobra.Command, text, done string,
 	})
 }
 
-// members does one thing, and prints the members as they are then: alone, they are what was asked
-// for; after a change they are a courtesy.
+// members runs a membership request. It prints the message done, or the member list if done is
+// empty. With --json it always prints the resulting membership.
 func (g *Globals) members(c *cobra.Command, done string,
 	do func(context.Context, *client.Client) (client.Members, error),
 ) error {

@@ -12,11 +12,11 @@ import (
 	"github.com/drystone-store/drystone/internal/members"
 )
 
-// memberList is the value of --cluster: peer addresses by node number.
+// memberList is the value of --cluster: peer addresses by node ID.
 type memberList map[uint64]string
 
-// parseMembers reads addresses separated by commas: http://h:p or h:p, whose place is the node's
-// number, or id=h:p. The two ways do not mix.
+// parseMembers parses comma-separated peer addresses. Either every item is id=host:port, or none
+// is, and then an address's position is its node ID. The prefix http:// is optional.
 func parseMembers(text string) (memberList, error) {
 	list := memberList{}
 	if strings.TrimSpace(text) == "" {
@@ -52,7 +52,7 @@ func parseMembers(text string) (memberList, error) {
 	return list, nil
 }
 
-// peerAddress takes http://h:p or h:p and returns h:p.
+// peerAddress validates http://host:port or host:port, and returns host:port.
 func peerAddress(text string) (string, error) {
 	address, scheme := bareAddress(text)
 	if scheme != "http" {
@@ -62,13 +62,14 @@ func peerAddress(text string) (string, error) {
 	return checkAddress(address)
 }
 
-// formatHTTPAddressError are the words of checkAddress about an address for HTTP: its example is
-// one for peers.
+// formatHTTPAddressError formats an error of checkAddress for an HTTP address: it replaces the peer
+// port in the example with the HTTP port.
 func formatHTTPAddressError(err error) string {
 	return strings.ReplaceAll(err.Error(), ":12379", ":12380")
 }
 
-// bareAddress removes spaces, http:// and a slash at the end from an address.
+// bareAddress splits the scheme off an address, and trims spaces and a trailing slash. The default
+// scheme is http.
 func bareAddress(text string) (address, scheme string) {
 	text = strings.TrimSpace(text)
 	scheme, address, ok := strings.Cut(text, "://")
@@ -78,7 +79,7 @@ func bareAddress(text string) (address, scheme string) {
 	return strings.TrimSuffix(address, "/"), strings.ToLower(scheme)
 }
 
-// checkAddress makes sure of the form host:port.
+// checkAddress returns an error unless address is a valid host:port.
 func checkAddress(address string) (string, error) {
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -96,14 +97,14 @@ func checkAddress(address string) (string, error) {
 	return address, nil
 }
 
-// invalidInHost says whether a character can stand in no host's name.
+// invalidInHost reports whether c cannot appear in a host name.
 func invalidInHost(c rune) bool {
 	return unicode.IsSpace(c) || unicode.IsControl(c) || strings.ContainsRune("=/,@?#", c)
 }
 
 func (l memberList) ids() []uint64 { return slices.Sorted(maps.Keys(l)) }
 
-// String is a form that parseMembers reads back.
+// String formats the list in a form that parseMembers accepts.
 func (l memberList) String() string {
 	var items []string
 	for _, id := range l.ids() {

@@ -7,23 +7,23 @@ import (
 	"strings"
 )
 
-// A node is reached at host:port, or at a URL. That may have a path, if somebody's own server has
-// mounted the node there, and https, if that server speaks it.
+// A node's HTTP address is host:port or a URL. The URL has a path if an application has mounted the
+// node in its own HTTP server, and is https if that server uses TLS.
 
-// nodeURL reads where a node is reached. It returns a URL without a slash at its end.
+// nodeURL validates a node's HTTP address, and returns it as a URL without a trailing slash.
 func nodeURL(text string) (string, error) {
 	address, scheme := bareAddress(text)
 	if scheme != "http" && scheme != "https" {
 		return "", fmt.Errorf("%q: the address must be host:port or an http or https URL", text)
 	}
 	host, path, mounted := strings.Cut(address, "/")
-	if strings.HasPrefix(host, ":") { // as one listens on it
+	if strings.HasPrefix(host, ":") { // a listen address, such as :12380
 		host = "localhost" + host
 	}
 	checked := host
 	if hasPort := strings.Contains(host[strings.LastIndexByte(host, ']')+1:], ":"); !hasPort &&
 		host != "" && (mounted || scheme == "https") {
-		checked += ":443" // a URL may leave it to its scheme
+		checked += ":443" // a URL may omit the port
 	}
 	if _, err := checkAddress(checked); err != nil {
 		return "", errors.New(formatHTTPAddressError(err))
@@ -40,7 +40,8 @@ func nodeURL(text string) (string, error) {
 	return scheme + "://" + host + mount, nil
 }
 
-// advertisedURL is a nodeURL as others are told it: host:port, if that says all.
+// advertisedURL is like nodeURL, but shortens an http URL without a path to host:port, the form
+// that a node advertises.
 func advertisedURL(text string) (string, error) {
 	u, err := nodeURL(text)
 	if bare, ok := strings.CutPrefix(u, "http://"); ok && !strings.Contains(bare, "/") {
@@ -49,8 +50,9 @@ func advertisedURL(text string) (string, error) {
 	return u, err
 }
 
-// memberURL is the URL of a member that was told to a caller of another node, by this scheme. Only
-// https counts in what a member says of itself: http may be what stands before a server with TLS.
+// memberURL returns the URL for a member's advertised address. scheme is the one by which we
+// reached the node that listed the member. It overrides an advertised http, because the member may
+// be behind a TLS server; an advertised https always wins.
 func memberURL(address, scheme string) string {
 	own, bare, ok := strings.Cut(address, "://")
 	if !ok {

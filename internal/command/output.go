@@ -13,10 +13,10 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Table prints columns that line up, for people.
+// Table prints aligned columns for a human reader.
 type Table struct {
 	Header  []string
-	Without string // the header of a column to leave out; "": none
+	Without string // the header of a column to omit, if any
 	rows    [][]string
 }
 
@@ -45,7 +45,7 @@ func (t *Table) Print(w io.Writer) {
 	}
 }
 
-// dash is what a table has in place of nothing.
+// dash returns s, or "-" for an empty table cell.
 func dash(s string) string {
 	if s == "" {
 		return "-"
@@ -60,10 +60,10 @@ func PrintJSON(w io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// PrintValues prints values raw, one a line.
+// PrintValues prints raw values, one per line.
 func PrintValues(w io.Writer, values [][]byte) error { return PrintEnded(w, values, '\n') }
 
-// PrintEnded prints values raw, each with this byte after it.
+// PrintEnded prints raw values, each followed by the byte end.
 func PrintEnded(w io.Writer, values [][]byte, end byte) error {
 	for _, v := range values {
 		if _, err := w.Write(append(v[:len(v):len(v)], end)); err != nil {
@@ -73,8 +73,8 @@ func PrintEnded(w io.Writer, values [][]byte, end byte) error {
 	return nil
 }
 
-// output is standard output. It keeps the first error, so that a command fails if its answer was
-// not written. Many goroutines can use it.
+// output wraps standard output, and records the first write error so that the command fails if its
+// result was lost. It is safe for concurrent use.
 type output struct {
 	to    io.Writer
 	mu    sync.Mutex
@@ -97,8 +97,9 @@ func (o *output) err() error {
 	return o.first
 }
 
-// checkOutput returns the error of a command, or an error if its answer could not be written. If
-// the command was a write, the error says that it was applied.
+// checkOutput returns the command's final error: err, or a failure if the result could not be
+// written to standard output. If a write was applied, the failure says so and has the command that
+// prints the reply again.
 func (g *Globals) checkOutput(o *output, err error) error {
 	var f *Failure
 	lost := o.err()

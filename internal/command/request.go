@@ -83,7 +83,8 @@ Exit status:
 	return c
 }
 
-// validID says whether a request may have such a name: a key's, which may be in quotes.
+// validID reports whether id can be a request ID. The longest is a quoted idempotency key with
+// every character escaped.
 func validID(id string) bool {
 	return id != "" && len(id) <= 2*128+2 &&
 		strings.IndexFunc(id, func(r rune) bool { return r <= ' ' || r > '~' }) < 0
@@ -99,7 +100,7 @@ func printOutcome(c *cobra.Command, g *Globals, id string, fate client.Fate) err
 		}{id, fate.Outcome, fate.Result, fate.Index})
 	}
 	if fate.Outcome != client.OutcomeApplied {
-		return nil // the error says it
+		return nil // outcomeError reports the other outcomes
 	}
 	if _, err := fmt.Fprintln(c.OutOrStdout(), fate.Outcome); err != nil {
 		return err
@@ -110,8 +111,9 @@ func printOutcome(c *cobra.Command, g *Globals, id string, fate client.Fate) err
 	return nil
 }
 
-// outcomeError returns the exit status that the write itself would have had. The cluster knows
-// nothing about a key after the retention.
+// outcomeError returns the failure for an outcome, with the exit status that the write itself would
+// have had, or nil if it was applied. For an idempotency key the message covers only the retention
+// period, because the cluster has no record of older keys.
 func (g *Globals) outcomeError(id, outcome string, retention time.Duration) error {
 	within, from := "", ""
 	if api.ParseRequestID("", id).Key != "" {
@@ -147,7 +149,7 @@ func (g *Globals) outcomeError(id, outcome string, retention time.Duration) erro
 				g.fenceCommand(id),
 		}
 	}
-	if g.JSON { // standard output has said it
+	if g.JSON { // the outcome is already on standard output
 		return &Failure{Status: f.Status}
 	}
 	return f

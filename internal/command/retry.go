@@ -12,21 +12,21 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// commandLine is the command as it was typed, so that it can be shown to the user again.
+// commandLine records the user's command line, so that an error can suggest how to retry it.
 type commandLine struct {
-	args     []string // what may be printed
-	hasKey   bool     // --key is among them
+	args     []string // the arguments, without --token
+	hasKey   bool     // args includes --key
 	hasToken bool     // --token was given; it is not printed, because output may end up in logs
 }
 
-// program is the name by which this one was called.
+// program returns the name by which the executable was invoked, quoted for a shell.
 func program() string { return words.Shell(os.Args[0]) }
 
-// commandLineOf separates flags and values like the parser: after -- there are no flags, and a flag
-// that needs a value takes the next word.
+// commandLineOf records args for the command c. It tells flags from values as the parser does:
+// nothing after -- is a flag, and a flag that takes a value consumes the next argument.
 func commandLineOf(c *cobra.Command, args []string) (l commandLine) {
 	rest, global := args[1:], c.Root().PersistentFlags()
-	before := true // the command, where all flags are the program's
+	before := true // before the subcommand, all flags are global
 	for len(rest) > 0 && rest[0] != "--" {
 		before = before && strings.HasPrefix(rest[0], "-")
 		flag, n := flagAt(c.Flags(), rest)
@@ -46,8 +46,8 @@ func commandLineOf(c *cobra.Command, args []string) (l commandLine) {
 	return l
 }
 
-// flagAt returns the long flag at the begin of a command line, nil if it is none that is known, and
-// how many words it takes. If its value is missing, that is one.
+// flagAt returns the long flag at the start of line, or nil if there is no known one, and the
+// number of arguments that it occupies: 2 if its value is the next argument, otherwise 1.
 func flagAt(known *pflag.FlagSet, line []string) (flag *pflag.Flag, n int) {
 	name, long := strings.CutPrefix(line[0], "--")
 	name, _, whole := strings.Cut(name, "=")
@@ -60,8 +60,9 @@ func flagAt(known *pflag.FlagSet, line []string) (flag *pflag.Flag, n int) {
 	return flag, 1
 }
 
-// retryCommand returns the command that repeats a write safely: the same one with its key. with
-// says what else it needs; token is the variable with the token.
+// retryCommand returns the command line that retries a write safely: the original one plus its
+// idempotency key. with is a clause that lists what else the retry needs, or "". token is the name
+// of the token's environment variable.
 func (l commandLine) retryCommand(key string, stdin bool, token string) (command, with string) {
 	args := l.args
 	if !l.hasKey {

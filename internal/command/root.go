@@ -17,9 +17,9 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Globals are the flags that every client command takes, and what follows from them.
+// Globals holds the global flags, and the state of the running command.
 type Globals struct {
-	JSON    bool // --json: answer in JSON
+	JSON    bool // --json
 	Timeout time.Duration
 	Token   string
 
@@ -28,18 +28,18 @@ type Globals struct {
 	endpoints []string
 	key       string
 	cmdline   commandLine
-	keyed     bool   // the command is a write that the log knows by its key
-	stdin     bool   // one of its values is standard input
-	applied   bool   // it was applied: if something fails now, only its answer is lost
-	noContact bool   // no node has answered yet
-	queriedID string // the request that a command asks about; "" for none
+	keyed     bool   // the command is a write with an idempotency key
+	stdin     bool   // a value was read from standard input
+	applied   bool   // the write was applied, so a later failure loses only its reply
+	noContact bool   // no node responded to the command
+	queriedID string // the ID given to the request command; otherwise ""
 
 	completion *completion // nil unless a shell asks for candidates
 }
 
 const defaultTimeout = 10 * time.Second
 
-// Run is the whole program: arguments in, exit status out.
+// Run executes the command in args, which excludes the program's name, and returns the exit status.
 func (a *App) Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	a = a.withDefaults()
 	g := &Globals{app: a}
@@ -64,8 +64,8 @@ func (a *App) Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int 
 	return a.report(g.checkOutput(out, err), c, stderr)
 }
 
-// impliedServe returns the arguments with "serve" in front if they have a flag of serve and no
-// command. A word that is not the value of a flag is taken for a mistyped command.
+// impliedServe prepends "serve" to args if they have a flag of serve but no command. An argument
+// that is not a flag's value is treated as a mistyped command.
 func impliedServe(root *cobra.Command, args []string) []string {
 	if c, _, err := root.Find(args); err != nil || c != root {
 		return args
@@ -96,7 +96,7 @@ func impliedServe(root *cobra.Command, args []string) []string {
 	switch c, _, _ := root.Find(stray[:1]); c {
 	case root:
 		return stray[:1]
-	case serve: // after a switch, as in --join serve, where the parser took it for a value
+	case serve: // as in --join serve, where the parser took serve for the flag's value
 		at := slices.Index(args, "serve")
 		return slices.Concat(args[at:at+1], args[:at], args[at+1:])
 	}
@@ -176,7 +176,8 @@ Exit status:
 	return root
 }
 
-// renameInHelp puts the program's name into the help of a command and its subcommands.
+// renameInHelp replaces "drystone" with the application's name in the help of c and its
+// subcommands.
 func (a *App) renameInHelp(c *cobra.Command) {
 	c.Long, c.Example = a.named(c.Long), a.named(c.Example)
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) { f.Usage = a.named(f.Usage) })
@@ -185,7 +186,7 @@ func (a *App) renameInHelp(c *cobra.Command) {
 	}
 }
 
-// check completes the global flags from the environment, and checks them.
+// check fills in unset global flags from the environment, and validates them.
 func (g *Globals) check(c *cobra.Command) error {
 	given := func(name string) bool { return c.Root().PersistentFlags().Lookup(name).Changed }
 	g.cmdline = commandLineOf(c, os.Args)
@@ -225,8 +226,8 @@ func (g *Globals) check(c *cobra.Command) error {
 	return nil
 }
 
-// Servers returns the URLs of the nodes to ask: those named by the user, or those of the dev
-// cluster in this directory, or those of a dev cluster with default ports.
+// Servers returns the URLs of the nodes to contact: the user's endpoints, else the dev cluster of
+// the current directory, else the default ports of a dev cluster.
 func (g *Globals) Servers() []string {
 	if len(g.endpoints) > 0 {
 		return g.endpoints
@@ -234,8 +235,9 @@ func (g *Globals) Servers() []string {
 	return g.app.devProgram().Endpoints()
 }
 
-// noDevClusterNotice says that there is no dev cluster to ask, and that no other was named; "" if
-// there is one. Then the usual ports are asked, where that of another directory may run.
+// noDevClusterNotice returns a notice if the user gave no endpoints and no dev cluster is running
+// in the current directory, and otherwise "". The command still tries the default ports, where
+// another directory's cluster may be listening.
 func (g *Globals) noDevClusterNotice() string {
 	if len(g.endpoints) > 0 {
 		return ""
@@ -249,8 +251,8 @@ func (g *Globals) noDevClusterNotice() string {
 	return "no dev cluster is running in this directory"
 }
 
-// addDevClusterHint adds noDevClusterNotice to the error of a call that no node has answered, or
-// one of another application.
+// addDevClusterHint adds noDevClusterNotice to the failure if no node was reachable, or if another
+// application responded.
 func (g *Globals) addDevClusterHint(e *client.Error, f *Failure) {
 	words := g.noDevClusterNotice()
 	if words == "" || e.Code != client.CodeUnreachable && e.Code != "not_found" {
@@ -261,7 +263,7 @@ func (g *Globals) addDevClusterHint(e *client.Error, f *Failure) {
 	f.Next = "Start a local cluster with `drystone dev`, or connect to another with --endpoints."
 }
 
-// flagError turns the parser's errors into ours.
+// flagError converts an error of the flag parser to a usage error.
 func flagError(c *cobra.Command, err error) error {
 	var value *pflag.InvalidValueError
 	if errors.As(err, &value) {
@@ -273,14 +275,14 @@ func flagError(c *cobra.Command, err error) error {
 
 func unknownCommand(c *cobra.Command, name string) error {
 	f := Misused("unknown command %q", name)
-	c.SuggestionsMinimumDistance = 2 // letters that may be wrong
+	c.SuggestionsMinimumDistance = 2 // the maximum edit distance
 	if near := c.SuggestionsFor(name); len(near) > 0 {
 		f.Text += "; did you mean " + strings.Join(near, " or ") + "?"
 	}
 	return f
 }
 
-// NoArguments is for a command that takes none.
+// NoArguments rejects all positional arguments.
 func NoArguments(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return Misused("unexpected argument %q: this command takes no arguments", args[0])
@@ -288,7 +290,7 @@ func NoArguments(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// Exactly wants one argument for each name.
+// Exactly returns a validator that requires one positional argument for each name.
 func Exactly(names ...string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) < len(names) {
@@ -302,7 +304,8 @@ func Exactly(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// Family makes c a command that only holds others.
+// Family turns c into a parent command, which fails with a usage error unless it is given a
+// subcommand.
 func Family(c *cobra.Command) *cobra.Command {
 	c.Args = func(c *cobra.Command, args []string) error {
 		if len(args) > 0 {

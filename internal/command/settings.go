@@ -105,7 +105,7 @@ effect, and only "drystone settings set" changes a setting.`,
 	return c
 }
 
-// settings are the names of all that the application has, as people type them.
+// settings returns the names of the application's settings, as the command line spells them.
 func (a *App) settings() []string {
 	names := slices.Clone(settingFlags)
 	if a.isService() {
@@ -114,11 +114,11 @@ func (a *App) settings() []string {
 	return names
 }
 
-// settingNames are those of settingFlags over HTTP, in the same order.
+// settingNames are the HTTP API's names for settingFlags, in the same order.
 var settingNames = []string{"max_value_bytes", "max_sessions", "session_ttl_ms",
 	"max_requests_bytes", "request_retention_ms"}
 
-// newSettingFlags are the flags of serve, among which are those of the settings.
+// newSettingFlags returns a new set of the flags of serve, which include the cluster settings.
 func newSettingFlags() (*serveFlags, *pflag.FlagSet) {
 	f := &serveFlags{app: &App{}}
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
@@ -126,7 +126,7 @@ func newSettingFlags() (*serveFlags, *pflag.FlagSet) {
 	return f, flags
 }
 
-// describeSettings says what a setting is for where that differs from the store's.
+// describeSettings rewrites the usage of settings that have another meaning for a service.
 func (a *App) describeSettings(flags *pflag.FlagSet) {
 	if a.isService() {
 		flags.Lookup("max-value-bytes").Usage = "cluster setting: limits an operation's input to 6 " +
@@ -134,7 +134,7 @@ func (a *App) describeSettings(flags *pflag.FlagSet) {
 	}
 }
 
-// settingsAsFlags returns flags that have the settings as their values.
+// settingsAsFlags returns the flags of serve with the given settings as their values.
 func settingsAsFlags(all client.Settings) *pflag.FlagSet {
 	f, flags := newSettingFlags()
 	var s api.Settings
@@ -145,7 +145,7 @@ func settingsAsFlags(all client.Settings) *pflag.FlagSet {
 	return flags
 }
 
-// settingChange reads a setting as it is typed behind the flag of serve.
+// settingChange parses and validates a setting's value in the same way as its flag of serve.
 func (a *App) settingChange(name, value string) (client.Settings, error) {
 	at := slices.Index(settingFlags, name)
 	if at < 0 {

@@ -47,7 +47,7 @@ cluster is ok, has no warnings, and no node is still joining or a learner.`,
 				return err
 			}
 			if check && !o.fullyHealthy() {
-				return &Failure{Status: ExitFailed} // standard output says why
+				return &Failure{Status: ExitFailed} // the cause is already on standard output
 			}
 			return nil
 		},
@@ -56,11 +56,11 @@ cluster is ok, has no warnings, and no node is still joining or a learner.`,
 	return c
 }
 
-// clusterView is the state of the whole cluster, from the answers of its nodes.
+// clusterView is the state of the cluster, merged from the statuses of its nodes.
 type clusterView struct {
 	Verdict string     `json:"verdict"` // ok, degraded, no_leader, bootstrapping, diverged
 	Reason  string     `json:"reason"`
-	Next    string     `json:"next,omitempty"` // what to do
+	Next    string     `json:"next,omitempty"` // advice
 	Cluster string     `json:"cluster_id"`
 	Leader  uint64     `json:"leader_id"`
 	Term    uint64     `json:"term"`
@@ -68,36 +68,36 @@ type clusterView struct {
 
 	Expected []uint64 `json:"expected,omitempty"` // nodes that have yet to join
 
-	missing         int  // voters, for a majority
-	expectedUnknown bool // whether some are expected
+	missing         int  // the number of voters that a majority still needs
+	expectedUnknown bool // Expected could not be fetched
 }
 
 type nodeView struct {
-	ID      uint64      `json:"id"` // 0: never heard of under this address
+	ID      uint64      `json:"id"` // 0 if no node lists this address
 	HTTP    string      `json:"http"`
 	Answers bool        `json:"answers"`
 	Voter   bool        `json:"voter"`
-	Learner bool        `json:"learner"`         // a member that does not count yet
-	Lag     *uint64     `json:"lag,omitempty"`   // entries that its leader knows it lacks
-	Error   string      `json:"error,omitempty"` // why it does not answer
+	Learner bool        `json:"learner"`         // a non-voting member
+	Lag     *uint64     `json:"lag,omitempty"`   // entries behind, according to the leader
+	Error   string      `json:"error,omitempty"` // why the node is unreachable
 	Status  *api.Status `json:"status,omitempty"`
 }
 
-// observe asks the nodes named, and then those that they name.
+// observe fetches the status of each endpoint, and of every member that those statuses list.
 func observe(ctx context.Context, g *Globals) *clusterView {
 	ctx, cancel := context.WithTimeout(ctx, g.Timeout)
 	defer cancel()
 	return observeFrom(ctx, g.Servers(), g.Token, "")
 }
 
-// observeFrom is observe without the node at the URL but, which does not answer.
+// observeFrom is like observe, but starts from urls and skips the unreachable node at skipURL.
 func observeFrom(ctx context.Context, urls []string, token, skipURL string) *clusterView {
 	var each sync.WaitGroup
 	var mu sync.Mutex
-	var views []*nodeView // in the order in which they were asked
+	var views []*nodeView // in the order of discovery
 	asked := map[string]bool{skipURL: true}
 	var ask func(urls []string)
-	ask = func(urls []string) { // at once: one that hangs must not take the time of the others
+	ask = func(urls []string) { // concurrently, so that a hung node does not delay the others
 		mu.Lock()
 		defer mu.Unlock()
 		for _, url := range urls {
@@ -121,7 +121,7 @@ func observeFrom(ctx context.Context, urls []string, token, skipURL string) *clu
 	}
 	o.mergeMembership()
 	slices.SortStableFunc(o.Nodes, func(a, b nodeView) int {
-		return cmp.Or(cmp.Compare(a.ID-1, b.ID-1), cmp.Compare(a.HTTP, b.HTTP)) // unknown ones last
+		return cmp.Or(cmp.Compare(a.ID-1, b.ID-1), cmp.Compare(a.HTTP, b.HTTP)) // ID 0 sorts last
 	})
 	return o
 }
@@ -140,7 +140,7 @@ func fetchNode(ctx context.Context, url, token string) nodeView {
 	return v
 }
 
-// url is where a member is reached, as this node knows it.
+// url returns the URL of a member that this node lists.
 func (v *nodeView) url(m api.MemberStatus) string {
 	scheme, _, ok := strings.Cut(v.HTTP, "://")
 	if !ok {
@@ -149,7 +149,7 @@ func (v *nodeView) url(m api.MemberStatus) string {
 	return memberURL(m.HTTP, scheme)
 }
 
-// memberURLs returns the addresses of the members that a node knows.
+// memberURLs returns the URLs of the members that this node lists.
 func (v *nodeView) memberURLs() (urls []string) {
 	if v.Status == nil {
 		return nil
@@ -162,7 +162,7 @@ func (v *nodeView) memberURLs() (urls []string) {
 	return urls
 }
 
-// add leaves out a node that was reached by another address before.
+// add appends v, unless the same node was already reached at another address.
 func (o *clusterView) add(v nodeView) {
 	for _, known := range o.Nodes {
 		if v.ID != 0 && known.ID == v.ID && known.Status.Incarnation == v.Status.Incarnation {
@@ -172,8 +172,9 @@ func (o *clusterView) add(v nodeView) {
 	o.Nodes = append(o.Nodes, v)
 }
 
-// mergeMembership marks the members, as the node with the newest state knows them. It fills in what
-// others know of nodes that don't answer, and adds members whose address no node knows.
+// mergeMembership marks each node as a voter or learner, according to bestStatus. It identifies
+// unreachable nodes by the addresses that other nodes list, and adds the members that were not
+// contacted at all.
 func (o *clusterView) mergeMembership() {
 	for _, source := range o.Nodes {
 		if source.Status == nil {
@@ -201,15 +202,14 @@ func (o *clusterView) mergeMembership() {
 			n.Voter, n.Learner, n.Lag = m.Voter, !m.Voter, m.Lag
 		}
 	}
-	// Once other nodes have named the members, an address without an answer that belongs to none of
-	// them is left out.
+	// Once the membership is known, drop unreachable endpoints that belong to no member.
 	if o.anyReachable() {
 		o.Nodes = slices.DeleteFunc(o.Nodes, func(n nodeView) bool { return n.ID == 0 })
 	}
 }
 
-// bestStatus returns the status of the newest leader, or else of the node that has applied most. A
-// node that was removed or away may have an old list of members.
+// bestStatus returns the most up-to-date status: that of the leader with the highest term, or else
+// of the node with the highest applied index. Other nodes may have a stale member list.
 func (o *clusterView) bestStatus() (best *api.Status) {
 	rank := func(s *api.Status) []uint64 {
 		if s.Role == "leader" {
@@ -229,7 +229,7 @@ func (o *clusterView) anyReachable() bool {
 	return slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Answers })
 }
 
-// judge reaches the verdict. The first that applies counts.
+// judge sets the verdict and its reason. If several verdicts apply, the first in the switch wins.
 func (o *clusterView) judge() {
 	var voters, up int
 	var unreachable, quarantined, waiting, unhealthy, others []string
@@ -270,7 +270,7 @@ func (o *clusterView) judge() {
 	majority := voters/2 + 1
 	o.missing = max(0, majority-up)
 	count := fmt.Sprintf("%d of %s available", up, words.Plural(voters, "voter"))
-	down := "" // who is unreachable
+	down := "" // a clause that names the unreachable voters
 	if len(unreachable) > 0 {
 		down = "; " + words.List(unreachable) + " unreachable"
 	}
@@ -309,7 +309,7 @@ func (o *clusterView) judge() {
 	o.Reason = strings.Join(append([]string{o.Reason}, others...), "; ")
 }
 
-// formatNonVoter describes a node that does not vote: a learner, or no member.
+// formatNonVoter describes a learner, or a node that is not a member.
 func (n *nodeView) formatNonVoter() string {
 	behind := ""
 	if n.Lag != nil && *n.Lag > 0 {
@@ -335,7 +335,8 @@ func formatTolerance(n int) string {
 	return "can tolerate " + words.Plural(n, "failure")
 }
 
-// clusterMismatch lists the clusters, when there is more than one.
+// clusterMismatch returns one node of each cluster if the nodes report different cluster IDs, and
+// otherwise nil.
 func (o *clusterView) clusterMismatch() (out []string) {
 	seen := map[string]bool{}
 	for _, n := range o.Nodes {
@@ -350,7 +351,8 @@ func (o *clusterView) clusterMismatch() (out []string) {
 	return out
 }
 
-// diverged names the nodes that have applied the same entries, but have different states.
+// diverged describes two nodes with the same applied index but different state hashes. It returns
+// "" if there are none.
 func (o *clusterView) diverged() string {
 	for i, a := range o.Nodes {
 		for _, b := range o.Nodes[i+1:] {

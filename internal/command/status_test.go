@@ -7,7 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-// upVoter returns the status of a voter that answers.
+// upVoter returns the view of a reachable voter.
 func upVoter(id uint64, role string, health api.Health, applied uint64, hash string) nodeView {
 	return nodeView{ID: id, Answers: true, Voter: true, HTTP: "h", Status: &api.Status{
 		NodeID: id, Role: role, Term: 4, Health: health, Reason: "its reason", Applied: applied,
@@ -118,7 +118,8 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
-// A node that was just replaced still asks for that. One with its old directory has true advice.
+// A replaced node with an empty directory still reports that it needs replacing, so the status
+// hides its reason. A node that still has its old directory keeps its reason.
 func TestJustReplaced(t *testing.T) {
 	for cluster, want := range map[string]string{"": "about to join\n", "c1": "its reason\n"} {
 		replaced := upVoter(2, "follower", api.HealthQuarantined, 0, "")

@@ -13,14 +13,14 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// terminal is standard output or standard error if that is a terminal. Names and values come from
-// other users, and may hold control sequences, so it escapes everything that any command writes.
-// Many goroutines can use it.
+// terminal wraps standard output or standard error when it is a terminal, and escapes control
+// characters in everything written to it: names and values come from other users, and may contain
+// escape sequences. It is safe for concurrent use.
 type terminal struct {
 	file *os.File
 
 	mu      sync.Mutex
-	partial string // the first bytes of a character, whose rest comes with the next write
+	partial string // an incomplete UTF-8 sequence, which the next write continues
 }
 
 // guardTerminal returns a writer that escapes control characters if w is a terminal, and otherwise
@@ -76,8 +76,8 @@ func Terminal(w io.Writer) *os.File {
 	return nil
 }
 
-// Cell formats a name or value that is one field of a line. On a terminal it is in double quotes,
-// with Go's escapes, if it could pass for several fields or lines, or for another name.
+// Cell formats a name or value as one field of a line. On a terminal it quotes s with Go syntax if
+// s could be mistaken for several fields or lines, or for a quoted name.
 func Cell(w io.Writer, s string) string {
 	if (!words.Printable(s) || strings.HasPrefix(s, `"`)) && Terminal(w) != nil {
 		return strconv.Quote(s)

@@ -36,7 +36,7 @@ func newVersionCommand(g *Globals) *cobra.Command {
 	}
 }
 
-// revision is the commit this was built from, "" if the build does not say.
+// revision returns the commit that the binary was built from, or "" if it is unknown.
 func revision() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -10,10 +10,10 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// What status shows while nodes get a new release one by one.
+// This file formats the parts of the status that track a rolling upgrade.
 
-// formatVersion says to which version of a service a node's state was upgraded, and whether its
-// program knows more.
+// formatVersion formats the version of a node's service state, and the highest version that its
+// binary supports if that is newer.
 func formatVersion(a api.Application) string {
 	switch {
 	case a.State == 0:
@@ -24,14 +24,14 @@ func formatVersion(a api.Application) string {
 	return strconv.Itoa(a.State)
 }
 
-// hasVersions says whether the application has versions of its own.
+// hasVersions reports whether the application declares versions, as a service does.
 func (o *clusterView) hasVersions() bool {
 	return slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
 		return n.Status != nil && n.Status.Program > 0
 	})
 }
 
-// mixedBinaries says whether the nodes run different programs.
+// mixedBinaries reports whether the nodes run different releases.
 func (o *clusterView) mixedBinaries() bool {
 	first := ""
 	return slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
@@ -45,7 +45,7 @@ func (o *clusterView) mixedBinaries() bool {
 	})
 }
 
-// formatUpgrade says what keeps a service from its next release, a line for each; "": nothing does.
+// formatUpgrade returns one line for each thing that blocks a service's upgrade, or "".
 func (o *clusterView) formatUpgrade() string {
 	lines := o.formatOutdated()
 	if best := o.bestStatus(); best != nil && best.Held {
@@ -55,7 +55,7 @@ func (o *clusterView) formatUpgrade() string {
 	return strings.TrimPrefix(lines, "\n")
 }
 
-// formatOutdated says which nodes have an older release; "": none has.
+// formatOutdated returns a line that names the nodes with an older release, or "".
 func (o *clusterView) formatOutdated() string {
 	newest, old := 0, []uint64(nil)
 	for _, n := range o.Nodes {

@@ -5,14 +5,15 @@ import (
 	"strings"
 )
 
-// ofAll matches commands that every application has, and what names another process.
-var ofAll = regexp.MustCompile(`process \d+ \(.*|\bdrystone (dev|serve|request|member|leader|` +
+// sharedCommand matches a drystone command that every application has. It also matches the
+// description of another process, so that OfProgram can skip it.
+var sharedCommand = regexp.MustCompile(`process \d+ \(.*|\bdrystone (dev|serve|request|member|leader|` +
 	`settings|status|inspect|explain|completion|version)\b`)
 
-// OfProgram puts the name of a program into the commands of a text, which has them as those of
-// drystone. The command line of another process stays as it is.
+// OfProgram replaces "drystone" with name in the commands that text mentions. It leaves the command
+// line of another process unchanged.
 func OfProgram(name, text string) string {
-	return ofAll.ReplaceAllStringFunc(text, func(found string) string {
+	return sharedCommand.ReplaceAllStringFunc(text, func(found string) string {
 		if command, ours := strings.CutPrefix(found, "drystone "); ours {
 			return name + " " + command
 		}

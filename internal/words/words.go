@@ -1,5 +1,5 @@
-// Package words puts numbers, names and errors into sentences for people, and into commands that a
-// shell reads back.
+// Package words formats numbers, names and errors for messages, and quotes them for shells and
+// terminals.
 package words
 
 import (
@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Plural counts things: "1 node", "3 nodes".
+// Plural formats a count with its noun: "1 node", "3 nodes".
 func Plural(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -19,7 +19,7 @@ func Plural(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// List names things: "a, b and c".
+// List joins names as in a sentence: "a, b and c".
 func List(names []string) string {
 	if len(names) < 2 {
 		return strings.Join(names, "")
@@ -27,7 +27,7 @@ func List(names []string) string {
 	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }
 
-// Nodes names nodes: "node 1", "nodes 1, 2 and 3".
+// Nodes formats node IDs: "node 1", "nodes 1, 2 and 3".
 func Nodes(ids []uint64) string {
 	switch len(ids) {
 	case 0:
@@ -52,7 +52,7 @@ func EvenClusterWarning(n int) string {
 		n-1, n/2+1)
 }
 
-// Span is a time, rounded down: "90 seconds", "10 minutes".
+// Span formats a duration, rounded down: "90 seconds", "10 minutes".
 func Span(d time.Duration) string {
 	if d < 2*time.Minute {
 		return Plural(int(d/time.Second), "second")
@@ -60,7 +60,7 @@ func Span(d time.Duration) string {
 	return Plural(int(d/time.Minute), "minute")
 }
 
-// Cause is the text of the innermost error, which mostly comes from the system.
+// Cause returns the message of the innermost error, usually that of the operating system.
 func Cause(err error) string {
 	for {
 		next := errors.Unwrap(err)
@@ -71,7 +71,7 @@ func Cause(err error) string {
 	}
 }
 
-// File says why a file can't be had, without its name.
+// File returns the cause of a file error, without the path and the operation.
 func File(err error) string {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
