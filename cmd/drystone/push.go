@@ -30,6 +30,10 @@ separated by NUL bytes and are pushed unchanged.`,
   drystone push --key order-17 jobs once`,
 		Args: func(c *cobra.Command, args []string) error {
 			if lines || end.null {
+				if len(args) > 1 {
+					return command.Misused("unexpected argument %q: --lines and -0 read the values from "+
+						"standard input", args[1])
+				}
 				return command.Exactly("STACK")(c, args)
 			}
 			switch len(args) {

@@ -86,11 +86,12 @@ func readTxn(g *command.Globals, c *cobra.Command, arg string) (
 	case !errors.As(json.Unmarshal(text, &steps), &syntax):
 	case len(bytes.TrimSpace(text)) == 0:
 		err = command.Misused("the transaction is empty")
-	case arg == "-":
-		err = command.Misused("the transaction is not valid JSON: %v, at byte %d", syntax,
-			syntax.Offset)
 	default:
-		err = command.Misused("the transaction is not valid JSON: in a shell, put it in single quotes")
+		f := command.Misused("the transaction is not valid JSON: %v, at byte %d", syntax, syntax.Offset)
+		if arg != "-" {
+			f.Next = "In a shell, put the transaction in single quotes."
+		}
+		err = f
 	}
 	return text, steps, err
 }

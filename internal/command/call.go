@@ -133,6 +133,12 @@ func (g *Globals) callFailure(err error) error {
 			f.Next = "The request was not applied. To retry, use a new --key: this key is fenced and " +
 				"cannot be used again."
 		}
+	case e.Code == "revision_mismatch":
+		f.Next = "The key was not changed. Run `" + g.command() + " kv get --json KEY` to see its " +
+			"current value and revision."
+	case e.Code == "lease_lost":
+		f.Next = "Another worker may have the value now, so stop or undo any work that depends on it. " +
+			"To hold a value longer, use a longer --lease, or extend the lease before it expires."
 	case e.Code == "compacted":
 		f.Next = "Run `" + g.command() + " kv watch --list` to print the current keys and watch from " +
 			"there."
@@ -141,7 +147,8 @@ func (g *Globals) callFailure(err error) error {
 			"waits up to a minute."
 	case g.noContact && e.Code == client.CodeNoAnswer && e.Outcome == client.OutcomeNotApplied:
 		// A node closes an HTTP connection to its peer port without a response.
-		f.Next += " Check that the endpoint is a node's HTTP port, which is usually its peer port + 1."
+		f.Next += " If it keeps failing, check that the endpoint is a node's HTTP port, which is " +
+			"usually its peer port + 1."
 	case e.Outcome == client.OutcomeUnknown:
 		f.Status = ExitUnknown
 		g.explainUnknown(e, f)

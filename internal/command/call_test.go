@@ -1,8 +1,12 @@
 package command
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -171,5 +175,39 @@ func TestNoClusterHere(t *testing.T) {
 	got := refused(&Globals{app: app}, client.CodeUnreachable)
 	if !strings.Contains(got, "is down; ") {
 		t.Error(got)
+	}
+}
+
+// A cancelled blocking pop fences its idempotency key, so the advice must ask for a new one. Only
+// the text of the client's error reveals the fence, so this test uses a real client.
+func TestCancelledWaitNeedsNewKey(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // lets the server notice a disconnect
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Drystone-Index", "1")
+		switch {
+		case strings.HasSuffix(r.URL.Path, "/pop"):
+			cancel()
+			<-r.Context().Done()
+		case strings.HasSuffix(r.URL.Path, "/fence"):
+			_, _ = io.WriteString(w, `{"outcome":"fenced"}`)
+		default:
+			_, _ = io.WriteString(w, `{"cluster_id":"c","node_id":1,"health":"ok"}`)
+		}
+	}))
+	defer node.Close()
+	cl, err := client.New(client.Options{Endpoints: []string{node.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	g := &Globals{app: app, key: "K"}
+	_, err = cl.Pop(ctx, "jobs", client.PopOptions{WriteOptions: g.Write(), Wait: time.Minute})
+	var f *Failure
+	if !errors.As(g.callFailure(err), &f) || f.Status != ExitFailed ||
+		!strings.Contains(f.Next, "use a new --key") {
+		t.Errorf("%v: %+v", err, f)
 	}
 }

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/failure"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // Exit statuses of all commands.
@@ -62,6 +64,9 @@ func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 	return f.Status
 }
 
+// exclusiveFlags matches cobra's error for mutually exclusive flags, and captures their names.
+var exclusiveFlags = regexp.MustCompile(`\[([^]]+)\] were all set$`)
+
 // formatParserError shortens an error of the command-line parser to one line, and adds a suggestion
 // where it has one.
 func formatParserError(s string, c *cobra.Command) string {
@@ -74,12 +79,16 @@ func formatParserError(s string, c *cobra.Command) string {
 		})
 	}
 	if strings.HasPrefix(head, "unknown shorthand flag: '") && strings.Contains(head, " in -") {
-		words := strings.Fields(c.Use)
-		if len(words) == 1 || words[1] != strings.ToUpper(words[1]) { // the command takes no arguments
+		use := strings.Fields(c.Use)
+		if len(use) == 1 || use[1] != strings.ToUpper(use[1]) { // the command takes no arguments
 			return head
 		}
 		return head + " (put -- before a value that starts with a dash: " + c.CommandPath() + " " +
-			words[1] + " -- -1)"
+			use[1] + " -- -1)"
+	}
+	if m := exclusiveFlags.FindStringSubmatch(head); m != nil {
+		return words.List(strings.Fields("--"+strings.ReplaceAll(m[1], " ", " --"))) +
+			" cannot be used together"
 	}
 	if strings.HasPrefix(head, "unknown command ") {
 		// "Did you mean this?" follows, one suggestion a line.

@@ -43,7 +43,7 @@ func (o *clusterView) adviseExpected(command string) string {
 	case len(o.Expected) == 0:
 		return ""
 	}
-	return fmt.Sprintf("Start %s with an empty data directory; if that is done, it joins shortly. "+
-		"To cancel the join, run `%s member remove %d`.",
+	return fmt.Sprintf("Start %s with an empty data directory, if you have not already; joining "+
+		"takes a moment. To cancel the join, run `%s member remove %d`.",
 		words.Nodes(o.Expected), command, o.Expected[0])
 }

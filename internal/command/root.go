@@ -276,18 +276,31 @@ func flagError(c *cobra.Command, err error) error {
 func unknownCommand(c *cobra.Command, name string) error {
 	f := Misused("unknown command %q", name)
 	c.SuggestionsMinimumDistance = 2 // the maximum edit distance
-	if near := c.SuggestionsFor(name); len(near) > 0 {
+	var near []string
+	for _, parent := range c.Commands() { // "get" is more likely "kv get" than a typo
+		if sub, _, _ := parent.Find([]string{name}); sub != nil && sub != parent {
+			near = append(near, parent.Name()+" "+sub.Name())
+		}
+	}
+	if near == nil {
+		near = c.SuggestionsFor(name)
+	}
+	if len(near) > 0 {
 		f.Text += "; did you mean " + strings.Join(near, " or ") + "?"
 	}
 	return f
 }
 
 // NoArguments rejects all positional arguments.
-func NoArguments(_ *cobra.Command, args []string) error {
-	if len(args) > 0 {
-		return Misused("unexpected argument %q: this command takes no arguments", args[0])
+func NoArguments(c *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
 	}
-	return nil
+	f := Misused("unexpected argument %q: this command takes no arguments", args[0])
+	if c.Flags().Lookup("prefix") != nil {
+		f.Next = "To select names by prefix, use --prefix."
+	}
+	return f
 }
 
 // Exactly returns a validator that requires one positional argument for each name.
