@@ -32,19 +32,19 @@ func TestMemberCommands(t *testing.T) {
 	}
 	run(0, c.Node(3).Peer, "member", "list")
 	run(0, `"voter":true`, "member", "list", "--json")
-	run(2, "whole number", "member", "remove", "three")
+	run(2, "positive integer", "member", "remove", "three")
 	run(4, "Node 9 is not a member", "member", "remove", "9")
 	run(1, "is already a member", "member", "add", "2", c.Node(2).Peer)
-	run(0, "node 2 is a voter", "member", "promote", "2")
+	run(0, "node 2 is now a voter", "member", "promote", "2")
 	next := c.Followers()[0]
-	run(0, "handed over", "leader", "transfer", string(rune('0'+next.ID)))
+	run(0, "was transferred", "leader", "transfer", string(rune('0'+next.ID)))
 	if leader := c.WaitLeader(); leader != next {
 		t.Errorf("node %d leads, not node %d", leader.ID, next.ID)
 	}
-	run(0, "handed over", "leader", "transfer")
+	run(0, "was transferred", "leader", "transfer")
 	leaving := c.Followers()[0]
 	run(0, "was removed", "member", "remove", string(rune('0'+leaving.ID)))
-	run(0, "never used again: node "+string(rune('0'+leaving.ID)), "member", "list")
+	run(0, "cannot be reused): node "+string(rune('0'+leaving.ID)), "member", "list")
 	c = proc.Start(t, proc.Options{Nodes: 1})
 	run(1, "last voter", "member", "remove", "1")
 }
