@@ -32,23 +32,23 @@ If bench runs on the same machine as the nodes, it competes with them for CPU.`,
 		Example: `  drystone bench                                    64 connections for 10 seconds
   drystone bench --connections 256 --keyed --pops   with idempotency keys, and a pop for each push
   drystone --json bench --for 1m --size 1024`,
-		Args: command.NoArguments,
+		Args: command.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			const most = 10_000
 			switch {
 			case o.Connections < 1 || o.Connections > most:
-				return command.Misused("--connections %d: must be from 1 to %d", o.Connections, most)
+				return command.Usagef("--connections %d: must be from 1 to %d", o.Connections, most)
 			case o.ValueBytes < 0 || o.ValueBytes > 1<<30:
-				return command.Misused("--size %d: must be from 0 to 1 GiB", o.ValueBytes)
+				return command.Usagef("--size %d: must be from 0 to 1 GiB", o.ValueBytes)
 			case o.For < 100*time.Millisecond || o.For > 24*time.Hour:
-				return command.Misused("--for %v: must be from 100ms to 24h", o.For)
+				return command.Usagef("--for %v: must be from 100ms to 24h", o.For)
 			case o.WarmUp < 0 || o.WarmUp > time.Hour:
-				return command.Misused("--warm-up %v: must be from 0s to 1h", o.WarmUp)
+				return command.Usagef("--warm-up %v: must be from 0s to 1h", o.WarmUp)
 			}
 			for _, url := range g.Servers() {
 				address, ok := strings.CutPrefix(url, "http://")
 				if !ok || strings.Contains(address, "/") {
-					return command.Misused("--endpoints %s: bench connects directly to nodes, so use host:port",
+					return command.Usagef("--endpoints %s: bench connects directly to nodes, so use host:port",
 						url)
 				}
 				o.Endpoints = append(o.Endpoints, address)
@@ -73,7 +73,7 @@ func runBench(g *command.Globals, o bench.Options, stdout, stderr io.Writer) err
 	defer context.AfterFunc(ctx, stop)() // a second signal ends at once
 	r, err := bench.Run(ctx, o)
 	if r == nil {
-		return command.Failed("nothing was measured at %s: %s", o.Endpoints[0], words.Cause(err))
+		return command.Errorf("nothing was measured at %s: %s", o.Endpoints[0], words.Cause(err))
 	}
 	if err != nil {
 		fmt.Fprintf(stderr, "drystone: %v\n", err)
@@ -84,7 +84,7 @@ func runBench(g *command.Globals, o bench.Options, stdout, stderr io.Writer) err
 		printBench(stdout, r)
 	}
 	if err == nil && r.Push.Count == 0 {
-		return command.Failed("no push was applied").WithNext("Run `drystone status` to check the cluster's health.")
+		return command.Errorf("no push was applied").WithNext("Run `drystone status` to check the cluster's health.")
 	}
 	return err
 }

@@ -30,10 +30,10 @@ FILE.html.
 Exit status: 0 all properties hold; 1 a property is violated; 3 the search timed out without a
 verdict; 5 the file is damaged or is not a history.`,
 		Example: "  drystone check torture-7.jsonl",
-		Args:    command.Exactly("FILE"),
+		Args:    command.ExactArgs("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if limit < time.Millisecond {
-				return command.Misused("--limit %v is too short", limit)
+				return command.Usagef("--limit %v is too short", limit)
 			}
 			h, err := readHistory(args[0])
 			if err != nil {
@@ -51,7 +51,7 @@ verdict; 5 the file is damaged or is not a history.`,
 func readHistory(path string) (*history.History, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, command.Failed("%s: %s", path, words.File(err))
+		return nil, command.Errorf("%s: %s", path, words.File(err))
 	}
 	defer f.Close()
 	h, err := history.Read(f)
@@ -63,7 +63,7 @@ func readHistory(path string) (*history.History, error) {
 			Next: "Nothing was checked. Pass a file that `drystone torture` has finished writing.",
 		}
 	case err != nil:
-		return nil, command.Failed("cannot read %s: %s", path, words.File(err))
+		return nil, command.Errorf("cannot read %s: %s", path, words.File(err))
 	}
 	return h, nil
 }
@@ -137,7 +137,7 @@ func searched(r *check.Report) string {
 // judged is the verdict as an exit status, with a picture of what broke.
 func judged(path string, r *check.Report, limit time.Duration) error {
 	if len(r.Problems) > 0 {
-		f := command.Failed("the history violates a guarantee: %s", r.Problems[0])
+		f := command.Errorf("the history violates a guarantee: %s", r.Problems[0])
 		picture := path + ".html"
 		page, err := os.Create(picture)
 		if err != nil {

@@ -21,7 +21,7 @@ been decided yet.`,
 		Example: `  drystone decide leader node-7
   drystone decide leader`,
 		Args: func(_ *cobra.Command, args []string) error {
-			return command.Exactly([]string{"NAME", "VALUE"}[:max(1, min(len(args), 2))]...)(nil, args)
+			return command.ExactArgs([]string{"NAME", "VALUE"}[:max(1, min(len(args), 2))]...)(nil, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			values, err := g.Values(c, args[1:])
@@ -40,7 +40,7 @@ been decided yet.`,
 				if err != nil {
 					return err
 				}
-				w := g.Wrote(c, d.Meta)
+				w := g.RecordWrite(c, d.Meta)
 				return printDecision(c, g, d, &w)
 			})
 		},
@@ -48,17 +48,17 @@ been decided yet.`,
 }
 
 func printDecision(
-	c *cobra.Command, g *command.Globals, d client.Decision, w *command.Wrote,
+	c *cobra.Command, g *command.Globals, d client.Decision, w *command.WriteMeta,
 ) error {
 	if !g.JSON {
 		return command.PrintValues(c.OutOrStdout(), [][]byte{d.Value})
 	}
-	texts, encoding := command.Texts([][]byte{d.Value})
+	texts, encoding := command.JSONStrings([][]byte{d.Value})
 	return command.PrintJSON(c.OutOrStdout(), struct {
 		Value    string `json:"value"`
 		Encoding string `json:"encoding,omitempty"`
 		Won      bool   `json:"won"`
 		Index    uint64 `json:"index"`
-		*command.Wrote
+		*command.WriteMeta
 	}{texts[0], encoding, d.Won, d.At, w})
 }

@@ -20,7 +20,7 @@ func newStackItems(g *command.Globals) *cobra.Command {
 
 A long stack is read in pages. If it changes between pages, a note on standard
 error warns that values may be missing or duplicated.`,
-		Args: command.Exactly("STACK"),
+		Args: command.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.stack = args[0]
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -100,7 +100,7 @@ func printItems(c *cobra.Command, g *command.Globals, r client.ListedItems) erro
 	if !g.JSON {
 		return command.PrintValues(c.OutOrStdout(), r.Values)
 	}
-	texts, encoding := command.Texts(r.Values)
+	texts, encoding := command.JSONStrings(r.Values)
 	return command.PrintJSON(c.OutOrStdout(), struct {
 		Values   []string `json:"values"`
 		Encoding string   `json:"encoding,omitempty"`

@@ -14,7 +14,7 @@ import (
 )
 
 func newKVCommand(g *command.Globals) *cobra.Command {
-	c := command.Family(&cobra.Command{Use: "kv", Short: "Read, write and watch keys"})
+	c := command.Parent(&cobra.Command{Use: "kv", Short: "Read, write and watch keys"})
 	c.AddCommand(newKVPut(g), newKVGet(g), newKVIncr(g), newKVList(g), newKVDelete(g),
 		newKVWatch(g))
 	return c
@@ -30,10 +30,10 @@ revision. If VALUE is "-", the value is all of standard input, byte for byte.`,
 		Example: `  drystone kv put color red
   drystone kv put color blue --if-revision r12
   drystone kv put lock me --if-missing --ttl 30s`,
-		Args: command.Exactly("KEY", "VALUE"),
+		Args: command.ExactArgs("KEY", "VALUE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.TTL < 0 || c.Flags().Changed("ttl") && o.TTL == 0 {
-				return command.Misused("invalid --ttl %s: must be greater than 0", o.TTL)
+				return command.Usagef("invalid --ttl %s: must be greater than 0", o.TTL)
 			}
 			value, err := g.Value(c, args[1])
 			if err != nil {
@@ -62,7 +62,7 @@ func addCondition(c *cobra.Command, is *client.Condition) {
 	c.PreRunE = func(c *cobra.Command, _ []string) error {
 		is.Revision = strings.Trim(is.Revision, "\" \t\r\n")
 		if c.Flags().Changed("if-revision") && !revisionForm.MatchString(is.Revision) {
-			return command.Misused("invalid --if-revision %q: must be a revision, such as r12", is.Revision)
+			return command.Usagef("invalid --if-revision %q: must be a revision, such as r12", is.Revision)
 		}
 		return nil
 	}
@@ -76,11 +76,11 @@ func addCondition(c *cobra.Command, is *client.Condition) {
 }
 
 // printResult prints the single result of a write. With --json it prints an object that has the
-// result in the field name, followed by the fields of command.Wrote.
+// result in the field name, followed by the fields of command.WriteMeta.
 func printResult(
 	c *cobra.Command, g *command.Globals, meta client.Meta, name string, result any,
 ) error {
-	w := g.Wrote(c, meta)
+	w := g.RecordWrite(c, meta)
 	if !g.JSON {
 		_, err := fmt.Fprintln(c.OutOrStdout(), result)
 		return err
@@ -102,7 +102,7 @@ func newKVGet(g *command.Globals) *cobra.Command {
 		Use:   "get KEY",
 		Short: "Print the value of a key",
 		Long:  `Print the value of a key. The exit status is 4 if the key does not exist.`,
-		Args:  command.Exactly("KEY"),
+		Args:  command.ExactArgs("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := cl.Get(ctx, args[0], client.ReadOptions{})
@@ -112,7 +112,7 @@ func newKVGet(g *command.Globals) *cobra.Command {
 				case !g.JSON:
 					return command.PrintValues(c.OutOrStdout(), [][]byte{r.Value})
 				}
-				texts, encoding := command.Texts([][]byte{r.Value})
+				texts, encoding := command.JSONStrings([][]byte{r.Value})
 				return command.PrintJSON(c.OutOrStdout(), struct {
 					Value    string `json:"value"`
 					Encoding string `json:"encoding,omitempty"`
@@ -133,7 +133,7 @@ func newKVIncr(g *command.Globals) *cobra.Command {
 integer. A key that does not exist counts as 0.`,
 		Example: `  drystone kv incr visits
   drystone kv incr stock --by -3`,
-		Args: command.Exactly("KEY"),
+		Args: command.ExactArgs("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := cl.Incr(ctx, args[0], by, g.Write())
@@ -168,7 +168,7 @@ func newKVDelete(g *command.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete KEY",
 		Short: "Delete a key",
-		Args:  command.Exactly("KEY"),
+		Args:  command.ExactArgs("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
 			o.WriteOptions = g.Write()
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -179,7 +179,7 @@ func newKVDelete(g *command.Globals) *cobra.Command {
 				if g.JSON {
 					return printResult(c, g, meta, "deleted", true)
 				}
-				g.Wrote(c, meta)
+				g.RecordWrite(c, meta)
 				c.PrintErrf("key %q was deleted\n", args[0])
 				return nil
 			})

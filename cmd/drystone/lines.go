@@ -34,7 +34,7 @@ func (e *delimiter) values(g *command.Globals, c *cobra.Command) ([][]byte, erro
 		return nil, err
 	}
 	if len(values) == 0 {
-		return nil, command.Failed("standard input is empty: there is nothing to push")
+		return nil, command.Errorf("standard input is empty: there is nothing to push")
 	}
 	return values, nil
 }

@@ -24,7 +24,7 @@ func listCommand(
 	page func(context.Context, *client.Client, client.ListOptions) ([]listEntry, string, error),
 ) *cobra.Command {
 	var o client.ListOptions
-	c.Args = command.NoArguments
+	c.Args = command.NoArgs
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 			left, all := o.Limit, o.Limit == 0

@@ -17,7 +17,7 @@ const maxWait = 24 * time.Hour
 
 func checkWait(wait time.Duration) error {
 	if wait < 0 || wait > maxWait {
-		return command.Misused("invalid --wait %s: must be between 0 and %s", wait, maxWait)
+		return command.Usagef("invalid --wait %s: must be between 0 and %s", wait, maxWait)
 	}
 	return nil
 }
@@ -44,10 +44,10 @@ setting request-retention, 10 minutes by default).`,
   drystone pop jobs --bottom
   drystone pop jobs --wait 30s
   drystone pop files --count 10 -0 | xargs -0 rm`,
-		Args: command.Exactly("STACK"),
+		Args: command.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if count == 0 || count > store.MaxListed {
-				return command.Misused("invalid --count %d: must be between 1 and %d", count,
+				return command.Usagef("invalid --count %d: must be between 1 and %d", count,
 					uint64(store.MaxListed))
 			}
 			if err := checkWait(wait); err != nil {
@@ -66,7 +66,7 @@ setting request-retention, 10 minutes by default).`,
 					return err
 				}
 				if r.Empty {
-					return command.Nothing(fmt.Sprintf("stack %q is empty", args[0]))
+					return command.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
 				}
 				return nil
 			})
@@ -80,16 +80,16 @@ setting request-retention, 10 minutes by default).`,
 }
 
 func printPopped(c *cobra.Command, g *command.Globals, r client.Popped, end byte) error {
-	w := g.Wrote(c, r.Meta)
+	w := g.RecordWrite(c, r.Meta)
 	if !g.JSON {
 		return command.PrintEnded(c.OutOrStdout(), r.Values, end)
 	}
-	texts, encoding := command.Texts(r.Values)
+	texts, encoding := command.JSONStrings(r.Values)
 	return command.PrintJSON(c.OutOrStdout(), struct {
 		Values   []string `json:"values"`
 		Encoding string   `json:"encoding,omitempty"`
 		Empty    bool     `json:"empty"`
 		Size     uint64   `json:"size"`
-		command.Wrote
+		command.WriteMeta
 	}{texts, encoding, r.Empty, r.Size, w})
 }

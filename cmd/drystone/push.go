@@ -31,16 +31,16 @@ separated by NUL bytes and are pushed unchanged.`,
 		Args: func(c *cobra.Command, args []string) error {
 			if lines || end.null {
 				if len(args) > 1 {
-					return command.Misused("unexpected argument %q: --lines and -0 read the values from "+
+					return command.Usagef("unexpected argument %q: --lines and -0 read the values from "+
 						"standard input", args[1])
 				}
-				return command.Exactly("STACK")(c, args)
+				return command.ExactArgs("STACK")(c, args)
 			}
 			switch len(args) {
 			case 0:
-				return command.Misused("missing STACK and VALUE")
+				return command.Usagef("missing STACK and VALUE")
 			case 1:
-				return command.Misused(`missing VALUE; use "-" to read it from standard input`)
+				return command.Usagef(`missing VALUE; use "-" to read it from standard input`)
 			}
 			return nil
 		},
@@ -62,11 +62,11 @@ separated by NUL bytes and are pushed unchanged.`,
 				if err != nil {
 					return err
 				}
-				w := g.Wrote(c, r.Meta)
+				w := g.RecordWrite(c, r.Meta)
 				if g.JSON {
 					return command.PrintJSON(c.OutOrStdout(), struct {
 						Size uint64 `json:"size"`
-						command.Wrote
+						command.WriteMeta
 					}{r.Size, w})
 				}
 				_, err = fmt.Fprintln(c.OutOrStdout(), r.Size)

@@ -28,10 +28,10 @@ The exit status is 4 if the stack is empty or does not exist.`,
 		Example: `  drystone reserve jobs --wait 1m
   drystone reserve jobs --bottom --lease 5m --max-deliveries 3
   drystone ack jobs 12`,
-		Args: command.Exactly("STACK"),
+		Args: command.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.Lease <= 0 {
-				return command.Misused("invalid --lease %s: must be greater than 0", o.Lease)
+				return command.Usagef("invalid --lease %s: must be greater than 0", o.Lease)
 			}
 			if err := checkWait(o.Wait); err != nil {
 				return err
@@ -45,7 +45,7 @@ The exit status is 4 if the stack is empty or does not exist.`,
 					err = printReserved(c, g, args[0], r)
 				}
 				if err == nil && r.Empty {
-					return command.Nothing(fmt.Sprintf("stack %q is empty", args[0]))
+					return command.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
 				}
 				return err
 			})
@@ -61,17 +61,17 @@ The exit status is 4 if the stack is empty or does not exist.`,
 }
 
 func printReserved(c *cobra.Command, g *command.Globals, stack string, r client.Reserved) error {
-	w := g.Wrote(c, r.Meta)
+	w := g.RecordWrite(c, r.Meta)
 	switch {
 	case g.JSON:
-		texts, encoding := command.Texts([][]byte{r.Value})
+		texts, encoding := command.JSONStrings([][]byte{r.Value})
 		return command.PrintJSON(c.OutOrStdout(), struct {
 			Lease      uint64 `json:"lease"`
 			Value      string `json:"value"`
 			Encoding   string `json:"encoding,omitempty"`
 			Deliveries uint64 `json:"deliveries"`
 			Empty      bool   `json:"empty"`
-			command.Wrote
+			command.WriteMeta
 		}{r.Lease, texts[0], encoding, r.Deliveries, r.Empty, w})
 	case r.Empty:
 		return nil
@@ -118,11 +118,11 @@ func leaseCommand(
 		Use:     name + " STACK LEASE",
 		Short:   short,
 		Example: "  drystone " + name + " jobs 12",
-		Args:    command.Exactly("STACK", "LEASE"),
+		Args:    command.ExactArgs("STACK", "LEASE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			lease, err := strconv.ParseUint(args[1], 10, 64)
 			if err != nil || lease == 0 {
-				return command.Misused("invalid LEASE %q: must be the lease ID that reserve printed", args[1])
+				return command.Usagef("invalid LEASE %q: must be the lease ID that reserve printed", args[1])
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				meta, err := do(ctx, cl, args[0], lease)
@@ -132,7 +132,7 @@ func leaseCommand(
 				if g.JSON {
 					return printResult(c, g, meta, "lease", lease)
 				}
-				g.Wrote(c, meta)
+				g.RecordWrite(c, meta)
 				c.PrintErrf("lease %d of stack %q %s\n", lease, args[0], done)
 				return nil
 			})

@@ -26,10 +26,10 @@ removes faults and clients as long as the same property is violated. The exit st
   drystone sim --seed 7 --trace      run one seed, and print every event
   drystone sim --story 7             summarize its elections, crashes and partitions
   drystone sim --scenario figure8    run a scripted scenario; --scenario list names them all`,
-		Args: command.NoArguments,
+		Args: command.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("seeds") && run.Runs < 1 {
-				return command.Misused("--seeds %d: must be at least 1", run.Runs)
+				return command.Usagef("--seeds %d: must be at least 1", run.Runs)
 			}
 			var err error
 			if run.Engine, err = engines.Named(engine); err != nil {
@@ -39,7 +39,7 @@ removes faults and clients as long as the same property is violated. The exit st
 				run.Story, run.Seed = true, story
 			}
 			if run.JSON = format == "json"; !run.JSON && format != "text" {
-				return command.Misused("--trace-format %s: must be text or json", format)
+				return command.Usagef("--trace-format %s: must be text or json", format)
 			}
 			if !noShrink {
 				run.Shrink = seeds.ShrinkTime
@@ -49,10 +49,10 @@ removes faults and clients as long as the same property is violated. The exit st
 			}
 			ok, err := run.Run(c.OutOrStdout())
 			if err != nil {
-				return command.Misused("%v", err)
+				return command.Usagef("%v", err)
 			}
 			if !ok {
-				return command.Failed("a property was violated; the command that replays the run is above")
+				return command.Errorf("a property was violated; the command that replays the run is above")
 			}
 			return nil
 		},

@@ -14,7 +14,7 @@ import (
 const itemsPage = 1000
 
 func newStackCommand(g *command.Globals) *cobra.Command {
-	c := command.Family(&cobra.Command{Use: "stack", Short: "Create, delete, list and read stacks"})
+	c := command.Parent(&cobra.Command{Use: "stack", Short: "Create, delete, list and read stacks"})
 	c.AddCommand(newStackCreate(g), newStackDelete(g), newStackList(g), newStackItems(g))
 	return c
 }
@@ -23,20 +23,20 @@ func newStackCreate(g *command.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "create STACK",
 		Short: "Create a stack if it does not exist",
-		Args:  command.Exactly("STACK"),
+		Args:  command.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := cl.CreateStack(ctx, args[0], g.Write())
 				if err != nil {
 					return err
 				}
-				w := g.Wrote(c, r.Meta)
+				w := g.RecordWrite(c, r.Meta)
 				if g.JSON {
 					return command.PrintJSON(c.OutOrStdout(), struct {
 						Name    string `json:"name"`
 						Size    uint64 `json:"size"`
 						Created bool   `json:"created"`
-						command.Wrote
+						command.WriteMeta
 					}{args[0], r.Size, r.Created, w})
 				}
 				if r.Created {
@@ -55,18 +55,18 @@ func newStackDelete(g *command.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete STACK",
 		Short: "Delete a stack and all its values",
-		Args:  command.Exactly("STACK"),
+		Args:  command.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				meta, err := cl.DeleteStack(ctx, args[0], g.Write())
 				if err != nil {
 					return err
 				}
-				w := g.Wrote(c, meta)
+				w := g.RecordWrite(c, meta)
 				if g.JSON {
 					return command.PrintJSON(c.OutOrStdout(), struct {
 						Deleted bool `json:"deleted"`
-						command.Wrote
+						command.WriteMeta
 					}{true, w})
 				}
 				c.PrintErrf("stack %q was deleted\n", args[0])

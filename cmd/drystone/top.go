@@ -16,7 +16,7 @@ func newTopCommand(g *command.Globals) *cobra.Command {
 		Short: "Print the top value of a stack without removing it",
 		Long: `Print the top value of a stack without removing it. The exit status is 4 if the
 stack is empty or does not exist.`,
-		Args: command.Exactly("STACK"),
+		Args: command.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := cl.Top(ctx, args[0], client.ReadOptions{})
@@ -27,7 +27,7 @@ stack is empty or does not exist.`,
 					return err
 				}
 				if r.Empty {
-					return command.Nothing(fmt.Sprintf("stack %q is empty", args[0]))
+					return command.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
 				}
 				return nil
 			})
@@ -38,7 +38,7 @@ stack is empty or does not exist.`,
 func printTop(c *cobra.Command, g *command.Globals, r client.Topmost) error {
 	switch {
 	case g.JSON:
-		texts, encoding := command.Texts([][]byte{r.Value})
+		texts, encoding := command.JSONStrings([][]byte{r.Value})
 		return command.PrintJSON(c.OutOrStdout(), struct {
 			Value    string `json:"value"`
 			Encoding string `json:"encoding,omitempty"`

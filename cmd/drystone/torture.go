@@ -43,7 +43,7 @@ The exit status is 1 if a check fails. The nodes' directories and logs are then 
 		Example: `  drystone torture                                   one minute, five nodes, all faults
   drystone torture --for 10m --faults kill,partition
   drystone torture --seed 7 --out seven.jsonl && drystone check seven.jsonl`,
-		Args: command.NoArguments,
+		Args: command.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("seed") {
 				o.Seed = rand.Uint64() >> 32
@@ -74,13 +74,13 @@ The exit status is 1 if a check fails. The nodes' directories and logs are then 
 func completeTorture(o *torture.Options, faults string, given map[string]string) error {
 	switch {
 	case o.Nodes < 1 || o.Nodes > torture.NodesMax:
-		return command.Misused("--nodes %d: must be from 1 to %d", o.Nodes, torture.NodesMax)
+		return command.Usagef("--nodes %d: must be from 1 to %d", o.Nodes, torture.NodesMax)
 	case o.For < time.Second || o.For > 24*time.Hour:
-		return command.Misused("--for %v: must be from 1s to 24h", o.For)
+		return command.Usagef("--for %v: must be from 1s to 24h", o.For)
 	case o.Clients < 1 || o.Clients > 200:
-		return command.Misused("--clients %d: must be from 1 to 200", o.Clients)
+		return command.Usagef("--clients %d: must be from 1 to 200", o.Clients)
 	case !(o.Rate > 0 && o.Rate <= 100_000):
-		return command.Misused("--rate %v: must be above 0 and at most 100000", o.Rate)
+		return command.Usagef("--rate %v: must be above 0 and at most 100000", o.Rate)
 	}
 	switch faults {
 	case "all":
@@ -90,7 +90,7 @@ func completeTorture(o *torture.Options, faults string, given map[string]string)
 		o.Faults = strings.Split(faults, ",")
 		for _, name := range o.Faults {
 			if !slices.Contains(torture.FaultNames(), name) {
-				return command.Misused("--faults %s: unknown fault class %q; use all, none, or some of %s",
+				return command.Usagef("--faults %s: unknown fault class %q; use all, none, or some of %s",
 					faults, name, strings.Join(torture.FaultNames(), ", "))
 			}
 		}
@@ -100,7 +100,7 @@ func completeTorture(o *torture.Options, faults string, given map[string]string)
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return command.Failed("cannot find the path of this executable: %s", words.Cause(err))
+		return command.Errorf("cannot find the path of this executable: %s", words.Cause(err))
 	}
 	o.Binary, o.Flags = self, given
 	return nil
@@ -125,7 +125,7 @@ func runTorture(o torture.Options, stdout, stderr io.Writer) error {
 	line.clear()
 	switch {
 	case ctx.Err() != nil && err != nil:
-		return command.Failed("interrupted before the cluster had formed")
+		return command.Errorf("interrupted before the cluster had formed")
 	case err != nil:
 		return cannotBegin(err)
 	}
@@ -143,10 +143,10 @@ func runTorture(o torture.Options, stdout, stderr io.Writer) error {
 	fmt.Fprintln(stdout, r)
 	switch {
 	case r.Kept != "":
-		return command.Failed("a check failed (see above); the nodes' directories and logs are in %s",
+		return command.Errorf("a check failed (see above); the nodes' directories and logs are in %s",
 			r.Kept).WithNext("For more details, check the history: drystone check %s", o.File)
 	case r.Interrupted:
-		return command.Failed("interrupted; all nodes were stopped, and the history so far is in %s",
+		return command.Errorf("interrupted; all nodes were stopped, and the history so far is in %s",
 			o.File)
 	}
 	fmt.Fprintf(stderr, "next: drystone check %s\n", words.ShellPath(o.File))
@@ -160,7 +160,7 @@ func cannotBegin(err error) error {
 	if errors.As(err, &path) {
 		text = path.Path + ": " + words.File(err)
 	}
-	return command.Failed("cannot start the run: %s", text)
+	return command.Errorf("cannot start the run: %s", text)
 }
 
 // tortureWords is a run's progress in a line.

@@ -29,7 +29,7 @@ is printed in the same format as by the corresponding command.`,
     "if":   [{"key":"lock","exists":false}],
     "then": [{"do":"put","key":"lock","value":"me"}, {"do":"pop","stack":"jobs"}]
   }'`,
-		Args: command.Exactly("TRANSACTION"),
+		Args: command.ExactArgs("TRANSACTION"),
 		RunE: func(c *cobra.Command, args []string) error {
 			text, branches, err := readTxn(g, c, args[0])
 			if err != nil {
@@ -45,12 +45,12 @@ is printed in the same format as by the corresponding command.`,
 				if err := cl.With(o).Write(ctx, "txn", text, &out); err != nil {
 					return err
 				}
-				w := g.Wrote(c, meta)
+				w := g.RecordWrite(c, meta)
 				if g.JSON {
 					return command.PrintJSON(c.OutOrStdout(), struct {
 						Succeeded bool              `json:"succeeded"`
 						Results   []json.RawMessage `json:"results"`
-						command.Wrote
+						command.WriteMeta
 					}{out.Succeeded, out.Results, w})
 				}
 				steps := branches.Then
@@ -85,9 +85,9 @@ func readTxn(g *command.Globals, c *cobra.Command, arg string) (
 	switch {
 	case !errors.As(json.Unmarshal(text, &steps), &syntax):
 	case len(bytes.TrimSpace(text)) == 0:
-		err = command.Misused("the transaction is empty")
+		err = command.Usagef("the transaction is empty")
 	default:
-		f := command.Misused("the transaction is not valid JSON: %v, at byte %d", syntax, syntax.Offset)
+		f := command.Usagef("the transaction is not valid JSON: %v, at byte %d", syntax, syntax.Offset)
 		if arg != "-" {
 			f.Next = "In a shell, put the transaction in single quotes."
 		}

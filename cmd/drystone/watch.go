@@ -28,14 +28,14 @@ on standard error, or with --json by the event "listed".`,
 		Example: `  drystone kv watch --prefix config/
   drystone kv watch --prefix config/ --list
   drystone --json kv watch --after 17`,
-		Args: command.NoArguments,
+		Args: command.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("after") && !afterForm.MatchString(o.After) {
-				return command.Misused("invalid --after %q: must be an event ID or a revision, such as 17 "+
+				return command.Usagef("invalid --after %q: must be an event ID or a revision, such as 17 "+
 					"or r17", o.After)
 			}
 			if o.List && o.After != "" {
-				return command.Misused("--list and --after cannot be used together")
+				return command.Usagef("--list and --after cannot be used together")
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for e, err := range cl.Watch(ctx, o) {
@@ -77,7 +77,7 @@ func printEvent(c *cobra.Command, g *command.Globals, e client.Event) error {
 		_, err := fmt.Fprintln(c.OutOrStdout(), line)
 		return err
 	}
-	texts, encoding := command.Texts([][]byte{e.Value})
+	texts, encoding := command.JSONStrings([][]byte{e.Value})
 	value := &texts[0]
 	if e.Type != client.EventPut {
 		value = nil

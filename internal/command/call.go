@@ -35,7 +35,7 @@ func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client
 	options.KeepReplies = true
 	cl, err := client.New(options)
 	if err != nil {
-		return Misused("invalid --endpoints: %v", err)
+		return Usagef("invalid --endpoints: %v", err)
 	}
 	defer cl.Close()
 	ctx, stop := interruptible()
@@ -257,7 +257,7 @@ func (g *Globals) stdinValue(in io.Reader, limit int64) ([]byte, error) {
 	}
 	value, err := io.ReadAll(io.LimitReader(in, limit+1))
 	if err != nil {
-		return nil, Failed("cannot read standard input: %s", words.Cause(err))
+		return nil, Errorf("cannot read standard input: %s", words.Cause(err))
 	}
 	if int64(len(value)) > limit {
 		return nil, over("more than " + strconv.FormatInt(limit, 10))
@@ -275,7 +275,7 @@ func (g *Globals) Values(c *cobra.Command, args []string) ([][]byte, error) {
 			continue
 		}
 		if g.stdin {
-			return nil, Misused(`"-" is given twice, but standard input can be read only once`)
+			return nil, Usagef(`"-" is given twice, but standard input can be read only once`)
 		}
 		g.stdin = true
 		v, err := g.stdinValue(c.InOrStdin(), g.maxValueBytes())
@@ -296,9 +296,9 @@ func (g *Globals) Value(c *cobra.Command, arg string) ([]byte, error) {
 	return values[0], nil
 }
 
-// Texts encodes values as JSON strings. If any value is not valid UTF-8, all are base64-encoded and
-// encoding is "base64".
-func Texts(values [][]byte) (texts []string, encoding string) {
+// JSONStrings encodes values as JSON strings. If any value is not valid UTF-8, all are
+// base64-encoded and encoding is "base64".
+func JSONStrings(values [][]byte) (texts []string, encoding string) {
 	for _, v := range values {
 		if !utf8.Valid(v) {
 			encoding = "base64"
@@ -315,17 +315,17 @@ func Texts(values [][]byte) (texts []string, encoding string) {
 	return texts, encoding
 }
 
-// Wrote holds the fields that the --json output of every write includes.
-type Wrote struct {
+// WriteMeta holds the fields that the --json output of every write includes.
+type WriteMeta struct {
 	Index     uint64 `json:"index"`
 	RequestID string `json:"request_id"`
 	Replayed  bool   `json:"replayed"`
 }
 
-// Wrote records that the command's write was applied; call it before printing the reply. It ignores
-// SIGPIPE from then on, so that the command can still report the outcome on standard error if
-// standard output is closed.
-func (g *Globals) Wrote(c *cobra.Command, m client.Meta) Wrote {
+// RecordWrite records that the command's write was applied; call it before printing the reply. It
+// ignores SIGPIPE from then on, so that the command can still report the outcome on standard error
+// if standard output is closed.
+func (g *Globals) RecordWrite(c *cobra.Command, m client.Meta) WriteMeta {
 	g.applied = true
 	signal.Ignore(syscall.SIGPIPE)
 	g.key = cmp.Or(g.key, m.RequestID)
@@ -333,8 +333,8 @@ func (g *Globals) Wrote(c *cobra.Command, m client.Meta) Wrote {
 		c.PrintErrf("this is the stored reply to an earlier request with idempotency key %s; nothing "+
 			"was applied again\n", g.key)
 	}
-	return Wrote{m.Index, m.RequestID, m.Replayed}
+	return WriteMeta{m.Index, m.RequestID, m.Replayed}
 }
 
-// Nothing returns a Failure with exit status 4: the requested item is empty or does not exist.
-func Nothing(text string) error { return &Failure{Status: ExitNothing, Text: text} }
+// NotFound returns a Failure with exit status 4: the requested item is empty or does not exist.
+func NotFound(text string) error { return &Failure{Status: ExitNothing, Text: text} }

@@ -45,7 +45,7 @@ func addCompletion(root *cobra.Command) {
 	family, _, _ := root.Find([]string{"completion"})
 	name := root.Name()
 	fill := strings.NewReplacer("PROGRAM", name, "FUNCTION", strings.ReplaceAll(name, "-", "_"))
-	for _, c := range Family(family).Commands() {
+	for _, c := range Parent(family).Commands() {
 		script, err := completionScripts.ReadFile("completion/" + c.Name())
 		if err != nil {
 			continue // keep cobra's script for this shell

@@ -76,7 +76,7 @@ func (a *App) fill(flags *pflag.FlagSet, environ []string) (
 			return
 		}
 		if setErr := f.Value.Set(value); setErr != nil {
-			err = Misused("%s=%q in the environment: %s", a.env(f.Name), value, formatValueError(f, setErr))
+			err = Usagef("%s=%q in the environment: %s", a.env(f.Name), value, formatValueError(f, setErr))
 		}
 		from[f.Name] = fromEnvironment
 	})
@@ -97,30 +97,30 @@ func (a *App) fill(flags *pflag.FlagSet, environ []string) (
 func fillFromFile(flags *pflag.FlagSet, from sources, path string) error {
 	text, err := readText(path)
 	if err != nil {
-		return Misused("--config %s: %v", path, err)
+		return Usagef("--config %s: %v", path, err)
 	}
 	keys := map[string]any{}
 	if _, err := toml.Decode(text, &keys); err != nil {
 		var parse toml.ParseError
 		if errors.As(err, &parse) {
-			return Misused("%s is not valid TOML: line %d: %s", path, parse.Position.Line, parse.Message)
+			return Usagef("%s is not valid TOML: line %d: %s", path, parse.Position.Line, parse.Message)
 		}
-		return Misused("%s is not valid TOML: %v", path, err)
+		return Usagef("%s is not valid TOML: %v", path, err)
 	}
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		f := flags.Lookup(strings.ReplaceAll(key, "_", "-"))
 		if f == nil || f.Name == "config" || f.Name == "help" {
-			return Misused("%s: unknown setting %q", path, key)
+			return Usagef("%s: unknown setting %q", path, key)
 		}
 		value, err := tomlText(keys[key])
 		if err != nil {
-			return Misused("%s: %s: %v", path, key, err)
+			return Usagef("%s: %s: %v", path, key, err)
 		}
 		if from[f.Name] > fromFile {
 			continue
 		}
 		if err := f.Value.Set(value); err != nil {
-			return Misused("%s: %s = %s: %s", path, key, value, formatValueError(f, err))
+			return Usagef("%s: %s = %s: %s", path, key, value, formatValueError(f, err))
 		}
 		from[f.Name] = fromFile
 	}

@@ -46,7 +46,7 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
   drystone dev -- --log-level debug`,
 		Args: func(c *cobra.Command, args []string) error {
 			if c.ArgsLenAtDash() != 0 && len(args) > 0 {
-				return Misused("unknown command %q; the commands of drystone dev are kill, stop, start, "+
+				return Usagef("unknown command %q; the commands of drystone dev are kill, stop, start, "+
 					"restart, pause, resume, fault, status and down", args[0])
 			}
 			return nil
@@ -54,7 +54,7 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
 		RunE: func(c *cobra.Command, args []string) error {
 			for _, name := range []string{"nodes", "base-port", "port-step"} {
 				if n, err := c.Flags().GetInt(name); err == nil && n < 1 && c.Flags().Changed(name) {
-					return Misused("--%s %d: must be at least 1", name, n)
+					return Usagef("--%s %d: must be at least 1", name, n)
 				}
 			}
 			if _, err := engines.Named(o.Engine); err != nil && o.Engine != "" {
@@ -106,7 +106,7 @@ func (d *devCommands) newActionCommand(action, short string) *cobra.Command {
 		Use:   action + " N",
 		Short: short,
 		Long:  short + `. N is a node ID, or "leader".`,
-		Args:  Exactly("N"),
+		Args:  ExactArgs("N"),
 		RunE: func(c *cobra.Command, args []string) error {
 			node := keyword(args[0])
 			if _, err := devNodeIDs(args[0]); err != nil && node != "leader" {
@@ -133,7 +133,7 @@ func (d *devCommands) newDownCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "down",
 		Short: "Stop the cluster and keep its data",
-		Args:  NoArguments,
+		Args:  NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, err := d.program.NewClient(d.options.Dir)
 			if err != nil {
@@ -152,7 +152,7 @@ func (d *devCommands) newStatusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the processes of the cluster",
-		Args:  NoArguments,
+		Args:  NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cluster, err := d.program.NewClient(d.options.Dir)
 			if err != nil {
@@ -184,7 +184,7 @@ func devNodeIDs(args ...string) (ids []uint64, err error) {
 	for _, arg := range args {
 		id, err := strconv.ParseUint(strings.TrimSpace(arg), 10, 32)
 		if err != nil || id == 0 {
-			return nil, Misused("invalid node ID %q", arg)
+			return nil, Usagef("invalid node ID %q", arg)
 		}
 		ids = append(ids, id)
 	}

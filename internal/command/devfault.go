@@ -14,7 +14,7 @@ import (
 )
 
 func (d *devCommands) newFaultCommand() *cobra.Command {
-	c := Family(&cobra.Command{
+	c := Parent(&cobra.Command{
 		Use:   "fault",
 		Short: "Inject network, disk and clock faults",
 		Long: `Inject network, disk and clock faults into the running cluster. A fault stays active until
@@ -26,7 +26,7 @@ func (d *devCommands) newFaultCommand() *cobra.Command {
 	})
 	c.AddCommand(d.newLinkCommand(), d.newCutCommand(), d.newDiskCommand(), d.newFireCommand(),
 		&cobra.Command{
-			Use: "list", Short: "List the active faults", Args: NoArguments,
+			Use: "list", Short: "List the active faults", Args: NoArgs,
 			RunE: func(c *cobra.Command, _ []string) error {
 				return d.requestFaults(c, dev.FaultRequest{Method: http.MethodGet})
 			},
@@ -37,7 +37,7 @@ func (d *devCommands) newFaultCommand() *cobra.Command {
 				if len(args) == 0 {
 					return nil
 				}
-				return Exactly("ID")(c, args)
+				return ExactArgs("ID")(c, args)
 			},
 			RunE: func(c *cobra.Command, args []string) error {
 				id := strings.Join(args, "")
@@ -56,7 +56,7 @@ func (d *devCommands) newLinkCommand() *cobra.Command {
 		Example: `  drystone dev fault link 1 2 --loss 1
   drystone dev fault link 1 2 --delay 200ms --duplicate 0.1
   drystone dev fault link 1 2 --drop 1 --type AppendEntries`,
-		Args: Exactly("FROM", "TO"),
+		Args: ExactArgs("FROM", "TO"),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if fault.Link, err = devNodeIDs(args...); err != nil {
 				return err
@@ -65,7 +65,7 @@ func (d *devCommands) newLinkCommand() *cobra.Command {
 				return err
 			}
 			if fault.Loss == 0 && fault.DelayMs == 0 && fault.Duplicate == 0 && fault.Drop == 0 {
-				return Misused("one of --loss, --delay, --duplicate and --drop is required")
+				return Usagef("one of --loss, --delay, --duplicate and --drop is required")
 			}
 			return d.injectFault(c, fault)
 		},
@@ -85,7 +85,7 @@ func (d *devCommands) newCutCommand() *cobra.Command {
 		Use:     "cut N,N…",
 		Short:   "Partition nodes from all other nodes, in both directions",
 		Example: "  drystone dev fault cut 1,2",
-		Args:    Exactly("N,N…"),
+		Args:    ExactArgs("N,N…"),
 		RunE: func(c *cobra.Command, args []string) error {
 			ids, err := devNodeIDs(strings.Split(args[0], ",")...)
 			if err != nil {
@@ -106,7 +106,7 @@ func (d *devCommands) newDiskCommand() *cobra.Command {
 failed fsync, because the contents of its disk are then unknown.`,
 		Example: `  drystone dev fault disk 1 --stall 5s
   drystone dev fault disk 1 --fail-sync`,
-		Args: Exactly("N"),
+		Args: ExactArgs("N"),
 		RunE: func(c *cobra.Command, args []string) error {
 			ids, err := devNodeIDs(args...)
 			if err != nil {
@@ -117,7 +117,7 @@ failed fsync, because the contents of its disk are then unknown.`,
 				return err
 			}
 			if fault.FailSync == (fault.StallMs > 0) {
-				return Misused("exactly one of --stall and --fail-sync is required")
+				return Usagef("exactly one of --stall and --fail-sync is required")
 			}
 			return d.injectFault(c, fault)
 		},
@@ -132,7 +132,7 @@ func (d *devCommands) newFireCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "fire N",
 		Short: "Fire a node's election timer",
-		Args:  Exactly("N"),
+		Args:  ExactArgs("N"),
 		RunE: func(c *cobra.Command, args []string) error {
 			ids, err := devNodeIDs(args...)
 			if err != nil {
@@ -146,7 +146,7 @@ func (d *devCommands) newFireCommand() *cobra.Command {
 // flagMillis converts the value of a duration flag to milliseconds. It must be 0 or at least 1ms.
 func flagMillis(flag string, d time.Duration) (uint64, error) {
 	if d < 0 || d > 0 && d < time.Millisecond {
-		return 0, Misused("--%s %v: must be at least 1ms", flag, d)
+		return 0, Usagef("--%s %v: must be at least 1ms", flag, d)
 	}
 	return uint64(d.Milliseconds()), nil
 }

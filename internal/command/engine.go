@@ -26,5 +26,5 @@ func (e Engines) Named(name string) (replica.EngineKind, error) {
 			return kind, nil
 		}
 	}
-	return replica.EngineKind{}, Misused("--engine %s: unknown engine; must be %s", name, e)
+	return replica.EngineKind{}, Usagef("--engine %s: unknown engine; must be %s", name, e)
 }

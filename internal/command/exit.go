@@ -28,11 +28,11 @@ const (
 // Failure is an error for the user: a message, what to do next, and the exit status.
 type Failure = failure.Error
 
-// Failed returns a Failure with exit status 1.
-func Failed(format string, args ...any) *Failure { return failure.New(format, args...) }
+// Errorf returns a Failure with exit status 1.
+func Errorf(format string, args ...any) *Failure { return failure.New(format, args...) }
 
-// Misused returns a Failure with exit status 2: the command line, environment or file is invalid.
-func Misused(format string, args ...any) *Failure { return failure.Usage(format, args...) }
+// Usagef returns a Failure with exit status 2: the command line, environment or file is invalid.
+func Usagef(format string, args ...any) *Failure { return failure.Usage(format, args...) }
 
 // report prints err to stderr, and returns the exit status. An error that is not a Failure comes
 // from the command-line parser, so it is a usage error.
@@ -42,7 +42,7 @@ func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 	}
 	var f *Failure
 	if !errors.As(err, &f) {
-		f = Misused("%s", formatParserError(err.Error(), c))
+		f = Usagef("%s", formatParserError(err.Error(), c))
 	}
 	named := a.named
 	if f.QuotesUser {

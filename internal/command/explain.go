@@ -30,7 +30,7 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 			if len(args) == 0 {
 				return nil
 			}
-			return Exactly("CODE")(c, args)
+			return ExactArgs("CODE")(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {

@@ -28,7 +28,7 @@ func (a *App) upgradesHeld(ctx context.Context, cl *client.Client, index uint64)
 func (g *Globals) setHoldUpgrades(c *cobra.Command, value string) error {
 	hold, err := strconv.ParseBool(keyword(value))
 	if err != nil {
-		return Misused("invalid %s %s: must be true or false", holdUpgrades, words.Shell(value))
+		return Usagef("invalid %s %s: must be true or false", holdUpgrades, words.Shell(value))
 	}
 	return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 		var meta client.Meta
@@ -36,10 +36,10 @@ func (g *Globals) setHoldUpgrades(c *cobra.Command, value string) error {
 		if err := caller.Write(ctx, "settings/"+holdUpgrades, hold, nil); err != nil {
 			return err
 		}
-		if wrote := g.Wrote(c, meta); g.JSON {
+		if wrote := g.RecordWrite(c, meta); g.JSON {
 			return PrintJSON(c.OutOrStdout(), struct {
 				Held bool `json:"hold_upgrades"`
-				Wrote
+				WriteMeta
 			}{hold, wrote})
 		}
 		c.PrintErrf("%s is now %v on all nodes\n", holdUpgrades, hold)

@@ -159,7 +159,7 @@ func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
 	}
 	text, err := toUTF8(raw)
 	if err != nil {
-		return nil, Misused("standard input: %v", err)
+		return nil, Usagef("standard input: %v", err)
 	}
 	return text, nil
 }
@@ -172,7 +172,7 @@ func keyword(text string) string { return strings.ToLower(strings.TrimSpace(text
 func cleanToken(text string) (string, error) {
 	text = strings.TrimSpace(strings.Trim(text, byteOrderMark))
 	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", Misused("invalid token: must be printable ASCII without spaces or line breaks")
+		return "", Usagef("invalid token: must be printable ASCII without spaces or line breaks")
 	}
 	return text, nil
 }
@@ -218,13 +218,13 @@ func checkDir(dir string) error {
 		return nil
 	}
 	if within := nestedDataHint(dir); within != "" {
-		return Failed("%s is not a node's data directory", dir).WithNext("%s", within)
+		return Errorf("%s is not a node's data directory", dir).WithNext("%s", within)
 	}
 	const few = 3
 	list := strings.Join(names[:min(few, len(names))], ", ")
 	if more := len(names) - few; more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
-	return Failed("%s is not a node's data directory: it contains %s", dir, list).
+	return Errorf("%s is not a node's data directory: it contains %s", dir, list).
 		WithNext("Nothing was changed. Use --dir to give the node a new or empty directory.")
 }

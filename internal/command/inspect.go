@@ -31,7 +31,7 @@ Exit status: 0 clean; 6 torn tail (the last write was incomplete and never ackno
 next start truncates it); 5 corrupt (the output names the first bad file and offset).`,
 		Example: strings.ReplaceAll(`  NAME inspect NAME-1
   NAME inspect NAME-1 --json    one line per record`, "NAME", g.app.Name),
-		Args: Exactly("DIR"),
+		Args: ExactArgs("DIR"),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(args[0])
 			if err != nil {
@@ -48,14 +48,14 @@ func dataDir(path string) (string, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
-		return "", Failed("%s: %s", path, words.File(err))
+		return "", Errorf("%s: %s", path, words.File(err))
 	case !info.IsDir():
-		return "", Failed("%s is a file, not a node's data directory", path)
+		return "", Errorf("%s is a file, not a node's data directory", path)
 	}
 	for _, dir := range []string{path, filepath.Join(path, "data")} {
 		entries, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
-			return "", Failed("%s: %s", dir, words.File(err))
+			return "", Errorf("%s: %s", dir, words.File(err))
 		}
 		for _, e := range entries {
 			if e.Name() == "identity" || wal.IsFile(e.Name()) || snapshot.IsFile(e.Name()) {
@@ -63,7 +63,7 @@ func dataDir(path string) (string, error) {
 			}
 		}
 	}
-	return "", Failed("%s is not a node's data directory: it has no log and no identity file", path).
+	return "", Errorf("%s is not a node's data directory: it has no log and no identity file", path).
 		WithNext("%s", nestedDataHint(path))
 }
 
@@ -102,10 +102,10 @@ type recordJSON struct {
 func (i *inspection) run() error {
 	dir, err := disk.OS(i.dir)
 	if err != nil {
-		return Failed("%s: %s", fileOf(err, i.dir), words.File(err))
+		return Errorf("%s: %s", fileOf(err, i.dir), words.File(err))
 	}
 	if i.report, err = storage.Check(dir, i.visit); err != nil {
-		return Failed("cannot read %s: %s", fileOf(err, i.dir), words.File(err))
+		return Errorf("cannot read %s: %s", fileOf(err, i.dir), words.File(err))
 	}
 	if i.json {
 		i.snapshotLines()

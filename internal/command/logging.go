@@ -33,7 +33,7 @@ func (a *App) newLogger(w io.Writer, format, level string) (
 	case "error":
 		least = slog.LevelError
 	default:
-		return nil, nil, Misused("--log-level %s: must be debug, info, warn or error", level)
+		return nil, nil, Usagef("--log-level %s: must be debug, info, warn or error", level)
 	}
 	var handler func(io.Writer) slog.Handler
 	switch keyword(format) {
@@ -49,7 +49,7 @@ func (a *App) newLogger(w io.Writer, format, level string) (
 			})
 		}
 	default:
-		return nil, nil, Misused("--log-format %s: must be text or json", format)
+		return nil, nil, Usagef("--log-format %s: must be text or json", format)
 	}
 	if raw := Terminal(w); raw != nil {
 		w = raw // the handlers escape what they must, and may add colours

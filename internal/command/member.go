@@ -15,10 +15,10 @@ import (
 )
 
 func newMemberCommand(g *Globals) *cobra.Command {
-	c := Family(&cobra.Command{Use: "member", Short: "Manage cluster membership"})
+	c := Parent(&cobra.Command{Use: "member", Short: "Manage cluster membership"})
 	c.AddCommand(
 		&cobra.Command{
-			Use: "list", Short: "List the members of the cluster", Args: NoArguments,
+			Use: "list", Short: "List the members of the cluster", Args: NoArgs,
 			Long: `List the members of the cluster, as reported by the leader. LAG is the number of
 log entries by which a member is behind the leader.
 
@@ -40,7 +40,7 @@ be able to reach it at the peer address ADDRESS.
 
 This command is optional: a node started with --join asks to join by itself.`,
 			Example: "  drystone member add 4 10.0.0.4:12379",
-			Args:    Exactly("N", "ADDRESS"),
+			Args:    ExactArgs("N", "ADDRESS"),
 			RunE: func(c *cobra.Command, args []string) error {
 				return g.changeMember(c, args[0], "node %d may join", func(ctx context.Context,
 					cl *client.Client, id uint64,
@@ -54,7 +54,7 @@ This command is optional: a node started with --join asks to join by itself.`,
 			Long: `Promote learner N to a voter now. This fails if the learner has not caught up
 with the log. Without this command, the leader promotes a learner automatically
 once it has caught up.`,
-			Args: Exactly("N"),
+			Args: ExactArgs("N"),
 			RunE: func(c *cobra.Command, args []string) error {
 				return g.changeMember(c, args[0], "node %d is now a voter", func(ctx context.Context,
 					cl *client.Client, id uint64,
@@ -106,7 +106,7 @@ func (g *Globals) listMembers(ctx context.Context, c *cobra.Command, cl *client.
 }
 
 func newLeaderCommand(g *Globals) *cobra.Command {
-	c := Family(&cobra.Command{Use: "leader", Short: "Manage cluster leadership"})
+	c := Parent(&cobra.Command{Use: "leader", Short: "Manage cluster leadership"})
 	c.AddCommand(&cobra.Command{
 		Use: "transfer [N]", Short: "Transfer leadership to another voter",
 		Long: `Transfer leadership to node N. Without N, the leader chooses the most up-to-date
@@ -115,7 +115,7 @@ of the other voters.`,
 			if len(args) == 0 {
 				return nil
 			}
-			return Exactly("N")(c, args)
+			return ExactArgs("N")(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			var to uint64
@@ -138,7 +138,7 @@ of the other voters.`,
 func nodeIDArg(text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n == 0 {
-		return 0, Misused("invalid node ID %q: must be a positive integer", text)
+		return 0, Usagef("invalid node ID %q: must be a positive integer", text)
 	}
 	return n, nil
 }

@@ -20,8 +20,8 @@ import (
 // operationCommand is the subcommand that follows from an operation's description.
 //
 // An operation of a service takes its JSON input as an argument or as flags, and prints its result:
-// `counter add 5`. An operation of the store takes the name in its route, and prints the first field
-// of its reply: `drystone size jobs`.
+// `counter add 5`. An operation of the store takes the name in its route, and prints the first
+// field of its reply: `drystone size jobs`.
 type operationCommand struct {
 	operation.Description
 	in, out jsonvalue.TypeInfo
@@ -46,7 +46,7 @@ func NewOperationCommand(g *Globals, d operation.Description) *cobra.Command {
 		RunE:    func(c *cobra.Command, args []string) error { return o.run(g, c, args) },
 	}
 	if o.takesName() {
-		c.Use, c.Short, c.Args = o.Command.Use, o.Command.Short, Exactly(strings.ToUpper(o.Type))
+		c.Use, c.Short, c.Args = o.Command.Use, o.Command.Short, ExactArgs(strings.ToUpper(o.Type))
 	} else {
 		o.addInput(g, c)
 		o.addHelp(g.app.Name, c)
@@ -102,7 +102,7 @@ func (o *operationCommand) call(
 
 	var details any = struct{}{} // the fields that --json prints after the result
 	if !o.Read {
-		details = g.Wrote(c, meta)
+		details = g.RecordWrite(c, meta)
 	} else if !o.takesName() {
 		details = map[string]uint64{"index": meta.Index}
 	}

@@ -33,13 +33,13 @@ func (o *operationCommand) addInput(g *Globals, c *cobra.Command) {
 		}
 		switch {
 		case o.in.Kind == "null":
-			return NoArguments(c, args)
+			return NoArgs(c, args)
 		case len(args) == 0 && o.inputIsOptional():
 			return nil
 		case len(args) > 1 && len(o.flags) > 0:
-			return Misused("%s takes its fields as flags, as in: %s", o.Name, o.example(g.app.Name))
+			return Usagef("%s takes its fields as flags, as in: %s", o.Name, o.example(g.app.Name))
 		}
-		return Exactly(o.in.Name())(c, args)
+		return ExactArgs(o.in.Name())(c, args)
 	}
 }
 
@@ -122,10 +122,10 @@ func (o *operationCommand) readInput(
 	case len(args) == 0:
 		return jsonvalue.Plain(fields)
 	case len(fields) > 0 && (args[0] == "true" || args[0] == "false"):
-		return nil, Misused("a boolean flag takes its value after an equals sign, as in --name=%s",
+		return nil, Usagef("a boolean flag takes its value after an equals sign, as in --name=%s",
 			args[0])
 	case len(fields) > 0:
-		return nil, Misused("the argument %q cannot be combined with flags for the input's fields",
+		return nil, Usagef("the argument %q cannot be combined with flags for the input's fields",
 			args[0])
 	}
 	read := g.Text
@@ -138,7 +138,7 @@ func (o *operationCommand) readInput(
 	}
 	input, err := o.in.Read(string(value))
 	if err != nil {
-		return nil, Misused("%s %q: %v", o.Name, args[0], err)
+		return nil, Usagef("%s %q: %v", o.Name, args[0], err)
 	}
 	return input, nil
 }

@@ -111,7 +111,7 @@ func (g *Globals) checkOutput(o *output, err error) error {
 		why = "the reader closed the pipe"
 	}
 	if !g.applied {
-		return Failed("cannot write to standard output: %s", why)
+		return Errorf("cannot write to standard output: %s", why)
 	}
 	command, with := g.cmdline.retryCommand(g.key, g.stdin, g.app.env("token"))
 	return &Failure{

@@ -39,14 +39,14 @@ Exit status:
   4  the cluster has no record of the write, which may still arrive`,
 		Example: `  drystone request order-17
   drystone request --fence order-17`,
-		Args: Exactly("ID"),
+		Args: ExactArgs("ID"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if fence && forget {
-				return Misused("--fence and --forget cannot be used together")
+				return Usagef("--fence and --forget cannot be used together")
 			}
 			id := args[0]
 			if !validID(id) {
-				return Misused("invalid request ID %q: must be printable ASCII without spaces", id)
+				return Usagef("invalid request ID %q: must be printable ASCII without spaces", id)
 			}
 			g.queriedID = id
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -128,7 +128,7 @@ func (g *Globals) outcomeError(id, outcome string, retention time.Duration) erro
 	case client.OutcomeApplied:
 		return nil
 	case client.OutcomeFenced:
-		f = Failed("request %s was not applied%s, and never will be", id, within).
+		f = Errorf("request %s was not applied%s, and never will be", id, within).
 			WithNext("If you still want the write, send it again with a new --key.")
 	case client.OutcomeForgotten:
 		f = &Failure{

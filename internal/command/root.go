@@ -191,7 +191,7 @@ func (g *Globals) check(c *cobra.Command) error {
 	given := func(name string) bool { return c.Root().PersistentFlags().Lookup(name).Changed }
 	g.cmdline = commandLineOf(c, os.Args)
 	if given("endpoints") && len(g.endpoints) == 0 {
-		return Misused("--endpoints is empty: give host:port, or omit the flag")
+		return Usagef("--endpoints is empty: give host:port, or omit the flag")
 	}
 	if v := os.Getenv(g.app.env("endpoints")); v != "" && !given("endpoints") {
 		g.endpoints = splitAddresses(v)
@@ -206,21 +206,21 @@ func (g *Globals) check(c *cobra.Command) error {
 	if v := os.Getenv(g.app.env("timeout")); v != "" && !given("timeout") {
 		d, ok := jsonvalue.ParseDuration(v)
 		if !ok {
-			return Misused("invalid %s=%q in the environment: must be a duration, such as 10s",
+			return Usagef("invalid %s=%q in the environment: must be a duration, such as 10s",
 				g.app.env("timeout"), v)
 		}
 		g.Timeout = d
 	}
 	if g.Timeout < time.Millisecond || g.Timeout > time.Minute {
-		return Misused("invalid --timeout %v: must be between 1ms and 1m", g.Timeout)
+		return Usagef("invalid --timeout %v: must be between 1ms and 1m", g.Timeout)
 	}
 	if _, ok := client.ParseKey(g.key); given("key") && !ok {
-		return Misused("invalid --key %q: must be 1 to 128 printable ASCII characters without spaces, "+
+		return Usagef("invalid --key %q: must be 1 to 128 printable ASCII characters without spaces, "+
 			"optionally in double quotes", g.key)
 	}
 	for i, e := range g.endpoints {
 		if g.endpoints[i], err = nodeURL(e); err != nil {
-			return Misused("invalid --endpoints %v", err)
+			return Usagef("invalid --endpoints %v", err)
 		}
 	}
 	return nil
@@ -267,14 +267,14 @@ func (g *Globals) addDevClusterHint(e *client.Error, f *Failure) {
 func flagError(c *cobra.Command, err error) error {
 	var value *pflag.InvalidValueError
 	if errors.As(err, &value) {
-		return Misused("invalid --%s %s: %s", value.GetFlag().Name, words.Shell(value.GetValue()),
+		return Usagef("invalid --%s %s: %s", value.GetFlag().Name, words.Shell(value.GetValue()),
 			formatValueError(value.GetFlag(), errors.Unwrap(err)))
 	}
-	return Misused("%s", formatParserError(err.Error(), c))
+	return Usagef("%s", formatParserError(err.Error(), c))
 }
 
 func unknownCommand(c *cobra.Command, name string) error {
-	f := Misused("unknown command %q", name)
+	f := Usagef("unknown command %q", name)
 	c.SuggestionsMinimumDistance = 2 // the maximum edit distance
 	var near []string
 	for _, parent := range c.Commands() { // "get" is more likely "kv get" than a typo
@@ -291,35 +291,35 @@ func unknownCommand(c *cobra.Command, name string) error {
 	return f
 }
 
-// NoArguments rejects all positional arguments.
-func NoArguments(c *cobra.Command, args []string) error {
+// NoArgs rejects all positional arguments.
+func NoArgs(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	f := Misused("unexpected argument %q: this command takes no arguments", args[0])
+	f := Usagef("unexpected argument %q: this command takes no arguments", args[0])
 	if c.Flags().Lookup("prefix") != nil {
 		f.Next = "To select names by prefix, use --prefix."
 	}
 	return f
 }
 
-// Exactly returns a validator that requires one positional argument for each name.
-func Exactly(names ...string) cobra.PositionalArgs {
+// ExactArgs returns a validator that requires one positional argument for each name.
+func ExactArgs(names ...string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) < len(names) {
-			return Misused("missing %s", strings.Join(names[len(args):], " and "))
+			return Usagef("missing %s", strings.Join(names[len(args):], " and "))
 		}
 		if len(args) > len(names) {
-			return Misused("unexpected argument %q: this command takes only %s", args[len(names)],
+			return Usagef("unexpected argument %q: this command takes only %s", args[len(names)],
 				strings.Join(names, " "))
 		}
 		return nil
 	}
 }
 
-// Family turns c into a parent command, which fails with a usage error unless it is given a
+// Parent turns c into a parent command, which fails with a usage error unless it is given a
 // subcommand.
-func Family(c *cobra.Command) *cobra.Command {
+func Parent(c *cobra.Command) *cobra.Command {
 	c.Args = func(c *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			return unknownCommand(c, args[0])
@@ -331,7 +331,7 @@ func Family(c *cobra.Command) *cobra.Command {
 		for _, sub := range c.Commands() {
 			names = append(names, sub.Name())
 		}
-		return Misused("%s requires a subcommand: %s", c.Name(), strings.Join(names, ", "))
+		return Usagef("%s requires a subcommand: %s", c.Name(), strings.Join(names, ", "))
 	}
 	return c
 }

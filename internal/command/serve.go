@@ -47,7 +47,7 @@ overrides the file. If any of these flags is given, the word serve may be omitte
   drystone serve --id 1 --cluster http://127.0.0.1:12379 --port 12380
   drystone serve --id 2 --cluster 10.0.0.1:12379,10.0.0.2:12379,10.0.0.3:12379 \
     --http 10.0.0.2:12380 --insecure-bind`,
-		Args: NoArguments,
+		Args: NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			from, strange, err := f.app.fill(c.LocalNonPersistentFlags(), os.Environ())
 			if err != nil {
@@ -155,7 +155,7 @@ func (s *running) run() error {
 	case sig := <-signals:
 		return s.stop(signals, "signal", sig.String())
 	case err := <-failed:
-		return errors.Join(Failed("the node has stopped: %v", err), s.stop(signals, "error", err))
+		return errors.Join(Errorf("the node has stopped: %v", err), s.stop(signals, "error", err))
 	case <-s.Done():
 		return exitError(s.plan, s.Err())
 	}
@@ -208,7 +208,7 @@ func (s *running) stop(signals <-chan os.Signal, why ...any) error {
 		}
 	}()
 	if sig := another(signals, time.Now(), earlier(stopped, limit)); sig != nil {
-		return Failed("stopped immediately by a second signal (%s); the log on disk is intact", sig)
+		return Errorf("stopped immediately by a second signal (%s); the log on disk is intact", sig)
 	}
 	if err := s.Err(); err != nil { // it had failed as the signal came
 		return exitError(s.plan, err)

@@ -25,7 +25,7 @@ func startError(p *servePlan, err error) error {
 	)
 	switch {
 	case errors.As(err, &foreign) && foreign.Newer:
-		return Failed("%s: %v", p.dir, err).WithNext("Start this node with the newer release. " +
+		return Errorf("%s: %v", p.dir, err).WithNext("Start this node with the newer release. " +
 			"Nothing was changed.")
 	case errors.As(err, &foreign):
 		return foreignDirError(p, foreign)
@@ -38,7 +38,7 @@ func startError(p *servePlan, err error) error {
 		if locked.PID != 0 {
 			owner = fmt.Sprintf("process %d", locked.PID)
 		}
-		return Failed("directory %s is in use by %s", p.dir, owner).
+		return Errorf("directory %s is in use by %s", p.dir, owner).
 			WithNext("Only one process can use a data directory. Stop that process, or choose " +
 				"another --dir.")
 	case errors.As(err, &damage):
@@ -46,36 +46,36 @@ func startError(p *servePlan, err error) error {
 	case errors.Is(err, syscall.EADDRINUSE), errors.Is(err, syscall.EADDRNOTAVAIL):
 		return bind.Error("peers", p.peerListen, err)
 	case disk.IsFull(disk.Full(err)):
-		return Failed("no space left for %s", p.dir).WithNext("Free a few MiB on that disk, or raise "+
+		return Errorf("no space left for %s", p.dir).WithNext("Free a few MiB on that disk, or raise "+
 			"the user's quota, and start node %d again.", p.id)
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EROFS):
-		return Failed("%s: %s", fileOf(err, p.dir), words.File(err)).WithNext("The user who runs the "+
+		return Errorf("%s: %s", fileOf(err, p.dir), words.File(err)).WithNext("The user who runs the "+
 			"node needs read and write access to the data directory %s\n"+
 			"and to every file in it.", p.dir)
 	case errors.Is(err, syscall.EIO):
-		return Failed("cannot read the disk with %s: %v", p.dir, err).WithNext("Check the disk, "+
+		return Errorf("cannot read the disk with %s: %v", p.dir, err).WithNext("Check the disk, "+
 			"and start node %d again. If the files are still unreadable:\n"+
 			"%s", p.id, planRecovery(p).instructions())
 	}
-	return Failed("cannot start the node: %v", err)
+	return Errorf("cannot start the node: %v", err)
 }
 
 func foreignDirError(p *servePlan, err error) error {
-	return Failed("%s: %v", p.dir, err).WithNext("Give this node its own directory with --dir, or " +
+	return Errorf("%s: %v", p.dir, err).WithNext("Give this node its own directory with --dir, or " +
 		"start the node that owns this directory.\n" +
 		"Nothing was changed.")
 }
 
 // outdatedError returns the error for a binary that is too old for its data or its cluster.
 func outdatedError(p *servePlan, err error) error {
-	return Failed("node %d has stopped: %v", p.id, err).WithNext("Use the same flags and data " +
+	return Errorf("node %d has stopped: %v", p.id, err).WithNext("Use the same flags and data " +
 		"directory. No data is lost, and the other nodes keep running without this node.")
 }
 
 // damageError returns the error for a damaged data directory, with instructions for recovery.
 func damageError(p *servePlan, d *wal.DamageError) error {
 	r := planRecovery(p)
-	return Failed("%s is damaged: file %s, offset %d: %s", p.dir, d.File, d.Offset, d.Detail).
+	return Errorf("%s is damaged: file %s, offset %d: %s", p.dir, d.File, d.Offset, d.Detail).
 		WithNext("Acknowledged data may be missing, so node %d cannot participate. `%s inspect %s` "+
 			"shows what is left.\n%s", p.id, program(), words.ShellPath(r.dir), r.instructions())
 }
@@ -93,13 +93,13 @@ func exitError(p *servePlan, err error) error {
 	case errors.As(err, &load):
 		return startError(p, load.Cause)
 	case errors.As(err, &listen):
-		return Failed("the HTTP listener on %s failed: %s", listen.Address, words.Cause(listen.Cause))
+		return Errorf("the HTTP listener on %s failed: %s", listen.Address, words.Cause(listen.Cause))
 	case errors.As(err, &damage):
 		return damageError(p, damage)
 	case errors.Is(err, api.ErrNeedsUpgrade):
 		return outdatedError(p, err)
 	case errors.Is(err, host.ErrSetBack):
-		return Failed("%s is missing entries that this node has acknowledged: it is an older copy, "+
+		return Errorf("%s is missing entries that this node has acknowledged: it is an older copy, "+
 			"or the "+
 			"disk lost "+
 			"them", p.dir).WithNext("If the newer directory still exists, restore it and start the "+
@@ -110,20 +110,20 @@ func exitError(p *servePlan, err error) error {
 			readHint = " To read its data, stop the other nodes, start this node, and run:\n" +
 				p.app.showCommand(p.advertiseHTTP)
 		}
-		return Failed("%s contains acknowledged data that the other nodes have lost: one of them is "+
+		return Errorf("%s contains acknowledged data that the other nodes have lost: one of them is "+
 			"running on an older copy of its data directory, or its disk lost the data", p.dir).
 			WithNext("Keep this directory.%s\n"+
 				"To continue with the data of the other nodes, run:\n%s", readHint,
 				planRecovery(p).commands())
 	case disk.IsFull(disk.Full(err)):
-		return Failed("no space left for %s: the node has stopped, because it cannot make "+
+		return Errorf("no space left for %s: the node has stopped, because it cannot make "+
 			"writes durable", p.dir).WithNext("Free disk space, and start the node again.")
 	case errors.Is(err, syscall.EIO):
-		return Failed("the disk with %s failed: %v", p.dir, err).WithNext("The node has stopped, " +
+		return Errorf("the disk with %s failed: %v", p.dir, err).WithNext("The node has stopped, " +
 			"because the outcome of its last write is unknown. Check the disk, and start the node\n" +
 			"again: it recovers from the data on disk.")
 	}
-	return Failed("the node has stopped: %v", err)
+	return Errorf("the node has stopped: %v", err)
 }
 
 type settingDifference struct {

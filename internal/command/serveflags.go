@@ -161,7 +161,7 @@ type servePlan struct {
 // plan checks the flags. from tells which of them were given, and where.
 func (f *serveFlags) plan(from sources) (*servePlan, error) {
 	if f.id == 0 {
-		return nil, Misused("--id 0: node IDs start at 1")
+		return nil, Usagef("--id 0: node IDs start at 1")
 	}
 	if err := f.checkBounds(); err != nil {
 		return nil, err
@@ -195,14 +195,14 @@ func (p *servePlan) setAddresses(f *serveFlags, from sources) error {
 	switch rank := from.rank("http") - from.rank("port"); {
 	case f.http == "" || rank < 0:
 	case rank == 0:
-		return Misused("--port %d and --http %s both set the HTTP address; use only one", f.port, f.http)
+		return Usagef("--port %d and --http %s both set the HTTP address; use only one", f.port, f.http)
 	default:
 		if p.httpListen, err = peerAddress(f.http); err != nil {
-			return Misused("--http %s", formatHTTPAddressError(err))
+			return Usagef("--http %s", formatHTTPAddressError(err))
 		}
 	}
 	if p.members, err = parseMembers(f.cluster); err != nil {
-		return Misused("--cluster: %v", err)
+		return Usagef("--cluster: %v", err)
 	}
 	own, listed := p.members[f.id]
 	switch {
@@ -217,7 +217,7 @@ func (p *servePlan) setAddresses(f *serveFlags, from sources) error {
 		}
 		p.members = memberList{f.id: own}
 	case !listed:
-		return Misused("--id %d is not in --cluster, which lists %s", f.id, words.Nodes(p.members.ids()))
+		return Usagef("--id %d is not in --cluster, which lists %s", f.id, words.Nodes(p.members.ids()))
 	}
 	p.peerListen, p.advertisePeer, p.advertiseHTTP = own, own, f.advertiseHTTP
 	if f.peer != "" {
@@ -241,16 +241,16 @@ func (p *servePlan) setAddresses(f *serveFlags, from sources) error {
 			continue
 		}
 		if *a.address, err = peerAddress(*a.address); err != nil {
-			return Misused("%s %v", a.flag, err)
+			return Usagef("%s %v", a.flag, err)
 		}
 	}
 	if p.advertiseHTTP != "" {
 		if p.advertiseHTTP, err = advertisedURL(p.advertiseHTTP); err != nil {
-			return Misused("--advertise-http %v", err)
+			return Usagef("--advertise-http %v", err)
 		}
 	}
 	if f.join && everywhere(p.advertisePeer) {
-		return Misused("--join requires --advertise-peer with an address at which the other nodes "+
+		return Usagef("--join requires --advertise-peer with an address at which the other nodes "+
 			"can reach this node: they cannot connect to %s", p.advertisePeer)
 	}
 	return nil
@@ -291,7 +291,7 @@ func (p *servePlan) joinAddress(f *serveFlags, own string) (string, error) {
 		}
 	}
 	if len(p.join) == 0 {
-		return "", Misused("--join requires --cluster with the peer address of another node " +
+		return "", Usagef("--join requires --cluster with the peer address of another node " +
 			"in the cluster")
 	}
 	return own, nil
@@ -314,18 +314,18 @@ func (f *serveFlags) checkBounds() error {
 		{"session-ttl", f.sessionTTL}, {"request-retention", f.requestRetention},
 	} {
 		if d.value < time.Millisecond {
-			return Misused("--%s %v is too short: the minimum is 1ms", d.name, d.value)
+			return Usagef("--%s %v is too short: the minimum is 1ms", d.name, d.value)
 		}
 	}
 	if f.heartbeat < 5*time.Millisecond {
-		return Misused("--heartbeat %v is too short: the minimum is 5ms", f.heartbeat)
+		return Usagef("--heartbeat %v is too short: the minimum is 5ms", f.heartbeat)
 	}
 	if f.election < 2*f.heartbeat {
-		return Misused("--election %v is shorter than two heartbeats of %v: followers would campaign "+
+		return Usagef("--election %v is shorter than two heartbeats of %v: followers would campaign "+
 			"against a healthy leader", f.election, f.heartbeat)
 	}
 	if f.snapshotEntries == 0 {
-		return Misused("--snapshot-entries 0: must be at least 1")
+		return Usagef("--snapshot-entries 0: must be at least 1")
 	}
 	for _, s := range []struct {
 		name     string
@@ -338,12 +338,12 @@ func (f *serveFlags) checkBounds() error {
 		{"max-requests-bytes", f.maxRequestsBytes, 1},
 	} {
 		if s.n < s.least {
-			return Misused("--%s %s is too small: the minimum is %s",
+			return Usagef("--%s %s is too small: the minimum is %s",
 				s.name, s.n.String(), s.least.String())
 		}
 	}
 	if most := byteSize(node.MaxValueBytes); f.maxValueBytes > most {
-		return Misused("--max-value-bytes %s is too large: the maximum is %s", f.maxValueBytes.String(),
+		return Usagef("--max-value-bytes %s is too large: the maximum is %s", f.maxValueBytes.String(),
 			most.String())
 	}
 	return nil
@@ -355,7 +355,7 @@ func (f *serveFlags) checkFaults(http string) error {
 	if !f.enableFaults || http == "" || checkLoopback("--http", http) == nil {
 		return nil
 	}
-	return Misused("--enable-faults with --http %s: anyone who can reach that address "+
+	return Usagef("--enable-faults with --http %s: anyone who can reach that address "+
 		"could inject faults", http).WithNext("Use 127.0.0.1, or omit --enable-faults.")
 }
 
@@ -372,7 +372,7 @@ func checkLoopback(flag, address string) error {
 	if ips[0] == nil {
 		var err error
 		if ips, err = net.LookupIP(host); err != nil || len(ips) == 0 {
-			return Failed("%s %s: cannot resolve host %s", flag, address, host)
+			return Errorf("%s %s: cannot resolve host %s", flag, address, host)
 		}
 	}
 	if slices.ContainsFunc(ips, func(ip net.IP) bool { return !ip.IsLoopback() }) {

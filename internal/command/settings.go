@@ -67,7 +67,7 @@ effect, and only "drystone settings set" changes a setting.`,
 		Use: "set NAME VALUE", Short: "Change a cluster-wide setting",
 		Example: `  drystone settings set max-value-bytes 4MiB
   drystone settings set request-retention 1h`,
-		Args: Exactly("NAME", "VALUE"),
+		Args: ExactArgs("NAME", "VALUE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			name := strings.ReplaceAll(keyword(args[0]), "_", "-")
 			if name == holdUpgrades && g.app.isService() {
@@ -82,11 +82,11 @@ effect, and only "drystone settings set" changes a setting.`,
 				if err != nil {
 					return err
 				}
-				w := g.Wrote(c, meta)
+				w := g.RecordWrite(c, meta)
 				if g.JSON {
 					return PrintJSON(c.OutOrStdout(), struct {
 						Settings client.Settings `json:"settings"`
-						Wrote
+						WriteMeta
 					}{all, w})
 				}
 				c.PrintErrf("%s is now %s on all nodes\n", name, settingsAsFlags(all).Lookup(name).Value)
@@ -149,16 +149,16 @@ func settingsAsFlags(all client.Settings) *pflag.FlagSet {
 func (a *App) settingChange(name, value string) (client.Settings, error) {
 	at := slices.Index(settingFlags, name)
 	if at < 0 {
-		return nil, Misused("unknown setting %q; the settings are %s", name, words.List(a.settings()))
+		return nil, Usagef("unknown setting %q; the settings are %s", name, words.List(a.settings()))
 	}
 	f, flags := newSettingFlags()
 	flag := flags.Lookup(name)
 	relaxFlag(flag, false)
 	if err := flag.Value.Set(value); err != nil {
-		return nil, Misused("invalid %s %s: %s", name, words.Shell(value), formatValueError(flag, err))
+		return nil, Usagef("invalid %s %s: %s", name, words.Shell(value), formatValueError(flag, err))
 	}
 	if err := f.checkBounds(); err != nil {
-		return nil, Misused("%s", strings.TrimPrefix(err.Error(), "--"))
+		return nil, Usagef("%s", strings.TrimPrefix(err.Error(), "--"))
 	}
 	s := f.settings()
 	return client.Settings{settingNames[at]: *s.Fields()[at]}, nil

@@ -28,7 +28,7 @@ no_leader, bootstrapping or diverged. If there is a problem, show how to fix it.
 
 The exit status is 0 if any node responded. With --check it is 0 only if the
 cluster is ok, has no warnings, and no node is still joining or a learner.`,
-		Args: NoArguments,
+		Args: NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			o := observe(c.Context(), g)
 			if !o.anyReachable() {

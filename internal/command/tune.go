@@ -18,14 +18,14 @@ func (a *App) Tune(c *node.Config, http string, flags []string) error {
 	f, fs := serveFlags{app: a}, pflag.NewFlagSet(a.Name, pflag.ContinueOnError)
 	f.register(fs)
 	if err := fs.Parse(flags); err != nil {
-		return Misused("Options.Flags: %v", err)
+		return Usagef("Options.Flags: %v", err)
 	}
 	if fs.NArg() > 0 {
-		return Misused("Options.Flags: %q is not a flag; write flags like --heartbeat=50ms", fs.Arg(0))
+		return Usagef("Options.Flags: %q is not a flag; write flags like --heartbeat=50ms", fs.Arg(0))
 	}
 	for _, name := range placed {
 		if fs.Changed(name) {
-			return Misused("Options.Flags: --%s is not allowed here; set the field of Options instead",
+			return Usagef("Options.Flags: --%s is not allowed here; set the field of Options instead",
 				name)
 		}
 	}
@@ -48,7 +48,7 @@ func (a *App) Tune(c *node.Config, http string, flags []string) error {
 	}
 	if c.AdvertiseHTTP != "" {
 		if c.AdvertiseHTTP, err = advertisedURL(c.AdvertiseHTTP); err != nil {
-			return Misused("Options.URL: %v", err)
+			return Usagef("Options.URL: %v", err)
 		}
 	}
 	f.tune(c)

@@ -12,7 +12,7 @@ func newVersionCommand(g *Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
-		Args:  NoArguments,
+		Args:  NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			v := struct {
 				Version  string   `json:"version"`
