@@ -6,9 +6,9 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-// Somebody fences names that this node has not given yet. The requests that get them are sent under
-// others, with a key or without.
-func TestAFenceOfTheFuture(t *testing.T) {
+// A client fences serial numbers that this node has not assigned yet. The requests that get them
+// are proposed again under new numbers, with an idempotency key or without.
+func TestFenceOfAFutureSerial(t *testing.T) {
 	a := newAlone(t)
 	fence := func(id api.RequestID) {
 		r := api.Request{Kind: api.FenceRequest, Command: api.EncodeRequestID(nil, id)}
@@ -31,7 +31,7 @@ func TestAFenceOfTheFuture(t *testing.T) {
 }
 
 // A request that reaches the loop after its deadline never gets into the log.
-func TestALateRequestIsNotSent(t *testing.T) {
+func TestLateRequestIsNotProposed(t *testing.T) {
 	a := newAlone(t)
 	a.last++
 	a.events.Submits = append(a.events.Submits,
@@ -43,14 +43,14 @@ func TestALateRequestIsNotSent(t *testing.T) {
 	}
 }
 
-// A request that waits at the node that is asked about it is pending, and not absent.
-func TestWhatWaitsIsPending(t *testing.T) {
+// A node reports a request that is in progress there as pending, not as absent.
+func TestRequestInProgressIsPending(t *testing.T) {
 	a := newAlone(t)
 	a.diskHangs = true
 	x := a.submit(api.Request{Identity: api.Identity{Key: "log"}, Command: []byte("put it")}, nil)
 	waits := func(key string) bool { return a.host.isPending(api.RequestID{Key: key}) }
 	if waits("other") || !waits("log") {
-		t.Error("what waits in the log is not told from what does not")
+		t.Error("only the proposed request must be pending")
 	}
 	a.diskHangs = false
 	a.run()
@@ -66,8 +66,8 @@ func TestWhatWaitsIsPending(t *testing.T) {
 	}
 }
 
-// Who leaves is answered at once, with what is known.
-func TestWhoLeavesIsAnswered(t *testing.T) {
+// A cancelled write is answered at once, even if its outcome is unknown.
+func TestCancelledWriteIsAnswered(t *testing.T) {
 	a := newAlone(t)
 	a.diskHangs = true
 	x := a.put("it")

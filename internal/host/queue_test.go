@@ -7,31 +7,32 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
-// named is a waiter with a key or in a session, or with neither.
-func named(id api.RequestID) *waiter {
+// newWaiter returns a waiter with the given ID, which may be zero.
+func newWaiter(id api.RequestID) *waiter {
 	return &waiter{step: querying, Submit: Submit{Request: api.Request{Identity: api.Identity{
 		Key: id.Key, Session: id.Session, Seq: id.Seq,
 	}}}}
 }
 
-// TestNoOfferIsLost plays a queue against a shelf that others, on other nodes, take from too: once
-// nobody tries any more, nothing is left on the shelf while somebody waits.
+// TestNoOfferIsLost runs a queue against a shelf from which other nodes take items too. When all
+// attempts have ended, no item is left while a request sleeps.
 func TestNoOfferIsLost(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var q waitQueues
 		var all []*waiter
 		items, index := 0, uint64(0)
-		settled := map[api.RequestID]bool{}
+		resolved := map[api.RequestID]bool{}
 		pick := func() int { return rapid.IntRange(0, len(all)-1).Draw(t, "waiter") }
 		leave := func(i int, took bool) {
 			q.leave(all[i], took)
 			all = append(all[:i:i], all[i+1:]...)
 		}
-		settle := func(id api.RequestID) {
+		resolve := func(id api.RequestID) {
 			if id != (api.RequestID{}) {
-				settled[id] = true
+				resolved[id] = true
 				q.resolve(index, id)
 			}
 		}
@@ -39,19 +40,19 @@ func TestNoOfferIsLost(t *testing.T) {
 			return rapid.SampledFrom([]api.RequestID{{}, {}, {Key: "a"}, {Key: "b"},
 				{Session: 1, Seq: 1}, {Session: 1, Seq: 2}}).Draw(t, "name")
 		}
-		// try is what a request does when it is woken, with what happens meanwhile.
+		// try runs the attempt of a woken request, and calls meanwhile before it has the result.
 		try := func(i int, meanwhile func()) {
 			w := all[i]
-			// An entry of its own, or one with what happens meanwhile behind it.
+			// The attempt has an entry of its own, or shares one with other requests.
 			index += uint64(rapid.IntRange(0, 1).Draw(t, "entry"))
-			at, found, repeats := index, items > 0, settled[w.id()]
-			if found && !repeats {
+			at, found, duplicate := index, items > 0, resolved[w.id()]
+			if found && !duplicate {
 				items--
-				settle(w.id())
+				resolve(w.id())
 			}
 			meanwhile()
-			if found || repeats {
-				leave(i, !repeats)
+			if found || duplicate {
+				leave(i, !duplicate)
 			} else {
 				w.unseen = at
 				q.sleep(w, at-1)
@@ -66,7 +67,7 @@ func TestNoOfferIsLost(t *testing.T) {
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			switch rapid.IntRange(0, 8).Draw(t, "step") {
 			case 0, 1:
-				w := named(name())
+				w := newWaiter(name())
 				q.join(w, []string{"shelf"})
 				all = append(all, w)
 			case 2:
@@ -94,7 +95,7 @@ func TestNoOfferIsLost(t *testing.T) {
 					}
 				}
 			case 8:
-				settle(name()) // by a fence, or through another node
+				resolve(name()) // by a fence, or through another node
 			}
 		}
 		for tried := true; tried; {
@@ -108,7 +109,7 @@ func TestNoOfferIsLost(t *testing.T) {
 			}
 		}
 		for _, w := range all {
-			if settled[w.id()] {
+			if resolved[w.id()] {
 				t.Fatalf("%v waits, and has its answer", w.id())
 			}
 		}
@@ -119,76 +120,92 @@ func TestNoOfferIsLost(t *testing.T) {
 			leave(0, false)
 		}
 		if len(q.byKey) != 0 || len(q.byID) != 0 {
-			t.Fatalf("nobody is left, and there are %d queues, %v", len(q.byKey), q.byID)
+			t.Fatalf("no request is left, but there are %d queues, %v", len(q.byKey), q.byID)
 		}
 	})
 }
 
-// joined is a request that has looked in vain, and waits for the newest offer to come.
-func joined(q *waitQueues, id api.RequestID) *waiter {
-	w := named(id)
+// addSleeper adds a request that was not ready before the first entry.
+func addSleeper(q *waitQueues, id api.RequestID) *waiter {
+	w := newWaiter(id)
 	q.join(w, []string{"shelf"})
 	w.unseen = 1
 	q.sleep(w, 0)
 	return w
 }
 
-func TestTheFirstInLineIsWokenFirst(t *testing.T) {
+func TestQueueWakesInOrder(t *testing.T) {
 	var q waitQueues
 	var all []*waiter
 	for range 4 {
-		all = append(all, joined(&q, api.RequestID{}))
+		all = append(all, addSleeper(&q, api.RequestID{}))
 	}
 	q.offer(1, "another", 9)
 	q.offer(2, "shelf", 2)
-	q.leave(all[0], false) // without having tried: the third is woken for it
+	q.leave(all[0], false) // it took nothing, so the third gets its wake-up
 	if woken := q.takeWoken(); !slices.Equal(woken, all[:3]) {
 		t.Errorf("woken are %v", woken)
 	}
 }
 
-// TestNobodyIsWokenTwice: until it sleeps again.
-func TestNobodyIsWokenTwice(t *testing.T) {
+// A request that is awake is not woken again until it sleeps.
+func TestQueueWakesOnlySleepers(t *testing.T) {
 	var q waitQueues
-	w := named(api.RequestID{})
+	w := newWaiter(api.RequestID{})
 	q.join(w, []string{"shelf"})
 	q.offer(1, "shelf", 1)
 	q.onRestored(1)
 	if len(q.takeWoken()) != 0 {
-		t.Error("it is woken while it looks")
+		t.Error("it is woken during its readiness check")
 	}
 	w.unseen = 1
-	q.sleep(w, 0) // what was offered meanwhile it has not seen
+	q.sleep(w, 0) // it has not seen the offer that came meanwhile
 	q.offer(2, "shelf", 1)
 	if woken := q.takeWoken(); len(woken) != 1 {
 		t.Errorf("it is woken %d times, not once", len(woken))
 	}
 }
 
-// TestAllOfASessionAreWokenWhenItEnds: it has no answer for any number any more.
-func TestAllOfASessionAreWokenWhenItEnds(t *testing.T) {
+func TestQueueWakesAllRequestsOfAnEndedSession(t *testing.T) {
 	var q waitQueues
-	first := joined(&q, api.RequestID{Session: 1, Seq: 1})
-	second := joined(&q, api.RequestID{Session: 1, Seq: 2})
-	other := joined(&q, api.RequestID{Session: 2, Seq: 1})
+	first := addSleeper(&q, api.RequestID{Session: 1, Seq: 1})
+	second := addSleeper(&q, api.RequestID{Session: 1, Seq: 2})
+	other := addSleeper(&q, api.RequestID{Session: 2, Seq: 1})
 	q.resolve(1, api.RequestID{Session: 1})
 	if first.step != woken || second.step != woken || other.step != sleeping {
 		t.Error(first.step, second.step, other.step)
 	}
 }
 
-func TestARepeatIsWokenWhenTheFirstIsServed(t *testing.T) {
+func TestQueueWakesADuplicateOfAServedRequest(t *testing.T) {
 	var q waitQueues
-	first, other := joined(&q, api.RequestID{Key: "k"}), joined(&q, api.RequestID{Key: "l"})
-	repeat := joined(&q, api.RequestID{Key: "k"})
+	first, other := addSleeper(&q, api.RequestID{Key: "k"}), addSleeper(&q, api.RequestID{Key: "l"})
+	duplicate := addSleeper(&q, api.RequestID{Key: "k"})
 	q.offer(1, "shelf", 1)
 	q.resolve(2, first.id())
 	q.leave(first, true)
-	if repeat.step != woken || other.step != sleeping {
-		t.Error(repeat.step, other.step)
+	if duplicate.step != woken || other.step != sleeping {
+		t.Error(duplicate.step, other.step)
 	}
-	q.leave(repeat, false) // it took nothing, and was not woken for what is there
+	q.leave(duplicate, false) // it took nothing, but no offer had woken it
 	if other.step != sleeping {
-		t.Error("another is woken for nothing")
+		t.Error("another request is woken without an offer")
+	}
+}
+
+// A readiness check does not cover an entry that is applied while the check runs.
+func TestQueueChecksAgainAfterAConcurrentEntry(t *testing.T) {
+	var q waitQueues
+	w := newWaiter(api.RequestID{})
+	w.unseen = 1
+	q.join(w, nil)
+	q.sleep(w, 0)
+	q.onApplied([]statemachine.EntryDone{{Index: 1}})
+	q.onApplied([]statemachine.EntryDone{{Index: 2}})
+	if q.sleep(w, 1); w.step != woken {
+		t.Error("the request sleeps, although entry 2 was not checked")
+	}
+	if q.sleep(w, 2); w.step != sleeping {
+		t.Error("the request is woken, although nothing has changed")
 	}
 }

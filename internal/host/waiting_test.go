@@ -7,21 +7,21 @@ import (
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
-func TestWhatIsThereIsTakenAtOnce(t *testing.T) {
+func TestWaitTakesAnAvailableItem(t *testing.T) {
 	a := newAlone(t)
 	a.put("it")
 	a.wants(a.take("", 0), "it")
 	a.wants(a.take("", 0), "must_wait")
-	a.wants(a.take("k", 0), "nothing") // its answer is final, and repeated
+	a.wants(a.take("k", 0), "nothing") // the answer is final, and is replayed
 	a.put("more")
 	again := a.take("k", 0)
 	if a.wants(again, "nothing"); !a.answers[again].Replayed {
-		t.Error("a repeat was executed")
+		t.Error("a duplicate was executed")
 	}
 }
 
-// First come, first served, and nothing of it is in the log before.
-func TestWhoWaitsIsServedInOrder(t *testing.T) {
+// Waiters are served in order of arrival, and append nothing to the log while they sleep.
+func TestWaitServesInOrder(t *testing.T) {
 	a := newAlone(t)
 	first, second, third := a.take("", 1000), a.take("k", 1000), a.take("", 50)
 	before := a.state.Point().Index
@@ -29,7 +29,7 @@ func TestWhoWaitsIsServedInOrder(t *testing.T) {
 		a.tick()
 	}
 	if now := a.state.Point().Index; now != before {
-		t.Errorf("%d entries were made for those who wait", now-before)
+		t.Errorf("%d entries were appended for sleeping requests", now-before)
 	}
 	a.wants(third, "must_wait")
 	a.wants(first, "")
@@ -40,9 +40,9 @@ func TestWhoWaitsIsServedInOrder(t *testing.T) {
 	a.wants(second, "two")
 }
 
-// When its time is over, a request with a key gets its final answer from the log, however long that
-// takes.
-func TestAFinalAnswerMayOutlastTheWait(t *testing.T) {
+// When its wait ends, a request with an idempotency key gets its final answer from the log, however
+// long that takes.
+func TestWaitFinalAnswerMayComeLate(t *testing.T) {
 	a := newAlone(t)
 	served, late := a.take("a", 50), a.take("b", 50)
 	a.put("it")
@@ -57,9 +57,9 @@ func TestAFinalAnswerMayOutlastTheWait(t *testing.T) {
 	a.wants(late, "nothing")
 }
 
-// The log had its answer, by which it was called, and has forgotten it: this node was away for
-// longer than the retention. The log would execute the request as a new one.
-func TestWhoWaitsIsNotExecutedAfterItsKeyIsForgotten(t *testing.T) {
+// An entry resolved the request, but this node lagged for longer than the retention, so the stored
+// reply is gone. The log would execute the request as a new one.
+func TestWaitIsNotExecutedAfterItsKeyExpired(t *testing.T) {
 	a := newAlone(t)
 	x := a.take("k", 1000)
 	a.host.callers.queues.onApplied([]statemachine.EntryDone{{
@@ -69,8 +69,8 @@ func TestWhoWaitsIsNotExecutedAfterItsKeyIsForgotten(t *testing.T) {
 	a.wants(x, "deadline_passed")
 }
 
-// A caller who seems to have left gets what is there, but does not wait for more.
-func TestWhoSeemsToHaveLeftDoesNotWait(t *testing.T) {
+// A cancelled request takes an item that is already there, but does not wait for one.
+func TestWaitCancellation(t *testing.T) {
 	a := newAlone(t)
 	x := a.take("", 1000)
 	a.events.Cancelled = append(a.events.Cancelled, x)
@@ -83,28 +83,28 @@ func TestWhoSeemsToHaveLeftDoesNotWait(t *testing.T) {
 	}
 }
 
-func TestWhoWaitsIsAnsweredAtTheEnd(t *testing.T) {
+func TestWaitOverloadAndShutdown(t *testing.T) {
 	a := newAlone(t)
-	stands, full := a.take("", 1000), a.take("k", 1000)
+	asleep, full := a.take("", 1000), a.take("k", 1000)
 	for range 300 {
 		full = a.take("", 1000)
 	}
 	a.wants(full, "overload")
-	a.events.Cancelled = append(a.events.Cancelled, stands+2)
+	a.events.Cancelled = append(a.events.Cancelled, asleep+2)
 	a.run() // there is room for one more
 	a.applierHangs = true
-	looks := a.take("", 1000)
+	checking := a.take("", 1000)
 	a.events.Drain = true
 	a.run()
-	a.wants(stands, "draining")
-	a.wants(looks, "")
+	a.wants(asleep, "draining")
+	a.wants(checking, "")
 	a.host.Abandon(a.now, &a.events)
 	a.run()
-	a.wants(looks, "draining")
+	a.wants(checking, "draining")
 }
 
 // The applier is busy for longer than a request may take.
-func TestALookHasADeadline(t *testing.T) {
+func TestWaitCheckTimesOut(t *testing.T) {
 	a := newAlone(t)
 	a.applierHangs = true
 	x := a.take("", 1<<20)
@@ -113,18 +113,16 @@ func TestALookHasADeadline(t *testing.T) {
 	}
 	a.wants(x, "no_leader")
 	a.applierHangs = false
-	a.run() // its answer finds nobody
+	a.run() // the late result is ignored
 	a.wants(x, "no_leader")
 }
 
-// A request that has its answer takes no more memory: a node serves for years.
-func TestAnsweredRequestsAreForgotten(t *testing.T) {
+// An answered request must free its memory, because a node runs for years.
+func TestWaitFreesAnsweredRequests(t *testing.T) {
 	a := newAlone(t)
 	for range 3 {
 		a.put("it")
 		a.wants(a.take("", 1000), "it")
 	}
-	if c := &a.host.callers; len(c.waiters)+len(c.reads) != 0 {
-		t.Errorf("all have their answers, and %d requests are kept", len(c.waiters))
-	}
+	a.wantsEmpty()
 }
