@@ -18,6 +18,7 @@ const clusters = 6
 func simulate(t *testing.T, all *application.App, seen *tally) {
 	t.Helper()
 	next := 0
+	waits := func(encoded []byte) bool { return seen.blocking[string(encoded)] }
 	a := &sim.Application{
 		New: func() statemachine.Machine { return begun(all) },
 		Draw: func(below func(int) int, read bool) []byte {
@@ -28,10 +29,14 @@ func simulate(t *testing.T, all *application.App, seen *tally) {
 			if len(among) == 0 {
 				return nil
 			}
+			// In the order of a history, a blocking call is nearly always ready. Extra ones must wait.
+			if extra := among[below(len(among))]; waits(extra) && below(3) > 0 {
+				return extra
+			}
 			next += 1 + below(2) // nearly in their order, in which they build on each other
 			return among[next%len(among)]
 		},
-		Waits: func(encoded []byte) bool { return seen.blocking[string(encoded)] },
+		Waits: waits,
 		Differ: func(a, b statemachine.Machine) (string, bool) {
 			field, differ := a.(*application.Machine).Differ(b.(*application.Machine))
 			return "field " + field, differ
