@@ -123,8 +123,8 @@ var clusterScenes = []cliScene{
 		"--key k1 stack delete jobs", "stack delete jobs"}},
 	{"member_exists", admin(api.CodeMemberExists, "node 2 is already a member"),
 		[]string{"member add 2 127.0.0.1:22379"}},
-	{"number_used", admin(api.CodeNumberUsed, "node 4 was removed, and numbers are never used "+
-		"again: choose another"), []string{"member add 4 127.0.0.1:42379"}},
+	{"number_used", admin(api.CodeNumberUsed, "node 4 was removed, and node IDs are "+
+		"never reused: choose another ID"), []string{"member add 4 127.0.0.1:42379"}},
 	{"member_unreachable", admin(api.CodeMemberUnreachable, "the leader, node 1, cannot "+
 		"connect to node 6 at 127.0.0.1:1"), []string{"member add 6 127.0.0.1:1"}},
 	{"learner_behind", admin(api.CodeLearnerBehind, "node 4 has not caught up with the log"),

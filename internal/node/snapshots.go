@@ -35,7 +35,7 @@ func (a *applier) snapshotIfDue() {
 		space := n.diskSpace()
 		a.snapshots.with(func(s *host.Snapshots) { s.End(n.now(), size, err != nil, space) })
 		if err == nil {
-			n.config.Logger.Info("snapshot", "index", meta.LastIncludedIndex, "bytes", size)
+			n.config.Logger.Info("saved a snapshot", "index", meta.LastIncludedIndex, "bytes", size)
 			n.inbox.put(func(p *host.Events) { p.Saved = append(p.Saved, meta) })
 		}
 	})

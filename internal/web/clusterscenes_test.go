@@ -144,8 +144,8 @@ var clusterScenes = []scene{
 	{"member_no_leader", with(minority,
 		adminRefuses(api.CodeNoLeader, "timed out waiting for the leader")),
 		asking("DELETE", "/v1/members/2", "")},
-	{"member_last_voter", adminRefuses(api.CodeUnsafeChange, "node 1 is the last voter: without it "+
-		"there is no cluster"), asking("DELETE", "/v1/members/1", "")},
-	{"member_earlier_change", adminRefuses(api.CodeNoLeader, "an earlier change of the membership is "+
-		"not complete"), asking("POST", "/v1/members/4/promote", "")},
+	{"member_last_voter", adminRefuses(api.CodeUnsafeChange, "node 1 is the last voter, "+
+		"and a cluster needs at least one"), asking("DELETE", "/v1/members/1", "")},
+	{"member_earlier_change", adminRefuses(api.CodeNoLeader, "an earlier membership change is "+
+		"still in progress"), asking("POST", "/v1/members/4/promote", "")},
 }

@@ -26,8 +26,8 @@ var memberScenes = []scene{
 		asking("DELETE", "/v1/members/9", "")},
 	{"member_exists", adminRefuses(api.CodeMemberExists, "node 2 is already a member"),
 		asking("POST", "/v1/members", `{"id":2,"peer":"127.0.0.1:22379"}`)},
-	{"number_used", adminRefuses(api.CodeNumberUsed, "node 4 was removed, and numbers are never "+
-		"used again: choose another"), asking("POST", "/v1/members", `{"id":4}`)},
+	{"number_used", adminRefuses(api.CodeNumberUsed, "node 4 was removed, and node IDs are "+
+		"never reused: choose another ID"), asking("POST", "/v1/members", `{"id":4}`)},
 	{"member_unreachable", adminRefuses(api.CodeMemberUnreachable, "the leader, node 1, cannot "+
 		"connect to node 6 at 127.0.0.1:1"),
 		asking("POST", "/v1/members", `{"id":6,"peer":"127.0.0.1:1"}`)},
