@@ -91,7 +91,7 @@ func TestMainCommands(t *testing.T) {
 		{"take --help", 0, "jobs take TEXT"},
 		{"settings set Hold_Upgrades TRUE", 0, "hold-upgrades is now true on all nodes"},
 		{"settings --json", 0, `"hold_upgrades":true`},
-		{"status", 0, "release before; `jobs settings set hold-upgrades false`"},
+		{"status", 0, "previous release; run `jobs settings set hold-upgrades false`"},
 		{"settings set hold-upgrades maybe", 2, "must be true or false"},
 		{"--help", 0, "Hands out jobs.\n"},
 		{"version", 0, "jobs "},

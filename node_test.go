@@ -85,7 +85,7 @@ func TestNodeMounted(t *testing.T) {
 
 func TestNodeMountedWithInvalidURL(t *testing.T) {
 	_, err := newJobs().app.Start(drystone.Options{Dir: t.TempDir(), URL: "ftp://example.com/jobs"})
-	if err == nil || !strings.Contains(err.Error(), "Options.URL: ftp://example.com/jobs: ") {
+	if err == nil || !strings.Contains(err.Error(), `Options.URL: "ftp://example.com/jobs": `) {
 		t.Error(err)
 	}
 }
