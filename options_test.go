@@ -16,9 +16,9 @@ func TestOptionsAreValidated(t *testing.T) {
 		`address 2 of Options.Cluster is ""`:          {Cluster: []string{"a:1", ""}},
 		`address 1 of Options.Cluster is "127.0.0.1"`: {Cluster: []string{"127.0.0.1"}},
 		"duplicate address a:1 in Options.Cluster":    {Cluster: []string{"a:1", "a:1"}},
-		"--dir is not allowed here":                 {Flags: []string{"--dir=x"}},
+		"--dir is not allowed here":                   {Flags: []string{"--dir=x"}},
 		"unknown flag: --heart":                       {Flags: []string{"--heart=5ms"}},
-		`"5ms" is not a flag`:                            {Flags: []string{"5ms"}},
+		`"5ms" is not a flag`:                         {Flags: []string{"5ms"}},
 		"--heartbeat 1ms is too short":                {Flags: []string{"--heartbeat", "1ms"}},
 		"Options.HTTP 0.0.0.0:0 can be reached":       {HTTP: "0.0.0.0:0"},
 		"anyone who can reach that address": {
