@@ -1,7 +1,7 @@
 package dev
 
 import (
-	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/events/recorder"
 	"github.com/drystone-store/drystone/internal/failure"
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -17,7 +17,7 @@ func (s *supervisor) startRecording(path string) (stop func() error, err error) 
 	for _, n := range s.layout.Nodes {
 		ids, addresses = append(ids, n.ID), append(addresses, n.HTTP)
 	}
-	recording, err := events.Start(path, "live", ids, addresses)
+	recording, err := recorder.Start(path, "live", ids, addresses)
 	if err != nil {
 		return nil, failure.New("--record %s: %s", path, words.File(err))
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/events/recorder"
 )
 
 // happening has the fields of events that the tests look at.
@@ -127,11 +128,11 @@ func TestRecord(t *testing.T) {
 		addresses = append(addresses, s.Address())
 	}
 	path := filepath.Join(t.TempDir(), "run.jsonl")
-	recording, err := events.Start(path, "live", []uint64{1, 2, 3}, addresses)
+	recording, err := recorder.Start(path, "live", []uint64{1, 2, 3}, addresses)
 	if err != nil {
 		t.Fatal(err)
 	}
-	recording.Tell(1, events.Fault{Text: "is closed"})
+	recording.Add(1, events.Fault{Text: "is closed"})
 	if err := servers[0].Close(t.Context()); err != nil {
 		t.Error(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/events/recorder"
 	"github.com/drystone-store/drystone/internal/ports"
 	"github.com/drystone-store/drystone/internal/process"
 	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
@@ -244,7 +244,7 @@ func viewWords(views []view) string {
 }
 
 // record writes what the nodes do to a file; "" does not.
-func (c *cluster) record(path string) (*events.Recording, error) {
+func (c *cluster) record(path string) (*recorder.Recorder, error) {
 	if path == "" {
 		return nil, nil
 	}
@@ -253,5 +253,5 @@ func (c *cluster) record(path string) (*events.Recording, error) {
 	for _, n := range c.nodes {
 		nodes, addresses = append(nodes, uint64(n.id)), append(addresses, n.http)
 	}
-	return events.Start(path, "torture", nodes, addresses)
+	return recorder.Start(path, "torture", nodes, addresses)
 }

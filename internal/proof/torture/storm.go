@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/events/recorder"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
@@ -62,7 +63,7 @@ type storm struct {
 	out     *history.Writer
 	now     func() int64
 
-	recording *events.Recording // nil: there is none
+	recording *recorder.Recorder // nil: there is none
 
 	mu      sync.Mutex
 	running map[int]string // names of the present faults
@@ -94,12 +95,12 @@ func (s *storm) run(ctx context.Context, names []string) {
 			continue
 		}
 		id := s.begun(name)
-		s.recording.Tell(0, events.Fault{ID: fmt.Sprint(id), Text: name + ": " + detail})
+		s.recording.Add(0, events.Fault{ID: fmt.Sprint(id), Text: name + ": " + detail})
 		lifts.Go(func() {
 			rest(ctx, lasts)
 			lift()
 			s.over(id)
-			s.recording.Tell(0, events.Fault{
+			s.recording.Add(0, events.Fault{
 				ID: fmt.Sprint(id), Text: "over: " + name + ": " + detail, Healed: true,
 			})
 			s.out.Fault(history.Fault{Class: name, Detail: detail, FromNs: from, ToNs: s.now()})
