@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
@@ -14,7 +15,8 @@ func SetCompareInterval[S any](a *App[S], d time.Duration) { application.Of(a).C
 // StartUnannounced starts a node that never announces its release.
 func StartUnannounced[S any](a *App[S], o Options) (*Node, error) {
 	app := application.Of(a)
-	n, err := start(app.Name, &o, func() statemachine.Machine { return app.NewMachine() }, nil)
+	n, err := start(app.Name, &o, func() statemachine.Machine { return app.NewMachine() },
+		gateway.Application{})
 	if err == nil {
 		n.runInBackground(func(context.Context) error { return nil })
 	}

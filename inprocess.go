@@ -2,36 +2,98 @@ package drystone
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"net/http"
+	"time"
 
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/web"
 )
 
-// inProcess takes the requests of a node's own client to that node, without a network.
+// inProcess connects a node's own client to that node. The service's operations go directly to the
+// gateway. Other routes that a caller names, such as "status", exist only in HTTP, and go to the
+// node's handler.
 type inProcess struct{ *Node }
 
-// RoundTrip has the node answer a request.
+// HasOperation reports whether the service has a write, or a read, with a name.
+func (n inProcess) HasOperation(name string, write bool) bool {
+	op := n.server.Gateway().Application().Operation(name)
+	return op != nil && op.Read != write
+}
+
+// CallOperation runs one attempt of an operation through the gateway.
+func (n inProcess) CallOperation(
+	ctx context.Context, name string, input []byte, o client.CallOptions, timeout time.Duration,
+) ([]byte, *Error) {
+	if n.closing.Load() {
+		return nil, &Error{Code: client.CodeUnreachable}
+	}
+	g := n.server.Gateway()
+	call := g.NewCall(gateway.Caller{Principal: gateway.Trusted, InProcess: true})
+	defer call.Finish()
+	defer call.Publish("")
+	call.Operation, call.Options = g.Application().Operation(name), readOptions(o.ReadOptions)
+	call.SetTimeout(timeout)
+	var e *gateway.Error
+	if o.Key != "" {
+		e = call.SetKey(o.Key)
+	}
+	if e == nil {
+		e = call.AcceptInput(ctx, input)
+	}
+	if e != nil {
+		call.Fail(e)
+	} else {
+		e = call.Do(ctx)
+	}
+	r := &call.Result
+	if e != nil {
+		return nil, &Error{
+			Code: string(e.Code), Title: e.Title, Status: e.Status, Detail: e.Detail, Next: e.Next,
+			Outcome: string(e.Outcome), RequestID: call.ID(), RetrySafe: e.RetrySafe, Refused: e.Refused,
+			Replayed: r.Replayed,
+		}
+	}
+	*o.Meta = client.Meta{Index: r.Index, Term: r.Term, Replayed: r.Replayed}
+	if r.Logged {
+		o.Meta.RequestID = call.ID()
+	} else if o.Stale {
+		o.Meta.StaleMs = r.StaleMs
+	}
+	return r.JSON, nil
+}
+
+func readOptions(o client.ReadOptions) api.ReadOptions {
+	options := api.ReadOptions{MinIndex: o.MinIndex}
+	if o.Stale {
+		options.Consistency = api.Stale
+	}
+	if o.Stale && o.MaxStale > 0 {
+		options.MaxStaleMs = uint64(max(1, o.MaxStale.Milliseconds()))
+	}
+	return options
+}
+
+// RoundTrip serves a request with the node's HTTP handler.
 func (n inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 	if n.closing.Load() {
 		return nil, http.ErrServerClosed
 	}
-	w := &response{header: http.Header{}}
-	r = r.Clone(web.WithCaller(r.Context()))
+	w := &response{header: http.Header{}, status: http.StatusOK}
+	r = r.Clone(web.InProcess(r.Context()))
 	r.Host, r.RequestURI = r.URL.Host, r.URL.RequestURI()
 	n.ServeHTTP(w, r)
-	if w.status == 0 {
-		w.status = http.StatusOK
-	}
-	// It is for clients far away: here it would hold up all other calls, too.
-	w.header.Del("Retry-After")
+	w.header.Del("Retry-After") // the client has only this endpoint, so it would delay all its calls
 	return &http.Response{
 		StatusCode: w.status, Header: w.header, Request: r, ContentLength: int64(w.body.Len()),
 		Body: io.NopCloser(&w.body),
 	}, nil
 }
 
-// response gathers an answer in memory.
+// response is an http.ResponseWriter that writes to memory.
 type response struct {
 	header http.Header
 	status int

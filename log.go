@@ -11,8 +11,9 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/gateway"
+	op "github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/web"
 )
 
 // Log is a replicated log for a program that applies the commands itself, in a loop over
@@ -50,9 +51,8 @@ func OpenLog(o Options) (*Log, error) {
 	l := &Log{entries: make(chan *Entry), loopDone: make(chan struct{})}
 	l.endLoop = sync.OnceFunc(func() { close(l.loopDone) })
 	newMachine := func() statemachine.Machine { return &application.LogMachine{Deliver: l.deliver} }
-	n, err := start("log", &o, newMachine, func(api *web.API) {
-		api.AddCall(application.Propose)
-		api.AddCall(application.Sync)
+	n, err := start("log", &o, newMachine, gateway.Application{
+		Operations: []*op.Description{&application.Propose, &application.Sync},
 	})
 	if err != nil {
 		return nil, err

@@ -20,7 +20,7 @@ func (a *App[S]) Main() {
 	app := application.Of(a)
 	instance := app.NewInstance()
 	program := command.App{
-		Name: app.Name, Long: app.Help, Routes: routes(instance), Machine: instance.NewMachine,
+		Name: app.Name, Long: app.Help, API: describe(instance), Machine: instance.NewMachine,
 		Work: func(ctx context.Context, s *server.Server) error {
 			n, err := newNode(s)
 			if err != nil {

@@ -95,9 +95,9 @@ func TestMainCommands(t *testing.T) {
 		{"settings set hold-upgrades maybe", 2, "must be true or false"},
 		{"--help", 0, "Hands out jobs.\n"},
 		{"version", 0, "jobs "},
-		{"explain needs-upgrade", 0, "Bring all nodes to one release"},
+		{"explain needs-upgrade", 0, "Run the same release on all nodes"},
 		{"explain not_found", 0, `"refused":true`},
-		{"explain lease_lost", 0, "An error of this application's own"},
+		{"explain lease_lost", 0, "An error defined by this service"},
 	} {
 		if output, status := run(c.line); status != c.status || !strings.Contains(output, c.want) {
 			t.Errorf("jobs %s: exit status %d: %s, want %d: %s", c.line, status, output, c.status, c.want)

@@ -12,10 +12,11 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/httpclient"
+	op "github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/web"
 )
 
 // Node is a cluster member that runs in this process. It is a [Caller] that needs no network
@@ -46,7 +47,7 @@ func (a *App[S]) Start(o Options) (*Node, error) {
 	app := application.Of(a)
 	instance := app.NewInstance()
 	newMachine := func() statemachine.Machine { return instance.NewMachine(o.Log) }
-	n, err := start(app.Name, &o, newMachine, routes(instance))
+	n, err := start(app.Name, &o, newMachine, describe(instance))
 	if err != nil {
 		return nil, err
 	}
@@ -142,14 +143,14 @@ func (a *App[S]) runWorkers(ctx context.Context, n *Node, instance *application.
 
 // start starts a node with any state machine. It returns before the node has loaded its data.
 func start(
-	name string, o *Options, newMachine func() statemachine.Machine, routes func(*web.API),
+	name string, o *Options, newMachine func() statemachine.Machine, app gateway.Application,
 ) (*Node, error) {
 	c, err := o.config(name)
 	if err != nil {
 		return nil, err
 	}
 	c.Machine = newMachine
-	s, err := server.Start(server.Config{Node: c, HTTP: o.HTTP, Routes: routes})
+	s, err := server.Start(server.Config{Node: c, HTTP: o.HTTP, Application: app})
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot start: %w", name, err)
 	}
@@ -169,18 +170,12 @@ func newNode(s *server.Server) (n *Node, err error) {
 	return n, err
 }
 
-// routes returns a function that adds an instance's operations to a node's HTTP API.
-func routes(instance *application.Instance) func(*web.API) {
-	return func(api *web.API) {
-		name := instance.App.Name
-		api.Upgraded(instance.Status)
-		api.Describe(func() []byte { return fmt.Appendf(nil, `{"info": {"title": %q}}`, name) })
-		api.Program(name)
-		api.Say(application.OperationName)
-		api.Newer(application.RefuseIfNewer)
-		for _, d := range instance.Operations() {
-			api.AddCall(d)
-		}
-		api.AddRoute(application.HoldUpgrades)
+// describe returns the description of a service for the gateway and the command line.
+func describe(instance *application.Instance) gateway.Application {
+	return gateway.Application{
+		Name: instance.App.Name, Operations: instance.Operations(),
+		Settings:      []*op.Description{&application.HoldUpgrades},
+		FormatCommand: application.OperationName, Status: instance.Status,
+		InNewerRelease: application.RefuseIfNewer,
 	}
 }

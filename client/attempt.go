@@ -76,6 +76,9 @@ func (c *Client) attempt(ctx context.Context, k call, e *endpoint) (reply, *Erro
 func (c *Client) exchange(ctx context.Context, k call, endpoint string, share time.Duration) (
 	r reply, err *Error,
 ) {
+	if node := c.localNodeFor(&k); node != nil {
+		return exchangeLocal(ctx, node, &k, endpoint, share)
+	}
 	// If there was no connection yet, TLS handshake included, the request was not sent. After that it
 	// may have been sent, whatever the error says.
 	var connections atomic.Int32
@@ -152,10 +155,14 @@ func (c *Client) head(req *http.Request, k *call, share time.Duration) {
 	if c.token != "" {
 		h["Authorization"] = []string{"Bearer " + c.token}
 	}
-	// The node gets a little less time than this side waits, so that its answer still arrives.
+	h["Drystone-Timeout"] = []string{strconv.FormatInt(k.nodeTimeout(share).Milliseconds(), 10) + "ms"}
+}
+
+// nodeTimeout returns the node's timeout for an attempt. It is a little less than the client waits,
+// so that the reply arrives in time.
+func (k *call) nodeTimeout(share time.Duration) time.Duration {
 	share -= k.patience.now
-	asked := min(share-min(share/10, 100*time.Millisecond), longestAsked)
-	h["Drystone-Timeout"] = []string{strconv.FormatInt(max(1, asked.Milliseconds()), 10) + "ms"}
+	return max(time.Millisecond, min(share-min(share/10, 100*time.Millisecond), longestAsked))
 }
 
 func metaOf(h http.Header) Meta {

@@ -26,6 +26,7 @@ type call struct {
 	blocks      bool              // of a Caller: the operation is known to wait
 	makesRoom   bool              // it may be what ends table_full, so it does not wait for that
 	patience    patience
+	readOptions ReadOptions // also in query
 
 	// The identity of a write. A read has none.
 	write      bool
@@ -160,7 +161,7 @@ func (c *Client) read(ctx context.Context, path string, q url.Values, o ReadOpti
 
 // read adds to a call how fresh its answer must be.
 func (o *ReadOptions) read(k call) call {
-	k.alone = o.Stale
+	k.alone, k.readOptions = o.Stale, *o
 	if o.Stale {
 		k.query.Set("consistency", "stale")
 		if o.MaxStale > 0 {

@@ -11,12 +11,12 @@ import (
 	"os"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/watch"
-	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/store/storehttp"
 )
 
 // oneNode runs a cluster of one node in this process. It returns its address and a function that
@@ -30,28 +30,20 @@ func oneNode() (address string, stop func()) {
 	front, err := net.Listen("tcp", "127.0.0.1:0")
 	must(err)
 	address = front.Addr().String()
-	changes := watch.NewHub(budget.New(web.DefaultBudgetBytes))
-	n, err := node.Open(node.Config{
-		ID: 1, Cluster: map[uint64]string{1: peers.Addr().String()}, Dir: dir, PeerListener: peers,
-		AdvertiseHTTP: address, Logger: quiet,
-		Machine: func() statemachine.Machine {
-			s := store.New()
-			changes.Attach(s)
-			return s
+	s, err := server.Start(server.Config{
+		Listener: front, Application: storeapi.Application, Routes: storehttp.Routes,
+		Node: node.Config{
+			ID: 1, Cluster: map[uint64]string{1: peers.Addr().String()}, Dir: dir, PeerListener: peers,
+			AdvertiseHTTP: address, Logger: quiet,
+			Machine: func() statemachine.Machine { return store.New() },
 		},
 	})
 	must(err)
-	must(n.Load())
-	config := web.Config{Logger: quiet, Routes: web.Store, Changes: changes}
-	server := web.NewServer(web.New(n, config), quiet)
-	done := make(chan error)
-	go func() { done <- server.Serve(front) }()
+	<-s.Loaded()
 	return address, func() {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		n.Close(ctx)
-		server.Close()
-		<-done
+		s.Close(ctx)
 		os.RemoveAll(dir)
 	}
 }

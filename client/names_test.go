@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -13,7 +12,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -44,8 +42,7 @@ func anyName(r *rand.Rand) string {
 // A call reaches the right stack, whatever its name is, and also if the endpoint has a path with
 // characters that should be escaped.
 func TestAnyNameArrives(t *testing.T) {
-	quiet := slog.New(slog.DiscardHandler)
-	node := httptest.NewServer(web.New(webtest.New(), web.Config{Logger: quiet, Routes: web.Store}))
+	node := httptest.NewServer(webtest.NewAPI(webtest.New()))
 	defer node.Close()
 	c, err := client.New(client.Options{Endpoints: []string{node.URL}, Fixed: true})
 	if err != nil {

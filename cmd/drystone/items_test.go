@@ -8,8 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/budget"
-	"github.com/drystone-store/drystone/internal/watch"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
@@ -25,9 +23,7 @@ type memoryNode struct {
 func newMemoryNode(t *testing.T, before func(*memoryNode, *http.Request)) *memoryNode {
 	service := webtest.New()
 	service.With(func(s *webtest.Service) { s.View.Members = nil })
-	changes := watch.NewHub(budget.New(web.DefaultBudgetBytes))
-	changes.Attach(service.Store)
-	n := &memoryNode{t: t, api: web.New(service, web.Config{Routes: web.Store, Changes: changes})}
+	n := &memoryNode{t: t, api: webtest.NewAPI(service)}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if before != nil {
 			before(n, r)

@@ -18,7 +18,8 @@ import (
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/store/storehttp"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -45,7 +46,8 @@ minority of the nodes.`,
   drystone pop jobs
   drystone kv put color red`,
 	Machine:  func(*slog.Logger) statemachine.Machine { return store.New() },
-	Routes:   web.Store,
+	API:      storeapi.Application,
+	Routes:   storehttp.Routes,
 	Commands: commands,
 	Try: [][2]string{
 		{"push", "curl -d 10 URL/v1/stacks/jobs/push"}, {"pop", "drystone pop jobs"},

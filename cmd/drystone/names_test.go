@@ -3,22 +3,19 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
 // A command reaches the right stack, whatever its name is. Only a zero byte is impossible in
 // arguments.
 func TestAnyNameFromTheCommandLine(t *testing.T) {
-	quiet := web.Config{Logger: slog.New(slog.DiscardHandler), Routes: web.Store}
-	node := httptest.NewServer(web.New(webtest.New(), quiet))
+	node := httptest.NewServer(webtest.NewAPI(webtest.New()))
 	defer node.Close()
 	t.Setenv("DRYSTONE_ENDPOINTS", node.URL)
 	drystone := func(args ...string) (string, int) {

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -20,7 +19,7 @@ import (
 // addresses.
 func fakeNode(t *testing.T, id uint64, others ...string) (address string) {
 	service := webtest.New()
-	server := httptest.NewServer(web.New(service, web.Config{Version: "test", Routes: web.Store}))
+	server := httptest.NewServer(webtest.NewAPI(service))
 	t.Cleanup(server.Close)
 	address = server.Listener.Addr().String()
 	service.With(func(s *webtest.Service) {

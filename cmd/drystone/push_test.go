@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"log/slog"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -30,8 +28,7 @@ func TestTooLargeFromStandardInput(t *testing.T) {
 	settings := api.DefaultSettings()
 	settings.MaxValueBytes = 100
 	service.Set(settings)
-	quiet := web.Config{Logger: slog.New(slog.DiscardHandler), Routes: web.Store}
-	node := httptest.NewServer(web.New(service, quiet))
+	node := httptest.NewServer(webtest.NewAPI(service))
 	defer node.Close()
 	t.Setenv("DRYSTONE_ENDPOINTS", node.URL)
 	file, err := os.Create(filepath.Join(t.TempDir(), "value"))

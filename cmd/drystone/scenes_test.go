@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -165,7 +164,7 @@ func admin(code api.Code, detail string) func(*webtest.Service) {
 
 func (s *cliScene) serve() *httptest.Server {
 	service := webtest.New()
-	server := httptest.NewServer(web.New(service, web.Config{Version: "test", Routes: web.Store}))
+	server := httptest.NewServer(webtest.NewAPI(service))
 	settings := api.DefaultSettings()
 	settings.MaxValueBytes = 10 // so that a value that is too large fits on a line
 	service.Set(settings)

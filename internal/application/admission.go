@@ -99,7 +99,7 @@ func refuseUnsupported(reply []byte) *operation.Refusal {
 
 func needsUpgrade(detail string) *operation.Refusal {
 	return &operation.Refusal{
-		Status: 503, Code: "needs_upgrade", Title: "Not all nodes have this operation yet",
+		Status: 503, Code: "needs_upgrade", Title: "Operation not supported by all nodes",
 		Detail: detail,
 	}
 }

@@ -54,11 +54,12 @@ func (i *Instance) Status() api.Application {
 }
 
 // Operations describes the application's operations, in the order of their declaration.
-func (i *Instance) Operations() (all []operation.Description) {
+func (i *Instance) Operations() (all []*operation.Description) {
 	for _, o := range i.App.Operations {
-		all = append(all, operation.Description{
+		all = append(all, &operation.Description{
 			Name: o.Name, Summary: o.Help, Read: o.Read, Waits: o.Ready != nil,
 			Input: jsonvalue.Schema(o.In), Output: jsonvalue.Schema(o.Out),
+			Names: func([]byte) []string { return []string{o.Name} },
 			Admit: i.admitFunc(o), ParseInput: o.parseInput, FormatResult: FormatResult,
 		})
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -25,7 +24,7 @@ type server struct {
 
 func newServer(t *testing.T) *server {
 	s := &server{node: webtest.New(), done: make(chan struct{})}
-	api := web.New(s.node, web.Config{Routes: web.Store})
+	api := webtest.NewAPI(s.node)
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		if s.seen = append(s.seen, r); len(s.seen) == 100 {

@@ -13,15 +13,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// App describes an application to the command line. For a service, the examples and the default of
-// Shows are derived from the operations that Routes registers.
+// App describes an application to the command line. Examples and hints that are omitted are derived
+// from its operations.
 type App struct {
 	Name    string // the name of the executable
 	Version string // default: the version of the main module
@@ -30,7 +30,9 @@ type App struct {
 	Example string // example commands for --help, indented, one per line
 
 	Machine func(*slog.Logger) statemachine.Machine
-	Routes  func(*web.API) // as in web.Config; each operation of a service also becomes a command
+	// API describes the application to the gateway. Each of its Operations also becomes a command.
+	API    gateway.Application
+	Routes server.Routes
 
 	// Work, if not nil, runs in each node from the time the node has loaded its data until the context
 	// is cancelled. If it returns an error, the node exits.
@@ -48,8 +50,6 @@ type App struct {
 
 	Port    int     // HTTP port of node 1, default 12380; its peer port is one lower
 	Engines Engines // default: only replica.Native
-
-	front *web.API // see manual
 }
 
 // withDefaults returns a copy of a with the version, the examples and Shows filled in.
@@ -60,9 +60,10 @@ func (a App) withDefaults() *App {
 			a.Version = info.Main.Version
 		}
 	}
+	server.CheckApplication(a.API)
 	var write, read *operationCommand // the first operation of each kind
-	for _, call := range a.manual().Calls() {
-		o := describeCommand(call)
+	for _, call := range a.API.Operations {
+		o := describeCommand(*call)
 		switch {
 		case !o.Read:
 			write = cmp.Or(write, o)
@@ -85,7 +86,7 @@ func (a App) withDefaults() *App {
 }
 
 // isService reports whether the application was declared with package drystone.
-func (a *App) isService() bool { return len(a.manual().Calls()) > 0 }
+func (a *App) isService() bool { return a.API.IsService() }
 
 // env returns the name of the environment variable for a flag, such as DRYSTONE_LOG_LEVEL.
 func (a *App) env(setting string) string {

@@ -3,12 +3,13 @@ package command
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/store/storehttp"
 )
 
 // app has two commands of its own, which do nothing.
 var app = &App{
-	Name: "drystone", Version: "test", Routes: web.Store,
+	Name: "drystone", Version: "test", API: storeapi.Application, Routes: storehttp.Routes,
 	Commands: func(*Globals) []*cobra.Command {
 		push, pop := &cobra.Command{Use: "push"}, &cobra.Command{Use: "pop"}
 		pop.Flags().Int("count", 1, "")

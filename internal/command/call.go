@@ -240,9 +240,9 @@ func (g *Globals) maxValueBytes() int64 {
 // to exceed limit, without reading the rest.
 func (g *Globals) stdinValue(in io.Reader, limit int64) ([]byte, error) {
 	over := func(size string) error {
-		e, _ := g.app.manual().Explain("value_too_large")
+		e, _ := g.app.API.Explain("value_too_large")
 		return g.callFailure(&client.Error{
-			Code: e.Code, Title: e.Title, Outcome: client.OutcomeNotApplied, RetrySafe: true,
+			Code: string(e.Code), Title: e.Title, Outcome: client.OutcomeNotApplied, RetrySafe: true,
 			Detail: fmt.Sprintf("Standard input is too large: %s bytes, and max_value_bytes is %d.",
 				size, limit),
 			RequestID: cmp.Or(g.key, client.NewKey()), Next: e.Next,

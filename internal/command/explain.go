@@ -6,17 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/gateway"
 )
-
-// manual returns an API that is never served. It is used to look up the application's operations
-// and error codes.
-func (a *App) manual() *web.API {
-	if a.front == nil {
-		a.front = web.New(nil, web.Config{Routes: a.Routes})
-	}
-	return a.front
-}
 
 func newExplainCommand(g *Globals) *cobra.Command {
 	c := &cobra.Command{
@@ -37,15 +28,14 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 				return listCodes(c, g)
 			}
 			code := strings.ReplaceAll(strings.ToLower(strings.TrimSpace(args[0])), "-", "_")
-			manual := g.app.manual()
-			e, ok := manual.Explain(code)
+			e, ok := g.app.API.Explain(code)
 			if !ok {
-				return unknownCodeError(manual, args[0], code)
+				return unknownCodeError(g.app.API.ErrorTable(), args[0], code)
 			}
 			if g.JSON {
 				return PrintJSON(c.OutOrStdout(), explanationJSON(e))
 			}
-			_, err := fmt.Fprint(c.OutOrStdout(), g.app.named(e.Text()))
+			_, err := fmt.Fprint(c.OutOrStdout(), g.app.named(e.Markdown()))
 			return err
 		},
 	}
@@ -53,9 +43,9 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 		[]string, cobra.ShellCompDirective,
 	) {
 		var codes []string
-		for _, e := range g.app.manual().Explanations() {
-			if len(args) == 0 && strings.HasPrefix(e.Code, start) {
-				codes = append(codes, e.Code+"\t"+e.Title)
+		for _, e := range g.app.API.ErrorTable() {
+			if len(args) == 0 && strings.HasPrefix(string(e.Code), start) {
+				codes = append(codes, string(e.Code)+"\t"+e.Title)
 			}
 		}
 		return codes, cobra.ShellCompDirectiveNoFileComp
@@ -64,11 +54,12 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 }
 
 // unknownCodeError returns the error for an unknown code, and suggests similar codes.
-func unknownCodeError(manual *web.API, arg, code string) error {
+func unknownCodeError(table gateway.Table, arg, code string) error {
 	var near []string
-	for _, e := range manual.Explanations() {
-		if code != "" && (strings.Contains(e.Code, code) || strings.Contains(code, e.Code)) {
-			near = append(near, e.Code)
+	for _, e := range table {
+		known := string(e.Code)
+		if code != "" && (strings.Contains(known, code) || strings.Contains(code, known)) {
+			near = append(near, known)
 		}
 	}
 	f := &Failure{Status: ExitNothing, Text: fmt.Sprintf("unknown error code %q", arg)}
@@ -80,7 +71,7 @@ func unknownCodeError(manual *web.API, arg, code string) error {
 
 func listCodes(c *cobra.Command, g *Globals) error {
 	if g.JSON {
-		for _, e := range g.app.manual().Explanations() {
+		for _, e := range g.app.API.ErrorTable() {
 			if err := PrintJSON(c.OutOrStdout(), explanationJSON(e)); err != nil {
 				return err
 			}
@@ -88,22 +79,21 @@ func listCodes(c *cobra.Command, g *Globals) error {
 		return nil
 	}
 	t := Table{Header: []string{"CODE", "STATUS", "OUTCOME", "TITLE"}}
-	for _, e := range g.app.manual().Explanations() {
-		t.Add(e.Code, strings.Trim(fmt.Sprint(e.Statuses), "[]"), strings.Join(e.Outcomes, ", "),
-			e.Title)
+	for _, e := range g.app.API.ErrorTable() {
+		t.Add(string(e.Code), strings.Trim(fmt.Sprint(e.Statuses), "[]"), e.FormatOutcomes(", "), e.Title)
 	}
 	t.Print(c.OutOrStdout())
 	return nil
 }
 
-func explanationJSON(e web.Explanation) any {
+func explanationJSON(e gateway.Explanation) any {
 	return struct {
-		Code     string   `json:"code"`
-		Statuses []int    `json:"statuses"`
-		Title    string   `json:"title"`
-		Outcomes []string `json:"outcomes"`
-		Cause    string   `json:"cause"`
-		Fate     string   `json:"fate"`
-		Next     string   `json:"next"`
-	}{e.Code, e.Statuses, e.Title, e.Outcomes, e.Cause, e.Fate, e.Next}
+		Code     string            `json:"code"`
+		Statuses []int             `json:"statuses"`
+		Title    string            `json:"title"`
+		Outcomes []gateway.Outcome `json:"outcomes"`
+		Cause    string            `json:"cause"`
+		Fate     string            `json:"fate"`
+		Next     string            `json:"next"`
+	}{string(e.Code), e.Statuses, e.Title, e.Outcomes, e.Cause, e.Effect, e.Next}
 }

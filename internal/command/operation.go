@@ -57,14 +57,14 @@ func NewOperationCommand(g *Globals, d operation.Description) *cobra.Command {
 // addOperations adds a subcommand for each operation of a service. It panics if an operation has
 // the name of another command, which is a programming error.
 func (g *Globals) addOperations(root *cobra.Command) {
-	for _, d := range g.app.manual().Calls() {
+	for _, d := range g.app.API.Operations {
 		for _, c := range root.Commands() {
 			if c.Name() == d.Name || c.HasAlias(d.Name) {
 				panic("drystone: the operation " + d.Name + " needs another name: there is a command " +
 					d.Name)
 			}
 		}
-		c := NewOperationCommand(g, d)
+		c := NewOperationCommand(g, *d)
 		explainShadowedFlags(root, c)
 		root.AddCommand(c)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"log/slog"
 	"net/http/httptest"
 	"reflect"
 	"strings"
@@ -12,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -42,29 +41,34 @@ func refused(status int, code string) operation.Description {
 	return c
 }
 
+// service returns the application with the operations that declare adds.
+func service(declare func(add func(operation.Description))) (app gateway.Application) {
+	declare(func(d operation.Description) { app.Operations = append(app.Operations, &d) })
+	return app
+}
+
 // counter is a service with an operation for every kind of input.
-var counter = &App{Name: "counter", Routes: func(a *web.API) {
+var counter = &App{Name: "counter", API: service(func(add func(operation.Description)) {
 	for name, kind := range map[string]string{
 		"add": "integer", "scale": "number", "greet": "string", "set": "boolean", "reset": "null",
 	} {
-		a.AddCall(echo(name, `{"type": "`+kind+`"}`))
+		add(echo(name, `{"type": "`+kind+`"}`))
 	}
-	a.AddCall(echo("save", `{"type": ["string", "null"], "contentEncoding": "base64"}`))
-	a.AddCall(echo("sum", `{"type": ["array", "null"], "items": {"type": "integer"}}`))
-	a.AddCall(echo("put", `{"type": "object", "properties": {"Key": {"type": "string"},
+	add(echo("save", `{"type": ["string", "null"], "contentEncoding": "base64"}`))
+	add(echo("sum", `{"type": ["array", "null"], "items": {"type": "integer"}}`))
+	add(echo("put", `{"type": "object", "properties": {"Key": {"type": "string"},
 		"MaxItems": {"anyOf": [{"type": "null"}, {"type": "integer"}]},
 		"tags": {"type": "array", "items": {"type": "string"}},
 		"urgent": {"type": "boolean"}, "help": {"type": "boolean"}}}`))
-	a.AddCall(echo("all", `{"type": "array", "items": {"type": "object"}}`))
-	a.AddCall(refused(404, "no_such_thing"))
-	a.AddCall(refused(409, "too_late"))
-}}
+	add(echo("all", `{"type": "array", "items": {"type": "object"}}`))
+	add(refused(404, "no_such_thing"))
+	add(refused(409, "too_late"))
+})}
 
 // TestOperation checks that arguments and flags reach the operation as JSON, and that the command
 // prints the result.
 func TestOperation(t *testing.T) {
-	quiet := web.Config{Logger: slog.New(slog.DiscardHandler), Routes: counter.Routes}
-	node := httptest.NewServer(web.New(webtest.New(), quiet))
+	node := httptest.NewServer(webtest.NewAPI(webtest.New(), counter.API.Operations...))
 	defer node.Close()
 	t.Setenv("COUNTER_ENDPOINTS", node.URL)
 	for _, c := range []struct {
@@ -139,8 +143,7 @@ func TestOperation(t *testing.T) {
 // TestOperationOnNamedObject checks the commands of the store's operations: the argument goes into
 // the path, and the command prints the first field of the reply.
 func TestOperationOnNamedObject(t *testing.T) {
-	quiet := web.Config{Logger: slog.New(slog.DiscardHandler), Routes: web.Store}
-	node := httptest.NewServer(web.New(webtest.New(), quiet))
+	node := httptest.NewServer(webtest.NewAPI(webtest.New()))
 	defer node.Close()
 	pushed, err := node.Client().Post(node.URL+"/v1/stacks/a%2Fb/push", "application/json",
 		strings.NewReader(`{"values":["1","2","3"]}`))
@@ -173,21 +176,20 @@ func TestOperationOnNamedObject(t *testing.T) {
 // TestOperationHelp checks that the help includes the descriptions of an operation and its fields,
 // and that an error includes the service's advice.
 func TestOperationHelp(t *testing.T) {
-	app := &App{Name: "counter", Routes: func(a *web.API) {
+	app := &App{Name: "counter", API: service(func(add func(operation.Description)) {
 		c := echo("take", `{"type": "object", "properties": {"count":
 			{"description": "how many jobs", "type": "integer"}}}`)
 		c.Summary = "Takes jobs away."
-		a.AddCall(c)
+		add(c)
 		none := refused(404, "no_job")
 		none.FormatResult = func([]byte) ([]byte, *operation.Refusal) {
 			return nil, &operation.Refusal{
 				Own: true, Status: 404, Code: "no_job", Title: "No job", Next: "Add one.",
 			}
 		}
-		a.AddCall(none)
-	}}
-	quiet := web.Config{Logger: slog.New(slog.DiscardHandler), Routes: app.Routes}
-	node := httptest.NewServer(web.New(webtest.New(), quiet))
+		add(none)
+	})}
+	node := httptest.NewServer(webtest.NewAPI(webtest.New(), app.API.Operations...))
 	defer node.Close()
 	t.Setenv("COUNTER_ENDPOINTS", node.URL)
 	for line, want := range map[string][]string{
@@ -210,8 +212,7 @@ func TestOperationHelp(t *testing.T) {
 func TestOperationUnknownOutcome(t *testing.T) {
 	service := webtest.New()
 	service.With(func(s *webtest.Service) { s.Lose = true })
-	quiet := web.Config{Logger: slog.New(slog.DiscardHandler), Routes: counter.Routes}
-	node := httptest.NewServer(web.New(service, quiet))
+	node := httptest.NewServer(webtest.NewAPI(service, counter.API.Operations...))
 	defer node.Close()
 	t.Setenv("COUNTER_ENDPOINTS", node.URL)
 	var out, errs bytes.Buffer
@@ -243,11 +244,11 @@ func TestOperationUnknownOutcome(t *testing.T) {
 func TestOperationNamedLikeACommand(t *testing.T) {
 	for _, name := range []string{"status", "dev", "help", "completion", "events", "faults"} {
 		for _, read := range []bool{false, true} {
-			a := &App{Name: "counter", Routes: func(a *web.API) {
+			a := &App{Name: "counter", API: service(func(add func(operation.Description)) {
 				c := echo(name, "")
 				c.Read = read
-				a.AddCall(c)
-			}}
+				add(c)
+			})}
 			panicked := func() (value any) {
 				defer func() { value = recover() }()
 				return a.Run([]string{"version"}, nil, io.Discard, io.Discard)
@@ -262,16 +263,16 @@ func TestOperationNamedLikeACommand(t *testing.T) {
 
 // TestOperationExamples checks the commands that the help and the banner of dev suggest.
 func TestOperationExamples(t *testing.T) {
-	a := App{Name: "kv", Routes: func(a *web.API) {
+	a := App{Name: "kv", API: service(func(add func(operation.Description)) {
 		get := echo("get", `{"type": "string"}`)
 		get.Read = true
-		a.AddCall(get)
-		a.AddCall(echo("put", `{"type": "object", "properties": {"Key": {"type": "string"},
+		add(get)
+		add(echo("put", `{"type": "object", "properties": {"Key": {"type": "string"},
 			"Value": {"type": "integer"}, "ttl": {"type": "string", "examples": ["30s"]}}}`))
 		list := echo("list", `{"type": "null"}`)
 		list.Read = true
-		a.AddCall(list)
-	}}
+		add(list)
+	})}
 	got := a.withDefaults()
 	if want := "  kv put --key hello --value 5 --ttl 30s\n  kv get hello\n"; got.Example != want {
 		t.Errorf("got %q, want %q", got.Example, want)
@@ -313,9 +314,7 @@ func TestFlagOf(t *testing.T) {
 func TestOperationOlderNodes(t *testing.T) {
 	old := echo("put", "")
 	old.ParseInput = func([]byte) ([]byte, error) { return nil, errors.New(`there is no field "urgent"`) }
-	node := httptest.NewServer(web.New(webtest.New(), web.Config{
-		Logger: slog.New(slog.DiscardHandler), Routes: func(a *web.API) { a.AddCall(old) },
-	}))
+	node := httptest.NewServer(webtest.NewAPI(webtest.New(), &old))
 	defer node.Close()
 	var out bytes.Buffer
 	status := counter.Run([]string{"--endpoints", node.URL, "put", "--urgent"}, nil, &out, &out)

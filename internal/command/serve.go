@@ -256,7 +256,8 @@ func (s *running) config(http, peers net.Listener) server.Config {
 	}
 	f.tune(&c)
 	config := server.Config{
-		HTTP: p.httpListen, Listener: http, Routes: f.app.Routes, Node: c, MemoryLow: s.heap.Low,
+		HTTP: p.httpListen, Listener: http, Node: c, MemoryLow: s.heap.Low,
+		Application: f.app.API, Routes: f.app.Routes,
 	}
 	if f.dev != "" {
 		config.Process = f.app.devProgram().ProcessFunc(f.dev)

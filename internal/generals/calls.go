@@ -5,6 +5,9 @@ import (
 	"net/http"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/web"
 )
@@ -13,69 +16,71 @@ import (
 // programs tell each other by /heartbeat and /vote the nodes say by messages of their own, so here
 // these two only show what there is.
 
-var textType = []string{"text/plain; charset=utf-8"}
+// readDecision and propose describe the routes to the gateway.
+var (
+	readDecision = &operation.Description{Read: true}
+	propose      = &operation.Description{Role: operation.Writer}
+)
 
-// routes adds the calls to a general's front.
-func (c *camp) routes(front *web.API, i int) {
-	line := func(method, path string, h func(*web.Exchange)) {
-		front.HandleLine(method, path, func(*web.Exchange) {}, h)
+// routes adds the exercise's routes to the API of general i.
+func (c *camp) routes(a *web.API, i int, running func() *node.Node) {
+	line := func(route string, op *operation.Description, h web.Handler) {
+		a.Handle(route, op, h).PlainErrors = func(*web.Exchange) {}
 	}
 	answer := func(x *web.Exchange, format string, of ...any) {
-		x.Send(http.StatusOK, textType, fmt.Appendf(nil, format+"\n", of...))
+		x.Send(http.StatusOK, web.TextType, fmt.Appendf(nil, format+"\n", of...))
 	}
-	line(http.MethodPost, "/attack", func(x *web.Exchange) {
-		body, ok := x.Body()
+	line("POST /attack", propose, func(x *web.Exchange) {
+		body, ok := x.ReadBody(gateway.Raw)
 		if !ok {
 			return
 		}
 		hour, err := ParseHour(string(body))
 		if err != nil {
-			x.Fail(api.CodeBadCommand, fmt.Sprintf("the hour %v: send an hour as the request body, such "+
-				"as midnight", err))
+			x.Failf(api.CodeBadCommand, "the hour %v: send an hour as the request body, such "+
+				"as midnight", err)
 			return
 		}
 		// He asks for as long as his caller waits.
-		if decided := c.ask(x.Request().Context(), x.Service(), i, hour); decided != "" {
+		if decided := c.ask(x.Request().Context(), running(), i, hour); decided != "" {
 			answer(x, "%s", decided)
 			return
 		}
 		c.learnsNothing(i, "the HTTP client disconnected")
-		x.Fail(api.CodeNoLeader, "")
+		x.Fail(gateway.NewError(api.CodeNoLeader, ""))
 	})
 	commit := func(x *web.Exchange) {
-		_, o, ok := x.ReadParameters()
-		if !ok || !x.Begin() {
+		if _, ok := x.ReadParameters(); !ok || !x.Begin() {
 			return
 		}
-		if hour := read(x.Request().Context(), x.Service()); hour != "" {
+		if hour := read(x.Request().Context(), running()); hour != "" {
 			answer(x, "%s", hour)
 			return
 		}
 		// Only a majority can say that there is none.
-		result, ok := x.Query(store.EncodeQuery(nil, store.GetDecision{Name: decision}), o)
-		if !ok {
+		if !x.Do(store.EncodeQuery(nil, store.GetDecision{Name: decision})) {
 			return
 		}
-		if hour := hourOf(result.Reply); hour != "" {
+		if hour := hourOf(x.Call.Result.Reply); hour != "" {
 			answer(x, "%s", hour)
 			return
 		}
-		x.Send(http.StatusNotFound, textType, []byte("no hour is decided yet\n"))
+		x.Send(http.StatusNotFound, web.TextType, []byte("no hour is decided yet\n"))
 	}
-	line(http.MethodPost, "/commit", commit)
-	line(http.MethodGet, "/commit", commit)
+	line("POST /commit", readDecision, commit)
+	line("GET /commit", readDecision, commit)
 	status := func(x *web.Exchange) (s api.Status) {
-		s, _ = x.Service().Status(x.Request().Context(), 0) // it waits for nothing
+		s, _ = x.Gateway().LocalStatus()
 		return s
 	}
-	line(http.MethodGet, "/heartbeat", func(x *web.Exchange) {
+	line("GET /heartbeat", readDecision, func(x *web.Exchange) {
 		if s := status(x); s.LeaderID > 0 {
 			answer(x, "general %d is the leader in term %d", s.LeaderID, s.Term)
 			return
 		}
 		answer(x, "no leader")
 	})
-	line(http.MethodGet, "/vote", func(x *web.Exchange) {
+	line("GET /vote", readDecision, func(x *web.Exchange) {
 		if s := status(x); s.LeaderID == s.NodeID {
 			answer(x, "no")
 			return

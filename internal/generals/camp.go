@@ -16,6 +16,8 @@ import (
 	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/store/storehttp"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -84,8 +86,14 @@ func (c *camp) start(i int, peers []int) error {
 		}
 		cluster[uint64(j+1)] = address
 	}
+	started := make(chan struct{}) // a request may arrive before Start has returned
+	defer close(started)
 	n, err := server.Start(server.Config{
-		HTTP: o.HTTP[i], Routes: func(a *web.API) { web.Store(a); c.routes(a, i) },
+		HTTP: o.HTTP[i], Application: storeapi.Application,
+		Routes: func(a *web.API) {
+			storehttp.Routes(a)
+			c.routes(a, i, func() *node.Node { <-started; return c.nodes[i].Node() })
+		},
 		Node: node.Config{
 			ID: uint64(i + 1), Dir: filepath.Join(c.dir, fmt.Sprint(i+1)), Cluster: cluster,
 			PeerListen: ports.Loopback(peers[i]), Logger: slog.New(slog.DiscardHandler),

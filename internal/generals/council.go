@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -117,7 +117,7 @@ func (c *camp) council() (known [Count]string) {
 
 // ask has a general propose an hour until he reads the decided one in his log; "": ctx ended first.
 // He does not wait for the answer to his own proposal, whose messengers may be caught for long.
-func (c *camp) ask(ctx context.Context, n web.Service, i int, hour string) string {
+func (c *camp) ask(ctx context.Context, n *node.Node, i int, hour string) string {
 	c.story.tell(deed("proposes", i, "proposes "+hour, hour))
 	ctx, cancel := context.WithCancel(ctx)
 	var proposing sync.WaitGroup
@@ -141,7 +141,7 @@ func (c *camp) ask(ctx context.Context, n web.Service, i int, hour string) strin
 
 // propose carries an hour to the log, until it is there or ctx ends. To repeat it does no harm:
 // only the first proposal counts.
-func (c *camp) propose(ctx context.Context, n web.Service, hour string) {
+func (c *camp) propose(ctx context.Context, n *node.Node, hour string) {
 	command := store.EncodeCommand(nil, store.Decide{Name: decision, Value: []byte(hour)})
 	for {
 		attempt, cancel := context.WithTimeout(ctx, time.Minute) // the node sends it again by itself
@@ -160,7 +160,7 @@ func (c *camp) propose(ctx context.Context, n web.Service, hour string) {
 
 // read returns the hour in a general's own log; "": it has none yet. It needs no messenger: a node
 // applies only what a majority has, and a decision never changes.
-func read(ctx context.Context, n web.Service) string {
+func read(ctx context.Context, n *node.Node) string {
 	query := store.EncodeQuery(nil, store.GetDecision{Name: decision})
 	return hourOf(n.Query(ctx, query, api.ReadOptions{Consistency: api.Stale}).Reply)
 }

@@ -96,12 +96,12 @@ func (a *applier) report(done host.Applied) {
 func (a *applier) answer(queries []replica.Query) {
 	n := a.node
 	for i := range queries {
-		if q := &queries[i]; n.waiters.waits(q.Ticket) { // or else its deadline has passed meanwhile
+		if q := &queries[i]; n.pending.wanted(q.Ticket) { // or else its deadline has passed meanwhile
 			r := replica.ReadAnswer{Ticket: q.Ticket, Result: a.Answer(q)}
 			if _, own := host.OwnRead(q.Ticket); own {
 				n.call(func() { n.host.TakeOwnRead(r) })
 			} else {
-				n.waiters.answer(nil, []replica.ReadAnswer{r})
+				n.pending.answer(nil, []replica.ReadAnswer{r})
 			}
 		}
 	}

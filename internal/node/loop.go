@@ -45,7 +45,7 @@ func (n *member) loop() {
 			observedAt = now
 		}
 		// No caller is waiting, so the node can stop: the other nodes send again what they still need.
-		if handedOver && n.waiters.none() {
+		if handedOver && n.pending.empty() {
 			close(n.drained)
 			drained = true
 		}
@@ -55,7 +55,7 @@ func (n *member) loop() {
 			return
 		}
 		n.inbox.rest(func() bool {
-			return n.waiters.none() && n.replica.Status().Role == raft.Follower
+			return n.pending.empty() && n.replica.Status().Role == raft.Follower
 		})
 	}
 }
@@ -66,9 +66,9 @@ func (n *member) abandon() {
 	rest := n.inbox.take(host.Events{}, true)
 	n.host.Abandon(now, &rest)
 	for fx, more := n.host.Ready(now); more; fx, more = n.host.Ready(now) {
-		n.waiters.answer(fx.Answers, fx.ReadAnswers)
+		n.pending.answer(fx.Answers, fx.ReadAnswers)
 	}
-	n.waiters.end()
+	n.pending.close()
 	n.observe()
 	close(n.ended)
 }
@@ -81,7 +81,7 @@ func (n *member) carryOut(fx *host.Effects, out outbox) {
 	n.applier.push(fx)
 	n.shipper.push(fx)
 	n.administer(fx)
-	n.waiters.answer(fx.Answers, fx.ReadAnswers)
+	n.pending.answer(fx.Answers, fx.ReadAnswers)
 }
 
 // outbox groups messages by receiver, so that a burst is one packet a peer. It keeps its memory.

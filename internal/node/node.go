@@ -29,7 +29,7 @@ type Node struct {
 	life    uint64 // a random number below lives
 	inbox   *inbox
 	loading loading
-	waiters waiters
+	pending pending
 	faults  *faults.Faults // nil without Config.Faults
 	aside   sync.WaitGroup // entering a cluster, and the end of a failure
 
@@ -69,10 +69,11 @@ func Open(config Config) (*Node, error) {
 func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	n := &Node{
 		config: config, unlock: unlock, started: time.Now(), life: rand.Uint64N(lives),
-		inbox: newInbox(), waiters: waiters{open: make(map[replica.Ticket]chan answer)},
+		inbox:  newInbox(),
 		opened: make(chan struct{}), done: make(chan struct{}), closing: make(chan struct{}),
 		ending: make(chan struct{}),
 	}
+	n.pending = pending{now: n.now, open: map[replica.Ticket]*submission{}}
 	if config.Faults {
 		n.faults = faults.New(config.ID, n.deliver, config.Witness)
 		dir = n.faults.Dir(dir)

@@ -274,7 +274,7 @@ func TestCallerLeaves(t *testing.T) {
 
 // waiting is how many callers have no answer yet.
 func waiting(n *Node) int {
-	n.waiters.mu.Lock()
-	defer n.waiters.mu.Unlock()
-	return len(n.waiters.open)
+	n.pending.mu.Lock()
+	defer n.pending.mu.Unlock()
+	return len(n.pending.open)
 }

@@ -53,7 +53,7 @@ func (s *shelf) Restore(r io.Reader) error {
 func onShelf(c *Config) { c.Machine = func() statemachine.Machine { return &shelf{} } }
 
 func take(n *Node, key string, atMost time.Duration) (api.Result, string) {
-	return n.DoOffered(context.Background(),
+	return n.doWhenReady(context.Background(),
 		api.Request{Identity: api.Identity{Key: key}, Command: []byte("take")},
 		api.Wait{Names: []string{"shelf"}, AtMostMs: uint64(atMost.Milliseconds()),
 			TimeoutMs: uint64(patience.Milliseconds())})
@@ -219,7 +219,7 @@ func TestWhoSeemsToHaveLeftDoesNotWait(t *testing.T) {
 	ctx, leave := context.WithCancel(context.Background())
 	leave()
 	for _, want := range []string{"it", ""} {
-		r, _ := n.DoOffered(ctx, request("take"), api.Wait{
+		r, _ := n.doWhenReady(ctx, request("take"), api.Wait{
 			Names: []string{"shelf"}, AtMostMs: 1 << 20, TimeoutMs: uint64(patience.Milliseconds()),
 		})
 		if string(r.Reply) != want || want == "" && r.Code != api.CodeExpired {
@@ -233,7 +233,7 @@ func TestWhoWaitsIsNotForgotten(t *testing.T) {
 	leads(t, n)
 	got := make(chan api.Result)
 	wait := func(ctx context.Context) {
-		r, _ := n.DoOffered(ctx, request("take"), api.Wait{
+		r, _ := n.doWhenReady(ctx, request("take"), api.Wait{
 			Names: []string{"shelf"}, AtMostMs: uint64(time.Hour.Milliseconds()), TimeoutMs: 1000,
 		})
 		got <- r
@@ -297,4 +297,14 @@ func TestWhatStandsBehindATryIsNotMissed(t *testing.T) {
 	}
 	<-done
 	<-done
+}
+
+// doWhenReady submits one write that may block.
+func (n *Node) doWhenReady(ctx context.Context, r api.Request, w api.Wait) (api.Result, string) {
+	calls := []api.Call{{Request: r, Wait: &w}}
+	w.TimeoutMs = max(1, w.TimeoutMs)
+	if n.Submit(ctx, calls); calls[0].ID == (api.RequestID{}) {
+		return calls[0].Result, ""
+	}
+	return calls[0].Result, calls[0].ID.String()
 }

@@ -3,6 +3,8 @@ package operation
 import (
 	"net/url"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/api"
 )
 
 // Description describes an operation to the layers above the state machine: the gateway, the
@@ -12,9 +14,27 @@ type Description struct {
 	Route   string // HTTP method and path, as in "POST /v1/stacks/{name}/push"
 	Summary string // one line for help texts; may be empty
 
-	Read  bool // it does not change the state
-	Waits bool // a caller may block until the operation is ready
-	Frees bool // it frees space, so a node with a full disk still accepts it
+	Read       bool // it does not change the state
+	Idempotent bool // a write that is safe to retry without an idempotency key
+	Frees      bool // it frees space, so a node with a full disk still accepts it
+	// ReturnsValues marks a write whose reply may be large, and which the state machine can refuse
+	// for that reason without any effect (api.Request.MaxReply).
+	ReturnsValues bool
+
+	// The built-in operations of a node have other kinds than the zero values.
+	RequestKind api.RequestKind
+	QueryKind   api.QueryKind
+
+	// Role is the lowest role that may call the operation; 0: Reader for a read, Writer for a write.
+	Role Role
+	// Names returns the names, or prefixes of names, that a command or query touches; nil: none.
+	Names func(encoded []byte) []string
+
+	// Waits marks an operation whose caller may block until it is ready.
+	Waits bool
+	// Probe is set if blocking is optional, and a timeout is not an error. It returns the query
+	// whose reply is the result after a timeout, and a test of that reply for a late arrival.
+	Probe func(names []string) (query []byte, ready func(reply []byte) bool)
 
 	// Needs is the first cluster version in which all members support the operation; 0: any.
 	Needs uint64

@@ -39,6 +39,15 @@ func Name(a Argument) string {
 	return ""
 }
 
+// Names returns the names, or prefixes of names, that an argument touches. That is the name in its
+// path, unless it has a method Names.
+func Names(a Argument) []string {
+	if several, ok := a.(interface{ Names() []string }); ok {
+		return several.Names()
+	}
+	return []string{Name(a)}
+}
+
 // What a Field.Value can be, besides *string, *uint64, *int64, *[]byte, *[][]byte,
 // *Match and *Duration.
 type (

@@ -40,12 +40,23 @@ type argument[In any] interface {
 func Write[S, In, R any, P argument[In]](
 	kind byte, do func(*S, *statemachine.Context, In) R, defaults In, d Description,
 ) *Operation[S, R] {
-	return &Operation[S, R]{
+	o := &Operation[S, R]{
 		Description: d, Kind: kind, defaults: defaults,
 		point: func(v any) Argument { in := v.(In); return P(&in) },
 		value: func(a Argument) any { return *a.(P) },
 		do:    func(s *S, ctx *statemachine.Context, a Argument) R { return do(s, ctx, *a.(P)) },
 	}
+	o.Names = o.names
+	return o
+}
+
+// names is the Description.Names of an operation.
+func (o *Operation[S, R]) names(encoded []byte) []string {
+	a, err := o.Decode(encoded)
+	if err != nil {
+		return []string{""} // the prefix of all names, so that no restricted caller passes
+	}
+	return Names(a)
 }
 
 // WriteWhen declares a write whose callers may wait until ready says that there is something for

@@ -1,9 +1,8 @@
-// Package server runs one node with its HTTP front in this process. It has no flags, signals or
-// globals, and never ends the process, so several can run in one.
+// Package server runs one node with its gateway and HTTP API in this process. It has no flags,
+// signals or globals, and never ends the process, so several can run in one.
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,19 +12,19 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/sockets"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/watch"
 	"github.com/drystone-store/drystone/internal/web"
 )
 
 // Config is what a server is started with.
 type Config struct {
-	// Node is the node's own. Its Logger and Version are the front's, too, and its HTTPListen follows
-	// from what is below.
+	// Node configures the node. Its Logger and Version also apply to the API, and its HTTPListen is
+	// set from HTTP or Listener.
 	Node node.Config
 
 	HTTP     string       // address to listen on for HTTP; "": the caller serves Handler
@@ -35,24 +34,35 @@ type Config struct {
 	// Node.AdvertiseHTTP; with or without a scheme or port.
 	Hosts []string
 
-	// Process does something to the process of a node of this cluster; see web.Config. nil: nobody
-	// can.
+	// Process kills, pauses or starts the process of a node of this cluster; nil: not possible.
 	Process faults.ProcessFunc
 
 	// MemoryLow reports whether the heap has no room for more large values; nil: it always has.
 	MemoryLow func() bool
 
-	// Routes adds the application's routes to the front; nil: it has none.
-	Routes func(*web.API)
+	// Application describes the store or the service that the node runs.
+	Application gateway.Application
+	Routes      Routes
 }
 
-// Server is a running node with its front. Its methods may be called from any goroutine.
+// Routes adds an application's own HTTP routes, beyond the operations of a service. It may be nil.
+type Routes func(*web.API)
+
+// CheckApplication panics if an operation of a service has the name of a built-in route.
+func CheckApplication(app gateway.Application) {
+	web.New(gateway.New(nil, gateway.Config{Application: app}), web.Config{})
+}
+
+// Server is a running node with its gateway and its protocols. It is safe for concurrent use.
 type Server struct {
-	node  *node.Node
-	told  *events.Hub
-	front *web.API
-	http  *http.Server  // nil: the caller serves the handler
-	conns *web.Listener // of http
+	node    *node.Node
+	events  *events.Hub
+	gateway *gateway.Gateway
+	api     *web.API
+
+	address string       // of http
+	http    *http.Server // nil: the caller serves the handler
+	conns   *gateway.Connections
 
 	memoryLow func() bool // see Config
 
@@ -61,12 +71,6 @@ type Server struct {
 	done   chan struct{}
 	err    error // written before done is closed
 }
-
-// The front leaves out routes whose part of a node there is not.
-var (
-	_ web.Administrator = (*node.Node)(nil)
-	_ web.Faulty        = (*node.Node)(nil)
-)
 
 // Start opens the data directory and the ports, and returns. From then on the node answers, and
 // loads its data; see Loaded. Errors are those of node.Open, and of an HTTP address that can't be
@@ -87,34 +91,37 @@ func Start(c Config) (*Server, error) {
 	if listener != nil {
 		c.Node.HTTPListen = listener.Addr().String()
 	}
-	told := events.NewHub(c.Node.ID)
-	c.Node.Engine, c.Node.Witness = told.Watcher().Watch(c.Node.Engine), told
-	inFlight := budget.New(cmp.Or(c.Node.MaxInflight, web.DefaultBudgetBytes))
-	changes := watch.NewHub(inFlight)
+	s := &Server{
+		events: events.NewHub(c.Node.ID), address: c.Node.HTTPListen, memoryLow: c.MemoryLow,
+		conns:  gateway.NewConnections(sockets.Descriptors, log),
+		loaded: make(chan struct{}), done: make(chan struct{}),
+	}
+	c.Node.Engine, c.Node.Witness = s.events.Watcher().Watch(c.Node.Engine), s.events
 	if newMachine := c.Node.Machine; newMachine != nil {
-		c.Node.Machine = func() statemachine.Machine {
+		c.Node.Machine = func() statemachine.Machine { // not called before run has started to load
 			m := newMachine()
-			changes.Attach(m)
+			s.gateway.MachineCreated(m)
 			return m
 		}
 	}
-	n, err := node.Open(c.Node)
-	if err != nil {
+	var err error
+	if s.node, err = node.Open(c.Node); err != nil {
 		closeListener(c.Node.PeerListener)
 		closeListener(listener)
 		return nil, err
 	}
-	s := &Server{node: n, told: told, loaded: make(chan struct{}), done: make(chan struct{})}
-	s.memoryLow = c.MemoryLow
-	s.front = web.New(n, web.Config{
+	s.gateway = gateway.New(s.node, gateway.Config{
+		Application: c.Application, Version: c.Node.Version, Events: s.events,
+		MaxInflightBytes: c.Node.MaxInflight, MemoryLow: c.MemoryLow,
+	})
+	s.api = web.New(s.gateway, web.Config{
 		Hosts:  append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
-		Logger: log, Version: c.Node.Version, Routes: c.Routes, Events: told, Process: c.Process,
-		Budget: inFlight, MemoryLow: c.MemoryLow, Changes: changes,
+		Logger: log, Routes: c.Routes, Faults: s.node, Process: c.Process,
 	})
 	served := make(chan error, 1)
 	if listener != nil {
-		s.http, s.conns = web.NewServer(s.front, log), web.NewListener(listener, log)
-		go func() { served <- s.http.Serve(s.conns) }()
+		s.http = web.NewServer(s.api, log)
+		go func() { served <- s.http.Serve(web.Listen(listener, s.conns)) }()
 		log.Info("listening", "node", c.Node.ID, "http", "http://"+c.Node.HTTPListen,
 			"peers", c.Node.PeerListen, "dir", c.Node.Dir)
 	}
@@ -131,17 +138,15 @@ func closeListener(l net.Listener) {
 // Node returns the node.
 func (s *Server) Node() *node.Node { return s.node }
 
-// Handler returns the front, for a caller who serves it himself. It takes requests until Close.
-func (s *Server) Handler() http.Handler { return s.front }
+// Gateway returns the node's request path, for calls within this process.
+func (s *Server) Gateway() *gateway.Gateway { return s.gateway }
+
+// Handler returns the HTTP API, for a caller with its own server. It accepts requests until Close.
+func (s *Server) Handler() http.Handler { return s.api }
 
 // Address returns where the server listens for HTTP, as host:port; "" if the caller serves the
 // handler.
-func (s *Server) Address() string {
-	if s.conns == nil {
-		return ""
-	}
-	return s.conns.Addr().String()
-}
+func (s *Server) Address() string { return s.address }
 
 // Loaded is closed once the node has loaded its data. Until then it refuses requests.
 func (s *Server) Loaded() <-chan struct{} { return s.loaded }
@@ -179,15 +184,15 @@ func (e *ListenError) Unwrap() error { return e.Cause }
 // before.
 const trimEvery = time.Second
 
-// healthEvery is how often the node's events hear how it is.
+// healthEvery is how often the node's health is copied to its events.
 const healthEvery = 250 * time.Millisecond
 
 // run loads the data, and ends the server when a part of it fails.
 func (s *Server) run(served <-chan error) {
 	loaded := make(chan error, 1)
 	go func() { loaded <- s.node.Load() }()
-	look := time.NewTicker(trimEvery)
-	defer look.Stop()
+	poll := time.NewTicker(trimEvery)
+	defer poll.Stop()
 	health := time.NewTicker(healthEvery)
 	defer health.Stop()
 	for {
@@ -197,7 +202,7 @@ func (s *Server) run(served <-chan error) {
 				s.node.SetMemoryLow(s.memoryLow())
 			}
 			if v, err := s.node.Status(context.Background(), 0); err == nil {
-				s.told.SetHealth(string(v.Health), v.Reason)
+				s.events.SetHealth(string(v.Health), v.Reason)
 			}
 		case err := <-loaded:
 			if err != nil {
@@ -212,10 +217,8 @@ func (s *Server) run(served <-chan error) {
 		case err := <-served:
 			s.fail(&ListenError{s.Address(), err})
 			return
-		case <-look.C:
-			if s.conns != nil {
-				s.conns.Trim()
-			}
+		case <-poll.C:
+			s.conns.Trim()
 		case <-s.done:
 			return
 		}
@@ -227,7 +230,7 @@ func (s *Server) fail(err error) {
 	s.end.Do(func() {
 		defer close(s.done)
 		s.err = err
-		s.hangUp()
+		s.closeConnections()
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel() // there is nothing to wait for
 		// The cause is known already. This only releases the directory.
@@ -236,19 +239,19 @@ func (s *Server) fail(err error) {
 }
 
 const (
-	// replyPatience is how long Close waits for answers to reach the clients.
-	replyPatience = time.Second
+	// replyTimeout is how long Close waits for answers to reach the clients.
+	replyTimeout = time.Second
 
-	// connPatience is how long a kept connection may still send a request. Its answer says that the
-	// connection ends.
-	connPatience = 250 * time.Millisecond
+	// lingerTimeout is how long a keep-alive connection may still send a request. Its response
+	// closes the connection.
+	lingerTimeout = 250 * time.Millisecond
 
 	// Grace is how long Close may go on after its context has ended, unless a disk hangs.
-	Grace = replyPatience + 2*connPatience
+	Grace = replyTimeout + 2*lingerTimeout
 )
 
 // ErrCutOff says that requests under way were answered before their outcome was known.
-var ErrCutOff = errors.New("requests under way were cut off: they took too long")
+var ErrCutOff = errors.New("requests in flight were aborted at the shutdown timeout")
 
 // Close refuses new requests, waits until those under way are answered or ctx ends, and releases
 // the directory and the ports. It returns ErrCutOff if ctx ended first. Another Close waits for the
@@ -256,44 +259,41 @@ var ErrCutOff = errors.New("requests under way were cut off: they took too long"
 func (s *Server) Close(ctx context.Context) (err error) {
 	s.end.Do(func() {
 		defer close(s.done)
-		s.front.Drain()
+		s.gateway.Drain()
 		// Close the node first: it refuses new requests and answers open ones. Then the HTTP server has
 		// none to wait for.
 		if s.node.Close(ctx) != nil {
 			err = ErrCutOff
 		}
-		s.letGo(ctx)
-		s.hangUp()
+		s.linger(ctx)
+		s.closeConnections()
 	})
 	return err
 }
 
-// letGo waits a moment for kept connections. Their next answer says that the connection ends. If it
-// were closed at once, a request on its way would fail.
-func (s *Server) letGo(ctx context.Context) {
-	if s.conns == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, connPatience)
+// linger waits briefly for keep-alive connections, whose next response closes them. Closing them at
+// once would fail a request that is already in transit.
+func (s *Server) linger(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, lingerTimeout)
 	defer cancel()
-	look := time.NewTicker(5 * time.Millisecond)
-	defer look.Stop()
-	for s.conns.Open() > 0 {
+	poll := time.NewTicker(5 * time.Millisecond)
+	defer poll.Stop()
+	for s.conns.Usage().Open > 0 {
 		select {
 		case <-ctx.Done():
 			return
-		case <-look.C:
+		case <-poll.C:
 		}
 	}
 }
 
-// hangUp closes the HTTP connections after the clients have read their answers. The node has sent
-// all answers by now, or is about to.
-func (s *Server) hangUp() {
+// closeConnections closes the HTTP connections after the clients have read their answers. The node
+// has sent all answers by now, or is about to.
+func (s *Server) closeConnections() {
 	if s.http == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), replyPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
 	if s.http.Shutdown(ctx) != nil {
 		s.http.Close()

@@ -16,9 +16,12 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/store/storehttp"
 	"github.com/drystone-store/drystone/internal/web"
 )
 
@@ -42,7 +45,8 @@ func alone(t *testing.T) Config {
 	return Config{Node: node.Config{
 		ID: 1, Cluster: map[uint64]string{1: peers.Addr().String()}, PeerListener: peers,
 		Dir: t.TempDir(), Machine: func() statemachine.Machine { return store.New() },
-	}, Routes: web.Store}
+	},
+		Application: storeapi.Application, Routes: storehttp.Routes}
 }
 
 func start(t *testing.T, c Config) *Server {
@@ -86,10 +90,12 @@ func three(t *testing.T, change ...func(*node.Config)) (servers []*Server) {
 	for id := range uint64(3) {
 		peers := listen(t)
 		cluster[id+1] = peers.Addr().String()
-		configs = append(configs, Config{HTTP: "127.0.0.1:0", Routes: web.Store, Node: node.Config{
-			ID: id + 1, Cluster: cluster, PeerListener: peers, Dir: t.TempDir(),
-			Machine: func() statemachine.Machine { return store.New() },
-		}})
+		configs = append(configs, Config{HTTP: "127.0.0.1:0",
+			Application: storeapi.Application, Routes: storehttp.Routes,
+			Node: node.Config{
+				ID: id + 1, Cluster: cluster, PeerListener: peers, Dir: t.TempDir(),
+				Machine: func() statemachine.Machine { return store.New() },
+			}})
 	}
 	for _, c := range configs {
 		for _, f := range change {
@@ -130,8 +136,8 @@ func TestHandlerInAnotherServer(t *testing.T) {
 	c := alone(t)
 	c.Hosts = []string{"https://app.example"}
 	c.Routes = func(a *web.API) {
-		web.Store(a)
-		a.Handle(http.MethodGet, "/hello/{name}", func(x *web.Exchange) {
+		storehttp.Routes(a)
+		a.Handle("GET /hello/{name}", &operation.Description{}, func(x *web.Exchange) {
 			if name, ok := x.Name(0); ok {
 				x.Send(http.StatusOK, []string{"text/plain"}, []byte("hello "+name))
 			}
@@ -264,7 +270,7 @@ func TestHangUp(t *testing.T) {
 	s.http.RegisterOnShutdown(func() { close(refused) })
 	ended := make(chan struct{})
 	go func() {
-		s.hangUp()
+		s.closeConnections()
 		close(ended)
 	}()
 	<-refused

@@ -37,8 +37,8 @@ func EncodeSession(dst []byte, session uint64) []byte {
 	return binary.AppendUvarint(dst, session)
 }
 
-// decodeSession decodes what EncodeSession made.
-func decodeSession(encoded []byte) (session uint64, err error) {
+// DecodeSession decodes what EncodeSession made.
+func DecodeSession(encoded []byte) (session uint64, err error) {
 	d := codec.NewDecoder(encoded)
 	session = d.Uvarint()
 	return session, d.End()

@@ -229,7 +229,7 @@ func (s *State) openSession(scope string, command []byte) (reply []byte, code ap
 
 // keepSession executes a KeepSession, and closeSession a CloseSession.
 func (s *State) keepSession(scope string, command []byte) (reply []byte, code api.Code) {
-	id, err := decodeSession(command)
+	id, err := DecodeSession(command)
 	if err != nil {
 		return nil, api.CodeBadCommand
 	}
@@ -241,7 +241,7 @@ func (s *State) keepSession(scope string, command []byte) (reply []byte, code ap
 }
 
 func (s *State) closeSession(scope string, command []byte) (reply []byte, code api.Code) {
-	id, err := decodeSession(command)
+	id, err := DecodeSession(command)
 	if err != nil {
 		return nil, api.CodeBadCommand
 	}

@@ -1,6 +1,9 @@
 package store
 
-import "github.com/drystone-store/drystone/internal/operation"
+import (
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+)
 
 // Operation is the declaration of one of the store's operations.
 type Operation = operation.Operation[Store, Reply]
@@ -91,6 +94,8 @@ var Operations = operation.NewSet(
 	operation.WriteWhen(byte(KindPop), (*Store).canPop, (*Store).pop, Pop{Count: 1},
 		operation.Description{
 			Name: "pop", Route: "POST /v1/stacks/{name}/pop", Type: "stack",
+			ReturnsValues: true, Probe: probeStack,
+
 			Summary: "Pop values from a stack",
 			Answer:  "The values in the order popped; none if the stack is empty.",
 			Reply:   []string{"values", "empty", "size", "index"},
@@ -121,6 +126,8 @@ var Operations = operation.NewSet(
 	operation.WriteWhen(byte(KindReserve), (*Store).canReserve, (*Store).reserve,
 		Reserve{LeaseMs: 30_000}, operation.Description{
 			Name: "reserve", Route: "POST /v1/stacks/{name}/reserve", Type: "stack",
+			ReturnsValues: true, Probe: probeStack,
+
 			Summary: "Lease a value; it returns to the stack unless it is acknowledged in time",
 			Answer: "The value and its lease ID, or null for both if the stack is empty. Later leases " +
 				"have higher IDs.",
@@ -196,6 +203,8 @@ var Operations = operation.NewSet(
 
 	operation.Write(byte(KindDecide), (*Store).decide, Decide{}, operation.Description{
 		Name: "decide", Route: "POST /v1/decide/{name}", Type: "decision",
+		ReturnsValues: true,
+
 		Summary: "Propose a value; the first proposal wins permanently",
 		Answer:  "The decided value, whether this proposal won, and the log index of the decision.",
 		Reply:   []string{"value", "won", "decided"},
@@ -212,9 +221,19 @@ var Operations = operation.NewSet(
 
 	operation.Write(byte(KindTxn), (*Store).txn, Txn{}, operation.Description{
 		Name: "txn", Route: "POST /v1/txn", Type: "transaction",
+		ReturnsValues: true,
+
 		Summary: "Execute several operations atomically",
 		Answer:  "Whether the conditions held, and the result of each step that was executed.",
 		Reply:   []string{"succeeded", "results", "index"},
 		Needs:   withKeys,
 	}),
 )
+
+// probeStack is the Probe of pop and reserve. It reads the size of their stack.
+func probeStack(names []string) (query []byte, ready func(reply []byte) bool) {
+	return codec.Encode([]byte{kindGetStack}, &GetStack{Stack: names[0]}), func(encoded []byte) bool {
+		reply, err := DecodeReply(encoded)
+		return err == nil && reply.Code == OK && reply.Size > 0
+	}
+}

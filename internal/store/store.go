@@ -1,5 +1,12 @@
 // Package store is the built-in machine: one typed keyspace of stacks, keys and decisions. Names
 // and values are any bytes within the limits; both ends of a stack push and pop in O(1).
+//
+// From cluster version 4 on, the cost of an entry is bounded. A command has a limit on its results,
+// summed over a transaction, and is rolled back if it exceeds it (cost.go). Each entry expires a
+// bounded number of keys and leases, in the order of their deadlines (expire.go). Reads and writes
+// compare deadlines with log time themselves, so an expired key is invisible before it is removed.
+// The item of an expired lease returns in logarithmic time, into an ordered map beside its stack's
+// deque (returns.go).
 package store
 
 import (

@@ -1,120 +1,71 @@
-// Package web is the HTTP front of a node: it gives every request its identity and deadline,
-// carries it to the log or to a read, and puts what became of it into words. It knows no
-// application: each adds its routes, and what is said of them (Config.Routes).
-//
-// Every error is an RFC 9457 problem with a code of one table (problems.go, docs/errors.md). The
-// body of a write's reply is a function of what the log decided and of nothing else, so a repeat
-// under the same Idempotency-Key gets the first reply byte for byte, from any node.
 package web
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"runtime/debug"
-	"sync/atomic"
+	"strings"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/budget"
-	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/watch"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Service is what the front needs of a node. ctx carries the deadline, by which each method
-// returns.
-type Service interface {
-	// Do carries a request to the log, and returns what became of it and the id by which it can
-	// be asked for later ("" when it never got one).
-	Do(ctx context.Context, r api.Request) (api.Result, string)
-	// DoOffered is Do for a command that may have to wait until the machine offers what it is for.
-	// ctx has no deadline: w says how long the wait may be, and each step beside it. What waited in
-	// vain, and has no identity, is not applied, with CodeMustWait.
-	DoOffered(ctx context.Context, r api.Request, w api.Wait) (api.Result, string)
-	// QueryWhenReady is Query for a read that blocks until the machine is ready for it.
-	QueryWhenReady(ctx context.Context, q []byte, o api.ReadOptions, w api.Wait) api.ReadResult
-	// Query answers a read.
-	Query(ctx context.Context, q []byte, o api.ReadOptions) api.ReadResult
-	// Status waits until the node has applied an index; 0 does not wait.
-	Status(ctx context.Context, applied uint64) (api.Status, error)
-}
-
-// Config is what a front is made with. The zero value serves loopback only.
+// Config configures an API. The zero value serves requests that are addressed to loopback.
 type Config struct {
-	// Hosts are the names and addresses, with or without a port or scheme, that the node is
-	// reached by besides loopback: those it listens on and those it advertises.
-	Hosts   []string
-	Logger  *slog.Logger // nil: slog.Default()
-	Version string       // reported by a Service that names none
-	Routes  func(*API)   // adds those of the application; nil: it has none
-	Events  *events.Hub  // what the node tells; nil: nothing, and the others are not asked
+	// Hosts are the node's names and addresses besides loopback, with or without a port or scheme:
+	// those that it listens on, and those that it advertises.
+	Hosts  []string
+	Logger *slog.Logger // nil: slog.Default()
+	Routes func(*API)   // adds the application's own routes; may be nil
 
-	// Budget bounds the bodies and replies in flight; nil: DefaultBudgetBytes of its own.
-	Budget *budget.Budget
-	// MemoryLow reports whether the node's heap has no room for more large values; nil: it always has.
-	MemoryLow func() bool
-	// Changes has the changes of the node's store, for watchers; nil: no key ever changes.
-	Changes *watch.Hub
-
-	// Process does something to the process of a node, one of api.ProcessActions. nil: nobody can.
-	Process faults.ProcessFunc
-	Others  http.RoundTripper // asks other nodes of the cluster; nil: over TCP
+	Faults  FaultInjector      // nil: there are no routes for faults
+	Process faults.ProcessFunc // kills, pauses or starts the process of a node; nil: not possible
+	Others  http.RoundTripper  // sends requests to other nodes; nil: httpclient.Direct
 }
 
-// Handler answers one exchange. It must answer: by Send, by Fail, through Writer, or by calling
-// something that has already done so when it returned false.
+// Handler serves one exchange. It must respond: with a Send method, with Fail, through Writer, or
+// by returning after a method of the exchange has returned false.
 type Handler func(*Exchange)
 
-// API is the front. It is an http.Handler.
+// API is the http.Handler of a node.
 type API struct {
-	service  Service
-	config   Config
-	hosts    map[string]bool
-	origins  *http.CrossOriginProtection
-	routes   router
-	manual   manual
-	program  string                  // see Program
-	told     Told                    // nil: the application tells nothing later
-	calls    []operation.Description // in the order in which they were added
-	upgraded func() api.Application  // nil: the application has no versions
-	executed atomic.Bool             // see Exchange.hasExecuted
-	newer    Newer                   // nil: all nodes have the same program
-	maxValue atomic.Uint64           // max_value_bytes as last seen; 0: not yet
-	draining context.Context         // done once the node shuts down
-	drain    context.CancelFunc
+	gateway *gateway.Gateway
+	config  Config
+	hosts   map[string]bool
+	origins *http.CrossOriginProtection
+	routes  router
 
-	clusterVersion atomic.Uint64 // as last seen
-
-	replyPatience, versionPatience time.Duration
+	documents    []func() []byte // the parts of openapi.json
+	formatStored StoredFormatter
+	writeTimeout time.Duration // see defaultWriteTimeout
 }
 
-var _ http.Handler = (*API)(nil)
+// The descriptions of routes that need a role, and are not one operation on the state.
+var (
+	public  = &operation.Description{Role: operation.Anyone}
+	monitor = &operation.Description{Role: operation.Monitor}
+	admin   = &operation.Description{Role: operation.Admin}
+)
 
-// New returns a front with the routes that every node has, and those of the application. s may be
-// nil if nothing is asked but what the front says of itself, as by Explain.
-func New(s Service, c Config) *API {
+// New returns the API of the node behind a gateway. It panics if an operation of a service has the
+// name of a built-in route.
+func New(g *gateway.Gateway, c Config) *API {
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
 	if c.Others == nil {
 		c.Others = httpclient.Direct.Transport
 	}
-	if c.Budget == nil {
-		c.Budget = budget.New(DefaultBudgetBytes)
-	}
-	if c.Changes == nil {
-		c.Changes = watch.NewHub(c.Budget)
-	}
 	a := &API{
-		service: s, config: c, hosts: hostSet(c.Hosts), origins: http.NewCrossOriginProtection(),
-		replyPatience: replyPatience, versionPatience: versionPatience,
+		gateway: g, config: c, hosts: hostSet(c.Hosts), origins: http.NewCrossOriginProtection(),
+		writeTimeout: defaultWriteTimeout,
 	}
-	a.draining, a.drain = context.WithCancel(context.Background())
 	a.addStatus()
 	a.addSessions()
 	a.addRequests()
@@ -125,127 +76,100 @@ func New(s Service, c Config) *API {
 	a.addErrors()
 	a.addOpenAPI()
 	a.addPage()
+	a.addService()
 	if c.Routes != nil {
 		c.Routes(a)
 	}
 	return a
 }
 
-// Handle registers a route. pattern begins with a slash; a segment {…} stands for one name,
-// percent-encoded in the path, and {…...} at the end for all the rest. GET also answers HEAD.
-// It panics on a pattern that is taken. Register before the first request.
-func (a *API) Handle(method, pattern string, h Handler) { a.routes.add(method, pattern, h) }
+// Gateway returns the gateway behind the API.
+func (a *API) Gateway() *gateway.Gateway { return a.gateway }
 
-// HandleLine is Handle for a route whose errors are one line of text. begin is called before all
-// that answers, also with an error, and may set headers.
-func (a *API) HandleLine(method, pattern string, begin, h Handler) {
-	a.routes.add(method, pattern, h).line = begin
+// Handle registers a handler for a method and a path pattern, as in "GET /v1/stacks/{name}". A
+// segment {…} matches one percent-encoded name, and a final {…...} the rest of the path. GET also
+// serves HEAD. The handler runs only if the caller has op's role and the cluster has op's version.
+//
+// Handle panics if the route exists. Call it before the first request.
+func (a *API) Handle(route string, op *operation.Description, h Handler) *Route {
+	method, pattern, _ := strings.Cut(route, " ")
+	return a.routes.add(method, pattern, endpoint{op, h})
 }
 
-// Drain makes /readyz say that the node is shutting down, so that nothing new is sent to it, and
-// has every reply end its connection, so that none is kept that is about to be closed. Requests
-// whose body is still on its way are refused.
-func (a *API) Drain() { a.drain() }
-
-func (a *API) drains() bool { return a.draining.Err() != nil }
-
-// ServeHTTP answers one request.
+// ServeHTTP serves one request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	x := &Exchange{api: a, w: w, r: r, arrived: time.Now(), path: sentPath(r.URL)}
-	x.claim = a.config.Budget.Claim()
-	defer x.end()
+	x := &Exchange{api: a, w: w, r: r, path: sentPath(r.URL)}
+	x.Call = a.gateway.NewCall(x.caller())
+	defer x.finish()
 	w.Header()["Cache-Control"] = noStore
-	n, params := a.routes.find(x.path, x.space[:0])
+	route, params := a.routes.find(x.path, x.paramSpace[:0])
 	x.params = params
-	if n != nil && n.line != nil {
-		x.plain = true
-		n.line(x)
+	if route != nil && route.PlainErrors != nil {
+		x.plainErrors = true
+		route.PlainErrors(x)
 	}
-	if !a.admit(x) || x.crowded() {
+	if !x.checkOrigin() || !x.checkConnectionLimit() {
 		return
 	}
-	if n == nil && x.failNewerOperation() {
+	if route == nil {
+		x.Fail(x.noRoute())
 		return
 	}
-	if n == nil {
-		detail := "There is no route " + quoted(x.path) + "."
-		if a.routes.takesName(x.path) {
-			detail += " A slash inside of a name is written %2F."
-		}
-		p := newProblem(codeNotFound, detail)
-		if len(a.calls) > 0 {
-			p.next = "Check the path. The operations are at " + a.operationPaths(x) + "."
-		}
-		x.fail(p)
+	e, ok := route.methods[r.Method]
+	if !ok && r.Method == http.MethodHead {
+		e, ok = route.methods[http.MethodGet]
+	}
+	if !ok {
+		w.Header()["Allow"] = route.allow
+		x.Failf(gateway.CodeMethodNotAllowed, "The route %s does not support %s; it supports %s.",
+			words.Quote(x.path), words.Quote(r.Method), route.allow[0])
 		return
 	}
-	h := n.methods[r.Method]
-	if h == nil && r.Method == http.MethodHead {
-		h = n.methods[http.MethodGet]
+	x.Call.Operation = e.operation
+	if x.checkWriteHeaders(route) && x.Check(x.Call.Precheck(r.Context())) {
+		e.handler(x)
 	}
-	if h == nil {
-		w.Header()["Allow"] = n.allow
-		x.Fail(codeMethodNotAllowed, fmt.Sprintf("%s is not for %s; this route has %s.",
-			quoted(r.Method), quoted(x.path), n.allow[0]))
-		return
+	if x.publish {
+		x.Call.Publish(x.objectName)
 	}
-	if !x.checkWriteHeaders(n) {
-		return
-	}
-	h(x)
-	x.tell()
 }
 
-// end releases what an exchange holds, and turns a panic of a handler into a reply: one request's
-// mistake must not end the node.
-func (x *Exchange) end() {
-	x.claim.Release()
-	if x.cancel != nil {
-		x.cancel()
+// noRoute returns the error for a path that this node does not have.
+func (x *Exchange) noRoute() *gateway.Error {
+	if name, ok := strings.CutPrefix(x.path, "/v1/"); ok && name != "" {
+		if e := x.api.gateway.InNewerRelease(name, ""); e != nil {
+			return e
+		}
 	}
-	fault := recover()
-	if fault == nil {
+	e := gateway.Errorf(gateway.CodeNotFound, "There is no route %s.", words.Quote(x.path))
+	if x.api.routes.takesName(x.path) {
+		e.Detail += " Encode a slash within a name as %2F."
+	}
+	if x.api.gateway.Application().IsService() {
+		e.Next = "Check the path. The operations are at " + x.operationPaths() + "."
+	}
+	return e
+}
+
+// finish releases what the exchange holds. It turns a panic of the handler into a response, so that
+// a bug in one request does not stop the node.
+func (x *Exchange) finish() {
+	x.Call.Finish()
+	panicked := recover()
+	if panicked == nil {
 		return
 	}
-	if err, ok := fault.(error); ok && errors.Is(err, http.ErrAbortHandler) {
-		panic(fault)
+	if err, ok := panicked.(error); ok && errors.Is(err, http.ErrAbortHandler) {
+		panic(panicked)
 	}
-	x.api.config.Logger.Error("a handler panicked", "request_id", x.ID(), "method", x.r.Method,
-		"path", x.path, "panic", fmt.Sprint(fault), "stack", string(debug.Stack()))
+	x.api.config.Logger.Error("a handler panicked", "request_id", x.Call.ID(), "method", x.r.Method,
+		"path", x.path, "panic", fmt.Sprint(panicked), "stack", string(debug.Stack()))
 	switch {
-	case x.sent: // a half reply must not look like a whole one
+	case x.responded: // abort, so that the client cannot take a partial response for a complete one
 		panic(http.ErrAbortHandler)
-	case x.submitted:
-		x.failUnknown("The server met a fault after it had sent the request to the log.")
+	case x.Call.Submitted():
+		x.Fail(x.Call.UnknownOutcome("The server hit a bug after it submitted the request to the log."))
 	default:
-		x.Fail(codeInternal, "The server met a fault before it had sent anything to the log.")
-	}
-}
-
-// Limits of the server, against clients that are slow or send without end. The deadline of a
-// request bounds its body; see readBody.
-const (
-	readHeaderTimeout = 5 * time.Second
-	idleTimeout       = 2 * time.Minute
-	maxHeaderBytes    = 64 << 10
-	vanishedTimeout   = 30 * time.Second // of a client that acknowledges nothing
-)
-
-// NewServer returns a server for a front, with its limits set. The caller listens and serves; with
-// a Listener, what is no request is told so in a problem, too.
-func NewServer(h http.Handler, log *slog.Logger) *http.Server {
-	if log == nil {
-		log = slog.Default()
-	}
-	return &http.Server{
-		Handler:           handled(h),
-		ConnContext:       withConn,
-		ConnState:         onState,
-		ReadHeaderTimeout: readHeaderTimeout,
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    maxHeaderBytes,
-		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
-		// OPTIONS * is a request like any other: a 404 in our words.
-		DisableGeneralOptionsHandler: true,
+		x.Failf(gateway.CodeInternal, "The server hit a bug before it submitted the request to the log.")
 	}
 }

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"net/http"
@@ -11,7 +11,7 @@ import (
 
 // BenchmarkPush is what the front itself costs: no network, and a log of this process alone.
 func BenchmarkPush(b *testing.B) {
-	api := New(webtest.New(), Config{Routes: Store})
+	api := webtest.NewAPI(webtest.New())
 	b.ReportAllocs()
 	for b.Loop() {
 		r := httptest.NewRequest(http.MethodPost, "/v1/stacks/a/push", strings.NewReader("10"))

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"encoding/json"
@@ -11,15 +11,17 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/store"
 )
 
 // budgetIs waits until the usage of the budget meets a condition.
 func (f *front) budgetIs(what string, ok func(bytes int64, waiting int) bool) {
 	f.t.Helper()
-	for end := time.Now().Add(20 * time.Second); !ok(f.api.config.Budget.Usage()); runtime.Gosched() {
+	budget := f.api.Gateway().Budget()
+	for end := time.Now().Add(20 * time.Second); !ok(budget.Usage()); runtime.Gosched() {
 		if time.Now().After(end) {
-			bytes, waiting := f.api.config.Budget.Usage()
+			bytes, waiting := budget.Usage()
 			f.t.Fatalf("%s: %d bytes are claimed, and %d requests wait", what, bytes, waiting)
 		}
 	}
@@ -58,8 +60,8 @@ func TestBudgetRefusesLargeRequests(t *testing.T) {
 		return f.json(r.method, r.path, r.body, headers...)
 	}
 	f.budgetIs("at rest", unused)
-	hog, ops := f.api.config.Budget.Claim(), f.service.Ops()
-	hog.Set(DefaultBudgetBytes)
+	hog, ops := f.api.Gateway().Budget().Claim(), f.service.Ops()
+	hog.Set(gateway.DefaultBudgetBytes)
 	for i, r := range requests {
 		a := send(i, "40ms")
 		for timeout := 80; a.status == 408; timeout *= 2 { // a busy machine sent the body too late
@@ -104,18 +106,17 @@ func TestBudgetCountsWhatHasArrived(t *testing.T) {
 	io.WriteString(conn, "POST /v1/txn HTTP/1.1\r\nHost: localhost\r\nDrystone-Timeout: 60\r\n"+
 		"Content-Length: 6000000\r\n\r\n"+strings.Repeat(" ", 100_000))
 	f.budgetIs("a part of a body", func(bytes int64, _ int) bool {
-		return bytes == bodyCopies*128<<10
+		return bytes == 3*128<<10
 	})
 	conn.Close()
 	f.budgetIs("after its client has left", unused)
 }
 
 func TestMemoryLowRefusesLargeBodies(t *testing.T) {
-	f := newFront(t)
-	f.api.config.MemoryLow = func() bool { return true }
-	f.call("PUT", "/v1/kv/k", make([]byte, freeBodyBytes+1)).
+	f := newFrontWith(t, gateway.Config{MemoryLow: func() bool { return true }})
+	f.call("PUT", "/v1/kv/k", make([]byte, gateway.FreeBodyBytes+1)).
 		wantProblem(t, 429, "no_space", "not_applied")
-	if a := f.call("PUT", "/v1/kv/k", make([]byte, freeBodyBytes)); a.status != 200 {
+	if a := f.call("PUT", "/v1/kv/k", make([]byte, gateway.FreeBodyBytes)); a.status != 200 {
 		t.Errorf("a small put gets %d", a.status)
 	}
 }

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"bytes"
@@ -83,7 +83,7 @@ func TestClientCodes(t *testing.T) {
 		client.CodeUnreachable, client.CodeNoAnswer, client.CodeCancelled, client.CodeNotDrystone,
 		client.CodeOtherCluster,
 	} {
-		if e, ok := whole.Explain(code); !ok || len(e.Statuses) > 0 {
+		if e, ok := app.Explain(code); !ok || len(e.Statuses) > 0 {
 			t.Errorf("%s: %+v", code, e)
 		}
 	}

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"net/http"
@@ -53,7 +53,7 @@ var clusterScenes = []scene{
 		get("/v1/status?applied=7", "Drystone-Timeout", "20ms")},
 	{"just_elected_far_behind", func(s *local) { s.View.StaleMs = api.NeverHeardMs }, get("/readyz")},
 	{"draining_readyz", func(s *local) {}, func(f *front) answer {
-		f.api.Drain()
+		f.api.Gateway().Drain()
 		return f.call("GET", "/readyz", nil)
 	}},
 	{"bootstrapping_readyz", func(s *local) {

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"bufio"
@@ -49,11 +49,7 @@ func (k *kept) ask(path string) int {
 }
 
 // allow sets how many descriptors the process may have, as far as the front knows.
-func (f *front) allow(n int) {
-	f.conns.mu.Lock()
-	defer f.conns.mu.Unlock()
-	f.conns.descriptors = func() int { return n }
-}
+func (f *front) allow(n int) { f.descriptors.Store(int64(n)) }
 
 // descriptors32 allow 12 connections at a time, and 4 that are told so.
 const descriptors32 = 32
@@ -76,7 +72,7 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 			t.Fatalf("the connection in use is answered %d after %d others", got, i+1)
 		}
 	}
-	if n := f.conns.Open(); n > 12 {
+	if n := f.conns.Usage().Open; n > 12 {
 		t.Errorf("%d connections are open", n)
 	}
 	if n := strings.Count(f.log.String(), "too many connections"); n != 1 {
@@ -84,7 +80,7 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 	}
 	f.allow(16) // lowered while the node runs
 	f.conns.Trim()
-	if n := f.conns.Open(); n > 6 {
+	if n := f.conns.Usage().Open; n > 6 {
 		t.Errorf("%d connections are open", n)
 	}
 }
@@ -133,7 +129,7 @@ func TestWaitersLeaveRoom(t *testing.T) {
 	}
 	f.waitUntil("no connection is left", func() bool {
 		f.client.CloseIdleConnections()
-		return len(f.conns.conns) == 0
+		return f.conns.Usage().Open == 0
 	})
 	f.wait(t, 9)
 }
@@ -149,16 +145,7 @@ func TestStalledBodiesMakeRoom(t *testing.T) {
 	f.client.Transport.(*http.Transport).DisableKeepAlives = true
 	look := time.NewTicker(10 * time.Millisecond)
 	defer look.Stop()
-	for begun := 0; begun < 12; <-look.C {
-		begun = 0
-		f.conns.mu.Lock()
-		for c := range f.conns.conns {
-			if c.uploads.Load() {
-				begun++
-			}
-		}
-		f.conns.mu.Unlock()
-	}
+	f.waitUntil("all upload", func() bool { return f.conns.Usage().Uploading == 12 })
 	for began := time.Now(); ; <-look.C {
 		resp, err := f.client.Get("http://" + f.address + "/v1/stacks")
 		if err == nil {
@@ -188,10 +175,10 @@ func (f *front) wait(t *testing.T, n int) (waiting []*kept) {
 
 // waitFor returns once so many pops wait.
 func (f *front) waitFor(n int) {
-	f.waitUntil(fmt.Sprint(n, " pops wait"), func() bool { return f.conns.waiters == n })
+	f.waitUntil(fmt.Sprint(n, " pops wait"), func() bool { return f.conns.Usage().Waiting == n })
 }
 
-// waitUntil returns once something holds, which is asked under the listener's lock.
+// waitUntil returns once something holds.
 func (f *front) waitUntil(what string, holds func() bool) {
 	look := time.NewTicker(time.Millisecond)
 	defer look.Stop()
@@ -199,8 +186,6 @@ func (f *front) waitUntil(what string, holds func() bool) {
 		if time.Since(began) > 50*time.Second {
 			f.t.Fatal("waited in vain until " + what)
 		}
-		f.conns.mu.Lock()
 		done = holds()
-		f.conns.mu.Unlock()
 	}
 }

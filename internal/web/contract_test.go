@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"bytes"
@@ -6,12 +6,13 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+
+	"github.com/drystone-store/drystone/internal/web"
 )
 
 // contract stands before a front, and holds every exchange against openapi.json.
 type contract struct {
-	front *API
-	ours  *API // with no routes but those of a node and the store
+	front *web.API
 
 	busy   sync.WaitGroup
 	mu     sync.Mutex
@@ -20,10 +21,8 @@ type contract struct {
 	seen   [][]byte        // each exchange in the order of their ends, as golden files have it
 }
 
-func newContract(front *API) *contract {
-	return &contract{
-		front: front, ours: New(front.service, Config{Routes: Store}), met: map[string]bool{},
-	}
+func newContract(front *web.API) *contract {
+	return &contract{front: front, met: map[string]bool{}}
 }
 
 func (c *contract) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -42,11 +41,9 @@ func (c *contract) look(r *http.Request, sent []byte, a answer) {
 	c.mu.Lock()
 	c.seen = append(c.seen, append(append(goldenRequest(r, sent), "\n--> "...), a.golden()...))
 	c.mu.Unlock()
-	path := sentPath(r.URL)
-	if n, _ := c.front.routes.find(path, nil); n != nil {
-		if own, _ := c.ours.routes.find(path, nil); own == nil {
-			return // a route of the test's own
-		}
+	path := web.SentPath(r.URL)
+	if c.front.HasRoute(path) && !whole.HasRoute(path) {
+		return // a route of the test's own
 	}
 	o, response, err := served().check(r, sent, a)
 	c.mu.Lock()

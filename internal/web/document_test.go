@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"bytes"
@@ -11,6 +11,11 @@ import (
 	"sync"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/web/webtest"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // document is openapi.json, to hold exchanges against.
@@ -36,7 +41,7 @@ type documented struct {
 const documentAt = "mem:///openapi.json"
 
 // whole says what a front with the store says of itself.
-var whole = New(nil, Config{Routes: Store})
+var whole = webtest.NewAPI(webtest.New())
 
 // served is the document that a front with the store serves.
 var served = sync.OnceValue(func() *document {
@@ -252,8 +257,8 @@ func (d *document) checkRequest(o *documented, r *http.Request, body []byte) err
 			values = r.Header[name]
 		}
 		for _, v := range values {
-			err := d.validate(at+"/schema", word(v)) // any letter case will do
-			if err != nil && d.validate(at+"/schema", json.Number(word(v))) != nil {
+			err := d.validate(at+"/schema", words.Keyword(v)) // any letter case will do
+			if err != nil && d.validate(at+"/schema", json.Number(words.Keyword(v))) != nil {
 				return fmt.Errorf("the parameter %s: %w", name, err)
 			}
 		}
@@ -267,14 +272,14 @@ func (d *document) checkRequest(o *documented, r *http.Request, body []byte) err
 	if schema, _ := d.resolve(at); schema == nil {
 		return nil // where one line of text is wanted, the type says nothing
 	}
-	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(bytes.TrimPrefix(body, byteOrderMark)))
+	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(bytes.TrimPrefix(body, []byte("\ufeff"))))
 	if err != nil {
 		return err
 	}
 	if fields, ok := value.(map[string]any); ok {
 		for _, name := range []string{"end", "encoding"} {
 			if s, ok := fields[name].(string); ok {
-				fields[name] = word(s)
+				fields[name] = words.Keyword(s)
 			}
 		}
 	}
@@ -284,7 +289,7 @@ func (d *document) checkRequest(o *documented, r *http.Request, body []byte) err
 // check holds an exchange against the document, and returns the operation and the response that it
 // was an instance of, if it was one.
 func (d *document) check(r *http.Request, sent []byte, a answer) (*documented, string, error) {
-	o, methods := d.find(r.Method, sentPath(r.URL))
+	o, methods := d.find(r.Method, web.SentPath(r.URL))
 	head := r.Method == http.MethodHead
 	problems := "/components/responses/"
 	switch {
@@ -347,11 +352,12 @@ func (d *document) checkProblem(operation string, a answer, head bool) error {
 		p.RequestID != a.header.Get("Drystone-Request-Id") {
 		return fmt.Errorf("the problem does not agree with its reply")
 	}
-	e, known := whole.Explain(p.Code)
+	e, known := app.Explain(p.Code)
 	if !known && a.status != http.StatusInternalServerError {
 		return fmt.Errorf("the code %s is not in the table of errors", p.Code)
 	}
-	if known && (!slices.Contains(e.Statuses, p.Status) || !slices.Contains(e.Outcomes, p.Outcome)) {
+	if known && (!slices.Contains(e.Statuses, p.Status) || !slices.Contains(e.Outcomes,
+		gateway.Outcome(p.Outcome))) {
 		return fmt.Errorf("%s: the table of errors has %s with %v and %v, not %d and %s", operation,
 			p.Code, e.Statuses, e.Outcomes, p.Status, p.Outcome)
 	}

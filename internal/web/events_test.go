@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"bufio"
@@ -13,7 +13,9 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/httpclient"
+	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -51,9 +53,8 @@ func (f *front) listen(query, last, text string) (data []string, id string) {
 }
 
 func TestEventsResume(t *testing.T) {
-	f := newFront(t)
 	hub := events.NewHub(1)
-	f.api.config.Events = hub
+	f := newFrontWith(t, gateway.Config{Events: hub})
 	tell := func(n int) { hub.Tell(events.Skipped{Count: uint64(n)}) }
 	tell(1)
 	tell(2)
@@ -69,8 +70,9 @@ func TestEventsResume(t *testing.T) {
 	if data[0] != `{"node":1}` || len(data) > 100_000 {
 		t.Errorf("after %s, which is long ago, come %d events, first %s", id, len(data), data[0])
 	}
-	f.api.config.Events = events.NewHub(1) // the node has started again
-	f.api.config.Events.Tell(events.Skipped{Count: 7})
+	hub = events.NewHub(1) // the node has restarted
+	f = newFrontWith(t, gateway.Config{Events: hub})
+	tell(7)
 	if data, _ := f.listen("?local=true", id, `"count":7`); data[0] != `{"node":1}` {
 		t.Errorf("after a start comes %q", data)
 	}
@@ -83,8 +85,8 @@ func TestEventsResume(t *testing.T) {
 // Of nodes that tell nothing the one that is asked says why: they are dead, frozen, or of an older
 // version.
 func TestEventsOfAbsentNodes(t *testing.T) {
-	f := newFront(t)
-	f.api.config.Events, f.api.config.Others = events.NewHub(1), httpclient.Direct.Transport
+	f := newFrontWith(t, gateway.Config{Events: events.NewHub(1)})
+	f.api.Config().Others = httpclient.Direct.Transport
 	frozen, err := net.Listen("tcp", "127.0.0.1:0") // the system takes connections for it
 	if err != nil {
 		t.Fatal(err)
@@ -104,7 +106,7 @@ func TestEventsOfAbsentNodes(t *testing.T) {
 		}
 	})
 	for _, part := range []string{
-		`"node":2,"kind":"node","up":false,"paused":false,"health":"","reason":"node 2 does not answer"`,
+		`"node":2,"kind":"node","up":false,"paused":false,"health":"","reason":"node 2 does not respond"`,
 		`"node":3,"kind":"node","up":true,"paused":true,`,
 		`"node":4,"kind":"node","up":true,"paused":false,"health":"","reason":"node 4 runs an older`,
 		`"node":5,"kind":"node","up":false,"paused":false,"health":"","reason":"the address of node 5`,
@@ -117,7 +119,7 @@ func TestEventsOfAbsentNodes(t *testing.T) {
 func TestEventsAfterSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hub := events.NewHub(1)
-		a := New(webtest.New(), Config{Events: hub})
+		a := webtest.NewAPIWith(webtest.New(), gateway.Config{Events: hub}, web.Config{})
 		ctx, leave := context.WithCancel(t.Context())
 		reply, ended := httptest.NewRecorder(), make(chan struct{})
 		go func() {
@@ -126,9 +128,9 @@ func TestEventsAfterSilence(t *testing.T) {
 				"http://localhost/v1/events?local=true", nil)
 			a.ServeHTTP(reply, r)
 		}()
-		<-time.After(streamSilence - eventsPause/2)
+		<-time.After(web.KeepAliveInterval - web.FlushInterval/2)
 		hub.Tell(events.Skipped{Count: 7})
-		<-time.After(2*streamSilence + eventsPause)
+		<-time.After(2*web.KeepAliveInterval + web.FlushInterval)
 		leave()
 		<-ended
 		if text := reply.Body.String(); !strings.Contains(text, `"count":7`) ||

@@ -2,227 +2,153 @@ package web
 
 import (
 	"context"
-	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
-	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/budget"
-	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Exchange is one request and its reply.
+// Exchange is one HTTP request and its response. A method that returns false has already sent the
+// error response.
 type Exchange struct {
-	api     *API
-	w       http.ResponseWriter
-	r       *http.Request
-	arrived time.Time
+	// Call is the request in the gateway. Its Operation starts as that of the route.
+	Call gateway.Call
 
-	path   string   // as it was sent
-	params []string // still encoded
-	space  [3]string
-	plain  bool // errors are one line of text: the seed's calls
+	api *API
+	w   http.ResponseWriter
+	r   *http.Request
 
-	ctx     context.Context
-	cancel  context.CancelFunc
-	timeout time.Duration // that ctx began with
+	path       string    // as it was sent
+	params     []string  // the parts of path that the pattern's {…} matched, still encoded
+	paramSpace [3]string // backs params, to save an allocation
 
-	key        string         // Idempotency-Key; "" for none
-	session    api.Identity   // of a client session, or zero
-	id         string         // names the request in replies; "" until asked for
-	named      bool           // id is what the node called it: it can be asked for
-	step       int            // of a transaction, that an error is about; 0: none
-	about      string         // what to say when the session that is asked about is gone
-	idempotent bool           // twice does no more than once, whatever its identity
-	submitted  bool           // a write was handed to the service
-	bodyEnded  bool           // nothing of the body is left to be read
-	sent       bool           // the reply has begun
-	applied    []string       // how far the node was when it was last asked, as a header's value
-	claim      budget.Claim   // on the bytes of the body and of the reply
-	bodyClaim  int64          // the part of claim that is for the body
-	told       events.Request // to those who listen; without an Operation they hear nothing
+	plainErrors bool // see Route.PlainErrors
+	begun       bool // the timeout has been read
+	bodyEnded   bool // no part of the body is left to read
+	responded   bool // the response has started
+
+	publish    bool // see Publish
+	objectName string
 }
 
-// Request is the request as it came.
+type inProcessKey struct{}
+
+// InProcess marks the context of a request that comes from this process and not over a network.
+func InProcess(ctx context.Context) context.Context {
+	return context.WithValue(ctx, inProcessKey{}, true)
+}
+
+// caller describes the request's origin to the gateway. This is where a token would be turned into
+// a principal.
+func (x *Exchange) caller() gateway.Caller {
+	ctx := x.r.Context()
+	return gateway.Caller{
+		Principal: gateway.Trusted, Conn: connOf(ctx), BasePath: x.basePath(),
+		InProcess: ctx.Value(inProcessKey{}) != nil,
+	}
+}
+
+// basePath returns the path under which another server has mounted the API with http.StripPrefix,
+// or "".
+func (x *Exchange) basePath() string {
+	sent, _, _ := strings.Cut(x.r.RequestURI, "?")
+	if base, ok := strings.CutSuffix(sent, x.path); ok && strings.HasPrefix(base, "/") {
+		return base
+	}
+	return ""
+}
+
+// Request returns the HTTP request.
 func (x *Exchange) Request() *http.Request { return x.r }
 
-// Service is the node behind the front.
-func (x *Exchange) Service() Service { return x.api.service }
-
-// Writer is for replies that Send cannot give, such as streams.
-func (x *Exchange) Writer() http.ResponseWriter {
-	x.conclude()
-	x.sent = true
-	return x.w
-}
-
-// Header is the reply's header, before it is sent.
+// Header returns the header of the response.
 func (x *Exchange) Header() http.Header { return x.w.Header() }
 
-// conclude does what goes before every reply.
-func (x *Exchange) conclude() {
-	x.drain()
-	if x.api.drains() {
-		x.w.Header()["Connection"] = headerClose
-	}
-}
+// Gateway returns the node's gateway.
+func (x *Exchange) Gateway() *gateway.Gateway { return x.api.gateway }
 
-// SendNothing answers 204.
-func (x *Exchange) SendNothing() { x.sendNothing(http.StatusNoContent) }
+// Publish makes the request appear in the node's events once it is served. name is the stack, key
+// or decision that it is about, or "".
+func (x *Exchange) Publish(name string) { x.publish, x.objectName = true, name }
 
-// sendNothing answers with a status that goes without a body.
-func (x *Exchange) sendNothing(status int) {
-	x.conclude()
-	x.sent = true
-	x.w.WriteHeader(status)
-}
-
-var noSniff = []string{"nosniff"}
-
-// ID names the request: its Idempotency-Key when it has one, or else what the node called it, or
-// a name made here when it never reached the node.
-func (x *Exchange) ID() string {
-	if x.id == "" {
-		x.id = newID()
-	}
-	return x.id
-}
-
-// frontPrefix begins the names that the front gives: the log has no request of such a name.
-const frontPrefix = "front-"
-
-func newID() string { return frontPrefix + strconv.FormatUint(rand.Uint64(), 36) }
-
-// MaxNameBytes bounds the name of a thing.
-const MaxNameBytes = 512
-
-// Name returns the i-th parameter of the route's pattern, decoded, as the name of a thing: 1 to
-// 512 bytes of UTF-8. It has failed the exchange when it returns false.
+// Name decodes the i-th parameter of the path as the name of a stack, key or decision.
 func (x *Exchange) Name(i int) (string, bool) {
 	name, err := url.PathUnescape(x.params[i])
 	if err != nil {
-		x.Fail(codeBadName, "The path is not percent-encoded as it should be: "+
-			quoted(x.params[i])+".")
-		return "", false
+		return "", x.Failf(gateway.CodeBadName, "The path has an invalid percent-encoding: %s.",
+			words.Quote(x.params[i]))
 	}
-	return name, x.checkName(name)
+	return name, x.Check(gateway.CheckName(name))
 }
 
-// failID says that the path does not name something as it should, which is no name one may choose.
-func (x *Exchange) failID(detail string) {
-	p := newProblem(codeBadName, detail)
-	p.next = "Mend the path."
-	x.fail(p)
-}
-
-func (x *Exchange) checkName(name string) bool {
-	switch {
-	case name == "":
-		x.Fail(codeBadName, "The name is empty.")
-	case len(name) > MaxNameBytes:
-		x.Fail(codeBadName, fmt.Sprintf("The name has %d bytes; %d is the most.", len(name),
-			MaxNameBytes))
-	case !utf8.ValidString(name):
-		x.Fail(codeBadName, "The name is not UTF-8: "+strconv.QuoteToASCII(name)+". As Latin-1 it "+
-			"would be "+quoted(fromLatin1(name))+": send that in UTF-8.")
-	default:
-		return true
+// pathNumber reads the first parameter of the path as the ID of a member or a session.
+func (x *Exchange) pathNumber(of string) (uint64, bool) {
+	n, err := strconv.ParseUint(x.params[0], 10, 64)
+	if err != nil || n == 0 {
+		return 0, x.failPath("The %s ID in the path is %s; it must be a positive integer.", of,
+			words.Quote(x.params[0]))
 	}
-	return false
+	return n, true
 }
 
-// Timeouts, CONTRACT-given. The slack is for the way back to the client, so that the answer is
-// there by its deadline.
-const (
-	defaultTimeout = 10 * time.Second
-	maxTimeout     = 60 * time.Second
-	timeoutSlack   = 50 * time.Millisecond
-)
+// failPath sends the error for an invalid ID in the path.
+func (x *Exchange) failPath(format string, args ...any) bool {
+	return x.Fail(gateway.Errorf(gateway.CodeBadName, format, args...).Advise("Fix the path."))
+}
 
-// Begin reads what all calls share, the deadline; it has failed the exchange when it returns
-// false. Write and Query call it.
-//
-// That the client seems to have left ends nothing: one that has said all it had to say may close
-// its half of the connection and still wait for the answer, which looks the same. What must end
-// with the client looks at Request().Context() besides.
+// Begin reads the request's timeout. Do and ReadBody call it.
 func (x *Exchange) Begin() bool {
-	if x.ctx != nil {
+	if x.begun || x.readTimeout() {
 		return true
 	}
-	timeout, ok := x.askedTimeout()
-	if !ok {
-		x.Fail(codeBadTimeout, fmt.Sprintf("Drystone-Timeout is %s; it must be above zero and at "+
-			"most 60s, in seconds or with a unit, as in 10, 2.5s, 500ms.",
-			quoted(strings.Join(x.r.Header["Drystone-Timeout"], ", "))))
-		return false
+	return x.Failf(gateway.CodeBadTimeout, "Drystone-Timeout is %s; it must be above zero and at "+
+		"most 60s, in seconds or with a unit, such as 10, 2.5s or 500ms.",
+		words.Quote(strings.Join(x.r.Header["Drystone-Timeout"], ", ")))
+}
+
+// readTimeout applies the Drystone-Timeout header, and reports whether it is valid or absent.
+func (x *Exchange) readTimeout() bool {
+	if values := x.r.Header["Drystone-Timeout"]; len(values) > 0 {
+		d, ok := jsonvalue.ParseDuration(values[0])
+		if !ok || len(values) > 1 || !x.Call.SetTimeout(d) {
+			return false
+		}
 	}
-	x.timeout = timeout
-	ctx := x.r.Context()
-	if ctx.Value(callerKey{}) == nil {
-		ctx = context.WithoutCancel(ctx)
-	}
-	x.ctx, x.cancel = context.WithDeadline(ctx, x.arrived.Add(timeout))
+	x.begun = true
 	return true
 }
 
-type callerKey struct{}
-
-// WithCaller is for the context of a request from this process. When it is cancelled the caller has
-// left for certain, and the request ends.
-func WithCaller(ctx context.Context) context.Context {
-	return context.WithValue(ctx, callerKey{}, true)
-}
-
-// askedTimeout is how long after its arrival the request is to be answered, less the way back.
-// False: the client asks for something else than a timeout within bounds.
-func (x *Exchange) askedTimeout() (time.Duration, bool) {
-	timeout := defaultTimeout
-	if values := x.r.Header["Drystone-Timeout"]; len(values) > 0 {
-		d, ok := jsonvalue.ParseDuration(values[0])
-		if !ok || len(values) > 1 || d <= 0 || d > maxTimeout {
-			return 0, false
+// Do runs the call with a command or query, and sets the response headers from its result. For a
+// write, call BeginWrite first. The body of a write's response must depend only on the request and
+// on Call.Result, so that a retry gets the same bytes.
+func (x *Exchange) Do(encoded []byte) bool {
+	if !x.Begin() {
+		return false
+	}
+	c, h := &x.Call, x.w.Header()
+	c.Encoded = encoded
+	e := c.Do(x.r.Context())
+	if c.Result.Index > 0 {
+		h["Drystone-Index"] = headerNumber(c.Result.Index)
+	}
+	if c.Result.Replayed {
+		h["Idempotency-Replayed"] = headerTrue
+	}
+	switch {
+	case c.Result.Logged:
+		h["Drystone-Request-Id"] = []string{c.ID()}
+	case c.Operation.Read && c.Result.Index > 0:
+		h["Drystone-Term"] = headerNumber(c.Result.Term)
+		if c.Options.Consistency == api.Stale {
+			h["Drystone-Stale-Ms"] = headerNumber(c.Result.StaleMs)
 		}
-		timeout = d
 	}
-	return timeout - min(timeoutSlack, timeout/10), true
+	return e == nil || x.sendError()
 }
 
-// beginAgain gives an exchange that waited, as it had asked to, its time anew.
-func (x *Exchange) beginAgain() {
-	x.cancel()
-	x.ctx, x.cancel = context.WithTimeout(context.WithoutCancel(x.r.Context()), x.timeout)
-}
-
-// quoted makes anything a client sent fit for a sentence, and bounds it.
-func quoted(s string) string {
-	const longest = 200
-	if len(s) > longest {
-		cut := longest
-		for cut > longest-utf8.UTFMax && !utf8.RuneStart(s[cut]) {
-			cut--
-		}
-		return strconv.Quote(s[:cut]) + "…"
-	}
-	return strconv.Quote(s)
-}
-
-// Facts to put into a sentence must come at once or not at all.
-const factsTimeout = 200 * time.Millisecond
-
-// status asks the node for its own view, also when the exchange's deadline has passed.
-func (x *Exchange) status() (api.Status, bool) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(x.r.Context()), factsTimeout)
-	defer cancel()
-	s, err := x.api.service.Status(ctx, 0)
-	if err != nil {
-		return s, false
-	}
-	x.applied = []string{strconv.FormatUint(s.Applied, 10)}
-	return s, true
-}
+func headerNumber(n uint64) []string { return []string{strconv.FormatUint(n, 10)} }

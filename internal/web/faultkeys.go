@@ -13,8 +13,10 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/idempotency"
 	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // Faults must work without a quorum, so the log cannot deduplicate them. Two tables on each node
@@ -58,7 +60,9 @@ func (k *faultKeys) store(ctx context.Context, key string, r faultRecord) ([]byt
 // faultRequest is a request to one of the routes about faults.
 type faultRequest struct {
 	*Exchange
-	node  Faulty
+	ctx   context.Context // ends at the deadline
+	key   string          // the idempotency key, or ""
+	node  FaultInjector
 	keys  *faultKeys
 	local bool // it is for this node alone
 
@@ -105,7 +109,7 @@ func (q *faultRequest) isNew(request string) bool {
 // askForRecords returns what the other nodes have under the key. A frozen node never answers, so
 // this takes a quarter of the request's time at most, and ends with the first stored reply.
 func (q *faultRequest) askForRecords() (records []faultRecord) {
-	ctx, cancel := context.WithTimeout(q.ctx, q.timeout/4)
+	ctx, cancel := context.WithTimeout(q.ctx, q.Call.Timeout()/4)
 	defer cancel()
 	var mu sync.Mutex
 	eachNode(q.otherNodes(), func(m *api.MemberStatus) {
@@ -165,12 +169,11 @@ func (q *faultRequest) showRecord() {
 	}
 	r := q.keys.find(key)
 	if r.Request == "" {
-		q.Fail(codeNoSuchFault, "This node has nothing under the Idempotency-Key "+quoted(key)+".")
+		q.Fail(gateway.NewError(gateway.CodeNoSuchFault,
+			"This node has no record for the Idempotency-Key "+words.Quote(key)+"."))
 		return
 	}
-	body, err := json.Marshal(r)
-	assert(err == nil, "web: faults cannot be rendered")
-	q.Send(http.StatusOK, jsonType, append(body, '\n'))
+	q.sendJSON(r)
 }
 
 // storeRecord keeps a reply that another node has given under the key in the path.
@@ -179,15 +182,15 @@ func (q *faultRequest) storeRecord() {
 	if q.key, ok = q.Name(0); !ok {
 		return
 	}
-	body, ok := q.readBody(jsonBody)
+	body, ok := q.ReadBody(gateway.JSON)
 	if !ok {
 		return
 	}
 	var r faultRecord
 	if len(body) > maxFaultReplyBytes || json.Unmarshal(body, &r) != nil || r.Reply == nil ||
 		len(r.Request) != 2*sha256.Size {
-		q.Fail(codeBadRequest, fmt.Sprintf("The body must have request and reply, as GET of this route "+
-			"returns them, in at most %d bytes.", maxFaultReplyBytes))
+		q.Failf(gateway.CodeBadRequest, "The body must have request and reply, as GET of this route "+
+			"returns them, in at most %d bytes.", maxFaultReplyBytes)
 		return
 	}
 	if _, err := q.keys.store(q.ctx, q.key, r); err != nil {
@@ -199,28 +202,29 @@ func (q *faultRequest) storeRecord() {
 
 // failFault sends the error response for a write that was not done.
 func (q *faultRequest) failFault(err error) {
-	var refused *problem
+	var refused *gateway.Error
 	var ofProcess *faults.ProcessError
 	switch {
 	case errors.Is(err, idempotency.ErrKeyReused):
-		q.failRefused(api.CodeKeyReused)
+		q.Fail(gateway.KeyReused(q.key))
 	case errors.Is(err, idempotency.ErrTableFull):
-		p := newProblem(api.CodeTableFull, fmt.Sprintf("The replies to faults with an Idempotency-Key "+
-			"fill their table: %d MiB is the limit, and each is kept for %.0f minutes.",
+		p := gateway.NewError(api.CodeTableFull, fmt.Sprintf("The replies to faults with an "+
+			"Idempotency-Key fill their table: %d MiB is the limit, and each is kept for %.0f minutes.",
 			idempotency.MaxBytes>>20, idempotency.Retention.Minutes()))
-		p.next = "Retry later, or send the request without a key."
-		q.fail(p)
+		p.Next = "Retry later, or send the request without a key."
+		q.Fail(p)
 	case errors.As(err, &refused):
-		q.fail(*refused)
+		q.Fail(refused)
 	case errors.As(err, &ofProcess):
-		p := newProblem(codeFaultRefused, sentence(ofProcess.Detail))
+		p := gateway.NewError(gateway.CodeFaultRefused, words.Sentence(ofProcess.Detail))
 		if ofProcess.Next != "" {
-			p.next = ofProcess.Next
+			p.Next = ofProcess.Next
 		}
-		q.fail(p)
+		q.Fail(p)
 	case q.ctx.Err() != nil:
-		q.Fail(codeFaultRefused, "An earlier request with this Idempotency-Key is still being executed.")
+		q.Fail(gateway.NewError(gateway.CodeFaultRefused,
+			"An earlier request with this Idempotency-Key is still being executed."))
 	default:
-		q.Fail(codeFaultRefused, sentence(err.Error()))
+		q.Fail(gateway.NewError(gateway.CodeFaultRefused, words.Sentence(err.Error())))
 	}
 }

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"errors"
@@ -11,7 +11,9 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/idempotency"
+	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -35,7 +37,7 @@ func (f *front) fillFaultReplies() {
 // faultCluster is three nodes that call each other in memory.
 type faultCluster struct {
 	services [3]*local
-	fronts   [3]*API // nil: the node is down
+	fronts   [3]*web.API // nil: the node is down
 }
 
 func newFaultCluster() *faultCluster {
@@ -56,7 +58,8 @@ func (c *faultCluster) start(id int) {
 				api.MemberStatus{ID: n + 1, HTTP: fmt.Sprint("127.0.0.1:", n+1)})
 		}
 	})
-	c.services[id-1], c.fronts[id-1] = s, New(s, Config{Others: c})
+	c.services[id-1], c.fronts[id-1] = s, webtest.NewAPIWith(s, gateway.Config{},
+		web.Config{Others: c})
 }
 
 func (c *faultCluster) RoundTrip(r *http.Request) (*http.Response, error) {

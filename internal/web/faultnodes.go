@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
 )
 
-// faultList is the answer about faults. A fault that several nodes carry out is in it once.
+// faultList is the response of the fault routes. A fault that several nodes inject appears once.
 type faultList struct {
 	Faults []api.Fault `json:"faults"`
-	Silent []uint64    `json:"silent"` // nodes that were asked, and did not answer or do not do it
+	Silent []uint64    `json:"silent"` // nodes that did not respond, or do not inject faults
 
 	executed bool // of a write: a part was done now, and not replayed
 }
@@ -31,8 +32,8 @@ func (l *faultList) add(more faultList) {
 	}
 }
 
-// hear adds what another node has answered.
-func (l *faultList) hear(id uint64, more faultList, err error) {
+// merge adds the response of another node.
+func (l *faultList) merge(id uint64, more faultList, err error) {
 	l.add(more)
 	if err != nil && !isNoSuchFault(err) {
 		l.Silent = append(l.Silent, id)
@@ -41,8 +42,8 @@ func (l *faultList) hear(id uint64, more faultList, err error) {
 }
 
 func isNoSuchFault(err error) bool {
-	var refused *problem
-	return errors.As(err, &refused) && refused.code == codeNoSuchFault
+	var refused *gateway.Error
+	return errors.As(err, &refused) && refused.Code == gateway.CodeNoSuchFault
 }
 
 // encode returns the list in JSON. Equal lists give equal bytes.
@@ -66,12 +67,12 @@ func decodeFaults(encoded []byte) *faultList {
 }
 
 func (x *Exchange) sendFaults(l faultList) {
-	x.Send(http.StatusOK, jsonType, append(l.encode(), '\n'))
+	x.Send(http.StatusOK, JSONType, append(l.encode(), '\n'))
 }
 
 // otherNodes returns the members besides this node; none for a local request.
 func (q *faultRequest) otherNodes() (others []*api.MemberStatus) {
-	s, ok := q.status()
+	s, ok := q.api.gateway.LocalStatus()
 	if q.local || !ok {
 		return nil
 	}
@@ -92,14 +93,14 @@ func eachNode(nodes []*api.MemberStatus, do func(*api.MemberStatus)) {
 	each.Wait()
 }
 
-// collect asks all other nodes the same, at once. With local it asks nobody.
+// collect sends a request to all other nodes concurrently; with ?local, to none.
 func (q *faultRequest) collect(method, path, body string) (all faultList) {
 	var mu sync.Mutex
 	eachNode(q.otherNodes(), func(m *api.MemberStatus) {
 		faults, err := q.askNode(m, method, path, body)
 		mu.Lock()
 		defer mu.Unlock()
-		all.hear(m.ID, faults, err)
+		all.merge(m.ID, faults, err)
 	})
 	return all
 }
@@ -107,13 +108,13 @@ func (q *faultRequest) collect(method, path, body string) (all faultList) {
 // maxFaultReplyBytes bounds the reply of another node. api.MaxFaults faults fit.
 const maxFaultReplyBytes = 1 << 20
 
-// nodePatience is how long another node may take to answer. One that is dead or frozen never does.
-const nodePatience = 2 * time.Second
+// nodeTimeout is how long another node may take to respond. A paused node never does.
+const nodeTimeout = 2 * time.Second
 
 // askNode sends another node a request about its own faults. An error is that of callNode.
-func (x *Exchange) askNode(m *api.MemberStatus, method, path, body string) (faultList, error) {
+func (q *faultRequest) askNode(m *api.MemberStatus, method, path, body string) (faultList, error) {
 	var list faultList
-	header, err := x.callNode(x.ctx, m, method, path+"?local=true", body, &list)
+	header, err := q.callNode(q.ctx, m, method, path+"?local=true", body, &list)
 	if err != nil {
 		return faultList{}, err
 	}
@@ -122,33 +123,32 @@ func (x *Exchange) askNode(m *api.MemberStatus, method, path, body string) (faul
 }
 
 // callNode sends another node a request, with the client's idempotency key, and decodes the reply
-// into out. An error is a *problem that the node has answered with, or says that it does not
-// answer.
-func (x *Exchange) callNode(
+// into out. The error is a *gateway.Error if the node has responded with one.
+func (q *faultRequest) callNode(
 	ctx context.Context, m *api.MemberStatus, method, path, body string, out any,
 ) (http.Header, error) {
 	if m.HTTP == "" {
 		return nil, errors.New("its address is not known yet")
 	}
-	ctx, cancel := context.WithTimeout(ctx, nodePatience)
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, method, baseURL(m.HTTP)+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	if body != "" {
-		r.Header.Set("Content-Type", jsonType[0])
-		// The body leaves once the node asks for it. So one that is frozen, and has the request already,
-		// does nothing when it goes on.
+		r.Header.Set("Content-Type", JSONType[0])
+		// The body is sent only when the node asks for it. So a paused node that has received the
+		// header does not execute the request when it resumes.
 		r.Header.Set("Expect", "100-continue")
 	}
-	if token := x.r.Header.Get("Authorization"); token != "" {
+	if token := q.r.Header.Get("Authorization"); token != "" {
 		r.Header.Set("Authorization", token)
 	}
-	if x.key != "" {
-		r.Header["Idempotency-Key"] = x.r.Header["Idempotency-Key"]
+	if q.key != "" {
+		r.Header["Idempotency-Key"] = q.r.Header["Idempotency-Key"]
 	}
-	reply, err := x.api.config.Others.RoundTrip(r)
+	reply, err := q.api.config.Others.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
@@ -162,11 +162,9 @@ func (x *Exchange) callNode(
 	}
 	var p struct{ Code, Detail, Next string }
 	if err := json.Unmarshal(text, &p); err != nil || p.Code == "" {
-		return nil, errors.New("its answer makes no sense")
+		return nil, errors.New("its response is invalid")
 	}
-	refused := newProblem(api.Code(p.Code), p.Detail)
-	refused.next = p.Next
-	return nil, &refused
+	refused := gateway.NewError(api.Code(p.Code), p.Detail)
+	refused.Next = p.Next
+	return nil, refused
 }
-
-func (p *problem) Error() string { return p.detail }

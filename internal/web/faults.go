@@ -5,67 +5,62 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/web/webjson"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Faulty is a Service that makes things go wrong on request.
-type Faulty interface {
-	// MakesFaults says whether it does: it was started so.
+// FaultInjector is a node that can inject faults into its own messages, disk and timers.
+type FaultInjector interface {
+	// MakesFaults reports whether the node was started with fault injection enabled.
 	MakesFaults() bool
-	// Impose makes a fault of this node. The answer says why it cannot be; "": it is made.
+	// Impose injects a fault. It returns the reason if it cannot, and otherwise "".
 	Impose(ctx context.Context, f api.Fault) (refusal string)
-	// Faults are those of this node that last.
+	// Faults returns the node's active faults.
 	Faults() []api.Fault
-	// Heal ends the fault with an ID, or all for "", and returns what it has ended.
+	// Heal ends the fault with an ID, or all faults for "", and returns those that it has ended.
 	Heal(id string) []api.Fault
 }
 
-// Codes that only these routes give.
-const (
-	codeNoSuchFault  api.Code = "no_such_fault"
-	codeFaultRefused api.Code = "fault_refused"
-	codeNodeSilent   api.Code = "node_silent"
-)
-
 func (a *API) addFaults() {
-	node, ok := a.service.(Faulty)
-	if !ok {
+	node, keys := a.config.Faults, &faultKeys{}
+	if node == nil {
 		return
 	}
-	keys := &faultKeys{}
-	on := func(method, pattern string, do func(*faultRequest), parameters ...string) {
-		a.Handle(method, pattern, func(x *Exchange) {
-			p, ok := x.Parameters(parameters...)
-			if !ok {
-				return
-			}
+	on := func(route string, serve func(*faultRequest), parameters ...string) {
+		a.Handle(route, admin, func(x *Exchange) {
+			p, _ := x.Parameters(parameters...)
 			local := p.Bool("local", false)
-			if !p.ok || !x.Begin() || method != http.MethodGet && !x.BeginWrite() {
+			if !p.OK() || !x.Begin() || !strings.HasPrefix(route, "GET ") && !x.BeginWrite() {
 				return
 			}
 			if !node.MakesFaults() {
-				p := newProblem(codeNotFound, "This node makes no faults: it was started without "+
-					"--enable-faults.")
-				p.next = "Start it with `--enable-faults`. The nodes of `drystone dev` have it."
-				x.fail(p)
+				x.Fail(gateway.NewError(gateway.CodeNotFound, "Fault injection is disabled: the node was "+
+					"started without --enable-faults.").
+					Advise("Start it with `--enable-faults`, as `drystone dev` does."))
 				return
 			}
-			do(&faultRequest{Exchange: x, node: node, keys: keys, local: local})
+			ctx, cancel := x.Call.Context(x.r.Context())
+			defer cancel()
+			serve(&faultRequest{
+				Exchange: x, ctx: ctx, key: x.Call.Identity().Key, node: node, keys: keys, local: local,
+			})
 		})
 	}
-	on(http.MethodGet, "/v1/faults", (*faultRequest).listFaults, "local")
-	on(http.MethodPost, "/v1/faults", (*faultRequest).makeFault, "local")
-	on(http.MethodDelete, "/v1/faults", (*faultRequest).healFaults, "local")
-	on(http.MethodDelete, "/v1/faults/{id}", (*faultRequest).healFaults, "local")
-	on(http.MethodGet, faultRecordPath+"{key}", (*faultRequest).showRecord)
-	on(http.MethodPut, faultRecordPath+"{key}", (*faultRequest).storeRecord)
+	on("GET /v1/faults", (*faultRequest).listFaults, "local")
+	on("POST /v1/faults", (*faultRequest).makeFault, "local")
+	on("DELETE /v1/faults", (*faultRequest).healFaults, "local")
+	on("DELETE /v1/faults/{id}", (*faultRequest).healFaults, "local")
+	on("GET "+faultRecordPath+"{key}", (*faultRequest).showRecord)
+	on("PUT "+faultRecordPath+"{key}", (*faultRequest).storeRecord)
 }
 
 func (q *faultRequest) listFaults() {
@@ -84,15 +79,15 @@ func (q *faultRequest) healFaults() {
 		}
 		path += "/" + q.params[0]
 	}
-	if !q.readAny() || !q.isNew("heal "+id) {
+	if !q.readObject() || !q.isNew("heal "+id) {
 		return
 	}
-	missing := newProblem(codeNoSuchFault, "There is no fault "+quoted(id)+".")
+	missing := gateway.NewError(gateway.CodeNoSuchFault, "There is no fault "+words.Quote(id)+".")
 	here, err := q.doPart(func() ([]api.Fault, error) {
 		if healed := q.node.Heal(id); id == "" || len(healed) > 0 {
 			return healed, nil
 		}
-		return nil, &missing
+		return nil, missing
 	})
 	if err != nil && !isNoSuchFault(err) {
 		q.failFault(err)
@@ -101,15 +96,15 @@ func (q *faultRequest) healFaults() {
 	healed := q.collect(http.MethodDelete, path, "")
 	if healed.add(here); id != "" && len(healed.Faults) == 0 {
 		if len(healed.Silent) > 0 {
-			missing.detail += " There was no answer from " + api.Nodes(healed.Silent) + "."
+			missing.Detail += " There was no response from " + api.Nodes(healed.Silent) + "."
 		}
-		q.fail(missing)
+		q.Fail(missing)
 		return
 	}
 	q.finish(healed)
 }
 
-// makeFault has the nodes that can carry it out make a fault. With local, that is this one.
+// makeFault injects a fault at the nodes that it concerns, or with ?local only at this one.
 func (q *faultRequest) makeFault() {
 	f, ok := q.readFault()
 	if !ok {
@@ -124,15 +119,15 @@ func (q *faultRequest) makeFault() {
 		q.actOnProcess(f)
 		return
 	}
-	s, known := q.status()
+	s, known := q.api.gateway.LocalStatus()
 	if !known {
-		q.Fail(codeInternal, "The node did not tell its state.")
+		q.Fail(gateway.ErrNoStatus())
 		return
 	}
 	by := carrier(&f)
 	for _, id := range slices.Concat(f.Link, f.Cut, []uint64{by}) {
 		if id > 0 && memberOf(s, id) == nil {
-			q.Fail(api.CodeNoSuchMember, fmt.Sprintf("Node %d is no member.", id))
+			q.Failf(api.CodeNoSuchMember, "Node %d is not a member.", id)
 			return
 		}
 	}
@@ -141,8 +136,8 @@ func (q *faultRequest) makeFault() {
 		made, err = q.impose(f)
 	} else {
 		made, err = q.askNode(memberOf(s, by), http.MethodPost, "/v1/faults", string(body))
-		if err != nil && !errors.As(err, new(*problem)) {
-			q.Fail(codeNodeSilent, fmt.Sprintf("Node %d would have to do it, and does not answer.", by))
+		if err != nil && !errors.As(err, new(*gateway.Error)) {
+			q.Failf(gateway.CodeNodeSilent, "Node %d must inject this fault, but does not respond.", by)
 			return
 		}
 	}
@@ -158,19 +153,19 @@ func (q *faultRequest) makeFault() {
 	q.finish(made)
 }
 
-// impose makes a fault at this node.
+// impose injects a fault at this node.
 func (q *faultRequest) impose(f api.Fault) (faultList, error) {
 	return q.doPart(func() ([]api.Fault, error) {
 		if refusal := q.node.Impose(q.ctx, f); refusal != "" {
-			p := newProblem(codeFaultRefused, sentence(refusal))
-			return nil, &p
+			p := gateway.NewError(gateway.CodeFaultRefused, words.Sentence(refusal))
+			return nil, p
 		}
 		f.Text = f.Says()
 		return []api.Fault{f}, nil
 	})
 }
 
-// carrier is the node that carries out a fault: of a link, the one that sends. 0: all nodes do.
+// carrier returns the node that injects a fault, which for a link is the sender; 0: all nodes.
 func carrier(f *api.Fault) uint64 {
 	if f.Link != nil {
 		return f.Link[0]
@@ -186,28 +181,28 @@ func memberOf(s api.Status, id uint64) *api.MemberStatus {
 	return &s.Members[i]
 }
 
-// readFault reads the fault that the body asks for, and names it.
-func (x *Exchange) readFault() (f api.Fault, ok bool) {
-	ok = x.readAny(
-		fieldText("id", &f.ID), fieldText("text", &f.Text),
-		fieldNumbers("link", &f.Link, api.MaxFaultNodes),
-		fieldNumbers("cut", &f.Cut, api.MaxFaultNodes),
-		fieldOneOf("type", &f.Type, api.MessageTypes...),
-		fieldShare("loss", &f.Loss), fieldShare("duplicate", &f.Duplicate),
-		fieldNumber("delay_ms", &f.DelayMs, 0), fieldNumber("drop", &f.Drop, 1),
-		fieldNumber("disk", &f.Disk, 1), fieldNumber("stall_ms", &f.StallMs, 1),
-		fieldBool("fail_sync", &f.FailSync),
-		fieldNumber("clock", &f.Clock, 1), fieldOneOf("fire", &f.Fire, "election"),
-		fieldNumber("node", &f.Node, 1), fieldOneOf("do", &f.Do, api.ProcessActions...),
+// readFault reads the fault in the body, and gives it an ID.
+func (q *faultRequest) readFault() (f api.Fault, ok bool) {
+	ok = q.readObject(
+		webjson.String("id", &f.ID), webjson.String("text", &f.Text),
+		webjson.Uints("link", &f.Link, api.MaxFaultNodes),
+		webjson.Uints("cut", &f.Cut, api.MaxFaultNodes),
+		webjson.OneOf("type", &f.Type, api.MessageTypes...),
+		webjson.Fraction("loss", &f.Loss), webjson.Fraction("duplicate", &f.Duplicate),
+		webjson.Uint("delay_ms", &f.DelayMs, 0), webjson.Uint("drop", &f.Drop, 1),
+		webjson.Uint("disk", &f.Disk, 1), webjson.Uint("stall_ms", &f.StallMs, 1),
+		webjson.Bool("fail_sync", &f.FailSync),
+		webjson.Uint("clock", &f.Clock, 1), webjson.OneOf("fire", &f.Fire, "election"),
+		webjson.Uint("node", &f.Node, 1), webjson.OneOf("do", &f.Do, api.ProcessActions...),
 	)
 	if !ok {
 		return f, false
 	}
 	if mistake := f.Mistake(); mistake != "" {
-		x.Fail(codeBadRequest, mistake)
+		q.Fail(gateway.NewError(gateway.CodeBadRequest, mistake))
 		return f, false
 	}
-	// The text is made here. A node that stands twice in a cut would be looked at for each message.
+	// The server generates the text. Duplicates in a cut would slow down every message.
 	seen := map[uint64]bool{}
 	f.Text, f.Cut = "", slices.DeleteFunc(f.Cut, func(id uint64) (twice bool) {
 		twice, seen[id] = seen[id], true
@@ -215,26 +210,27 @@ func (x *Exchange) readFault() (f api.Fault, ok bool) {
 	})
 	switch {
 	case f.ID != "":
-	case x.key != "": // a retry on any node names the same fault
-		f.ID = digestOf(x.key)[:12]
+	case q.key != "": // a retry on any node names the same fault
+		f.ID = digestOf(q.key)[:12]
 	default:
-		const least = 36 * 36 * 36 // of four characters
-		f.ID = strconv.FormatUint(least+rand.Uint64N(35*least), 36)
+		const first = 36 * 36 * 36 // the lowest ID of four characters
+		f.ID = strconv.FormatUint(first+rand.Uint64N(35*first), 36)
 	}
-	return f, x.checkName(f.ID)
+	return f, q.Check(gateway.CheckName(f.ID))
 }
 
-// actOnProcess has whoever started the nodes do something to the process of one of them.
+// actOnProcess asks the supervisor to kill, pause or start the process of a node.
 func (q *faultRequest) actOnProcess(f api.Fault) {
 	act := q.api.config.Process
 	if act == nil {
-		p := newProblem(codeFaultRefused, "Nobody who could do that has started this node.")
-		p.next = "The nodes of `drystone dev` can be killed so. End others with the tools that started them."
-		q.fail(p)
+		p := gateway.NewError(gateway.CodeFaultRefused,
+			"This node was not started by a supervisor that can control processes.")
+		p.Next = "Only nodes of `drystone dev` support this. Stop others with the tool that started them."
+		q.Fail(p)
 		return
 	}
-	// What ends or freezes this node is done once the caller has the answer.
-	s, _ := q.status()
+	// An action that stops or pauses this node runs after the response is sent.
+	s, _ := q.api.gateway.LocalStatus()
 	itself := f.Node == s.NodeID && f.Do != "start" && f.Do != "resume"
 	action := faults.ProcessAction{
 		Node: f.Node, Do: f.Do, Wait: true, Key: q.key, Request: q.digest, Check: itself,
@@ -248,15 +244,15 @@ func (q *faultRequest) actOnProcess(f api.Fault) {
 		}
 	}
 	f.Text = f.Says()
-	if told := q.api.config.Events; told != nil && !replayed {
-		told.TellFault(f.ID, f, false, f.Text)
+	if hub := q.api.gateway.Events(); hub != nil && !replayed {
+		hub.TellFault(f.ID, f, false, f.Text)
 	}
-	if f.Do == "pause" { // the node would not take the reply, and the caller would wait for that
+	if f.Do == "pause" { // a paused node cannot store the reply, and the caller would wait for it
 		q.reached = slices.DeleteFunc(q.reached, func(m *api.MemberStatus) bool { return m.ID == f.Node })
 	}
 	q.finish(faultList{Faults: []api.Fault{f}, executed: !replayed})
 	if itself && !replayed {
-		// Nobody is there to be told of an error.
+		// The response is complete, so errors cannot be reported.
 		_ = http.NewResponseController(q.w).Flush()
 		action.Wait, action.Check = false, false
 		_, _ = act(context.WithoutCancel(q.ctx), action)

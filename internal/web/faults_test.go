@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"context"
@@ -11,20 +11,22 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
 // others are the nodes beside the one that is tested: node 2 answers, and node 3 is dead.
 type neighbours struct {
 	service *local
-	front   *API
+	front   *web.API
 }
 
 func newNeighbours() *neighbours {
 	o := &neighbours{service: webtest.New()}
 	o.service.With(func(s *local) { s.View.NodeID = 2 })
-	o.front = New(o.service, Config{})
+	o.front = webtest.NewAPI(o.service)
 	return o
 }
 
@@ -46,6 +48,12 @@ func process(_ context.Context, a faults.ProcessAction) (replayed bool, err erro
 		}
 	}
 	return false, err
+}
+
+// faultList is the response of the fault routes.
+type faultList struct {
+	Faults []api.Fault
+	Silent []uint64
 }
 
 func listOf(t *testing.T, a answer) (l faultList) {
@@ -140,7 +148,7 @@ func TestProcessFaults(t *testing.T) {
 			t.Errorf("%s: %+v", c.body, got)
 		}
 	}
-	f.api.config.Process = nil
+	f.api.Config().Process = nil
 	f.json("POST", "/v1/faults", `{"node":2,"do":"kill"}`).
 		wantProblem(t, 409, "fault_refused", "not_applied")
 }

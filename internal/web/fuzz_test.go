@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"bufio"
@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -22,7 +24,7 @@ import (
 type inMemory struct {
 	t       testing.TB
 	service *local
-	api     *API
+	api     *web.API
 	log     bytes.Buffer
 	ctx     context.Context
 }
@@ -36,10 +38,9 @@ func newInMemory(t testing.TB) *inMemory {
 	settings := api.DefaultSettings()
 	settings.MaxValueBytes = smallValue
 	m.service.Set(settings)
-	m.api = New(m.service, Config{
+	m.api = webtest.NewAPIWith(m.service, gateway.Config{Application: *app}, web.Config{
 		Others: newNeighbours(),
 		Hosts:  []string{"node.example:80"}, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
-		Routes: Store,
 	})
 	// What waits, waits in vain.
 	m.service.Hasty = true
@@ -133,12 +134,12 @@ func wellSaid(t *testing.T, r *http.Request, a answer) (p problemBody) {
 		if len(text) < 2 || strings.Index(text, "\n") != len(text)-1 {
 			t.Errorf("this is not one line: %q", a.body)
 		}
-		row, _ := whole.Explain(code)
+		row, _ := app.Explain(code)
 		p.Outcome = notApplied
 		if strings.HasSuffix(text, "(outcome unknown, request "+id+")\n") {
 			p.Outcome = unknown
 		} else if len(row.Outcomes) > 0 && a.header.Get("Drystone-Index") != "" {
-			p.Outcome = row.Outcomes[0]
+			p.Outcome = string(row.Outcomes[0])
 		}
 	default:
 		if err := json.Unmarshal([]byte(a.body), &p); err != nil {
@@ -146,9 +147,9 @@ func wellSaid(t *testing.T, r *http.Request, a answer) (p problemBody) {
 		}
 		a.wantProblem(t, a.status, p.Code, p.Outcome)
 	}
-	row, known := whole.Explain(p.Code)
+	row, known := app.Explain(p.Code)
 	if !known || !slices.Contains(row.Statuses, a.status) ||
-		!slices.Contains(row.Outcomes, p.Outcome) {
+		!slices.Contains(row.Outcomes, gateway.Outcome(p.Outcome)) {
 		t.Errorf("%d %s %s is not in the table of errors", a.status, p.Code, p.Outcome)
 	}
 	return p
@@ -206,7 +207,7 @@ func FuzzHTTP(f *testing.F) {
 		m.call("POST", "/v1/stacks/a/push", "\xff")
 		m.call("PUT", "/v1/stacks/b", "")
 		weather[int(day)%len(weather)](m.service)
-		m.api.maxValue.Store(0) // as after a start
+		m.api.Gateway().InvalidateValueLimit() // as after a start
 		index, asked := m.service.Index, len(m.service.Admins)
 
 		text := requestText(method, target, lines, body)

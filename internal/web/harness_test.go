@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"bufio"
@@ -9,9 +9,16 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/sockets"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/web/webjson"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -23,32 +30,48 @@ type front struct {
 	t       testing.TB
 	service *local
 	others  *neighbours
-	api     *API
+	api     *web.API
 	held    *contract // every exchange is held against openapi.json
 	address string
-	conns   *Listener
+	conns   *gateway.Connections
 	log     *bytes.Buffer
 	client  *http.Client
+
+	descriptors atomic.Int64 // the process's limit, as the connection budget sees it
 }
+
+// The outcomes, as replies have them.
+const notApplied, applied, unknown = "not_applied", "applied", "unknown"
+
+// app is the application that the tests run.
+var app = &storeapi.Application
 
 func newFront(t *testing.T, hosts ...string) *front {
 	t.Helper()
+	return newFrontWith(t, gateway.Config{}, hosts...)
+}
+
+func newFrontWith(t *testing.T, c gateway.Config, hosts ...string) *front {
+	t.Helper()
 	f := &front{t: t, service: webtest.New(), log: &bytes.Buffer{}, others: newNeighbours()}
 	log := slog.New(slog.NewTextHandler(f.log, nil))
-	f.api = New(f.service, Config{
-		Hosts: hosts, Logger: log, Version: "test", Routes: Store, Others: f.others, Process: process,
+	c.Application, c.Version = *app, "test"
+	f.api = webtest.NewAPIWith(f.service, c, web.Config{
+		Hosts: hosts, Logger: log, Others: f.others, Process: process,
 	})
-	f.api.config.Changes.Attach(f.service.Store)
+	f.descriptors.Store(int64(sockets.Descriptors()))
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	f.address = listener.Addr().String()
-	f.held, f.conns = newContract(f.api), NewListener(listener, log)
-	server := NewServer(f.held, log)
+	f.held, f.conns = newContract(f.api), gateway.NewConnections(func() int {
+		return int(f.descriptors.Load())
+	}, log)
+	server := web.NewServer(f.held, log)
 	done := make(chan struct{})
 	go func() {
-		server.Serve(f.conns)
+		server.Serve(web.Listen(listener, f.conns))
 		close(done)
 	}()
 	transport := &http.Transport{}
@@ -62,6 +85,16 @@ func newFront(t *testing.T, hosts ...string) *front {
 		}
 	})
 	return f
+}
+
+// handle adds a route, whose call is a write.
+func (f *front) handle(route string, h web.Handler) {
+	f.api.Handle(route, &operation.Description{}, h)
+}
+
+// emptyStack returns the JSON that describes an empty stack.
+func emptyStack(name string) string {
+	return `{"name":` + string(webjson.AppendString(nil, name)) + `,"size":0}`
 }
 
 // answer is a reply, whole.
@@ -169,7 +202,7 @@ func (a answer) wantProblem(t testing.TB, status int, code, outcome string) prob
 		t.Errorf("got %d %q, which is no problem: %v", a.status, a.body, err)
 		return p
 	}
-	tellsIndex := status != http.StatusForbidden && code != string(codeMalformed)
+	tellsIndex := status != http.StatusForbidden && code != string(gateway.CodeMalformed)
 	if a.status != status || p.Status != status || p.Code != code || p.Outcome != outcome {
 		t.Errorf("got %d %s (%d) %s: %s; want %d %s %s", a.status, p.Code, p.Status, p.Outcome,
 			p.Detail, status, code, outcome)

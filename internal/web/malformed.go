@@ -5,53 +5,54 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+
+	"github.com/drystone-store/drystone/internal/gateway"
 )
 
-// What is no request never comes to a handler: net/http answers it by itself, in a line of text, or
-// in none. Clients are promised a problem on every error, so the connection says it in its place.
+// A request that net/http cannot parse never reaches a handler: net/http responds by itself, with a
+// line of text or no body. Clients are promised a problem for every error, so the connection
+// rewrites those responses.
 
-// Write puts the server's own refusals into our words.
-func (c *conn) Write(b []byte) (int, error) {
-	if !c.unhandled.Load() {
-		return c.TCPConn.Write(b)
+// Write sends b. If no handler is running, b is an error response of net/http, and is rewritten.
+func (c conn) Write(b []byte) (int, error) {
+	if !c.IsIdle() {
+		return c.Conn.Write(b)
 	}
-	if _, err := c.TCPConn.Write(refused(b)); err != nil {
+	if _, err := c.Conn.Write(rewriteError(b)); err != nil {
 		return 0, err
 	}
 	return len(b), nil
 }
 
-// refused puts the server's own words, a reply in HTTP/1.1, into a problem.
-func refused(reply []byte) []byte {
-	line, rest, _ := bytes.Cut(reply, []byte("\r\n"))
-	status := 0
-	if fields := bytes.Fields(line); len(fields) > 1 {
-		status, _ = strconv.Atoi(string(fields[1]))
+// rewriteError converts an error response of net/http to one with a problem as its body.
+func rewriteError(response []byte) []byte {
+	statusLine, rest, _ := bytes.Cut(response, []byte("\r\n"))
+	_, text, _ := bytes.Cut(rest, []byte("\r\n\r\n"))
+	e := gateway.NewError(gateway.CodeMalformed, "")
+	e.Status = 0
+	if fields := bytes.Fields(statusLine); len(fields) > 1 {
+		e.Status, _ = strconv.Atoi(string(fields[1]))
 	}
-	_, words, _ := bytes.Cut(rest, []byte("\r\n\r\n"))
-	p := newProblem(codeMalformed, "")
-	switch status {
+	switch e.Status {
 	case http.StatusRequestHeaderFieldsTooLarge:
-		p.detail = fmt.Sprintf("The request line and the headers have more than %d bytes.",
-			maxHeaderBytes)
+		e.Detail = fmt.Sprintf("The request line and the headers exceed %d bytes.", maxHeaderBytes)
 	case http.StatusExpectationFailed:
-		p.detail = "The header Expect asks for something else than 100-continue."
+		e.Detail = "The Expect header is not supported; only 100-continue is."
 	case http.StatusNotImplemented:
-		p.detail = "The Transfer-Encoding is something else than chunked."
+		e.Detail = "The Transfer-Encoding is not supported; only chunked is."
 	case http.StatusHTTPVersionNotSupported:
-		p.detail = "The request is not in HTTP/1.1 or HTTP/1.0."
+		e.Detail = "The HTTP version is not supported; only HTTP/1.1 and HTTP/1.0 are."
 	case http.StatusBadRequest:
-		if _, why, ok := bytes.Cut(words, []byte(": ")); ok {
-			p.detail = fmt.Sprintf("The server cannot read the request: %s.", why)
+		if _, cause, ok := bytes.Cut(text, []byte(": ")); ok {
+			e.Detail = fmt.Sprintf("The server cannot parse the request: %s.", cause)
 		}
 	default:
-		return reply
+		return response
 	}
-	p.status = status
-	p.requestID = newID()
-	body := p.appendJSON(nil)
+	id := gateway.NewLocalID()
+	body := append(formatProblem(e, "", id), '\n')
 	return fmt.Appendf(nil, "HTTP/1.1 %d %s\r\nConnection: close\r\nContent-Length: %d\r\n"+
 		"Content-Type: %s\r\nCache-Control: %s\r\nDrystone-Request-Id: %s\r\n"+
-		"X-Content-Type-Options: %s\r\n\r\n%s", status, http.StatusText(status), len(body),
-		problemType[0], noStore[0], p.requestID, noSniff[0], body)
+		"X-Content-Type-Options: %s\r\n\r\n%s", e.Status, http.StatusText(e.Status), len(body),
+		problemType[0], noStore[0], id, noSniff[0], body)
 }

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"encoding/json"
@@ -6,6 +6,9 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
 )
 
 // names are any UTF-8: each of these is a stack of its own.
@@ -20,7 +23,7 @@ func TestNames(t *testing.T) {
 	f := newFront(t)
 	for i, name := range names {
 		path := "/v1/stacks/" + everyByte(name)
-		f.call("PUT", path, nil).want(t, 201, string(appendStack(nil, name, 0, &pieces{}))+"\n")
+		f.call("PUT", path, nil).want(t, 201, emptyStack(name)+"\n")
 		value := fmt.Sprint("value ", i)
 		if a := f.curl(path+"/push", value); a.status != 200 {
 			t.Errorf("%q: %d %s", name, a.status, a.body)
@@ -101,14 +104,6 @@ func everyByte(s string) string {
 	return b.String()
 }
 
-// A name that came by another protocol may be no UTF-8: it is listed in base64.
-func TestListedNameThatIsNoText(t *testing.T) {
-	got := string(appendStack(nil, "\xff", 3, &pieces{}))
-	if want := `{"name":"/w==","size":3,"encoding":"base64"}`; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
 // What the front calls an answer names nothing that the log knows: nobody is told that it was
 // fenced. A key of that form is one in quotes.
 func TestNamesOfTheFront(t *testing.T) {
@@ -121,7 +116,7 @@ func TestNamesOfTheFront(t *testing.T) {
 			t.Errorf("fence of %s: %d %s", path, a.status, a.body)
 		}
 	}
-	if got := keyName("front-1x"); got != `"front-1x"` {
+	if got := gateway.FormatRequestID(api.RequestID{Key: "front-1x"}); got != `"front-1x"` {
 		t.Errorf("the key front-1x is named %s", got)
 	}
 }

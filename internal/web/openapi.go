@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/openapi"
 	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/web/webjson"
 )
 
 // nodeDocument describes the routes that every node has. It is handwritten, and an application adds
@@ -21,11 +22,11 @@ var nodeDocument []byte
 
 // Describe adds a part to /openapi.json, as openapi.Merge defines it. It calls part only when the
 // document is requested.
-func (a *API) Describe(part func() []byte) { a.manual.parts = append(a.manual.parts, part) }
+func (a *API) Describe(part func() []byte) { a.documents = append(a.documents, part) }
 
-// describeCall adds a service's operation to /openapi.json. query holds the parts of its input that
-// a GET accepts as query parameters.
-func (a *API) describeCall(op operation.Description, query map[string]jsonvalue.TypeInfo) {
+// describeOperation adds a service's operation to /openapi.json. query holds the parts of its input
+// that a GET accepts as query parameters.
+func (a *API) describeOperation(op operation.Description, query map[string]jsonvalue.TypeInfo) {
 	op.Route = "POST /v1/" + op.Name
 	a.Describe(func() []byte {
 		var part openapi.Document
@@ -37,7 +38,7 @@ func (a *API) describeCall(op operation.Description, query map[string]jsonvalue.
 // OpenAPI returns the document that the node serves as /openapi.json.
 func (a *API) OpenAPI() []byte {
 	var parts [][]byte
-	for _, part := range a.manual.parts {
+	for _, part := range a.documents {
 		parts = append(parts, part())
 	}
 	return openapi.Merge(nodeDocument, parts...)
@@ -46,8 +47,8 @@ func (a *API) OpenAPI() []byte {
 // addOpenAPI serves the document, with the path at which the API is mounted as its server URL.
 func (a *API) addOpenAPI() {
 	document := sync.OnceValue(a.OpenAPI)
-	a.Handle(http.MethodGet, "/openapi.json", func(x *Exchange) {
-		server := `"url": ` + string(appendString(nil, cmp.Or(x.mount(), "/")))
-		x.Send(http.StatusOK, jsonType, bytes.Replace(document(), []byte(`"url": "/"`), []byte(server), 1))
+	a.Handle("GET /openapi.json", public, func(x *Exchange) {
+		server := `"url": ` + string(webjson.AppendString(nil, cmp.Or(x.basePath(), "/")))
+		x.Send(http.StatusOK, JSONType, bytes.Replace(document(), []byte(`"url": "/"`), []byte(server), 1))
 	})
 }

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/store"
 )
 
@@ -227,22 +228,8 @@ func (f *front) ask(sample string, d day) {
 // The document has the routes that the server has, and no others.
 func TestEveryRouteIsDocumented(t *testing.T) {
 	f := newFront(t)
-	var routes, documented []string
-	var walk func(n *routeNode, path string)
-	walk = func(n *routeNode, path string) {
-		for method := range n.methods {
-			routes = append(routes, method+" "+path)
-		}
-		for segment, c := range n.literal {
-			walk(c, path+"/"+segment)
-		}
-		for _, c := range []*routeNode{n.param, n.rest} {
-			if c != nil {
-				walk(c, path+"/{}")
-			}
-		}
-	}
-	walk(&f.api.routes.root, "")
+	routes := f.api.Routes()
+	var documented []string
 	for _, o := range served().operations {
 		var path strings.Builder
 		for segment := range strings.SplitSeq(o.path[1:], "/") {
@@ -276,9 +263,9 @@ func TestEveryParameterIsDocumented(t *testing.T) {
 				names = append(names, p.(map[string]any)["name"].(string))
 			}
 		}
-		want := `This route has no parameters, and "nonsense" was given.`
+		want := `Unknown parameter "nonsense"; this route has no parameters.`
 		if len(names) > 0 {
-			want = `This route has no parameter "nonsense"; it has ` + strings.Join(names, ", ") + "."
+			want = `Unknown parameter "nonsense"; this route accepts ` + strings.Join(names, ", ") + "."
 		}
 		method, rest, _ := strings.Cut(samples[o.id][0], " ")
 		path, _, _ := strings.Cut(rest, " ")
@@ -318,21 +305,22 @@ func TestDocumentIsWhole(t *testing.T) {
 			}
 			schema, _ := d.resolve(at + "/content/application~1problem+json/schema/properties/code")
 			code, _ := json.Marshal(schema)
-			for _, e := range whole.Explanations() {
-				if strings.Contains(string(code), `"`+e.Code+`"`) {
-					documented[e.Code+" "+status] = true
+			for _, e := range app.ErrorTable() {
+				if strings.Contains(string(code), `"`+string(e.Code)+`"`) {
+					documented[string(e.Code)+" "+status] = true
 				}
 			}
 		}
 	}
-	for _, e := range whole.Explanations() {
+	for _, e := range app.ErrorTable() {
 		for _, s := range e.Statuses {
 			switch {
 			case s == http.StatusMethodNotAllowed, s == http.StatusInternalServerError,
-				e.Code == string(codeMalformed),            // of no route
-				e.Code == "refused", e.Code == "not_ready": // of the operations of applications alone
-			case !documented[fmt.Sprintf("%s %d", e.Code, s)]:
-				t.Errorf("%s is nowhere documented as %d", e.Code, s)
+				string(e.Code) == string(gateway.CodeMalformed), // of no route
+				string(e.Code) == "refused",
+				string(e.Code) == "not_ready": // of the operations of applications alone
+			case !documented[fmt.Sprintf("%s %d", string(e.Code), s)]:
+				t.Errorf("%s is nowhere documented as %d", string(e.Code), s)
 			}
 		}
 	}

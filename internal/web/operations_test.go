@@ -1,24 +1,25 @@
-package web
+package web_test
 
 import (
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/storehttp"
 )
 
 // An operation that a member may not know has no route until the cluster's version says that all
 // do.
 func TestAnOperationWaitsForTheClustersVersion(t *testing.T) {
-	f := newFront(t)
+	f := newFrontWith(t, gateway.Config{VersionTimeout: time.Millisecond})
 	later := *store.Operations.Write([]byte{byte(store.KindPush)})
 	later.Route, later.Needs = "POST /v9/{name}/push", 9
-	f.api.addOperation(&later)
-	f.api.versionPatience = time.Millisecond
+	storehttp.AddOperation(f.api, &later)
 	f.service.With(func(s *local) { s.View.ClusterVersion = 8 })
 	p := f.curl("/v9/a/push", "1").wantProblem(t, 404, "not_found", "not_applied")
-	if !strings.Contains(p.Detail, "before every member") || f.service.Ops() != 1 {
+	if !strings.Contains(p.Detail, "until every member") || f.service.Ops() != 1 {
 		t.Errorf("%s; %d requests took effect", p.Detail, f.service.Ops())
 	}
 	f.service.With(func(s *local) { s.View.LeaderID = 0 })

@@ -1,23 +1,24 @@
 package web
 
 import (
-	"net/http"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/web/page"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
-// addPage adds what browsers get: the page that shows the cluster, and its files.
+// addPage adds the web page that shows the cluster, and its files.
 func (a *API) addPage() {
-	a.Handle(http.MethodGet, "/", showPage)
-	a.Handle(http.MethodGet, "/page/{file}", showPage)
-	a.Handle(http.MethodGet, "/page/vendor/{file}", showPage)
+	for _, path := range []string{"/", "/page/{file}", "/page/vendor/{file}"} {
+		a.Handle("GET "+path, public, showPage)
+	}
 }
 
 func showPage(x *Exchange) {
 	f := page.Files()[strings.TrimPrefix(x.path, "/")]
 	if f == nil {
-		x.Fail(codeNotFound, "The page has no file "+quoted(x.path)+".")
+		x.Failf(gateway.CodeNotFound, "The page has no file %s.", words.Quote(x.path))
 		return
 	}
 	f.ServeHTTP(x.Writer(), x.r)

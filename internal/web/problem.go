@@ -7,174 +7,74 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/web/webjson"
 )
 
-// problem is an error on its way to a client: RFC 9457, with what a program needs to decide
-// whether to repeat the request. All fields go into the body, in this order.
-type problem struct {
-	mount     string // see Exchange.mount
-	code      api.Code
-	status    int
-	title     string
-	detail    string
-	outcome   string
-	requestID string
-	retrySafe bool // a repeat cannot double any effect
-	next      string
-	refused   bool // by an operation of the application, for a reason of its own
-	step      int  // of a transaction, from 1; 0: it is about all of it
+// Check sends the error response if e is not nil, and reports whether e is nil.
+func (x *Exchange) Check(e *gateway.Error) bool { return e == nil || x.Fail(e) }
+
+// Fail sends an error response. It returns false, for use in return statements.
+func (x *Exchange) Fail(e *gateway.Error) bool {
+	x.Call.Fail(e)
+	return x.sendError()
 }
 
-// newProblem returns an error that every front has.
-func newProblem(code api.Code, detail string) problem { return byCode.problem(code, detail) }
+// Failf is like Fail, for a code of the built-in error table and a formatted detail.
+func (x *Exchange) Failf(code api.Code, format string, args ...any) bool {
+	return x.Fail(gateway.Errorf(code, format, args...))
+}
 
-// problem fills in what the table says: the first status and outcome of its row.
-func (all explained) problem(code api.Code, detail string) problem {
-	row := all[code]
-	if row == nil || len(row.Statuses) == 0 {
-		// A code that a machine or a later version made up: say it as it is.
-		row = &Explanation{
-			Statuses: []int{http.StatusInternalServerError}, Title: "Refused",
-			Outcomes: []string{notApplied}, Cause: "The server refused the request.",
-			Next: "Look into the server's log.",
+// sendError sends the call's error, and returns false.
+func (x *Exchange) sendError() bool {
+	e, id, h := x.Call.Err, x.Call.ID(), x.w.Header()
+	h["Drystone-Request-Id"] = []string{id}
+	// An error from neither the log nor a read reflects this node's state. A forbidden caller must
+	// not learn the index.
+	if h["Drystone-Index"] == nil && e.Status != http.StatusForbidden {
+		if s, ok := x.api.gateway.LocalStatus(); ok {
+			h["Drystone-Index"], x.Call.Result.Index = headerNumber(s.Applied), s.Applied
 		}
 	}
-	if detail == "" {
-		detail = row.Cause
+	switch e.Status {
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		h["Retry-After"] = retryAfter
 	}
-	p := problem{
-		code: code, status: row.Statuses[0], title: row.Title, detail: detail,
-		outcome: row.Outcomes[0], next: row.Next,
+	if x.plainErrors {
+		x.Send(e.Status, TextType, formatLine(e, id))
+	} else {
+		x.Send(e.Status, problemType, append(formatProblem(e, x.basePath(), id), '\n'))
 	}
-	p.retrySafe = p.outcome != unknown
-	return p
+	return false
 }
 
-// appendJSON renders the body. Equal problems give equal bytes.
-func (p problem) appendJSON(dst []byte) []byte {
-	dst = append(dst, `{"type":`...)
-	// A peer of a later version may say any code.
-	dst = appendString(dst, p.mount+"/errors/"+url.PathEscape(string(p.code)))
-	dst = append(dst, `,"title":`...)
-	dst = appendString(dst, p.title)
-	dst = append(dst, `,"status":`...)
-	dst = strconv.AppendInt(dst, int64(p.status), 10)
-	dst = append(dst, `,"detail":`...)
-	dst = appendString(dst, p.detail)
-	dst = append(dst, `,"code":`...)
-	dst = appendString(dst, string(p.code))
-	dst = append(dst, `,"outcome":`...)
-	dst = appendString(dst, p.outcome)
-	dst = append(dst, `,"request_id":`...)
-	dst = appendString(dst, p.requestID)
-	dst = append(dst, `,"retry_safe":`...)
-	dst = strconv.AppendBool(dst, p.retrySafe)
-	dst = append(dst, `,"next":`...)
-	dst = appendString(dst, p.next)
-	if p.refused {
+// formatProblem encodes an error as an RFC 9457 problem. Equal errors give equal bytes.
+func formatProblem(e *gateway.Error, basePath, requestID string) []byte {
+	var dst []byte
+	field := func(key, value string) { dst = webjson.AppendString(append(dst, key...), value) }
+	field(`{"type":`, basePath+"/errors/"+url.PathEscape(string(e.Code))) // a peer may send any code
+	field(`,"title":`, e.Title)
+	dst = webjson.AppendNumber(dst, `,"status":`, uint64(e.Status))
+	field(`,"detail":`, e.Detail)
+	field(`,"code":`, string(e.Code))
+	field(`,"outcome":`, string(e.Outcome))
+	field(`,"request_id":`, requestID)
+	dst = strconv.AppendBool(append(dst, `,"retry_safe":`...), e.RetrySafe)
+	field(`,"next":`, e.Next)
+	if e.Refused {
 		dst = append(dst, `,"refused":true`...)
 	}
-	if p.step > 0 {
-		dst = strconv.AppendInt(append(dst, `,"step":`...), int64(p.step), 10)
+	if e.Step > 0 {
+		dst = webjson.AppendNumber(dst, `,"step":`, uint64(e.Step))
 	}
-	return append(dst, "}\n"...)
+	return append(dst, '}')
 }
 
-// appendLine renders the problem for the seed's calls: one line of text.
-func (p problem) appendLine(dst []byte) []byte {
-	dst = append(dst, strings.ReplaceAll(string(p.code)+": "+p.detail, "\n", " ")...)
-	if p.outcome == unknown {
-		dst = append(dst, " (outcome unknown, request "...)
-		dst = append(dst, p.requestID...)
-		dst = append(dst, ')')
+// formatLine encodes an error as one line of text.
+func formatLine(e *gateway.Error, requestID string) []byte {
+	line := strings.ReplaceAll(string(e.Code)+": "+e.Detail, "\n", " ")
+	if e.Outcome == gateway.Unknown {
+		line += " (outcome unknown, request " + requestID + ")"
 	}
-	return append(dst, '\n')
-}
-
-// Fail ends the exchange with an error of the table. detail says the cause in words a user can
-// act on; "" takes the table's.
-func (x *Exchange) Fail(code api.Code, detail string) { x.fail(newProblem(code, detail)) }
-
-func (x *Exchange) fail(p problem) {
-	p.mount, p.requestID, p.step = x.mount(), x.ID(), x.step
-	if !p.refused {
-		p.detail, p.next = x.api.named(p.detail), x.api.named(p.next)
-	}
-	x.told.Outcome, x.told.Code = p.outcome, string(p.code)
-	h := x.w.Header()
-	h["Drystone-Request-Id"] = []string{p.requestID}
-	x.dateProblem(p.status)
-	switch p.status {
-	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		h["Retry-After"] = retryAfter // seconds; whole ones are all there is
-	}
-	if x.plain {
-		x.Send(p.status, textType, p.appendLine(nil))
-		return
-	}
-	x.Send(p.status, problemType, p.appendJSON(nil))
-}
-
-// Program sets the name that commands have in advice, in place of drystone.
-func (a *API) Program(name string) { a.program = name }
-
-func (a *API) named(text string) string {
-	if a.program == "" {
-		return text
-	}
-	return words.OfProgram(a.program, text)
-}
-
-// dateProblem says which index the problem reflects. One that was not decided in the log, nor by a
-// read, is as of the node that gives it; who is not let in learns nothing of that.
-func (x *Exchange) dateProblem(status int) {
-	h := x.w.Header()
-	if h["Drystone-Index"] != nil || status == http.StatusForbidden {
-		return
-	}
-	if x.applied == nil {
-		x.status()
-	}
-	if x.applied != nil {
-		h["Drystone-Index"] = x.applied
-	}
-}
-
-// Header values that are always the same, so that a reply need not allocate them.
-var (
-	jsonType    = []string{"application/json"}
-	problemType = []string{"application/problem+json"}
-	textType    = []string{"text/plain; charset=utf-8"}
-	bytesType   = []string{"application/octet-stream"}
-	retryAfter  = []string{"1"}
-	noStore     = []string{"no-store"}
-	varyAccept  = []string{"Accept"}
-	headerTrue  = []string{"true"}
-	headerClose = []string{"close"}
-)
-
-// Text returns the row as the page of errors has it, in Markdown.
-func (e Explanation) Text() string {
-	var b strings.Builder
-	b.WriteString("## " + e.Code + "\n\n" + e.Title + ". Status " + e.statusText(" or ") +
-		", outcome " + strings.Join(e.Outcomes, " or ") + ".\n\n")
-	b.WriteString("* **Cause.** " + e.Cause + "\n")
-	b.WriteString("* **What became of the request.** " + e.Fate + "\n")
-	b.WriteString("* **What to do.** " + e.Next + "\n")
-	return b.String()
-}
-
-func (e Explanation) statusText(separator string) string {
-	switch {
-	case len(e.Statuses) == 0 && e.Fate == fateRefused:
-		return "as the application chose"
-	case len(e.Statuses) == 0:
-		return "none"
-	}
-	var parts []string
-	for _, s := range e.Statuses {
-		parts = append(parts, strconv.Itoa(s))
-	}
-	return strings.Join(parts, separator)
+	return []byte(line + "\n")
 }

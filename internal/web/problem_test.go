@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"flag"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/web"
 )
 
 var update = flag.Bool("update", false, "write golden files and docs/errors.md anew")
@@ -29,17 +30,17 @@ func writeFile(t *testing.T, name string, data []byte) {
 func TestErrorsPage(t *testing.T) {
 	const file = "../../docs/errors.md"
 	if *update {
-		writeFile(t, file, []byte(whole.ErrorsPage()))
+		writeFile(t, file, []byte(web.ErrorsPage(app)))
 	}
-	if page, _ := os.ReadFile(file); string(page) != whole.ErrorsPage() {
+	if page, _ := os.ReadFile(file); string(page) != web.ErrorsPage(app) {
 		t.Errorf("%s differs from the table (-update writes it anew)", file)
 	}
 	f := newFront(t)
-	f.call("GET", "/errors", nil).want(t, 200, whole.ErrorsPage())
-	for _, e := range whole.Explanations() {
-		f.call("GET", "/errors/"+e.Code, nil).want(t, 200, e.Text())
-		if !strings.Contains(whole.ErrorsPage(), "\n## "+e.Code+"\n") {
-			t.Errorf("the page has no section for %s", e.Code)
+	f.call("GET", "/errors", nil).want(t, 200, web.ErrorsPage(app))
+	for _, e := range app.ErrorTable() {
+		f.call("GET", "/errors/"+string(e.Code), nil).want(t, 200, e.Markdown())
+		if !strings.Contains(web.ErrorsPage(app), "\n## "+string(e.Code)+"\n") {
+			t.Errorf("the page has no section for %s", string(e.Code))
 		}
 	}
 }
@@ -52,23 +53,23 @@ func TestTableOfErrors(t *testing.T) {
 		api.CodeBootstrapping, api.CodeQuarantined, api.CodeOutcomeUnknown,
 		api.CodeTooManySessions, api.CodeFenced, api.CodeReplyForgotten, api.CodeWindowFull,
 	} {
-		if _, ok := whole.Explain(string(code)); !ok {
+		if _, ok := app.Explain(string(code)); !ok {
 			t.Errorf("%s is not explained", code)
 		}
 	}
-	if _, ok := whole.Explain("nonsense"); ok {
+	if _, ok := app.Explain("nonsense"); ok {
 		t.Error("nonsense is explained")
 	}
 	last := 0
-	for _, e := range whole.Explanations() {
-		for _, s := range []string{e.Code, e.Title, e.Cause, e.Fate, e.Next} {
+	for _, e := range app.ErrorTable() {
+		for _, s := range []string{string(e.Code), e.Title, e.Cause, e.Effect, e.Next} {
 			if s == "" {
-				t.Errorf("%s: something is left out", e.Code)
+				t.Errorf("%s: something is left out", string(e.Code))
 			}
 		}
 		for _, o := range e.Outcomes {
-			if !slices.Contains([]string{notApplied, applied, unknown}, o) {
-				t.Errorf("%s: outcome %q", e.Code, o)
+			if !slices.Contains([]string{notApplied, applied, unknown}, string(o)) {
+				t.Errorf("%s: outcome %q", string(e.Code), o)
 			}
 		}
 		least := 999
@@ -76,7 +77,7 @@ func TestTableOfErrors(t *testing.T) {
 			least = slices.Min(e.Statuses)
 		}
 		if least < last || len(e.Outcomes) == 0 {
-			t.Errorf("%s is out of order", e.Code)
+			t.Errorf("%s is out of order", string(e.Code))
 		}
 		last = least
 	}

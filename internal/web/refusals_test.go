@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"fmt"
@@ -108,11 +108,11 @@ var refusals = []scene{
 	{"deadline_passed", refusing(api.CodeExpired), pushing()},
 	{"draining", refusing(api.CodeDraining), pushing()},
 	{"draining_status", func(s *local) { s.Hasty = true }, func(f *front) answer {
-		f.api.Drain()
+		f.api.Gateway().Drain()
 		return f.call("GET", "/v1/status?applied=99", nil)
 	}},
 	{"draining_outcome_unknown", func(s *local) { s.Lose = true }, func(f *front) answer {
-		f.api.Drain()
+		f.api.Gateway().Drain()
 		return pushing("Idempotency-Key", "k1")(f)
 	}},
 	{"bootstrapping", func(s *local) {

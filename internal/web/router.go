@@ -7,31 +7,44 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/operation"
 )
 
-// router finds a route by the path as it was sent, still percent-encoded: a name may hold any
-// byte, a slash among them, and "." and ".." are names like any other. Go's own ServeMux cleans
-// paths and redirects, which would make such names unreachable.
-type router struct{ root routeNode }
+// router finds a route by the path as it was sent, still percent-encoded. A name may contain any
+// byte, including a slash, and "." and ".." are valid names. http.ServeMux cleans paths and
+// redirects, which would make such names unreachable.
+type router struct{ root Route }
 
-type routeNode struct {
-	literal map[string]*routeNode
-	param   *routeNode // matches any one segment
-	rest    *routeNode // matches all that is left, slashes too
-	methods map[string]Handler
-	allow   []string // the value of the Allow header
-	named   bool     // param is the name of a thing, which may hold a slash
-	line    Handler  // not nil: errors are one line of text; see HandleLine
+// Route is a path pattern with its methods. Set its exported fields before the first request.
+type Route struct {
+	// Conditional is set if the route's handlers check If-Match and If-None-Match. Otherwise a write
+	// with one of those headers is refused.
+	Conditional bool
+	// PlainErrors, if set, makes errors one line of text instead of a problem. It is called before
+	// any other check, and may set response headers.
+	PlainErrors Handler
 
-	conditional bool // its handlers check If-Match and If-None-Match
+	methods map[string]endpoint // nil: this is only a prefix of other routes
+	allow   []string            // the value of the Allow header
+
+	literal map[string]*Route // the next segment, by its text
+	param   *Route            // matches any one segment
+	rest    *Route            // matches the rest of the path
+	named   bool              // param is a {name}, which may contain an encoded slash
 }
 
-// add registers a handler. pattern begins with a slash; a segment {…} takes any one segment, and
-// a last segment {…...} all that is left. Literal segments go before {…}. It panics on a pattern
-// that is malformed or taken, which is a mistake in the program.
-func (r *router) add(method, pattern string, h Handler) *routeNode {
+// endpoint is one method of a route.
+type endpoint struct {
+	operation *operation.Description
+	handler   Handler
+}
+
+// add registers an endpoint: see API.Handle. A literal segment takes precedence over {…}.
+func (r *router) add(method, pattern string, e endpoint) *Route {
 	path, ok := strings.CutPrefix(pattern, "/")
-	assert(ok && method != "" && h != nil, "web: a route is a method, a /pattern and a handler")
+	assert(ok && method != "" && e.handler != nil,
+		"web: a route is a method, a /pattern and a handler")
 	n := &r.root
 	for last := false; !last; {
 		var segment string
@@ -39,13 +52,13 @@ func (r *router) add(method, pattern string, h Handler) *routeNode {
 		last = !ok
 		n = n.child(segment, last)
 	}
-	assert(n.methods[method] == nil, "web: "+method+" "+pattern+" is registered twice")
+	assert(n.methods[method].handler == nil, "web: "+method+" "+pattern+" is registered twice")
 	if n.methods == nil {
-		n.methods = map[string]Handler{}
+		n.methods = map[string]endpoint{}
 	}
-	n.methods[method] = h
+	n.methods[method] = e
 	names := slices.Collect(maps.Keys(n.methods))
-	if n.methods[http.MethodGet] != nil && n.methods[http.MethodHead] == nil {
+	if slices.Contains(names, http.MethodGet) && !slices.Contains(names, http.MethodHead) {
 		names = append(names, http.MethodHead)
 	}
 	slices.Sort(names)
@@ -53,7 +66,7 @@ func (r *router) add(method, pattern string, h Handler) *routeNode {
 	return n
 }
 
-func (n *routeNode) child(segment string, last bool) *routeNode {
+func (n *Route) child(segment string, last bool) *Route {
 	where := &n.param
 	switch isParam := strings.HasPrefix(segment, "{") && strings.HasSuffix(segment, "}"); {
 	case isParam && strings.HasSuffix(segment, "...}"):
@@ -63,24 +76,24 @@ func (n *routeNode) child(segment string, last bool) *routeNode {
 		n.named = n.named || segment == "{name}"
 	default:
 		if n.literal == nil {
-			n.literal = map[string]*routeNode{}
+			n.literal = map[string]*Route{}
 		}
 		c := n.literal[segment]
 		if c == nil {
-			c = &routeNode{}
+			c = &Route{}
 			n.literal[segment] = c
 		}
 		return c
 	}
 	if *where == nil {
-		*where = &routeNode{}
+		*where = &Route{}
 	}
 	return *where
 }
 
-// find returns the node of a path, or nil, and appends what its parameters stand for, still
+// find returns the route of a path, or nil. It appends the segments that match {…} to params, still
 // encoded.
-func (r *router) find(path string, params []string) (*routeNode, []string) {
+func (r *router) find(path string, params []string) (*Route, []string) {
 	path, ok := strings.CutPrefix(path, "/")
 	if !ok {
 		return nil, params
@@ -88,9 +101,9 @@ func (r *router) find(path string, params []string) (*routeNode, []string) {
 	return r.root.find(path, params)
 }
 
-func (n *routeNode) find(path string, params []string) (*routeNode, []string) {
+func (n *Route) find(path string, params []string) (*Route, []string) {
 	segment, tail, more := strings.Cut(path, "/")
-	step := func(c *routeNode, with []string) (*routeNode, []string) {
+	step := func(c *Route, with []string) (*Route, []string) {
 		if c == nil {
 			return nil, nil
 		}
@@ -114,7 +127,7 @@ func (n *routeNode) find(path string, params []string) (*routeNode, []string) {
 	return nil, params
 }
 
-// takesName says whether a path begins like that of a thing with a name.
+// takesName reports whether a path starts like a route with a {name} in the next segment.
 func (r *router) takesName(path string) bool {
 	n := &r.root
 	for segment := range strings.SplitSeq(strings.TrimPrefix(path, "/"), "/") {
@@ -126,8 +139,8 @@ func (r *router) takesName(path string) bool {
 	return false
 }
 
-// sentPath is the path as it was sent. EscapedPath is that only where the sender has escaped all
-// that it should: for a|b%2Fsize it returns a%7Cb/size, which names another stack.
+// sentPath returns the path as it was sent. EscapedPath does so only if the client has escaped
+// everything that it should: for a|b%2Fsize it returns a%7Cb/size, which names another stack.
 func sentPath(u *url.URL) string {
 	return cmp.Or(u.RawPath, u.EscapedPath(), "/")
 }

@@ -12,7 +12,7 @@ func TestRouter(t *testing.T) {
 	for _, pattern := range []string{
 		"/", "/a", "/a/", "/a/{x}", "/a/b", "/a/{x}/push", "/a/b/c", "/{x}/z", "/files/{path...}",
 	} {
-		r.add("GET", pattern, func(*Exchange) { found = pattern })
+		r.add("GET", pattern, endpoint{public, func(*Exchange) { found = pattern }})
 	}
 	for path, want := range map[string]string{
 		"/":              "/ []",
@@ -38,7 +38,7 @@ func TestRouter(t *testing.T) {
 	} {
 		got := "-"
 		if n, params := r.find(path, nil); n != nil {
-			n.methods["GET"](nil)
+			n.methods["GET"].handler(nil)
 			got = fmt.Sprintf("%s [%s]", found, strings.Join(params, " "))
 		}
 		if got != want {
@@ -46,7 +46,7 @@ func TestRouter(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"", "a", "/a", "/files/{x...}/more"} {
-		if !panics(func() { r.add("GET", bad, func(*Exchange) {}) }) {
+		if !panics(func() { r.add("GET", bad, endpoint{public, func(*Exchange) {}}) }) {
 			t.Errorf("%q is taken", bad)
 		}
 	}
@@ -56,36 +56,4 @@ func panics(f func()) (yes bool) {
 	defer func() { yes = recover() != nil }()
 	f()
 	return false
-}
-
-// Someone's own routes are served like ours: guarded, with parameters, identity and errors.
-func TestOwnRoutes(t *testing.T) {
-	f := newFront(t)
-	f.api.Handle("POST", "/v1/mine/{name}", func(x *Exchange) {
-		name, ok := x.Name(0)
-		if !ok || !x.BeginWrite() {
-			return
-		}
-		body, ok := x.Body()
-		if !ok {
-			return
-		}
-		if len(body) == 0 {
-			x.Fail("empty_body", "")
-			return
-		}
-		x.Header().Set("X-Mine", "yes")
-		x.Send(200, textType, []byte(name+"="+string(body)))
-	})
-	a := f.curl("/v1/mine/a%2Fb", "c")
-	a.want(t, 200, "a/b=c")
-	if a.header.Get("X-Mine") != "yes" {
-		t.Errorf("headers %v", a.header)
-	}
-	f.call("POST", "/v1/mine/a", nil).wantProblem(t, 400, "empty_body", "not_applied")
-	f.call("GET", "/v1/mine/a", nil).wantProblem(t, 405, "method_not_allowed", "not_applied")
-	f.curl("/v1/mine/a", "c", "Origin", "http://evil.example").
-		wantProblem(t, 403, "cross_origin", "not_applied")
-	f.curl("/v1/mine/a", "c", "Idempotency-Key", "").
-		wantProblem(t, 400, "bad_idempotency_key", "not_applied")
 }

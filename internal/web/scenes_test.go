@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"bytes"
@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/web"
 )
 
 // scene is what a user meets on a bad day: each request of it and each reply to it are in a golden
@@ -33,7 +35,7 @@ func TestScenes(t *testing.T) {
 		names[s.name] = true
 		t.Run(s.name, func(t *testing.T) {
 			f := newFront(t)
-			f.api.Handle("GET", "/panic", func(*Exchange) { panic("boom") })
+			f.handle("GET /panic", func(*web.Exchange) { panic("boom") })
 			f.service.With(s.day)
 			s.ask(f)
 			var got []byte
@@ -93,9 +95,9 @@ func TestScenesInWords(t *testing.T) {
 			}
 		}
 	}
-	for _, e := range whole.Explanations() {
-		if len(e.Statuses) > 0 && !met[e.Code] {
-			t.Errorf("no scene shows %s", e.Code)
+	for _, e := range app.ErrorTable() {
+		if len(e.Statuses) > 0 && !met[string(e.Code)] {
+			t.Errorf("no scene shows %s", string(e.Code))
 		}
 	}
 	if problems < 60 {

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"bufio"
@@ -9,19 +9,22 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/web"
 )
 
 // A panic of a handler ends its request and nothing else; what it says depends on how far the
 // request had come.
 func TestPanics(t *testing.T) {
 	f := newFront(t)
-	f.api.Handle("POST", "/early", func(*Exchange) { panic("early") })
-	f.api.Handle("POST", "/late", func(x *Exchange) {
-		if _, ok := x.Do([]byte{0}); ok {
+	f.handle("POST /early", func(*web.Exchange) { panic("early") })
+	f.handle("POST /late", func(x *web.Exchange) {
+		if x.BeginWrite() && x.Do([]byte{0}) {
 			panic("late")
 		}
 	})
-	f.api.Handle("GET", "/half", func(x *Exchange) {
+	f.handle("GET /half", func(x *web.Exchange) {
 		io.WriteString(x.Writer(), strings.Repeat("half", 10_000))
 		panic("half")
 	})
@@ -49,17 +52,17 @@ func TestPanics(t *testing.T) {
 // a handler that went on past the deadline that its body had.
 func TestConnectionIsKept(t *testing.T) {
 	f := newFront(t)
-	f.api.Handle("POST", "/long", func(x *Exchange) {
-		if _, ok := x.Body(); !ok {
+	f.handle("POST /long", func(x *web.Exchange) {
+		if _, ok := x.ReadBody(gateway.Raw); !ok {
 			return
 		}
-		past := time.NewTimer(time.Until(x.arrived.Add(100 * time.Millisecond)))
+		past := time.NewTimer(time.Until(x.Call.Deadline()) + 60*time.Millisecond)
 		defer past.Stop()
 		select {
 		case <-past.C:
-			x.Send(200, textType, []byte("ok\n"))
+			x.Send(200, web.TextType, []byte("ok\n"))
 		case <-x.Request().Context().Done():
-			x.Fail(codeInternal, "The client seems to have left.")
+			x.Failf(gateway.CodeInternal, "The client seems to have left.")
 		}
 	})
 	conn, err := net.Dial("tcp", f.address)
@@ -112,10 +115,10 @@ func TestSlowBody(t *testing.T) {
 func TestDrainWithBodiesUnderWay(t *testing.T) {
 	f := newFront(t)
 	reads := make(chan struct{})
-	f.api.Handle("POST", "/body", func(x *Exchange) {
+	f.handle("POST /body", func(x *web.Exchange) {
 		reads <- struct{}{}
-		if _, ok := x.Body(); ok {
-			x.Send(200, textType, []byte("ok\n"))
+		if _, ok := x.ReadBody(gateway.Raw); ok {
+			x.Send(200, web.TextType, []byte("ok\n"))
 		}
 	})
 	began := time.Now()
@@ -128,7 +131,7 @@ func TestDrainWithBodiesUnderWay(t *testing.T) {
 		"Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n"
 	send(late)
 	send(lateChunks)
-	f.api.Drain()
+	f.api.Gateway().Drain()
 	send(late) // who comes now is told the same
 	for range 3 {
 		(<-got).wantProblem(t, 503, "draining", "not_applied")
@@ -176,12 +179,14 @@ func TestUnreadBody(t *testing.T) {
 // A client that has said all may close its half of the connection, and still waits for the answer.
 func TestHalfClosed(t *testing.T) {
 	f := newFront(t)
-	f.api.Handle("POST", "/half", func(x *Exchange) {
+	f.handle("POST /half", func(x *web.Exchange) {
 		if !x.Begin() {
 			return
 		}
 		<-x.Request().Context().Done()
-		x.Send(200, textType, fmt.Appendf(nil, "%v", x.ctx.Err()))
+		ctx, cancel := x.Call.Context(x.Request().Context())
+		defer cancel()
+		x.Send(200, web.TextType, fmt.Appendf(nil, "%v", ctx.Err()))
 	})
 	conn, err := net.Dial("tcp", f.address)
 	if err != nil {
@@ -200,7 +205,7 @@ func TestHalfClosed(t *testing.T) {
 }
 
 func TestServerLimits(t *testing.T) {
-	s := NewServer(http.NotFoundHandler(), nil)
+	s := web.NewServer(http.NotFoundHandler(), nil)
 	if s.ReadHeaderTimeout != 5*time.Second || s.IdleTimeout == 0 || s.MaxHeaderBytes == 0 ||
 		s.ErrorLog == nil {
 		t.Errorf("%+v", s)
@@ -239,12 +244,12 @@ func TestDeadlineReachesTheService(t *testing.T) {
 func TestReplyThatNobodyReads(t *testing.T) {
 	reply := make([]byte, 16<<20)
 	sent := make(chan struct{}, 2)
-	large := func(x *Exchange) {
-		x.Send(http.StatusOK, textType, reply)
+	large := func(x *web.Exchange) {
+		x.Send(http.StatusOK, web.TextType, reply)
 		sent <- struct{}{}
 	}
 	f := newFront(t)
-	f.api.Handle("GET", "/large", large)
+	f.handle("GET /large", large)
 	for range 2 {
 		if a := f.call("GET", "/large", nil); len(a.body) != len(reply) {
 			t.Errorf("%d bytes of %d", len(a.body), len(reply))
@@ -252,8 +257,8 @@ func TestReplyThatNobodyReads(t *testing.T) {
 		<-sent
 	}
 	f = newFront(t)
-	f.api.Handle("GET", "/large", large)
-	f.api.replyPatience = time.Millisecond
+	f.handle("GET /large", large)
+	f.api.SetWriteTimeout(time.Millisecond)
 	conn, err := net.Dial("tcp", f.address)
 	if err != nil {
 		t.Fatal(err)
@@ -265,4 +270,36 @@ func TestReplyThatNobodyReads(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Error("its reply is held")
 	}
+}
+
+// Someone's own routes are served like ours: guarded, with parameters, identity and errors.
+func TestOwnRoutes(t *testing.T) {
+	f := newFront(t)
+	f.handle("POST /v1/mine/{name}", func(x *web.Exchange) {
+		name, ok := x.Name(0)
+		if !ok || !x.BeginWrite() {
+			return
+		}
+		body, ok := x.ReadBody(gateway.Raw)
+		if !ok {
+			return
+		}
+		if len(body) == 0 {
+			x.Fail(gateway.NewError(gateway.CodeEmptyBody, ""))
+			return
+		}
+		x.Header().Set("X-Mine", "yes")
+		x.Send(200, web.TextType, []byte(name+"="+string(body)))
+	})
+	a := f.curl("/v1/mine/a%2Fb", "c")
+	a.want(t, 200, "a/b=c")
+	if a.header.Get("X-Mine") != "yes" {
+		t.Errorf("headers %v", a.header)
+	}
+	f.call("POST", "/v1/mine/a", nil).wantProblem(t, 400, "empty_body", "not_applied")
+	f.call("GET", "/v1/mine/a", nil).wantProblem(t, 405, "method_not_allowed", "not_applied")
+	f.curl("/v1/mine/a", "c", "Origin", "http://evil.example").
+		wantProblem(t, 403, "cross_origin", "not_applied")
+	f.curl("/v1/mine/a", "c", "Idempotency-Key", "").
+		wantProblem(t, 400, "bad_idempotency_key", "not_applied")
 }

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"fmt"
@@ -11,8 +11,9 @@ func (f *front) open() { f.call("POST", "/v1/sessions", nil) }
 
 // inSession pushes a value under a number.
 func (f *front) inSession(seq, ack int, value string) answer {
-	return f.curl("/v1/stacks/jobs/push", value, headerSession, "2", headerSeq, fmt.Sprint(seq),
-		headerAck, fmt.Sprint(ack))
+	return f.curl("/v1/stacks/jobs/push", value, "Drystone-Session", "2", "Drystone-Seq",
+		fmt.Sprint(seq),
+		"Drystone-Ack", fmt.Sprint(ack))
 }
 
 func (f *front) set(change func(*api.Settings)) {
@@ -70,10 +71,11 @@ var sessionScenes = []scene{
 		f.call("POST", "/v1/sessions", nil, keyed, "k1")
 		return f.call("GET", request+"k1", nil)
 	}},
-	{"session_and_key", fine, pushing(headerSession, "2", headerSeq, "1", keyed, "k1")},
-	{"session_ack_of_itself", fine, pushing(headerSession, "2", headerSeq, "1", headerAck, "1")},
+	{"session_and_key", fine, pushing("Drystone-Session", "2", "Drystone-Seq", "1", keyed, "k1")},
+	{"session_ack_of_itself", fine, pushing("Drystone-Session", "2", "Drystone-Seq", "1",
+		"Drystone-Ack", "1")},
 	{"session_within_a_session", fine, func(f *front) answer {
-		return f.call("POST", "/v1/sessions", nil, headerSession, "2", headerSeq, "1")
+		return f.call("POST", "/v1/sessions", nil, "Drystone-Session", "2", "Drystone-Seq", "1")
 	}},
 	{"session_bad_number", fine, asking("DELETE", "/v1/sessions/mine", "")},
 	{"outcome_unknown_in_a_session", fine, func(f *front) answer {

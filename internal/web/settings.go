@@ -1,77 +1,54 @@
 package web
 
 import (
-	"encoding/json"
-	"fmt"
-	"net/http"
-
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/web/webjson"
 )
 
-// The settings are the same on all nodes: they are part of what is replicated.
-
 func (a *API) addSettings() {
-	a.Handle(http.MethodGet, "/v1/settings", showSettings)
-	a.Handle(http.MethodPut, "/v1/settings", changeSettings)
+	a.Handle(gateway.ReadSettings.Route, gateway.ReadSettings, func(x *Exchange) {
+		if _, ok := x.ReadParameters(); ok && x.Do(nil) {
+			x.sendSettings()
+		}
+	})
+	a.Handle(gateway.ChangeSettings.Route, gateway.ChangeSettings, changeSettings)
 }
 
-// partSettings is the cluster version since which a part of the settings can be changed.
-const partSettings = 3
-
-func showSettings(x *Exchange) {
-	_, o, ok := x.ReadParameters()
-	if !ok {
-		return
-	}
-	o.Kind = api.SettingsQuery
-	if res, ok := x.Query(nil, o); ok {
-		x.sendSettings(res.Reply)
-	}
+// settingFields are the cluster-wide settings with their bounds, in the order of Settings.Fields.
+var settingFields = []struct {
+	name             string
+	minimum, maximum uint64
+}{
+	{"max_value_bytes", 1, api.MaxRequestBytes}, {"max_sessions", 0, 1 << 53},
+	{"session_ttl_ms", 1, 1 << 53}, {"max_requests_bytes", 1, 1 << 53},
+	{"request_retention_ms", 1, 1 << 53},
 }
 
-// changeSettings changes those that the body names.
+// changeSettings changes the settings in the body, and keeps the others.
 func changeSettings(x *Exchange) {
-	if !x.isKnown(partSettings) || !x.BeginWrite() || !x.noParameters() {
-		return
-	}
 	var change api.SettingsChange
-	var fields []jsonField
-	for i, s := range []struct {
-		name        string
-		least, most uint64
-	}{
-		{"max_value_bytes", 1, api.MaxRequestBytes}, {"max_sessions", 0, 1 << 53},
-		{"session_ttl_ms", 1, 1 << 53}, {"max_requests_bytes", 1, 1 << 53},
-		{"request_retention_ms", 1, 1 << 53},
-	} {
+	var fields []webjson.Field
+	for i, s := range settingFields {
 		change.Keep |= 1 << i
 		value := change.Settings.Fields()[i]
-		fields = append(fields, jsonField{s.name, func(j *jsonReader) *jsonError {
+		fields = append(fields, webjson.Field{Name: s.name, Read: func(r *webjson.Reader) *gateway.Error {
 			change.Keep &^= 1 << i
-			if err := j.number(s.name, value, s.least); err != nil || *value <= s.most {
-				return err
+			if e := r.Uint(s.name, value, s.minimum); e != nil || *value <= s.maximum {
+				return e
 			}
-			return &jsonError{codeBadRequest, fmt.Sprintf("%s is %d; %d is the most.", s.name, *value,
-				s.most)}
+			return gateway.Errorf(gateway.CodeBadRequest, "%s is %d; the maximum is %d.", s.name, *value,
+				s.maximum)
 		}})
 	}
-	if !x.readAny(fields...) {
-		return
-	}
-	x.idempotent = true
-	if res, ok := x.do(api.SettingsCommand, api.EncodeSettings(nil, change)); ok {
-		x.sendSettings(res.Reply)
+	if x.BeginWrite() && x.noParameters() && x.readObject(fields...) &&
+		x.Do(api.EncodeSettings(nil, change)) {
+		x.sendSettings()
 	}
 }
 
-func (x *Exchange) sendSettings(reply []byte) {
-	in, err := api.DecodeSettings(reply)
+func (x *Exchange) sendSettings() {
+	current, err := api.DecodeSettings(x.Call.Result.Reply)
 	assert(err == nil, "web: the settings cannot be decoded")
-	x.Send(http.StatusOK, jsonType, append(appendSettings(nil, in.Settings), '\n'))
-}
-
-func appendSettings(dst []byte, s api.Settings) []byte {
-	text, err := json.Marshal(s)
-	assert(err == nil, "web: settings cannot be rendered")
-	return append(dst, text...)
+	x.sendJSON(current.Settings)
 }

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"encoding/json"
@@ -83,7 +83,7 @@ func TestHealth(t *testing.T) {
 			}
 		})
 	}
-	f.api.Drain()
+	f.api.Gateway().Drain()
 	f.call("GET", "/readyz", nil).wantProblem(t, 503, "draining", "not_applied")
 	f.call("GET", "/livez", nil).want(t, 200, "ok\n")
 	f.curl("/v1/stacks/a/push", "1").want(t, 200, "{\"size\":1,\"index\":2}\n") // what comes is served

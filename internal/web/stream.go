@@ -4,40 +4,46 @@ import (
 	"context"
 	"net/http"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/web/webjson"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Server-sent events: a reply that goes on for as long as the client listens.
+// KeepAliveInterval is how long a stream of server-sent events may be silent before it sends
+// KeepAlive.
+const KeepAliveInterval = 15 * time.Second
 
-// streamSilence is after how long without an event a sign of life is sent.
-const streamSilence = 15 * time.Second
+// KeepAlive is an empty comment, which clients ignore.
+var KeepAlive = webjson.Literal([]byte(":\n\n"))
 
-// streamTimeoutFactor is how many times replyPatience a client may take no events.
+// streamTimeoutFactor is how many times the write timeout a client may go without reading events.
 const streamTimeoutFactor = 6
 
 var streamType = []string{"text/event-stream"}
 
-// stream begins the reply. The context ends when the client leaves, or the node is about to. It is
-// false if the client wants no events, but to hear of them.
-func (x *Exchange) stream() (ctx context.Context, end func(), ok bool) {
+// StartStream starts a response of server-sent events. The context ends when the client disconnects
+// or the node starts to shut down. ok is false for a HEAD request, whose response is complete.
+func (x *Exchange) StartStream() (ctx context.Context, end func(), ok bool) {
 	h := x.Writer().Header()
 	h["Content-Type"], h["X-Content-Type-Options"] = streamType, noSniff
-	h["X-Accel-Buffering"] = []string{"no"} // or a proxy would wait for more
+	h["X-Accel-Buffering"] = []string{"no"} // otherwise nginx would buffer the events
 	x.w.WriteHeader(http.StatusOK)
 	if x.r.Method == http.MethodHead {
 		return nil, nil, false
 	}
 	ctx, cancel := context.WithCancel(x.r.Context())
-	stop := context.AfterFunc(x.api.draining, cancel)
+	stop := context.AfterFunc(x.api.gateway.Draining(), cancel)
 	return ctx, func() { stop(); cancel() }, true
 }
 
-// send sends events at once, in pieces. It returns false if the client takes nothing any more, or
+// SendEvents sends events and flushes them. It returns false if the client has stopped reading, or
 // when abort ends.
-func (x *Exchange) send(abort context.Context, events renderer) bool {
+func (x *Exchange) SendEvents(abort context.Context, events webjson.Renderer) bool {
 	c := http.NewResponseController(x.w)
-	return inPieces(events, func(piece []byte) bool {
-		_ = c.SetWriteDeadline(time.Now().Add(streamTimeoutFactor * x.api.replyPatience))
-		if abort.Err() != nil { // checked second, or the line above could undo interruptOn
+	return events.Stream(func(piece []byte) bool {
+		_ = c.SetWriteDeadline(time.Now().Add(streamTimeoutFactor * x.api.writeTimeout))
+		if abort.Err() != nil { // checked second, or the line above could undo InterruptOn
 			return false
 		}
 		_, err := x.w.Write(piece)
@@ -45,8 +51,9 @@ func (x *Exchange) send(abort context.Context, events renderer) bool {
 	}) && c.Flush() == nil
 }
 
-// interruptOn makes a blocked send fail when abort ends. Call stop before the handler returns.
-func (x *Exchange) interruptOn(abort context.Context) (stop func()) {
+// InterruptOn makes a blocked SendEvents fail when abort ends. Call stop before the handler
+// returns.
+func (x *Exchange) InterruptOn(abort context.Context) (stop func()) {
 	done := make(chan struct{})
 	cancel := context.AfterFunc(abort, func() {
 		defer close(done)
@@ -57,4 +64,10 @@ func (x *Exchange) interruptOn(abort context.Context) (stop func()) {
 			<-done
 		}
 	}
+}
+
+// FailEventID sends the error for an invalid Last-Event-ID header.
+func (x *Exchange) FailEventID() bool {
+	return x.Failf(gateway.CodeBadRequest, "The Last-Event-ID is %s; it must be the ID of an event.",
+		words.Quote(x.r.Header.Get("Last-Event-ID")))
 }

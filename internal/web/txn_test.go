@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"encoding/json"
@@ -66,25 +66,25 @@ func TestBadTransactions(t *testing.T) {
 	f := newFront(t)
 	before := f.service.Ops()
 	for body, says := range map[string]string{
-		`{"then":[{"do":"fly"}]}`:                                         `no operation "fly"`,
-		`{"then":[{"do":"size","stack":"a"},{"do":"put","key":"a"}]}`:     "Number 2 of then: It has no value",
-		`{"then":[{"do":"put","value":"a"}]}`:                             "names no key",
-		`{"then":[{"do":"push","key":"a","value":"a"}]}`:                  `no field "key"`,
-		`{"then":[{"do":"push","stack":"a","value":"a","values":["b"]}]}`: "one of the two",
+		`{"then":[{"do":"fly"}]}`:                                         `Unknown operation "fly"`,
+		`{"then":[{"do":"size","stack":"a"},{"do":"put","key":"a"}]}`:     "Item 2 of then: The step has no value",
+		`{"then":[{"do":"put","value":"a"}]}`:                             "key is missing",
+		`{"then":[{"do":"push","key":"a","value":"a"}]}`:                  `Unknown field "key"`,
+		`{"then":[{"do":"push","stack":"a","value":"a","values":["b"]}]}`: "only one of them",
 		`{"then":[{"do":"push","stack":"a","values":[]}]}`:                "no value",
 		`{"then":[{"do":"put","key":"a","value":"a","ttl":"soon"}]}`:      "ttl is",
-		`{"then":[{"do":"pop","stack":"a","wait_ms":5}]}`:                 `no field "wait_ms"`,
+		`{"then":[{"do":"pop","stack":"a","wait_ms":5}]}`:                 `Unknown field "wait_ms"`,
 		`{"then":[{"do":"pop","stack":"a","count":0}]}`:                   "count is 0",
-		`{"then":[{"do":"txn"}]}`:                                         `no operation "txn"`,
+		`{"then":[{"do":"txn"}]}`:                                         `Unknown operation "txn"`,
 		`{"then":[{"do":"push","stack":"a","value":"a","create":"x"}]}`:   "true or false",
 		`{"then":{}}`:                                    "array of objects",
 		`{"then":[[[]]]}`:                                "an object",
-		`{"if":[{"key":"a"}]}`:                           "A condition is about",
-		`{"if":[{"exists":true}]}`:                       "A condition is about",
-		`{"if":[{"key":"a","size":1}]}`:                  "A condition is about",
-		`{"if":[{"key":"a","exists":true,"value":"b"}]}`: "A condition is about",
+		`{"if":[{"key":"a"}]}`:                           "A condition needs",
+		`{"if":[{"exists":true}]}`:                       "A condition needs",
+		`{"if":[{"key":"a","size":1}]}`:                  "A condition needs",
+		`{"if":[{"key":"a","exists":true,"value":"b"}]}`: "A condition needs",
 		`{"if":[{"key":"a","revision":"12"}]}`:           "The revision is",
-		`{"then":[` + strings.Repeat(`{"do":"listKeys"},`, 128) + `{"do":"listKeys"}]}`: "Number 129 of then: There may be 128",
+		`{"then":[` + strings.Repeat(`{"do":"listKeys"},`, 128) + `{"do":"listKeys"}]}`: "Item 129 of then: The list may have at most 128",
 	} {
 		a := f.json("POST", "/v1/txn", body)
 		if a.status != 400 || !strings.Contains(strings.ReplaceAll(a.body, `\"`, `"`), says) {

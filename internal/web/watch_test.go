@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"bufio"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/web"
 )
 
 // watcher reads the events of a watch.
@@ -94,7 +95,7 @@ func TestWatch(t *testing.T) {
 	}
 	f.watch("?from=5", "").hears(events[1:]...)
 	f.watch("?from=r5", "").hears(events[1:]...)
-	f.api.Drain()
+	f.api.Gateway().Drain()
 	if all.lines.Scan(); all.lines.Scan() {
 		t.Errorf("a node that stops says %q", all.lines.Text())
 	}
@@ -117,11 +118,11 @@ func TestWatchOfQuietKeys(t *testing.T) {
 	f := newFront(t)
 	w := f.watch("?prefix=quiet", "")
 	f.call("PUT", "/v1/kv/other", []byte("x"))
-	late := time.AfterFunc(streamSilence-time.Second, w.leave)
+	late := time.AfterFunc(web.KeepAliveInterval-time.Second, w.leave)
 	defer late.Stop()
 	w.passes("2")
 	f.call("PUT", "/v1/kv/other", []byte("y"))
-	f.api.Drain()
+	f.api.Gateway().Drain()
 	w.passes("3")
 }
 

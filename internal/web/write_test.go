@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/web"
 )
 
 // A repeat under the same key gets the first reply byte for byte, whatever happened in between,
@@ -182,14 +184,14 @@ func TestParseKey(t *testing.T) {
 		`"` + strings.Repeat(`\"`, 128) + `"`: strings.Repeat(`"`, 128),
 	}
 	for in, want := range good {
-		if got, ok := parseKey(in); !ok || got != want {
-			t.Errorf("parseKey(%q) = %q, %v; want %q", in, got, ok, want)
+		if got, ok := web.ParseKey(in); !ok || got != want {
+			t.Errorf("web.ParseKey(%q) = %q, %v; want %q", in, got, ok, want)
 		}
 	}
 	for _, bad := range []string{"", `""`, `"`, `"a`, `"a" `, `"a""`, `"\a"`, `"\`, `"\"`, " ", "a b",
 		"\x7f", "é", `"é"`, strings.Repeat("k", 129), `"` + strings.Repeat(`\"`, 129) + `"`} {
-		if got, ok := parseKey(bad); ok {
-			t.Errorf("parseKey(%q) = %q", bad, got)
+		if got, ok := web.ParseKey(bad); ok {
+			t.Errorf("web.ParseKey(%q) = %q", bad, got)
 		}
 	}
 }
@@ -199,11 +201,11 @@ func FuzzParseKey(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		key, ok := parseKey(s)
+		key, ok := web.ParseKey(s)
 		if !ok {
 			return
 		}
-		if len(key) < 1 || len(key) > maxKeyBytes {
+		if len(key) < 1 || len(key) > gateway.MaxKeyBytes {
 			t.Errorf("%q is a key of %d bytes", s, len(key))
 		}
 		for _, c := range []byte(key) {
@@ -212,7 +214,7 @@ func FuzzParseKey(f *testing.F) {
 			}
 		}
 		quoted := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(key) + `"`
-		if again, ok := parseKey(quoted); !ok || again != key {
+		if again, ok := web.ParseKey(quoted); !ok || again != key {
 			t.Errorf("%q quoted is %q, which is read as %q", key, quoted, again)
 		}
 	})

@@ -1,4 +1,4 @@
-package web
+package web_test
 
 import (
 	"net/http"
@@ -64,7 +64,7 @@ func TestIfMatchList(t *testing.T) {
 				wantProblem(t, 412, "revision_mismatch", "applied")
 		}
 	}
-	f.call("PUT", "/v1/kv/k", []byte("b"), "If-Match", strings.Repeat(`"r1",`, maxMatchTags)+tag).
+	f.call("PUT", "/v1/kv/k", []byte("b"), "If-Match", strings.Repeat(`"r1",`, maxTags)+tag).
 		wantProblem(t, 400, "bad_request", "not_applied")
 	f.call("PUT", "/v1/kv/none", []byte("b"), "If-Match", `"r1", `+tag).
 		wantProblem(t, 412, "revision_mismatch", "applied")
@@ -74,7 +74,7 @@ func TestIfMatchList(t *testing.T) {
 	if retry.want(t, 200, first.body); retry.header.Get("Idempotency-Replayed") != "true" {
 		t.Errorf("the retry was not replayed: %v", retry.header)
 	}
-	list := strings.Repeat(`"r1",`, maxMatchTags-1) + first.header.Get("ETag")
+	list := strings.Repeat(`"r1",`, maxTags-1) + first.header.Get("ETag")
 	f.call("DELETE", "/v1/kv/k", nil, "If-Match", list).want(t, 200, `{"deleted":true}`+"\n")
 }
 
@@ -87,3 +87,6 @@ func TestIfMatchListWaitsForTheClusterVersion(t *testing.T) {
 		wantProblem(t, 503, "needs_upgrade", "not_applied")
 	f.call("DELETE", "/v1/kv/k", nil, "If-Match", `"x", `+tag).want(t, 200, `{"deleted":true}`+"\n")
 }
+
+// maxTags is the maximum number of ETags in the If-Match of a write.
+const maxTags = 128

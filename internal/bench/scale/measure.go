@@ -16,7 +16,8 @@ import (
 	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/store/storehttp"
 )
 
 // kind is what a node is filled with, by requests for a part of the values each.
@@ -115,7 +116,8 @@ func measure(ctx context.Context, k kind, count, size int) (f figures, err error
 // takes writes.
 func start(ctx context.Context, dir string, snapshotAfter uint64) (*server.Server, error) {
 	s, err := server.Start(server.Config{
-		HTTP: "127.0.0.1:0", Routes: web.Store,
+		HTTP:        "127.0.0.1:0",
+		Application: storeapi.Application, Routes: storehttp.Routes,
 		Node: node.Config{
 			ID: 1, Dir: dir, PeerListen: "127.0.0.1:0", TrailingBytes: 1,
 			SnapshotCount: snapshotAfter, SnapshotBytes: never,

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
 // TestRoutes compares http.md with openapi.json: each route has a section, and the page names all
@@ -24,7 +25,7 @@ func TestRoutes(t *testing.T) {
 		}
 	}
 
-	front := web.New(nil, web.Config{Routes: web.Store})
+	front := webtest.NewAPI(webtest.New())
 	var api map[string]any
 	must(t, json.Unmarshal(front.OpenAPI(), &api))
 	for path, methods := range api["paths"].(map[string]any) {
@@ -48,10 +49,10 @@ func TestRoutes(t *testing.T) {
 	for route := range sections {
 		t.Errorf("http.md has a section for %s, which openapi.json does not have", route)
 	}
-	for _, e := range front.Explanations() {
-		if len(e.Statuses) > 0 && !strings.Contains(string(text), "`"+e.Code+"`") &&
-			!strings.Contains(string(text), "errors.md#"+e.Code) {
-			t.Errorf("http.md does not name the error %s", e.Code)
+	for _, e := range storeapi.Application.ErrorTable() {
+		if len(e.Statuses) > 0 && !strings.Contains(string(text), "`"+string(e.Code)+"`") &&
+			!strings.Contains(string(text), "errors.md#"+string(e.Code)) {
+			t.Errorf("http.md does not name the error %s", string(e.Code))
 		}
 	}
 }

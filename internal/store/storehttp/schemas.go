@@ -5,14 +5,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/openapi"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/store"
 )
 
-// maxWaitMs is the longest time for which an operation may wait: one day.
-const maxWaitMs = 24 * 60 * 60 * 1000
+// maxWaitMs is the maximum of wait_ms.
+const maxWaitMs = uint64(gateway.MaxWait / time.Millisecond)
 
 var (
 	stringSchema  = openapi.Schema{Type: "string"}

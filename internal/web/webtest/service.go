@@ -1,6 +1,6 @@
-// Package webtest is a node without a cluster, for tests of what stands before one: a real
-// replicated state and the real store, with a log that this process alone writes. What a cluster
-// does to requests on bad days, it does on demand, without waiting for anything.
+// Package webtest is a fake node for tests of the HTTP API and its clients. It has the real state
+// machine and the real store, but no Raft. Tests can make it fail in the ways that a cluster does,
+// without waiting for timeouts.
 package webtest
 
 import (
@@ -29,7 +29,7 @@ type Service struct {
 
 	View api.Status // what the node says of itself besides what the state tells
 
-	// Bad days: each applies to all calls until it is taken back.
+	// Injected failures. Each applies to all calls until it is reset.
 	Refuse    api.Code       // requests and reads get no further than this node
 	Lose      bool           // requests are applied, and the answer is lost
 	Pending   bool           // requests that nobody knows of wait here
@@ -72,7 +72,7 @@ func Contact(ms ...int) (members []api.MemberStatus) {
 	return members
 }
 
-// With changes the day.
+// With changes the service under its lock.
 func (s *Service) With(change func(*Service)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,16 +121,36 @@ func (s *Service) execute(r api.Request) api.Result {
 	return done.Batches[0].Results[0]
 }
 
-// Do takes a request through the log, or not, as the day is.
-func (s *Service) Do(ctx context.Context, r api.Request) (api.Result, string) {
+// Submit runs calls one after another.
+func (s *Service) Submit(ctx context.Context, calls []api.Call) {
+	for i := range calls {
+		c := &calls[i]
+		if c.Wait != nil && c.Read {
+			c.ReadResult = s.readWhenReady(ctx, c.Query, c.Options, *c.Wait)
+			continue
+		}
+		if c.Wait != nil {
+			c.Result, c.ID = s.writeWhenReady(ctx, c.Request, *c.Wait)
+			continue
+		}
+		s.With(func(*Service) { s.noteTimeout(time.Duration(c.TimeoutMs) * time.Millisecond) })
+		if c.Read {
+			c.ReadResult = s.read(c.Query, c.Options)
+		} else {
+			c.Result, c.ID = s.write(c.Request)
+		}
+	}
+}
+
+// write applies a request, unless a failure is configured.
+func (s *Service) write(r api.Request) (api.Result, api.RequestID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.noteDeadline(ctx)
 	if s.Refuse != "" {
-		return api.Result{Outcome: api.NotApplied, Code: s.Refuse}, ""
+		return api.Result{Outcome: api.NotApplied, Code: s.Refuse}, api.RequestID{}
 	}
 	res := s.execute(r)
-	id := fmt.Sprintf("1.1.%d", res.Serial)
+	id := api.RequestID{Node: 1, Boot: 1, Serial: res.Serial}
 	if s.Lose {
 		s.orphans = append(s.orphans, res.Serial)
 		return api.Result{Outcome: api.Unknown, Code: api.CodeOutcomeUnknown}, id
@@ -141,35 +161,36 @@ func (s *Service) Do(ctx context.Context, r api.Request) (api.Result, string) {
 	return res, id
 }
 
-// DoOffered waits for what is pushed, or not, as the day is.
-func (s *Service) DoOffered(ctx context.Context, r api.Request, w api.Wait) (api.Result, string) {
+// writeWhenReady applies a request once it is ready.
+func (s *Service) writeWhenReady(
+	ctx context.Context, r api.Request, w api.Wait,
+) (api.Result, api.RequestID) {
 	slept, code := s.await(ctx, r, w)
 	if code == api.CodeMustWait && !w.Strict && r.Identity != (api.Identity{}) {
 		code = ""
 	}
 	if code == "" && slept && w.Admit != nil {
-		code = w.Admit(func(q []byte) []byte { return s.Query(ctx, q, api.ReadOptions{}).Reply })
+		code = w.Admit(func(q []byte) []byte { return s.read(q, api.ReadOptions{}).Reply })
 	}
 	if code != "" {
-		return api.Result{Outcome: api.NotApplied, Code: code}, ""
+		return api.Result{Outcome: api.NotApplied, Code: code}, api.RequestID{}
 	}
-	step, cancel := context.WithTimeout(ctx, time.Duration(w.TimeoutMs)*time.Millisecond)
-	defer cancel()
-	res, id := s.Do(step, r)
+	r.Try = r.Try || w.Strict
+	res, id := s.write(r)
 	if res.Code == api.CodeMustWait { // another request was faster
-		return s.DoOffered(ctx, r, w)
+		return s.writeWhenReady(ctx, r, w)
 	}
 	return res, id
 }
 
-// QueryWhenReady answers a read once it is ready.
-func (s *Service) QueryWhenReady(
+// readWhenReady answers a read once it is ready.
+func (s *Service) readWhenReady(
 	ctx context.Context, q []byte, o api.ReadOptions, w api.Wait,
 ) api.ReadResult {
 	if _, code := s.await(ctx, api.Request{Command: q}, w); code != "" {
 		return api.ReadResult{Code: code}
 	}
-	return s.Query(ctx, q, o)
+	return s.read(q, o)
 }
 
 // await returns when r is ready or is a duplicate, or with the code that ends its wait.
@@ -198,11 +219,10 @@ func (s *Service) await(ctx context.Context, r api.Request, w api.Wait) (slept b
 	}
 }
 
-// Query answers a read, or not, as the day is.
-func (s *Service) Query(ctx context.Context, q []byte, o api.ReadOptions) api.ReadResult {
+// read answers a read, unless a failure is configured.
+func (s *Service) read(q []byte, o api.ReadOptions) api.ReadResult {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.noteDeadline(ctx)
 	s.Reads = append(s.Reads, o)
 	if s.Refuse != "" {
 		return api.ReadResult{Code: s.Refuse}
@@ -254,18 +274,15 @@ func (s *Service) Status(ctx context.Context, applied uint64) (api.Status, error
 	}
 }
 
-// Administer says what the day says.
+// Administer returns the Admin field.
 func (s *Service) Administer(ctx context.Context, q api.AdminRequest) api.AdminReply {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.noteDeadline(ctx)
+	if deadline, ok := ctx.Deadline(); ok {
+		s.noteTimeout(time.Until(deadline))
+	}
 	s.Admins = append(s.Admins, q)
 	return s.Admin
 }
 
-func (s *Service) noteDeadline(ctx context.Context) {
-	if deadline, ok := ctx.Deadline(); ok {
-		s.Deadlines++
-		s.Left = time.Until(deadline)
-	}
-}
+func (s *Service) noteTimeout(d time.Duration) { s.Deadlines, s.Left = s.Deadlines+1, d }

@@ -1,0 +1,100 @@
+package gateway
+
+import (
+	"context"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// The operations that every node has, whatever its application. api.RequestKind and api.QueryKind
+// document their commands and replies.
+var (
+	OpenSession = &operation.Description{
+		Name: "openSession", Route: "POST /v1/sessions", RequestKind: api.OpenSession,
+	}
+	KeepSession = &operation.Description{
+		Name: "keepSession", Route: "POST /v1/sessions/{id}/keepalive", RequestKind: api.KeepSession,
+		Idempotent: true,
+	}
+	CloseSession = &operation.Description{
+		Name: "closeSession", Route: "DELETE /v1/sessions/{id}", RequestKind: api.CloseSession,
+		Idempotent: true,
+	}
+
+	LookUpRequest = &operation.Description{
+		Name: "lookUpRequest", Route: "GET /v1/requests/{name}", QueryKind: api.RequestQuery,
+		Read: true, Role: operation.Writer, // it returns the replies to writes
+	}
+	FenceRequest = &operation.Description{
+		Name: "fenceRequest", Route: "POST /v1/requests/{name}/fence", RequestKind: api.FenceRequest,
+		Idempotent: true,
+	}
+	FreeRequest = &operation.Description{
+		Name: "freeRequest", Route: "DELETE /v1/requests/{name}", RequestKind: api.FreeRequest,
+		Idempotent: true,
+	}
+
+	ReadSettings = &operation.Description{
+		Name: "showSettings", Route: "GET /v1/settings", QueryKind: api.SettingsQuery, Read: true,
+		Role: operation.Monitor,
+	}
+	ChangeSettings = &operation.Description{
+		Name: "changeSettings", Route: "PUT /v1/settings", RequestKind: api.SettingsCommand,
+		Idempotent: true, Role: operation.Admin,
+		Needs: 3, // earlier versions can only replace all settings at once
+	}
+)
+
+// StoredReply returns the status of an applied request together with its reply, which the result of
+// a fence omits because it may be large. index is the fence's. It reports false if the reply has
+// been freed since, or if the byte budget cannot hold it.
+func (c *Call) StoredReply(ctx context.Context, fence api.Fate, index uint64) (api.Fate, bool) {
+	s := api.Call{Read: true, Query: c.Encoded, TimeoutMs: c.remainingMs(), Options: api.ReadOptions{
+		Kind: api.RequestQuery, Consistency: api.Stale, MinIndex: index, MaxReply: api.SmallReply,
+	}}
+	c.gateway.submit(c.cancellation(ctx), &s)
+	c.retryLargeReply(ctx, &s)
+	c.holdReply(len(s.ReadResult.Reply))
+	stored, err := api.DecodeFate(s.ReadResult.Reply)
+	return stored, s.ReadResult.Code == "" && err == nil && stored.Result.Op == fence.Result.Op
+}
+
+// Administer forwards a membership request or a leadership transfer to the leader.
+//
+// These requests bypass the deduplication table. Each names the desired state, so a retry of one
+// that is done succeeds without effect. The exception is a transfer without a target, which moves
+// leadership each time.
+func (c *Call) Administer(ctx context.Context, q api.AdminRequest) (api.AdminReply, *Error) {
+	ctx, cancel := c.Context(ctx)
+	defer cancel()
+	c.submitted = q.Op != api.AdminList
+	r := c.gateway.node.Administer(ctx, q)
+	if r.Code == "" {
+		return r, nil
+	}
+	var detail []string
+	if r.Detail != "" {
+		detail = []string{words.Sentence(r.Detail)}
+	}
+	switch s, ok := c.gateway.LocalStatus(); {
+	case ok && r.Detail == "":
+		detail = append(detail, explainRefusal(r.Code, s))
+	case ok && r.Code == api.CodeNoLeader:
+		detail = append(detail, describeLeadership(s))
+	}
+	e := NewError(r.Code, strings.Join(detail, " "))
+	switch {
+	case r.Outcome != api.Unknown:
+	case q.Op != api.AdminTransfer || q.Node != 0:
+		e.Outcome, e.RetrySafe = Unknown, true
+		e.Next = "Check `GET /v1/members`, and retry if the change is missing: it cannot be applied twice."
+	default:
+		e.Status, e.Outcome, e.RetrySafe = 409, Unknown, false
+		e.Next = "Check the leader with `GET /v1/members`. A retry may move leadership again, unless " +
+			"`to` names the target node."
+	}
+	return r, e
+}

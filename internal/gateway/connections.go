@@ -1,0 +1,257 @@
+package gateway
+
+import (
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/sockets"
+)
+
+const (
+	// reservedDescriptors are kept for the log, snapshots and peers. If the process has few
+	// descriptors, half of them are.
+	reservedDescriptors = 64
+	// maxOverflow is how many connections above the limit are accepted, so that they get an error
+	// instead of a reset, and health checks still succeed.
+	maxOverflow = 16
+
+	stalledUpload  = time.Second           // an upload that is silent for so long counts as idle
+	acceptBackoff  = 50 * time.Millisecond // after accept has found no free descriptor
+	unackedTimeout = 30 * time.Second      // closes the connection of a client that has vanished
+)
+
+// Connections is the connection budget, which all protocols of a node share. It limits client
+// connections so that the log and peers keep enough file descriptors. At the limit, a new
+// connection replaces the one that has been idle longest.
+type Connections struct {
+	log         *slog.Logger
+	descriptors func() int
+	started     time.Time
+
+	mu       sync.Mutex
+	open     map[*Conn]struct{}
+	waiters  int       // connections in a blocking wait or a stream
+	warnedAt time.Time // of the last warning about the limit
+}
+
+// NewConnections returns a connection budget. descriptors returns the process's current limit on
+// open files.
+func NewConnections(descriptors func() int, log *slog.Logger) *Connections {
+	return &Connections{
+		log: log, descriptors: descriptors, open: map[*Conn]struct{}{}, started: time.Now(),
+	}
+}
+
+// ConnectionUsage counts a node's client connections.
+type ConnectionUsage struct {
+	Open      int
+	Waiting   int // in a blocking wait or a stream
+	Uploading int // sending the body of a request
+}
+
+// Usage counts the connections. It takes time linear in their number.
+func (b *Connections) Usage() ConnectionUsage {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	u := ConnectionUsage{Open: len(b.open), Waiting: b.waiters}
+	for c := range b.open {
+		if c.uploading.Load() {
+			u.Uploading++
+		}
+	}
+	return u
+}
+
+// limit returns how many connections are served, and how many more are accepted to be refused.
+func (b *Connections) limit() (served, overflow int) {
+	all := b.descriptors()
+	overflow = min(maxOverflow, all/8)
+	return max(1, all-min(reservedDescriptors, all/2)-overflow), overflow
+}
+
+// Listen returns a listener that accepts the TCP connections of l within the budget, as *Conn.
+func (b *Connections) Listen(l net.Listener) net.Listener {
+	return &listener{Listener: l, budget: b, closed: make(chan struct{})}
+}
+
+type listener struct {
+	net.Listener
+	budget *Connections
+	closed chan struct{}
+	close  sync.Once
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	for {
+		c, err := l.Listener.Accept()
+		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+			l.budget.Trim()
+			select {
+			case <-l.closed:
+			case <-time.After(acceptBackoff):
+			}
+			continue
+		}
+		tcp, ok := c.(*net.TCPConn)
+		if !ok {
+			return c, err
+		}
+		if c := l.budget.add(tcp); c != nil {
+			return c, nil
+		}
+		tcp.Close()
+	}
+}
+
+// Close stops listening. Accepted connections stay open.
+func (l *listener) Close() error {
+	l.close.Do(func() { close(l.closed) })
+	return l.Listener.Close()
+}
+
+// add registers a connection, and closes an idle one if that is needed to stay within the limit. It
+// returns nil if even the overflow is full.
+func (b *Connections) add(tcp *net.TCPConn) *Conn {
+	// Without this, a reply to a client that has vanished would be retransmitted for many minutes.
+	if err := sockets.LimitUnacked(tcp, unackedTimeout); err != nil {
+		b.log.Debug("cannot set a timeout for unacknowledged data on a connection", "cause", err)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	served, overflow := b.limit()
+	b.trim(served - 1)
+	if len(b.open) >= served+overflow {
+		return nil
+	}
+	c := &Conn{TCPConn: tcp, budget: b, overflow: len(b.open) >= served}
+	b.open[c] = struct{}{}
+	return c
+}
+
+// Trim closes idle connections above the limit. Call it periodically, because the limit on open
+// files can be lowered while the process runs.
+func (b *Connections) Trim() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	served, _ := b.limit()
+	b.trim(served)
+}
+
+// trim closes idle connections, the longest idle first, until at most limit are open or none is
+// idle. The caller holds mu.
+func (b *Connections) trim(limit int) {
+	if len(b.open) <= limit {
+		return
+	}
+	if now := time.Now(); now.Sub(b.warnedAt) > time.Minute {
+		b.warnedAt = now
+		b.log.Warn("too many connections: closing idle ones to keep file descriptors for the log, "+
+			"snapshots and peers", "connections", len(b.open), "descriptors", b.descriptors())
+	}
+	now := b.now()
+	for len(b.open) > limit {
+		var oldest *Conn
+		for c := range b.open {
+			if c.evictable(now) && (oldest == nil || c.activeAt.Load() < oldest.activeAt.Load()) {
+				oldest = c
+			}
+		}
+		if oldest == nil {
+			return
+		}
+		delete(b.open, oldest)
+		oldest.TCPConn.Close()
+	}
+}
+
+func (b *Connections) now() int64 { return int64(time.Since(b.started)) }
+
+// Conn is a client connection within the budget. Its protocol reports what it is doing, so that the
+// budget closes only idle ones.
+type Conn struct {
+	*net.TCPConn
+	budget    *Connections
+	overflow  bool         // it was accepted above the limit
+	activeAt  atomic.Int64 // in Connections.now: its last reply, or the last bytes of a request
+	idle      atomic.Bool
+	uploading atomic.Bool
+}
+
+// SetIdle records whether the connection is between requests. An incomplete header counts as idle.
+func (c *Conn) SetIdle(idle bool) {
+	if idle {
+		c.activeAt.Store(c.budget.now())
+	}
+	c.idle.Store(idle)
+}
+
+// IsIdle returns the value last passed to SetIdle.
+func (c *Conn) IsIdle() bool { return c.idle.Load() }
+
+// SetUploading records whether the protocol is reading the body of a request.
+func (c *Conn) SetUploading(uploading bool) { c.uploading.Store(uploading) }
+
+func (c *Conn) evictable(now int64) bool {
+	return c.idle.Load() || c.uploading.Load() && now-c.activeAt.Load() > int64(stalledUpload)
+}
+
+func (c *Conn) Read(p []byte) (int, error) {
+	n, err := c.TCPConn.Read(p)
+	if n > 0 && c.uploading.Load() {
+		c.activeAt.Store(c.budget.now())
+	}
+	return n, err
+}
+
+// Close closes the connection, and frees its place in the budget.
+func (c *Conn) Close() error {
+	c.budget.mu.Lock()
+	delete(c.budget.open, c)
+	c.budget.mu.Unlock()
+	return c.TCPConn.Close()
+}
+
+// CheckLimit returns an error if the connection was accepted above the limit, and the node is still
+// full. The protocol should then answer only health checks, and close the connection.
+func (c *Conn) CheckLimit() *Error {
+	if !c.overflow {
+		return nil
+	}
+	b := c.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if served, _ := b.limit(); len(b.open) <= served {
+		return nil
+	}
+	return Errorf(api.CodeOverload, "This node has %d busy connections, and no file descriptors for "+
+		"more.", len(b.open))
+}
+
+// ReserveWait counts the call's connection as blocked in a wait or a stream until release is
+// called. Three quarters of the connections may block: the rest are kept for the writes that they
+// are waiting for.
+func (c *Call) ReserveWait() (release func(), e *Error) {
+	if c.caller.Conn == nil {
+		return func() {}, nil
+	}
+	b := c.caller.Conn.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	served, _ := b.limit()
+	if limit := max(1, served*3/4); b.waiters >= limit {
+		return nil, Errorf(api.CodeOverload, "This node already has %d blocked requests, which is the "+
+			"limit. Its remaining connections are reserved for requests that do not block.", limit)
+	}
+	b.waiters++
+	return func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.waiters--
+	}, nil
+}

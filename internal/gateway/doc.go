@@ -1,0 +1,44 @@
+// Package gateway is the request path of a node: everything that a request goes through, whatever
+// its protocol.
+//
+// # The problem
+//
+// Between a parsed request and the log lie decisions that must be the same for HTTP, for a call
+// within the process, and for any later protocol: who may do what, whether all members support the
+// operation, how much memory the request may hold, and what the caller may safely do after a
+// failure. A protocol only parses requests and encodes results. If a second protocol would need a
+// piece of logic too, it belongs here. This package does not import net/http.
+//
+// # Terms
+//
+//   - An operation is described once, by an [operation.Description]: its role, the names that it
+//     touches, the cluster version that it needs, and whether it reads, blocks or is idempotent.
+//   - A [Call] is one request for an operation, with its argument, deadline and identity. The
+//     identity is an idempotency key or a sequence number in a session; it makes retries safe.
+//   - A [Principal] is the authenticated caller. At present every caller is [Trusted].
+//   - A batch is the calls that a connection has pipelined. A run is a part of a batch that can be
+//     submitted to the node at once: consecutive writes, or consecutive reads.
+//   - The [Outcome] of a failed call is not_applied, applied or unknown. An [Error] carries it,
+//     with a code from the one error [Table] and advice on retrying.
+//
+// # The flow
+//
+// A protocol gets a call from [Gateway.NewCall] and claims the bytes of its body with
+// [Call.ClaimBody]. It passes a batch to [Gateway.Run], or a single call to [Call.Do]. Each call
+// then goes through these steps:
+//
+//  1. The permission check compares the principal with the operation (principal.go).
+//  2. The version gate keeps out what an older member could not execute (version.go).
+//  3. The byte budget bounds the memory of the reply (budget.go).
+//  4. The call is submitted to the node with the rest of its run (batch.go). A blocking call goes
+//     alone, into the node's wait queue (wait.go).
+//  5. The node's result becomes a [Result] or an [Error] (outcome.go).
+//
+// The protocol encodes that, and calls [Call.Finish].
+//
+// Run works on the connection's goroutine and blocks once for each run. The node enforces
+// deadlines, so a call needs no goroutine, timer or context of its own. Only slow paths, such as
+// waiting for the byte budget, create a timer.
+//
+// [Connections] is the budget for file descriptors. A protocol accepts its connections through it.
+package gateway

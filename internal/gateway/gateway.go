@@ -1,0 +1,128 @@
+package gateway
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/budget"
+	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// Node is the node behind a gateway: a *node.Node, or a fake in tests.
+type Node interface {
+	// Submit passes calls to the node in order, and returns when each has its result. The node
+	// enforces their timeouts. Cancelling ctx means that the caller has left.
+	Submit(ctx context.Context, calls []api.Call)
+	// Status returns the node's status once it has applied an index. With 0 it does not block.
+	Status(ctx context.Context, applied uint64) (api.Status, error)
+	// Administer forwards a membership request to the leader, and returns by ctx's deadline.
+	Administer(ctx context.Context, q api.AdminRequest) api.AdminReply
+}
+
+// Config configures a Gateway. The zero value serves the built-in operations only.
+type Config struct {
+	Application Application
+	Version     string      // shown in the status if the node reports none
+	Events      *events.Hub // receives an event for each request; may be nil
+
+	// MaxInflightBytes is the size of the byte budget; 0: DefaultBudgetBytes.
+	MaxInflightBytes int64
+	// MemoryLow reports whether the heap is too full for more large values; nil: never.
+	MemoryLow func() bool
+	// VersionTimeout is how long a call waits for the cluster version that it needs; 0: 2 seconds.
+	VersionTimeout time.Duration
+}
+
+// Gateway is the request path of one node. Its methods are safe for concurrent use.
+type Gateway struct {
+	node   Node
+	config Config
+	budget *budget.Budget
+
+	draining context.Context // ends when the node starts to shut down
+	drain    context.CancelFunc
+
+	observers  []func(statemachine.Machine)
+	replySizes map[*operation.Description]*atomic.Int64 // see claimPredictedReply
+
+	// Cached from the node's status.
+	clusterVersion atomic.Uint64 // it never decreases
+	maxValueBytes  atomic.Uint64 // 0: not cached
+	replayed       atomic.Bool   // see hasReplayedLog
+}
+
+// New returns a gateway to a node.
+func New(node Node, c Config) *Gateway {
+	if c.MaxInflightBytes == 0 {
+		c.MaxInflightBytes = DefaultBudgetBytes
+	}
+	if c.VersionTimeout == 0 {
+		c.VersionTimeout = 2 * time.Second
+	}
+	g := &Gateway{
+		node: node, config: c, budget: budget.New(c.MaxInflightBytes),
+		replySizes: map[*operation.Description]*atomic.Int64{},
+	}
+	g.draining, g.drain = context.WithCancel(context.Background())
+	for _, op := range c.Application.Operations {
+		g.replySizes[op] = new(atomic.Int64)
+	}
+	if c.Events != nil && c.Application.FormatCommand != nil {
+		c.Events.SetText(c.Application.FormatCommand)
+	}
+	return g
+}
+
+// Application returns the application that the node runs.
+func (g *Gateway) Application() *Application { return &g.config.Application }
+
+// Budget returns the byte budget, for memory that belongs to no call, such as a watcher's backlog.
+func (g *Gateway) Budget() *budget.Budget { return g.budget }
+
+// Events returns the node's event hub, or nil.
+func (g *Gateway) Events() *events.Hub { return g.config.Events }
+
+// OnNewMachine registers a function that receives each state machine that the node creates, before
+// the first entry is applied. Call it before the node loads its data.
+func (g *Gateway) OnNewMachine(observe func(statemachine.Machine)) {
+	g.observers = append(g.observers, observe)
+}
+
+// MachineCreated passes a new state machine to the functions registered with OnNewMachine.
+func (g *Gateway) MachineCreated(m statemachine.Machine) {
+	for _, observe := range g.observers {
+		observe(m)
+	}
+}
+
+// Drain starts the shutdown: the node reports that it is not ready, and calls that wait for the
+// byte budget are refused. Protocols should end their streams and close their connections.
+func (g *Gateway) Drain() { g.drain() }
+
+// Draining returns a context that ends when Drain is called.
+func (g *Gateway) Draining() context.Context { return g.draining }
+
+// IsDraining reports whether Drain was called.
+func (g *Gateway) IsDraining() bool { return g.draining.Err() != nil }
+
+// submit passes a single call to the node.
+func (g *Gateway) submit(ctx context.Context, s *api.Call) {
+	calls := []api.Call{*s}
+	g.node.Submit(ctx, calls)
+	*s = calls[0]
+}
+
+// query runs one read for the gateway's own use. It bypasses the checks and the byte budget.
+func (g *Gateway) query(
+	ctx context.Context, timeout time.Duration, query []byte, o api.ReadOptions,
+) api.ReadResult {
+	s := api.Call{Read: true, Query: query, Options: o, TimeoutMs: milliseconds(timeout)}
+	g.submit(ctx, &s)
+	return s.ReadResult
+}
+
+func milliseconds(d time.Duration) uint64 { return uint64(max(0, d.Milliseconds())) }

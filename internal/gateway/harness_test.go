@@ -1,0 +1,168 @@
+package gateway_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// spy is a real node that records the size of each submission.
+type spy struct {
+	*node.Node
+	mu     sync.Mutex
+	sizes  []int
+	before func(calls []api.Call) // runs before each submission; may be nil
+}
+
+func (s *spy) Submit(ctx context.Context, calls []api.Call) {
+	s.mu.Lock()
+	s.sizes = append(s.sizes, len(calls))
+	before := s.before
+	s.mu.Unlock()
+	if before != nil {
+		before(calls)
+	}
+	s.Node.Submit(ctx, calls)
+}
+
+// submissions returns the sizes of the submissions since its last call.
+func (s *spy) submissions() []int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	sizes := s.sizes
+	s.sizes = nil
+	return sizes
+}
+
+// peer is one node of a cluster that runs the store, with its gateway.
+type peer struct {
+	*gateway.Gateway
+	t    *testing.T
+	node *spy
+}
+
+// startCluster starts n nodes, and returns once they have a leader and the latest cluster version.
+func startCluster(t *testing.T, n int) (peers []*peer) {
+	t.Helper()
+	listeners, cluster := make([]net.Listener, n), map[uint64]string{}
+	for i := range listeners {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		listeners[i], cluster[uint64(i+1)] = l, l.Addr().String()
+	}
+	for i, l := range listeners {
+		opened, err := node.Open(node.Config{
+			ID: uint64(i + 1), Cluster: cluster, Dir: t.TempDir(), PeerListener: l, UnsafeNoFsync: true,
+			Logger:  slog.New(slog.DiscardHandler),
+			Machine: func() statemachine.Machine { return store.New() },
+		})
+		if err == nil {
+			t.Cleanup(func() { opened.Close(t.Context()) })
+			err = opened.Load()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := &peer{t: t, node: &spy{Node: opened}}
+		p.Gateway = gateway.New(p.node, gateway.Config{Application: storeapi.Application})
+		peers = append(peers, p)
+	}
+	for _, p := range peers {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		for s, _ := p.LocalStatus(); s.ClusterVersion < api.ClusterVersion; {
+			if s, _ = p.node.Status(ctx, s.Applied+1); ctx.Err() != nil {
+				t.Fatalf("the cluster does not start: %s", s.Reason)
+			}
+		}
+		cancel()
+	}
+	return peers
+}
+
+// call returns a call of the store for a command or a query.
+func (p *peer) call(argument any) *gateway.Call { return p.callAs(gateway.Trusted, argument) }
+
+func (p *peer) callAs(principal gateway.Principal, argument any) *gateway.Call {
+	c := p.NewCall(gateway.Caller{Principal: principal})
+	c.SetTimeout(gateway.MaxTimeout) // the machine may be busy
+	c.Encoded = store.Operations.Encode(nil, argument)
+	op := store.Operations.Read(c.Encoded)
+	if _, isWrite := argument.(store.Command); isWrite {
+		op = store.Operations.Write(c.Encoded)
+	}
+	c.Operation = &op.Description
+	return &c
+}
+
+func (p *peer) push(stack, value string) *gateway.Call {
+	return p.call(store.Push{Stack: stack, Values: [][]byte{[]byte(value)}})
+}
+
+func (p *peer) pop(stack string) *gateway.Call { return p.call(store.Pop{Stack: stack, Count: 1}) }
+
+func (p *peer) top(stack string) *gateway.Call {
+	return p.call(store.GetStack{Stack: stack, WithTop: true})
+}
+
+// waitingPop returns a pop that blocks for at most d.
+func (p *peer) waitingPop(stack string, d time.Duration) *gateway.Call {
+	c := p.pop(stack)
+	c.Wait = d
+	return c
+}
+
+// run runs a batch, checks that its calls are delivered in order, and returns their summaries.
+func (p *peer) run(calls ...*gateway.Call) (summaries []string) {
+	p.t.Helper()
+	p.Run(p.t.Context(), calls, func(c *gateway.Call) {
+		if c != calls[len(summaries)] {
+			p.t.Errorf("delivery %d is of another call", len(summaries))
+		}
+		summaries = append(summaries, summarize(c))
+		c.Finish()
+	})
+	return summaries
+}
+
+// summarize returns a call's error code, or its value and the size of its stack, as in "a/2". A
+// value is cut to its first 8 bytes.
+func summarize(c *gateway.Call) string {
+	if c.Err != nil {
+		return string(c.Err.Code)
+	}
+	reply, e := storeapi.Reply(c)
+	if e != nil {
+		return string(e.Code)
+	}
+	return fmt.Sprintf("%.8s/%d", bytes.Join(reply.Values, nil), reply.Size)
+}
+
+func expect[T comparable](t *testing.T, what string, got []T, want ...T) {
+	t.Helper()
+	if !slices.Equal(got, want) {
+		t.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}
+
+// large returns a value that starts with prefix, and whose reply needs the byte budget.
+func large(prefix string) string { return prefix + strings.Repeat(".", 2*api.SmallReply) }

@@ -1,0 +1,82 @@
+package gateway
+
+import (
+	"math/rand/v2"
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/api"
+)
+
+// A write with an identity, either an idempotency key or a sequence number in a session, is applied
+// at most once, however often it is sent.
+
+// MaxKeyBytes is the maximum length of an idempotency key.
+const MaxKeyBytes = 128
+
+// ValidKey reports whether key is 1 to MaxKeyBytes visible ASCII characters.
+func ValidKey(key string) bool {
+	for i := range len(key) {
+		if key[i] <= ' ' || key[i] > '~' {
+			return false
+		}
+	}
+	return len(key) > 0 && len(key) <= MaxKeyBytes
+}
+
+// SetSession makes the call number seq of a session. ack acknowledges all replies up to that
+// number. session and seq must not be 0.
+func (c *Call) SetSession(session, seq, ack uint64) *Error {
+	if ack >= seq {
+		return Errorf(CodeBadRequest, "Drystone-Ack is %d and Drystone-Seq is %d: a request cannot "+
+			"acknowledge its own reply.", ack, seq)
+	}
+	c.identity = api.Identity{Session: session, Seq: seq, Ack: ack}
+	c.id = c.identity.RequestID().String()
+	return nil
+}
+
+// SetKey gives the call an idempotency key, which must be valid (ValidKey).
+func (c *Call) SetKey(key string) *Error {
+	if c.identity.Session != 0 {
+		return NewError(CodeBadRequest, "The request has both an Idempotency-Key and a "+
+			"Drystone-Session. Send only one of them.")
+	}
+	c.identity.Key, c.id = key, FormatRequestID(api.RequestID{Key: key})
+	return nil
+}
+
+// Identity returns the call's idempotency key or its place in a session; zero if it has neither.
+func (c *Call) Identity() api.Identity { return c.identity }
+
+func (c *Call) hasIdentity() bool { return c.identity.Key != "" || c.identity.Session != 0 }
+
+// ID returns the request ID for replies: the call's identity, or else the ID that the node has
+// assigned, or else a local ID if the call never reached the log.
+func (c *Call) ID() string {
+	if c.id == "" {
+		c.id = NewLocalID()
+	}
+	return c.id
+}
+
+// localPrefix starts the IDs of requests that cannot be looked up in the log.
+const localPrefix = "front-"
+
+// NewLocalID returns a random ID for a request that never reached the log.
+func NewLocalID() string { return localPrefix + strconv.FormatUint(rand.Uint64(), 36) }
+
+// IsLocalID reports whether id has the form of those from NewLocalID.
+func IsLocalID(id string) bool { return strings.HasPrefix(id, localPrefix) }
+
+// FormatRequestID returns an ID as replies show it. An idempotency key is quoted if it could be
+// mistaken for another kind of ID.
+func FormatRequestID(id api.RequestID) string {
+	switch key := id.Key; {
+	case key == "":
+		return id.String()
+	case key[0] == '"' || IsLocalID(key) || api.ParseRequestID("", key).Key == "":
+		return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(key) + `"`
+	}
+	return id.Key
+}

@@ -1,0 +1,113 @@
+package gateway
+
+import (
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// MaxNameBytes is the maximum length of the name of a stack, key or decision.
+const MaxNameBytes = 512
+
+// CheckName returns an error unless name is 1 to MaxNameBytes bytes of UTF-8.
+func CheckName(name string) *Error {
+	switch {
+	case name == "":
+		return NewError(CodeBadName, "The name is empty.")
+	case len(name) > MaxNameBytes:
+		return Errorf(CodeBadName, "The name has %d bytes; the maximum is %d.", len(name), MaxNameBytes)
+	case !utf8.ValidString(name):
+		return Errorf(CodeBadName, "The name is not valid UTF-8: %s. Read as Latin-1, it is %s: send "+
+			"that in UTF-8.", strconv.QuoteToASCII(name), words.Quote(fromLatin1(name)))
+	}
+	return nil
+}
+
+func fromLatin1(s string) string {
+	runes := make([]rune, len(s))
+	for i := range len(s) {
+		runes[i] = rune(s[i])
+	}
+	return string(runes)
+}
+
+// Encoding is how a body represents its values, which determines how large it may be.
+type Encoding uint8
+
+// The encodings of a body.
+const (
+	Raw  Encoding = iota // the body is one value
+	JSON                 // the body is a JSON document
+)
+
+// JSON needs up to six bytes for each byte of a value (a control character is \u0001), and some for
+// the document around it.
+const (
+	jsonGrowth   = 6
+	jsonOverhead = 64 << 10
+)
+
+func (e Encoding) maxBytes(maxValueBytes uint64) uint64 {
+	maxValueBytes = min(maxValueBytes, 1<<48) // so that the product cannot overflow
+	if e == Raw {
+		return maxValueBytes
+	}
+	return jsonGrowth*maxValueBytes + jsonOverhead
+}
+
+// BodyLimit returns the maximum size of a body under the setting max_value_bytes, and whether size
+// is within it. The setting is cached, and refreshed before a body is rejected. If the cached value
+// lets too much pass, the state machine refuses it.
+func (g *Gateway) BodyLimit(e Encoding, size uint64) (limit uint64, ok bool) {
+	if limit = e.maxBytes(g.cachedValueLimit()); size > limit {
+		limit = e.maxBytes(g.refreshValueLimit())
+	}
+	return limit, size <= limit
+}
+
+// CheckBodySize returns an error if a body of at least size bytes exceeds BodyLimit.
+func (g *Gateway) CheckBodySize(e Encoding, size uint64) *Error {
+	switch limit, ok := g.BodyLimit(e, size); {
+	case ok:
+		return nil
+	case e == Raw:
+		return Errorf(api.CodeValueTooLarge, "The value has at least %d bytes; the setting "+
+			"max_value_bytes allows %d.", size, limit)
+	default:
+		return Errorf(api.CodeValueTooLarge, "The body has at least %d bytes; the setting "+
+			"max_value_bytes allows %d for a JSON body.", size, limit)
+	}
+}
+
+// CheckValues returns an error if one of the values exceeds the setting max_value_bytes.
+func (g *Gateway) CheckValues(values [][]byte) *Error {
+	for i, v := range values {
+		if limit, ok := g.BodyLimit(Raw, uint64(len(v))); !ok {
+			return Errorf(api.CodeValueTooLarge, "values[%d] has %d bytes; the setting max_value_bytes "+
+				"allows %d.", i, len(v), limit)
+		}
+	}
+	return nil
+}
+
+// InvalidateValueLimit drops the cached max_value_bytes. Call it when the state machine has refused
+// a value that the gateway accepted.
+func (g *Gateway) InvalidateValueLimit() { g.maxValueBytes.Store(0) }
+
+func (g *Gateway) cachedValueLimit() uint64 {
+	if n := g.maxValueBytes.Load(); n > 0 {
+		return n
+	}
+	return g.refreshValueLimit()
+}
+
+func (g *Gateway) refreshValueLimit() uint64 {
+	s, ok := g.LocalStatus()
+	if !ok || s.Settings.MaxValueBytes == 0 {
+		return api.DefaultSettings().MaxValueBytes
+	}
+	g.maxValueBytes.Store(s.Settings.MaxValueBytes)
+	return s.Settings.MaxValueBytes
+}

@@ -1,0 +1,166 @@
+package gateway
+
+import (
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// UnknownOutcome returns the error for a write that may or may not take effect, with advice on
+// retrying. Without an identity a retry is unsafe, and the status is 409, which HTTP libraries do
+// not retry automatically.
+func (c *Call) UnknownOutcome(detail string) *Error {
+	e := NewError(api.CodeOutcomeUnknown, detail)
+	idempotent := c.Operation != nil && c.Operation.Idempotent
+	e.RetrySafe = c.hasIdentity() || idempotent
+	fence := "`POST " + c.caller.BasePath + "/v1/requests/" + operation.Segment(c.ID()) +
+		"/fence` returns its outcome and prevents it from being applied later."
+	switch {
+	case idempotent:
+		e.Next = "Retry on any node: the request is idempotent."
+	case c.identity.Key != "":
+		e.Next = "Retry on any node with the same Idempotency-Key, within request_retention_ms: it " +
+			"cannot be applied twice. Or fence it: " + fence
+	case c.hasIdentity():
+		e.Next = "Retry on any node with the same Drystone-Session and Drystone-Seq: it cannot be " +
+			"applied twice. Or fence it: " + fence
+	case !IsLocalID(c.ID()):
+		e.Status = 409
+		e.Next = "Do not retry yet, because it may be applied twice. " + fence + " With an " +
+			"Idempotency-Key, a retry is always safe."
+	default:
+		e.Status = 409
+		e.Next = "Before you retry, read the state to check whether it was applied; it may also be " +
+			"applied later. With an Idempotency-Key, a retry is always safe."
+	}
+	return e
+}
+
+// explainUnknown returns why the node could not determine the outcome of a write.
+func (c *Call) explainUnknown() string {
+	const late = "The deadline passed after the request was submitted to the log."
+	s, ok := c.gateway.LocalStatus()
+	switch {
+	case c.gateway.IsDraining() && !c.Expired():
+		return "The node shut down after it submitted the request to the log, and before the result " +
+			"arrived."
+	case ok && s.Health == api.HealthQuarantined:
+		return "The request was submitted to the log, but this node will not receive the result. " +
+			explainRefusal(api.CodeQuarantined, s)
+	case ok:
+		return late + " " + describeLeadership(s)
+	}
+	return late
+}
+
+// Refusal returns the error for a code with which the node or the log refused the call. Its detail
+// includes the relevant facts from the node's status.
+func (c *Call) Refusal(code api.Code) *Error {
+	if e := c.sessionError(code); e != nil {
+		return e
+	}
+	switch key := c.identity.Key; code {
+	case api.CodeReplyForgotten:
+		// The key belongs to a slot (statemachine/slots.go), which no longer records whether this
+		// request was executed.
+		e := Errorf(code, "A later request has replaced the one with the Idempotency-Key %s, so its "+
+			"reply is no longer stored.", words.Quote(key))
+		e.Outcome, e.RetrySafe = Unknown, true
+		return e.Advise("Read the state to check whether it was applied. To apply it again, use a " +
+			"new key.")
+	case api.CodeKeyReused:
+		return KeyReused(key)
+	}
+	if s, ok := c.gateway.LocalStatus(); ok {
+		return NewError(code, explainRefusal(code, s))
+	}
+	return NewError(code, "")
+}
+
+// KeyReused returns the error for an idempotency key that belongs to another command.
+func KeyReused(key string) *Error {
+	return Errorf(api.CodeKeyReused,
+		"The Idempotency-Key %s was already used for a different command.",
+		words.Quote(key))
+}
+
+// sessionError returns the error for a refusal that concerns a session, and otherwise nil.
+func (c *Call) sessionError(code api.Code) *Error {
+	var e *Error
+	switch id := c.identity; {
+	case id.Session == 0 && code == api.CodeSessionExpired:
+		return c.missingSession()
+	case id.Session == 0:
+		return nil
+	case code == api.CodeSessionExpired:
+		e = Errorf(code, "%s Sequence number %d can no longer be executed.", sessionGone(id.Session),
+			id.Seq)
+	case code == api.CodeKeyReused:
+		e = Errorf(code, "Sequence number %d of session %d was already used for a different command.",
+			id.Seq, id.Session)
+		e.Title = "Sequence number already used"
+		e.Next = "Use a new sequence number for each new command. To retry a command, send it unchanged."
+	case code == api.CodeReplyForgotten:
+		e = Errorf(code, "Session %d has acknowledged sequence number %d, so its reply is no longer "+
+			"stored.", id.Session, id.Seq)
+	case code == api.CodeWindowFull:
+		e = Errorf(code, "Sequence number %d is more than %d above the last one that session %d has "+
+			"acknowledged.", id.Seq, statemachine.SessionWindow, id.Session)
+	default:
+		return nil
+	}
+	e.RetrySafe = true // a sequence number is executed at most once
+	return e
+}
+
+// missingSession returns the error for a keepalive, close or fence of a session that does not
+// exist. Such a call is not part of the session, so its outcome is certain.
+func (c *Call) missingSession() *Error {
+	var detail string
+	switch c.Operation {
+	case KeepSession, CloseSession:
+		session, _ := statemachine.DecodeSession(c.Encoded)
+		detail = sessionGone(session)
+	case FenceRequest:
+		id, _ := api.DecodeRequestID(c.Encoded)
+		detail = fmt.Sprintf("Session %d does not exist, so nothing can be executed in it.", id.Session)
+	default:
+		return nil
+	}
+	e := NewError(api.CodeSessionExpired, detail).Advise("Open a new session.")
+	e.Outcome, e.RetrySafe = NotApplied, true
+	return e
+}
+
+func sessionGone(session uint64) string {
+	return fmt.Sprintf("Session %d no longer exists: it was idle for longer than session_ttl_ms, or "+
+		"was closed.", session)
+}
+
+// readError returns the error for a read without a result. The node reports no_leader for every
+// timeout, so this checks whether the real cause is min_index or max_stale.
+func (c *Call) readError(code api.Code, o api.ReadOptions) *Error {
+	if code != api.CodeNoLeader {
+		return c.Refusal(code)
+	}
+	s, ok := c.gateway.LocalStatus()
+	switch {
+	case !ok:
+		return NewError(code, "")
+	case s.Applied < o.MinIndex && (s.LeaderID != 0 || o.Consistency == api.Stale):
+		return behindError(s, o.MinIndex)
+	case o.Consistency == api.Stale && o.MaxStaleMs > 0:
+		return Errorf(code, "Node %d has been out of date for longer than max_stale (%d ms). %s",
+			s.NodeID, o.MaxStaleMs, describeLeadership(s)).
+			Advise("Retry, or use another node. Without max_stale, the read returns this node's state.")
+	}
+	return NewError(code, explainRefusal(code, s))
+}
+
+func behindError(s api.Status, index uint64) *Error {
+	return Errorf(CodeBehind, "Node %d has applied up to index %d, and the request needs index %d. %s",
+		s.NodeID, s.Applied, index, describeLeadership(s))
+}

@@ -1,0 +1,159 @@
+package gateway
+
+import "github.com/drystone-store/drystone/internal/api"
+
+// Codes for requests that are invalid in themselves. Package api has the codes that nodes and the
+// log decide.
+const (
+	CodeMalformed        api.Code = "malformed_request"
+	CodeBadRequest       api.Code = "bad_request"
+	CodeBadName          api.Code = "bad_name"
+	CodeBadJSON          api.Code = "bad_json"
+	CodeUnknownField     api.Code = "unknown_field"
+	CodeBadParameter     api.Code = "bad_parameter"
+	CodeEmptyBody        api.Code = "empty_body"
+	CodeBadKey           api.Code = "bad_idempotency_key"
+	CodeBadTimeout       api.Code = "bad_timeout"
+	CodeForeignHost      api.Code = "foreign_host"
+	CodeCrossOrigin      api.Code = "cross_origin"
+	CodeNotFound         api.Code = "not_found"
+	CodeMethodNotAllowed api.Code = "method_not_allowed"
+	CodeBodyTimeout      api.Code = "body_timeout"
+	CodeMediaType        api.Code = "unsupported_media_type"
+)
+
+// NoEffect is the Explanation.Effect of most errors.
+const NoEffect = "The request had no effect, and never will."
+
+var notApplied = []Outcome{NotApplied}
+
+// requestErrors are the errors that the caller can fix in the request.
+var requestErrors = Table{{
+	Code: CodeMalformed, Statuses: []int{400, 417, 431, 501, 505}, Outcomes: notApplied,
+	Title: "Malformed HTTP request",
+	Cause: "The request line or a header is malformed or too long, the path is not correctly " +
+		"percent-encoded (a % in a name is %25), or the HTTP version is not supported.",
+	Effect: NoEffect,
+	Next:   "Fix the part that the message names, or use an HTTP client library.",
+}, {
+	Code: CodeBadRequest, Statuses: []int{400}, Outcomes: notApplied,
+	Title: "Invalid request",
+	Cause: "A field has an invalid value (such as a count of 0, or an end that is neither top " +
+		"nor bottom), or a header asks for something that the server does not support.",
+	Effect: NoEffect,
+	Next:   "Fix the field or header that the message names.",
+}, {
+	Code: CodeBadName, Statuses: []int{400}, Outcomes: notApplied,
+	Title:  "Invalid name",
+	Cause:  "A name must be 1 to 512 bytes of UTF-8, and percent-encoded in a path.",
+	Effect: NoEffect,
+	Next:   "Choose a name of 1 to 512 bytes of UTF-8, and percent-encode it: `a/b` is `a%2Fb`.",
+}, {
+	Code: CodeBadJSON, Statuses: []int{400}, Outcomes: notApplied,
+	Title: "Invalid JSON body",
+	Cause: "The body is sent as application/json, but it is malformed, is not UTF-8, has a " +
+		"duplicate field, has trailing data, or has a field of the wrong type.",
+	Effect: NoEffect,
+	Next: "Fix the body at the byte that the message names. To store the body's bytes " +
+		"unchanged, omit the Content-Type.",
+}, {
+	Code: CodeUnknownField, Statuses: []int{400}, Outcomes: notApplied,
+	Title: "Unknown field in the body",
+	Cause: "The body has a field that this route does not accept. It is rejected so that a " +
+		"misspelled option is not silently ignored.",
+	Effect: NoEffect,
+	Next:   "Remove the field, or correct its spelling: the message lists the valid fields.",
+}, {
+	Code: CodeBadParameter, Statuses: []int{400}, Outcomes: notApplied,
+	Title: "Invalid query parameter",
+	Cause: "A query parameter is unknown to this route, is given twice, or has an invalid " +
+		"value.",
+	Effect: NoEffect,
+	Next:   "Fix the parameter that the message names.",
+}, {
+	Code: CodeEmptyBody, Statuses: []int{400}, Outcomes: notApplied,
+	Title:  "Missing value",
+	Cause:  "The value is sent in the body, but the body is empty.",
+	Effect: NoEffect,
+	Next: "Send the value: `curl -d VALUE …`. A push also accepts several: `curl --json " +
+		"'{\"values\":[\"1\",\"2\"]}' …`. For an empty value, send an empty body as " +
+		"application/octet-stream.",
+}, {
+	Code: CodeBadKey, Statuses: []int{400}, Outcomes: notApplied,
+	Title: "Invalid Idempotency-Key",
+	Cause: "An idempotency key must be 1 to 128 visible ASCII characters, with or without " +
+		"quotes, in a single header.",
+	Effect: NoEffect,
+	Next: "Send one header `Idempotency-Key: \"…\"` with 1 to 128 visible ASCII characters, " +
+		"such as a random UUID.",
+}, {
+	Code: CodeBadTimeout, Statuses: []int{400}, Outcomes: notApplied,
+	Title: "Invalid Drystone-Timeout",
+	Cause: "A timeout is a number of seconds, or a number with a unit such as `500ms`. It must " +
+		"be above zero and at most 60s.",
+	Effect: NoEffect,
+	Next:   "Send a header such as `Drystone-Timeout: 10s`, or omit it for the default of 10s.",
+}, {
+	Code: api.CodeBadCommand, Statuses: []int{400}, Outcomes: notApplied,
+	Title: "Unsupported command",
+	Cause: "The command reached the log in an encoding that the state machine does not " +
+		"support, because the node that accepted it runs a different release.",
+	Effect: NoEffect,
+	Next:   "Run the same release on all nodes. `drystone status` shows their versions.",
+}, {
+	Code: CodeForeignHost, Statuses: []int{403}, Outcomes: notApplied,
+	Title: "Unknown host name",
+	Cause: "The Host header is not one of this node's names. The check stops DNS rebinding, in " +
+		"which a web page points its own host name at this address.",
+	Effect: NoEffect,
+	Next: "Use the address that the node listens on, or start the node with " +
+		"`--advertise-http` set to the name that clients use. For an embedded node, set " +
+		"`Options.URL`.",
+}, {
+	Code: CodeCrossOrigin, Statuses: []int{403}, Outcomes: notApplied,
+	Title:  "Cross-origin write refused",
+	Cause:  "The browser reports that the request comes from a page of another origin.",
+	Effect: NoEffect,
+	Next:   "Send writes from a program, or from a page that this node serves.",
+}, {
+	Code: CodeNotFound, Statuses: []int{404}, Outcomes: notApplied,
+	Title:  "No such route",
+	Cause:  "The server has no route with this path.",
+	Effect: NoEffect,
+	Next:   "Check the path: routes begin with /v1/.",
+}, {
+	Code: CodeMethodNotAllowed, Statuses: []int{405}, Outcomes: notApplied,
+	Title:  "Method not allowed",
+	Cause:  "The route exists, but does not support this method.",
+	Effect: NoEffect,
+	Next:   "Use one of the methods in the Allow header.",
+}, {
+	Code: CodeBodyTimeout, Statuses: []int{408}, Outcomes: notApplied,
+	Title:  "Timeout while reading the body",
+	Cause:  "The deadline passed before the whole body had arrived.",
+	Effect: NoEffect,
+	Next:   "Retry, with a longer Drystone-Timeout if the connection is slow.",
+}, {
+	Code: api.CodeValueTooLarge, Statuses: []int{413}, Outcomes: notApplied,
+	Title: "Value too large",
+	Cause: "A value exceeds the setting max_value_bytes, or the body is larger than such a " +
+		"value could need.",
+	Effect: NoEffect,
+	Next: "Send smaller values, or fewer at a time. `GET /v1/status` shows the limit under " +
+		"settings.",
+}, {
+	Code: CodeMediaType, Statuses: []int{415}, Outcomes: notApplied,
+	Title: "Unsupported media type",
+	Cause: "With this Content-Type or Content-Encoding, the wrong bytes would be stored or the " +
+		"options would be ignored: a multipart form, compressed data, JSON that is not UTF-8, or " +
+		"options that are not sent as application/json (which `curl -d` does not set).",
+	Effect: NoEffect,
+	Next: "Send JSON with `curl --json` or `Content-Type: application/json`. Send a value as " +
+		"application/octet-stream, without compression.",
+}, {
+	Code: api.CodeKeyReused, Statuses: []int{422}, Outcomes: notApplied,
+	Title:  "Idempotency-Key already used",
+	Cause:  "The key was already used for a different command, whose reply is still stored.",
+	Effect: "This request had no effect. The first request keeps its effect.",
+	Next:   "Use a new key for each new command. To retry a command, send it unchanged.",
+}}

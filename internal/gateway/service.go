@@ -1,0 +1,71 @@
+package gateway
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// The operations of a service take and return JSON, in every protocol.
+
+// SetInput encodes the JSON input of a service's operation as the call's command or query. An
+// invalid input is bad_json, and a field that only a newer release has is needs_upgrade.
+func (c *Call) SetInput(input []byte) *Error {
+	op := c.Operation
+	var err error
+	if c.Encoded, err = op.ParseInput(input); err == nil {
+		return nil
+	}
+	if unknown := new(jsonvalue.UnknownField); errors.As(err, &unknown) {
+		if e := c.gateway.InNewerRelease(op.Name, unknown.Name); e != nil {
+			return e
+		}
+	}
+	e := NewError(CodeBadJSON, words.Capitalize(err.Error())+".")
+	if in := jsonvalue.InfoOf(op.Input); in.Kind != "null" {
+		return e.Advise("Send an input such as " + string(in.Example()) + ".")
+	}
+	return e.Advise("Omit the input.")
+}
+
+// AcceptInput is SetInput for an input that is already in memory. It first applies the size limit
+// and the byte budget, as a protocol does while it receives a body.
+func (c *Call) AcceptInput(ctx context.Context, input []byte) *Error {
+	size := len(input)
+	if e := c.gateway.CheckBodySize(JSON, uint64(size)); e != nil {
+		return e
+	}
+	if e := c.ClaimBody(ctx, int64(size), int64(size)); e != nil {
+		return e
+	}
+	c.HoldBody(size)
+	return c.SetInput(input)
+}
+
+// formatResult sets Result.JSON, or returns the service's refusal.
+func (c *Call) formatResult() *Error {
+	result, refused := c.Operation.FormatResult(c.Result.Reply)
+	if refused != nil {
+		return refusalError(refused, c.Operation.Read)
+	}
+	c.Result.JSON = result
+	return nil
+}
+
+// FormatStored converts a reply from the deduplication table to the JSON or the error that the
+// caller of a service's write got. ok is false if the reply is not from such a write.
+func (a *Application) FormatStored(r api.Result) (result []byte, refused *Error, ok bool) {
+	if !a.IsService() {
+		return nil, nil, false
+	}
+	// The table does not record the operation, but all of a service's share one reply format.
+	result, refusal := a.Operations[0].FormatResult(r.Reply)
+	if refusal == nil {
+		return result, nil, json.Valid(result)
+	}
+	return nil, refusalError(refusal, false), refusal.Code != string(CodeInternal)
+}

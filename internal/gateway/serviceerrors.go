@@ -1,0 +1,56 @@
+package gateway
+
+import "github.com/drystone-store/drystone/internal/api"
+
+// Codes of the operations of a service. Each service adds codes that only its own code knows.
+const (
+	codeRefused  api.Code = "refused"
+	CodeNotReady api.Code = "not_ready"
+)
+
+const finalRefusal = "Nothing was changed. The result is final: a retry with the same " +
+	"idempotency key gets the same error."
+
+const adviceOnRefusal = "Fix the request, or check whether it is still needed."
+
+// serviceErrors are the errors that the framework returns for the operations of a service.
+var serviceErrors = Table{{
+	Code: codeRefused, Statuses: []int{409}, Outcomes: notApplied,
+	Title:  "Refused by the service",
+	Cause:  "The operation returned an error without a code. The detail has its text.",
+	Effect: finalRefusal,
+	Next:   adviceOnRefusal,
+}, {
+	Code: "panicked", Statuses: []int{500}, Outcomes: notApplied,
+	Title: "Operation panicked",
+	Cause: "The service has a bug: the operation panicked, or its result cannot be encoded as " +
+		"JSON. The log of each node has the stack trace.",
+	Effect: finalRefusal,
+	Next:   "Fix the operation or its result type, and deploy the new release to all nodes.",
+}, {
+	Code: api.CodeNeedsUpgrade, Statuses: []int{503}, Outcomes: notApplied,
+	Title: "Operation not supported by all nodes",
+	Cause: "A member runs an older release that lacks the operation or a field of its input. " +
+		"All members execute the same log, so it may only hold commands that all of them support.",
+	Effect: NoEffect,
+	Next:   "Run the same release on all nodes, then retry.",
+}, {
+	Code: CodeNotReady, Statuses: []int{409}, Outcomes: notApplied,
+	Title: "Timeout while waiting",
+	Cause: "The operation blocks until it is ready, for example until a queue has a job. It " +
+		"did not become ready before the timeout.",
+	Effect: NoEffect,
+	Next: "Retry to keep waiting, or set a longer timeout: the context's deadline in Go, " +
+		"`--timeout` on the command line, or `Drystone-Timeout` over HTTP.",
+}}
+
+// serviceError returns the row for any code that a service has defined.
+func serviceError(code api.Code) Explanation {
+	return Explanation{
+		Code: code, Outcomes: notApplied, Title: "An error defined by this service",
+		Cause: "An operation returned an error with this code, and chose its status. The error's " +
+			"title and detail give the reason. If no operation uses this code, it is misspelled: " +
+			"`drystone explain` lists the built-in codes.",
+		Effect: finalRefusal, Next: adviceOnRefusal,
+	}
+}

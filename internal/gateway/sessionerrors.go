@@ -1,0 +1,54 @@
+package gateway
+
+import "github.com/drystone-store/drystone/internal/api"
+
+// sessionErrors are the errors of client sessions and request fences.
+var sessionErrors = Table{{
+	Code: api.CodeSessionExpired, Statuses: []int{410}, Outcomes: []Outcome{Unknown, NotApplied},
+	Title: "Session expired",
+	Cause: "The session was idle for longer than session_ttl_ms, was closed, or never existed.",
+	Effect: "This sequence number can no longer be executed. This attempt had no effect, but an " +
+		"earlier attempt may have been applied.",
+	Next: "If this was the first attempt, open a new session and retry there. Otherwise, " +
+		"first read the state to check whether the write was applied.",
+}, {
+	Code: api.CodeFenced, Statuses: []int{410}, Outcomes: notApplied,
+	Title: "Request was fenced",
+	Cause: "A client fenced the request, by its idempotency key, sequence number or ID, before " +
+		"it was applied.",
+	Effect: NoEffect,
+	Next: "To apply it after all, send it as a new request, with a new key or sequence " +
+		"number.",
+}, {
+	Code: api.CodeReplyForgotten, Statuses: []int{410}, Outcomes: []Outcome{NotApplied, Unknown},
+	Title: "Reply is no longer stored",
+	Cause: "Drystone-Ack has already acknowledged this Drystone-Seq, so the session has " +
+		"dropped its reply. Or the Go client generated the idempotency key, and its next write has " +
+		"replaced the reply.",
+	Effect: "This attempt had no effect. An earlier attempt keeps its effect.",
+	Next: "Acknowledge a sequence number only after all replies up to it have arrived. Use " +
+		"the next sequence number for a new request.",
+}, {
+	Code: api.CodeWindowFull, Statuses: []int{429}, Outcomes: notApplied,
+	Title: "Session window full",
+	Cause: "A session stores the replies to at most 1,024 sequence numbers above the last " +
+		"acknowledged one.",
+	Effect: NoEffect,
+	Next: "Set Drystone-Ack to the sequence number up to which all replies have arrived, and " +
+		"retry.",
+}, {
+	Code: api.CodeTooManySessions, Statuses: []int{429}, Outcomes: notApplied,
+	Title: "Too many sessions",
+	Cause: "The number of open sessions has reached the setting max_sessions, and none is " +
+		"evicted early.",
+	Effect: NoEffect,
+	Next:   "Close unused sessions, or send requests with an Idempotency-Key instead.",
+}, {
+	Code: api.CodeTooManyFences, Statuses: []int{429}, Outcomes: notApplied,
+	Title: "Too many fences",
+	Cause: "The limit of 4,096 fences on node-assigned request IDs is reached. Each fence " +
+		"lasts for request_retention_ms of log time, and at least a minute.",
+	Effect: "The request was not fenced. If its outcome is unknown, it can still be applied " +
+		"until its deadline.",
+	Next: "Retry later, or look up the outcome with `GET /v1/requests/{id}`.",
+}}

@@ -1,0 +1,94 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// probeTimeout limits a local read that only serves to explain an error or to check readiness.
+const probeTimeout = 200 * time.Millisecond
+
+// LocalStatus returns the node's current status without blocking, or false if it has none.
+func (g *Gateway) LocalStatus() (api.Status, bool) {
+	s, err := g.node.Status(context.Background(), 0)
+	return s, err == nil
+}
+
+// ErrNoStatus returns the error for a request that needs LocalStatus when there is none.
+func ErrNoStatus() *Error { return NewError(CodeInternal, "The node did not report its status.") }
+
+// Status returns the node's status for a client, once the node has applied an index.
+func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) {
+	g := c.gateway
+	ctx, cancel := c.Context(ctx)
+	defer cancel()
+	s, err := g.node.Status(ctx, applied)
+	switch {
+	case err != nil && applied == 0:
+		return s, NewError(CodeInternal, "The node did not report its status: "+
+			words.WithPeriod(err.Error()))
+	case err != nil && g.IsDraining() && ctx.Err() == nil:
+		return s, c.Refusal(api.CodeDraining)
+	case err != nil || s.Applied < applied:
+		if current, ok := g.LocalStatus(); ok {
+			s = current
+		}
+		return s, behindError(s, applied)
+	}
+	app := g.Application()
+	s.Version, s.Reason = cmp.Or(s.Version, g.config.Version), app.renameCommands(s.Reason)
+	if app.Status != nil {
+		s.Application = app.Status()
+	}
+	return s, nil
+}
+
+// CheckReady returns nil if the node should get requests: it has a leader and has caught up.
+func (g *Gateway) CheckReady(ctx context.Context) *Error {
+	s, ok := g.LocalStatus()
+	refused := func(code api.Code) *Error { return NewError(code, explainRefusal(code, s)) }
+	committed := max(s.Applied, s.Commit)
+	switch {
+	case g.IsDraining():
+		return refused(api.CodeDraining)
+	case !ok:
+		return ErrNoStatus()
+	case s.Health == api.HealthBootstrapping:
+		return refused(api.CodeBootstrapping)
+	case s.Health == api.HealthQuarantined, s.Health == api.HealthNeedsUpgrade:
+		return refused(api.CodeQuarantined)
+	case s.LeaderID == 0:
+		return refused(api.CodeNoLeader)
+	case s.StaleMs == api.NeverHeardMs:
+		return Errorf(CodeBehind, "Node %d has not caught up with the leader, node %d, since it "+
+			"started: it has applied up to index %d of %d.", s.NodeID, s.LeaderID, s.Applied, committed)
+	case s.SilentMs > 0 && s.StaleMs > s.SilentMs:
+		return Errorf(CodeBehind, "Node %d has applied up to index %d, and is %d ms behind the leader, "+
+			"node %d.", s.NodeID, s.Applied, s.StaleMs, s.LeaderID)
+	case !g.hasReplayedLog(ctx):
+		return Errorf(CodeBehind, "Node %d is replaying its log: it has applied up to index %d of %d.",
+			s.NodeID, s.Applied, committed)
+	}
+	return nil
+}
+
+// AwaitFresh reports whether the node's state becomes at most maxStale old within a timeout.
+func (g *Gateway) AwaitFresh(ctx context.Context, maxStale, timeout time.Duration) bool {
+	return g.query(ctx, timeout, nil, api.ReadOptions{
+		Kind: api.SettingsQuery, Consistency: api.Stale, MaxStaleMs: milliseconds(maxStale),
+	}).Code == ""
+}
+
+// hasReplayedLog reports whether the node has applied the entries that were committed when it
+// started, which can take long. A stale read queues behind them, so its reply shows that it has.
+func (g *Gateway) hasReplayedLog(ctx context.Context) bool {
+	o := api.ReadOptions{Kind: api.SettingsQuery, Consistency: api.Stale}
+	if !g.replayed.Load() && g.query(ctx, probeTimeout, nil, o).Code == "" {
+		g.replayed.Store(true)
+	}
+	return g.replayed.Load()
+}

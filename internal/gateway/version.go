@@ -1,0 +1,112 @@
+package gateway
+
+import (
+	"context"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/operation"
+)
+
+// The version gate keeps a command out of the log until every member can execute it, because an
+// older member would stop at it. The store's operations name a cluster version, and a service's
+// operations ask its state machine which releases the members run.
+
+// Precheck runs the checks that need only the call's Operation: the role and the cluster version.
+// Run repeats them. A protocol calls it to refuse a request before it reads the arguments.
+func (c *Call) Precheck(ctx context.Context) *Error {
+	if e := c.checkRole(); e != nil {
+		return e
+	}
+	return c.awaitVersion(ctx, c.Operation.Needs)
+}
+
+// checkVersion passes the call through the version gate.
+func (c *Call) checkVersion(ctx context.Context) *Error {
+	op := c.Operation
+	if e := c.awaitVersion(ctx, op.Needs); e != nil || op.Admit == nil {
+		return e
+	}
+	var failed *Error
+	refused := op.Admit(c.Encoded, func(query []byte) []byte {
+		// The read is linearizable: the state of a node that has just started may be far behind.
+		r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), query, api.ReadOptions{})
+		if r.Code != "" {
+			failed = c.readError(r.Code, api.ReadOptions{})
+		}
+		return r.Reply
+	})
+	if failed == nil && refused != nil {
+		return refusalError(refused, false)
+	}
+	return failed
+}
+
+// RequireVersion is the version gate for an option that is newer than its operation. feature names
+// the option at the start of a sentence.
+func (c *Call) RequireVersion(ctx context.Context, version uint64, feature string) *Error {
+	if c.gateway.clusterVersion.Load() >= version {
+		return nil
+	}
+	if s, ok := c.gateway.LocalStatus(); ok && s.ClusterVersion < version {
+		return Errorf(api.CodeNeedsUpgrade,
+			"%s needs cluster version %d, and the cluster has version %d.",
+			feature, version, s.ClusterVersion)
+	}
+	return c.awaitVersion(ctx, version)
+}
+
+// awaitVersion waits briefly for a cluster version: members that have just met raise it at once.
+func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
+	g := c.gateway
+	if version <= g.clusterVersion.Load() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, g.config.VersionTimeout)
+	defer cancel()
+	s, err := g.node.Status(ctx, 0)
+	for err == nil && s.ClusterVersion < version {
+		s, err = g.node.Status(ctx, s.Applied+1)
+	}
+	switch {
+	case s.ClusterVersion >= version:
+		g.clusterVersion.Store(s.ClusterVersion)
+		return nil
+	case g.IsDraining():
+		return c.Refusal(api.CodeDraining)
+	case s.ClusterVersion == 0:
+		return c.Refusal(api.CodeBootstrapping)
+	case s.LeaderID == 0: // this node may not have seen the latest version yet
+		return c.Refusal(api.CodeNoLeader)
+	}
+	return Errorf(CodeNotFound, "The route %s is not available until every member runs a release "+
+		"that supports it.", c.Operation.Route)
+}
+
+// hasVersion reports whether the cluster has reached a version, without waiting for it.
+func (g *Gateway) hasVersion(version uint64) bool {
+	if g.clusterVersion.Load() < version {
+		if s, ok := g.LocalStatus(); ok && s.ClusterVersion >= version {
+			g.clusterVersion.Store(s.ClusterVersion)
+		}
+	}
+	return g.clusterVersion.Load() >= version
+}
+
+// InNewerRelease returns needs_upgrade if a newer release on another node has an operation, or a
+// field of its input, that this node lacks, and otherwise nil. During a rollout such a request is
+// not the caller's mistake, and another node may accept it. field is "" for the operation itself.
+func (g *Gateway) InNewerRelease(name, field string) *Error {
+	check := g.config.Application.InNewerRelease
+	if check == nil {
+		return nil
+	}
+	var ask operation.Ask = func(query []byte) []byte {
+		stale := api.ReadOptions{Consistency: api.Stale}
+		return g.query(context.Background(), probeTimeout, query, stale).Reply
+	}
+	if refused := check(name, field, ask); refused != nil {
+		return refusalError(refused, false)
+	}
+	return nil
+}

@@ -1,0 +1,188 @@
+package gateway
+
+import (
+	"context"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/operation"
+)
+
+// A blocking call waits in the node's wait queue (package host), never in the log. It holds no part
+// of the byte budget while it is blocked.
+
+// MaxWait is the maximum of Call.Wait.
+const MaxWait = 24 * time.Hour
+
+// lastAttempt is how much time a service's write must have left to start an attempt. The first in
+// the queue is often the next to time out, and would take an item without receiving the reply.
+const lastAttempt = 200 * time.Millisecond
+
+// blocks reports whether the call may wait until its operation is ready.
+func (c *Call) blocks() bool {
+	return c.Err == nil && c.Operation.Waits && (c.Wait > 0 || c.Operation.Probe == nil)
+}
+
+// wait runs a blocking call.
+func (c *Call) wait(ctx context.Context) {
+	if !c.admit(ctx) {
+		return
+	}
+	release, e := c.ReserveWait()
+	if e != nil {
+		c.Fail(e)
+		return
+	}
+	defer release()
+	switch {
+	case c.Operation.Probe != nil:
+		c.waitForOffer(ctx)
+	case c.Operation.Read:
+		c.waitToRead(ctx)
+	default:
+		c.waitToWrite(ctx)
+	}
+}
+
+// waitForOffer runs a write of the store, which waits for an item under its names for Call.Wait.
+func (c *Call) waitForOffer(ctx context.Context) {
+	c.bodyClaim = 0 // the body had only options, which are in the command now
+	until := time.Now().Add(c.Wait)
+	var s api.Call
+	for {
+		c.claim.Release()
+		s = c.nodeCall()
+		s.Wait = &api.Wait{
+			Names: c.Operation.Names(c.Encoded), AtMostMs: milliseconds(time.Until(until)),
+			TimeoutMs: max(1, milliseconds(c.timeout)),
+		}
+		c.gateway.submit(ctx, &s)
+		if c.deadline = time.Now().Add(c.timeout); s.Result.Code != api.CodeLargeReply {
+			break
+		}
+		// The item is large. Claim its bytes and try once; if another call was faster, wait again.
+		s.Wait, s.Request.Try = nil, true
+		if c.retryLargeReply(ctx, &s); s.Result.Code != api.CodeMustWait {
+			break
+		}
+	}
+	switch {
+	case s.Result.Code == api.CodeExpired && ctx.Err() != nil:
+		c.Fail(disconnected())
+	case s.Result.Code == api.CodeMustWait:
+		c.submitted = false
+		c.probe(ctx)
+	default:
+		c.resolve(&s)
+	}
+}
+
+// probe answers a write whose wait has timed out without a log entry. This node may have been
+// partitioned the whole time, so only a linearizable read proves that there is nothing to take.
+func (c *Call) probe(ctx context.Context) {
+	query, found := c.Operation.Probe(c.Operation.Names(c.Encoded))
+	r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), query, api.ReadOptions{})
+	switch e := c.resolveRead(&r); {
+	case e != nil:
+		c.Fail(e)
+	case found(r.Reply): // an item arrived at the last moment
+		c.Result = Result{}
+		c.gateway.execute(ctx, []*Call{c})
+	}
+}
+
+// waitToWrite runs a blocking write of a service.
+func (c *Call) waitToWrite(ctx context.Context) {
+	var refused *operation.Refusal
+	admit := func(ask operation.Ask) api.Code { // runs in the node's loop, before each attempt
+		if op := c.Operation; op.Admit != nil { // a member may have rolled back its release
+			if refused = op.Admit(c.Encoded, ask); refused != nil {
+				return api.CodeNeedsUpgrade
+			}
+		}
+		if bytes := c.predictedClaim(); bytes > 0 && !c.claim.Try(bytes) {
+			return api.CodeLargeReply
+		}
+		return ""
+	}
+	s := c.nodeCall()
+	s.Request.Try = true
+	for {
+		if c.predictedClaim() > 0 { // the reply's bytes are claimed: try once before releasing them
+			s.Wait, s.TimeoutMs = nil, c.remainingMs()
+			if c.gateway.submit(c.cancellation(ctx), &s); s.Result.Code != api.CodeMustWait {
+				break
+			}
+		}
+		c.holdReply(0)
+		s.Wait = c.untilDeadline(min(lastAttempt, c.timeout/3))
+		s.Wait.Admit = admit
+		if c.gateway.submit(ctx, &s); s.Result.Code != api.CodeLargeReply {
+			break
+		}
+		if e := c.claimPredictedReply(ctx); e != nil {
+			c.Fail(e)
+			return
+		}
+	}
+	switch {
+	case s.Result.Code == api.CodeNeedsUpgrade && refused != nil:
+		c.submitted = false
+		c.Fail(refusalError(refused, false))
+	case s.Result.Outcome == api.NotApplied && s.ID == (api.RequestID{}):
+		c.submitted = false
+		c.Fail(c.waitError(ctx, s.Result.Code))
+	default:
+		c.resolve(&s)
+	}
+}
+
+// waitToRead runs a blocking read of a service.
+func (c *Call) waitToRead(ctx context.Context) {
+	for {
+		s := c.nodeCall()
+		s.Wait = c.untilDeadline(0)
+		c.gateway.submit(ctx, &s)
+		if code := s.ReadResult.Code; code != "" && code != api.CodeLargeReply {
+			c.Fail(c.waitError(ctx, code))
+			return
+		}
+		s.Wait = nil
+		c.retryLargeReply(ctx, &s)
+		// A repeated read, or one that the leader has answered, may find the operation not ready again.
+		if c.resolve(&s); c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
+			return
+		}
+		c.Result, c.Err = Result{}, nil
+		c.holdReply(0)
+	}
+}
+
+// untilDeadline returns a wait that ends at the call's deadline, and starts no attempt within the
+// last margin.
+func (c *Call) untilDeadline(margin time.Duration) *api.Wait {
+	return &api.Wait{
+		AtMostMs: milliseconds(time.Until(c.deadline) - margin), TimeoutMs: max(1, c.remainingMs()),
+		Strict: true, AbortOnCancel: c.caller.InProcess,
+	}
+}
+
+// waitError returns the error for a service's wait that has ended with a code.
+func (c *Call) waitError(ctx context.Context, code api.Code) *Error {
+	switch {
+	case ctx.Err() != nil:
+		return disconnected()
+	case code != api.CodeMustWait:
+		return c.Refusal(code)
+	}
+	if s, ok := c.gateway.LocalStatus(); !ok || s.LeaderID == 0 {
+		return c.Refusal(api.CodeNoLeader)
+	}
+	return Errorf(CodeNotReady, "The operation %s did not become ready before the timeout.",
+		c.Operation.Name)
+}
+
+func disconnected() *Error {
+	return NewError(api.CodeExpired, "The client closed or half-closed the connection while the "+
+		"request was waiting, so the request was cancelled and took nothing.")
+}

@@ -1,0 +1,104 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/host"
+)
+
+// Submit passes calls to the loop in one step, and returns when each has its result. Writes enter
+// the log in their order. Reads are not ordered relative to the writes of the same submission.
+//
+// Each call is answered within its own timeout: with its result, a refusal, or an unknown outcome.
+// Cancelling ctx means that the caller has left. Reads and blocked writes then end at once, and
+// other writes are answered with what is known so far.
+func (n *Node) Submit(ctx context.Context, calls []api.Call) {
+	m, code := n.serving()
+	s := &submission{calls: calls, done: make(chan struct{})}
+	for i := range calls {
+		c := &calls[i]
+		r := &c.Request
+		switch c.Refuse(code); {
+		case code != "":
+		case len(r.Command)+len(r.Identity.Scope)+len(r.Identity.Key) > api.MaxRequestBytes:
+			c.Refuse(api.CodeValueTooLarge)
+		case len(r.Command) > n.config.entryBytes():
+			m.learnSpace(0, nil) // other programs may have filled the disk since the last write
+		}
+	}
+	if !n.pending.add(s) {
+		return
+	}
+	if !n.inbox.put(func(e *host.Events) { n.pending.enqueue(s, e) }) {
+		n.pending.refuse(s, api.CodeDraining)
+	}
+	select {
+	case <-s.done:
+	case <-ctx.Done():
+		if left := n.pending.leave(s, ctx.Err() == context.Canceled); len(left) > 0 {
+			n.inbox.put(func(e *host.Events) { e.Cancelled = append(e.Cancelled, left...) })
+		}
+		<-s.done
+	}
+	for i := range calls {
+		c := &calls[i]
+		c.Result.Code, c.ReadResult.Code = n.whyRefused(c.Result.Code), n.whyRefused(c.ReadResult.Code)
+		if c.Result.Serial != 0 {
+			c.ID = api.RequestID{Node: n.config.ID, Boot: m.boot, Serial: c.Result.Serial}
+		}
+	}
+}
+
+// Do submits one write with ctx's deadline. It returns the result and the ID that the node has
+// assigned, which is "" if the write was refused before it got one.
+func (n *Node) Do(ctx context.Context, r api.Request) (api.Result, string) {
+	calls := []api.Call{{Request: r, TimeoutMs: ms(timeout(ctx))}}
+	if n.Submit(ctx, calls); calls[0].ID == (api.RequestID{}) {
+		return calls[0].Result, ""
+	}
+	return calls[0].Result, calls[0].ID.String()
+}
+
+// Query submits one read with ctx's deadline. A RequestQuery returns FatePending instead of
+// FateAbsent if the request is queued at this node.
+func (n *Node) Query(ctx context.Context, q []byte, o api.ReadOptions) api.ReadResult {
+	calls := []api.Call{{Read: true, Query: q, Options: o, TimeoutMs: ms(timeout(ctx))}}
+	n.Submit(ctx, calls)
+	return calls[0].ReadResult
+}
+
+// serving returns this node as a member, or the reason why it serves no calls.
+func (n *Node) serving() (*member, api.Code) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case n.membership.Identity().Removed != "", n.member == nil && n.membership.LeftOut():
+		return nil, api.CodeQuarantined
+	case n.member == nil:
+		return nil, api.CodeBootstrapping
+	}
+	return n.member, ""
+}
+
+// whyRefused distinguishes a node that was removed from one that is shutting down.
+func (n *Node) whyRefused(code api.Code) api.Code {
+	if code == api.CodeDraining && n.identity().Removed != "" {
+		return api.CodeQuarantined
+	}
+	return code
+}
+
+// deadline returns ctx's deadline on the node's clock.
+func (n *Node) deadline(ctx context.Context) uint64 { return n.now() + ms(timeout(ctx)) }
+
+// defaultTimeout applies if a context has no deadline.
+const defaultTimeout = 10 * time.Second
+
+func timeout(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return max(0, time.Until(deadline))
+	}
+	return defaultTimeout
+}

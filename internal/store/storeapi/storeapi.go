@@ -1,0 +1,138 @@
+// Package storeapi presents the store to the gateway. It has the parts of the store's API that all
+// protocols share: the error table, and the conversion of replies to errors.
+package storeapi
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// Application describes the store.
+var Application = gateway.Application{
+	Errors:        errorTable,
+	ErrorsNote:    "The six legacy routes return the same errors as one line of text: `code: detail`.\n",
+	FormatCommand: store.Words,
+}
+
+// The gateway's limits must cover those of the store. These fail to compile otherwise.
+const (
+	_ = uint(gateway.MaxReplyBytes - store.MaxReplyBytes)
+	_ = uint(store.MaxNameBytes - gateway.MaxNameBytes)
+)
+
+// Reply decodes the result of a successful call of the store. If the state machine has found the
+// operation impossible, for example because the stack does not exist, it also returns that error.
+func Reply(c *gateway.Call) (store.Reply, *gateway.Error) {
+	reply := MustDecode(c.Result.Reply)
+	if reply.Code == store.OK {
+		return reply, nil
+	}
+	if reply.Code == store.TooLarge {
+		c.Gateway().InvalidateValueLimit()
+	}
+	outcome := gateway.NotApplied
+	if c.Result.Logged {
+		outcome = gateway.Applied
+	}
+	if reply.Txn == nil {
+		return reply, replyError(reply.Code, c.Operation.Type, nameOf(c), outcome)
+	}
+	txn, _ := store.Operations.Write(c.Encoded).Decode(c.Encoded) // this node has encoded it
+	step := txn.(*store.Txn).Steps(reply.Txn.Held)[reply.Txn.Failed-1]
+	e := replyError(reply.Code, store.Operations.Named(step.Do).Type, step.Name(), outcome)
+	e.Step = int(reply.Txn.Failed)
+	e.Detail = fmt.Sprintf("Step %d: %s", e.Step, e.Detail)
+	return reply, e
+}
+
+// nameOf returns the name of the one stack, key or decision that a call is about, or "".
+func nameOf(c *gateway.Call) string {
+	if !strings.Contains(c.Operation.Route, "{name}") {
+		return ""
+	}
+	return c.Operation.Names(c.Encoded)[0]
+}
+
+// MustDecode decodes a reply that the store on this node has just produced.
+func MustDecode(encoded []byte) store.Reply {
+	reply, err := store.DecodeReply(encoded)
+	if err != nil {
+		panic("storeapi: the store's own reply cannot be decoded")
+	}
+	return reply
+}
+
+// StoredError returns the error in a reply from the deduplication table, or nil. The table does not
+// hold the request, so the error has no name in it.
+func StoredError(reply *store.Reply) *gateway.Error {
+	if reply.Code == store.OK {
+		return nil
+	}
+	e := replyError(reply.Code, "", "", gateway.Applied)
+	if reply.Txn != nil {
+		e.Step = int(reply.Txn.Failed)
+	}
+	return e
+}
+
+// RevisionMismatch returns the error for a read whose precondition does not hold for a key.
+func RevisionMismatch(key string) *gateway.Error {
+	return replyError(store.RevisionMismatch, "key", key, gateway.NotApplied)
+}
+
+// Compacted returns the error for a watch whose start is not in the node's history.
+func Compacted(detail string) *gateway.Error { return errorTable.Error(codeCompacted, detail) }
+
+// namedErrors are the errors about one object. Their formats take its type and its name.
+var namedErrors = map[store.Code]struct {
+	code   api.Code
+	format string
+}{
+	store.NoSuchStack:      {codeNoSuchStack, "There is no stack %[2]s."},
+	store.NoSuchKey:        {codeNoSuchKey, "There is no key %[2]s."},
+	store.Undecided:        {codeUndecided, "No value has been decided for %[2]s."},
+	store.WrongType:        {codeWrongType, "The name %[2]s exists, but is not a %[1]s."},
+	store.RevisionMismatch: {codeRevisionMismatch, "The key %[2]s does not match the precondition."},
+	store.NotANumber:       {codeNotANumber, "The value of the key %[2]s is not an integer."},
+	store.Overflow:         {codeOverflow, "The value of the key %[2]s would overflow 64 bits."},
+	store.LeaseLost: {
+		codeLeaseLost, "The stack %[2]s has no such lease: it has expired, or was acknowledged.",
+	},
+}
+
+// replyError converts a code of the store. A retry must get the same error on any node, so it may
+// depend only on the code and the command.
+func replyError(code store.Code, objectType, name string, outcome gateway.Outcome) *gateway.Error {
+	if named, ok := namedErrors[code]; ok {
+		detail := ""
+		if name != "" {
+			detail = fmt.Sprintf(named.format, objectType, words.Quote(name))
+		}
+		e := errorTable.Error(named.code, detail)
+		if errorTable.Allows(named.code, outcome) {
+			e.Outcome = outcome
+		}
+		return e
+	}
+	switch code {
+	case store.ResultsTooLarge:
+		return errorTable.Error(codeResultsTooLarge,
+			"The results exceed 16 MiB in total, the limit of one transaction. No step was applied.")
+	case store.ResultsWithheld:
+		e := errorTable.Error(codeResultsWithheld, "")
+		e.RetrySafe = false // its steps were applied
+		return e
+	case store.TooManyValues:
+		return gateway.Errorf(api.CodeValueTooLarge, "One push may have at most %d values.",
+			store.MaxValues)
+	case store.TooLarge:
+		return gateway.NewError(api.CodeValueTooLarge, "A value exceeds the setting max_value_bytes.")
+	}
+	return gateway.NewError(gateway.CodeBadRequest, "The request has an invalid name or count. A "+
+		"transaction can reserve at most one value from each stack.")
+}

@@ -1,0 +1,124 @@
+package storehttp
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/web/webjson"
+)
+
+// readQuery sets the fields that are query parameters.
+func readQuery(p *web.Parameters, fields []operation.Field) bool {
+	for _, f := range fields {
+		if f.In != operation.Query {
+			continue
+		}
+		switch v := f.Value.(type) {
+		case *string:
+			*v = p.Text(f.Name)
+		case *uint64:
+			*v = p.Number(f.Name, *v, f.Least, cmp.Or(f.Most, 1<<63))
+		case *operation.Duration:
+			*v = operation.Duration(p.Ms(f.Name))
+		case *operation.Not:
+			*v = operation.Not(!p.Bool(f.Name, !bool(*v)))
+		}
+	}
+	for _, f := range fields {
+		if s, ok := f.Value.(*string); ok && f.In == operation.Query && len(*s) > store.MaxNameBytes {
+			p.Failf("The parameter %s has %d bytes; a name has at most %d.", f.Name, len(*s),
+				store.MaxNameBytes)
+		}
+	}
+	return p.OK()
+}
+
+// readBody sets the fields that are in the body of a write.
+func (q *request) readBody() bool {
+	if txn, ok := q.argument.(*store.Txn); ok {
+		return q.readTxn(txn)
+	}
+	var fields []webjson.Field
+	var values [][]byte
+	for _, f := range q.fields {
+		if f.In == operation.Body {
+			fields = append(fields, jsonField(f, &values, &q.waitMs))
+		}
+	}
+	if needsValues := !setValues(q.fields, nil); needsValues {
+		return q.readValues(&values, fields) && setValues(q.fields, values)
+	}
+	return q.ReadOptions(fields...) && q.checkOptions()
+}
+
+// checkOptions validates the options from the body, and applies their limits.
+func (q *request) checkOptions() bool {
+	if q.waitMs > maxWaitMs {
+		return q.Failf(gateway.CodeBadRequest, "wait_ms is %d; the maximum is %d (one day).", q.waitMs,
+			maxWaitMs)
+	}
+	q.Call.Wait = time.Duration(q.waitMs) * time.Millisecond
+	for _, f := range q.fields {
+		if n, ok := f.Value.(*uint64); ok && f.In == operation.Body && f.Most > 0 && q.wantsRaw &&
+			*n > 1 {
+			return q.Failf(gateway.CodeBadRequest, "The Accept header asks for raw bytes, which can hold "+
+				"only one value. Leave %s at 1, or accept application/json.", f.Name)
+		}
+	}
+	return q.Check(checkNumbers(q.fields))
+}
+
+// checkNumbers returns an error if a required number is missing, and caps each at its maximum.
+func checkNumbers(fields []operation.Field) *gateway.Error {
+	for _, f := range fields {
+		if f.In == operation.Body && f.Missing() {
+			return gateway.Errorf(gateway.CodeBadRequest, "The field %s is missing.", f.Name)
+		}
+		if n, ok := f.Value.(*uint64); ok && f.Most > 0 {
+			*n = min(*n, f.Most)
+		}
+	}
+	return nil
+}
+
+// jsonField returns the reader of an argument's field. Values are stored in values instead, because
+// a later field may declare them as base64.
+func jsonField(f operation.Field, values *[][]byte, waitMs *uint64) webjson.Field {
+	switch v := f.Value.(type) {
+	case *[][]byte:
+		return webjson.Strings(f.Name, values, store.MaxValues)
+	case *[]byte:
+		return webjson.SingleString(f.Name, values)
+	case *string:
+		return webjson.String(f.Name, v)
+	case *uint64:
+		return webjson.Uint(f.Name, v, f.Least)
+	case *int64:
+		return webjson.Int(f.Name, v)
+	case operation.Choice:
+		return choiceField(f.Name, v)
+	case *operation.Duration:
+		return webjson.Duration(f.Name, (*uint64)(v))
+	case *operation.Not:
+		return webjson.Not(f.Name, (*bool)(v))
+	case operation.Wait:
+		return webjson.Uint(f.Name, waitMs, 0)
+	}
+	panic("storehttp: the field " + f.Name + " has a type without a JSON form")
+}
+
+func choiceField(name string, c operation.Choice) webjson.Field {
+	return webjson.Field{Name: name, Read: func(r *webjson.Reader) *gateway.Error {
+		var chosen string
+		e := webjson.OneOf(name, &chosen, c.Of...).Read(r)
+		if e == nil {
+			*c.At = uint8(slices.Index(c.Of, chosen))
+		}
+		return e
+	}}
+}

@@ -1,0 +1,163 @@
+package storehttp
+
+import (
+	"cmp"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/web/webjson"
+)
+
+// response is everything from which the JSON of a reply is rendered.
+type response struct {
+	name     string // from the request
+	reply    *store.Reply
+	index    uint64
+	steps    []store.Step // of a transaction; nil if only the stored reply is known
+	inBase64 bool
+	out      *webjson.Pieces
+	// appendResults is response.results. replyFields cannot refer to that method directly, because
+	// that would be an initialization cycle.
+	appendResults func(a *response, dst []byte) []byte
+}
+
+// replyFields has a function that appends the value of each field that a reply can have.
+var replyFields = map[string]func(dst []byte, a *response) []byte{
+	"name": func(dst []byte, a *response) []byte {
+		return webjson.AppendString(dst, a.name)
+	},
+	"size": func(dst []byte, a *response) []byte {
+		return strconv.AppendUint(dst, a.reply.Size, 10)
+	},
+	"reserved": func(dst []byte, a *response) []byte {
+		return strconv.AppendUint(dst, a.reply.Reserved, 10)
+	},
+	"lease": func(dst []byte, a *response) []byte {
+		if a.reply.Lease == 0 {
+			return append(dst, "null"...)
+		}
+		return strconv.AppendUint(dst, a.reply.Lease, 10)
+	},
+	"deliveries": func(dst []byte, a *response) []byte {
+		return strconv.AppendUint(dst, a.reply.Deliveries, 10)
+	},
+	"index": func(dst []byte, a *response) []byte {
+		return strconv.AppendUint(dst, a.index, 10)
+	},
+	"created": func(dst []byte, a *response) []byte {
+		return strconv.AppendBool(dst, a.reply.Created)
+	},
+	"deleted": func(dst []byte, a *response) []byte {
+		return append(dst, "true"...)
+	},
+	"values": func(dst []byte, a *response) []byte {
+		return webjson.AppendValues(dst, a.reply.Values, a.inBase64, a.out)
+	},
+	"value": func(dst []byte, a *response) []byte {
+		if len(a.reply.Values) == 0 {
+			return append(dst, "null"...)
+		}
+		return webjson.AppendValue(dst, a.reply.Values[0], a.inBase64, a.out)
+	},
+	"empty": func(dst []byte, a *response) []byte {
+		return strconv.AppendBool(dst, len(a.reply.Values) == 0)
+	},
+	"stacks": func(dst []byte, a *response) []byte { return appendStacks(dst, a.reply.Stacks, a.out) },
+	"next": func(dst []byte, a *response) []byte {
+		return webjson.AppendValue(dst, a.reply.Next, a.inBase64, a.out)
+	},
+	"keys": func(dst []byte, a *response) []byte { return appendKeys(dst, a.reply.Keys, a.out) },
+	"revision": func(dst []byte, a *response) []byte {
+		return webjson.AppendString(dst, formatRevision(a.reply.Revision))
+	},
+	"number": func(dst []byte, a *response) []byte {
+		return append(dst, a.reply.Values[0]...)
+	},
+	"succeeded": func(dst []byte, a *response) []byte {
+		return strconv.AppendBool(dst, a.reply.Txn.Held)
+	},
+	"results": func(dst []byte, a *response) []byte { return a.appendResults(a, dst) },
+	"won": func(dst []byte, a *response) []byte {
+		return strconv.AppendBool(dst, a.reply.Created)
+	},
+	"decided": func(dst []byte, a *response) []byte {
+		return strconv.AppendUint(dst, a.reply.Index, 10)
+	},
+}
+
+// formatRevision returns the revision of a key that was last changed by op.
+func formatRevision(op uint64) string { return "r" + strconv.FormatUint(op, 10) }
+
+// appendReply appends an object with these fields of a reply.
+func appendReply(dst []byte, fields []string, a response) []byte {
+	a.inBase64 = webjson.NeedsBase64(a.reply.Values...) || !utf8.ValidString(a.reply.Next)
+	a.appendResults = (*response).results
+	for i, f := range fields {
+		if f == "reserved" && a.reply.Reserved == 0 {
+			continue // only a stack with leases has this field
+		}
+		dst = append(dst, "{,"[min(i, 1)], '"')
+		dst = append(append(dst, cmp.Or(replySchemas[f].name, f)...), `":`...)
+		dst = replyFields[f](dst, &a)
+	}
+	if a.inBase64 {
+		dst = append(dst, webjson.Base64Field...)
+	}
+	return append(dst, '}')
+}
+
+func appendStacks(dst []byte, stacks []store.StackInfo, out *webjson.Pieces) []byte {
+	dst = append(dst, '[')
+	for i, s := range stacks {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendStack(dst, s.Name, s.Size, out)
+	}
+	return append(dst, ']')
+}
+
+// results appends the reply to each step of a transaction.
+func (a *response) results(dst []byte) []byte {
+	dst = append(dst, '[')
+	for i, s := range a.reply.Txn.Steps {
+		o, reply := store.Operations.Named(s.Do), storeapi.MustDecode(s.Reply)
+		fields, name := storedFields(o), ""
+		if a.steps != nil {
+			fields, name = o.Reply, a.steps[i].Name()
+		}
+		dst = append(dst, ","[:min(i, 1)]...)
+		dst = appendReply(dst, fields, response{name: name, reply: &reply, index: a.index, out: a.out})
+	}
+	return append(dst, ']')
+}
+
+// appendStack appends an item of a list of stacks. A name from another protocol may be any bytes.
+func appendStack(dst []byte, name string, size uint64, out *webjson.Pieces) []byte {
+	inBase64 := !utf8.ValidString(name)
+	dst = webjson.AppendValue(append(dst, `{"name":`...), name, inBase64, out)
+	dst = webjson.AppendNumber(dst, `,"size":`, size)
+	if inBase64 {
+		dst = append(dst, webjson.Base64Field...)
+	}
+	return append(dst, '}')
+}
+
+func appendKeys(dst []byte, keys []store.KeyInfo, out *webjson.Pieces) []byte {
+	dst = append(dst, '[')
+	for i, k := range keys {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		inBase64 := !utf8.ValidString(k.Key)
+		dst = webjson.AppendValue(append(dst, `{"key":`...), k.Key, inBase64, out)
+		dst = webjson.AppendString(append(dst, `,"revision":`...), formatRevision(k.Revision))
+		if inBase64 {
+			dst = append(dst, webjson.Base64Field...)
+		}
+		dst = append(dst, '}')
+	}
+	return append(dst, ']')
+}

@@ -1,0 +1,50 @@
+// Package storehttp has the HTTP routes of the store: one for each declared operation, the watch,
+// and the legacy routes. It parses requests and encodes replies; the gateway does the rest.
+package storehttp
+
+import (
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/web/webjson"
+)
+
+// Routes adds the store's routes to the API of a node that runs storeapi.Application. Call it
+// before the node loads its data, so that watchers see every change.
+func Routes(a *web.API) {
+	for _, o := range store.Operations.All {
+		AddOperation(a, o)
+	}
+	addWatch(a)
+	addLegacyRoutes(a)
+	a.Describe(OpenAPI)
+	a.SetStoredFormatter(formatStored)
+}
+
+// AddOperation adds the route of one operation.
+func AddOperation(a *web.API, o *store.Operation) {
+	route := a.Handle(o.Route, &o.Description, func(x *web.Exchange) { serve(x, o) })
+	route.Conditional = true
+}
+
+// formatStored is the store's web.StoredFormatter.
+func formatStored(r api.Result) (webjson.Renderer, *gateway.Error, bool) {
+	reply, err := store.DecodeReply(r.Reply)
+	if err != nil || reply.Kind == 0 {
+		return nil, nil, false
+	}
+	fields := storedFields(store.Operations.Write([]byte{byte(reply.Kind)}))
+	return func(dst []byte, out *webjson.Pieces) []byte {
+		return appendReply(dst, fields, response{reply: &reply, index: r.Index, out: out})
+	}, storeapi.StoredError(&reply), true
+}
+
+// storedFields returns the fields of an operation's reply that can be shown without its request.
+func storedFields(o *store.Operation) []string {
+	if o.Later != nil {
+		return o.Later
+	}
+	return o.Reply
+}

@@ -1,0 +1,183 @@
+package storehttp
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/web/webjson"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// readTxn reads the body of a transaction. An empty body is an error: it most likely comes from a
+// missing file or an unset variable, and must not be answered with "succeeded".
+func (q *request) readTxn(txn *store.Txn) bool {
+	body, ok := q.ReadBody(gateway.JSON)
+	if ok && len(body) == 0 {
+		return q.Fail(gateway.NewError(gateway.CodeEmptyBody, "The request has no body, which must hold "+
+			"the transaction.").Advise("Send the transaction as JSON: " + q.Curl("--json @FILE")))
+	}
+	return ok && q.ParseJSON(body, []webjson.Field{
+		listField("if", &txn.If, readCondition), stepsField("then", &txn.Then),
+		stepsField("else", &txn.Else),
+	})
+}
+
+// listField returns a field that holds an array of at most store.MaxSteps objects.
+func listField[T any](
+	name string, dst *[]T, read func(*webjson.Reader, *T) *gateway.Error,
+) webjson.Field {
+	return webjson.Field{Name: name, Read: func(r *webjson.Reader) *gateway.Error {
+		return r.Array("an array of objects", func() *gateway.Error {
+			var item T
+			e := read(r, &item)
+			if *dst = append(*dst, item); e == nil && len(*dst) > store.MaxSteps {
+				e = invalid("The list may have at most %d items.", store.MaxSteps)
+			}
+			if e != nil {
+				e.Detail = fmt.Sprintf("Item %d of %s: %s", len(*dst), name, e.Detail)
+				if _, isStep := any(item).(store.Step); isStep {
+					e.Step = len(*dst)
+				}
+			}
+			return e
+		})
+	}}
+}
+
+// stepsField returns a field that holds a branch of a transaction.
+func stepsField(name string, dst *[]store.Step) webjson.Field {
+	values := 0 // in all steps of the branch
+	return listField(name, dst, func(r *webjson.Reader, s *store.Step) *gateway.Error {
+		return readStep(r, s, &values)
+	})
+}
+
+func invalid(format string, args ...any) *gateway.Error {
+	return gateway.Errorf(gateway.CodeBadRequest, format, args...)
+}
+
+// readCondition reads a condition: one name, and one test of it.
+func readCondition(r *webjson.Reader, c *store.Condition) *gateway.Error {
+	names, tests := 0, 0
+	name := func(field string, of store.Type) webjson.Field {
+		return onRead(webjson.String(field, &c.Name), func() { c.Of, names = of, names+1 })
+	}
+	test := func(is store.Test, f webjson.Field) webjson.Field {
+		return onRead(f, func() { c.Is, tests = is, tests+1 })
+	}
+	missing, revision, value := false, "", [][]byte{{}}
+	e := readWithValues(&value, []webjson.Field{
+		name("key", store.Key), name("stack", store.Stack), name("name", store.Decision),
+		test(store.Exists, webjson.Not("exists", &missing)),
+		test(store.HasRevision, webjson.String("revision", &revision)),
+		test(store.HasValue, webjson.SingleString("value", &value)),
+		test(store.HasSize, webjson.Uint("size", &c.Number, 0)),
+	}, r.Object)
+	validRevision := true
+	if c.Is == store.HasRevision {
+		c.Number, validRevision = parseRevision(strings.Trim(revision, `"`))
+	}
+	if c.Value = value[0]; missing {
+		c.Is = store.IsMissing
+	}
+	switch {
+	case e != nil:
+		return e
+	case !validRevision:
+		return invalid(`The revision is %s; it must have the form "r12", as in replies.`, words.Quote(revision))
+	case names != 1 || tests != 1 || !c.Valid():
+		return invalid("A condition needs one name and one test: a key with value or revision, a stack " +
+			"with size, a decision's name with value, or any of them with exists.")
+	}
+	return nil
+}
+
+// onRead returns a field that calls seen before it is read.
+func onRead(f webjson.Field, seen func()) webjson.Field {
+	return webjson.Field{Name: f.Name, Read: func(r *webjson.Reader) *gateway.Error {
+		seen()
+		return f.Read(r)
+	}}
+}
+
+// readStep reads a step, and adds the number of its values to total. The fields that a step accepts
+// depend on its operation, which may come last in the object, so it is read twice.
+func readStep(r *webjson.Reader, s *store.Step, total *int) *gateway.Error {
+	o, has, e := scanStep(*r)
+	if e != nil {
+		return e
+	}
+	a := o.New()
+	var values [][]byte
+	fields := []webjson.Field{webjson.String("do", new(string))}
+	for _, f := range stepFields(a) {
+		if f.In == operation.Path {
+			f.Name = nameField(o)
+		}
+		if fields = append(fields, jsonField(f, &values, nil)); f.Name == "values" {
+			fields = append(fields, webjson.SingleString("value", &values))
+		}
+	}
+	e = readWithValues(&values, fields, r.Object)
+	switch *total += len(values); {
+	case e != nil:
+		return e
+	case *total > store.MaxValues:
+		return webjson.TooManyValues(store.MaxValues)
+	case has["value"] && has["values"]:
+		return invalid("The step has both value and values; send only one of them.")
+	case takesName(o) && operation.Name(a) == "":
+		return invalid("The field %s is missing or empty.", nameField(o))
+	case !setValues(a.Fields(), values):
+		return invalid("The step has no value.")
+	}
+	if e := checkNumbers(a.Fields()); e != nil {
+		return e
+	}
+	*s = store.Step{Do: o.Name, Encoded: o.Encode(nil, a)}
+	return nil
+}
+
+// scanStep returns the operation of the step at r, and the names of the step's fields. A verb such
+// as "get" has several operations, and the field that holds the name selects one.
+func scanStep(r webjson.Reader) (found *store.Operation, has map[string]bool, e *gateway.Error) {
+	do, has := "", map[string]bool{}
+	fields := []webjson.Field{webjson.String("do", &do)}
+	for _, name := range stepFieldNames {
+		fields = append(fields, webjson.Field{Name: name, Read: func(r *webjson.Reader) *gateway.Error {
+			has[name] = true
+			return r.Skip(store.MaxValues)
+		}})
+	}
+	if e := r.Object(fields...); e != nil {
+		return nil, nil, e
+	}
+	for _, o := range stepOperations {
+		if do == stepVerb(o) || do == o.Name {
+			if found = o; has[nameField(o)] {
+				break
+			}
+		}
+	}
+	if found == nil {
+		return nil, nil, invalid("Unknown operation %s in the field do.", words.Quote(do))
+	}
+	return found, has, nil
+}
+
+// stepFieldNames are all fields that a step can have, except do.
+var stepFieldNames = func() []string {
+	names := []string{"key", "stack", "name", "value", "encoding"}
+	for _, o := range stepOperations {
+		for _, f := range stepFields(o.New()) {
+			if !slices.Contains(names, f.Name) {
+				names = append(names, f.Name)
+			}
+		}
+	}
+	return names
+}()

@@ -1,0 +1,253 @@
+package storehttp
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/storeapi"
+	"github.com/drystone-store/drystone/internal/watch"
+	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/web/webjson"
+)
+
+// A watch streams key changes as server-sent events until the client disconnects. Any node serves
+// it, because what a node has applied is final, and the client can resume at any other node.
+
+const (
+	// watchStale ends a watch on a node that has been out of date for so long, so that the client
+	// moves to another node.
+	watchStale = 10 * time.Second
+	// An idle watcher is sent the op that the node has reached. Otherwise it would resume at its last
+	// event, which changes of other keys may have pushed out of the history. That happens every
+	// watchProgress, or less often if the node would send more than one such ID per progressGap.
+	watchProgress = time.Second
+	progressGap   = 10 * time.Millisecond
+)
+
+// watchOperation describes the watch. Its queries only read how far the node is: the changes come
+// from the node's watch.Hub.
+var watchOperation = &operation.Description{
+	Name: "watch", Route: "GET /v1/watch", Read: true, QueryKind: api.SettingsQuery,
+	Needs: store.WatchNeeds,
+}
+
+// watchStream is the exchange of a watch.
+type watchStream struct {
+	*web.Exchange
+	hub     *watch.Hub
+	watcher *watch.Watcher
+	lost    context.Context // ends when the watcher has missed a change
+	lastID  uint64          // the op in the last ID that was sent
+	sentAt  time.Time
+}
+
+func addWatch(a *web.API) {
+	hub := watch.NewHub(a.Gateway().Budget())
+	a.Gateway().OnNewMachine(func(m statemachine.Machine) { hub.Attach(m) })
+	a.Handle(watchOperation.Route, watchOperation, func(x *web.Exchange) {
+		(&watchStream{Exchange: x, hub: hub}).serve()
+	})
+}
+
+func (w *watchStream) serve() {
+	p, ok := w.Parameters("prefix", "from")
+	if !ok {
+		return
+	}
+	after, ok := w.start(&p)
+	if !ok {
+		return
+	}
+	release, e := w.Call.ReserveWait()
+	if !w.Check(e) {
+		return
+	}
+	defer release()
+	lost, lose := context.WithCancel(context.Background())
+	defer lose()
+	watcher, err := w.hub.Watch(p.Text("prefix"), after, lose)
+	if err != nil {
+		w.Fail(storeapi.Compacted(""))
+		return
+	}
+	defer watcher.Close()
+	w.watcher, w.lost = watcher, lost
+	w.run(after)
+}
+
+// start returns the position after which the watch begins.
+func (w *watchStream) start(p *web.Parameters) (after watch.Position, ok bool) {
+	switch last := w.Request().Header.Get("Last-Event-ID"); {
+	case last != "":
+		if after, ok = parseEventID(last); !ok {
+			return after, w.FailEventID()
+		}
+	case p.Has("from"):
+		from, isRevision := parseRevision(strings.Trim(p.Text("from"), `"`))
+		if !isRevision {
+			from = p.Number("from", 0, 0, 1<<63)
+		}
+		if after = watch.After(max(1, from) - 1); !p.OK() {
+			return after, false
+		}
+	default: // after every write that has been acknowledged
+		op, ok := w.currentOp(api.Linearizable)
+		return watch.After(op), ok
+	}
+	op, ok := w.currentOp(api.Stale)
+	if ok && op < after.Op { // this node may lag behind the one that sent the ID
+		delete(w.Header(), "Drystone-Stale-Ms")
+		op, ok = w.currentOp(api.Linearizable)
+	}
+	if ok && op < after.Op {
+		return after, w.Fail(storeapi.Compacted(fmt.Sprintf("The watch would start after op %d, but "+
+			"this cluster has only reached op %d. The ID comes from another cluster, or this cluster was "+
+			"reset.",
+			after.Op, op)))
+	}
+	return after, ok
+}
+
+// currentOp reads the op of the last applied request.
+func (w *watchStream) currentOp(consistency api.Consistency) (uint64, bool) {
+	c := &w.Call
+	c.Options = api.ReadOptions{Consistency: consistency}
+	ok := w.Do(nil)
+	if ok && c.Result.Op == 0 && consistency != api.Stale { // a leader of release 0.2 has answered
+		c.Options = api.ReadOptions{Consistency: api.Stale, MinIndex: c.Result.Index}
+		ok = w.Do(nil)
+	}
+	return c.Result.Op, ok
+}
+
+// run sends events until the client disconnects or the node shuts down.
+func (w *watchStream) run(after watch.Position) {
+	ctx, cancel, ok := w.StartStream()
+	if !ok {
+		return
+	}
+	defer cancel()
+	defer w.InterruptOn(w.lost)()
+	// A client that reconnects before the first event must know where it began.
+	first := fmt.Appendf(nil, "id: %d\n\n", after.Op)
+	if w.lastID = after.Op; after != watch.After(after.Op) {
+		first = []byte(":\n\n")
+	}
+	progress, turnover := time.NewTimer(w.progressInterval()), w.hub.Turnover()
+	defer progress.Stop()
+	for ok = w.send(webjson.Literal(first)); ok && w.catchUp(ctx); {
+		select {
+		case <-w.watcher.Ready():
+		case <-turnover:
+			turnover = nil
+			progress.Reset(watchProgress - time.Since(w.sentAt))
+		case <-progress.C:
+			turnover = w.hub.Turnover()
+			ok = w.sendProgress(ctx)
+			progress.Reset(w.progressInterval())
+		case <-w.lost.Done():
+		case <-ctx.Done():
+		}
+	}
+	if w.Gateway().IsDraining() { // the client resumes on another node, from this node's op
+		ctx, cancel := context.WithTimeout(w.Request().Context(), watchProgress)
+		defer cancel()
+		w.sendProgress(ctx)
+	}
+}
+
+func (w *watchStream) progressInterval() time.Duration {
+	all := time.Duration(w.hub.Watchers()) * progressGap
+	return min(max(watchProgress, all), web.KeepAliveInterval)
+}
+
+func (w *watchStream) send(events webjson.Renderer) bool {
+	w.sentAt = time.Now()
+	return w.SendEvents(w.lost, events)
+}
+
+// catchUp sends all pending changes. It returns false when the watch is over. A client that was
+// too slow then reconnects, and gets the error compacted.
+func (w *watchStream) catchUp(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		changes, err := w.watcher.Next()
+		if len(changes) == 0 {
+			return err == nil
+		}
+		w.lastID = changes[len(changes)-1].Op
+		if !w.send(renderEvents(changes)) {
+			break
+		}
+	}
+	return false
+}
+
+// sendProgress sends the op that the node has reached, or a keep-alive if one is due. It returns
+// false when the watch is over.
+func (w *watchStream) sendProgress(ctx context.Context) bool {
+	// The status is read first, so the watcher has all changes up to its op.
+	s, ok := w.Gateway().LocalStatus()
+	switch {
+	case !ok || !w.catchUp(ctx):
+		return false
+	case s.Op > w.lastID:
+		w.lastID = s.Op
+		return w.send(webjson.Literal(fmt.Appendf(nil, "id: %d\n\n", s.Op)))
+	case s.StaleMs > uint64(watchStale.Milliseconds()) || s.Health == api.HealthQuarantined:
+		if !w.Gateway().AwaitFresh(ctx, watchStale, w.Call.Timeout()) {
+			return false
+		}
+	}
+	return time.Since(w.sentAt)+w.progressInterval() <= web.KeepAliveInterval ||
+		w.send(web.KeepAlive)
+}
+
+var eventNames = map[store.Event]string{
+	store.Put: "put", store.Deleted: "delete", store.Expired: "expire",
+}
+
+// renderEvents renders the changes of whole ops. An event's ID is OP.PART, or only OP for the last
+// event of its op.
+func renderEvents(changes []store.Change) webjson.Renderer {
+	return func(dst []byte, out *webjson.Pieces) []byte {
+		for i, c := range changes {
+			dst = strconv.AppendUint(append(dst, "id: "...), c.Op, 10)
+			if i+1 < len(changes) && changes[i+1].Op == c.Op {
+				dst = strconv.AppendUint(append(dst, '.'), c.Part, 10)
+			}
+			dst = append(append(dst, "\nevent: "...), eventNames[c.Event]...)
+			inBase64 := !utf8.ValidString(c.Value)
+			dst = webjson.AppendString(append(dst, "\ndata: {\"key\":"...), c.Key)
+			dst = append(dst, `,"value":`...)
+			if c.Event == store.Put {
+				dst = webjson.AppendValue(dst, c.Value, inBase64, out)
+			} else {
+				dst = append(dst, "null"...)
+			}
+			dst = webjson.AppendString(append(dst, `,"revision":`...), formatRevision(c.Op))
+			if inBase64 {
+				dst = append(dst, webjson.Base64Field...)
+			}
+			dst = out.Flush(append(dst, "}\n\n"...))
+		}
+		return dst
+	}
+}
+
+// parseEventID parses the ID of an event: OP or OP.PART.
+func parseEventID(id string) (after watch.Position, ok bool) {
+	first, second, hasPart := strings.Cut(id, ".")
+	op, err := strconv.ParseUint(first, 10, 63)
+	if after = watch.After(op); hasPart && err == nil {
+		after.Part, err = strconv.ParseUint(second, 10, 63)
+	}
+	return after, err == nil && after.Part > 0
+}

@@ -1,0 +1,95 @@
+package web
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+)
+
+// Limits against clients that are slow or send without end. A body is limited by its request's
+// deadline; see ReadBody.
+const (
+	readHeaderTimeout = 5 * time.Second
+	idleTimeout       = 2 * time.Minute
+	maxHeaderBytes    = 64 << 10
+)
+
+// NewServer returns an HTTP server with the node's limits. Serve it on a listener from Listen.
+func NewServer(h http.Handler, log *slog.Logger) *http.Server {
+	if log == nil {
+		log = slog.Default()
+	}
+	return &http.Server{
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if c := connOf(r.Context()); c != nil {
+				c.SetIdle(false)
+			}
+			h.ServeHTTP(w, r)
+		}),
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			return context.WithValue(ctx, connKey{}, c)
+		},
+		// Every change of state comes before or after a handler: a new connection, the first bytes of a
+		// request, or the end of a response.
+		ConnState: func(c net.Conn, state http.ConnState) {
+			if c, ok := c.(conn); ok && state != http.StateHijacked {
+				c.SetIdle(true)
+			}
+		},
+		ReadHeaderTimeout: readHeaderTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    maxHeaderBytes,
+		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+		// OPTIONS * gets a 404 problem, like any other unknown route.
+		DisableGeneralOptionsHandler: true,
+	}
+}
+
+// Listen returns a listener that accepts the connections of l within a connection budget.
+func Listen(l net.Listener, budget *gateway.Connections) net.Listener {
+	return listener{budget.Listen(l)}
+}
+
+type listener struct{ net.Listener }
+
+func (l listener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if counted, ok := c.(*gateway.Conn); ok {
+		return conn{counted}, err
+	}
+	return c, err
+}
+
+// conn is an HTTP connection. Its Write replaces the error responses of net/http: see malformed.go.
+type conn struct{ *gateway.Conn }
+
+type connKey struct{}
+
+// connOf returns the connection of a request, or nil if it did not come through Listen.
+func connOf(ctx context.Context) *gateway.Conn {
+	c, _ := ctx.Value(connKey{}).(conn)
+	return c.Conn
+}
+
+// checkConnectionLimit refuses a request on a connection above the limit. Health checks are still
+// served, so that a busy node is not restarted.
+func (x *Exchange) checkConnectionLimit() bool {
+	c := connOf(x.r.Context())
+	if c == nil {
+		return true
+	}
+	e := c.CheckLimit()
+	if e == nil {
+		return true
+	}
+	x.w.Header()["Connection"] = headerClose
+	switch x.r.URL.Path {
+	case "/livez", "/readyz", "/v1/status", "/metrics":
+		return true
+	}
+	return x.Fail(e)
+}

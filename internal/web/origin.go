@@ -1,0 +1,79 @@
+package web
+
+import (
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// checkOrigin keeps other web pages from using a browser as a client. It refuses a request for a
+// host name that is not the node's (DNS rebinding), and a write from another origin (CSRF).
+func (x *Exchange) checkOrigin() bool {
+	if host := hostOf(x.r.Host); !x.api.isOwnHost(host, x.r) {
+		return x.Failf(gateway.CodeForeignHost, "The request is addressed to the host %s, which is "+
+			"neither loopback nor an address that this node listens on or advertises.", words.Quote(host))
+	}
+	if x.api.origins.Check(x.r) == nil {
+		return true
+	}
+	origin := "another origin"
+	if o := x.r.Header.Get("Origin"); o != "" {
+		origin = "the origin " + words.Quote(o)
+	}
+	return x.Failf(gateway.CodeCrossOrigin, "The browser reports that this %s comes from a page of "+
+		"%s, which this node does not serve.", x.r.Method, origin)
+}
+
+// isOwnHost reports whether a host is empty (HTTP/1.0), loopback, configured, or the address at
+// which the connection arrived.
+func (a *API) isOwnHost(host string, r *http.Request) bool {
+	if r.Host == "" || host == "localhost" || a.hosts[host] {
+		return true
+	}
+	ip, err := netip.ParseAddr(host)
+	if err != nil {
+		return false
+	}
+	if ip = ip.Unmap(); ip.IsLoopback() || a.hosts[ip.String()] {
+		return true
+	}
+	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	return ok && local.AddrPort().Addr().Unmap().WithZone("") == ip.WithZone("")
+}
+
+// hostOf returns a host in lower case, without its port, IPv6 brackets or final dot.
+func hostOf(hostport string) string {
+	host := hostport
+	if i := strings.LastIndexByte(host, ':'); i >= 0 && strings.LastIndexByte(host, ']') < i &&
+		(strings.IndexByte(host, ':') == i || strings.HasPrefix(host, "[")) {
+		host = host[:i]
+	}
+	host = strings.TrimSuffix(strings.TrimPrefix(host, "["), "]")
+	return strings.ToLower(strings.TrimSuffix(host, "."))
+}
+
+// hostSet normalizes hosts in the forms that flags allow: `name`, `name:port`, `http://name:port`.
+func hostSet(hosts []string) map[string]bool {
+	set := map[string]bool{}
+	for _, h := range hosts {
+		if _, rest, ok := strings.Cut(h, "://"); ok {
+			h = rest
+		}
+		h, _, _ = strings.Cut(h, "/")
+		host := hostOf(h)
+		if ip, err := netip.ParseAddr(host); err == nil {
+			if ip.IsUnspecified() {
+				continue // 0.0.0.0 is not a name; isOwnHost accepts the local address instead
+			}
+			host = ip.Unmap().String()
+		}
+		if host != "" {
+			set[host] = true
+		}
+	}
+	return set
+}

@@ -1,0 +1,105 @@
+package webjson
+
+import (
+	"encoding/base64"
+	"strconv"
+	"unicode/utf8"
+)
+
+// Replies are appended by hand, without reflection, so equal results always give equal bytes.
+
+const hexDigits = "0123456789abcdef"
+
+// AppendString appends s as a JSON string. Invalid UTF-8 becomes U+FFFD.
+func AppendString(dst []byte, s string) []byte {
+	return append(appendEscaped(append(dst, '"'), s), '"')
+}
+
+// appendEscaped appends the content of a JSON string, without its quotes.
+func appendEscaped[V string | []byte](dst []byte, s V) []byte {
+	start := 0
+	for i := 0; i < len(s); {
+		c := s[i]
+		if c >= utf8.RuneSelf {
+			r, n := utf8.DecodeRuneInString(string(s[i:min(len(s), i+utf8.UTFMax)]))
+			if r == utf8.RuneError && n == 1 {
+				dst = append(dst, s[start:i]...)
+				dst = append(dst, "\ufffd"...)
+				start = i + 1
+			}
+			i += n
+			continue
+		}
+		if c >= ' ' && c != '"' && c != '\\' {
+			i++
+			continue
+		}
+		dst = append(dst, s[start:i]...)
+		switch c {
+		case '"', '\\':
+			dst = append(dst, '\\', c)
+		case '\n':
+			dst = append(dst, `\n`...)
+		case '\t':
+			dst = append(dst, `\t`...)
+		case '\r':
+			dst = append(dst, `\r`...)
+		default:
+			dst = append(dst, `\u00`...)
+			dst = append(dst, hexDigits[c>>4], hexDigits[c&15])
+		}
+		i++
+		start = i
+	}
+	return append(dst, s[start:]...)
+}
+
+// AppendValue appends a value as a JSON string, in base64 if inBase64 is set.
+func AppendValue[V string | []byte](dst []byte, value V, inBase64 bool, out *Pieces) []byte {
+	dst = append(dst, '"')
+	for len(value) > 0 && !out.failed {
+		n := min(len(value), stepBytes)
+		if inBase64 {
+			dst = base64.StdEncoding.AppendEncode(dst, []byte(value[:n]))
+		} else {
+			for back := 1; back < utf8.UTFMax && n < len(value) && !utf8.RuneStart(value[n]); back++ {
+				n-- // a step must not end within a character
+			}
+			dst = appendEscaped(dst, value[:n])
+		}
+		dst, value = out.Flush(dst), value[n:]
+	}
+	return out.Flush(append(dst, '"'))
+}
+
+// AppendValues is like AppendValue for an array.
+func AppendValues(dst []byte, values [][]byte, inBase64 bool, out *Pieces) []byte {
+	dst = append(dst, '[')
+	for i, v := range values {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = AppendValue(dst, v, inBase64, out)
+	}
+	return append(dst, ']')
+}
+
+// NeedsBase64 reports whether any of the values is not valid UTF-8. All values of the same object
+// are then encoded in base64.
+func NeedsBase64(values ...[]byte) bool {
+	for _, v := range values {
+		if !utf8.Valid(v) {
+			return true
+		}
+	}
+	return false
+}
+
+// Base64Field ends an object whose values are in base64.
+const Base64Field = `,"encoding":"base64"`
+
+// AppendNumber appends key, which is literal JSON, and then n.
+func AppendNumber(dst []byte, key string, n uint64) []byte {
+	dst = append(dst, key...)
+	return strconv.AppendUint(dst, n, 10)
+}
