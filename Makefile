@@ -6,7 +6,7 @@ VALUES ?= 100000,1000000
 EXPLORETIME ?= 10m
 STATICCHECK = $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-help: ## what there is
+help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
 build: ## ./drystone
@@ -17,7 +17,7 @@ quick: ## format, vet and the short tests
 	$(GO) vet ./...
 	$(GO) test -short ./...
 
-check: ## everything a reviewer asks for, without writing to the tree
+check: ## gofmt, vet, staticcheck and go mod tidy, without changing files
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
 	for module in . browser examples/*; do \
@@ -39,7 +39,7 @@ golden: ## rewrite the golden scripts; read the diff, commit only what you can e
 test test-slow race browser pictures: export GOFLAGS += -ldflags=-w
 SUITE = GO='$(GO)' sh internal/proof/slow/suite.sh
 
-test: ## the tests that need only Go and make; ends by naming what it left out
+test: ## the tests that need only Go and make; lists the skipped ones at the end
 	@$(SUITE) fast
 
 test-slow: ## the rest: long runs of real clusters, the race detector, the browser
@@ -51,25 +51,25 @@ race: ## the packages that start goroutines, with the race detector; needs a C c
 browser: ## the page in a real browser; needs Chromium
 	@$(SUITE) browser
 
-pictures: ## docs/pictures, of a cluster that it starts; needs Chromium
+pictures: ## retake the screenshots in docs/pictures; needs Chromium
 	cd browser && $(GO) test -count=1 -run 'TestLiveCluster|TestPartition' . -pictures ../docs/pictures
 
-types: ## types of the page's scripts; needs npm
+types: ## type-check the page's scripts; needs npm
 	npx --yes --package=typescript@7.1.2 tsc -p internal/web/page
 
 sim: ## SEEDS=1000 simulated clusters
 	$(GO) run ./cmd/drystone sim --seeds $(SEEDS)
 
-reach: ## simulated clusters, up to SEEDS=1000, until every fault and state that is drawn was met
+reach: ## simulated clusters, up to SEEDS=1000, until every kind of fault and state has occurred
 	$(GO) test -count=1 -timeout 0 -v ./internal/proof/sim -run TestSeeds -seeds.most $(SEEDS)
 
-tears: ## a node's log torn at each of its last 4096 bytes
+tears: ## recovery from a torn write at each of the log's last 4096 bytes
 	$(GO) test -count=1 ./internal/proof/sim -run TestEveryTear -tears.apart 1
 
 explore: ## all histories of small clusters, EXPLORETIME=10m for each of the bounds
 	$(GO) test -count=1 -timeout 0 -v ./internal/proof/explore -run NothingIsBroken -explore.time $(EXPLORETIME)
 
-mutants: ## plants each bug of mutants/testdata and sees who notices; MUTANTS='-only A1,B1'; half an hour
+mutants: ## plant each bug of mutants/testdata and report which test finds it; MUTANTS='-only A1,B1'; half an hour
 	$(GO) run ./internal/proof/mutants -write $(MUTANTS)
 
 # A run may end with "context deadline exceeded" and no input (go.dev/issue/75804, mended in Go 1.27):
@@ -85,10 +85,10 @@ fuzz: ## every decoder, FUZZTIME=10s each
 bench: ## benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-compare: build ## pushes a second and CPU per push: ./drystone beside A=another-binary; COMPARE='-rounds 20'
+compare: build ## pushes per second and CPU per push: ./drystone against A=another-binary; COMPARE='-rounds 20'
 	$(GO) run ./internal/bench/compare $(COMPARE) $(or $(A),$(error A=BINARY is needed: what to compare with)) ./drystone
 
-scale: ## what keys and items cost, by how many there are: VALUES=1000000,10000000
+scale: ## memory, latency and restart time by number of keys and items: VALUES=1000000,10000000
 	$(GO) run ./internal/bench/scale -values $(VALUES)
 
 interference: build ## what mass expiry and unrelated watchers cost a node and its writes (Linux)
