@@ -91,3 +91,32 @@ func TestErrorForInputWithoutJSON(t *testing.T) {
 		t.Errorf("%#v", err)
 	}
 }
+
+// unencodable is a result whose JSON encoding fails with an error of the application.
+type unencodable struct{ Fail bool }
+
+func (u unencodable) MarshalJSON() ([]byte, error) {
+	if u.Fail {
+		return nil, &drystone.Error{Status: 410, Code: "gone", Title: "Gone"}
+	}
+	return []byte("{}"), nil
+}
+
+// An error from encoding the result of a read keeps its code and status.
+func TestErrorOfEncodingKeepsItsCode(t *testing.T) {
+	t.Parallel()
+	app := drystone.New[votes]("votes")
+	read := drystone.Read(app, "read", func(*votes, *drystone.Context, int) (unencodable, error) {
+		return unencodable{Fail: true}, nil
+	})
+	n, err := app.Start(drystone.Options{Dir: t.TempDir(), Flags: []string{"--election=100ms"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	var e *drystone.Error
+	if _, err := read.Call(t.Context(), n, 0); !errors.As(err, &e) || e.Code != "gone" ||
+		e.Status != 410 {
+		t.Errorf("the error is %#v", err)
+	}
+}

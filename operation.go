@@ -132,6 +132,7 @@ func declare[S, In, Out any](
 	mustHaveJSON("the input of "+name, new(In))
 	mustHaveJSON("the result of "+name, new(Out))
 	jsonvalue.Schema(o.In) // panics if an example tag is invalid
+	o.Refuse = newRefusal
 	o.Do = func(s any, c application.Context, in any) (any, *operation.Refusal) {
 		out, err := do(s.(*S), newContext(c), *in.(*In))
 		return &out, newRefusal(err)

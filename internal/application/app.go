@@ -51,6 +51,8 @@ type Operation struct {
 
 	Ready func(state, in any) bool // nil if calls never block
 	Do    func(state any, ctx Context, in any) (out any, refused *operation.Refusal)
+	// Refuse converts an error from encoding the result of a read, which may wrap a drystone.Error.
+	Refuse func(error) *operation.Refusal
 
 	input *exact.Type // encodes an In for the log
 }

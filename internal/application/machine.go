@@ -152,7 +152,9 @@ func (m *Machine) runOperation(ctx *statemachine.Context, encoded []byte) []byte
 		if !o.Read {
 			panic(err) // the write may have changed the state, so it must be rolled back
 		}
-		return errorReply(err)
+		refused := o.Refuse(err)
+		refused.Own = false // the operation itself has succeeded
+		return refusalReply(refused)
 	}
 	return append([]byte{replyResult}, result...)
 }
