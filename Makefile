@@ -72,7 +72,7 @@ explore: ## all histories of small clusters, EXPLORETIME=10m for each of the bou
 mutants: ## plant each bug of mutants/testdata and report which test finds it; MUTANTS='-only A1,B1'; half an hour
 	$(GO) run ./internal/proof/mutants -write $(MUTANTS)
 
-# A run may end with "context deadline exceeded" and no input (go.dev/issue/75804, mended in Go 1.27):
+# A run may end with "context deadline exceeded" and no input (go.dev/issue/75804, fixed in Go 1.27):
 # what a run has found fails again when the corpus is tested.
 fuzz: ## every decoder, FUZZTIME=10s each
 	@for pkg in $$($(GO) list ./...); do \

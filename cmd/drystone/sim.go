@@ -70,6 +70,8 @@ removes faults and clients as long as the same property is violated. The exit st
 	f.IntVar(&run.Workers, "workers", 0, "number of parallel runs (default one for each processor)")
 	f.StringVar(&run.Scenario, "scenario", "",
 		"run a scripted scenario instead of random faults: a name, FILE.txt, or list")
+	f.BoolVar(&run.Service, "service", false,
+		"run a service with blocking writes and reads instead of the store")
 	f.IntVar(&run.Clients, "clients", 0, "number of clients (default chosen by the seed)")
 	f.StringVar(&run.Only, "only", "", "inject only these fault classes, such as kill,power; or none")
 	f.StringVar(&run.Faults, "faults", "",

@@ -76,7 +76,7 @@ func TestShrinkThatLosesTheQuorum(t *testing.T) {
 		code, text, _ := send(req)
 		if code != 503 || !strings.Contains(text, `"code":"no_leader"`) ||
 			!strings.Contains(text, `"outcome":"not_applied"`) ||
-			!strings.Contains(text, "1 of 3 voters answer") {
+			!strings.Contains(text, "reaches 1 of 3 voters") {
 			t.Errorf("%s without a majority: %d %s", method, code, text)
 		}
 	}

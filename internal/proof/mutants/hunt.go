@@ -86,10 +86,10 @@ func (h *hunt) try(m *mutant) (o outcome, err error) {
 		if err := saysWhatItIs(binary, m); err != nil {
 			return o, err
 		}
-		if o, err = simulate(binary, h.limits); err != nil {
+		if o, err = simulate(binary, m.flags, h.limits); err != nil {
 			return o, err
 		}
-		if err := confirm(h.original, &o); err != nil {
+		if err := confirm(h.original, m.flags, &o); err != nil {
 			return o, err
 		}
 	}
@@ -113,13 +113,13 @@ func saysWhatItIs(binary string, m *mutant) error {
 
 // confirm runs the seeds that failed again with the unchanged binary. One that fails there too says
 // nothing about the mutant, and is an error.
-func confirm(original string, o *outcome) error {
+func confirm(original, flags string, o *outcome) error {
 	for run, n := range o.seeds {
 		if n == survived {
 			continue
 		}
 		seed := firstSeed(run) + n - 1
-		v, err := simulateFrom(original, seed, 2, time.Minute, 1)
+		v, err := simulateFrom(original, flags, seed, 2, time.Minute, 1)
 		if err != nil {
 			return err
 		}

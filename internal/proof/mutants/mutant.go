@@ -25,6 +25,7 @@ type mutant struct {
 	source string // where it was met
 	breaks string // what goes wrong, in a sentence
 	caught string // who should notice
+	flags  string // for `drystone sim`, if the store's runs do not reach the code; optional
 	hunks  []hunk
 }
 
@@ -94,7 +95,7 @@ func parse(text string) (mutant, error) {
 	var m mutant
 	fields := map[string]*string{
 		"id": &m.id, "title": &m.title, "source": &m.source, "breaks": &m.breaks,
-		"caught by": &m.caught,
+		"caught by": &m.caught, "flags": &m.flags,
 	}
 	for line := range strings.Lines(head) {
 		if line = strings.TrimSpace(line); line == "" {
@@ -108,7 +109,7 @@ func parse(text string) (mutant, error) {
 		*field = strings.TrimSpace(value)
 	}
 	for name, field := range fields {
-		if *field == "" {
+		if *field == "" && name != "flags" {
 			return mutant{}, fmt.Errorf("field %q is missing", name)
 		}
 	}

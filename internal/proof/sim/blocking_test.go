@@ -1,69 +1,12 @@
 package sim
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
-	"io"
-	"reflect"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/statemachine"
 )
-
-// jobs is a service with two queues of numbered jobs. A command or query is a verb and a queue: 'a'
-// adds up to three jobs, 't' takes the oldest and 'p' reads it, and both block while there is none.
-// It makes no offers.
-type jobs struct{ Added, Taken [2]int }
-
-func (j *jobs) MustWait(c []byte) bool {
-	return jobsWait(c) && j.Taken[c[1]] == j.Added[c[1]]
-}
-
-func jobsWait(c []byte) bool { return len(c) == 2 && (c[0] == 't' || c[0] == 'p') }
-
-func (j *jobs) Apply(ctx *statemachine.Context, c []byte) []byte {
-	if c[0] == 'a' {
-		j.Added[c[1]] += 1 + int(ctx.Op%3)
-		return nil
-	}
-	job := j.Query(ctx, c)
-	j.Taken[c[1]]++
-	return job
-}
-
-func (j *jobs) Query(_ *statemachine.Context, c []byte) []byte {
-	if len(c) != 2 || j.MustWait(c) { // a node that lists the members reads with an empty query
-		return []byte("none")
-	}
-	return strconv.AppendInt([]byte{'A' + c[1]}, int64(j.Taken[c[1]]), 10)
-}
-
-func (j *jobs) Snapshot() io.WriterTo {
-	text, _ := json.Marshal(j)
-	return bytes.NewReader(text)
-}
-
-func (j *jobs) Restore(r io.Reader) error {
-	text, err := io.ReadAll(r)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(text, j)
-}
-
-var jobService = &Application{
-	New: func() statemachine.Machine { return &jobs{} },
-	Draw: func(below func(int) int, read bool) []byte {
-		verbs := map[bool]string{false: "attt", true: "ppps"}[read]
-		return []byte{verbs[below(len(verbs))], byte(below(2))}
-	},
-	Waits:  jobsWait,
-	Differ: func(a, b statemachine.Machine) (string, bool) { return "job", !reflect.DeepEqual(a, b) },
-}
 
 // TestBlockingService runs a service's blocking writes and reads under faults. Beside the
 // properties of every run, no two operations get the same job, and none gets a missing job.
@@ -71,7 +14,7 @@ func TestBlockingService(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
 	for seed := range uint64(24) {
-		o := Options{Seed: seed + 1, Duration: 8 * time.Second, MinOps: 100, application: jobService}
+		o := Options{Seed: seed + 1, Duration: 8 * time.Second, MinOps: 100, Service: true}
 		w := newWorld(o.withDefaults())
 		mustHold(t, w, fmt.Sprintf("seed %d", o.Seed))
 		taken := map[string]bool{}

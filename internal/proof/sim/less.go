@@ -67,6 +67,8 @@ func (o *Options) Check() error {
 		return fmt.Errorf("--clients must be at most %d", clientsMax)
 	case err != nil || o.Scenario == "" || o.Scenario == "list":
 		return err
+	case o.Service:
+		return errors.New("a scenario runs the store, so it cannot be combined with --service")
 	case o.Nodes > 0 || o.Duration > 0 || o.Only+o.Faults+o.Calm != "" || o.Clients > 0:
 		return errors.New("a scenario defines its own cluster and faults, so it cannot be combined " +
 			"with --nodes, --time, --clients, --only, --faults or --calm")

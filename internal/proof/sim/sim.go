@@ -34,6 +34,7 @@ type Options struct {
 	MinOps   int                // --ops: acknowledged at least; 0: 1000, after a scenario 30
 	Engine   replica.EngineKind // zero: replica.Native
 	Scenario string             // of the library, or FILE.txt; "": the seed decides what happens
+	Service  bool               // run a service with blocking operations instead of the store
 
 	// What is left out of what the seed decides. "", 0: nothing. The lists may be all or none.
 	Only    string // classes of faults that strike, like kill,power
@@ -56,6 +57,9 @@ func (o Options) withDefaults() Options {
 	}
 	o.MinOps = cmp.Or(o.MinOps, 1000)
 	o.Engine = o.Engine.OrNative()
+	if o.Service {
+		o.application = jobService
+	}
 	o.Only, o.Faults, o.Calm = cmp.Or(o.Only, "all"), cmp.Or(o.Faults, "all"), cmp.Or(o.Calm, "none")
 	return o
 }
@@ -67,6 +71,9 @@ func (o *Options) Flags() string {
 		if value != unless && value != "" {
 			text += fmt.Sprintf(" --%s %v", flag, value)
 		}
+	}
+	if o.Service {
+		text += " --service"
 	}
 	add("scenario", o.Scenario, "")
 	add("engine", o.Engine.OrNative().Name, d.Engine.Name)
