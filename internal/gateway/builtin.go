@@ -68,6 +68,9 @@ func (c *Call) StoredReply(ctx context.Context, fence api.Fate, index uint64) (a
 // that is done succeeds without effect. The exception is a transfer without a target, which moves
 // leadership each time.
 func (c *Call) Administer(ctx context.Context, q api.AdminRequest) (api.AdminReply, *Error) {
+	if e := c.checkRole(); e != nil {
+		return api.AdminReply{}, e
+	}
 	ctx, cancel := c.Context(ctx)
 	defer cancel()
 	c.submitted = q.Op != api.AdminList

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -18,20 +19,39 @@ type Principal struct {
 // Trusted may call everything. Nodes do not authenticate callers, so every protocol passes it.
 var Trusted = Principal{Role: operation.Admin}
 
-// authorize is the one permission check. It compares the principal with the operation's role and
-// with the names that the call touches.
+// authorize checks that the principal has the operation's role, and may use every name that the
+// call touches.
 func (c *Call) authorize() *Error {
-	p, op := c.caller.Principal, c.Operation
-	if e := c.checkRole(); e != nil || p.Prefix == "" || op.Names == nil {
+	op := c.Operation
+	if e := c.checkRole(); e != nil || c.caller.Principal.Prefix == "" || op.Names == nil {
 		return e
 	}
 	for _, name := range op.Names(c.Encoded) {
-		if !strings.HasPrefix(name, p.Prefix) {
-			return forbidden("The name %s is outside the caller's prefix %s.", words.Quote(name),
-				words.Quote(p.Prefix))
+		if e := c.AuthorizeName(name); e != nil {
+			return e
 		}
 	}
 	return nil
+}
+
+// AuthorizeName checks that the principal may use a name, or a prefix of names. A protocol calls it
+// for a name that is not part of Call.Encoded, such as the prefix of a watch.
+func (c *Call) AuthorizeName(name string) *Error {
+	if prefix := c.caller.Principal.Prefix; !strings.HasPrefix(name, prefix) {
+		return forbidden("The name %s is outside the caller's prefix %s.", words.Quote(name),
+			words.Quote(prefix))
+	}
+	return nil
+}
+
+// Precheck runs the checks that need only the call's Operation: the role and the cluster version.
+// A protocol calls it before it reads a request's arguments. For a route that does not go through
+// Run, such as the status or the events, it is the only permission check.
+func (c *Call) Precheck(ctx context.Context) *Error {
+	if e := c.checkRole(); e != nil {
+		return e
+	}
+	return c.awaitVersion(ctx, c.Operation.Needs)
 }
 
 func (c *Call) checkRole() *Error {

@@ -12,15 +12,6 @@ import (
 // older member would stop at it. The store's operations name a cluster version, and a service's
 // operations ask its state machine which releases the members run.
 
-// Precheck runs the checks that need only the call's Operation: the role and the cluster version.
-// Run repeats them. A protocol calls it to refuse a request before it reads the arguments.
-func (c *Call) Precheck(ctx context.Context) *Error {
-	if e := c.checkRole(); e != nil {
-		return e
-	}
-	return c.awaitVersion(ctx, c.Operation.Needs)
-}
-
 // checkVersion passes the call through the version gate.
 func (c *Call) checkVersion(ctx context.Context) *Error {
 	op := c.Operation

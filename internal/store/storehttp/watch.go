@@ -59,7 +59,7 @@ func addWatch(a *web.API) {
 
 func (w *watchStream) serve() {
 	p, ok := w.Parameters("prefix", "from")
-	if !ok {
+	if !ok || !w.Check(w.Call.AuthorizeName(p.Text("prefix"))) {
 		return
 	}
 	after, ok := w.start(&p)
