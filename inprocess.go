@@ -39,7 +39,7 @@ func (n inProcess) CallOperation(
 	call.SetTimeout(timeout)
 	var e *gateway.Error
 	if o.Key != "" {
-		e = call.SetKey(o.Key)
+		e = call.SetIdempotencyKey(o.Key)
 	}
 	if e == nil {
 		e = call.AcceptInput(ctx, input)

@@ -74,7 +74,7 @@ func (g *Globals) addOperations(root *cobra.Command) {
 func (o *operationCommand) run(g *Globals, c *cobra.Command, args []string) error {
 	if o.takesName() {
 		return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-			return o.call(ctx, g, c, cl, o.Call(args[0]), nil)
+			return o.call(ctx, g, c, cl, o.RelativePath(args[0]), nil)
 		})
 	}
 	input, err := o.readInput(g, c, args)

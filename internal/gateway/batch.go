@@ -68,7 +68,7 @@ func runLength(calls []*Call) int {
 func (g *Gateway) execute(ctx context.Context, run []*Call) (done int) {
 	submitted := make([]api.Call, 0, len(run))
 	for _, c := range run {
-		if c.admit(ctx) {
+		if c.passesChecks(ctx) {
 			submitted = append(submitted, c.nodeCall())
 		}
 	}
@@ -92,8 +92,9 @@ func (g *Gateway) execute(ctx context.Context, run []*Call) (done int) {
 	return len(run)
 }
 
-// admit runs the checks that come before the log, and reports whether the call has passed them.
-func (c *Call) admit(ctx context.Context) bool {
+// passesChecks runs the permission check and the version gate, and reserves memory for the reply.
+// If a step fails, it sets the call's error and returns false.
+func (c *Call) passesChecks(ctx context.Context) bool {
 	if c.Err != nil {
 		return false
 	}

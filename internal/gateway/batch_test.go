@@ -123,7 +123,7 @@ func TestPipelineWithFailures(t *testing.T) {
 	unparsed.Fail(gateway.NewError(gateway.CodeBadRequest, ""))
 	keyed := func(value string) *gateway.Call {
 		c := p.push("s", value)
-		c.SetKey("k")
+		c.SetIdempotencyKey("k")
 		return c
 	}
 	reader := gateway.Principal{Role: operation.Reader}

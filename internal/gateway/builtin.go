@@ -44,7 +44,7 @@ var (
 	ChangeSettings = &operation.Description{
 		Name: "changeSettings", Route: "PUT /v1/settings", RequestKind: api.SettingsCommand,
 		Idempotent: true, Role: operation.Admin,
-		Needs: 3, // earlier versions can only replace all settings at once
+		MinVersion: 3, // earlier versions can only replace all settings at once
 	}
 )
 

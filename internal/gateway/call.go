@@ -96,7 +96,8 @@ func (c *Call) SetTimeout(d time.Duration) bool {
 	return true
 }
 
-// Timeout returns how long the node may work on the call.
+// Timeout returns how long the node may work on the call. It is slightly less than the duration
+// given to SetTimeout (by a tenth, at most 50 ms), so that the reply reaches the client in time.
 func (c *Call) Timeout() time.Duration { return c.timeout }
 
 // Deadline returns when the call must have its result.

@@ -11,17 +11,18 @@ import (
 // A write with an identity, either an idempotency key or a sequence number in a session, is applied
 // at most once, however often it is sent.
 
-// MaxKeyBytes is the maximum length of an idempotency key.
-const MaxKeyBytes = 128
+// MaxIdempotencyKeyBytes is the maximum length of an idempotency key.
+const MaxIdempotencyKeyBytes = 128
 
-// ValidKey reports whether key is 1 to MaxKeyBytes visible ASCII characters.
-func ValidKey(key string) bool {
+// ValidIdempotencyKey reports whether key is 1 to MaxIdempotencyKeyBytes visible ASCII
+// characters.
+func ValidIdempotencyKey(key string) bool {
 	for i := range len(key) {
 		if key[i] <= ' ' || key[i] > '~' {
 			return false
 		}
 	}
-	return len(key) > 0 && len(key) <= MaxKeyBytes
+	return len(key) > 0 && len(key) <= MaxIdempotencyKeyBytes
 }
 
 // SetSession makes the call number seq of a session. ack acknowledges all replies up to that
@@ -36,8 +37,8 @@ func (c *Call) SetSession(session, seq, ack uint64) *Error {
 	return nil
 }
 
-// SetKey gives the call an idempotency key, which must be valid (ValidKey).
-func (c *Call) SetKey(key string) *Error {
+// SetIdempotencyKey gives the call an idempotency key, which must satisfy ValidIdempotencyKey.
+func (c *Call) SetIdempotencyKey(key string) *Error {
 	if c.identity.Session != 0 {
 		return NewError(CodeBadRequest, "The request has both an Idempotency-Key and a "+
 			"Drystone-Session. Send only one of them.")

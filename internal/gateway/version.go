@@ -15,7 +15,7 @@ import (
 // checkVersion passes the call through the version gate.
 func (c *Call) checkVersion(ctx context.Context) *Error {
 	op := c.Operation
-	if e := c.awaitVersion(ctx, op.Needs); e != nil || op.Admit == nil {
+	if e := c.awaitVersion(ctx, op.MinVersion); e != nil || op.Admit == nil {
 		return e
 	}
 	var failed *Error

@@ -25,7 +25,7 @@ func (c *Call) blocks() bool {
 
 // wait runs a blocking call.
 func (c *Call) wait(ctx context.Context) {
-	if !c.admit(ctx) {
+	if !c.passesChecks(ctx) {
 		return
 	}
 	release, e := c.ReserveWait()

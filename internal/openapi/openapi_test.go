@@ -50,13 +50,14 @@ func TestAddOperationSharesPathItem(t *testing.T) {
 	var d Document
 	path := ParameterRefs("Name")
 	d.AddOperation(&operation.Description{
-		Name: "put", Route: "PUT /v1/{name}", Type: "key", Created: "Created.",
+		Name: "put", Route: "PUT /v1/{name}", Type: "key", Doc201: "Created.",
 	}, Signature{
 		Path: path, Body: RequestBodyRef("Nothing"),
 		Problems: map[string]Response{"413": ResponseRef("Huge")},
 	})
-	d.AddOperation(&operation.Description{Name: "get", Route: "GET /v1/{name}", Read: true, Raw: true},
-		Signature{Path: path})
+	d.AddOperation(&operation.Description{
+		Name: "get", Route: "GET /v1/{name}", Read: true, AlwaysRaw: true,
+	}, Signature{Path: path})
 
 	item, _ := d.Paths.Get("/v1/{name}")
 	if len(d.Paths) != 1 || len(item.Parameters) != 1 || item.Put == nil || item.Get == nil {

@@ -79,12 +79,12 @@ func (d *Document) AddOperation(op *operation.Description, s Signature) {
 
 func successResponses(op *operation.Description, s Signature) map[string]Response {
 	ok := Response{
-		Description: cmp.Or(op.Answer, "The operation's result."), Headers: s.Headers,
+		Description: cmp.Or(op.Doc200, "The operation's result."), Headers: s.Headers,
 		Content: Content{JSON: {s.Result}},
 	}
 	responses := map[string]Response{}
 	switch {
-	case op.Bytes:
+	case op.RawIfAsked:
 		ok.Description += " With Accept: application/octet-stream, the body is the raw value."
 		ok.Content[OctetStream] = MediaType{Schema{}}
 		headers := map[string]Header{"Drystone-Empty": HeaderRef("Empty")}
@@ -92,15 +92,15 @@ func successResponses(op *operation.Description, s Signature) map[string]Respons
 		responses["204"] = Response{
 			Description: "The client asked for raw bytes, and the stack is empty.", Headers: headers,
 		}
-	case op.Raw:
+	case op.AlwaysRaw:
 		ok.Content = Content{OctetStream: {Schema{}}}
 		responses["304"] = Response{
 			Description: "The value still has the ETag given in If-None-Match.", Headers: s.Headers,
 		}
 	}
 	responses["200"] = ok
-	if op.Created != "" {
-		responses["201"] = Response{Description: op.Created, Headers: s.Headers, Content: ok.Content}
+	if op.Doc201 != "" {
+		responses["201"] = Response{Description: op.Doc201, Headers: s.Headers, Content: ok.Content}
 	}
 	return responses
 }

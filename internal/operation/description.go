@@ -36,8 +36,8 @@ type Description struct {
 	// whose reply is the result after a timeout, and a test of that reply for a late arrival.
 	Probe func(names []string) (query []byte, ready func(reply []byte) bool)
 
-	// Needs is the first cluster version in which all members support the operation; 0: any.
-	Needs uint64
+	// MinVersion is the first cluster version in which all members support the operation; 0: any.
+	MinVersion uint64
 	// Admit returns the reason why a command must not enter the log now, or nil. A service uses it
 	// to keep out what an older release on another member cannot execute. Admit may be nil.
 	Admit func(command []byte, ask Ask) *Refusal
@@ -49,16 +49,21 @@ type Description struct {
 	// FormatResult converts the state machine's reply to JSON, or returns the refusal in it.
 	FormatResult func(reply []byte) (json []byte, refused *Refusal)
 
-	// An operation of the store takes the Fields of its Argument, and returns named fields.
-	Type    string   // what {name} in the route names, as in "stack"
-	Command Command  // zero if it has no command, or a handwritten one
-	Answer  string   // describes a reply with status 200
-	Created string   // describes a reply with status 201; "": there is none
-	Reply   []string // the fields of the reply
-	Later   []string // the fields that a lookup of the request returns; nil: the same
-	Bytes   bool     // a caller that accepts application/octet-stream gets the bare value
-	Raw     bool     // every caller gets the bare value, except within a transaction
-	Makes   bool     // it creates the named object if that is missing
+	// The remaining fields describe an operation of the store, whose input is Argument.Fields.
+	Type    string  // the type of the object that {name} in the route names, as in "stack"
+	Command Command // the generated subcommand; zero if there is none, or if it is handwritten
+	Doc200  string  // describes the response with status 200 in openapi.json
+	Doc201  string  // describes the response with status 201; "" if the operation never sends it
+
+	// Reply lists the JSON fields of the response.
+	Reply []string
+	// LookupReply lists the fields that GET /v1/requests/{name} returns from the stored reply. If it
+	// is nil, Reply is used.
+	LookupReply []string
+
+	RawIfAsked  bool // a caller that accepts application/octet-stream gets the bare value, not JSON
+	AlwaysRaw   bool // every caller gets the bare value, not JSON, except within a transaction
+	AutoCreates bool // the operation creates the named object if it does not exist
 }
 
 // Command describes an operation's subcommand on the command line.
@@ -85,9 +90,9 @@ func (d *Description) Path() (method, path string) {
 	return method, path
 }
 
-// Call returns the name by which a client calls the operation on a named object: its path after
-// /v1/.
-func (d *Description) Call(name string) string {
+// RelativePath returns the path of the route without the leading /v1/, and with name in place of
+// {name}, as in "stacks/jobs/size".
+func (d *Description) RelativePath(name string) string {
 	_, path := d.Path()
 	return strings.Replace(strings.TrimPrefix(path, "/v1/"), "{name}", Segment(name), 1)
 }

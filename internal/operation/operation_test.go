@@ -79,7 +79,7 @@ func TestAnEncodedOperationIsDone(t *testing.T) {
 	if !o.MustWait(c, o.New()) || !o.MayWait() || set.All[0].MayWait() {
 		t.Error("it need not wait for what is not there")
 	}
-	if call := o.Call(".."); call != "counters/%2E%2E/down" {
+	if call := o.RelativePath(".."); call != "counters/%2E%2E/down" {
 		t.Errorf("it is called %s", call)
 	}
 }

@@ -12,6 +12,8 @@ const (
 	Admin                   // changes of members and settings, events and faults
 )
 
+// String returns the name that operators will type for the role. It names the permission ("read"),
+// and so differs from the constant, which names the holder (Reader).
 func (r Role) String() string {
 	return [...]string{"none", "none", "metrics", "read", "write", "admin"}[r]
 }

@@ -59,9 +59,9 @@ func (x *Exchange) readKey() bool {
 	if !ok || len(values) > 1 {
 		return x.Failf(gateway.CodeBadKey, "The Idempotency-Key is %s; it must be 1 to %d visible ASCII "+
 			"characters, with or without quotes, in a single header.",
-			words.Quote(strings.Join(values, ", ")), gateway.MaxKeyBytes)
+			words.Quote(strings.Join(values, ", ")), gateway.MaxIdempotencyKeyBytes)
 	}
-	return x.Check(x.Call.SetKey(key))
+	return x.Check(x.Call.SetIdempotencyKey(key))
 }
 
 // parseKey accepts an idempotency key as a structured-field string (RFC 9651) or without quotes.
@@ -70,7 +70,7 @@ func parseKey(s string) (key string, ok bool) {
 	if key, ok = s, true; strings.HasPrefix(s, `"`) {
 		key, ok = unquoteKey(s)
 	}
-	if !ok || !gateway.ValidKey(key) {
+	if !ok || !gateway.ValidIdempotencyKey(key) {
 		return "", false
 	}
 	return key, true
@@ -78,7 +78,7 @@ func parseKey(s string) (key string, ok bool) {
 
 // unquoteKey removes the quotes. A backslash may only escape a quote or a backslash.
 func unquoteKey(s string) (string, bool) {
-	if len(s) > 2*gateway.MaxKeyBytes+2 {
+	if len(s) > 2*gateway.MaxIdempotencyKeyBytes+2 {
 		return "", false
 	}
 	out := make([]byte, 0, len(s))

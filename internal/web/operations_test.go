@@ -15,7 +15,7 @@ import (
 func TestAnOperationWaitsForTheClustersVersion(t *testing.T) {
 	f := newFrontWith(t, gateway.Config{VersionTimeout: time.Millisecond})
 	later := *store.Operations.Write([]byte{byte(store.KindPush)})
-	later.Route, later.Needs = "POST /v9/{name}/push", 9
+	later.Route, later.MinVersion = "POST /v9/{name}/push", 9
 	storehttp.AddOperation(f.api, &later)
 	f.service.With(func(s *local) { s.View.ClusterVersion = 8 })
 	p := f.curl("/v9/a/push", "1").wantProblem(t, 404, "not_found", "not_applied")

@@ -40,7 +40,8 @@ func (x *Exchange) requestID() (id api.RequestID, ok bool) {
 			"request in a session, such as 31/2, may have a literal slash.")
 	case err != nil || !valid:
 		return id, x.failPath("The request ID is %s; it must be an Idempotency-Key or the value of "+
-			"Drystone-Request-Id: 1 to %d visible ASCII characters.", words.Quote(text), gateway.MaxKeyBytes)
+			"Drystone-Request-Id: 1 to %d visible ASCII characters.", words.Quote(text),
+			gateway.MaxIdempotencyKeyBytes)
 	case strings.HasPrefix(text, `"`):
 		return api.RequestID{Key: key}, true
 	case gateway.IsLocalID(text):

@@ -205,7 +205,7 @@ func FuzzParseKey(f *testing.F) {
 		if !ok {
 			return
 		}
-		if len(key) < 1 || len(key) > gateway.MaxKeyBytes {
+		if len(key) < 1 || len(key) > gateway.MaxIdempotencyKeyBytes {
 			t.Errorf("%q is a key of %d bytes", s, len(key))
 		}
 		for _, c := range []byte(key) {

@@ -29,7 +29,7 @@ func (c *clients) draw(op *operation) {
 	for _, o := range store.Operations.All {
 		share, known := shares[o.Name]
 		switch {
-		case o.Read != op.read, o.Needs > t.Version, o.Needs > 0 && c.world.plan.stacksOnly:
+		case o.Read != op.read, o.MinVersion > t.Version, o.MinVersion > 0 && c.world.plan.stacksOnly:
 			continue
 		case !known:
 			share = newShare

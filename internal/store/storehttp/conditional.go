@@ -22,7 +22,7 @@ func (q *request) readPrecondition() bool {
 	match, noneMatch := strings.Join(matches, ", "), strings.Join(noneMatches, ", ")
 	dst := matchField(q.fields)
 	switch {
-	case dst == nil && q.operation.Needs == 0 && match+noneMatch == "*":
+	case dst == nil && q.operation.MinVersion == 0 && match+noneMatch == "*":
 		return true // release 0.1 accepted this on its routes
 	case dst == nil:
 		return q.Fail(invalid("The request has If-Match or If-None-Match, which only PUT and DELETE of " +

@@ -50,7 +50,7 @@ func signature(o *store.Operation) openapi.Signature {
 		}
 	}
 	switch {
-	case o.Raw:
+	case o.AlwaysRaw:
 		s.Conditions = openapi.ParameterRefs("IfMatch", "IfChanged")
 	case slices.ContainsFunc(fields, func(f operation.Field) bool { return f.In == operation.Header }):
 		s.Conditions = openapi.ParameterRefs("IfMatch", "IfNoneMatch")
@@ -58,7 +58,7 @@ func signature(o *store.Operation) openapi.Signature {
 	if s.Conditions != nil {
 		s.Problems["412"] = openapi.ResponseRef("RevisionMismatch")
 	}
-	if takesName(o) && !o.Makes {
+	if takesName(o) && !o.AutoCreates {
 		s.Problems["404"] = openapi.ResponseRef(notFoundResponses[o.Type])
 	}
 	switch {
@@ -98,7 +98,7 @@ func responseHeaders(o *store.Operation) map[string]openapi.Header {
 	if o.Read || isTransaction(o) {
 		set("Drystone-Op", "Op")
 	}
-	if o.Bytes {
+	if o.RawIfAsked {
 		set("Vary", "Vary")
 	}
 	if o.Type == "key" && takesName(o) && !o.Frees { // a deleted key has no revision

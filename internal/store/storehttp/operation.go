@@ -29,7 +29,7 @@ type request struct {
 func serve(x *web.Exchange, o *store.Operation) {
 	argument := o.New()
 	q := &request{Exchange: x, operation: o, argument: argument, fields: argument.Fields()}
-	q.wantsRaw = o.Bytes && acceptsRaw(x)
+	q.wantsRaw = o.RawIfAsked && acceptsRaw(x)
 	if !q.readPath() {
 		return
 	}
@@ -80,7 +80,7 @@ func (q *request) readArgument() bool {
 
 func (q *request) sendReply(r *store.Reply) {
 	o := q.operation
-	if o.Raw && q.Request().Header["If-Match"] != nil && !q.matches("If-Match", r.Revision) {
+	if o.AlwaysRaw && q.Request().Header["If-Match"] != nil && !q.matches("If-Match", r.Revision) {
 		q.Fail(storeapi.RevisionMismatch(q.name))
 		return
 	}
@@ -92,13 +92,13 @@ func (q *request) sendReply(r *store.Reply) {
 	case q.wantsRaw && len(r.Values) == 0:
 		sendEmpty(q.Exchange)
 		return
-	case o.Raw && q.matches("If-None-Match", r.Revision):
+	case o.AlwaysRaw && q.matches("If-None-Match", r.Revision):
 		q.SendStatus(http.StatusNotModified)
 		return
-	case q.wantsRaw, o.Raw:
+	case q.wantsRaw, o.AlwaysRaw:
 		q.Send(status, web.BytesType, r.Values[0])
 		return
-	case o.Created != "" && r.Created:
+	case o.Doc201 != "" && r.Created:
 		status = http.StatusCreated
 	}
 	body := response{name: q.name, reply: r}

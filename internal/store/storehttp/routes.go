@@ -43,8 +43,8 @@ func formatStored(r api.Result) (webjson.Renderer, *gateway.Error, bool) {
 
 // storedFields returns the fields of an operation's reply that can be shown without its request.
 func storedFields(o *store.Operation) []string {
-	if o.Later != nil {
-		return o.Later
+	if o.LookupReply != nil {
+		return o.LookupReply
 	}
 	return o.Reply
 }

@@ -36,7 +36,7 @@ const (
 // from the node's watch.Hub.
 var watchOperation = &operation.Description{
 	Name: "watch", Route: "GET /v1/watch", Read: true, QueryKind: api.SettingsQuery,
-	Needs: store.WatchNeeds,
+	MinVersion: store.WatchNeeds,
 }
 
 // watchStream is the exchange of a watch.
