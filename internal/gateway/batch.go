@@ -149,7 +149,9 @@ func (c *Call) resolveRead(r *api.ReadResult) *Error {
 	if r.Code != "" {
 		return c.readError(r.Code, c.Options)
 	}
-	c.Result = Result{Reply: r.Reply, Index: r.Index, Op: r.Op, Term: r.Term, StaleMs: r.StaleMs}
+	c.Result = Result{
+		Reply: r.Reply, Index: r.Index, Op: r.Op, Term: r.Term, StaleMs: r.StaleMs, Queried: true,
+	}
 	return nil
 }
 

@@ -62,7 +62,8 @@ type Result struct {
 	Term    uint64 // of a read
 	StaleMs uint64 // of a stale read: time since the node was last up to date with a leader
 
-	Logged   bool // the reply comes from a log entry, and not from a read
+	Logged   bool // the reply comes from a log entry
+	Queried  bool // the reply comes from a read; a write has that if its wait has timed out
 	Replayed bool // the reply is the stored one of an earlier request with the same identity
 }
 

@@ -133,7 +133,7 @@ func (x *Exchange) Do(encoded []byte) bool {
 	c, h := &x.Call, x.w.Header()
 	c.Encoded = encoded
 	e := c.Do(x.r.Context())
-	if c.Result.Index > 0 {
+	if c.Result.Index > 0 || c.Result.Queried {
 		h["Drystone-Index"] = headerNumber(c.Result.Index)
 	}
 	if c.Result.Replayed {
@@ -142,7 +142,7 @@ func (x *Exchange) Do(encoded []byte) bool {
 	switch {
 	case c.Result.Logged:
 		h["Drystone-Request-Id"] = []string{c.ID()}
-	case c.Operation.Read && c.Result.Index > 0:
+	case c.Result.Queried:
 		h["Drystone-Term"] = headerNumber(c.Result.Term)
 		if c.Options.Consistency == api.Stale {
 			h["Drystone-Stale-Ms"] = headerNumber(c.Result.StaleMs)

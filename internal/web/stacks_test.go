@@ -242,3 +242,27 @@ func TestReadOptions(t *testing.T) {
 		}
 	}
 }
+
+// The Go client takes a response without Drystone-Index for that of another kind of server.
+func TestStaleReadBeforeFirstEntry(t *testing.T) {
+	f := newFront(t)
+	f.service.With(func(s *local) { s.Index = 0 })
+	a := f.call("GET", "/v1/stacks?consistency=stale", nil)
+	if h := a.header; a.status != 200 || h.Get("Drystone-Index") != "0" ||
+		h.Get("Drystone-Term") != "3" || h.Get("Drystone-Stale-Ms") != "7" {
+		t.Errorf("status %d, headers %v", a.status, h)
+	}
+}
+
+// A wait that has timed out is answered by a read, and its error has the headers of that read.
+func TestTermAfterWaitTimesOut(t *testing.T) {
+	f := newFront(t)
+	a := f.json("POST", "/v1/stacks/a/pop", `{"wait_ms":1}`)
+	if a.wantProblem(t, 404, "no_such_stack", notApplied); a.header.Get("Drystone-Term") != "3" {
+		t.Errorf("the error has the headers %v", a.header)
+	}
+	f.call("PUT", "/v1/stacks/a", nil)
+	if a = f.json("POST", "/v1/stacks/a/pop", `{"wait_ms":1}`); a.header["Drystone-Term"] != nil {
+		t.Errorf("the empty reply has the headers %v", a.header)
+	}
+}

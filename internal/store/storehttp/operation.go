@@ -80,6 +80,9 @@ func (q *request) readArgument() bool {
 
 func (q *request) sendReply(r *store.Reply) {
 	o := q.operation
+	if !o.Read { // a write's reply has no term, even if a read has ended its wait
+		delete(q.Header(), "Drystone-Term")
+	}
 	if o.AlwaysRaw && q.Request().Header["If-Match"] != nil && !q.matches("If-Match", r.Revision) {
 		q.Fail(storeapi.RevisionMismatch(q.name))
 		return
