@@ -16,6 +16,8 @@ type submission struct {
 	began uint64         // ms on the node's clock
 	open  int            // calls without a result
 	done  chan struct{}  // closed when open reaches 0
+
+	enqueued bool // the loop has its calls
 }
 
 // pending holds the calls that have no result yet. The loop and the applier store results here.
@@ -65,6 +67,7 @@ func (p *pending) each(s *submission, visit func(replica.Ticket, *api.Call)) {
 // enqueue adds the calls of s to the loop's events.
 func (p *pending) enqueue(s *submission, e *host.Events) {
 	p.each(s, func(t replica.Ticket, c *api.Call) {
+		s.enqueued = true
 		until := s.began + c.TimeoutMs
 		if c.Read {
 			e.Reads = append(e.Reads, host.Read{
@@ -115,12 +118,17 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 	}
 }
 
-// close refuses the reads that were queued in an applier that has stopped.
+// close refuses the reads that were queued in an applier that has stopped. If the loop has left a
+// write unanswered, it may be in the log, so its outcome is unknown.
 func (p *pending) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for t := range p.open {
-		p.refuseTicket(t, api.CodeDraining)
+	for t, s := range p.open {
+		if s.enqueued && !s.calls[t-s.first].Read {
+			p.finish(t, func(c *api.Call) { c.Result = api.Result{Outcome: api.Unknown} })
+		} else {
+			p.refuseTicket(t, api.CodeDraining)
+		}
 	}
 	if p.timer != nil {
 		p.timer.Stop()

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
@@ -97,5 +99,24 @@ func TestWhatIsSettledSurvivesARestart(t *testing.T) {
 		cancel()
 		n = alone(t, mem, small)
 		leads(t, n)
+	}
+}
+
+// When the node stops, only a write that the loop has never seen is known not to be applied.
+func TestCloseLeavesOutcomeUnknown(t *testing.T) {
+	p := pending{now: func() uint64 { return 0 }, open: map[replica.Ticket]*submission{}}
+	add := func() *submission {
+		s := &submission{calls: make([]api.Call, 1), done: make(chan struct{})}
+		p.add(s)
+		return s
+	}
+	seen, unseen := add(), add()
+	p.enqueue(seen, new(host.Events))
+	p.close()
+	if r := seen.calls[0].Result; r.Outcome != api.Unknown {
+		t.Errorf("a write that the loop has taken has the result %+v", r)
+	}
+	if r := unseen.calls[0].Result; r.Outcome != api.NotApplied || r.Code != api.CodeDraining {
+		t.Errorf("a write that the loop has not taken has the result %+v", r)
 	}
 }
