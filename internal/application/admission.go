@@ -3,7 +3,6 @@ package application
 import (
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/codec"
@@ -27,7 +26,6 @@ const (
 
 // admitFunc returns the operation's Description.Admit.
 func (i *Instance) admitFunc(o *Operation) func([]byte, operation.Ask) *operation.Refusal {
-	var supportedEpoch atomic.Uint64 // the epoch in which the operation was last fullySupported
 	return func(command []byte, ask operation.Ask) *operation.Refusal {
 		// A new cluster runs its upgrades and enables its timer only after the members have announced
 		// their releases. Wait for that, or the call would run under the rules of version 1.
@@ -37,20 +35,31 @@ func (i *Instance) admitFunc(o *Operation) func([]byte, operation.Ask) *operatio
 			}
 			time.Sleep(5 * time.Millisecond)
 		}
-		epoch := i.epoch.Load()
-		if o.Read || epoch > 0 && supportedEpoch.Load() == epoch {
+		if o.Read || i.isFullySupported(o.Name) {
 			return nil
 		}
-		reply := ask(append([]byte{kindSupport}, command...))
-		if len(reply) == 1 && reply[0] == fullySupported {
-			supportedEpoch.Store(epoch)
-		}
-		return refuseUnsupported(reply)
+		return refuseUnsupported(ask(append([]byte{kindSupport}, command...)))
 	}
 }
 
-// support executes a kindSupport query. An encoded input omits its zero fields, so a command that
-// leaves a new field zero does not need that field.
+// isFullySupported reports whether a query has found an operation fullySupported in this epoch.
+func (i *Instance) isFullySupported(name string) bool {
+	epoch, ok := i.supportedIn.Load(name)
+	return ok && epoch.(uint64) == i.epoch.Load()
+}
+
+// querySupport executes a kindSupport query, and caches a positive result. Only the applier can do
+// that: by the time that the caller has the reply, the epoch may have ended.
+func (m *Machine) querySupport(members []uint64, command []byte) []byte {
+	reply := m.support(members, command)
+	if epoch := m.instance.epoch.Load(); epoch > 0 && reply[0] == fullySupported {
+		m.instance.supportedIn.Store(OperationName(command), epoch)
+	}
+	return reply
+}
+
+// support returns whether the members support a command. An encoded input omits its zero fields, so
+// a command that leaves a new field zero does not need that field.
 func (m *Machine) support(members []uint64, command []byte) []byte {
 	d := codec.NewDecoder(command)
 	d.Byte()

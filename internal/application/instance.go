@@ -2,6 +2,7 @@ package application
 
 import (
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -21,6 +22,8 @@ type Instance struct {
 	started  atomic.Bool   // the members have agreed on a first version
 	held     atomic.Bool   // releases.Held
 	epoch    atomic.Uint64 // increases whenever releases.Known may have changed
+
+	supportedIn sync.Map // by an operation's name: the epoch in which it was last fullySupported
 
 	panics panicQueue // steps that panicked on this node, and are not reported yet
 }

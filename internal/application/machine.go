@@ -187,7 +187,7 @@ func (m *Machine) Query(ctx *statemachine.Context, query []byte) []byte {
 		status := m.comparisonStatus()
 		return comparisonStatusType.Append(nil, &status)
 	case kindSupport:
-		return m.support(ctx.Members, query[1:])
+		return m.querySupport(ctx.Members, query[1:])
 	case kindNewer:
 		return m.newerMembers(ctx.Members, query[1:])
 	case kindStart:

@@ -69,6 +69,35 @@ func TestRolloutAfterRollback(t *testing.T) {
 	r.expect("")
 }
 
+// For a blocked write, the node runs the query first and calls Admit with its reply later. A reply
+// from before a rollback must not enable the operation for all calls after it.
+func TestRolloutIgnoresOutdatedReply(t *testing.T) {
+	r := newRollout(t)
+	r.start(r.old, 1, 2, 3)
+	r.start(r.next, 1, 2, 3)
+	o := r.next.Operation("new")
+	admit, command := r.m.instance.admitFunc(o), o.Encode(&pair{})
+	ask := func(query []byte) []byte { return r.m.Query(&r.ctx, query) }
+	outdated := ask(append([]byte{kindSupport}, command...))
+	r.start(r.old, 2, 3)
+	admit(command, func([]byte) []byte { return outdated })
+	if admit(command, ask) == nil {
+		t.Error("the write is admitted, although two members lack it")
+	}
+}
+
+// While nothing changes, only the first write needs a query.
+func TestRolloutCachesSupport(t *testing.T) {
+	r := newRollout(t)
+	r.start(r.next, 1, 2, 3)
+	r.expect("")
+	o := r.next.Operation("new")
+	r.m.instance.admitFunc(o)(o.Encode(&pair{}), func([]byte) []byte {
+		t.Error("the second write runs a query")
+		return nil
+	})
+}
+
 func TestRolloutStopsAtPanickedUpgrade(t *testing.T) {
 	r := newRollout(t)
 	addUpgrade(r.next, func(*table, Context) { panic("no") })

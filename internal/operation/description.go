@@ -40,6 +40,9 @@ type Description struct {
 	MinVersion uint64
 	// Admit returns the reason why a command must not enter the log now, or nil. A service uses it
 	// to keep out what an older release on another member cannot execute. Admit may be nil.
+	//
+	// For a write that has passed Admit and then waited, the node's loop calls it again. It must not
+	// block then, and ask may return a reply that is older than the call.
 	Admit func(command []byte, ask Ask) *Refusal
 
 	// A service's operation takes and returns JSON.
