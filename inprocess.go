@@ -3,8 +3,10 @@ package drystone
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
+	"runtime/debug"
 	"time"
 
 	"github.com/drystone-store/drystone/client"
@@ -37,20 +39,9 @@ func (n inProcess) CallOperation(
 	defer call.Publish("")
 	call.Operation, call.Options = g.Application().Operation(name), readOptions(o.ReadOptions)
 	call.SetTimeout(timeout)
-	var e *gateway.Error
-	if o.Key != "" {
-		e = call.SetIdempotencyKey(o.Key)
-	}
-	if e == nil {
-		e = call.AcceptInput(ctx, input)
-	}
-	if e != nil {
-		call.Fail(e)
-	} else {
-		e = call.Do(ctx)
-	}
+	n.run(ctx, &call, input, o.Key)
 	r := &call.Result
-	if e != nil {
+	if e := call.Err; e != nil {
 		return nil, &Error{
 			Code: string(e.Code), Title: e.Title, Status: e.Status, Detail: e.Detail, Next: e.Next,
 			Outcome: string(e.Outcome), RequestID: call.ID(), RetrySafe: e.RetrySafe, Refused: e.Refused,
@@ -63,7 +54,35 @@ func (n inProcess) CallOperation(
 	} else if o.Stale {
 		o.Meta.StaleMs = r.StaleMs
 	}
-	return r.JSON, nil
+	return bytes.Clone(r.JSON), nil // r.JSON may be a part of the deduplication table
+}
+
+// run executes a call, and sets its Result or Err. Decoding the input runs the service's own code,
+// so a panic becomes an error here, as it does in the HTTP handler.
+func (n inProcess) run(ctx context.Context, call *gateway.Call, input []byte, key string) {
+	defer func() {
+		if panicked := recover(); panicked != nil {
+			n.server.Logger().Error("a call panicked", "request_id", call.ID(), "operation",
+				call.Operation.Name, "panic", fmt.Sprint(panicked), "stack", string(debug.Stack()))
+			call.Fail(call.PanicError())
+		}
+	}()
+	var e *gateway.Error
+	if key != "" {
+		e = call.SetIdempotencyKey(key)
+	}
+	if index := call.Options.MinIndex; index > gateway.MaxIndex {
+		e = gateway.Errorf(gateway.CodeBadParameter, "MinIndex is %d; the maximum is %d.", index,
+			gateway.MaxIndex)
+	}
+	if e == nil {
+		e = call.AcceptInput(ctx, input)
+	}
+	if e != nil {
+		call.Fail(e)
+		return
+	}
+	call.Do(ctx)
 }
 
 func readOptions(o client.ReadOptions) api.ReadOptions {

@@ -11,6 +11,9 @@ import (
 // MaxNameBytes is the maximum length of the name of a stack, key or decision.
 const MaxNameBytes = 512
 
+// MaxIndex is the highest log index that a request may wait for.
+const MaxIndex uint64 = 1 << 63
+
 // CheckName returns an error unless name is 1 to MaxNameBytes bytes of UTF-8.
 func CheckName(name string) *Error {
 	switch {

@@ -39,6 +39,15 @@ func (c *Call) UnknownOutcome(detail string) *Error {
 	return e
 }
 
+// PanicError returns the error for a call that was ended by a panic, which its protocol has
+// recovered.
+func (c *Call) PanicError() *Error {
+	if c.submitted {
+		return c.UnknownOutcome("The server hit a bug after it submitted the request to the log.")
+	}
+	return NewError(CodeInternal, "The server hit a bug before it submitted the request to the log.")
+}
+
 // explainUnknown returns why the node could not determine the outcome of a write.
 func (c *Call) explainUnknown() string {
 	const late = "The deadline passed after the request was submitted to the log."

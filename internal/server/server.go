@@ -59,6 +59,7 @@ type Server struct {
 	events  *events.Hub
 	gateway *gateway.Gateway
 	api     *web.API
+	log     *slog.Logger
 
 	address string       // of http
 	http    *http.Server // nil: the caller serves the handler
@@ -93,7 +94,7 @@ func Start(c Config) (*Server, error) {
 	}
 	s := &Server{
 		events: events.NewHub(c.Node.ID), address: c.Node.HTTPListen, memoryLow: c.MemoryLow,
-		conns:  gateway.NewConnections(sockets.Descriptors, log),
+		conns: gateway.NewConnections(sockets.Descriptors, log), log: log,
 		loaded: make(chan struct{}), done: make(chan struct{}),
 	}
 	c.Node.Engine, c.Node.Witness = s.events.Watcher().Watch(c.Node.Engine), s.events
@@ -140,6 +141,9 @@ func (s *Server) Node() *node.Node { return s.node }
 
 // Gateway returns the node's request path, for calls within this process.
 func (s *Server) Gateway() *gateway.Gateway { return s.gateway }
+
+// Logger returns the node's logger.
+func (s *Server) Logger() *slog.Logger { return s.log }
 
 // Handler returns the HTTP API, for a caller with its own server. It accepts requests until Close.
 func (s *Server) Handler() http.Handler { return s.api }

@@ -164,12 +164,8 @@ func (x *Exchange) finish() {
 	}
 	x.api.config.Logger.Error("a handler panicked", "request_id", x.Call.ID(), "method", x.r.Method,
 		"path", x.path, "panic", fmt.Sprint(panicked), "stack", string(debug.Stack()))
-	switch {
-	case x.responded: // abort, so that the client cannot take a partial response for a complete one
+	if x.responded { // abort, so that the client cannot take a partial response for a complete one
 		panic(http.ErrAbortHandler)
-	case x.Call.Submitted():
-		x.Fail(x.Call.UnknownOutcome("The server hit a bug after it submitted the request to the log."))
-	default:
-		x.Failf(gateway.CodeInternal, "The server hit a bug before it submitted the request to the log.")
 	}
+	x.Fail(x.Call.PanicError())
 }

@@ -138,6 +138,6 @@ func (p *Parameters) readOptions() (o api.ReadOptions) {
 		p.Failf("The parameter consistency is %s; it must be linearizable or stale.", words.Quote(v))
 	}
 	o.MaxStaleMs = p.duration("max_stale", " For the latest state, use consistency=linearizable.")
-	o.MinIndex = p.Number("min_index", 0, 0, 1<<63)
+	o.MinIndex = p.Number("min_index", 0, 0, gateway.MaxIndex)
 	return o
 }
