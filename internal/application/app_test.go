@@ -15,10 +15,13 @@ func write[S, In, Out any](a *App, name string, do func(*S, Context, In) (Out, e
 	if err != nil {
 		panic(err)
 	}
+	o.Refuse = func(err error) *operation.Refusal {
+		return &operation.Refusal{Own: true, Detail: err.Error()}
+	}
 	o.Do = func(s any, ctx Context, in any) (any, *operation.Refusal) {
 		out, err := do(s.(*S), ctx, *in.(*In))
 		if err != nil {
-			return nil, &operation.Refusal{Own: true, Detail: err.Error()}
+			return nil, o.Refuse(err)
 		}
 		return &out, nil
 	}
