@@ -21,8 +21,9 @@ type App[S any] struct {
 	workers []func(context.Context, *Node) error
 }
 
-// handle holds the declarations without the type S. It is embedded so that application.Of accepts
-// an *App, which lets package drystonetest reach them without an exported method.
+// handle holds the application's declarations in a form without the type parameter S. Embedding it
+// lets application.Of extract them from an *App, so that package drystonetest can reach them
+// without an exported method.
 type handle = application.Handle
 
 // New returns an application without operations. name is the name of its program: "counter" gives
@@ -70,8 +71,8 @@ func (a *App[S]) Timer(do func(*S, *Context) time.Duration) {
 // so operations can rely on the migration. If change is nil, only the version rises. A new cluster
 // runs all upgrades before its first operation.
 //
-// Versions are consecutive. The first is 2, or the one after [App.Since]; Upgrade panics at any
-// other.
+// Versions are consecutive. The first upgrade is to version 2, or to the version after [App.Since].
+// Upgrade panics if version is not the next in that sequence.
 func (a *App[S]) Upgrade(version int, change func(*S, *Context)) {
 	app := application.Of(a)
 	if next := app.Version() + 1; version != next {

@@ -15,8 +15,8 @@ import (
 //
 //	var ErrNoKey = &drystone.Error{Status: 404, Code: "no_such_key", Title: "no such key"}
 //
-// The caller receives an equal error, so errors.Is(err, ErrNoKey) is true. It compares codes, but
-// never matches an error of the cluster that happens to have the same code.
+// The caller receives an equal error, so errors.Is(err, ErrNoKey) is true. errors.Is compares the
+// codes, but an application's error never matches one of drystone's own that has the same code.
 //
 // Status is an HTTP status from 400 to 599; any other value becomes 409. An error of another type
 // reaches the caller with status 409 and the code "refused".

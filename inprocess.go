@@ -15,18 +15,19 @@ import (
 	"github.com/drystone-store/drystone/internal/web"
 )
 
-// inProcess connects a node's own client to that node. The service's operations go directly to the
-// gateway. Other routes that a caller names, such as "status", exist only in HTTP, and go to the
-// node's handler.
+// inProcess connects the client inside a Node to that node, without a network. Calls of the
+// application's operations go directly to the gateway. Any other name that a caller passes, such as
+// "status", exists only as an HTTP route, so those calls go to the node's HTTP handler.
 type inProcess struct{ *Node }
 
-// HasOperation reports whether the service has a write, or a read, with a name.
+// HasOperation reports whether the application has an operation with the given name and kind: a
+// write if write is true, and otherwise a read.
 func (n inProcess) HasOperation(name string, write bool) bool {
 	op := n.server.Gateway().Application().Operation(name)
 	return op != nil && op.Read != write
 }
 
-// CallOperation runs one attempt of an operation through the gateway.
+// CallOperation calls an operation through this node's gateway, once. Retries are up to the client.
 func (n inProcess) CallOperation(
 	ctx context.Context, name string, input []byte, o client.CallOptions, timeout time.Duration,
 ) ([]byte, *Error) {
@@ -105,7 +106,8 @@ func (n inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(web.InProcess(r.Context()))
 	r.Host, r.RequestURI = r.URL.Host, r.URL.RequestURI()
 	n.ServeHTTP(w, r)
-	w.header.Del("Retry-After") // the client has only this endpoint, so it would delay all its calls
+	// The in-process client has no other node to try, so Retry-After would delay all its calls.
+	w.header.Del("Retry-After")
 	return &http.Response{
 		StatusCode: w.status, Header: w.header, Request: r, ContentLength: int64(w.body.Len()),
 		Body: io.NopCloser(&w.body),

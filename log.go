@@ -23,7 +23,7 @@ type Log struct {
 	node        *Node
 	entries     chan *Entry
 	loopStarted atomic.Bool
-	loopDone    chan struct{} // closed when the loop has ended, or has timed out during Close
+	loopDone    chan struct{} // closed when the user's loop ends, or Close stops waiting for it
 	endLoop     func()        // closes loopDone, once
 }
 
@@ -31,7 +31,7 @@ type Log struct {
 // state. If Save is not nil, it saves its state. Otherwise it applies Command.
 type Entry struct {
 	Index   uint64    // the log index of Command; several commands may share one
-	Command []byte    // the command to apply; the loop may keep it, and passes the result to Reply
+	Command []byte    // the command to apply, which the loop may keep; see Entry.Reply
 	Restore io.Reader // a snapshot, as written to Save, that replaces the state
 	Save    io.Writer // receives a snapshot of the state
 
@@ -121,7 +121,8 @@ func (l *Log) Sync(ctx context.Context) error {
 // Close stops the node, which ends the loop over [Log.Committed].
 func (l *Log) Close() error { return l.node.Close() }
 
-// deliver passes a task to the loop, and returns the reply once the loop has handled it.
+// deliver passes a task to the user's loop over Committed, and returns the reply once the loop has
+// handled the task.
 func (l *Log) deliver(task application.LogTask) (reply []byte, err error) {
 	e := &Entry{
 		Index: task.Index, Command: task.Command, Restore: task.Restore, Save: task.Save,
@@ -140,8 +141,9 @@ func (l *Log) deliver(task application.LogTask) (reply []byte, err error) {
 	}
 }
 
-// superviseLoop returns an error when the loop ends, which stops the node. If the node closes
-// first, it makes sure that a loop which hangs or never started cannot block that.
+// superviseLoop waits for the user's loop over Committed to end, and then returns an error, which
+// stops the node. If the node is closed first, superviseLoop makes sure that a loop which hangs or
+// never started cannot block the shutdown.
 func (l *Log) superviseLoop(ctx context.Context) error {
 	select {
 	case <-l.loopDone:

@@ -29,7 +29,7 @@ type Node struct {
 	running   context.Context // canceled when the node stops, or begins to close
 	cancel    context.CancelFunc
 	workDone  chan struct{} // closed when the background work has returned
-	workError error         // its result; valid once workDone is closed
+	workError error         // the error of the background work; valid once workDone is closed
 }
 
 var _ Caller = (*Node)(nil)
@@ -120,8 +120,9 @@ func (n *Node) runInBackground(work func(context.Context) error) {
 	}()
 }
 
-// runWorkers runs the instance's background tasks and the application's workers until ctx is
-// canceled or a worker fails. It returns the first error of a worker. n must have loaded its data.
+// runWorkers runs the framework's background tasks (Instance.Run) and the workers added with
+// App.Go, until ctx is canceled or a worker fails. It returns the first error of a worker. n must
+// have loaded its data.
 func (a *App[S]) runWorkers(ctx context.Context, n *Node, instance *application.Instance) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

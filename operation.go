@@ -16,9 +16,9 @@ import (
 // Operation is a declared operation with input type In and result type Out. [Write], [Read],
 // [WriteWhen] and [ReadWhen] return one.
 //
-// Inputs and results travel as JSON, so their strings must be valid UTF-8. The four functions panic
-// if In or Out has no JSON encoding, if In cannot be saved in the log, if do is nil, or if the name
-// is already taken or breaks the rules for names at [New].
+// Inputs and results travel as JSON, so their strings must be valid UTF-8. Declaring an operation
+// panics if In or Out has no JSON encoding, if In cannot be saved in the log, if its function is
+// nil, or if its name is already taken or breaks the naming rules described at [New].
 type Operation[In, Out any] struct {
 	declared *application.Operation
 }
@@ -104,7 +104,7 @@ func (o *Operation[In, Out]) Call(ctx context.Context, through Caller, in In) (o
 	return r.value, err
 }
 
-// result decodes a result in the JSON form that nodes write, in which durations are strings.
+// result decodes an operation's result from a node's JSON, in which a time.Duration is a string.
 type result[Out any] struct{ value Out }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -127,7 +127,7 @@ func declare[S, In, Out any](
 	}
 	o, err := application.NewOperation[In, Out](name, read)
 	if err != nil {
-		panic(fmt.Sprintf("drystone: the input of %s: %v", name, err))
+		panic(fmt.Sprintf("drystone: the input of operation %s: %v", name, err))
 	}
 	mustHaveJSON("the input of "+name, new(In))
 	mustHaveJSON("the result of "+name, new(Out))
@@ -144,8 +144,8 @@ func declare[S, In, Out any](
 	return &Operation[In, Out]{declared: o}
 }
 
-// mustHaveJSON panics if the type that zero points to has no JSON encoding, or would lose all its
-// content in JSON.
+// mustHaveJSON panics if the type that zero points to cannot be encoded as JSON, or contains a
+// struct none of whose fields JSON would encode. subject names the type's role in the message.
 func mustHaveJSON(subject string, zero any) {
 	var unsupported *json.UnsupportedTypeError
 	func() {

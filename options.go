@@ -34,7 +34,7 @@ type Options struct {
 	// does not listen; see [Node.ServeHTTP].
 	HTTP string
 	// URL is the address that the node advertises to clients: host:port, or a URL that may have a
-	// path. The default is HTTP.
+	// path. The default is the address in the HTTP field.
 	URL string
 
 	// Log receives the node's log messages. If it is nil, nothing is logged.
@@ -75,8 +75,8 @@ func (o *Options) config(name string) (c node.Config, err error) {
 		o.Cluster = []string{"127.0.0.1:0"}
 	}
 	if o.ID > uint64(len(o.Cluster)) {
-		return c, fmt.Errorf("node %d has no address in Options.Cluster, which ends with node %d", o.ID,
-			len(o.Cluster))
+		return c, fmt.Errorf("node %d has no address in Options.Cluster, which lists addresses only "+
+			"up to node %d", o.ID, len(o.Cluster))
 	}
 	c.Cluster = map[uint64]string{}
 	for i, address := range o.Cluster {

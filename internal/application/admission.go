@@ -11,27 +11,29 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// A node admits a call only if the cluster is ready for it: every member has the operation and the
-// fields that its input uses, and the state has had the upgrades that come with them. The refusals
-// in this file never enter the log.
+// A node lets a call into the log only if the cluster is ready for it: every member's release has
+// the operation and the input fields that the call uses, and the state has been upgraded to the
+// version that introduces them. The refusals in this file go straight to the caller, and never
+// enter the log.
 
 // The first byte of the reply to a kindSupport query.
 const (
-	unsupported    = iota // some members lack a feature; their names follow
+	unsupported    = iota // some members lack the operation or a field; their names follow
 	supported             // all members support this command
-	fullySupported        // all members support every input of the operation, until the next epoch
+	fullySupported        // all members support every possible input of the operation
 	upgradesHeld          // all members have the features, but hold-upgrades is set
 	upgradeFailed         // all members have the features, but their upgrade panicked
 )
 
-// admitFunc returns the operation's Description.Admit.
+// admitFunc returns the function that checks, before a call of o enters the log, that all members
+// can execute the call. See operation.Description.Admit.
 func (i *Instance) admitFunc(o *Operation) func([]byte, operation.Ask) *operation.Refusal {
 	return func(command []byte, ask operation.Ask) *operation.Refusal {
 		// A new cluster runs its upgrades and enables its timer only after the members have announced
 		// their releases. Wait for that, or the call would run under the rules of version 1.
 		for (len(i.App.Upgrades) > 0 || i.App.Timer != nil && !o.Read) && !i.started.Load() {
 			if ask([]byte{kindStart}) == nil {
-				return nil // the request has already failed
+				return nil // the query timed out, which has already failed the request
 			}
 			time.Sleep(5 * time.Millisecond)
 		}
@@ -42,14 +44,17 @@ func (i *Instance) admitFunc(o *Operation) func([]byte, operation.Ask) *operatio
 	}
 }
 
-// isFullySupported reports whether a query has found an operation fullySupported in this epoch.
+// isFullySupported reports whether all members are known to support every input of the named
+// operation. The cached answer is valid until Instance.epoch changes, which it does when the
+// membership or a member's release changes.
 func (i *Instance) isFullySupported(name string) bool {
 	epoch, ok := i.supportedIn.Load(name)
 	return ok && epoch.(uint64) == i.epoch.Load()
 }
 
-// querySupport executes a kindSupport query, and caches a positive result. Only the applier can do
-// that: by the time that the caller has the reply, the epoch may have ended.
+// querySupport executes a kindSupport query, which asks whether all members can execute command. If
+// they support every input of its operation, querySupport caches that for the current
+// Instance.epoch. The caller cannot do so: the epoch may change before it has the reply.
 func (m *Machine) querySupport(members []uint64, command []byte) []byte {
 	reply := m.support(members, command)
 	if epoch := m.instance.epoch.Load(); epoch > 0 && reply[0] == fullySupported {
@@ -58,8 +63,9 @@ func (m *Machine) querySupport(members []uint64, command []byte) []byte {
 	return reply
 }
 
-// support returns whether the members support a command. An encoded input omits its zero fields, so
-// a command that leaves a new field zero does not need that field.
+// support checks whether all members can execute command. The first byte of the reply is the
+// verdict. Only the input fields that the command sets count, because an encoded input omits its
+// zero fields.
 func (m *Machine) support(members []uint64, command []byte) []byte {
 	d := codec.NewDecoder(command)
 	d.Byte()
@@ -83,24 +89,26 @@ func (m *Machine) support(members []uint64, command []byte) []byte {
 	return []byte{unsupported}
 }
 
-// refuseUnsupported returns the refusal for a reply to a kindSupport query, or nil if the call is
-// supported or the query failed.
+// refuseUnsupported converts the reply of Machine.support to an error for the caller. It returns
+// nil if all members support the call, or if the reply is empty because the query failed.
 func refuseUnsupported(reply []byte) *operation.Refusal {
 	switch {
 	case len(reply) == 0 || reply[0] == supported || reply[0] == fullySupported:
 		return nil
 	case reply[0] == upgradesHeld:
-		r := needsUpgrade("The operation or a field of its input is new, and upgrades are held.")
+		r := needsUpgrade("The operation or a field of its input belongs to a new release, which " +
+			"stays disabled while upgrades are held (the setting hold-upgrades).")
 		r.Title = "Upgrades are held"
 		r.Next = "Run `drystone settings set hold-upgrades false` to enable the new release, then retry."
 		return r
 	case reply[0] == upgradeFailed:
-		r := needsUpgrade("The operation or a field of its input is new, and its upgrade has panicked.")
+		r := needsUpgrade("The operation or a field of its input belongs to a new release, and the " +
+			"upgrade of the state to that release's version panicked.")
 		r.Next = "`drystone status` shows how to fix the upgrade. Then retry."
 		return r
 	case len(reply) == 1:
-		return needsUpgrade("The membership has changed, and the members have not compared their " +
-			"releases yet.")
+		return needsUpgrade("The membership has changed, and the cluster has not yet confirmed that " +
+			"every member supports this operation.")
 	}
 	return needsUpgrade("An older release, which lacks the operation or a field of its input, runs " +
 		"on " + string(reply[1:]) + ".")
@@ -113,8 +121,9 @@ func needsUpgrade(detail string) *operation.Refusal {
 	}
 }
 
-// refuseEarlyRead refuses a read that is new in this release while the state lacks the release's
-// upgrade, on which the read may rely. It returns nil if the read may run.
+// refuseEarlyRead refuses a read operation that this release has added, as long as the state has
+// not been upgraded to this release's version: the read may rely on that upgrade. It returns nil if
+// the read may run.
 func (m *Machine) refuseEarlyRead(query []byte) *operation.Refusal {
 	if m.version() >= m.app.Version() || m.Members.Known == nil {
 		return nil
@@ -139,8 +148,9 @@ func RefuseIfNewer(name, field string, ask operation.Ask) *operation.Refusal {
 		"release runs on " + string(nodes) + ".")
 }
 
-// newerMembers executes a kindNewer query. It names the members that have the operation and the
-// field, and whose version is not below this release's. The reply is empty if there are none.
+// newerMembers executes a kindNewer query, which names an operation and an input field that this
+// node lacks. The reply lists the members that have both, and whose release has at least this
+// release's version. It is empty if there are none.
 func (m *Machine) newerMembers(members []uint64, query []byte) []byte {
 	d := codec.NewDecoder(query)
 	name, field := d.String(), d.String()

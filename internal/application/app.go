@@ -27,19 +27,20 @@ type App struct {
 
 	// CompareInterval is how often the nodes compare their states.
 	CompareInterval time.Duration
-	// UnderTest lets panics reach the test instead of rolling them back, and derives Context.Now
-	// from TestEpoch while a simulated cluster has no wall clock yet.
+	// UnderTest is set in tests. A panic in the application's code is then not recovered, so that the
+	// test fails. And until a simulated cluster has a wall-clock time in its log, Context.Now is
+	// TestEpoch plus the log time.
 	UnderTest bool
 
 	newState  func() any
 	stateType *exact.Type // nil if package exact cannot save the state
-	stateErr  error       // why it cannot
+	stateErr  error       // why stateType is nil
 }
 
 // Upgrade migrates the state to a version.
 type Upgrade struct {
 	Version int
-	Change  func(state any, ctx Context) // nil if only the version rises
+	Change  func(state any, ctx Context) // nil if the new version needs no migration
 }
 
 // Operation is a declared operation without its type parameters. Inputs and results are passed as
@@ -51,7 +52,8 @@ type Operation struct {
 
 	Ready func(state, in any) bool // nil if calls never block
 	Do    func(state any, ctx Context, in any) (out any, refused *operation.Refusal)
-	// Refuse converts an error from encoding the result of a read, which may wrap a drystone.Error.
+	// Refuse converts an error to a refusal for the caller. It is used when the result of a read
+	// cannot be encoded as JSON; that error may wrap a drystone.Error.
 	Refuse func(error) *operation.Refusal
 
 	input *exact.Type // encodes an In for the log
@@ -76,8 +78,8 @@ func New[S any](name string) *App {
 	return a
 }
 
-// NewOperation returns an operation whose Do the caller must set. It fails if a value of type In
-// cannot be saved in the log.
+// NewOperation returns a new operation. The caller must set its Do field. NewOperation fails if a
+// value of type In cannot be encoded for the log.
 func NewOperation[In, Out any](name string, read bool) (*Operation, error) {
 	input, err := exact.For[In]()
 	if err != nil {
@@ -107,5 +109,5 @@ type Handle struct{ app App }
 
 func (h *Handle) unwrap() *App { return &h.app }
 
-// Of returns the App of a value that embeds a Handle, which is a *drystone.App.
+// Of returns the App inside a *drystone.App, which embeds a Handle.
 func Of(public interface{ unwrap() *App }) *App { return public.unwrap() }

@@ -8,7 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-// Node is what the background tasks need of a running node.
+// Node is the part of a running node that Instance.Run uses.
 type Node interface {
 	Status(ctx context.Context, applied uint64) (api.Status, error)
 	Query(ctx context.Context, query []byte, o api.ReadOptions) api.ReadResult
@@ -16,22 +16,24 @@ type Node interface {
 }
 
 const (
-	// startInterval is how long a new cluster waits for all members to announce their releases. It
-	// is also how often a node checks for a membership change, which may enable a new release.
+	// startInterval is how long a new cluster waits for all members to announce their releases,
+	// before it starts without the missing ones. It is also how often a node checks for a membership
+	// change: removing the last member with an old release enables the new release.
 	startInterval = 2 * time.Second
 
 	// defaultCompareInterval is how often the nodes compare their states, if there were writes.
 	defaultCompareInterval = 30 * time.Second
-	// The leader waits hashPauseFactor times as long as the last hash took before it starts the next
-	// comparison.
+	// hashPauseFactor limits the share of time that is spent on hashing the state. The leader starts
+	// state comparisons at least this many times as far apart as its last hash took to compute.
 	hashPauseFactor = 100
 
 	attemptTimeout = 10 * time.Second      // for one attempt to submit a control command
-	retryBackoff   = 50 * time.Millisecond // between such attempts
+	retryBackoff   = 50 * time.Millisecond // between attempts to submit a control command
 )
 
-// Run submits this node's control commands until ctx is canceled: its announcement, its panic
-// reports and its state hashes. The node must have loaded its data.
+// Run appends this node's own commands to the log until ctx is canceled: the announcement of its
+// release, a report for each panic, and the hashes of its state. The node must have loaded its
+// data.
 func (i *Instance) Run(ctx context.Context, n Node) {
 	var wg sync.WaitGroup
 	wg.Go(func() { i.reportLoop(ctx, n) })
@@ -39,7 +41,8 @@ func (i *Instance) Run(ctx context.Context, n Node) {
 	wg.Wait()
 }
 
-// reportLoop announces this node's release, and then reports each step that panics on this node.
+// reportLoop announces this node's release in the log, and then appends a report for each command,
+// timer run or upgrade that panics on this node.
 func (i *Instance) reportLoop(ctx context.Context, n Node) {
 	status, _ := n.Status(ctx, 0) // does not block for index 0
 	Submit(ctx, n, i.App.Announcement(status.NodeID))
@@ -58,8 +61,8 @@ func (i *Instance) reportLoop(ctx context.Context, n Node) {
 	}
 }
 
-// Submit appends a control command to the log, unless the state reflects it already. It retries
-// until the command is applied or ctx is canceled.
+// Submit appends a control command, such as a release announcement, to the log, unless the command
+// would change nothing. It retries until the command is applied or ctx is canceled.
 func Submit(ctx context.Context, n Node, command []byte) {
 	for ctx.Err() == nil && !trySubmit(ctx, n, command) {
 		select {
@@ -86,8 +89,9 @@ func trySubmit(ctx context.Context, n Node, command []byte) (done bool) {
 	return result.Outcome == api.Applied
 }
 
-// compareLoop reports this node's hash for each comparison. While the node is the leader, it also
-// starts the comparisons.
+// compareLoop takes part in the periodic comparisons of the nodes' states: for each one, it appends
+// the hash of this node's state to the log. While the node is the leader, it also starts the
+// comparisons.
 func (i *Instance) compareLoop(ctx context.Context, n Node) {
 	interval := i.App.CompareInterval
 	ticker, lastStart := time.NewTicker(interval), time.Time{}
@@ -116,8 +120,9 @@ func (i *Instance) compareLoop(ctx context.Context, n Node) {
 	}
 }
 
-// queryComparison returns the local machine's comparisonStatus, or the zero value if the query
-// fails. If the hash is not ready, it queries once more after delay.
+// queryComparison asks this node's state machine for the progress of the current comparison of the
+// nodes' states. If this node is still hashing its state, queryComparison asks once more after
+// delay. It returns the zero value if a query fails.
 func queryComparison(ctx context.Context, n Node, delay time.Duration) (c comparisonStatus) {
 	for range 2 {
 		result := n.Query(ctx, []byte{kindComparison}, api.ReadOptions{Consistency: api.Stale})

@@ -10,12 +10,12 @@ import (
 // The first byte of a command or query is its kind. The values are stored in the log.
 const (
 	kindOperation  = 1 + iota // followed by the operation's name and its encoded input
-	kindAnnounce              // followed by a release; as a query: is it announced already?
+	kindAnnounce              // followed by a release; as a query: is it already announced?
 	kindSupport               // query, followed by a command: do all members support it?
-	kindPanic                 // see panicPrefix; as a query: is the report in the state already?
+	kindPanic                 // a panicReport; as a query: is the report already recorded?
 	kindHash                  // followed by a hashReport
 	kindComparison            // query: returns the comparisonStatus
-	kindNewer                 // query, followed by an operation's and a field's name: who has them?
+	kindNewer                 // query: which members have this operation and input field?
 	kindStart                 // see releases.start; as a query: would the command be redundant?
 	kindHold                  // followed by a bool, the new value of hold-upgrades
 )
@@ -74,8 +74,8 @@ func (a *App) decode(encoded []byte) (o *Operation, in any, err error) {
 }
 
 // Understands reports whether this release has the command's operation and every field of its
-// input. If not, the node stops rather than diverge. A malformed command counts as understood,
-// because every release refuses it.
+// input. If not, the node stops, because its state would diverge from the other nodes'. A malformed
+// command counts as understood, because every release refuses it.
 func (m *Machine) Understands(command []byte) bool {
 	if isControl(command) {
 		return true

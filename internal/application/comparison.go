@@ -14,13 +14,14 @@ import (
 // command. A node whose hash differs from the majority's stops, so that it serves no more wrong
 // results.
 
-// comparison is the most recent comparison. It is stored.
+// comparison records the most recent comparison of the nodes' states. Its field names are a stored
+// format.
 type comparison struct {
 	At     uint64            // statemachine.Context.Op of the starting command; 0 before the first
-	Hash   uint64            // this node's hash at At; 0 if it is in Machine.stateHash, or is unknown
+	Hash   uint64            // this node's hash at At; 0 if unknown or kept in Machine.stateHash
 	Told   map[uint64]uint64 // the reported hashes, by node
 	Writes int               // the number of operations since At
-	Split  bool              // the last complete comparison had no majority
+	Split  bool              // in the last complete comparison, no majority had the same hash
 }
 
 // comparisonStatus is the reply to a kindComparison query.
@@ -29,16 +30,17 @@ type comparisonStatus struct {
 	Took time.Duration // how long it took to hash the state
 }
 
-// hashReport is the command by which a node reports its hash. The zero value starts a new
-// comparison instead. It is stored.
+// hashReport is the command by which a node reports the hash of its state for the comparison that
+// started at At. A zero hashReport starts a new comparison instead. Its field names are a stored
+// format.
 type hashReport struct{ Node, At, Hash uint64 }
 
 var hashReportType, comparisonStatusType = mustType[hashReport](), mustType[comparisonStatus]()
 
 func (r hashReport) command() []byte { return hashReportType.Append([]byte{kindHash}, &r) }
 
-// compare executes a kindHash command. It returns an error if this node's state differs from the
-// majority's.
+// compare executes a kindHash command, which starts a comparison of the nodes' states or records
+// one node's hash. It returns an error if this node's state differs from the majority's.
 func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	var report hashReport
 	if hashReportType.Decode(command[1:], &report) != nil {
@@ -74,22 +76,26 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 		return nil
 	}
 	return fmt.Errorf("this node's state has diverged from the majority, at or before write %d of "+
-		"the log: an operation is not deterministic, or this release changes one without checking "+
-		"Context.Version. Start the node with a release that behaves like the previous one. "+
-		"If it stops again, replace it (member replace)", c.At)
+		"the log: an operation is not deterministic, or this release changes an operation's behavior "+
+		"without checking Context.Version. Start the node with a release that behaves like the "+
+		"previous one. If it stops again, replace it (member replace)", c.At)
 }
 
-// startComparison starts a comparison at the current command, and chooses this node's hash for it.
+// startComparison starts a comparison of the nodes' states as of the current command, and chooses
+// how this node hashes its state for it.
 func (m *Machine) startComparison(ctx *statemachine.Context) {
 	c := &m.Compared
 	*c = comparison{At: ctx.Op, Told: map[uint64]uint64{}, Split: c.Split}
 	m.stateHash = nil
 	switch {
 	case ctx.Version < exactSince:
-		// A member may run drystone 0.2, which restores and hashes some states differently. This
-		// node reports no hash and has none to compare, so neither side can stop the other.
+		// A member may run drystone 0.2, which restores and hashes some states differently. So this
+		// node computes no hash. Otherwise old and new nodes could wrongly find that they have
+		// diverged, and stop.
 	case !m.Members.sameVersion(ctx.Members):
-		c.Hash = m.Results // the releases may hash or save the state differently
+		// The members run different releases, which may hash or save the state differently. Compare
+		// only the hash of all writes and their results.
+		c.Hash = m.Results
 	case m.app.Hash == nil && m.app.Freeze == nil:
 		m.stateHash = &stateHash{at: ctx.Op, results: m.Results, state: m.app.stateType.Freeze(m.state)}
 	default:
@@ -97,10 +103,12 @@ func (m *Machine) startComparison(ctx *statemachine.Context) {
 	}
 }
 
-// Diverged reports whether the last comparison found no majority with the same state.
+// Diverged reports whether the last comparison of the nodes' states found that no majority of the
+// nodes has the same state.
 func (m *Machine) Diverged() bool { return m.Compared.Split }
 
-// logSplit logs a change of comparison.Split.
+// logSplit logs a message when the nodes cease to have a majority with the same state, and when
+// they have one again. wasSplit is the previous value of comparison.Split.
 func (m *Machine) logSplit(wasSplit bool) {
 	switch {
 	case m.log == nil || m.Compared.Split == wasSplit:
@@ -120,23 +128,24 @@ const splitWarning = "the nodes have different states, and no majority agrees: a
 // release has additional fields that are zero.
 type stateHash struct {
 	at      uint64        // comparison.At
-	results uint64        // replicated.Results at that point
+	results uint64        // replicated.Results when the comparison started
 	state   *exact.Frozen // nil once the computation has started
-	hash    atomic.Uint64 // 0 until it has finished
-	took    atomic.Int64  // a time.Duration
+	hash    atomic.Uint64 // 0 until the computation has finished
+	took    atomic.Int64  // how long the computation took, as a time.Duration
 }
 
 func (s *stateHash) compute(state *exact.Frozen) {
 	start := time.Now()
 	hash, err := state.Hash()
 	if err != nil {
-		return // a snapshot of this state fails too, with an error that the user sees
+		return // the next snapshot fails for the same reason, and reports the error to the user
 	}
 	s.took.Store(int64(time.Since(start)))
 	s.hash.Store(max(1, statemachine.Mix(s.results, hash)))
 }
 
-// comparedHash returns this node's hash for the current comparison, or 0 if it has none yet.
+// comparedHash returns the hash of this node's state for the current comparison between the nodes,
+// or 0 if it has not been computed.
 func (m *Machine) comparedHash() uint64 {
 	if m.stateHash != nil && m.stateHash.at == m.Compared.At {
 		return m.stateHash.hash.Load()
@@ -144,9 +153,9 @@ func (m *Machine) comparedHash() uint64 {
 	return m.Compared.Hash
 }
 
-// comparisonStatus returns the progress of the current comparison. The first call starts the
-// goroutine that hashes the state. Starting it on demand means that a node which replays its log
-// does not hash the state for every past comparison.
+// comparisonStatus returns the progress of the current comparison of the nodes' states. The first
+// call starts the goroutine that hashes the state. Starting it on demand means that a node which
+// replays its log does not hash the state for every past comparison.
 func (m *Machine) comparisonStatus() comparisonStatus {
 	status := comparisonStatus{comparison: m.Compared}
 	if s := m.stateHash; s != nil {

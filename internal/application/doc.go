@@ -35,15 +35,15 @@
 // The leader periodically starts a comparison, in which each node reports the hash of its state at
 // one log position. A node that differs from the majority stops (comparison.go).
 //
-// A state machine cannot append to the log itself. Instance.Run submits the announcements and
-// reports for it, through the small interface Node (background.go).
+// A state machine cannot append to the log itself. Instance.Run appends the release announcements,
+// panic reports and state hashes for it, through the small interface Node (background.go).
 //
 // LogMachine is separate from all this: it is the state machine of drystone.Log (log.go).
 //
 // # Stored formats
 //
 // Package exact encodes a struct by the names of its fields, and an embedded struct by the name of
-// its type. So the field names of the types marked "stored" must not change, and neither must the
-// name of an embedded one. The node's state hash covers the replies to writes, including the
-// wording of their refusals.
+// its type. So where a comment calls a type's field names a stored format, they must not change,
+// and neither must the name of an embedded type. The node's state hash covers the replies to
+// writes, including the wording of their refusals.
 package application

@@ -24,10 +24,12 @@ var HoldUpgrades = operation.Description{
 	FormatResult: FormatResult,
 }
 
-// setHold executes a kindHold command.
+// setHold executes a kindHold command, which changes the setting hold-upgrades.
 func (r *releases) setHold(encoded []byte) (reply []byte) {
 	d := codec.NewDecoder(encoded)
 	r.Held = d.Bool()
-	r.start() // a new cluster needs a first version that the hold can keep
+	// A new cluster may not have agreed on its first version yet. Make it do so now, so that there is
+	// a version to hold it at.
+	r.start()
 	return strconv.AppendBool([]byte{replyResult}, r.Held)
 }

@@ -11,24 +11,25 @@ import (
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
-// Instance is an application on one node. Only the node's applier may touch the Machine, so the
-// machine publishes here what request handlers and background tasks need. An Instance is safe for
-// concurrent use.
+// Instance is an application on one node. Only the goroutine that applies the log may access the
+// Machine, so the Machine copies to the Instance the values that request handlers and background
+// tasks need. An Instance is safe for concurrent use.
 type Instance struct {
 	App *App
 
-	version  atomic.Int64  // of the state; 0 until the first command is applied
-	mismatch atomic.Value  // the string in releases.Lacks
+	version  atomic.Int64  // version of the state; 0 until the first command is applied
+	mismatch atomic.Value  // a string that names an operation which some members lack, or ""
 	started  atomic.Bool   // the members have agreed on a first version
-	held     atomic.Bool   // releases.Held
-	epoch    atomic.Uint64 // increases whenever releases.Known may have changed
+	held     atomic.Bool   // the setting hold-upgrades
+	epoch    atomic.Uint64 // increases whenever the set of enabled operations may have changed
 
 	supportedIn sync.Map // by an operation's name: the epoch in which it was last fullySupported
 
 	panics panicQueue // steps that panicked on this node, and are not reported yet
 }
 
-// NewInstance returns an instance for one node. It panics if the state cannot be saved.
+// NewInstance returns an instance for one node. It panics if the state's type cannot be saved in a
+// snapshot.
 func (a *App) NewInstance() *Instance {
 	if a.stateErr != nil && a.Freeze == nil {
 		panic("drystone: " + a.stateErr.Error())
@@ -78,7 +79,8 @@ func (o *Operation) parseInput(json []byte) ([]byte, error) {
 	return o.Encode(in), nil
 }
 
-// publishStatus copies the version and the rollout status to the instance.
+// publishStatus copies the state's version and the progress of a rolling upgrade to the Instance,
+// where other goroutines can read them.
 func (m *Machine) publishStatus() {
 	m.instance.version.Store(int64(m.version()))
 	m.instance.started.Store(m.Members.Common > 0)

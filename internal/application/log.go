@@ -13,10 +13,12 @@ import (
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
-// LogMachine is the state machine of a drystone.Log. The program owns the state, so the machine
-// passes each command, snapshot and restore on to the program's loop.
+// LogMachine is the state machine of a drystone.Log. The user's program owns the state, and
+// maintains it in a loop over Log.Committed. LogMachine passes each command, snapshot and restore
+// on to that loop.
 type LogMachine struct {
-	// Deliver blocks until the loop has handled the task. It fails if the loop has ended.
+	// Deliver passes a task to the user's loop, and blocks until the loop has handled it. It fails if
+	// the loop has ended.
 	Deliver func(LogTask) (reply []byte, err error)
 
 	results uint64 // running hash of all commands and their results
@@ -35,7 +37,7 @@ var (
 	noneSchema  = jsonvalue.Schema(reflect.TypeFor[*struct{}]())
 )
 
-// Propose is the write of a LogMachine. Its input and its result are byte strings.
+// Propose is the only write operation of a LogMachine. Its input and its result are byte strings.
 var Propose = operation.Description{
 	Name: "propose", Input: bytesSchema, Output: bytesSchema,
 	ParseInput: func(body []byte) (command []byte, err error) {
@@ -50,34 +52,37 @@ var Propose = operation.Description{
 	},
 }
 
-// Sync is the read of a LogMachine. It has no result, and serves only as a read barrier.
+// Sync is the only read operation of a LogMachine. It has no result, and serves as a read barrier.
 var Sync = operation.Description{
 	Name: "sync", Read: true, Input: noneSchema, Output: noneSchema,
 	ParseInput:   func([]byte) ([]byte, error) { return nil, nil },
 	FormatResult: func([]byte) ([]byte, *operation.Refusal) { return []byte("null"), nil },
 }
 
-// Apply passes a copy of the command to the loop, which may keep it, and returns the loop's reply.
+// Apply passes the command to the user's loop over Log.Committed, and returns the loop's reply. The
+// loop gets a copy of the command, which it may keep.
 func (m *LogMachine) Apply(ctx *statemachine.Context, command []byte) []byte {
 	reply := m.mustDeliver(LogTask{Index: ctx.Index, Command: bytes.Clone(command)})
 	m.results = statemachine.HashBytes(statemachine.HashBytes(m.results, command), reply)
 	return reply
 }
 
-// Query executes Sync. There is nothing to do: the node runs it after all earlier commands.
+// Query executes the Sync operation, which only waits for earlier commands. The node calls Query
+// after it has applied them, so there is nothing left to do.
 func (m *LogMachine) Query(*statemachine.Context, []byte) []byte { return nil }
 
 // Hash returns the hash of all commands and their results.
 func (m *LogMachine) Hash() uint64 { return m.results }
 
-// Snapshot has the loop write its state to memory. No command is applied meanwhile.
+// Snapshot asks the user's loop over Log.Committed to write its state to a buffer in memory. No
+// command is applied meanwhile.
 func (m *LogMachine) Snapshot() io.WriterTo {
 	state := bytes.NewBuffer(binary.LittleEndian.AppendUint64(nil, m.results))
 	m.mustDeliver(LogTask{Save: state})
 	return bytes.NewReader(state.Bytes())
 }
 
-// Restore has the loop replace its state with a snapshot.
+// Restore asks the user's loop over Log.Committed to replace its state with a snapshot.
 func (m *LogMachine) Restore(from io.Reader) error {
 	var results [8]byte
 	if _, err := io.ReadFull(from, results[:]); err != nil {
@@ -93,7 +98,8 @@ func (m *LogMachine) Restore(from io.Reader) error {
 	return nil
 }
 
-// mustDeliver is Deliver for methods that cannot return an error. Its panic stops the node.
+// mustDeliver calls Deliver for methods that cannot return an error. If Deliver fails, it panics,
+// which stops the node.
 func (m *LogMachine) mustDeliver(task LogTask) (reply []byte) {
 	reply, err := m.Deliver(task)
 	if err != nil {

@@ -22,17 +22,17 @@ type Machine struct {
 	due   time.Duration // the log time at which the timer runs next; 0 if it is not set
 	replicated
 
-	restoredHash uint64               // the hash in the restored snapshot; 0 after the next step
-	stateHash    *stateHash           // for the current comparison; nil if comparison.Hash is used
+	restoredHash uint64               // hash from the restored snapshot; 0 once the state changes
+	stateHash    *stateHash           // hashes the state in the background; nil if not needed
 	undo         undoLog              // for the rollback after a panic
-	prescanned   map[panicReport]bool // reports in the part of the log that is not applied yet
+	prescanned   map[panicReport]bool // panic reports in log entries that are not applied yet
 	fatal        error                // why this node must stop, or nil
 }
 
-// replicated is the bookkeeping that every node keeps in addition to the application's state.
-// It is stored, and embedded in snapshotHeader.
+// replicated is the bookkeeping that every node keeps in addition to the application's state. It is
+// embedded in snapshotHeader, so its name and its field names are a stored format.
 type replicated struct {
-	Op      uint64 // the number of the last step; see drystone.Context.Op
+	Op      uint64 // counts commands, timer runs and upgrades; see drystone.Context.Op
 	Results uint64 // running hash of all writes and their results
 	Members releases
 	Panics  panicHistory
@@ -41,11 +41,13 @@ type replicated struct {
 	Exact    bool // the cluster version has reached exactSince
 }
 
-// exactSince is the cluster version from which snapshots have the extended format, nodes compare
-// their states by exact.Frozen.Hash, and the result of a write must be UTF-8.
+// exactSince is the first cluster version with three newer rules: snapshots use the extended format
+// of package exact, nodes compare their states by exact.Frozen.Hash, and the strings in the result
+// of a write must be valid UTF-8.
 const exactSince = 4
 
-// stepKind is the kind of a step. The values are stored in stepID.
+// stepKind is the kind of a step, which is one atomic change of the state. The values are stored in
+// the log and in snapshots, as part of a stepID.
 type stepKind int
 
 const (
@@ -53,11 +55,11 @@ const (
 	stepRecount                 // recompute what the members' releases have in common
 	stepUpgrade                 // upgrade the state to the next version
 	stepTimer                   // run the application's timer
-	stepSkipped                 // stands in for a step that panicked
+	stepSkipped                 // record that a step panicked, in place of running that step
 )
 
-// timerBackoff is how long a timer that panicked waits for its next run, unless a write comes
-// first.
+// timerBackoff is the delay before the application's timer runs again after it panicked. A write
+// also runs the timer, and may do so earlier.
 const timerBackoff = time.Minute
 
 // Apply executes a command, then any upgrades that have become possible, then the timer. It panics,
@@ -74,7 +76,9 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) []byte {
 		panic(m.fatal)
 	}
 	if _, isReport := decodePanicReport(command); isReport {
-		return reply // a timer that always panics would otherwise cause reports without end
+		// Do not run the timer after a panic report. If the timer always panics, each report would
+		// cause another one.
+		return reply
 	}
 	m.updateVersion(ctx)
 	m.tryTimer(ctx)
@@ -82,7 +86,8 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) []byte {
 	return reply
 }
 
-// runStep executes one step, without protection against panics. Only a command has a reply.
+// runStep executes one change of the state, such as a command or a timer run, and does not recover
+// from panics. The reply is nil unless kind is stepCommand.
 func (m *Machine) runStep(ctx *statemachine.Context, kind stepKind, command []byte) (reply []byte) {
 	m.Op++
 	m.restoredHash = 0
@@ -107,7 +112,7 @@ func (m *Machine) runStep(ctx *statemachine.Context, kind stepKind, command []by
 	return reply
 }
 
-// runCommand executes a command, and adds it and its reply to the hash of results.
+// runCommand executes a command, and adds the command and its reply to the running hash m.Results.
 func (m *Machine) runCommand(ctx *statemachine.Context, command []byte) (reply []byte) {
 	report, isReport := decodePanicReport(command)
 	switch {
@@ -119,7 +124,7 @@ func (m *Machine) runCommand(ctx *statemachine.Context, command []byte) (reply [
 		reply = m.runOperation(ctx, command)
 	case command[0] == kindHash:
 		m.fatal = m.compare(ctx, command)
-		return nil // a report holds one node's own hash, so it stays out of the hash of results
+		return nil // the command holds one node's own state hash, so it is not added to m.Results
 	case command[0] == kindStart:
 		reply = m.Members.start()
 	case command[0] == kindHold:
@@ -153,13 +158,13 @@ func (m *Machine) runOperation(ctx *statemachine.Context, encoded []byte) []byte
 			panic(err) // the write may have changed the state, so it must be rolled back
 		}
 		refused := o.Refuse(err)
-		refused.Own = false // the operation itself has succeeded
+		refused.Own = false // the error comes from encoding the result, not from the operation
 		return refusalReply(refused)
 	}
 	return append([]byte{replyResult}, result...)
 }
 
-// context returns the context for the application's code in the current step or read.
+// context returns the Context that is passed to the application's operations, timer and upgrades.
 func (m *Machine) context(ctx *statemachine.Context) Context {
 	c := Context{
 		Op: m.Op, LogTime: time.Duration(ctx.LogTime) * time.Millisecond, Version: m.version(),
@@ -175,7 +180,7 @@ func (m *Machine) context(ctx *statemachine.Context) Context {
 // version returns the version of the state.
 func (m *Machine) version() int { return max(1, m.app.Since, m.Members.Version) }
 
-// Query executes a read, or a control query of this node.
+// Query executes a read operation, or one of the internal queries that command.go lists.
 func (m *Machine) Query(ctx *statemachine.Context, query []byte) []byte {
 	if report, ok := decodePanicReport(query); ok {
 		return codec.AppendBool(nil, m.Panics.has(report))
@@ -197,7 +202,7 @@ func (m *Machine) Query(ctx *statemachine.Context, query []byte) []byte {
 	if refused := m.refuseEarlyRead(query); refused != nil {
 		return refusalReply(refused)
 	}
-	if m.MustWait(query) { // the state has changed since the caller's readiness check
+	if m.MustWait(query) { // a blocking read was found ready, but the state has changed since
 		return refusalReply(&operation.Refusal{Code: "not_ready"})
 	}
 	var reply []byte
@@ -220,18 +225,19 @@ func (m *Machine) MustWait(encoded []byte) (wait bool) {
 // Due returns the log time, in milliseconds, at which the timer runs next, or 0 if it is not set.
 func (m *Machine) Due() uint64 { return uint64(m.due.Milliseconds()) }
 
-// Expire runs the timer, under an op number of its own.
+// Expire runs the application's timer when it is due. The run gets its own operation number
+// (statemachine.Context.Op).
 func (m *Machine) Expire(ctx *statemachine.Context) {
 	ctx.NextOp()
 	m.tryTimer(ctx)
 }
 
-// Dated marks the machine as one whose timer may compare dates with the wall clock, so that the
-// timer also runs when the wall clock jumps.
+// Dated is a marker method. It makes the node run the application's timer also when the wall clock
+// jumps, because the timer may compare dates with Context.Now.
 func (m *Machine) Dated() {}
 
-// tryTimer runs the timer as a step. It does nothing until all members have a timer, because all
-// must execute the same steps.
+// tryTimer runs the application's timer, and rolls back its changes if it panics. It does nothing
+// until every member's release has a timer, because all members must make the same changes.
 func (m *Machine) tryTimer(ctx *statemachine.Context) {
 	if !m.Members.Timed {
 		return
@@ -247,13 +253,14 @@ func (m *Machine) runTimer(ctx Context) time.Duration {
 	if delay <= 0 {
 		return 0
 	}
-	// Log time counts milliseconds. Round up, because nothing would be due in an earlier run.
+	// Log time has a resolution of one millisecond. Round up, or the timer would run just before its
+	// deadline and find nothing to do.
 	return (ctx.LogTime + delay + time.Millisecond - 1).Truncate(time.Millisecond)
 }
 
-// Hash returns the hash of results, mixed with the application's own hash if it has one. Right
-// after Restore it returns the hash in the snapshot, which another release may have computed in
-// another way.
+// Hash returns the running hash of all writes and their results, mixed with the application's own
+// hash (App.Hash) if it has one. Right after Restore it returns the hash that is recorded in the
+// snapshot, because the release that wrote the snapshot may have computed it differently.
 func (m *Machine) Hash() uint64 {
 	switch {
 	case m.restoredHash != 0:

@@ -8,20 +8,23 @@ import (
 
 // The caller of a write that panicked is told that nothing changed. That must remain true when a
 // later release fixes the panic and replays the same log at startup. So each node reports its
-// panics in the log. A starting node pre-scans its log for these reports, and skips every step that
-// panicked on a majority.
+// panics in the log. Before a starting node replays its log, it searches the log for these reports.
+// It then skips every command, timer run or upgrade that panicked on a majority.
 
-// stepID identifies a step in the same way on all nodes. It is stored.
+// stepID identifies a step (a command, a timer run or an upgrade) in the same way on all nodes. Its
+// field names are a stored format.
 type stepID struct {
 	Op      uint64 // statemachine.Context.Op
 	Task    stepKind
-	Version int // of the state before the step; it distinguishes upgrades that share an Op
+	Version int // the state's version before the step; distinguishes upgrades with the same Op
 }
 
-// thing is the name under which a panicReport stores its stepID.
+// thing is an alias that preserves a stored format: panicReport embeds a stepID, and an embedded
+// field is encoded under the name of its type, which in existing logs is "thing".
 type thing = stepID
 
-// panicReport is the command by which a node reports that a step panicked on it. It is stored.
+// panicReport is the command by which a node reports that a command, timer run or upgrade panicked
+// on that node. Its field names are a stored format.
 type panicReport struct {
 	thing
 	Node uint64
@@ -29,8 +32,9 @@ type panicReport struct {
 
 var panicReportType = mustType[panicReport]()
 
-// panicPrefix begins every encoded panicReport. It is long, so that the pre-scan rarely has to
-// decode an entry without a report.
+// panicPrefix begins every encoded panicReport. To find the reports in entries that it has not
+// applied yet, a node searches them for these bytes, and decodes only those that match. A long
+// prefix makes false matches rare.
 const panicPrefix = string(rune(kindPanic)) + "it has panicked"
 
 func (r panicReport) command() []byte { return panicReportType.Append([]byte(panicPrefix), &r) }
@@ -54,7 +58,7 @@ func reportedByMajority(id stepID, members []uint64, reported func(panicReport) 
 	return count > len(members)/2
 }
 
-// maxPanics bounds each list of panics. Older ones are dropped.
+// maxPanics is the maximum length of each list of panics. A full list drops its oldest element.
 const maxPanics = 1000
 
 // appendBounded appends an element, and keeps only the last maxPanics.
@@ -63,21 +67,22 @@ func appendBounded[T any](list []T, element T) []T {
 	return slices.Clip(list[max(0, len(list)-maxPanics):])
 }
 
-// panicHistory holds the most recent panics. It is stored.
+// panicHistory holds the most recent panics. Its field names are a stored format.
 type panicHistory struct {
 	Here []stepID      // the steps that this node rolled back or skipped
-	Told []panicReport // the reports of all nodes
+	Told []panicReport // the panic reports in the log, from all nodes
 }
 
 func (h *panicHistory) has(r panicReport) bool { return slices.Contains(h.Told, r) }
 
-// record adds a report. It returns an error if the step has now panicked on a majority, but
-// succeeded on this node, whose state has therefore diverged.
+// record adds a panic report from the log. It returns an error if a majority has now reported a
+// panic in a step that succeeded on this node, because this node's state has then diverged.
 func (h *panicHistory) record(r panicReport, members []uint64) error {
 	if !h.has(r) {
 		h.Told = appendBounded(h.Told, r)
 	}
-	// Several steps share an Op, so even some steps of the oldest Op may have been dropped.
+	// If h.Here is full, it may have dropped the reported step, so this node cannot tell whether the
+	// step succeeded here. That includes the oldest Op in the list, since several steps share an Op.
 	dropped := len(h.Here) == maxPanics && r.Op <= h.Here[0].Op
 	if dropped || slices.Contains(h.Here, r.thing) || !reportedByMajority(r.thing, members, h.has) {
 		return nil
@@ -87,10 +92,12 @@ func (h *panicHistory) record(r panicReport, members []uint64) error {
 		"(member replace)", r.Op)
 }
 
-// Foresees returns the prefix of the commands that the pre-scan must pass to Foresee.
+// Foresees returns the prefix of panic reports. The node looks ahead in its log, mainly at startup,
+// and passes each command with this prefix to Foresee before it applies the preceding entries.
 func (m *Machine) Foresees() string { return panicPrefix }
 
-// Foresee records a panic report that the pre-scan found in the part of the log not yet applied.
+// Foresee records a panic report that the node found in a log entry that it has not applied yet.
+// The state machine can then skip a step that is known to have panicked on a majority.
 func (m *Machine) Foresee(command []byte) {
 	if r, ok := decodePanicReport(command); ok {
 		if m.prescanned == nil {
@@ -100,20 +107,23 @@ func (m *Machine) Foresee(command []byte) {
 	}
 }
 
-// mustSkip reports whether the pre-scan found that the step panicked on a majority.
+// mustSkip reports whether a majority of the members reported a panic in the step, according to the
+// reports in later log entries, which Foresee has recorded.
 func (m *Machine) mustSkip(id stepID, members []uint64) bool {
 	return len(m.prescanned) > 0 &&
 		reportedByMajority(id, members, func(r panicReport) bool { return m.prescanned[r] })
 }
 
-// skip runs a stepSkipped in place of a step that panicked, on this node or on a majority.
+// skip records that a step panicked, on this node or on a majority, and leaves the application's
+// state unchanged. The record takes the step's place in the undo log.
 func (m *Machine) skip(at position, id stepID) {
 	s := step{at: at, kind: stepSkipped, command: panicReport{thing: id}.command()}
 	m.replay(&s)
 	m.undo.steps = append(m.undo.steps, s)
 }
 
-// panicQueue passes the steps that panicked from the machine to the goroutine that reports them.
+// panicQueue passes the IDs of steps that panicked from the state machine to the goroutine that
+// reports them in the log.
 type panicQueue struct {
 	mu    sync.Mutex
 	steps []stepID

@@ -11,27 +11,30 @@ import (
 
 // During a rolling upgrade, members with old and new releases execute the same log, so the log may
 // hold only what all of them support. Each node announces its release in the log when it starts,
-// and the machine keeps the intersection of the members' releases.
+// and the state machine tracks which operations and input fields all these releases have in common.
 
-// release describes what one node's release supports. It is stored.
+// release describes what one node's build of the application supports. Its field names are a stored
+// format.
 type release struct {
 	Node    uint64
 	Version int  // App.Version
 	Since   int  // App.Since
 	Timer   bool // the release has a timer
 
-	// Operations maps each operation's name to its features: those of Operation.features, and the
-	// JSON name of each input field after jsonPrefix.
+	// Operations maps each operation's name to its features: strings that describe the operation's
+	// input. They are the result of Operation.features, followed by jsonPrefix plus the JSON name of
+	// each input field.
 	Operations map[string][]string
 }
 
-// jsonPrefix marks a feature that is the JSON name of an input field.
+// jsonPrefix precedes the JSON name of an input field in the lists of release.Operations.
 const jsonPrefix = "."
 
 var releaseType = mustType[release]()
 
-// features returns the kind of the operation's input, and the name and kind of each field in it, as
-// package exact encodes them. A release needs these features to decode an input.
+// features returns strings that describe the operation's input as package exact encodes it: the
+// kind of its type, and the name and kind of each field. Another release can decode every such
+// input only if its own list has all these strings.
 func (o *Operation) features() []string {
 	return append([]string{o.input.Kind()}, o.input.Fields()...)
 }
@@ -52,13 +55,15 @@ func (a *App) Announcement(node uint64) []byte {
 	return releaseType.Append([]byte{kindAnnounce}, &r)
 }
 
-// releases holds the members' announcements, and what follows from them. It is stored.
+// releases holds the release that each member has announced, and the operations, input fields
+// (together: features) and versions that the cluster may therefore use. Its field names are a
+// stored format.
 type releases struct {
 	Told    map[uint64]release  // the latest announcement of each node
-	Counted []uint64            // the members at the last recount; nil forces a new one
-	Begun   map[string][]string // the enabled features: all members had them, and no hold applied
-	Known   map[string][]string // the part of Begun that all members still have; nil before the start
-	Common  int                 // the highest version that all members have had; 0 before the start
+	Counted []uint64            // the members when recount last ran; nil makes it run again
+	Begun   map[string][]string // the features that were enabled when all members had them
+	Known   map[string][]string // the part of Begun that all members still have; nil at first
+	Common  int                 // the highest version that all members have had; 0 at first
 	Version int                 // the version of the state; 0 means 1
 	Failed  int                 // the value of Common when an upgrade last panicked
 	Timed   bool                // the timer is enabled: all members had one at the same time
@@ -81,7 +86,7 @@ func (r *releases) has(encoded []byte) bool {
 	return !differ
 }
 
-// record executes a kindAnnounce command.
+// record executes a kindAnnounce command: it stores which release a node runs.
 func (r *releases) record(encoded []byte) (reply []byte) {
 	var announced release
 	if err := releaseType.Decode(encoded, &announced); err != nil {
@@ -95,9 +100,9 @@ func (r *releases) record(encoded []byte) (reply []byte) {
 	return []byte{replyResult}
 }
 
-// start executes a kindStart command, which lets a new cluster start with the members that have
-// announced their releases so far. In a running cluster it only causes a recount, so that an idle
-// cluster notices a membership change.
+// start executes a kindStart command. A new cluster then stops waiting for all members to announce
+// their releases, and takes its first version from those that have. In a running cluster the
+// command only makes recount run, so that an idle cluster notices a membership change.
 func (r *releases) start() (reply []byte) {
 	r.Hasty, r.Counted = true, nil
 	return []byte{replyResult}
@@ -105,9 +110,10 @@ func (r *releases) start() (reply []byte) {
 
 // recount recomputes what the members' releases have in common.
 //
-// A feature is disabled while any member lacks it, because that member may have been rolled back to
-// an older release. A new feature is enabled only when all members have announced it, upgrades are
-// not held, and the state has had the upgrades of the release that brings it.
+// A feature (an operation or an input field) is disabled while any member lacks it, because that
+// member may have been rolled back to an older release. A new feature is enabled only when all
+// members have announced it, hold-upgrades is not set, and the state has been upgraded to the
+// version that all members support.
 func (r *releases) recount(members []uint64) {
 	r.Counted, r.Lacks = slices.Clone(members), r.describeMismatch(members)
 	var announced []release
@@ -125,7 +131,9 @@ func (r *releases) recount(members []uint64) {
 	}
 	oldest := slices.MinFunc(announced, func(a, b release) int { return a.Version - b.Version })
 	r.Common = max(r.Common, oldest.Version)
-	if first { // the first version must not depend on the release that executes this step
+	if first {
+		// A new cluster takes its first version from the announcements in the log, not from this node's
+		// own release, so that all nodes choose the same version.
 		r.Version = slices.MinFunc(announced, func(a, b release) int { return a.Since - b.Since }).Since
 	}
 	if first || !r.upgradePending() {
@@ -135,7 +143,7 @@ func (r *releases) recount(members []uint64) {
 	}
 }
 
-// upgradePending reports whether the state lacks an upgrade that all members have.
+// upgradePending reports whether the state's version is below the version that all members support.
 func (r *releases) upgradePending() bool { return max(1, r.Version) < r.Common }
 
 // sameVersion reports whether all members have announced releases with the same version.
@@ -146,13 +154,14 @@ func (r *releases) sameVersion(members []uint64) bool {
 	})
 }
 
-// intersect returns the operations and features that all the releases have, too.
-func intersect(operations map[string][]string, all []release) map[string][]string {
+// intersect returns a copy of operations, which maps operation names to their features (see
+// release.Operations), without the features that any announced release lacks.
+func intersect(operations map[string][]string, announced []release) map[string][]string {
 	common := map[string][]string{}
 	for name, features := range operations {
 		for _, f := range features {
 			lacks := func(r release) bool { return !slices.Contains(r.Operations[name], f) }
-			if !slices.ContainsFunc(all, lacks) {
+			if !slices.ContainsFunc(announced, lacks) {
 				common[name] = append(common[name], f)
 			}
 		}
@@ -160,8 +169,9 @@ func intersect(operations map[string][]string, all []release) map[string][]strin
 	return common
 }
 
-// enabled reports whether the cluster may use these features of an operation. Before the cluster
-// has started, the releases announced so far decide.
+// enabled reports whether the cluster may use an operation with the given features, which describe
+// its input fields. Until a new cluster has agreed on its first version, it is enough that all
+// releases announced so far have them.
 func (r *releases) enabled(operation string, features []string) bool {
 	if r.Known != nil {
 		return containsAll(r.Known[operation], features)
@@ -174,7 +184,8 @@ func (r *releases) enabled(operation string, features []string) bool {
 	return true
 }
 
-// membersWithout returns the members whose announced release lacks one of an operation's features.
+// membersWithout returns the members whose announced release lacks the operation, or any of the
+// given features, which describe its input fields.
 func (r *releases) membersWithout(members []uint64, operation string, features []string) []uint64 {
 	var nodes []uint64
 	for _, node := range members {
@@ -189,8 +200,9 @@ func containsAll(set, elements []string) bool {
 	return !slices.ContainsFunc(elements, func(e string) bool { return !slices.Contains(set, e) })
 }
 
-// describeMismatch names an operation that some members have and others lack, wholly or in part, or
-// returns "" if there is none. The string is stored in snapshots.
+// describeMismatch returns a message that names an operation which some members have, while others
+// lack it or some of its input fields. It returns "" if there is none. The message is stored in
+// snapshots.
 func (r *releases) describeMismatch(members []uint64) string {
 	for _, member := range members {
 		operations := r.Told[member].Operations

@@ -103,7 +103,7 @@ func TestRolloutStopsAtPanickedUpgrade(t *testing.T) {
 	addUpgrade(r.next, func(*table, Context) { panic("no") })
 	r.start(r.old, 1, 2, 3)
 	r.start(r.next, 1, 2, 3)
-	r.expect("upgrade has panicked")
+	r.expect("that release's version panicked")
 }
 
 func TestRolloutStartsTimerAfterUpgrades(t *testing.T) {

@@ -16,7 +16,8 @@ const (
 	replyRefusal
 )
 
-// WithDefaults returns r with a valid status, code and title.
+// WithDefaults returns a copy of r in which defaults replace an empty code, an empty title, and a
+// status outside 400 to 599.
 func WithDefaults(r operation.Refusal) *operation.Refusal {
 	if r.Status < 400 || r.Status > 599 {
 		r.Status = 409
@@ -47,7 +48,7 @@ func (a *App) panicReply(encoded []byte) []byte {
 	})
 }
 
-// describe names the operation of a command or query, as the subject of a message.
+// describe returns "the operation NAME" for a command or query, to begin a message with.
 func (a *App) describe(encoded []byte) string {
 	if o, _, err := a.decode(encoded); err == nil {
 		return "the operation " + o.Name
@@ -55,7 +56,8 @@ func (a *App) describe(encoded []byte) string {
 	return "an operation"
 }
 
-// FormatResult returns the JSON result in a reply, or the refusal in it.
+// FormatResult decodes a reply of the state machine, which holds either a JSON result or an error
+// for the caller.
 func FormatResult(reply []byte) (result []byte, refused *operation.Refusal) {
 	if len(reply) > 0 && reply[0] == replyResult {
 		return reply[1:], nil
@@ -67,8 +69,9 @@ func FormatResult(reply []byte) (result []byte, refused *operation.Refusal) {
 	return nil, refused
 }
 
-// hashedPart returns the part of a reply that goes into replicated.Results. For a refusal that is
-// only the code, so that a release which rewords its errors does not fail a comparison.
+// hashedPart returns the part of a reply that is added to the running hash replicated.Results. Of
+// an error reply, only the code is hashed, so that nodes do not appear to have diverged when a
+// release rewords its errors.
 func hashedPart(reply []byte) []byte {
 	if len(reply) > 0 && reply[0] == replyRefusal {
 		_, refused := FormatResult(reply)

@@ -13,31 +13,36 @@ import (
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
-// A step that panics may leave the state half changed. Copying the state before every step would be
-// too slow, so the machine keeps a checkpoint and the steps since then. To roll back, it restores
-// the checkpoint and replays those steps. Steps are deterministic, so every node does the same.
+// A step (a command, a timer run or an upgrade) that panics may leave the state half changed.
+// Copying the state before every step would be too slow, so the state machine keeps a checkpoint
+// and the steps since then. To roll back, it restores the checkpoint and replays those steps. Steps
+// are deterministic, so every node does the same.
 
-// undoLog holds a checkpoint and the steps that lead from it to the current state.
+// undoLog holds what is needed to roll back after a panic: a checkpoint of the state, and the steps
+// that lead from the checkpoint to the current state.
 type undoLog struct {
 	header *snapshotHeader // the bookkeeping at the checkpoint; nil before the first checkpoint
 	state  *exact.Frozen   // the state at the checkpoint; nil if the application has App.Freeze
-	custom io.WriterTo     // the result of App.Freeze otherwise
+	custom io.WriterTo     // the state at the checkpoint, if the application has App.Freeze
 
 	steps []step
-	bytes int // the memory that steps takes
+	bytes int // memory used by the steps slice and its commands
 
-	// These times only decide when the next checkpoint is taken, and do not affect the state.
+	// How long the last checkpoint took, and how long the steps since then took. These times only
+	// decide when the next checkpoint is taken, and do not affect the state.
 	checkpointTime, stepsTime time.Duration
 }
 
-// step holds what is needed to replay a step.
+// step is one atomic change of the state (a command, a timer run or an upgrade), with all that is
+// needed to replay it.
 type step struct {
 	at      position
 	kind    stepKind
 	command []byte
 }
 
-// position holds the fields of a statemachine.Context that a step can depend on.
+// position is where and when a step ran: the fields of its statemachine.Context that can affect the
+// result.
 type position struct {
 	index, op, logTime, now, version uint64
 	members                          []uint64
@@ -47,8 +52,9 @@ func positionOf(ctx *statemachine.Context) position {
 	return position{ctx.Index, ctx.Op, ctx.LogTime, ctx.Now, ctx.Version, ctx.Members}
 }
 
-// The machine takes a new checkpoint when at least minUndoSteps steps have together taken
-// checkpointFactor times as long as the last checkpoint, or when they exceed maxUndoBytes.
+// The state machine takes a new checkpoint when there have been at least minUndoSteps steps since
+// the last one, and running them took checkpointFactor times as long as taking that checkpoint. It
+// also takes one when the recorded steps use more than maxUndoBytes of memory.
 const (
 	minUndoSteps     = 256
 	checkpointFactor = 20
@@ -56,8 +62,9 @@ const (
 	stepBytes        = int(unsafe.Sizeof(step{}))
 )
 
-// tryStep runs a step. If the step panics, or is known to have panicked on a majority, the state
-// stays unchanged and tryStep returns false.
+// tryStep runs one change of the state, such as a command or a timer run. If the change panics, or
+// the log shows that it panicked on a majority of the nodes, the state stays unchanged and tryStep
+// returns false.
 func (m *Machine) tryStep(ctx *statemachine.Context, kind stepKind, command []byte) (
 	reply []byte, ok bool,
 ) {
@@ -108,7 +115,8 @@ func (m *Machine) checkpoint() {
 	m.undo.checkpointTime = time.Since(start)
 }
 
-// rollBack returns the machine to its state after the last completed step.
+// rollBack undoes the partial changes of a step that panicked. It restores the last checkpoint, and
+// replays the steps that completed after it.
 func (m *Machine) rollBack() {
 	u := m.undo
 	m.replicated, m.due = u.header.replicated, u.header.Due
@@ -135,8 +143,9 @@ func (m *Machine) replay(s *step) {
 	}, s.kind, s.command)
 }
 
-// tryRead calls read, which runs a read or a ready function for the encoded call. It returns false
-// if read panics. Reads do not change the state, so there is nothing to roll back.
+// tryRead calls read, which runs a read operation or a ready function, and returns false if it
+// panics. Neither changes the state, so there is nothing to roll back. encoded is the command or
+// query, whose operation the log message names.
 func (m *Machine) tryRead(encoded []byte, read func()) (ok bool) {
 	if !m.app.UnderTest {
 		defer func() {

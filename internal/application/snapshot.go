@@ -9,7 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/exact"
 )
 
-// snapshotHeader precedes the application's state in a snapshot. It is stored.
+// snapshotHeader precedes the application's state in a snapshot. Its field names are a stored
+// format.
 type snapshotHeader struct {
 	replicated
 	Due  time.Duration // Machine.due
@@ -18,7 +19,8 @@ type snapshotHeader struct {
 
 var snapshotHeaderType = mustType[snapshotHeader]()
 
-// mustType returns the encoding of one of this package's own types.
+// mustType returns the encoder for T, which is one of this package's own types. It panics if
+// package exact cannot encode T.
 func mustType[T any]() *exact.Type {
 	t, err := exact.For[T]()
 	if err != nil {
@@ -27,13 +29,14 @@ func mustType[T any]() *exact.Type {
 	return t
 }
 
-// snapshot is a point-in-time view of a machine.
+// snapshot is a point-in-time view of a Machine.
 type snapshot struct {
 	header []byte
 	state  io.WriterTo
 }
 
-// Snapshot returns a view of the machine that another goroutine can write while commands continue.
+// Snapshot returns a point-in-time view of the state. Another goroutine can write the view out
+// while more commands are applied.
 func (m *Machine) Snapshot() io.WriterTo {
 	h := snapshotHeader{replicated: m.replicated, Due: m.due, Hash: m.Hash()}
 	s := &snapshot{header: snapshotHeaderType.Append(nil, &h)}
@@ -79,7 +82,8 @@ func (m *Machine) Restore(from io.Reader) error {
 		err = m.app.stateType.Read(from, state)
 	}
 	if err != nil {
-		return fmt.Errorf("the state of %s: %w", m.app.Name, explainMissingField(err))
+		return fmt.Errorf("cannot read the state of %s from the snapshot: %w", m.app.Name,
+			explainMissingField(err))
 	}
 	m.state, m.replicated, m.due, m.undo = state, h.replicated, h.Due, undoLog{}
 	m.restoredHash, m.stateHash = h.Hash, nil

@@ -11,9 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
-// updateVersion recomputes what all members support, after a membership change or a new
-// announcement, and runs the upgrades that all of them have. It panics if the cluster has moved
-// beyond this release.
+// updateVersion runs after the membership has changed or a node has announced its release. It
+// recomputes what all members support, and runs the upgrades that all their releases declare. It
+// panics if this node's release is too old for the cluster.
 //
 // An upgrade that panicked is retried only when all members have a release with a higher version.
 // Otherwise it could succeed on the members that have the fix, and panic on the others.
@@ -72,11 +72,13 @@ func (a *App) checkVersion(version int) error {
 		"up to %d: %w", version, a.Name, a.Version(), api.ErrNeedsUpgrade)
 }
 
-// checkCompatible returns an error if this release lacks the cluster's version or its timer.
+// checkCompatible returns an error if this release is too old for the version of the cluster's
+// state, or if the cluster runs the application's timer and this release declares none.
 func (a *App) checkCompatible(r *releases) error {
 	if r.Timed && a.Timer == nil {
-		return fmt.Errorf("the cluster runs a timer of %s, but this release has none: %w. If this "+
-			"release is the newer one, it must keep a timer", a.Name, api.ErrNeedsUpgrade)
+		return fmt.Errorf("the cluster runs a timer for application %s, but this release declares "+
+			"no timer: %w. If this release is the newer one, it must still call App.Timer", a.Name,
+			api.ErrNeedsUpgrade)
 	}
 	return a.checkVersion(r.Version)
 }

@@ -13,36 +13,38 @@ import (
 type Submit struct {
 	Ticket  replica.Ticket
 	Request api.Request
-	Until   uint64    // deadline in ms; ignored with Wait
-	Wait    *api.Wait // blocks the write until it is ready; nil: it never blocks
+	Until   uint64    // deadline in monotonic ms; ignored if Wait is set
+	Wait    *api.Wait // if not nil, the write blocks until the state machine is ready for it
 }
 
-// Read is a client's read. It comes out once: in Effects.Queries for the applier to answer, or
-// answered in Effects.ReadAnswers.
+// Read is a client's read. The host returns it exactly once: either in Effects.Queries, for the
+// applier goroutine to execute, or already answered in Effects.ReadAnswers.
 type Read struct {
 	Ticket  replica.Ticket
 	Query   []byte
 	Options api.ReadOptions
-	Until   uint64 // deadline in ms; ignored with Wait
+	Until   uint64 // deadline in monotonic ms; ignored if Wait is set
 
-	// Wait blocks a MachineQuery until it is ready; nil: it never blocks. Such a read is always
-	// answered in Effects.ReadAnswers: with CodeMustWait if the wait ends first, and with CodeExpired
-	// if it is cancelled.
+	// Wait, if not nil, makes a MachineQuery block until the state machine is ready for it. Such a
+	// read is always answered in Effects.ReadAnswers: with CodeMustWait if its waiting time ends
+	// first, and with CodeExpired if it is cancelled.
 	Wait *api.Wait
 }
 
 // never is a time later than every deadline.
 const never = ^uint64(0)
 
-// ownRead marks the tickets of the reads and proposals that the host makes itself. The other bits
-// are the ticket of the client's request that they serve, or a counter marked with noClient.
+// A ticket is the number that matches a request with its answer. The bit ownRead is set in the
+// tickets of reads and proposals that the host makes itself. The remaining bits hold the ticket of
+// the client request that the host is serving or, if noClient is also set, a counter.
 const (
 	ownRead  replica.Ticket = 1 << 63
 	noClient replica.Ticket = 1 << 62 // above the tickets of all clients
 )
 
-// OwnRead reports whether the host made a read itself, and returns the ticket of the client's
-// request that the read serves, or 0. The result of such a read must go to TakeOwnRead.
+// OwnRead reports whether ticket t belongs to a read that the host started itself, such as a
+// readiness check. It also returns the ticket of the client request that the read serves, or 0 if
+// there is none. The caller must pass the result of the host's own read to TakeOwnRead.
 func OwnRead(t replica.Ticket) (client replica.Ticket, own bool) {
 	if t&noClient != 0 {
 		return 0, true
@@ -50,15 +52,16 @@ func OwnRead(t replica.Ticket) (client replica.Ticket, own bool) {
 	return t &^ ownRead, t&ownRead != 0
 }
 
-// callers holds the requests that the host answers in several steps. The replica holds all others.
+// callers holds the client requests that the host answers in several steps, mainly blocking ones.
+// All other requests go straight to the replica.
 type callers struct {
 	waiters  []*waiter // sorted by ticket
 	queues   waitQueues
-	earliest uint64 // ms; no waiter times out before
-	watching bool   // see watchState
+	earliest uint64 // no waiter times out before this time, in monotonic ms
+	watching bool   // applied entries report the requests that they decide; see watchState
 
-	reads    map[replica.Ticket]func(api.ReadResult) // continuations of the host's own reads
-	lastRead replica.Ticket                          // counts the reads that serve no client
+	reads    map[replica.Ticket]func(api.ReadResult) // callbacks for the host's own reads, by ticket
+	lastRead replica.Ticket                          // ticket counter for reads that serve no client
 }
 
 func (c *callers) find(t replica.Ticket) (at int, found bool) {
@@ -72,15 +75,16 @@ func (c *callers) add(w *waiter) {
 	c.waiters = slices.Insert(c.waiters, at, w)
 }
 
-// remove forgets a request that has its answer. For took, see waitQueues.leave.
-func (c *callers) remove(w *waiter, took bool) {
+// remove forgets a request that has been answered. executed reports whether its write was executed;
+// if not, the next request in its wait queue may be woken in its place.
+func (c *callers) remove(w *waiter, executed bool) {
 	w.step = answered
 	if at, found := c.find(w.Ticket); found {
 		c.waiters = slices.Delete(c.waiters, at, at+1)
 		delete(c.reads, ownRead|w.Ticket)
 	}
 	if w.queues != nil {
-		c.queues.leave(w, took)
+		c.queues.leave(w, executed)
 	}
 }
 
@@ -160,7 +164,8 @@ func (h *Host) readAtLeader(q Read) {
 	})
 }
 
-// readOwn reads this node's state for the host itself, and calls then once with the result.
+// readOwn reads this node's state for the host itself, not for a client. It calls the callback
+// once, with the result.
 func (h *Host) readOwn(q Read, then func(api.ReadResult)) {
 	c := &h.callers
 	c.lastRead++
@@ -169,8 +174,8 @@ func (h *Host) readOwn(q Read, then func(api.ReadResult)) {
 	h.readHere(&q)
 }
 
-// TakeOwnRead continues with the result of a read that the host made itself (OwnRead). It ignores
-// the result if the request that needed it has been answered meanwhile.
+// TakeOwnRead passes the result of a read that the host started itself (see OwnRead) to that read's
+// callback. It ignores the result if the client request that needed it has been answered meanwhile.
 func (h *Host) TakeOwnRead(a replica.ReadAnswer) {
 	if then := h.callers.reads[a.Ticket]; then != nil {
 		delete(h.callers.reads, a.Ticket)
@@ -178,14 +183,17 @@ func (h *Host) TakeOwnRead(a replica.ReadAnswer) {
 	}
 }
 
-// isPending reports whether a request is in progress at this node. It takes linear time.
+// isPending reports whether the request with the given ID is in progress at this node. It scans all
+// requests in progress.
 func (h *Host) isPending(id api.RequestID) bool {
 	return h.replica.Waits(id) ||
 		slices.ContainsFunc(h.callers.waiters, func(w *waiter) bool { return w.id() == id })
 }
 
-// cancel answers a request whose client has disconnected, or seems to have. A write that may block
-// finishes an attempt that is under way, and unless it is strict, it takes what is already there.
+// cancel ends a request whose client has disconnected, or seems to have: a client that has only
+// half-closed its connection still wants the answer. So a blocking write that is already proposed
+// runs to its end, unless it has AbortOnCancel. And a write that is not strict and is being checked
+// for readiness is still executed if it is ready. It does not go back to sleep.
 func (h *Host) cancel(t replica.Ticket) {
 	at, found := h.callers.find(t)
 	if !found {
@@ -201,13 +209,14 @@ func (h *Host) cancel(t replica.Ticket) {
 		}
 	case w.step == sleeping || w.read != nil || w.strict():
 		if w.step == querying {
-			h.replica.Leave(ownRead | t) // frees the read's share of the bytes in flight
+			h.replica.Leave(ownRead | t) // so that the read no longer counts toward MaxInflightBytes
 		}
 		h.refuse(w, api.CodeExpired)
 	}
 }
 
-// refuse answers a request of which no attempt is on its way to the log.
+// refuse fails a request with code, and reports a write as not applied. The caller must be sure
+// that no proposal of the write is in flight.
 func (h *Host) refuse(w *waiter, code api.Code) {
 	if w.read != nil {
 		h.answerRead(w, api.ReadResult{Code: code})
@@ -216,19 +225,21 @@ func (h *Host) refuse(w *waiter, code api.Code) {
 	}
 }
 
-// answer sends a write its result. For took, see waitQueues.leave.
-func (h *Host) answer(w *waiter, r api.Result, took bool) {
+// answer sends the result of a write to its client, and forgets the request. executed reports
+// whether this request's own proposal was executed; see waitQueues.leave.
+func (h *Host) answer(w *waiter, r api.Result, executed bool) {
 	h.out.Answers = append(h.out.Answers, replica.Answer{Ticket: w.Ticket, Result: r})
-	h.callers.remove(w, took)
+	h.callers.remove(w, executed)
 }
 
-// answerRead sends a blocking read its result.
+// answerRead sends the result of a blocking read to its client, and forgets the request.
 func (h *Host) answerRead(w *waiter, r api.ReadResult) {
 	h.out.ReadAnswers = append(h.out.ReadAnswers, replica.ReadAnswer{Ticket: w.Ticket, Result: r})
 	h.callers.remove(w, false)
 }
 
-// refuseWaiters refuses the waiters that are in one of the steps, because the node shuts down.
+// refuseWaiters is called when the node shuts down. It refuses each waiter whose current step is
+// one of steps.
 func (h *Host) refuseWaiters(steps ...step) {
 	for _, w := range slices.Clone(h.callers.waiters) {
 		if slices.Contains(steps, w.step) {
@@ -237,8 +248,9 @@ func (h *Host) refuseWaiters(steps ...step) {
 	}
 }
 
-// takeAnswers removes from the replica's effects the answers that are for the host itself, and
-// handles them.
+// takeAnswers handles the replica's answers to the host's own reads and proposals, and to writes
+// that a request fence refused. It removes them from fx, so that they do not reach a client
+// directly.
 func (h *Host) takeAnswers(fx *replica.Effects) {
 	fx.Answers = slices.DeleteFunc(fx.Answers, func(a replica.Answer) bool {
 		own := a.Ticket&ownRead != 0 || a.Fenced != nil
@@ -256,7 +268,7 @@ func (h *Host) takeAnswers(fx *replica.Effects) {
 	})
 }
 
-// Queued calls visit for each request in a wait queue, in the order of the tickets.
+// Queued calls visit for each request in a wait queue, in ascending order of tickets.
 func (h *Host) Queued(visit func(t replica.Ticket, id api.RequestID, sleeps bool)) {
 	for _, w := range h.callers.waiters {
 		if w.queues != nil {

@@ -1,5 +1,5 @@
-// Package host is one node as a value. It makes all of the node's decisions, but does no I/O,
-// starts no goroutine and reads no clock. Equal inputs give equal outputs.
+// Package host is the deterministic core of a node. It makes all of the node's decisions, but does
+// no I/O, starts no goroutine and reads no clock. Equal inputs give equal outputs.
 //
 // # What it is for
 //
@@ -18,7 +18,7 @@
 //	ticket     the number by which a client's request is matched with its answer
 //	waiter     a request that the host answers in several steps, usually because it may block
 //	attempt    one proposal of a blocking write, or one run of a blocking read
-//	offer      a machine's notice that an entry has made items available under a name
+//	offer      the state machine's notice that an entry made items available under a name
 //	drain      the start of a shutdown: new requests are refused, and leadership is handed over
 //
 // # The flow
@@ -40,24 +40,25 @@
 //
 // # Blocking requests
 //
-// A write or read with an api.Wait blocks until the machine is ready for it. It waits at the node
-// that received it, and nothing waits in the log (docs/adr/0013-waiting.md).
+// A write or read with an api.Wait blocks until the state machine is ready for it. It waits at the
+// node that received it, and nothing waits in the log (docs/adr/0013-waiting.md).
 //
-//  1. The request joins a wait queue for each of its names or, without names, the queue of its
-//     command. It joins before it reads the state, so no entry can fall between the two.
+//  1. The request joins a wait queue for each name that it waits for, such as a stack's. Without
+//     names, it joins the queue of requests with the same command. It joins before it reads the
+//     state, so it cannot miss an entry.
 //  2. It finds out whether it is ready, by a readiness check (api.WaitQuery) or by an attempt. If
 //     it is not, it sleeps, and records the index up to which it has seen the log.
-//  3. An offer of n items wakes the first n sleepers of that name. In the queue of a command, any
-//     entry wakes the first sleeper, which checks this node's state for the whole queue. So the
-//     cost of an entry does not grow with the number of equal waiters.
-//  4. A woken request makes an attempt. The log refuses a write that is no longer ready
-//     (api.Request.Try), as the applier does a read (api.TryQuery). The request then sleeps again
-//     in its old place, unless an entry that it has not seen wakes it at once.
-//  5. A woken request that leaves without its item passes the wake-up on to the next sleeper.
+//  3. An offer of n items wakes the first n sleeping requests of that name. In the queue of a
+//     command, any entry wakes the first request, which checks this node's state for the whole
+//     queue. So the cost of an entry does not grow with the number of identical requests.
+//  4. A woken request makes an attempt. The state machine refuses a write (api.Request.Try) or a
+//     read (api.TryQuery) that is no longer ready. The request then sleeps again in its old place,
+//     unless an entry that it has not seen wakes it at once.
+//  5. A woken request that leaves without taking its item wakes the next request in the queue.
 //
 // A write with an idempotency key or in a session is also woken when an entry decides its outcome:
-// a duplicate was executed, it was fenced, or its session ended. A restored snapshot wakes all
-// sleepers, because it does not record what its entries offered.
+// another request with the same ID was applied, the ID was fenced, or the session ended. A restored
+// snapshot wakes all sleeping requests, because it does not record what its entries offered.
 //
 // # Time
 //

@@ -12,26 +12,29 @@ import (
 // waitQueues holds the blocked requests of this node, and decides which of them an applied entry
 // wakes. The zero value is empty.
 //
-// A request with names is in the queue of each name, and an offer of n items wakes the first n
-// sleepers. A request without names is in the queue of its command, and after any entry the first
-// sleeper checks for the whole queue whether the command is ready.
+// A request may name what it waits for, such as a stack (api.Wait.Names). It is then in the queue
+// of each name, and an entry that makes n items available under a name wakes the first n sleeping
+// requests there. A request without names shares a queue with the requests that have the same
+// command. After any entry, the first of them checks for all whether the command is ready.
 type waitQueues struct {
 	byKey    map[queueKey]*waitQueue // no queue is empty
-	commands []*waitQueue            // the queues of commands, oldest first
+	commands []*waitQueue            // the queues that are keyed by a command, oldest first
 
-	// byID has the requests with an idempotency key or in a session, by sessionOrKey. A request and
-	// its duplicates may wait at the same time.
+	// byID indexes the requests that have an idempotency key or belong to a session; see
+	// sessionOrKey. The value is a list, because a request and its duplicates may wait at the same
+	// time.
 	byID  map[api.RequestID][]*waiter
-	woken []*waiter // since the last call of takeWoken, in order
+	woken []*waiter // the requests woken since the last call of takeWoken, in order
 }
 
-// queueKey identifies a queue: by the name of an offer, or by the bytes of a command or query.
+// queueKey identifies a wait queue: by the name that its requests wait for, such as a stack's, or,
+// if isCommand is set, by the bytes of the command or query that they share.
 type queueKey struct {
 	name      string
 	isCommand bool
 }
 
-// compare orders keys, so that the order of a map never decides which request goes first.
+// compare orders keys, so that map iteration order never decides which request is woken first.
 func (k queueKey) compare(other queueKey) int {
 	switch {
 	case k.isCommand == other.isCommand:
@@ -42,21 +45,23 @@ func (k queueKey) compare(other queueKey) int {
 	return -1
 }
 
-// waitQueue has the requests that wait for the same thing, in order of arrival. A request keeps its
-// place while it is awake.
+// waitQueue holds the blocked requests that wait for the same thing, in order of arrival. A request
+// that is woken keeps its place in the queue, in case it has to sleep again.
 type waitQueue struct {
 	queueKey
 	waiters []*waiter
-	offered uint64 // index of the newest entry that made an offer, or of a restored snapshot
+	// offered is the index of the newest entry that made items available under the queue's name, or
+	// of a restored snapshot, which may contain such entries.
+	offered uint64
 
-	// Only in the queue of a command:
+	// These fields are used only if the queue is keyed by a command (isCommand).
 	changed  uint64 // index of the newest applied entry
 	blocked  uint64 // newest index at which the command was found not ready
-	checking bool   // a waiter is awake on behalf of the queue
+	checking bool   // one request has been woken to check readiness for the whole queue
 }
 
-// join appends w to the queues of names or, without names, to the queue of its command. w is not
-// asleep yet: it has to find out first that it is not ready.
+// join appends w to the queue of each name or, if names is empty, to the queue of requests with the
+// same command. w does not sleep yet: the caller first checks whether it is ready.
 func (qs *waitQueues) join(w *waiter, names []string) {
 	if qs.byKey == nil {
 		qs.byKey, qs.byID = make(map[queueKey]*waitQueue), make(map[api.RequestID][]*waiter)
@@ -88,13 +93,15 @@ func (qs *waitQueues) enqueue(w *waiter, key queueKey) {
 	q.waiters, w.queues = append(q.waiters, w), append(w.queues, q)
 }
 
-// sessionOrKey returns id without its sequence number, which all requests of a session share.
+// sessionOrKey returns id with its sequence number cleared, so that all requests of one session
+// have the same key in waitQueues.byID.
 func sessionOrKey(id api.RequestID) api.RequestID {
 	id.Seq = 0
 	return id
 }
 
-// onApplied wakes the requests that newly applied entries concern.
+// onApplied wakes the blocked requests that newly applied entries may have made ready, or whose
+// outcome those entries have decided.
 func (qs *waitQueues) onApplied(entries []statemachine.EntryDone) {
 	if len(qs.byKey) == 0 || len(entries) == 0 {
 		return
@@ -114,8 +121,8 @@ func (qs *waitQueues) onApplied(entries []statemachine.EntryDone) {
 	}
 }
 
-// onRestored wakes every sleeper for an attempt, because a snapshot does not record what the
-// entries up to its index offered or resolved.
+// onRestored wakes every blocked request after a snapshot was restored, so that each tries again. A
+// snapshot does not record which requests its entries would have woken.
 func (qs *waitQueues) onRestored(index uint64) {
 	for _, key := range slices.SortedFunc(maps.Keys(qs.byKey), queueKey.compare) {
 		q := qs.byKey[key]
@@ -128,7 +135,8 @@ func (qs *waitQueues) onRestored(index uint64) {
 	}
 }
 
-// offer wakes the first count sleepers of a name, for the items that the entry at index offers.
+// offer is called when the entry at index has made count items available under a name, such as by a
+// push to a stack. It wakes the first count requests that sleep in that name's queue.
 func (qs *waitQueues) offer(index uint64, name string, count int) {
 	if q := qs.byKey[queueKey{name: name}]; q != nil && count > 0 {
 		q.offered = index
@@ -136,8 +144,9 @@ func (qs *waitQueues) offer(index uint64, name string, count int) {
 	}
 }
 
-// resolve wakes the requests whose outcome the entry at index has decided: a duplicate was
-// executed, the request was fenced, or its session ended (id.Seq is 0).
+// resolve wakes the blocked requests with the given ID, because the entry at index has decided
+// their outcome: another request with the same ID was applied, or the ID was fenced so that it can
+// never be applied. If id.Seq is 0, a session has ended, and all its requests are woken.
 func (qs *waitQueues) resolve(index uint64, id api.RequestID) {
 	for _, w := range qs.byID[sessionOrKey(id)] {
 		if id.Seq == 0 || id == w.id() {
@@ -148,15 +157,17 @@ func (qs *waitQueues) resolve(index uint64, id api.RequestID) {
 	}
 }
 
-// checkIfChanged wakes the first sleeper of a command's queue for a readiness check, if the state
-// has changed since the command was last found not ready. One check runs at a time.
+// checkIfChanged handles a queue whose requests all have the same command. If the state has changed
+// since that command was last found not ready, it wakes the first sleeping request to check again.
+// Only one such check runs per queue at a time.
 func (qs *waitQueues) checkIfChanged(q *waitQueue) {
 	if q.changed > q.blocked && !q.checking {
 		q.checking = qs.wakeFirst(q, 1) > 0
 	}
 }
 
-// wakeFirst wakes up to count sleepers on behalf of q, and returns how many it woke.
+// wakeFirst wakes the first count sleeping requests of q, and records in each that q woke it. It
+// returns how many it woke, which may be fewer.
 func (qs *waitQueues) wakeFirst(q *waitQueue, count int) (n int) {
 	for _, w := range q.waiters {
 		if n == count {
@@ -171,7 +182,8 @@ func (qs *waitQueues) wakeFirst(q *waitQueue, count int) (n int) {
 	return n
 }
 
-// wakeAll wakes all sleepers of q, each for an attempt of its own.
+// wakeAll wakes all sleeping requests of q. Each then tries to run, instead of one checking
+// readiness for the whole queue.
 func (qs *waitQueues) wakeAll(q *waitQueue) {
 	for _, w := range q.waiters {
 		if w.step == sleeping {
@@ -192,8 +204,9 @@ func (qs *waitQueues) takeWoken() []*waiter {
 	return all
 }
 
-// sleep puts w to sleep: it was not ready as of the entry at index blocked. If an entry from
-// w.unseen on has made an offer to w or has resolved it, w is woken again at once.
+// sleep puts w to sleep, after it was found not ready at log index blocked. If an entry at or after
+// w.unseen has already made an item available to w or decided its outcome, sleep wakes w again at
+// once, so that no wake-up is lost.
 func (qs *waitQueues) sleep(w *waiter, blocked uint64) {
 	w.step = sleeping
 	w.dropWakeUp()
@@ -208,17 +221,18 @@ func (qs *waitQueues) sleep(w *waiter, blocked uint64) {
 	}
 }
 
-// leave removes w from its queues; took reports whether its attempt was executed. Unless w has used
-// the wake-up that it got, the next sleeper gets it. A request with several names may have taken an
-// item of another name, so it always passes its wake-up on.
-func (qs *waitQueues) leave(w *waiter, took bool) {
+// leave removes w from its wait queues; executed reports whether its write was executed. If w was
+// woken for an item and did not take it, leave wakes the next sleeping request instead. A request
+// that waits for several names may have taken an item of another name, so it always passes its
+// wake-up on.
+func (qs *waitQueues) leave(w *waiter, executed bool) {
 	if w.hasID() {
 		id := sessionOrKey(w.id())
 		if qs.byID[id] = remove(qs.byID[id], w); len(qs.byID[id]) == 0 {
 			delete(qs.byID, id)
 		}
 	}
-	wokenBy, used := w.dropWakeUp(), took && len(w.queues) == 1
+	wokenBy, used := w.dropWakeUp(), executed && len(w.queues) == 1
 	for _, q := range w.queues {
 		switch q.waiters = remove(q.waiters, w); {
 		case len(q.waiters) == 0:
@@ -235,7 +249,8 @@ func (qs *waitQueues) leave(w *waiter, took bool) {
 	w.queues = nil
 }
 
-// dropWakeUp ends w's turn in the queue that woke it, and returns that queue, or nil.
+// dropWakeUp clears the record of which queue woke w, and lets that queue start another readiness
+// check. It returns the queue, or nil if there is none.
 func (w *waiter) dropWakeUp() *waitQueue {
 	q := w.wokenBy
 	if q != nil {

@@ -7,49 +7,52 @@ import (
 	"github.com/drystone-store/drystone/internal/replica"
 )
 
-// waiter is a write or a read that the host answers in several steps: one that may block
-// (api.Wait), or a write that is proposed again because its serial number was fenced. The package
+// waiter is a client's request that the host answers in several steps. Usually it is a write or
+// read that may block (api.Wait). It can also be an ordinary write that is proposed again, because
+// a request fence happened to cover the serial number that the node gave it. The package
 // documentation describes the steps.
 type waiter struct {
-	Submit       // of a read, only Ticket and Wait are set
+	Submit       // for a read, only Ticket and Wait are set
 	read   *Read // nil for a write
 
 	step      step
-	stepEnds  uint64 // ms; when the current query times out
-	waitEnds  uint64 // ms; when api.Wait.AtMostMs has passed
-	try       bool   // the next attempt is refused if the write is not ready (api.Request.Try)
-	slept     bool   // it was found not ready at least once
+	stepEnds  uint64 // when the current query times out, in monotonic ms
+	waitEnds  uint64 // when the wait (api.Wait.AtMostMs) ends, in monotonic ms
+	try       bool   // propose with api.Request.Try: the write is refused if it is not ready
+	slept     bool   // the request was found not ready at least once
 	cancelled bool   // its client has disconnected, or seems to have
 
 	queues     []*waitQueue
-	wokenBy    *waitQueue // the queue on whose behalf it is awake, or nil
-	unseen     uint64     // the first index that its last attempt, or first check, did not cover
-	resolvedAt uint64     // index of the entry that decided its outcome; 0: none has
+	wokenBy    *waitQueue // the queue that woke the request, or nil
+	unseen     uint64     // first log index not seen by its last attempt or its first check
+	resolvedAt uint64     // index of the entry that decided its outcome; 0 if undecided
 }
 
 // step is what a waiter is doing.
 type step uint8
 
 const (
-	sleeping step = iota // in its queues, until an entry wakes it
-	woken                // in waitQueues.woken, until resumeWoken
+	sleeping step = iota // in its wait queues, until an applied entry wakes it
+	woken                // in waitQueues.woken, until resumeWoken starts its next step
 	querying             // waiting for a read of the state
-	proposed             // waiting for an attempt to be applied
-	lapsed               // out of its queues, until its timeout (api.Wait.Strict)
+	proposed             // waiting for its proposed write to be applied
+	lapsed               // its wait is over, but it is answered only at its timeout (api.Wait.Strict)
 	answered
 )
 
 // waiterBytes is about how much memory a blocked request takes, with its client's connection.
 const waiterBytes = 4096
 
-// id returns the request's idempotency key or its place in a session, or zero if it has neither.
+// id returns the request's idempotency key, or its session and sequence number. It returns the zero
+// value if the request has neither.
 func (w *waiter) id() api.RequestID { return w.Request.Identity.RequestID() }
 
 func (w *waiter) hasID() bool { return w.id() != api.RequestID{} }
 
 func (w *waiter) strict() bool { return w.Wait != nil && w.Wait.Strict }
 
-// tooLate reports whether w may start no further attempt.
+// tooLate reports whether w must not be tried again: its waiting time is over, and api.Wait.Strict
+// forbids starting an attempt after that.
 func (w *waiter) tooLate(now uint64) bool { return w.strict() && w.waitEnds <= now }
 
 // command returns the command of a write, or the query of a read.
@@ -60,8 +63,8 @@ func (w *waiter) command() []byte {
 	return w.Request.Command
 }
 
-// wait starts a request that may block. The request joins its queues before it first reads the
-// state, so that it sees all earlier entries and is woken by all later ones.
+// wait starts a request that may block. The request joins its wait queues before it first reads the
+// state, so that it misses no entry: the read sees all earlier entries, and later ones can wake it.
 func (h *Host) wait(w *waiter) {
 	c := &h.callers
 	if len(c.waiters) >= h.replica.MaxInflightBytes()/waiterBytes {
@@ -78,15 +81,19 @@ func (h *Host) wait(w *waiter) {
 	case len(w.Wait.Names) > 0:
 		h.checkFirst(w, api.Linearizable)
 	case !w.hasID():
-		h.checkFirst(w, api.Stale) // if this node lags, the entries that it catches up on wake w
+		// A stale check is enough: if this node lags, the entries that it applies later wake w.
+		h.checkFirst(w, api.Stale)
 	default:
 		h.watchState(w)
-		h.propose(w) // if it is a duplicate, the log has its answer, ready or not
+		// Propose without a readiness check: a duplicate must get the stored reply of the original,
+		// even if the write is not ready now.
+		h.propose(w)
 	}
 }
 
-// checkFirst runs the first readiness check of a write. A write that is not ready still goes to the
-// log if it is a duplicate, to get the answer of the original.
+// checkFirst runs the first readiness check of a blocking write, and then proposes or blocks it. A
+// write that is not ready is still proposed if it is a duplicate, so that it gets the stored reply
+// of the original.
 func (h *Host) checkFirst(w *waiter, c api.Consistency) {
 	h.check(w, c, func(ready bool, index uint64) {
 		switch {
@@ -106,8 +113,9 @@ func (h *Host) checkFirst(w *waiter, c api.Consistency) {
 	})
 }
 
-// watchState makes sure that applied entries report the requests that they resolve, which they do
-// from the first readiness check on (statemachine.EntryDone.Settled).
+// watchState makes the state machine report, for each applied entry, the request IDs whose outcome
+// the entry decided (statemachine.EntryDone.Settled). The state machine starts to do so at its
+// first readiness check, so watchState runs one check and discards the reply.
 func (h *Host) watchState(w *waiter) {
 	if h.callers.watching {
 		return
@@ -118,8 +126,9 @@ func (h *Host) watchState(w *waiter) {
 	})
 }
 
-// checkForQueue checks this node's state for all requests with w's command. Writes are served one
-// by one, because each may take what the next needs. Reads take nothing, and all go ahead.
+// checkForQueue checks whether w's command is ready in this node's state, on behalf of all blocked
+// requests with the same command. If a write is ready, only w runs, because it may consume what the
+// others wait for. A read consumes nothing, so all requests in its queue run.
 func (h *Host) checkForQueue(w *waiter) {
 	h.check(w, api.Stale, func(ready bool, index uint64) {
 		if !ready {
@@ -133,27 +142,30 @@ func (h *Host) checkForQueue(w *waiter) {
 	})
 }
 
-// check runs a readiness check, and passes then the result and the index at which it holds.
+// check asks the state machine whether w is ready to run. It calls the callback with the answer,
+// and with the log index of the state that gave it.
 func (h *Host) check(w *waiter, c api.Consistency, then func(ready bool, index uint64)) {
 	o := api.ReadOptions{Kind: api.WaitQuery, Consistency: c}
 	h.query(w, w.command(), o, func(r api.ReadResult) { then(api.Ready(r.Reply), r.Index) })
 }
 
-// lookUpFate looks up w's idempotency key or sequence number in the deduplication table.
+// lookUpFate looks up w's idempotency key or sequence number in the deduplication table, and calls
+// the callback with the request's status.
 func (h *Host) lookUpFate(w *waiter, then func(api.FateState)) {
 	o := api.ReadOptions{Kind: api.RequestQuery, MaxReply: api.SmallReply}
 	h.query(w, api.EncodeRequestID(nil, w.id()), o, func(r api.ReadResult) {
-		if r.Code == api.CodeLargeReply { // only an applied request has a reply
+		if r.Code == api.CodeLargeReply {
+			// There is a stored reply, too large to return, so the request was applied.
 			then(api.FateApplied)
 			return
 		}
-		fate, _ := api.DecodeFate(r.Reply) // this node's state has just encoded it
+		fate, _ := api.DecodeFate(r.Reply) // cannot fail: this node encoded the reply
 		then(fate.State)
 	})
 }
 
-// query reads the state on behalf of w and passes then the result. If the node cannot serve the
-// read, w is refused instead.
+// query reads the state on behalf of w, and calls the callback with the result. If the node cannot
+// serve the read, query refuses w instead.
 func (h *Host) query(w *waiter, query []byte, o api.ReadOptions, then func(api.ReadResult)) {
 	w.step, w.stepEnds = querying, h.stepDeadline(w)
 	h.callers.earliest = min(h.callers.earliest, w.stepEnds)
@@ -175,13 +187,13 @@ func (h *Host) query(w *waiter, query []byte, o api.ReadOptions, then func(api.R
 
 // failQuery refuses w because one of its queries has failed with code.
 func (h *Host) failQuery(w *waiter, code api.Code) {
-	if code == api.CodeNoLeader && w.strict() { // its whole time is up
+	if code == api.CodeNoLeader && w.strict() { // the request's overall timeout has passed
 		code = api.CodeMustWait
 	}
 	h.refuse(w, code)
 }
 
-// stepDeadline returns when a step of w that starts now times out.
+// stepDeadline returns the deadline, in monotonic ms, for a query or proposal of w that starts now.
 func (h *Host) stepDeadline(w *waiter) uint64 {
 	if w.Wait == nil || w.Wait.Strict {
 		return max(w.Until, h.now+1)
@@ -189,7 +201,8 @@ func (h *Host) stepDeadline(w *waiter) uint64 {
 	return h.now + w.Wait.TimeoutMs
 }
 
-// attempt runs a request that was found ready or was woken, unless it is too late for that.
+// attempt runs a blocking request that was found ready or was woken: it proposes a write, or runs a
+// read. If the request's waiting time is over and it is strict (api.Wait.Strict), it ends instead.
 func (h *Host) attempt(w *waiter) {
 	switch {
 	case w.tooLate(h.now):
@@ -203,7 +216,9 @@ func (h *Host) attempt(w *waiter) {
 	}
 }
 
-// admit proposes w if api.Wait.Admit allows it. reply is nil, or answers Admit's query.
+// admit proposes w if its api.Wait.Admit callback allows it. The callback may ask for a query of
+// the state. admit is first called with a nil reply; it then runs that query, and calls itself
+// again with the reply.
 func (h *Host) admit(w *waiter, reply []byte) {
 	var query []byte
 	code := w.Wait.Admit(func(q []byte) []byte {
@@ -213,7 +228,7 @@ func (h *Host) admit(w *waiter, reply []byte) {
 	switch {
 	case query != nil && reply == nil:
 		h.query(w, query, api.ReadOptions{}, func(r api.ReadResult) {
-			h.admit(w, append([]byte{}, r.Reply...)) // not nil, even if it is empty
+			h.admit(w, append([]byte{}, r.Reply...)) // a nil reply would run the query again
 		})
 	case code != "":
 		h.refuse(w, code)
@@ -224,7 +239,7 @@ func (h *Host) admit(w *waiter, reply []byte) {
 	}
 }
 
-// tryRead answers a read if it is ready, and blocks it otherwise.
+// tryRead runs a blocking read. It answers the read if it is ready, and otherwise puts it to sleep.
 func (h *Host) tryRead(w *waiter) {
 	o := w.read.Options
 	finish := func(r api.ReadResult) {
@@ -239,7 +254,8 @@ func (h *Host) tryRead(w *waiter) {
 		h.query(w, w.read.Query, o, finish)
 		return
 	}
-	// Peers do not know TryQuery, so the leader checks and reads in two steps.
+	// The read is forwarded to the leader. The peer protocol has no TryQuery, which checks and reads
+	// at once, so send the readiness check and the read separately.
 	o.Kind = api.WaitQuery
 	h.query(w, w.read.Query, o, func(r api.ReadResult) {
 		if api.Ready(r.Reply) {
@@ -250,7 +266,7 @@ func (h *Host) tryRead(w *waiter) {
 	})
 }
 
-// propose sends an attempt of a write to the log. onResult continues with its result.
+// propose submits w's write to the log. The result comes back in onResult.
 func (h *Host) propose(w *waiter) {
 	w.step = proposed
 	r := w.Request
@@ -258,7 +274,8 @@ func (h *Host) propose(w *waiter) {
 	h.toReplica(ownRead|w.Ticket, r, h.stepDeadline(w))
 }
 
-// onResult handles the result of a waiter's attempt, or of any write that was fenced.
+// onResult handles the result of a write that propose submitted. It also handles any other write
+// that a request fence refused, because such a write may have to be proposed again.
 func (h *Host) onResult(a *replica.Answer) {
 	var w *waiter
 	if at, found := h.callers.find(a.Ticket &^ ownRead); found {
@@ -269,11 +286,12 @@ func (h *Host) onResult(a *replica.Answer) {
 	}
 	switch r := a.Result; {
 	case r.Code == api.CodeMustWait && w.Wait != nil:
-		h.block(w, r.Index) // it has not seen the later requests of the same entry
+		h.block(w, r.Index) // later requests in the same entry may have made w ready
 	case r.Code != api.CodeFenced:
 		h.answer(w, r, w.try && r.Outcome == api.Applied && !r.Replayed)
 	case !w.hasID():
-		// No client knew this serial number yet, so the fence was meant for another request.
+		// The fence matched the serial number that this node gave the write. No client knew that number
+		// yet, so the fence was meant for another request: retry with a new number.
 		h.propose(w)
 	default:
 		h.lookUpFate(w, func(f api.FateState) {
@@ -286,13 +304,15 @@ func (h *Host) onResult(a *replica.Answer) {
 	}
 }
 
-// block puts w to sleep after its own check or attempt, which covered the entries before unseen.
+// block puts w to sleep after a check or attempt found it not ready. unseen is the first log index
+// whose effects that check or attempt may have missed.
 func (h *Host) block(w *waiter, unseen uint64) {
 	w.unseen, w.slept = unseen, true
 	h.sleep(w, unseen-1)
 }
 
-// sleep lets w, which was not ready at index, wait on in its queues, or ends it if it may not.
+// sleep puts w, which was not ready at the given log index, to sleep in its wait queues. It ends
+// the request instead if it was cancelled, the node is shutting down, or its waiting time is over.
 func (h *Host) sleep(w *waiter, index uint64) {
 	h.callers.queues.sleep(w, index)
 	switch {
@@ -307,11 +327,14 @@ func (h *Host) sleep(w *waiter, index uint64) {
 	}
 }
 
-// endWait ends a request that has waited for api.Wait.AtMostMs.
+// endWait handles a request whose waiting time (api.Wait.AtMostMs) is over. It refuses the request,
+// now or at its timeout. But a write that has a request ID and is not strict is executed, ready or
+// not, so that its answer is final.
 func (h *Host) endWait(w *waiter) {
 	switch {
 	case w.strict() && h.now < w.Until && !h.draining:
-		// An early answer would only make the client retry, with too little time for an attempt.
+		// Delay the refusal until the request's timeout. An earlier answer would only make the client
+		// retry, with too little time left for the retry to succeed.
 		w.step, w.stepEnds = lapsed, w.Until
 		h.callers.queues.leave(w, false)
 		h.callers.earliest = min(h.callers.earliest, w.stepEnds)
@@ -341,11 +364,14 @@ func (h *Host) resumeWoken() {
 	}
 }
 
-// fetchOutcome proposes a write whose outcome is already decided, so that the log replays it.
+// fetchOutcome answers a blocked write whose outcome another entry has decided, for example by
+// applying a duplicate. It proposes the write, so that the state machine returns the stored
+// outcome.
 func (h *Host) fetchOutcome(w *waiter) {
 	h.lookUpFate(w, func(f api.FateState) {
 		if f == api.FateAbsent {
-			// The deduplication table has dropped the outcome: the log would execute the write again.
+			// The deduplication table has dropped the outcome, so a proposal would execute the write a
+			// second time.
 			h.refuse(w, api.CodeExpired)
 		} else {
 			h.attempt(w)
@@ -368,7 +394,8 @@ func (h *Host) expireWaiters() {
 			c.earliest = min(c.earliest, w.waitEnds)
 		case w.step != querying && w.step != lapsed:
 		case w.stepEnds <= h.now:
-			// The replica times a read out itself, but not once the applier has it.
+			// The replica times out a read only until it hands the read to the applier goroutine, so
+			// enforce the deadline here as well.
 			h.failQuery(w, api.CodeNoLeader)
 		default:
 			c.earliest = min(c.earliest, w.stepEnds)

@@ -13,15 +13,15 @@
 //
 // # Terms
 //
-//	batch                requests of one node that travel under one number; an entry holds several
+//	batch                one node's requests, sent with one sequence number; entries hold batches
 //	node session         the batches of one boot of a node, applied in order and once each
-//	op                   the number of an executed request
+//	op                   the sequence number of an executed request
 //	deduplication table  stored replies, by idempotency key, by slot, or by number in a session
 //	slot                 an idempotency key with a counter; each request replaces the one before
 //	client session       requests that a client numbers and acknowledges; it expires by log time
 //	retention            how long a stored reply is kept (api.Settings.RequestRetentionMs)
 //	fate                 a request's status: applied, refused, fenced, forgotten or absent
-//	request fence        a record that keeps a request that was not executed from ever being so
+//	request fence        a record that stops a request, if not yet executed, from ever executing
 //	cluster version      the newest rules that all members support; it is raised through the log
 //
 // # The flow
@@ -33,7 +33,7 @@
 //  1. Is it a duplicate? Then it gets the stored reply, even after a fence or its deadline.
 //  2. Is it fenced?
 //  3. Has its deadline passed?
-//  4. Is it an attempt (api.Request.Try) for which a Waiter is not ready?
+//  4. Is it a blocking write (api.Request.Try) for which the machine (a Waiter) is not ready?
 //  5. Is the deduplication table too full for its reply?
 //
 // If all answers are no, the machine executes the request as the next op, and the reply is stored
@@ -43,14 +43,15 @@
 //
 // # Time
 //
-// The state knows only log time: milliseconds since the cluster began. Leaders stamp it on entries,
-// and it never goes back. Deadlines, retention, sessions and whatever expires in a Timed machine go
-// by it. When something is due and no request comes, the leader appends an entry for it. A restart
-// of all nodes loses the time since the last entry, so while anything will be due, an idle leader
-// also appends an entry now and then.
+// The state's clock is log time: milliseconds since the cluster began. Leaders stamp it on entries,
+// and it never goes back. Deadlines, retention, sessions and expiry in a Timed machine all use it.
+// When something is due and no request comes, the leader appends an entry for it. A restart of all
+// nodes loses the time since the last entry, so while any deadline is pending, an idle leader also
+// appends an entry periodically.
 //
-// The wall clock (Context.Now) is for records and dates alone. A leader puts its own into the log
-// when the log's is more than a second off, and a Dated machine's Expire runs then.
+// The wall clock (Context.Now) is only for timestamps and dates. The leader writes its wall-clock
+// time to the log when the time derived from the log is more than a second off. If the state
+// machine implements Dated, its Expire method runs at that entry.
 //
 // # What one entry may cost
 //
@@ -61,13 +62,13 @@
 //
 //   - A command is bounded by its machine. A Metered machine reports the bytes that each command
 //     read, changed or returned, and changes nothing if they exceed Context.Allowance.
-//   - A batch has a budget. Once it is spent, cheap commands still run, and costly ones are refused
-//     with api.CodeOverload. Long replies that the batch's node has not acknowledged count too,
-//     because every replica holds them.
-//   - A long reply is stored as an api.Rope, whose equal pieces are in memory once. Hashes and
-//     snapshots depend only on its content, and a caller gets plain bytes. So a transaction from
-//     before version 4 that reads one value 128 times replays with its old state hash, and without
-//     128 copies.
+//   - A batch has a budget of such bytes. Once it is spent, cheap commands still run, and costly
+//     ones are refused with api.CodeOverload. Long replies that the batch's node has not
+//     acknowledged also count against the budget, because every replica holds them.
+//   - A long reply is stored as an api.Rope, a list of byte slices in which equal slices share
+//     their memory. Hashes and snapshots depend only on its content, and a caller gets plain bytes.
+//     So a transaction from before version 4 that reads one value 128 times replays with its old
+//     state hash, and without 128 copies.
 //   - Expiry is spread over entries. Each entry evicts a bounded number of stored replies, and a
 //     Metered machine may leave part of what is due to the next entries. The leader appends entries
 //     until nothing is due, and writes go in between.
