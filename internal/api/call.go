@@ -1,23 +1,23 @@
 package api
 
-// Call is a write or a read for a node, together with the place for its result. A node takes many
-// calls at once, and enforces their timeouts itself.
+// Call is a write or a read that is submitted to a node. The node stores the result in the same
+// struct. A node accepts many calls at once, and enforces their timeouts itself.
 type Call struct {
 	Read    bool
-	Request Request     // of a write
-	Query   []byte      // of a read
-	Options ReadOptions // of a read
+	Request Request     // the write, if Read is false
+	Query   []byte      // the encoded query, if Read is true
+	Options ReadOptions // used only by reads
 
-	TimeoutMs uint64 // from now until the result is due; Wait has its own
-	Wait      *Wait  // nil: the call does not block
+	TimeoutMs uint64 // counted from submission; a blocking call uses Wait.TimeoutMs instead
+	Wait      *Wait  // nil if the call does not block
 
 	// Set by the node.
-	Result     Result     // of a write
-	ID         RequestID  // of a write; zero if it was refused before it got a serial number
-	ReadResult ReadResult // of a read
+	Result     Result     // the result of a write
+	ID         RequestID  // the ID assigned to a write; zero if it was refused before it got one
+	ReadResult ReadResult // the result of a read
 }
 
-// Refuse sets the result of a call that has no effect.
+// Refuse sets the call's result to a failure with code. A write gets the outcome NotApplied.
 func (c *Call) Refuse(code Code) {
 	c.ID = RequestID{}
 	if c.Read {
@@ -27,7 +27,7 @@ func (c *Call) Refuse(code Code) {
 	}
 }
 
-// Code returns the reason why the call has failed; "" if it has not.
+// Code returns the error code in the call's result, or "" if the call has not failed.
 func (c *Call) Code() Code {
 	if c.Read {
 		return c.ReadResult.Code

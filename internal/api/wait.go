@@ -1,40 +1,44 @@
 package api
 
-// Wait makes a write or a read block at its node until the machine is ready for it
-// (statemachine.Waiter). It is local to that node: no part of it reaches the log or a peer.
+// Wait makes a write or a read block at its node until the state machine is ready for it
+// (statemachine.Waiter), as a pop waits until its stack has a value. It is local to that node: no
+// part of it reaches the log or a peer.
 type Wait struct {
-	// Names are the names under which the machine offers what the request waits for. An offer under
-	// any of them wakes it, in order of arrival within each name. If one request for a name is not
-	// ready, the node assumes that no other request finds anything under that name.
+	// Names are the objects, such as stacks, that the request waits on. When the state machine
+	// signals that one of them has something to take, the requests that wait on it are woken in order
+	// of arrival. If one of those requests is still not ready, the node assumes that the object has
+	// nothing for the others either.
 	//
-	// Without names, any change of the state may make the request ready. Requests with equal bytes
-	// then share a queue, and only the first of each queue is checked after a change.
+	// If Names is empty, any change of the state may make the request ready. Requests with identical
+	// commands or queries then share a queue, and after a change only the first request in each queue
+	// is checked.
 	Names []string
 
-	// AtMostMs is how long the request may wait. After that it is refused with CodeMustWait. But
-	// unless Strict is set, a write with an idempotency key or in a session is executed then, ready
-	// or not, so that its answer is final.
+	// AtMostMs is how long the request may wait. After that it is refused with CodeMustWait. The
+	// exception, unless Strict is set, is a write with an idempotency key or in a session: it is
+	// executed even though it is not ready, so that a retry gets the same reply.
 	AtMostMs uint64
-	// TimeoutMs bounds each step apart from the waiting: a readiness check, a read, or an attempt
-	// through the log. It must be at least 1.
+	// TimeoutMs is the timeout of each active step: a readiness check, a read, or an attempt to
+	// execute the write through the log. Time in the wait queue does not count. It must be at least
+	// 1.
 	TimeoutMs uint64
 
-	// Strict makes TimeoutMs the timeout of the whole request, and never executes a request that is
-	// not ready. No attempt starts after AtMostMs, so the difference is the time that the last
-	// attempt has to finish. A request that was not served gets CodeMustWait when TimeoutMs has
-	// passed, also if its node had no leader to ask. Its idempotency key stays unused.
+	// Strict makes TimeoutMs the timeout of the whole request, including the wait. A request that is
+	// not ready is never executed, and its idempotency key stays unused. No attempt starts after
+	// AtMostMs, so the last attempt has at least TimeoutMs - AtMostMs to finish. A request that was
+	// not executed fails with CodeMustWait after TimeoutMs, even if the cause was a missing leader.
 	Strict bool
 
-	// AbortOnCancel makes cancellation answer a write at once even if an attempt is on its way to
-	// the log; its outcome is then unknown. Otherwise that attempt is awaited, because a client that
-	// has only half-closed its connection still wants the answer.
+	// AbortOnCancel makes a cancelled write return at once, with an unknown outcome, even if it is
+	// already on its way to the log. Otherwise the node waits for the write's result, because a
+	// client that has only half-closed its connection still wants the reply.
 	AbortOnCancel bool
 
-	// Admit, if not nil, runs before each attempt of a write that has slept. It returns the code
-	// with which to refuse the write, or "" to let it into the log.
+	// Admit, if not nil, runs each time a write that had to wait is about to be sent to the log. It
+	// returns the code with which to refuse the write, or "" to let it proceed.
 	//
-	// It runs in the node's loop and must not block. It may call ask with one MachineQuery. If ask
-	// returns nil, the node ignores the result, runs the query as a linearizable read, and calls
-	// Admit again; ask then returns the reply.
+	// Admit runs in the node's event loop and must not block. It may call ask with one query for the
+	// state machine. If ask returns nil, the node discards Admit's result, runs the query as a
+	// linearizable read, and calls Admit again; this time ask returns the query's reply.
 	Admit func(ask func(query []byte) (reply []byte)) Code
 }

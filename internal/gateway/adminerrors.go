@@ -19,8 +19,8 @@ var memberErrors = Table{{
 }, {
 	Code: "learner_behind", Statuses: []int{409}, Outcomes: notApplied,
 	Title: "Learner has not caught up",
-	Cause: "As a voter, a node that lacks much of the log would delay every write whenever " +
-		"another voter is down.",
+	Cause: "The learner lacks too much of the log to be promoted. As a voter, it would delay " +
+		"every write whenever another voter is down.",
 	Effect: NoEffect,
 	Next: "Wait: a learner is promoted automatically once it has caught up. If it makes no " +
 		"progress, check its `drystone status`.",
@@ -29,8 +29,8 @@ var memberErrors = Table{{
 	Title:  "Member already exists",
 	Cause:  "A member with a different data directory already has that ID.",
 	Effect: NoEffect,
-	Next: "Choose another ID. If that member's data directory is lost, `drystone member " +
-		"replace N` lets a new one take its place.",
+	Next: "Choose another ID. If that member's data directory is lost, `drystone member replace " +
+		"N` lets a node with a new data directory take its place.",
 }, {
 	Code: "member_unreachable", Statuses: []int{409}, Outcomes: notApplied,
 	Title: "Member is unreachable",
@@ -72,8 +72,9 @@ var memberErrors = Table{{
 var faultErrors = Table{{
 	Code: CodeNoSuchFault, Statuses: []int{404}, Outcomes: notApplied,
 	Title: "No such fault",
-	Cause: "No active fault has that ID. Faults also end on their own: when their node's " +
-		"process exits, when the messages to drop are dropped, or when a disk stall is over.",
+	Cause: "No active fault has that ID. Faults also end on their own: when their node's process " +
+		"exits, when the requested number of messages has been dropped, or when a disk stall is " +
+		"over.",
 	Effect: NoEffect,
 	Next:   "`drystone dev fault list` shows the active faults.",
 }, {

@@ -16,7 +16,8 @@ type Application struct {
 	// Operations are the operations of a service, which take and return JSON. Each has a route at
 	// /v1/NAME and a subcommand.
 	Operations []*operation.Description
-	// Settings are like Operations, but belong to the framework, and have no subcommand.
+	// Settings are the operations that the framework adds to a service, such as holding upgrades.
+	// They work like Operations, but get no generated subcommand.
 	Settings []*operation.Description
 
 	Errors     Table  // added to the built-in error table
@@ -26,13 +27,14 @@ type Application struct {
 	FormatCommand func(command []byte) string
 	// Status returns a service's part of the node's status. It must not block.
 	Status func() api.Application
-	// InNewerRelease returns a refusal if this release lacks an operation, or a field of its input,
-	// that a newer release on another node has, and otherwise nil. field is "" to ask about the
-	// operation itself.
+	// InNewerRelease is called for an operation, or an input field, that this release does not have.
+	// It returns a refusal if a newer release on another node has it, and nil otherwise. To ask about
+	// the operation itself, pass "" as field.
 	InNewerRelease func(name, field string, ask operation.Ask) *operation.Refusal
 }
 
-// IsService reports whether the application was declared with package drystone.
+// IsService reports whether the application is a service built with package drystone, rather than
+// the store.
 func (a *Application) IsService() bool { return len(a.Operations) > 0 }
 
 // Operation returns the service's operation with a name, or nil.
@@ -45,7 +47,8 @@ func (a *Application) Operation(name string) *operation.Description {
 	return nil
 }
 
-// renameCommands replaces "drystone" with the service's name in the commands within a message.
+// renameCommands rewrites the shell commands that a message suggests, such as `drystone status`, to
+// use the name of the service's binary.
 func (a *Application) renameCommands(message string) string {
 	if a.Name == "" {
 		return message

@@ -10,19 +10,21 @@ import (
 // maxRun is the maximum number of calls that are submitted to the node together.
 const maxRun = 1024
 
-// Do runs one call, and returns its error. It is Run for a batch of one.
+// Do executes a single call, as Run does for a batch, and returns its error.
 func (c *Call) Do(ctx context.Context) *Error {
 	c.Result, c.Err = Result{}, nil
 	c.gateway.Run(ctx, []*Call{c}, func(*Call) {})
 	return c.Err
 }
 
-// Run executes the calls of one caller in order, and passes each to deliver, in the same order, as
-// soon as it has its Result or Err. Each call sees the effects of all earlier calls whose outcome
-// is known. A call that already has an error is only delivered. Failures do not stop the batch.
+// Run executes the calls of one caller in order. It passes each call to deliver, in the same order,
+// as soon as its Result or Err is set. Each call sees the effects of all earlier calls whose
+// outcome is known. A call whose Err is already set is delivered without being executed. A failed
+// call does not stop the calls after it.
 //
-// Everything runs on the caller's goroutine, so deliver may block on the connection. ctx ends when
-// the client seems to have left: see Caller.InProcess.
+// Run calls deliver on the calling goroutine, so deliver may block while it writes to the
+// connection. Cancel ctx when the client seems to have disconnected; Caller.InProcess describes the
+// effect.
 func (g *Gateway) Run(ctx context.Context, calls []*Call, deliver func(*Call)) {
 	for len(calls) > 0 {
 		done := 1
@@ -42,8 +44,8 @@ func (g *Gateway) Run(ctx context.Context, calls []*Call, deliver func(*Call)) {
 	}
 }
 
-// runLength returns how many calls at the start of a batch can be submitted together without losing
-// their order: writes, which the log orders, or reads with the same options.
+// runLength returns how many calls at the start of calls can be submitted to the node together and
+// still take effect in order. They must be all writes, or all reads with the same options.
 func runLength(calls []*Call) int {
 	first := calls[0]
 	if first.Err != nil {
@@ -52,8 +54,8 @@ func runLength(calls []*Call) int {
 	n := 1
 	for ; n < min(len(calls), maxRun); n++ {
 		c := calls[n]
-		// A write that is refused for the size of its reply is sent again. No later write may be in
-		// flight then, or it would be applied first.
+		// If a write's reply exceeds its limit, the write is refused and resent with a higher limit. A
+		// later write that was submitted with it would overtake it, so the group must end here.
 		mayBeResent := !first.Operation.Read && calls[n-1].Operation.ReturnsValues
 		if mayBeResent || c.Err != nil || c.blocks() || c.Operation.Read != first.Operation.Read ||
 			c.Options != first.Options || !c.claimPipelined() {
@@ -63,8 +65,9 @@ func runLength(calls []*Call) int {
 	return n
 }
 
-// execute submits a run of calls to the node, and returns how many of them are done. That is at
-// least one. The rest are reads that must be repeated to stay in order.
+// execute submits a group of calls to the node together, and returns how many of them, from the
+// start, are finished. That is at least one. Any others are reads that saw an older state than a
+// read before them, and the caller must submit them again.
 func (g *Gateway) execute(ctx context.Context, run []*Call) (done int) {
 	submitted := make([]api.Call, 0, len(run))
 	for _, c := range run {
@@ -75,7 +78,7 @@ func (g *Gateway) execute(ctx context.Context, run []*Call) (done int) {
 	if len(submitted) > 0 {
 		g.node.Submit(run[0].cancellation(ctx), submitted)
 	}
-	index := uint64(0) // that the previous read reflects
+	index := uint64(0) // the highest log index that an earlier read in this group has seen
 	for i, c := range run {
 		if c.Err != nil {
 			continue
@@ -83,7 +86,7 @@ func (g *Gateway) execute(ctx context.Context, run []*Call) (done int) {
 		s := &submitted[0]
 		submitted = submitted[1:]
 		if s.Read && s.ReadResult.Code == "" && s.ReadResult.Index < index {
-			return i // the previous read was repeated, and has seen a later state than this one
+			return i // an earlier read was resent, and saw a newer state than this one
 		}
 		c.retryLargeReply(ctx, s)
 		c.resolve(s)
@@ -92,8 +95,8 @@ func (g *Gateway) execute(ctx context.Context, run []*Call) (done int) {
 	return len(run)
 }
 
-// passesChecks runs the permission check and the version gate, and reserves memory for the reply.
-// If a step fails, it sets the call's error and returns false.
+// passesChecks checks the caller's permission and the cluster version, and reserves memory for the
+// reply. If a step fails, it sets the call's error and returns false.
 func (c *Call) passesChecks(ctx context.Context) bool {
 	if c.Err != nil {
 		return false
@@ -111,7 +114,7 @@ func (c *Call) passesChecks(ctx context.Context) bool {
 	return e == nil
 }
 
-// nodeCall returns the call in the form that the node takes.
+// nodeCall converts the call to the api.Call that Node.Submit takes. It marks a write as submitted.
 func (c *Call) nodeCall() api.Call {
 	op := c.Operation
 	s := api.Call{Read: op.Read, TimeoutMs: c.remainingMs()}

@@ -7,12 +7,14 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-// A call claims the bytes of its body and of its reply from the node's byte budget before they are
-// allocated. Small ones are free, so ordinary requests never wait behind large ones.
+// The byte budget limits the memory of all requests in flight at a node. A call reserves ("claims")
+// bytes from it before it allocates its body or its reply. Small bodies and replies need no claim,
+// so ordinary requests never wait behind large ones.
 //
-// The length of a reply is not known in advance. So a call first allows only a small reply. If that
-// is refused, which changes nothing, the call claims enough for one value and is sent again, and
-// then enough for the largest possible reply.
+// The length of a reply is not known in advance, so a call is first sent with a low limit on the
+// size of its reply. If the reply would exceed that limit, the call is refused and changes nothing.
+// It then claims enough memory for one value and is resent. If it is refused again, it claims
+// enough for the largest possible reply.
 
 // DefaultBudgetBytes is the default of --max-inflight-bytes.
 const DefaultBudgetBytes = 64 << 20
@@ -20,11 +22,12 @@ const DefaultBudgetBytes = 64 << 20
 // MaxReplyBytes is the size of the largest reply that the store returns.
 const MaxReplyBytes = 16 << 20
 
-// FreeBodyBytes is the size up to which a body needs no claim.
+// FreeBodyBytes is the size of the largest request body that is not counted against the node's
+// memory budget.
 const FreeBodyBytes = 32 << 10
 
 const (
-	bodyCopies = 3       // in memory at once: as it was received, as a command, and in a batch
+	bodyCopies = 3       // a body is in memory three times: as received, as a command, and in a batch
 	anyReply   = 1 << 30 // a MaxReply that no reply exceeds
 )
 
@@ -35,9 +38,10 @@ func claimOfBody(size int64) int64 {
 	return bodyCopies * size
 }
 
-// ClaimBody claims a buffer of size bytes for a body that may grow to total bytes. While the budget
-// is mostly free, only the buffer is claimed, so a slow upload holds little. Otherwise the call
-// waits for the total, because partial uploads could fill the budget and never finish.
+// ClaimBody reserves memory for a request body whose buffer now needs size bytes, and may grow to
+// total bytes. While at least half of the byte budget is free, it reserves only for size, so a slow
+// upload holds little. Otherwise it waits until it can reserve for total, because partial uploads
+// could fill the budget and never finish.
 func (c *Call) ClaimBody(ctx context.Context, size, total int64) *Error {
 	if size <= FreeBodyBytes {
 		return nil
@@ -57,13 +61,15 @@ func (c *Call) ClaimBody(ctx context.Context, size, total int64) *Error {
 	return nil
 }
 
-// HoldBody shrinks the claim to a body that has arrived in a buffer of size bytes.
+// HoldBody is called once the whole request body has arrived, in a buffer of size bytes. It reduces
+// the call's memory reservation to what that buffer needs.
 func (c *Call) HoldBody(size int) {
 	c.bodyClaim = claimOfBody(int64(size))
 	c.claim.Set(c.bodyClaim)
 }
 
-// holdReply sets the claim to the body and a reply that has arrived. Finish releases it.
+// holdReply sets the call's memory reservation to cover its body plus a reply of the given size. A
+// small reply is not counted, unless the call is pipelined. Finish releases the reservation.
 func (c *Call) holdReply(bytes int) {
 	if bytes <= api.SmallReply && !c.pipelined {
 		bytes = 0
@@ -71,8 +77,9 @@ func (c *Call) holdReply(bytes int) {
 	c.claim.Set(c.bodyClaim + int64(bytes))
 }
 
-// waitForBudget grows the claim to total bytes, or returns why it cannot. It waits for half of the
-// remaining time, so that a call which gets the bytes can still finish.
+// waitForBudget waits until the call has reserved total bytes of memory, and returns "". If that
+// fails, it returns the code with which to refuse the call. It waits for at most half of the call's
+// remaining time, so that a call which gets the memory still has time to finish.
 func (c *Call) waitForBudget(ctx context.Context, total int64) (refusal api.Code) {
 	ctx, cancel := context.WithTimeout(c.cancellation(ctx), time.Until(c.deadline)/2)
 	defer cancel()
@@ -86,19 +93,20 @@ func (c *Call) waitForBudget(ctx context.Context, total int64) (refusal api.Code
 	return api.CodeOverload
 }
 
-// claimPipelined claims a small reply for a call that is not the first of its run, and reports
-// whether the budget had it. Only one small reply per connection is free: a long pipeline would
-// otherwise hold any number of them.
+// claimPipelined reserves memory for a small reply to a call that is submitted together with
+// earlier calls of its connection, and reports whether it succeeded. Small replies are normally not
+// counted, but a long pipeline could then hold any number of them, so only the first is exempt.
 func (c *Call) claimPipelined() bool {
 	if op := c.Operation; !op.Read && !op.ReturnsValues && op.FormatResult == nil {
-		return true // its reply has a few bytes
+		return true // the reply to such a write is only a few bytes long
 	}
 	c.pipelined = c.claim.Try(c.bodyClaim + api.SmallReply)
 	return c.pipelined
 }
 
-// retryLargeReply sends a call again, with a larger claim, while the node refuses it for the size
-// of its reply. If the claim fails, the call's result becomes that refusal.
+// retryLargeReply handles a call that the node refused because its reply would exceed the call's
+// size limit. It reserves more memory, raises the limit and resends the call, until the reply fits.
+// If the memory cannot be reserved, the call is refused as overload or draining.
 func (c *Call) retryLargeReply(ctx context.Context, s *api.Call) {
 	limit := &s.Request.MaxReply
 	if s.Read {
@@ -115,19 +123,22 @@ func (c *Call) retryLargeReply(ctx context.Context, s *api.Call) {
 	}
 }
 
-// claimLargerReply claims the next reply size above limit, and returns the new limit.
+// claimLargerReply reserves memory for a reply that has exceeded limit: enough for one value, or,
+// if limit already allowed that, for the largest possible reply. It returns the new limit, and an
+// error code if the memory could not be reserved.
 func (c *Call) claimLargerReply(ctx context.Context, limit uint64) (uint64, api.Code) {
 	oneValue := min(c.gateway.cachedValueLimit(), api.MaxRequestBytes) + api.SmallReply
 	larger, bytes := oneValue, oneValue
 	if limit >= oneValue {
 		larger, bytes = anyReply, max(oneValue, MaxReplyBytes)
 	}
-	c.holdReply(0) // hold as little as possible while waiting
+	c.holdReply(0) // release the memory for the smaller reply before waiting for more
 	return larger, c.waitForBudget(ctx, c.bodyClaim+int64(bytes))
 }
 
-// claimPredictedReply claims the likely reply to a service's write, which cannot be refused for its
-// size once it has run.
+// claimPredictedReply reserves memory for the reply to a service's write, based on the size of the
+// operation's recent replies. It has to predict the size, because such a write has already taken
+// effect when the size is known, and cannot be refused and resent.
 func (c *Call) claimPredictedReply(ctx context.Context) *Error {
 	if bytes := c.predictedClaim(); bytes > 0 {
 		if code := c.waitForBudget(ctx, bytes); code != "" {
@@ -137,17 +148,18 @@ func (c *Call) claimPredictedReply(ctx context.Context) *Error {
 	return nil
 }
 
-// predictedClaim returns the claim that a service's write needs; 0 if its reply is likely small.
+// predictedClaim returns how many bytes to reserve for the body and the predicted reply of a
+// service's write. It returns 0 if the reply is predicted to be small.
 func (c *Call) predictedClaim() int64 {
 	size := c.gateway.replySizes[c.Operation]
 	if size == nil || size.Load() <= api.SmallReply {
 		return 0
 	}
-	return c.bodyClaim + 2*size.Load() // the reply is copied to JSON
+	return c.bodyClaim + 2*size.Load() // twice, because the reply is also converted to JSON
 }
 
-// recordReplySize updates the prediction for a service's write. It is the largest recent reply, and
-// decays by an eighth with each smaller one.
+// recordReplySize updates the predicted reply size of a service's operation. The prediction rises
+// to a larger reply at once, and falls by at most an eighth after each smaller reply.
 func (c *Call) recordReplySize(bytes int) {
 	size := c.gateway.replySizes[c.Operation]
 	if size == nil {

@@ -26,7 +26,7 @@ var (
 
 	LookUpRequest = &operation.Description{
 		Name: "lookUpRequest", Route: "GET /v1/requests/{name}", QueryKind: api.RequestQuery,
-		Read: true, Role: operation.Writer, // it returns the replies to writes
+		Read: true, Role: operation.Writer, // Writer, because it reveals the replies to writes
 	}
 	FenceRequest = &operation.Description{
 		Name: "fenceRequest", Route: "POST /v1/requests/{name}/fence", RequestKind: api.FenceRequest,
@@ -48,9 +48,10 @@ var (
 	}
 )
 
-// StoredReply returns the status of an applied request together with its reply, which the result of
-// a fence omits because it may be large. index is the fence's. It reports false if the reply has
-// been freed since, or if the byte budget cannot hold it.
+// StoredReply reads a request's reply from this node's deduplication table, after a fence has found
+// that the request was applied. The fence's own result omits the reply, because it may be large.
+// index is the log index of the fence. StoredReply returns false if the reply has been freed since,
+// or if no memory can be reserved for it.
 func (c *Call) StoredReply(ctx context.Context, fence api.Fate, index uint64) (api.Fate, bool) {
 	s := api.Call{Read: true, Query: c.Encoded, TimeoutMs: c.remainingMs(), Options: api.ReadOptions{
 		Kind: api.RequestQuery, Consistency: api.Stale, MinIndex: index, MaxReply: api.SmallReply,
@@ -64,9 +65,9 @@ func (c *Call) StoredReply(ctx context.Context, fence api.Fate, index uint64) (a
 
 // Administer forwards a membership request or a leadership transfer to the leader.
 //
-// These requests bypass the deduplication table. Each names the desired state, so a retry of one
-// that is done succeeds without effect. The exception is a transfer without a target, which moves
-// leadership each time.
+// These requests bypass the deduplication table. Each states the desired end state, so retrying a
+// request that has already taken effect succeeds and changes nothing. The exception is a transfer
+// without a target node, which moves leadership every time.
 func (c *Call) Administer(ctx context.Context, q api.AdminRequest) (api.AdminReply, *Error) {
 	if e := c.checkRole(); e != nil {
 		return api.AdminReply{}, e

@@ -13,13 +13,16 @@ import (
 // Caller describes where calls come from.
 type Caller struct {
 	Principal Principal
-	// Conn is the caller's connection; nil if it does not count against the connection budget.
+	// Conn is the caller's connection. It is nil if the caller does not count against the limit on
+	// client connections, such as a caller in the same process.
 	Conn *Conn
-	// BasePath is the URL path under which the node's HTTP routes are mounted, for advice in errors.
+	// BasePath is the URL prefix of the node's HTTP routes. Error messages that suggest a route
+	// include it.
 	BasePath string
-	// InProcess is true if a cancelled context proves that the caller has left. A network client may
-	// close its half of the connection and still read the reply, so there a cancelled context ends
-	// only blocking waits.
+	// InProcess is true for a caller in the same process. If its context is cancelled, it has
+	// certainly left, so its call is cancelled. A network client's context is also cancelled when the
+	// client half-closes the connection and still wants the reply. For such a client, cancellation
+	// only ends the wait of a blocking call.
 	InProcess bool
 }
 
@@ -29,9 +32,10 @@ type Caller struct {
 type Call struct {
 	Operation *operation.Description
 	Encoded   []byte          // the command or query, in the state machine's encoding
-	Options   api.ReadOptions // of a read
-	// Wait is how long the call may block until its operation is ready. The timeout starts again
-	// after it. The blocking operations of a service ignore it, and wait for their whole timeout.
+	Options   api.ReadOptions // used only by reads
+	// Wait is how long a blocking operation of the store, such as a pop, may wait for a value. The
+	// call's timeout restarts when the wait ends. The blocking operations of a service ignore Wait,
+	// and block for the call's whole timeout.
 	Wait time.Duration
 
 	Result Result
@@ -44,27 +48,27 @@ type Call struct {
 	deadline time.Time
 
 	identity  api.Identity
-	id        string // see ID
+	id        string // the request ID; "" until one is assigned
 	submitted bool   // a write was passed to the node, so it may be in the log
 
-	claim     budget.Claim // on the bytes of the body and the reply
-	bodyClaim int64        // the body's part of claim
-	pipelined bool         // even a small reply counts against the budget: see claimPipelined
+	claim     budget.Claim // the memory reserved for the request body and the reply
+	bodyClaim int64        // how many bytes of claim are for the body
+	pipelined bool         // submitted behind another call, so even a small reply needs a claim
 }
 
 // Result is what the node returned for a call.
 type Result struct {
-	Reply []byte // from the state machine
+	Reply []byte // the state machine's reply, in its own encoding
 	JSON  []byte // Reply as JSON, if the operation belongs to a service
 
-	Index   uint64 // of the entry that holds the write, or the last one that the read reflects
-	Op      uint64 // likewise, counted in executed requests
-	Term    uint64 // of a read
-	StaleMs uint64 // of a stale read: time since the node was last up to date with a leader
+	Index   uint64 // log index of a write; for a read, the last index applied before it
+	Op      uint64 // the same position as Index, but counted in executed requests, not log entries
+	Term    uint64 // the Raft term in which a read was served; 0 for a write
+	StaleMs uint64 // for a stale read, the time since the node was last up to date with a leader
 
-	Logged   bool // the reply comes from a log entry
-	Queried  bool // the reply comes from a read; a write has that if its wait has timed out
-	Replayed bool // the reply is the stored one of an earlier request with the same identity
+	Logged   bool // the reply comes from applying a log entry
+	Queried  bool // the reply comes from a query: the call is a read, or a write whose wait timed out
+	Replayed bool // the call was a duplicate, and got the stored reply of the first attempt
 }
 
 // The default and the maximum timeout of a call.
@@ -73,10 +77,10 @@ const (
 	MaxTimeout     = 60 * time.Second
 )
 
-// replySlack is the part of a timeout that is left for the reply to reach the client.
+// replySlack is subtracted from the client's timeout, to leave time for the reply to reach it.
 const replySlack = 50 * time.Millisecond
 
-// NewCall returns a call that arrives now, with the default timeout.
+// NewCall returns a call with the default timeout, counted from now.
 func (g *Gateway) NewCall(from Caller) Call {
 	c := Call{gateway: g, caller: from, arrived: time.Now(), claim: g.budget.Claim()}
 	c.SetTimeout(DefaultTimeout)
@@ -109,13 +113,15 @@ func (c *Call) Expired() bool { return !time.Now().Before(c.deadline) }
 
 func (c *Call) remainingMs() uint64 { return milliseconds(time.Until(c.deadline)) }
 
-// Context returns a context that ends at the call's deadline, or when the caller has certainly
-// left. It costs a timer, so the common path does not use it.
+// Context returns a context that ends at the call's deadline. For an in-process caller it also ends
+// when parent does. It allocates a timer, so ordinary reads and writes do not use it.
 func (c *Call) Context(parent context.Context) (context.Context, context.CancelFunc) {
 	return context.WithDeadline(c.cancellation(parent), c.deadline)
 }
 
-// cancellation returns the context that may cancel the call while it is not blocked in a wait.
+// cancellation returns the context for every step of the call except a blocking wait. That is ctx
+// for an in-process caller. For a network client it is never cancelled, because a client that has
+// half-closed its connection still expects the reply.
 func (c *Call) cancellation(ctx context.Context) context.Context {
 	if c.caller.InProcess {
 		return ctx
@@ -134,11 +140,11 @@ func (c *Call) Fail(e *Error) {
 	c.Err = e
 }
 
-// Finish releases the call's part of the byte budget. Call it when the client has the reply.
+// Finish releases the memory that the call has reserved. Call it after sending the reply.
 func (c *Call) Finish() { c.claim.Release() }
 
-// Publish emits the event for a finished call of an application's operation. name is the stack, key
-// or decision that the call was about, or "". Under load, events are sampled.
+// Publish sends an event about a finished call to the node's event hub. name is the stack, key or
+// decision that the call addressed, or "". Under load, only a sample of the calls is published.
 func (c *Call) Publish(name string) {
 	hub := c.gateway.config.Events
 	if hub == nil {

@@ -31,9 +31,9 @@ var clusterErrors = Table{{
 }, {
 	Code: api.CodeNoSpace, Statuses: []int{429}, Outcomes: notApplied,
 	Title: "Disk full",
-	Cause: "This node is low on disk space, or so many voters are that the rest do not form a " +
-		"majority. The remaining space is reserved for reads, pops and deletes, which work until it " +
-		"runs out too. A request above 1.5 MiB needs free space of twice its size.",
+	Cause: "Disk space is low, either on this node or on too many voters to leave a majority. The " +
+		"remaining space is reserved for reads, pops and deletes, which work until it runs out too. " +
+		"A request above 1.5 MiB needs free space of twice its size.",
 	Effect: NoEffect,
 	Next: "Free space on the disk that `drystone status` names, or pop and delete data: the " +
 		"next snapshot releases its space. Writes resume automatically within about a second. If " +
@@ -41,8 +41,8 @@ var clusterErrors = Table{{
 }, {
 	Code: api.CodeTableFull, Statuses: []int{429}, Outcomes: notApplied,
 	Title: "Deduplication table full",
-	Cause: "Replies are stored for --request-retention, so that a retry gets the original " +
-		"reply. They have reached --max-requests-bytes, and none is evicted early.",
+	Cause: "Replies are stored for --request-retention, so that a retry gets the original reply. " +
+		"They have reached --max-requests-bytes, and no reply is evicted before it expires.",
 	Effect: NoEffect,
 	Next: "Retry later, or omit the idempotency key from requests that you will not retry. " +
 		"`drystone settings set max-requests-bytes SIZE` raises the limit.",
@@ -77,7 +77,7 @@ var clusterErrors = Table{{
 	Title: "Node is starting",
 	Cause: "On its first start, a node waits until it has reached every node in --cluster. If " +
 		"those nodes have since been removed from the cluster, it needs --join with the address of " +
-		"a current member. On later starts, it loads its data first.",
+		"a current member. After a restart, a node refuses requests until it has loaded its data.",
 	Effect: NoEffect,
 	Next: "If the node is waiting for other nodes, start them. Then retry, or use another " +
 		"node.",
@@ -91,13 +91,13 @@ var clusterErrors = Table{{
 }, {
 	Code: CodeBehind, Statuses: []int{503}, Outcomes: notApplied,
 	Title: "Node is behind",
-	Cause: "The node did not apply the requested index (min_index or applied) before the " +
-		"deadline.",
+	Cause: "The node did not apply the log up to the index in the parameter min_index or applied " +
+		"before the deadline.",
 	Effect: NoEffect,
 	Next:   "Retry, use another node, or check the index.",
 }}
 
-// clientErrors are made by the command line and the Go client, so they have no HTTP status.
+// clientErrors originate in the command line and the Go client, so they have no HTTP status.
 var clientErrors = Table{{
 	Code: "unreachable", Outcomes: notApplied,
 	Title:  "No node is reachable",
@@ -128,10 +128,11 @@ var clientErrors = Table{{
 }, {
 	Code: "bad_result", Outcomes: []Outcome{Applied, NotApplied},
 	Title: "Result has the wrong type",
-	Cause: "A program called an operation by name, and the result cannot be decoded into the " +
-		"value that it passed.",
+	Cause: "A Go program called an operation by name, and the result cannot be decoded into the " +
+		"variable that the program provided for it.",
 	Effect: "A write was applied. A read has no effect.",
-	Next:   "Fix the type of that value. `/openapi.json` has the schema of the result.",
+	Next: "Fix the type of the variable that receives the result. `/openapi.json` has the " +
+		"schema of the result.",
 }, {
 	Code: "other_cluster", Outcomes: notApplied,
 	Title: "Node belongs to another cluster",

@@ -14,21 +14,21 @@ import (
 )
 
 const (
-	// reservedDescriptors are kept for the log, snapshots and peers. If the process has few
-	// descriptors, half of them are.
+	// reservedDescriptors is how many file descriptors are kept from clients, for the log, snapshots
+	// and peers. At most half of the process's descriptors are reserved.
 	reservedDescriptors = 64
-	// maxOverflow is how many connections above the limit are accepted, so that they get an error
-	// instead of a reset, and health checks still succeed.
+	// maxOverflow is how many connections above the limit are still accepted, so that their clients
+	// get an error message instead of a TCP reset, and health checks still succeed.
 	maxOverflow = 16
 
-	stalledUpload  = time.Second           // an upload that is silent for so long counts as idle
-	acceptBackoff  = 50 * time.Millisecond // after accept has found no free descriptor
-	unackedTimeout = 30 * time.Second      // closes the connection of a client that has vanished
+	stalledUpload  = time.Second           // an upload without data for this long counts as idle
+	acceptBackoff  = 50 * time.Millisecond // wait after accept fails for lack of descriptors
+	unackedTimeout = 30 * time.Second      // close a connection if sent data is not acknowledged
 )
 
-// Connections is the connection budget, which all protocols of a node share. It limits client
-// connections so that the log and peers keep enough file descriptors. At the limit, a new
-// connection replaces the one that has been idle longest.
+// Connections limits the client connections of a node, across all protocols, so that the log and
+// peers keep enough file descriptors. At the limit, accepting a new connection closes the
+// connection that has been idle longest.
 type Connections struct {
 	log         *slog.Logger
 	descriptors func() int
@@ -37,11 +37,11 @@ type Connections struct {
 	mu       sync.Mutex
 	open     map[*Conn]struct{}
 	waiters  int       // connections in a blocking wait or a stream
-	warnedAt time.Time // of the last warning about the limit
+	warnedAt time.Time // when the last warning about the limit was logged
 }
 
-// NewConnections returns a connection budget. descriptors returns the process's current limit on
-// open files.
+// NewConnections returns a limiter for client connections. descriptors must return the process's
+// current limit on open files.
 func NewConnections(descriptors func() int, log *slog.Logger) *Connections {
 	return &Connections{
 		log: log, descriptors: descriptors, open: map[*Conn]struct{}{}, started: time.Now(),
@@ -68,14 +68,15 @@ func (b *Connections) Usage() ConnectionUsage {
 	return u
 }
 
-// limit returns how many connections are served, and how many more are accepted to be refused.
+// limit returns the maximum number of connections that are served normally, and how many more are
+// accepted only to answer health checks or to send an error.
 func (b *Connections) limit() (served, overflow int) {
 	all := b.descriptors()
 	overflow = min(maxOverflow, all/8)
 	return max(1, all-min(reservedDescriptors, all/2)-overflow), overflow
 }
 
-// Listen returns a listener that accepts the TCP connections of l within the budget, as *Conn.
+// Listen wraps l so that its TCP connections count against the limit. Accept returns them as *Conn.
 func (b *Connections) Listen(l net.Listener) net.Listener {
 	return &listener{Listener: l, budget: b, closed: make(chan struct{})}
 }
@@ -115,10 +116,11 @@ func (l *listener) Close() error {
 	return l.Listener.Close()
 }
 
-// add registers a connection, and closes an idle one if that is needed to stay within the limit. It
-// returns nil if even the overflow is full.
+// add registers a new connection, and first closes idle connections if that is needed to stay
+// within the limit. It returns nil if the limit and the extra allowance (maxOverflow) are both used
+// up.
 func (b *Connections) add(tcp *net.TCPConn) *Conn {
-	// Without this, a reply to a client that has vanished would be retransmitted for many minutes.
+	// Without this timeout, TCP would retransmit a reply to an unreachable client for many minutes.
 	if err := sockets.LimitUnacked(tcp, unackedTimeout); err != nil {
 		b.log.Debug("cannot set a timeout for unacknowledged data on a connection", "cause", err)
 	}
@@ -172,18 +174,22 @@ func (b *Connections) trim(limit int) {
 
 func (b *Connections) now() int64 { return int64(time.Since(b.started)) }
 
-// Conn is a client connection within the budget. Its protocol reports what it is doing, so that the
-// budget closes only idle ones.
+// Conn is a client connection that counts against the node's limit on connections. The protocol
+// server must call SetIdle and SetUploading as the connection's state changes. When the limit is
+// reached, only idle connections and stalled uploads are closed.
 type Conn struct {
 	*net.TCPConn
-	budget    *Connections
-	overflow  bool         // it was accepted above the limit
-	activeAt  atomic.Int64 // in Connections.now: its last reply, or the last bytes of a request
+	budget   *Connections
+	overflow bool // it was accepted above the limit
+	// activeAt is when the connection last became idle or received part of a request body, in
+	// nanoseconds since Connections.started.
+	activeAt  atomic.Int64
 	idle      atomic.Bool
 	uploading atomic.Bool
 }
 
-// SetIdle records whether the connection is between requests. An incomplete header counts as idle.
+// SetIdle records whether the connection is waiting for its next request. A connection that has
+// received only part of a request's header is still idle.
 func (c *Conn) SetIdle(idle bool) {
 	if idle {
 		c.activeAt.Store(c.budget.now())
@@ -209,7 +215,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close closes the connection, and frees its place in the budget.
+// Close closes the connection, which then no longer counts against the limit.
 func (c *Conn) Close() error {
 	c.budget.mu.Lock()
 	delete(c.budget.open, c)
@@ -217,8 +223,9 @@ func (c *Conn) Close() error {
 	return c.TCPConn.Close()
 }
 
-// CheckLimit returns an error if the connection was accepted above the limit, and the node is still
-// full. The protocol should then answer only health checks, and close the connection.
+// CheckLimit returns an error if the connection was accepted above the limit on connections, and
+// the node is still above that limit. The protocol should then answer only health checks, and close
+// the connection.
 func (c *Conn) CheckLimit() *Error {
 	if !c.overflow {
 		return nil
@@ -233,9 +240,9 @@ func (c *Conn) CheckLimit() *Error {
 		"more.", len(b.open))
 }
 
-// ReserveWait counts the call's connection as blocked in a wait or a stream until release is
-// called. Three quarters of the connections may block: the rest are kept for the writes that they
-// are waiting for.
+// ReserveWait counts the call's connection as blocked, in a wait or a stream, until release is
+// called. It fails if three quarters of the allowed connections are already blocked. The rest must
+// stay available for the writes that will wake the blocked calls.
 func (c *Call) ReserveWait() (release func(), e *Error) {
 	if c.caller.Conn == nil {
 		return func() {}, nil

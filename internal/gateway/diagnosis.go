@@ -9,7 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// explainRefusal returns the facts from a node's status that explain a code; "" if there are none.
+// explainRefusal returns the detail for an error code, built from the node's status. It returns ""
+// if the status adds nothing to the code.
 func explainRefusal(code api.Code, s api.Status) string {
 	switch code {
 	case api.CodeNoLeader:
@@ -28,20 +29,22 @@ func explainRefusal(code api.Code, s api.Status) string {
 	case api.CodeDraining:
 		return fmt.Sprintf("Node %d is shutting down; another node can take the request.", s.NodeID)
 	case api.CodeOverload:
-		return fmt.Sprintf("This request would exceed --max-inflight-bytes on node %d, or the work "+
-			"limit of its next log entry. %s", s.NodeID, describeLeadership(s))
+		return fmt.Sprintf("This request would exceed --max-inflight-bytes on node %d, or the limit "+
+			"on how much data one log entry may read and write. %s", s.NodeID, describeLeadership(s))
 	case api.CodeNoSpace:
 		if s.Health == api.HealthDiskFull {
 			return fmt.Sprintf("Node %d: %s", s.NodeID, words.WithPeriod(s.Reason))
 		}
-		return fmt.Sprintf("Node %d lacks the disk space for a request of this size, or so many voters "+
-			"do that the rest do not form a majority.", s.NodeID)
+		return fmt.Sprintf("There is not enough disk space for a request of this size, either on "+
+			"node %d or on too many voters to leave a majority.", s.NodeID)
 	case api.CodeTooManySessions:
-		return fmt.Sprintf("%d sessions are open, which is the limit of the setting max_sessions. An "+
-			"idle session expires after %d ms of log time.", s.Sessions, s.Settings.SessionTTLMs)
+		return fmt.Sprintf("%d sessions are open, which is the limit of the setting max_sessions. "+
+			"An idle session expires after %d ms (not counting time when all nodes are down).",
+			s.Sessions, s.Settings.SessionTTLMs)
 	case api.CodeTableFull:
-		return fmt.Sprintf("The cluster stores %d replies, and another would exceed max_requests_bytes "+
-			"(%d). They expire after %d ms of log time.", s.Requests, s.Settings.MaxRequestsBytes,
+		return fmt.Sprintf("The cluster stores %d replies for deduplication, and one more would "+
+			"exceed the setting max_requests_bytes (%d). Replies expire after %d ms (not counting "+
+			"time when all nodes are down).", s.Requests, s.Settings.MaxRequestsBytes,
 			s.Settings.RequestRetentionMs)
 	}
 	return ""
@@ -77,7 +80,8 @@ func describeLeader(s api.Status) string {
 	return fmt.Sprintf("node %d", s.LeaderID)
 }
 
-// describeQuorum compares the number of voters that this node reaches with a majority.
+// describeQuorum returns a clause that states how many voters this node reaches, how many a
+// majority needs, and which voters are unreachable.
 func describeQuorum(s api.Status) string {
 	voters := 0
 	var unreachable []string
@@ -107,8 +111,8 @@ func describeQuorum(s api.Status) string {
 	return text + ": nodes " + words.List(unreachable) + " are unreachable."
 }
 
-// defaultSilentMs is how long a voter may be silent before it counts as unreachable, if the status
-// has no such limit (api.Status.SilentMs).
+// defaultSilentMs is how long a voter may send no message before it counts as unreachable. It
+// applies if api.Status.SilentMs is 0.
 const defaultSilentMs = 2_000
 
 // isReachable reports whether a member has been in contact recently. Followers rarely send messages

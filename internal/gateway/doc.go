@@ -18,27 +18,30 @@
 //   - A [Principal] is the authenticated caller. At present every caller is [Trusted].
 //   - A batch is the calls that a connection has pipelined. A run is a part of a batch that can be
 //     submitted to the node at once: consecutive writes, or consecutive reads.
+//   - The byte budget limits the memory of all request bodies and replies in flight. A call's claim
+//     is the part of the budget that it has reserved.
 //   - The [Outcome] of a failed call is not_applied, applied or unknown. An [Error] carries it,
 //     with a code from the one error [Table] and advice on retrying.
 //
 // # The flow
 //
-// A protocol gets a call from [Gateway.NewCall] and claims the bytes of its body with
-// [Call.ClaimBody]. It passes a batch to [Gateway.Run], or a single call to [Call.Do]. Each call
-// then goes through these steps:
+// A protocol gets a call from [Gateway.NewCall], and reserves memory for the request's body with
+// [Call.ClaimBody]. It passes a batch to [Gateway.Run], or runs a single call with [Call.Do]. Each
+// call then goes through these steps:
 //
-//  1. The permission check compares the principal with the operation (principal.go).
-//  2. The version gate keeps out what an older member could not execute (version.go).
-//  3. The byte budget bounds the memory of the reply (budget.go).
-//  4. The call is submitted to the node with the rest of its run (batch.go). A blocking call goes
-//     alone, into the node's wait queue (wait.go).
+//  1. The permission check verifies that the caller may use the operation (principal.go).
+//  2. The version gate rejects commands that an older member could not execute (version.go).
+//  3. Memory for the reply is reserved from the byte budget (budget.go).
+//  4. The call is submitted to the node, together with adjacent pipelined calls (batch.go). A
+//     blocking call is submitted alone, and joins the node's wait queue (wait.go).
 //  5. The node's result becomes a [Result] or an [Error] (outcome.go).
 //
-// The protocol encodes that, and calls [Call.Finish].
+// The protocol encodes the result or error, and calls [Call.Finish].
 //
-// Run works on the connection's goroutine and blocks once for each run. The node enforces
-// deadlines, so a call needs no goroutine, timer or context of its own. Only slow paths, such as
-// waiting for the byte budget, create a timer.
+// Run executes on the connection's goroutine, and blocks once for each group of calls that it
+// submits. The node enforces deadlines, so a call needs no goroutine, timer or context of its own.
+// Only slow paths, such as waiting for the byte budget, create a timer.
 //
-// [Connections] is the budget for file descriptors. A protocol accepts its connections through it.
+// [Connections] limits the number of client connections, so that the node does not run out of file
+// descriptors. Every protocol accepts its connections through it.
 package gateway

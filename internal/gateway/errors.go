@@ -8,7 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/operation"
 )
 
-// Outcome states whether a request took effect. The values appear in replies as they are.
+// Outcome states whether a request took effect. Clients see these strings in replies.
 type Outcome string
 
 // The three outcomes.
@@ -18,8 +18,8 @@ const (
 	Unknown    Outcome = "unknown"     // it may have taken effect, or may do so later
 )
 
-// Error is a failed request, in a form that every protocol can encode. HTTP makes an RFC 9457
-// problem of it.
+// Error describes a failed request, in a form that every protocol can encode. The HTTP server sends
+// it as RFC 9457 problem details.
 type Error struct {
 	Code      api.Code
 	Status    int    // HTTP status
@@ -28,14 +28,14 @@ type Error struct {
 	Outcome   Outcome
 	RetrySafe bool   // retrying the same request cannot apply it twice
 	Next      string // what the caller should do
-	Refused   bool   // a service's own code returned it; its text must not be altered
-	Step      int    // the failed step of a transaction, from 1; 0: not about one step
+	Refused   bool   // the error comes from a service's own code, so its text must not be altered
+	Step      int    // the number of a transaction's failed step, from 1; otherwise 0
 }
 
 func (e *Error) Error() string { return e.Detail }
 
-// NewError returns the error with a code of the built-in table. An empty detail is replaced by the
-// general cause from the table.
+// NewError returns an error for a code in the built-in error table. If detail is empty, the table's
+// general cause is used.
 func NewError(code api.Code, detail string) *Error { return builtinErrors.Error(code, detail) }
 
 // Errorf is like NewError, with a formatted detail.
@@ -43,20 +43,21 @@ func Errorf(code api.Code, format string, args ...any) *Error {
 	return NewError(code, fmt.Sprintf(format, args...))
 }
 
-// Advise replaces the general advice from the table, and returns e.
+// Advise sets e.Next, replacing the error table's general advice, and returns e.
 func (e *Error) Advise(next string) *Error {
 	e.Next = next
 	return e
 }
 
-// refusalError converts the refusal of a service's state machine. A refused write is in the log,
-// but its outcome is not_applied, because callers take "applied" for success.
+// refusalError converts an error from a service's state machine to an Error. A write that the
+// service refused is in the log, but its outcome is reported as not_applied, because callers would
+// take "applied" to mean success.
 func refusalError(r *operation.Refusal, read bool) *Error {
 	next := cmp.Or(r.Next, serviceError("").Next)
 	if row := serviceErrors.find(api.Code(r.Code)); row != nil && !r.Own {
 		next = cmp.Or(r.Next, row.Next)
 	}
-	if !r.Own || !read { // nobody expects a read to change anything
+	if !r.Own || !read { // omit the sentence if the service itself refused a read
 		next = "Nothing was changed. " + next
 	}
 	return &Error{

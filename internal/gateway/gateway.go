@@ -17,7 +17,8 @@ type Node interface {
 	// Submit passes calls to the node in order, and returns when each has its result. The node
 	// enforces their timeouts. Cancelling ctx means that the caller has left.
 	Submit(ctx context.Context, calls []api.Call)
-	// Status returns the node's status once it has applied an index. With 0 it does not block.
+	// Status waits until the node has applied the log index applied, and returns the node's status.
+	// If applied is 0, it does not block.
 	Status(ctx context.Context, applied uint64) (api.Status, error)
 	// Administer forwards a membership request to the leader, and returns by ctx's deadline.
 	Administer(ctx context.Context, q api.AdminRequest) api.AdminReply
@@ -26,14 +27,17 @@ type Node interface {
 // Config configures a Gateway. The zero value serves the built-in operations only.
 type Config struct {
 	Application Application
-	Version     string      // shown in the status if the node reports none
+	Version     string      // the release to show in the status if the node does not report one
 	Events      *events.Hub // receives an event for each request; may be nil
 
-	// MaxInflightBytes is the size of the byte budget; 0: DefaultBudgetBytes.
+	// MaxInflightBytes is the size of the byte budget, which limits the memory of all request bodies
+	// and replies in flight. If it is 0, DefaultBudgetBytes is used.
 	MaxInflightBytes int64
-	// MemoryLow reports whether the heap is too full for more large values; nil: never.
+	// MemoryLow reports whether the heap is too full to accept large request bodies. If it is nil,
+	// the heap is not checked.
 	MemoryLow func() bool
-	// VersionTimeout is how long a call waits for the cluster version that it needs; 0: 2 seconds.
+	// VersionTimeout is how long a call waits for the cluster to reach the version that its operation
+	// needs. The default is 2 seconds.
 	VersionTimeout time.Duration
 }
 
@@ -43,16 +47,17 @@ type Gateway struct {
 	config Config
 	budget *budget.Budget
 
-	draining context.Context // ends when the node starts to shut down
+	draining context.Context // cancelled when the node starts to shut down
 	drain    context.CancelFunc
 
-	observers  []func(statemachine.Machine)
-	replySizes map[*operation.Description]*atomic.Int64 // see claimPredictedReply
+	observers []func(statemachine.Machine)
+	// replySizes holds the predicted reply size, in bytes, of each operation of a service.
+	replySizes map[*operation.Description]*atomic.Int64
 
 	// Cached from the node's status.
-	clusterVersion atomic.Uint64 // it never decreases
-	maxValueBytes  atomic.Uint64 // 0: not cached
-	replayed       atomic.Bool   // see hasReplayedLog
+	clusterVersion atomic.Uint64 // the cluster version, which never decreases
+	maxValueBytes  atomic.Uint64 // the setting max_value_bytes; 0 if it is not cached
+	replayed       atomic.Bool   // the node has finished replaying its log after its start
 }
 
 // New returns a gateway to a node.
@@ -80,7 +85,8 @@ func New(node Node, c Config) *Gateway {
 // Application returns the application that the node runs.
 func (g *Gateway) Application() *Application { return &g.config.Application }
 
-// Budget returns the byte budget, for memory that belongs to no call, such as a watcher's backlog.
+// Budget returns the node's memory budget for requests in flight. Use it to reserve memory that
+// belongs to no call, such as the events that a watcher has not read yet.
 func (g *Gateway) Budget() *budget.Budget { return g.budget }
 
 // Events returns the node's event hub, or nil.
@@ -99,8 +105,9 @@ func (g *Gateway) MachineCreated(m statemachine.Machine) {
 	}
 }
 
-// Drain starts the shutdown: the node reports that it is not ready, and calls that wait for the
-// byte budget are refused. Protocols should end their streams and close their connections.
+// Drain starts the shutdown: readiness checks fail from now on, and calls that are waiting for
+// memory from the byte budget are refused. Protocols should end their streams and close their
+// connections.
 func (g *Gateway) Drain() { g.drain() }
 
 // Draining returns a context that ends when Drain is called.
@@ -116,7 +123,8 @@ func (g *Gateway) submit(ctx context.Context, s *api.Call) {
 	*s = calls[0]
 }
 
-// query runs one read for the gateway's own use. It bypasses the checks and the byte budget.
+// query runs one read for the gateway's own use. It skips the permission and version checks, and
+// reserves no memory for the reply.
 func (g *Gateway) query(
 	ctx context.Context, timeout time.Duration, query []byte, o api.ReadOptions,
 ) api.ReadResult {

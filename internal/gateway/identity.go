@@ -25,8 +25,9 @@ func ValidIdempotencyKey(key string) bool {
 	return len(key) > 0 && len(key) <= MaxIdempotencyKeyBytes
 }
 
-// SetSession makes the call number seq of a session. ack acknowledges all replies up to that
-// number. session and seq must not be 0.
+// SetSession marks the call as the request with sequence number seq in a client session. ack
+// confirms that the client has received the replies to all sequence numbers up to ack. session and
+// seq must not be 0.
 func (c *Call) SetSession(session, seq, ack uint64) *Error {
 	if ack >= seq {
 		return Errorf(CodeBadRequest, "Drystone-Ack is %d and Drystone-Seq is %d: a request cannot "+
@@ -47,13 +48,15 @@ func (c *Call) SetIdempotencyKey(key string) *Error {
 	return nil
 }
 
-// Identity returns the call's idempotency key or its place in a session; zero if it has neither.
+// Identity returns the call's idempotency key, or its session and sequence number. It returns the
+// zero value if the call has neither.
 func (c *Call) Identity() api.Identity { return c.identity }
 
 func (c *Call) hasIdentity() bool { return c.identity.Key != "" || c.identity.Session != 0 }
 
-// ID returns the request ID for replies: the call's identity, or else the ID that the node has
-// assigned, or else a local ID if the call never reached the log.
+// ID returns the request ID to show in the reply. It is made from the idempotency key or the
+// session's sequence number, if the call has one. Otherwise it is the ID that the node assigned to
+// the write, or a random ID (NewLocalID) if the node assigned none.
 func (c *Call) ID() string {
 	if c.id == "" {
 		c.id = NewLocalID()
@@ -61,17 +64,18 @@ func (c *Call) ID() string {
 	return c.id
 }
 
-// localPrefix starts the IDs of requests that cannot be looked up in the log.
+// localPrefix is the prefix of the IDs of requests that never reached the log. Their outcome cannot
+// be looked up.
 const localPrefix = "front-"
 
 // NewLocalID returns a random ID for a request that never reached the log.
 func NewLocalID() string { return localPrefix + strconv.FormatUint(rand.Uint64(), 36) }
 
-// IsLocalID reports whether id has the form of those from NewLocalID.
+// IsLocalID reports whether id has the prefix that NewLocalID uses.
 func IsLocalID(id string) bool { return strings.HasPrefix(id, localPrefix) }
 
-// FormatRequestID returns an ID as replies show it. An idempotency key is quoted if it could be
-// mistaken for another kind of ID.
+// FormatRequestID formats a request ID for a reply. An idempotency key is quoted if it could be
+// mistaken for another kind of ID, such as one that a node assigns.
 func FormatRequestID(id api.RequestID) string {
 	switch key := id.Key; {
 	case key == "":

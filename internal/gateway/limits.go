@@ -22,8 +22,9 @@ func CheckName(name string) *Error {
 	case len(name) > MaxNameBytes:
 		return Errorf(CodeBadName, "The name has %d bytes; the maximum is %d.", len(name), MaxNameBytes)
 	case !utf8.ValidString(name):
-		return Errorf(CodeBadName, "The name is not valid UTF-8: %s. Read as Latin-1, it is %s: send "+
-			"that in UTF-8.", strconv.QuoteToASCII(name), words.Quote(fromLatin1(name)))
+		return Errorf(CodeBadName, "The name is not valid UTF-8: %s. In Latin-1 these bytes mean "+
+			"%s; if you meant that name, send it in UTF-8.", strconv.QuoteToASCII(name),
+			words.Quote(fromLatin1(name)))
 	}
 	return nil
 }
@@ -45,8 +46,8 @@ const (
 	JSON                 // the body is a JSON document
 )
 
-// JSON needs up to six bytes for each byte of a value (a control character is \u0001), and some for
-// the document around it.
+// A JSON body may be larger than its value. Escaping turns one byte into up to six (\u0001), and
+// the surrounding document adds some more.
 const (
 	jsonGrowth   = 6
 	jsonOverhead = 64 << 10
@@ -60,9 +61,10 @@ func (e Encoding) maxBytes(maxValueBytes uint64) uint64 {
 	return jsonGrowth*maxValueBytes + jsonOverhead
 }
 
-// BodyLimit returns the maximum size of a body under the setting max_value_bytes, and whether size
-// is within it. The setting is cached, and refreshed before a body is rejected. If the cached value
-// lets too much pass, the state machine refuses it.
+// BodyLimit returns the maximum size of a request body, which follows from the setting
+// max_value_bytes, and whether size is within it. The setting is cached. If size exceeds the cached
+// limit, the setting is read again. If the cached limit is too high, the state machine still
+// refuses an oversized value.
 func (g *Gateway) BodyLimit(e Encoding, size uint64) (limit uint64, ok bool) {
 	if limit = e.maxBytes(g.cachedValueLimit()); size > limit {
 		limit = e.maxBytes(g.refreshValueLimit())

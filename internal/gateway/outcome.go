@@ -10,8 +10,8 @@ import (
 )
 
 // UnknownOutcome returns the error for a write that may or may not take effect, with advice on
-// retrying. Without an identity a retry is unsafe, and the status is 409, which HTTP libraries do
-// not retry automatically.
+// retrying. A retry is unsafe unless the write is idempotent or has an idempotency key or a
+// session. If it is unsafe, the status is 409, which HTTP libraries do not retry automatically.
 func (c *Call) UnknownOutcome(detail string) *Error {
 	e := NewError(api.CodeOutcomeUnknown, detail)
 	idempotent := c.Operation != nil && c.Operation.Idempotent
@@ -65,18 +65,18 @@ func (c *Call) explainUnknown() string {
 	return late
 }
 
-// Refusal returns the error for a code with which the node or the log refused the call. Its detail
-// includes the relevant facts from the node's status.
+// Refusal returns the error for a call that the node or the state machine refused with code. The
+// error's detail includes the relevant facts from the node's status.
 func (c *Call) Refusal(code api.Code) *Error {
 	if e := c.sessionError(code); e != nil {
 		return e
 	}
 	switch key := c.identity.Key; code {
 	case api.CodeReplyForgotten:
-		// The key belongs to a slot (statemachine/slots.go), which no longer records whether this
-		// request was executed.
-		e := Errorf(code, "A later request has replaced the one with the Idempotency-Key %s, so its "+
-			"reply is no longer stored.", words.Quote(key))
+		// The Go client generates idempotency keys in numbered series, and only the latest request of a
+		// series is recorded (statemachine/slots.go). This key is older, so its outcome is unknown.
+		e := Errorf(code, "The reply for the Idempotency-Key %s is no longer stored: the reply to a "+
+			"later write of the same client has replaced it.", words.Quote(key))
 		e.Outcome, e.RetrySafe = Unknown, true
 		return e.Advise("Read the state to check whether it was applied. To apply it again, use a " +
 			"new key.")
@@ -89,7 +89,7 @@ func (c *Call) Refusal(code api.Code) *Error {
 	return NewError(code, "")
 }
 
-// KeyReused returns the error for an idempotency key that belongs to another command.
+// KeyReused returns the error for an idempotency key that was already used for a different command.
 func KeyReused(key string) *Error {
 	return Errorf(api.CodeKeyReused,
 		"The Idempotency-Key %s was already used for a different command.",
@@ -125,8 +125,9 @@ func (c *Call) sessionError(code api.Code) *Error {
 	return e
 }
 
-// missingSession returns the error for a keepalive, close or fence of a session that does not
-// exist. Such a call is not part of the session, so its outcome is certain.
+// missingSession returns the error for a keepalive, close or fence that names a session which does
+// not exist, and nil for other operations. These calls have no sequence number in the session, so
+// their outcome is not_applied rather than unknown.
 func (c *Call) missingSession() *Error {
 	var detail string
 	switch c.Operation {
@@ -149,8 +150,9 @@ func sessionGone(session uint64) string {
 		"was closed.", session)
 }
 
-// readError returns the error for a read without a result. The node reports no_leader for every
-// timeout, so this checks whether the real cause is min_index or max_stale.
+// readError returns the error for a failed read. The node reports every read timeout as no_leader,
+// so readError checks whether the real cause is that the node was too far behind for the read's
+// min_index or max_stale.
 func (c *Call) readError(code api.Code, o api.ReadOptions) *Error {
 	if code != api.CodeNoLeader {
 		return c.Refusal(code)

@@ -13,10 +13,11 @@ import (
 // call public operations.
 type Principal struct {
 	Role   operation.Role
-	Prefix string // every name that its operations touch must start with this
+	Prefix string // the caller may only use object names that start with this prefix
 }
 
-// Trusted may call everything. Nodes do not authenticate callers, so every protocol passes it.
+// Trusted is the principal that may call every operation. Nodes do not authenticate callers, so
+// every protocol uses it for all of them.
 var Trusted = Principal{Role: operation.Admin}
 
 // authorize checks that the principal has the operation's role, and may use every name that the
@@ -44,9 +45,9 @@ func (c *Call) AuthorizeName(name string) *Error {
 	return nil
 }
 
-// Precheck runs the checks that need only the call's Operation: the role and the cluster version.
-// A protocol calls it before it reads a request's arguments. For a route that does not go through
-// Run, such as the status or the events, it is the only permission check.
+// Precheck checks the caller's role and the cluster version, neither of which depends on the
+// request's arguments. A protocol calls it before it reads them. For a route that does not go
+// through Run, such as the status or the event stream, it is the only permission check.
 func (c *Call) Precheck(ctx context.Context) *Error {
 	if e := c.checkRole(); e != nil {
 		return e

@@ -2,8 +2,8 @@ package gateway
 
 import "github.com/drystone-store/drystone/internal/api"
 
-// Codes for requests that are invalid in themselves. Package api has the codes that nodes and the
-// log decide.
+// Codes for invalid requests, which are rejected before they reach the node. The codes that the
+// node and the state machine return are in package api.
 const (
 	CodeMalformed        api.Code = "malformed_request"
 	CodeBadRequest       api.Code = "bad_request"
@@ -136,17 +136,17 @@ var requestErrors = Table{{
 }, {
 	Code: api.CodeValueTooLarge, Statuses: []int{413}, Outcomes: notApplied,
 	Title: "Value too large",
-	Cause: "A value exceeds the setting max_value_bytes, or the body is larger than such a " +
-		"value could need.",
+	Cause: "A value exceeds the setting max_value_bytes, or the JSON body exceeds the size limit " +
+		"that follows from this setting.",
 	Effect: NoEffect,
 	Next: "Send smaller values, or fewer at a time. `GET /v1/status` shows the limit under " +
 		"settings.",
 }, {
 	Code: CodeMediaType, Statuses: []int{415}, Outcomes: notApplied,
 	Title: "Unsupported media type",
-	Cause: "With this Content-Type or Content-Encoding, the wrong bytes would be stored or the " +
-		"options would be ignored: a multipart form, compressed data, JSON that is not UTF-8, or " +
-		"options that are not sent as application/json (which `curl -d` does not set).",
+	Cause: "The body is a multipart form, compressed data, JSON that is not UTF-8, or options " +
+		"that are not sent as application/json (which `curl -d` does not set). Accepting it would " +
+		"store the wrong bytes or ignore the options.",
 	Effect: NoEffect,
 	Next: "Send JSON with `curl --json` or `Content-Type: application/json`. Send a value as " +
 		"application/octet-stream, without compression.",

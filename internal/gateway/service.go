@@ -12,8 +12,9 @@ import (
 
 // The operations of a service take and return JSON, in every protocol.
 
-// SetInput encodes the JSON input of a service's operation as the call's command or query. An
-// invalid input is bad_json, and a field that only a newer release has is needs_upgrade.
+// SetInput encodes the JSON input of a service's operation as the call's command or query. It
+// returns the error bad_json if the input is invalid, or needs_upgrade if the input has a field
+// that only a newer release supports.
 func (c *Call) SetInput(input []byte) *Error {
 	op := c.Operation
 	var err error
@@ -32,8 +33,8 @@ func (c *Call) SetInput(input []byte) *Error {
 	return e.Advise("Omit the input.")
 }
 
-// AcceptInput is SetInput for an input that is already in memory. It first applies the size limit
-// and the byte budget, as a protocol does while it receives a body.
+// AcceptInput is like SetInput, for an input that did not arrive as a request body. It first checks
+// the input's size and reserves memory for it, as a protocol does while it receives a body.
 func (c *Call) AcceptInput(ctx context.Context, input []byte) *Error {
 	size := len(input)
 	if e := c.gateway.CheckBodySize(JSON, uint64(size)); e != nil {
@@ -46,7 +47,8 @@ func (c *Call) AcceptInput(ctx context.Context, input []byte) *Error {
 	return c.SetInput(input)
 }
 
-// formatResult sets Result.JSON, or returns the service's refusal.
+// formatResult converts a service's reply to Result.JSON. If the reply encodes an error, it returns
+// that error instead.
 func (c *Call) formatResult() *Error {
 	result, refused := c.Operation.FormatResult(c.Result.Reply)
 	if refused != nil {
@@ -56,13 +58,14 @@ func (c *Call) formatResult() *Error {
 	return nil
 }
 
-// FormatStored converts a reply from the deduplication table to the JSON or the error that the
-// caller of a service's write got. ok is false if the reply is not from such a write.
+// FormatStored converts a stored reply from the deduplication table to the JSON result or the error
+// that the original caller received. ok is false if the reply is not from a write of a service.
 func (a *Application) FormatStored(r api.Result) (result []byte, refused *Error, ok bool) {
 	if !a.IsService() {
 		return nil, nil, false
 	}
-	// The table does not record the operation, but all of a service's share one reply format.
+	// The table does not record which operation produced the reply. All operations of a service share
+	// one reply format, so the first can decode it.
 	result, refusal := a.Operations[0].FormatResult(r.Reply)
 	if refusal == nil {
 		return result, nil, json.Valid(result)

@@ -2,7 +2,7 @@ package gateway
 
 import "github.com/drystone-store/drystone/internal/api"
 
-// Codes of the operations of a service. Each service adds codes that only its own code knows.
+// Error codes that the framework returns for any service. A service can also define its own codes.
 const (
 	codeRefused  api.Code = "refused"
 	CodeNotReady api.Code = "not_ready"
@@ -16,8 +16,9 @@ const adviceOnRefusal = "Fix the request, or check whether it is still needed."
 // serviceErrors are the errors that the framework returns for the operations of a service.
 var serviceErrors = Table{{
 	Code: codeRefused, Statuses: []int{409}, Outcomes: notApplied,
-	Title:  "Refused by the service",
-	Cause:  "The operation returned an error without a code. The detail has its text.",
+	Title: "Refused by the service",
+	Cause: "The operation returned an error without a code. The field detail has the error's " +
+		"text.",
 	Effect: finalRefusal,
 	Next:   adviceOnRefusal,
 }, {
@@ -30,8 +31,9 @@ var serviceErrors = Table{{
 }, {
 	Code: api.CodeNeedsUpgrade, Statuses: []int{503}, Outcomes: notApplied,
 	Title: "Operation not supported by all nodes",
-	Cause: "A member runs an older release that lacks the operation or a field of its input. " +
-		"All members execute the same log, so it may only hold commands that all of them support.",
+	Cause: "A member runs an older release that lacks the operation or a field of its input. All " +
+		"members execute the same log, so the log may only hold commands that every member " +
+		"supports.",
 	Effect: NoEffect,
 	Next:   "Run the same release on all nodes, then retry.",
 }, {
@@ -44,7 +46,7 @@ var serviceErrors = Table{{
 		"`--timeout` on the command line, or `Drystone-Timeout` over HTTP.",
 }}
 
-// serviceError returns the row for any code that a service has defined.
+// serviceError returns a generic row of the error table for a code that a service has defined.
 func serviceError(code api.Code) Explanation {
 	return Explanation{
 		Code: code, Outcomes: notApplied, Title: "An error defined by this service",

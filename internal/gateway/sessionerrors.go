@@ -14,17 +14,17 @@ var sessionErrors = Table{{
 }, {
 	Code: api.CodeFenced, Statuses: []int{410}, Outcomes: notApplied,
 	Title: "Request was fenced",
-	Cause: "A client fenced the request, by its idempotency key, sequence number or ID, before " +
-		"it was applied.",
+	Cause: "Before the request was applied, a client fenced its idempotency key, sequence number " +
+		"or ID, which prevents it from ever being applied.",
 	Effect: NoEffect,
 	Next: "To apply it after all, send it as a new request, with a new key or sequence " +
 		"number.",
 }, {
 	Code: api.CodeReplyForgotten, Statuses: []int{410}, Outcomes: []Outcome{NotApplied, Unknown},
 	Title: "Reply is no longer stored",
-	Cause: "Drystone-Ack has already acknowledged this Drystone-Seq, so the session has " +
-		"dropped its reply. Or the Go client generated the idempotency key, and its next write has " +
-		"replaced the reply.",
+	Cause: "The client has already acknowledged this sequence number with Drystone-Ack, so the " +
+		"session has dropped the reply. Or the Go client generated the idempotency key, and the " +
+		"reply to a later write of that client has replaced the stored reply.",
 	Effect: "This attempt had no effect. An earlier attempt keeps its effect.",
 	Next: "Acknowledge a sequence number only after all replies up to it have arrived. Use " +
 		"the next sequence number for a new request.",
@@ -39,15 +39,16 @@ var sessionErrors = Table{{
 }, {
 	Code: api.CodeTooManySessions, Statuses: []int{429}, Outcomes: notApplied,
 	Title: "Too many sessions",
-	Cause: "The number of open sessions has reached the setting max_sessions, and none is " +
-		"evicted early.",
+	Cause: "The number of open sessions has reached the setting max_sessions, and no session is " +
+		"evicted before it expires.",
 	Effect: NoEffect,
 	Next:   "Close unused sessions, or send requests with an Idempotency-Key instead.",
 }, {
 	Code: api.CodeTooManyFences, Statuses: []int{429}, Outcomes: notApplied,
 	Title: "Too many fences",
-	Cause: "The limit of 4,096 fences on node-assigned request IDs is reached. Each fence " +
-		"lasts for request_retention_ms of log time, and at least a minute.",
+	Cause: "The limit of 4,096 fences on node-assigned request IDs is reached. Each fence lasts " +
+		"for request_retention_ms (not counting time when all nodes are down), and at least a " +
+		"minute.",
 	Effect: "The request was not fenced. If its outcome is unknown, it can still be applied " +
 		"until its deadline.",
 	Next: "Retry later, or look up the outcome with `GET /v1/requests/{id}`.",

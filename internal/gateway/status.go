@@ -9,19 +9,23 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// probeTimeout limits a local read that only serves to explain an error or to check readiness.
+// probeTimeout is the timeout of a local read that only serves to explain an error or to check
+// readiness.
 const probeTimeout = 200 * time.Millisecond
 
-// LocalStatus returns the node's current status without blocking, or false if it has none.
+// LocalStatus returns the node's current status without blocking. It returns false if the node
+// fails to report its status.
 func (g *Gateway) LocalStatus() (api.Status, bool) {
 	s, err := g.node.Status(context.Background(), 0)
 	return s, err == nil
 }
 
-// ErrNoStatus returns the error for a request that needs LocalStatus when there is none.
+// ErrNoStatus returns the error to send when a request needs the node's status and LocalStatus has
+// failed.
 func ErrNoStatus() *Error { return NewError(CodeInternal, "The node did not report its status.") }
 
-// Status returns the node's status for a client, once the node has applied an index.
+// Status waits until the node has applied the log index applied, and returns the node's status as
+// clients see it.
 func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) {
 	g := c.gateway
 	ctx, cancel := c.Context(ctx)
@@ -47,7 +51,8 @@ func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) 
 	return s, nil
 }
 
-// CheckReady returns nil if the node should get requests: it has a leader and has caught up.
+// CheckReady returns nil if the node is ready for requests: it has a leader and has caught up.
+// Otherwise it returns the reason.
 func (g *Gateway) CheckReady(ctx context.Context) *Error {
 	s, ok := g.LocalStatus()
 	refused := func(code api.Code) *Error { return NewError(code, explainRefusal(code, s)) }
@@ -76,15 +81,17 @@ func (g *Gateway) CheckReady(ctx context.Context) *Error {
 	return nil
 }
 
-// AwaitFresh reports whether the node's state becomes at most maxStale old within a timeout.
+// AwaitFresh waits for up to timeout until the node's state lags the leader's by at most maxStale,
+// and reports whether that happened.
 func (g *Gateway) AwaitFresh(ctx context.Context, maxStale, timeout time.Duration) bool {
 	return g.query(ctx, timeout, nil, api.ReadOptions{
 		Kind: api.SettingsQuery, Consistency: api.Stale, MaxStaleMs: milliseconds(maxStale),
 	}).Code == ""
 }
 
-// hasReplayedLog reports whether the node has applied the entries that were committed when it
-// started, which can take long. A stale read queues behind them, so its reply shows that it has.
+// hasReplayedLog reports whether the node has applied the entries that were already committed when
+// it started, which can take a long time. It finds out with a stale read: the read is queued behind
+// those entries, so it succeeds only after they are applied.
 func (g *Gateway) hasReplayedLog(ctx context.Context) bool {
 	o := api.ReadOptions{Kind: api.SettingsQuery, Consistency: api.Stale}
 	if !g.replayed.Load() && g.query(ctx, probeTimeout, nil, o).Code == "" {

@@ -10,19 +10,20 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-// Explanation is one row of the error table: everything that holds for a code in general.
+// Explanation is one row of the error table. It documents an error code, independently of any
+// particular request.
 type Explanation struct {
 	Code     api.Code
-	Statuses []int     // HTTP statuses, the usual one first; none for an error made by a client
+	Statuses []int     // HTTP statuses, the usual one first; empty for client-side errors
 	Title    string    // a few words
-	Outcomes []Outcome // the usual one first
+	Outcomes []Outcome // the possible outcomes of the request, the usual one first
 	Cause    string
 	Effect   string // what happened to the request
 	Next     string // what the caller should do
 }
 
-// Table is a list of error codes. The replies of nodes, `drystone explain` and docs/errors.md are
-// all generated from it.
+// Table is a list of error codes and their explanations. Error responses, the output of `drystone
+// explain` and docs/errors.md are all generated from it.
 type Table []Explanation
 
 // builtinErrors are the errors of every node. An application adds its own (Application.Errors).
@@ -38,8 +39,8 @@ func (t Table) find(code api.Code) *Explanation {
 	return nil
 }
 
-// Error returns the error with a code, with the usual status and outcome of its row. An empty
-// detail is replaced by the row's cause.
+// Error returns an error for code, with the first status and the first outcome in the code's row.
+// If detail is empty, the row's cause is used.
 func (t Table) Error(code api.Code, detail string) *Error {
 	row := t.find(code)
 	if row == nil || len(row.Statuses) == 0 { // a newer release on another node may send any code
@@ -54,14 +55,14 @@ func (t Table) Error(code api.Code, detail string) *Error {
 	}
 }
 
-// Allows reports whether an error with a code can have an outcome.
+// Allows reports whether the row for code lists outcome as possible.
 func (t Table) Allows(code api.Code, outcome Outcome) bool {
 	row := t.find(code)
 	return row != nil && slices.Contains(row.Outcomes, outcome)
 }
 
-// ErrorTable returns all errors of the application's nodes, ordered by status. The errors of
-// clients, which have no status, come last.
+// ErrorTable returns the built-in errors and the application's errors, sorted by HTTP status.
+// Client-side errors, which have no status, come last.
 func (a *Application) ErrorTable() Table {
 	order := func(e Explanation) int { return slices.Min(append([]int{1000}, e.Statuses...)) }
 	all := slices.Concat(builtinErrors, a.Errors)
@@ -71,8 +72,9 @@ func (a *Application) ErrorTable() Table {
 
 var validCode = regexp.MustCompile(`^[\pL\pN_.-]+$`)
 
-// Explain returns the row of a code, or false if there is no such code. A service may return any
-// code, so it gets a general row for codes that are not in the table.
+// Explain returns the table's row for an error code, or false if there is no such code. A service
+// may define any code, so for a service Explain returns a generic row if the code is not in the
+// table.
 func (a *Application) Explain(code string) (Explanation, bool) {
 	row := a.ErrorTable().find(api.Code(code))
 	switch {

@@ -8,11 +8,12 @@ import (
 	"github.com/drystone-store/drystone/internal/operation"
 )
 
-// The version gate keeps a command out of the log until every member can execute it, because an
-// older member would stop at it. The store's operations name a cluster version, and a service's
-// operations ask its state machine which releases the members run.
+// The version gate keeps a command out of the log until every member can execute it, because a
+// member with an older release would stop applying the log at that command. An operation of the
+// store declares a minimum cluster version. An operation of a service asks its state machine which
+// releases the members run.
 
-// checkVersion passes the call through the version gate.
+// checkVersion returns an error unless all members can execute the call's operation.
 func (c *Call) checkVersion(ctx context.Context) *Error {
 	op := c.Operation
 	if e := c.awaitVersion(ctx, op.MinVersion); e != nil || op.Admit == nil {
@@ -33,8 +34,8 @@ func (c *Call) checkVersion(ctx context.Context) *Error {
 	return failed
 }
 
-// RequireVersion is the version gate for an option that is newer than its operation. feature names
-// the option at the start of a sentence.
+// RequireVersion returns an error unless the cluster has reached version. Use it for an option that
+// was added later than its operation. feature names the option, and begins the error's sentence.
 func (c *Call) RequireVersion(ctx context.Context, version uint64, feature string) *Error {
 	if c.gateway.clusterVersion.Load() >= version {
 		return nil
@@ -47,7 +48,9 @@ func (c *Call) RequireVersion(ctx context.Context, version uint64, feature strin
 	return c.awaitVersion(ctx, version)
 }
 
-// awaitVersion waits briefly for a cluster version: members that have just met raise it at once.
+// awaitVersion returns an error unless the cluster reaches version within Config.VersionTimeout.
+// The short wait helps in a cluster that has just formed or been upgraded, where the members are
+// about to raise the version.
 func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	g := c.gateway
 	if version <= g.clusterVersion.Load() {
@@ -84,9 +87,10 @@ func (g *Gateway) hasVersion(version uint64) bool {
 	return g.clusterVersion.Load() >= version
 }
 
-// InNewerRelease returns needs_upgrade if a newer release on another node has an operation, or a
-// field of its input, that this node lacks, and otherwise nil. During a rollout such a request is
-// not the caller's mistake, and another node may accept it. field is "" for the operation itself.
+// InNewerRelease is called for an operation, or an input field, that this node does not have. It
+// returns the error needs_upgrade if a newer release on another node has it, and nil otherwise.
+// During a rolling upgrade such a request is valid, and another node may accept it. To ask about
+// the operation itself, pass "" as field.
 func (g *Gateway) InNewerRelease(name, field string) *Error {
 	check := g.config.Application.InNewerRelease
 	if check == nil {

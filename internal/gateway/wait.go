@@ -8,14 +8,15 @@ import (
 	"github.com/drystone-store/drystone/internal/operation"
 )
 
-// A blocking call waits in the node's wait queue (package host), never in the log. It holds no part
-// of the byte budget while it is blocked.
+// A blocking call waits in the node's wait queue (package host), and enters the log only when its
+// operation is ready. While it waits, it releases the memory that it has reserved for its reply.
 
 // MaxWait is the maximum of Call.Wait.
 const MaxWait = 24 * time.Hour
 
-// lastAttempt is how much time a service's write must have left to start an attempt. The first in
-// the queue is often the next to time out, and would take an item without receiving the reply.
+// lastAttempt is the minimum time that a service's blocking write must have left before its
+// deadline to be sent to the log. The caller at the head of the wait queue is often about to time
+// out. Without this margin it could take an item and never receive the reply.
 const lastAttempt = 200 * time.Millisecond
 
 // blocks reports whether the call may wait until its operation is ready.
@@ -36,7 +37,7 @@ func (c *Call) wait(ctx context.Context) {
 	defer release()
 	switch {
 	case c.Operation.Probe != nil:
-		c.waitForOffer(ctx)
+		c.waitForValue(ctx)
 	case c.Operation.Read:
 		c.waitToRead(ctx)
 	default:
@@ -44,9 +45,10 @@ func (c *Call) wait(ctx context.Context) {
 	}
 }
 
-// waitForOffer runs a write of the store, which waits for an item under its names for Call.Wait.
-func (c *Call) waitForOffer(ctx context.Context) {
-	c.bodyClaim = 0 // the body had only options, which are in the command now
+// waitForValue runs a blocking pop or reserve of the store. It waits for up to Call.Wait until the
+// stack has a value.
+func (c *Call) waitForValue(ctx context.Context) {
+	c.bodyClaim = 0 // the body held only options, and is no longer needed
 	until := time.Now().Add(c.Wait)
 	var s api.Call
 	for {
@@ -60,7 +62,8 @@ func (c *Call) waitForOffer(ctx context.Context) {
 		if c.deadline = time.Now().Add(c.timeout); s.Result.Code != api.CodeLargeReply {
 			break
 		}
-		// The item is large. Claim its bytes and try once; if another call was faster, wait again.
+		// The value is too large for the reply limit. Reserve memory for it, and try again without
+		// blocking. If another caller has taken the value meanwhile, go back to waiting.
 		s.Wait, s.Request.Try = nil, true
 		if c.retryLargeReply(ctx, &s); s.Result.Code != api.CodeMustWait {
 			break
@@ -77,15 +80,16 @@ func (c *Call) waitForOffer(ctx context.Context) {
 	}
 }
 
-// probe answers a write whose wait has timed out without a log entry. This node may have been
-// partitioned the whole time, so only a linearizable read proves that there is nothing to take.
+// probe finishes a blocking pop or reserve that timed out with nothing in the log. Local state may
+// be stale, because this node may have been partitioned, so a linearizable read confirms that the
+// stack is empty. If it is not empty, the write runs.
 func (c *Call) probe(ctx context.Context) {
 	query, found := c.Operation.Probe(c.Operation.Names(c.Encoded))
 	r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), query, api.ReadOptions{})
 	switch e := c.resolveRead(&r); {
 	case e != nil:
 		c.Fail(e)
-	case found(r.Reply): // an item arrived at the last moment
+	case found(r.Reply): // a value has arrived after all
 		c.Result = Result{}
 		c.gateway.execute(ctx, []*Call{c})
 	}
@@ -95,7 +99,7 @@ func (c *Call) probe(ctx context.Context) {
 func (c *Call) waitToWrite(ctx context.Context) {
 	var refused *operation.Refusal
 	admit := func(ask operation.Ask) api.Code { // runs in the node's loop, before each attempt
-		if op := c.Operation; op.Admit != nil { // a member may have rolled back its release
+		if op := c.Operation; op.Admit != nil { // a member may have been downgraded during the wait
 			if refused = op.Admit(c.Encoded, ask); refused != nil {
 				return api.CodeNeedsUpgrade
 			}
@@ -108,7 +112,9 @@ func (c *Call) waitToWrite(ctx context.Context) {
 	s := c.nodeCall()
 	s.Request.Try = true
 	for {
-		if c.predictedClaim() > 0 { // the reply's bytes are claimed: try once before releasing them
+		if c.predictedClaim() > 0 {
+			// Memory for a large reply is already reserved. Try without blocking first, because waiting
+			// releases that memory.
 			s.Wait, s.TimeoutMs = nil, c.remainingMs()
 			if c.gateway.submit(c.cancellation(ctx), &s); s.Result.Code != api.CodeMustWait {
 				break
@@ -149,7 +155,8 @@ func (c *Call) waitToRead(ctx context.Context) {
 		}
 		s.Wait = nil
 		c.retryLargeReply(ctx, &s)
-		// A repeated read, or one that the leader has answered, may find the operation not ready again.
+		// The operation was ready, but may no longer be when the read is resent with a higher reply
+		// limit, or is answered by the leader. In that case, wait again.
 		if c.resolve(&s); c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
 			return
 		}
@@ -158,8 +165,8 @@ func (c *Call) waitToRead(ctx context.Context) {
 	}
 }
 
-// untilDeadline returns a wait that ends at the call's deadline, and starts no attempt within the
-// last margin.
+// untilDeadline returns the options for blocking until the call's deadline. The node does not start
+// to execute the call if less than margin remains before the deadline.
 func (c *Call) untilDeadline(margin time.Duration) *api.Wait {
 	return &api.Wait{
 		AtMostMs: milliseconds(time.Until(c.deadline) - margin), TimeoutMs: max(1, c.remainingMs()),
@@ -167,7 +174,8 @@ func (c *Call) untilDeadline(margin time.Duration) *api.Wait {
 	}
 }
 
-// waitError returns the error for a service's wait that has ended with a code.
+// waitError returns the error for a service's blocking call that ended without being executed. code
+// is the reason that the node gave.
 func (c *Call) waitError(ctx context.Context, code api.Code) *Error {
 	switch {
 	case ctx.Err() != nil:
@@ -184,5 +192,5 @@ func (c *Call) waitError(ctx context.Context, code api.Code) *Error {
 
 func disconnected() *Error {
 	return NewError(api.CodeExpired, "The client closed or half-closed the connection while the "+
-		"request was waiting, so the request was cancelled and took nothing.")
+		"request was waiting, so the request was cancelled and had no effect.")
 }

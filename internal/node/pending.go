@@ -9,32 +9,36 @@ import (
 	"github.com/drystone-store/drystone/internal/replica"
 )
 
-// submission is the calls of one Submit. They have consecutive tickets.
+// submission holds the calls of one Node.Submit. Each call has a ticket, the number that matches a
+// result to its call. The tickets of a submission are consecutive.
 type submission struct {
 	calls []api.Call
-	first replica.Ticket // of calls[0]
-	began uint64         // ms on the node's clock
-	open  int            // calls without a result
+	first replica.Ticket // the ticket of calls[0]
+	began uint64         // when the calls were submitted, in ms on the node's clock
+	open  int            // the number of calls that have no result yet
 	done  chan struct{}  // closed when open reaches 0
 
-	enqueued bool // the loop has its calls
+	enqueued bool // the calls have been passed to the event loop
 }
 
-// pending holds the calls that have no result yet. The loop and the applier store results here.
+// pending holds the calls that have no result yet. The event loop and the applier (the goroutine
+// that runs the state machine) deliver results to it.
 //
-// The loop times out writes and blocked calls. It cannot time out a read that is queued behind a
-// slow entry in the applier, so one timer does that for all reads.
+// The event loop enforces the timeouts of writes and blocking calls. It cannot do so for a read
+// that is queued behind a slow entry in the applier, so pending has one timer for all non-blocking
+// reads.
 type pending struct {
 	now func() uint64 // the node's clock
 
 	mu       sync.Mutex
-	last     replica.Ticket
+	last     replica.Ticket // the most recently assigned ticket
 	open     map[replica.Ticket]*submission
 	timer    *time.Timer // runs expireReads
-	expireAt uint64      // when the timer fires; 0: it is stopped
+	expireAt uint64      // when the timer fires, in ms on the node's clock; 0 if it is stopped
 }
 
-// add registers the calls that have not been refused, and reports whether there are any.
+// add assigns tickets to the calls of s, and registers those that have not already been refused. It
+// reports whether it registered any.
 func (p *pending) add(s *submission) bool {
 	now := p.now()
 	p.mu.Lock()
@@ -64,7 +68,7 @@ func (p *pending) each(s *submission, visit func(replica.Ticket, *api.Call)) {
 	}
 }
 
-// enqueue adds the calls of s to the loop's events.
+// enqueue adds the unfinished calls of s to e, the next input of the node's event loop.
 func (p *pending) enqueue(s *submission, e *host.Events) {
 	p.each(s, func(t replica.Ticket, c *api.Call) {
 		s.enqueued = true
@@ -81,13 +85,15 @@ func (p *pending) enqueue(s *submission, e *host.Events) {
 	})
 }
 
-// refuse ends the calls of s that have no result yet.
+// refuse fails every unfinished call of s with code.
 func (p *pending) refuse(s *submission, code api.Code) {
 	p.each(s, func(t replica.Ticket, _ *api.Call) { p.refuseTicket(t, code) })
 }
 
-// leave ends the reads of a caller whose context has ended, and returns the tickets that the loop
-// must cancel. If the context has only timed out, the loop ends calls that do not block by itself.
+// leave is called when the context of a Submit has ended. It fails the unfinished reads, and
+// returns the tickets of the calls that the event loop must cancel. If the context was cancelled,
+// those are all unfinished calls. If it timed out, they are only the blocking calls, because the
+// loop times out the others itself.
 func (p *pending) leave(s *submission, cancelled bool) (tickets []replica.Ticket) {
 	p.each(s, func(t replica.Ticket, c *api.Call) {
 		if cancelled || c.Wait != nil {
@@ -103,7 +109,8 @@ func (p *pending) leave(s *submission, cancelled bool) (tickets []replica.Ticket
 	return tickets
 }
 
-// answer stores results. It ignores those of calls that have ended already.
+// answer stores the results of writes and reads in their calls. It ignores a result whose call has
+// already ended, for example by a timeout.
 func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 	if len(writes)+len(reads) == 0 {
 		return
@@ -118,8 +125,9 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 	}
 }
 
-// close refuses the reads that were queued in an applier that has stopped. If the loop has left a
-// write unanswered, it may be in the log, so its outcome is unknown.
+// close is called after the applier has stopped, and ends all unfinished calls. It refuses the
+// reads that were still queued for the applier. A write that the event loop has received but not
+// answered may be in the log, so it gets an unknown outcome.
 func (p *pending) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -143,7 +151,8 @@ func (p *pending) empty() bool {
 	return len(p.open) == 0
 }
 
-// wanted reports whether a caller, or the host itself, still needs the result of a read.
+// wanted reports whether the result of a read is still needed: either its caller is still waiting,
+// or package host issued the read for its own use.
 func (p *pending) wanted(t replica.Ticket) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -170,7 +179,7 @@ func (p *pending) expireReads() {
 
 // The methods below are called with mu held.
 
-// expireBy makes the timer fire no later than at a deadline.
+// expireBy makes sure that the timer fires no later than deadline.
 func (p *pending) expireBy(deadline, now uint64) {
 	if deadline = max(deadline, now+1); p.expireAt != 0 && p.expireAt <= deadline {
 		return
@@ -187,7 +196,8 @@ func (p *pending) refuseTicket(t replica.Ticket, code api.Code) {
 	p.finish(t, func(c *api.Call) { c.Refuse(code) })
 }
 
-// finish lets set store the result of a call, if the call is still open.
+// finish ends the call with ticket t: it calls set to store the result, and wakes Submit if this
+// was the submission's last unfinished call. It does nothing if the call has already ended.
 func (p *pending) finish(t replica.Ticket, set func(*api.Call)) {
 	s := p.open[t]
 	if s == nil {

@@ -8,12 +8,12 @@ import (
 	"github.com/drystone-store/drystone/internal/host"
 )
 
-// Submit passes calls to the loop in one step, and returns when each has its result. Writes enter
-// the log in their order. Reads are not ordered relative to the writes of the same submission.
+// Submit passes calls to the node's event loop together, and returns when each has its result.
+// Writes enter the log in the order given. Reads are not ordered relative to the writes in calls.
 //
-// Each call is answered within its own timeout: with its result, a refusal, or an unknown outcome.
-// Cancelling ctx means that the caller has left. Reads and blocked writes then end at once, and
-// other writes are answered with what is known so far.
+// Each call ends within its own timeout, with its result, a refusal or an unknown outcome.
+// Cancelling ctx means that the caller has left. Reads and blocked writes then end at once. Other
+// writes end with the outcome as far as it is known at that moment.
 func (n *Node) Submit(ctx context.Context, calls []api.Call) {
 	m, code := n.serving()
 	s := &submission{calls: calls, done: make(chan struct{})}
@@ -25,7 +25,9 @@ func (n *Node) Submit(ctx context.Context, calls []api.Call) {
 		case len(r.Command)+len(r.Identity.Scope)+len(r.Identity.Key) > api.MaxRequestBytes:
 			c.Refuse(api.CodeValueTooLarge)
 		case len(r.Command) > n.config.entryBytes():
-			m.learnSpace(0, nil) // other programs may have filled the disk since the last write
+			// Before a large write, check the free disk space: other programs may have filled the disk
+			// since the last write.
+			m.learnSpace(0, nil)
 		}
 	}
 	if !n.pending.add(s) {
@@ -51,8 +53,8 @@ func (n *Node) Submit(ctx context.Context, calls []api.Call) {
 	}
 }
 
-// Do submits one write with ctx's deadline. It returns the result and the ID that the node has
-// assigned, which is "" if the write was refused before it got one.
+// Do submits one write with ctx's deadline. It returns the result and the request ID that the node
+// assigned. The ID is "" if the write was refused before it got one.
 func (n *Node) Do(ctx context.Context, r api.Request) (api.Result, string) {
 	calls := []api.Call{{Request: r, TimeoutMs: ms(timeout(ctx))}}
 	if n.Submit(ctx, calls); calls[0].ID == (api.RequestID{}) {
@@ -61,15 +63,17 @@ func (n *Node) Do(ctx context.Context, r api.Request) (api.Result, string) {
 	return calls[0].Result, calls[0].ID.String()
 }
 
-// Query submits one read with ctx's deadline. A RequestQuery returns FatePending instead of
-// FateAbsent if the request is queued at this node.
+// Query submits one read with ctx's deadline. If the read looks up a request's outcome
+// (api.RequestQuery) and that request is still queued at this node, the reply is FatePending
+// instead of FateAbsent.
 func (n *Node) Query(ctx context.Context, q []byte, o api.ReadOptions) api.ReadResult {
 	calls := []api.Call{{Read: true, Query: q, Options: o, TimeoutMs: ms(timeout(ctx))}}
 	n.Submit(ctx, calls)
 	return calls[0].ReadResult
 }
 
-// serving returns this node as a member, or the reason why it serves no calls.
+// serving returns the node's running cluster member. If the node has not joined a cluster yet, or
+// is no longer a member, it returns nil and the code with which to refuse calls.
 func (n *Node) serving() (*member, api.Code) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -82,7 +86,8 @@ func (n *Node) serving() (*member, api.Code) {
 	return n.member, ""
 }
 
-// whyRefused distinguishes a node that was removed from one that is shutting down.
+// whyRefused replaces CodeDraining with CodeQuarantined if the node is stopping because it was
+// removed from the cluster. It returns other codes unchanged.
 func (n *Node) whyRefused(code api.Code) api.Code {
 	if code == api.CodeDraining && n.identity().Removed != "" {
 		return api.CodeQuarantined
@@ -90,7 +95,7 @@ func (n *Node) whyRefused(code api.Code) api.Code {
 	return code
 }
 
-// deadline returns ctx's deadline on the node's clock.
+// deadline returns ctx's deadline in milliseconds on the node's clock.
 func (n *Node) deadline(ctx context.Context) uint64 { return n.now() + ms(timeout(ctx)) }
 
 // defaultTimeout applies if a context has no deadline.

@@ -17,39 +17,47 @@ type Description struct {
 	Read       bool // it does not change the state
 	Idempotent bool // a write that is safe to retry without an idempotency key
 	Frees      bool // it frees space, so a node with a full disk still accepts it
-	// ReturnsValues marks a write whose reply may be large, and which the state machine can refuse
-	// for that reason without any effect (api.Request.MaxReply).
+	// ReturnsValues marks a write whose reply may be large, such as a pop. If the reply would exceed
+	// api.Request.MaxReply, the state machine refuses the write and changes nothing.
 	ReturnsValues bool
 
-	// The built-in operations of a node have other kinds than the zero values.
+	// RequestKind and QueryKind identify a built-in operation, such as opening a session or reading
+	// the settings. They are zero for the operations of the store and of services.
 	RequestKind api.RequestKind
 	QueryKind   api.QueryKind
 
-	// Role is the lowest role that may call the operation; 0: Reader for a read, Writer for a write.
+	// Role is the lowest role that may call the operation. If it is 0, a read needs Reader and a
+	// write needs Writer.
 	Role Role
-	// Names returns the names, or prefixes of names, that a command or query touches; nil: none.
+	// Names returns the object names, or prefixes of names, that an encoded command or query touches.
+	// It is nil if the operation touches no named object.
 	Names func(encoded []byte) []string
 
-	// Waits marks an operation whose caller may block until it is ready.
+	// Waits marks a blocking operation: its caller may wait until it is ready, as a pop waits until
+	// the stack has a value.
 	Waits bool
-	// Probe is set if blocking is optional, and a timeout is not an error. It returns the query
-	// whose reply is the result after a timeout, and a test of that reply for a late arrival.
+	// Probe is set for operations such as pop, where blocking is optional and a timeout gives an
+	// empty result instead of an error. After a timeout, the gateway runs the returned query and uses
+	// its reply as the result. If ready reports that the reply shows a value after all, the gateway
+	// runs the operation instead.
 	Probe func(names []string) (query []byte, ready func(reply []byte) bool)
 
-	// MinVersion is the first cluster version in which all members support the operation; 0: any.
+	// MinVersion is the lowest cluster version at which the operation may be called, because all
+	// members then support it. It is 0 if every version supports the operation.
 	MinVersion uint64
-	// Admit returns the reason why a command must not enter the log now, or nil. A service uses it
-	// to keep out what an older release on another member cannot execute. Admit may be nil.
+	// Admit returns the reason why a command must not enter the log now, or nil if it may. A service
+	// uses it to reject commands that a member with an older release cannot execute. It is optional.
 	//
-	// For a write that has passed Admit and then waited, the node's loop calls it again. It must not
-	// block then, and ask may return a reply that is older than the call.
+	// If a write passes Admit and then has to wait, the node's event loop calls Admit again. In that
+	// call Admit must not block, and ask may return a reply from before the call.
 	Admit func(command []byte, ask Ask) *Refusal
 
-	// A service's operation takes and returns JSON.
-	Input, Output string // JSON schemas
+	// The next fields describe an operation of a service, which takes and returns JSON.
+	Input, Output string // JSON schemas of the input and the result
 	// ParseInput converts a JSON input to a command or query. Its error is meant for the caller.
 	ParseInput func(json []byte) ([]byte, error)
-	// FormatResult converts the state machine's reply to JSON, or returns the refusal in it.
+	// FormatResult converts the state machine's reply to JSON. If the reply encodes an error instead
+	// of a result, it returns that error as a Refusal.
 	FormatResult func(reply []byte) (json []byte, refused *Refusal)
 
 	// The remaining fields describe an operation of the store, whose input is Argument.Fields.
@@ -75,16 +83,16 @@ type Command struct {
 	Short string // one line for the list of commands
 }
 
-// Ask runs a query on the local state machine. It returns nil if no reply came in time.
+// Ask runs a query on the local state machine, and returns the reply, or nil if there is none yet.
 type Ask = func(query []byte) (reply []byte)
 
 // Refusal is an error that a service's state machine returns in place of a result. It is stored as
 // JSON in replies, so the names of its fields must not change.
 type Refusal struct {
-	Own                 bool `json:",omitempty"` // the service's own code returned it, not drystone
+	Own                 bool `json:",omitempty"` // from the service's own code, not the framework
 	Status              int  // HTTP status, 400 or above
 	Code, Title, Detail string
-	Next                string `json:",omitempty"` // advice for the caller; "": the code's default
+	Next                string `json:",omitempty"` // advice; if "", the default for Code is used
 }
 
 // Path returns the method and the path of the route.

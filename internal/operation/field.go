@@ -1,35 +1,38 @@
 package operation
 
-// Field is a part of an argument as callers say it.
+// Field describes one input of an operation, for HTTP requests, the command line and openapi.json.
 type Field struct {
 	Name  string
 	In    Place
-	Value any    // where it goes; see the kinds below
-	About string // for openapi.json and --help
+	Value any    // points to where the parsed value is stored; see the supported types below
+	About string // description for openapi.json and --help
 
-	// Bounds of a number. In a body more than Most counts as Most; a parameter above it is refused.
-	// Most is 0 where there is no bound.
+	// Least and Most are the minimum and maximum of a numeric field; Most is 0 if there is no
+	// maximum. A larger number in a request body is reduced to Most. A larger query parameter is
+	// rejected.
 	Least, Most uint64
 }
 
-// Missing says whether callers must say a number and have not: it is below the least.
+// Missing reports whether the caller has omitted a required number, which is the case if the
+// field's value is below its minimum.
 func (f *Field) Missing() bool {
 	n, ok := f.Value.(*uint64)
 	return ok && *n < f.Least
 }
 
-// Place is where a field stands in a request over HTTP.
+// Place is the part of an HTTP request that carries a field.
 type Place uint8
 
 // The places of a field.
 const (
-	Body   Place = iota // in the object that is the body of a write
-	Path                // the name that the route has in braces
-	Query               // behind the ?
-	Header              // of that name
+	Body   Place = iota // a member of the JSON object in the body of a write
+	Path                // the {name} segment of the route
+	Query               // a query parameter
+	Header              // the header with the field's name
 )
 
-// Name is what the path names in an argument; "" where it names nothing.
+// Name returns the name of the object that an argument addresses, which is the {name} in the route.
+// It returns "" if the route has no {name}.
 func Name(a Argument) string {
 	for _, f := range a.Fields() {
 		if f.In == Path {
@@ -39,8 +42,8 @@ func Name(a Argument) string {
 	return ""
 }
 
-// Names returns the names, or prefixes of names, that an argument touches. That is the name in its
-// path, unless it has a method Names.
+// Names returns the object names, or prefixes of names, that an argument touches. It calls the
+// argument's own Names method if there is one, and otherwise returns only Name(a).
 func Names(a Argument) []string {
 	if several, ok := a.(interface{ Names() []string }); ok {
 		return several.Names()
@@ -48,19 +51,21 @@ func Names(a Argument) []string {
 	return []string{Name(a)}
 }
 
-// What a Field.Value can be, besides *string, *uint64, *int64, *[]byte, *[][]byte,
-// *Match and *Duration.
+// Field.Value holds one of the types below, or a *string, *uint64, *int64, *[]byte, *[][]byte or
+// *Match.
 type (
-	// Choice is one of a few words. At gets the number of the word.
+	// Choice is an enumeration. The caller sends one of the strings in Of, and its index is stored in
+	// *At.
 	Choice struct {
 		At     *uint8
 		Of     []string
-		Schema string // its name in openapi.json
+		Schema string // the name of the enumeration's schema in openapi.json
 	}
-	// Not is true when the caller says false.
+	// Not is a boolean that is stored negated: create=false in a request sets MustExist to true.
 	Not bool
-	// Duration is one of milliseconds, above 0. Callers say it as in 30s.
+	// Duration is a positive number of milliseconds. Callers write it with a unit, as in 30s.
 	Duration uint64
-	// Wait is for how many milliseconds the caller would wait. It is no part of the argument.
+	// Wait marks the field that gives how many milliseconds the caller is willing to block. That
+	// value is not stored in the argument, and so does not reach the log.
 	Wait struct{}
 )

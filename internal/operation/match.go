@@ -7,13 +7,15 @@ import (
 	"github.com/drystone-store/drystone/internal/codec"
 )
 
-// Match is what a caller expects of a thing: an operation that finds it otherwise does nothing.
+// Match is a precondition on an object, like If-Match in HTTP: the object must be missing, be
+// present, or have a certain revision. If the precondition fails, the operation changes nothing.
 type Match struct {
 	Code      uint64     // one of the codes below
-	Revisions []Revision // with codeList: any of these, in ascending order
+	Revisions []Revision // if Code is codeList: the accepted revisions, in ascending order
 }
 
-// Revision is the op that changed a thing last.
+// Revision is the version of an object: the number of the request that last changed it. Executed
+// requests are numbered from 1 (statemachine.Context.Op).
 type Revision uint64
 
 // The codes of a Match. They are stored in the log.
@@ -21,31 +23,32 @@ const (
 	codeAnything = iota
 	codeMissing
 	codePresent
-	codeRevision // plus the revision
+	codeRevision // codeRevision+n requires revision n
 
-	codeList = math.MaxUint64 // from ListVersion on; a list of revisions follows
+	codeList = math.MaxUint64 // a list of revisions follows; needs cluster version ListVersion
 )
 
-// What can be expected, besides revisions.
+// The preconditions that do not name a revision.
 var (
 	Anything = Match{Code: codeAnything}
 	Missing  = Match{Code: codeMissing}
 	Present  = Match{Code: codePresent}
 )
 
-// MostRevision is the highest revision that there can be.
+// MostRevision is the highest possible revision.
 const MostRevision = 1 << 62
 
-// ListVersion is the cluster version from which a Match may have Revisions.
+// ListVersion is the first cluster version that supports a Match with a list of revisions.
 const ListVersion = 4
 
-// MatchRevision expects a thing as one of the ops with these numbers left it. Equal sets give equal
-// encodings, so a retry is the same command. Only two or more revisions need ListVersion.
+// MatchRevision returns the precondition that an object has one of the given revisions. They are
+// sorted and deduplicated, so that a retry encodes to the same command. A Match with two or more
+// revisions needs cluster version ListVersion.
 func MatchRevision(ops ...uint64) Match {
 	ops = slices.Compact(slices.Sorted(slices.Values(ops)))
 	switch len(ops) {
 	case 0:
-		return Match{Code: codeRevision} // ops count from 1, so this is never met
+		return Match{Code: codeRevision} // revision 0 does not exist, so nothing matches
 	case 1:
 		return Match{Code: codeRevision + ops[0]}
 	}
@@ -56,17 +59,18 @@ func MatchRevision(ops ...uint64) Match {
 	return m
 }
 
-// Record is its encoding.
+// Record encodes or decodes the precondition.
 func (m *Match) Record(r *codec.Record) {
 	if r.Uvarint(&m.Code); m.Code == codeList {
 		codec.List(r, &m.Revisions)
 	}
 }
 
-// Record is its encoding.
+// Record encodes or decodes the revision.
 func (v *Revision) Record(r *codec.Record) { r.Uvarint((*uint64)(v)) }
 
-// Met says whether a thing is as it was expected. revision is the op that changed it last.
+// Met reports whether an object satisfies the precondition, given whether it exists and its current
+// revision.
 func (m Match) Met(found bool, revision uint64) bool {
 	switch m.Code {
 	case codeAnything:

@@ -1,6 +1,6 @@
-// Package operation declares what can be done to a replicated state. Each operation is declared
-// once. From the declaration come its encoding and its dispatch in the log, its route and the
-// route's part of openapi.json, its command, and a random caller in the simulator.
+// Package operation declares the reads and writes of a replicated state machine. Each operation is
+// declared once. The rest is derived from that declaration: its encoding in the log, its dispatch,
+// its HTTP route and entry in openapi.json, its subcommand, and the simulator's random calls.
 package operation
 
 import (
@@ -8,28 +8,30 @@ import (
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
-// Argument is what an operation is asked for with: a pointer to a struct.
+// Argument is the input of an operation. It is a pointer to a struct.
 type Argument interface {
-	// Record names the fields of the encoding, in their order. The log holds it for ever: what is new
-	// takes another operation.
+	// Record encodes or decodes the struct's fields in order. Old logs must stay readable, so the
+	// encoding can never change: to add a field, declare a new operation.
 	Record(*codec.Record)
-	// Fields are what callers may say, in the order in which they are told of it.
+	// Fields returns the inputs that callers may set, in the order in which they are documented.
 	Fields() []Field
 }
 
-// Operation is one thing that can be done to a state of type S, which answers with an R.
+// Operation is a read or a write on a state of type S, with a reply of type R.
 type Operation[S, R any] struct {
 	Description
-	Kind byte // begins its encoding for ever; writes and reads count apart, from 1
+	// Kind is the first byte of the operation's encoding, and must never change. Writes and reads are
+	// numbered separately, each from 1.
+	Kind byte
 
-	defaults any // the argument with its default values
-	point    func(any) Argument
-	value    func(Argument) any
-	ready    func(*S, Argument) bool // nil: it never waits
+	defaults any                     // the argument with its default values
+	point    func(any) Argument      // copies an argument struct, and returns a pointer to the copy
+	value    func(Argument) any      // returns the struct that an Argument points to
+	ready    func(*S, Argument) bool // nil if the operation never blocks
 	do       func(*S, *statemachine.Context, Argument) R
 }
 
-// argument is a pointer to an In.
+// argument constrains a type parameter to be *In and to implement Argument.
 type argument[In any] interface {
 	*In
 	Argument
@@ -50,17 +52,17 @@ func Write[S, In, R any, P argument[In]](
 	return o
 }
 
-// names is the Description.Names of an operation.
+// names returns the object names that an encoded command or query touches (Description.Names).
 func (o *Operation[S, R]) names(encoded []byte) []string {
 	a, err := o.Decode(encoded)
 	if err != nil {
-		return []string{""} // the prefix of all names, so that no restricted caller passes
+		return []string{""} // "" stands for all names, so a caller limited to a prefix is denied
 	}
 	return Names(a)
 }
 
-// WriteWhen declares a write whose callers may wait until ready says that there is something for
-// it.
+// WriteWhen declares a blocking write, such as a pop. Its callers may wait until the function ready
+// returns true.
 func WriteWhen[S, In, R any, P argument[In]](
 	kind byte, ready func(*S, In) bool, do func(*S, *statemachine.Context, In) R,
 	defaults In, d Description,
@@ -71,8 +73,8 @@ func WriteWhen[S, In, R any, P argument[In]](
 	return o
 }
 
-// Read declares an operation that changes nothing. Several may share a kind and its argument, and
-// differ in their defaults and reply fields.
+// Read declares an operation that does not change the state. Several reads may share one kind and
+// argument type, and differ only in their defaults and reply fields.
 func Read[S, In, R any, P argument[In]](
 	kind byte, do func(*S, *statemachine.Context, In) R, defaults In, d Description,
 ) *Operation[S, R] {
@@ -81,19 +83,20 @@ func Read[S, In, R any, P argument[In]](
 	return o
 }
 
-// New returns the argument with its default values.
+// New returns a new argument that holds the default values.
 func (o *Operation[S, R]) New() Argument { return o.point(o.defaults) }
 
 // Value returns the struct that an argument points to.
 func (o *Operation[S, R]) Value(a Argument) any { return o.value(a) }
 
-// Encode appends the encoding of the operation with an argument to dst: its kind, and the argument.
+// Encode appends the operation's kind byte and the encoded argument to dst.
 func (o *Operation[S, R]) Encode(dst []byte, a Argument) []byte {
 	return codec.Encode(append(dst, o.Kind), a)
 }
 
-// Decode reads the argument of an encoding that was found to be of this operation (Set.Write,
-// Set.Read). Its byte slices alias the encoding. It fails for nil, which is no operation.
+// Decode returns the argument in an encoded command or query. Byte slices in the argument alias
+// encoded. o must be the result of Set.Write or Set.Read for the same bytes. If o is nil, because
+// the kind is unknown, Decode returns an error.
 func (o *Operation[S, R]) Decode(encoded []byte) (Argument, error) {
 	if o == nil {
 		return nil, codec.ErrMalformed
@@ -102,13 +105,14 @@ func (o *Operation[S, R]) Decode(encoded []byte) (Argument, error) {
 	return a, codec.Decode(encoded[1:], a)
 }
 
-// Do carries the operation out.
+// Do executes the operation on the state s.
 func (o *Operation[S, R]) Do(s *S, ctx *statemachine.Context, a Argument) R {
 	return o.do(s, ctx, a)
 }
 
-// MayWait says whether callers may wait for it.
+// MayWait reports whether the operation can block, which means that WriteWhen declared it.
 func (o *Operation[S, R]) MayWait() bool { return o.ready != nil }
 
-// MustWait says whether the operation would find nothing now. It changes nothing.
+// MustWait reports whether the operation would block in the state s, because its ready function
+// returns false. It does not change the state.
 func (o *Operation[S, R]) MustWait(s *S, a Argument) bool { return o.MayWait() && !o.ready(s, a) }

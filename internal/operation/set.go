@@ -2,16 +2,16 @@ package operation
 
 import "reflect"
 
-// Set is all that can be done to a state of type S.
+// Set holds all operations on a state of type S, and finds them by name, kind or argument type.
 type Set[S, R any] struct {
-	All    []*Operation[S, R] // as they were declared
-	writes []*Operation[S, R] // by kind; nil where there is none
+	All    []*Operation[S, R] // in the order of their declaration
+	writes []*Operation[S, R] // indexed by Kind; nil for an unused kind
 	reads  []*Operation[S, R]
-	byType map[reflect.Type]*Operation[S, R] // of the struct that is their argument
+	byType map[reflect.Type]*Operation[S, R] // keyed by the type of the argument struct
 }
 
-// NewSet returns a set. It panics when a kind stands for two arguments, which is a mistake in the
-// program.
+// NewSet returns the set of the given operations. It panics if an operation has kind 0, or if two
+// writes or two reads have the same kind but different argument types.
 func NewSet[S, R any](all ...*Operation[S, R]) *Set[S, R] {
 	s := &Set[S, R]{All: all, byType: map[reflect.Type]*Operation[S, R]{}}
 	for _, o := range all {
@@ -23,20 +23,21 @@ func NewSet[S, R any](all ...*Operation[S, R]) *Set[S, R] {
 			*list = append(*list, nil)
 		}
 		if known := (*list)[o.Kind]; o.Kind == 0 || known != nil && known != s.byType[argument] {
-			panic("operation: the kind of " + o.Name + " stands for something else")
+			panic("operation: the kind of " + o.Name + " is 0, or is used for another argument type")
 		}
 		(*list)[o.Kind], s.byType[argument] = o, o
 	}
 	return s
 }
 
-// Encode appends to dst the operation that has such an argument: a struct, not a pointer to it.
+// Encode finds the operation by the type of argument, and appends the encoded command or query to
+// dst. argument must be a struct, not a pointer.
 func (s *Set[S, R]) Encode(dst []byte, argument any) []byte {
 	o := s.byType[reflect.TypeOf(argument)]
 	return o.Encode(dst, o.point(argument))
 }
 
-// Named finds the operation of that name, or nil.
+// Named returns the operation with the given name, or nil.
 func (s *Set[S, R]) Named(name string) *Operation[S, R] {
 	for _, o := range s.All {
 		if o.Name == name {
@@ -46,10 +47,10 @@ func (s *Set[S, R]) Named(name string) *Operation[S, R] {
 	return nil
 }
 
-// Write finds the write that an encoding is of, or nil.
+// Write returns the operation of an encoded command, or nil if its kind is unknown.
 func (s *Set[S, R]) Write(encoded []byte) *Operation[S, R] { return find(s.writes, encoded) }
 
-// Read finds the read that an encoding is of, or nil.
+// Read returns the operation of an encoded query, or nil if its kind is unknown.
 func (s *Set[S, R]) Read(encoded []byte) *Operation[S, R] { return find(s.reads, encoded) }
 
 func find[O any](list []*O, encoded []byte) *O {
@@ -59,8 +60,9 @@ func find[O any](list []*O, encoded []byte) *O {
 	return list[encoded[0]]
 }
 
-// Knows says whether this version has the write that an encoding is of. One that no version has is
-// known, too: it is refused when its turn comes.
+// Knows reports whether this release can apply an encoded command. It returns false only if the
+// kind is above all known kinds, and so may come from a newer release. It returns true for a
+// command that is invalid in every release, such as an empty one: applying that rejects it.
 func (s *Set[S, R]) Knows(encoded []byte) bool {
 	return len(encoded) == 0 || int(encoded[0]) < len(s.writes)
 }

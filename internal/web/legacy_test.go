@@ -7,8 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-const notUTF8 = "bad_name: The name is not valid UTF-8: \"\\xff\". Read as Latin-1, it is \"ÿ\": " +
-	"send that in UTF-8.\n"
+const notUTF8 = "bad_name: The name is not valid UTF-8: \"\\xff\". In Latin-1 these bytes " +
+	"mean \"ÿ\"; if you meant that name, send it in UTF-8.\n"
 
 // The seed's README, call by call.
 func TestLegacyRoutes(t *testing.T) {

@@ -1,4 +1,4 @@
-// Package storeapi presents the store to the gateway. It has the parts of the store's API that all
+// Package storeapi connects the store to the gateway. It has the parts of the store's API that all
 // protocols share: the error table, and the conversion of replies to errors.
 package storeapi
 
@@ -12,21 +12,22 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Application describes the store.
+// Application describes the store to the gateway: its errors, and how events show its commands.
 var Application = gateway.Application{
 	Errors:        errorTable,
 	ErrorsNote:    "The six legacy routes return the same errors as one line of text: `code: detail`.\n",
 	FormatCommand: store.Words,
 }
 
-// The gateway's limits must cover those of the store. These fail to compile otherwise.
+// Compile-time checks: the gateway must allow the store's largest reply, and the store must allow
+// the longest name that the gateway accepts.
 const (
 	_ = uint(gateway.MaxReplyBytes - store.MaxReplyBytes)
 	_ = uint(store.MaxNameBytes - gateway.MaxNameBytes)
 )
 
-// Reply decodes the result of a successful call of the store. If the state machine has found the
-// operation impossible, for example because the stack does not exist, it also returns that error.
+// Reply decodes the store's reply to a call that has passed the gateway without an error. If the
+// reply holds an error of the store, such as a missing stack, Reply also returns that error.
 func Reply(c *gateway.Call) (store.Reply, *gateway.Error) {
 	reply := MustDecode(c.Result.Reply)
 	if reply.Code == store.OK {
@@ -42,7 +43,7 @@ func Reply(c *gateway.Call) (store.Reply, *gateway.Error) {
 	if reply.Txn == nil {
 		return reply, replyError(reply.Code, c.Operation.Type, nameOf(c), outcome)
 	}
-	txn, _ := store.Operations.Write(c.Encoded).Decode(c.Encoded) // this node has encoded it
+	txn, _ := store.Operations.Write(c.Encoded).Decode(c.Encoded) // cannot fail: this node encoded it
 	step := txn.(*store.Txn).Steps(reply.Txn.Held)[reply.Txn.Failed-1]
 	e := replyError(reply.Code, store.Operations.Named(step.Do).Type, step.Name(), outcome)
 	e.Step = int(reply.Txn.Failed)
@@ -67,8 +68,8 @@ func MustDecode(encoded []byte) store.Reply {
 	return reply
 }
 
-// StoredError returns the error in a reply from the deduplication table, or nil. The table does not
-// hold the request, so the error has no name in it.
+// StoredError returns the error in a reply from the deduplication table, or nil if the request
+// succeeded. The table stores only replies, so the message cannot name the stack or key.
 func StoredError(reply *store.Reply) *gateway.Error {
 	if reply.Code == store.OK {
 		return nil
@@ -85,10 +86,12 @@ func RevisionMismatch(key string) *gateway.Error {
 	return replyError(store.RevisionMismatch, "key", key, gateway.NotApplied)
 }
 
-// Compacted returns the error for a watch whose start is not in the node's history.
+// Compacted returns the error for a watch that starts at a change which is not in the node's
+// history of key changes.
 func Compacted(detail string) *gateway.Error { return errorTable.Error(codeCompacted, detail) }
 
-// namedErrors are the errors about one object. Their formats take its type and its name.
+// namedErrors are the errors about one stack, key or decision. In a format, %[1]s is the type of
+// object that the operation expects, and %[2]s is the object's name.
 var namedErrors = map[store.Code]struct {
 	code   api.Code
 	format string
@@ -105,8 +108,8 @@ var namedErrors = map[store.Code]struct {
 	},
 }
 
-// replyError converts a code of the store. A retry must get the same error on any node, so it may
-// depend only on the code and the command.
+// replyError converts an error code in the store's reply to a gateway error. A retry must get the
+// same error on any node, so the result may depend only on the code and the command.
 func replyError(code store.Code, objectType, name string, outcome gateway.Outcome) *gateway.Error {
 	if named, ok := namedErrors[code]; ok {
 		detail := ""
@@ -125,7 +128,7 @@ func replyError(code store.Code, objectType, name string, outcome gateway.Outcom
 			"The results exceed 16 MiB in total, the limit of one transaction. No step was applied.")
 	case store.ResultsWithheld:
 		e := errorTable.Error(codeResultsWithheld, "")
-		e.RetrySafe = false // its steps were applied
+		e.RetrySafe = false // the transaction's steps were applied
 		return e
 	case store.TooManyValues:
 		return gateway.Errorf(api.CodeValueTooLarge, "One push may have at most %d values.",
@@ -133,6 +136,6 @@ func replyError(code store.Code, objectType, name string, outcome gateway.Outcom
 	case store.TooLarge:
 		return gateway.NewError(api.CodeValueTooLarge, "A value exceeds the setting max_value_bytes.")
 	}
-	return gateway.NewError(gateway.CodeBadRequest, "The request has an invalid name or count. A "+
-		"transaction can reserve at most one value from each stack.")
+	return gateway.NewError(gateway.CodeBadRequest, "The request has an invalid name or count, or "+
+		"is a transaction that reserves more than one value from the same stack.")
 }

@@ -20,7 +20,8 @@ const (
 	codeResultsWithheld  api.Code = "results_withheld"
 )
 
-// finalResult is the effect of a request that the state machine executed and found impossible.
+// finalResult is the Effect text of the errors that the store returns when it executes a request,
+// such as a missing key.
 const finalResult = "Nothing was changed. For a write this result is final: a retry with the " +
 	"same Idempotency-Key gets the same error."
 
@@ -67,10 +68,11 @@ var errorTable = gateway.Table{{
 	Code: codeCompacted, Statuses: []int{410}, Outcomes: notApplied,
 	Title: "Watch history compacted",
 	Cause: "A node keeps the last 16 MiB of key changes, and only those since it started or " +
-		"restored a snapshot. An event ID that the cluster has not reached yet is also rejected.",
+		"restored a snapshot. The watch starts before those changes, or at an event ID that the " +
+		"cluster has not reached yet.",
 	Effect: gateway.NoEffect,
-	Next: "Try another node. If no node has the changes, read the keys again, and watch from " +
-		"the Drystone-Op of the first read.",
+	Next: "Try another node. If no node has the changes, read the keys again, and start the watch " +
+		"at the value of the Drystone-Op header in the response to the first read.",
 }, {
 	Code: codeNoSuchStack, Statuses: []int{404},
 	Outcomes: []gateway.Outcome{gateway.Applied, gateway.NotApplied},
@@ -82,8 +84,8 @@ var errorTable = gateway.Table{{
 	Code: codeWrongType, Statuses: []int{409},
 	Outcomes: []gateway.Outcome{gateway.Applied, gateway.NotApplied},
 	Title:    "Wrong type",
-	Cause: "Stacks, keys and decisions share one namespace, and the name belongs to another " +
-		"type.",
+	Cause: "Stacks, keys and decisions share one namespace, and the name is already used by an " +
+		"object of another type.",
 	Effect: finalResult,
 	Next: "Use another name, or delete the stack or key that has this one. A decision cannot " +
 		"be deleted.",
@@ -94,8 +96,8 @@ var errorTable = gateway.Table{{
 		"ended it.",
 	Effect: "The request had no effect. Unless the value was acknowledged earlier, it returned " +
 		"to its stack, and another worker may have reserved it.",
-	Next: "Stop or undo the work that depends on the value. To hold a value for longer, " +
-		"reserve it with a higher lease_ms, or extend the lease before it expires.",
+	Next: "Stop or undo the processing of the value. To hold a value for longer, reserve it with " +
+		"a higher lease_ms, or extend the lease before it expires.",
 }, {
 	Code: codeResultsTooLarge, Statuses: []int{413}, Outcomes: notApplied,
 	Title: "Transaction results exceed 16 MiB",
