@@ -73,7 +73,7 @@ func runBench(g *command.Globals, o bench.Options, stdout, stderr io.Writer) err
 	defer context.AfterFunc(ctx, stop)() // a second signal ends at once
 	r, err := bench.Run(ctx, o)
 	if r == nil {
-		return command.Errorf("nothing was measured at %s: %s", o.Endpoints[0], words.Cause(err))
+		return command.Errorf("cannot run the benchmark against %s: %s", o.Endpoints[0], words.Cause(err))
 	}
 	if err != nil {
 		fmt.Fprintf(stderr, "drystone: %v\n", err)

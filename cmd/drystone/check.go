@@ -33,7 +33,7 @@ verdict; 5 the file is damaged or is not a history.`,
 		Args:    command.ExactArgs("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if limit < time.Millisecond {
-				return command.Usagef("--limit %v is too short", limit)
+				return command.Usagef("--limit %v is too short: the minimum is 1ms", limit)
 			}
 			h, err := readHistory(args[0])
 			if err != nil {
@@ -70,7 +70,7 @@ func readHistory(path string) (*history.History, error) {
 
 // printVerdict prints what was checked, and for each property whether it holds.
 func printVerdict(out io.Writer, h *history.History, r *check.Report) {
-	fmt.Fprintf(out, "%s of %s and %s, engine %s, seed %d, %s in %.1fs\n",
+	fmt.Fprintf(out, "%s from %s to %s, engine %s, seed %d, %s in %.1fs\n",
 		words.Plural(r.Ops, "request"), words.Plural(h.Header.Clients, "client"),
 		words.Plural(h.Header.Nodes, "node"),
 		h.Header.Engine, h.Header.Seed, words.Plural(len(h.Faults), "fault"), float64(h.End.AtNs)/1e9)
@@ -78,7 +78,8 @@ func printVerdict(out io.Writer, h *history.History, r *check.Report) {
 		fmt.Fprintln(out, "the run was interrupted, so the stacks' final contents were not read")
 	}
 	if r.Unread > 0 {
-		fmt.Fprintf(out, "%s not fully read at the end: lost values would not be detected there\n",
+		fmt.Fprintf(out, "%s could not be read completely at the end of the run, so the check may miss "+
+			"lost values\n",
 			words.Plural(r.Unread, "stack"))
 	}
 	broken := map[string][]string{}
@@ -89,10 +90,10 @@ func printVerdict(out io.Writer, h *history.History, r *check.Report) {
 	for _, x := range []struct{ property, holds string }{
 		{check.Once, fmt.Sprintf("%s acknowledged, each still present or popped exactly once",
 			words.Plural(r.Pushes, "value"))},
-		{check.Repeats, fmt.Sprintf("%s with an idempotency key, all given the first response",
+		{check.Repeats, fmt.Sprintf("%s, each with the same response as the original request",
 			words.Plural(r.Repeated, "duplicate request"))},
 		{check.Monotone, "log indexes never decrease"},
-		{check.Watched, fmt.Sprintf("%s of keys, each delivered once and in order",
+		{check.Watched, fmt.Sprintf("%s to keys, each delivered to watchers once and in order",
 			words.Plural(r.Events, "change"))},
 		{check.Linearizable, fmt.Sprintf("%s, the largest with %s; %s with an unknown outcome",
 			searched(r), words.Plural(r.Longest, "operation"), words.Plural(r.Open, "operation"))},

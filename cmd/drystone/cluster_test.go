@@ -167,7 +167,7 @@ func TestNoQuorum(t *testing.T) {
 		t.Errorf("exit status %d: %s%s", status, out, errs)
 	}
 	out = wantOK(t, "--endpoints", all, "status")
-	if !strings.Contains(out, "no_leader: 1 of 3 voters available, but a majority is 2") ||
+	if !strings.Contains(out, "no_leader: 1 of 3 voters available, but a majority needs 2") ||
 		!strings.Contains(out, "node 1 and node 3 unreachable") ||
 		!strings.Contains(out, "\nRestart nodes 1 and 3") {
 		t.Error(out)

@@ -71,7 +71,7 @@ func TestEvictionAsks(t *testing.T) {
 		for _, answer := range []string{"\n", "n\n", "\x04"} {
 			said, status := atTerminal(t, answer, "--endpoints", all, "member", verb, "3")
 			if status != command.ExitFailed || !strings.Contains(said, question) ||
-				!strings.Contains(said, "nothing was done") {
+				!strings.Contains(said, "was not changed") {
 				t.Errorf("%s, answered with %q: exit status %d: %s", verb, answer, status, said)
 			}
 		}

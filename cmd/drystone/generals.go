@@ -66,8 +66,9 @@ docs/generals.md explains more.`,
 	f.DurationVar(&g.delay, "delay", 200*time.Millisecond,
 		"minimum delay of a message, at most 1s; a message takes up to twice as long")
 	f.IntSliceVar(&g.captured, "capture", nil,
-		"crash these generals before they propose, such as 2 or 1,3")
-	f.StringVar(&g.hours, "hours", "dawn,noon,midnight", "the hours that the three generals propose")
+		"generals whose nodes crash before they propose an hour, such as 2 or 1,3")
+	f.StringVar(&g.hours, "hours", "dawn,noon,midnight",
+		"comma-separated hours of attack that the three generals propose")
 	f.BoolVar(&g.reliable, "reliable", false, "deliver every message, without delay")
 	f.BoolVar(&g.unreliable, "unreliable", false,
 		"lose and delay messages according to --loss and --delay; this is the default")
@@ -106,7 +107,7 @@ func (g *generalsFlags) options(given func(flag string) bool) (o generals.Option
 	}
 	for i, hour := range hours {
 		if o.Hours[i], err = generals.ParseHour(hour); err != nil {
-			return o, command.Usagef("--hours: the hour of general %d %v", i+1, err)
+			return o, command.Usagef("--hours: invalid hour for general %d: it %v", i+1, err)
 		}
 	}
 	return o, nil
@@ -128,11 +129,11 @@ func (g *generalsFlags) conflict(given func(flag string) bool) error {
 	case g.unreliable && g.loss == 0:
 		return exclude("--unreliable", loss, "an unreliable network loses some messages")
 	case g.serve && given("hours"):
-		return exclude("--serve", "--hours", "the HTTP clients propose the hours")
+		return exclude("--serve", "--hours", "with --serve, the hours are proposed over HTTP")
 	case g.serve && given("capture"):
-		return exclude("--serve", "--capture", "all three generals serve")
+		return exclude("--serve", "--capture", "--serve keeps all three generals running")
 	case g.serve && g.loss == 1:
-		return exclude("--serve", loss, "no hour could ever be decided")
+		return exclude("--serve", loss, "if every message is lost, no hour can be decided")
 	}
 	return nil
 }
@@ -152,7 +153,7 @@ General 1 is at port 10000, 2 at 10001, 3 at 10002:
   curl -X POST localhost:10001/attack -d noon
   curl localhost:10002/commit        the decided hour
   curl localhost:10000/heartbeat     the current leader
-  curl localhost:10000/vote          whether general 1 would vote for another
+  curl localhost:10000/vote          whether general 1 would vote for another general
 
 `)
 	})

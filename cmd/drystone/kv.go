@@ -49,7 +49,8 @@ revision. If VALUE is "-", the value is all of standard input, byte for byte.`,
 			})
 		},
 	}
-	c.Flags().DurationVar(&o.TTL, "ttl", 0, "delete the key after this time, unless it is put again")
+	c.Flags().DurationVar(&o.TTL, "ttl", 0,
+		"delete the key after this time, unless another put replaces it first")
 	addCondition(c, &o.If)
 	return c
 }

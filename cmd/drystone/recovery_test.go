@@ -119,8 +119,8 @@ func TestDamagedNodeAmongTooFew(t *testing.T) {
 	t.Parallel()
 	for nodes, want := range map[int][]string{
 		1: {"No other node is known to have the data", "restore it", "    mv "},
-		2: {"cannot replace node 2 alone", "Keep both directories", "consistency=stale"},
-		3: {"once 2 of the 3 voters are running: start node 3 first", " member replace 2\n", "    mv "},
+		2: {"node 2 cannot be replaced", "Keep both directories", "consistency=stale"},
+		3: {"when 2 of the 3 voters are running: start node 3 first", " member replace 2\n", "    mv "},
 	} {
 		c := proc.Start(t, proc.Options{Binary: self(t), Nodes: nodes})
 		n := c.Node(uint64(min(nodes, 2)))

@@ -17,7 +17,7 @@ func newReserveCommand(g *command.Globals) *cobra.Command {
 	bottom := false
 	c := &cobra.Command{
 		Use:   "reserve STACK",
-		Short: "Lease a value from a stack until it is acknowledged",
+		Short: "Take a value under a lease; it returns to the stack unless acknowledged",
 		Long: `Take the top value of a stack under a lease, and print it. The lease ID is
 printed to standard error, or with --json next to the value.
 
@@ -54,7 +54,7 @@ The exit status is 4 if the stack is empty or does not exist.`,
 	c.Flags().DurationVar(&o.Lease, "lease", o.Lease, "time until the lease expires, unless it is "+
 		"extended")
 	c.Flags().Uint64Var(&o.MaxDeliveries, "max-deliveries", 0,
-		"move a value to STACK.dead after `N` failed deliveries (default no limit)")
+		"move a value to STACK.dead after `N` reservations without an ack (default no limit)")
 	c.Flags().BoolVar(&bottom, "bottom", false, "reserve from the bottom instead of the top")
 	c.Flags().DurationVar(&o.Wait, "wait", 0, "wait up to this long for a value")
 	return c

@@ -60,7 +60,8 @@ removes faults and clients as long as the same property is violated. The exit st
 	f := c.Flags()
 	f.Uint64Var(&run.Seed, "seed", 1, "the first seed")
 	f.IntVar(&run.Runs, "seeds", 1, "number of consecutive seeds to run")
-	f.DurationVar(&run.For, "for", 0, "run seeds for this much real time (default --seeds)")
+	f.DurationVar(&run.For, "for", 0,
+		"keep running new seeds for this much real time (default until --seeds have run)")
 	f.StringVar(&engine, "engine", engines[0].Name, "Raft implementation: "+engines.String())
 	f.IntVar(&run.Nodes, "nodes", 0, "number of nodes, 1 to 7 (default chosen by the seed)")
 	f.DurationVar(&run.Duration, "time", 0, "simulated time during which faults are injected "+
@@ -69,19 +70,21 @@ removes faults and clients as long as the same property is violated. The exit st
 		"1000)")
 	f.IntVar(&run.Workers, "workers", 0, "number of parallel runs (default one for each processor)")
 	f.StringVar(&run.Scenario, "scenario", "",
-		"run a scripted scenario instead of random faults: a name, FILE.txt, or list")
+		"run a scripted scenario instead of random faults: a built-in name or FILE.txt; \"list\" "+
+			"prints the names")
 	f.BoolVar(&run.Service, "service", false,
-		"run a service with blocking writes and reads instead of the store")
+		"simulate a sample service whose writes and reads can block, instead of the store")
 	f.IntVar(&run.Clients, "clients", 0, "number of clients (default chosen by the seed)")
 	f.StringVar(&run.Only, "only", "", "inject only these fault classes, such as kill,power; or none")
 	f.StringVar(&run.Faults, "faults", "",
 		"inject only the faults with these sequence numbers, such as 3,7-9; or none")
-	f.StringVar(&run.Calm, "calm", "", "turn off background faults: loss, duplicate, replay, "+
-		"reorder, skew, flags; or all")
-	f.BoolVar(&noShrink, "no-shrink", false, "do not shrink a failing run")
+	f.StringVar(&run.Calm, "calm", "", "turn off these background faults, or all: loss, duplicate, "+
+		"replay, reorder (of messages), skew (of clocks), flags (that differ between nodes)")
+	f.BoolVar(&noShrink, "no-shrink", false, "do not reduce a failing run to fewer faults and clients")
 	f.Uint64Var(&story, "story", 0, "print the run of this seed as a timeline of elections, "+
 		"crashes and partitions")
-	f.BoolVar(&run.Script, "script", false, "print the run as a golden script for raft/testdata")
+	f.BoolVar(&run.Script, "script", false,
+		"print the run as a test script in the format of raft/testdata")
 	f.BoolVar(&run.Events, "trace", false, "print every event to standard output")
 	f.StringVar(&format, "trace-format", "text", "trace format: text, or json for a recording that "+
 		"a node's web page can play")

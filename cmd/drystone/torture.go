@@ -57,10 +57,11 @@ The exit status is 1 if a check fails. The nodes' directories and logs are then 
 	f := c.Flags()
 	f.IntVar(&o.Nodes, "nodes", 5, "number of nodes, 1 to 9")
 	f.DurationVar(&o.For, "for", time.Minute, "how long to inject faults")
-	f.StringVar(&faults, "faults", faults, "comma-separated fault classes; all, or none")
+	f.StringVar(&faults, "faults", faults,
+		"fault classes to inject: a comma-separated list, all, or none")
 	f.StringVar(&o.Engine, "engine", "native", "Raft implementation of the nodes")
-	f.Uint64Var(&o.Seed, "seed", 0, "random seed for the faults and the requests; it does not fix "+
-		"their timing (default random)")
+	f.Uint64Var(&o.Seed, "seed", 0, "random seed for the faults and the requests; their timing "+
+		"still varies between runs (default random)")
 	f.StringVar(&o.File, "out", "", "write the history to this file (default torture-SEED.jsonl)")
 	f.StringVar(&o.Record, "record", "", "record the nodes' events to this file, for playback on a "+
 		"node's web page")

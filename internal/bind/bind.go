@@ -23,13 +23,15 @@ const (
 	// exit.
 	busyTimeout = 3 * time.Second
 
-	// transientTimeout replaces busyTimeout if only an outgoing connection uses the port. The kernel
-	// keeps the port of a closed connection in TIME_WAIT for a minute.
+	// transientTimeout is how long Listen retries if the port has no listener, but is the local port
+	// of an outgoing connection. The kernel keeps the port of a closed connection in TIME_WAIT for a
+	// minute.
 	transientTimeout = 65 * time.Second
 )
 
-// Listen listening on a TCP address, and retries while the port is busy. purpose names the port in
-// messages, as in "HTTP". Listen calls notify once if it waits for longer than busyTimeout.
+// Listen listens on a TCP address, and retries while the port is in use. purpose names the port in
+// messages, such as "HTTP". If Listen keeps waiting after busyTimeout, it calls notify once with
+// the reason.
 func Listen(ctx context.Context, purpose, address string, notify func(message string)) (
 	net.Listener, error,
 ) {
@@ -90,10 +92,11 @@ func Error(purpose, address string, err error) error {
 // owner is the listener or connection that occupies a port.
 type owner struct {
 	description string
-	transient   bool // it is a connection, so the port will become free
+	transient   bool // the owner is a connection, not a listener, so the port will become free
 }
 
-// findOwner looks up the owner of a TCP port in /proc, as far as this user has access.
+// findOwner searches /proc for the listener or connection that uses a TCP port. If this user may
+// not inspect the owning process, the description is "another program".
 func findOwner(port string) owner {
 	const (
 		stateTimeWait = "06"
@@ -141,8 +144,8 @@ func describeProcess(socket, fallback string) string {
 	return fallback
 }
 
-// socketsAt returns the kernel's names ("socket:[123]") of the sockets on a local port, one for
-// each TCP state.
+// socketsAt returns the sockets that use a local port, at most one for each TCP state. The map's
+// keys are the state codes of /proc/net/tcp, and its values are names such as "socket:[123]".
 func socketsAt(port int) map[string]string {
 	sockets := map[string]string{}
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {

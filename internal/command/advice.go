@@ -41,8 +41,8 @@ func (o *clusterView) advise(command string, dev bool) string {
 		if !strings.HasPrefix(command, "drystone") {
 			return "An operation is not deterministic, or a release changed an operation's behaviour " +
 				"without checking Context.Version; drystonetest.Check and drystonetest.Upgrade detect both. " +
-				"Restart the diverged nodes with a release that behaves as before. Replace any node that " +
-				"still differs with an empty data directory (`" + command + " member replace`)."
+				"Restart the diverged nodes with a release that behaves as before. If a node still " +
+				"differs, let it rejoin with an empty data directory (`" + command + " member replace`)."
 		}
 		return "This is a bug in drystone. Keep all data directories, and report it."
 	case len(unreachable) > 0:
@@ -97,9 +97,9 @@ func (o *clusterView) unreachableError(explicit bool) error {
 func adviseRestart(unreachable []uint64, missing int, dev bool) string {
 	enough := ""
 	if missing > 0 && missing < len(unreachable) {
-		enough = fmt.Sprintf(" Any %d of them are enough for a majority.", missing)
+		enough = fmt.Sprintf(" Starting any %d of them restores a majority.", missing)
 		if missing == 1 {
-			enough = " One of them is enough for a majority."
+			enough = " Starting any one of them restores a majority."
 		}
 	}
 	if !dev {

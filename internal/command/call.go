@@ -125,13 +125,13 @@ func (g *Globals) callFailure(err error) error {
 		f.Next = "Retry: an election may be in progress. If the error persists, restart enough nodes " +
 			"for a majority."
 	case e.Code == "not_found":
-		f.Next = "The server at " + e.Endpoint + " is a different service, or a different release of " +
-			"this one. If the command is new, upgrade the nodes first."
+		f.Next = "The server at " + e.Endpoint + " does not support this command: it runs a different " +
+			"service or release. If the command is new, upgrade the nodes first."
 	case e.Code == client.CodeCancelled && g.keyed && e.Outcome == client.OutcomeNotApplied:
 		f.Next = "The request was not applied. Run the command again to retry."
 		if g.key != "" && strings.Contains(e.Detail, "fenced") {
-			f.Next = "The request was not applied. To retry, use a new --key: this key is fenced and " +
-				"cannot be used again."
+			f.Next = "The request was not applied. To retry, use a new --key: the cancelled request's key " +
+				"is fenced (blocked), and cannot be used again."
 		}
 	case e.Code == "revision_mismatch":
 		f.Next = "The key was not changed. Run `" + g.command() + " kv get --json KEY` to see its " +

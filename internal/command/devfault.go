@@ -74,7 +74,7 @@ func (d *devCommands) newLinkCommand() *cobra.Command {
 	c.Flags().Float64Var(&fault.Duplicate, "duplicate", 0,
 		"fraction of messages to duplicate, 0 to 1")
 	c.Flags().DurationVar(&delay, "delay", 0, "delay of each message")
-	c.Flags().Uint64Var(&fault.Drop, "drop", 0, "drop only this many messages")
+	c.Flags().Uint64Var(&fault.Drop, "drop", 0, "drop this many messages, and deliver the rest")
 	c.Flags().StringVar(&fault.Type, "type", "", "affect only messages of this type: "+
 		strings.Join(api.MessageTypes, ", "))
 	return c
@@ -131,7 +131,7 @@ failed fsync, because the contents of its disk are then unknown.`,
 func (d *devCommands) newFireCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "fire N",
-		Short: "Fire a node's election timer",
+		Short: "Make a node's election timeout expire now",
 		Args:  ExactArgs("N"),
 		RunE: func(c *cobra.Command, args []string) error {
 			ids, err := devNodeIDs(args...)

@@ -27,8 +27,8 @@ type eviction struct {
 func newEvictCommand(g *Globals, e *eviction, short, long string) *cobra.Command {
 	c := &cobra.Command{
 		Use: e.verb + " N", Short: short, Args: ExactArgs("N"),
-		Long: strings.TrimSpace(long + "\n\nOn a terminal, it asks for confirmation if the node is " +
-			"up and healthy."),
+		Long: strings.TrimSpace(long + "\n\nOn a terminal, this command asks for confirmation if the " +
+			"node is up and healthy."),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := nodeIDArg(args[0])
 			if err != nil {
@@ -81,6 +81,6 @@ func (e *eviction) confirm(c *cobra.Command, id uint64) error {
 	if err != nil {
 		c.PrintErrln()
 	}
-	return Errorf("cancelled for node %d: nothing was done", id).
+	return Errorf("cancelled: node %d was not changed", id).
 		WithNext("Use --yes to skip the confirmation.")
 }

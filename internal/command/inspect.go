@@ -190,7 +190,7 @@ func (i *inspection) print() {
 	fmt.Fprintf(i.out, "term %d; %s\n", i.hard, words.Plural(i.records, "record"))
 	fmt.Fprintf(i.out, "%s\n", v.Class)
 	if v.Class != wal.Clean {
-		fmt.Fprintf(i.out, "first bad: %s, offset %d: %s\n", v.File, v.Offset, v.Detail)
+		fmt.Fprintf(i.out, "first damaged file: %s, offset %d: %s\n", v.File, v.Offset, v.Detail)
 	}
 }
 
@@ -210,6 +210,6 @@ func (i *inspection) conclude(v wal.Verdict) error {
 	}
 	f := &Failure{Status: ExitCorrupt, Text: fmt.Sprintf("corrupt at %s: %s", at, v.Detail)}
 	return f.WithNext("Durable data is unreadable, so the node refuses to start on this " +
-		"directory. Try to start it\n" +
-		"anyway: its exit message lists the commands that recover it.")
+		"directory. Start the node\nanyway: it exits with a message that lists the commands for " +
+		"recovery.")
 }

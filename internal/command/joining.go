@@ -39,7 +39,7 @@ func (o *clusterView) fetchExpected(ctx context.Context, token string) {
 func (o *clusterView) adviseExpected(command string) string {
 	switch {
 	case o.expectedUnknown:
-		return "The leader did not report whether any node has yet to join: check again."
+		return "The list of nodes that are waiting to join could not be read. Run this command again."
 	case len(o.Expected) == 0:
 		return ""
 	}

@@ -42,11 +42,10 @@ This command is optional: a node started with --join asks to join by itself.`,
 			Example: "  drystone member add 4 10.0.0.4:12379",
 			Args:    ExactArgs("N", "ADDRESS"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return g.changeMember(c, args[0], "node %d may join", func(ctx context.Context,
-					cl *client.Client, id uint64,
-				) (client.Members, error) {
-					return cl.AddMember(ctx, id, args[1])
-				})
+				return g.changeMember(c, args[0], "node %d is now allowed to join the cluster",
+					func(ctx context.Context, cl *client.Client, id uint64) (client.Members, error) {
+						return cl.AddMember(ctx, id, args[1])
+					})
 			},
 		},
 		&cobra.Command{
@@ -65,7 +64,7 @@ once it has caught up.`,
 		},
 		newEvictCommand(g, &eviction{
 			verb: "remove", done: "node %d was removed%s",
-			loses: "Removal is permanent, and its ID can never be reused.",
+			loses: "Removal is permanent, and the node's ID can never be reused.",
 			do:    (*client.Client).RemoveMember,
 		}, "Remove node N permanently; its ID cannot be reused", ""),
 		newEvictCommand(g, &eviction{
@@ -208,7 +207,7 @@ func printMembers(c *cobra.Command, m client.Members) error {
 		c.PrintErrln("a membership change is in progress")
 	}
 	if len(m.Invited) > 0 {
-		c.PrintErrf("invited, but not yet joined: %s\n", words.Nodes(m.Invited))
+		c.PrintErrf("allowed to join, but not joined yet: %s\n", words.Nodes(m.Invited))
 	}
 	if len(m.Removed) > 0 {
 		c.PrintErrf("removed (IDs cannot be reused): %s\n", words.Nodes(m.Removed))

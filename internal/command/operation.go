@@ -158,8 +158,8 @@ func (o *operationCommand) detectOlderRelease(err error, input json.RawMessage) 
 	if e := new(client.Error); errors.As(err, &e) && e.Code == "bad_json" && !e.Refused {
 		if _, invalid := o.ParseInput(input); invalid == nil {
 			e.Code = "needs_upgrade"
-			e.Next = "This binary accepts the input, so " + e.Endpoint + " runs another release. " +
-				"Upgrade the nodes first."
+			e.Next = "The input is valid for this binary, so the node at " + e.Endpoint + " must be " +
+				"running a different release. Upgrade the nodes first."
 		}
 	}
 	return err

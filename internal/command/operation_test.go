@@ -110,7 +110,7 @@ func TestOperation(t *testing.T) {
 		{"put|--urgent|--key", "", ExitUsage, "--key"},
 		{"put|--max-items|a", "", ExitUsage, "--max-items a: expected an integer"},
 		{`put|{"Key":"b"}`, "", 0, `{"Key":"b"}` + "\n"},
-		{`put|{"Key":"b"}|--key|c`, "", ExitUsage, "cannot be combined with flags"},
+		{`put|{"Key":"b"}|--key|c`, "", ExitUsage, "or as flags, not both"},
 		{"no-such-thing", "", ExitNothing, "counter: It is no_such_thing"},
 		{"too-late", "", ExitFailed, "counter: It is too_late"},
 		{"ad|5", "", ExitUsage, "did you mean add"},
@@ -318,7 +318,7 @@ func TestOperationOlderNodes(t *testing.T) {
 	defer node.Close()
 	var out bytes.Buffer
 	status := counter.Run([]string{"--endpoints", node.URL, "put", "--urgent"}, nil, &out, &out)
-	if status != ExitFailed || !strings.Contains(out.String(), "runs another release") {
+	if status != ExitFailed || !strings.Contains(out.String(), "running a different release") {
 		t.Errorf("exit status %d: %s", status, out.String())
 	}
 }

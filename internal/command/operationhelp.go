@@ -89,8 +89,9 @@ func (o *operationCommand) example(program string) string {
 func explainShadowedFlags(root, c *cobra.Command) {
 	root.PersistentFlags().VisitAll(func(f *pflag.Flag) {
 		if c.Flags().Lookup(f.Name) != nil {
-			c.Long += fmt.Sprintf("\nHere --%s is a field of the input. Put the global flag of that "+
-				"name before the command: %s --%[1]s … %[3]s", f.Name, root.Name(), c.Name())
+			c.Long += fmt.Sprintf("\nFor this command, --%s sets a field of the input. To use the global "+
+				"flag of the same name, put it before the command: %s --%[1]s … %[3]s", f.Name, root.Name(),
+				c.Name())
 		}
 	})
 }

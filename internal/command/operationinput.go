@@ -125,7 +125,8 @@ func (o *operationCommand) readInput(
 		return nil, Usagef("a boolean flag takes its value after an equals sign, as in --name=%s",
 			args[0])
 	case len(fields) > 0:
-		return nil, Usagef("the argument %q cannot be combined with flags for the input's fields",
+		return nil, Usagef("unexpected argument %q: give the input either as one argument or as flags, "+
+			"not both",
 			args[0])
 	}
 	read := g.Text

@@ -149,7 +149,7 @@ func (r *recovery) instructions() string {
 	condition := "None of them is responding. Start them first: a majority of the cluster must be " +
 		"running without this node."
 	if len(voters) > 0 && up < needed {
-		condition = fmt.Sprintf("They can replace node %d's directory once %d of the %d voters are "+
+		condition = fmt.Sprintf("Node %d can be replaced only when %d of the %d voters are "+
 			"running: start %s first.", r.id, needed, len(voters), words.Nodes(down))
 	} else if len(voters) > 0 {
 		condition = "They have no leader yet; `" + r.program() + " status` shows when one is elected."
@@ -238,9 +238,9 @@ func (r *recovery) formatTwoNodes(voters []uint64) string {
 	if read != "" {
 		read += "\nWrite that data to a new cluster of 3 nodes."
 	}
-	return fmt.Sprintf("Node %d also has the data, but cannot replace node %d alone: with 2 "+
-		"nodes, every change needs both.\n"+
-		"This cluster cannot be recovered. Keep both directories.",
+	return fmt.Sprintf("Node %d also has the data, but node %d cannot be replaced: in a cluster of "+
+		"2, a membership change needs both nodes.\nThis cluster cannot be recovered. Keep both "+
+		"directories.",
 		other, r.id) + read
 }
 

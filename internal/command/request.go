@@ -79,7 +79,8 @@ Exit status:
 		},
 	}
 	c.Flags().BoolVar(&fence, "fence", false, "cancel the write if it has not been applied yet")
-	c.Flags().BoolVar(&forget, "forget", false, "delete the reply that is stored for retries")
+	c.Flags().BoolVar(&forget, "forget", false,
+		"delete the write's reply, which the cluster stores to answer retries")
 	return c
 }
 

@@ -53,7 +53,7 @@ func startError(p *servePlan, err error) error {
 			"node needs read and write access to the data directory %s\n"+
 			"and to every file in it.", p.dir)
 	case errors.Is(err, syscall.EIO):
-		return Errorf("cannot read the disk with %s: %v", p.dir, err).WithNext("Check the disk, "+
+		return Errorf("cannot read the disk that holds %s: %v", p.dir, err).WithNext("Check the disk, "+
 			"and start node %d again. If the files are still unreadable:\n"+
 			"%s", p.id, planRecovery(p).instructions())
 	}
@@ -68,16 +68,18 @@ func foreignDirError(p *servePlan, err error) error {
 
 // outdatedError returns the error for a binary that is too old for its data or its cluster.
 func outdatedError(p *servePlan, err error) error {
-	return Errorf("node %d has stopped: %v", p.id, err).WithNext("Use the same flags and data " +
-		"directory. No data is lost, and the other nodes keep running without this node.")
+	return Errorf("node %d has stopped: %v", p.id, err).WithNext("Start the newer release with the " +
+		"same flags and data directory. No data is lost, and the other nodes keep running without this " +
+		"node.")
 }
 
 // damageError returns the error for a damaged data directory, with instructions for recovery.
 func damageError(p *servePlan, d *wal.DamageError) error {
 	r := planRecovery(p)
 	return Errorf("%s is damaged: file %s, offset %d: %s", p.dir, d.File, d.Offset, d.Detail).
-		WithNext("Acknowledged data may be missing, so node %d cannot participate. `%s inspect %s` "+
-			"shows what is left.\n%s", p.id, program(), words.ShellPath(r.dir), r.instructions())
+		WithNext("Acknowledged data may be missing, so node %d cannot rejoin the cluster with this "+
+			"directory. `%s inspect %s` shows what is left.\n%s",
+			p.id, program(), words.ShellPath(r.dir), r.instructions())
 }
 
 // exitError converts the error that stopped a running node into a message with advice.
@@ -99,11 +101,10 @@ func exitError(p *servePlan, err error) error {
 	case errors.Is(err, api.ErrNeedsUpgrade):
 		return outdatedError(p, err)
 	case errors.Is(err, host.ErrSetBack):
-		return Errorf("%s is missing entries that this node has acknowledged: it is an older copy, "+
-			"or the "+
-			"disk lost "+
-			"them", p.dir).WithNext("If the newer directory still exists, restore it and start the "+
-			"node again. If it is lost:\n%s", planRecovery(p).instructions())
+		return Errorf("%s is missing entries that this node has acknowledged: the directory is an "+
+			"older copy, or the disk lost the entries", p.dir).WithNext("If the newer directory still "+
+			"exists, restore it and start the node again. If it is lost:\n%s",
+			planRecovery(p).instructions())
 	case errors.Is(err, host.ErrForked):
 		readHint := ""
 		if p.app.Shows != "" {
@@ -119,7 +120,7 @@ func exitError(p *servePlan, err error) error {
 		return Errorf("no space left for %s: the node has stopped, because it cannot make "+
 			"writes durable", p.dir).WithNext("Free disk space, and start the node again.")
 	case errors.Is(err, syscall.EIO):
-		return Errorf("the disk with %s failed: %v", p.dir, err).WithNext("The node has stopped, " +
+		return Errorf("the disk that holds %s failed: %v", p.dir, err).WithNext("The node has stopped, " +
 			"because the outcome of its last write is unknown. Check the disk, and start the node\n" +
 			"again: it recovers from the data on disk.")
 	}

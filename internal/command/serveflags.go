@@ -64,7 +64,7 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 
 	fs.Uint64Var(&f.id, "id", 1, "ID of this node; the ID of a removed node cannot be reused")
 	fs.StringVar(&f.cluster, "cluster", "", "comma-separated peer addresses of all nodes: "+
-		"http://h:p or h:p in the order of their IDs, or id=h:p (default only this node)")
+		"either ID=HOST:PORT, or [http://]HOST:PORT in order of node ID (default only this node)")
 	fs.Uint16Var(&f.port, "port", uint16(f.app.port()),
 		"HTTP port on 127.0.0.1; shorthand for --http")
 	fs.BoolVar(&f.join, "join", false, "join the running cluster given in --cluster")
@@ -87,10 +87,10 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 		"many log entries")
 	fs.Var(&f.snapshotBytes, "snapshot-bytes", "take a snapshot after this many bytes of log")
 	fs.Var(&f.segmentBytes, "segment-bytes", "size of a log segment file")
-	fs.Var(&f.trailingBytes, "trailing-bytes", "log to retain behind a snapshot, so that a "+
-		"lagging follower can catch up without a snapshot transfer")
+	fs.Var(&f.trailingBytes, "trailing-bytes", "bytes of log to keep from before the latest "+
+		"snapshot, so that a lagging follower can catch up without a snapshot transfer")
 	fs.Var(&f.maxInflightBytes, "max-inflight-bytes", "limit on request and reply bytes in "+
-		"flight; beyond it, requests wait or are rejected with overload")
+		"flight; beyond it, requests wait or fail with the error code overload")
 
 	engines := f.app.engines()
 	fs.StringVar(&f.engine, "engine", engines[0].Name, "Raft implementation: "+engines.String()+
@@ -112,11 +112,11 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 	fs.Uint64Var(&f.maxSessions, "max-sessions", settings.MaxSessions,
 		"cluster setting: maximum number of client sessions")
 	fs.DurationVar(&f.sessionTTL, "session-ttl", millis(settings.SessionTTLMs),
-		"cluster setting: log time after which an idle session expires")
-	fs.Var(&f.maxRequestsBytes, "max-requests-bytes", "cluster setting: maximum size of the "+
-		"deduplication table")
+		"cluster setting: time after which an idle client session expires, by the cluster's clock")
+	fs.Var(&f.maxRequestsBytes, "max-requests-bytes",
+		"cluster setting: maximum total size of the replies stored to deduplicate retries")
 	fs.DurationVar(&f.requestRetention, "request-retention", millis(settings.RequestRetentionMs),
-		"cluster setting: log time for which an idempotency key is retained")
+		"cluster setting: how long an idempotency key is kept, by the cluster's clock")
 
 	ZeroMeansDefault(fs, "cluster", "dir", "peer", "http", "advertise-peer", "advertise-http",
 		"trailing-bytes", "config")

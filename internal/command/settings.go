@@ -55,8 +55,8 @@ effect, and only "drystone settings set" changes a setting.`,
 					t.Add(name, f.Value.String(), strings.TrimPrefix(f.Usage, "cluster setting: "))
 				}
 				if held != nil {
-					t.Add(holdUpgrades, strconv.FormatBool(*held), "keep a new release inactive, so that nodes "+
-						"can be rolled back")
+					t.Add(holdUpgrades, strconv.FormatBool(*held),
+						"do not activate a new release's changes, so that nodes can be rolled back")
 				}
 				t.Print(c.OutOrStdout())
 				return nil

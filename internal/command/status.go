@@ -195,7 +195,7 @@ func (o *clusterView) mergeMembership() {
 			if at < 0 {
 				at = len(o.Nodes)
 				o.Nodes = append(o.Nodes, nodeView{
-					ID: m.ID, HTTP: m.HTTP, Error: "no contact so far",
+					ID: m.ID, HTTP: m.HTTP, Error: "the node has not been reached yet",
 				})
 			}
 			n := &o.Nodes[at]
@@ -285,7 +285,7 @@ func (o *clusterView) judge() {
 		o.Verdict, o.Reason = "bootstrapping", strings.Join(waiting, "; ")
 	case up < majority:
 		o.Verdict = "no_leader"
-		o.Reason = fmt.Sprintf("%s, but a majority is %d: writes and linearizable reads are rejected",
+		o.Reason = fmt.Sprintf("%s, but a majority needs %d: writes and linearizable reads are rejected",
 			count, majority) + down + strings.Join(quarantined, "")
 	case o.Leader == 0:
 		o.Verdict, o.Reason = "no_leader", count+", but no leader is elected"
@@ -392,7 +392,8 @@ func (o *clusterView) print(w io.Writer) {
 		var notes []string
 		switch {
 		case s.Health == api.HealthQuarantined && s.ClusterID == "" && slices.Contains(o.Expected, n.ID):
-			notes = append(notes, "replaced, and about to join") // its own reason is out of date
+			// The reason that the node itself reports is out of date.
+			notes = append(notes, "marked for replacement, and about to rejoin")
 		case s.Health != api.HealthOK:
 			notes = append(notes, s.Reason)
 		}

@@ -51,7 +51,7 @@ func TestVerdict(t *testing.T) {
 		{"one away", []nodeView{leader, follower, downVoter(3)}, "degraded",
 			"node 3 unreachable; 2 of 3 voters available, cannot tolerate a failure"},
 		{"minority", []nodeView{leader, downVoter(2), downVoter(3)}, "no_leader",
-			"1 of 3 voters available, but a majority is 2"},
+			"1 of 3 voters available, but a majority needs 2"},
 		{"nobody leads", []nodeView{upVoter(1, "candidate", api.HealthNoLeader, 9, "aa"), follower},
 			"no_leader", "no leader is elected: node 1 is no_leader: its reason"},
 		{"forming", []nodeView{forming, downVoter(2)}, "bootstrapping", "node 1: its reason"},
@@ -65,7 +65,7 @@ func TestVerdict(t *testing.T) {
 				"3 is quarantined: its reason"},
 		{"one wiped, one away", []nodeView{leader, downVoter(2),
 			upVoter(3, "follower", api.HealthQuarantined, 0, "")}, "no_leader",
-			"1 of 3 voters available, but a majority is 2"},
+			"1 of 3 voters available, but a majority needs 2"},
 		{"another state", []nodeView{leader, upVoter(2, "follower", api.HealthOK, 9, "bb")}, "diverged",
 			"nodes 1 and 2 have both applied entry 9"},
 		{"another cluster", []nodeView{leader, follower, stranger}, "diverged", "h is in cluster c2"},
@@ -100,7 +100,7 @@ func TestAdvice(t *testing.T) {
 		{"one away of dev", []nodeView{leader, follower, downVoter(3)}, true, false, "dev start 3`."},
 		{"two away", []nodeView{leader, downVoter(2), downVoter(3)}, false, false,
 			"Restart nodes 2 and 3 with the same flags and data directory. " +
-				"One of them is enough for a majority."},
+				"Starting any one of them restores a majority."},
 		{"a full disk", []nodeView{leader, upVoter(2, "follower", api.HealthDiskFull, 9, "aa")}, false,
 			false, "Free disk space on node 2"},
 		{"one that loads its data", []nodeView{upVoter(1, "follower", api.HealthBootstrapping, 0, "")},
@@ -121,7 +121,7 @@ func TestAdvice(t *testing.T) {
 // A replaced node with an empty directory still reports that it needs replacing, so the status
 // hides its reason. A node that still has its old directory keeps its reason.
 func TestJustReplaced(t *testing.T) {
-	for cluster, want := range map[string]string{"": "about to join\n", "c1": "its reason\n"} {
+	for cluster, want := range map[string]string{"": "about to rejoin\n", "c1": "its reason\n"} {
 		replaced := upVoter(2, "follower", api.HealthQuarantined, 0, "")
 		replaced.Voter, replaced.Status.ClusterID, replaced.Status.Engine = false, cluster, "native"
 		o := &clusterView{

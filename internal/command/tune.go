@@ -25,7 +25,8 @@ func (a *App) Tune(c *node.Config, http string, flags []string) error {
 	}
 	for _, name := range placed {
 		if fs.Changed(name) {
-			return Usagef("Options.Flags: --%s is not allowed here; set the field of Options instead",
+			return Usagef("Options.Flags: --%s is not allowed here; use the corresponding field of "+
+				"Options instead",
 				name)
 		}
 	}

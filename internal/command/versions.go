@@ -69,7 +69,7 @@ func (o *clusterView) formatOutdated() string {
 		}
 	}
 	if best := o.bestStatus(); len(old) == 0 && best != nil && best.Lacks != "" {
-		return "upgrade: " + best.Lacks + ", so clients cannot use that yet"
+		return "upgrade: " + best.Lacks + ", so clients cannot use that feature yet"
 	}
 	if len(old) == 0 {
 		return ""

@@ -35,10 +35,11 @@ func TestVersionsInStatus(t *testing.T) {
 			"release v"},
 		{shown("v1", api.Application{State: 1, Program: 1, Lacks: "node 2 lacks cancel"},
 			api.Application{State: 1, Program: 1}),
-			[]string{"upgrade: node 2 lacks cancel, so clients cannot use that yet"}, "release v"},
+			[]string{"upgrade: node 2 lacks cancel, so clients cannot use that feature yet"}, "release v"},
 		{shown("v1", api.Application{State: 1, Program: 1, Lacks: "node 2 lacks cancel", Held: true},
 			api.Application{State: 1, Program: 1}),
-			[]string{"upgrade: node 2 lacks cancel, so clients cannot use that yet\nupgrade: on hold"},
+			[]string{"upgrade: node 2 lacks cancel, so clients cannot use that feature yet\nupgrade: on " +
+				"hold"},
 			"release v"},
 		{shown("v2", api.Application{State: 2, Program: 2}, api.Application{State: 2, Program: 2}),
 			[]string{"ok           2        release v2\n", "ok           2        release v1\n"},

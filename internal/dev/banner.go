@@ -8,7 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// ctrlCHint is the part of the banner that does not apply to a detached cluster.
+// ctrlCHint is removed from the banner of a cluster that runs in the background (--detach), because
+// Ctrl-C does not stop such a cluster.
 const ctrlCHint = "Ctrl-C, or "
 
 // banner returns the text that `dev` prints once the cluster is ready: its addresses, and commands
@@ -28,7 +29,8 @@ func (s *supervisor) banner(elapsed time.Duration, url string) string {
 	line("status", url+"/v1/status")
 	for _, example := range s.program.Examples {
 		command := strings.ReplaceAll(example[1], "URL", url)
-		// Client commands find only the cluster in the default directory on their own.
+		// Without --endpoints, client commands connect to the cluster in the default directory. A
+		// cluster in any other directory needs the flag.
 		if strings.HasPrefix(command, name+" ") && dirFlag != "" {
 			command += " --endpoints " + url
 		}

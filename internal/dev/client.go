@@ -15,7 +15,7 @@ import (
 
 // Client controls a running cluster through its control socket.
 type Client struct {
-	Dir string // the cluster's directory, absolute
+	Dir string // absolute path of the cluster's directory
 
 	program Program
 	http    *http.Client
@@ -48,12 +48,13 @@ func (c *Client) call(ctx context.Context, method, route string, result any) err
 	defer reply.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(reply.Body, 1<<20))
 	if err != nil {
-		return failure.New("the dev cluster in %s exited during its response", c.Dir)
+		return failure.New("the dev cluster in %s closed the connection before its response was complete",
+			c.Dir)
 	}
 	if reply.StatusCode != http.StatusOK {
 		var e controlError
 		if json.Unmarshal(body, &e) != nil || e.Text == "" {
-			return failure.New("the dev cluster in %s does not support %s", c.Dir, route)
+			return failure.New("the dev cluster in %s does not support the control request %s", c.Dir, route)
 		}
 		return failure.New("%s", e.Text).WithNext("%s", e.Next)
 	}
@@ -63,8 +64,8 @@ func (c *Client) call(ctx context.Context, method, route string, result any) err
 	return nil
 }
 
-// Do executes one of api.ProcessActions on a node, and returns the node's new state. node is a node
-// ID or "leader".
+// Do executes an action such as "kill" or "pause" (see api.ProcessActions) on a node, and returns
+// the node's new state. The argument node is a node ID or "leader".
 func (c *Client) Do(ctx context.Context, node, action string) (info NodeInfo, err error) {
 	err = c.call(ctx, http.MethodPost, "/"+node+"/"+action, &info)
 	return info, err
@@ -95,7 +96,7 @@ func (c *Client) Down(ctx context.Context) error {
 
 // Status is the output of `dev status`.
 type Status struct {
-	PID   int          `json:"pid"` // of the supervisor
+	PID   int          `json:"pid"` // process ID of the supervisor
 	Dir   string       `json:"dir"`
 	Nodes []NodeStatus `json:"nodes"`
 }
@@ -108,9 +109,10 @@ type NodeStatus struct {
 	Reason string     `json:"reason,omitempty"`
 }
 
-// Status gets the processes from the supervisor, and the role and health from each running node.
+// Status asks the supervisor for the state of each node's process, and then asks each running node
+// for its Raft role and health.
 func (c *Client) Status(ctx context.Context) (*Status, error) {
-	var status Status // a superset of clusterInfo
+	var status Status // the response is a clusterInfo, whose fields Status also has
 	if err := c.call(ctx, http.MethodGet, "/", &status); err != nil {
 		return nil, err
 	}

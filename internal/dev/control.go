@@ -21,11 +21,12 @@ import (
 // The control socket speaks HTTP:
 //
 //	GET  /          returns the clusterInfo
-//	POST /N/ACTION  executes an action on node N, and returns an actionResult; with
-//	                ?key=K&request=R, at most once for the idempotency key K
-//	GET  /N/ACTION  only looks up ?key=K&request=R, and returns an actionResult
+//	POST /N/ACTION  executes an action on node N, and returns an actionResult
+//	GET  /N/ACTION  executes nothing; the actionResult shows whether the key K is already used
 //	POST /down      stops the cluster
 //
+// The query ?key=K&request=R gives an action an idempotency key K, so that it is executed at most
+// once. R is a digest of the request, which detects a key that is reused for a different request.
 // An error has status 409 and a controlError as its body.
 
 const socketFile = "dev.sock"
@@ -37,11 +38,12 @@ type clusterInfo struct {
 	Nodes []NodeInfo `json:"nodes"`
 }
 
-// actionResult is the response to an action. If a flag is set, this request executed nothing.
+// actionResult is the response to an action on a node, such as kill or pause. If any of its boolean
+// fields is true, this request did not execute the action.
 type actionResult struct {
 	NodeInfo
-	Replayed  bool `json:"replayed,omitempty"`   // a duplicate of an action that was executed
-	KeyReused bool `json:"key_reused,omitempty"` // the key was used for a different request
+	Replayed  bool `json:"replayed,omitempty"`   // an earlier request with this key executed it
+	KeyReused bool `json:"key_reused,omitempty"` // a different request has used this key
 	TableFull bool `json:"table_full,omitempty"` // the table of idempotency keys is full
 }
 
@@ -79,8 +81,8 @@ func (s *supervisor) handleAction(w http.ResponseWriter, r *http.Request) {
 	action, key := r.PathValue("action"), r.FormValue("key")
 	ctx := r.Context()
 	if key != "" {
-		// The caller may be the node that is killed. The action must complete and its key must be
-		// stored even though the connection closes.
+		// The request may come from the very node that the action kills, which closes the connection.
+		// The action must still complete, and its idempotency key must be stored.
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 		defer cancel()
@@ -114,7 +116,8 @@ func (s *supervisor) handleDown(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, struct{}{})
 }
 
-// findNode returns the node for a node ID or for "leader".
+// findNode returns the node that name selects: a decimal node ID, or "leader" for the current
+// leader.
 func (s *supervisor) findNode(ctx context.Context, name string) (*node, error) {
 	if name == "leader" {
 		if n := s.findLeader(ctx); n != nil {
@@ -170,8 +173,9 @@ func writeError(w http.ResponseWriter, err error) {
 	writeJSON(w, http.StatusConflict, body)
 }
 
-// socketPath returns a path of the control socket that is valid until release is called. The kernel
-// limits such a path to 107 bytes, so a longer one goes through a descriptor of the directory.
+// socketPath returns a path at which to bind or dial the control socket in dir. The kernel limits a
+// socket's path to 107 bytes. If the real path is longer, socketPath opens dir and returns a short
+// path through /proc/self/fd, which is valid until release is called.
 func socketPath(dir string) (path string, release func(), err error) {
 	const maxPath = 107
 	path = filepath.Join(dir, socketFile)
@@ -204,8 +208,8 @@ func listenControl(dir string) (net.Listener, error) {
 	return &controlListener{l, realPath}, nil
 }
 
-// controlListener removes its socket by its real path, because the path from socketPath may no
-// longer be valid.
+// controlListener removes the socket file on Close, using the file's real path. The net package
+// would use the path that was bound, which may be a /proc/self/fd path that is no longer valid.
 type controlListener struct {
 	net.Listener
 	path string

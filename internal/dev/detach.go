@@ -21,21 +21,22 @@ const (
 	// detachTimeout is how long Detach waits for the cluster to become ready.
 	detachTimeout = 2 * time.Minute
 
-	// reportFD is the descriptor of the first of exec.Cmd's ExtraFiles.
+	// reportFD is the file descriptor on which the detached supervisor inherits the pipe for its
+	// startReport. The first of exec.Cmd.ExtraFiles is always descriptor 3.
 	reportFD = 3
 )
 
-// startReport is the message that a detached supervisor sends to its parent through a pipe: the
-// banner, or the fields of a failure.Error.
+// startReport is the message that a detached supervisor sends to its parent through a pipe. It has
+// the banner if the cluster started, and otherwise the fields of a failure.Error.
 type startReport struct {
 	Banner string `json:"banner,omitempty"`
-	Status int    `json:"status"` // 0: the cluster is ready
+	Status int    `json:"status"` // exit status for the parent; 0 if the cluster is ready
 	Text   string `json:"text,omitempty"`
 	Next   string `json:"next,omitempty"`
 }
 
-// Detach starts a supervisor in a new session, and prints the banner once the cluster is ready. The
-// child process is `dev --ready-fd N`, which must call RunDetached.
+// Detach starts a supervisor as a background process in its own Unix session, and prints the banner
+// once the cluster is ready. The child process is `dev --ready-fd N`, which must call RunDetached.
 func Detach(o Options, stdout io.Writer) error {
 	dir, err := createDir(o.Dir)
 	if err != nil {
@@ -97,7 +98,8 @@ func (o Options) detachedArgs(dir string) []string {
 	return append(append(args, "--"), o.NodeFlags...)
 }
 
-// RunDetached is Run for the process that Detach starts. It sends one startReport to readyFD.
+// RunDetached is like Run, but for the background process that Detach starts. It reports to the
+// parent whether the cluster started, by writing one startReport to the pipe readyFD.
 func (p Program) RunDetached(o Options, readyFD int, stderr io.Writer) error {
 	pipe := os.NewFile(uintptr(readyFD), "ready")
 	if pipe == nil {
@@ -107,7 +109,7 @@ func (p Program) RunDetached(o Options, readyFD int, stderr io.Writer) error {
 	var once sync.Once
 	send := func(report startReport) {
 		once.Do(func() {
-			// The cluster keeps running even if the parent has exited.
+			// Ignore errors: the cluster must keep running even if the parent has exited.
 			_ = json.NewEncoder(pipe).Encode(report)
 			_ = pipe.Close()
 		})
@@ -127,7 +129,7 @@ func (p Program) RunDetached(o Options, readyFD int, stderr io.Writer) error {
 		send(startReport{Banner: banner})
 	})
 	f := failure.New("the cluster was stopped before it was ready")
-	errors.As(err, &f) // prefer the error of Run, if it has one
+	errors.As(err, &f) // if Run returned a failure.Error, report that error instead
 	send(startReport{Status: f.Status, Text: f.Text, Next: f.Next})
 	return err
 }

@@ -6,15 +6,16 @@
 //
 // The cluster's directory contains:
 //
-//	dev.json      the Layout: nodes, ports and engine, which the next run resumes
+//	dev.json      the Layout: nodes, ports and Raft engine, which the next `dev` reuses
 //	dev.lock      locked while a supervisor is running
 //	dev.sock      the control socket
 //	dev.log       the output of a detached supervisor
 //	node-N/data   the data directory of node N
-//	node-N/log    its log; log.1 is the log of its previous start
+//	node-N/log    the output of node N; log.1 is the output of its previous process
 //
-// A Client uses the control socket to kill, stop, start, pause and resume nodes. It serves the
-// subcommands of `dev`, and also the nodes themselves, which accept process faults over HTTP.
+// A Client uses the control socket to kill, stop, start, pause and resume nodes. The subcommands of
+// `dev` use a Client. So does a node, when a request to its /v1/faults route asks for such an
+// action.
 //
 // Errors for the user are of type *failure.Error.
 package dev

@@ -21,11 +21,12 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// selfActionTimeout is how long a node waits for the supervisor that is about to stop or pause it.
+// selfActionTimeout is how long a node waits for the supervisor's response after it has asked to be
+// killed, stopped or paused itself.
 const selfActionTimeout = 200 * time.Millisecond
 
-// ProcessFunc returns the function with which a node of the cluster in dir injects process faults:
-// it passes each action to the supervisor.
+// ProcessFunc returns the function that a node calls to kill, stop, start, pause or resume a node
+// of the dev cluster in dir. The function forwards the action to the cluster's supervisor.
 func (p Program) ProcessFunc(dir string) faults.ProcessFunc {
 	return func(ctx context.Context, action faults.ProcessAction) (replayed bool, err error) {
 		c, err := p.NewClient(dir)
@@ -63,9 +64,9 @@ func (p Program) ProcessFunc(dir string) faults.ProcessFunc {
 
 // FaultRequest is a request to a node's /v1/faults.
 type FaultRequest struct {
-	Method  string     // GET lists faults, POST injects Fault, DELETE heals
-	ID      string     // with DELETE: the fault to heal; "": all
-	Fault   *api.Fault // with POST
+	Method  string     // GET lists the faults, POST injects a fault, DELETE heals faults
+	ID      string     // for DELETE, the ID of the fault to heal; "" heals all faults
+	Fault   *api.Fault // for POST, the fault to inject
 	Token   string
 	Timeout time.Duration
 }
@@ -79,7 +80,8 @@ type FaultResponse struct {
 	Curl string `json:"-"` // a curl command that sends the same request
 }
 
-// Faults sends a request to the first running node, which passes it on to the others.
+// Faults lists, injects or heals faults. It sends the request to the first running node, which
+// forwards it to the other nodes.
 func (c *Client) Faults(ctx context.Context, r FaultRequest) (*FaultResponse, error) {
 	var cluster clusterInfo
 	if err := c.call(ctx, http.MethodGet, "/", &cluster); err != nil {
@@ -114,7 +116,8 @@ func (c *Client) Faults(ctx context.Context, r FaultRequest) (*FaultResponse, er
 	return response, nil
 }
 
-// encodeFault validates a fault, and encodes it without the fields that the node fills in.
+// encodeFault validates a fault and encodes it as JSON. It omits the fields "id" and "text", which
+// the node fills in.
 func encodeFault(f *api.Fault) ([]byte, error) {
 	if mistake := f.Mistake(); mistake != "" {
 		return nil, failure.Usage("%s", strings.TrimSuffix(mistake, "."))

@@ -22,13 +22,13 @@ const (
 	layoutFile   = "dev.json"
 )
 
-// Layout is the content of dev.json. The next run resumes the nodes that it lists, and the client
-// commands read their default endpoints from it.
+// Layout describes the nodes of a dev cluster, and is stored in dev.json. The next `dev` in that
+// directory restarts the same nodes, and client commands read their default endpoints from it.
 type Layout struct {
-	PID    int        `json:"pid"` // of the supervisor; 0 once it has exited
+	PID    int        `json:"pid"` // the supervisor's process ID; 0 once it has exited
 	Base   int        `json:"base_port"`
 	Step   int        `json:"port_step,omitempty"`
-	Engine string     `json:"engine,omitempty"` // "": native
+	Engine string     `json:"engine,omitempty"` // Raft implementation; "" means the native engine
 	Nodes  []NodeSpec `json:"nodes"`
 }
 
@@ -43,16 +43,17 @@ type NodeSpec struct {
 
 func (n NodeSpec) url() string { return "http://" + n.HTTP }
 
-// Ports are the values of --base-port and --port-step. Zero means the value of the previous run, or
-// else the default.
+// Ports holds the values of --base-port and --port-step. A zero field means that the flag was not
+// given: the value stored in dev.json applies, or the default for a new cluster.
 type Ports struct{ Base, Step int }
 
 // placeNodes assigns ports and directories to n nodes. Each node takes three consecutive ports: for
-// peers, HTTP and RESP.
+// peers, HTTP and RESP (the Redis protocol).
 //
-// By default the first three nodes start at base, base+10,000 and base+20,000. Further nodes follow
-// in steps of ten, because higher ports are in the ephemeral range. If that does not fit, all nodes
-// are ten apart. An explicit step applies between all nodes.
+// By default the first three nodes start at base, base+10,000 and base+20,000. Each further node
+// starts 10 above the previous node, because another step of 10,000 would reach the ephemeral port
+// range. If those ports would exceed 65535, all nodes are 10 apart. If ports.Step is set, all nodes
+// are that far apart.
 func placeNodes(dir string, n int, ports Ports) ([]NodeSpec, error) {
 	base, step := ports.Base, ports.Step
 	if n < 1 {
@@ -93,8 +94,9 @@ func placeNodes(dir string, n int, ports Ports) ([]NodeSpec, error) {
 
 func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-// planLayout returns the layout of a run. old is the layout of the previous run, or nil; a cluster
-// keeps its number of nodes. defaultBase applies if neither ports nor old has a base port.
+// planLayout returns the layout with which to start the cluster. old is the layout stored in dir,
+// or nil for a new cluster. It is an error to request a different number of nodes than old has.
+// defaultBase is the base port if neither ports nor old sets one.
 func planLayout(dir string, nodes int, ports Ports, defaultBase int, old *Layout) (*Layout, error) {
 	if old != nil && len(old.Nodes) > 0 {
 		switch {
@@ -121,8 +123,8 @@ func planLayout(dir string, nodes int, ports Ports, defaultBase int, old *Layout
 	return &Layout{Base: ports.Base, Step: ports.Step, Nodes: specs}, nil
 }
 
-// chooseEngine sets the engine of a run. An existing cluster keeps its engine, so it is an error to
-// request another one.
+// chooseEngine sets l.Engine, the Raft implementation of the nodes. An existing cluster, described
+// by old, keeps its engine, so it is an error to request a different engine.
 func (l *Layout) chooseEngine(dir, requested string, old *Layout) error {
 	l.Engine = requested
 	if old != nil && len(old.Nodes) > 0 {
@@ -171,8 +173,8 @@ func (l *Layout) Write(dir string) error {
 	return nil
 }
 
-// Endpoints returns the URLs of the cluster in the default directory. If there is no such cluster,
-// it returns those of a cluster with default ports.
+// Endpoints returns the HTTP URLs of the nodes of the dev cluster in the default directory. If
+// there is no such cluster, it returns the URLs that a new cluster would have by default.
 func (p Program) Endpoints() (urls []string) {
 	l, err := ReadLayout(p.DefaultDir())
 	if err != nil || l == nil || len(l.Nodes) == 0 {
@@ -209,8 +211,8 @@ func removeCluster(dir string) error {
 	return nil
 }
 
-// suggestBasePort adds a base port at which all ports are free to the error of a busy port. The
-// usual cause of that error is a second dev cluster on the machine.
+// suggestBasePort extends a "port is in use" error with advice: a --base-port at which all of the
+// cluster's ports are free. The usual cause of that error is a second dev cluster on the machine.
 func (l *Layout) suggestBasePort(err error) error {
 	const step, attempts = 10, 200
 	var f *failure.Error
@@ -230,7 +232,7 @@ func (l *Layout) suggestBasePort(err error) error {
 func portsFree(specs []NodeSpec) bool {
 	for _, n := range specs {
 		_, port, _ := net.SplitHostPort(n.Peer)
-		first, _ := strconv.Atoi(port) // placeNodes formatted it
+		first, _ := strconv.Atoi(port) // cannot fail: placeNodes built the address
 		for port := first; port < first+3; port++ {
 			l, err := net.Listen("tcp", loopback(port))
 			if err != nil {

@@ -25,14 +25,14 @@ const (
 	statePaused  = "paused"
 	stateStopped = "stopped" // by `dev stop`
 	stateKilled  = "killed"  // by `dev kill`
-	stateExited  = "ended"   // on its own
+	stateExited  = "ended"   // the process exited without being asked to
 )
 
-// leaderTimeout is how long awaitCatchUp waits for a node to find a leader. The node may be
-// partitioned, which is not an error.
+// leaderTimeout is how long awaitCatchUp waits for a node to find a leader. After that it returns
+// without an error, because the node may be partitioned from the others.
 const leaderTimeout = 1500 * time.Millisecond
 
-// node supervises the successive processes of one node.
+// node starts, signals and monitors the child process of one cluster node, across restarts.
 type node struct {
 	program    Program
 	spec       NodeSpec
@@ -41,22 +41,22 @@ type node struct {
 	starter    process.Starter
 	console    io.Writer // receives the node's warnings, and a message when it exits
 
-	actionMu sync.Mutex // serializes actions
+	actionMu sync.Mutex // allows only one action (kill, start, pause, …) at a time
 
 	mu        sync.Mutex
 	state     string
 	detail    string           // how the process exited
-	process   *process.Process // the latest; nil before the first start
-	exitState string           // the state after a requested exit; "": no exit was requested
-	exitLines []string         // output outside the log format, such as an exit message
-	exitCause string           // the last error or panic in that output
+	process   *process.Process // the most recently started process; nil before the first start
+	exitState string           // stateStopped or stateKilled if an exit was requested, else ""
+	exitLines []string         // output lines that are not log records, such as a fatal error
+	exitCause string           // the last fatal error or panic message that the process printed
 }
 
 // NodeInfo is the state of a node's process.
 type NodeInfo struct {
 	NodeSpec
 	State  string `json:"state"`
-	PID    int    `json:"pid,omitempty"`    // 0: there is no process
+	PID    int    `json:"pid,omitempty"`    // 0 if the process has exited
 	Detail string `json:"detail,omitempty"` // how the process exited
 }
 
@@ -90,7 +90,8 @@ func (n *node) alive() bool {
 
 func (n *node) aliveLocked() bool { return n.state == stateRunning || n.state == statePaused }
 
-// do executes one of api.ProcessActions. After a start it waits until the node serves HTTP.
+// do executes an action on the node's process (see api.ProcessActions). After "start" and "restart"
+// it waits until the node serves HTTP.
 func (n *node) do(ctx context.Context, action string) error {
 	n.actionMu.Lock()
 	defer n.actionMu.Unlock()
@@ -157,7 +158,8 @@ func (n *node) start() error {
 	return nil
 }
 
-// onExit records the exit of the process, and reports it to the user unless it was requested.
+// onExit records that the process has exited. If the supervisor did not stop or kill it, onExit
+// also prints a message for the user.
 func (n *node) onExit(err error) {
 	status := process.Ending(err)
 	n.mu.Lock()
@@ -174,8 +176,8 @@ func (n *node) onExit(err error) {
 	}
 }
 
-// terminate sends SIGKILL for stateKilled or SIGTERM for stateStopped, and waits for the process to
-// exit. The node is then in that state.
+// terminate ends the process and waits for it to exit. state is the node's state afterwards, and
+// selects the signal: SIGKILL for stateKilled, SIGTERM for stateStopped.
 func (n *node) terminate(state string) error {
 	n.mu.Lock()
 	if !n.aliveLocked() {
@@ -196,7 +198,7 @@ func (n *node) terminate(state string) error {
 	return n.signalError(err)
 }
 
-// signal pauses or resumes the process, which is then in the given state.
+// signal sends SIGSTOP or SIGCONT to pause or resume the process, and sets the node's state.
 func (n *node) signal(sig syscall.Signal, state string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -213,7 +215,8 @@ func (n *node) signal(sig syscall.Signal, state string) error {
 	return nil
 }
 
-// signalError converts the error of sending a signal, which may be nil, into a message.
+// signalError converts an error from signalling the process into an error for the user. It returns
+// nil if err is nil.
 func (n *node) signalError(err error) error {
 	if err == nil {
 		return nil
@@ -222,7 +225,8 @@ func (n *node) signalError(err error) error {
 		words.Cause(err))
 }
 
-// notRunningError returns the error for an action that needs a process. The caller holds n.mu.
+// notRunningError returns the error for an action, such as kill or pause, on a node that is not
+// running. The caller holds n.mu.
 func (n *node) notRunningError() error {
 	return failure.New("node %d is not running: its state is %s (%s)", n.spec.ID, n.state, n.detail).
 		WithNext("Start it with `drystone dev start %d%s`.", n.spec.ID, n.program.dirFlag(n.clusterDir))
@@ -258,8 +262,10 @@ func (n *node) awaitServing(ctx context.Context) error {
 	}
 }
 
-// awaitCatchUp waits until the node has applied the log, for at most StopTimeout. A binary that is
-// too old for the log exits only at that point, and a rolling restart must then stop with an error.
+// awaitCatchUp waits until a started node has caught up with the Raft log, for at most StopTimeout.
+// It returns an error only if the node exits meanwhile. A binary that is too old for the log starts
+// normally and exits when it applies the entries, and a rolling restart must not continue past such
+// a node.
 func (n *node) awaitCatchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.program.StopTimeout)
 	defer cancel()
@@ -278,7 +284,8 @@ func (n *node) awaitCatchUp(ctx context.Context) error {
 	return nil
 }
 
-// startError returns an error with the node's exit message, which may explain how to repair it.
+// startError returns the error for a node that exited during startup. It includes the message that
+// the node printed, which may explain how to fix the problem.
 func (n *node) startError() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -14,18 +14,18 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Limits on a node's output outside the log format. The log file has all of it, such as the rest of
-// a stack trace.
+// A node that exits may print lines that are not log records, such as a stack trace. These
+// constants limit how many of those lines the supervisor shows. The log file has all of them.
 const (
-	maxConsoleLines = 40 // printed on the console
-	maxExitLines    = 20 // kept for an error message
+	maxConsoleLines = 40 // lines printed on the console
+	maxExitLines    = 20 // lines kept for the error that reports a failed start
 )
 
 // rotateLog renames the previous log to path.1, and creates a new one.
 func rotateLog(path string) (*os.File, error) {
 	err := os.MkdirAll(filepath.Dir(path), 0o700)
 	if err == nil {
-		_ = os.Rename(path, path+".1") // fails on the first start
+		_ = os.Rename(path, path+".1") // on the first start there is no log to rename
 		var f *os.File
 		if f, err = os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600); err == nil {
 			return f, nil
@@ -44,7 +44,7 @@ func (n *node) copyLog(log io.WriteCloser, output io.ReadCloser) {
 	for {
 		line, err := lines.ReadString('\n')
 		if line != "" {
-			// Keep reading if the log file fails, or the node would block.
+			// Ignore write errors and keep reading, or the node would block on a full pipe.
 			_, _ = io.WriteString(log, line)
 			text, show, leveled := classifyLine(line)
 			if !leveled {
@@ -62,7 +62,8 @@ func (n *node) copyLog(log io.WriteCloser, output io.ReadCloser) {
 	}
 }
 
-// recordExitLine stores a line of the node's exit message.
+// recordExitLine stores a line of output that is not a log record, for use in error messages. If
+// the line is a fatal error or a panic, it also becomes the cause of the node's exit.
 func (n *node) recordExitLine(line string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -75,8 +76,9 @@ func (n *node) recordExitLine(line string) {
 	}
 }
 
-// classifyLine strips the timestamp from a line of a node's output. It reports whether to show the
-// line on the console, and whether it has a log level. Only an exiting node prints lines without.
+// classifyLine returns a line of a node's output without its leading timestamp. show reports
+// whether the line belongs on the console. leveled reports whether it is a log record with a level;
+// a node prints other lines only when it exits.
 func classifyLine(line string) (text string, show, leveled bool) {
 	line = strings.TrimRight(line, "\n")
 	if strings.HasPrefix(line, "{") {

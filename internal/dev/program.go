@@ -14,20 +14,20 @@ import (
 
 // Program describes the binary whose nodes the cluster runs: drystone, or a service built on it.
 type Program struct {
-	Name        string        // as users type it
+	Name        string        // name of the command, such as "drystone"
 	BasePort    int           // default peer port of node 1
 	StopTimeout time.Duration // how long a node may take to stop gracefully
 
-	// Examples are the label and command of each example in the banner. "URL" in a command is replaced
-	// by the URL of a node.
+	// Examples lists the sample commands that `dev` prints at startup, each as {label, command}.
+	// "URL" in a command is replaced by the URL of a node.
 	Examples [][2]string
 }
 
 // DefaultDir returns the directory of the cluster if --dir is not given.
 func (p Program) DefaultDir() string { return p.Name + "-data" }
 
-// dirFlag returns the --dir flag that selects a cluster, with a leading space. It returns "" for
-// the default directory.
+// dirFlag returns " --dir DIR", to append to a command that a message suggests. It returns "" if
+// dir is the default directory.
 func (p Program) dirFlag(dir string) string {
 	if defaultDir, err := filepath.Abs(p.DefaultDir()); err == nil && defaultDir == dir {
 		return ""
@@ -56,7 +56,8 @@ func createDir(dir string) (string, error) {
 	return dir, nil
 }
 
-// lock ensures that only one supervisor runs in a directory. It fails if the lock is held.
+// lock locks the cluster's directory, so that only one supervisor runs in it. If another process
+// holds the lock, it fails without waiting.
 func (p Program) lock(dir string) (unlock func(), err error) {
 	path := filepath.Join(dir, "dev.lock")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)

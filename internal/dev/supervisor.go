@@ -28,30 +28,30 @@ import (
 // Options are the flags of `dev`.
 type Options struct {
 	Dir       string
-	Nodes     int // 0: as in the previous run, or 3
+	Nodes     int // 0 keeps an existing cluster's size; a new cluster gets 3 nodes
 	Ports     Ports
-	Engine    string   // "": as in the previous run, or native
-	Reset     bool     // delete the data of previous runs first
-	Record    string   // file to record the cluster's events to; "": none
-	NodeFlags []string // passed to every node
+	Engine    string   // "" keeps an existing cluster's engine; a new cluster gets native
+	Reset     bool     // delete the existing cluster's data before starting
+	Record    string   // file to record the cluster's events to; "" records nothing
+	NodeFlags []string // extra flags for every node's `serve` command
 }
 
 // supervisor runs the nodes of a cluster as child processes.
 type supervisor struct {
 	program Program
-	dir     string // absolute
+	dir     string // absolute path of the cluster's directory
 	layout  *Layout
 	nodes   []*node
 	console io.Writer // messages for the user; never blocks, so a suspended terminal delays no node
 
 	down        chan struct{} // closed by `dev down`
 	downOnce    sync.Once
-	startFailed chan error        // all nodes exited before the cluster was ready
-	keys        idempotency.Table // deduplicates the actions that nodes request
+	startFailed chan error        // receives an error if all nodes exit during startup
+	keys        idempotency.Table // deduplicates retried actions, such as a kill, by idempotency key
 }
 
-// Run runs a cluster until it receives a signal or `dev down`. It calls ready once, with the
-// banner, when the cluster serves requests. Warnings of the nodes go to stderr.
+// Run runs a cluster until this process receives a signal or `dev down` is run. Once the cluster
+// serves requests, Run calls ready with the banner to print. The nodes' warnings go to stderr.
 func (p Program) Run(o Options, stderr io.Writer, ready func(banner string)) error {
 	dir, err := createDir(o.Dir)
 	if err != nil {
@@ -68,7 +68,8 @@ func (p Program) Run(o Options, stderr io.Writer, ready func(banner string)) err
 	}
 	defer logqueue.IgnoreSIGPIPE()()
 	console := logqueue.New(p.Name, stderr, func(dropped int) []byte {
-		return fmt.Appendf(nil, "%s dropped: the output was blocked\n", words.Plural(dropped, "line"))
+		return fmt.Appendf(nil, "%s of output dropped, because writing to standard error blocked or "+
+			"failed\n", words.Plural(dropped, "line"))
 	})
 	defer console.Close()
 	if n := len(layout.Nodes); n%2 == 0 {
@@ -81,8 +82,9 @@ func (p Program) Run(o Options, stderr io.Writer, ready func(banner string)) err
 	return s.run(o, ready)
 }
 
-// prepareLayout combines the options with the layout of the previous run. With o.Reset it deletes
-// the data, but the previous layout still provides the defaults.
+// prepareLayout returns the layout for this start, from the options and the layout stored in dir.
+// With o.Reset it deletes the cluster's data, but the old number of nodes, ports and engine remain
+// the defaults.
 func (p Program) prepareLayout(dir string, o Options) (*Layout, error) {
 	old, err := ReadLayout(dir)
 	if o.Reset {
@@ -152,7 +154,8 @@ func (s *supervisor) run(o Options, ready func(string)) error {
 	return errors.Join(startErr, err, s.layout.Write(s.dir))
 }
 
-// probePorts returns an error if a port is busy, so that no node is started in vain.
+// probePorts returns an error if any node's peer or HTTP port is in use, so that the conflict is
+// reported before any node starts.
 func (s *supervisor) probePorts(ctx context.Context) error {
 	notify := func(message string) { fmt.Fprintln(s.console, message) }
 	for _, spec := range s.layout.Nodes {
@@ -179,7 +182,8 @@ func (s *supervisor) serveArgs(spec NodeSpec, extra []string) []string {
 	return append(args, extra...)
 }
 
-// stopAll stops all nodes gracefully. A further signal kills the nodes that are still running.
+// stopAll stops all nodes gracefully. If a signal such as a second Ctrl-C arrives meanwhile, it
+// kills the nodes that are still running.
 func (s *supervisor) stopAll(signals <-chan os.Signal) error {
 	var wg sync.WaitGroup
 	errs := make([]error, len(s.nodes))
@@ -251,8 +255,8 @@ func (s *supervisor) awaitReady(ctx context.Context, ready func(string)) {
 	}
 }
 
-// startError returns an error with the exit message of the first node if all nodes have exited on
-// their own, and nil otherwise.
+// startError returns nil unless all nodes have exited on their own. In that case it returns an
+// error that includes the message that the first node printed.
 func (s *supervisor) startError() error {
 	for _, n := range s.nodes {
 		if n.info().State != stateExited {
@@ -271,7 +275,7 @@ func (s *supervisor) startError() error {
 }
 
 // firstMemberURL returns the URL of the first node that has not been removed from the cluster. It
-// gets the members from the node at readyURL, and falls back to that URL.
+// asks the node at readyURL for the members, and returns readyURL if that fails.
 func (s *supervisor) firstMemberURL(ctx context.Context, readyURL string) string {
 	status, err := httpclient.Status(ctx, readyURL, "")
 	if err != nil {

@@ -15,10 +15,10 @@ type Error struct {
 	Status int    // exit status
 	Text   string // the cause: a sentence without a full stop
 	Next   string // what to do next; may be empty
-	JSON   string // with --json: printed instead of Text and Next
+	JSON   string // the error as JSON, which --json prints instead of Text and Next
 
-	// QuotesUser is set if Next contains the user's own arguments. "drystone dev" in them must not be
-	// replaced by the name of a service.
+	// QuotesUser is set if Next repeats the user's own command line, and must be printed unchanged.
+	// Otherwise a service built on drystone puts its own name into commands such as "drystone dev".
 	QuotesUser bool
 }
 

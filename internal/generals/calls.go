@@ -37,7 +37,7 @@ func (c *camp) routes(a *web.API, i int, running func() *node.Node) {
 		}
 		hour, err := ParseHour(string(body))
 		if err != nil {
-			x.Failf(api.CodeBadCommand, "the hour %v: send an hour as the request body, such "+
+			x.Failf(api.CodeBadCommand, "invalid hour: it %v; send an hour as the request body, such "+
 				"as midnight", err)
 			return
 		}

@@ -48,7 +48,7 @@ func (c *camp) meet() {
 			return
 		}
 		if text == "" {
-			text = still(late, "wait") + " for the first log entries."
+			text = still(late, "wait") + " for the new leader's first log entries."
 		}
 		select {
 		case <-look.C:
@@ -109,7 +109,8 @@ func (c *camp) council() (known [Count]string) {
 			for _, i := range asking {
 				names = append(names, general(i))
 			}
-			c.story.tell(event{Kind: "waits", Text: still(names, "wait") + " for a committed hour."})
+			text := still(names, "wait") + " for a proposed hour to be committed."
+			c.story.tell(event{Kind: "waits", Text: text})
 		}
 	}
 	return known
@@ -133,7 +134,7 @@ func (c *camp) ask(ctx context.Context, n *node.Node, i int, hour string) string
 			return ""
 		}
 		if decided := read(ctx, n); decided != "" {
-			c.story.tell(deed("learns", i, "learns that they attack at "+decided, decided))
+			c.story.tell(deed("learns", i, "learns that the attack is at "+decided, decided))
 			return decided
 		}
 	}

@@ -51,7 +51,7 @@ func TestAsksOn(t *testing.T) {
 	signs := 0
 	c.story.mu.Lock()
 	story.on = func(line string) {
-		if !strings.Contains(line, "still wait for a committed hour") {
+		if !strings.Contains(line, "still wait for a proposed hour to be committed") {
 			return
 		}
 		if signs++; signs == hopelessSigns+2 {

@@ -1,5 +1,6 @@
-// Package httpclient has the HTTP clients with which the command line and the nodes call nodes. No
-// other package of the product builds one, so transport settings and credentials have one place.
+// Package httpclient provides the HTTP clients that the command line and the nodes use to send
+// requests to nodes, so that transport settings and credentials are configured in one place. Only
+// the public client package and the testing tools create their own.
 package httpclient
 
 import (
@@ -19,8 +20,9 @@ var Default = &http.Client{}
 var Direct = &http.Client{Transport: &http.Transport{
 	DisableKeepAlives:  true,
 	DisableCompression: true,
-	// A request with "Expect: 100-continue" sends its body only once the server asks for it. A node
-	// that is paused then does not execute the request after its sender has given up.
+	// With "Expect: 100-continue", wait for the server to ask for the body instead of sending it
+	// after a timeout. A paused node then never receives the body, so it cannot execute the request
+	// when it resumes, after the sender has given up.
 	ExpectContinueTimeout: time.Hour,
 }}
 
@@ -49,7 +51,7 @@ func InProcess(transport http.RoundTripper) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-// Do sends a request with the Default client. A token that is not empty is sent as a bearer token.
+// Do sends a request with the Default client. If token is not empty, it is sent as a bearer token.
 // The caller must close the body of the response.
 func Do(ctx context.Context, method, url, token string, body []byte) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))

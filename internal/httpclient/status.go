@@ -29,7 +29,7 @@ func Status(ctx context.Context, url, token string) (*api.Status, error) {
 	}
 	var s api.Status
 	if err := json.NewDecoder(io.LimitReader(reply.Body, 16<<20)).Decode(&s); err != nil {
-		return nil, errors.New("the response is not a drystone status")
+		return nil, errors.New("the response is not the JSON status of a drystone node")
 	}
 	return &s, nil
 }

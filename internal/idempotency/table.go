@@ -1,5 +1,5 @@
-// Package idempotency deduplicates requests that do not go through the log, such as injected
-// faults, by their idempotency keys.
+// Package idempotency deduplicates requests by idempotency key, in memory. It is for requests that
+// do not go through the Raft log, such as requests to inject a fault.
 package idempotency
 
 import (
@@ -9,14 +9,15 @@ import (
 	"time"
 )
 
-// Bounds of a Table. The size of an entry is its reply plus entryOverhead.
+// Limits of a Table. Each entry counts towards MaxBytes with the length of its reply plus
+// entryOverhead.
 const (
 	Retention     = 10 * time.Minute
 	MaxBytes      = 8 << 20
 	entryOverhead = 512
 )
 
-// Errors of Table.Do. The request was not executed.
+// Table.Do returns these errors without executing the request.
 var (
 	ErrKeyReused = errors.New("the idempotency key was used for a different request")
 	ErrTableFull = errors.New("the table of idempotency keys is full")
@@ -36,12 +37,14 @@ type entry struct {
 	key, request string
 	done         chan struct{} // closed when the reply is stored, or the entry is dropped
 	reply        []byte
-	expires      time.Time // zero while the request is executed
+	expires      time.Time // when the reply expires; zero until a reply is stored
 }
 
-// Do calls do once for a key, and returns its reply. request is a digest of the request. A
-// duplicate waits for the first call, and gets its reply with replayed set. An error is not stored,
-// so the key can be used again. With an empty key, Do only calls do.
+// Do executes a request at most once per idempotency key: it calls do, and stores and returns the
+// reply. request is a digest of the request, which detects a key reused for a different request. A
+// duplicate waits for the first call to finish, and returns the same reply with replayed set. If do
+// fails, nothing is stored and the key can be used again. If key is empty, Do calls do without
+// deduplication.
 func (t *Table) Do(ctx context.Context, key, request string, do func() ([]byte, error)) (
 	reply []byte, replayed bool, err error,
 ) {
@@ -69,8 +72,8 @@ func (t *Table) Do(ctx context.Context, key, request string, do func() ([]byte, 
 	}
 }
 
-// Find returns the request and reply stored under a key, or "". The reply is nil while the request
-// is in progress.
+// Find returns the request digest and the reply stored under a key. The digest is "" if the key is
+// not in the table. The reply is nil while the request is in progress.
 func (t *Table) Find(key string) (request string, reply []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,7 +91,8 @@ func (t *Table) Full() bool {
 	return t.bytes >= MaxBytes
 }
 
-// claim returns the entry of a key. If it is new, the caller must execute it.
+// claim returns the entry for a key, and creates it if there is none. first reports whether the
+// entry is new; the caller must then pass it to execute.
 func (t *Table) claim(key, request string) (e *entry, first bool, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -109,7 +113,8 @@ func (t *Table) claim(key, request string) (e *entry, first bool, err error) {
 	return e, true, nil
 }
 
-// execute stores the reply of do in a claimed entry, or drops the entry if do fails or panics.
+// execute calls do and stores its reply in the new entry e. If do fails or panics, it removes the
+// entry. Either way it wakes the duplicate requests that are waiting for e.
 func (t *Table) execute(e *entry, do func() ([]byte, error)) (reply []byte, err error) {
 	returned := false
 	defer func() {
@@ -128,7 +133,7 @@ func (t *Table) execute(e *entry, do func() ([]byte, error)) (reply []byte, err 
 	return reply, err
 }
 
-// expire drops the replies whose retention is over. It is called with mu held, as is drop.
+// expire removes the entries whose replies are older than Retention. The caller holds t.mu.
 func (t *Table) expire() {
 	for now := time.Now(); len(t.stored) > 0 && !now.Before(t.stored[0].expires); {
 		t.drop(t.stored[0])
@@ -136,6 +141,7 @@ func (t *Table) expire() {
 	}
 }
 
+// drop removes an entry. The caller holds t.mu.
 func (t *Table) drop(e *entry) {
 	delete(t.entries, e.key)
 	t.bytes -= entryOverhead + len(e.reply)

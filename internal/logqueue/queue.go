@@ -17,7 +17,7 @@ import (
 const TimeFormat = "2006-01-02 15:04:05.000"
 
 const (
-	// MaxBytes limits the size of the queued lines. Beyond it, the oldest lines are dropped.
+	// MaxBytes limits the total size of the queued lines. Beyond it, the oldest lines are dropped.
 	MaxBytes = 1 << 20
 
 	// closeTimeout is how long Close waits for an output that makes no progress.
@@ -25,7 +25,8 @@ const (
 )
 
 // Queue is a writer that never blocks. A goroutine copies the queued lines to the output. If lines
-// were dropped or could not be written, it writes a notice with their number in their place.
+// were dropped or could not be written, the goroutine writes a notice that reports how many were
+// lost.
 type Queue struct {
 	program string
 	out     io.Writer
@@ -41,8 +42,9 @@ type Queue struct {
 	done    chan struct{} // closed when the goroutine has exited
 }
 
-// New returns a queue that writes to out. Commands in a line, such as `drystone dev`, get the given
-// program name. notice formats the line that reports dropped lines. The caller must call Close.
+// New returns a queue that writes to out. If a line mentions a command such as `drystone dev`, the
+// queue replaces "drystone" with program. notice formats the line that reports how many lines were
+// dropped. The caller must call Close.
 func New(program string, out io.Writer, notice func(dropped int) []byte) *Queue {
 	q := &Queue{
 		program: program, out: out, notice: notice,
@@ -52,8 +54,8 @@ func New(program string, out io.Writer, notice func(dropped int) []byte) *Queue 
 	return q
 }
 
-// IgnoreSIGPIPE keeps the process alive when it writes to a closed standard output or error, until
-// stop is called.
+// IgnoreSIGPIPE prevents SIGPIPE from killing the process when its standard output or standard
+// error is a closed pipe. Calling stop restores the default.
 func IgnoreSIGPIPE() (stop func()) {
 	broken := make(chan os.Signal, 1)
 	signal.Notify(broken, syscall.SIGPIPE)
@@ -147,7 +149,8 @@ func (q *Queue) run() {
 	}
 }
 
-// next removes and returns the oldest line, or nil if the queue is empty.
+// next removes and returns the oldest line, or nil if the queue is empty. It also returns the
+// number of lines lost since the last notice, and whether the queue is closed.
 func (q *Queue) next() (line []byte, dropped int, closed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

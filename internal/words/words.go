@@ -46,10 +46,10 @@ func Nodes(ids []uint64) string {
 // fewer tolerates as many failures.
 func EvenClusterWarning(n int) string {
 	if n == 2 {
-		return "2 nodes tolerate no failure, because a majority needs both; use 1 or 3 nodes"
+		return "2 nodes cannot tolerate a failure, because a majority needs both; use 1 or 3 nodes"
 	}
-	return fmt.Sprintf("%d nodes tolerate no more failures than %d, because a majority needs %d", n,
-		n-1, n/2+1)
+	return fmt.Sprintf("%d nodes tolerate only %s, the same as %d nodes; use an odd number",
+		n, Plural(n/2-1, "failure"), n-1)
 }
 
 // Span formats a duration, rounded down: "90 seconds", "10 minutes".
