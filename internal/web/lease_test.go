@@ -90,7 +90,7 @@ func TestLeasesInATransaction(t *testing.T) {
 	f.call("GET", "/v1/stacks/next/size", nil).want(t, 200, `{"size":1}`+"\n")
 	for body, says := range map[string]string{
 		`{"then":[{"do":"ack","stack":"q"}]}`:                                  "lease is missing",
-		`{"then":[{"do":"reserve","stack":"q"},{"do":"reserve","stack":"q"}]}`: "one value from each stack",
+		`{"then":[{"do":"reserve","stack":"q"},{"do":"reserve","stack":"q"}]}`: "from the same stack",
 	} {
 		p := f.json("POST", "/v1/txn", body).wantProblem(t, 400, "bad_request", "not_applied")
 		if !strings.Contains(p.Detail, says) {

@@ -76,7 +76,7 @@ func TestOtherEncodings(t *testing.T) {
 		}
 	}
 	p := f.call("GET", "/v1/stacks/caf%E9", nil).wantProblem(t, 400, "bad_name", "not_applied")
-	if !strings.Contains(p.Detail, `Latin-1, it is "café"`) {
+	if !strings.Contains(p.Detail, `Latin-1 these bytes mean "café"`) {
 		t.Error(p.Detail)
 	}
 }
