@@ -1,8 +1,8 @@
 // Package openapi builds the OpenAPI 3.1 document that a node serves as /openapi.json.
 //
-// The document is merged from parts (Merge). Handwritten parts describe the routes that every node
-// has, and the components that operations share. A generated part is a Document, to which
-// Document.AddOperation adds operations of the store or of a service.
+// Merge combines the document from several parts. Handwritten JSON files describe the routes that
+// every node has, and the components that operations share. The operations of the store or of a
+// service are generated: Document.AddOperation adds each of them to a Document.
 package openapi
 
 import "github.com/drystone-store/drystone/internal/jsonvalue"
@@ -10,7 +10,7 @@ import "github.com/drystone-store/drystone/internal/jsonvalue"
 // The types of this file are the objects of the OpenAPI specification, with only the fields that
 // drystone generates. An object with a Ref refers to a component, and has no other field.
 
-// Document is a part of an OpenAPI document.
+// Document is a partial OpenAPI document, which Merge combines with others.
 type Document struct {
 	Paths      Object[PathItem] `json:"paths,omitempty"`
 	Components Components       `json:"components,omitzero"`
@@ -19,7 +19,7 @@ type Document struct {
 // JSON encodes the document for Merge.
 func (d *Document) JSON() []byte { return encode(d) }
 
-// Components holds the objects that others refer to by name.
+// Components holds the named schemas that the rest of the document refers to with $ref.
 type Components struct {
 	Schemas Object[Schema] `json:"schemas,omitempty"`
 }
@@ -33,7 +33,7 @@ type PathItem struct {
 	Delete     *Operation  `json:"delete,omitempty"`
 }
 
-// Operation describes one method of one path.
+// Operation describes one HTTP method of one path.
 type Operation struct {
 	ID          string              `json:"operationId"`
 	Tags        []string            `json:"tags,omitempty"`
@@ -43,13 +43,13 @@ type Operation struct {
 	Responses   map[string]Response `json:"responses"` // by status code, or "default"
 }
 
-// Parameter describes a part of a request's path, query or header. It has a Schema or Content.
+// Parameter describes a path, query or header parameter. Either Schema or Content is set.
 type Parameter struct {
 	Ref         string  `json:"$ref,omitempty"`
 	Name        string  `json:"name,omitempty"`
 	In          string  `json:"in,omitempty"`
 	Description string  `json:"description,omitempty"`
-	Schema      any     `json:"schema,omitempty"` // as in MediaType
+	Schema      any     `json:"schema,omitempty"` // a Schema or a json.RawMessage
 	Content     Content `json:"content,omitempty"`
 }
 
@@ -74,7 +74,7 @@ type Header struct {
 	Ref string `json:"$ref"`
 }
 
-// Content describes a body for each of its media types.
+// Content maps each media type that a body may have to its schema.
 type Content map[string]MediaType
 
 // The media types of bodies.

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 )
 
-// Merge returns the indented JSON of a document with parts added to it, one after the other.
+// Merge merges parts into a JSON document, in order, and returns the result as indented JSON.
 //
-// Objects are merged member by member. A part's new members and array items go before the existing
-// ones, so that an application's routes come first. Any other value of a part replaces the existing
-// one. Merge panics on malformed JSON, which is a programming error.
+// Objects are merged recursively, and arrays are concatenated. A part's new members and array items
+// go before the existing ones, so that an application's routes are listed first. Any other value in
+// a part replaces the existing value. Merge panics on malformed JSON, which is a programming error.
 func Merge(document []byte, parts ...[]byte) []byte {
 	merged := readValue(document)
 	for _, part := range parts {

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// Object is a JSON object that keeps the order of its members, unlike a map. Readers and tools list
-// paths and properties in that order.
+// Object is a JSON object that, unlike a map, keeps the order of its members. The order matters
+// because documentation tools list paths and properties as the document does.
 type Object[V any] []Member[V]
 
 // Member is a name and its value in an Object.

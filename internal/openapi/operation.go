@@ -12,17 +12,19 @@ import (
 // operation of a service, and package storehttp for an operation of the store.
 type Signature struct {
 	Path       []Parameter  // the parameters in the path
-	Query      []Parameter  // the operation's own query parameters
+	Query      []Parameter  // the query parameters specific to this operation
 	Conditions []Parameter  // the headers that make a request conditional
 	Body       *RequestBody // nil if the operation takes no body
 
-	Result   any                 // the schema of a JSON result, as in MediaType
-	Headers  map[string]Header   // the headers of a successful response
-	Problems map[string]Response // by status; they add to the common errors, or replace them
+	Result  any               // schema of a JSON result: a Schema or json.RawMessage
+	Headers map[string]Header // the headers of a successful response
+	// Problems are the operation's own error responses, by status code. Each replaces the common error
+	// response with the same status, if there is one.
+	Problems map[string]Response
 }
 
-// The parameters and error responses that all reads or all writes have, by their names among the
-// components of the handwritten document.
+// These are the parameters and error responses that all reads or all writes share. Each string is
+// the name of a component in the handwritten openapi.json.
 var (
 	readParameters  = []string{"Consistency", "MaxStale", "MinIndex", "Timeout"}
 	writeParameters = []string{"IdempotencyKey", "Session", "Seq", "Ack", "Timeout"}
@@ -36,7 +38,7 @@ var (
 	}
 )
 
-// AddOperation adds an operation to the path item of its route.
+// AddOperation adds an operation to the document, under the path and method of its route.
 //
 // A read that has a body appears twice: as a POST that takes its input in the body, and as a GET
 // that takes it in the query.

@@ -11,7 +11,7 @@ import (
 )
 
 // ServiceSignature returns the signature of a service's operation, which takes and returns JSON.
-// query holds the parts of the input that a GET accepts as query parameters, by name.
+// query maps each input field that a GET accepts as a query parameter to its type.
 func ServiceSignature(op *operation.Description, query map[string]jsonvalue.TypeInfo) Signature {
 	s := Signature{
 		Body:   &RequestBody{Content: Content{JSON: {rawSchema(op.Input)}}},
@@ -26,7 +26,7 @@ func ServiceSignature(op *operation.Description, query map[string]jsonvalue.Type
 		switch query[name].Plain().Kind {
 		case "boolean", "integer", "number", "string":
 			p.Schema = schema
-		default: // the parameter's value is JSON
+		default: // an array or object, which the client sends as JSON text
 			p.Content = Content{JSON: {schema}}
 		}
 		s.Query = append(s.Query, p)

@@ -1,5 +1,5 @@
-// Package server runs one node with its gateway and HTTP API in this process. It has no flags,
-// signals or globals, and never ends the process, so several can run in one.
+// Package server runs one node with its gateway and HTTP API in this process. It does not parse
+// flags, handle signals, keep global state or exit, so one process can run several servers.
 package server
 
 import (
@@ -21,23 +21,28 @@ import (
 	"github.com/drystone-store/drystone/internal/web"
 )
 
-// Config is what a server is started with.
+// Config configures a Server.
 type Config struct {
-	// Node configures the node. Its Logger and Version also apply to the API, and its HTTPListen is
-	// set from HTTP or Listener.
+	// Node configures the node. The HTTP API uses the same Logger and Version. Start overwrites
+	// Node.HTTPListen with the address that the server listens on.
 	Node node.Config
 
-	HTTP     string       // address to listen on for HTTP; "": the caller serves Handler
-	Listener net.Listener // used, and closed, instead of HTTP when not nil
+	// HTTP is the address to listen on. If it is empty and Listener is nil, the server does not
+	// listen, and the caller serves Server.Handler itself.
+	HTTP string
+	// Listener, if not nil, is used instead of listening on HTTP. The server closes it.
+	Listener net.Listener
 
-	// Hosts are the names under which browsers may call the node, besides loopback, HTTP and
-	// Node.AdvertiseHTTP; with or without a scheme or port.
+	// Hosts are additional host names that the node accepts in a request's Host header. Each may have
+	// a scheme or port. Loopback and the addresses in HTTP and Node.AdvertiseHTTP are always accepted.
 	Hosts []string
 
-	// Process kills, pauses or starts the process of a node of this cluster; nil: not possible.
+	// Process kills, pauses or starts the process of a node of this cluster, for fault injection. If
+	// it is nil, requests for such faults are refused.
 	Process faults.ProcessFunc
 
-	// MemoryLow reports whether the heap has no room for more large values; nil: it always has.
+	// MemoryLow reports whether the heap is too full to accept more large values. If it is nil, memory
+	// is never considered low.
 	MemoryLow func() bool
 
 	// Application describes the store or the service that the node runs.
@@ -45,7 +50,8 @@ type Config struct {
 	Routes      Routes
 }
 
-// Routes adds an application's own HTTP routes, beyond the operations of a service. It may be nil.
+// Routes registers custom HTTP routes, such as those of the built-in store. A service's operations
+// get their routes without it. It may be nil.
 type Routes func(*web.API)
 
 // CheckApplication panics if an operation of a service has the name of a built-in route.
@@ -53,7 +59,7 @@ func CheckApplication(app gateway.Application) {
 	web.New(gateway.New(nil, gateway.Config{Application: app}), web.Config{})
 }
 
-// Server is a running node with its gateway and its protocols. It is safe for concurrent use.
+// Server is a running node with its gateway and HTTP API. It is safe for concurrent use.
 type Server struct {
 	node    *node.Node
 	events  *events.Hub
@@ -61,11 +67,11 @@ type Server struct {
 	api     *web.API
 	log     *slog.Logger
 
-	address string       // of http
-	http    *http.Server // nil: the caller serves the handler
+	address string       // where the HTTP server listens
+	http    *http.Server // nil if the caller serves Handler itself
 	conns   *gateway.Connections
 
-	memoryLow func() bool // see Config
+	memoryLow func() bool // Config.MemoryLow
 
 	loaded chan struct{}
 	end    sync.Once
@@ -73,9 +79,9 @@ type Server struct {
 	err    error // written before done is closed
 }
 
-// Start opens the data directory and the ports, and returns. From then on the node answers, and
-// loads its data; see Loaded. Errors are those of node.Open, and of an HTTP address that can't be
-// listened on. After an error, the listeners in the config are closed.
+// Start opens the data directory and the ports, and returns while the node loads its data in the
+// background; see Loaded. It fails if node.Open fails or if it cannot listen on the HTTP address.
+// After an error, the listeners in the config are closed.
 func Start(c Config) (*Server, error) {
 	if c.Node.Logger == nil {
 		c.Node.Logger = slog.New(slog.DiscardHandler)
@@ -99,7 +105,7 @@ func Start(c Config) (*Server, error) {
 	}
 	c.Node.Engine, c.Node.Witness = s.events.Watcher().Watch(c.Node.Engine), s.events
 	if newMachine := c.Node.Machine; newMachine != nil {
-		c.Node.Machine = func() statemachine.Machine { // not called before run has started to load
+		c.Node.Machine = func() statemachine.Machine { // first called by Load, when s.gateway is set
 			m := newMachine()
 			s.gateway.MachineCreated(m)
 			return m
@@ -139,27 +145,29 @@ func closeListener(l net.Listener) {
 // Node returns the node.
 func (s *Server) Node() *node.Node { return s.node }
 
-// Gateway returns the node's request path, for calls within this process.
+// Gateway returns the node's gateway, through which this process can send requests without HTTP.
 func (s *Server) Gateway() *gateway.Gateway { return s.gateway }
 
 // Logger returns the node's logger.
 func (s *Server) Logger() *slog.Logger { return s.log }
 
-// Handler returns the HTTP API, for a caller with its own server. It accepts requests until Close.
+// Handler returns the HTTP API, for a caller that mounts it in its own http.Server. It accepts
+// requests until Close is called.
 func (s *Server) Handler() http.Handler { return s.api }
 
-// Address returns where the server listens for HTTP, as host:port; "" if the caller serves the
-// handler.
+// Address returns the host:port on which the server listens for HTTP, or "" if it does not listen
+// because the caller serves Handler itself.
 func (s *Server) Address() string { return s.address }
 
 // Loaded is closed once the node has loaded its data. Until then it refuses requests.
 func (s *Server) Loaded() <-chan struct{} { return s.loaded }
 
-// Done is closed when the server has ended: by Close, or by itself. Err says why.
+// Done returns a channel that is closed when the server has stopped, after Close or after a
+// failure. Err returns the failure.
 func (s *Server) Done() <-chan struct{} { return s.done }
 
-// Err returns why the server has ended by itself; nil while it runs, and after Close. It is a
-// *LoadError, a *ListenError, or what the node failed of.
+// Err returns the failure that stopped the server: a *LoadError, a *ListenError, or the node's
+// fatal error. It returns nil while the server runs, and if Close stopped it.
 func (s *Server) Err() error {
 	select {
 	case <-s.done:
@@ -169,29 +177,32 @@ func (s *Server) Err() error {
 	}
 }
 
-// LoadError says that the node could not load its data.
+// LoadError means that the node could not load its data.
 type LoadError struct{ Cause error }
 
 func (e *LoadError) Error() string { return e.Cause.Error() }
 func (e *LoadError) Unwrap() error { return e.Cause }
 
-// ListenError says that no more HTTP connections are accepted.
+// ListenError means that the HTTP listener has failed, and accepts no more connections.
 type ListenError struct {
 	Address string
 	Cause   error
 }
 
-func (e *ListenError) Error() string { return "HTTP at " + e.Address + ": " + e.Cause.Error() }
+func (e *ListenError) Error() string {
+	return "accept HTTP connections on " + e.Address + ": " + e.Cause.Error()
+}
 func (e *ListenError) Unwrap() error { return e.Cause }
 
-// trimEvery is how often connections are counted: the process may have fewer descriptors than
-// before.
+// trimEvery is how often the server closes connections above its limit. The limit depends on the
+// process's file descriptor limit, which can be lowered while it runs.
 const trimEvery = time.Second
 
-// healthEvery is how often the node's health is copied to its events.
+// healthEvery is how often the server polls the node's health, to publish it in the event stream.
 const healthEvery = 250 * time.Millisecond
 
-// run loads the data, and ends the server when a part of it fails.
+// run loads the node's data, and does periodic work until the server stops. It stops the server if
+// loading, the node or the HTTP listener fails.
 func (s *Server) run(served <-chan error) {
 	loaded := make(chan error, 1)
 	go func() { loaded <- s.node.Load() }()
@@ -229,43 +240,43 @@ func (s *Server) run(served <-chan error) {
 	}
 }
 
-// fail ends the server, unless it has ended or is about to.
+// fail stops the server with an error. It does nothing if Close or fail was called before.
 func (s *Server) fail(err error) {
 	s.end.Do(func() {
 		defer close(s.done)
 		s.err = err
 		s.closeConnections()
 		ctx, cancel := context.WithCancel(context.Background())
-		cancel() // there is nothing to wait for
-		// The cause is known already. This only releases the directory.
+		cancel() // do not wait for requests in flight
+		// Close only has to release the data directory. Its error would add nothing to s.err.
 		_ = s.node.Close(ctx)
 	})
 }
 
 const (
-	// replyTimeout is how long Close waits for answers to reach the clients.
+	// replyTimeout is how long Close waits for responses to reach the clients.
 	replyTimeout = time.Second
 
-	// lingerTimeout is how long a keep-alive connection may still send a request. Its response
-	// closes the connection.
+	// lingerTimeout is how long Close keeps idle keep-alive connections open, in case a request is
+	// already in transit. The response to such a request closes its connection.
 	lingerTimeout = 250 * time.Millisecond
 
-	// Grace is how long Close may go on after its context has ended, unless a disk hangs.
+	// Grace is the longest that Close can take after its context has ended, unless a disk hangs.
 	Grace = replyTimeout + 2*lingerTimeout
 )
 
-// ErrCutOff says that requests under way were answered before their outcome was known.
+// ErrCutOff means that Close aborted requests in flight before their outcome was known.
 var ErrCutOff = errors.New("requests in flight were aborted at the shutdown timeout")
 
-// Close refuses new requests, waits until those under way are answered or ctx ends, and releases
-// the directory and the ports. It returns ErrCutOff if ctx ended first. Another Close waits for the
-// first one.
+// Close refuses new requests, waits until the requests in flight have finished or ctx ends, and
+// releases the data directory and the ports. It returns ErrCutOff if ctx ended first. A second call
+// waits for the first to finish.
 func (s *Server) Close(ctx context.Context) (err error) {
 	s.end.Do(func() {
 		defer close(s.done)
 		s.gateway.Drain()
-		// Close the node first: it refuses new requests and answers open ones. Then the HTTP server has
-		// none to wait for.
+		// Close the node first, which completes or aborts every request in flight. The HTTP server's
+		// shutdown then has no blocked handlers to wait for.
 		if s.node.Close(ctx) != nil {
 			err = ErrCutOff
 		}
@@ -275,8 +286,8 @@ func (s *Server) Close(ctx context.Context) (err error) {
 	return err
 }
 
-// linger waits briefly for keep-alive connections, whose next response closes them. Closing them at
-// once would fail a request that is already in transit.
+// linger waits up to lingerTimeout for keep-alive connections to close, which each does after its
+// next response. Closing them at once would reset a request that is already in transit.
 func (s *Server) linger(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lingerTimeout)
 	defer cancel()
@@ -291,8 +302,8 @@ func (s *Server) linger(ctx context.Context) {
 	}
 }
 
-// closeConnections closes the HTTP connections after the clients have read their answers. The node
-// has sent all answers by now, or is about to.
+// closeConnections shuts down the HTTP server, and gives clients up to replyTimeout to read their
+// responses. The node must have stopped or be stopping, so that no handler is still waiting for it.
 func (s *Server) closeConnections() {
 	if s.http == nil {
 		return

@@ -18,19 +18,19 @@ import (
 
 // Config configures an API. The zero value serves requests that are addressed to loopback.
 type Config struct {
-	// Hosts are the node's names and addresses besides loopback, with or without a port or scheme:
-	// those that it listens on, and those that it advertises.
+	// Hosts are the names and addresses, besides loopback, that the node accepts in the Host header:
+	// its listen and advertised addresses. Each may have a port or scheme.
 	Hosts  []string
-	Logger *slog.Logger // nil: slog.Default()
+	Logger *slog.Logger // defaults to slog.Default()
 	Routes func(*API)   // adds the application's own routes; may be nil
 
-	Faults  FaultInjector      // nil: there are no routes for faults
-	Process faults.ProcessFunc // kills, pauses or starts the process of a node; nil: not possible
-	Others  http.RoundTripper  // sends requests to other nodes; nil: httpclient.Direct
+	Faults  FaultInjector      // serves /v1/faults; if nil, those routes do not exist
+	Process faults.ProcessFunc // kills, pauses or starts a node's process; may be nil
+	Others  http.RoundTripper  // sends requests to other nodes; defaults to httpclient.Direct
 }
 
-// Handler serves one exchange. It must respond: with a Send method, with Fail, through Writer, or
-// by returning after a method of the exchange has returned false.
+// Handler serves one HTTP request. It must send a response with a Send method, Fail or Writer. The
+// exception is when a method of Exchange has returned false, and so has already sent an error.
 type Handler func(*Exchange)
 
 // API is the http.Handler of a node.
@@ -41,12 +41,13 @@ type API struct {
 	origins *http.CrossOriginProtection
 	routes  router
 
-	documents    []func() []byte // the parts of openapi.json
+	documents    []func() []byte // generate the application's parts of /openapi.json
 	formatStored StoredFormatter
 	writeTimeout time.Duration // see defaultWriteTimeout
 }
 
-// The descriptions of routes that need a role, and are not one operation on the state.
+// These descriptions only specify the role that a caller needs. They are for routes that run no
+// state machine operation, such as status and membership.
 var (
 	public  = &operation.Description{Role: operation.Anyone}
 	monitor = &operation.Description{Role: operation.Monitor}
@@ -87,8 +88,9 @@ func New(g *gateway.Gateway, c Config) *API {
 func (a *API) Gateway() *gateway.Gateway { return a.gateway }
 
 // Handle registers a handler for a method and a path pattern, as in "GET /v1/stacks/{name}". A
-// segment {…} matches one percent-encoded name, and a final {…...} the rest of the path. GET also
-// serves HEAD. The handler runs only if the caller has op's role and the cluster has op's version.
+// segment such as {name} matches one percent-encoded segment, and a final {name...} matches the
+// rest of the path. GET also serves HEAD. The handler runs only if the caller has the role op.Role
+// and the cluster version is at least op.MinVersion.
 //
 // Handle panics if the route exists. Call it before the first request.
 func (a *API) Handle(route string, op *operation.Description, h Handler) *Route {
@@ -146,13 +148,13 @@ func (x *Exchange) noRoute() *gateway.Error {
 		e.Detail += " Encode a slash within a name as %2F."
 	}
 	if x.api.gateway.Application().IsService() {
-		e.Next = "Check the path. The operations are at " + x.operationPaths() + "."
+		e.Next = "Check the path. The service's operations are at " + x.operationPaths() + "."
 	}
 	return e
 }
 
-// finish releases what the exchange holds. It turns a panic of the handler into a response, so that
-// a bug in one request does not stop the node.
+// finish releases the request's resources. It also turns a panic in the handler into an error
+// response, so that a bug in one request does not stop the node.
 func (x *Exchange) finish() {
 	x.Call.Finish()
 	panicked := recover()

@@ -14,8 +14,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// ReadBody reads the whole body, within the request's deadline, the size limit for its encoding and
-// the byte budget.
+// ReadBody reads the whole request body. It fails if the deadline passes, if the body exceeds the
+// size limit for its encoding, or if the node's memory budget for requests cannot hold it.
 func (x *Exchange) ReadBody(encoding gateway.Encoding) ([]byte, bool) {
 	if !x.Begin() {
 		return nil, false
@@ -47,14 +47,15 @@ func (x *Exchange) hasBody() bool { return x.r.Body != nil && x.r.Body != http.N
 const initialBodyBytes = 4 << 10
 
 // receiveBody reads to the end of the body, or until it is known to be too large. The buffer
-// doubles as bytes arrive, so a length that was only announced costs nothing.
+// doubles as bytes arrive, so a client cannot use up memory by only announcing a large
+// Content-Length.
 func (x *Exchange) receiveBody(encoding gateway.Encoding) (body []byte, e *gateway.Error) {
 	defer x.setBodyDeadline()()
 	if conn := connOf(x.r.Context()); conn != nil {
 		conn.SetUploading(true)
 		defer conn.SetUploading(false)
 	}
-	announced := x.r.ContentLength // -1: unknown
+	announced := x.r.ContentLength // -1 if the length is unknown
 	for int64(len(body)) != announced {
 		if len(body) == cap(body) {
 			total := announced
@@ -67,7 +68,8 @@ func (x *Exchange) receiveBody(encoding gateway.Encoding) (body []byte, e *gatew
 			}
 			size := min(total, max(initialBodyBytes, 2*int64(len(body))))
 			if e := x.Call.ClaimBody(x.r.Context(), size, total); e != nil {
-				x.r.Header.Del("Expect") // the client may be sending already: let discardBody read the rest
+				// The client may already be sending the body. Without Expect, discardBody drains it.
+				x.r.Header.Del("Expect")
 				return nil, e
 			}
 			body = append(make([]byte, 0, size), body...)
@@ -83,12 +85,13 @@ func (x *Exchange) receiveBody(encoding gateway.Encoding) (body []byte, e *gatew
 	return body, nil
 }
 
-// shutdownBodyTimeout is how long an upload may continue once the node starts to shut down. The
-// node must refuse the request before it closes the connections.
+// shutdownBodyTimeout is how long an upload may continue once the node starts to shut down. It is
+// short, so that the client gets an error response before the node closes the connection.
 const shutdownBodyTimeout = 200 * time.Millisecond
 
-// setBodyDeadline applies the request's deadline to the connection. net/http clears it at the end
-// of the body. Errors are ignored: they mean that the response has no connection.
+// setBodyDeadline sets the connection's read deadline to the request's deadline, and shortens it if
+// the node starts to shut down before stop is called. net/http clears the deadline at the end of
+// the body. Errors are ignored: they only occur for a request without a network connection.
 func (x *Exchange) setBodyDeadline() (stop func() bool) {
 	c, deadline := http.NewResponseController(x.w), x.Call.Deadline()
 	_ = c.SetReadDeadline(deadline)
@@ -113,7 +116,8 @@ func (x *Exchange) brokenBody(err error) *gateway.Error {
 	return gateway.NewError(gateway.CodeBadRequest, "The body ended before its announced length.")
 }
 
-// Limits for discarding an unread body: its size, and the time for each piece.
+// An unread request body is discarded in chunks. These constants limit its total size, and the time
+// that each chunk may take to arrive.
 const (
 	maxDiscardBytes     = 64 << 20
 	discardPieceBytes   = 256 << 10
@@ -135,10 +139,11 @@ func (x *Exchange) discardBody() {
 	}
 }
 
-// readToEnd discards the body, and reports whether it has reached the end in time.
+// readToEnd discards the rest of the body, and reports whether it reached the end within the time
+// and size limits.
 func (x *Exchange) readToEnd() bool {
 	if !x.begun {
-		x.readTimeout() // if the header is invalid, the default stays
+		x.readTimeout() // an invalid Drystone-Timeout leaves the default timeout in place
 	}
 	for range maxDiscardBytes / discardPieceBytes {
 		if x.api.gateway.IsDraining() {

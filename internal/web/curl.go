@@ -9,7 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Curl returns the curl command that sends this request with other body arguments, for advice.
+// Curl returns a corrected curl command for this request, to suggest in an error message. body
+// holds the curl arguments that send the body, such as "--json @FILE", or is empty.
 func (x *Exchange) Curl(body string) string {
 	line, target := "`curl ", x.basePath()+x.path
 	if dotSegment.MatchString(target) {
@@ -27,11 +28,13 @@ func (x *Exchange) Curl(body string) string {
 	return line + words.Shell("http://"+x.r.Host+escapeTarget(target)) + "`"
 }
 
-// dotSegment matches a path that curl would normalize, although . and .. are valid names.
+// dotSegment matches a path segment "." or "..". Both are valid names for a stack or key, but curl
+// removes them unless it is given --path-as-is.
 var dotSegment = regexp.MustCompile(`(?i)/(\.|%2e){1,2}(/|$)`)
 
-// escapeTarget percent-encodes the bytes that a client sent unencoded although URLs do not allow
-// them. curl treats brackets and braces as globs, and a terminal interprets control characters.
+// escapeTarget percent-encodes the bytes of a path and query that are not allowed in a URL, so that
+// a suggested command is safe to print and run. curl treats brackets and braces as globs, and a
+// terminal interprets control characters.
 func escapeTarget(target string) string {
 	var out strings.Builder
 	for _, c := range []byte(target) {

@@ -5,11 +5,12 @@
 //
 // Clients are programs, shells and browsers, and any of them may send a wrong or hostile request.
 // So parsing is strict: an unknown parameter, field or header value is an error and is never
-// ignored, because it might change what a write means. Every error, even for bytes that are not
-// HTTP, is an RFC 9457 problem that gives the cause, the request's outcome and what to do next.
+// ignored, because it might change what a write means. Every error response, even to bytes that are
+// not HTTP, is an RFC 9457 problem document with the cause, the request's outcome and what to do
+// next.
 //
-// The body of a write's reply depends only on what the log decided. A retry with the same
-// Idempotency-Key therefore gets the first reply byte for byte, from any node.
+// The body of a write's response depends only on the replicated result. A retry with the same
+// Idempotency-Key therefore gets the first response byte for byte, from any node.
 //
 // # Terms
 //
@@ -21,16 +22,17 @@
 //
 // # The flow
 //
-//  1. The listener accepts a connection within the gateway's connection budget (listener.go).
+//  1. The listener accepts a connection within the node's connection limit (listener.go).
 //  2. [API.ServeHTTP] finds the route (router.go), checks the Host and Origin headers (origin.go),
 //     and asks the gateway whether the caller may use the route.
-//  3. The handler reads the timeout, the identity, the parameters and the body through the
-//     Exchange. The body's memory is claimed from the byte budget as it arrives (body.go).
+//  3. The handler reads the timeout, the session or idempotency key, the parameters and the body
+//     through the Exchange. The body counts against the node's memory budget as it arrives
+//     (body.go).
 //  4. [Exchange.Do] runs the call, and sets the response headers from its result.
-//  5. The handler sends the reply, in pieces if it is large (response.go).
+//  5. The handler sends the reply, in chunks if it is large (response.go).
 //
-// A method of Exchange that returns false has already sent the error response, so the handler only
-// returns.
+// A method of Exchange that returns false has already sent the error response, so the handler must
+// simply return.
 //
 // openapi.json describes the routes of every node. The tests validate each response against it.
 package web

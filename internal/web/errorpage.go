@@ -9,7 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// The node serves the error table itself: the type of a problem is the path /errors/{code}.
+// Each node serves the documentation of its error codes. The "type" field of an error response is
+// the path /errors/{code}, which explains that code.
 
 var markdownType = []string{"text/markdown; charset=utf-8"}
 
@@ -47,8 +48,8 @@ Besides type, title, status and detail, it has these fields:
 * **request_id**: the request's ID for /v1/requests/{id}, also in the header Drystone-Request-Id. It
   is the Idempotency-Key (in quotes if it looks like another kind of ID), the session and sequence
   number, or an ID that the node has assigned.
-* **retry_safe**: true if retrying the same request cannot apply it twice. Whether a retry can
-  succeed is in next.
+* **retry_safe**: true if retrying the same request cannot apply it twice. The field next says
+  whether a retry can succeed.
 * **next**: what to do.
 * **refused**: true if a service's own code returned the error. It may have any code and status.
 

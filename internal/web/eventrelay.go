@@ -18,7 +18,7 @@ const (
 	reconnectInterval = 500 * time.Millisecond
 )
 
-// relay fetches the events of the other nodes for one stream.
+// relay fetches the events of the other nodes for one client of /v1/events.
 type relay struct {
 	*eventStream
 	received chan batch
@@ -32,10 +32,10 @@ type source struct {
 	id      uint64
 	address string
 	stop    context.CancelFunc
-	at      events.Cursor // used only by run
+	at      events.Cursor // position in the node's events; only the goroutine in run uses it
 
-	receivedAt time.Time // of its last batch
-	down       bool      // that batch reported it as unreachable
+	receivedAt time.Time // when the last batch of events from this node arrived
+	down       bool      // the last batch reported that the node's events are unavailable
 }
 
 // refresh connects to members that are new or have moved, and disconnects from removed ones.
@@ -68,7 +68,8 @@ func (o *relay) refresh(ctx context.Context) {
 	}
 }
 
-// next returns the batches that have arrived, without blocking.
+// next returns the batches of events that have arrived from other nodes, without blocking. It adds
+// a "paused" event for each node that is connected but has been silent for pausedAfter.
 func (o *relay) next() (all []batch) {
 	for range len(o.received) {
 		b := <-o.received
@@ -128,7 +129,8 @@ func baseURL(address string) string {
 	return strings.TrimRight(address, "/")
 }
 
-// listen relays events until the connection breaks. It returns the event that reports why.
+// listen relays the node's events until the connection fails. It returns a batch with one event,
+// which tells the client why this node's events are unavailable.
 func (n *source) listen(ctx context.Context) batch {
 	gone := absent(n.id, false, false, "node %d does not respond")
 	if n.address == "" {

@@ -10,23 +10,25 @@ import (
 	"github.com/drystone-store/drystone/internal/web/webjson"
 )
 
-// /v1/events streams what the nodes of the cluster do, as server-sent events. The node that serves
-// the stream relays the events of the other nodes.
+// /v1/events streams the activity of all nodes of the cluster as server-sent events. The node that
+// serves the stream relays the events of the other nodes.
 
 const (
-	flushInterval  = 20 * time.Millisecond // events are collected for so long, and sent together
+	flushInterval  = 20 * time.Millisecond // events are buffered for this long, and sent together
 	rosterInterval = time.Second           // how often the list of nodes to relay is refreshed
 )
 
-// batch is consecutive events of one node.
+// batch holds consecutive events of one node.
 type batch struct {
 	node  uint64
-	lines [][]byte        // each is a JSON object
-	end   events.Position // after the last line; zero if the lines did not come from that node
-	gap   bool            // some earlier events were lost
+	lines [][]byte // one JSON object per event
+	// end is the position after the last event. It is zero if the relay has generated the batch, to
+	// report that the node is unavailable.
+	end events.Position
+	gap bool // some earlier events were lost
 }
 
-// eventStream is the exchange of one client of /v1/events.
+// eventStream is one client's request to /v1/events and its streaming response.
 type eventStream struct {
 	*Exchange
 	hub  *events.Hub
@@ -123,7 +125,8 @@ func (l *eventStream) own() batch {
 	return b
 }
 
-// append encodes a batch as server-sent events. Only the last one has an ID.
+// append encodes a batch as server-sent events, and advances the stream's position. Only the
+// batch's last event has an ID.
 func (l *eventStream) append(dst []byte, b batch, out *webjson.Pieces) []byte {
 	if b.gap {
 		dst = fmt.Appendf(dst, "event: gap\ndata: {\"node\":%d}\n\n", b.node)

@@ -16,23 +16,24 @@ import (
 // Exchange is one HTTP request and its response. A method that returns false has already sent the
 // error response.
 type Exchange struct {
-	// Call is the request in the gateway. Its Operation starts as that of the route.
+	// Call is the gateway's protocol-independent state of this request. Call.Operation is initially
+	// the operation that the route was registered with.
 	Call gateway.Call
 
 	api *API
 	w   http.ResponseWriter
 	r   *http.Request
 
-	path       string    // as it was sent
-	params     []string  // the parts of path that the pattern's {…} matched, still encoded
+	path       string    // the URL path as the client sent it, still percent-encoded
+	params     []string  // the path's wildcard segments, still percent-encoded
 	paramSpace [3]string // backs params, to save an allocation
 
-	plainErrors bool // see Route.PlainErrors
-	begun       bool // the timeout has been read
+	plainErrors bool // send errors as plain text; see Route.PlainErrors
+	begun       bool // the Drystone-Timeout header has been applied
 	bodyEnded   bool // no part of the body is left to read
 	responded   bool // the response has started
 
-	publish    bool // see Publish
+	publish    bool // report this request in /v1/events; see Publish
 	objectName string
 }
 
@@ -43,8 +44,8 @@ func InProcess(ctx context.Context) context.Context {
 	return context.WithValue(ctx, inProcessKey{}, true)
 }
 
-// caller describes the request's origin to the gateway. This is where a token would be turned into
-// a principal.
+// caller returns the gateway's description of who sent the request. There is no authentication, so
+// every caller is trusted; a token would be verified here.
 func (x *Exchange) caller() gateway.Caller {
 	ctx := x.r.Context()
 	return gateway.Caller{
@@ -72,8 +73,8 @@ func (x *Exchange) Header() http.Header { return x.w.Header() }
 // Gateway returns the node's gateway.
 func (x *Exchange) Gateway() *gateway.Gateway { return x.api.gateway }
 
-// Publish makes the request appear in the node's events once it is served. name is the stack, key
-// or decision that it is about, or "".
+// Publish makes the request appear in /v1/events after it has been served. name is the stack, key
+// or decision that the request acts on, or "".
 func (x *Exchange) Publish(name string) { x.publish, x.objectName = true, name }
 
 // Name decodes the i-th parameter of the path as the name of a stack, key or decision.
@@ -101,7 +102,8 @@ func (x *Exchange) failPath(format string, args ...any) bool {
 	return x.Fail(gateway.Errorf(gateway.CodeBadName, format, args...).Advise("Fix the path."))
 }
 
-// Begin reads the request's timeout. Do and ReadBody call it.
+// Begin applies the request's Drystone-Timeout header, unless it has done so already. Do and
+// ReadBody call it.
 func (x *Exchange) Begin() bool {
 	if x.begun || x.readTimeout() {
 		return true
@@ -123,9 +125,9 @@ func (x *Exchange) readTimeout() bool {
 	return true
 }
 
-// Do runs the call with a command or query, and sets the response headers from its result. For a
-// write, call BeginWrite first. The body of a write's response must depend only on the request and
-// on Call.Result, so that a retry gets the same bytes.
+// Do runs an encoded command or query through the gateway, and sets the response headers from the
+// result. For a write, call BeginWrite first. The body of a write's response must depend only on
+// the request and on Call.Result, so that a retry gets the same bytes.
 func (x *Exchange) Do(encoded []byte) bool {
 	if !x.Begin() {
 		return false

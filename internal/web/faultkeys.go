@@ -19,22 +19,33 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Faults must work without a quorum, so the log cannot deduplicate them. Two tables on each node
-// do. The idempotency key goes along to the nodes that carry a request out, and each of them does
-// its part once. And the node that took the request copies the whole reply to all nodes that it
-// reaches, and asks them for it before it does anything: so a retry on any node gets the first
-// reply, also after a restart, and a key that was used for a fault at another node is noticed.
+// Requests to inject or heal a fault must work without a quorum, so they cannot be deduplicated
+// through the Raft log. Instead, each node has two in-memory tables, indexed by idempotency key.
+//
+// The first table holds the node's own results. A request is forwarded with its key to every node
+// that must act on it, and each node acts only once per key.
+//
+// The second table holds complete replies. The node that receives a request first asks the other
+// nodes for a stored reply, and afterwards copies its reply to all nodes that responded. So a retry
+// gets the first reply from any node, even from one that has restarted, and a key that is reused
+// for a different fault is detected.
 
-// faultKeys are a node's deduplication tables for faults. They hold faultLists in JSON.
+// faultKeys holds a node's deduplication tables for fault requests. Each value is a faultList in
+// JSON.
 type faultKeys struct {
-	parts   idempotency.Table // what this node did itself
-	replies idempotency.Table // what the client was answered
+	actions idempotency.Table // faults that this node itself injected or healed
+	replies idempotency.Table // complete replies to clients, which cover all nodes
 }
 
-// faultRecord is what a node has stored under an idempotency key.
+// faultRecord is a node's deduplication entry for a request to inject or heal a fault. Nodes
+// exchange these entries, so that a retry gets the same reply from any node.
 type faultRecord struct {
-	Request string     `json:"request"`         // its digest; "": the key is not known
-	Reply   *faultList `json:"reply,omitempty"` // nil: only this node's part is known
+	// Request is the SHA-256 digest of the request, or "" if the node has no entry for the idempotency
+	// key.
+	Request string `json:"request"`
+	// Reply is the reply that the client was sent. It is nil if the node has executed its share of the
+	// request, but has not stored the complete reply.
+	Reply *faultList `json:"reply,omitempty"`
 }
 
 const faultRecordPath = "/v1/faults/replies/"
@@ -44,12 +55,13 @@ func (k *faultKeys) find(key string) (r faultRecord) {
 	if r.Request, reply = k.replies.Find(key); reply != nil {
 		r.Reply = decodeFaults(reply)
 	} else {
-		r.Request, _ = k.parts.Find(key)
+		r.Request, _ = k.actions.Find(key)
 	}
 	return r
 }
 
-// store keeps the reply of a record, unless the key has one. It returns the one that is kept.
+// store saves r.Reply under an idempotency key, unless the key already has a reply. It returns the
+// reply that the key has afterwards.
 func (k *faultKeys) store(ctx context.Context, key string, r faultRecord) ([]byte, error) {
 	reply, _, err := k.replies.Do(ctx, key, r.Request, func() ([]byte, error) {
 		return r.Reply.encode(), nil
@@ -57,17 +69,17 @@ func (k *faultKeys) store(ctx context.Context, key string, r faultRecord) ([]byt
 	return reply, err
 }
 
-// faultRequest is a request to one of the routes about faults.
+// faultRequest is a request to a route under /v1/faults.
 type faultRequest struct {
 	*Exchange
-	ctx   context.Context // ends at the deadline
+	ctx   context.Context // ends at the request's deadline
 	key   string          // the idempotency key, or ""
 	node  FaultInjector
 	keys  *faultKeys
-	local bool // it is for this node alone
+	local bool // ?local=true: do not forward the request to other nodes
 
-	digest  string              // of a write with a key: identifies what it asks for
-	reached []*api.MemberStatus // the nodes that answered when they were asked for the key
+	digest  string              // hash of the request; set for writes with an idempotency key
+	reached []*api.MemberStatus // nodes that responded to the lookup of the idempotency key
 }
 
 func digestOf(text string) string {
@@ -75,8 +87,10 @@ func digestOf(text string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// isNew looks up the key of a write. If it returns false, it has already sent the first reply, or
-// an error response. request is the write in a form that is the same on all nodes.
+// isNew reports whether a request to inject or heal a fault should be executed. It looks up the
+// idempotency key on this node and on the others. If it returns false, it has already sent the
+// stored reply or an error. request is a canonical form of the request, used to detect a reused
+// key.
 func (q *faultRequest) isNew(request string) bool {
 	if q.key == "" {
 		return true
@@ -106,8 +120,9 @@ func (q *faultRequest) isNew(request string) bool {
 	return false
 }
 
-// askForRecords returns what the other nodes have under the key. A frozen node never answers, so
-// this takes a quarter of the request's time at most, and ends with the first stored reply.
+// askForRecords fetches the other nodes' deduplication entries for the idempotency key. It stops at
+// the first entry that has a reply. A paused node never responds, so it waits for at most a quarter
+// of the request's timeout.
 func (q *faultRequest) askForRecords() (records []faultRecord) {
 	ctx, cancel := context.WithTimeout(q.ctx, q.Call.Timeout()/4)
 	defer cancel()
@@ -128,27 +143,30 @@ func (q *faultRequest) askForRecords() (records []faultRecord) {
 	return records
 }
 
-// doPart does this node's part of a write, once for its key.
-func (q *faultRequest) doPart(do func() ([]api.Fault, error)) (faultList, error) {
-	part, replayed, err := q.keys.parts.Do(q.ctx, q.key, q.digest, func() ([]byte, error) {
+// applyLocally calls do to inject or heal faults on this node. If it has already done so for the
+// request's idempotency key, it returns the stored result instead.
+func (q *faultRequest) applyLocally(do func() ([]api.Fault, error)) (faultList, error) {
+	result, replayed, err := q.keys.actions.Do(q.ctx, q.key, q.digest, func() ([]byte, error) {
 		faults, err := do()
 		return faultList{Faults: faults}.encode(), err
 	})
 	if err != nil {
 		return faultList{}, err
 	}
-	l := decodeFaults(part)
+	l := decodeFaults(result)
 	l.executed = !replayed
 	return *l, nil
 }
 
-// finish sends the reply to a write. Under a key it first stores it, here and at the other nodes.
+// finish sends the reply to a request that injected or healed faults. If the request has an
+// idempotency key, finish first stores the reply on this node and on the other reachable nodes.
 func (q *faultRequest) finish(l faultList) {
 	if q.key != "" && !l.executed {
 		q.w.Header()["Idempotency-Replayed"] = headerTrue
 	}
 	if q.key != "" && !q.local {
-		// After an error, here or below, the parts are still not done twice.
+		// Errors from storing the reply are ignored. A retry is still safe, because each node
+		// deduplicates its own action.
 		if first, err := q.keys.store(q.ctx, q.key, faultRecord{q.digest, &l}); err == nil {
 			l = *decodeFaults(first)
 		}
@@ -161,7 +179,7 @@ func (q *faultRequest) finish(l faultList) {
 	q.sendFaults(l)
 }
 
-// showRecord answers with what this node has under the key in the path.
+// showRecord sends this node's deduplication entry for the idempotency key in the path.
 func (q *faultRequest) showRecord() {
 	key, ok := q.Name(0)
 	if !ok {
@@ -170,13 +188,14 @@ func (q *faultRequest) showRecord() {
 	r := q.keys.find(key)
 	if r.Request == "" {
 		q.Fail(gateway.NewError(gateway.CodeNoSuchFault,
-			"This node has no record for the Idempotency-Key "+words.Quote(key)+"."))
+			"This node has no stored fault request with the Idempotency-Key "+words.Quote(key)+"."))
 		return
 	}
 	q.sendJSON(r)
 }
 
-// storeRecord keeps a reply that another node has given under the key in the path.
+// storeRecord saves a reply that another node has sent to its client, under the idempotency key in
+// the path. This node can then answer a retry of that request.
 func (q *faultRequest) storeRecord() {
 	var ok bool
 	if q.key, ok = q.Name(0); !ok {
@@ -189,8 +208,8 @@ func (q *faultRequest) storeRecord() {
 	var r faultRecord
 	if len(body) > maxFaultReplyBytes || json.Unmarshal(body, &r) != nil || r.Reply == nil ||
 		len(r.Request) != 2*sha256.Size {
-		q.Failf(gateway.CodeBadRequest, "The body must have request and reply, as GET of this route "+
-			"returns them, in at most %d bytes.", maxFaultReplyBytes)
+		q.Failf(gateway.CodeBadRequest, "The body must be a JSON object of at most %d bytes with the "+
+			"fields request and reply, in the format that a GET of this route returns.", maxFaultReplyBytes)
 		return
 	}
 	if _, err := q.keys.store(q.ctx, q.key, r); err != nil {
@@ -200,7 +219,7 @@ func (q *faultRequest) storeRecord() {
 	q.showRecord()
 }
 
-// failFault sends the error response for a write that was not done.
+// failFault sends the error response for a fault that could not be injected or healed.
 func (q *faultRequest) failFault(err error) {
 	var refused *gateway.Error
 	var ofProcess *faults.ProcessError
@@ -208,10 +227,10 @@ func (q *faultRequest) failFault(err error) {
 	case errors.Is(err, idempotency.ErrKeyReused):
 		q.Fail(gateway.KeyReused(q.key))
 	case errors.Is(err, idempotency.ErrTableFull):
-		p := gateway.NewError(api.CodeTableFull, fmt.Sprintf("The replies to faults with an "+
-			"Idempotency-Key fill their table: %d MiB is the limit, and each is kept for %.0f minutes.",
+		p := gateway.NewError(api.CodeTableFull, fmt.Sprintf("The deduplication table for fault "+
+			"requests is full: it holds at most %d MiB, and keeps each reply for %.0f minutes.",
 			idempotency.MaxBytes>>20, idempotency.Retention.Minutes()))
-		p.Next = "Retry later, or send the request without a key."
+		p.Next = "Retry later, or send the request without an Idempotency-Key."
 		q.Fail(p)
 	case errors.As(err, &refused):
 		q.Fail(refused)

@@ -20,7 +20,7 @@ type faultList struct {
 	Faults []api.Fault `json:"faults"`
 	Silent []uint64    `json:"silent"` // nodes that did not respond, or do not inject faults
 
-	executed bool // of a write: a part was done now, and not replayed
+	executed bool // some node executed the request now, instead of replaying a stored result
 }
 
 func (l *faultList) add(more faultList) {
@@ -32,7 +32,8 @@ func (l *faultList) add(more faultList) {
 	}
 }
 
-// merge adds the response of another node.
+// merge adds the faults that node id has returned. If the request to that node failed, other than
+// with no_such_fault, merge lists the node in Silent.
 func (l *faultList) merge(id uint64, more faultList, err error) {
 	l.add(more)
 	if err != nil && !isNoSuchFault(err) {
@@ -56,7 +57,7 @@ func (l faultList) encode() []byte {
 	}
 	slices.SortFunc(l.Faults, func(f, g api.Fault) int { return strings.Compare(f.ID, g.ID) })
 	body, err := json.Marshal(l)
-	assert(err == nil, "web: faults cannot be rendered")
+	assert(err == nil, "web: a list of faults cannot be encoded as JSON")
 	return body
 }
 
@@ -70,7 +71,7 @@ func (x *Exchange) sendFaults(l faultList) {
 	x.Send(http.StatusOK, JSONType, append(l.encode(), '\n'))
 }
 
-// otherNodes returns the members besides this node; none for a local request.
+// otherNodes returns all members except this node, or nil if the request has ?local=true.
 func (q *faultRequest) otherNodes() (others []*api.MemberStatus) {
 	s, ok := q.api.gateway.LocalStatus()
 	if q.local || !ok {
@@ -84,7 +85,7 @@ func (q *faultRequest) otherNodes() (others []*api.MemberStatus) {
 	return others
 }
 
-// eachNode calls do for all nodes at once, and waits for the calls.
+// eachNode calls do for all nodes concurrently, and waits until the calls have returned.
 func eachNode(nodes []*api.MemberStatus, do func(*api.MemberStatus)) {
 	var each sync.WaitGroup
 	for _, m := range nodes {
@@ -93,7 +94,8 @@ func eachNode(nodes []*api.MemberStatus, do func(*api.MemberStatus)) {
 	each.Wait()
 }
 
-// collect sends a request to all other nodes concurrently; with ?local, to none.
+// collect forwards a fault request to all other nodes concurrently, and merges their responses. It
+// does nothing if the client's request has ?local=true.
 func (q *faultRequest) collect(method, path, body string) (all faultList) {
 	var mu sync.Mutex
 	eachNode(q.otherNodes(), func(m *api.MemberStatus) {
@@ -105,13 +107,15 @@ func (q *faultRequest) collect(method, path, body string) (all faultList) {
 	return all
 }
 
-// maxFaultReplyBytes bounds the reply of another node. api.MaxFaults faults fit.
+// maxFaultReplyBytes limits the size of another node's response. It is large enough for a list of
+// api.MaxFaults faults.
 const maxFaultReplyBytes = 1 << 20
 
-// nodeTimeout is how long another node may take to respond. A paused node never does.
+// nodeTimeout is how long to wait for another node's response. A paused node never responds.
 const nodeTimeout = 2 * time.Second
 
-// askNode sends another node a request about its own faults. An error is that of callNode.
+// askNode forwards a fault request to another node with ?local=true, so that the node does not
+// forward it again. It returns the same errors as callNode.
 func (q *faultRequest) askNode(m *api.MemberStatus, method, path, body string) (faultList, error) {
 	var list faultList
 	header, err := q.callNode(q.ctx, m, method, path+"?local=true", body, &list)
@@ -122,13 +126,13 @@ func (q *faultRequest) askNode(m *api.MemberStatus, method, path, body string) (
 	return list, nil
 }
 
-// callNode sends another node a request, with the client's idempotency key, and decodes the reply
-// into out. The error is a *gateway.Error if the node has responded with one.
+// callNode sends an HTTP request to another node, with the client's idempotency key, and decodes
+// the response into out. If the node sends an error response, the error is a *gateway.Error.
 func (q *faultRequest) callNode(
 	ctx context.Context, m *api.MemberStatus, method, path, body string, out any,
 ) (http.Header, error) {
 	if m.HTTP == "" {
-		return nil, errors.New("its address is not known yet")
+		return nil, errors.New("the node's HTTP address is not known yet")
 	}
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
@@ -138,8 +142,8 @@ func (q *faultRequest) callNode(
 	}
 	if body != "" {
 		r.Header.Set("Content-Type", JSONType[0])
-		// The body is sent only when the node asks for it. So a paused node that has received the
-		// header does not execute the request when it resumes.
+		// With Expect, the body is sent only after the node has responded with 100 Continue. A paused
+		// node thus never receives the body, and cannot execute the request late when it resumes.
 		r.Header.Set("Expect", "100-continue")
 	}
 	if token := q.r.Header.Get("Authorization"); token != "" {
@@ -162,7 +166,7 @@ func (q *faultRequest) callNode(
 	}
 	var p struct{ Code, Detail, Next string }
 	if err := json.Unmarshal(text, &p); err != nil || p.Code == "" {
-		return nil, errors.New("its response is invalid")
+		return nil, errors.New("the node sent an error response without a valid error code")
 	}
 	refused := gateway.NewError(api.Code(p.Code), p.Detail)
 	refused.Next = p.Next

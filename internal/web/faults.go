@@ -22,11 +22,12 @@ import (
 type FaultInjector interface {
 	// MakesFaults reports whether the node was started with fault injection enabled.
 	MakesFaults() bool
-	// Impose injects a fault. It returns the reason if it cannot, and otherwise "".
+	// Impose injects a fault. It returns "" on success, and otherwise the reason for refusing.
 	Impose(ctx context.Context, f api.Fault) (refusal string)
 	// Faults returns the node's active faults.
 	Faults() []api.Fault
-	// Heal ends the fault with an ID, or all faults for "", and returns those that it has ended.
+	// Heal removes the fault with the given ID, or all faults if id is "". It returns the removed
+	// faults.
 	Heal(id string) []api.Fault
 }
 
@@ -69,7 +70,7 @@ func (q *faultRequest) listFaults() {
 	q.sendFaults(all)
 }
 
-// healFaults ends the fault that the path names, or all.
+// healFaults removes the fault whose ID is in the path, or all faults if the path has no ID.
 func (q *faultRequest) healFaults() {
 	id, path := "", "/v1/faults"
 	if len(q.params) > 0 {
@@ -83,7 +84,7 @@ func (q *faultRequest) healFaults() {
 		return
 	}
 	missing := gateway.NewError(gateway.CodeNoSuchFault, "There is no fault "+words.Quote(id)+".")
-	here, err := q.doPart(func() ([]api.Fault, error) {
+	here, err := q.applyLocally(func() ([]api.Fault, error) {
 		if healed := q.node.Heal(id); id == "" || len(healed) > 0 {
 			return healed, nil
 		}
@@ -104,14 +105,15 @@ func (q *faultRequest) healFaults() {
 	q.finish(healed)
 }
 
-// makeFault injects a fault at the nodes that it concerns, or with ?local only at this one.
+// makeFault injects the fault in the request body on the nodes that it affects. With ?local=true,
+// it injects the fault only on this node.
 func (q *faultRequest) makeFault() {
 	f, ok := q.readFault()
 	if !ok {
 		return
 	}
 	body, err := json.Marshal(f)
-	assert(err == nil, "web: a fault cannot be rendered")
+	assert(err == nil, "web: a fault cannot be encoded as JSON")
 	if !q.isNew("make " + string(body)) {
 		return
 	}
@@ -124,7 +126,7 @@ func (q *faultRequest) makeFault() {
 		q.Fail(gateway.ErrNoStatus())
 		return
 	}
-	by := carrier(&f)
+	by := injectingNode(&f)
 	for _, id := range slices.Concat(f.Link, f.Cut, []uint64{by}) {
 		if id > 0 && memberOf(s, id) == nil {
 			q.Failf(api.CodeNoSuchMember, "Node %d is not a member.", id)
@@ -137,7 +139,8 @@ func (q *faultRequest) makeFault() {
 	} else {
 		made, err = q.askNode(memberOf(s, by), http.MethodPost, "/v1/faults", string(body))
 		if err != nil && !errors.As(err, new(*gateway.Error)) {
-			q.Failf(gateway.CodeNodeSilent, "Node %d must inject this fault, but does not respond.", by)
+			q.Failf(gateway.CodeNodeSilent, "Only node %d can inject this fault, and it does not respond.",
+				by)
 			return
 		}
 	}
@@ -155,7 +158,7 @@ func (q *faultRequest) makeFault() {
 
 // impose injects a fault at this node.
 func (q *faultRequest) impose(f api.Fault) (faultList, error) {
-	return q.doPart(func() ([]api.Fault, error) {
+	return q.applyLocally(func() ([]api.Fault, error) {
 		if refusal := q.node.Impose(q.ctx, f); refusal != "" {
 			p := gateway.NewError(gateway.CodeFaultRefused, words.Sentence(refusal))
 			return nil, p
@@ -165,8 +168,9 @@ func (q *faultRequest) impose(f api.Fault) (faultList, error) {
 	})
 }
 
-// carrier returns the node that injects a fault, which for a link is the sender; 0: all nodes.
-func carrier(f *api.Fault) uint64 {
+// injectingNode returns the ID of the node that must inject a fault, or 0 if all nodes must. A link
+// fault is injected by the link's sender.
+func injectingNode(f *api.Fault) uint64 {
 	if f.Link != nil {
 		return f.Link[0]
 	}
@@ -181,7 +185,8 @@ func memberOf(s api.Status, id uint64) *api.MemberStatus {
 	return &s.Members[i]
 }
 
-// readFault reads the fault in the body, and gives it an ID.
+// readFault parses and validates the fault in the request body. It assigns an ID if the client has
+// not chosen one.
 func (q *faultRequest) readFault() (f api.Fault, ok bool) {
 	ok = q.readObject(
 		webjson.String("id", &f.ID), webjson.String("text", &f.Text),
@@ -202,7 +207,8 @@ func (q *faultRequest) readFault() (f api.Fault, ok bool) {
 		q.Fail(gateway.NewError(gateway.CodeBadRequest, mistake))
 		return f, false
 	}
-	// The server generates the text. Duplicates in a cut would slow down every message.
+	// Ignore the client's description, because the server generates its own. Remove duplicate node IDs
+	// from Cut, because that list is searched for every peer message.
 	seen := map[uint64]bool{}
 	f.Text, f.Cut = "", slices.DeleteFunc(f.Cut, func(id uint64) (twice bool) {
 		twice, seen[id] = seen[id], true
@@ -210,26 +216,28 @@ func (q *faultRequest) readFault() (f api.Fault, ok bool) {
 	})
 	switch {
 	case f.ID != "":
-	case q.key != "": // a retry on any node names the same fault
+	case q.key != "": // derive the ID from the key, so that a retry on any node gets the same ID
 		f.ID = digestOf(q.key)[:12]
 	default:
-		const first = 36 * 36 * 36 // the lowest ID of four characters
+		const first = 36 * 36 * 36 // the smallest number with four digits in base 36
 		f.ID = strconv.FormatUint(first+rand.Uint64N(35*first), 36)
 	}
 	return f, q.Check(gateway.CheckName(f.ID))
 }
 
-// actOnProcess asks the supervisor to kill, pause or start the process of a node.
+// actOnProcess asks the supervisor (drystone dev) to kill, pause or start a node's process.
 func (q *faultRequest) actOnProcess(f api.Fault) {
 	act := q.api.config.Process
 	if act == nil {
 		p := gateway.NewError(gateway.CodeFaultRefused,
-			"This node was not started by a supervisor that can control processes.")
-		p.Next = "Only nodes of `drystone dev` support this. Stop others with the tool that started them."
+			"This node cannot kill, pause or start node processes, because it has no process supervisor.")
+		p.Next = "Run the cluster with `drystone dev`, or control the process with the tool that " +
+			"started it."
 		q.Fail(p)
 		return
 	}
-	// An action that stops or pauses this node runs after the response is sent.
+	// An action that stops or pauses this very node must wait until the response is sent. Before that,
+	// the supervisor only checks the idempotency key.
 	s, _ := q.api.gateway.LocalStatus()
 	itself := f.Node == s.NodeID && f.Do != "start" && f.Do != "resume"
 	action := faults.ProcessAction{
@@ -247,7 +255,8 @@ func (q *faultRequest) actOnProcess(f api.Fault) {
 	if hub := q.api.gateway.Events(); hub != nil && !replayed {
 		hub.TellFault(f.ID, f, false, f.Text)
 	}
-	if f.Do == "pause" { // a paused node cannot store the reply, and the caller would wait for it
+	// Do not copy the reply to the paused node: the client would have to wait for that to time out.
+	if f.Do == "pause" {
 		q.reached = slices.DeleteFunc(q.reached, func(m *api.MemberStatus) bool { return m.ID == f.Node })
 	}
 	q.finish(faultList{Faults: []api.Fault{f}, executed: !replayed})

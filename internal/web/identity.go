@@ -8,15 +8,16 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// The headers of a request in a session.
+// These headers identify a request within a client session.
 const (
 	headerSession = "Drystone-Session"
 	headerSeq     = "Drystone-Seq"
 	headerAck     = "Drystone-Ack"
 )
 
-// BeginWrite reads the timeout and the identity of a write. Call it before reading the body, so
-// that a client need not upload a request that will be refused.
+// BeginWrite reads the headers of a write: its timeout, and the session or idempotency key that
+// deduplicates it. Call it before reading the body, so that a client need not upload a request that
+// will be refused.
 func (x *Exchange) BeginWrite() bool { return x.Begin() && x.readSession() && x.readKey() }
 
 // readSession reads the session headers, if there are any.
@@ -64,8 +65,8 @@ func (x *Exchange) readKey() bool {
 	return x.Check(x.Call.SetIdempotencyKey(key))
 }
 
-// parseKey accepts an idempotency key as a structured-field string (RFC 9651) or without quotes.
-// Both forms name the same key.
+// parseKey parses an idempotency key, which is either a quoted string (RFC 9651) or bare text. Both
+// forms name the same key.
 func parseKey(s string) (key string, ok bool) {
 	if key, ok = s, true; strings.HasPrefix(s, `"`) {
 		key, ok = unquoteKey(s)

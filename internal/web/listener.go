@@ -10,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 )
 
-// Limits against clients that are slow or send without end. A body is limited by its request's
-// deadline; see ReadBody.
+// These limits protect the server from slow clients and oversized headers. Reading a body is
+// limited by the request's deadline instead; see ReadBody.
 const (
 	readHeaderTimeout = 5 * time.Second
 	idleTimeout       = 2 * time.Minute
@@ -33,8 +33,9 @@ func NewServer(h http.Handler, log *slog.Logger) *http.Server {
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connKey{}, c)
 		},
-		// Every change of state comes before or after a handler: a new connection, the first bytes of a
-		// request, or the end of a response.
+		// net/http reports a state change only while no handler runs: for a new connection, at the first
+		// bytes of a request, and after a response. So the connection counts as idle until the handler
+		// above starts.
 		ConnState: func(c net.Conn, state http.ConnState) {
 			if c, ok := c.(conn); ok && state != http.StateHijacked {
 				c.SetIdle(true)
@@ -44,12 +45,12 @@ func NewServer(h http.Handler, log *slog.Logger) *http.Server {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
-		// OPTIONS * gets a 404 problem, like any other unknown route.
+		// Pass "OPTIONS *" to the handler, which responds with 404 as for any unknown route.
 		DisableGeneralOptionsHandler: true,
 	}
 }
 
-// Listen returns a listener that accepts the connections of l within a connection budget.
+// Listen wraps l, so that its connections count toward the node's limit on client connections.
 func Listen(l net.Listener, budget *gateway.Connections) net.Listener {
 	return listener{budget.Listen(l)}
 }
@@ -75,8 +76,8 @@ func connOf(ctx context.Context) *gateway.Conn {
 	return c.Conn
 }
 
-// checkConnectionLimit refuses a request on a connection above the limit. Health checks are still
-// served, so that a busy node is not restarted.
+// checkConnectionLimit refuses a request whose connection was accepted above the node's connection
+// limit. Health checks are still served, so that a supervisor does not restart a busy node.
 func (x *Exchange) checkConnectionLimit() bool {
 	c := connOf(x.r.Context())
 	if c == nil {

@@ -10,8 +10,8 @@ import (
 )
 
 // A request that net/http cannot parse never reaches a handler: net/http responds by itself, with a
-// line of text or no body. Clients are promised a problem for every error, so the connection
-// rewrites those responses.
+// line of text or no body. The API promises a JSON problem document (RFC 9457) for every error, so
+// the connection rewrites those responses.
 
 // Write sends b. If no handler is running, b is an error response of net/http, and is rewritten.
 func (c conn) Write(b []byte) (int, error) {
@@ -24,7 +24,8 @@ func (c conn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// rewriteError converts an error response of net/http to one with a problem as its body.
+// rewriteError converts a plain-text error response of net/http to one with a JSON problem document
+// (RFC 9457) as its body.
 func rewriteError(response []byte) []byte {
 	statusLine, rest, _ := bytes.Cut(response, []byte("\r\n"))
 	_, text, _ := bytes.Cut(rest, []byte("\r\n\r\n"))

@@ -19,7 +19,7 @@ func (x *Exchange) BodyEncoding() (gateway.Encoding, bool) {
 		return gateway.Raw, x.Failf(gateway.CodeMediaType, "The request has conflicting Content-Type "+
 			"headers: %s.", words.Quote(declared))
 	}
-	switch declared { // the common ones need no parsing
+	switch declared { // the common types need no parsing
 	case "application/json":
 		return gateway.JSON, true
 	case "", "application/octet-stream", "application/x-www-form-urlencoded":
@@ -45,8 +45,8 @@ func (x *Exchange) BodyEncoding() (gateway.Encoding, bool) {
 	return gateway.Raw, true
 }
 
-// declaredType returns the type on which all Content-Type headers agree, because some libraries add
-// theirs to an existing one. If they differ, it returns all of them and false.
+// declaredType returns the request's Content-Type. Some HTTP libraries send the header twice, which
+// is accepted if the values agree. If they differ, it returns them joined, and false.
 func declaredType(headers []string) (string, bool) {
 	if len(headers) == 0 {
 		return "", true
@@ -62,8 +62,9 @@ func declaredType(headers []string) (string, bool) {
 	return first, true
 }
 
-// ReadOptions reads an optional JSON object. It refuses a body with another Content-Type, whose
-// sender probably meant it as a value.
+// ReadOptions reads a body that is empty or a JSON object of options, such as {"count":2}. It
+// refuses a body that is not declared as JSON, because the client probably meant it as a value to
+// store.
 func (x *Exchange) ReadOptions(fields ...webjson.Field) bool {
 	body, ok := x.ReadBody(gateway.JSON)
 	return ok && (len(body) == 0 || x.ParseJSON(body, fields))
@@ -74,8 +75,8 @@ func (x *Exchange) ParseJSON(body []byte, fields []webjson.Field) bool {
 	return x.requireJSON(body, fields) && x.Check(webjson.ReadObject(body, fields...))
 }
 
-// readObject reads an optional JSON object with any Content-Type. It is for routes on which a body
-// cannot be meant as a value.
+// readObject reads a body that is empty or a JSON object, whatever its Content-Type. It is for
+// routes that never store the body as a value, so that the client's intent is clear.
 func (x *Exchange) readObject(fields ...webjson.Field) bool {
 	body, ok := x.ReadBody(gateway.JSON)
 	if !ok || len(body) == 0 {
@@ -89,8 +90,8 @@ func (x *Exchange) readObject(fields ...webjson.Field) bool {
 	return x.Check(e)
 }
 
-// requireJSON refuses a body that is not declared as JSON. Its advice is the curl command that the
-// client probably meant.
+// requireJSON refuses a body that is not declared as JSON. The error suggests the curl command that
+// the client probably meant.
 func (x *Exchange) requireJSON(body []byte, fields []webjson.Field) bool {
 	if strings.Contains(words.Keyword(x.r.Header.Get("Content-Type")), "json") {
 		if encoding, ok := x.BodyEncoding(); encoding == gateway.JSON || !ok {
@@ -110,7 +111,7 @@ func (x *Exchange) requireJSON(body []byte, fields []webjson.Field) bool {
 	case isObject:
 		options = words.Shell(string(text))
 	}
-	return x.Fail(gateway.NewError(gateway.CodeMediaType, "This route takes only options in JSON, "+
+	return x.Fail(gateway.NewError(gateway.CodeMediaType, "This route requires a JSON body, "+
 		"but the Content-Type is not application/json.").
 		Advise("Send it as JSON: " + x.Curl("--json "+options)))
 }

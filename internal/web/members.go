@@ -56,8 +56,8 @@ func (x *Exchange) readAdminRequest(q *api.AdminRequest) (ok bool) {
 	return ok && x.readObject()
 }
 
-// normalizePeer converts a peer address to host:port. It may start with http://, and may be empty:
-// the node then reports its address when it joins.
+// normalizePeer converts a new member's peer address to host:port, and removes any http:// prefix.
+// An empty address is valid: the new member then reports its address when it joins.
 func (x *Exchange) normalizePeer(peer *string) bool {
 	*peer = strings.TrimSpace(*peer)
 	if scheme, rest, ok := strings.Cut(*peer, "://"); ok && words.Keyword(scheme) == "http" {
@@ -68,13 +68,14 @@ func (x *Exchange) normalizePeer(peer *string) bool {
 	}
 	_, port, err := net.SplitHostPort(*peer)
 	if n, invalid := strconv.ParseUint(port, 10, 16); err != nil || invalid != nil || n == 0 {
-		return x.Failf(gateway.CodeBadRequest, "peer is %s; it must be a host and a port up to 65535, "+
-			"such as 10.0.0.4:12379.", words.Quote(*peer))
+		return x.Failf(gateway.CodeBadRequest, "The field peer is %s; it must be host:port with a "+
+			"port from 1 to 65535, such as 10.0.0.4:12379.", words.Quote(*peer))
 	}
 	return true
 }
 
-// administer runs a request about members, and sends the membership after it.
+// administer lists the members, changes them or transfers leadership, and responds with the
+// resulting membership.
 func (x *Exchange) administer(q api.AdminRequest) {
 	r, e := x.Call.Administer(x.r.Context(), q)
 	if !x.Check(e) {

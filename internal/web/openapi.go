@@ -13,19 +13,19 @@ import (
 	"github.com/drystone-store/drystone/internal/web/webjson"
 )
 
-// nodeDocument describes the routes that every node has. It is handwritten, and an application adds
-// its own parts. The tests validate every response against the merged document, and require that
-// each documented operation, status and parameter occurs.
+// nodeDocument is the handwritten OpenAPI description of the routes that every node has. An
+// application adds its own with Describe. The tests validate every response against the merged
+// document, and must exercise each documented operation, status and parameter.
 //
 //go:embed openapi.json
 var nodeDocument []byte
 
-// Describe adds a part to /openapi.json, as openapi.Merge defines it. It calls part only when the
-// document is requested.
+// Describe registers a function that returns a partial OpenAPI document, which is merged into
+// /openapi.json with openapi.Merge. The function is not called until the document is requested.
 func (a *API) Describe(part func() []byte) { a.documents = append(a.documents, part) }
 
-// describeOperation adds a service's operation to /openapi.json. query holds the parts of its input
-// that a GET accepts as query parameters.
+// describeOperation adds a service's operation to /openapi.json. query maps each input field that a
+// GET accepts as a query parameter to its type.
 func (a *API) describeOperation(op operation.Description, query map[string]jsonvalue.TypeInfo) {
 	op.Route = "POST /v1/" + op.Name
 	a.Describe(func() []byte {
@@ -44,7 +44,8 @@ func (a *API) OpenAPI() []byte {
 	return openapi.Merge(nodeDocument, parts...)
 }
 
-// addOpenAPI serves the document, with the path at which the API is mounted as its server URL.
+// addOpenAPI adds the route /openapi.json. It sets the document's server URL to the path prefix
+// under which the API is mounted.
 func (a *API) addOpenAPI() {
 	document := sync.OnceValue(a.OpenAPI)
 	a.Handle("GET /openapi.json", public, func(x *Exchange) {

@@ -10,8 +10,9 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// checkOrigin keeps other web pages from using a browser as a client. It refuses a request for a
-// host name that is not the node's (DNS rebinding), and a write from another origin (CSRF).
+// checkOrigin stops other websites from reaching the node through a user's browser. It refuses a
+// request whose Host header does not name this node (DNS rebinding), and a write from another
+// origin (CSRF).
 func (x *Exchange) checkOrigin() bool {
 	if host := hostOf(x.r.Host); !x.api.isOwnHost(host, x.r) {
 		return x.Failf(gateway.CodeForeignHost, "The request is addressed to the host %s, which is "+
@@ -24,12 +25,12 @@ func (x *Exchange) checkOrigin() bool {
 	if o := x.r.Header.Get("Origin"); o != "" {
 		origin = "the origin " + words.Quote(o)
 	}
-	return x.Failf(gateway.CodeCrossOrigin, "The browser reports that this %s comes from a page of "+
-		"%s, which this node does not serve.", x.r.Method, origin)
+	return x.Failf(gateway.CodeCrossOrigin, "Cross-origin writes are not allowed: the browser "+
+		"reports that this %s comes from a web page at %s.", x.r.Method, origin)
 }
 
-// isOwnHost reports whether a host is empty (HTTP/1.0), loopback, configured, or the address at
-// which the connection arrived.
+// isOwnHost reports whether a request's host names this node. It accepts loopback, a host in
+// Config.Hosts, the local IP address of the connection, and a missing Host header (HTTP/1.0).
 func (a *API) isOwnHost(host string, r *http.Request) bool {
 	if r.Host == "" || host == "localhost" || a.hosts[host] {
 		return true
@@ -67,7 +68,7 @@ func hostSet(hosts []string) map[string]bool {
 		host := hostOf(h)
 		if ip, err := netip.ParseAddr(host); err == nil {
 			if ip.IsUnspecified() {
-				continue // 0.0.0.0 is not a name; isOwnHost accepts the local address instead
+				continue // for 0.0.0.0, isOwnHost accepts each connection's local address instead
 			}
 			host = ip.Unmap().String()
 		}

@@ -18,7 +18,7 @@ func (a *API) addPage() {
 func showPage(x *Exchange) {
 	f := page.Files()[strings.TrimPrefix(x.path, "/")]
 	if f == nil {
-		x.Failf(gateway.CodeNotFound, "The page has no file %s.", words.Quote(x.path))
+		x.Failf(gateway.CodeNotFound, "The web UI has no file %s.", words.Quote(x.path))
 		return
 	}
 	f.ServeHTTP(x.Writer(), x.r)

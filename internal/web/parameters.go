@@ -14,8 +14,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Parameters are the query parameters of a request. The first invalid one sends the error response,
-// so a handler reads all that it needs and then checks OK.
+// Parameters holds the query parameters of a request. Its methods send an error response for the
+// first invalid parameter, so a handler can read all parameters and then check OK once.
 type Parameters struct {
 	x      *Exchange
 	values url.Values
@@ -55,7 +55,7 @@ func (x *Exchange) noParameters() bool {
 	return ok
 }
 
-// readParameters are accepted by every read.
+// readParameters are the query parameters that every read accepts.
 var readParameters = []string{"consistency", "max_stale", "min_index"}
 
 // ReadParameters is like Parameters for a read. It also accepts the parameters that every read has,
@@ -85,7 +85,7 @@ func (p *Parameters) Has(name string) bool { return p.values.Has(name) }
 // Text returns a parameter, or "" if it was not given.
 func (p *Parameters) Text(name string) string { return p.values.Get(name) }
 
-// Number returns an integer from minimum to maximum, or fallback if it was not given.
+// Number returns a parameter as an integer from minimum to maximum, or fallback if it is absent.
 func (p *Parameters) Number(name string, fallback, minimum, maximum uint64) uint64 {
 	if !p.Has(name) {
 		return fallback
@@ -98,7 +98,7 @@ func (p *Parameters) Number(name string, fallback, minimum, maximum uint64) uint
 	return n
 }
 
-// Bool returns true or false, or fallback if it was not given.
+// Bool returns a parameter as a boolean, or fallback if it is absent.
 func (p *Parameters) Bool(name string, fallback bool) bool {
 	if !p.Has(name) {
 		return fallback
@@ -113,10 +113,11 @@ func (p *Parameters) Bool(name string, fallback bool) bool {
 	return fallback
 }
 
-// Ms returns a positive duration in milliseconds, or 0 if it was not given.
+// Ms parses a parameter as a positive duration and returns it in milliseconds, or 0 if it is
+// absent.
 func (p *Parameters) Ms(name string) uint64 { return p.duration(name, "") }
 
-// duration is Ms with a hint for the end of its error.
+// duration is like Ms, but appends hint to the error message for an invalid value.
 func (p *Parameters) duration(name, hint string) uint64 {
 	if !p.Has(name) {
 		return 0
@@ -129,7 +130,7 @@ func (p *Parameters) duration(name, hint string) uint64 {
 	return uint64(max(1, d/time.Millisecond))
 }
 
-// readOptions returns how fresh a read must be.
+// readOptions parses consistency, max_stale and min_index, which set how fresh a read must be.
 func (p *Parameters) readOptions() (o api.ReadOptions) {
 	switch v := p.Text("consistency"); {
 	case words.Keyword(v) == "stale":

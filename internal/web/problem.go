@@ -20,7 +20,7 @@ func (x *Exchange) Fail(e *gateway.Error) bool {
 	return x.sendError()
 }
 
-// Failf is like Fail, for a code of the built-in error table and a formatted detail.
+// Failf is like Fail, but builds the error from a built-in error code and a formatted message.
 func (x *Exchange) Failf(code api.Code, format string, args ...any) bool {
 	return x.Fail(gateway.Errorf(code, format, args...))
 }
@@ -29,8 +29,8 @@ func (x *Exchange) Failf(code api.Code, format string, args ...any) bool {
 func (x *Exchange) sendError() bool {
 	e, id, h := x.Call.Err, x.Call.ID(), x.w.Header()
 	h["Drystone-Request-Id"] = []string{id}
-	// An error from neither the log nor a read reflects this node's state. A forbidden caller must
-	// not learn the index.
+	// If the request failed before it got a log index, report this node's applied index instead. A 403
+	// response omits the index, because a forbidden caller must not learn it.
 	if h["Drystone-Index"] == nil && e.Status != http.StatusForbidden {
 		if s, ok := x.api.gateway.LocalStatus(); ok {
 			h["Drystone-Index"], x.Call.Result.Index = headerNumber(s.Applied), s.Applied
@@ -48,11 +48,13 @@ func (x *Exchange) sendError() bool {
 	return false
 }
 
-// formatProblem encodes an error as an RFC 9457 problem. Equal errors give equal bytes.
+// formatProblem encodes an error as a JSON problem document (RFC 9457). The encoding is
+// deterministic.
 func formatProblem(e *gateway.Error, basePath, requestID string) []byte {
 	var dst []byte
 	field := func(key, value string) { dst = webjson.AppendString(append(dst, key...), value) }
-	field(`{"type":`, basePath+"/errors/"+url.PathEscape(string(e.Code))) // a peer may send any code
+	// The code is escaped, because it may come from another node and contain any characters.
+	field(`{"type":`, basePath+"/errors/"+url.PathEscape(string(e.Code)))
 	field(`,"title":`, e.Title)
 	dst = webjson.AppendNumber(dst, `,"status":`, uint64(e.Status))
 	field(`,"detail":`, e.Detail)

@@ -15,8 +15,9 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// These routes look up, fence and free a request by its ID: an idempotency key, a sequence number
-// in a session, or the ID that a node has assigned.
+// The routes under /v1/requests act on an earlier write. They look up its outcome, fence it (ensure
+// that it is never applied, unless it already was), or free its stored reply. The write's ID is its
+// idempotency key, its session and sequence number, or an ID that a node has assigned.
 
 func (a *API) addRequests() {
 	for op, h := range map[*operation.Description]Handler{
@@ -24,13 +25,13 @@ func (a *API) addRequests() {
 		gateway.FreeRequest: freeRequest,
 	} {
 		a.Handle(op.Route, op, h)
-		// The ID of a request in a session, such as 31/2, may be in the path without encoding.
+		// A request in a session has an ID such as 31/2. Accept it without percent-encoding the slash.
 		a.Handle(strings.Replace(op.Route, "{name}", "{session}/{seq}", 1), op, h)
 	}
 }
 
-// requestID reads the ID in the path. An idempotency key that looks like another kind of ID must be
-// in quotes.
+// requestID parses the request ID in the path. An idempotency key that looks like a session's or a
+// node-assigned ID must be in quotes.
 func (x *Exchange) requestID() (id api.RequestID, ok bool) {
 	text, err := url.PathUnescape(strings.Join(x.params, "/"))
 	id = api.ParseRequestID("", text)
@@ -45,9 +46,9 @@ func (x *Exchange) requestID() (id api.RequestID, ok bool) {
 	case strings.HasPrefix(text, `"`):
 		return api.RequestID{Key: key}, true
 	case gateway.IsLocalID(text):
-		return id, x.failPath("The log does not record requests with this kind of ID, such as " +
-			"membership changes. Check the state that the request would have changed. If this is an " +
-			"Idempotency-Key, put it in quotes.")
+		return id, x.failPath("This ID belongs to a request that the cluster does not track, such as " +
+			"a membership change. To learn its outcome, check the state that it would have changed. " +
+			"If the ID is an Idempotency-Key, put it in quotes.")
 	}
 	return id, true
 }
@@ -62,15 +63,17 @@ func lookUpRequest(x *Exchange) {
 	}
 }
 
-// targetRequest starts a fence or a free, and returns the ID of the request that it is for.
+// targetRequest validates a request to fence an earlier write or to free its stored reply. It
+// returns the ID of that earlier write.
 func (x *Exchange) targetRequest() (api.RequestID, bool) {
 	id, ok := x.requestID()
 	if !ok || !x.beginOutsideSession() {
 		return id, false
 	}
 	if id.Key != "" && id.Key == x.Call.Identity().Key {
-		return id, x.Failf(gateway.CodeBadRequest, "The request has the same Idempotency-Key as the "+
-			"request in its path. Use another key, or none: this route is idempotent.")
+		return id, x.Failf(gateway.CodeBadRequest, "A request cannot fence or free itself: its "+
+			"Idempotency-Key is the request ID in its path. Use another key, or none: this route is "+
+			"idempotent.")
 	}
 	return id, true
 }
@@ -95,7 +98,7 @@ func freeRequest(x *Exchange) {
 	case !ok:
 	case id.Session != 0:
 		x.Failf(gateway.CodeBadRequest,
-			"To free the replies of a session, send Drystone-Ack or close it.")
+			"To free a session's stored replies, send Drystone-Ack or close the session.")
 	case x.Do(api.EncodeRequestID(nil, id)):
 		state := x.requestStatus().State
 		freed := state == api.FateApplied || state == api.FateRefused
@@ -103,15 +106,16 @@ func freeRequest(x *Exchange) {
 	}
 }
 
-// requestStatus decodes the result of a lookup, fence or free.
+// requestStatus decodes an earlier write's status from the result of a /v1/requests operation.
 func (x *Exchange) requestStatus() api.Fate {
 	status, err := api.DecodeFate(x.Call.Result.Reply)
 	assert(err == nil, "web: a request's status cannot be decoded")
 	return status
 }
 
-// sendRequestStatus sends a request's outcome and its stored result. A request that the log or a
-// service has refused can never be applied, so it is reported as fenced, with its error.
+// sendRequestStatus sends an earlier write's outcome and its stored result. If the state machine or
+// a service refused the write, it can never be applied, so its outcome is reported as "fenced" and
+// its result is the error.
 func (x *Exchange) sendRequestStatus(id api.RequestID, status api.Fate) {
 	var result webjson.Renderer
 	var failed *gateway.Error
@@ -135,9 +139,9 @@ func (x *Exchange) sendRequestStatus(id api.RequestID, status api.Fate) {
 	})
 }
 
-// StoredFormatter converts a reply from the deduplication table to the JSON or the error that the
-// write's caller got. The table does not hold the request, so fields that repeat a part of it are
-// missing. ok is false if the reply is not from the application's state machine.
+// StoredFormatter converts a reply from the deduplication table to the JSON body or the error that
+// the client originally got. The table does not hold the request, so fields copied from the request
+// are missing. ok is false if the reply belongs to a built-in operation, not to the application.
 type StoredFormatter func(api.Result) (body webjson.Renderer, failed *gateway.Error, ok bool)
 
 // SetStoredFormatter sets how the application's stored replies are shown under /v1/requests.

@@ -26,7 +26,8 @@ var (
 	headerClose = []string{"close"}
 )
 
-// Writer starts a response that the Send methods cannot produce, such as a stream.
+// Writer returns the underlying ResponseWriter, for a response that the Send methods cannot
+// produce, such as a stream. It first discards any unread request body.
 func (x *Exchange) Writer() http.ResponseWriter {
 	x.discardBody()
 	if x.api.gateway.IsDraining() { // the client should not reuse a connection that is about to close
@@ -43,7 +44,7 @@ func (x *Exchange) SendStatus(status int) { x.Writer().WriteHeader(status) }
 func (x *Exchange) Send(status int, contentType []string, body []byte) {
 	switch {
 	case !x.sendHeader(status, contentType, len(body)):
-	case len(body) <= webjson.PieceBytes: // it fits into the connection's buffers
+	case len(body) <= webjson.PieceBytes: // small enough to buffer: needs no write deadline
 		x.w.Write(body)
 	default:
 		x.writeLarge(webjson.Literal(body))
@@ -57,8 +58,8 @@ func (x *Exchange) sendJSON(value any) {
 	x.Send(http.StatusOK, JSONType, append(body, '\n'))
 }
 
-// SendRendered sends a complete response without holding it in memory. A body of several pieces is
-// rendered twice, first to find its Content-Length.
+// SendRendered sends a complete response without holding all of it in memory. A body larger than
+// one buffer is rendered twice: once to compute its Content-Length, and once to send it.
 func (x *Exchange) SendRendered(status int, contentType []string, body webjson.Renderer) {
 	length, sent := body.Measure(func(whole []byte) { x.Send(status, contentType, whole) })
 	if !sent && x.sendHeader(status, contentType, length) {
@@ -66,7 +67,8 @@ func (x *Exchange) SendRendered(status int, contentType []string, body webjson.R
 	}
 }
 
-// sendHeader starts a response, and reports whether the client wants its body.
+// sendHeader sends the status and headers. It reports whether a body must follow, which is false
+// for a HEAD request.
 func (x *Exchange) sendHeader(status int, contentType []string, length int) bool {
 	h := x.Writer().Header()
 	h["Content-Type"], h["X-Content-Type-Options"] = contentType, noSniff
@@ -75,8 +77,8 @@ func (x *Exchange) sendHeader(status int, contentType []string, length int) bool
 	return x.r.Method != http.MethodHead
 }
 
-// defaultWriteTimeout is how long a client may take to read each MiB of a response. The response
-// holds its part of the byte budget until then.
+// defaultWriteTimeout is how long a client may take to read each MiB of a response. A limit is
+// needed because the reply counts against the node's memory budget until it has been sent.
 const defaultWriteTimeout = 5 * time.Second
 
 // writeLarge sends a body, and gives up on a client that reads too slowly. It ignores errors: they

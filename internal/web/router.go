@@ -11,9 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/operation"
 )
 
-// router finds a route by the path as it was sent, still percent-encoded. A name may contain any
-// byte, including a slash, and "." and ".." are valid names. http.ServeMux cleans paths and
-// redirects, which would make such names unreachable.
+// router matches routes against the raw, still percent-encoded path. It replaces http.ServeMux,
+// which cleans paths and redirects. That would make some stacks and keys unreachable, because their
+// names may contain slashes or be "." or "..".
 type router struct{ root Route }
 
 // Route is a path pattern with its methods. Set its exported fields before the first request.
@@ -21,30 +21,30 @@ type Route struct {
 	// Conditional is set if the route's handlers check If-Match and If-None-Match. Otherwise a write
 	// with one of those headers is refused.
 	Conditional bool
-	// PlainErrors, if set, makes errors one line of text instead of a problem. It is called before
-	// any other check, and may set response headers.
+	// PlainErrors, if set, makes the route send errors as one line of text instead of JSON. The
+	// function is called at the start of each request, and may set response headers.
 	PlainErrors Handler
 
-	methods map[string]endpoint // nil: this is only a prefix of other routes
+	methods map[string]endpoint // by HTTP method; nil if this is only a prefix of other routes
 	allow   []string            // the value of the Allow header
 
-	literal map[string]*Route // the next segment, by its text
-	param   *Route            // matches any one segment
-	rest    *Route            // matches the rest of the path
-	named   bool              // param is a {name}, which may contain an encoded slash
+	literal map[string]*Route // child routes, by the literal text of the next path segment
+	param   *Route            // child route for a wildcard that matches one segment
+	rest    *Route            // child route for a wildcard that matches the rest of the path
+	named   bool              // param's wildcard is {name}, so it may contain an encoded slash
 }
 
-// endpoint is one method of a route.
+// endpoint is the handler for one HTTP method of a route, with its operation.
 type endpoint struct {
 	operation *operation.Description
 	handler   Handler
 }
 
-// add registers an endpoint: see API.Handle. A literal segment takes precedence over {…}.
+// add registers an endpoint; see API.Handle. A literal segment takes precedence over a wildcard.
 func (r *router) add(method, pattern string, e endpoint) *Route {
 	path, ok := strings.CutPrefix(pattern, "/")
 	assert(ok && method != "" && e.handler != nil,
-		"web: a route is a method, a /pattern and a handler")
+		"web: a route needs a method, a pattern that starts with /, and a handler")
 	n := &r.root
 	for last := false; !last; {
 		var segment string
@@ -70,7 +70,7 @@ func (n *Route) child(segment string, last bool) *Route {
 	where := &n.param
 	switch isParam := strings.HasPrefix(segment, "{") && strings.HasSuffix(segment, "}"); {
 	case isParam && strings.HasSuffix(segment, "...}"):
-		assert(last, "web: {…...} must be last in a pattern")
+		assert(last, "web: a {name...} wildcard must be the last segment of a pattern")
 		where = &n.rest
 	case isParam:
 		n.named = n.named || segment == "{name}"
@@ -91,8 +91,8 @@ func (n *Route) child(segment string, last bool) *Route {
 	return *where
 }
 
-// find returns the route of a path, or nil. It appends the segments that match {…} to params, still
-// encoded.
+// find returns the route that matches a path, or nil. It appends the segments that match wildcards
+// to params, still percent-encoded.
 func (r *router) find(path string, params []string) (*Route, []string) {
 	path, ok := strings.CutPrefix(path, "/")
 	if !ok {
@@ -127,7 +127,8 @@ func (n *Route) find(path string, params []string) (*Route, []string) {
 	return nil, params
 }
 
-// takesName reports whether a path starts like a route with a {name} in the next segment.
+// takesName reports whether a path starts with the prefix of a route that continues with {name},
+// such as /v1/keys/. If such a path matches no route, the name may contain an unescaped slash.
 func (r *router) takesName(path string) bool {
 	n := &r.root
 	for segment := range strings.SplitSeq(strings.TrimPrefix(path, "/"), "/") {
@@ -139,8 +140,9 @@ func (r *router) takesName(path string) bool {
 	return false
 }
 
-// sentPath returns the path as it was sent. EscapedPath does so only if the client has escaped
-// everything that it should: for a|b%2Fsize it returns a%7Cb/size, which names another stack.
+// sentPath returns the path exactly as the client sent it. URL.EscapedPath is not enough, because
+// it re-encodes a path that has an unescaped special character: it turns a|b%2Fsize into
+// a%7Cb/size, which names a different stack.
 func sentPath(u *url.URL) string {
 	return cmp.Or(u.RawPath, u.EscapedPath(), "/")
 }

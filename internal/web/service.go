@@ -19,7 +19,7 @@ import (
 type serviceRoute struct {
 	*operation.Description
 	input jsonvalue.TypeInfo
-	query map[string]jsonvalue.TypeInfo // see queryFields
+	query map[string]jsonvalue.TypeInfo // input fields that may be query parameters
 }
 
 // addService adds the routes of the application's operations, if it is a service.
@@ -40,7 +40,7 @@ func (a *API) addService() {
 func (a *API) addOperation(op *operation.Description) {
 	path := "/v1/" + op.Name
 	taken, _ := a.routes.find(path, nil)
-	assert(taken == nil && op.Name != "faults", // only some nodes have that route
+	assert(taken == nil && op.Name != "faults", // reserved even on a node without /v1/faults
 		"drystone: the operation "+op.Name+" needs another name: there is a route "+path)
 	s := &serviceRoute{Description: op, input: jsonvalue.InfoOf(op.Input), query: queryFields(op)}
 	a.Handle("POST "+path, op, s.serve)
@@ -74,8 +74,8 @@ func (s *serviceRoute) serve(x *Exchange) {
 	}
 }
 
-// adjustAdvice adapts the error for an invalid input to a request that sends it, or should send it,
-// in the query string.
+// adjustAdvice rewrites the error for an invalid input, which assumes a JSON body, if the input
+// came from the query string or the request is a GET. It returns other errors unchanged.
 func (s *serviceRoute) adjustAdvice(x *Exchange, e *gateway.Error, inQuery bool) *gateway.Error {
 	switch {
 	case e == nil || e.Code != gateway.CodeBadJSON || s.input.Kind == "null":
@@ -89,7 +89,8 @@ func (s *serviceRoute) adjustAdvice(x *Exchange, e *gateway.Error, inQuery bool)
 	return e
 }
 
-// refuseTimeoutParameter points a caller who has guessed a parameter for the timeout to the header.
+// refuseTimeoutParameter refuses ?timeout, ?wait and ?wait_ms, unless they are fields of the input.
+// The error directs the client to the Drystone-Timeout header.
 func (s *serviceRoute) refuseTimeoutParameter(x *Exchange) bool {
 	if x.r.URL.RawQuery == "" {
 		return true
@@ -112,14 +113,14 @@ func (s *serviceRoute) refuseParameters(x *Exchange) bool {
 		"in the body, and no parameters.", s.Name)
 	if x.r.URL.Query().Has("consistency") {
 		e.Detail = "The operation " + s.Name + " is a write, but was called as a read."
-		e.Next = "Call it as a write: by POST without parameters, or with Write in Go."
+		e.Next = "Send a POST without query parameters, or use Write in the Go client."
 	} else if s.input.Kind != "null" {
 		e.Next = "Send an input such as " + string(s.input.Example()) + "."
 	}
 	return x.Fail(e)
 }
 
-// operationPaths lists the paths of the service's operations, or the first of many.
+// operationPaths lists the paths of the service's first 20 operations, for an error message.
 func (x *Exchange) operationPaths() string {
 	const limit = 20
 	var paths []string

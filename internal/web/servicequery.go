@@ -12,14 +12,14 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// The input of a service's read may be in the query string, so that curl and browsers need no body:
-// the fields of an object by their names, and any other input as ?value.
+// A service's read may take its input in the query string, so that curl and browsers need no body.
+// If the input is an object, each field is a parameter. Any other input is passed as ?value=….
 
-// inputParameter is the parameter for an input that has no fields.
+// inputParameter is the query parameter for an input without fields, such as a number or string.
 const inputParameter = "value"
 
-// queryFields returns the parts of an operation's input that the query string may hold. A field
-// that is named like one of readParameters can only be sent in a body.
+// queryFields returns the input fields of a read that may be sent as query parameters, with their
+// types. A field whose name is in readParameters, such as consistency, can only be sent in a body.
 func queryFields(op *operation.Description) map[string]jsonvalue.TypeInfo {
 	in := jsonvalue.InfoOf(op.Input)
 	switch {
@@ -34,7 +34,7 @@ func queryFields(op *operation.Description) map[string]jsonvalue.TypeInfo {
 	return in.Properties
 }
 
-// findField finds a field by its name in any letter case, as a JSON body does.
+// findField returns the input field for a query parameter. Like JSON decoding, it ignores case.
 func (s *serviceRoute) findField(name string) (field string, ok bool) {
 	if _, ok := s.query[name]; ok {
 		return name, true
@@ -47,13 +47,14 @@ func (s *serviceRoute) findField(name string) (field string, ok bool) {
 	return "", false
 }
 
-// readQuery reads the query string of a read. It returns the input in it as JSON, or nil.
+// readQuery parses the query string of a read. It returns the operation's input as JSON, or nil if
+// the query string has no input.
 func (s *serviceRoute) readQuery(x *Exchange) (input []byte, ok bool) {
 	known := slices.Sorted(maps.Keys(s.query))
 	for _, name := range slices.Sorted(maps.Keys(x.r.URL.Query())) {
 		switch _, isField := s.findField(name); {
 		case slices.Contains(known, name), slices.Contains(readParameters, name):
-		case isField: // in another letter case
+		case isField: // an input field, spelled in a different case
 			known = append(known, name)
 		case !x.Check(x.api.gateway.InNewerRelease(s.Name, name)):
 			return nil, false
@@ -69,7 +70,8 @@ func (s *serviceRoute) readQuery(x *Exchange) (input []byte, ok bool) {
 	return s.encodeInput(&p), p.OK()
 }
 
-// encodeInput converts the parameters that belong to the input to JSON; nil if there are none.
+// encodeInput builds the operation's JSON input from the query parameters. It returns nil if no
+// parameter is an input field.
 func (s *serviceRoute) encodeInput(p *Parameters) []byte {
 	input := map[string]json.RawMessage{}
 	for _, name := range slices.Sorted(maps.Keys(p.values)) {

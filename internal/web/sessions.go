@@ -26,8 +26,8 @@ func (a *API) addSessions() {
 	})
 }
 
-// beginOutsideSession starts a write that manages sessions or requests. It takes no arguments, and
-// cannot itself be part of a session.
+// beginOutsideSession is BeginWrite for the routes under /v1/sessions and /v1/requests. It also
+// refuses session headers, query parameters and body fields, none of which those writes accept.
 func (x *Exchange) beginOutsideSession() bool {
 	if !x.BeginWrite() {
 		return false

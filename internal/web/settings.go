@@ -25,7 +25,8 @@ var settingFields = []struct {
 	{"request_retention_ms", 1, 1 << 53},
 }
 
-// changeSettings changes the settings in the body, and keeps the others.
+// changeSettings updates the cluster-wide settings that the body names. The others keep their
+// values.
 func changeSettings(x *Exchange) {
 	var change api.SettingsChange
 	var fields []webjson.Field

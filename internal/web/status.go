@@ -20,7 +20,8 @@ func (a *API) addStatus() {
 // are down would only make things worse.
 func sendOK(x *Exchange) { x.Send(http.StatusOK, TextType, []byte("ok\n")) }
 
-// showStatus sends the node's status, after waiting for the index in ?applied.
+// showStatus sends the node's status. With ?applied=N, it first waits until the node has applied
+// log index N.
 func showStatus(x *Exchange) {
 	if !x.Begin() {
 		return

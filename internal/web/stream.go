@@ -14,10 +14,10 @@ import (
 // KeepAlive.
 const KeepAliveInterval = 15 * time.Second
 
-// KeepAlive is an empty comment, which clients ignore.
+// KeepAlive is an empty comment line in a stream of server-sent events. Clients ignore it.
 var KeepAlive = webjson.Literal([]byte(":\n\n"))
 
-// streamTimeoutFactor is how many times the write timeout a client may go without reading events.
+// A stream is closed if its client reads nothing for streamTimeoutFactor times API.writeTimeout.
 const streamTimeoutFactor = 6
 
 var streamType = []string{"text/event-stream"}
@@ -37,13 +37,15 @@ func (x *Exchange) StartStream() (ctx context.Context, end func(), ok bool) {
 	return ctx, func() { stop(); cancel() }, true
 }
 
-// SendEvents sends events and flushes them. It returns false if the client has stopped reading, or
-// when abort ends.
+// SendEvents writes server-sent events and flushes them. It returns false if the client has stopped
+// reading, or if abort is canceled.
 func (x *Exchange) SendEvents(abort context.Context, events webjson.Renderer) bool {
 	c := http.NewResponseController(x.w)
 	return events.Stream(func(piece []byte) bool {
 		_ = c.SetWriteDeadline(time.Now().Add(streamTimeoutFactor * x.api.writeTimeout))
-		if abort.Err() != nil { // checked second, or the line above could undo InterruptOn
+		// Check abort after setting the deadline. In the other order, the new deadline could overwrite
+		// the expired one that InterruptOn has just set.
+		if abort.Err() != nil {
 			return false
 		}
 		_, err := x.w.Write(piece)
@@ -51,7 +53,7 @@ func (x *Exchange) SendEvents(abort context.Context, events webjson.Renderer) bo
 	}) && c.Flush() == nil
 }
 
-// InterruptOn makes a blocked SendEvents fail when abort ends. Call stop before the handler
+// InterruptOn makes a blocked SendEvents fail when abort is canceled. Call stop before the handler
 // returns.
 func (x *Exchange) InterruptOn(abort context.Context) (stop func()) {
 	done := make(chan struct{})
@@ -68,6 +70,6 @@ func (x *Exchange) InterruptOn(abort context.Context) (stop func()) {
 
 // FailEventID sends the error for an invalid Last-Event-ID header.
 func (x *Exchange) FailEventID() bool {
-	return x.Failf(gateway.CodeBadRequest, "The Last-Event-ID is %s; it must be the ID of an event.",
-		words.Quote(x.r.Header.Get("Last-Event-ID")))
+	return x.Failf(gateway.CodeBadRequest, "The Last-Event-ID is %s; it must be an ID that this "+
+		"route has sent with an event.", words.Quote(x.r.Header.Get("Last-Event-ID")))
 }

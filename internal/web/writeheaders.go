@@ -27,8 +27,10 @@ func (x *Exchange) checkWriteHeaders(route *Route) bool {
 		Advise("To apply the request unconditionally, send it without that header."))
 }
 
-// isUnconditional reports whether a write has no precondition, or a * that holds whenever the write
-// has an effect. The target of a PUT or DELETE exists then; a POST creates something new.
+// isUnconditional reports whether a write's precondition headers can safely be ignored: either
+// there are none, or they are true whenever the write has an effect. That is the case for
+// "If-Match: *" (the target exists), and for "If-None-Match: *" on a POST (which creates something
+// new).
 func (x *Exchange) isUnconditional() bool {
 	match, noneMatch := x.r.Header["If-Match"], x.r.Header["If-None-Match"]
 	if noneMatch == nil {

@@ -17,24 +17,25 @@ import (
 )
 
 const (
-	// maxDelayMs is how much later than those of other nodes a node's events may arrive.
+	// maxDelayMs is how long an event is held back before it is written, so that earlier events that
+	// arrive late from other nodes can be sorted in before it.
 	maxDelayMs = 1000
 	// silenceTimeout is how long a stream may be silent before the recorder tries another node. A
 	// running node sends events all the time.
 	silenceTimeout = 2 * time.Second
-	// reconnectBackoff is the delay after all nodes have failed.
+	// reconnectBackoff is the delay before the recorder tries all nodes again.
 	reconnectBackoff = 100 * time.Millisecond
 )
 
 // Recorder is a recording in progress. A nil Recorder ignores all calls.
 type Recorder struct {
 	file *events.File
-	at   events.Cursor // used only by run
+	at   events.Cursor // position in the event stream; only the goroutine in run uses it
 	stop context.CancelFunc
 	done chan struct{}
 
 	mu      sync.Mutex
-	pending []timedLine // not written yet, ascending by time
+	pending []timedLine // events that are not written yet, oldest first
 }
 
 type timedLine struct {
@@ -42,9 +43,10 @@ type timedLine struct {
 	line []byte
 }
 
-// Start starts to record a cluster, beginning with the events that its nodes still hold. addresses
-// are the nodes' HTTP addresses, as host:port. Any node relays the events of all, and the recorder
-// moves to the next one if it fails. path and source are as for events.Create.
+// Start starts to record a cluster, beginning with the past events that its nodes still hold.
+// addresses are the nodes' HTTP addresses, as host:port. Every node relays the events of the whole
+// cluster, so the recorder reads from one node, and moves to the next if that node fails. path and
+// source are passed to events.Create.
 func Start(path, source string, nodes []uint64, addresses []string) (*Recorder, error) {
 	file, err := events.Create(path, source, nodes)
 	if err != nil {
@@ -56,7 +58,8 @@ func Start(path, source string, nodes []uint64, addresses []string) (*Recorder, 
 	return r, nil
 }
 
-// Add records an event that happens now and that no node reports. node may be 0.
+// Add records an event that the caller has observed itself and that no node reports, with the
+// current time. node is the node that the event concerns, or 0.
 func (r *Recorder) Add(node uint64, b events.Body) {
 	if r != nil {
 		r.insert([][]byte{events.Event{At: time.Now().UnixMicro(), Node: node, Of: b}.Append(nil)})
@@ -96,7 +99,8 @@ func (r *Recorder) follow(ctx context.Context, address string) {
 	defer cancel()
 	silent := time.AfterFunc(silenceTimeout, cancel)
 	defer silent.Stop()
-	// past_ms applies to the nodes that are not in the cursor yet.
+	// Ask for all stored events. For a node that Last-Event-ID lists, the stream ignores past_ms and
+	// resumes at that position.
 	url := fmt.Sprintf("http://%s/v1/events?past_ms=%d", address, events.MostPast.Milliseconds())
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -118,7 +122,8 @@ func (r *Recorder) follow(ctx context.Context, address string) {
 	}
 }
 
-// insert adds events in the order of time, and writes those that no late event can precede.
+// insert adds events to the pending list, sorted by time. It then writes the events that are more
+// than maxDelayMs older than the newest, because no late arrival can precede them.
 func (r *Recorder) insert(lines [][]byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -141,7 +146,7 @@ func (r *Recorder) write(n int) {
 	r.pending = slices.Delete(r.pending, 0, n)
 }
 
-// timeOf returns the time of an event, which is its first field; 0 if that is invalid.
+// timeOf returns the timestamp in an event's first JSON field, or 0 if it cannot be parsed.
 func timeOf(line []byte) float64 {
 	value, _, _ := bytes.Cut(bytes.TrimPrefix(line, []byte(`{"at":`)), []byte{','})
 	ms, _ := strconv.ParseFloat(string(value), 64)

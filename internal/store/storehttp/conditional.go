@@ -12,7 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// readPrecondition reads the If-Match or If-None-Match header of a write into its argument.
+// readPrecondition parses the If-Match or If-None-Match header of a write, and stores the condition
+// in the operation's argument.
 func (q *request) readPrecondition() bool {
 	header := q.Request().Header
 	matches, noneMatches := header["If-Match"], header["If-None-Match"]
@@ -23,10 +24,10 @@ func (q *request) readPrecondition() bool {
 	dst := matchField(q.fields)
 	switch {
 	case dst == nil && q.operation.MinVersion == 0 && match+noneMatch == "*":
-		return true // release 0.1 accepted this on its routes
+		return true // release 0.1 accepted a * on its routes, and its clients may still send one
 	case dst == nil:
-		return q.Fail(invalid("The request has If-Match or If-None-Match, which only PUT and DELETE of " +
-			"a key support. POST /v1/txn runs any operation under a condition."))
+		return q.Fail(invalid("If-Match and If-None-Match are not supported on this write, only on " +
+			"PUT and DELETE of a key. To make another operation conditional, use POST /v1/txn."))
 	case matches != nil && noneMatches != nil:
 		return q.Fail(invalid("The request has both If-Match and If-None-Match; send only one of them."))
 	case noneMatch == "*":
@@ -47,11 +48,12 @@ func (q *request) readPrecondition() bool {
 	return q.Check(e)
 }
 
-// maxMatchTags bounds the ETags in the If-Match of a write, which go into the log.
+// maxMatchTags limits the number of ETags in a write's If-Match header, because all of them are
+// stored in the log entry.
 const maxMatchTags = 128
 
-// parseIfMatch parses the If-Match of a write. In a list, a
-// quoted tag that is not a revision is valid and matches nothing.
+// parseIfMatch parses the If-Match header of a write. A single ETag must be a revision. A list may
+// also contain other quoted ETags, which never match.
 func parseIfMatch(header string) (m operation.Match, e *gateway.Error) {
 	if header == "*" {
 		return operation.Present, nil
@@ -78,7 +80,8 @@ func parseIfMatch(header string) (m operation.Match, e *gateway.Error) {
 
 var quotedTag = regexp.MustCompile(`^(W/)?"[^"]*"$`)
 
-// splitTags returns the items of a list of ETags, without empty ones. A tag may hold a comma.
+// splitTags splits a comma-separated list of ETags, and drops empty items. A comma inside quotes is
+// part of its ETag.
 func splitTags(list string) (tags []string) {
 	start, inQuotes := 0, false
 	for i := 0; i <= len(list); i++ {
@@ -95,7 +98,8 @@ func splitTags(list string) (tags []string) {
 	return tags
 }
 
-// matchField returns the field that takes the condition; nil: the operation has none.
+// matchField returns the argument's field for an If-Match or If-None-Match condition, or nil if the
+// operation cannot be conditional.
 func matchField(fields []operation.Field) *operation.Match {
 	for _, f := range fields {
 		if at, ok := f.Value.(*operation.Match); ok {
@@ -105,7 +109,7 @@ func matchField(fields []operation.Field) *operation.Match {
 	return nil
 }
 
-// matches reports whether the If-Match or If-None-Match header of a read includes a revision.
+// matches reports whether the named header, If-Match or If-None-Match, is * or lists the revision.
 func (q *request) matches(header string, revision uint64) bool {
 	tags := splitTags(strings.Join(q.Request().Header[header], ","))
 	return slices.ContainsFunc(tags, func(tag string) bool {
@@ -114,7 +118,8 @@ func (q *request) matches(header string, revision uint64) bool {
 	})
 }
 
-// parseTag parses an ETag such as r12, with or without quotes. A proxy may have marked it as weak.
+// parseTag returns the revision number in an ETag such as r12, with or without quotes. It ignores
+// the prefix W/, which a proxy may have added.
 func parseTag(tag string) (op uint64, ok bool) {
 	return parseRevision(strings.Trim(strings.TrimPrefix(tag, "W/"), `"`))
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/web/webjson"
 )
 
-// readQuery sets the fields that are query parameters.
+// readQuery fills in the argument's fields that come from query parameters.
 func readQuery(p *web.Parameters, fields []operation.Field) bool {
 	for _, f := range fields {
 		if f.In != operation.Query {
@@ -31,14 +31,14 @@ func readQuery(p *web.Parameters, fields []operation.Field) bool {
 	}
 	for _, f := range fields {
 		if s, ok := f.Value.(*string); ok && f.In == operation.Query && len(*s) > store.MaxNameBytes {
-			p.Failf("The parameter %s has %d bytes; a name has at most %d.", f.Name, len(*s),
+			p.Failf("The parameter %s is too long: %d bytes; the limit is %d.", f.Name, len(*s),
 				store.MaxNameBytes)
 		}
 	}
 	return p.OK()
 }
 
-// readBody sets the fields that are in the body of a write.
+// readBody fills in the argument's fields that come from the body of a write.
 func (q *request) readBody() bool {
 	if txn, ok := q.argument.(*store.Txn); ok {
 		return q.readTxn(txn)
@@ -56,7 +56,8 @@ func (q *request) readBody() bool {
 	return q.ReadOptions(fields...) && q.checkOptions()
 }
 
-// checkOptions validates the options from the body, and applies their limits.
+// checkOptions validates the fields of a JSON body, such as wait_ms and count, and sets how long
+// the call may block.
 func (q *request) checkOptions() bool {
 	if q.waitMs > maxWaitMs {
 		return q.Failf(gateway.CodeBadRequest, "wait_ms is %d; the maximum is %d (one day).", q.waitMs,
@@ -73,7 +74,8 @@ func (q *request) checkOptions() bool {
 	return q.Check(checkNumbers(q.fields))
 }
 
-// checkNumbers returns an error if a required number is missing, and caps each at its maximum.
+// checkNumbers returns an error if a required numeric field is missing. It lowers any number that
+// exceeds its field's maximum to that maximum.
 func checkNumbers(fields []operation.Field) *gateway.Error {
 	for _, f := range fields {
 		if f.In == operation.Body && f.Missing() {
@@ -86,8 +88,9 @@ func checkNumbers(fields []operation.Field) *gateway.Error {
 	return nil
 }
 
-// jsonField returns the reader of an argument's field. Values are stored in values instead, because
-// a later field may declare them as base64.
+// jsonField returns the JSON parser for one field of an operation's argument. The values to push or
+// put go into *values and not into the argument, because a later "encoding" field may require
+// base64 decoding. wait_ms goes into *waitMs.
 func jsonField(f operation.Field, values *[][]byte, waitMs *uint64) webjson.Field {
 	switch v := f.Value.(type) {
 	case *[][]byte:

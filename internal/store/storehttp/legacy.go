@@ -16,10 +16,10 @@ import (
 // The six legacy routes are POST requests with one line of text in each direction. They work on the
 // same stacks as the /v1 routes, and their responses link to those.
 
-// legacyRoute is a route whose body is the name of a stack, and for a push a comma and a value.
+// legacyRoute is a plain-text route such as /sPop. Its body is STACK, or STACK,VALUE for a push.
 type legacyRoute struct {
 	path      string
-	operation string // its name in store.Operations
+	operation string // name of the equivalent operation in store.Operations
 	encode    func(stack string, value []byte) []byte
 	send      func(x *web.Exchange, stack string, reply *store.Reply)
 }
@@ -72,7 +72,8 @@ func (l legacyRoute) readLine(x *web.Exchange) (stack string, value []byte, ok b
 	if !x.BeginWrite() {
 		return "", nil, false
 	}
-	// The limit for JSON leaves space for a name and a comma besides the largest value.
+	// The body is not JSON, but it gets the larger size limit of JSON bodies, because it holds a stack
+	// name and a comma in addition to a value of the maximum size.
 	line, ok := x.ReadBody(gateway.JSON)
 	line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
 	switch {

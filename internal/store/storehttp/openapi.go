@@ -1,4 +1,3 @@
-// Package storehttp is the HTTP interface of the built-in store.
 package storehttp
 
 import (
@@ -10,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 )
 
-// The handwritten parts of the document: the legacy routes, watches, and the components that the
-// store's operations refer to.
+// These are the handwritten parts of the OpenAPI document. They describe the legacy routes,
+// watches, and the components that the store's generated operations refer to.
 var (
 	//go:embed store.json
 	stacksDocument []byte

@@ -18,8 +18,8 @@ type request struct {
 	*web.Exchange
 	operation *store.Operation
 	argument  operation.Argument
-	fields    []operation.Field // of argument
-	name      string            // in the path; "" if the route has none
+	fields    []operation.Field // pointers to the fields of argument
+	name      string            // object name from the path; "" if the route has none
 	wantsRaw  bool              // the response is the bare value, not JSON
 	waitMs    uint64
 }
@@ -38,7 +38,8 @@ func serve(x *web.Exchange, o *store.Operation) {
 		return
 	}
 	reply, e := storeapi.Reply(&x.Call)
-	// A client can start a watch at the op that a read reflects. A transaction may have read keys.
+	// Drystone-Op is the sequence number of the last write that the result reflects. A client can
+	// start a watch there without missing a change. Transactions get it because they may read keys.
 	if op := x.Call.Result.Op; op > 0 && (o.Read || e == nil && isTransaction(o)) {
 		x.Header()["Drystone-Op"] = []string{strconv.FormatUint(op, 10)}
 	}
@@ -59,7 +60,8 @@ func (q *request) readPath() (ok bool) {
 	return true
 }
 
-// readArgument reads all fields except the name.
+// readArgument reads the operation's argument from the query string, headers and body. readPath has
+// already read the name.
 func (q *request) readArgument() bool {
 	var parameters []string
 	for _, f := range q.fields {
@@ -125,8 +127,8 @@ func sendEmpty(x *web.Exchange) {
 
 var varyAccept = []string{"Accept"}
 
-// acceptsRaw reports whether the Accept header prefers raw bytes to JSON. It sets the Vary header,
-// because the response depends on the result.
+// acceptsRaw reports whether the Accept header prefers raw bytes to JSON. It also sets Vary:
+// Accept, because the response's format depends on that header.
 func acceptsRaw(x *web.Exchange) bool {
 	x.Header()["Vary"] = varyAccept
 	raw, asJSON := 0.0, 0.0

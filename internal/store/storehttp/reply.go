@@ -10,12 +10,14 @@ import (
 	"github.com/drystone-store/drystone/internal/web/webjson"
 )
 
-// response is everything from which the JSON of a reply is rendered.
+// response holds the data needed to render a store reply as JSON.
 type response struct {
-	name     string // from the request
-	reply    *store.Reply
-	index    uint64
-	steps    []store.Step // of a transaction; nil if only the stored reply is known
+	name  string // the object's name, taken from the request
+	reply *store.Reply
+	index uint64
+	// steps are the steps that a transaction has executed. They are nil when a stored reply is
+	// rendered without its request.
+	steps    []store.Step
 	inBase64 bool
 	out      *webjson.Pieces
 	// appendResults is response.results. replyFields cannot refer to that method directly, because
@@ -23,7 +25,7 @@ type response struct {
 	appendResults func(a *response, dst []byte) []byte
 }
 
-// replyFields has a function that appends the value of each field that a reply can have.
+// replyFields maps the name of each reply field to a function that appends its JSON value.
 var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"name": func(dst []byte, a *response) []byte {
 		return webjson.AppendString(dst, a.name)
@@ -87,16 +89,17 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	},
 }
 
-// formatRevision returns the revision of a key that was last changed by op.
+// formatRevision formats a key's revision, such as "r12". op is the sequence number of the write
+// that last changed the key.
 func formatRevision(op uint64) string { return "r" + strconv.FormatUint(op, 10) }
 
-// appendReply appends an object with these fields of a reply.
+// appendReply appends a reply as a JSON object with the named fields.
 func appendReply(dst []byte, fields []string, a response) []byte {
 	a.inBase64 = webjson.NeedsBase64(a.reply.Values...) || !utf8.ValidString(a.reply.Next)
 	a.appendResults = (*response).results
 	for i, f := range fields {
 		if f == "reserved" && a.reply.Reserved == 0 {
-			continue // only a stack with leases has this field
+			continue // omitted unless some of the stack's values are reserved
 		}
 		dst = append(dst, "{,"[min(i, 1)], '"')
 		dst = append(append(dst, cmp.Or(replySchemas[f].name, f)...), `":`...)
@@ -119,7 +122,7 @@ func appendStacks(dst []byte, stacks []store.StackInfo, out *webjson.Pieces) []b
 	return append(dst, ']')
 }
 
-// results appends the reply to each step of a transaction.
+// results appends a JSON array with the result of each step of a transaction.
 func (a *response) results(dst []byte) []byte {
 	dst = append(dst, '[')
 	for i, s := range a.reply.Txn.Steps {
@@ -134,7 +137,8 @@ func (a *response) results(dst []byte) []byte {
 	return append(dst, ']')
 }
 
-// appendStack appends an item of a list of stacks. A name from another protocol may be any bytes.
+// appendStack appends one entry of a stack listing. A name that is not valid UTF-8, which a
+// protocol other than HTTP may have created, is encoded in base64.
 func appendStack(dst []byte, name string, size uint64, out *webjson.Pieces) []byte {
 	inBase64 := !utf8.ValidString(name)
 	dst = webjson.AppendValue(append(dst, `{"name":`...), name, inBase64, out)

@@ -29,7 +29,8 @@ func AddOperation(a *web.API, o *store.Operation) {
 	route.Conditional = true
 }
 
-// formatStored is the store's web.StoredFormatter.
+// formatStored renders a store reply from the deduplication table, for /v1/requests/{id}. It
+// implements web.StoredFormatter.
 func formatStored(r api.Result) (webjson.Renderer, *gateway.Error, bool) {
 	reply, err := store.DecodeReply(r.Reply)
 	if err != nil || reply.Kind == 0 {
@@ -41,7 +42,9 @@ func formatStored(r api.Result) (webjson.Renderer, *gateway.Error, bool) {
 	}, storeapi.StoredError(&reply), true
 }
 
-// storedFields returns the fields of an operation's reply that can be shown without its request.
+// storedFields returns the reply fields that /v1/requests/{id} shows for an operation. The
+// deduplication table keeps only the reply, so fields that are copied from the request are left
+// out.
 func storedFields(o *store.Operation) []string {
 	if o.LookupReply != nil {
 		return o.LookupReply

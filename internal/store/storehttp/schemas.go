@@ -25,18 +25,20 @@ func arrayOf(items openapi.Schema) openapi.Schema {
 	return openapi.Schema{Type: "array", Items: &items}
 }
 
-// closedObject returns the schema of an object that allows only the properties that are set later.
+// closedObject returns an object schema that forbids unknown properties. The caller adds the known
+// ones.
 func closedObject() openapi.Schema {
 	return openapi.Schema{Type: "object", AdditionalProperties: new(false)}
 }
 
-// fieldSchema returns the schema of a field of an argument. The field's value is the default.
+// fieldSchema returns the schema of one field of an operation's argument. The field's current value
+// becomes the schema's default.
 func fieldSchema(f operation.Field) openapi.Schema {
 	var s openapi.Schema
 	switch v := f.Value.(type) {
 	case *uint64:
 		s = openapi.Schema{Type: "integer", Minimum: &f.Least}
-		if f.In == operation.Query { // in a body, a larger number is clamped
+		if f.In == operation.Query { // in a body, a larger number is valid and is clamped
 			s.Maximum = f.Most
 		}
 		if !f.Missing() {
@@ -66,13 +68,13 @@ func fieldSchema(f operation.Field) openapi.Schema {
 	default:
 		return stringSchema
 	}
-	if f.In == operation.Body { // a parameter has its description beside its schema
+	if f.In == operation.Body { // a query parameter is described in its Parameter instead
 		s.Description = f.About
 	}
 	return s
 }
 
-// The descriptions of a body that holds several values, and of a body that holds one.
+// These are the OpenAPI descriptions of a request body with several values, and with one value.
 const (
 	valuesBody = `With the type application/json or …+json, the body is an object with values, in UTF-8 ` +
 		`with or without a byte-order mark: curl --json '{"values":["1","2"]}'. With any other type, ` +
@@ -81,13 +83,13 @@ const (
 		"an object with the field value. "
 )
 
-// encodingField is the schema of the field that accompanies values in a request.
+// encodingField is the schema of the request field "encoding", which marks values as base64.
 var encodingField = openapi.Schema{
 	Enum:        []string{"", "base64"},
-	Description: "base64 if all values are base64-encoded bytes. An empty string means no encoding.",
+	Description: "Set to base64 if the values are base64-encoded. Omit it or leave it empty for text.",
 }
 
-// requestBody returns the body of a write whose argument has these fields.
+// requestBody returns the OpenAPI request body of a write whose argument has these fields.
 func requestBody(fields []operation.Field) *openapi.RequestBody {
 	object := closedObject()
 	values, hasSteps := "", false // values is the body's description, if it holds values
@@ -124,11 +126,11 @@ func requestBody(fields []operation.Field) *openapi.RequestBody {
 	}
 }
 
-// replySchemas describes each field that a declaration can name in operation.Description.Reply.
+// replySchemas has the schema of each reply field that operation.Description.Reply can list.
 var replySchemas = map[string]struct {
 	schema  openapi.Schema
-	name    string // the field's name in JSON, if it differs
-	strings bool   // it holds strings, so the reply may have the field "encoding"
+	name    string // name in the JSON reply, if it differs from the map key
+	strings bool   // the field holds strings, so the reply may also have "encoding"
 }{
 	"name":      {schema: stringSchema, strings: true},
 	"size":      {schema: openapi.SchemaRef("Count")},
@@ -152,13 +154,14 @@ var replySchemas = map[string]struct {
 		Type: "integer", Description: "How many times the value was delivered, including this time.",
 	}},
 	"next": {strings: true, schema: openapi.Schema{
-		Type: "string", Description: "Pass this as after to get the next page; empty on the last page.",
+		Type:        "string",
+		Description: "Pass this as the parameter `after` to get the next page; empty on the last page.",
 	}},
 }
 
 // replySchema returns the schema of a reply with these fields.
 func replySchema(fields []string) openapi.Schema {
-	if slices.Contains(fields, "name") { // only a stack's description includes its name
+	if slices.Contains(fields, "name") { // only a reply that describes a stack has a name
 		return openapi.SchemaRef("Stack")
 	}
 	object, hasStrings := closedObject(), false
@@ -178,10 +181,12 @@ func replySchema(fields []string) openapi.Schema {
 	return object
 }
 
-// stepSchemas returns the schemas of a transaction's steps and results: one of each for every
-// operation, and Step and StepResult, which allow any of them.
+// stepSchemas returns the schemas for transactions. Each operation gets a schema for its step and
+// one for its result, such as PushStep and PushResult. Step and StepResult are their unions.
 func stepSchemas() (schemas openapi.Object[openapi.Schema]) {
-	anyStep := openapi.Schema{Description: "One operation, with the fields of its route."}
+	anyStep := openapi.Schema{
+		Description: "One operation of a transaction, with the same fields as its own route.",
+	}
 	anyResult := openapi.Schema{Description: "The result of the step at the same position."}
 	for _, o := range stepOperations {
 		step, result := capitalize(o.Name)+"Step", capitalize(o.Name)+"Result"
@@ -195,8 +200,8 @@ func stepSchemas() (schemas openapi.Object[openapi.Schema]) {
 	return schemas
 }
 
-// stepSchema returns the schema of an operation as a step. The name in its path and its query
-// parameters are JSON fields there.
+// stepSchema returns the schema of an operation as a transaction step. A step has no URL, so the
+// operation's path and query parameters become JSON fields.
 func stepSchema(o *store.Operation) openapi.Schema {
 	object := closedObject()
 	object.Required = []string{"do"}

@@ -11,7 +11,7 @@ import (
 // In JSON, a step of a transaction is an operation with the fields of its route, such as
 // {"do":"put","key":"color","value":"red"}.
 
-// stepOperations are the operations that can be a step.
+// stepOperations are the operations that a transaction can contain: all but a transaction.
 var stepOperations = slices.DeleteFunc(slices.Clone(store.Operations.All), isTransaction)
 
 func isTransaction(o *store.Operation) bool { return o.Type == "transaction" }
@@ -19,7 +19,8 @@ func isTransaction(o *store.Operation) bool { return o.Type == "transaction" }
 // takesName reports whether an operation acts on one named stack, key or decision.
 func takesName(o *store.Operation) bool { return strings.Contains(o.Route, "{name}") }
 
-// nameField returns the field of a step that holds the object's name, and so implies its type.
+// nameField returns the JSON field in which a transaction step names its object: "stack", "key", or
+// "name" for a decision.
 func nameField(o *store.Operation) string {
 	if o.Type == "decision" {
 		return "name"
@@ -35,8 +36,8 @@ func stepVerb(o *store.Operation) string {
 	return strings.TrimSuffix(o.Name, capitalize(o.Type))
 }
 
-// stepFields returns the fields that an operation has in a step. A step has no conditions of its
-// own, and cannot wait.
+// stepFields returns the argument's fields that are allowed in a transaction step. It omits
+// If-Match conditions and wait_ms: only the whole transaction has conditions, and it never blocks.
 func stepFields(a operation.Argument) []operation.Field {
 	return slices.DeleteFunc(a.Fields(), func(f operation.Field) bool {
 		_, waits := f.Value.(operation.Wait)

@@ -17,8 +17,8 @@ import (
 func (q *request) readTxn(txn *store.Txn) bool {
 	body, ok := q.ReadBody(gateway.JSON)
 	if ok && len(body) == 0 {
-		return q.Fail(gateway.NewError(gateway.CodeEmptyBody, "The request has no body, which must hold "+
-			"the transaction.").Advise("Send the transaction as JSON: " + q.Curl("--json @FILE")))
+		return q.Fail(gateway.NewError(gateway.CodeEmptyBody, "The request body is empty; it must "+
+			"contain the transaction.").Advise("Send the transaction as JSON: " + q.Curl("--json @FILE")))
 	}
 	return ok && q.ParseJSON(body, []webjson.Field{
 		listField("if", &txn.If, readCondition), stepsField("then", &txn.Then),
@@ -48,9 +48,9 @@ func listField[T any](
 	}}
 }
 
-// stepsField returns a field that holds a branch of a transaction.
+// stepsField returns the parser for the list of steps in a transaction's "then" or "else".
 func stepsField(name string, dst *[]store.Step) webjson.Field {
-	values := 0 // in all steps of the branch
+	values := 0 // number of values in all steps of this list so far
 	return listField(name, dst, func(r *webjson.Reader, s *store.Step) *gateway.Error {
 		return readStep(r, s, &values)
 	})
@@ -60,7 +60,8 @@ func invalid(format string, args ...any) *gateway.Error {
 	return gateway.Errorf(gateway.CodeBadRequest, format, args...)
 }
 
-// readCondition reads a condition: one name, and one test of it.
+// readCondition reads one condition of a transaction, such as {"key":"a","exists":true}. It must
+// name exactly one object and have exactly one test.
 func readCondition(r *webjson.Reader, c *store.Condition) *gateway.Error {
 	names, tests := 0, 0
 	name := func(field string, of store.Type) webjson.Field {
@@ -90,13 +91,14 @@ func readCondition(r *webjson.Reader, c *store.Condition) *gateway.Error {
 	case !validRevision:
 		return invalid(`The revision is %s; it must have the form "r12", as in replies.`, words.Quote(revision))
 	case names != 1 || tests != 1 || !c.Valid():
-		return invalid("A condition needs one name and one test: a key with value or revision, a stack " +
-			"with size, a decision's name with value, or any of them with exists.")
+		return invalid(`A condition must name one object and have one test. Valid pairs are "key" ` +
+			`with "value" or "revision", "stack" with "size", "name" (a decision) with "value", and ` +
+			`any of the three with "exists".`)
 	}
 	return nil
 }
 
-// onRead returns a field that calls seen before it is read.
+// onRead wraps the field f, so that seen is called if the field occurs in the JSON.
 func onRead(f webjson.Field, seen func()) webjson.Field {
 	return webjson.Field{Name: f.Name, Read: func(r *webjson.Reader) *gateway.Error {
 		seen()
@@ -104,8 +106,8 @@ func onRead(f webjson.Field, seen func()) webjson.Field {
 	}}
 }
 
-// readStep reads a step, and adds the number of its values to total. The fields that a step accepts
-// depend on its operation, which may come last in the object, so it is read twice.
+// readStep reads a transaction step, and adds the number of its values to total. It parses the
+// object twice: the valid fields depend on the operation in "do", which may be the last field.
 func readStep(r *webjson.Reader, s *store.Step, total *int) *gateway.Error {
 	o, has, e := scanStep(*r)
 	if e != nil {
@@ -142,8 +144,9 @@ func readStep(r *webjson.Reader, s *store.Step, total *int) *gateway.Error {
 	return nil
 }
 
-// scanStep returns the operation of the step at r, and the names of the step's fields. A verb such
-// as "get" has several operations, and the field that holds the name selects one.
+// scanStep looks ahead at the transaction step at r, and returns its operation and the set of
+// fields that it has. A verb such as "get" is ambiguous, so the field that names the object ("key",
+// "stack" or "name") selects the operation.
 func scanStep(r webjson.Reader) (found *store.Operation, has map[string]bool, e *gateway.Error) {
 	do, has := "", map[string]bool{}
 	fields := []webjson.Field{webjson.String("do", &do)}
@@ -164,12 +167,12 @@ func scanStep(r webjson.Reader) (found *store.Operation, has map[string]bool, e 
 		}
 	}
 	if found == nil {
-		return nil, nil, invalid("Unknown operation %s in the field do.", words.Quote(do))
+		return nil, nil, invalid("Unknown operation %s in the step's \"do\" field.", words.Quote(do))
 	}
 	return found, has, nil
 }
 
-// stepFieldNames are all fields that a step can have, except do.
+// stepFieldNames are all JSON fields that a transaction step can have, except "do".
 var stepFieldNames = func() []string {
 	names := []string{"key", "stack", "name", "value", "encoding"}
 	for _, o := range stepOperations {

@@ -10,7 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/web/webjson"
 )
 
-// readValues reads a body that holds values: the raw bytes of one, or a JSON object.
+// readValues reads the values to store from the body, which is either the raw bytes of one value or
+// a JSON object with the given fields.
 func (q *request) readValues(values *[][]byte, fields []webjson.Field) bool {
 	encoding, ok := q.BodyEncoding()
 	if !ok {
@@ -21,7 +22,7 @@ func (q *request) readValues(values *[][]byte, fields []webjson.Field) bool {
 	case !ok:
 		return false
 	case encoding == gateway.Raw && len(body) == 0 && !meansEmptyValue(q.Request()):
-		return q.Failf(gateway.CodeEmptyBody, "The request has no body, which must hold the value.")
+		return q.Failf(gateway.CodeEmptyBody, "The request body is empty; it must contain the value.")
 	case encoding == gateway.Raw:
 		*values = [][]byte{body}
 		return true
@@ -40,24 +41,25 @@ func (q *request) readValues(values *[][]byte, fields []webjson.Field) bool {
 	case e != nil:
 		return q.Fail(e)
 	case len(*values) == 0 && single:
-		return q.Failf(gateway.CodeBadRequest, "The object has no field value. To store the JSON "+
+		return q.Failf(gateway.CodeBadRequest, `The JSON body has no "value" field. To store the JSON `+
 			"itself, send it as application/octet-stream.")
 	case len(*values) == 0:
-		return q.Failf(gateway.CodeBadRequest, "There is nothing to %s: values must have at least one "+
-			"string.", q.operation.Name)
+		return q.Failf(gateway.CodeBadRequest, `There is nothing to %s: the "values" array must have `+
+			"at least one string.", q.operation.Name)
 	}
 	return q.Check(q.Gateway().CheckValues(*values))
 }
 
-// meansEmptyValue distinguishes an empty value from a forgotten one: the client must have declared
-// the body as bytes, and have sent one of length 0.
+// meansEmptyValue reports whether an empty body is a deliberate empty value and not a mistake. It
+// is deliberate if the client declared application/octet-stream and sent a body of length 0.
 func meansEmptyValue(r *http.Request) bool {
 	declared := strings.HasPrefix(r.Header.Get("Content-Type"), web.BytesType[0])
 	return declared && (r.Header.Get("Content-Length") != "" || len(r.TransferEncoding) > 0)
 }
 
-// readWithValues uses read to read an object with the fields and an optional "encoding":"base64",
-// and then decodes the values that the fields have stored.
+// readWithValues calls read to parse a JSON object that has the given fields and an optional
+// "encoding". The fields store their strings in *values. If the encoding is base64, readWithValues
+// then decodes those strings in place.
 func readWithValues(
 	values *[][]byte, fields []webjson.Field, read func(...webjson.Field) *gateway.Error,
 ) *gateway.Error {
@@ -69,8 +71,8 @@ func readWithValues(
 	return webjson.DecodeBase64(*values)
 }
 
-// setValues stores values in the field of an argument that takes them. It reports false if the
-// argument has such a field and values is empty.
+// setValues stores values in the argument's "value" or "values" field. It returns false if the
+// argument has such a field but values is empty.
 func setValues(fields []operation.Field, values [][]byte) bool {
 	for _, f := range fields {
 		switch v := f.Value.(type) {

@@ -18,34 +18,37 @@ import (
 	"github.com/drystone-store/drystone/internal/web/webjson"
 )
 
-// A watch streams key changes as server-sent events until the client disconnects. Any node serves
-// it, because what a node has applied is final, and the client can resume at any other node.
+// A watch streams key changes as server-sent events until the client disconnects. Any node can
+// serve it, because applied changes are committed, and the client can resume on any other node.
+// Every applied write has a sequence number, its op, which is the same on all nodes and serves as
+// the event ID.
 
 const (
-	// watchStale ends a watch on a node that has been out of date for so long, so that the client
-	// moves to another node.
+	// watchStale is how far a node may be out of date before it ends its watches, so that the clients
+	// move to another node.
 	watchStale = 10 * time.Second
-	// An idle watcher is sent the op that the node has reached. Otherwise it would resume at its last
-	// event, which changes of other keys may have pushed out of the history. That happens every
-	// watchProgress, or less often if the node would send more than one such ID per progressGap.
+	// A watch without changes still sends the node's latest position as an event ID. Otherwise the
+	// client would resume at its last event, which changes to other keys may have pushed out of the
+	// history. Each watch sends this ID every watchProgress. With many watches the interval grows, so
+	// that the node sends about one such ID per progressGap in total.
 	watchProgress = time.Second
 	progressGap   = 10 * time.Millisecond
 )
 
-// watchOperation describes the watch. Its queries only read how far the node is: the changes come
-// from the node's watch.Hub.
+// watchOperation describes the watch route to the gateway. The route sends a settings query only to
+// learn the position of the last applied write. The changes come from the node's watch.Hub.
 var watchOperation = &operation.Description{
 	Name: "watch", Route: "GET /v1/watch", Read: true, QueryKind: api.SettingsQuery,
 	MinVersion: store.WatchNeeds,
 }
 
-// watchStream is the exchange of a watch.
+// watchStream is one client's watch request and its streaming response.
 type watchStream struct {
 	*web.Exchange
 	hub     *watch.Hub
 	watcher *watch.Watcher
-	lost    context.Context // ends when the watcher has missed a change
-	lastID  uint64          // the op in the last ID that was sent
+	lost    context.Context // canceled when the watcher falls behind and misses a change
+	lastID  uint64          // sequence number in the last event ID that was sent
 	sentAt  time.Time
 }
 
@@ -83,7 +86,8 @@ func (w *watchStream) serve() {
 	w.run(after)
 }
 
-// start returns the position after which the watch begins.
+// start returns the position after which the watch begins. It comes from Last-Event-ID or ?from,
+// and defaults to the latest write. A position that the cluster has not reached is an error.
 func (w *watchStream) start(p *web.Parameters) (after watch.Position, ok bool) {
 	switch last := w.Request().Header.Get("Last-Event-ID"); {
 	case last != "":
@@ -98,30 +102,31 @@ func (w *watchStream) start(p *web.Parameters) (after watch.Position, ok bool) {
 		if after = watch.After(max(1, from) - 1); !p.OK() {
 			return after, false
 		}
-	default: // after every write that has been acknowledged
+	default: // start after all writes that have been acknowledged so far
 		op, ok := w.currentOp(api.Linearizable)
 		return watch.After(op), ok
 	}
 	op, ok := w.currentOp(api.Stale)
-	if ok && op < after.Op { // this node may lag behind the one that sent the ID
+	if ok && op < after.Op { // this node may lag behind the node that issued the event ID
 		delete(w.Header(), "Drystone-Stale-Ms")
 		op, ok = w.currentOp(api.Linearizable)
 	}
 	if ok && op < after.Op {
-		return after, w.Fail(storeapi.Compacted(fmt.Sprintf("The watch would start after op %d, but "+
-			"this cluster has only reached op %d. The ID comes from another cluster, or this cluster was "+
-			"reset.",
-			after.Op, op)))
+		return after, w.Fail(storeapi.Compacted(fmt.Sprintf("The watch would start after "+
+			"operation %d, but this cluster has only reached operation %d. The start position comes "+
+			"from another cluster, or this cluster was reset.", after.Op, op)))
 	}
 	return after, ok
 }
 
-// currentOp reads the op of the last applied request.
+// currentOp returns the sequence number of the last applied write, read with the given consistency.
 func (w *watchStream) currentOp(consistency api.Consistency) (uint64, bool) {
 	c := &w.Call
 	c.Options = api.ReadOptions{Consistency: consistency}
 	ok := w.Do(nil)
-	if ok && c.Result.Op == 0 && consistency != api.Stale { // a leader of release 0.2 has answered
+	// A leader that runs release 0.2 returns only the log index. Read the sequence number locally,
+	// once this node has applied that index.
+	if ok && c.Result.Op == 0 && consistency != api.Stale {
 		c.Options = api.ReadOptions{Consistency: api.Stale, MinIndex: c.Result.Index}
 		ok = w.Do(nil)
 	}
@@ -136,7 +141,8 @@ func (w *watchStream) run(after watch.Position) {
 	}
 	defer cancel()
 	defer w.InterruptOn(w.lost)()
-	// A client that reconnects before the first event must know where it began.
+	// Send the start position as an event ID, so that a client that reconnects before the first change
+	// misses nothing. A client that resumes in the middle of a write already has its ID.
 	first := fmt.Appendf(nil, "id: %d\n\n", after.Op)
 	if w.lastID = after.Op; after != watch.After(after.Op) {
 		first = []byte(":\n\n")
@@ -157,7 +163,7 @@ func (w *watchStream) run(after watch.Position) {
 		case <-ctx.Done():
 		}
 	}
-	if w.Gateway().IsDraining() { // the client resumes on another node, from this node's op
+	if w.Gateway().IsDraining() { // send a last event ID, from which the client can resume elsewhere
 		ctx, cancel := context.WithTimeout(w.Request().Context(), watchProgress)
 		defer cancel()
 		w.sendProgress(ctx)
@@ -174,8 +180,8 @@ func (w *watchStream) send(events webjson.Renderer) bool {
 	return w.SendEvents(w.lost, events)
 }
 
-// catchUp sends all pending changes. It returns false when the watch is over. A client that was
-// too slow then reconnects, and gets the error compacted.
+// catchUp sends all pending changes, and returns false if the watch must end. If it ends because
+// the client fell behind the history, the client gets the error "compacted" when it reconnects.
 func (w *watchStream) catchUp(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		changes, err := w.watcher.Next()
@@ -190,10 +196,10 @@ func (w *watchStream) catchUp(ctx context.Context) bool {
 	return false
 }
 
-// sendProgress sends the op that the node has reached, or a keep-alive if one is due. It returns
-// false when the watch is over.
+// sendProgress sends the sequence number of the last applied write as an event ID if it has
+// advanced, and otherwise a keep-alive if one is due. It returns false if the watch must end.
 func (w *watchStream) sendProgress(ctx context.Context) bool {
-	// The status is read first, so the watcher has all changes up to its op.
+	// Read the status before catchUp, so that all changes up to s.Op are sent before that ID.
 	s, ok := w.Gateway().LocalStatus()
 	switch {
 	case !ok || !w.catchUp(ctx):
@@ -214,8 +220,9 @@ var eventNames = map[store.Event]string{
 	store.Put: "put", store.Deleted: "delete", store.Expired: "expire",
 }
 
-// renderEvents renders the changes of whole ops. An event's ID is OP.PART, or only OP for the last
-// event of its op.
+// renderEvents renders changes as server-sent events. One write can change several keys, and
+// changes must not end in the middle of a write. The last event of a write has the ID OP, the
+// write's sequence number. Earlier events have OP.PART, where PART numbers the changes.
 func renderEvents(changes []store.Change) webjson.Renderer {
 	return func(dst []byte, out *webjson.Pieces) []byte {
 		for i, c := range changes {
@@ -242,7 +249,8 @@ func renderEvents(changes []store.Change) webjson.Renderer {
 	}
 }
 
-// parseEventID parses the ID of an event: OP or OP.PART.
+// parseEventID parses a watch's event ID: a write's sequence number such as "12", or "12.3" for one
+// of several changes that the write made.
 func parseEventID(id string) (after watch.Position, ok bool) {
 	first, second, hasPart := strings.Cut(id, ".")
 	op, err := strconv.ParseUint(first, 10, 63)

@@ -6,7 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Replies are appended by hand, without reflection, so equal results always give equal bytes.
+// Responses are encoded by hand, without reflection, so the same result always gives the same
+// bytes.
 
 const hexDigits = "0123456789abcdef"
 
@@ -63,7 +64,7 @@ func AppendValue[V string | []byte](dst []byte, value V, inBase64 bool, out *Pie
 			dst = base64.StdEncoding.AppendEncode(dst, []byte(value[:n]))
 		} else {
 			for back := 1; back < utf8.UTFMax && n < len(value) && !utf8.RuneStart(value[n]); back++ {
-				n-- // a step must not end within a character
+				n-- // do not split a UTF-8 character between two chunks
 			}
 			dst = appendEscaped(dst, value[:n])
 		}
@@ -84,8 +85,8 @@ func AppendValues(dst []byte, values [][]byte, inBase64 bool, out *Pieces) []byt
 	return append(dst, ']')
 }
 
-// NeedsBase64 reports whether any of the values is not valid UTF-8. All values of the same object
-// are then encoded in base64.
+// NeedsBase64 reports whether any of the values is not valid UTF-8. If so, the caller must encode
+// all of them in base64, because a JSON object has only one "encoding" field.
 func NeedsBase64(values ...[]byte) bool {
 	for _, v := range values {
 		if !utf8.Valid(v) {
@@ -95,10 +96,10 @@ func NeedsBase64(values ...[]byte) bool {
 	return false
 }
 
-// Base64Field ends an object whose values are in base64.
+// Base64Field is appended as the last field of a JSON object whose values are in base64.
 const Base64Field = `,"encoding":"base64"`
 
-// AppendNumber appends key, which is literal JSON, and then n.
+// AppendNumber appends key verbatim, such as `,"size":`, followed by n in decimal.
 func AppendNumber(dst []byte, key string, n uint64) []byte {
 	dst = append(dst, key...)
 	return strconv.AppendUint(dst, n, 10)

@@ -22,7 +22,8 @@ func String(name string, dst *string) Field {
 	}}
 }
 
-// SingleString returns a field that holds a string, which it stores as a list of one.
+// SingleString returns a field that holds one string. It stores the string as a one-element slice,
+// so that it can share a destination with Strings.
 func SingleString(name string, dst *[][]byte) Field {
 	return Field{name, func(r *Reader) *gateway.Error {
 		s, e := r.string("a string")

@@ -1,8 +1,9 @@
-// Package webjson reads the JSON bodies of HTTP requests strictly, and writes replies in pieces.
+// Package webjson parses the JSON bodies of HTTP requests strictly, and encodes responses in
+// chunks.
 //
-// encoding/json does not fit here. It ignores unknown and duplicate fields and replaces invalid
-// UTF-8, which would silently drop a misspelled option or change a value. And it builds a reply in
-// memory, where JSON can take six times the size of the values.
+// encoding/json is unsuitable for both. It accepts unknown and duplicate fields and replaces
+// invalid UTF-8, which would silently drop a misspelled option or change a value. It also builds a
+// whole response in memory, where escaping can make the values six times as large.
 package webjson
 
 import (
@@ -65,8 +66,8 @@ func invalid(format string, args ...any) *gateway.Error {
 	return gateway.Errorf(gateway.CodeBadRequest, format, args...)
 }
 
-// Object reads an object with at most 64 possible fields. An unknown or duplicate field is an
-// error.
+// Object reads a JSON object that may have the given fields, of which there must be at most 64. An
+// unknown or duplicate field is an error.
 func (r *Reader) Object(fields ...Field) *gateway.Error {
 	if e := r.expect('{', "an object, such as {…}"); e != nil {
 		return e
@@ -120,8 +121,8 @@ func unknownField(name string, fields []Field) *gateway.Error {
 	return gateway.Errorf(gateway.CodeUnknownField, "Unknown field %s; %s.", words.Quote(name), valid)
 }
 
-// Array reads an array, and calls item with the reader at each of its elements. expected describes
-// the array in an error.
+// Array reads an array, and calls item with the reader at each of its elements. If the value is not
+// an array, the error message describes it with expected, such as "an array of objects".
 func (r *Reader) Array(expected string, item func() *gateway.Error) *gateway.Error {
 	if e := r.expect('[', expected); e != nil {
 		return e
@@ -173,7 +174,8 @@ func (r *Reader) skipSpace() {
 	}
 }
 
-// peek returns the next byte, or 0 at the end. No token starts with 0.
+// peek returns the next byte without consuming it, or 0 at the end of the input. No JSON token
+// starts with a zero byte.
 func (r *Reader) peek() byte {
 	if r.pos == len(r.data) {
 		return 0
@@ -199,7 +201,7 @@ func (r *Reader) boolean(field string) (bool, *gateway.Error) {
 	return false, r.syntaxError("%s must be true or false, without quotes.", field)
 }
 
-// Uint reads an integer of at least minimum. field names it in an error.
+// Uint reads an integer of at least minimum into dst. field is the name used in error messages.
 func (r *Reader) Uint(field string, dst *uint64, minimum uint64) *gateway.Error {
 	digits := r.numeral()
 	if digits == "" {
@@ -218,7 +220,8 @@ func (r *Reader) Uint(field string, dst *uint64, minimum uint64) *gateway.Error 
 	return nil
 }
 
-// numeral consumes the characters that a number can consist of.
+// numeral consumes and returns all following characters that can occur in a JSON number, without
+// validating them.
 func (r *Reader) numeral() string {
 	start := r.pos
 	for isNumeral(r.peek()) {

@@ -2,20 +2,22 @@ package webjson
 
 import "sync"
 
-// JSON needs up to six bytes for each byte of a value, so a large reply is never built in full. It
-// is rendered into one buffer, which is sent and reused whenever it fills up.
+// JSON escaping can make a value six times as large, so a large response is never built in full. It
+// is rendered into one buffer, which is sent and reused whenever it fills up. Each full buffer is
+// called a piece.
 
-// PieceBytes is the size at which a buffer is sent.
+// PieceBytes is the size at which the buffered part of a response body is sent to the client.
 const PieceBytes = 32 << 10
 
-// stepBytes is how much of a value is encoded at a time. Base64 needs a multiple of 3.
+// stepBytes is how many bytes of a value are encoded between two calls of Flush. It is a multiple
+// of 3, so that base64 adds no padding in the middle of a value.
 const stepBytes = 3 << 10
 
-// Renderer appends a body to dst, and calls out.Flush between its parts. It may be called twice,
-// and must then append the same bytes.
+// Renderer appends a response body to dst. It calls out.Flush regularly, so that the buffer stays
+// small. It may be called twice, and must produce the same bytes each time.
 type Renderer func(dst []byte, out *Pieces) []byte
 
-// Literal returns a renderer of fixed bytes.
+// Literal returns a Renderer that produces the concatenation of parts.
 func Literal(parts ...[]byte) Renderer {
 	return func(dst []byte, out *Pieces) []byte {
 		for _, part := range parts {
@@ -28,14 +30,16 @@ func Literal(parts ...[]byte) Renderer {
 	}
 }
 
-// Pieces receives the full buffers of a Renderer. The zero value counts and discards them.
+// Pieces receives a Renderer's output, one full buffer at a time. The zero value only counts the
+// bytes, and discards them.
 type Pieces struct {
 	write  func(piece []byte) bool
-	bytes  int  // in all pieces so far
+	bytes  int  // total size of the buffers flushed so far
 	failed bool // write has returned false
 }
 
-// Flush passes dst on if it is full, and returns the buffer to continue with.
+// Flush writes dst out and returns it emptied, if it holds at least PieceBytes. Otherwise it
+// returns dst unchanged.
 func (p *Pieces) Flush(dst []byte) []byte {
 	if len(dst) < PieceBytes {
 		return dst
@@ -45,13 +49,14 @@ func (p *Pieces) Flush(dst []byte) []byte {
 	return dst[:0]
 }
 
-// buffer holds a piece and one more step of a value.
+// buffer has space for PieceBytes plus stepBytes of a value after escaping, so it need not grow
+// between two calls of Flush.
 type buffer [PieceBytes + 7*stepBytes]byte
 
 var buffers = sync.Pool{New: func() any { return new(buffer) }}
 
-// Stream passes the body to write in pieces, and reports whether write accepted all of them. write
-// must not keep a piece.
+// Stream renders the body, and calls write for each chunk of about PieceBytes. It reports whether
+// all calls returned true. write must not retain the slice, which is reused.
 func (body Renderer) Stream(write func(piece []byte) bool) bool {
 	b := buffers.Get().(*buffer)
 	defer buffers.Put(b)
@@ -60,15 +65,16 @@ func (body Renderer) Stream(write func(piece []byte) bool) bool {
 	return !out.failed && write(rest)
 }
 
-// Measure renders the body and returns its length. If the body fits into one piece, Measure also
-// passes it to whole, which must not keep it, and reports true.
-func (body Renderer) Measure(whole func([]byte)) (length int, small bool) {
+// Measure renders the body to compute its length. If the body is smaller than PieceBytes, Measure
+// also calls send with the complete body and returns sent = true, so that the caller need not
+// render it again. send must not retain the slice, which is reused.
+func (body Renderer) Measure(send func([]byte)) (length int, sent bool) {
 	b := buffers.Get().(*buffer)
 	defer buffers.Put(b)
 	var out Pieces
 	rest := body(b[:0], &out)
 	if out.bytes == 0 {
-		whole(rest)
+		send(rest)
 	}
 	return out.bytes + len(rest), out.bytes == 0
 }

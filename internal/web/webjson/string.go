@@ -22,7 +22,7 @@ func (r *Reader) string(expected string) ([]byte, *gateway.Error) {
 		return nil, r.syntaxError("expected %s in double quotes.", expected)
 	}
 	r.pos++
-	var unescaped []byte // the string before start; nil until the first backslash
+	var unescaped []byte // the decoded text up to start; nil until the first backslash
 	for start := r.pos; r.pos < len(r.data); {
 		switch c := r.data[r.pos]; {
 		case c == '"':
@@ -31,8 +31,8 @@ func (r *Reader) string(expected string) ([]byte, *gateway.Error) {
 				s = append(unescaped, s...)
 			}
 			if !utf8.Valid(s) {
-				return nil, r.syntaxError("the string before it is not valid UTF-8: %.60s. If it is Latin-1, "+
-					"convert it with `iconv -f LATIN1 -t UTF-8`. Send binary data in base64, with "+
+				return nil, r.syntaxError("the string that ends here is not valid UTF-8: %.60s. If it is "+
+					"Latin-1, convert it with `iconv -f LATIN1 -t UTF-8`. Send binary data in base64, with "+
 					"\"encoding\":\"base64\".", strconv.QuoteToASCII(string(s)))
 			}
 			r.pos++
@@ -53,7 +53,7 @@ func (r *Reader) string(expected string) ([]byte, *gateway.Error) {
 	return nil, r.syntaxError("unterminated string.")
 }
 
-// escape reads an escape sequence, or the two that form a surrogate pair.
+// escape reads one backslash escape, or two \u escapes that form a UTF-16 surrogate pair.
 func (r *Reader) escape() (rune, *gateway.Error) {
 	r.pos++
 	if i := strings.IndexByte(`"\/bfnrt`, r.peek()); i >= 0 {
@@ -80,7 +80,7 @@ func (r *Reader) escape() (rune, *gateway.Error) {
 	return 0, r.syntaxError("unpaired surrogate in a \\u escape.")
 }
 
-// hex4 reads the u of an escape sequence and its four digits.
+// hex4 reads the "uXXXX" of a \u escape, and returns the value of the four hexadecimal digits.
 func (r *Reader) hex4() (rune, *gateway.Error) {
 	digits := r.data[r.pos+1 : min(r.pos+5, len(r.data))]
 	n, err := strconv.ParseUint(string(digits), 16, 16)

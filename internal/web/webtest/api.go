@@ -10,16 +10,16 @@ import (
 	"github.com/drystone-store/drystone/internal/web"
 )
 
-// NewAPI returns the HTTP API of a node that runs the store. Any operations are added as those of a
-// service; their commands must be the store's.
+// NewAPI returns the HTTP API of a fake node that runs the store. Each of the optional operations
+// gets a route as if it belonged to a service, but must encode a command of the store.
 func NewAPI(s *Service, operations ...*operation.Description) *web.API {
 	app := storeapi.Application
 	app.Operations = operations
 	return NewAPIWith(s, gateway.Config{Application: app, Version: "test"}, web.Config{})
 }
 
-// NewAPIWith is like NewAPI with the given configuration. It adds the routes of the store and of
-// fault injection, and discards the log unless there is a Logger.
+// NewAPIWith is like NewAPI, but takes the configuration. It adds the store's routes and
+// /v1/faults. Log output is discarded unless c.Logger is set.
 func NewAPIWith(s *Service, g gateway.Config, c web.Config) *web.API {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

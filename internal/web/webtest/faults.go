@@ -7,14 +7,15 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-// MakesFaults says yes, unless the day says no.
+// MakesFaults reports whether fault injection is enabled, which it is unless Faultless is set.
 func (s *Service) MakesFaults() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.Faultless
 }
 
-// Impose keeps a fault in the list. The election timer of a leader does not run.
+// Impose records a fault in Made, without any other effect. It refuses to fire the election timer,
+// as a real leader does.
 func (s *Service) Impose(_ context.Context, f api.Fault) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -26,14 +27,14 @@ func (s *Service) Impose(_ context.Context, f api.Fault) string {
 	return ""
 }
 
-// Faults returns the list.
+// Faults returns the faults that have been injected and not healed.
 func (s *Service) Faults() []api.Fault {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.Made)
 }
 
-// Heal takes faults off the list.
+// Heal removes and returns the fault with the given ID, or all faults if id is "".
 func (s *Service) Heal(id string) (healed []api.Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,39 +15,39 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 )
 
-// Service answers as a node does. Change it by With.
+// Service is a fake node. Change its fields inside With, which holds its lock.
 type Service struct {
 	mu      sync.Mutex
 	Store   *store.Store
 	state   *statemachine.State
-	number  uint64        // of the last batch
-	serial  uint64        // of the last request
-	orphans []uint64      // serials of requests whose answer was lost
+	number  uint64        // number of the last batch
+	serial  uint64        // serial number of the last request
+	orphans []uint64      // serial numbers of the requests whose reply was lost
 	grown   chan struct{} // closed when an entry is applied
-	Index   uint64        // of the last entry
-	LogTime uint64        // ms, of the next entry
+	Index   uint64        // index of the last log entry
+	LogTime uint64        // timestamp for the next log entry, in milliseconds
 
-	View api.Status // what the node says of itself besides what the state tells
+	View api.Status // returned by Status, which adds the fields from the state machine
 
 	// Injected failures. Each applies to all calls until it is reset.
-	Refuse    api.Code       // requests and reads get no further than this node
-	Lose      bool           // requests are applied, and the answer is lost
-	Pending   bool           // requests that nobody knows of wait here
-	Reply     []byte         // what the machine says instead
-	StatusErr error          // why there is no status
-	Hasty     bool           // Status waits for no index
-	Admin     api.AdminReply // to whoever asks about members
-	Faultless bool           // it makes no faults
-	Made      []api.Fault    // those that last
+	Refuse    api.Code       // if set, all writes and reads fail with this code
+	Lose      bool           // writes are applied, but return an unknown outcome
+	Pending   bool           // a lookup reports an unknown request as pending
+	Reply     []byte         // if set, replaces the store's reply
+	StatusErr error          // if set, Status fails with this error
+	Hasty     bool           // Status fails at once instead of waiting for an index
+	Admin     api.AdminReply // returned by Administer
+	Faultless bool           // fault injection is disabled
+	Made      []api.Fault    // faults that have been injected and not healed
 
-	// What was asked of it.
+	// These fields record the calls that the node has received.
 	Reads     []api.ReadOptions
 	Admins    []api.AdminRequest
-	Deadlines int           // calls that came with a deadline
-	Left      time.Duration // until the last one's
+	Deadlines int           // number of calls that had a deadline
+	Left      time.Duration // time that the last such call had until its deadline
 }
 
-// New returns the leader of three nodes, all of which answer.
+// New returns a fake node that is the leader of a healthy cluster of three.
 func New() *Service {
 	s := &Service{Store: store.New(), grown: make(chan struct{})}
 	s.state = statemachine.New(s.Store, statemachine.Options{Node: 1, Boot: 1})
@@ -59,7 +59,8 @@ func New() *Service {
 	return s
 }
 
-// Contact are voters, 1 and on, and how many milliseconds ago each was heard; -1 is never.
+// Contact returns one voter for each argument, with IDs from 1. The argument is the time in
+// milliseconds since the last message from that voter, or -1 if there has been none.
 func Contact(ms ...int) (members []api.MemberStatus) {
 	for i, n := range ms {
 		m := api.MemberStatus{ID: uint64(i + 1), HTTP: fmt.Sprintf("127.0.0.1:%d2380", i+1), Voter: true}
@@ -72,14 +73,14 @@ func Contact(ms ...int) (members []api.MemberStatus) {
 	return members
 }
 
-// With changes the service under its lock.
+// With calls change while it holds the fake node's lock.
 func (s *Service) With(change func(*Service)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change(s)
 }
 
-// Set changes the cluster's settings, through the log.
+// Set changes the cluster-wide settings by applying a log entry.
 func (s *Service) Set(settings api.Settings) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,14 +90,14 @@ func (s *Service) Set(settings api.Settings) {
 	})
 }
 
-// Ops counts the requests that took effect.
+// Ops returns the number of requests that have taken effect.
 func (s *Service) Ops() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.state.Point().Op
 }
 
-// execute takes a request all the way through the log.
+// execute wraps a request in a log entry, applies the entry, and returns the request's result.
 func (s *Service) execute(r api.Request) api.Result {
 	s.number++
 	s.serial++
@@ -161,7 +162,8 @@ func (s *Service) write(r api.Request) (api.Result, api.RequestID) {
 	return res, id
 }
 
-// writeWhenReady applies a request once it is ready.
+// writeWhenReady runs a blocking write, such as a pop with wait_ms. It waits until the write can
+// proceed or times out.
 func (s *Service) writeWhenReady(
 	ctx context.Context, r api.Request, w api.Wait,
 ) (api.Result, api.RequestID) {
@@ -177,13 +179,13 @@ func (s *Service) writeWhenReady(
 	}
 	r.Try = r.Try || w.Strict
 	res, id := s.write(r)
-	if res.Code == api.CodeMustWait { // another request was faster
+	if res.Code == api.CodeMustWait { // a concurrent request took the value first, so wait again
 		return s.writeWhenReady(ctx, r, w)
 	}
 	return res, id
 }
 
-// readWhenReady answers a read once it is ready.
+// readWhenReady runs a blocking read. It waits until the read can proceed or times out.
 func (s *Service) readWhenReady(
 	ctx context.Context, q []byte, o api.ReadOptions, w api.Wait,
 ) api.ReadResult {
@@ -193,7 +195,8 @@ func (s *Service) readWhenReady(
 	return s.read(q, o)
 }
 
-// await returns when r is ready or is a duplicate, or with the code that ends its wait.
+// await blocks until r can proceed or is a duplicate, and then returns no code. If the wait times
+// out or ctx ends, it returns an error code. slept reports whether it had to block.
 func (s *Service) await(ctx context.Context, r api.Request, w api.Wait) (slept bool, _ api.Code) {
 	over := time.After(time.Duration(w.AtMostMs) * time.Millisecond)
 	timeout := time.After(time.Duration(w.TimeoutMs) * time.Millisecond)
@@ -244,7 +247,7 @@ func (s *Service) read(q []byte, o api.ReadOptions) api.ReadResult {
 	return api.ReadResult{Reply: reply, Index: s.Index, Op: s.state.Point().Op, Term: 3, StaleMs: 7}
 }
 
-// Status waits until an index is applied.
+// Status returns the node's status, once the log has been applied up to the given index.
 func (s *Service) Status(ctx context.Context, applied uint64) (api.Status, error) {
 	for {
 		s.mu.Lock()
@@ -264,12 +267,12 @@ func (s *Service) Status(ctx context.Context, applied uint64) (api.Status, error
 			return v, nil
 		}
 		if hasty {
-			return v, errors.New("it would take too long")
+			return v, errors.New("the index is not applied yet")
 		}
 		select {
 		case <-grown:
 		case <-ctx.Done():
-			return v, errors.New("it takes too long")
+			return v, errors.New("timed out waiting for the index to be applied")
 		}
 	}
 }
