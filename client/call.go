@@ -140,8 +140,8 @@ func (o *WriteOptions) check() error {
 			"visible ASCII characters, with or without quotes.", o.Key)
 		refused.Next = "Use another key, such as a random UUID."
 	case o.Session != nil && (o.Key != "" || o.NoKey):
-		refused.Detail = "Session cannot be combined with Key or NoKey: a sequence number identifies " +
-			"the write."
+		refused.Detail = "Session cannot be combined with Key or NoKey: in a session, a sequence " +
+			"number identifies each write instead of an idempotency key."
 	case o.Key != "" && o.NoKey:
 		refused.Detail = "Key and NoKey cannot both be set."
 	case o.Session == nil && o.Seq != 0:
@@ -205,7 +205,7 @@ func unfitResult(k call, err error) *Error {
 		Code: codeBadResult, Title: "Result type mismatch", Outcome: OutcomeNotApplied,
 		Detail:    "The reply cannot be decoded into the given value: " + err.Error() + ".",
 		RetrySafe: true, RequestID: k.key,
-		Next: "Fix the type of that value. For a duration, use client.Duration.",
+		Next: "Pass a value whose type matches the reply. For a duration, use client.Duration.",
 	}
 	if k.write {
 		e.Outcome, e.Detail = OutcomeApplied, "The write was applied. "+e.Detail

@@ -39,8 +39,8 @@ func (c *Client) fenceCancelled(ctx context.Context, k call, cancelled *Error) (
 	case fate.Outcome == OutcomeFenced && len(fate.Result) == 0:
 		fenced := *cancelled
 		fenced.Outcome, fenced.RetrySafe, fenced.RepeatWithin = OutcomeNotApplied, true, 0
-		fenced.Detail = "The call was cancelled, and its request was fenced: it was not applied, and " +
-			"never will be."
+		fenced.Detail = "The call was cancelled, and the cluster has fenced its request: the request " +
+			"was not applied, and never will be."
 		fenced.Next = "To wait again, make a new call. If you set an idempotency key, use a new one."
 		return reply{}, &fenced
 	}

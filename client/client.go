@@ -61,7 +61,7 @@ type Client struct {
 func New(o Options) (*Client, error) {
 	c := &Client{token: o.Token, timeout: o.Timeout, keepReplies: o.KeepReplies}
 	if c.timeout < 0 {
-		return nil, errors.New("the timeout is negative")
+		return nil, errors.New("Options.Timeout must not be negative")
 	}
 	if c.timeout == 0 {
 		c.timeout = DefaultTimeout

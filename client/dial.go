@@ -12,7 +12,8 @@ import (
 // sent after that.
 
 // errNotMet says that a call has no connection and may not open one.
-var errNotMet = errors.New("the node's cluster ID must be checked on a new connection")
+var errNotMet = errors.New("no open connection to the node: its cluster ID must be checked " +
+	"before a request is sent on a new one")
 
 type mayDialKey struct{}
 

@@ -30,7 +30,7 @@ var (
 	ErrLeaseLost = errors.New("the lease has ended")
 	// ErrCompacted means that no node still has all the events that Watch needs. Watch again with
 	// WatchOptions.List.
-	ErrCompacted = errors.New("the events were compacted")
+	ErrCompacted = errors.New("the requested events were compacted out of the watch history")
 	// ErrSessionExpired means that the session has expired or was closed, so the write can no longer
 	// be executed. The error is also ErrUnknown if an earlier attempt may have been executed, and
 	// otherwise ErrNotApplied.

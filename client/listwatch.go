@@ -73,7 +73,7 @@ func opOf(id string) uint64 {
 
 func cannotList(endpoint string) *Error {
 	return &Error{
-		Code: codeNeedsUpgrade, Title: "List and watch is not supported", Endpoint: endpoint,
+		Code: codeNeedsUpgrade, Title: "Cannot start a watch from this list", Endpoint: endpoint,
 		Outcome: OutcomeNotApplied, RetrySafe: true,
 		Detail: "The reply of " + endpoint + " has no Drystone-Op header, so changes between the " +
 			"list and the watch could be missed. The node runs release 0.2 or older, or a proxy drops " +

@@ -50,7 +50,8 @@ func (c *Client) OpenSession(ctx context.Context) (*Session, error) {
 	meta, err := c.write(ctx, k, WriteOptions{}, &out)
 	if err != nil {
 		if e := (*Error)(nil); errors.As(err, &e) && e.Outcome == OutcomeUnknown {
-			e.Next = "Open another session: an unused one expires by itself."
+			e.Next = "Open another session. If this attempt did open a session, that session expires by " +
+				"itself."
 		}
 		return nil, err
 	}
@@ -126,8 +127,9 @@ func (s *Session) write(ctx context.Context, k call, seq uint64, out any) (Meta,
 		return Meta{}, &Error{
 			Code: codeBadRequest, Title: "The write cannot be retried", Outcome: outcome,
 			RetrySafe: outcome == OutcomeNotApplied, Session: s.id, Seq: seq,
-			Detail: fmt.Sprintf("Write %d of session %s cannot be retried: it is in flight, already has "+
-				"a response, was abandoned after %d later writes, or was never sent.", seq, s.id,
+			Detail: fmt.Sprintf("Write %d of session %s cannot be retried: either it is still in flight, "+
+				"it already has a response, it was never sent, or the client stopped tracking it after %d "+
+				"later writes.", seq, s.id,
 				windowSize),
 			Next: "Set Seq only to the Error.Seq of a write that failed with ErrUnknown.",
 		}

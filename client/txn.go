@@ -80,7 +80,7 @@ func valuesOf(name string, v any) ([]string, error) {
 		list = reflect.ValueOf([]any{v})
 	}
 	if list.Kind() != reflect.Slice && list.Kind() != reflect.Array {
-		return nil, fmt.Errorf("the field values must be a slice, not %T", v)
+		return nil, fmt.Errorf("the field \"values\" must be a slice, not %T", v)
 	}
 	all := make([]string, list.Len())
 	for i := range all {

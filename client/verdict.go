@@ -133,17 +133,17 @@ func (k *call) wayOut(e *Error) string {
 		return "Retry the request: it is idempotent."
 	case k.forgotten():
 		return "Check whether the write took effect before you retry: its idempotency key may have " +
-			"expired, and the cluster would execute it again."
+			"expired, so a retry could execute the write a second time."
 	case k.key != "":
 		within := "before the key expires"
 		if e.RepeatWithin > 0 {
 			within = fmt.Sprintf("within %v", e.RepeatWithin.Truncate(100*time.Millisecond))
 		}
 		return "Retry with the same idempotency key " + within + ": the write cannot take effect " +
-			"twice. Until then, Client.Settle resolves the outcome without a retry."
+			"twice. Or call Client.Settle within the same time, to resolve the outcome without a retry."
 	case k.session != nil:
 		return "Retry in the same session with the same Seq: the write cannot take effect twice. " +
-			"Client.Settle resolves the outcome without a retry."
+			"Or call Client.Settle to resolve the outcome without a retry."
 	case k.path == transferPath:
 		return "Check which node is the leader before you retry: a retry may move leadership again."
 	case e.RequestID != "":

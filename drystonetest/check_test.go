@@ -52,7 +52,7 @@ var mistakes = map[string]struct {
 	"clock": {func(b *board, _ *drystone.Context, _ string) (string, error) {
 		b.Last = time.Now().Format(time.DateOnly)
 		return "", nil
-	}, false, []string{"clock(", "the field .Last differs", "It reads the clock"}},
+	}, false, []string{"clock(", "the field .Last differs", "It reads the system clock"}},
 	"random": {func(b *board, _ *drystone.Context, _ string) (string, error) {
 		b.N = rand.IntN(1000)
 		return "", nil
@@ -63,7 +63,7 @@ var mistakes = map[string]struct {
 	}, false, []string{"address(", "the field .Last differs", "address of a value"}},
 	"result": {func(*board, *drystone.Context, string) (string, error) {
 		return time.Now().Format(time.DateOnly), nil
-	}, false, []string{"result(", `it returns "2`, `and "2000-01-01"`, "It reads the clock"}},
+	}, false, []string{"result(", `it returns "2`, `and "2000-01-01"`, "It reads the system clock"}},
 	"shared": {func(b *board, _ *drystone.Context, _ string) (string, error) {
 		if b.Seen == nil {
 			b.Seen = []string{"anna", "ben"}
@@ -123,7 +123,8 @@ var lateTimer = map[string]struct {
 			b.Last = time.Now().Format(time.DateOnly)
 		}
 		return 0
-	}, []string{"the timer, which runs after score(", "field .Last differs", "It reads the clock"}},
+	}, []string{"the timer, which runs after score(", "field .Last differs",
+		"It reads the system clock"}},
 	// Each score adds a hold of 1 ms, so holds end together only if no time passes between calls.
 	"timer-order": {func(b *board, ctx *drystone.Context) (next time.Duration) {
 		scored := 0
@@ -427,7 +428,7 @@ func TestCheckReaches(t *testing.T) {
 				}
 				return 0
 			})
-		}, "the timer returns 0, but 1h0m0s when it runs again"},
+		}, "returns 0 as the time until its next deadline, but returns 1h0m0s when"},
 		"durations": {func(app *drystone.App[queue]) {
 			type rest struct{ For time.Duration }
 			drystone.Write(app, "rest", func(_ *queue, _ *drystone.Context, r rest) (rest, error) {

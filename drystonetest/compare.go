@@ -65,7 +65,8 @@ func (h *run) compare(what string, reads bool, do func(*application.Machine) []b
 	}
 	if field, differ := h.restored(later()).Differ(h.restored(before)); differ {
 		return fmt.Sprintf("%s changes the field %s in place, which also changes an earlier "+
-			"snapshot. Call Set on its Map with a new value instead.", culprit(), field)
+			"snapshot. Values in a drystone.Map are shared with snapshots: copy the value, change the "+
+			"copy, and store it with Set.", culprit(), field)
 	}
 	refused := isRefusal(reply) && !reads
 	if field, differ := h.now.Differ(other); differ && (reads || refused) &&
@@ -74,8 +75,8 @@ func (h *run) compare(what string, reads bool, do func(*application.Machine) []b
 			return fmt.Sprintf("%s returns an error, but has changed the field %s. An operation "+
 				"that returns an error must leave the state unchanged.", what, field)
 		}
-		return fmt.Sprintf("%s changes the field %s. Only a write may do that: declare it with "+
-			"drystone.Write.", what, field)
+		return fmt.Sprintf("%s changes the field %s. Only a write may change the state: declare the "+
+			"operation with drystone.Write.", what, field)
 	}
 	if h.told != nil {
 		return h.told.same(what, h.reading, reply, h.saved(), do)
@@ -113,13 +114,13 @@ func (h *run) differs(
 	var again []byte
 	synctest.Test(h.t, func(*testing.T) { again, _ = h.guarded(other, do) })
 	if field, differ := h.now.Differ(other); differ {
-		return "the field " + field + " differs"
+		return "the field " + field + " differs between two nodes"
 	}
 	if !bytes.Equal(reply, again) {
 		return fmt.Sprintf("it returns %s on one node and %s on another", shown(reply), shown(again))
 	}
 	if h.now.Due() != other.Due() {
-		return "the timer returns different durations"
+		return "the timer returns different durations on two nodes"
 	}
 	return ""
 }
@@ -160,13 +161,15 @@ func (h *run) cause(before []byte, do func(*application.Machine) []byte) string 
 		h.now = h.restored(before)
 		reply, _ := h.guarded(h.now, do)
 		if h.differs(h.restored(before), reply, do) != "" {
-			return "It reads the clock: use Context.LogTime for deadlines, and Context.Now for timestamps."
+			return "It reads the system clock: use Context.LogTime for deadlines, and Context.Now for " +
+				"timestamps."
 		}
 	}
 	return "It probably modifies data through an alias: a pointer into a struct or a slice, a slice " +
 		"of a slice, or a variable that a Map was assigned to. After a snapshot is restored, each " +
-		"alias has its own copy. Store an index instead, and modify the data where it is. Or it " +
-		"depends on something that a type's own encoding omits, such as nil versus empty."
+		"alias has its own copy. Store an index instead, and modify the original data. Another " +
+		"possible cause is that it depends on something that a type's own encoding omits, such as nil " +
+		"versus empty."
 }
 
 // guarded does something, and says where it panics.

@@ -167,5 +167,5 @@ func TestTimerThatIsDueExactlyNow(t *testing.T) {
 		}
 		return q.Ends.Sub(ctx.Now)
 	})
-	finds(t, func() { Check(t, app) }, "It must also handle deadlines that equal")
+	finds(t, func() { Check(t, app) }, "It must treat a deadline that equals")
 }

@@ -38,8 +38,9 @@ func (h *run) leaves() string {
 	if _, always := next.Differ(later); !does || always {
 		return ""
 	}
-	return fmt.Sprintf("the timer returns 0, which means that it has no deadline, but 1 ms later "+
-		"it changes the field %s. It must also handle deadlines that equal Context.LogTime.", field)
+	return fmt.Sprintf("the timer returns 0, which means that it has no deadline, but it changes "+
+		"the field %s when it runs 1 ms later. It must treat a deadline that equals Context.LogTime as "+
+		"due.", field)
 }
 
 // forgets says whether the timer, asked again at once, names an earlier time. An idle cluster would
@@ -66,9 +67,10 @@ func (h *run) forgets() string {
 	if due > 0 {
 		first = inWords(due - at.LogTime)
 	}
-	return fmt.Sprintf("the timer returns %s, but %s when it runs again at once. Its result must "+
-		"include the deadlines that it has just set: a loop over a Map does not see keys that were "+
-		"added during the loop", first, inWords(next-at.LogTime))
+	return fmt.Sprintf("the timer returns %s as the time until its next deadline, but returns %s "+
+		"when it runs again immediately. Its result must include the deadlines that it has just set. "+
+		"Note that a loop over a Map does not see keys that were added during the loop", first,
+		inWords(next-at.LogTime))
 }
 
 // inWords writes milliseconds of log time as people do: 1.5s.

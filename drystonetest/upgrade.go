@@ -53,9 +53,9 @@ func Upgrade[Old, New any](
 }
 
 // useVersion is the advice for a release that changes what a write or the timer does.
-const useVersion = "Old nodes keep the old behavior. Put the new behavior behind `if ctx.Version >= N`, " +
-	"and declare that version with App.Upgrade(N, nil): it takes effect when all nodes run the " +
-	"new release."
+const useVersion = "During a rolling upgrade, old and new nodes must behave the same. " +
+	"Put the new behavior behind `if ctx.Version >= N`, and declare that version with " +
+	"App.Upgrade(N, nil): it takes effect when all nodes run the new release."
 
 // same has the new release do what the old one did, which led to a state that saved returns. It
 // returns how they differ.

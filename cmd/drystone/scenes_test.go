@@ -135,7 +135,7 @@ var clusterScenes = []cliScene{
 		[]string{"member remove 9", "member replace 9"}},
 	{"not_a_voter", admin(api.CodeNotVoter, "node 4 is not a voter in this cluster"),
 		[]string{"leader transfer 4"}},
-	{"transfer_failed", admin(api.CodeTransferFailed, "node 2 did not take over within an "+
+	{"transfer_failed", admin(api.CodeTransferFailed, "node 2 did not take over leadership within an "+
 		"election timeout"), []string{"leader transfer 2"}},
 	{"settings", nil, []string{"settings", "settings set max-value-bytes 2KiB",
 		"--key k1 --json settings set max_sessions 9", "request k1", "--json settings",

@@ -330,7 +330,7 @@ func decodeVersion(d *codec.Decoder, known byte) error {
 	case version > known:
 		return fmt.Errorf("version %d is unknown: %w", version, ErrNeedsUpgrade)
 	case version == 0:
-		return fmt.Errorf("version 0: %w", codec.ErrMalformed)
+		return fmt.Errorf("invalid version 0: %w", codec.ErrMalformed)
 	}
 	return nil
 }

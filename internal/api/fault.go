@@ -72,15 +72,15 @@ func (f *Fault) Mistake() string {
 	case f.Link != nil:
 		return f.mistakeOfLink()
 	case f.Cut != nil && len(f.Cut) == 0:
-		return `A cut needs the nodes to partition from all others: {"cut":[1]}.`
+		return `A cut must list the nodes to isolate from the rest, as in {"cut":[1]}.`
 	case f.Disk > 0 && (f.StallMs > 0) == f.FailSync:
 		return `A disk fault is either {"disk":1,"stall_ms":5000} or {"disk":1,"fail_sync":true}.`
 	case f.StallMs > MaxFaultMs:
 		return fmt.Sprintf("stall_ms is %d; the maximum is %d.", f.StallMs, MaxFaultMs)
 	case f.Clock > 0 && f.Fire == "":
-		return `A clock fault needs the timer to fire: {"clock":1,"fire":"election"}.`
+		return `A clock fault must name the timer to fire, as in {"clock":1,"fire":"election"}.`
 	case f.Node > 0 && f.Do == "":
-		return `A node fault needs an action, as in {"node":2,"do":"kill"}: ` +
+		return `A node fault needs an action, as in {"node":2,"do":"kill"}. The actions are: ` +
 			strings.Join(ProcessActions, ", ") + "."
 	}
 	return ""
@@ -127,8 +127,8 @@ func (f *Fault) Says() string {
 		return fmt.Sprintf("The disk of node %d stalls for %d ms at its next write.", f.Disk,
 			f.StallMs)
 	case f.Clock > 0:
-		return fmt.Sprintf("The election timer of node %d has fired. It requests votes, which nodes "+
-			"in contact with a leader deny.", f.Clock)
+		return fmt.Sprintf("The election timer of node %d has fired. The node requests votes, but "+
+			"nodes that are still in contact with a leader refuse.", f.Clock)
 	}
 	done := map[string]string{
 		"kill": "is killed", "stop": "is stopped", "start": "is started", "restart": "is restarted",

@@ -51,7 +51,7 @@ const grace = 5 * time.Second
 // measured. When ctx ends, the result is of the time until then.
 func Run(ctx context.Context, o Options) (*Result, error) {
 	if len(o.Endpoints) == 0 || o.Connections < 1 {
-		return nil, errors.New("no endpoints or no connections")
+		return nil, errors.New("the benchmark needs at least one endpoint and one connection")
 	}
 	stack := "bench-" + rand.Text()
 	begin := time.Now().Add(o.WarmUp)

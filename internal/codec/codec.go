@@ -10,8 +10,8 @@ import (
 
 // Why bytes could not be decoded.
 var (
-	ErrTruncated = errors.New("the encoding ends early")
-	ErrTrailing  = errors.New("bytes follow the encoding")
+	ErrTruncated = errors.New("the encoded data is truncated")
+	ErrTrailing  = errors.New("unexpected bytes after the encoded data")
 	ErrMalformed = errors.New("the encoding is malformed")
 )
 

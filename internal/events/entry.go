@@ -19,7 +19,7 @@ const (
 func EntryText(e *raft.Entry, command func([]byte) string) string {
 	switch e.Kind {
 	case raft.EntryNoop:
-		return "a new leader begins"
+		return "no-op of a new leader"
 	case raft.EntryConfig:
 		m, err := raft.DecodeMembers(e.Data)
 		if err != nil {
@@ -28,7 +28,7 @@ func EntryText(e *raft.Entry, command func([]byte) string) string {
 		return "members " + m.String()
 	}
 	if len(e.Data) >= largeEntry {
-		return fmt.Sprintf("requests of %d KiB", len(e.Data)>>10)
+		return fmt.Sprintf("requests (%d KiB in total)", len(e.Data)>>10)
 	}
 	entry, err := api.DecodeEntry(e.Data)
 	if err != nil {

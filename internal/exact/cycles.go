@@ -49,8 +49,8 @@ func nests(t reflect.Type) bool {
 func (e *Encoder) acyclic(t *Type, at unsafe.Pointer, length int, write func()) {
 	v := visit{span{met{at, t, false}, length}, len(e.met)}
 	if e.err == nil && e.open[v] {
-		e.err = fmt.Errorf("a %s contains itself and cannot be saved: put a pointer into the "+
-			"cycle, or store an index", t.of)
+		e.err = fmt.Errorf("a %s contains itself and cannot be saved: make the self-reference a "+
+			"pointer, or store an index instead", t.of)
 	}
 	if e.err != nil {
 		return

@@ -34,7 +34,8 @@ func isPart(t reflect.Type) bool {
 
 func kindOf(t reflect.Type, path string, depth int) (string, error) {
 	if depth > deepest {
-		return "", fmt.Errorf("%s cannot be saved: %s is nested too deeply; add a struct", path, t)
+		return "", fmt.Errorf("%s cannot be saved: %s is nested too deeply; if the type is recursive, "+
+			"wrap it in a struct", path, t)
 	}
 	of := func(kind string, parts ...reflect.Type) (string, error) {
 		for _, part := range parts {

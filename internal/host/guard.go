@@ -13,12 +13,11 @@ import (
 var (
 	// ErrSetBack ends a node when a leader counts more of its log than its disk holds.
 	ErrSetBack = errors.New("the data directory is missing entries that this node has " +
-		"acknowledged: it is an older copy, or the disk lost them")
+		"acknowledged: the directory is an older copy, or the disk lost the entries")
 
 	// ErrForked ends a node that holds committed entries in whose place the others have put new ones.
-	ErrForked = errors.New("the other nodes lost committed entries that this node has, and " +
-		"continued without them: one of them is running on an older copy of its data directory, or " +
-		"its disk lost them")
+	ErrForked = errors.New("this node has committed entries that the rest of the cluster has lost: " +
+		"another node is running on an older copy of its data directory, or its disk lost the entries")
 
 	// ErrFenced ends a node whose number a newer process has in the log.
 	ErrFenced = errors.New("another process has started as this node, with a copy of its data " +

@@ -44,8 +44,8 @@ func (m *Membership) compareFounders() {
 	known := m.self.Applied.All()
 	same := func(a raft.NodeID, b uint64) bool { return uint64(a) == b }
 	if !slices.EqualFunc(known, m.self.Listed, same) {
-		m.note(Warn, "--cluster differs from the cluster stored in the data directory; using the "+
-			"stored membership, and only the addresses from the flag",
+		m.note(Warn, "--cluster differs from the cluster stored in the data directory; keeping the "+
+			"stored members, and taking only their addresses from the flag",
 			"directory", fmt.Sprint(known), "flag", fmt.Sprint(m.self.Listed))
 	}
 }
@@ -197,7 +197,7 @@ func (m *Membership) Waits() string {
 	if by == nil {
 		return "all nodes are connected, and the cluster is forming"
 	}
-	return fmt.Sprintf("node %d formed cluster %s with different data directories than this node "+
-		"has seen: one of them was emptied during bootstrap. If node %d has no data yet, empty its "+
-		"directory too, and bootstrap will continue", by.node, by.hello.Cluster, by.node)
+	return fmt.Sprintf("node %d formed cluster %s, but this node computes a different cluster ID, "+
+		"because some node's data directory was emptied during bootstrap. If node %d has no data yet, "+
+		"empty its directory too, and bootstrap will continue", by.node, by.hello.Cluster, by.node)
 }

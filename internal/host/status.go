@@ -170,7 +170,8 @@ func (v *View) health() (api.Health, string) {
 		return api.HealthDiskFull, "the disk with " + disk.Name + " has no space for a snapshot or " +
 			"the next log segment: free disk space soon, or writes will be rejected"
 	case v.Applied.Diverged:
-		return api.HealthDegraded, leads + "; the nodes have different states, and no majority agrees"
+		return api.HealthDegraded,
+			leads + "; the nodes' states have diverged, and no majority has the same state"
 	case len(silent) > 0:
 		return api.HealthDegraded, leads + "; " + SilentWords(silent) + " to this node"
 	case table == TableFull:
@@ -229,8 +230,8 @@ const TableHalf, TableFull = 1, 2
 // TableWarning warns of a table of stored replies that is half full, or full; 0: it is neither.
 func (a *State) TableWarning() (level int, text string) {
 	const what = "Replies to writes with an Idempotency-Key are kept for request_retention_ms. " +
-		"The Go client and sessions use little space for any number of writes, and a write that is " +
-		"never retried needs no key"
+		"To store fewer replies, use the Go client or sessions, which need little space for any " +
+		"number of writes, or omit the key from writes that are never retried"
 	switch {
 	case a.Used >= a.Room-a.Room/64: // the last row needs some room, too
 		return TableFull, "the deduplication table is full: writes with a new Idempotency-Key are " +

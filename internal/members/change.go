@@ -80,7 +80,7 @@ func Target(s raft.Status, next Plan, where func(Entry) string) (raft.Members, *
 	to.Directory = RosterOf(to).Located(where).Encode(nil)
 	if len(to.Directory) > raft.MaxDirectoryBytes {
 		return raft.Members{}, Refuse(api.CodeUnsafeChange,
-			"the roster of current and former members is full")
+			"the list of current and former members has reached its maximum size")
 	}
 	return to, nil
 }

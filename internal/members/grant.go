@@ -36,7 +36,8 @@ func NewGrant(member storage.Identity, joiner uint64, r api.AdminReply) Grant {
 func (g Grant) Enter(id storage.Identity) (storage.Identity, error) {
 	id = id.Form(g.Peers)
 	if id.Cluster != g.Cluster {
-		return id, fmt.Errorf("the ID of cluster %s does not match the initial members that it sent",
+		return id, fmt.Errorf("invalid response to the join request: cluster ID %s does not match the "+
+			"ID computed from the initial members in the response",
 			g.Cluster)
 	}
 	if !g.sensible(id.Peers) {

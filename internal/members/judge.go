@@ -34,8 +34,8 @@ func (n Self) Check(h wire.Hello) wire.HelloReply {
 	}
 	if h.Node == 0 || h.Incarnation == "" || !Valid(h.Incarnation, h.Peer) {
 		// This enters the roster, which every node must be able to read for ever.
-		return refuse(wire.HelloVersion, "node %d sent a node ID, incarnation or peer address that "+
-			"is not valid for node %d", h.Node, id.Node)
+		return refuse(wire.HelloVersion, "node %d sent an invalid node ID, data directory ID or peer "+
+			"address in its handshake with node %d", h.Node, id.Node)
 	}
 	if id.Cluster == "" && n.Asking {
 		return refuse(wire.HelloNotNow, "node %d has not joined a cluster yet", id.Node)
@@ -58,8 +58,8 @@ func (n Self) Check(h wire.Hello) wire.HelloReply {
 		return refuse(wire.HelloRemoved, "%s", replacedWords(h.Node, id.Cluster))
 	}
 	if h.Cluster == "" && n.Applied.admits(h) && !n.firstStart(h) {
-		return refuse(wire.HelloVacant, "node %d was admitted to cluster %s, but has not received "+
-			"the response: it will retry its join request", h.Node, id.Cluster)
+		return refuse(wire.HelloVacant, "node %d was admitted to cluster %s, but has not received the "+
+			"response to its join request: it will send the request again", h.Node, id.Cluster)
 	}
 	if verdict := n.Applied.Knows(h, id.Cluster); verdict.Code != wire.HelloOK {
 		return verdict

@@ -95,7 +95,7 @@ func invited(s raft.Status, r Roster, q api.AdminRequest) (raft.Members, *Refusa
 	}
 	if !r.Vacant(q.Node) && r.Vacancies() >= maxVacant {
 		return raft.Members{}, Refuse(api.CodeBadCommand, "%d node IDs are already reserved for "+
-			"nodes that have not joined: start those nodes, or release an ID with `drystone "+
+			"nodes that have not joined: start those nodes, or cancel a reservation with `drystone "+
 			"member remove N`", maxVacant)
 	}
 	next, err := r.Invite(q.Node, q.Peer, false)

@@ -21,7 +21,7 @@ const (
 )
 
 // ErrMalformed is wrapped by every error of DecodeRoster.
-var ErrMalformed = errors.New("cannot read the roster")
+var ErrMalformed = errors.New("cannot decode the member list")
 
 // Encode appends a roster: a version byte, a 4-byte count, then for each entry its number (8), its
 // generation (4), 1 and 16 bytes of incarnation or 0, a 2-byte length and its address; little

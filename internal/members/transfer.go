@@ -28,8 +28,8 @@ func (t *Transfer) Step(e Engine, now uint64) (done bool, verdict *Refusal) {
 	s := e.Status()
 	if t.begun {
 		if s.Role == raft.Leader && now-t.beganT > 2*t.Clock.Election {
-			return false, Refuse(api.CodeTransferFailed, "node %d did not take over within an election "+
-				"timeout; node %d is still the leader", t.To, s.ID)
+			return false, Refuse(api.CodeTransferFailed, "node %d did not take over leadership within an "+
+				"election timeout; node %d is still the leader", t.To, s.ID)
 		}
 		return s.Leader != 0 && s.Leader != s.ID, nil
 	}

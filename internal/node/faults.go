@@ -47,7 +47,7 @@ func (n *Node) Impose(ctx context.Context, a api.Fault) (refusal string) {
 			n.faults.Tell(a)
 		}
 	case <-ctx.Done():
-		refusal = "the node is too busy"
+		refusal = "the node is too busy: it did not handle the fault in time"
 	}
 	return refusal
 }

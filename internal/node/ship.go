@@ -101,8 +101,8 @@ func (s *shipper) ship(ctx context.Context, x raft.SnapshotSend) (raft.SnapshotM
 	}
 	defer func() { s.pin(x.To, o, err) }()
 	if o.Meta.LastIncludedIndex < x.AtLeast {
-		return o.Meta, fmt.Errorf("the latest snapshot is at entry %d, but the follower needs "+
-			"one at entry %d",
+		return o.Meta, fmt.Errorf("the latest snapshot is at entry %d, but the follower needs one at "+
+			"entry %d or later",
 			o.Meta.LastIncludedIndex, x.AtLeast)
 	}
 	err = s.node.peers.Ship(ctx, x.To, transport.Shipment{
@@ -148,7 +148,7 @@ func (l led) ReadAt(b []byte, off int64) (int, error) {
 		return 0, errors.New("the link is cut by an injected fault")
 	}
 	if l.node.seen.Load().status.Hard.CurrentTerm > l.term {
-		return 0, errors.New("this node is no longer the leader of that term")
+		return 0, errors.New("the term has changed since this node began to send the snapshot")
 	}
 	return l.Outgoing.ReadAt(b, off)
 }

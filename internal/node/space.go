@@ -50,7 +50,8 @@ func (n *member) keepSpare() {
 		err := n.store.Prepare()
 		if disk.IsFull(err) {
 			if other := n.store.GiveWay(); other != nil {
-				n.fail(fmt.Errorf("free space on a full disk: %w", other))
+				n.fail(fmt.Errorf("the disk is full, and shrinking the preallocated log files failed: %w",
+					other))
 				return
 			}
 		} else if err != nil {
@@ -86,9 +87,9 @@ func (n *member) learnSpace(use host.Use, err error) {
 		switch {
 		case !was && s.Full():
 			n.spare.ring() // keepSpare tries again from now on
-			n.config.Logger.Error("the disk is full: this node keeps serving reads, but rejects writes "+
-				"once the log has only its reserved space left. Free disk space, or delete data that is "+
-				"no longer needed", "dir", n.config.Dir, "cause", err)
+			n.config.Logger.Error("the disk is full: this node keeps serving reads, but will reject "+
+				"writes when its preallocated log space runs low. Free disk space, or delete data that is no "+
+				"longer needed", "dir", n.config.Dir, "cause", err)
 		case was && !s.Full():
 			n.config.Logger.Info("disk space is available again", "dir", n.config.Dir)
 		}

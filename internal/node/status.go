@@ -29,7 +29,8 @@ func (n *Node) Status(ctx context.Context, applied uint64) (api.Status, error) {
 	if s = n.status(); s.Applied >= applied {
 		return s, nil
 	}
-	return s, fmt.Errorf("node %d has applied %d of the %d requested entries", n.config.ID, s.Applied,
+	return s, fmt.Errorf("node %d has applied the log only up to index %d, but index %d was requested",
+		n.config.ID, s.Applied,
 		applied)
 }
 

@@ -31,7 +31,7 @@ func Free(n int) ([]int, error) {
 	var ports []int
 	for tries := 0; len(ports) < n; tries++ {
 		if tries > 1000*n {
-			return nil, fmt.Errorf("there are no %d free ports between %d and %d", n, portMin, portMax)
+			return nil, fmt.Errorf("cannot find %d free ports between %d and %d", n, portMin, portMax)
 		}
 		if port := portMin + rand.IntN(portMax-portMin); Take([]int{port}) {
 			ports = append(ports, port)

@@ -37,7 +37,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 		done.Config = s.config
 	case EntryNoop:
 	default:
-		return EntryDone{}, fmt.Errorf("its kind, %d, is unknown: %w", kind, api.ErrNeedsUpgrade)
+		return EntryDone{}, fmt.Errorf("unknown entry kind %d: %w", kind, api.ErrNeedsUpgrade)
 	}
 	s.point.Index, s.point.Term = index, term
 	s.keys.evict(s.point.LogTime, s.settings.RequestRetentionMs)

@@ -28,12 +28,12 @@ type MachinePanic struct {
 }
 
 func (p *MachinePanic) Error() string {
-	where := fmt.Sprintf("entry %d of term %d, op %d", p.Index, p.Term, p.Op)
+	where := fmt.Sprintf("entry %d of term %d, operation %d", p.Index, p.Term, p.Op)
 	var fault interface{ RuntimeError() }
 	if err := p.Unwrap(); err != nil && !errors.As(err, &fault) { // it gives a reason to stop
 		return fmt.Sprintf("%s: %v", where, err)
 	}
-	return fmt.Sprintf("the machine panicked on %s: %v", where, p.Value)
+	return fmt.Sprintf("the state machine panicked on %s: %v", where, p.Value)
 }
 
 // Unwrap returns what the machine panicked with, if that was an error.

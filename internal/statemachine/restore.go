@@ -10,7 +10,7 @@ import (
 )
 
 // errContradiction is a snapshot whose parts cannot have been true together.
-var errContradiction = errors.New("the snapshot contradicts itself")
+var errContradiction = errors.New("the snapshot is internally inconsistent")
 
 // Restore replaces the state by what a snapshot wrote, and reads r to its end. Everything around
 // the machine is checked before the machine is given its part, and replaced only after it took
@@ -25,13 +25,14 @@ func (s *State) Restore(r io.Reader) error {
 	// A machine that reads to the end of frames has the whole stream checked before it changes.
 	frames := &frameReader{from: from}
 	if err := s.machine.Restore(frames); err != nil {
-		return fmt.Errorf("restore the machine: %w", err)
+		return fmt.Errorf("restore the state machine: %w", err)
 	}
 	if err := frames.finish(); err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
 	if s.machineHash() != h.machineHash {
-		return fmt.Errorf("restore the machine: its hash differs: %w", errContradiction)
+		return fmt.Errorf("the restored state machine's hash differs from the hash in the snapshot: %w",
+			errContradiction)
 	}
 	fresh.context.watched = s.context.watched // who waited still does
 	*s = *fresh
@@ -45,13 +46,14 @@ func (s *State) readTables(from *codec.Reader) (*header, error) {
 	var magic [len(snapshotMagic)]byte
 	r.Full(magic[:])
 	if r.Err() == nil && string(magic[:]) != snapshotMagic {
-		return nil, fmt.Errorf("this is no snapshot: %w", codec.ErrMalformed)
+		return nil, fmt.Errorf("the data does not start with a snapshot's magic bytes: %w",
+			codec.ErrMalformed)
 	}
 	version := r.Byte()
 	if r.Err() == nil && version > snapshotVersion {
 		return nil, fmt.Errorf("snapshot version %d is unknown: %w", version, api.ErrNeedsUpgrade)
 	} else if r.Err() == nil && version == 0 {
-		return nil, fmt.Errorf("snapshot version 0: %w", codec.ErrMalformed)
+		return nil, fmt.Errorf("invalid snapshot version 0: %w", codec.ErrMalformed)
 	}
 	h := readHeader(r)
 	s.point = h.point

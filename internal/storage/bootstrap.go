@@ -38,7 +38,8 @@ func (b *Bootstrap) Meet(p PeerIdentity) (changed bool, err error) {
 	case i < 0:
 		return false, fmt.Errorf("node %d is not in the configured cluster", p.Node)
 	case p.Incarnation == "":
-		return false, fmt.Errorf("node %d did not send its incarnation", p.Node)
+		return false, fmt.Errorf("node %d did not send its incarnation (the ID of its data directory)",
+			p.Node)
 	case b.peers[i] == p:
 		return false, nil
 	case p.Node == b.self:

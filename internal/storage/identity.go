@@ -100,7 +100,7 @@ func (id Identity) encode() ([]byte, error) {
 	b = append(b, '\n')
 	b = fmt.Appendf(b, "%08x\n", crc32.Checksum(b, castagnoli))
 	if len(b) > identityMax {
-		return nil, fmt.Errorf("encode identity: %d bytes exceed the maximum size", len(b))
+		return nil, fmt.Errorf("encode identity: %d bytes exceed the maximum of %d", len(b), identityMax)
 	}
 	return b, nil
 }

@@ -123,7 +123,7 @@ func (in *Incoming) Commit(sum uint32) error {
 	case in.have != in.size:
 		return in.damage(fmt.Sprintf("the snapshot ends after %d of %d bytes", in.have, in.size))
 	case in.sum != sum:
-		return in.damage("the checksum differs from the sender's")
+		return in.damage("the checksum of the received snapshot differs from the sender's")
 	}
 	if err := in.file.Datasync(); err != nil {
 		return in.failed(err)

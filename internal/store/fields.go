@@ -36,8 +36,8 @@ func fieldEnd(at *End) operation.Field {
 
 func fieldWait() operation.Field {
 	return operation.Field{Name: "wait_ms", Value: operation.Wait{}, About: "How many milliseconds " +
-		"to wait for a value if the stack is empty or missing. The request's timeout starts when a " +
-		"value is available."}
+		"to wait for a value if the stack is empty or missing. This wait does not count against the " +
+		"request's timeout."}
 }
 
 func fieldLimit(at *uint64, most uint64) operation.Field {

@@ -30,7 +30,8 @@ func (q *ListStacks) Fields() []operation.Field {
 		{Name: "prefix", In: operation.Query, Value: &q.Prefix,
 			About: "List only names with this prefix."},
 		{Name: "after", In: operation.Query, Value: &q.After,
-			About: "List only names after this one. Pass the field next of the previous page."},
+			About: "List only names that sort after this name. To get the next page, pass the \"next\" " +
+				"field of the previous response."},
 		fieldLimit(&q.Limit, 1000),
 	}
 }

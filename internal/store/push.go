@@ -28,7 +28,8 @@ func (c *Push) Record(r *codec.Record) {
 func (c *Push) Fields() []operation.Field {
 	return []operation.Field{
 		fieldName(&c.Stack),
-		{Name: "values", Value: &c.Values, About: "The push is atomic: it adds all values, or none."},
+		{Name: "values", Value: &c.Values,
+			About: "The values to push. Either all of them are added, or none."},
 		fieldEnd(&c.End),
 		{Name: "create", In: operation.Query, Value: (*operation.Not)(&c.MustExist),
 			About: "If false, fail instead of creating a missing stack."},

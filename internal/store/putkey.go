@@ -30,7 +30,8 @@ func (c *PutKey) Fields() []operation.Field {
 		fieldName(&c.Key),
 		{Name: "value", Value: &c.Value},
 		{Name: "ttl", In: operation.Query, Value: &c.TTL,
-			About: "Time to live, such as 30s. The key then expires, unless it was put again."},
+			About: "Time to live, such as 30s. The key expires after this time, unless it is set again " +
+				"before then."},
 		fieldMatch(&c.Match),
 	}
 }

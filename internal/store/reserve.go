@@ -30,8 +30,9 @@ func (c *Reserve) Fields() []operation.Field {
 	return []operation.Field{
 		fieldName(&c.Stack),
 		fieldLeaseMs(&c.LeaseMs),
-		{Name: "max_deliveries", Value: &c.MaxDeliveries, About: "After this many deliveries, a value " +
-			"whose lease ends moves to the dead-letter stack NAME.dead. 0 means no limit."},
+		{Name: "max_deliveries", Value: &c.MaxDeliveries, About: "If a value has been reserved this " +
+			"many times and its lease ends without an ack, it moves to the dead-letter stack NAME.dead. 0 " +
+			"means no limit."},
 		fieldWait(),
 		fieldEnd(&c.End),
 	}
@@ -39,7 +40,7 @@ func (c *Reserve) Fields() []operation.Field {
 
 func fieldLeaseMs(at *uint64) operation.Field {
 	return operation.Field{Name: "lease_ms", Value: at, Least: 1,
-		About: "The lease's duration in milliseconds of log time, the cluster's clock."}
+		About: "The lease's duration in milliseconds, measured by the cluster's clock (log time)."}
 }
 
 func (c *Reserve) valid() bool { return validName(c.Stack) && validEnd(c.End) && c.LeaseMs > 0 }

@@ -33,7 +33,7 @@ const (
 const maxPosition = 1 << 62
 
 // errContradiction is a snapshot whose parts cannot have been true together.
-var errContradiction = errors.New("the snapshot contradicts itself")
+var errContradiction = errors.New("the snapshot is internally inconsistent")
 
 // frozen is a Store as of one moment. It is immutable and written on any goroutine.
 type frozen Store
@@ -102,15 +102,16 @@ func (s *Store) read(r *codec.Reader) error {
 	var magic [len(snapshotMagic)]byte
 	r.Full(magic[:])
 	if r.Err() == nil && string(magic[:]) != snapshotMagic {
-		return fmt.Errorf("this is no snapshot of one: %w", codec.ErrMalformed)
+		return fmt.Errorf("the data does not start with a store snapshot's magic bytes: %w",
+			codec.ErrMalformed)
 	}
 	version := r.Byte()
 	switch {
 	case r.Err() != nil:
 	case version > snapshotVersion:
-		return fmt.Errorf("version %d is unknown: %w", version, api.ErrNeedsUpgrade)
+		return fmt.Errorf("snapshot version %d is unknown: %w", version, api.ErrNeedsUpgrade)
 	case version == 0:
-		return fmt.Errorf("version 0: %w", codec.ErrMalformed)
+		return fmt.Errorf("invalid snapshot version 0: %w", codec.ErrMalformed)
 	}
 	if version > 1 {
 		op := r.Uvarint()

@@ -224,7 +224,8 @@ func (p *peer) addressed(m wire.Message) error {
 		return nil
 	}
 	if m.Raft.From != p.id || uint64(m.Raft.To) != p.t.self {
-		return fmt.Errorf("node %d sent a misaddressed message, from node %d to node %d",
+		return fmt.Errorf("node %d sent a Raft message whose sender (node %d) or recipient (node %d) "+
+			"does not match the connection",
 			p.id, m.Raft.From,
 			m.Raft.To)
 	}

@@ -128,7 +128,7 @@ func (p *peer) connect(ctx context.Context) (*link, error) {
 	}
 	l := newLink(conn, h)
 	if !p.establish(ctx, l, false) {
-		return nil, errors.New("superseded by a newer connection")
+		return nil, errors.New("the connection was superseded by a newer one to the same peer")
 	}
 	p.t.log.Debug("connected to a peer", "peer", p.id, "address", address)
 	return l, nil

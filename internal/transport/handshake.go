@@ -44,7 +44,8 @@ func (t *Transport) judge(h wire.Hello) wire.HelloReply {
 			h.Node, h.Protocol, t.self, wire.MinProtocol)
 	}
 	if h.To != t.self {
-		return refuse(wire.HelloWrongNode, "this is node %d, not node %d", t.self, h.To)
+		return refuse(wire.HelloWrongNode, "the connection reached node %d, but was meant for node %d",
+			t.self, h.To)
 	}
 	if h.Node == t.self || h.Node == 0 {
 		return refuse(wire.HelloWrongNode, "a peer of node %d sent the invalid node ID %d",
@@ -54,9 +55,9 @@ func (t *Transport) judge(h wire.Hello) wire.HelloReply {
 	known := t.peers[raft.NodeID(h.Node)]
 	t.mu.Unlock()
 	if known != nil && known.stale(h) {
-		return refuse(wire.HelloWiped, "node %d was seen before with a newer state of its data "+
-			"directory, so this is an older copy that may be missing votes or acknowledged entries. "+
-			"Restore the newer directory, or, if it is lost, run `drystone member replace %d`",
+		return refuse(wire.HelloWiped, "node %d is running on an older copy of its data directory than "+
+			"it used before, so it may be missing votes or acknowledged entries. Restore the newer "+
+			"directory, or, if it is lost, run `drystone member replace %d`",
 			h.Node, h.Node)
 	}
 	reply := t.handler.Check(h)

@@ -85,7 +85,7 @@ func TestWrongNodeIsRefusedByTheOneAddressed(t *testing.T) {
 	a.tr.SetPeers(map[raft.NodeID]string{3: b.address()})
 	a.await("a refusal", func() bool { return len(a.refused) == 1 })
 	if got := a.told().refused[0]; got.Code != wire.HelloWrongNode ||
-		got.Detail != "this is node 2, not node 3" {
+		got.Detail != "the connection reached node 2, but was meant for node 3" {
 		t.Errorf("refused by %+v", got)
 	}
 }

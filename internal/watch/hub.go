@@ -25,7 +25,7 @@ const HistoryBytes = 16 << 20
 func bytesOf(c *store.Change) int64 { return int64(len(c.Key) + len(c.Value) + 64) }
 
 // ErrCompacted means that the history no longer has all changes after a position.
-var ErrCompacted = errors.New("the changes are no longer in the history")
+var ErrCompacted = errors.New("the requested changes were compacted out of the watch history")
 
 // Hub is the store.Observer of one node. Its methods may be called from any goroutine.
 type Hub struct {

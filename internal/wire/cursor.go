@@ -97,7 +97,8 @@ func (c *cursor) err(what string) error {
 // head reads version and kind.
 func (c *cursor) head() (kind uint8, err error) {
 	if c.Len() < 2 {
-		return 0, fmt.Errorf("%w: body of %d bytes", ErrMalformed, c.Len())
+		return 0, fmt.Errorf("%w: the body is too short for a version and a kind: %d bytes", ErrMalformed,
+			c.Len())
 	}
 	if version := c.Byte(); version != Version {
 		return 0, fmt.Errorf("%w %d, expected %d", ErrVersion, version, Version)

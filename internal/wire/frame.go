@@ -55,7 +55,8 @@ func ReadFrame(r *bufio.Reader, max int, buf []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %d bytes, the maximum is %d", ErrTooLarge, length, max)
 	}
 	if length < minBodyBytes {
-		return nil, fmt.Errorf("%w: frame of %d bytes", ErrMalformed, length)
+		return nil, fmt.Errorf("%w: the frame body is too short: %d bytes, the minimum is %d",
+			ErrMalformed, length, minBodyBytes)
 	}
 	r.Discard(HeaderBytes) // cannot fail: it was peeked
 	if uint64(cap(buf)) < uint64(length) {

@@ -125,7 +125,7 @@ func DecodeHello(b []byte) (Hello, error) {
 		return Hello{}, err
 	}
 	if kind != kindHello {
-		return Hello{}, fmt.Errorf("%w: expected a hello, got kind %d", ErrMalformed, kind)
+		return Hello{}, fmt.Errorf("%w: expected a hello, got message kind %d", ErrMalformed, kind)
 	}
 	h := Hello{Protocol: c.Uint32(), Node: c.Uint64(), To: c.Uint64(), Boot: c.Uint64()}
 	var last uint8
@@ -182,7 +182,7 @@ func DecodeHelloReply(b []byte) (HelloReply, error) {
 		return HelloReply{}, err
 	}
 	if kind != kindHelloReply {
-		return HelloReply{}, fmt.Errorf("%w: expected a hello reply, got kind %d",
+		return HelloReply{}, fmt.Errorf("%w: expected a hello reply, got message kind %d",
 			ErrMalformed, kind)
 	}
 	var r HelloReply

@@ -131,7 +131,7 @@ func (c *cursor) raft(kind uint8) (Message, error) {
 	case kindTimeoutNow:
 		m.Body = raft.TimeoutNow{}
 	default:
-		return Message{}, fmt.Errorf("%w: unknown kind %d", ErrMalformed, kind)
+		return Message{}, fmt.Errorf("%w: unknown message kind %d", ErrMalformed, kind)
 	}
 	c.skipTagged()
 	if err := c.err("raft message"); err != nil {
@@ -199,7 +199,7 @@ func (c *cursor) peer(kind uint8) (Message, error) {
 	case kindAdminReply:
 		m = api.AdminAnswer{ID: c.Uint64(), Body: bytes.Clone(c.bytes())}
 	default:
-		return Message{}, fmt.Errorf("%w: unknown kind %d", ErrMalformed, kind)
+		return Message{}, fmt.Errorf("%w: unknown message kind %d", ErrMalformed, kind)
 	}
 	c.skipTagged()
 	if err := c.err("peer message"); err != nil {

@@ -62,7 +62,7 @@ func start(ctx context.Context, binary string) (c *cluster, err error) {
 		for !ready(ctx, address) {
 			select {
 			case <-ctx.Done():
-				return nil, errors.New("the nodes did not get ready")
+				return nil, errors.New("the nodes did not become ready within a minute")
 			case <-time.After(20 * time.Millisecond):
 			}
 		}
@@ -84,7 +84,7 @@ func (c *cluster) putLeaderFirst(ctx context.Context) error {
 		err = json.NewDecoder(reply.Body).Decode(&s)
 		reply.Body.Close()
 		if err != nil {
-			return fmt.Errorf("the status of a node: %w", err)
+			return fmt.Errorf("decode a node's status: %w", err)
 		}
 	}
 	c.http[0], c.http[s.Leader-1] = c.http[s.Leader-1], c.http[0]
@@ -132,7 +132,7 @@ func (c *cluster) cpu() (all time.Duration, err error) {
 func (c *cluster) end() {
 	for _, node := range c.nodes {
 		if err := node.Kill(); err != nil {
-			fmt.Fprintln(os.Stderr, "compare: a node can't be ended:", err)
+			fmt.Fprintln(os.Stderr, "compare: cannot kill a node:", err)
 		}
 	}
 	os.RemoveAll(c.dir)

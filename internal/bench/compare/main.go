@@ -20,14 +20,16 @@ import (
 
 func main() {
 	var o bench.Options
-	rounds := flag.Int("rounds", 5, "so many rounds")
-	connections := flag.String("connections", "1,64,256", "so many connections, by comma")
+	rounds := flag.Int("rounds", 5, "number of rounds")
+	connections := flag.String("connections", "1,64,256",
+		"comma-separated numbers of connections to measure")
 	flag.DurationVar(&o.For, "for", 4*time.Second, "how long each measurement takes")
-	flag.IntVar(&o.ValueBytes, "size", 128, "bytes of each value")
+	flag.IntVar(&o.ValueBytes, "size", 128, "size of each value in bytes")
 	flag.BoolVar(&o.Keyed, "keyed", false, "give each request an idempotency key")
 	flag.BoolVar(&o.Pops, "pops", false, "pop a value after each push")
 	flag.Usage = func() {
-		fmt.Fprintln(flag.CommandLine.Output(), "compare [flags] A B: two drystone binaries")
+		fmt.Fprintln(flag.CommandLine.Output(),
+			"usage: compare [flags] A B\nCompares the speed of the drystone binaries A and B.")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -58,7 +60,8 @@ func compare(ctx context.Context, o bench.Options, a, b, connections string, rou
 	for _, text := range strings.Split(connections, ",") {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
-			return fmt.Errorf("-connections %s: whole numbers are needed, by comma", connections)
+			return fmt.Errorf("-connections %s: expected positive integers, separated by commas",
+				connections)
 		}
 		counts = append(counts, n)
 	}
@@ -73,7 +76,7 @@ func compare(ctx context.Context, o bench.Options, a, b, connections string, rou
 				return fmt.Errorf("%s, %s: %w", s.name, s.binary, err)
 			}
 		}
-		fmt.Printf("\nafter %d of %d rounds, medians:\n", round+1, rounds)
+		fmt.Printf("\nmedians after %d of %d rounds:\n", round+1, rounds)
 		for _, n := range counts {
 			printRow(n, sides)
 		}
@@ -109,7 +112,8 @@ func (s *side) measure(ctx context.Context, o bench.Options, counts []int) error
 			return err
 		}
 		if r.Push.Count == 0 || len(r.Errors) > 0 {
-			return fmt.Errorf("%d connections: %d pushes, errors %v", n, r.Push.Count, r.Errors)
+			return fmt.Errorf("the measurement with %d connections failed: %d pushes succeeded; errors: %v",
+				n, r.Push.Count, r.Errors)
 		}
 		s.samples[n] = append(s.samples[n], sample{
 			r.Push.PerSecond, float64((after - before).Microseconds()) / float64(r.Push.Count),

@@ -29,7 +29,7 @@ type workload struct {
 }
 
 var keysTogether = workload{
-	name: "keys that expire together", perRequest: 125, connections: 8,
+	name: "keys that expire at the same time", perRequest: 125, connections: 8,
 	fillTime: 15 * time.Microsecond,
 	prepare:  func(context.Context, *node, int) error { return nil },
 	request: func(from, to int, ttl time.Duration) (route, body string) {
@@ -45,7 +45,7 @@ var keysTogether = workload{
 // leasesInTurn takes all items from one queue. The oldest lease ends first, so each item returns
 // behind all that returned before it.
 var leasesInTurn = workload{
-	name: "leases that expire in turn", perRequest: 1, connections: 128,
+	name: "leases that expire one after another", perRequest: 1, connections: 128,
 	fillTime: 120 * time.Microsecond, interval: 50 * time.Microsecond,
 	prepare: func(ctx context.Context, n *node, count int) (err error) {
 		for ; count > 0 && err == nil; count -= 1000 {
@@ -60,7 +60,7 @@ var leasesInTurn = workload{
 	},
 }
 
-var errLate = errors.New("the node was not filled before the first deadline")
+var errLate = errors.New("the first key or lease expired before all of them were created")
 
 // measure returns the mean times of some runs, and the longest write of all. The deadlines are
 // chosen before the node is filled, so a run that fills too slowly starts over with later ones.
@@ -185,7 +185,7 @@ func watchMarker(ctx context.Context, n *node, last time.Time) (<-chan error, er
 				return
 			}
 		}
-		done <- errors.New("the node ended the watch of an unrelated key")
+		done <- errors.New("the node closed the watch stream of an unrelated key during the measurement")
 	}()
 	ttl := max(time.Until(last).Milliseconds(), 0) + 2 // log time is rounded to ms
 	return done, n.write(ctx, fmt.Sprintf("PUT /v1/kv/marker?ttl=%dms", ttl), value)

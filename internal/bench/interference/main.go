@@ -22,11 +22,15 @@ const (
 )
 
 func main() {
-	keys := flag.Int("keys", 100_000, "the usual number of keys that expire together; 0 skips them")
-	leases := flag.Int("leases", 10_000, "the usual number of leases that end in turn; 0 skips them")
-	watchers := flag.Int("watchers", 200, "the usual number of unrelated watchers; 0 skips them")
+	keys := flag.Int("keys", 100_000, "number of keys that expire at the same time; also measured "+
+		"with 10 times as many; 0 skips this test")
+	leases := flag.Int("leases", 10_000, "number of leases that expire one after another; also "+
+		"measured with 10 times as many; 0 skips this test")
+	watchers := flag.Int("watchers", 200, "number of watchers on keys that are not written; also "+
+		"measured with 10 times as many; 0 skips this test")
 	flag.Usage = func() {
-		fmt.Fprintln(flag.CommandLine.Output(), "interference [flags] BINARY: a drystone binary")
+		fmt.Fprintln(flag.CommandLine.Output(), "usage: interference [flags] BINARY\nMeasures how "+
+			"expiry and watchers slow down a drystone binary.")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -52,8 +56,8 @@ func reportExpiry(ctx context.Context, binary string, w workload, usual int) err
 	if usual <= 0 {
 		return nil
 	}
-	fmt.Printf("\n| %s | CPU | ratio, at most %d | all are gone after | longest write |\n"+
-		"|---|---|---|---|---|\n", w.name, maxExpiryRatio)
+	fmt.Printf("\n| %s | CPU | CPU ratio to first row (limit %d) | time to expire all | longest "+
+		"write |\n|---|---|---|---|---|\n", w.name, maxExpiryRatio)
 	var base time.Duration
 	var ratio float64
 	// A large run always includes garbage collections, and a small run only now and then. So the
@@ -72,7 +76,8 @@ func reportExpiry(ctx context.Context, binary string, w workload, usual int) err
 			count, ms(f.cpu), ratio, f.took.Seconds(), ms(f.longest))
 	}
 	if ratio > maxExpiryRatio {
-		return fmt.Errorf("ten times the %s take %.1f times the CPU", w.name, ratio)
+		return fmt.Errorf("with 10 times as many %s, the node uses %.1f times the CPU, which exceeds "+
+			"the limit", w.name, ratio)
 	}
 	return nil
 }
@@ -86,8 +91,8 @@ func reportWatchers(ctx context.Context, binary string, usual int) error {
 	if err != nil {
 		return fmt.Errorf("watchers: %w", err)
 	}
-	fmt.Printf("\n| unrelated watchers | write | CPU of one | ratio, at most %.1f | longest write |\n"+
-		"|---|---|---|---|---|\n", maxWatcherRatio)
+	fmt.Printf("\n| unrelated watchers | write | CPU per write | CPU ratio to no watchers (limit "+
+		"%.1f) | longest write |\n|---|---|---|---|---|\n", maxWatcherRatio)
 	for w, write := range writes {
 		for i, count := range counts {
 			f := all[i][w]
@@ -96,7 +101,8 @@ func reportWatchers(ctx context.Context, binary string, usual int) error {
 				count, write.name, ms(f.cpu)/(rounds*writesPerRound), ratio, ms(f.longest))
 			if ratio > maxWatcherRatio {
 				err = errors.Join(err,
-					fmt.Errorf("a %s beside %d watchers takes %.2f times the CPU", write.name, count, ratio))
+					fmt.Errorf("a %s with %d unrelated watchers uses %.2f times as much CPU as with none, which "+
+						"exceeds the limit", write.name, count, ratio))
 			}
 		}
 	}

@@ -50,14 +50,14 @@ func start(ctx context.Context, binary string) (*node, error) {
 		}
 		if ctx.Err() != nil || !n.process.Running() || time.Since(began) > 30*time.Second {
 			n.close()
-			return nil, fmt.Errorf("the node did not get ready: %w", err)
+			return nil, fmt.Errorf("the node did not become ready: %w", err)
 		}
 	}
 }
 
 func (n *node) close() {
 	if err := errors.Join(n.process.Kill(), os.RemoveAll(n.dir)); err != nil {
-		fmt.Fprintln(os.Stderr, "interference: a node is left behind:", err)
+		fmt.Fprintln(os.Stderr, "interference: cannot kill a node or remove its directory:", err)
 	}
 	n.client.CloseIdleConnections()
 }

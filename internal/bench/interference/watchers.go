@@ -42,7 +42,7 @@ func measureWatchers(ctx context.Context, binary string, counts []int) ([][]figu
 			go func() { // ends with the node
 				defer events.Close()
 				_, err := io.Copy(io.Discard, events)
-				fail(errors.Join(errors.New("the node ended a watch"), err))
+				fail(errors.Join(errors.New("the node closed a watch stream during the measurement"), err))
 			}()
 		}
 		nodes, all = append(nodes, n), append(all, make([]figures, len(writes)))

@@ -16,8 +16,9 @@ import (
 )
 
 func main() {
-	counts := flag.String("values", "100000,1000000", "so many keys, and items, by comma")
-	size := flag.Int("size", 100, "bytes of each value")
+	counts := flag.String("values", "100000,1000000", "comma-separated numbers of values to store; "+
+		"each is measured with keys and with stack items")
+	size := flag.Int("size", 100, "size of each value in bytes")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -28,12 +29,12 @@ func main() {
 }
 
 func run(ctx context.Context, counts string, size int) error {
-	fmt.Println("| | in memory, each | in a snapshot, each | a write, p99 | while one is saved | " +
-		"it is saved in | restart |\n|---|---|---|---|---|---|---|")
+	fmt.Println("| | memory per value | snapshot size per value | write p99 | write p99 during a " +
+		"snapshot | time to save a snapshot | time to restart |\n|---|---|---|---|---|---|---|")
 	for text := range strings.SplitSeq(counts, ",") {
 		count, err := strconv.Atoi(text)
 		if err != nil || count < 1 {
-			return fmt.Errorf("-values %s: %q is no number of values", counts, text)
+			return fmt.Errorf("-values %s: %q is not a positive integer", counts, text)
 		}
 		for _, k := range kinds {
 			f, err := measure(ctx, k, count, size)

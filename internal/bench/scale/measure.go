@@ -155,7 +155,8 @@ func fill(ctx context.Context, s *server.Server, k kind, count, size int) error 
 				result, _ := s.Node().Do(ctx, api.Request{Kind: api.MachineCommand, Command: command})
 				reply, err := store.DecodeReply(result.Reply)
 				if result.Outcome != api.Applied || err != nil || reply.Code != store.OK {
-					failed <- fmt.Errorf("it cannot be filled: %s, code %d, %v", result.Code, reply.Code, err)
+					failed <- fmt.Errorf("cannot fill the store: error code %q, reply code %d, decoding error %v",
+						result.Code, reply.Code, err)
 					return
 				}
 			}
@@ -183,7 +184,8 @@ func p99(ctx context.Context, s *server.Server, d time.Duration) (ms float64, er
 		return 0, err
 	}
 	if r.Push.Count == 0 || len(r.Errors) > 0 {
-		return 0, fmt.Errorf("%d writes, and errors %v", r.Push.Count, r.Errors)
+		return 0, fmt.Errorf("the latency measurement failed: %d writes succeeded; errors: %v",
+			r.Push.Count, r.Errors)
 	}
 	return r.Push.P99, nil
 }

@@ -158,7 +158,8 @@ func (p *parser) readTime(word string) (time.Duration, bool) {
 	d, err := time.ParseDuration(word)
 	if err != nil || d <= 0 || d > longest {
 		digit := word[0] >= '0' && word[0] <= '9'
-		return 0, digit && p.refuse("%q is not a duration, like 500ms or 2s, of at most %v", word,
+		return 0, digit && p.refuse("invalid duration %q: use a positive duration such as 500ms or 2s, "+
+			"up to %v", word,
 			longest)
 	}
 	return max(d, time.Microsecond), true
@@ -172,8 +173,8 @@ func (p *parser) declares(name, of string) bool {
 	switch {
 	case numbered || slices.Contains(slices.Concat(groups, reserved), name) ||
 		!nameForm.MatchString(name):
-		return p.refuse("invalid name %q: use lowercase letters, digits and dashes, but no node such "+
-			"as n1 and no keyword such as leader or via", name)
+		return p.refuse("invalid name %q: use lowercase letters, digits and dashes; node names such as "+
+			"n1 and keywords such as leader or via are reserved", name)
 	case was != "" && was != of:
 		return p.refuse("%q is already the name of a %s", name, was)
 	}

@@ -109,13 +109,15 @@ func (c *Command) shrink(r *sim.Report, out io.Writer) {
 		return
 	}
 	s := Shrink(*r, c.Shrink, shrinkTries, func(tries int, best *sim.Report) {
-		c.tell("shrinking: %d tries, %d of %d events", tries, best.Steps, r.Steps)
+		c.tell("shrinking: %d attempts, down to %d of %d events", tries, best.Steps, r.Steps)
 	})
 	c.tell("")
 	if !s.Smaller() {
-		fmt.Fprintf(out, "the run cannot be shrunk (%d tries)\n", s.Tries)
+		fmt.Fprintf(out, "found no smaller simulation that fails in the same way (%d attempts)\n",
+			s.Tries)
 	} else {
-		fmt.Fprintf(out, "shrunk from %d to %d lines of trace and from %d to %d faults in %d tries\n",
+		fmt.Fprintf(out, "shrunk the failing simulation from %d to %d trace lines and from %d to %d "+
+			"faults in %d attempts\n",
 			s.LinesBefore, s.LinesAfter, r.Faults, s.Report.Faults, s.Tries)
 		printFailure(out, &s.Report)
 	}

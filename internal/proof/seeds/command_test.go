@@ -68,7 +68,7 @@ func TestFailing(t *testing.T) {
 	}
 	for _, want := range []string{
 		`^(.+): .*\nreplay: drystone sim --seed \d+ --nodes 3 --time 8s --trace\n`,
-		`\nshrunk from \d+ to \d+ lines of trace and from \d+ to \d+ faults in \d+ tries\n`,
+		`\nshrunk the failing simulation from \d+ to \d+ trace lines and from \d+ to \d+ faults in \d+ attempts\n`,
 		`\nas a script: drystone sim --seed \d+ .*--script\nseed=\d+ .* FAIL .*\n$`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {

@@ -98,10 +98,11 @@ func (c *cluster) connect() error {
 // mountSmallDisks gives the last count nodes a small disk each. They are less than a majority, so
 // that the others can go on.
 func (c *cluster) mountSmallDisks(starter process.Starter, count int) {
-	err := errors.New("a cluster of this size cannot lose a node")
-	if count > 0 {
-		err = apart(starter)
+	if count == 0 {
+		c.noted = "it needs at least 3 nodes, so that a majority still has disk space"
+		return
 	}
+	err := apart(starter)
 	for _, n := range c.nodes[len(c.nodes)-count:] {
 		if err != nil {
 			break
@@ -112,7 +113,7 @@ func (c *cluster) mountSmallDisks(starter process.Starter, count int) {
 		}
 	}
 	if err != nil {
-		c.noted = err.Error()
+		c.noted = "it needs permission to mount a tmpfs: " + err.Error()
 	}
 }
 
@@ -215,8 +216,8 @@ func (c *cluster) settle(ctx context.Context, w *watch, patience time.Duration) 
 		if equal {
 			for i, v := range views {
 				if v.StateHash != views[0].StateHash {
-					return fmt.Sprintf("node %d and node 1 have both applied entry %d and hold different "+
-						"states: %s and %s", i+1, v.Applied, v.StateHash, views[0].StateHash)
+					return fmt.Sprintf("node %d and node 1 have both applied entry %d but have different state "+
+						"hashes: %s and %s", i+1, v.Applied, v.StateHash, views[0].StateHash)
 				}
 			}
 			return ""
@@ -237,7 +238,8 @@ func viewWords(views []view) string {
 			all = append(all, fmt.Sprintf("node %d does not respond", i+1))
 			continue
 		}
-		all = append(all, fmt.Sprintf("node %d is %s in term %d, applied %d of %d, leader %d, %s: %s",
+		all = append(all, fmt.Sprintf("node %d is %s in term %d, has applied %d of %d entries, its "+
+			"leader is node %d, health %s: %s",
 			i+1, v.Role, v.Term, v.Applied, v.LastIndex, v.LeaderID, v.Health, v.Reason))
 	}
 	return strings.Join(all, "; ")

@@ -128,8 +128,9 @@ func (l *load) attempt(
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if len(l.strange) < 5 {
-			l.strange = append(l.strange, fmt.Sprintf("client %d, %s %s, key %q, received the unexpected "+
-				"error %s (%s) from node %d at %.3fs", op.Client, op.Op, op.Args.Thing(), op.Key, op.Code,
+			l.strange = append(l.strange, fmt.Sprintf("client %d (%s %s, idempotency key %q) received the "+
+				"unexpected error %s (%s) from node %d at %.3fs", op.Client, op.Op, op.Args.Thing(), op.Key,
+				op.Code,
 				op.Outcome,
 				op.Node, float64(op.ReturnNs)/1e9))
 		}
@@ -160,10 +161,11 @@ func (l *load) lastRead(ctx context.Context, random *rand.Rand, in set, op histo
 			return ""
 		case ctx.Err() == nil && time.Since(began) < lastPatience:
 		case got.Outcome == history.Applied:
-			return fmt.Sprintf("%s: a lease or TTL of at most %d ms has not expired %v after the last fault",
+			return fmt.Sprintf("%s: a lease or TTL of at most %d ms has still not expired, %v after the "+
+				"last fault",
 				op.Args.Thing(), longestMs, lastPatience)
 		default:
-			return op.Args.Thing() + " could not be read at the end"
+			return op.Args.Thing() + " could not be read in the final check, after all faults had ended"
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/process"
 )
 
-var errNotHere = errors.New("small disks can only be mounted on Linux")
+var errNotHere = errors.New("this is supported only on Linux")
 
 func apart(process.Starter) error { return errNotHere }
 

@@ -116,7 +116,7 @@ func strikeSlow(s *storm) (string, func()) {
 			impose(lines, proxy.Faults{Hold: s.random.IntN(3) > 0, HoldBack: true})
 	}
 	rate := 1 << (10 + s.random.IntN(6))
-	return fmt.Sprintf("%d bytes a second on %s", rate, words),
+	return fmt.Sprintf("bandwidth limited to %d bytes/s on %s", rate, words),
 		impose(lines, proxy.Faults{Rate: rate})
 }
 
@@ -167,7 +167,7 @@ func strikePartition(s *storm) (string, func()) {
 	size := 1 + s.random.IntN(n-1)
 	a, b := order[:size], order[size:]
 	lines := append(s.links(a, b), s.links(b, a)...)
-	return "parted: " + numbers(a) + " | " + numbers(b), impose(lines, s.gone())
+	return "network partition: " + numbers(a) + " | " + numbers(b), impose(lines, s.gone())
 }
 
 func (s *storm) others(node int) (all []int) {
@@ -232,7 +232,7 @@ func strikeDiskFull(s *storm) (string, func()) {
 	}
 	return fmt.Sprintf("the disk of node %d is full", chosen.id), func() {
 		if err := chosen.disk.free(); err != nil {
-			s.accuse("cannot free the disk of node %d: %v", chosen.id, err)
+			s.accuse("cannot free space on the disk of node %d: %v", chosen.id, err)
 		}
 		if s.watch.sawDiskFull(chosen.id) {
 			s.noticeDiskFull()

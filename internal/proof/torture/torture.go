@@ -160,7 +160,7 @@ func (r *run) faults() ([]string, error) {
 	}
 	if i := slices.Index(names, "diskfull"); i >= 0 && r.cluster.noted != "" {
 		names = slices.Delete(names, i, i+1)
-		r.result.LeftOut = "diskfull, which needs permission to mount a tmpfs: " + r.cluster.noted
+		r.result.LeftOut = "diskfull, because " + r.cluster.noted
 		if len(names) == 0 {
 			return nil, errors.New("the only selected fault class is unavailable: " + r.result.LeftOut)
 		}
@@ -267,7 +267,7 @@ func (r *run) hearAll(ctx context.Context) {
 		}
 	}
 	if ctx.Err() == nil {
-		r.accuse("the watcher had not received a change %v after the last fault", lastPatience)
+		r.accuse("the watcher did not receive the final write within %v of the last fault", lastPatience)
 	}
 }
 
@@ -360,7 +360,7 @@ func (r *Result) String() string {
 		verdict = "interrupted"
 	}
 	if r.Faults["diskfull"] > 0 {
-		faults = append(faults, fmt.Sprintf("(%d disks reported full)", r.DiskFull))
+		faults = append(faults, fmt.Sprintf("(nodes noticed %d of the diskfull faults)", r.DiskFull))
 	}
 	return fmt.Sprintf("ops=%d acked=%d refused=%d unknown=%d pushed=%d stacks=%d faults: %s "+
 		"elections=%d term=%d took=%s %s", r.Ops, r.Acked, r.Refused, r.Unknown, r.Pushes, r.Stacks,

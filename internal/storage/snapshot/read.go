@@ -108,7 +108,7 @@ func (r *reader) next() error {
 		return r.end()
 	}
 	if n > maxChunkBytes {
-		return r.damage(fmt.Sprintf("invalid chunk size of %d bytes", n))
+		return r.damage(fmt.Sprintf("a chunk of %d bytes exceeds the maximum of %d", n, maxChunkBytes))
 	}
 	if b, err = r.fill(chunkHead + n); err != nil {
 		return err
@@ -133,7 +133,8 @@ func (r *reader) end() error {
 	case !ok:
 		return r.damage("footer checksum mismatch")
 	case f != r.foot:
-		return r.damage(fmt.Sprintf("read %d bytes in %d chunks, but the footer records %d in %d",
+		return r.damage(fmt.Sprintf("read %d bytes in %d chunks, but the footer records %d bytes in %d "+
+			"chunks",
 			r.foot.length, r.foot.chunks, f.length, f.chunks))
 	}
 	if r.off += footBytes; r.off != r.size {

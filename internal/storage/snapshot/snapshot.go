@@ -133,7 +133,8 @@ func open(dir disk.Dir, info Info) (raft.SnapshotMeta, *reader, error) {
 	r := &reader{file: file, name: info.Name}
 	meta, err := r.begin()
 	if err == nil && (meta.LastIncludedIndex != info.Index || meta.LastIncludedTerm != info.Term) {
-		err = r.damage(fmt.Sprintf("the file contains a different snapshot, at entry %d of term %d",
+		err = r.damage(fmt.Sprintf("the file name does not match the snapshot in it, which is at entry "+
+			"%d of term %d",
 			meta.LastIncludedIndex, meta.LastIncludedTerm))
 	}
 	if err != nil {

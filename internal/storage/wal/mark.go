@@ -75,7 +75,7 @@ func decodeMark(b []byte) (m Mark, ok bool) {
 func ReadMark(dir disk.Dir) (Mark, error) {
 	file, err := dir.OpenRead(MarkName)
 	if err != nil {
-		return Mark{}, fmt.Errorf("open the log's durability mark: %w", err)
+		return Mark{}, fmt.Errorf("open the file that records how far the log is synced: %w", err)
 	}
 	defer file.Close()
 	b := make([]byte, 2*sectorBytes)
@@ -107,11 +107,11 @@ func CreateMark(dir disk.Dir, begun bool) error {
 func createMark(dir disk.Dir, m Mark) error {
 	err := dir.Remove(markTemp)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("create the log's durability mark: %w", err)
+		return fmt.Errorf("create the file that records how far the log is synced: %w", err)
 	}
 	file, err := dir.Create(markTemp)
 	if err != nil {
-		return fmt.Errorf("create the log's durability mark: %w", disk.Full(err))
+		return fmt.Errorf("create the file that records how far the log is synced: %w", disk.Full(err))
 	}
 	b := make([]byte, 2*sectorBytes)
 	copy(b[m.sequence%2*sectorBytes:], m.encode())
@@ -128,7 +128,7 @@ func createMark(dir disk.Dir, m Mark) error {
 		err = dir.Sync()
 	}
 	if err != nil {
-		return fmt.Errorf("create the log's durability mark: %w", disk.Full(err))
+		return fmt.Errorf("create the file that records how far the log is synced: %w", disk.Full(err))
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (l *Log) setMark(s *segment, number uint64) error {
 		return err
 	}
 	if err != nil {
-		return fmt.Errorf("open the log's durability mark: %w", err)
+		return fmt.Errorf("open the file that records how far the log is synced: %w", err)
 	}
 	defer file.Close()
 	if _, err = file.WriteAt(m.encode(), int64(m.sequence%2*sectorBytes)); err == nil {
@@ -153,7 +153,7 @@ func (l *Log) setMark(s *segment, number uint64) error {
 	}
 	if err != nil {
 		// Never a *disk.FullError: it is not known what the mark says now, so the log must stop.
-		return fmt.Errorf("write the log's durability mark: %w", err)
+		return fmt.Errorf("write the file that records how far the log is synced: %w", err)
 	}
 	l.mark = m
 	return nil

@@ -118,7 +118,7 @@ func (r *replay) onGroup(f *segmentFile, g group) error {
 
 func (r *replay) onRecord(rec record, first bool) error {
 	if first != (rec.kind == recordStart) {
-		return fmt.Errorf("a start record is missing or misplaced")
+		return fmt.Errorf("a segment must have exactly one start record, at its beginning")
 	}
 	switch rec.kind {
 	case recordStart:
@@ -153,8 +153,8 @@ func (r *replay) onStart(s start) error {
 		return nil
 	}
 	if s.last != l.tail.last || s.lastTerm != l.tail.lastTerm {
-		return fmt.Errorf("the segment continues from entry %d of term %d, but the log ends with "+
-			"entry %d of term %d",
+		return fmt.Errorf("the segment continues from entry %d of term %d, but the previous segment "+
+			"ends with entry %d of term %d",
 			s.last, s.lastTerm, l.tail.last, l.tail.lastTerm)
 	}
 	return nil
@@ -163,8 +163,8 @@ func (r *replay) onStart(s start) error {
 func (r *replay) onSnapshot(m raft.SnapshotMeta, keep bool) error {
 	l := r.l
 	if keep && m.LastIncludedIndex > l.tail.last {
-		return fmt.Errorf("the snapshot record for entry %d retains the log, but the log "+
-			"ends with entry %d",
+		return fmt.Errorf("a snapshot record says that the log contains entry %d, but the log ends "+
+			"with entry %d",
 			m.LastIncludedIndex, l.tail.last)
 	}
 	l.onSnapshot(m, keep)

@@ -110,7 +110,8 @@ func padding(n int) int { return -n & (alignBytes - 1) }
 // decodeRecord reads the record at the beginning of b and returns its length. Entry.Data aliases b.
 func decodeRecord(b []byte) (r record, n int, err error) {
 	if len(b) < alignBytes {
-		return record{}, 0, fmt.Errorf("record is too short: %d bytes", len(b))
+		return record{}, 0, fmt.Errorf("record is too short: %d bytes, the minimum is %d", len(b),
+			alignBytes)
 	}
 	switch r.kind = b[0]; r.kind {
 	case recordStart:
@@ -177,7 +178,7 @@ func decodeStart(b []byte) start {
 
 func decodeSnapshot(b []byte) (m raft.SnapshotMeta, n int, err error) {
 	if b[1] > 1 {
-		return m, 0, fmt.Errorf("snapshot record has the invalid keep flag %d", b[1])
+		return m, 0, fmt.Errorf("snapshot record has the invalid keep-log flag %d, expected 0 or 1", b[1])
 	}
 	d := codec.NewDecoder(b[alignBytes:])
 	m = snapshot.ReadMeta(&d)
@@ -198,7 +199,8 @@ func decodeEntry(b []byte) (e raft.Entry, n int, err error) {
 	n = entryBytes
 	size := int(binary.LittleEndian.Uint32(b[4:]))
 	if size > MaxEntryBytes || size+padding(size) > len(b)-n {
-		return e, 0, fmt.Errorf("entry record of %d bytes is truncated", size)
+		return e, 0, fmt.Errorf("entry record declares %d bytes of data: it is truncated, or exceeds "+
+			"the maximum size", size)
 	}
 	e = raft.Entry{
 		Kind:  raft.EntryKind(b[1]),

@@ -28,7 +28,7 @@ func (l *Log) Release(first raft.Index) error {
 	}
 	for len(l.segments) > 1 && l.segments[0].max < first {
 		if err := l.recycle(&l.segments[0]); err != nil {
-			return fmt.Errorf("release segment %s: %w", l.segments[0].name, err)
+			return fmt.Errorf("recycle compacted segment %s: %w", l.segments[0].name, err)
 		}
 		l.segments = append(l.segments[:0], l.segments[1:]...)
 		changed = true

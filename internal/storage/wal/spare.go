@@ -35,8 +35,9 @@ func (l *Log) rollOntoReady(need int64) (*segment, disk.File, error) {
 	case need <= l.reserve:
 		return l.takeReady(s, reserveName, &l.reserve)
 	}
-	return nil, nil, &disk.FullError{Err: fmt.Errorf("a write of %d bytes does not fit in the %d "+
-		"reserved bytes: %w", need, max(l.spare, l.reserve), syscall.ENOSPC)}
+	return nil, nil, &disk.FullError{Err: fmt.Errorf("the disk is full, and a write of %d bytes "+
+		"does not fit in the %d bytes preallocated for the log: %w", need, max(l.spare, l.reserve),
+		syscall.ENOSPC)}
 }
 
 // Rolled says whether a segment was begun since the last Prepare. If so, call Prepare again.
@@ -149,7 +150,8 @@ func GiveWay(dir disk.Dir) (bool, error) {
 			return true, nil
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
-			return false, fmt.Errorf("free space for startup: %w", err)
+			return false, fmt.Errorf("shrink a preallocated log file to free disk space for startup: %w",
+				err)
 		}
 	}
 	return false, nil

@@ -131,7 +131,8 @@ func (s *survey) link() error {
 		f := &s.files[i]
 		if f.ok && f.gen < oldest.gen {
 			return &DamageError{File: oldest.name, Detail: fmt.Sprintf(
-				"the segment continues generation %d, which is missing, although %s exists",
+				"the log has a gap: the previous segment (generation %d) is missing, but the older segment "+
+					"%s exists",
 				oldest.start.previous, f.name)}
 		}
 	}

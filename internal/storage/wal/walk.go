@@ -49,9 +49,9 @@ func (s *survey) walk(visit func(f *segmentFile, g group) error) (finding, error
 		if i+1 < len(s.chain) {
 			next := s.files[s.chain[i+1]].name
 			if !f.ok {
-				return end, &DamageError{File: f.name, Detail: "the segment's first write group " +
-					"is invalid, but " +
-					next + " continues it"}
+				return end, &DamageError{File: f.name, Detail: "the segment's first write group is invalid, " +
+					"although the later segment " +
+					next + " depends on it"}
 			}
 			if end.number < last {
 				return end, lost(f.name, f.end, end.number, last, next)
@@ -64,7 +64,7 @@ func (s *survey) walk(visit func(f *segmentFile, g group) error) (finding, error
 		if whole := int64(f.start.size); f.size < whole {
 			// A crash cannot do that: the length was durable before the first group was written.
 			return end, &DamageError{File: f.name, Offset: f.size, Detail: fmt.Sprintf(
-				"the file ends here, but it was created with %d bytes", whole)}
+				"the file is truncated: it was created with %d bytes", whole)}
 		}
 	}
 	if len(s.chain) == 0 {
@@ -120,7 +120,8 @@ func (s *survey) holdsMark(end *finding, tail *segmentFile) error {
 	}
 	switch {
 	case m.Group == 0:
-		return &DamageError{File: m.file(), Detail: "the log was created, but is missing"}
+		return &DamageError{File: m.file(),
+			Detail: "the file is missing, although this node has already created its log"}
 	case at < 0 || s.files[at].name != m.file():
 		return &DamageError{File: m.file(), Detail: fmt.Sprintf(
 			"the file is missing, but %s records that it was durable up to write group %d",

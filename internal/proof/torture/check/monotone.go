@@ -34,7 +34,8 @@ func monotone(acts []*act) []Problem {
 		}
 		if highest != nil && a.index() < highest.index() {
 			return []Problem{{Monotone, a.thing(), fmt.Sprintf("%s by client %d, begun at %.6fs, "+
-				"reflects index %d, although index %d had already been returned (client %d, %.6fs)",
+				"returned log index %d, although the higher index %d had already been returned to client %d "+
+				"at %.6fs",
 				asked(a.op), a.op.Client,
 				seconds(a.call), a.index(), highest.index(), highest.op.Client, seconds(highest.ret))}}
 		}

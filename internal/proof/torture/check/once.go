@@ -107,8 +107,9 @@ func onceOnStack(stack string, deeds []deed) (problems []Problem) {
 		}
 	}
 	if last != nil && len(missing) > swallowed {
-		problems = append(problems, Problem{Once, stack, fmt.Sprintf("stack %s: %d acknowledged "+
-			"values are missing, but leases and pops with an unknown outcome account for at most %d: %.10q",
+		problems = append(problems, Problem{Once, stack, fmt.Sprintf("stack %s: %d values are missing "+
+			"although their push was acknowledged; leases and pops with an unknown outcome can explain at "+
+			"most %d. Missing: %.10q",
 			stack,
 			len(missing), swallowed, missing)})
 	}
@@ -145,7 +146,7 @@ func sum(key string, deeds []deed) []Problem {
 	n, err := strconv.ParseInt(value, 10, 64)
 	if at := big.NewInt(n); err != nil || at.Cmp(least) < 0 || at.Cmp(most) > 0 {
 		return []Problem{{Once, key, fmt.Sprintf("key %s: the final value %q is not the sum of its "+
-			"increments, which is from %v to %v", key, value, least, most)}}
+			"increments, which must be between %v and %v", key, value, least, most)}}
 	}
 	return nil
 }
@@ -167,8 +168,9 @@ func decided(name string, deeds []deed) []Problem {
 			first = d.result
 		}
 		if value != first.Values[0] || d.result.Decided != first.Decided {
-			return []Problem{{Once, name, fmt.Sprintf("decision %s is %q since index %d, and %q since "+
-				"index %d", name, first.Values[0], first.Decided, value, d.result.Decided)}}
+			return []Problem{{Once, name, fmt.Sprintf("decision %s has two results: %q, decided at index "+
+				"%d, and %q, decided at index %d", name, first.Values[0], first.Decided, value,
+				d.result.Decided)}}
 		}
 		if !proposed[value] {
 			return []Problem{{Once, name, fmt.Sprintf("decision %s is %q, which no client proposed", name,

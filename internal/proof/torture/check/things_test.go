@@ -387,16 +387,21 @@ func TestWatched(t *testing.T) {
 		events []history.Event
 		says   string
 	}{
-		"all":           {[]history.Event{a, b, c, deleted, d, sum}, ""},
-		"a part":        {[]history.Event{b, c}, ""},
-		"nothing":       {nil, ""},
-		"one missing":   {[]history.Event{a, c}, `r7 of key k is "b", but the watcher received []`},
-		"one twice":     {[]history.Event{a, b, b, c}, "event 7 of key k came after event 7"},
-		"disorder":      {[]history.Event{a, c, b}, "event 7 of key k came after event 9"},
-		"two of one":    {[]history.Event{c, sum, d}, "event 11.1 of key k came after event 11"},
-		"another value": {[]history.Event{a, hears("7", "put", "c"), c}, `r7 of key k is "b", but the watcher received ["c"]`},
-		"never done":    {[]history.Event{a, hears("6", "put", "x"), b}, "which no client requested"},
-		"never expired": {[]history.Event{a, hears("6", "expire", ""), b}, "which no client requested"},
+		"all":         {[]history.Event{a, b, c, deleted, d, sum}, ""},
+		"a part":      {[]history.Event{b, c}, ""},
+		"nothing":     {nil, ""},
+		"one missing": {[]history.Event{a, c}, `r7 of key k has the value "b", but the watcher received []`},
+		"one twice": {[]history.Event{a, b, b, c},
+			"event 7 of key k out of order or twice, after event 7"},
+		"disorder": {[]history.Event{a, c, b},
+			"event 7 of key k out of order or twice, after event 9"},
+		"two of one": {[]history.Event{c, sum, d},
+			"event 11.1 of key k out of order or twice, after event 11"},
+		"another value": {[]history.Event{a, hears("7", "put", "c"), c}, `r7 of key k has the value "b", but the watcher received ["c"]`},
+		"never done": {[]history.Event{a, hears("6", "put", "x"), b},
+			"no client requested that change"},
+		"never expired": {[]history.Event{a, hears("6", "expire", ""), b},
+			"no client requested that change"},
 	} {
 		story := &tale{}
 		story.put("a", 5)

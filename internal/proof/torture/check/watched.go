@@ -39,10 +39,12 @@ func (r *Report) watched(events []history.Event, deeds map[string][]deed) {
 			streams[e.Stream] = s
 		}
 		if last := before[e.Stream]; last != nil && order(last, e) >= 0 {
-			broken(e.Key, "event %s of key %s came after event %s", e.ID, e.Key, last.ID)
+			broken(e.Key, "the watcher received event %s of key %s out of order or twice, after event %s",
+				e.ID, e.Key, last.ID)
 		}
 		if !possible(e, deeds[e.Key]) {
-			broken(e.Key, "event %s is %s %q of key %s, which no client requested", e.ID, e.Event, e.Value,
+			broken(e.Key, "the watcher received event %s (%s %q, key %s), but no client requested that "+
+				"change", e.ID, e.Event, e.Value,
 				e.Key)
 		}
 		s.last, before[e.Stream] = e.Revision, e
@@ -58,8 +60,8 @@ func (r *Report) watched(events []history.Event, deeds map[string][]deed) {
 				s := streams[number]
 				told, value := s.changes[change{key, revision}], values[revision]
 				if revision >= s.first && revision <= s.last && !slices.Contains(told, value) {
-					broken(key, "revision %s of key %s is %q, but the watcher received %q, among the events "+
-						"from %s to %s",
+					broken(key, "revision %s of key %s has the value %q, but the watcher received %q for that "+
+						"revision, in a stream that covers revisions %s to %s",
 						revision, key, value, told, s.first, s.last)
 				}
 			}

@@ -39,13 +39,13 @@ func Read(in io.Reader) (*History, error) {
 	}
 	switch err := lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
-		return nil, &Error{n + 1, fmt.Sprintf("is longer than %d MiB", lineMax>>20)}
+		return nil, &Error{n + 1, fmt.Sprintf("the line is longer than %d MiB", lineMax>>20)}
 	case err != nil:
 		return nil, err
 	case n == 0:
 		return nil, &Error{1, "the file is empty"}
 	case h.End.Type == "":
-		return nil, &Error{n, "is the last, but the end record is missing: the run was killed, or the " +
+		return nil, &Error{n, "the file ends without an end record: the torture run was killed, or the " +
 			"file is truncated"}
 	}
 	return h, nil
@@ -57,13 +57,13 @@ func (h *History) add(line []byte, first bool) string {
 		Type string `json:"type"`
 	}
 	if err := json.Unmarshal(line, &head); err != nil {
-		return "is not a JSON object: " + lineWords(line)
+		return "the line is not a JSON object: " + lineWords(line)
 	}
 	if first != (head.Type == "header") {
 		if first {
-			return "is not a header: this is not the beginning of a history"
+			return "a history must begin with a header record"
 		}
-		return "is a second header"
+		return "the file has a second header"
 	}
 	switch head.Type {
 	case "header":
@@ -92,7 +92,7 @@ func (h *History) add(line []byte, first bool) string {
 			return text
 		}
 		if f.FromNs < 0 || f.ToNs < f.FromNs {
-			return fmt.Sprintf("a fault lasts from %d to %d", f.FromNs, f.ToNs)
+			return fmt.Sprintf("a fault has an invalid time range: from %d ns to %d ns", f.FromNs, f.ToNs)
 		}
 		h.Faults = append(h.Faults, f)
 	case "end":
@@ -100,12 +100,13 @@ func (h *History) add(line []byte, first bool) string {
 			return text
 		}
 		if e := &h.End; e.Ops != len(h.Ops) || e.Faults != len(h.Faults) || e.Events != len(h.Events) {
-			return fmt.Sprintf("counts %d operations, %d faults and %d events, but the file has %d, %d "+
-				"and %d: lines are missing or were added", e.Ops, e.Faults, e.Events, len(h.Ops),
+			return fmt.Sprintf("the end record counts %d operations, %d faults and %d events, but the "+
+				"file has %d, %d and %d: lines are missing or were added", e.Ops, e.Faults, e.Events,
+				len(h.Ops),
 				len(h.Faults), len(h.Events))
 		}
 	default:
-		return fmt.Sprintf("has the unknown type %q", head.Type)
+		return fmt.Sprintf("the record has the unknown type %q", head.Type)
 	}
 	return ""
 }
@@ -115,7 +116,8 @@ func (h *History) addHeader(line []byte) string {
 		Format int `json:"format"`
 	}
 	if err := json.Unmarshal(line, &head); err == nil && (head.Format < 1 || head.Format > Version) {
-		return fmt.Sprintf("has format %d; this release reads formats 1 to %d", head.Format, Version)
+		return fmt.Sprintf("the history has format %d; this release reads formats 1 to %d", head.Format,
+			Version)
 	}
 	return strictly(line, &h.Header)
 }
@@ -125,7 +127,7 @@ func strictly(line []byte, into any) string {
 	d := json.NewDecoder(bytes.NewReader(line))
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil {
-		return "cannot be read: " + strings.TrimPrefix(err.Error(), "json: ")
+		return "the record cannot be read: " + strings.TrimPrefix(err.Error(), "json: ")
 	}
 	return ""
 }

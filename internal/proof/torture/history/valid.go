@@ -18,14 +18,18 @@ func (op *Op) wrong() string {
 	answered := op.Outcome == Applied && !IsAnswer(op.Code)
 	switch {
 	case op.CallNs < 0 || op.ReturnNs < op.CallNs:
-		return fmt.Sprintf("an operation is called at %d and returns at %d", op.CallNs, op.ReturnNs)
+		return fmt.Sprintf("an operation has an invalid time range: it is called at %d ns and returns "+
+			"at %d ns", op.CallNs, op.ReturnNs)
 	case op.Key != "" && !op.Writes():
-		return "a read has an idempotency key"
+		return "a read has an idempotency key, which only a write may have"
 	case answered && op.Code != "":
-		return fmt.Sprintf("an operation was applied with the code %q", op.Code)
-	case answered != (op.Result != nil):
-		return fmt.Sprintf("an operation is %s, code %q, and has a result: %t", op.Outcome, op.Code,
-			op.Result != nil)
+		return fmt.Sprintf("an operation was applied, but has the error code %q, which an applied "+
+			"operation cannot have", op.Code)
+	case answered && op.Result == nil:
+		return "an operation was applied without an error, but has no result"
+	case !answered && op.Result != nil:
+		return fmt.Sprintf("an operation with outcome %s and code %q must not have a result", op.Outcome,
+			op.Code)
 	case answered:
 		return op.Result.wrong(op.Op, &op.Args)
 	}
@@ -56,11 +60,11 @@ func (a *Args) wrong(operation string) string {
 	case operation == Push && len(a.Values) == 0:
 		return "a push has no values"
 	case operation == Pop && a.Count < 1:
-		return fmt.Sprintf("a pop takes %d items", a.Count)
+		return fmt.Sprintf("a pop has a count of %d; the minimum is 1", a.Count)
 	case (operation == Reserve || operation == Extend) && a.LeaseMs < 1:
-		return fmt.Sprintf("a lease lasts for %d ms", a.LeaseMs)
+		return fmt.Sprintf("a lease lasts for %d ms; the minimum is 1", a.LeaseMs)
 	case operation == Incr && a.By == 0:
-		return "an incr adds nothing"
+		return "an incr adds 0; the amount must not be zero"
 	}
 	if a.TTL != "" {
 		if ttl, err := time.ParseDuration(a.TTL); err != nil || ttl < time.Millisecond {
@@ -113,13 +117,15 @@ func (r *Result) wrong(operation string, a *Args) string {
 	steps := a.Steps(r.Succeeded)
 	switch {
 	case r.Size < 0:
-		return fmt.Sprintf("a stack holds %d items", r.Size)
+		return fmt.Sprintf("a result has the negative stack size %d", r.Size)
 	case operation == Get && len(r.Values) != 1:
-		return fmt.Sprintf("a get returns %d values", len(r.Values))
+		return fmt.Sprintf("a get returns %d values, expected 1", len(r.Values))
 	case operation == Reserve && (r.Lease > 0) != (len(r.Values) == 1):
-		return fmt.Sprintf("lease %d covers %d values", r.Lease, len(r.Values))
+		return fmt.Sprintf("a reserve returns lease ID %d and %d values, expected a lease with one "+
+			"value, or neither", r.Lease, len(r.Values))
 	case len(r.Results) != len(steps):
-		return fmt.Sprintf("%d steps have %d results", len(steps), len(r.Results))
+		return fmt.Sprintf("a transaction executed %d steps, but has %d results", len(steps),
+			len(r.Results))
 	}
 	for i := range steps {
 		if text := r.Results[i].wrong(steps[i].Do, &steps[i].Args); text != "" {
