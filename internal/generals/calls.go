@@ -12,9 +12,9 @@ import (
 	"github.com/drystone-store/drystone/internal/web"
 )
 
-// The calls of the exercise that the story comes from: text in, and a line of text out. What its
-// programs tell each other by /heartbeat and /vote the nodes say by messages of their own, so here
-// these two only show what there is.
+// These are the routes of the exercise that the story comes from. Each takes and returns one line
+// of text. In the exercise, the generals call each other's /heartbeat and /vote. Here Raft sends
+// those messages, so the two routes only report the node's state.
 
 // readDecision and propose describe the routes to the gateway.
 var (
@@ -41,7 +41,7 @@ func (c *camp) routes(a *web.API, i int, running func() *node.Node) {
 				"as midnight", err)
 			return
 		}
-		// He asks for as long as his caller waits.
+		// Keep proposing for as long as the HTTP client stays connected.
 		if decided := c.ask(x.Request().Context(), running(), i, hour); decided != "" {
 			answer(x, "%s", decided)
 			return
@@ -57,7 +57,7 @@ func (c *camp) routes(a *web.API, i int, running func() *node.Node) {
 			answer(x, "%s", hour)
 			return
 		}
-		// Only a majority can say that there is none.
+		// Only a linearizable read can prove that no hour has been decided.
 		if !x.Do(store.EncodeQuery(nil, store.GetDecision{Name: decision})) {
 			return
 		}

@@ -22,7 +22,7 @@ func (n *Node) Status(ctx context.Context, applied uint64) (api.Status, error) {
 	case <-n.closing:
 	case <-ctx.Done():
 	}
-	// A read of nothing, which the applier answers behind the entry.
+	// An empty read serves as a barrier: the applier answers it after it has applied the index.
 	n.Query(ctx, nil, api.ReadOptions{
 		Kind: api.RequestQuery, Consistency: api.Stale, MinIndex: applied,
 	})
