@@ -18,22 +18,23 @@ import (
 
 // The first byte of the reply to a kindSupport query.
 const (
-	unsupported    = iota // some members lack the operation or a field; their names follow
+	unsupported    = iota // some members lack the operation or a field; a list of them follows
 	supported             // all members support this command
 	fullySupported        // all members support every possible input of the operation
-	upgradesHeld          // all members have the features, but hold-upgrades is set
-	upgradeFailed         // all members have the features, but their upgrade panicked
+	upgradesHeld          // all members support the command, but hold-upgrades disables it
+	upgradeFailed         // all members support the command, but the state's upgrade panicked
 )
 
 // admitFunc returns the function that checks, before a call of o enters the log, that all members
 // can execute the call. See operation.Description.Admit.
 func (i *Instance) admitFunc(o *Operation) func([]byte, operation.Ask) *operation.Refusal {
 	return func(command []byte, ask operation.Ask) *operation.Refusal {
-		// A new cluster runs its upgrades and enables its timer only after the members have announced
-		// their releases. Wait for that, or the call would run under the rules of version 1.
+		// A new cluster upgrades its state and enables the application's timer only after the
+		// members have announced their releases. Wait until then, or the call would run on a state
+		// that is still at version 1, or without the timer.
 		for (len(i.App.Upgrades) > 0 || i.App.Timer != nil && !o.Read) && !i.started.Load() {
 			if ask([]byte{kindStart}) == nil {
-				return nil // the query timed out, which has already failed the request
+				return nil // the query timed out, and ask has already failed the request
 			}
 			time.Sleep(5 * time.Millisecond)
 		}
@@ -53,8 +54,9 @@ func (i *Instance) isFullySupported(name string) bool {
 }
 
 // querySupport executes a kindSupport query, which asks whether all members can execute command. If
-// they support every input of its operation, querySupport caches that for the current
-// Instance.epoch. The caller cannot do so: the epoch may change before it has the reply.
+// they support every input of its operation, querySupport caches that answer under the current
+// Instance.epoch. The sender of the query cannot fill the cache, because the epoch may change
+// before the reply reaches it.
 func (m *Machine) querySupport(members []uint64, command []byte) []byte {
 	reply := m.support(members, command)
 	if epoch := m.instance.epoch.Load(); epoch > 0 && reply[0] == fullySupported {
@@ -64,8 +66,8 @@ func (m *Machine) querySupport(members []uint64, command []byte) []byte {
 }
 
 // support checks whether all members can execute command. The first byte of the reply is the
-// verdict. Only the input fields that the command sets count, because an encoded input omits its
-// zero fields.
+// verdict, such as supported or unsupported. Members need only have the input fields that are
+// non-zero in this command, because its encoding omits zero fields.
 func (m *Machine) support(members []uint64, command []byte) []byte {
 	d := codec.NewDecoder(command)
 	d.Byte()
@@ -132,9 +134,9 @@ func (m *Machine) refuseEarlyRead(query []byte) *operation.Refusal {
 }
 
 // RefuseIfNewer is called for a request with an operation or an input field that this node does not
-// have; field is "" if the operation itself is missing. If another member has announced it, this
-// node is out of date, and RefuseIfNewer returns a needs_upgrade refusal. Otherwise the request is
-// the caller's mistake, and it returns nil.
+// have; field is "" if the operation itself is missing. If another member's release has the
+// operation or field, this node is out of date, and RefuseIfNewer returns a needs_upgrade refusal.
+// Otherwise the request is the caller's mistake, and RefuseIfNewer returns nil.
 func RefuseIfNewer(name, field string, ask operation.Ask) *operation.Refusal {
 	nodes := ask(codec.AppendString(codec.AppendString([]byte{kindNewer}, name), field))
 	if len(nodes) == 0 {

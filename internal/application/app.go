@@ -27,8 +27,8 @@ type App struct {
 
 	// CompareInterval is how often the nodes compare their states.
 	CompareInterval time.Duration
-	// UnderTest is set in tests. A panic in the application's code is then not recovered, so that the
-	// test fails. And until a simulated cluster has a wall-clock time in its log, Context.Now is
+	// UnderTest is set in tests, and has two effects. Panics in the application's code are not
+	// recovered, so they fail the test. And if the log has no wall-clock time yet, Context.Now is
 	// TestEpoch plus the log time.
 	UnderTest bool
 
@@ -103,8 +103,8 @@ func (a *App) Operation(name string) *Operation {
 	return nil
 }
 
-// Handle holds an App inside a drystone.App. It has no exported fields or methods, so embedding it
-// adds nothing to the public API.
+// Handle is embedded in drystone.App, and holds its internal App. Handle has no exported fields or
+// methods, so it adds nothing to the public API.
 type Handle struct{ app App }
 
 func (h *Handle) unwrap() *App { return &h.app }

@@ -17,14 +17,15 @@ type Node interface {
 
 const (
 	// startInterval is how long a new cluster waits for all members to announce their releases,
-	// before it starts without the missing ones. It is also how often a node checks for a membership
-	// change: removing the last member with an old release enables the new release.
+	// before it starts without the missing ones. It is also how often a node checks for a
+	// membership change, which can enable a new release's operations: the member that was removed
+	// may have been the last one with the old release.
 	startInterval = 2 * time.Second
 
 	// defaultCompareInterval is how often the nodes compare their states, if there were writes.
 	defaultCompareInterval = 30 * time.Second
-	// hashPauseFactor limits the share of time that is spent on hashing the state. The leader starts
-	// state comparisons at least this many times as far apart as its last hash took to compute.
+	// hashPauseFactor limits the share of time that is spent on hashing the state. If the leader's
+	// last hash took time t, it starts state comparisons at least hashPauseFactor*t apart.
 	hashPauseFactor = 100
 
 	attemptTimeout = 10 * time.Second      // for one attempt to submit a control command
@@ -72,9 +73,9 @@ func Submit(ctx context.Context, n Node, command []byte) {
 	}
 }
 
-// trySubmit makes one attempt for Submit. It first sends the command as a query, which returns
-// whether the command is redundant. The query fails on a node whose release is too old for the log,
-// so such a release is never announced.
+// trySubmit makes one attempt to append a control command to the log. It first sends the command as
+// a query, which returns whether appending it would change nothing. On a node whose release is too
+// old to apply the log, that query fails, so the node never announces its release.
 func trySubmit(ctx context.Context, n Node, command []byte) (done bool) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()

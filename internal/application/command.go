@@ -10,13 +10,13 @@ import (
 // The first byte of a command or query is its kind. The values are stored in the log.
 const (
 	kindOperation  = 1 + iota // followed by the operation's name and its encoded input
-	kindAnnounce              // followed by a release; as a query: is it already announced?
-	kindSupport               // query, followed by a command: do all members support it?
-	kindPanic                 // a panicReport; as a query: is the report already recorded?
+	kindAnnounce              // announces a release; as a query, asks if it is already announced
+	kindSupport               // query: can all members execute the command that follows?
+	kindPanic                 // a panicReport; as a query, asks if it is already in the log
 	kindHash                  // followed by a hashReport
 	kindComparison            // query: returns the comparisonStatus
 	kindNewer                 // query: which members have this operation and input field?
-	kindStart                 // see releases.start; as a query: would the command be redundant?
+	kindStart                 // runs releases.start; as a query, asks if that can be skipped
 	kindHold                  // followed by a bool, the new value of hold-upgrades
 )
 

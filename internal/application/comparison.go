@@ -17,10 +17,10 @@ import (
 // comparison records the most recent comparison of the nodes' states. Its field names are a stored
 // format.
 type comparison struct {
-	At     uint64            // statemachine.Context.Op of the starting command; 0 before the first
-	Hash   uint64            // this node's hash at At; 0 if unknown or kept in Machine.stateHash
+	At     uint64            // Context.Op of the command that started it; 0 if there was none
+	Hash   uint64            // this node's state hash; 0 if unknown or in Machine.stateHash
 	Told   map[uint64]uint64 // the reported hashes, by node
-	Writes int               // the number of operations since At
+	Writes int               // the number of writes since the comparison started
 	Split  bool              // in the last complete comparison, no majority had the same hash
 }
 
@@ -30,9 +30,9 @@ type comparisonStatus struct {
 	Took time.Duration // how long it took to hash the state
 }
 
-// hashReport is the command by which a node reports the hash of its state for the comparison that
-// started at At. A zero hashReport starts a new comparison instead. Its field names are a stored
-// format.
+// hashReport is the command by which a node reports the hash of its state. At identifies the
+// comparison (comparison.At). A zero hashReport starts a new comparison instead. The field names
+// are a stored format.
 type hashReport struct{ Node, At, Hash uint64 }
 
 var hashReportType, comparisonStatusType = mustType[hashReport](), mustType[comparisonStatus]()
@@ -123,9 +123,9 @@ const splitWarning = "the nodes have different states, and no majority agrees: a
 	"not deterministic. Keep the node whose state is correct, and replace the others " +
 	"(member replace)"
 
-// stateHash is the hash of the whole state at the start of a comparison, which is computed in the
-// background. Equal states have the same hash, however their pointers are shared, and even if one
-// release has additional fields that are zero.
+// stateHash computes, in the background, the hash of the state as it was when a comparison of the
+// nodes' states started. The hash depends only on the values in the state: it ignores which
+// pointers are shared, and fields that are zero (which another release may not have).
 type stateHash struct {
 	at      uint64        // comparison.At
 	results uint64        // replicated.Results when the comparison started

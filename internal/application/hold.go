@@ -8,9 +8,9 @@ import (
 	"github.com/drystone-store/drystone/internal/operation"
 )
 
-// HoldUpgrades changes the setting hold-upgrades. While the setting is true, the cluster acts as if
-// one member still ran the previous release. No new feature enters the log, so every node can be
-// rolled back to that release.
+// HoldUpgrades is the operation that changes the setting hold-upgrades. While the setting is true,
+// the cluster acts as if one member still ran the previous release. No new operation, input field
+// or upgrade is used, so every node can be rolled back to that release.
 var HoldUpgrades = operation.Description{
 	Name:    "settings/hold-upgrades",
 	Summary: "Keep a new release's features disabled, so that nodes can roll back to the previous one",
@@ -28,8 +28,8 @@ var HoldUpgrades = operation.Description{
 func (r *releases) setHold(encoded []byte) (reply []byte) {
 	d := codec.NewDecoder(encoded)
 	r.Held = d.Bool()
-	// A new cluster may not have agreed on its first version yet. Make it do so now, so that there is
-	// a version to hold it at.
+	// A new cluster may still be waiting for all members to announce their releases before it
+	// chooses its state's version. End that wait: hold-upgrades needs a version to keep.
 	r.start()
 	return strconv.AppendBool([]byte{replyResult}, r.Held)
 }

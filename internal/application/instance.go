@@ -18,12 +18,14 @@ type Instance struct {
 	App *App
 
 	version  atomic.Int64  // version of the state; 0 until the first command is applied
-	mismatch atomic.Value  // a string that names an operation which some members lack, or ""
-	started  atomic.Bool   // the members have agreed on a first version
+	mismatch atomic.Value  // message that names an operation some members lack; "" if none
+	started  atomic.Bool   // the new cluster has chosen the initial version of its state
 	held     atomic.Bool   // the setting hold-upgrades
 	epoch    atomic.Uint64 // increases whenever the set of enabled operations may have changed
 
-	supportedIn sync.Map // by an operation's name: the epoch in which it was last fullySupported
+	// supportedIn caches which operations all members support for every input. It maps an
+	// operation's name to the value of epoch when that was last confirmed.
+	supportedIn sync.Map
 
 	panics panicQueue // steps that panicked on this node, and are not reported yet
 }

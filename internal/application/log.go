@@ -17,8 +17,8 @@ import (
 // maintains it in a loop over Log.Committed. LogMachine passes each command, snapshot and restore
 // on to that loop.
 type LogMachine struct {
-	// Deliver passes a task to the user's loop, and blocks until the loop has handled it. It fails if
-	// the loop has ended.
+	// Deliver passes a task to the user's loop over Log.Committed, and blocks until the loop has
+	// handled it. It fails if the loop has ended.
 	Deliver func(LogTask) (reply []byte, err error)
 
 	results uint64 // running hash of all commands and their results

@@ -23,7 +23,7 @@ type Machine struct {
 	replicated
 
 	restoredHash uint64               // hash from the restored snapshot; 0 once the state changes
-	stateHash    *stateHash           // hashes the state in the background; nil if not needed
+	stateHash    *stateHash           // background hash for a state comparison; may be nil
 	undo         undoLog              // for the rollback after a panic
 	prescanned   map[panicReport]bool // panic reports in log entries that are not applied yet
 	fatal        error                // why this node must stop, or nil
@@ -38,12 +38,12 @@ type replicated struct {
 	Panics  panicHistory
 
 	Compared comparison
-	Exact    bool // the cluster version has reached exactSince
+	Exact    bool // the cluster version is at least exactSince
 }
 
-// exactSince is the first cluster version with three newer rules: snapshots use the extended format
-// of package exact, nodes compare their states by exact.Frozen.Hash, and the strings in the result
-// of a write must be valid UTF-8.
+// exactSince is the cluster version from which three rules apply: snapshots use the extended
+// encoding of package exact, nodes compare their states by exact.Frozen.Hash, and the strings in
+// the result of a write must be valid UTF-8.
 const exactSince = 4
 
 // stepKind is the kind of a step, which is one atomic change of the state. The values are stored in
@@ -51,11 +51,11 @@ const exactSince = 4
 type stepKind int
 
 const (
-	stepCommand stepKind = iota // execute a command from the log
-	stepRecount                 // recompute what the members' releases have in common
-	stepUpgrade                 // upgrade the state to the next version
-	stepTimer                   // run the application's timer
-	stepSkipped                 // record that a step panicked, in place of running that step
+	stepCommand  stepKind = iota // execute a command from the log
+	stepFeatures                 // recompute which operations and version all members support
+	stepUpgrade                  // upgrade the state to the next version
+	stepTimer                    // run the application's timer
+	stepSkipped                  // record that a step panicked, in place of running that step
 )
 
 // timerBackoff is the delay before the application's timer runs again after it panicked. A write
@@ -95,13 +95,13 @@ func (m *Machine) runStep(ctx *statemachine.Context, kind stepKind, command []by
 	switch kind {
 	case stepCommand:
 		reply = m.runCommand(ctx, command)
-	case stepRecount:
-		m.Members.recount(ctx.Members)
+	case stepFeatures:
+		m.Members.updateFeatures(ctx.Members)
 	case stepUpgrade:
 		m.upgrade(ctx)
 	case stepTimer:
 		m.due = m.runTimer(m.context(ctx))
-		m.Results = statemachine.Mix(m.Results, uint64(m.due)) // so a diverging timer is detected
+		m.Results = statemachine.Mix(m.Results, uint64(m.due)) // detects timers that differ by node
 	case stepSkipped:
 		report, _ := decodePanicReport(command)
 		m.Panics.Here = appendBounded(m.Panics.Here, report.thing)
@@ -124,7 +124,7 @@ func (m *Machine) runCommand(ctx *statemachine.Context, command []byte) (reply [
 		reply = m.runOperation(ctx, command)
 	case command[0] == kindHash:
 		m.fatal = m.compare(ctx, command)
-		return nil // the command holds one node's own state hash, so it is not added to m.Results
+		return nil // the command holds one node's state hash, which must not affect m.Results
 	case command[0] == kindStart:
 		reply = m.Members.start()
 	case command[0] == kindHold:
@@ -225,15 +225,16 @@ func (m *Machine) MustWait(encoded []byte) (wait bool) {
 // Due returns the log time, in milliseconds, at which the timer runs next, or 0 if it is not set.
 func (m *Machine) Due() uint64 { return uint64(m.due.Milliseconds()) }
 
-// Expire runs the application's timer when it is due. The run gets its own operation number
-// (statemachine.Context.Op).
+// Expire runs the application's timer when it is due. Like a command, the timer run increments
+// statemachine.Context.Op.
 func (m *Machine) Expire(ctx *statemachine.Context) {
 	ctx.NextOp()
 	m.tryTimer(ctx)
 }
 
-// Dated is a marker method. It makes the node run the application's timer also when the wall clock
-// jumps, because the timer may compare dates with Context.Now.
+// Dated is a marker method: the node runs the timer of a state machine that has it not only when
+// the timer is due, but also when the wall clock jumps. The application's timer needs that, because
+// it may compare dates with Context.Now.
 func (m *Machine) Dated() {}
 
 // tryTimer runs the application's timer, and rolls back its changes if it panics. It does nothing

@@ -16,11 +16,11 @@ import (
 type stepID struct {
 	Op      uint64 // statemachine.Context.Op
 	Task    stepKind
-	Version int // the state's version before the step; distinguishes upgrades with the same Op
+	Version int // the state's version before the step; tells apart upgrades at one Op
 }
 
-// thing is an alias that preserves a stored format: panicReport embeds a stepID, and an embedded
-// field is encoded under the name of its type, which in existing logs is "thing".
+// thing is the old name of stepID. panicReport must embed stepID under this name, because an
+// embedded field is encoded under the name of its type, and existing logs contain "thing".
 type thing = stepID
 
 // panicReport is the command by which a node reports that a command, timer run or upgrade panicked
@@ -69,7 +69,7 @@ func appendBounded[T any](list []T, element T) []T {
 
 // panicHistory holds the most recent panics. Its field names are a stored format.
 type panicHistory struct {
-	Here []stepID      // the steps that this node rolled back or skipped
+	Here []stepID      // the commands, timer runs and upgrades that this node undid or skipped
 	Told []panicReport // the panic reports in the log, from all nodes
 }
 
@@ -81,8 +81,9 @@ func (h *panicHistory) record(r panicReport, members []uint64) error {
 	if !h.has(r) {
 		h.Told = appendBounded(h.Told, r)
 	}
-	// If h.Here is full, it may have dropped the reported step, so this node cannot tell whether the
-	// step succeeded here. That includes the oldest Op in the list, since several steps share an Op.
+	// h.Here keeps only the last maxPanics panics. If it is full and the reported step is not newer
+	// than its oldest entry, the step may have panicked here too and been dropped from the list.
+	// (An equal Op is not newer, because several steps can share an Op.)
 	dropped := len(h.Here) == maxPanics && r.Op <= h.Here[0].Op
 	if dropped || slices.Contains(h.Here, r.thing) || !reportedByMajority(r.thing, members, h.has) {
 		return nil
@@ -92,8 +93,9 @@ func (h *panicHistory) record(r panicReport, members []uint64) error {
 		"(member replace)", r.Op)
 }
 
-// Foresees returns the prefix of panic reports. The node looks ahead in its log, mainly at startup,
-// and passes each command with this prefix to Foresee before it applies the preceding entries.
+// Foresees returns the bytes with which every panic report begins. The node scans the log entries
+// that it has not applied yet, mainly at startup, and passes each command with this prefix to
+// Foresee.
 func (m *Machine) Foresees() string { return panicPrefix }
 
 // Foresee records a panic report that the node found in a log entry that it has not applied yet.
@@ -114,8 +116,9 @@ func (m *Machine) mustSkip(id stepID, members []uint64) bool {
 		reportedByMajority(id, members, func(r panicReport) bool { return m.prescanned[r] })
 }
 
-// skip records that a step panicked, on this node or on a majority, and leaves the application's
-// state unchanged. The record takes the step's place in the undo log.
+// skip records that a step (a command, a timer run or an upgrade) panicked, on this node or on a
+// majority. It leaves the application's state unchanged. The undo log gets a stepSkipped entry
+// instead of the step, so that a later rollback does not replay the step.
 func (m *Machine) skip(at position, id stepID) {
 	s := step{at: at, kind: stepSkipped, command: panicReport{thing: id}.command()}
 	m.replay(&s)

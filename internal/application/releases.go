@@ -22,8 +22,8 @@ type release struct {
 	Timer   bool // the release has a timer
 
 	// Operations maps each operation's name to its features: strings that describe the operation's
-	// input. They are the result of Operation.features, followed by jsonPrefix plus the JSON name of
-	// each input field.
+	// input. Each list has the strings from Operation.features, and then the JSON name of each
+	// input field, prefixed with jsonPrefix.
 	Operations map[string][]string
 }
 
@@ -32,9 +32,9 @@ const jsonPrefix = "."
 
 var releaseType = mustType[release]()
 
-// features returns strings that describe the operation's input as package exact encodes it: the
-// kind of its type, and the name and kind of each field. Another release can decode every such
-// input only if its own list has all these strings.
+// features describes the operation's input type as a list of strings: the kind of the type, and the
+// name and kind of each field, as package exact encodes them. Another release can decode every
+// input of this operation only if its own list contains all these strings.
 func (o *Operation) features() []string {
 	return append([]string{o.input.Kind()}, o.input.Fields()...)
 }
@@ -59,17 +59,35 @@ func (a *App) Announcement(node uint64) []byte {
 // (together: features) and versions that the cluster may therefore use. Its field names are a
 // stored format.
 type releases struct {
-	Told    map[uint64]release  // the latest announcement of each node
-	Counted []uint64            // the members when recount last ran; nil makes it run again
-	Begun   map[string][]string // the features that were enabled when all members had them
-	Known   map[string][]string // the part of Begun that all members still have; nil at first
-	Common  int                 // the highest version that all members have had; 0 at first
-	Version int                 // the version of the state; 0 means 1
-	Failed  int                 // the value of Common when an upgrade last panicked
-	Timed   bool                // the timer is enabled: all members had one at the same time
-	Lacks   string              // the result of describeMismatch, for the status
-	Held    bool                // hold-upgrades is set, so Begun, Common and Timed do not advance
-	Hasty   bool                // a new cluster may start before all members have announced
+	// Told holds the release that each node last announced, by node ID.
+	Told map[uint64]release
+	// Counted holds the IDs of the members for which updateFeatures last ran. Setting it to nil
+	// forces updateFeatures to run again.
+	Counted []uint64
+	// Begun holds the features that the cluster has enabled, by operation name.
+	Begun map[string][]string
+	// Known holds the features that calls may use now: Begun, without those that a member lacks,
+	// for example after a rollback. It is nil until a new cluster has chosen its initial version.
+	Known map[string][]string
+	// Common is the version to upgrade the state to: the highest that all members have supported at
+	// the same time. It is 0 until a new cluster has chosen its initial version.
+	Common int
+	// Version is the current version of the state; 0 means 1.
+	Version int
+	// Failed is the value that Common had when an upgrade last panicked. The upgrade is retried
+	// only when Common is higher.
+	Failed int
+	// Timed reports whether the application's timer is enabled. It is set once the releases of all
+	// members declare a timer, and is never cleared.
+	Timed bool
+	// Lacks is the status message that names an operation which some members lack, or "".
+	Lacks string
+	// Held is the setting hold-upgrades. While it is true, no new feature, version or timer is
+	// enabled.
+	Held bool
+	// Hasty lets a new cluster choose its initial version without waiting for all members to
+	// announce their releases.
+	Hasty bool
 }
 
 // has reports whether the encoded release is already the latest announcement of its node.
@@ -101,20 +119,21 @@ func (r *releases) record(encoded []byte) (reply []byte) {
 }
 
 // start executes a kindStart command. A new cluster then stops waiting for all members to announce
-// their releases, and takes its first version from those that have. In a running cluster the
-// command only makes recount run, so that an idle cluster notices a membership change.
+// their releases, and chooses its state's initial version from the releases announced so far. In a
+// running cluster the command only triggers updateFeatures, so that an idle cluster notices a
+// membership change.
 func (r *releases) start() (reply []byte) {
 	r.Hasty, r.Counted = true, nil
 	return []byte{replyResult}
 }
 
-// recount recomputes what the members' releases have in common.
+// updateFeatures recomputes which features (operations and input fields) and which version the
+// cluster may use, from the releases that the members have announced.
 //
-// A feature (an operation or an input field) is disabled while any member lacks it, because that
-// member may have been rolled back to an older release. A new feature is enabled only when all
-// members have announced it, hold-upgrades is not set, and the state has been upgraded to the
-// version that all members support.
-func (r *releases) recount(members []uint64) {
+// A feature is disabled while any member lacks it, for example after that member was rolled back to
+// an older release. A new feature is enabled only when all members have announced it, hold-upgrades
+// is not set, and the state has been upgraded to the version that all members support.
+func (r *releases) updateFeatures(members []uint64) {
 	r.Counted, r.Lacks = slices.Clone(members), r.describeMismatch(members)
 	var announced []release
 	for _, node := range members {
@@ -169,9 +188,9 @@ func intersect(operations map[string][]string, announced []release) map[string][
 	return common
 }
 
-// enabled reports whether the cluster may use an operation with the given features, which describe
-// its input fields. Until a new cluster has agreed on its first version, it is enough that all
-// releases announced so far have them.
+// enabled reports whether the cluster may use an operation with the given features (strings that
+// describe its input fields). A new cluster that has not yet chosen its state's initial version may
+// use them if every release announced so far has them.
 func (r *releases) enabled(operation string, features []string) bool {
 	if r.Known != nil {
 		return containsAll(r.Known[operation], features)

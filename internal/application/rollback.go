@@ -21,7 +21,7 @@ import (
 // undoLog holds what is needed to roll back after a panic: a checkpoint of the state, and the steps
 // that lead from the checkpoint to the current state.
 type undoLog struct {
-	header *snapshotHeader // the bookkeeping at the checkpoint; nil before the first checkpoint
+	header *snapshotHeader // Machine's own fields at the checkpoint; nil if there is none yet
 	state  *exact.Frozen   // the state at the checkpoint; nil if the application has App.Freeze
 	custom io.WriterTo     // the state at the checkpoint, if the application has App.Freeze
 
@@ -41,8 +41,8 @@ type step struct {
 	command []byte
 }
 
-// position is where and when a step ran: the fields of its statemachine.Context that can affect the
-// result.
+// position is where in the log, and at what time, a command, timer run or upgrade ran. It holds the
+// fields of statemachine.Context that are needed to replay it with the same result.
 type position struct {
 	index, op, logTime, now, version uint64
 	members                          []uint64
@@ -143,9 +143,9 @@ func (m *Machine) replay(s *step) {
 	}, s.kind, s.command)
 }
 
-// tryRead calls read, which runs a read operation or a ready function, and returns false if it
-// panics. Neither changes the state, so there is nothing to roll back. encoded is the command or
-// query, whose operation the log message names.
+// tryRead calls read, and returns false if it panics. read runs a read operation or a ready
+// function, which do not change the state, so there is nothing to roll back. encoded is the command
+// or query; it is used only to name the operation when the panic is logged.
 func (m *Machine) tryRead(encoded []byte, read func()) (ok bool) {
 	if !m.app.UnderTest {
 		defer func() {

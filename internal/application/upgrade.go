@@ -23,7 +23,7 @@ func (m *Machine) updateVersion(ctx *statemachine.Context) {
 		return
 	}
 	m.instance.epoch.Add(1)
-	m.tryStep(ctx, stepRecount, nil)
+	m.tryStep(ctx, stepFeatures, nil)
 	for r.Version < r.Common && r.Failed < r.Common {
 		if m.fatal = m.app.checkVersion(r.Version + 1); m.fatal != nil {
 			panic(m.fatal)
@@ -43,7 +43,7 @@ func (m *Machine) upgrade(ctx *statemachine.Context) {
 			u.Change(m.state, m.context(ctx))
 		}
 	}
-	m.Members.recount(ctx.Members)
+	m.Members.updateFeatures(ctx.Members)
 	if m.log != nil && m.Members.Version > 1 {
 		m.log.Info("upgraded the application's state", "version", m.Members.Version, "index", ctx.Index)
 	}
@@ -91,7 +91,7 @@ func (m *Machine) checkSince() error {
 	}
 	older := func(r release) bool { return r.Since < m.app.Since }
 	if !slices.ContainsFunc(slices.Collect(maps.Values(m.Members.Told)), older) {
-		return nil // no older release ever ran: the cluster is new, and has no version yet
+		return nil // the cluster is new: no older release has run, so there is no old data
 	}
 	return fmt.Errorf("this node has data from version %d of %s, but this release needs version %d "+
 		"or later. Run the previous release on this node again, with --snapshot-entries 1, until "+

@@ -112,7 +112,7 @@ type NodeStatus struct {
 // Status asks the supervisor for the state of each node's process, and then asks each running node
 // for its Raft role and health.
 func (c *Client) Status(ctx context.Context) (*Status, error) {
-	var status Status // the response is a clusterInfo, whose fields Status also has
+	var status Status // the supervisor sends a clusterInfo, which fills in part of a Status
 	if err := c.call(ctx, http.MethodGet, "/", &status); err != nil {
 		return nil, err
 	}

@@ -42,8 +42,8 @@ type clusterInfo struct {
 // fields is true, this request did not execute the action.
 type actionResult struct {
 	NodeInfo
-	Replayed  bool `json:"replayed,omitempty"`   // an earlier request with this key executed it
-	KeyReused bool `json:"key_reused,omitempty"` // a different request has used this key
+	Replayed  bool `json:"replayed,omitempty"`   // a request with this idempotency key already ran
+	KeyReused bool `json:"key_reused,omitempty"` // the key was already used for a different request
 	TableFull bool `json:"table_full,omitempty"` // the table of idempotency keys is full
 }
 

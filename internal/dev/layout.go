@@ -50,10 +50,10 @@ type Ports struct{ Base, Step int }
 // placeNodes assigns ports and directories to n nodes. Each node takes three consecutive ports: for
 // peers, HTTP and RESP (the Redis protocol).
 //
-// By default the first three nodes start at base, base+10,000 and base+20,000. Each further node
-// starts 10 above the previous node, because another step of 10,000 would reach the ephemeral port
-// range. If those ports would exceed 65535, all nodes are 10 apart. If ports.Step is set, all nodes
-// are that far apart.
+// If ports.Step is set, the nodes' first ports are that far apart. Otherwise nodes 1 to 3 start at
+// ports.Base, Base+10,000 and Base+20,000, and each further node starts 10 above the previous one,
+// to stay below the ephemeral port range. If that scheme would exceed port 65535, all nodes are 10
+// apart.
 func placeNodes(dir string, n int, ports Ports) ([]NodeSpec, error) {
 	base, step := ports.Base, ports.Step
 	if n < 1 {

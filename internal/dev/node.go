@@ -28,8 +28,8 @@ const (
 	stateExited  = "ended"   // the process exited without being asked to
 )
 
-// leaderTimeout is how long awaitCatchUp waits for a node to find a leader. After that it returns
-// without an error, because the node may be partitioned from the others.
+// leaderTimeout is how long awaitCatchUp waits for a node to find a leader. Reaching this timeout
+// is not an error, because the node may be partitioned from the others.
 const leaderTimeout = 1500 * time.Millisecond
 
 // node starts, signals and monitors the child process of one cluster node, across restarts.
@@ -263,9 +263,9 @@ func (n *node) awaitServing(ctx context.Context) error {
 }
 
 // awaitCatchUp waits until a started node has caught up with the Raft log, for at most StopTimeout.
-// It returns an error only if the node exits meanwhile. A binary that is too old for the log starts
-// normally and exits when it applies the entries, and a rolling restart must not continue past such
-// a node.
+// It returns an error only if the node exits meanwhile. A rolling restart needs this wait: a binary
+// that is too old for the log starts normally, and exits only when it applies the entries. The
+// restart must then stop, and not go on to the next node.
 func (n *node) awaitCatchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.program.StopTimeout)
 	defer cancel()
@@ -291,7 +291,7 @@ func (n *node) startError() error {
 	defer n.mu.Unlock()
 	message := ""
 	for _, line := range n.exitLines {
-		if line != n.program.Name+": "+n.exitCause { // n.detail already contains the cause
+		if line != n.program.Name+": "+n.exitCause { // skip the cause: n.detail has it
 			message += strings.TrimPrefix(line, "  ") + "\n"
 		}
 	}

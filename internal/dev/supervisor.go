@@ -42,7 +42,7 @@ type supervisor struct {
 	dir     string // absolute path of the cluster's directory
 	layout  *Layout
 	nodes   []*node
-	console io.Writer // messages for the user; never blocks, so a suspended terminal delays no node
+	console io.Writer // output for the user; writes never block, even on a suspended terminal
 
 	down        chan struct{} // closed by `dev down`
 	downOnce    sync.Once
@@ -82,9 +82,9 @@ func (p Program) Run(o Options, stderr io.Writer, ready func(banner string)) err
 	return s.run(o, ready)
 }
 
-// prepareLayout returns the layout for this start, from the options and the layout stored in dir.
-// With o.Reset it deletes the cluster's data, but the old number of nodes, ports and engine remain
-// the defaults.
+// prepareLayout returns the layout with which to start the cluster, from the options and the layout
+// stored in dir. If o.Reset is set, it deletes the cluster's data; the deleted cluster's size,
+// ports and engine still apply unless the options override them.
 func (p Program) prepareLayout(dir string, o Options) (*Layout, error) {
 	old, err := ReadLayout(dir)
 	if o.Reset {
@@ -207,7 +207,8 @@ func (s *supervisor) stopAll(signals <-chan os.Signal) error {
 		for _, n := range s.nodes {
 			n.mu.Lock()
 			if n.aliveLocked() {
-				// The node's goroutine above waits for the process, and reports any error.
+				// The goroutine started above for this node waits for its process to exit, and
+				// reports any error.
 				_ = n.process.Signal(syscall.SIGKILL)
 			}
 			n.mu.Unlock()
@@ -229,7 +230,7 @@ func (s *supervisor) awaitReady(ctx context.Context, ready func(string)) {
 			if n.ready(ctx) {
 				var wg sync.WaitGroup
 				for _, other := range s.nodes {
-					wg.Go(func() { _ = other.awaitCatchUp(ctx) }) // onExit reports a node that exits
+					wg.Go(func() { _ = other.awaitCatchUp(ctx) }) // if it exits, onExit prints that
 				}
 				if wg.Wait(); ctx.Err() != nil {
 					return

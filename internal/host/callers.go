@@ -34,17 +34,19 @@ type Read struct {
 // never is a time later than every deadline.
 const never = ^uint64(0)
 
-// A ticket is the number that matches a request with its answer. The bit ownRead is set in the
-// tickets of reads and proposals that the host makes itself. The remaining bits hold the ticket of
-// the client request that the host is serving or, if noClient is also set, a counter.
+// A ticket is the number that matches a request with its answer. The host sets the bit ownRead in
+// the tickets of the reads and proposals that it makes itself. If it makes one for a waiting client
+// request, the low bits are that request's ticket. Otherwise it also sets noClient, and the low
+// bits come from the counter callers.lastRead.
 const (
 	ownRead  replica.Ticket = 1 << 63
-	noClient replica.Ticket = 1 << 62 // above the tickets of all clients
+	noClient replica.Ticket = 1 << 62 // higher than any client's ticket
 )
 
-// OwnRead reports whether ticket t belongs to a read that the host started itself, such as a
-// readiness check. It also returns the ticket of the client request that the read serves, or 0 if
-// there is none. The caller must pass the result of the host's own read to TakeOwnRead.
+// OwnRead reports whether ticket t belongs to an internal read: one that the host started itself,
+// such as a readiness check. If the host started it for a waiting client request, OwnRead also
+// returns that request's ticket, and otherwise 0. The caller must pass the result of an internal
+// read to TakeOwnRead.
 func OwnRead(t replica.Ticket) (client replica.Ticket, own bool) {
 	if t&noClient != 0 {
 		return 0, true
@@ -58,10 +60,10 @@ type callers struct {
 	waiters  []*waiter // sorted by ticket
 	queues   waitQueues
 	earliest uint64 // no waiter times out before this time, in monotonic ms
-	watching bool   // applied entries report the requests that they decide; see watchState
+	watching bool   // watchState has succeeded, and need not run again
 
-	reads    map[replica.Ticket]func(api.ReadResult) // callbacks for the host's own reads, by ticket
-	lastRead replica.Ticket                          // ticket counter for reads that serve no client
+	reads    map[replica.Ticket]func(api.ReadResult) // callbacks of internal reads, by ticket
+	lastRead replica.Ticket                          // counter from which readOwn makes tickets
 }
 
 func (c *callers) find(t replica.Ticket) (at int, found bool) {
@@ -126,8 +128,9 @@ func (h *Host) readHere(q *Read) {
 	h.replica.Read(q.Ticket, q.Query, q.Options, max(q.Until, h.now+1)-h.now)
 }
 
-// readsAtLeader reports whether the leader must answer a read: a follower with a full disk cannot
-// append entries, so its state may never reach the read index.
+// readsAtLeader reports whether this node must forward a read to the leader. A follower that is low
+// on disk space forwards linearizable reads: it cannot append entries, so its own state may never
+// reach the read index.
 func (h *Host) readsAtLeader(o api.ReadOptions) bool {
 	if h.space < api.SpaceLow || h.draining || o.Consistency != api.Linearizable {
 		return false
@@ -190,10 +193,11 @@ func (h *Host) isPending(id api.RequestID) bool {
 		slices.ContainsFunc(h.callers.waiters, func(w *waiter) bool { return w.id() == id })
 }
 
-// cancel ends a request whose client has disconnected, or seems to have: a client that has only
-// half-closed its connection still wants the answer. So a blocking write that is already proposed
-// runs to its end, unless it has AbortOnCancel. And a write that is not strict and is being checked
-// for readiness is still executed if it is ready. It does not go back to sleep.
+// cancel handles a request whose client seems to have disconnected. A client that has only
+// half-closed its connection still wants the answer, so two kinds of blocking write continue. A
+// write that is already proposed waits for its result, unless api.Wait.AbortOnCancel is set. A
+// write without api.Wait.Strict that is being checked for readiness is executed if it is ready, and
+// refused if not. Other blocking requests end at once.
 func (h *Host) cancel(t replica.Ticket) {
 	at, found := h.callers.find(t)
 	if !found {
@@ -225,8 +229,9 @@ func (h *Host) refuse(w *waiter, code api.Code) {
 	}
 }
 
-// answer sends the result of a write to its client, and forgets the request. executed reports
-// whether this request's own proposal was executed; see waitQueues.leave.
+// answer sends the result of a write to its client, and forgets the request. executed is false if
+// the write was refused or got the stored reply of a duplicate; the next request in its wait queue
+// may then be woken in its place.
 func (h *Host) answer(w *waiter, r api.Result, executed bool) {
 	h.out.Answers = append(h.out.Answers, replica.Answer{Ticket: w.Ticket, Result: r})
 	h.callers.remove(w, executed)
@@ -248,9 +253,9 @@ func (h *Host) refuseWaiters(steps ...step) {
 	}
 }
 
-// takeAnswers handles the replica's answers to the host's own reads and proposals, and to writes
-// that a request fence refused. It removes them from fx, so that they do not reach a client
-// directly.
+// takeAnswers removes from fx, and handles, the answers that must not go straight to a client: the
+// results of the reads and proposals that the host made itself, and refusals with CodeFenced, after
+// which the host may have to propose the write again.
 func (h *Host) takeAnswers(fx *replica.Effects) {
 	fx.Answers = slices.DeleteFunc(fx.Answers, func(a replica.Answer) bool {
 		own := a.Ticket&ownRead != 0 || a.Fenced != nil

@@ -12,10 +12,11 @@ import (
 // waitQueues holds the blocked requests of this node, and decides which of them an applied entry
 // wakes. The zero value is empty.
 //
-// A request may name what it waits for, such as a stack (api.Wait.Names). It is then in the queue
-// of each name, and an entry that makes n items available under a name wakes the first n sleeping
-// requests there. A request without names shares a queue with the requests that have the same
-// command. After any entry, the first of them checks for all whether the command is ready.
+// A request may name the objects that it waits for, such as stacks (api.Wait.Names). It then joins
+// one queue per object, and an entry that adds n items to an object wakes the first n sleeping
+// requests in that queue. A request that names no object shares a queue with the requests that have
+// the same command. After each entry, the first request in such a queue checks whether the command
+// is ready, on behalf of the whole queue.
 type waitQueues struct {
 	byKey    map[queueKey]*waitQueue // no queue is empty
 	commands []*waitQueue            // the queues that are keyed by a command, oldest first
@@ -50,8 +51,9 @@ func (k queueKey) compare(other queueKey) int {
 type waitQueue struct {
 	queueKey
 	waiters []*waiter
-	// offered is the index of the newest entry that made items available under the queue's name, or
-	// of a restored snapshot, which may contain such entries.
+	// offered is the log index of the last entry that added items to the object, such as a stack,
+	// that this queue waits for. Restoring a snapshot sets it too, because the snapshot may cover
+	// such entries.
 	offered uint64
 
 	// These fields are used only if the queue is keyed by a command (isCommand).
@@ -60,8 +62,9 @@ type waitQueue struct {
 	checking bool   // one request has been woken to check readiness for the whole queue
 }
 
-// join appends w to the queue of each name or, if names is empty, to the queue of requests with the
-// same command. w does not sleep yet: the caller first checks whether it is ready.
+// join appends w to the wait queue of each object, such as a stack, in names. If names is empty, w
+// joins the queue of requests with the same command. w does not sleep yet: the caller first checks
+// whether it is ready.
 func (qs *waitQueues) join(w *waiter, names []string) {
 	if qs.byKey == nil {
 		qs.byKey, qs.byID = make(map[queueKey]*waitQueue), make(map[api.RequestID][]*waiter)
@@ -87,7 +90,7 @@ func (qs *waitQueues) enqueue(w *waiter, key queueKey) {
 		if key.isCommand {
 			qs.commands = append(qs.commands, q)
 		}
-	case q.waiters[len(q.waiters)-1] == w: // the name is given twice
+	case q.waiters[len(q.waiters)-1] == w: // w is already queued: it lists this name twice
 		return
 	}
 	q.waiters, w.queues = append(q.waiters, w), append(w.queues, q)
@@ -135,8 +138,8 @@ func (qs *waitQueues) onRestored(index uint64) {
 	}
 }
 
-// offer is called when the entry at index has made count items available under a name, such as by a
-// push to a stack. It wakes the first count requests that sleep in that name's queue.
+// offer is called when the entry at index has added count items to the named object, for example by
+// a push to a stack. It wakes the first count requests that sleep in that object's wait queue.
 func (qs *waitQueues) offer(index uint64, name string, count int) {
 	if q := qs.byKey[queueKey{name: name}]; q != nil && count > 0 {
 		q.offered = index
@@ -166,8 +169,8 @@ func (qs *waitQueues) checkIfChanged(q *waitQueue) {
 	}
 }
 
-// wakeFirst wakes the first count sleeping requests of q, and records in each that q woke it. It
-// returns how many it woke, which may be fewer.
+// wakeFirst wakes the first count sleeping requests of q, and sets their wokenBy to q. It returns
+// how many it woke, which may be fewer than count.
 func (qs *waitQueues) wakeFirst(q *waitQueue, count int) (n int) {
 	for _, w := range q.waiters {
 		if n == count {
@@ -182,8 +185,8 @@ func (qs *waitQueues) wakeFirst(q *waitQueue, count int) (n int) {
 	return n
 }
 
-// wakeAll wakes all sleeping requests of q. Each then tries to run, instead of one checking
-// readiness for the whole queue.
+// wakeAll wakes all sleeping requests of q, so that each tries to run again. Unlike wakeFirst, it
+// does not set their wokenBy.
 func (qs *waitQueues) wakeAll(q *waitQueue) {
 	for _, w := range q.waiters {
 		if w.step == sleeping {
@@ -204,9 +207,9 @@ func (qs *waitQueues) takeWoken() []*waiter {
 	return all
 }
 
-// sleep puts w to sleep, after it was found not ready at log index blocked. If an entry at or after
-// w.unseen has already made an item available to w or decided its outcome, sleep wakes w again at
-// once, so that no wake-up is lost.
+// sleep puts w to sleep; blocked is the log index at which w was found not ready. An entry that w
+// has not seen (index w.unseen or later) may already have added an item that w waits for, or
+// decided w's outcome. In that case sleep wakes w again at once, so that no wake-up is lost.
 func (qs *waitQueues) sleep(w *waiter, blocked uint64) {
 	w.step = sleeping
 	w.dropWakeUp()
@@ -221,10 +224,10 @@ func (qs *waitQueues) sleep(w *waiter, blocked uint64) {
 	}
 }
 
-// leave removes w from its wait queues; executed reports whether its write was executed. If w was
-// woken for an item and did not take it, leave wakes the next sleeping request instead. A request
-// that waits for several names may have taken an item of another name, so it always passes its
-// wake-up on.
+// leave removes w from its wait queues; executed reports whether w's write was executed. If w was
+// woken to take an item, such as a value pushed to a stack, and did not take it, leave wakes the
+// next sleeping request in that queue. It also does so if w waited on several objects, because w
+// may have taken its item from a different object.
 func (qs *waitQueues) leave(w *waiter, executed bool) {
 	if w.hasID() {
 		id := sessionOrKey(w.id())
@@ -249,8 +252,8 @@ func (qs *waitQueues) leave(w *waiter, executed bool) {
 	w.queues = nil
 }
 
-// dropWakeUp clears the record of which queue woke w, and lets that queue start another readiness
-// check. It returns the queue, or nil if there is none.
+// dropWakeUp clears w.wokenBy, the queue that woke w, and returns its old value, which may be nil.
+// If w was woken to check readiness on behalf of that queue, the queue may now start another check.
 func (w *waiter) dropWakeUp() *waitQueue {
 	q := w.wokenBy
 	if q != nil {

@@ -7,10 +7,10 @@ import (
 	"github.com/drystone-store/drystone/internal/replica"
 )
 
-// waiter is a client's request that the host answers in several steps. Usually it is a write or
-// read that may block (api.Wait). It can also be an ordinary write that is proposed again, because
-// a request fence happened to cover the serial number that the node gave it. The package
-// documentation describes the steps.
+// waiter is a client's request that the host answers in several steps, which the package
+// documentation describes. Usually it is a write or read that may block (api.Wait). It can also be
+// an ordinary write that must be proposed again, because a fence (an entry that forbids applying a
+// given request ID) was meant for another request but matched this write's ID.
 type waiter struct {
 	Submit       // for a read, only Ticket and Wait are set
 	read   *Read // nil for a write
@@ -18,14 +18,14 @@ type waiter struct {
 	step      step
 	stepEnds  uint64 // when the current query times out, in monotonic ms
 	waitEnds  uint64 // when the wait (api.Wait.AtMostMs) ends, in monotonic ms
-	try       bool   // propose with api.Request.Try: the write is refused if it is not ready
+	try       bool   // set api.Request.Try, so the state machine refuses the write unless ready
 	slept     bool   // the request was found not ready at least once
 	cancelled bool   // its client has disconnected, or seems to have
 
 	queues     []*waitQueue
 	wokenBy    *waitQueue // the queue that woke the request, or nil
-	unseen     uint64     // first log index not seen by its last attempt or its first check
-	resolvedAt uint64     // index of the entry that decided its outcome; 0 if undecided
+	unseen     uint64     // entries from this log index on may have made the request ready
+	resolvedAt uint64     // log index at which its request ID got a final outcome, or 0
 }
 
 // step is what a waiter is doing.
@@ -36,7 +36,7 @@ const (
 	woken                // in waitQueues.woken, until resumeWoken starts its next step
 	querying             // waiting for a read of the state
 	proposed             // waiting for its proposed write to be applied
-	lapsed               // its wait is over, but it is answered only at its timeout (api.Wait.Strict)
+	lapsed               // done waiting; its refusal is delayed until its timeout (see endWait)
 	answered
 )
 
@@ -81,7 +81,8 @@ func (h *Host) wait(w *waiter) {
 	case len(w.Wait.Names) > 0:
 		h.checkFirst(w, api.Linearizable)
 	case !w.hasID():
-		// A stale check is enough: if this node lags, the entries that it applies later wake w.
+		// Checking possibly stale state is safe: if this node lags, the entries that it applies
+		// later wake w.
 		h.checkFirst(w, api.Stale)
 	default:
 		h.watchState(w)
@@ -113,9 +114,10 @@ func (h *Host) checkFirst(w *waiter, c api.Consistency) {
 	})
 }
 
-// watchState makes the state machine report, for each applied entry, the request IDs whose outcome
-// the entry decided (statemachine.EntryDone.Settled). The state machine starts to do so at its
-// first readiness check, so watchState runs one check and discards the reply.
+// watchState turns on statemachine.EntryDone.Settled, the list of request IDs whose outcome an
+// applied entry has decided. The host needs that list to wake blocked duplicates of those requests.
+// The state machine fills it in only after its first readiness check, so watchState runs one check
+// and discards the reply.
 func (h *Host) watchState(w *waiter) {
 	if h.callers.watching {
 		return
@@ -127,8 +129,9 @@ func (h *Host) watchState(w *waiter) {
 }
 
 // checkForQueue checks whether w's command is ready in this node's state, on behalf of all blocked
-// requests with the same command. If a write is ready, only w runs, because it may consume what the
-// others wait for. A read consumes nothing, so all requests in its queue run.
+// requests with the same command. If the command is a write and is ready, only w runs, because it
+// may consume the item that the others wait for. A read consumes nothing, so all requests in its
+// queue run.
 func (h *Host) checkForQueue(w *waiter) {
 	h.check(w, api.Stale, func(ready bool, index uint64) {
 		if !ready {
@@ -142,8 +145,8 @@ func (h *Host) checkForQueue(w *waiter) {
 	})
 }
 
-// check asks the state machine whether w is ready to run. It calls the callback with the answer,
-// and with the log index of the state that gave it.
+// check asks the state machine whether w is ready to run. It passes the answer to the callback,
+// with the log index at which the state was read.
 func (h *Host) check(w *waiter, c api.Consistency, then func(ready bool, index uint64)) {
 	o := api.ReadOptions{Kind: api.WaitQuery, Consistency: c}
 	h.query(w, w.command(), o, func(r api.ReadResult) { then(api.Ready(r.Reply), r.Index) })
@@ -202,7 +205,8 @@ func (h *Host) stepDeadline(w *waiter) uint64 {
 }
 
 // attempt runs a blocking request that was found ready or was woken: it proposes a write, or runs a
-// read. If the request's waiting time is over and it is strict (api.Wait.Strict), it ends instead.
+// read. If the request has api.Wait.Strict and its waiting time is over, attempt calls endWait
+// instead.
 func (h *Host) attempt(w *waiter) {
 	switch {
 	case w.tooLate(h.now):
@@ -216,9 +220,9 @@ func (h *Host) attempt(w *waiter) {
 	}
 }
 
-// admit proposes w if its api.Wait.Admit callback allows it. The callback may ask for a query of
-// the state. admit is first called with a nil reply; it then runs that query, and calls itself
-// again with the reply.
+// admit proposes w if w's api.Wait.Admit callback allows it. Callers pass a nil reply. If the
+// callback needs to query the state, admit runs that query, and then calls itself with the query's
+// reply.
 func (h *Host) admit(w *waiter, reply []byte) {
 	var query []byte
 	code := w.Wait.Admit(func(q []byte) []byte {
@@ -274,8 +278,8 @@ func (h *Host) propose(w *waiter) {
 	h.toReplica(ownRead|w.Ticket, r, h.stepDeadline(w))
 }
 
-// onResult handles the result of a write that propose submitted. It also handles any other write
-// that a request fence refused, because such a write may have to be proposed again.
+// onResult handles the result of a write that Host.propose submitted. It also handles an ordinary
+// write that was refused with CodeFenced, because that write may have to be proposed again.
 func (h *Host) onResult(a *replica.Answer) {
 	var w *waiter
 	if at, found := h.callers.find(a.Ticket &^ ownRead); found {
@@ -290,8 +294,9 @@ func (h *Host) onResult(a *replica.Answer) {
 	case r.Code != api.CodeFenced:
 		h.answer(w, r, w.try && r.Outcome == api.Applied && !r.Replayed)
 	case !w.hasID():
-		// The fence matched the serial number that this node gave the write. No client knew that number
-		// yet, so the fence was meant for another request: retry with a new number.
+		// The write was refused because its node-assigned request ID had been fenced (marked as
+		// never to be applied). No client has seen that ID yet, so the fence was meant for another
+		// request. Propose the write again, under a new ID.
 		h.propose(w)
 	default:
 		h.lookUpFate(w, func(f api.FateState) {
@@ -304,8 +309,8 @@ func (h *Host) onResult(a *replica.Answer) {
 	}
 }
 
-// block puts w to sleep after a check or attempt found it not ready. unseen is the first log index
-// whose effects that check or attempt may have missed.
+// block puts w to sleep after it was found not ready. unseen is the first log index that the
+// readiness check may not have seen: entries from there on can wake w.
 func (h *Host) block(w *waiter, unseen uint64) {
 	w.unseen, w.slept = unseen, true
 	h.sleep(w, unseen-1)
@@ -327,9 +332,10 @@ func (h *Host) sleep(w *waiter, index uint64) {
 	}
 }
 
-// endWait handles a request whose waiting time (api.Wait.AtMostMs) is over. It refuses the request,
-// now or at its timeout. But a write that has a request ID and is not strict is executed, ready or
-// not, so that its answer is final.
+// endWait handles a request whose waiting time (api.Wait.AtMostMs) is over. Normally it refuses the
+// request; with api.Wait.Strict, it delays the refusal until the request's timeout. The exception
+// is a write that has an idempotency key or a session, and no api.Wait.Strict. It is executed even
+// if it is not ready, so that a retry gets the same reply.
 func (h *Host) endWait(w *waiter) {
 	switch {
 	case w.strict() && h.now < w.Until && !h.draining:
@@ -364,9 +370,9 @@ func (h *Host) resumeWoken() {
 	}
 }
 
-// fetchOutcome answers a blocked write whose outcome another entry has decided, for example by
-// applying a duplicate. It proposes the write, so that the state machine returns the stored
-// outcome.
+// fetchOutcome answers a blocked write whose outcome is already decided, for example because
+// another request with the same ID was applied. It proposes the write, which the state machine does
+// not execute again, but answers with the stored outcome.
 func (h *Host) fetchOutcome(w *waiter) {
 	h.lookUpFate(w, func(f api.FateState) {
 		if f == api.FateAbsent {
@@ -394,8 +400,8 @@ func (h *Host) expireWaiters() {
 			c.earliest = min(c.earliest, w.waitEnds)
 		case w.step != querying && w.step != lapsed:
 		case w.stepEnds <= h.now:
-			// The replica times out a read only until it hands the read to the applier goroutine, so
-			// enforce the deadline here as well.
+			// The query has timed out. The replica does not report that once it has handed the
+			// query to the goroutine that runs the state machine, so fail the query here.
 			h.failQuery(w, api.CodeNoLeader)
 		default:
 			c.earliest = min(c.earliest, w.stepEnds)

@@ -24,9 +24,9 @@ type submission struct {
 // pending holds the calls that have no result yet. The event loop and the applier (the goroutine
 // that runs the state machine) deliver results to it.
 //
-// The event loop enforces the timeouts of writes and blocking calls. It cannot do so for a read
-// that is queued behind a slow entry in the applier, so pending has one timer for all non-blocking
-// reads.
+// The event loop enforces the timeouts of writes and blocking calls. It cannot time out a read that
+// is already queued for the applier, perhaps behind a slow entry. So pending times out non-blocking
+// reads itself, with one shared timer.
 type pending struct {
 	now func() uint64 // the node's clock
 
@@ -91,9 +91,9 @@ func (p *pending) refuse(s *submission, code api.Code) {
 }
 
 // leave is called when the context of a Submit has ended. It fails the unfinished reads, and
-// returns the tickets of the calls that the event loop must cancel. If the context was cancelled,
-// those are all unfinished calls. If it timed out, they are only the blocking calls, because the
-// loop times out the others itself.
+// returns the tickets of the calls that the event loop must cancel: all unfinished calls if the
+// context was cancelled, and only the blocking calls if it timed out. The event loop times out
+// non-blocking calls itself.
 func (p *pending) leave(s *submission, cancelled bool) (tickets []replica.Ticket) {
 	p.each(s, func(t replica.Ticket, c *api.Call) {
 		if cancelled || c.Wait != nil {

@@ -8,12 +8,13 @@ import (
 	"github.com/drystone-store/drystone/internal/host"
 )
 
-// Submit passes calls to the node's event loop together, and returns when each has its result.
-// Writes enter the log in the order given. Reads are not ordered relative to the writes in calls.
+// Submit passes calls to the node's event loop as one batch, and returns when each call has its
+// result. Writes enter the log in the order given. Reads are not ordered relative to the writes in
+// the batch.
 //
-// Each call ends within its own timeout, with its result, a refusal or an unknown outcome.
-// Cancelling ctx means that the caller has left. Reads and blocked writes then end at once. Other
-// writes end with the outcome as far as it is known at that moment.
+// Each call ends within its own timeout, with its result, a refusal or an unknown outcome. If ctx
+// is cancelled, reads and blocked writes end at once, and other writes end with their outcome as
+// far as it is known at that moment.
 func (n *Node) Submit(ctx context.Context, calls []api.Call) {
 	m, code := n.serving()
 	s := &submission{calls: calls, done: make(chan struct{})}
@@ -72,8 +73,9 @@ func (n *Node) Query(ctx context.Context, q []byte, o api.ReadOptions) api.ReadR
 	return calls[0].ReadResult
 }
 
-// serving returns the node's running cluster member. If the node has not joined a cluster yet, or
-// is no longer a member, it returns nil and the code with which to refuse calls.
+// serving returns the member, the part of the node that takes part in the cluster and serves calls.
+// If the node has not joined a cluster yet, or no longer belongs to it, serving returns nil and the
+// code with which to refuse calls.
 func (n *Node) serving() (*member, api.Code) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
