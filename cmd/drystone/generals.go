@@ -68,7 +68,7 @@ docs/generals.md explains more.`,
 	f.IntSliceVar(&g.captured, "capture", nil,
 		"generals whose nodes crash before they propose an hour, such as 2 or 1,3")
 	f.StringVar(&g.hours, "hours", "dawn,noon,midnight",
-		"comma-separated hours of attack that the three generals propose")
+		"three comma-separated attack times, one for each general to propose")
 	f.BoolVar(&g.reliable, "reliable", false, "deliver every message, without delay")
 	f.BoolVar(&g.unreliable, "unreliable", false,
 		"lose and delay messages according to --loss and --delay; this is the default")
@@ -153,7 +153,7 @@ General 1 is at port 10000, 2 at 10001, 3 at 10002:
   curl -X POST localhost:10001/attack -d noon
   curl localhost:10002/commit        the decided hour
   curl localhost:10000/heartbeat     the current leader
-  curl localhost:10000/vote          whether general 1 would vote for another general
+  curl localhost:10000/vote          "no" if general 1 is the leader, otherwise "yes"
 
 `)
 	})

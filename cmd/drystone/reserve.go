@@ -54,7 +54,8 @@ The exit status is 4 if the stack is empty or does not exist.`,
 	c.Flags().DurationVar(&o.Lease, "lease", o.Lease, "time until the lease expires, unless it is "+
 		"extended")
 	c.Flags().Uint64Var(&o.MaxDeliveries, "max-deliveries", 0,
-		"move a value to STACK.dead after `N` reservations without an ack (default no limit)")
+		"move a value to the dead-letter stack STACK.dead after `N` unacknowledged reservations "+
+			"(default no limit)")
 	c.Flags().BoolVar(&bottom, "bottom", false, "reserve from the bottom instead of the top")
 	c.Flags().DurationVar(&o.Wait, "wait", 0, "wait up to this long for a value")
 	return c

@@ -61,7 +61,7 @@ removes faults and clients as long as the same property is violated. The exit st
 	f.Uint64Var(&run.Seed, "seed", 1, "the first seed")
 	f.IntVar(&run.Runs, "seeds", 1, "number of consecutive seeds to run")
 	f.DurationVar(&run.For, "for", 0,
-		"keep running new seeds for this much real time (default until --seeds have run)")
+		"run one seed after another for this much wall-clock time (default as long as --seeds takes)")
 	f.StringVar(&engine, "engine", engines[0].Name, "Raft implementation: "+engines.String())
 	f.IntVar(&run.Nodes, "nodes", 0, "number of nodes, 1 to 7 (default chosen by the seed)")
 	f.DurationVar(&run.Duration, "time", 0, "simulated time during which faults are injected "+
@@ -73,13 +73,14 @@ removes faults and clients as long as the same property is violated. The exit st
 		"run a scripted scenario instead of random faults: a built-in name or FILE.txt; \"list\" "+
 			"prints the names")
 	f.BoolVar(&run.Service, "service", false,
-		"simulate a sample service whose writes and reads can block, instead of the store")
+		"simulate a sample service with blocking operations instead of the store")
 	f.IntVar(&run.Clients, "clients", 0, "number of clients (default chosen by the seed)")
 	f.StringVar(&run.Only, "only", "", "inject only these fault classes, such as kill,power; or none")
 	f.StringVar(&run.Faults, "faults", "",
-		"inject only the faults with these sequence numbers, such as 3,7-9; or none")
-	f.StringVar(&run.Calm, "calm", "", "turn off these background faults, or all: loss, duplicate, "+
-		"replay, reorder (of messages), skew (of clocks), flags (that differ between nodes)")
+		"number the seed's faults in order, and inject only these, such as 3,7-9; or none")
+	f.StringVar(&run.Calm, "calm", "", "background faults to turn off: all, or any of loss, "+
+		"duplicate, replay and reorder (message faults), skew (clock skew) and flags (nodes run with "+
+		"different flags)")
 	f.BoolVar(&noShrink, "no-shrink", false, "do not reduce a failing run to fewer faults and clients")
 	f.Uint64Var(&story, "story", 0, "print the run of this seed as a timeline of elections, "+
 		"crashes and partitions")

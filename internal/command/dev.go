@@ -80,7 +80,7 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
 		"node's HTTP port is its peer port + 1 (default as in the previous run, or %d)",
 		d.program.BasePort))
 	f.IntVar(&o.Ports.Step, "port-step", 0,
-		"give each node the ports of the previous node plus this number, at least 3")
+		"distance between the port numbers of consecutive nodes, at least 3")
 	f.StringVar(&o.Engine, "engine", "", "Raft implementation: "+engines.String()+
 		" (default as in the previous run, or "+engines[0].Name+")")
 	f.BoolVar(&o.Reset, "reset", false, "delete the data of previous runs first")

@@ -210,6 +210,6 @@ func (i *inspection) conclude(v wal.Verdict) error {
 	}
 	f := &Failure{Status: ExitCorrupt, Text: fmt.Sprintf("corrupt at %s: %s", at, v.Detail)}
 	return f.WithNext("Durable data is unreadable, so the node refuses to start on this " +
-		"directory. Start the node\nanyway: it exits with a message that lists the commands for " +
-		"recovery.")
+		"directory. To see the\nrecovery commands, try to start the node: it prints them and " +
+		"exits.")
 }

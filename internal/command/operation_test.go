@@ -123,7 +123,8 @@ func TestOperation(t *testing.T) {
 		{`all|{"a":1},{"a":2}`, "", 0, `[{"a":1},{"a":2}]` + "\n"},
 		{"put|--urgent|false", "", ExitUsage, "after an equals sign"},
 		{"put|a|3", "", ExitUsage, "as flags, as in: counter put --key hello"},
-		{"greet|--key|a", "", ExitUsage, "--key is the idempotency key of a write, not an input"},
+		{"greet|--key|a", "", ExitUsage,
+			"--key sets the idempotency key of a write; it is not an input field"},
 	} {
 		var out, errs bytes.Buffer
 		status := counter.Run(strings.Split(c.args, "|"), strings.NewReader(c.in), &out, &errs)

@@ -29,7 +29,8 @@ func (o *operationCommand) addInput(g *Globals, c *cobra.Command) {
 	c.Args = func(c *cobra.Command, args []string) error {
 		missing := len(args) == 0 && !o.inputIsOptional()
 		if g.key != "" && (o.Read || missing) && !g.JSON {
-			c.PrintErrf("--key is the idempotency key of a write, not an input of %s\n", o.Name)
+			c.PrintErrf("--key sets the idempotency key of a write; it is not an input field of %s\n",
+				o.Name)
 		}
 		switch {
 		case o.in.Kind == "null":

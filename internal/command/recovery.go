@@ -146,13 +146,14 @@ func (r *recovery) instructions() string {
 	if up >= needed && r.view.Leader != 0 {
 		return "The other nodes have the data. " + steps
 	}
-	condition := "None of them is responding. Start them first: a majority of the cluster must be " +
-		"running without this node."
+	condition := "No other node is responding. Start the other nodes first: a majority of the " +
+		"cluster must be running without this node."
 	if len(voters) > 0 && up < needed {
 		condition = fmt.Sprintf("Node %d can be replaced only when %d of the %d voters are "+
 			"running: start %s first.", r.id, needed, len(voters), words.Nodes(down))
 	} else if len(voters) > 0 {
-		condition = "They have no leader yet; `" + r.program() + " status` shows when one is elected."
+		condition = "The cluster has no leader yet; `" + r.program() + " status` shows when one is " +
+			"elected."
 	}
 	return "The other nodes have the data. " + condition + "\n" + steps +
 		"\nIf you cannot restart enough nodes, keep all data directories." + r.formatStaleRead()
@@ -224,7 +225,8 @@ func (r *recovery) formatStaleRead() string {
 	if urls := r.urls(); len(urls) > 0 {
 		at = urls[0]
 	}
-	return "\nA running node serves stale reads even without a leader:\n" + r.app.showCommand(at)
+	return "\nYou can still read the data, possibly stale, from a running node:\n" +
+		r.app.showCommand(at)
 }
 
 // formatTwoNodes returns the instructions for a cluster of two nodes, which has no quorum without
@@ -236,7 +238,7 @@ func (r *recovery) formatTwoNodes(voters []uint64) string {
 	}
 	read := r.formatStaleRead()
 	if read != "" {
-		read += "\nWrite that data to a new cluster of 3 nodes."
+		read += "\nCopy that command's output into a new cluster of 3 nodes."
 	}
 	return fmt.Sprintf("Node %d also has the data, but node %d cannot be replaced: in a cluster of "+
 		"2, a membership change needs both nodes.\nThis cluster cannot be recovered. Keep both "+

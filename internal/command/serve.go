@@ -194,7 +194,7 @@ func (s *running) stop(signals <-chan os.Signal, why ...any) error {
 	select {
 	case <-s.Loaded():
 	default:
-		what, limit = "the node had not finished loading its data, which is unchanged", loadStopTimeout
+		what, limit = "the node was still loading its data; the data is unchanged", loadStopTimeout
 	}
 	s.log.Info("stopping: "+what, why...)
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)

@@ -114,7 +114,7 @@ func exitError(p *servePlan, err error) error {
 		return Errorf("%s contains acknowledged data that the other nodes have lost: one of them is "+
 			"running on an older copy of its data directory, or its disk lost the data", p.dir).
 			WithNext("Keep this directory.%s\n"+
-				"To continue with the data of the other nodes, run:\n%s", readHint,
+				"To rejoin the cluster without that data, run:\n%s", readHint,
 				planRecovery(p).commands())
 	case disk.IsFull(disk.Full(err)):
 		return Errorf("no space left for %s: the node has stopped, because it cannot make "+

@@ -112,11 +112,11 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 	fs.Uint64Var(&f.maxSessions, "max-sessions", settings.MaxSessions,
 		"cluster setting: maximum number of client sessions")
 	fs.DurationVar(&f.sessionTTL, "session-ttl", millis(settings.SessionTTLMs),
-		"cluster setting: time after which an idle client session expires, by the cluster's clock")
+		"cluster setting: idle time after which a client session expires")
 	fs.Var(&f.maxRequestsBytes, "max-requests-bytes",
 		"cluster setting: maximum total size of the replies stored to deduplicate retries")
 	fs.DurationVar(&f.requestRetention, "request-retention", millis(settings.RequestRetentionMs),
-		"cluster setting: how long an idempotency key is kept, by the cluster's clock")
+		"cluster setting: how long an idempotency key is kept to deduplicate retries")
 
 	ZeroMeansDefault(fs, "cluster", "dir", "peer", "http", "advertise-peer", "advertise-http",
 		"trailing-bytes", "config")

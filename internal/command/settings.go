@@ -56,7 +56,7 @@ effect, and only "drystone settings set" changes a setting.`,
 				}
 				if held != nil {
 					t.Add(holdUpgrades, strconv.FormatBool(*held),
-						"do not activate a new release's changes, so that nodes can be rolled back")
+						"if true, a new release's features stay off, so that nodes can be rolled back")
 				}
 				t.Print(c.OutOrStdout())
 				return nil

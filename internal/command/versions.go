@@ -75,7 +75,7 @@ func (o *clusterView) formatOutdated() string {
 		return ""
 	}
 	if best := o.bestStatus(); best != nil && best.State == newest {
-		return fmt.Sprintf("upgrade: version %d is active, but the release on %s is too old for it",
+		return fmt.Sprintf("upgrade: version %d is active, but the release on %s does not support it",
 			newest, words.Nodes(old))
 	}
 	return fmt.Sprintf("upgrade: version %d becomes active once all members support it; waiting "+

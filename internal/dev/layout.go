@@ -151,7 +151,7 @@ func ReadLayout(dir string) (*Layout, error) {
 	}
 	l := &Layout{}
 	if json.Unmarshal(text, l) != nil {
-		return nil, failure.New("%s is not a valid drystone dev layout", path).
+		return nil, failure.New("%s, which lists the dev cluster's nodes, is not valid", path).
 			WithNext("If you no longer need the cluster, remove the file or start over with --reset.")
 	}
 	return l, nil

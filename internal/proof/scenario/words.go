@@ -26,7 +26,7 @@ var capitals = map[string]string{
 	"REQUEST":  "the name of a request",
 	"REQUESTS": "names of requests",
 	"VALUE":    "a value",
-	"VALUES":   "values, the top first, or nothing",
+	"VALUES":   "a list of values from the top of the stack down, or the word nothing",
 	"OUTCOMES": "applied, not-applied, unknown or unanswered",
 	"TIME":     "a duration, like 500ms or 2s",
 	"MOMENT":   "a duration, like 500ms or 2s",

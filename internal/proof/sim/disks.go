@@ -68,7 +68,7 @@ func (w *world) wipe(h *server) {
 		return
 	}
 	w.faults[faultWipe]++
-	w.trace.line(h, "its directory is emptied")
+	w.trace.line(h, "its data directory is wiped")
 	h.mount(disk.NewMem(w.random.next()), &record{node: h.id})
 	if w.random.below(2) == 0 {
 		w.disturb(w.random.spread(8*second), h.takeFromShelf)
@@ -88,7 +88,7 @@ func (w *world) setBack(h *server) {
 	}
 	h = others[at]
 	w.faults[faultSetBack]++
-	w.trace.line(h, "its directory is set back to an older copy")
+	w.trace.line(h, "its data directory is replaced by an older copy")
 	c, r := h.disks.copy, h.record
 	c.SetQuota(0)
 	h.mount(c, &record{
@@ -125,7 +125,7 @@ func (h *server) takeFromShelf() {
 		return
 	}
 	h.crash(lifePower)
-	h.world.trace.line(h, "its current directory is restored")
+	h.world.trace.line(h, "its up-to-date data directory is restored")
 	h.use(x.shelf.mem, x.shelf.record)
 	*x = disks{}
 }

@@ -57,7 +57,7 @@ var steps = []rule{
 		h.mem.Arm(disk.ReadFails, "snap-")
 	})},
 	{"wipe NODES", each("down", func(s *story, h *server, _ *line) {
-		s.world.trace.line(h, "its directory is emptied")
+		s.world.trace.line(h, "its data directory is wiped")
 		h.mount(disk.NewMem(s.world.random.next()), &record{node: h.id})
 	})},
 	{"tear NODE 1..4096", each("down", (*story).tear)},

@@ -99,7 +99,7 @@ func (c *cluster) connect() error {
 // that the others can go on.
 func (c *cluster) mountSmallDisks(starter process.Starter, count int) {
 	if count == 0 {
-		c.noted = "it needs at least 3 nodes, so that a majority still has disk space"
+		c.noted = "this fault needs at least 3 nodes, so that a majority still has disk space"
 		return
 	}
 	err := apart(starter)
@@ -113,7 +113,7 @@ func (c *cluster) mountSmallDisks(starter process.Starter, count int) {
 		}
 	}
 	if err != nil {
-		c.noted = "it needs permission to mount a tmpfs: " + err.Error()
+		c.noted = "this fault needs permission to mount a tmpfs: " + err.Error()
 	}
 }
 

@@ -112,7 +112,7 @@ func strikeDelay(s *storm) (string, func()) {
 func strikeSlow(s *storm) (string, func()) {
 	words, lines := s.some(true)
 	if s.random.IntN(2) == 0 {
-		return "messages held back on " + words,
+		return "messages on " + words + " delayed until the fault ends",
 			impose(lines, proxy.Faults{Hold: s.random.IntN(3) > 0, HoldBack: true})
 	}
 	rate := 1 << (10 + s.random.IntN(6))

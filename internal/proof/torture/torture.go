@@ -360,7 +360,8 @@ func (r *Result) String() string {
 		verdict = "interrupted"
 	}
 	if r.Faults["diskfull"] > 0 {
-		faults = append(faults, fmt.Sprintf("(nodes noticed %d of the diskfull faults)", r.DiskFull))
+		faults = append(faults, fmt.Sprintf("(%d diskfull faults made a node run out of space)",
+			r.DiskFull))
 	}
 	return fmt.Sprintf("ops=%d acked=%d refused=%d unknown=%d pushed=%d stacks=%d faults: %s "+
 		"elections=%d term=%d took=%s %s", r.Ops, r.Acked, r.Refused, r.Unknown, r.Pushes, r.Stacks,

@@ -100,7 +100,7 @@ func onceOnStack(stack string, deeds []deed) (problems []Problem) {
 		c := counts[v]
 		if c.out > c.pushed+c.perhaps {
 			problems = append(problems, Problem{Once, stack, fmt.Sprintf("stack %s: %q was pushed at "+
-				"most %d×, but appeared %d×", stack, v, c.pushed+c.perhaps, c.out)})
+				"most %d×, but was popped or left on the stack %d×", stack, v, c.pushed+c.perhaps, c.out)})
 		}
 		for range c.pushed - c.out {
 			missing = append(missing, v)

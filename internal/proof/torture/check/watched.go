@@ -60,8 +60,8 @@ func (r *Report) watched(events []history.Event, deeds map[string][]deed) {
 				s := streams[number]
 				told, value := s.changes[change{key, revision}], values[revision]
 				if revision >= s.first && revision <= s.last && !slices.Contains(told, value) {
-					broken(key, "revision %s of key %s has the value %q, but the watcher received %q for that "+
-						"revision, in a stream that covers revisions %s to %s",
+					broken(key, "revision %s of key %s has the value %q, but the watcher received %q for it "+
+						"while watching revisions %s to %s",
 						revision, key, value, told, s.first, s.last)
 				}
 			}

@@ -76,7 +76,8 @@ func (a *Args) wrong(operation string) string {
 
 func (a *Args) wrongTxn() string {
 	if a.Thing() != "" {
-		return "a transaction names a stack, key or decision outside its steps"
+		return "a transaction has a top-level stack, key or decision; only its conditions and steps " +
+			"may have one"
 	}
 	for i := range a.If {
 		c := &a.If[i]
