@@ -6,8 +6,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Application describes what a node runs, the store or a service, to the gateway, the protocols and
-// the command line. Any field may be zero.
+// Application describes the program that a node runs: the built-in store, or a user's service. The
+// gateway, the protocol servers and the command line read it. Any field may be zero.
 type Application struct {
 	// Name is the name of a service's binary. It replaces "drystone" in the commands that errors
 	// suggest.
@@ -16,20 +16,20 @@ type Application struct {
 	// Operations are the operations of a service, which take and return JSON. Each has a route at
 	// /v1/NAME and a subcommand.
 	Operations []*operation.Description
-	// Settings are the operations that the framework adds to a service, such as holding upgrades.
-	// They work like Operations, but get no generated subcommand.
+	// Settings are the administrative operations that the framework adds to a service, such as the
+	// one that puts upgrades on hold. They work like Operations, but get no generated subcommand.
 	Settings []*operation.Description
 
 	Errors     Table  // added to the built-in error table
 	ErrorsNote string // a paragraph for the introduction of the error table
 
-	// FormatCommand returns a short description of a command, for events.
+	// FormatCommand returns a short description of an encoded command, to show in /v1/events.
 	FormatCommand func(command []byte) string
 	// Status returns a service's part of the node's status. It must not block.
 	Status func() api.Application
-	// InNewerRelease is called for an operation, or an input field, that this release does not have.
-	// It returns a refusal if a newer release on another node has it, and nil otherwise. To ask about
-	// the operation itself, pass "" as field.
+	// InNewerRelease is called when a request names an operation or input field that this release
+	// lacks. If another node runs a newer release that has it, InNewerRelease returns the error for
+	// the client; otherwise it returns nil. field is "" if the operation itself is unknown.
 	InNewerRelease func(name, field string, ask operation.Ask) *operation.Refusal
 }
 
@@ -37,7 +37,7 @@ type Application struct {
 // the store.
 func (a *Application) IsService() bool { return len(a.Operations) > 0 }
 
-// Operation returns the service's operation with a name, or nil.
+// Operation returns the service's operation with the given name, or nil.
 func (a *Application) Operation(name string) *operation.Description {
 	for _, op := range a.Operations {
 		if op.Name == name {

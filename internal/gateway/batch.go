@@ -31,7 +31,8 @@ func (g *Gateway) Run(ctx context.Context, calls []*Call, deliver func(*Call)) {
 		if first := calls[0]; first.blocks() {
 			began := time.Now()
 			first.wait(ctx)
-			for _, later := range calls[1:] { // a wait does not use up the timeouts of later calls
+			// The time spent blocked must not count against the later calls' timeouts.
+			for _, later := range calls[1:] {
 				later.deadline = later.deadline.Add(time.Since(began))
 			}
 		} else {
@@ -65,9 +66,9 @@ func runLength(calls []*Call) int {
 	return n
 }
 
-// execute submits a group of calls to the node together, and returns how many of them, from the
-// start, are finished. That is at least one. Any others are reads that saw an older state than a
-// read before them, and the caller must submit them again.
+// execute submits a group of calls to the node together, and returns n >= 1: calls[:n] are
+// finished, and the caller must submit the rest again. Calls remain only if a read saw an older
+// state than an earlier read in the group did.
 func (g *Gateway) execute(ctx context.Context, run []*Call) (done int) {
 	submitted := make([]api.Call, 0, len(run))
 	for _, c := range run {
@@ -114,7 +115,8 @@ func (c *Call) passesChecks(ctx context.Context) bool {
 	return e == nil
 }
 
-// nodeCall converts the call to the api.Call that Node.Submit takes. It marks a write as submitted.
+// nodeCall converts the call to the api.Call that Node.Submit takes. For a write it also sets
+// c.submitted, because the write may take effect from then on.
 func (c *Call) nodeCall() api.Call {
 	op := c.Operation
 	s := api.Call{Read: op.Read, TimeoutMs: c.remainingMs()}

@@ -28,7 +28,7 @@ const FreeBodyBytes = 32 << 10
 
 const (
 	bodyCopies = 3       // a body is in memory three times: as received, as a command, and in a batch
-	anyReply   = 1 << 30 // a MaxReply that no reply exceeds
+	anyReply   = 1 << 30 // as a reply size limit (MaxReply), this means no limit
 )
 
 func claimOfBody(size int64) int64 {
@@ -39,9 +39,9 @@ func claimOfBody(size int64) int64 {
 }
 
 // ClaimBody reserves memory for a request body whose buffer now needs size bytes, and may grow to
-// total bytes. While at least half of the byte budget is free, it reserves only for size, so a slow
-// upload holds little. Otherwise it waits until it can reserve for total, because partial uploads
-// could fill the budget and never finish.
+// total bytes. While at least half of the node's memory budget is free, it reserves only for the
+// current size, so a slow upload holds little memory. Otherwise it waits until it can reserve for
+// the whole body, because partial uploads could fill the budget and block each other forever.
 func (c *Call) ClaimBody(ctx context.Context, size, total int64) *Error {
 	if size <= FreeBodyBytes {
 		return nil
@@ -69,7 +69,8 @@ func (c *Call) HoldBody(size int) {
 }
 
 // holdReply sets the call's memory reservation to cover its body plus a reply of the given size. A
-// small reply is not counted, unless the call is pipelined. Finish releases the reservation.
+// reply of up to api.SmallReply bytes needs no reservation, unless the call is pipelined behind
+// another call. Finish releases the reservation.
 func (c *Call) holdReply(bytes int) {
 	if bytes <= api.SmallReply && !c.pipelined {
 		bytes = 0
@@ -93,12 +94,12 @@ func (c *Call) waitForBudget(ctx context.Context, total int64) (refusal api.Code
 	return api.CodeOverload
 }
 
-// claimPipelined reserves memory for a small reply to a call that is submitted together with
-// earlier calls of its connection, and reports whether it succeeded. Small replies are normally not
-// counted, but a long pipeline could then hold any number of them, so only the first is exempt.
+// claimPipelined reserves memory for the reply to a call that is pipelined behind other calls on
+// its connection, and reports whether it succeeded. A reply of up to api.SmallReply bytes normally
+// needs no reservation, but a long pipeline of such replies could use unlimited memory.
 func (c *Call) claimPipelined() bool {
 	if op := c.Operation; !op.Read && !op.ReturnsValues && op.FormatResult == nil {
-		return true // the reply to such a write is only a few bytes long
+		return true // a store write that returns no values has a reply of a few bytes
 	}
 	c.pipelined = c.claim.Try(c.bodyClaim + api.SmallReply)
 	return c.pipelined
@@ -106,7 +107,7 @@ func (c *Call) claimPipelined() bool {
 
 // retryLargeReply handles a call that the node refused because its reply would exceed the call's
 // size limit. It reserves more memory, raises the limit and resends the call, until the reply fits.
-// If the memory cannot be reserved, the call is refused as overload or draining.
+// If the memory cannot be reserved, the call fails with api.CodeOverload or api.CodeDraining.
 func (c *Call) retryLargeReply(ctx context.Context, s *api.Call) {
 	limit := &s.Request.MaxReply
 	if s.Read {
@@ -123,9 +124,9 @@ func (c *Call) retryLargeReply(ctx context.Context, s *api.Call) {
 	}
 }
 
-// claimLargerReply reserves memory for a reply that has exceeded limit: enough for one value, or,
-// if limit already allowed that, for the largest possible reply. It returns the new limit, and an
-// error code if the memory could not be reserved.
+// claimLargerReply reserves more memory for a reply that did not fit in limit bytes. It reserves
+// enough for one stored value of the maximum size or, if limit was already that high, for the
+// largest possible reply. It returns the new limit, and an error code if the reservation failed.
 func (c *Call) claimLargerReply(ctx context.Context, limit uint64) (uint64, api.Code) {
 	oneValue := min(c.gateway.cachedValueLimit(), api.MaxRequestBytes) + api.SmallReply
 	larger, bytes := oneValue, oneValue

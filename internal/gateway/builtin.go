@@ -26,7 +26,8 @@ var (
 
 	LookUpRequest = &operation.Description{
 		Name: "lookUpRequest", Route: "GET /v1/requests/{name}", QueryKind: api.RequestQuery,
-		Read: true, Role: operation.Writer, // Writer, because it reveals the replies to writes
+		// This read needs the role Writer, because it reveals the replies to writes.
+		Read: true, Role: operation.Writer,
 	}
 	FenceRequest = &operation.Description{
 		Name: "fenceRequest", Route: "POST /v1/requests/{name}/fence", RequestKind: api.FenceRequest,
@@ -44,14 +45,14 @@ var (
 	ChangeSettings = &operation.Description{
 		Name: "changeSettings", Route: "PUT /v1/settings", RequestKind: api.SettingsCommand,
 		Idempotent: true, Role: operation.Admin,
-		MinVersion: 3, // earlier versions can only replace all settings at once
+		MinVersion: 3, // before cluster version 3, a change had to replace all settings
 	}
 )
 
-// StoredReply reads a request's reply from this node's deduplication table, after a fence has found
-// that the request was applied. The fence's own result omits the reply, because it may be large.
-// index is the log index of the fence. StoredReply returns false if the reply has been freed since,
-// or if no memory can be reserved for it.
+// StoredReply reads a request's reply from this node's deduplication table. Call it when a fence
+// (an attempt to cancel the request) finds the request already applied: the fence's result omits
+// the reply, which may be large. index is the fence's log index. StoredReply returns false if the
+// reply has been freed since, or if no memory can be reserved for it.
 func (c *Call) StoredReply(ctx context.Context, fence api.Fate, index uint64) (api.Fate, bool) {
 	s := api.Call{Read: true, Query: c.Encoded, TimeoutMs: c.remainingMs(), Options: api.ReadOptions{
 		Kind: api.RequestQuery, Consistency: api.Stale, MinIndex: index, MaxReply: api.SmallReply,

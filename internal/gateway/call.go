@@ -19,10 +19,9 @@ type Caller struct {
 	// BasePath is the URL prefix of the node's HTTP routes. Error messages that suggest a route
 	// include it.
 	BasePath string
-	// InProcess is true for a caller in the same process. If its context is cancelled, it has
-	// certainly left, so its call is cancelled. A network client's context is also cancelled when the
-	// client half-closes the connection and still wants the reply. For such a client, cancellation
-	// only ends the wait of a blocking call.
+	// InProcess is true for a caller in the same process, whose call is cancelled when its context
+	// is. For a network client, a cancelled context only ends the wait of a blocking call, because
+	// the client may just have half-closed its connection and still want the reply.
 	InProcess bool
 }
 
@@ -34,8 +33,8 @@ type Call struct {
 	Encoded   []byte          // the command or query, in the state machine's encoding
 	Options   api.ReadOptions // used only by reads
 	// Wait is how long a blocking operation of the store, such as a pop, may wait for a value. The
-	// call's timeout restarts when the wait ends. The blocking operations of a service ignore Wait,
-	// and block for the call's whole timeout.
+	// call's timeout restarts when the wait ends. A blocking operation of a user's service ignores
+	// Wait, and blocks for up to the call's timeout.
 	Wait time.Duration
 
 	Result Result
@@ -53,7 +52,7 @@ type Call struct {
 
 	claim     budget.Claim // the memory reserved for the request body and the reply
 	bodyClaim int64        // how many bytes of claim are for the body
-	pipelined bool         // submitted behind another call, so even a small reply needs a claim
+	pipelined bool         // sent behind another call, so even a small reply reserves memory
 }
 
 // Result is what the node returned for a call.
@@ -62,12 +61,12 @@ type Result struct {
 	JSON  []byte // Reply as JSON, if the operation belongs to a service
 
 	Index   uint64 // log index of a write; for a read, the last index applied before it
-	Op      uint64 // the same position as Index, but counted in executed requests, not log entries
+	Op      uint64 // like Index, but counts executed requests instead of log entries
 	Term    uint64 // the Raft term in which a read was served; 0 for a write
 	StaleMs uint64 // for a stale read, the time since the node was last up to date with a leader
 
 	Logged   bool // the reply comes from applying a log entry
-	Queried  bool // the reply comes from a query: the call is a read, or a write whose wait timed out
+	Queried  bool // the reply comes from a read, or from a blocking write that timed out
 	Replayed bool // the call was a duplicate, and got the stored reply of the first attempt
 }
 
@@ -119,9 +118,9 @@ func (c *Call) Context(parent context.Context) (context.Context, context.CancelF
 	return context.WithDeadline(c.cancellation(parent), c.deadline)
 }
 
-// cancellation returns the context for every step of the call except a blocking wait. That is ctx
-// for an in-process caller. For a network client it is never cancelled, because a client that has
-// half-closed its connection still expects the reply.
+// cancellation returns the context to use for the call's work, other than a blocking wait. For an
+// in-process caller it returns ctx. For a network client it returns a context that is never
+// cancelled, because a client that has half-closed its connection still expects the reply.
 func (c *Call) cancellation(ctx context.Context) context.Context {
 	if c.caller.InProcess {
 		return ctx

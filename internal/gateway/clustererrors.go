@@ -97,7 +97,8 @@ var clusterErrors = Table{{
 	Next:   "Retry, use another node, or check the index.",
 }}
 
-// clientErrors originate in the command line and the Go client, so they have no HTTP status.
+// clientErrors are the errors that the command line and the Go client generate themselves. No node
+// sends them, so they have no HTTP status.
 var clientErrors = Table{{
 	Code: "unreachable", Outcomes: notApplied,
 	Title:  "No node is reachable",

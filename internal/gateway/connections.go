@@ -14,16 +14,17 @@ import (
 )
 
 const (
-	// reservedDescriptors is how many file descriptors are kept from clients, for the log, snapshots
-	// and peers. At most half of the process's descriptors are reserved.
+	// reservedDescriptors is how many file descriptors are set aside for the log, snapshots and
+	// peers, so that client connections cannot use them. At most half of the process's limit is set
+	// aside.
 	reservedDescriptors = 64
 	// maxOverflow is how many connections above the limit are still accepted, so that their clients
 	// get an error message instead of a TCP reset, and health checks still succeed.
 	maxOverflow = 16
 
 	stalledUpload  = time.Second           // an upload without data for this long counts as idle
-	acceptBackoff  = 50 * time.Millisecond // wait after accept fails for lack of descriptors
-	unackedTimeout = 30 * time.Second      // close a connection if sent data is not acknowledged
+	acceptBackoff  = 50 * time.Millisecond // delay after Accept runs out of file descriptors
+	unackedTimeout = 30 * time.Second      // close a connection if TCP gets no ACK for this long
 )
 
 // Connections limits the client connections of a node, across all protocols, so that the log and
@@ -36,7 +37,7 @@ type Connections struct {
 
 	mu       sync.Mutex
 	open     map[*Conn]struct{}
-	waiters  int       // connections in a blocking wait or a stream
+	waiters  int       // connections that serve a blocked call or an event stream
 	warnedAt time.Time // when the last warning about the limit was logged
 }
 
@@ -51,8 +52,8 @@ func NewConnections(descriptors func() int, log *slog.Logger) *Connections {
 // ConnectionUsage counts a node's client connections.
 type ConnectionUsage struct {
 	Open      int
-	Waiting   int // in a blocking wait or a stream
-	Uploading int // sending the body of a request
+	Waiting   int // serving a blocked call or an event stream
+	Uploading int // receiving the body of a request
 }
 
 // Usage counts the connections. It takes time linear in their number.
@@ -180,7 +181,7 @@ func (b *Connections) now() int64 { return int64(time.Since(b.started)) }
 type Conn struct {
 	*net.TCPConn
 	budget   *Connections
-	overflow bool // it was accepted above the limit
+	overflow bool // accepted while the node was at its connection limit
 	// activeAt is when the connection last became idle or received part of a request body, in
 	// nanoseconds since Connections.started.
 	activeAt  atomic.Int64

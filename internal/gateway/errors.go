@@ -29,7 +29,7 @@ type Error struct {
 	RetrySafe bool   // retrying the same request cannot apply it twice
 	Next      string // what the caller should do
 	Refused   bool   // the error comes from a service's own code, so its text must not be altered
-	Step      int    // the number of a transaction's failed step, from 1; otherwise 0
+	Step      int    // 1-based index of the transaction step that failed, or 0
 }
 
 func (e *Error) Error() string { return e.Detail }
@@ -57,7 +57,7 @@ func refusalError(r *operation.Refusal, read bool) *Error {
 	if row := serviceErrors.find(api.Code(r.Code)); row != nil && !r.Own {
 		next = cmp.Or(r.Next, row.Next)
 	}
-	if !r.Own || !read { // omit the sentence if the service itself refused a read
+	if !r.Own || !read { // a read that the service itself refused needs no such note
 		next = "Nothing was changed. " + next
 	}
 	return &Error{

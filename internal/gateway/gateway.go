@@ -17,8 +17,8 @@ type Node interface {
 	// Submit passes calls to the node in order, and returns when each has its result. The node
 	// enforces their timeouts. Cancelling ctx means that the caller has left.
 	Submit(ctx context.Context, calls []api.Call)
-	// Status waits until the node has applied the log index applied, and returns the node's status.
-	// If applied is 0, it does not block.
+	// Status returns the node's status. If applied is not 0, it first waits until the node has
+	// applied the log up to that index.
 	Status(ctx context.Context, applied uint64) (api.Status, error)
 	// Administer forwards a membership request to the leader, and returns by ctx's deadline.
 	Administer(ctx context.Context, q api.AdminRequest) api.AdminReply
@@ -30,8 +30,8 @@ type Config struct {
 	Version     string      // the release to show in the status if the node does not report one
 	Events      *events.Hub // receives an event for each request; may be nil
 
-	// MaxInflightBytes is the size of the byte budget, which limits the memory of all request bodies
-	// and replies in flight. If it is 0, DefaultBudgetBytes is used.
+	// MaxInflightBytes is the node's memory budget for all request bodies and replies in flight. If
+	// it is 0, DefaultBudgetBytes is used.
 	MaxInflightBytes int64
 	// MemoryLow reports whether the heap is too full to accept large request bodies. If it is nil,
 	// the heap is not checked.
@@ -105,8 +105,8 @@ func (g *Gateway) MachineCreated(m statemachine.Machine) {
 	}
 }
 
-// Drain starts the shutdown: readiness checks fail from now on, and calls that are waiting for
-// memory from the byte budget are refused. Protocols should end their streams and close their
+// Drain starts the shutdown: readiness checks fail from now on, and calls that are waiting to
+// reserve memory are refused. Protocol servers should end their streams and close their
 // connections.
 func (g *Gateway) Drain() { g.drain() }
 

@@ -54,9 +54,9 @@ func (c *Call) Identity() api.Identity { return c.identity }
 
 func (c *Call) hasIdentity() bool { return c.identity.Key != "" || c.identity.Session != 0 }
 
-// ID returns the request ID to show in the reply. It is made from the idempotency key or the
-// session's sequence number, if the call has one. Otherwise it is the ID that the node assigned to
-// the write, or a random ID (NewLocalID) if the node assigned none.
+// ID returns the request ID to show in the reply. If the call has an idempotency key or a session
+// sequence number, the ID is made from that. Otherwise it is the ID that the node assigned to the
+// write or, if the request never reached the log, a random ID from NewLocalID.
 func (c *Call) ID() string {
 	if c.id == "" {
 		c.id = NewLocalID()

@@ -61,10 +61,10 @@ func (e Encoding) maxBytes(maxValueBytes uint64) uint64 {
 	return jsonGrowth*maxValueBytes + jsonOverhead
 }
 
-// BodyLimit returns the maximum size of a request body, which follows from the setting
-// max_value_bytes, and whether size is within it. The setting is cached. If size exceeds the cached
-// limit, the setting is read again. If the cached limit is too high, the state machine still
-// refuses an oversized value.
+// BodyLimit returns the maximum size of a request body, and whether size is within it. The maximum
+// derives from a cached copy of the setting max_value_bytes, which is refreshed before a body is
+// reported as too large. An outdated, higher copy is harmless, because the state machine also
+// refuses oversized values.
 func (g *Gateway) BodyLimit(e Encoding, size uint64) (limit uint64, ok bool) {
 	if limit = e.maxBytes(g.cachedValueLimit()); size > limit {
 		limit = e.maxBytes(g.refreshValueLimit())

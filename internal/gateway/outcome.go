@@ -39,8 +39,8 @@ func (c *Call) UnknownOutcome(detail string) *Error {
 	return e
 }
 
-// PanicError returns the error for a call that was ended by a panic, which its protocol has
-// recovered.
+// PanicError returns the error for a call whose handler panicked. The protocol server calls it
+// after it has recovered from the panic.
 func (c *Call) PanicError() *Error {
 	if c.submitted {
 		return c.UnknownOutcome("The server hit a bug after it submitted the request to the log.")
@@ -73,8 +73,9 @@ func (c *Call) Refusal(code api.Code) *Error {
 	}
 	switch key := c.identity.Key; code {
 	case api.CodeReplyForgotten:
-		// The Go client generates idempotency keys in numbered series, and only the latest request of a
-		// series is recorded (statemachine/slots.go). This key is older, so its outcome is unknown.
+		// The Go client numbers its idempotency keys in series, and the cluster stores only the reply
+		// to the latest key of each series (statemachine/slots.go). This request has an earlier key, so
+		// its outcome is unknown.
 		e := Errorf(code, "The reply for the Idempotency-Key %s is no longer stored: the reply to a "+
 			"later write of the same client has replaced it.", words.Quote(key))
 		e.Outcome, e.RetrySafe = Unknown, true
@@ -125,9 +126,9 @@ func (c *Call) sessionError(code api.Code) *Error {
 	return e
 }
 
-// missingSession returns the error for a keepalive, close or fence that names a session which does
-// not exist, and nil for other operations. These calls have no sequence number in the session, so
-// their outcome is not_applied rather than unknown.
+// missingSession returns the error for a keepalive, close or fence request whose session does not
+// exist, and nil for other operations. The outcome is not_applied. (For a write within an expired
+// session it is unknown, because an earlier attempt may have been applied.)
 func (c *Call) missingSession() *Error {
 	var detail string
 	switch c.Operation {

@@ -45,9 +45,9 @@ func (c *Call) AuthorizeName(name string) *Error {
 	return nil
 }
 
-// Precheck checks the caller's role and the cluster version, neither of which depends on the
-// request's arguments. A protocol calls it before it reads them. For a route that does not go
-// through Run, such as the status or the event stream, it is the only permission check.
+// Precheck checks the caller's role and the cluster version. A protocol server calls it before it
+// parses the request's arguments, which neither check needs. For a route that does not go through
+// Run, such as the status or the event stream, this is the only permission check.
 func (c *Call) Precheck(ctx context.Context) *Error {
 	if e := c.checkRole(); e != nil {
 		return e

@@ -59,13 +59,13 @@ func (c *Call) formatResult() *Error {
 }
 
 // FormatStored converts a stored reply from the deduplication table to the JSON result or the error
-// that the original caller received. ok is false if the reply is not from a write of a service.
+// that the original caller received. ok is false if a service's write did not produce the reply.
 func (a *Application) FormatStored(r api.Result) (result []byte, refused *Error, ok bool) {
 	if !a.IsService() {
 		return nil, nil, false
 	}
-	// The table does not record which operation produced the reply. All operations of a service share
-	// one reply format, so the first can decode it.
+	// The deduplication table does not record which operation produced the reply. All operations of a
+	// service share one reply format, so any of them can decode it.
 	result, refusal := a.Operations[0].FormatResult(r.Reply)
 	if refusal == nil {
 		return result, nil, json.Valid(result)

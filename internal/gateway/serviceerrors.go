@@ -46,7 +46,7 @@ var serviceErrors = Table{{
 		"`--timeout` on the command line, or `Drystone-Timeout` over HTTP.",
 }}
 
-// serviceError returns a generic row of the error table for a code that a service has defined.
+// serviceError returns a generic Explanation for an error code that a service has defined itself.
 func serviceError(code api.Code) Explanation {
 	return Explanation{
 		Code: code, Outcomes: notApplied, Title: "An error defined by this service",

@@ -2,7 +2,7 @@ package gateway
 
 import "github.com/drystone-store/drystone/internal/api"
 
-// sessionErrors are the errors of client sessions and request fences.
+// sessionErrors are the errors of client sessions, and of fences, which cancel a pending write.
 var sessionErrors = Table{{
 	Code: api.CodeSessionExpired, Statuses: []int{410}, Outcomes: []Outcome{Unknown, NotApplied},
 	Title: "Session expired",

@@ -24,8 +24,8 @@ func (g *Gateway) LocalStatus() (api.Status, bool) {
 // failed.
 func ErrNoStatus() *Error { return NewError(CodeInternal, "The node did not report its status.") }
 
-// Status waits until the node has applied the log index applied, and returns the node's status as
-// clients see it.
+// Status returns the node's status as clients see it. If applied is not 0, it first waits until the
+// node has applied the log up to that index.
 func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) {
 	g := c.gateway
 	ctx, cancel := c.Context(ctx)

@@ -14,7 +14,7 @@ import (
 // particular request.
 type Explanation struct {
 	Code     api.Code
-	Statuses []int     // HTTP statuses, the usual one first; empty for client-side errors
+	Statuses []int     // HTTP statuses, the usual one first; empty if no node sends the error
 	Title    string    // a few words
 	Outcomes []Outcome // the possible outcomes of the request, the usual one first
 	Cause    string
@@ -43,7 +43,8 @@ func (t Table) find(code api.Code) *Explanation {
 // If detail is empty, the row's cause is used.
 func (t Table) Error(code api.Code, detail string) *Error {
 	row := t.find(code)
-	if row == nil || len(row.Statuses) == 0 { // a newer release on another node may send any code
+	// The code may be unknown, because it can come from a node that runs a newer release.
+	if row == nil || len(row.Statuses) == 0 {
 		row = &Explanation{
 			Statuses: []int{500}, Title: "Request refused", Outcomes: notApplied,
 			Cause: "The server refused the request.", Next: "Check the server's log.",
@@ -62,7 +63,7 @@ func (t Table) Allows(code api.Code, outcome Outcome) bool {
 }
 
 // ErrorTable returns the built-in errors and the application's errors, sorted by HTTP status.
-// Client-side errors, which have no status, come last.
+// Errors that the command line and the Go client generate themselves have no status, and come last.
 func (a *Application) ErrorTable() Table {
 	order := func(e Explanation) int { return slices.Min(append([]int{1000}, e.Statuses...)) }
 	all := slices.Concat(builtinErrors, a.Errors)

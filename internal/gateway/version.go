@@ -8,10 +8,10 @@ import (
 	"github.com/drystone-store/drystone/internal/operation"
 )
 
-// The version gate keeps a command out of the log until every member can execute it, because a
-// member with an older release would stop applying the log at that command. An operation of the
-// store declares a minimum cluster version. An operation of a service asks its state machine which
-// releases the members run.
+// The checks in this file keep a command out of the log until every member can execute it, because
+// a member with an older release would stop applying the log at that command. For the store, each
+// operation declares a minimum cluster version. For a service, the gateway queries the state
+// machine, which records the release that each member runs.
 
 // checkVersion returns an error unless all members can execute the call's operation.
 func (c *Call) checkVersion(ctx context.Context) *Error {
@@ -21,7 +21,7 @@ func (c *Call) checkVersion(ctx context.Context) *Error {
 	}
 	var failed *Error
 	refused := op.Admit(c.Encoded, func(query []byte) []byte {
-		// The read is linearizable: the state of a node that has just started may be far behind.
+		// Use a linearizable read, because a node that has just started may have outdated state.
 		r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), query, api.ReadOptions{})
 		if r.Code != "" {
 			failed = c.readError(r.Code, api.ReadOptions{})
@@ -35,7 +35,8 @@ func (c *Call) checkVersion(ctx context.Context) *Error {
 }
 
 // RequireVersion returns an error unless the cluster has reached version. Use it for an option that
-// was added later than its operation. feature names the option, and begins the error's sentence.
+// needs a higher version than its operation does. The error message begins with feature, the
+// option's name.
 func (c *Call) RequireVersion(ctx context.Context, version uint64, feature string) *Error {
 	if c.gateway.clusterVersion.Load() >= version {
 		return nil
@@ -87,10 +88,10 @@ func (g *Gateway) hasVersion(version uint64) bool {
 	return g.clusterVersion.Load() >= version
 }
 
-// InNewerRelease is called for an operation, or an input field, that this node does not have. It
-// returns the error needs_upgrade if a newer release on another node has it, and nil otherwise.
-// During a rolling upgrade such a request is valid, and another node may accept it. To ask about
-// the operation itself, pass "" as field.
+// InNewerRelease is called when a request names an operation or input field that this node lacks.
+// If another node runs a newer release that has it, as during a rolling upgrade, InNewerRelease
+// returns the error needs_upgrade; otherwise it returns nil. field is "" if the operation itself is
+// unknown.
 func (g *Gateway) InNewerRelease(name, field string) *Error {
 	check := g.config.Application.InNewerRelease
 	if check == nil {

@@ -8,15 +8,15 @@ import (
 	"github.com/drystone-store/drystone/internal/operation"
 )
 
-// A blocking call waits in the node's wait queue (package host), and enters the log only when its
-// operation is ready. While it waits, it releases the memory that it has reserved for its reply.
+// A blocking call, such as a pop of an empty stack, waits in the node's wait queue (package host).
+// It enters the log only when it can proceed. While it waits, it holds no memory for its reply.
 
 // MaxWait is the maximum of Call.Wait.
 const MaxWait = 24 * time.Hour
 
-// lastAttempt is the minimum time that a service's blocking write must have left before its
-// deadline to be sent to the log. The caller at the head of the wait queue is often about to time
-// out. Without this margin it could take an item and never receive the reply.
+// lastAttempt is a safety margin for a service's blocking write: with less time than this left
+// before its deadline, the write is no longer proposed to the log. Otherwise the longest waiter,
+// which is often about to time out, could dequeue an item and never receive the reply.
 const lastAttempt = 200 * time.Millisecond
 
 // blocks reports whether the call may wait until its operation is ready.
@@ -80,9 +80,9 @@ func (c *Call) waitForValue(ctx context.Context) {
 	}
 }
 
-// probe finishes a blocking pop or reserve that timed out with nothing in the log. Local state may
-// be stale, because this node may have been partitioned, so a linearizable read confirms that the
-// stack is empty. If it is not empty, the write runs.
+// probe finishes a blocking pop or reserve that timed out without being written to the log. The
+// stack looked empty on this node, whose state may be stale, so probe checks with a linearizable
+// read. If the stack has a value after all, probe runs the pop or reserve.
 func (c *Call) probe(ctx context.Context) {
 	query, found := c.Operation.Probe(c.Operation.Names(c.Encoded))
 	r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), query, api.ReadOptions{})
@@ -155,8 +155,9 @@ func (c *Call) waitToRead(ctx context.Context) {
 		}
 		s.Wait = nil
 		c.retryLargeReply(ctx, &s)
-		// The operation was ready, but may no longer be when the read is resent with a higher reply
-		// limit, or is answered by the leader. In that case, wait again.
+		// The read could proceed when its wait ended, but the state may have changed before it ran: it
+		// may have been resent with a higher reply limit, or forwarded to the leader. If it is no
+		// longer ready, wait again.
 		if c.resolve(&s); c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
 			return
 		}

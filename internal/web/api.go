@@ -29,8 +29,8 @@ type Config struct {
 	Others  http.RoundTripper  // sends requests to other nodes; defaults to httpclient.Direct
 }
 
-// Handler serves one HTTP request. It must send a response with a Send method, Fail or Writer. The
-// exception is when a method of Exchange has returned false, and so has already sent an error.
+// Handler serves one HTTP request. It must respond through one of the Exchange's Send methods, Fail
+// or Writer, unless an Exchange method has returned false and so has already sent an error.
 type Handler func(*Exchange)
 
 // API is the http.Handler of a node.
@@ -46,8 +46,8 @@ type API struct {
 	writeTimeout time.Duration // see defaultWriteTimeout
 }
 
-// These descriptions only specify the role that a caller needs. They are for routes that run no
-// state machine operation, such as status and membership.
+// These placeholder operations only specify the role that a caller needs. They are for routes that
+// do not use the state machine, such as status and membership.
 var (
 	public  = &operation.Description{Role: operation.Anyone}
 	monitor = &operation.Description{Role: operation.Monitor}

@@ -68,7 +68,8 @@ func (x *Exchange) receiveBody(encoding gateway.Encoding) (body []byte, e *gatew
 			}
 			size := min(total, max(initialBodyBytes, 2*int64(len(body))))
 			if e := x.Call.ClaimBody(x.r.Context(), size, total); e != nil {
-				// The client may already be sending the body. Without Expect, discardBody drains it.
+				// The client may already be sending the body. Remove the Expect header, because discardBody
+				// does not drain the body of a request that has one.
 				x.r.Header.Del("Expect")
 				return nil, e
 			}
@@ -116,8 +117,8 @@ func (x *Exchange) brokenBody(err error) *gateway.Error {
 	return gateway.NewError(gateway.CodeBadRequest, "The body ended before its announced length.")
 }
 
-// An unread request body is discarded in chunks. These constants limit its total size, and the time
-// that each chunk may take to arrive.
+// An unread request body is discarded in chunks. These constants limit the bytes discarded in
+// total, and the time that each chunk may take to arrive.
 const (
 	maxDiscardBytes     = 64 << 20
 	discardPieceBytes   = 256 << 10

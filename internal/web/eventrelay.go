@@ -32,7 +32,7 @@ type source struct {
 	id      uint64
 	address string
 	stop    context.CancelFunc
-	at      events.Cursor // position in the node's events; only the goroutine in run uses it
+	at      events.Cursor // how far the node's events have been read; used only by source.run
 
 	receivedAt time.Time // when the last batch of events from this node arrived
 	down       bool      // the last batch reported that the node's events are unavailable

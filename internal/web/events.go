@@ -22,8 +22,8 @@ const (
 type batch struct {
 	node  uint64
 	lines [][]byte // one JSON object per event
-	// end is the position after the last event. It is zero if the relay has generated the batch, to
-	// report that the node is unavailable.
+	// end is the position after the last event in the node's event stream. It is zero for a batch
+	// that only reports that the node is unavailable.
 	end events.Position
 	gap bool // some earlier events were lost
 }
@@ -34,7 +34,7 @@ type eventStream struct {
 	hub  *events.Hub
 	node uint64        // this node's ID
 	at   events.Cursor // how far the client has read each node's events
-	past time.Duration // how far back the stream starts
+	past time.Duration // the stream starts with past events up to this age
 }
 
 func (a *API) addEvents() { a.Handle("GET /v1/events", admin, streamEvents) }
@@ -118,7 +118,7 @@ func (l *eventStream) run(ctx context.Context, local bool) {
 	}
 }
 
-// own returns the new events of this node.
+// own returns this node's events that the client has not been sent yet.
 func (l *eventStream) own() batch {
 	b := batch{node: l.node}
 	b.lines, b.end, b.gap = l.hub.After(l.at[l.node])

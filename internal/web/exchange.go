@@ -26,7 +26,7 @@ type Exchange struct {
 
 	path       string    // the URL path as the client sent it, still percent-encoded
 	params     []string  // the path's wildcard segments, still percent-encoded
-	paramSpace [3]string // backs params, to save an allocation
+	paramSpace [3]string // backing array of params, to save an allocation
 
 	plainErrors bool // send errors as plain text; see Route.PlainErrors
 	begun       bool // the Drystone-Timeout header has been applied

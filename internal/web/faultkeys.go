@@ -33,8 +33,8 @@ import (
 // faultKeys holds a node's deduplication tables for fault requests. Each value is a faultList in
 // JSON.
 type faultKeys struct {
-	actions idempotency.Table // faults that this node itself injected or healed
-	replies idempotency.Table // complete replies to clients, which cover all nodes
+	actions idempotency.Table // results of injecting or healing faults on this node alone
+	replies idempotency.Table // replies sent to clients, merged from all nodes' results
 }
 
 // faultRecord is a node's deduplication entry for a request to inject or heal a fault. Nodes
@@ -43,8 +43,8 @@ type faultRecord struct {
 	// Request is the SHA-256 digest of the request, or "" if the node has no entry for the idempotency
 	// key.
 	Request string `json:"request"`
-	// Reply is the reply that the client was sent. It is nil if the node has executed its share of the
-	// request, but has not stored the complete reply.
+	// Reply is the reply that the client was sent, merged from all nodes' results. It is nil if this
+	// node has executed the request locally but has not stored the merged reply.
 	Reply *faultList `json:"reply,omitempty"`
 }
 
@@ -165,8 +165,8 @@ func (q *faultRequest) finish(l faultList) {
 		q.w.Header()["Idempotency-Replayed"] = headerTrue
 	}
 	if q.key != "" && !q.local {
-		// Errors from storing the reply are ignored. A retry is still safe, because each node
-		// deduplicates its own action.
+		// Errors from storing the reply are ignored. A retry is still safe, because each node also
+		// remembers the idempotency keys of the requests that it has executed.
 		if first, err := q.keys.store(q.ctx, q.key, faultRecord{q.digest, &l}); err == nil {
 			l = *decodeFaults(first)
 		}

@@ -15,10 +15,11 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 )
 
-// faultList is the response of the fault routes. A fault that several nodes inject appears once.
+// faultList is the response of the routes under /v1/faults. A fault that is active on several nodes
+// is listed once.
 type faultList struct {
 	Faults []api.Fault `json:"faults"`
-	Silent []uint64    `json:"silent"` // nodes that did not respond, or do not inject faults
+	Silent []uint64    `json:"silent"` // nodes that did not respond, or have faults disabled
 
 	executed bool // some node executed the request now, instead of replaying a stored result
 }
@@ -32,8 +33,8 @@ func (l *faultList) add(more faultList) {
 	}
 }
 
-// merge adds the faults that node id has returned. If the request to that node failed, other than
-// with no_such_fault, merge lists the node in Silent.
+// merge adds the faults that node id has returned to the list. If the request to that node failed
+// with any error but no_such_fault, merge adds the node to l.Silent instead.
 func (l *faultList) merge(id uint64, more faultList, err error) {
 	l.add(more)
 	if err != nil && !isNoSuchFault(err) {

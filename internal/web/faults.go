@@ -207,8 +207,8 @@ func (q *faultRequest) readFault() (f api.Fault, ok bool) {
 		q.Fail(gateway.NewError(gateway.CodeBadRequest, mistake))
 		return f, false
 	}
-	// Ignore the client's description, because the server generates its own. Remove duplicate node IDs
-	// from Cut, because that list is searched for every peer message.
+	// Ignore the fault's text from the client, because the server generates it. Remove duplicate node
+	// IDs from f.Cut, because that list is searched for every peer message.
 	seen := map[uint64]bool{}
 	f.Text, f.Cut = "", slices.DeleteFunc(f.Cut, func(id uint64) (twice bool) {
 		twice, seen[id] = seen[id], true
@@ -236,8 +236,8 @@ func (q *faultRequest) actOnProcess(f api.Fault) {
 		q.Fail(p)
 		return
 	}
-	// An action that stops or pauses this very node must wait until the response is sent. Before that,
-	// the supervisor only checks the idempotency key.
+	// If the action kills or pauses this node, it must wait until the response is sent. In that case
+	// the first call of act (with Check set) only checks the idempotency key, and a second call acts.
 	s, _ := q.api.gateway.LocalStatus()
 	itself := f.Node == s.NodeID && f.Do != "start" && f.Do != "resume"
 	action := faults.ProcessAction{
@@ -255,7 +255,8 @@ func (q *faultRequest) actOnProcess(f api.Fault) {
 	if hub := q.api.gateway.Events(); hub != nil && !replayed {
 		hub.TellFault(f.ID, f, false, f.Text)
 	}
-	// Do not copy the reply to the paused node: the client would have to wait for that to time out.
+	// finish stores the reply on the other nodes. Skip the node that was just paused, because the
+	// client would have to wait for that request to time out.
 	if f.Do == "pause" {
 		q.reached = slices.DeleteFunc(q.reached, func(m *api.MemberStatus) bool { return m.ID == f.Node })
 	}

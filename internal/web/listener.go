@@ -33,9 +33,9 @@ func NewServer(h http.Handler, log *slog.Logger) *http.Server {
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connKey{}, c)
 		},
-		// net/http reports a state change only while no handler runs: for a new connection, at the first
-		// bytes of a request, and after a response. So the connection counts as idle until the handler
-		// above starts.
+		// net/http calls ConnState only while no handler runs: for a new connection, at the first bytes
+		// of a request, and after a response. So every call marks the connection idle, and only the
+		// Handler above marks it busy.
 		ConnState: func(c net.Conn, state http.ConnState) {
 			if c, ok := c.(conn); ok && state != http.StateHijacked {
 				c.SetIdle(true)

@@ -11,8 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// BodyEncoding returns whether the Content-Type declares JSON or raw bytes. The type that `curl -d`
-// sends by default counts as raw.
+// BodyEncoding returns the body's encoding, JSON or raw bytes, according to its Content-Type. The
+// form content type that `curl -d` sends by default counts as raw.
 func (x *Exchange) BodyEncoding() (gateway.Encoding, bool) {
 	declared, unique := declaredType(x.r.Header["Content-Type"])
 	if !unique {
@@ -75,8 +75,8 @@ func (x *Exchange) ParseJSON(body []byte, fields []webjson.Field) bool {
 	return x.requireJSON(body, fields) && x.Check(webjson.ReadObject(body, fields...))
 }
 
-// readObject reads a body that is empty or a JSON object, whatever its Content-Type. It is for
-// routes that never store the body as a value, so that the client's intent is clear.
+// readObject reads a body that is empty or a JSON object, whatever its Content-Type. Use it on
+// routes that store no values, where the body cannot be meant as anything but JSON.
 func (x *Exchange) readObject(fields ...webjson.Field) bool {
 	body, ok := x.ReadBody(gateway.JSON)
 	if !ok || len(body) == 0 {

@@ -113,9 +113,9 @@ func (x *Exchange) requestStatus() api.Fate {
 	return status
 }
 
-// sendRequestStatus sends an earlier write's outcome and its stored result. If the state machine or
-// a service refused the write, it can never be applied, so its outcome is reported as "fenced" and
-// its result is the error.
+// sendRequestStatus sends an earlier write's outcome and its stored result. A write that the state
+// machine or a service refused is reported as "fenced", meaning that it can never be applied, with
+// the error as its result.
 func (x *Exchange) sendRequestStatus(id api.RequestID, status api.Fate) {
 	var result webjson.Renderer
 	var failed *gateway.Error

@@ -19,7 +19,7 @@ var (
 // Other constant header values.
 var (
 	problemType = []string{"application/problem+json"}
-	retryAfter  = []string{"1"} // seconds; the header allows no fractions
+	retryAfter  = []string{"1"} // in seconds; Retry-After allows no fractions
 	noStore     = []string{"no-store"}
 	noSniff     = []string{"nosniff"}
 	headerTrue  = []string{"true"}
@@ -92,6 +92,6 @@ func (x *Exchange) writeLarge(body webjson.Renderer) {
 		return err == nil
 	})
 	if sent {
-		_ = c.SetWriteDeadline(time.Time{}) // the connection may be reused
+		_ = c.SetWriteDeadline(time.Time{}) // clear it: the connection may be reused
 	}
 }

@@ -31,7 +31,7 @@ type Route struct {
 	literal map[string]*Route // child routes, by the literal text of the next path segment
 	param   *Route            // child route for a wildcard that matches one segment
 	rest    *Route            // child route for a wildcard that matches the rest of the path
-	named   bool              // param's wildcard is {name}, so it may contain an encoded slash
+	named   bool              // the wildcard of param is {name}, whose value may contain %2F
 }
 
 // endpoint is the handler for one HTTP method of a route, with its operation.

@@ -74,8 +74,9 @@ func (s *serviceRoute) serve(x *Exchange) {
 	}
 }
 
-// adjustAdvice rewrites the error for an invalid input, which assumes a JSON body, if the input
-// came from the query string or the request is a GET. It returns other errors unchanged.
+// adjustAdvice adapts an invalid-input error to a request without a body. The error's text assumes
+// a JSON body, which is misleading for a GET or for input from the query string. Other errors are
+// returned unchanged.
 func (s *serviceRoute) adjustAdvice(x *Exchange, e *gateway.Error, inQuery bool) *gateway.Error {
 	switch {
 	case e == nil || e.Code != gateway.CodeBadJSON || s.input.Kind == "null":

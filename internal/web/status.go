@@ -16,8 +16,8 @@ func (a *API) addStatus() {
 	})
 }
 
-// sendOK answers a health check. /livez checks nothing else: restarting a node because its peers
-// are down would only make things worse.
+// sendOK answers a health check with "ok". /livez always does so, whatever the cluster's state,
+// because restarting a node whose peers are down would only make things worse.
 func sendOK(x *Exchange) { x.Send(http.StatusOK, TextType, []byte("ok\n")) }
 
 // showStatus sends the node's status. With ?applied=N, it first waits until the node has applied

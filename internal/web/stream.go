@@ -43,8 +43,8 @@ func (x *Exchange) SendEvents(abort context.Context, events webjson.Renderer) bo
 	c := http.NewResponseController(x.w)
 	return events.Stream(func(piece []byte) bool {
 		_ = c.SetWriteDeadline(time.Now().Add(streamTimeoutFactor * x.api.writeTimeout))
-		// Check abort after setting the deadline. In the other order, the new deadline could overwrite
-		// the expired one that InterruptOn has just set.
+		// Check abort only after setting the deadline. InterruptOn aborts a write by setting a deadline
+		// in the past, and the line above may just have overwritten that deadline.
 		if abort.Err() != nil {
 			return false
 		}

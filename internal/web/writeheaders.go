@@ -7,8 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 )
 
-// Some headers change what a write means. A route that ignored one would do something that the
-// client did not ask for, so they are checked here, once for all routes.
+// Some headers, such as If-Match, change what a write means. A route that ignored such a header
+// would do something that the client did not ask for, so this file checks them for all routes.
 
 // checkWriteHeaders refuses a write with a header that its route cannot honour.
 func (x *Exchange) checkWriteHeaders(route *Route) bool {

@@ -128,7 +128,7 @@ func replyError(code store.Code, objectType, name string, outcome gateway.Outcom
 			"The results exceed 16 MiB in total, the limit of one transaction. No step was applied.")
 	case store.ResultsWithheld:
 		e := errorTable.Error(codeResultsWithheld, "")
-		e.RetrySafe = false // the transaction's steps were applied
+		e.RetrySafe = false // the steps were applied, so a retry could apply them again
 		return e
 	case store.TooManyValues:
 		return gateway.Errorf(api.CodeValueTooLarge, "One push may have at most %d values.",

@@ -24,7 +24,7 @@ func (q *request) readPrecondition() bool {
 	dst := matchField(q.fields)
 	switch {
 	case dst == nil && q.operation.MinVersion == 0 && match+noneMatch == "*":
-		return true // release 0.1 accepted a * on its routes, and its clients may still send one
+		return true // release 0.1 accepted "*" on this route, so old clients may still send it
 	case dst == nil:
 		return q.Fail(invalid("If-Match and If-None-Match are not supported on this write, only on " +
 			"PUT and DELETE of a key. To make another operation conditional, use POST /v1/txn."))
@@ -52,8 +52,8 @@ func (q *request) readPrecondition() bool {
 // stored in the log entry.
 const maxMatchTags = 128
 
-// parseIfMatch parses the If-Match header of a write. A single ETag must be a revision. A list may
-// also contain other quoted ETags, which never match.
+// parseIfMatch parses the If-Match header of a write. A single ETag must be a key revision, such as
+// "r12". In a list, ETags of any other form are allowed, and never match.
 func parseIfMatch(header string) (m operation.Match, e *gateway.Error) {
 	if header == "*" {
 		return operation.Present, nil

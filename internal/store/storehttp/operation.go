@@ -38,8 +38,9 @@ func serve(x *web.Exchange, o *store.Operation) {
 		return
 	}
 	reply, e := storeapi.Reply(&x.Call)
-	// Drystone-Op is the sequence number of the last write that the result reflects. A client can
-	// start a watch there without missing a change. Transactions get it because they may read keys.
+	// The header Drystone-Op holds the op (cluster-wide write number) of the last write that the
+	// result reflects. A client can start a watch there without missing a change. A transaction gets
+	// the header too, because it may read keys.
 	if op := x.Call.Result.Op; op > 0 && (o.Read || e == nil && isTransaction(o)) {
 		x.Header()["Drystone-Op"] = []string{strconv.FormatUint(op, 10)}
 	}
@@ -82,7 +83,7 @@ func (q *request) readArgument() bool {
 
 func (q *request) sendReply(r *store.Reply) {
 	o := q.operation
-	if !o.Read { // a write's reply has no term, even if a read has ended its wait
+	if !o.Read { // only reads report a term, but a blocking write may have ended with a read
 		delete(q.Header(), "Drystone-Term")
 	}
 	if o.AlwaysRaw && q.Request().Header["If-Match"] != nil && !q.matches("If-Match", r.Revision) {

@@ -89,8 +89,8 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	},
 }
 
-// formatRevision formats a key's revision, such as "r12". op is the sequence number of the write
-// that last changed the key.
+// formatRevision formats a key's revision, such as "r12". op is the cluster-wide number of the
+// write that last changed the key.
 func formatRevision(op uint64) string { return "r" + strconv.FormatUint(op, 10) }
 
 // appendReply appends a reply as a JSON object with the named fields.

@@ -38,7 +38,7 @@ func fieldSchema(f operation.Field) openapi.Schema {
 	switch v := f.Value.(type) {
 	case *uint64:
 		s = openapi.Schema{Type: "integer", Minimum: &f.Least}
-		if f.In == operation.Query { // in a body, a larger number is valid and is clamped
+		if f.In == operation.Query { // in a body, a number above the maximum is clamped, not refused
 			s.Maximum = f.Most
 		}
 		if !f.Missing() {
@@ -68,7 +68,7 @@ func fieldSchema(f operation.Field) openapi.Schema {
 	default:
 		return stringSchema
 	}
-	if f.In == operation.Body { // a query parameter is described in its Parameter instead
+	if f.In == operation.Body { // a query field's description goes in its openapi.Parameter
 		s.Description = f.About
 	}
 	return s
@@ -92,7 +92,7 @@ var encodingField = openapi.Schema{
 // requestBody returns the OpenAPI request body of a write whose argument has these fields.
 func requestBody(fields []operation.Field) *openapi.RequestBody {
 	object := closedObject()
-	values, hasSteps := "", false // values is the body's description, if it holds values
+	values, hasSteps := "", false // values: the description of a body that holds values
 	for _, f := range fields {
 		if f.In != operation.Body {
 			continue

@@ -20,23 +20,23 @@ import (
 
 // A watch streams key changes as server-sent events until the client disconnects. Any node can
 // serve it, because applied changes are committed, and the client can resume on any other node.
-// Every applied write has a sequence number, its op, which is the same on all nodes and serves as
-// the event ID.
+// Applied writes are numbered in the same order on all nodes. A write's number is called its op, as
+// in the header Drystone-Op, and serves as the event ID.
 
 const (
 	// watchStale is how far a node may be out of date before it ends its watches, so that the clients
 	// move to another node.
 	watchStale = 10 * time.Second
-	// A watch without changes still sends the node's latest position as an event ID. Otherwise the
-	// client would resume at its last event, which changes to other keys may have pushed out of the
-	// history. Each watch sends this ID every watchProgress. With many watches the interval grows, so
-	// that the node sends about one such ID per progressGap in total.
+	// A watch with no changes to report sends the latest op (write number) as an event ID every
+	// watchProgress. Otherwise a reconnecting client would resume from an old op, which may no longer
+	// be in the node's history of changes. With many watches the interval grows, so that the node
+	// sends about one such ID per progressGap in total.
 	watchProgress = time.Second
 	progressGap   = 10 * time.Millisecond
 )
 
-// watchOperation describes the watch route to the gateway. The route sends a settings query only to
-// learn the position of the last applied write. The changes come from the node's watch.Hub.
+// watchOperation describes the watch route to the gateway. Its query reads the settings, but only
+// because any read returns the latest op (write number). The changes come from the watch.Hub.
 var watchOperation = &operation.Description{
 	Name: "watch", Route: "GET /v1/watch", Read: true, QueryKind: api.SettingsQuery,
 	MinVersion: store.WatchNeeds,
@@ -48,7 +48,7 @@ type watchStream struct {
 	hub     *watch.Hub
 	watcher *watch.Watcher
 	lost    context.Context // canceled when the watcher falls behind and misses a change
-	lastID  uint64          // sequence number in the last event ID that was sent
+	lastID  uint64          // the op (write number) in the last event ID sent
 	sentAt  time.Time
 }
 
@@ -119,12 +119,13 @@ func (w *watchStream) start(p *web.Parameters) (after watch.Position, ok bool) {
 	return after, ok
 }
 
-// currentOp returns the sequence number of the last applied write, read with the given consistency.
+// currentOp returns the op (write number) of the last applied write, read with the given
+// consistency.
 func (w *watchStream) currentOp(consistency api.Consistency) (uint64, bool) {
 	c := &w.Call
 	c.Options = api.ReadOptions{Consistency: consistency}
 	ok := w.Do(nil)
-	// A leader that runs release 0.2 returns only the log index. Read the sequence number locally,
+	// A leader that runs release 0.2 returns the log index but no op. Get the op from a local read,
 	// once this node has applied that index.
 	if ok && c.Result.Op == 0 && consistency != api.Stale {
 		c.Options = api.ReadOptions{Consistency: api.Stale, MinIndex: c.Result.Index}
@@ -141,8 +142,9 @@ func (w *watchStream) run(after watch.Position) {
 	}
 	defer cancel()
 	defer w.InterruptOn(w.lost)()
-	// Send the start position as an event ID, so that a client that reconnects before the first change
-	// misses nothing. A client that resumes in the middle of a write already has its ID.
+	// Send the start position as an event ID, so that a client that reconnects before the first
+	// change misses nothing. If the client is resuming between two changes of one write, it already
+	// has an exact ID, so send only an empty comment.
 	first := fmt.Appendf(nil, "id: %d\n\n", after.Op)
 	if w.lastID = after.Op; after != watch.After(after.Op) {
 		first = []byte(":\n\n")
@@ -196,8 +198,8 @@ func (w *watchStream) catchUp(ctx context.Context) bool {
 	return false
 }
 
-// sendProgress sends the sequence number of the last applied write as an event ID if it has
-// advanced, and otherwise a keep-alive if one is due. It returns false if the watch must end.
+// sendProgress sends the latest op (write number) as an event ID if it is above the last ID sent.
+// Otherwise it sends a keep-alive if one is due. It returns false if the watch must end.
 func (w *watchStream) sendProgress(ctx context.Context) bool {
 	// Read the status before catchUp, so that all changes up to s.Op are sent before that ID.
 	s, ok := w.Gateway().LocalStatus()
@@ -220,9 +222,9 @@ var eventNames = map[store.Event]string{
 	store.Put: "put", store.Deleted: "delete", store.Expired: "expire",
 }
 
-// renderEvents renders changes as server-sent events. One write can change several keys, and
-// changes must not end in the middle of a write. The last event of a write has the ID OP, the
-// write's sequence number. Earlier events have OP.PART, where PART numbers the changes.
+// renderEvents renders changes as server-sent events. One write can change several keys, and the
+// slice must end with the last change of a write. That change's event ID is the write's op (its
+// number), such as "12". The write's earlier changes get a suffix, as in "12.3".
 func renderEvents(changes []store.Change) webjson.Renderer {
 	return func(dst []byte, out *webjson.Pieces) []byte {
 		for i, c := range changes {
@@ -249,8 +251,8 @@ func renderEvents(changes []store.Change) webjson.Renderer {
 	}
 }
 
-// parseEventID parses a watch's event ID: a write's sequence number such as "12", or "12.3" for one
-// of several changes that the write made.
+// parseEventID parses a watch's event ID: an op (write number) such as "12", or "12.3" for one of
+// several changes that write 12 made.
 func parseEventID(id string) (after watch.Position, ok bool) {
 	first, second, hasPart := strings.Cut(id, ".")
 	op, err := strconv.ParseUint(first, 10, 63)

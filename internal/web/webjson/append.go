@@ -99,7 +99,7 @@ func NeedsBase64(values ...[]byte) bool {
 // Base64Field is appended as the last field of a JSON object whose values are in base64.
 const Base64Field = `,"encoding":"base64"`
 
-// AppendNumber appends key verbatim, such as `,"size":`, followed by n in decimal.
+// AppendNumber appends key, a JSON fragment such as `,"size":`, and then n in decimal.
 func AppendNumber(dst []byte, key string, n uint64) []byte {
 	dst = append(dst, key...)
 	return strconv.AppendUint(dst, n, 10)

@@ -23,7 +23,7 @@ func String(name string, dst *string) Field {
 }
 
 // SingleString returns a field that holds one string. It stores the string as a one-element slice,
-// so that it can share a destination with Strings.
+// so that a SingleString field and a Strings field can write to the same variable.
 func SingleString(name string, dst *[][]byte) Field {
 	return Field{name, func(r *Reader) *gateway.Error {
 		s, e := r.string("a string")
@@ -135,7 +135,7 @@ func Bool(name string, dst *bool) Field {
 	}}
 }
 
-// Not is like Bool, but stores the negation.
+// Not returns a boolean field like Bool, but stores the opposite of the JSON value in dst.
 func Not(name string, dst *bool) Field {
 	return Field{name, func(r *Reader) *gateway.Error {
 		value, e := r.boolean(name)

@@ -49,8 +49,8 @@ func (p *Pieces) Flush(dst []byte) []byte {
 	return dst[:0]
 }
 
-// buffer has space for PieceBytes plus stepBytes of a value after escaping, so it need not grow
-// between two calls of Flush.
+// buffer has space for PieceBytes of output, plus the escaped form of stepBytes more input. So it
+// never has to grow between two calls of Flush.
 type buffer [PieceBytes + 7*stepBytes]byte
 
 var buffers = sync.Pool{New: func() any { return new(buffer) }}

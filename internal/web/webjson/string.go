@@ -22,7 +22,7 @@ func (r *Reader) string(expected string) ([]byte, *gateway.Error) {
 		return nil, r.syntaxError("expected %s in double quotes.", expected)
 	}
 	r.pos++
-	var unescaped []byte // the decoded text up to start; nil until the first backslash
+	var unescaped []byte // the decoded text before offset start; nil until the first backslash
 	for start := r.pos; r.pos < len(r.data); {
 		switch c := r.data[r.pos]; {
 		case c == '"':
@@ -96,7 +96,7 @@ func DecodeBase64(values [][]byte) *gateway.Error {
 	for i, v := range values {
 		out := make([]byte, base64.StdEncoding.DecodedLen(len(v)))
 		n, err := base64.StdEncoding.Strict().Decode(out, v)
-		if err != nil || bytes.ContainsAny(v, "\r\n") { // the decoder would skip line breaks
+		if err != nil || bytes.ContainsAny(v, "\r\n") { // Decode silently skips line breaks
 			return invalid("values[%d] is not valid base64: use the alphabet with + and /, padding with "+
 				"=, and no line breaks.", i)
 		}

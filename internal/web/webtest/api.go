@@ -10,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/web"
 )
 
-// NewAPI returns the HTTP API of a fake node that runs the store. Each of the optional operations
-// gets a route as if it belonged to a service, but must encode a command of the store.
+// NewAPI returns the HTTP API of a fake node that runs the store. It serves any extra operations at
+// /v1/NAME, as for a service. They run on the store, so they must encode store commands.
 func NewAPI(s *Service, operations ...*operation.Description) *web.API {
 	app := storeapi.Application
 	app.Operations = operations

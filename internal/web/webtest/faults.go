@@ -14,8 +14,8 @@ func (s *Service) MakesFaults() bool {
 	return !s.Faultless
 }
 
-// Impose records a fault in Made, without any other effect. It refuses to fire the election timer,
-// as a real leader does.
+// Impose appends a fault to s.Made, and has no other effect. Like a real leader, it refuses the
+// fault that fires the election timer.
 func (s *Service) Impose(_ context.Context, f api.Fault) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

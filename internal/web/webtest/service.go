@@ -27,12 +27,12 @@ type Service struct {
 	Index   uint64        // index of the last log entry
 	LogTime uint64        // timestamp for the next log entry, in milliseconds
 
-	View api.Status // returned by Status, which adds the fields from the state machine
+	View api.Status // returned by Status, with the state machine's fields filled in
 
 	// Injected failures. Each applies to all calls until it is reset.
 	Refuse    api.Code       // if set, all writes and reads fail with this code
 	Lose      bool           // writes are applied, but return an unknown outcome
-	Pending   bool           // a lookup reports an unknown request as pending
+	Pending   bool           // looking up an unknown request ID reports it as pending
 	Reply     []byte         // if set, replaces the store's reply
 	StatusErr error          // if set, Status fails with this error
 	Hasty     bool           // Status fails at once instead of waiting for an index
@@ -195,8 +195,8 @@ func (s *Service) readWhenReady(
 	return s.read(q, o)
 }
 
-// await blocks until r can proceed or is a duplicate, and then returns no code. If the wait times
-// out or ctx ends, it returns an error code. slept reports whether it had to block.
+// await blocks until the request r can proceed or is a duplicate, and then returns "". If the wait
+// times out or ctx ends, it returns an error code. slept reports whether it had to block.
 func (s *Service) await(ctx context.Context, r api.Request, w api.Wait) (slept bool, _ api.Code) {
 	over := time.After(time.Duration(w.AtMostMs) * time.Millisecond)
 	timeout := time.After(time.Duration(w.TimeoutMs) * time.Millisecond)
