@@ -42,7 +42,8 @@ type Entry struct {
 // Reply sets the result that [Log.Propose] returns for the entry's command.
 func (e *Entry) Reply(result []byte) { e.reply = result }
 
-var errLoopEnded = errors.New("the loop over Log.Committed has ended, so the log cannot be applied")
+var errLoopEnded = errors.New("the loop over Log.Committed has ended, so this node can no longer " +
+	"apply log entries")
 
 // OpenLog starts a node whose state the caller manages. The caller must then run a loop over
 // [Log.Committed]. If Options.HTTP is empty, the node serves only this program. OpenLog returns an

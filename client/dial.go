@@ -12,8 +12,8 @@ import (
 // sent after that.
 
 // errNotMet says that a call has no connection and may not open one.
-var errNotMet = errors.New("no open connection to the node: its cluster ID must be checked " +
-	"before a request is sent on a new one")
+var errNotMet = errors.New("no open connection to the node: the client must reconnect and verify " +
+	"the node's cluster ID before it sends a request")
 
 type mayDialKey struct{}
 

@@ -127,7 +127,7 @@ func (s *Session) write(ctx context.Context, k call, seq uint64, out any) (Meta,
 		return Meta{}, &Error{
 			Code: codeBadRequest, Title: "The write cannot be retried", Outcome: outcome,
 			RetrySafe: outcome == OutcomeNotApplied, Session: s.id, Seq: seq,
-			Detail: fmt.Sprintf("Write %d of session %s cannot be retried: either it is still in flight, "+
+			Detail: fmt.Sprintf("Write %d of session %s cannot be retried: it is still in flight, "+
 				"it already has a response, it was never sent, or the client stopped tracking it after %d "+
 				"later writes.", seq, s.id,
 				windowSize),
@@ -173,7 +173,7 @@ func (s *Session) waitForRoom(ctx context.Context, full <-chan struct{}) error {
 		Session: s.id, cause: ctx.Err(),
 		Detail: fmt.Sprintf("%d writes of session %s are in flight, which is the maximum.",
 			windowSize, s.id),
-		Next: "Retry when some of them have returned.",
+		Next: "Retry when some of the session's writes have finished.",
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
 		e.Code, e.Title = CodeCancelled, "Call cancelled"

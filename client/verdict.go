@@ -69,7 +69,7 @@ func allBusy(wait time.Duration) *Error {
 		Status: http.StatusTooManyRequests, Outcome: OutcomeNotApplied,
 		Detail: fmt.Sprintf("All nodes asked the client to back off for another %v.",
 			wait.Round(time.Millisecond)),
-		Next: "Retry after that time.",
+		Next: "Retry when the backoff has passed.",
 	}
 }
 

@@ -167,9 +167,8 @@ func (h *run) cause(before []byte, do func(*application.Machine) []byte) string 
 	}
 	return "It probably modifies data through an alias: a pointer into a struct or a slice, a slice " +
 		"of a slice, or a variable that a Map was assigned to. After a snapshot is restored, each " +
-		"alias has its own copy. Store an index instead, and modify the original data. Another " +
-		"possible cause is that it depends on something that a type's own encoding omits, such as nil " +
-		"versus empty."
+		"alias has its own copy. Store an index instead, and modify the original data. Or it depends " +
+		"on a detail that a type's custom marshaling loses, such as whether a slice is nil or empty."
 }
 
 // guarded does something, and says where it panics.

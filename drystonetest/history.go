@@ -65,7 +65,7 @@ func (h *run) upgrade() {
 	h.t.Helper()
 	what := "the upgrade"
 	if h.app.Version() <= max(1, h.app.Since) {
-		what = "the start of the release"
+		what = "the first start of this release"
 	}
 	h.at.Op++
 	h.reading = false

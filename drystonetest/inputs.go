@@ -102,7 +102,7 @@ func (h *run) input(o *application.Operation) any {
 	in := reflect.New(o.In).Interface()
 	text, err := jsonvalue.WriteInput(given)
 	if err != nil || jsonvalue.ReadResult(text, in) != nil {
-		h.t.Fatalf("the generator for %s returned a value of type %s, %s, which does not convert to "+
+		h.t.Fatalf("the generator for %s returned a value of type %s (%s), which does not convert to "+
 			"the operation's input type %s",
 			o.Name, g.in, text, o.In)
 	}

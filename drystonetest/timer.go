@@ -38,9 +38,9 @@ func (h *run) leaves() string {
 	if _, always := next.Differ(later); !does || always {
 		return ""
 	}
-	return fmt.Sprintf("the timer returns 0, which means that it has no deadline, but it changes "+
-		"the field %s when it runs 1 ms later. It must treat a deadline that equals Context.LogTime as "+
-		"due.", field)
+	return fmt.Sprintf("the timer function returns 0 (no pending deadline), but changes the field "+
+		"%s when it runs again 1 ms later. It must treat a deadline that equals Context.LogTime as due.",
+		field)
 }
 
 // forgets says whether the timer, asked again at once, names an earlier time. An idle cluster would

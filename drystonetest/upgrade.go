@@ -69,9 +69,8 @@ func (h *run) same(
 	case read: // it runs on one node, and may answer as that likes
 	case !bytes.Equal(got, reply) && !isRefusal(got) && onlyAdds(got, reply) != nil:
 		return fmt.Sprintf("%s has a different result in the new release: %s. Tag a new field of a "+
-			"result with `json:\",omitzero\"`, and leave it zero until the upgrade. %s", what,
-			areNew(onlyAdds(got, reply)),
-			useVersion)
+			"result with `json:\",omitzero\"`, and leave it zero until ctx.Version reaches the new "+
+			"release's version. %s", what, areNew(onlyAdds(got, reply)), useVersion)
 	case !bytes.Equal(got, reply):
 		return what + " has a different result in the new release.\n\told: " + shown(reply) +
 			"\n\tnew: " + shown(got) + "\n" + useVersion

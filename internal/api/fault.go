@@ -62,13 +62,15 @@ func (f *Fault) Mistake() string {
 	case subjects != 1:
 		return `A fault needs exactly one target: "link":[1,2], "cut":[1], "disk":1, "clock":1 or "node":1.`
 	case ofLink && f.Link == nil:
-		return `loss, delay_ms, duplicate, drop and type apply only to a link: {"link":[1,2],"loss":0.3}.`
+		return `The fields loss, delay_ms, duplicate, drop and type apply only to a link fault, ` +
+			`as in {"link":[1,2],"loss":0.3}.`
 	case ofDisk && f.Disk == 0:
-		return `stall_ms and fail_sync apply only to a disk, as in {"disk":1,"stall_ms":5000}.`
+		return `The fields stall_ms and fail_sync apply only to a disk fault, ` +
+			`as in {"disk":1,"stall_ms":5000}.`
 	case f.Fire != "" && f.Clock == 0:
-		return `fire applies only to a clock, as in {"clock":1,"fire":"election"}.`
+		return `The field "fire" applies only to a clock fault, as in {"clock":1,"fire":"election"}.`
 	case f.Do != "" && f.Node == 0:
-		return `do applies only to a node, as in {"node":2,"do":"kill"}.`
+		return `The field "do" applies only to a node fault, as in {"node":2,"do":"kill"}.`
 	case f.Link != nil:
 		return f.mistakeOfLink()
 	case f.Cut != nil && len(f.Cut) == 0:
@@ -93,7 +95,7 @@ func (f *Fault) mistakeOfLink() string {
 	case f.Loss == 0 && f.Duplicate == 0 && f.DelayMs == 0 && f.Drop == 0:
 		return `A link fault needs an effect: loss (1 cuts the link), delay_ms, duplicate or drop.`
 	case f.Drop > 0 && (f.Loss > 0 || f.Duplicate > 0 || f.DelayMs > 0):
-		return "drop cannot be combined with other effects: inject two faults."
+		return "The field drop cannot be combined with loss, delay_ms or duplicate: inject two faults."
 	case f.DelayMs > MaxFaultMs:
 		return fmt.Sprintf("delay_ms is %d; the maximum is %d.", f.DelayMs, MaxFaultMs)
 	}

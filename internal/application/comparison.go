@@ -113,7 +113,7 @@ func (m *Machine) logSplit(wasSplit bool) {
 	switch {
 	case m.log == nil || m.Compared.Split == wasSplit:
 	case wasSplit:
-		m.log.Info("a majority of the nodes has the same state again")
+		m.log.Info("state hashes match again on a majority of the nodes")
 	default:
 		m.log.Error(splitWarning)
 	}

@@ -54,8 +54,9 @@ func (m *Machine) upgrade(ctx *statemachine.Context) {
 func (m *Machine) Warning() string {
 	if m.Members.upgradePending() {
 		return fmt.Sprintf("the upgrade of the state to version %d panicked and was rolled back: the "+
-			"nodes' logs have the stack trace. Fix it in a release that declares one more version "+
-			"(App.Upgrade); it is retried when all nodes run that release", max(1, m.Members.Version)+1)
+			"nodes' logs have the stack trace. Deploy a release that fixes the upgrade function and "+
+			"declares one more version with App.Upgrade; the upgrade is retried when all nodes run that "+
+			"release", max(1, m.Members.Version)+1)
 	}
 	if m.Compared.Split {
 		return splitWarning

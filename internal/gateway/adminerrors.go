@@ -19,7 +19,7 @@ var memberErrors = Table{{
 }, {
 	Code: "learner_behind", Statuses: []int{409}, Outcomes: notApplied,
 	Title: "Learner has not caught up",
-	Cause: "The learner lacks too much of the log to be promoted. As a voter, it would delay " +
+	Cause: "The learner is too far behind the leader to be promoted. As a voter, it would delay " +
 		"every write whenever another voter is down.",
 	Effect: NoEffect,
 	Next: "Wait: a learner is promoted automatically once it has caught up. If it makes no " +
@@ -34,8 +34,8 @@ var memberErrors = Table{{
 }, {
 	Code: "member_unreachable", Statuses: []int{409}, Outcomes: notApplied,
 	Title: "Member is unreachable",
-	Cause: "The leader cannot connect to the node at its peer address, so it could not " +
-		"replicate to it.",
+	Cause: "The leader cannot connect to the node at its peer address, so it would be unable to " +
+		"replicate the log to that node.",
 	Effect: NoEffect,
 	Next: "Start the node with `--join`, and set `--advertise-peer` to the address at which " +
 		"the other nodes reach it.",

@@ -24,19 +24,19 @@ var clusterErrors = Table{{
 }, {
 	Code: api.CodeOverload, Statuses: []int{429}, Outcomes: notApplied,
 	Title: "Node overloaded",
-	Cause: "This request would exceed the node's --max-inflight-bytes, or take a connection " +
-		"that is reserved for other requests. It was rejected before it reached the log.",
+	Cause: "This request would exceed the node's --max-inflight-bytes, or the node has too many " +
+		"busy connections. It was rejected before it reached the log.",
 	Effect: NoEffect,
 	Next:   "Retry with backoff, and send fewer requests at a time.",
 }, {
 	Code: api.CodeNoSpace, Statuses: []int{429}, Outcomes: notApplied,
 	Title: "Disk full",
-	Cause: "Disk space is low, either on this node or on too many voters to leave a majority. The " +
-		"remaining space is reserved for reads, pops and deletes, which work until it runs out too. " +
-		"A request above 1.5 MiB needs free space of twice its size.",
+	Cause: "Disk space is low on this node, or on so many voters that no majority can store the " +
+		"write. The remaining space is reserved for reads, pops and deletes, which work until it runs " +
+		"out too. A request above 1.5 MiB needs free space of twice its size.",
 	Effect: NoEffect,
-	Next: "Free space on the disk that `drystone status` names, or pop and delete data: the " +
-		"next snapshot releases its space. Writes resume automatically within about a second. If " +
+	Next: "Free up space on the disk that `drystone status` names, or pop and delete data, which " +
+		"frees space at the next snapshot. Writes resume automatically within about a second. If " +
 		"only one node is full, the others still accept writes.",
 }, {
 	Code: api.CodeTableFull, Statuses: []int{429}, Outcomes: notApplied,
@@ -51,7 +51,7 @@ var clusterErrors = Table{{
 	Title:  "Internal server error",
 	Cause:  "The server hit a bug. Its log has the request ID and the details.",
 	Effect: NoEffect,
-	Next:   "Report it with the log entry. It is safe to retry.",
+	Next:   "Report the bug, with the error from the server's log. It is safe to retry the request.",
 }, {
 	Code: api.CodeNoLeader, Statuses: []int{503}, Outcomes: notApplied,
 	Title: "No leader",
@@ -91,8 +91,8 @@ var clusterErrors = Table{{
 }, {
 	Code: CodeBehind, Statuses: []int{503}, Outcomes: notApplied,
 	Title: "Node is behind",
-	Cause: "The node did not apply the log up to the index in the parameter min_index or applied " +
-		"before the deadline.",
+	Cause: "The request asks for a minimum log index (the parameter `min_index` or `applied`), " +
+		"and the node had not applied that index by the deadline.",
 	Effect: NoEffect,
 	Next:   "Retry, use another node, or check the index.",
 }}
@@ -138,7 +138,8 @@ var clientErrors = Table{{
 	Code: "other_cluster", Outcomes: notApplied,
 	Title: "Node belongs to another cluster",
 	Cause: "The node at the endpoint has a different cluster ID: the address is wrong, or the " +
-		"cluster was restored or recreated. It would execute a retried write as a new one.",
+		"cluster was restored or recreated. That cluster has no record of earlier attempts, so it " +
+		"cannot deduplicate a retried write.",
 	Effect: NoEffect,
 	Next: "Check the addresses in `--endpoints`. In a program, create a new client for the " +
 		"new cluster.",

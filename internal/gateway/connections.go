@@ -123,7 +123,7 @@ func (l *listener) Close() error {
 func (b *Connections) add(tcp *net.TCPConn) *Conn {
 	// Without this timeout, TCP would retransmit a reply to an unreachable client for many minutes.
 	if err := sockets.LimitUnacked(tcp, unackedTimeout); err != nil {
-		b.log.Debug("cannot set a timeout for unacknowledged data on a connection", "cause", err)
+		b.log.Debug("cannot set the TCP timeout for unacknowledged data on a connection", "cause", err)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -117,8 +117,8 @@ func (c *Call) sessionError(code api.Code) *Error {
 		e = Errorf(code, "Session %d has acknowledged sequence number %d, so its reply is no longer "+
 			"stored.", id.Session, id.Seq)
 	case code == api.CodeWindowFull:
-		e = Errorf(code, "Sequence number %d is more than %d above the last one that session %d has "+
-			"acknowledged.", id.Seq, statemachine.SessionWindow, id.Session)
+		e = Errorf(code, "Sequence number %d is too far ahead: it may be at most %d above the last "+
+			"Drystone-Ack of session %d.", id.Seq, statemachine.SessionWindow, id.Session)
 	default:
 		return nil
 	}
@@ -167,7 +167,8 @@ func (c *Call) readError(code api.Code, o api.ReadOptions) *Error {
 	case o.Consistency == api.Stale && o.MaxStaleMs > 0:
 		return Errorf(code, "Node %d has been out of date for longer than max_stale (%d ms). %s",
 			s.NodeID, o.MaxStaleMs, describeLeadership(s)).
-			Advise("Retry, or use another node. Without max_stale, the read returns this node's state.")
+			Advise("Retry, or use another node. To accept this node's state however old it is, omit " +
+				"max_stale.")
 	}
 	return NewError(code, explainRefusal(code, s))
 }

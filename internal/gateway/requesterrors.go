@@ -73,7 +73,7 @@ var requestErrors = Table{{
 }, {
 	Code: CodeEmptyBody, Statuses: []int{400}, Outcomes: notApplied,
 	Title:  "Missing value",
-	Cause:  "The value is sent in the body, but the body is empty.",
+	Cause:  "This route expects the value in the request body, but the body is empty.",
 	Effect: NoEffect,
 	Next: "Send the value: `curl -d VALUE …`. A push also accepts several: `curl --json " +
 		"'{\"values\":[\"1\",\"2\"]}' …`. For an empty value, send an empty body as " +
@@ -89,8 +89,8 @@ var requestErrors = Table{{
 }, {
 	Code: CodeBadTimeout, Statuses: []int{400}, Outcomes: notApplied,
 	Title: "Invalid Drystone-Timeout",
-	Cause: "A timeout is a number of seconds, or a number with a unit such as `500ms`. It must " +
-		"be above zero and at most 60s.",
+	Cause: "The timeout must be a positive duration of at most 60s, such as `500ms` or " +
+		"`10` (seconds).",
 	Effect: NoEffect,
 	Next:   "Send a header such as `Drystone-Timeout: 10s`, or omit it for the default of 10s.",
 }, {
@@ -136,8 +136,8 @@ var requestErrors = Table{{
 }, {
 	Code: api.CodeValueTooLarge, Statuses: []int{413}, Outcomes: notApplied,
 	Title: "Value too large",
-	Cause: "A value exceeds the setting max_value_bytes, or the JSON body exceeds the size limit " +
-		"that follows from this setting.",
+	Cause: "A value exceeds the setting max_value_bytes, or a JSON body exceeds its own size limit, " +
+		"which is derived from that setting.",
 	Effect: NoEffect,
 	Next: "Send smaller values, or fewer at a time. `GET /v1/status` shows the limit under " +
 		"settings.",
@@ -152,8 +152,9 @@ var requestErrors = Table{{
 		"application/octet-stream, without compression.",
 }, {
 	Code: api.CodeKeyReused, Statuses: []int{422}, Outcomes: notApplied,
-	Title:  "Idempotency-Key already used",
-	Cause:  "The key was already used for a different command, whose reply is still stored.",
+	Title: "Idempotency-Key already used",
+	Cause: "The idempotency key was already used for a different command, whose reply is still " +
+		"stored.",
 	Effect: "This request had no effect. The first request keeps its effect.",
 	Next:   "Use a new key for each new command. To retry a command, send it unchanged.",
 }}

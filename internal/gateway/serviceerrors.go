@@ -11,7 +11,7 @@ const (
 const finalRefusal = "Nothing was changed. The result is final: a retry with the same " +
 	"idempotency key gets the same error."
 
-const adviceOnRefusal = "Fix the request, or check whether it is still needed."
+const adviceOnRefusal = "Fix the cause that the error describes, or abandon the request."
 
 // serviceErrors are the errors that the framework returns for the operations of a service.
 var serviceErrors = Table{{
@@ -51,8 +51,8 @@ func serviceError(code api.Code) Explanation {
 	return Explanation{
 		Code: code, Outcomes: notApplied, Title: "An error defined by this service",
 		Cause: "An operation returned an error with this code, and chose its status. The error's " +
-			"title and detail give the reason. If no operation uses this code, it is misspelled: " +
-			"`drystone explain` lists the built-in codes.",
+			"title and detail give the reason. If you meant a built-in code, check its spelling: " +
+			"`drystone explain` lists them.",
 		Effect: finalRefusal, Next: adviceOnRefusal,
 	}
 }

@@ -14,8 +14,8 @@ var sessionErrors = Table{{
 }, {
 	Code: api.CodeFenced, Statuses: []int{410}, Outcomes: notApplied,
 	Title: "Request was fenced",
-	Cause: "Before the request was applied, a client fenced its idempotency key, sequence number " +
-		"or ID, which prevents it from ever being applied.",
+	Cause: "A client cancelled the request before it was applied, by fencing its idempotency key, " +
+		"sequence number or ID. A fenced request is never applied.",
 	Effect: NoEffect,
 	Next: "To apply it after all, send it as a new request, with a new key or sequence " +
 		"number.",
@@ -46,9 +46,9 @@ var sessionErrors = Table{{
 }, {
 	Code: api.CodeTooManyFences, Statuses: []int{429}, Outcomes: notApplied,
 	Title: "Too many fences",
-	Cause: "The limit of 4,096 fences on node-assigned request IDs is reached. Each fence lasts " +
-		"for request_retention_ms (not counting time when all nodes are down), and at least a " +
-		"minute.",
+	Cause: "The cluster already stores the maximum of 4,096 fences (cancellations) for requests " +
+		"that have no idempotency key or session. Each fence lasts for request_retention_ms (not " +
+		"counting time when all nodes are down), and at least a minute.",
 	Effect: "The request was not fenced. If its outcome is unknown, it can still be applied " +
 		"until its deadline.",
 	Next: "Retry later, or look up the outcome with `GET /v1/requests/{id}`.",

@@ -44,8 +44,8 @@ func (m *Membership) compareFounders() {
 	known := m.self.Applied.All()
 	same := func(a raft.NodeID, b uint64) bool { return uint64(a) == b }
 	if !slices.EqualFunc(known, m.self.Listed, same) {
-		m.note(Warn, "--cluster differs from the cluster stored in the data directory; keeping the "+
-			"stored members, and taking only their addresses from the flag",
+		m.note(Warn, "--cluster differs from the cluster stored in the data directory; the node keeps "+
+			"the stored member list, and uses --cluster only for the members' addresses",
 			"directory", fmt.Sprint(known), "flag", fmt.Sprint(m.self.Listed))
 	}
 }

@@ -266,7 +266,7 @@ func inWords(err error, body []byte, p any) error {
 		return &UnknownField{name, whole, wanted(p)}
 	case errors.As(err, &syntax), errors.Is(err, io.ErrUnexpectedEOF):
 		if reflect.TypeOf(p).Elem().Kind() == reflect.String && body[0] != '"' {
-			return fmt.Errorf("the body is not valid JSON: quote a string, as in %q",
+			return fmt.Errorf("the body is not valid JSON: a string needs double quotes, as in %q",
 				body[:min(len(body), 40)])
 		}
 		return fmt.Errorf("the body is not valid JSON (%s); the operation needs %s",

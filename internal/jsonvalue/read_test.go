@@ -24,7 +24,7 @@ func TestJSON(t *testing.T) {
 		{"", new(int), "the body is empty, but the operation needs an integer"},
 		{"", new(*struct{}), "null"},
 		{"", new(pair), `{"Key":"","Value":""}`},
-		{"x", new(string), `the body is not valid JSON: quote a string, as in "x"`},
+		{"x", new(string), `the body is not valid JSON: a string needs double quotes, as in "x"`},
 		{`"x"`, new(int), "the body is a string, but the operation needs an integer"},
 		{"true", new(*struct{}), "the body is a boolean, but the operation needs no input"},
 		{"-1", new(uint64), "number -1 is invalid: it must be a non-negative integer"},

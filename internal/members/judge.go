@@ -25,7 +25,7 @@ func (n Self) Check(h wire.Hello) wire.HelloReply {
 		return wire.HelloReply{Code: code, Detail: fmt.Sprintf(format, args...)}
 	}
 	if h.To != id.Node {
-		return refuse(wire.HelloWrongNode, "this is node %d, not node %d: an address of --cluster "+
+		return refuse(wire.HelloWrongNode, "this is node %d, not node %d: an address in --cluster "+
 			"points to the wrong node", id.Node, h.To)
 	}
 	if h.Node == id.Node {

@@ -30,7 +30,8 @@ func PlanFor(q api.AdminRequest, quiet int) (Plan, *Refusal) {
 		}, nil
 	case api.AdminJoin:
 		if !Valid(q.Incarnation, q.Peer) || q.Incarnation == "" || q.Node == 0 {
-			return nil, Refuse(api.CodeBadCommand, "the join request is incomplete")
+			return nil, Refuse(api.CodeBadCommand,
+				"the join request lacks a valid node ID, data directory ID or peer address")
 		}
 		return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 			return admitted(s, r, q)

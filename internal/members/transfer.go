@@ -77,9 +77,8 @@ func Onward(q api.AdminRequest, begun raft.Term, s *raft.Status) (api.AdminReque
 		if !s.Members.IsVoter(to) { // transfer_failed would invite a retry that cannot succeed
 			return q, notVoter(to)
 		}
-		return q, Refuse(api.CodeTransferFailed, "leadership was to be transferred to node %d, but "+
-			"node %d is the leader", q.Node,
-			s.Leader)
+		return q, Refuse(api.CodeTransferFailed,
+			"the leadership transfer to node %d failed: node %d is the leader", q.Node, s.Leader)
 	}
 	q.Node = uint64(s.Leader)
 	return q, nil

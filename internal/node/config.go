@@ -99,13 +99,12 @@ func (c *Config) setDefaults() error {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	if c.Election < 2*c.Heartbeat {
-		return fmt.Errorf("election timeout %v is less than two heartbeats of %v: followers would "+
-			"campaign against a healthy leader", c.Election, c.Heartbeat)
+		return fmt.Errorf("election timeout %v is less than twice the heartbeat interval %v: followers "+
+			"would campaign against a healthy leader", c.Election, c.Heartbeat)
 	}
 	if c.Settings.MaxValueBytes > MaxValueBytes {
-		return fmt.Errorf("maximum value size of %d bytes is too large: the limit for a request is %d",
-			c.Settings.MaxValueBytes,
-			MaxValueBytes)
+		return fmt.Errorf("the configured maximum value size (%d bytes) exceeds the upper limit "+
+			"of %d bytes", c.Settings.MaxValueBytes, MaxValueBytes)
 	}
 	return nil
 }

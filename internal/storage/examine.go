@@ -40,12 +40,13 @@ func examine(dir disk.Dir) (Identity, error) {
 	case !hasMark && id.Version > 1:
 		return id, &disk.DamageError{File: wal.MarkName, Detail: "the file is missing"}
 	case mark.Boot > id.Boot:
-		return id, damaged(0, fmt.Sprintf("the file is an older copy: its boot count is %d, "+
-			"but %s records %d",
+		return id, damaged(0, fmt.Sprintf("the file was replaced by an older copy: its boot count is "+
+			"%d, but %s records %d",
 			id.Boot, wal.MarkName, mark.Boot))
 	case id.Cluster == "" && held != "":
 		// A node has neither log nor snapshot before it belongs to a cluster.
-		return id, damaged(0, "the file is an older copy: it has no cluster ID, but "+held+" exists")
+		return id, damaged(0,
+			"the file was replaced by an older copy: it has no cluster ID, but "+held+" exists")
 	}
 	return id, nil
 }

@@ -213,8 +213,9 @@ var Operations = operation.NewSet(
 	}),
 	operation.Read(kindGetDecision, (*Store).getDecision, GetDecision{}, operation.Description{
 		Name: "getDecision", Route: "GET /v1/decide/{name}", Type: "decision",
-		Summary:    "Read a decided value",
-		Doc200:     "The decided value and the log index of the decision. won is always false.",
+		Summary: "Read a decided value",
+		Doc200: "The decided value and the log index of the decision. The field won is always " +
+			"false, because a read proposes nothing.",
 		Reply:      []string{"value", "won", "decided"},
 		MinVersion: withKeys,
 	}),

@@ -17,7 +17,7 @@ import (
 func (t *Transport) tune(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		if err := sockets.LimitUnacked(conn, t.config.WriteTimeout); err != nil {
-			t.log.Debug("cannot set a timeout for unacknowledged data on a connection", "cause", err)
+			t.log.Debug("cannot set the TCP timeout for unacknowledged data on a connection", "cause", err)
 		}
 		tcp.SetKeepAliveConfig(net.KeepAliveConfig{
 			Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 5,
@@ -121,7 +121,7 @@ func (t *Transport) expect(h wire.Hello, to raft.NodeID, features uint64) wire.H
 	if h.Node != uint64(to) {
 		return wire.HelloReply{
 			Code:   wire.HelloWrongNode,
-			Detail: fmt.Sprintf("node %d responded at the address of node %d", h.Node, to),
+			Detail: fmt.Sprintf("the peer is node %d, but node %d was expected at this address", h.Node, to),
 		}
 	}
 	if h.Features&features != features {

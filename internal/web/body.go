@@ -114,7 +114,8 @@ func (x *Exchange) brokenBody(err error) *gateway.Error {
 	case late:
 		return gateway.NewError(gateway.CodeBodyTimeout, "")
 	}
-	return gateway.NewError(gateway.CodeBadRequest, "The body ended before its announced length.")
+	return gateway.NewError(gateway.CodeBadRequest,
+		"The request body is truncated, or its chunked encoding is invalid.")
 }
 
 // An unread request body is discarded in chunks. These constants limit the bytes discarded in

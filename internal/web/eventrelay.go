@@ -158,9 +158,9 @@ func (n *source) listen(ctx context.Context) batch {
 	switch reply.StatusCode {
 	case http.StatusOK:
 	case http.StatusNotFound:
-		return absent(n.id, true, false, "node %d runs an older release without events")
+		return absent(n.id, true, false, "node %d runs an older release that has no event stream")
 	default:
-		return absent(n.id, true, false, "node %d refused the request for its events")
+		return absent(n.id, true, false, "node %d refused the request for its event stream")
 	}
 	stream := events.NewStream(reply.Body)
 	for b, err := stream.Next(); err == nil; b, err = stream.Next() {

@@ -108,8 +108,8 @@ func (x *Exchange) Begin() bool {
 	if x.begun || x.readTimeout() {
 		return true
 	}
-	return x.Failf(gateway.CodeBadTimeout, "Drystone-Timeout is %s; it must be above zero and at "+
-		"most 60s, in seconds or with a unit, such as 10, 2.5s or 500ms.",
+	return x.Failf(gateway.CodeBadTimeout, "Drystone-Timeout is %s; it must be a positive duration "+
+		"of at most 60s, such as 500ms, 2.5s or 10 (seconds).",
 		words.Quote(strings.Join(x.r.Header["Drystone-Timeout"], ", ")))
 }
 

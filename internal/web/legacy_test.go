@@ -14,7 +14,7 @@ const notUTF8 = "bad_name: The name is not valid UTF-8: \"\\xff\". In Latin-1 th
 func TestLegacyRoutes(t *testing.T) {
 	f := newFront(t)
 	const (
-		badPush  = "bad_request: the body must be a stack, a comma and a value, such as 1,10\n"
+		badPush  = "bad_request: the body must be a stack name, a comma and a value, such as 1,10\n"
 		noName   = "empty_body: the body must be the name of a stack, such as 1\n"
 		twoLines = "bad_request: the body must be one line, but has several\n"
 		tooLong  = "bad_name: The name has 513 bytes; the maximum is 512.\n"

@@ -124,8 +124,8 @@ func (p *Parameters) duration(name, hint string) uint64 {
 	}
 	d, ok := jsonvalue.ParseDuration(p.Text(name))
 	if !ok || d <= 0 {
-		p.Failf("The parameter %s is %s; it must be above zero, in seconds or with a unit, such as "+
-			"500ms.%s", name, words.Quote(p.Text(name)), hint)
+		p.Failf("The parameter %s is %s; it must be a positive duration, such as 500ms or 30 "+
+			"(seconds).%s", name, words.Quote(p.Text(name)), hint)
 	}
 	return uint64(max(1, d/time.Millisecond))
 }

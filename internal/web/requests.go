@@ -48,7 +48,7 @@ func (x *Exchange) requestID() (id api.RequestID, ok bool) {
 	case gateway.IsLocalID(text):
 		return id, x.failPath("This ID belongs to a request that the cluster does not track, such as " +
 			"a membership change. To learn its outcome, check the state that it would have changed. " +
-			"If the ID is an Idempotency-Key, put it in quotes.")
+			"If you meant an Idempotency-Key with this value, put it in double quotes.")
 	}
 	return id, true
 }
@@ -71,9 +71,8 @@ func (x *Exchange) targetRequest() (api.RequestID, bool) {
 		return id, false
 	}
 	if id.Key != "" && id.Key == x.Call.Identity().Key {
-		return id, x.Failf(gateway.CodeBadRequest, "A request cannot fence or free itself: its "+
-			"Idempotency-Key is the request ID in its path. Use another key, or none: this route is "+
-			"idempotent.")
+		return id, x.Failf(gateway.CodeBadRequest, "The Idempotency-Key equals the request ID in the "+
+			"path, so the request would act on itself. Use another key, or none: this route is idempotent.")
 	}
 	return id, true
 }

@@ -49,9 +49,9 @@ func (s *survey) walk(visit func(f *segmentFile, g group) error) (finding, error
 		if i+1 < len(s.chain) {
 			next := s.files[s.chain[i+1]].name
 			if !f.ok {
-				return end, &DamageError{File: f.name, Detail: "the segment's first write group is invalid, " +
-					"although the later segment " +
-					next + " depends on it"}
+				return end, &DamageError{File: f.name, Detail: "the segment's first group of records is " +
+					"invalid; this is not a torn write, because the later segment " +
+					next + " exists"}
 			}
 			if end.number < last {
 				return end, lost(f.name, f.end, end.number, last, next)

@@ -71,8 +71,8 @@ var errorTable = gateway.Table{{
 		"restored a snapshot. The watch starts before those changes, or at an event ID that the " +
 		"cluster has not reached yet.",
 	Effect: gateway.NoEffect,
-	Next: "Try another node. If no node has the changes, read the keys again, and start the watch " +
-		"at the value of the Drystone-Op header in the response to the first read.",
+	Next: "Try another node. If no node has the changes, read the keys again, and restart the watch " +
+		"from the Drystone-Op header of the first of those reads.",
 }, {
 	Code: codeNoSuchStack, Statuses: []int{404},
 	Outcomes: []gateway.Outcome{gateway.Applied, gateway.NotApplied},
@@ -103,8 +103,9 @@ var errorTable = gateway.Table{{
 	Title: "Transaction results exceed 16 MiB",
 	Cause: "The values and names in the results of one transaction are limited to 16 MiB in " +
 		"total.",
-	Effect: "No step was applied. The field step names the step that exceeded the limit.",
-	Next:   "Read or pop less in one transaction.",
+	Effect: "No step was applied. The error's field `step` identifies the step that exceeded " +
+		"the limit.",
+	Next: "Read or pop less in one transaction.",
 }, {
 	Code: codeResultsWithheld, Statuses: []int{409}, Outcomes: []gateway.Outcome{gateway.Applied},
 	Title: "Transaction applied, but its results exceed 32 MiB",

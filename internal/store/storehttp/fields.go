@@ -67,8 +67,8 @@ func (q *request) checkOptions() bool {
 	for _, f := range q.fields {
 		if n, ok := f.Value.(*uint64); ok && f.In == operation.Body && f.Most > 0 && q.wantsRaw &&
 			*n > 1 {
-			return q.Failf(gateway.CodeBadRequest, "The Accept header asks for raw bytes, which can hold "+
-				"only one value. Leave %s at 1, or accept application/json.", f.Name)
+			return q.Failf(gateway.CodeBadRequest, "The Accept header asks for raw bytes, but a raw "+
+				"response can hold only one value. Leave %s at 1, or accept application/json.", f.Name)
 		}
 	}
 	return q.Check(checkNumbers(q.fields))

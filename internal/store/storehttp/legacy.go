@@ -83,7 +83,7 @@ func (l legacyRoute) readLine(x *web.Exchange) (stack string, value []byte, ok b
 	case l.operation == "push":
 		if line, value, _ = bytes.Cut(line, []byte(",")); len(line) == 0 || len(value) == 0 {
 			ok = x.Failf(gateway.CodeBadRequest,
-				"the body must be a stack, a comma and a value, such as 1,10")
+				"the body must be a stack name, a comma and a value, such as 1,10")
 		}
 	case len(line) == 0:
 		ok = x.Failf(gateway.CodeEmptyBody, "the body must be the name of a stack, such as 1")

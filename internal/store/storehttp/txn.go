@@ -91,9 +91,9 @@ func readCondition(r *webjson.Reader, c *store.Condition) *gateway.Error {
 	case !validRevision:
 		return invalid(`The revision is %s; it must have the form "r12", as in replies.`, words.Quote(revision))
 	case names != 1 || tests != 1 || !c.Valid():
-		return invalid(`A condition must name one object and have one test. Valid pairs are "key" ` +
-			`with "value" or "revision", "stack" with "size", "name" (a decision) with "value", and ` +
-			`any of the three with "exists".`)
+		return invalid(`A condition must name one key, stack or decision, and make one ` +
+			`comparison. Valid pairs are "key" with "value" or "revision", "stack" with "size", ` +
+			`"name" (a decision) with "value", and any of the three with "exists".`)
 	}
 	return nil
 }

@@ -112,9 +112,9 @@ func (w *watchStream) start(p *web.Parameters) (after watch.Position, ok bool) {
 		op, ok = w.currentOp(api.Linearizable)
 	}
 	if ok && op < after.Op {
-		return after, w.Fail(storeapi.Compacted(fmt.Sprintf("The watch would start after "+
-			"operation %d, but this cluster has only reached operation %d. The start position comes "+
-			"from another cluster, or this cluster was reset.", after.Op, op)))
+		return after, w.Fail(storeapi.Compacted(fmt.Sprintf("The watch asks for changes after op %d, "+
+			"but the cluster's latest op (Drystone-Op) is %d. The start position comes from another "+
+			"cluster, or this cluster was reset.", after.Op, op)))
 	}
 	return after, ok
 }

@@ -151,7 +151,7 @@ func Duration(name string, ms *uint64) Field {
 		s, e := r.string(`a duration, such as "30s",`)
 		d, ok := jsonvalue.ParseDuration(string(s))
 		if e == nil && (!ok || d <= 0) {
-			e = invalid(`%s is %s; it must be above zero, in seconds or with a unit, such as "30s".`, name,
+			e = invalid(`%s is %s; it must be a positive duration, such as "30s" or "30" (seconds).`, name,
 				words.Quote(string(s)))
 		}
 		*ms = uint64(max(1, d/time.Millisecond))
