@@ -32,7 +32,7 @@ type comparisonStatus struct {
 
 // hashReport is the command by which a node reports the hash of its state. At identifies the
 // comparison (comparison.At). A zero hashReport starts a new comparison instead. The field names
-// are a stored format.
+// are persisted: do not rename them.
 type hashReport struct{ Node, At, Hash uint64 }
 
 var hashReportType, comparisonStatusType = mustType[hashReport](), mustType[comparisonStatus]()

@@ -43,7 +43,7 @@
 // # Stored formats
 //
 // Package exact encodes a struct by the names of its fields, and an embedded struct by the name of
-// its type. So where a comment calls a type's field names a stored format, they must not change,
+// its type. So where a comment says that a type's field names are persisted, they must not change,
 // and neither must the name of an embedded type. The node's state hash covers the replies to
 // writes, including the wording of their refusals.
 package application

@@ -30,7 +30,7 @@ type Machine struct {
 }
 
 // replicated is the bookkeeping that every node keeps in addition to the application's state. It is
-// embedded in snapshotHeader, so its name and its field names are a stored format.
+// embedded in snapshotHeader, so its name and its field names are persisted: do not rename them.
 type replicated struct {
 	Op      uint64 // counts commands, timer runs and upgrades; see drystone.Context.Op
 	Results uint64 // running hash of all writes and their results

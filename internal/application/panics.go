@@ -12,7 +12,7 @@ import (
 // It then skips every command, timer run or upgrade that panicked on a majority.
 
 // stepID identifies a step (a command, a timer run or an upgrade) in the same way on all nodes. Its
-// field names are a stored format.
+// field names are persisted: do not rename them.
 type stepID struct {
 	Op      uint64 // statemachine.Context.Op
 	Task    stepKind
@@ -24,7 +24,7 @@ type stepID struct {
 type thing = stepID
 
 // panicReport is the command by which a node reports that a command, timer run or upgrade panicked
-// on that node. Its field names are a stored format.
+// on that node. Its field names are persisted: do not rename them.
 type panicReport struct {
 	thing
 	Node uint64
@@ -67,7 +67,7 @@ func appendBounded[T any](list []T, element T) []T {
 	return slices.Clip(list[max(0, len(list)-maxPanics):])
 }
 
-// panicHistory holds the most recent panics. Its field names are a stored format.
+// panicHistory holds the most recent panics. Its field names are persisted: do not rename them.
 type panicHistory struct {
 	Here []stepID      // the commands, timer runs and upgrades that this node undid or skipped
 	Told []panicReport // the panic reports in the log, from all nodes

@@ -102,8 +102,8 @@ func exitError(p *servePlan, err error) error {
 		return outdatedError(p, err)
 	case errors.Is(err, host.ErrSetBack):
 		return Errorf("%s is missing entries that this node has acknowledged: the directory is an "+
-			"older copy, or the disk lost the entries", p.dir).WithNext("If the newer directory still "+
-			"exists, restore it and start the node again. If it is lost:\n%s",
+			"older copy, or the disk lost the entries", p.dir).WithNext("If you have an up-to-date "+
+			"copy of this data directory, restore it and restart the node. Otherwise:\n%s",
 			planRecovery(p).instructions())
 	case errors.Is(err, host.ErrForked):
 		readHint := ""

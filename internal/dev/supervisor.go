@@ -230,7 +230,8 @@ func (s *supervisor) awaitReady(ctx context.Context, ready func(string)) {
 			if n.ready(ctx) {
 				var wg sync.WaitGroup
 				for _, other := range s.nodes {
-					wg.Go(func() { _ = other.awaitCatchUp(ctx) }) // if it exits, onExit prints that
+					// An error means that the node has exited, which onExit reports.
+					wg.Go(func() { _ = other.awaitCatchUp(ctx) })
 				}
 				if wg.Wait(); ctx.Err() != nil {
 					return

@@ -69,8 +69,8 @@ func (g *Gateway) CheckReady(ctx context.Context) *Error {
 	case s.LeaderID == 0:
 		return refused(api.CodeNoLeader)
 	case s.StaleMs == api.NeverHeardMs:
-		return Errorf(CodeBehind, "Node %d has not caught up with the leader, node %d, since it "+
-			"started: it has applied up to index %d of %d.", s.NodeID, s.LeaderID, s.Applied, committed)
+		return Errorf(CodeBehind, "Node %d is still catching up after startup: applied index %d, "+
+			"commit index %d. The leader is node %d.", s.NodeID, s.Applied, committed, s.LeaderID)
 	case s.SilentMs > 0 && s.StaleMs > s.SilentMs:
 		return Errorf(CodeBehind, "Node %d has applied up to index %d, and is %d ms behind the leader, "+
 			"node %d.", s.NodeID, s.Applied, s.StaleMs, s.LeaderID)

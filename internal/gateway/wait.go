@@ -155,9 +155,8 @@ func (c *Call) waitToRead(ctx context.Context) {
 		}
 		s.Wait = nil
 		c.retryLargeReply(ctx, &s)
-		// The read could proceed when its wait ended, but the state may have changed before it ran: it
-		// may have been resent with a higher reply limit, or forwarded to the leader. If it is no
-		// longer ready, wait again.
+		// The read was ready when its wait ended, but it may have run later, on a changed state: after
+		// a retry with a higher reply limit, or at the leader. If it is no longer ready, wait again.
 		if c.resolve(&s); c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
 			return
 		}

@@ -45,7 +45,7 @@ const legend = `Legend
   n1@2 → n3  a message from node 1 to node 3; "lost" means that its messenger was caught
   C.1, RV.2  a rule in Figure 2 of the Raft paper: C candidates, L leaders, RV RequestVote
   PreVote    a trial vote that a node must win before it starts an election
-  commit     a majority has the entry on disk, so it can no longer be lost
+  commit     a majority has stored an entry of the leader's term; all up to it are permanent
 
 `
 

@@ -51,9 +51,9 @@ func (k queueKey) compare(other queueKey) int {
 type waitQueue struct {
 	queueKey
 	waiters []*waiter
-	// offered is the log index of the last entry that added items to the object, such as a stack,
-	// that this queue waits for. Restoring a snapshot sets it too, because the snapshot may cover
-	// such entries.
+	// A named queue waits on one object, such as a stack. offered is the log index of the last entry
+	// that added items to that object. Restoring a snapshot also sets offered, because the snapshot
+	// may cover such entries.
 	offered uint64
 
 	// These fields are used only if the queue is keyed by a command (isCommand).

@@ -208,8 +208,8 @@ func (q *faultRequest) storeRecord() {
 	var r faultRecord
 	if len(body) > maxFaultReplyBytes || json.Unmarshal(body, &r) != nil || r.Reply == nil ||
 		len(r.Request) != 2*sha256.Size {
-		q.Failf(gateway.CodeBadRequest, "The body must be a JSON object of at most %d bytes with the "+
-			"fields request and reply, in the format that a GET of this route returns.", maxFaultReplyBytes)
+		q.Failf(gateway.CodeBadRequest, `The body must be a JSON object with the fields "request" and `+
+			`"reply", as GET on this route returns it (at most %d bytes).`, maxFaultReplyBytes)
 		return
 	}
 	if _, err := q.keys.store(q.ctx, q.key, r); err != nil {
