@@ -38,7 +38,7 @@ type handle = application.Handle
 func New[S any](name string) *App[S] {
 	mustBeValidName("application", name)
 	a := &App[S]{}
-	*application.Of(a) = *application.New[S](name)
+	*application.Of(&a.handle) = *application.New[S](name)
 	return a
 }
 
