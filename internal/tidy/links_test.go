@@ -72,7 +72,12 @@ func TestDocsPaths(t *testing.T) {
 					continue
 				}
 				path := m[1]
-				if first, _, _ := strings.Cut(path, "/"); !exists(first) && filepath.Ext(path) != ".go" {
+				// The trailing /* matches only a directory, and not the binary that `make build` leaves.
+				first, _, _ := strings.Cut(path, "/")
+				if path != first {
+					first += "/*"
+				}
+				if !exists(first) && filepath.Ext(path) != ".go" {
 					continue
 				}
 				if checked++; !exists(path) {
