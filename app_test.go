@@ -236,7 +236,7 @@ func TestDivergenceWithoutMajorityWarns(t *testing.T) {
 		return !slices.ContainsFunc(c.all(), func(i int) bool {
 			s := c.status(i)
 			return !strings.Contains(s.Warning, "no majority agrees") ||
-				s.Health != "degraded" || !strings.Contains(s.Reason, "different states")
+				s.Health != "degraded" || !strings.Contains(s.Reason, "states have diverged")
 		})
 	})
 }

@@ -89,7 +89,7 @@ func TestEnding(t *testing.T) {
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
 	for _, at := range []string{"A general attacks", "is captured", "proposes", "still waits for a " +
-		"committed"} {
+		"proposed"} {
 		t.Run(at, func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithCancel(t.Context())
