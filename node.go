@@ -150,8 +150,8 @@ func start(
 	if err != nil {
 		return nil, err
 	}
-	c.Machine = newMachine
-	s, err := server.Start(server.Config{Node: c, HTTP: o.HTTP, Application: app})
+	c.Node.Machine, c.Application = newMachine, app
+	s, err := server.Start(c)
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot start: %w", name, err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/server"
 )
 
 // Options configures a node for [App.Start] and [OpenLog]. The zero value is a single-node cluster
@@ -45,9 +46,20 @@ type Options struct {
 	Flags []string
 }
 
-// config validates the options, fills in their defaults, and converts them to a node's
+// config validates the options, fills in their defaults, and converts them to a server's
 // configuration. name is the application's name.
-func (o *Options) config(name string) (c node.Config, err error) {
+func (o *Options) config(name string) (server.Config, error) {
+	c, err := o.nodeConfig(name)
+	if err != nil {
+		return server.Config{}, err
+	}
+	config, app := server.Config{Node: c, HTTP: o.HTTP}, command.App{Name: name}
+	err = app.Tune(&config, o.Flags)
+	return config, err
+}
+
+// nodeConfig converts all options but Flags.
+func (o *Options) nodeConfig(name string) (c node.Config, err error) {
 	if o.ID == 0 {
 		o.ID = 1
 	}
@@ -69,7 +81,7 @@ func (o *Options) config(name string) (c node.Config, err error) {
 	}
 	if o.Join {
 		c.Join = o.Cluster
-		return c, o.applyFlags(name, &c)
+		return c, nil
 	}
 	if len(o.Cluster) == 0 {
 		o.Cluster = []string{"127.0.0.1:0"}
@@ -85,11 +97,5 @@ func (o *Options) config(name string) (c node.Config, err error) {
 	if c.PeerListen == "" {
 		c.PeerListen = o.Cluster[o.ID-1]
 	}
-	return c, o.applyFlags(name, &c)
-}
-
-// applyFlags parses o.Flags into c.
-func (o *Options) applyFlags(name string, c *node.Config) error {
-	app := command.App{Name: name}
-	return app.Tune(c, o.HTTP, o.Flags)
+	return c, nil
 }

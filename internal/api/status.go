@@ -49,6 +49,10 @@ type Status struct {
 	UptimeMs       uint64            `json:"uptime_ms"`
 	Application
 
+	// WarningAdvisory is set if nothing in Warning is a reason to stop a rolling restart, so that
+	// `status --check` still succeeds.
+	WarningAdvisory bool `json:"warning_advisory,omitempty"`
+
 	// SilentMs is when a voter that ought to be heard several times in an election timeout counts as
 	// not answering; 0: nothing is said of it.
 	SilentMs uint64 `json:"-"`
@@ -64,6 +68,15 @@ type Application struct {
 
 	Lacks string `json:"app_lacks,omitempty"` // what programs of members lack that others have, in words
 	Held  bool   `json:"app_held,omitempty"`  // the setting hold-upgrades
+}
+
+// AddAdvisory appends a warning that does not fail `status --check`.
+func (s *Status) AddAdvisory(warning string) {
+	if s.Warning == "" {
+		s.Warning, s.WarningAdvisory = warning, true
+		return
+	}
+	s.Warning += "; " + warning
 }
 
 // Loads says that the node belongs to a cluster, and takes no part before it has loaded its data.

@@ -124,11 +124,12 @@ func (o *clusterView) isDev(a *App) bool {
 	})
 }
 
-// fullyHealthy reports whether status --check succeeds: the verdict is ok, there is no warning, and
-// no node is still joining or a learner. It is strict because a rolling restart stops the next node
-// as soon as the check passes.
+// fullyHealthy reports whether status --check succeeds: the verdict is ok, any warning is only
+// advisory, and no node is still joining or a learner. It is strict because a rolling restart stops
+// the next node as soon as the check passes.
 func (o *clusterView) fullyHealthy() bool {
-	if best := o.bestStatus(); o.Verdict != "ok" || best == nil || best.Warning != "" {
+	if best := o.bestStatus(); o.Verdict != "ok" || best == nil ||
+		best.Warning != "" && !best.WarningAdvisory {
 		return false
 	}
 	hasLearner := slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Learner })

@@ -254,11 +254,11 @@ func (s *running) config(http, peers net.Listener) server.Config {
 		Version: f.app.Version, Flags: s.given,
 		Machine: func() statemachine.Machine { return f.app.Machine(s.log) }, Logger: s.log,
 	}
-	f.tune(&c)
 	config := server.Config{
 		HTTP: p.httpListen, Listener: http, Node: c, MemoryLow: s.heap.Low,
 		Application: f.app.API, Routes: f.app.Routes,
 	}
+	f.tune(&config)
 	if f.dev != "" {
 		config.Process = f.app.devProgram().ProcessFunc(f.dev)
 	}

@@ -27,7 +27,7 @@ func newStatusCommand(g *Globals) *cobra.Command {
 no_leader, bootstrapping or diverged. If there is a problem, show how to fix it.
 
 The exit status is 0 if any node responded. With --check it is 0 only if the
-cluster is ok, has no warnings, and no node is still joining or a learner.`,
+cluster is ok, has no urgent warning, and no node is still joining or a learner.`,
 		Args: NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			o := observe(c.Context(), g)

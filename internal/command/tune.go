@@ -5,16 +5,17 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/server"
 )
 
 // placed are the flags that a program gives by other means: which node it is, and where.
 var placed = []string{"id", "cluster", "join", "dir", "peer", "http", "port", "advertise-peer",
 	"advertise-http", "config", "log-format", "log-level"}
 
-// Tune sets a node as flags of serve say, written as on the command line. They are all but those of
-// its place. http is the address that it serves at; "" for none.
-func (a *App) Tune(c *node.Config, http string, flags []string) error {
+// Tune applies flags of serve, written as on the command line, to a server's configuration. It
+// rejects the flags that give the node's ID, directory and addresses, which config already has.
+func (a *App) Tune(config *server.Config, flags []string) error {
+	c, http := &config.Node, config.HTTP
 	f, fs := serveFlags{app: a}, pflag.NewFlagSet(a.Name, pflag.ContinueOnError)
 	f.register(fs)
 	if err := fs.Parse(flags); err != nil {
@@ -52,7 +53,7 @@ func (a *App) Tune(c *node.Config, http string, flags []string) error {
 			return Usagef("Options.URL: %v", err)
 		}
 	}
-	f.tune(c)
+	f.tune(config)
 	c.Engine, c.Flags = engine, map[string]string{}
 	fs.Visit(func(given *pflag.Flag) {
 		c.Flags[given.Name] = strings.TrimSpace(given.Value.String())
@@ -63,8 +64,10 @@ func (a *App) Tune(c *node.Config, http string, flags []string) error {
 	return nil
 }
 
-// tune sets all but the place of a node.
-func (f *serveFlags) tune(c *node.Config) {
+// tune applies the flags that serve and Options.Flags have in common: all but the node's ID,
+// directory and addresses.
+func (f *serveFlags) tune(config *server.Config) {
+	c := &config.Node
 	c.Heartbeat, c.Election, c.DiskTimeout = f.heartbeat, f.election, f.diskTimeout
 	c.SnapshotCount, c.SnapshotBytes = f.snapshotEntries, int64(f.snapshotBytes)
 	c.SegmentBytes, c.TrailingBytes = int64(f.segmentBytes), int64(f.trailingBytes)

@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/warning"
 )
 
 // Node is the node behind a gateway: a *node.Node, or a fake in tests.
@@ -27,8 +28,9 @@ type Node interface {
 // Config configures a Gateway. The zero value serves the built-in operations only.
 type Config struct {
 	Application Application
-	Version     string      // the release to show in the status if the node does not report one
-	Events      *events.Hub // receives an event for each request; may be nil
+	Version     string         // the release to show in the status if the node does not report one
+	Events      *events.Hub    // receives an event for each request; may be nil
+	Warnings    *warning.Board // added to the node's status; may be nil
 
 	// MaxInflightBytes is the node's memory budget for all request bodies and replies in flight. If
 	// it is 0, DefaultBudgetBytes is used.

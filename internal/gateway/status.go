@@ -48,6 +48,9 @@ func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) 
 	if app.Status != nil {
 		s.Application = app.Status()
 	}
+	for _, warning := range g.config.Warnings.Messages() {
+		s.AddAdvisory(app.renameCommands(warning))
+	}
 	return s, nil
 }
 

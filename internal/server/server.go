@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/sockets"
 	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/warning"
 	"github.com/drystone-store/drystone/internal/web"
 )
 
@@ -67,6 +68,8 @@ type Server struct {
 	api     *web.API
 	log     *slog.Logger
 
+	warnings *warning.Board
+
 	address string       // where the HTTP server listens
 	http    *http.Server // nil if the caller serves Handler itself
 	conns   *gateway.Connections
@@ -101,7 +104,8 @@ func Start(c Config) (*Server, error) {
 	s := &Server{
 		events: events.NewHub(c.Node.ID), address: c.Node.HTTPListen, memoryLow: c.MemoryLow,
 		conns: gateway.NewConnections(sockets.Descriptors, log), log: log,
-		loaded: make(chan struct{}), done: make(chan struct{}),
+		warnings: warning.NewBoard(log),
+		loaded:   make(chan struct{}), done: make(chan struct{}),
 	}
 	c.Node.Engine, c.Node.Witness = s.events.Watcher().Watch(c.Node.Engine), s.events
 	if newMachine := c.Node.Machine; newMachine != nil {
@@ -119,7 +123,7 @@ func Start(c Config) (*Server, error) {
 	}
 	s.gateway = gateway.New(s.node, gateway.Config{
 		Application: c.Application, Version: c.Node.Version, Events: s.events,
-		MaxInflightBytes: c.Node.MaxInflight, MemoryLow: c.MemoryLow,
+		MaxInflightBytes: c.Node.MaxInflight, MemoryLow: c.MemoryLow, Warnings: s.warnings,
 	})
 	s.api = web.New(s.gateway, web.Config{
 		Hosts:  append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
