@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -113,7 +112,7 @@ func readText(path string) (string, error) {
 	if err != nil {
 		return "", errors.New(words.File(err))
 	}
-	if raw, err = toUTF8(raw); err != nil {
+	if raw, err = words.ToUTF8(raw); err != nil {
 		return "", err
 	}
 	if !utf8.Valid(raw) {
@@ -130,26 +129,6 @@ func readText(path string) (string, error) {
 	return string(raw), nil
 }
 
-// toUTF8 converts UTF-16 to UTF-8, and removes a byte-order mark. It rejects UTF-32.
-func toUTF8(raw []byte) ([]byte, error) {
-	switch encoding := words.EncodingOf(raw); encoding {
-	case "":
-	case "UTF-16LE", "UTF-16BE":
-		units := make([]uint16, len(raw)/2)
-		for i := range units {
-			low, high := raw[2*i], raw[2*i+1]
-			if encoding == "UTF-16BE" {
-				low, high = high, low
-			}
-			units[i] = uint16(low) | uint16(high)<<8
-		}
-		raw = []byte(string(utf16.Decode(units)))
-	default:
-		return nil, fmt.Errorf("unsupported encoding %s: save it as UTF-8", encoding)
-	}
-	return bytes.TrimPrefix(raw, []byte(byteOrderMark)), nil
-}
-
 // Text is like Value for an argument that is text rather than raw bytes. It converts UTF-16 to
 // UTF-8, and removes a byte-order mark.
 func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
@@ -157,7 +136,7 @@ func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := toUTF8(raw)
+	text, err := words.ToUTF8(raw)
 	if err != nil {
 		return nil, Usagef("standard input: %v", err)
 	}

@@ -55,6 +55,7 @@ var layers = map[string][]string{
 	"web/webjson": {"api", "gateway", "jsonvalue", "words"},
 	"budget":      {},
 	"idempotency": {},
+	"auth":        {"operation", "warning", "words"},
 	"memory":      {},
 	"watch":       {"budget", "persistent", "store"},
 	"openapi":     {"jsonvalue", "operation"},

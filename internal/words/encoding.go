@@ -1,6 +1,11 @@
 package words
 
-import "unicode/utf8"
+import (
+	"bytes"
+	"fmt"
+	"unicode/utf16"
+	"unicode/utf8"
+)
 
 // encodings lists how ASCII text starts in UTF-32 and UTF-16, longest prefix first. A "?" matches
 // any ASCII character but NUL.
@@ -27,4 +32,24 @@ func EncodingOf(text []byte) string {
 		}
 	}
 	return ""
+}
+
+// ToUTF8 converts UTF-16 to UTF-8, and removes a byte-order mark. It rejects UTF-32.
+func ToUTF8(raw []byte) ([]byte, error) {
+	switch encoding := EncodingOf(raw); encoding {
+	case "":
+	case "UTF-16LE", "UTF-16BE":
+		units := make([]uint16, len(raw)/2)
+		for i := range units {
+			low, high := raw[2*i], raw[2*i+1]
+			if encoding == "UTF-16BE" {
+				low, high = high, low
+			}
+			units[i] = uint16(low) | uint16(high)<<8
+		}
+		raw = []byte(string(utf16.Decode(units)))
+	default:
+		return nil, fmt.Errorf("unsupported encoding %s: save it as UTF-8", encoding)
+	}
+	return bytes.TrimPrefix(raw, []byte("\ufeff")), nil
 }

@@ -1,0 +1,167 @@
+package auth
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/warning"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// reloadEvery is the polling interval. A change takes effect after at most two intervals.
+const reloadEvery = 500 * time.Millisecond
+
+// maxFileBytes bounds the cost of a path that names the wrong file, such as a log.
+const maxFileBytes = 64 << 20
+
+// Source describes files that together give one value, such as a certificate and its key.
+type Source[T any] struct {
+	Paths []string
+	// Read reads one of the files. If it is nil, ReadFile is used.
+	Read func(path string) ([]byte, error)
+	// Parse gets the files' contents in the order of Paths. Its error should name the file.
+	Parse func(contents [][]byte) (T, error)
+	// Changed, if not nil, is called by Reload with each new value.
+	Changed  func(T)
+	Warnings *warning.Board
+}
+
+// Reloader holds the last valid value of a Source. It compares contents and not modification
+// times, so it notices renames, and the symbolic links that Kubernetes swaps.
+type Reloader[T any] struct {
+	source Source[T]
+	value  atomic.Pointer[T]
+
+	// Owned by the caller of Reload.
+	last    reading
+	pending bool // last has not been parsed yet
+}
+
+// reading is the result of reading all files of a source once.
+type reading struct {
+	contents [][]byte
+	failure  string
+}
+
+// Load reads and parses the files for the first time. Call Run to follow their changes.
+func Load[T any](source Source[T]) (*Reloader[T], error) {
+	if source.Read == nil {
+		source.Read = ReadFile
+	}
+	r := &Reloader[T]{source: source}
+	r.last = r.read()
+	if err := r.update(); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// Value returns the last valid value. It is safe for concurrent use.
+func (r *Reloader[T]) Value() T { return *r.value.Load() }
+
+// Run calls Reload periodically until done is closed.
+func (r *Reloader[T]) Run(done <-chan struct{}) {
+	poll := time.NewTicker(reloadEvery)
+	defer poll.Stop()
+	for {
+		select {
+		case <-done:
+			return
+		case <-poll.C:
+			r.Reload()
+		}
+	}
+}
+
+// Reload reads the files, and accepts a change once two consecutive calls have read the same
+// contents. Otherwise a file that is being rewritten in place could revoke every token for a
+// moment. If the files are unreadable or invalid, it raises a warning and keeps the former value.
+func (r *Reloader[T]) Reload() {
+	now := r.read()
+	if now.failure != r.last.failure || !slices.EqualFunc(now.contents, r.last.contents, bytes.Equal) {
+		r.last, r.pending = now, true
+		return
+	}
+	if !r.pending {
+		return
+	}
+	r.pending = false
+	subject := "reload " + strings.Join(r.source.Paths, " ")
+	if err := r.update(); err != nil {
+		r.source.Warnings.Set(subject, fmt.Sprintf(
+			"%v. The former content stays in force until the file is fixed.", err))
+		return
+	}
+	r.source.Warnings.Clear(subject)
+	if r.source.Changed != nil {
+		r.source.Changed(r.Value())
+	}
+}
+
+func (r *Reloader[T]) read() (result reading) {
+	for _, path := range r.source.Paths {
+		content, err := r.source.Read(path)
+		if err != nil {
+			return reading{failure: err.Error()}
+		}
+		result.contents = append(result.contents, content)
+	}
+	return result
+}
+
+// update replaces the value with that of the last reading, unless it returns an error.
+func (r *Reloader[T]) update() error {
+	if r.last.failure != "" {
+		return errors.New(r.last.failure)
+	}
+	value, err := r.source.Parse(r.last.contents)
+	if err == nil {
+		r.value.Store(&value)
+	}
+	return err
+}
+
+// ReadFile reads a regular file of limited size. Its error names the file and the cause.
+func ReadFile(path string) (content []byte, err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("cannot read %s: %s", path, words.File(err))
+		}
+	}()
+	// A pipe would block, or be empty at the first reload.
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, errors.New("it is not a regular file")
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if content, err = io.ReadAll(io.LimitReader(f, maxFileBytes+1)); len(content) > maxFileBytes {
+		return nil, fmt.Errorf("it is larger than %d MiB", maxFileBytes>>20)
+	}
+	return content, err
+}
+
+// LoadTokens loads a tokens file. Reload calls changed with each new content.
+func LoadTokens(path string, warnings *warning.Board, changed func(Tokens)) (
+	*Reloader[Tokens], error,
+) {
+	return Load(Source[Tokens]{
+		Paths: []string{path}, Warnings: warnings, Changed: changed,
+		Parse: func(contents [][]byte) (Tokens, error) {
+			tokens, err := ParseTokens(contents[0])
+			if err != nil {
+				return nil, fmt.Errorf("invalid tokens file %s: %w", path, err)
+			}
+			return tokens, nil
+		},
+	})
+}
