@@ -32,6 +32,7 @@ type Status struct {
 	WALBytes       uint64            `json:"wal_bytes"`
 	Sessions       uint64            `json:"sessions"`
 	Requests       uint64            `json:"requests"`
+	DataBytes      uint64            `json:"data_bytes"` // what the setting max_data_bytes limits
 	Members        []Member          `json:"members"`
 	Joint          bool              `json:"joint"`
 	Settings       map[string]uint64 `json:"settings"`

@@ -8,5 +8,6 @@ package api
 //	1  what the first release knows
 //	2  slots; keys count less, and leave an eighth of the table to others
 //	3  things that fall due, keys, decisions, transactions, reserved items
-//	4  results, pushes and the cost of a batch have bounds; expiry is spread over entries
+//	4  results, pushes and the cost of a batch have bounds; expiry is spread over entries;
+//	   the setting max_data_bytes; the nodes of the store compare their states
 const ClusterVersion = 4

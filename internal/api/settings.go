@@ -7,7 +7,12 @@ import (
 	"github.com/drystone-store/drystone/internal/codec"
 )
 
-const settingsVersion = 2
+// A SettingsChange is encoded in the lowest version that can hold it. Version 1 has no Keep, and
+// version 2 no MaxDataBytes.
+const settingsVersion = 3
+
+// QuotaSince is the cluster version that introduced Settings.MaxDataBytes.
+const QuotaSince = 4
 
 // Settings change what an entry does, so they are replicated.
 type Settings struct {
@@ -16,9 +21,12 @@ type Settings struct {
 	SessionTTLMs       uint64 `json:"session_ttl_ms"`
 	MaxRequestsBytes   uint64 `json:"max_requests_bytes"`
 	RequestRetentionMs uint64 `json:"request_retention_ms"`
+	// MaxDataBytes is the quota of Status.DataBytes; 0: there is none.
+	MaxDataBytes uint64 `json:"max_data_bytes"`
 }
 
-// DefaultSettings are what a new cluster gets when no flag says otherwise.
+// DefaultSettings are what a new cluster gets when no flag says otherwise, if its nodes do not know
+// their memory. They are also in force until a cluster has settings.
 func DefaultSettings() Settings {
 	return Settings{
 		MaxValueBytes:      1 << 20,
@@ -34,7 +42,16 @@ type SettingsChange struct {
 	IfUnset  bool   // change nothing when the cluster has settings
 	Keep     uint64 // a bit for each of Settings.Fields that stays as it is; since cluster version 3
 	Settings Settings
+	// NoQuota sets MaxDataBytes to 0. Without it, a MaxDataBytes of 0 leaves the quota as it is, as
+	// the changes of releases that do not know the setting must.
+	NoQuota bool
 }
+
+// KeepAll is the SettingsChange.Keep of a change that leaves all of Settings.Fields as they are.
+const KeepAll = 1<<5 - 1
+
+// SetsQuota reports whether the change sets MaxDataBytes. It then needs cluster version QuotaSince.
+func (c SettingsChange) SetsQuota() bool { return c.NoQuota || c.Settings.MaxDataBytes > 0 }
 
 // Of returns what the change makes of the settings.
 func (c SettingsChange) Of(now Settings) Settings {
@@ -45,21 +62,29 @@ func (c SettingsChange) Of(now Settings) Settings {
 			*field = *old[i]
 		}
 	}
+	if !c.SetsQuota() {
+		after.MaxDataBytes = now.MaxDataBytes
+	}
 	return after
 }
 
 // EncodeSettings appends the encoding of c to dst.
 func EncodeSettings(dst []byte, c SettingsChange) []byte {
-	version := byte(1) // which has no Keep
-	if c.Keep != 0 {
+	version := byte(1)
+	if c.SetsQuota() {
+		version = 3
+	} else if c.Keep != 0 {
 		version = 2
 	}
 	dst = codec.AppendBool(append(dst, version), c.IfUnset)
-	if c.Keep != 0 {
+	if version >= 2 {
 		dst = binary.AppendUvarint(dst, c.Keep)
 	}
 	for _, field := range c.Settings.Fields() {
 		dst = binary.AppendUvarint(dst, *field)
+	}
+	if version >= 3 {
+		dst = binary.AppendUvarint(dst, c.Settings.MaxDataBytes)
 	}
 	return dst
 }
@@ -72,14 +97,18 @@ func DecodeSettings(encoded []byte) (SettingsChange, error) {
 		return SettingsChange{}, err
 	}
 	c := SettingsChange{IfUnset: d.Bool()}
-	fields := c.Settings.Fields()
-	if encoded[0] > 1 {
-		if c.Keep = d.Uvarint(); c.Keep == 0 || c.Keep >= 1<<len(fields) {
+	version := encoded[0]
+	if version >= 2 {
+		if c.Keep = d.Uvarint(); c.Keep == 0 && version == 2 || c.Keep > KeepAll {
 			d.Fail(codec.ErrMalformed)
 		}
 	}
-	for _, field := range fields {
+	for _, field := range c.Settings.Fields() {
 		*field = d.Uvarint()
+	}
+	if version >= 3 {
+		c.Settings.MaxDataBytes = d.Uvarint()
+		c.NoQuota = c.Settings.MaxDataBytes == 0
 	}
 	if err := d.End(); err != nil {
 		return SettingsChange{}, fmt.Errorf("decode settings: %w", err)
@@ -87,7 +116,8 @@ func DecodeSettings(encoded []byte) (SettingsChange, error) {
 	return c, nil
 }
 
-// Fields lists all settings in the order of their encoding.
+// Fields lists the settings that every cluster version has, in the order of their encoding. That
+// is all but MaxDataBytes, which is encoded and hashed only where it is set.
 func (s *Settings) Fields() [5]*uint64 {
 	return [...]*uint64{&s.MaxValueBytes, &s.MaxSessions, &s.SessionTTLMs,
 		&s.MaxRequestsBytes, &s.RequestRetentionMs}

@@ -10,6 +10,7 @@ const (
 	HealthNoLeader      Health = "no_leader"
 	HealthDegraded      Health = "degraded"
 	HealthDiskFull      Health = "disk_full"
+	HealthMemoryFull    Health = "memory_full"
 	HealthDiskStalled   Health = "disk_stalled"
 	HealthQuarantined   Health = "quarantined"
 	HealthNeedsUpgrade  Health = "needs_upgrade"
@@ -39,6 +40,7 @@ type Status struct {
 	Sessions       uint64            `json:"sessions"`
 	Requests       uint64            `json:"requests"`       // stored replies
 	RequestsBytes  uint64            `json:"requests_bytes"` // what they count against max_requests_bytes
+	DataBytes      uint64            `json:"data_bytes"`     // what counts against max_data_bytes
 	Members        []MemberStatus    `json:"members"`
 	Joint          bool              `json:"joint"`
 	Settings       Settings          `json:"settings"`

@@ -39,6 +39,7 @@ type State struct {
 	Sessions    uint64
 	Requests    uint64
 	Used, Room  uint64 // of the table of stored replies, in bytes
+	DataBytes   uint64 // what counts against Settings.MaxDataBytes
 	Warning     string // of the machine; "": none
 	Diverged    bool   // no majority of the nodes has the same state
 }
@@ -48,6 +49,7 @@ func StateOf(s *statemachine.State) *State {
 	a := &State{Point: s.Point(), Hash: s.Hash(), Sessions: s.Sessions(), Requests: s.Requests()}
 	a.Settings, a.SettingsSet = s.Settings()
 	a.Used, a.Room = s.KeysRoom()
+	a.DataBytes, _ = s.DataBytes()
 	a.Warning, a.Diverged = s.Warning(), s.Diverged()
 	return a
 }
@@ -96,7 +98,7 @@ func (v *View) Status() api.Status {
 	s.Applied, s.Op, s.LogTimeMs = at.Point.Index, at.Point.Op, at.Point.LogTime
 	s.StateHash = fmt.Sprintf("%016x", at.Hash)
 	s.Sessions, s.Requests = at.Sessions, at.Requests
-	s.RequestsBytes = at.Used
+	s.RequestsBytes, s.DataBytes = at.Used, at.DataBytes
 	if _, s.Warning = at.TableWarning(); s.Warning == "" {
 		s.Warning = at.Warning
 	}

@@ -80,6 +80,11 @@ type Metered interface {
 // is corrected, and a leader appends an entry to correct it.
 type Dated interface{ Dated() }
 
+// Sized is an optional part of a Machine that counts the bytes of its data, in constant time and
+// equally on every replica. The setting MaxDataBytes is then enforced in the log. A node measures
+// the snapshots of any other machine, and enforces the setting before the log.
+type Sized interface{ Bytes() uint64 }
+
 // Freeing is an optional part of a Machine with commands that give room back. On a full disk they
 // are all that is taken. It must depend on the command alone: it is asked from other goroutines.
 type Freeing interface{ Frees(cmd []byte) bool }

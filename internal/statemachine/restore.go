@@ -71,6 +71,9 @@ func (s *State) readTables(from *codec.Reader) (*header, error) {
 		if version >= 4 {
 			s.point.Calendar = r.Uvarint()
 		}
+		if version >= 5 {
+			s.settings.MaxDataBytes = r.Uvarint()
+		}
 		s.readSlots(r)
 	}
 	if r.Err() == nil && s.version() != version {

@@ -22,5 +22,8 @@ func (s *State) settingsHash() uint64 {
 	for _, field := range s.settings.Fields() {
 		h = Mix(h, *field)
 	}
+	if quota := s.settings.MaxDataBytes; quota > 0 {
+		h = Mix(h, quota)
+	}
 	return h
 }

@@ -11,11 +11,12 @@ import (
 // A snapshot stream is: the magic, whose last byte is the version; the header; the stored replies
 // in the order of storing; the node sessions; from version 2 on the kept results, the fences of
 // nodes' requests and the client sessions; from version 3 on the cluster version, from version 4 on
-// the calendar, and the slots; and the machine's own stream, in frames. The hash in the header
-// covers all of it. A state is written in the lowest version that can hold it.
+// the calendar, from version 5 on the quota, and the slots; and the machine's own stream, in
+// frames. The hash in the header covers all of it. A state is written in the lowest version that
+// can hold it.
 const (
 	snapshotMagic   = "drystone state "
-	snapshotVersion = 4
+	snapshotVersion = 5
 )
 
 // frozen is a State as of one point. It is immutable and written on any goroutine.
@@ -161,6 +162,9 @@ func (f *frozen) writeSlots(w *replyWriter) {
 	w.Uvarint(f.header.point.Version)
 	if f.version >= 4 {
 		w.Uvarint(f.header.point.Calendar)
+	}
+	if f.version >= 5 {
+		w.Uvarint(f.header.settings.MaxDataBytes)
 	}
 	w.Uvarint(uint64(f.slots.Len()))
 	for _, row := range f.slots.All() {

@@ -45,6 +45,7 @@ type State struct {
 	waiter    Waiter    // the machine, or nil
 	timed     Timed     // the machine, or nil
 	metered   Metered   // the machine, or nil
+	sized     Sized     // the machine, or nil
 	dated     bool      // the machine is Dated
 	options   Options
 
@@ -81,6 +82,7 @@ func New(m Machine, o Options) *State {
 	s.waiter, _ = m.(Waiter)
 	s.timed, _ = m.(Timed)
 	s.metered, _ = m.(Metered)
+	s.sized, _ = m.(Sized)
 	_, s.dated = m.(Dated)
 	s.keys, s.kept = newKeyTable(), newReplyTable[nodeRequest]()
 	s.slots, s.clients = newReplyTable[slotID](), newClientSessions()
@@ -260,8 +262,11 @@ func (s *State) tablesHash(machine uint64) uint64 {
 
 // version is the lowest version of the snapshot that can hold the state. Version 1 has no client
 // sessions, fences and kept results; version 2 has no cluster version and no slots; version 3 has
-// no calendar.
+// no calendar; version 4 has no quota.
 func (s *State) version() byte {
+	if s.settings.MaxDataBytes > 0 {
+		return 5
+	}
 	if s.point.Calendar > 0 {
 		return 4
 	}

@@ -94,6 +94,9 @@ func (l *Log) execute(b *api.Batch, r *api.Request) (reply []byte, code api.Code
 					*now[i] = *value
 				}
 			}
+			if change.NoQuota || change.Settings.MaxDataBytes > 0 {
+				l.Settings.MaxDataBytes = change.Settings.MaxDataBytes
+			}
 			l.SettingsSet = true
 		}
 		l.Op++
