@@ -19,6 +19,9 @@ func examine(dir disk.Dir) (Identity, error) {
 	if err != nil && !isNew {
 		return id, err
 	}
+	if id.Unfinished != "" {
+		return id, &UnfinishedError{Command: id.Unfinished, Origin: id.Origin}
+	}
 	mark, markErr := wal.ReadMark(dir)
 	hasMark := !errors.Is(markErr, fs.ErrNotExist)
 	if markErr != nil && hasMark {
@@ -37,7 +40,7 @@ func examine(dir disk.Dir) (Identity, error) {
 		return id, damaged(0, "the file is missing, but "+held+" exists")
 	case isNew:
 		return id, err
-	case !hasMark && id.Version > 1:
+	case !hasMark && id.Version > 1 && !id.Restored():
 		return id, &disk.DamageError{File: wal.MarkName, Detail: "the file is missing"}
 	case mark.Boot > id.Boot:
 		return id, damaged(0, fmt.Sprintf("the file was replaced by an older copy: its boot count is "+

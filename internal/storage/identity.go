@@ -25,6 +25,8 @@ const (
 	identityTemp = "identity.tmp"
 	// Since version 2 there is a mark beside the identity: see wal.Mark.
 	identityVersion = 2
+	// Version 3 is written only with an Origin or Unfinished, so that release 0.2 refuses it.
+	restoredVersion = 3
 	identityMax     = 1 << 20 // bytes; a cluster of thousands of nodes fits
 )
 
@@ -45,7 +47,13 @@ type Identity struct {
 	// members. In earlier configurations, its number belongs to another directory.
 	Admitted uint64 `json:"admitted,omitempty"`
 	Removed  string `json:"removed,omitempty"` // why it is no member any more; "": it is one
+
+	Origin     Origin `json:"origin,omitzero"`      // the data that the cluster begins with
+	Unfinished string `json:"unfinished,omitempty"` // the command that is writing the directory
 }
+
+// Restored reports whether the directory holds restored data, and belongs to no cluster yet.
+func (id Identity) Restored() bool { return id.Cluster == "" && !id.Origin.IsZero() }
 
 // PeerIdentity is one incarnation of a node.
 type PeerIdentity struct {
@@ -86,6 +94,9 @@ func (id Identity) Form(peers []PeerIdentity) Identity {
 		h.Write(b[:])
 		io.WriteString(h, p.Incarnation)
 	}
+	if o := id.Origin; !o.IsZero() {
+		fmt.Fprintf(h, "%s %d %d", o.Cluster, o.Index, o.Term)
+	}
 	id.Cluster = hex.EncodeToString(h.Sum(nil)[:16])
 	return id
 }
@@ -93,6 +104,9 @@ func (id Identity) Form(peers []PeerIdentity) Identity {
 // encode returns a line of JSON, and a line with its checksum.
 func (id Identity) encode() ([]byte, error) {
 	id.Version = identityVersion
+	if !id.Origin.IsZero() || id.Unfinished != "" {
+		id.Version = restoredVersion
+	}
 	b, err := json.Marshal(id)
 	if err != nil {
 		return nil, fmt.Errorf("encode identity: %w", err)
@@ -115,10 +129,10 @@ func decodeIdentity(b []byte) (Identity, error) {
 	if err := json.Unmarshal(line, &v); err != nil {
 		return Identity{}, damaged(0, err.Error())
 	}
-	if v.Version > identityVersion {
+	if v.Version > restoredVersion {
 		return Identity{}, &ForeignError{File: identityName, Newer: true, Detail: fmt.Sprintf(
 			"was written by a newer drystone: its identity has format version %d, but this binary "+
-				"supports only up to version %d", v.Version, identityVersion)}
+				"supports only up to version %d", v.Version, restoredVersion)}
 	}
 	if v.Version < 1 {
 		return Identity{}, damaged(0, fmt.Sprintf("unsupported format version %d",
@@ -144,26 +158,7 @@ func SaveIdentity(dir disk.Dir, id Identity) error {
 	if err != nil {
 		return err
 	}
-	if err := dir.Remove(identityTemp); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("save identity: %w", err)
-	}
-	file, err := dir.Create(identityTemp)
-	if err != nil {
-		return fmt.Errorf("save identity: %w", err)
-	}
-	if _, err = file.WriteAt(b, 0); err == nil {
-		err = file.Datasync()
-	}
-	if closeErr := file.Close(); err == nil {
-		err = closeErr
-	}
-	if err == nil {
-		err = dir.Rename(identityTemp, identityName)
-	}
-	if err == nil {
-		err = dir.Sync()
-	}
-	if err != nil {
+	if err := replaceFile(dir, identityName, b); err != nil {
 		return fmt.Errorf("save identity: %w", err)
 	}
 	return nil
@@ -203,6 +198,12 @@ func OpenIdentity(dir disk.Dir, want Identity) (Identity, error) {
 		id.Boot, id.Version = 0, 0
 	case err != nil:
 		return Identity{}, err
+	case id.Restored():
+		// It has promised nothing yet, so any node may use it, as a new incarnation.
+		if id.Boot == 0 || id.mustServe(want) != nil {
+			want.Origin, want.Boot, want.Version = id.Origin, id.Boot, 0
+			id = want
+		}
 	default:
 		if err := id.mustServe(want); err != nil {
 			return Identity{}, err

@@ -281,7 +281,7 @@ func TestBootstrap(t *testing.T) {
 // TestNewerIdentity: the identity of a newer version of the program is refused as newer, not as
 // damaged.
 func TestNewerIdentity(t *testing.T) {
-	line := []byte(`{"version":3,"node":3,"planet":"earth"}` + "\n")
+	line := []byte(`{"version":4,"node":3,"planet":"earth"}` + "\n")
 	_, err := decodeIdentity(fmt.Appendf(line, "%08x\n", crc32.Checksum(line, castagnoli)))
 	var foreign *ForeignError
 	if !errors.As(err, &foreign) || !foreign.Newer {

@@ -37,6 +37,7 @@ var layers = map[string][]string{
 	"storage/wal":      {"raft", "codec", "storage/disk", "storage/snapshot"},
 	"storage/snapshot": {"raft", "codec", "storage/disk"},
 	"storage":          {"raft", "storage/disk", "storage/wal", "storage/snapshot"},
+	"recovery":         {"storage", "storage/disk"},
 	"replica":          {"raft", "api", "statemachine"},
 	"transport":        {"raft", "api", "wire", "sockets"},
 	"members":          {"raft", "codec", "api", "wire", "storage"},

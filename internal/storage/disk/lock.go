@@ -11,9 +11,9 @@ import (
 	"syscall"
 )
 
-// lockName is the file that a running node locks. It contains the process id, which is only used in
+// LockName is the file that a running node locks. It contains the process id, which is only used in
 // a message. The kernel releases the lock when the process ends.
-const lockName = "LOCK"
+const LockName = "LOCK"
 
 // LockedError says that another process holds the directory.
 type LockedError struct {
@@ -31,7 +31,7 @@ func (e *LockedError) Error() string {
 // Lock locks the directory at path, which must exist, for this process. If another process has it,
 // it returns a *LockedError at once. The lock ends with unlock, or with the process.
 func Lock(path string) (unlock func(), err error) {
-	f, err := os.OpenFile(filepath.Join(path, lockName), os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := os.OpenFile(filepath.Join(path, LockName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock data directory: %w", err)
 	}

@@ -42,7 +42,7 @@ func syncAbove(path string) error {
 func unused(path string) bool {
 	entries, err := os.ReadDir(path)
 	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return e.Name() != lockName
+		return e.Name() != LockName
 	})
 }
 

@@ -99,12 +99,12 @@ func TestLock(t *testing.T) {
 	path := t.TempDir()
 	unlock, err := Lock(path)
 	check(t, err)
-	before, err := os.ReadFile(filepath.Join(path, lockName))
+	before, err := os.ReadFile(filepath.Join(path, LockName))
 	check(t, err)
 	if said := lockElsewhere(t, path); !strings.Contains(said, "process "+strconv.Itoa(os.Getpid())) {
 		t.Errorf("the second process says: %s", said)
 	}
-	after, err := os.ReadFile(filepath.Join(path, lockName))
+	after, err := os.ReadFile(filepath.Join(path, LockName))
 	if err != nil || string(after) != string(before) {
 		t.Errorf("%q became %q, %v", before, after, err)
 	}

@@ -61,6 +61,10 @@ func IsFile(name string) bool { return strings.HasPrefix(name, namePrefix) }
 func Save(dir disk.Dir, meta raft.SnapshotMeta, content io.WriterTo) (Info, error) {
 	info := Info{Index: meta.LastIncludedIndex, Term: meta.LastIncludedTerm}
 	info.Name = fileName(info.Index, info.Term)
+	return saveFile(dir, info, meta, content)
+}
+
+func saveFile(dir disk.Dir, info Info, meta raft.SnapshotMeta, content io.WriterTo) (Info, error) {
 	temp := info.Name + tempSuffix
 	file, err := dir.Create(temp)
 	if err != nil {

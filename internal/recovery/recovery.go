@@ -1,0 +1,81 @@
+// Package recovery turns a backup, or what a surviving node has, into a restored directory: a data
+// directory that belongs to no cluster yet, and with which a new cluster begins. Package storage
+// has the formats and the order of the writes. This package adds paths, locks and subdirectories.
+package recovery
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+)
+
+// CheckTarget returns the error that Restore would return because of what is at path: a
+// *storage.NotEmptyError, or that of a path which is not a directory. It changes nothing.
+func CheckTarget(path string) error {
+	dir, err := disk.Existing(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return storage.CheckEmpty(dir)
+}
+
+// Restore writes a restored directory at path, which must be missing or without files.
+// Subdirectories, such as the lost+found of a mount point, do not count. The errors are those of
+// CheckTarget, of the source and of the disk, and a *disk.LockedError. After an error nothing new
+// is left at path. After a crash no node starts there, and Restore can be called again.
+func Restore(path string, src storage.Source) (origin storage.Origin, err error) {
+	if err := CheckTarget(path); err != nil {
+		return origin, err
+	}
+	created := missingPaths(filepath.Join(path, disk.LockName))
+	dir, err := disk.OS(path)
+	if err != nil {
+		return origin, err
+	}
+	unlock, err := disk.Lock(path)
+	if err != nil {
+		return origin, err
+	}
+	defer unlock()
+	if origin, err = storage.WriteRestored(dir, src); err != nil {
+		for _, p := range created {
+			_ = os.Remove(p) // fails for a directory that is not empty
+		}
+	}
+	return origin, err
+}
+
+// missingPaths returns path and the directories above it, as far as they do not exist.
+func missingPaths(path string) (missing []string) {
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		missing = append(missing, path)
+	}
+	return missing
+}
+
+// Open reads the data directory of a stopped node, and changes nothing. No node can start there
+// until release is called. Damage is not an error: see storage.Stopped.Damage. The errors are a
+// *disk.LockedError, and those of storage.ReadStopped.
+func Open(path string) (s *storage.Stopped, release func(), err error) {
+	dir, err := disk.Existing(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	if release, err = disk.LockShared(path); err != nil {
+		return nil, nil, err
+	}
+	if s, err = storage.ReadStopped(dir); err != nil {
+		release()
+		return nil, nil, err
+	}
+	return s, release, nil
+}

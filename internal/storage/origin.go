@@ -1,0 +1,35 @@
+package storage
+
+import (
+	"fmt"
+
+	"github.com/drystone-store/drystone/raft"
+)
+
+// Origin names the data that a restored cluster begins with: the log of another cluster, up to an
+// entry. Equal origins are equal data, by the Log Matching property (§5.3), whether they were read
+// from a backup or from a node's directory. The zero Origin belongs to a cluster that began empty.
+type Origin struct {
+	Cluster string     `json:"cluster"`
+	Index   raft.Index `json:"index"`
+	Term    raft.Term  `json:"term"`
+}
+
+// IsZero reports whether nothing was restored.
+func (o Origin) IsZero() bool { return o == Origin{} }
+
+// Position returns the index and term of the last restored entry.
+func (o Origin) Position() raft.Position { return raft.Position{Index: o.Index, Term: o.Term} }
+
+// Base returns the position of the snapshot with which the new cluster's log begins: the restored
+// data, and one more entry that replaces the old membership. It is zero for the zero Origin.
+func (o Origin) Base() raft.Position {
+	if o.IsZero() {
+		return raft.Position{}
+	}
+	return raft.Position{Index: o.Index + 1, Term: max(1, o.Term)}
+}
+
+func (o Origin) String() string {
+	return fmt.Sprintf("cluster %s up to entry %d of term %d", o.Cluster, o.Index, o.Term)
+}

@@ -1,0 +1,108 @@
+package wal
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// Salvaged is what is still readable of a damaged log.
+type Salvaged struct {
+	Cluster [16]byte // from the first valid start record; zero: there is none
+	Node    uint64
+	Runs    [][]raft.Entry // sequences of consecutive entries, oldest first; none is empty
+
+	last   uint64 // the number of the last group that was read
+	intact bool   // no group was lost since the last entry
+}
+
+// Salvage reads every valid group of every segment, also those behind damage, and changes nothing.
+// A lost group ends a run of entries, unless the entries after it show that it held none.
+func Salvage(dir disk.Dir) (*Salvaged, error) {
+	names, err := dir.List() // ascending, and so by generation
+	if err != nil {
+		return nil, fmt.Errorf("list log: %w", err)
+	}
+	s := &Salvaged{}
+	for _, name := range names {
+		gen, salt, ok := parseSegmentName(name)
+		if !ok {
+			continue
+		}
+		data, err := readSectors(dir, name)
+		if err != nil {
+			return nil, fmt.Errorf("read segment %s: %w", name, err)
+		}
+		for off := int64(0); off < int64(len(data)); off += oldSectorBytes {
+			if g, ok := groupAt(data, off, gen, salt); ok {
+				s.onGroup(g)
+				off = sectorEnd(g.end(), oldSectorBytes) - oldSectorBytes
+			}
+		}
+	}
+	return s, nil
+}
+
+// readSectors reads a file, with zeros in place of the sectors that the disk cannot read.
+func readSectors(dir disk.Dir, name string) ([]byte, error) {
+	file, err := dir.OpenRead(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil {
+		return nil, err
+	}
+	data := make([]byte, size)
+	if err := readFull(file, data, 0); !disk.IsUnreadable(err) {
+		return data, err
+	}
+	for off := int64(0); off < size; off += sectorBytes {
+		if sector := data[off:min(size, off+sectorBytes)]; readFull(file, sector, off) != nil {
+			clear(sector)
+		}
+	}
+	return data, nil
+}
+
+func (s *Salvaged) onGroup(g group) {
+	s.intact = s.intact && g.number <= s.last+1
+	s.last = g.number
+	payload := bytes.Clone(g.payload) // entries refer to it, and must not keep the whole segment
+	for len(payload) > 0 {
+		rec, n, err := decodeRecord(payload)
+		if err != nil {
+			s.intact = false
+			return
+		}
+		payload = payload[n:]
+		switch {
+		case rec.kind == recordEntry:
+			s.onEntry(rec.entry)
+		case rec.kind == recordStart && s.Cluster == [16]byte{}:
+			s.Cluster, s.Node = rec.start.cluster, rec.start.node
+		}
+	}
+}
+
+func (s *Salvaged) onEntry(e raft.Entry) {
+	intact := s.intact
+	s.intact = true
+	if n := len(s.Runs); n > 0 {
+		run := s.Runs[n-1]
+		first := run[0].Index
+		if e.Index > first && e.Index-first <= raft.Index(len(run)) {
+			// A lost group may have replaced the entry before. It did not if that is of the same leader,
+			// and it would hold the no-op with which a later leader begins.
+			before := run[e.Index-first-1].Term
+			if before == e.Term || before < e.Term && (intact || e.Kind == raft.EntryNoop) {
+				s.Runs[n-1] = append(run[:e.Index-first], e)
+				return
+			}
+		}
+	}
+	s.Runs = append(s.Runs, []raft.Entry{e})
+}
