@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -171,4 +172,16 @@ func TestNoRoomToCatchUp(t *testing.T) {
 		r, _ := n.Do(context.Background(), request("again"))
 		return r.Outcome == api.Applied
 	})
+}
+
+// TestSmallDiskGetsItsReserveAtOnce: without a reserve, the write that fills a disk has an unknown
+// outcome instead of being refused.
+func TestSmallDiskGetsItsReserveAtOnce(t *testing.T) {
+	c := fullCluster(t)
+	for quota, want := range map[int64]time.Duration{0: spareDelay, 100 << 20: 0} {
+		c.mems[1].SetQuota(quota)
+		if got := c.nodes[1].joined().firstSpareDelay(); got != want {
+			t.Errorf("quota %d: the first spare is delayed by %v, want %v", quota, got, want)
+		}
+	}
 }

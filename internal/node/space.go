@@ -12,6 +12,9 @@ import (
 const (
 	// spareDelay keeps the first spare segment, 64 MiB of zeros, out of the way of a start.
 	spareDelay = 3 * time.Second
+	// spareDelayMinFree is the free space below which the spare is not delayed: the log could fill
+	// such a disk during spareDelay, and would then have no reserve.
+	spareDelayMinFree = 4 << 30
 	// lookPause is how often a node looks how much of the disk others have left.
 	lookPause = time.Second
 	// fullPause is how often a full disk is tried again.
@@ -33,10 +36,7 @@ func (c *Config) entryBytes() int { return int(min(maxEntryBytes, c.reserveBytes
 // again and again, and has snapshots tried again: they free the most.
 func (n *member) keepSpare() {
 	n.learnSpace(0, nil)
-	delay := spareDelay
-	if n.store.Room() < n.config.reserveBytes() && n.seen.Load().status.Hard.CurrentTerm > 0 {
-		delay = 0 // the last process left no spare: if the disk is full, that must be known at once
-	}
+	delay := n.firstSpareDelay()
 	next := time.NewTimer(delay)
 	defer next.Stop()
 	var asked bell // nil until the first spare is due
@@ -68,6 +68,17 @@ func (n *member) keepSpare() {
 			next.Reset(lookPause)
 		}
 	}
+}
+
+// firstSpareDelay returns how long after the start the node prepares its first spare and reserve.
+func (n *member) firstSpareDelay() time.Duration {
+	if n.store.Room() < n.config.reserveBytes() && n.seen.Load().status.Hard.CurrentTerm > 0 {
+		return 0 // the last process left no spare: if the disk is full, that must be known at once
+	}
+	if free, err := n.store.Free(); err == nil && free < spareDelayMinFree {
+		return 0
+	}
+	return spareDelay
 }
 
 // learnSpace notes how a use of the disk fared, and how much is free. With no use it only looks.
