@@ -64,6 +64,10 @@ type Member struct {
 	Match     *uint64 `json:"match"`
 	Lag       *uint64 `json:"lag"`
 	ContactMs *uint64 `json:"contact_ms"` // ms since last contact; nil: never, or not connected
+
+	// Responding reports that the member is connected and, if the node expects regular messages from
+	// it, sends them. Nodes of release 0.2 and earlier never set it.
+	Responding bool `json:"responding,omitempty"`
 }
 
 // StatusOptions are the options of Client.Status.

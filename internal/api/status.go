@@ -95,6 +95,9 @@ type MemberStatus struct {
 	Match     *uint64 `json:"match"`
 	Lag       *uint64 `json:"lag"`
 	ContactMs *uint64 `json:"contact_ms"` // since it was heard; nil: never, or not connected
+	// Responding is false if the member is not connected, or is silent although it should send to the
+	// answering node regularly. Followers send nothing to each other.
+	Responding bool `json:"responding,omitempty"`
 }
 
 // NeverHeardMs is the age of the state of a node that has not caught up with a leader since it

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -27,20 +28,24 @@ const (
 	// of an outgoing connection. The kernel keeps the port of a closed connection in TIME_WAIT for a
 	// minute.
 	transientTimeout = 65 * time.Second
+
+	// resolveBackoff is the time between attempts to resolve a host name, and resolveReminder the time
+	// between messages about it.
+	resolveBackoff  = 500 * time.Millisecond
+	resolveReminder = time.Minute
 )
 
-// Listen listens on a TCP address, and retries while the port is in use. purpose names the port in
-// messages, such as "HTTP". If Listen keeps waiting after busyTimeout, it calls notify once with
-// the reason.
+// Listen listens on a TCP address. It retries while the port is in use, and for as long as ctx
+// allows while the address has a host name that does not resolve to this machine. purpose names the
+// port in messages, such as "HTTP". Listen calls notify with the reason if it keeps waiting.
 func Listen(ctx context.Context, purpose, address string, notify func(message string)) (
 	net.Listener, error,
 ) {
 	start, notified := time.Now(), false
 	retry := time.NewTicker(50 * time.Millisecond)
 	defer retry.Stop()
-	var config net.ListenConfig
 	for {
-		l, err := config.Listen(context.Background(), "tcp", address)
+		l, err := listenWhenResolved(ctx, purpose, address, notify)
 		if err == nil {
 			return l, nil
 		}
@@ -64,6 +69,37 @@ func Listen(ctx context.Context, purpose, address string, notify func(message st
 		}
 	}
 }
+
+// listenWhenResolved listens on an address, and retries while its host name does not resolve, or
+// resolves to another machine. In Kubernetes, a pod's name appears in DNS only after the pod has
+// started, and a cache may still hold the address of the pod's predecessor.
+func listenWhenResolved(ctx context.Context, purpose, address string, notify func(string)) (
+	net.Listener, error,
+) {
+	host, _, _ := net.SplitHostPort(address)
+	var notifiedAt time.Time
+	for {
+		l, err := listen(ctx, "tcp", address)
+		var dns *net.DNSError
+		_, notIP := netip.ParseAddr(host)
+		if !errors.As(err, &dns) && (notIP == nil || !errors.Is(err, syscall.EADDRNOTAVAIL)) {
+			return l, err
+		}
+		if time.Since(notifiedAt) > resolveReminder {
+			notifiedAt = time.Now()
+			notify(fmt.Sprintf("%v; waiting until the name resolves to this machine. If it is misspelled, "+
+				"stop the node and fix the flag", Error(purpose, address, err)))
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(resolveBackoff):
+		}
+	}
+}
+
+// listen is replaced by tests, which have no DNS server.
+var listen = new(net.ListenConfig).Listen
 
 // Error converts the error of listening on an address into a message for the user.
 func Error(purpose, address string, err error) error {

@@ -18,7 +18,7 @@ func (o *clusterView) advise(command string, dev bool) string {
 	var full, stalled, loading []string
 	for _, n := range o.Nodes {
 		switch {
-		case !n.Voter:
+		case !n.Voter, n.Reported:
 		case n.Status == nil:
 			unreachable = append(unreachable, n.ID)
 		case n.Status.Loads():

@@ -13,18 +13,25 @@ import (
 // A node that was added or replaced is not a member until it has joined, so no node's status lists
 // it. The status command still reports it, because the cluster is incomplete without it.
 
-// fetchExpected asks the leader which nodes have yet to join, and sets o.Expected.
-func (o *clusterView) fetchExpected(ctx context.Context, token string) {
+// fetchMembers reads the membership through the node that has the best status.
+func (o *clusterView) fetchMembers(ctx context.Context, g *Globals, read client.ReadOptions) (
+	client.Members, error,
+) {
 	best := o.bestStatus()
 	at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.Status == best })
-	options := clientOptions([]string{o.Nodes[at].HTTP}, token, httpclient.StatusTimeout)
+	options := clientOptions([]string{o.Nodes[at].HTTP}, g.Token, httpclient.StatusTimeout)
 	options.Fixed = true
 	cl, err := client.New(options)
-	if o.expectedUnknown = err != nil; o.expectedUnknown {
-		return
+	if err != nil {
+		return client.Members{}, err
 	}
 	defer cl.Close()
-	m, err := cl.Members(ctx, client.ReadOptions{Stale: true})
+	return cl.Members(ctx, read)
+}
+
+// fetchExpected sets o.Expected to the nodes that have yet to join.
+func (o *clusterView) fetchExpected(ctx context.Context, g *Globals) {
+	m, err := o.fetchMembers(ctx, g, client.ReadOptions{Stale: true})
 	o.Expected, o.expectedUnknown = m.Invited, err != nil
 	for _, member := range m.Members { // a node may have joined since the statuses were fetched
 		if !slices.ContainsFunc(o.Nodes, func(n nodeView) bool {

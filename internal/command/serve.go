@@ -130,6 +130,11 @@ func (s *running) run() error {
 	}
 	defer peers.Close()
 	listening()
+	go func() { // resolving the other members' names can take seconds
+		if warning := s.plan.loopbackNameWarning(peers.Addr()); warning != "" {
+			s.log.Warn(warning)
+		}
+	}()
 
 	s.plan.tellHTTP(listener.Addr().String())
 	config := s.config(listener, peers)

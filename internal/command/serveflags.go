@@ -20,6 +20,7 @@ import (
 type serveFlags struct {
 	app           *App
 	id            uint64
+	autoID        bool // --id auto: plan sets id
 	cluster       string
 	port          uint16
 	join          bool
@@ -62,7 +63,9 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 	f.maxValueBytes = byteSize(settings.MaxValueBytes)
 	f.maxRequestsBytes = byteSize(settings.MaxRequestsBytes)
 
-	fs.Uint64Var(&f.id, "id", 1, "ID of this node; the ID of a removed node cannot be reused")
+	f.id = 1
+	fs.Var(nodeIDFlag{&f.id, &f.autoID}, "id", "ID of this node, or auto for the entry of --cluster "+
+		"with this machine's host name; the ID of a removed node cannot be reused")
 	fs.StringVar(&f.cluster, "cluster", "", "comma-separated peer addresses of all nodes: "+
 		"either ID=HOST:PORT, or [http://]HOST:PORT in order of node ID (default only this node)")
 	fs.Uint16Var(&f.port, "port", uint16(f.app.port()),
@@ -160,6 +163,9 @@ type servePlan struct {
 
 // plan checks the flags. from tells which of them were given, and where.
 func (f *serveFlags) plan(from sources) (*servePlan, error) {
+	if err := f.resolveAutoID(); err != nil {
+		return nil, err
+	}
 	if f.id == 0 {
 		return nil, Usagef("--id 0: node IDs start at 1")
 	}

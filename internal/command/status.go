@@ -25,6 +25,8 @@ func newStatusCommand(g *Globals) *cobra.Command {
 		Short: "Show the state and health of the cluster",
 		Long: `Show the state of every node, and the health of the cluster: ok, degraded,
 no_leader, bootstrapping or diverged. If there is a problem, show how to fix it.
+A node that this command cannot reach, as behind a proxy, is judged by what
+the other nodes report about it.
 
 The exit status is 0 if any node responded. With --check it is 0 only if the
 cluster is ok, has no urgent warning, and no node is still joining or a learner.`,
@@ -34,8 +36,9 @@ cluster is ok, has no urgent warning, and no node is still joining or a learner.
 			if !o.anyReachable() {
 				return g.callFailure(o.unreachableError(len(g.endpoints) > 0))
 			}
-			if o.bestStatus().Role == "leader" {
-				o.fetchExpected(c.Context(), g.Token)
+			o.askIndirectly(c.Context(), g)
+			if leader, _ := o.reportedLeader(); leader != 0 || o.bestStatus().Role == "leader" {
+				o.fetchExpected(c.Context(), g)
 			}
 			o.judge()
 			o.Next = o.advise(g.command(), o.isDev(g.app))
@@ -81,7 +84,16 @@ type nodeView struct {
 	Lag     *uint64     `json:"lag,omitempty"`   // entries behind, according to the leader
 	Error   string      `json:"error,omitempty"` // why the node is unreachable
 	Status  *api.Status `json:"status,omitempty"`
+
+	// Reported is true for a node that did not answer, but that other nodes report as responding.
+	Reported bool `json:"reported,omitempty"`
 }
+
+// isDown reports whether the node is unreachable both for this command and for the other nodes.
+func (v *nodeView) isDown() bool { return v.Status == nil && !v.Reported }
+
+// baseURL returns the URL at which the node was asked.
+func (v *nodeView) baseURL() string { return memberURL(v.HTTP, "http") }
 
 // observe fetches the status of each endpoint, and of every member that those statuses list.
 func observe(ctx context.Context, g *Globals) *clusterView {
@@ -233,6 +245,7 @@ func (o *clusterView) anyReachable() bool {
 func (o *clusterView) judge() {
 	var voters, up int
 	var unreachable, quarantined, waiting, unhealthy, others []string
+	o.Leader, o.Term = o.reportedLeader()
 	for _, n := range o.Nodes {
 		name := fmt.Sprintf("node %d", n.ID)
 		if n.Voter {
@@ -241,6 +254,10 @@ func (o *clusterView) judge() {
 			if !slices.Contains(o.Expected, n.ID) {
 				others = append(others, n.formatNonVoter())
 			}
+			continue
+		}
+		if n.Reported {
+			up++
 			continue
 		}
 		if n.Status == nil {
@@ -320,7 +337,7 @@ func (n *nodeView) formatNonVoter() string {
 		return fmt.Sprintf("node %d is not a member: %s", n.ID, n.Status.Reason)
 	case !n.Learner:
 		return fmt.Sprintf("node %d is not a member", n.ID)
-	case n.Status == nil:
+	case n.isDown():
 		return fmt.Sprintf("node %d is an unreachable learner%s, which does not affect the majority",
 			n.ID, behind)
 	}
@@ -386,7 +403,16 @@ func (o *clusterView) print(w io.Writer) {
 			if n.Learner {
 				role = "learner"
 			}
-			t.Add(id, dash(n.HTTP), role, "-", "-", "-", "-", "unreachable", "-", n.Error)
+			health, note := "unreachable", n.Error
+			if n.Reported {
+				health, note = "up", "according to its peers; not reachable from here: "+n.Error
+				if n.ID == o.Leader {
+					role = "leader"
+				} else if n.Voter && o.Leader != 0 {
+					role = "follower"
+				}
+			}
+			t.Add(id, dash(n.HTTP), role, "-", "-", "-", "-", health, "-", note)
 			continue
 		}
 		var notes []string

@@ -125,6 +125,7 @@ func (v *View) member(id uint64, voter bool) api.MemberStatus {
 // Member is what the node says of a member: with what it knows of its log, if it leads.
 func (v *View) Member(of raft.Members, id raft.NodeID) api.MemberStatus {
 	m := v.member(uint64(id), of.IsVoter(id))
+	m.Responding = !v.isSilent(id)
 	for _, p := range v.Raft.Progress {
 		if p.ID == id {
 			match := uint64(p.Match)
@@ -185,18 +186,22 @@ func (v *View) health() (api.Health, string) {
 // Silent returns the voters that are not connected, or not heard though they ought to be, as a
 // frozen process. A follower ought to hear its leader, all others everybody.
 func (v *View) Silent() (silent []uint64) {
-	r := &v.Raft
-	for _, id := range r.Members.Voters {
-		if id == r.ID {
-			continue
-		}
-		c := v.Contact(uint64(id))
-		heard := r.Leader == 0 || r.Leader == r.ID || id == r.Leader
-		if !c.Connected || heard && c.QuietMs > v.Self.SilentMs {
+	for _, id := range v.Raft.Members.Voters {
+		if v.isSilent(id) {
 			silent = append(silent, uint64(id))
 		}
 	}
 	return silent
+}
+
+func (v *View) isSilent(id raft.NodeID) bool {
+	r := &v.Raft
+	if id == r.ID {
+		return false
+	}
+	c := v.Contact(uint64(id))
+	expected := r.Leader == 0 || r.Leader == r.ID || id == r.Leader
+	return !c.Connected || expected && c.QuietMs > v.Self.SilentMs
 }
 
 // WhyNoLeader says why nobody leads, as far as this node can tell.

@@ -1,0 +1,98 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// nodeIDFlag is the value of --id: a number, or "auto".
+type nodeIDFlag struct {
+	id   *uint64
+	auto *bool
+}
+
+func (f nodeIDFlag) Type() string { return "ID" }
+
+func (f nodeIDFlag) String() string {
+	if *f.auto {
+		return "auto"
+	}
+	return strconv.FormatUint(*f.id, 10)
+}
+
+func (f nodeIDFlag) Set(text string) error {
+	text = keyword(text)
+	if *f.auto = text == "auto"; *f.auto {
+		return nil
+	}
+	id, err := strconv.ParseUint(leadingZeros.ReplaceAllString(text, "$1$2"), 0, 64)
+	if err != nil {
+		return errors.New("must be a whole number, or auto")
+	}
+	*f.id = id
+	return nil
+}
+
+// resolveAutoID sets the node's ID from --cluster and this machine's host name, if --id is auto.
+func (f *serveFlags) resolveAutoID() error {
+	if !f.autoID {
+		return nil
+	}
+	members, err := parseMembers(f.cluster)
+	if err != nil {
+		return Usagef("--cluster: %v", err)
+	}
+	hostname, err := os.Hostname()
+	if err != nil {
+		return Usagef("--id auto: cannot read this machine's host name: %s", words.Cause(err))
+	}
+	f.id, err = members.idOfHost(hostname)
+	return err
+}
+
+// idOfHost returns the ID of the one member whose host is hostname, or begins with it and a dot.
+// Letter case is ignored, as in DNS.
+func (l memberList) idOfHost(hostname string) (uint64, error) {
+	var ids []uint64
+	for _, id := range l.ids() {
+		host, _, _ := net.SplitHostPort(l[id])
+		if strings.HasPrefix(strings.ToLower(host)+".", strings.ToLower(hostname)+".") {
+			ids = append(ids, id)
+		}
+	}
+	switch {
+	case len(ids) == 1:
+		return ids[0], nil
+	case len(l) == 0:
+		return 0, Usagef("--id auto requires --cluster, with the host names of all nodes")
+	case len(ids) == 0:
+		return 0, Usagef("--id auto: no entry of --cluster %s has this machine's host name, %s", l,
+			words.Quote(hostname)).WithNext("Use that host name in --cluster, or give --id a number.")
+	}
+	return 0, Usagef("--id auto: %s of --cluster all have this machine's host name, %s",
+		words.Nodes(ids), words.Quote(hostname)).WithNext("Give --id a number.")
+}
+
+// loopbackNameWarning returns a warning if this node's peer address is a name that resolves to
+// loopback here, while another member is on another machine. Debian maps a machine's own name to
+// 127.0.1.1 in /etc/hosts, so the node would listen where no peer can reach it.
+func (p *servePlan) loopbackNameWarning(listening net.Addr) string {
+	host, port, _ := net.SplitHostPort(p.peerListen)
+	if tcp, ok := listening.(*net.TCPAddr); !ok || !tcp.IP.IsLoopback() || net.ParseIP(host) != nil {
+		return ""
+	}
+	for _, id := range p.members.ids() {
+		other, _, _ := net.SplitHostPort(p.members[id])
+		if ips, _ := net.LookupIP(other); len(ips) > 0 && !ips[0].IsLoopback() {
+			return fmt.Sprintf("the name %s resolves to loopback on this machine, so node %d cannot "+
+				"reach this node at %s: add --peer 0.0.0.0:%s, or fix /etc/hosts", host, id, listening, port)
+		}
+	}
+	return ""
+}
