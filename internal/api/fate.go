@@ -27,13 +27,18 @@ const (
 	// FateForgotten: it can never apply from now on. What became of it is known no more: its reply
 	// was acknowledged, or its session is gone.
 	FateForgotten
+	// FateForeign: its session or its node-assigned ID belongs to another scope. Clients get
+	// CodeForbidden instead.
+	FateForeign
 
-	lastFate = FateForgotten
+	lastFate = FateForeign
 )
 
 // String returns the state's word.
 func (s FateState) String() string {
-	words := [...]string{"", "absent", "pending", "applied", "refused", "fenced", "forgotten"}
+	words := [...]string{
+		"", "absent", "pending", "applied", "refused", "fenced", "forgotten", "foreign",
+	}
 	assert(s >= FateAbsent && s <= lastFate, "a state without a word")
 	return words[s]
 }

@@ -9,7 +9,7 @@ import (
 
 func TestRequestIDsAreReadAsTheyAreWritten(t *testing.T) {
 	for text, want := range map[string]api.RequestID{
-		"1.2.3":                    {Node: 1, Boot: 2, Serial: 3},
+		"1.2.3":                    {Scope: "me", Node: 1, Boot: 2, Serial: 3},
 		"7/9":                      {Scope: "me", Session: 7, Seq: 9},
 		"a-key":                    {Scope: "me", Key: "a-key"},
 		"1.2":                      {Scope: "me", Key: "1.2"},

@@ -33,13 +33,13 @@ const (
 	// which is never FateAbsent and has no reply in it (a RequestQuery returns that). It is refused
 	// with CodeTableFull; with CodeTooManyFences for a request named by its node; with CodeWindowFull
 	// for a number beyond a session's window, and CodeSessionExpired if there is no such session yet;
-	// and with CodeBadCommand if it names itself.
+	// with CodeForbidden if its fate is FateForeign; and with CodeBadCommand if it names itself.
 	FenceRequest
 	// FreeRequest drops the stored reply of a request with a key, which can then be used again, or the
 	// kept reply of a request of a node. Its command is an encoded RequestID, its reply the encoded
 	// Fate before, as of a FenceRequest. Unless that is FateApplied or FateRefused, nothing is
 	// dropped. It is refused with CodeBadCommand for a request in a session, where Ack does it, and if
-	// it names itself.
+	// it names itself, and with CodeForbidden if its fate is FateForeign.
 	FreeRequest
 
 	lastKind = FreeRequest
@@ -63,6 +63,10 @@ type Request struct {
 
 // MaxReplySince is the cluster version that introduced Request.MaxReply.
 const MaxReplySince = 4
+
+// OwnersSince is the cluster version from which the request IDs that nodes assign belong to a
+// scope, and a scoped retry of an unscoped write gets that write's reply.
+const OwnersSince = 4
 
 // SmallReply is the length in bytes up to which a reply needs no part of a node's byte budget.
 const SmallReply = 32 << 10
@@ -126,6 +130,7 @@ const (
 	CodeReplyForgotten  Code = "reply_forgotten"   // Seq is not above Ack: nothing was done now
 	CodeWindowFull      Code = "window_full"       // Seq is more than SessionWindow above Ack
 	CodeMustWait        Code = "must_wait"         // Try, and there is nothing to be had yet
+	CodeForbidden       Code = "forbidden"         // the request ID belongs to another scope
 	CodeLargeReply      Code = "large_reply"       // it would pass MaxReply; no client sees it
 )
 

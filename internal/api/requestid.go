@@ -12,7 +12,7 @@ import (
 // RequestID names a request in one of three ways: by its key, by its place in a client session,
 // or by the node that took it.
 type RequestID struct {
-	Scope string // of Key or Session: whose it is
+	Scope string // whose it is; with Node, it needs cluster version OwnersSince
 	Key   string // Idempotency-Key
 
 	Session, Seq uint64 // of a client session
@@ -56,7 +56,7 @@ func joined(separator byte, numbers ...uint64) string {
 // text. The caller must know whether a key is meant that looks like one of the others.
 func ParseRequestID(scope, text string) RequestID {
 	if n, ok := parseNumbers(text, "."); ok && len(n) == 3 {
-		return RequestID{Node: n[0], Boot: n[1], Serial: n[2]}
+		return RequestID{Scope: scope, Node: n[0], Boot: n[1], Serial: n[2]}
 	}
 	if n, ok := parseNumbers(text, "/"); ok && len(n) == 2 {
 		return RequestID{Scope: scope, Session: n[0], Seq: n[1]}
@@ -81,6 +81,7 @@ const (
 	idByKey = iota + 1
 	idBySession
 	idByNode
+	idByNodeInScope
 )
 
 // EncodeRequestID appends the encoding of id to dst.
@@ -91,7 +92,12 @@ func EncodeRequestID(dst []byte, id RequestID) []byte {
 		dst = binary.AppendUvarint(dst, id.Session)
 		return binary.AppendUvarint(dst, id.Seq)
 	case id.Node != 0:
-		dst = binary.AppendUvarint(append(dst, idByNode), id.Node)
+		if id.Scope == "" {
+			dst = append(dst, idByNode)
+		} else {
+			dst = codec.AppendString(append(dst, idByNodeInScope), id.Scope)
+		}
+		dst = binary.AppendUvarint(dst, id.Node)
 		dst = binary.AppendUvarint(dst, id.Boot)
 		return binary.AppendUvarint(dst, id.Serial)
 	}
@@ -111,6 +117,11 @@ func DecodeRequestID(encoded []byte) (RequestID, error) {
 	case idBySession:
 		id.Scope, id.Session, id.Seq = d.String(), d.Uvarint(), d.Uvarint()
 		named = id.Session != 0 && id.Seq != 0
+	case idByNodeInScope:
+		if id.Scope = d.String(); id.Scope == "" {
+			break
+		}
+		fallthrough
 	case idByNode:
 		id.Node, id.Boot, id.Serial = d.Uvarint(), d.Uvarint(), d.Uvarint()
 		named = id.Node != 0 && id.Boot != 0 && id.Serial != 0

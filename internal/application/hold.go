@@ -14,6 +14,7 @@ import (
 var HoldUpgrades = operation.Description{
 	Name:    "settings/hold-upgrades",
 	Summary: "Keep a new release's features disabled, so that nodes can roll back to the previous one",
+	Role:    operation.Admin,
 	Input:   `{"type": "boolean"}`,
 	Output:  `{"type": "boolean"}`,
 	ParseInput: func(body []byte) ([]byte, error) {

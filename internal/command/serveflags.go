@@ -44,6 +44,7 @@ type serveFlags struct {
 	enableFaults  bool
 	dev           string // directory of the dev cluster that has started the node; "": none has
 	insecureBind  bool
+	tokens        string
 	logFormat     string
 	logLevel      string
 	unsafeNoFsync bool
@@ -99,12 +100,14 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 	fs.StringVar(&f.engine, "engine", engines[0].Name, "Raft implementation: "+engines.String()+
 		"; cannot be changed after the first start")
 	fs.BoolVar(&f.enableFaults, "enable-faults", false,
-		"enable fault injection at /v1/faults; requires a loopback address")
+		"enable fault injection at /v1/faults; requires a loopback address, or tokens")
 	fs.StringVar(&f.dev, "dev", "", "")
 	// Only dev uses it, for its nodes.
 	_ = fs.MarkHidden("dev")
 	fs.BoolVar(&f.insecureBind, "insecure-bind", false,
 		"allow listen addresses that other machines can reach, without TLS or authentication")
+	fs.StringVar(&f.tokens, "tokens", "", "require a token from this `FILE` with each request; "+
+		"changes to the file apply without a restart")
 	fs.StringVar(&f.logFormat, "log-format", "text", "log format: text or json")
 	fs.StringVar(&f.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	fs.BoolVar(&f.unsafeNoFsync, "unsafe-no-fsync", false,
@@ -122,7 +125,7 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 		"cluster setting: how long an idempotency key is kept to deduplicate retries")
 
 	ZeroMeansDefault(fs, "cluster", "dir", "peer", "http", "advertise-peer", "advertise-http",
-		"trailing-bytes", "config")
+		"trailing-bytes", "config", "tokens")
 }
 
 func millis(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }
@@ -358,11 +361,11 @@ func (f *serveFlags) checkBounds() error {
 // checkFaults refuses faults at a node that others than this machine reach. http is "" if the node
 // serves nowhere by itself.
 func (f *serveFlags) checkFaults(http string) error {
-	if !f.enableFaults || http == "" || checkLoopback("--http", http) == nil {
+	if !f.enableFaults || f.tokens != "" || http == "" || checkLoopback("--http", http) == nil {
 		return nil
 	}
 	return Usagef("--enable-faults with --http %s: anyone who can reach that address "+
-		"could inject faults", http).WithNext("Use 127.0.0.1, or omit --enable-faults.")
+		"could inject faults", http).WithNext("Use 127.0.0.1, add --tokens, or omit --enable-faults.")
 }
 
 // checkLoopback refuses an address that other machines can reach.

@@ -73,4 +73,5 @@ func (f *serveFlags) tune(config *server.Config) {
 	c.SegmentBytes, c.TrailingBytes = int64(f.segmentBytes), int64(f.trailingBytes)
 	c.MaxInflight, c.UnsafeNoFsync = int64(f.maxInflightBytes), f.unsafeNoFsync
 	c.Settings, c.Faults = f.settings(), f.enableFaults
+	config.Tokens = f.tokens
 }

@@ -107,6 +107,9 @@ func (c *Call) passesChecks(ctx context.Context) bool {
 		e = c.checkVersion(ctx)
 	}
 	if e == nil {
+		e = c.adoptUnscoped(ctx)
+	}
+	if e == nil {
 		e = c.claimPredictedReply(ctx)
 	}
 	if e != nil {
@@ -165,11 +168,16 @@ func (c *Call) resolveWrite(r *api.Result, id api.RequestID) *Error {
 		c.id = id.String()
 	}
 	c.Result = Result{Reply: r.Reply, Index: r.Index, Op: r.Op, Logged: true, Replayed: r.Replayed}
-	switch r.Outcome {
-	case api.Applied:
-		c.recordReplySize(len(r.Reply))
-		return nil
-	case api.NotApplied:
+	if r.Outcome != api.Applied {
+		return c.writeError(r)
+	}
+	c.recordReplySize(len(r.Reply))
+	return nil
+}
+
+// writeError returns the error for a write whose outcome is not api.Applied.
+func (c *Call) writeError(r *api.Result) *Error {
+	if r.Outcome == api.NotApplied {
 		return c.Refusal(r.Code)
 	}
 	return c.UnknownOutcome(c.explainUnknown())

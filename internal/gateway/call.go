@@ -82,6 +82,7 @@ const replySlack = 50 * time.Millisecond
 // NewCall returns a call with the default timeout, counted from now.
 func (g *Gateway) NewCall(from Caller) Call {
 	c := Call{gateway: g, caller: from, arrived: time.Now(), claim: g.budget.Claim()}
+	c.identity.Scope = from.Principal.Name
 	c.SetTimeout(DefaultTimeout)
 	return c
 }

@@ -15,7 +15,7 @@
 //     touches, the cluster version that it needs, and whether it reads, blocks or is idempotent.
 //   - A [Call] is one request for an operation, with its argument, deadline and identity. The
 //     identity is an idempotency key or a sequence number in a session; it makes retries safe.
-//   - A [Principal] is the authenticated caller. At present every caller is [Trusted].
+//   - A [Principal] is the authenticated caller. [Gateway.Authenticate] finds it by its token.
 //   - A batch is the calls that a connection has pipelined. A run is a part of a batch that can be
 //     submitted to the node at once: consecutive writes, or consecutive reads.
 //   - The byte budget limits the memory of all request bodies and replies in flight. A call's claim
@@ -30,6 +30,7 @@
 // call then goes through these steps:
 //
 //  1. The permission check verifies that the caller may use the operation (principal.go).
+//     The token's name is the scope of the call's identity (scope.go).
 //  2. The version gate rejects commands that an older member could not execute (version.go).
 //  3. Memory for the reply is reserved from the byte budget (budget.go).
 //  4. The call is submitted to the node, together with adjacent pipelined calls (batch.go). A

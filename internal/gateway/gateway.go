@@ -48,6 +48,7 @@ type Gateway struct {
 	node   Node
 	config Config
 	budget *budget.Budget
+	tokens atomic.Pointer[tokenTable]
 
 	draining context.Context // cancelled when the node starts to shut down
 	drain    context.CancelFunc
@@ -74,6 +75,7 @@ func New(node Node, c Config) *Gateway {
 		node: node, config: c, budget: budget.New(c.MaxInflightBytes),
 		replySizes: map[*operation.Description]*atomic.Int64{},
 	}
+	g.tokens.Store(&tokenTable{})
 	g.draining, g.drain = context.WithCancel(context.Background())
 	for _, op := range c.Application.Operations {
 		g.replySizes[op] = new(atomic.Int64)

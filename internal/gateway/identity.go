@@ -33,7 +33,7 @@ func (c *Call) SetSession(session, seq, ack uint64) *Error {
 		return Errorf(CodeBadRequest, "Drystone-Ack is %d and Drystone-Seq is %d: a request cannot "+
 			"acknowledge its own reply.", ack, seq)
 	}
-	c.identity = api.Identity{Session: session, Seq: seq, Ack: ack}
+	c.identity = api.Identity{Scope: c.identity.Scope, Session: session, Seq: seq, Ack: ack}
 	c.id = c.identity.RequestID().String()
 	return nil
 }
@@ -48,8 +48,7 @@ func (c *Call) SetIdempotencyKey(key string) *Error {
 	return nil
 }
 
-// Identity returns the call's idempotency key, or its session and sequence number. It returns the
-// zero value if the call has neither.
+// Identity returns the call's idempotency key, or its session and sequence number, and its scope.
 func (c *Call) Identity() api.Identity { return c.identity }
 
 func (c *Call) hasIdentity() bool { return c.identity.Key != "" || c.identity.Session != 0 }

@@ -83,6 +83,8 @@ func (c *Call) Refusal(code api.Code) *Error {
 			"new key.")
 	case api.CodeKeyReused:
 		return KeyReused(key)
+	case api.CodeForbidden:
+		return foreignRequest()
 	}
 	if s, ok := c.gateway.LocalStatus(); ok {
 		return NewError(code, explainRefusal(code, s))

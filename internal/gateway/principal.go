@@ -2,30 +2,41 @@ package gateway
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// Principal is the identity that a protocol has established for a caller. The zero value may only
-// call public operations.
+// Principal is an authenticated caller; see Gateway.Authenticate. The zero value may only call
+// public operations.
 type Principal struct {
+	// Name is the name of the caller's token, or "" if it has shown no known token. It is the scope of
+	// the caller's idempotency keys, sessions and request IDs.
+	Name   string
 	Role   operation.Role
 	Prefix string // the caller may only use object names that start with this prefix
+
+	valid context.Context // cancelled when the token is revoked; nil without a token
 }
 
-// Trusted is the principal that may call every operation. Nodes do not authenticate callers, so
-// every protocol uses it for all of them.
+// Trusted is the principal that may call every operation. It stands for a caller in the same
+// process, and for any caller of a node that does not require tokens.
 var Trusted = Principal{Role: operation.Admin}
 
+// Principal returns the call's caller.
+func (c *Call) Principal() Principal { return c.caller.Principal }
+
 // authorize checks that the principal has the operation's role, and may use every name that the
-// call touches.
+// call touches. It first narrows a list to the principal's prefix.
 func (c *Call) authorize() *Error {
-	op := c.Operation
-	if e := c.checkRole(); e != nil || c.caller.Principal.Prefix == "" || op.Names == nil {
+	op, prefix := c.Operation, c.caller.Principal.Prefix
+	if e := c.checkRole(); e != nil || prefix == "" || op.Names == nil {
 		return e
+	}
+	if op.Narrow != nil {
+		c.Encoded = op.Narrow(c.Encoded, prefix)
 	}
 	for _, name := range op.Names(c.Encoded) {
 		if e := c.AuthorizeName(name); e != nil {
@@ -35,18 +46,25 @@ func (c *Call) authorize() *Error {
 	return nil
 }
 
-// AuthorizeName checks that the principal may use a name, or a prefix of names. A protocol calls it
-// for a name that is not part of Call.Encoded, such as the prefix of a watch.
+// AuthorizeName checks that the principal may use a name. Run checks all names of a call. A
+// protocol that learns a name before it has read the rest of a request may call it to refuse early.
 func (c *Call) AuthorizeName(name string) *Error {
 	if prefix := c.caller.Principal.Prefix; !strings.HasPrefix(name, prefix) {
-		return forbidden("The name %s is outside the caller's prefix %s.", words.Quote(name),
-			words.Quote(prefix))
+		return Errorf(api.CodeForbidden, "The name %s is outside the token's prefix %s.",
+			words.Quote(name), words.Quote(prefix))
 	}
 	return nil
 }
 
+// AuthorizePrefix narrows a prefix of names to those that the principal may use, and fails if there
+// are none. A protocol calls it for a prefix that is not part of Call.Encoded, as in a watch.
+func (c *Call) AuthorizePrefix(prefix string) (string, *Error) {
+	prefix = operation.Narrow(prefix, c.caller.Principal.Prefix)
+	return prefix, c.AuthorizeName(prefix)
+}
+
 // Precheck checks the caller's role and the cluster version. A protocol server calls it before it
-// parses the request's arguments, which neither check needs. For a route that does not go through
+// reads the request's arguments, which neither check needs. For a route that does not go through
 // Run, such as the status or the event stream, this is the only permission check.
 func (c *Call) Precheck(ctx context.Context) *Error {
 	if e := c.checkRole(); e != nil {
@@ -56,16 +74,16 @@ func (c *Call) Precheck(ctx context.Context) *Error {
 }
 
 func (c *Call) checkRole() *Error {
-	has, needs := max(operation.Anyone, c.caller.Principal.Role), c.Operation.RequiredRole()
-	if has < needs {
-		return forbidden("The operation needs the role %s, and the caller has the role %s.", needs, has)
+	p, needs := &c.caller.Principal, c.Operation.RequiredRole()
+	switch {
+	case needs == operation.Anyone:
+	case p.Role <= operation.Anyone:
+		return NewError(CodeUnauthenticated, "")
+	case c.Revoked():
+		return revoked()
+	case p.Role < needs:
+		return Errorf(api.CodeForbidden, "The request needs the role %s, and the token has the role %s.",
+			needs, p.Role)
 	}
 	return nil
-}
-
-func forbidden(format string, args ...any) *Error {
-	return &Error{
-		Code: "forbidden", Status: 403, Title: "Permission denied", Detail: fmt.Sprintf(format, args...),
-		Outcome: NotApplied, RetrySafe: true, Next: "Use credentials that allow this operation.",
-	}
 }

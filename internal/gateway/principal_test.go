@@ -17,7 +17,7 @@ func TestRoles(t *testing.T) {
 			c.Operation, c.Encoded = &o.Description, o.Encode(nil, o.New())
 			allowed := role >= operation.Writer || role == operation.Reader && o.Read
 			for step, e := range []*gateway.Error{c.Precheck(t.Context()), c.Do(t.Context())} {
-				if forbidden := e != nil && e.Code == "forbidden"; forbidden == allowed {
+				if forbidden := e != nil && (e.Status == 401 || e.Status == 403); forbidden == allowed {
 					t.Errorf("%s with the role %s, step %d: %+v", o.Name, role, step, e)
 				}
 			}
@@ -45,8 +45,9 @@ func TestPrefix(t *testing.T) {
 		{store.CreateStack{Stack: "other/s"}, false},
 		{store.GetKey{Key: "app"}, false},
 		{store.ListKeys{Prefix: "app/x", Limit: 1}, true},
-		{store.ListKeys{Limit: 1}, false},
-		{store.ListStacks{Prefix: "a", Limit: 1}, false},
+		{store.ListKeys{Limit: 1}, true},
+		{store.ListStacks{Prefix: "a", Limit: 1}, true},
+		{store.ListStacks{Prefix: "b", Limit: 1}, false},
 		{store.Txn{If: exists("app/a"), Then: get("app/b"), Else: get("app/c")}, true},
 		{store.Txn{If: exists("other"), Then: get("app/b"), Else: get("app/c")}, false},
 		{store.Txn{If: exists("app/a"), Then: get("other"), Else: get("app/c")}, false},

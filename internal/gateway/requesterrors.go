@@ -14,6 +14,7 @@ const (
 	CodeEmptyBody        api.Code = "empty_body"
 	CodeBadKey           api.Code = "bad_idempotency_key"
 	CodeBadTimeout       api.Code = "bad_timeout"
+	CodeUnauthenticated  api.Code = "unauthenticated"
 	CodeForeignHost      api.Code = "foreign_host"
 	CodeCrossOrigin      api.Code = "cross_origin"
 	CodeNotFound         api.Code = "not_found"
@@ -100,6 +101,20 @@ var requestErrors = Table{{
 		"support, because the node that accepted it runs a different release.",
 	Effect: NoEffect,
 	Next:   "Run the same release on all nodes. `drystone status` shows their versions.",
+}, {
+	Code: CodeUnauthenticated, Statuses: []int{401}, Outcomes: notApplied,
+	Title:  "Missing or unknown token",
+	Cause:  "The request has no token, or a token that is not in this node's tokens file.",
+	Effect: NoEffect,
+	Next: "Send a token in the header `Authorization: Bearer TOKEN`. Tokens are not replicated, " +
+		"so each node's tokens file needs the token's line.",
+}, {
+	Code: api.CodeForbidden, Statuses: []int{403}, Outcomes: notApplied,
+	Title: "Permission denied",
+	Cause: "The token's role is too low for the request, a name is outside the token's prefix, or " +
+		"a request ID belongs to another token name.",
+	Effect: NoEffect,
+	Next:   "Use a token whose role and prefix allow the request.",
 }, {
 	Code: CodeForeignHost, Statuses: []int{403}, Outcomes: notApplied,
 	Title: "Unknown host name",

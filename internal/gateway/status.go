@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -45,6 +46,9 @@ func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) 
 	}
 	app := g.Application()
 	s.Version, s.Reason = cmp.Or(s.Version, g.config.Version), app.renameCommands(s.Reason)
+	if c.caller.Principal.Role < operation.Admin {
+		s.Flags = nil
+	}
 	if app.Status != nil {
 		s.Application = app.Status()
 	}

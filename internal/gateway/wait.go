@@ -35,6 +35,8 @@ func (c *Call) wait(ctx context.Context) {
 		return
 	}
 	defer release()
+	ctx, stop := c.UntilRevoked(ctx)
+	defer stop()
 	switch {
 	case c.Operation.Probe != nil:
 		c.waitForValue(ctx)
@@ -71,7 +73,7 @@ func (c *Call) waitForValue(ctx context.Context) {
 	}
 	switch {
 	case s.Result.Code == api.CodeExpired && ctx.Err() != nil:
-		c.Fail(disconnected())
+		c.Fail(c.cancelled())
 	case s.Result.Code == api.CodeMustWait:
 		c.submitted = false
 		c.probe(ctx)
@@ -179,7 +181,7 @@ func (c *Call) untilDeadline(margin time.Duration) *api.Wait {
 func (c *Call) waitError(ctx context.Context, code api.Code) *Error {
 	switch {
 	case ctx.Err() != nil:
-		return disconnected()
+		return c.cancelled()
 	case code != api.CodeMustWait:
 		return c.Refusal(code)
 	}
@@ -190,7 +192,11 @@ func (c *Call) waitError(ctx context.Context, code api.Code) *Error {
 		c.Operation.Name)
 }
 
-func disconnected() *Error {
+// cancelled returns the error for a blocking call whose context ended before it was executed.
+func (c *Call) cancelled() *Error {
+	if c.Revoked() {
+		return revoked()
+	}
 	return NewError(api.CodeExpired, "The client closed or half-closed the connection while the "+
 		"request was waiting, so the request was cancelled and had no effect.")
 }

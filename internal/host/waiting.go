@@ -103,7 +103,7 @@ func (h *Host) checkFirst(w *waiter, c api.Consistency) {
 		case !w.hasID():
 			h.block(w, index+1)
 		default:
-			h.lookUpFate(w, func(f api.FateState) {
+			h.lookUpOriginal(w, func(f api.FateState) {
 				if f == api.FateAbsent {
 					h.block(w, index+1)
 				} else {
@@ -154,9 +154,23 @@ func (h *Host) check(w *waiter, c api.Consistency, then func(ready bool, index u
 
 // lookUpFate looks up w's idempotency key or sequence number in the deduplication table, and calls
 // the callback with the request's status.
-func (h *Host) lookUpFate(w *waiter, then func(api.FateState)) {
+func (h *Host) lookUpFate(w *waiter, then func(api.FateState)) { h.lookUp(w, w.id(), then) }
+
+// lookUpOriginal is like lookUpFate, but also finds a write with w's key that was made without a
+// token. If that had another command, the state machine refuses w as not ready, and w blocks.
+func (h *Host) lookUpOriginal(w *waiter, then func(api.FateState)) {
+	h.lookUpFate(w, func(f api.FateState) {
+		if id := w.id(); f == api.FateAbsent && id.Key != "" && id.Scope != "" {
+			h.lookUp(w, api.RequestID{Key: id.Key}, then)
+		} else {
+			then(f)
+		}
+	})
+}
+
+func (h *Host) lookUp(w *waiter, id api.RequestID, then func(api.FateState)) {
 	o := api.ReadOptions{Kind: api.RequestQuery, MaxReply: api.SmallReply}
-	h.query(w, api.EncodeRequestID(nil, w.id()), o, func(r api.ReadResult) {
+	h.query(w, api.EncodeRequestID(nil, id), o, func(r api.ReadResult) {
 		if r.Code == api.CodeLargeReply {
 			// There is a stored reply, too large to return, so the request was applied.
 			then(api.FateApplied)

@@ -32,6 +32,9 @@ type Description struct {
 	// Names returns the object names, or prefixes of names, that an encoded command or query touches.
 	// It is nil if the operation touches no named object.
 	Names func(encoded []byte) []string
+	// Narrow returns the encoded command or query with each of its lists limited to the names that
+	// start with prefix. It is nil if the operation lists no names.
+	Narrow func(encoded []byte, prefix string) []byte
 
 	// Waits marks a blocking operation: its caller may wait until it is ready, as a pop waits until
 	// the stack has a value.

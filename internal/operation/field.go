@@ -1,5 +1,7 @@
 package operation
 
+import "strings"
+
 // Field describes one input of an operation, for HTTP requests, the command line and openapi.json.
 type Field struct {
 	Name  string
@@ -49,6 +51,15 @@ func Names(a Argument) []string {
 		return several.Names()
 	}
 	return []string{Name(a)}
+}
+
+// Narrow returns the prefix of the names that start with both wanted and allowed. If there are no
+// such names, it returns wanted, which the permission check then refuses.
+func Narrow(wanted, allowed string) string {
+	if strings.HasPrefix(allowed, wanted) {
+		return allowed
+	}
+	return wanted
 }
 
 // Field.Value holds one of the types below, or a *string, *uint64, *int64, *[]byte, *[][]byte or

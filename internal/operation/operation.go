@@ -49,7 +49,23 @@ func Write[S, In, R any, P argument[In]](
 		do:    func(s *S, ctx *statemachine.Context, a Argument) R { return do(s, ctx, *a.(P)) },
 	}
 	o.Names = o.names
+	if _, ok := o.New().(narrower); ok {
+		o.Narrow = o.narrow
+	}
 	return o
+}
+
+// narrower is an argument that lists names, and can be limited to those with a prefix.
+type narrower interface{ Narrow(prefix string) }
+
+// narrow implements Description.Narrow.
+func (o *Operation[S, R]) narrow(encoded []byte, prefix string) []byte {
+	a, err := o.Decode(encoded)
+	if err != nil {
+		return encoded
+	}
+	a.(narrower).Narrow(prefix)
+	return o.Encode(nil, a)
 }
 
 // names returns the object names that an encoded command or query touches (Description.Names).

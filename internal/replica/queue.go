@@ -75,7 +75,9 @@ func (r *Replica) refuseWhere(code api.Code, which func(call) bool) {
 func (r *Replica) Waits(id api.RequestID) bool {
 	is := func(q api.Request) bool {
 		return q.Identity.RequestID() == id ||
-			id == api.RequestID{Node: uint64(r.config.ID), Boot: r.config.Boot, Serial: q.Serial}
+			id == api.RequestID{
+				Scope: q.Identity.Scope, Node: uint64(r.config.ID), Boot: r.config.Boot, Serial: q.Serial,
+			}
 	}
 	o := &r.origin
 	for i := range o.ring {

@@ -105,7 +105,8 @@ func (b *outBatch) giveUp(why api.Code) {
 	was := decoded(b.encoded)
 	for i := range was.Requests {
 		if q := &was.Requests[i]; q.Kind != api.SettingsCommand {
-			*q = api.Request{Kind: api.KeepSession, Serial: q.Serial}
+			owner := api.Identity{Scope: q.Identity.Scope} // may still ask for the outcome
+			*q = api.Request{Identity: owner, Kind: api.KeepSession, Serial: q.Serial}
 		}
 	}
 	b.encoded, b.givenUp = api.EncodeBatch(nil, was), why

@@ -38,6 +38,11 @@ type Config struct {
 	// a scheme or port. Loopback and the addresses in HTTP and Node.AdvertiseHTTP are always accepted.
 	Hosts []string
 
+	// Tokens is the path of the tokens file. If it is empty, callers are not authenticated.
+	Tokens string
+	// AllowAnonymous serves a request without a known token as if Tokens were empty.
+	AllowAnonymous bool
+
 	// Process kills, pauses or starts the process of a node of this cluster, for fault injection. If
 	// it is nil, requests for such faults are refused.
 	Process faults.ProcessFunc
@@ -115,8 +120,11 @@ func Start(c Config) (*Server, error) {
 			return m
 		}
 	}
-	var err error
-	if s.node, err = node.Open(c.Node); err != nil {
+	tokens, err := s.loadTokens(&c)
+	if err == nil {
+		s.node, err = node.Open(c.Node)
+	}
+	if err != nil {
 		closeListener(c.Node.PeerListener)
 		closeListener(listener)
 		return nil, err
@@ -125,6 +133,7 @@ func Start(c Config) (*Server, error) {
 		Application: c.Application, Version: c.Node.Version, Events: s.events,
 		MaxInflightBytes: c.Node.MaxInflight, MemoryLow: c.MemoryLow, Warnings: s.warnings,
 	})
+	tokens.follow(s.done)
 	s.api = web.New(s.gateway, web.Config{
 		Hosts:  append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
 		Logger: log, Routes: c.Routes, Faults: s.node, Process: c.Process,

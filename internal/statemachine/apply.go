@@ -90,6 +90,7 @@ func (s *State) applyBatch(b *api.Batch) []api.Result {
 	session := s.nodes.change(b.Node, b.Boot, s.epoch, s.point.LogTime)
 	s.keep(session, b.Keep)
 	session.add(results, b.Ack)
+	s.recordOwners(session, b)
 	s.nodes.changed(session)
 	return results
 }
@@ -107,7 +108,7 @@ func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 		}
 		return settled
 	}
-	if s.fences.has(nodeRequest{b.Node, b.Boot, r.Serial}) {
+	if s.fences.has(nodeRequest{b.Node, b.Boot, r.Serial, s.ownerOf(r)}) {
 		return s.refuse(r, api.CodeFenced)
 	}
 	if s.tooLate(r, b) {

@@ -19,6 +19,7 @@
 //	deduplication table  stored replies, by idempotency key, by slot, or by number in a session
 //	slot                 an idempotency key with a counter; each request replaces the one before
 //	client session       requests that a client numbers and acknowledges; it expires by log time
+//	scope                the token name that owns a key, a session or a request ID; "" without one
 //	retention            how long a stored reply is kept (api.Settings.RequestRetentionMs)
 //	fate                 a request's status: applied, refused, fenced, forgotten or absent
 //	request fence        a record that stops a request, if not yet executed, from ever executing
@@ -80,6 +81,7 @@
 //	nodes                                node sessions
 //	identity, keys, slots, sessions      the deduplication table and client sessions
 //	settle, fences, kept                 request status, request fences, results kept for queries
+//	owners                               the scopes of node-assigned request IDs; unscoped retries
 //	expire, meter, body                  what is due; the budget of a batch; long replies
 //	snapshot, restore, hash              the snapshot format; the state hash
 package statemachine

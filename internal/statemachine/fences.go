@@ -28,12 +28,17 @@ func (t *nodeFences) search(id nodeRequest) (int, bool) {
 	})
 }
 
-// has says whether a request is fenced. A fence holds for as long as it is here.
+// has says whether a request is fenced. A fence holds for as long as it is here. An unscoped
+// fence holds in every scope, because it may be older than the owners of request IDs.
 func (t *nodeFences) has(id nodeRequest) bool {
 	if len(t.rows) == 0 {
 		return false
 	}
 	_, found := t.search(id)
+	if !found && id.scope != "" {
+		id.scope = ""
+		_, found = t.search(id)
+	}
 	return found
 }
 

@@ -19,9 +19,11 @@ func (s *State) recall(r *api.Request, print fingerprint) (settled api.Result, f
 		return s.repeat(r, row.fate(), row.print == print), true
 	}
 	if slot, number := s.slotOf(id); number > 0 {
-		return s.recallInSlot(r, print, slot, number)
+		if settled, found = s.recallInSlot(r, print, slot, number); found {
+			return settled, true
+		}
 	}
-	return api.Result{}, false
+	return s.recallUnscoped(r, print)
 }
 
 func (s *State) recallInSession(

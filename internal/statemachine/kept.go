@@ -6,16 +6,29 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-// nodeRequest is a request as its node calls it.
-type nodeRequest struct{ node, boot, serial uint64 }
+// nodeRequest is a request as its node calls it, in the scope that owns it or asks for it.
+type nodeRequest struct {
+	node, boot, serial uint64
+	scope              string
+}
+
+func nodeRequestOf(id api.RequestID) nodeRequest {
+	return nodeRequest{id.Node, id.Boot, id.Serial, id.Scope}
+}
 
 func (id nodeRequest) bytes() uint64 { return 0 }
 
-func (id nodeRequest) hash() uint64 { return Mix(Mix(Mix(mixA, id.node), id.boot), id.serial) }
+func (id nodeRequest) hash() uint64 {
+	h := Mix(Mix(Mix(mixA, id.node), id.boot), id.serial)
+	if id.scope != "" {
+		h = HashString(h, id.scope)
+	}
+	return h
+}
 
 func compareNodeRequests(a, b nodeRequest) int {
 	return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.boot, b.boot),
-		cmp.Compare(a.serial, b.serial))
+		cmp.Compare(a.serial, b.serial), cmp.Compare(a.scope, b.scope))
 }
 
 // keptRow is the result of a request whose caller was told that the outcome is unknown, or that was
@@ -27,7 +40,8 @@ type keptRow = replyRow[nodeRequest]
 func (s *State) keep(session *nodeSession, serials []uint64) {
 	for _, serial := range serials {
 		if result := session.find(serial); result != nil {
-			s.keepFate(nodeRequest{session.node, session.boot, serial}, fateOf(result))
+			owner, _ := session.owner(serial)
+			s.keepFate(nodeRequest{session.node, session.boot, serial, owner}, fateOf(result))
 		}
 	}
 }

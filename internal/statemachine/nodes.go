@@ -24,7 +24,8 @@ type nodeSession struct {
 	retired   bool
 	retiredAt uint64
 	results   persistent.Deque[batchResults] // of batches acked+1 to number, from the bottom
-	sum       uint64                         // of results[].hash
+	owners    persistent.Deque[ownerRun]     // ascending by serial, from the bottom
+	sum       uint64                         // of the hashes of results and owners
 	long      int                            // sum of results[].long
 }
 
@@ -108,7 +109,7 @@ func (t *nodeSessions) owned(i int, epoch uint64) *nodeSession {
 	row := t.rows[i]
 	if row.epoch != epoch {
 		fork := *row
-		fork.epoch, fork.results = epoch, row.results.Fork()
+		fork.epoch, fork.results, fork.owners = epoch, row.results.Fork(), row.owners.Fork()
 		row, t.rows[i] = &fork, &fork
 	}
 	return row
@@ -167,13 +168,17 @@ func (n *nodeSession) find(serial uint64) *api.Result {
 
 // findResult returns the result of a serial, or nil. A batch's serials ascend.
 func findResult(results []api.Result, serial uint64) *api.Result {
-	at, found := slices.BinarySearchFunc(results, serial, func(r api.Result, serial uint64) int {
-		return cmp.Compare(r.Serial, serial)
-	})
+	at, found := searchResults(results, serial)
 	if !found {
 		return nil
 	}
 	return &results[at]
+}
+
+func searchResults(results []api.Result, serial uint64) (int, bool) {
+	return slices.BinarySearchFunc(results, serial, func(r api.Result, serial uint64) int {
+		return cmp.Compare(r.Serial, serial)
+	})
 }
 
 // serial is the highest that has come out. Serials ascend, no batch is empty, and the newest one's

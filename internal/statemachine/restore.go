@@ -59,6 +59,7 @@ func (s *State) readTables(from *codec.Reader) (*header, error) {
 	s.point = h.point
 	s.configure(h.config)
 	s.settings, s.settingsSet = h.settings, h.settingsSet
+	s.scoped = version >= 6
 	s.readKeys(r, version)
 	s.readNodes(r)
 	if version >= 2 {
@@ -129,6 +130,9 @@ func (s *State) readNodes(r *replyReader) {
 	count := r.Uvarint()
 	for ; count > 0 && r.Err() == nil; count-- {
 		row := readNodeSession(r)
+		if s.scoped {
+			row.readOwners(r)
+		}
 		if r.Err() != nil {
 			return
 		}

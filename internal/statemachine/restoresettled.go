@@ -18,7 +18,7 @@ func (s *State) readKept(r *replyReader) {
 	count, last := r.Uvarint(), uint64(0)
 	for ; count > 0 && r.Err() == nil; count-- {
 		row := &keptRow{
-			id: readNodeRequest(r), state: api.FateState(r.Byte()), code: api.Code(r.String()),
+			id: s.readNodeRequest(r), state: api.FateState(r.Byte()), code: api.Code(r.String()),
 			storedAt: r.Uvarint(), index: r.Uvarint(), op: r.Uvarint(), reply: r.reply(),
 		}
 		if row.state < api.FateApplied || row.state > api.FateFenced || row.storedAt < last ||
@@ -37,7 +37,7 @@ func (s *State) readFences(r *replyReader) {
 		r.Fail(errContradiction)
 	}
 	for ; count > 0 && r.Err() == nil; count-- {
-		f := nodeFence{readNodeRequest(r), r.Uvarint()}
+		f := nodeFence{s.readNodeRequest(r), r.Uvarint()}
 		n := len(s.fences.rows)
 		ascending := n == 0 || compareNodeRequests(s.fences.rows[n-1].nodeRequest, f.nodeRequest) < 0
 		if !ascending || !s.before(0, 0, f.storedAt) {
@@ -93,8 +93,12 @@ func (s *State) readClient(r *replyReader) *clientSession {
 	return c
 }
 
-func readNodeRequest(r *replyReader) nodeRequest {
-	return nodeRequest{node: r.Uvarint(), boot: r.Uvarint(), serial: r.Uvarint()}
+func (s *State) readNodeRequest(r *replyReader) nodeRequest {
+	id := nodeRequest{node: r.Uvarint(), boot: r.Uvarint(), serial: r.Uvarint()}
+	if s.scoped {
+		id.scope = r.String()
+	}
+	return id
 }
 
 // before says whether something may have happened by the point that is restored.

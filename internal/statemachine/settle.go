@@ -10,7 +10,7 @@ func (s *State) fate(id api.RequestID) api.Fate {
 	case id.Session != 0:
 		return s.fateInSession(id)
 	case id.Node != 0:
-		return s.fateAtNode(nodeRequest{id.Node, id.Boot, id.Serial})
+		return s.fateAtNode(nodeRequestOf(id))
 	}
 	return s.fateOfKey(keyID{id.Scope, id.Key})
 }
@@ -28,7 +28,9 @@ func (s *State) fateOfKey(id keyID) api.Fate {
 
 func (s *State) fateInSession(id api.RequestID) api.Fate {
 	session := s.clients.find(id.Session, id.Scope)
-	switch {
+	switch _, open := s.clients.rows.Get(id.Session); {
+	case session == nil && open && s.point.Version >= api.OwnersSince:
+		return api.Fate{State: api.FateForeign}
 	case session == nil && id.Session > s.point.Op:
 		return api.Fate{State: api.FateAbsent} // no session has that id yet
 	case session == nil || id.Seq <= session.acked:
@@ -44,6 +46,9 @@ func (s *State) fateInSession(id api.RequestID) api.Fate {
 // fateAtNode never says that a request is absent after it came out: its result is still there or
 // was kept, or it is known that its node's stream has gone past it.
 func (s *State) fateAtNode(id nodeRequest) api.Fate {
+	if s.isForeign(id) {
+		return api.Fate{State: api.FateForeign}
+	}
 	session := s.nodes.find(id.node, id.boot)
 	if b := s.batch; b != nil && b.Node == id.node && b.Boot == id.boot {
 		if result := findResult(s.results, id.serial); result != nil {
@@ -78,6 +83,8 @@ func (s *State) fenceRequest(r *api.Request) (reply []byte, code api.Code) {
 	}
 	fate := s.fate(id)
 	switch {
+	case fate.State == api.FateForeign:
+		return nil, api.CodeForbidden
 	case fate.State == api.FateAbsent:
 		if code := s.fence(id); code != "" {
 			return nil, code
@@ -85,7 +92,7 @@ func (s *State) fenceRequest(r *api.Request) (reply []byte, code api.Code) {
 		fate.State = api.FateFenced
 	case fate.State == api.FateApplied && id.Node != 0:
 		// Its result is asked for next, and may be gone with this very batch.
-		s.keepFate(nodeRequest{id.Node, id.Boot, id.Serial}, fate)
+		s.keepFate(nodeRequestOf(id), fate)
 	}
 	s.point.Op++
 	return encodeSettled(fate), ""
@@ -124,10 +131,11 @@ func (s *State) fence(id api.RequestID) (refused api.Code) {
 			seq: id.Seq, fenced: true, index: s.point.Index, op: s.point.Op + 1,
 		})
 	case id.Node != 0:
-		request := nodeRequest{id.Node, id.Boot, id.Serial}
+		request := nodeRequestOf(id)
 		if !s.fences.add(request, s.point.LogTime, s.fenceOver) {
 			return api.CodeTooManyFences
 		}
+		s.scoped = s.scoped || id.Scope != ""
 	default:
 		key := keyID{id.Scope, id.Key}
 		if !s.room(s.keyNeeds(key)) {
@@ -149,10 +157,13 @@ func (s *State) freeRequest(r *api.Request) (reply []byte, code api.Code) {
 		return nil, api.CodeBadCommand
 	}
 	fate := s.fate(id)
+	if fate.State == api.FateForeign {
+		return nil, api.CodeForbidden
+	}
 	if id.Key != "" && fate.State == api.FateApplied {
 		s.freeKey(keyID{id.Scope, id.Key})
 	}
-	if row := s.kept.byID[nodeRequest{id.Node, id.Boot, id.Serial}]; row != nil &&
+	if row := s.kept.byID[nodeRequestOf(id)]; row != nil &&
 		row.state != api.FateFenced {
 		s.kept.remove(row)
 	}

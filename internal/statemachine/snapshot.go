@@ -13,10 +13,10 @@ import (
 // nodes' requests and the client sessions; from version 3 on the cluster version, from version 4 on
 // the calendar, from version 5 on the quota, and the slots; and the machine's own stream, in
 // frames. The hash in the header covers all of it. A state is written in the lowest version that
-// can hold it.
+// can hold it. Version 6 adds scopes to the node sessions, the kept results and the fences.
 const (
 	snapshotMagic   = "drystone state "
-	snapshotVersion = 5
+	snapshotVersion = 6
 )
 
 // frozen is a State as of one point. It is immutable and written on any goroutine.
@@ -84,6 +84,9 @@ func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	w.Uvarint(uint64(len(f.nodes)))
 	for _, session := range f.nodes {
 		session.write(w)
+		if f.version >= 6 {
+			session.writeOwners(w)
+		}
 	}
 	if f.version >= 2 {
 		f.writeSettled(w)
@@ -138,7 +141,7 @@ func (p *packedRow) write(w *replyWriter, version byte) {
 func (f *frozen) writeSettled(w *replyWriter) {
 	w.Uvarint(uint64(f.kept.Len()))
 	for _, row := range f.kept.All() {
-		row.id.write(w)
+		row.id.write(w, f.version)
 		w.Byte(byte(row.state))
 		w.String(string(row.code))
 		w.Uvarint(row.storedAt)
@@ -148,7 +151,7 @@ func (f *frozen) writeSettled(w *replyWriter) {
 	}
 	w.Uvarint(uint64(len(f.fences)))
 	for _, fence := range f.fences {
-		fence.nodeRequest.write(w)
+		fence.nodeRequest.write(w, f.version)
 		w.Uvarint(fence.storedAt)
 	}
 	w.Uvarint(uint64(f.clients.Len()))
@@ -180,10 +183,13 @@ func (f *frozen) writeSlots(w *replyWriter) {
 	}
 }
 
-func (id nodeRequest) write(w *replyWriter) {
+func (id nodeRequest) write(w *replyWriter, version byte) {
 	w.Uvarint(id.node)
 	w.Uvarint(id.boot)
 	w.Uvarint(id.serial)
+	if version >= 6 {
+		w.String(id.scope)
+	}
 }
 
 func (c *clientSession) write(w *replyWriter) {

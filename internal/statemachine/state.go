@@ -59,6 +59,7 @@ type State struct {
 	slots       replyTable[slotID]
 	fences      nodeFences
 	clients     clientSessions
+	scoped      bool   // a node-assigned request ID has had a scope, so snapshots need version 6
 	epoch       uint64 // counts snapshots: rows of earlier epochs are shared with one
 
 	context   Context
@@ -262,8 +263,11 @@ func (s *State) tablesHash(machine uint64) uint64 {
 
 // version is the lowest version of the snapshot that can hold the state. Version 1 has no client
 // sessions, fences and kept results; version 2 has no cluster version and no slots; version 3 has
-// no calendar; version 4 has no quota.
+// no calendar; version 4 has no quota; version 5 has no scopes of node-assigned request IDs.
 func (s *State) version() byte {
+	if s.scoped {
+		return 6
+	}
 	if s.settings.MaxDataBytes > 0 {
 		return 5
 	}

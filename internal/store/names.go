@@ -1,6 +1,10 @@
 package store
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/operation"
+)
 
 // Most operations touch the one name in their path. These are the exceptions: see operation.Names.
 
@@ -19,4 +23,21 @@ func (c *Txn) Names() (names []string) {
 		names = append(names, Operations.Named(step.Do).Names(step.Encoded)...)
 	}
 	return names
+}
+
+// Narrow limits the list to the stacks with a prefix.
+func (q *ListStacks) Narrow(prefix string) { q.Prefix = operation.Narrow(q.Prefix, prefix) }
+
+// Narrow limits the list to the keys with a prefix.
+func (q *ListKeys) Narrow(prefix string) { (*ListStacks)(q).Narrow(prefix) }
+
+// Narrow limits the steps that are lists, in both branches, to the names with a prefix.
+func (c *Txn) Narrow(prefix string) {
+	for _, steps := range [][]Step{c.Then, c.Else} {
+		for i, step := range steps {
+			if narrow := Operations.Named(step.Do).Narrow; narrow != nil {
+				steps[i].Encoded = narrow(step.Encoded, prefix)
+			}
+		}
+	}
 }

@@ -113,13 +113,14 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !x.checkOrigin() || !x.checkConnectionLimit() {
 		return
 	}
+	e, ok := route.endpoint(r.Method)
+	if !x.isAuthenticated() && (!ok || e.operation.RequiredRole() > operation.Anyone) {
+		x.failUnauthenticated()
+		return
+	}
 	if route == nil {
 		x.Fail(x.noRoute())
 		return
-	}
-	e, ok := route.methods[r.Method]
-	if !ok && r.Method == http.MethodHead {
-		e, ok = route.methods[http.MethodGet]
 	}
 	if !ok {
 		w.Header()["Allow"] = route.allow
@@ -128,7 +129,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	x.Call.Operation = e.operation
-	if x.checkWriteHeaders(route) && x.Check(x.Call.Precheck(r.Context())) {
+	if x.Check(x.Call.Precheck(r.Context())) && x.checkWriteHeaders(route) {
 		e.handler(x)
 	}
 	if x.publish {

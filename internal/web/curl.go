@@ -19,6 +19,9 @@ func (x *Exchange) Curl(body string) string {
 	if x.r.Method != http.MethodPost || body == "" {
 		line += "-X " + x.r.Method + " "
 	}
+	if x.Call.Principal().Name != "" {
+		line += `-H "Authorization: Bearer $DRYSTONE_TOKEN" `
+	}
 	if body != "" {
 		line += body + " "
 	}

@@ -44,14 +44,17 @@ func InProcess(ctx context.Context) context.Context {
 	return context.WithValue(ctx, inProcessKey{}, true)
 }
 
-// caller returns the gateway's description of who sent the request. There is no authentication, so
-// every caller is trusted; a token would be verified here.
+// caller authenticates the sender of the request. A call from this process needs no token.
 func (x *Exchange) caller() gateway.Caller {
 	ctx := x.r.Context()
-	return gateway.Caller{
+	c := gateway.Caller{
 		Principal: gateway.Trusted, Conn: connOf(ctx), BasePath: x.basePath(),
 		InProcess: ctx.Value(inProcessKey{}) != nil,
 	}
+	if !c.InProcess {
+		c.Principal = x.api.gateway.Authenticate(bearerToken(x.r))
+	}
+	return c
 }
 
 // basePath returns the path under which another server has mounted the API with http.StripPrefix,
@@ -132,9 +135,14 @@ func (x *Exchange) Do(encoded []byte) bool {
 	if !x.Begin() {
 		return false
 	}
+	x.Call.Encoded = encoded
+	return x.finishCall(x.Call.Do(x.r.Context()))
+}
+
+// finishCall sets the response headers from the call's result, and sends its error e unless that is
+// nil.
+func (x *Exchange) finishCall(e *gateway.Error) bool {
 	c, h := &x.Call, x.w.Header()
-	c.Encoded = encoded
-	e := c.Do(x.r.Context())
 	if c.Result.Index > 0 || c.Result.Queried {
 		h["Drystone-Index"] = headerNumber(c.Result.Index)
 	}

@@ -30,6 +30,8 @@ import (
 // gets the first reply from any node, even from one that has restarted, and a key that is reused
 // for a different fault is detected.
 
+// All tables are indexed by the caller's scope and the key; see faultRequest.scopedKey.
+
 // faultKeys holds a node's deduplication tables for fault requests. Each value is a faultList in
 // JSON.
 type faultKeys struct {
@@ -82,6 +84,15 @@ type faultRequest struct {
 	reached []*api.MemberStatus // nodes that responded to the lookup of the idempotency key
 }
 
+// scopedKey returns the idempotency key together with the name of the caller's token, or "" if the
+// request has no key. Neither part can contain a space.
+func (q *faultRequest) scopedKey() string {
+	if name := q.Call.Principal().Name; name != "" && q.key != "" {
+		return name + " " + q.key
+	}
+	return q.key
+}
+
 func digestOf(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:])
@@ -96,7 +107,10 @@ func (q *faultRequest) isNew(request string) bool {
 		return true
 	}
 	q.digest = digestOf(request)
-	records := []faultRecord{q.keys.find(q.key)}
+	records := []faultRecord{q.keys.find(q.scopedKey())}
+	if unscoped := q.keys.find(q.key); records[0].Request == "" && unscoped.Request == q.digest {
+		records[0] = unscoped // a retry of a request that was made without a token
+	}
 	if records[0].Reply == nil && !q.local {
 		records = append(records, q.askForRecords()...)
 	}
@@ -146,7 +160,8 @@ func (q *faultRequest) askForRecords() (records []faultRecord) {
 // applyLocally calls do to inject or heal faults on this node. If it has already done so for the
 // request's idempotency key, it returns the stored result instead.
 func (q *faultRequest) applyLocally(do func() ([]api.Fault, error)) (faultList, error) {
-	result, replayed, err := q.keys.actions.Do(q.ctx, q.key, q.digest, func() ([]byte, error) {
+	key := q.scopedKey()
+	result, replayed, err := q.keys.actions.Do(q.ctx, key, q.digest, func() ([]byte, error) {
 		faults, err := do()
 		return faultList{Faults: faults}.encode(), err
 	})
@@ -167,7 +182,7 @@ func (q *faultRequest) finish(l faultList) {
 	if q.key != "" && !q.local {
 		// Errors from storing the reply are ignored. A retry is still safe, because each node also
 		// remembers the idempotency keys of the requests that it has executed.
-		if first, err := q.keys.store(q.ctx, q.key, faultRecord{q.digest, &l}); err == nil {
+		if first, err := q.keys.store(q.ctx, q.scopedKey(), faultRecord{q.digest, &l}); err == nil {
 			l = *decodeFaults(first)
 		}
 		record := fmt.Sprintf(`{"request":%q,"reply":%s}`, q.digest, l.encode())
@@ -181,14 +196,14 @@ func (q *faultRequest) finish(l faultList) {
 
 // showRecord sends this node's deduplication entry for the idempotency key in the path.
 func (q *faultRequest) showRecord() {
-	key, ok := q.Name(0)
-	if !ok {
+	var ok bool
+	if q.key, ok = q.Name(0); !ok {
 		return
 	}
-	r := q.keys.find(key)
+	r := q.keys.find(q.scopedKey())
 	if r.Request == "" {
 		q.Fail(gateway.NewError(gateway.CodeNoSuchFault,
-			"This node has no stored fault request with the Idempotency-Key "+words.Quote(key)+"."))
+			"This node has no stored fault request with the Idempotency-Key "+words.Quote(q.key)+"."))
 		return
 	}
 	q.sendJSON(r)
@@ -212,7 +227,7 @@ func (q *faultRequest) storeRecord() {
 			`"reply", as GET on this route returns it (at most %d bytes).`, maxFaultReplyBytes)
 		return
 	}
-	if _, err := q.keys.store(q.ctx, q.key, r); err != nil {
+	if _, err := q.keys.store(q.ctx, q.scopedKey(), r); err != nil {
 		q.failFault(err)
 		return
 	}

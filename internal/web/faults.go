@@ -217,7 +217,7 @@ func (q *faultRequest) readFault() (f api.Fault, ok bool) {
 	switch {
 	case f.ID != "":
 	case q.key != "": // derive the ID from the key, so that a retry on any node gets the same ID
-		f.ID = digestOf(q.key)[:12]
+		f.ID = digestOf(q.scopedKey())[:12]
 	default:
 		const first = 36 * 36 * 36 // the smallest number with four digits in base 36
 		f.ID = strconv.FormatUint(first+rand.Uint64N(35*first), 36)
@@ -241,7 +241,7 @@ func (q *faultRequest) actOnProcess(f api.Fault) {
 	s, _ := q.api.gateway.LocalStatus()
 	itself := f.Node == s.NodeID && f.Do != "start" && f.Do != "resume"
 	action := faults.ProcessAction{
-		Node: f.Node, Do: f.Do, Wait: true, Key: q.key, Request: q.digest, Check: itself,
+		Node: f.Node, Do: f.Do, Wait: true, Key: q.scopedKey(), Request: q.digest, Check: itself,
 	}
 	replayed := false
 	if !itself || q.key != "" {

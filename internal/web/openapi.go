@@ -41,7 +41,16 @@ func (a *API) OpenAPI() []byte {
 	for _, part := range a.documents {
 		parts = append(parts, part())
 	}
-	return openapi.Merge(nodeDocument, parts...)
+	return openapi.Secure(openapi.Merge(nodeDocument, parts...), !a.gateway.RequiresTokens(), a.roleOf)
+}
+
+// roleOf returns the role that a method of a path needs, or 0 if there is no such route.
+func (a *API) roleOf(method, path string) operation.Role {
+	route, _ := a.routes.find(path, nil)
+	if e, ok := route.endpoint(method); ok {
+		return e.operation.RequiredRole()
+	}
+	return 0
 }
 
 // addOpenAPI adds the route /openapi.json. It sets the document's server URL to the path prefix

@@ -89,6 +89,7 @@ func init() {
 // day is what may become of any request: something is wrong with the cluster, or with the request.
 type day struct {
 	cluster func(*local)
+	locked  bool   // the node requires a token
 	where   string // what is asked about instead; "full" is there
 	headers string // lines of the request's head
 	never   string // operations that cannot meet it
@@ -110,7 +111,7 @@ var days = func() (all []day) {
 	}
 	return append(all,
 		day{}, day{where: "empty", headers: "Accept: application/octet-stream\r\n"},
-		day{where: "missing"}, day{headers: "Host: evil.example\r\n"},
+		day{locked: true}, day{where: "missing"}, day{headers: "Host: evil.example\r\n"},
 		day{headers: "Drystone-Timeout: never\r\n"}, day{headers: "Content-Encoding: gzip\r\n"},
 		day{headers: "Content-Length: 99999999\r\n"}, // and no byte of it comes
 		day{headers: "Content-Length: 1000\r\nDrystone-Timeout: 20ms\r\n"},
@@ -165,7 +166,9 @@ func TestEveryOperation(t *testing.T) {
 							d.cluster(s)
 						}
 					})
+					f.api.Gateway().SetTokens(nil, d.locked)
 					f.ask(strings.ReplaceAll(sample, "LEASE", lease), d)
+					f.api.Gateway().SetTokens(nil, false)
 					f.service.With(func(s *local) {
 						s.Refuse, s.Lose, s.Reply, s.StatusErr, s.View.LeaderID = "", false, nil, nil, 1
 						s.Faultless = false

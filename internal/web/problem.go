@@ -29,14 +29,17 @@ func (x *Exchange) Failf(code api.Code, format string, args ...any) bool {
 func (x *Exchange) sendError() bool {
 	e, id, h := x.Call.Err, x.Call.ID(), x.w.Header()
 	h["Drystone-Request-Id"] = []string{id}
-	// If the request failed before it got a log index, report this node's applied index instead. A 403
-	// response omits the index, because a forbidden caller must not learn it.
-	if h["Drystone-Index"] == nil && e.Status != http.StatusForbidden {
+	// If the request failed before it got a log index, report this node's applied index instead. A
+	// caller that lacks permission must not learn it.
+	denied := e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden
+	if h["Drystone-Index"] == nil && !denied && x.isAuthenticated() {
 		if s, ok := x.api.gateway.LocalStatus(); ok {
 			h["Drystone-Index"], x.Call.Result.Index = headerNumber(s.Applied), s.Applied
 		}
 	}
 	switch e.Status {
+	case http.StatusUnauthorized:
+		x.setChallenge()
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		h["Retry-After"] = retryAfter
 	}

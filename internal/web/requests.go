@@ -58,8 +58,11 @@ func lookUpRequest(x *Exchange) {
 	if !ok {
 		return
 	}
-	if _, ok := x.ReadParameters(); ok && x.Do(api.EncodeRequestID(nil, id)) {
-		x.sendRequestStatus(id, x.requestStatus())
+	if _, ok := x.ReadParameters(); !ok {
+		return
+	}
+	if status, ok := x.doOnRequest(id); ok {
+		x.sendRequestStatus(id, status)
 	}
 }
 
@@ -79,10 +82,13 @@ func (x *Exchange) targetRequest() (api.RequestID, bool) {
 
 func fenceRequest(x *Exchange) {
 	id, ok := x.targetRequest()
-	if !ok || !x.Do(api.EncodeRequestID(nil, id)) {
+	if !ok {
 		return
 	}
-	status := x.requestStatus()
+	status, ok := x.doOnRequest(id)
+	if !ok {
+		return
+	}
 	if status.State == api.FateApplied {
 		if status, ok = x.Call.StoredReply(x.r.Context(), status, x.Call.Result.Index); !ok {
 			x.Send(http.StatusOK, JSONType, []byte("{\"outcome\":\"applied\"}\n"))
@@ -98,18 +104,21 @@ func freeRequest(x *Exchange) {
 	case id.Session != 0:
 		x.Failf(gateway.CodeBadRequest,
 			"To free a session's stored replies, send Drystone-Ack or close the session.")
-	case x.Do(api.EncodeRequestID(nil, id)):
-		state := x.requestStatus().State
-		freed := state == api.FateApplied || state == api.FateRefused
-		x.Send(http.StatusOK, JSONType, fmt.Appendf(nil, "{\"freed\":%t}\n", freed))
+	default:
+		if status, ok := x.doOnRequest(id); ok {
+			freed := status.State == api.FateApplied || status.State == api.FateRefused
+			x.Send(http.StatusOK, JSONType, fmt.Appendf(nil, "{\"freed\":%t}\n", freed))
+		}
 	}
 }
 
-// requestStatus decodes an earlier write's status from the result of a /v1/requests operation.
-func (x *Exchange) requestStatus() api.Fate {
-	status, err := api.DecodeFate(x.Call.Result.Reply)
-	assert(err == nil, "web: a request's status cannot be decoded")
-	return status
+// doOnRequest runs the route's operation on an earlier write, and returns that write's status.
+func (x *Exchange) doOnRequest(id api.RequestID) (api.Fate, bool) {
+	if !x.Begin() {
+		return api.Fate{}, false
+	}
+	status, e := x.Call.DoOnRequest(x.r.Context(), id)
+	return status, x.finishCall(e)
 }
 
 // sendRequestStatus sends an earlier write's outcome and its stored result. A write that the state

@@ -40,6 +40,17 @@ type endpoint struct {
 	handler   Handler
 }
 
+// endpoint returns the route's endpoint for a method. The route may be nil.
+func (n *Route) endpoint(method string) (e endpoint, ok bool) {
+	if n == nil {
+		return e, false
+	}
+	if e, ok = n.methods[method]; !ok && method == http.MethodHead {
+		e, ok = n.methods[http.MethodGet]
+	}
+	return e, ok
+}
+
 // add registers an endpoint; see API.Handle. A literal segment takes precedence over a wildcard.
 func (r *router) add(method, pattern string, e endpoint) *Route {
 	path, ok := strings.CutPrefix(pattern, "/")

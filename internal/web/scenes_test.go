@@ -23,7 +23,7 @@ type scene struct {
 }
 
 var scenes = slices.Concat(refusals, memberScenes, clusterScenes, sessionScenes, callScenes,
-	malformedScenes, keyScenes, leaseScenes, txnScenes, faultScenes)
+	malformedScenes, keyScenes, leaseScenes, txnScenes, faultScenes, tokenScenes)
 
 // Every scene reads as its golden file has it.
 func TestScenes(t *testing.T) {
@@ -114,7 +114,7 @@ var ownURL = regexp.MustCompile(`http://127\.0\.0\.1:[0-9]+/`)
 // goldenHeaders are those of a reply that clients act on.
 var goldenHeaders = []string{"Content-Type", "Retry-After", "Allow", "Deprecation", "Link",
 	"Drystone-Request-Id", "Drystone-Index", "Drystone-Term", "Drystone-Stale-Ms", "Drystone-Empty",
-	"Idempotency-Replayed"}
+	"Idempotency-Replayed", "Www-Authenticate"}
 
 func (a answer) golden() []byte {
 	var b bytes.Buffer

@@ -52,6 +52,9 @@ func (a *API) addOperation(op *operation.Description) {
 
 func (s *serviceRoute) serve(x *Exchange) {
 	x.Publish("")
+	if !x.Check(x.Call.AuthorizeName(s.Name)) {
+		return
+	}
 	var fromQuery []byte
 	var ok bool
 	if s.Read {

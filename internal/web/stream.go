@@ -20,10 +20,14 @@ var KeepAlive = webjson.Literal([]byte(":\n\n"))
 // A stream is closed if its client reads nothing for streamTimeoutFactor times API.writeTimeout.
 const streamTimeoutFactor = 6
 
+// revocationGrace is how long the stream of a revoked token has to end cleanly.
+const revocationGrace = time.Second
+
 var streamType = []string{"text/event-stream"}
 
-// StartStream starts a response of server-sent events. The context ends when the client disconnects
-// or the node starts to shut down. ok is false for a HEAD request, whose response is complete.
+// StartStream starts a response of server-sent events. The context ends when the client
+// disconnects, its token is revoked, or the node starts to shut down. ok is false for a HEAD
+// request, whose response is complete.
 func (x *Exchange) StartStream() (ctx context.Context, end func(), ok bool) {
 	h := x.Writer().Header()
 	h["Content-Type"], h["X-Content-Type-Options"] = streamType, noSniff
@@ -32,20 +36,21 @@ func (x *Exchange) StartStream() (ctx context.Context, end func(), ok bool) {
 	if x.r.Method == http.MethodHead {
 		return nil, nil, false
 	}
-	ctx, cancel := context.WithCancel(x.r.Context())
+	ctx, cancel := x.Call.UntilRevoked(x.r.Context())
 	stop := context.AfterFunc(x.api.gateway.Draining(), cancel)
-	return ctx, func() { stop(); cancel() }, true
+	stopInterrupt := x.interruptAfter(x.Call.Revocation(), revocationGrace)
+	return ctx, func() { stopInterrupt(); stop(); cancel() }, true
 }
 
 // SendEvents writes server-sent events and flushes them. It returns false if the client has stopped
-// reading, or if abort is canceled.
+// reading, if its token was revoked, or if abort is canceled.
 func (x *Exchange) SendEvents(abort context.Context, events webjson.Renderer) bool {
 	c := http.NewResponseController(x.w)
 	return events.Stream(func(piece []byte) bool {
 		_ = c.SetWriteDeadline(time.Now().Add(streamTimeoutFactor * x.api.writeTimeout))
 		// Check abort only after setting the deadline. InterruptOn aborts a write by setting a deadline
 		// in the past, and the line above may just have overwritten that deadline.
-		if abort.Err() != nil {
+		if abort.Err() != nil || x.Call.Revoked() {
 			return false
 		}
 		_, err := x.w.Write(piece)
@@ -56,10 +61,14 @@ func (x *Exchange) SendEvents(abort context.Context, events webjson.Renderer) bo
 // InterruptOn makes a blocked SendEvents fail when abort is canceled. Call stop before the handler
 // returns.
 func (x *Exchange) InterruptOn(abort context.Context) (stop func()) {
+	return x.interruptAfter(abort, 0)
+}
+
+func (x *Exchange) interruptAfter(abort context.Context, grace time.Duration) (stop func()) {
 	done := make(chan struct{})
 	cancel := context.AfterFunc(abort, func() {
 		defer close(done)
-		_ = http.NewResponseController(x.w).SetWriteDeadline(time.Now())
+		_ = http.NewResponseController(x.w).SetWriteDeadline(time.Now().Add(grace))
 	})
 	return func() {
 		if !cancel() {

@@ -28,6 +28,8 @@ func (l *Log) lookup(m *Moment, id api.RequestID) *row {
 	case id.Session != 0:
 		c, open := l.session(m, id.Session, id.Scope)
 		switch {
+		case !open && c.open && m.Version >= api.OwnersSince:
+			return foreign
 		case !open && id.Session > m.Op:
 			return absent // no session has that id yet
 		case !open || id.Seq <= c.acked:
@@ -60,7 +62,7 @@ func (l *Log) lookupInSlot(m *Moment, id api.RequestID) *row {
 
 // Result returns what came of a request, by its node's name; nil: the log does not have it.
 func (l *Log) Result(id api.RequestID) *api.Result {
-	if x := l.came[id]; x != nil {
+	if x := l.came[unscoped(id)]; x != nil {
 		return &x.result
 	}
 	return nil
@@ -69,20 +71,23 @@ func (l *Log) Result(id api.RequestID) *api.Result {
 // Known returns the same as of an entry, until the node has acknowledged it.
 func (l *Log) Known(id api.RequestID, index uint64) *api.Result {
 	n := l.nodes.at(index, stream{id.Node, id.Boot})
-	if x := l.came[id]; x != nil && x.index <= index && !n.gone && id.Serial > n.acked {
+	if x := l.came[unscoped(id)]; x != nil && x.index <= index && !n.gone && id.Serial > n.acked {
 		return &x.result
 	}
 	return nil
 }
 
 func (l *Log) lookupAtNode(m *Moment, id api.RequestID) *row {
+	if owner, known := l.owner(m, id); known && owner != id.Scope {
+		return foreign
+	}
 	if r := l.Known(id, m.Index); r != nil {
 		return &row{fate: fateOf(r)}
 	}
 	if x := l.kept.find(m, id); x != nil {
 		return x
 	}
-	if x := l.fences.past.at(m.Index, id); x != nil {
+	if x := l.fenceOf(m, id); x != nil {
 		return x
 	}
 	n := l.nodes.at(m.Index, stream{id.Node, id.Boot})
@@ -101,12 +106,14 @@ func (l *Log) keep(id api.RequestID, f api.Fate) {
 func (l *Log) settle(b *api.Batch, r *api.Request) (reply []byte, code api.Code) {
 	id, err := api.DecodeRequestID(r.Command)
 	itself := id.Key != "" && id.Key == r.Identity.Key && id.Scope == r.Identity.Scope ||
-		id == stream{b.Node, b.Boot}.name(r.Serial)
+		unscoped(id) == stream{b.Node, b.Boot}.name(r.Serial)
 	if err != nil || itself || r.Kind == api.FreeRequest && id.Session != 0 {
 		return nil, api.CodeBadCommand
 	}
 	f := l.Fate(id, l.Index)
 	switch {
+	case f.State == api.FateForeign:
+		return nil, api.CodeForbidden
 	case r.Kind == api.FreeRequest:
 		l.free(id, f.State)
 	case f.State == api.FateAbsent:

@@ -60,11 +60,13 @@ func (s stream) name(serial uint64) api.RequestID {
 
 // node is what the log knows of a stream.
 type node struct {
-	last      uint64 // batch; 0: none
-	serial    uint64 // the highest of its requests
-	acked     uint64 // the node knows the results of requests up to this serial
-	retiredAt uint64
-	gone      bool
+	last       uint64 // batch; 0: none
+	serial     uint64 // the highest of its requests
+	acked      uint64 // the node knows the results of requests up to this serial
+	retiredAt  uint64
+	gone       bool
+	ackedBatch uint64  // the node knows the results of batches up to this number
+	owners     []owner // the recent changes of scope among its requests
 }
 
 // arrival is a request in the log, by the name that its node gave it.
@@ -72,6 +74,7 @@ type arrival struct {
 	index  uint64
 	number uint64 // of the batch
 	result api.Result
+	scope  string // that owns its name
 }
 
 // Done is what became of a batch.
@@ -211,15 +214,16 @@ func (l *Log) batch(b *api.Batch) Done {
 	of := stream{b.Node, b.Boot}
 	n := l.nodes.at(l.Index, of)
 	for i := range b.Requests {
-		result := l.request(b, &b.Requests[i])
+		result, scope := l.request(b, &b.Requests[i]), l.scopeOf(&b.Requests[i])
 		d.Results = append(d.Results, result)
-		l.came[of.name(result.Serial)] = &arrival{l.Index, b.Number, result}
+		l.came[of.name(result.Serial)] = &arrival{l.Index, b.Number, result, scope}
+		n.noteOwner(owner{result.Serial, b.Number, scope})
 		n.serial = max(n.serial, result.Serial)
 	}
 	for _, serial := range b.Keep {
 		x := l.came[of.name(serial)]
 		if x != nil && x.number < b.Number && serial > n.acked {
-			l.keep(of.name(serial), fateOf(&x.result))
+			l.keep(x.scoped(of.name(serial)), fateOf(&x.result))
 		}
 	}
 	if n.last == 0 {
@@ -232,10 +236,11 @@ func (l *Log) batch(b *api.Batch) Done {
 			break
 		}
 		n.acked = serial
-		if x != nil && l.kept.past[of.name(serial)] == nil {
+		if x != nil && l.kept.past[x.scoped(of.name(serial))] == nil {
 			d.Dropped = append(d.Dropped, of.name(serial))
 		}
 	}
+	n.forgetOwners(min(b.Ack, b.Number-1))
 	l.nodes.set(l.Index, of, n)
 	return d
 }

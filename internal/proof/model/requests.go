@@ -54,9 +54,16 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 		}
 	}
 	named := stream{b.Node, b.Boot}.name(r.Serial)
+	if named.Scope = l.scopeOf(r); named.Scope != "" && id.Key != "" {
+		// It may be the retry of a write that was made without a token.
+		x := l.lookup(&l.Moment, unscoped(id))
+		if x.fate.State == api.FateApplied && same(x.request, r) {
+			return x.fate.Result, ""
+		}
+	}
 	waited, retention := int64(l.LogTime)-b.Admitted, int64(l.Settings.RequestRetentionMs)
 	switch {
-	case l.fences.past.at(l.Index, named) != nil:
+	case l.fenceOf(&l.Moment, named) != nil:
 		return result, api.CodeFenced
 	case r.BudgetMs > 0 && (waited > int64(r.BudgetMs) || retention > 0 && waited >= retention):
 		return result, api.CodeExpired

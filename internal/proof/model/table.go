@@ -19,6 +19,7 @@ type row struct {
 // Of requests that are not stored.
 var (
 	absent    = &row{fate: api.Fate{State: api.FateAbsent}}
+	foreign   = &row{fate: api.Fate{State: api.FateForeign}}
 	forgotten = &row{fate: api.Fate{State: api.FateForgotten}}
 )
 

@@ -140,7 +140,7 @@ func acknowledgedWrite(t *testing.T, w *world) *operation {
 	t.Helper()
 	for i := range w.clients.ops {
 		if op := &w.clients.ops[i]; op.outcome == api.Applied && op.key != "" &&
-			op.kind == api.MachineCommand {
+			op.scope == "" && op.kind == api.MachineCommand {
 			return op
 		}
 	}

@@ -55,11 +55,13 @@ type operation struct {
 	waits   bool // until there is something for it
 	kind    api.RequestKind
 	key     string
+	scope   string         // of its key; "" without a token
 	slot    slot           // whose key it is
 	session *clientSession // in which it is numbered, or which it opens, keeps or closes
 	seq     uint64         // its number; 0: in none
 	early   uint64         // so much more is acknowledged than is known
 	about   *api.RequestID // it asks about that request, or settles it
+	moved   bool           // it began without a token, and is retried with one
 	shared  bool           // another operation has its key or number too
 	freed   bool           // its stored reply is dropped, or will be
 
@@ -294,6 +296,7 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 		h.events.Reads = append(h.events.Reads, q)
 	} else {
 		// Who asks, so that the truth can tell which attempt the log holds.
+		c.giveToken(op, x.tries)
 		a.identity = op.identity("a" + strconv.Itoa(int(ticket)))
 		if id := a.identity.RequestID(); id != (api.RequestID{}) {
 			c.tickets[id] = int(ticket)

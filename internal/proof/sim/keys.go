@@ -18,7 +18,7 @@ type slot struct {
 
 // identity names the operation's attempt with a ticket in the log.
 func (op *operation) identity(ticket string) api.Identity {
-	id := api.Identity{Key: op.key}
+	id := api.Identity{Scope: op.scope, Key: op.key}
 	switch s := op.session; {
 	case s != nil:
 		id.Scope = s.scope
@@ -47,6 +47,7 @@ func (c *clients) keyed(op *operation) {
 	op.key = "k" + strconv.Itoa(len(c.ops))
 	n := len(c.freed)
 	if n == 0 || op.session != nil || r.below(2) == 0 {
+		op.scope = []string{"", "", "t1", "t2"}[len(c.ops)%4]
 		return
 	}
 	key := c.freed[n-1]
@@ -54,6 +55,16 @@ func (c *clients) keyed(op *operation) {
 	if c.promised[api.RequestID{Key: key}] == 0 {
 		op.key, op.freed = key, true
 		c.world.reach(markFreed)
+	}
+}
+
+// giveToken lets a client move to a token between two attempts of a write that has taken effect
+// without its knowledge. The retry must get the first reply.
+func (c *clients) giveToken(op *operation, tries int) {
+	if tries%2 == 0 && op.done != nil && op.key != "" && op.scope == "" && op.session == nil &&
+		op.slot.name == "" && !op.shared && c.world.truth.Version >= api.OwnersSince {
+		op.scope, op.moved = "t1", true
+		c.world.reach(markMovedToToken)
 	}
 }
 
@@ -87,11 +98,11 @@ func (c *clients) reuse(op *operation) bool {
 	}
 	x := &c.ops[a.op]
 	if !x.identified() || x.kind != api.MachineCommand || bytes.Equal(x.command, op.command) ||
-		x.freed || x.shared || x.seq > 0 && x.outcome != api.Applied ||
-		x.seq == 0 && c.promised[api.RequestID{Key: x.key}] > 0 {
+		x.freed || x.shared || x.moved || x.seq > 0 && x.outcome != api.Applied ||
+		x.seq == 0 && c.promised[api.RequestID{Scope: x.scope, Key: x.key}] > 0 {
 		return false
 	}
-	op.key, op.session, op.seq = x.key, x.session, x.seq
+	op.scope, op.key, op.session, op.seq = x.scope, x.key, x.session, x.seq
 	op.shared, x.shared = true, true
 	return true
 }

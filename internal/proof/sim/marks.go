@@ -106,6 +106,8 @@ var (
 	markClockJump       = newMark("clock jump")
 	markClockRate       = newMark("clock rate")          // a clock changed its speed
 	markOtherSettings   = newMark("other settings lead") // a leader's flags differed from them
+	markForeign         = newMark("foreign request")     // it belongs to another scope
+	markMovedToToken    = newMark("moved to a token")    // between two attempts of one write
 	markFatePending     = newMark("fate pending")        // it waited at the node that was asked
 	markTryServed       = newMark("try served")          // a waiting pop got an item
 	markTryInVain       = newMark("try in vain")         // another pop was faster

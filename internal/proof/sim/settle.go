@@ -85,6 +85,10 @@ func (c *clients) ask(op *operation, x *client) bool {
 // come, or of a boot that is. What its node did not take may have none.
 func (c *clients) nameOf(a *attempt) api.RequestID {
 	r, id := &c.random, a.named
+	hasOwners := c.world.truth.Version >= api.OwnersSince
+	if id.Node > 0 && hasOwners {
+		id.Scope = a.identity.Scope
+	}
 	if a.identity.RequestID() != (api.RequestID{}) && r.below(2) == 0 {
 		id = a.identity.RequestID()
 	}
@@ -93,6 +97,8 @@ func (c *clients) nameOf(a *attempt) api.RequestID {
 	case id == (api.RequestID{}) || n > 2:
 	case id.Node > 0 && n == 0:
 		id.Boot, id.Serial = id.Boot+1, next
+	case id.Node > 0 && n == 1 && next%2 == 0 && hasOwners:
+		id.Scope += "?"
 	case id.Node > 0:
 		id.Serial += next
 	case n == 0:
@@ -105,9 +111,17 @@ func (c *clients) nameOf(a *attempt) api.RequestID {
 	return id
 }
 
+// withoutOwner removes the scope from an ID that a node has assigned.
+func withoutOwner(id api.RequestID) api.RequestID {
+	if id.Node > 0 {
+		id.Scope = ""
+	}
+	return id
+}
+
 // operationNamed returns the operation that has a name; nil: there is none so far.
 func (c *clients) operationNamed(id api.RequestID) *operation {
-	if ticket := c.tickets[id]; ticket > 0 {
+	if ticket := c.tickets[withoutOwner(id)]; ticket > 0 {
 		return &c.ops[c.attempts[ticket-1].op]
 	}
 	return nil
@@ -152,6 +166,12 @@ func (c *clients) checkFate(h *server, id api.RequestID, encoded []byte, index u
 
 // learns takes what somebody was told of a request.
 func (c *clients) learns(id api.RequestID, s api.FateState) {
+	c.world.reachIf(s == api.FateForeign, markForeign)
+	if ticket := c.tickets[withoutOwner(id)]; s == api.FateForeign || id.Node > 0 && id.Scope != "" &&
+		ticket > 0 && c.attempts[ticket-1].identity.Scope != id.Scope {
+		return // the answer says nothing about the request of another scope
+	}
+	id = withoutOwner(id)
 	if s == api.FateFenced || s == api.FateForgotten || s == api.FateRefused {
 		c.never(id)
 	}
@@ -213,4 +233,4 @@ func (c *clients) refusedFor(h *server, a *attempt, r *api.Result) {
 // hopeless are the refusals that a repeat would get as well.
 var hopeless = []api.Code{api.CodeTableFull, api.CodeSessionExpired, api.CodeReplyForgotten,
 	api.CodeWindowFull, api.CodeTooManySessions, api.CodeTooManyFences, api.CodeFenced,
-	api.CodeBadCommand, api.CodeKeyReused}
+	api.CodeBadCommand, api.CodeKeyReused, api.CodeForbidden}

@@ -72,7 +72,8 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 	c.checkReadAt(h, a, r, false)
 	var want []byte
 	if q.Kind == api.RequestQuery {
-		want = api.EncodeFate(nil, w.truth.Fate(a.identity.RequestID(), r.Index))
+		id, _ := api.DecodeRequestID(q.Query) // the attempt's identity, or its key without a scope
+		want = api.EncodeFate(nil, w.truth.Fate(id, r.Index))
 	} else {
 		want = codec.AppendBool(nil, w.truth.store.MustWaitAt(r.Index, c.ops[a.op].command))
 	}
@@ -155,7 +156,8 @@ func (c *clients) waiting(h *server, id api.RequestID) (must, may bool) {
 	told := uint64(h.core.Status().Applied)
 	for i := len(c.attempts) - 1; i >= 0 && c.attempts[i].began >= h.started; i-- {
 		a := &c.attempts[i]
-		named := id == a.named || id == a.identity.RequestID()
+		named := withoutOwner(id) == a.named && id.Scope == a.identity.Scope ||
+			id == a.identity.RequestID()
 		if a.node != h.index || a.boot != h.boot || !a.taken || !named {
 			continue
 		}

@@ -55,7 +55,7 @@ func (q *request) readPath() (ok bool) {
 		if f.In == operation.Path {
 			q.name, ok = q.Name(0)
 			*f.Value.(*string) = q.name
-			return ok
+			return ok && q.Check(q.Call.AuthorizeName(q.name))
 		}
 	}
 	return true

@@ -62,7 +62,8 @@ func addWatch(a *web.API) {
 
 func (w *watchStream) serve() {
 	p, ok := w.Parameters("prefix", "from")
-	if !ok || !w.Check(w.Call.AuthorizeName(p.Text("prefix"))) {
+	prefix, e := w.Call.AuthorizePrefix(p.Text("prefix"))
+	if !ok || !w.Check(e) {
 		return
 	}
 	after, ok := w.start(&p)
@@ -76,7 +77,7 @@ func (w *watchStream) serve() {
 	defer release()
 	lost, lose := context.WithCancel(context.Background())
 	defer lose()
-	watcher, err := w.hub.Watch(p.Text("prefix"), after, lose)
+	watcher, err := w.hub.Watch(prefix, after, lose)
 	if err != nil {
 		w.Fail(storeapi.Compacted(""))
 		return

@@ -1,0 +1,164 @@
+package gateway
+
+import (
+	"context"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/operation"
+)
+
+// Idempotency keys, sessions and request IDs belong to a scope: the name of the caller's token.
+// Requests without a token are unscoped. The state machine keeps the scopes apart; this file
+// chooses the scope of a call.
+
+// DoOnRequest executes LookUpRequest, FenceRequest or FreeRequest on an earlier write of the
+// caller, and returns that write's status. An admin may also name a write that was made without a
+// token. The ID of another scope's session or node-assigned request is forbidden.
+func (c *Call) DoOnRequest(ctx context.Context, id api.RequestID) (api.Fate, *Error) {
+	e := c.authorize()
+	if e == nil {
+		id.Scope, e = c.scopeOf(ctx, id)
+	}
+	if e != nil {
+		c.Fail(e)
+		return api.Fate{}, e
+	}
+	c.Encoded = api.EncodeRequestID(nil, id)
+	if e := c.Do(ctx); e != nil {
+		return api.Fate{}, e
+	}
+	status := statusIn(c.Result.Reply)
+	if status.State == api.FateForeign {
+		c.Result = Result{}
+		c.Fail(foreignRequest())
+	}
+	return status, c.Err
+}
+
+func foreignRequest() *Error {
+	return NewError(api.CodeForbidden, "The request ID belongs to another token name.").
+		Advise("Use a token with the name under which the request was made. For a request that was " +
+			"made without a token, use an admin token.")
+}
+
+// scopeOf returns the scope in which the call acts on a request ID.
+func (c *Call) scopeOf(ctx context.Context, id api.RequestID) (string, *Error) {
+	p := &c.caller.Principal
+	switch {
+	case p.Name == "":
+		return "", nil
+	case id.Node != 0 && !c.gateway.hasVersion(api.OwnersSince):
+		// The log does not record who owns such an ID yet, and older members cannot decode its scope.
+		if p.Role == operation.Admin {
+			return "", nil
+		}
+		if c.awaitVersion(ctx, api.OwnersSince) != nil {
+			return "", NewError(api.CodeForbidden, "Until every member runs this release, only an admin "+
+				"may use a request ID that a node has assigned.").
+				Advise("Use an admin token, or send writes with an Idempotency-Key.")
+		}
+	case p.Role == operation.Admin:
+		return c.scopeForAdmin(ctx, id)
+	}
+	return p.Name, nil
+}
+
+// scopeForAdmin chooses between the admin's own request and the unscoped one with the same ID. It
+// prefers the admin's own.
+func (c *Call) scopeForAdmin(ctx context.Context, unscoped api.RequestID) (string, *Error) {
+	id := unscoped
+	id.Scope = c.caller.Principal.Name
+	own, e := c.peek(ctx, id)
+	if e != nil || hasArrived(own) {
+		return id.Scope, e
+	}
+	other, e := c.peek(ctx, unscoped)
+	if e == nil && other == api.FateAbsent && own != api.FateForeign && c.Operation == FenceRequest {
+		// The admin may mean either request, and both may still arrive, so fence both.
+		other, e = c.fenceUnscoped(ctx, unscoped)
+	}
+	switch {
+	case e != nil || other == api.FateForeign:
+	case hasArrived(other), own == api.FateForeign, own == api.FateForgotten,
+		own == api.FateAbsent && c.Operation.Read && id.Session == 0:
+		return "", nil
+	}
+	return id.Scope, e
+}
+
+func hasArrived(s api.FateState) bool {
+	return s == api.FateApplied || s == api.FateRefused || s == api.FatePending
+}
+
+// peek returns the status of a request without its stored reply.
+func (c *Call) peek(ctx context.Context, id api.RequestID) (api.FateState, *Error) {
+	o := api.ReadOptions{}
+	if c.Operation == LookUpRequest {
+		o = c.Options
+	}
+	o.Kind, o.MaxReply = api.RequestQuery, api.SmallReply
+	query := api.EncodeRequestID(nil, id)
+	switch r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), query, o); r.Code {
+	case "":
+		return statusIn(r.Reply).State, nil
+	case api.CodeLargeReply:
+		return api.FateApplied, nil
+	default:
+		return 0, c.readError(r.Code, o)
+	}
+}
+
+// fenceUnscoped fences a request that was made without a token, and returns its status.
+func (c *Call) fenceUnscoped(ctx context.Context, id api.RequestID) (api.FateState, *Error) {
+	r := c.submitUnscoped(ctx, api.Request{
+		Kind: api.FenceRequest, Command: api.EncodeRequestID(nil, id),
+	})
+	switch {
+	case r.Outcome == api.Applied:
+		return statusIn(r.Reply).State, nil
+	case r.Code == api.CodeForbidden, r.Code == api.CodeSessionExpired:
+		return api.FateForeign, nil
+	}
+	return 0, c.writeError(&r)
+}
+
+// adoptUnscoped makes the call unscoped if it is the retry of a write that was made without a
+// token. From cluster version api.OwnersSince on, the state machine recognizes such a retry itself.
+// Before that it must not, because older members would execute the write again, and diverge.
+func (c *Call) adoptUnscoped(ctx context.Context) *Error {
+	id := api.Identity{Key: c.identity.Key}
+	if id.Key == "" || c.identity.Scope == "" || c.Operation.Read ||
+		c.gateway.hasVersion(api.OwnersSince) {
+		return nil
+	}
+	if state, e := c.peek(ctx, id.RequestID()); e != nil || state != api.FateApplied {
+		return e
+	}
+	// Only the log can compare the commands. It answers with the stored reply, or with key_reused.
+	switch r := c.submitUnscoped(ctx, api.Request{
+		Identity: id, Kind: c.Operation.RequestKind, Command: c.Encoded,
+	}); {
+	case r.Outcome == api.Applied:
+		c.identity = id
+	case r.Code != api.CodeKeyReused:
+		return c.writeError(&r)
+	}
+	return nil
+}
+
+// submitUnscoped submits a write that prepares the call, within the call's deadline.
+func (c *Call) submitUnscoped(ctx context.Context, r api.Request) api.Result {
+	s := api.Call{Request: r, TimeoutMs: c.remainingMs()}
+	c.gateway.submit(c.cancellation(ctx), &s)
+	return s.Result
+}
+
+// statusIn returns the status in a reply that the state machine has just encoded.
+func statusIn(reply []byte) api.Fate {
+	status, err := api.DecodeFate(reply)
+	if err != nil {
+		panic("gateway: a request's status cannot be decoded")
+	}
+	return status
+}

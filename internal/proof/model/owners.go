@@ -1,0 +1,73 @@
+package model
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/api"
+)
+
+// owner is a request whose scope differs from that of the request before it in its stream.
+type owner struct {
+	serial, batch uint64
+	scope         string
+}
+
+// rememberedOwners is how many changes of scope a stream remembers at least.
+const rememberedOwners = 1024
+
+func unscoped(id api.RequestID) api.RequestID {
+	id.Scope = ""
+	return id
+}
+
+func (a *arrival) scoped(id api.RequestID) api.RequestID {
+	id.Scope = a.scope
+	return id
+}
+
+// scopeOf returns the scope that owns the node-assigned ID of a request that arrives now.
+func (l *Log) scopeOf(r *api.Request) string {
+	if l.Version < api.OwnersSince {
+		return ""
+	}
+	return r.Identity.Scope
+}
+
+func (n *node) noteOwner(o owner) {
+	if len(n.owners) == 0 {
+		n.owners = []owner{{}}
+	}
+	if o.serial != 0 && o.scope != n.owners[len(n.owners)-1].scope {
+		n.owners = append(n.owners, o)
+	}
+}
+
+// forgetOwners drops the oldest owners, but only of acknowledged batches.
+func (n *node) forgetOwners(ack uint64) {
+	n.ackedBatch = max(n.ackedBatch, ack)
+	for len(n.owners) > rememberedOwners && n.owners[1].batch <= n.ackedBatch {
+		n.owners = n.owners[1:]
+	}
+}
+
+// owner returns the scope of a node-assigned ID, and whether replicas know it at some moment.
+func (l *Log) owner(m *Moment, id api.RequestID) (scope string, known bool) {
+	if l.Known(id, m.Index) != nil {
+		return l.came[unscoped(id)].scope, true
+	}
+	n := l.nodes.at(m.Index, stream{id.Node, id.Boot})
+	for _, o := range slices.Backward(n.owners) {
+		if o.serial <= id.Serial {
+			return o.scope, id.Serial <= n.serial
+		}
+	}
+	return "", false
+}
+
+// fenceOf returns the fence of a node-assigned ID, or nil. An unscoped fence holds in all scopes.
+func (l *Log) fenceOf(m *Moment, id api.RequestID) *row {
+	if x := l.fences.past.at(m.Index, id); x != nil {
+		return x
+	}
+	return l.fences.past.at(m.Index, unscoped(id))
+}

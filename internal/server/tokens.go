@@ -1,0 +1,33 @@
+package server
+
+import (
+	"github.com/drystone-store/drystone/internal/auth"
+)
+
+// tokensFile keeps the gateway's tokens equal to those in Config.Tokens. A nil *tokensFile stands
+// for a node without tokens.
+type tokensFile struct {
+	*auth.Reloader[auth.Tokens]
+	apply func(auth.Tokens)
+}
+
+// loadTokens reads the tokens file. Start calls it before it touches the data directory.
+func (s *Server) loadTokens(c *Config) (f *tokensFile, err error) {
+	if c.Tokens == "" {
+		return nil, nil
+	}
+	f = &tokensFile{apply: func(tokens auth.Tokens) {
+		s.gateway.SetTokens(tokens, !c.AllowAnonymous)
+		s.log.Info("loaded the tokens file", "file", c.Tokens, "tokens", len(tokens))
+	}}
+	f.Reloader, err = auth.LoadTokens(c.Tokens, s.warnings, f.apply)
+	return f, err
+}
+
+// follow passes the tokens to the gateway, and then each change of the file until done is closed.
+func (f *tokensFile) follow(done <-chan struct{}) {
+	if f != nil {
+		f.apply(f.Value())
+		go f.Run(done)
+	}
+}
