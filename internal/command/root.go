@@ -167,7 +167,7 @@ Exit status:
 	group("use", newRequestCommand(g))
 	group("change", newMemberCommand(g), newLeaderCommand(g), newSettingsCommand(g))
 	group("look", newStatusCommand(g), newInspectCommand(g), newExplainCommand(g))
-	root.AddCommand(newVersionCommand(g))
+	root.AddCommand(newVersionCommand(g), newManualCommand(g))
 	if a.Commands != nil {
 		root.AddCommand(a.Commands(g)...)
 	}

@@ -70,7 +70,7 @@ var layers = map[string][]string{
 		"bind", "dev", "failure", "httpclient", "logqueue",
 		"api", "client", "host", "jsonvalue", "members", "node",
 		"replica", "server", "statemachine", "storage", "storage/disk", "storage/snapshot", "storage/wal",
-		"transport", "gateway", "wire", "words", "memory",
+		"transport", "gateway", "wire", "words", "memory", "manual",
 		"operation"},
 	"failure":    {},
 	"bind":       {"failure", "words"},
@@ -123,6 +123,9 @@ var layers = map[string][]string{
 	"proof/rafttest": {"raft", "replica"},
 	"proof/mutants":  {},
 	"proof/slow":     {},
+	// The release.
+	"manual":     {},
+	"tools/dist": {},
 }
 
 // pure packages are deterministic: equal inputs give equal outputs.

@@ -1,0 +1,134 @@
+// Package manual renders a tree of commands as man pages, from the same text as their help.
+package manual
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// Pages returns a page of section 1 for root and for each visible command below it. The keys are
+// file names, such as drystone-member-add.1. The pages contain no date, so that builds are
+// reproducible.
+func Pages(root *cobra.Command, version string) map[string]string {
+	pages := map[string]string{}
+	var add func(*cobra.Command)
+	add = func(c *cobra.Command) {
+		pages[pageName(c)+".1"] = render(c, version)
+		for _, sub := range subcommands(c) {
+			add(sub)
+		}
+	}
+	add(root)
+	return pages
+}
+
+func pageName(c *cobra.Command) string { return strings.ReplaceAll(c.CommandPath(), " ", "-") }
+
+func subcommands(c *cobra.Command) (visible []*cobra.Command) {
+	for _, sub := range c.Commands() {
+		if sub.IsAvailableCommand() {
+			visible = append(visible, sub)
+		}
+	}
+	return visible
+}
+
+// page is roff source that uses the man macros.
+type page struct{ strings.Builder }
+
+func render(c *cobra.Command, version string) string {
+	p, program := &page{}, c.Root().Name()
+	fmt.Fprintf(p, ".TH %s 1 \"\" \"%s %s\"\n", strings.ToUpper(pageName(c)), program, version)
+	p.WriteString(".nh\n.ad l\n") // a flag or path must not be hyphenated
+	fmt.Fprintf(p, ".SH NAME\n%s \\- %s\n", escape(pageName(c)), escape(c.Short))
+
+	arguments := strings.TrimPrefix(c.UseLine(), c.CommandPath())
+	if c.HasAvailableSubCommands() {
+		arguments = " COMMAND [flags]"
+	}
+	fmt.Fprintf(p, ".SH SYNOPSIS\n\\fB%s\\fR%s\n", escape(c.CommandPath()), escape(arguments))
+
+	p.WriteString(".SH DESCRIPTION\n")
+	if c.Long != "" {
+		p.writeProse(c.Long)
+	} else {
+		p.writeProse(c.Short + ".")
+	}
+	if c.HasAvailableSubCommands() {
+		p.WriteString(".SH COMMANDS\n")
+		for _, sub := range subcommands(c) {
+			fmt.Fprintf(p, ".TP\n.BR %s (1)\n%s\n", escape(pageName(sub)), escape(sub.Short))
+		}
+	}
+	p.writeFlags("OPTIONS", c.LocalFlags())
+	p.writeFlags("GLOBAL OPTIONS", c.InheritedFlags())
+	if c.Example != "" {
+		fmt.Fprintf(p, ".SH EXAMPLES\n.EX\n%s\n.EE\n", escape(strings.TrimRight(c.Example, "\n")))
+	}
+	if c.HasParent() {
+		fmt.Fprintf(p, ".SH SEE ALSO\n.BR %s (1)\n", escape(pageName(c.Parent())))
+	}
+	return p.String()
+}
+
+// writeProse writes paragraphs. Indented lines are tables or commands, and keep their layout.
+func (p *page) writeProse(text string) {
+	for i, paragraph := range strings.Split(strings.Trim(text, "\n"), "\n\n") {
+		if i > 0 {
+			p.WriteString(".PP\n")
+		}
+		for line := range strings.SplitSeq(strings.Trim(paragraph, "\n"), "\n") {
+			if strings.HasPrefix(line, " ") || strings.HasPrefix(line, "\t") {
+				fmt.Fprintf(p, ".nf\n%s\n.fi\n", escape(line))
+			} else {
+				fmt.Fprintln(p, escape(line))
+			}
+		}
+	}
+}
+
+// writeFlags writes a section with the visible flags, if there are any.
+func (p *page) writeFlags(title string, flags *pflag.FlagSet) {
+	if !flags.HasAvailableFlags() {
+		return
+	}
+	fmt.Fprintf(p, ".SH %s\n", title)
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
+		// Only pflag's own formatting decides whether a default is shown. Its line for a flag has two
+		// columns: the names with the type of the value, and the description.
+		one := pflag.NewFlagSet("", pflag.ContinueOnError)
+		one.AddFlag(f)
+		names, description, _ := strings.Cut(strings.TrimSpace(one.FlagUsages()), "  ")
+		fmt.Fprintf(p, ".TP\n\\fB%s\\fR\n%s\n", escape(names),
+			escape(strings.Join(strings.Fields(description), " ")))
+	})
+}
+
+// escape returns text that roff prints literally, so that a reader can paste it into a shell.
+func escape(text string) string {
+	var b strings.Builder
+	for i, r := range text {
+		switch name, special := glyphs[r]; {
+		case special:
+			b.WriteString(name)
+		case r == '.' && (i == 0 || text[i-1] == '\n'): // would begin a request
+			b.WriteString(`\&.`)
+		case r > '~':
+			fmt.Fprintf(&b, `\[u%04X]`, r)
+		default:
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}
+
+// glyphs has the ASCII characters that roff interprets, or replaces with typographic ones.
+var glyphs = map[rune]string{
+	'\\': `\e`, '-': `\-`, '\'': `\(aq`, '`': `\(ga`, '"': `\(dq`, '^': `\(ha`, '~': `\(ti`,
+}
