@@ -4,13 +4,23 @@ SEEDS ?= 1000
 FUZZTIME ?= 10s
 VALUES ?= 100000,1000000
 EXPLORETIME ?= 10m
+# Only from the command line: many environments set ARCH and VERSION for other purposes.
+DIST_ARCH = $(if $(filter command,$(origin ARCH)),$(ARCH),amd64,arm64)
+DIST_VERSION = $(if $(filter command,$(origin VERSION)),$(VERSION))
 STATICCHECK = $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 help: ## list the targets
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
+	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
 build: ## ./drystone
 	$(GO) build -o drystone ./cmd/drystone
+
+# The tool runs on this machine, whatever GOOS and GOARCH are set to.
+dist: ## archives, Debian packages and an image in dist/; ARCH=amd64,arm64 VERSION=1.2.3
+	GOOS= GOARCH= $(GO) run -C tools -buildvcs=false ./dist -arch '$(DIST_ARCH)' -version '$(DIST_VERSION)'
+
+reproducible: ## check that a second `make dist`, elsewhere and with an empty build cache, gives the same bytes
+	TEST_SLOW=1 TEST_COMPLETE=1 $(GO) test -count=1 -timeout 0 -v ./internal/proof/deploy -run TestReproducible -dist.full
 
 quick: ## format, vet and the short tests
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
@@ -20,7 +30,7 @@ quick: ## format, vet and the short tests
 check: ## gofmt, vet, staticcheck and go mod tidy, without changing files
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
-	for module in . browser examples/*; do \
+	for module in . browser tools examples/*; do \
 	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft
@@ -100,5 +110,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz bench compare module
+.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz bench compare module
 .DEFAULT_GOAL := help
