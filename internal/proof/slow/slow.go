@@ -12,6 +12,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -21,6 +23,8 @@ const (
 	slowVariable = "TEST_SLOW"
 	// completeVariable, if not empty, fails a test that lacks something. CI sets it.
 	completeVariable = "TEST_COMPLETE"
+	// optionalVariable lists, with commas, what may be missing even then.
+	optionalVariable = "TEST_OPTIONAL"
 	// notesVariable names a file that gets a line for each skipped test: the reason, a tab, the test.
 	notesVariable = "TEST_NOTES"
 )
@@ -48,7 +52,8 @@ func Needs(tb testing.TB, programs ...string) {
 // or "the git history". In CI it fails the test instead, so that CI leaves nothing out.
 func Lacks(tb testing.TB, what string) {
 	tb.Helper()
-	if os.Getenv(completeVariable) != "" {
+	optional := strings.Split(os.Getenv(optionalVariable), ",")
+	if os.Getenv(completeVariable) != "" && !slices.Contains(optional, what) {
 		tb.Fatalf("this test needs %s, and %s forbids leaving it out", what, completeVariable)
 	}
 	skip(tb, "missing "+what)

@@ -21,6 +21,10 @@ func TestOutcomes(t *testing.T) {
 	case "missing":
 		Needs(t, os.Args[0], "no-such-program")
 		return
+	case "optional":
+		t.Setenv(optionalVariable, "other,no-such-program")
+		Needs(t, "no-such-program")
+		return
 	}
 	for _, c := range []struct{ call, variable, outcome, notes string }{
 		{"only", "", "SKIP", "slow (make test-slow runs them)\tTestOutcomes\n"},
@@ -29,6 +33,7 @@ func TestOutcomes(t *testing.T) {
 		{"present", completeVariable, "PASS", ""},
 		{"missing", "", "SKIP", "missing no-such-program\tTestOutcomes\n"},
 		{"missing", completeVariable, "FAIL", ""},
+		{"optional", completeVariable, "SKIP", "missing no-such-program\tTestOutcomes\n"},
 	} {
 		path := filepath.Join(t.TempDir(), "notes")
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^TestOutcomes$")

@@ -51,7 +51,7 @@ suite_race() {
 		return
 	fi
 	without='raft|drystonetest|internal/(api|codec|etcdraft|exact|host|members|operation|replica'
-	without="$without|storage|storage/wal|tidy|proof/(contract|docs|e2e|explore|mutants|seeds|sim))"
+	without="$without|storage|storage/wal|tidy|proof/(contract|deploy|docs|e2e|explore|mutants|seeds|sim))"
 	# A program would wait a second before it ends, and the tests start hundreds.
 	export GORACE=atexit_sleep_ms=10
 	gotest -race $($GO list ./... | grep -vE "^$($GO list -m)/($without)\$") || result=1
