@@ -16,6 +16,12 @@ const (
 	HealthNeedsUpgrade  Health = "needs_upgrade"
 )
 
+// Healths lists every Health.
+var Healths = []Health{
+	HealthOK, HealthBootstrapping, HealthNoLeader, HealthDegraded, HealthDiskFull, HealthMemoryFull,
+	HealthDiskStalled, HealthQuarantined, HealthNeedsUpgrade,
+}
+
 // Status is what a node says of itself and of the cluster as it sees it.
 type Status struct {
 	Version        string            `json:"version"`

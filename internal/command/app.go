@@ -116,4 +116,6 @@ func (a *App) showCommand(address string) string {
 }
 
 // named replaces "drystone" with the application's name in the commands that text mentions.
-func (a *App) named(text string) string { return words.OfProgram(a.Name, text) }
+func (a *App) named(text string) string {
+	return words.OfProgram(a.Name, text, a.API.OperationNames()...)
+}

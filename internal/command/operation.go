@@ -54,9 +54,29 @@ func NewOperationCommand(g *Globals, d operation.Description) *cobra.Command {
 	return c
 }
 
+// yieldingCommands are built-in commands that release 0.2 did not have, so a service may have an
+// operation with one of these names. The operation keeps the name, and the built-in command is
+// always available as drystone.NAME.
+var yieldingCommands = []string{"backup", "restore", "recover", "cert", "token"}
+
+// qualifyCommands gives each yielding command its qualified name: as an alias, or as its only name
+// if an operation has the plain one.
+func (g *Globals) qualifyCommands(root *cobra.Command) {
+	for _, c := range root.Commands() {
+		switch name := c.Name(); {
+		case !slices.Contains(yieldingCommands, name):
+		case g.app.API.Operation(name) != nil:
+			c.Use = "drystone." + c.Use
+		default:
+			c.Aliases = append(c.Aliases, "drystone."+name)
+		}
+	}
+}
+
 // addOperations adds a subcommand for each operation of a service. It panics if an operation has
 // the name of another command, which is a programming error.
 func (g *Globals) addOperations(root *cobra.Command) {
+	g.qualifyCommands(root)
 	for _, d := range g.app.API.Operations {
 		for _, c := range root.Commands() {
 			if c.Name() == d.Name || c.HasAlias(d.Name) {

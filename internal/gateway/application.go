@@ -53,5 +53,14 @@ func (a *Application) renameCommands(message string) string {
 	if a.Name == "" {
 		return message
 	}
-	return words.OfProgram(a.Name, message)
+	return words.OfProgram(a.Name, message, a.OperationNames()...)
+}
+
+// OperationNames returns the names of a service's operations.
+func (a *Application) OperationNames() []string {
+	names := make([]string, len(a.Operations))
+	for i, op := range a.Operations {
+		names[i] = op.Name
+	}
+	return names
 }

@@ -140,8 +140,27 @@ func (c *Call) Fail(e *Error) {
 	c.Err = e
 }
 
-// Finish releases the memory that the call has reserved. Call it after sending the reply.
-func (c *Call) Finish() { c.claim.Release() }
+// Finish releases the memory that the call has reserved, and records the call in the node's
+// metrics. Call it once, after sending the reply.
+func (c *Call) Finish() {
+	c.claim.Release()
+	if observe, op := c.gateway.config.Observe, c.Operation; observe != nil && op != nil &&
+		op.Name != "" {
+		outcome, code := c.outcomeAndCode()
+		observe(op.Name, outcome, code, time.Since(c.arrived))
+	}
+}
+
+// outcomeAndCode returns the labels of a finished call. Both are empty for a successful read.
+func (c *Call) outcomeAndCode() (outcome, code string) {
+	switch {
+	case c.Err != nil:
+		return string(c.Err.Outcome), string(c.Err.Code)
+	case c.submitted:
+		return string(Applied), ""
+	}
+	return "", ""
+}
 
 // Publish sends an event about a finished call to the node's event hub. name is the stack, key or
 // decision that the call addressed, or "". Under load, only a sample of the calls is published.
@@ -151,12 +170,10 @@ func (c *Call) Publish(name string) {
 		return
 	}
 	r := events.Request{Operation: c.Operation.Name, Name: name, Index: c.Result.Index}
+	r.Outcome, r.Code = c.outcomeAndCode()
 	logIndex := uint64(0)
 	if c.submitted {
-		r.Outcome, logIndex = string(Applied), r.Index
-	}
-	if c.Err != nil {
-		r.Outcome, r.Code = string(c.Err.Outcome), string(c.Err.Code)
+		logIndex = r.Index
 	}
 	if hub.Answers(logIndex) {
 		r.ID, r.Replayed = c.id, c.Result.Replayed

@@ -32,6 +32,10 @@ type Config struct {
 	Events      *events.Hub    // receives an event for each request; may be nil
 	Warnings    *warning.Board // added to the node's status; may be nil
 
+	// Observe, if not nil, receives each finished call of a named operation, with the labels of its
+	// request event. It must not block.
+	Observe func(operation, outcome, code string, d time.Duration)
+
 	// MaxInflightBytes is the node's memory budget for all request bodies and replies in flight. If
 	// it is 0, DefaultBudgetBytes is used.
 	MaxInflightBytes int64

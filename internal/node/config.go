@@ -65,6 +65,10 @@ type Config struct {
 	// waits for it, so it must be quick; nil: nobody hears.
 	Trace func(raft.Event)
 
+	// ObserveFsync receives the duration of each write and sync of the log, and ObserveSnapshot that
+	// of each snapshot saved. They must not block, and may be nil.
+	ObserveFsync, ObserveSnapshot func(time.Duration)
+
 	Faults  bool           // Impose makes things go wrong on request
 	Witness faults.Witness // is told of that; nil: nobody is
 }
@@ -97,6 +101,12 @@ func (c *Config) setDefaults() error {
 	fill(&c.AdvertiseHTTP, c.HTTPListen)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.ObserveFsync == nil {
+		c.ObserveFsync = func(time.Duration) {}
+	}
+	if c.ObserveSnapshot == nil {
+		c.ObserveSnapshot = func(time.Duration) {}
 	}
 	if c.Election < 2*c.Heartbeat {
 		return fmt.Errorf("election timeout %v is less than twice the heartbeat interval %v: followers "+

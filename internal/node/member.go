@@ -165,5 +165,9 @@ func (n *member) publish(s *statemachine.State) {
 }
 
 func (n *member) observe() {
-	n.seen.Store(&observed{status: n.replica.Status(), staleMs: n.replica.StaleMs()})
+	s := n.replica.Status()
+	n.seen.Store(&observed{status: s, staleMs: n.replica.StaleMs()})
+	if term := uint64(s.Hard.CurrentTerm); s.Leader != 0 && n.leaderTerm.Swap(term) != term {
+		n.leaderChanges.Add(1)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -32,6 +33,9 @@ type Node struct {
 	pending pending
 	faults  *faults.Faults // nil without Config.Faults
 	aside   sync.WaitGroup // entering a cluster, and the end of a failure
+
+	leaderTerm    atomic.Uint64 // the last term in which this node knew the leader
+	leaderChanges atomic.Uint64
 
 	mu         sync.Mutex
 	peers      *transport.Transport // nil until it listens

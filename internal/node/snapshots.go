@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/host"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -23,6 +24,7 @@ func (a *applier) snapshotIfDue() {
 		return
 	}
 	n.running.Go(func() {
+		began := time.Now()
 		size, err := n.store.SaveSnapshot(meta, &untilStopped{content: frozen, stop: n.ctx.Done()})
 		if errors.Is(err, errClosed) {
 			return
@@ -35,6 +37,7 @@ func (a *applier) snapshotIfDue() {
 		space := n.diskSpace()
 		a.snapshots.with(func(s *host.Snapshots) { s.End(n.now(), size, err != nil, space) })
 		if err == nil {
+			n.config.ObserveSnapshot(time.Since(began))
 			n.config.Logger.Info("saved a snapshot", "index", meta.LastIncludedIndex, "bytes", size)
 			n.inbox.put(func(p *host.Events) { p.Saved = append(p.Saved, meta) })
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -57,6 +58,18 @@ func (n *Node) status() api.Status {
 		StalledMs: c.writer.stalledMs(), TimeoutMs: ms(n.config.DiskTimeout),
 	}
 	return v.Status()
+}
+
+// LeaderChanges returns the number of terms in which the node has known a leader since it started.
+func (n *Node) LeaderChanges() uint64 { return n.leaderChanges.Load() }
+
+// DiskFree returns the free bytes on the disk of the data directory, or -1 if they are unknown.
+func (n *Node) DiskFree() int64 {
+	free, err := n.dir.Free()
+	if err != nil || free == math.MaxInt64 {
+		return -1
+	}
+	return free
 }
 
 func ms(d time.Duration) uint64 { return uint64(d.Milliseconds()) }

@@ -85,7 +85,9 @@ func (w *writer) run() {
 func (w *writer) write(appends []raft.Append) error {
 	n := w.node
 	w.busy.Store(max(1, n.now()))
+	began := time.Now()
 	err := n.store.Write(appends)
+	n.config.ObserveFsync(time.Since(began))
 	w.busy.Store(0)
 	n.learnSpace(host.ForLog, err)
 	if err != nil {

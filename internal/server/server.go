@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/faults"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/metrics"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/sockets"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -74,6 +75,7 @@ type Server struct {
 	log     *slog.Logger
 
 	warnings *warning.Board
+	metrics  *metrics.Metrics
 
 	address string       // where the HTTP server listens
 	http    *http.Server // nil if the caller serves Handler itself
@@ -112,6 +114,8 @@ func Start(c Config) (*Server, error) {
 		warnings: warning.NewBoard(log),
 		loaded:   make(chan struct{}), done: make(chan struct{}),
 	}
+	s.metrics = metrics.New(s.sample)
+	c.Node.ObserveFsync, c.Node.ObserveSnapshot = s.metrics.ObserveFsync, s.metrics.ObserveSnapshot
 	c.Node.Engine, c.Node.Witness = s.events.Watcher().Watch(c.Node.Engine), s.events
 	if newMachine := c.Node.Machine; newMachine != nil {
 		c.Node.Machine = func() statemachine.Machine { // first called by Load, when s.gateway is set
@@ -131,13 +135,16 @@ func Start(c Config) (*Server, error) {
 	}
 	s.gateway = gateway.New(s.node, gateway.Config{
 		Application: c.Application, Version: c.Node.Version, Events: s.events,
+		Observe:          s.metrics.ObserveRequest,
 		MaxInflightBytes: c.Node.MaxInflight, MemoryLow: c.MemoryLow, Warnings: s.warnings,
 	})
 	tokens.follow(s.done)
 	s.api = web.New(s.gateway, web.Config{
 		Hosts:  append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
 		Logger: log, Routes: c.Routes, Faults: s.node, Process: c.Process,
+		Metrics: s.metrics.Text,
 	})
+	s.declareRequests()
 	served := make(chan error, 1)
 	if listener != nil {
 		s.http = web.NewServer(s.api, log)

@@ -24,6 +24,9 @@ type Config struct {
 	Logger *slog.Logger // defaults to slog.Default()
 	Routes func(*API)   // adds the application's own routes; may be nil
 
+	// Metrics returns the Prometheus text for /metrics. If it is nil, that text is empty.
+	Metrics func() []byte
+
 	Faults  FaultInjector      // serves /v1/faults; if nil, those routes do not exist
 	Process faults.ProcessFunc // kills, pauses or starts a node's process; may be nil
 	Others  http.RoundTripper  // sends requests to other nodes; defaults to httpclient.Direct
@@ -40,6 +43,8 @@ type API struct {
 	hosts   map[string]bool
 	origins *http.CrossOriginProtection
 	routes  router
+
+	operations []*operation.Description // of all routes, but for the placeholders
 
 	documents    []func() []byte // generate the application's parts of /openapi.json
 	formatStored StoredFormatter
@@ -95,8 +100,14 @@ func (a *API) Gateway() *gateway.Gateway { return a.gateway }
 // Handle panics if the route exists. Call it before the first request.
 func (a *API) Handle(route string, op *operation.Description, h Handler) *Route {
 	method, pattern, _ := strings.Cut(route, " ")
+	if op.Name != "" {
+		a.operations = append(a.operations, op)
+	}
 	return a.routes.add(method, pattern, endpoint{op, h})
 }
+
+// Operations returns the named operations that the API serves, once for each of their routes.
+func (a *API) Operations() []*operation.Description { return a.operations }
 
 // ServeHTTP serves one request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -114,6 +125,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	e, ok := route.endpoint(r.Method)
+	x.Call.Operation = e.operation
 	if !x.isAuthenticated() && (!ok || e.operation.RequiredRole() > operation.Anyone) {
 		x.failUnauthenticated()
 		return
@@ -128,7 +140,6 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			words.Quote(x.path), words.Quote(r.Method), route.allow[0])
 		return
 	}
-	x.Call.Operation = e.operation
 	if x.Check(x.Call.Precheck(r.Context())) && x.checkWriteHeaders(route) {
 		e.handler(x)
 	}

@@ -62,6 +62,7 @@ var samples = map[string][]string{
 	"storeFaultReply":        faultReplySamples,
 	"status":                 {"GET /v1/status", "GET /v1/status?applied=99"},
 	"events":                 {"GET /v1/events?local=1", "GET /v1/events?past_ms=-1"},
+	"metrics":                {"GET /metrics"},
 	"livez":                  {"GET /livez"},
 	"readyz":                 {"GET /readyz"},
 	"openapi":                {"GET /openapi.json"},

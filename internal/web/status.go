@@ -8,6 +8,7 @@ import (
 
 func (a *API) addStatus() {
 	a.Handle("GET /v1/status", monitor, showStatus)
+	a.Handle("GET /metrics", monitor, showMetrics)
 	a.Handle("GET /livez", public, sendOK)
 	a.Handle("GET /readyz", public, func(x *Exchange) {
 		if x.Check(a.gateway.CheckReady(x.r.Context())) {
@@ -19,6 +20,17 @@ func (a *API) addStatus() {
 // sendOK answers a health check with "ok". /livez always does so, whatever the cluster's state,
 // because restarting a node whose peers are down would only make things worse.
 func sendOK(x *Exchange) { x.Send(http.StatusOK, TextType, []byte("ok\n")) }
+
+// metricsType is the media type of the Prometheus text format.
+var metricsType = []string{"text/plain; version=0.0.4; charset=utf-8"}
+
+func showMetrics(x *Exchange) {
+	var text []byte
+	if metrics := x.api.config.Metrics; metrics != nil {
+		text = metrics()
+	}
+	x.Send(http.StatusOK, metricsType, text)
+}
 
 // showStatus sends the node's status. With ?applied=N, it first waits until the node has applied
 // log index N.

@@ -1,0 +1,313 @@
+# promtool test rules deploy/alerts_test.yml
+#
+# For each alert, the first test has an hour of samples on which it fires, and the second has similar
+# samples on which it must not.
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="a",job="drystone"}', values: 0x60}
+    alert_rule_test:
+      - alertname: DrystoneNodeDown
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "a does not answer scrapes"
+              runbook_url: docs/operate.md#drystonenodedown
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="a",job="drystone"}', values: 1x58 0 0}
+    alert_rule_test:
+      - {alertname: DrystoneNodeDown, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_has_leader{instance="a",job="drystone"}', values: 0x60}
+    alert_rule_test:
+      - alertname: DrystoneNoLeader
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, job: drystone}
+            exp_annotations:
+              summary: "a has no leader, and rejects writes"
+              runbook_url: docs/operate.md#drystonenoleader
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_has_leader{instance="a",job="drystone"}', values: 1x59 0}
+    alert_rule_test:
+      - {alertname: DrystoneNoLeader, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_voters_reachable{instance="a",job="drystone"}', values: 2x60}
+      - {series: 'drystone_voters{instance="a",job="drystone"}', values: 3x60}
+      - {series: 'drystone_is_leader{instance="a",job="drystone"}', values: 1x60}
+    alert_rule_test:
+      - alertname: DrystoneVoterUnreachable
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "The leader a reaches only 2 voters"
+              runbook_url: docs/operate.md#drystonevoterunreachable
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_voters_reachable{instance="a",job="drystone"}', values: 3x60}
+      - {series: 'drystone_voters{instance="a",job="drystone"}', values: 3x60}
+      - {series: 'drystone_is_leader{instance="a",job="drystone"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: DrystoneVoterUnreachable, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_leader_changes_total{instance="a",job="drystone"}', values: 0+1x60}
+    alert_rule_test:
+      - alertname: DrystoneFrequentElections
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "a has seen more than 5 elections in 15 minutes"
+              runbook_url: docs/operate.md#drystonefrequentelections
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_leader_changes_total{instance="a",job="drystone"}', values: 1x49 4x10}
+    alert_rule_test:
+      - {alertname: DrystoneFrequentElections, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_peer_lag_entries{instance="a",job="drystone",peer="2"}', values: 5000x60}
+    alert_rule_test:
+      - alertname: DrystoneFollowerLagging
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone, peer: "2"}
+            exp_annotations:
+              summary: "Node 2 stays more than 1000 log entries behind"
+              runbook_url: docs/operate.md#drystonefollowerlagging
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_peer_lag_entries{instance="a",job="drystone",peer="2"}', values: 3x58 5000 5000}
+    alert_rule_test:
+      - {alertname: DrystoneFollowerLagging, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_requests_total{instance="a",job="drystone",operation="push",outcome="unknown",code="outcome_unknown"}', values: 0+5x60}
+      - {series: 'drystone_requests_total{instance="a",job="drystone",operation="push",outcome="applied"}', values: 0+100x60}
+    alert_rule_test:
+      - alertname: DrystoneUnknownOutcomes
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "More than 1% of the requests to a end with an unknown outcome"
+              runbook_url: docs/operate.md#drystoneunknownoutcomes
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_requests_total{instance="a",job="drystone",operation="push",outcome="unknown",code="outcome_unknown"}', values: 0+5x60}
+      - {series: 'drystone_requests_total{instance="a",job="drystone",operation="push",outcome="applied"}', values: 0+1000x60}
+    alert_rule_test:
+      - {alertname: DrystoneUnknownOutcomes, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_health{instance="a",job="drystone",state="quarantined"}', values: 1x60}
+    alert_rule_test:
+      - alertname: DrystoneQuarantined
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, job: drystone, state: quarantined}
+            exp_annotations:
+              summary: "a is excluded from its cluster"
+              runbook_url: docs/operate.md#drystonequarantined
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_health{instance="a",job="drystone",state="ok"}', values: 1x60}
+      - {series: 'drystone_health{instance="a",job="drystone",state="quarantined"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: DrystoneQuarantined, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_repairs_total{instance="a",job="drystone"}', values: 1x60}
+      - {series: 'process_start_time_seconds{instance="a",job="drystone"}', values: 0x60}
+    alert_rule_test:
+      - alertname: DrystoneRepaired
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "a has repaired a damaged data directory"
+              runbook_url: docs/operate.md#drystonerepaired
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_repairs_total{instance="a",job="drystone"}', values: 0x60}
+      - {series: 'process_start_time_seconds{instance="a",job="drystone"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: DrystoneRepaired, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_data_bytes{instance="a",job="drystone"}', values: 90x60}
+      - {series: 'drystone_max_data_bytes{instance="a",job="drystone"}', values: 100x60}
+    alert_rule_test:
+      - alertname: DrystoneDataNearQuota
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "The data on a takes more than 80% of max_data_bytes"
+              runbook_url: docs/operate.md#drystonedatanearquota
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_data_bytes{instance="a",job="drystone"}', values: 90x60}
+      - {series: 'drystone_max_data_bytes{instance="a",job="drystone"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: DrystoneDataNearQuota, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_health{instance="a",job="drystone",state="memory_full"}', values: 1x60}
+    alert_rule_test:
+      - alertname: DrystoneMemoryFull
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, job: drystone, state: memory_full}
+            exp_annotations:
+              summary: "a rejects writes that add data"
+              runbook_url: docs/operate.md#drystonememoryfull
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_health{instance="a",job="drystone",state="memory_full"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: DrystoneMemoryFull, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_requests_bytes{instance="a",job="drystone"}', values: 90x60}
+      - {series: 'drystone_max_requests_bytes{instance="a",job="drystone"}', values: 100x60}
+    alert_rule_test:
+      - alertname: DrystoneDeduplicationTableFilling
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "The deduplication table on a is more than 80% full"
+              runbook_url: docs/operate.md#drystonededuplicationtablefilling
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_requests_bytes{instance="a",job="drystone"}', values: 50x60}
+      - {series: 'drystone_max_requests_bytes{instance="a",job="drystone"}', values: 100x60}
+    alert_rule_test:
+      - {alertname: DrystoneDeduplicationTableFilling, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_disk_free_bytes{instance="a",job="drystone"}', values: 1000000000x60}
+      - {series: 'drystone_data_bytes{instance="a",job="drystone"}', values: 400000000x60}
+    alert_rule_test:
+      - alertname: DrystoneDiskLow
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "a has little free disk space for its next snapshots"
+              runbook_url: docs/operate.md#drystonedisklow
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_disk_free_bytes{instance="a",job="drystone"}', values: 1000000000x60}
+      - {series: 'drystone_data_bytes{instance="a",job="drystone"}', values: 1000x60}
+    alert_rule_test:
+      - {alertname: DrystoneDiskLow, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_health{instance="a",job="drystone",state="disk_full"}', values: 1x60}
+    alert_rule_test:
+      - alertname: DrystoneDiskFull
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, job: drystone, state: disk_full}
+            exp_annotations:
+              summary: "The disk of a is full"
+              runbook_url: docs/operate.md#drystonediskfull
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_health{instance="a",job="drystone",state="disk_full"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: DrystoneDiskFull, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_wal_fsync_duration_seconds_bucket{instance="a",job="drystone",le="0.25"}', values: 0+90x60}
+      - {series: 'drystone_wal_fsync_duration_seconds_bucket{instance="a",job="drystone",le="1"}', values: 0+100x60}
+      - {series: 'drystone_wal_fsync_duration_seconds_bucket{instance="a",job="drystone",le="+Inf"}', values: 0+100x60}
+    alert_rule_test:
+      - alertname: DrystoneDiskSlow
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "Log writes on a are slow or stalled"
+              runbook_url: docs/operate.md#drystonediskslow
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_wal_fsync_duration_seconds_bucket{instance="a",job="drystone",le="0.25"}', values: 0+100x60}
+      - {series: 'drystone_wal_fsync_duration_seconds_bucket{instance="a",job="drystone",le="+Inf"}', values: 0+100x60}
+    alert_rule_test:
+      - {alertname: DrystoneDiskSlow, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_backup_last_success_timestamp_seconds{instance="a",job="drystone"}', values: 60x60}
+    alert_rule_test:
+      - alertname: DrystoneBackupStale
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "The backup folder of a is more than 10 minutes behind"
+              runbook_url: docs/operate.md#drystonebackupstale
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_backup_last_success_timestamp_seconds{instance="a",job="drystone"}', values: 0+60x60}
+    alert_rule_test:
+      - {alertname: DrystoneBackupStale, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_certificate_expiry_timestamp_seconds{instance="a",job="drystone",use="ca"}', values: 2592000x60}
+      - {series: 'drystone_certificate_expiry_timestamp_seconds{instance="a",job="drystone",use="peer"}', values: 2592000x60}
+    alert_rule_test:
+      - alertname: DrystoneCertificateExpiring
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone, use: ca}
+            exp_annotations:
+              summary: "The ca certificate of a expires soon"
+              runbook_url: docs/operate.md#drystonecertificateexpiring
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_certificate_expiry_timestamp_seconds{instance="a",job="drystone",use="http"}', values: 5184000x60}
+    alert_rule_test:
+      - {alertname: DrystoneCertificateExpiring, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_plain_requests_total{instance="a",job="drystone"}', values: 0+1x60}
+    alert_rule_test:
+      - alertname: DrystonePlainRequests
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone}
+            exp_annotations:
+              summary: "a still serves requests without TLS or a token"
+              runbook_url: docs/operate.md#drystoneplainrequests
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_plain_requests_total{instance="a",job="drystone"}', values: 7x60}
+    alert_rule_test:
+      - {alertname: DrystonePlainRequests, eval_time: 1h, exp_alerts: []}

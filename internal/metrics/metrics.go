@@ -1,0 +1,75 @@
+// Package metrics exports a node's Prometheus metrics. Counters and histograms of requests and disk
+// writes are updated as things happen; gauges are read from the node's status at each scrape.
+//
+// Each node has its own registry, so one process can run several nodes.
+package metrics
+
+import (
+	"bytes"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/common/expfmt"
+)
+
+const prefix = "drystone_"
+
+// latencyBuckets are the histogram bounds for requests and log writes, in seconds. The last is the
+// longest timeout of a request.
+var latencyBuckets = []float64{
+	.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 10, 60,
+}
+
+// Metrics holds the metrics of one node. It is safe for concurrent use.
+type Metrics struct {
+	requests  *requests
+	fsyncs    prometheus.Histogram
+	snapshots prometheus.Histogram
+
+	scraping sync.Mutex // one scrape at a time, so that many at once cannot take every core
+	registry *prometheus.Registry
+}
+
+// New returns the metrics of a node. sample is called at each scrape, and must not wait for the
+// cluster.
+func New(sample func() Sample) *Metrics {
+	m := &Metrics{
+		requests: newRequests(),
+		fsyncs: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: prefix + "wal_fsync_duration_seconds", Buckets: latencyBuckets,
+			Help: "Time to write and sync one group of log records.",
+		}),
+		snapshots: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: prefix + "snapshot_duration_seconds", Buckets: prometheus.ExponentialBuckets(.01, 2, 16),
+			Help: "Time to save a snapshot of the state.",
+		}),
+		registry: prometheus.NewRegistry(),
+	}
+	m.registry.MustRegister(
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		m.requests.total, m.requests.duration, m.fsyncs, m.snapshots, sampler(sample),
+	)
+	return m
+}
+
+// ObserveFsync records the duration of one write and sync of the log.
+func (m *Metrics) ObserveFsync(d time.Duration) { m.fsyncs.Observe(d.Seconds()) }
+
+// ObserveSnapshot records how long it took to save a snapshot.
+func (m *Metrics) ObserveSnapshot(d time.Duration) { m.snapshots.Observe(d.Seconds()) }
+
+// Text returns all metrics in the Prometheus text format.
+func (m *Metrics) Text() []byte {
+	m.scraping.Lock()
+	defer m.scraping.Unlock()
+	// If a collector fails, as that of the process does without file descriptors, Gather still returns
+	// the other metrics, and they are needed most then.
+	families, _ := m.registry.Gather()
+	var text bytes.Buffer
+	for _, family := range families {
+		_, _ = expfmt.MetricFamilyToText(&text, family) // writing to a buffer cannot fail
+	}
+	return text.Bytes()
+}

@@ -1,0 +1,26 @@
+package server
+
+import (
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/metrics"
+)
+
+// sample reads the node's state for a scrape of its metrics.
+func (s *Server) sample() metrics.Sample {
+	status, _ := s.gateway.LocalStatus()
+	return metrics.Sample{
+		Status: status, DiskFreeBytes: s.node.DiskFree(), Connections: s.conns.Usage().Open,
+		LeaderChanges: s.node.LeaderChanges(),
+	}
+}
+
+// declareRequests creates the request metrics of every operation that the node serves.
+func (s *Server) declareRequests() {
+	for _, op := range s.api.Operations() {
+		outcome := gateway.Applied
+		if op.Read {
+			outcome = ""
+		}
+		s.metrics.DeclareRequest(op.Name, string(outcome))
+	}
+}
