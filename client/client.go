@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -33,6 +34,12 @@ type Options struct {
 	// empty, the client adopts the ID of the first node that responds.
 	Cluster string
 	Token   string // sent as a bearer token; "" for none
+	// TLS configures connections to https endpoints: RootCAs for the cluster's ca.pem, Certificates
+	// for a client certificate. If it is not nil, an endpoint without a scheme and the default
+	// endpoints use https, and the client never sends Token without TLS: New refuses an http://
+	// endpoint if Token is set. TLS replaces the TLS configuration of HTTP's transport, which must
+	// then be nil or an *http.Transport.
+	TLS *tls.Config
 	// Timeout limits a call, including all its retries. The call's context can end it earlier. Zero
 	// means DefaultTimeout; a negative value is an error.
 	Timeout time.Duration
@@ -57,7 +64,7 @@ type Client struct {
 }
 
 // New returns a client, which connects when it is first used. It returns an error if an endpoint is
-// not a valid address or the timeout is negative.
+// not a valid address, the timeout is negative, or an option contradicts Options.TLS.
 func New(o Options) (*Client, error) {
 	c := &Client{token: o.Token, timeout: o.Timeout, keepReplies: o.KeepReplies}
 	if c.timeout < 0 {
@@ -66,21 +73,48 @@ func New(o Options) (*Client, error) {
 	if c.timeout == 0 {
 		c.timeout = DefaultTimeout
 	}
-	if len(o.Endpoints) == 0 {
-		o.Endpoints = DefaultEndpoints
-	}
 	c.pool.fixed, c.pool.cluster = o.Fixed, o.Cluster
-	for _, e := range o.Endpoints {
+	for _, e := range o.endpoints() {
 		normal, err := normalEndpoint(e)
 		if err != nil {
 			return nil, err
 		}
+		secure := strings.HasPrefix(normal, "https://")
+		if o.Token != "" && o.TLS != nil && !secure {
+			return nil, fmt.Errorf("the endpoint %s has no TLS, but Options.Token is meant for TLS "+
+				"because Options.TLS is set: use https:// or host:port", normal)
+		}
+		c.pool.tlsOnly = c.pool.tlsOnly || o.Token != "" && secure
 		if !slices.Contains(c.pool.urls(), normal) {
 			c.pool.all = append(c.pool.all, &endpoint{url: normal, given: true})
 		}
 	}
 	c.http = newHTTP(o.HTTP)
+	if o.TLS != nil {
+		t, ok := c.http.Transport.(*http.Transport)
+		if !ok {
+			return nil, errors.New("Options.TLS requires that the transport of Options.HTTP is nil or " +
+				"an *http.Transport")
+		}
+		t.TLSClientConfig = o.TLS.Clone()
+	}
 	return c, nil
+}
+
+// endpoints returns Endpoints or their default, with https as the default scheme if TLS is set.
+func (o *Options) endpoints() (all []string) {
+	all = slices.Clone(o.Endpoints)
+	if len(all) == 0 {
+		for _, e := range DefaultEndpoints {
+			all = append(all, strings.TrimPrefix(e, "http://"))
+		}
+	}
+	for i, e := range all {
+		if o.TLS != nil && !strings.Contains(e, "://") {
+			all[i] = "https://" + strings.TrimSpace(e)
+		}
+	}
+	return all
 }
 
 func normalEndpoint(e string) (string, error) {

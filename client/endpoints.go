@@ -39,6 +39,7 @@ type pool struct {
 	all     []*endpoint // the given ones first, in their order
 	current *endpoint   // the one that answered last
 	fixed   bool        // ignore the addresses that the cluster names
+	tlsOnly bool        // the token is meant for TLS, so discovered endpoints must use it
 	cluster string      // its id; "" until the first node has answered
 	applied uint64      // the applied index of the node that named the members: how new they are
 
@@ -242,6 +243,9 @@ func (p *pool) learn(e *endpoint, s *Status) *Error {
 	if !p.fixed && s.Health != "quarantined" && s.Applied >= p.applied {
 		p.applied = s.Applied
 		scheme, _, _ := strings.Cut(e.url, "://")
+		if p.tlsOnly {
+			scheme = "https"
+		}
 		p.follow(scheme, s.Members)
 	}
 	if (s.Health == codeNoLeader || s.Health == codeQuarantined) && len(p.all) > 1 {

@@ -13,6 +13,8 @@ import (
 	"syscall"
 )
 
+const codeTLSRequired = "tls_required"
+
 // errorOf returns the Error of a reply with an error status.
 func errorOf(endpoint string, status int, header http.Header, body []byte) *Error {
 	e := &Error{}
@@ -24,6 +26,7 @@ func errorOf(endpoint string, status int, header http.Header, body []byte) *Erro
 	if e.Code == CodeNotDrystone { // a proxy asks for the pause; the nodes may be back much earlier
 		e.retryAfter = min(e.retryAfter, lastRest)
 	}
+	e.hopeless = e.Code == codeTLSRequired // at this node; another may still take plain requests
 	e.Replayed, e.Op = isReplay(header), metaOf(header).Op
 	return e
 }
@@ -57,6 +60,10 @@ func unreached(endpoint string, sent bool, err error) *Error {
 		Next: "Check that the nodes are running (drystone dev status) and that the endpoints are " +
 			"correct.",
 	}
+	if errors.As(err, new(*tls.CertificateVerificationError)) || certificateAlert(err) != "" {
+		e.Next = "Check Options.TLS: RootCAs must have the cluster's CA, and a node with --client-ca " +
+			"requires Certificates. The endpoint's host must be a name of the node (--hostname)."
+	}
 	if sent {
 		e.Code, e.Title, e.Outcome = CodeNoAnswer, "No response", OutcomeUnknown
 		e.Next = "Retry the request."
@@ -69,8 +76,18 @@ func unreached(endpoint string, sent bool, err error) *Error {
 func hopeless(err error) bool {
 	var certificate *tls.CertificateVerificationError
 	var record tls.RecordHeaderError
-	return errors.As(err, &certificate) || errors.As(err, &record) ||
+	return errors.As(err, &certificate) || errors.As(err, &record) || certificateAlert(err) != "" ||
 		errors.Is(err, http.ErrSchemeMismatch) || errors.Is(err, http.ErrServerClosed)
+}
+
+// certificateAlert returns the TLS alert with which a server has refused the client's certificate,
+// or "" for any other error.
+func certificateAlert(err error) string {
+	var op *net.OpError
+	if errors.As(err, &op) && op.Op == "remote error" && strings.Contains(op.Error(), "certificate") {
+		return strings.TrimPrefix(op.Err.Error(), "tls: ")
+	}
+	return ""
 }
 
 // inWords translates what the network says.
@@ -86,7 +103,12 @@ func inWords(err error) string {
 	case errors.As(err, &dns):
 		return "has a host name that cannot be resolved"
 	case errors.As(err, &certificate):
-		return "presented an untrusted certificate: " + certificate.Err.Error()
+		return "presented an untrusted certificate: " +
+			strings.TrimPrefix(certificate.Err.Error(), "x509: ")
+	case certificateAlert(err) == "certificate required":
+		return "requires a client certificate"
+	case certificateAlert(err) != "":
+		return "refused the client certificate: " + certificateAlert(err)
 	case errors.As(err, &record), errors.Is(err, http.ErrSchemeMismatch):
 		return "does not speak TLS: try http:// instead of https://"
 	case errors.As(err, &alert):

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"maps"
@@ -45,13 +47,21 @@ If bench runs on the same machine as the nodes, it competes with them for CPU.`,
 			case o.WarmUp < 0 || o.WarmUp > time.Hour:
 				return command.Usagef("--warm-up %v: must be from 0s to 1h", o.WarmUp)
 			}
+			credentials, err := g.Credentials()
+			if err != nil {
+				return err
+			}
+			scheme, _, _ := strings.Cut(g.Servers()[0], "://")
 			for _, url := range g.Servers() {
-				address, ok := strings.CutPrefix(url, "http://")
+				address, ok := strings.CutPrefix(url, scheme+"://")
 				if !ok || strings.Contains(address, "/") {
 					return command.Usagef("--endpoints %s: bench connects directly to nodes, so use host:port",
 						url)
 				}
 				o.Endpoints = append(o.Endpoints, address)
+			}
+			if scheme == "https" {
+				o.TLS = cmp.Or(credentials.TLS, &tls.Config{})
 			}
 			o.Token, o.Timeout = g.Token, g.Timeout
 			return runBench(g, o, c.OutOrStdout(), c.ErrOrStderr())

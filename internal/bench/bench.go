@@ -8,6 +8,7 @@ package bench
 import (
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -19,6 +20,7 @@ import (
 type Options struct {
 	Endpoints   []string // host:port; connections take them in turn
 	Token       string
+	TLS         *tls.Config // nil for plain HTTP
 	Connections int
 	ValueBytes  int
 	Keyed       bool // each request has an idempotency key of its own
@@ -60,14 +62,14 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	workers := make([]*worker, o.Connections)
 	for i := range workers {
 		workers[i] = &worker{
-			address: o.Endpoints[i%len(o.Endpoints)], begin: begin, end: end, give: give,
+			address: o.Endpoints[i%len(o.Endpoints)], tls: o.TLS, begin: begin, end: end, give: give,
 			errors: map[string]int{}, requests: []*request{pushRequest(o, stack, i)},
 		}
 		if o.Pops {
 			workers[i].requests = append(workers[i].requests, popRequest(o, stack, i))
 		}
 	}
-	c, err := connect(ctx, workers[0].address, give)
+	c, err := connect(ctx, workers[0].address, o.TLS, give)
 	if err != nil {
 		return nil, err
 	}
@@ -87,6 +89,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 // worker is one connection.
 type worker struct {
 	address          string
+	tls              *tls.Config
 	begin, end, give time.Time // of the measurement; give is when to give up
 	requests         []*request
 	errors           map[string]int
@@ -102,7 +105,7 @@ func (w *worker) run(ctx context.Context) {
 
 // connection sends requests until the end, or until the connection fails: then it returns a code.
 func (w *worker) connection(ctx context.Context) string {
-	c, err := connect(ctx, w.address, w.give)
+	c, err := connect(ctx, w.address, w.tls, w.give)
 	if err != nil {
 		return "no_connection"
 	}
@@ -144,9 +147,15 @@ func (w *worker) fail(ctx context.Context, code string) {
 }
 
 // connect dials. It sets one deadline for the whole life of the connection, which costs least.
-func connect(ctx context.Context, address string, give time.Time) (net.Conn, error) {
-	d := net.Dialer{Timeout: grace}
-	c, err := d.DialContext(ctx, "tcp", address)
+func connect(ctx context.Context, address string, config *tls.Config, give time.Time) (
+	net.Conn, error,
+) {
+	d := &net.Dialer{Timeout: grace}
+	dial := d.DialContext
+	if config != nil {
+		dial = (&tls.Dialer{NetDialer: d, Config: config}).DialContext
+	}
+	c, err := dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +164,8 @@ func connect(ctx context.Context, address string, give time.Time) (net.Conn, err
 
 // remove deletes the stack: a cluster keeps what it holds in memory.
 func remove(o Options, stack string) error {
-	c, err := connect(context.Background(), o.Endpoints[0], time.Now().Add(o.Timeout+grace))
+	give := time.Now().Add(o.Timeout + grace)
+	c, err := connect(context.Background(), o.Endpoints[0], o.TLS, give)
 	if err != nil {
 		return fmt.Errorf("cannot delete the temporary stack %s: %w", stack, err)
 	}

@@ -31,11 +31,9 @@ import (
 // reply that the cluster stores under a generated idempotency key.
 func (g *Globals) Call(c *cobra.Command, do func(context.Context, *client.Client) error) error {
 	g.warnOfEmptyVariables(c)
-	options := clientOptions(g.Servers(), g.Token, g.Timeout)
-	options.KeepReplies = true
-	cl, err := client.New(options)
+	cl, err := g.newClient(g.Timeout)
 	if err != nil {
-		return Usagef("invalid --endpoints: %v", err)
+		return err
 	}
 	defer cl.Close()
 	ctx, stop := interruptible()
@@ -153,8 +151,12 @@ func (g *Globals) callFailure(err error) error {
 		f.Status = ExitUnknown
 		g.explainUnknown(e, f)
 	}
-	g.addProxyHint(e, f)
-	g.addDevClusterHint(e, f)
+	if advice := g.adviseTLS(e); advice != "" && f.Status != ExitUnknown {
+		f.Next = advice
+	} else {
+		g.addProxyHint(e, f)
+		g.addDevClusterHint(e, f)
+	}
 	if g.JSON {
 		if f.Next != "" {
 			e.Next = f.Next
@@ -212,19 +214,20 @@ func (g *Globals) fenceCommand(id string) string {
 	return strings.Join(append(args, words.Shell(id)), " ")
 }
 
-// command returns the program's name with the --endpoints in use, as the start of a suggested
-// command line.
+// command returns the program's name with the --endpoints and TLS flags in use, as the start of a
+// suggested command line.
 func (g *Globals) command() string {
 	if len(g.endpoints) == 0 {
-		return program()
+		return program() + g.tls.flags
 	}
-	return program() + " --endpoints " + words.Shell(strings.Join(g.endpoints, ","))
+	return program() + g.tls.flags + " --endpoints " +
+		words.Shell(strings.Join(g.endpoints, ","))
 }
 
 // maxValueBytes returns the cluster's limit on the size of a value. If no node responds within a
 // second, it returns the highest limit that a cluster can have.
 func (g *Globals) maxValueBytes() int64 {
-	cl, err := client.New(clientOptions(g.Servers(), g.Token, min(g.Timeout, time.Second)))
+	cl, err := g.newClient(min(g.Timeout, time.Second))
 	if err != nil {
 		return node.MaxValueBytes
 	}

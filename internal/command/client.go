@@ -15,20 +15,33 @@ import (
 )
 
 // clientOptions returns the options for every client that the command line creates.
-func clientOptions(endpoints []string, token string, timeout time.Duration) client.Options {
+func clientOptions(
+	endpoints []string, c httpclient.Credentials, timeout time.Duration,
+) client.Options {
 	return client.Options{
-		Endpoints: endpoints, Token: token, Timeout: timeout, HTTP: httpclient.Default,
+		Endpoints: endpoints, Token: c.Token, TLS: c.TLS, Timeout: timeout, HTTP: httpclient.Default,
 	}
+}
+
+// newClient returns a client for Servers. It keeps large replies until FreeReplies is called.
+func (g *Globals) newClient(timeout time.Duration) (*client.Client, error) {
+	credentials, err := g.Credentials()
+	if err != nil {
+		return nil, err
+	}
+	options := clientOptions(g.Servers(), credentials, timeout)
+	options.KeepReplies = true
+	cl, err := client.New(options)
+	if err != nil {
+		return nil, Usagef("invalid --endpoints: %v", err)
+	}
+	return cl, nil
 }
 
 // describeProxy reports the proxy for the first of the nodes that is reached through one, and how
 // to bypass it for all of them. It returns "" if no proxy applies. A machine-wide proxy variable
 // is rarely meant for a cluster.
 func describeProxy(nodes []string) (hint, next string) {
-	variable := "HTTP_PROXY"
-	if os.Getenv(variable) == "" {
-		variable = "http_proxy"
-	}
 	var hosts []string
 	for _, node := range nodes {
 		r, err := http.NewRequest(http.MethodGet, node, nil)
@@ -41,6 +54,10 @@ func describeProxy(nodes []string) (hint, next string) {
 		}
 		if host := r.URL.Hostname(); !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)
+		}
+		variable := strings.ToUpper(r.URL.Scheme) + "_PROXY"
+		if os.Getenv(variable) == "" {
+			variable = strings.ToLower(variable)
 		}
 		switch {
 		case hint != "":

@@ -136,7 +136,7 @@ func (g *Globals) Names(
 		if len(args) > 0 || g.check(c) != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		cl, err := client.New(clientOptions(g.Servers(), g.Token, completionTimeout))
+		cl, err := g.newClient(completionTimeout)
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}

@@ -30,7 +30,7 @@ type sources map[string]source
 func (s sources) rank(name string) int { return int(s[name]) }
 
 // clientSettings are read by the client commands, and no settings of a node.
-var clientSettings = []string{"endpoints", "token", "timeout"}
+var clientSettings = []string{"endpoints", "token", "timeout", "ca", "client-cert"}
 
 // serviceVariable matches the variables that Kubernetes sets in every container for a service whose
 // name begins with that of the program, behind that name. Its …_PORT has the name of a setting, and

@@ -141,8 +141,10 @@ func TestPlanAddresses(t *testing.T) {
 			t.Errorf("%v: %v", c.args, err)
 			continue
 		}
+		c.want.tls = &f.tls
 		same := cmp.Comparer(func(a, b *App) bool { return a == b })
-		if diff := cmp.Diff(c.want, *got, cmp.AllowUnexported(servePlan{}), same); diff != "" {
+		if diff := cmp.Diff(c.want, *got, cmp.AllowUnexported(servePlan{}, tlsFlags{}),
+			same); diff != "" {
 			t.Errorf("%v: %s", c.args, diff)
 		}
 	}

@@ -115,7 +115,7 @@ func FuzzConfig(f *testing.F) {
 			environ = append(environ, app.env(name)+"="+value)
 		}
 		again, q, _, err := serving("", environ)
-		if err != nil || !reflect.DeepEqual(p, q) || *flags != *again {
+		if err != nil || !reflect.DeepEqual(p, q) || !reflect.DeepEqual(flags, again) {
 			t.Errorf("%q: %+v %+v, and of %q: %+v %+v %v", text, flags, p, environ, again, q, err)
 		}
 	})

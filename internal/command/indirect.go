@@ -47,6 +47,7 @@ func (o *clusterView) askIndirectly(ctx context.Context, g *Globals) {
 // askAgain refreshes the status of each node that has answered. An address that no member
 // advertises may be a load balancer, so it is asked until each member has had its turn.
 func (o *clusterView) askAgain(ctx context.Context, g *Globals) {
+	credentials, _ := g.Credentials() // a node has answered, so they are valid
 	for _, answered := range slices.Clone(o.Nodes) {
 		if answered.Status == nil {
 			continue
@@ -56,7 +57,7 @@ func (o *clusterView) askAgain(ctx context.Context, g *Globals) {
 			attempts = 1
 		}
 		for ; attempts > 0 && o.hasUnreachedMembers(); attempts-- {
-			v := fetchNode(ctx, answered.baseURL(), g.Token)
+			v := fetchNode(ctx, answered.baseURL(), credentials)
 			at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.ID == v.ID })
 			if v.Status == nil || at < 0 {
 				break

@@ -19,7 +19,12 @@ func (o *clusterView) fetchMembers(ctx context.Context, g *Globals, read client.
 ) {
 	best := o.bestStatus()
 	at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.Status == best })
-	options := clientOptions([]string{o.Nodes[at].HTTP}, g.Token, httpclient.StatusTimeout)
+	credentials, err := g.Credentials()
+	if err != nil {
+		return client.Members{}, err
+	}
+	url := memberURL(o.Nodes[at].HTTP, "http")
+	options := clientOptions([]string{url}, credentials, httpclient.StatusTimeout)
 	options.Fixed = true
 	cl, err := client.New(options)
 	if err != nil {

@@ -56,8 +56,8 @@ func parseMembers(text string) (memberList, error) {
 func peerAddress(text string) (string, error) {
 	address, scheme := bareAddress(text)
 	if scheme != "http" {
-		return "", fmt.Errorf("%s: this version does not support TLS between nodes; use host:port or "+
-			"http://host:port", text)
+		return "", fmt.Errorf("%s: the address must be host:port or http://host:port; --certs turns "+
+			"on TLS", text)
 	}
 	return checkAddress(address)
 }

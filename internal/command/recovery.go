@@ -63,13 +63,15 @@ func planRecovery(p *servePlan) *recovery {
 	slices.Sort(addresses)
 	ctx, cancel := context.WithTimeout(context.Background(), peerQueryTimeout)
 	defer cancel()
-	urls := discoverURLs(ctx, slices.Compact(addresses), func(h wire.Hello) bool {
+	security, credentials := p.tls.nodeCredentials(p.id)
+	urls := discoverURLs(ctx, security, slices.Compact(addresses), func(h wire.Hello) bool {
 		return h.Node != p.id && (id.Cluster == "" || h.Cluster == id.Cluster)
 	})
 	if len(urls) == 0 {
 		return r
 	}
-	if o := observeFrom(ctx, urls, "", memberURL(p.advertiseHTTP, "http")); o.anyReachable() {
+	own := memberURL(p.advertiseHTTP, p.tls.scheme())
+	if o := observeFrom(ctx, urls, credentials, own); o.anyReachable() {
 		o.judge()
 		r.view = o
 	}
@@ -78,9 +80,9 @@ func planRecovery(p *servePlan) *recovery {
 
 // discoverURLs returns the HTTP URLs of the nodes that respond at the given peer addresses with a
 // hello that accept approves.
-func discoverURLs(ctx context.Context, addresses []string, accept func(wire.Hello) bool) (
-	urls []string,
-) {
+func discoverURLs(
+	ctx context.Context, s *transport.Security, addresses []string, accept func(wire.Hello) bool,
+) (urls []string) {
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	for _, a := range addresses {
@@ -88,7 +90,7 @@ func discoverURLs(ctx context.Context, addresses []string, accept func(wire.Hell
 			continue
 		}
 		wg.Go(func() {
-			h, err := transport.WhoIs(ctx, a)
+			h, err := s.WhoIs(ctx, a)
 			if err != nil || h.HTTP == "" || !accept(h) {
 				return
 			}

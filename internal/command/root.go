@@ -1,6 +1,7 @@
 package command
 
 import (
+	"crypto/tls"
 	"errors"
 	"io"
 	"os"
@@ -26,6 +27,8 @@ type Globals struct {
 	app       *App
 	out       *output
 	endpoints []string
+	tls       clientTLS
+	tlsConfig *tls.Config // see Credentials
 	key       string
 	cmdline   commandLine
 	keyed     bool   // the command is a write with an idempotency key
@@ -149,6 +152,7 @@ Exit status:
 	p.StringVar(&g.key, "key", "", "idempotency key, which makes a write safe to retry")
 	p.DurationVar(&g.Timeout, "timeout", defaultTimeout, "time limit for a request, at most 1m")
 	p.StringVar(&g.Token, "token", "", "bearer token to send with each request")
+	g.tls.register(p)
 	p.SortFlags = false
 
 	root.AddGroup(
@@ -167,6 +171,7 @@ Exit status:
 	group("use", newRequestCommand(g))
 	group("change", newMemberCommand(g), newLeaderCommand(g), newSettingsCommand(g))
 	group("look", newStatusCommand(g), newInspectCommand(g), newExplainCommand(g))
+	group("change", newCertCommand(g))
 	root.AddCommand(newVersionCommand(g), newManualCommand(g))
 	if a.Commands != nil {
 		root.AddCommand(a.Commands(g)...)
@@ -218,8 +223,11 @@ func (g *Globals) check(c *cobra.Command) error {
 		return Usagef("invalid --key %q: must be 1 to 128 printable ASCII characters without spaces, "+
 			"optionally in double quotes", g.key)
 	}
+	if err := g.tls.fill(g.app, given); err != nil {
+		return err
+	}
 	for i, e := range g.endpoints {
-		if g.endpoints[i], err = nodeURL(e); err != nil {
+		if g.endpoints[i], err = nodeURL(g.tls.withScheme(e)); err != nil {
 			return Usagef("invalid --endpoints %v", err)
 		}
 	}
@@ -232,14 +240,20 @@ func (g *Globals) Servers() []string {
 	if len(g.endpoints) > 0 {
 		return g.endpoints
 	}
-	return g.app.devProgram().Endpoints()
+	urls := g.app.devProgram().Endpoints()
+	if g.tls.enabled() {
+		for i, url := range urls {
+			urls[i] = g.tls.withScheme(strings.TrimPrefix(url, "http://"))
+		}
+	}
+	return urls
 }
 
 // noDevClusterNotice returns a notice if the user gave no endpoints and no dev cluster is running
 // in the current directory, and otherwise "". The command still tries the default ports, where
 // another directory's cluster may be listening.
 func (g *Globals) noDevClusterNotice() string {
-	if len(g.endpoints) > 0 {
+	if len(g.endpoints) > 0 || g.tls.enabled() { // a dev cluster has no TLS
 		return ""
 	}
 	switch r, err := dev.ReadLayout(g.app.dir()); {

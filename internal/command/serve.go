@@ -46,7 +46,7 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 		Example: `  drystone serve
   drystone serve --id 1 --cluster http://127.0.0.1:12379 --port 12380
   drystone serve --id 2 --cluster 10.0.0.1:12379,10.0.0.2:12379,10.0.0.3:12379 \
-    --http 10.0.0.2:12380 --insecure-bind`,
+    --http 10.0.0.2:12380 --certs certs`,
 		Args: NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			from, strange, err := f.app.fill(c.LocalNonPersistentFlags(), os.Environ())
@@ -278,7 +278,7 @@ func (s *running) warn() {
 	if s.flags.unsafeNoFsync {
 		s.log.Warn("--unsafe-no-fsync: a power failure can lose acknowledged writes")
 	}
-	if s.flags.insecureBind {
+	if s.flags.insecureBind && !s.flags.isSecure() {
 		s.log.Warn("--insecure-bind: anyone who can reach these addresses can read and write")
 	}
 }

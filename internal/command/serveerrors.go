@@ -22,8 +22,11 @@ func startError(p *servePlan, err error) error {
 		log     *wal.ForeignError
 		locked  *disk.LockedError
 		damage  *wal.DamageError
+		cert    *server.CertificateError
 	)
 	switch {
+	case errors.As(err, &cert):
+		return p.tls.explain(cert)
 	case errors.As(err, &foreign) && foreign.Newer:
 		return Errorf("%s: %v", p.dir, err).WithNext("Start this node with the newer release. " +
 			"Nothing was changed.")

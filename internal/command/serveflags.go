@@ -45,6 +45,7 @@ type serveFlags struct {
 	dev           string // directory of the dev cluster that has started the node; "": none has
 	insecureBind  bool
 	tokens        string
+	tls           tlsFlags
 	logFormat     string
 	logLevel      string
 	unsafeNoFsync bool
@@ -105,9 +106,10 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 	// Only dev uses it, for its nodes.
 	_ = fs.MarkHidden("dev")
 	fs.BoolVar(&f.insecureBind, "insecure-bind", false,
-		"allow listen addresses that other machines can reach, without TLS or authentication")
+		"allow listen addresses that other machines can reach, even without TLS and tokens")
 	fs.StringVar(&f.tokens, "tokens", "", "require a token from this `FILE` with each request; "+
 		"changes to the file apply without a restart")
+	f.tls.register(fs)
 	fs.StringVar(&f.logFormat, "log-format", "text", "log format: text or json")
 	fs.StringVar(&f.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	fs.BoolVar(&f.unsafeNoFsync, "unsafe-no-fsync", false,
@@ -162,6 +164,7 @@ type servePlan struct {
 	httpListen    string
 	advertisePeer string
 	advertiseHTTP string
+	tls           *tlsFlags
 }
 
 // plan checks the flags. from tells which of them were given, and where.
@@ -175,25 +178,16 @@ func (f *serveFlags) plan(from sources) (*servePlan, error) {
 	if err := f.checkBounds(); err != nil {
 		return nil, err
 	}
-	p := &servePlan{app: f.app, id: f.id, dir: f.dir}
+	p := &servePlan{app: f.app, id: f.id, dir: f.dir, tls: &f.tls}
 	if p.dir == "" {
 		p.dir = fmt.Sprintf("%s-%d", f.app.Name, f.id)
 	}
 	if err := p.setAddresses(f, from); err != nil {
 		return nil, err
 	}
-	if err := f.checkFaults(p.httpListen); err != nil {
+	peer, http := listenAddress{"--peer", p.peerListen}, listenAddress{"--http", p.httpListen}
+	if err := f.checkSecurity(peer, http); err != nil {
 		return nil, err
-	}
-	if f.insecureBind {
-		return p, nil
-	}
-	for _, a := range []struct{ flag, address string }{
-		{"--peer", p.peerListen}, {"--http", p.httpListen},
-	} {
-		if err := checkLoopback(a.flag, a.address); err != nil {
-			return nil, err
-		}
 	}
 	return p, nil
 }
@@ -358,21 +352,10 @@ func (f *serveFlags) checkBounds() error {
 	return nil
 }
 
-// checkFaults refuses faults at a node that others than this machine reach. http is "" if the node
-// serves nowhere by itself.
-func (f *serveFlags) checkFaults(http string) error {
-	if !f.enableFaults || f.tokens != "" || http == "" || checkLoopback("--http", http) == nil {
-		return nil
-	}
-	return Usagef("--enable-faults with --http %s: anyone who can reach that address "+
-		"could inject faults", http).WithNext("Use 127.0.0.1, add --tokens, or omit --enable-faults.")
-}
-
 // checkLoopback refuses an address that other machines can reach.
 func checkLoopback(flag, address string) error {
 	host, _, _ := net.SplitHostPort(address)
-	reach := Failure{Status: ExitUsage, Next: "Nodes do not authenticate callers. Use 127.0.0.1, " +
-		"or add --insecure-bind if you trust the network."}
+	reach := Failure{Status: ExitUsage}
 	if host == "" {
 		reach.Text = fmt.Sprintf("%s %s listens on every interface of this machine", flag, address)
 		return &reach

@@ -32,6 +32,9 @@ The exit status is 0 if any node responded. With --check it is 0 only if the
 cluster is ok, has no urgent warning, and no node is still joining or a learner.`,
 		Args: NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if _, err := g.Credentials(); err != nil {
+				return err
+			}
 			o := observe(c.Context(), g)
 			if !o.anyReachable() {
 				return g.callFailure(o.unreachableError(len(g.endpoints) > 0))
@@ -99,11 +102,17 @@ func (v *nodeView) baseURL() string { return memberURL(v.HTTP, "http") }
 func observe(ctx context.Context, g *Globals) *clusterView {
 	ctx, cancel := context.WithTimeout(ctx, g.Timeout)
 	defer cancel()
-	return observeFrom(ctx, g.Servers(), g.Token, "")
+	credentials, err := g.Credentials()
+	if err != nil {
+		return &clusterView{}
+	}
+	return observeFrom(ctx, g.Servers(), credentials, "")
 }
 
 // observeFrom is like observe, but starts from urls and skips the unreachable node at skipURL.
-func observeFrom(ctx context.Context, urls []string, token, skipURL string) *clusterView {
+func observeFrom(
+	ctx context.Context, urls []string, c httpclient.Credentials, skipURL string,
+) *clusterView {
 	var each sync.WaitGroup
 	var mu sync.Mutex
 	var views []*nodeView // in the order of discovery
@@ -120,7 +129,7 @@ func observeFrom(ctx context.Context, urls []string, token, skipURL string) *clu
 			v := &nodeView{}
 			views = append(views, v)
 			each.Go(func() {
-				*v = fetchNode(ctx, url, token)
+				*v = fetchNode(ctx, url, c)
 				ask(v.memberURLs())
 			})
 		}
@@ -138,9 +147,9 @@ func observeFrom(ctx context.Context, urls []string, token, skipURL string) *clu
 	return o
 }
 
-func fetchNode(ctx context.Context, url, token string) nodeView {
+func fetchNode(ctx context.Context, url string, c httpclient.Credentials) nodeView {
 	v := nodeView{HTTP: strings.TrimPrefix(url, "http://")}
-	s, err := httpclient.Status(ctx, url, token)
+	s, err := httpclient.Status(ctx, url, c)
 	if err != nil {
 		v.Error = httpclient.FormatError(err)
 		if proxy, _ := describeProxy([]string{url}); proxy != "" {

@@ -15,7 +15,7 @@ var placed = []string{"id", "cluster", "join", "dir", "peer", "http", "port", "a
 // Tune applies flags of serve, written as on the command line, to a server's configuration. It
 // rejects the flags that give the node's ID, directory and addresses, which config already has.
 func (a *App) Tune(config *server.Config, flags []string) error {
-	c, http := &config.Node, config.HTTP
+	c := &config.Node
 	f, fs := serveFlags{app: a}, pflag.NewFlagSet(a.Name, pflag.ContinueOnError)
 	f.register(fs)
 	if err := fs.Parse(flags); err != nil {
@@ -38,14 +38,8 @@ func (a *App) Tune(config *server.Config, flags []string) error {
 	if err != nil {
 		return err
 	}
-	for field, address := range map[string]string{"Options.Peer": c.PeerListen, "Options.HTTP": http} {
-		if address != "" && !f.insecureBind {
-			if err := checkLoopback(field, address); err != nil {
-				return err
-			}
-		}
-	}
-	if err := f.checkFaults(http); err != nil {
+	peer := listenAddress{"Options.Peer", c.PeerListen}
+	if err := f.checkSecurity(peer, listenAddress{"Options.HTTP", config.HTTP}); err != nil {
 		return err
 	}
 	if c.AdvertiseHTTP != "" {
@@ -73,5 +67,6 @@ func (f *serveFlags) tune(config *server.Config) {
 	c.SegmentBytes, c.TrailingBytes = int64(f.segmentBytes), int64(f.trailingBytes)
 	c.MaxInflight, c.UnsafeNoFsync = int64(f.maxInflightBytes), f.unsafeNoFsync
 	c.Settings, c.Faults = f.settings(), f.enableFaults
-	config.Tokens = f.tokens
+	config.Tokens = f.tokensFile()
+	f.tls.tune(config)
 }

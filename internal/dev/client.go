@@ -123,7 +123,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 			continue
 		}
 		wg.Go(func() {
-			if s, err := httpclient.Status(ctx, n.url(), ""); err == nil {
+			if s, err := httpclient.Status(ctx, n.url(), anonymous); err == nil {
 				n.Role, n.Health, n.Reason = s.Role, s.Health, s.Reason
 			} else {
 				n.Reason = "no response"

@@ -129,7 +129,7 @@ func encodeFault(f *api.Fault) ([]byte, error) {
 func (r FaultRequest) send(ctx context.Context, url string, body []byte) (*FaultResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	reply, err := httpclient.Do(ctx, r.Method, url, r.Token, body)
+	reply, err := httpclient.Do(ctx, r.Method, url, httpclient.Credentials{Token: r.Token}, body)
 	if err != nil {
 		return nil, failure.New("%s: %s", url, httpclient.FormatError(err))
 	}

@@ -243,7 +243,7 @@ func (n *node) awaitServing(ctx context.Context) error {
 	poll := time.NewTicker(10 * time.Millisecond)
 	defer poll.Stop()
 	for loading := false; ; {
-		if s, err := httpclient.Status(ctx, n.spec.url(), ""); err == nil {
+		if s, err := httpclient.Status(ctx, n.spec.url(), anonymous); err == nil {
 			if loading = s.Loads(); !loading {
 				return nil
 			}
@@ -275,7 +275,7 @@ func (n *node) awaitCatchUp(ctx context.Context) error {
 		} else if state != stateRunning || n.ready(ctx) {
 			break
 		}
-		s, err := httpclient.Status(ctx, n.spec.url(), "")
+		s, err := httpclient.Status(ctx, n.spec.url(), anonymous)
 		if err == nil && s.LeaderID == 0 && s.Health != api.HealthNeedsUpgrade &&
 			time.Since(start) > leaderTimeout {
 			break
@@ -301,7 +301,7 @@ func (n *node) startError() error {
 
 // ready reports whether the node passes its readiness check.
 func (n *node) ready(ctx context.Context) bool {
-	reply, err := httpclient.Do(ctx, http.MethodGet, n.spec.url()+"/readyz", "", nil)
+	reply, err := httpclient.Do(ctx, http.MethodGet, n.spec.url()+"/readyz", anonymous, nil)
 	if err != nil {
 		return false
 	}
@@ -309,3 +309,6 @@ func (n *node) ready(ctx context.Context) bool {
 	io.Copy(io.Discard, io.LimitReader(reply.Body, 64<<10))
 	return reply.StatusCode == http.StatusOK
 }
+
+// anonymous has no token and no TLS, like the nodes of a dev cluster.
+var anonymous httpclient.Credentials

@@ -279,7 +279,7 @@ func (s *supervisor) startError() error {
 // firstMemberURL returns the URL of the first node that has not been removed from the cluster. It
 // asks the node at readyURL for the members, and returns readyURL if that fails.
 func (s *supervisor) firstMemberURL(ctx context.Context, readyURL string) string {
-	status, err := httpclient.Status(ctx, readyURL, "")
+	status, err := httpclient.Status(ctx, readyURL, anonymous)
 	if err != nil {
 		return readyURL
 	}

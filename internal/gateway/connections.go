@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -29,7 +30,7 @@ const (
 
 // Connections limits the client connections of a node, across all protocols, so that the log and
 // peers keep enough file descriptors. At the limit, accepting a new connection closes the
-// connection that has been idle longest.
+// connection that has been idle longest. Those that have shown no token are closed first.
 type Connections struct {
 	log         *slog.Logger
 	descriptors func() int
@@ -39,6 +40,10 @@ type Connections struct {
 	open     map[*Conn]struct{}
 	waiters  int       // connections that serve a blocked call or an event stream
 	warnedAt time.Time // when the last warning about the limit was logged
+
+	// The connections that have shown no token; nil and 0 without RequireTokens.
+	anonymous      map[netip.Addr]*source
+	anonymousCount int
 }
 
 // NewConnections returns a limiter for client connections. descriptors must return the process's
@@ -134,6 +139,7 @@ func (b *Connections) add(tcp *net.TCPConn) *Conn {
 	}
 	c := &Conn{TCPConn: tcp, budget: b, overflow: len(b.open) >= served}
 	b.open[c] = struct{}{}
+	b.addAnonymous(c)
 	return c
 }
 
@@ -146,8 +152,8 @@ func (b *Connections) Trim() {
 	b.trim(served)
 }
 
-// trim closes idle connections, the longest idle first, until at most limit are open or none is
-// idle. The caller holds mu.
+// trim closes connections in the order of nextVictim, until at most limit are open or none may be
+// closed. The caller holds mu.
 func (b *Connections) trim(limit int) {
 	if len(b.open) <= limit {
 		return
@@ -159,25 +165,27 @@ func (b *Connections) trim(limit int) {
 	}
 	now := b.now()
 	for len(b.open) > limit {
-		var oldest *Conn
-		for c := range b.open {
-			if c.evictable(now) && (oldest == nil || c.activeAt.Load() < oldest.activeAt.Load()) {
-				oldest = c
-			}
-		}
-		if oldest == nil {
+		victim := b.nextVictim(now)
+		if victim == nil {
 			return
 		}
-		delete(b.open, oldest)
-		oldest.TCPConn.Close()
+		b.remove(victim)
+		victim.TCPConn.Close()
 	}
+}
+
+// remove stops counting a connection. The caller holds mu.
+func (b *Connections) remove(c *Conn) {
+	delete(b.open, c)
+	b.removeAnonymous(c)
 }
 
 func (b *Connections) now() int64 { return int64(time.Since(b.started)) }
 
 // Conn is a client connection that counts against the node's limit on connections. The protocol
 // server must call SetIdle and SetUploading as the connection's state changes. When the limit is
-// reached, only idle connections and stalled uploads are closed.
+// reached, only idle connections and stalled uploads are closed, and on a node that requires tokens
+// any connection that has shown none.
 type Conn struct {
 	*net.TCPConn
 	budget   *Connections
@@ -187,6 +195,9 @@ type Conn struct {
 	activeAt  atomic.Int64
 	idle      atomic.Bool
 	uploading atomic.Bool
+
+	authenticated atomic.Bool
+	source        *source // not nil while it counts as anonymous; guarded by Connections.mu
 }
 
 // SetIdle records whether the connection is waiting for its next request. A connection that has
@@ -204,10 +215,6 @@ func (c *Conn) IsIdle() bool { return c.idle.Load() }
 // SetUploading records whether the protocol is reading the body of a request.
 func (c *Conn) SetUploading(uploading bool) { c.uploading.Store(uploading) }
 
-func (c *Conn) evictable(now int64) bool {
-	return c.idle.Load() || c.uploading.Load() && now-c.activeAt.Load() > int64(stalledUpload)
-}
-
 func (c *Conn) Read(p []byte) (int, error) {
 	n, err := c.TCPConn.Read(p)
 	if n > 0 && c.uploading.Load() {
@@ -219,7 +226,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 // Close closes the connection, which then no longer counts against the limit.
 func (c *Conn) Close() error {
 	c.budget.mu.Lock()
-	delete(c.budget.open, c)
+	c.budget.remove(c)
 	c.budget.mu.Unlock()
 	return c.TCPConn.Close()
 }

@@ -16,6 +16,7 @@ const (
 	CodeBadTimeout       api.Code = "bad_timeout"
 	CodeUnauthenticated  api.Code = "unauthenticated"
 	CodeForeignHost      api.Code = "foreign_host"
+	CodeTLSRequired      api.Code = "tls_required"
 	CodeCrossOrigin      api.Code = "cross_origin"
 	CodeNotFound         api.Code = "not_found"
 	CodeMethodNotAllowed api.Code = "method_not_allowed"
@@ -121,9 +122,15 @@ var requestErrors = Table{{
 	Cause: "The Host header is not one of this node's names. The check stops DNS rebinding, in " +
 		"which a web page points its own host name at this address.",
 	Effect: NoEffect,
-	Next: "Use the address that the node listens on, or start the node with " +
-		"`--advertise-http` set to the name that clients use. For an embedded node, set " +
-		"`Options.URL`.",
+	Next: "Use the address that the node listens on, or start the node with `--hostname NAME` for " +
+		"each name that clients and proxies use. An embedded node takes that flag in `Options.Flags`.",
+}, {
+	Code: CodeTLSRequired, Statuses: []int{400}, Outcomes: notApplied,
+	Title:  "TLS required",
+	Cause:  "The request is plain HTTP, but the node has a certificate and no `--allow-plain`.",
+	Effect: NoEffect,
+	Next: "Use https://, and trust the cluster's CA: `curl --cacert ca.pem`, `--ca ca.pem` on the " +
+		"command line, or `Options.TLS` in the Go client.",
 }, {
 	Code: CodeCrossOrigin, Statuses: []int{403}, Outcomes: notApplied,
 	Title:  "Cross-origin write refused",

@@ -2,8 +2,10 @@ package httpclient
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
+	"net/http"
 	"strings"
 	"syscall"
 
@@ -14,7 +16,17 @@ import (
 // net/http puts before it.
 func FormatError(err error) string {
 	var dns *net.DNSError
+	var certificate *tls.CertificateVerificationError
 	switch {
+	case errors.As(err, &certificate):
+		return "untrusted certificate: " + strings.TrimPrefix(certificate.Err.Error(), "x509: ")
+	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
+		return "does not speak TLS"
+	case strings.Contains(err.Error(), "remote error: tls: certificate required"):
+		return "requires a client certificate"
+	case strings.Contains(err.Error(), "remote error: tls: ") &&
+		strings.Contains(words.Cause(err), "certificate"):
+		return "refused the client certificate: " + strings.TrimPrefix(words.Cause(err), "tls: ")
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "nothing is listening"
 	case errors.Is(err, context.Canceled):

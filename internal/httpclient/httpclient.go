@@ -6,6 +6,8 @@ package httpclient
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
 	"time"
@@ -13,7 +15,35 @@ import (
 
 // Default is the client of the command line and of the dev supervisor. It has the defaults of
 // net/http: it uses the proxy from the environment, keeps connections alive and follows redirects.
-var Default = &http.Client{}
+var Default = &http.Client{CheckRedirect: checkRedirect}
+
+// checkRedirect refuses a redirect from https to http, on which net/http would send the token.
+func checkRedirect(r *http.Request, via []*http.Request) error {
+	switch {
+	case via[len(via)-1].URL.Scheme == "https" && r.URL.Scheme != "https":
+		return errors.New("refused a redirect from https to http")
+	case len(via) >= 10:
+		return errors.New("too many redirects")
+	}
+	return nil
+}
+
+// Credentials authenticate a client and the nodes to each other. The zero value sends no token, and
+// trusts the system's CAs.
+type Credentials struct {
+	Token string      // sent as a bearer token; may be empty
+	TLS   *tls.Config // for https; may be nil
+}
+
+// client returns Default, or a client like it that uses c.TLS and keeps no idle connection.
+func (c Credentials) client() *http.Client {
+	if c.TLS == nil {
+		return Default
+	}
+	return &http.Client{CheckRedirect: checkRedirect, Transport: &http.Transport{
+		Proxy: http.ProxyFromEnvironment, TLSClientConfig: c.TLS, DisableKeepAlives: true,
+	}}
+}
 
 // Direct is the client for requests between nodes, and for event streams. It uses no proxy and no
 // compression, and opens a connection for each request.
@@ -25,6 +55,18 @@ var Direct = &http.Client{Transport: &http.Transport{
 	// when it resumes, after the sender has given up.
 	ExpectContinueTimeout: time.Hour,
 }}
+
+// DirectTLS is like the transport of Direct, but takes the TLS configuration of each connection
+// from configFor.
+func DirectTLS(configFor func(host string) *tls.Config) http.RoundTripper {
+	t := Direct.Transport.(*http.Transport).Clone()
+	t.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, _, _ := net.SplitHostPort(address)
+		d := tls.Dialer{NetDialer: &net.Dialer{Timeout: 5 * time.Second}, Config: configFor(host)}
+		return d.DialContext(ctx, network, address)
+	}
+	return t
+}
 
 // Unix returns a client that sends every request to a Unix socket, whatever the host in its URL.
 // For each connection, locate returns the socket's path and a function to call after the dial.
@@ -51,15 +93,16 @@ func InProcess(transport http.RoundTripper) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-// Do sends a request with the Default client. If token is not empty, it is sent as a bearer token.
-// The caller must close the body of the response.
-func Do(ctx context.Context, method, url, token string, body []byte) (*http.Response, error) {
+// Do sends a request as the Default client does. The caller must close the body of the response.
+func Do(ctx context.Context, method, url string, c Credentials, body []byte) (
+	*http.Response, error,
+) {
 	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	if token != "" {
-		r.Header.Set("Authorization", "Bearer "+token)
+	if c.Token != "" {
+		r.Header.Set("Authorization", "Bearer "+c.Token)
 	}
-	return Default.Do(r)
+	return c.client().Do(r)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/transport"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -68,6 +69,7 @@ type Config struct {
 	// ObserveFsync receives the duration of each write and sync of the log, and ObserveSnapshot that
 	// of each snapshot saved. They must not block, and may be nil.
 	ObserveFsync, ObserveSnapshot func(time.Duration)
+	PeerSecurity                  *transport.Security // nil: no TLS between peers
 
 	Faults  bool           // Impose makes things go wrong on request
 	Witness faults.Witness // is told of that; nil: nobody is

@@ -106,7 +106,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	peers, err := transport.Start(transport.Config{
 		Listen: n.config.PeerListen, Listener: n.config.PeerListener, Hello: n.hello,
 		Accept: n.accept, Join: n.letIn, MaxFrameBytes: maxFrameBytes, Logger: n.config.Logger,
-		Otherwise: n.config.Cluster,
+		Otherwise: n.config.Cluster, Security: n.config.PeerSecurity,
 	}, n)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -38,6 +39,17 @@ func (n *Node) Status(ctx context.Context, applied uint64) (api.Status, error) {
 func (n *Node) status() api.Status {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	s := n.hostStatus()
+	if s.Health != api.HealthOK && n.peers != nil {
+		for _, mismatch := range n.peers.Mismatches() {
+			s.Reason = strings.TrimSuffix(s.Reason, ".") + "; " + mismatch
+		}
+	}
+	return s
+}
+
+// hostStatus returns the status as package host judges it. The caller holds mu.
+func (n *Node) hostStatus() api.Status {
 	c := n.member
 	var s raft.Status
 	if c != nil {

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/auth/certs"
 	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/faults"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -41,8 +42,11 @@ type Config struct {
 
 	// Tokens is the path of the tokens file. If it is empty, callers are not authenticated.
 	Tokens string
-	// AllowAnonymous serves a request without a known token as if Tokens were empty.
-	AllowAnonymous bool
+	// TLS names the node's certificate files. With the zero value, neither port has TLS.
+	TLS certs.Files
+	// AllowPlain lets the ports that have TLS serve plain connections too, and serves a request
+	// without a known token as if Tokens were empty.
+	AllowPlain bool
 
 	// Process kills, pauses or starts the process of a node of this cluster, for fault injection. If
 	// it is nil, requests for such faults are refused.
@@ -76,6 +80,7 @@ type Server struct {
 
 	warnings *warning.Board
 	metrics  *metrics.Metrics
+	keyring  *certs.Keyring // nil without TLS
 
 	address string       // where the HTTP server listens
 	http    *http.Server // nil if the caller serves Handler itself
@@ -124,7 +129,11 @@ func Start(c Config) (*Server, error) {
 			return m
 		}
 	}
-	tokens, err := s.loadTokens(&c)
+	var tokens *tokensFile
+	err := s.openKeyring(&c)
+	if err == nil {
+		tokens, err = s.loadTokens(&c)
+	}
 	if err == nil {
 		s.node, err = node.Open(c.Node)
 	}
@@ -143,14 +152,20 @@ func Start(c Config) (*Server, error) {
 		Hosts:  append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
 		Logger: log, Routes: c.Routes, Faults: s.node, Process: c.Process,
 		Metrics: s.metrics.Text,
+		Others:  s.otherNodes(), AllowPlain: c.AllowPlain, TLSOnly: c.requiresTLS(),
+		HasTokens: c.Tokens != "",
 	})
 	s.declareRequests()
 	served := make(chan error, 1)
 	if listener != nil {
 		s.http = web.NewServer(s.api, log)
-		go func() { served <- s.http.Serve(web.Listen(listener, s.conns)) }()
-		log.Info("listening", "node", c.Node.ID, "http", "http://"+c.Node.HTTPListen,
+		listener, scheme := s.listenHTTP(listener)
+		go func() { served <- s.http.Serve(listener) }()
+		log.Info("listening", "node", c.Node.ID, "http", scheme+"://"+c.Node.HTTPListen,
 			"peers", c.Node.PeerListen, "dir", c.Node.Dir)
+	}
+	if s.keyring != nil {
+		go s.keyring.Run(s.done)
 	}
 	go s.run(served)
 	return s, nil

@@ -16,8 +16,11 @@ func (s *Server) loadTokens(c *Config) (f *tokensFile, err error) {
 	if c.Tokens == "" {
 		return nil, nil
 	}
+	if !c.AllowPlain {
+		s.conns.RequireTokens()
+	}
 	f = &tokensFile{apply: func(tokens auth.Tokens) {
-		s.gateway.SetTokens(tokens, !c.AllowAnonymous)
+		s.gateway.SetTokens(tokens, !c.AllowPlain)
 		s.log.Info("loaded the tokens file", "file", c.Tokens, "tokens", len(tokens))
 	}}
 	f.Reloader, err = auth.LoadTokens(c.Tokens, s.warnings, f.apply)

@@ -1,9 +1,11 @@
 // Package sockets has system calls that Go's net package lacks: a time limit for unacknowledged
-// data, and the number of descriptors that this process may have.
+// data, a look at a connection's first bytes, and the number of descriptors that this process may
+// have.
 package sockets
 
 import (
 	"net"
+	"net/netip"
 	"syscall"
 	"time"
 )
@@ -43,4 +45,18 @@ func Descriptors() int {
 		return 1 << 20
 	}
 	return int(min(uint64(l.Cur), 1<<20))
+}
+
+// Source returns the address by which the connections from one machine are grouped: its IPv4
+// address, or its IPv6 /64 network, all of which one machine may use.
+func Source(conn net.Conn) netip.Addr {
+	tcp, ok := conn.RemoteAddr().(*net.TCPAddr)
+	if !ok {
+		return netip.Addr{}
+	}
+	address := tcp.AddrPort().Addr().Unmap()
+	if network, err := address.Prefix(64); err == nil {
+		return network.Addr()
+	}
+	return address
 }

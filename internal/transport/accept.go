@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,11 +25,13 @@ const (
 	acceptPauseMax = time.Second // while the system has no descriptor left
 )
 
-// handshakes limits the connections that have not completed their handshake. The oldest is closed
-// first. A peer sends its hello at once, so it is rarely the oldest.
+// handshakes limits the connections that have not completed their handshake. At the limit it closes
+// the oldest connection of the machine that has the most, so that a flood from one machine does not
+// interrupt the handshake of another.
 type handshakes struct {
-	mu    sync.Mutex
-	conns []net.Conn
+	mu       sync.Mutex
+	conns    []net.Conn // oldest first
+	bySource map[netip.Addr]int
 }
 
 // add takes conn in and says whether another one was closed for it.
@@ -37,24 +41,35 @@ func (h *handshakes) add(conn net.Conn) (evicted bool) {
 	// These connections must not take the descriptors that the log needs.
 	most := max(1, min(maxHandshakes, sockets.Descriptors()/8))
 	if evicted = len(h.conns) >= most; evicted {
-		h.conns[0].Close()
-		h.conns = append(h.conns[:0], h.conns[1:]...)
+		victim := slices.MaxFunc(h.conns, func(a, b net.Conn) int { // the first of several equals
+			return h.bySource[sockets.Source(a)] - h.bySource[sockets.Source(b)]
+		})
+		victim.Close()
+		h.removeLocked(victim)
+	}
+	if h.bySource == nil {
+		h.bySource = map[netip.Addr]int{}
 	}
 	h.conns = append(h.conns, conn)
+	h.bySource[sockets.Source(conn)]++
 	return evicted
 }
 
 func (h *handshakes) remove(conn net.Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for i, c := range h.conns {
-		if c == conn {
-			last := len(h.conns) - 1
-			copy(h.conns[i:], h.conns[i+1:])
-			h.conns[last] = nil
-			h.conns = h.conns[:last]
-			return
-		}
+	h.removeLocked(socketOf(conn))
+}
+
+func (h *handshakes) removeLocked(conn net.Conn) {
+	i := slices.Index(h.conns, conn)
+	if i < 0 {
+		return
+	}
+	h.conns = slices.Delete(h.conns, i, i+1)
+	source := sockets.Source(conn)
+	if h.bySource[source]--; h.bySource[source] == 0 {
+		delete(h.bySource, source)
 	}
 }
 
@@ -93,22 +108,21 @@ func (t *Transport) accept() {
 }
 
 // serve is one accepted connection, from its hello to its end.
-func (t *Transport) serve(conn net.Conn) {
-	defer conn.Close()
-	stop := context.AfterFunc(t.ctx, func() { conn.Close() })
+func (t *Transport) serve(socket net.Conn) {
+	defer socket.Close()
+	stop := context.AfterFunc(t.ctx, func() { socket.Close() })
 	defer stop()
-	t.tune(conn)
-	conn.SetDeadline(time.Now().Add(t.config.HandshakeTimeout))
+	t.tune(socket)
+	socket.SetDeadline(time.Now().Add(t.config.HandshakeTimeout))
+	conn, err := t.config.Security.secure(socket)
 	r := bufio.NewReaderSize(conn, handshakeBuffer)
-	h, err := t.welcome(conn, r)
-	t.pending.remove(conn)
+	var h wire.Hello
+	if err == nil {
+		h, err = t.welcome(conn, r)
+	}
+	t.pending.remove(socket)
 	if err != nil {
-		// A connection that ends without a hello is a port check, or a peer that connects again.
-		if !errors.Is(err, errRefused) && !errors.Is(err, io.EOF) && t.ctx.Err() == nil {
-			t.counters.failedHandshakes.Add(1)
-			t.warn("handshake", 0, "invalid handshake on the peer port",
-				"address", conn.RemoteAddr(), "cause", err)
-		}
+		t.reportHandshake(socket.RemoteAddr(), err)
 		return
 	}
 	conn.SetDeadline(time.Time{})
@@ -125,6 +139,20 @@ func (t *Transport) serve(conn net.Conn) {
 	}
 	p.lives()
 	p.breaks(l, p.read(l, bufio.NewReaderSize(r, readBuffer)))
+}
+
+// reportHandshake counts and logs a failed handshake of an accepted connection.
+func (t *Transport) reportHandshake(address net.Addr, err error) {
+	// A connection that ends without a hello is a port check, or a peer that connects again.
+	if errors.Is(err, errRefused) || errors.Is(err, io.EOF) || t.ctx.Err() != nil {
+		return
+	}
+	t.counters.failedHandshakes.Add(1)
+	if mismatch := describeMismatch(err); mismatch != "" {
+		t.warn("TLS", 0, "closed a connection to the peer port: the peer "+mismatch, "address", address)
+		return
+	}
+	t.warn("handshake", 0, "invalid handshake on the peer port", "address", address, "cause", err)
 }
 
 // welcome is the acceptor's side of the handshake.

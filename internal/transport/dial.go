@@ -115,13 +115,15 @@ func (p *peer) connect(ctx context.Context) (*link, error) {
 	address := p.where()
 	p.counters.dials++
 	p.mu.Unlock()
-	conn, err := p.t.config.Dial(ctx, address)
+	conn, err := p.t.dial(ctx, address)
 	if err != nil {
+		p.t.diagnose(ctx, address, err)
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
 	h, err := p.introduce(conn)
+	p.t.diagnose(ctx, address, err)
 	if err != nil {
 		conn.Close()
 		return nil, err
@@ -171,6 +173,7 @@ func (p *peer) write(ctx context.Context, l *link) {
 		p.queue.writing = 0
 		p.mu.Unlock()
 	}()
+	write := writerOf(l.conn, func(b []byte) (int, error) { return p.writeAll(l, b) })
 	p.t.running.Go(func() { p.watch(l) })
 	var messages []wire.Message
 	var frames []byte
@@ -194,7 +197,7 @@ func (p *peer) write(ctx context.Context, l *link) {
 			frames = wire.AppendFrame(frames, m)
 		}
 		clear(messages)
-		if err := p.writeAll(l, frames); err != nil {
+		if _, err := write(frames); err != nil {
 			p.breaks(l, err)
 			return
 		}
@@ -226,16 +229,17 @@ func (p *peer) silent() bool {
 	return time.Since(p.asked) > limit
 }
 
-// writeAll writes frames for as long as the connection takes any bytes of them.
-func (p *peer) writeAll(l *link, frames []byte) error {
+// writeAll writes b to the link's socket, for as long as the socket takes any bytes of it.
+func (p *peer) writeAll(l *link, b []byte) (written int, err error) {
+	socket := socketOf(l.conn)
 	for moved := time.Now(); ; {
-		l.conn.SetWriteDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
-		n, err := l.conn.Write(frames)
-		if frames = frames[n:]; n > 0 && err != nil {
+		socket.SetWriteDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
+		n, err := socket.Write(b[written:])
+		if written += n; n > 0 && err != nil {
 			moved = time.Now()
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(moved) >= p.stallLimit(l) {
-			return err
+			return written, err
 		}
 	}
 }
@@ -254,7 +258,7 @@ func (p *peer) stallLimit(l *link) time.Duration {
 // It also notices a closed window. A slow proxy opens its window in large steps, many seconds
 // apart, and the system would close the connection as if the peer were unreachable.
 func (p *peer) watch(l *link) {
-	tcp, _ := l.conn.(*net.TCPConn)
+	tcp, _ := socketOf(l.conn).(*net.TCPConn)
 	var b [1]byte
 	for wasClosed := false; ; {
 		if tcp != nil {

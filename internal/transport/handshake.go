@@ -15,8 +15,8 @@ import (
 // tune asks the system to notice a peer that cannot be reached any more, also while nothing is
 // sent.
 func (t *Transport) tune(conn net.Conn) {
-	if tcp, ok := conn.(*net.TCPConn); ok {
-		if err := sockets.LimitUnacked(conn, t.config.WriteTimeout); err != nil {
+	if tcp, ok := socketOf(conn).(*net.TCPConn); ok {
+		if err := sockets.LimitUnacked(tcp, t.config.WriteTimeout); err != nil {
 			t.log.Debug("cannot set the TCP timeout for unacknowledged data on a connection", "cause", err)
 		}
 		tcp.SetKeepAliveConfig(net.KeepAliveConfig{

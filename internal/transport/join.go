@@ -16,16 +16,17 @@ const JoinTimeout = 15 * time.Second
 
 // Join asks the node at an address to admit this one to its cluster, and returns the answer. An
 // error means that there was none.
-func (t *Transport) Join(ctx context.Context, address string) (wire.HelloReply, error) {
+func (t *Transport) Join(ctx context.Context, address string) (_ wire.HelloReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, JoinTimeout)
 	defer cancel()
-	conn, err := t.config.Dial(ctx, address)
+	defer context.AfterFunc(t.ctx, cancel)()
+	defer func() { t.diagnose(ctx, address, err) }()
+	conn, err := t.dial(ctx, address)
 	if err != nil {
 		return wire.HelloReply{}, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	defer context.AfterFunc(t.ctx, func() { conn.Close() })()
 	h := t.hello(0)
 	h.Features |= wire.FeatureJoin
 	if _, err := conn.Write(wire.AppendHelloFrame(nil, h)); err != nil {

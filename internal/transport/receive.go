@@ -91,7 +91,7 @@ func (p *peer) receiveShip(l *link, r *bufio.Reader) {
 	}
 	// To close the connection with unread data would reset it, and the sender might not get the
 	// verdict.
-	if half, ok := l.conn.(interface{ CloseWrite() error }); ok {
+	if half, ok := socketOf(l.conn).(interface{ CloseWrite() error }); ok {
 		half.CloseWrite()
 	}
 	l.conn.SetReadDeadline(time.Now().Add(refusedLinger))

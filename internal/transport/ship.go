@@ -69,7 +69,7 @@ func (p *peer) ship(ctx context.Context, s Shipment) error {
 	if !dialled {
 		return errors.New("the peer's address is unknown")
 	}
-	conn, err := p.t.config.Dial(ctx, address)
+	conn, err := p.t.dial(ctx, address)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (p *peer) ship(ctx context.Context, s Shipment) error {
 	}
 	defer p.untrack(l)
 	// The system's timeout would end a transfer whose receiver opens its window seldom.
-	sockets.LimitUnacked(conn, 0)
+	sockets.LimitUnacked(socketOf(conn), 0)
 	b := newBulk(conn, bufio.NewReaderSize(conn, handshakeBuffer), p.t.config.ShipTimeout)
 	return b.send(s)
 }
@@ -221,13 +221,15 @@ type bulk struct {
 	began   time.Time
 	body    []byte // of the last frame heard
 
-	mu  sync.Mutex // held over a frame's write
-	out []byte
+	mu    sync.Mutex // held over a frame's write
+	out   []byte
+	write writeFunc
 }
 
 func newBulk(conn net.Conn, r *bufio.Reader, timeout time.Duration) *bulk {
 	b := &bulk{conn: conn, timeout: timeout, began: time.Now()}
 	b.in = bufio.NewReaderSize(patient{b, r}, 2*handshakeBuffer)
+	b.write = writerOf(conn, b.writeAll)
 	return b
 }
 
@@ -263,14 +265,21 @@ func (b *bulk) say(m wire.ShipMessage) error {
 	defer b.mu.Unlock()
 	b.out = wire.AppendShipFrame(b.out[:0], m)
 	b.moves() // a wait begins
-	for rest := b.out; ; {
-		b.conn.SetWriteDeadline(time.Now().Add(b.timeout / checksPerTimeout))
-		n, err := b.conn.Write(rest)
-		if rest = rest[n:]; n > 0 {
+	_, err := b.write(b.out)
+	return err
+}
+
+// writeAll writes data to the socket, for as long as anything moves on the connection.
+func (b *bulk) writeAll(data []byte) (written int, err error) {
+	socket := socketOf(b.conn)
+	for {
+		socket.SetWriteDeadline(time.Now().Add(b.timeout / checksPerTimeout))
+		n, err := socket.Write(data[written:])
+		if written += n; n > 0 {
 			b.moves()
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) || b.idle() >= b.timeout {
-			return err
+			return written, err
 		}
 	}
 }

@@ -6,6 +6,8 @@
 // before both agree, so a node of another cluster, or one with an emptied directory, cannot send a
 // term or a vote.
 //
+// With a Security, a TLS handshake in which both sides show a certificate comes before the Hello.
+//
 // Messages may be lost, as raft allows: if there is no connection, if a peer is too slow and its
 // queue is full, or if a connection breaks. They are never changed, and a connection never repeats
 // them. It keeps their order, except that raft messages without entries (heartbeats, votes,
@@ -35,6 +37,8 @@ type Config struct {
 
 	// Dial connects to a peer; nil is TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
+
+	Security *Security // nil: no TLS
 
 	// Hello returns this node's hello for each handshake. To and Protocol are filled in later. Node
 	// never changes.
@@ -102,6 +106,8 @@ type Transport struct {
 	inbound  receiving // of snapshots
 	counters counters
 
+	mismatches mismatches
+
 	mu    sync.Mutex
 	peers map[raft.NodeID]*peer // never shrinks: Check accepts only nodes that it knows
 }
@@ -111,7 +117,7 @@ func Start(c Config, h Handler) (*Transport, error) {
 	setDefault(&c.MaxQueueBytes, 64<<20)
 	setDefault(&c.MaxFrameBytes, 64<<20)
 	setDefault(&c.WriteTimeout, 5*time.Second)
-	setDefault(&c.HandshakeTimeout, 5*time.Second)
+	setDefault(&c.HandshakeTimeout, handshakeTimeout)
 	setDefault(&c.ShipTimeout, 10*time.Second)
 	if !sockets.KnowsUnacked {
 		setDefault(&c.AnswerTimeout, 10*time.Second)

@@ -9,8 +9,8 @@ import (
 
 // WhoIs asks the node at a peer address for its hello. The question contains nothing about this
 // node and changes nothing. A node with a damaged data directory finds the others in this way.
-func WhoIs(ctx context.Context, address string) (wire.Hello, error) {
-	conn, err := dialTCP(ctx, address)
+func (s *Security) WhoIs(ctx context.Context, address string) (wire.Hello, error) {
+	conn, err := s.dial(ctx, dialTCP, address)
 	if err != nil {
 		return wire.Hello{}, err
 	}

@@ -17,7 +17,7 @@ func TestWhoIs(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	got, err := WhoIs(ctx, h.address())
+	got, err := (*Security)(nil).WhoIs(ctx, h.address())
 	if err != nil || got.Node != 2 || got.HTTP != h.hello.HTTP || got.Cluster != h.hello.Cluster {
 		t.Errorf("%+v, %v", got, err)
 	}

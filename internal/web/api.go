@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/faults"
@@ -30,6 +31,13 @@ type Config struct {
 	Faults  FaultInjector      // serves /v1/faults; if nil, those routes do not exist
 	Process faults.ProcessFunc // kills, pauses or starts a node's process; may be nil
 	Others  http.RoundTripper  // sends requests to other nodes; defaults to httpclient.Direct
+
+	// AllowPlain serves requests that come without TLS to a port from ListenTLS.
+	AllowPlain bool
+	// HasTokens makes PlainRequests count the requests that are served without a known token.
+	HasTokens bool
+	// TLSOnly sends requests to other nodes over TLS, whatever scheme they advertise.
+	TLSOnly bool
 }
 
 // Handler serves one HTTP request. It must respond through one of the Exchange's Send methods, Fail
@@ -49,6 +57,8 @@ type API struct {
 	documents    []func() []byte // generate the application's parts of /openapi.json
 	formatStored StoredFormatter
 	writeTimeout time.Duration // see defaultWriteTimeout
+
+	plainRequests atomic.Uint64
 }
 
 // These placeholder operations only specify the role that a caller needs. They are for routes that
@@ -121,8 +131,11 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		x.plainErrors = true
 		route.PlainErrors(x)
 	}
-	if !x.checkOrigin() || !x.checkConnectionLimit() {
+	if !x.checkTLS() || !x.checkOrigin() || !x.checkConnectionLimit() {
 		return
+	}
+	if c := connOf(r.Context()); c != nil && x.Call.Principal().Name != "" {
+		c.SetAuthenticated()
 	}
 	e, ok := route.endpoint(r.Method)
 	x.Call.Operation = e.operation
@@ -140,6 +153,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			words.Quote(x.path), words.Quote(r.Method), route.allow[0])
 		return
 	}
+	x.countPlain()
 	if x.Check(x.Call.Precheck(r.Context())) && x.checkWriteHeaders(route) {
 		e.handler(x)
 	}

@@ -28,7 +28,11 @@ func (x *Exchange) Curl(body string) string {
 	if q := x.r.URL.RawQuery; q != "" {
 		target += "?" + q
 	}
-	return line + words.Shell("http://"+x.r.Host+escapeTarget(target)) + "`"
+	scheme := "http://"
+	if x.r.TLS != nil {
+		scheme = "https://"
+	}
+	return line + words.Shell(scheme+x.r.Host+escapeTarget(target)) + "`"
 }
 
 // dotSegment matches a path segment "." or "..". Both are valid names for a stack or key, but curl

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -121,14 +120,6 @@ func (n *source) pass(ctx context.Context, b batch) {
 	}
 }
 
-// baseURL returns the URL of a node from its advertised address: host:port, or a URL.
-func baseURL(address string) string {
-	if !strings.Contains(address, "://") {
-		address = "http://" + address
-	}
-	return strings.TrimRight(address, "/")
-}
-
 // listen relays the node's events until the connection fails. It returns a batch with one event,
 // which tells the client why this node's events are unavailable.
 func (n *source) listen(ctx context.Context) batch {
@@ -136,7 +127,7 @@ func (n *source) listen(ctx context.Context) batch {
 	if n.address == "" {
 		return absent(n.id, false, false, "the address of node %d is not known yet")
 	}
-	url := baseURL(n.address) + "/v1/events?local=true"
+	url := n.nodeURL(n.address) + "/v1/events?local=true"
 	if len(n.at) == 0 {
 		url += fmt.Sprintf("&past_ms=%d", n.past.Milliseconds())
 	}

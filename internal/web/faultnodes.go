@@ -137,7 +137,8 @@ func (q *faultRequest) callNode(
 	}
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, method, baseURL(m.HTTP)+path, strings.NewReader(body))
+	url := q.nodeURL(m.HTTP) + path
+	r, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

@@ -18,15 +18,20 @@ const (
 	maxHeaderBytes    = 64 << 10
 )
 
-// NewServer returns an HTTP server with the node's limits. Serve it on a listener from Listen.
+// NewServer returns an HTTP server with the node's limits. Serve it on a listener from Listen or
+// ListenTLS.
 func NewServer(h http.Handler, log *slog.Logger) *http.Server {
 	if log == nil {
 		log = slog.Default()
 	}
 	return &http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if c := connOf(r.Context()); c != nil {
-				c.SetIdle(false)
+			c := r.Context().Value(connKey{})
+			if secure, ok := c.(*tlsConn); ok {
+				r.TLS = secure.state
+			}
+			if counted := countedConn(c); counted != nil {
+				counted.SetIdle(false)
 			}
 			h.ServeHTTP(w, r)
 		}),
@@ -37,7 +42,7 @@ func NewServer(h http.Handler, log *slog.Logger) *http.Server {
 		// of a request, and after a response. So every call marks the connection idle, and only the
 		// Handler above marks it busy.
 		ConnState: func(c net.Conn, state http.ConnState) {
-			if c, ok := c.(conn); ok && state != http.StateHijacked {
+			if c := countedConn(c); c != nil && state != http.StateHijacked {
 				c.SetIdle(true)
 			}
 		},
@@ -71,9 +76,16 @@ type conn struct{ *gateway.Conn }
 type connKey struct{}
 
 // connOf returns the connection of a request, or nil if it did not come through Listen.
-func connOf(ctx context.Context) *gateway.Conn {
-	c, _ := ctx.Value(connKey{}).(conn)
-	return c.Conn
+func connOf(ctx context.Context) *gateway.Conn { return countedConn(ctx.Value(connKey{})) }
+
+func countedConn(c any) *gateway.Conn {
+	switch c := c.(type) {
+	case conn:
+		return c.Conn
+	case *tlsConn:
+		return c.counted
+	}
+	return nil
 }
 
 // checkConnectionLimit refuses a request whose connection was accepted above the node's connection

@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 
@@ -13,12 +14,15 @@ import (
 // line of text or no body. The API promises a JSON problem document (RFC 9457) for every error, so
 // the connection rewrites those responses.
 
-// Write sends b. If no handler is running, b is an error response of net/http, and is rewritten.
-func (c conn) Write(b []byte) (int, error) {
+func (c conn) Write(b []byte) (int, error) { return writeResponse(c.Conn, c.Conn, b) }
+
+// writeResponse sends b. If no handler is running on c, b is an error response of net/http, and is
+// rewritten.
+func writeResponse(w io.Writer, c *gateway.Conn, b []byte) (int, error) {
 	if !c.IsIdle() {
-		return c.Conn.Write(b)
+		return w.Write(b)
 	}
-	if _, err := c.Conn.Write(rewriteError(b)); err != nil {
+	if _, err := w.Write(rewriteError(b)); err != nil {
 		return 0, err
 	}
 	return len(b), nil

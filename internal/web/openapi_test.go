@@ -321,6 +321,7 @@ func TestDocumentIsWhole(t *testing.T) {
 			switch {
 			case s == http.StatusMethodNotAllowed, s == http.StatusInternalServerError,
 				string(e.Code) == string(gateway.CodeMalformed), // of no route
+				e.Code == gateway.CodeTLSRequired,
 				string(e.Code) == "refused",
 				string(e.Code) == "not_ready": // of the operations of applications alone
 			case !documented[fmt.Sprintf("%s %d", string(e.Code), s)]:

@@ -12,11 +12,12 @@ import (
 
 // checkOrigin stops other websites from reaching the node through a user's browser. It refuses a
 // request whose Host header does not name this node (DNS rebinding), and a write from another
-// origin (CSRF).
+// origin (CSRF). Health checks pass with any Host, because load balancers choose their own.
 func (x *Exchange) checkOrigin() bool {
-	if host := hostOf(x.r.Host); !x.api.isOwnHost(host, x.r) {
-		return x.Failf(gateway.CodeForeignHost, "The request is addressed to the host %s, which is "+
-			"neither loopback nor an address that this node listens on or advertises.", words.Quote(host))
+	isProbe := x.path == "/livez" || x.path == "/readyz"
+	if host := hostOf(x.r.Host); !isProbe && !x.api.isOwnHost(host, x.r) {
+		return x.Failf(gateway.CodeForeignHost, "The request is addressed to the host %s, which is not "+
+			"loopback, an address of this node, or a name in its --hostname.", words.Quote(host))
 	}
 	if x.api.origins.Check(x.r) == nil {
 		return true
@@ -57,10 +58,18 @@ func hostOf(hostport string) string {
 	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
-// hostSet normalizes hosts in the forms that flags allow: `name`, `name:port`, `http://name:port`.
 func hostSet(hosts []string) map[string]bool {
 	set := map[string]bool{}
-	for _, h := range hosts {
+	for _, host := range HostNames(hosts) {
+		set[host] = true
+	}
+	return set
+}
+
+// HostNames returns the hosts of addresses in the forms that flags allow: `name`, `name:port`,
+// `http://name:port`. It leaves out empty and unspecified ones.
+func HostNames(addresses []string) (hosts []string) {
+	for _, h := range addresses {
 		if _, rest, ok := strings.Cut(h, "://"); ok {
 			h = rest
 		}
@@ -73,8 +82,8 @@ func hostSet(hosts []string) map[string]bool {
 			host = ip.Unmap().String()
 		}
 		if host != "" {
-			set[host] = true
+			hosts = append(hosts, host)
 		}
 	}
-	return set
+	return hosts
 }

@@ -17,16 +17,17 @@ func TestForeignHosts(t *testing.T) {
 	for _, host := range []string{"evil.example", "evil.example:12380", "localhost.evil.example",
 		"127.0.0.1.evil.example", "10.1.2.4", "0.0.0.0", "8.8.8.8:12380", "[fd00::6]", "xlocalhost",
 		"stacks.example.evil"} {
-		for _, path := range []string{"/v1/stacks", "/v1/status", "/livez", "/readyz", "/nowhere"} {
+		for _, path := range []string{"/v1/stacks", "/v1/status", "/", "/nowhere"} {
 			f.call("GET", path, nil, "Host", host).wantProblem(t, 403, "foreign_host", "not_applied")
 		}
+		f.call("GET", "/livez", nil, "Host", host).want(t, 200, "ok\n")
 		if a := f.curl("/sPop", "1", "Host", host); a.status != 403 {
 			t.Errorf("/sPop for %s: %d", host, a.status)
 		}
 	}
 	// HTTP/1.0 has no Host: a browser always sends one.
 	f.raw("GET /livez HTTP/1.0\r\n\r\n").want(t, 200, "ok\n")
-	f.raw("GET http://evil.example/livez HTTP/1.1\r\nHost: localhost\r\n\r\n").
+	f.raw("GET http://evil.example/v1/status HTTP/1.1\r\nHost: localhost\r\n\r\n").
 		wantProblem(t, 403, "foreign_host", "not_applied")
 }
 

@@ -62,6 +62,7 @@ var refusals = []scene{
 	{"bad_timeout", fine, pushing("Drystone-Timeout", "1h")},
 	{"bad_command", refusing(api.CodeBadCommand), pushing()},
 	{"foreign_host", fine, get("/v1/stacks", "Host", "evil.example:80")},
+	{"tls_required", fine, plainToTLSPort},
 	{"cross_origin", fine, pushing("Origin", "http://evil.example", "Sec-Fetch-Site", "cross-site")},
 	{"not_found", fine, get("/v1/stacks/a/b/top")},
 	{"no_such_stack", fine, get("/v1/stacks/jobs/top")},

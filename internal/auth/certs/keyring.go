@@ -1,0 +1,193 @@
+package certs
+
+import (
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/auth"
+	"github.com/drystone-store/drystone/internal/warning"
+)
+
+// Files names a node's certificate files. With the zero value, the node has no TLS.
+type Files struct {
+	// Dir is a certificate directory. The node signs a certificate with the CA there, for each port
+	// that has no Pair below.
+	Dir string
+
+	HTTP     Pair
+	ClientCA string // if set, HTTP clients must show a certificate of a CA in this file
+
+	Peer   Pair
+	PeerCA string // peers must show a certificate of a CA in this file; the default is Dir's
+}
+
+// SecuresHTTP reports whether the HTTP port has TLS.
+func (f Files) SecuresHTTP() bool { return f.Dir != "" || f.HTTP.Cert != "" }
+
+// SecuresPeers reports whether the peer port has TLS.
+func (f Files) SecuresPeers() bool { return f.Dir != "" || f.Peer.Cert != "" }
+
+// Config configures a Keyring.
+type Config struct {
+	Files
+	Node uint64
+	// Hosts returns the host names and IP addresses for a certificate that the node signs. The
+	// certificate is replaced when they change. It may be nil.
+	Hosts    func() []string
+	Warnings *warning.Board
+	Log      *slog.Logger // may be nil
+}
+
+// Keyring holds a node's current certificates and trusted CAs. It is safe for concurrent use.
+type Keyring struct {
+	config  Config
+	reloads []func() // one for each Reloader
+
+	// Each is nil if the node does not use such a file.
+	signer, http, peer *auth.Reloader[*tls.Certificate]
+	peerCA, clientCA   *auth.Reloader[authorities]
+
+	signed atomic.Pointer[signed]
+}
+
+// signed is the certificate that the node has signed for itself, and the inputs of that.
+type signed struct {
+	cert, ca *tls.Certificate
+	hosts    []string
+}
+
+// Open loads the files. Its error names the file and the cause. Call Run to follow changes.
+func Open(c Config) (k *Keyring, err error) {
+	if c.Log == nil {
+		c.Log = slog.New(slog.DiscardHandler)
+	}
+	var signer Pair
+	if c.Dir != "" {
+		ca := filepath.Join(c.Dir, CAFile)
+		c.PeerCA = cmp.Or(c.PeerCA, ca)
+		if c.HTTP.Cert == "" || c.Peer.Cert == "" {
+			signer = Pair{ca, filepath.Join(c.Dir, CAKeyFile)}
+		}
+	}
+	k = &Keyring{config: c}
+	var errs [5]error
+	k.peerCA, errs[0] = k.loadAuthorities(c.PeerCA)
+	k.clientCA, errs[1] = k.loadAuthorities(c.ClientCA)
+	k.signer, errs[2] = k.loadPair(signer, true)
+	k.http, errs[3] = k.loadPair(c.HTTP, false)
+	k.peer, errs[4] = k.loadPair(c.Peer, false)
+	if err := cmp.Or(errs[:]...); err != nil {
+		return nil, err
+	}
+	if err := k.renew(time.Now()); err != nil {
+		return nil, err
+	}
+	k.review(time.Now())
+	return k, nil
+}
+
+func (k *Keyring) loadAuthorities(path string) (*auth.Reloader[authorities], error) {
+	return load(k, auth.Source[authorities]{
+		Paths: []string{path},
+		Parse: func(files [][]byte) (authorities, error) { return parseAuthorities(path, files[0]) },
+	})
+}
+
+func (k *Keyring) loadPair(p Pair, isCA bool) (*auth.Reloader[*tls.Certificate], error) {
+	return load(k, auth.Source[*tls.Certificate]{
+		Paths: []string{p.Cert, p.Key}, Read: p.read,
+		Parse: func(files [][]byte) (*tls.Certificate, error) {
+			pair, err := p.parse(files[0], files[1])
+			if err == nil && isCA && !pair.Leaf.IsCA {
+				err = fmt.Errorf("the certificate in %s is not a CA, so the node cannot sign with it", p.Cert)
+			}
+			return pair, err
+		},
+	})
+}
+
+// load loads a source, and adds it to those that Run reloads. It returns nil for an empty path.
+func load[T any](k *Keyring, source auth.Source[T]) (*auth.Reloader[T], error) {
+	if source.Paths[0] == "" {
+		return nil, nil
+	}
+	source.Warnings = k.config.Warnings
+	source.Changed = func(T) {
+		k.config.Log.Info("reloaded certificate files", "files", strings.Join(source.Paths, ", "))
+	}
+	r, err := auth.Load(source)
+	if err == nil {
+		k.reloads = append(k.reloads, r.Reload)
+	}
+	return r, err
+}
+
+// refreshEvery is the interval of Run. A changed file counts after at most two intervals.
+const refreshEvery = 500 * time.Millisecond
+
+// Run reloads the files, renews the node's certificate and updates the warnings, until done is
+// closed.
+func (k *Keyring) Run(done <-chan struct{}) {
+	poll := time.NewTicker(refreshEvery)
+	defer poll.Stop()
+	for {
+		select {
+		case <-done:
+			return
+		case <-poll.C:
+			k.refresh(time.Now())
+		}
+	}
+}
+
+func (k *Keyring) refresh(now time.Time) {
+	for _, reload := range k.reloads {
+		reload()
+	}
+	k.warn("renewal", k.renew(now))
+	k.review(now)
+}
+
+// renew signs a new certificate for the node if the current one is old, or if the CA or the node's
+// hosts have changed.
+func (k *Keyring) renew(now time.Time) (err error) {
+	if k.signer == nil {
+		return nil
+	}
+	next := &signed{ca: k.signer.Value()}
+	if k.config.Hosts != nil {
+		next.hosts = k.config.Hosts()
+	}
+	if old := k.signed.Load(); old != nil && old.ca == next.ca &&
+		slices.Equal(old.hosts, next.hosts) && !needsRenewal(old.cert.Leaf, now) {
+		return nil
+	}
+	if next.cert, err = issue(next.ca, k.config.Node, next.hosts, now); err != nil {
+		return fmt.Errorf("cannot sign this node's certificate with the CA in %s: %w", k.config.Dir, err)
+	}
+	k.signed.Store(next)
+	k.config.Log.Info("signed this node's certificate", "ca", next.ca.Leaf.Subject.CommonName,
+		"names", strings.Join(next.hosts, ","), "expires", formatTime(next.cert.Leaf.NotAfter))
+	return nil
+}
+
+// current returns the certificate from a file, or else the one that the node has signed, or nil.
+func (k *Keyring) current(file *auth.Reloader[*tls.Certificate]) *tls.Certificate {
+	if file != nil {
+		return file.Value()
+	}
+	if s := k.signed.Load(); s != nil {
+		return s.cert
+	}
+	return nil
+}
+
+func (k *Keyring) httpCertificate() *tls.Certificate { return k.current(k.http) }
+func (k *Keyring) peerCertificate() *tls.Certificate { return k.current(k.peer) }

@@ -1,0 +1,102 @@
+package command
+
+import (
+	"os"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/auth/certs"
+	"github.com/drystone-store/drystone/internal/httpclient"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// clientTLS holds the global flags for TLS.
+type clientTLS struct {
+	ca, cert string
+	flags    string // those given on the command line, to repeat in a suggested command
+}
+
+func (t *clientTLS) register(fs *pflag.FlagSet) {
+	fs.StringVar(&t.ca, "ca", "", "PEM file of the CAs to trust, such as certs/ca.pem; host:port "+
+		"then means https")
+	fs.StringVar(&t.cert, "client-cert", "", "PEM file with a client certificate and its key, for "+
+		"nodes with --client-ca")
+}
+
+// fill takes the settings that are not on the command line from the environment.
+func (t *clientTLS) fill(a *App, given func(flag string) bool) error {
+	t.flags = ""
+	for _, s := range []struct {
+		flag  string
+		value *string
+	}{{"ca", &t.ca}, {"client-cert", &t.cert}} {
+		switch {
+		case !given(s.flag):
+			*s.value = os.Getenv(a.env(s.flag))
+		case *s.value == "": // probably an unset variable; without TLS, the token would be exposed
+			return Usagef("--%s is empty: give a PEM file, or omit the flag", s.flag)
+		default:
+			t.flags += " --" + s.flag + " " + words.Shell(*s.value)
+		}
+	}
+	return nil
+}
+
+func (t *clientTLS) enabled() bool { return t.ca != "" || t.cert != "" }
+
+// withScheme returns an endpoint with https:// before it, if TLS is enabled and it has no scheme.
+func (t *clientTLS) withScheme(endpoint string) string {
+	if t.enabled() && !strings.Contains(endpoint, "://") {
+		return "https://" + endpoint
+	}
+	return endpoint
+}
+
+// Credentials returns the token and the TLS configuration for requests to Servers. The files are
+// read only here, so that they need not exist for a command that calls no node.
+func (g *Globals) Credentials() (httpclient.Credentials, error) {
+	if !g.tls.enabled() {
+		return httpclient.Credentials{Token: g.Token}, nil
+	}
+	for _, url := range g.Servers() {
+		if g.Token != "" && !strings.HasPrefix(url, "https://") {
+			return httpclient.Credentials{}, Usagef("the endpoint %s has no TLS, but the token is meant "+
+				"for TLS because --ca or --client-cert is set", url).WithNext("Use https:// or host:port. "+
+				"To send the token without TLS, omit these flags and unset %s.", g.app.env("ca"))
+		}
+	}
+	if g.tlsConfig == nil { // a pipe can be read only once
+		var err error
+		if g.tlsConfig, err = certs.ClientConfig(g.tls.ca, g.tls.cert); err != nil {
+			return httpclient.Credentials{}, Errorf("%v", err).WithNext("Check --ca and --client-cert, "+
+				"or %s and %s in the environment.", g.app.env("ca"), g.app.env("client-cert"))
+		}
+	}
+	return httpclient.Credentials{Token: g.Token, TLS: g.tlsConfig}, nil
+}
+
+// adviseTLS returns the advice for an error whose detail shows a failure of TLS, or "".
+func (g *Globals) adviseTLS(e *client.Error) string {
+	has := func(text string) bool { return e.Status == 0 && strings.Contains(e.Detail, text) }
+	switch ca := "--ca FILE or " + g.app.env("ca"); {
+	case e.Code == "tls_required" && g.tls.enabled(), has("requires TLS") && g.tls.enabled():
+		return "Use https:// or host:port in --endpoints."
+	case e.Code == "tls_required", has("requires TLS"):
+		return "Give the cluster's ca.pem in " + ca + ", and write the endpoints as host:port."
+	case has("unknown authority") && g.tls.ca != "":
+		return "The node's CA is not in " + g.tls.ca + ". Use the ca.pem that the nodes have now."
+	case has("unknown authority"):
+		return "Give the cluster's ca.pem in " + ca + "."
+	case has("certificate is valid for"), has("IP SANs"), has("not valid for any names"):
+		return "Use a name that the certificate has, or restart the node with --hostname NAME."
+	case has("certificate has expired"):
+		return "Check this machine's clock, and the node's certificate."
+	case has("client certificate"):
+		return "Give a certificate of the node's --client-ca, with its key, in --client-cert FILE."
+	case has("does not speak TLS") && g.tls.enabled():
+		return "Start the node with --certs, or omit --ca and unset " + g.app.env("ca") + "."
+	}
+	return ""
+}
