@@ -118,8 +118,8 @@ func TestRecoveryCommandsRepairDamage(t *testing.T) {
 func TestDamagedNodeAmongTooFew(t *testing.T) {
 	t.Parallel()
 	for nodes, want := range map[int][]string{
-		1: {"No other node is known to have the data", "restore it", "    mv "},
-		2: {"node 2 cannot be replaced", "Keep both directories", "consistency=stale"},
+		1: {"No other node is known to have the data", "drystone recover ", "    mv "},
+		2: {"Node 2 cannot be replaced", "drystone recover DIR", "consistency=stale"},
 		3: {"when 2 of the 3 voters are running: start node 3 first", " member replace 2\n", "    mv "},
 	} {
 		c := proc.Start(t, proc.Options{Binary: self(t), Nodes: nodes})

@@ -13,7 +13,7 @@ import (
 // too, takes a new version. A batch has the lowest version that can hold it: nodes that know no
 // later one take part for as long as nobody uses what is new.
 const (
-	entryVersion = 3
+	entryVersion = 4
 	batchVersion = 4
 )
 
@@ -267,6 +267,9 @@ func EncodeEntry(dst []byte, e Entry) []byte {
 	if version >= 3 {
 		dst = binary.AppendUvarint(dst, e.Calendar)
 	}
+	if version >= 4 {
+		dst = binary.AppendUvarint(binary.LittleEndian.AppendUint64(dst, e.Lineage), e.MinOp)
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(e.Batches)))
 	for _, batch := range e.Batches {
 		dst = codec.AppendBytes(dst, batch)
@@ -274,9 +277,12 @@ func EncodeEntry(dst []byte, e Entry) []byte {
 	return dst
 }
 
-// version is the lowest that can hold e: version 1 has no Raise, and version 2 no Calendar.
+// version is the lowest that can hold e: version 1 has no Raise, version 2 no Calendar, and
+// version 3 no Lineage.
 func (e *Entry) version() byte {
 	switch {
+	case e.Lineage > 0:
+		return 4
 	case e.Calendar > 0:
 		return 3
 	case e.Raise > 0:
@@ -301,6 +307,9 @@ func DecodeEntryInto(encoded []byte, batches [][]byte) (Entry, error) {
 	}
 	if encoded[0] >= 3 {
 		e.Calendar = d.Uvarint()
+	}
+	if encoded[0] >= 4 {
+		e.Lineage, e.MinOp = d.Uint64(), d.Uvarint()
 	}
 	if d.Err() == nil && e.version() != encoded[0] {
 		d.Fail(codec.ErrMalformed)

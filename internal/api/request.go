@@ -97,6 +97,10 @@ type Entry struct {
 	// Calendar is what calendars showed at log time 0, in ms since 1970; 0: what was said before.
 	Calendar uint64
 	Batches  [][]byte // encoded, so that a leader passes on what it received
+
+	// Lineage is not 0 in the first entry of a restored cluster, and is part of that cluster's ID.
+	// The entry raises the op to at least MinOp, before its batches.
+	Lineage, MinOp uint64
 }
 
 // Outcome is what became of a request.

@@ -32,6 +32,7 @@ func (o *clusterView) advise(command string, dev bool) string {
 		}
 	}
 	var steps []string
+	_, lost := o.lacksMajority()
 	switch {
 	case o.Verdict == "ok":
 		return o.adviseExpected(command)
@@ -45,6 +46,8 @@ func (o *clusterView) advise(command string, dev bool) string {
 				"differs, let it rejoin with an empty data directory (`" + command + " member replace`)."
 		}
 		return "This is a bug in drystone. Keep all data directories, and report it."
+	case lost:
+		return o.adviseRecover()
 	case len(unreachable) > 0:
 		steps = append(steps, adviseRestart(unreachable, o.missing, dev))
 		if o.Verdict == "degraded" {
@@ -54,6 +57,9 @@ func (o *clusterView) advise(command string, dev bool) string {
 		} else if o.Verdict == "no_leader" {
 			steps = append(steps, "If a node fails to start, its exit message gives the cause and the "+
 				"steps to recover.")
+		}
+		if o.missing > 0 {
+			steps = append(steps, "If too many data directories are lost for good, "+recoverSteps())
 		}
 	case o.Verdict == "no_leader" && len(full)+len(stalled)+len(quarantined)+len(loading) == 0:
 		steps = append(steps, "An election may be in progress: check again in a moment. If there is "+

@@ -104,7 +104,10 @@ func (i *inspection) run() error {
 	if err != nil {
 		return Errorf("%s: %s", fileOf(err, i.dir), words.File(err))
 	}
-	if i.report, err = storage.Check(dir, i.visit); err != nil {
+	i.report, err = storage.Check(dir, i.visit)
+	if unfinished := (*storage.UnfinishedError)(nil); errors.As(err, &unfinished) {
+		return unfinishedError(i.dir, unfinished)
+	} else if err != nil {
 		return Errorf("cannot read %s: %s", fileOf(err, i.dir), words.File(err))
 	}
 	if i.json {
@@ -164,6 +167,9 @@ func (i *inspection) print() {
 	if id := i.report.Identity; !i.report.Nameless {
 		fmt.Fprintf(i.out, "node %d of cluster %s, engine %s, started %s\n\n", id.Node,
 			dash(id.Cluster), id.Engine, words.Plural(int(id.Boot), "time"))
+	}
+	if origin := i.report.Identity.Origin; !origin.IsZero() {
+		fmt.Fprintf(i.out, "restored from %s\n\n", origin)
 	}
 	t := Table{Header: []string{"LOG FILE", "RECORDS", "BYTES", "ENTRIES"}}
 	for _, f := range i.files {

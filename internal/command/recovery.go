@@ -23,10 +23,10 @@ import (
 // peerQueryTimeout is how long a node with a damaged directory waits for responses from its peers.
 const peerQueryTimeout = 2 * time.Second
 
-// recovery has the facts for the instructions on recovering a node whose data directory is damaged
-// or lost: whether other nodes have the data, and whether they have a quorum to replace the
+// recoveryPlan has the facts for the instructions on recovering a node whose data directory is
+// damaged or lost: whether other nodes have the data, and whether they have a quorum to replace the
 // directory.
-type recovery struct {
+type recoveryPlan struct {
 	app      *App
 	id       uint64
 	dir      string       // absolute
@@ -37,12 +37,12 @@ type recovery struct {
 
 // planRecovery queries the other nodes, so that the instructions fit the current state of the
 // cluster.
-func planRecovery(p *servePlan) *recovery {
+func planRecovery(p *servePlan) *recoveryPlan {
 	dir, err := filepath.Abs(p.dir)
 	if err != nil {
 		dir = p.dir
 	}
-	r := &recovery{app: p.app, id: p.id, dir: dir, aside: asidePath(dir)}
+	r := &recoveryPlan{app: p.app, id: p.id, dir: dir, aside: asidePath(dir)}
 	var id storage.Identity // stays zero if the identity file is damaged too
 	if d, err := disk.OS(dir); err == nil {
 		id, _ = storage.LoadIdentity(d)
@@ -134,15 +134,17 @@ func device(f os.FileInfo) uint64 {
 
 // instructions returns all steps of the recovery, so that the operator needs no other
 // documentation.
-func (r *recovery) instructions() string {
+func (r *recoveryPlan) instructions() string {
 	if r.view == nil && !r.hasPeers {
 		return r.formatSingleNode()
 	}
 	steps := fmt.Sprintf("To recover node %d, run:\n%s", r.id, r.commands())
 	voters, up, down := r.countVoters()
 	needed := len(voters)/2 + 1
-	if len(voters) == 2 && slices.Contains(voters, r.id) {
-		return r.formatTwoNodes(voters)
+	if len(voters) > 0 && up+len(down) < needed {
+		return fmt.Sprintf("Node %d cannot be replaced: that needs %d of the %d voters, and too few "+
+			"have their data.\nKeep all data directories, this one too. To rebuild the cluster from the "+
+			"best of them, %s", r.id, needed, len(voters), recoverSteps()) + r.formatStaleRead()
 	}
 	// Count the voters here, because a leader may not have noticed yet that it lost its quorum.
 	if up >= needed && r.view.Leader != 0 {
@@ -158,12 +160,13 @@ func (r *recovery) instructions() string {
 			"elected."
 	}
 	return "The other nodes have the data. " + condition + "\n" + steps +
-		"\nIf you cannot restart enough nodes, keep all data directories." + r.formatStaleRead()
+		"\nIf you cannot restart enough nodes, keep all data directories, " + recoverSteps() +
+		r.formatStaleRead()
 }
 
 // countVoters returns the voters as the other nodes report them. up and down cover the voters
-// other than this node: how many respond, and which do not.
-func (r *recovery) countVoters() (voters []uint64, up int, down []uint64) {
+// other than this node: how many respond with their data, and which do not respond.
+func (r *recoveryPlan) countVoters() (voters []uint64, up int, down []uint64) {
 	if r.view == nil {
 		return nil, 0, nil
 	}
@@ -173,7 +176,7 @@ func (r *recovery) countVoters() (voters []uint64, up int, down []uint64) {
 		}
 		voters = append(voters, n.ID)
 		switch {
-		case n.ID == r.id:
+		case n.ID == r.id, n.isWithoutData():
 		case n.Answers:
 			up++
 		default:
@@ -184,13 +187,13 @@ func (r *recovery) countVoters() (voters []uint64, up int, down []uint64) {
 }
 
 // commands returns the commands that replace the directory.
-func (r *recovery) commands() string {
+func (r *recoveryPlan) commands() string {
 	return fmt.Sprintf("  %s member replace %d\n"+
 		"%sThen start node %d with the same flags. It joins with an empty directory and "+
 		"copies the data.", r.program(), r.id, r.formatMove(), r.id)
 }
 
-func (r *recovery) formatMove() string {
+func (r *recoveryPlan) formatMove() string {
 	if r.aside == "" {
 		return "Move all files in " + words.Shell(r.dir) + " elsewhere, but keep the directory itself.\n"
 	}
@@ -198,7 +201,7 @@ func (r *recovery) formatMove() string {
 }
 
 // program returns the start of a command line whose --endpoints are the responding voters.
-func (r *recovery) program() string {
+func (r *recoveryPlan) program() string {
 	urls := r.urls()
 	if len(urls) == 0 {
 		return program() + " --endpoints HOST:PORT"
@@ -206,7 +209,7 @@ func (r *recovery) program() string {
 	return program() + " --endpoints " + words.Shell(strings.Join(urls, ","))
 }
 
-func (r *recovery) urls() (urls []string) {
+func (r *recoveryPlan) urls() (urls []string) {
 	if r.view == nil {
 		return nil
 	}
@@ -219,7 +222,7 @@ func (r *recovery) urls() (urls []string) {
 }
 
 // formatStaleRead returns lines to append to the instructions, on reading data without a leader.
-func (r *recovery) formatStaleRead() string {
+func (r *recoveryPlan) formatStaleRead() string {
 	if r.app.Shows == "" {
 		return ""
 	}
@@ -231,31 +234,15 @@ func (r *recovery) formatStaleRead() string {
 		r.app.showCommand(at)
 }
 
-// formatTwoNodes returns the instructions for a cluster of two nodes, which has no quorum without
-// this node.
-func (r *recovery) formatTwoNodes(voters []uint64) string {
-	other := voters[0]
-	if other == r.id {
-		other = voters[1]
-	}
-	read := r.formatStaleRead()
-	if read != "" {
-		read += "\nCopy that command's output into a new cluster of 3 nodes."
-	}
-	return fmt.Sprintf("Node %d also has the data, but node %d cannot be replaced: in a cluster of "+
-		"2, a membership change needs both nodes.\nThis cluster cannot be recovered. Keep both "+
-		"directories.",
-		other, r.id) + read
-}
-
 // formatSingleNode returns the instructions for a node without known peers.
-func (r *recovery) formatSingleNode() string {
+func (r *recoveryPlan) formatSingleNode() string {
 	return fmt.Sprintf("No other node is known to have the data.\n"+
-		"If you have a backup of the directory, taken while the node was stopped, restore it; later "+
-		"writes are lost.\nWithout a backup, keep the damaged files and start with an empty store:\n"+
+		"To go on with the entries that are still readable, run `%s recover %s`. If you have a "+
+		"backup, `%s restore` may bring back more.\n"+
+		"Or keep the damaged files and start with an empty store:\n"+
 		"%sThen start node %d again.\n"+
 		"If other nodes have joined this node, they have the data. In that case, first run:\n"+
 		"  %s member replace %d\n"+
 		"and start node %d with --join, and with the peer address of one of them in --cluster.",
-		r.formatMove(), r.id, r.program(), r.id, r.id)
+		program(), words.ShellPath(r.dir), program(), r.formatMove(), r.id, r.program(), r.id, r.id)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/bind"
 	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -18,13 +19,19 @@ import (
 // startError converts the error that prevented a node from starting into a message with advice.
 func startError(p *servePlan, err error) error {
 	var (
-		foreign *storage.ForeignError
-		log     *wal.ForeignError
-		locked  *disk.LockedError
-		damage  *wal.DamageError
-		cert    *server.CertificateError
+		foreign    *storage.ForeignError
+		log        *wal.ForeignError
+		locked     *disk.LockedError
+		damage     *wal.DamageError
+		unfinished *storage.UnfinishedError
+		restored   *node.RestoredDataError
+		cert       *server.CertificateError
 	)
 	switch {
+	case errors.As(err, &unfinished):
+		return unfinishedError(p.dir, unfinished)
+	case errors.As(err, &restored):
+		return restoredDataError(p, restored)
 	case errors.As(err, &cert):
 		return p.tls.explain(cert)
 	case errors.As(err, &foreign) && foreign.Newer:
@@ -69,6 +76,18 @@ func foreignDirError(p *servePlan, err error) error {
 		"Nothing was changed.")
 }
 
+// restoredDataError returns the error for restored data that this program cannot replay.
+func restoredDataError(p *servePlan, e *node.RestoredDataError) error {
+	f := Errorf("%s: %v", p.dir, e)
+	var damage *wal.DamageError
+	if errors.As(e.Cause, &damage) || errors.Is(e.Cause, syscall.EIO) {
+		return f.WithNext("Restore the data again, into an empty directory. If the other nodes have no " +
+			"leader, empty their directories too.")
+	}
+	return f.WithNext("Start this directory with the program of the service that wrote the data, in " +
+		"the same or a newer release.\nThe data is unchanged.")
+}
+
 // outdatedError returns the error for a binary that is too old for its data or its cluster.
 func outdatedError(p *servePlan, err error) error {
 	return Errorf("node %d has stopped: %v", p.id, err).WithNext("Start the newer release with the " +
@@ -88,11 +107,14 @@ func damageError(p *servePlan, d *wal.DamageError) error {
 // exitError converts the error that stopped a running node into a message with advice.
 func exitError(p *servePlan, err error) error {
 	var (
-		load   *server.LoadError
-		listen *server.ListenError
-		damage *wal.DamageError
+		load     *server.LoadError
+		listen   *server.ListenError
+		damage   *wal.DamageError
+		restored *node.RestoredDataError
 	)
 	switch {
+	case errors.As(err, &restored):
+		return restoredDataError(p, restored)
 	case err == nil: // the application closed the server
 		return nil
 	case errors.As(err, &load):

@@ -252,6 +252,9 @@ func (o *clusterView) anyReachable() bool {
 
 // judge sets the verdict and its reason. If several verdicts apply, the first in the switch wins.
 func (o *clusterView) judge() {
+	if lacks, _ := o.lacksMajority(); lacks {
+		o.dropReplaceAdvice()
+	}
 	var voters, up int
 	var unreachable, quarantined, waiting, unhealthy, others []string
 	o.Leader, o.Term = o.reportedLeader()

@@ -64,3 +64,15 @@ func (a *Application) OperationNames() []string {
 	}
 	return names
 }
+
+// DataName returns the name under which backups record the application: that of a service, "log"
+// for a drystone.Log, or "drystone" for the store.
+func (a *Application) DataName() string {
+	switch {
+	case a.Name != "":
+		return a.Name
+	case a.IsService():
+		return "log"
+	}
+	return "drystone"
+}

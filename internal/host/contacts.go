@@ -20,6 +20,7 @@ type contact struct {
 	hello     wire.Hello // of the last handshake that both sides accepted
 	heardMs   uint64     // when it said anything last
 	connected bool
+	wiped     bool           // it has come with an empty directory since that handshake
 	trusted   bool           // its last handshake stands before the identity of now
 	refusal   string         // why it does not take this node; "": it does, as far as is known
 	code      wire.HelloCode // of the refusal
@@ -37,12 +38,17 @@ func (m *Membership) contact(node uint64) *contact {
 }
 
 // Check decides whether a peer may talk to this node, before a term or message of it is looked at.
-func (m *Membership) Check(h wire.Hello) wire.HelloReply { return m.self.Check(h) }
+func (m *Membership) Check(h wire.Hello) wire.HelloReply {
+	if verdict := m.checkOrigin(h); verdict.Code != wire.HelloOK {
+		return verdict
+	}
+	return m.adviseWiped(h, m.self.Check(h))
+}
 
 // Met is told of every handshake that both sides accepted, whoever dialled.
 func (m *Membership) Met(now uint64, h wire.Hello) {
 	// This node's identity may have changed since the handshake was judged.
-	trusted := m.self.Check(h).Code == wire.HelloOK
+	trusted := m.Check(h).Code == wire.HelloOK
 	c := m.contact(h.Node)
 	news := !c.connected || c.hello.Peer != h.Peer
 	*c = contact{
@@ -84,6 +90,7 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 		!members.IsMember(m.self.Applied.Members, uint64(by)) {
 		return // it left the cluster, not this node
 	}
+	r = m.explainRefusal(r)
 	text := fmt.Sprintf("node %d rejected this node: %s", by, strings.TrimSuffix(r.Detail, "."))
 	c := m.contact(uint64(by))
 	if c.refusal != text {

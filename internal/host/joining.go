@@ -9,9 +9,18 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/members"
+	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/wire"
 	"github.com/drystone-store/drystone/raft"
 )
+
+// bootstrap begins to collect the nodes of --cluster.
+func (m *Membership) bootstrap() {
+	id := &m.self.Identity
+	m.first = storage.NewBootstrap(storage.PeerIdentity{
+		Node: id.Node, Incarnation: id.Incarnation, Peer: m.config.Hello.Peer,
+	}, m.self.Listed)
+}
 
 // form makes a cluster of all nodes of the first start, once this one has met them. It does not if
 // somebody has formed another cluster, with an earlier directory of one of them.
@@ -20,7 +29,7 @@ func (m *Membership) form() {
 		return
 	}
 	// From here on a wiped directory is told from one that voted: the incarnations are durable.
-	if id := m.first.Form(m.self.Identity); m.dividedBy(id.Cluster) == nil {
+	if id, conflict := m.founding(); conflict == "" && m.dividedBy(id.Cluster) == nil {
 		m.save(id)
 	}
 }
@@ -143,6 +152,9 @@ func (m *Membership) admitted(grant string) error {
 // JoinRequest asks the leader to let a directory in that has asked this node, or says why not.
 func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire.HelloReply) {
 	id := &m.self.Identity
+	if verdict = members.CheckOrigin(m.Hello(), h); verdict.Code != wire.HelloOK {
+		return q, verdict
+	}
 	if h.Cluster != "" && h.Cluster != id.Cluster {
 		return q, wire.HelloReply{Code: wire.HelloOtherCluster, Detail: fmt.Sprintf("cluster ID "+
 			"mismatch: node %d belongs to cluster %s, but this is node %d of cluster %s",
@@ -193,7 +205,11 @@ func (m *Membership) Waits() string {
 		return "bootstrap is waiting for " + strings.Join(names, ", ") +
 			": a new cluster forms once all nodes in --cluster have connected to each other"
 	}
-	by := m.dividedBy(m.first.Form(m.self.Identity).Cluster)
+	id, conflict := m.founding()
+	if conflict != "" {
+		return conflict
+	}
+	by := m.dividedBy(id.Cluster)
 	if by == nil {
 		return "all nodes are connected, and the cluster is forming"
 	}

@@ -80,12 +80,14 @@ func NewMembership(id storage.Identity, c MembershipConfig) *Membership {
 		m.note(Warn, id.Removed)
 	case id.Cluster != "":
 		m.compareFounders()
-	case len(c.Join) > 0:
+	case len(c.Join) > 0 && !id.Restored():
 		m.askToJoin()
 	default:
-		m.first = storage.NewBootstrap(storage.PeerIdentity{
-			Node: id.Node, Incarnation: id.Incarnation, Peer: c.Hello.Peer,
-		}, m.self.Listed)
+		if len(c.Join) > 0 {
+			m.note(Warn, "ignoring --join: a restored directory forms a new cluster of the nodes in "+
+				"--cluster")
+		}
+		m.bootstrap()
 	}
 	m.dial()
 	return m
@@ -119,6 +121,8 @@ func (m *Membership) Identity() storage.Identity { return m.self.Identity }
 func (m *Membership) Hello() wire.Hello {
 	h, id := m.config.Hello, &m.self.Identity
 	h.Cluster, h.Node, h.Incarnation, h.Boot = id.Cluster, id.Node, id.Incarnation, id.Boot
+	o := id.Origin
+	h.Origin, h.OriginIndex, h.OriginTerm = o.Cluster, uint64(o.Index), uint64(o.Term)
 	return h
 }
 

@@ -22,6 +22,7 @@ type View struct {
 	LeftOut  bool     // it never will: its number is another directory's
 	Founders []uint64 // who is to found the cluster
 
+	Lineage uint64 // of a restored cluster; otherwise 0
 	Raft    raft.Status
 	StaleMs uint64 // how old the state may be
 	Applied State
@@ -166,7 +167,7 @@ func (v *View) health() (api.Health, string) {
 			float64(disk.StalledMs)/1000)
 	case v.Raft.Leader == 0:
 		return api.HealthNoLeader, v.WhyNoLeader()
-	case v.Applied.Point.Term < uint64(v.Raft.Hard.CurrentTerm):
+	case v.Applied.Point.Term < uint64(v.Raft.Hard.CurrentTerm), v.Applied.Point.Lineage != v.Lineage:
 		return api.HealthDegraded, fmt.Sprintf("%s; this node is catching up, at entry %d", leads,
 			v.Applied.Point.Index)
 	case disk.Full:
@@ -208,6 +209,10 @@ func (v *View) isSilent(id raft.NodeID) bool {
 func (v *View) WhyNoLeader() string {
 	if v.Refusal != "" {
 		return "no leader is known, and " + v.Refusal
+	}
+	if v.Lineage != 0 && v.Raft.LastIndex == 0 {
+		return "no leader yet: this node has not copied the restored data, and waits for a node " +
+			"that has it"
 	}
 	silent := v.Silent()
 	voters := len(v.Raft.Members.Voters)

@@ -14,6 +14,7 @@ func (m *Membership) View(now uint64, s raft.Status) View {
 	id := &m.self.Identity
 	v := View{
 		Removed: id.Removed, LeftOut: m.LeftOut(), Founders: m.self.Listed, Raft: s,
+		Lineage: id.Lineage(),
 		Contact: func(node uint64) Contact { return m.known(now, node) },
 	}
 	v.Self.ClusterID, v.Self.NodeID, v.Self.Incarnation = id.Cluster, id.Node, id.Incarnation

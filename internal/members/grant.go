@@ -15,12 +15,13 @@ type Grant struct {
 	Admitted  uint64                 `json:"admitted"`
 	Boots     uint64                 `json:"boots"` // its own come after this
 	Addresses map[uint64]string      `json:"addresses"`
+	Origin    storage.Origin         `json:"origin,omitzero"` // of a restored cluster
 }
 
 // NewGrant makes a Grant of the leader's answer to a request to join, at the member that was asked.
 func NewGrant(member storage.Identity, joiner uint64, r api.AdminReply) Grant {
 	g := Grant{
-		Cluster: member.Cluster, Peers: member.Peers, Admitted: r.Index,
+		Cluster: member.Cluster, Peers: member.Peers, Admitted: r.Index, Origin: member.Origin,
 		Boots: r.Generation * BootsPerGeneration, Addresses: map[uint64]string{},
 	}
 	for _, m := range r.Members {
@@ -34,6 +35,7 @@ func NewGrant(member storage.Identity, joiner uint64, r api.AdminReply) Grant {
 // Enter returns the joiner's identity as a member. It must be durable before the joiner speaks as
 // one.
 func (g Grant) Enter(id storage.Identity) (storage.Identity, error) {
+	id.Origin = g.Origin
 	id = id.Form(g.Peers)
 	if id.Cluster != g.Cluster {
 		return id, fmt.Errorf("invalid response to the join request: cluster ID %s does not match the "+
@@ -56,7 +58,7 @@ func (g Grant) sensible(peers []storage.PeerIdentity) bool {
 			return false
 		}
 	}
-	return len(peers) > 0 && g.Boots <= MaxGeneration*BootsPerGeneration
+	return len(peers) > 0 && validOrigin(g.Origin) && g.Boots <= MaxGeneration*BootsPerGeneration
 }
 
 // JoinRefused tells a joiner why the leader refused it.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/members"
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -58,6 +59,7 @@ type Config struct {
 	Settings      api.Settings // of a new cluster; afterwards they are replicated
 	Machine       func() statemachine.Machine
 	Engine        replica.EngineKind // the consensus; zero: replica.Native
+	Service       string             // the name of the application, by which restored data is checked
 	Version       string
 	Flags         map[string]string // shown in the status
 	Logger        *slog.Logger
@@ -137,7 +139,7 @@ func (c *Config) raftConfig(id storage.Identity) raft.Config {
 	return raft.Config{
 		ID:             raft.NodeID(c.ID),
 		Seed:           rand.Uint64(), // no two nodes draw the same election timeouts for long (§5.2)
-		Admitted:       raft.Index(id.Admitted),
+		Admitted:       members.Admitted(id),
 		HeartbeatTicks: c.ticks(c.Heartbeat),
 		ElectionTicks:  c.ticks(c.Election),
 		DiskTicks:      c.ticks(c.DiskTimeout),

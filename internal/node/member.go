@@ -61,7 +61,8 @@ func (n *Node) openMember() error {
 		return err
 	}
 	m := &member{
-		Node: n, boot: id.Boot*lives + n.life, store: store, spare: make(bell, 1),
+		Node: n, boot: api.FirstBoot(id.Lineage()) + id.Boot*lives + n.life,
+		store: store, spare: make(bell, 1),
 		drained: make(chan struct{}), ended: make(chan struct{}),
 	}
 	m.ctx, m.halt = context.WithCancel(context.Background())
@@ -104,6 +105,13 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 				restored.Raft.Snapshot.LastIncludedIndex, err)
 		}
 	}
+	var err error
+	if restored.Raft, err = n.replayRestored(id, restored.Raft, state); err != nil {
+		return err
+	}
+	if err := n.recordService(restored.Raft); err != nil {
+		return err
+	}
 	if err := members.Legible(restored.Raft.Entries, restored.Raft.Snapshot.Members); err != nil {
 		return err
 	}
@@ -113,6 +121,7 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 		RetryMs:     ms(c.Election),
 		TickMs:      max(1, ms(c.tick())),
 		Settings:    c.Settings,
+		Lineage:     id.Lineage(),
 		Understands: func(b *api.Batch) bool { return statemachine.Understands(machine, b) },
 		Frees:       func(r *api.Request) bool { return statemachine.Frees(machine, r) },
 	}, c.Engine.New(c.raftConfig(id), restored.Raft), state.Point(), n.now())

@@ -88,6 +88,9 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 			n.release()
 		}
 	}()
+	if err := n.checkRestored(); err != nil {
+		return nil, err
+	}
 	id, err := storage.OpenIdentity(n.dir, storage.Identity{
 		Node: n.config.ID, Engine: n.config.Engine.Name,
 		Incarnation: fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64()),
@@ -99,7 +102,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	n.membership = host.NewMembership(id, host.MembershipConfig{
 		Hello: wire.Hello{
 			Life: n.life, Peer: c.AdvertisePeer, HTTP: c.AdvertiseHTTP, RESP: c.AdvertiseRESP,
-			Knows: api.ClusterVersion,
+			Knows: api.ClusterVersion, Service: c.Service,
 		},
 		Cluster: c.Cluster, Join: c.Join, ElectionMs: ms(c.Election),
 	})

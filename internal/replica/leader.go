@@ -168,6 +168,10 @@ func (r *Replica) propose() {
 	if r.settled || len(batches) > 0 {
 		raise = r.raise()
 	}
+	first := r.owesFirstEntry()
+	if first {
+		raise = max(raise, api.RestoreSince) // no older release gets through the handshake
+	}
 	if len(batches) == 0 && raise == 0 && !r.isDue(stamp) {
 		return
 	}
@@ -175,9 +179,11 @@ func (r *Replica) propose() {
 	if max(raise, l.raised, r.version) >= dueSince {
 		correction = r.correction(stamp)
 	}
-	entry := api.EncodeEntry(make([]byte, 0, size+32+8*len(batches)), api.Entry{
-		Stamp: stamp, Raise: raise, Calendar: correction, Batches: batches,
-	})
+	content := api.Entry{Stamp: stamp, Raise: raise, Calendar: correction, Batches: batches}
+	if first {
+		r.makeFirstEntry(&content)
+	}
+	entry := api.EncodeEntry(make([]byte, 0, size+32+8*len(batches)), content)
 	r.touched = true
 	if r.engine.Propose(entry) != nil {
 		// It hands over, or leads no more, as observe will notice. All stays unsent until the next tick.

@@ -232,6 +232,9 @@ func (r *Replica) retryReads() {
 
 // serveReads lets go what needs nothing that was not handed out to be applied.
 func (r *Replica) serveReads() {
+	if r.awaitsFirstEntry() {
+		return
+	}
 	q := &r.reads
 	q.granted = slices.DeleteFunc(q.granted, func(rd reader) bool {
 		if max(rd.need, rd.flight) > r.handed {

@@ -23,6 +23,7 @@ type Config struct {
 	RetryMs          uint64       // a batch or read without progress is sent again after this
 	TickMs           uint64       // between two Ticks; deadlines are met early by up to this
 	Settings         api.Settings // proposed when this node leads first in a cluster without any
+	Lineage          uint64       // of a restored cluster (see api.Entry); otherwise 0
 
 	// Understands says whether this node's State would apply a batch, and not stop at it; nil: any.
 	Understands func(*api.Batch) bool
@@ -47,6 +48,7 @@ type Replica struct {
 	applied     uint64    // index of the last entry applied
 	appliedTerm raft.Term // and its term
 	version     uint64    // of the cluster, as of there
+	lineage     uint64    // likewise
 	due         uint64    // log time at which something is due next, as of there; 0: nothing is
 	calendar    calendar
 	agreed      agreement
@@ -79,7 +81,7 @@ func New(c Config, e Engine, p statemachine.Point, now uint64) *Replica {
 		config: c, engine: e, now: now, touched: true, earliest: never,
 		clock:   logClock{stamp: p.LogTime, at: now},
 		applied: p.Index, appliedTerm: raft.Term(p.Term), handed: p.Index, version: p.Version, due: p.Due,
-		calendar: calendar{start: p.Calendar},
+		calendar: calendar{start: p.Calendar}, lineage: p.Lineage,
 		// Settings are the first request of every log.
 		settled: p.Op > 0,
 	}
@@ -145,6 +147,7 @@ func (r *Replica) AppliedEntries(done []statemachine.EntryDone) {
 		assert(d.Index == r.applied+1 && d.Index <= r.handed, "applied what was not next")
 		r.applied, r.appliedTerm, r.version = d.Index, raft.Term(d.Term), d.Version
 		r.due, r.calendar.start, r.calendar.dated = d.Due, d.Calendar, d.Dated
+		r.lineage = d.Lineage
 		r.clock.learn(d.LogTime, r.now)
 		for j := range d.Batches {
 			r.onBatchDone(d.Batches[j])
@@ -169,7 +172,7 @@ func (r *Replica) Restored(p statemachine.Point, lookup func(uint64) ([]api.Resu
 		r.finish(results)
 	}
 	r.applied, r.appliedTerm, r.version = p.Index, raft.Term(p.Term), p.Version
-	r.due, r.calendar.start = p.Due, p.Calendar
+	r.due, r.calendar.start, r.lineage = p.Due, p.Calendar, p.Lineage
 	r.handed = max(r.handed, p.Index)
 	r.settled = r.settled || p.Op > 0
 	r.clock.learn(p.LogTime, r.now)

@@ -109,7 +109,7 @@ func Start(c Config) (*Server, error) {
 			return nil, fmt.Errorf("listen for HTTP: %w", err)
 		}
 	}
-	c.Node.HTTPListen = ""
+	c.Node.Service, c.Node.HTTPListen = c.Application.DataName(), ""
 	if listener != nil {
 		c.Node.HTTPListen = listener.Addr().String()
 	}

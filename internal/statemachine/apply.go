@@ -19,10 +19,12 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	assert(term >= s.point.Term, "the terms of a log never fall")
 	done := EntryDone{Index: index, Term: term, Dated: s.dated}
 	calendar := s.point.Calendar
+	var entry api.Entry
 	switch kind {
 	case EntryCommand:
 		// Everything is decoded before anything is changed: an entry is applied whole or not.
-		entry, err := s.decode(data)
+		var err error
+		entry, err = s.decode(data)
 		if errors.Is(err, api.ErrNeedsUpgrade) {
 			return EntryDone{}, err
 		} else if err != nil {
@@ -40,6 +42,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 		return EntryDone{}, fmt.Errorf("unknown entry kind %d: %w", kind, api.ErrNeedsUpgrade)
 	}
 	s.point.Index, s.point.Term = index, term
+	s.succeed(&entry)
 	s.keys.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.kept.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.slots.evict(s.point.LogTime, s.settings.RequestRetentionMs)
@@ -53,7 +56,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	}
 	s.point.Due = s.due()
 	done.LogTime, done.Version = s.point.LogTime, s.point.Version
-	done.Calendar, done.Due = s.point.Calendar, s.point.Due
+	done.Calendar, done.Due, done.Lineage = s.point.Calendar, s.point.Due, s.point.Lineage
 	done.Offers, done.Settled = s.context.offers, s.justSettled
 	s.context.offers, s.justSettled = nil, nil
 	return done, nil

@@ -83,5 +83,6 @@
 //	settle, fences, kept                 request status, request fences, results kept for queries
 //	owners                               the scopes of node-assigned request IDs; unscoped retries
 //	expire, meter, body                  what is due; the budget of a batch; long replies
+//	lineage                              the first entry of a restored cluster
 //	snapshot, restore, hash              the snapshot format; the state hash
 package statemachine

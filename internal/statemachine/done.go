@@ -31,6 +31,7 @@ type EntryDone struct {
 	Version     uint64      // of the cluster, after the entry; see Point
 	Calendar    uint64      // likewise
 	Due         uint64      // likewise
+	Lineage     uint64      // see Point
 	Dated       bool        // the machine is one
 	Batches     []BatchDone // of this node's own boot only
 	Config      []byte      // the encoded membership, if the entry changed it

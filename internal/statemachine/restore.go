@@ -75,6 +75,9 @@ func (s *State) readTables(from *codec.Reader) (*header, error) {
 		if version >= 5 {
 			s.settings.MaxDataBytes = r.Uvarint()
 		}
+		if version >= 7 {
+			s.point.Lineage = r.Uint64()
+		}
 		s.readSlots(r)
 	}
 	if r.Err() == nil && s.version() != version {

@@ -46,6 +46,9 @@ func (s *State) fateInSession(id api.RequestID) api.Fate {
 // fateAtNode never says that a request is absent after it came out: its result is still there or
 // was kept, or it is known that its node's stream has gone past it.
 func (s *State) fateAtNode(id nodeRequest) api.Fate {
+	if api.IsOldBoot(id.boot, s.point.Lineage) {
+		return api.Fate{State: api.FateForgotten} // the old cluster may have applied it
+	}
 	if s.isForeign(id) {
 		return api.Fate{State: api.FateForeign}
 	}

@@ -11,12 +11,13 @@ import (
 // A snapshot stream is: the magic, whose last byte is the version; the header; the stored replies
 // in the order of storing; the node sessions; from version 2 on the kept results, the fences of
 // nodes' requests and the client sessions; from version 3 on the cluster version, from version 4 on
-// the calendar, from version 5 on the quota, and the slots; and the machine's own stream, in
-// frames. The hash in the header covers all of it. A state is written in the lowest version that
-// can hold it. Version 6 adds scopes to the node sessions, the kept results and the fences.
+// the calendar, from version 5 on the quota, from version 7 on the lineage, and the slots; and the
+// machine's own stream, in frames. The hash in the header covers all of it. A state is written in
+// the lowest version that can hold it. Version 6 adds scopes to the node sessions, the kept results
+// and the fences.
 const (
 	snapshotMagic   = "drystone state "
-	snapshotVersion = 6
+	snapshotVersion = 7
 )
 
 // frozen is a State as of one point. It is immutable and written on any goroutine.
@@ -168,6 +169,9 @@ func (f *frozen) writeSlots(w *replyWriter) {
 	}
 	if f.version >= 5 {
 		w.Uvarint(f.header.settings.MaxDataBytes)
+	}
+	if f.version >= 7 {
+		w.Uint64(f.header.point.Lineage)
 	}
 	w.Uvarint(uint64(f.slots.Len()))
 	for _, row := range f.slots.All() {

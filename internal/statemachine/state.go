@@ -13,6 +13,7 @@ type Point struct {
 	Version     uint64 // of the cluster (ClusterVersion); 0 stands for 1
 	Calendar    uint64 // what calendars showed at log time 0, in ms since 1970; 0: not known
 	Due         uint64 // log time at which something is due next; 0: nothing is
+	Lineage     uint64 // of the restored cluster whose first entry was applied last; 0: none was
 }
 
 // EntryKind mirrors raft's: who interprets an entry.
@@ -255,6 +256,9 @@ func (s *State) tablesHash(machine uint64) uint64 {
 		return h // nodes of the first cluster version compute it so
 	}
 	h = Mix(Mix(h, s.point.Version), s.slots.hash)
+	if s.point.Lineage != 0 {
+		h = Mix(h, s.point.Lineage)
+	}
 	if s.point.Calendar == 0 {
 		return h // likewise those of the second
 	}
@@ -263,8 +267,12 @@ func (s *State) tablesHash(machine uint64) uint64 {
 
 // version is the lowest version of the snapshot that can hold the state. Version 1 has no client
 // sessions, fences and kept results; version 2 has no cluster version and no slots; version 3 has
-// no calendar; version 4 has no quota; version 5 has no scopes of node-assigned request IDs.
+// no calendar; version 4 has no quota; version 5 has no scopes of node-assigned request IDs;
+// version 6 has no lineage.
 func (s *State) version() byte {
+	if s.point.Lineage != 0 {
+		return 7
+	}
 	if s.scoped {
 		return 6
 	}

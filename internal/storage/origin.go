@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"strconv"
 
 	"github.com/drystone-store/drystone/raft"
 )
@@ -28,6 +29,15 @@ func (o Origin) Base() raft.Position {
 		return raft.Position{}
 	}
 	return raft.Position{Index: o.Index + 1, Term: max(1, o.Term)}
+}
+
+// Lineage returns 64 bits of the ID of a restored cluster, and 0 for any other.
+func (id Identity) Lineage() uint64 {
+	if id.Origin.IsZero() || len(id.Cluster) < 16 {
+		return 0
+	}
+	n, _ := strconv.ParseUint(id.Cluster[:16], 16, 64)
+	return max(1, n)
 }
 
 func (o Origin) String() string {

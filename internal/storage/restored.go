@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
@@ -86,26 +87,28 @@ func WriteRestored(dir disk.Dir, src Source) (Origin, error) {
 }
 
 // CheckEmpty returns a *NotEmptyError unless WriteRestored may write into a directory: it has no
-// files, or only those of an interrupted restore.
+// files, or only those of an interrupted restore, or of a node that never got into a cluster.
 func CheckEmpty(dir disk.Dir) error {
 	names, err := dir.List()
 	if err != nil {
 		return err
 	}
+	id, err := examine(dir)
+	if id.Unfinished == unfinishedRestore {
+		return nil
+	}
+	unused := errors.Is(err, fs.ErrNotExist) || err == nil && id.Cluster == "" && !id.Restored()
 	names = slices.DeleteFunc(names, func(name string) bool {
-		return name == disk.LockName || name == identityTemp
+		name = strings.TrimSuffix(name, ".tmp")
+		return name == disk.LockName || unused && (name == identityName || name == wal.MarkName)
 	})
-	if len(names) == 0 {
+	switch {
+	case len(names) == 0:
 		return nil
+	case err == nil && id.Restored():
+		return &NotEmptyError{File: names[0], Origin: id.Origin}
 	}
-	id, err := LoadIdentity(dir)
-	if err == nil && id.Unfinished == unfinishedRestore {
-		return nil
-	}
-	if id.Cluster != "" || id.Unfinished != "" {
-		id.Origin = Origin{}
-	}
-	return &NotEmptyError{File: names[0], Origin: id.Origin}
+	return &NotEmptyError{File: names[0]}
 }
 
 // writerFunc is a function as an io.WriterTo. It does not count the bytes.

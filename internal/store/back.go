@@ -70,6 +70,11 @@ const maxPassed = 100
 func (s *Store) giveBack(ctx *statemachine.Context, name string) {
 	row, _ := s.leases.Get(name)
 	l, _ := readLease(row)
+	s.returnItem(ctx, name, l)
+}
+
+// returnItem is giveBack for a lease that has been read.
+func (s *Store) returnItem(ctx *statemachine.Context, name string, l lease) {
 	to, _, _ := splitNumbered(name)
 	k, _ := s.stacks.Get(to)
 	b := back{l.deliveries, l.end, l.place}

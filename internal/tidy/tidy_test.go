@@ -73,7 +73,7 @@ var layers = map[string][]string{
 		"bind", "dev", "failure", "httpclient", "logqueue",
 		"api", "client", "host", "jsonvalue", "members", "node",
 		"replica", "server", "statemachine", "storage", "storage/disk", "storage/snapshot", "storage/wal",
-		"transport", "gateway", "wire", "words", "memory", "manual",
+		"transport", "gateway", "wire", "words", "memory", "manual", "recovery",
 		"operation"},
 	"failure":    {},
 	"bind":       {"failure", "words"},

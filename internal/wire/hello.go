@@ -30,6 +30,13 @@ type Hello struct {
 
 	// Advertised addresses, host:port: hints for people and clients.
 	Peer, HTTP, RESP string
+
+	// The restored data that the node has, or that its cluster began with: the old cluster's ID, and
+	// the index and term of the last entry. Origin is "" if nothing was restored.
+	Origin                  string
+	OriginIndex, OriginTerm uint64
+
+	Service string // the name of the node's application; "" in releases 0.1 and 0.2
 }
 
 // FeatureShip, in a dialer's Hello, says that the connection is to carry one snapshot instead of
@@ -79,6 +86,10 @@ const (
 	tagFeatures    = 6
 	tagLife        = 7
 	tagKnows       = 8
+	tagOrigin      = 9
+	tagOriginIndex = 10
+	tagOriginTerm  = 11
+	tagService     = 12
 )
 
 // The tagged fields of a HelloReply.
@@ -101,19 +112,21 @@ func EncodeHello(dst []byte, h Hello) []byte {
 	dst = appendTagged(dst, tagPeer, h.Peer)
 	dst = appendTagged(dst, tagHTTP, h.HTTP)
 	dst = appendTagged(dst, tagRESP, h.RESP)
-	if h.Features != 0 {
-		dst = append(dst, tagFeatures)
-		dst = appendU64(appendU32(dst, 8), h.Features)
+	dst = appendTaggedNumber(dst, tagFeatures, h.Features)
+	dst = appendTaggedNumber(dst, tagLife, h.Life)
+	dst = appendTaggedNumber(dst, tagKnows, h.Knows)
+	dst = appendTagged(dst, tagOrigin, h.Origin)
+	dst = appendTaggedNumber(dst, tagOriginIndex, h.OriginIndex)
+	dst = appendTaggedNumber(dst, tagOriginTerm, h.OriginTerm)
+	return appendTagged(dst, tagService, h.Service)
+}
+
+// appendTaggedNumber appends a tagged u64, unless it is 0.
+func appendTaggedNumber(dst []byte, tag byte, n uint64) []byte {
+	if n == 0 {
+		return dst
 	}
-	if h.Life != 0 {
-		dst = append(dst, tagLife)
-		dst = appendU64(appendU32(dst, 8), h.Life)
-	}
-	if h.Knows != 0 {
-		dst = append(dst, tagKnows)
-		dst = appendU64(appendU32(dst, 8), h.Knows)
-	}
-	return dst
+	return appendU64(appendU32(append(dst, tag), 8), n)
 }
 
 // DecodeHello reads a Hello's body; b is that and no more. Its strings are valid UTF-8 and do not
@@ -151,6 +164,14 @@ func DecodeHello(b []byte) (Hello, error) {
 			h.Life = c.number(value)
 		case tagKnows:
 			h.Knows = c.number(value)
+		case tagOrigin:
+			h.Origin = c.text(value)
+		case tagOriginIndex:
+			h.OriginIndex = c.number(value)
+		case tagOriginTerm:
+			h.OriginTerm = c.number(value)
+		case tagService:
+			h.Service = c.text(value)
 		}
 	}
 	if err := c.err("hello"); err != nil {

@@ -1,0 +1,59 @@
+package command
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// progressInterval is how often a progress line is redrawn. A command that ends sooner shows none.
+const progressInterval = 250 * time.Millisecond
+
+// progress shows on standard error how many bytes a long command has processed. It shows nothing
+// unless that is a terminal.
+type progress struct {
+	bytes atomic.Int64
+	// Stop erases the line. Call it before any other output; further calls do nothing.
+	Stop func()
+}
+
+// startProgress starts a progress line that begins with an activity, such as "reading".
+func startProgress(c *cobra.Command, activity string) *progress {
+	p := &progress{Stop: func() {}}
+	terminal := Terminal(c.ErrOrStderr())
+	if terminal == nil {
+		return p
+	}
+	stop, stopped := make(chan struct{}), make(chan struct{})
+	p.Stop = sync.OnceFunc(func() { close(stop); <-stopped })
+	go func() {
+		defer close(stopped)
+		const erase = "\r\x1b[K"
+		began, tick := time.Now(), time.NewTicker(progressInterval)
+		defer tick.Stop()
+		for drawn := false; ; drawn = true {
+			select {
+			case <-stop:
+				if drawn {
+					fmt.Fprint(terminal, erase)
+				}
+				return
+			case <-tick.C:
+			}
+			bytes, elapsed := uint64(p.bytes.Load()), time.Since(began)
+			line := fmt.Sprintf("%s: %v", activity, elapsed.Truncate(time.Second))
+			if bytes > 0 {
+				line += fmt.Sprintf(", %s, %s/s", formatSize(bytes),
+					formatSize(uint64(float64(bytes)/elapsed.Seconds())))
+			}
+			fmt.Fprint(terminal, erase+line)
+		}
+	}()
+	return p
+}
+
+// Add counts bytes. It is safe for concurrent use.
+func (p *progress) Add(bytes int) { p.bytes.Add(int64(bytes)) }

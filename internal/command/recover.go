@@ -1,0 +1,179 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/internal/recovery"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+func newRecoverCommand(g *Globals) *cobra.Command {
+	var confirm string
+	c := &cobra.Command{
+		Use:   "recover DIR",
+		Short: "Rebuild a cluster from one node, after a majority has lost its data",
+		Long: `Rebuild a cluster from the data directory of one surviving node. Use it only when
+a majority of the voters has lost its data for good.
+
+Stop all nodes, and run the command without --confirm on each directory that is
+left. That changes nothing, and prints the term and index of the last readable
+entry. Choose the directory with the highest term, and of those the highest
+index, and run the command on it with --confirm. Then start all nodes, the others
+with empty directories: they form a cluster with a new ID.
+
+Acknowledged writes that only the lost nodes had are lost. The command cannot
+stop a majority of the old cluster that still runs elsewhere.`,
+		Example: strings.ReplaceAll(`  NAME recover NAME-1
+  NAME recover NAME-1 --confirm CLUSTER_ID`, "NAME", g.app.Name),
+		Args: ExactArgs("DIR"),
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := dataDir(args[0])
+			if err != nil {
+				return err
+			}
+			confirmed := c.Flags().Changed("confirm")
+			s, err := runRecover(c, dir, confirmed, confirm)
+			if err != nil {
+				return recoverError(dir, confirm, s, err)
+			}
+			if g.JSON {
+				return PrintJSON(c.OutOrStdout(), survivorJSON{
+					s.Origin.Cluster, s.Node, uint64(s.Origin.Term), uint64(s.Origin.Index), s.Damage != nil,
+				})
+			}
+			printSurvivor(c.OutOrStdout(), s)
+			next := formatNextStep(dir, c.Name(), s)
+			if confirmed {
+				next = formatRecovered(dir, s)
+			}
+			fmt.Fprintln(c.ErrOrStderr(), "\n"+next)
+			return nil
+		},
+	}
+	c.Flags().StringVar(&confirm, "confirm", "", "make DIR a restored directory; the value is the "+
+		"cluster ID that the command prints without this flag")
+	return c
+}
+
+// survivorJSON is the output of recover --json.
+type survivorJSON struct {
+	Cluster string `json:"cluster_id"`
+	Node    uint64 `json:"node_id"`
+	Term    uint64 `json:"term"`
+	Index   uint64 `json:"index"`
+	Damaged bool   `json:"damaged"`
+}
+
+func runRecover(c *cobra.Command, dir string, confirmed bool, cluster string) (
+	recovery.Survivor, error,
+) {
+	if !confirmed {
+		defer startProgress(c, "reading").Stop()
+		return recovery.Examine(dir)
+	}
+	defer startProgress(c, "recovering").Stop()
+	return recovery.Recover(dir, strings.ToLower(strings.TrimSpace(cluster)))
+}
+
+func printSurvivor(w io.Writer, s recovery.Survivor) {
+	damaged := "no"
+	if d := s.Damage; d != nil {
+		damaged = fmt.Sprintf("yes: file %s, offset %d: %s", d.File, d.Offset, d.Detail)
+	}
+	fmt.Fprintf(w, "cluster  %s\nnode     %d\nterm     %d\nindex    %d\ndamaged  %s\n",
+		dash(s.Origin.Cluster), s.Node, s.Origin.Term, s.Origin.Index, damaged)
+}
+
+// formatNextStep returns what to do with a directory that recover has only examined. name is the
+// name of that command.
+func formatNextStep(dir, name string, s recovery.Survivor) string {
+	command := fmt.Sprintf("  %s %s %s --confirm %s", program(), name, words.ShellPath(dir),
+		s.Origin.Cluster)
+	switch {
+	case s.Unfinished:
+		return "An earlier recovery of this directory was interrupted. To complete it, run:\n" + command
+	case s.Restored && s.Damage == nil:
+		return "Nothing was changed. " + restoredAdvice(dir, s.Origin)
+	case s.Origin.Index == 0:
+		return "Nothing was changed. No entry of this directory is usable: recover another node's " +
+			"directory, or restore a backup."
+	}
+	return "Nothing was changed. Of all surviving directories, take the one with the highest term, " +
+		"and of those\nthe highest index. Acknowledged writes that only the lost nodes had are lost. " +
+		"Make sure that no node\nof the old cluster runs. If this is the directory to take, run:\n" +
+		command
+}
+
+func formatRecovered(dir string, s recovery.Survivor) string {
+	text := restoredAdvice(dir, s.Origin)
+	if s.Restored {
+		return text
+	}
+	return fmt.Sprintf("%s\nThe old files are in %s. Delete them when the new cluster works.", text,
+		filepath.Join(dir, recovery.ArchiveName))
+}
+
+// restoredAdvice returns how to form a cluster with a restored directory.
+func restoredAdvice(dir string, o storage.Origin) string {
+	return fmt.Sprintf("%s holds the data of %s.\n"+
+		"Start a node on it, and all other nodes with empty directories. Give every node the same "+
+		"--cluster, which\nlists all of them, and no --join. Once all have met, they form a cluster "+
+		"with a new ID.", dir, o)
+}
+
+// recoverError converts an error of recover into a message with advice.
+func recoverError(dir, confirm string, s recovery.Survivor, err error) error {
+	var (
+		locked     *disk.LockedError
+		other      *recovery.ClusterError
+		unfinished *storage.UnfinishedError
+		foreign    *storage.ForeignError
+	)
+	switch {
+	case errors.As(err, &locked):
+		return Errorf("%v", err).WithNext("Stop that node first, also if it is quarantined. Nothing " +
+			"was changed.")
+	case errors.As(err, &other):
+		return Errorf("%s belongs to cluster %s, but --confirm is %s", dir, other.Found,
+			words.Quote(confirm)).WithNext("Check that this is the right directory. Nothing was changed.")
+	case errors.Is(err, storage.ErrNoData):
+		return Errorf("%s holds no data: its node has never been part of a cluster", dir).
+			WithNext("Run the command on the directory of a node that survived.")
+	case errors.Is(err, recovery.ErrNothingReadable):
+		cause := "its node has not received any"
+		if d := s.Damage; d != nil {
+			cause = d.Error()
+		}
+		return Errorf("no entry of %s is usable: %s", dir, cause).WithNext("Recover another node's " +
+			"directory, or restore a backup. Nothing was changed.")
+	case errors.As(err, &unfinished):
+		return unfinishedError(dir, unfinished)
+	case errors.As(err, &foreign):
+		return Errorf("%s: %v", dir, err).WithNext("Run this command with the newer release. Nothing " +
+			"was changed.")
+	case disk.IsFull(disk.Full(err)):
+		return Errorf("no space left in %s", dir).WithNext("A recovery needs space for a copy of the " +
+			"newest snapshot and of the log after it. Free disk space,\nand run the command again. No " +
+			"data was lost.")
+	}
+	return Errorf("%s: %s", fileOf(err, dir), words.File(err)).WithNext("Fix that, and run the " +
+		"command again. No data was lost.")
+}
+
+// unfinishedError returns the error for a directory on which restore or recover was interrupted.
+func unfinishedError(dir string, e *storage.UnfinishedError) error {
+	f := Errorf("%s is incomplete, because `%s` was interrupted", dir, e.Command)
+	if e.Origin.IsZero() {
+		return f.WithNext("Run the same restore command again.")
+	}
+	return f.WithNext("No data was lost. To complete it, run:\n  %s recover %s --confirm %s",
+		program(), words.ShellPath(dir), e.Origin.Cluster)
+}

@@ -1,0 +1,97 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/members"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// ErrOtherService means that restored data was written by another application.
+var ErrOtherService = errors.New("its commands belong to another service")
+
+// Replay applies restored data to a new state, under the old cluster's configurations, because a
+// machine may depend on its members. It then replaces the configuration by the new cluster's, and
+// begins the empty log with a snapshot of the result. So consensus never sees an old configuration,
+// and nodes with empty directories get the data as any snapshot. Replay returns what the log holds.
+func Replay(
+	id storage.Identity, src storage.Source, state *statemachine.State, log *storage.Store,
+) (_ raft.Restored, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = statemachine.Recovered(p)
+		}
+	}()
+	a := Applier{State: state}
+	if err := a.load(src); err != nil {
+		return raft.Restored{}, err
+	}
+	if err := a.scan(src); err != nil {
+		return raft.Restored{}, err
+	}
+	for e, err := range src.Entries {
+		if err == nil {
+			_, err = a.Apply([]raft.Entry{e})
+		}
+		if err != nil {
+			return raft.Restored{}, err
+		}
+	}
+	if at := state.Point(); at.Index != uint64(id.Origin.Index) || at.Term != uint64(id.Origin.Term) {
+		return raft.Restored{}, fmt.Errorf("it ends at entry %d of term %d, but the identity "+
+			"names %s", at.Index, at.Term, id.Origin)
+	}
+	base := id.Origin.Base()
+	if _, err := a.Apply([]raft.Entry{{
+		Index: base.Index, Term: base.Term, Kind: raft.EntryConfig,
+		Data: raft.EncodeMembers(nil, members.First(id)),
+	}}); err != nil {
+		return raft.Restored{}, err
+	}
+	meta, frozen, err := a.Freeze()
+	if err != nil {
+		return raft.Restored{}, err
+	}
+	return log.BeginRestored(meta, frozen)
+}
+
+// load gives the state the snapshot of restored data, or else its first configuration.
+func (a *Applier) load(src storage.Source) error {
+	if src.Content == nil {
+		a.State.SetFirstConfig(raft.EncodeMembers(nil, src.Snapshot.Members))
+		return nil
+	}
+	content, err := src.Content()
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	return a.State.Restore(content)
+}
+
+// scan shows the state what it must know of later entries. Data with neither a snapshot nor the
+// name of its application can be told from another's only by its commands.
+func (a *Applier) scan(src storage.Source) error {
+	const enough = 1000 // commands
+	own, foreign := 0, 0
+	for e, err := range src.Entries {
+		if err != nil {
+			return err
+		}
+		if e.Kind != raft.EntryCommand {
+			continue
+		}
+		a.State.Foresee(e.Data)
+		if src.Service == "" && src.Content == nil && own+foreign < enough {
+			o, f := a.State.Recognize(e.Data)
+			own, foreign = own+o, foreign+f
+		}
+	}
+	if foreign > own {
+		return ErrOtherService
+	}
+	return nil
+}

@@ -1,0 +1,113 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// RestoredDataError means that a node cannot use the restored data in its directory. It does not
+// wrap its cause: damage in that data is not the damage of a member, which peers could repair.
+type RestoredDataError struct {
+	Origin storage.Origin
+	Cause  error
+}
+
+func (e *RestoredDataError) Error() string {
+	return fmt.Sprintf("cannot use the restored data of %s: %v", e.Origin, e.Cause)
+}
+
+// checkRestored refuses to start on a restored directory that this node could not form a cluster
+// with. It runs before the node writes to the directory, and before a peer can count on it.
+func (n *Node) checkRestored() error {
+	c := &n.config
+	id, err := storage.LoadIdentity(n.dir)
+	if err != nil || id.Origin.IsZero() || id.Unfinished != "" {
+		return nil // storage.OpenIdentity reports the errors
+	}
+	if !id.Restored() && (id.Admitted > 0 || !storage.HasRestored(n.dir)) {
+		return nil
+	}
+	if id.Restored() && len(c.Join) > 0 && c.Cluster[c.ID] == "" {
+		return host.ErrRestoredJoin
+	}
+	if name := storage.ReadService(n.dir); name != "" && c.Service != "" && name != c.Service {
+		err = fmt.Errorf("it belongs to the service %q, but this program is %q", name, c.Service)
+	} else if id.Restored() {
+		_, err = storage.OpenRestored(n.dir)
+	}
+	if err != nil {
+		return &RestoredDataError{id.Origin, err}
+	}
+	return nil
+}
+
+// replayRestored applies the directory's restored data to the state, if the log does not include it
+// yet, and returns what the log holds then.
+func (n *member) replayRestored(
+	id storage.Identity, log raft.Restored, state *statemachine.State,
+) (raft.Restored, error) {
+	if id.Origin.IsZero() || id.Admitted > 0 || !storage.HasRestored(n.dir) {
+		return log, nil
+	}
+	if log.Snapshot.LastIncludedIndex == 0 {
+		n.config.Logger.Info("replaying restored data", "origin", id.Origin.String())
+		src, err := storage.OpenRestored(n.dir)
+		if err == nil {
+			log, err = host.Replay(id, n.untilClosed(src), state, n.store)
+		}
+		if errors.Is(err, errClosed) || disk.IsFull(err) {
+			return log, err
+		} else if err != nil {
+			return log, &RestoredDataError{id.Origin, err}
+		}
+	}
+	return log, storage.RemoveRestored(n.dir)
+}
+
+// untilClosed returns a source that fails once the node is closed.
+func (n *Node) untilClosed(src storage.Source) storage.Source {
+	open, entries := src.Content, src.Entries
+	if open != nil {
+		src.Content = func() (io.ReadCloser, error) {
+			r, err := open()
+			return struct {
+				io.Reader
+				io.Closer
+			}{content{r, n}, r}, err
+		}
+	}
+	src.Entries = func(yield func(raft.Entry, error) bool) {
+		for e, err := range entries {
+			select {
+			case <-n.closing:
+				err = errClosed
+			default:
+			}
+			if !yield(e, err) {
+				return
+			}
+		}
+	}
+	return src
+}
+
+// recordService writes the application's name into a directory that lacks it, or has no data yet.
+// Only a later restore needs the name, so a full disk is no reason to stop.
+func (n *Node) recordService(log raft.Restored) error {
+	name, known := n.config.Service, storage.ReadService(n.dir)
+	empty := log.Snapshot.LastIncludedIndex == 0 && len(log.Entries) == 0
+	if name == "" || name == known || known != "" && !empty {
+		return nil
+	}
+	if err := storage.SaveService(n.dir, name); err != nil && !disk.IsFull(disk.Full(err)) {
+		return fmt.Errorf("record the name of the service: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,341 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/recovery"
+)
+
+// runProgram runs a command of today's binary, and returns its output and exit status.
+func runProgram(t *testing.T, args ...string) (string, int) {
+	t.Helper()
+	out, err := exec.Command(proc.Binary(t), args...).CombinedOutput()
+	var exit *exec.ExitError
+	if errors.As(err, &exit) {
+		return string(out), exit.ExitCode()
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	return string(out), 0
+}
+
+type survivor struct {
+	Cluster     string `json:"cluster_id"`
+	Node        uint64 `json:"node_id"`
+	Term, Index uint64
+	Damaged     bool
+}
+
+// recoverDir runs recover on a directory, first without --confirm and then with it.
+func recoverDir(t *testing.T, dir string) (s survivor) {
+	t.Helper()
+	out, status := runProgram(t, "recover", dir, "--json")
+	if status != 0 || json.Unmarshal([]byte(out), &s) != nil {
+		t.Fatalf("recover: exit %d: %s", status, out)
+	}
+	if out, status = runProgram(t, "recover", dir, "--confirm", s.Cluster); status != 0 {
+		t.Fatalf("recover --confirm: exit %d: %s", status, out)
+	}
+	return s
+}
+
+// restoreDir writes a restored directory from the directory of a stopped node.
+func restoreDir(t *testing.T, from, to string) {
+	t.Helper()
+	s, release, err := recovery.Open(from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	if _, err := recovery.Restore(to, s.Source); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func removeDirs(t *testing.T, nodes ...*proc.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		if err := os.RemoveAll(n.Dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func startAll(c *proc.Cluster) {
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	c.WaitReady()
+}
+
+func killAll(c *proc.Cluster) {
+	for _, n := range c.Nodes {
+		if n.Running() {
+			n.Kill()
+		}
+	}
+}
+
+func waitReason(n *proc.Node, parts ...string) {
+	n.WaitStatus(fmt.Sprintf("a reason with %q", parts), func(s api.Status) bool {
+		for _, part := range parts {
+			if !strings.Contains(s.Reason, part) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// numberIn returns a field of a JSON reply that is a number, or a revision.
+func numberIn(t *testing.T, reply, field string) uint64 {
+	t.Helper()
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal([]byte(reply), &fields); err != nil {
+		t.Fatalf("%s: %v", reply, err)
+	}
+	n, err := strconv.ParseUint(strings.Trim(string(fields[field]), `"r`), 10, 64)
+	if err != nil {
+		t.Fatalf("%s has no number in %s", reply, field)
+	}
+	return n
+}
+
+// TestRecover: two of three directories are lost, twice. Each time the cluster returns with all
+// that the survivor had, and gives out no number that it gave out before.
+func TestRecover(t *testing.T) {
+	t.Parallel()
+	for _, engine := range []string{"native", "etcd"} {
+		t.Run(engine, func(t *testing.T) {
+			t.Parallel()
+			c := proc.Start(t, proc.Options{Flags: []string{"--engine", engine}})
+			loseMajority(t, c, 1, c.Node(2), c.Node(1), c.Node(3))
+			loseMajority(t, c, 2, c.Node(3), c.Node(1), c.Node(2))
+		})
+	}
+}
+
+func loseMajority(t *testing.T, c *proc.Cluster, round int, kept *proc.Node, lost ...*proc.Node) {
+	name := fmt.Sprint("round", round)
+	calls := 0
+	call := func(method, url, body string) (string, http.Header) {
+		calls++
+		return mustCall(t, method, url, fmt.Sprint(name, "-", calls), body)
+	}
+	stack := route(kept, "stacks", name+".jobs")
+	pushed, _ := mustCall(t, http.MethodPost, stack+"/push", name, `{"values":["a","b"]}`)
+	opened, _ := call(http.MethodPost, kept.URL()+"/v1/sessions", "")
+	reserved, _ := call(http.MethodPost, stack+"/reserve", `{"lease_ms":3600000}`)
+	_, _, header := eventually(t, func() (int, string, http.Header) {
+		return post(route(kept, "stacks", "keyless")+"/push", "", "x")
+	})
+	requestID := header.Get("Drystone-Request-Id")
+	call(http.MethodPut, route(kept, "kv", name), `{"value":"kept"}`)
+
+	// The survivor misses the last write.
+	if out, status := runProgram(t, "recover", kept.Dir); status != 1 ||
+		!strings.Contains(out, "in use") {
+		t.Errorf("recover on a running node: exit %d: %s", status, out)
+	}
+	kept.Kill()
+	written, _ := call(http.MethodPut, route(lost[0], "kv", "undone"), `{"value":"lost"}`)
+	old := now(t, lost[0])
+	killAll(c)
+	removeDirs(t, lost...)
+
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	for _, n := range lost {
+		waitReason(n, "recover")
+	}
+	out, _ := runProgram(t, "status", "--endpoints", strings.Join(c.URLs(), ","))
+	if !strings.Contains(out, "drystone recover") || strings.Contains(out, "member replace") {
+		t.Errorf("status without a majority:\n%s", out)
+	}
+	kept.Kill() // the others keep running on their empty directories
+	if out, status := runProgram(t, "recover", kept.Dir, "--confirm", "1234"); status != 1 {
+		t.Errorf("recover with another ID: exit %d: %s", status, out)
+	}
+	began := uint64(time.Now().UnixMicro())
+	if s := recoverDir(t, kept.Dir); s.Cluster != old.ClusterID || s.Node != kept.ID || s.Damaged {
+		t.Errorf("recover reports %+v for node %d of %s", s, kept.ID, old.ClusterID)
+	}
+	if _, err := os.Stat(filepath.Join(kept.Dir, "before-recovery", "identity")); err != nil {
+		t.Error(err)
+	}
+	kept.Start()
+	c.WaitReady()
+
+	n := lost[0]
+	if s := now(t, n); s.ClusterID == old.ClusterID || s.Op < began || s.Op < old.Op+1<<31 {
+		t.Errorf("after op %d in cluster %s: op %d in %s", old.Op, old.ClusterID, s.Op, s.ClusterID)
+	}
+	for r := 1; r <= round; r++ {
+		if status, value, _ := getKey(t, n, fmt.Sprint("round", r)); status != 200 || value != "kept" {
+			t.Errorf("the key of round %d: %d %s", r, status, value)
+		}
+	}
+	if status, value, _ := getKey(t, n, "undone"); status != http.StatusNotFound {
+		t.Errorf("the write that the survivor missed: %d %s", status, value)
+	}
+	stack = route(n, "stacks", name+".jobs")
+	again, header := mustCall(t, http.MethodPost, stack+"/push", name, `{"values":["a","b"]}`)
+	if again != pushed || header.Get("Idempotency-Replayed") != "true" {
+		t.Errorf("a retry gets %s, and not again %s", again, pushed)
+	}
+	session := fmt.Sprint(numberIn(t, opened, "session"))
+	if status, body := pushNumbered(t, n.URL(), session, 1); status != http.StatusGone ||
+		!strings.Contains(body, "session_expired") {
+		t.Errorf("the old session: %d %s", status, body)
+	}
+	if _, body, _ := get(n.URL() + "/v1/requests/" + requestID); !strings.Contains(body, "forgotten") {
+		t.Errorf("the old request %s: %s", requestID, body)
+	}
+	status, body, _ := get(fmt.Sprintf("%s/v1/watch?from=%d", n.URL(), old.Op))
+	if status != http.StatusGone || !strings.Contains(body, "compacted") {
+		t.Errorf("a watch from the old op %d: %d %s", old.Op, status, body)
+	}
+	again, _ = call(http.MethodPost, stack+"/reserve", `{"lease_ms":3600000}`)
+	if !strings.Contains(again, `"b"`) || numberIn(t, again, "lease") <= old.Op {
+		t.Errorf("after %s and op %d, reserve gets %s", reserved, old.Op, again)
+	}
+	again, _ = call(http.MethodPut, route(n, "kv", "new"), `{"value":"x"}`)
+	if numberIn(t, again, "revision") <= numberIn(t, written, "revision") {
+		t.Errorf("after %s comes %s", written, again)
+	}
+	killAll(c)
+	startAll(c)
+	waitEqual(t, c.URLs())
+}
+
+// TestRecoverReleased: the directories of releases 0.1 and 0.2 can be recovered in place, and
+// restored under another node ID into a cluster of another size and engine.
+func TestRecoverReleased(t *testing.T) {
+	t.Parallel()
+	for release, engines := range map[string][2]string{
+		proc.Release01: {"native", "etcd"}, proc.Release02: {"etcd", "native"},
+	} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			proc.ReleasedData(t, release, engines[0], dir)
+			single := proc.New(t, proc.Options{Nodes: 1, Flags: []string{"--engine", engines[1]}})
+			c := proc.New(t, proc.Options{Dir: dir, Flags: []string{"--engine", engines[0]}})
+			restoreDir(t, c.Node(3).Dir, single.Node(1).Dir)
+			removeDirs(t, c.Node(1), c.Node(3))
+			recoverDir(t, c.Node(2).Dir)
+			var want struct {
+				expected02
+				Popped string `json:"popped_reply"`
+				Stacks map[string]struct{ Values []any }
+			}
+			text, err := os.ReadFile(filepath.Join(dir, "expected.json"))
+			if err = errors.Join(err, json.Unmarshal(text, &want)); err != nil {
+				t.Fatal(err)
+			}
+			for _, c := range []*proc.Cluster{c, single} {
+				startAll(c)
+				n := c.Node(1)
+				reserved := map[string]bool{}
+				for _, l := range want.Leases {
+					reserved[l.Stack] = true
+				}
+				for _, d := range want.Due {
+					reserved[d.Stack] = true
+				}
+				for name, stack := range want.Stacks {
+					var got struct{ Values []any }
+					read(t, route(n, "stacks", name)+"/items?limit=1000", &got)
+					if reserved[name] && len(got.Values) <= len(stack.Values) ||
+						!reserved[name] && !reflect.DeepEqual(got.Values, stack.Values) {
+						t.Errorf("stack %q holds %.200v, and held %.200v", name, got.Values, stack.Values)
+					}
+				}
+				want.checkReads(t, n)
+				if _, body, _ := post(n.URL()+"/v1/stacks/jobs/pop", "popped", ""); body != want.Popped {
+					t.Errorf("the key popped gets %s, and not again %s", body, want.Popped)
+				}
+				waitEqual(t, c.URLs())
+			}
+		})
+	}
+}
+
+// TestRestoredBootstrap: nodes with other data and nodes of the old cluster are refused by name.
+// Nodes with the same data form a cluster with an empty one, and its members can be replaced.
+func TestRestoredBootstrap(t *testing.T) {
+	slow.Only(t)
+	for _, binary := range []string{proc.Binary(t), proc.ReleasedAt(t, proc.Release02).Binary} {
+		old := proc.Start(t, proc.Options{Binary: binary})
+		push := func(value string) {
+			mustCall(t, http.MethodPost, route(old.Node(1), "stacks", "s")+"/push", value,
+				`{"values":["`+value+`"]}`)
+			waitEqual(t, old.URLs())
+		}
+		c := proc.New(t, proc.Options{})
+		push("a")
+		old.Node(3).Kill()
+		restoreDir(t, old.Node(3).Dir, c.Node(3).Dir)
+		old.Node(3).Start()
+		old.WaitReady()
+		push("b")
+		old.Node(3).Kill()
+		restoreDir(t, old.Node(3).Dir, c.Node(1).Dir)
+
+		// A restored node in the place of node 3 of the running old cluster.
+		before := now(t, old.WaitLeader())
+		intruder := filepath.Join(t.TempDir(), "restored")
+		restoreDir(t, old.Node(3).Dir, intruder)
+		if binary != proc.Binary(t) {
+			out, _ := exec.Command(binary, "serve", "--dir", intruder, "--http",
+				old.Node(3).HTTP, "--peer", old.Node(3).Peer).CombinedOutput()
+			if !bytes.Contains(out, []byte("newer")) {
+				t.Errorf("release 0.2 on a restored directory: %s", out)
+			}
+		}
+		old.Node(3).Upgrade(proc.Binary(t))
+		old.Node(3).Start("--dir", intruder)
+		waitReason(old.Node(3), "belongs to the old cluster "+before.ClusterID)
+		mustCall(t, http.MethodPost, route(old.Node(1), "stacks", "s")+"/pop", "undisturbed", "")
+		killAll(old)
+
+		for _, n := range c.Nodes {
+			n.Start()
+		}
+		for _, n := range c.Nodes {
+			waitReason(n, "restored from different data", before.ClusterID)
+		}
+		c.Node(3).Kill()
+		removeDirs(t, c.Node(3))
+		restoreDir(t, old.Node(3).Dir, c.Node(3).Dir)
+		c.Node(3).Start()
+		c.WaitReady()
+
+		c.Node(1).Kill()
+		removeDirs(t, c.Node(1))
+		c.Node(1).Start()
+		eventuallyAdmin(t, http.MethodPost, c.Node(2).URL()+"/v1/members/1/replace")
+		c.WaitReady()
+		waitEqual(t, c.URLs())
+		if got := items(t, c.Node(1).URL(), "s"); len(got) != 2 {
+			t.Errorf("the stack holds %q", got)
+		}
+		killAll(c)
+	}
+}
