@@ -13,6 +13,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
+var noSelfRepair = []string{"--self-repair=false"}
+
 // lastCommands returns the commands in the last lines of a node's log.
 func lastCommands(t *testing.T, log string) (commands []string) {
 	t.Helper()
@@ -72,7 +74,7 @@ var damages = map[string]func(t *testing.T, n *proc.Node){
 // That holds for every kind of damage, and also if the node was already replaced.
 func TestRecoveryCommandsRepairDamage(t *testing.T) {
 	t.Parallel()
-	c := proc.Start(t, proc.Options{Binary: self(t)})
+	c := proc.Start(t, proc.Options{Binary: self(t), Flags: noSelfRepair})
 	n := c.Node(3)
 	for name, damage := range damages {
 		for _, value := range []string{"one", "two", "three", "four"} {
@@ -122,7 +124,7 @@ func TestDamagedNodeAmongTooFew(t *testing.T) {
 		2: {"Node 2 cannot be replaced", "drystone recover DIR", "consistency=stale"},
 		3: {"when 2 of the 3 voters are running: start node 3 first", " member replace 2\n", "    mv "},
 	} {
-		c := proc.Start(t, proc.Options{Binary: self(t), Nodes: nodes})
+		c := proc.Start(t, proc.Options{Binary: self(t), Nodes: nodes, Flags: noSelfRepair})
 		n := c.Node(uint64(min(nodes, 2)))
 		for _, value := range []string{"one", "two", "three", "four"} {
 			wantOK(t, "--endpoints", n.URL(), "push", "s", value)

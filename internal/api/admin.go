@@ -14,6 +14,9 @@ const (
 	AdminRemove   AdminOp = "remove"   // a member goes, and its number is spent
 	AdminTransfer AdminOp = "transfer" // leadership goes to another voter
 
+	// AdminRepair is an AdminReplace that a damaged node requests for its own incarnation.
+	AdminRepair AdminOp = "repair"
+
 	// AdminRead is not for operators: a node with a full disk may lag, and has the leader answer.
 	AdminRead AdminOp = "read"
 )
@@ -24,7 +27,7 @@ type AdminRequest struct {
 	Op          AdminOp `json:"op"`
 	Node        uint64  `json:"node,omitempty"`
 	Peer        string  `json:"peer,omitempty"`        // host:port; add, join
-	Incarnation string  `json:"incarnation,omitempty"` // join; replace: the one that is to go, if given
+	Incarnation string  `json:"incarnation,omitempty"` // join; replace, repair: the one that is to go
 	Knows       uint64  `json:"knows,omitempty"`       // join: the highest cluster version
 	TimeoutMs   uint64  `json:"timeout_ms,omitempty"`
 	Stale       bool    `json:"-"` // list: take what the node asked has applied

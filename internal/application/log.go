@@ -88,10 +88,13 @@ func (m *LogMachine) Restore(from io.Reader) error {
 	if _, err := io.ReadFull(from, results[:]); err != nil {
 		return err
 	}
-	if _, err := m.Deliver(LogTask{Restore: from}); err != nil {
+	// Reading to the end verifies the checksums. The loop must not see part of a damaged snapshot,
+	// because a repaired node may continue with the first entry of the log.
+	state, err := io.ReadAll(from)
+	if err != nil {
 		return err
 	}
-	if _, err := io.Copy(io.Discard, from); err != nil { // reading to the end verifies the checksum
+	if _, err := m.Deliver(LogTask{Restore: bytes.NewReader(state)}); err != nil {
 		return err
 	}
 	m.results = binary.LittleEndian.Uint64(results[:])

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/internal/words"
@@ -189,7 +190,8 @@ func checkDir(dir string) error {
 	for _, e := range entries {
 		name := e.Name()
 		if !strings.HasPrefix(name, ".") && !strings.HasPrefix(name, "identity") && !wal.IsFile(name) &&
-			!snapshot.IsFile(name) && name != "LOCK" && name != "lost+found" {
+			!snapshot.IsFile(name) && name != "LOCK" && name != "lost+found" &&
+			name != storage.AsideName && !strings.HasPrefix(name, storage.RepairName) {
 			names = append(names, name)
 		}
 	}

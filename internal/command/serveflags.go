@@ -50,6 +50,7 @@ type serveFlags struct {
 	logLevel      string
 	unsafeNoFsync bool
 	config        string
+	repair        repairFlags
 
 	maxValueBytes    byteSize
 	maxSessions      uint64
@@ -96,6 +97,8 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 		"snapshot, so that a lagging follower can catch up without a snapshot transfer")
 	fs.Var(&f.maxInflightBytes, "max-inflight-bytes", "limit on request and reply bytes in "+
 		"flight; beyond it, requests wait or fail with the error code overload")
+
+	f.repair.register(fs)
 
 	engines := f.app.engines()
 	fs.StringVar(&f.engine, "engine", engines[0].Name, "Raft implementation: "+engines.String()+

@@ -66,6 +66,7 @@ func (f *serveFlags) tune(config *server.Config) {
 	c.SnapshotCount, c.SnapshotBytes = f.snapshotEntries, int64(f.snapshotBytes)
 	c.SegmentBytes, c.TrailingBytes = int64(f.segmentBytes), int64(f.trailingBytes)
 	c.MaxInflight, c.UnsafeNoFsync = int64(f.maxInflightBytes), f.unsafeNoFsync
+	f.repair.tune(c)
 	c.Settings, c.Faults = f.settings(), f.enableFaults
 	config.Tokens = f.tokensFile()
 	f.tls.tune(config)

@@ -18,6 +18,7 @@ type contact struct {
 	node      uint64
 	given     string     // where people said it is or, if nobody did, where it said itself
 	hello     wire.Hello // of the last handshake that both sides accepted
+	http      string     // its HTTP address, from a refused handshake since then
 	heardMs   uint64     // when it said anything last
 	connected bool
 	wiped     bool           // it has come with an empty directory since that handshake
@@ -39,6 +40,9 @@ func (m *Membership) contact(node uint64) *contact {
 
 // Check decides whether a peer may talk to this node, before a term or message of it is looked at.
 func (m *Membership) Check(h wire.Hello) wire.HelloReply {
+	if m.startup != nil {
+		return m.turnAway(h)
+	}
 	if verdict := m.checkOrigin(h); verdict.Code != wire.HelloOK {
 		return verdict
 	}
@@ -86,6 +90,16 @@ func (m *Membership) Lost(id raft.NodeID) { m.contact(uint64(id)).connected = fa
 
 // Refused is told when a peer does not take this node.
 func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
+	if c := m.contact(uint64(by)); r.Hello.Node == c.node && r.Hello.Cluster == m.Hello().Cluster {
+		c.http = r.Hello.HTTP
+		if r.Code == wire.HelloQuarantined {
+			if c.code != r.Code {
+				m.note(Warn, "a peer is quarantined, because "+r.Detail, "peer", by)
+			}
+			c.refusal, c.code = "", r.Code
+			return
+		}
+	}
 	if r.Code == wire.HelloNotMember && m.self.InForce != nil &&
 		!members.IsMember(m.self.Applied.Members, uint64(by)) {
 		return // it left the cluster, not this node
@@ -121,7 +135,7 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 func (m *Membership) dial() {
 	where := make(map[raft.NodeID]string)
 	m.out.Dial = where
-	if m.joining != nil || m.left {
+	if m.joining != nil || m.startup != nil || m.left {
 		return
 	}
 	inForce := m.self.InForce

@@ -62,6 +62,7 @@ func (h *Host) reconfigure(x *execution) {
 		return
 	}
 	plan = members.Current(plan, q, h.replica.ClusterVersion)
+	plan = members.UnlessConnected(plan, q, h.connected)
 	if !reach {
 		h.change(x, plan)
 		return

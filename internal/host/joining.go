@@ -74,8 +74,9 @@ type joining struct {
 
 // Question is a request to be let in, for the node at Address, after a pause. See JoinAnswered.
 type Question struct {
-	Address string
-	AfterMs uint64
+	Address   string // if it is empty, the answer is nil
+	AfterMs   uint64
+	TimeoutMs uint64 // 0: as long as a join may take
 }
 
 // askToJoin begins to ask the nodes of --join, or else those of the first start.
@@ -98,7 +99,14 @@ func (m *Membership) ask(afterMs uint64) {
 // JoinAnswered takes the answer to a Question; nil: nobody answers there.
 func (m *Membership) JoinAnswered(address string, r *wire.HelloReply) {
 	j := m.joining
-	if j == nil || m.next != nil {
+	switch {
+	case m.Quarantined():
+		m.onRepairAnswered(address, r)
+		return
+	case m.startup != nil:
+		m.onProbed(r)
+		return
+	case j == nil || m.next != nil:
 		return
 	}
 	text := fmt.Sprintf("no response from %s", address)
@@ -161,6 +169,12 @@ func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire
 			h.Node, h.Cluster, id.Node,
 			id.Cluster)}
 	}
+	if m.startup != nil {
+		return q, m.turnAway(h)
+	}
+	if h.Features&wire.FeatureRepair != 0 {
+		return api.AdminRequest{Op: api.AdminRepair, Node: h.Node, Incarnation: h.Incarnation}, verdict
+	}
 	return api.AdminRequest{
 		Op: api.AdminJoin, Node: h.Node, Peer: h.Peer, Incarnation: h.Incarnation, Knows: h.Knows,
 	}, m.self.Outdated(h)
@@ -168,18 +182,21 @@ func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire
 
 // JoinReply is what a directory that asked to be let in is told, by the leader's answer.
 func (m *Membership) JoinReply(h wire.Hello, r api.AdminReply) wire.HelloReply {
+	if h.Features&wire.FeatureRepair != 0 {
+		return m.repairReply(h, r)
+	}
 	if r.Code != "" {
 		return members.JoinRefused(r)
 	}
 	return wire.HelloReply{Grant: string(encode(members.NewGrant(m.self.Identity, h.Node, r)))}
 }
 
-// LeftOut says whether another directory has this node's number: then people must act.
+// LeftOut says whether this node's directory is damaged, or another one has its number.
 func (m *Membership) LeftOut() bool {
 	taken := func(c wire.HelloCode) bool { return c == wire.HelloWiped || c == wire.HelloUsed }
 	switch {
 	case m.self.Identity.Cluster != "":
-		return false
+		return m.Quarantined()
 	case m.joining != nil:
 		return taken(m.joining.code)
 	}
@@ -188,6 +205,9 @@ func (m *Membership) LeftOut() bool {
 
 // Waits says for whom or what a node waits that belongs to no cluster yet; "": it belongs to one.
 func (m *Membership) Waits() string {
+	if m.Quarantined() {
+		return m.startup.quarantine.reason()
+	}
 	if m.joining != nil {
 		if m.joining.refusal != "" {
 			return "this node is waiting to join: " + m.joining.refusal

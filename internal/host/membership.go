@@ -24,6 +24,9 @@ type Membership struct {
 	contacts []*contact
 	first    *storage.Bootstrap // whom it has met, until a cluster has formed
 	joining  *joining           // while it asks to be let into a cluster
+	startup  *startup           // until a member has opened its directory
+	repair   *storage.Repair    // until a repaired node votes again
+	repairs  uint64             // see Repairs
 	leaveAt  uint64             // ms; until then it still speaks after its removal
 	left     bool
 	outages  outageLog
@@ -43,6 +46,7 @@ type MembershipEffects struct {
 	Notes  []Note
 	HangUp []raft.NodeID          // close the connections with these
 	Dial   map[raft.NodeID]string // keep connections to these, and to no others; nil: as before
+	Step   *Step                  // of a start or a repair
 	Save   *storage.Identity      // make it durable, then call Saved
 	Open   bool                   // read the log, and take part
 	Ask    *Question
@@ -96,6 +100,10 @@ func NewMembership(id storage.Identity, c MembershipConfig) *Membership {
 // Begin lets this node take part, now or once there is a cluster. Before, it only meets others.
 func (m *Membership) Begin() {
 	m.begun = true
+	if m.startup != nil {
+		m.out.Step = &Step{Check: true}
+		return
+	}
 	m.out.Open = m.self.Identity.Cluster != "" && !m.left
 	m.form()
 	if m.first != nil && !m.first.Complete() {
@@ -123,6 +131,11 @@ func (m *Membership) Hello() wire.Hello {
 	h.Cluster, h.Node, h.Incarnation, h.Boot = id.Cluster, id.Node, id.Incarnation, id.Boot
 	o := id.Origin
 	h.Origin, h.OriginIndex, h.OriginTerm = o.Cluster, uint64(o.Index), uint64(o.Term)
+	if m.Quarantined() {
+		h.Features |= wire.FeatureRepair
+	} else if m.repair != nil {
+		h.Cluster = m.repair.Cluster // so that no other cluster admits it
+	}
 	return h
 }
 
@@ -139,6 +152,9 @@ func (m *Membership) Saved() {
 		if m.joining != nil {
 			what = "joined the cluster as a learner"
 		}
+		if m.repair != nil {
+			m.repairs++
+		}
 		m.note(Info, what, "cluster", m.self.Identity.Cluster)
 		m.enter()
 	}
@@ -149,12 +165,17 @@ func (m *Membership) Saved() {
 func (m *Membership) enter() {
 	m.first, m.joining, m.self.Asking = nil, nil, false
 	m.self.Applied = members.ConfigurationOf(members.First(m.self.Identity))
+	m.hangUp()
+	m.out.Open = m.begun
+}
+
+// hangUp closes all connections, so that each peer needs a new handshake.
+func (m *Membership) hangUp() {
 	for _, c := range m.contacts {
 		c.connected, c.trusted = false, false
 		m.out.HangUp = append(m.out.HangUp, raft.NodeID(c.node))
 	}
 	m.dial()
-	m.out.Open = m.begun
 }
 
 // Follow takes the configurations in force and applied, and the cluster's version, at each tick.
@@ -177,6 +198,7 @@ func (m *Membership) Follow(now uint64, inForce, applied *members.Configuration,
 		}
 	}
 	m.dial()
+	m.finishRepair()
 	if id := &m.self.Identity; applied.Dismissed(id.Node, id.Incarnation) {
 		m.remove(applied.Parting(id.Node, id.Cluster))
 	}
@@ -185,7 +207,7 @@ func (m *Membership) Follow(now uint64, inForce, applied *members.Configuration,
 // remove ends this node's part in the cluster, for good.
 func (m *Membership) remove(why string) {
 	id := m.self.Identity
-	if id.Cluster != "" && id.Removed == "" && m.next == nil {
+	if id.Cluster != "" && id.Removed == "" && m.next == nil && m.startup == nil {
 		id.Removed = why
 		m.save(id)
 	}

@@ -156,7 +156,7 @@ func TestAsksInTurn(t *testing.T) {
 	m := NewMembership(storage.Identity{Node: 4, Incarnation: who("d"), Boot: 1},
 		MembershipConfig{Join: []string{"x", "y"}})
 	m.Begin()
-	for i, want := range []Question{{"x", 0}, {"y", 0}, {"x", joinPauseMs}, {"y", 0}} {
+	for i, want := range []Question{{"x", 0, 0}, {"y", 0, 0}, {"x", joinPauseMs, 0}, {"y", 0, 0}} {
 		fx := m.Effects()
 		if fx.Ask == nil || *fx.Ask != want || fx.Open {
 			t.Fatalf("question %d: %+v", i, fx)

@@ -49,5 +49,8 @@ func (s *Snapshots) End(now uint64, bytes int64, noRoom bool, disk DiskSpace) {
 // Restored says that a received snapshot of so many bytes has replaced the state.
 func (s *Snapshots) Restored(applied LogSize, bytes int64) { s.saved, s.LastBytes = applied, bytes }
 
+// Idle reports whether no snapshot is being saved, or has to be saved again.
+func (s *Snapshots) Idle() bool { return !s.saving && !s.again }
+
 // Damaged says that the newest snapshot is damaged. The state is whole, so another one is saved.
 func (s *Snapshots) Damaged() { s.again = true }

@@ -20,6 +20,13 @@ func (m *Membership) View(now uint64, s raft.Status) View {
 	v.Self.ClusterID, v.Self.NodeID, v.Self.Incarnation = id.Cluster, id.Node, id.Incarnation
 	// A voter that is heard several times in an election timeout is missed after two.
 	v.Self.SilentMs = 2 * m.config.ElectionMs
+	if m.Quarantined() {
+		v.Founders = nil
+		for _, id := range m.startup.known.Voters {
+			v.Founders = append(v.Founders, uint64(id))
+		}
+		return v
+	}
 	for _, c := range m.contacts {
 		v.Refusal = cmp.Or(v.Refusal, c.refusal)
 	}
@@ -35,8 +42,8 @@ func (m *Membership) known(now, node uint64) Contact {
 	}
 	held, _ := m.self.Applied.Roster.Holder(node)
 	return Contact{
-		Peer: cmp.Or(h.Peer, held.Peer, m.config.Cluster[node]), HTTP: h.HTTP, RESP: h.RESP,
-		Connected: c.connected, QuietMs: now - min(now, c.heardMs),
+		Peer: cmp.Or(h.Peer, held.Peer, m.config.Cluster[node]), HTTP: cmp.Or(c.http, h.HTTP),
+		RESP: h.RESP, Connected: c.connected, QuietMs: now - min(now, c.heardMs),
 	}
 }
 

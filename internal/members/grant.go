@@ -16,6 +16,10 @@ type Grant struct {
 	Boots     uint64                 `json:"boots"` // its own come after this
 	Addresses map[uint64]string      `json:"addresses"`
 	Origin    storage.Origin         `json:"origin,omitzero"` // of a restored cluster
+
+	// Match is the last entry that the joiner has acknowledged to the leader, if it is a member
+	// already.
+	Match uint64 `json:"match,omitempty"`
 }
 
 // NewGrant makes a Grant of the leader's answer to a request to join, at the member that was asked.
@@ -27,6 +31,8 @@ func NewGrant(member storage.Identity, joiner uint64, r api.AdminReply) Grant {
 	for _, m := range r.Members {
 		if m.ID != joiner {
 			g.Addresses[m.ID] = m.Peer
+		} else if m.Match != nil {
+			g.Match = *m.Match
 		}
 	}
 	return g

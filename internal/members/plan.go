@@ -40,6 +40,8 @@ func PlanFor(q api.AdminRequest, quiet int) (Plan, *Refusal) {
 		return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 			return promoted(s, r, q.Node, quiet)
 		}, nil
+	case api.AdminRepair:
+		return repairPlan(q, quiet), nil
 	case api.AdminRemove, api.AdminReplace:
 		return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 			held, _ := r.Holder(q.Node)

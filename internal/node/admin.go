@@ -16,7 +16,11 @@ func (n *Node) Administer(ctx context.Context, q api.AdminRequest) api.AdminRepl
 		return members.Refuse(api.CodeQuarantined, "%s", text).Reply()
 	}
 	if c == nil {
-		return members.Refuse(api.CodeBootstrapping, "%s", n.status().Reason).Reply()
+		s, code := n.status(), api.CodeBootstrapping
+		if s.ClusterID != "" && s.Health == api.HealthQuarantined {
+			code = api.CodeQuarantined
+		}
+		return members.Refuse(code, "%s", s.Reason).Reply()
 	}
 	until := c.deadline(ctx)
 	answer := make(chan api.AdminReply, 1)

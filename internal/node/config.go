@@ -64,6 +64,13 @@ type Config struct {
 	Flags         map[string]string // shown in the status
 	Logger        *slog.Logger
 
+	// SelfRepair makes a node with a damaged directory ask its cluster to replace it. Otherwise Open
+	// or Load returns the damage. The command line sets it by default.
+	SelfRepair bool
+
+	// ScrubInterval is how often a running node reads its files to find damage.
+	ScrubInterval time.Duration
+
 	// Trace hears of what the native engine decides and sends, one event after the other. The node
 	// waits for it, so it must be quick; nil: nobody hears.
 	Trace func(raft.Event)
@@ -91,6 +98,7 @@ func (c *Config) setDefaults() error {
 	fill(&c.Heartbeat, 50*time.Millisecond)
 	fill(&c.Election, 300*time.Millisecond)
 	fill(&c.DiskTimeout, 2*time.Second)
+	fill(&c.ScrubInterval, 24*time.Hour)
 	fill(&c.SegmentBytes, 64<<20)
 	fill(&c.TrailingBytes, 16<<20)
 	fill(&c.SnapshotBytes, 64<<20)

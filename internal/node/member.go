@@ -35,6 +35,9 @@ type member struct {
 	point atomic.Pointer[host.State] // what the applier last told
 	seen  atomic.Pointer[observed]   // what the loop last told
 
+	scrubWarning atomic.Pointer[string] // of the last scrub; nil or "": the files are intact
+	rewrites     atomic.Uint64          // repairs by a scrub
+
 	ctx     context.Context
 	halt    context.CancelFunc // ends the goroutines: callers are answered with what is known
 	running sync.WaitGroup
@@ -74,7 +77,7 @@ func (n *Node) openMember() error {
 	n.member = m
 	close(n.opened)
 	n.mu.Unlock()
-	for _, part := range []func(){m.loop, m.writer.run, m.applier.run, m.keepSpare} {
+	for _, part := range []func(){m.loop, m.writer.run, m.applier.run, m.keepSpare, m.scrub} {
 		m.running.Go(part)
 	}
 	return nil

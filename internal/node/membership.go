@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -18,7 +19,7 @@ func (n *Node) withMembership(f func(*host.Membership)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f(n.membership)
-	if fx := n.carryOut(); fx.Save != nil || fx.Open {
+	if fx := n.carryOut(); fx.Step != nil || fx.Save != nil || fx.Open {
 		n.aside.Go(func() {
 			if err := n.enter(fx); err != nil {
 				n.fail(err)
@@ -51,21 +52,34 @@ func (n *Node) carryOut() (fx host.MembershipEffects) {
 	return fx
 }
 
-// enter makes this node's identity durable, and opens the log.
-func (n *Node) enter(fx host.MembershipEffects) error {
-	if fx.Save != nil {
-		if err := storage.SaveIdentity(n.dir, *fx.Save); err != nil {
+// enter takes the steps of a start, makes this node's identity durable, and opens the log.
+func (n *Node) enter(fx host.MembershipEffects) (err error) {
+	for fx.Step != nil && fx.Save == nil {
+		if fx, err = n.takeStep(fx.Step); err != nil {
 			return err
 		}
-		n.mu.Lock()
-		n.membership.Saved()
-		fx = n.carryOut()
-		n.mu.Unlock()
+	}
+	if fx.Save != nil {
+		if fx, err = n.saveIdentity(*fx.Save); err != nil {
+			return err
+		}
 	}
 	if !fx.Open {
 		return nil
 	}
-	return n.openMember()
+	return n.quarantineAfter(n.openMember())
+}
+
+func (n *Node) saveIdentity(id storage.Identity) (fx host.MembershipEffects, err error) {
+	n.savingIdentity.Lock()
+	defer n.savingIdentity.Unlock()
+	if err := storage.SaveIdentity(n.dir, id); err != nil {
+		return fx, err
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.membership.Saved()
+	return n.carryOut(), nil
 }
 
 // identity is this node's, which is durable.
@@ -77,22 +91,39 @@ func (n *Node) identity() storage.Identity {
 
 // ask asks a node to let this one into its cluster.
 func (n *Node) ask(q host.Question) {
+	answer := n.request(q)
+	n.withMembership(func(m *host.Membership) { m.JoinAnswered(q.Address, answer) })
+}
+
+// request sends a question after its delay. It returns the answer, or nil if there is none.
+func (n *Node) request(q host.Question) *wire.HelloReply {
 	select {
 	case <-time.After(time.Duration(q.AfterMs) * time.Millisecond):
-	case <-n.closing:
-		return
+	case <-n.ending:
+		return nil
 	}
-	var answer *wire.HelloReply
-	if reply, err := n.peers.Join(context.Background(), q.Address); err == nil {
-		answer = &reply
+	if q.Address == "" {
+		return nil
 	}
-	n.withMembership(func(m *host.Membership) { m.JoinAnswered(q.Address, answer) })
+	timeout := cmp.Or(time.Duration(q.TimeoutMs)*time.Millisecond, transport.JoinTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	reply, err := n.peers.Join(ctx, q.Address)
+	if err != nil {
+		return nil
+	}
+	return &reply
 }
 
 // letIn carries a joiner's request to the leader, from whichever member it asked.
 func (n *Node) letIn(ctx context.Context, h wire.Hello) (verdict wire.HelloReply) {
 	var q api.AdminRequest
 	n.withMembership(func(m *host.Membership) { q, verdict = m.JoinRequest(h) })
+	if q.Op == api.AdminRepair {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, host.RepairTimeoutMs*time.Millisecond)
+		defer cancel()
+	}
 	if verdict.Code == wire.HelloOK {
 		r := n.Administer(ctx, q)
 		n.withMembership(func(m *host.Membership) { verdict = m.JoinReply(h, r) })
@@ -108,7 +139,11 @@ func (n *Node) hello() (h wire.Hello) {
 
 // Check decides whether a peer may talk to this node, before a term or message of it is looked at.
 func (n *Node) Check(h wire.Hello) (verdict wire.HelloReply) {
-	n.withMembership(func(m *host.Membership) { verdict = m.Check(h) })
+	check := func(m *host.Membership) { verdict = m.Check(h) }
+	if n.withMembership(check); verdict.Code == wire.HelloNotNow {
+		n.awaitCheck()
+		n.withMembership(check)
+	}
 	return verdict
 }
 

@@ -37,6 +37,11 @@ type Node struct {
 	leaderTerm    atomic.Uint64 // the last term in which this node knew the leader
 	leaderChanges atomic.Uint64
 
+	savingIdentity sync.Mutex // held while the identity file is written; lock it before mu
+
+	checked  chan struct{} // closed by endCheck, once the data directory has been checked
+	endCheck func()
+
 	mu         sync.Mutex
 	peers      *transport.Transport // nil until it listens
 	membership *host.Membership
@@ -75,8 +80,9 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		config: config, unlock: unlock, started: time.Now(), life: rand.Uint64N(lives),
 		inbox:  newInbox(),
 		opened: make(chan struct{}), done: make(chan struct{}), closing: make(chan struct{}),
-		ending: make(chan struct{}),
+		ending: make(chan struct{}), checked: make(chan struct{}),
 	}
+	n.endCheck = sync.OnceFunc(func() { close(n.checked) })
 	n.pending = pending{now: n.now, open: map[replica.Ticket]*submission{}}
 	if config.Faults {
 		n.faults = faults.New(config.ID, n.deliver, config.Witness)
@@ -91,15 +97,12 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	if err := n.checkRestored(); err != nil {
 		return nil, err
 	}
-	id, err := storage.OpenIdentity(n.dir, storage.Identity{
-		Node: n.config.ID, Engine: n.config.Engine.Name,
-		Incarnation: fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64()),
-	})
+	opened, err := storage.Start(n.dir, n.newIdentity(), config.SelfRepair)
 	if err != nil {
 		return nil, err
 	}
 	c := &n.config
-	n.membership = host.NewMembership(id, host.MembershipConfig{
+	n.membership = host.Resume(opened, host.MembershipConfig{
 		Hello: wire.Hello{
 			Life: n.life, Peer: c.AdvertisePeer, HTTP: c.AdvertiseHTTP, RESP: c.AdvertiseRESP,
 			Knows: api.ClusterVersion, Service: c.Service,

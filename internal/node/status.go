@@ -69,7 +69,11 @@ func (n *Node) hostStatus() api.Status {
 		Name: n.config.Dir, Space: space.Left(), Full: space.Full(), LogBytes: c.store.Bytes(),
 		StalledMs: c.writer.stalledMs(), TimeoutMs: ms(n.config.DiskTimeout),
 	}
-	return v.Status()
+	status := v.Status()
+	if warning := c.scrubWarning.Load(); warning != nil && *warning != "" {
+		status.AddAdvisory(*warning)
+	}
+	return status
 }
 
 // LeaderChanges returns the number of terms in which the node has known a leader since it started.

@@ -107,22 +107,37 @@ func (id Identity) encode() ([]byte, error) {
 	if !id.Origin.IsZero() || id.Unfinished != "" {
 		id.Version = restoredVersion
 	}
-	b, err := json.Marshal(id)
+	b, err := seal(id)
 	if err != nil {
 		return nil, fmt.Errorf("encode identity: %w", err)
-	}
-	b = append(b, '\n')
-	b = fmt.Appendf(b, "%08x\n", crc32.Checksum(b, castagnoli))
-	if len(b) > identityMax {
-		return nil, fmt.Errorf("encode identity: %d bytes exceed the maximum of %d", len(b), identityMax)
 	}
 	return b, nil
 }
 
-func decodeIdentity(b []byte) (Identity, error) {
+// seal returns a line of JSON, and a line with its checksum.
+func seal(v any) ([]byte, error) {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return nil, err
+	}
+	b = append(b, '\n')
+	b = fmt.Appendf(b, "%08x\n", crc32.Checksum(b, castagnoli))
+	if len(b) > identityMax {
+		return nil, fmt.Errorf("%d bytes exceed the maximum of %d", len(b), identityMax)
+	}
+	return b, nil
+}
+
+// unseal returns the JSON in the result of seal, and reports whether its checksum is right.
+func unseal(b []byte) ([]byte, bool) {
 	line, sum, found := bytes.Cut(b, []byte("\n"))
-	want := fmt.Sprintf("%08x\n", crc32.Checksum(b[:min(len(b), len(line)+1)], castagnoli))
-	if !found || string(sum) != want {
+	return line, found &&
+		string(sum) == fmt.Sprintf("%08x\n", crc32.Checksum(b[:len(line)+1], castagnoli))
+}
+
+func decodeIdentity(b []byte) (Identity, error) {
+	line, ok := unseal(b)
+	if !ok {
 		return Identity{}, damaged(0, "checksum mismatch")
 	}
 	var v struct{ Version int }

@@ -69,7 +69,7 @@ func (t *Transport) judge(h wire.Hello) wire.HelloReply {
 func (t *Transport) refusing(node uint64, address net.Addr, r wire.HelloReply) {
 	t.counters.refused.Add(1)
 	level := slog.LevelWarn
-	if r.Code == wire.HelloVacant || r.Code == wire.HelloNotNow {
+	if r.Code == wire.HelloVacant || r.Code == wire.HelloNotNow || r.Code == wire.HelloQuarantined {
 		level = slog.LevelInfo // it joins, or starts, and tries again
 	}
 	t.tell(level, "refuses "+string(r.Code), raft.NodeID(node), "rejected a peer",

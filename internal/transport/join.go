@@ -58,7 +58,8 @@ func (t *Transport) letJoin(conn net.Conn, h wire.Hello) error {
 		reply = t.config.Join(ctx, h)
 	}
 	reply.Hello = t.hello(h.Node)
-	if reply.Code != wire.HelloOK && h.Node != 0 { // node 0 only asks who answers: see WhoIs
+	// Node 0 only asks who answers (see WhoIs), and the host logs repairs.
+	if reply.Code != wire.HelloOK && h.Node != 0 && h.Features&wire.FeatureRepair == 0 {
 		t.refusing(h.Node, conn.RemoteAddr(), reply)
 	}
 	if _, err := conn.Write(wire.AppendHelloReplyFrame(nil, reply)); err != nil {

@@ -47,6 +47,10 @@ const FeatureShip = 1 << 0
 // conversation ends with the acceptor's answer, which has a Grant if it is let in.
 const FeatureJoin = 1 << 1
 
+// FeatureRepair marks the Hello of a quarantined node. With FeatureJoin, it asks the cluster to
+// remove the sender's incarnation; the answer HelloVacant means that this is committed.
+const FeatureRepair = 1 << 2
+
 // MaxJoinBytes bounds the body of an answer to FeatureJoin.
 const MaxJoinBytes = 1 << 20
 
@@ -65,6 +69,7 @@ const (
 	HelloVacant       HelloCode = "vacant"        // its number waits for a directory: it may join
 	HelloUsed         HelloCode = "number_used"   // its number was another's, who was removed
 	HelloNotNow       HelloCode = "not_now"       // it may join later
+	HelloQuarantined  HelloCode = "quarantined"   // the node that answers is damaged
 )
 
 // HelloReply answers a Hello. The acceptor's answer has its own Hello, and the dialer answers that

@@ -15,6 +15,7 @@
 //	go test . -run TestClientStall -client.stall 1m -v
 //	go test . -run TestClientSpeed -client.for 30m -timeout 1h -v
 //	go test . -run TestSessions -sessions.opened 10000 -sessions.max 100 -v
+//	go test . -run TestRepairFlippedBits -repair.places 20 -timeout 1h -v
 //	go test . -run TestSlowLink -slowlink.kb 9000 -v
 //	go test . -run TestWatchers -watchers 50 -watchers.kills 10 -v
 package e2e

@@ -25,6 +25,12 @@ type Dir interface {
 	Sync() error
 	// Free returns how many bytes the disk has room for. A quota may allow less.
 	Free() (int64, error)
+	// Uncache asks the system to drop a file from the page cache, so that reads reach the disk.
+	Uncache(name string)
+	// SetAside moves a file into the subdirectory AsideName. It is durable after Sync.
+	SetAside(name string) error
+	// ClearAside removes all files that were set aside.
+	ClearAside() error
 }
 
 // File is an open file.

@@ -17,7 +17,8 @@ type memDir struct {
 // begin asks the hook, and locks the disk for the operation. The caller must unlock it, also after
 // an error, and do what the hook has answered in asked.
 func (d *memDir) begin(op Op) (asked, err error) {
-	assert(!strings.ContainsAny(op.Name+op.NewName, `/\`), "disk: a name has no separator")
+	names := strings.TrimPrefix(op.Name, asidePrefix) + strings.TrimPrefix(op.NewName, asidePrefix)
+	assert(!strings.ContainsAny(names, `/\`), "disk: a name has no separator")
 	asked = d.m.ask(op)
 	d.m.mu.Lock()
 	if d.life != d.m.life {
@@ -117,6 +118,9 @@ func (d *memDir) open(name string, readOnly bool) (File, error) {
 	return &memFile{dir: d, node: node, name: name, readOnly: readOnly}, nil
 }
 
+// Uncache does nothing; see Mem.Evict.
+func (d *memDir) Uncache(string) {}
+
 func (d *memDir) List() ([]string, error) {
 	asked, err := d.begin(Op{Kind: OpList})
 	defer d.m.mu.Unlock()
@@ -126,7 +130,7 @@ func (d *memDir) List() ([]string, error) {
 	if err := d.m.end(asked); err != nil {
 		return nil, err
 	}
-	return slices.Sorted(maps.Keys(d.m.now)), nil
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.m.now)), isAside), nil
 }
 
 func (d *memDir) Sync() error {

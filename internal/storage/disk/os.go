@@ -87,6 +87,13 @@ func (d osDir) Sync() error { return syncDir(string(d)) }
 
 func (d osDir) Free() (int64, error) { return free(string(d)) }
 
+func (d osDir) Uncache(name string) {
+	if f, err := os.Open(d.path(name)); err == nil { // the read that follows reports an error
+		uncache(f)
+		f.Close()
+	}
+}
+
 func syncDir(path string) error {
 	f, err := os.Open(path)
 	if err != nil {

@@ -29,6 +29,10 @@ func (r *reader) damage(detail string) error {
 	return &DamageError{File: r.name, Offset: r.off, Detail: detail}
 }
 
+func (r *reader) unknown(detail string) error {
+	return &DamageError{File: r.name, Offset: r.off, Detail: detail, Unknown: true}
+}
+
 // fill reads n bytes from the current offset, within the file.
 func (r *reader) fill(n int) ([]byte, error) {
 	if int64(n) > r.size-r.off {
@@ -72,10 +76,10 @@ func (r *reader) begin() (m raft.SnapshotMeta, err error) {
 		return m, r.damage("header checksum mismatch")
 	}
 	if version != formatVersion {
-		return m, r.damage(fmt.Sprintf("unsupported format version %d", version))
+		return m, r.unknown(fmt.Sprintf("unsupported format version %d", version))
 	}
 	if m, err = decodeMeta(b); err != nil {
-		return m, r.damage(err.Error())
+		return m, r.unknown(err.Error())
 	}
 	r.head = sum
 	r.off += headBytes + int64(length)

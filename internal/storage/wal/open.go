@@ -97,6 +97,7 @@ func (r *replay) onGroup(f *segmentFile, g group) error {
 	payload := bytes.Clone(g.payload) // entries refer to it, and the buffer is used again
 	for off := 0; off < len(payload); {
 		rec, n, err := decodeRecord(payload[off:])
+		unknown := err != nil
 		if err == nil {
 			err = r.onRecord(rec, g.offset == 0 && off == 0)
 		}
@@ -106,7 +107,7 @@ func (r *replay) onGroup(f *segmentFile, g group) error {
 		}
 		if err != nil {
 			return &DamageError{File: f.name, Offset: g.offset + headerBytes + int64(off),
-				Detail: err.Error()}
+				Detail: err.Error(), Unknown: unknown}
 		}
 		if r.visit != nil {
 			r.visit(seen(f.name, g.offset+headerBytes+int64(off), n, rec))

@@ -27,7 +27,7 @@ func (l *Log) Release(first raft.Index) error {
 		return err
 	}
 	for len(l.segments) > 1 && l.segments[0].max < first {
-		if err := l.recycle(&l.segments[0]); err != nil {
+		if err := unlessMissing(l.recycle(&l.segments[0])); err != nil {
 			return fmt.Errorf("recycle compacted segment %s: %w", l.segments[0].name, err)
 		}
 		l.segments = append(l.segments[:0], l.segments[1:]...)
@@ -63,7 +63,7 @@ func (l *Log) tidy() (changed bool, err error) {
 		if s.size-sectorEnd(s.end, sectorBytes) <= s.size/4 {
 			continue
 		}
-		if err := l.shorten(s); err != nil {
+		if err := unlessMissing(l.shorten(s)); err != nil {
 			return changed, fmt.Errorf("truncate segment %s: %w", s.name, err)
 		}
 	}

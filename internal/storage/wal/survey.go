@@ -97,7 +97,7 @@ func (f *segmentFile) readFirst(dir disk.Dir) error {
 		err = fmt.Errorf("segment starts with a record of kind %d, not with a start record", r.kind)
 	}
 	if err != nil {
-		return &DamageError{File: f.name, Offset: headerBytes, Detail: err.Error()}
+		return &DamageError{File: f.name, Offset: headerBytes, Detail: err.Error(), Unknown: true}
 	}
 	f.start, f.first.payload, f.sector = r.start, nil, r.start.sector()
 	return nil

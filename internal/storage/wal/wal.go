@@ -80,8 +80,8 @@ var ErrTooLarge = fmt.Errorf("entry exceeds %d bytes", MaxEntryBytes)
 
 var errClosed = errors.New("the log is closed")
 
-// Log is an open log. Append and Release are for one goroutine at a time; everything else may be
-// called concurrently.
+// Log is an open log. Append is for one goroutine at a time; everything else may be called
+// concurrently.
 type Log struct {
 	dir     disk.Dir
 	options Options

@@ -1,0 +1,103 @@
+package node
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/storage"
+)
+
+// checkWait is how long a peer's handshake waits for the check of the data directory. A usual start
+// is done by then, and refuses no peer.
+const checkWait = time.Second
+
+// newIdentity returns the identity that an empty directory gets.
+func (n *Node) newIdentity() storage.Identity {
+	return storage.Identity{
+		Node: n.config.ID, Engine: n.config.Engine.Name,
+		Incarnation: fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64()),
+	}
+}
+
+// takeStep carries out one step of a start or a repair, and returns what follows from it.
+func (n *Node) takeStep(step *host.Step) (fx host.MembershipEffects, err error) {
+	var then func(*host.Membership)
+	var opened storage.Startup
+	started := func(m *host.Membership) { m.Started(opened) }
+	switch {
+	case step.Check:
+		var found storage.Finding
+		found, err = storage.Precheck(n.dir)
+		then = func(m *host.Membership) { m.Checked(found) }
+	case step.Probe != nil:
+		answer := n.request(*step.Probe)
+		then = func(m *host.Membership) { m.JoinAnswered(step.Probe.Address, answer) }
+	case step.Open:
+		opened, err = storage.Start(n.dir, n.newIdentity(), false)
+		then = started
+	case step.Reset != nil:
+		opened, err = storage.BeginRepair(n.dir, *step.Reset, n.newIdentity())
+		then = started
+	case step.Finish:
+		return fx, storage.EndRepair(n.dir)
+	default:
+		return fx, step.Stop
+	}
+	if err != nil {
+		return fx, err
+	}
+	return n.decide(then), nil
+}
+
+// decide calls f like withMembership, but leaves it to the caller to call enter.
+func (n *Node) decide(f func(*host.Membership)) host.MembershipEffects {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	select {
+	case <-n.closing: // leave the directory as it is
+		return host.MembershipEffects{}
+	default:
+	}
+	f(n.membership)
+	if !n.membership.Checking() {
+		n.endCheck()
+	}
+	return n.carryOut()
+}
+
+// quarantineAfter handles an error of openMember. Damage that the check did not see quarantines the
+// node, because it has not taken part yet. Any other error is returned.
+func (n *Node) quarantineAfter(failure error) error {
+	if failure == nil || !n.config.SelfRepair {
+		return failure
+	}
+	found, err := storage.Diagnose(n.dir, failure)
+	if err != nil {
+		return err
+	}
+	n.loading.snapshot.Store(0)
+	return n.enter(n.decide(func(m *host.Membership) { m.Checked(found) }))
+}
+
+// awaitCheck waits up to checkWait while the data directory is being checked.
+func (n *Node) awaitCheck() {
+	checking := false
+	if n.withMembership(func(m *host.Membership) { checking = m.Checking() }); checking {
+		select {
+		case <-n.checked:
+		case <-n.closing:
+		case <-time.After(checkWait):
+		}
+	}
+}
+
+// Repairs returns how often this process has repaired its data directory.
+func (n *Node) Repairs() (count uint64) {
+	n.withMembership(func(m *host.Membership) { count = m.Repairs() })
+	if m := n.joined(); m != nil {
+		count += m.rewrites.Load()
+	}
+	return count
+}

@@ -1,0 +1,56 @@
+package disk
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// AsideName is the subdirectory into which Dir.SetAside moves files.
+const AsideName = "damaged"
+
+func (d osDir) SetAside(name string) error {
+	aside := d.path(AsideName)
+	if err := os.MkdirAll(aside, 0o700); err != nil {
+		return err
+	}
+	if err := os.Rename(d.path(name), filepath.Join(aside, name)); err != nil {
+		return err
+	}
+	return syncDir(aside)
+}
+
+func (d osDir) ClearAside() error { return os.RemoveAll(d.path(AsideName)) }
+
+// A Mem keeps the files that were set aside with the others, under names that List leaves out.
+const asidePrefix = AsideName + "/"
+
+func isAside(name string) bool { return strings.HasPrefix(name, asidePrefix) }
+
+func (d *memDir) SetAside(name string) error {
+	op := Op{Kind: OpRename, Name: name, NewName: asidePrefix + name}
+	return d.change(op, d.mustExist(name), nil)
+}
+
+func (d *memDir) ClearAside() error {
+	for _, name := range d.m.Aside() {
+		if err := d.Remove(asidePrefix + name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Aside returns the names of the files that were set aside, ascending.
+func (m *Mem) Aside() (names []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(m.now)) {
+		if isAside(name) {
+			names = append(names, strings.TrimPrefix(name, asidePrefix))
+		}
+	}
+	return names
+}

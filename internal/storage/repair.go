@@ -1,0 +1,190 @@
+package storage
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/storage/snapshot"
+	"github.com/drystone-store/drystone/internal/storage/wal"
+)
+
+const (
+	RepairName = "repair"       // the file that holds a Repair
+	AsideName  = disk.AsideName // the subdirectory with the damaged files
+)
+
+// Repair records that the cluster has removed a damaged incarnation, and that this directory is
+// being rebuilt. It is durable before the first file moves, and stays until the node votes again.
+// After a crash it prevents two mistakes: opening what is left of the old files, and forming a new
+// cluster with the emptied directory.
+type Repair struct {
+	Cluster   string   `json:"cluster"`
+	Damaged   string   `json:"damaged"`   // the incarnation that was removed
+	Addresses []string `json:"addresses"` // of the peers to ask to join
+	Attempt   int      `json:"attempt"`   // counts the repairs since the node last voted, from 1
+	Keep      bool     `json:"keep"`      // the disk has room for the damaged files beside a new copy
+}
+
+// Startup is a directory at the beginning of a node's start.
+type Startup struct {
+	Identity Identity
+	Repair   *Repair // nil unless a repair is under way
+
+	// Unchecked is set if no file has changed yet, and so Identity.Boot does not count this start.
+	// The caller must call Precheck and then OpenIdentity before it speaks under the identity.
+	Unchecked bool
+}
+
+// Start is the first step of a node's start. It continues an interrupted repair, and then calls
+// OpenIdentity. With precheck, it leaves a member's directory unchanged instead.
+func Start(dir disk.Dir, want Identity, precheck bool) (s Startup, err error) {
+	if s.Repair, err = loadRepair(dir); err != nil {
+		return s, err
+	}
+	id, err := LoadIdentity(dir)
+	if err == nil && id.Cluster != "" {
+		err = id.mustServe(want)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return s, err
+	}
+	switch r := s.Repair; {
+	case r != nil && r.Damaged == id.Incarnation:
+		s.Identity, err = r.reset(dir, want)
+		return s, err
+	case r != nil && id.Cluster != r.Cluster && (id.Cluster != "" || id.Restored()):
+		s.Repair = nil // the directory has been given other data since
+	}
+	if s.Unchecked = precheck && id.Cluster != "" && id.Removed == ""; s.Unchecked {
+		s.Identity = id
+		return s, nil
+	}
+	s.Identity, err = OpenIdentity(dir, want)
+	return s, err
+}
+
+// BeginRepair empties a damaged directory, and gives it the identity want. The removal of the
+// incarnation r.Damaged must be committed. The damaged files replace those in the subdirectory
+// AsideName, or are deleted if a new copy of the data would not fit beside them.
+func BeginRepair(dir disk.Dir, r Repair, want Identity) (Startup, error) {
+	bytes, err := makeRoom(dir)
+	if err == nil {
+		free, unknown := dir.Free()
+		r.Keep = unknown != nil || free >= bytes
+		err = r.save(dir)
+	}
+	if err != nil {
+		return Startup{}, fmt.Errorf("begin the repair: %w", err)
+	}
+	id, err := r.reset(dir, want)
+	return Startup{Identity: id, Repair: &r}, err
+}
+
+// EndRepair deletes the record of a repair, once the node is a voter again.
+func EndRepair(dir disk.Dir) error {
+	if err := removeFiles(dir, RepairName); err != nil {
+		return fmt.Errorf("end the repair: %w", err)
+	}
+	return nil
+}
+
+// makeRoom deletes the files of an earlier repair, and those that hold no data. It returns the size
+// of the log and the snapshots.
+func makeRoom(dir disk.Dir) (bytes int64, err error) {
+	if err := errors.Join(dir.ClearAside(), snapshot.Clean(dir)); err != nil {
+		return 0, err
+	}
+	names, err := dataFiles(dir)
+	if err != nil {
+		return 0, err
+	}
+	for _, name := range names {
+		if wal.IsFile(name) && !wal.IsSegment(name) && name != wal.MarkName {
+			if err := dir.Remove(name); err != nil {
+				return 0, err
+			}
+			continue
+		}
+		file, err := dir.OpenRead(name)
+		if err != nil {
+			return 0, err
+		}
+		size, err := file.Size()
+		if file.Close(); err != nil {
+			return 0, err
+		}
+		bytes += size
+	}
+	return bytes, nil
+}
+
+// dataFiles lists the files of the log and the snapshots.
+func dataFiles(dir disk.Dir) ([]string, error) {
+	names, err := dir.List()
+	return slices.DeleteFunc(names, func(name string) bool {
+		return !wal.IsFile(name) && !snapshot.IsFile(name) && name != restoredState &&
+			name != restoredLog
+	}), err
+}
+
+// reset moves the old files away, and opens the empty directory. The identity goes last, because it
+// shows the next start that the move is incomplete.
+func (r *Repair) reset(dir disk.Dir, want Identity) (Identity, error) {
+	names, err := dataFiles(dir)
+	if err == nil {
+		err = r.moveAway(dir, names...)
+	}
+	if err == nil {
+		err = r.moveAway(dir, identityName)
+	}
+	if err != nil {
+		return Identity{}, fmt.Errorf("move the damaged files away: %w", disk.Full(err))
+	}
+	return OpenIdentity(dir, want)
+}
+
+func (r *Repair) moveAway(dir disk.Dir, names ...string) error {
+	move := dir.Remove
+	if r.Keep {
+		move = dir.SetAside
+	}
+	for _, name := range names {
+		if err := move(name); err != nil {
+			return err
+		}
+	}
+	return dir.Sync()
+}
+
+// loadRepair returns the record of a repair, or nil if there is none.
+func loadRepair(dir disk.Dir) (*Repair, error) {
+	b, err := readFile(dir, RepairName, identityMax)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return decodeRepair(b)
+}
+
+func (r Repair) save(dir disk.Dir) error {
+	b, err := seal(r)
+	if err != nil {
+		return err
+	}
+	return replaceFile(dir, RepairName, b)
+}
+
+func decodeRepair(b []byte) (*Repair, error) {
+	var r Repair
+	line, ok := unseal(b)
+	if !ok || json.Unmarshal(line, &r) != nil || r.Cluster == "" || r.Damaged == "" {
+		return nil, &disk.DamageError{File: RepairName, Detail: "checksum mismatch"}
+	}
+	return &r, nil
+}
