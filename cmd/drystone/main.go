@@ -52,7 +52,7 @@ minority of the nodes.`,
 	Try: [][2]string{
 		{"push", "curl -d 10 URL/v1/stacks/jobs/push"}, {"pop", "drystone pop jobs"},
 	},
-	Shows: "/v1/stacks/STACK/items", Engines: engines,
+	Shows: "/v1/stacks/STACK/items", Engines: engines, DescribeWrite: store.DescribeWrite,
 }
 
 func main() { os.Exit(app.Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }

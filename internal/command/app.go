@@ -41,6 +41,10 @@ type App struct {
 	// Commands returns the application's own commands. Each GroupID is run, use, change or look.
 	Commands func(*Globals) []*cobra.Command
 
+	// DescribeWrite returns the operation of an encoded command and the names that it changes, for
+	// inspect --writes. Only the store has it.
+	DescribeWrite func(command []byte) (operation string, names []string)
+
 	// Try lists the commands that the dev banner suggests, as pairs of label and command line. The
 	// word URL is replaced by a node's URL.
 	Try [][2]string

@@ -21,18 +21,31 @@ import (
 )
 
 func newInspectCommand(g *Globals) *cobra.Command {
-	return &cobra.Command{
-		Use:   "inspect DIR",
-		Short: "Check a data directory without changing it",
+	var writes bool
+	c := &cobra.Command{
+		Use:   "inspect PATH",
+		Short: "Check a data directory or a backup without changing it",
 		Long: `List the contents of a data directory and verify its checksums. Nothing is changed.
 If the node is running, its last write may appear torn.
 
-Exit status: 0 clean; 6 torn tail (the last write was incomplete and never acknowledged, and the
+For a backup file (- for standard input) or a subfolder of drystone serve --backup-to, verify it
+and show what it can restore. The exit status is 0, or 5 if it is damaged or cut short.
+
+--writes prints a line for each write in a subfolder or a stopped node's data directory:
+INDEX TIME OPERATION NAME. drystone restore --before takes the index or the time.
+
+Exit status for a data directory:
+0 clean; 6 torn tail (the last write was incomplete and never acknowledged, and the
 next start truncates it); 5 corrupt (the output names the first bad file and offset).`,
 		Example: strings.ReplaceAll(`  NAME inspect NAME-1
-  NAME inspect NAME-1 --json    one line per record`, "NAME", g.app.Name),
-		Args: ExactArgs("DIR"),
+  NAME inspect NAME-1 --json    one line per record
+  NAME inspect today.backup
+  NAME inspect backups/CLUSTERID-1 --writes | tail`, "NAME", g.app.Name),
+		Args: ExactArgs("PATH"),
 		RunE: func(c *cobra.Command, args []string) error {
+			if writes || isBackup(args[0]) {
+				return g.inspectBackup(c, args[0], writes)
+			}
 			dir, err := dataDir(args[0])
 			if err != nil {
 				return err
@@ -41,6 +54,8 @@ next start truncates it); 5 corrupt (the output names the first bad file and off
 			return i.run()
 		},
 	}
+	c.Flags().BoolVar(&writes, "writes", false, "list the writes: INDEX TIME OPERATION NAME")
+	return c
 }
 
 // dataDir finds the data of a node: the directory itself, or the one that dev keeps it in.

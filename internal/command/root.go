@@ -170,6 +170,7 @@ Exit status:
 	group("run", newDevCommand(g), newServeCommand(g))
 	group("use", newRequestCommand(g))
 	group("change", newMemberCommand(g), newLeaderCommand(g), newSettingsCommand(g))
+	group("change", newBackupCommand(g), newRestoreCommand(g))
 	group("change", newRecoverCommand(g))
 	group("look", newStatusCommand(g), newInspectCommand(g), newExplainCommand(g))
 	group("change", newCertCommand(g))

@@ -40,6 +40,8 @@ type serveFlags struct {
 	trailingBytes    byteSize
 	maxInflightBytes byteSize
 
+	backup backupFlags
+
 	engine        string
 	enableFaults  bool
 	dev           string // directory of the dev cluster that has started the node; "": none has
@@ -99,6 +101,7 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 		"flight; beyond it, requests wait or fail with the error code overload")
 
 	f.repair.register(fs)
+	f.backup.register(fs)
 
 	engines := f.app.engines()
 	fs.StringVar(&f.engine, "engine", engines[0].Name, "Raft implementation: "+engines.String()+
@@ -352,7 +355,7 @@ func (f *serveFlags) checkBounds() error {
 		return Usagef("--max-value-bytes %s is too large: the maximum is %s", f.maxValueBytes.String(),
 			most.String())
 	}
-	return nil
+	return f.backup.check()
 }
 
 // checkLoopback refuses an address that other machines can reach.

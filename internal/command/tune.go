@@ -61,6 +61,7 @@ func (a *App) Tune(config *server.Config, flags []string) error {
 // tune applies the flags that serve and Options.Flags have in common: all but the node's ID,
 // directory and addresses.
 func (f *serveFlags) tune(config *server.Config) {
+	config.Backup = f.backup.options()
 	c := &config.Node
 	c.Heartbeat, c.Election, c.DiskTimeout = f.heartbeat, f.election, f.diskTimeout
 	c.SnapshotCount, c.SnapshotBytes = f.snapshotEntries, int64(f.snapshotBytes)

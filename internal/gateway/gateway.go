@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,8 @@ type Config struct {
 	// Observe, if not nil, receives each finished call of a named operation, with the labels of its
 	// request event. It must not block.
 	Observe func(operation, outcome, code string, d time.Duration)
+	// Freeze returns the node's current state as a full backup. If it is nil, backups are refused.
+	Freeze func(context.Context) (io.WriterTo, error)
 
 	// MaxInflightBytes is the node's memory budget for all request bodies and replies in flight. If
 	// it is 0, DefaultBudgetBytes is used.
@@ -57,6 +60,8 @@ type Gateway struct {
 	draining context.Context // cancelled when the node starts to shut down
 	drain    context.CancelFunc
 
+	backups chan struct{} // holds an element for each backup that is being streamed
+
 	observers []func(statemachine.Machine)
 	// replySizes holds the predicted reply size, in bytes, of each operation of a service.
 	replySizes map[*operation.Description]*atomic.Int64
@@ -78,6 +83,7 @@ func New(node Node, c Config) *Gateway {
 	g := &Gateway{
 		node: node, config: c, budget: budget.New(c.MaxInflightBytes),
 		replySizes: map[*operation.Description]*atomic.Int64{},
+		backups:    make(chan struct{}, maxBackups),
 	}
 	g.tokens.Store(&tokenTable{})
 	g.draining, g.drain = context.WithCancel(context.Background())

@@ -18,6 +18,7 @@ type applier struct {
 
 	mu    sync.Mutex
 	queue []host.Effects
+	calls []func() // run after the queue
 	wake  bell
 }
 
@@ -27,6 +28,14 @@ func (a *applier) push(fx *host.Effects) {
 	}
 	a.mu.Lock()
 	a.queue = append(a.queue, *fx)
+	a.mu.Unlock()
+	a.wake.ring()
+}
+
+// call runs f on the applier's goroutine, after the effects that are queued.
+func (a *applier) call(f func()) {
+	a.mu.Lock()
+	a.calls = append(a.calls, f)
 	a.mu.Unlock()
 	a.wake.ring()
 }
@@ -46,6 +55,8 @@ func (a *applier) run() {
 		}
 		a.mu.Lock()
 		queue, a.queue = a.queue, queue[:0]
+		calls := a.calls
+		a.calls = nil
 		a.mu.Unlock()
 		for i := range queue {
 			if err := a.do(&queue[i]); err != nil {
@@ -54,6 +65,9 @@ func (a *applier) run() {
 			}
 		}
 		clear(queue)
+		for _, f := range calls {
+			f()
+		}
 		a.snapshotIfDue()
 	}
 }
@@ -67,6 +81,7 @@ func (a *applier) do(fx *host.Effects) error {
 		return err
 	}
 	if len(done) > 0 {
+		a.node.config.BackupQueue.Add(fx.Apply, done)
 		a.node.publish(a.State)
 		a.report(host.Applied{Entries: done})
 	}
@@ -82,6 +97,7 @@ func (a *applier) restore(meta *raft.SnapshotMeta) error {
 		return err
 	}
 	a.snapshots.with(func(s *host.Snapshots) { s.Restored(a.Applied, n.store.SnapshotBytes()) })
+	n.config.BackupQueue.Skip(restored.Point.Index)
 	n.publish(a.State)
 	n.config.Logger.Info("restored a snapshot", "index", restored.Point.Index,
 		"ms", time.Since(began).Milliseconds())

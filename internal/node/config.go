@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/backup"
 	"github.com/drystone-store/drystone/internal/faults"
 	"github.com/drystone-store/drystone/internal/members"
 	"github.com/drystone-store/drystone/internal/replica"
@@ -79,6 +80,8 @@ type Config struct {
 	// of each snapshot saved. They must not block, and may be nil.
 	ObserveFsync, ObserveSnapshot func(time.Duration)
 	PeerSecurity                  *transport.Security // nil: no TLS between peers
+
+	BackupQueue *backup.Queue // receives every applied entry; may be nil
 
 	Faults  bool           // Impose makes things go wrong on request
 	Witness faults.Witness // is told of that; nil: nobody is

@@ -144,6 +144,7 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 		LastBytes: n.store.SnapshotBytes(),
 	}
 	n.shipper = &shipper{node: n, giveUp: make(map[raft.NodeID]context.CancelFunc)}
+	n.startBackupQueue(id.Cluster, restored.Raft)
 	n.publish(state)
 	n.observe()
 	return nil

@@ -14,7 +14,7 @@ const dueSince = 3
 func (r *Replica) isDue(stamp uint64) bool {
 	return r.due > 0 && r.applied >= uint64(r.lead.last) && r.space.cluster < api.SpaceNone &&
 		(r.due <= stamp || r.lead.restamp || r.clockEntryDue(stamp) ||
-			r.calendar.dated && r.correction(stamp) > 0)
+			r.calendar.dated && r.correction(stamp, calendarMs) > 0)
 }
 
 // Bounds of the interval between clock entries, in ms.
@@ -44,17 +44,23 @@ type calendar struct {
 // calendarMs is by how much the log's calendar may be off: most entries need no correction.
 const calendarMs = 1000
 
+// calendarLagMs is by how much the log's calendar may be behind in an entry that is appended
+// anyway. Each restart and each election loses some log time, and a restore to a wall-clock time
+// would include the writes that came up to that much later.
+const calendarLagMs = 10
+
 // SetCalendar says what this node's calendar shows now, in ms since 1970; 0: it has none.
 func (r *Replica) SetCalendar(shown uint64) {
 	r.calendar.zero, r.calendar.known = int64(shown)-int64(r.now), shown > 0
 }
 
-// correction is when log time began by this leader's calendar, at a stamp; 0: the log is right.
-func (r *Replica) correction(stamp uint64) uint64 {
+// correction is when log time began by this leader's calendar, at a stamp; 0: the log is at
+// most lagMs behind, and at most calendarMs ahead.
+func (r *Replica) correction(stamp uint64, lagMs int64) uint64 {
 	c := &r.calendar
 	start := max(1, c.zero+int64(r.now)-int64(stamp))
 	off := start - int64(cmp.Or(r.lead.calendar, c.start))
-	if !c.known || max(off, -off) <= calendarMs {
+	if !c.known || off <= lagMs && -off <= calendarMs {
 		return 0
 	}
 	return uint64(start)

@@ -110,7 +110,8 @@ func TestFullDisksKeepTheirRoom(t *testing.T) {
 	}
 }
 
-// TestTheCalendarIsCorrected when it is off by more than a second, and log time stays as it is.
+// TestTheCalendarIsCorrected when it is behind, or ahead by more than a second, and log time stays
+// as it is.
 func TestTheCalendarIsCorrected(t *testing.T) {
 	const year2027 = 1_800_000_000_000
 	w := newWorld(t, defaults(3, 4))
@@ -140,10 +141,10 @@ func TestTheCalendarIsCorrected(t *testing.T) {
 	if first.Calendar+first.LogTime != year2027 {
 		t.Errorf("the first calendar: %+v", first)
 	}
-	if at := write(year2027 + 900); at.Calendar != first.Calendar {
-		t.Errorf("off by less than a second: %+v after %+v", at, first)
+	if at := write(year2027 - 800); at.Calendar != first.Calendar {
+		t.Errorf("ahead by less than a second: %+v after %+v", at, first)
 	}
-	for _, shows := range []uint64{year2027 - 3_600_000, year2027} {
+	for _, shows := range []uint64{year2027 + 200, year2027 - 3_600_000, year2027} {
 		if at := write(shows); at.Calendar+at.LogTime != shows {
 			t.Errorf("it shows %d: %+v", shows, at)
 		}

@@ -177,7 +177,7 @@ func (r *Replica) propose() {
 	}
 	correction := uint64(0)
 	if max(raise, l.raised, r.version) >= dueSince {
-		correction = r.correction(stamp)
+		correction = r.correction(stamp, calendarLagMs)
 	}
 	content := api.Entry{Stamp: stamp, Raise: raise, Calendar: correction, Batches: batches}
 	if first {

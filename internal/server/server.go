@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/auth/certs"
+	"github.com/drystone-store/drystone/internal/backup"
 	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/faults"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -56,6 +57,9 @@ type Config struct {
 	// is never considered low.
 	MemoryLow func() bool
 
+	// Backup configures the continuous backup. There is none if its Folder is empty.
+	Backup backup.Options
+
 	// Application describes the store or the service that the node runs.
 	Application gateway.Application
 	Routes      Routes
@@ -81,6 +85,8 @@ type Server struct {
 	warnings *warning.Board
 	metrics  *metrics.Metrics
 	keyring  *certs.Keyring // nil without TLS
+
+	backup *backup.Continuous // nil without Config.Backup
 
 	address string       // where the HTTP server listens
 	http    *http.Server // nil if the caller serves Handler itself
@@ -129,6 +135,9 @@ func Start(c Config) (*Server, error) {
 			return m
 		}
 	}
+	if c.Backup.Folder != "" {
+		c.Node.BackupQueue = backup.NewQueue()
+	}
 	var tokens *tokensFile
 	err := s.openKeyring(&c)
 	if err == nil {
@@ -143,7 +152,7 @@ func Start(c Config) (*Server, error) {
 		return nil, err
 	}
 	s.gateway = gateway.New(s.node, gateway.Config{
-		Application: c.Application, Version: c.Node.Version, Events: s.events,
+		Application: c.Application, Version: c.Node.Version, Events: s.events, Freeze: s.freeze,
 		Observe:          s.metrics.ObserveRequest,
 		MaxInflightBytes: c.Node.MaxInflight, MemoryLow: c.MemoryLow, Warnings: s.warnings,
 	})
@@ -156,6 +165,7 @@ func Start(c Config) (*Server, error) {
 		HasTokens: c.Tokens != "",
 	})
 	s.declareRequests()
+	s.startBackup(&c)
 	served := make(chan error, 1)
 	if listener != nil {
 		s.http = web.NewServer(s.api, log)
@@ -285,6 +295,7 @@ func (s *Server) fail(err error) {
 		cancel() // do not wait for requests in flight
 		// Close only has to release the data directory. Its error would add nothing to s.err.
 		_ = s.node.Close(ctx)
+		s.stopBackup()
 	})
 }
 
@@ -315,6 +326,7 @@ func (s *Server) Close(ctx context.Context) (err error) {
 		if s.node.Close(ctx) != nil {
 			err = ErrCutOff
 		}
+		s.stopBackup()
 		s.linger(ctx)
 		s.closeConnections()
 	})

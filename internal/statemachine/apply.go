@@ -50,7 +50,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	s.expireSessions()
 	if kind == EntryCommand {
 		s.expire(s.dated && s.point.Calendar != calendar)
-		done.Batches = s.applyBatches()
+		done.Batches, done.Skipped = s.applyBatches()
 		s.scratch.release()
 		s.giveWay()
 	}
@@ -62,10 +62,11 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	return done, nil
 }
 
-// applyBatches applies the decoded batches and returns what became of this boot's own.
-func (s *State) applyBatches() (own []BatchDone) {
+// applyBatches applies the decoded batches and returns the results of this boot's own, and
+// EntryDone.Skipped.
+func (s *State) applyBatches() (own []BatchDone, skipped []uint32) {
 	defer s.namePanic()
-	deliver := s.delivery()
+	deliver, number := s.delivery(), uint32(0)
 	for i := range s.scratch.batches {
 		b := &s.scratch.batches[i]
 		done := BatchDone{Number: b.Number}
@@ -73,12 +74,18 @@ func (s *State) applyBatches() (own []BatchDone) {
 		if done.Status == BatchApplied {
 			done.Results = s.applyBatch(b)
 		}
+		for j := range b.Requests {
+			if r := done.Results; r == nil || r[j].Outcome != api.Applied || r[j].Replayed {
+				skipped = append(skipped, number)
+			}
+			number++
+		}
 		if b.Node == s.options.Node && b.Boot == s.options.Boot {
 			done.Results = deliver.results(done.Results)
 			own = append(own, done)
 		}
 	}
-	return own
+	return own, skipped
 }
 
 // applyBatch applies a batch that comes in order and keeps its results in its node's session.

@@ -35,6 +35,9 @@ type EntryDone struct {
 	Dated       bool        // the machine is one
 	Batches     []BatchDone // of this node's own boot only
 	Config      []byte      // the encoded membership, if the entry changed it
+	// Skipped lists the requests that were not executed: duplicates, and those that were refused.
+	// They are numbered from 0 through all batches of the entry.
+	Skipped []uint32
 
 	// For requests that wait at a node (Waiter), from the first WaitQuery on. Nothing replicated
 	// depends on it.

@@ -40,6 +40,13 @@ func (s *State) Restore(r io.Reader) error {
 	return nil
 }
 
+// ReadPoint returns the Point of a snapshot, except for its Due. It needs no machine.
+func ReadPoint(r io.Reader) (Point, error) {
+	s := New(struct{ Machine }{}, Options{})
+	_, err := s.readTables(codec.NewReader(r))
+	return s.point, err
+}
+
 // readTables reads everything but the machine's part into a new state.
 func (s *State) readTables(from *codec.Reader) (*header, error) {
 	r := &replyReader{Reader: from, ropes: s.metered != nil}

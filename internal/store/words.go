@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"strings"
 	"unicode"
 
@@ -28,4 +29,25 @@ func Words(command []byte) string {
 		}
 	}
 	return text.String()
+}
+
+// DescribeWrite returns the name of a command's operation, and the names that it may change: for a
+// transaction, those in the writes of both branches. The operation is "" for bytes that are no
+// command of this version.
+func DescribeWrite(command []byte) (name string, names []string) {
+	o := Operations.Write(command)
+	argument, err := o.Decode(command)
+	if err != nil {
+		return "", nil
+	}
+	txn, ok := argument.(*Txn)
+	if !ok {
+		return o.Name, []string{operation.Name(argument)}
+	}
+	for _, step := range slices.Concat(txn.Then, txn.Else) {
+		if o := Operations.Named(step.Do); o != nil && !o.Read && !slices.Contains(names, step.Name()) {
+			names = append(names, step.Name())
+		}
+	}
+	return o.Name, names
 }

@@ -88,6 +88,7 @@ func New(g *gateway.Gateway, c Config) *API {
 	a.addMembers()
 	a.addSettings()
 	a.addEvents()
+	a.addBackup()
 	a.addFaults()
 	a.addErrors()
 	a.addOpenAPI()

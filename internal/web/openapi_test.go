@@ -63,6 +63,8 @@ var samples = map[string][]string{
 	"status":                 {"GET /v1/status", "GET /v1/status?applied=99"},
 	"events":                 {"GET /v1/events?local=1", "GET /v1/events?past_ms=-1"},
 	"metrics":                {"GET /metrics"},
+	"backup":                 {"GET /v1/backup"},
+	"drystone.backup":        {"GET /v1/drystone.backup"},
 	"livez":                  {"GET /livez"},
 	"readyz":                 {"GET /readyz"},
 	"openapi":                {"GET /openapi.json"},
@@ -98,7 +100,7 @@ type day struct {
 }
 
 const reads = "listStacks describeStack top size items listKeys getKey getDecision watch " +
-	"listMembers lookUpRequest lookUpRequestInSession showSettings"
+	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"
 
 var days = func() (all []day) {
 	admin := func(code api.Code, outcome api.Outcome) func(*local) {

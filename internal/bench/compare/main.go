@@ -27,19 +27,30 @@ func main() {
 	flag.IntVar(&o.ValueBytes, "size", 128, "size of each value in bytes")
 	flag.BoolVar(&o.Keyed, "keyed", false, "give each request an idempotency key")
 	flag.BoolVar(&o.Pops, "pops", false, "pop a value after each push")
+	backup := flag.Bool("backup", false, "measure how backups slow down the writes of one binary")
+	data := flag.Int("data", 100, "with -backup: MiB of data in the cluster")
 	flag.Usage = func() {
 		fmt.Fprintln(flag.CommandLine.Output(),
-			"usage: compare [flags] A B\nCompares the speed of the drystone binaries A and B.")
+			"usage: compare [flags] A B\n       compare [flags] -backup A\n"+
+				"Compares the speed of the drystone binaries A and B, or of A with and without backups.")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
-	if flag.NArg() != 2 {
+	if *backup && flag.NArg() != 1 || !*backup && flag.NArg() != 2 {
 		flag.Usage()
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := compare(ctx, o, flag.Arg(0), flag.Arg(1), *connections, *rounds); err != nil {
+	counts, err := splitCounts(*connections)
+	switch {
+	case err != nil:
+	case *backup:
+		err = compareBackup(ctx, o, flag.Arg(0), counts, *rounds, *data)
+	default:
+		err = compare(ctx, o, flag.Arg(0), flag.Arg(1), counts, *rounds)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "compare:", err)
 		stop()
 		os.Exit(1)
@@ -55,16 +66,19 @@ type side struct {
 	samples      map[int][]sample
 }
 
-func compare(ctx context.Context, o bench.Options, a, b, connections string, rounds int) error {
-	var counts []int
+func splitCounts(connections string) (counts []int, _ error) {
 	for _, text := range strings.Split(connections, ",") {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
-			return fmt.Errorf("-connections %s: expected positive integers, separated by commas",
+			return nil, fmt.Errorf("-connections %s: expected positive integers, separated by commas",
 				connections)
 		}
 		counts = append(counts, n)
 	}
+	return counts, nil
+}
+
+func compare(ctx context.Context, o bench.Options, a, b string, counts []int, rounds int) error {
 	sides := []*side{{"A", a, nil}, {"B", b, nil}, {"A'", a, nil}}
 	for _, s := range sides {
 		s.samples = map[int][]sample{}

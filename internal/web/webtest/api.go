@@ -1,7 +1,10 @@
 package webtest
 
 import (
+	"context"
+	"io"
 	"log/slog"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
@@ -23,6 +26,9 @@ func NewAPI(s *Service, operations ...*operation.Description) *web.API {
 func NewAPIWith(s *Service, g gateway.Config, c web.Config) *web.API {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if g.Freeze == nil {
+		g.Freeze = func(context.Context) (io.WriterTo, error) { return strings.NewReader("backup"), nil }
 	}
 	c.Routes, c.Faults = storehttp.Routes, s
 	a := web.New(gateway.New(s, g), c)

@@ -1,0 +1,17 @@
+// Package backup writes and reads backups. A backup is a snapshot of the replicated state, and the
+// log entries after it, both as bytes. So any drystone binary can check and restore the backups of
+// any service, without that service's state machine.
+//
+// There are two kinds of files, with one format (format.go, and docs/formats.md):
+//
+//   - A full backup holds the state at one log index. The applier freezes its state, as it does for
+//     a snapshot, and Full writes the frozen copy while the applier continues.
+//   - A log file holds consecutive entries, each with its wall-clock time.
+//
+// Continuous maintains a subfolder of both kinds. It reads the entries that the applier puts into a
+// bounded Queue, and never the node's own log. So a slow folder cannot delay a write or the
+// compaction of the log: the queue overflows instead, and a new full backup follows the gap.
+//
+// Open reads a full backup, a subfolder or a stopped node's data directory as a Source, and
+// Source.Select chooses the snapshot and the entries that restore one moment.
+package backup

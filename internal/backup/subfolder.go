@@ -1,0 +1,113 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"time"
+)
+
+// A subfolder holds full backups and log files. Continuous keeps three rules, so that a copy made
+// at any time restores:
+//
+//   - A file appears only when it can be used: a full backup when it is complete, and a log file
+//     when the full backup and the log files that lead up to it are there.
+//   - Only the newest log file grows. The others do not change.
+//   - A new log file begins after each full backup, so retention deletes whole files.
+
+const createdFormat = "20060102T150405.000Z"
+
+var (
+	subfolderName = regexp.MustCompile(`^[0-9a-f]{32}-[0-9]+$`)
+	fullName      = regexp.MustCompile(`^full-([0-9]{20})-([0-9T.]+Z)\.backup$`)
+	logName       = regexp.MustCompile(`^log-([0-9]{20})\.backup$`)
+)
+
+func formatFullName(index uint64, created time.Time) string {
+	return fmt.Sprintf("full-%020d-%s.backup", index, created.UTC().Format(createdFormat))
+}
+
+func formatLogName(first uint64) string { return fmt.Sprintf("log-%020d.backup", first) }
+
+// listedFile is what the name of a file says about it.
+type listedFile struct {
+	path    string
+	index   uint64    // as in its Header
+	created time.Time // only of a full backup
+}
+
+// listing has the files of a subfolder, each kind in ascending order. It omits foreign files.
+type listing struct {
+	fulls, logs []listedFile
+	temps       []string // paths
+}
+
+func list(dir string) (l listing, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		f := listedFile{path: filepath.Join(dir, e.Name())}
+		var badIndex, badTime error
+		if m := fullName.FindStringSubmatch(e.Name()); m != nil {
+			f.index, badIndex = strconv.ParseUint(m[1], 10, 64)
+			if f.created, badTime = time.Parse(createdFormat, m[2]); badIndex == nil && badTime == nil {
+				l.fulls = append(l.fulls, f)
+			}
+		} else if m := logName.FindStringSubmatch(e.Name()); m != nil {
+			if f.index, badIndex = strconv.ParseUint(m[1], 10, 64); badIndex == nil && f.index > 0 {
+				l.logs = append(l.logs, f)
+			}
+		} else if tempName.MatchString(e.Name()) {
+			l.temps = append(l.temps, f.path)
+		}
+	}
+	return l, err
+}
+
+// current returns the files that restore the latest state: the newest full backup, and the log
+// files after it.
+func (l *listing) current() (files []listedFile) {
+	if len(l.fulls) == 0 {
+		return nil
+	}
+	files = append(files, l.fulls[len(l.fulls)-1])
+	for _, f := range l.logs {
+		if f.index > files[0].index {
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
+// obsolete returns the paths of the files that no moment from horizon on needs: those before the
+// newest full backup that existed then.
+func (l *listing) obsolete(horizon time.Time) (paths []string) {
+	base := len(l.fulls) - 1
+	for base >= 0 && l.fulls[base].created.After(horizon) {
+		base--
+	}
+	if base < 0 {
+		return nil
+	}
+	for _, f := range l.fulls[:base] {
+		paths = append(paths, f.path)
+	}
+	for _, f := range l.logs {
+		if f.index <= l.fulls[base].index {
+			paths = append(paths, f.path)
+		}
+	}
+	return paths
+}
+
+func removeAll(paths []string) error {
+	for _, path := range paths {
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,41 @@
+package command
+
+import (
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/internal/backup"
+)
+
+// backupFlags are the flags of serve for the continuous backup.
+type backupFlags struct{ backup.Options }
+
+func (f *backupFlags) register(fs *pflag.FlagSet) {
+	fs.StringVar(&f.Folder, "backup-to", "", "back up continuously into a subfolder of this folder")
+	fs.DurationVar(&f.Every, "backup-every", 24*time.Hour,
+		"interval between the full backups of --backup-to")
+	fs.DurationVar(&f.Keep, "backup-keep", 7*24*time.Hour,
+		"period of which --backup-to can restore any moment")
+	ZeroMeansDefault(fs, "backup-to")
+}
+
+func (f *backupFlags) check() error {
+	if f.Every <= 0 {
+		return Usagef("--backup-every %v is too short: it must be positive, such as 24h", f.Every)
+	}
+	if f.Keep <= 0 {
+		return Usagef("--backup-keep %v is too short: it must be positive, such as 168h", f.Keep)
+	}
+	return nil
+}
+
+// options returns the flags with an absolute folder, since a service may change its directory.
+func (f *backupFlags) options() backup.Options {
+	o := f.Options
+	if absolute, err := filepath.Abs(o.Folder); o.Folder != "" && err == nil {
+		o.Folder = absolute
+	}
+	return o
+}

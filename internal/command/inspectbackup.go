@@ -1,0 +1,155 @@
+package command
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/backup"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// isBackup reports whether inspect treats a path as a backup, and not as a data directory.
+func isBackup(path string) bool {
+	info, err := os.Stat(path)
+	return path == "-" || err == nil &&
+		(!info.IsDir() || backup.IsSubfolder(path) || len(findSubfolders(path)) > 0)
+}
+
+// inspectBackup verifies a source, and prints what it can restore, or else its writes.
+func (g *Globals) inspectBackup(c *cobra.Command, path string, writes bool) error {
+	p := startProgress(c, "verifying")
+	var source *backup.Source
+	var err error
+	if path == "-" {
+		path = "standard input"
+		source, err = backup.VerifyStream(c.InOrStdin(), path, p.Add)
+	} else {
+		source, err = openSource(path, p)
+	}
+	p.Stop()
+	if err != nil {
+		return sourceFailure(path, err)
+	}
+	defer source.Close()
+	switch out := c.OutOrStdout(); {
+	case writes && source.Kind == backup.SourceFile:
+		c.PrintErrf("%s lists no writes: it has only %s\n", path, formatRange(&source.Ranges[0]))
+	case writes:
+		if err := g.printWrites(out, source); err != nil {
+			return sourceFailure(path, err)
+		}
+	case g.JSON:
+		return PrintJSON(out, struct {
+			Kind backup.SourceKind `json:"kind"`
+			backup.Origin
+			backup.Position
+			Ranges   []backup.Range `json:"ranges"`
+			TornTail bool           `json:"torn_tail"`
+		}{source.Kind, source.Origin, source.Last(), source.Ranges, source.Torn != nil})
+	default:
+		printSource(out, source)
+	}
+	return nil
+}
+
+func printSource(out io.Writer, s *backup.Source) {
+	kind := "backup"
+	if s.Kind == backup.SourceSubfolder {
+		kind = "continuous backup"
+	}
+	fmt.Fprintf(out, "%s of %s, from node %d of cluster %s\n", kind, s.Service, s.Node, s.Cluster)
+	for i := range s.Ranges {
+		r := &s.Ranges[i]
+		if i > 0 {
+			fmt.Fprintf(out, "has a gap after index %d\n", s.Ranges[i-1].Last.Index)
+		}
+		fmt.Fprint(out, "restores ", formatRange(r))
+		if s.Kind == backup.SourceSubfolder {
+			fmt.Fprint(out, ", with ", words.Plural(r.FullBackups(), "full backup"))
+		}
+		fmt.Fprintln(out)
+	}
+	if s.Torn != nil {
+		fmt.Fprintln(out, formatTornTail(s))
+	}
+	fmt.Fprintln(out, "intact")
+}
+
+// printWrites prints a line for each write. It leaves an error of out to Globals.checkOutput.
+func (g *Globals) printWrites(out io.Writer, s *backup.Source) error {
+	lines := bufio.NewWriter(out)
+	defer lines.Flush()
+	return s.Writes(func(at backup.Position, r *api.Request) bool {
+		operation, names := g.app.describeWrite(s.Service, r)
+		if operation == "" {
+			return true
+		}
+		when := "-"
+		if !at.Time.IsZero() {
+			when = at.Time.UTC().Format(backup.TimeFormat)
+		}
+		if g.JSON {
+			return PrintJSON(lines, struct {
+				Index     uint64   `json:"index"`
+				Time      string   `json:"time"`
+				Operation string   `json:"operation"`
+				Names     []string `json:"names"`
+			}{at.Index, when, operation, append([]string{}, names...)}) == nil
+		}
+		_, err := fmt.Fprintln(lines, at.Index, when, formatName(operation, false), formatNames(names))
+		return err == nil
+	})
+}
+
+// describeWrite returns the operation of a request, and the names that it changes. service is
+// backup.Origin.Service. The operation is "" for a request that changes no user's data, such as a
+// keepalive, or what nodes exchange among themselves.
+func (a *App) describeWrite(service string, r *api.Request) (operation string, names []string) {
+	if r.Kind == api.SettingsCommand {
+		if change, err := api.DecodeSettings(r.Command); err == nil && !change.IfUnset {
+			return "changeSettings", nil
+		}
+	}
+	switch {
+	case r.Kind != api.MachineCommand:
+		return "", nil
+	case service == "log":
+		return application.Propose.Name, nil
+	case a.DescribeWrite != nil && (service == "drystone" || service == ""):
+		// The directories of older releases do not name their service.
+		if operation, names = a.DescribeWrite(r.Command); operation != "" || service != "" {
+			return operation, names
+		}
+	case service == "drystone" && a.Name != service:
+		return "write", nil // a service's binary does not contain the store
+	}
+	return application.OperationName(r.Command), nil
+}
+
+// formatNames formats the last field of a line: "-" for no name, and several names with spaces
+// between them.
+func formatNames(names []string) string {
+	var fields []string
+	for _, name := range names {
+		fields = append(fields, formatName(name, len(names) == 1))
+	}
+	return dash(strings.Join(fields, " "))
+}
+
+// formatName quotes a name with Go syntax if it could be mistaken for something else. Spaces within
+// the rest of a line need no quotes.
+func formatName(name string, restOfLine bool) string {
+	if !words.Printable(name) || name == "-" || strings.HasPrefix(name, `"`) ||
+		name != strings.TrimSpace(name) || !restOfLine && strings.Contains(name, " ") {
+		return strconv.Quote(name)
+	}
+	return name
+}

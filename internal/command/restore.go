@@ -1,0 +1,200 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/internal/backup"
+	"github.com/drystone-store/drystone/internal/recovery"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+func newRestoreCommand(g *Globals) *cobra.Command {
+	r := &restoration{Globals: g}
+	c := &cobra.Command{
+		Use:   "restore SOURCE --dir DIR",
+		Short: "Write a data directory from a backup, for a new cluster",
+		Long: `Write a data directory from SOURCE: a backup file (- for standard input), a subfolder of
+drystone serve --backup-to, or the data directory of a stopped node. SOURCE is not changed. The
+nodes that start with DIR form a new cluster.
+
+--before undoes a mistake: it leaves out that log index or time, and everything after it.
+drystone inspect SOURCE --writes lists the writes with their indexes and times.
+
+Nothing is written if DIR holds data, if SOURCE is damaged or cut short, or if it does not reach
+back to --before.`,
+		Example: strings.ReplaceAll(`  NAME restore today.backup --dir NAME-1
+  NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 4711
+  NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 2026-05-04T09:30:00Z`, "NAME", g.app.Name),
+		Args: ExactArgs("SOURCE"),
+		RunE: func(c *cobra.Command, args []string) error {
+			r.source = args[0]
+			return r.run(c)
+		},
+	}
+	c.Flags().StringVar(&r.dir, "dir", "", "the data directory to write; it must be new or empty")
+	c.Flags().StringVar(&r.before, "before", "",
+		"leave out this log index or RFC 3339 time, and everything after it")
+	return c
+}
+
+// restoration is one run of the restore command.
+type restoration struct {
+	*Globals
+	source, dir, before string
+}
+
+func (r *restoration) run(c *cobra.Command) error {
+	if r.dir == "" {
+		return Usagef("missing --dir: the data directory to write")
+	}
+	var before backup.Before
+	if c.Flags().Changed("before") { // an empty shell variable must not restore the mistake too
+		var err error
+		if before, err = parseBefore(r.before); err != nil {
+			return err
+		}
+	}
+	p := startProgress(c, "restoring")
+	source, selection, origin, err := r.restore(c, before, p)
+	p.Stop()
+	if err != nil {
+		f := r.explain(source, err)
+		f.Status, f.Text = ExitFailed, f.Text+"; nothing was written"
+		return f
+	}
+	if r.JSON {
+		return PrintJSON(c.OutOrStdout(), struct {
+			Dir string `json:"dir"`
+			backup.Origin
+			backup.Position
+			LeftOut  uint64 `json:"entries_left_out"`
+			TornTail bool   `json:"torn_tail"`
+		}{r.dir, source.Origin, selection.Last, selection.LeftOut, source.Torn != nil})
+	}
+	c.PrintErrf("restored everything up to %s\n", formatPosition(selection.Last))
+	switch {
+	case selection.LeftOut > 0:
+		c.PrintErrf("left out index %d and everything after it; the source ends at %s\n",
+			selection.Last.Index+1, formatPosition(source.Last()))
+	case r.before != "":
+		c.PrintErrf("left out nothing: %s ends before %s\n", r.source, r.before)
+	}
+	if source.Torn != nil && selection.LeftOut == 0 {
+		c.PrintErrln(formatTornTail(source))
+	}
+	c.PrintErrln(r.app.named(restoredAdvice(r.dir, origin)))
+	return nil
+}
+
+func (r *restoration) restore(c *cobra.Command, before backup.Before, p *progress) (
+	source *backup.Source, selection *backup.Selection, origin storage.Origin, err error,
+) {
+	if err = recovery.CheckTarget(r.dir); err != nil {
+		return nil, nil, origin, &targetError{err}
+	}
+	if isWithin(r.dir, r.source) {
+		return nil, nil, origin, Errorf("--dir %s is within %s, which must stay unchanged", r.dir,
+			r.source).WithNext("Give a directory elsewhere.")
+	}
+	switch info, missing := os.Stat(r.source); {
+	case r.source == "-":
+		if stdin, ok := c.InOrStdin().(*os.File); ok && Terminal(stdin) != nil {
+			return nil, nil, origin, Errorf("standard input is a terminal, and a backup is binary")
+		}
+		r.source = "standard input"
+		source, err = backup.OpenStream(c.InOrStdin(), r.source, p.Add)
+	case missing == nil && !info.IsDir() && !info.Mode().IsRegular(): // a pipe can be read only once
+		var pipe *os.File
+		if pipe, err = os.Open(r.source); err == nil {
+			defer pipe.Close()
+			source, err = backup.OpenStream(pipe, r.source, p.Add)
+		}
+	default:
+		source, err = openSource(r.source, p)
+	}
+	if err != nil {
+		return nil, nil, origin, err
+	}
+	defer source.Close()
+	if selection, err = source.Select(before); err != nil {
+		return source, nil, origin, err
+	}
+	origin, err = recovery.Restore(r.dir, selection.Source)
+	_, damaged := errors.AsType[*backup.DamageError](err)
+	file, isFile := errors.AsType[*fs.PathError](err)
+	if err != nil && !damaged && !(isFile && isWithin(file.Path, r.source)) {
+		err = &targetError{err}
+	}
+	return source, selection, origin, err
+}
+
+// isWithin reports whether path is dir or lies below it, by their names.
+func isWithin(path, dir string) bool {
+	path, pathErr := filepath.Abs(path)
+	dir, dirErr := filepath.Abs(dir)
+	return pathErr == nil && dirErr == nil && strings.HasPrefix(path+"/", dir+"/")
+}
+
+// targetError is an error of --dir, as opposed to one of the source.
+type targetError struct{ error }
+
+func (r *restoration) explain(source *backup.Source, err error) *Failure {
+	if errors.Is(err, backup.ErrOutOfRange) {
+		var has []string
+		for i := range source.Ranges {
+			has = append(has, formatRange(&source.Ranges[i]))
+		}
+		advice := "Give a --before within that, or use another backup."
+		if source.Kind == backup.SourceFile {
+			advice = "A backup file holds one moment. Use an older one, or a subfolder of --backup-to."
+		}
+		return Errorf("%s does not have the moment before %s: it has %s", r.source, r.before,
+			strings.Join(has, ", and ")).WithNext("%s", advice)
+	}
+	target, ok := errors.AsType[*targetError](err)
+	if !ok {
+		return sourceFailure(r.source, err)
+	}
+	if _, ok := errors.AsType[*storage.NotEmptyError](target.error); ok {
+		return Errorf("cannot restore into %s: %v", r.dir, target).
+			WithNext("Give a new or empty directory, or move this one away first.")
+	}
+	if locked, ok := errors.AsType[*disk.LockedError](target.error); ok {
+		return Errorf("%v", locked).WithNext("Stop that process, or give another directory.")
+	}
+	return Errorf("cannot restore into %s: %s", r.dir, words.File(target.error))
+}
+
+// parseBefore parses the value of --before: a log index, or a time in RFC 3339. As that standard
+// allows, a space may stand for the T, and letters may be lowercase.
+func parseBefore(text string) (backup.Before, error) {
+	value := strings.ToUpper(strings.TrimSpace(text))
+	if index, err := strconv.ParseUint(value, 10, 64); err == nil {
+		return backup.Before{Index: max(1, index)}, nil // nothing comes before either 0 or 1
+	}
+	value = strings.Replace(value, " ", "T", 1)
+	if t, err := time.Parse(time.RFC3339, value); err == nil {
+		if t.Unix() < 0 { // the zero time would mean that --before is absent
+			t = time.Unix(0, 0)
+		}
+		return backup.Before{Time: t}, nil
+	}
+	f := Usagef("invalid --before %s: must be a log index, or a time such as 2026-05-04T09:30:00Z",
+		words.Shell(text))
+	if local, err := time.ParseInLocation("2006-01-02T15:04:05", value, time.Local); err == nil {
+		f.Next = fmt.Sprintf("The time needs a zone. In this machine's zone it is %s.",
+			local.Format(time.RFC3339Nano))
+	}
+	return backup.Before{}, f
+}

@@ -1,0 +1,89 @@
+package gateway
+
+import (
+	"context"
+	"io"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/operation"
+)
+
+// Backup is the operation that streams a full backup.
+var Backup = &operation.Description{
+	Name: "backup", Route: "GET /v1/backup", Read: true, Role: operation.Admin,
+}
+
+// maxBackups is how many backups a node streams at once. Each keeps a frozen state in memory, which
+// shares less with the live state the longer it lasts.
+const maxBackups = 4
+
+// FreezeBackup returns a full backup with every write that was acknowledged before the call. The
+// call's timeout applies to this step, and not to the writing. The caller must call release when it
+// has written the backup.
+func (c *Call) FreezeBackup(ctx context.Context) (backup io.WriterTo, release func(), _ *Error) {
+	g := c.gateway
+	if e := c.checkRole(); e != nil {
+		return nil, nil, e
+	}
+	if e := c.awaitBackupSlot(ctx); e != nil {
+		return nil, nil, e
+	}
+	release = func() { <-g.backups }
+	e := c.awaitAcknowledged(ctx)
+	if e == nil {
+		backup, e = c.freeze(ctx)
+	}
+	if e != nil {
+		release()
+		return nil, nil, e
+	}
+	return backup, release, nil
+}
+
+// awaitBackupSlot waits for up to half of the call's timeout until another backup has ended.
+func (c *Call) awaitBackupSlot(ctx context.Context) *Error {
+	g := c.gateway
+	ctx, cancel := context.WithTimeout(c.cancellation(ctx), c.timeout/2)
+	defer cancel()
+	select {
+	case g.backups <- struct{}{}:
+		return nil
+	case <-g.draining.Done():
+		return c.Refusal(api.CodeDraining)
+	case <-ctx.Done():
+		return Errorf(api.CodeOverload, "The node is already streaming %d backups.", maxBackups).
+			Advise("Retry when one of them has ended, or use another node.")
+	}
+}
+
+// awaitAcknowledged waits until this node has applied all acknowledged writes. A linearizable read
+// alone is not enough: a node with a full disk has the leader answer it.
+func (c *Call) awaitAcknowledged(ctx context.Context) *Error {
+	o := api.ReadOptions{Kind: api.SettingsQuery}
+	for range 2 {
+		s := api.Call{Read: true, Options: o, TimeoutMs: c.remainingMs()}
+		if c.gateway.submit(c.cancellation(ctx), &s); s.Code() != "" {
+			return c.readError(s.Code(), o)
+		}
+		o.Consistency, o.MinIndex = api.Stale, s.ReadResult.Index
+	}
+	return nil
+}
+
+func (c *Call) freeze(ctx context.Context) (io.WriterTo, *Error) {
+	g := c.gateway
+	if g.config.Freeze == nil {
+		return nil, NewError(CodeNotFound, "This node does not make backups.")
+	}
+	ctx, cancel := c.Context(ctx)
+	defer cancel()
+	backup, err := g.config.Freeze(ctx)
+	switch {
+	case err == nil:
+		return backup, nil
+	case ctx.Err() == nil:
+		return nil, c.Refusal(api.CodeDraining)
+	}
+	return nil, NewError(api.CodeOverload, "The node was busy applying its log until the deadline.").
+		Advise("Retry with a longer timeout, or use another node.")
+}
