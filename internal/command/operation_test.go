@@ -262,6 +262,38 @@ func TestOperationNamedLikeACommand(t *testing.T) {
 	}
 }
 
+// TestOperationKeepsTheNameOfALaterCommand checks that a service written for release 0.2 still has
+// its operation, and that the built-in command of that name remains available.
+func TestOperationKeepsTheNameOfALaterCommand(t *testing.T) {
+	help := func(a *App, command string) string {
+		var out strings.Builder
+		if status := a.Run([]string{command, "--help"}, nil, &out, &out); status != ExitOK {
+			t.Errorf("%s --help: exit status %d:\n%s", command, status, &out)
+		}
+		return out.String()
+	}
+	withOperation := func(name string) *App {
+		return &App{Name: "counter", API: service(func(add func(operation.Description)) {
+			add(echo(name, ""))
+		})}
+	}
+	for _, name := range yieldingCommands {
+		other, same := withOperation("add"), withOperation(name)
+		builtIn, _, _ := strings.Cut(help(other, name), "\n")
+		for _, a := range []*App{other, same} {
+			if got := help(a, "drystone."+name); !strings.HasPrefix(got, builtIn) {
+				t.Errorf("drystone.%s is not the built-in command:\n%s", name, got)
+			}
+		}
+		if strings.HasPrefix(help(same, name), builtIn) {
+			t.Errorf("the built-in command %s hides the operation", name)
+		}
+		if got := same.named("Run `drystone " + name + "`."); got != "Run `counter drystone."+name+"`." {
+			t.Errorf("the advice is %q", got)
+		}
+	}
+}
+
 // TestOperationExamples checks the commands that the help and the banner of dev suggest.
 func TestOperationExamples(t *testing.T) {
 	a := App{Name: "kv", API: service(func(add func(operation.Description)) {

@@ -8,9 +8,11 @@ import (
 // sample reads the node's state for a scrape of its metrics.
 func (s *Server) sample() metrics.Sample {
 	status, _ := s.gateway.LocalStatus()
+	lastBackup, backsUp := s.LastBackup()
 	return metrics.Sample{
 		Status: status, DiskFreeBytes: s.node.DiskFree(), Connections: s.conns.Usage().Open,
-		LeaderChanges: s.node.LeaderChanges(),
+		LeaderChanges: s.node.LeaderChanges(), Repairs: s.Repairs(), PlainRequests: s.PlainRequests(),
+		BacksUp: backsUp, LastBackup: lastBackup, CertificateExpiry: s.CertificateExpiry(),
 	}
 }
 
