@@ -2,7 +2,6 @@ package command
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"strconv"
@@ -77,22 +76,4 @@ func (l memberList) idOfHost(hostname string) (uint64, error) {
 	}
 	return 0, Usagef("--id auto: %s of --cluster all have this machine's host name, %s",
 		words.Nodes(ids), words.Quote(hostname)).WithNext("Give --id a number.")
-}
-
-// loopbackNameWarning returns a warning if this node's peer address is a name that resolves to
-// loopback here, while another member is on another machine. Debian maps a machine's own name to
-// 127.0.1.1 in /etc/hosts, so the node would listen where no peer can reach it.
-func (p *servePlan) loopbackNameWarning(listening net.Addr) string {
-	host, port, _ := net.SplitHostPort(p.peerListen)
-	if tcp, ok := listening.(*net.TCPAddr); !ok || !tcp.IP.IsLoopback() || net.ParseIP(host) != nil {
-		return ""
-	}
-	for _, id := range p.members.ids() {
-		other, _, _ := net.SplitHostPort(p.members[id])
-		if ips, _ := net.LookupIP(other); len(ips) > 0 && !ips[0].IsLoopback() {
-			return fmt.Sprintf("the name %s resolves to loopback on this machine, so node %d cannot "+
-				"reach this node at %s: add --peer 0.0.0.0:%s, or fix /etc/hosts", host, id, listening, port)
-		}
-	}
-	return ""
 }

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"net"
 	"strings"
 	"testing"
 )
@@ -28,16 +27,6 @@ func TestIDOfHost(t *testing.T) {
 		if id != c.id || (err == nil) != (c.err == "") ||
 			err != nil && !strings.Contains(err.Error(), c.err) {
 			t.Errorf("%s in %s: %d, %v; want %d, %q", c.hostname, c.cluster, id, err, c.id, c.err)
-		}
-	}
-}
-
-func TestLoopbackNameWarning(t *testing.T) {
-	listening := &net.TCPAddr{IP: net.IPv4(127, 0, 1, 1), Port: 12379}
-	for other, want := range map[string]bool{"192.0.2.1:12379": true, "127.0.0.1:12479": false} {
-		p := servePlan{peerListen: "localhost:12379", members: memberList{2: other}}
-		if got := p.loopbackNameWarning(listening); strings.Contains(got, "0.0.0.0:12379") != want {
-			t.Errorf("with a peer at %s: %q", other, got)
 		}
 	}
 }

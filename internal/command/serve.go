@@ -124,17 +124,12 @@ func (s *running) run() error {
 		return err
 	}
 	defer listener.Close()
-	peers, err := bind.Listen(asked, "peers", s.plan.peerListen, s.waits)
+	peers, err := s.listenForPeers(asked)
 	if err != nil {
 		return err
 	}
 	defer peers.Close()
 	listening()
-	go func() { // resolving the other members' names can take seconds
-		if warning := s.plan.loopbackNameWarning(peers.Addr()); warning != "" {
-			s.log.Warn(warning)
-		}
-	}()
 
 	s.plan.tellHTTP(listener.Addr().String())
 	config := s.config(listener, peers)
