@@ -8,7 +8,6 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/bind"
 	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -24,7 +23,7 @@ func startError(p *servePlan, err error) error {
 		locked     *disk.LockedError
 		damage     *wal.DamageError
 		unfinished *storage.UnfinishedError
-		restored   *node.RestoredDataError
+		restored   *storage.RestoredDataError
 		cert       *server.CertificateError
 	)
 	switch {
@@ -77,7 +76,7 @@ func foreignDirError(p *servePlan, err error) error {
 }
 
 // restoredDataError returns the error for restored data that this program cannot replay.
-func restoredDataError(p *servePlan, e *node.RestoredDataError) error {
+func restoredDataError(p *servePlan, e *storage.RestoredDataError) error {
 	f := Errorf("%s: %v", p.dir, e)
 	var damage *wal.DamageError
 	if errors.As(e.Cause, &damage) || errors.Is(e.Cause, syscall.EIO) {
@@ -110,7 +109,7 @@ func exitError(p *servePlan, err error) error {
 		load     *server.LoadError
 		listen   *server.ListenError
 		damage   *wal.DamageError
-		restored *node.RestoredDataError
+		restored *storage.RestoredDataError
 	)
 	switch {
 	case errors.As(err, &restored):

@@ -3,6 +3,7 @@ package host
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/drystone-store/drystone/internal/members"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -15,11 +16,11 @@ var ErrOtherService = errors.New("its commands belong to another service")
 
 // Replay applies restored data to a new state, under the old cluster's configurations, because a
 // machine may depend on its members. It then replaces the configuration by the new cluster's, and
-// begins the empty log with a snapshot of the result. So consensus never sees an old configuration,
-// and nodes with empty directories get the data as any snapshot. Replay returns what the log holds.
-func Replay(
-	id storage.Identity, src storage.Source, state *statemachine.State, log *storage.Store,
-) (_ raft.Restored, err error) {
+// returns a snapshot of the result, with which the log begins. So consensus never sees an old
+// configuration, and nodes with empty directories get the data as they get any snapshot.
+func Replay(id storage.Identity, src storage.Source, state *statemachine.State) (
+	meta raft.SnapshotMeta, frozen io.WriterTo, err error,
+) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = statemachine.Recovered(p)
@@ -27,21 +28,21 @@ func Replay(
 	}()
 	a := Applier{State: state}
 	if err := a.load(src); err != nil {
-		return raft.Restored{}, err
+		return meta, nil, err
 	}
 	if err := a.scan(src); err != nil {
-		return raft.Restored{}, err
+		return meta, nil, err
 	}
 	for e, err := range src.Entries {
 		if err == nil {
 			_, err = a.Apply([]raft.Entry{e})
 		}
 		if err != nil {
-			return raft.Restored{}, err
+			return meta, nil, err
 		}
 	}
 	if at := state.Point(); at.Index != uint64(id.Origin.Index) || at.Term != uint64(id.Origin.Term) {
-		return raft.Restored{}, fmt.Errorf("it ends at entry %d of term %d, but the identity "+
+		return meta, nil, fmt.Errorf("it ends at entry %d of term %d, but the identity "+
 			"names %s", at.Index, at.Term, id.Origin)
 	}
 	base := id.Origin.Base()
@@ -49,13 +50,9 @@ func Replay(
 		Index: base.Index, Term: base.Term, Kind: raft.EntryConfig,
 		Data: raft.EncodeMembers(nil, members.First(id)),
 	}}); err != nil {
-		return raft.Restored{}, err
+		return meta, nil, err
 	}
-	meta, frozen, err := a.Freeze()
-	if err != nil {
-		return raft.Restored{}, err
-	}
-	return log.BeginRestored(meta, frozen)
+	return a.Freeze()
 }
 
 // load gives the state the snapshot of restored data, or else its first configuration.

@@ -12,17 +12,6 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// RestoredDataError means that a node cannot use the restored data in its directory. It does not
-// wrap its cause: damage in that data is not the damage of a member, which peers could repair.
-type RestoredDataError struct {
-	Origin storage.Origin
-	Cause  error
-}
-
-func (e *RestoredDataError) Error() string {
-	return fmt.Sprintf("cannot use the restored data of %s: %v", e.Origin, e.Cause)
-}
-
 // checkRestored refuses to start on a restored directory that this node could not form a cluster
 // with. It runs before the node writes to the directory, and before a peer can count on it.
 func (n *Node) checkRestored() error {
@@ -43,7 +32,7 @@ func (n *Node) checkRestored() error {
 		_, err = storage.OpenRestored(n.dir)
 	}
 	if err != nil {
-		return &RestoredDataError{id.Origin, err}
+		return &storage.RestoredDataError{Origin: id.Origin, Cause: err}
 	}
 	return nil
 }
@@ -53,22 +42,17 @@ func (n *Node) checkRestored() error {
 func (n *member) replayRestored(
 	id storage.Identity, log raft.Restored, state *statemachine.State,
 ) (raft.Restored, error) {
-	if id.Origin.IsZero() || id.Admitted > 0 || !storage.HasRestored(n.dir) {
-		return log, nil
-	}
-	if log.Snapshot.LastIncludedIndex == 0 {
+	log, err := n.store.Replay(id, log, func(src storage.Source) (
+		raft.SnapshotMeta, io.WriterTo, error,
+	) {
 		n.config.Logger.Info("replaying restored data", "origin", id.Origin.String())
-		src, err := storage.OpenRestored(n.dir)
-		if err == nil {
-			log, err = host.Replay(id, n.untilClosed(src), state, n.store)
-		}
-		if errors.Is(err, errClosed) || disk.IsFull(err) {
-			return log, err
-		} else if err != nil {
-			return log, &RestoredDataError{id.Origin, err}
-		}
+		return host.Replay(id, n.untilClosed(src), state)
+	})
+	if failed := (*storage.RestoredDataError)(nil); errors.As(err, &failed) &&
+		errors.Is(failed.Cause, errClosed) {
+		err = errClosed
 	}
-	return log, storage.RemoveRestored(n.dir)
+	return log, err
 }
 
 // untilClosed returns a source that fails once the node is closed.

@@ -16,10 +16,11 @@ import (
 
 // step is one entry of a history: what a command entry holds, or another kind with its data.
 type step struct {
-	kind         statemachine.EntryKind
-	data         []byte
-	stamp, raise uint64
-	batches      []api.Batch
+	kind           statemachine.EntryKind
+	data           []byte
+	stamp, raise   uint64
+	lineage, minOp uint64 // of the first entry of a restored cluster
+	batches        []api.Batch
 }
 
 // drawHistory draws what a log may hold: three nodes and a few boots, numbers that repeat, come
@@ -29,6 +30,7 @@ func drawHistory(t *rapid.T) []step {
 	first, stream := openTwo()
 	steps[0].batches = []api.Batch{first}
 	stamp, streams := uint64(0), map[[2]uint64]*drawnStream{{first.Node, first.Boot}: stream}
+	lineage := uint64(0)
 	for i := range steps[1:] {
 		s := &steps[i+1]
 		switch rapid.IntRange(0, 12).Draw(t, "kind") {
@@ -40,13 +42,19 @@ func drawHistory(t *rapid.T) []step {
 			continue
 		case 2:
 			s.raise = rapid.Uint64Range(2, 3).Draw(t, "version")
+		case 3:
+			if rapid.IntRange(0, 2).Draw(t, "restored") == 0 {
+				lineage = rapid.Uint64Range(max(1, lineage), lineage+1).Draw(t, "lineage")
+				s.lineage, s.minOp = lineage, rapid.SampledFrom([]uint64{0, 18e14}).Draw(t, "op")
+				s.raise = 3
+			}
 		}
 		stamp += rapid.SampledFrom([]uint64{0, 1, 1, 10, 10, 200, 200, 61_000}).Draw(t, "time")
 		s.stamp = stamp - min(stamp, rapid.SampledFrom([]uint64{0, 0, 5}).Draw(t, "back"))
 		for range rapid.IntRange(0, 4).Draw(t, "batches") {
 			b := api.Batch{
 				Node:     rapid.Uint64Range(1, 3).Draw(t, "node"),
-				Boot:     rapid.Uint64Range(thisBoot, thisBoot+2).Draw(t, "boot"),
+				Boot:     api.FirstBoot(lineage) + rapid.Uint64Range(thisBoot, thisBoot+2).Draw(t, "boot"),
 				Admitted: int64(s.stamp) - rapid.Int64Range(0, 30).Draw(t, "waited"),
 			}
 			stream := streams[[2]uint64{b.Node, b.Boot}]
@@ -135,7 +143,7 @@ func (r *replica) applyStep(s step) statemachine.EntryDone {
 	if s.kind != statemachine.EntryCommand {
 		return r.applyKind(s.kind, s.data)
 	}
-	e := api.Entry{Stamp: s.stamp, Raise: s.raise}
+	e := api.Entry{Stamp: s.stamp, Raise: s.raise, Lineage: s.lineage, MinOp: s.minOp}
 	for _, b := range s.batches {
 		e.Batches = append(e.Batches, api.EncodeBatch(nil, b))
 	}
@@ -150,7 +158,13 @@ func TestAStateDoesWhatTheModelDoes(t *testing.T) {
 		config, all := "config 0", []model.Done(nil)
 		for _, s := range drawHistory(rt) {
 			got := r.applyStep(s)
-			done := m.Apply(s.stamp, s.raise, s.batches)
+			var done []model.Done
+			if s.lineage == 0 {
+				done = m.Apply(s.stamp, s.raise, s.batches)
+			} else {
+				first := api.Entry{Stamp: s.stamp, Raise: s.raise, Lineage: s.lineage, MinOp: s.minOp}
+				done = m.ApplyFirst(first, s.batches)
+			}
 			all = append(all, done...)
 			if s.kind == statemachine.EntryConfig {
 				config = string(s.data)
@@ -184,6 +198,7 @@ func diffDone(want, got statemachine.EntryDone) string {
 func compareState(t *rapid.T, r *replica, m *model.Log, all []model.Done) {
 	want := statemachine.Point{
 		Index: m.Index, Term: 1, Op: m.Op, LogTime: m.LogTime, Version: m.Version, Due: m.Due(),
+		Lineage: m.Lineage,
 	}
 	if r.Point() != want {
 		t.Fatalf("the state is at %v, not %v", r.Point(), want)

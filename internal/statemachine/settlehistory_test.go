@@ -97,6 +97,9 @@ func compareSettled(t *rapid.T, r *replica, m *model.Log) {
 		for boot := uint64(thisBoot); boot <= thisBoot+3; boot++ {
 			for serial := uint64(1); serial <= 14; serial++ {
 				ids = append(ids, api.RequestID{Node: node, Boot: boot, Serial: serial})
+				if first := api.FirstBoot(m.Lineage); first > 0 {
+					ids = append(ids, api.RequestID{Node: node, Boot: first + boot, Serial: serial})
+				}
 			}
 		}
 	}

@@ -33,7 +33,7 @@ func Check(dir disk.Dir, visit func(wal.Record)) (Report, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = damaged(0, "the file is missing")
 	}
-	if err == nil && !id.Origin.IsZero() && (id.Restored() || HasRestored(dir)) {
+	if err == nil && id.Restored() {
 		err = verifyRestored(dir)
 	}
 	out := Report{Identity: id, Nameless: id.Incarnation == ""}

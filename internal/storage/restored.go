@@ -20,7 +20,7 @@ import (
 
 // A restored directory has an identity with an Origin and without a cluster, and a Source in two
 // files of the snapshot format. Once its node has formed a cluster, it replays them, begins its log
-// with the result (Store.BeginRestored), and removes them.
+// with the result (Store.Replay), and removes them.
 const (
 	restoredState = "restored-state" // Source.Snapshot and Source.Content
 	restoredLog   = "restored-log"   // Source.Entries
@@ -57,6 +57,17 @@ func (e *NotEmptyError) Error() string {
 	return "the directory is not empty: it contains " + e.File
 }
 
+// RestoredDataError means that a node cannot use the restored data in its directory. It does not
+// wrap its cause: damage in that data is not the damage of a member, which peers could repair.
+type RestoredDataError struct {
+	Origin Origin
+	Cause  error
+}
+
+func (e *RestoredDataError) Error() string {
+	return fmt.Sprintf("cannot use the restored data of %s: %v", e.Origin, e.Cause)
+}
+
 // WriteRestored makes an empty directory a restored one, and returns the origin of its data. It
 // reads the source's content first, then its entries, each once. If the directory holds data, the
 // error is a *NotEmptyError. After any other error, it removes what it wrote. After a crash no node
@@ -78,7 +89,11 @@ func WriteRestored(dir disk.Dir, src Source) (Origin, error) {
 	}
 	if err != nil {
 		// The identity goes last: until then it marks the other files as unfinished.
-		if removeFiles(dir, restoredState, restoredLog, serviceName) == nil && dir.Sync() == nil {
+		written := []string{restoredState, restoredLog, serviceName}
+		for _, name := range written {
+			written = append(written, name+".tmp")
+		}
+		if removeFiles(dir, written...) == nil && dir.Sync() == nil {
 			_ = removeFiles(dir, identityName, identityTemp)
 		}
 		return Origin{}, err
@@ -166,8 +181,13 @@ func saveSource(dir disk.Dir, src Source) (Origin, error) {
 
 // HasRestored reports whether a directory has restored data that its node has yet to replay.
 func HasRestored(dir disk.Dir) bool {
-	names, _ := dir.List()
-	return slices.Contains(names, restoredState) || slices.Contains(names, restoredLog)
+	held, _ := holdsRestored(dir)
+	return held
+}
+
+func holdsRestored(dir disk.Dir) (bool, error) {
+	names, err := dir.List()
+	return slices.Contains(names, restoredState) || slices.Contains(names, restoredLog), err
 }
 
 // OpenRestored returns the data of a restored directory, without its Cluster. Content and Entries
@@ -248,20 +268,38 @@ func verifyRestored(dir disk.Dir) error {
 	return nil
 }
 
-// BeginRestored begins an empty log with the snapshot of the replayed data, and returns what a
-// start would now find. Until it has returned, a crash leaves the log empty or complete.
-func (s *Store) BeginRestored(meta raft.SnapshotMeta, state io.WriterTo) (raft.Restored, error) {
-	r := raft.Restored{Hard: raft.HardState{CurrentTerm: meta.LastIncludedTerm}, Snapshot: meta}
-	if _, err := s.SaveSnapshot(meta, state); err != nil {
-		return r, err
+// Replay turns the directory's restored data, if it has any, into the beginning of its log, and
+// removes it. log is what Open found, and the result is what it would find now. replay is called
+// only if the log is still empty; it applies the data, and returns a snapshot of the result. After
+// a crash the next start goes on.
+func (s *Store) Replay(
+	id Identity, log raft.Restored, replay func(Source) (raft.SnapshotMeta, io.WriterTo, error),
+) (raft.Restored, error) {
+	if id.Origin.IsZero() || id.Admitted > 0 {
+		return log, nil
 	}
-	return r, s.Write([]raft.Append{{Hard: r.Hard, Snapshot: &meta}})
-}
-
-// RemoveRestored removes the restored data from a directory whose log includes it by now.
-func RemoveRestored(dir disk.Dir) error {
-	if err := removeFiles(dir, restoredState, restoredLog); err != nil {
-		return err
+	if held, err := holdsRestored(s.dir); !held {
+		return log, err
 	}
-	return dir.Sync()
+	if log.Snapshot.LastIncludedIndex == 0 {
+		src, err := OpenRestored(s.dir)
+		if err != nil {
+			return log, &RestoredDataError{id.Origin, err}
+		}
+		meta, state, err := replay(src)
+		if err != nil {
+			return log, &RestoredDataError{id.Origin, err}
+		}
+		log = raft.Restored{Hard: raft.HardState{CurrentTerm: meta.LastIncludedTerm}, Snapshot: meta}
+		if _, err := s.SaveSnapshot(meta, state); err != nil {
+			return log, err
+		}
+		if err := s.Write([]raft.Append{{Hard: log.Hard, Snapshot: &meta}}); err != nil {
+			return log, err
+		}
+	}
+	if err := removeFiles(s.dir, restoredState, restoredLog); err != nil {
+		return log, err
+	}
+	return log, s.dir.Sync()
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
 )
 
@@ -213,4 +214,20 @@ func TestLeasesInTransactions(t *testing.T) {
 		t.Fatalf("one of each of two: %+v", r)
 	}
 	w.has("next", "", 1)
+}
+
+// TestSucceedReturnsItems: in a restored cluster, reserved items are back in their places, also one
+// that has had its last delivery, and their leases are over.
+func TestSucceedReturnsItems(t *testing.T) {
+	w := newWorker(t)
+	w.do(store.Push{Stack: "s", Values: values("a", "b", "c")})
+	ack := w.reserve(store.Reserve{Stack: "s", LeaseMs: 1000, MaxDeliveries: 1}, "c", 1)
+	w.reserve(store.Reserve{Stack: "s", LeaseMs: 1000}, "b", 1)
+	w.s.Succeed(&statemachine.Context{Op: 1 << 40, Version: 4})
+	if w.has("s", "c b a", 0); w.do(ack).Code != store.LeaseLost || w.s.Due() != 0 {
+		t.Error("a lease of the old cluster still holds")
+	}
+	if again := restored(t, w.s.Snapshot()); again.Hash() != w.s.Hash() {
+		t.Error("a snapshot has another hash")
+	}
 }

@@ -78,6 +78,9 @@ func (l *Log) Known(id api.RequestID, index uint64) *api.Result {
 }
 
 func (l *Log) lookupAtNode(m *Moment, id api.RequestID) *row {
+	if api.IsOldBoot(id.Boot, m.Lineage) {
+		return forgotten
+	}
 	if owner, known := l.owner(m, id); known && owner != id.Scope {
 		return foreign
 	}

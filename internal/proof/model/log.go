@@ -42,6 +42,7 @@ type Moment struct {
 	LogTime     uint64 // ms
 	Version     uint64 // of the cluster
 	Calendar    uint64 // what calendars showed at log time 0, in ms since 1970; 0: not known
+	Lineage     uint64 // of a restored cluster
 	Settings    api.Settings
 	SettingsSet bool
 }
@@ -120,10 +121,20 @@ func (l *Log) moment(index uint64) *Moment {
 }
 
 // Apply applies the next entry, with its decoded batches. One that is no command has none.
-func (l *Log) Apply(stamp, raise uint64, batches []api.Batch) (all []Done) {
+func (l *Log) Apply(stamp, raise uint64, batches []api.Batch) []Done {
+	l.next(stamp, raise)
+	return l.finish(batches)
+}
+
+// next begins the next entry.
+func (l *Log) next(stamp, raise uint64) {
 	l.moments = append(l.moments, l.Moment)
 	l.Index++
 	l.LogTime, l.Version = max(l.LogTime, stamp), max(l.Version, raise)
+}
+
+// finish does what is due, and then applies the entry's batches.
+func (l *Log) finish(batches []api.Batch) (all []Done) {
 	l.expire()
 	_, dated := l.timed.(statemachine.Dated)
 	corrected := l.Calendar != l.lastCalendar
