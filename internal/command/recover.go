@@ -54,7 +54,7 @@ stop a majority of the old cluster that still runs elsewhere.`,
 			if confirmed {
 				next = formatRecovered(dir, s)
 			}
-			fmt.Fprintln(c.ErrOrStderr(), "\n"+next)
+			fmt.Fprintln(c.ErrOrStderr(), "\n"+g.app.named(next))
 			return nil
 		},
 	}

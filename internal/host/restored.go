@@ -71,7 +71,7 @@ func (m *Membership) adviseWiped(h wire.Hello, verdict wire.HelloReply) wire.Hel
 	m.contact(h.Node).wiped = true
 	voters, left := m.self.Applied.Voters, 0
 	for _, id := range voters {
-		if c := m.contact(uint64(id)); !c.wiped || c.connected {
+		if c := m.contact(uint64(id)); c.connected || !c.wiped && c.code != wire.HelloQuarantined {
 			left++
 		}
 	}

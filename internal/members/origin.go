@@ -58,7 +58,7 @@ func CheckOrigin(a, b wire.Hello) wire.HelloReply {
 		return refuse(wire.HelloOtherCluster, "node %d has restored data of the service %q, but node "+
 			"%d runs the service %q: start the same program on all nodes",
 			a.Node, a.Service, b.Node, b.Service)
-	case b.Cluster != "" && theirs.IsZero():
+	case b.Cluster != "" && b.Cluster != a.Cluster && theirs.IsZero():
 		return refuse(wire.HelloOtherCluster, "node %d has the restored data of %s, but node %d "+
 			"belongs to cluster %s. To add node %d to the restored cluster, stop it and start it with an "+
 			"empty data directory", a.Node, ours, b.Node, b.Cluster, b.Node)

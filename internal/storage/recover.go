@@ -27,7 +27,7 @@ type Archive interface {
 // old member's. After a later crash it gives an *UnfinishedError: call FinishRecovery.
 func Recover(dir disk.Dir, s *Stopped, archive Archive) (Origin, error) {
 	if id, err := LoadIdentity(dir); err == nil && id.Restored() && s.Damage == nil {
-		return id.Origin, nil
+		return id.Origin, dir.Sync() // an earlier call may have been killed before its last sync
 	}
 	origin, err := saveSource(dir, s.Source)
 	if err != nil {
@@ -63,7 +63,7 @@ func FinishRecovery(dir disk.Dir, archive Archive) error {
 		return err
 	}
 	for _, name := range names {
-		if wal.IsFile(name) || snapshot.IsFile(name) || name == oldIdentity {
+		if wal.IsFile(name) || snapshot.IsFile(name) || name == oldIdentity || name == RepairName {
 			if err := archive.Move(name, strings.TrimSuffix(name, ".old")); err != nil {
 				return err
 			}

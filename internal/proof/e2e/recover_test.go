@@ -224,6 +224,55 @@ func loseMajority(t *testing.T, c *proc.Cluster, round int, kept *proc.Node, los
 	waitEqual(t, c.URLs())
 }
 
+// damageLog flips a bit in the first write of a stopped node's oldest log file.
+func damageLog(t *testing.T, n *proc.Node) {
+	t.Helper()
+	files, _ := filepath.Glob(filepath.Join(n.Dir, "wal-*"))
+	content, err := os.ReadFile(files[0])
+	if err == nil {
+		content[60] ^= 1
+		err = os.WriteFile(files[0], content, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestRecoverDamaged: with a damaged majority, status names recover, and a damaged directory can be
+// the survivor. A node of the new cluster repairs itself.
+func TestRecoverDamaged(t *testing.T) {
+	t.Parallel()
+	c := proc.Start(t, proc.Options{})
+	mustCall(t, http.MethodPut, route(c.Node(1), "kv", "k"), "put", `{"value":"kept"}`)
+	waitEqual(t, c.URLs())
+	killAll(c)
+	for _, n := range c.Nodes {
+		if n.ID > 1 {
+			damageLog(t, n)
+		}
+		n.Start()
+	}
+	waitReason(c.Node(2), "damaged")
+	waitReason(c.Node(3), "damaged")
+	out, _ := runProgram(t, "status", "--endpoints", strings.Join(c.URLs(), ","))
+	if !strings.Contains(out, "drystone recover") || strings.Contains(out, "member replace") {
+		t.Errorf("status with a damaged majority:\n%s", out)
+	}
+	killAll(c)
+	removeDirs(t, c.Node(1), c.Node(3))
+	if s := recoverDir(t, c.Node(2).Dir); !s.Damaged {
+		t.Errorf("recover reports %+v", s)
+	}
+	startAll(c)
+	c.Node(2).Kill()
+	damageLog(t, c.Node(2))
+	c.Node(2).Start()
+	c.WaitReady()
+	if status, value, _ := getKey(t, c.Node(2), "k"); value != "kept" {
+		t.Errorf("the key is %d %s", status, value)
+	}
+}
+
 // TestRecoverReleased: the directories of releases 0.1 and 0.2 can be recovered in place, and
 // restored under another node ID into a cluster of another size and engine.
 func TestRecoverReleased(t *testing.T) {
