@@ -34,7 +34,8 @@ func (n *notes) Apply(ctx *statemachine.Context, command []byte) []byte {
 
 func (n *notes) Query(*statemachine.Context, []byte) []byte { return n.text }
 func (n *notes) Snapshot() io.WriterTo                      { return bytes.NewReader(n.text) }
-func (n *notes) Hash() uint64                               { return statemachine.HashBytes(0, n.text) }
+
+func (n *notes) Hash() uint64 { return statemachine.HashBytes(0, n.text) }
 
 func (n *notes) Restore(r io.Reader) (err error) {
 	n.text, err = io.ReadAll(r)

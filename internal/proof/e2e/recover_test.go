@@ -224,31 +224,20 @@ func loseMajority(t *testing.T, c *proc.Cluster, round int, kept *proc.Node, los
 	waitEqual(t, c.URLs())
 }
 
-// damageLog flips a bit in the first write of a stopped node's oldest log file.
-func damageLog(t *testing.T, n *proc.Node) {
-	t.Helper()
-	files, _ := filepath.Glob(filepath.Join(n.Dir, "wal-*"))
-	content, err := os.ReadFile(files[0])
-	if err == nil {
-		content[60] ^= 1
-		err = os.WriteFile(files[0], content, 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // TestRecoverDamaged: with a damaged majority, status names recover, and a damaged directory can be
 // the survivor. A node of the new cluster repairs itself.
 func TestRecoverDamaged(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{})
 	mustCall(t, http.MethodPut, route(c.Node(1), "kv", "k"), "put", `{"value":"kept"}`)
-	waitEqual(t, c.URLs())
+	for i := range 6 { // the damage is in one of these
+		mustCall(t, http.MethodPut, route(c.Node(1), "kv", "later"), fmt.Sprint(i), `{"value":""}`)
+		waitEqual(t, c.URLs())
+	}
 	killAll(c)
 	for _, n := range c.Nodes {
 		if n.ID > 1 {
-			damageLog(t, n)
+			damageLog(t, n.Dir)
 		}
 		n.Start()
 	}
@@ -264,8 +253,11 @@ func TestRecoverDamaged(t *testing.T) {
 		t.Errorf("recover reports %+v", s)
 	}
 	startAll(c)
+	for i := range 6 {
+		mustCall(t, http.MethodPut, route(c.Node(2), "kv", "new"), fmt.Sprint("new", i), `{"value":""}`)
+	}
 	c.Node(2).Kill()
-	damageLog(t, c.Node(2))
+	damageLog(t, c.Node(2).Dir)
 	c.Node(2).Start()
 	c.WaitReady()
 	if status, value, _ := getKey(t, c.Node(2), "k"); value != "kept" {

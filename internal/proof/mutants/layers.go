@@ -42,7 +42,7 @@ func layers(packages []string) []layer {
 var otherLayers = []layer{
 	own("raft"), own("internal/api"), own("internal/statemachine"), own("internal/replica"),
 	own("internal/store"), own("internal/members"), own("internal/storage/wal"),
-	own("internal/storage/snapshot"), own("internal/storage"),
+	own("internal/storage/snapshot"), own("internal/storage"), own("internal/host"),
 	{"service", "internal/proof/sim", []string{"-test.run=^TestBlockingService$"}},
 	{"scenarios", "internal/proof/sim", []string{"-test.run=^TestScenarios$"}}, own("internal/node"),
 }
