@@ -71,6 +71,7 @@ type Continuous struct {
 	chain       *chain // nil after a failure
 	chainFailed attempt
 	fullFailed  attempt
+	deleteErr   error
 }
 
 // attempt is the result of the last attempt at something that is retried.
@@ -147,7 +148,8 @@ func (c *Continuous) run(ctx context.Context) {
 		if job := c.job.Load(); job != nil {
 			jobDone = job.done
 		}
-		if c.chain == nil || c.chain.state == chainBroken {
+		if dropped, _ := q.bounds(); c.chain == nil || c.chain.state == chainBroken ||
+			dropped > c.chain.last {
 			backlog = nil // it cannot be written now
 		}
 		select {
@@ -213,16 +215,14 @@ func (c *Continuous) update(ctx context.Context, applied uint64) (err error) {
 		return err
 	}
 	// Delete first, because the folder may be full. If that fails, the entries are still appended.
-	notDeleted := removeAll(l.obsolete(time.Now().Add(-c.config.Keep)))
+	c.deleteErr = removeAll(l.obsolete(time.Now().Add(-c.config.Keep)))
 	if err := c.appendUpTo(applied); err != nil {
 		return err
 	}
 	if ctx.Err() == nil && c.isFullDue(applied) {
-		if err := c.startFull(ctx); err != nil {
-			return err
-		}
+		return c.startFull(ctx)
 	}
-	return notDeleted
+	return nil
 }
 
 // errOtherHistory means that the subfolder has entries that the cluster never committed. That
@@ -368,6 +368,9 @@ func (c *Continuous) report() {
 	case c.fullFailed.err != nil:
 		w.Set(failureWarning, fmt.Sprintf("a full backup to %s failed: %s. %s", c.dir,
 			words.File(c.fullFailed.err), advice))
+	case c.deleteErr != nil:
+		w.Set(failureWarning, fmt.Sprintf("cannot delete the obsolete backups in %s: %s. The folder "+
+			"grows until that is fixed", c.dir, words.File(c.deleteErr)))
 	case w.Clear(failureWarning):
 		c.config.Logger.Info("the continuous backup works again", "folder", c.dir)
 	}

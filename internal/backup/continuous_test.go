@@ -341,7 +341,7 @@ func TestContinuousKeepsHistoriesApart(t *testing.T) {
 	})
 }
 
-func TestSubfolderWithMissingWrites(t *testing.T) {
+func TestSubfolderMissingWrites(t *testing.T) {
 	inBubble(t, func(n *testNode) {
 		for range 3 {
 			n.apply(2)

@@ -26,6 +26,9 @@ const (
 	chunkBytes    = 64 << 10 // the largest payload of a recordState
 )
 
+// HeaderOffset is the offset of the first record of a file.
+const HeaderOffset = int64(len(magic))
+
 // The kinds of records.
 const (
 	recordHeader = 1 + iota // a Header in JSON; the first record of every file
@@ -200,7 +203,7 @@ func newDecoder(from io.Reader, file string) (*decoder, error) {
 		return nil, d.cut(int64(len(got)))
 	}
 	_, _ = d.from.Discard(len(magic)) // cannot fail after the Peek
-	d.end = int64(len(magic))
+	d.end = HeaderOffset
 	kind, payload, err := d.next()
 	if err == io.EOF {
 		err = d.cut(d.end)

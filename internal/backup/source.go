@@ -246,7 +246,7 @@ func (s *Source) checkHeader(f listedFile, h Header, kind string) error {
 	if s.Cluster == "" {
 		s.Origin = h.Origin
 	}
-	damage := &DamageError{File: f.path, Offset: int64(len(magic))}
+	damage := &DamageError{File: f.path, Offset: HeaderOffset}
 	switch {
 	case h.Kind != kind || h.Index != f.index:
 		damage.Detail = "its header does not match its name"
@@ -269,6 +269,9 @@ type scannedLog struct {
 
 func (s *Source) scanLogs(files []listedFile, progress Progress) (logs []scannedLog, _ error) {
 	for _, f := range files {
+		if n := len(logs); n > 0 && logs[n-1].torn != nil {
+			return nil, logs[n-1].torn // a node completes or trims a file before it begins the next
+		}
 		log := scannedLog{path: f.path, run: run{first: f.index}}
 		log.read = func(visit func(*Entry) bool) error {
 			return readFile(f.path, progress, func(d *decoder) error { return d.readEntries(visit) })
@@ -328,11 +331,8 @@ func (s *Source) checkEnd(logs []scannedLog) error {
 		return &DamageError{File: filepath.Join(filepath.Dir(next.path), formatLogName(last+1)),
 			Detail: "the file is missing, so " + missing}
 	}
-	if logs[i-1].torn == nil {
-		missing += " (or so is the file " + formatLogName(last+1) + ")"
-	}
 	return &DamageError{File: logs[i-1].path, Offset: logs[i-1].end, Cut: true,
-		Detail: missing + " before " + filepath.Base(next.path)}
+		Detail: missing + ", or they are in " + formatLogName(last+1) + ", which does not exist"}
 }
 
 // readEntries calls visit for the entries with indexes from first to last, until it returns false.

@@ -191,8 +191,7 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 			case e.Status != 0 || failure == nil || failure.Code == client.CodeUnreachable:
 				failure = e // a node's own error says more than that another is down
 			}
-			permanent := e.Status != 0 && e.Status < 500 && e.Status != http.StatusTooManyRequests
-			if permanent && e.Status != http.StatusNotFound || d.file == nil && d.written > 0 {
+			if d.isPermanent(e) || d.file == nil && d.written > 0 {
 				return h, d.callFailure(e)
 			}
 			if d.written > 0 {
@@ -209,6 +208,13 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// isPermanent reports whether neither a retry nor another node can help. A node of an older release
+// responds with 404, so that is not permanent.
+func (d *download) isPermanent(e *client.Error) bool {
+	return d.adviseTLS(e) != "" || e.Status/100 == 4 && e.Status != http.StatusNotFound &&
+		e.Status != http.StatusTooManyRequests
 }
 
 // fetchFrom copies a backup from one node to the destination, and verifies it on the way.

@@ -84,20 +84,23 @@ func sourceFailure(path string, err error) *Failure {
 }
 
 func damageAdvice(path string, d *backup.DamageError) string {
-	name := filepath.Base(d.File)
 	switch {
 	case d.File == path:
 		return "Use another copy of this backup, or another backup."
 	case !backup.IsSubfolder(path):
 		return "Use the directory of another node, or a backup. `drystone recover` saves what is " +
 			"still readable."
-	case strings.HasPrefix(name, "full-"):
+	case strings.HasPrefix(filepath.Base(d.File), "full-"):
 		return "Use the subfolder of another node. Or move that file out of this subfolder and retry: " +
 			"an\nolder full backup and the log files after it restore the same data."
 	}
-	return fmt.Sprintf("Use the subfolder of another node. Or give up the writes from that place "+
-		"up to the next full\nbackup: in a copy of the subfolder, delete the log files after %s\nup "+
-		"to that backup, and cut the file itself, if it exists, with `truncate -s %d`.", name, d.Offset)
+	repair := fmt.Sprintf("cut that file with `truncate -s %d`", d.Offset)
+	if d.Offset <= backup.HeaderOffset {
+		repair = "delete that file if it exists"
+	}
+	return "Use the subfolder of another node. Or give up the writes from there to the next full " +
+		"backup:\nin a copy of the subfolder, " + repair + ", and delete the log files\nbetween it " +
+		"and that backup, or all later ones if there is none."
 }
 
 // formatPosition formats a log index with its time, if that is known.
