@@ -161,7 +161,10 @@ func (d *devCommands) requestFaults(c *cobra.Command, r dev.FaultRequest) error 
 	if err != nil {
 		return err
 	}
-	r.Token, r.Timeout = d.Token, d.Timeout
+	r.Timeout = d.Timeout
+	if !d.tls.enabled() { // the token is meant for TLS, which a dev cluster does not have
+		r.Token = d.Token
+	}
 	response, err := cluster.Faults(c.Context(), r)
 	stdout, stderr := c.OutOrStdout(), c.ErrOrStderr()
 	switch {

@@ -103,7 +103,7 @@ var layers = map[string][]string{
 	// Socket options that Go's package net does not offer.
 	"sockets":            {},
 	"bench":              {},
-	"bench/compare":      {"bench", "ports", "process"},
+	"bench/compare":      {"auth/certs", "bench", "httpclient", "ports", "process"},
 	"bench/interference": {"ports", "process"},
 	"bench/scale": {"api", "statemachine", "store", "node", "server", "bench",
 		"store/storeapi", "store/storehttp"},

@@ -13,9 +13,16 @@ import (
 
 // slowPair connects two hosts. The second reads 8 KiB a second of what the first writes, through a
 // buffer of so many KiB.
-func slowPair(t *testing.T, bufferKiB int, receiver func(*Config)) (h1, h2 *host) {
+func slowPair(t *testing.T, bufferKiB int, receiver func(*Config), both ...func(*Config)) (
+	h1, h2 *host,
+) {
+	shared := func(c *Config) {
+		for _, change := range both {
+			change(c)
+		}
+	}
 	ours, theirs := newPipes(), newPipes()
-	h1 = newHost(t, 1).start(func(c *Config) {
+	h1 = newHost(t, 1).start(shared, func(c *Config) {
 		c.Listener = ours
 		c.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
 			far, err := theirs.dial(ctx)
@@ -28,7 +35,7 @@ func slowPair(t *testing.T, bufferKiB int, receiver func(*Config)) (h1, h2 *host
 			return near, nil
 		}
 	})
-	h2 = newHost(t, 2).start(receiver, func(c *Config) {
+	h2 = newHost(t, 2).start(shared, receiver, func(c *Config) {
 		c.Listener = theirs
 		c.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return ours.dial(ctx) }
 	})

@@ -21,7 +21,7 @@ const maxBackupRatio = 2
 func compareBackup(
 	ctx context.Context, o bench.Options, binary string, counts []int, rounds, dataMiB int,
 ) error {
-	c, err := start(ctx, binary)
+	c, err := start(ctx, binary, false)
 	if err != nil {
 		return err
 	}

@@ -10,30 +10,34 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/auth/certs"
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/ports"
 	"github.com/drystone-store/drystone/internal/process"
 )
 
 // cluster is three nodes of one binary, in a temporary directory.
 type cluster struct {
-	dir   string
-	http  []string // addresses, the leader's first
-	nodes []*process.Process
+	dir    string
+	http   []string // addresses, the leader's first
+	nodes  []*process.Process
+	access httpclient.Credentials
 }
 
 var starter = process.NewStarter()
 
-func start(ctx context.Context, binary string) (c *cluster, err error) {
+func start(ctx context.Context, binary string, secure bool) (_ *cluster, err error) {
 	const nodes = 3
 	free, err := ports.Free(2 * nodes)
 	if err != nil {
 		return nil, err
 	}
-	c = &cluster{}
+	c := &cluster{}
 	if c.dir, err = os.MkdirTemp("", "drystone-compare-"); err != nil {
 		return nil, err
 	}
@@ -42,6 +46,13 @@ func start(ctx context.Context, binary string) (c *cluster, err error) {
 			c.end()
 		}
 	}()
+	serve := []string{"serve"}
+	if secure {
+		if err := c.initCerts(binary); err != nil {
+			return nil, err
+		}
+		serve = append(serve, "--certs", c.dir)
+	}
 	var peers []string
 	for i := range nodes {
 		peers = append(peers, ports.Loopback(free[i]))
@@ -49,8 +60,9 @@ func start(ctx context.Context, binary string) (c *cluster, err error) {
 	}
 	for i := range nodes {
 		id := strconv.Itoa(i + 1)
-		node, err := starter.Start(exec.Command(binary, "serve", "--id", id, "--cluster",
-			strings.Join(peers, ","), "--http", c.http[i], "--dir", filepath.Join(c.dir, id)), nil)
+		args := slices.Concat(serve, []string{"--id", id, "--cluster", strings.Join(peers, ","),
+			"--http", c.http[i], "--dir", filepath.Join(c.dir, id)})
+		node, err := starter.Start(exec.Command(binary, args...), nil)
 		if err != nil {
 			return nil, err
 		}
@@ -59,7 +71,7 @@ func start(ctx context.Context, binary string) (c *cluster, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for _, address := range c.http {
-		for !ready(ctx, address) {
+		for !c.ready(ctx, address) {
 			select {
 			case <-ctx.Done():
 				return nil, errors.New("the nodes did not become ready within a minute")
@@ -77,7 +89,7 @@ func (c *cluster) putLeaderFirst(ctx context.Context) error {
 		Leader int `json:"leader_id"`
 	}
 	for s.Leader == 0 { // a node gets ready when it knows one, and may lose it
-		reply, err := get(ctx, c.http[0], "/v1/status")
+		reply, err := c.get(ctx, c.http[0], "/v1/status")
 		if err != nil {
 			return err
 		}
@@ -91,16 +103,27 @@ func (c *cluster) putLeaderFirst(ctx context.Context) error {
 	return nil
 }
 
-func get(ctx context.Context, address, path string) (*http.Response, error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+// initCerts makes the cluster's directory, which is still empty, its certificate directory.
+func (c *cluster) initCerts(binary string) error {
+	token, err := exec.Command(binary, "cert", "init", c.dir).Output()
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("cert init: %w", err)
 	}
-	return http.DefaultClient.Do(r)
+	c.access.Token = strings.TrimSpace(string(token))
+	c.access.TLS, err = certs.ClientConfig(c.dir, "")
+	return err
 }
 
-func ready(ctx context.Context, address string) bool {
-	reply, err := get(ctx, address, "/readyz")
+func (c *cluster) get(ctx context.Context, address, path string) (*http.Response, error) {
+	scheme := "http://"
+	if c.access.TLS != nil {
+		scheme = "https://"
+	}
+	return httpclient.Do(ctx, http.MethodGet, scheme+address+path, c.access, nil)
+}
+
+func (c *cluster) ready(ctx context.Context, address string) bool {
+	reply, err := c.get(ctx, address, "/readyz")
 	if err != nil {
 		return false
 	}

@@ -29,6 +29,7 @@ func main() {
 	flag.BoolVar(&o.Pops, "pops", false, "pop a value after each push")
 	backup := flag.Bool("backup", false, "measure how backups slow down the writes of one binary")
 	data := flag.Int("data", 100, "with -backup: MiB of data in the cluster")
+	secure := flag.Bool("tls", false, "run B with TLS and tokens, to measure their cost")
 	flag.Usage = func() {
 		fmt.Fprintln(flag.CommandLine.Output(),
 			"usage: compare [flags] A B\n       compare [flags] -backup A\n"+
@@ -48,7 +49,7 @@ func main() {
 	case *backup:
 		err = compareBackup(ctx, o, flag.Arg(0), counts, *rounds, *data)
 	default:
-		err = compare(ctx, o, flag.Arg(0), flag.Arg(1), counts, *rounds)
+		err = compare(ctx, o, flag.Arg(0), flag.Arg(1), counts, *rounds, *secure)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "compare:", err)
@@ -63,6 +64,7 @@ type sample struct{ rate, cpu float64 }
 // side is one of A, B and A'. Its samples are by number of connections, then by round.
 type side struct {
 	name, binary string
+	secure       bool // the nodes run with --certs
 	samples      map[int][]sample
 }
 
@@ -78,8 +80,10 @@ func splitCounts(connections string) (counts []int, _ error) {
 	return counts, nil
 }
 
-func compare(ctx context.Context, o bench.Options, a, b string, counts []int, rounds int) error {
-	sides := []*side{{"A", a, nil}, {"B", b, nil}, {"A'", a, nil}}
+func compare(
+	ctx context.Context, o bench.Options, a, b string, counts []int, rounds int, secure bool,
+) error {
+	sides := []*side{{"A", a, false, nil}, {"B", b, secure, nil}, {"A'", a, false, nil}}
 	for _, s := range sides {
 		s.samples = map[int][]sample{}
 	}
@@ -100,12 +104,12 @@ func compare(ctx context.Context, o bench.Options, a, b string, counts []int, ro
 
 // measure starts a cluster and takes one sample for each number of connections.
 func (s *side) measure(ctx context.Context, o bench.Options, counts []int) error {
-	c, err := start(ctx, s.binary)
+	c, err := start(ctx, s.binary, s.secure)
 	if err != nil {
 		return err
 	}
 	defer c.end()
-	o.Endpoints, o.Timeout = c.http, 10*time.Second
+	o.Endpoints, o.Token, o.TLS, o.Timeout = c.http, c.access.Token, c.access.TLS, 10*time.Second
 	for _, n := range counts {
 		o.Connections = n
 		warm := o

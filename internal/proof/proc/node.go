@@ -41,11 +41,19 @@ type Node struct {
 	env    []string
 	log    string
 
+	secure *http.Client // nil until Secure
+	token  string
+
 	process *process.Process // nil if none was started
 }
 
-// URL returns http://host:port of the node.
-func (n *Node) URL() string { return "http://" + n.HTTP }
+// URL returns http://host:port of the node, or https://host:port after Secure.
+func (n *Node) URL() string {
+	if n.secure != nil {
+		return "https://" + n.HTTP
+	}
+	return "http://" + n.HTTP
+}
 
 // Pid returns the process id, or 0 if there is no process.
 func (n *Node) Pid() int {
@@ -210,6 +218,10 @@ func (n *Node) get(ctx context.Context, path string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL()+path, nil)
 	if err != nil {
 		return nil, err
+	}
+	if n.secure != nil {
+		r.Header.Set("Authorization", "Bearer "+n.token)
+		return n.secure.Do(r)
 	}
 	return http.DefaultClient.Do(r)
 }
