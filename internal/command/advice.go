@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -140,4 +141,27 @@ func (o *clusterView) fullyHealthy() bool {
 	}
 	hasLearner := slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Learner })
 	return !hasLearner && len(o.Expected) == 0 && !o.expectedUnknown
+}
+
+// printWarnings prints each different warning once. It names the nodes, unless all have it.
+func (o *clusterView) printWarnings(w io.Writer) {
+	var warnings []string
+	nodes, answered := map[string][]uint64{}, 0
+	for _, n := range o.Nodes {
+		if n.Status == nil {
+			continue
+		}
+		answered++
+		if warning := n.Status.Warning; warning != "" {
+			if nodes[warning] = append(nodes[warning], n.ID); len(nodes[warning]) == 1 {
+				warnings = append(warnings, warning)
+			}
+		}
+	}
+	for _, warning := range warnings {
+		if ids := nodes[warning]; len(ids) < answered {
+			warning += " (" + words.Nodes(ids) + ")"
+		}
+		fmt.Fprintf(w, "warning: %s\n", warning)
+	}
 }

@@ -114,11 +114,6 @@ func (a *App) engines() Engines {
 	return a.Engines
 }
 
-// showCommand returns a curl command that reads one node's data, even if there is no leader.
-func (a *App) showCommand(address string) string {
-	return "  curl 'http://" + address + a.Shows + "?consistency=stale'"
-}
-
 // named replaces "drystone" with the application's name in the commands that text mentions.
 func (a *App) named(text string) string {
 	return words.OfProgram(a.Name, text, a.API.OperationNames()...)

@@ -28,6 +28,7 @@ const peerQueryTimeout = 2 * time.Second
 // directory.
 type recoveryPlan struct {
 	app      *App
+	plan     *servePlan
 	id       uint64
 	dir      string       // absolute
 	aside    string       // new name for the damaged directory; "": it cannot be renamed
@@ -42,7 +43,7 @@ func planRecovery(p *servePlan) *recoveryPlan {
 	if err != nil {
 		dir = p.dir
 	}
-	r := &recoveryPlan{app: p.app, id: p.id, dir: dir, aside: asidePath(dir)}
+	r := &recoveryPlan{app: p.app, plan: p, id: p.id, dir: dir, aside: asidePath(dir)}
 	var id storage.Identity // stays zero if the identity file is damaged too
 	if d, err := disk.OS(dir); err == nil {
 		id, _ = storage.LoadIdentity(d)
@@ -204,9 +205,9 @@ func (r *recoveryPlan) formatMove() string {
 func (r *recoveryPlan) program() string {
 	urls := r.urls()
 	if len(urls) == 0 {
-		return program() + " --endpoints HOST:PORT"
+		return program() + r.plan.caFlag("--ca") + " --endpoints HOST:PORT"
 	}
-	return program() + " --endpoints " + words.Shell(strings.Join(urls, ","))
+	return program() + r.plan.caFlag("--ca") + " --endpoints " + words.Shell(strings.Join(urls, ","))
 }
 
 func (r *recoveryPlan) urls() (urls []string) {
@@ -231,7 +232,7 @@ func (r *recoveryPlan) formatStaleRead() string {
 		at = urls[0]
 	}
 	return "\nYou can still read the data, possibly stale, from a running node:\n" +
-		r.app.showCommand(at)
+		r.plan.showCommand(at)
 }
 
 // formatSingleNode returns the instructions for a node without known peers.

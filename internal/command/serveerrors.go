@@ -133,7 +133,7 @@ func exitError(p *servePlan, err error) error {
 		readHint := ""
 		if p.app.Shows != "" {
 			readHint = " To read its data, stop the other nodes, start this node, and run:\n" +
-				p.app.showCommand(p.advertiseHTTP)
+				p.showCommand(p.advertiseHTTP)
 		}
 		return Errorf("%s contains acknowledged data that the other nodes have lost: one of them is "+
 			"running on an older copy of its data directory, or its disk lost the data", p.dir).

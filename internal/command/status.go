@@ -117,6 +117,9 @@ func observeFrom(
 	var mu sync.Mutex
 	var views []*nodeView // in the order of discovery
 	asked := map[string]bool{skipURL: true}
+	tlsOnly := c.Token != "" && slices.ContainsFunc(urls, func(url string) bool {
+		return strings.HasPrefix(url, "https://") // so the token is meant for TLS
+	})
 	var ask func(urls []string)
 	ask = func(urls []string) { // concurrently, so that a hung node does not delay the others
 		mu.Lock()
@@ -130,7 +133,13 @@ func observeFrom(
 			views = append(views, v)
 			each.Go(func() {
 				*v = fetchNode(ctx, url, c)
-				ask(v.memberURLs())
+				members := v.memberURLs()
+				for i := range members {
+					if tlsOnly {
+						members[i] = memberURL(members[i], "https")
+					}
+				}
+				ask(members)
 			})
 		}
 	}
@@ -454,9 +463,7 @@ func (o *clusterView) print(w io.Writer) {
 	if upgrade := o.formatUpgrade(); upgrade != "" {
 		fmt.Fprintln(w, upgrade)
 	}
-	if best := o.bestStatus(); best != nil && best.Warning != "" {
-		fmt.Fprintf(w, "warning: %s\n", best.Warning)
-	}
+	o.printWarnings(w)
 	voters := 0
 	for _, n := range o.Nodes {
 		if n.Voter {

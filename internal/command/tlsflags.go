@@ -73,6 +73,24 @@ func (t *tlsFlags) scheme() string {
 	return "http"
 }
 
+// caFlag returns a flag with the CA file for a suggested command, or "" if a client needs none or
+// the node does not know it.
+func (p *servePlan) caFlag(flag string) string {
+	if p == nil || p.tls.scheme() != "https" || p.tls.files.HTTP.Cert != "" {
+		return ""
+	}
+	return " " + flag + " " + words.ShellPath(filepath.Join(p.tls.files.Dir, certs.CAFile))
+}
+
+// showCommand returns a curl command that reads one node's data, even if there is no leader.
+func (p *servePlan) showCommand(address string) string {
+	command := "  curl" + p.caFlag("--cacert")
+	if p.tls.scheme() == "https" {
+		command += ` -H "Authorization: Bearer $` + p.app.env("token") + `"`
+	}
+	return command + " '" + memberURL(address, p.tls.scheme()) + p.app.Shows + "?consistency=stale'"
+}
+
 // nodeCredentials returns the TLS settings with which a node that has stopped calls the peer ports
 // and the HTTP ports of the others. They are empty if it has no usable peer certificate.
 func (t *tlsFlags) nodeCredentials(id uint64) (*transport.Security, httpclient.Credentials) {

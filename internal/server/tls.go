@@ -124,8 +124,8 @@ func machineName() string {
 	return name
 }
 
-// interfaceAddresses returns this machine's IP addresses, except link-local ones. It returns none
-// if a sandbox forbids listing them.
+// interfaceAddresses returns this machine's IP addresses, except link-local ones, up to a number
+// that keeps a certificate small. It returns none if a sandbox forbids listing them.
 func interfaceAddresses() (all []string) {
 	addresses, _ := net.InterfaceAddrs()
 	for _, address := range addresses {
@@ -133,7 +133,7 @@ func interfaceAddresses() (all []string) {
 			all = append(all, network.IP.String())
 		}
 	}
-	return all
+	return all[:min(len(all), 256)]
 }
 
 // otherNodes returns the transport for requests to other nodes' HTTP ports; nil is the default.

@@ -55,7 +55,7 @@ var layers = map[string][]string{
 		"words"},
 	"web": {"api", "events", "faults", "gateway", "httpclient", "idempotency", "jsonvalue",
 		"sockets",
-		"openapi", "operation", "statemachine", "web/page", "web/webjson", "words"},
+		"auth/certs", "openapi", "operation", "statemachine", "web/page", "web/webjson", "words"},
 	"web/webjson": {"api", "gateway", "jsonvalue", "words"},
 	"budget":      {},
 	"idempotency": {},

@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -53,6 +54,10 @@ func (x *Exchange) caller() gateway.Caller {
 	}
 	if !c.InProcess {
 		c.Principal = x.api.gateway.Authenticate(bearerToken(x.r))
+	}
+	// A node has no token of its own, but needs the others' status to advise on its recovery.
+	if c.Principal.Role == 0 && x.path == "/v1/status" && isFromNode(x.r) {
+		c.Principal.Role = operation.Monitor
 	}
 	return c
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/auth/certs"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/sockets"
@@ -118,6 +119,12 @@ func (l *tlsListener) report(client net.Addr, err error) {
 func isPlainAtTLSPort(r *http.Request) bool {
 	c, ok := r.Context().Value(connKey{}).(*tlsConn)
 	return ok && c.state == nil
+}
+
+// isFromNode reports whether a request comes from a caller with a peer certificate.
+func isFromNode(r *http.Request) bool {
+	c, ok := r.Context().Value(connKey{}).(*tlsConn)
+	return ok && certs.IsNode(c.state)
 }
 
 // checkTLS refuses a request that came without TLS to a port that requires it.

@@ -162,6 +162,24 @@ func TestRotationOfTheCA(t *testing.T) {
 	}
 }
 
+func TestReloadOfAPairInTwoSteps(t *testing.T) {
+	ca := newTestCA(t)
+	old := must(os.ReadFile(ca.sign("old", time.Now().Add(-89*day)).Cert))
+	next := must(os.ReadFile(ca.sign("next", time.Now()).Cert))
+	k := open(Files{HTTP: Pair{ca.write("cert", old), ca.write("key", old)}})
+	for _, step := range []struct{ file, warning string }{{"key", "does not match"}, {"cert", ""}} {
+		ca.write(step.file, next)
+		k.settle()
+		err := handshake(clientOf(ca.dir, ""), k.HTTPServer())
+		if err != nil || !strings.Contains(k.warnings(), step.warning) {
+			t.Errorf("after the new %s: %v; warnings: %s", step.file, err, k.warnings())
+		}
+	}
+	if left := time.Until(k.Expiry()["http"]); left < 89*day || k.warnings() != "" {
+		t.Errorf("%v left; warnings: %s", left, k.warnings())
+	}
+}
+
 func TestReloadKeepsWhatWorks(t *testing.T) {
 	ca, other := newTestCA(t), newTestCA(t)
 	k, peer := open(Files{Dir: ca.dir}), open(Files{Dir: ca.dir})

@@ -17,6 +17,9 @@ const (
 	protocolHTTP = "http/1.1"
 )
 
+// IsNode reports whether a connection that HTTPServer has accepted comes from another node.
+func IsNode(s *tls.ConnectionState) bool { return s != nil && s.NegotiatedProtocol == protocolNode }
+
 // PeerServer returns the configuration that accepts peers, or nil if the peer port has no TLS.
 func (k *Keyring) PeerServer() *tls.Config {
 	if !k.config.SecuresPeers() {

@@ -342,6 +342,13 @@ func TestTLSJoinAndForward(t *testing.T) {
 		_, reply := callOnce(certs.TLS, certs.Token, http.MethodGet, first.URL()+"/v1/faults", "")
 		return strings.Contains(reply, `"silent":[]`)
 	})
+	asNode := peerOf(t, certs.Dir)
+	asNode.NextProtos = []string{"drystone-node"}
+	for path, want := range map[string]int{"/v1/status": 200, "/v1/stacks": 401, "/v1/faults": 401} {
+		if status, reply := callOnce(asNode, "", http.MethodGet, first.URL()+path, ""); status != want {
+			t.Errorf("%s for a node without a token: %d %s", path, status, reply)
+		}
+	}
 	anonymous := &tls.Config{RootCAs: certs.TLS.RootCAs}
 	if status, _ := callOnce(anonymous, certs.Token, "GET", first.URL()+"/livez", ""); status != 0 {
 		t.Errorf("a client without a certificate gets %d", status)
