@@ -22,6 +22,7 @@ import (
 type Log struct {
 	node        *Node
 	entries     chan *Entry
+	frees       atomic.Pointer[func([]byte) bool] // see Frees
 	loopStarted atomic.Bool
 	loopDone    chan struct{} // closed when the user's loop ends, or Close stops waiting for it
 	endLoop     func()        // closes loopDone, once
@@ -29,6 +30,10 @@ type Log struct {
 
 // Entry is one task for the loop over [Log.Committed]. If Restore is not nil, the loop replaces its
 // state. If Save is not nil, it saves its state. Otherwise it applies Command.
+//
+// The node also uses Save to measure the state for the setting max_data_bytes, so Save entries come
+// more often than snapshots: after writes, and at most once a second unless the limit is near. The
+// node pauses between them for 5 to 20 times as long as the last one took.
 type Entry struct {
 	Index   uint64    // the log index of Command; several commands may share one
 	Command []byte    // the command to apply, which the loop may keep; see Entry.Reply
@@ -51,9 +56,13 @@ var errLoopEnded = errors.New("the loop over Log.Committed has ended, so this no
 func OpenLog(o Options) (*Log, error) {
 	l := &Log{entries: make(chan *Entry), loopDone: make(chan struct{})}
 	l.endLoop = sync.OnceFunc(func() { close(l.loopDone) })
-	newMachine := func() statemachine.Machine { return &application.LogMachine{Deliver: l.deliver} }
+	newMachine := func() statemachine.Machine {
+		return &application.LogMachine{Deliver: l.deliver, IsFreeing: l.isFreeing}
+	}
+	propose := application.Propose
+	propose.FreesIf = l.isFreeing
 	n, err := start("log", &o, newMachine, gateway.Application{
-		Operations: []*op.Description{&application.Propose, &application.Sync},
+		Operations: []*op.Description{&propose, &application.Sync},
 	})
 	if err != nil {
 		return nil, err
@@ -61,6 +70,16 @@ func OpenLog(o Options) (*Log, error) {
 	l.node = n
 	n.runInBackground(l.superviseLoop)
 	return l, nil
+}
+
+// Frees sets the function that reports whether a command removes data and adds none. Only such
+// commands are accepted when the log is out of space: see [Operation.Frees]. Set the same function
+// on every node. It must depend on the command alone, and may be called from any goroutine.
+func (l *Log) Frees(frees func(command []byte) bool) { l.frees.Store(&frees) }
+
+func (l *Log) isFreeing(command []byte) bool {
+	frees := l.frees.Load()
+	return frees != nil && *frees != nil && (*frees)(command)
 }
 
 // Node returns the log's node, for example to wait until it stops, or to serve its status and

@@ -84,6 +84,18 @@ func (o *Operation[In, Out]) Help(text string) *Operation[In, Out] {
 	return o
 }
 
+// Frees marks a write that removes data and adds none, such as a delete, and returns o. Call it
+// before the node starts.
+//
+// When the saved state has reached the setting max_data_bytes, or a node's disk or heap is full,
+// only writes with this mark are accepted; the others fail with the code "no_space". Without such a
+// write, a full service cannot make room for itself. The mark is not checked: a marked write that
+// adds data can exhaust the nodes' memory.
+func (o *Operation[In, Out]) Frees() *Operation[In, Out] {
+	o.declared.Frees = true
+	return o
+}
+
 // Call calls the operation through a node or a client, and returns its result. A non-nil error is
 // an [*Error].
 func (o *Operation[In, Out]) Call(ctx context.Context, through Caller, in In) (out Out, err error) {

@@ -19,6 +19,9 @@ const (
 
 	// AdminRead is not for operators: a node with a full disk may lag, and has the leader answer.
 	AdminRead AdminOp = "read"
+	// AdminHash is not for operators either: a node asks a voter for its state hash at MinIndex. It
+	// needs cluster version 4.
+	AdminHash AdminOp = "hash"
 )
 
 // AdminRequest is one of these, about a node number. With AdminTransfer, 0 leaves the choice to the
@@ -57,6 +60,7 @@ type AdminReply struct {
 
 	Generation uint64 `json:"generation,omitempty"` // join: of the directory under its number
 	Answer     []byte `json:"answer,omitempty"`     // read
+	Hash       uint64 `json:"hash,omitempty"`       // hash: of the state at Index
 }
 
 // Reflects is the index of the log that the reply is as of.

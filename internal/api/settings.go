@@ -42,8 +42,8 @@ type SettingsChange struct {
 	IfUnset  bool   // change nothing when the cluster has settings
 	Keep     uint64 // a bit for each of Settings.Fields that stays as it is; since cluster version 3
 	Settings Settings
-	// NoQuota sets MaxDataBytes to 0. Without it, a MaxDataBytes of 0 leaves the quota as it is, as
-	// the changes of releases that do not know the setting must.
+	// NoQuota makes a MaxDataBytes of 0 turn the quota off. Without it, 0 leaves the quota as it is,
+	// as the changes of releases that do not know the setting must.
 	NoQuota bool
 }
 
@@ -121,6 +121,17 @@ func DecodeSettings(encoded []byte) (SettingsChange, error) {
 func (s *Settings) Fields() [5]*uint64 {
 	return [...]*uint64{&s.MaxValueBytes, &s.MaxSessions, &s.SessionTTLMs,
 		&s.MaxRequestsBytes, &s.RequestRetentionMs}
+}
+
+// All lists Fields, and then MaxDataBytes.
+func (s *Settings) All() []*uint64 {
+	fields := s.Fields()
+	return append(fields[:], &s.MaxDataBytes)
+}
+
+// AtQuota reports whether data of this size has reached MaxDataBytes.
+func (s *Settings) AtQuota(dataBytes uint64) bool {
+	return s.MaxDataBytes > 0 && dataBytes >= s.MaxDataBytes
 }
 
 // LaterSettings says whether a SettingsCommand is of a later version than this one.

@@ -142,6 +142,10 @@ const (
 	// TryQuery is a MachineQuery that is refused with CodeMustWait if the machine, a Waiter, is not
 	// ready for it. A node never sends it to a peer.
 	TryQuery
+	// DuplicateQuery asks what the deduplication table would answer to a request, without the log.
+	// statemachine.EncodeDuplicateQuery makes the query. The reply is an encoded Fate: FateAbsent if
+	// the request would be executed. A leader of release 0.2 replies with nothing.
+	DuplicateQuery
 )
 
 // Ready decodes the reply to a WaitQuery: it reports whether the command can run now.

@@ -48,6 +48,7 @@ type Upgrade struct {
 type Operation struct {
 	Name, Help string
 	Read       bool
+	Frees      bool
 	In, Out    reflect.Type
 
 	Ready func(state, in any) bool // nil if calls never block

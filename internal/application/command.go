@@ -84,6 +84,13 @@ func (m *Machine) Understands(command []byte) bool {
 	return err == nil || errors.Is(err, codec.ErrMalformed)
 }
 
+// Frees reports whether a command is accepted while disk space or memory is short: it is a control
+// command, or its operation is marked as adding no data.
+func (m *Machine) Frees(command []byte) bool {
+	o := m.app.Operation(OperationName(command))
+	return isControl(command) || o != nil && o.Frees
+}
+
 // Lacks returns an error that names the missing operation or field of a command for which
 // Understands returned false.
 func (m *Machine) Lacks(command []byte) error {

@@ -17,6 +17,7 @@ var HoldUpgrades = operation.Description{
 	Role:    operation.Admin,
 	Input:   `{"type": "boolean"}`,
 	Output:  `{"type": "boolean"}`,
+	Frees:   true,
 	ParseInput: func(body []byte) ([]byte, error) {
 		var hold bool
 		err := jsonvalue.Read(body, &hold)

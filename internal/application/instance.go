@@ -63,7 +63,7 @@ func (i *Instance) Status() api.Application {
 func (i *Instance) Operations() (all []*operation.Description) {
 	for _, o := range i.App.Operations {
 		all = append(all, &operation.Description{
-			Name: o.Name, Summary: o.Help, Read: o.Read, Waits: o.Ready != nil,
+			Name: o.Name, Summary: o.Help, Read: o.Read, Waits: o.Ready != nil, Frees: o.Frees,
 			Input: jsonvalue.Schema(o.In), Output: jsonvalue.Schema(o.Out),
 			Names: func([]byte) []string { return []string{o.Name} },
 			Admit: i.admitFunc(o), ParseInput: o.parseInput, FormatResult: FormatResult,

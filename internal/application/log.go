@@ -20,6 +20,8 @@ type LogMachine struct {
 	// Deliver passes a task to the user's loop over Log.Committed, and blocks until the loop has
 	// handled it. It fails if the loop has ended.
 	Deliver func(LogTask) (reply []byte, err error)
+	// IsFreeing reports whether a command adds no data. It may be nil.
+	IsFreeing func(command []byte) bool
 
 	results uint64 // running hash of all commands and their results
 }
@@ -80,6 +82,18 @@ func (m *LogMachine) Snapshot() io.WriterTo {
 	state := bytes.NewBuffer(binary.LittleEndian.AppendUint64(nil, m.results))
 	m.mustDeliver(LogTask{Save: state})
 	return bytes.NewReader(state.Bytes())
+}
+
+// Measure asks the user's loop over Log.Committed to save its state, and keeps only the length.
+func (m *LogMachine) Measure() func(canceled func() error) uint64 {
+	var saved byteCounter
+	m.mustDeliver(LogTask{Save: &saved})
+	return func(func() error) uint64 { return saved.bytes }
+}
+
+// Frees reports whether a command is accepted while disk space or memory is short.
+func (m *LogMachine) Frees(command []byte) bool {
+	return m.IsFreeing != nil && m.IsFreeing(command)
 }
 
 // Restore asks the user's loop over Log.Committed to replace its state with a snapshot.

@@ -39,16 +39,25 @@ type snapshot struct {
 // while more commands are applied.
 func (m *Machine) Snapshot() io.WriterTo {
 	h := snapshotHeader{replicated: m.replicated, Due: m.due, Hash: m.Hash()}
-	s := &snapshot{header: snapshotHeaderType.Append(nil, &h)}
-	if m.app.Freeze != nil {
-		s.state = m.app.Freeze(m.state)
-	} else {
-		state := m.app.stateType.Freeze(m.state)
-		state.Legacy = !m.Exact
-		s.state = state
-	}
-	return s
+	return &snapshot{header: snapshotHeaderType.Append(nil, &h), state: m.freeze()}
 }
+
+// freeze returns a point-in-time view of the application's state. It first takes a checkpoint,
+// which releases the data that was deleted since the last one, and whose copy the view can share.
+func (m *Machine) freeze() io.WriterTo {
+	if m.undo.header == nil || len(m.undo.steps) > 0 || m.app.UnderTest {
+		m.checkpoint()
+	}
+	if m.app.Freeze != nil {
+		return m.app.Freeze(m.state) // a service's view may be writable only once
+	}
+	state := *m.undo.state
+	state.Legacy = !m.Exact
+	return &state
+}
+
+// Discard drops the state ahead of a Restore.
+func (m *Machine) Discard() { m.state, m.undo, m.stateHash = m.app.newState(), undoLog{}, nil }
 
 // WriteTo writes the header with its length, and then the state.
 func (s *snapshot) WriteTo(to io.Writer) (int64, error) {

@@ -2,11 +2,12 @@ package command
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // byteSize is a flag value such as 64MiB. Units are case-insensitive. KiB and K mean 1024 bytes, as
@@ -65,12 +66,4 @@ func (s *byteSize) String() string {
 
 func (s *byteSize) Type() string { return "SIZE" }
 
-// formatSize formats a size for display, in binary units with one decimal.
-func formatSize(n uint64) string {
-	for i := 3; i >= 0; i-- {
-		if u := sizeUnits[i]; n >= uint64(u.bytes) {
-			return fmt.Sprintf("%.1f %s", float64(n)/float64(u.bytes), u.suffix)
-		}
-	}
-	return fmt.Sprintf("%d B", n)
-}
+func formatSize(n uint64) string { return words.Size(n) }

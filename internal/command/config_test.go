@@ -33,7 +33,8 @@ func TestFillPrecedence(t *testing.T) {
 		t.Fatal(err)
 	}
 	if f.heartbeat != 30*time.Millisecond || f.election != 200*time.Millisecond ||
-		f.logLevel != "warn" || f.segmentBytes != 1<<20 || f.maxSessions != 5 || !f.unsafeNoFsync ||
+		f.logLevel != "warn" || f.segmentBytes.byteSize != 1<<20 || f.maxSessions != 5 ||
+		!f.unsafeNoFsync ||
 		f.port != uint16(app.port()) {
 		t.Errorf("%+v", f)
 	}

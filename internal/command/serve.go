@@ -14,7 +14,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/bind"
 	"github.com/drystone-store/drystone/internal/logqueue"
-	"github.com/drystone-store/drystone/internal/memory"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/server"
@@ -65,8 +64,6 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 				return err
 			}
 			defer logqueue.IgnoreSIGPIPE()()
-			heap := memory.NewGuard()
-			defer heap.Close()
 			logger, lines, err := f.app.newLogger(c.ErrOrStderr(), f.logFormat, f.logLevel)
 			if err != nil {
 				return err
@@ -80,7 +77,7 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 				logger.Warn(warning)
 			}
 			s := &running{
-				flags: &f, plan: plan, engine: engine, from: from, log: logger, heap: heap,
+				flags: &f, plan: plan, engine: engine, from: from, log: logger,
 				given: shown(c.LocalNonPersistentFlags(), from),
 			}
 			if err := s.run(); err != nil {
@@ -103,7 +100,6 @@ type running struct {
 	from   sources
 	given  map[string]string
 	log    *slog.Logger
-	heap   *memory.Guard
 
 	*server.Server
 	endWork func() // and waits until it has ended
@@ -255,7 +251,7 @@ func (s *running) config(http, peers net.Listener) server.Config {
 		Machine: func() statemachine.Machine { return f.app.Machine(s.log) }, Logger: s.log,
 	}
 	config := server.Config{
-		HTTP: p.httpListen, Listener: http, Node: c, MemoryLow: s.heap.Low,
+		HTTP: p.httpListen, Listener: http, Node: c, FitCollector: true,
 		Application: f.app.API, Routes: f.app.Routes,
 	}
 	f.tune(&config)

@@ -129,6 +129,10 @@ func exitError(p *servePlan, err error) error {
 			"older copy, or the disk lost the entries", p.dir).WithNext("If you have an up-to-date "+
 			"copy of this data directory, restore it and restart the node. Otherwise:\n%s",
 			planRecovery(p).instructions())
+	case errors.Is(err, host.ErrDiverged):
+		return Errorf("%v", err).WithNext("This is a bug in drystone, or faulty hardware. The node does "+
+			"not repair itself, and %s is unchanged: keep it, and report the bug.\n"+
+			"To rejoin the cluster with the majority's data, run:\n%s", p.dir, planRecovery(p).commands())
 	case errors.Is(err, host.ErrForked):
 		readHint := ""
 		if p.app.Shows != "" {
@@ -164,6 +168,7 @@ func settingDifferences(here, cluster api.Settings) (out []settingDifference) {
 		{here.SessionTTLMs, cluster.SessionTTLMs},
 		{here.MaxRequestsBytes, cluster.MaxRequestsBytes},
 		{here.RequestRetentionMs, cluster.RequestRetentionMs},
+		{here.MaxDataBytes, cluster.MaxDataBytes},
 	} {
 		if v.here == v.cluster {
 			continue
@@ -172,7 +177,7 @@ func settingDifferences(here, cluster api.Settings) (out []settingDifference) {
 		switch d.flag {
 		case "session-ttl", "request-retention":
 			d.here, d.cluster = millis(v.here), millis(v.cluster)
-		case "max-value-bytes", "max-requests-bytes":
+		case "max-value-bytes", "max-requests-bytes", "max-data-bytes":
 			a, b := byteSize(v.here), byteSize(v.cluster)
 			d.here, d.cluster = a.String(), b.String()
 		}

@@ -36,9 +36,9 @@ type serveFlags struct {
 
 	snapshotEntries  uint64
 	snapshotBytes    byteSize
-	segmentBytes     byteSize
-	trailingBytes    byteSize
-	maxInflightBytes byteSize
+	segmentBytes     scaledSize
+	trailingBytes    scaledSize
+	maxInflightBytes scaledSize
 
 	backup backupFlags
 
@@ -57,16 +57,17 @@ type serveFlags struct {
 	maxValueBytes    byteSize
 	maxSessions      uint64
 	sessionTTL       time.Duration
-	maxRequestsBytes byteSize
+	maxRequestsBytes scaledSize
 	requestRetention time.Duration
+	maxDataBytes     scaledSize
 }
 
 func (f *serveFlags) register(fs *pflag.FlagSet) {
 	settings := api.DefaultSettings()
-	f.snapshotBytes, f.segmentBytes = 64<<20, 64<<20
-	f.trailingBytes, f.maxInflightBytes = 16<<20, 64<<20
+	f.snapshotBytes, f.segmentBytes.byteSize = 64<<20, 64<<20
+	f.trailingBytes.byteSize, f.maxInflightBytes.byteSize = 16<<20, 64<<20
 	f.maxValueBytes = byteSize(settings.MaxValueBytes)
-	f.maxRequestsBytes = byteSize(settings.MaxRequestsBytes)
+	f.maxRequestsBytes.byteSize = byteSize(settings.MaxRequestsBytes)
 
 	f.id = 1
 	fs.Var(nodeIDFlag{&f.id, &f.autoID}, "id", "ID of this node, or auto for the entry of --cluster "+
@@ -131,6 +132,8 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 		"cluster setting: maximum total size of the replies stored to deduplicate retries")
 	fs.DurationVar(&f.requestRetention, "request-retention", millis(settings.RequestRetentionMs),
 		"cluster setting: how long an idempotency key is kept to deduplicate retries")
+	fs.Var(&f.maxDataBytes, "max-data-bytes", "cluster setting: maximum size of the data, or 0 for "+
+		"no limit (default an eighth of the first leader's memory)")
 
 	ZeroMeansDefault(fs, "cluster", "dir", "peer", "http", "advertise-peer", "advertise-http",
 		"trailing-bytes", "config", "tokens")
@@ -141,20 +144,22 @@ func millis(n uint64) time.Duration { return time.Duration(n) * time.Millisecond
 // settingFlags are the flags of the cluster settings: replicated, so that a node's own flag
 // counts only while the cluster has none.
 var settingFlags = []string{"max-value-bytes", "max-sessions", "session-ttl",
-	"max-requests-bytes", "request-retention"}
+	"max-requests-bytes", "request-retention", "max-data-bytes"}
 
 func (f *serveFlags) settings() api.Settings {
 	return api.Settings{
 		MaxValueBytes:      uint64(f.maxValueBytes),
 		MaxSessions:        f.maxSessions,
 		SessionTTLMs:       uint64(f.sessionTTL.Milliseconds()),
-		MaxRequestsBytes:   uint64(f.maxRequestsBytes),
+		MaxRequestsBytes:   uint64(f.maxRequestsBytes.byteSize),
 		RequestRetentionMs: uint64(f.requestRetention.Milliseconds()),
+		MaxDataBytes:       uint64(f.maxDataBytes.byteSize),
 	}
 }
 
 func (f *serveFlags) setSettings(s api.Settings) {
-	f.maxValueBytes, f.maxRequestsBytes = byteSize(s.MaxValueBytes), byteSize(s.MaxRequestsBytes)
+	f.maxValueBytes, f.maxDataBytes.byteSize = byteSize(s.MaxValueBytes), byteSize(s.MaxDataBytes)
+	f.maxRequestsBytes.byteSize = byteSize(s.MaxRequestsBytes)
 	f.maxSessions = s.MaxSessions
 	f.sessionTTL, f.requestRetention = millis(s.SessionTTLMs), millis(s.RequestRetentionMs)
 }
@@ -341,10 +346,10 @@ func (f *serveFlags) checkBounds() error {
 		n, least byteSize
 	}{
 		{"snapshot-bytes", f.snapshotBytes, 1},
-		{"segment-bytes", f.segmentBytes, 64 << 10},
-		{"max-inflight-bytes", f.maxInflightBytes, 64 << 10},
+		{"segment-bytes", f.segmentBytes.byteSize, 64 << 10},
+		{"max-inflight-bytes", f.maxInflightBytes.byteSize, 64 << 10},
 		{"max-value-bytes", f.maxValueBytes, 1},
-		{"max-requests-bytes", f.maxRequestsBytes, 1},
+		{"max-requests-bytes", f.maxRequestsBytes.byteSize, 1},
 	} {
 		if s.n < s.least {
 			return Usagef("--%s %s is too small: the minimum is %s",

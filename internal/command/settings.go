@@ -52,7 +52,8 @@ effect, and only "drystone settings set" changes a setting.`,
 				g.app.describeSettings(flags)
 				for _, name := range settingFlags {
 					f := flags.Lookup(name)
-					t.Add(name, f.Value.String(), strings.TrimPrefix(f.Usage, "cluster setting: "))
+					meaning, _, _ := strings.Cut(f.Usage, " (default ")
+					t.Add(name, f.Value.String(), strings.TrimPrefix(meaning, "cluster setting: "))
 				}
 				if held != nil {
 					t.Add(holdUpgrades, strconv.FormatBool(*held),
@@ -116,7 +117,7 @@ func (a *App) settings() []string {
 
 // settingNames are the HTTP API's names for settingFlags, in the same order.
 var settingNames = []string{"max_value_bytes", "max_sessions", "session_ttl_ms",
-	"max_requests_bytes", "request_retention_ms"}
+	"max_requests_bytes", "request_retention_ms", "max_data_bytes"}
 
 // newSettingFlags returns a new set of the flags of serve, which include the cluster settings.
 func newSettingFlags() (*serveFlags, *pflag.FlagSet) {
@@ -138,7 +139,7 @@ func (a *App) describeSettings(flags *pflag.FlagSet) {
 func settingsAsFlags(all client.Settings) *pflag.FlagSet {
 	f, flags := newSettingFlags()
 	var s api.Settings
-	for i, field := range s.Fields() {
+	for i, field := range s.All() {
 		*field = all[settingNames[i]]
 	}
 	f.setSettings(s)
@@ -161,5 +162,5 @@ func (a *App) settingChange(name, value string) (client.Settings, error) {
 		return nil, Usagef("%s", strings.TrimPrefix(err.Error(), "--"))
 	}
 	s := f.settings()
-	return client.Settings{settingNames[at]: *s.Fields()[at]}, nil
+	return client.Settings{settingNames[at]: *s.All()[at]}, nil
 }

@@ -456,7 +456,7 @@ func (o *clusterView) print(w io.Writer) {
 			strings.Join(notes, "; "))
 	}
 	t.Print(w)
-	fmt.Fprintf(w, "\n%s: %s\n", o.Verdict, o.Reason)
+	fmt.Fprintf(w, "\n%s%s: %s\n", o.formatData(), o.Verdict, o.Reason)
 	if o.Next != "" {
 		fmt.Fprintln(w, o.Next)
 	}

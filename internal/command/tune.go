@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/drystone-store/drystone/internal/memory"
 	"github.com/drystone-store/drystone/internal/server"
 )
 
@@ -65,10 +66,10 @@ func (f *serveFlags) tune(config *server.Config) {
 	c := &config.Node
 	c.Heartbeat, c.Election, c.DiskTimeout = f.heartbeat, f.election, f.diskTimeout
 	c.SnapshotCount, c.SnapshotBytes = f.snapshotEntries, int64(f.snapshotBytes)
-	c.SegmentBytes, c.TrailingBytes = int64(f.segmentBytes), int64(f.trailingBytes)
-	c.MaxInflight, c.UnsafeNoFsync = int64(f.maxInflightBytes), f.unsafeNoFsync
+	c.UnsafeNoFsync = f.unsafeNoFsync
 	f.repair.tune(c)
 	c.Settings, c.Faults = f.settings(), f.enableFaults
 	config.Tokens = f.tokensFile()
 	f.tls.tune(config)
+	f.tuneMemory(c, memory.Limit())
 }

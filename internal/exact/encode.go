@@ -12,10 +12,11 @@ const flushBytes = 64 << 10
 
 // Encoder takes the encoding of one value, front to back.
 type Encoder struct {
-	buffer  []byte
-	to      io.Writer // nil: everything stays in the buffer
-	written int64
-	err     error
+	buffer   []byte
+	to       io.Writer // nil: everything stays in the buffer
+	written  int64
+	anyOrder bool // only the length counts, so Go maps need not be sorted
+	err      error
 
 	named []*field
 	next  int // the place in named of the field that probably comes next

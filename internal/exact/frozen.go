@@ -92,3 +92,10 @@ func (f *Frozen) WriteTo(to io.Writer) (int64, error) {
 	e := &Encoder{to: to, copies: f.copies, zoneRules: true, extended: !f.Legacy}
 	return f.of.write(e, f.value)
 }
+
+// WriteUnsorted writes as many bytes as WriteTo, which cannot be read back. It saves the time and
+// the memory that it takes to sort Go maps.
+func (f *Frozen) WriteUnsorted(to io.Writer) (int64, error) {
+	e := &Encoder{to: to, copies: f.copies, zoneRules: true, extended: !f.Legacy, anyOrder: true}
+	return f.of.write(e, f.value)
+}

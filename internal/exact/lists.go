@@ -268,6 +268,16 @@ func (b *builder) table(t *Type, path string) error {
 	}
 	t.zero = func(p unsafe.Pointer) bool { return at(p).IsNil() }
 	t.rows = func(e *Encoder, table unsafe.Pointer) {
+		if e.anyOrder && row.copied == nil { // the length of a reference depends on the order
+			v, value := at(unsafe.Pointer(&table)), reflect.New(t.of.Elem())
+			e.uint(uint64(v.Len()) + 1)
+			for rows := v.MapRange(); rows.Next(); {
+				value.Elem().SetIterValue(rows)
+				e.text(key.of(rows.Key()))
+				row.encode(e, value.UnsafePointer())
+			}
+			return
+		}
 		all := sorted(unsafe.Pointer(&table))
 		e.uint(uint64(len(all)) + 1)
 		for _, one := range all {

@@ -90,14 +90,15 @@ func (g *Gateway) execute(ctx context.Context, run []*Call) (done int) {
 			return i // an earlier read was resent, and saw a newer state than this one
 		}
 		c.retryLargeReply(ctx, s)
+		c.recoverDuplicate(ctx, s)
 		c.resolve(s)
 		index = max(index, s.ReadResult.Index)
 	}
 	return len(run)
 }
 
-// passesChecks checks the caller's permission and the cluster version, and reserves memory for the
-// reply. If a step fails, it sets the call's error and returns false.
+// passesChecks checks the caller's permission, the cluster version and the quota, and reserves
+// memory for the reply. If a step fails, it sets the call's error and returns false.
 func (c *Call) passesChecks(ctx context.Context) bool {
 	if c.Err != nil {
 		return false
@@ -108,6 +109,9 @@ func (c *Call) passesChecks(ctx context.Context) bool {
 	}
 	if e == nil {
 		e = c.adoptUnscoped(ctx)
+	}
+	if e == nil {
+		e = c.checkQuota(ctx)
 	}
 	if e == nil {
 		e = c.claimPredictedReply(ctx)
@@ -129,11 +133,16 @@ func (c *Call) nodeCall() api.Call {
 		return s
 	}
 	c.submitted = true
-	s.Request = api.Request{Identity: c.identity, Kind: op.RequestKind, Command: c.Encoded}
+	s.Request = c.request()
 	if op.ReturnsValues && c.gateway.hasVersion(api.MaxReplySince) {
 		s.Request.MaxReply = api.SmallReply
 	}
 	return s
+}
+
+// request returns the call's write as the log holds it.
+func (c *Call) request() api.Request {
+	return api.Request{Identity: c.identity, Kind: c.Operation.RequestKind, Command: c.Encoded}
 }
 
 // resolve converts the node's result into the call's Result and Err.
@@ -177,6 +186,9 @@ func (c *Call) resolveWrite(r *api.Result, id api.RequestID) *Error {
 
 // writeError returns the error for a write whose outcome is not api.Applied.
 func (c *Call) writeError(r *api.Result) *Error {
+	if r.Code == api.CodeNoSpace && refusedInLog(r) {
+		return c.quotaError()
+	}
 	if r.Outcome == api.NotApplied {
 		return c.Refusal(r.Code)
 	}

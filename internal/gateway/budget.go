@@ -52,12 +52,6 @@ func (c *Call) ClaimBody(ctx context.Context, size, total int64) *Error {
 			return c.Refusal(code)
 		}
 	}
-	if low := c.gateway.config.MemoryLow; low != nil && low() {
-		c.claim.Release()
-		return NewError(api.CodeNoSpace, "The stored data fills half of the node's memory, so the node "+
-			"refuses requests above 32 KiB. Smaller requests, reads, pops and deletes still work.").
-			Advise("Pop or delete data, or give the nodes more memory. Then retry.")
-	}
 	return nil
 }
 

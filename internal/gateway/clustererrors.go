@@ -30,14 +30,15 @@ var clusterErrors = Table{{
 	Next:   "Retry with backoff, and send fewer requests at a time.",
 }, {
 	Code: api.CodeNoSpace, Statuses: []int{429}, Outcomes: notApplied,
-	Title: "Disk full",
-	Cause: "Disk space is low on this node, or on so many voters that no majority can store the " +
-		"write. The remaining space is reserved for reads, pops and deletes, which work until it runs " +
-		"out too. A request above 1.5 MiB needs free space of twice its size.",
+	Title: "Memory or disk full",
+	Cause: "The data has reached the setting max_data_bytes. Or this node, or so many voters that " +
+		"no majority can store the write, are short of disk space or have a live heap of half their " +
+		"memory. Reads, pops, deletes and other writes that free data still work, unless the disk's " +
+		"reserve runs out too. A request above 1.5 MiB needs free disk space of twice its size.",
 	Effect: NoEffect,
-	Next: "Free up space on the disk that `drystone status` names, or pop and delete data, which " +
-		"frees space at the next snapshot. Writes resume automatically within about a second. If " +
-		"only one node is full, the others still accept writes.",
+	Next: "`drystone status` shows what is full. Remove data, or add memory or disk space; " +
+		"`drystone settings set max-data-bytes SIZE` raises the limit on data. Writes resume " +
+		"automatically. If only one node is full, the others still accept writes.",
 }, {
 	Code: api.CodeTableFull, Statuses: []int{429}, Outcomes: notApplied,
 	Title: "Deduplication table full",

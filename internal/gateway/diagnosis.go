@@ -31,12 +31,6 @@ func explainRefusal(code api.Code, s api.Status) string {
 	case api.CodeOverload:
 		return fmt.Sprintf("This request would exceed --max-inflight-bytes on node %d, or the limit "+
 			"on how much data one log entry may read and write. %s", s.NodeID, describeLeadership(s))
-	case api.CodeNoSpace:
-		if s.Health == api.HealthDiskFull {
-			return fmt.Sprintf("Node %d: %s", s.NodeID, words.WithPeriod(s.Reason))
-		}
-		return fmt.Sprintf("There is not enough disk space for a request of this size on node %d, or "+
-			"on so many voters that no majority can store it.", s.NodeID)
 	case api.CodeTooManySessions:
 		return fmt.Sprintf("%d sessions are open, which is the limit of the setting max_sessions. "+
 			"An idle session expires after %d ms (not counting time when all nodes are down).",

@@ -42,9 +42,10 @@ type Config struct {
 	// MaxInflightBytes is the node's memory budget for all request bodies and replies in flight. If
 	// it is 0, DefaultBudgetBytes is used.
 	MaxInflightBytes int64
-	// MemoryLow reports whether the heap is too full to accept large request bodies. If it is nil,
-	// the heap is not checked.
-	MemoryLow func() bool
+	// MemoryBytes is the node's memory, or 0 if that is not known.
+	MemoryBytes int64
+	// AtQuota reports whether the node's data has reached the setting max_data_bytes. It may be nil.
+	AtQuota func() bool
 	// VersionTimeout is how long a call waits for the cluster to reach the version that its operation
 	// needs. The default is 2 seconds.
 	VersionTimeout time.Duration
@@ -102,6 +103,9 @@ func (g *Gateway) Application() *Application { return &g.config.Application }
 // Budget returns the node's memory budget for requests in flight. Use it to reserve memory that
 // belongs to no call, such as the events that a watcher has not read yet.
 func (g *Gateway) Budget() *budget.Budget { return g.budget }
+
+// MemoryBytes returns the node's memory, or 0 if that is not known.
+func (g *Gateway) MemoryBytes() int64 { return g.config.MemoryBytes }
 
 // Events returns the node's event hub, or nil.
 func (g *Gateway) Events() *events.Hub { return g.config.Events }

@@ -86,7 +86,9 @@ func (c *Call) Refusal(code api.Code) *Error {
 	case api.CodeForbidden:
 		return foreignRequest()
 	}
-	if s, ok := c.gateway.LocalStatus(); ok {
+	if s, ok := c.gateway.LocalStatus(); ok && code == api.CodeNoSpace {
+		return noSpaceError(s)
+	} else if ok {
 		return NewError(code, explainRefusal(code, s))
 	}
 	return NewError(code, "")

@@ -133,6 +133,7 @@ func (c *Call) waitToWrite(ctx context.Context) {
 			return
 		}
 	}
+	c.recoverDuplicate(ctx, &s)
 	switch {
 	case s.Result.Code == api.CodeNeedsUpgrade && refused != nil:
 		c.submitted = false

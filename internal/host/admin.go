@@ -236,6 +236,9 @@ func (h *Host) receiveAdmin(from raft.NodeID, m api.PeerMessage) bool {
 			var r api.AdminReply
 			err := json.Unmarshal(m.Body, &r)
 			return func() {
+				if err == nil {
+					h.takeHash(from, m.ID, &r)
+				}
 				for _, x := range h.admin.relays {
 					if err == nil && x.id == m.ID {
 						h.takeReply(x, r)

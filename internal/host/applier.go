@@ -20,11 +20,16 @@ type Applier struct {
 
 // LogSize is how much of the log something is about.
 type LogSize struct {
-	Entries, Bytes int64
+	Entries, Bytes int64 // Bytes is on the disk
+	HeapBytes      int64
 }
 
+// entryOverhead is about how many bytes an entry takes in memory besides its data.
+const entryOverhead = 128
+
 // Restore replaces the state by a received snapshot, or a newer one that is on the disk in its
-// place. It returns nil if the state is as new already.
+// place. It returns nil if the state is as new already. The old state is dropped first, because
+// the node may not have the memory for both. After an error, the node must stop.
 func (a *Applier) Restore(wanted *raft.SnapshotMeta, disk *storage.Store) (*Restored, error) {
 	if wanted == nil || uint64(wanted.LastIncludedIndex) <= a.State.Point().Index {
 		return nil, nil
@@ -34,6 +39,7 @@ func (a *Applier) Restore(wanted *raft.SnapshotMeta, disk *storage.Store) (*Rest
 		return nil, err
 	}
 	defer content.Close()
+	a.State.Discard()
 	if err := a.State.Restore(content); err != nil {
 		return nil, fmt.Errorf("snapshot at entry %d: %w", found.LastIncludedIndex, err)
 	}
@@ -45,7 +51,9 @@ func (a *Applier) Restore(wanted *raft.SnapshotMeta, disk *storage.Store) (*Rest
 		}
 		return results[number-first], true
 	}
-	return &Restored{Point: a.State.Point(), Config: a.State.Config(), Lookup: lookup}, nil
+	return &Restored{
+		Point: a.State.Point(), Hash: a.State.ComparedHash(), Config: a.State.Config(), Lookup: lookup,
+	}, nil
 }
 
 // Foresee shows the state what it must know of entries before it applies the first of them.
@@ -75,6 +83,7 @@ func (a *Applier) Apply(entries []raft.Entry) ([]statemachine.EntryDone, error) 
 		done = append(done, d)
 		a.Applied.Entries++
 		a.Applied.Bytes += max(int64(len(e.Data)), 4096) // a write begins at a sector of the disk
+		a.Applied.HeapBytes += int64(len(e.Data)) + entryOverhead
 	}
 	return done, nil
 }

@@ -17,6 +17,9 @@ const (
 	retainSnapshots = 2
 	minRetainBytes  = 64 << 20
 
+	// In any case it takes at most this fraction of the node's memory.
+	retainMemoryShare = 6
+
 	// catchUpTimeoutMs is how long such a follower may be silent. Its connection may be down, or its
 	// heartbeats may wait behind a large entry.
 	catchUpTimeoutMs = 120_000
@@ -51,6 +54,9 @@ func (h *Host) compact(meta raft.SnapshotMeta) {
 			after = min(after, p.Match)
 			maxBytes = max(minRetainBytes, retainSnapshots*h.config.Store.SnapshotBytes())
 		}
+	}
+	if memory := h.config.MemoryBytes; memory > 0 {
+		maxBytes = min(maxBytes, memory/retainMemoryShare)
 	}
 	engine.Retain(after, int(maxBytes))
 	engine.Compact(meta)

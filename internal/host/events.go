@@ -42,6 +42,7 @@ type Applied struct {
 // Restored says that a received snapshot has replaced the state.
 type Restored struct {
 	Point  statemachine.Point
+	Hash   uint64                                   // statemachine.State.ComparedHash
 	Config []byte                                   // the encoded membership in it
 	Lookup func(number uint64) ([]api.Result, bool) // the results of this node's batches in it
 }

@@ -26,6 +26,8 @@ func (h *Host) execute(q api.AdminRequest, timeoutMs uint64, answer func(api.Adm
 		h.list(x)
 	case api.AdminRead:
 		h.readForPeer(x)
+	case api.AdminHash:
+		h.reportHash(x)
 	case api.AdminTransfer:
 		t := &members.Transfer{To: raft.NodeID(q.Node), Clock: h.config.Clock}
 		x.next = func() { h.transfer(x, t) }

@@ -23,8 +23,9 @@ type Host struct {
 
 	catchingUp []raft.NodeID // followers for which this leader retains its log
 
-	callers callers
-	admin   admin
+	callers    callers
+	admin      admin
+	comparison comparison
 
 	draining  bool             // the node is about to stop, and takes no more requests
 	drainEnds uint64           // ms; from then on it stops though it leads
@@ -45,6 +46,10 @@ type Config struct {
 	Store      *storage.Store          // has the replica's log
 	Reserve    int64                   // bytes that the log keeps for a full disk
 
+	MemoryBytes int64  // of the node; 0: not known
+	Hash        uint64 // statemachine.State.ComparedHash of the replica's first state
+	CompareMs   uint64 // between comparisons of the nodes' states; 0: there are none
+
 	// Named is told which number a request gets in the log; it may be nil.
 	Named func(t replica.Ticket, serial uint64)
 
@@ -57,6 +62,7 @@ func New(r *replica.Replica, c Config) *Host {
 	h := &Host{config: c, replica: r, handover: members.Transfer{Clock: c.Clock}}
 	h.callers.reads = make(map[replica.Ticket]func(api.ReadResult))
 	h.setApplied(c.Applied)
+	h.comparison.record(uint64(r.Status().SnapshotIndex), c.Hash)
 	h.setInForce(r.Status().Members)
 	return h
 }
@@ -109,6 +115,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 		r.Tick()
 		h.expireWaiters()
 		h.tendMembers()
+		h.compareIfDue()
 	}
 	h.advanceAdmin()
 	h.resumeWoken()
@@ -205,10 +212,12 @@ func (h *Host) reportApplied(a *Applied) {
 		if config := a.Entries[i].Config; config != nil {
 			h.setApplied(config)
 		}
+		h.comparison.record(a.Entries[i].Index, a.Entries[i].Hash)
 	}
 	if r := a.Restored; r != nil {
 		h.replica.Restored(r.Point, r.Lookup)
 		h.setApplied(r.Config)
+		h.comparison.record(r.Point.Index, r.Hash)
 		h.callers.queues.onRestored(r.Point.Index)
 	}
 }

@@ -6,30 +6,50 @@ import "github.com/drystone-store/drystone/internal/api"
 type Snapshots struct {
 	Due       LogSize // one is due after so many entries, or so many bytes
 	LastBytes int64   // the size of the newest
-	MemoryLow bool    // the log takes memory that the node is short of
+	Heap      Heap    // the log since the newest is in it
+	HeapFull  bool    // see Heap.Full
 
-	saved  LogSize // what was applied before the newest
-	again  bool    // the newest is damaged, or the last one found no room
-	saving bool
-	began  uint64 // when the last one was begun, in ms
-	pause  uint64 // until then the disk is not tried again, in ms,
-	free   int64  // unless it has much more free than these bytes
+	saved   LogSize // what was applied before the newest
+	again   bool    // the newest is damaged, or the last one found no room
+	saving  bool
+	wasFull bool   // the heap, since before the last one began
+	began   uint64 // when the last one was begun, in ms
+	ended   uint64 // and when it ended
+	pause   uint64 // until then the disk is not tried again, in ms,
+	free    int64  // unless it has much more free than these bytes
 }
 
 // Begin says whether the state is to be saved now. If so, the snapshot has begun.
 func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
+	s.wasFull = s.wasFull && s.HeapFull
 	entries, bytes := applied.Entries-s.saved.Entries, applied.Bytes-s.saved.Bytes
 	worth := bytes > s.LastBytes || s.Due.Entries == 1 // a large state is not saved for little
 	due := (entries >= s.Due.Entries || bytes >= s.Due.Bytes) && worth
-	due = due || s.MemoryLow && bytes >= max(s.Due.Bytes, s.LastBytes)/4
+	due = due || entries > 0 && s.freesMemory(now, applied.HeapBytes-s.saved.HeapBytes)
 	// On a full disk, a snapshot frees the log before it, and what callers have deleted.
 	due = due || s.again || entries > 0 && disk.left >= api.SpaceLow
 	if !due || s.saving || now < s.pause && disk.free <= 2*s.free {
 		return false
 	}
 	s.saved, s.again, s.saving, s.began = applied, false, true, now
+	s.wasFull = s.HeapFull
 	return true
 }
+
+// freesMemory reports whether a snapshot is due because the log since the last one, of logBytes,
+// takes too much of the node's memory. A restart needs that memory, too.
+func (s *Snapshots) freesMemory(now uint64, logBytes int64) bool {
+	share := s.Heap.Limit / 16
+	if s.Heap.Low() {
+		share /= 4
+	}
+	// While the heap is full the log hardly grows, but its older entries may keep the heap full.
+	return share > 0 && logBytes >= max(share, s.LastBytes/4) ||
+		s.HeapFull && !s.wasFull && !s.saving && now >= s.ended+max(5000, 10*(s.ended-s.began))
+}
+
+// Saving reports whether a snapshot has begun and not ended.
+func (s *Snapshots) Saving() bool { return s.saving }
 
 // End says how the snapshot fared. While the disk is full, most of the time is left to the log.
 func (s *Snapshots) End(now uint64, bytes int64, noRoom bool, disk DiskSpace) {
@@ -37,6 +57,7 @@ func (s *Snapshots) End(now uint64, bytes int64, noRoom bool, disk DiskSpace) {
 		pauses  = 20     // as long as the snapshot took,
 		longest = 10_000 // or this, in ms: a write that hung says nothing about the room there is now
 	)
+	s.ended = now
 	s.saving, s.again = false, s.again || noRoom
 	if !noRoom {
 		s.LastBytes = bytes

@@ -13,12 +13,12 @@ func TestSnapshotsAreWorthTheirSize(t *testing.T) {
 		applied LogSize
 		begins  bool
 	}{
-		{LogSize{9, 999}, false},
-		{LogSize{10, 50}, true}, // 500 bytes are saved
-		{LogSize{30, 400}, false},
-		{LogSize{31, 551}, true},
-		{LogSize{32, 1550}, false},
-		{LogSize{33, 1552}, true},
+		{LogSize{Entries: 9, Bytes: 999}, false},
+		{LogSize{Entries: 10, Bytes: 50}, true}, // 500 bytes are saved
+		{LogSize{Entries: 30, Bytes: 400}, false},
+		{LogSize{Entries: 31, Bytes: 551}, true},
+		{LogSize{Entries: 32, Bytes: 1550}, false},
+		{LogSize{Entries: 33, Bytes: 1552}, true},
 	} {
 		if got := s.Begin(1, step.applied, DiskSpace{}); got != step.begins {
 			t.Errorf("a snapshot after %+v: %v", step.applied, got)
@@ -26,12 +26,12 @@ func TestSnapshotsAreWorthTheirSize(t *testing.T) {
 			s.End(2, 500, false, DiskSpace{})
 		}
 	}
-	s.Restored(LogSize{40, 9000}, 2000)
-	if s.Begin(3, LogSize{60, 11_000}, DiskSpace{}) {
+	s.Restored(LogSize{Entries: 40, Bytes: 9000}, 2000)
+	if s.Begin(3, LogSize{Entries: 60, Bytes: 11_000}, DiskSpace{}) {
 		t.Error("a snapshot that was received does not count")
 	}
 	s.Damaged()
-	if !s.Begin(3, LogSize{60, 11_000}, DiskSpace{}) {
+	if !s.Begin(3, LogSize{Entries: 60, Bytes: 11_000}, DiskSpace{}) {
 		t.Error("a damaged one is not replaced")
 	}
 }
@@ -40,11 +40,12 @@ func TestSnapshotsAreWorthTheirSize(t *testing.T) {
 // what only an older release knows.
 func TestSnapshotAfterEachEntry(t *testing.T) {
 	s := Snapshots{Due: LogSize{Entries: 1, Bytes: 1000}, LastBytes: 1 << 40}
-	if s.Begin(1, LogSize{}, DiskSpace{}) || !s.Begin(1, LogSize{1, 50}, DiskSpace{}) {
+	if s.Begin(1, LogSize{}, DiskSpace{}) || !s.Begin(1, LogSize{Entries: 1, Bytes: 50}, DiskSpace{}) {
 		t.Error("there is no snapshot after one entry, or one after none")
 	}
 	s.End(2, 1<<40, false, DiskSpace{})
-	if s.Begin(3, LogSize{1, 50}, DiskSpace{}) || !s.Begin(3, LogSize{2, 60}, DiskSpace{}) {
+	if s.Begin(3, LogSize{Entries: 1, Bytes: 50}, DiskSpace{}) ||
+		!s.Begin(3, LogSize{Entries: 2, Bytes: 60}, DiskSpace{}) {
 		t.Error("there is no snapshot after the next entry, or one before it")
 	}
 }
@@ -56,8 +57,8 @@ func TestSnapshotsOnAFullDisk(t *testing.T) {
 	if s.Begin(100, LogSize{}, full) {
 		t.Error("nothing has changed, and it is saved")
 	}
-	some := LogSize{1, 10}
-	if !s.Begin(100, some, full) || s.Begin(100, LogSize{90, 9000}, full) {
+	some := LogSize{Entries: 1, Bytes: 10}
+	if !s.Begin(100, some, full) || s.Begin(100, LogSize{Entries: 90, Bytes: 9000}, full) {
 		t.Error("a little room is no reason, or two are saved at once")
 	}
 	s.End(200, 0, true, full)
@@ -82,14 +83,25 @@ func TestSnapshotsOnAFullDisk(t *testing.T) {
 	}
 }
 
-func TestSnapshotsComeSoonerWhenMemoryIsLow(t *testing.T) {
-	s := Snapshots{Due: LogSize{Entries: 1000, Bytes: 100}, LastBytes: 400}
-	if s.Begin(0, LogSize{Entries: 1, Bytes: 100}, DiskSpace{}) {
-		t.Error("a snapshot is due before the log outweighs the last one")
+func TestSnapshotsKeepTheLogWithinMemory(t *testing.T) {
+	for name, c := range map[string]struct {
+		heap      Heap
+		lastBytes int64
+		due       int64 // bytes of log in the heap
+	}{
+		"a sixteenth":              {Heap{Limit: 6400}, 0, 400},
+		"low on memory":            {Heap{Live: 3200, Limit: 6400}, 0, 100},
+		"a quarter of a large one": {Heap{Live: 3200, Limit: 6400}, 2000, 500},
+	} {
+		s := Snapshots{Due: LogSize{Entries: 1000, Bytes: 1 << 30}, LastBytes: c.lastBytes, Heap: c.heap}
+		if s.Begin(0, LogSize{Entries: 1, HeapBytes: c.due - 1}, DiskSpace{}) ||
+			!s.Begin(0, LogSize{Entries: 1, HeapBytes: c.due}, DiskSpace{}) {
+			t.Errorf("%s: the snapshot is not due at exactly %d bytes", name, c.due)
+		}
 	}
-	s.MemoryLow = true
-	if s.Begin(0, LogSize{Entries: 1, Bytes: 99}, DiskSpace{}) ||
-		!s.Begin(0, LogSize{Entries: 1, Bytes: 100}, DiskSpace{}) {
-		t.Error("with low memory, a snapshot must be due at a quarter of the last one")
+	s := Snapshots{Due: LogSize{Entries: 1000, Bytes: 1 << 30}, HeapFull: true}
+	if s.Begin(4999, LogSize{Entries: 1}, DiskSpace{}) || s.Begin(5000, LogSize{}, DiskSpace{}) ||
+		!s.Begin(5000, LogSize{Entries: 1}, DiskSpace{}) {
+		t.Error("with a full heap, any entry must be worth a snapshot after 5 s")
 	}
 }

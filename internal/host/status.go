@@ -27,6 +27,7 @@ type View struct {
 	StaleMs uint64 // how old the state may be
 	Applied State
 	Disk    Disk
+	Heap    Heap
 	Contact func(id uint64) Contact
 	Refusal string // why a peer does not take this node; "": it does, as far as is known
 }
@@ -103,6 +104,7 @@ func (v *View) Status() api.Status {
 	if _, s.Warning = at.TableWarning(); s.Warning == "" {
 		s.Warning = at.Warning
 	}
+	v.addMemoryWarnings(&s)
 	s.ClusterVersion = max(1, at.Point.Version)
 	if at.SettingsSet {
 		s.Settings = at.Settings
@@ -142,6 +144,7 @@ func (v *View) health() (api.Health, string) {
 	leads := fmt.Sprintf("node %d is the leader", v.Raft.Leader)
 	silent, disk := v.Silent(), &v.Disk
 	table, _ := v.Applied.TableWarning()
+	memoryFull := v.whyMemoryFull()
 	switch {
 	case v.Removed != "":
 		return api.HealthQuarantined, v.Removed
@@ -173,6 +176,8 @@ func (v *View) health() (api.Health, string) {
 	case disk.Full:
 		return api.HealthDiskFull, "the disk with " + disk.Name + " has no space for a snapshot or " +
 			"the next log segment: free disk space soon, or writes will be rejected"
+	case memoryFull != "":
+		return api.HealthMemoryFull, memoryFull
 	case v.Applied.Diverged:
 		return api.HealthDegraded,
 			leads + "; the nodes' states have diverged, and no majority has the same state"

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// Guard fits Go's garbage collector to the memory of the process, and reports when that runs low.
-// A process has one Guard at most.
+// Guard follows the memory limit of the process, and reports how much of it the heap takes.
 type Guard struct {
-	limit   atomic.Int64
+	limit   atomic.Int64 // limits.usable
 	collect chan struct{}
+	closing chan struct{}
 	closed  chan struct{}
 }
 
@@ -22,35 +22,43 @@ type Guard struct {
 // times a second, for a few megabytes each time; with this, it does when there are some 40 more.
 const ballastBytes = 32 << 20
 
-// NewGuard starts a guard. It leaves the collector alone if GOMEMLIMIT is set.
-func NewGuard() *Guard {
-	g := &Guard{collect: make(chan struct{}, 1), closed: make(chan struct{})}
-	g.limit.Store(currentLimit())
-	go g.run(debug.SetMemoryLimit(-1) == unlimited)
+// NewGuard starts a guard. With fit, it also fits Go's garbage collector to the limit until it is
+// closed. That concerns the whole process, so only a program that is nothing but a node sets fit.
+func NewGuard(fit bool) *Guard {
+	g := &Guard{
+		collect: make(chan struct{}, 1), closing: make(chan struct{}), closed: make(chan struct{}),
+	}
+	g.limit.Store(currentLimits().usable)
+	if fit {
+		g.fitCollector()
+	}
+	go g.run(fit)
 	return g
 }
 
 // Close stops the guard.
-func (g *Guard) Close() { close(g.closed) }
+func (g *Guard) Close() {
+	close(g.closing)
+	<-g.closed
+}
 
-// Low reports whether the live heap takes more than half of the memory. The other half is for
-// garbage, and for a second state while a snapshot is restored.
-func (g *Guard) Low() bool {
-	half := g.limit.Load() / 2
+// Usage returns the size of the live heap, and the memory that the heap can have, in bytes. limit
+// is 0 if it is not known.
+//
+// The size is as of the last garbage collection. While the heap with its garbage is above half of
+// the limit, Usage asks for another collection, because the live heap may be on either side of it.
+func (g *Guard) Usage() (live, limit int64) {
 	live, withGarbage := heapBytes()
-	if withGarbage > half { // live is as of the last collection, and may be wrong either way
+	if limit = g.limit.Load(); limit == unlimited {
+		return live, 0
+	}
+	if withGarbage > limit/2 {
 		select {
 		case g.collect <- struct{}{}:
 		default:
 		}
 	}
-	return live > half
-}
-
-func currentLimit() int64 {
-	mapped := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}
-	metrics.Read(mapped)
-	return limitIn(os.DirFS("/"), int64(mapped[0].Value.Uint64()))
+	return live, limit
 }
 
 func heapBytes() (live, withGarbage int64) {
@@ -60,40 +68,56 @@ func heapBytes() (live, withGarbage int64) {
 }
 
 // run follows the limit, which may change while the process runs, and collects on request.
-func (g *Guard) run(tune bool) {
+func (g *Guard) run(fit bool) {
+	defer close(g.closed)
 	var ballast []byte
-	if tune && os.Getenv("GOGC") == "" {
-		ballast = make([]byte, ballastBytes)
+	if fit {
+		defer debug.SetMemoryLimit(goLimit)
+		if os.Getenv("GOGC") == "" && goLimit == unlimited && g.affordsBallast() {
+			ballast = make([]byte, ballastBytes)
+		}
 	}
 	second := time.NewTicker(time.Second)
 	defer second.Stop()
 	var collected time.Time
 	var took time.Duration
 	for {
-		limit := g.limit.Load()
-		live, _ := heapBytes()
-		if live > 3*ballastBytes || limit < 32*ballastBytes { // it is not needed, or too dear
-			runtime.KeepAlive(ballast)
-			ballast = nil
-		}
-		if tune && limit != unlimited {
-			debug.SetMemoryLimit(softLimit(limit, live))
-		}
 		select {
-		case <-g.closed:
+		case <-g.closing:
 			return
 		case <-second.C:
-			g.limit.Store(currentLimit())
+			g.limit.Store(currentLimits().usable)
 		case <-g.collect:
 			// Collect for a tenth of the time at most, and rarely if little has been allocated.
 			live, withGarbage := heapBytes()
 			if idle := time.Since(collected); idle > 10*took &&
-				(withGarbage-live > limit/32 || idle > 2*time.Second) {
+				(withGarbage-live > g.limit.Load()/32 || idle > 2*time.Second) {
 				began := time.Now()
 				runtime.GC()
 				collected, took = time.Now(), time.Since(began)
 			}
 		}
+		if !g.affordsBallast() {
+			runtime.KeepAlive(ballast)
+			ballast = nil
+		}
+		if fit {
+			g.fitCollector()
+		}
+	}
+}
+
+// affordsBallast reports whether the heap is small enough to need a ballast, and the limit large
+// enough to hold it.
+func (g *Guard) affordsBallast() bool {
+	live, _ := heapBytes()
+	return live <= 3*ballastBytes && g.limit.Load() >= 32*ballastBytes
+}
+
+func (g *Guard) fitCollector() {
+	if limit := g.limit.Load(); limit != unlimited {
+		live, _ := heapBytes()
+		debug.SetMemoryLimit(softLimit(limit, live))
 	}
 }
 

@@ -4,41 +4,92 @@ package memory
 import (
 	"io/fs"
 	"math"
+	"os"
 	"path"
+	"runtime/debug"
+	"runtime/metrics"
+	"slices"
 	"strconv"
 	"strings"
 )
 
-// unlimited stands for a limit that there is not, or that is not known.
+// unlimited stands for a limit that does not exist, or is not known.
 const unlimited = math.MaxInt64
 
-// limitIn returns the least of the machine's memory, the limits of the process's control groups and
-// its limit on data (ulimit -d), in bytes. root is the file system of Linux; other systems have
-// none of its files, and so no known limit.
-//
-// The limit on data counts addresses, also those of thread stacks that are never touched. So all
-// that is mapped beyond the bytes of Go's runtime, goBytes, is taken off it, and a tenth of the
-// rest for the gaps in the heap.
-func limitIn(root fs.FS, goBytes int64) int64 {
-	limit := number(root, "proc/self/limits", "Max data size")
-	if kB := number(root, "proc/self/status", "VmData:"); limit != unlimited && kB != unlimited {
-		limit = max(limit/2, (limit-max(0, kB<<10-goBytes))/10*9)
+// goLimit is GOMEMLIMIT, or unlimited. It is read before a Guard can replace it.
+var goLimit = debug.SetMemoryLimit(-1)
+
+// Limit returns the memory of the process in bytes: the least of RAM, the limits of its control
+// group and that group's ancestors, its resource limits (ulimit -d and -v), and GOMEMLIMIT. It
+// returns 0 if none of these is known.
+func Limit() int64 {
+	if total := currentLimits().total; total != unlimited {
+		return total
 	}
+	return 0
+}
+
+// limits are in bytes.
+type limits struct {
+	total  int64 // see Limit
+	usable int64 // the part of total that Go's runtime can have
+}
+
+func (l *limits) lower(total, usable int64) {
+	l.total, l.usable = min(l.total, total), min(l.usable, usable)
+}
+
+func currentLimits() limits {
+	mapped := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}
+	metrics.Read(mapped)
+	l := limitsIn(os.DirFS("/"), int64(mapped[0].Value.Uint64()))
+	other := min(goLimit, systemMemory())
+	l.lower(other, other)
+	return l
+}
+
+// limitsIn returns the limits that Linux shows in the file system root. goBytes is how much memory
+// Go's runtime has mapped.
+func limitsIn(root fs.FS, goBytes int64) limits {
+	group := groupLimit(root)
+	l := limits{group, group}
 	if kB := number(root, "proc/meminfo", "MemTotal:"); kB != unlimited {
-		limit = min(limit, kB<<10)
+		l.lower(kB<<10, kB<<10)
 	}
+	// Resource limits count addresses, also those that are never touched, such as thread stacks and
+	// the runtime's reservations. So these are not usable, nor is a tenth of the rest, which is lost
+	// to gaps in the heap.
+	for _, r := range []struct {
+		limit, used string
+		minShare    int64
+	}{{"Max data size", "VmData:", 2}, {"Max address space", "VmSize:", 16}} {
+		limit := number(root, "proc/self/limits", r.limit)
+		usable := limit
+		if kB := number(root, "proc/self/status", r.used); limit != unlimited && kB != unlimited {
+			usable = max(limit/r.minShare, (limit-max(0, kB<<10-goBytes))/10*9)
+		}
+		l.lower(limit, usable)
+	}
+	return l
+}
+
+// groupLimit returns the least limit of the process's control group and its ancestors.
+func groupLimit(root fs.FS) int64 {
+	limit := int64(unlimited)
 	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
 	for line := range strings.Lines(string(groups)) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(fields) < 3 || fields[1] != "" && fields[1] != "memory" {
+		if len(fields) < 3 {
 			continue
 		}
-		file := "memory.max"
-		if fields[1] == "memory" { // version 1 of control groups
+		controllers, file := fields[1], "memory.max"
+		if slices.Contains(strings.Split(controllers, ","), "memory") { // version 1
 			file = "memory.limit_in_bytes"
+		} else if controllers != "" {
+			continue
 		}
 		for group := path.Join("/", fields[2]); ; group = path.Dir(group) {
-			limit = min(limit, number(root, path.Join("sys/fs/cgroup", fields[1], group, file), ""))
+			limit = min(limit, number(root, path.Join("sys/fs/cgroup", controllers, group, file), ""))
 			if group == "/" {
 				break
 			}

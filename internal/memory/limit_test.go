@@ -9,34 +9,42 @@ func TestLimit(t *testing.T) {
 	const ram = "MemTotal:        8000 kB\nMemFree: 1 kB\n"
 	for name, c := range map[string]struct {
 		files map[string]string
-		want  int64
+		want  limits
 	}{
-		"no Linux": {nil, unlimited},
+		"no Linux": {nil, limits{unlimited, unlimited}},
 		"RAM": {map[string]string{
 			"proc/meminfo": ram, "proc/self/limits": "Max data size   unlimited  unlimited  bytes\n",
 			"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "max\n",
-		}, 8000 << 10},
+		}, limits{8000 << 10, 8000 << 10}},
 		"ulimit": {map[string]string{
 			"proc/meminfo":     ram,
 			"proc/self/limits": "Max file size 1 1 bytes\nMax data size   500  900  bytes\n",
-		}, 500},
+		}, limits{500, 500}},
 		"ulimit, less the stacks": {map[string]string{
 			"proc/self/limits": "Max data size 4096000 4096000\n", "proc/self/status": "VmData: 2000 kB\n",
-		}, 2700 << 10},
+		}, limits{4096000, 2700 << 10}},
+		"ulimit -v, less the reservations": {map[string]string{
+			"proc/self/limits": "Max data size unlimited unlimited\nMax address space 4096000 4096000\n",
+			"proc/self/status": "VmSize: 4000 kB\nVmData: 1000 kB\n",
+		}, limits{4096000, 900 << 10}},
+		"version 1 with other controllers": {map[string]string{
+			"proc/self/cgroup": "2:cpu,memory:/a/b\n",
+			"sys/fs/cgroup/cpu,memory/a/memory.limit_in_bytes": "300\n",
+		}, limits{300, 300}},
 		"a parent group": {map[string]string{
 			"proc/meminfo": ram, "proc/self/cgroup": "0::/a/b\n",
 			"sys/fs/cgroup/a/b/memory.max": "700\n", "sys/fs/cgroup/a/memory.max": "600\n",
-		}, 600},
+		}, limits{600, 600}},
 		"a container with version 1": {map[string]string{
 			"proc/meminfo": ram, "proc/self/cgroup": "3:cpu:/x\n2:memory:/not/mounted\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "400\n",
-		}, 400},
+		}, limits{400, 400}},
 	} {
 		root := fstest.MapFS{}
 		for file, text := range c.files {
 			root[file] = &fstest.MapFile{Data: []byte(text)}
 		}
-		if got := limitIn(root, 1000<<10); got != c.want {
+		if got := limitsIn(root, 1000<<10); got != c.want {
 			t.Errorf("%s: the limit is %d, not %d", name, got, c.want)
 		}
 	}

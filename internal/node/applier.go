@@ -15,6 +15,9 @@ type applier struct {
 	host.Applier
 	node      *member
 	snapshots shared[host.Snapshots]
+	measured  statemachine.Measured // the machine, or nil
+	frugal    statemachine.Frugal   // the machine, or nil
+	remeasure *time.Timer           // wakes the applier when a measurement is due
 
 	mu    sync.Mutex
 	queue []host.Effects
@@ -46,6 +49,8 @@ func (a *applier) run() {
 			a.node.fail(statemachine.Recovered(p))
 		}
 	}()
+	a.remeasure = time.AfterFunc(0, a.wake.ring)
+	defer a.remeasure.Stop()
 	var queue []host.Effects
 	for {
 		select {
@@ -69,6 +74,7 @@ func (a *applier) run() {
 			f()
 		}
 		a.snapshotIfDue()
+		a.measureIfDue()
 	}
 }
 
@@ -98,6 +104,7 @@ func (a *applier) restore(meta *raft.SnapshotMeta) error {
 	}
 	a.snapshots.with(func(s *host.Snapshots) { s.Restored(a.Applied, n.store.SnapshotBytes()) })
 	n.config.BackupQueue.Skip(restored.Point.Index)
+	n.memory.with(func(s *memory) { s.gauge.Restored() })
 	n.publish(a.State)
 	n.config.Logger.Info("restored a snapshot", "index", restored.Point.Index,
 		"ms", time.Since(began).Milliseconds())

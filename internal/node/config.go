@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/backup"
 	"github.com/drystone-store/drystone/internal/faults"
+	"github.com/drystone-store/drystone/internal/host"
 	"github.com/drystone-store/drystone/internal/members"
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -51,6 +52,8 @@ type Config struct {
 	Heartbeat     time.Duration // a leader speaks at least this often
 	Election      time.Duration // the election timeout is drawn from [Election, 2·Election)
 	DiskTimeout   time.Duration // a leader whose write hangs longer gives up leadership
+	Compare       time.Duration // between comparisons of a statemachine.Compared machine's states
+	MemoryBytes   int64         // of the process, at the start; 0: not known
 	UnsafeNoFsync bool          // acknowledges what a power cut may take back
 	SegmentBytes  int64
 	TrailingBytes int64        // log kept behind a snapshot, so that a short absence needs none
@@ -102,6 +105,7 @@ func (c *Config) setDefaults() error {
 	fill(&c.Election, 300*time.Millisecond)
 	fill(&c.DiskTimeout, 2*time.Second)
 	fill(&c.ScrubInterval, 24*time.Hour)
+	fill(&c.Compare, host.CompareMs*time.Millisecond)
 	fill(&c.SegmentBytes, 64<<20)
 	fill(&c.TrailingBytes, 16<<20)
 	fill(&c.SnapshotBytes, 64<<20)

@@ -32,6 +32,9 @@ type member struct {
 	spare   bell // asks for a spare segment, so that the log's next file is ready
 	warned  int  // host.TableWarning's last level in the log; the applier's alone
 
+	memory   shared[memory]
+	heapFull bool // guarded by space
+
 	point atomic.Pointer[host.State] // what the applier last told
 	seen  atomic.Pointer[observed]   // what the loop last told
 
@@ -47,8 +50,9 @@ type member struct {
 
 // observed is the consensus as others may see it.
 type observed struct {
-	status  raft.Status
-	staleMs uint64
+	status   raft.Status
+	staleMs  uint64
+	diverged bool
 }
 
 // openMember reads what the directory holds, and takes part in the cluster from then on.
@@ -133,11 +137,15 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 		Boot: n.boot, Clock: members.Clock{Election: ms(c.Election), Quiet: c.ticks(c.Election)},
 		Applied: state.Config(), Membership: n.withMembership,
 		Store: n.store, Reserve: c.reserveBytes(), Reach: transport.Reachable,
+		MemoryBytes: c.MemoryBytes, Hash: state.ComparedHash(), CompareMs: ms(c.Compare),
 	})
 	n.writer = &writer{node: n, wake: make(bell, 1), out: make(outbox)}
 	n.applier = &applier{
 		Applier: host.Applier{State: state, Node: c.ID, Boot: n.boot}, node: n, wake: make(bell, 1),
 	}
+	n.applier.measured, _ = machine.(statemachine.Measured)
+	n.applier.frugal, _ = machine.(statemachine.Frugal)
+	n.memory.part.heap.Limit = c.MemoryBytes
 	n.applier.Foresee(restored.Raft.Entries)
 	n.applier.snapshots.part = host.Snapshots{
 		Due:       host.LogSize{Entries: int64(c.SnapshotCount), Bytes: c.SnapshotBytes},
@@ -174,12 +182,14 @@ func (n *member) publish(s *statemachine.State) {
 	if level > n.warned || a.Used < a.Room/4 {
 		n.warned = level
 	}
-	n.point.Store(a)
+	if before := n.point.Swap(a); before != nil && before.Settings != a.Settings {
+		n.checkMemory()
+	}
 }
 
 func (n *member) observe() {
 	s := n.replica.Status()
-	n.seen.Store(&observed{status: s, staleMs: n.replica.StaleMs()})
+	n.seen.Store(&observed{status: s, staleMs: n.replica.StaleMs(), diverged: n.host.Diverged()})
 	if term := uint64(s.Hard.CurrentTerm); s.Leader != 0 && n.leaderTerm.Swap(term) != term {
 		n.leaderChanges.Add(1)
 	}

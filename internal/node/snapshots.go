@@ -14,7 +14,19 @@ import (
 func (a *applier) snapshotIfDue() {
 	n, due := a.node, false
 	space := n.diskSpace()
-	a.snapshots.with(func(s *host.Snapshots) { due = s.Begin(n.now(), a.Applied, space) })
+	at, heap := n.applied()
+	full, measuring := heap.Full(&at.Settings), false
+	if a.frugal != nil {
+		a.frugal.SetHeapFull(full)
+	}
+	n.memory.with(func(s *memory) { measuring = s.gauge.Measuring() })
+	if measuring && heap.Tight() {
+		return
+	}
+	a.snapshots.with(func(s *host.Snapshots) {
+		s.Heap, s.HeapFull = heap, full
+		due = s.Begin(n.now(), a.Applied, space)
+	})
 	if !due {
 		return
 	}
@@ -36,6 +48,9 @@ func (a *applier) snapshotIfDue() {
 		n.learnSpace(host.ForSnapshot, err)
 		space := n.diskSpace()
 		a.snapshots.with(func(s *host.Snapshots) { s.End(n.now(), size, err != nil, space) })
+		if a.measured != nil {
+			a.wake.ring() // a measurement may have waited
+		}
 		if err == nil {
 			n.config.ObserveSnapshot(time.Since(began))
 			n.config.Logger.Info("saved a snapshot", "index", meta.LastIncludedIndex, "bytes", size)
@@ -62,18 +77,5 @@ func (u *untilStopped) Write(b []byte) (int, error) {
 		return 0, errClosed
 	default:
 		return u.to.Write(b)
-	}
-}
-
-// SetMemoryLow sets whether the node is short of memory. It then saves snapshots sooner, because
-// the log since the last snapshot is in memory.
-func (n *Node) SetMemoryLow(low bool) {
-	m := n.joined()
-	if m == nil {
-		return
-	}
-	m.applier.snapshots.with(func(s *host.Snapshots) { s.MemoryLow = low })
-	if low {
-		m.applier.wake.ring()
 	}
 }

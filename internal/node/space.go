@@ -104,8 +104,8 @@ func (n *member) learnSpace(use host.Use, err error) {
 		case was && !s.Full():
 			n.config.Logger.Info("disk space is available again", "dir", n.config.Dir)
 		}
-		if left := s.Left(); left != before {
-			n.inbox.put(func(p *host.Events) { p.Space = left })
+		if s.Left() != before {
+			n.reportSpace(s)
 		}
 	})
 }

@@ -63,7 +63,9 @@ func (n *Node) hostStatus() api.Status {
 		v.Forming = cmp.Or(n.membership.Waits(), n.loading.String())
 		return v.Status()
 	}
-	v.StaleMs, v.Applied = c.seen.Load().staleMs, *c.point.Load()
+	seen := c.seen.Load()
+	v.Applied, v.Heap = c.applied()
+	v.StaleMs, v.Applied.Diverged = seen.staleMs, v.Applied.Diverged || seen.diverged
 	space := c.diskSpace()
 	v.Disk = host.Disk{
 		Name: n.config.Dir, Space: space.Left(), Full: space.Full(), LogBytes: c.store.Bytes(),

@@ -16,7 +16,9 @@ type Description struct {
 
 	Read       bool // it does not change the state
 	Idempotent bool // a write that is safe to retry without an idempotency key
-	Frees      bool // it frees space, so a node with a full disk still accepts it
+	Frees      bool // it adds no data, so it is accepted at the quota, and with a full disk or heap
+	// FreesIf replaces Frees for a write that frees space only with some commands. It may be nil.
+	FreesIf func(command []byte) bool
 	// ReturnsValues marks a write whose reply may be large, such as a pop. If the reply would exceed
 	// api.Request.MaxReply, the state machine refuses the write and changes nothing.
 	ReturnsValues bool
@@ -121,4 +123,13 @@ func Segment(name string) string {
 		return "%2E%2E"
 	}
 	return url.PathEscape(name)
+}
+
+// Adds reports whether a call with this command may add data. Such a call is refused when the data
+// has reached its quota.
+func (d *Description) Adds(command []byte) bool {
+	if d.Read || d.RequestKind != api.MachineCommand || d.Frees {
+		return false
+	}
+	return d.FreesIf == nil || !d.FreesIf(command)
 }

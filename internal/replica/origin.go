@@ -18,15 +18,16 @@ const retryMaxFactor = 16
 // (statemachine's node session), and so may be sent any number of times, to any leader. What was
 // sent once is sent again unchanged until its result comes out of this node's own apply stream.
 type origin struct {
-	pending  []call        // never sent, in order of arrival
-	ring     []outBatch    // sent and not done, ascending and without a gap; at most unackedBatches
-	sent     int           // those of ring that went to the current route
-	last     uint64        // number of the newest batch
-	serial   uint64        // of the newest request
-	settings bool          // a request for Settings is in the stream
-	told     uint64        // number of the newest batch whose answers have left in Effects
-	scratch  []api.Request // of the batch that is being encoded
-	orphans  []uint64      // serials, ascending, of requests with results, whose callers have none
+	pending   []call        // never sent, in order of arrival
+	ring      []outBatch    // sent and not done, ascending and without a gap; at most unackedBatches
+	sent      int           // those of ring that went to the current route
+	last      uint64        // number of the newest batch
+	serial    uint64        // of the newest request
+	settings  bool          // a request for Settings is in the stream
+	quotaOwed bool          // it has left out MaxDataBytes, because a member was not connected
+	told      uint64        // number of the newest batch whose answers have left in Effects
+	scratch   []api.Request // of the batch that is being encoded
+	orphans   []uint64      // serials, ascending, of requests with results, whose callers have none
 
 	sentAt  uint64 // when anything was last sent, or done
 	retryMs uint64 // the wait before the next attempt
@@ -95,15 +96,42 @@ func (r *Replica) proposeSettings() {
 		return
 	}
 	o.settings = true
+	settings := r.config.Settings
+	if version := r.agreedVersion(); version < api.QuotaSince {
+		o.quotaOwed, settings.MaxDataBytes = version == 0 && settings.MaxDataBytes > 0, 0
+	}
 	// It has no serial: it overtakes what waits, and serials ascend in the stream.
 	c := call{waiter{deadline: never, internal: true}, api.Request{
 		Kind: api.SettingsCommand,
 		Command: api.EncodeSettings(nil, api.SettingsChange{
-			IfUnset: true, Settings: r.config.Settings,
+			IfUnset: true, Settings: settings,
 		}),
 	}}
 	r.inflightBytes += c.bytes()
 	o.pending = slices.Insert(o.pending, 0, c)
+}
+
+// proposeOwedQuota completes the settings of a new cluster, if proposeSettings could not tell
+// whether all members know MaxDataBytes. It does so before the cluster version is raised, so no
+// operator can have changed the setting.
+func (r *Replica) proposeOwedQuota() {
+	o := &r.origin
+	if !o.quotaOwed || r.agreedVersion() == 0 {
+		return
+	}
+	o.quotaOwed = false
+	if r.raise() < api.QuotaSince {
+		return
+	}
+	o.serial++
+	c := call{waiter{serial: o.serial, deadline: never, internal: true}, api.Request{
+		Kind: api.SettingsCommand, Serial: o.serial,
+		Command: api.EncodeSettings(nil, api.SettingsChange{
+			Keep: api.KeepAll, Settings: api.Settings{MaxDataBytes: r.config.Settings.MaxDataBytes},
+		}),
+	}}
+	r.inflightBytes += c.bytes()
+	o.pending = append(o.pending, c)
 }
 
 // cut encodes what waits, up to limit bytes, as the next batch. Nothing changes until keep: a

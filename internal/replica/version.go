@@ -14,6 +14,14 @@ type agreement struct {
 // Agree says which cluster version all these members know. A leader's next entry raises it to that.
 func (r *Replica) Agree(m raft.Members, version uint64) { r.agreed = agreement{m, version} }
 
+// agreedVersion is the cluster version that all present members know; 0: one has not said.
+func (r *Replica) agreedVersion() uint64 {
+	if !r.Status().Members.Equal(r.agreed.members) {
+		return 0
+	}
+	return r.agreed.version
+}
+
 // raise is the version for the next entry; 0: it stays. New members must have agreed, too.
 func (r *Replica) raise() uint64 {
 	to := r.agreed.version

@@ -17,6 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/events"
 	"github.com/drystone-store/drystone/internal/faults"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/memory"
 	"github.com/drystone-store/drystone/internal/metrics"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/sockets"
@@ -53,9 +54,9 @@ type Config struct {
 	// it is nil, requests for such faults are refused.
 	Process faults.ProcessFunc
 
-	// MemoryLow reports whether the heap is too full to accept more large values. If it is nil, memory
-	// is never considered low.
-	MemoryLow func() bool
+	// FitCollector fits Go's garbage collector to the process's memory while the server runs. Set it
+	// only if the process is nothing but this node.
+	FitCollector bool
 
 	// Backup configures the continuous backup. There is none if its Folder is empty.
 	Backup backup.Options
@@ -92,8 +93,6 @@ type Server struct {
 	http    *http.Server // nil if the caller serves Handler itself
 	conns   *gateway.Connections
 
-	memoryLow func() bool // Config.MemoryLow
-
 	loaded chan struct{}
 	end    sync.Once
 	done   chan struct{}
@@ -120,7 +119,7 @@ func Start(c Config) (*Server, error) {
 		c.Node.HTTPListen = listener.Addr().String()
 	}
 	s := &Server{
-		events: events.NewHub(c.Node.ID), address: c.Node.HTTPListen, memoryLow: c.MemoryLow,
+		events: events.NewHub(c.Node.ID), address: c.Node.HTTPListen,
 		conns: gateway.NewConnections(sockets.Descriptors, log), log: log,
 		warnings: warning.NewBoard(log),
 		loaded:   make(chan struct{}), done: make(chan struct{}),
@@ -154,7 +153,8 @@ func Start(c Config) (*Server, error) {
 	s.gateway = gateway.New(s.node, gateway.Config{
 		Application: c.Application, Version: c.Node.Version, Events: s.events, Freeze: s.freeze,
 		Observe:          s.metrics.ObserveRequest,
-		MaxInflightBytes: c.Node.MaxInflight, MemoryLow: c.MemoryLow, Warnings: s.warnings,
+		MaxInflightBytes: c.Node.MaxInflight, Warnings: s.warnings,
+		MemoryBytes: c.Node.MemoryBytes, AtQuota: s.node.AtQuota,
 	})
 	tokens.follow(s.done)
 	s.api = web.New(s.gateway, web.Config{
@@ -177,6 +177,7 @@ func Start(c Config) (*Server, error) {
 	if s.keyring != nil {
 		go s.keyring.Run(s.done)
 	}
+	go s.watchHeap(memory.NewGuard(c.FitCollector))
 	go s.run(served)
 	return s, nil
 }
@@ -258,9 +259,6 @@ func (s *Server) run(served <-chan error) {
 	for {
 		select {
 		case <-health.C:
-			if s.memoryLow != nil {
-				s.node.SetMemoryLow(s.memoryLow())
-			}
 			if v, err := s.node.Status(context.Background(), 0); err == nil {
 				s.events.SetHealth(string(v.Health), v.Reason)
 			}

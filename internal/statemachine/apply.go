@@ -59,6 +59,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	done.Calendar, done.Due, done.Lineage = s.point.Calendar, s.point.Due, s.point.Lineage
 	done.Offers, done.Settled = s.context.offers, s.justSettled
 	s.context.offers, s.justSettled = nil, nil
+	done.Hash = s.ComparedHash()
 	return done, nil
 }
 
@@ -126,6 +127,9 @@ func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 	}
 	if r.Try && s.mustWait(r.Command) {
 		return s.refuse(r, api.CodeMustWait)
+	}
+	if s.overQuota(r) {
+		return s.refuse(r, api.CodeNoSpace)
 	}
 	if !s.roomFor(r) {
 		return s.refuse(r, api.CodeTableFull)

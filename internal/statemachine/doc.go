@@ -35,7 +35,8 @@
 //  2. Is it fenced?
 //  3. Has its deadline passed?
 //  4. Is it a blocking write (api.Request.Try) for which the machine (a Waiter) is not ready?
-//  5. Is the deduplication table too full for its reply?
+//  5. Has the data reached its quota, and may the request add to it?
+//  6. Is the deduplication table too full for its reply?
 //
 // If all answers are no, the machine executes the request as the next op, and the reply is stored
 // under the request's identity. A refusal is never stored, so a refused request may be retried.
@@ -84,5 +85,6 @@
 //	owners                               the scopes of node-assigned request IDs; unscoped retries
 //	expire, meter, body                  what is due; the budget of a batch; long replies
 //	lineage                              the first entry of a restored cluster
+//	quota, duplicate                     the size of the data; detecting a duplicate without the log
 //	snapshot, restore, hash              the snapshot format; the state hash
 package statemachine

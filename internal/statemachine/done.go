@@ -43,6 +43,8 @@ type EntryDone struct {
 	// depends on it.
 	Offers  []Offer         // what the machine offers now (Context.Offer)
 	Settled []api.RequestID // whose answer is known now, by key or number
+
+	Hash uint64 // State.ComparedHash after the entry
 }
 
 // Offer is something that requests wait for (Waiter).

@@ -7,8 +7,8 @@ import "github.com/drystone-store/drystone/internal/api"
 // recall decides about a request by what is stored under its identity, if that is enough: a repeat
 // gets the reply of its first execution.
 func (s *State) recall(r *api.Request, print fingerprint) (settled api.Result, found bool) {
-	if r.Identity.Session != 0 {
-		return s.recallInSession(r, print)
+	if id := &r.Identity; id.Session != 0 {
+		return s.recallInSession(r, print, s.useSession(id.Session, id.Scope, id.Ack, id.Seq))
 	}
 	if r.Identity.Key == "" {
 		return api.Result{}, false
@@ -29,9 +29,9 @@ func (s *State) recall(r *api.Request, print fingerprint) (settled api.Result, f
 func (s *State) recallInSession(
 	r *api.Request,
 	print fingerprint,
+	session *clientSession,
 ) (settled api.Result, found bool) {
 	id := &r.Identity
-	session := s.useSession(id.Session, id.Scope, id.Ack, id.Seq)
 	switch {
 	case session == nil:
 		return s.refuse(r, api.CodeSessionExpired), true

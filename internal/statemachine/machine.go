@@ -81,10 +81,29 @@ type Metered interface {
 type Dated interface{ Dated() }
 
 // Sized is an optional part of a Machine that counts the bytes of its data, in constant time and
-// equally on every replica. The setting MaxDataBytes is then enforced in the log. A node measures
-// the snapshots of any other machine, and enforces the setting before the log.
+// equally on every replica. The setting MaxDataBytes is then enforced in the log.
 type Sized interface{ Bytes() uint64 }
 
-// Freeing is an optional part of a Machine with commands that give room back. On a full disk they
-// are all that is taken. It must depend on the command alone: it is asked from other goroutines.
+// Measured is an optional part of a Machine that is not Sized. Its node measures the data from time
+// to time, and the setting MaxDataBytes is enforced only before the log.
+type Measured interface {
+	// Measure freezes the data as Snapshot does. It returns a function that counts its bytes on
+	// another goroutine, and gives up once canceled returns an error.
+	Measure() func(canceled func() error) uint64
+}
+
+// Freeing is an optional part of a Machine with commands that add no data. Only they are accepted
+// at the quota, and while a disk or a heap is full. It must depend on the command alone: it is
+// called from other goroutines. For a Sized machine it decides what an entry does, so a change of
+// it needs a cluster version.
 type Freeing interface{ Frees(cmd []byte) bool }
+
+// Frugal is an optional part of a Machine that can do without some memory while its node's heap is
+// full. That must not change what an entry does.
+type Frugal interface{ SetHeapFull(full bool) }
+
+// Discarder is an optional part of a Machine that can drop its data. Restore is called next.
+type Discarder interface{ Discard() }
+
+// Compared marks a Hasher whose replicas the nodes compare, by EntryDone.Hash.
+type Compared interface{ Compared() }

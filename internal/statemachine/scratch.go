@@ -151,12 +151,3 @@ func (a *replyArena) keep(reply []byte) []byte {
 
 // clone copies b; an empty one becomes nil, as it does in a snapshot.
 func clone(b []byte) []byte { return append([]byte(nil), b...) }
-
-// Frees says whether a request may be taken while there is little room.
-func Frees(m Machine, r *api.Request) bool {
-	if r.Kind != api.MachineCommand {
-		return r.Kind != api.OpenSession
-	}
-	machine, ok := m.(Freeing)
-	return ok && machine.Frees(r.Command)
-}

@@ -48,6 +48,7 @@ type State struct {
 	metered   Metered   // the machine, or nil
 	sized     Sized     // the machine, or nil
 	dated     bool      // the machine is Dated
+	compared  bool      // the machine is Compared
 	options   Options
 
 	point       Point
@@ -85,6 +86,7 @@ func New(m Machine, o Options) *State {
 	s.timed, _ = m.(Timed)
 	s.metered, _ = m.(Metered)
 	s.sized, _ = m.(Sized)
+	_, s.compared = m.(Compared)
 	_, s.dated = m.(Dated)
 	s.keys, s.kept = newKeyTable(), newReplyTable[nodeRequest]()
 	s.slots, s.clients = newReplyTable[slotID](), newClientSessions()
@@ -104,6 +106,10 @@ func (s *State) AnswerWithin(kind api.QueryKind, q []byte, maxReply uint64) ([]b
 			return nil, false
 		}
 		return clone(reply), true
+	case kind == api.DuplicateQuery:
+		if fate := s.duplicate(q); uint64(bodyOf(&fate.Result).len()) > maxReply {
+			return nil, false
+		}
 	case kind == api.RequestQuery, kind == api.PendingQuery:
 		if id, err := api.DecodeRequestID(q); err == nil {
 			if fate := s.fate(id); uint64(bodyOf(&fate.Result).len()) > maxReply {
@@ -124,6 +130,8 @@ func (s *State) Answer(kind api.QueryKind, q []byte) []byte {
 		return codec.AppendBool(nil, s.mustWait(q))
 	case api.SettingsQuery:
 		return s.encodedSettings()
+	case api.DuplicateQuery:
+		return s.encodeFate(s.duplicate(q))
 	}
 	id, err := api.DecodeRequestID(q)
 	if err != nil {
@@ -133,6 +141,10 @@ func (s *State) Answer(kind api.QueryKind, q []byte) []byte {
 	if kind == api.PendingQuery && fate.State == api.FateAbsent {
 		fate.State = api.FatePending
 	}
+	return s.encodeFate(fate)
+}
+
+func (s *State) encodeFate(fate api.Fate) []byte {
 	deliver := s.delivery()
 	fate.Result = deliver.result(fate.Result)
 	return api.EncodeFate(nil, fate)
@@ -225,6 +237,14 @@ func (s *State) LookupKey(scope, key string) (api.Result, bool) {
 // hashes; the machine's own part is covered when it is a Hasher.
 func (s *State) Hash() uint64 {
 	return s.tablesHash(s.machineHash())
+}
+
+// ComparedHash returns Hash if the machine is Compared, and otherwise 0.
+func (s *State) ComparedHash() uint64 {
+	if !s.compared {
+		return 0
+	}
+	return s.Hash()
 }
 
 // Warning is what the machine says that people should see to; "": nothing.

@@ -18,7 +18,7 @@ import (
 // watcher gets, applied in that order, is what the store has.
 func TestWhoWatchesMissesNothing(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		s, ctx, hub := store.New(), *testContext, watch.NewHub(budget.New(0))
+		s, ctx, hub := store.New(), *testContext, watch.NewHub(budget.New(0), 0)
 		hub.Attach(s)
 		prefix := rapid.SampledFrom([]string{"", "s", "a"}).Draw(rt, "prefix")
 		got, at := map[string]string{}, watch.After(0)

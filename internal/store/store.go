@@ -138,10 +138,10 @@ func (s *Store) Understands(cmd []byte) bool {
 	return !slices.ContainsFunc(txn.Then, unknown) && !slices.ContainsFunc(txn.Else, unknown)
 }
 
-// Frees reports whether a command takes items away and adds none.
+// Frees reports whether a command adds no data.
 func (s *Store) Frees(cmd []byte) bool {
 	o := Operations.Write(cmd)
-	return o != nil && o.Frees
+	return o != nil && !o.Adds(cmd)
 }
 
 // EncodeCommand appends the encoding of c to dst. Equal commands have equal encodings.
@@ -175,3 +175,13 @@ func (s *Store) Snapshot() io.WriterTo {
 	now := frozen(s.fork())
 	return &now
 }
+
+// Discard empties the store ahead of a Restore. It keeps the observer.
+func (s *Store) Discard() {
+	observer := s.history.observer
+	*s = *New()
+	s.Observe(observer)
+}
+
+// Compared is a marker method: the nodes of the store compare their state hashes.
+func (s *Store) Compared() {}

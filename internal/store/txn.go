@@ -1,6 +1,8 @@
 package store
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/codec"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -87,6 +89,21 @@ func (c *Txn) Steps(held bool) []Step {
 		return c.Then
 	}
 	return c.Else
+}
+
+// The declaration of txn cannot name txnFrees, which refers to all declarations.
+func init() { Operations.Named("txn").FreesIf = txnFrees }
+
+// txnFrees reports whether no step of a transaction, in either branch, adds data.
+func txnFrees(command []byte) bool {
+	decoded, err := DecodeCommand(command)
+	c, isTxn := decoded.(Txn)
+	adds := func(step Step) bool {
+		o := Operations.Named(step.Do)
+		return o == nil || !o.Read && !o.Frees
+	}
+	return err == nil && isTxn && !slices.ContainsFunc(c.Then, adds) &&
+		!slices.ContainsFunc(c.Else, adds)
 }
 
 func (s *Store) txn(ctx *statemachine.Context, c Txn) Reply {

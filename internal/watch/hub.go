@@ -10,6 +10,7 @@
 package watch
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"sync"
@@ -29,7 +30,8 @@ var ErrCompacted = errors.New("the requested changes were compacted out of the w
 
 // Hub is the store.Observer of one node. Its methods may be called from any goroutine.
 type Hub struct {
-	budget *budget.Budget
+	budget   *budget.Budget
+	maxBytes int64 // of the history
 
 	mu       sync.Mutex
 	history  persistent.Deque[store.Change] // the newest is the top
@@ -44,10 +46,12 @@ type Hub struct {
 	turnover chan struct{}
 }
 
-// NewHub returns a hub that charges the backlogs of slow watchers to b.
-func NewHub(b *budget.Budget) *Hub {
+// NewHub returns a hub that charges the backlogs of slow watchers to b. Its history takes at most a
+// sixteenth of the node's memory, unless that is given as 0.
+func NewHub(b *budget.Budget, memoryBytes int64) *Hub {
 	return &Hub{
-		budget: b, since: After(0), byPrefix: map[string]map[*Watcher]struct{}{},
+		maxBytes: min(HistoryBytes, cmp.Or(memoryBytes/16, HistoryBytes)),
+		budget:   b, since: After(0), byPrefix: map[string]map[*Watcher]struct{}{},
 		ofLength: map[int]int{}, turnover: make(chan struct{}),
 	}
 }
@@ -68,13 +72,13 @@ func (h *Hub) Changed(changes []store.Change) {
 		h.history.PushTop(*c)
 		h.bytes, h.added, h.lastOp = h.bytes+bytesOf(c), h.added+bytesOf(c), c.Op
 		h.eachWatcher(c, (*Watcher).wake)
-		for h.bytes > HistoryBytes {
+		for h.bytes > h.maxBytes {
 			oldest := h.history.PopBottom()
 			h.bytes, h.since = h.bytes-bytesOf(&oldest), positionOf(&oldest)
 			h.eachWatcher(&oldest, (*Watcher).hold)
 		}
 	}
-	if h.added >= HistoryBytes/2 {
+	if h.added >= h.maxBytes/2 {
 		close(h.turnover)
 		h.added, h.turnover = 0, make(chan struct{})
 	}

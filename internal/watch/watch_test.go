@@ -22,7 +22,7 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T, budgetBytes int64) *fixture {
-	return &fixture{Hub: NewHub(budget.New(budgetBytes)), t: t}
+	return &fixture{Hub: NewHub(budget.New(budgetBytes), 0), t: t}
 }
 
 func (f *fixture) put(key, value string, times int) {

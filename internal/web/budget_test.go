@@ -112,15 +112,6 @@ func TestBudgetCountsWhatHasArrived(t *testing.T) {
 	f.budgetIs("after its client has left", unused)
 }
 
-func TestMemoryLowRefusesLargeBodies(t *testing.T) {
-	f := newFrontWith(t, gateway.Config{MemoryLow: func() bool { return true }})
-	f.call("PUT", "/v1/kv/k", make([]byte, gateway.FreeBodyBytes+1)).
-		wantProblem(t, 429, "no_space", "not_applied")
-	if a := f.call("PUT", "/v1/kv/k", make([]byte, gateway.FreeBodyBytes)); a.status != 200 {
-		t.Errorf("a small put gets %d", a.status)
-	}
-}
-
 func TestLargeRepliesLeaveRoomInTheTable(t *testing.T) {
 	f := newFront(t)
 	settings := api.DefaultSettings()

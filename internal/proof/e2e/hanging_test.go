@@ -26,10 +26,15 @@ func hangable(t *testing.T) string {
 	if runtime.GOOS == "linux" {
 		real = "datasync_linux.go"
 	}
+	return buildWith(t, filepath.Join("../../storage/disk", real), "testdata/hanging/datasync.go")
+}
+
+// buildWith builds a drystone in which one source file is replaced by another.
+func buildWith(t *testing.T, file, replacement string) string {
+	t.Helper()
 	dir := t.TempDir()
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {
-		absolute(t, filepath.Join("../../storage/disk", real)): absolute(t,
-			"testdata/hanging/datasync.go"),
+		absolute(t, file): absolute(t, replacement),
 	}})
 	if err != nil {
 		t.Fatal(err)

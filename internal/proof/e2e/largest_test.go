@@ -30,15 +30,8 @@ var (
 // an ordinary client is answered meanwhile, and all nodes restart under the same limit.
 func TestLargest(t *testing.T) {
 	slow.Only(t)
-	if runtime.GOOS != "linux" {
-		slow.Lacks(t, "Linux, whose ulimit -d bounds the heap")
-	}
 	o := steady()
-	o.Binary = filepath.Join(t.TempDir(), "limited")
-	script := fmt.Sprintf("#!/bin/sh\nulimit -d %d && exec '%s' \"$@\"\n", 512<<10, proc.Binary(t))
-	if err := os.WriteFile(o.Binary, []byte(script), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	o.Binary = withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}
 	for _, operation := range store.Operations.All {
 		c.fill()
@@ -82,6 +75,19 @@ func TestLargest(t *testing.T) {
 	}
 	c.WaitReady()
 	c.crowd("after the restart", largestOf(t, store.Operations.Named("items"), ""))
+}
+
+// withMemory returns a script that runs a binary with so many MiB of memory.
+func withMemory(t *testing.T, binary string, mib int) string {
+	if runtime.GOOS != "linux" {
+		slow.Lacks(t, "Linux, whose ulimit -d bounds the heap")
+	}
+	path := filepath.Join(t.TempDir(), "limited")
+	script := fmt.Sprintf("#!/bin/sh\nulimit -d %d && exec '%s' \"$@\"\n", mib<<10, binary)
+	if err := os.WriteFile(path, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }
 
 // limited is a cluster whose nodes have little memory.

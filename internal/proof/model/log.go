@@ -15,6 +15,7 @@ type Log struct {
 
 	machine Machine
 	timed   statemachine.Timed // the machine, or nil
+	sized   Sized              // the machine, or nil
 	nodes   past[stream, node]
 	boots   past[uint64, uint64] // the newest boot of each node
 	retired []stream             // of older boots, which are forgotten after the retention
@@ -34,6 +35,12 @@ type Log struct {
 type Machine interface {
 	Apply(ctx *statemachine.Context, command []byte) []byte
 	MustWait(command []byte) bool
+}
+
+// Sized is an optional part of a Machine for which the log enforces the setting MaxDataBytes.
+type Sized interface {
+	Bytes() uint64
+	Frees(command []byte) bool
 }
 
 // Moment is how far a log has come.
@@ -105,6 +112,7 @@ func NewLog(m Machine) *Log {
 		came: map[api.RequestID]*arrival{}, clients: past[uint64, client]{},
 	}
 	l.timed, _ = m.(statemachine.Timed)
+	l.sized, _ = m.(Sized)
 	l.Settings = api.DefaultSettings()
 	for _, t := range []*table{&l.keys, &l.slots, &l.numbers, &l.kept, &l.fences} {
 		t.past = past[api.RequestID, *row]{}

@@ -69,6 +69,9 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 		return result, api.CodeExpired
 	case r.Try && l.machine.MustWait(r.Command):
 		return result, api.CodeMustWait
+	case r.Kind == api.MachineCommand && l.sized != nil && l.Settings.MaxDataBytes > 0 &&
+		l.sized.Bytes() >= l.Settings.MaxDataBytes && !l.sized.Frees(r.Command):
+		return result, api.CodeNoSpace
 	case !l.roomFor(id):
 		return result, api.CodeTableFull
 	}

@@ -92,5 +92,8 @@ func (c *checker) understood(h *server, at statemachine.Point) {
 			"only %d",
 			at.Index, at.Version, h.knows)
 	}
+	if settings, _ := h.state.Settings(); settings.MaxDataBytes > 0 && h.knows < api.QuotaSince {
+		h.fail(newerNeeded, "has the setting max_data_bytes, which its binary does not support")
+	}
 	c.world.reachIf(at.Version > 0 && h.upgraded, markRaised)
 }

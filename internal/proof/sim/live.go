@@ -273,7 +273,9 @@ func (c *checker) ends() {
 	const late = 300 // entries that may come while a snapshot is saved
 	w := c.world
 	for i := w.probes; i < len(w.clients.ops); i++ {
-		if op := &w.clients.ops[i]; op.outcome != api.Applied && op.code != api.CodeMustWait {
+		op := &w.clients.ops[i]
+		overQuota := op.code == api.CodeNoSpace && w.hasQuota() // the model has checked the refusal
+		if op.outcome != api.Applied && op.code != api.CodeMustWait && !overQuota {
 			w.fail(liveness, "a new %v on a healthy cluster ends with outcome %d", op, op.outcome)
 		}
 	}

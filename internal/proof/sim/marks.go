@@ -81,6 +81,7 @@ var (
 	markFullStart      = newMark("start in full")         // nor for a start
 	markShipBroke      = newMark("shipment broke")        // a shipment ended in the middle
 	markNoSpace        = newMark("write refused in full") // a node refused a request
+	markQuota          = newMark("quota reached")         // the log refused a write that adds data
 	markGivenUp        = newMark("write given up")        // it gave up one that it had sent
 	markRotRefused     = newMark("damage refused")        // a node did not start
 	markRotRepaired    = newMark("damage repaired")       // somebody repaired it, and it did

@@ -61,12 +61,12 @@ func (h *server) open() {
 	h.replica = replica.New(replica.Config{
 		ID: h.id, Boot: h.identity.Boot,
 		MaxInflightBytes: h.flags.maxInflight, MaxEntryBytes: w.plan.maxEntry,
-		RetryMs: w.plan.retryMs, TickMs: 10, Settings: h.flags.settings, Frees: frees,
+		RetryMs: w.plan.retryMs, TickMs: 10, Settings: h.firstSettings(), Frees: frees,
 	}, watched{h.core, h}, h.state.Point(), h.clock())
 	h.node = host.New(h.replica, host.Config{
 		Boot: h.identity.Boot, Clock: h.memberClock(), Applied: h.state.Config(),
 		Membership: h.withMembership, Store: h.store, Reserve: h.flags.reserveBytes(),
-		Reach: h.reaches,
+		Reach: h.reaches, Hash: h.state.ComparedHash(), CompareMs: w.compareMs(),
 		Named: func(t replica.Ticket, serial uint64) { w.clients.named(h, t, serial) },
 	})
 	h.applier = applier{

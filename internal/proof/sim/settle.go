@@ -217,7 +217,8 @@ func (c *clients) refusedFor(h *server, a *attempt, r *api.Result) {
 	case api.CodeReplyForgotten:
 		c.never(id)
 	case api.CodeNoSpace:
-		c.world.reach(markNoSpace)
+		c.world.reachIf(r.Index == 0, markNoSpace)
+		c.world.reachIf(r.Index != 0, markQuota)
 	case api.CodeMustWait:
 		c.world.reach(markWaitedInVain)
 	case api.CodeFenced:

@@ -30,6 +30,9 @@ type stream struct{ node, boot uint64 }
 func newTruth(w *world) truth {
 	s := model.NewStore()
 	t := truth{Log: model.NewLog(s), store: s, world: w}
+	if w.hasQuota() {
+		t.Log = model.NewLog(sizedStore{s, store.New()})
+	}
 	if a := w.Options.application; a != nil {
 		t.application = a.New()
 		t.Log = model.NewLog(t.application.(model.Machine))

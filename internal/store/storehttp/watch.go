@@ -53,7 +53,7 @@ type watchStream struct {
 }
 
 func addWatch(a *web.API) {
-	hub := watch.NewHub(a.Gateway().Budget())
+	hub := watch.NewHub(a.Gateway().Budget(), a.Gateway().MemoryBytes())
 	a.Gateway().OnNewMachine(func(m statemachine.Machine) { hub.Attach(m) })
 	a.Handle(watchOperation.Route, watchOperation, func(x *web.Exchange) {
 		(&watchStream{Exchange: x, hub: hub}).serve()

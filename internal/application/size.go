@@ -1,0 +1,42 @@
+package application
+
+import "github.com/drystone-store/drystone/internal/exact"
+
+// Measure freezes the application's state, and returns a function that counts its saved bytes.
+func (m *Machine) Measure() func(canceled func() error) uint64 {
+	state := m.freeze()
+	write := state.WriteTo
+	if frozen, ok := state.(*exact.Frozen); ok {
+		write = frozen.WriteUnsorted
+	}
+	return func(canceled func() error) uint64 {
+		saved := byteCounter{canceled: canceled}
+		// A state that cannot be saved stops the node at its next snapshot, which reports why.
+		_, _ = write(&saved)
+		return saved.bytes
+	}
+}
+
+// SetHeapFull sets whether the node's heap is full. Meanwhile the node takes no part in comparisons
+// of states that need a copy of the state.
+func (m *Machine) SetHeapFull(full bool) {
+	if m.heapFull = full; full && m.stateHash != nil && m.stateHash.state != nil {
+		m.stateHash = nil
+	}
+}
+
+// byteCounter counts the bytes that are written to it.
+type byteCounter struct {
+	bytes    uint64
+	canceled func() error // its error fails a write; may be nil
+}
+
+func (c *byteCounter) Write(b []byte) (int, error) {
+	if c.canceled != nil {
+		if err := c.canceled(); err != nil {
+			return 0, err
+		}
+	}
+	c.bytes += uint64(len(b))
+	return len(b), nil
+}

@@ -1,0 +1,48 @@
+package command
+
+import (
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// formatData returns the line of `status` about the size of the data and its quota, or "" if the
+// nodes report neither.
+func (o *clusterView) formatData() string {
+	s := o.bestStatus()
+	switch {
+	case s == nil || s.Health == api.HealthBootstrapping:
+		return ""
+	case s.Settings.MaxDataBytes > 0:
+		return fmt.Sprintf("data: %s of %s (max-data-bytes)\n", words.Size(s.DataBytes),
+			words.Size(s.Settings.MaxDataBytes))
+	case s.DataBytes > 0:
+		return fmt.Sprintf("data: %s, with no limit (max-data-bytes is 0)\n", words.Size(s.DataBytes))
+	}
+	return ""
+}
+
+// adviseMemory returns the steps for voters whose health is memory_full.
+func (o *clusterView) adviseMemory(command string) (steps []string) {
+	var fullHeaps []uint64
+	atQuota := false
+	for _, n := range o.Nodes {
+		switch s := n.Status; {
+		case !n.Voter || s == nil || s.Health != api.HealthMemoryFull:
+		case s.Settings.AtQuota(s.DataBytes):
+			atQuota = true
+		default:
+			fullHeaps = append(fullHeaps, n.ID)
+		}
+	}
+	if atQuota {
+		steps = append(steps, "Remove data; writes resume automatically. If every node has eight times "+
+			"as much memory, raise the limit with `"+command+" settings set max-data-bytes SIZE`.")
+	}
+	if len(fullHeaps) > 0 {
+		steps = append(steps, "Remove data, or restart "+words.Nodes(fullHeaps)+" with more memory; "+
+			"writes resume automatically.")
+	}
+	return steps
+}

@@ -1,0 +1,39 @@
+package command
+
+import "github.com/drystone-store/drystone/internal/node"
+
+// scaledSize is a size flag whose default depends on the node's memory.
+type scaledSize struct {
+	byteSize
+	given bool
+}
+
+func (s *scaledSize) Set(text string) error {
+	s.given = true
+	return s.byteSize.Set(text)
+}
+
+// within returns the flag's value if it was given. Otherwise it returns the default, or share if
+// that is less. A share of 0 means that the node's memory is not known.
+func (s *scaledSize) within(share int64) int64 {
+	const granule = 64 << 10 // also the minimum of every such flag
+	if s.given || share == 0 {
+		return int64(s.byteSize)
+	}
+	return min(int64(s.byteSize), max(granule, share/granule*granule))
+}
+
+// tuneMemory applies the flags whose defaults are shares of the node's memory, limit. At the quota,
+// the data, the log and the requests in flight together stay well below half of it, where the heap
+// counts as full. The deduplication table can hold all the data once more, so that a consumer with
+// idempotency keys can pop all of it.
+func (f *serveFlags) tuneMemory(c *node.Config, limit int64) {
+	c.MemoryBytes = limit
+	c.SegmentBytes = f.segmentBytes.within(limit / 16) // a start reads whole segments
+	c.MaxInflight = f.maxInflightBytes.within(limit / 16)
+	c.TrailingBytes = f.trailingBytes.within(limit / 64)
+	c.Settings.MaxRequestsBytes = uint64(f.maxRequestsBytes.within(limit / 4))
+	if !f.maxDataBytes.given {
+		c.Settings.MaxDataBytes = uint64(limit / 8)
+	}
+}

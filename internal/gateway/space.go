@@ -1,0 +1,108 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// Three things make a write fail with no_space: data at the quota (max_data_bytes), a full heap and
+// a full disk. The gateway checks the quota, and the node the other two. All keep the write out of
+// the log, so the gateway has to detect the retry of an applied write with a read.
+
+// checkQuota returns an error if the data has reached the quota and the call may add to it.
+func (c *Call) checkQuota(ctx context.Context) *Error {
+	atQuota := c.gateway.config.AtQuota
+	if atQuota == nil || !c.Operation.Adds(c.Encoded) || !atQuota() {
+		return nil
+	}
+	// The read also brings this node up to date: an acknowledged write may have made room.
+	s := c.lookUpDuplicate(ctx)
+	if _, found := duplicateResult(&s); found || s.Code() == api.CodeLargeReply || !atQuota() {
+		return nil
+	}
+	return c.quotaError()
+}
+
+// recoverDuplicate replaces the refusal of a write for lack of space by the stored reply, if the
+// write is the retry of an applied one.
+func (c *Call) recoverDuplicate(ctx context.Context, write *api.Call) {
+	if write.Result.Code != api.CodeNoSpace || refusedInLog(&write.Result) || !c.hasIdentity() {
+		return
+	}
+	s := c.lookUpDuplicate(ctx)
+	c.retryLargeReply(ctx, &s)
+	if result, found := duplicateResult(&s); found {
+		write.Result = result
+	}
+}
+
+func refusedInLog(r *api.Result) bool { return r.Index != 0 }
+
+// lookUpDuplicate runs a linearizable api.DuplicateQuery for the call's write. Without a leader it
+// fails at once, because the write can be refused in any case.
+func (c *Call) lookUpDuplicate(ctx context.Context) api.Call {
+	s := api.Call{
+		Read: true, Query: statemachine.EncodeDuplicateQuery(c.request()),
+		Options:   api.ReadOptions{Kind: api.DuplicateQuery, MaxReply: api.SmallReply},
+		TimeoutMs: milliseconds(time.Until(c.deadline) / 2),
+	}
+	if status, ok := c.gateway.LocalStatus(); !ok || status.LeaderID == 0 {
+		s.Refuse(api.CodeNoLeader)
+	} else {
+		c.gateway.submit(c.cancellation(ctx), &s)
+	}
+	return s
+}
+
+// duplicateResult returns the result that an api.DuplicateQuery has found.
+func duplicateResult(s *api.Call) (result api.Result, found bool) {
+	fate, err := api.DecodeFate(s.ReadResult.Reply)
+	return fate.Result, s.Code() == "" && err == nil && fate.State != api.FateAbsent
+}
+
+// quotaError returns the error for a write that was refused because of the quota.
+func (c *Call) quotaError() *Error {
+	s, _ := c.gateway.LocalStatus()
+	return memoryError(fmt.Sprintf("The data has reached the setting max_data_bytes (%s), so writes "+
+		"that add data are refused.", words.Size(s.Settings.MaxDataBytes))).
+		Advise("Remove data: writes resume automatically below the limit. If every node has eight " +
+			"times as much memory, `drystone settings set max-data-bytes SIZE` raises the limit.")
+}
+
+// noSpaceError returns the error for a write that a node refused because of its disk or its heap.
+func noSpaceError(s api.Status) *Error {
+	own := fmt.Sprintf("Node %d: %s", s.NodeID, words.WithPeriod(s.Reason))
+	disks := fmt.Sprintf("There is not enough disk space for a request of this size on node %d, or "+
+		"on so many voters that no majority can store it.", s.NodeID)
+	switch {
+	case s.Health == api.HealthMemoryFull:
+		return memoryError(own).Advise("Remove data, or give the nodes that `drystone status` names " +
+			"more memory. Writes resume automatically. If only one node is full, the others still " +
+			"accept writes.")
+	case s.Health == api.HealthDiskFull:
+		return diskError(own)
+	case s.Settings.MaxDataBytes == 0: // a full heap refuses nothing
+		return diskError(disks)
+	}
+	return NewError(api.CodeNoSpace, disks+" Or the live heap takes half of their memory, which "+
+		"counts as reaching max_data_bytes.")
+}
+
+func memoryError(detail string) *Error {
+	e := NewError(api.CodeNoSpace, detail)
+	e.Title = "Memory full"
+	return e
+}
+
+func diskError(detail string) *Error {
+	e := NewError(api.CodeNoSpace, detail)
+	e.Title = "Disk full"
+	return e.Advise("Free up space on the disk that `drystone status` names, or pop and delete data, " +
+		"which frees space at the next snapshot. Writes resume automatically within about a second. " +
+		"If only one node is full, the others still accept writes.")
+}

@@ -1,0 +1,56 @@
+package host
+
+// Gauge holds the size of a state that cannot count its own bytes (statemachine.Measured), and
+// decides when to measure it again. A measurement takes time in proportion to the state, so the
+// pause after it is a multiple of that time. The pause is shorter when the quota is near.
+type Gauge struct {
+	Bytes uint64 // as last measured
+
+	known     bool // Bytes is of the state at op
+	op        uint64
+	logBytes  int64 // of the entries applied before the last measurement
+	measuring bool
+	began     uint64 // ms
+	ended     uint64 // ms
+}
+
+// The pause after a measurement is the longer of a minimum and a multiple of the time that it took.
+const (
+	gaugePauseMs, gaugePauseFactor = 1000, 20
+	nearPauseMs, nearPauseFactor   = 20, 10
+	longPauseMs, longPauseFactor   = 3000, 5 // the longest that a quota allows
+)
+
+// Begin reports whether to measure the state now; if so, the caller must call End. Otherwise it
+// returns after how many ms to ask again, or 0 if only a change of the state or End can matter.
+func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool, waitMs uint64) {
+	if g.measuring || g.known && op == g.op {
+		return false, 0
+	}
+	// A command rarely adds more to the state than its own size.
+	estimate, took := g.Bytes+uint64(applied.HeapBytes-g.logBytes), g.ended-g.began
+	pause := max(gaugePauseMs, gaugePauseFactor*took)
+	switch {
+	case !g.known, g.Bytes < quota && estimate >= quota+quota/16:
+		pause = 0 // each such measurement follows writes of a sixteenth of the quota
+	case nearQuota(estimate, quota):
+		pause = max(nearPauseMs, nearPauseFactor*took)
+	}
+	if quota > 0 {
+		pause = min(pause, max(longPauseMs, longPauseFactor*took))
+	}
+	if now < g.ended+pause {
+		return false, g.ended + pause - now
+	}
+	g.known, g.op, g.logBytes, g.measuring, g.began = true, op, applied.HeapBytes, true, now
+	return true, 0
+}
+
+// Measuring reports whether a measurement has begun and not ended.
+func (g *Gauge) Measuring() bool { return g.measuring }
+
+// End takes the result of a measurement.
+func (g *Gauge) End(now, bytes uint64) { g.Bytes, g.measuring, g.ended = bytes, false, now }
+
+// Restored records that a snapshot has replaced the state, which is then measured at once.
+func (g *Gauge) Restored() { g.known = false }

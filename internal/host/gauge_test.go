@@ -1,0 +1,33 @@
+package host
+
+import "testing"
+
+func TestGaugePauses(t *testing.T) {
+	const quota, took = 1600, 100
+	for name, c := range map[string]struct {
+		measured uint64
+		written  int64
+		pauseMs  uint64
+	}{
+		"far below the quota":   {100, 10, 20 * took},
+		"near the quota":        {1270, 10, 10 * took},
+		"at the quota":          {1600, 500, 10 * took},
+		"perhaps far beyond it": {100, 1600, 0},
+	} {
+		var g Gauge
+		if begin, _ := g.Begin(0, 1, LogSize{}, quota); !begin {
+			t.Fatal("the first measurement does not begin at once")
+		}
+		if begin, _ := g.Begin(1, 2, LogSize{HeapBytes: 1 << 20}, quota); begin {
+			t.Fatal("two measurements run at once")
+		}
+		g.End(took, c.measured)
+		if begin, waitMs := g.Begin(1e6, 1, LogSize{}, quota); begin || waitMs != 0 {
+			t.Errorf("%s: an unchanged state is measured again", name)
+		}
+		begin, waitMs := g.Begin(took, 2, LogSize{HeapBytes: c.written}, quota)
+		if begin != (c.pauseMs == 0) || waitMs != c.pauseMs {
+			t.Errorf("%s: the pause is %d ms, want %d", name, waitMs, c.pauseMs)
+		}
+	}
+}

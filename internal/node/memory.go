@@ -1,0 +1,111 @@
+package node
+
+import (
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/host"
+)
+
+// memory is what a node knows of its heap and the size of its data.
+type memory struct {
+	heap  host.Heap
+	gauge host.Gauge // used only if the machine does not count its own bytes
+
+	// Whether each warning has been logged. A size that hovers around its threshold logs it once.
+	loggedQuota, loggedHeap bool
+}
+
+// SetHeap tells the node how much of its memory is in use. Call it periodically.
+func (n *Node) SetHeap(heap host.Heap) {
+	m := n.joined()
+	if m == nil {
+		return
+	}
+	m.memory.with(func(s *memory) { s.heap = heap })
+	m.checkMemory()
+	if heap.Low() {
+		m.applier.wake.ring() // a snapshot may be due, which frees the log
+	}
+}
+
+// AtQuota reports whether the data has reached the setting max_data_bytes, as far as this node has
+// applied the log.
+func (n *Node) AtQuota() bool {
+	m := n.joined()
+	if m == nil {
+		return false
+	}
+	at, _ := m.applied()
+	return at.Settings.AtQuota(at.DataBytes)
+}
+
+// applied returns the applied state with the size of its data, and the heap.
+func (n *member) applied() (at host.State, heap host.Heap) {
+	at = *n.point.Load()
+	n.memory.with(func(s *memory) {
+		at.DataBytes, heap = max(at.DataBytes, s.gauge.Bytes), s.heap
+	})
+	return at, heap
+}
+
+// checkMemory logs new warnings about memory, and tells the loop whether the heap is full.
+func (n *member) checkMemory() {
+	at, heap := n.applied()
+	n.memory.with(func(s *memory) {
+		warn := func(logged *bool, warning string, wellBelow bool) {
+			if warning != "" && !*logged {
+				n.config.Logger.Warn(warning)
+			}
+			*logged = warning != "" || *logged && !wellBelow
+		}
+		quota := at.Settings.MaxDataBytes
+		warn(&s.loggedQuota, at.QuotaWarning(), quota == 0 || at.DataBytes < quota/4*3)
+		warn(&s.loggedHeap, heap.Warning(&at.Settings), heap.Live < heap.Limit/3)
+	})
+	n.space.with(func(s *host.DiskSpace) {
+		at, heap := n.applied() // again, so that the later of two concurrent calls wins
+		if full := heap.Full(&at.Settings); full != n.heapFull {
+			n.heapFull = full
+			n.reportSpace(s)
+		}
+	})
+}
+
+// reportSpace tells the loop for which requests the node has space. A full heap counts as a disk
+// that is low on space. The caller holds n.space.
+func (n *member) reportSpace(disk *host.DiskSpace) {
+	left := disk.Left()
+	if n.heapFull {
+		left = max(left, api.SpaceLow)
+	}
+	n.inbox.put(func(p *host.Events) { p.Space = left })
+}
+
+// measureIfDue measures a state that does not count its own bytes, beside the applier.
+func (a *applier) measureIfDue() {
+	if a.measured == nil {
+		return
+	}
+	n, saving, begin, waitMs := a.node, false, false, uint64(0)
+	a.snapshots.with(func(s *host.Snapshots) { saving = s.Saving() })
+	if _, heap := n.applied(); saving && heap.Tight() {
+		return
+	}
+	settings, _ := a.State.Settings()
+	n.memory.with(func(s *memory) {
+		begin, waitMs = s.gauge.Begin(n.now(), a.State.Point().Op, a.Applied, settings.MaxDataBytes)
+	})
+	if waitMs > 0 {
+		a.remeasure.Reset(time.Duration(waitMs) * time.Millisecond)
+	}
+	if !begin {
+		return
+	}
+	count := a.measured.Measure()
+	n.running.Go(func() {
+		bytes := count(n.ctx.Err)
+		n.memory.with(func(s *memory) { s.gauge.End(n.now(), bytes) })
+		a.wake.ring() // the state may have changed meanwhile
+	})
+}

@@ -1,0 +1,52 @@
+package sim
+
+import (
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+// hasQuota reports whether the cluster has a small max_data_bytes, and its nodes compare their
+// states often. It takes no random number, so the other seeds run as they would without it.
+func (w *world) hasQuota() bool {
+	return w.story == nil && w.Options.application == nil && w.Options.Seed%7 == 6
+}
+
+// firstSettings are the settings that a node proposes if it is the first leader.
+func (h *server) firstSettings() api.Settings {
+	s := h.flags.settings
+	if h.world.hasQuota() {
+		s.MaxDataBytes = 1000 << (h.world.Options.Seed % 4)
+	}
+	return s
+}
+
+// compareMs is how often the nodes compare their states. They must never find a difference.
+func (w *world) compareMs() uint64 {
+	if w.hasQuota() {
+		return 1000
+	}
+	return 0
+}
+
+// sizedStore is the model of the store with a size. The model knows nothing of overheads, so the
+// size comes from a real store that applies the same log and is never restored from a snapshot. A
+// replica that counts differently after a restart refuses other writes than the model does.
+type sizedStore struct {
+	*model.Store
+	counter *store.Store
+}
+
+func (s sizedStore) Apply(ctx *statemachine.Context, command []byte) []byte {
+	s.counter.Apply(new(*ctx), command)
+	return s.Store.Apply(ctx, command)
+}
+
+func (s sizedStore) Expire(ctx *statemachine.Context) {
+	s.counter.Expire(new(*ctx))
+	s.Store.Expire(ctx)
+}
+
+func (s sizedStore) Bytes() uint64             { return s.counter.Bytes() }
+func (s sizedStore) Frees(command []byte) bool { return s.counter.Frees(command) }
