@@ -102,7 +102,7 @@ func (r *release) readSources(patterns ...string) (map[string][]byte, error) {
 			return nil, fmt.Errorf("%s has no file %s", r.root, pattern)
 		}
 		for _, path := range paths {
-			if !shipped.MatchString(path) { // such as an editor's backup
+			if !shipped.MatchString(path) { // such as a test, or an editor's backup
 				continue
 			}
 			var err error
@@ -115,7 +115,7 @@ func (r *release) readSources(patterns ...string) (map[string][]byte, error) {
 }
 
 var (
-	shipped     = regexp.MustCompile(`(^|/)[\w-]+(\.(md|service|toml|ya?ml|json|cfg|conf))?$`)
+	shipped     = regexp.MustCompile(`(^|/)[A-Za-z0-9-]+(\.(md|service|toml|ya?ml|json|cfg|conf))?$`)
 	licenceFile = regexp.MustCompile(`(?i)^(LICEN[CS]E|COPYING|NOTICE|PATENTS)(\.(md|txt))?$`)
 )
 
