@@ -11,9 +11,6 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// ErrOtherService means that restored data was written by another application.
-var ErrOtherService = errors.New("its commands belong to another service")
-
 // Replay applies restored data to a new state, under the old cluster's configurations, because a
 // machine may depend on its members. It then replaces the configuration by the new cluster's, and
 // returns a snapshot of the result, with which the log begins. So consensus never sees an old
@@ -66,7 +63,12 @@ func (a *Applier) load(src storage.Source) error {
 		return err
 	}
 	defer content.Close()
-	return a.State.Restore(content)
+	err = a.State.Restore(content)
+	var damage *storage.DamageError
+	if src.Service == "" && err != nil && !errors.As(err, &damage) {
+		return fmt.Errorf("it may belong to another service: %w", err)
+	}
+	return err
 }
 
 // scan shows the state what it must know of later entries. Data with neither a snapshot nor the
@@ -88,7 +90,7 @@ func (a *Applier) scan(src storage.Source) error {
 		}
 	}
 	if foreign > own {
-		return ErrOtherService
+		return errors.New("its commands belong to another service")
 	}
 	return nil
 }

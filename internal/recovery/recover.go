@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -72,8 +73,8 @@ func Recover(path, cluster string) (Survivor, error) {
 	if err != nil {
 		return Survivor{}, err
 	}
-	if names, err := dir.List(); err == nil && len(names) == 0 {
-		return Survivor{}, storage.ErrNoData // and no lock file is left in it
+	if err := precheck(path, dir, cluster); err != nil {
+		return Survivor{}, err
 	}
 	unlock, err := disk.Lock(path)
 	if err != nil {
@@ -92,7 +93,22 @@ func Recover(path, cluster string) (Survivor, error) {
 	default:
 		_, err = storage.Recover(dir, stopped, archive(path))
 	}
-	return survivor, err
+	return survivor, cmp.Or(err, adoptOwner(path))
+}
+
+// precheck refuses a directory that is in use or has another cluster's identity. Unlike the
+// exclusive lock, it writes nothing.
+func precheck(path string, dir disk.Dir, cluster string) error {
+	unlock, err := disk.LockShared(path)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	id, _ := storage.LoadIdentity(dir) // without one, the log names the cluster
+	if found := cmp.Or(id.Cluster, id.Origin.Cluster); found != "" && found != cluster {
+		return &ClusterError{found}
+	}
+	return nil
 }
 
 // archive is the storage.Archive of the data directory at this path.

@@ -47,8 +47,9 @@ func Restore(path string, src storage.Source) (origin storage.Origin, err error)
 		for _, p := range created {
 			_ = os.Remove(p) // fails for a directory that is not empty
 		}
+		return origin, err
 	}
-	return origin, err
+	return origin, adoptOwner(path)
 }
 
 // missingPaths returns path and the directories above it, as far as they do not exist.

@@ -1,0 +1,28 @@
+package recovery
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// adoptOwner gives the entries of a directory to the directory's owner. An operator runs restore
+// and recover as root, and the node that runs as another user could not read what they wrote.
+func adoptOwner(path string) error {
+	info, err := os.Stat(path)
+	if err != nil || os.Geteuid() != 0 {
+		return err
+	}
+	owner, ok := info.Sys().(*syscall.Stat_t)
+	if !ok || owner.Uid == 0 {
+		return nil
+	}
+	entries, err := os.ReadDir(path)
+	for _, e := range entries {
+		if err == nil && (e.Type().IsRegular() || e.Type() == fs.ModeDir && e.Name() == ArchiveName) {
+			err = os.Lchown(filepath.Join(path, e.Name()), int(owner.Uid), int(owner.Gid))
+		}
+	}
+	return err
+}
