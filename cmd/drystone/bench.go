@@ -60,6 +60,9 @@ If bench runs on the same machine as the nodes, it competes with them for CPU.`,
 				}
 				o.Endpoints = append(o.Endpoints, address)
 			}
+			if err := g.CheckTLS(c.Context(), credentials); err != nil {
+				return err
+			}
 			if scheme == "https" {
 				o.TLS = cmp.Or(credentials.TLS, &tls.Config{})
 			}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"os"
 	"strings"
 
@@ -75,6 +76,21 @@ func (g *Globals) Credentials() (httpclient.Credentials, error) {
 		}
 	}
 	return httpclient.Credentials{Token: g.Token, TLS: g.tlsConfig}, nil
+}
+
+// CheckTLS returns an error with advice if the TLS settings keep the client from the first node. It
+// ignores all other failures. A command that opens its own connections calls it first.
+func (g *Globals) CheckTLS(ctx context.Context, c httpclient.Credentials) error {
+	url := g.Servers()[0]
+	_, err := httpclient.Status(ctx, url, c)
+	if err == nil {
+		return nil
+	}
+	cause := httpclient.FormatError(err)
+	if advice := g.adviseTLS(&client.Error{Detail: cause}); advice != "" {
+		return Errorf("cannot use %s: %s", url, cause).WithNext("%s", advice)
+	}
+	return nil
 }
 
 // adviseTLS returns the advice for an error whose detail shows a failure of TLS, or "".
