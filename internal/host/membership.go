@@ -130,12 +130,12 @@ func (m *Membership) Hello() wire.Hello {
 	h, id := m.config.Hello, &m.self.Identity
 	h.Cluster, h.Node, h.Incarnation, h.Boot = id.Cluster, id.Node, id.Incarnation, id.Boot
 	o := id.Origin
-	h.Origin, h.OriginIndex, h.OriginTerm = o.Cluster, uint64(o.Index), uint64(o.Term)
 	if m.Quarantined() {
 		h.Features |= wire.FeatureRepair
 	} else if m.repair != nil {
-		h.Cluster = m.repair.Cluster // so that no other cluster admits it
+		h.Cluster, o = m.repair.Cluster, m.repair.Origin // so that no other cluster admits it
 	}
+	h.Origin, h.OriginIndex, h.OriginTerm = o.Cluster, uint64(o.Index), uint64(o.Term)
 	return h
 }
 

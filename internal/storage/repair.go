@@ -23,10 +23,11 @@ const (
 // cluster with the emptied directory.
 type Repair struct {
 	Cluster   string   `json:"cluster"`
-	Damaged   string   `json:"damaged"`   // the incarnation that was removed
-	Addresses []string `json:"addresses"` // of the peers to ask to join
-	Attempt   int      `json:"attempt"`   // counts the repairs since the node last voted, from 1
-	Keep      bool     `json:"keep"`      // the disk has room for the damaged files beside a new copy
+	Origin    Origin   `json:"origin,omitzero"` // of that cluster
+	Damaged   string   `json:"damaged"`         // the incarnation that was removed
+	Addresses []string `json:"addresses"`       // of the peers to ask to join
+	Attempt   int      `json:"attempt"`         // counts the repairs since the node last voted, from 1
+	Keep      bool     `json:"keep"`            // the disk has room for the damaged files beside a new copy
 }
 
 // Startup is a directory at the beginning of a node's start.

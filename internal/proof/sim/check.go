@@ -79,6 +79,9 @@ type record struct {
 	damaged     bool          // something was done to its disk: it need not find all that was durable
 	rot         *rot          // bytes of it have changed, and no start has got over that yet
 	short       raft.Position // the last of what it has acknowledged and may miss; zero: nothing
+	quarantined bool          // a start has asked for its replacement
+	discarded   bool          // its removal is committed, and its node has begun to empty it
+	repaired    bool          // it is the successor of a discarded one
 	rolledBack  bool          // it is an older copy of another one
 	removed     int64         // since when it says that it was removed; 0: it does not
 	lastTerm    raft.Term     // in which it was then

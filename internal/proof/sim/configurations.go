@@ -91,6 +91,7 @@ func (c *checker) noted(h *server, e *raft.Entry, leads bool) {
 	if leads {
 		c.caughtUp(h, f, e.Index)
 		c.enoughLeft(h, f, e.Index)
+		c.sparesConnected(h, f)
 		c.world.turn(h)
 	}
 }
@@ -221,9 +222,9 @@ func (c *checker) meant(was, now *configuration, at raft.Index) {
 			c.admitted[e.Incarnation] = c.world.now
 		}
 		held, _ := was.Roster.Holder(e.Node)
-		asked, ever := c.replaces[e.Node]
+		r := c.directories[held.Incarnation]
 		if now.Roster.Vacant(e.Node) && members.IsMember(was.Members, e.Node) &&
-			!was.Roster.Vacant(e.Node) && (!ever || asked < c.admitted[held.Incarnation]) {
+			!was.Roster.Vacant(e.Node) && c.unasked(held) && (r == nil || !r.quarantined) {
 			c.world.fail(directories, "entry %d removes the data directory of n%d, which joined after "+
 				"the replacement was requested", at, e.Node)
 		}

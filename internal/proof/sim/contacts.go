@@ -50,7 +50,8 @@ func (h *server) contact(id raft.NodeID) *contact {
 // hello is how this node presents itself: as it would after a crash.
 func (h *server) hello(to uint64) wire.Hello {
 	hello := h.membership.Hello()
-	if hello.Cluster != h.identity.Cluster || hello.Boot != h.identity.Boot {
+	rejoins := h.identity.Cluster == "" && h.record.repaired // it names the cluster that it asks
+	if hello.Cluster != h.identity.Cluster && !rejoins || hello.Boot != h.identity.Boot {
 		h.world.fail(durableFirst, "n%d announces cluster %q and boot %d, but its disk has %q and %d",
 			h.id, hello.Cluster, hello.Boot, h.identity.Cluster, h.identity.Boot)
 	}

@@ -200,6 +200,7 @@ func (h *server) onDiskOp(op disk.Op) error {
 	if h.dying || !h.up || !op.Kind.Changes() {
 		return nil
 	}
+	h.mayChange(op)
 	h.changes++
 	if h.changes != h.crashAt {
 		return nil

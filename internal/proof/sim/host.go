@@ -59,6 +59,8 @@ type process struct {
 	cluster    map[uint64]string // its --cluster, with the addresses of its start
 	contacts   []*contact
 
+	quarantined bool
+
 	part
 }
 
@@ -112,19 +114,17 @@ func (h *server) start() {
 	if w.plan.mixed {
 		w.trace.line(h, "has flags of its own: %+v", h.flags)
 	}
-	id, err := storage.OpenIdentity(h.mem.Dir(), storage.Identity{
-		Node: uint64(h.id), Engine: w.Options.Engine.Name, Incarnation: w.incarnation(),
-	})
+	opened, err := storage.Start(h.mem.Dir(), h.newIdentity(), h.selfRepairs())
 	if h.failed("open the identity", err) {
 		return
 	}
-	h.identity = id
-	w.check.identity(h)
+	id := opened.Identity
+	h.adopt(id)
 	if id.Removed != "" {
 		h.record.rot = nil // nobody will look at its log again
 		w.trace.line(h, "%s", id.Removed)
 	}
-	h.membership = h.newMembership(id)
+	h.membership = h.newMembership(opened)
 	h.withMembership((*host.Membership).Begin)
 }
 

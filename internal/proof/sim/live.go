@@ -188,7 +188,9 @@ func (w *world) cureAll() {
 
 func (w *world) cure(h *server) {
 	h.stalled, h.slow = 0, 0
-	h.repair()
+	if !h.keepsDamage() {
+		h.repair()
+	}
 	if w.plan.every[faultDiskOp] > 0 {
 		h.crashAt = 0
 	}

@@ -90,6 +90,11 @@ var (
 	markRotNewest      = newMark("newest lost")           // a node did not notice the loss
 	markRotNoticed     = newMark("loss noticed")          // its leader did, and it stopped
 
+	markQuarantined    = newMark("quarantined")     // a damaged node asked to be replaced
+	markSelfRepaired   = newMark("self-repaired")   // and became a voter again
+	markRepairCrash    = newMark("crash in repair") // power was lost while it moved its files
+	markRepairRepeated = newMark("repair repeated") // its request arrived again, much later
+
 	markSessionExpired  = newMark("session expired")
 	markSessionRepeat   = newMark("session repeat")   // the log has a number of a session twice
 	markRestoredSession = newMark("restored session") // it had the reply to a number

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -37,7 +38,7 @@ func (h *server) settle() {
 }
 
 // newMembership is how a process begins that finds this identity in its directory.
-func (h *server) newMembership(id storage.Identity) *host.Membership {
+func (h *server) newMembership(opened storage.Startup) *host.Membership {
 	w := h.world
 	h.cluster = make(map[uint64]string)
 	for _, n := range h.listed {
@@ -52,7 +53,7 @@ func (h *server) newMembership(id storage.Identity) *host.Membership {
 			c.Join = append(c.Join, m.address)
 		}
 	}
-	return host.NewMembership(id, c)
+	return host.Resume(opened, c)
 }
 
 // withMembership runs f on this node's membership, and carries out what follows.
@@ -60,6 +61,7 @@ func (h *server) withMembership(f func(*host.Membership)) {
 	w := h.world
 	f(h.membership)
 	fx := h.membership.Effects()
+	h.noteQuarantine()
 	for _, id := range fx.HangUp {
 		p := h.contact(id)
 		p.in, p.out = nil, nil
@@ -74,13 +76,16 @@ func (h *server) withMembership(f func(*host.Membership)) {
 	}
 	if fx.Ask != nil {
 		h.joins = true
-		w.after(h.local(int64(fx.Ask.AfterMs)*ms), h, func() { h.ask(fx.Ask.Address) })
+		h.askLater(*fx.Ask)
 	}
 	if fx.Leave {
 		w.after(0, h, h.halt)
 	}
 	if fx.Open {
 		h.open()
+	}
+	if fx.Step != nil {
+		h.takeStep(fx.Step)
 	}
 }
 
@@ -125,11 +130,22 @@ func (h *server) halt() {
 
 const joinTimeout = 6 * second // of one who is asked
 
+func (h *server) askLater(q host.Question) {
+	h.world.after(h.local(int64(q.AfterMs)*ms), h, func() {
+		h.ask(q.Address, cmp.Or(int64(q.TimeoutMs)*ms, joinTimeout))
+	})
+}
+
 // ask asks whoever is at an address to let this node into the cluster.
-func (h *server) ask(address string) {
+func (h *server) ask(address string, timeout int64) {
+	if address == "" {
+		h.withMembership(func(m *host.Membership) { m.JoinAnswered("", nil) })
+		return
+	}
 	c := &conn{from: h, hello: h.hello(0)}
 	c.hello.Features |= wire.FeatureJoin
-	h.presents(c, address, h.local(joinTimeout), func(r *wire.HelloReply) {
+	h.repeatRepair(c.hello)
+	h.presents(c, address, h.local(timeout), func(r *wire.HelloReply) {
 		told := func(m *host.Membership) { m.JoinAnswered(address, r) }
 		if r == nil {
 			h.withMembership(told)
@@ -150,7 +166,11 @@ func (h *server) letIn(hello wire.Hello, answer func(wire.HelloReply)) {
 		answer(verdict)
 		return
 	}
-	h.administer(q, uint64((joinTimeout-second)/ms), func(r api.AdminReply) {
+	timeoutMs := uint64((joinTimeout - second) / ms)
+	if q.Op == api.AdminRepair {
+		timeoutMs = host.RepairTimeoutMs
+	}
+	h.administer(q, timeoutMs, func(r api.AdminReply) {
 		answer(h.membership.JoinReply(hello, r))
 	})
 }

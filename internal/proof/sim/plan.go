@@ -71,11 +71,12 @@ type plan struct {
 	saveMean   int64 // one snapshot
 	serverMean int64 // between crash and restart
 
-	every  [faultCount]int64 // mean time between two faults of a class; 0: never
-	churn  int64             // mean time between two wishes of operators; 0: never
-	moment int               // chance that a fault hits a node at a moment that matters to it
-	skew   [hostsMax]int64   // by which a node's clock is faster at first, in thousandths
-	mixed  bool              // each start of a node has flags of its own
+	every      [faultCount]int64 // mean time between two faults of a class; 0: never
+	churn      int64             // mean time between two wishes of operators; 0: never
+	moment     int               // chance that a fault hits a node at a moment that matters to it
+	skew       [hostsMax]int64   // by which a node's clock is faster at first, in thousandths
+	selfRepair bool              // the nodes run with --self-repair
+	mixed      bool              // each start of a node has flags of its own
 
 	raft raft.Config // but ID, Seed and Trace
 	flags

@@ -29,7 +29,8 @@ type rot struct {
 func (w *world) spoil(f fault, h *server,
 	draw func(*server, *disk.Mem) (at []disk.Place, noticed bool)) {
 	r := h.record
-	if r.rot != nil || r.short.Index > 0 || r.rolledBack || h.gone || r.cluster == "" || !w.founded() {
+	if r.rot != nil || r.short.Index > 0 || r.rolledBack || r.discarded || h.gone ||
+		r.cluster == "" || !w.founded() {
 		return
 	}
 	whole := h.mem.Clone()
@@ -209,8 +210,11 @@ func (w *world) seeTo(h *server) {
 // repair undoes the damage of a directory.
 func (h *server) repair() {
 	r := h.record.rot
-	if r == nil {
+	if r == nil || h.record.discarded {
 		return
+	}
+	if h.up && h.core == nil && h.selfRepairs() { // it has read the damage
+		h.crash(lifeKilled)
 	}
 	h.world.reachIf(r.refused, markRotRepaired)
 	h.world.trace.line(h, "its disk is repaired")

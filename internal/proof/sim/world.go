@@ -55,6 +55,7 @@ func newWorld(o Options) *world {
 	chance := random{o.Seed}
 	shape := chance.fork()
 	p := draw(&shape, o.Nodes)
+	p.selfRepair = o.Seed%4 != 0
 	return newPlannedWorld(o, p, chance)
 }
 

@@ -1,0 +1,173 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/members"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/wire"
+)
+
+// safeRepair: a node is quarantined only for damage, and changes no file until its removal is
+// committed. A repair never removes a member that is connected to the leader.
+const safeRepair = "Safe Repair"
+
+// selfRepairs reports whether a start has --self-repair. Three seeds of four do; in the others an
+// operator sees to damage. An older copy of a directory stands in for the true one only briefly,
+// and must not have that replaced.
+func (h *server) selfRepairs() bool {
+	return h.world.plan.selfRepair && !h.record.rolledBack
+}
+
+// newIdentity returns the identity that an empty directory gets.
+func (h *server) newIdentity() storage.Identity {
+	w := h.world
+	return storage.Identity{
+		Node: uint64(h.id), Engine: w.Options.Engine.Name, Incarnation: w.incarnation(),
+	}
+}
+
+// takeStep carries out a step of a start or a repair.
+func (h *server) takeStep(step *host.Step) {
+	w, dir := h.world, h.mem.Dir()
+	switch {
+	case step.Check:
+		found, err := storage.Precheck(dir)
+		if !h.failed("check the directory", err) {
+			h.withMembership(func(m *host.Membership) { m.Checked(found) })
+		}
+	case step.Probe != nil:
+		h.askLater(*step.Probe)
+	case step.Open:
+		opened, err := storage.Start(dir, h.newIdentity(), false)
+		h.onStarted("open the identity", opened, err)
+	case step.Reset != nil:
+		h.onDisk(w.random.spread(w.plan.writeMean), func() { h.reset(*step.Reset) })
+	case step.Finish:
+		w.reach(markSelfRepaired)
+		w.trace.line(h, "has repaired itself")
+		h.onDisk(0, func() { h.failed("end the repair", storage.EndRepair(h.mem.Dir())) })
+	default:
+		h.failed("open the store", step.Stop)
+	}
+}
+
+// reset empties the directory for a repair. Power may be lost at any operation of that.
+func (h *server) reset(r storage.Repair) {
+	w := h.world
+	if !w.check.latest().Dismissed(uint64(h.id), h.identity.Incarnation) {
+		h.fail(safeRepair, "discards its files, although its removal is not committed")
+	}
+	w.trace.line(h, "moves its damaged files aside")
+	h.record.discarded = true
+	if !w.healing && w.random.below(3) == 0 && w.strikes(faultNames[faultDiskOp]) {
+		h.crashAt = h.changes + 1 + uint64(w.random.below(30))
+	}
+	opened, err := storage.BeginRepair(h.mem.Dir(), r, h.newIdentity())
+	w.reachIf(h.dying, markRepairCrash)
+	h.onStarted("begin the repair", opened, err)
+}
+
+func (h *server) onStarted(what string, opened storage.Startup, err error) {
+	if !h.failed(what, err) {
+		h.adopt(opened.Identity)
+		h.withMembership(func(m *host.Membership) { m.Started(opened) })
+	}
+}
+
+// adopt takes the identity that a start has found. After a repair it is a new directory.
+func (h *server) adopt(id storage.Identity) {
+	if r := h.record; r.discarded && r.incarnation != id.Incarnation {
+		h.record, h.disks.copy = &record{node: h.id, repaired: true}, nil
+	}
+	h.identity = id
+	h.world.check.identity(h)
+}
+
+// noteQuarantine checks a node that has just been quarantined.
+func (h *server) noteQuarantine() {
+	w, r := h.world, h.record
+	if h.quarantined || !h.membership.Quarantined() {
+		h.quarantined = h.membership.Quarantined()
+		return
+	}
+	h.quarantined, r.quarantined = true, true
+	w.reach(markQuarantined)
+	w.trace.line(h, "is quarantined: %s", h.membership.Waits())
+	if r.rot == nil && !r.damaged && r.short.Index == 0 &&
+		!w.check.latest().Dismissed(uint64(h.id), r.incarnation) {
+		h.fail(safeRepair, "is quarantined, although its data directory is intact")
+	}
+	if r.rot != nil && !r.rot.foreseen && w.random.below(4) == 0 {
+		r.rot.refused, r.rot.foreseen = true, true
+		w.disturb(w.random.spread(second), func() { // an operator may be faster
+			if h.quarantined && h.record == r && !r.discarded {
+				h.crash(lifeKilled)
+				w.seeTo(h)
+			}
+		})
+	}
+}
+
+// mayChange checks a disk operation of a quarantined node.
+func (h *server) mayChange(op disk.Op) {
+	if h.quarantined && !h.record.discarded && op.Kind != disk.OpDatasync {
+		h.fail(safeRepair, "changes a file while it is quarantined: %v", op)
+	}
+}
+
+// repeatRepair delivers a repair request again, long after it was sent.
+func (h *server) repeatRepair(hello wire.Hello) {
+	w := h.world
+	if hello.Features&wire.FeatureRepair == 0 || w.random.below(2) == 0 {
+		return
+	}
+	w.disturb(w.random.spread(5*second), func() {
+		if peer := pick(&w.random, w.hosts...); peer.up && !peer.paused {
+			w.reach(markRepairRepeated)
+			peer.letIn(hello, func(wire.HelloReply) {})
+		}
+	})
+}
+
+// keepsDamage reports whether a damaged directory is left to self-repair after the last fault. It
+// is if all undamaged nodes together have a majority, and the identity is intact.
+func (h *server) keepsDamage() bool {
+	w, r := h.world, h.record
+	if r.discarded {
+		return true
+	}
+	hitsIdentity := func(p disk.Place) bool { return p.File == "identity" }
+	if !h.selfRepairs() || r.rot == nil || slices.ContainsFunc(r.rot.places, hitsIdentity) {
+		return false
+	}
+	return every(w.inForceAt(w.hosts), func(f *configuration) bool {
+		return w.check.agree(f, func(other *record) bool {
+			return other.rot == nil && slices.ContainsFunc(w.hosts, func(peer *server) bool {
+				return peer.record == other && !peer.quarantined
+			})
+		})
+	})
+}
+
+// unasked reports whether no operator has asked to replace a directory since it was admitted.
+func (c *checker) unasked(held members.Entry) bool {
+	asked, ever := c.replaces[held.Node]
+	return !ever || asked < c.admitted[held.Incarnation]
+}
+
+// sparesConnected checks a configuration that a leader appends: a repair must not remove a member
+// that is connected to it.
+func (c *checker) sparesConnected(h *server, f *configuration) {
+	before := c.inForce(&h.record.handed)
+	for _, id := range before.All() {
+		held, _ := before.Roster.Holder(uint64(id))
+		p := h.contact(id)
+		if f.Roster.Vacant(held.Node) && !before.Roster.Vacant(held.Node) && c.unasked(held) &&
+			p.in != nil && p.out != nil && p.hello.Incarnation == held.Incarnation {
+			h.fail(safeRepair, "replaces n%d for a repair, although it is connected", id)
+		}
+	}
+}
