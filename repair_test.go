@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/drystone-store/drystone"
 )
@@ -24,8 +25,8 @@ func TestLogRepairsItself(t *testing.T) {
 	}
 	c.start(2)
 	var refusal *drystone.Error
-	if _, err := c.at(2).put(t.Context(), put{"key0", "x", -1}); !errors.As(err, &refusal) ||
-		refusal.Code != "quarantined" {
+	_, err := c.at(2).put(within(t, time.Second), put{"key0", "x", -1}) // it retries so long
+	if !errors.As(err, &refusal) || refusal.Code != "quarantined" {
 		t.Errorf("a quarantined node answers %v", err)
 	}
 	c.start(1)

@@ -44,7 +44,8 @@ func TestRepairOnlyAfterCommit(t *testing.T) {
 		}
 	}
 	m.JoinAnswered("two", answerFrom(m, wire.HelloVacant, ""))
-	if r := m.Effects().Step.Reset; r.Damaged != who("a") || !slices.Equal(r.Addresses, []string{"two"}) {
+	r := m.Effects().Step.Reset
+	if r.Damaged != who("a") || !slices.Equal(r.Addresses, []string{"two"}) {
 		t.Errorf("%+v", r)
 	}
 }
@@ -60,7 +61,9 @@ func TestRepairBacksOff(t *testing.T) {
 
 // TestRepairOfTornTail: an invalid last write is damage if the leader has counted it.
 func TestRepairOfTornTail(t *testing.T) {
-	for grant, damaged := range map[string]bool{`{"match":8}`: true, `{"match":7}`: false, `{}`: false} {
+	for grant, damaged := range map[string]bool{
+		`{"match":8}`: true, `{"match":7}`: false, `{}`: false,
+	} {
 		m := checked(2, nil, storage.Finding{Torn: someDamage, Last: 7})
 		m.JoinAnswered(m.Effects().Step.Probe.Address, answerFrom(m, wire.HelloOK, grant))
 		if fx := m.Effects(); m.Quarantined() != damaged || (fx.Step != nil && fx.Step.Open) == damaged {

@@ -186,8 +186,12 @@ func (m *Membership) turnAway(h wire.Hello) wire.HelloReply {
 	s, id := m.startup, &m.self.Identity
 	if h.Cluster == id.Cluster && h.To == id.Node && members.Valid(h.Incarnation, h.Peer) {
 		s.dialled = true
-		s.add(m.config, id.Node, h.Peer)
 		m.contact(h.Node).http = h.HTTP
+		// A new address is asked next, because the ones before it may be out of date.
+		before := len(s.addresses)
+		if s.add(m.config, id.Node, h.Peer); len(s.addresses) > before {
+			s.addresses = slices.Insert(s.addresses[:before], min(s.asked+1, before), h.Peer)
+		}
 	}
 	if s.quarantine != nil {
 		return wire.HelloReply{Code: wire.HelloQuarantined, Detail: "its data directory is damaged"}

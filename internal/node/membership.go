@@ -54,7 +54,7 @@ func (n *Node) carryOut() (fx host.MembershipEffects) {
 
 // enter takes the steps of a start, makes this node's identity durable, and opens the log.
 func (n *Node) enter(fx host.MembershipEffects) (err error) {
-	for fx.Step != nil && fx.Save == nil {
+	for fx.Step != nil {
 		if fx, err = n.takeStep(fx.Step); err != nil {
 			return err
 		}

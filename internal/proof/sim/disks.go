@@ -102,7 +102,8 @@ func (w *world) setBack(h *server) {
 // not would take it for the true one: no node can tell by itself.
 func (h *server) mayGoBack() bool {
 	x := &h.disks
-	if x.copy == nil || x.shelf != nil || h.gone || x.alone || h.record.rot != nil || h.record.discarded {
+	if x.copy == nil || x.shelf != nil || h.gone || x.alone || h.record.rot != nil ||
+		h.record.discarded {
 		return false
 	}
 	return !slices.ContainsFunc(h.world.hosts, func(peer *server) bool {

@@ -142,6 +142,9 @@ func (h *server) ask(address string, timeout int64) {
 		h.withMembership(func(m *host.Membership) { m.JoinAnswered("", nil) })
 		return
 	}
+	if h.world.addresses[address] == nil {
+		timeout = min(timeout, 2*second) // the dial times out
+	}
 	c := &conn{from: h, hello: h.hello(0)}
 	c.hello.Features |= wire.FeatureJoin
 	h.repeatRepair(c.hello)

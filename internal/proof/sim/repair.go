@@ -111,6 +111,14 @@ func (h *server) noteQuarantine() {
 	}
 }
 
+// isRepairing reports whether a member takes no part because of damage, or is about to be let in
+// again.
+func (h *server) isRepairing() bool {
+	f := h.world.check.latest()
+	damaged := h.record.rot != nil && !f.Dismissed(uint64(h.id), h.record.incarnation)
+	return damaged || f.Roster.Vacant(uint64(h.id)) && (h.quarantined || h.record.repaired)
+}
+
 // mayChange checks a disk operation of a quarantined node.
 func (h *server) mayChange(op disk.Op) {
 	if h.quarantined && !h.record.discarded && op.Kind != disk.OpDatasync {

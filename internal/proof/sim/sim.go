@@ -9,8 +9,8 @@
 //
 // The reading order is plan (what a seed draws), world (time and events), host, membership, open,
 // contacts, joining and administer (a node among others), loop, writer and applier (a node without
-// goroutines), clock and flags, network, faults, diskfaults, rot, repair, disks, operators, clients,
-// sessions, keys, waiting, blocking, settle and oracle, truth and what is settled in it,
+// goroutines), clock and flags, network, faults, diskfaults, rot, repair, disks, operators,
+// clients, sessions, keys, waiting, blocking, settle and oracle, truth and what is settled in it,
 // check and configurations, live, trials and slowlink.
 package sim
 
