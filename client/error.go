@@ -47,6 +47,12 @@ var (
 	// ErrNeedsUpgrade means that a node runs an older release of the application, which lacks the
 	// operation or a field of its input. Nothing was changed.
 	ErrNeedsUpgrade = errors.New("not all nodes support this operation yet")
+	// ErrUnauthenticated means that the node requires a token, and Options.Token is empty, unknown to
+	// that node, or revoked. The client does not retry. Nothing was changed.
+	ErrUnauthenticated = errors.New("missing or unknown token")
+	// ErrForbidden means that the token's role, prefix or name does not allow the request. The client
+	// does not retry. Nothing was changed.
+	ErrForbidden = errors.New("the token does not allow the request")
 	// ErrPanicked means that an application's operation panicked. The nodes log the details. Nothing
 	// was changed.
 	ErrPanicked = errors.New("the operation panicked")
@@ -203,6 +209,10 @@ func (e *Error) Is(target error) bool {
 		return e.Code == codeNoLeader
 	case ErrNeedsUpgrade:
 		return e.Code == codeNeedsUpgrade
+	case ErrUnauthenticated:
+		return e.Code == "unauthenticated"
+	case ErrForbidden:
+		return e.Code == "forbidden"
 	case ErrPanicked:
 		return e.Code == "panicked"
 	}

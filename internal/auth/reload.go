@@ -137,14 +137,21 @@ func ReadFile(path string) (content []byte, err error) {
 	}()
 	// A pipe would block, or be empty at the first reload.
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, errors.New("it is not a regular file")
+		return nil, errNotRegular
 	}
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	if content, err = io.ReadAll(io.LimitReader(f, maxFileBytes+1)); len(content) > maxFileBytes {
+	return readLimited(f)
+}
+
+var errNotRegular = errors.New("it is not a regular file")
+
+func readLimited(f *os.File) ([]byte, error) {
+	content, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	if len(content) > maxFileBytes {
 		return nil, fmt.Errorf("it is larger than %d MiB", maxFileBytes>>20)
 	}
 	return content, err

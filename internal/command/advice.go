@@ -9,6 +9,8 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/dev"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -84,6 +86,13 @@ func (o *clusterView) advise(command string, dev bool) string {
 func (o *clusterView) unreachableError(explicit bool) error {
 	var causes []string
 	for _, n := range o.Nodes {
+		if n.Error == httpclient.ErrUnauthenticated.Error() {
+			e := gateway.NewError(gateway.CodeUnauthenticated, "")
+			return &client.Error{
+				Code: string(e.Code), Title: e.Title, Status: e.Status, Detail: n.HTTP + ": " + n.Error + ".",
+				Outcome: client.OutcomeNotApplied, RetrySafe: true,
+			}
+		}
 		causes = append(causes, fmt.Sprintf("%s (%s)", n.HTTP, n.Error))
 	}
 	e := &client.Error{

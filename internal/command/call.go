@@ -115,6 +115,8 @@ func (g *Globals) callFailure(err error) error {
 		if e.Replayed {
 			f.Next = replayNotice(e)
 		}
+	case g.adviseToken(e) != "":
+		f.Next = g.adviseToken(e)
 	case e.Code == "bad_name": // the server's advice on percent-encoding does not apply here
 		f.Next = "A name must be 1 to 512 bytes of valid UTF-8."
 	case e.Code == "bad_json":

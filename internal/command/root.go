@@ -173,7 +173,7 @@ Exit status:
 	group("change", newBackupCommand(g), newRestoreCommand(g))
 	group("change", newRecoverCommand(g))
 	group("look", newStatusCommand(g), newInspectCommand(g), newExplainCommand(g))
-	group("change", newCertCommand(g))
+	group("change", newCertCommand(g), newTokenCommand(g))
 	root.AddCommand(newVersionCommand(g), newManualCommand(g))
 	if a.Commands != nil {
 		root.AddCommand(a.Commands(g)...)

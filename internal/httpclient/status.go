@@ -15,6 +15,9 @@ import (
 // StatusTimeout is how long Status waits for a node.
 const StatusTimeout = 2 * time.Second
 
+// ErrUnauthenticated means that a node has answered 401.
+var ErrUnauthenticated = errors.New("the token is missing, or is not in the node's tokens file")
+
 // Status returns the status of the node at a base URL. It makes one attempt.
 func Status(ctx context.Context, url string, c Credentials) (*api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
@@ -24,6 +27,9 @@ func Status(ctx context.Context, url string, c Credentials) (*api.Status, error)
 		return nil, err
 	}
 	defer reply.Body.Close()
+	if reply.StatusCode == http.StatusUnauthorized {
+		return nil, ErrUnauthenticated
+	}
 	if reply.StatusCode != http.StatusOK {
 		var problem struct{ Code string }
 		_ = json.NewDecoder(io.LimitReader(reply.Body, 1<<20)).Decode(&problem) // it may be a proxy's

@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"net/url"
 
 	"github.com/drystone-store/drystone/internal/api"
 )
@@ -55,5 +56,9 @@ func showStatus(x *Exchange) {
 	}
 	h := x.w.Header()
 	h["Drystone-Index"], h["Drystone-Term"] = headerNumber(s.Applied), headerNumber(s.Term)
+	if p := x.Call.Principal(); p.Name != "" { // the page shows what they allow
+		h.Set("Drystone-Role", p.Role.String())
+		h.Set("Drystone-Prefix", url.PathEscape(p.Prefix))
+	}
 	x.sendJSON(s)
 }

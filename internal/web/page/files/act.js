@@ -2,6 +2,7 @@
 // the same.
 import { html } from "./html.js";
 import { url } from "./live.js";
+import { hasToken } from "./token.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {{method:string, path:string, body?:any, headers?:Object<string,string>}} Call */
@@ -23,6 +24,7 @@ const quoted = (text) => `'${text.replace(/('|\\(?![\w"]))|[\p{Cc}\p{Bidi_Contro
 export function curl({ method, path, body, headers = {} }) {
   const words = ["curl"];
   if (body === undefined ? method !== "GET" : method !== "POST") words.push("-X", method);
+  if (hasToken()) words.push("-H", '"Authorization: Bearer $DRYSTONE_TOKEN"');
   for (const [name, value] of Object.entries(headers)) words.push("-H", quoted(`${name}: ${value}`));
   if (typeof body === "string") {
     // With -d, curl would send the file that a value such as @notes names.

@@ -1,6 +1,7 @@
 // The client's corner: send a request, send it twice, and see what became of both.
 import { curl, Line } from "./act.js";
 import { html } from "./html.js";
+import { Live } from "./live.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./act.js").Call} Call */
@@ -8,6 +9,9 @@ import { html } from "./html.js";
 
 /** @param {App} app @returns {{keyed:boolean, sent:Sent[], number:number, operations:any[]|null, last:Call|null}} */
 const memory = (app) => (app.memory.corner ||= { keyed: true, sent: [], number: 0, operations: null, last: null });
+
+/** The prefix of the names that the token may use. @param {App} app */
+const prefixOf = (app) => (app.source instanceof Live ? app.source.prefix : "");
 
 const newKey = () => `page-${Array.from(crypto.getRandomValues(new Uint8Array(5)), (b) => b.toString(36)).join("")}`;
 
@@ -40,7 +44,8 @@ export function request(app) {
   const n = memory(app).number + 1;
   app.present();
   if (app.source.data) {
-    return send(app, { method: "POST", path: "v1/stacks/page/push", body: String(n), headers: { "Idempotency-Key": newKey() } }, `push ${n} onto page`);
+    const stack = `${prefixOf(app)}page`;
+    return send(app, { method: "POST", path: `v1/stacks/${encodeURIComponent(stack)}/push`, body: String(n), headers: { "Idempotency-Key": newKey() } }, `push ${n} onto ${stack}`);
   }
   return send(app, { method: "POST", path: "v1/sessions" }, "open a session");
 }
@@ -72,11 +77,11 @@ export function Corner({ app }) {
   return html`
     <p>Send a request to the cluster. <strong>Double-click</strong> a button to send it twice.</p>
     ${app.source.data ? html`<div class="form">
-      <label>Stack<input id="stack" defaultValue="jobs" maxlength="512" /></label>
+      <label>Stack<input id="stack" defaultValue=${`${prefixOf(app)}jobs`} maxlength="512" /></label>
       <label>Value<input id="value" defaultValue="hello" /></label>
       <span class="buttons"><button type="button" class="strong" onClick=${stack("push")}>Push</button>
         <button type="button" onClick=${stack("pop")}>Pop</button></span>
-      <label>Key<input id="key" defaultValue="color" maxlength="512" /></label>
+      <label>Key<input id="key" defaultValue=${`${prefixOf(app)}color`} maxlength="512" /></label>
       <label>Value<input id="content" defaultValue="red" /></label>
       <span class="buttons"><button type="button" onClick=${put}>Put</button></span>
     </div>` : html`<${Operations} app=${app} />`}
@@ -117,7 +122,7 @@ function Operations({ app }) {
     app.source.call("GET", "openapi.json").then((r) => {
       m.operations = Object.entries(r.body?.paths || {}).flatMap(([path, methods]) =>
         Object.entries(methods).filter(([method, o]) => o?.operationId && !o.tags && (method === "post" || !methods.post))
-          .map(([method, o]) => ({ path: path.slice(1), method: method.toUpperCase(), name: o.operationId })));
+          .map(([method, o]) => ({ path: path.slice(1), method: method.toUpperCase(), name: o.operationId, role: o.security?.[0]?.token?.[0] })));
       app.draw();
     });
   }
@@ -131,6 +136,8 @@ function Operations({ app }) {
     }
     clicked(app, e, { method: o.method, path: o.path, body }, `${o.name} ${text}`);
   };
+  const { source } = app;
+  const allowed = m.operations.filter((o) => !(source instanceof Live) || (source.may(o.role) && o.path.startsWith(`v1/${source.prefix}`)));
   return html`<div class="form one"><label>Argument (JSON)<input id="argument" placeholder="5" /></label>
-    <span class="buttons">${m.operations.map((o) => html`<button type="button" onClick=${go(o)}>${o.name}</button>`)}</span></div>`;
+    <span class="buttons">${allowed.map((o) => html`<button type="button" onClick=${go(o)}>${o.name}</button>`)}</span></div>`;
 }

@@ -49,7 +49,7 @@ function NodeFields({ app, n }) {
     ["log", s.last ? `${s.first} to ${s.last}` : "empty"], ["on disk", s.durable], ["snapshot", snapshot || "none"],
     ["timer", t && s.role !== "leader" ? `${Math.round(n.timer * t.timeout_ms)} of ${Math.round(t.timeout_ms)} ms` : ""],
     ["votes", s.votes ? Object.entries(s.votes).map(([id, v]) => `n${id} ${v ? "yes" : "no"}`).join(", ") : ""],
-  ].filter(([, value]) => value !== "" && value !== undefined);
+  ].slice(0, s.polled ? 2 : undefined).filter(([, value]) => value !== "" && value !== undefined);
   return html`<h2><i class=${`stone ${hue(s.term)}`}></i>${name(n.id)} <small>${doing(n, app.scene)}</small></h2>
     ${s.health && s.health !== "ok" && html`<p class="why">${s.reason || s.health}</p>`}
     <dl>${rows.map(([k, v]) => html`<dt>${k}</dt><dd>${v}</dd>`)}</dl>

@@ -26,6 +26,7 @@
  * @property {string} kind
  * @property {boolean} [up]
  * @property {boolean} [paused]
+ * @property {boolean} [polled] the page made it from a status, so it has only role, term and members
  * @property {string} [role]
  * @property {number} [term]
  * @property {number} [vote]

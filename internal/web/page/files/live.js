@@ -2,7 +2,10 @@
 import { Check } from "./check.js";
 import { Recording } from "./recording.js";
 import { faultsAt } from "./scene.js";
+import { follow } from "./sse.js";
+import { eventsOf } from "./status.js";
 import { connect } from "./stream.js";
+import { authorization, includes } from "./token.js";
 
 /**
  * The answer to a call.
@@ -28,6 +31,7 @@ import { connect } from "./stream.js";
 
 const delayMs = 60; // nearly all events are here by then; a message that is late begins a little way on
 const skewMs = 300; // between clocks of machines: less is left as it is
+const pollMs = 1000; // between requests for the status, without a stream of events
 const pastMs = 60_000; // what is shown of the time before the page was opened
 
 /**
@@ -49,7 +53,7 @@ export async function call(method, path, body, headers = {}) {
   try {
     const r = await fetch(url(path), {
       method, body: json ? JSON.stringify(body) : body, cache: "no-store",
-      headers: { ...(json ? { "Content-Type": "application/json" } : {}), ...headers },
+      headers: { ...(json ? { "Content-Type": "application/json" } : {}), ...authorization(), ...headers },
     });
     const text = await r.text();
     const ms = performance.now() - began;
@@ -57,6 +61,15 @@ export async function call(method, path, body, headers = {}) {
   } catch {
     const detail = "The node that serves this page does not respond.";
     return { status: 0, headers: null, ms: performance.now() - began, body: { detail } };
+  }
+}
+
+/** Decodes a percent-encoded string, unless its bytes are not UTF-8. @param {string} text */
+function unescaped(text) {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
   }
 }
 
@@ -109,10 +122,14 @@ export class Live {
     this.status = null;
     this.changed = changed;
     this.check = new Check(call, changed);
-    this.stream = connect();
+    this.role = "admin"; // of the token; a node without tokens allows everything
+    this.prefix = ""; // of the names that the token may use
+    this.locked = false; // the node has answered 401
+    this.polling = false; // the role may not read events, so the status is polled
+    this.closed = false;
+    this.stream = connect(authorization());
     this.stream.onmessage = ({ data }) => (Array.isArray(data) ? data.forEach((e) => this.take(e)) : this.turned(data));
-    /** @type {EventSource|null} */
-    this.past = null;
+    this.stopPast = () => {};
     this.recalls = setInterval(() => this.recall(), 2000);
     this.ask();
   }
@@ -124,8 +141,41 @@ export class Live {
     ]);
     this.faults = faults.status === 200;
     this.data = stacks.status !== 404;
-    if (status.status === 200) this.status = status.body;
+    this.learn(status);
+    if (!this.polling && !this.may("admin")) {
+      this.polling = true;
+      this.stopStreams();
+      this.poll();
+    }
+  }
+
+  /** Reports whether the token has a role, or a higher one. @param {string} role */
+  may(role) {
+    return includes(this.role, role);
+  }
+
+  /** Takes the status, and the token's role and prefix, from the reply of v1/status. @param {Reply} r */
+  learn(r) {
+    if (r.status === 401) {
+      this.locked = true;
+      this.close();
+    } else if (r.status === 200) {
+      this.status = r.body;
+      this.role = r.headers?.get("Drystone-Role") || "admin";
+      this.prefix = unescaped(r.headers?.get("Drystone-Prefix") || "");
+    }
     this.changed();
+  }
+
+  /** Records the status as events, until the source is closed. */
+  async poll() {
+    while (!this.closed) {
+      const r = await call("GET", "v1/status");
+      this.learn(r);
+      this.trouble = r.status === 200 ? "" : r.body?.detail || `The node answers with status ${r.status}.`;
+      if (r.status === 200) for (const e of eventsOf(r.body, Date.now())) this.record(e);
+      await new Promise((done) => setTimeout(done, pollMs));
+    }
   }
 
   /** Learns of faults that began before this page listened, or of which nobody told. */
@@ -149,7 +199,8 @@ export class Live {
       return;
     }
     const r = await call("GET", refused ? "v1/events?local=?" : "livez");
-    if (r.status === 0) this.trouble = "The node that serves this page does not respond. The page reconnects when that node is back.";
+    if (r.status === 401 || r.body?.code === "forbidden") this.ask();
+    else if (r.status === 0) this.trouble = "The node that serves this page does not respond. The page reconnects when that node is back.";
     else if (refused) this.trouble = r.body?.detail || "This node does not provide an event stream.";
   }
 
@@ -158,12 +209,17 @@ export class Live {
     const e = JSON.parse(data);
     if (typeof e.at !== "number" || !e.kind) return;
     this.trouble = "";
+    if (this.recording.events.length === 0) this.remember(e.at);
+    this.record(e);
+  }
+
+  /** @param {import("./events.js").Event} e */
+  record(e) {
     if (e.node) {
       let clock = this.clocks.get(e.node);
       if (!clock) this.clocks.set(e.node, (clock = this.clocks.size ? new Clock() : this.main));
       clock.heard(e.at);
     }
-    if (this.recording.events.length === 0) this.remember(e.at);
     this.recording.add(this.timed(e));
   }
 
@@ -183,22 +239,26 @@ export class Live {
     /** @type {import("./events.js").Event[]} */
     const past = [];
     const present = new Set();
-    const stream = new EventSource(url(`v1/events?past_ms=${pastMs}`));
-    this.past = stream;
+    let ended = false;
     const end = () => {
-      if (stream.readyState === EventSource.CLOSED) return;
-      stream.close();
+      if (ended) return;
+      this.stopPast();
       const whole = new Recording("live");
       for (const e of past.concat(this.recording.events).sort((a, b) => a.at - b.at)) whole.add(e);
       this.recording = whole;
     };
-    stream.onmessage = (m) => {
-      const e = JSON.parse(m.data);
+    const event = (/** @type {string} */ data) => {
+      const e = JSON.parse(data);
+      if (typeof e.at !== "number") return; // a gap
       e.at = this.timed(e).at;
       if (e.at < until) past.push(e);
       else if (present.add(e.node).size >= this.recording.states.size) end();
     };
-    stream.onerror = end;
+    const stop = follow(url(`v1/events?past_ms=${pastMs}`), authorization(), { event, ended: end });
+    this.stopPast = () => {
+      ended = true;
+      stop();
+    };
     setTimeout(end, 20_000);
   }
 
@@ -207,10 +267,15 @@ export class Live {
   }
 
   close() {
+    this.closed = true;
     this.check.stop();
+    this.stopStreams();
+  }
+
+  stopStreams() {
     this.stream.onmessage = null;
     this.stream.postMessage("it is enough");
-    this.past?.close();
+    this.stopPast();
     clearInterval(this.recalls);
   }
 }

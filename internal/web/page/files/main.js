@@ -7,12 +7,14 @@ import { Help } from "./help.js";
 import { html } from "./html.js";
 import { onKey } from "./keys.js";
 import { File, Live } from "./live.js";
+import { Login } from "./login.js";
 import { Logs } from "./logs.js";
 import { modelOf, Modelled } from "./modelcalls.js";
 import { Player } from "./player.js";
 import { layout, Ring } from "./ring.js";
 import { ratesAt, sceneAt } from "./scene.js";
 import { Side } from "./side.js";
+import { Members } from "./status.js";
 import { Time } from "./time.js";
 import { Top } from "./top.js";
 import { render } from "./vendor/preact.js";
@@ -211,10 +213,11 @@ export class App {
     this.rate.push(...this.scene.faults.filter((e) => !e.fault).map((e) => e.text || ""));
     const columns = Math.max(6, Math.min(24, Math.floor((element("logs").clientWidth - 150) / 34)));
     render(html`<${Top} app=${this} />`, element("top"));
-    render(html`<${Logs} scene=${this.scene} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)} />`, element("logs"));
+    if (source instanceof Live && source.polling) render(html`<${Members} status=${source.status} />`, element("logs"));
+    else render(html`<${Logs} scene=${this.scene} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)} />`, element("logs"));
     render(html`<${Details} app=${this} /><${Side} app=${this} />`, element("side"));
     render(html`<${Time} app=${this} />`, element("time"));
-    render(html`<${Help} app=${this} />${this.told && html`<p id="told" role="status">${this.told}</p>`}`, element("over"));
+    render(html`<${Help} app=${this} /><${Login} app=${this} />${this.told && html`<p id="told" role="status">${this.told}</p>`}`, element("over"));
   }
 }
 

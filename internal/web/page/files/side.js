@@ -7,21 +7,29 @@ import { html } from "./html.js";
 import { Lessons } from "./lessons.js";
 import { Live } from "./live.js";
 import { Numbers } from "./numbers.js";
+import { Status } from "./status.js";
 
 /** @typedef {import("./main.js").App} App */
 
 /** @type {[string, string, any][]} */
 export const tabs = [
-  ["try", "Try it", Corner], ["data", "Data", Data], ["lessons", "Lessons", Lessons],
+  ["try", "Try it", Corner], ["data", "Data", Data], ["status", "Status", Status], ["lessons", "Lessons", Lessons],
   ["faults", "Faults", Disturb], ["numbers", "Numbers", Numbers],
 ];
 
 /** @param {{app:App}} p */
 export function Side({ app }) {
   const { kind, data } = app.source;
-  const check = app.source instanceof Live && data ? app.source.check : null;
-  const shown = tabs.filter(([id]) => (id !== "data" || data) && (id !== "try" || kind !== "file"));
-  const [id, , Panel] = shown.find(([key]) => key === app.tab) || shown[shown.length - 1];
+  const live = app.source instanceof Live ? app.source : null;
+  const may = (/** @type {string} */ role) => !live || live.may(role);
+  const check = live && data && !live.prefix ? live.check : null;
+  /** @type {Object<string,boolean|undefined>} */
+  const hidden = {
+    try: kind === "file" || !may(data ? "write" : "read"), data: !data || !may("read"), status: !live?.polling,
+    faults: live?.polling, numbers: live?.polling,
+  };
+  const shown = tabs.filter(([id]) => !hidden[id]);
+  const [id, , Panel] = shown.find(([key]) => key === app.tab) || shown[live?.polling ? 0 : shown.length - 1];
   const move = (/** @type {KeyboardEvent} */ e) => {
     const step = { ArrowRight: 1, ArrowLeft: -1 }[e.key];
     if (!step) return;

@@ -1,6 +1,8 @@
 // One stream of events for all tabs that show the same node: a browser opens six connections to a
 // host, and a stream keeps one of them. This file runs in a SharedWorker, which lives as long as one of
-// the tabs, and in the page itself if the browser has none.
+// the tabs, and in the page itself if the browser has none. A tab with a token has its own stream, so
+// that the token does not leave the tab.
+import { follow } from "./sse.js";
 
 /**
  * What a tab is told: events, each as text; or how the stream is.
@@ -9,8 +11,9 @@
 
 /** @type {Set<MessagePort>} */
 const tabs = new Set();
-/** @type {EventSource|null} */
-let stream = null;
+/** Ends the stream; null while there is none. @type {(()=>void)|null} */
+let stop = null;
+let open = false;
 
 /** @param {Told} told */
 const tell = (told) => tabs.forEach((tab) => tab.postMessage(told));
@@ -28,40 +31,48 @@ function gather(event) {
   }, gatherMs);
 }
 
-/** A browser connects again by itself, and asks for what it missed, unless the node has refused. */
-function listen() {
-  const own = (stream = new EventSource(new URL("../v1/events", import.meta.url)));
-  own.onmessage = (m) => gather(m.data);
-  own.onopen = () => tell({ open: true, refused: false });
-  own.onerror = () => {
-    const refused = own.readyState === EventSource.CLOSED;
-    tell({ open: false, refused });
-    if (refused) setTimeout(() => { if (stream === own) listen(); }, 3000);
-  };
+/** @param {Object<string,string>} headers */
+function listen(headers) {
+  stop = follow(new URL("../v1/events", import.meta.url), headers, {
+    event: gather,
+    opened: () => tell({ open: (open = true), refused: false }),
+    ended: (refused) => tell({ open: (open = false), refused }),
+  });
 }
 
-/** Tells a tab of all events, until it says anything. What a tab is told that was closed is lost. @param {MessagePort} tab */
-function serve(tab) {
+/** Stops sending events to a tab, and ends the stream after the last one. @param {MessagePort} tab */
+function leave(tab) {
+  tabs.delete(tab);
+  if (tabs.size) return;
+  stop?.();
+  [stop, open, gathered] = [null, false, []];
+}
+
+/**
+ * Sends all events to a tab, until it posts any message. Events for a tab that was closed are lost.
+ * @type {(tab:MessagePort, headers:Object<string,string>)=>void}
+ */
+function serve(tab, headers) {
   tabs.add(tab);
-  tab.onmessage = () => {
-    tabs.delete(tab);
-    if (tabs.size) return;
-    stream?.close();
-    stream = null;
-  };
-  if (!stream) listen();
-  else if (stream.readyState === EventSource.OPEN) tab.postMessage({ open: true, refused: false });
+  tab.onmessage = () => leave(tab);
+  if (!stop) listen(headers);
+  else if (open) tab.postMessage({ open, refused: false });
 }
 
-/** Returns where the events come. @returns {MessagePort} */
-export function connect() {
+/**
+ * Returns the port at which the events arrive.
+ * @param {Object<string,string>} headers those that carry the token
+ * @returns {MessagePort}
+ */
+export function connect(headers) {
   try {
-    return new SharedWorker(import.meta.url, { type: "module" }).port;
+    if (!headers.Authorization) return new SharedWorker(import.meta.url, { type: "module" }).port;
   } catch { // the browser has none, or forbids it
-    const { port1, port2 } = new MessageChannel();
-    serve(port1);
-    return port2;
   }
+  const { port1, port2 } = new MessageChannel();
+  tabs.forEach(leave); // this tab's former stream may have another token
+  serve(port1, headers);
+  return port2;
 }
 
-/** @type {any} */ (globalThis).onconnect = (/** @type {MessageEvent} */ e) => serve(e.ports[0]);
+/** @type {any} */ (globalThis).onconnect = (/** @type {MessageEvent} */ e) => serve(e.ports[0], {});

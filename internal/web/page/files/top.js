@@ -2,6 +2,8 @@
 import { html } from "./html.js";
 import { repaint } from "./flights.js";
 import { Live } from "./live.js";
+import { useToken } from "./login.js";
+import { hasToken } from "./token.js";
 import { verdict } from "./verdict.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -15,7 +17,8 @@ export function Top({ app }) {
   const blind = { tone: /** @type {const} */ ("bad"), head: "Disconnected from the cluster", rest: source.trouble };
   const check = source instanceof Live ? source.check : null;
   const wrong = { tone: /** @type {const} */ ("bad"), head: "Not linearizable", rest: "“Try it” lists the operations that contradict each other." };
-  const v = source.trouble ? blind : check?.wrong.length ? wrong : verdict(app.scene);
+  const locked = source instanceof Live && source.locked && { tone: /** @type {const} */ ("wait"), head: "A token is required", rest: "" };
+  const v = locked ? locked : source.trouble ? blind : check?.wrong.length ? wrong : verdict(app.scene);
   const choose = () => {
     const input = Object.assign(document.createElement("input"), { type: "file", accept: ".gz,.jsonl,.json,.txt" });
     input.onchange = () => input.files?.length && app.open(input.files[0]);
@@ -28,6 +31,8 @@ export function Top({ app }) {
     <div class="source">
       <span class=${`what ${source.kind}`}>${sources[source.kind]}</span>
       ${source.kind !== "live" && html`<button type="button" onClick=${() => app.live()}>Back to the cluster</button>`}
+      ${source instanceof Live && hasToken() && !locked && html`<button type="button" onClick=${() => useToken(app, "")}
+        title=${`The token has the role ${source.role}${source.prefix && ` and the prefix ${source.prefix}`}`}>Forget token</button>`}
       <button type="button" onClick=${choose} title="Open a recording, or a trace of the simulator">Open</button>
       <button type="button" onClick=${() => app.save()} title="Save the recorded events to a file">Save</button>
       <button type="button" class="plain" onClick=${theme} aria-label="Toggle dark mode" title="Toggle dark mode">◐</button>

@@ -1,0 +1,80 @@
+package browser
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/drystone-store/drystone/internal/auth"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/proof/proc"
+)
+
+// The page asks for a token, shows what its role allows, and keeps it for its own tab.
+func TestToken(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "tokens")
+	save := func(grants ...auth.Grant) {
+		lines := ""
+		for _, g := range grants {
+			lines += g.Line("secret-" + g.Name)
+		}
+		if err := os.WriteFile(path, []byte(lines), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	save(auth.Grant{Name: "prom", Role: operation.Monitor},
+		auth.Grant{Name: "root", Role: operation.Admin}, auth.Grant{Name: "look", Role: operation.Reader},
+		auth.Grant{Name: "shop", Role: operation.Writer, Prefix: "shop/"})
+	url := proc.Start(t, proc.Options{Flags: []string{"--tokens", path}}).Node(1).URL() + "/"
+	p := open(t, url, 1280, 800)
+	login := func(name string) {
+		p.wait("dialog", `document.querySelector("#login")?.open`)
+		p.do(chromedp.SendKeys(chromedp.CSS("#login input"), "secret-"+name))
+		p.press("#login", "Connect")
+	}
+	shows := func(tabs string) {
+		p.says("All 3 nodes respond")
+		p.wait("tabs "+tabs, fmt.Sprintf(
+			`[...document.querySelectorAll("[role=tab]")].map((b) => b.innerText).join() === %q`, tabs))
+	}
+	login("wrong")
+	p.says("This node does not accept that token")
+	p.picture("token.png", "")
+
+	login("prom")
+	shows("Status,Lessons")
+	p.says("commit index")
+	p.picture("token-metrics.png", "")
+	p.press(".source", "Forget token")
+
+	login("shop")
+	shows("Try it,Data,Status,Lessons")
+	p.press("#panel", "Push")
+	p.says("stack size 1")
+	p.says("Bearer $DRYSTONE_TOKEN")
+	p.press(".source", "Forget token")
+
+	login("look")
+	shows("Data,Status,Lessons")
+	p.says("shop/jobs")
+	p.press(".source", "Forget token")
+
+	login("root")
+	shows("Try it,Data,Lessons,Faults,Numbers")
+	p.do(chromedp.Reload())
+	p.wait("messages", "window.drystone?.recording.flights.length > 0")
+	if value[bool](p, `/secret-/.test([document.body.innerHTML, location, document.cookie,
+		JSON.stringify(localStorage), performance.getEntries().map((e) => e.name)].join())`) {
+		t.Error("the token is in the page, a URL, a cookie or the local storage")
+	}
+	other := openIn(t, p.ctx, url, 1280, 800)
+	other.says("This cluster requires a token")
+	other.close()
+
+	save()
+	p.says("It may be mistyped or revoked")
+}

@@ -1,0 +1,105 @@
+package command
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/auth"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+func newTokenCommand(g *Globals) *cobra.Command {
+	var role, prefix, path string
+	add := &cobra.Command{
+		Use:   "add NAME --role ROLE --tokens FILE",
+		Short: "Create a token, and add its hash to a tokens file",
+		Long: `Create a token, append a line with its hash to a tokens file, and print the token.
+The token is stored nowhere. Each role includes those before it:
+
+  metrics  metrics, status, members and settings
+  read     reads, lists and watches
+  write    all writes, sessions, and the outcomes of requests
+  admin    changes of members and settings, backups, events and faults
+
+Tokens are not replicated: copy the file to every node. A running node uses it
+within seconds. To revoke a token, delete its line. To rotate a token, add one
+with the same NAME, move the clients to it, and delete the old line.`,
+		Example: "  drystone token add shop --role write --prefix shop/ --tokens certs/tokens > shop.token",
+		Args:    ExactArgs("NAME"),
+		RunE: func(c *cobra.Command, args []string) error {
+			grant := auth.Grant{Name: args[0], Role: auth.RoleNamed(role), Prefix: prefix}
+			path = cmp.Or(path, os.Getenv(g.app.env("tokens")))
+			switch err := grant.Validate(); {
+			case role == "":
+				return Usagef("missing --role: must be metrics, read, write or admin")
+			case err != nil:
+				return Usagef("%v", err)
+			case path == "":
+				return Usagef("missing --tokens FILE: the tokens file that the nodes use")
+			case prefix == "" && c.Flags().Changed("prefix"): // probably an unset shell variable
+				return Usagef("--prefix is empty, which would allow every name: give a prefix, or omit " +
+					"the flag")
+			case len(prefix) > gateway.MaxNameBytes || !utf8.ValidString(prefix):
+				return Usagef("invalid --prefix: must be at most %d bytes of UTF-8, like a name",
+					gateway.MaxNameBytes)
+			}
+			return g.addToken(c, path, grant)
+		},
+	}
+	f := add.Flags()
+	f.StringVar(&role, "role", "", "what the token may do: metrics, read, write or admin")
+	f.StringVar(&prefix, "prefix", "", "allow only names that start with this prefix; not for admin")
+	f.StringVar(&path, "tokens", "", "tokens file; it is created if it does not exist")
+	c := Parent(&cobra.Command{Use: "token", Short: "Create the tokens that clients authenticate with"})
+	c.AddCommand(add)
+	return c
+}
+
+func (g *Globals) addToken(c *cobra.Command, path string, grant auth.Grant) error {
+	signal.Ignore(syscall.SIGPIPE) // so that the line is removed if the token cannot be printed
+	var printErr error
+	err := auth.AddToken(path, grant, func(token string) error {
+		if g.JSON {
+			printErr = PrintJSON(c.OutOrStdout(), map[string]string{
+				"name": grant.Name, "role": grant.Role.String(), "prefix": grant.Prefix, "token": token,
+			})
+		} else {
+			_, printErr = fmt.Fprintln(c.OutOrStdout(), token)
+		}
+		return printErr
+	})
+	switch {
+	case printErr != nil:
+		return Errorf("cannot print the token: %s", words.File(err)).WithNext("No token was added.")
+	case err != nil:
+		return Errorf("cannot add to the tokens file %s: %s", path, words.File(err)).
+			WithNext("No token was added.")
+	case !g.JSON:
+		c.PrintErrf("Added the token %s, which is not shown again. Copy %s to every node.\n",
+			grant.Name, words.ShellPath(path))
+	}
+	return nil
+}
+
+// adviseToken returns the advice for a request that was refused with 401 or 403 because of its
+// token, and "" for any other error.
+func (g *Globals) adviseToken(e *client.Error) string {
+	where := "--token or " + g.app.env("token")
+	switch {
+	case e.Is(client.ErrForbidden):
+		return "Give a token that allows this command in " + where + "."
+	case !e.Is(client.ErrUnauthenticated):
+		return ""
+	case g.Token == "":
+		return "Give a token in " + where + "."
+	}
+	return "Check the token in " + where + ". Each node's tokens file needs its line."
+}

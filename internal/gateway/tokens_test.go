@@ -1,0 +1,66 @@
+package gateway_test
+
+import (
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/auth"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+var worker = auth.Grant{Name: "worker", Role: operation.Writer, Prefix: "jobs"}
+
+func only(g auth.Grant) auth.Tokens { return auth.Tokens{auth.HashOf("secret"): g} }
+
+// A blocked call ends when its token loses a permission, and only then.
+func TestRevocationEndsBlockedCall(t *testing.T) {
+	p := startCluster(t, 1)[0]
+	for name, c := range map[string]struct {
+		tokens  auth.Tokens
+		revoked bool
+	}{
+		"deleted":        {nil, true},
+		"lower role":     {only(auth.Grant{Name: "worker", Role: operation.Reader, Prefix: "jobs"}), true},
+		"another prefix": {only(auth.Grant{Name: "worker", Role: operation.Writer, Prefix: "x"}), true},
+		"another name":   {only(auth.Grant{Name: "x", Role: operation.Writer, Prefix: "jobs"}), true},
+		"unchanged":      {only(worker), false},
+	} {
+		p.SetTokens(only(worker), true)
+		principal, submitted := p.Authenticate("secret"), make(chan struct{})
+		signal := sync.OnceFunc(func() { close(submitted) })
+		p.node.before = func([]api.Call) { signal() }
+		pop := p.callAs(principal, store.Pop{Stack: "jobs", Count: 1})
+		pop.Wait = time.Hour
+		done := make(chan *gateway.Error)
+		go func() { done <- pop.Do(t.Context()) }()
+		<-submitted
+		if p.SetTokens(c.tokens, true); !c.revoked {
+			p.run(p.push("jobs", "1"))
+		}
+		for _, e := range []*gateway.Error{<-done, p.callAs(principal, store.GetKey{Key: "jobs2"}).Do(t.Context())} {
+			if (e != nil) != c.revoked || e != nil &&
+				(e.Code != gateway.CodeUnauthenticated || e.Outcome != gateway.NotApplied) {
+				t.Errorf("%s: %+v", name, e)
+			}
+		}
+	}
+}
+
+// The retry of a blocking pop gets the first reply at once, although the stack is empty now.
+func TestScopedRetryDoesNotBlock(t *testing.T) {
+	p := startCluster(t, 1)[0]
+	p.run(p.push("jobs", "1"))
+	p.SetTokens(only(worker), false)
+	for _, token := range []string{"", "secret"} {
+		pop := p.callAs(p.Authenticate(token), store.Pop{Stack: "jobs", Count: 1})
+		pop.Wait = time.Hour
+		pop.SetIdempotencyKey("k")
+		if e := pop.Do(t.Context()); e != nil || pop.Result.Replayed != (token != "") {
+			t.Errorf("token %q: %+v, %+v", token, pop.Result, e)
+		}
+	}
+}
