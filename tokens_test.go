@@ -33,7 +33,8 @@ func TestPermissionMatrixOfService(t *testing.T) {
 		o.Flags = []string{"--tokens", path}
 		return s.app.Start(o)
 	}
-	if _, err := start(0, drystone.Options{Dir: t.TempDir()}); !strings.Contains(fmt.Sprint(err), path) {
+	_, err := start(0, drystone.Options{Dir: t.TempDir()})
+	if !strings.Contains(fmt.Sprint(err), path) {
 		t.Errorf("without the tokens file: %v", err)
 	}
 	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {

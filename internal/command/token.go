@@ -32,7 +32,7 @@ The token is stored nowhere. Each role includes those before it:
 Tokens are not replicated: copy the file to every node. A running node uses it
 within seconds. To revoke a token, delete its line. To rotate a token, add one
 with the same NAME, move the clients to it, and delete the old line.`,
-		Example: "  drystone token add shop --role write --prefix shop/ --tokens certs/tokens > shop.token",
+		Example: "  drystone token add shop --role write --prefix shop. --tokens certs/tokens",
 		Args:    ExactArgs("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			grant := auth.Grant{Name: args[0], Role: auth.RoleNamed(role), Prefix: prefix}
@@ -58,7 +58,7 @@ with the same NAME, move the clients to it, and delete the old line.`,
 	f.StringVar(&role, "role", "", "what the token may do: metrics, read, write or admin")
 	f.StringVar(&prefix, "prefix", "", "allow only names that start with this prefix; not for admin")
 	f.StringVar(&path, "tokens", "", "tokens file; it is created if it does not exist")
-	c := Parent(&cobra.Command{Use: "token", Short: "Create the tokens that clients authenticate with"})
+	c := Parent(&cobra.Command{Use: "token", Short: "Create tokens for clients"})
 	c.AddCommand(add)
 	return c
 }

@@ -23,11 +23,11 @@ func TestRevocationEndsBlockedCall(t *testing.T) {
 		tokens  auth.Tokens
 		revoked bool
 	}{
-		"deleted":        {nil, true},
-		"lower role":     {only(auth.Grant{Name: "worker", Role: operation.Reader, Prefix: "jobs"}), true},
-		"another prefix": {only(auth.Grant{Name: "worker", Role: operation.Writer, Prefix: "x"}), true},
-		"another name":   {only(auth.Grant{Name: "x", Role: operation.Writer, Prefix: "jobs"}), true},
-		"unchanged":      {only(worker), false},
+		"deleted":    {nil, true},
+		"lower role": {only(auth.Grant{Name: "worker", Role: operation.Reader, Prefix: "jobs"}), true},
+		"new prefix": {only(auth.Grant{Name: "worker", Role: operation.Writer, Prefix: "x"}), true},
+		"new name":   {only(auth.Grant{Name: "x", Role: operation.Writer, Prefix: "jobs"}), true},
+		"unchanged":  {only(worker), false},
 	} {
 		p.SetTokens(only(worker), true)
 		principal, submitted := p.Authenticate("secret"), make(chan struct{})
@@ -41,7 +41,8 @@ func TestRevocationEndsBlockedCall(t *testing.T) {
 		if p.SetTokens(c.tokens, true); !c.revoked {
 			p.run(p.push("jobs", "1"))
 		}
-		for _, e := range []*gateway.Error{<-done, p.callAs(principal, store.GetKey{Key: "jobs2"}).Do(t.Context())} {
+		later := p.callAs(principal, store.GetKey{Key: "jobs2"})
+		for _, e := range []*gateway.Error{<-done, later.Do(t.Context())} {
 			if (e != nil) != c.revoked || e != nil &&
 				(e.Code != gateway.CodeUnauthenticated || e.Outcome != gateway.NotApplied) {
 				t.Errorf("%s: %+v", name, e)

@@ -21,8 +21,8 @@ func scoped(scope, key, text string) api.Request {
 
 func TestScopedRetryOfUnscopedWrite(t *testing.T) {
 	for _, key := range []string{"k", "slot:" + strings.Repeat("a", 26) + ":7"} {
-		for version, replayed := range map[uint64]bool{api.OwnersSince - 1: false, api.OwnersSince: true} {
-			r := atVersion(t, version)
+		for _, version := range []uint64{api.OwnersSince - 1, api.OwnersSince} {
+			r, replayed := atVersion(t, version), version == api.OwnersSince
 			first := r.do(10, scoped("", key, "x"))
 			if got := r.do(11, scoped("a", key, "x")); got.Replayed != replayed ||
 				(got.Op == first.Op) != replayed {

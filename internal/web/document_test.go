@@ -297,6 +297,8 @@ func (d *document) check(r *http.Request, sent []byte, a answer) (*documented, s
 		return nil, "", d.checkReply(problems+"ErrorLine", a, head)
 	case o == nil && a.status == http.StatusForbidden:
 		return nil, "", d.checkReply(problems+"Forbidden", a, head)
+	case o == nil && a.status == http.StatusUnauthorized:
+		return nil, "", d.checkReply(problems+"Unauthenticated", a, head)
 	case methods == nil && a.status == http.StatusNotFound:
 		return nil, "", d.checkReply(problems+"NotFound", a, head)
 	case methods == nil:

@@ -80,17 +80,26 @@ type faultRequest struct {
 	keys  *faultKeys
 	local bool // ?local=true: do not forward the request to other nodes
 
-	digest  string              // hash of the request; set for writes with an idempotency key
-	reached []*api.MemberStatus // nodes that responded to the lookup of the idempotency key
+	digest   string              // hash of the request; set for writes with an idempotency key
+	unscoped bool                // it is the retry of a request that was made without a token
+	reached  []*api.MemberStatus // nodes that responded to the lookup of the idempotency key
 }
 
 // scopedKey returns the idempotency key together with the name of the caller's token, or "" if the
 // request has no key. Neither part can contain a space.
 func (q *faultRequest) scopedKey() string {
-	if name := q.Call.Principal().Name; name != "" && q.key != "" {
+	if name := q.Call.Principal().Name; name != "" && q.key != "" && !q.unscoped {
 		return name + " " + q.key
 	}
 	return q.key
+}
+
+// adoptUnscoped makes the request unscoped if this node has executed the same request with the same
+// key for a caller without a token.
+func (q *faultRequest) adoptUnscoped(request string) {
+	if q.keys.find(q.scopedKey()).Request == "" && q.keys.find(q.key).Request == digestOf(request) {
+		q.unscoped = true
+	}
 }
 
 func digestOf(text string) string {
@@ -107,10 +116,8 @@ func (q *faultRequest) isNew(request string) bool {
 		return true
 	}
 	q.digest = digestOf(request)
+	q.adoptUnscoped(request)
 	records := []faultRecord{q.keys.find(q.scopedKey())}
-	if unscoped := q.keys.find(q.key); records[0].Request == "" && unscoped.Request == q.digest {
-		records[0] = unscoped // a retry of a request that was made without a token
-	}
 	if records[0].Reply == nil && !q.local {
 		records = append(records, q.askForRecords()...)
 	}

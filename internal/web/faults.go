@@ -112,9 +112,8 @@ func (q *faultRequest) makeFault() {
 	if !ok {
 		return
 	}
-	body, err := json.Marshal(f)
-	assert(err == nil, "web: a fault cannot be encoded as JSON")
-	if !q.isNew("make " + string(body)) {
+	body := encodeFault(f)
+	if !q.isNew("make " + body) {
 		return
 	}
 	if f.Node > 0 {
@@ -134,10 +133,11 @@ func (q *faultRequest) makeFault() {
 		}
 	}
 	var made faultList
+	var err error
 	if q.local || by == s.NodeID || by == 0 {
 		made, err = q.impose(f)
 	} else {
-		made, err = q.askNode(memberOf(s, by), http.MethodPost, "/v1/faults", string(body))
+		made, err = q.askNode(memberOf(s, by), http.MethodPost, "/v1/faults", body)
 		if err != nil && !errors.As(err, new(*gateway.Error)) {
 			q.Failf(gateway.CodeNodeSilent, "Only node %d can inject this fault, and it does not respond.",
 				by)
@@ -149,11 +149,17 @@ func (q *faultRequest) makeFault() {
 		return
 	}
 	if by == 0 {
-		others := q.collect(http.MethodPost, "/v1/faults", string(body))
+		others := q.collect(http.MethodPost, "/v1/faults", body)
 		others.add(made)
 		made = others
 	}
 	q.finish(made)
+}
+
+func encodeFault(f api.Fault) string {
+	body, err := json.Marshal(f)
+	assert(err == nil, "web: a fault cannot be encoded as JSON")
+	return string(body)
 }
 
 // impose injects a fault at this node.
@@ -217,6 +223,8 @@ func (q *faultRequest) readFault() (f api.Fault, ok bool) {
 	switch {
 	case f.ID != "":
 	case q.key != "": // derive the ID from the key, so that a retry on any node gets the same ID
+		f.ID = digestOf(q.key)[:12] // as without a token
+		q.adoptUnscoped("make " + encodeFault(f))
 		f.ID = digestOf(q.scopedKey())[:12]
 	default:
 		const first = 36 * 36 * 36 // the smallest number with four digits in base 36

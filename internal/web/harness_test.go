@@ -202,7 +202,8 @@ func (a answer) wantProblem(t testing.TB, status int, code, outcome string) prob
 		t.Errorf("got %d %q, which is no problem: %v", a.status, a.body, err)
 		return p
 	}
-	tellsIndex := status != http.StatusForbidden && code != string(gateway.CodeMalformed)
+	tellsIndex := status != http.StatusUnauthorized && status != http.StatusForbidden &&
+		code != string(gateway.CodeMalformed)
 	if a.status != status || p.Status != status || p.Code != code || p.Outcome != outcome {
 		t.Errorf("got %d %s (%d) %s: %s; want %d %s %s", a.status, p.Code, p.Status, p.Outcome,
 			p.Detail, status, code, outcome)

@@ -43,11 +43,12 @@ func promisedRole(t *testing.T, o *documented) operation.Role {
 	return 0
 }
 
-// everyGrant returns each role without a prefix, with a prefix of the name "full", and with another.
+// everyGrant returns each role without a prefix, with one that allows "full", and with another.
 func everyGrant() (grants []auth.Grant) {
 	for role := operation.Monitor; role <= operation.Admin; role++ {
 		for _, prefix := range []string{"", "fu", "other"} {
-			if g := (auth.Grant{Name: role.String() + prefix, Role: role, Prefix: prefix}); g.Validate() == nil {
+			g := auth.Grant{Name: role.String() + prefix, Role: role, Prefix: prefix}
+			if g.Validate() == nil {
 				grants = append(grants, g)
 			}
 		}
@@ -242,6 +243,18 @@ func TestUnauthenticatedLearnsNothing(t *testing.T) {
 		len(large), large)).wantProblem(t, 401, "unauthenticated", notApplied)
 }
 
+func TestReadinessRevealsOnlyItsCode(t *testing.T) {
+	f := newFront(t)
+	f.service.With(func(s *local) { s.View.Health, s.View.Reason = "quarantined", "/data is bad" })
+	f.requireTokens(rootGrant)
+	for name, detailed := range map[string]bool{"": false, "root": true} {
+		a := f.sendAs(name, "GET /readyz")
+		if a.status != 503 || strings.Contains(a.body, "/data") != detailed {
+			t.Errorf("%q: %d %s", name, a.status, a.body)
+		}
+	}
+}
+
 func TestOnlyAdminSeesFlags(t *testing.T) {
 	f := newFront(t)
 	f.service.With(func(s *local) { s.View.Flags = map[string]string{"dir": "/data"} })
@@ -265,7 +278,11 @@ func TestPermissionMatrixOfRequestIDs(t *testing.T) {
 			if a.status != 200 || a.header["Idempotency-Replayed"] != nil {
 				t.Fatalf("%s %v: %v", name, headers, a)
 			}
-			return a.header.Get("Drystone-Request-Id")
+			id := a.header.Get("Drystone-Request-Id")
+			if own := f.sendAs(name, "GET /v1/requests/"+id); !strings.Contains(own.body, `"size"`) {
+				t.Errorf("%s looks up its request %s: %s", name, id, own.body)
+			}
+			return id
 		}
 		session := regexp.MustCompile(`\d+`).FindString(f.sendAs(name, "POST /v1/sessions").body)
 		return map[string]string{
@@ -279,10 +296,10 @@ func TestPermissionMatrixOfRequestIDs(t *testing.T) {
 	for _, name := range callers {
 		owned[name] = write(name)
 	}
-	for _, step := range []struct{ request, own, otherKey string }{
-		{"GET /v1/requests/%s", `"applied","result":{"size"`, `{"outcome":"absent"}`},
-		{"POST /v1/requests/%s/fence", `"applied","result":{"size"`, `{"outcome":"fenced"}`},
-		{"DELETE /v1/requests/%s", `{"freed":true}`, `{"freed":false}`},
+	for _, step := range []struct{ request, own, ownNode, otherKey string }{
+		{"GET /v1/requests/%s", `"result":{"size"`, "forgotten", `{"outcome":"absent"}`},
+		{"POST /v1/requests/%s/fence", `"result":{"size"`, "forgotten", `{"outcome":"fenced"}`},
+		{"DELETE /v1/requests/%s", `{"freed":true}`, `{"freed":false}`, `{"freed":false}`},
 	} {
 		for owner, ids := range owned {
 			for kind, id := range ids {
@@ -292,7 +309,9 @@ func TestPermissionMatrixOfRequestIDs(t *testing.T) {
 					case kind == "session" && step.request[0] == 'D':
 						continue
 					case caller == owner, caller == "root" && owner == "none":
-						want = step.own
+						if want = step.own; kind == "node" { // its reply was dropped with the next write
+							want = step.ownNode
+						}
 					case kind == "key":
 						want = step.otherKey
 					}
@@ -327,7 +346,9 @@ func TestFaultKeysBelongToTheTokenName(t *testing.T) {
 	}
 	inject("none", "early")
 	f.requireTokens(rootGrant, auth.Grant{Name: "second", Role: operation.Admin})
-	got := []bool{inject("root", "k"), inject("root", "k"), inject("second", "k"), inject("root", "early")}
+	got := []bool{
+		inject("root", "k"), inject("root", "k"), inject("second", "k"), inject("root", "early"),
+	}
 	if want := []bool{false, true, false, true}; !slices.Equal(got, want) {
 		t.Errorf("replayed: %v, want %v", got, want)
 	}

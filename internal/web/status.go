@@ -5,6 +5,7 @@ import (
 	"net/url"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
 )
 
 func (a *API) addStatus() {
@@ -12,7 +13,11 @@ func (a *API) addStatus() {
 	a.Handle("GET /metrics", monitor, showMetrics)
 	a.Handle("GET /livez", public, sendOK)
 	a.Handle("GET /readyz", public, func(x *Exchange) {
-		if x.Check(a.gateway.CheckReady(x.r.Context())) {
+		e := a.gateway.CheckReady(x.r.Context())
+		if e != nil && !x.isAuthenticated() { // the detail may have paths and addresses
+			e = gateway.NewError(e.Code, "")
+		}
+		if x.Check(e) {
 			sendOK(x)
 		}
 	})

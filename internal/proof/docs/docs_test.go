@@ -32,7 +32,7 @@ var installing = regexp.MustCompile(`(?s)\n## Install\n.*?\n## `)
 
 func TestPages(t *testing.T) {
 	followPages(t, "README.md", "docs/http.md", "docs/faults.md", "docs/members.md", "docs/once.md",
-		"docs/backup.md", "docs/queue.md", "docs/tutorial.md")
+		"docs/backup.md", "docs/queue.md", "docs/tokens.md", "docs/tutorial.md")
 }
 
 // TestPagesThatCompile follows the pages whose readers build programs.
