@@ -88,6 +88,10 @@ func runBench(g *command.Globals, o bench.Options, stdout, stderr io.Writer) err
 	if r == nil {
 		return command.Errorf("cannot run the benchmark against %s: %s", o.Endpoints[0], words.Cause(err))
 	}
+	if r.Push.Count == 0 && r.Errors["unauthenticated"]+r.Errors["forbidden"] > 0 {
+		return command.Errorf("the nodes refused the token, so no push was applied").
+			WithNext("Give a token with the role write and no prefix in --token or DRYSTONE_TOKEN.")
+	}
 	if err != nil {
 		fmt.Fprintf(stderr, "drystone: %v\n", err)
 	}

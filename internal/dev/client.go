@@ -3,6 +3,7 @@ package dev
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"sync"
@@ -125,6 +126,8 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		wg.Go(func() {
 			if s, err := httpclient.Status(ctx, n.url(), anonymous); err == nil {
 				n.Role, n.Health, n.Reason = s.Role, s.Health, s.Reason
+			} else if errors.Is(err, httpclient.ErrUnauthenticated) {
+				n.Reason = "requires a token"
 			} else {
 				n.Reason = "no response"
 			}

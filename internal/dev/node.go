@@ -3,6 +3,7 @@ package dev
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -247,6 +248,8 @@ func (n *node) awaitServing(ctx context.Context) error {
 			if loading = s.Loads(); !loading {
 				return nil
 			}
+		} else if errors.Is(err, httpclient.ErrUnauthenticated) { // the node has --tokens
+			return nil
 		}
 		select {
 		case <-poll.C:

@@ -96,6 +96,7 @@ func TestTokens(t *testing.T) {
 		{"", "push shop/a 1", 1, "--token or DRYSTONE_TOKEN"},
 		{"", "kv watch", 1, "--token or DRYSTONE_TOKEN"},
 		{"", "--json member list", 1, `"code":"unauthenticated"`},
+		{"", "bench --for 100ms --warm-up 0s --connections 1", 1, "--token or DRYSTONE_TOKEN"},
 		{"prom", "status", 0, "leader"},
 		{"prom", "member list", 0, c.Node(3).HTTP},
 		{"prom", "settings", 0, "max-sessions"},
@@ -151,6 +152,7 @@ func TestTokens(t *testing.T) {
 	if err != nil || !bytes.Contains(stream, []byte(`"node":3`)) {
 		t.Errorf("the events of all nodes end with %v, after %d bytes", err, len(stream))
 	}
+	f.wantNoToken("the metrics", f.text("prom", "GET", url+"/metrics", ""))
 	f.wantNoToken("the events", string(stream))
 	for _, n := range c.Nodes {
 		f.wantNoToken("the log", n.Log())
