@@ -195,6 +195,8 @@ func TestReleasedCommands(t *testing.T) {
 // missing one.
 var corrected = []string{
 	`/components/schemas/End/enum/""`,
+	// Health checks accept any Host header, so they never get this error.
+	"/paths//livez/get/responses/403", "/paths//readyz/get/responses/403",
 }
 
 // TestReleasedRoutes compares the first release's openapi.json with the one that a node serves:
@@ -234,7 +236,9 @@ func lacks(t *testing.T, at string, then, now any) {
 				}
 			}
 			if _, there := now[name]; !there {
-				t.Errorf("openapi.json had %s/%s", at, name)
+				if !slices.Contains(corrected, at+"/"+name) {
+					t.Errorf("openapi.json had %s/%s", at, name)
+				}
 				continue
 			}
 			lacks(t, at+"/"+name, part, now[name])
