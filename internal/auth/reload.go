@@ -96,7 +96,7 @@ func (r *Reloader[T]) Reload() {
 	subject := "reload " + strings.Join(r.source.Paths, " ")
 	if err := r.update(); err != nil {
 		r.source.Warnings.Set(subject, fmt.Sprintf(
-			"%v. The former content stays in force until the file is fixed.", err))
+			"%v. The former content stays in force until the file is fixed", err))
 		return
 	}
 	r.source.Warnings.Clear(subject)

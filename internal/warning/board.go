@@ -25,13 +25,15 @@ func NewBoard(log *slog.Logger) *Board {
 }
 
 // Set raises the warning about a subject, or updates its message. It logs the message only when the
-// warning is raised, so a caller may call it periodically, with figures that change.
+// warning is raised, so a caller may call it periodically, with figures that change. A message
+// that several subjects share, as when one file has two uses, is logged and shown once.
 func (b *Board) Set(subject, message string) {
 	if b == nil {
 		return
 	}
 	b.mu.Lock()
 	_, raised := b.messages[subject]
+	raised = raised || slices.Contains(slices.Collect(maps.Values(b.messages)), message)
 	b.messages[subject] = message
 	b.mu.Unlock()
 	if !raised {
@@ -59,7 +61,9 @@ func (b *Board) Messages() (messages []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, subject := range slices.Sorted(maps.Keys(b.messages)) {
-		messages = append(messages, b.messages[subject])
+		if message := b.messages[subject]; !slices.Contains(messages, message) {
+			messages = append(messages, message)
+		}
 	}
 	return messages
 }

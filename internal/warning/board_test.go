@@ -24,3 +24,16 @@ func TestWarningIsLoggedOncePerOccurrence(t *testing.T) {
 		t.Errorf("two occurrences were logged %d times:\n%s", n, &log)
 	}
 }
+
+func TestWarningOfTwoSubjectsAppearsOnce(t *testing.T) {
+	var log strings.Builder
+	b := NewBoard(slog.New(slog.NewTextHandler(&log, nil)))
+	b.Set("trusted CAs", "ca.pem is empty")
+	b.Set("signer", "ca.pem is empty")
+	if n := strings.Count(log.String(), "ca.pem"); n != 1 || len(b.Messages()) != 1 {
+		t.Errorf("the warning was logged %d times, and the messages are %q", n, b.Messages())
+	}
+	if b.Clear("trusted CAs"); len(b.Messages()) != 1 {
+		t.Errorf("messages = %q, but the other subject still has its warning", b.Messages())
+	}
+}
