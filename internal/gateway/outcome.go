@@ -110,7 +110,7 @@ func (c *Call) sessionError(code api.Code) *Error {
 	case id.Session == 0:
 		return nil
 	case code == api.CodeSessionExpired:
-		e = Errorf(code, "%s Sequence number %d can no longer be executed.", sessionGone(id.Session),
+		e = Errorf(code, "%s Sequence number %d can no longer be executed.", c.sessionGone(id.Session),
 			id.Seq)
 	case code == api.CodeKeyReused:
 		e = Errorf(code, "Sequence number %d of session %d was already used for a different command.",
@@ -138,7 +138,7 @@ func (c *Call) missingSession() *Error {
 	switch c.Operation {
 	case KeepSession, CloseSession:
 		session, _ := statemachine.DecodeSession(c.Encoded)
-		detail = sessionGone(session)
+		detail = c.sessionGone(session)
 	case FenceRequest:
 		id, _ := api.DecodeRequestID(c.Encoded)
 		detail = fmt.Sprintf("Session %d does not exist, so nothing can be executed in it.", id.Session)
@@ -150,7 +150,11 @@ func (c *Call) missingSession() *Error {
 	return e
 }
 
-func sessionGone(session uint64) string {
+func (c *Call) sessionGone(session uint64) string {
+	if c.caller.Principal.Name != "" {
+		return fmt.Sprintf("Session %d does not exist for this token's name: it was idle for longer "+
+			"than session_ttl_ms, was closed, or was opened under another name or without a token.", session)
+	}
 	return fmt.Sprintf("Session %d no longer exists: it was idle for longer than session_ttl_ms, or "+
 		"was closed.", session)
 }

@@ -323,7 +323,11 @@ func TestPermissionMatrixOfRequestIDs(t *testing.T) {
 		}
 	}
 	session, _, _ := strings.Cut(owned["shop"]["session"], "/")
-	f.sendAs("mail", "DELETE /v1/sessions/"+session).wantProblem(t, 410, "session_expired", notApplied)
+	foreign := f.sendAs("mail", "DELETE /v1/sessions/"+session)
+	foreign.wantProblem(t, 410, "session_expired", notApplied)
+	if !strings.Contains(foreign.body, "another name") {
+		t.Errorf("the error does not mention the token's name: %s", foreign.body)
+	}
 
 	// An admin's fence of an unknown key holds for its own requests and for those without a token.
 	f.sendAs("root", "POST /v1/requests/late/fence").want(t, 200, `{"outcome":"fenced"}`+"\n")
