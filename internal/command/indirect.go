@@ -15,6 +15,38 @@ import (
 // reportDelay gives the nodes time to notice that a peer has just exited.
 const reportDelay = 150 * time.Millisecond
 
+// recentContact is how recently a node of release 0.2 must have heard from a member for that member
+// to count as responding. It is shorter than the time for which this command waits for a node.
+const recentContact = time.Second
+
+// observeWithRetries is like observe, but retries while no node answers and the attempts fail
+// quickly. A load balancer may pass a request to a node that is down, and the next to one that is
+// up. The number of attempts covers a cluster of seven with three nodes down.
+func observeWithRetries(ctx context.Context, g *Globals) (o *clusterView) {
+	const maxAttempts = 4
+	deadline := time.Now().Add(min(time.Second, g.Timeout/2))
+	for range maxAttempts {
+		if o = observe(ctx, g); o.anyReachable() || time.Now().After(deadline) {
+			break
+		}
+	}
+	return o
+}
+
+// dropDuplicates leaves out the unreachable addresses of a member that is already listed. A node
+// that answers through a proxy is also asked, in vain, at the address that it advertises.
+func (o *clusterView) dropDuplicates() {
+	listed := map[uint64]bool{}
+	for _, n := range o.Nodes {
+		listed[n.ID] = listed[n.ID] || n.Status != nil
+	}
+	o.Nodes = slices.DeleteFunc(o.Nodes, func(n nodeView) bool {
+		duplicate := n.ID != 0 && n.Status == nil && listed[n.ID]
+		listed[n.ID] = true
+		return duplicate
+	})
+}
+
 // hasUnreachedMembers reports whether some node has answered, and some member has not.
 func (o *clusterView) hasUnreachedMembers() bool {
 	return o.anyReachable() && slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
@@ -75,22 +107,38 @@ func (o *clusterView) askAgain(ctx context.Context, g *Globals) {
 func (o *clusterView) fetchReports(ctx context.Context, g *Globals) (reports []api.MemberStatus) {
 	best := o.bestStatus()
 	if best.Role == "leader" || !o.hasUnreachedMembers() {
-		return best.Members
+		return withResponding(best.Members, best.NodeID)
 	}
 	if best.LeaderID != 0 {
 		if m, err := o.fetchMembers(ctx, g, client.ReadOptions{}); err == nil {
 			for _, m := range m.Members {
-				reports = append(reports, api.MemberStatus{ID: m.ID, Lag: m.Lag, Responding: m.Responding})
+				reports = append(reports, api.MemberStatus{
+					ID: m.ID, Lag: m.Lag, ContactMs: m.ContactMs, Responding: m.Responding,
+				})
 			}
-			return reports
+			return withResponding(reports, m.Leader)
 		}
 	}
 	for _, n := range o.Nodes {
 		if n.Status != nil {
-			reports = append(reports, n.Status.Members...)
+			reports = append(reports, withResponding(n.Status.Members, n.ID)...)
 		}
 	}
 	return reports
+}
+
+// withResponding returns the members that a node has reported. Release 0.2 never sets Responding,
+// so for such a node it is derived from the time of the last contact.
+func withResponding(members []api.MemberStatus, reporter uint64) []api.MemberStatus {
+	if slices.ContainsFunc(members, func(m api.MemberStatus) bool { return m.Responding }) {
+		return members
+	}
+	members = slices.Clone(members)
+	for i, m := range members {
+		members[i].Responding = m.ID == reporter ||
+			m.ContactMs != nil && millis(*m.ContactMs) < recentContact
+	}
+	return members
 }
 
 // reportedLeader returns the ID and term of the leader if it did not answer itself, but is reported

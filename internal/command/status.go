@@ -35,7 +35,7 @@ cluster is ok, has no urgent warning, and no node is still joining or a learner.
 			if _, err := g.Credentials(); err != nil {
 				return err
 			}
-			o := observe(c.Context(), g)
+			o := observeWithRetries(c.Context(), g)
 			if !o.anyReachable() {
 				return g.callFailure(o.unreachableError(len(g.endpoints) > 0))
 			}
@@ -219,6 +219,7 @@ func (o *clusterView) mergeMembership() {
 			}
 		}
 	}
+	o.dropDuplicates()
 	if best := o.bestStatus(); best != nil {
 		for _, m := range best.Members {
 			at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.ID == m.ID })
