@@ -209,8 +209,14 @@ func safe(s raft.Status, voters []raft.NodeID, node uint64, quiet int) *Refusal 
 // CaughtUp says whether a leader hears a member that has almost all of its log.
 func CaughtUp(s raft.Status, id raft.NodeID, quiet int) bool {
 	at := slices.IndexFunc(s.Progress, func(p raft.Progress) bool { return p.ID == id })
-	return at >= 0 && s.Progress[at].QuietTicks <= quiet &&
-		s.Progress[at].State == raft.ProgressReplicate && s.Progress[at].Match+promoteLag >= s.LastIndex
+	if at < 0 || s.Progress[at].QuietTicks > quiet {
+		return false
+	}
+	// A member that reconnects with the whole log stays in ProgressProbe until the next entry, and an
+	// idle cluster appends none.
+	p := s.Progress[at]
+	return p.Match == s.LastIndex ||
+		p.State == raft.ProgressReplicate && p.Match+promoteLag >= s.LastIndex
 }
 
 // Heir returns the best voter to lead next: the one with most of the log, of those that were heard

@@ -31,3 +31,20 @@ func TestPromoter(t *testing.T) {
 		t.Errorf("a follower promotes %d", got)
 	}
 }
+
+// TestPromoterAfterReconnect: a leader probes a learner that has restarted, and in an idle cluster
+// no entry ends that.
+func TestPromoterAfterReconnect(t *testing.T) {
+	s, _ := aLeader()
+	learner := &s.Progress[2]
+	learner.State = raft.ProgressProbe
+	for match, want := range map[raft.Index]raft.NodeID{s.LastIndex - 1: 0, s.LastIndex: 4} {
+		learner.Match = match
+		var p Promoter
+		clock := Clock{Election: 100, Quiet: 30}
+		p.Due(s, 0, clock)
+		if got := p.Due(s, 100, clock); got != want {
+			t.Errorf("with %d of %d entries: %d, want %d", match, s.LastIndex, got, want)
+		}
+	}
+}
