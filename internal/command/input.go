@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/recovery"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/internal/storage/wal"
@@ -186,12 +187,16 @@ func checkDir(dir string) error {
 	if err != nil || isDataDir(dir) {
 		return nil // the node reports an unreadable directory when it opens it
 	}
+	if info, err := os.Stat(filepath.Join(dir, storage.RepairName)); err == nil && !info.IsDir() {
+		return nil // a repair was interrupted between the old identity and the new one
+	}
 	var names []string
 	for _, e := range entries {
 		name := e.Name()
 		if !strings.HasPrefix(name, ".") && !strings.HasPrefix(name, "identity") && !wal.IsFile(name) &&
 			!snapshot.IsFile(name) && name != "LOCK" && name != "lost+found" &&
-			name != storage.AsideName && !strings.HasPrefix(name, storage.RepairName) {
+			name != storage.AsideName && !strings.HasPrefix(name, storage.RepairName) &&
+			!strings.HasPrefix(name, recovery.ArchiveName) && (name != storage.ServiceName || e.IsDir()) {
 			names = append(names, name)
 		}
 	}

@@ -119,6 +119,8 @@ func TestCheckDirForeignFiles(t *testing.T) {
 	for files, want := range map[string]string{
 		"": "", "lost+found .DS_Store": "", "LOCK": "", "spare identity.tmp": "",
 		"identity notes.txt": "", segment + " notes.txt": "",
+		"repair service notes.txt": "", "service damaged/mark before-recovery/mark": "",
+		"service/main.go": "it contains service", "repair/manual.txt x": "it contains x",
 		"notes.txt": "it contains notes.txt", "LOCK c b a e d": "it contains a, b, c and 2 more",
 		"wal-paper.jpg x": "it contains x", "data/identity log": "is not a node's data directory",
 	} {

@@ -8,20 +8,20 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// serviceName is the file with the name of the application whose data a directory holds. It is not
+// ServiceName is the file with the name of the application whose data a directory holds. It is not
 // part of the identity, which release 0.2 must still be able to read.
-const serviceName = "service"
+const ServiceName = "service"
 
 // ReadService returns the name of the application that a directory belongs to, or "" if it is not
 // recorded, as in the directories of releases 0.1 and 0.2.
 func ReadService(dir disk.Dir) string {
-	name, _ := readFile(dir, serviceName, 1<<10)
+	name, _ := readFile(dir, ServiceName, 1<<10)
 	return strings.TrimSpace(string(name))
 }
 
 // SaveService records the name of the application that a directory belongs to.
 func SaveService(dir disk.Dir, name string) error {
-	return replaceFile(dir, serviceName, []byte(name+"\n"))
+	return replaceFile(dir, ServiceName, []byte(name+"\n"))
 }
 
 // readFile returns at most the first maxBytes of a file.

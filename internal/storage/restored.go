@@ -78,7 +78,7 @@ func WriteRestored(dir disk.Dir, src Source) (Origin, error) {
 	}
 	err := SaveIdentity(dir, Identity{Unfinished: unfinishedRestore})
 	if err == nil {
-		err = removeFiles(dir, serviceName)
+		err = removeFiles(dir, ServiceName)
 	}
 	if err == nil && src.Service != "" {
 		err = SaveService(dir, src.Service)
@@ -89,7 +89,7 @@ func WriteRestored(dir disk.Dir, src Source) (Origin, error) {
 	}
 	if err != nil {
 		// The identity goes last: until then it marks the other files as unfinished.
-		written := []string{restoredState, restoredLog, serviceName}
+		written := []string{restoredState, restoredLog, ServiceName}
 		for _, name := range written {
 			written = append(written, name+".tmp")
 		}

@@ -169,7 +169,7 @@ func TestRecoverInterrupted(t *testing.T) {
 				t.Errorf("%+v holds\n%s", id, describe(t, s.Source))
 			}
 			for _, name := range slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-				return name == serviceName
+				return name == ServiceName
 			}) {
 				was, _ := readFile(old.Dir(), name, 1<<24)
 				if is, err := readFile(m.Dir(), "old-"+name, 1<<24); !bytes.Equal(is, was) {
