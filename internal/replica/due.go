@@ -44,11 +44,6 @@ type calendar struct {
 // calendarMs is by how much the log's calendar may be off: most entries need no correction.
 const calendarMs = 1000
 
-// calendarLagMs is by how much the log's calendar may be behind in an entry that is appended
-// anyway. Each restart and each election loses some log time, and a restore to a wall-clock time
-// would include the writes that came up to that much later.
-const calendarLagMs = 10
-
 // SetCalendar says what this node's calendar shows now, in ms since 1970; 0: it has none.
 func (r *Replica) SetCalendar(shown uint64) {
 	r.calendar.zero, r.calendar.known = int64(shown)-int64(r.now), shown > 0

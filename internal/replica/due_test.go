@@ -149,6 +149,10 @@ func TestTheCalendarIsCorrected(t *testing.T) {
 			t.Errorf("it shows %d: %+v", shows, at)
 		}
 	}
+	now := l.state.Point().Calendar + l.replica.clock.read(w.now)
+	if at := write(now + 1); at.Calendar+at.LogTime != now+1 {
+		t.Errorf("behind %d by a millisecond: %+v", now+1, at)
+	}
 	if at := write(5); at.Calendar != 1 {
 		t.Errorf("in 1970: %+v", at)
 	}

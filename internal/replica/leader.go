@@ -178,7 +178,9 @@ func (r *Replica) propose() {
 	}
 	correction := uint64(0)
 	if max(raise, l.raised, r.version) >= dueSince {
-		correction = r.correction(stamp, calendarLagMs)
+		// Each election loses some log time. If the calendar stayed behind by that, a restore to a
+		// wall-clock time would include the writes that came just after it.
+		correction = r.correction(stamp, 0)
 	}
 	content := api.Entry{Stamp: stamp, Raise: raise, Calendar: correction, Batches: batches}
 	if first {
