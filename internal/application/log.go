@@ -79,9 +79,10 @@ func (m *LogMachine) Hash() uint64 { return m.results }
 // Snapshot asks the user's loop over Log.Committed to write its state to a buffer in memory. No
 // command is applied meanwhile.
 func (m *LogMachine) Snapshot() io.WriterTo {
-	state := bytes.NewBuffer(binary.LittleEndian.AppendUint64(nil, m.results))
+	state := &chunkBuffer{}
+	_, _ = state.Write(binary.LittleEndian.AppendUint64(nil, m.results)) // cannot fail
 	m.mustDeliver(LogTask{Save: state})
-	return bytes.NewReader(state.Bytes())
+	return state
 }
 
 // Measure asks the user's loop over Log.Committed to save its state, and keeps only the length.
@@ -104,11 +105,11 @@ func (m *LogMachine) Restore(from io.Reader) error {
 	}
 	// Reading to the end verifies the checksums. The loop must not see part of a damaged snapshot,
 	// because a repaired node may continue with the first entry of the log.
-	state, err := io.ReadAll(from)
-	if err != nil {
+	state := &chunkBuffer{}
+	if _, err := io.Copy(state, from); err != nil {
 		return err
 	}
-	if _, err := m.Deliver(LogTask{Restore: bytes.NewReader(state)}); err != nil {
+	if _, err := m.Deliver(LogTask{Restore: state}); err != nil {
 		return err
 	}
 	m.results = binary.LittleEndian.Uint64(results[:])

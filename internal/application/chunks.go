@@ -1,0 +1,56 @@
+package application
+
+import "io"
+
+// chunkBytes is the capacity of each chunk in a chunkBuffer.
+const chunkBytes = 64 << 10
+
+// chunkBuffer holds a saved state in memory. A bytes.Buffer needs up to three times the size of its
+// content while it grows, and all of it until the end. A chunkBuffer needs that size once, and
+// releases each chunk when it has been read.
+type chunkBuffer struct{ chunks [][]byte }
+
+func (c *chunkBuffer) Write(b []byte) (int, error) {
+	for rest := b; len(rest) > 0; {
+		if n := len(c.chunks); n == 0 || len(c.chunks[n-1]) == cap(c.chunks[n-1]) {
+			c.chunks = append(c.chunks, make([]byte, 0, chunkBytes))
+		}
+		last := &c.chunks[len(c.chunks)-1]
+		n := min(len(rest), cap(*last)-len(*last))
+		*last, rest = append(*last, rest[:n]...), rest[n:]
+	}
+	return len(b), nil
+}
+
+func (c *chunkBuffer) Read(b []byte) (int, error) {
+	if len(c.chunks) == 0 {
+		return 0, io.EOF
+	}
+	n := copy(b, c.chunks[0])
+	c.discard(n)
+	return n, nil
+}
+
+// ReadByte keeps decoders such as gob's from reading ahead, so a state may use several in turn.
+func (c *chunkBuffer) ReadByte() (byte, error) {
+	var b [1]byte
+	_, err := c.Read(b[:])
+	return b[0], err
+}
+
+func (c *chunkBuffer) WriteTo(w io.Writer) (written int64, err error) {
+	for len(c.chunks) > 0 && err == nil {
+		var n int
+		n, err = w.Write(c.chunks[0])
+		c.discard(n)
+		written += int64(n)
+	}
+	return written, err
+}
+
+// discard drops n bytes of the first chunk.
+func (c *chunkBuffer) discard(n int) {
+	if c.chunks[0] = c.chunks[0][n:]; len(c.chunks[0]) == 0 {
+		c.chunks[0], c.chunks = nil, c.chunks[1:]
+	}
+}
