@@ -260,7 +260,7 @@ func (d *download) probe(ctx context.Context, node string) *client.Error {
 	switch {
 	case err != nil && httpclient.IsTimeout(err):
 		return unreachableError(node, err)
-	case err != nil:
+	case err != nil, s.Health == api.HealthQuarantined:
 		return nil
 	case s.LeaderID == 0:
 		e := backupError(node, string(api.CodeNoLeader), "Node %d has no leader, so it cannot confirm "+

@@ -60,6 +60,9 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	ctx, cancel := context.WithTimeout(ctx, g.config.VersionTimeout)
 	defer cancel()
 	s, err := g.node.Status(ctx, 0)
+	if s.Health == api.HealthQuarantined {
+		return c.Refusal(api.CodeQuarantined)
+	}
 	for err == nil && s.ClusterVersion < version {
 		s, err = g.node.Status(ctx, s.Applied+1)
 	}

@@ -239,6 +239,12 @@ func TestRepairWaitsForMajority(t *testing.T) {
 		}
 	}
 	refusedWith(t, "quarantined", http.MethodPost, b.URL()+"/v1/stacks/s/push", "x")
+	refusedWith(t, "quarantined", http.MethodPut, b.URL()+"/v1/kv/k", "x") // needs a cluster version
+	file := filepath.Join(t.TempDir(), "backup")
+	refusal := wantExit(t, 1, "backup", file, "--endpoints", b.URL(), "--timeout", "200ms")
+	if !strings.Contains(refusal, "is quarantined") {
+		t.Errorf("backup prints:\n%s", refusal)
+	}
 	out, _ := exec.CommandContext(t.Context(), proc.Binary(t), "--endpoints", c.Node(1).URL(),
 		"status").CombinedOutput()
 	if !strings.Contains(string(out), "node 3 is quarantined") {
