@@ -110,7 +110,7 @@ func inWords(err error) string {
 	case certificateAlert(err) != "":
 		return "refused the client certificate: " + certificateAlert(err)
 	case errors.As(err, &record), errors.Is(err, http.ErrSchemeMismatch):
-		return "does not speak TLS: try http:// instead of https://"
+		return "does not speak TLS: it can be reached only by http://, without a CA"
 	case errors.As(err, &alert):
 		return "aborted the TLS handshake: " + alert.Error()
 	case errors.Is(err, http.ErrServerClosed):

@@ -13,6 +13,7 @@ import (
 
 func newStackItems(g *command.Globals) *cobra.Command {
 	var r itemRange
+	var end delimiter
 	c := &cobra.Command{
 		Use:   "items STACK",
 		Short: "Print a stack's values without removing them",
@@ -20,11 +21,15 @@ func newStackItems(g *command.Globals) *cobra.Command {
 
 A long stack is read in pages. If it changes between pages, a note on standard
 error warns that values may be missing or duplicated.`,
+		Example: `  drystone stack items jobs --limit 10
+  drystone stack items jobs -0 | drystone push copy -0 --bottom`,
 		Args: command.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.stack = args[0]
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-				shown, err := r.read(ctx, cl, func(p client.ListedItems) error { return printItems(c, g, p) })
+				shown, err := r.read(ctx, cl, func(p client.ListedItems) error {
+					return printItems(c, g, p, end.byte())
+				})
 				if err == nil && r.changed(ctx, cl, shown) {
 					c.PrintErrln("note: the stack changed while it was read; values may be missing or duplicated")
 				}
@@ -32,6 +37,7 @@ error warns that values may be missing or duplicated.`,
 			})
 		},
 	}
+	end.add(c, "end each value with NUL instead of a newline, for push -0 or xargs -0")
 	c.Flags().Uint64Var(&r.offset, "offset", 0, "skip the top `N` values")
 	c.Flags().Uint64Var(&r.limit, "limit", 0, "print at most `N` values (default all)")
 	command.ZeroMeansDefault(c.Flags(), "limit")
@@ -96,9 +102,9 @@ func (r itemRange) changed(ctx context.Context, cl *client.Client, shown itemPas
 	return err != nil || again.digest != shown.digest
 }
 
-func printItems(c *cobra.Command, g *command.Globals, r client.ListedItems) error {
+func printItems(c *cobra.Command, g *command.Globals, r client.ListedItems, end byte) error {
 	if !g.JSON {
-		return command.PrintValues(c.OutOrStdout(), r.Values)
+		return command.PrintEnded(c.OutOrStdout(), r.Values, end)
 	}
 	texts, encoding := command.JSONStrings(r.Values)
 	return command.PrintJSON(c.OutOrStdout(), struct {

@@ -61,6 +61,11 @@ type Status struct {
 	// `status --check` still succeeds.
 	WarningAdvisory bool `json:"warning_advisory,omitempty"`
 
+	// TokensDigest identifies the tokens in force. It is set only for an admin, by a node with tokens.
+	TokensDigest string `json:"tokens_digest,omitempty"`
+	// MemoryBytes is the memory that the node may use, or 0 if that is not known.
+	MemoryBytes uint64 `json:"memory_bytes,omitempty"`
+
 	// SilentMs is when a voter that ought to be heard several times in an election timeout counts as
 	// not answering; 0: nothing is said of it.
 	SilentMs uint64 `json:"-"`

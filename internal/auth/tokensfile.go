@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -28,6 +29,18 @@ type Grant struct {
 
 // Tokens is the content of a tokens file.
 type Tokens map[Hash]Grant
+
+// Digest returns 16 hexadecimal digits that are equal for files with the same tokens and grants,
+// whatever their order, comments and encoding. No token or hash can be derived from it.
+func (t Tokens) Digest() string {
+	lines := make([]string, 0, len(t))
+	for hash, g := range t {
+		lines = append(lines, fmt.Sprintf("%x %q %s %q", hash, g.Name, g.Role, g.Prefix))
+	}
+	slices.Sort(lines)
+	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))
+	return hex.EncodeToString(sum[:8])
+}
 
 // Validate returns an error if the grant cannot be written to a tokens file. The error quotes no
 // field, because a token may have been pasted into it.

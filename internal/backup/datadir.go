@@ -68,6 +68,25 @@ func (s *Source) linkDataDir(src *storage.Source, progress Progress) error {
 	return nil
 }
 
+// LastTime returns the time of the last readable entry of a data directory, or the zero time if
+// that is not known.
+func LastTime(src *storage.Source) time.Time {
+	var point statemachine.Point
+	if src.Content != nil {
+		content, err := src.Content()
+		if err != nil {
+			return time.Time{}
+		}
+		defer content.Close()
+		if point, err = statemachine.ReadPoint(content); err != nil {
+			return time.Time{}
+		}
+	}
+	last := WallTime(point.Calendar, point.LogTime, time.Time{})
+	_ = readLog(src, point, func(e *Entry) bool { last = e.Time; return true })
+	return last
+}
+
 // readLog visits the entries of a data directory, with the times that an applier would give them.
 // Without a state machine it cannot know all requests that an applier skips, but it does skip the
 // batches that a node sent twice, or out of order.

@@ -40,7 +40,9 @@ func (o *clusterView) advise(command string, dev bool) string {
 	case o.Verdict == "ok":
 		return o.adviseExpected(command)
 	case len(o.clusterMismatch()) > 0:
-		return "Check the addresses in --endpoints, and in each node's --cluster flag."
+		return "Check the addresses in --endpoints, and in each node's --cluster flag. The " +
+			"clusters do not share writes: those to a cluster that you give up, such as the old one " +
+			"after a restore, will be lost."
 	case o.Verdict == "diverged":
 		if !strings.HasPrefix(command, "drystone") {
 			return "An operation is not deterministic, or a release changed an operation's behaviour " +
@@ -49,6 +51,8 @@ func (o *clusterView) advise(command string, dev bool) string {
 				"differs, let it rejoin with an empty data directory (`" + command + " member replace`)."
 		}
 		return "This is a bug in drystone. Keep all data directories, and report it."
+	case o.oldClusterWarning() != "":
+		return "" // the warning has the steps
 	case lost:
 		return o.adviseRecover()
 	case len(unreachable) > 0:
@@ -172,6 +176,9 @@ func (o *clusterView) printWarnings(w io.Writer) {
 		if ids := nodes[warning]; len(ids) < answered {
 			warning += " (" + words.Nodes(ids) + ")"
 		}
+		fmt.Fprintf(w, "warning: %s\n", warning)
+	}
+	for _, warning := range o.Warnings {
 		fmt.Fprintf(w, "warning: %s\n", warning)
 	}
 }

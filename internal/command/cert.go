@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -89,8 +90,9 @@ func (g *Globals) initCerts(c *cobra.Command, dir string) (err error) {
 	}
 	if !g.JSON {
 		c.PrintErrf("Created a CA and the token admin, which is not shown again.\n"+
-			"Copy %s to each machine, and start every node with --certs %s.\n"+
-			"Clients need --ca %s and a token in --token or %s.\n",
+			"To secure a cluster, copy %s to each machine, and start every node with --certs %s.\n"+
+			"Clients need --ca %s and a token in --token or %s.\n"+
+			"To rotate the CA of a cluster that has one, follow the steps in docs/tls.md instead.\n",
 			words.ShellPath(dir), words.ShellPath(dir), words.ShellPath(ca), g.app.env("token"))
 	}
 	return nil
@@ -108,12 +110,20 @@ func makeEmptyDir(dir string) error {
 	switch {
 	case err != nil:
 		return Errorf("cannot use the directory %s: %s", dir, words.File(err))
+	case slices.ContainsFunc(entries, isTokensFile):
+		return Errorf("%s is not empty: it already has a tokens file", dir).WithNext("The directory "+
+			"was not changed. For a new CA, choose a new or empty directory.\nIf the admin token is "+
+			"lost, as when the shell has just emptied its file, create another one, and\ncopy the "+
+			"tokens file to every node:\n  %s token add admin --role admin --tokens %s > admin.token",
+			program(), words.ShellPath(filepath.Join(dir, certs.TokensFile)))
 	case len(entries) > 0:
 		return Errorf("%s is not empty: it contains %s", dir, words.Quote(entries[0].Name())).
 			WithNext("Nothing was changed. Choose a new or empty directory.")
 	}
 	return nil
 }
+
+func isTokensFile(e fs.DirEntry) bool { return e.Name() == certs.TokensFile }
 
 // createSynced writes a file that must not exist yet. After an error, it leaves no file behind.
 func createSynced(path string, content []byte, mode fs.FileMode) error {

@@ -110,9 +110,14 @@ func (g *Globals) adviseTLS(e *client.Error) string {
 	case has("certificate has expired"):
 		return "Check this machine's clock, and the node's certificate."
 	case has("client certificate"):
-		return "Give a certificate of the node's --client-ca, with its key, in --client-cert FILE."
+		return "The endpoint may be a peer port: use the node's HTTP port, which is usually the peer " +
+			"port + 1.\nIf the node runs with --client-ca, give a certificate of that CA, with its key, " +
+			"in --client-cert FILE."
 	case has("does not speak TLS") && g.tls.enabled():
-		return "Start the node with --certs, or omit --ca and unset " + g.app.env("ca") + "."
+		return "Start the node with --certs. Or, to call it without TLS, omit --ca and unset " +
+			g.app.env("ca") + "."
+	case has("does not speak TLS"):
+		return "Start the node with --certs, or use http:// in --endpoints."
 	}
 	return ""
 }

@@ -23,6 +23,24 @@ func (o *clusterView) formatData() string {
 	return ""
 }
 
+// formatQuotaWarning returns a line that warns of a quota well above an eighth of the memory of
+// the smallest node, or "".
+func (o *clusterView) formatQuotaWarning(quota uint64) string {
+	var smallest *api.Status
+	for _, n := range o.Nodes {
+		if s := n.Status; s != nil && s.MemoryBytes > 0 &&
+			(smallest == nil || s.MemoryBytes < smallest.MemoryBytes) {
+			smallest = s
+		}
+	}
+	if smallest == nil || quota <= smallest.MemoryBytes/7 { // an eighth may be rounded up
+		return ""
+	}
+	return fmt.Sprintf("warning: that is more than an eighth of the memory of node %d (%s), which "+
+		"may be full before the data reaches the quota. Set at most %s, or add memory\n",
+		smallest.NodeID, words.Size(smallest.MemoryBytes), words.Size(smallest.MemoryBytes/8))
+}
+
 // adviseMemory returns the steps for voters whose health is memory_full.
 func (o *clusterView) adviseMemory(command string) (steps []string) {
 	var fullHeaps []uint64

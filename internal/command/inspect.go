@@ -230,7 +230,8 @@ func (i *inspection) conclude(v wal.Verdict) error {
 			"start truncates it.")
 	}
 	f := &Failure{Status: ExitCorrupt, Text: fmt.Sprintf("corrupt at %s: %s", at, v.Detail)}
-	return f.WithNext("Durable data is unreadable, so the node refuses to start on this " +
-		"directory. To see the\nrecovery commands, try to start the node: it prints them and " +
-		"exits.")
+	return f.WithNext("Durable data is unreadable. Start the node: if a majority of the cluster is " +
+		"intact, the node\nrepairs itself by copying the data. It exits instead, and prints the " +
+		"recovery commands, if it is\nthe only member, if its identity file is damaged, or with " +
+		"--self-repair=false.")
 }

@@ -78,7 +78,10 @@ once it has caught up.`,
 			`Let node N rejoin under the same ID after its data directory was lost or damaged.
 The cluster rejects the old directory from then on. Move it away, and start the
 node as before: it joins with an empty directory, copies the data from the other
-nodes, and becomes a voter again once it has caught up.`),
+nodes, and becomes a voter again once it has caught up.
+
+The command also evicts a healthy voter, so check N: until that node has rejoined,
+the cluster has one voter fewer.`),
 	)
 	return c
 }

@@ -6,9 +6,11 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/drystone-store/drystone/internal/backup"
 	"github.com/drystone-store/drystone/internal/recovery"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -25,9 +27,11 @@ a majority of the voters has lost its data for good.
 
 Stop all nodes, and run the command without --confirm on each directory that is
 left. That changes nothing, and prints the term and index of the last readable
-entry. Choose the directory with the highest term, and of those the highest
-index, and run the command on it with --confirm. Then start all nodes, the others
-with empty directories: they form a cluster with a new ID.
+entry. Compare only directories with the ID of the current cluster: one of an
+earlier cluster may have a higher term, but older data. Choose the one with the
+highest term, and of those the highest index, and run the command on it with
+--confirm. Then start all nodes with --cluster, the others with empty
+directories: they form a cluster with a new ID.
 
 Acknowledged writes that only the lost nodes had are lost. The command cannot
 stop a majority of the old cluster that still runs elsewhere.`,
@@ -90,6 +94,12 @@ func printSurvivor(w io.Writer, s recovery.Survivor) {
 	}
 	fmt.Fprintf(w, "cluster  %s\nnode     %d\nterm     %d\nindex    %d\ndamaged  %s\n",
 		dash(s.Origin.Cluster), s.Node, s.Origin.Term, s.Origin.Index, damaged)
+	if s.Source == nil {
+		return
+	}
+	if last := backup.LastTime(s.Source); !last.IsZero() {
+		fmt.Fprintf(w, "written  %s\n", last.Format(time.RFC3339))
+	}
 }
 
 // formatNextStep returns what to do with a directory that recover has only examined. name is the
@@ -106,10 +116,11 @@ func formatNextStep(dir, name string, s recovery.Survivor) string {
 		return "Nothing was changed. No entry of this directory is usable: recover another node's " +
 			"directory, or restore a backup."
 	}
-	return "Nothing was changed. Of all surviving directories, take the one with the highest term, " +
-		"and of those\nthe highest index. Acknowledged writes that only the lost nodes had are lost. " +
-		"Make sure that no node\nof the old cluster runs. If this is the directory to take, run:\n" +
-		command
+	return "Nothing was changed. Compare only directories with the ID of the current cluster: one " +
+		"of an earlier\ncluster may have a higher term, but older data. Take the one with the highest " +
+		"term, and of those\nthe highest index. Acknowledged writes that only the lost nodes had are " +
+		"lost. Make sure that no node\nof the old cluster runs. If this is the directory to take, " +
+		"run:\n" + command
 }
 
 func formatRecovered(dir string, s recovery.Survivor) string {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -91,6 +92,11 @@ effect, and only "drystone settings set" changes a setting.`,
 					}{all, w})
 				}
 				c.PrintErrf("%s is now %s on all nodes\n", name, settingsAsFlags(all).Lookup(name).Value)
+				if quota := change["max_data_bytes"]; quota > 0 {
+					ctx, cancel := context.WithTimeout(ctx, time.Second) // a node may hang
+					defer cancel()
+					c.PrintErr(observe(ctx, g).formatQuotaWarning(quota))
+				}
 				return nil
 			})
 		},

@@ -26,7 +26,8 @@ func newStatusCommand(g *Globals) *cobra.Command {
 		Long: `Show the state of every node, and the health of the cluster: ok, degraded,
 no_leader, bootstrapping or diverged. If there is a problem, show how to fix it.
 A node that this command cannot reach, as behind a proxy, is judged by what
-the other nodes report about it.
+the other nodes report about it. With an admin token, the command warns if the
+nodes that it reaches have different tokens in force.
 
 The exit status is 0 if any node responded. With --check it is 0 only if the
 cluster is ok, has no urgent warning, and no node is still joining or a learner.`,
@@ -44,6 +45,7 @@ cluster is ok, has no urgent warning, and no node is still joining or a learner.
 				o.fetchExpected(c.Context(), g)
 			}
 			o.judge()
+			o.Warnings = o.compareNodes()
 			o.Next = o.advise(g.command(), o.isDev(g.app))
 			if !g.JSON {
 				var text strings.Builder
@@ -73,6 +75,7 @@ type clusterView struct {
 	Nodes   []nodeView `json:"nodes"`
 
 	Expected []uint64 `json:"expected,omitempty"` // nodes that have yet to join
+	Warnings []string `json:"warnings,omitempty"` // besides those in each node's status
 
 	missing         int  // the number of voters that a majority still needs
 	expectedUnknown bool // Expected could not be fetched
@@ -457,7 +460,11 @@ func (o *clusterView) print(w io.Writer) {
 			strings.Join(notes, "; "))
 	}
 	t.Print(w)
-	fmt.Fprintf(w, "\n%s%s: %s\n", o.formatData(), o.Verdict, o.Reason)
+	fmt.Fprintln(w)
+	if o.Cluster != "" && len(o.clusterMismatch()) == 0 {
+		fmt.Fprintf(w, "cluster: %s\n", o.Cluster)
+	}
+	fmt.Fprintf(w, "%s%s: %s\n", o.formatData(), o.Verdict, o.Reason)
 	if o.Next != "" {
 		fmt.Fprintln(w, o.Next)
 	}

@@ -48,7 +48,10 @@ func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) 
 	s.Version, s.Reason = cmp.Or(s.Version, g.config.Version), app.renameCommands(s.Reason)
 	if c.caller.Principal.Role < operation.Admin {
 		s.Flags = nil
+	} else {
+		s.TokensDigest = g.tokens.Load().digest
 	}
+	s.MemoryBytes = uint64(g.config.MemoryBytes)
 	if app.Status != nil {
 		s.Application = app.Status()
 	}

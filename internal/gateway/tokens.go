@@ -9,7 +9,8 @@ import (
 // tokenTable holds the tokens that a node accepts. It never changes: SetTokens replaces it.
 type tokenTable struct {
 	known    map[auth.Hash]credential
-	required bool // false: a caller without a known token is Trusted
+	required bool   // false: a caller without a known token is Trusted
+	digest   string // "" before the first SetTokens
 }
 
 type credential struct {
@@ -25,6 +26,7 @@ type credential struct {
 func (g *Gateway) SetTokens(tokens auth.Tokens, required bool) {
 	former := g.tokens.Load().known
 	table := &tokenTable{known: make(map[auth.Hash]credential, len(tokens)), required: required}
+	table.digest = tokens.Digest()
 	for hash, grant := range tokens {
 		c := former[hash]
 		p := &c.principal

@@ -65,3 +65,34 @@ func TestScopedRetryDoesNotBlock(t *testing.T) {
 		}
 	}
 }
+
+// Only an admin gets the digest, and every change of a token or a grant changes it.
+func TestTokensDigest(t *testing.T) {
+	p := startCluster(t, 1)[0]
+	digest := func(token string) string {
+		c := p.callAs(p.Authenticate(token), store.GetKey{Key: "jobs"})
+		s, e := c.Status(t.Context(), 0)
+		if e != nil {
+			t.Fatal(e)
+		}
+		return s.TokensDigest
+	}
+	seen := map[string]bool{"": true}
+	if digest("") != "" {
+		t.Error("a node without tokens has a digest")
+	}
+	for _, tokens := range []auth.Tokens{
+		{}, only(worker), {auth.HashOf("other"): worker},
+		only(auth.Grant{Name: "x", Role: operation.Writer, Prefix: "jobs"}),
+		only(auth.Grant{Name: "worker", Role: operation.Reader, Prefix: "jobs"}),
+		only(auth.Grant{Name: "worker", Role: operation.Writer}),
+	} {
+		tokens[auth.HashOf("root")] = auth.Grant{Name: "root", Role: operation.Admin}
+		p.SetTokens(tokens, true)
+		got := digest("root")
+		if seen[got] || got != tokens.Digest() || len(tokens) > 1 && digest("secret") != "" {
+			t.Errorf("%v: the admin gets %q, and the worker %q", tokens, got, digest("secret"))
+		}
+		seen[got] = true
+	}
+}

@@ -156,6 +156,11 @@ func (m *Membership) Saved() {
 			m.repairs++
 		}
 		m.note(Info, what, "cluster", m.self.Identity.Cluster)
+		if id := m.self.Identity; id.Node != 1 && len(id.Peers) == 1 && m.joining == nil {
+			m.note(Warn, "this node has formed a new cluster of its own, because --cluster lists no "+
+				"other node. If it belongs in an existing cluster, stop it, move its directory away, and "+
+				"start it with that cluster's --cluster: writes to this node do not reach that cluster")
+		}
 		m.enter()
 	}
 }

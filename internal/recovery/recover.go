@@ -32,6 +32,10 @@ type Survivor struct {
 
 	Restored   bool // it is a restored directory already
 	Unfinished bool // a recovery was interrupted, and Recover completes it
+
+	// Source has the readable data, or is nil. Only Examine sets it. The directory is no longer
+	// locked, so reading fails if a node has started there since.
+	Source *storage.Source
 }
 
 // Examine describes a stopped node's directory, and changes nothing. The errors are those of Open.
@@ -45,7 +49,10 @@ func Examine(path string) (Survivor, error) {
 		return Survivor{}, err
 	}
 	defer unlock()
-	survivor, _, err := examine(dir)
+	survivor, stopped, err := examine(dir)
+	if stopped != nil {
+		survivor.Source = &stopped.Source
+	}
 	return survivor, err
 }
 

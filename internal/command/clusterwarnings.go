@@ -1,0 +1,61 @@
+package command
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/httpclient"
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// compareNodes returns the warnings that this command derives from the nodes' statuses.
+// They do not fail status --check.
+func (o *clusterView) compareNodes() []string {
+	warnings := []string{o.tokensWarning(), o.oldClusterWarning()}
+	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
+}
+
+// tokensWarning returns a warning if the nodes have different tokens in force. Only an admin gets
+// the digests. If one node sends a digest, a node that sends none or rejects the token differs too.
+func (o *clusterView) tokensWarning() string {
+	var kinds []string
+	nodes, isAdmin := map[string][]uint64{}, false
+	for _, n := range o.Nodes {
+		var kind string
+		switch {
+		case n.Status != nil && n.Status.TokensDigest != "":
+			kind, isAdmin = "digest "+n.Status.TokensDigest, true
+		case n.Status != nil:
+			kind = "no tokens file, or a lower role for your token"
+		case n.Error == httpclient.ErrUnauthenticated.Error():
+			kind = "your token is unknown"
+		default:
+			continue
+		}
+		if nodes[kind] = append(nodes[kind], n.ID); len(nodes[kind]) == 1 {
+			kinds = append(kinds, kind)
+		}
+	}
+	if !isAdmin || len(kinds) == 1 {
+		return ""
+	}
+	for i, kind := range kinds {
+		kinds[i] = words.Nodes(nodes[kind]) + ": " + kind
+	}
+	return "the nodes have different tokens in force (" + strings.Join(kinds, "; ") + "), so a " +
+		"revoked token may still work on some of them. Copy the same tokens file to every node"
+}
+
+// oldClusterWarning returns a warning if a node with restored data waits for nodes that still run
+// in another cluster. Only its reason shows this; see members.CheckOrigin.
+func (o *clusterView) oldClusterWarning() string {
+	for _, n := range o.Nodes {
+		if s := n.Status; s != nil && s.ClusterID == "" &&
+			strings.Contains(s.Reason, "to the restored cluster") {
+			return "nodes of the old cluster are still running, and accept writes while they have a " +
+				"majority. Those writes are not in the restored data, and will be lost. To complete the " +
+				"restore, stop the old nodes now, and start them with empty directories"
+		}
+	}
+	return ""
+}
