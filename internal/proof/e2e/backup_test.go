@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -139,6 +140,55 @@ func backUpStore(t *testing.T, engine string) {
 }
 
 // TestBackupService uses the drystone program for a service, which keeps its operation backup.
+// TestBackupUnderLoad takes a backup from a follower while clients write as fast as they can. Each
+// client's restored stack has its first values in order, at least those that were acknowledged.
+func TestBackupUnderLoad(t *testing.T) {
+	slow.Only(t)
+	c, file := proc.Start(t, steady()), filepath.Join(t.TempDir(), "file")
+	value := func(client int, i int64) string { return fmt.Sprintf("%d-%0500d", client, i) }
+	var acknowledged [16]atomic.Int64
+	var clients sync.WaitGroup
+	done := make(chan struct{})
+	stop := sync.OnceFunc(func() { close(done); clients.Wait() })
+	defer stop()
+	for client := range acknowledged {
+		clients.Go(func() {
+			url := fmt.Sprintf("%s/v1/stacks/s%d/push", c.Nodes[client%3].URL(), client)
+			for count := &acknowledged[client]; !isClosed(done); {
+				i := count.Load()
+				if status, _, _ := post(url, fmt.Sprint(client, "-", i), value(client, i)); status == 200 {
+					count.Add(1)
+				}
+			}
+		})
+	}
+	var before [len(acknowledged)]int64
+	waitFor(t, "100 writes of each client", func() bool {
+		for client := range before {
+			before[client] = acknowledged[client].Load()
+		}
+		return slices.Min(before[:]) >= 100
+	})
+	wantExit(t, 0, "backup", file, "--endpoints", c.Followers()[0].HTTP)
+	stop()
+	killAll(c)
+	withRestored(t, proc.Options{}, []string{file}, func(url string) {
+		total := 0
+		for client, least := range before {
+			got := items(t, url, fmt.Sprint("s", client))
+			if total += len(got); int64(len(got)) < least {
+				t.Errorf("client %d has %d values, but %d were acknowledged", client, len(got), least)
+			}
+			for i, v := range got {
+				if v != value(client, int64(len(got)-1-i)) {
+					t.Fatalf("value %d of client %d is %s", i, client, v)
+				}
+			}
+		}
+		t.Logf("%d restored items are equal", total)
+	})
+}
+
 func TestBackupService(t *testing.T) {
 	slow.Only(t)
 	home := t.TempDir()
