@@ -141,9 +141,13 @@ func (p producers) fillUp(nodes []*proc.Node) {
 			break
 		}
 	}
-	if status, body := p.send(nodes[0], rawRequest{method: "GET", path: "/readyz"}); status != 200 {
-		p.t.Errorf("/readyz of a full node: %d %s", status, body)
-	}
+	waitFor(p.t, "/readyz of a full node", func() bool {
+		status, body := p.send(nodes[0], rawRequest{method: "GET", path: "/readyz"})
+		if status != 200 && !strings.Contains(body, `"code":"behind"`) { // while it copies its state
+			p.t.Fatalf("/readyz of a full node: %d %s", status, body)
+		}
+		return status == 200
+	})
 }
 
 // drain pops until the data takes less than a tenth of the quota.
