@@ -30,7 +30,7 @@ quick: ## format, vet and the short tests
 check: ## gofmt, vet, staticcheck and go mod tidy, without changing files
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
-	for module in . browser tools examples/*; do \
+	for module in . bench browser tools examples/*; do \
 	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft
@@ -95,6 +95,14 @@ fuzz: ## every decoder, FUZZTIME=10s each
 bench: ## benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
+bench-peers: build bench/out/etcd ## drystone beside etcd, hashicorp/raft and a floor (Linux), 8 minutes; PEERS='-help'
+	$(GO) build -C bench -o out/peers ./peers
+	bench/out/peers $(PEERS)
+
+bench/out/etcd: bench/etcd/go.mod
+	$(GO) build -C bench/etcd -o ../out/etcd go.etcd.io/etcd/server/v3
+	@touch $@
+
 compare: build ## pushes per second and CPU per push: ./drystone against A=another-binary; COMPARE='-rounds 20'
 	$(GO) run ./internal/bench/compare $(COMPARE) $(or $(A),$(error A=BINARY is needed: what to compare with)) ./drystone
 
@@ -110,5 +118,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz bench compare module
+.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz bench bench-peers compare module
 .DEFAULT_GOAL := help

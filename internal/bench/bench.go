@@ -1,5 +1,6 @@
-// Package bench sends requests to a running cluster and measures how fast it answers. Each
-// connection sends its next request when it has the reply to the last one.
+// Package bench sends requests to a running cluster and measures their throughput and latency.
+// Without a rate the load is a closed loop: each connection sends its next request when it has the
+// reply to the last one.
 //
 // Client and nodes often run on one machine, so the client must use little processor time. It has
 // no net/http client: each connection writes the same bytes again and again.
@@ -8,198 +9,188 @@ package bench
 import (
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"errors"
-	"fmt"
-	"net"
+	"iter"
+	"strconv"
 	"sync"
 	"time"
 )
 
 // Options say what to send, and for how long.
 type Options struct {
-	Endpoints   []string // host:port; connections take them in turn
-	Token       string
-	TLS         *tls.Config // nil for plain HTTP
+	Access      // connections take the endpoints in turn
 	Connections int
+	Mix         Mix
+	Keys        int // the number of keys that puts and gets choose from
 	ValueBytes  int
-	Keyed       bool // each request has an idempotency key of its own
-	Pops        bool // a pop follows each push
+	Keyed       bool // each write has an idempotency key of its own
+	// Rate is the number of requests a second of all connections together, or 0 for a closed loop.
+	// With a rate, a request's latency counts from its scheduled start.
+	Rate        int
 	WarmUp, For time.Duration
-	Timeout     time.Duration // of one request
+	Percentiles []float64      // for Calls.Percentiles
+	Progress    func(Progress) // if not nil, it is called twice a second, and not after Run returns
+}
+
+// Progress is the state of a run.
+type Progress struct {
+	Elapsed         time.Duration // since the warm-up ended; negative during it
+	Count, Failures int           // of the requests since then
 }
 
 // Result is what the connections saw after the warm-up.
 type Result struct {
 	Seconds float64        `json:"seconds"`
-	Push    Calls          `json:"push"`
+	Push    Calls          `json:"push"` // zero if the mix has no push
 	Pop     *Calls         `json:"pop,omitempty"`
+	Put     *Calls         `json:"put,omitempty"`
+	Get     *Calls         `json:"get,omitempty"`
 	Errors  map[string]int `json:"errors"` // by code
+	// Unsent is the number of requests that were due at the rate, and still waited for a free
+	// connection at the end.
+	Unsent int `json:"unsent,omitempty"`
 }
 
-// Calls sums up the requests of one kind that were applied.
-type Calls struct {
-	Count     int     `json:"count"`
-	PerSecond float64 `json:"per_second"`
-	P50       float64 `json:"p50_ms"`
-	P99       float64 `json:"p99_ms"`
-	Max       float64 `json:"max_ms"`
+// All returns the figures of push, and of the mix's other operations.
+func (r *Result) All() iter.Seq2[Operation, *Calls] {
+	return func(yield func(Operation, *Calls) bool) {
+		for op, calls := range []*Calls{&r.Push, r.Pop, r.Put, r.Get} {
+			if calls != nil && !yield(Operation(op), calls) {
+				return
+			}
+		}
+	}
 }
+
+// Count returns the number of requests that succeeded.
+func (r *Result) Count() (n int) {
+	for _, calls := range r.All() {
+		n += calls.Count
+	}
+	return n
+}
+
+// Calls sums up the requests of one operation that succeeded.
+type Calls struct {
+	Count       int                `json:"count"`
+	PerSecond   float64            `json:"per_second"`
+	P50         float64            `json:"p50_ms"`
+	P99         float64            `json:"p99_ms"`
+	Max         float64            `json:"max_ms"`
+	Percentiles map[string]float64 `json:"percentiles_ms,omitempty"` // by FormatPercent
+}
+
+// FormatPercent formats a percentile as a key of Calls.Percentiles, such as "99.9".
+func FormatPercent(percent float64) string { return strconv.FormatFloat(percent, 'f', -1, 64) }
 
 // grace is how long the last replies may take beyond the timeout of a request.
 const grace = 5 * time.Second
 
-// Run pushes to a stack of its own, and deletes it in the end. An error says that nothing was
-// measured. When ctx ends, the result is of the time until then.
+// run is the state that the connections of one Run share.
+type run struct {
+	Options
+	name       string // of the temporary data
+	cycle      []Operation
+	begin, end time.Time      // of the measurement
+	due        chan time.Time // see schedule; nil without a rate
+	latencies  [operationCount]*Latencies
+
+	mu     sync.Mutex
+	errors map[string]int
+}
+
+// Run sends requests for a temporary stack and temporary keys, and deletes them in the end. If the
+// result is nil, nothing was measured. When ctx ends, the result is of the time until then.
 func Run(ctx context.Context, o Options) (*Result, error) {
+	if o.Mix == (Mix{}) {
+		o.Mix[Push] = 1
+	}
 	if len(o.Endpoints) == 0 || o.Connections < 1 {
 		return nil, errors.New("the benchmark needs at least one endpoint and one connection")
 	}
-	stack := "bench-" + rand.Text()
-	begin := time.Now().Add(o.WarmUp)
-	end := begin.Add(o.For)
-	give := end.Add(o.Timeout + grace)
-	workers := make([]*worker, o.Connections)
-	for i := range workers {
-		workers[i] = &worker{
-			address: o.Endpoints[i%len(o.Endpoints)], tls: o.TLS, begin: begin, end: end, give: give,
-			errors: map[string]int{}, requests: []*request{pushRequest(o, stack, i)},
-		}
-		if o.Pops {
-			workers[i].requests = append(workers[i].requests, popRequest(o, stack, i))
-		}
+	o.Keys = max(o.Keys, 1)
+	r := &run{Options: o, name: "bench-" + rand.Text(), cycle: o.Mix.cycle()}
+	r.errors = map[string]int{}
+	for op := range r.latencies {
+		r.latencies[op] = NewLatencies()
 	}
-	c, err := connect(ctx, workers[0].address, o.TLS, give)
+	c, err := o.Dial(ctx, 0, time.Time{})
 	if err != nil {
 		return nil, err
 	}
 	c.Close()
+	if err := r.createData(ctx); err != nil {
+		return nil, errors.Join(err, r.deleteData())
+	}
+	unsent := r.load(ctx)
+	measured := min(time.Since(r.begin), o.For)
+	if measured <= 0 {
+		return nil, errors.Join(errors.New("interrupted during the warm-up"), r.deleteData())
+	}
+	result := r.result(measured)
+	result.Unsent = unsent
+	return result, r.deleteData()
+}
+
+// load runs the connections until the end, and returns Result.Unsent.
+func (r *run) load(ctx context.Context) (unsent int) {
+	start := time.Now()
+	r.begin = start.Add(r.WarmUp)
+	r.end = r.begin.Add(r.For)
 	var all sync.WaitGroup
-	for _, w := range workers {
-		all.Go(func() { w.run(ctx) })
+	if r.Rate > 0 {
+		r.due = make(chan time.Time)
+		all.Go(func() { unsent = schedule(ctx, r.Rate, start, r.end, r.due) })
+	}
+	for i := range r.Connections {
+		all.Go(func() { newWorker(r, i).work(ctx) })
+	}
+	if r.Progress != nil {
+		all.Go(func() { r.reportProgress(ctx) })
 	}
 	all.Wait()
-	measured := min(time.Since(begin), o.For)
-	if measured <= 0 {
-		return nil, errors.New("interrupted during the warm-up")
-	}
-	return sum(o, workers, measured), remove(o, stack)
+	return unsent
 }
 
-// worker is one connection.
-type worker struct {
-	address          string
-	tls              *tls.Config
-	begin, end, give time.Time // of the measurement; give is when to give up
-	requests         []*request
-	errors           map[string]int
-}
-
-func (w *worker) run(ctx context.Context) {
-	for ctx.Err() == nil && time.Now().Before(w.end) {
-		if code := w.connection(ctx); code != "" {
-			w.fail(ctx, code)
+func (r *run) reportProgress(ctx context.Context) {
+	ctx, cancel := context.WithDeadline(ctx, r.end)
+	defer cancel()
+	for ticks := time.Tick(time.Second / 2); ; {
+		p := Progress{Elapsed: time.Since(r.begin)}
+		for _, l := range r.latencies {
+			p.Count += l.Count()
+		}
+		r.mu.Lock()
+		for _, n := range r.errors {
+			p.Failures += n
+		}
+		r.mu.Unlock()
+		r.Progress(p)
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticks:
 		}
 	}
 }
 
-// connection sends requests until the end, or until the connection fails: then it returns a code.
-func (w *worker) connection(ctx context.Context) string {
-	c, err := connect(ctx, w.address, w.tls, w.give)
-	if err != nil {
-		return "no_connection"
-	}
-	defer c.Close()
-	replies := newReplies(c)
-	sent := time.Now()
-	for i := 0; ; i++ {
-		r := w.requests[i%len(w.requests)]
-		if _, err := c.Write(r.next()); err != nil {
-			return "connection_lost"
+func (r *run) result(measured time.Duration) *Result {
+	var calls [operationCount]*Calls
+	for op, l := range r.latencies {
+		if r.Mix[op] == 0 && Operation(op) != Push {
+			continue
 		}
-		code, err := replies.next()
-		now := time.Now()
-		switch {
-		case err != nil:
-			return "no_reply"
-		case now.After(w.end), ctx.Err() != nil:
-			return "" // and nothing of this run is under way any more
-		case code != "":
-			w.fail(ctx, code)
-			now = time.Now()
-		case sent.After(w.begin):
-			r.took.add(now.Sub(sent))
+		calls[op] = &Calls{
+			Count: l.Count(), PerSecond: float64(l.Count()) / measured.Seconds(),
+			P50: l.Percentile(50), P99: l.Percentile(99), Max: l.Percentile(100),
+			Percentiles: map[string]float64{},
 		}
-		sent = now
-	}
-}
-
-// fail counts an error, and waits a little, so that a node that refuses at once does not get too
-// many requests.
-func (w *worker) fail(ctx context.Context, code string) {
-	if time.Now().After(w.begin) {
-		w.errors[code]++
-	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(10 * time.Millisecond):
-	}
-}
-
-// connect dials. It sets one deadline for the whole life of the connection, which costs least.
-func connect(ctx context.Context, address string, config *tls.Config, give time.Time) (
-	net.Conn, error,
-) {
-	d := &net.Dialer{Timeout: grace}
-	dial := d.DialContext
-	if config != nil {
-		dial = (&tls.Dialer{NetDialer: d, Config: config}).DialContext
-	}
-	c, err := dial(ctx, "tcp", address)
-	if err != nil {
-		return nil, err
-	}
-	return c, c.SetDeadline(give)
-}
-
-// remove deletes the stack: a cluster keeps what it holds in memory.
-func remove(o Options, stack string) error {
-	give := time.Now().Add(o.Timeout + grace)
-	c, err := connect(context.Background(), o.Endpoints[0], o.TLS, give)
-	if err != nil {
-		return fmt.Errorf("cannot delete the temporary stack %s: %w", stack, err)
-	}
-	defer c.Close()
-	code := ""
-	if _, err = c.Write(newRequest(o, "DELETE", "/v1/stacks/"+stack, "", nil).bytes); err == nil {
-		code, err = newReplies(c).next()
-	}
-	if err != nil || code != "" && code != "no_such_stack" {
-		return fmt.Errorf("cannot delete the temporary stack %s: %s (%v)", stack, code, err)
-	}
-	return nil
-}
-
-func sum(o Options, workers []*worker, measured time.Duration) *Result {
-	r := &Result{Seconds: measured.Seconds(), Errors: map[string]int{}}
-	calls := func(kind int) *Calls {
-		var all times
-		for _, w := range workers {
-			all.join(&w.requests[kind].took)
-		}
-		return &Calls{
-			Count: all.count, PerSecond: float64(all.count) / r.Seconds,
-			P50: all.quantile(0.5), P99: all.quantile(0.99), Max: ms(all.max),
+		for _, percent := range r.Percentiles {
+			calls[op].Percentiles[FormatPercent(percent)] = l.Percentile(percent)
 		}
 	}
-	r.Push = *calls(0)
-	if o.Pops {
-		r.Pop = calls(1)
+	return &Result{
+		Seconds: measured.Seconds(), Errors: r.errors,
+		Push: *calls[Push], Pop: calls[Pop], Put: calls[Put], Get: calls[Get],
 	}
-	for _, w := range workers {
-		for code, n := range w.errors {
-			r.Errors[code] += n
-		}
-	}
-	return r
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -55,7 +56,7 @@ func (s *server) run(t *testing.T, o Options) (*Result, error) {
 
 func TestEachRequestHasItsKeyAndNothingIsLeft(t *testing.T) {
 	s := newServer(t)
-	r, err := s.run(t, Options{Keyed: true, Pops: true})
+	r, err := s.run(t, Options{Keyed: true, Mix: Mix{Push: 1, Pop: 1}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,20 +93,42 @@ func TestNobodyThere(t *testing.T) {
 	}
 }
 
-func TestTimes(t *testing.T) {
-	for _, us := range []uint64{0, 1, 127, 128, 129, 255, 256, 1000, 123_456, 60_000_000} {
-		high := top(bucket(us))
-		if high < us || float64(high-us) > 0.016*float64(us) || bucket(high) != bucket(us) {
-			t.Errorf("%d µs are counted as %d", us, high)
+func TestLatencies(t *testing.T) {
+	l := NewLatencies()
+	for i := range 1000 {
+		l.Record(time.Duration(i+1) * time.Millisecond)
+	}
+	for percent, want := range map[float64]float64{50: 500, 99.9: 999, 100: 1000} {
+		if got := l.Percentile(percent); got < want || got > want*1.001 {
+			t.Errorf("p%v of 1 to 1000 ms is %v", percent, got)
 		}
 	}
-	var all times
-	for i := range 1000 {
-		var one times
-		one.add(time.Duration(i+1) * time.Millisecond)
-		all.join(&one)
+	l.Record(-time.Second)
+	l.Record(1000 * time.Hour)
+	if l.Count() != 1002 {
+		t.Errorf("%d of 1002 durations are counted", l.Count())
 	}
-	if p := all.quantile(0.5); p < 500 || p > 510 || all.quantile(1) != 1000 {
-		t.Errorf("p50 of 1 to 1000 ms is %v, and none is above %v", p, all.quantile(1))
+}
+
+func TestMixSpreadsOperations(t *testing.T) {
+	m, err := ParseMix(" Put=1, get = 3,pop=0")
+	if want := []Operation{Get, Put, Get, Get}; err != nil || !slices.Equal(m.cycle(), want) {
+		t.Errorf("the cycle is %v, want %v; error: %v", m.cycle(), want, err)
 	}
+}
+
+func FuzzParseMix(f *testing.F) {
+	for _, list := range []string{"push,pop", "put=1,get=1000", "get=0", "get,get", "get=-1", ""} {
+		f.Add(list)
+	}
+	f.Fuzz(func(t *testing.T, list string) {
+		m, err := ParseMix(list)
+		var counted Mix
+		for _, op := range m.cycle() {
+			counted[op]++
+		}
+		if counted != m || (err == nil) == (m == Mix{}) {
+			t.Errorf("the mix %v has the cycle %v; error: %v", m, counted, err)
+		}
+	})
 }

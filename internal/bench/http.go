@@ -3,79 +3,120 @@ package bench
 import (
 	"bufio"
 	"bytes"
+	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"strconv"
+	"strings"
+	"time"
 )
 
-// request is one request in its bytes, sent again and again. Its key differs each time: the digits
-// are raised in place.
-type request struct {
+// Access says how to reach a cluster.
+type Access struct {
+	Endpoints []string // host:port
+	Token     string
+	TLS       *tls.Config   // nil for plain HTTP
+	Timeout   time.Duration // of one request
+}
+
+// Number is a placeholder in a request's path, which [Request.SetNumber] fills with a number of as
+// many digits.
+const Number = "########"
+
+// Request is the bytes of an HTTP request, which a connection sends again and again. Its variable
+// parts are rewritten in place.
+type Request struct {
 	bytes  []byte
-	digits []byte // within bytes; nil without a key
-	took   times
+	number []byte // the part of bytes that replaces Number; nil if the path has none
+	serial []byte // the part of bytes that ends the idempotency key; nil without a key
+	sent   int
 }
 
-// A key's number keeps its length: a run has no time to reach the next digit.
-const firstNumber = "100000000000"
-
-func pushRequest(o Options, stack string, connection int) *request {
-	return newRequest(o, "POST", "/v1/stacks/"+stack+"/push", fmt.Sprintf("%s-%d", stack, connection),
-		bytes.Repeat([]byte("x"), o.ValueBytes))
-}
-
-func popRequest(o Options, stack string, connection int) *request {
-	return newRequest(o, "POST", "/v1/stacks/"+stack+"/pop",
-		fmt.Sprintf("%s-%d-pop", stack, connection), nil)
-}
-
-func newRequest(o Options, method, path, key string, body []byte) *request {
+// NewRequest returns a request. Unless keyPrefix is empty, the request has another idempotency key
+// each time it is sent.
+func (a Access) NewRequest(method, path, keyPrefix string, body []byte) *Request {
+	const serial = "000000000000"
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\nDrystone-Timeout: %v\r\n",
-		method, path, o.Endpoints[0], len(body), o.Timeout)
-	if o.Token != "" {
-		fmt.Fprintf(&b, "Authorization: Bearer %s\r\n", o.Token)
+	fmt.Fprintf(&b, "%s %s HTTP/1.1\r\nHost: %s\r\n", method, path, a.Endpoints[0])
+	if method != "GET" {
+		fmt.Fprintf(&b, "Content-Length: %d\r\n", len(body))
 	}
-	r := &request{}
-	at := 0
-	if o.Keyed && key != "" {
-		fmt.Fprintf(&b, "Idempotency-Key: %s-", key)
-		at = b.Len()
-		b.WriteString(firstNumber + "\r\n")
+	fmt.Fprintf(&b, "Drystone-Timeout: %v\r\n", a.Timeout)
+	if a.Token != "" {
+		fmt.Fprintf(&b, "Authorization: Bearer %s\r\n", a.Token)
+	}
+	serialAt := 0
+	if keyPrefix != "" {
+		fmt.Fprintf(&b, "Idempotency-Key: %s-", keyPrefix)
+		serialAt = b.Len()
+		b.WriteString(serial + "\r\n")
 	}
 	b.WriteString("\r\n")
 	b.Write(body)
-	r.bytes = b.Bytes()
-	if at > 0 {
-		r.digits = r.bytes[at:][:len(firstNumber)]
+	r := &Request{bytes: b.Bytes()}
+	if serialAt > 0 {
+		r.serial = r.bytes[serialAt:][:len(serial)]
+	}
+	if at := strings.Index(path, Number); at >= 0 {
+		r.number = r.bytes[len(method)+1+at:][:len(Number)]
 	}
 	return r
 }
 
-// next is the request with the next key.
-func (r *request) next() []byte {
-	for i := len(r.digits) - 1; i >= 0; i-- {
-		if r.digits[i]++; r.digits[i] <= '9' {
-			break
-		}
-		r.digits[i] = '0'
+// SetNumber writes n into the path, if that has the placeholder [Number].
+func (r *Request) SetNumber(n int) { putDigits(r.number, n) }
+
+// putDigits fills digits with n in decimal, with leading zeros.
+func putDigits(digits []byte, n int) {
+	for i := len(digits) - 1; i >= 0; i-- {
+		digits[i] = '0' + byte(n%10)
+		n /= 10
 	}
-	return r.bytes
 }
 
-// replies reads what a node answers.
-type replies struct{ from *bufio.Reader }
+// Conn is a connection to a node, which carries one request at a time.
+type Conn struct {
+	net.Conn
+	replies *bufio.Reader
+}
 
-func newReplies(c net.Conn) replies { return replies{bufio.NewReader(c)} }
+// Dial connects to one of the endpoints, counted round-robin. The deadline holds for the whole life
+// of the connection, which is cheaper than one for each request.
+func (a Access) Dial(ctx context.Context, endpoint int, deadline time.Time) (*Conn, error) {
+	d := &net.Dialer{Timeout: grace}
+	dial := d.DialContext
+	if a.TLS != nil {
+		dial = (&tls.Dialer{NetDialer: d, Config: a.TLS}).DialContext
+	}
+	c, err := dial(ctx, "tcp", a.Endpoints[endpoint%len(a.Endpoints)])
+	if err != nil {
+		return nil, err
+	}
+	return &Conn{c, bufio.NewReader(c)}, c.SetDeadline(deadline)
+}
+
+// Do sends a request and reads its reply. code is the reply's error code, or empty if the request
+// succeeded. If err is not nil, the connection is unusable, and code says which step failed.
+func (c *Conn) Do(r *Request) (code string, err error) {
+	r.sent++
+	putDigits(r.serial, r.sent)
+	if _, err := c.Write(r.bytes); err != nil {
+		return "connection_lost", err
+	}
+	if code, err = c.readReply(); err != nil {
+		return "no_reply", err
+	}
+	return code, nil
+}
 
 var errReply = errors.New("the response is not from a drystone node")
 
-// next reads one reply. Its code is "" when the request was applied.
-func (r replies) next() (code string, err error) {
-	line, err := r.from.ReadSlice('\n') // HTTP/1.1 200 OK
+func (c *Conn) readReply() (code string, err error) {
+	line, err := c.replies.ReadSlice('\n') // HTTP/1.1 200 OK
 	if err != nil {
 		return "", err
 	}
@@ -88,7 +129,7 @@ func (r replies) next() (code string, err error) {
 	}
 	length := -1
 	for {
-		if line, err = r.from.ReadSlice('\n'); err != nil {
+		if line, err = c.replies.ReadSlice('\n'); err != nil {
 			return "", err
 		}
 		name, value, found := bytes.Cut(line, []byte(":"))
@@ -105,10 +146,10 @@ func (r replies) next() (code string, err error) {
 		return "", errReply
 	}
 	if status < 300 {
-		_, err = r.from.Discard(length)
+		_, err = c.replies.Discard(length)
 		return "", err
 	}
-	body, err := io.ReadAll(io.LimitReader(r.from, int64(length)))
+	body, err := io.ReadAll(io.LimitReader(c.replies, int64(length)))
 	if err != nil {
 		return "", err
 	}

@@ -14,7 +14,7 @@ var dialing = regexp.MustCompile(`^((net|tls)\.Dial\w*|` +
 // mayDial matches the files that may use these names: the peer dialer, the HTTP clients, the public
 // client, and the tools for tests and benchmarks.
 var mayDial = regexp.MustCompile(
-	`^(internal/transport/dialer\.go|(client|internal/(httpclient|proof|bench))/.*)$`)
+	`^(internal/transport/dialer\.go|(bench|client|internal/(httpclient|proof|bench))/.*)$`)
 
 // TestOneDialer checks that connections are opened in one place for peers and in one for HTTP, so
 // that a setting such as TLS cannot miss a caller.

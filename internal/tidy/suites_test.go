@@ -23,7 +23,8 @@ func TestNoTestIsLost(t *testing.T) {
 			if s.test && skips.MatchString(line) {
 				t.Errorf("%s:%d skips a test: use package slow", s.path, i+1)
 			}
-			ownModule := s.room == "browser" || strings.HasPrefix(s.room, "examples/")
+			ownModule := s.room == "browser" || strings.HasPrefix(s.room, "examples/") ||
+				strings.HasPrefix(s.path, "bench/")
 			if slow.MatchString(line) && (!inTest || ownModule) {
 				t.Errorf("%s:%d: call slow.Only in a Test function of the main module", s.path, i+1)
 			}

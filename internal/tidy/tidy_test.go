@@ -109,6 +109,12 @@ var layers = map[string][]string{
 	"bench/interference": {"ports", "process"},
 	"bench/scale": {"api", "statemachine", "store", "node", "server", "bench",
 		"store/storeapi", "store/storehttp"},
+	// The module bench.
+	"bench/load":    {"bench"},
+	"bench/library": {"bench/load", "client"},
+	"bench/peers": {"bench/library", "bench/load", "api", "auth/certs", "bench", "client", "command",
+		"httpclient", "ports", "process", "replica", "statemachine", "store", "store/storeapi",
+		"store/storehttp"},
 	// Tests on simulated clusters and on real processes.
 	"proof/explore": {"raft"},
 	"proof/model":   {"api", "codec", "statemachine", "operation", "store"},
@@ -154,6 +160,7 @@ var allowedModules = []string{
 	"github.com/lmittmann/tint", "go.etcd.io/raft/v3",
 	"golang.org/x/sys", "golang.org/x/term", "github.com/anishathalye/porcupine",
 	"github.com/prometheus/client_golang", "github.com/prometheus/common",
+	"github.com/HdrHistogram/hdrhistogram-go",
 	// Tests only.
 	"github.com/cockroachdb/datadriven", "go.uber.org/goleak",
 	"github.com/google/go-cmp", "github.com/rogpeppe/go-internal", "pgregory.net/rapid",

@@ -26,7 +26,7 @@ func main() {
 	flag.DurationVar(&o.For, "for", 4*time.Second, "how long each measurement takes")
 	flag.IntVar(&o.ValueBytes, "size", 128, "size of each value in bytes")
 	flag.BoolVar(&o.Keyed, "keyed", false, "give each request an idempotency key")
-	flag.BoolVar(&o.Pops, "pops", false, "pop a value after each push")
+	pops := flag.Bool("pops", false, "pop a value after each push")
 	backup := flag.Bool("backup", false, "measure how backups slow down the writes of one binary")
 	data := flag.Int("data", 100, "with -backup: MiB of data in the cluster")
 	secure := flag.Bool("tls", false, "run B with TLS and tokens, to measure their cost")
@@ -40,6 +40,9 @@ func main() {
 	if *backup && flag.NArg() != 1 || !*backup && flag.NArg() != 2 {
 		flag.Usage()
 		os.Exit(2)
+	}
+	if *pops {
+		o.Mix = bench.Mix{bench.Push: 1, bench.Pop: 1}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

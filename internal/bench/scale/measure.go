@@ -177,8 +177,8 @@ func fill(ctx context.Context, s *server.Server, k kind, count, size int) error 
 // p99 writes for a while, or until ctx ends, and returns how long 99 of 100 writes took at most.
 func p99(ctx context.Context, s *server.Server, d time.Duration) (ms float64, err error) {
 	r, err := bench.Run(ctx, bench.Options{
-		Endpoints: []string{s.Address()}, Connections: connections, ValueBytes: 100, For: d,
-		Timeout: 10 * time.Second,
+		Access:      bench.Access{Endpoints: []string{s.Address()}, Timeout: 10 * time.Second},
+		Connections: connections, ValueBytes: 100, For: d,
 	})
 	if err != nil {
 		return 0, err

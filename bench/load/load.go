@@ -1,0 +1,168 @@
+// Package load runs callers in a closed loop and measures them. Every system of the benchmark is
+// measured by this code, so that all pay the same for it.
+package load
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/bench"
+)
+
+const (
+	// ValueBytes is the size of every value that is written.
+	ValueBytes = 128
+	// Keys is the number of keys that writes and reads choose from.
+	Keys = 10_000
+)
+
+// Call performs one operation on the key with the given number. Each caller has a Call of its own.
+type Call func(ctx context.Context, key int) error
+
+// Load is a set of running callers.
+type Load struct {
+	meter   atomic.Pointer[Meter] // nil while nothing is recorded
+	stopped atomic.Bool
+	callers sync.WaitGroup
+}
+
+// Start runs each call again and again, with a random key below keys, until Stop.
+func Start(ctx context.Context, calls []Call, keys int) *Load {
+	l := &Load{}
+	for _, call := range calls {
+		l.callers.Go(func() { l.repeat(ctx, call, keys) })
+	}
+	return l
+}
+
+func (l *Load) repeat(ctx context.Context, call Call, keys int) {
+	const backoff = 10 * time.Millisecond
+	epoch := time.Now() // time.Since reads one clock, and time.Now two
+	for start := time.Duration(0); !l.stopped.Load(); {
+		err := call(ctx, rand.IntN(keys))
+		end := time.Since(epoch)
+		if m := l.meter.Load(); m != nil {
+			m.record(end-start, err)
+		}
+		if start = end; err != nil {
+			time.Sleep(backoff)
+			start = time.Since(epoch)
+		}
+	}
+}
+
+// Record adds to m the operations that end while during runs, and what the nodes use meanwhile.
+func (l *Load) Record(m *Meter, during func()) {
+	before, began := readUsage(m.nodes), time.Now()
+	l.meter.Store(m)
+	during()
+	l.meter.Store(nil)
+	m.elapsed += time.Since(began)
+	m.used.addDifference(readUsage(m.nodes), before)
+}
+
+// Stop waits for the calls in flight.
+func (l *Load) Stop() {
+	l.stopped.Store(true)
+	l.callers.Wait()
+}
+
+// Spec describes one measurement.
+type Spec struct {
+	Callers     int
+	WarmUp, For time.Duration
+	Nodes       []int // process IDs, the leader's first
+}
+
+// Measure runs the calls on Keys keys for a warm-up and then for the measurement.
+func Measure(ctx context.Context, calls []Call, s Spec) Sample {
+	l, m := Start(ctx, calls, Keys), NewMeter(s.Nodes)
+	Sleep(ctx, s.WarmUp)
+	l.Record(m, func() { Sleep(ctx, s.For) })
+	l.Stop()
+	return m.Sample()
+}
+
+// Each calls one of calls for each key below keys, concurrently, and stops at the first error.
+func Each(ctx context.Context, calls []Call, keys int) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var callers sync.WaitGroup
+	for first, call := range calls {
+		callers.Go(func() {
+			for key := first; key < keys && ctx.Err() == nil; key += len(calls) {
+				if err := call(ctx, key); err != nil {
+					fail(err)
+				}
+			}
+		})
+	}
+	callers.Wait()
+	return context.Cause(ctx)
+}
+
+// Sleep returns after d, or when ctx ends.
+func Sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// Meter accumulates the periods that [Load.Record] gives it.
+type Meter struct {
+	nodes     []int
+	latencies *bench.Latencies
+	elapsed   time.Duration
+	used      usage
+
+	failures atomic.Int64
+	failure  atomic.Value // the message of the last one
+}
+
+// NewMeter returns a meter for the nodes with the given process IDs, the leader's first.
+func NewMeter(nodes []int) *Meter {
+	return &Meter{nodes: nodes, latencies: bench.NewLatencies()}
+}
+
+func (m *Meter) record(latency time.Duration, err error) {
+	if err != nil {
+		m.failure.Store(err.Error())
+		m.failures.Add(1)
+		return
+	}
+	m.latencies.Record(latency)
+}
+
+// Sample is the result of one measurement. CPU times, switches and bytes are for each operation.
+type Sample struct {
+	Seconds   float64 `json:"seconds"`
+	PerSecond float64 `json:"per_second,omitempty"`
+	P50       float64 `json:"p50_ms,omitempty"`
+	P99       float64 `json:"p99_ms,omitempty"`
+	CPU       float64 `json:"cpu_us,omitempty"` // of all nodes
+	LeaderCPU float64 `json:"leader_cpu_us,omitempty"`
+	Switches  float64 `json:"switches,omitempty"`       // context switches of all nodes' threads
+	Bytes     float64 `json:"follower_bytes,omitempty"` // that a follower reads
+	Elections int     `json:"elections,omitempty"`
+	Failures  int     `json:"failures,omitempty"`
+	Failure   string  `json:"failure,omitempty"` // the message of the last one
+}
+
+// Sample sums up what has been recorded.
+func (m *Meter) Sample() Sample {
+	s := Sample{Seconds: m.elapsed.Seconds(), Failures: int(m.failures.Load())}
+	s.Failure, _ = m.failure.Load().(string)
+	if count := float64(m.latencies.Count()); count > 0 {
+		s.PerSecond = count / s.Seconds
+		s.P50, s.P99 = m.latencies.Percentile(50), m.latencies.Percentile(99)
+		s.CPU = float64(m.used.cpu.Microseconds()) / count
+		s.LeaderCPU = float64(m.used.leaderCPU.Microseconds()) / count
+		s.Switches = float64(m.used.switches) / count
+		s.Bytes = float64(m.used.followerBytes) / count
+	}
+	return s
+}

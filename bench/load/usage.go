@@ -1,0 +1,66 @@
+package load
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// usage is what the processes of a cluster have used. Only Linux reports it; elsewhere it is zero.
+type usage struct {
+	cpu, leaderCPU time.Duration
+	switches       int64
+	followerBytes  int64 // that the last follower has read
+}
+
+func readUsage(nodes []int) (u usage) {
+	for i, pid := range nodes {
+		u.cpu += cpuTime(pid)
+		if i == 0 {
+			u.leaderCPU = u.cpu
+		} else {
+			u.followerBytes = readCounter(fmt.Sprintf("/proc/%d/io", pid), "rchar:")
+		}
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid)) // the pattern is valid
+		for _, status := range threads {
+			u.switches += readCounter(status, "voluntary_ctxt_switches:", "nonvoluntary_ctxt_switches:")
+		}
+	}
+	return u
+}
+
+func (u *usage) addDifference(after, before usage) {
+	u.cpu += after.cpu - before.cpu
+	u.leaderCPU += after.leaderCPU - before.leaderCPU
+	u.switches += after.switches - before.switches
+	u.followerBytes += after.followerBytes - before.followerBytes
+}
+
+// cpuTime reads a process's CPU clock, which counts nanoseconds where /proc counts 10 ms.
+func cpuTime(pid int) time.Duration {
+	const scheduledTime = 2 // with it, the ID is the one that clock_getcpuclockid(3) returns
+	var t unix.Timespec
+	if unix.ClockGettime(int32(^pid<<3|scheduledTime), &t) != nil {
+		return 0
+	}
+	return time.Duration(t.Nano())
+}
+
+// readCounter returns the sum of the numbers that follow the labels at the start of a file's lines.
+func readCounter(path string, labels ...string) (sum int64) {
+	text, _ := os.ReadFile(path) // a thread may have ended
+	for line := range strings.Lines(string(text)) {
+		for _, label := range labels {
+			if rest, found := strings.CutPrefix(line, label); found {
+				var n int64
+				_, _ = fmt.Sscan(rest, &n)
+				sum += n
+			}
+		}
+	}
+	return sum
+}

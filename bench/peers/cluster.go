@@ -1,0 +1,206 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/rpc"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/ports"
+	"github.com/drystone-store/drystone/internal/process"
+)
+
+// cluster is the processes of one system, in a temporary directory.
+type cluster struct {
+	*options
+	dir   string
+	nodes []*node // after findLeader, the leader is the first
+}
+
+// node is one process. It listens only on loopback.
+type node struct {
+	*process.Process
+	index                 int // in the order of the start
+	dir                   string
+	peer, client, control string // addresses
+	command               []string
+}
+
+var starter = process.NewStarter()
+
+// nextPort is where the search for a free port continues.
+var nextPort = 24_000
+
+func freeAddress() (string, error) {
+	const firstEphemeral = 32_768
+	for ; nextPort < firstEphemeral; nextPort++ {
+		if ports.Take([]int{nextPort}) {
+			return ports.Loopback(nextPort), nil
+		}
+	}
+	return "", errors.New("no port is free on loopback: run fewer rounds")
+}
+
+// newCluster chooses the addresses and directories of the nodes. The caller must call close.
+func newCluster(o *options, size int) (c *cluster, err error) {
+	c = &cluster{options: o}
+	for i := range size {
+		n := &node{index: i}
+		for _, address := range []*string{&n.peer, &n.client, &n.control} {
+			if *address, err = freeAddress(); err != nil {
+				return nil, err
+			}
+		}
+		c.nodes = append(c.nodes, n)
+	}
+	if c.dir, err = os.MkdirTemp(o.dataDir, "drystone-peers-"); err != nil {
+		return nil, err
+	}
+	for i, n := range c.nodes {
+		n.dir = filepath.Join(c.dir, fmt.Sprint(i+1))
+	}
+	return c, nil
+}
+
+func (c *cluster) peers() (addresses []string) {
+	for _, n := range c.nodes {
+		addresses = append(addresses, n.peer)
+	}
+	return addresses
+}
+
+// start runs the command of each node, and waits until one of them leads.
+func (c *cluster) start(
+	ctx context.Context, command func(*node) []string, leads func(*node) bool,
+) error {
+	for _, n := range c.nodes {
+		n.command = command(n)
+		if err := n.start(); err != nil {
+			return err
+		}
+	}
+	return c.findLeader(ctx, leads)
+}
+
+func (n *node) start() error {
+	log, err := os.Create(n.dir + ".log")
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	command := exec.Command(n.command[0], n.command[1:]...)
+	command.Stdout, command.Stderr = log, log
+	// Both servers read flags from the environment, which must not change what is measured.
+	command.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return strings.HasPrefix(variable, "DRYSTONE_") || strings.HasPrefix(variable, "ETCD_")
+	})
+	n.Process, err = starter.Start(command, nil)
+	return err
+}
+
+// findLeader waits for a leader, and moves it to the front.
+func (c *cluster) findLeader(ctx context.Context, leads func(*node) bool) error {
+	return c.await(ctx, "a leader", func() bool {
+		i := slices.IndexFunc(c.nodes, leads)
+		if i > 0 {
+			c.nodes[0], c.nodes[i] = c.nodes[i], c.nodes[0]
+		}
+		return i >= 0
+	})
+}
+
+// await polls a condition. It fails if a node has ended, or after five minutes.
+func (c *cluster) await(ctx context.Context, what string, done func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
+	for !done() {
+		if err := c.checkRunning(); err != nil {
+			return err
+		}
+		if load.Sleep(ctx, 20*time.Millisecond); ctx.Err() != nil {
+			return fmt.Errorf("waiting for %s: %w", what, ctx.Err())
+		}
+	}
+	return nil
+}
+
+// checkRunning returns an error with the end of its log if a node has ended without being killed.
+func (c *cluster) checkRunning() error {
+	for _, n := range c.nodes {
+		if n.Process != nil && !n.Running() {
+			log, _ := os.ReadFile(n.dir + ".log") // the exit status is of use without it
+			return fmt.Errorf("node %d has ended (%s):\n%s", n.index+1, process.Ending(n.Wait()),
+				log[max(0, len(log)-2000):])
+		}
+	}
+	return nil
+}
+
+func (n *node) kill() error {
+	p := n.Process
+	if n.Process = nil; p == nil {
+		return nil
+	}
+	return p.Kill()
+}
+
+func (c *cluster) close() {
+	for _, n := range c.nodes {
+		if err := n.kill(); err != nil {
+			fmt.Fprintln(os.Stderr, "peers: cannot kill a node:", err)
+		}
+	}
+	os.RemoveAll(c.dir)
+}
+
+// pids returns the process IDs of the running nodes.
+func (c *cluster) pids() (ids []int) {
+	for _, n := range c.nodes {
+		if n.Process != nil {
+			ids = append(ids, n.ID())
+		}
+	}
+	return ids
+}
+
+func (c *cluster) spec(callers int) load.Spec {
+	return load.Spec{Callers: callers, WarmUp: c.warmUp, For: c.duration, Nodes: c.pids()}
+}
+
+// call calls a method of library.Node in the node's process.
+func (n *node) call(ctx context.Context, method string, argument, reply any) error {
+	client, err := rpc.Dial("tcp", n.control)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	defer context.AfterFunc(ctx, func() { client.Close() })()
+	return client.Call("Node."+method, argument, reply)
+}
+
+// profile runs measure. With -profile, it also takes CPU profiles of the leader and a follower.
+func (c *cluster) profile(ctx context.Context, name string, measure func() error) error {
+	if c.profileDir == "" {
+		return measure()
+	}
+	name = strings.NewReplacer("/", "-", " ", "-").Replace(name)
+	profiled := c.nodes[:min(2, len(c.nodes))]
+	for i, n := range profiled {
+		path := filepath.Join(c.profileDir, name+[]string{".leader", ".follower"}[i]+".prof")
+		if err := n.call(ctx, "StartProfile", path, nil); err != nil {
+			return fmt.Errorf("start a profile: %w", err)
+		}
+	}
+	err := measure()
+	for _, n := range profiled {
+		err = errors.Join(err, n.call(ctx, "StopProfile", struct{}{}, nil))
+	}
+	return err
+}

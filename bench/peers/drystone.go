@@ -1,0 +1,168 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/auth/certs"
+	"github.com/drystone-store/drystone/internal/bench"
+	"github.com/drystone-store/drystone/internal/httpclient"
+)
+
+var value = bytes.Repeat([]byte("x"), load.ValueBytes)
+
+// drystoneServer is a cluster of `drystone serve`.
+type drystoneServer struct {
+	*cluster
+	credentials httpclient.Credentials
+}
+
+func measureDrystone(ctx context.Context, t *trial) error {
+	s := &drystoneServer{cluster: t.cluster}
+	if err := s.serve(ctx); err != nil {
+		return err
+	}
+	return measureServer(ctx, t, s)
+}
+
+// measureSecureDrystone uses TLS for clients and between the nodes, and a token.
+func measureSecureDrystone(ctx context.Context, t *trial) error {
+	s, dir := &drystoneServer{cluster: t.cluster}, filepath.Join(t.dir, "certs")
+	token, err := exec.CommandContext(ctx, t.drystone, "cert", "init", dir).Output()
+	if err != nil {
+		return fmt.Errorf("cert init: %w", err)
+	}
+	s.credentials.Token = strings.TrimSpace(string(token))
+	if s.credentials.TLS, err = certs.ClientConfig(dir, ""); err != nil {
+		return err
+	}
+	if err := s.serve(ctx, "--certs", dir); err != nil {
+		return err
+	}
+	return measureServer(ctx, t, s)
+}
+
+// serve starts the nodes, and waits for a leader.
+func (s *drystoneServer) serve(ctx context.Context, flags ...string) error {
+	peers := strings.Join(s.peers(), ",")
+	return s.start(ctx, func(n *node) []string {
+		program := []string{s.drystone}
+		if s.profileDir != "" {
+			program = []string{s.self, storeMode, n.control}
+		}
+		return slices.Concat(program, []string{"serve", "--id", fmt.Sprint(n.index + 1),
+			"--cluster", peers, "--http", n.client, "--dir", n.dir}, flags)
+	}, func(n *node) bool { return s.leads(ctx, n) })
+}
+
+// status returns the zero value if the node does not answer.
+func (s *drystoneServer) status(ctx context.Context, n *node) api.Status {
+	scheme := "http://"
+	if s.credentials.TLS != nil {
+		scheme = "https://"
+	}
+	status, err := httpclient.Status(ctx, scheme+n.client, s.credentials)
+	if err != nil {
+		return api.Status{}
+	}
+	return *status
+}
+
+func (s *drystoneServer) leads(ctx context.Context, n *node) bool {
+	return s.status(ctx, n).Role == "leader"
+}
+
+func (s *drystoneServer) settle(ctx context.Context) error { return awaitSpares(ctx, s.cluster) }
+
+// awaitSpares waits until each node has preallocated its next log segment, which it first does some
+// seconds after its start.
+func awaitSpares(ctx context.Context, c *cluster) error {
+	return c.await(ctx, "the spare log segments", func() bool {
+		return !slices.ContainsFunc(c.nodes, func(n *node) bool {
+			_, err := os.Stat(filepath.Join(n.dir, "spare"))
+			return err != nil
+		})
+	})
+}
+
+// request is what a bare caller sends.
+type request struct {
+	method, path string
+	body         []byte
+}
+
+func (s *drystoneServer) connect(ctx context.Context, to *node, operation string, callers int) (
+	[]load.Call, error,
+) {
+	const key = "/v1/kv/" + bench.Number
+	switch operation {
+	case "put":
+		return s.connectBare(ctx, to, callers, request{"PUT", key, value})
+	case "get":
+		return s.connectBare(ctx, to, callers, request{"GET", key, nil})
+	case "push":
+		return s.connectBare(ctx, to, callers, request{"POST", "/v1/stacks/stack/push", value})
+	case "client":
+		c, err := s.newClient(ctx, to)
+		return slices.Repeat([]load.Call{func(ctx context.Context, _ int) error {
+			_, err := c.Push(ctx, "stack", [][]byte{value}, client.PushOptions{})
+			return err
+		}}, callers), err
+	}
+	return nil, fmt.Errorf("drystone has no operation %q", operation)
+}
+
+// newClient returns a Go client with default options, which is closed when ctx ends.
+func (s *drystoneServer) newClient(ctx context.Context, to *node) (*client.Client, error) {
+	c, err := client.New(client.Options{
+		Endpoints: []string{to.client}, Fixed: true, Token: s.credentials.Token, TLS: s.credentials.TLS,
+	})
+	if err == nil {
+		context.AfterFunc(ctx, c.Close)
+	}
+	return c, err
+}
+
+// connectBare gives each caller a connection of its own, on which it sends the requests in turn.
+func (s *drystoneServer) connectBare(
+	ctx context.Context, to *node, callers int, requests ...request,
+) (calls []load.Call, _ error) {
+	access := bench.Access{
+		Endpoints: []string{to.client}, Token: s.credentials.Token, TLS: s.credentials.TLS,
+		Timeout: client.DefaultTimeout,
+	}
+	for range callers {
+		conn, err := access.Dial(ctx, 0, time.Time{})
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { conn.Close() })
+		var prepared []*bench.Request
+		for _, r := range requests {
+			prepared = append(prepared, access.NewRequest(r.method, r.path, "", r.body))
+		}
+		sent := 0
+		calls = append(calls, func(_ context.Context, key int) error {
+			r := prepared[sent%len(prepared)]
+			sent++
+			r.SetNumber(key)
+			code, err := conn.Do(r)
+			if err == nil && code != "" {
+				return errors.New(code)
+			}
+			return err
+		})
+	}
+	return calls, nil
+}

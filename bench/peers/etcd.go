@@ -1,0 +1,103 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	etcd "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+// etcdConnections is the number of gRPC connections to each node. The callers share them, because
+// gRPC then batches their messages.
+const etcdConnections = 16
+
+// etcdServer is an etcd cluster with default flags, and its official client.
+type etcdServer struct{ clients map[*node][]*etcd.Client }
+
+func measureEtcd(ctx context.Context, t *trial) error {
+	s := etcdServer{map[*node][]*etcd.Client{}}
+	var members []string
+	for _, n := range t.nodes {
+		members = append(members, fmt.Sprintf("%d=http://%s", n.index, n.peer))
+	}
+	connect := func(n *node) error {
+		c, err := etcd.New(etcd.Config{Endpoints: []string{n.client}, Logger: zap.NewNop()})
+		if err == nil {
+			s.clients[n] = append(s.clients[n], c)
+			context.AfterFunc(ctx, func() { c.Close() })
+		}
+		return err
+	}
+	err := t.start(ctx, func(n *node) []string {
+		peer, client := "http://"+n.peer, "http://"+n.client
+		return []string{t.etcd, "--name", fmt.Sprint(n.index), "--data-dir", n.dir,
+			"--initial-cluster", strings.Join(members, ","), "--log-level", "error",
+			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+			"--listen-client-urls", client, "--advertise-client-urls", client}
+	}, func(n *node) bool { return (s.clients[n] != nil || connect(n) == nil) && s.leads(ctx, n) })
+	for _, n := range t.nodes {
+		for err == nil && len(s.clients[n]) < etcdConnections {
+			err = connect(n)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return measureServer(ctx, t, s)
+}
+
+func (s etcdServer) leads(ctx context.Context, n *node) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	c := s.clients[n][0]
+	status, err := etcd.NewMaintenanceFromMaintenanceClient(
+		etcd.RetryMaintenanceClient(c, c.ActiveConnection()), c).Status(ctx, n.client)
+	return err == nil && status.Leader == status.Header.MemberId
+}
+
+// settle opens the connections to the followers, which the failover uses.
+func (s etcdServer) settle(ctx context.Context) error {
+	for _, clients := range s.clients {
+		if _, err := clients[0].Get(ctx, "any"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s etcdServer) connect(_ context.Context, to *node, operation string, callers int) (
+	calls []load.Call, _ error,
+) {
+	text := string(value)
+	for i := range callers {
+		c := s.clients[to][i%etcdConnections]
+		switch operation {
+		case "put":
+			calls = append(calls, func(ctx context.Context, key int) error {
+				_, err := c.Put(ctx, etcdKeys[key], text)
+				return err
+			})
+		case "get":
+			calls = append(calls, func(ctx context.Context, key int) error {
+				_, err := c.Get(ctx, etcdKeys[key])
+				return err
+			})
+		default:
+			return nil, fmt.Errorf("etcd has no operation %q", operation)
+		}
+	}
+	return calls, nil
+}
+
+// etcdKeys are formatted once, so that etcd's callers do not pay for it.
+var etcdKeys = func() (keys [load.Keys]string) {
+	for i := range keys {
+		keys[i] = fmt.Sprintf("%08d", i)
+	}
+	return keys
+}()

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/library"
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+// machine describes where a run took place.
+type machine struct {
+	Description string  `json:"description"`
+	Commit      string  `json:"commit"`
+	SyncMs      float64 `json:"sync_ms"` // the median time of a small durable write
+	Busy        float64 `json:"busy"`    // the share of the CPU in use before the run
+}
+
+// maxBusy is the share of the CPU above which other programs make the figures unreliable.
+const maxBusy = 0.15
+
+func describeMachine(ctx context.Context, dataDir string) (m machine, err error) {
+	m.Description = fmt.Sprintf("%d cores (%s), %s, %s", runtime.NumCPU(),
+		findInFile("/proc/cpuinfo", `model name\s*: (.*)`, runtime.GOARCH),
+		findInFile("/proc/version", `^(Linux) version( \d+\.\d+)`, runtime.GOOS), runtime.Version())
+	commit, _ := exec.CommandContext(ctx, "git", "describe", "--always", "--dirty").Output()
+	m.Commit = strings.TrimSpace(string(commit)) // empty outside a repository
+
+	idleBefore, totalBefore := readCPUTicks()
+	load.Sleep(ctx, 300*time.Millisecond)
+	if idle, total := readCPUTicks(); total > totalBefore {
+		m.Busy = 1 - (idle-idleBefore)/(total-totalBefore)
+	}
+	m.SyncMs, err = measureSync(dataDir)
+	return m, err
+}
+
+// findInFile returns the groups of a pattern's first match, or otherwise.
+func findInFile(path, pattern, otherwise string) string {
+	text, _ := os.ReadFile(path) // only Linux has these files
+	if match := regexp.MustCompile(pattern).FindStringSubmatch(string(text)); match != nil {
+		return strings.Join(match[1:], "")
+	}
+	return otherwise
+}
+
+func readCPUTicks() (idle, total float64) {
+	const idleField, waitField = 3, 4
+	for i, field := range strings.Fields(findInFile("/proc/stat", `^cpu((?: +\d+){8})`, "")) {
+		var ticks float64
+		_, _ = fmt.Sscan(field, &ticks) // the pattern has matched digits
+		if total += ticks; i == idleField || i == waitField {
+			idle += ticks
+		}
+	}
+	return idle, total
+}
+
+func measureSync(dataDir string) (ms float64, _ error) {
+	dir, err := os.MkdirTemp(dataDir, "drystone-peers-")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(dir)
+	file, err := library.CreateRing(dir)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	times := make([]float64, 101)
+	for i := range times {
+		began := time.Now()
+		if err := file.Append(value); err != nil {
+			return 0, err
+		}
+		times[i] = time.Since(began).Seconds() * 1000
+	}
+	return median(times), nil
+}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+// server is a running cluster that clients reach over the network. To add a peer, implement it, and
+// add an entry to experiments and rows that name the entry.
+type server interface {
+	// connect returns the calls of a number of callers, who send an operation to a node. Every server
+	// has the operations "put" and "get". The connections close when ctx ends.
+	connect(ctx context.Context, to *node, operation string, callers int) ([]load.Call, error)
+	// settle waits until the work that the nodes do after their start is over.
+	settle(ctx context.Context) error
+	leads(ctx context.Context, n *node) bool
+}
+
+// failover is the name of the workload that kills the leader. All others are OPERATION/CALLERS.
+const failover = "failover"
+
+func splitWorkload(workload string) (operation string, callers int) {
+	operation, number, _ := strings.Cut(workload, "/")
+	callers, _ = strconv.Atoi(number) // workloads are constants
+	return operation, callers
+}
+
+// measureServer warms a server up, and measures each workload at its leader.
+func measureServer(ctx context.Context, t *trial, s server) error {
+	fill := func() error { return fillKeys(ctx, t.cluster, s) }
+	if err := warmUp(fill, func() error { return s.settle(ctx) }); err != nil {
+		return err
+	}
+	for _, workload := range t.workloads {
+		if err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) }); err != nil {
+			return err
+		}
+		if err := t.measure(ctx, workload, func() (load.Sample, error) {
+			if workload == failover {
+				return measureFailover(ctx, t.cluster, s)
+			}
+			ctx, disconnect := context.WithCancel(ctx)
+			defer disconnect()
+			operation, callers := splitWorkload(workload)
+			calls, err := s.connect(ctx, t.nodes[0], operation, callers)
+			if err != nil {
+				return load.Sample{}, err
+			}
+			return load.Measure(ctx, calls, t.spec(callers)), nil
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// warmUp fills a new cluster's state and grows its heaps. It lets the cluster settle before and
+// after: drystone moves to its first spare log segment with the next write, and prepares another.
+func warmUp(fill, settle func() error) error {
+	for _, step := range []func() error{settle, fill, settle} {
+		if err := step(); err != nil {
+			return fmt.Errorf("warm-up: %w", err)
+		}
+	}
+	return nil
+}
+
+// fillKeys writes every key once, so that gets find them.
+func fillKeys(ctx context.Context, c *cluster, s server) error {
+	ctx, disconnect := context.WithCancel(ctx)
+	defer disconnect()
+	calls, err := s.connect(ctx, c.nodes[0], "put", 256)
+	if err != nil {
+		return err
+	}
+	return load.Each(ctx, calls, load.Keys)
+}
+
+// measureFailover kills the leader, and measures the time until the next write succeeds. It starts
+// a write at each survivor every few milliseconds and waits for none, so that no timeout or backoff
+// of a client counts against the server.
+func measureFailover(ctx context.Context, c *cluster, s server) (load.Sample, error) {
+	const interval, timeout = 4 * time.Millisecond, 10 * time.Second
+	load.Sleep(ctx, c.warmUp) // the followers catch up
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	written := make(chan time.Time, 1)
+	write := func(to *node) {
+		ctx, disconnect := context.WithCancel(ctx)
+		defer disconnect()
+		if calls, err := s.connect(ctx, to, "put", 1); err == nil && calls[0](ctx, 0) == nil {
+			select {
+			case written <- time.Now():
+			default:
+			}
+		}
+	}
+	killed := time.Now()
+	if err := c.nodes[0].kill(); err != nil {
+		return load.Sample{}, err
+	}
+	for ticks := time.Tick(interval); ; {
+		for _, survivor := range c.nodes[1:] {
+			go write(survivor)
+		}
+		select {
+		case at := <-written:
+			return load.Sample{Seconds: at.Sub(killed).Seconds()}, nil
+		case <-ctx.Done():
+			return load.Sample{}, errors.New("no write succeeded after the leader was killed")
+		case <-ticks:
+		}
+	}
+}

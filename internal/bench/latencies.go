@@ -1,0 +1,46 @@
+package bench
+
+import (
+	"sync"
+	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+)
+
+// maxLatency is the longest latency that Latencies tells apart. A run is never longer.
+const maxLatency = 48 * time.Hour
+
+// Latencies is an HDR histogram of durations, with three significant digits and a resolution of one
+// microsecond. It is safe for concurrent use: it takes 230 KB, too much for each connection to have
+// its own.
+type Latencies struct {
+	mu        sync.Mutex
+	histogram *hdrhistogram.Histogram
+}
+
+// NewLatencies returns an empty histogram.
+func NewLatencies() *Latencies {
+	return &Latencies{histogram: hdrhistogram.New(1, maxLatency.Microseconds(), 3)}
+}
+
+// Record adds one duration.
+func (l *Latencies) Record(d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_ = l.histogram.RecordValue(min(max(d, 0), maxLatency).Microseconds()) // fails only out of range
+}
+
+// Count returns the number of recorded durations.
+func (l *Latencies) Count() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return int(l.histogram.TotalCount())
+}
+
+// Percentile returns the duration, in milliseconds, that percent of the recorded ones do not
+// exceed. It returns 0 if there are none.
+func (l *Latencies) Percentile(percent float64) float64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return float64(l.histogram.ValueAtPercentile(percent)) / 1000
+}

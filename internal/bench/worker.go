@@ -1,0 +1,92 @@
+package bench
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+)
+
+// worker sends the requests of one connection, and reconnects after a failure.
+type worker struct {
+	*run
+	number   int
+	requests [operationCount]*Request
+	sent     int
+}
+
+func newWorker(r *run, number int) *worker {
+	w := &worker{run: r, number: number}
+	for op, weight := range r.Mix {
+		if weight > 0 {
+			w.requests[op] = r.newRequest(Operation(op), number)
+		}
+	}
+	// Connections begin at different places of the cycle, so that the mix holds even if each sends few
+	// requests. But a push must come before the first pop.
+	if w.sent = number % len(r.cycle); r.cycle[0] == Push && r.Mix[Pop] > 0 {
+		for r.cycle[w.sent] != Push {
+			w.sent--
+		}
+	}
+	return w
+}
+
+func (w *worker) work(ctx context.Context) {
+	for ctx.Err() == nil && time.Now().Before(w.end) {
+		c, err := w.Dial(ctx, w.number, w.end.Add(w.Timeout+grace))
+		if err != nil {
+			w.fail(ctx, "no_connection")
+			continue
+		}
+		ended := w.send(ctx, c)
+		c.Close()
+		if ended {
+			return
+		}
+	}
+}
+
+// send sends requests until the run ends or the connection fails, and reports whether the run has
+// ended. No request is in flight then.
+func (w *worker) send(ctx context.Context, c *Conn) (ended bool) {
+	for start := time.Now(); ; {
+		if w.due != nil {
+			var scheduled bool
+			if start, scheduled = <-w.due; !scheduled {
+				return true
+			}
+		}
+		op := w.cycle[w.sent%len(w.cycle)]
+		w.sent++
+		w.requests[op].SetNumber(rand.IntN(w.Keys))
+		code, err := c.Do(w.requests[op])
+		now := time.Now()
+		switch {
+		case err != nil:
+			w.fail(ctx, code)
+			return false
+		case ctx.Err() != nil, now.After(w.end) && w.due == nil:
+			return true
+		case code != "":
+			w.fail(ctx, code)
+			now = time.Now()
+		case now.After(w.begin):
+			w.latencies[op].Record(now.Sub(start))
+		}
+		start = now
+	}
+}
+
+// fail counts an error and backs off, so that a node that refuses at once does not get too many
+// requests.
+func (w *worker) fail(ctx context.Context, code string) {
+	if time.Now().After(w.begin) {
+		w.mu.Lock()
+		w.errors[code]++
+		w.mu.Unlock()
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(10 * time.Millisecond):
+	}
+}
