@@ -12,7 +12,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 )
 
-// drystoneLog uses only the public package, with its default options.
+// drystoneLog uses only the public package.
 type drystoneLog struct {
 	*drystone.Log
 	keys atomic.Uint64
@@ -21,7 +21,9 @@ type drystoneLog struct {
 func openDrystone(c Config) (replicatedLog, error) {
 	l, err := drystone.OpenLog(drystone.Options{
 		ID: uint64(c.Index + 1), Cluster: c.Peers, Dir: c.Dir,
-		Log: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+		// At full speed, distinct idempotency keys fill the default deduplication table in seconds.
+		Flags: []string{"--max-requests-bytes=2GiB"},
+		Log:   slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	})
 	if err != nil {
 		return nil, err
@@ -57,6 +59,11 @@ func (l *drystoneLog) proposeOnce(ctx context.Context, command []byte) error {
 	const odd = 0x9e3779b97f4a7c15
 	_, err := l.ProposeOnce(ctx, strconv.FormatUint(l.keys.Add(1)*odd, 16), command)
 	return err
+}
+
+func (l *drystoneLog) proposeKeyless(ctx context.Context, command []byte) error {
+	keyless := client.CallOptions{WriteOptions: client.WriteOptions{NoKey: true}}
+	return l.Node().With(keyless).Write(ctx, "propose", command, nil)
 }
 
 func (l *drystoneLog) leads(ctx context.Context) bool {

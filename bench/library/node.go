@@ -31,11 +31,6 @@ type replicatedLog interface {
 	leads(ctx context.Context) bool
 }
 
-// deduplicatingLog is a replicatedLog that also takes idempotency keys.
-type deduplicatingLog interface {
-	proposeOnce(ctx context.Context, command []byte) error
-}
-
 var libraries = map[string]func(Config) (replicatedLog, error){
 	"drystone":        openDrystone,
 	"hashicorp":       func(c Config) (replicatedLog, error) { return openHashicorp(c, false) },
@@ -88,13 +83,16 @@ func (n *Node) Write(s load.Spec, sample *load.Sample) error {
 	return nil
 }
 
-// WriteOnce is like Write, with an idempotency key for each command.
+// WriteOnce is like Write, with an idempotency key for each command. The library must be drystone.
 func (n *Node) WriteOnce(s load.Spec, sample *load.Sample) error {
-	log, ok := n.log.(deduplicatingLog)
-	if !ok {
-		return errors.New("this library has no idempotency keys")
-	}
-	*sample = measure(log.proposeOnce, s)
+	*sample = measure(n.log.(*drystoneLog).proposeOnce, s)
+	return nil
+}
+
+// WriteKeyless is like Write, without even the key that drystone generates for its own retries.
+// The library must be drystone.
+func (n *Node) WriteKeyless(s load.Spec, sample *load.Sample) error {
+	*sample = measure(n.log.(*drystoneLog).proposeKeyless, s)
 	return nil
 }
 

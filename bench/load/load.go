@@ -77,11 +77,14 @@ type Spec struct {
 	Nodes       []int // process IDs, the leader's first
 }
 
-// Measure runs the calls on Keys keys for a warm-up and then for the measurement.
+// Measure runs the calls on Keys keys for a warm-up and then for the measurement, which it
+// prolongs until at least one call has returned.
 func Measure(ctx context.Context, calls []Call, s Spec) Sample {
 	l, m := Start(ctx, calls, Keys), NewMeter(s.Nodes)
 	Sleep(ctx, s.WarmUp)
-	l.Record(m, func() { Sleep(ctx, s.For) })
+	for m.latencies.Count() == 0 && m.failures.Load() == 0 && ctx.Err() == nil {
+		l.Record(m, func() { Sleep(ctx, s.For) })
+	}
 	l.Stop()
 	return m.Sample()
 }

@@ -20,8 +20,9 @@ import (
 // cluster is the processes of one system, in a temporary directory.
 type cluster struct {
 	*options
-	dir   string
-	nodes []*node // after findLeader, the leader is the first
+	dir     string
+	timeout time.Duration // of await
+	nodes   []*node       // after findLeader, the leader is the first
 }
 
 // node is one process. It listens only on loopback.
@@ -50,7 +51,7 @@ func freeAddress() (string, error) {
 
 // newCluster chooses the addresses and directories of the nodes. The caller must call close.
 func newCluster(o *options, size int) (c *cluster, err error) {
-	c = &cluster{options: o}
+	c = &cluster{options: o, timeout: 2 * time.Minute}
 	for i := range size {
 		n := &node{index: i}
 		for _, address := range []*string{&n.peer, &n.client, &n.control} {
@@ -116,15 +117,15 @@ func (c *cluster) findLeader(ctx context.Context, leads func(*node) bool) error 
 	})
 }
 
-// await polls a condition. It fails if a node has ended, or after five minutes.
+// await polls a condition. It fails if a node has ended, or after the cluster's timeout.
 func (c *cluster) await(ctx context.Context, what string, done func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	for !done() {
 		if err := c.checkRunning(); err != nil {
 			return err
 		}
-		if load.Sleep(ctx, 20*time.Millisecond); ctx.Err() != nil {
+		if load.Sleep(ctx, 10*time.Millisecond); ctx.Err() != nil {
 			return fmt.Errorf("waiting for %s: %w", what, ctx.Err())
 		}
 	}
@@ -133,8 +134,8 @@ func (c *cluster) await(ctx context.Context, what string, done func() bool) erro
 
 // checkRunning returns an error with the end of its log if a node has ended without being killed.
 func (c *cluster) checkRunning() error {
-	for _, n := range c.nodes {
-		if n.Process != nil && !n.Running() {
+	for _, n := range c.running() {
+		if !n.Running() {
 			log, _ := os.ReadFile(n.dir + ".log") // the exit status is of use without it
 			return fmt.Errorf("node %d has ended (%s):\n%s", n.index+1, process.Ending(n.Wait()),
 				log[max(0, len(log)-2000):])
@@ -160,12 +161,14 @@ func (c *cluster) close() {
 	os.RemoveAll(c.dir)
 }
 
-// pids returns the process IDs of the running nodes.
+// running returns the nodes that have not been killed.
+func (c *cluster) running() []*node {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.Process == nil })
+}
+
 func (c *cluster) pids() (ids []int) {
-	for _, n := range c.nodes {
-		if n.Process != nil {
-			ids = append(ids, n.ID())
-		}
+	for _, n := range c.running() {
+		ids = append(ids, n.ID())
 	}
 	return ids
 }

@@ -89,7 +89,7 @@ func (s *drystoneServer) settle(ctx context.Context) error { return awaitSpares(
 // seconds after its start.
 func awaitSpares(ctx context.Context, c *cluster) error {
 	return c.await(ctx, "the spare log segments", func() bool {
-		return !slices.ContainsFunc(c.nodes, func(n *node) bool {
+		return !slices.ContainsFunc(c.running(), func(n *node) bool {
 			_, err := os.Stat(filepath.Join(n.dir, "spare"))
 			return err != nil
 		})
@@ -114,7 +114,7 @@ func (s *drystoneServer) connect(ctx context.Context, to *node, operation string
 	case "push":
 		return s.connectBare(ctx, to, callers, request{"POST", "/v1/stacks/stack/push", value})
 	case "client":
-		c, err := s.newClient(ctx, to)
+		c, err := s.newClient(ctx, to, client.DefaultTimeout)
 		return slices.Repeat([]load.Call{func(ctx context.Context, _ int) error {
 			_, err := c.Push(ctx, "stack", [][]byte{value}, client.PushOptions{})
 			return err
@@ -123,10 +123,13 @@ func (s *drystoneServer) connect(ctx context.Context, to *node, operation string
 	return nil, fmt.Errorf("drystone has no operation %q", operation)
 }
 
-// newClient returns a Go client with default options, which is closed when ctx ends.
-func (s *drystoneServer) newClient(ctx context.Context, to *node) (*client.Client, error) {
+// newClient returns a Go client of one node, which is closed when ctx ends.
+func (s *drystoneServer) newClient(ctx context.Context, to *node, timeout time.Duration) (
+	*client.Client, error,
+) {
 	c, err := client.New(client.Options{
-		Endpoints: []string{to.client}, Fixed: true, Token: s.credentials.Token, TLS: s.credentials.TLS,
+		Endpoints: []string{to.client}, Fixed: true, Timeout: timeout,
+		Token: s.credentials.Token, TLS: s.credentials.TLS,
 	})
 	if err == nil {
 		context.AfterFunc(ctx, c.Close)

@@ -17,6 +17,7 @@ import (
 // machine describes where a run took place.
 type machine struct {
 	Description string  `json:"description"`
+	Cores       int     `json:"cores"`
 	Commit      string  `json:"commit"`
 	SyncMs      float64 `json:"sync_ms"` // the median time of a small durable write
 	Busy        float64 `json:"busy"`    // the share of the CPU in use before the run
@@ -25,20 +26,38 @@ type machine struct {
 // maxBusy is the share of the CPU above which other programs make the figures unreliable.
 const maxBusy = 0.15
 
+// warning is empty if the machine was quiet.
+func (m machine) warning() string {
+	if m.Busy <= maxBusy {
+		return ""
+	}
+	return fmt.Sprintf("Other programs used %.0f %% of the CPU before the run, so rates and "+
+		"latencies are unreliable.", 100*m.Busy)
+}
+
 func describeMachine(ctx context.Context, dataDir string) (m machine, err error) {
-	m.Description = fmt.Sprintf("%d cores (%s), %s, %s", runtime.NumCPU(),
+	m.Cores = runtime.NumCPU()
+	m.Description = fmt.Sprintf("%d cores (%s), %s, %s", m.Cores,
 		findInFile("/proc/cpuinfo", `model name\s*: (.*)`, runtime.GOARCH),
 		findInFile("/proc/version", `^(Linux) version( \d+\.\d+)`, runtime.GOOS), runtime.Version())
 	commit, _ := exec.CommandContext(ctx, "git", "describe", "--always", "--dirty").Output()
 	m.Commit = strings.TrimSpace(string(commit)) // empty outside a repository
-
-	idleBefore, totalBefore := readCPUTicks()
-	load.Sleep(ctx, 300*time.Millisecond)
-	if idle, total := readCPUTicks(); total > totalBefore {
-		m.Busy = 1 - (idle-idleBefore)/(total-totalBefore)
-	}
+	m.Busy = measureBusy(ctx)
 	m.SyncMs, err = measureSync(dataDir)
 	return m, err
+}
+
+// measureBusy tries a few times, because the build before the run leaves the kernel some work.
+func measureBusy(ctx context.Context) (share float64) {
+	for range 4 {
+		idleBefore, totalBefore := readCPUTicks()
+		load.Sleep(ctx, 250*time.Millisecond)
+		idle, total := readCPUTicks()
+		if share = 1 - (idle-idleBefore+1)/(total-totalBefore+1); share <= maxBusy {
+			break
+		}
+	}
+	return share
 }
 
 // findInFile returns the groups of a pattern's first match, or otherwise.

@@ -23,6 +23,7 @@ type options struct {
 	rows, systems    string
 	rounds           int
 	warmUp, duration time.Duration
+	scale            float64
 
 	drystone, etcd, self string // programs
 	dataDir, profileDir  string
@@ -40,6 +41,10 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 5, "number of rounds")
 	flag.DurationVar(&o.duration, "for", 2*time.Second, "duration of each measurement")
 	flag.DurationVar(&o.warmUp, "warm-up", 300*time.Millisecond, "load before each measurement")
+	flag.Float64Var(&o.scale, "scale", 1,
+		"for a trial of the groups large and elections: the share of their data or time, such as 0.01")
+	docs := flag.Bool("docs", false,
+		"measure nothing, and put the figures from the files in the arguments into the documentation")
 	flag.StringVar(&o.drystone, "drystone", "./drystone", "the drystone binary")
 	flag.StringVar(&o.etcd, "etcd", "bench/out/etcd", "the etcd binary")
 	flag.StringVar(&o.dataDir, "dir", os.TempDir(), "where the nodes store data; it must be on a disk")
@@ -49,12 +54,18 @@ func main() {
 		"save the results to this file")
 	flag.Usage = printUsage
 	flag.Parse()
-	if flag.NArg() > 0 || o.rounds < 1 || o.duration <= 0 || o.warmUp < 0 {
+	inRange := o.rounds >= 1 && o.duration > 0 && o.warmUp >= 0 && o.scale > 0
+	if !inRange || *docs != (flag.NArg() > 0) {
 		flag.Usage()
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, o, os.Stdout)
+	var err error
+	if *docs {
+		err = writeDocs(".", flag.Args(), os.Stdout)
+	} else {
+		err = run(ctx, o, os.Stdout)
+	}
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "peers:", err)
@@ -64,7 +75,8 @@ func main() {
 
 func printUsage() {
 	w := flag.CommandLine.Output()
-	fmt.Fprint(w, "usage: make bench-peers PEERS='FLAGS'\n\n")
+	fmt.Fprint(w, "usage: make bench-peers PEERS='FLAGS'\n"+
+		"       make bench-peers PEERS='-docs RESULTS.json...'\n\n")
 	flag.PrintDefaults()
 	fmt.Fprintln(w)
 	t := table{{"group", "row"}}
@@ -93,12 +105,15 @@ func run(ctx context.Context, o *options, stdout io.Writer) error {
 			return err
 		}
 	}
-	r := &results{Command: formatCommand(), Samples: map[series][]load.Sample{}}
+	r := &results{Command: formatCommand(), Scale: o.scale, Samples: map[series][]load.Sample{}}
 	for _, row := range selected {
 		r.Rows = append(r.Rows, row.name)
 	}
 	if r.Machine, err = describeMachine(ctx, o.dataDir); err != nil {
 		return err
+	}
+	if warning := r.Machine.warning(); warning != "" {
+		fmt.Fprintln(o.progress, warning)
 	}
 	for round := 0; round < o.rounds && err == nil; round++ {
 		var samples map[series]load.Sample

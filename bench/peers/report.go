@@ -33,9 +33,13 @@ func (r *results) print(w io.Writer) {
 		t = append(t, append([]string{c.name}, c.cells()...))
 	}
 	t.print(w)
-	if r.Machine.Busy > maxBusy {
-		fmt.Fprintf(w, "Other programs used %.0f %% of the CPU before the run: rates and latencies "+
-			"are unreliable.\n", 100*r.Machine.Busy)
+	if m, ok := r.fitModel(); ok {
+		m.fitTable(r).print(w)
+		m.parameterTable().print(w)
+		m.predictionTable().print(w)
+	}
+	if warning := r.Machine.warning(); warning != "" {
+		fmt.Fprintln(w, warning)
 	}
 }
 
@@ -43,20 +47,16 @@ func (r *results) print(w io.Writer) {
 func (r *results) seriesTable() table {
 	t := table{{"medians", "per second", "p50 ms", "p99 ms", "CPU µs/op", "of which leader",
 		"switches/op", "seconds"}}
-	for _, e := range experiments {
-		for _, workload := range e.workloads {
-			s := series(e.name + " " + workload)
-			if len(r.Samples[s]) == 0 {
-				continue
-			}
-			m := r.medians(s)
-			cells := []string{string(s)}
-			figures := []float64{m.PerSecond, m.P50, m.P99, m.CPU, m.LeaderCPU, m.Switches, m.Seconds}
-			for _, v := range figures {
-				cells = append(cells, formatNumber(v))
-			}
-			t = append(t, cells)
+	for _, s := range allSeries() {
+		if len(r.Samples[s]) == 0 {
+			continue
 		}
+		m, cells := r.medians(s), []string{string(s)}
+		figures := []float64{m.PerSecond, m.P50, m.P99, m.CPU, m.LeaderCPU, m.Switches, m.Seconds}
+		for _, v := range figures {
+			cells = append(cells, formatNumber(v))
+		}
+		t = append(t, cells)
 	}
 	return t
 }
@@ -87,8 +87,12 @@ func formatSample(s load.Sample) string {
 	if s.PerSecond == 0 {
 		return formatNumber(s.Seconds) + " s"
 	}
-	return fmt.Sprintf("%s/s, p50 %s ms, p99 %s ms, CPU %s µs/op", formatNumber(s.PerSecond),
+	text := fmt.Sprintf("%s/s, p50 %s ms, p99 %s ms, CPU %s µs/op", formatNumber(s.PerSecond),
 		formatNumber(s.P50), formatNumber(s.P99), formatNumber(s.CPU))
+	if s.Failures > 0 {
+		text += fmt.Sprintf(", %d failed: %s", s.Failures, s.Failure)
+	}
+	return text
 }
 
 func formatRatio(ratio float64) string {
@@ -98,9 +102,11 @@ func formatRatio(ratio float64) string {
 	return fmt.Sprintf("%.2f", ratio)
 }
 
-// formatNumber rounds to three significant digits, and groups thousands.
-func formatNumber(v float64) string {
-	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'g', 3, 64), 64)
+func formatNumber(v float64) string { return formatDigits(v, 3) }
+
+// formatDigits rounds to a number of significant digits, and groups thousands.
+func formatDigits(v float64, digits int) string {
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'g', digits, 64), 64)
 	text := strconv.FormatFloat(rounded, 'f', -1, 64)
 	if rounded >= 1000 && !math.IsInf(rounded, 0) {
 		for at := len(text) - 3; at > 0; at -= 3 {

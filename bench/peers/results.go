@@ -13,6 +13,7 @@ import (
 // results is what one run has measured, and its file's format.
 type results struct {
 	Command string                   `json:"command"`
+	Scale   float64                  `json:"scale"`
 	Machine machine                  `json:"machine"`
 	Rows    []string                 `json:"rows"`
 	Samples map[series][]load.Sample `json:"samples"` // by round
@@ -76,6 +77,10 @@ func (r *results) compare(row row) (c comparison, ok bool) {
 	c = comparison{row: row, run: r, value: median(ours)}
 	if len(row.baselines) == 0 {
 		c.ratios = ours
+		if row.target != noTarget { // every round must meet it
+			c.value = slices.Max(ours)
+			c.ratios = []float64{c.value}
+		}
 	}
 	for _, s := range row.baselines {
 		theirs := r.values(s, row.metric)

@@ -23,15 +23,38 @@ type experiment struct {
 var libraryWorkloads = []string{"write/1", "write/64", "write/256", "write/1024"}
 
 // experiments are in the order of a round, so that the two sides of a ratio are close in time.
-var experiments = []experiment{
+var experiments = append([]experiment{
 	{"drystone-tls", 3, measureSecureDrystone, []string{"push/64", "push/256"}},
 	{"drystone", 3, measureDrystone,
 		[]string{"push/1", "get/64", "get/256", "push/64", "push/256", "client/64", failover}},
 	{"etcd", 3, measureEtcd, []string{"put/1", "get/64", "get/256", "put/64", "put/256", failover}},
 	{"hashicorp", 3, measureLibrary("hashicorp"), libraryWorkloads},
 	{"hashicorp-tuned", 3, measureLibrary("hashicorp-tuned"), libraryWorkloads},
-	{"drystone-log", 3, measureLibrary("drystone"), append(libraryWorkloads, "keyed/1024")},
+	{"drystone-log", 3, measureLibrary("drystone"),
+		slices.Concat(libraryWorkloads, []string{"keyless/1024", "keyed/1024"})},
 	{"floor", 3, measureLibrary("floor"), libraryWorkloads},
+	{"drystone-items", 3, onLarge(large.items), []string{"few", "many"}},
+	{"drystone-stacks", 3, onLarge(large.stacks), []string{"few", "many"}},
+	{"drystone-snapshot", 3, onLarge(large.snapshots), []string{"calm", "saving"}},
+	{"drystone-catch-up", 3, onLarge(large.catchUp), []string{"down", "during", "after"}},
+	{"drystone-elections", 3, onLarge(large.elections), []string{"load"}},
+}, sizeExperiments()...)
+
+func sizeExperiments() (all []experiment) {
+	for _, nodes := range clusterSizes {
+		name := sizeSeries(nodes, 1).system()
+		all = append(all, experiment{name, nodes, measureDrystone, []string{"push/1", "push/256"}})
+	}
+	return all
+}
+
+func allSeries() (all []series) {
+	for _, e := range experiments {
+		for _, workload := range e.workloads {
+			all = append(all, series(e.name+" "+workload))
+		}
+	}
+	return all
 }
 
 // series names what is measured once in each round: "EXPERIMENT WORKLOAD".

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,56 +31,126 @@ var (
 	throughput = metric{"/s", false, func(s load.Sample) float64 { return s.PerSecond }}
 	cpu        = metric{" µs", true, func(s load.Sample) float64 { return s.CPU }}
 	p50        = metric{" ms", true, func(s load.Sample) float64 { return s.P50 }}
+	p99        = metric{" ms", true, func(s load.Sample) float64 { return s.P99 }}
 	duration   = metric{" ms", true, func(s load.Sample) float64 { return s.Seconds * 1000 }}
+	elections  = metric{"", true, func(s load.Sample) float64 { return float64(s.Elections) }}
 )
 
 // defaultGroup has the rows that run unless -rows names others.
 const defaultGroup = "peers"
 
-var rows = peerRows()
+var rows = slices.Concat(
+	inGroup(defaultGroup,
+		perCallers(row{
+			name: "push/#", title: "HTTP push, # connections", metric: throughput,
+			ours: "drystone push/#", baselines: []series{"etcd put/#"},
+		}, targets{1: 2.5, 64: 4, 256: 3.5}),
+		perCallers(row{
+			name: "client/#", title: "push with the Go client, # callers", metric: throughput,
+			ours: "drystone client/#", baselines: []series{"etcd put/#"},
+		}, targets{64: 2.5}),
+		perCallers(row{
+			name: "get/#", title: "linearizable get, # connections", metric: throughput,
+			ours: "drystone get/#", baselines: []series{"etcd get/#"},
+		}, targets{64: 3, 256: 2.5}),
+		perCallers(row{
+			name: "cpu/#", title: "CPU of all nodes per push, # connections", metric: cpu,
+			ours: "drystone push/#", baselines: []series{"etcd put/#"},
+		}, targets{256: 0.2}),
+		perCallers(row{
+			name: "tls/#", title: "push with TLS and a token, # connections", metric: throughput,
+			ours: "drystone-tls push/#", baselines: []series{"drystone push/#"},
+		}, targets{64: noTarget, 256: noTarget}),
+		[]row{{
+			name: failover, title: "writes stopped by a killed leader", metric: duration, target: 0.05,
+			ours: "drystone failover", baselines: []series{"etcd failover"},
+		}},
+		perCallers(row{
+			name: "log/#", title: "in process, # callers", metric: throughput,
+			ours:      "drystone-log write/#",
+			baselines: []series{"hashicorp write/#", "hashicorp-tuned write/#"},
+		}, targets{64: 2.8, 256: 2.8, 1024: 1.9}),
+		[]row{{
+			name: "lone", title: "in process, p50 of a lone caller", metric: p50, target: 0.7,
+			ours:      "drystone-log write/1",
+			baselines: []series{"hashicorp write/1", "hashicorp-tuned write/1"},
+		}},
+		perCallers(row{
+			name: "keyed/#", title: "in process with idempotency keys, # callers", metric: throughput,
+			ours:      "drystone-log keyed/#",
+			baselines: []series{"drystone-log write/#", "drystone-log keyless/#"},
+		}, targets{1024: 0.8}),
+		perCallers(row{
+			name: "floor/#", title: "share of the floor, # callers", metric: throughput,
+			ours: "drystone-log write/#", baselines: []series{"floor write/#"},
+		}, targets{64: 0.8, 256: 0.5, 1024: 0.4}),
+	),
+	inGroup("large", []row{{
+		name: "items", title: "pushes and pops on 10 million items", metric: throughput, target: 0.8,
+		ours: "drystone-items many", baselines: []series{"drystone-items few"},
+	}, {
+		name: "stacks", title: "pushes to a million stacks", metric: throughput, target: 0.8,
+		ours: "drystone-stacks many", baselines: []series{"drystone-stacks few"},
+	}, {
+		name: "snapshot", title: "p99 of puts during a snapshot", metric: p99, target: 2,
+		ours: "drystone-snapshot saving", baselines: []series{"drystone-snapshot calm"},
+	}, {
+		name: "catch-up/three", title: "while a follower catches up on 2 GB", metric: throughput,
+		ours: "drystone-catch-up during", baselines: []series{"drystone-catch-up after"}, target: 0.7,
+	}, {
+		name: "catch-up/two", title: "the same, against two nodes", metric: throughput,
+		ours:      "drystone-catch-up during",
+		baselines: []series{"drystone-catch-up down"}, target: noTarget,
+	}}),
+	inGroup("elections", []row{{
+		name: "elections", title: "elections in ten minutes of full load", metric: elections,
+		ours: "drystone-elections load", target: 0,
+	}}),
+	inGroup("nodes", sizeRows()),
+)
 
-func peerRows() (all []row) {
-	add := func(name, title string, m metric, target float64, ours series, baselines ...series) {
-		all = append(all, row{name, defaultGroup, title, m, ours, baselines, target})
+func inGroup(group string, lists ...[]row) []row {
+	all := slices.Concat(lists...)
+	for i := range all {
+		all[i].group = group
 	}
-	// each adds a row for each number of callers, which replaces N in the other arguments.
-	type targets map[int]float64
-	each := func(name, title string, m metric, by targets, ours string, baselines ...string) {
-		for _, callers := range []int{1, 64, 256, 1024} {
-			target, found := by[callers]
-			if !found {
-				continue
-			}
-			fill := strings.NewReplacer("/N", fmt.Sprint("/", callers), " N ", fmt.Sprint(" ", callers, " "))
-			var filled []series
-			for _, baseline := range baselines {
-				filled = append(filled, series(fill.Replace(baseline)))
-			}
-			title := strings.NewReplacer(" 1 connections", " 1 connection", " 1 callers", " 1 caller").
-				Replace(fill.Replace(title))
-			add(fill.Replace(name), title, m, target, series(fill.Replace(ours)), filled...)
+	return all
+}
+
+// targets are by the number of callers.
+type targets map[int]float64
+
+// perCallers returns a row for each number of callers, which replaces # in the pattern.
+func perCallers(pattern row, by targets) (all []row) {
+	for _, callers := range slices.Sorted(maps.Keys(by)) {
+		fill := strings.NewReplacer("#", fmt.Sprint(callers)).Replace
+		r := row{
+			name: fill(pattern.name), title: fill(pattern.title), metric: pattern.metric,
+			ours: series(fill(string(pattern.ours))), target: by[callers],
 		}
+		if callers == 1 {
+			r.title = strings.TrimSuffix(r.title, "s")
+		}
+		for _, baseline := range pattern.baselines {
+			r.baselines = append(r.baselines, series(fill(string(baseline))))
+		}
+		all = append(all, r)
 	}
-	each("push/N", "HTTP push, N connections", throughput, targets{1: 2.5, 64: 4, 256: 3.5},
-		"drystone push/N", "etcd put/N")
-	each("client/N", "push with the Go client, N callers", throughput, targets{64: 2.5},
-		"drystone client/N", "etcd put/N")
-	each("get/N", "linearizable get, N connections", throughput, targets{64: 3, 256: 2.5},
-		"drystone get/N", "etcd get/N")
-	each("cpu/N", "CPU of all nodes per push, N connections", cpu, targets{256: 0.2},
-		"drystone push/N", "etcd put/N")
-	each("tls/N", "push with TLS and a token, N connections", throughput,
-		targets{64: noTarget, 256: noTarget}, "drystone-tls push/N", "drystone push/N")
-	add(failover, "writes stopped by a killed leader", duration, 0.05,
-		"drystone failover", "etcd failover")
-	each("log/N", "in process, N callers", throughput, targets{64: 2.8, 256: 2.8, 1024: 1.9},
-		"drystone-log write/N", "hashicorp write/N", "hashicorp-tuned write/N")
-	add("lone", "in process, p50 of a lone caller", p50, 0.7,
-		"drystone-log write/1", "hashicorp write/1", "hashicorp-tuned write/1")
-	each("keyed/N", "in process with idempotency keys, N callers", throughput, targets{1024: 0.8},
-		"drystone-log keyed/N", "drystone-log write/N")
-	each("floor/N", "share of the floor, N callers", throughput, targets{64: 0.8, 256: 0.5, 1024: 0.4},
-		"drystone-log write/N", "floor write/N")
+	return all
+}
+
+// sizeRows have the series that the model is fitted to.
+func sizeRows() (all []row) {
+	for _, nodes := range clusterSizes {
+		name, title := fmt.Sprint("nodes/", nodes), fmt.Sprint("a cluster of ", nodes)
+		all = append(all, row{
+			name: name + "/1", title: title + ", p50 of a lone push", metric: p50,
+			ours: sizeSeries(nodes, 1), target: noTarget,
+		}, row{
+			name: name + "/256", title: title + ", 256 connections", metric: throughput,
+			ours: sizeSeries(nodes, 256), target: noTarget,
+		})
+	}
 	return all
 }
 

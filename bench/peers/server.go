@@ -61,7 +61,7 @@ func measureServer(ctx context.Context, t *trial, s server) error {
 }
 
 // warmUp fills a new cluster's state and grows its heaps. It lets the cluster settle before and
-// after: drystone moves to its first spare log segment with the next write, and prepares another.
+// after: drystone's first log segment is small, so the fill uses up the first spare one.
 func warmUp(fill, settle func() error) error {
 	for _, step := range []func() error{settle, fill, settle} {
 		if err := step(); err != nil {

@@ -154,6 +154,9 @@ func runBench(g *command.Globals, o bench.Options, stdout, stderr io.Writer) err
 		r != nil && r.Count() == 0 && r.Errors["unauthenticated"]+r.Errors["forbidden"] > 0:
 		return command.Errorf("the nodes refused the token, so no request was applied").
 			WithNext("Give a token with the role write and no prefix in --token or DRYSTONE_TOKEN.")
+	case r == nil && refusal != "":
+		return command.Errorf("cannot run the benchmark: %v", err).
+			WithNext("Run `drystone status` to check the cluster's health.")
 	case r == nil:
 		return command.Errorf("cannot run the benchmark against %s: %s", o.Endpoints[0], words.Cause(err))
 	case err != nil:

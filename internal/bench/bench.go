@@ -120,12 +120,12 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	}
 	c.Close()
 	if err := r.createData(ctx); err != nil {
-		return nil, errors.Join(err, r.deleteData())
+		return nil, r.abort(err)
 	}
 	unsent := r.load(ctx)
 	measured := min(time.Since(r.begin), o.For)
 	if measured <= 0 {
-		return nil, errors.Join(errors.New("interrupted during the warm-up"), r.deleteData())
+		return nil, r.abort(errors.New("interrupted during the warm-up"))
 	}
 	result := r.result(measured)
 	result.Unsent = unsent

@@ -2,12 +2,14 @@ package bench
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -63,13 +65,48 @@ func TestEachRequestHasItsKeyAndNothingIsLeft(t *testing.T) {
 	if r.Push.Count == 0 || r.Pop.Count == 0 || len(r.Errors) > 0 || r.Push.P50 > r.Push.Max {
 		t.Errorf("%+v, pop %+v", r, r.Pop)
 	}
-	keys := map[string]bool{}
-	for _, r := range s.seen[:len(s.seen)-1] {
+	keys, measured := map[string]bool{}, s.seen[1:len(s.seen)-1]
+	for _, r := range measured {
 		keys[r.Header.Get("Idempotency-Key")] = true
 	}
-	if last := s.seen[len(s.seen)-1]; last.Method != "DELETE" || len(keys) != len(s.seen)-1 {
-		t.Errorf("%d keys for %d requests, the last a %s", len(keys), len(s.seen), last.Method)
+	if last := s.seen[len(s.seen)-1]; last.Method != "DELETE" || len(keys) != len(measured) {
+		t.Errorf("%d keys for %d requests, the last a %s", len(keys), len(measured), last.Method)
 	}
+}
+
+func TestMixFindsItsKeysAndDeletesThem(t *testing.T) {
+	s := newServer(t)
+	r, err := s.run(t, Options{Mix: Mix{Put: 1, Get: 3}, Keys: 7, Percentiles: []float64{99.9}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r.Push.Count > 0 || r.Put.Count == 0 || r.Get.Count <= r.Put.Count || len(r.Errors) > 0 ||
+		r.Get.Percentiles["99.9"] < r.Get.P99 {
+		t.Errorf("%+v, put %+v, get %+v", r, r.Put, r.Get)
+	}
+	left := map[string]bool{}
+	for _, r := range s.seen {
+		left[r.URL.Path] = r.Method != "DELETE"
+	}
+	if len(left) != 7 || slices.Contains(slices.Collect(maps.Values(left)), true) {
+		t.Errorf("want 7 keys, all deleted: %v", left)
+	}
+}
+
+// A late request keeps its scheduled start, and those that nobody takes are counted.
+func TestScheduleOmitsNoRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start, due, unsent := time.Now().Add(-time.Second), make(chan time.Time), make(chan int)
+		go func() { unsent <- schedule(t.Context(), 100, start, start.Add(2*time.Second), due) }()
+		for i := range 30 {
+			if at, want := (<-due).Sub(start), time.Duration(i)*10*time.Millisecond; at != want {
+				t.Errorf("request %d starts at %v, want %v", i, at, want)
+			}
+		}
+		if n := <-unsent; n != 170 {
+			t.Errorf("%d of 200 requests are unsent after 30 were taken", n)
+		}
+	})
 }
 
 func TestErrorsAreCountedByCode(t *testing.T) {

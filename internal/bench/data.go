@@ -35,7 +35,7 @@ func (r *run) newRequest(op Operation, connection int) *Request {
 
 // createData creates what the pops and gets need.
 func (r *run) createData(ctx context.Context) error {
-	if r.Mix[Pop] > 0 && r.cycle[0] != Push {
+	if r.Mix[Pop] > 0 {
 		if err := r.sendEach(ctx, 1, "PUT", r.stackPath(), nil, ""); err != nil {
 			return fmt.Errorf("cannot create the temporary stack: %w", err)
 		}
@@ -63,6 +63,14 @@ func (r *run) deleteData() error {
 		}
 	}
 	return cmp.Or(stackErr, keysErr)
+}
+
+// abort deletes the data of a run that has failed with cause, and returns the error to report.
+func (r *run) abort(cause error) error {
+	if err := r.deleteData(); err != nil {
+		return fmt.Errorf("%w; %w", cause, err)
+	}
+	return cause
 }
 
 // sendEach sends a request for each number below count, on several connections. It stops at the

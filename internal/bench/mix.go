@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -54,7 +55,7 @@ func ParseMix(list string) (m Mix, _ error) {
 		}
 	}
 	if m == (Mix{}) {
-		return Mix{}, fmt.Errorf("at least one weight must be above 0")
+		return Mix{}, errors.New("at least one weight must be above 0")
 	}
 	return m, nil
 }

@@ -15,17 +15,12 @@ type worker struct {
 }
 
 func newWorker(r *run, number int) *worker {
-	w := &worker{run: r, number: number}
+	// Connections begin at different places of the cycle, so that the mix holds even if each sends
+	// few requests.
+	w := &worker{run: r, number: number, sent: number}
 	for op, weight := range r.Mix {
 		if weight > 0 {
 			w.requests[op] = r.newRequest(Operation(op), number)
-		}
-	}
-	// Connections begin at different places of the cycle, so that the mix holds even if each sends few
-	// requests. But a push must come before the first pop.
-	if w.sent = number % len(r.cycle); r.cycle[0] == Push && r.Mix[Pop] > 0 {
-		for r.cycle[w.sent] != Push {
-			w.sent--
 		}
 	}
 	return w

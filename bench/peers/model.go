@@ -1,0 +1,167 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+)
+
+// clusterSizes are the numbers of nodes that the model is fitted to.
+var clusterSizes = []int{1, 3, 5, 7}
+
+func sizeSeries(nodes, connections int) series {
+	return series(fmt.Sprintf("drystone-%d-nodes push/%d", nodes, connections))
+}
+
+// model predicts a cluster whose nodes have machines of their own. docs/performance.md explains it.
+type model struct {
+	leaderCPU   line    // µs for each write under load, by the number of followers
+	software    line    // ms of a lone write that are not its durable write, by the same
+	followerCPU float64 // µs for each write under load
+	bytes       float64 // of a write on its way to one follower
+}
+
+// line is the function base + slope × x.
+type line struct{ base, slope float64 }
+
+func (l line) at(x int) float64 { return l.base + l.slope*float64(x) }
+
+func (l line) String() string {
+	sign, slope := "+", l.slope
+	if slope < 0 {
+		sign, slope = "−", -slope
+	}
+	return fmt.Sprintf("(%s %s %s × followers)", formatNumber(l.base), sign, formatNumber(slope))
+}
+
+// fitLine returns the line with the least squared relative error: a measurement's noise grows with
+// its value.
+func fitLine(xs, ys []float64) line {
+	var weights, meanX, meanY, covariance, variance float64
+	weight := func(i int) float64 { return 1 / (ys[i] * ys[i]) }
+	for i := range xs {
+		weights += weight(i)
+	}
+	for i := range xs {
+		meanX += weight(i) / weights * xs[i]
+		meanY += weight(i) / weights * ys[i]
+	}
+	for i := range xs {
+		covariance += weight(i) * (xs[i] - meanX) * (ys[i] - meanY)
+		variance += weight(i) * (xs[i] - meanX) * (xs[i] - meanX)
+	}
+	slope := covariance / variance
+	return line{meanY - slope*meanX, slope}
+}
+
+// fitModel reports false unless the run has measured every cluster size.
+func (r *results) fitModel() (m model, ok bool) {
+	var followers, leaderCPU, latency, followerCPU, bytes []float64
+	for _, nodes := range clusterSizes {
+		if len(r.Samples[sizeSeries(nodes, 1)]) == 0 || len(r.Samples[sizeSeries(nodes, 256)]) == 0 {
+			return m, false
+		}
+		lone, loaded := r.medians(sizeSeries(nodes, 1)), r.medians(sizeSeries(nodes, 256))
+		followers = append(followers, float64(nodes-1))
+		leaderCPU = append(leaderCPU, loaded.LeaderCPU)
+		latency = append(latency, lone.P50)
+		if nodes > 1 {
+			followerCPU = append(followerCPU, (loaded.CPU-loaded.LeaderCPU)/float64(nodes-1))
+			bytes = append(bytes, loaded.Bytes)
+		}
+	}
+	software := fitLine(followers, latency)
+	software.base -= r.Machine.SyncMs
+	return model{
+		leaderCPU: fitLine(followers, leaderCPU), software: software,
+		followerCPU: median(followerCPU), bytes: median(bytes),
+	}, true
+}
+
+// The model assumes these of every placement.
+const (
+	assumedCores  = 8
+	assumedSyncMs = 0.5
+	maxEntryBytes = 4 << 20 // a leader has one entry in flight
+)
+
+// placement is an assumed network.
+type placement struct {
+	name        string
+	roundTripMs float64 // from the leader to its nearest majority
+	gigabits    float64 // that the leader can send in a second
+}
+
+var placements = []placement{
+	{"one rack", 0.1, 10}, {"three zones", 1, 5}, {"three continents", 100, 1},
+}
+
+// roundMs is the time to commit one entry.
+func (m model) roundMs(p placement, nodes int) float64 {
+	return max(0, m.software.at(nodes-1)) + assumedSyncMs + p.roundTripMs
+}
+
+// ceiling returns the writes a second of any number of callers, and what limits them.
+func (m model) ceiling(p placement, nodes int) (perSecond float64, limit string) {
+	names := []string{"the leader's cores", "applying in order", "bandwidth", "one entry a round"}
+	rates := []float64{
+		assumedCores * 1e6 / m.leaderCPU.at(nodes-1),
+		1e6 / m.followerCPU,
+		p.gigabits * 1e9 / 8 / (m.bytes * float64(nodes-1)),
+		maxEntryBytes / m.bytes * 1000 / m.roundMs(p, nodes),
+	}
+	return slices.Min(rates), names[slices.Index(rates, slices.Min(rates))]
+}
+
+// throughput returns the writes a second of callers in a closed loop. Each write waits for the
+// entry in flight, for its own entry, and for the work on all others.
+func (m model) throughput(p placement, nodes, callers int) float64 {
+	ceiling, _ := m.ceiling(p, nodes)
+	return float64(callers) / (2*m.roundMs(p, nodes)/1000 + float64(callers)/ceiling)
+}
+
+// fitTable has the measurements beside the model's values for them.
+func (m model) fitTable(r *results) table {
+	t := table{{"nodes", "lone push, p50", "fitted", "pushes, 256 connections",
+		"leader's CPU per push", "fitted"}}
+	for _, nodes := range clusterSizes {
+		lone, loaded := r.medians(sizeSeries(nodes, 1)), r.medians(sizeSeries(nodes, 256))
+		t = append(t, []string{
+			fmt.Sprint(nodes), formatNumber(lone.P50) + " ms",
+			formatNumber(m.software.at(nodes-1)+r.Machine.SyncMs) + " ms",
+			formatNumber(loaded.PerSecond) + "/s", formatNumber(loaded.LeaderCPU) + " µs",
+			formatNumber(m.leaderCPU.at(nodes-1)) + " µs",
+		})
+	}
+	return t
+}
+
+func (m model) parameterTable() table {
+	return table{
+		{"parameter", "value", "source"},
+		{"software", m.software.String() + " ms", "fitted"},
+		{"leader CPU", m.leaderCPU.String() + " µs", "fitted"},
+		{"follower CPU", formatNumber(m.followerCPU) + " µs", "measured"},
+		{"bytes", formatNumber(m.bytes), "measured"},
+		{"fsync", fmt.Sprint(assumedSyncMs, " ms"), "assumed"},
+		{"cores", fmt.Sprint(assumedCores), "assumed"},
+	}
+}
+
+func (m model) predictionTable() table {
+	t := table{{"placement (assumed round trip, bandwidth)", "nodes", "lone write", "256 callers",
+		"10,000 callers", "ceiling", "set by"}}
+	for _, p := range placements {
+		for _, nodes := range clusterSizes[1:] {
+			ceiling, limit := m.ceiling(p, nodes)
+			t = append(t, []string{
+				fmt.Sprintf("%s (%v ms, %v Gbit/s)", p.name, p.roundTripMs, p.gigabits), fmt.Sprint(nodes),
+				roughly(m.roundMs(p, nodes)) + " ms", roughly(m.throughput(p, nodes, 256)) + "/s",
+				roughly(m.throughput(p, nodes, 10_000)) + "/s", roughly(ceiling) + "/s", limit,
+			})
+		}
+	}
+	return t
+}
+
+// roughly formats a prediction, which is good for two digits at best.
+func roughly(v float64) string { return formatDigits(v, 2) }

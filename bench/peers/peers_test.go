@@ -1,0 +1,165 @@
+package main
+
+import (
+	"encoding/xml"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+func TestMain(m *testing.M) {
+	runIfNode()
+	m.Run()
+}
+
+// TestRound runs real clusters of every system but etcd, which takes long to compile. With
+// profiles, the store runs in this binary.
+func TestRound(t *testing.T) {
+	dir := t.TempDir()
+	o := &options{
+		rows: "push/64,client,failover,log/64,floor/64", systems: "drystone,hashicorp,floor",
+		rounds: 1, duration: 50 * time.Millisecond, progress: t.Output(),
+		dataDir: dir, profileDir: dir, resultsPath: filepath.Join(dir, "results.json"),
+	}
+	if err := run(t.Context(), o, t.Output()); err != nil {
+		t.Fatal(err)
+	}
+	r, err := readResults(o.resultsPath)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := r.comparisons()
+	if len(all) != 5 {
+		t.Errorf("%d of 5 rows have results", len(all))
+	}
+	for _, c := range all {
+		if withEtcd := c.baselines[0].system() == "etcd"; c.value <= 0 || (c.theirs > 0) == withEtcd {
+			t.Errorf("%s: drystone has %v, and %q %v", c.name, c.value, c.baseline, c.theirs)
+		}
+	}
+	profiles, _ := filepath.Glob(filepath.Join(dir, "*.prof"))
+	left, _ := filepath.Glob(filepath.Join(dir, "drystone-peers-*"))
+	if len(profiles) != 6 || len(left) > 0 {
+		t.Errorf("profiles: %q; data left behind: %q", profiles, left)
+	}
+}
+
+func TestEveryRowIsMeasured(t *testing.T) {
+	wanted, _ := selectSeries(rows, "")
+	for _, s := range wanted {
+		if !slices.Contains(allSeries(), s) {
+			t.Errorf("no experiment measures %q", s)
+		}
+	}
+}
+
+func withRates(rates ...float64) (samples []load.Sample) {
+	for _, rate := range rates {
+		samples = append(samples, load.Sample{PerSecond: rate})
+	}
+	return samples
+}
+
+func TestRatiosAreWithinRoundsAndAgainstTheBestBaseline(t *testing.T) {
+	r := &results{Rows: []string{"log/64"}, Samples: map[series][]load.Sample{
+		"drystone-log write/64":    withRates(3000, 8000, 4000),
+		"hashicorp write/64":       withRates(1500, 1500, 1500),
+		"hashicorp-tuned write/64": withRates(1000, 4000, 4000),
+	}}
+	want := []string{"in process, 64 callers", "4,000/s", "4,000/s", "hashicorp-tuned write/64",
+		"2.00 (1.00 to 3.00)", "≥ 2.8, missed"}
+	if got := r.comparisons()[0].cells(); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// madeUpResults has every series. Latency and CPU time are linear in the number of followers.
+func madeUpResults() *results {
+	r := &results{Scale: 1, Machine: machine{SyncMs: 0.1}, Samples: map[series][]load.Sample{}}
+	for _, row := range rows {
+		r.Rows = append(r.Rows, row.name)
+	}
+	for i, s := range allSeries() {
+		r.Samples[s] = []load.Sample{{Seconds: 1, PerSecond: 1e5 / float64(i+5), P50: 1, P99: 2, CPU: 3}}
+	}
+	for _, nodes := range clusterSizes {
+		followers := float64(nodes - 1)
+		r.Samples[sizeSeries(nodes, 1)] = []load.Sample{{P50: 0.3 + 0.1*followers}}
+		r.Samples[sizeSeries(nodes, 256)] = []load.Sample{
+			{LeaderCPU: 10 + followers, CPU: 10 + 3*followers, Bytes: 200},
+		}
+	}
+	return r
+}
+
+func TestModel(t *testing.T) {
+	m, ok := madeUpResults().fitModel()
+	if !ok {
+		t.Fatal("no model")
+	}
+	far := placement{roundTripMs: 99.1, gigabits: 1}
+	ceiling, limit := m.ceiling(far, 3)
+	for name, pair := range map[string][2]float64{
+		"leader CPU of 9 nodes": {m.leaderCPU.at(8), 18},
+		"follower CPU":          {m.followerCPU, 2},
+		"round":                 {m.roundMs(far, 3), 100},
+		"ceiling by " + limit:   {ceiling, maxEntryBytes / 200.0 * 10},
+	} {
+		if got, want := pair[0], pair[1]; math.Abs(got/want-1) > 1e-9 {
+			t.Errorf("%s is %v, want %v", name, got, want)
+		}
+	}
+}
+
+// TestDocs generates the figures in a copy of the real pages.
+func TestDocs(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	root := t.TempDir()
+	read := func(name string) string {
+		text, err := os.ReadFile(filepath.Join(root, name))
+		must(err)
+		return string(text)
+	}
+	must(os.MkdirAll(filepath.Join(root, filepath.Dir(chartPath)), 0o777))
+	for _, name := range []string{performancePage, readme} {
+		text, err := os.ReadFile(filepath.Join("../..", name))
+		must(err)
+		must(os.WriteFile(filepath.Join(root, name), text, 0o666))
+	}
+	r, saved := madeUpResults(), filepath.Join(root, "results.json")
+	must(r.save(saved))
+	must(writeDocs(root, []string{saved}, io.Discard))
+	page := read(performancePage)
+	for _, row := range rows {
+		if row.group != "nodes" && !strings.Contains(page, "| "+row.title+" |") {
+			t.Errorf("the page lacks the row %s", row.name)
+		}
+	}
+	if !strings.Contains(page, "(10 + 1 × followers) µs") ||
+		!strings.Contains(read(readme), "sharing 0 cores") {
+		t.Errorf("the model or the headline is missing:\n%s", page)
+	}
+	must(xml.Unmarshal([]byte(read(chartPath)), new(struct{})))
+
+	must(writeDocs(root, []string{saved}, io.Discard))
+	if read(performancePage) != page {
+		t.Error("generating the page again changes it")
+	}
+	r.Scale = 0.1
+	must(r.save(saved))
+	if writeDocs(root, []string{saved}, io.Discard) == nil {
+		t.Error("the figures of a trial are accepted")
+	}
+}
