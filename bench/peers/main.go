@@ -6,6 +6,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -65,6 +66,9 @@ func main() {
 		err = writeDocs(".", flag.Args(), os.Stdout)
 	} else {
 		err = run(ctx, o, os.Stdout)
+	}
+	if ctx.Err() != nil {
+		err = errors.New("interrupted")
 	}
 	stop()
 	if err != nil {

@@ -86,7 +86,7 @@ func fillKeys(ctx context.Context, c *cluster, s server) error {
 // a write at each survivor every few milliseconds and waits for none, so that no timeout or backoff
 // of a client counts against the server.
 func measureFailover(ctx context.Context, c *cluster, s server) (load.Sample, error) {
-	const interval, timeout = 4 * time.Millisecond, 10 * time.Second
+	const interval, timeout = 4 * time.Millisecond, time.Minute
 	load.Sleep(ctx, c.warmUp) // the followers catch up
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -156,7 +156,7 @@ func runBench(g *command.Globals, o bench.Options, stdout, stderr io.Writer) err
 			WithNext("Give a token with the role write and no prefix in --token or DRYSTONE_TOKEN.")
 	case r == nil && refusal != "":
 		return command.Errorf("cannot run the benchmark: %v", err).
-			WithNext("Run `drystone status` to check the cluster's health.")
+			WithNext("Lower --size or --keys, or run `drystone status` to check the cluster's health.")
 	case r == nil:
 		return command.Errorf("cannot run the benchmark against %s: %s", o.Endpoints[0], words.Cause(err))
 	case err != nil:
