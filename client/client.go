@@ -43,7 +43,10 @@ type Options struct {
 	// Timeout limits a call, including all its retries. The call's context can end it earlier. Zero
 	// means DefaultTimeout; a negative value is an error.
 	Timeout time.Duration
-	HTTP    *http.Client // is copied; if nil, the client creates one with a connection pool
+	// HTTP is copied. If it or its Transport is nil, the client uses a connection pool of its own,
+	// which needs less CPU time. That pool speaks HTTP/1.1, and has the proxy, dialer and TLS settings
+	// of http.DefaultTransport. Set a Transport for HTTP/2 or package httptrace.
+	HTTP *http.Client
 	// KeepReplies leaves large replies in the cluster's deduplication table until the next write or
 	// FreeReplies, so that a program that fails to deliver a result can fetch it again by retrying
 	// with Meta.RequestID. By default, a reply above 256 KiB is freed before its call returns, and
@@ -52,7 +55,7 @@ type Options struct {
 }
 
 // Client sends requests to a cluster, with retries and failover. It is safe for concurrent use. It
-// starts no goroutine; only a Session has a keepalive timer.
+// keeps no goroutine running; only a Session has a keepalive timer.
 type Client struct {
 	pool    pool
 	token   string
@@ -97,6 +100,9 @@ func New(o Options) (*Client, error) {
 				"an *http.Transport")
 		}
 		t.TLSClientConfig = o.TLS.Clone()
+	}
+	if o.HTTP == nil || o.HTTP.Transport == nil {
+		c.http.Transport = newTransport(c.http.Transport.(*http.Transport))
 	}
 	return c, nil
 }

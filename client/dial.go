@@ -51,7 +51,7 @@ func newHTTP(given *http.Client) *http.Client {
 		if usual, ok := http.DefaultTransport.(*http.Transport); ok {
 			t = usual.Clone()
 		}
-		t.MaxIdleConns, t.MaxIdleConnsPerHost = 0, 128
+		t.MaxIdleConns, t.MaxIdleConnsPerHost = 0, maxIdleConns
 	case *http.Transport:
 		t = given.Clone()
 	default:

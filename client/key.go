@@ -45,8 +45,10 @@ func unquote(text string) (string, bool) {
 // QuoteKey returns the key in double quotes, with its quotes and backslashes escaped. ParseKey
 // reverses it.
 func QuoteKey(key string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(key) + `"`
+	return `"` + keyEscaper.Replace(key) + `"`
 }
+
+var keyEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // otherNames matches the names that nodes and sessions give to requests, and keys in quotes.
 var otherNames = regexp.MustCompile(`^(\d+\.\d+\.\d+$|\d+/\d+$|"|front-)`)
