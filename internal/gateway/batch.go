@@ -70,7 +70,10 @@ func runLength(calls []*Call) int {
 // finished, and the caller must submit the rest again. Calls remain only if a read saw an older
 // state than an earlier read in the group did.
 func (g *Gateway) execute(ctx context.Context, run []*Call) (done int) {
-	submitted := make([]api.Call, 0, len(run))
+	submitted := run[0].alone[:0]
+	if len(run) > 1 {
+		submitted = make([]api.Call, 0, len(run))
+	}
 	for _, c := range run {
 		if c.passesChecks(ctx) {
 			submitted = append(submitted, c.nodeCall())

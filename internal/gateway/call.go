@@ -53,6 +53,8 @@ type Call struct {
 	claim     budget.Claim // the memory reserved for the request body and the reply
 	bodyClaim int64        // how many bytes of claim are for the body
 	pipelined bool         // sent behind another call, so even a small reply reserves memory
+
+	alone [1]api.Call // passed to Node.Submit if the call is submitted alone, to save an allocation
 }
 
 // Result is what the node returned for a call.

@@ -79,7 +79,8 @@ func FormatRequestID(id api.RequestID) string {
 	switch key := id.Key; {
 	case key == "":
 		return id.String()
-	case key[0] == '"' || IsLocalID(key) || api.ParseRequestID("", key).Key == "":
+	case key[0] == '"', IsLocalID(key),
+		'1' <= key[0] && key[0] <= '9' && api.ParseRequestID("", key).Key == "":
 		return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(key) + `"`
 	}
 	return id.Key

@@ -24,6 +24,7 @@ import (
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/warning"
 	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/web/http1"
 )
 
 // Config configures a Server.
@@ -89,8 +90,8 @@ type Server struct {
 
 	backup *backup.Continuous // nil without Config.Backup
 
-	address string       // where the HTTP server listens
-	http    *http.Server // nil if the caller serves Handler itself
+	address string        // where the HTTP server listens
+	http    *http1.Server // nil if the caller serves Handler itself
 	conns   *gateway.Connections
 
 	loaded chan struct{}
@@ -168,7 +169,7 @@ func Start(c Config) (*Server, error) {
 	s.startBackup(&c)
 	served := make(chan error, 1)
 	if listener != nil {
-		s.http = web.NewServer(s.api, log)
+		s.http = web.NewServer(s.api, s.api.IsHot, log)
 		listener, scheme := s.listenHTTP(listener)
 		go func() { served <- s.http.Serve(listener) }()
 		log.Info("listening", "node", c.Node.ID, "http", scheme+"://"+c.Node.HTTPListen,

@@ -234,15 +234,22 @@ func TestDamagedData(t *testing.T) {
 // request without an answer does not delay the end.
 func TestHangUp(t *testing.T) {
 	began, write, never := make(chan struct{}, 2), make(chan struct{}), make(chan struct{})
-	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	front := web.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began <- struct{}{}
 		if r.URL.Path == "/never" {
 			<-never
 			return
 		}
 		<-write
+		w.Header().Set("Content-Length", "6")
 		io.WriteString(w, "answer")
-	}))
+	}), func(*http.Request) bool { return true }, nil)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	refused := make(chan error, 1)
+	go func() { refused <- front.Serve(listener) }()
 	defer front.Close()
 	defer close(never)
 	type answer struct {
@@ -252,7 +259,7 @@ func TestHangUp(t *testing.T) {
 	get := func(path string) <-chan answer {
 		answered := make(chan answer, 1)
 		go func() {
-			r, err := http.Get(front.URL + path)
+			r, err := http.Get("http://" + listener.Addr().String() + path)
 			if err != nil {
 				answered <- answer{err: err}
 				return
@@ -265,9 +272,7 @@ func TestHangUp(t *testing.T) {
 		return answered
 	}
 	late, never1 := get("/late"), get("/never")
-	s := &Server{http: front.Config}
-	refused := make(chan struct{})
-	s.http.RegisterOnShutdown(func() { close(refused) })
+	s := &Server{http: front}
 	ended := make(chan struct{})
 	go func() {
 		s.closeConnections()

@@ -55,7 +55,7 @@ var layers = map[string][]string{
 		"api", "budget", "events", "jsonvalue", "operation", "sockets", "statemachine",
 		"words"},
 	"web": {"api", "events", "faults", "gateway", "httpclient", "idempotency", "jsonvalue",
-		"sockets",
+		"sockets", "web/http1",
 		"auth/certs", "openapi", "operation", "statemachine", "web/page", "web/webjson", "words"},
 	"web/webjson": {"api", "gateway", "jsonvalue", "words"},
 	"budget":      {},
@@ -64,12 +64,14 @@ var layers = map[string][]string{
 	"memory":      {},
 	"watch":       {"budget", "persistent", "store"},
 	"openapi":     {"jsonvalue", "operation"},
+	"web/http1":   {},
 	"web/page":    {},
 	"web/webtest": {"api", "gateway", "operation", "statemachine", "store", "store/storeapi",
 		"store/storehttp", "web"},
 	"server": {"api", "backup", "metrics", "auth", "auth/certs", "httpclient", "transport",
 		"host", "memory",
-		"events", "faults", "gateway", "node", "sockets", "statemachine", "warning", "web"},
+		"events", "faults", "gateway", "node", "sockets", "statemachine", "warning", "web",
+		"web/http1"},
 	"words": {},
 	"command": {"application", "backup", "auth", "auth/certs",
 		"bind", "dev", "failure", "httpclient", "logqueue",
@@ -152,7 +154,7 @@ var impureImports = []string{"time", "os", "net", "sync", "sync/atomic", "contex
 var stdlibOnly = []string{"raft", "proof/explore", "persistent", "codec", "exact", "api",
 	"statemachine", "operation", "store", "proof/model", "storage/disk", "wire", "storage/wal",
 	"storage/snapshot", "storage", "replica", "members", "transport", "faults", "node", "client",
-	"gateway", "web", "server", "events"}
+	"gateway", "web", "web/http1", "server", "events"}
 
 // allowedModules is the list of the design and its decisions; a new one needs a decision record.
 var allowedModules = []string{

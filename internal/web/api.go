@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -122,12 +123,26 @@ func (a *API) Operations() []*operation.Description { return a.operations }
 
 // ServeHTTP serves one request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	x := &Exchange{api: a, w: w, r: r, path: sentPath(r.URL)}
+	x := exchanges.Get().(*Exchange)
+	x.api, x.w, x.r, x.path = a, w, r, sentPath(r.URL)
 	x.Call = a.gateway.NewCall(x.caller())
-	defer x.finish()
-	w.Header()["Cache-Control"] = noStore
 	route, params := a.routes.find(x.path, x.paramSpace[:0])
 	x.params = params
+	x.serve(route)
+	if route != nil && route.Hot {
+		*x = Exchange{}
+		exchanges.Put(x)
+	}
+}
+
+// exchanges holds unused, zeroed values of Exchange.
+var exchanges = sync.Pool{New: func() any { return new(Exchange) }}
+
+// serve checks the request, and runs the route's handler. The route may be nil.
+func (x *Exchange) serve(route *Route) {
+	defer x.finish()
+	w, r := x.w, x.r
+	w.Header()["Cache-Control"] = noStore
 	if route != nil && route.PlainErrors != nil {
 		x.plainErrors = true
 		route.PlainErrors(x)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/web/http1"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -50,7 +51,9 @@ const initialBodyBytes = 4 << 10
 // doubles as bytes arrive, so a client cannot use up memory by only announcing a large
 // Content-Length.
 func (x *Exchange) receiveBody(encoding gateway.Encoding) (body []byte, e *gateway.Error) {
-	defer x.setBodyDeadline()()
+	if !http1.BodyHasArrived(x.r) {
+		defer x.setBodyDeadline()()
+	}
 	if conn := connOf(x.r.Context()); conn != nil {
 		conn.SetUploading(true)
 		defer conn.SetUploading(false)
@@ -91,8 +94,8 @@ func (x *Exchange) receiveBody(encoding gateway.Encoding) (body []byte, e *gatew
 const shutdownBodyTimeout = 200 * time.Millisecond
 
 // setBodyDeadline sets the connection's read deadline to the request's deadline, and shortens it if
-// the node starts to shut down before stop is called. net/http clears the deadline at the end of
-// the body. Errors are ignored: they only occur for a request without a network connection.
+// the node starts to shut down before stop is called. The deadline has no effect once the body
+// has been read. Errors are ignored: they only occur without a network connection.
 func (x *Exchange) setBodyDeadline() (stop func() bool) {
 	c, deadline := http.NewResponseController(x.w), x.Call.Deadline()
 	_ = c.SetReadDeadline(deadline)

@@ -25,9 +25,11 @@ type Exchange struct {
 	w   http.ResponseWriter
 	r   *http.Request
 
-	path       string    // the URL path as the client sent it, still percent-encoded
-	params     []string  // the path's wildcard segments, still percent-encoded
-	paramSpace [3]string // backing array of params, to save an allocation
+	path       string            // the URL path as the client sent it, still percent-encoded
+	params     []string          // the path's wildcard segments, still percent-encoded
+	paramSpace [maxParams]string // backing array of params, to save an allocation
+
+	headerValues headerValues
 
 	plainErrors bool // send errors as plain text; see Route.PlainErrors
 	begun       bool // the Drystone-Timeout header has been applied
@@ -149,21 +151,19 @@ func (x *Exchange) Do(encoded []byte) bool {
 func (x *Exchange) finishCall(e *gateway.Error) bool {
 	c, h := &x.Call, x.w.Header()
 	if c.Result.Index > 0 || c.Result.Queried {
-		h["Drystone-Index"] = headerNumber(c.Result.Index)
+		x.SetNumber("Drystone-Index", c.Result.Index)
 	}
 	if c.Result.Replayed {
 		h["Idempotency-Replayed"] = headerTrue
 	}
 	switch {
 	case c.Result.Logged:
-		h["Drystone-Request-Id"] = []string{c.ID()}
+		h["Drystone-Request-Id"] = x.headerValues.single(c.ID())
 	case c.Result.Queried:
-		h["Drystone-Term"] = headerNumber(c.Result.Term)
+		x.SetNumber("Drystone-Term", c.Result.Term)
 		if c.Options.Consistency == api.Stale {
-			h["Drystone-Stale-Ms"] = headerNumber(c.Result.StaleMs)
+			x.SetNumber("Drystone-Stale-Ms", c.Result.StaleMs)
 		}
 	}
 	return e == nil || x.sendError()
 }
-
-func headerNumber(n uint64) []string { return []string{strconv.FormatUint(n, 10)} }

@@ -68,7 +68,7 @@ func newFrontWith(t *testing.T, c gateway.Config, hosts ...string) *front {
 	f.held, f.conns = newContract(f.api), gateway.NewConnections(func() int {
 		return int(f.descriptors.Load())
 	}, log)
-	server := web.NewServer(f.held, log)
+	server := web.NewServer(f.held, f.api.IsHot, log)
 	done := make(chan struct{})
 	go func() {
 		server.Serve(web.Listen(listener, f.conns))

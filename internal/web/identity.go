@@ -82,6 +82,9 @@ func unquoteKey(s string) (string, bool) {
 	if len(s) > 2*gateway.MaxIdempotencyKeyBytes+2 {
 		return "", false
 	}
+	if key, ok := strings.CutSuffix(s[1:], `"`); ok && !strings.ContainsAny(key, `"\`) {
+		return key, true
+	}
 	out := make([]byte, 0, len(s))
 	for i := 1; i < len(s); i++ {
 		switch c := s[i]; c {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/web/http1"
 )
 
 // These limits protect the server from slow clients and oversized headers. Reading a body is
@@ -18,13 +19,13 @@ const (
 	maxHeaderBytes    = 64 << 10
 )
 
-// NewServer returns an HTTP server with the node's limits. Serve it on a listener from Listen or
-// ListenTLS.
-func NewServer(h http.Handler, log *slog.Logger) *http.Server {
+// NewServer returns an HTTP server with the node's limits. h is an API or wraps one, and isHot is
+// that API's IsHot. Serve it on a listener from Listen or ListenTLS.
+func NewServer(h http.Handler, isHot func(*http.Request) bool, log *slog.Logger) *http1.Server {
 	if log == nil {
 		log = slog.Default()
 	}
-	return &http.Server{
+	return &http1.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			c := r.Context().Value(connKey{})
 			if secure, ok := c.(*tlsConn); ok {
@@ -35,14 +36,12 @@ func NewServer(h http.Handler, log *slog.Logger) *http.Server {
 			}
 			h.ServeHTTP(w, r)
 		}),
+		Accepts: isHot,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connKey{}, c)
 		},
-		// net/http calls ConnState only while no handler runs: for a new connection, at the first bytes
-		// of a request, and after a response. So every call marks the connection idle, and only the
-		// Handler above marks it busy.
-		ConnState: func(c net.Conn, state http.ConnState) {
-			if c := countedConn(c); c != nil && state != http.StateHijacked {
+		OnIdle: func(c net.Conn) {
+			if c := countedConn(c); c != nil {
 				c.SetIdle(true)
 			}
 		},
@@ -50,9 +49,14 @@ func NewServer(h http.Handler, log *slog.Logger) *http.Server {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
-		// Pass "OPTIONS *" to the handler, which responds with 404 as for any unknown route.
-		DisableGeneralOptionsHandler: true,
 	}
+}
+
+// IsHot reports whether a request is for a route that has Route.Hot set.
+func (a *API) IsHot(r *http.Request) bool {
+	var params [maxParams]string
+	route, _ := a.routes.find(sentPath(r.URL), params[:0])
+	return route != nil && route.Hot
 }
 
 // Listen wraps l, so that its connections count toward the node's limit on client connections.

@@ -81,10 +81,10 @@ func (x *Exchange) administer(q api.AdminRequest) {
 	if !x.Check(e) {
 		return
 	}
-	h := x.w.Header()
-	h["Drystone-Index"], h["Drystone-Term"] = headerNumber(r.Reflects()), headerNumber(r.Term)
+	x.SetNumber("Drystone-Index", r.Reflects())
+	x.SetNumber("Drystone-Term", r.Term)
 	if q.Stale {
-		h["Drystone-Stale-Ms"] = headerNumber(r.StaleMs)
+		x.SetNumber("Drystone-Stale-Ms", r.StaleMs)
 	}
 	x.sendJSON(struct {
 		Members []api.MemberStatus `json:"members"`

@@ -61,7 +61,10 @@ var readParameters = []string{"consistency", "max_stale", "min_index"}
 // ReadParameters is like Parameters for a read. It also accepts the parameters that every read has,
 // and sets Call.Options from them.
 func (x *Exchange) ReadParameters(known ...string) (Parameters, bool) {
-	p, ok := x.Parameters(append(known, readParameters...)...)
+	if x.r.URL.RawQuery == "" {
+		return Parameters{x: x}, true
+	}
+	p, ok := x.Parameters(slices.Concat(known, readParameters)...)
 	if ok {
 		x.Call.Options = p.readOptions()
 	}

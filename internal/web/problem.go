@@ -34,7 +34,8 @@ func (x *Exchange) sendError() bool {
 	denied := e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden
 	if h["Drystone-Index"] == nil && !denied && x.isAuthenticated() {
 		if s, ok := x.api.gateway.LocalStatus(); ok {
-			h["Drystone-Index"], x.Call.Result.Index = headerNumber(s.Applied), s.Applied
+			x.SetNumber("Drystone-Index", s.Applied)
+			x.Call.Result.Index = s.Applied
 		}
 	}
 	switch e.Status {

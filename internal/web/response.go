@@ -3,7 +3,6 @@ package web
 import (
 	"encoding/json"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/web/webjson"
@@ -72,7 +71,7 @@ func (x *Exchange) SendRendered(status int, contentType []string, body webjson.R
 func (x *Exchange) sendHeader(status int, contentType []string, length int) bool {
 	h := x.Writer().Header()
 	h["Content-Type"], h["X-Content-Type-Options"] = contentType, noSniff
-	h["Content-Length"] = []string{strconv.Itoa(length)}
+	x.SetNumber("Content-Length", uint64(length))
 	x.w.WriteHeader(status)
 	return x.r.Method != http.MethodHead
 }

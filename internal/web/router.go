@@ -16,6 +16,9 @@ import (
 // names may contain slashes or be "." or "..".
 type router struct{ root Route }
 
+// maxParams is the most wildcard segments that a path can have without an allocation.
+const maxParams = 3
+
 // Route is a path pattern with its methods. Set its exported fields before the first request.
 type Route struct {
 	// Conditional is set if the route's handlers check If-Match and If-None-Match. Otherwise a write
@@ -24,6 +27,10 @@ type Route struct {
 	// PlainErrors, if set, makes the route send errors as one line of text instead of JSON. The
 	// function is called at the start of each request, and may set response headers.
 	PlainErrors Handler
+	// Hot lets the server bypass net/http for the route's plain requests, and reuse their Exchange.
+	// Set it only if the route's handlers respond with the Send methods or Fail, and leave nothing
+	// running that uses the request. Package http1 has the details.
+	Hot bool
 
 	methods map[string]endpoint // by HTTP method; nil if this is only a prefix of other routes
 	allow   []string            // the value of the Allow header

@@ -205,7 +205,7 @@ func TestHalfClosed(t *testing.T) {
 }
 
 func TestServerLimits(t *testing.T) {
-	s := web.NewServer(http.NotFoundHandler(), nil)
+	s := web.NewServer(http.NotFoundHandler(), nil, nil)
 	if s.ReadHeaderTimeout != 5*time.Second || s.IdleTimeout == 0 || s.MaxHeaderBytes == 0 ||
 		s.ErrorLog == nil {
 		t.Errorf("%+v", s)

@@ -43,7 +43,7 @@ func (a *API) addOperation(op *operation.Description) {
 	assert(taken == nil && op.Name != "faults", // reserved even on a node without /v1/faults
 		"drystone: the operation "+op.Name+" needs another name: there is a route "+path)
 	s := &serviceRoute{Description: op, input: jsonvalue.InfoOf(op.Input), query: queryFields(op)}
-	a.Handle("POST "+path, op, s.serve)
+	a.Handle("POST "+path, op, s.serve).Hot = true
 	if op.Read {
 		a.Handle("GET "+path, op, s.serve)
 	}

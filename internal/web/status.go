@@ -9,7 +9,7 @@ import (
 )
 
 func (a *API) addStatus() {
-	a.Handle("GET /v1/status", monitor, showStatus)
+	a.Handle("GET /v1/status", monitor, showStatus).Hot = true // the Go client starts with it
 	a.Handle("GET /metrics", monitor, showMetrics)
 	a.Handle("GET /livez", public, sendOK)
 	a.Handle("GET /readyz", public, func(x *Exchange) {
@@ -59,9 +59,10 @@ func showStatus(x *Exchange) {
 	if s.Flags == nil {
 		s.Flags = map[string]string{}
 	}
-	h := x.w.Header()
-	h["Drystone-Index"], h["Drystone-Term"] = headerNumber(s.Applied), headerNumber(s.Term)
+	x.SetNumber("Drystone-Index", s.Applied)
+	x.SetNumber("Drystone-Term", s.Term)
 	if p := x.Call.Principal(); p.Name != "" { // the page shows what they allow
+		h := x.w.Header()
 		h.Set("Drystone-Role", p.Role.String())
 		h.Set("Drystone-Prefix", url.PathEscape(p.Prefix))
 	}

@@ -21,7 +21,7 @@ func plainToTLSPort(f *front) answer {
 		f.t.Fatal(err)
 	}
 	log := slog.New(slog.DiscardHandler)
-	server := web.NewServer(f.api, log)
+	server := web.NewServer(f.api, f.api.IsHot, log)
 	go server.Serve(web.ListenTLS(listener, f.conns, &tls.Config{}, log))
 	f.t.Cleanup(func() { server.Close() })
 	f.address = listener.Addr().String()

@@ -31,6 +31,16 @@ func headers(text string) (all [][2]string, rest string) {
 // and a body, which is JSON if it begins with a brace, unless a header says otherwise. An answer is
 // a status, headers and a body; that of an error is its code and what became of the request.
 func call(t *testing.T, node, asked, want string, m memory) (got string, ok bool) {
+	return exchange(t, node, asked, want, m, false)
+}
+
+// callAndClose is like call, but sends "Connection: close". A node leaves such a request to
+// net/http.
+func callAndClose(t *testing.T, node, asked, want string, m memory) (got string, ok bool) {
+	return exchange(t, node, asked, want, m, true)
+}
+
+func exchange(t *testing.T, node, asked, want string, m memory, closes bool) (got string, ok bool) {
 	method, rest, _ := strings.Cut(asked, " ")
 	path, rest, _ := strings.Cut(rest, " ")
 	sent, body := headers(rest)
@@ -40,6 +50,7 @@ func call(t *testing.T, node, asked, want string, m memory) (got string, ok bool
 	if err != nil {
 		t.Fatal(err)
 	}
+	r.Close = closes
 	if strings.HasPrefix(body, "{") {
 		r.Header.Set("Content-Type", "application/json")
 	}

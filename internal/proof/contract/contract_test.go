@@ -24,6 +24,11 @@ func TestContract(t *testing.T) {
 	t.Run("alone", func(t *testing.T) { alone(t, c) })
 }
 
+// TestContractThroughNetHTTP sends the same calls in a form that the nodes' own parser declines.
+func TestContractThroughNetHTTP(t *testing.T) {
+	everywhere(t, proc.Start(t, proc.Options{Nodes: nodes}), "calls.txt", "2", callAndClose)
+}
+
 // everywhere does the lines of a table in three rounds. Each begins with another node, and the next
 // line is for the next node. So each line is done by every node, and every node sees what others
 // did.

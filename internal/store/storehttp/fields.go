@@ -43,17 +43,10 @@ func (q *request) readBody() bool {
 	if txn, ok := q.argument.(*store.Txn); ok {
 		return q.readTxn(txn)
 	}
-	var fields []webjson.Field
-	var values [][]byte
-	for _, f := range q.fields {
-		if f.In == operation.Body {
-			fields = append(fields, jsonField(f, &values, &q.waitMs))
-		}
-	}
 	if needsValues := !setValues(q.fields, nil); needsValues {
-		return q.readValues(&values, fields) && setValues(q.fields, values)
+		return q.readValues() && setValues(q.fields, q.values)
 	}
-	return q.ReadOptions(fields...) && q.checkOptions()
+	return q.ReadOptions(q.bodyFields...) && q.checkOptions()
 }
 
 // checkOptions validates the fields of a JSON body, such as wait_ms and count, and sets how long

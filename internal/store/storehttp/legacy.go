@@ -50,6 +50,7 @@ func addLegacyRoutes(a *web.API) {
 	for _, l := range legacyRoutes {
 		route := a.Handle("POST "+l.path, &store.Operations.Named(l.operation).Description, l.serve)
 		route.PlainErrors = func(x *web.Exchange) { setDeprecation(x, "") }
+		route.Hot = true
 	}
 }
 

@@ -1,10 +1,14 @@
 package storehttp
 
 import (
+	"encoding/binary"
 	"net/http"
+	"reflect"
 	"strconv"
 	"strings"
+	"sync"
 
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
@@ -15,38 +19,92 @@ import (
 // request is an HTTP request for an operation of the store. As with web.Exchange, a method that
 // returns false has already sent the error response.
 type request struct {
+	*form
 	*web.Exchange
-	operation *store.Operation
-	argument  operation.Argument
-	fields    []operation.Field // pointers to the fields of argument
-	name      string            // object name from the path; "" if the route has none
-	wantsRaw  bool              // the response is the bare value, not JSON
-	waitMs    uint64
+	name     string   // object name from the path; "" if the route has none
+	wantsRaw bool     // the response is the bare value, not JSON
+	values   [][]byte // the values to store, from the body
+	waitMs   uint64
+
+	rawValue [1][]byte // backs values if the body is one value
+	reply    store.Reply
+	response response
 }
 
-// serve reads an operation's argument from the path, the query string, the headers and the body,
-// runs it, and sends its reply.
-func serve(x *web.Exchange, o *store.Operation) {
+// form is the part of a request that depends only on its operation.
+type form struct {
+	operation *store.Operation
+	argument  operation.Argument
+	defaults  reflect.Value     // what argument points to before a request is read
+	fields    []operation.Field // pointers to the fields of argument
+
+	parameters []string        // the names of the fields in the query string
+	bodyFields []webjson.Field // the parsers of the fields in a JSON body
+}
+
+// newHandler returns the handler for an operation. It reuses its requests, because it takes many
+// allocations to build a form.
+func newHandler(o *store.Operation) web.Handler {
+	unused := sync.Pool{New: func() any { return newRequest(o) }}
+	return func(x *web.Exchange) {
+		q := unused.Get().(*request)
+		q.Exchange = x
+		q.serve()
+		*q = request{form: q.form}
+		reflect.ValueOf(q.argument).Elem().Set(q.defaults)
+		unused.Put(q)
+	}
+}
+
+func newRequest(o *store.Operation) *request {
 	argument := o.New()
-	q := &request{Exchange: x, operation: o, argument: argument, fields: argument.Fields()}
-	q.wantsRaw = o.RawIfAsked && acceptsRaw(x)
+	q := &request{form: &form{
+		operation: o, argument: argument, fields: argument.Fields(),
+		defaults: reflect.ValueOf(o.New()).Elem(),
+	}}
+	for _, f := range q.fields {
+		switch {
+		case f.In == operation.Query:
+			q.parameters = append(q.parameters, f.Name)
+		case f.In == operation.Body && !o.Read && !isTransaction(o):
+			q.bodyFields = append(q.bodyFields, jsonField(f, &q.values, &q.waitMs))
+		}
+	}
+	return q
+}
+
+// serve reads the operation's argument from the path, the query string, the headers and the body,
+// runs it, and sends its reply.
+func (q *request) serve() {
+	o := q.operation
+	q.wantsRaw = o.RawIfAsked && acceptsRaw(q.Exchange)
 	if !q.readPath() {
 		return
 	}
-	x.Publish(q.name)
-	if !q.readArgument() || !x.Do(o.Encode(nil, argument)) {
+	q.Publish(q.name)
+	if !q.readArgument() || !q.Do(q.encode()) {
 		return
 	}
-	reply, e := storeapi.Reply(&x.Call)
+	var e *gateway.Error
+	q.reply, e = storeapi.Reply(&q.Call)
 	// The header Drystone-Op holds the op (cluster-wide write number) of the last write that the
 	// result reflects. A client can start a watch there without missing a change. A transaction gets
 	// the header too, because it may read keys.
-	if op := x.Call.Result.Op; op > 0 && (o.Read || e == nil && isTransaction(o)) {
-		x.Header()["Drystone-Op"] = []string{strconv.FormatUint(op, 10)}
+	if op := q.Call.Result.Op; op > 0 && (o.Read || e == nil && isTransaction(o)) {
+		q.SetNumber("Drystone-Op", op)
 	}
-	if x.Check(e) {
-		q.sendReply(&reply)
+	if q.Check(e) {
+		q.sendReply(&q.reply)
 	}
+}
+
+// encode returns the encoded command or query. For most requests it allocates once.
+func (q *request) encode() []byte {
+	size := 24 + len(q.name) // the kind, lengths and numbers rarely take more
+	for _, v := range q.values {
+		size += binary.MaxVarintLen32 + len(v)
+	}
+	return q.operation.Encode(make([]byte, 0, size), q.argument)
 }
 
 // readPath reads the name in the path, if the route has one.
@@ -64,20 +122,14 @@ func (q *request) readPath() (ok bool) {
 // readArgument reads the operation's argument from the query string, headers and body. readPath has
 // already read the name.
 func (q *request) readArgument() bool {
-	var parameters []string
-	for _, f := range q.fields {
-		if f.In == operation.Query {
-			parameters = append(parameters, f.Name)
-		}
-	}
 	if q.operation.Read {
-		p, ok := q.ReadParameters(parameters...)
+		p, ok := q.ReadParameters(q.parameters...)
 		return ok && readQuery(&p, q.fields)
 	}
 	if !q.BeginWrite() {
 		return false
 	}
-	p, ok := q.Parameters(parameters...)
+	p, ok := q.Parameters(q.parameters...)
 	return ok && readQuery(&p, q.fields) && q.readPrecondition() && q.readBody()
 }
 
@@ -91,7 +143,8 @@ func (q *request) sendReply(r *store.Reply) {
 		return
 	}
 	if r.Revision > 0 {
-		q.Header()["ETag"] = []string{`"` + formatRevision(r.Revision) + `"`}
+		var tag [24]byte
+		q.SetHeader("ETag", appendQuotedRevision(tag[:0], r.Revision))
 	}
 	status := http.StatusOK
 	switch {
@@ -107,7 +160,8 @@ func (q *request) sendReply(r *store.Reply) {
 	case o.Doc201 != "" && r.Created:
 		status = http.StatusCreated
 	}
-	body := response{name: q.name, reply: r}
+	body := &q.response
+	body.name, body.reply = q.name, r
 	if !o.Read {
 		body.index = q.Call.Result.Index
 	}

@@ -72,7 +72,7 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	},
 	"keys": func(dst []byte, a *response) []byte { return appendKeys(dst, a.reply.Keys, a.out) },
 	"revision": func(dst []byte, a *response) []byte {
-		return webjson.AppendString(dst, formatRevision(a.reply.Revision))
+		return appendQuotedRevision(dst, a.reply.Revision)
 	},
 	"number": func(dst []byte, a *response) []byte {
 		return append(dst, a.reply.Values[0]...)
@@ -93,8 +93,13 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 // write that last changed the key.
 func formatRevision(op uint64) string { return "r" + strconv.FormatUint(op, 10) }
 
+// appendQuotedRevision appends a revision in double quotes, as both JSON and an ETag have it.
+func appendQuotedRevision(dst []byte, op uint64) []byte {
+	return append(webjson.AppendNumber(dst, `"r`, op), '"')
+}
+
 // appendReply appends a reply as a JSON object with the named fields.
-func appendReply(dst []byte, fields []string, a response) []byte {
+func appendReply(dst []byte, fields []string, a *response) []byte {
 	a.inBase64 = webjson.NeedsBase64(a.reply.Values...) || !utf8.ValidString(a.reply.Next)
 	a.appendResults = (*response).results
 	for i, f := range fields {
@@ -103,7 +108,7 @@ func appendReply(dst []byte, fields []string, a response) []byte {
 		}
 		dst = append(dst, "{,"[min(i, 1)], '"')
 		dst = append(append(dst, cmp.Or(replySchemas[f].name, f)...), `":`...)
-		dst = replyFields[f](dst, &a)
+		dst = replyFields[f](dst, a)
 	}
 	if a.inBase64 {
 		dst = append(dst, webjson.Base64Field...)
@@ -132,7 +137,7 @@ func (a *response) results(dst []byte) []byte {
 			fields, name = o.Reply, a.steps[i].Name()
 		}
 		dst = append(dst, ","[:min(i, 1)]...)
-		dst = appendReply(dst, fields, response{name: name, reply: &reply, index: a.index, out: a.out})
+		dst = appendReply(dst, fields, &response{name: name, reply: &reply, index: a.index, out: a.out})
 	}
 	return append(dst, ']')
 }
@@ -157,7 +162,7 @@ func appendKeys(dst []byte, keys []store.KeyInfo, out *webjson.Pieces) []byte {
 		}
 		inBase64 := !utf8.ValidString(k.Key)
 		dst = webjson.AppendValue(append(dst, `{"key":`...), k.Key, inBase64, out)
-		dst = webjson.AppendString(append(dst, `,"revision":`...), formatRevision(k.Revision))
+		dst = appendQuotedRevision(append(dst, `,"revision":`...), k.Revision)
 		if inBase64 {
 			dst = append(dst, webjson.Base64Field...)
 		}

@@ -25,8 +25,8 @@ func Routes(a *web.API) {
 
 // AddOperation adds the route of one operation.
 func AddOperation(a *web.API, o *store.Operation) {
-	route := a.Handle(o.Route, &o.Description, func(x *web.Exchange) { serve(x, o) })
-	route.Conditional = true
+	route := a.Handle(o.Route, &o.Description, newHandler(o))
+	route.Conditional, route.Hot = true, true
 }
 
 // formatStored renders a store reply from the deduplication table, for /v1/requests/{id}. It
@@ -38,7 +38,7 @@ func formatStored(r api.Result) (webjson.Renderer, *gateway.Error, bool) {
 	}
 	fields := storedFields(store.Operations.Write([]byte{byte(reply.Kind)}))
 	return func(dst []byte, out *webjson.Pieces) []byte {
-		return appendReply(dst, fields, response{reply: &reply, index: r.Index, out: out})
+		return appendReply(dst, fields, &response{reply: &reply, index: r.Index, out: out})
 	}, storeapi.StoredError(&reply), true
 }
 

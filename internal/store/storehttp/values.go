@@ -11,8 +11,8 @@ import (
 )
 
 // readValues reads the values to store from the body, which is either the raw bytes of one value or
-// a JSON object with the given fields.
-func (q *request) readValues(values *[][]byte, fields []webjson.Field) bool {
+// a JSON object with q.bodyFields.
+func (q *request) readValues() bool {
 	encoding, ok := q.BodyEncoding()
 	if !ok {
 		return false
@@ -24,30 +24,30 @@ func (q *request) readValues(values *[][]byte, fields []webjson.Field) bool {
 	case encoding == gateway.Raw && len(body) == 0 && !meansEmptyValue(q.Request()):
 		return q.Failf(gateway.CodeEmptyBody, "The request body is empty; it must contain the value.")
 	case encoding == gateway.Raw:
-		*values = [][]byte{body}
+		q.values = append(q.rawValue[:0], body)
 		return true
 	case len(body) == 0:
 		return q.Failf(gateway.CodeEmptyBody,
 			"The Content-Type is application/json, but the body is empty.")
 	}
-	e := readWithValues(values, fields, func(all ...webjson.Field) *gateway.Error {
+	e := readWithValues(&q.values, q.bodyFields, func(all ...webjson.Field) *gateway.Error {
 		return webjson.ReadObject(body, all...)
 	})
-	single := fields[0].Name == "value"
+	single := q.bodyFields[0].Name == "value"
 	switch {
 	case e != nil && single && e.Code == gateway.CodeUnknownField:
 		return q.Fail(e.Advise("To store the JSON itself, send it as bytes: " +
 			q.Curl("-H 'Content-Type: application/octet-stream' --data-binary @FILE")))
 	case e != nil:
 		return q.Fail(e)
-	case len(*values) == 0 && single:
+	case len(q.values) == 0 && single:
 		return q.Failf(gateway.CodeBadRequest, `The JSON body has no "value" field. To store the JSON `+
 			"itself, send it as application/octet-stream.")
-	case len(*values) == 0:
+	case len(q.values) == 0:
 		return q.Failf(gateway.CodeBadRequest, `There is nothing to %s: the "values" array must have `+
 			"at least one string.", q.operation.Name)
 	}
-	return q.Check(q.Gateway().CheckValues(*values))
+	return q.Check(q.Gateway().CheckValues(q.values))
 }
 
 // meansEmptyValue reports whether an empty body is a deliberate empty value and not a mistake. It

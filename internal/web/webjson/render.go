@@ -51,7 +51,10 @@ func (p *Pieces) Flush(dst []byte) []byte {
 
 // buffer has space for PieceBytes of output, plus the escaped form of stepBytes more input. So it
 // never has to grow between two calls of Flush.
-type buffer [PieceBytes + 7*stepBytes]byte
+type buffer struct {
+	bytes [PieceBytes + 7*stepBytes]byte
+	out   Pieces // for Measure, which then allocates nothing
+}
 
 var buffers = sync.Pool{New: func() any { return new(buffer) }}
 
@@ -61,7 +64,7 @@ func (body Renderer) Stream(write func(piece []byte) bool) bool {
 	b := buffers.Get().(*buffer)
 	defer buffers.Put(b)
 	out := Pieces{write: write}
-	rest := body(b[:0], &out)
+	rest := body(b.bytes[:0], &out)
 	return !out.failed && write(rest)
 }
 
@@ -71,8 +74,9 @@ func (body Renderer) Stream(write func(piece []byte) bool) bool {
 func (body Renderer) Measure(send func([]byte)) (length int, sent bool) {
 	b := buffers.Get().(*buffer)
 	defer buffers.Put(b)
-	var out Pieces
-	rest := body(b[:0], &out)
+	out := &b.out
+	*out = Pieces{}
+	rest := body(b.bytes[:0], out)
 	if out.bytes == 0 {
 		send(rest)
 	}
