@@ -23,6 +23,7 @@
 // # The flow
 //
 //  1. The listener accepts a connection within the node's connection limit (listener.go).
+//     Package http1 reads its requests.
 //  2. [API.ServeHTTP] finds the route (router.go), checks the Host and Origin headers (origin.go),
 //     and asks the gateway whether the caller may use the route.
 //  3. The handler reads the timeout, the session or idempotency key, the parameters and the body
