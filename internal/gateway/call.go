@@ -54,7 +54,8 @@ type Call struct {
 	bodyClaim int64        // how many bytes of claim are for the body
 	pipelined bool         // sent behind another call, so even a small reply reserves memory
 
-	alone [1]api.Call // passed to Node.Submit if the call is submitted alone, to save an allocation
+	waited bool        // the call has been in the node's wait queue
+	alone  [1]api.Call // passed to Node.Submit if the call is submitted alone, to save an allocation
 }
 
 // Result is what the node returned for a call.
@@ -133,6 +134,10 @@ func (c *Call) cancellation(ctx context.Context) context.Context {
 
 // Submitted reports whether a write was passed to the node, and so may have taken effect.
 func (c *Call) Submitted() bool { return c.submitted }
+
+// Reusable reports whether the memory of a finished call may be overwritten. That is not so after a
+// blocking wait, because a node that is shutting down may still run the call's api.Wait.Admit.
+func (c *Call) Reusable() bool { return !c.waited }
 
 // Fail sets the call's error. Protocols use it for the errors that they detect themselves.
 func (c *Call) Fail(e *Error) {

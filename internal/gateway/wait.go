@@ -35,6 +35,7 @@ func (c *Call) wait(ctx context.Context) {
 		return
 	}
 	defer release()
+	c.waited = true
 	ctx, stop := c.UntilRevoked(ctx)
 	defer stop()
 	switch {

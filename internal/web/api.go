@@ -129,7 +129,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	route, params := a.routes.find(x.path, x.paramSpace[:0])
 	x.params = params
 	x.serve(route)
-	if route != nil && route.Hot {
+	if route != nil && route.Hot && x.Call.Reusable() {
 		*x = Exchange{}
 		exchanges.Put(x)
 	}

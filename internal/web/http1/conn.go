@@ -69,6 +69,7 @@ func (c *conn) run(first *http.Request) {
 			return
 		}
 		c.in.Discard(length)
+		c.server.OnIdle(c.socket)
 		if !c.serve(c.request) {
 			return
 		}

@@ -21,8 +21,8 @@ type Server struct {
 	Accepts func(*http.Request) bool
 
 	ConnContext func(context.Context, net.Conn) context.Context
-	// OnIdle is called while no handler runs on a connection: when it is new, after each response, and
-	// possibly when a request begins to arrive.
+	// OnIdle is called while no handler runs on a connection: when it is new, when the head of a
+	// request has arrived, and after each response.
 	OnIdle func(net.Conn)
 
 	ReadHeaderTimeout time.Duration
