@@ -143,8 +143,8 @@ func BatchName(encoded []byte) (node, boot, number uint64) {
 	return node, boot, number
 }
 
-// DecodeBatch decodes what EncodeBatch made. Commands alias the input. The error is
-// ErrNeedsUpgrade for a version this one does not know.
+// DecodeBatch decodes what EncodeBatch made. Commands alias the input, and keys share memory (see
+// codec.Strings). The error is ErrNeedsUpgrade for a version this one does not know.
 func DecodeBatch(encoded []byte) (Batch, error) { return DecodeBatchInto(encoded, nil) }
 
 // DecodeBatchInto decodes a batch, with its requests appended to the empty slice requests.
@@ -169,12 +169,13 @@ func DecodeBatchInto(encoded []byte, requests []Request) (Batch, error) {
 	if requests == nil && count > 0 {
 		requests = make([]Request, 0, count)
 	}
+	var identities identityStrings
 	for range count {
 		if d.Err() != nil {
 			break
 		}
 		requests = append(requests, Request{})
-		decodeRequest(&d, &requests[len(requests)-1])
+		decodeRequest(&d, &requests[len(requests)-1], &identities)
 	}
 	b.Requests = requests
 	if d.Err() == nil && b.version() != version {
@@ -203,7 +204,20 @@ func decodeKeep(d *codec.Decoder) []uint64 {
 	return serials
 }
 
-func decodeRequest(d *codec.Decoder, r *Request) {
+// identityStrings makes the scopes and keys of a batch with few allocations.
+type identityStrings struct {
+	scope string // the last one, which most requests repeat
+	keys  codec.Strings
+}
+
+func (s *identityStrings) decode(d *codec.Decoder) (scope, key string) {
+	if scope := d.Bytes(); string(scope) != s.scope {
+		s.scope = string(scope)
+	}
+	return s.scope, s.keys.Of(d.Bytes())
+}
+
+func decodeRequest(d *codec.Decoder, r *Request, identities *identityStrings) {
 	id := &r.Identity
 	r.Kind = RequestKind(d.Byte())
 	fields := d.Byte()
@@ -213,7 +227,7 @@ func decodeRequest(d *codec.Decoder, r *Request) {
 	}
 	r.Serial = d.Uvarint()
 	if fields&hasKey != 0 {
-		id.Scope, id.Key = d.String(), d.String()
+		id.Scope, id.Key = identities.decode(d)
 		if id.Scope == "" && id.Key == "" {
 			d.Fail(codec.ErrMalformed)
 		}

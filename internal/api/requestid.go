@@ -66,6 +66,9 @@ func ParseRequestID(scope, text string) RequestID {
 
 // parseNumbers reads numbers from 1 on, as strconv writes them.
 func parseNumbers(text, separator string) (numbers []uint64, ok bool) {
+	if text == "" || text[0] < '1' || text[0] > '9' || !strings.Contains(text, separator) {
+		return nil, false // most keys end here, without the allocation of an error
+	}
 	for part := range strings.SplitSeq(text, separator) {
 		n, err := strconv.ParseUint(part, 10, 64)
 		if err != nil || n == 0 || strconv.FormatUint(n, 10) != part {

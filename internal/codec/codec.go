@@ -6,6 +6,7 @@ package codec
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 )
 
 // Why bytes could not be decoded.
@@ -153,16 +154,17 @@ func (d *Decoder) String() string { return string(d.Bytes()) }
 
 // Values reads a varint count and as many byte slices. An empty one is an empty slice: nil would
 // not be a value.
-func (d *Decoder) Values() [][]byte {
+func (d *Decoder) Values() [][]byte { return d.appendValues(nil) }
+
+func (d *Decoder) appendValues(values [][]byte) [][]byte {
 	count := d.Count(1)
-	if count == 0 {
-		return nil
-	}
-	values := make([][]byte, count)
-	for i := range values {
-		if values[i] = d.Bytes(); values[i] == nil {
-			values[i] = []byte{}
+	values = slices.Grow(values, count)
+	for range count {
+		value := d.Bytes()
+		if value == nil {
+			value = []byte{}
 		}
+		values = append(values, value)
 	}
 	return values
 }

@@ -8,6 +8,8 @@ type Record struct {
 	reads bool
 	from  Decoder
 	to    []byte
+
+	scratch *Scratch // the memory for what is read; nil: it is allocated
 }
 
 // Encode appends to dst the fields that a function names.
@@ -72,18 +74,24 @@ func (r *Record) Bytes(b *[]byte) {
 
 // String is a varint length and that many bytes.
 func (r *Record) String(s *string) {
-	if r.reads {
+	switch {
+	case r.scratch != nil:
+		*s = r.scratch.strings.Of(r.from.Bytes())
+	case r.reads:
 		*s = r.from.String()
-	} else {
+	default:
 		r.to = AppendString(r.to, *s)
 	}
 }
 
 // Values is a varint count and as many byte slices.
 func (r *Record) Values(values *[][]byte) {
-	if r.reads {
+	switch {
+	case r.scratch != nil:
+		*values = r.scratch.readValues(&r.from)
+	case r.reads:
 		*values = r.from.Values()
-	} else {
+	default:
 		r.to = AppendValues(r.to, *values)
 	}
 }

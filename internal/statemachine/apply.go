@@ -50,7 +50,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	s.expireSessions()
 	if kind == EntryCommand {
 		s.expire(s.dated && s.point.Calendar != calendar)
-		done.Batches, done.Skipped = s.applyBatches()
+		done.Batches, done.Skipped = s.runBatches()
 		s.scratch.release()
 		s.giveWay()
 	}
@@ -63,10 +63,20 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	return done, nil
 }
 
+// runBatches calls applyBatches on the goroutine that the machine needs.
+func (s *State) runBatches() ([]BatchDone, []uint32) {
+	defer s.namePanic()
+	if s.confined == nil || len(s.scratch.batches) == 0 {
+		return s.applyBatches()
+	}
+	var done EntryDone
+	s.confined.Run(func() { done.Batches, done.Skipped = s.applyBatches() })
+	return done.Batches, done.Skipped
+}
+
 // applyBatches applies the decoded batches and returns the results of this boot's own, and
 // EntryDone.Skipped.
 func (s *State) applyBatches() (own []BatchDone, skipped []uint32) {
-	defer s.namePanic()
 	deliver, number := s.delivery(), uint32(0)
 	for i := range s.scratch.batches {
 		b := &s.scratch.batches[i]

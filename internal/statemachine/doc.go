@@ -81,6 +81,7 @@
 //	state, apply, done                   the State; applying an entry; its results
 //	nodes                                node sessions
 //	identity, keys, slots, sessions      the deduplication table and client sessions
+//	keytable, rowchunk, replies          how its rows lie in memory
 //	settle, fences, kept                 request status, request fences, results kept for queries
 //	owners                               the scopes of node-assigned request IDs; unscoped retries
 //	expire, meter, body                  what is due; the budget of a batch; long replies

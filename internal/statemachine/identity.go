@@ -15,7 +15,7 @@ func (s *State) recall(r *api.Request, print fingerprint) (settled api.Result, f
 	}
 	// A slot's key may be fenced, or have a reply from before there were slots.
 	id := keyID{r.Identity.Scope, r.Identity.Key}
-	if row := s.keyRow(id); row != nil {
+	if row, found := s.keyRow(id); found {
 		return s.repeat(r, row.fate(), row.print == print), true
 	}
 	if slot, number := s.slotOf(id); number > 0 {
@@ -90,15 +90,14 @@ func (s *State) remember(r *api.Request, print fingerprint, reply body) {
 			seq: id.Seq, print: print, index: s.point.Index, op: s.point.Op, reply: reply.outlasting(),
 		})
 	case id.Key != "":
-		key := keyID{id.Scope, id.Key}
+		key, row := keyID{id.Scope, id.Key}, s.newRow(api.FateApplied, s.point.Op)
+		row.print = print
 		if slot, number := s.slotOf(key); number > 0 {
-			s.storeInSlot(slot, number, print, reply)
-			break
+			row.number = number
+			s.slots.store(slot, row, reply)
+		} else {
+			s.keys.store(key, row, reply)
 		}
-		s.keys.store(&keyRow{
-			id: key, print: print, state: api.FateApplied, storedAt: s.point.LogTime,
-			index: s.point.Index, op: s.point.Op, reply: reply.outlasting(),
-		})
 	default:
 		return
 	}

@@ -16,8 +16,6 @@ func nodeRequestOf(id api.RequestID) nodeRequest {
 	return nodeRequest{id.Node, id.Boot, id.Serial, id.Scope}
 }
 
-func (id nodeRequest) bytes() uint64 { return 0 }
-
 func (id nodeRequest) hash() uint64 {
 	h := Mix(Mix(Mix(mixA, id.node), id.boot), id.serial)
 	if id.scope != "" {
@@ -31,11 +29,6 @@ func compareNodeRequests(a, b nodeRequest) int {
 		cmp.Compare(a.serial, b.serial), cmp.Compare(a.scope, b.scope))
 }
 
-// keptRow is the result of a request whose caller was told that the outcome is unknown, or that was
-// fenced too late. It is there for later questions, but nobody is promised an answer: it is dropped
-// when other rows need the memory.
-type keptRow = replyRow[nodeRequest]
-
 // keep keeps results of a session's batches whose callers do not know them.
 func (s *State) keep(session *nodeSession, serials []uint64) {
 	for _, serial := range serials {
@@ -48,8 +41,10 @@ func (s *State) keep(session *nodeSession, serials []uint64) {
 
 func (s *State) keepFate(id nodeRequest, f api.Fate) {
 	s.kept.store(&keptRow{
-		id: id, state: f.State, code: f.Result.Code, storedAt: s.point.LogTime,
-		index: f.Result.Index, op: f.Result.Op, reply: bodyOf(&f.Result).outlasting(),
+		rowFields: rowFields{
+			state: f.State, storedAt: s.point.LogTime, index: f.Result.Index, op: f.Result.Op,
+		},
+		id: id, code: f.Result.Code, reply: bodyOf(&f.Result).outlasting(),
 	})
 }
 

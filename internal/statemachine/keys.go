@@ -6,15 +6,10 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-// keyID is a key as one caller knows it.
+// keyID is an idempotency key, or the name of a slot, in the scope of its caller.
 type keyID struct{ scope, key string }
 
 func (id keyID) bytes() uint64 { return uint64(len(id.scope) + len(id.key)) }
-
-func (id keyID) hash() uint64 { return HashString(HashString(mixB, id.scope), id.key) }
-
-// keyRow is the stored reply of a request with a key, or the fence of that key.
-type keyRow = replyRow[keyID]
 
 // fingerprint tells whether two commands under one identity are the same.
 type fingerprint [16]byte
@@ -27,9 +22,14 @@ func fingerprintOf(kind api.RequestKind, command []byte) fingerprint {
 	return fingerprint(h.Sum(sum[:0])[:16])
 }
 
-// keyRow returns the row of a key, or nil.
-func (s *State) keyRow(id keyID) *keyRow {
+// keyRow returns the stored reply of a request with a key, or the fence of that key.
+func (s *State) keyRow(id keyID) (row storedRow, found bool) {
 	return s.keys.find(id, s.point.LogTime, s.settings.RequestRetentionMs)
+}
+
+// newRow returns the fields of a row that the request with the given op stores now.
+func (s *State) newRow(state api.FateState, op uint64) rowFields {
+	return rowFields{state: state, storedAt: s.point.LogTime, index: s.point.Index, op: op}
 }
 
 // room says whether so many more bytes may be stored, besides a reply, whose size is known only
@@ -57,7 +57,7 @@ func (s *State) keyNeeds(id keyID) uint64 {
 // keysBytes is what all keys and their replies count.
 func (s *State) keysBytes() uint64 {
 	if s.point.Version >= 2 {
-		return s.keys.bytes - uint64(s.keys.byAge.Len())*(rowBytes-keyRowBytes)
+		return s.keys.bytes - uint64(s.keys.Len())*(rowBytes-keyRowBytes)
 	}
 	return s.keys.bytes
 }

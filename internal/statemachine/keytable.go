@@ -1,153 +1,177 @@
 package statemachine
 
 import (
-	"encoding/binary"
+	"iter"
+	"math/bits"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/codec"
 	"github.com/drystone-store/drystone/internal/persistent"
 )
 
-// keyTable holds the replies and fences of keys for the retention. There may be millions, so each
-// is packed into one string, found by a hash.
+// keyTable holds the rows of idempotency keys, or of slots, for the retention. There may be
+// millions, and every write stores one. So rows are appended to chunks, and neither they nor the
+// index hold pointers: a row needs no allocation, and the garbage collector has nothing to trace.
 type keyTable struct {
-	// byAge holds the rows in the order of storing, as in a replyTable.
-	byAge  persistent.Map[uint64, *packedRow]
-	next   uint64                // order of the next row
-	byHash map[uint64]*packedRow // of the key; never ranged over
-	others int                   // rows that are no replies
-	bytes  uint64                // what the rows count
-	hash   uint64                // sum over the rows
-	buffer []byte                // to pack in
+	keyRows
+	seed  uint64 // sets the hashes of its IDs apart from those of another table
+	epoch uint64 // counts snapshots: chunks of earlier epochs are shared with one
+
+	next uint64    // the order of the next row; rows are numbered in the order of storing
+	last *rowChunk // of the row before that, or nil; it is in chunks only while it has live rows
+
+	// The index maps an ID to the order of its row. It is never ranged over.
+	byHash   map[uint64]uint64
+	collided map[keyID]uint64 // the IDs whose hash was taken when they were stored
+
+	// sought is the last lookup, until the table changes. A request looks up its ID several times.
+	sought lookup
+
+	others  int    // rows that are not replies
+	bytes   uint64 // what the rows count
+	hash    uint64 // sum over the rows
+	garbage int    // sum over the chunks
 }
 
-// packedRow is a keyRow in little memory. Snapshots share all of it but next.
-type packedRow struct {
-	next  *packedRow // whose key has the same hash
-	data  string
-	large *body // a reply that is shared with others; nil: it is in data
+// lookup is the result of a search for an ID.
+type lookup struct {
+	id    keyID // the zero value stands for no search: a key is never empty
+	hash  uint64
+	row   storedRow
+	found bool
 }
 
-// rowView is what data holds, in its order there.
-type rowView struct {
-	order      uint64
-	storedAt   uint64
-	state      api.FateState
-	id         keyID
-	index, op  uint64
-	print      string
-	replyBytes uint64
-	reply      string // "" if it is large
+// keyRows is the part of a keyTable that snapshots share.
+type keyRows struct {
+	// chunks is keyed by order / chunkRows. Log time never falls, so expired rows come first.
+	chunks persistent.Map[uint64, *rowChunk]
+	length int
 }
 
-func newKeyTable() keyTable { return keyTable{byHash: make(map[uint64]*packedRow)} }
+// maxGarbage is how many bytes the removed rows of a table may take before chunks are compacted.
+// Rows are mostly removed in the order of storing, and then their chunks are freed whole.
+const maxGarbage = 1 << 20
 
-func (t *keyTable) pack(row *keyRow) *packedRow {
-	b := binary.AppendUvarint(t.buffer[:0], row.order)
-	b = binary.AppendUvarint(b, row.storedAt)
-	b = append(b, byte(row.state))
-	b = codec.AppendString(codec.AppendString(b, row.id.scope), row.id.key)
-	b = binary.AppendUvarint(binary.AppendUvarint(b, row.index), row.op)
-	b = append(b, row.print[:]...)
-	b = binary.AppendUvarint(b, uint64(row.reply.len()))
-	p := &packedRow{}
-	if row.reply.len() > smallReply {
-		large := row.reply // and not all of row
-		p.large = &large
-	} else {
-		b = append(b, row.reply.flat...)
-	}
-	p.data, t.buffer = string(b), b
-	return p
+func newKeyTable(seed uint64) keyTable {
+	return keyTable{seed: seed, byHash: map[uint64]uint64{}, collided: map[keyID]uint64{}}
 }
 
-// view reads a row without copying anything.
-func (p *packedRow) view() (v rowView) {
-	at := 0
-	number := func() (n uint64) {
-		for shift := 0; ; shift += 7 {
-			c := p.data[at]
-			at++
-			n |= uint64(c&0x7f) << shift
-			if c < 0x80 {
-				return n
+// Len returns the number of rows.
+func (t *keyRows) Len() int { return t.length }
+
+// All yields the rows in the order of storing.
+func (t *keyRows) All() iter.Seq[storedRow] {
+	return func(yield func(storedRow) bool) {
+		for _, c := range t.chunks.All() {
+			for live := c.live; live != 0; live &= live - 1 {
+				if !yield(c.row(bits.TrailingZeros64(live))) {
+					return
+				}
 			}
 		}
 	}
-	text := func(length uint64) string {
-		at += int(length)
-		return p.data[at-int(length) : at]
-	}
-	v.order, v.storedAt, v.state = number(), number(), api.FateState(number())
-	v.id = keyID{scope: text(number()), key: text(number())}
-	v.index, v.op, v.print = number(), number(), text(uint64(len(fingerprint{})))
-	v.replyBytes, v.reply = number(), p.data[at:]
-	return v
 }
 
-func (v *rowView) bytes() uint64 { return v.id.bytes() + v.replyBytes + rowBytes }
-
-// hash is that of the row, without unpacking it.
-func (p *packedRow) hash(v *rowView) uint64 {
-	h := Mix(Mix(Mix(HashString(v.id.hash(), v.print), v.storedAt), v.index), v.op)
-	if p.large != nil {
-		h = p.large.hash(h)
-	} else {
-		h = HashString(h, v.reply)
-	}
-	if v.state != api.FateApplied {
-		h = HashString(Mix(h, uint64(v.state)), "")
-	}
-	return h
-}
-
-func (p *packedRow) row() *keyRow {
-	v := p.view()
-	row := &keyRow{
-		id: v.id, state: v.state, storedAt: v.storedAt, index: v.index, op: v.op, order: v.order,
-		reply: body{flat: clone([]byte(v.reply))},
-	}
-	copy(row.print[:], v.print)
-	if p.large != nil {
-		row.reply = *p.large
-	}
-	return row
-}
-
-func (t *keyTable) lookup(id keyID) *packedRow {
-	for p := t.byHash[id.hash()]; p != nil; p = p.next {
-		if v := p.view(); v.id == id {
-			return p
-		}
-	}
-	return nil
+// freeze returns the rows as they are now, in constant time.
+func (t *keyTable) freeze() keyRows {
+	now := t.keyRows
+	t.chunks = now.chunks.Fork()
+	t.epoch++
+	return now
 }
 
 // find returns the row of id unless there is none, or it has expired.
-func (t *keyTable) find(id keyID, logTime, retentionMs uint64) *keyRow {
-	if p := t.lookup(id); p != nil {
-		if row := p.row(); !row.expired(logTime, retentionMs) {
-			return row
-		}
+func (t *keyTable) find(id keyID, logTime, retentionMs uint64) (storedRow, bool) {
+	if t.length == 0 {
+		return storedRow{}, false
 	}
-	return nil
+	l := t.seek(id)
+	return l.row, l.found && !expired(l.row.storedAt, logTime, retentionMs)
 }
 
-// store adds a row, in place of one of the same id if there is one; see replyTable.
-func (t *keyTable) store(row *keyRow) {
-	if old := t.lookup(row.id); old != nil {
-		t.drop(old)
+func (t *keyTable) seek(id keyID) *lookup {
+	l := &t.sought
+	if l.id == id && id.key != "" {
+		return l
 	}
-	row.order = t.next
+	*l = lookup{id: id, hash: HashString(HashString(t.seed, id.scope), id.key)}
+	if order, found := t.byHash[l.hash]; found {
+		l.row = t.at(order)
+		l.found = l.row.has(id)
+	}
+	if order, found := t.collided[id]; found {
+		l.row, l.found = t.at(order), true
+	}
+	return l
+}
+
+func (t *keyTable) at(order uint64) storedRow {
+	c, _ := t.chunks.Get(order / chunkRows)
+	return c.row(int(order % chunkRows))
+}
+
+// store adds a row, in place of one of the same ID if there is one; see keptTable.store. It copies
+// the ID and a small reply.
+func (t *keyTable) store(id keyID, fields rowFields, reply body) {
+	l := t.seek(id)
+	hash := l.hash
+	if l.found {
+		t.remove(l.row)
+	}
+	row := t.openChunk().add(int(t.next%chunkRows), id, hash, fields, reply)
+	if _, taken := t.byHash[hash]; taken {
+		t.collided[row.id()] = t.next
+	} else {
+		t.byHash[hash] = t.next
+	}
 	t.next++
-	p, hash := t.pack(row), row.id.hash()
-	p.next = t.byHash[hash]
-	t.byHash[hash] = p
-	t.byAge.Set(row.order, p)
-	t.bytes += row.bytes()
-	t.hash += row.hash()
+	t.count(row, 1)
+}
+
+// openChunk returns the chunk for the next row.
+func (t *keyTable) openChunk() *rowChunk {
+	dataBytes := 0
+	switch last := t.last; {
+	case last == nil:
+	case t.next%chunkRows > 0:
+		if last.live == 0 {
+			t.chunks.Set(last.number, last)
+			t.garbage += last.garbage
+		}
+		return t.owned(last)
+	default:
+		dataBytes = len(last.data) + len(last.data)/16 // the next rows are likely to be similar
+		if last.live != 0 {
+			t.owned(last).trim()
+		}
+	}
+	t.last = newRowChunk(t.next/chunkRows, t.epoch, chunkRows, dataBytes)
+	t.chunks.Set(t.last.number, t.last)
+	return t.last
+}
+
+// owned returns c, or a copy that replaces it if a snapshot shares it.
+func (t *keyTable) owned(c *rowChunk) *rowChunk {
+	if c.epoch == t.epoch {
+		return c
+	}
+	own := *c
+	own.epoch = t.epoch
+	t.chunks.Set(own.number, &own)
+	if t.last == c {
+		t.last = &own
+	}
+	return &own
+}
+
+// count adds a row to the sums of the table or, if times is -1, subtracts it. Every change
+// calls it.
+func (t *keyTable) count(row storedRow, times int) {
+	t.sought = lookup{}
+	t.length += times
+	t.bytes += uint64(times) * row.bytes()
+	t.hash += uint64(times) * row.hash(row.idHash, "", row.reply())
 	if row.state != api.FateApplied {
-		t.others++
+		t.others += times
 	}
 }
 
@@ -159,36 +183,34 @@ func (t *keyTable) evict(logTime, retentionMs uint64) {
 
 // evictOne removes the oldest row if it has expired.
 func (t *keyTable) evictOne(logTime, retentionMs uint64) bool {
-	_, p, found := t.byAge.Min()
+	_, c, found := t.chunks.Min()
 	if !found {
 		return false
 	}
-	if v := p.view(); !(&keyRow{storedAt: v.storedAt}).expired(logTime, retentionMs) {
+	row := c.row(bits.TrailingZeros64(c.live))
+	if !expired(row.storedAt, logTime, retentionMs) {
 		return false
 	}
-	t.drop(p)
+	t.remove(row)
 	return true
 }
 
-func (t *keyTable) remove(row *keyRow) { t.drop(t.lookup(row.id)) }
-
-func (t *keyTable) drop(p *packedRow) {
-	v := p.view()
-	hash := v.id.hash()
-	if first := t.byHash[hash]; first != p {
-		for first.next != p {
-			first = first.next
-		}
-		first.next = p.next
-	} else if p.next != nil {
-		t.byHash[hash] = p.next
+// remove removes a row that was looked up since the last change.
+func (t *keyTable) remove(row storedRow) {
+	t.count(row, -1)
+	if order, found := t.byHash[row.idHash]; found && order == row.order() {
+		delete(t.byHash, row.idHash)
 	} else {
-		delete(t.byHash, hash)
+		delete(t.collided, row.id())
 	}
-	t.byAge.Delete(v.order)
-	t.bytes -= v.bytes()
-	t.hash -= p.hash(&v)
-	if v.state != api.FateApplied {
-		t.others--
+	c := t.owned(row.chunk)
+	t.garbage -= c.garbage
+	if c.remove(row); row.large > 0 || t.garbage > maxGarbage && c.garbage > c.size()/2 {
+		c.compact()
+	}
+	if c.live == 0 {
+		t.chunks.Delete(c.number)
+	} else {
+		t.garbage += c.garbage
 	}
 }

@@ -28,7 +28,7 @@ func (s *State) succeed(entry *api.Entry) {
 	}
 	s.point.Lineage, s.point.Op = entry.Lineage, max(s.point.Op+MinOpJump, entry.MinOp)
 	s.clients, s.nodes, s.fences = newClientSessions(), nodeSessions{}, nodeFences{}
-	s.kept = newReplyTable[nodeRequest]()
+	s.kept = newKeptTable()
 	s.scoped = true // as every state is whose snapshot has a lineage
 	if machine, ok := s.machine.(Successor); ok {
 		defer s.namePanic()

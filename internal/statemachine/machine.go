@@ -102,6 +102,13 @@ type Freeing interface{ Frees(cmd []byte) bool }
 // full. That must not change what an entry does.
 type Frugal interface{ SetHeapFull(full bool) }
 
+// Confined is an optional part of a Machine whose Apply must be called on a goroutine of the
+// machine's own. The State passes it all commands of an entry at once.
+type Confined interface {
+	// Run calls work on that goroutine, and returns when work has. It panics if work does.
+	Run(work func())
+}
+
 // Discarder is an optional part of a Machine that can drop its data. Restore is called next.
 type Discarder interface{ Discard() }
 

@@ -90,12 +90,12 @@ func (s *State) recallUnscoped(r *api.Request, print fingerprint) (api.Result, b
 	}
 	id := keyID{key: r.Identity.Key}
 	fate, same := api.Fate{}, false
-	if row := s.keyRow(id); row != nil {
+	if row, found := s.keyRow(id); found {
 		fate, same = row.fate(), row.print == print
 	} else if slot, number := s.slotOf(id); number > 0 {
-		var row *replyRow[slotID]
-		fate, row = s.fateInSlot(slot, number)
-		same = row != nil && row.print == print
+		var stored fingerprint
+		fate, stored = s.fateInSlot(slot, number)
+		same = stored == print
 	}
 	if fate.State != api.FateApplied || !same {
 		return api.Result{}, false

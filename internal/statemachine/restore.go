@@ -111,29 +111,34 @@ func readHeader(r *replyReader) *header {
 
 func (s *State) readKeys(r *replyReader, version byte) {
 	count := r.Uvarint()
-	last := &keyRow{}
+	var last rowFields
 	for ; count > 0 && r.Err() == nil; count-- {
-		row := readKeyRow(r, version)
-		if row.id.key == "" || row.op < last.op || row.storedAt < last.storedAt ||
+		id, row, reply := readKeyRow(r, version)
+		if id.key == "" || row.op < last.op || row.storedAt < last.storedAt ||
 			row.index < last.index || row.op > s.point.Op || row.index > s.point.Index ||
 			row.storedAt > s.point.LogTime {
 			r.Fail(errContradiction)
 			return
 		}
-		s.keys.store(row)
+		s.keys.store(id, row, reply)
 		last = row
 	}
 }
 
-func readKeyRow(r *replyReader, version byte) *keyRow {
-	row := &keyRow{id: keyID{scope: r.String(), key: r.String()}, state: api.FateApplied}
-	r.Full(row.print[:])
-	row.storedAt, row.index, row.op = r.Uvarint(), r.Uvarint(), r.Uvarint()
-	row.reply = r.reply()
+func readKeyRow(r *replyReader, version byte) (id keyID, row rowFields, reply body) {
+	id, row.state = keyID{scope: r.String(), key: r.String()}, api.FateApplied
+	reply = row.readReply(r)
 	if version >= 2 && r.Bool() {
 		row.state = api.FateFenced
 	}
-	return row
+	return id, row, reply
+}
+
+// readReply reads what storedRow.writeReply wrote.
+func (f *rowFields) readReply(r *replyReader) body {
+	r.Full(f.print[:])
+	f.storedAt, f.index, f.op = r.Uvarint(), r.Uvarint(), r.Uvarint()
+	return r.reply()
 }
 
 func (s *State) readNodes(r *replyReader) {

@@ -17,10 +17,9 @@ func (s *State) readSettled(r *replyReader) {
 func (s *State) readKept(r *replyReader) {
 	count, last := r.Uvarint(), uint64(0)
 	for ; count > 0 && r.Err() == nil; count-- {
-		row := &keptRow{
-			id: s.readNodeRequest(r), state: api.FateState(r.Byte()), code: api.Code(r.String()),
-			storedAt: r.Uvarint(), index: r.Uvarint(), op: r.Uvarint(), reply: r.reply(),
-		}
+		row := &keptRow{id: s.readNodeRequest(r)}
+		row.state, row.code = api.FateState(r.Byte()), api.Code(r.String())
+		row.storedAt, row.index, row.op, row.reply = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.reply()
 		if row.state < api.FateApplied || row.state > api.FateFenced || row.storedAt < last ||
 			!s.before(row.index, row.op, row.storedAt) {
 			r.Fail(errContradiction)
@@ -109,19 +108,17 @@ func (s *State) before(index, op, logTime uint64) bool {
 func (s *State) readSlots(r *replyReader) {
 	count, last := r.Uvarint(), uint64(0)
 	for ; count > 0 && r.Err() == nil; count-- {
-		row := &replyRow[slotID]{
-			id: slotID{scope: r.String(), name: r.String()}, number: r.Uvarint(), state: api.FateApplied,
-		}
+		id := keyID{scope: r.String(), key: r.String()}
+		row := rowFields{number: r.Uvarint(), state: api.FateApplied}
 		if r.Bool() {
 			row.state = api.FateForgotten
 		}
-		r.Full(row.print[:])
-		row.storedAt, row.index, row.op, row.reply = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.reply()
+		reply := row.readReply(r)
 		if row.number == 0 || row.storedAt < last || !s.before(row.index, row.op, row.storedAt) {
 			r.Fail(errContradiction)
 			return
 		}
-		s.slots.store(row)
+		s.slots.store(id, row, reply)
 		last = row.storedAt
 	}
 }

@@ -16,7 +16,7 @@ func (s *State) fate(id api.RequestID) api.Fate {
 }
 
 func (s *State) fateOfKey(id keyID) api.Fate {
-	if row := s.keyRow(id); row != nil {
+	if row, found := s.keyRow(id); found {
 		return row.fate()
 	}
 	if slot, number := s.slotOf(id); number > 0 {
@@ -144,10 +144,7 @@ func (s *State) fence(id api.RequestID) (refused api.Code) {
 		if !s.room(s.keyNeeds(key)) {
 			return api.CodeTableFull
 		}
-		s.keys.store(&keyRow{
-			id: key, state: api.FateFenced, storedAt: s.point.LogTime,
-			index: s.point.Index, op: s.point.Op + 1,
-		})
+		s.keys.store(key, s.newRow(api.FateFenced, s.point.Op+1), body{})
 	}
 	s.settled(id)
 	return ""

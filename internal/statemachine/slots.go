@@ -14,55 +14,49 @@ import (
 //
 // Slots exist from cluster version 2 on. Earlier, and on older nodes, their keys are like others.
 
-// slotID is a slot, as one caller knows it.
-type slotID struct{ scope, name string }
-
-func (id slotID) bytes() uint64 { return uint64(len(id.scope) + len(id.name)) }
-
-func (id slotID) hash() uint64 { return HashString(HashString(mixC, id.scope), id.name) }
-
 const (
 	slotPrefix    = "slot:"
 	slotNameBytes = 26 // 128 random bits, in letters and digits
 )
 
 // slotOf reads the key of a slot; number 0: it is any other key.
-func (s *State) slotOf(id keyID) (slot slotID, number uint64) {
+func (s *State) slotOf(id keyID) (slot keyID, number uint64) {
 	rest, found := strings.CutPrefix(id.key, slotPrefix)
 	if !found || s.point.Version < 2 || len(rest) < slotNameBytes+2 || rest[slotNameBytes] != ':' {
-		return slotID{}, 0
+		return keyID{}, 0
 	}
 	digits := rest[slotNameBytes+1:]
 	number, err := strconv.ParseUint(digits, 10, 64)
 	if err != nil || digits[0] == '0' || digits[0] == '+' { // a number has one form
-		return slotID{}, 0
+		return keyID{}, 0
 	}
-	return slotID{id.scope, rest[:slotNameBytes]}, number
+	return keyID{id.scope, rest[:slotNameBytes]}, number
 }
 
-func (s *State) slotRow(id slotID) *replyRow[slotID] {
+func (s *State) slotRow(id keyID) (row storedRow, found bool) {
 	return s.slots.find(id, s.point.LogTime, s.settings.RequestRetentionMs)
 }
 
-// fateInSlot is what is known of a number in a slot, with the row of that number.
-func (s *State) fateInSlot(id slotID, number uint64) (api.Fate, *replyRow[slotID]) {
-	row := s.slotRow(id)
+// fateInSlot returns the status of a number in a slot and, if it was applied, the fingerprint of
+// its command.
+func (s *State) fateInSlot(id keyID, number uint64) (api.Fate, fingerprint) {
+	row, found := s.slotRow(id)
 	switch {
-	case row == nil || number > row.number:
-		return api.Fate{State: api.FateAbsent}, nil
+	case !found || number > row.number:
+		return api.Fate{State: api.FateAbsent}, fingerprint{}
 	case number < row.number || row.state == api.FateForgotten:
-		return api.Fate{State: api.FateForgotten}, nil
+		return api.Fate{State: api.FateForgotten}, fingerprint{}
 	}
-	return row.fate(), row
+	return row.fate(), row.print
 }
 
-func (s *State) recallInSlot(r *api.Request, print fingerprint, slot slotID, number uint64) (
+func (s *State) recallInSlot(r *api.Request, print fingerprint, slot keyID, number uint64) (
 	settled api.Result, found bool,
 ) {
-	switch fate, row := s.fateInSlot(slot, number); {
-	case row != nil:
-		return s.repeat(r, fate, row.print == print), true
-	case fate.State == api.FateForgotten:
+	switch fate, stored := s.fateInSlot(slot, number); fate.State {
+	case api.FateApplied:
+		return s.repeat(r, fate, stored == print), true
+	case api.FateForgotten:
 		return s.refuse(r, api.CodeReplyForgotten), true
 	}
 	return api.Result{}, false
@@ -70,33 +64,26 @@ func (s *State) recallInSlot(r *api.Request, print fingerprint, slot slotID, num
 
 // roomInSlot says whether a slot's next reply may be stored. It takes the place of the last one, so
 // a slot in use goes on when the table is full: a few large replies must not stop everybody.
-func (s *State) roomInSlot(slot slotID) bool {
-	if row := s.slotRow(slot); row != nil {
+func (s *State) roomInSlot(slot keyID) bool {
+	if row, found := s.slotRow(slot); found {
 		limit := s.settings.MaxRequestsBytes
 		return s.RequestsBytes()-row.bytes() <= limit+limit/8
 	}
 	return s.room(slot.bytes() + rowBytes)
 }
 
-func (s *State) storeInSlot(slot slotID, number uint64, print fingerprint, reply body) {
-	s.slots.store(&replyRow[slotID]{
-		id: slot, number: number, print: print, state: api.FateApplied, storedAt: s.point.LogTime,
-		index: s.point.Index, op: s.point.Op, reply: reply.outlasting(),
-	})
-}
-
 // freeKey drops the reply of a key that has one. The numbers before it in a slot stay refused.
 func (s *State) freeKey(id keyID) {
-	if row := s.keyRow(id); row != nil {
+	if row, found := s.keyRow(id); found {
 		s.keys.remove(row)
 		return
 	}
 	slot, number := s.slotOf(id)
-	s.slots.remove(s.slotRow(slot))
+	row, _ := s.slotRow(slot)
+	s.slots.remove(row)
 	if number > 1 {
-		s.slots.store(&replyRow[slotID]{
-			id: slot, number: number - 1, state: api.FateForgotten, storedAt: s.point.LogTime,
-			index: s.point.Index, op: s.point.Op + 1,
-		})
+		forgotten := s.newRow(api.FateForgotten, s.point.Op+1)
+		forgotten.number = number - 1
+		s.slots.store(slot, forgotten, body{})
 	}
 }

@@ -24,10 +24,10 @@ const (
 type frozen struct {
 	version byte
 	header  header
-	keys    persistent.Map[uint64, *packedRow]
+	keys    keyRows
 	nodes   []*nodeSession
 	kept    persistent.Map[uint64, *keptRow]
-	slots   persistent.Map[uint64, *replyRow[slotID]]
+	slots   keyRows
 	fences  []nodeFence
 	clients persistent.Map[uint64, *clientSession]
 	machine io.WriterTo
@@ -62,11 +62,9 @@ func (s *State) Snapshot() io.WriterTo {
 // freeze gives a snapshot what it shares with the state, and moves the state on to the next epoch.
 func (s *State) freeze(f *frozen) {
 	s.epoch++
-	f.keys, f.kept, f.clients = s.keys.byAge, s.kept.byAge, s.clients.rows
-	s.keys.byAge = f.keys.Fork()
+	f.keys, f.slots = s.keys.freeze(), s.slots.freeze()
+	f.kept, f.clients = s.kept.byAge, s.clients.rows
 	s.kept.byAge = f.kept.Fork()
-	f.slots = s.slots.byAge
-	s.slots.byAge = f.slots.Fork()
 	s.clients.rows = f.clients.Fork()
 	f.nodes = append([]*nodeSession(nil), s.nodes.rows...)
 	f.fences = s.fences.rows
@@ -79,7 +77,7 @@ func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	w.Byte(f.version)
 	f.header.write(w)
 	w.Uvarint(uint64(f.keys.Len()))
-	for _, row := range f.keys.All() {
+	for row := range f.keys.All() {
 		row.write(w, f.version)
 	}
 	w.Uvarint(uint64(len(f.nodes)))
@@ -118,24 +116,23 @@ func (h *header) write(w *replyWriter) {
 	w.Uint64(h.hash)
 }
 
-// write writes a row without unpacking it.
-func (p *packedRow) write(w *replyWriter, version byte) {
-	v := p.view()
-	w.String(v.id.scope)
-	w.String(v.id.key)
-	w.WriteString(v.print)
-	w.Uvarint(v.storedAt)
-	w.Uvarint(v.index)
-	w.Uvarint(v.op)
-	if p.large != nil {
-		w.reply(*p.large)
-	} else {
-		w.Uvarint(0)
-		w.String(v.reply)
-	}
+// write writes the row of a key.
+func (r storedRow) write(w *replyWriter, version byte) {
+	w.Bytes(r.scope())
+	w.Bytes(r.key())
+	r.writeReply(w)
 	if version >= 2 {
-		w.Bool(v.state == api.FateFenced)
+		w.Bool(r.state == api.FateFenced)
 	}
+}
+
+// writeReply writes the part of a row that keys and slots have in common.
+func (r storedRow) writeReply(w *replyWriter) {
+	w.Write(r.print[:])
+	w.Uvarint(r.storedAt)
+	w.Uvarint(r.index)
+	w.Uvarint(r.op)
+	w.reply(r.reply())
 }
 
 // writeSettled writes what version 2 added.
@@ -174,16 +171,12 @@ func (f *frozen) writeSlots(w *replyWriter) {
 		w.Uint64(f.header.point.Lineage)
 	}
 	w.Uvarint(uint64(f.slots.Len()))
-	for _, row := range f.slots.All() {
-		w.String(row.id.scope)
-		w.String(row.id.name)
+	for row := range f.slots.All() {
+		w.Bytes(row.scope())
+		w.Bytes(row.key())
 		w.Uvarint(row.number)
 		w.Bool(row.state == api.FateForgotten)
-		w.Write(row.print[:])
-		w.Uvarint(row.storedAt)
-		w.Uvarint(row.index)
-		w.Uvarint(row.op)
-		w.reply(row.reply)
+		row.writeReply(w)
 	}
 }
 

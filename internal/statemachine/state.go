@@ -47,6 +47,7 @@ type State struct {
 	timed     Timed     // the machine, or nil
 	metered   Metered   // the machine, or nil
 	sized     Sized     // the machine, or nil
+	confined  Confined  // the machine, or nil
 	dated     bool      // the machine is Dated
 	compared  bool      // the machine is Compared
 	options   Options
@@ -57,8 +58,8 @@ type State struct {
 	config      []byte // never changed in place: snapshots share it
 	keys        keyTable
 	nodes       nodeSessions
-	kept        replyTable[nodeRequest]
-	slots       replyTable[slotID]
+	kept        keptTable
+	slots       keyTable
 	fences      nodeFences
 	clients     clientSessions
 	scoped      bool   // a node-assigned request ID has had a scope, so snapshots need version 6
@@ -86,10 +87,11 @@ func New(m Machine, o Options) *State {
 	s.timed, _ = m.(Timed)
 	s.metered, _ = m.(Metered)
 	s.sized, _ = m.(Sized)
+	s.confined, _ = m.(Confined)
 	_, s.compared = m.(Compared)
 	_, s.dated = m.(Dated)
-	s.keys, s.kept = newKeyTable(), newReplyTable[nodeRequest]()
-	s.slots, s.clients = newReplyTable[slotID](), newClientSessions()
+	s.keys, s.kept = newKeyTable(mixB), newKeptTable()
+	s.slots, s.clients = newKeyTable(mixC), newClientSessions()
 	return s
 }
 
@@ -187,7 +189,7 @@ func (s *State) Config() []byte { return s.config }
 // Requests counts stored replies (of keys, in client sessions, and kept ones) and fences. Expired
 // ones are not found any more, but count until they are evicted, a thousand with each entry.
 func (s *State) Requests() uint64 {
-	rows := s.keys.byAge.Len() + s.slots.byAge.Len() + s.kept.byAge.Len() + len(s.fences.rows)
+	rows := s.keys.Len() + s.slots.Len() + s.kept.byAge.Len() + len(s.fences.rows)
 	return uint64(rows) + s.clients.replies
 }
 
