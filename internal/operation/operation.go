@@ -24,9 +24,11 @@ type Operation[S, R any] struct {
 	// numbered separately, each from 1.
 	Kind byte
 
+	number   int                     // its index in Set.All
 	defaults any                     // the argument with its default values
 	point    func(any) Argument      // copies an argument struct, and returns a pointer to the copy
 	value    func(Argument) any      // returns the struct that an Argument points to
+	reset    func(Argument)          // gives an argument the default values
 	ready    func(*S, Argument) bool // nil if the operation never blocks
 	do       func(*S, *statemachine.Context, Argument) R
 }
@@ -46,6 +48,7 @@ func Write[S, In, R any, P argument[In]](
 		Description: d, Kind: kind, defaults: defaults,
 		point: func(v any) Argument { in := v.(In); return P(&in) },
 		value: func(a Argument) any { return *a.(P) },
+		reset: func(a Argument) { *a.(P) = defaults },
 		do:    func(s *S, ctx *statemachine.Context, a Argument) R { return do(s, ctx, *a.(P)) },
 	}
 	o.Names = o.names

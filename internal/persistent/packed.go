@@ -30,6 +30,24 @@ type Packed struct {
 	// after any change to pages. Expiry deletes keys in ascending order, and so searches once a page.
 	drained     *page
 	drainedFrom string
+
+	sought place // the result of the last Seek; its page is nil after any change
+}
+
+// place is where the record of a key is, or would be.
+type place struct {
+	key     string
+	first   string // the key of the page in Packed.pages
+	page    *page  // nil if the map has no page
+	at, end int    // in its records; equal if there is no such record
+}
+
+func (p *place) value() (value []byte, found bool) {
+	if p.at == p.end {
+		return nil, false
+	}
+	_, value, _ = split(p.page.records[p.at:p.end])
+	return value, true
 }
 
 // page holds records: the lengths of key and value, as varints, and both. They are in the order of
@@ -54,16 +72,26 @@ func (m *Packed) Fork() Packed {
 
 // Get returns the value of k, and whether there is one. It is valid until the next change.
 func (m *Packed) Get(k string) (value []byte, found bool) {
-	_, p, found := m.pageOf(k)
-	if !found {
-		return nil, false
+	at := m.search(k)
+	return at.value()
+}
+
+// Seek is like Get, but remembers where k is. Until the map changes, no other operation on k has to
+// search for it. Seek does not count as reading: do not call it on a map that was forked.
+func (m *Packed) Seek(k string) (value []byte, found bool) {
+	m.sought = m.search(k)
+	return m.sought.value()
+}
+
+func (m *Packed) search(k string) place {
+	if m.sought.page != nil && m.sought.key == k {
+		return m.sought
 	}
-	at, end := p.find(k)
-	if at == end {
-		return nil, false
+	at := place{key: k}
+	if at.first, at.page, _ = m.pageOf(k); at.page != nil {
+		at.at, at.end = at.page.find(k)
 	}
-	_, value, _ = split(p.records[at:end])
-	return value, true
+	return at
 }
 
 // Set gives k the value v, of which it keeps a copy.
@@ -73,8 +101,8 @@ func (m *Packed) Set(k string, v []byte) {
 	head = binary.AppendUvarint(head, uint64(len(v)))
 	size := len(head) + len(k) + len(v)
 	for {
-		_, p := m.owned(k)
-		at, end := p.find(k)
+		found := m.search(k)
+		p, at, end := m.own(&found), found.at, found.end
 		others := len(p.records) - (end - at)
 		if others > 0 && others+size > pageBytes {
 			m.divide(p, at, end, size)
@@ -93,17 +121,11 @@ func (m *Packed) Set(k string, v []byte) {
 
 // Delete removes k and reports whether it was there.
 func (m *Packed) Delete(k string) bool {
-	first, p, found := m.pageOf(k)
-	if !found {
+	found := m.search(k)
+	if found.at == found.end {
 		return false
 	}
-	at, end := p.find(k)
-	if at == end {
-		return false
-	}
-	if p.epoch != m.epoch { // only now: a miss must not copy a page
-		_, p = m.owned(k)
-	}
+	first, p, at, end := found.first, m.own(&found), found.at, found.end
 	p.replace(at, end, 0)
 	m.length--
 	if m.drained = nil; at == 0 {
@@ -206,23 +228,27 @@ func (m *Packed) deletePage(first string) {
 	}
 }
 
-// owned returns the page for k, which may be changed, and its key in the map of pages.
-func (m *Packed) owned(k string) (first string, p *page) {
-	first, p, found := m.pageOf(k)
+// own returns the page of a place, to be changed. It is copied if a fork shares it.
+func (m *Packed) own(at *place) *page {
+	m.sought.page = nil
+	p := at.page
 	switch {
-	case !found:
+	case p == nil:
 		p = &page{epoch: m.epoch}
 	case p.epoch == m.epoch:
-		return first, p
+		return p
 	default:
 		p = &page{epoch: m.epoch, records: slices.Clone(p.records), behind: p.behind, run: p.run}
 	}
-	m.setPage(first, p)
-	return first, p
+	m.setPage(at.first, p)
+	return p
 }
 
 // replace puts size bytes, which it returns, in the place of those from at to end.
 func (p *page) replace(at, end, size int) []byte {
+	if size == end-at {
+		return p.records[at:end]
+	}
 	old := p.records
 	length := len(old) - (end - at) + size
 	if length > cap(old) || length < min(len(old), cap(old)/4) {

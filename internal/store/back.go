@@ -40,15 +40,17 @@ func (s *Store) take(name string, k *stack, end End) (item string, b back) {
 }
 
 // backAt says whether the item at an end of a stack that is not empty has returned into the deque.
-func (s *Store) backAt(name string, k *stack, end End) (b back, found bool) {
+func (s *Store) backAt(name string, k *stack, end End) (back, bool) {
 	if _, _, inSlot := k.returnedAt(end); inSlot || s.returned.Len() == 0 {
 		return back{}, false
 	}
 	row, found := s.returned.Get(numbered(name, k.outermost(end)))
-	if found {
-		_ = codec.Decode(row, &b) // it was encoded here, or checked when it was restored
+	if !found {
+		return back{}, false
 	}
-	return b, found
+	var b back
+	_ = codec.Decode(row, &b) // it was encoded here, or checked when it was restored
+	return b, true
 }
 
 // put puts an item at an end of a stack that is being changed.
@@ -83,7 +85,7 @@ func (s *Store) returnItem(ctx *statemachine.Context, name string, l lease) {
 			k, to, b = dead, to+deadSuffix, back{end: Top}
 		}
 	}
-	k = s.change(to, k)
+	k = s.change(k)
 	type item struct {
 		value string
 		back

@@ -13,52 +13,129 @@ import (
 // batchOf is what an entry of a busy cluster holds.
 const batchOf = 1000
 
-// benchmarkApply applies entries of one batch with batchOf requests, and reports for one request.
-func benchmarkApply(b *testing.B, stacks int, request func(i int) api.Request) {
-	s := statemachine.New(store.New(), statemachine.Options{Node: 1, Boot: 1})
-	batch := api.Batch{Node: 1, Boot: 1}
-	for i := range batchOf {
-		batch.Requests = append(batch.Requests, request(i%stacks))
+// applier applies entries of one batch with batchOf requests.
+type applier struct {
+	state *statemachine.State
+	count int // of the requests so far
+}
+
+func newApplier() *applier {
+	return &applier{state: statemachine.New(store.New(), statemachine.Options{Node: 1, Boot: 1})}
+}
+
+// entry encodes the next entry, whose requests are numbered on from those before.
+func (a *applier) entry(request func(i int) api.Request) []byte {
+	number := uint64(a.count/batchOf + 1)
+	batch := api.Batch{Node: 1, Boot: 1, Number: number, Ack: number - 1}
+	for range batchOf {
+		batch.Requests = append(batch.Requests, request(a.count))
+		a.count++
 	}
-	b.ReportAllocs()
-	var encoded, entry []byte
-	for n := 0; n < b.N; n += batchOf {
-		b.StopTimer()
-		batch.Number++
-		batch.Ack = batch.Number - 1
-		encoded = api.EncodeBatch(encoded[:0], batch)
-		entry = api.EncodeEntry(entry[:0], api.Entry{Batches: [][]byte{encoded}})
-		b.StartTimer()
-		if _, err := s.Apply(batch.Number, 1, statemachine.EntryCommand, entry); err != nil {
-			b.Fatal(err)
+	batches := [][]byte{api.EncodeBatch(nil, batch)}
+	return api.EncodeEntry(nil, api.Entry{Raise: api.ClusterVersion, Batches: batches})
+}
+
+func (a *applier) apply(t testing.TB, entry []byte) {
+	done, err := a.state.Apply(a.state.Point().Index+1, 1, statemachine.EntryCommand, entry)
+	if err != nil || len(done.Skipped) > 0 {
+		t.Fatalf("%d requests were skipped, error %v", len(done.Skipped), err)
+	}
+}
+
+var shortValue = []byte("a value of 25 bytes or so")
+
+// scattered returns one of so many names. All come up in turn, but not in their order.
+func scattered(i, names int) string { return fmt.Sprint("name ", i*7919%names) }
+
+func pushTo(stacks int) func(int) api.Request {
+	return func(i int) api.Request {
+		push := store.Push{Stack: scattered(i, stacks), Values: [][]byte{shortValue}}
+		return api.Request{Command: store.EncodeCommand(nil, push)}
+	}
+}
+
+func putTo(keys int) func(int) api.Request {
+	return func(i int) api.Request {
+		put := store.PutKey{Key: scattered(i, keys), Value: shortValue}
+		return api.Request{Command: store.EncodeCommand(nil, put)}
+	}
+}
+
+func withKey(key func(i int) string) func(int) api.Request {
+	return func(i int) api.Request {
+		r := pushTo(1)(i)
+		r.Identity.Key = key(i)
+		return r
+	}
+}
+
+// workloads are applied after so many requests of the same kind. allocations is the most that one
+// request may take on average: the item of a push, and shares of chunks.
+var workloads = []struct {
+	name        string
+	before      int
+	allocations float64
+	request     func(i int) api.Request
+}{
+	{"push", 1000, 1.1, pushTo(1)},
+	{"push to 1000 stacks", 100_000, 1.1, pushTo(1000)},
+	{"push to a million stacks", 1_000_000, 2, pushTo(1_000_000)},
+	{"put to 1000 keys", 1000, 0.1, putTo(1000)},
+	{"put to a million keys", 1_000_000, 0.1, putTo(1_000_000)},
+	{"push and pop", 1000, 0.6, func(i int) api.Request {
+		if i%2 == 0 {
+			return pushTo(1)(i)
+		}
+		pop := store.Pop{Stack: scattered(i, 1), Count: 1}
+		return api.Request{Command: store.EncodeCommand(nil, pop), MaxReply: api.SmallReply}
+	}},
+	{"push with a key", 1000, 1.2, withKey(func(i int) string {
+		return fmt.Sprint("0123456789abcdef-", i)
+	})},
+	{"push in a slot", 1000, 1.2, withKey(func(i int) string {
+		return fmt.Sprintf("slot:%026d:%d", i%1000, 1<<40+i)
+	})},
+}
+
+// BenchmarkApply reports the cost of one request.
+func BenchmarkApply(b *testing.B) {
+	for _, w := range workloads {
+		b.Run(w.name, func(b *testing.B) {
+			a := newApplier()
+			for a.count < w.before {
+				a.apply(b, a.entry(w.request))
+			}
+			var entries [][]byte
+			for a.count < w.before+b.N {
+				entries = append(entries, a.entry(w.request))
+			}
+			b.ReportAllocs()
+			b.ResetTimer()
+			for _, entry := range entries {
+				a.apply(b, entry)
+			}
+		})
+	}
+}
+
+func TestApplyAllocations(t *testing.T) {
+	for _, w := range workloads {
+		if w.before > 1000 {
+			continue
+		}
+		a := newApplier()
+		var entries [][]byte
+		for range 6 {
+			entries = append(entries, a.entry(w.request))
+		}
+		got := testing.AllocsPerRun(len(entries)-1, func() {
+			a.apply(t, entries[0])
+			entries = entries[1:]
+		}) / batchOf
+		if got > w.allocations {
+			t.Errorf("%s: %.2f allocations for a request, want at most %.2f", w.name, got, w.allocations)
 		}
 	}
-}
-
-func pushTo(i int) api.Request {
-	return api.Request{Command: store.EncodeCommand(nil, store.Push{
-		Stack: fmt.Sprintf("stack %d", i), Values: [][]byte{[]byte("a value of 25 bytes or so")}})}
-}
-
-func BenchmarkApply(b *testing.B) {
-	b.Run("push", func(b *testing.B) { benchmarkApply(b, 1, pushTo) })
-	b.Run("push to 1000 stacks", func(b *testing.B) { benchmarkApply(b, 1000, pushTo) })
-	b.Run("push and pop", func(b *testing.B) {
-		benchmarkApply(b, batchOf, func(i int) api.Request {
-			if i%2 == 0 {
-				return pushTo(i / 200)
-			}
-			return api.Request{Command: store.EncodeCommand(nil, store.Pop{
-				Stack: fmt.Sprintf("stack %d", i/200), Count: 1})}
-		})
-	})
-	b.Run("push, with a repeated key", func(b *testing.B) {
-		benchmarkApply(b, batchOf, func(i int) api.Request {
-			r := pushTo(0)
-			r.Identity = api.Identity{Key: fmt.Sprintf("0123456789abcdef-%d", i)}
-			return r
-		})
-	})
 }
 
 func BenchmarkSnapshot(b *testing.B) {

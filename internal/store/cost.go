@@ -5,6 +5,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
@@ -40,9 +41,30 @@ func (r *Reply) cost() int {
 // then, for all that it did is rolled back.
 func (s *Store) overdrawn(more int) bool { return s.allowance > 0 && s.cost+more > s.allowance }
 
-// rollBack returns to what fork returned. The work that was done still counts.
+// maxRowCost is more than the cost of removing the row of an item that has returned to its stack.
+const maxRowCost = 2 * MaxNameBytes
+
+// isCheap reports whether a command is certain to stay within its allowance, and so needs no
+// checkpoint. It knows that only of the most frequent command with an allowance: a pop of one item.
+func (s *Store) isCheap(a operation.Argument) bool {
+	c, isPop := a.(*Pop)
+	if !isPop || c.Count != 1 || !c.valid() {
+		return false
+	}
+	k, found := s.stacks.Get(c.Stack)
+	return !found || k.size() == 0 || !s.overdrawn(len(k.end(c.End))+touchCost+maxRowCost)
+}
+
+// checkpoint returns the store as it is now, for a rollBack within the same command.
+func (s *Store) checkpoint() Store {
+	s.stacks.undoable = true
+	return s.fork()
+}
+
+// rollBack returns to what checkpoint returned. The work that was done still counts.
 func (s *Store) rollBack(before Store) {
-	before.cost = s.cost
+	s.stacks.undo(&before.stacks)
+	before.cost, before.popped = s.cost, s.popped
 	*s = before
 	s.fork()
 }

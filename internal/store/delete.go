@@ -29,7 +29,7 @@ func (s *Store) deleteStack(_ *statemachine.Context, c DeleteStack) Reply {
 	}
 	s.forget(&s.leases, c.Stack)
 	s.forget(&s.returned, c.Stack)
-	s.stacks.Delete(c.Stack)
+	s.stacks.remove(k)
 	s.bytes -= k.bytes + uint64(len(c.Stack)) + stackBytes
 	s.hash -= k.hash()
 	s.returns -= k.returns.Len()

@@ -1,6 +1,10 @@
 package store
 
-import "github.com/drystone-store/drystone/internal/statemachine"
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
 
 // Change is a put, a deletion or an expiry of a key.
 type Change struct {
@@ -61,7 +65,12 @@ func (s *Store) note(op uint64, event Event, key string, value []byte) {
 	if n := len(h.pending); n > 0 && h.pending[n-1].Op == op {
 		part = h.pending[n-1].Part + 1
 	}
-	h.pending = append(h.pending, Change{op, part, event, key, string(value)})
+	var both strings.Builder // one allocation
+	both.Grow(len(key) + len(value))
+	both.WriteString(key)
+	both.Write(value)
+	copied := both.String()
+	h.pending = append(h.pending, Change{op, part, event, copied[:len(key)], copied[len(key):]})
 }
 
 // maxPendingKept is how many changes the history keeps memory for between commands.

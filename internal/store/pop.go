@@ -57,12 +57,37 @@ func (s *Store) pop(_ *statemachine.Context, c Pop) Reply {
 	if count == 0 {
 		return Reply{}
 	}
-	k = s.change(c.Stack, k)
-	values := make([][]byte, 0, min(count, MaxListed))
-	for uint64(len(values)) < count && s.fits(k.end(c.End), len(values)) {
+	k = s.change(k)
+	s.popped.reset()
+	for n := 0; uint64(n) < count && s.fits(k.end(c.End), n); n++ {
 		item, _ := s.take(c.Stack, k, c.End)
-		values = append(values, []byte(item))
+		s.popped.add(item)
 	}
 	s.changed(k)
-	return Reply{Size: k.size(), Values: values}
+	return Reply{Size: k.size(), Values: s.popped.values}
+}
+
+// poppedValues holds Reply.Values of a pop until the reply is encoded, in memory that is reused.
+type poppedValues struct {
+	values [][]byte
+	memory []byte // of the first values
+}
+
+// maxPoppedKept is how many values the next pop may find memory for.
+const maxPoppedKept = 64
+
+func (p *poppedValues) add(item string) {
+	if start := len(p.memory); start+len(item) <= replyKept {
+		p.memory = append(p.memory, item...)
+		p.values = append(p.values, p.memory[start:])
+	} else {
+		p.values = append(p.values, []byte(item))
+	}
+}
+
+func (p *poppedValues) reset() {
+	clear(p.values)
+	if p.values, p.memory = p.values[:0], p.memory[:0]; cap(p.values) > maxPoppedKept {
+		p.values = nil
+	}
 }

@@ -56,7 +56,7 @@ func (s *Store) push(ctx *statemachine.Context, c Push) Reply {
 		}
 		k = s.create(c.Stack)
 	}
-	k = s.change(c.Stack, k)
+	k = s.change(k)
 	for _, value := range c.Values {
 		k.push(value, c.End)
 	}

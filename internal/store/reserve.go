@@ -60,7 +60,7 @@ func (s *Store) reserve(ctx *statemachine.Context, c Reserve) Reply {
 	case k.size() == 0:
 		return Reply{}
 	}
-	k = s.change(c.Stack, k)
+	k = s.change(k)
 	place := int64(k.outermost(c.End))
 	item, b := s.take(c.Stack, k, c.End)
 	if ctx.Version >= bounded {

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"strings"
+
 	"github.com/drystone-store/drystone/internal/persistent"
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
@@ -24,6 +26,7 @@ const (
 // before a change when a snapshot shares it.
 type stack struct {
 	epoch    uint64
+	name     string
 	nameHash uint64
 	items    persistent.Deque[string]             // top is the top
 	returns  persistent.Map[string, returnedItem] // by slot
@@ -99,15 +102,17 @@ func (k *stack) end(end End) string {
 // create adds an empty stack.
 func (s *Store) create(name string) *stack {
 	s.vacate(name)
-	k := &stack{epoch: s.epoch, nameHash: statemachine.HashString(hashSeed, name)}
-	s.stacks.Set(name, k)
+	k := &stack{
+		epoch: s.epoch, name: strings.Clone(name), nameHash: statemachine.HashString(hashSeed, name),
+	}
+	s.stacks.set(k)
 	s.bytes += uint64(len(name)) + stackBytes
 	s.hash += k.hash()
 	return k
 }
 
 // change returns a stack to be changed, with its row out of bytes and hash until changed.
-func (s *Store) change(name string, k *stack) *stack {
+func (s *Store) change(k *stack) *stack {
 	s.bytes -= k.bytes
 	s.hash -= k.hash()
 	s.returns -= k.returns.Len()
@@ -116,7 +121,7 @@ func (s *Store) change(name string, k *stack) *stack {
 	}
 	fork := *k
 	fork.epoch, fork.items, fork.returns = s.epoch, k.items.Fork(), k.returns.Fork()
-	s.stacks.Set(name, &fork)
+	s.stacks.set(&fork)
 	return &fork
 }
 

@@ -22,7 +22,7 @@ import (
 // Store is the machine: an ordered keyspace. It implements statemachine.Machine,
 // statemachine.Hasher, statemachine.Versioned, statemachine.Waiter and statemachine.Timed.
 type Store struct {
-	stacks          persistent.Map[string, *stack]
+	stacks          stackTable
 	keys, decisions table
 	leases          table                          // the items that are reserved
 	returned        table                          // how often those were given out that returned
@@ -39,12 +39,15 @@ type Store struct {
 	row, reply      []byte // memory of the last ones, used again
 	now, op         uint64 // log time and op of the command
 	ttls            int    // how many TTLs the command has set
+	popped          poppedValues
 	operations      *operation.Set[Store, Reply]
+	decoder         *operation.Decoder[Store, Reply] // clone a name from it before you store it
 }
 
 // New returns an empty store.
 func New() *Store {
 	return &Store{
+		stacks: stackTable{index: map[string]*stack{}}, decoder: &operation.Decoder[Store, Reply]{},
 		keys: table{seed: keySeed}, decisions: table{seed: decisionSeed},
 		leases: table{seed: leaseSeed}, returned: table{seed: returnedSeed}, operations: Operations,
 	}
@@ -64,14 +67,18 @@ const replyKept = 64 << 10
 // Apply executes an encoded Command and returns an encoded Reply, valid until the next call.
 // What can't be decoded or is out of bounds is answered BadRequest, and changes nothing.
 func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) []byte {
-	var before Store
-	if ctx.Allowance > 0 {
-		before = s.fork()
+	o := Operations.Write(cmd)
+	a := s.begin(ctx, o, cmd)
+	var reply []byte
+	if ctx.Allowance > 0 && !s.isCheap(a) {
+		before := s.checkpoint()
+		if reply = s.answer(ctx, o, a); ctx.Overdrawn() {
+			s.rollBack(before)
+		}
+	} else {
+		reply = s.answer(ctx, o, a)
 	}
-	reply := s.answer(ctx, Operations.Write(cmd), cmd)
-	if ctx.Cost = s.cost; ctx.Overdrawn() {
-		s.rollBack(before)
-	}
+	s.stacks.commit()
 	s.keepUp(ctx)
 	s.history.publish()
 	return reply
@@ -79,22 +86,34 @@ func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 
 // Query answers an encoded Query with an encoded Reply, valid until the next call.
 func (s *Store) Query(ctx *statemachine.Context, q []byte) []byte {
-	reply := s.answer(ctx, Operations.Read(q), q)
-	ctx.Cost = s.cost
-	return reply
+	o := Operations.Read(q)
+	return s.answer(ctx, o, s.begin(ctx, o, q))
 }
 
-func (s *Store) answer(ctx *statemachine.Context, o *Operation, encoded []byte) []byte {
+// begin prepares for a command or query, and returns its argument, or nil if it is malformed.
+func (s *Store) begin(ctx *statemachine.Context, o *Operation, encoded []byte) operation.Argument {
 	s.room, s.cost, s.allowance = MaxReplyBytes, 0, ctx.Allowance
 	s.now, s.op, s.ttls = ctx.LogTime, ctx.Op, 0
+	a, err := s.decoder.Decode(o, encoded)
+	if err != nil {
+		return nil
+	}
+	return a
+}
+
+// answer executes what begin has returned, sets ctx.Cost, and returns the encoded reply.
+func (s *Store) answer(ctx *statemachine.Context, o *Operation, a operation.Argument) []byte {
+	defer s.decoder.Release()
+	defer s.popped.reset()
 	r := Reply{Code: BadRequest}
-	if a, err := o.Decode(encoded); err == nil {
+	if a != nil {
 		r = o.Do(s, ctx, a)
 		s.cost += r.cost()
 		if !o.Read {
 			r.Kind = Kind(o.Kind)
 		}
 	}
+	ctx.Cost = s.cost
 	if s.overdrawn(0) {
 		return nil // it is refused
 	}
@@ -119,7 +138,8 @@ func (s *Store) fits(value string, others int) bool {
 // no such stack. Who pushes to a stack offers its name.
 func (s *Store) MustWait(cmd []byte) bool {
 	o := Operations.Write(cmd)
-	a, err := o.Decode(cmd)
+	a, err := s.decoder.Decode(o, cmd)
+	defer s.decoder.Release()
 	return err == nil && o.MustWait(s, a)
 }
 

@@ -14,6 +14,10 @@ type table struct {
 	seed uint64 // sets its hashes apart from others
 }
 
+// Get returns the row of a name, which is valid until the next change. An operation that reads a
+// row and then sets or removes it searches only once.
+func (t *table) Get(name string) (row []byte, found bool) { return t.Seek(name) }
+
 // set puts a row under a name, in place of the one there is.
 func (s *Store) set(t *table, name string, row []byte) {
 	if old, found := t.Get(name); found {

@@ -117,7 +117,7 @@ func (s *Store) txn(ctx *statemachine.Context, c Txn) Reply {
 	if max(len(c.If), len(c.Then), len(c.Else)) > MaxSteps {
 		return Reply{Code: BadRequest}
 	}
-	before, sum := s.fork(), 0
+	before, sum := s.checkpoint(), 0
 	t.count = len(c.Steps(t.Held))
 	for i, step := range c.Steps(t.Held) {
 		if ctx.Version >= bounded {
@@ -155,7 +155,7 @@ func (s *Store) step(ctx *statemachine.Context, step Step) Reply {
 // fork returns the store as it is now, which does not change any more. It takes constant time.
 func (s *Store) fork() Store {
 	now := *s
-	s.stacks = s.stacks.Fork()
+	s.stacks.ordered = s.stacks.ordered.Fork()
 	s.keys.Packed, s.decisions.Packed = s.keys.Fork(), s.decisions.Fork()
 	s.leases.Packed, s.returned.Packed = s.leases.Fork(), s.returned.Fork()
 	s.reserved, s.due = s.reserved.Fork(), s.due.Fork()
