@@ -17,10 +17,19 @@ type Snapshots struct {
 	ended   uint64 // and when it ended
 	pause   uint64 // until then the disk is not tried again, in ms,
 	free    int64  // unless it has much more free than these bytes
+
+	// For ShouldYield.
+	applied   LogSize // the last that Begin was given
+	busyUntil uint64  // busyMs after that changed
+	urgent    bool    // the last one must free disk space or replace a damaged one
 }
 
 // Begin says whether the state is to be saved now. If so, the snapshot has begun.
 func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
+	if applied != s.applied {
+		s.applied, s.busyUntil = applied, now+busyMs
+	}
+	s.urgent = s.saving && s.urgent || s.again || disk.left >= api.SpaceLow
 	s.wasFull = s.wasFull && s.HeapFull
 	entries, bytes := applied.Entries-s.saved.Entries, applied.Bytes-s.saved.Bytes
 	worth := bytes > s.LastBytes || s.Due.Entries == 1 // a large state is not saved for little
@@ -34,6 +43,24 @@ func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
 	s.saved, s.again, s.saving, s.began = applied, false, true, now
 	s.wasFull = s.HeapFull
 	return true
+}
+
+const (
+	// busyMs is how long a node counts as busy after it has applied an entry.
+	busyMs = 20
+	// unpacedBytes is how much of a snapshot is written at full speed.
+	unpacedBytes = 1 << 20
+	// maxLagBytes is how far the log may grow beyond half of what a paced snapshot has written.
+	maxLagBytes = 8 << 20
+)
+
+// ShouldYield reports whether the snapshot that is being saved should leave the CPU and the disk to
+// writes for a moment, after it has written so many bytes. The log cannot be compacted until it is
+// done, so it does not yield if the log grows too fast, or if memory or disk space is short.
+func (s *Snapshots) ShouldYield(now uint64, written int64) bool {
+	logBytes := s.applied.HeapBytes - s.saved.HeapBytes
+	return now < s.busyUntil && written > unpacedBytes && logBytes < written/2+maxLagBytes &&
+		!s.urgent && !s.Heap.Tight()
 }
 
 // freesMemory reports whether a snapshot is due because the log since the last one, of logBytes,

@@ -105,3 +105,33 @@ func TestSnapshotsKeepTheLogWithinMemory(t *testing.T) {
 		t.Error("with a full heap, any entry must be worth a snapshot after 5 s")
 	}
 }
+
+func TestSnapshotsYieldOnlyWhileTheyCanAffordIt(t *testing.T) {
+	const written = 100 << 20
+	begin := func() *Snapshots {
+		s := &Snapshots{Due: LogSize{Entries: 1}}
+		if !s.Begin(0, LogSize{Entries: 1}, DiskSpace{}) {
+			t.Fatal("no snapshot is due")
+		}
+		s.Begin(1000, LogSize{Entries: 2, HeapBytes: 1 << 20}, DiskSpace{})
+		return s
+	}
+	if s := begin(); !s.ShouldYield(1000, written) || s.ShouldYield(1000, 1000) {
+		t.Error("on a busy node, a snapshot must yield unless it is small")
+	}
+	for name, change := range map[string]func(*Snapshots){
+		"the node is idle": func(s *Snapshots) { s.busyUntil = 1000 },
+		"the log outgrows it": func(s *Snapshots) {
+			s.Begin(1000, LogSize{Entries: 3, HeapBytes: written}, DiskSpace{})
+		},
+		"memory is short": func(s *Snapshots) { s.Heap = Heap{Live: 1 << 30, Limit: 2 << 30} },
+		"disk space is short": func(s *Snapshots) {
+			s.Begin(1000, LogSize{Entries: 3}, DiskSpace{left: api.SpaceLow})
+		},
+	} {
+		s := begin()
+		if change(s); s.ShouldYield(1000, written) {
+			t.Errorf("the snapshot yields although %s", name)
+		}
+	}
+}

@@ -106,7 +106,10 @@ func TestNoSpaceForASnapshot(t *testing.T) {
 // A snapshot under way does not hold up a close.
 func TestSnapshotIsGivenUp(t *testing.T) {
 	stop := make(chan struct{})
-	content := &untilStopped{content: bytes.NewReader(make([]byte, 100)), stop: stop}
+	content := &pacedSnapshot{
+		content: bytes.NewReader(make([]byte, 100)), stop: stop,
+		shouldYield: func(int64) bool { return false },
+	}
 	var got bytes.Buffer
 	if n, err := content.WriteTo(&got); n != 100 || err != nil || got.Len() != 100 {
 		t.Errorf("wrote %d bytes: %v", n, err)

@@ -37,7 +37,8 @@ func (a *applier) snapshotIfDue() {
 	}
 	n.running.Go(func() {
 		began := time.Now()
-		size, err := n.store.SaveSnapshot(meta, &untilStopped{content: frozen, stop: n.ctx.Done()})
+		paced := &pacedSnapshot{content: frozen, stop: n.ctx.Done(), shouldYield: a.shouldYield}
+		size, err := n.store.SaveSnapshot(meta, paced)
 		if errors.Is(err, errClosed) {
 			return
 		}
@@ -59,23 +60,47 @@ func (a *applier) snapshotIfDue() {
 	})
 }
 
-// untilStopped is a snapshot that is given up when the node stops, which need not wait for it.
-type untilStopped struct {
-	content io.WriterTo
+func (a *applier) shouldYield(written int64) (yield bool) {
+	a.snapshots.with(func(s *host.Snapshots) { yield = s.ShouldYield(a.node.now(), written) })
+	return yield
+}
+
+// A snapshot on a busy node works for snapshotSlice, and then pauses for snapshotPauseFactor times
+// as long as it has worked, but at most for maxSnapshotPause. So a write rarely waits behind it.
+const (
+	snapshotSlice       = 250 * time.Microsecond
+	snapshotPauseFactor = 4
+	maxSnapshotPause    = 10 * time.Millisecond
+)
+
+// pacedSnapshot writes a snapshot in slices. It gives up when the node stops.
+type pacedSnapshot struct {
+	content     io.WriterTo
+	stop        <-chan struct{}
+	shouldYield func(written int64) bool
+
 	to      io.Writer
-	stop    <-chan struct{}
+	written int64
+	resumed time.Time // when the current slice began
 }
 
-func (u *untilStopped) WriteTo(to io.Writer) (int64, error) {
-	u.to = to
-	return u.content.WriteTo(u)
+func (p *pacedSnapshot) WriteTo(to io.Writer) (int64, error) {
+	p.to, p.resumed = to, time.Now()
+	return p.content.WriteTo(p)
 }
 
-func (u *untilStopped) Write(b []byte) (int, error) {
+func (p *pacedSnapshot) Write(b []byte) (int, error) {
+	if worked := time.Since(p.resumed); worked >= snapshotSlice {
+		if p.shouldYield(p.written) {
+			time.Sleep(min(snapshotPauseFactor*worked, maxSnapshotPause))
+		}
+		p.resumed = time.Now()
+	}
 	select {
-	case <-u.stop:
+	case <-p.stop:
 		return 0, errClosed
 	default:
-		return u.to.Write(b)
+		p.written += int64(len(b))
+		return p.to.Write(b)
 	}
 }
