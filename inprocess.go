@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"runtime/debug"
+	"sync"
 	"time"
 
 	"github.com/drystone-store/drystone/client"
@@ -27,40 +28,66 @@ func (n inProcess) HasOperation(name string, write bool) bool {
 	return op != nil && op.Read != write
 }
 
+// Unwrap returns the command of a *proposal and the place for its result, and nil for other values.
+func (n inProcess) Unwrap(v any) (command []byte, result *[]byte) {
+	if p, ok := v.(*proposal); ok {
+		return p.command, &p.result
+	}
+	return nil, nil
+}
+
 // CallOperation calls an operation through this node's gateway, once. Retries are up to the client.
+// If binary is true, the input and the result are in the state machine's encoding, and not JSON.
 func (n inProcess) CallOperation(
-	ctx context.Context, name string, input []byte, o client.CallOptions, timeout time.Duration,
-) ([]byte, *Error) {
+	ctx context.Context, name string, input []byte, binary bool, o client.CallOptions,
+	timeout time.Duration,
+) ([]byte, client.Meta, *Error) {
 	if n.closing.Load() {
-		return nil, &Error{Code: client.CodeUnreachable}
+		return nil, client.Meta{}, &Error{Code: client.CodeUnreachable}
 	}
 	g := n.server.Gateway()
-	call := g.NewCall(gateway.Caller{Principal: gateway.Trusted, InProcess: true})
-	defer call.Finish()
-	defer call.Publish("")
+	call := calls.Get().(*gateway.Call)
+	*call = g.NewCall(gateway.Caller{Principal: gateway.Trusted, InProcess: true})
+	defer finish(call)
 	call.Operation, call.Options = g.Application().Operation(name), readOptions(o.ReadOptions)
 	call.SetTimeout(timeout)
-	n.run(ctx, &call, input, o.Key)
+	n.run(ctx, call, input, binary, o.Key)
 	r := &call.Result
 	if e := call.Err; e != nil {
-		return nil, &Error{
+		return nil, client.Meta{}, &Error{
 			Code: string(e.Code), Title: e.Title, Status: e.Status, Detail: e.Detail, Next: e.Next,
 			Outcome: string(e.Outcome), RequestID: call.ID(), RetrySafe: e.RetrySafe, Refused: e.Refused,
 			Replayed: r.Replayed,
 		}
 	}
-	*o.Meta = client.Meta{Index: r.Index, Term: r.Term, Replayed: r.Replayed}
+	meta := client.Meta{Index: r.Index, Term: r.Term, Replayed: r.Replayed}
 	if r.Logged {
-		o.Meta.RequestID = call.ID()
+		meta.RequestID = call.ID()
 	} else if o.Stale {
-		o.Meta.StaleMs = r.StaleMs
+		meta.StaleMs = r.StaleMs
 	}
-	return bytes.Clone(r.JSON), nil // r.JSON may be a part of the deduplication table
+	result := r.JSON
+	if binary {
+		result = r.Reply
+	}
+	return bytes.Clone(result), meta, nil // result may be a part of the deduplication table
+}
+
+// calls holds finished calls for reuse, because a gateway.Call is large.
+var calls = sync.Pool{New: func() any { return new(gateway.Call) }}
+
+func finish(call *gateway.Call) {
+	call.Publish("")
+	call.Finish()
+	*call = gateway.Call{}
+	calls.Put(call)
 }
 
 // run executes a call, and sets its Result or Err. Decoding the input runs the service's own code,
 // so a panic becomes an error here, as it does in the HTTP handler.
-func (n inProcess) run(ctx context.Context, call *gateway.Call, input []byte, key string) {
+func (n inProcess) run(
+	ctx context.Context, call *gateway.Call, input []byte, binary bool, key string,
+) {
 	defer func() {
 		if panicked := recover(); panicked != nil {
 			n.server.Logger().Error("a call panicked", "request_id", call.ID(), "operation",
@@ -76,7 +103,9 @@ func (n inProcess) run(ctx context.Context, call *gateway.Call, input []byte, ke
 		e = gateway.Errorf(gateway.CodeBadParameter, "MinIndex is %d; the maximum is %d.", index,
 			gateway.MaxIndex)
 	}
-	if e == nil {
+	if e == nil && binary {
+		e = call.AcceptEncoded(ctx, input)
+	} else if e == nil {
 		e = call.AcceptInput(ctx, input)
 	}
 	if e != nil {

@@ -2,12 +2,9 @@ package drystone
 
 import (
 	"context"
-	"errors"
 	"io"
 	"iter"
-	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/application"
@@ -20,12 +17,9 @@ import (
 // [Log.Committed]. Prefer an [App], which needs less code and can be checked by drystonetest,
 // unless the program already has its own state or server.
 type Log struct {
-	node        *Node
-	entries     chan *Entry
-	frees       atomic.Pointer[func([]byte) bool] // see Frees
-	loopStarted atomic.Bool
-	loopDone    chan struct{} // closed when the user's loop ends, or Close stops waiting for it
-	endLoop     func()        // closes loopDone, once
+	node  *Node
+	loop  *loop
+	frees atomic.Pointer[func([]byte) bool] // see Frees
 }
 
 // Entry is one task for the loop over [Log.Committed]. If Restore is not nil, the loop replaces its
@@ -41,23 +35,18 @@ type Entry struct {
 	Save    io.Writer // receives a snapshot of the state
 
 	reply []byte
-	done  chan struct{} // closed when the loop has handled the entry
 }
 
 // Reply sets the result that [Log.Propose] returns for the entry's command.
 func (e *Entry) Reply(result []byte) { e.reply = result }
 
-var errLoopEnded = errors.New("the loop over Log.Committed has ended, so this node can no longer " +
-	"apply log entries")
-
 // OpenLog starts a node whose state the caller manages. The caller must then run a loop over
 // [Log.Committed]. If Options.HTTP is empty, the node serves only this program. OpenLog returns an
 // error if the options are invalid or the node cannot start.
 func OpenLog(o Options) (*Log, error) {
-	l := &Log{entries: make(chan *Entry), loopDone: make(chan struct{})}
-	l.endLoop = sync.OnceFunc(func() { close(l.loopDone) })
+	l := &Log{loop: newLoop()}
 	newMachine := func() statemachine.Machine {
-		return &application.LogMachine{Deliver: l.deliver, IsFreeing: l.isFreeing}
+		return &application.LogMachine{Loop: l.loop, IsFreeing: l.isFreeing}
 	}
 	propose := application.Propose
 	propose.FreesIf = l.isFreeing
@@ -68,7 +57,7 @@ func OpenLog(o Options) (*Log, error) {
 		return nil, err
 	}
 	l.node = n
-	n.runInBackground(l.superviseLoop)
+	n.runInBackground(l.loop.supervise)
 	return l, nil
 }
 
@@ -94,21 +83,7 @@ func (l *Log) Node() *Node { return l.node }
 // the log is closed, and leaving it earlier stops the node. Close waits for the loop body, so break
 // out of the loop instead of calling Close in it.
 func (l *Log) Committed() iter.Seq[*Entry] {
-	return func(yield func(*Entry) bool) {
-		l.loopStarted.Store(true)
-		defer l.endLoop()
-		for {
-			select {
-			case e := <-l.entries:
-				if !yield(e) {
-					return
-				}
-				close(e.done)
-			case <-l.node.server.Done():
-				return
-			}
-		}
-	}
+	return func(yield func(*Entry) bool) { l.loop.serve(yield, l.node.server.Done()) }
 }
 
 // Propose appends a command to the log, and returns the result that the loop passed to
@@ -128,8 +103,9 @@ func (l *Log) Propose(ctx context.Context, command []byte) (result []byte, err e
 func (l *Log) ProposeOnce(ctx context.Context, id string, command []byte) (
 	result []byte, err error,
 ) {
-	err = l.node.With(client.Once(id)).Write(ctx, application.Propose.Name, command, &result)
-	return result, err
+	p := &proposal{command: command}
+	err = l.node.calls.With(client.Once(id)).Write(ctx, application.Propose.Name, p, p)
+	return p.result, err
 }
 
 // Sync blocks until this node's loop has applied every command that any node acknowledged before
@@ -141,38 +117,6 @@ func (l *Log) Sync(ctx context.Context) error {
 // Close stops the node, which ends the loop over [Log.Committed].
 func (l *Log) Close() error { return l.node.Close() }
 
-// deliver passes a task to the user's loop over Committed, and returns the reply once the loop has
-// handled the task.
-func (l *Log) deliver(task application.LogTask) (reply []byte, err error) {
-	e := &Entry{
-		Index: task.Index, Command: task.Command, Restore: task.Restore, Save: task.Save,
-		done: make(chan struct{}),
-	}
-	select {
-	case l.entries <- e:
-	case <-l.loopDone:
-		return nil, errLoopEnded
-	}
-	select {
-	case <-e.done:
-		return e.reply, nil
-	case <-l.loopDone:
-		return nil, errLoopEnded
-	}
-}
-
-// superviseLoop waits for the user's loop over Committed to end, and then returns an error, which
-// stops the node. If the node is closed first, superviseLoop makes sure that a loop which hangs or
-// never started cannot block the shutdown.
-func (l *Log) superviseLoop(ctx context.Context) error {
-	select {
-	case <-l.loopDone:
-		return errLoopEnded
-	case <-ctx.Done():
-	}
-	if !l.loopStarted.Load() {
-		l.endLoop()
-	}
-	time.AfterFunc(closeTimeout, l.endLoop)
-	return nil
-}
+// proposal is both the input and the result of the operation application.Propose. It reaches the
+// node without JSON: see inProcess.Unwrap.
+type proposal struct{ command, result []byte }

@@ -430,3 +430,63 @@ func TestLogProposeOnce(t *testing.T) {
 		t.Errorf("another command under the id: %v", err)
 	}
 }
+
+// The node runs the loop's body within its own work, but a panic of the body is still the loop's.
+func TestLogBodyPanicReachesItsGoroutine(t *testing.T) {
+	t.Parallel()
+	log, err := drystone.OpenLog(drystone.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	recovered := make(chan any, 1)
+	go func() {
+		defer func() { recovered <- recover() }()
+		for e := range log.Committed() {
+			if e.Save == nil {
+				panic("a bug in the body")
+			}
+		}
+	}()
+	if _, err := log.Propose(within(t, time.Minute), []byte("x")); err == nil {
+		t.Error("a command that panicked has succeeded")
+	}
+	if got := <-recovered; got != "a bug in the body" {
+		t.Errorf("the loop's goroutine recovered %v", got)
+	}
+}
+
+// Callers and the loop may reuse their buffers, and the loop may keep commands.
+func TestLogCopiesCommandsAndResults(t *testing.T) {
+	t.Parallel()
+	log, err := drystone.OpenLog(drystone.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	go func() {
+		var reply []byte
+		for e := range log.Committed() {
+			reply = append(reply[:0], e.Command...)
+			clear(e.Command)
+			e.Reply(reply)
+		}
+	}()
+	ctx := within(t, time.Minute)
+	for range 3 {
+		for _, want := range []string{"", "short", strings.Repeat("long", 1000)} {
+			command := []byte(want)
+			got, err := log.ProposeOnce(ctx, fmt.Sprint(len(want)), command)
+			if err != nil || string(got) != want || string(command) != want {
+				t.Fatalf("%.10q has become %.10q, with the result %.10q and %v", want, command, got, err)
+			}
+			clear(got)
+			// The same command as JSON is a duplicate.
+			once := log.Node().With(client.Once(fmt.Sprint(len(want))))
+			if err := once.Write(ctx, "propose", command, &got); err != nil || string(got) != want {
+				t.Fatalf("as JSON, %.10q has the result %.10q and %v", want, got, err)
+			}
+			clear(command)
+		}
+	}
+}

@@ -28,6 +28,8 @@ type call struct {
 	patience    patience
 	readOptions ReadOptions // also in query
 
+	binaryResult *[]byte // if not nil, body is not JSON, and this gets the reply; see localNode
+
 	// The identity of a write. A read has none.
 	write      bool
 	key        string // its Idempotency-Key; "" for none
@@ -128,7 +130,7 @@ func (c *Client) write(ctx context.Context, k call, o WriteOptions, out any) (Me
 
 // check refuses options that contradict each other.
 func (o *WriteOptions) check() error {
-	refused := &Error{
+	refused := Error{
 		Code: codeBadRequest, Title: "Invalid request", Outcome: OutcomeNotApplied,
 		RetrySafe: true, RequestID: o.Key, Next: "Fix the options of the call.",
 	}
@@ -149,7 +151,7 @@ func (o *WriteOptions) check() error {
 	default:
 		return nil
 	}
-	return refused
+	return new(refused)
 }
 
 // read sends a read, and reads its reply into out.
@@ -185,6 +187,10 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 	}
 	if k.key != "" && r.RequestID == k.key {
 		r.RequestID = nameOf(k.key)
+	}
+	if k.binaryResult != nil {
+		*k.binaryResult = r.body
+		return r.Meta, nil
 	}
 	if out == nil {
 		return r.Meta, nil
@@ -236,7 +242,7 @@ const longSilence = 500 * time.Millisecond
 func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 	k.patience.begin()
 	caller, progress := ctx, attempts{began: time.Now(), doubt: k.again}
-	ctx, cancel := progress.limit(caller, c.timeout+k.patience.wait)
+	ctx, cancel := c.limitFirst(caller, &k, &progress)
 	defer func() { cancel() }()
 	if ctx.Err() != nil {
 		e := unreached("", false, ctx.Err())
@@ -262,6 +268,7 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 			}
 			late := wait >= timeLeft(ctx) // none will take it in time, by its own word
 			if !late {
+				ctx, cancel = withTimer(ctx, cancel)
 				rest(ctx, wait, pause)
 				late = ctx.Err() != nil || k.forgotten() ||
 					(progress.last == nil || progress.refused()) && timeLeft(ctx) < shortestAttempt
@@ -282,6 +289,7 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 			c.pool.succeeded(e)
 			return r, nil
 		}
+		ctx, cancel = withTimer(ctx, cancel)
 		progress.note(ctx, err)
 		if progress.doubt {
 			k.doubted(began, c.Retention())

@@ -65,7 +65,7 @@ func (s *Session) Read(ctx context.Context, operation string, in, out any) error
 
 // Write calls a write operation, with POST. Errors are of type *Error.
 func (c Caller) Write(ctx context.Context, operation string, in, out any) error {
-	k, unfit := named(http.MethodPost, operation, in)
+	k, unfit := c.client.namedWrite(operation, in)
 	if unfit != nil {
 		return unfit
 	}
@@ -85,6 +85,7 @@ func (c Caller) Read(ctx context.Context, operation string, in, out any) error {
 	if unfit != nil {
 		return unfit
 	}
+	k.query = url.Values{}
 	if k = c.options.ReadOptions.read(k); in != nil && !c.options.Stale {
 		// A node refuses that for an operation that changes something. It would be done again with each
 		// repeat.
@@ -103,7 +104,7 @@ func (c Caller) told(meta Meta, err error) error {
 
 // named returns the call of an operation. The error says why in cannot be sent.
 func named(method, operation string, in any) (k call, unfit error) {
-	k = call{method: method, path: "/v1/" + operation, query: url.Values{}, byName: true}
+	k = call{method: method, path: "/v1/" + operation, byName: true}
 	if in == nil {
 		return k, nil
 	}

@@ -64,15 +64,25 @@ func (p *pool) size() int {
 // rotation is the order in which one call asks the endpoints. Each is asked once in a round.
 type rotation struct {
 	pool  *pool
-	tried map[*endpoint]bool      // in this round
-	out   map[*endpoint]bool      // not asked any more by this call
+	first *endpoint               // the first that was tried in this round, or nil
+	tried []*endpoint             // the others; most calls have none
+	out   []*endpoint             // not asked any more by this call
 	later map[*endpoint]time.Time // not asked by this call before this time
 	alone bool                    // busy ones are asked once, too
 }
 
-func newRotation(p *pool) *rotation {
-	return &rotation{pool: p, tried: map[*endpoint]bool{}, out: map[*endpoint]bool{},
-		later: map[*endpoint]time.Time{}}
+func newRotation(p *pool) *rotation { return &rotation{pool: p} }
+
+func (r *rotation) hasTried(e *endpoint) bool { return e == r.first || slices.Contains(r.tried, e) }
+
+// try notes that e is asked in this round, and returns it.
+func (r *rotation) try(e *endpoint) *endpoint {
+	if r.first == nil {
+		r.first = e
+	} else {
+		r.tried = append(r.tried, e)
+	}
+	return e
 }
 
 // next returns the endpoint to ask, beginning with the one that answered last. nil: the round is
@@ -87,47 +97,47 @@ func (r *rotation) next() (e *endpoint, wait time.Duration) {
 	wait = -1
 	for i := range p.all {
 		e := p.all[(first+i)%len(p.all)]
-		if r.out[e] {
+		if slices.Contains(r.out, e) {
 			continue
 		}
 		until := max(0, e.busy.Sub(now), r.later[e].Sub(now))
-		if r.alone && !r.tried[e] {
+		if r.alone && !r.hasTried(e) {
 			until = 0
 		}
 		if wait < 0 || until < wait {
 			wait = until
 		}
 		switch {
-		case r.tried[e] || until > 0:
+		case r.hasTried(e) || until > 0:
 		case !e.rested.After(now):
-			r.tried[e] = true
-			return e, 0
+			return r.try(e), 0
 		case resting == nil || e.rested.Before(resting.rested):
 			resting = e
 		}
 	}
-	if resting != nil && len(r.tried) == 0 {
-		r.tried[resting] = true
-		return resting, 0
+	if resting != nil && r.first == nil {
+		return r.try(resting), 0
 	}
 	return nil, wait
 }
 
 // again begins another round.
 func (r *rotation) again() {
-	clear(r.tried)
-	r.alone = false
+	r.first, r.tried, r.alone = nil, nil, false
 }
 
 // failed notes why an endpoint gave the call no result. Most pauses that a node asks for are for
 // the same request, and not for others: one that came too late, say.
 func (r *rotation) failed(e *endpoint, err *Error) {
+	if r.later == nil {
+		r.later = map[*endpoint]time.Time{}
+	}
 	r.later[e] = time.Now().Add(err.retryAfter)
 	r.pool.failed(e, err)
 }
 
 // drop leaves an endpoint out of the rest of the call.
-func (r *rotation) drop(e *endpoint) { r.out[e] = true }
+func (r *rotation) drop(e *endpoint) { r.out = append(r.out, e) }
 
 func (p *pool) succeeded(e *endpoint) {
 	p.mu.Lock()

@@ -55,7 +55,7 @@ var otherNames = regexp.MustCompile(`^(\d+\.\d+\.\d+$|\d+/\d+$|"|front-)`)
 
 // nameOf returns the key as the name of a request, in quotes if it could be taken for another name.
 func nameOf(key string) string {
-	if otherNames.MatchString(key) {
+	if key != "" && strings.IndexByte(`0123456789"f`, key[0]) >= 0 && otherNames.MatchString(key) {
 		return QuoteKey(key)
 	}
 	return key

@@ -50,7 +50,8 @@ func (s *slot) next() string {
 		*s = slot{name: NewKey()}
 	}
 	s.last += step
-	return "slot:" + s.name + ":" + strconv.FormatUint(s.last, 10)
+	var digits [20]byte
+	return "slot:" + s.name + ":" + string(strconv.AppendUint(digits[:0], s.last, 10))
 }
 
 // slots has the unused slots. All clients of a process share them, because many programs make a new

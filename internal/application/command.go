@@ -58,12 +58,12 @@ func (a *App) decode(encoded []byte) (o *Operation, in any, err error) {
 	if d.Byte() != kindOperation {
 		return nil, nil, codec.ErrMalformed
 	}
-	name := d.String()
+	name := d.Bytes()
 	input := d.Take(uint64(d.Len()))
 	if d.Err() != nil {
 		return nil, nil, d.Err()
 	}
-	if o = a.Operation(name); o == nil {
+	if o = a.Operation(string(name)); o == nil {
 		return nil, nil, fmt.Errorf("this program has no operation %s", name)
 	}
 	in = o.input.New()

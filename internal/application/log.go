@@ -17,13 +17,21 @@ import (
 // maintains it in a loop over Log.Committed. LogMachine passes each command, snapshot and restore
 // on to that loop.
 type LogMachine struct {
-	// Deliver passes a task to the user's loop over Log.Committed, and blocks until the loop has
-	// handled it. It fails if the loop has ended.
-	Deliver func(LogTask) (reply []byte, err error)
+	Loop LogLoop
 	// IsFreeing reports whether a command adds no data. It may be nil.
 	IsFreeing func(command []byte) bool
 
 	results uint64 // running hash of all commands and their results
+}
+
+// LogLoop is the user's loop over Log.Committed.
+type LogLoop interface {
+	// Run calls work on the loop's goroutine, and waits for it. It fails if the loop has ended, or if
+	// work panics with an error.
+	Run(work func()) error
+	// Deliver runs the loop's body for a task. It must be called within Run. It panics with an error
+	// if the loop ends.
+	Deliver(LogTask) (reply []byte)
 }
 
 // LogTask holds the exported fields of drystone.Entry, which documents them.
@@ -64,7 +72,7 @@ var Sync = operation.Description{
 // Apply passes the command to the user's loop over Log.Committed, and returns the loop's reply. The
 // loop gets a copy of the command, which it may keep.
 func (m *LogMachine) Apply(ctx *statemachine.Context, command []byte) []byte {
-	reply := m.mustDeliver(LogTask{Index: ctx.Index, Command: bytes.Clone(command)})
+	reply := m.Loop.Deliver(LogTask{Index: ctx.Index, Command: bytes.Clone(command)})
 	m.results = statemachine.HashBytes(statemachine.HashBytes(m.results, command), reply)
 	return reply
 }
@@ -81,14 +89,14 @@ func (m *LogMachine) Hash() uint64 { return m.results }
 func (m *LogMachine) Snapshot() io.WriterTo {
 	state := &chunkBuffer{}
 	_, _ = state.Write(binary.LittleEndian.AppendUint64(nil, m.results)) // cannot fail
-	m.mustDeliver(LogTask{Save: state})
+	m.Run(func() { m.Loop.Deliver(LogTask{Save: state}) })
 	return state
 }
 
 // Measure asks the user's loop over Log.Committed to save its state, and keeps only the length.
 func (m *LogMachine) Measure() func(canceled func() error) uint64 {
 	var saved byteCounter
-	m.mustDeliver(LogTask{Save: &saved})
+	m.Run(func() { m.Loop.Deliver(LogTask{Save: &saved}) })
 	return func(func() error) uint64 { return saved.bytes }
 }
 
@@ -109,19 +117,17 @@ func (m *LogMachine) Restore(from io.Reader) error {
 	if _, err := io.Copy(state, from); err != nil {
 		return err
 	}
-	if _, err := m.Deliver(LogTask{Restore: state}); err != nil {
+	if err := m.Loop.Run(func() { m.Loop.Deliver(LogTask{Restore: state}) }); err != nil {
 		return err
 	}
 	m.results = binary.LittleEndian.Uint64(results[:])
 	return nil
 }
 
-// mustDeliver calls Deliver for methods that cannot return an error. If Deliver fails, it panics,
-// which stops the node.
-func (m *LogMachine) mustDeliver(task LogTask) (reply []byte) {
-	reply, err := m.Deliver(task)
-	if err != nil {
+// Run implements statemachine.Confined: the commands of an entry reach the loop's goroutine
+// together. If the loop has ended, Run panics, which stops the node.
+func (m *LogMachine) Run(work func()) {
+	if err := m.Loop.Run(work); err != nil {
 		panic(err)
 	}
-	return reply
 }

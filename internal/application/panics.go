@@ -40,11 +40,13 @@ const panicPrefix = string(rune(kindPanic)) + "it has panicked"
 func (r panicReport) command() []byte { return panicReportType.Append([]byte(panicPrefix), &r) }
 
 // decodePanicReport returns the report in a command or query, or false if it is something else.
-func decodePanicReport(command []byte) (r panicReport, ok bool) {
+func decodePanicReport(command []byte) (panicReport, bool) {
 	if len(command) < len(panicPrefix) || string(command[:len(panicPrefix)]) != panicPrefix {
-		return r, false
+		return panicReport{}, false
 	}
-	return r, panicReportType.Decode(command[len(panicPrefix):], &r) == nil
+	var r panicReport // declared here because it is allocated
+	err := panicReportType.Decode(command[len(panicPrefix):], &r)
+	return r, err == nil
 }
 
 // reportedByMajority reports whether a majority of the members has reported a panic in the step.

@@ -49,6 +49,7 @@ type Call struct {
 	identity  api.Identity
 	id        string // the request ID; "" until one is assigned
 	submitted bool   // a write was passed to the node, so it may be in the log
+	binary    bool   // see AcceptEncoded
 
 	claim     budget.Claim // the memory reserved for the request body and the reply
 	bodyClaim int64        // how many bytes of claim are for the body

@@ -1,7 +1,9 @@
 package gateway
 
 import (
+	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 
@@ -36,7 +38,24 @@ func (c *Call) SetInput(input []byte) *Error {
 // AcceptInput is like SetInput, for an input that did not arrive as a request body. It first checks
 // the input's size and reserves memory for it, as a protocol does while it receives a body.
 func (c *Call) AcceptInput(ctx context.Context, input []byte) *Error {
-	size := len(input)
+	if e := c.acceptSize(ctx, len(input)); e != nil {
+		return e
+	}
+	return c.SetInput(input)
+}
+
+// AcceptEncoded is like AcceptInput, for an operation whose JSON input is its command in base64. It
+// takes the command itself and copies it, and the call gets no Result.JSON.
+func (c *Call) AcceptEncoded(ctx context.Context, command []byte) *Error {
+	if e := c.acceptSize(ctx, base64.StdEncoding.EncodedLen(len(command))+len(`""`)); e != nil {
+		return e
+	}
+	c.Encoded, c.binary = bytes.Clone(command), true
+	return nil
+}
+
+// acceptSize checks the size of a JSON input, and reserves memory for it.
+func (c *Call) acceptSize(ctx context.Context, size int) *Error {
 	if e := c.gateway.CheckBodySize(JSON, uint64(size)); e != nil {
 		return e
 	}
@@ -44,12 +63,15 @@ func (c *Call) AcceptInput(ctx context.Context, input []byte) *Error {
 		return e
 	}
 	c.HoldBody(size)
-	return c.SetInput(input)
+	return nil
 }
 
 // formatResult converts a service's reply to Result.JSON. If the reply encodes an error, it returns
 // that error instead.
 func (c *Call) formatResult() *Error {
+	if c.binary {
+		return nil
+	}
 	result, refused := c.Operation.FormatResult(c.Result.Reply)
 	if refused != nil {
 		return refusalError(refused, c.Operation.Read)

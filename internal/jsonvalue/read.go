@@ -42,7 +42,7 @@ func Read(body []byte, p any) error {
 	if err != nil {
 		return err
 	}
-	if json.Valid(body) {
+	if bytes.Count(body, []byte(":")) > 1 && json.Valid(body) { // it takes two fields to repeat one
 		if name, twice := repeated(json.NewDecoder(bytes.NewReader(body))); twice {
 			return fmt.Errorf("the field %q is given twice", name)
 		}
@@ -52,7 +52,7 @@ func Read(body []byte, p any) error {
 	if err := d.Decode(p); err != nil {
 		return inWords(err, body, p)
 	}
-	if _, err := d.Token(); err != io.EOF {
+	if len(bytes.Trim(text[d.InputOffset():], " \t\r\n")) > 0 {
 		return errors.New("unexpected data after the JSON value")
 	}
 	return nil

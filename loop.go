@@ -1,0 +1,116 @@
+package drystone
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+var errLoopEnded = errors.New("the loop over Log.Committed has ended, so this node can no longer " +
+	"apply log entries")
+
+// loop connects the node to the user's loop over Log.Committed. It implements application.LogLoop.
+//
+// Handing each command to the loop's goroutine would wake two goroutines. So the node hands over
+// the work of applying a whole log entry, and that work calls the loop's body for each command.
+type loop struct {
+	work    chan func()
+	result  chan error // of the work; buffered, because the node may have stopped waiting
+	started atomic.Bool
+	ended   chan struct{} // closed when the user's loop ends, or Close stops waiting for it
+	end     func()        // closes ended, once
+
+	// Used only on the loop's goroutine.
+	body   func(*Entry) bool
+	inBody bool
+}
+
+func newLoop() *loop {
+	l := &loop{work: make(chan func()), result: make(chan error, 1), ended: make(chan struct{})}
+	l.end = sync.OnceFunc(func() { close(l.ended) })
+	return l
+}
+
+// Run calls work on the loop's goroutine, and waits for it.
+func (l *loop) Run(work func()) error {
+	select {
+	case l.work <- work:
+	case <-l.ended:
+		return errLoopEnded
+	}
+	select {
+	case err := <-l.result:
+		return err
+	case <-l.ended:
+		return errLoopEnded
+	}
+}
+
+// Deliver runs the loop's body for a task. If the loop ends, it panics to abandon the work.
+func (l *loop) Deliver(task application.LogTask) (reply []byte) {
+	e := &Entry{Index: task.Index, Command: task.Command, Restore: task.Restore, Save: task.Save}
+	l.inBody = true
+	more := l.body(e)
+	l.inBody = false
+	select {
+	case <-l.ended:
+	default:
+		if more {
+			return e.reply
+		}
+	}
+	panic(errLoopEnded)
+}
+
+// serve does the node's work on the calling goroutine, until the body or the node stops.
+func (l *loop) serve(body func(*Entry) bool, stopped <-chan struct{}) {
+	defer l.end()
+	l.started.Store(true)
+	for {
+		select {
+		case work := <-l.work:
+			l.body = body
+			err := l.do(work)
+			if l.result <- err; err != nil {
+				return
+			}
+		case <-stopped:
+			return
+		}
+	}
+}
+
+// do calls work, and returns its panic as an error. A panic of the loop's body is left to the user.
+func (l *loop) do(work func()) (err error) {
+	defer func() {
+		if l.inBody {
+			return
+		}
+		if p := recover(); p != nil {
+			err = statemachine.Recovered(p)
+		}
+	}()
+	work()
+	return nil
+}
+
+// supervise waits for the user's loop to end, and then returns an error, which stops the node. If
+// the node is closed first, supervise makes sure that a loop which hangs or never started cannot
+// block the shutdown.
+func (l *loop) supervise(ctx context.Context) error {
+	select {
+	case <-l.ended:
+		return errLoopEnded
+	case <-ctx.Done():
+	}
+	if !l.started.Load() {
+		l.end()
+	}
+	time.AfterFunc(closeTimeout, l.end)
+	return nil
+}
