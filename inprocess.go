@@ -28,52 +28,56 @@ func (n inProcess) HasOperation(name string, write bool) bool {
 	return op != nil && op.Read != write
 }
 
-// Unwrap returns the command of a *proposal and the place for its result, and nil for other values.
-func (n inProcess) Unwrap(v any) (command []byte, result *[]byte) {
-	if p, ok := v.(*proposal); ok {
-		return p.command, &p.result
-	}
-	return nil, nil
-}
+// binaryWriter calls a write whose input and result are bytes, without JSON. key may be empty.
+type binaryWriter = func(ctx context.Context, name, key string, input []byte) ([]byte, error)
+
+// SetBinaryWriter is called by client.New.
+func (n inProcess) SetBinaryWriter(write binaryWriter) { n.writeBinary = write }
 
 // CallOperation calls an operation through this node's gateway, once. Retries are up to the client.
 // If binary is true, the input and the result are in the state machine's encoding, and not JSON.
 func (n inProcess) CallOperation(
 	ctx context.Context, name string, input []byte, binary bool, o client.CallOptions,
 	timeout time.Duration,
-) ([]byte, client.Meta, *Error) {
+) ([]byte, *Error) {
 	if n.closing.Load() {
-		return nil, client.Meta{}, &Error{Code: client.CodeUnreachable}
+		return nil, &Error{Code: client.CodeUnreachable}
 	}
 	g := n.server.Gateway()
 	call := calls.Get().(*gateway.Call)
-	*call = g.NewCall(gateway.Caller{Principal: gateway.Trusted, InProcess: true})
+	g.InitCall(call, gateway.Caller{Principal: gateway.Trusted, InProcess: true})
 	defer finish(call)
 	call.Operation, call.Options = g.Application().Operation(name), readOptions(o.ReadOptions)
 	call.SetTimeout(timeout)
-	n.run(ctx, call, input, binary, o.Key)
-	r := &call.Result
-	if e := call.Err; e != nil {
-		return nil, client.Meta{}, &Error{
-			Code: string(e.Code), Title: e.Title, Status: e.Status, Detail: e.Detail, Next: e.Next,
-			Outcome: string(e.Outcome), RequestID: call.ID(), RetrySafe: e.RetrySafe, Refused: e.Refused,
-			Replayed: r.Replayed,
-		}
+	if n.run(ctx, call, input, binary, o.Key); call.Err != nil {
+		return nil, errorOf(call)
 	}
-	meta := client.Meta{Index: r.Index, Term: r.Term, Replayed: r.Replayed}
-	if r.Logged {
-		meta.RequestID = call.ID()
-	} else if o.Stale {
-		meta.StaleMs = r.StaleMs
+	r := &call.Result
+	if o.Meta != nil {
+		*o.Meta = client.Meta{Index: r.Index, Term: r.Term, Replayed: r.Replayed}
+		if r.Logged {
+			o.Meta.RequestID = call.ID()
+		} else if o.Stale {
+			o.Meta.StaleMs = r.StaleMs
+		}
 	}
 	result := r.JSON
 	if binary {
 		result = r.Reply
 	}
-	return bytes.Clone(result), meta, nil // result may be a part of the deduplication table
+	return bytes.Clone(result), nil // result may be a part of the deduplication table
 }
 
-// calls holds finished calls for reuse, because a gateway.Call is large.
+func errorOf(call *gateway.Call) *Error {
+	e := call.Err
+	return &Error{
+		Code: string(e.Code), Title: e.Title, Status: e.Status, Detail: e.Detail, Next: e.Next,
+		Outcome: string(e.Outcome), RequestID: call.ID(), RetrySafe: e.RetrySafe, Refused: e.Refused,
+		Replayed: call.Result.Replayed,
+	}
+}
+
+// calls holds zero calls for reuse, because a gateway.Call is large.
 var calls = sync.Pool{New: func() any { return new(gateway.Call) }}
 
 func finish(call *gateway.Call) {

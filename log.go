@@ -6,7 +6,6 @@ import (
 	"iter"
 	"sync/atomic"
 
-	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/application"
 	"github.com/drystone-store/drystone/internal/gateway"
 	op "github.com/drystone-store/drystone/internal/operation"
@@ -103,9 +102,7 @@ func (l *Log) Propose(ctx context.Context, command []byte) (result []byte, err e
 func (l *Log) ProposeOnce(ctx context.Context, id string, command []byte) (
 	result []byte, err error,
 ) {
-	p := &proposal{command: command}
-	err = l.node.calls.With(client.Once(id)).Write(ctx, application.Propose.Name, p, p)
-	return p.result, err
+	return l.node.writeBinary(ctx, application.Propose.Name, id, command)
 }
 
 // Sync blocks until this node's loop has applied every command that any node acknowledged before
@@ -116,7 +113,3 @@ func (l *Log) Sync(ctx context.Context) error {
 
 // Close stops the node, which ends the loop over [Log.Committed].
 func (l *Log) Close() error { return l.node.Close() }
-
-// proposal is both the input and the result of the operation application.Propose. It reaches the
-// node without JSON: see inProcess.Unwrap.
-type proposal struct{ command, result []byte }

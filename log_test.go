@@ -490,3 +490,35 @@ func TestLogCopiesCommandsAndResults(t *testing.T) {
 		}
 	}
 }
+
+// This test is not parallel, because it counts the allocations of the process.
+func TestLogProposeAllocations(t *testing.T) {
+	log, err := drystone.OpenLog(drystone.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	go func() {
+		for range log.Committed() {
+		}
+	}()
+	// Many callers share an entry, whose own allocations then count little.
+	const callers, each, limit = 256, 8, 12
+	command := make([]byte, 128)
+	got := testing.AllocsPerRun(1, func() {
+		var wg sync.WaitGroup
+		for range callers {
+			wg.Go(func() {
+				for range each {
+					if _, err := log.Propose(context.Background(), command); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		wg.Wait()
+	}) / (callers * each)
+	if t.Logf("%.1f allocations for a command", got); got > limit {
+		t.Errorf("want at most %d", limit)
+	}
+}

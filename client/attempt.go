@@ -155,13 +155,13 @@ func (c *Client) head(req *http.Request, k *call, share time.Duration) {
 	if c.token != "" {
 		h["Authorization"] = []string{"Bearer " + c.token}
 	}
-	h["Drystone-Timeout"] = []string{strconv.FormatInt(k.nodeTimeout(share).Milliseconds(), 10) + "ms"}
+	timeout := nodeTimeout(share - k.patience.now)
+	h["Drystone-Timeout"] = []string{strconv.FormatInt(timeout.Milliseconds(), 10) + "ms"}
 }
 
 // nodeTimeout returns the node's timeout for an attempt. It is a little less than the client waits,
 // so that the reply arrives in time.
-func (k *call) nodeTimeout(share time.Duration) time.Duration {
-	share -= k.patience.now
+func nodeTimeout(share time.Duration) time.Duration {
 	return max(time.Millisecond, min(share-min(share/10, 100*time.Millisecond), longestAsked))
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,7 +29,8 @@ type call struct {
 	patience    patience
 	readOptions ReadOptions // also in query
 
-	binaryResult *[]byte // if not nil, body is not JSON, and this gets the reply; see localNode
+	binary bool          // body and reply are not JSON, and the result is a *[]byte; see localNode
+	early  *earlyAttempt // made before the call was built; may be nil
 
 	// The identity of a write. A read has none.
 	write      bool
@@ -176,7 +178,7 @@ func (o *ReadOptions) read(k call) call {
 
 func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 	r, err := c.do(ctx, k)
-	if err != nil && k.mustFence(err) {
+	if k.early = nil; err != nil && k.mustFence(err) {
 		r, err = c.fenceCancelled(ctx, k, err)
 	}
 	if k.slot != nil && (err == nil || err.Outcome == OutcomeApplied) {
@@ -188,8 +190,8 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 	if k.key != "" && r.RequestID == k.key {
 		r.RequestID = nameOf(k.key)
 	}
-	if k.binaryResult != nil {
-		*k.binaryResult = r.body
+	if k.binary {
+		*out.(*[]byte) = r.body
 		return r.Meta, nil
 	}
 	if out == nil {
@@ -240,11 +242,15 @@ const longSilence = 500 * time.Millisecond
 
 // do sends a call until it has a final answer or its time is up.
 func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
+	early := c.attemptEarly(ctx, &k)
+	if early.endpoint != nil && early.err == nil {
+		return early.reply, nil
+	}
 	k.patience.begin()
-	caller, progress := ctx, attempts{began: time.Now(), doubt: k.again}
-	ctx, cancel := c.limitFirst(caller, &k, &progress)
+	caller, progress := ctx, attempts{began: early.began, doubt: k.again}
+	ctx, cancel := progress.limit(caller, c.timeout+k.patience.wait-time.Since(early.began))
 	defer func() { cancel() }()
-	if ctx.Err() != nil {
+	if early.endpoint == nil && ctx.Err() != nil {
 		e := unreached("", false, ctx.Err())
 		e.Detail = "The context ended before the request could be sent."
 		progress.note(ctx, e)
@@ -262,13 +268,12 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 	way.alone = k.alone
 	for {
 		e, wait := way.next()
-		if e == nil {
+		if e = cmp.Or(early.endpoint, e); e == nil {
 			if wait < 0 { // all have turned out to be of no use
 				return reply{}, progress.verdict(k, progress.last)
 			}
 			late := wait >= timeLeft(ctx) // none will take it in time, by its own word
 			if !late {
-				ctx, cancel = withTimer(ctx, cancel)
 				rest(ctx, wait, pause)
 				late = ctx.Err() != nil || k.forgotten() ||
 					(progress.last == nil || progress.refused()) && timeLeft(ctx) < shortestAttempt
@@ -283,13 +288,16 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 			way.again()
 			continue
 		}
-		began := time.Now()
-		r, err := c.attempt(ctx, k, e)
+		began, r, err := early.began, early.reply, early.err
+		if early.endpoint == nil {
+			began = time.Now()
+			r, err = c.attempt(ctx, k, e)
+		}
+		early.endpoint = nil
 		if err == nil {
 			c.pool.succeeded(e)
 			return r, nil
 		}
-		ctx, cancel = withTimer(ctx, cancel)
 		progress.note(ctx, err)
 		if progress.doubt {
 			k.doubted(began, c.Retention())

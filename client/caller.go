@@ -65,7 +65,7 @@ func (s *Session) Read(ctx context.Context, operation string, in, out any) error
 
 // Write calls a write operation, with POST. Errors are of type *Error.
 func (c Caller) Write(ctx context.Context, operation string, in, out any) error {
-	k, unfit := c.client.namedWrite(operation, in)
+	k, unfit := named(http.MethodPost, operation, in)
 	if unfit != nil {
 		return unfit
 	}

@@ -93,6 +93,9 @@ func New(o Options) (*Client, error) {
 		}
 	}
 	c.http = newHTTP(o.HTTP)
+	if node, ok := c.http.Transport.(localNode); ok {
+		node.SetBinaryWriter(c.writeBinary)
+	}
 	if o.TLS != nil {
 		t, ok := c.http.Transport.(*http.Transport)
 		if !ok {

@@ -29,6 +29,14 @@ func (d *doubts) take(key string) (known time.Time, doubt bool) {
 	return known, doubt
 }
 
+// has reports whether take may find a key.
+func (d *doubts) has(key string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, found := d.keys[key]
+	return found
+}
+
 // keep adds a key, with the time from the error of its call.
 func (d *doubts) keep(key string, err error) {
 	var e *Error

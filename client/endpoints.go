@@ -199,6 +199,18 @@ func (p *pool) isMember(e *endpoint) bool {
 	return fresh
 }
 
+// soleMember returns the first endpoint if isMember would return true for it, and otherwise nil.
+func (p *pool) soleMember(now time.Time) *endpoint {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	e := p.all[0]
+	if e.member.IsZero() || now.Sub(e.member) >= memberFor {
+		return nil
+	}
+	e.member = now
+	return e
+}
+
 // meet asks an endpoint which node and cluster it is, before a call is sent to it. Another cluster
 // does not know the call's key or session, and would execute a repeated write again. The answer
 // also has the members. An error says that nothing of the call was sent.

@@ -50,6 +50,11 @@ func (s *slot) next() string {
 		*s = slot{name: NewKey()}
 	}
 	s.last += step
+	return s.key()
+}
+
+// key returns the key of the slot's last write.
+func (s *slot) key() string {
 	var digits [20]byte
 	return "slot:" + s.name + ":" + string(strconv.AppendUint(digits[:0], s.last, 10))
 }
@@ -93,9 +98,14 @@ func (s *slots) put(free slot) {
 // writeInSlot sends a write with a key that the client makes. If the outcome is unknown, the slot
 // is never used again, so that the write can be repeated and settled like one with any other key.
 func (c *Client) writeInSlot(ctx context.Context, k call, out any) (Meta, error) {
-	for {
-		s := resting.take()
-		k.key, k.slot = s.next(), &s
+	for ; ; k.slot, k.early = nil, nil {
+		if k.slot == nil {
+			k.slot = new(resting.take())
+			k.key = k.slot.next()
+		} else { // an early attempt has used it
+			k.key = k.slot.key()
+		}
+		s := k.slot
 		meta, err := c.send(ctx, k, out)
 		var e *Error
 		switch {
@@ -106,10 +116,10 @@ func (c *Client) writeInSlot(ctx context.Context, k call, out any) (Meta, error)
 			continue // a copy of this process has used the slot since; nothing was done
 		case err == nil && s.reply > hugeReply && !c.keepReplies:
 			freeing, cancel := context.WithTimeout(ctx, freeTimeout)
-			_ = c.free(freeing, &s) // if it fails, the slot's next write or Close frees the reply
+			_ = c.free(freeing, s) // if it fails, the slot's next write or Close frees the reply
 			cancel()
 		}
-		resting.put(s)
+		resting.put(*s)
 		return meta, err
 	}
 }

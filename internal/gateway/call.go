@@ -84,11 +84,16 @@ const (
 const replySlack = 50 * time.Millisecond
 
 // NewCall returns a call with the default timeout, counted from now.
-func (g *Gateway) NewCall(from Caller) Call {
-	c := Call{gateway: g, caller: from, arrived: time.Now(), claim: g.budget.Claim()}
+func (g *Gateway) NewCall(from Caller) (c Call) {
+	g.InitCall(&c, from)
+	return c
+}
+
+// InitCall is like NewCall, but fills in a zero Call, which saves a copy.
+func (g *Gateway) InitCall(c *Call, from Caller) {
+	c.gateway, c.caller, c.arrived, c.claim = g, from, time.Now(), g.budget.Claim()
 	c.identity.Scope = from.Principal.Name
 	c.SetTimeout(DefaultTimeout)
-	return c
 }
 
 // Gateway returns the gateway that the call belongs to.

@@ -36,8 +36,9 @@ func (n *Node) AtQuota() bool {
 	if m == nil {
 		return false
 	}
-	at, _ := m.applied()
-	return at.Settings.AtQuota(at.DataBytes)
+	at, measured := m.point.Load(), uint64(0) // every write asks, so the state is not copied
+	m.memory.with(func(s *memory) { measured = s.gauge.Bytes })
+	return at.Settings.AtQuota(max(at.DataBytes, measured))
 }
 
 // applied returns the applied state with the size of its data, and the heap.
