@@ -26,20 +26,28 @@ func TestChunkBuffer(t *testing.T) {
 	}
 }
 
+// loopBody is a LogLoop that runs on its caller's goroutine.
+type loopBody func(LogTask)
+
+func (loopBody) Run(work func()) error { work(); return nil }
+
+func (body loopBody) Deliver(task LogTask) []byte { body(task); return nil }
+
 // TestLogSnapshotAllocatesOnce: saving and restoring each need one copy of the saved state.
 func TestLogSnapshotAllocatesOnce(t *testing.T) {
 	const size = 17 << 20
-	m := LogMachine{Deliver: func(task LogTask) ([]byte, error) {
+	m := LogMachine{Loop: loopBody(func(task LogTask) {
 		if task.Restore != nil {
-			_, err := io.CopyN(io.Discard, task.Restore, size)
-			return nil, err
+			if _, err := io.CopyN(io.Discard, task.Restore, size); err != nil {
+				t.Error(err)
+			}
+			return
 		}
 		row := make([]byte, 1<<10)
 		for range size / len(row) {
 			_, _ = task.Save.Write(row)
 		}
-		return nil, nil
-	}}
+	})}
 	saved := bytes.NewBuffer(make([]byte, 0, size+8))
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
