@@ -96,7 +96,7 @@ func (m *Machine) startComparison(ctx *statemachine.Context) {
 		// The members run different releases, which may hash or save the state differently. Compare
 		// only the hash of all writes and their results.
 		c.Hash = m.Results
-	case m.app.Hash == nil && m.app.Freeze == nil && m.heapFull:
+	case m.app.Hash == nil && m.app.Freeze == nil && m.heapTight:
 	case m.app.Hash == nil && m.app.Freeze == nil:
 		m.stateHash = &stateHash{at: ctx.Op, results: m.Results, state: m.app.stateType.Freeze(m.state)}
 	default:

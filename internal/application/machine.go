@@ -26,7 +26,7 @@ type Machine struct {
 	stateHash    *stateHash           // background hash for a state comparison; may be nil
 	undo         undoLog              // for the rollback after a panic
 	prescanned   map[panicReport]bool // panic reports in log entries that are not applied yet
-	heapFull     bool                 // see SetHeapFull
+	heapTight    bool                 // see SetHeapTight
 	fatal        error                // why this node must stop, or nil
 }
 

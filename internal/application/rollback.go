@@ -96,7 +96,7 @@ func (m *Machine) tryStep(ctx *statemachine.Context, kind stepKind, command []by
 	u.bytes += stepBytes + len(command)
 	u.stepsTime += time.Since(start)
 	if u.bytes > maxUndoBytes ||
-		len(u.steps) >= minUndoSteps && u.stepsTime > checkpointFactor*u.checkpointTime {
+		!m.heapTight && len(u.steps) >= minUndoSteps && u.stepsTime > checkpointFactor*u.checkpointTime {
 		m.checkpoint()
 	}
 	return reply, true

@@ -17,10 +17,11 @@ func (m *Machine) Measure() func(canceled func() error) uint64 {
 	}
 }
 
-// SetHeapFull sets whether the node's heap is full. Meanwhile the node takes no part in comparisons
-// of states that need a copy of the state.
-func (m *Machine) SetHeapFull(full bool) {
-	if m.heapFull = full; full && m.stateHash != nil && m.stateHash.state != nil {
+// SetHeapTight sets whether the node's heap lacks room for a further copy of the state. Meanwhile
+// the node takes no part in comparisons of states that need a copy, and takes no checkpoint only to
+// shorten a rollback: a snapshot or a measurement may still hold the previous one.
+func (m *Machine) SetHeapTight(tight bool) {
+	if m.heapTight = tight; tight && m.stateHash != nil && m.stateHash.state != nil {
 		m.stateHash = nil
 	}
 }

@@ -62,7 +62,9 @@ func (n *member) checkMemory() {
 		}
 		quota := at.Settings.MaxDataBytes
 		warn(&s.loggedQuota, at.QuotaWarning(), quota == 0 || at.DataBytes < quota/4*3)
-		warn(&s.loggedHeap, heap.Warning(&at.Settings), heap.Live < heap.Limit/3)
+		if at.SettingsSet { // otherwise the warning would give the quota as 0
+			warn(&s.loggedHeap, heap.Warning(&at.Settings), heap.Live < heap.Limit/3)
+		}
 	})
 	n.space.with(func(s *host.DiskSpace) {
 		at, heap := n.applied() // again, so that the later of two concurrent calls wins

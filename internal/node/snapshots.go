@@ -17,7 +17,7 @@ func (a *applier) snapshotIfDue() {
 	at, heap := n.applied()
 	full, measuring := heap.Full(&at.Settings), false
 	if a.frugal != nil {
-		a.frugal.SetHeapFull(full)
+		a.frugal.SetHeapTight(heap.Tight())
 	}
 	n.memory.with(func(s *memory) { measuring = s.gauge.Measuring() })
 	if measuring && heap.Tight() {

@@ -99,8 +99,8 @@ type Measured interface {
 type Freeing interface{ Frees(cmd []byte) bool }
 
 // Frugal is an optional part of a Machine that can do without some memory while its node's heap is
-// full. That must not change what an entry does.
-type Frugal interface{ SetHeapFull(full bool) }
+// tight. That must not change what an entry does.
+type Frugal interface{ SetHeapTight(tight bool) }
 
 // Confined is an optional part of a Machine whose Apply must be called on a goroutine of the
 // machine's own. The State passes it all commands of an entry at once.
