@@ -1,6 +1,6 @@
 // Package sockets has system calls that Go's net package lacks: a time limit for unacknowledged
-// data, a look at a connection's first bytes, and the number of descriptors that this process may
-// have.
+// data, a look at a connection's first bytes, cheaper reads and writes, and the number of
+// descriptors that this process may have.
 package sockets
 
 import (

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -57,7 +56,7 @@ func (h *handshakes) add(conn net.Conn) (evicted bool) {
 func (h *handshakes) remove(conn net.Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.removeLocked(socketOf(conn))
+	h.removeLocked(conn)
 }
 
 func (h *handshakes) removeLocked(conn net.Conn) {
@@ -113,7 +112,7 @@ func (t *Transport) serve(socket net.Conn) {
 	defer stop()
 	t.tune(socket)
 	socket.SetDeadline(time.Now().Add(t.config.HandshakeTimeout))
-	conn, err := t.config.Security.secure(socket)
+	conn, err := t.config.Security.secure(sockets.Wrap(socket))
 	r := bufio.NewReaderSize(conn, handshakeBuffer)
 	var h wire.Hello
 	if err == nil {
@@ -133,11 +132,19 @@ func (t *Transport) serve(socket net.Conn) {
 		}
 		return
 	}
+	l.reader = &reader{
+		peer: p, link: l, buffer: bufio.NewReaderSize(r, readBuffer),
+		scratch: make([]byte, 0, handshakeBuffer),
+	}
 	if !p.establish(t.ctx, l, true) {
 		return
 	}
 	p.lives()
-	p.breaks(l, p.read(l, bufio.NewReaderSize(r, readBuffer)))
+	l.reader.run()
+	select { // another goroutine may have taken over
+	case <-l.broken:
+	case <-t.ctx.Done():
+	}
 }
 
 // reportHandshake counts and logs a failed handshake of an accepted connection.
@@ -190,71 +197,4 @@ func (t *Transport) welcome(conn net.Conn, r *bufio.Reader) (wire.Hello, error) 
 		return wire.Hello{}, errRefused
 	}
 	return h, nil
-}
-
-// read passes on what arrives until the connection fails, and returns the error.
-func (p *peer) read(l *link, r *bufio.Reader) error {
-	scratch := make([]byte, 0, handshakeBuffer)
-	for {
-		batch, size, err := p.readBatch(r, scratch)
-		if len(batch) > 0 {
-			p.mu.Lock()
-			p.counters.receivedFrames += uint64(len(batch))
-			p.counters.receivedBytes += uint64(size)
-			p.asked = time.Time{}
-			p.mu.Unlock()
-			p.t.handler.Receive(l.hello, batch)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// readBatch waits for one message, and also returns all that have arrived after it. A message that
-// refers to the memory of its frame gets a frame of its own; the others share scratch.
-func (p *peer) readBatch(r *bufio.Reader, scratch []byte) ([]wire.Message, int, error) {
-	var batch []wire.Message
-	size := 0
-	for {
-		buf := scratch
-		if head, err := r.Peek(wire.HeaderBytes + 2); err == nil &&
-			wire.Aliases(head[wire.HeaderBytes:]) {
-			buf = nil
-		}
-		body, err := wire.ReadFrame(r, p.t.config.MaxFrameBytes, buf)
-		if err != nil {
-			p.t.countBad(err)
-			return batch, size, err
-		}
-		m, err := wire.DecodeMessage(body)
-		if err == nil {
-			err = p.addressed(m)
-		}
-		if err != nil {
-			p.t.counters.badFrames.Add(1)
-			return batch, size, err
-		}
-		batch = append(batch, m)
-		size += wire.HeaderBytes + len(body)
-		head, _ := r.Peek(min(r.Buffered(), wire.HeaderBytes))
-		if len(head) < wire.HeaderBytes || wire.FrameBytes(head) > r.Buffered() {
-			return batch, size, nil
-		}
-	}
-}
-
-// addressed returns an error for a raft message with another sender or receiver than the two ends
-// of the connection. Package raft does not check that.
-func (p *peer) addressed(m wire.Message) error {
-	if m.Raft == nil {
-		return nil
-	}
-	if m.Raft.From != p.id || uint64(m.Raft.To) != p.t.self {
-		return fmt.Errorf("node %d sent a Raft message whose sender (node %d) or recipient (node %d) "+
-			"does not match the connection",
-			p.id, m.Raft.From,
-			m.Raft.To)
-	}
-	return nil
 }

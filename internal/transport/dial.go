@@ -61,7 +61,7 @@ func (p *peer) dial(ctx context.Context) {
 		l, err := p.connect(ctx)
 		began := time.Now()
 		if err == nil {
-			p.write(ctx, l)
+			l.sender.run(ctx)
 		}
 		if ctx.Err() != nil {
 			return
@@ -129,6 +129,7 @@ func (p *peer) connect(ctx context.Context) (*link, error) {
 		return nil, err
 	}
 	l := newLink(conn, h)
+	l.sender = newSender(p, l)
 	if !p.establish(ctx, l, false) {
 		return nil, errors.New("the connection was superseded by a newer one to the same peer")
 	}
@@ -163,57 +164,6 @@ func (p *peer) setRefusal(reply wire.HelloReply) {
 	p.mu.Unlock()
 }
 
-// write sends what is queued, a burst in one write, until the connection breaks or ctx ends.
-func (p *peer) write(ctx context.Context, l *link) {
-	stop := context.AfterFunc(ctx, l.close)
-	defer stop()
-	defer func() {
-		l.close()
-		p.mu.Lock()
-		p.queue.writing = 0
-		p.mu.Unlock()
-	}()
-	write := writerOf(l.conn, func(b []byte) (int, error) { return p.writeAll(l, b) })
-	p.t.running.Go(func() { p.watch(l) })
-	var messages []wire.Message
-	var frames []byte
-	for {
-		p.mu.Lock()
-		messages = p.queue.take(messages[:0], burstBytes)
-		p.mu.Unlock()
-		if len(messages) == 0 {
-			if cap(frames) > keepBytes {
-				frames = nil
-			}
-			select {
-			case <-p.wake:
-				continue
-			case <-l.broken:
-				return
-			}
-		}
-		frames = frames[:0]
-		for _, m := range messages {
-			frames = wire.AppendFrame(frames, m)
-		}
-		clear(messages)
-		if _, err := write(frames); err != nil {
-			p.breaks(l, err)
-			return
-		}
-		p.mu.Lock()
-		p.queue.writing = 0
-		p.counters.sentFrames += uint64(len(messages))
-		p.counters.sentBytes += uint64(len(frames))
-		silent := p.silent()
-		p.mu.Unlock()
-		if silent {
-			p.breaks(l, errSilent)
-			return
-		}
-	}
-}
-
 var errSilent = errors.New("timed out waiting for a response from the peer")
 
 // silent notes that something was sent, and says whether the peer has not answered for too long.
@@ -227,21 +177,6 @@ func (p *peer) silent() bool {
 		p.asked = time.Now()
 	}
 	return time.Since(p.asked) > limit
-}
-
-// writeAll writes b to the link's socket, for as long as the socket takes any bytes of it.
-func (p *peer) writeAll(l *link, b []byte) (written int, err error) {
-	socket := socketOf(l.conn)
-	for moved := time.Now(); ; {
-		socket.SetWriteDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
-		n, err := socket.Write(b[written:])
-		if written += n; n > 0 && err != nil {
-			moved = time.Now()
-		}
-		if !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(moved) >= p.stallLimit(l) {
-			return written, err
-		}
-	}
 }
 
 // stallLimit returns how long a connection may take no data.
@@ -258,13 +193,14 @@ func (p *peer) stallLimit(l *link) time.Duration {
 // It also notices a closed window. A slow proxy opens its window in large steps, many seconds
 // apart, and the system would close the connection as if the peer were unreachable.
 func (p *peer) watch(l *link) {
-	tcp, _ := socketOf(l.conn).(*net.TCPConn)
+	socket := socketOf(l.conn) // a read of TLS could write an alert, and only the sender may write
+	tcp, _ := socket.(*net.TCPConn)
 	var b [1]byte
 	for wasClosed := false; ; {
 		if tcp != nil {
 			tcp.SetReadDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
 		}
-		_, err := l.conn.Read(b[:])
+		_, err := socket.Read(b[:])
 		if err == nil {
 			p.t.counters.badFrames.Add(1)
 			err = errors.New("the peer sent unexpected data on a one-way connection")

@@ -47,6 +47,9 @@ type link struct {
 	broken chan struct{} // closed when the connection has ended
 	once   sync.Once
 
+	reader *reader // of an accepted connection for messages
+	sender *sender // of a dialled one
+
 	throttled atomic.Bool // the receiver's window was closed a moment ago: see watch
 }
 
@@ -132,6 +135,10 @@ func (p *peer) send(messages []wire.Message) {
 	p.mu.Lock()
 	if p.cancel == nil {
 		p.counters.dropped += uint64(len(messages))
+		p.mu.Unlock()
+		return
+	}
+	if p.out != nil && p.out.sender.sendDirect(messages) {
 		p.mu.Unlock()
 		return
 	}

@@ -6,8 +6,8 @@ import (
 )
 
 // queue has the messages that wait for the connection. Its size is limited, together with what the
-// writer is sending. Messages are encoded when they are sent and not before, because the callers of
-// Send must not wait.
+// writer is sending. Queued messages are encoded when they are sent and not before, because the
+// callers of Send must not wait.
 //
 // Raft messages without entries, such as heartbeats, are sent before all others. A heartbeat after
 // megabytes of entries would come too late to prevent an election, and none of these messages

@@ -79,10 +79,13 @@ func (s *socket) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// socketOf returns the connection below TLS, or conn itself if it is plain.
+// socketOf returns the connection below TLS and other wrappers.
 func socketOf(conn net.Conn) net.Conn {
 	if c, ok := conn.(*secureConn); ok {
-		return c.socket.Conn
+		conn = c.socket.Conn
+	}
+	if c, ok := conn.(*sockets.Conn); ok {
+		return c.TCPConn
 	}
 	return conn
 }

@@ -52,6 +52,10 @@ type Config struct {
 	// Join decides about a node that asks to join the cluster. Without it, Check decides.
 	Join func(ctx context.Context, h wire.Hello) wire.HelloReply
 
+	// Borrow is called after each Handler.Receive, on the connection's goroutine, which it may use for
+	// the work that the messages cause. If it can block, call Reclaim periodically. It may be nil.
+	Borrow func()
+
 	// Otherwise has other addresses of some nodes. If a node is not found at the address given to
 	// SetPeers, both are tried in turn.
 	Otherwise map[uint64]string
@@ -125,6 +129,9 @@ func Start(c Config, h Handler) (*Transport, error) {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
+	if c.Borrow == nil {
+		c.Borrow = func() {}
+	}
 	if c.Dial == nil {
 		c.Dial = dialTCP
 	}
@@ -174,9 +181,9 @@ func (t *Transport) SetPeers(addresses map[raft.NodeID]string) {
 	}
 }
 
-// Send queues messages for a peer. It never blocks. The caller may use the slice again, but must
-// not change what the messages refer to. Messages to an unknown peer, or without room in the queue,
-// are dropped and counted.
+// Send writes messages to a peer, or queues them. It never blocks. The caller may use the slice
+// again, but must not change what the messages refer to. Messages to an unknown peer, or without
+// room in the queue, are dropped and counted.
 func (t *Transport) Send(to raft.NodeID, messages []wire.Message) {
 	t.mu.Lock()
 	p := t.peers[to]
