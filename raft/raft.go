@@ -78,6 +78,7 @@ type Raft struct {
 
 	retainAfter Index // see Retain
 	retainBytes int
+	deferCommit bool // see DeferCommit
 
 	disk     disk
 	applying applying

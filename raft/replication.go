@@ -64,11 +64,17 @@ func (r *Raft) replicate(l *leader) {
 		p := &l.progress[i]
 		for r.maySend(p) && r.sendAppend(p, r.appendBytes(p)) {
 		}
-		if p.told < min(p.matchIndex, r.commitIndex) {
+		if p.told < min(p.matchIndex, r.commitIndex) && !r.deferCommit {
 			r.sendHeartbeat(l, p)
 		}
 	}
 }
+
+// DeferCommit sets whether a leader waits for its next entry or heartbeat to tell the followers a
+// new commit index. By default it sends a message for that at once. A host that expects another
+// proposal soon can save those messages. Followers apply entries later by as much, so call
+// DeferCommit(false), and then Ready, if the proposal does not come.
+func (r *Raft) DeferCommit(on bool) { r.deferCommit = on }
 
 func (r *Raft) maySend(p *progress) bool {
 	if p.nextIndex > r.log.lastIndex() {

@@ -272,6 +272,15 @@ func (s *script) cmdMisdirect(args []string) error {
 	return p.do(func() error { p.raft.Step(m); return nil })
 }
 
+// cmdDeferCommit sets whether a leader sends a message only for a new commit index.
+func (s *script) cmdDeferCommit(args []string) error {
+	p, rest, err := s.one(args)
+	if err != nil || p.raft == nil || len(rest) != 1 {
+		return errors.Join(err, errors.New("defer-commit n1 true, where n1 is up"))
+	}
+	return p.do(func() error { p.raft.DeferCommit(rest[0] == "true"); return nil })
+}
+
 // cmdRetain has later snapshots keep the entries after an index, up to so many bytes.
 func (s *script) cmdRetain(args []string) error {
 	p, rest, err := s.one(args)

@@ -157,7 +157,8 @@ func init() {
 		"wipe": (*script).cmdWipe, "crash": (*script).cmdCrash, "restart": (*script).cmdRestart,
 		"busy":  (*script).cmdBusy,
 		"drain": (*script).cmdDrain, "applied": (*script).cmdApplied,
-		"compact": (*script).cmdCompact, "retain": (*script).cmdRetain, "ship": (*script).cmdShip,
+		"defer-commit": (*script).cmdDeferCommit,
+		"compact":      (*script).cmdCompact, "retain": (*script).cmdRetain, "ship": (*script).cmdShip,
 	}
 }
 

@@ -274,3 +274,6 @@ func (e *Engine) committedTerm() bool {
 	t, ok := e.log.term(e.at.commit)
 	return ok && t == e.at.hard.CurrentTerm && t > 0
 }
+
+// DeferCommit does nothing: go.etcd.io/raft always sends a new commit index at once.
+func (e *Engine) DeferCommit(bool) {}

@@ -12,9 +12,9 @@
 //
 // # Terms
 //
-//	loop       the goroutine that owns the Host, and through it the replica and Raft
-//	writer     the goroutine that makes log entries durable; Writer decides for it
-//	applier    the goroutine that owns the replicated state; Applier and Snapshots decide for it
+//	loop       the role that owns the Host, and through it the replica and Raft
+//	writer     the role that makes log entries durable; Writer decides for it
+//	applier    the role that owns the replicated state; Applier and Snapshots decide for it
 //	ticket     the number by which a client's request is matched with its answer
 //	waiter     a request that the host answers in several steps, usually because it may block
 //	attempt    one proposal of a blocking write, or one run of a blocking read
@@ -33,6 +33,7 @@
 //		query(fx.Queries)                    // after Apply; see OwnRead
 //		answer(fx.Answers, fx.ReadAnswers)
 //	}
+//	sleep(h.Sleep())                         // until an event, a tick, or the time that it gives
 //
 // The loop never waits for a disk, a peer or the state machine, so heartbeats leave in time. Work
 // that takes long is returned in Effects.Background, and its continuation comes back in

@@ -261,6 +261,10 @@ func (h *Host) Ready(now uint64) (Effects, bool) {
 	return out, more
 }
 
+// Sleep returns the inputs that the host can do without for now, and when Ready is due again. Call
+// it after Ready has returned false.
+func (h *Host) Sleep() replica.Sleep { return h.replica.Sleep() }
+
 // Abandon answers all callers with what is known of their requests, because the node stops.
 func (h *Host) Abandon(now uint64, e *Events) {
 	e.Received, e.Lost, e.Drain, e.Ticked = nil, nil, true, false

@@ -62,6 +62,10 @@ func (r *Replica) Ready() (Effects, bool) {
 		r.sendForwards()
 	}
 	r.askReads()
+	if r.deferring != r.defersCommit() {
+		r.deferring = !r.deferring
+		r.engine.DeferCommit(r.deferring)
+	}
 
 	rd, ok := r.engine.Ready()
 	if ok {

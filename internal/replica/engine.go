@@ -11,6 +11,7 @@ type Engine interface {
 	Read(id uint64) error
 	Transfer(raft.NodeID) error
 	Unreachable(raft.NodeID) // the connection to it broke: a hint, never a fact
+	DeferCommit(bool)        // send no message only for the commit index: a hint
 	Persisted(seq uint64)
 	Applied(raft.Index)
 	Shipped(raft.NodeID, raft.SnapshotMeta, bool)

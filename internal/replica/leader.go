@@ -18,10 +18,11 @@ type leadership struct {
 	spaces     map[raft.NodeID]peerSpace
 
 	// The one entry of this leadership that is not known to be committed. Everything that arrives
-	// meanwhile goes into the next: group commit that adapts by itself, without a timer.
+	// meanwhile goes into the next: group commit that adapts by itself.
 	flight      []held // whose batches it holds
 	flightIndex raft.Index
 	stalled     bool // the engine takes no proposals: until the next tick
+	linger      linger
 
 	last     raft.Index // the newest entry of this leadership
 	raised   uint64     // the cluster version that one of its entries raises to; 0: none does
@@ -96,6 +97,7 @@ func (r *Replica) onForward(from raft.NodeID, m api.Forward) {
 	case r.lead.queueBytes+len(m.Batch) > r.config.MaxInflightBytes && len(r.lead.queue) > 0:
 		r.refuse(id, api.CodeOverload)
 	default:
+		r.lead.linger.peerAskedAt = r.now
 		r.lead.take(held{
 			batchID: id, encoded: slices.Clone(m.Batch), takenAt: r.now,
 			elapsedMs: uint64(max(0, elapsed)),
@@ -128,7 +130,7 @@ func (r *Replica) takeOwn() {
 // propose packs everything that waits into one entry, unless one is under way.
 func (r *Replica) propose() {
 	l := r.lead
-	if !r.leads() || l.flightIndex != 0 || l.stalled {
+	if !r.leads() || l.flightIndex != 0 || l.stalled || r.missingRequests() > 0 {
 		return
 	}
 	if !r.fenced {
@@ -208,6 +210,7 @@ func (r *Replica) propose() {
 	// A leader only appends (Figure 3): while it leads in this term, that index is this entry.
 	l.flightIndex = r.Status().LastIndex
 	l.last = l.flightIndex
+	r.endLinger()
 }
 
 // admitted is the log time at which a batch was encoded, as far as this leader can tell.

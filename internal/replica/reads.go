@@ -137,6 +137,7 @@ func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
 		return
 	}
 	if from != r.config.ID {
+		l.linger.peerAskedAt = r.now
 		l.restamp = l.restamp || l.spaces[from].boot != id>>32
 		l.spaces[from] = peerSpace{boot: id >> 32, space: m.Space, sentAt: l.spaces[from].sentAt}
 		r.touched = true

@@ -2,10 +2,10 @@
 //
 // A request enters at any node with Submit and waits there. Each node sends its requests to the
 // leader in one stream of numbered batches (origin.go), which package statemachine applies strictly
-// in order and once. The leader packs what arrives into one entry at a time (leader.go). Answers
-// come from the node's own apply stream, never from the leader: the result came out, or the
-// deadline passed (deadline.go). Reads ask the leader for an index and wait until it is applied
-// (reads.go).
+// in order and once. The leader packs what arrives into one entry at a time (leader.go,
+// linger.go). Answers come from the node's own apply stream, never from the leader: the result came
+// out, or the deadline passed (deadline.go). Reads ask the leader for an index and wait until it is
+// applied (reads.go).
 package replica
 
 import (
@@ -62,6 +62,7 @@ type Replica struct {
 	earliest      uint64 // no deadline is before this
 	draining      bool
 	fenced        bool
+	deferring     bool // as the engine was last told by DeferCommit
 
 	out Effects // that have gathered since Ready; without the engine's part
 }
@@ -213,8 +214,9 @@ func (r *Replica) observe() {
 	}
 	if leads {
 		r.weighSpace(s.Members)
-		if s.Commit >= r.lead.flightIndex {
-			r.lead.flight, r.lead.flightIndex = r.lead.flight[:0], 0
+		if l := r.lead; l.flightIndex != 0 && s.Commit >= l.flightIndex {
+			l.flight, l.flightIndex = l.flight[:0], 0
+			r.beginLinger()
 		}
 	}
 	if changed {

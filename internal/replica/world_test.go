@@ -221,6 +221,7 @@ type node struct {
 	life    int // events of an earlier one do nothing
 	writes  []raft.Append
 	writeAt uint64
+	alarm   uint64 // a pump is planned for this time
 	jobs    []job
 	busy    bool
 	asked   map[uint64]bool // ids of reads, never cleared
@@ -372,6 +373,10 @@ func (n *node) pump() {
 		e, ok := n.replica.Ready()
 		if !ok {
 			n.checkReplica()
+			if until := n.replica.Sleep().Until; until > n.alarm {
+				n.alarm = until
+				n.later(until-n.w.now, func() {})
+			}
 			return
 		}
 		n.do(e)

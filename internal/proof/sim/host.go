@@ -74,6 +74,7 @@ type part struct {
 	events      host.Events
 	effects     host.Effects
 	loopPlanned bool
+	alarmSet    bool
 	looping     bool
 	writer      writer
 	applier     applier

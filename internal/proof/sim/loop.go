@@ -59,7 +59,19 @@ func (h *server) loop() {
 	if ticked {
 		h.follows = h.world.check.configAt(raft.Index(h.state.Point().Index))
 	}
+	h.setAlarm(now)
 	h.goesIf(handedOver)
+}
+
+// setAlarm plans the turn that the host asks for between two ticks.
+func (h *server) setAlarm(now uint64) {
+	if until := h.node.Sleep().Until; until != 0 && !h.alarmSet {
+		h.alarmSet = true
+		h.world.after(h.local(int64(until-now)*ms), h, func() {
+			h.alarmSet = false
+			h.wake()
+		})
+	}
 }
 
 // ready takes all that is to be done.

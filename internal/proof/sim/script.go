@@ -233,6 +233,11 @@ func (n *recorded) Transfer(to raft.NodeID) error {
 	return n.asked(n.Engine.Transfer(to), "transfer n%d n%d", n.id, to)
 }
 
+func (n *recorded) DeferCommit(on bool) {
+	n.add("defer-commit n%d %t", n.id, on)
+	n.Engine.DeferCommit(on)
+}
+
 func (n *recorded) Retain(after raft.Index, maxBytes int) {
 	if maxBytes > 0 || n.retains {
 		n.add("retain n%d %d %d", n.id, after, maxBytes)

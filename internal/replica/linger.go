@@ -1,0 +1,85 @@
+package replica
+
+// Clients that wait for each reply send their next request right after an entry commits. So a busy
+// leader lingers after a commit, for at most lingerMs:
+//
+//   - If many requests are in progress, the next entry waits until as many have arrived again.
+//     Otherwise the clients split into groups that take turns, and each group pays for an entry.
+//   - The followers get the commit index with that entry, and not in a message of its own.
+//
+// A lone client never waits for others, and followers learn of an isolated write at once.
+
+const (
+	lingerMs = 2
+	// minGathered is the smallest number of requests that an entry waits for. With fewer, an entry
+	// saves too little to risk a delay of lingerMs.
+	minGathered = 8
+	// maxHeld is the most requests or reads that may queue up before the replica sees them.
+	maxHeld = 4096
+)
+
+// linger is a leader's state between a commit and its next entry.
+type linger struct {
+	until    uint64 // monotonic ms
+	expected int    // the next entry waits for so many of this node's requests
+	busy     bool   // the last entry closely followed the one before it
+
+	peerAskedAt uint64 // when a follower last forwarded a write or asked for a read index
+}
+
+// beginLinger is called when the entry in flight has been committed.
+func (r *Replica) beginLinger() {
+	l, o := &r.lead.linger, &r.origin
+	l.until, l.expected = r.now+lingerMs, len(o.pending)
+	if n := len(o.ring); n > 0 {
+		l.expected += len(o.ring[n-1].waiters)
+	}
+}
+
+// endLinger is called when an entry has been proposed.
+func (r *Replica) endLinger() {
+	l := &r.lead.linger
+	l.busy, l.until = l.until != 0 && r.now < l.until+lingerMs, 0
+}
+
+func (r *Replica) lingers() bool {
+	return r.lead != nil && r.now < r.lead.linger.until && !r.draining
+}
+
+// missingRequests returns how many more requests the next entry waits for. A batch of another node
+// ends the wait, because nothing is known about that node's clients.
+func (r *Replica) missingRequests() int {
+	if !r.lingers() || r.lead.linger.expected < minGathered || len(r.lead.queue) > 0 ||
+		r.inflightBytes >= r.maxBatchBytes() {
+		return 0
+	}
+	return max(0, min(r.lead.linger.expected, maxHeld)-len(r.origin.pending))
+}
+
+// defersCommit reports whether the followers can wait for the commit index. A follower with
+// clients of its own cannot.
+func (r *Replica) defersCommit() bool {
+	return r.lingers() && r.lead.linger.busy && r.now >= r.lead.linger.peerAskedAt+r.config.TickMs
+}
+
+// Sleep says which inputs a replica can do without for now. Its host may use that to save wake-ups.
+// All other inputs, and every tick, must be passed on at once, along with those that have queued.
+type Sleep struct {
+	Writes int    // nothing happens until so many writes have been submitted
+	Reads  int    // the same for linearizable reads
+	Until  uint64 // call Ready again at this time, in monotonic ms; 0: at the next tick
+}
+
+// Sleep is valid after Ready has returned false, and until the next input.
+func (r *Replica) Sleep() Sleep {
+	var s Sleep
+	if len(r.reads.round.readers) > 0 {
+		s.Reads = maxHeld // they wait for the next round
+	}
+	if r.lead != nil && r.lead.flightIndex != 0 {
+		s.Writes = maxHeld // they wait for the next entry
+	} else if s.Writes = r.missingRequests(); s.Writes > 0 || r.defersCommit() {
+		s.Until = r.lead.linger.until
+	}
+	return s
+}
