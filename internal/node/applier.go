@@ -22,7 +22,9 @@ type applier struct {
 	mu    sync.Mutex
 	queue []host.Effects
 	calls []func() // run after the queue
-	wake  bell
+
+	taken      []host.Effects // the queue of the step in progress; its memory is used again
+	unreported bool           // this step has made a report that the loop may not have seen
 }
 
 func (a *applier) push(fx *host.Effects) {
@@ -32,50 +34,47 @@ func (a *applier) push(fx *host.Effects) {
 	a.mu.Lock()
 	a.queue = append(a.queue, *fx)
 	a.mu.Unlock()
-	a.wake.ring()
+	a.node.roles.request(&a.node.roles.applier)
+	a.node.roles.setApplyFirst(!a.node.pending.empty())
 }
 
-// call runs f on the applier's goroutine, after the effects that are queued.
+// wake has the applier take a step, even if nothing is queued.
+func (a *applier) wake() { a.node.roles.start(&a.node.roles.applier) }
+
+// call has the applier run f, after the effects that are queued.
 func (a *applier) call(f func()) {
 	a.mu.Lock()
 	a.calls = append(a.calls, f)
 	a.mu.Unlock()
-	a.wake.ring()
+	a.wake()
 }
 
-func (a *applier) run() {
+// step does what is queued.
+func (a *applier) step() {
 	defer func() {
 		if p := recover(); p != nil {
 			a.node.fail(statemachine.Recovered(p))
 		}
 	}()
-	a.remeasure = time.AfterFunc(0, a.wake.ring)
-	defer a.remeasure.Stop()
-	var queue []host.Effects
-	for {
-		select {
-		case <-a.node.ctx.Done():
+	a.mu.Lock()
+	a.taken, a.queue = a.queue, a.taken[:0]
+	calls := a.calls
+	a.calls, a.unreported = nil, false
+	a.mu.Unlock()
+	for i := range a.taken {
+		a.flush()
+		if err := a.do(&a.taken[i]); err != nil {
+			a.node.fail(err)
 			return
-		case <-a.wake:
 		}
-		a.mu.Lock()
-		queue, a.queue = a.queue, queue[:0]
-		calls := a.calls
-		a.calls = nil
-		a.mu.Unlock()
-		for i := range queue {
-			if err := a.do(&queue[i]); err != nil {
-				a.node.fail(err)
-				return
-			}
-		}
-		clear(queue)
-		for _, f := range calls {
-			f()
-		}
-		a.snapshotIfDue()
-		a.measureIfDue()
 	}
+	clear(a.taken)
+	for _, f := range calls {
+		a.flush()
+		f()
+	}
+	a.snapshotIfDue()
+	a.measureIfDue()
 }
 
 func (a *applier) do(fx *host.Effects) error {
@@ -91,7 +90,10 @@ func (a *applier) do(fx *host.Effects) error {
 		a.node.publish(a.State)
 		a.report(host.Applied{Entries: done})
 	}
-	a.answer(fx.Queries)
+	if len(fx.Queries) > 0 {
+		a.flush()
+		a.answer(fx.Queries)
+	}
 	return nil
 }
 
@@ -113,7 +115,18 @@ func (a *applier) restore(meta *raft.SnapshotMeta) error {
 }
 
 func (a *applier) report(done host.Applied) {
+	a.unreported = true
 	a.node.inbox.report(func(p *host.Events) { p.Applied = append(p.Applied, done) })
+}
+
+// flush passes the reports so far to the loop, so that their replies do not wait for more work,
+// which may be slow. The last report of a step is passed on by whoever runs the step.
+func (a *applier) flush() {
+	if a.unreported {
+		a.unreported = false
+		a.node.runLoop()
+		a.node.roles.announce()
+	}
 }
 
 func (a *applier) answer(queries []replica.Query) {

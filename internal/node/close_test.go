@@ -289,6 +289,7 @@ func TestFlood(t *testing.T) {
 	for id := range raft.NodeID(senders) {
 		sent.Go(func() {
 			b.receive(host.Received{From: id, Messages: forward(batch)})
+			b.wake.ring()
 		})
 	}
 	taken := 0

@@ -1,6 +1,9 @@
 package node
 
 import (
+	"fmt"
+	"runtime/debug"
+	"sync"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/host"
@@ -12,51 +15,114 @@ import (
 // observeEvery bounds how old the status may be, in ms.
 const observeEvery = 5
 
-// loop hands what has gathered to the host, which no other goroutine uses, and carries out its
-// decisions. It never waits for disks, peers or the machine, so heartbeats leave in time.
-func (n *member) loop() {
+// maxTurns is how many turns of the loop a goroutine with other work runs in a row.
+const maxTurns = 2
+
+// loop owns the host. Any goroutine that holds mu may run a turn, which hands the inbox to the host
+// and carries out its decisions. A turn never waits for a disk, a peer or the state machine, so
+// heartbeats leave in time.
+type loop struct {
+	mu         sync.Mutex
+	events     host.Events
+	out        outbox
+	observedAt uint64
+	drained    bool
+
+	alarm   *time.Timer // wakes the loop's goroutine at the time that the host has asked for
+	alarmAt uint64      // when it fires, in ms
+}
+
+// keepLooping is the loop's own goroutine. It runs the turns for ticks, for the alarm, and for
+// events whose sender cannot run one.
+func (n *member) keepLooping() {
 	ticker := time.NewTicker(n.config.tick())
 	defer ticker.Stop()
-	var events host.Events
-	out := make(outbox)
-	drained, observedAt := false, uint64(0)
+	defer n.loop.alarm.Stop()
 	for {
 		ticked := false
 		select {
 		case <-n.ctx.Done():
+			n.loop.mu.Lock() // for good
 			n.abandon()
 			return
 		case <-ticker.C:
 			ticked = true
+			n.peers.Reclaim()
+		case <-n.loop.alarm.C:
 		case <-n.inbox.wake:
 		}
-		events = n.inbox.take(events, false)
-		if events.Ticked = ticked; ticked {
-			events.Calendar = uint64(max(0, time.Now().UnixMilli()))
-		}
-		now := n.now()
-		n.host.Handle(now, &events)
-		handedOver := !drained && n.host.HandOver(now)
-		for fx, more := n.host.Ready(now); more; fx, more = n.host.Ready(now) {
-			n.carryOut(&fx, out)
-		}
-		if ticked || now >= observedAt+observeEvery {
-			n.observe()
-			observedAt = now
-		}
-		// No caller is waiting, so the node can stop: the other nodes send again what they still need.
-		if handedOver && n.pending.empty() {
-			close(n.drained)
-			drained = true
-		}
-		if err := n.host.Err(); err != nil {
-			n.fail(err)
-			n.abandon()
+		n.loop.mu.Lock()
+		n.turn(ticked)
+		n.loop.mu.Unlock()
+		n.runLoop()
+		n.roles.announce()
+	}
+}
+
+// runLoop runs the turns that are due on the calling goroutine, unless another one is running them.
+// The caller must hold no lock, and must afterwards take or announce the roles.
+func (n *member) runLoop() {
+	for turns := 0; n.inbox.due.Load(); turns++ {
+		if turns == maxTurns {
+			n.inbox.wake.ring()
 			return
 		}
-		n.inbox.rest(func() bool {
-			return n.pending.empty() && n.replica.Status().Role == raft.Follower
-		})
+		if !n.loop.mu.TryLock() {
+			return // its holder looks at due after unlocking
+		}
+		n.turn(false)
+		n.loop.mu.Unlock()
+	}
+}
+
+// turn runs one turn of the loop. The caller holds loop.mu.
+func (n *member) turn(ticked bool) {
+	defer crashOnPanic()
+	if n.ctx.Err() != nil {
+		return
+	}
+	l := &n.loop
+	l.events = n.inbox.take(l.events, false)
+	if l.events.Ticked = ticked; ticked {
+		l.events.Calendar = uint64(max(0, time.Now().UnixMilli()))
+	}
+	now := n.now()
+	n.host.Handle(now, &l.events)
+	handedOver := !l.drained && n.host.HandOver(now)
+	for fx, more := n.host.Ready(now); more; fx, more = n.host.Ready(now) {
+		n.carryOut(&fx, l.out)
+	}
+	if ticked || now >= l.observedAt+observeEvery {
+		n.observe()
+		l.observedAt = now
+	}
+	// No caller is waiting, so the node can stop: the other nodes send again what they still need.
+	if handedOver && n.pending.empty() {
+		close(n.drained)
+		l.drained = true
+	}
+	if err := n.host.Err(); err != nil {
+		n.fail(err)
+		return
+	}
+	sleep := n.host.Sleep()
+	if sleep.Until != 0 && l.alarmAt <= now {
+		// An alarm that is set stays, though it may be early: moving a timer can wake a thread.
+		l.alarmAt = sleep.Until
+		l.alarm.Reset(time.Duration(sleep.Until-now) * time.Millisecond)
+	}
+	n.inbox.rest(sleep, func() bool {
+		s := n.replica.Status()
+		return s.Role == raft.Follower && s.Commit <= s.Durable && n.pending.empty()
+	})
+}
+
+// crashOnPanic ends the process if a turn panics. The turn may run on the goroutine of a caller who
+// recovers, as net/http does, and the node must not go on after a failed assertion.
+func crashOnPanic() {
+	if p := recover(); p != nil {
+		go panic(fmt.Sprintf("%v\n\n%s", p, debug.Stack()))
+		select {}
 	}
 }
 

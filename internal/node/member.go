@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/host"
@@ -17,14 +18,16 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// member is a node that belongs to a cluster. It has a goroutine that uses the host (the loop), one
-// that writes the log (the writer), and one that has the replicated state (the applier).
+// member is a node that belongs to a cluster. Its loop uses the host, its writer writes the log,
+// and its applier has the replicated state. Each of the three runs on one goroutine at a time.
 type member struct {
 	*Node
 	boot    uint64 // by which the log knows this process: see lives
 	store   *storage.Store
 	host    *host.Host       // the loop's alone
 	replica *replica.Replica // likewise
+	loop    loop
+	roles   roles
 	writer  *writer
 	applier *applier
 	shipper *shipper
@@ -80,10 +83,12 @@ func (n *Node) openMember() error {
 	n.mu.Lock()
 	n.member = m
 	close(n.opened)
-	n.mu.Unlock()
-	for _, part := range []func(){m.loop, m.writer.run, m.applier.run, m.keepSpare, m.scrub} {
+	for _, part := range []func(){m.keepLooping, m.work, m.work, m.keepSpare, m.scrub} {
 		m.running.Go(part)
 	}
+	n.active.Store(m)
+	n.mu.Unlock()
+	m.applier.remeasure.Reset(0)
 	return nil
 }
 
@@ -139,10 +144,15 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 		Store: n.store, Reserve: c.reserveBytes(), Reach: transport.Reachable,
 		MemoryBytes: c.MemoryBytes, Hash: state.ComparedHash(), CompareMs: ms(c.Compare),
 	})
-	n.writer = &writer{node: n, wake: make(bell, 1), out: make(outbox)}
-	n.applier = &applier{
-		Applier: host.Applier{State: state, Node: c.ID, Boot: n.boot}, node: n, wake: make(bell, 1),
-	}
+	n.loop.out, n.loop.alarm = make(outbox), time.NewTimer(0)
+	n.writer = &writer{node: n, out: make(outbox)}
+	n.applier = &applier{Applier: host.Applier{State: state, Node: c.ID, Boot: n.boot}, node: n}
+	n.applier.remeasure = time.AfterFunc(time.Hour, n.applier.wake)
+	n.applier.remeasure.Stop()
+	_, bounded := machine.(statemachine.Metered)
+	n.roles.writer = role{step: n.writer.step, lendable: true}
+	n.roles.applier = role{step: n.applier.step, lendable: bounded}
+	n.roles.wake = make(chan struct{}, workerCount)
 	n.applier.measured, _ = machine.(statemachine.Measured)
 	n.applier.frugal, _ = machine.(statemachine.Frugal)
 	n.memory.part.heap.Limit = c.MemoryBytes
@@ -167,6 +177,7 @@ func (n *member) fail(err error) {
 func (n *member) close() {
 	n.halt()
 	n.running.Wait()
+	n.applier.remeasure.Stop()
 	n.shipper.close()
 	n.store.Close()
 }

@@ -30,6 +30,7 @@ func (n *Node) withMembership(f func(*host.Membership)) {
 
 // carryOut does what the membership has decided, but for what enter does. Called with mu held.
 func (n *Node) carryOut() (fx host.MembershipEffects) {
+	n.removed.Store(n.membership.Identity().Removed != "")
 	if n.peers == nil || n.closed {
 		return fx
 	}

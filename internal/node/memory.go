@@ -25,7 +25,7 @@ func (n *Node) SetHeap(heap host.Heap) {
 	m.memory.with(func(s *memory) { s.heap = heap })
 	m.checkMemory()
 	if heap.Low() {
-		m.applier.wake.ring() // a snapshot may be due, which frees the log
+		m.applier.wake() // a snapshot may be due, which frees the log
 	}
 }
 
@@ -105,10 +105,11 @@ func (a *applier) measureIfDue() {
 	if !begin {
 		return
 	}
+	a.flush()
 	count := a.measured.Measure()
 	n.running.Go(func() {
 		bytes := count(n.ctx.Err)
 		n.memory.with(func(s *memory) { s.gauge.End(n.now(), bytes) })
-		a.wake.ring() // the state may have changed meanwhile
+		a.wake() // the state may have changed meanwhile
 	})
 }

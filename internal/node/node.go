@@ -37,6 +37,9 @@ type Node struct {
 	leaderTerm    atomic.Uint64 // the last term in which this node knew the leader
 	leaderChanges atomic.Uint64
 
+	active  atomic.Pointer[member] // member, for the paths that must not take mu
+	removed atomic.Bool            // the identity says that this node was removed
+
 	savingIdentity sync.Mutex // held while the identity file is written; lock it before mu
 
 	checked  chan struct{} // closed by endCheck, once the data directory has been checked
@@ -112,7 +115,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	peers, err := transport.Start(transport.Config{
 		Listen: n.config.PeerListen, Listener: n.config.PeerListener, Hello: n.hello,
 		Accept: n.accept, Join: n.letIn, MaxFrameBytes: maxFrameBytes, Logger: n.config.Logger,
-		Otherwise: n.config.Cluster, Security: n.config.PeerSecurity,
+		Otherwise: n.config.Cluster, Security: n.config.PeerSecurity, Borrow: n.borrow,
 	}, n)
 	if err != nil {
 		return nil, err
@@ -200,8 +203,4 @@ func (n *Node) release() {
 }
 
 // joined is this node as a member; nil: it is none yet.
-func (n *Node) joined() *member {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.member
-}
+func (n *Node) joined() *member { return n.active.Load() }

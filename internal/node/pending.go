@@ -16,13 +16,15 @@ type submission struct {
 	first replica.Ticket // the ticket of calls[0]
 	began uint64         // when the calls were submitted, in ms on the node's clock
 	open  int            // the number of calls that have no result yet
-	done  chan struct{}  // closed when open reaches 0
+	done  bell           // rings when open reaches 0
 
 	enqueued bool // the calls have been passed to the event loop
 }
 
-// pending holds the calls that have no result yet. The event loop and the applier (the goroutine
-// that runs the state machine) deliver results to it.
+var submissions = sync.Pool{New: func() any { return &submission{done: make(bell, 1)} }}
+
+// pending holds the calls that have no result yet. The event loop and the applier (the role that
+// runs the state machine) deliver results to it.
 //
 // The event loop enforces the timeouts of writes and blocking calls. It cannot time out a read that
 // is already queued for the applier, perhaps behind a slow entry. So pending times out non-blocking
@@ -68,10 +70,14 @@ func (p *pending) each(s *submission, visit func(replica.Ticket, *api.Call)) {
 	}
 }
 
-// enqueue adds the unfinished calls of s to e, the next input of the node's event loop.
-func (p *pending) enqueue(s *submission, e *host.Events) {
+// enqueue adds the unfinished calls of s to e, the next input of the node's event loop. It reports
+// whether they are urgent. Only writes and linearizable reads that do not block, with a timeout
+// above minHeldMs, can wait for more calls.
+func (p *pending) enqueue(s *submission, e *host.Events, minHeldMs uint64) (urgent bool) {
 	p.each(s, func(t replica.Ticket, c *api.Call) {
 		s.enqueued = true
+		urgent = urgent || c.Wait != nil || c.TimeoutMs <= minHeldMs ||
+			c.Read && c.Options.Consistency != api.Linearizable
 		until := s.began + c.TimeoutMs
 		if c.Read {
 			e.Reads = append(e.Reads, host.Read{
@@ -83,6 +89,7 @@ func (p *pending) enqueue(s *submission, e *host.Events) {
 			Ticket: t, Request: c.Request, Until: until, Wait: c.Wait,
 		})
 	})
+	return urgent
 }
 
 // refuse fails every unfinished call of s with code.
@@ -206,6 +213,6 @@ func (p *pending) finish(t replica.Ticket, set func(*api.Call)) {
 	delete(p.open, t)
 	set(&s.calls[t-s.first])
 	if s.open--; s.open == 0 {
-		close(s.done)
+		s.done.ring()
 	}
 }

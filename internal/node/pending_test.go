@@ -111,7 +111,7 @@ func TestCloseLeavesOutcomeUnknown(t *testing.T) {
 		return s
 	}
 	seen, unseen := add(), add()
-	p.enqueue(seen, new(host.Events))
+	p.enqueue(seen, new(host.Events), 0)
 	p.close()
 	if r := seen.calls[0].Result; r.Outcome != api.Unknown {
 		t.Errorf("a write that the loop has taken has the result %+v", r)

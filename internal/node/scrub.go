@@ -97,7 +97,7 @@ func (n *member) rewrite() error {
 	if last > 0 && n.await(func() bool { return n.point.Load().Point.Index >= uint64(last) }) {
 		n.applier.snapshots.with((*host.Snapshots).Damaged)
 		n.await(func() (saved bool) {
-			n.applier.wake.ring()
+			n.applier.wake()
 			n.applier.snapshots.with(func(s *host.Snapshots) { saved = s.Idle() })
 			return saved
 		})

@@ -131,7 +131,7 @@ func (s *shipper) replaceDamaged(err error) {
 	if errors.As(err, &damage) {
 		s.node.config.Logger.Error("a local snapshot is damaged; taking a new one", "cause", err)
 		s.node.applier.snapshots.with((*host.Snapshots).Damaged)
-		s.node.applier.wake.ring()
+		s.node.applier.wake()
 	}
 }
 

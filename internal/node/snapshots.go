@@ -30,6 +30,7 @@ func (a *applier) snapshotIfDue() {
 	if !due {
 		return
 	}
+	a.flush()
 	meta, frozen, err := a.Freeze()
 	if err != nil {
 		n.fail(err)
@@ -50,7 +51,7 @@ func (a *applier) snapshotIfDue() {
 		space := n.diskSpace()
 		a.snapshots.with(func(s *host.Snapshots) { s.End(n.now(), size, err != nil, space) })
 		if a.measured != nil {
-			a.wake.ring() // a measurement may have waited
+			a.wake() // a measurement may have waited
 		}
 		if err == nil {
 			n.config.ObserveSnapshot(time.Since(began))

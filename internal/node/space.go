@@ -62,7 +62,7 @@ func (n *member) keepSpare() {
 		asked = n.spare
 		if space := n.diskSpace(); space.Full() {
 			asked = nil
-			n.applier.wake.ring()
+			n.applier.wake()
 			next.Reset(fullPause)
 		} else {
 			next.Reset(lookPause)

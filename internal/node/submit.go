@@ -17,7 +17,6 @@ import (
 // far as it is known at that moment.
 func (n *Node) Submit(ctx context.Context, calls []api.Call) {
 	m, code := n.serving()
-	s := &submission{calls: calls, done: make(chan struct{})}
 	for i := range calls {
 		c := &calls[i]
 		r := &c.Request
@@ -31,11 +30,36 @@ func (n *Node) Submit(ctx context.Context, calls []api.Call) {
 			m.learnSpace(0, nil)
 		}
 	}
-	if !n.pending.add(s) {
+	if m == nil {
 		return
 	}
-	if !n.inbox.put(func(e *host.Events) { n.pending.enqueue(s, e) }) {
+	s := submissions.Get().(*submission)
+	if s.calls = calls; n.pending.add(s) {
+		m.execute(ctx, s)
+	}
+	*s = submission{done: s.done}
+	submissions.Put(s)
+	for i := range calls {
+		c := &calls[i]
+		c.Result.Code, c.ReadResult.Code = n.whyRefused(c.Result.Code), n.whyRefused(c.ReadResult.Code)
+		if c.Result.Serial != 0 {
+			c.ID = api.RequestID{Node: n.config.ID, Boot: m.boot, Serial: c.Result.Serial}
+		}
+	}
+}
+
+// execute passes a submission to the loop, and returns when all its calls have results.
+func (n *member) execute(ctx context.Context, s *submission) {
+	minHeldMs := 2 * ms(n.config.tick())
+	if !n.inbox.submit(func(e *host.Events) bool { return n.pending.enqueue(s, e, minHeldMs) }) {
 		n.pending.refuse(s, api.CodeDraining)
+	} else if n.inbox.due.Load() {
+		n.runLoop()
+		n.roles.announce()
+	}
+	if ctx.Done() == nil {
+		<-s.done
+		return
 	}
 	select {
 	case <-s.done:
@@ -44,13 +68,6 @@ func (n *Node) Submit(ctx context.Context, calls []api.Call) {
 			n.inbox.put(func(e *host.Events) { e.Cancelled = append(e.Cancelled, left...) })
 		}
 		<-s.done
-	}
-	for i := range calls {
-		c := &calls[i]
-		c.Result.Code, c.ReadResult.Code = n.whyRefused(c.Result.Code), n.whyRefused(c.ReadResult.Code)
-		if c.Result.Serial != 0 {
-			c.ID = api.RequestID{Node: n.config.ID, Boot: m.boot, Serial: c.Result.Serial}
-		}
 	}
 }
 
@@ -77,6 +94,9 @@ func (n *Node) Query(ctx context.Context, q []byte, o api.ReadOptions) api.ReadR
 // If the node has not joined a cluster yet, or no longer belongs to it, serving returns nil and the
 // code with which to refuse calls.
 func (n *Node) serving() (*member, api.Code) {
+	if m := n.joined(); m != nil && !n.removed.Load() {
+		return m, ""
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch {

@@ -36,49 +36,51 @@ func (b bell) ring() {
 // writer does what host.Writer decides: it writes the log.
 type writer struct {
 	shared[host.Writer]
-	node *member
-	wake bell
-	busy atomic.Uint64 // when the write under way began, in ms; 0: none
-	out  outbox
+	node   *member
+	paused atomic.Bool   // the disk was full a moment ago
+	busy   atomic.Uint64 // when the write under way began, in ms; 0: none
+	out    outbox
 }
 
 func (w *writer) push(fx *host.Effects) {
 	work := false
 	if w.with(func(h *host.Writer) { work = h.Push(fx) }); work {
-		w.wake.ring()
+		w.node.roles.request(&w.node.roles.writer)
 	}
 }
 
-// run writes until the node stops. Any error but a full disk stops it: a later fsync may succeed
+// step writes what is queued. Any error but a full disk stops the node: a later fsync may succeed
 // without the data, and only the next start reads what the disk holds.
-func (w *writer) run() {
-	wake, again := w.wake, (<-chan time.Time)(nil)
-	for {
-		select {
-		case <-w.node.ctx.Done():
-			return
-		case <-wake:
-		case <-again:
-		}
-		wake, again = w.wake, nil
-		var appends []raft.Append
-		var release raft.Index
-		w.with(func(h *host.Writer) { appends, release = h.Next() })
-		var err error
-		if len(appends) > 0 {
-			err = w.write(appends)
-		}
-		if disk.IsFull(err) {
-			wake, again, err = nil, time.After(fullPause), nil
-		}
-		if err == nil && release > 0 {
-			err = w.node.store.Release(release)
-		}
-		if err != nil {
-			w.node.fail(err)
-			return
-		}
+func (w *writer) step() {
+	if w.paused.Load() {
+		return
 	}
+	var appends []raft.Append
+	var release raft.Index
+	w.with(func(h *host.Writer) { appends, release = h.Next() })
+	var err error
+	if len(appends) > 0 {
+		err = w.write(appends)
+	}
+	if disk.IsFull(err) {
+		err = nil
+		w.pause()
+	}
+	if err == nil && release > 0 {
+		err = w.node.store.Release(release)
+	}
+	if err != nil {
+		w.node.fail(err)
+	}
+}
+
+// pause retries the write after fullPause, and not before.
+func (w *writer) pause() {
+	w.paused.Store(true)
+	time.AfterFunc(fullPause, func() {
+		w.paused.Store(false)
+		w.node.roles.start(&w.node.roles.writer)
+	})
 }
 
 // write makes appends durable, and then does what depended on that.

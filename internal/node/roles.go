@@ -1,0 +1,155 @@
+package node
+
+import (
+	"sync"
+	"time"
+)
+
+// Waking a goroutine often wakes a thread, which costs more than a small entry does. So writing the
+// log and applying entries are roles, which any goroutine may take if they are free. Two workers
+// take whatever is due, so a role that blocks never keeps the other from running. The goroutine
+// that has read a peer's message also takes a role, if that has been quick (docs/adr/0025).
+
+// quickStep is the longest step after which a role still counts as quick. Beside a slower step, the
+// cost of a wake-up does not matter.
+const quickStep = time.Millisecond
+
+// role is work that one goroutine does at a time. roles.mu guards all fields but step.
+type role struct {
+	step     func() // does all work that is queued for the role
+	lendable bool   // a connection's goroutine may take it: it runs no code of a service
+
+	due       bool // work was queued since the last step began
+	announced bool // a worker was woken for it
+	running   bool
+	quick     bool // the last step was
+}
+
+func (r *role) waits() bool { return r.due && !r.running }
+
+// roles schedules the writer and the applier.
+type roles struct {
+	mu              sync.Mutex
+	writer, applier role
+	applyFirst      bool          // clients wait at this node, and replies come from the applier
+	wake            chan struct{} // holds an element for each worker to wake
+}
+
+// workerCount is the number of workers: one for each role.
+const workerCount = 2
+
+// request marks a role as due. The caller must call take or announce afterwards.
+func (s *roles) request(r *role) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r.due = true
+}
+
+// start marks a role as due, and wakes a worker for it.
+func (s *roles) start(r *role) {
+	s.request(r)
+	s.announce()
+}
+
+func (s *roles) setApplyFirst(first bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.applyFirst = first
+}
+
+// announce wakes a worker for each role that waits.
+func (s *roles) announce() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.wakeFor(&s.writer)
+	s.wakeFor(&s.applier)
+}
+
+// wakeFor wakes a worker for r, if it waits. The caller holds mu.
+func (s *roles) wakeFor(r *role) {
+	if r.waits() && !r.announced {
+		r.announced = true
+		bell(s.wake).ring()
+	}
+}
+
+// take returns a role that waits and that the caller may take, or nil. The caller must pass it to
+// run, and then call take or announce. The other role is left for then only if the caller may take
+// it too, and the first is quick. Otherwise take wakes a worker for it.
+func (s *roles) take(may func(*role) bool) *role {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	first, second := &s.writer, &s.applier
+	if s.applyFirst {
+		first, second = second, first
+	}
+	if !first.waits() || !may(first) {
+		s.wakeFor(first)
+		first, second = second, first
+	}
+	if !first.waits() || !may(first) {
+		s.wakeFor(first)
+		return nil
+	}
+	first.due, first.announced, first.running = false, false, true
+	if !first.quick || !may(second) {
+		s.wakeFor(second)
+	}
+	return first
+}
+
+// run does one step of a role that take has returned, and frees the role.
+func (s *roles) run(r *role) {
+	began := time.Now()
+	r.step()
+	quick := time.Since(began) < quickStep
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r.running, r.quick = false, quick
+}
+
+func anyRole(*role) bool { return true }
+
+func quickAndLendable(r *role) bool { return r.quick && r.lendable }
+
+// work is a worker's goroutine.
+func (n *member) work() {
+	for {
+		select {
+		case <-n.ctx.Done():
+			return
+		case <-n.roles.wake:
+		}
+		for n.runRole(anyRole) {
+		}
+	}
+}
+
+// runRole does one step of a role, and passes the result to the loop. It reports false if no role
+// waits that the caller may take, or if the node has stopped.
+func (n *member) runRole(may func(*role) bool) bool {
+	r := n.roles.take(may)
+	if r == nil || n.ctx.Err() != nil {
+		return false
+	}
+	n.roles.run(r)
+	n.runLoop()
+	return true
+}
+
+// borrow is called by a connection's goroutine after it has delivered a peer's messages. It does
+// the work that they cause, up to one step for each role. If a step hangs, the loop's tick has the
+// transport continue on another goroutine, so heartbeats are still read.
+func (n *Node) borrow() {
+	m := n.joined()
+	if m == nil {
+		return
+	}
+	m.runLoop()
+	for range workerCount {
+		if !m.runRole(quickAndLendable) {
+			return
+		}
+	}
+	m.roles.announce()
+}
