@@ -171,11 +171,20 @@ func (c limited) crowd(name string, r rawRequest) {
 			{"POST", "/v1/stacks/ordinary/pop", "", fmt.Sprint("pop", time.Now().UnixNano())},
 		} {
 			began := time.Now()
-			if status, body := c.send(c.Nodes[i%3], ordinary); status != 200 {
+			status, body := c.send(c.Nodes[i%3], ordinary)
+			// A crowd that adds data fills the quota. Pushes are then refused, and reads go on.
+			full := status == 429 && strings.Contains(body, `"no_space"`) &&
+				strings.HasSuffix(ordinary.path, "/push")
+			if full {
+				status, body = c.send(c.Nodes[i%3], rawRequest{method: "GET", path: "/v1/stacks/ordinary"})
+			}
+			if status != 200 {
 				c.alive(name)
 				c.t.Fatalf("%s: an ordinary client gets %d %s", name, status, body)
 			}
-			longest = max(longest, time.Since(began))
+			if longest = max(longest, time.Since(began)); full {
+				break
+			}
 		}
 	}
 	c.alive(name)
