@@ -175,7 +175,7 @@ func (d *Deque[T]) take(at int64) *[chunkItems]T {
 // own makes an end's slice one that may be written to.
 func own[T any](end *[]T, shared *bool) {
 	if *shared {
-		*end, *shared = slices.Clone(*end), false
+		*end, *shared = append(make([]T, 0, len(*end)+1), *end...), false // a push often follows
 	}
 }
 

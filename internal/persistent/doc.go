@@ -1,6 +1,6 @@
-// Package persistent has the two containers of the replicated state: an ordered Map and a Deque.
-// Both can be copied in constant time. So a snapshot is written by another goroutine while the
-// state changes.
+// Package persistent has the containers of the replicated state: the ordered maps Map and Packed, a
+// Deque and an Arena. All can be copied in constant time. So a snapshot is written by another
+// goroutine while the state changes.
 //
 // Fork returns a copy that can be changed. After that, the original may only be read, by any number
 // of goroutines. The two share memory, and the copy replaces the parts that it changes. Values are

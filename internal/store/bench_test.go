@@ -45,7 +45,7 @@ func (a *applier) apply(t testing.TB, entry []byte) {
 var shortValue = []byte("a value of 25 bytes or so")
 
 // scattered returns one of so many names. All come up in turn, but not in their order.
-func scattered(i, names int) string { return fmt.Sprint("name ", i*7919%names) }
+func scattered(i, names int) string { return fmt.Sprint("name ", uint64(i)*618_033%uint64(names)) }
 
 func pushTo(stacks int) func(int) api.Request {
 	return func(i int) api.Request {
@@ -109,6 +109,7 @@ func BenchmarkApply(b *testing.B) {
 			for a.count < w.before+b.N {
 				entries = append(entries, a.entry(w.request))
 			}
+			a.state.Snapshot() // a large state is mostly shared with its last snapshot
 			b.ReportAllocs()
 			b.ResetTimer()
 			for _, entry := range entries {

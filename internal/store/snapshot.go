@@ -56,7 +56,7 @@ func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	if f.version() > 1 {
 		w.Uvarint(f.history.last)
 	}
-	for name, k := range f.stacks.ordered.All() {
+	for name, k := range f.stacks.From("") {
 		w.Byte(byte(Stack))
 		w.String(name)
 		w.Uint64(uint64(k.items.Lo()))

@@ -27,6 +27,7 @@ const (
 type stack struct {
 	epoch    uint64
 	name     string
+	number   int // in stackTable.arena; it differs between replicas
 	nameHash uint64
 	items    persistent.Deque[string]             // top is the top
 	returns  persistent.Map[string, returnedItem] // by slot
@@ -105,7 +106,7 @@ func (s *Store) create(name string) *stack {
 	k := &stack{
 		epoch: s.epoch, name: strings.Clone(name), nameHash: statemachine.HashString(hashSeed, name),
 	}
-	s.stacks.set(k)
+	s.stacks.add(k)
 	s.bytes += uint64(len(name)) + stackBytes
 	s.hash += k.hash()
 	return k
@@ -121,7 +122,7 @@ func (s *Store) change(k *stack) *stack {
 	}
 	fork := *k
 	fork.epoch, fork.items, fork.returns = s.epoch, k.items.Fork(), k.returns.Fork()
-	s.stacks.set(&fork)
+	s.stacks.replace(&fork)
 	return &fork
 }
 

@@ -6,11 +6,13 @@ import (
 	"github.com/drystone-store/drystone/internal/persistent"
 )
 
-// stackTable holds the stacks. Lists and snapshots need them in an ordered map that can be forked.
-// But among a million names, nearly every step of a search in that map misses the CPU's cache, so
-// operations find their stack through a hash index.
+// stackTable holds the stacks. Lists and snapshots need their names in an ordered map that can be
+// forked. But among a million names, nearly every step of a search in that map misses the CPU's
+// cache. So operations find their stack through a hash index, and the copy of a stack that a
+// snapshot shares replaces it in an arena.
 type stackTable struct {
-	ordered persistent.Map[string, *stack]
+	numbers persistent.Map[string, int] // by name
+	arena   persistent.Arena[*stack]
 	// index is shared by all forks, and is right only for the newest. It is never ranged over.
 	index map[string]*stack
 
@@ -25,17 +27,37 @@ func (t *stackTable) Get(name string) (*stack, bool) {
 }
 
 // From yields the stacks whose names are at least from, in the order of their names.
-func (t *stackTable) From(from string) iter.Seq2[string, *stack] { return t.ordered.From(from) }
+func (t *stackTable) From(from string) iter.Seq2[string, *stack] {
+	return func(yield func(string, *stack) bool) {
+		for name, number := range t.numbers.From(from) {
+			if !yield(name, t.arena.Get(number)) {
+				return
+			}
+		}
+	}
+}
 
-// set adds a stack, in place of the one with its name.
-func (t *stackTable) set(k *stack) {
-	t.ordered.Set(k.name, k)
+// fork makes t a fork of itself. A copy of t from before may only be read, but not with Get.
+func (t *stackTable) fork() { t.numbers, t.arena = t.numbers.Fork(), t.arena.Fork() }
+
+// add adds a stack with a new name.
+func (t *stackTable) add(k *stack) {
+	k.number = t.arena.Add(k)
+	t.numbers.Set(k.name, k.number)
+	t.index[k.name] = k
+	t.note(k.name)
+}
+
+// replace puts the copy of a stack in its place.
+func (t *stackTable) replace(k *stack) {
+	t.arena.Set(k.number, k)
 	t.index[k.name] = k
 	t.note(k.name)
 }
 
 func (t *stackTable) remove(k *stack) {
-	t.ordered.Delete(k.name)
+	t.arena.Remove(k.number)
+	t.numbers.Delete(k.name)
 	delete(t.index, k.name)
 	t.note(k.name)
 }
@@ -49,7 +71,8 @@ func (t *stackTable) note(name string) {
 // undo makes the index right for before, from which t was forked while it was undoable.
 func (t *stackTable) undo(before *stackTable) {
 	for _, name := range t.changed[len(before.changed):] {
-		if k, found := before.ordered.Get(name); found {
+		if number, found := before.numbers.Get(name); found {
+			k := before.arena.Get(number)
 			t.index[k.name] = k
 		} else {
 			delete(t.index, name)

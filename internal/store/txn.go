@@ -155,7 +155,7 @@ func (s *Store) step(ctx *statemachine.Context, step Step) Reply {
 // fork returns the store as it is now, which does not change any more. It takes constant time.
 func (s *Store) fork() Store {
 	now := *s
-	s.stacks.ordered = s.stacks.ordered.Fork()
+	s.stacks.fork()
 	s.keys.Packed, s.decisions.Packed = s.keys.Fork(), s.decisions.Fork()
 	s.leases.Packed, s.returned.Packed = s.leases.Fork(), s.returned.Fork()
 	s.reserved, s.due = s.reserved.Fork(), s.due.Fork()

@@ -1,0 +1,48 @@
+package persistent
+
+import (
+	"maps"
+	"math/rand/v2"
+	"testing"
+)
+
+// An arena agrees with a Go map, and so does the arena that it was forked from.
+func TestArenaModel(t *testing.T) {
+	var arena, frozen Arena[int]
+	want, wantFrozen := map[int]int{}, map[int]int{}
+	check := func(a *Arena[int], want map[int]int) {
+		for number, v := range want {
+			if got := a.Get(number); got != v {
+				t.Fatalf("number %d has %d, want %d", number, got, v)
+			}
+		}
+	}
+	random, peak := rand.New(rand.NewPCG(1, 2)), 0
+	for step := range 20_000 {
+		number := random.IntN(500)
+		_, used := want[number]
+		switch {
+		case step%200 == 0:
+			check(&frozen, wantFrozen)
+			check(&arena, want)
+			frozen, wantFrozen = arena, maps.Clone(want)
+			arena = frozen.Fork()
+		case !used:
+			number = arena.Add(step)
+			if _, taken := want[number]; taken {
+				t.Fatalf("number %d is given out twice", number)
+			}
+			want[number] = step
+		case step%2 == 0:
+			arena.Set(number, step)
+			want[number] = step
+		default:
+			arena.Remove(number)
+			delete(want, number)
+		}
+		peak = max(peak, len(want))
+	}
+	if arena.next != peak {
+		t.Errorf("%d numbers were used for at most %d values", arena.next, peak)
+	}
+}
