@@ -13,17 +13,18 @@ import (
 // repeat theirs through any node until they know its outcome, those without never repeat what
 // may have happened.
 type clients struct {
-	world    *world
-	random   random
-	all      []client
-	names    []string // of what they use; for what has the last one they wait, if they ever do
-	ops      []operation
-	attempts []attempt
-	tickets  map[api.RequestID]int // the newest attempt of each name
-	silent   int64                 // nothing is asked before
-	floor    uint64                // what a read that starts now must reflect
-	acked    int
-	values   uint64
+	world     *world
+	random    random
+	all       []client
+	names     []string // of what they use; for what has the last one they wait, if they ever do
+	ops       []operation
+	attempts  []attempt
+	tickets   map[api.RequestID]int // the newest attempt of each name
+	silent    int64                 // nothing is asked before
+	floor     uint64                // what a read that starts now must reflect
+	acked     int
+	overQuota int // attempts that the log has refused for the quota
+	values    uint64
 
 	sessions []*clientSession // of each group of clients
 	freed    []string         // keys that may be used anew

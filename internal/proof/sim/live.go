@@ -63,7 +63,7 @@ func (w *world) onHeal() {
 			w.cure(h)
 		}
 	}
-	w.coreGoal = w.clients.acked + 10
+	w.coreGoal = w.clients.progress() + 10
 	w.enter(phaseCore)
 	w.always(checkEvery, w.onCheck)
 }
@@ -207,13 +207,13 @@ func (w *world) onCheck() {
 			w.check.says(h)
 		}
 	}
-	missing := int64(max(0, w.Options.MinOps-c.acked))
+	missing := int64(max(0, w.Options.MinOps-c.progress()))
 	switch w.phase {
 	case phaseCore:
 		w.within(coreWithin, "a healthy majority makes no progress")
 		outgrown := w.outgrown()
 		w.reachIf(outgrown, markOutgrown)
-		if outgrown || c.acked >= w.coreGoal {
+		if outgrown || c.progress() >= w.coreGoal {
 			w.cureAll()
 			w.missing = missing
 			w.enter(phaseWork)

@@ -30,6 +30,10 @@ func (w *world) compareMs() uint64 {
 	return 0
 }
 
+// progress counts the requests that the cluster has decided. A refusal for the quota is one: it
+// takes a committed entry, and the model checks it. Decisions alone can fill the quota for good.
+func (c *clients) progress() int { return c.acked + c.overQuota }
+
 // sizedStore is the model of the store with a size. The model knows nothing of overheads, so the
 // size comes from a real store that applies the same log and is never restored from a snapshot. A
 // replica that counts differently after a restart refuses other writes than the model does.

@@ -141,13 +141,15 @@ func (h *server) repeatRepair(hello wire.Hello) {
 }
 
 // keepsDamage reports whether a damaged directory is left to self-repair after the last fault. It
-// is if all undamaged nodes together have a majority, and the identity is intact.
+// is if all undamaged nodes together have a majority, and the identity and repair file are intact.
 func (h *server) keepsDamage() bool {
 	w, r := h.world, h.record
 	if r.discarded {
 		return true
 	}
-	hitsIdentity := func(p disk.Place) bool { return p.File == "identity" }
+	hitsIdentity := func(p disk.Place) bool {
+		return p.File == "identity" || p.File == storage.RepairName
+	}
 	if !h.selfRepairs() || r.rot == nil || slices.ContainsFunc(r.rot.places, hitsIdentity) {
 		return false
 	}

@@ -218,7 +218,10 @@ func (c *clients) refusedFor(h *server, a *attempt, r *api.Result) {
 		c.never(id)
 	case api.CodeNoSpace:
 		c.world.reachIf(r.Index == 0, markNoSpace)
-		c.world.reachIf(r.Index != 0, markQuota)
+		if r.Index != 0 {
+			c.world.reach(markQuota)
+			c.overQuota++
+		}
 	case api.CodeMustWait:
 		c.world.reach(markWaitedInVain)
 	case api.CodeFenced:
