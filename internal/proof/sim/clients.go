@@ -373,6 +373,7 @@ func (c *clients) settle(i int, outcome api.Outcome) {
 	case op.read, x.scripted, !refused && !op.identified(),
 		refused && slices.Contains(hopeless, op.code),
 		refused && op.code == api.CodeMustWait && c.world.healing && c.world.truth.application != nil,
+		refused && op.code == api.CodeNoSpace && c.world.phase == phaseSettle && c.world.hasQuota(),
 		refused && (c.random.below(4) == 0 || c.world.phase >= phaseQuiet && x.tries > 3):
 		c.end(i)
 	default:

@@ -120,7 +120,7 @@ func (h *server) start() {
 		return
 	}
 	id := opened.Identity
-	h.adopt(id)
+	h.adopt(opened)
 	if id.Removed != "" {
 		h.record.rot = nil // nobody will look at its log again
 		w.trace.line(h, "%s", id.Removed)

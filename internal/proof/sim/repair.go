@@ -72,18 +72,21 @@ func (h *server) reset(r storage.Repair) {
 
 func (h *server) onStarted(what string, opened storage.Startup, err error) {
 	if !h.failed(what, err) {
-		h.adopt(opened.Identity)
+		h.adopt(opened)
 		h.withMembership(func(m *host.Membership) { m.Started(opened) })
 	}
 }
 
 // adopt takes the identity that a start has found. After a repair it is a new directory.
-func (h *server) adopt(id storage.Identity) {
+func (h *server) adopt(opened storage.Startup) {
+	id := opened.Identity
 	if r := h.record; r.discarded && r.incarnation != id.Incarnation {
 		h.record, h.disks.copy = &record{node: h.id, repaired: true}, nil
 	}
 	h.identity = id
-	h.world.check.identity(h)
+	if !opened.Unchecked { // or else it may be an older copy, which the check has yet to refuse
+		h.world.check.identity(h)
+	}
 }
 
 // noteQuarantine checks a node that has just been quarantined.

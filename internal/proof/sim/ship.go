@@ -123,7 +123,8 @@ func (h *server) ends(s *shipment, after int64, err error) {
 		ended := h.shipper.End(h.clock(), s.to, err == nil, disk.IsFull(err))
 		h.beginShipments()
 		if err != nil {
-			h.world.after(h.local(int64(ended.PauseMs)*ms), h, h.beginShipments)
+			// One more µs, because local rounds down.
+			h.world.after(h.local(int64(ended.PauseMs)*ms)+1, h, h.beginShipments)
 		}
 		if ended.Tell {
 			h.events.Shipped = append(h.events.Shipped,
