@@ -18,6 +18,8 @@ type submission struct {
 	open  int            // the number of calls that have no result yet
 	done  bell           // rings when open reaches 0
 
+	next *submission // in the list pending.finished
+
 	enqueued bool // the calls have been passed to the event loop
 }
 
@@ -35,6 +37,7 @@ type pending struct {
 	mu       sync.Mutex
 	last     replica.Ticket // the most recently assigned ticket
 	open     map[replica.Ticket]*submission
+	finished *submission // the submissions that unlock will wake
 	timer    *time.Timer // runs expireReads
 	expireAt uint64      // when the timer fires, in ms on the node's clock; 0 if it is stopped
 }
@@ -44,7 +47,7 @@ type pending struct {
 func (p *pending) add(s *submission) bool {
 	now := p.now()
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	defer p.unlock()
 	s.first, s.began = p.last+1, now
 	for i := range s.calls {
 		c := &s.calls[i]
@@ -62,7 +65,7 @@ func (p *pending) add(s *submission) bool {
 // each calls visit for the calls of s that have no result yet.
 func (p *pending) each(s *submission, visit func(replica.Ticket, *api.Call)) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	defer p.unlock()
 	for i := range s.calls {
 		if t := s.first + replica.Ticket(i); p.open[t] != nil {
 			visit(t, &s.calls[i])
@@ -74,8 +77,14 @@ func (p *pending) each(s *submission, visit func(replica.Ticket, *api.Call)) {
 // whether they are urgent. Only writes and linearizable reads that do not block, with a timeout
 // above minHeldMs, can wait for more calls.
 func (p *pending) enqueue(s *submission, e *host.Events, minHeldMs uint64) (urgent bool) {
-	p.each(s, func(t replica.Ticket, c *api.Call) {
-		s.enqueued = true
+	p.mu.Lock()
+	defer p.unlock()
+	s.enqueued = true
+	for i := range s.calls {
+		c, t := &s.calls[i], s.first+replica.Ticket(i)
+		if c.Code() != "" { // refused, or timed out already
+			continue
+		}
 		urgent = urgent || c.Wait != nil || c.TimeoutMs <= minHeldMs ||
 			c.Read && c.Options.Consistency != api.Linearizable
 		until := s.began + c.TimeoutMs
@@ -83,12 +92,12 @@ func (p *pending) enqueue(s *submission, e *host.Events, minHeldMs uint64) (urge
 			e.Reads = append(e.Reads, host.Read{
 				Ticket: t, Query: c.Query, Options: c.Options, Until: until, Wait: c.Wait,
 			})
-			return
+			continue
 		}
 		e.Submits = append(e.Submits, host.Submit{
 			Ticket: t, Request: c.Request, Until: until, Wait: c.Wait,
 		})
-	})
+	}
 	return urgent
 }
 
@@ -123,7 +132,7 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 		return
 	}
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	defer p.unlock()
 	for i := range writes {
 		p.finish(writes[i].Ticket, func(c *api.Call) { c.Result = writes[i].Result })
 	}
@@ -137,7 +146,7 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 // answered may be in the log, so it gets an unknown outcome.
 func (p *pending) close() {
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	defer p.unlock()
 	for t, s := range p.open {
 		if s.enqueued && !s.calls[t-s.first].Read {
 			p.finish(t, func(c *api.Call) { c.Result = api.Result{Outcome: api.Unknown} })
@@ -154,7 +163,7 @@ func (p *pending) close() {
 // empty reports whether every call has its result.
 func (p *pending) empty() bool {
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	defer p.unlock()
 	return len(p.open) == 0
 }
 
@@ -162,7 +171,7 @@ func (p *pending) empty() bool {
 // or package host issued the read for its own use.
 func (p *pending) wanted(t replica.Ticket) bool {
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	defer p.unlock()
 	_, own := host.OwnRead(t)
 	return own || p.open[t] != nil
 }
@@ -170,7 +179,7 @@ func (p *pending) wanted(t replica.Ticket) bool {
 // expireReads refuses the reads whose timeout has passed, and sets the timer for the next one.
 func (p *pending) expireReads() {
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	defer p.unlock()
 	now := p.now()
 	p.expireAt = 0
 	for t, s := range p.open {
@@ -203,8 +212,8 @@ func (p *pending) refuseTicket(t replica.Ticket, code api.Code) {
 	p.finish(t, func(c *api.Call) { c.Refuse(code) })
 }
 
-// finish ends the call with ticket t: it calls set to store the result, and wakes Submit if this
-// was the submission's last unfinished call. It does nothing if the call has already ended.
+// finish ends the call with ticket t: it calls set to store the result, and has unlock wake Submit if
+// this was the submission's last unfinished call. It does nothing if the call has already ended.
 func (p *pending) finish(t replica.Ticket, set func(*api.Call)) {
 	s := p.open[t]
 	if s == nil {
@@ -213,6 +222,18 @@ func (p *pending) finish(t replica.Ticket, set func(*api.Call)) {
 	delete(p.open, t)
 	set(&s.calls[t-s.first])
 	if s.open--; s.open == 0 {
-		s.done.ring()
+		s.next, p.finished = p.finished, s
+	}
+}
+
+// unlock releases mu, and then wakes the finished submissions. Their callers soon need mu again.
+func (p *pending) unlock() {
+	s := p.finished
+	p.finished = nil
+	p.mu.Unlock()
+	for s != nil {
+		done := s.done
+		s = s.next // before the wake-up, after which s is reused
+		done.ring()
 	}
 }
