@@ -1,11 +1,15 @@
 package replica
 
+import "cmp"
+
 // Clients that wait for each reply send their next request right after an entry commits. So a busy
 // leader lingers after a commit, for at most lingerMs:
 //
 //   - If many requests are in progress, the next entry waits until as many have arrived again.
 //     Otherwise the clients split into groups that take turns, and each group pays for an entry.
 //   - The followers get the commit index with that entry, and not in a message of its own.
+//
+// The next round of linearizable reads waits likewise, on any node.
 //
 // A lone client never waits for others, and followers learn of an isolated write at once.
 
@@ -18,12 +22,24 @@ const (
 	maxHeld = 4096
 )
 
+// gathering is a wait for the clients that have just been answered.
+type gathering struct {
+	until    uint64 // monotonic ms
+	expected int    // the number of requests that were in progress
+}
+
+// missing returns how many more requests to wait for, if so many have arrived.
+func (g *gathering) missing(now uint64, arrived int) int {
+	if now >= g.until || g.expected < minGathered {
+		return 0
+	}
+	return max(0, min(g.expected, maxHeld)-arrived)
+}
+
 // linger is a leader's state between a commit and its next entry.
 type linger struct {
-	until    uint64 // monotonic ms
-	expected int    // the next entry waits for so many of this node's requests
-	busy     bool   // the last entry closely followed the one before it
-
+	gathering
+	busy        bool   // the last entry closely followed the one before it
 	peerAskedAt uint64 // when a follower last forwarded a write or asked for a read index
 }
 
@@ -49,11 +65,15 @@ func (r *Replica) lingers() bool {
 // missingRequests returns how many more requests the next entry waits for. A batch of another node
 // ends the wait, because nothing is known about that node's clients.
 func (r *Replica) missingRequests() int {
-	if !r.lingers() || r.lead.linger.expected < minGathered || len(r.lead.queue) > 0 ||
-		r.inflightBytes >= r.maxBatchBytes() {
+	if !r.lingers() || len(r.lead.queue) > 0 || r.inflightBytes >= r.maxBatchBytes() {
 		return 0
 	}
-	return max(0, min(r.lead.linger.expected, maxHeld)-len(r.origin.pending))
+	return r.lead.linger.missing(r.now, len(r.origin.pending))
+}
+
+// missingReads returns how many more reads the next round waits for.
+func (r *Replica) missingReads() int {
+	return r.reads.gathering.missing(r.now, len(r.reads.waiting))
 }
 
 // defersCommit reports whether the followers can wait for the commit index. A follower with
@@ -75,11 +95,13 @@ func (r *Replica) Sleep() Sleep {
 	var s Sleep
 	if len(r.reads.round.readers) > 0 {
 		s.Reads = maxHeld // they wait for the next round
+	} else if s.Reads = r.missingReads(); s.Reads > 0 {
+		s.Until = r.reads.gathering.until
 	}
 	if r.lead != nil && r.lead.flightIndex != 0 {
 		s.Writes = maxHeld // they wait for the next entry
 	} else if s.Writes = r.missingRequests(); s.Writes > 0 || r.defersCommit() {
-		s.Until = r.lead.linger.until
+		s.Until = min(cmp.Or(s.Until, never), r.lead.linger.until)
 	}
 	return s
 }

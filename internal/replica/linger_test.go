@@ -115,3 +115,25 @@ func TestLingerNeverDelaysAFollowersClient(t *testing.T) {
 		}
 	}
 }
+
+func TestLingerGathersReads(t *testing.T) {
+	w, l := quiet(t, defaults(3, 1))
+	read := func(count int) (last *op) {
+		for range count {
+			last = w.read(l, api.ReadOptions{}, 1000)
+			l.pump()
+		}
+		return last
+	}
+	w.until(1000, "two rounds", read(1+minGathered).done)
+	if read(minGathered - 1); len(l.replica.reads.round.readers) > 0 {
+		t.Error("a round began before the readers were back")
+	}
+	if w.until(1000, "a round", read(1).done); l.replica.reads.len() > 0 {
+		t.Error("the readers did not share a round")
+	}
+	o := read(1) // the others stay away
+	if w.until(1000, "a reply", o.done); o.ret-o.inv > lingerMs+2*w.o.netMax {
+		t.Errorf("the read took %d ms", o.ret-o.inv)
+	}
+}

@@ -298,6 +298,7 @@ func (r *Replica) fillGap() {
 func (r *Replica) finish(results []api.Result) {
 	o := &r.origin
 	b := &o.ring[0]
+	r.out.Answers = slices.Grow(r.out.Answers, len(b.waiters))
 	for i := range b.waiters {
 		w := &b.waiters[i]
 		if results == nil {

@@ -18,6 +18,8 @@ type reads struct {
 		id      uint64 // 0: not asked yet, or the answer was no
 		askedAt uint64
 	}
+	gathering gathering // of the readers for the next round
+
 	refused bool     // the leader said no: wait for another, or for RetryMs
 	granted []reader // need is known: they wait for that to be applied
 	counter uint64   // of ids
@@ -102,7 +104,7 @@ func (r *Replica) nextReadID() uint64 {
 // askReads begins a round for what waits, or begins it anew after a no or a change of leader.
 func (r *Replica) askReads() {
 	q := &r.reads
-	if len(q.round.readers) == 0 && len(q.waiting) > 0 {
+	if len(q.round.readers) == 0 && len(q.waiting) > 0 && r.missingReads() == 0 {
 		q.round.readers, q.waiting = q.waiting, q.round.readers[:0]
 		q.round.id = 0 // of one for nobody, which is older than they are
 	}
@@ -199,6 +201,9 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 			rd.flight = m.Flight
 		}
 		r.reads.granted = append(r.reads.granted, rd)
+	}
+	if n := len(round.readers); n > 0 {
+		r.reads.gathering = gathering{until: r.now + lingerMs, expected: n + len(r.reads.waiting)}
 	}
 	clear(round.readers)
 	round.readers = round.readers[:0]
