@@ -120,7 +120,7 @@ func (a *applier) report(done host.Applied) {
 }
 
 // flush passes the reports so far to the loop, so that their replies do not wait for more work,
-// which may be slow. The last report of a step is passed on by whoever runs the step.
+// which may be slow. The last report of a step is passed on by runRole.
 func (a *applier) flush() {
 	if a.unreported {
 		a.unreported = false

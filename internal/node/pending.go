@@ -212,8 +212,8 @@ func (p *pending) refuseTicket(t replica.Ticket, code api.Code) {
 	p.finish(t, func(c *api.Call) { c.Refuse(code) })
 }
 
-// finish ends the call with ticket t: it calls set to store the result, and has unlock wake Submit if
-// this was the submission's last unfinished call. It does nothing if the call has already ended.
+// finish ends the call with ticket t: it calls set to store the result. If this was the last
+// unfinished call of its submission, unlock wakes Submit. It does nothing if the call has ended.
 func (p *pending) finish(t replica.Ticket, set func(*api.Call)) {
 	s := p.open[t]
 	if s == nil {
