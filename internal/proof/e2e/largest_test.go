@@ -99,7 +99,6 @@ type limited struct {
 // fill leaves a stack, a key and a decision that have the largest replies, and nothing else.
 func (c limited) fill() {
 	stack, value := "/v1/stacks/"+largeName("stack"), `{"value":`+largeValue+"}"
-	c.until200(rawRequest{method: "PUT", path: stack})
 	c.until200(rawRequest{method: "DELETE", path: stack})
 	for range 20 {
 		c.until200(rawRequest{"POST", stack + "/push", `{"values":[` + largeValue + "]}", ""})
