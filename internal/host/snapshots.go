@@ -48,10 +48,10 @@ func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
 const (
 	// busyMs is how long a node counts as busy after it has applied an entry.
 	busyMs = 20
-	// unpacedBytes is how much of a snapshot is written at full speed.
-	unpacedBytes = 1 << 20
-	// maxLagBytes is how far the log may grow beyond half of what a paced snapshot has written.
-	maxLagBytes = 8 << 20
+	// minPacedBytes is the size from which snapshots yield. A smaller one is over soon.
+	minPacedBytes = 32 << 20
+	// maxLagBytes is how far the log may grow beyond a sixth of what a paced snapshot has written.
+	maxLagBytes = 1 << 20
 )
 
 // ShouldYield reports whether the snapshot that is being saved should leave the CPU and the disk to
@@ -59,8 +59,8 @@ const (
 // done, so it does not yield if the log grows too fast, or if memory or disk space is short.
 func (s *Snapshots) ShouldYield(now uint64, written int64) bool {
 	logBytes := s.applied.HeapBytes - s.saved.HeapBytes
-	return now < s.busyUntil && written > unpacedBytes && logBytes < written/2+maxLagBytes &&
-		!s.urgent && !s.Heap.Tight()
+	return now < s.busyUntil && s.LastBytes >= minPacedBytes &&
+		logBytes < written/6+maxLagBytes && !s.urgent && !s.Heap.Tight()
 }
 
 // freesMemory reports whether a snapshot is due because the log since the last one, of logBytes,

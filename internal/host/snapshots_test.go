@@ -113,14 +113,16 @@ func TestSnapshotsYieldOnlyWhileTheyCanAffordIt(t *testing.T) {
 		if !s.Begin(0, LogSize{Entries: 1}, DiskSpace{}) {
 			t.Fatal("no snapshot is due")
 		}
+		s.LastBytes = written
 		s.Begin(1000, LogSize{Entries: 2, HeapBytes: 1 << 20}, DiskSpace{})
 		return s
 	}
-	if s := begin(); !s.ShouldYield(1000, written) || s.ShouldYield(1000, 1000) {
-		t.Error("on a busy node, a snapshot must yield unless it is small")
+	if s := begin(); !s.ShouldYield(1000, written) {
+		t.Error("on a busy node, a large snapshot must yield")
 	}
 	for name, change := range map[string]func(*Snapshots){
-		"the node is idle": func(s *Snapshots) { s.busyUntil = 1000 },
+		"the state is small": func(s *Snapshots) { s.LastBytes = 1 << 20 },
+		"the node is idle":   func(s *Snapshots) { s.busyUntil = 1000 },
 		"the log outgrows it": func(s *Snapshots) {
 			s.Begin(1000, LogSize{Entries: 3, HeapBytes: written}, DiskSpace{})
 		},
