@@ -26,15 +26,11 @@ type line struct{ base, slope float64 }
 func (l line) at(x int) float64 { return l.base + l.slope*float64(x) }
 
 func (l line) String() string {
-	sign, slope := "+", l.slope
-	if slope < 0 {
-		sign, slope = "−", -slope
-	}
-	return fmt.Sprintf("(%s %s %s × followers)", formatNumber(l.base), sign, formatNumber(slope))
+	return fmt.Sprintf("(%s + %s × followers)", formatNumber(l.base), formatNumber(l.slope))
 }
 
 // fitLine returns the line with the least squared relative error: a measurement's noise grows with
-// its value.
+// its value. A follower never saves work, so the slope is not negative.
 func fitLine(xs, ys []float64) line {
 	var weights, meanX, meanY, covariance, variance float64
 	weight := func(i int) float64 { return 1 / (ys[i] * ys[i]) }
@@ -49,7 +45,7 @@ func fitLine(xs, ys []float64) line {
 		covariance += weight(i) * (xs[i] - meanX) * (ys[i] - meanY)
 		variance += weight(i) * (xs[i] - meanX) * (xs[i] - meanX)
 	}
-	slope := covariance / variance
+	slope := max(0, covariance/variance)
 	return line{meanY - slope*meanX, slope}
 }
 
