@@ -62,6 +62,9 @@ const (
 	stepBytes        = int(unsafe.Sizeof(step{}))
 )
 
+// largeCopyTime is the time from which a checkpoint is taken to hold much memory of its own.
+const largeCopyTime = 10 * time.Millisecond
+
 // tryStep runs one change of the state, such as a command or a timer run. If the change panics, or
 // the log shows that it panicked on a majority of the nodes, the state stays unchanged and tryStep
 // returns false.
@@ -104,6 +107,10 @@ func (m *Machine) tryStep(ctx *statemachine.Context, kind stepKind, command []by
 
 // checkpoint starts a new undo log with a copy of the current state.
 func (m *Machine) checkpoint() {
+	if m.undo.checkpointTime >= largeCopyTime {
+		m.undo = undoLog{}
+		m.collectIfTight()
+	}
 	start := time.Now()
 	header := &snapshotHeader{replicated: m.replicated, Due: m.due}
 	m.undo = undoLog{header: snapshotHeaderType.Copy(header).(*snapshotHeader)}

@@ -1,6 +1,10 @@
 package application
 
-import "github.com/drystone-store/drystone/internal/exact"
+import (
+	"runtime"
+
+	"github.com/drystone-store/drystone/internal/exact"
+)
 
 // Measure freezes the application's state, and returns a function that counts its saved bytes.
 func (m *Machine) Measure() func(canceled func() error) uint64 {
@@ -40,4 +44,12 @@ func (c *byteCounter) Write(b []byte) (int, error) {
 	}
 	c.bytes += uint64(len(b))
 	return len(b), nil
+}
+
+// collectIfTight frees a copy of the state that was just dropped, before the next one is built. A
+// concurrent collection would be too late: the heap has no room for both.
+func (m *Machine) collectIfTight() {
+	if m.heapTight {
+		runtime.GC()
+	}
 }

@@ -57,7 +57,10 @@ func (m *Machine) freeze() io.WriterTo {
 }
 
 // Discard drops the state ahead of a Restore.
-func (m *Machine) Discard() { m.state, m.undo, m.stateHash = m.app.newState(), undoLog{}, nil }
+func (m *Machine) Discard() {
+	m.state, m.undo, m.stateHash = m.app.newState(), undoLog{}, nil
+	m.collectIfTight()
+}
 
 // WriteTo writes the header with its length, and then the state.
 func (s *snapshot) WriteTo(to io.Writer) (int64, error) {

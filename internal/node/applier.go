@@ -19,6 +19,8 @@ type applier struct {
 	frugal    statemachine.Frugal   // the machine, or nil
 	remeasure *time.Timer           // wakes the applier when a measurement is due
 
+	stopMeasuring func() // ends the last measurement, which frees its copy of the state; may be nil
+
 	mu    sync.Mutex
 	queue []host.Effects
 	calls []func() // run after the queue
@@ -99,6 +101,12 @@ func (a *applier) do(fx *host.Effects) error {
 
 // restore replaces the state by a received snapshot. Only what is queued here waits for it.
 func (a *applier) restore(meta *raft.SnapshotMeta) error {
+	if meta == nil {
+		return nil
+	}
+	if a.stopMeasuring != nil {
+		a.stopMeasuring()
+	}
 	n, began := a.node, time.Now()
 	restored, err := a.Restore(meta, n.store)
 	if err != nil || restored == nil {

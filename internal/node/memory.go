@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -107,9 +108,22 @@ func (a *applier) measureIfDue() {
 	}
 	a.flush()
 	count := a.measured.Measure()
+	ctx, cancel := context.WithCancel(n.ctx)
+	ended := make(chan struct{})
+	a.stopMeasuring = func() {
+		cancel()
+		<-ended
+	}
 	n.running.Go(func() {
-		bytes := count(n.ctx.Err)
-		n.memory.with(func(s *memory) { s.gauge.End(n.now(), bytes) })
+		defer close(ended)
+		defer cancel()
+		bytes := count(ctx.Err)
+		n.memory.with(func(s *memory) {
+			if ctx.Err() != nil {
+				bytes = s.gauge.Bytes // the count is incomplete
+			}
+			s.gauge.End(n.now(), bytes)
+		})
 		a.wake() // the state may have changed meanwhile
 	})
 }
