@@ -49,6 +49,12 @@ func flipIn(m *disk.Mem, name string, offset int) {
 
 // repairableDamage has ways to damage the disk of usedMember.
 var repairableDamage = map[string]func(*testing.T, *disk.Mem){
+	"a group in the wrong sector": func(t *testing.T, m *disk.Mem) {
+		name := filesOf(t, m, wal.IsSegment)[0]
+		content := bytes.Clone(m.Content(name))
+		copy(content, content[4096:2*4096])
+		m.Put(name, content)
+	},
 	"a bit in the log": func(t *testing.T, m *disk.Mem) {
 		flipIn(m, filesOf(t, m, wal.IsSegment)[1], 4096+60)
 	},

@@ -93,11 +93,12 @@ func (f *segmentFile) readFirst(dir disk.Dir) error {
 		return nil
 	}
 	r, _, err := decodeRecord(f.first.payload)
-	if err == nil && r.kind != recordStart {
-		err = fmt.Errorf("segment starts with a record of kind %d, not with a start record", r.kind)
-	}
 	if err != nil {
 		return &DamageError{File: f.name, Offset: headerBytes, Detail: err.Error(), Unknown: true}
+	}
+	if r.kind != recordStart { // the disk has written a later group to the wrong sector
+		return &DamageError{File: f.name, Offset: headerBytes, Detail: fmt.Sprintf(
+			"segment starts with a record of kind %d, not with a start record", r.kind)}
 	}
 	f.start, f.first.payload, f.sector = r.start, nil, r.start.sector()
 	return nil
