@@ -3,7 +3,6 @@ package node_test
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/ports"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
 )
@@ -30,13 +30,12 @@ type trio struct {
 // freeAddresses are those that nodes 1 to 3 may listen on, again after each start.
 func freeAddresses(t *testing.T) (addresses [4]string) {
 	t.Helper()
-	for i := 1; i <= 3; i++ {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close() // only when all are drawn
-		addresses[i] = l.Addr().String()
+	free, err := ports.Free(3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, port := range free {
+		addresses[i+1] = ports.Loopback(port)
 	}
 	return addresses
 }
