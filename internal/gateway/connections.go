@@ -137,7 +137,7 @@ func (b *Connections) add(tcp *net.TCPConn) *Conn {
 	if len(b.open) >= served+overflow {
 		return nil
 	}
-	c := &Conn{TCPConn: tcp, budget: b, overflow: len(b.open) >= served}
+	c := &Conn{TCPConn: tcp, stream: sockets.Wrap(tcp), budget: b, overflow: len(b.open) >= served}
 	b.open[c] = struct{}{}
 	b.addAnonymous(c)
 	return c
@@ -188,6 +188,7 @@ func (b *Connections) now() int64 { return int64(time.Since(b.started)) }
 // any connection that has shown none.
 type Conn struct {
 	*net.TCPConn
+	stream   net.Conn // reads and writes the same socket, with fewer wake-ups
 	budget   *Connections
 	overflow bool // accepted while the node was at its connection limit
 	// activeAt is when the connection last became idle or received part of a request body, in
@@ -216,12 +217,14 @@ func (c *Conn) IsIdle() bool { return c.idle.Load() }
 func (c *Conn) SetUploading(uploading bool) { c.uploading.Store(uploading) }
 
 func (c *Conn) Read(p []byte) (int, error) {
-	n, err := c.TCPConn.Read(p)
+	n, err := c.stream.Read(p)
 	if n > 0 && c.uploading.Load() {
 		c.activeAt.Store(c.budget.now())
 	}
 	return n, err
 }
+
+func (c *Conn) Write(p []byte) (int, error) { return c.stream.Write(p) }
 
 // Close closes the connection, which then no longer counts against the limit.
 func (c *Conn) Close() error {

@@ -8,7 +8,7 @@ import (
 )
 
 func receive(fd uintptr, b []byte) (int, syscall.Errno) {
-	return rawTransfer(syscall.SYS_READ, fd, b, 0)
+	return rawTransfer(syscall.SYS_RECVFROM, fd, b, 0)
 }
 
 func send(fd uintptr, b []byte) (int, syscall.Errno) {

@@ -46,6 +46,11 @@ type File interface {
 	// little room, it fails at once, before anything is written. Some systems cannot reserve room;
 	// then it does nothing.
 	Allocate(size int64) error
+	// WriteDirectly asks the system to let writes bypass the page cache, which makes a write and its
+	// Datasync faster. They still need that Datasync. Afterwards the file may only be written, by one
+	// goroutine at a time. Writes go through the cache again if the system refuses, or from the first
+	// one that is not a whole number of DirectUnits.
+	WriteDirectly()
 	// Datasync makes the file's content and length durable. After an error the file must not be used
 	// any more: it is not known what the disk holds, and another Datasync may succeed without writing
 	// anything.

@@ -173,3 +173,6 @@ func (f *memFile) Close() error {
 	f.closed = true
 	return nil
 }
+
+// WriteDirectly does nothing: until a Datasync, a direct write is no more durable than another.
+func (f *memFile) WriteDirectly() {}

@@ -109,6 +109,8 @@ func syncDir(path string) error {
 type osFile struct {
 	*os.File
 	readOnly bool
+	direct   bool   // see WriteDirectly
+	aligned  []byte // the buffer of direct writes
 }
 
 func openOS(path string, flag int) (File, error) {
@@ -175,6 +177,7 @@ func noSync(f File, err error) (File, error) {
 
 func (noSyncFile) Datasync() error { return nil }
 func (noSyncFile) Refresh() error  { return nil }
+func (noSyncFile) WriteDirectly()  {} // each write would wait for the disk
 
 func assert(ok bool, msg string) {
 	if !ok {

@@ -127,3 +127,22 @@ func lockElsewhere(t *testing.T, path string) string {
 	check(t, err)
 	return strings.TrimSpace(string(out))
 }
+
+// Direct writes of any size, and the buffered ones that follow an unaligned write, all arrive.
+func TestWriteDirectly(t *testing.T) {
+	d, err := OS(t.TempDir())
+	check(t, err)
+	f := create(t, d, "file")
+	defer f.Close()
+	f.WriteDirectly()
+	want := ""
+	sizes := []int{DirectUnit, 3 * DirectUnit, 2*maxDirectBytes + DirectUnit, 7, DirectUnit}
+	for i, size := range sizes {
+		part := strings.Repeat(strconv.Itoa(i), size)
+		write(t, f, int64(len(want)), part)
+		check(t, f.Datasync())
+		if want += part; string(read(t, d, "file")) != want {
+			t.Fatalf("the file differs after write %d, of %d bytes", i, size)
+		}
+	}
+}

@@ -26,7 +26,7 @@ func (l *Log) Append(appends []raft.Append) error {
 	}
 	next := l.tail
 	buf, err := encode(append(l.buf[:0], noHeader[:]...), appends, &next)
-	buf = slices.Grow(buf, sectorBytes+headerBytes) // for the end of the last sector
+	buf = slices.Grow(buf, 2*sectorBytes) // for the end of the last sector, and the one after it
 	if cap(buf) <= bufBytesKept {
 		l.buf = buf
 	}
@@ -142,7 +142,7 @@ func (l *Log) writeGroup(buf []byte, full bool) error {
 	end := min(sectorEnd(current.end+int64(len(buf)), sectorBytes), current.limit)
 	buf = append(buf, noSector[:end-current.end-int64(len(buf))]...)
 	if current.used && current.size > end {
-		buf = append(buf, noHeader[:min(headerBytes, current.size-end)]...)
+		buf = append(buf, noSector[:min(sectorBytes, current.size-end)]...)
 	}
 	if err := current.write(file, buf, end); err != nil {
 		current.used = true

@@ -96,7 +96,9 @@ func (l *Log) take(s *segment, file disk.File) {
 	if l.file != nil {
 		l.file.Close()
 	}
-	l.file = file
+	if l.file = file; !s.grows {
+		file.WriteDirectly()
+	}
 	l.segments = append(l.segments, *s)
 	l.own++
 	l.rolled.Store(true)
