@@ -63,6 +63,28 @@ func (s *Snapshots) ShouldYield(now uint64, written int64) bool {
 		logBytes < written/6+maxLagBytes && !s.urgent && !s.Heap.Tight()
 }
 
+// maxBusyTransferRate is how many bytes of a snapshot a busy leader sends in a second.
+const maxBusyTransferRate = 48 << 20
+
+// Transfer is the progress of a snapshot that is being sent.
+type Transfer struct {
+	Bytes    int64 // sent so far
+	began    uint64
+	logBytes int64 // applied when it began
+}
+
+// BeginTransfer returns a transfer that has sent nothing yet.
+func (s *Snapshots) BeginTransfer(now uint64) Transfer {
+	return Transfer{began: now, logBytes: s.applied.HeapBytes}
+}
+
+// ShouldThrottle reports whether a transfer should pause, to leave the CPU and the disk to writes.
+// The follower needs the log that grows meanwhile, so the limits are those of ShouldYield.
+func (s *Snapshots) ShouldThrottle(now uint64, t Transfer) bool {
+	return now < s.busyUntil && t.Bytes > minPacedBytes+int64(now-t.began)*maxBusyTransferRate/1000 &&
+		s.applied.HeapBytes-t.logBytes < t.Bytes/6+maxLagBytes && !s.Heap.Tight()
+}
+
 // freesMemory reports whether a snapshot is due because the log since the last one, of logBytes,
 // takes too much of the node's memory. A restart needs that memory, too.
 func (s *Snapshots) freesMemory(now uint64, logBytes int64) bool {

@@ -137,3 +137,27 @@ func TestSnapshotsYieldOnlyWhileTheyCanAffordIt(t *testing.T) {
 		}
 	}
 }
+
+func TestTransfersAreThrottledOnlyOnABusyLeader(t *testing.T) {
+	s := &Snapshots{Due: LogSize{Entries: 1 << 40, Bytes: 1 << 40}}
+	transfer := s.BeginTransfer(0)
+	for i, step := range []struct {
+		name           string
+		now            uint64
+		sent, logBytes int64
+		applies, want  bool
+	}{
+		{"a small snapshot", 0, minPacedBytes, 0, true, false},
+		{"above the rate", 1000, 200 << 20, 1 << 20, true, true},
+		{"an idle leader", 2000, 400 << 20, 1 << 20, false, false},
+		{"below the rate", 10_000, 400 << 20, 1 << 20, true, false},
+		{"the log outgrows it", 10_000, 900 << 20, 500 << 20, true, false},
+	} {
+		if step.applies {
+			s.Begin(step.now, LogSize{Entries: int64(i + 1), HeapBytes: step.logBytes}, DiskSpace{})
+		}
+		if transfer.Bytes = step.sent; s.ShouldThrottle(step.now, transfer) != step.want {
+			t.Errorf("%s: throttled is not %v", step.name, step.want)
+		}
+	}
+}

@@ -105,9 +105,12 @@ func (s *shipper) ship(ctx context.Context, x raft.SnapshotSend) (raft.SnapshotM
 			"entry %d or later",
 			o.Meta.LastIncludedIndex, x.AtLeast)
 	}
-	err = s.node.peers.Ship(ctx, x.To, transport.Shipment{
-		Meta: o.Meta, Bytes: o.Bytes, Content: led{o, s.node, x.To, x.Term},
+	content := &led{Outgoing: o, node: s.node, to: x.To, term: x.Term}
+	s.node.applier.snapshots.with(func(h *host.Snapshots) {
+		content.progress = h.BeginTransfer(s.node.now())
 	})
+	err = s.node.peers.Ship(ctx, x.To,
+		transport.Shipment{Meta: o.Meta, Bytes: o.Bytes, Content: content})
 	if refusedAs(err, wire.ShipDamaged) {
 		s.replaceDamaged(s.node.store.Verify(o))
 	}
@@ -141,15 +144,31 @@ type led struct {
 	node *member
 	to   raft.NodeID
 	term raft.Term
+
+	progress host.Transfer
 }
 
-func (l led) ReadAt(b []byte, off int64) (int, error) {
+// throttle pauses a transfer that is too fast for a busy leader, before it sends more bytes.
+func (l *led) throttle(bytes int) {
+	for pause := true; pause; {
+		l.node.applier.snapshots.with(func(s *host.Snapshots) {
+			pause = s.ShouldThrottle(l.node.now(), l.progress)
+		})
+		if pause {
+			time.Sleep(maxSnapshotPause)
+		}
+	}
+	l.progress.Bytes += int64(bytes)
+}
+
+func (l *led) ReadAt(b []byte, off int64) (int, error) {
 	if f := l.node.faults; f != nil && f.CutsOff(l.to) {
 		return 0, errors.New("the link is cut by an injected fault")
 	}
 	if l.node.seen.Load().status.Hard.CurrentTerm > l.term {
 		return 0, errors.New("the term has changed since this node began to send the snapshot")
 	}
+	l.throttle(len(b))
 	return l.Outgoing.ReadAt(b, off)
 }
 
