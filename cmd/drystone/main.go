@@ -20,6 +20,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 	"github.com/drystone-store/drystone/internal/store/storehttp"
+	"github.com/drystone-store/drystone/internal/store/storeresp"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -48,6 +49,7 @@ minority of the nodes.`,
 	Machine:  func(*slog.Logger) statemachine.Machine { return store.New() },
 	API:      storeapi.Application,
 	Routes:   storehttp.Routes,
+	RESP:     storeresp.New,
 	Commands: commands,
 	Try: [][2]string{
 		{"push", "curl -d 10 URL/v1/stacks/jobs/push"}, {"pop", "drystone pop jobs"},

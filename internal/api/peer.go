@@ -31,6 +31,8 @@ type (
 		Clock  uint64 // monotonic ms at the leader when it answered; means nothing elsewhere
 		OK     bool   // false: not leader, or leadership was lost; ask again with another ID
 		Space  Space  // of the cluster, with OK
+
+		LogTime uint64 // at the leader when it answered; 0 before cluster version TimedReadsSince
 	}
 	// AdminAsk carries an operator's request to the leader, in the nodes' own encoding. It may be
 	// asked again: none does anything twice.
@@ -51,3 +53,6 @@ func (ReadAsk) peerMessage()     {}
 func (ReadAnswer) peerMessage()  {}
 func (AdminAsk) peerMessage()    {}
 func (AdminAnswer) peerMessage() {}
+
+// TimedReadsSince is the cluster version that introduced ReadAnswer.LogTime.
+const TimedReadsSince = 4

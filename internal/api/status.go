@@ -163,6 +163,9 @@ type ReadOptions struct {
 	MaxStaleMs  uint64 // with Stale: refuse when the node's state may be older; 0: any
 	MinIndex    uint64 // wait until the node has applied this
 	MaxReply    uint64 // in bytes; a longer reply is refused with CodeLargeReply. 0: there is no limit
+	// Timed makes a linearizable read wait until whatever is due by the leader's clock has expired.
+	// Otherwise time stands still at the last entry.
+	Timed bool
 }
 
 // ReadResult is a read's answer, or why there is none (Code).
@@ -173,4 +176,6 @@ type ReadResult struct {
 	Op      uint64 // of the last request applied then; 0: a leader of release 0.2 has answered
 	Term    uint64
 	StaleMs uint64 // with Stale: since the node was up to date with a leader, or led a majority
+	LogTime uint64 // with Timed: the leader's log time when it confirmed the read; 0: not known
+	View    any    // see statemachine.Context.View
 }

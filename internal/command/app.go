@@ -33,6 +33,8 @@ type App struct {
 	// API describes the application to the gateway. Each of its Operations also becomes a command.
 	API    gateway.Application
 	Routes server.Routes
+	// RESP returns the server of the Redis protocol. If it is nil, a node has no such port.
+	RESP func(server.Port) server.Protocol
 
 	// Work, if not nil, runs in each node from the time the node has loaded its data until the context
 	// is cancelled. If it returns an error, the node exits.

@@ -160,9 +160,9 @@ func TestToldHTTP(t *testing.T) {
 		{"0.0.0.0:8", "10.0.0.1:7", "front.example:80", "front.example:80"},
 		{"10.0.0.2:8", "10.0.0.1:7", "", "10.0.0.2:8"},
 	} {
-		p := servePlan{advertisePeer: c.peer, advertiseHTTP: c.given}
-		if p.tellHTTP(c.listening); p.advertiseHTTP != c.want {
-			t.Errorf("%+v: %s", c, p.advertiseHTTP)
+		p := servePlan{advertisePeer: c.peer}
+		if got := p.advertised(c.given, c.listening); got != c.want {
+			t.Errorf("%+v: %s", c, got)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 func (a *App) devProgram() dev.Program {
 	return dev.Program{
 		Name: a.Name, BasePort: a.port() - 1, StopTimeout: stopTimeout, Examples: a.Try,
+		RESP: a.RESP != nil,
 	}
 }
 

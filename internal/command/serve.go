@@ -125,10 +125,19 @@ func (s *running) run() error {
 		return err
 	}
 	defer peers.Close()
+	resp, err := s.listenForRESP(asked)
+	if err != nil {
+		return err
+	}
 	listening()
 
-	s.plan.tellHTTP(listener.Addr().String())
+	s.plan.advertiseHTTP = s.plan.advertised(s.plan.advertiseHTTP, listener.Addr().String())
 	config := s.config(listener, peers)
+	if resp != nil {
+		defer resp.Close()
+		config.RESP, config.NewRESP = resp, s.flags.app.RESP
+		config.Node.AdvertiseRESP = s.plan.advertised(s.flags.resp.advertise, resp.Addr().String())
+	}
 	started := make(chan error, 1)
 	go func() {
 		var err error

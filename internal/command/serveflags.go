@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -29,6 +30,7 @@ type serveFlags struct {
 	http          string
 	advertisePeer string
 	advertiseHTTP string
+	resp          respFlags
 
 	heartbeat   time.Duration
 	election    time.Duration
@@ -85,6 +87,9 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 		"nodes (default the listen address)")
 	fs.StringVar(&f.advertiseHTTP, "advertise-http", "", "HTTP address or URL to advertise to "+
 		"clients and nodes (default the listen address)")
+	if f.app.RESP != nil {
+		f.resp.register(fs)
+	}
 
 	fs.DurationVar(&f.heartbeat, "heartbeat", 50*time.Millisecond,
 		"interval between the leader's heartbeats")
@@ -196,6 +201,9 @@ func (f *serveFlags) plan(from sources) (*servePlan, error) {
 	if err := p.setAddresses(f, from); err != nil {
 		return nil, err
 	}
+	if err := f.resp.check(); err != nil {
+		return nil, err
+	}
 	peer, http := listenAddress{"--peer", p.peerListen}, listenAddress{"--http", p.httpListen}
 	if err := f.checkSecurity(peer, http); err != nil {
 		return nil, err
@@ -277,17 +285,14 @@ func everywhere(address string) bool {
 	return host == "" || ip != nil && ip.IsUnspecified()
 }
 
-// tellHTTP sets the HTTP address that others are told: the listen address. If that stands for all
-// interfaces, the host of the peer address is used.
-func (p *servePlan) tellHTTP(listening string) {
-	if p.advertiseHTTP != "" {
-		return
-	}
-	p.advertiseHTTP = listening
+// advertised returns the address of a client port that others are given: the flag's, or else the
+// listen address. If that stands for all interfaces, the host of the peer address is used.
+func (p *servePlan) advertised(flag, listening string) string {
 	if host, _, _ := net.SplitHostPort(p.advertisePeer); everywhere(listening) && host != "" {
 		_, port, _ := net.SplitHostPort(listening)
-		p.advertiseHTTP = net.JoinHostPort(host, port)
+		listening = net.JoinHostPort(host, port)
 	}
+	return cmp.Or(flag, listening)
 }
 
 // joinAddress returns the peer address of a node that joins: its own entry of --cluster, if there

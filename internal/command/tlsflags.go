@@ -146,7 +146,10 @@ func (f *serveFlags) checkSecurity(peer, http listenAddress) error {
 	if err := f.checkExposure(peer, peerLacks); err != nil {
 		return err
 	}
-	return f.checkExposure(http, httpLacks)
+	if err := f.checkExposure(http, httpLacks); err != nil {
+		return err
+	}
+	return f.checkExposure(listenAddress{"--resp", f.resp.listen}, httpLacks)
 }
 
 // checkExposure refuses an address off loopback if its port lacks some protection.

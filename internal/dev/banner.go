@@ -2,6 +2,7 @@ package dev
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
@@ -35,6 +36,12 @@ func (s *supervisor) banner(elapsed time.Duration, url string) string {
 			command += " --endpoints " + url
 		}
 		line(example[0], command)
+	}
+	for _, n := range nodes {
+		if _, port, err := net.SplitHostPort(s.resp[n.ID]); err == nil {
+			line("redis", "redis-cli -p "+port+" lpush jobs 20")
+			break
+		}
 	}
 	line("kill a node", fmt.Sprintf(
 		"%s dev kill %d%s   (also: start %[2]d, pause %[2]d, resume %[2]d)",

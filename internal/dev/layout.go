@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -186,6 +188,18 @@ func (p Program) Endpoints() (urls []string) {
 		urls = append(urls, n.url())
 	}
 	return urls
+}
+
+// respAddress returns the address after a node's HTTP port, or "" if the cluster uses that port.
+func (l *Layout) respAddress(n NodeSpec) string {
+	http, err := netip.ParseAddrPort(n.HTTP)
+	address := loopback(int(http.Port()) + 1)
+	if err != nil || slices.ContainsFunc(l.Nodes, func(other NodeSpec) bool {
+		return other.Peer == address || other.HTTP == address
+	}) {
+		return ""
+	}
+	return address
 }
 
 // clusterFlag returns the value of --cluster for the nodes.

@@ -17,6 +17,7 @@ type Program struct {
 	Name        string        // name of the command, such as "drystone"
 	BasePort    int           // default peer port of node 1
 	StopTimeout time.Duration // how long a node may take to stop gracefully
+	RESP        bool          // its nodes can serve the Redis protocol
 
 	// Examples lists the sample commands that `dev` prints at startup, each as {label, command}.
 	// "URL" in a command is replaced by the URL of a node.

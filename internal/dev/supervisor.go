@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/signal"
 	"slices"
@@ -42,7 +43,8 @@ type supervisor struct {
 	dir     string // absolute path of the cluster's directory
 	layout  *Layout
 	nodes   []*node
-	console io.Writer // output for the user; writes never block, even on a suspended terminal
+	resp    map[uint64]string // the addresses of the Redis protocol, by node
+	console io.Writer         // output for the user; writes never block, even on a suspended terminal
 
 	down        chan struct{} // closed by `dev down`
 	downOnce    sync.Once
@@ -114,6 +116,7 @@ func (s *supervisor) run(o Options, ready func(string)) error {
 	if err := s.probePorts(ctx); err != nil {
 		return err
 	}
+	s.findRESPPorts(o.NodeFlags)
 	control, err := listenControl(s.dir)
 	if err != nil {
 		return err
@@ -173,11 +176,39 @@ func (s *supervisor) probePorts(ctx context.Context) error {
 	return nil
 }
 
+// findRESPPorts gives each node the port after its HTTP port for the Redis protocol, unless that is
+// in use, or the nodes' flags have --resp.
+func (s *supervisor) findRESPPorts(nodeFlags []string) {
+	s.resp = map[uint64]string{}
+	if !s.program.RESP || slices.ContainsFunc(nodeFlags, func(flag string) bool {
+		return flag == "--resp" || strings.HasPrefix(flag, "--resp=")
+	}) {
+		return
+	}
+	for _, spec := range s.layout.Nodes {
+		address := s.layout.respAddress(spec)
+		if address == "" {
+			continue
+		}
+		l, err := net.Listen("tcp", address)
+		if err != nil {
+			fmt.Fprintf(s.console, "warning: %s is in use, so node %d does not serve the Redis protocol\n",
+				address, spec.ID)
+			continue
+		}
+		l.Close()
+		s.resp[spec.ID] = address
+	}
+}
+
 func (s *supervisor) serveArgs(spec NodeSpec, extra []string) []string {
 	args := []string{
 		"serve", "--id", strconv.FormatUint(spec.ID, 10), "--cluster", s.layout.clusterFlag(),
 		"--peer", spec.Peer, "--http", spec.HTTP, "--dir", spec.Dir,
 		"--engine", s.layout.Engine, "--enable-faults", "--dev", s.dir,
+	}
+	if address := s.resp[spec.ID]; address != "" {
+		args = append(args, "--resp", address, "--resp-if-free")
 	}
 	return append(args, extra...)
 }

@@ -36,6 +36,9 @@ type Call struct {
 	// call's timeout restarts when the wait ends. A blocking operation of a user's service ignores
 	// Wait, and blocks for up to the call's timeout.
 	Wait time.Duration
+	// Parts are the operations of the commands that the protocol has packed into this call. If there
+	// are any, the metrics count them in place of Operation.
+	Parts []*operation.Description
 
 	Result Result
 	Err    *Error // nil if the call has succeeded so far
@@ -68,6 +71,9 @@ type Result struct {
 	Op      uint64 // like Index, but counts executed requests instead of log entries
 	Term    uint64 // the Raft term in which a read was served; 0 for a write
 	StaleMs uint64 // for a stale read, the time since the node was last up to date with a leader
+
+	LogTime uint64 // see api.ReadResult
+	View    any    // see statemachine.Context.View
 
 	Logged   bool // the reply comes from applying a log entry
 	Queried  bool // the reply comes from a read, or from a blocking write that timed out
@@ -160,7 +166,17 @@ func (c *Call) Finish() {
 	if observe, op := c.gateway.config.Observe, c.Operation; observe != nil && op != nil &&
 		op.Name != "" {
 		outcome, code := c.outcomeAndCode()
-		observe(op.Name, outcome, code, time.Since(c.arrived))
+		elapsed := time.Since(c.arrived)
+		if len(c.Parts) == 0 {
+			observe(op.Name, outcome, code, elapsed)
+		}
+		for _, part := range c.Parts {
+			if part.Read && c.Err == nil {
+				observe(part.Name, "", "", elapsed)
+			} else {
+				observe(part.Name, outcome, code, elapsed)
+			}
+		}
 	}
 }
 

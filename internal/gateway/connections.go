@@ -226,6 +226,14 @@ func (c *Conn) Read(p []byte) (int, error) {
 
 func (c *Conn) Write(p []byte) (int, error) { return c.stream.Write(p) }
 
+// TryWrite writes as much of p as the socket takes without blocking, and returns how much that was.
+func (c *Conn) TryWrite(p []byte) int {
+	if socket, ok := c.stream.(*sockets.Conn); ok {
+		return socket.TryWrite(p)
+	}
+	return 0
+}
+
 // Close closes the connection, which then no longer counts against the limit.
 func (c *Conn) Close() error {
 	c.budget.mu.Lock()

@@ -28,30 +28,38 @@ var Trusted = Principal{Role: operation.Admin}
 // Principal returns the call's caller.
 func (c *Call) Principal() Principal { return c.caller.Principal }
 
-// authorize checks that the principal has the operation's role, and may use every name that the
-// call touches. It first narrows a list to the principal's prefix.
-func (c *Call) authorize() *Error {
-	op, prefix := c.Operation, c.caller.Principal.Prefix
-	if e := c.checkRole(); e != nil || prefix == "" || op.Names == nil {
-		return e
+// Authorize checks that the principal has an operation's role, and may use every name in an encoded
+// command or query. It returns that command or query with its lists narrowed to the principal's
+// prefix. Run does so for each call. A protocol that packs several commands into one call uses it
+// to refuse them one by one.
+func (p *Principal) Authorize(op *operation.Description, encoded []byte) ([]byte, *Error) {
+	if e := p.CheckRole(op.RequiredRole()); e != nil || p.Prefix == "" || op.Names == nil {
+		return encoded, e
 	}
 	if op.Narrow != nil {
-		c.Encoded = op.Narrow(c.Encoded, prefix)
+		encoded = op.Narrow(encoded, p.Prefix)
 	}
-	for _, name := range op.Names(c.Encoded) {
-		if e := c.AuthorizeName(name); e != nil {
-			return e
+	for _, name := range op.Names(encoded) {
+		if e := p.checkName(name); e != nil {
+			return encoded, e
 		}
 	}
-	return nil
+	return encoded, nil
+}
+
+func (c *Call) authorize() (e *Error) {
+	c.Encoded, e = c.caller.Principal.Authorize(c.Operation, c.Encoded)
+	return e
 }
 
 // AuthorizeName checks that the principal may use a name. Run checks all names of a call. A
 // protocol that learns a name before it has read the rest of a request may call it to refuse early.
-func (c *Call) AuthorizeName(name string) *Error {
-	if prefix := c.caller.Principal.Prefix; !strings.HasPrefix(name, prefix) {
+func (c *Call) AuthorizeName(name string) *Error { return c.caller.Principal.checkName(name) }
+
+func (p *Principal) checkName(name string) *Error {
+	if !strings.HasPrefix(name, p.Prefix) {
 		return Errorf(api.CodeForbidden, "The name %s is outside the token's prefix %s.",
-			words.Quote(name), words.Quote(prefix))
+			words.Quote(name), words.Quote(p.Prefix))
 	}
 	return nil
 }
@@ -74,12 +82,16 @@ func (c *Call) Precheck(ctx context.Context) *Error {
 }
 
 func (c *Call) checkRole() *Error {
-	p, needs := &c.caller.Principal, c.Operation.RequiredRole()
+	return c.caller.Principal.CheckRole(c.Operation.RequiredRole())
+}
+
+// CheckRole returns an error unless the principal has at least a role, and its token is valid.
+func (p *Principal) CheckRole(needs operation.Role) *Error {
 	switch {
 	case needs == operation.Anyone:
 	case p.Role <= operation.Anyone:
 		return NewError(CodeUnauthenticated, "")
-	case c.Revoked():
+	case p.Revoked():
 		return revoked()
 	case p.Role < needs:
 		return Errorf(api.CodeForbidden, "The request needs the role %s, and the token has the role %s.",

@@ -47,7 +47,7 @@ func refusedInLog(r *api.Result) bool { return r.Index != 0 }
 // fails at once, because the write can be refused in any case.
 func (c *Call) lookUpDuplicate(ctx context.Context) api.Call {
 	s := api.Call{
-		Read: true, Query: statemachine.EncodeDuplicateQuery(c.request()),
+		Read: true, Query: statemachine.EncodeDuplicateQuery(c.request(), c.Operation.Dialect),
 		Options:   api.ReadOptions{Kind: api.DuplicateQuery, MaxReply: api.SmallReply},
 		TimeoutMs: milliseconds(time.Until(c.deadline) / 2),
 	}

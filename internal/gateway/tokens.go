@@ -63,10 +63,10 @@ func (g *Gateway) Authenticate(token string) Principal {
 }
 
 // Revoked reports whether the caller's token was revoked after the caller was authenticated.
-func (c *Call) Revoked() bool {
-	valid := c.caller.Principal.valid
-	return valid != nil && valid.Err() != nil
-}
+func (c *Call) Revoked() bool { return c.caller.Principal.Revoked() }
+
+// Revoked reports whether the principal's token has been revoked.
+func (p *Principal) Revoked() bool { return p.valid != nil && p.valid.Err() != nil }
 
 // Revocation returns a context that ends when the caller's token is revoked. A protocol must end a
 // stream then. The gateway itself ends blocked calls.

@@ -77,8 +77,12 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	case s.LeaderID == 0: // this node may not have seen the latest version yet
 		return c.Refusal(api.CodeNoLeader)
 	}
-	return Errorf(CodeNotFound, "The route %s is not available until every member runs a release "+
-		"that supports it.", c.Operation.Route)
+	feature := "The command"
+	if route := c.Operation.Route; route != "" {
+		feature = "The route " + route
+	}
+	return Errorf(CodeNotFound, "%s is not available until every member runs a release that "+
+		"supports it.", feature)
 }
 
 // hasVersion reports whether the cluster has reached a version, without waiting for it.

@@ -58,7 +58,7 @@ func (c *Call) waitForValue(ctx context.Context) {
 		c.claim.Release()
 		s = c.nodeCall()
 		s.Wait = &api.Wait{
-			Names: c.Operation.Names(c.Encoded), AtMostMs: milliseconds(time.Until(until)),
+			Names: c.awaited(), AtMostMs: milliseconds(time.Until(until)),
 			TimeoutMs: max(1, milliseconds(c.timeout)),
 		}
 		c.gateway.submit(ctx, &s)
@@ -83,11 +83,19 @@ func (c *Call) waitForValue(ctx context.Context) {
 	}
 }
 
+// awaited returns the names on which the call waits.
+func (c *Call) awaited() []string {
+	if c.Operation.Awaited != nil {
+		return c.Operation.Awaited(c.Encoded)
+	}
+	return c.Operation.Names(c.Encoded)
+}
+
 // probe finishes a blocking pop or reserve that timed out without being written to the log. The
 // stack looked empty on this node, whose state may be stale, so probe checks with a linearizable
 // read. If the stack has a value after all, probe runs the pop or reserve.
 func (c *Call) probe(ctx context.Context) {
-	query, found := c.Operation.Probe(c.Operation.Names(c.Encoded))
+	query, found := c.Operation.Probe(c.awaited())
 	r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), query, api.ReadOptions{})
 	switch e := c.resolveRead(&r); {
 	case e != nil:

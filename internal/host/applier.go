@@ -101,7 +101,10 @@ func (a *Applier) Answer(q *replica.Query) api.ReadResult {
 	if !ok {
 		return api.ReadResult{Code: api.CodeLargeReply}
 	}
-	return api.ReadResult{Reply: reply, Index: at.Index, Op: at.Op, Term: at.Term, StaleMs: q.StaleMs}
+	return api.ReadResult{
+		Reply: reply, Index: at.Index, Op: at.Op, Term: at.Term, StaleMs: q.StaleMs,
+		LogTime: q.LogTime, View: a.State.TakeView(),
+	}
 }
 
 // Freeze returns the state as it is now, to be saved as a snapshot while the applier goes on.

@@ -38,9 +38,14 @@ type Description struct {
 	// start with prefix. It is nil if the operation lists no names.
 	Narrow func(encoded []byte, prefix string) []byte
 
+	// Dialect marks a write whose first byte has statemachine.DialectBit.
+	Dialect bool
+
 	// Waits marks a blocking operation: its caller may wait until it is ready, as a pop waits until
 	// the stack has a value.
 	Waits bool
+	// Awaited returns the names on which a blocked command waits. If it is nil, Names is used.
+	Awaited func(command []byte) []string
 	// Probe is set for operations such as pop, where blocking is optional and a timeout gives an
 	// empty result instead of an error. After a timeout, the gateway runs the returned query and uses
 	// its reply as the result. If ready reports that the reply shows a value after all, the gateway

@@ -31,10 +31,12 @@ func NewSet[S, R any](all ...*Operation[S, R]) *Set[S, R] {
 	return s
 }
 
-// Encode finds the operation by the type of argument, and appends the encoded command or query to
-// dst. argument must be a struct, not a pointer.
+// Of returns the operation with the type of argument, which must be a struct, not a pointer.
+func (s *Set[S, R]) Of(argument any) *Operation[S, R] { return s.byType[reflect.TypeOf(argument)] }
+
+// Encode appends the encoded command or query of the operation Of(argument) to dst.
 func (s *Set[S, R]) Encode(dst []byte, argument any) []byte {
-	o := s.byType[reflect.TypeOf(argument)]
+	o := s.Of(argument)
 	return o.Encode(dst, o.point(argument))
 }
 

@@ -29,6 +29,7 @@ type Query struct {
 	Kind     api.QueryKind
 	Query    []byte
 	MaxReply uint64 // see api.ReadOptions
+	LogTime  uint64 // see api.ReadResult
 	StaleMs  uint64 // of a stale read: how old the state may be, or statemachine.NeverHeardMs
 }
 

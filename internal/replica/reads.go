@@ -40,7 +40,9 @@ type reader struct {
 	stale      bool
 	maxStaleMs uint64
 	maxReply   uint64
-	asked      bool // it waited for a round
+	asked      bool   // it waited for a round
+	timed      bool   // see api.ReadOptions.Timed
+	logTime    uint64 // if timed: the leader's, at the end of its round
 }
 
 func (q *reads) len() int { return len(q.waiting) + len(q.round.readers) + len(q.granted) }
@@ -64,7 +66,7 @@ type readRound struct {
 func (r *Replica) Read(t Ticket, q []byte, opts api.ReadOptions, timeoutMs uint64) {
 	rd := reader{
 		ticket: t, kind: opts.Kind, query: q, deadline: r.deadline(timeoutMs), need: opts.MinIndex,
-		maxReply: opts.MaxReply,
+		maxReply: opts.MaxReply, timed: opts.Timed,
 	}
 	size := readBytes(&rd)
 	r.inflightBytes += size
@@ -168,6 +170,9 @@ func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
 				ID: a.id, Index: uint64(g.Index), Flight: uint64(flight), Clock: r.now, OK: true,
 				Space: r.space.cluster,
 			}
+			if r.version >= api.TimedReadsSince {
+				m.LogTime = r.clock.read(r.now)
+			}
 			if a.from == r.config.ID {
 				r.onReadAnswer(m)
 			} else {
@@ -196,6 +201,9 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 	for i := range round.readers {
 		rd := round.readers[i]
 		rd.need, rd.asked = max(rd.need, m.Index), true
+		if rd.timed {
+			rd.logTime = m.LogTime
+		}
 		if rd.kind == api.RequestQuery || rd.kind == api.PendingQuery {
 			// It may be in the log already. Who hears after this that nothing is known may rely on that.
 			rd.flight = m.Flight
@@ -216,9 +224,9 @@ func (r *Replica) rerouteReads() {
 	q.round.id, q.refused, q.refreshAt, q.routeID = 0, false, 0, r.config.Boot<<32+q.counter
 	// The entry that was under way may be lost with its leader, and its index never come.
 	q.granted = slices.DeleteFunc(q.granted, func(rd reader) bool {
-		lost := rd.flight > r.handed
+		lost := rd.flight > r.handed || r.awaitsExpiry(&rd) // the next leader's clock may be behind
 		if lost {
-			rd.flight = 0
+			rd.flight, rd.logTime = 0, 0
 			q.waiting = append(q.waiting, rd)
 		}
 		return lost
@@ -243,10 +251,12 @@ func (r *Replica) serveReads() {
 	}
 	q := &r.reads
 	q.granted = slices.DeleteFunc(q.granted, func(rd reader) bool {
-		if max(rd.need, rd.flight) > r.handed {
+		if max(rd.need, rd.flight) > r.handed || r.awaitsExpiry(&rd) {
 			return false
 		}
-		query := Query{Ticket: rd.ticket, Kind: rd.kind, Query: rd.query, MaxReply: rd.maxReply}
+		query := Query{
+			Ticket: rd.ticket, Kind: rd.kind, Query: rd.query, MaxReply: rd.maxReply, LogTime: rd.logTime,
+		}
 		if rd.stale && !rd.asked { // else it sees all there was when it came
 			query.StaleMs = r.StaleMs()
 			if rd.maxStaleMs != 0 && query.StaleMs > rd.maxStaleMs {
@@ -258,6 +268,12 @@ func (r *Replica) serveReads() {
 		r.out.Queries = append(r.out.Queries, query)
 		return true
 	})
+}
+
+// awaitsExpiry reports whether something was due when the leader confirmed a timed read, and no
+// entry has reached that time yet. The leader appends one at once, unless the disks are full.
+func (r *Replica) awaitsExpiry(rd *reader) bool {
+	return r.appliedTime < r.due && r.due <= rd.logTime && r.space.cluster < api.SpaceNone
 }
 
 func (r *Replica) failRead(rd *reader, c api.Code) {

@@ -47,6 +47,7 @@ type Replica struct {
 	clock       logClock
 	applied     uint64    // index of the last entry applied
 	appliedTerm raft.Term // and its term
+	appliedTime uint64    // and its log time
 	version     uint64    // of the cluster, as of there
 	lineage     uint64    // likewise
 	due         uint64    // log time at which something is due next, as of there; 0: nothing is
@@ -82,7 +83,7 @@ func New(c Config, e Engine, p statemachine.Point, now uint64) *Replica {
 		config: c, engine: e, now: now, touched: true, earliest: never,
 		clock:   logClock{stamp: p.LogTime, at: now},
 		applied: p.Index, appliedTerm: raft.Term(p.Term), handed: p.Index, version: p.Version, due: p.Due,
-		calendar: calendar{start: p.Calendar}, lineage: p.Lineage,
+		calendar: calendar{start: p.Calendar}, lineage: p.Lineage, appliedTime: p.LogTime,
 		// Settings are the first request of every log.
 		settled: p.Op > 0,
 	}
@@ -148,7 +149,7 @@ func (r *Replica) AppliedEntries(done []statemachine.EntryDone) {
 		assert(d.Index == r.applied+1 && d.Index <= r.handed, "applied what was not next")
 		r.applied, r.appliedTerm, r.version = d.Index, raft.Term(d.Term), d.Version
 		r.due, r.calendar.start, r.calendar.dated = d.Due, d.Calendar, d.Dated
-		r.lineage = d.Lineage
+		r.lineage, r.appliedTime = d.Lineage, d.LogTime
 		r.clock.learn(d.LogTime, r.now)
 		for j := range d.Batches {
 			r.onBatchDone(d.Batches[j])
@@ -173,7 +174,7 @@ func (r *Replica) Restored(p statemachine.Point, lookup func(uint64) ([]api.Resu
 		r.finish(results)
 	}
 	r.applied, r.appliedTerm, r.version = p.Index, raft.Term(p.Term), p.Version
-	r.due, r.calendar.start, r.lineage = p.Due, p.Calendar, p.Lineage
+	r.due, r.calendar.start, r.lineage, r.appliedTime = p.Due, p.Calendar, p.Lineage, p.LogTime
 	r.handed = max(r.handed, p.Index)
 	r.settled = r.settled || p.Op > 0
 	r.clock.learn(p.LogTime, r.now)

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/auth/certs"
@@ -65,6 +66,11 @@ type Config struct {
 	// Application describes the store or the service that the node runs.
 	Application gateway.Application
 	Routes      Routes
+
+	// RESP, if not nil, is the listener of the Redis protocol, and NewRESP returns its server. The
+	// port has the TLS and the tokens of the HTTP port. The server closes the listener.
+	RESP    net.Listener
+	NewRESP func(Port) Protocol
 }
 
 // Routes registers custom HTTP routes, such as those of the built-in store. A service's operations
@@ -92,7 +98,10 @@ type Server struct {
 
 	address string        // where the HTTP server listens
 	http    *http1.Server // nil if the caller serves Handler itself
+	resp    Protocol      // nil without Config.RESP
 	conns   *gateway.Connections
+
+	plainCommands atomic.Uint64 // of resp, that only Config.AllowPlain has let in
 
 	loaded chan struct{}
 	end    sync.Once
@@ -112,6 +121,7 @@ func Start(c Config) (*Server, error) {
 		var err error
 		if listener, err = net.Listen("tcp", c.HTTP); err != nil {
 			closeListener(c.Node.PeerListener)
+			closeListener(c.RESP)
 			return nil, fmt.Errorf("listen for HTTP: %w", err)
 		}
 	}
@@ -149,6 +159,7 @@ func Start(c Config) (*Server, error) {
 	if err != nil {
 		closeListener(c.Node.PeerListener)
 		closeListener(listener)
+		closeListener(c.RESP)
 		return nil, err
 	}
 	s.gateway = gateway.New(s.node, gateway.Config{
@@ -167,13 +178,16 @@ func Start(c Config) (*Server, error) {
 	})
 	s.declareRequests()
 	s.startBackup(&c)
-	served := make(chan error, 1)
+	served := make(chan error, 2)
 	if listener != nil {
 		s.http = web.NewServer(s.api, s.api.IsHot, log)
 		listener, scheme := s.listenHTTP(listener)
-		go func() { served <- s.http.Serve(listener) }()
+		go func() { served <- &ListenError{s.address, s.http.Serve(listener)} }()
 		log.Info("listening", "node", c.Node.ID, "http", scheme+"://"+c.Node.HTTPListen,
 			"peers", c.Node.PeerListen, "dir", c.Node.Dir)
+	}
+	if c.RESP != nil {
+		s.serveRESP(&c, served)
 	}
 	if s.keyring != nil {
 		go s.keyring.Run(s.done)
@@ -230,14 +244,14 @@ type LoadError struct{ Cause error }
 func (e *LoadError) Error() string { return e.Cause.Error() }
 func (e *LoadError) Unwrap() error { return e.Cause }
 
-// ListenError means that the HTTP listener has failed, and accepts no more connections.
+// ListenError means that a listener for clients has failed, and accepts no more connections.
 type ListenError struct {
 	Address string
 	Cause   error
 }
 
 func (e *ListenError) Error() string {
-	return "accept HTTP connections on " + e.Address + ": " + e.Cause.Error()
+	return "accept connections on " + e.Address + ": " + e.Cause.Error()
 }
 func (e *ListenError) Unwrap() error { return e.Cause }
 
@@ -274,7 +288,7 @@ func (s *Server) run(served <-chan error) {
 			s.fail(s.node.Err())
 			return
 		case err := <-served:
-			s.fail(&ListenError{s.Address(), err})
+			s.fail(err)
 			return
 		case <-poll.C:
 			s.conns.Trim()
@@ -348,15 +362,17 @@ func (s *Server) linger(ctx context.Context) {
 	}
 }
 
-// closeConnections shuts down the HTTP server, and gives clients up to replyTimeout to read their
+// closeConnections shuts down the protocols, and gives clients up to replyTimeout to read their
 // responses. The node must have stopped or be stopping, so that no handler is still waiting for it.
 func (s *Server) closeConnections() {
-	if s.http == nil {
-		return
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
-	if s.http.Shutdown(ctx) != nil {
+	var others sync.WaitGroup
+	defer others.Wait()
+	if s.resp != nil {
+		others.Go(func() { s.resp.Shutdown(ctx) })
+	}
+	if s.http != nil && s.http.Shutdown(ctx) != nil {
 		s.http.Close()
 	}
 }

@@ -91,7 +91,7 @@ func (c *Config) advertisedHTTP() string {
 func (c *Config) ownHosts() []string {
 	n := &c.Node
 	all := append([]string{
-		"localhost", "127.0.0.1", "::1", c.HTTP, n.HTTPListen, n.AdvertiseHTTP,
+		"localhost", "127.0.0.1", "::1", c.HTTP, n.HTTPListen, n.AdvertiseHTTP, n.AdvertiseRESP,
 		n.PeerListen, n.AdvertisePeer, n.Cluster[n.ID],
 	}, c.Hosts...)
 	if isUnspecified(n.HTTPListen) {
@@ -161,5 +161,5 @@ func (s *Server) CertificateExpiry() map[string]time.Time {
 	return s.keyring.Expiry()
 }
 
-// PlainRequests returns the number of HTTP requests that only Config.AllowPlain has let in.
-func (s *Server) PlainRequests() uint64 { return s.api.PlainRequests() }
+// PlainRequests returns the number of requests that only Config.AllowPlain has let in.
+func (s *Server) PlainRequests() uint64 { return s.api.PlainRequests() + s.plainCommands.Load() }

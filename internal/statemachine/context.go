@@ -32,6 +32,10 @@ type Context struct {
 	// replaces what Apply returns.
 	LongReply *api.Rope
 
+	// View may be set by a query whose reply is too large to be built between two entries. It is a
+	// frozen copy of the machine, from which the caller at this node reads the reply itself.
+	View any
+
 	watched bool    // a WaitQuery was asked: somebody may wait for offers
 	offers  []Offer // of the entry that is being applied
 
@@ -83,7 +87,7 @@ func (c *Context) Offer(name string, count int) {
 func (c *Context) enter(p Point, settings *api.Settings) *Context {
 	c.Index, c.Op, c.LogTime, c.Settings = p.Index, p.Op, p.LogTime, *settings
 	c.Version, c.seed, c.Now = p.Version, 0, 0
-	c.Allowance, c.Cost = 0, 0
+	c.Allowance, c.Cost, c.View = 0, 0, nil
 	if p.Calendar > 0 {
 		c.Now = p.Calendar + p.LogTime
 	}

@@ -6,11 +6,11 @@ import "github.com/drystone-store/drystone/internal/api"
 // An api.DuplicateQuery detects them without the log, so that a retry still gets its stored reply.
 
 // EncodeDuplicateQuery returns the api.DuplicateQuery for a request: a batch that holds the
-// request, with a fingerprint in place of its command.
-func EncodeDuplicateQuery(r api.Request) []byte {
+// request, with a fingerprint in place of its command. dialect is true if that has DialectBit.
+func EncodeDuplicateQuery(r api.Request, dialect bool) []byte {
 	var print fingerprint
 	if r.Identity.Key != "" || r.Identity.Session != 0 {
-		print = fingerprintOf(r.Kind, r.Command)
+		print = fingerprintOf(&r, dialect)
 	}
 	r.Command = print[:]
 	return api.EncodeBatch(nil, api.Batch{Requests: []api.Request{r}})

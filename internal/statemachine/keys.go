@@ -14,10 +14,15 @@ func (id keyID) bytes() uint64 { return uint64(len(id.scope) + len(id.key)) }
 // fingerprint tells whether two commands under one identity are the same.
 type fingerprint [16]byte
 
-func fingerprintOf(kind api.RequestKind, command []byte) fingerprint {
+func fingerprintOf(r *api.Request, bilingual bool) fingerprint {
 	h := sha256.New()
-	h.Write([]byte{byte(kind)})
-	h.Write(command)
+	if bilingual && r.Kind == api.MachineCommand && len(r.Command) > 0 {
+		h.Write([]byte{byte(r.Kind), r.Command[0] &^ DialectBit})
+		h.Write(r.Command[1:])
+	} else {
+		h.Write([]byte{byte(r.Kind)})
+		h.Write(r.Command)
+	}
 	var sum [sha256.Size]byte
 	return fingerprint(h.Sum(sum[:0])[:16])
 }

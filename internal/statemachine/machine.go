@@ -114,3 +114,11 @@ type Discarder interface{ Discard() }
 
 // Compared marks a Hasher whose replicas the nodes compare, by EntryDone.Hash.
 type Compared interface{ Compared() }
+
+// Bilingual marks a Machine whose commands may have DialectBit in their first byte, which selects
+// the rules of a second protocol. Deduplication ignores that bit, so a write that was made over one
+// protocol can be retried over the other.
+type Bilingual interface{ Bilingual() }
+
+// DialectBit is explained at Bilingual.
+const DialectBit = 0x80

@@ -50,6 +50,7 @@ type State struct {
 	confined  Confined  // the machine, or nil
 	dated     bool      // the machine is Dated
 	compared  bool      // the machine is Compared
+	bilingual bool      // the machine is Bilingual
 	options   Options
 
 	point       Point
@@ -90,6 +91,7 @@ func New(m Machine, o Options) *State {
 	s.confined, _ = m.(Confined)
 	_, s.compared = m.(Compared)
 	_, s.dated = m.(Dated)
+	_, s.bilingual = m.(Bilingual)
 	s.keys, s.kept = newKeyTable(mixB), newKeptTable()
 	s.slots, s.clients = newKeyTable(mixC), newClientSessions()
 	return s
@@ -120,6 +122,12 @@ func (s *State) AnswerWithin(kind api.QueryKind, q []byte, maxReply uint64) ([]b
 		}
 	}
 	return s.Answer(kind, q), true
+}
+
+// TakeView returns the Context.View of the last query, or nil.
+func (s *State) TakeView() (view any) {
+	view, s.context.View = s.context.View, nil
+	return view
 }
 
 // Answer answers a query of any kind, as of Point.

@@ -33,7 +33,7 @@ func (s *Store) leased(c Ack) (k *stack, name string, code Code) {
 	if !validName(c.Stack) {
 		return nil, "", BadRequest
 	}
-	k, found := s.stacks.Get(c.Stack)
+	k, found := s.stack(c.Stack)
 	if !found {
 		return nil, "", s.missing(c.Stack, NoSuchStack)
 	}
@@ -71,7 +71,7 @@ func (s *Store) nack(ctx *statemachine.Context, c Nack) Reply {
 		return Reply{Code: code}
 	}
 	s.giveBack(ctx, name)
-	k, _ := s.stacks.Get(c.Stack)
+	k, _ := s.stack(c.Stack)
 	return Reply{Size: k.size()}
 }
 

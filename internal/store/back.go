@@ -22,13 +22,19 @@ func (b *back) Record(r *codec.Record) {
 	r.Varint(&b.place)
 }
 
+// takenItem is an item that was taken off a stack, and will be put back.
+type takenItem struct {
+	value string
+	back
+}
+
 // take takes the item at an end off a stack that is not empty and is being changed. It also returns
 // how often the item was given out before, and its place when it was first taken.
 func (s *Store) take(name string, k *stack, end End) (item string, b back) {
 	if key, r, found := k.returnedAt(end); found {
 		k.returns.Delete(key)
 		k.countReturned(key, r, -1)
-		return r.value, back{deliveries: r.deliveries, place: slotOf(key).place}
+		return r.value, back{r.deliveries, slotOf(key).end, slotOf(key).place}
 	}
 	b, found := s.backAt(name, k, end)
 	if !found {
@@ -54,10 +60,10 @@ func (s *Store) backAt(name string, k *stack, end End) (back, bool) {
 }
 
 // put puts an item at an end of a stack that is being changed.
-func (s *Store) put(name string, k *stack, item string, b *back) {
-	k.add(item, b.end)
+func (s *Store) put(k *stack, end End, item string, b back) {
+	k.add(item, end)
 	if b.deliveries > 0 {
-		s.set(&s.returned, numbered(name, k.outermost(b.end)), codec.Encode(nil, b))
+		s.set(&s.returned, numbered(k.name, k.outermost(end)), codec.Encode(nil, new(b)))
 	}
 }
 
@@ -81,31 +87,27 @@ func (s *Store) returnItem(ctx *statemachine.Context, name string, l lease) {
 	k, _ := s.stacks.Get(to)
 	b := back{l.deliveries, l.end, l.place}
 	if l.most > 0 && l.deliveries >= l.most {
-		if dead, ok := s.deadOf(to); ok {
+		if dead, ok := s.deadOf(to, min(l.ends, s.now)); ok {
 			k, to, b = dead, to+deadSuffix, back{end: Top}
 		}
 	}
 	k = s.change(k)
-	type item struct {
-		value string
-		back
-	}
-	var passed []item
+	var passed []takenItem
 	for b.deliveries > 0 && k.size() > 0 && len(passed) < maxPassed {
 		outer, found := s.backAt(to, k, b.end)
 		if !found || outer.end != b.end || !further(outer.place, b.place, b.end) {
 			break
 		}
 		value, _ := s.take(to, k, b.end)
-		passed = append(passed, item{value, outer})
+		passed = append(passed, takenItem{value, outer})
 	}
 	if ctx.Version >= bounded && b.deliveries > 0 && len(passed) == 0 {
 		k.insert(string(l.value), b)
 	} else {
-		s.put(to, k, string(l.value), &b)
+		s.put(k, b.end, string(l.value), b)
 	}
 	for _, i := range slices.Backward(passed) {
-		s.put(to, k, i.value, &i.back)
+		s.put(k, i.end, i.value, i.back)
 	}
 	s.changed(k)
 	s.remove(&s.leases, name)

@@ -56,7 +56,7 @@ func (s *Store) holds(c Condition) bool {
 	switch c.Of {
 	case Stack:
 		var k *stack
-		if k, found = s.stacks.Get(c.Name); found {
+		if k, found = s.stack(c.Name); found {
 			size = k.size()
 		}
 	case Key:

@@ -51,7 +51,7 @@ func (s *Store) isCheap(a operation.Argument) bool {
 	if !isPop || c.Count != 1 || !c.valid() {
 		return false
 	}
-	k, found := s.stacks.Get(c.Stack)
+	k, found := s.stack(c.Stack)
 	return !found || k.size() == 0 || !s.overdrawn(len(k.end(c.End))+touchCost+maxRowCost)
 }
 
@@ -64,7 +64,7 @@ func (s *Store) checkpoint() Store {
 // rollBack returns to what checkpoint returned. The work that was done still counts.
 func (s *Store) rollBack(before Store) {
 	s.stacks.undo(&before.stacks)
-	before.cost, before.popped = s.cost, s.popped
+	before.cost, before.popped, before.redis = s.cost, s.popped, s.redis
 	*s = before
 	s.fork()
 }

@@ -21,7 +21,12 @@ func (s *Store) createStack(_ *statemachine.Context, c CreateStack) Reply {
 	if !validName(c.Stack) {
 		return Reply{Code: BadRequest}
 	}
-	if k, found := s.stacks.Get(c.Stack); found {
+	if k, found := s.stack(c.Stack); found {
+		if k.transient {
+			k = s.change(k)
+			k.transient = false
+			s.changed(k)
+		}
 		return Reply{Size: k.size()}
 	}
 	if s.taken(c.Stack) {

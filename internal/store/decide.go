@@ -42,6 +42,7 @@ func (s *Store) decide(ctx *statemachine.Context, c Decide) Reply {
 		return Reply{Code: WrongType}
 	}
 	s.vacate(c.Name)
+	s.bury(c.Name)
 	s.set(&s.decisions, c.Name, append(binary.AppendUvarint(nil, ctx.Index), c.Value...))
 	r := s.decision(c.Name)
 	r.Created = true
@@ -71,6 +72,12 @@ func (s *Store) decision(name string) Reply {
 	if !found {
 		return Reply{Code: s.missing(name, Undecided)}
 	}
+	index, value := readDecision(row)
+	return Reply{Index: index, Values: [][]byte{value}}
+}
+
+// readDecision reads a row, which the value is a part of.
+func readDecision(row []byte) (index uint64, value []byte) {
 	index, n := binary.Uvarint(row)
-	return Reply{Index: index, Values: [][]byte{row[n:]}}
+	return index, row[n:]
 }

@@ -11,7 +11,7 @@ import (
 // longestTTL keeps sums of times from overflowing, in ms.
 const longestTTL = 1 << 62
 
-// schedule notes when the row of a key or a lease is due, or with -1 that it is not any more.
+// schedule notes when a stack, a key or a lease is due, or with -1 that it is not any more.
 func (s *Store) schedule(of Type, name string, at uint64, times int) {
 	if at == 0 {
 		return
@@ -44,7 +44,7 @@ const (
 // Each takes an op. What passes the bounds is left to later entries, and is invisible until then.
 func (s *Store) Expire(ctx *statemachine.Context) {
 	defer s.history.publish()
-	s.now, s.cost = ctx.LogTime, 0
+	s.now, s.version, s.cost = ctx.LogTime, ctx.Version, 0
 	if ctx.Version < bounded {
 		s.expireAll(ctx)
 		return
@@ -76,11 +76,14 @@ func (s *Store) expireFirst(ctx *statemachine.Context) {
 	}
 }
 
-// vacate removes the key of a name if it has expired. A write calls it before it uses the name, so
-// that watchers get the expiry once, and before the write.
+// vacate removes the stack or key of a name if it has expired. A write calls it before it uses the
+// name, so that watchers get the expiry once, and before the write.
 func (s *Store) vacate(name string) {
 	if s.due.Len() == 0 {
 		return
+	}
+	if k, found := s.stacks.Get(name); found && s.expired(k.expires) {
+		s.drop(k)
 	}
 	if row, found := s.keys.Get(name); found && s.expired(readKey(row).expires) {
 		s.count(&s.keys, name, row, -1)

@@ -29,7 +29,8 @@ const (
 type Observer interface {
 	// Changed receives all changes of one or more ops, in order. The slice is valid for the call.
 	Changed([]Change)
-	// Restored reports that a snapshot has replaced the store. lastOp is the op of its last change.
+	// Restored reports changes that are not known one by one: a snapshot has replaced the store, or
+	// a Flush has deleted many keys. lastOp is the op of the last change.
 	Restored(lastOp uint64)
 }
 
@@ -42,6 +43,7 @@ type history struct {
 	last     uint64 // the op of the last change
 	observer Observer
 	pending  []Change // a transaction that fails drops its part of them
+	gap      bool     // the command has changed more keys than it reports
 }
 
 const historySeed = 0x68697374 // "hist"
@@ -53,11 +55,18 @@ func hashOfLast(op uint64) uint64 {
 	return statemachine.Mix(historySeed, op)
 }
 
+func (s *Store) setLastChange(op uint64) {
+	s.hash += hashOfLast(op) - hashOfLast(s.history.last)
+	s.history.last = op
+}
+
 // note records a change.
 func (s *Store) note(op uint64, event Event, key string, value []byte) {
 	h := &s.history
-	s.hash += hashOfLast(op) - hashOfLast(h.last)
-	h.last = op
+	s.setLastChange(op)
+	if event != Put {
+		s.bury(key)
+	}
 	if h.observer == nil {
 		return
 	}
@@ -78,6 +87,10 @@ const maxPendingKept = 1024
 
 // publish passes the recorded changes to the observer. They are final by now.
 func (h *history) publish() {
+	if h.gap {
+		h.gap, h.pending = false, nil
+		h.restored(h)
+	}
 	if len(h.pending) == 0 {
 		return
 	}

@@ -4,7 +4,7 @@ package store
 
 // taken says whether a name stands for anything.
 func (s *Store) taken(name string) bool {
-	_, stack := s.stacks.Get(name)
+	_, stack := s.stack(name)
 	_, key := s.key(name)
 	_, decision := s.decisions.Get(name)
 	return stack || key || decision

@@ -62,10 +62,11 @@ func splitNumbered(name string) (stack string, number uint64, ok bool) {
 }
 
 // deadOf returns the stack for the dead items of another. It creates it, unless the name would be
-// too long or stands for something else.
-func (s *Store) deadOf(name string) (k *stack, ok bool) {
+// too long or stands for something else. ended is the log time at which the item's lease ended.
+func (s *Store) deadOf(name string, ended uint64) (k *stack, ok bool) {
 	name += deadSuffix
 	k, ok = s.stacks.Get(name)
+	ok = ok && (k.expires == 0 || k.expires > ended)
 	if !ok && validName(name) && !s.taken(name) {
 		return s.create(name), true
 	}
@@ -74,19 +75,23 @@ func (s *Store) deadOf(name string) (k *stack, ok bool) {
 
 // forget removes all rows of a table that belong to a stack.
 func (s *Store) forget(t *table, stack string) {
-	if t.Len() == 0 {
-		return
+	for _, name := range s.rowsOf(t, stack) {
+		s.remove(t, name)
 	}
-	var names []string
+}
+
+// rowsOf returns the names of the rows of a table that belong to a stack.
+func (s *Store) rowsOf(t *table, stack string) (names []string) {
+	if t.Len() == 0 {
+		return nil
+	}
 	for name := range t.From(numbered(stack, 0)) {
 		if of, _, _ := splitNumbered(string(name)); of != stack {
 			break
 		}
 		names = append(names, string(name))
 	}
-	for _, name := range names {
-		s.remove(t, name)
-	}
+	return names
 }
 
 // tally counts a lease of a stack, or with -1 one less.

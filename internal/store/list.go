@@ -38,13 +38,21 @@ func (q *ListStacks) Fields() []operation.Field {
 
 func (s *Store) listStacks(_ *statemachine.Context, q ListStacks) Reply {
 	var r Reply
-	limit := listed(q.Limit)
+	limit, skipped := listed(q.Limit), 0
 	for name, k := range s.stacks.From(max(q.Prefix, q.After)) {
 		if name == q.After {
 			continue
 		}
 		if !strings.HasPrefix(name, q.Prefix) {
 			break
+		}
+		if s.expired(k.expires) {
+			s.cost += touchCost
+			if skipped++; skipped == maxSkipped {
+				r.Next = name
+				break
+			}
+			continue
 		}
 		if len(r.Stacks) == limit {
 			r.Next = r.Stacks[limit-1].Name
@@ -66,7 +74,7 @@ func (q *ListKeys) Record(r *codec.Record) { (*ListStacks)(q).Record(r) }
 // Fields are what callers say.
 func (q *ListKeys) Fields() []operation.Field { return (*ListStacks)(q).Fields() }
 
-// maxSkipped bounds the expired keys that a list passes over. The page then ends early, with Next.
+// maxSkipped bounds the expired names that a list passes over. The page then ends early, with Next.
 const maxSkipped = 100_000
 
 func (s *Store) listKeys(_ *statemachine.Context, q ListKeys) Reply {

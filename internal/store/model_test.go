@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -152,6 +153,25 @@ func drawQuery(t *rapid.T) store.Query {
 	return list
 }
 
+func redisDrawer(t *rapid.T, ctx *statemachine.Context) *model.RedisDrawer {
+	// rapid prefers small numbers, which would leave out the last operations.
+	random := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), ctx.Op))
+	oneOf := func(all ...string) string { return all[random.IntN(len(all))] }
+	return &model.RedisDrawer{
+		Below: random.IntN, Now: ctx.Now, Op: ctx.Op,
+		Name: func() string { return oneOf("a", "a", "a", "b", "b", "a.dead", "s1") },
+		Value: func() []byte {
+			return []byte(oneOf("1", "1", "1", "x", "x", "x", "", "007", "2.5", "more than 8 bytes"))
+		},
+	}
+}
+
+// argumentOf returns an operation in words.
+func argumentOf(o *store.Operation, encoded []byte) string {
+	a, _ := o.Decode(encoded)
+	return fmt.Sprintf("%T%+[1]v, Redis: %v", o.Value(a), o.Dialect)
+}
+
 // TestAStoreDoesWhatTheModelDoes compares random commands and queries with the model, on a store
 // that is frozen, and replaced by one restored from a frozen view, at random. Every frozen view
 // must hold, in the end, what the model held at its moment. A second store that gets the same
@@ -168,7 +188,8 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 		var moments []moment
 		s, other, m := store.New(), store.New(), model.NewStore()
 		ctx, ops := *testContext, uint64(0)
-		ctx.Version = 3
+		ctx.Version = uint64(rapid.IntRange(3, 4).Draw(rt, "version"))
+		redisShare := rapid.IntRange(0, 3).Draw(rt, "quarters of the writes over the Redis protocol")
 		same := func(of any, want, got []byte) {
 			if !bytes.Equal(want, got) {
 				rt.Fatalf("%+v (-want +got):\n%s", of, cmp.Diff(decoded(t, want), decoded(t, got)))
@@ -190,8 +211,13 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 				ops = at.Op
 			}
 			ctx.Op = ops
-			c := aboutLease(rt, m.Stack(ctx.Index, "a"), drawCommand(rt))
-			encoded := store.EncodeCommand(nil, c)
+			ctx.Now = 1<<40 + ctx.LogTime
+			redis := redisDrawer(rt, &ctx)
+			encoded := store.EncodeCommand(nil, aboutLease(rt, m.Stack(ctx.Index, "a"), drawCommand(rt)))
+			if ctx.Version >= store.RedisSince && redis.Below(4) < redisShare {
+				encoded = redis.Draw(false)
+			}
+			c := argumentOf(store.WriteOf(encoded), encoded)
 			if must := s.MustWait(encoded); must != m.MustWait(encoded) {
 				rt.Fatalf("%+v must wait: %v", c, must)
 			}
@@ -204,6 +230,8 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			q := drawQuery(rt)
 			encoded = store.EncodeQuery(nil, q)
 			same(q, m.Query(&ctx, encoded), s.Query(&ctx, encoded))
+			encoded = redis.Draw(true)
+			same(argumentOf(store.ReadOf(encoded), encoded), m.Query(&ctx, encoded), s.Query(&ctx, encoded))
 			switch rapid.IntRange(0, 9).Draw(rt, "freeze") {
 			case 0:
 				moments = append(moments, moment{s.Snapshot(), ctx.Index, ctx.LogTime, s.Hash(), s.Bytes()})
@@ -252,7 +280,9 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 		switch x := thing.(type) {
 		case *model.Stack:
 			same(store.Items{Stack: name})
-			count += 256
+			if count += 256; x.Expires > 0 {
+				count += len(name) + 25
+			}
 			for _, item := range x.Items {
 				if count += len(item.Value) + 32; item.InSlot {
 					count += 25 + 32

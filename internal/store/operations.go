@@ -34,6 +34,33 @@ const (
 	KindNack
 	KindExtend
 
+	// These exist only with statemachine.DialectBit: see Redis. Its reads are numbered here too.
+	kindSetKey
+	kindSetKeys
+	kindTakeKey
+	kindAppend
+	kindIncrFloat
+	kindDelete
+	kindExpire
+	kindRename
+	kindFlush
+	kindPopAny
+	kindMove
+	kindTrim
+	kindRemove
+	kindSetItem
+	kindInsert
+	KindExec
+	kindGetString
+	kindDecided
+	kindDescribe
+	kindRange
+	kindFind
+	kindScan
+	kindCount
+	kindClock
+	kindReadExec
+
 	nextKind
 )
 

@@ -41,7 +41,7 @@ func (s *Store) canPop(c Pop) bool { return !c.valid() || s.hasItem(c.Stack) }
 
 // hasItem says whether there is an item, or something that is no stack.
 func (s *Store) hasItem(stack string) bool {
-	k, found := s.stacks.Get(stack)
+	k, found := s.stack(stack)
 	return found && k.size() > 0 || !found && s.taken(stack)
 }
 
@@ -49,7 +49,7 @@ func (s *Store) pop(_ *statemachine.Context, c Pop) Reply {
 	if !c.valid() {
 		return Reply{Code: BadRequest}
 	}
-	k, found := s.stacks.Get(c.Stack)
+	k, found := s.stack(c.Stack)
 	if !found {
 		return Reply{Code: s.missing(c.Stack, NoSuchStack)}
 	}

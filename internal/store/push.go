@@ -44,24 +44,41 @@ func (s *Store) push(ctx *statemachine.Context, c Push) Reply {
 	if len(c.Values) > MaxValues && ctx.Version >= bounded {
 		return Reply{Code: TooManyValues}
 	}
-	for _, value := range c.Values {
-		if uint64(len(value)) > ctx.Settings.MaxValueBytes {
-			return Reply{Code: TooLarge}
-		}
+	if tooLarge(ctx, c.Values...) {
+		return Reply{Code: TooLarge}
 	}
-	k, found := s.stacks.Get(c.Stack)
+	k, found := s.stack(c.Stack)
 	if !found {
 		if c.MustExist || s.taken(c.Stack) {
 			return Reply{Code: s.missing(c.Stack, NoSuchStack)}
 		}
 		k = s.create(c.Stack)
 	}
-	k = s.change(k)
-	for _, value := range c.Values {
-		k.push(value, c.End)
-	}
-	s.changed(k)
-	s.cost += touchCost * len(c.Values)
+	k = s.pushAll(k, c.Values, c.End)
 	ctx.Offer(c.Stack, len(c.Values))
 	return Reply{Created: !found, Size: k.size()}
+}
+
+// pushAll pushes values, and returns the changed stack.
+func (s *Store) pushAll(k *stack, values [][]byte, end End) *stack {
+	if len(values) == 0 {
+		return k
+	}
+	k = s.change(k)
+	for _, value := range values {
+		k.push(value, end)
+	}
+	s.changed(k)
+	s.cost += touchCost * len(values)
+	return k
+}
+
+// tooLarge reports whether one of the values exceeds the setting max_value_bytes.
+func tooLarge(ctx *statemachine.Context, values ...[]byte) bool {
+	for _, value := range values {
+		if uint64(len(value)) > ctx.Settings.MaxValueBytes {
+			return true
+		}
+	}
+	return false
 }

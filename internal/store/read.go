@@ -41,7 +41,7 @@ func (s *Store) getStack(_ *statemachine.Context, q GetStack) Reply {
 	if !validName(q.Stack) {
 		return Reply{Code: BadRequest}
 	}
-	k, found := s.stacks.Get(q.Stack)
+	k, found := s.stack(q.Stack)
 	if !found {
 		return Reply{Code: s.missing(q.Stack, NoSuchStack)}
 	}
@@ -82,7 +82,7 @@ func (s *Store) items(_ *statemachine.Context, q Items) Reply {
 	if !validName(q.Stack) {
 		return Reply{Code: BadRequest}
 	}
-	k, found := s.stacks.Get(q.Stack)
+	k, found := s.stack(q.Stack)
 	if !found {
 		return Reply{Code: s.missing(q.Stack, NoSuchStack)}
 	}

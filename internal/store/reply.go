@@ -24,6 +24,8 @@ type Reply struct {
 	Lease      uint64 // of the item that was reserved; 0: there was none
 	Deliveries uint64 // how often it was given out
 	Reserved   uint64 // items of the stack that are reserved now
+
+	Object *ObjectInfo // of Describe and Clock
 }
 
 // StackInfo is one line of a list.
@@ -36,6 +38,23 @@ type StackInfo struct {
 type KeyInfo struct {
 	Key      string
 	Revision uint64
+}
+
+// ObjectInfo describes what a name stands for, and the moment of a read. Times are in ms.
+type ObjectInfo struct {
+	Type    Type   // 0 if the name is absent
+	Bytes   uint64 // what it counts in Store.Bytes
+	Expires uint64 // log time; 0: never
+	LogTime uint64
+	Now     uint64 // the Unix time at LogTime; see statemachine.Context.Now
+}
+
+func (o *ObjectInfo) append(dst []byte) []byte {
+	dst = append(dst, byte(o.Type))
+	for _, n := range [...]uint64{o.Bytes, o.Expires, o.LogTime, o.Now} {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	return dst
 }
 
 // MaxReplyBytes bounds the values in one reply: a Pop, or Items, ends early rather than pass it,
@@ -64,6 +83,10 @@ const (
 	ResultsWithheld // see Store.Withheld
 	TooManyValues   // more than MaxValues
 
+	TooCostly  // it would copy or compare more than one request may
+	OutOfRange // there is no item at the index
+	HasLeases  // a stack with reserved items cannot be renamed
+
 	nextCode
 )
 
@@ -78,6 +101,7 @@ const (
 	hasTxn
 	_        // unused; stored replies hold the bits below
 	hasLease // Lease, Deliveries and Reserved
+	hasObject
 )
 
 // has says which optional fields a reply has.
@@ -89,6 +113,7 @@ func (r *Reply) has() uint64 {
 		mark(hasRevision, r.Revision > 0) |
 		mark(hasIndex, r.Index > 0) |
 		mark(hasTxn, r.Txn != nil) |
+		mark(hasObject, r.Object != nil) |
 		mark(hasLease, r.Lease|r.Deliveries|r.Reserved > 0)
 }
 
@@ -135,6 +160,9 @@ func EncodeReply(dst []byte, r Reply) []byte {
 		dst = binary.AppendUvarint(dst, r.Deliveries)
 		dst = binary.AppendUvarint(dst, r.Reserved)
 	}
+	if fields&hasObject != 0 {
+		dst = r.Object.append(dst)
+	}
 	if fields&hasTxn != 0 {
 		dst = codec.Encode(dst, r.Txn)
 	}
@@ -171,6 +199,9 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	}
 	if fields&hasLease != 0 {
 		r.Lease, r.Deliveries, r.Reserved = d.Uvarint(), d.Uvarint(), d.Uvarint()
+	}
+	if fields&hasObject != 0 {
+		r.Object = &ObjectInfo{Type(d.Byte()), d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()}
 	}
 	if fields&hasTxn != 0 {
 		r.Txn = &TxnReply{}

@@ -50,7 +50,7 @@ func (s *Store) canReserve(c Reserve) bool { return !c.valid() || s.hasItem(c.St
 
 func (s *Store) reserve(ctx *statemachine.Context, c Reserve) Reply {
 	name := numbered(c.Stack, ctx.Op)
-	k, found := s.stacks.Get(c.Stack)
+	k, found := s.stack(c.Stack)
 	_, again := s.leases.Get(name) // by the same transaction, and leases of a stack differ in their op
 	switch {
 	case !c.valid(), again:

@@ -87,7 +87,7 @@ func (k *stack) setReturned(key string, item returnedItem) {
 
 // countReturned takes an item into the stack's bytes and hash, or with -1 out of them.
 func (k *stack) countReturned(key string, item returnedItem, times int) {
-	h := statemachine.Mix(statemachine.HashString(k.nameHash, key), item.deliveries)
+	h := statemachine.Mix(statemachine.HashString(k.seed, key), item.deliveries)
 	k.sum += uint64(times) * statemachine.HashString(h, item.value)
 	k.bytes += uint64(times) * uint64(len(item.value)+slotBytes+2*itemBytes)
 }

@@ -8,16 +8,18 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/codec"
 	"github.com/drystone-store/drystone/internal/persistent"
+	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
 // A snapshot stream is: the magic, whose last byte is the version; from version 2 on, the op of the
 // last change of a key; the stacks, then the keys, the decisions, and what stacks have besides
 // items, each in the order of their names, with type and content; the type 0; and the hash of the
 // whole. A store is written in the lowest version that can hold it: version 1 has only stacks,
-// and only in version 3 does each stack end with the items in its slots.
+// from version 3 on each stack ends with the items in its slots, and version 4 has the deletions
+// after that op, and each stack's traits after its name.
 const (
 	snapshotMagic   = "drystone store "
-	snapshotVersion = 3
+	snapshotVersion = 4
 )
 
 // typeEnd stands where another thing would have its type.
@@ -38,7 +40,10 @@ var errContradiction = errors.New("the snapshot is internally inconsistent")
 // frozen is a Store as of one moment. It is immutable and written on any goroutine.
 type frozen Store
 
-func (f *frozen) version() byte {
+func (f *frozen) format() byte {
+	if f.tracked {
+		return 4
+	}
 	if f.returns > 0 {
 		return 3
 	}
@@ -52,19 +57,25 @@ func (f *frozen) version() byte {
 func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	w := codec.NewWriter(to)
 	w.Write([]byte(snapshotMagic))
-	w.Byte(f.version())
-	if f.version() > 1 {
+	w.Byte(f.format())
+	if f.format() > 1 {
 		w.Uvarint(f.history.last)
+	}
+	if f.tracked {
+		f.deletions.write(w)
 	}
 	for name, k := range f.stacks.From("") {
 		w.Byte(byte(Stack))
 		w.String(name)
+		if f.tracked {
+			k.stackTraits.write(w)
+		}
 		w.Uint64(uint64(k.items.Lo()))
 		w.Uvarint(uint64(k.items.Len()))
 		for item := range k.items.All() {
 			w.String(item)
 		}
-		if f.version() >= 3 {
+		if f.format() >= 3 {
 			k.writeReturns(w)
 		}
 	}
@@ -118,6 +129,9 @@ func (s *Store) read(r *codec.Reader) error {
 		s.history.last = op
 		s.hash += hashOfLast(op)
 	}
+	if s.tracked = version >= 4; s.tracked {
+		s.readDeletions(r)
+	}
 	last, kind := "", Stack
 	for r.Err() == nil {
 		next := Type(r.Byte())
@@ -167,8 +181,10 @@ func (s *Store) readRow(r *codec.Reader, of Type, name string) {
 }
 
 func (s *Store) readStack(r *codec.Reader, name string, version byte) {
-	k := s.create(name)
-	s.hash -= k.hash()
+	k := &stack{}
+	if k.seed = statemachine.HashString(hashSeed, name); version >= 4 {
+		k.stackTraits.read(r)
+	}
 	lo := int64(r.Uint64())
 	if lo < -maxPosition || lo > maxPosition {
 		r.Fail(errContradiction)
@@ -181,5 +197,19 @@ func (s *Store) readStack(r *codec.Reader, name string, version byte) {
 	if version >= 3 {
 		k.readReturns(r)
 	}
-	s.changed(k)
+	s.attach(name, k)
+}
+
+func (t *stackTraits) write(w *codec.Writer) {
+	w.Uint64(t.seed)
+	w.Uvarint(t.changedAt)
+	w.Uvarint(t.expires<<1 | mark(1, t.transient))
+}
+
+func (t *stackTraits) read(r *codec.Reader) {
+	seed, changedAt, rest := r.Uint64(), r.Uvarint(), r.Uvarint()
+	if changedAt == 0 && (seed != t.seed || rest != 0) {
+		r.Fail(errContradiction)
+	}
+	*t = stackTraits{seed, changedAt, rest >> 1, rest&1 != 0}
 }

@@ -33,6 +33,15 @@ type stack struct {
 	returns  persistent.Map[string, returnedItem] // by slot
 	bytes    uint64                               // of the items, as Bytes counts
 	sum      uint64                               // of the hashes of the items
+	stackTraits
+}
+
+// stackTraits is what a stack has from cluster version 4 on.
+type stackTraits struct {
+	seed      uint64 // of the hashes of its items: the nameHash of its first name
+	changedAt uint64 // the op of its last change; 0 if that was before cluster version 4
+	expires   uint64 // log time, ms; 0: never
+	transient bool   // the Redis protocol has created it, and deletes it when it empties it
 }
 
 // size returns the number of items.
@@ -42,12 +51,16 @@ func (k *stack) size() uint64 { return uint64(k.items.Len() + k.returns.Len()) }
 // decide about the hash of what is pushed next.
 func (k *stack) hash() uint64 {
 	h := statemachine.Mix(statemachine.Mix(k.nameHash, uint64(k.items.Lo())), uint64(k.items.Hi()))
+	if k.changedAt > 0 {
+		h = statemachine.Mix(statemachine.Mix(h, k.seed), k.changedAt)
+		h = statemachine.Mix(h, k.expires<<1|mark(1, k.transient))
+	}
 	return statemachine.Mix(h, k.sum)
 }
 
 // itemHash covers one item, with its stack and its position.
 func (k *stack) itemHash(position int64, value string) uint64 {
-	return statemachine.HashString(statemachine.Mix(k.nameHash, uint64(position)), value)
+	return statemachine.HashString(statemachine.Mix(k.seed, uint64(position)), value)
 }
 
 // push adds a value, of which it keeps a copy.
@@ -100,35 +113,77 @@ func (k *stack) end(end End) string {
 	return k.items.At(0)
 }
 
+// stack returns the stack with a name, unless it has expired.
+func (s *Store) stack(name string) (*stack, bool) {
+	k, found := s.stacks.Get(name)
+	if !found || s.expired(k.expires) {
+		return nil, false
+	}
+	return k, true
+}
+
 // create adds an empty stack.
 func (s *Store) create(name string) *stack {
 	s.vacate(name)
-	k := &stack{
-		epoch: s.epoch, name: strings.Clone(name), nameHash: statemachine.HashString(hashSeed, name),
-	}
+	k := &stack{}
+	k.seed = statemachine.HashString(hashSeed, name)
+	s.attach(name, k)
+	return k
+}
+
+// attach adds a stack under a free name. No snapshot may share the struct.
+func (s *Store) attach(name string, k *stack) {
+	k.epoch, k.name, k.nameHash = s.epoch, strings.Clone(name), statemachine.HashString(hashSeed, name)
+	s.track(k)
 	s.stacks.add(k)
 	s.bytes += uint64(len(name)) + stackBytes
-	s.hash += k.hash()
-	return k
+	s.schedule(Stack, name, k.expires, 1)
+	s.changed(k)
+}
+
+// drop deletes a stack with its leases. Only those take time: the sums of its items go with it.
+func (s *Store) drop(k *stack) {
+	s.forget(&s.leases, k.name)
+	s.forget(&s.returned, k.name)
+	s.stacks.remove(k)
+	s.bytes -= uint64(len(k.name)) + stackBytes
+	s.schedule(Stack, k.name, k.expires, -1)
+	s.countStack(k, -1)
+	s.bury(k.name)
 }
 
 // change returns a stack to be changed, with its row out of bytes and hash until changed.
 func (s *Store) change(k *stack) *stack {
-	s.bytes -= k.bytes
-	s.hash -= k.hash()
-	s.returns -= k.returns.Len()
-	if k.epoch == s.epoch {
-		return k
+	s.countStack(k, -1)
+	if k.epoch != s.epoch {
+		k = k.fork(s.epoch)
+		s.stacks.replace(k)
 	}
+	s.track(k)
+	return k
+}
+
+// fork returns a copy that may be changed. k may only be read from now on.
+func (k *stack) fork(epoch uint64) *stack {
 	fork := *k
-	fork.epoch, fork.items, fork.returns = s.epoch, k.items.Fork(), k.returns.Fork()
-	s.stacks.replace(&fork)
+	fork.epoch, fork.items, fork.returns = epoch, k.items.Fork(), k.returns.Fork()
 	return &fork
 }
 
 // changed takes a stack's row back into bytes and hash.
-func (s *Store) changed(k *stack) {
-	s.bytes += k.bytes
-	s.returns += k.returns.Len()
-	s.hash += k.hash()
+func (s *Store) changed(k *stack) { s.countStack(k, 1) }
+
+// countStack takes a stack into the store's sums, or with -1 out of them.
+func (s *Store) countStack(k *stack, times int) {
+	s.bytes += uint64(times) * k.bytes
+	s.hash += uint64(times) * k.hash()
+	s.returns += times * k.returns.Len()
+	s.filled += times * int(min(k.size(), 1))
+}
+
+// setExpiry sets the deadline of a stack that is being changed.
+func (s *Store) setExpiry(k *stack, expires uint64) {
+	s.schedule(Stack, k.name, k.expires, -1)
+	k.expires = expires
+	s.schedule(Stack, k.name, k.expires, 1)
 }

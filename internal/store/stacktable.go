@@ -14,6 +14,7 @@ type stackTable struct {
 	numbers persistent.Map[string, int] // by name
 	arena   persistent.Arena[*stack]
 	// index is shared by all forks, and is right only for the newest. It is never ranged over.
+	// It is nil in a View.
 	index map[string]*stack
 
 	undoable bool     // a rollback may follow
@@ -22,8 +23,20 @@ type stackTable struct {
 
 // Get returns the stack with a name, and whether there is one.
 func (t *stackTable) Get(name string) (*stack, bool) {
+	if t.index == nil {
+		return t.search(name)
+	}
 	k, found := t.index[name]
 	return k, found
+}
+
+// search is Get without the index.
+func (t *stackTable) search(name string) (*stack, bool) {
+	number, found := t.numbers.Get(name)
+	if !found {
+		return nil, false
+	}
+	return t.arena.Get(number), true
 }
 
 // From yields the stacks whose names are at least from, in the order of their names.
@@ -62,6 +75,11 @@ func (t *stackTable) remove(k *stack) {
 	t.note(k.name)
 }
 
+// clear removes all stacks. The old index is left to an undo.
+func (t *stackTable) clear() {
+	*t = stackTable{index: map[string]*stack{}, undoable: t.undoable, changed: t.changed}
+}
+
 func (t *stackTable) note(name string) {
 	if t.undoable {
 		t.changed = append(t.changed, name)
@@ -71,11 +89,10 @@ func (t *stackTable) note(name string) {
 // undo makes the index right for before, from which t was forked while it was undoable.
 func (t *stackTable) undo(before *stackTable) {
 	for _, name := range t.changed[len(before.changed):] {
-		if number, found := before.numbers.Get(name); found {
-			k := before.arena.Get(number)
-			t.index[k.name] = k
+		if k, found := before.search(name); found {
+			before.index[k.name] = k
 		} else {
-			delete(t.index, name)
+			delete(before.index, name)
 		}
 	}
 }

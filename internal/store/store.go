@@ -7,6 +7,9 @@
 // compare deadlines with log time themselves, so an expired key is invisible before it is removed.
 // The item of an expired lease returns in logarithmic time, into an ordered map beside its stack's
 // deque (returns.go).
+//
+// The store has two sets of operations on the same data: Operations for HTTP, and Redis for the
+// Redis protocol (redis.go).
 package store
 
 import (
@@ -29,19 +32,24 @@ type Store struct {
 	reserved        persistent.Map[string, uint64] // how many leases a stack has, if it has any
 	due             persistent.Packed              // when which row ends, in this order
 	history         history
+	deletions       deletions
 	bytes           uint64
 	hash            uint64 // sum over all names
 	returns         int    // how many items of all stacks are in slots
+	filled          int    // how many stacks have items
+	tracked         bool   // the ops of changes have been recorded; see watched.go
 	epoch           uint64 // counts forks: a stack of an earlier epoch is shared with one
 
 	room            int    // for more values in the reply; below 0 when the first ones took more
 	cost, allowance int    // of the command; see statemachine.Context
 	row, reply      []byte // memory of the last ones, used again
 	now, op         uint64 // log time and op of the command
+	version         uint64 // of the cluster
 	ttls            int    // how many TTLs the command has set
 	popped          poppedValues
 	operations      *operation.Set[Store, Reply]
 	decoder         *operation.Decoder[Store, Reply] // clone a name from it before you store it
+	redis           redisState
 }
 
 // New returns an empty store.
@@ -50,6 +58,7 @@ func New() *Store {
 		stacks: stackTable{index: map[string]*stack{}}, decoder: &operation.Decoder[Store, Reply]{},
 		keys: table{seed: keySeed}, decisions: table{seed: decisionSeed},
 		leases: table{seed: leaseSeed}, returned: table{seed: returnedSeed}, operations: Operations,
+		redis: newRedisState(),
 	}
 }
 
@@ -67,7 +76,7 @@ const replyKept = 64 << 10
 // Apply executes an encoded Command and returns an encoded Reply, valid until the next call.
 // What can't be decoded or is out of bounds is answered BadRequest, and changes nothing.
 func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) []byte {
-	o := Operations.Write(cmd)
+	o := WriteOf(cmd)
 	a := s.begin(ctx, o, cmd)
 	var reply []byte
 	if ctx.Allowance > 0 && !s.isCheap(a) {
@@ -79,6 +88,7 @@ func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 		reply = s.answer(ctx, o, a)
 	}
 	s.stacks.commit()
+	s.sendOffers(ctx)
 	s.keepUp(ctx)
 	s.history.publish()
 	return reply
@@ -86,15 +96,18 @@ func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 
 // Query answers an encoded Query with an encoded Reply, valid until the next call.
 func (s *Store) Query(ctx *statemachine.Context, q []byte) []byte {
-	o := Operations.Read(q)
+	o := ReadOf(q)
 	return s.answer(ctx, o, s.begin(ctx, o, q))
 }
 
 // begin prepares for a command or query, and returns its argument, or nil if it is malformed.
 func (s *Store) begin(ctx *statemachine.Context, o *Operation, encoded []byte) operation.Argument {
 	s.room, s.cost, s.allowance = MaxReplyBytes, 0, ctx.Allowance
-	s.now, s.op, s.ttls = ctx.LogTime, ctx.Op, 0
-	a, err := s.decoder.Decode(o, encoded)
+	s.now, s.op, s.version, s.ttls = ctx.LogTime, ctx.Op, ctx.Version, 0
+	if o != nil && o.Dialect {
+		s.beginRedis(ctx, o)
+	}
+	a, err := s.decoderOf(o).Decode(o, encoded)
 	if err != nil {
 		return nil
 	}
@@ -103,14 +116,17 @@ func (s *Store) begin(ctx *statemachine.Context, o *Operation, encoded []byte) o
 
 // answer executes what begin has returned, sets ctx.Cost, and returns the encoded reply.
 func (s *Store) answer(ctx *statemachine.Context, o *Operation, a operation.Argument) []byte {
-	defer s.decoder.Release()
+	defer s.decoderOf(o).Release()
 	defer s.popped.reset()
+	defer s.redis.replies.reset()
 	r := Reply{Code: BadRequest}
 	if a != nil {
 		r = o.Do(s, ctx, a)
 		s.cost += r.cost()
 		if !o.Read {
-			r.Kind = Kind(o.Kind)
+			r.Kind = KindOf(o)
+		} else if o.Dialect && exceedsLimits(r.Code) && !s.overdrawn(0) {
+			ctx.View = s.view(ctx)
 		}
 	}
 	ctx.Cost = s.cost
@@ -137,9 +153,9 @@ func (s *Store) fits(value string, others int) bool {
 // MustWait says whether a command would take an item and finds none: there is none in its stack, or
 // no such stack. Who pushes to a stack offers its name.
 func (s *Store) MustWait(cmd []byte) bool {
-	o := Operations.Write(cmd)
-	a, err := s.decoder.Decode(o, cmd)
-	defer s.decoder.Release()
+	o := WriteOf(cmd)
+	a, err := s.decoderOf(o).Decode(o, cmd)
+	defer s.decoderOf(o).Release()
 	return err == nil && o.MustWait(s, a)
 }
 
@@ -147,7 +163,7 @@ func (s *Store) MustWait(cmd []byte) bool {
 // that no version has is answered BadRequest.
 func (s *Store) Understands(cmd []byte) bool {
 	if len(cmd) == 0 || Kind(cmd[0]) != KindTxn {
-		return Operations.Knows(cmd)
+		return setOf(cmd).Knows(cmd)
 	}
 	c, err := DecodeCommand(cmd)
 	if err != nil {
@@ -160,7 +176,7 @@ func (s *Store) Understands(cmd []byte) bool {
 
 // Frees reports whether a command adds no data.
 func (s *Store) Frees(cmd []byte) bool {
-	o := Operations.Write(cmd)
+	o := WriteOf(cmd)
 	return o != nil && !o.Adds(cmd)
 }
 
@@ -205,3 +221,6 @@ func (s *Store) Discard() {
 
 // Compared is a marker method: the nodes of the store compare their state hashes.
 func (s *Store) Compared() {}
+
+// Bilingual is a marker method: a write can be retried over HTTP or the Redis protocol.
+func (s *Store) Bilingual() {}

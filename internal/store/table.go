@@ -12,11 +12,19 @@ const rowBytes = 16
 type table struct {
 	persistent.Packed
 	seed uint64 // sets its hashes apart from others
+
+	bytes, hash uint64 // its part of the store's sums
+	frozen      bool   // it belongs to a View
 }
 
 // Get returns the row of a name, which is valid until the next change. An operation that reads a
 // row and then sets or removes it searches only once.
-func (t *table) Get(name string) (row []byte, found bool) { return t.Seek(name) }
+func (t *table) Get(name string) (row []byte, found bool) {
+	if t.frozen {
+		return t.Packed.Get(name)
+	}
+	return t.Seek(name)
+}
 
 // set puts a row under a name, in place of the one there is.
 func (s *Store) set(t *table, name string, row []byte) {
@@ -37,8 +45,9 @@ func (s *Store) remove(t *table, name string) {
 // count takes a row into bytes and hash, or with -1 out of them.
 func (s *Store) count(t *table, name string, row []byte, times int) {
 	s.cost += len(name) + len(row) + touchCost
-	s.bytes += uint64(times) * uint64(len(name)+len(row)+rowBytes)
-	s.hash += uint64(times) * statemachine.HashBytes(statemachine.HashString(t.seed, name), row)
+	bytes := uint64(times) * uint64(len(name)+len(row)+rowBytes)
+	hash := uint64(times) * statemachine.HashBytes(statemachine.HashString(t.seed, name), row)
+	s.bytes, s.hash, t.bytes, t.hash = s.bytes+bytes, s.hash+hash, t.bytes+bytes, t.hash+hash
 	switch t {
 	case &s.keys:
 		s.schedule(Key, name, readKey(row).expires, times)

@@ -159,6 +159,7 @@ func (s *Store) fork() Store {
 	s.keys.Packed, s.decisions.Packed = s.keys.Fork(), s.decisions.Fork()
 	s.leases.Packed, s.returned.Packed = s.leases.Fork(), s.returned.Fork()
 	s.reserved, s.due = s.reserved.Fork(), s.due.Fork()
+	s.deletions.ops = s.deletions.ops.Fork()
 	s.epoch++
 	return now
 }

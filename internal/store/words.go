@@ -11,7 +11,7 @@ import (
 // Words says what a command does, and to what: "push jobs", "put key color". It is empty for bytes
 // that are no command of this version.
 func Words(command []byte) string {
-	o := Operations.Write(command)
+	o := WriteOf(command)
 	argument, err := o.Decode(command)
 	if err != nil {
 		return ""
@@ -23,10 +23,8 @@ func Words(command []byte) string {
 		}
 		text.WriteRune(unicode.ToLower(r))
 	}
-	for _, f := range argument.Fields() {
-		if name, ok := f.Value.(*string); ok && f.In == operation.Path {
-			text.WriteString(" " + *name)
-		}
+	if name := operation.Name(argument); name != "" {
+		text.WriteString(" " + name)
 	}
 	return text.String()
 }
@@ -35,14 +33,17 @@ func Words(command []byte) string {
 // transaction, those in the writes of both branches. The operation is "" for bytes that are no
 // command of this version.
 func DescribeWrite(command []byte) (name string, names []string) {
-	o := Operations.Write(command)
+	o := WriteOf(command)
 	argument, err := o.Decode(command)
 	if err != nil {
 		return "", nil
 	}
+	if exec, ok := argument.(*Exec); ok {
+		return o.Name, exec.written()
+	}
 	txn, ok := argument.(*Txn)
 	if !ok {
-		return o.Name, []string{operation.Name(argument)}
+		return o.Name, operation.Names(argument)
 	}
 	for _, step := range slices.Concat(txn.Then, txn.Else) {
 		if o := Operations.Named(step.Do); o != nil && !o.Read && !slices.Contains(names, step.Name()) {

@@ -163,7 +163,7 @@ func encodePeer(dst []byte, m api.PeerMessage) []byte {
 		dst = appendU64(dst, m.Flight)
 		dst = appendU64(dst, m.Clock)
 		dst = append(dst, bit(m.OK, flagOK))
-		dst = appendSpace(dst, m.Space)
+		dst = appendTaggedNumber(appendSpace(dst, m.Space), tagLogTime, m.LogTime)
 	case api.AdminAsk:
 		dst = append(dst, Version, kindAdminAsk)
 		dst = appendU64(dst, m.ID)
@@ -188,12 +188,14 @@ func (c *cursor) peer(kind uint8) (Message, error) {
 			Boot: c.Uint64(), Number: c.Uint64(), Leader: c.Uint64(), Code: api.Code(c.bytes()),
 		}
 	case kindReadAsk:
-		m = api.ReadAsk{ID: c.Uint64(), Space: c.space()}
+		m = api.ReadAsk{ID: c.Uint64(), Space: c.space(nil)}
 	case kindReadAnswer:
-		m = api.ReadAnswer{
+		a := api.ReadAnswer{
 			ID: c.Uint64(), Index: c.Uint64(), Flight: c.Uint64(), Clock: c.Uint64(),
-			OK: c.flags(flagOK) != 0, Space: c.space(),
+			OK: c.flags(flagOK) != 0,
 		}
+		a.Space = c.space(&a.LogTime)
+		m = a
 	case kindAdminAsk:
 		m = api.AdminAsk{ID: c.Uint64(), Body: bytes.Clone(c.bytes())}
 	case kindAdminReply:

@@ -69,7 +69,10 @@ const (
 )
 
 // The tagged fields of messages. Each is left out when it has nothing to say.
-const tagSpace = 1 // ReadAsk, ReadAnswer: one byte
+const (
+	tagSpace   = 1 // ReadAsk, ReadAnswer: one byte
+	tagLogTime = 2 // ReadAnswer: a u64 other than 0
+)
 
 // The bits of a flags byte. Others are refused: a later version adds tagged fields instead.
 const (

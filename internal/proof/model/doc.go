@@ -8,7 +8,10 @@
 // A new kind of thing in the store takes a type with a method like Stack.Do, and a place in Store.
 package model
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // past is a map that knows what each key had after every entry of the log.
 type past[K comparable, V any] map[K][]change[V]
@@ -37,4 +40,12 @@ func (p past[K, V]) at(index uint64, key K) (value V) {
 		}
 	}
 	return value
+}
+
+func (p past[K, V]) clone() past[K, V] {
+	all := maps.Clone(p)
+	for key, changes := range all {
+		all[key] = slices.Clone(changes)
+	}
+	return all
 }

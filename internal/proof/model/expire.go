@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store"
 )
 
 // Due is the log time at which a key expires or a lease ends next; 0: none does.
@@ -21,10 +22,11 @@ func (s *Store) Due() uint64 {
 // history that it is compared with has more than store.MaxExpired of them in one entry.
 func (s *Store) Expire(ctx *statemachine.Context) {
 	all := s.due()
-	if ctx.Version >= boundedSince { // by deadline; then keys by name, and leases by stack and number
+	if ctx.Version >= boundedSince {
+		// By deadline; then stacks and keys by name, and leases by stack and number.
 		slices.SortFunc(all, func(a, b due) int {
 			x, y := min(a.lease, 1), min(b.lease, 1)
-			return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(x, y),
+			return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(x, y), cmp.Compare(a.of, b.of),
 				cmp.Compare(x*uint64(len(a.name)), y*uint64(len(b.name))),
 				cmp.Compare(a.name, b.name), cmp.Compare(a.lease, b.lease))
 		})
@@ -32,21 +34,23 @@ func (s *Store) Expire(ctx *statemachine.Context) {
 	for _, d := range all {
 		switch {
 		case d.at > ctx.LogTime:
+		case d.lease > 0 && !s.Stack(ctx.Index, d.name).hasLease(d.lease): // its stack has expired
 		case d.lease > 0:
 			ctx.NextOp()
 			s.giveBack(ctx, d.name, d.lease)
 		default:
 			ctx.NextOp()
-			s.things.set(ctx.Index, d.name, nil)
+			s.change(ctx, d.name, nil)
 		}
 	}
 }
 
-// due is a key or a lease that ends.
+// due is a stack, a key or a lease that ends.
 type due struct {
 	at    uint64
 	name  string
-	lease uint64 // its number; 0: it is a key
+	lease uint64     // its number, or 0
+	of    store.Type // unless it is a lease
 }
 
 // due returns what ends. Keys come first, in the order of their ends, and by name. Leases come
@@ -56,10 +60,11 @@ func (s *Store) due() (all []due) {
 	for name, thing := range s.All(math.MaxUint64) {
 		switch x := thing.(type) {
 		case *Key:
-			all = append(all, due{at: x.Expires, name: name})
+			all = append(all, due{x.Expires, name, 0, store.Key})
 		case *Stack:
+			all = append(all, due{x.Expires, name, 0, store.Stack})
 			for _, l := range x.Leases {
-				all = append(all, due{l.Ends, name, l.Number})
+				all = append(all, due{l.Ends, name, l.Number, 0})
 			}
 		}
 	}

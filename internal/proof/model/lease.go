@@ -53,6 +53,10 @@ func (s *Stack) find(number uint64) (at int, found bool) {
 	})
 }
 
+func (s *Stack) hasLease(number uint64) bool {
+	return s != nil && slices.ContainsFunc(s.Leases, func(l Lease) bool { return l.Number == number })
+}
+
 // lease adds a lease.
 func (s *Stack) lease(l Lease) {
 	at, _ := s.find(l.Number)
@@ -93,9 +97,9 @@ func (s *Store) giveBack(ctx *statemachine.Context, name string, lease uint64) {
 		}
 		others = others.clone()
 		others.put(Item{Value: l.Value}, store.Top)
-		s.things.set(ctx.Index, dead, others)
+		s.change(ctx, dead, others)
 	})
-	s.things.set(ctx.Index, name, now)
+	s.update(ctx, name, now)
 }
 
 // back puts an item back to the end from which it was taken, behind those that are back there and

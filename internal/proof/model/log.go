@@ -137,6 +137,7 @@ func (l *Log) Apply(stamp, raise uint64, batches []api.Batch) []Done {
 // next begins the next entry.
 func (l *Log) next(stamp, raise uint64) {
 	l.moments = append(l.moments, l.Moment)
+	l.moments[l.Index].Calendar = l.lastCalendar // the caller has set that of the next entry
 	l.Index++
 	l.LogTime, l.Version = max(l.LogTime, stamp), max(l.Version, raise)
 }
@@ -173,12 +174,16 @@ func (l *Log) Due() uint64 {
 }
 
 // Context is where a command runs now, or a query.
-func (l *Log) Context() *statemachine.Context {
+func (l *Log) Context() *statemachine.Context { return l.ContextAt(l.Index) }
+
+// ContextAt is where a query ran after an entry.
+func (l *Log) ContextAt(index uint64) *statemachine.Context {
+	m := l.moment(index)
 	ctx := &statemachine.Context{
-		Index: l.Index, Op: l.Op, LogTime: l.LogTime, Settings: l.Settings, Version: l.Version,
+		Index: m.Index, Op: m.Op, LogTime: m.LogTime, Settings: m.Settings, Version: m.Version,
 	}
-	if l.Calendar > 0 {
-		ctx.Now = l.Calendar + l.LogTime
+	if m.Calendar > 0 {
+		ctx.Now = m.Calendar + m.LogTime
 	}
 	return ctx
 }

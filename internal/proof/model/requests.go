@@ -45,7 +45,7 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 			return result, api.CodeReplyForgotten
 		case x.fate.State == api.FateFenced:
 			return result, api.CodeFenced
-		case x.fate.State == api.FateApplied && !same(x.request, r):
+		case x.fate.State == api.FateApplied && !l.same(x.request, r):
 			return result, api.CodeKeyReused
 		case x.fate.State == api.FateApplied:
 			return x.fate.Result, ""
@@ -57,7 +57,7 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 	if named.Scope = l.scopeOf(r); named.Scope != "" && id.Key != "" {
 		// It may be the retry of a write that was made without a token.
 		x := l.lookup(&l.Moment, unscoped(id))
-		if x.fate.State == api.FateApplied && same(x.request, r) {
+		if x.fate.State == api.FateApplied && l.same(x.request, r) {
 			return x.fate.Result, ""
 		}
 	}
@@ -84,7 +84,19 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 	return result, ""
 }
 
-func same(a, b *api.Request) bool { return a.Kind == b.Kind && bytes.Equal(a.Command, b.Command) }
+// same reports whether a request is a retry of another.
+func (l *Log) same(a, b *api.Request) bool {
+	if _, ok := l.machine.(statemachine.Bilingual); ok && a.Kind == api.MachineCommand {
+		return a.Kind == b.Kind && SameCommand(a.Command, b.Command)
+	}
+	return a.Kind == b.Kind && bytes.Equal(a.Command, b.Command)
+}
+
+// SameCommand reports whether two commands of the store differ at most in their protocol.
+func SameCommand(a, b []byte) bool {
+	n := min(len(a), len(b), 1)
+	return bytes.Equal(a[n:], b[n:]) && (n == 0 || (a[0]^b[0])&^statemachine.DialectBit == 0)
+}
 
 // execute executes a request as the next op, unless its command can't be one.
 func (l *Log) execute(b *api.Batch, r *api.Request) (reply []byte, code api.Code) {

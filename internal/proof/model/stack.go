@@ -13,6 +13,9 @@ type Stack struct {
 	Items  []Item  // the top is last
 	Bottom int64   // the position of the first item, which never changes while it lies there
 	Leases []Lease // by their numbers
+
+	Expires   uint64 // log time; 0: never
+	Transient bool   // the Redis protocol has created it
 }
 
 // Item is a value on a stack.
@@ -47,7 +50,9 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, store.Reply
 		if s == nil {
 			return &Stack{}, store.Reply{Created: true}
 		}
-		return s, store.Reply{Size: s.Size()}
+		now := s.clone()
+		now.Transient = false
+		return now, store.Reply{Size: s.Size()}
 	case store.Push:
 		if len(c.Values) > store.MaxValues && ctx.Version >= boundedSince {
 			return s, store.Reply{Code: store.TooManyValues}
@@ -117,7 +122,7 @@ func (s *Stack) clone() *Stack {
 	if s == nil {
 		return &Stack{}
 	}
-	return &Stack{slices.Clone(s.Items), s.Bottom, slices.Clone(s.Leases)}
+	return &Stack{slices.Clone(s.Items), s.Bottom, slices.Clone(s.Leases), s.Expires, s.Transient}
 }
 
 func (s *Stack) put(item Item, end store.End) {

@@ -13,13 +13,37 @@ import (
 )
 
 // Store is what each name stands for. A write replaces it, and never changes it.
-type Store struct{ things past[string, Thing] }
+type Store struct {
+	things  past[string, Thing]
+	changed past[string, uint64] // the op of each name's last change, as WATCH sees it
+}
 
 // Thing is what a name stands for: a *Stack, a *Key, a *Decision, or nothing if it is nil.
 type Thing any
 
 // NewStore returns an empty store.
-func NewStore() *Store { return &Store{things: past[string, Thing]{}} }
+func NewStore() *Store { return &Store{past[string, Thing]{}, past[string, uint64]{}} }
+
+// change makes a name stand for something else.
+func (s *Store) change(ctx *statemachine.Context, name string, now Thing) {
+	if s.things.set(ctx.Index, name, now); ctx.Version >= store.RedisSince {
+		s.changed.set(ctx.Index, name, ctx.Op)
+	}
+}
+
+// update is change for an operation of HTTP, which may have changed nothing, or only leases.
+func (s *Store) update(ctx *statemachine.Context, name string, now Thing) {
+	was := s.things.at(ctx.Index, name)
+	a, wasStack := was.(*Stack)
+	b, isStack := now.(*Stack)
+	switch {
+	case now == was:
+	case wasStack && isStack && a.Size() == b.Size() && a.Transient == b.Transient:
+		s.things.set(ctx.Index, name, now)
+	default:
+		s.change(ctx, name, now)
+	}
+}
 
 // StoreOf returns a store in which names have stood for these things since before the first entry.
 func StoreOf(things iter.Seq2[string, Thing]) *Store {
@@ -44,10 +68,10 @@ func (s *Store) All(index uint64) iter.Seq2[string, Thing] {
 // Apply carries out an encoded write in entry ctx.Index, which is the last one, and returns the
 // encoded reply.
 func (s *Store) Apply(ctx *statemachine.Context, command []byte) []byte {
-	o := store.Operations.Write(command)
+	o := store.WriteOf(command)
 	reply := s.write(ctx, o, command)
 	if _, err := o.Decode(command); err == nil {
-		reply.Kind = store.Kind(o.Kind)
+		reply.Kind = store.KindOf(o)
 	}
 	return store.EncodeReply(nil, reply)
 }
@@ -62,15 +86,13 @@ func (s *Store) write(ctx *statemachine.Context, o *store.Operation, command []b
 		}
 	}
 	name, now, reply := s.do(ctx, o, command)
-	if now != s.things.at(ctx.Index, name) {
-		s.things.set(ctx.Index, name, now)
-	}
+	s.update(ctx, name, now)
 	return reply
 }
 
 // Query answers an encoded read as of entry ctx.Index.
 func (s *Store) Query(ctx *statemachine.Context, query []byte) []byte {
-	_, _, reply := s.do(ctx, store.Operations.Read(query), query)
+	_, _, reply := s.do(ctx, store.ReadOf(query), query)
 	return store.EncodeReply(nil, reply)
 }
 
@@ -79,21 +101,28 @@ func (s *Store) MustWait(command []byte) bool { return s.MustWaitAt(math.MaxUint
 
 // MustWaitAt says the same as of an entry.
 func (s *Store) MustWaitAt(index uint64, command []byte) bool {
-	o := store.Operations.Write(command)
+	o, ctx := store.WriteOf(command), &statemachine.Context{Index: index}
 	if o == nil || !o.MayWait() {
 		return false
 	}
-	_, _, reply := s.do(&statemachine.Context{Index: index}, o, command)
+	if a, err := o.Decode(command); err == nil && o.Dialect {
+		return redis{s, ctx}.mustWait(o.Value(a))
+	}
+	_, _, reply := s.do(ctx, o, command)
 	return len(reply.Values) == 0 && reply.Code != store.WrongType
 }
 
-// do returns what an operation makes of what it names, and its reply.
+// do returns what an operation makes of what it names, and its reply. An operation of Redis changes
+// the store by itself.
 func (s *Store) do(ctx *statemachine.Context, o *store.Operation, encoded []byte) (
 	name string, now Thing, reply store.Reply,
 ) {
 	a, err := o.Decode(encoded)
 	if err != nil {
 		return "", nil, store.Reply{Code: store.BadRequest}
+	}
+	if o.Dialect {
+		return "", nil, redis{s, ctx}.do(o.Value(a))
 	}
 	switch q := o.Value(a).(type) {
 	case store.ListStacks:
@@ -179,3 +208,6 @@ func named[T any](s *Store, index uint64, q store.ListStacks) iter.Seq2[string, 
 		}
 	}
 }
+
+// Bilingual is the marker of statemachine.Bilingual.
+func (s *Store) Bilingual() {}

@@ -2,8 +2,6 @@ package model
 
 import (
 	"bytes"
-	"maps"
-	"slices"
 
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
@@ -18,10 +16,7 @@ func (s *Store) txn(ctx *statemachine.Context, c store.Txn) store.Reply {
 	for _, condition := range c.If {
 		reply.Held = reply.Held && holds(s.things.at(ctx.Index, condition.Name), condition)
 	}
-	before := maps.Clone(s.things)
-	for name, changes := range before {
-		before[name] = slices.Clone(changes)
-	}
+	before := Store{s.things.clone(), s.changed.clone()}
 	sum := 0
 	for i, step := range c.Steps(reply.Held) {
 		o := store.Operations.Named(step.Do)
@@ -37,7 +32,7 @@ func (s *Store) txn(ctx *statemachine.Context, c store.Txn) store.Reply {
 			r.Code = store.ResultsTooLarge
 		}
 		if r.Code != store.OK {
-			s.things = before
+			*s = before
 			return store.Reply{Code: r.Code,
 				Txn: &store.TxnReply{Held: reply.Held, Failed: uint64(i + 1)}}
 		}

@@ -17,6 +17,7 @@ type Options struct {
 	Env    []string // further environment variables
 	Dir    string   // for data and logs; "": a temporary directory of the test
 	Binary string   // "": Binary(tb)
+	RESP   bool     // the nodes serve the Redis protocol too
 }
 
 // Cluster is a cluster of processes on this machine. It is not safe for concurrent use.
@@ -51,6 +52,10 @@ func New(tb testing.TB, o Options) *Cluster {
 			"serve", "--id", strconv.FormatUint(n.ID, 10), "--cluster", strings.Join(members, ","),
 			"--http", n.HTTP, "--dir", n.Dir,
 		}, o.Flags...)
+		if o.RESP {
+			n.RESP = Loopback(FreePorts(tb, 1)[0])
+			n.args = append(n.args, "--resp", n.RESP)
+		}
 		tb.Cleanup(n.end)
 	}
 	return c

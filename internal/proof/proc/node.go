@@ -34,6 +34,7 @@ type Node struct {
 	Dir  string // data directory
 	Peer string // address
 	HTTP string // address
+	RESP string // address, with Options.RESP
 
 	tb     testing.TB
 	binary string

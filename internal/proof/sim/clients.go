@@ -52,6 +52,7 @@ type operation struct {
 	command []byte // or the query of a read
 	read    bool
 	stale   bool
+	redis   bool // it is an operation of store.Redis
 	stack   int
 	waits   bool // until there is something for it
 	kind    api.RequestKind
@@ -279,6 +280,7 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 		if op.about != nil {
 			a.options.Kind = api.RequestQuery
 		}
+		a.options.Timed = op.redis
 		if op.stale {
 			a.options.Consistency = api.Stale
 			if c.random.below(2) == 0 {

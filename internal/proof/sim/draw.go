@@ -24,6 +24,10 @@ func (c *clients) draw(op *operation) {
 		return
 	}
 	t, name, queue := &c.world.truth, c.names[op.stack], op.stack == c.world.plan.stacks
+	if c.speaksRedis(op) {
+		c.drawRedis(op)
+		return
+	}
 	small := t.size(name, t.Index) < 20
 	var all []*store.Operation
 	for _, o := range store.Operations.All {

@@ -1,12 +1,12 @@
 package sim
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/proof/model"
 )
 
 // slot is a place for one write at a time, as package client has them: the next write in one has a
@@ -97,8 +97,9 @@ func (c *clients) reuse(op *operation) bool {
 		return false
 	}
 	x := &c.ops[a.op]
-	if !x.identified() || x.kind != api.MachineCommand || bytes.Equal(x.command, op.command) ||
-		x.freed || x.shared || x.moved || x.seq > 0 && x.outcome != api.Applied ||
+	if !x.identified() || x.kind != api.MachineCommand ||
+		model.SameCommand(x.command, op.command) || x.freed || x.shared || x.moved || x.seq > 0 &&
+		x.outcome != api.Applied ||
 		x.seq == 0 && c.promised[api.RequestID{Scope: x.scope, Key: x.key}] > 0 {
 		return false
 	}

@@ -178,7 +178,7 @@ func (t *truth) answer(query []byte, index uint64) []byte {
 	default:
 		return nil
 	}
-	return t.store.Query(&statemachine.Context{Index: index}, query)
+	return t.store.Query(t.ContextAt(index), query)
 }
 
 // inWords is a reply for people.

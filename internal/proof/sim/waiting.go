@@ -23,7 +23,7 @@ func (c *clients) wait(ticket replica.Ticket, a *attempt) *api.Wait {
 	if w.healing {
 		atMost, timeout = 200, a.timeoutMs
 	}
-	names := []string{c.names[c.ops[a.op].stack]}
+	names := awaited(c.ops[a.op].command)
 	wait := &api.Wait{Names: names, AtMostMs: atMost, TimeoutMs: timeout}
 	// It may look, recall, try, review and ask at its end.
 	a.waits, a.timeoutMs = true, atMost+8*wait.TimeoutMs

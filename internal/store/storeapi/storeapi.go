@@ -133,6 +133,9 @@ func replyError(code store.Code, objectType, name string, outcome gateway.Outcom
 	case store.TooManyValues:
 		return gateway.Errorf(api.CodeValueTooLarge, "One push may have at most %d values.",
 			store.MaxValues)
+	case store.TooCostly, store.OutOfRange, store.HasLeases:
+		return gateway.NewError(gateway.CodeBadRequest, "The Redis command had no effect: it was too "+
+			"costly, its index or pivot was not in the list, or its list had reserved items.")
 	case store.TooLarge:
 		return gateway.NewError(api.CodeValueTooLarge, "A value exceeds the setting max_value_bytes.")
 	}

@@ -78,7 +78,7 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 		return append(dst, a.reply.Values[0]...)
 	},
 	"succeeded": func(dst []byte, a *response) []byte {
-		return strconv.AppendBool(dst, a.reply.Txn.Held)
+		return strconv.AppendBool(dst, a.reply.Txn == nil || a.reply.Txn.Held)
 	},
 	"results": func(dst []byte, a *response) []byte { return a.appendResults(a, dst) },
 	"won": func(dst []byte, a *response) []byte {
@@ -100,7 +100,8 @@ func appendQuotedRevision(dst []byte, op uint64) []byte {
 
 // appendReply appends a reply as a JSON object with the named fields.
 func appendReply(dst []byte, fields []string, a *response) []byte {
-	a.inBase64 = webjson.NeedsBase64(a.reply.Values...) || !utf8.ValidString(a.reply.Next)
+	a.inBase64 = a.reply.Kind != store.KindExec &&
+		(webjson.NeedsBase64(a.reply.Values...) || !utf8.ValidString(a.reply.Next))
 	a.appendResults = (*response).results
 	for i, f := range fields {
 		if f == "reserved" && a.reply.Reserved == 0 {
@@ -129,6 +130,9 @@ func appendStacks(dst []byte, stacks []store.StackInfo, out *webjson.Pieces) []b
 
 // results appends a JSON array with the result of each step of a transaction.
 func (a *response) results(dst []byte) []byte {
+	if a.reply.Kind == store.KindExec {
+		return a.execResults(dst)
+	}
 	dst = append(dst, '[')
 	for i, s := range a.reply.Txn.Steps {
 		o, reply := store.Operations.Named(s.Do), storeapi.MustDecode(s.Reply)
@@ -138,6 +142,23 @@ func (a *response) results(dst []byte) []byte {
 		}
 		dst = append(dst, ","[:min(i, 1)]...)
 		dst = appendReply(dst, fields, &response{name: name, reply: &reply, index: a.index, out: a.out})
+	}
+	return append(dst, ']')
+}
+
+// execResults appends the results of a MULTI or a pipeline of the Redis protocol, in which a step
+// may fail alone.
+func (a *response) execResults(dst []byte) []byte {
+	dst = append(dst, '[')
+	for i, encoded := range a.reply.Values {
+		reply := storeapi.MustDecode(encoded)
+		dst = append(dst, ","[:min(i, 1)]...)
+		if e := storeapi.StoredError(&reply); e != nil {
+			dst = append(webjson.AppendString(append(dst, `{"code":`...), string(e.Code)), '}')
+			continue
+		}
+		step := &response{reply: &reply, index: a.index, out: a.out}
+		dst = appendReply(dst, storedFields(store.OfKind(reply.Kind)), step)
 	}
 	return append(dst, ']')
 }

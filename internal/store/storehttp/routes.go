@@ -33,10 +33,11 @@ func AddOperation(a *web.API, o *store.Operation) {
 // implements web.StoredFormatter.
 func formatStored(r api.Result) (webjson.Renderer, *gateway.Error, bool) {
 	reply, err := store.DecodeReply(r.Reply)
-	if err != nil || reply.Kind == 0 {
+	o := store.OfKind(reply.Kind)
+	if err != nil || o == nil {
 		return nil, nil, false
 	}
-	fields := storedFields(store.Operations.Write([]byte{byte(reply.Kind)}))
+	fields := storedFields(o)
 	return func(dst []byte, out *webjson.Pieces) []byte {
 		return appendReply(dst, fields, &response{reply: &reply, index: r.Index, out: out})
 	}, storeapi.StoredError(&reply), true

@@ -1,0 +1,64 @@
+package command
+
+import (
+	"context"
+	"net"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/internal/bind"
+)
+
+// respFlags are the flags of serve for the port of the Redis protocol.
+type respFlags struct {
+	listen, advertise string // "" if there is no such port
+	optional          bool   // a busy port is only a warning
+}
+
+func (r *respFlags) register(fs *pflag.FlagSet) {
+	fs.StringVar(&r.listen, "resp", "", "address to listen on for the Redis protocol, such as "+
+		"127.0.0.1:6379, or off (default off)")
+	fs.StringVar(&r.advertise, "advertise-resp", "", "Redis address to advertise to clients and "+
+		"nodes (default the listen address)")
+	fs.BoolVar(&r.optional, "resp-if-free", false, "")
+	_ = fs.MarkHidden("resp-if-free") // only dev uses it, for its nodes
+	ZeroMeansDefault(fs, "resp", "advertise-resp")
+}
+
+// check brings both addresses into the form HOST:PORT.
+func (r *respFlags) check() (err error) {
+	if strings.EqualFold(strings.TrimSpace(r.listen), "off") {
+		r.listen, r.advertise = "", ""
+	}
+	if r.listen == "" && r.advertise != "" {
+		return Usagef("--advertise-resp requires --resp")
+	}
+	for i, address := range []*string{&r.listen, &r.advertise} {
+		if *address == "" {
+			continue
+		}
+		bare := strings.TrimPrefix(strings.TrimPrefix(*address, "redis://"), "rediss://")
+		if *address, err = peerAddress(bare); err != nil {
+			return Usagef("%s %v", [...]string{"--resp", "--advertise-resp"}[i], err)
+		}
+	}
+	return nil
+}
+
+// listenForRESP opens the port of the Redis protocol. It returns nil if the node has none.
+func (s *running) listenForRESP(ctx context.Context) (net.Listener, error) {
+	r := &s.flags.resp
+	switch {
+	case r.listen == "":
+		return nil, nil
+	case !r.optional:
+		return bind.Listen(ctx, "Redis", r.listen, s.waits)
+	}
+	l, err := net.Listen("tcp", r.listen)
+	if err != nil {
+		s.log.Warn("the Redis port is in use, so this node serves only HTTP", "resp", r.listen)
+		return nil, nil
+	}
+	return l, nil
+}

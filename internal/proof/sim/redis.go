@@ -1,0 +1,67 @@
+package sim
+
+import (
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+// In a third of the seeds, every other client uses the operations of the Redis protocol, on the
+// same names as the others.
+
+// speaksRedis takes no random number, so the other seeds run as they would without it.
+func (c *clients) speaksRedis(op *operation) bool {
+	w := c.world
+	return w.Options.Seed%3 == 2 && op.client%2 == 0 && w.story == nil && !w.plan.stacksOnly &&
+		w.truth.Version >= store.RedisSince
+}
+
+func (c *clients) drawRedis(op *operation) {
+	r, t := &c.random, &c.world.truth
+	op.redis = true
+	if op.stack == c.world.plan.stacks {
+		c.drawForQueue(op)
+		return
+	}
+	now := t.Context()
+	d := model.RedisDrawer{
+		Below: r.below, Now: now.Now, Op: now.Op,
+		Name: func() string {
+			name := pick(r, c.names[op.stack], c.names[r.below(c.world.plan.stacks)])
+			return pick(r, name, name, nameFor("key", name), "other "+name)
+		},
+		Value: func() []byte { return pick(r, c.value(), strconv.AppendInt(nil, int64(r.below(3)), 10)) },
+	}
+	op.command = d.Draw(op.read)
+}
+
+// drawForQueue draws a write that fills the stack for which clients wait, or waits for it. No
+// client fills the other list that some wait for.
+func (c *clients) drawForQueue(op *operation) {
+	r, queue := &c.random, c.names[op.stack]
+	push := store.Push{Stack: queue, Values: [][]byte{c.value()}}
+	pop := store.Pop{Stack: queue, Count: 1, End: store.Bottom}
+	both := store.Exec{Steps: [][]byte{
+		store.Redis.Encode(nil, push), store.Redis.Encode(nil, pick[any](r, push, pop)),
+	}}
+	op.command = store.Redis.Encode(nil, pick[any](r, push, both, pop,
+		store.Move{From: c.names[0], To: queue},
+		store.Move{From: queue, To: "moved"},
+		store.PopAny{Stacks: [][]byte{[]byte("empty"), []byte(queue)}, Count: 1},
+		store.PopAny{Stacks: [][]byte{[]byte(queue), []byte("empty")}, Count: 2}))
+	names := awaited(op.command)
+	op.waits = len(names) > 0 && names[0] != c.names[0] && r.below(10) > 0
+}
+
+// awaited returns the names on which a command of the store waits, if it is a blocking one.
+func awaited(command []byte) []string {
+	switch o := store.WriteOf(command); {
+	case !o.MayWait():
+		return nil
+	case o.Awaited != nil:
+		return o.Awaited(command)
+	default:
+		return o.Names(command)
+	}
+}

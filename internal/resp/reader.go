@@ -1,0 +1,271 @@
+// Package resp parses and encodes the Redis protocol: commands as arrays or inline, and replies in
+// RESP2 and RESP3. It knows no command and opens no connection.
+package resp
+
+import (
+	"bytes"
+	"io"
+	"slices"
+	"strconv"
+)
+
+// Limits of the protocol. A request beyond one of them is a ProtocolError.
+const (
+	MaxLineBytes  = 64 << 10  // of an inline command, or of a line with a length
+	MaxBulkBytes  = 512 << 20 // that one argument may announce
+	MaxArrayCount = 1<<31 - 1 // of the arguments that a command may announce
+)
+
+const (
+	// FreeBytes is how much memory a command may take without Reader.Admit.
+	FreeBytes = 32 << 10
+	// argumentBytes is the memory that an argument takes besides its content.
+	argumentBytes = 32
+
+	// The buffer doubles whenever a read fills it. Its size bounds the commands that arrive together.
+	minBufferBytes, maxBufferBytes = 512, 32 << 10
+)
+
+// ProtocolError is a request that is not RESP. Nothing more can be read after it.
+type ProtocolError string
+
+func (e ProtocolError) Error() string { return "Protocol error: " + string(e) }
+
+// DroppedError is a command that Reader.Admit has refused. All of it was read and dropped, so the
+// next command can be read.
+type DroppedError struct{ Cause error }
+
+func (e *DroppedError) Error() string { return e.Cause.Error() }
+
+// Reader parses the commands of a client. It allocates only for bytes that have arrived.
+type Reader struct {
+	// Source is read only when no complete command is left in the buffer.
+	Source io.Reader
+	// Admit is called before a command takes more than FreeBytes, and again whenever it grows. An
+	// error drops the command. If Admit is nil, everything is admitted.
+	Admit func(Size) error
+
+	buffer     []byte // the bytes from next on have not been parsed
+	next       int
+	filled     bool // the last read has filled the buffer
+	incomplete bool // a command has begun
+
+	content   []byte // the arguments, one after the other
+	ends      []int  // of each in content
+	arguments [][]byte
+	admitted  int   // the Size.Held that needs no call of Admit
+	dropped   error // why the rest of the command is skipped
+}
+
+// Size is the memory of a command that is being read, in bytes.
+type Size struct {
+	Held     int // that it is about to take
+	Known    int // that it will take at least, by the lengths that it has announced
+	Argument int // the announced length of the current argument
+}
+
+// Incomplete reports whether a part of a command has been read, and the rest has not.
+func (r *Reader) Incomplete() bool { return r.incomplete || r.next < len(r.buffer) }
+
+// Next returns the arguments of the next command, at least one. They are valid until the next call.
+// The error is a *DroppedError, a ProtocolError, or that of Source.
+func (r *Reader) Next() ([][]byte, error) {
+	for {
+		r.reset()
+		if r.next == len(r.buffer) {
+			if err := r.fill(); err != nil {
+				return nil, err
+			}
+		}
+		var err error
+		if r.incomplete = true; r.buffer[r.next] == '*' {
+			err = r.readArray()
+		} else {
+			err = r.readInline()
+		}
+		switch r.incomplete = false; {
+		case err != nil:
+			return nil, err
+		case r.dropped != nil:
+			return nil, &DroppedError{r.dropped}
+		case len(r.ends) > 0:
+			start := 0
+			for _, end := range r.ends {
+				r.arguments, start = append(r.arguments, r.content[start:end:end]), end
+			}
+			return r.arguments, nil
+		}
+	}
+}
+
+// reset forgets the last command, and frees its memory if that was large.
+func (r *Reader) reset() {
+	if cap(r.content)+argumentBytes*cap(r.ends) > FreeBytes {
+		r.content, r.ends, r.arguments = nil, nil, nil
+	}
+	r.content, r.ends, r.arguments = r.content[:0], r.ends[:0], r.arguments[:0]
+	r.admitted, r.dropped = FreeBytes, nil
+}
+
+// fill reads more bytes into the buffer, behind those that have not been parsed.
+func (r *Reader) fill() error {
+	rest, size := r.buffer[r.next:], max(cap(r.buffer), minBufferBytes)
+	if len(rest) == size || r.filled && size < maxBufferBytes {
+		size *= 2
+	} else if len(rest) == 0 {
+		size = min(size, maxBufferBytes) // after a long line
+	}
+	if size != cap(r.buffer) {
+		r.buffer = make([]byte, 0, size)
+	}
+	r.buffer, r.next = append(r.buffer[:0], rest...), 0
+	n, err := io.ReadAtLeast(r.Source, r.buffer[len(rest):size], 1)
+	r.buffer, r.filled = r.buffer[:len(rest)+n], len(rest)+n == size
+	return err
+}
+
+// line returns the next line without its ending. what names the line in an error.
+func (r *Reader) line(what string) ([]byte, error) {
+	for searched := 0; ; {
+		rest := r.buffer[r.next:]
+		end := bytes.IndexByte(rest[searched:], '\n')
+		if end >= 0 && searched+end <= MaxLineBytes {
+			r.next += searched + end + 1
+			return bytes.TrimSuffix(rest[:searched+end], []byte("\r")), nil
+		}
+		if searched = len(rest); searched > MaxLineBytes {
+			return nil, ProtocolError("too big " + what)
+		}
+		if err := r.fill(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (r *Reader) readArray() error {
+	line, err := r.line("mbulk count string")
+	if err != nil {
+		return err
+	}
+	count, ok := parseLength(line[1:])
+	if !ok || count > MaxArrayCount {
+		return ProtocolError("invalid multibulk length")
+	}
+	for ; count > 0 && err == nil; count-- {
+		err = r.readBulk()
+	}
+	return err
+}
+
+func parseLength(digits []byte) (int64, bool) {
+	n, err := strconv.ParseInt(string(digits), 10, 64)
+	return n, err == nil && digits[0] != '+'
+}
+
+func (r *Reader) readBulk() error {
+	line, err := r.line("bulk count string")
+	if err != nil {
+		return err
+	}
+	if len(line) == 0 || line[0] != '$' {
+		return ProtocolError("expected '$', got '" + string(line[:min(1, len(line))]) + "'")
+	}
+	length, ok := parseLength(line[1:])
+	if !ok || length < 0 || length > MaxBulkBytes {
+		return ProtocolError("invalid bulk length")
+	}
+	for left := int(length); ; {
+		piece := r.buffer[r.next:][:min(left, len(r.buffer)-r.next)]
+		r.keep(piece, left, int(length))
+		if r.next, left = r.next+len(piece), left-len(piece); left == 0 {
+			break
+		}
+		if err := r.fill(); err != nil {
+			return err
+		}
+	}
+	if r.dropped == nil {
+		r.ends = append(r.ends, len(r.content))
+	}
+	if line, err = r.line("bulk string"); err == nil && len(line) > 0 {
+		return ProtocolError("a bulk string is longer than its length")
+	}
+	return err
+}
+
+// keep adds a piece of an argument to the command, unless that is dropped. left is what remains of
+// the argument, including the piece.
+func (r *Reader) keep(piece []byte, left, length int) {
+	if r.dropped != nil {
+		return
+	}
+	held := len(r.content) + argumentBytes*(len(r.ends)+1)
+	size := Size{Held: held + len(piece), Known: held + left, Argument: length}
+	if r.Admit != nil && (size.Held > r.admitted || left == length && length > FreeBytes) {
+		size.Held = max(size.Held, min(size.Held+size.Held/2, size.Known+FreeBytes))
+		if r.admitted, r.dropped = size.Held, r.Admit(size); r.dropped != nil {
+			r.content, r.ends = nil, nil
+			return
+		}
+		r.content = slices.Grow(r.content, min(left, size.Held-held))
+	}
+	r.content = append(r.content, piece...)
+}
+
+var errQuotes = ProtocolError("unbalanced quotes in request")
+
+// readInline reads a command as a person types it: words on one line, with optional quotes.
+func (r *Reader) readInline() error {
+	line, err := r.line("inline request")
+	for err == nil {
+		if line = bytes.TrimLeft(line, spaces); len(line) == 0 {
+			break
+		}
+		var word []byte
+		if word, line, err = cutWord(line); err == nil {
+			if r.keep(word, len(word), len(word)); r.dropped == nil {
+				r.ends = append(r.ends, len(r.content))
+			}
+		}
+	}
+	return err
+}
+
+const spaces = " \t\r\v\f"
+
+// cutWord returns the first word of a line without its quotes, and the rest of the line.
+func cutWord(line []byte) (word, rest []byte, err error) {
+	end := bytes.IndexAny(line, spaces+`"'`)
+	if end < 0 {
+		return line, nil, nil
+	}
+	word, rest = line[:end:end], line[end+1:]
+	quote := line[end]
+	if quote != '"' && quote != '\'' {
+		return word, rest, nil
+	}
+	for len(rest) > 0 && rest[0] != quote {
+		b, length := unescape(rest, quote)
+		word, rest = append(word, b), rest[length:]
+	}
+	if len(rest) == 0 || len(rest) > 1 && !bytes.ContainsAny(rest[1:2], spaces) {
+		return nil, nil, errQuotes
+	}
+	return word, rest[1:], nil
+}
+
+// unescape returns the first byte that quoted text stands for, and the length of its spelling.
+func unescape(text []byte, quote byte) (b byte, length int) {
+	if len(text) < 2 || text[0] != '\\' || quote == '\'' && text[1] != quote {
+		return text[0], 1
+	}
+	if len(text) >= 4 && text[1] == 'x' {
+		if n, err := strconv.ParseUint(string(text[2:4]), 16, 8); err == nil {
+			return byte(n), 4
+		}
+	}
+	if i := bytes.IndexByte([]byte("nrtba"), text[1]); i >= 0 {
+		return "\n\r\t\b\a"[i], 2
+	}
+	return text[1], 2
+}

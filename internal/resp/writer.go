@@ -1,0 +1,155 @@
+package resp
+
+import (
+	"io"
+	"strconv"
+	"strings"
+)
+
+// flushBytes is how much a Writer buffers before it writes to its Sink.
+const flushBytes = 32 << 10
+
+// Writer encodes replies. It keeps the first error of its Sink, and discards what follows.
+type Writer struct {
+	Sink  io.Writer // if nil, all replies stay in the buffer
+	RESP3 bool
+
+	buffer []byte
+	err    error
+}
+
+// Bytes returns what is buffered. It is valid until the next call.
+func (w *Writer) Bytes() []byte { return w.buffer }
+
+// Reset empties the buffer, and frees it if it is large.
+func (w *Writer) Reset() {
+	if w.buffer = w.buffer[:0]; cap(w.buffer) > 2*flushBytes {
+		w.buffer = nil
+	}
+}
+
+// Truncate keeps only the first n bytes of the buffer.
+func (w *Writer) Truncate(n int) { w.buffer = w.buffer[:n] }
+
+// Err returns the first error of the Sink.
+func (w *Writer) Err() error { return w.err }
+
+// Flush writes the buffer to the Sink, and returns the first error.
+func (w *Writer) Flush() error {
+	w.write(w.buffer)
+	w.Reset()
+	return w.err
+}
+
+func (w *Writer) write(b []byte) {
+	if w.err == nil && len(b) > 0 {
+		_, w.err = w.Sink.Write(b)
+	}
+}
+
+// Raw adds bytes that are already encoded.
+func (w *Writer) Raw(b []byte) {
+	if w.Sink != nil && len(b) >= flushBytes {
+		w.Flush()
+		w.write(b)
+		return
+	}
+	w.buffer = append(w.buffer, b...)
+	w.flushIfFull()
+}
+
+func (w *Writer) flushIfFull() {
+	if w.Sink != nil && len(w.buffer) >= flushBytes {
+		w.Flush()
+	}
+}
+
+func (w *Writer) endLine() {
+	w.buffer = append(w.buffer, '\r', '\n')
+	w.flushIfFull()
+}
+
+func (w *Writer) line(text string) {
+	w.buffer = append(w.buffer, text...)
+	w.endLine()
+}
+
+func (w *Writer) number(kind byte, n int64) {
+	w.buffer = strconv.AppendInt(append(w.buffer, kind), n, 10)
+	w.endLine()
+}
+
+// Status adds a simple string, such as OK. It must not contain a line break.
+func (w *Writer) Status(text string) {
+	w.buffer = append(w.buffer, '+')
+	w.line(text)
+}
+
+// Error adds an error, whose first word is its code. Control characters become spaces, so a text
+// that quotes a request can neither end the reply nor control a terminal.
+func (w *Writer) Error(text string) {
+	w.line("-" + strings.Map(func(r rune) rune {
+		if r < ' ' || 0x7f <= r && r < 0xa0 {
+			return ' '
+		}
+		return r
+	}, text))
+}
+
+// Integer adds a number.
+func (w *Writer) Integer(n int64) { w.number(':', n) }
+
+// Bulk adds a string of any bytes.
+func (w *Writer) Bulk(b []byte) {
+	w.number('$', int64(len(b)))
+	w.Raw(b)
+	w.endLine()
+}
+
+// String is Bulk for a string.
+func (w *Writer) String(s string) { w.Bulk([]byte(s)) }
+
+// Text adds a string that is meant to be shown as it is.
+func (w *Writer) Text(s string) {
+	if !w.RESP3 {
+		w.String(s)
+		return
+	}
+	w.number('=', int64(len("txt:")+len(s)))
+	w.line("txt:" + s)
+}
+
+// Null adds the reply for a missing string.
+func (w *Writer) Null() { w.null("$-1") }
+
+// NullArray adds the reply for a missing array.
+func (w *Writer) NullArray() { w.null("*-1") }
+
+func (w *Writer) null(resp2 string) {
+	if w.RESP3 {
+		w.line("_")
+	} else {
+		w.line(resp2)
+	}
+}
+
+// Array begins an array. Its elements must follow.
+func (w *Writer) Array(elements int) { w.number('*', int64(elements)) }
+
+// Set begins a set, which is an array in RESP2.
+func (w *Writer) Set(elements int) {
+	if w.RESP3 {
+		w.number('~', int64(elements))
+	} else {
+		w.Array(elements)
+	}
+}
+
+// Map begins a map, which is an array in RESP2. Its keys and values must follow in turn.
+func (w *Writer) Map(pairs int) {
+	if w.RESP3 {
+		w.number('%', int64(pairs))
+	} else {
+		w.Array(2 * pairs)
+	}
+}

@@ -1,0 +1,47 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+)
+
+// Protocol is the server of a client port besides HTTP.
+type Protocol interface {
+	// Serve accepts connections until the listener fails. It returns nil after Shutdown.
+	Serve(net.Listener) error
+	// Shutdown closes the listener and the connections. It waits for replies until ctx ends.
+	Shutdown(ctx context.Context)
+}
+
+// Port is what a Protocol needs of its node.
+type Port struct {
+	Gateway *gateway.Gateway
+	Log     *slog.Logger
+	TLS     *tls.Config // nil: the port has no TLS
+	// Plain is not nil under Config.AllowPlain. It counts a request that only that has let in.
+	Plain     func()
+	HasTokens bool // the node has a tokens file
+}
+
+// serveRESP starts the server of the Redis protocol. If its listener fails, failed gets the error.
+func (s *Server) serveRESP(c *Config, failed chan<- error) {
+	port := Port{Gateway: s.gateway, Log: s.log, HasTokens: c.Tokens != ""}
+	if s.keyring != nil {
+		port.TLS = s.keyring.HTTPServer()
+	}
+	if c.AllowPlain {
+		port.Plain = func() { s.plainCommands.Add(1) }
+	}
+	s.resp = c.NewRESP(port)
+	listener, address := s.conns.Listen(c.RESP), c.RESP.Addr().String()
+	go func() {
+		if err := s.resp.Serve(listener); err != nil {
+			failed <- &ListenError{address, err}
+		}
+	}()
+	s.log.Info("listening for the Redis protocol", "resp", address, "tls", port.TLS != nil)
+}

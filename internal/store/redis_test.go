@@ -1,0 +1,182 @@
+package store_test
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+// redisStore is a store of cluster version 4 with the default settings.
+type redisStore struct {
+	*store.Store
+	t   *testing.T
+	ctx statemachine.Context
+}
+
+func newRedisStore(t *testing.T) *redisStore {
+	ctx := statemachine.Context{Version: store.RedisSince, Settings: api.DefaultSettings()}
+	return &redisStore{store.New(), t, ctx}
+}
+
+func (s *redisStore) do(argument any) store.Reply {
+	encoded := store.Redis.Encode(nil, argument)
+	if s.ctx.View = nil; store.Redis.Of(argument).Read {
+		return decoded(s.t, bytes.Clone(s.Query(&s.ctx, encoded)))
+	}
+	s.ctx.Op++
+	return decoded(s.t, bytes.Clone(s.Apply(&s.ctx, encoded)))
+}
+
+// fill pushes so many values of 1 MiB to the list "a".
+func (s *redisStore) fill(count int) (value []byte) {
+	value = make([]byte, 1<<20)
+	for range count {
+		s.do(store.Push{Stack: "a", Values: [][]byte{value}})
+	}
+	return value
+}
+
+func steps(arguments ...any) (all [][]byte) {
+	for _, a := range arguments {
+		all = append(all, store.Redis.Encode(nil, a))
+	}
+	return all
+}
+
+func TestRedisLargeReadComesFromAView(t *testing.T) {
+	s, all := newRedisStore(t), store.Range{Stack: "a", Stop: -1}
+	s.fill(20)
+	s.do(all)
+	view, ok := s.ctx.View.(*store.View)
+	if !ok {
+		t.Fatal("a read of 20 MiB has no view")
+	}
+	s.do(store.Flush{})
+	items := 0
+	r := view.Query(steps(all)[0], func([]byte) bool { items++; return true },
+		func() bool { return false })
+	if r.Code != store.OK || items != 20 {
+		t.Errorf("the view has %d items, code %d", items, r.Code)
+	}
+}
+
+func TestRedisWriteWithoutRoomChangesNothing(t *testing.T) {
+	s := newRedisStore(t)
+	s.do(store.PutKey{Key: "k", Value: s.fill(20)})
+	r := s.do(store.Exec{Steps: steps(store.Pop{Stack: "a", Count: 100},
+		store.TakeKey{Key: "k", Expiry: store.Expiry{Mode: store.After}},
+		store.IncrKey{Key: "n", By: 1})})
+	popped, taken, added := decoded(t, r.Values[0]), decoded(t, r.Values[1]), decoded(t, r.Values[2])
+	if len(popped.Values) != 15 || popped.Size != 5 || taken.Code != store.ResultsTooLarge ||
+		added.Code != store.OK || s.do(store.Describe{Name: "k"}).Size != 1<<20 {
+		t.Errorf("%d popped, %d left, codes %d and %d", len(popped.Values), popped.Size, taken.Code,
+			added.Code)
+	}
+}
+
+func TestRedisCostIsSummedOverAMulti(t *testing.T) {
+	s := newRedisStore(t)
+	search := store.Remove{Stack: "a", Value: bytes.Repeat([]byte("x"), len(s.fill(10)))}
+	var multi store.Exec
+	for range store.MaxWriteCost/(10<<20) + 1 {
+		multi.Steps = append(multi.Steps, steps(search)...)
+	}
+	replies := s.do(multi).Values
+	first, last := decoded(t, replies[0]), decoded(t, replies[len(replies)-1])
+	if first.Code != store.OK || last.Code != store.TooCostly {
+		t.Errorf("the first search has code %d, and the last %d", first.Code, last.Code)
+	}
+}
+
+func TestRedisPipelineEndsBeforeALargeReply(t *testing.T) {
+	s, incr := newRedisStore(t), store.IncrKey{Key: "n", By: 1}
+	s.fill(1)
+	r := s.do(store.Exec{Steps: steps(incr, store.Pop{Stack: "a", Count: 1}, incr), Pipelined: true})
+	if n := s.do(store.GetString{Key: "n"}); len(r.Values) != 1 || string(n.Values[0]) != "1" {
+		t.Errorf("%d steps were executed, and the counter is %s", len(r.Values), n.Values[0])
+	}
+}
+
+func TestRedisLargeFlushCountsAsAChangeOfEveryName(t *testing.T) {
+	s := newRedisStore(t)
+	for i := range 10_001 {
+		s.do(store.PutKey{Key: fmt.Sprint(i)})
+	}
+	watched := store.Exec{Watched: []store.Watch{{Name: "7", Op: s.ctx.Op}}}
+	s.do(store.Flush{})
+	if r := s.do(watched); r.Code != store.RevisionMismatch || s.Bytes() != 0 {
+		t.Errorf("code %d, %d bytes", r.Code, s.Bytes())
+	}
+	if restored(t, s.Snapshot()).Hash() != s.Hash() {
+		t.Error("a snapshot has another hash")
+	}
+}
+
+func TestRedisWritesRefuseInvalidNames(t *testing.T) {
+	s, one := newRedisStore(t), [][]byte{[]byte("1")}
+	for _, name := range []string{"", strings.Repeat("x", store.MaxNameBytes+1)} {
+		names := [][]byte{[]byte(name)}
+		for _, write := range []any{
+			store.Push{Stack: name, Values: one}, store.PutKey{Key: name}, store.Append{Key: name},
+			store.SetKeys{Keys: names, Values: one}, store.IncrKey{Key: name}, store.Decide{Name: name},
+			store.IncrFloat{Key: name, By: one[0]}, store.Move{From: "a", To: name},
+			store.Rename{From: "a", To: name}, store.PopAny{Stacks: names, Count: 1},
+		} {
+			if r := s.do(write); r.Code != store.BadRequest || s.Bytes() > 0 {
+				t.Errorf("%T with a name of %d bytes: code %d", write, len(name), r.Code)
+			}
+		}
+	}
+}
+
+func TestAddFloats(t *testing.T) {
+	for _, c := range [][3]string{
+		{"0.1", "0.2", "0.3"}, {"10.5", "5.0e3", "5010.5"}, {"1", "-1", "0"}, {".5", "+1.", "1.5"},
+		{"17179869184", "1.5", "17179869185.5"}, {"1e-20", "0", "0"},
+		{" 1", "1", ""}, {"", "1", ""}, {"1", "inf", ""}, {"nan", "1", ""}, {"1e99999", "1", ""},
+	} {
+		sum, _, code := store.AddFloats([]byte(c[0]), []byte(c[1]))
+		if string(sum) != c[2] || (code == store.OK) != (c[2] != "") {
+			t.Errorf("%q + %q = %q, code %d", c[0], c[1], sum, code)
+		}
+	}
+}
+
+func TestMatchGlob(t *testing.T) {
+	names := []string{"", "a", "ab", "abab", "a*", "b/c"}
+	for pattern, want := range map[string]string{
+		"*": " a ab abab a* b/c", "a?": "ab a*", "*ab": "ab abab", `a\*`: "a*", "[^a]*": "b/c",
+		"[b-a]": "a", "a[": "", strings.Repeat("*a", 500): "",
+	} {
+		got := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+			return !store.MatchGlob([]byte(pattern), name)
+		})
+		if strings.Join(got, " ") != want {
+			t.Errorf("%.20q matches %q", pattern, got)
+		}
+	}
+}
+
+// FuzzRedisNumbers checks that a sum is a number again, and that an integer is one too.
+func FuzzRedisNumbers(f *testing.F) {
+	f.Add([]byte("-12"), []byte("1.5e3"))
+	f.Fuzz(func(t *testing.T, a, b []byte) {
+		zero := []byte("0")
+		if n, ok := store.ParseInteger(a); ok {
+			if sum, _, _ := store.AddFloats(a, zero); string(sum) != fmt.Sprint(n) {
+				t.Fatalf("%q + 0 = %q", a, sum)
+			}
+		}
+		if sum, _, code := store.AddFloats(a, b); code == store.OK {
+			if _, _, code := store.AddFloats(sum, zero); code != store.OK {
+				t.Fatalf("%q + %q = %q, which has code %d", a, b, sum, code)
+			}
+		}
+	})
+}

@@ -1,0 +1,31 @@
+// Package storeresp serves the store over the Redis protocol. It turns commands into operations of
+// store.Redis, and their replies into RESP. The gateway does the rest, as for HTTP.
+//
+// # The flow
+//
+// A connection has one goroutine. It parses all commands that have arrived, and plans each: a plan
+// has the command's steps, which are encoded operations, and a function that formats their replies.
+// A command that the node answers by itself, such as PING, has its finished reply instead. Plans
+// collect in a batch. Before the goroutine reads the socket again, it executes the batch as one
+// request: a write if any step is one, and otherwise a linearizable read. So a pipeline takes
+// effect in order, costs one round, and is refused as a whole or not at all.
+//
+// MULTI collects its plans in a second batch. EXEC, WATCH, ONCE, blocking commands and those that
+// change the connection first execute what is before them, and then run alone.
+//
+// # Honest outcomes
+//
+// Clients retry TRYAGAIN, CLUSTERDOWN and LOADING by themselves, and some resend a whole pipeline
+// if its first reply is one of them. So these errors mean that nothing was applied, and all that
+// has arrived behind a refused command is refused too. A write whose outcome is unknown gets
+// UNKNOWN, before the clients' own timeouts.
+//
+// # How to read it
+//
+//	server, socket, conn       accepting; bytes, with read-ahead; the loop over commands
+//	commands, plan             the table of commands; how one is planned
+//	batch, execute, format     collecting plans; running them; writing their replies
+//	strings, lists, names      the commands on data
+//	multi, session, info       transactions; the connection's own commands; those about the node
+//	errors, cursors            Redis's errors; the names that SCAN's cursors stand for
+package storeresp

@@ -1,0 +1,106 @@
+package storeresp
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+// replyError is the reply to a command with a wrong argument. In a transaction it takes the place
+// of that command's result. The texts are those of Redis, because clients compare them.
+type replyError string
+
+func (e replyError) Error() string { return string(e) }
+
+const (
+	errSyntax       replyError = "ERR syntax error"
+	errNotAnInteger replyError = "ERR value is not an integer or out of range"
+
+	errWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
+	errNoSuchKey = "ERR no such key"
+)
+
+// These errors abort a transaction.
+var (
+	errNoAuth          = errors.New("NOAUTH Authentication required.")
+	errCommandTooLarge = fmt.Errorf("ERR a command or a transaction may have at most %d MiB, and a "+
+		"transaction %d commands", maxCommandBytes>>20, store.MaxExecSteps)
+)
+
+func valueTooLarge(limit uint64) error {
+	return fmt.Errorf("ERR string exceeds maximum allowed size (max-value-bytes is %d)", limit)
+}
+
+// storeErrors has the text for each code of the store that is an error in every command.
+var storeErrors = map[store.Code]string{
+	store.WrongType:  errWrongType,
+	store.TooLarge:   "ERR string exceeds maximum allowed size (max-value-bytes)",
+	store.BadRequest: fmt.Sprintf("ERR a key must have 1 to %d bytes", store.MaxNameBytes),
+	store.NotANumber: string(errNotAnInteger),
+	store.Overflow:   "ERR increment or decrement would overflow",
+	store.HasLeases:  "ERR the list has reserved items, and cannot be renamed until their leases end",
+
+	store.TooManyValues: fmt.Sprintf("ERR one push over HTTP may have at most %d values",
+		store.MaxValues),
+	store.ResultsTooLarge: "ERR the reply is too large, so the command had no effect; read large " +
+		"values outside a transaction that writes",
+	store.TooCostly: "ERR the command would copy or compare too much in one request, and had no " +
+		"effect; split it, or its transaction",
+}
+
+// prefixes has the first word of each error of the gateway. Any other is ERR.
+var prefixes = map[api.Code]string{
+	api.CodeNoLeader:      "CLUSTERDOWN",
+	api.CodeQuarantined:   "CLUSTERDOWN",
+	api.CodeBootstrapping: "LOADING",
+	api.CodeDraining:      "TRYAGAIN",
+	api.CodeOverload:      "TRYAGAIN",
+	api.CodeExpired:       "TRYAGAIN",
+	api.CodeTableFull:     "TRYAGAIN",
+	gateway.CodeBehind:    "TRYAGAIN",
+
+	api.CodeNoSpace:             "OOM",
+	gateway.CodeUnauthenticated: "NOAUTH",
+	api.CodeForbidden:           "NOPERM",
+}
+
+func prefixOf(e *gateway.Error) string {
+	if e.Outcome == gateway.Unknown {
+		return "UNKNOWN"
+	}
+	return cmp.Or(prefixes[e.Code], "ERR")
+}
+
+// stopsPipeline reports whether the commands behind one that has failed with e must be refused.
+func stopsPipeline(e *gateway.Error) bool {
+	switch prefixOf(e) {
+	case "CLUSTERDOWN", "LOADING", "TRYAGAIN", "UNKNOWN":
+		return true
+	}
+	return false
+}
+
+var inRedisTerms = strings.NewReplacer("Idempotency-Key", "ONCE key")
+
+// formatError returns an error as the client gets it.
+func formatError(err error) string {
+	e, ok := err.(*gateway.Error)
+	if !ok {
+		return err.Error()
+	}
+	advice := " Nothing was applied."
+	switch {
+	case e.Outcome == gateway.Unknown && e.RetrySafe:
+		advice = " Send it again with the same ONCE key."
+	case e.Outcome == gateway.Unknown:
+		advice = " It may take effect: `drystone request ID --fence` gives its outcome."
+	case e.Code == api.CodeNoSpace:
+		advice += " " + e.Next
+	}
+	return prefixOf(e) + " " + inRedisTerms.Replace(e.Detail) + advice
+}
