@@ -17,6 +17,7 @@ const (
 	codeUnreachable = "unreachable" // no connection: nothing was sent
 	codeNoAnswer    = "no_answer"   // it was sent, and no answer came
 	codeStrange     = "strange"     // something came that is no answer
+	codeAborted     = "aborted"     // a MULTI was not sent or not executed, because of its WATCH
 )
 
 // replyMax is how much of an answer is read, at most.
@@ -26,6 +27,7 @@ const replyMax = 16 << 20
 // down each attempt. It is safe for concurrent use.
 type Caller struct {
 	addresses []string // by node
+	resp      []string // the same for the Redis protocol; nil if the nodes have none
 	http      *http.Client
 	now       func() int64
 }
@@ -47,6 +49,9 @@ func newCaller(c *cluster, now func() int64) *Caller {
 		behind[line.Address()] = c.nodes[i].http
 	}
 	caller := NewCaller(front, now)
+	for _, line := range c.resp {
+		caller.resp = append(caller.resp, line.Address())
+	}
 	var d net.Dialer
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		// The proxy accepts connections even if its node is down. A real client would see that
@@ -101,7 +106,9 @@ var expected = map[string]bool{
 	codeUnreachable: true, codeNoAnswer: true,
 	"no_leader": true, "outcome_unknown": true, "deadline_passed": true, "draining": true,
 	"bootstrapping": true, "overload": true, "body_timeout": true, "behind": true,
-	"no_space": true,
+	"no_space":    true,
+	"clusterdown": true, "tryagain": true, "loading": true, "oom": true, "unknown": true,
+	codeAborted: true,
 }
 
 func assert(ok bool, words string) {

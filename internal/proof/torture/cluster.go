@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,12 +19,13 @@ import (
 
 // cluster has the processes and the proxies between them. Each node reaches each other node through
 // a proxy of its own, so that a link can fail in one direction. Clients reach each node through one
-// more.
+// more for each protocol.
 type cluster struct {
 	home  string
 	nodes []*node
 	peers [][]*proxy.Line // from, to; nil from a node to itself
-	front []*proxy.Line   // clients to a node
+	front []*proxy.Line   // HTTP clients to a node
+	resp  []*proxy.Line   // clients of the Redis protocol to a node
 	noted string          // why no node has a small disk; "" if some have one
 
 	mu    sync.Mutex
@@ -45,16 +47,17 @@ func layOut(o *Options, home string) (c *cluster, err error) {
 			c.close()
 		}
 	}()
-	free, err := ports.Free(2 * o.Nodes)
+	free, err := ports.Free(3 * o.Nodes)
 	if err != nil {
 		return c, err
 	}
 	starter := process.NewStarter()
 	for i := range o.Nodes {
 		n := &node{
-			id: i + 1, peer: ports.Loopback(free[2*i]), http: ports.Loopback(free[2*i+1]),
-			dir: filepath.Join(home, fmt.Sprintf("node-%d", i+1)),
-			log: filepath.Join(home, fmt.Sprintf("node-%d.log", i+1)), binary: o.Binary,
+			id: i + 1, peer: ports.Loopback(free[3*i]), http: ports.Loopback(free[3*i+1]),
+			resp: ports.Loopback(free[3*i+2]),
+			dir:  filepath.Join(home, fmt.Sprintf("node-%d", i+1)),
+			log:  filepath.Join(home, fmt.Sprintf("node-%d.log", i+1)), binary: o.Binary,
 			starter: starter,
 			onEnd:   c.endedByItself,
 		}
@@ -91,6 +94,10 @@ func (c *cluster) connect() error {
 			return err
 		}
 		c.front = append(c.front, line)
+		if line, err = proxy.Listen(n.resp, false); err != nil {
+			return err
+		}
+		c.resp = append(c.resp, line)
 	}
 	return nil
 }
@@ -131,7 +138,7 @@ func (c *cluster) serveArgs(i int, engine string) []string {
 	n := c.nodes[i]
 	return []string{
 		"serve", "--id", strconv.Itoa(n.id), "--cluster", strings.Join(members, ","),
-		"--http", n.http, "--dir", n.dir, "--engine", engine,
+		"--http", n.http, "--resp", n.resp, "--dir", n.dir, "--engine", engine,
 		"--segment-bytes", "64KiB", "--trailing-bytes", "4KiB", "--snapshot-entries", "100",
 		"--request-retention", "2m",
 	}
@@ -187,8 +194,10 @@ func (c *cluster) keep() error {
 }
 
 // lines returns all proxies.
-func (c *cluster) lines() []*proxy.Line {
-	all := append([]*proxy.Line{}, c.front...)
+func (c *cluster) lines() []*proxy.Line { return slices.Concat(c.front, c.resp, c.peerLines()) }
+
+// peerLines returns the proxies between nodes.
+func (c *cluster) peerLines() (all []*proxy.Line) {
 	for _, from := range c.peers {
 		for _, line := range from {
 			if line != nil {

@@ -62,6 +62,42 @@ func (c *loadClient) draw(in set) history.Op {
 	return op
 }
 
+// drawRESP is draw for a client of the Redis protocol.
+func (c *loadClient) drawRESP(in set) history.Op {
+	step := c.stepRESP(in, 0)
+	op := history.Op{Client: c.id, Op: step.Do, Args: step.Args, RESP: true}
+	writes := op.Writes()
+	switch n := c.random.IntN(6); {
+	case n < 2 && in.number%2 == 1:
+		op.Op, op.Args = history.Txn, history.Args{Then: []history.Step{step}}
+		for i := range 1 + c.random.IntN(2) {
+			step = c.stepRESP(in, 1+i)
+			op.Args.Then, writes = append(op.Args.Then, step), writes || history.Writes(step.Do)
+		}
+		if n == 0 { // the caller fills in the value that it reads under WATCH
+			op.Args.If, writes = []history.Condition{{Key: in.counter()}}, false
+		}
+	case n < 4 && op.Op == history.Pop:
+		op.Args.Count, op.Args.WaitMs = 1, c.shortMs()/2
+	}
+	if writes && c.random.IntN(10) < 6 {
+		op.Key = fmt.Sprintf("k%d-%d", c.id, c.made)
+	}
+	return op
+}
+
+// stepRESP draws a step that the Redis protocol has.
+func (c *loadClient) stepRESP(in set, number int) history.Step {
+	step := c.step(in, number)
+	for step.Do == history.Reserve {
+		step = c.step(in, number)
+	}
+	if step.Do == history.Put {
+		_, step.Exists = c.expect(step.Key)
+	}
+	return step
+}
+
 // step draws an operation on one thing. Of several in one transaction each has a number.
 func (c *loadClient) step(in set, number int) history.Step {
 	value := fmt.Sprintf("c%d-%d.%d", c.id, c.made, number)

@@ -104,6 +104,9 @@ func (l *load) start(ctx context.Context, clients int, seed uint64) {
 			random: rand.New(rand.NewPCG(seed, uint64(i)+1)), seen: map[string]history.Revision{},
 			leases: map[string]uint64{},
 		}
+		if l.caller.resp != nil && i/len(l.shared)%clientsOfSet == 1 { // one of those that share a set
+			c.resp = &respCaller{addresses: l.caller.resp, now: l.caller.now}
+		}
 		l.wait.Go(func() { c.run(ctx) })
 	}
 }
@@ -112,7 +115,11 @@ func (l *load) start(ctx context.Context, clients int, seed uint64) {
 func (l *load) attempt(
 	ctx context.Context, op history.Op, node int, patience time.Duration,
 ) history.Op {
-	op = l.caller.Do(ctx, op, node, patience)
+	return l.record(l.caller.Do(ctx, op, node, patience))
+}
+
+// record writes a request to the history, and returns it.
+func (l *load) record(op history.Op) history.Op {
 	l.out.Op(op)
 	l.ops.Add(1)
 	switch op.Outcome {
@@ -180,9 +187,13 @@ type loadClient struct {
 	made   int                         // operations so far
 	seen   map[string]history.Revision // of keys, when it was told of them last
 	leases map[string]uint64           // that it has, by stack
+	resp   *respCaller                 // nil if it uses HTTP
 }
 
 func (c *loadClient) run(ctx context.Context) {
+	if c.resp != nil {
+		defer c.resp.close()
+	}
 	for ctx.Err() == nil && !c.load.stop.Load() {
 		rest(ctx, time.Duration(c.random.ExpFloat64()*float64(c.load.pause)))
 		if ctx.Err() != nil || c.load.stop.Load() {
@@ -190,8 +201,15 @@ func (c *loadClient) run(ctx context.Context) {
 		}
 		c.made++
 		in := c.things.next()
-		op := c.draw(in)
+		var op history.Op
+		if c.resp == nil {
+			op = c.draw(in)
+		} else {
+			op = c.drawRESP(in)
+		}
 		switch {
+		case op.RESP && op.Op != history.Txn && op.Key == "" && c.random.IntN(3) == 0:
+			c.pipeline(ctx, op, in)
 		case op.Key != "":
 			c.withKey(ctx, op, in)
 		case op.Writes():
@@ -204,19 +222,53 @@ func (c *loadClient) run(ctx context.Context) {
 
 // attempt sends the request, most of the time to the node that answered last.
 func (c *loadClient) attempt(ctx context.Context, op history.Op) history.Op {
-	node := c.node
-	if c.random.IntN(4) == 0 {
+	node, patience := c.choose()
+	op = c.attemptAt(ctx, op, node, patience)
+	c.learn(&op)
+	return op
+}
+
+// choose draws the node for a request, and its timeout.
+func (c *loadClient) choose() (node int, patience time.Duration) {
+	if node = c.node; c.random.IntN(4) == 0 {
 		node = 1 + c.random.IntN(c.load.nodes)
 	}
-	patience := attemptMin + time.Duration(c.random.Int64N(int64(attemptMax-attemptMin)))
-	op = c.load.attempt(ctx, op, node, patience)
+	return node, attemptMin + time.Duration(c.random.Int64N(int64(attemptMax-attemptMin)))
+}
+
+func (c *loadClient) attemptAt(
+	ctx context.Context, op history.Op, node int, patience time.Duration,
+) history.Op {
+	if !op.RESP {
+		return c.load.attempt(ctx, op, node, patience)
+	}
+	return c.load.record(c.resp.do(ctx, []history.Op{op}, node, patience)[0])
+}
+
+// learn takes from an answer which node to use next, and the revisions and leases.
+func (c *loadClient) learn(op *history.Op) {
 	if op.Outcome == history.Applied {
-		c.node = node
-		c.remember(&op)
+		c.node = op.Node
+		c.remember(op)
 	} else {
 		c.node = 1 + c.random.IntN(c.load.nodes)
 	}
-	return op
+}
+
+// pipeline sends a command of the Redis protocol and a few more in one write, and retries none.
+func (c *loadClient) pipeline(ctx context.Context, first history.Op, in set) {
+	ops := []history.Op{first}
+	for i := range 1 + c.random.IntN(3) {
+		step := c.stepRESP(in, 1+i)
+		ops = append(ops, history.Op{Client: c.id, Op: step.Do, Args: step.Args, RESP: true})
+	}
+	node, patience := c.choose()
+	for _, op := range c.resp.do(ctx, ops, node, patience) {
+		if c.load.record(op); op.Outcome == history.Unknown && op.Writes() {
+			c.things.doubt(in)
+		}
+		c.learn(&op)
+	}
 }
 
 // withoutKey sends a write without a key. It may be repeated only if it was refused.
@@ -242,7 +294,7 @@ func (c *loadClient) withKey(ctx context.Context, op history.Op, in set) {
 		switch c.attempt(ctx, op).Outcome {
 		case history.Applied:
 			for c.random.IntN(8) == 0 {
-				c.load.attempt(ctx, op, 1+c.random.IntN(c.load.nodes), attemptMax)
+				c.attemptAt(ctx, op, 1+c.random.IntN(c.load.nodes), attemptMax)
 			}
 			return
 		case history.Unknown:

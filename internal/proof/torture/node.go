@@ -21,6 +21,7 @@ const stopPatience = 15 * time.Second
 type node struct {
 	id         int
 	peer, http string // addresses
+	resp       string
 	dir, log   string
 	binary     string
 	args       []string

@@ -74,7 +74,7 @@ func impose(lines []*proxy.Line, f proxy.Faults) func() {
 func (s *storm) some(front bool) (words string, lines []*proxy.Line) {
 	all := s.cluster.lines()
 	if !front {
-		all = all[len(s.cluster.front):]
+		all = s.cluster.peerLines()
 	}
 	if s.random.IntN(4) == 0 {
 		return "all links", all

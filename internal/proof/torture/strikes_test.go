@@ -122,7 +122,7 @@ func TestEveryFault(t *testing.T) {
 func TestAllLinks(t *testing.T) {
 	t.Parallel()
 	r := calm(t)
-	lift := impose(r.cluster.lines()[len(r.cluster.front):], proxy.Faults{Hold: true})
+	lift := impose(r.cluster.peerLines(), proxy.Faults{Hold: true})
 	r.until(t, "no leader", func(views []view) bool {
 		for _, v := range views {
 			if !v.ok || v.Role == "leader" || v.Health != api.HealthNoLeader {

@@ -56,7 +56,8 @@ func actsOf(h *history.History) (acts []*act, problems []Problem) {
 
 // add adds a request, and returns how it contradicts those before, "" if it does not.
 func (a *act) add(op *history.Op) string {
-	if a.op.Op != op.Op || a.op != op && !reflect.DeepEqual(a.op.Args, op.Args) {
+	if a.op.Op != op.Op || a.op.RESP != op.RESP ||
+		a.op != op && !reflect.DeepEqual(a.op.Args, op.Args) {
 		return fmt.Sprintf("the idempotency key %s is used for two operations: %s and %s", op.Key,
 			asked(a.op),
 			asked(op))
@@ -154,7 +155,7 @@ func (a *act) deeds() (all []deed) {
 	add := func(steps []history.Step, results []history.Result) {
 		for i := range steps {
 			d := deed{act: a, do: steps[i].Do, args: &steps[i].Args}
-			if results != nil {
+			if results != nil && results[i].Code == "" {
 				d.result = &results[i]
 			}
 			all = append(all, d)

@@ -81,6 +81,9 @@ func (t things) equal(u things) bool {
 // step carries out a request. ok reports whether the answer is the right one; a request without an
 // answer is always right.
 func (t things) step(r *request) (ok bool, next things) {
+	if r.op.RESP {
+		return t.stepRESP(r)
+	}
 	s, ctx := model.StoreOf(maps.All(t)), r.context
 	var encoded []byte
 	if r.op.Writes() {
@@ -187,6 +190,8 @@ func (t things) String() string {
 			}
 		case *model.Decision:
 			text = string(x.Value)
+		case position:
+			continue
 		}
 		all = append(all, name+": "+text)
 	}

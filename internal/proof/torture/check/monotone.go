@@ -16,6 +16,7 @@ func monotone(acts []*act) []Problem {
 		switch {
 		case a.index() > 0:
 			begun = append(begun, a)
+		case a.op.RESP: // its replies have no index
 		case a.answer != nil && a.answer.Result != nil: // an answer without an index is a problem
 			return []Problem{{Monotone, a.thing(), fmt.Sprintf("%s by client %d, begun at %.6fs, got a "+
 				"response without a log index", asked(a.op), a.op.Client, seconds(a.call))}}
@@ -50,7 +51,7 @@ func seconds(ns int64) float64 { return float64(ns) / 1e9 }
 func revisions(key string, deeds []deed) (values map[history.Revision]string, problems []Problem) {
 	values, writes := map[history.Revision]string{}, map[history.Revision]*act{}
 	for _, d := range deeds {
-		if d.do != history.Put || d.result == nil {
+		if d.do != history.Put || d.result == nil || d.op.RESP {
 			continue
 		}
 		revision := d.result.Revision
@@ -61,7 +62,7 @@ func revisions(key string, deeds []deed) (values map[history.Revision]string, pr
 		values[revision], writes[revision] = d.args.Value, d.act
 	}
 	for _, d := range deeds {
-		if d.op.Op != history.Get || d.result == nil {
+		if d.op.Op != history.Get || d.result == nil || d.op.RESP {
 			continue
 		}
 		revision, value := d.result.Revision, d.result.Values[0]

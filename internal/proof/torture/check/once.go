@@ -164,10 +164,10 @@ func decided(name string, deeds []deed) []Problem {
 			continue
 		}
 		value := d.result.Values[0]
-		if first == nil {
+		if first == nil || first.Decided == 0 && value == first.Values[0] { // RESP shows no index
 			first = d.result
 		}
-		if value != first.Values[0] || d.result.Decided != first.Decided {
+		if value != first.Values[0] || d.result.Decided != first.Decided && !d.op.RESP {
 			return []Problem{{Once, name, fmt.Sprintf("decision %s has two results: %q, decided at index "+
 				"%d, and %q, decided at index %d", name, first.Values[0], first.Decided, value,
 				d.result.Decided)}}

@@ -29,6 +29,9 @@ const unknownOp = 1 << 61
 func requestsOf(p *part) (all []*request) {
 	for i, a := range p.acts {
 		r := &request{act: a, part: p, names: a.things(), encoded: encode(a.op.Op, &a.op.Args)}
+		if a.op.RESP {
+			r.encoded = encodeRESP(a.op)
+		}
 		slices.Sort(r.names)
 		r.names = slices.Compact(r.names)
 		// Nor do clients know log time. It does not run ahead of their clock: this is the least that it

@@ -8,7 +8,12 @@ import (
 )
 
 // asked returns an operation in words.
-func asked(op *history.Op) string { return inWords(op.Op, &op.Args) }
+func asked(op *history.Op) string {
+	if op.RESP {
+		return inWords(op.Op, &op.Args) + " over RESP"
+	}
+	return inWords(op.Op, &op.Args)
+}
 
 func inWords(do string, a *history.Args) string {
 	what := do
@@ -92,6 +97,9 @@ func told(op *history.Op) string {
 }
 
 func resultInWords(do string, r *history.Result) string {
+	if r.Code != "" {
+		return r.Code
+	}
 	switch do {
 	case history.Reserve:
 		return fmt.Sprintf("%v, lease %d, delivery %d", r.Values, r.Lease, r.Deliveries)

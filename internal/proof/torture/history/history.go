@@ -11,8 +11,8 @@ import (
 )
 
 // Version is the version of the format. The first line of a file has it. In version 1 there are
-// only stacks.
-const Version = 2
+// only stacks, and in version 2 only HTTP.
+const Version = 3
 
 // The operations, as the steps of a transaction call them.
 const (
@@ -99,6 +99,12 @@ type Op struct {
 	Result   *Result `json:"result,omitempty"` // of what was applied, unless there is a code
 	Key      string  `json:"key,omitempty"`    // the Idempotency-Key
 	Node     int     `json:"node"`             // who was asked
+
+	// RESP is true if the request used the Redis protocol. A transaction is then a MULTI, and its
+	// conditions were read under WATCH.
+	RESP bool `json:"resp,omitempty"`
+	// Position counts from 1 among the commands of a pipeline, which share Client and CallNs.
+	Position int `json:"position,omitempty"`
 }
 
 // Writes reports whether the operation may change something.
@@ -120,8 +126,9 @@ type Args struct {
 	Key   string `json:"key,omitempty"`
 	Name  string `json:"name,omitempty"` // of a decision
 
-	Values  []string `json:"values,omitempty"` // of a push, the last becomes the top
-	Count   int      `json:"count,omitempty"`  // of a pop
+	Values  []string `json:"values,omitempty"`  // of a push, the last becomes the top
+	Count   int      `json:"count,omitempty"`   // of a pop
+	WaitMs  int      `json:"wait_ms,omitempty"` // of a blocking pop
 	LeaseMs int      `json:"lease_ms,omitempty"`
 	Lease   uint64   `json:"lease,omitempty"`
 	Value   string   `json:"value,omitempty"` // put or proposed
@@ -175,6 +182,7 @@ type Result struct {
 
 	Succeeded bool     `json:"succeeded,omitempty"` // the conditions held
 	Results   []Result `json:"results,omitempty"`   // of each step that was done
+	Code      string   `json:"code,omitempty"`      // of a step of a MULTI that has failed
 
 	Index    uint64 `json:"index,omitempty"` // of the log, which the answer reflects; 0: not told
 	Replayed bool   `json:"replayed,omitempty"`

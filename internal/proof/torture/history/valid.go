@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -22,6 +23,8 @@ func (op *Op) wrong() string {
 			"at %d ns", op.CallNs, op.ReturnNs)
 	case op.Key != "" && !op.Writes():
 		return "a read has an idempotency key, which only a write may have"
+	case op.RESP && !op.Args.fitsRESP(op.Op):
+		return "an operation over the Redis protocol has arguments that only HTTP has"
 	case answered && op.Code != "":
 		return fmt.Sprintf("an operation was applied, but has the error code %q, which an applied "+
 			"operation cannot have", op.Code)
@@ -105,6 +108,17 @@ func (a *Args) wrongTxn() string {
 	return ""
 }
 
+func (a *Args) fitsRESP(operation string) bool {
+	switch operation {
+	case Push, Pop, Top, Size, Put, Get, Incr, Decide:
+		return a.Revision == 0
+	case Delete:
+		return a.Revision == 0 && a.Exists == nil
+	}
+	return operation == Txn && a.Else == nil &&
+		!slices.ContainsFunc(a.Then, func(s Step) bool { return !s.fitsRESP(s.Do) })
+}
+
 // Steps returns the steps that a transaction does when its conditions hold, or when they do not.
 func (a *Args) Steps(held bool) []Step {
 	if held {
@@ -117,6 +131,9 @@ func (a *Args) Steps(held bool) []Step {
 func (r *Result) wrong(operation string, a *Args) string {
 	steps := a.Steps(r.Succeeded)
 	switch {
+	case r.Code != "" && IsAnswer(r.Code):
+	case r.Code != "":
+		return fmt.Sprintf("a step has the unknown code %q", r.Code)
 	case r.Size < 0:
 		return fmt.Sprintf("a result has the negative stack size %d", r.Size)
 	case operation == Get && len(r.Values) != 1:

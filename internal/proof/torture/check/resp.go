@@ -1,0 +1,100 @@
+package check
+
+import (
+	"maps"
+	"reflect"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/proof/torture/history"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+// A client of the Redis protocol sees less of a reply than one of HTTP: no revision, no log index,
+// and no size after a pop. The commands of its pipeline take effect in order.
+
+// encodeRESP returns the command that a request over the Redis protocol stands for. Even a read is
+// wrapped in a store.Exec.
+func encodeRESP(op *history.Op) []byte {
+	steps := op.Args.Then
+	if op.Op != history.Txn {
+		steps = []history.Step{{Do: op.Op, Args: op.Args}}
+	}
+	var exec store.Exec
+	for i := range steps {
+		exec.Steps = append(exec.Steps, store.Redis.Encode(nil, argumentRESP(&steps[i])))
+	}
+	return store.Redis.Encode(nil, exec)
+}
+
+func argumentRESP(s *history.Step) any {
+	switch {
+	case s.Do == history.Top:
+		return store.Range{Stack: s.Stack}
+	case s.Do == history.Size:
+		return store.Describe{Name: s.Stack}
+	case s.Do == history.Get && s.Key != "":
+		return store.GetString{Key: s.Key}
+	}
+	return argument(s.Do, &s.Args)
+}
+
+// stepRESP is things.step for a request over the Redis protocol.
+func (t things) stepRESP(r *request) (ok bool, next things) {
+	s, ctx := model.StoreOf(maps.All(t)), r.context
+	if !t.inOrder(r.op) || !conditionsHold(s, r) {
+		return r.answer == nil, t // it never took effect
+	}
+	replies := decoded(s.Apply(&ctx, r.encoded)).Values
+	next = maps.Collect(s.All(ctx.Index))
+	if last, _ := t[pipelineOf(r.op)].(position); r.op.Position > 0 && r.op.CallNs >= last.call {
+		next[pipelineOf(r.op)] = position{r.op.CallNs, r.op.Position}
+	}
+	if r.answer == nil {
+		return true, next
+	}
+	got := history.Result{Code: r.answer.Code}
+	if r.answer.Result != nil {
+		got = *r.answer.Result
+	}
+	if r.op.Op != history.Txn {
+		return reflect.DeepEqual(got, resultRESP(r.op.Op, replies[0])), next
+	}
+	want := history.Result{Succeeded: true}
+	for i, reply := range replies {
+		want.Results = append(want.Results, resultRESP(r.op.Args.Then[i].Do, reply))
+	}
+	return reflect.DeepEqual(got, want), next
+}
+
+func conditionsHold(s *model.Store, r *request) bool {
+	ctx, conditions := r.context, history.Args{If: r.op.Args.If}
+	return conditions.If == nil || decoded(s.Apply(&ctx, encode(history.Txn, &conditions))).Txn.Held
+}
+
+// position is the last command of a client's latest pipeline that has taken effect.
+type position struct {
+	call   int64
+	number int
+}
+
+// pipelineOf returns the name under which things has the position of an operation's client.
+func pipelineOf(op *history.Op) string { return "\x00" + strconv.Itoa(op.Client) }
+
+// inOrder reports whether no later command of an operation's pipeline has taken effect.
+func (t things) inOrder(op *history.Op) bool {
+	last, _ := t[pipelineOf(op)].(position)
+	return op.Position == 0 || last.call != op.CallNs || last.number < op.Position
+}
+
+// resultRESP returns what a client sees of the reply to a step.
+func resultRESP(do string, encoded []byte) history.Result {
+	r := decoded(encoded)
+	switch takes := do == history.Pop || do == history.Top; {
+	case takes && (r.Code == store.OK || r.Code == store.NoSuchStack):
+		return history.Result{Values: textsOf(r.Values), Empty: len(r.Values) == 0}
+	case r.Code != store.OK:
+		return history.Result{Code: codes[r.Code]}
+	}
+	return history.Result{Values: textsOf(r.Values), Size: int(r.Size)}
+}

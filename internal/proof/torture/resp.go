@@ -1,0 +1,212 @@
+package torture
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/proof/torture/history"
+)
+
+// respCaller sends the requests of one client over the Redis protocol. It repeats nothing.
+type respCaller struct {
+	addresses []string // by node
+	now       func() int64
+
+	conn *respclient.Conn // nil if there is none
+	node int
+}
+
+func (c *respCaller) close() {
+	if c.conn != nil {
+		c.conn.Close()
+		c.conn = nil
+	}
+}
+
+// connect reports whether it has a connection to a node that has just answered.
+func (c *respCaller) connect(node int, patience time.Duration) bool {
+	if c.node != node {
+		c.close()
+	}
+	if c.node = node; c.conn == nil {
+		if c.conn, _ = respclient.Dial(c.addresses[node-1], patience); c.conn == nil {
+			return false
+		}
+	}
+	c.conn.SetDeadline(time.Now().Add(patience))
+	reply, err := c.conn.Do("PING")
+	if err != nil || reply.Text != "PONG" {
+		c.close()
+	}
+	return c.conn != nil
+}
+
+// do sends operations in one write, and returns them with their outcomes. A transaction is alone.
+func (c *respCaller) do(
+	ctx context.Context, ops []history.Op, node int, patience time.Duration,
+) []history.Op {
+	ops, called := slices.Clone(ops), c.now()
+	watched := ops[0].Args.If != nil
+	if watched { // the history needs a condition even if nothing is read
+		ops[0].Args.If = []history.Condition{{Key: ops[0].Args.If[0].Key, Exists: new(false)}}
+	}
+	var commands [][]string
+	for i := range ops {
+		ops[i].Node, ops[i].CallNs, ops[i].ReturnNs = node, called, called
+		ops[i].Outcome, ops[i].Code, ops[i].Result = history.NotApplied, codeUnreachable, nil
+		if commands = append(commands, commandsOf(&ops[i])...); len(ops) > 1 {
+			ops[i].Position = i + 1
+		}
+	}
+	// Some clients wait long enough to get UNKNOWN, which comes after 2.5 s.
+	if !c.connect(node, 2*patience) {
+		return ops
+	}
+	conn := c.conn
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if watched && !c.watch(&ops[0].Args.If[0]) {
+		ops[0].Code = codeAborted
+		c.close()
+		return ops
+	}
+	err := conn.Send(commands...)
+	for i := range ops {
+		var reply respclient.Reply
+		for n := len(commandsOf(&ops[i])); n > 0 && err == nil; n-- {
+			reply, err = conn.Receive()
+		}
+		ops[i].Outcome, ops[i].Code, ops[i].ReturnNs = history.Unknown, codeNoAnswer, c.now()
+		if err == nil {
+			understandRESP(&ops[i], reply)
+		}
+	}
+	if err != nil {
+		c.close()
+	}
+	return ops
+}
+
+// watch watches a key, and makes the condition test for the value that it then reads.
+func (c *respCaller) watch(condition *history.Condition) (ok bool) {
+	reply, err := c.conn.Do("WATCH", condition.Key)
+	if err != nil || reply.Text != "OK" {
+		return false
+	}
+	if reply, err = c.conn.Do("GET", condition.Key); reply.Kind == '$' && !reply.Null {
+		condition.Exists, condition.Value = nil, &reply.Text
+	}
+	return err == nil && reply.Kind == '$'
+}
+
+// commandsOf returns the commands of an operation. The last one gets its reply.
+func commandsOf(op *history.Op) (all [][]string) {
+	last := []string{"EXEC"}
+	if op.Op == history.Txn {
+		all = append(all, []string{"MULTI"})
+		for i := range op.Args.Then {
+			all = append(all, commandOf(op.Args.Then[i].Do, &op.Args.Then[i].Args))
+		}
+	} else {
+		last = commandOf(op.Op, &op.Args)
+	}
+	if op.Key != "" {
+		last = append([]string{"ONCE", op.Key}, last...)
+	}
+	return append(all, last)
+}
+
+func commandOf(do string, a *history.Args) []string {
+	switch do {
+	case history.Push:
+		return append([]string{"LPUSH", a.Stack}, a.Values...)
+	case history.Pop:
+		if a.WaitMs > 0 {
+			return []string{"BLPOP", a.Stack, strconv.FormatFloat(float64(a.WaitMs)/1000, 'f', -1, 64)}
+		}
+		return []string{"LPOP", a.Stack, strconv.Itoa(a.Count)}
+	case history.Top:
+		return []string{"LINDEX", a.Stack, "0"}
+	case history.Size:
+		return []string{"LLEN", a.Stack}
+	case history.Put:
+		command := []string{"SET", a.Key, a.Value}
+		if ttl, _ := time.ParseDuration(a.TTL); ttl > 0 {
+			command = append(command, "PX", strconv.FormatInt(ttl.Milliseconds(), 10))
+		}
+		if a.Exists != nil {
+			command = append(command, map[bool]string{true: "XX", false: "NX"}[*a.Exists])
+		}
+		return command
+	case history.Delete:
+		return []string{"DEL", a.Key}
+	case history.Incr:
+		return []string{"INCRBY", a.Key, strconv.FormatInt(a.By, 10)}
+	case history.Decide:
+		return []string{"DECIDE", a.Name, a.Value}
+	}
+	return []string{"GET", a.Thing()}
+}
+
+// understandRESP fills in the outcome of an operation from its reply.
+func understandRESP(op *history.Op, reply respclient.Reply) {
+	result := resultOf(op.Op, &op.Args, reply)
+	switch op.Outcome, op.Code = history.Applied, result.Code; {
+	case op.Code == "":
+		op.Result = &result
+	case history.IsAnswer(op.Code):
+	case expected[op.Code] && op.Code != "unknown":
+		op.Outcome = history.NotApplied
+	default:
+		op.Outcome = history.Unknown
+	}
+}
+
+// resultOf returns what a reply means. The code of an error is its first word, unless it is an
+// answer.
+func resultOf(do string, a *history.Args, reply respclient.Reply) history.Result {
+	code := func(code string) history.Result { return history.Result{Code: code} }
+	number, _ := strconv.Atoi(reply.Text)
+	switch {
+	case strings.HasPrefix(reply.Text, "ERR value is not an integer"):
+		return code(history.NotANumber)
+	case reply.Kind == '-':
+		return code(strings.ToLower(reply.ErrorCode()))
+	case do == history.Txn:
+		return resultOfMulti(a, reply)
+	case do == history.Pop && a.WaitMs > 0 && len(reply.Elements) == 2:
+		return history.Result{Values: reply.Texts()[1:]}
+	case do == history.Pop, do == history.Top:
+		return history.Result{Values: reply.Texts(), Empty: reply.Null}
+	case do == history.Push, do == history.Size:
+		return history.Result{Size: number}
+	case do == history.Put && reply.Null:
+		return code(history.RevisionMismatch)
+	case do == history.Delete && number == 0, reply.Null && a.Key != "":
+		return code(history.NoSuchKey)
+	case do == history.Put, do == history.Delete:
+		return history.Result{}
+	case reply.Null:
+		return code(history.Undecided)
+	}
+	return history.Result{Values: reply.Texts()}
+}
+
+func resultOfMulti(a *history.Args, reply respclient.Reply) history.Result {
+	if reply.Null && a.If != nil {
+		return history.Result{Code: codeAborted}
+	} else if len(reply.Elements) != len(a.Then) {
+		return history.Result{Code: codeStrange}
+	}
+	r := history.Result{Succeeded: true}
+	for i, element := range reply.Elements {
+		step := resultOf(a.Then[i].Do, &a.Then[i].Args, element)
+		if r.Results = append(r.Results, step); step.Code != "" && !history.IsAnswer(step.Code) {
+			return history.Result{Code: codeStrange}
+		}
+	}
+	return r
+}
