@@ -40,6 +40,14 @@ func (u *usage) addDifference(after, before usage) {
 	u.followerBytes += after.followerBytes - before.followerBytes
 }
 
+// CPUTime returns the CPU time that processes have used so far.
+func CPUTime(pids ...int) (sum time.Duration) {
+	for _, pid := range pids {
+		sum += cpuTime(pid)
+	}
+	return sum
+}
+
 // cpuTime reads a process's CPU clock, which counts nanoseconds where /proc counts 10 ms.
 func cpuTime(pid int) time.Duration {
 	const scheduledTime = 2 // with it, the ID is the one that clock_getcpuclockid(3) returns

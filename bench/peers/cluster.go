@@ -31,6 +31,7 @@ type node struct {
 	index                 int // in the order of the start
 	dir                   string
 	peer, client, control string // addresses
+	resp                  string // of the Redis protocol
 	command               []string
 }
 
@@ -54,7 +55,7 @@ func newCluster(o *options, size int) (c *cluster, err error) {
 	c = &cluster{options: o, timeout: 2 * time.Minute}
 	for i := range size {
 		n := &node{index: i}
-		for _, address := range []*string{&n.peer, &n.client, &n.control} {
+		for _, address := range []*string{&n.peer, &n.client, &n.control, &n.resp} {
 			if *address, err = freeAddress(); err != nil {
 				return nil, err
 			}

@@ -26,6 +26,7 @@ var value = bytes.Repeat([]byte("x"), load.ValueBytes)
 type drystoneServer struct {
 	*cluster
 	credentials httpclient.Credentials
+	resp        bool // the nodes serve the Redis protocol too
 }
 
 func measureDrystone(ctx context.Context, t *trial) error {
@@ -61,8 +62,12 @@ func (s *drystoneServer) serve(ctx context.Context, flags ...string) error {
 		if s.profileDir != "" {
 			program = []string{s.self, storeMode, n.control}
 		}
-		return slices.Concat(program, []string{"serve", "--id", fmt.Sprint(n.index + 1),
+		command := slices.Concat(program, []string{"serve", "--id", fmt.Sprint(n.index + 1),
 			"--cluster", peers, "--http", n.client, "--dir", n.dir}, flags)
+		if s.resp {
+			command = append(command, "--resp", n.resp)
+		}
+		return command
 	}, func(n *node) bool { return s.leads(ctx, n) })
 }
 

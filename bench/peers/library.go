@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 	"github.com/drystone-store/drystone/internal/store/storehttp"
+	"github.com/drystone-store/drystone/internal/store/storeresp"
 )
 
 // The benchmark runs its own binary as a node, with one of these as the first argument, and the
@@ -45,7 +46,7 @@ func runIfNode() {
 		app := command.App{
 			Name: "drystone", Version: "bench", Engines: command.Engines{replica.Native},
 			Machine: func(*slog.Logger) statemachine.Machine { return store.New() },
-			API:     storeapi.Application, Routes: storehttp.Routes,
+			API:     storeapi.Application, Routes: storehttp.Routes, RESP: storeresp.New,
 		}
 		os.Exit(app.Run(args, os.Stdin, os.Stdout, os.Stderr))
 	}

@@ -28,6 +28,8 @@ var experiments = append([]experiment{
 	{"drystone", 3, measureDrystone,
 		[]string{"push/1", "get/64", "get/256", "push/64", "push/256", "client/64", failover}},
 	{"etcd", 3, measureEtcd, []string{"put/1", "get/64", "get/256", "put/64", "put/256", failover}},
+	{"drystone-resp", 3, measureDrystoneRESP, redisWorkloads},
+	{"redis", 1, measureRedis, redisWorkloads},
 	{"hashicorp", 3, measureLibrary("hashicorp"), libraryWorkloads},
 	{"hashicorp-tuned", 3, measureLibrary("hashicorp-tuned"), libraryWorkloads},
 	{"drystone-log", 3, measureLibrary("drystone"),

@@ -84,6 +84,7 @@ var rows = slices.Concat(
 			name: "floor/#", title: "share of the floor, # callers", metric: throughput,
 			ours: "drystone-log write/#", baselines: []series{"floor write/#"},
 		}, targets{64: 0.8, 256: 0.5, 1024: 0.4}),
+		redisRows(),
 	),
 	inGroup("large", []row{{
 		name: "items", title: "pushes and pops on 10 million items", metric: throughput, target: 0.8,

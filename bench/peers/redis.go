@@ -1,0 +1,134 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/csv"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+// redisWorkloads are COMMAND/CONNECTIONS. With a p in front, each sends 16 commands at a time.
+var redisWorkloads = []string{
+	"set/50", "set/256", "pset/50", "get/256", "lpush/50", "lpush/256", "plpush/50",
+}
+
+// measureRedis measures one redis-server that syncs each write before it replies.
+func measureRedis(ctx context.Context, t *trial) error {
+	n := t.nodes[0]
+	host, port, _ := net.SplitHostPort(n.client)
+	if err := os.Mkdir(n.dir, 0o700); err != nil {
+		return err
+	}
+	err := t.start(ctx, func(*node) []string {
+		return []string{"redis-server", "--bind", host, "--port", port, "--dir", n.dir, "--save", "",
+			"--appendonly", "yes", "--appendfsync", "always"}
+	}, func(*node) bool {
+		return exec.CommandContext(ctx, "redis-cli", "-h", host, "-p", port, "ping").Run() == nil
+	})
+	if err != nil {
+		return fmt.Errorf("%w (it needs redis-server and Redis's tools)", err)
+	}
+	return measureRedisPort(ctx, t, func() (string, error) { return n.client, nil })
+}
+
+// measureDrystoneRESP measures three nodes at the Redis port of their leader.
+func measureDrystoneRESP(ctx context.Context, t *trial) error {
+	s := &drystoneServer{cluster: t.cluster, resp: true}
+	if err := s.serve(ctx); err != nil {
+		return err
+	}
+	fill := func() error { return fillKeys(ctx, t.cluster, s) }
+	if err := warmUp(fill, func() error { return s.settle(ctx) }); err != nil {
+		return err
+	}
+	return measureRedisPort(ctx, t, func() (string, error) {
+		err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) })
+		return t.nodes[0].resp, err
+	})
+}
+
+// measureRedisPort measures each workload. redis-benchmark takes a count and not a duration, so a
+// first run, which is also the warm-up, finds the count.
+func measureRedisPort(ctx context.Context, t *trial, leader func() (string, error)) error {
+	for _, workload := range t.workloads {
+		address, err := leader()
+		if err != nil {
+			return err
+		}
+		if _, err := benchmarkRedis(ctx, address, "pset/50", 3*load.Keys); err != nil { // for GET
+			return err
+		}
+		first, err := benchmarkRedis(ctx, address, workload, 2*load.Keys)
+		if err != nil {
+			return err
+		}
+		if err := t.measure(ctx, workload, func() (load.Sample, error) {
+			count := max(1000, int(first.PerSecond*t.duration.Seconds()))
+			before := load.CPUTime(t.pids()...)
+			s, err := benchmarkRedis(ctx, address, workload, count)
+			s.CPU = float64((load.CPUTime(t.pids()...)-before)/time.Microsecond) / float64(count)
+			return s, err
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func benchmarkRedis(ctx context.Context, address, workload string, count int) (
+	s load.Sample, _ error,
+) {
+	command, connections := splitWorkload(workload)
+	command, pipelined := strings.CutPrefix(command, "p")
+	host, port, _ := net.SplitHostPort(address)
+	arguments := strings.Fields(fmt.Sprint("--csv -h ", host, " -p ", port, " -t ", command, " -n ",
+		count, " -c ", connections, " -d ", load.ValueBytes, " -r ", load.Keys))
+	if pipelined {
+		arguments = append(arguments, "-P", "16")
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute) // it spins if it cannot connect
+	defer cancel()
+	output, err := exec.CommandContext(ctx, "redis-benchmark", arguments...).CombinedOutput()
+	if err != nil {
+		return s, fmt.Errorf("redis-benchmark: %w: %s", err, output)
+	}
+	table, err := csv.NewReader(bytes.NewReader(output)).ReadAll()
+	for name, figure := range map[string]*float64{
+		"rps": &s.PerSecond, "p50_latency_ms": &s.P50, "p99_latency_ms": &s.P99,
+	} {
+		if err != nil || len(table) != 2 || !slices.Contains(table[0], name) {
+			return s, fmt.Errorf("redis-benchmark has printed %q", output)
+		}
+		*figure, err = strconv.ParseFloat(table[1][slices.Index(table[0], name)], 64)
+	}
+	s.Seconds = float64(count) / s.PerSecond
+	return s, err
+}
+
+// redisRows compares each of redisWorkloads.
+func redisRows() (all []row) {
+	for _, workload := range redisWorkloads {
+		command, connections := splitWorkload(workload)
+		command, pipelined := strings.CutPrefix(command, "p")
+		r := row{
+			name: "redis/" + workload, metric: throughput,
+			title:  fmt.Sprintf("Redis protocol, %s, %d connections", strings.ToUpper(command), connections),
+			target: map[string]float64{"lpush": 0.65, "set": 0.6, "get": 0.75}[command],
+			ours:   series("drystone-resp " + workload), baselines: []series{series("redis " + workload)},
+		}
+		if pipelined {
+			r.title, r.target = r.title+", pipelines of 16", 0.5
+		}
+		all = append(all, r)
+	}
+	return all
+}
