@@ -30,7 +30,7 @@ quick: ## format, vet and the short tests
 check: ## gofmt, vet, staticcheck and go mod tidy, without changing files
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
-	for module in . bench browser tools examples/*; do \
+	for module in . bench browser redisclients tools examples/*; do \
 	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft
@@ -95,7 +95,7 @@ fuzz: ## every decoder, FUZZTIME=10s each
 bench: ## benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-bench-peers: build bench/out/etcd ## drystone beside etcd, hashicorp/raft and a floor (Linux), 8 minutes; PEERS='-help'
+bench-peers: build bench/out/etcd ## drystone beside etcd, Redis, hashicorp/raft and a floor (Linux), 12 minutes; PEERS='-help'
 	$(GO) build -C bench -o out/peers ./peers
 	bench/out/peers $(PEERS)
 

@@ -41,6 +41,12 @@ func TestPagesThatCompile(t *testing.T) {
 	followPages(t, "docs/service.md", "docs/lock.md")
 }
 
+func TestRedisPage(t *testing.T) {
+	slow.Only(t)
+	slow.Needs(t, "redis-cli")
+	followPages(t, "docs/redis.md")
+}
+
 // sequels lists the pages that continue another page, in its shell and its directory.
 var sequels = map[string][]string{
 	"docs/service.md": {"docs/service-upgrades.md", "docs/service-reference.md"},
@@ -118,6 +124,8 @@ func furnish(t *testing.T, home string, base int) []string {
 // to others.
 func spared(typed string, base int) string {
 	typed = strings.ReplaceAll(typed, "${i}2380", fmt.Sprintf("$((i * 10000 + %d))", base+1-10_000))
+	typed = strings.NewReplacer("-p 12381", fmt.Sprint("-p ", base+2),
+		"-p 22381", fmt.Sprint("-p ", base+10_002)).Replace(typed)
 	typed = strings.Replace(typed, "go run ./cmd/drystone ", "./drystone ", 1)
 	switch {
 	case strings.HasPrefix(typed, "make test"): // it is what runs

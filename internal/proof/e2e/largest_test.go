@@ -31,6 +31,7 @@ var (
 func TestLargest(t *testing.T) {
 	slow.Only(t)
 	o := steady()
+	o.RESP = true
 	o.Binary = withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}
 	for _, operation := range store.Operations.All {
@@ -66,6 +67,12 @@ func TestLargest(t *testing.T) {
 	})
 	c.crowd("watch", rawRequest{method: "GET", path: "/v1/watch"})
 	puts.Wait()
+	for _, r := range largestOverRESP() {
+		c.fill()
+		c.crowdOf(r.name, func(ctx context.Context, n *proc.Node, reads bool) {
+			stall(ctx, n.RESP, reads, r.sent)
+		})
+	}
 	for _, n := range c.Nodes {
 		t.Logf("node %d had %d MiB at most", n.ID, peakRSS(n))
 		n.Kill()
@@ -154,12 +161,21 @@ func (c limited) alive(when string) {
 // client would.
 func (c limited) crowd(name string, r rawRequest) {
 	c.t.Helper()
+	head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"+
+		"Content-Length: %d\r\n\r\n", r.method, r.path, len(r.body))
+	c.crowdOf(name, func(ctx context.Context, n *proc.Node, reads bool) {
+		stall(ctx, n.HTTP, reads, head, r.body)
+	})
+}
+
+func (c limited) crowdOf(name string, client func(_ context.Context, _ *proc.Node, reads bool)) {
+	c.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	defer cancel()
 	for i := range *largestClients {
-		clients.Go(func() { stall(ctx, c.Nodes[i%3].HTTP, r, i%2 == 0) })
+		clients.Go(func() { client(ctx, c.Nodes[i%3], i%2 == 0) })
 	}
 	var longest time.Duration
 	again := time.Tick(50 * time.Millisecond)
@@ -192,16 +208,16 @@ func (c limited) crowd(name string, r rawRequest) {
 
 // stall sends a request, and reads its reply slowly or not at all until ctx ends. The node may
 // refuse the request or close the connection, so errors are expected.
-func stall(ctx context.Context, address string, r rawRequest, reads bool) {
+func stall(ctx context.Context, address string, reads bool, request ...string) {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		return
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	fmt.Fprintf(conn, "%s %s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"+
-		"Content-Length: %d\r\n\r\n", r.method, r.path, len(r.body))
-	io.Copy(conn, io.LimitReader(strings.NewReader(r.body), maxBodyBytes)) // in pieces
+	for _, part := range request {
+		io.Copy(conn, io.LimitReader(strings.NewReader(part), int64(len(part)))) // in pieces
+	}
 	for again := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-again {
 		if reads {
 			io.CopyN(io.Discard, conn, 32<<10)

@@ -26,7 +26,7 @@ lacks() {
 suite_fast() {
 	note "slow (make test-slow runs them)" "the race detector"
 	note "slow (make test-slow runs them)" "the browser tests"
-	note "slow (make test-slow runs them)" "the tests in bench"
+	note "slow (make test-slow runs them)" "the tests in bench and redisclients"
 	# The packages that take longest begin first.
 	gotest ./internal/proof/e2e . ./internal/node ./drystonetest ./internal/proof/sim ./... || result=1
 	for example in examples/*/; do
@@ -34,7 +34,7 @@ suite_fast() {
 	done
 }
 
-# suite_slow runs the tests that call slow.Only, and those of the benchmark's module.
+# suite_slow runs the tests that call slow.Only, and those of two other modules.
 suite_slow() {
 	files=$(find . -name '*_test.go' ! -path './browser/*' ! -path '*/testdata/*' ! -path '*/.*' \
 		-exec grep -l 'slow\.Only(' {} +)
@@ -43,6 +43,7 @@ suite_slow() {
 	packages=$(for file in $files; do dirname "$file"; done | sort -u)
 	TEST_SLOW=1 gotest -run "^($tests)\$" $packages || result=1
 	(cd bench && gotest ./...) || result=1
+	(cd redisclients && gotest .) || result=1
 }
 
 # The race detector runs where goroutines share memory. Elsewhere it has nothing to find, and takes

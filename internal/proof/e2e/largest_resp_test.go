@@ -1,0 +1,46 @@
+package e2e
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+type respRequest struct{ name, sent string }
+
+// largestOverRESP returns the commands that are largest, or have the largest replies, in the state
+// that limited.fill leaves.
+func largestOverRESP() []respRequest {
+	stack, key, value := largeName("stack"), largeName("key"), strings.Repeat("v", maxValueBytes)
+	many := func(times int, arguments ...string) string {
+		return strings.Repeat(string(respclient.Encode(arguments)), times)
+	}
+	with := func(times int, repeated string, first ...string) string {
+		return many(1, append(first, slices.Repeat([]string{repeated}, times)...)...)
+	}
+	multi := func(commands string) string { return many(1, "MULTI") + commands + many(1, "EXEC") }
+	return []respRequest{
+		{"LRANGE", many(3, "LRANGE", stack, "0", "-1")},
+		{"MGET", with(10_000, key, "MGET")},
+		{"a pipeline of GET", many(20_000, "GET", key)},
+		{"a pipeline of GETEX", many(2000, "GETEX", key, "EX", "1000")},
+		{"MULTI that reads", multi(many(20_000, "GET", key))},
+		{"MULTI that moves", multi(many(2000, "RPOPLPUSH", stack, stack))},
+		{"MULTI that searches", multi(many(20, "LREM", stack, "0", value))},
+		{"MULTI of many steps", multi(many(store.MaxExecSteps, "INCR", "n"))},
+		{"an open MULTI", many(1, "MULTI") + many(23, "SET", key, value)},
+		{"LPUSH of large values", with(23, value, "LPUSH", stack)},
+		{"LPUSH of many values", with(700_000, "v", "LPUSH", stack)},
+		{"LPOP", many(1, "LPOP", stack, "1000")},
+		{"WATCH", with(40_000, key, "WATCH")},
+		{"BLPOP", many(1, slices.Concat([]string{"BLPOP"},
+			slices.Repeat([]string{largeName("no")}, 40_000),
+			[]string{"0"})...)},
+		{"behind BLPOP", many(1, "BLPOP", "no", "0") + many(23, "ECHO", value)},
+		{"ECHO", many(23, "ECHO", value)},
+		{"COMMAND", many(20_000, "COMMAND")},
+		{"an announced value", "*2\r\n$4\r\nECHO\r\n$500000000\r\n" + value},
+	}
+}
