@@ -1,12 +1,31 @@
 package e2e
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/store"
 )
+
+// TestLargestOverRESP is TestLargest for the port of the Redis protocol.
+func TestLargestOverRESP(t *testing.T) {
+	slow.Only(t)
+	o := steady()
+	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
+	c := limited{proc.Start(t, o), t}
+	for _, r := range largestOverRESP() {
+		c.fill()
+		c.crowdOf(r.name, func(ctx context.Context, n *proc.Node, reads bool) {
+			stall(ctx, n.RESP, reads, r.sent)
+		})
+	}
+	c.restart()
+}
 
 type respRequest struct{ name, sent string }
 
@@ -30,13 +49,14 @@ func largestOverRESP() []respRequest {
 		{"MULTI that moves", multi(many(2000, "RPOPLPUSH", stack, stack))},
 		{"MULTI that searches", multi(many(20, "LREM", stack, "0", value))},
 		{"MULTI of many steps", multi(many(store.MaxExecSteps, "INCR", "n"))},
-		{"an open MULTI", many(1, "MULTI") + many(23, "SET", key, value)},
-		{"LPUSH of large values", with(23, value, "LPUSH", stack)},
+		{"an open MULTI", many(1, "MULTI") + many(5, "SET", key, value)},
+		{"LPUSH of large values", with(5, value, "LPUSH", stack)},
+		{"LPUSH past the limit", with(23, value, "LPUSH", stack)},
 		{"LPUSH of many values", with(700_000, "v", "LPUSH", stack)},
 		{"LPOP", many(1, "LPOP", stack, "1000")},
-		{"WATCH", with(40_000, key, "WATCH")},
+		{"WATCH", with(5000, key, "WATCH")},
 		{"BLPOP", many(1, slices.Concat([]string{"BLPOP"},
-			slices.Repeat([]string{largeName("no")}, 40_000),
+			slices.Repeat([]string{largeName("no")}, 10_000),
 			[]string{"0"})...)},
 		{"behind BLPOP", many(1, "BLPOP", "no", "0") + many(23, "ECHO", value)},
 		{"ECHO", many(23, "ECHO", value)},

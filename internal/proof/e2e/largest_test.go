@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -31,7 +32,6 @@ var (
 func TestLargest(t *testing.T) {
 	slow.Only(t)
 	o := steady()
-	o.RESP = true
 	o.Binary = withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}
 	for _, operation := range store.Operations.All {
@@ -67,20 +67,7 @@ func TestLargest(t *testing.T) {
 	})
 	c.crowd("watch", rawRequest{method: "GET", path: "/v1/watch"})
 	puts.Wait()
-	for _, r := range largestOverRESP() {
-		c.fill()
-		c.crowdOf(r.name, func(ctx context.Context, n *proc.Node, reads bool) {
-			stall(ctx, n.RESP, reads, r.sent)
-		})
-	}
-	for _, n := range c.Nodes {
-		t.Logf("node %d had %d MiB at most", n.ID, peakRSS(n))
-		n.Kill()
-	}
-	for _, n := range c.Nodes {
-		n.Start()
-	}
-	c.WaitReady()
+	c.restart()
 	c.crowd("after the restart", largestOf(t, store.Operations.Named("items"), ""))
 }
 
@@ -103,25 +90,45 @@ type limited struct {
 	t *testing.T
 }
 
+// restart kills all nodes, and starts them under the same limit.
+func (c limited) restart() {
+	for _, n := range c.Nodes {
+		c.t.Logf("node %d had %d MiB at most", n.ID, peakRSS(n))
+		n.Kill()
+	}
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	c.WaitReady()
+}
+
 // fill leaves a stack, a key and a decision that have the largest replies, and nothing else.
 func (c limited) fill() {
 	stack, value := "/v1/stacks/"+largeName("stack"), `{"value":`+largeValue+"}"
-	c.until200(rawRequest{method: "DELETE", path: stack})
-	for range 20 {
-		c.until200(rawRequest{"POST", stack + "/push", `{"values":[` + largeValue + "]}", ""})
-	}
-	c.until200(rawRequest{"PUT", "/v1/kv/" + largeName("key"), value, ""})
-	c.until200(rawRequest{"POST", "/v1/decide/" + largeName("decision"), value, ""})
+	push := rawRequest{"POST", stack + "/push", `{"values":[` + largeValue + "]}", ""}
+	c.until200(slices.Concat(
+		[]rawRequest{{method: "DELETE", path: stack}}, slices.Repeat([]rawRequest{push}, 20),
+		[]rawRequest{
+			{"PUT", "/v1/kv/" + largeName("key"), value, ""},
+			{"POST", "/v1/decide/" + largeName("decision"), value, ""},
+		})...)
 }
 
-// until200 retries a request while the node is still busy with the clients before.
-func (c limited) until200(r rawRequest) {
+// until200 retries a series of requests from its start while the node is still busy with the
+// clients before, whose late writes may use up the quota again.
+func (c limited) until200(series ...rawRequest) {
 	c.t.Helper()
 	for end, again := time.Now().Add(2*time.Minute), time.Tick(100*time.Millisecond); ; <-again {
-		status, body := c.send(c.Node(1), r)
-		if status == 200 || status == 201 || status == 404 && r.method == "DELETE" {
+		var status int
+		var body string
+		failed := slices.IndexFunc(series, func(r rawRequest) bool {
+			status, body = c.send(c.Node(1), r)
+			return status != 200 && status != 201 && (status != 404 || r.method != "DELETE")
+		})
+		if failed < 0 {
 			return
 		}
+		r := series[failed]
 		if c.alive(r.method); time.Now().After(end) {
 			c.t.Fatalf("%s %.30s: %d %.300s", r.method, r.path, status, body)
 		}

@@ -242,8 +242,11 @@ func (c *conn) admit(size resp.Size) error {
 	return nil
 }
 
-// maxCommandBytes bounds a command or a MULTI, with 32 bytes for each argument or step.
-const maxCommandBytes = api.MaxRequestBytes
+// Bounds of a command or a MULTI.
+const (
+	maxCommandBytes = api.MaxRequestBytes // with 32 bytes for each argument or step
+	maxContentBytes = 6 << 20             // as in HTTP's largest body: the log copies it several times
+)
 
 // handle plans a command, and queues or executes it.
 func (c *conn) handle(arguments [][]byte) {

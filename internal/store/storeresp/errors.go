@@ -28,8 +28,9 @@ const (
 // These errors abort a transaction.
 var (
 	errNoAuth          = errors.New("NOAUTH Authentication required.")
-	errCommandTooLarge = fmt.Errorf("ERR a command or a transaction may have at most %d MiB, and a "+
-		"transaction %d commands", maxCommandBytes>>20, store.MaxExecSteps)
+	errCommandTooLarge = fmt.Errorf("ERR a command or a transaction may have at most %d MiB of "+
+		"names and values, %d arguments and %d commands", maxContentBytes>>20,
+		maxCommandBytes/itemBytes, store.MaxExecSteps)
 )
 
 func valueTooLarge(limit uint64) error {

@@ -166,9 +166,9 @@ func (c *conn) do(call *gateway.Call) *gateway.Error {
 	ctx := context.Background()
 	if call.Wait > 0 {
 		c.out.Flush() // an error also ends the connection's reads
-		var leave context.CancelFunc
-		ctx, leave = context.WithCancel(ctx)
-		defer leave()
+		var leave context.CancelCauseFunc
+		ctx, leave = context.WithCancelCause(ctx)
+		defer leave(nil)
 		defer c.socket.readAhead(leave)()
 		c.setBlocked(true)
 		defer c.setBlocked(false)
@@ -176,6 +176,10 @@ func (c *conn) do(call *gateway.Call) *gateway.Error {
 	e := call.Do(ctx)
 	if e != nil && e.Outcome == gateway.Unknown {
 		e.Detail = "request " + call.ID() + " " + e.Detail
+	}
+	if e != nil && e.Outcome != gateway.Unknown && context.Cause(ctx) == errBacklog {
+		e = gateway.NewError(api.CodeOverload, "More than 32 KiB of commands have waited behind this "+
+			"blocking command for 10 s. Send blocking commands on a connection of their own.")
 	}
 	c.closing = c.closing || e != nil && ctx.Err() != nil // the commands behind it are dropped
 	return e

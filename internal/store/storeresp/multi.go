@@ -23,7 +23,8 @@ type transaction struct {
 func (t *transaction) reserve() error {
 	bytes := t.bytes() + t.watchedBytes
 	switch {
-	case bytes > maxCommandBytes || len(t.steps) > store.MaxExecSteps:
+	case bytes > maxCommandBytes || t.watchedBytes > maxContentBytes/2 ||
+		len(t.steps) > store.MaxExecSteps:
 		return errCommandTooLarge
 	case bytes > resp.FreeBytes && !t.claim.Try(int64(bytes)):
 		return gateway.NewError(api.CodeOverload, "The transaction needs more memory than this node "+

@@ -66,6 +66,12 @@ func (p *plan) step(argument any, f format) {
 		p.fail(e)
 		return
 	}
+	if bytes := len(b.encoded); bytes > maxContentBytes { // one value may be larger, by a setting
+		if _, ok := p.conn.server.Gateway.BodyLimit(gateway.Raw, uint64(bytes-2*resp.FreeBytes)); !ok {
+			p.fail(errCommandTooLarge)
+			return
+		}
+	}
 	if o.Narrow != nil {
 		b.encoded = append(b.encoded[:start], narrowed...)
 	}

@@ -19,7 +19,13 @@ const (
 	// Bytes are read ahead in pieces. The first freeAheadBytes draw on no budget.
 	minPieceBytes, maxPieceBytes = 512, 64 << 10
 	freeAheadBytes               = 32 << 10
+
+	// backlogTimeout is how long more than that may wait behind a blocking command. It holds memory,
+	// and the end of the connection cannot be seen behind bytes that are not read.
+	backlogTimeout = 10 * time.Second
 )
+
+var errBacklog = errors.New("a backlog has waited too long")
 
 // socket is a client's TCP connection, below TLS. While its goroutine is blocked, in a write or in
 // a blocking command, another one reads ahead. That notices when the client leaves. It also keeps
@@ -81,7 +87,7 @@ func (s *socket) Write(p []byte) (int, error) {
 	if written == len(p) {
 		return written, nil
 	}
-	defer s.readAhead(func() {})()
+	defer s.readAhead(func(error) {})()
 	if s.writeBy.IsZero() {
 		s.writeBy = time.Now().Add(writeTimeout)
 	}
@@ -99,13 +105,21 @@ func (s *socket) Write(p []byte) (int, error) {
 }
 
 // readAhead reads on another goroutine until stop is called, or the node's budget allows no more.
-// It calls ended if the connection ends.
-func (s *socket) readAhead(ended func()) (stop func()) {
+// It calls ended if the connection ends, or with errBacklog.
+func (s *socket) readAhead(ended func(cause error)) (stop func()) {
 	readBy, done := s.readBy, make(chan struct{})
 	s.SetReadDeadline(time.Time{})
+	var backlog *time.Timer
 	go func() {
 		defer close(done)
-		for s.aheadErr == nil && s.makeRoom() {
+		for s.aheadErr == nil {
+			hasRoom := s.makeRoom()
+			if backlog == nil && (!hasRoom || s.aheadBytes > freeAheadBytes) {
+				backlog = time.AfterFunc(backlogTimeout, func() { ended(errBacklog) })
+			}
+			if !hasRoom {
+				return
+			}
 			last := &s.ahead[len(s.ahead)-1]
 			n, err := s.Conn.Read((*last)[len(*last):cap(*last)])
 			if *last = (*last)[:len(*last)+n]; len(*last) == 0 {
@@ -117,13 +131,13 @@ func (s *socket) readAhead(ended func()) (stop func()) {
 			}
 			s.aheadErr = err
 		}
-		if s.aheadErr != nil {
-			ended()
-		}
+		ended(s.aheadErr)
 	}()
 	return func() {
 		s.SetReadDeadline(past)
-		<-done
+		if <-done; backlog != nil {
+			backlog.Stop()
+		}
 		s.SetReadDeadline(readBy)
 		s.claim.Set(max(0, s.aheadBytes-freeAheadBytes))
 	}
