@@ -50,4 +50,29 @@ func (c *Client) GetDecision(ctx context.Context, name string, o ReadOptions) (D
 	return out, err
 }
 
+// NamedDecision is one line of a DecisionList.
+type NamedDecision struct {
+	Name  string
+	Value []byte
+	At    uint64 // the log index at which it was decided
+}
+
+// DecisionList is one page of decisions, sorted by name.
+type DecisionList struct {
+	Meta
+	Decisions []NamedDecision
+	Next      string // ListOptions.After for the next page; "" on the last page
+}
+
+// ListDecisions returns one page of decisions. A page ends early if its values reach 16 MiB.
+func (c *Client) ListDecisions(ctx context.Context, o ListOptions) (DecisionList, error) {
+	var in listReply
+	meta, err := c.read(ctx, "/v1/decide", o.query(), o.ReadOptions, &in)
+	list := DecisionList{Meta: meta, Next: in.next}
+	for _, r := range in.rows {
+		list.Decisions = append(list.Decisions, NamedDecision{r.Name, []byte(r.Value), r.Index})
+	}
+	return list, err
+}
+
 func decisionPath(name string) string { return "/v1/decide/" + segment(name) }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"math"
 	"net/http"
 	"time"
 )
@@ -105,6 +106,74 @@ func (c *Client) aboutLease(
 		LeaseMs int64  `json:"lease_ms,omitempty"`
 	}{lease, milliseconds(later)})
 	return c.write(ctx, k, o, nil)
+}
+
+// Lease is a reserved item.
+type Lease struct {
+	ID         uint64
+	Value      []byte
+	Deliveries uint64        // how many times the item was delivered, including this time
+	ExpiresIn  time.Duration // at the time of the read
+}
+
+// LeasesOptions are the options of Leases.
+type LeasesOptions struct {
+	ReadOptions
+	After string // list only leases with a higher ID; pass the previous page's Next
+	Limit uint64 // the maximum number of leases, up to 1000; 0 selects the node's default
+}
+
+// LeaseList is one page of leases, oldest first.
+type LeaseList struct {
+	Meta
+	Leases []Lease
+	Next   string // LeasesOptions.After for the next page; "" on the last page
+}
+
+// Leases returns one page of the reserved items of a stack, or ErrNoSuchStack. A page ends early if
+// its values reach 16 MiB.
+func (c *Client) Leases(ctx context.Context, stack string, o LeasesOptions) (LeaseList, error) {
+	var in listReply
+	query := (&ListOptions{After: o.After, Limit: o.Limit}).query()
+	meta, err := c.read(ctx, stackPath(stack)+"/leases", query, o.ReadOptions, &in)
+	list := LeaseList{Meta: meta, Next: in.next}
+	for _, r := range in.rows {
+		const maxMs = math.MaxInt64 / uint64(time.Millisecond)
+		expiresIn := time.Duration(min(r.ExpiresInMs, maxMs)) * time.Millisecond
+		list.Leases = append(list.Leases, Lease{r.Lease, []byte(r.Value), r.Deliveries, expiresIn})
+	}
+	return list, err
+}
+
+// RequeueOptions are the options of Requeue.
+type RequeueOptions struct {
+	WriteOptions
+	Count uint64 // the maximum number of items; 0 means as many as one request may move
+}
+
+// Requeued is the result of Requeue.
+type Requeued struct {
+	Meta
+	Moved uint64 `json:"moved"`
+	Size  uint64 `json:"size"` // of the stack, afterwards
+}
+
+// Requeue moves the oldest items of the dead-letter stack NAME.dead to the top of the stack NAME,
+// in one request. Their deliveries count from 0 again. One call moves at most 10,000 items or 16
+// MiB, so call it until Moved is 0 to move all. It returns ErrNoSuchStack if neither the stack nor
+// a dead item exists.
+func (c *Client) Requeue(ctx context.Context, stack string, o RequeueOptions) (
+	r Requeued, err error,
+) {
+	k := call{
+		method: http.MethodPost, path: stackPath(stack) + "/requeue", contentType: "application/json",
+	}
+	k.body = marshal(struct {
+		Count uint64 `json:"count,omitempty"`
+	}{o.Count})
+	meta, err := c.write(ctx, k, o.WriteOptions, &r)
+	r.Meta = meta
+	return r, err
 }
 
 // milliseconds rounds away from 0, so that a short time is not taken for none. A node refuses a

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -91,7 +92,7 @@ func (c *Client) Items(ctx context.Context, stack string, offset, limit uint64, 
 	return ListedItems{Meta: meta, Values: in.bytes, Size: in.Size}, err
 }
 
-// ListOptions are the options of ListStacks and ListKeys.
+// ListOptions are the options of ListStacks, ListKeys and ListDecisions.
 type ListOptions struct {
 	ReadOptions
 	Prefix string // list only names with this prefix
@@ -128,18 +129,36 @@ func (o *ListOptions) query() url.Values {
 type listReply struct {
 	Stacks []Stack
 	Keys   []Key
+	rows   []listedRow
 	next   string
+}
+
+// listedRow is a lease or a decision in a list.
+type listedRow struct {
+	Name, Value, Encoding    string
+	Lease, Deliveries, Index uint64
+	ExpiresInMs              uint64 `json:"expires_in_ms"`
 }
 
 // UnmarshalJSON takes the last name as text, or in base64 when the object says so.
 func (l *listReply) UnmarshalJSON(data []byte) error {
 	var in struct {
-		Stacks         []Stack
-		Keys           []Key
-		Next, Encoding string
+		Stacks            []Stack
+		Keys              []Key
+		Leases, Decisions []listedRow
+		Next, Encoding    string
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
+	}
+	for _, r := range append(in.Leases, in.Decisions...) {
+		name, nameErr := decoded(r.Name, r.Encoding)
+		value, err := decoded(r.Value, r.Encoding)
+		if err = errors.Join(nameErr, err); err != nil {
+			return err
+		}
+		r.Name, r.Value = string(name), string(value)
+		l.rows = append(l.rows, r)
 	}
 	next, err := decoded(in.Next, in.Encoding)
 	if err == nil {

@@ -47,6 +47,30 @@ been decided yet.`,
 	}
 }
 
+func newDecisionsCommand(g *command.Globals) *cobra.Command {
+	var values bool
+	c := &cobra.Command{
+		Use: "decisions", Short: "List decisions, sorted by name",
+		Example: "  drystone decisions --prefix leader --values",
+	}
+	return listCommand(g, c, "values", &values,
+		func(ctx context.Context, cl *client.Client, o client.ListOptions) (
+			lines []listEntry, next string, err error,
+		) {
+			r, err := cl.ListDecisions(ctx, o)
+			for _, d := range r.Decisions {
+				texts, encoding := command.JSONStrings([][]byte{[]byte(d.Name), d.Value})
+				lines = append(lines, listEntry{d.Name, command.Cell(c.OutOrStdout(), string(d.Value)), struct {
+					Name     string `json:"name"`
+					Value    string `json:"value"`
+					Encoding string `json:"encoding,omitempty"`
+					Index    uint64 `json:"index"`
+				}{texts[0], texts[1], encoding, d.At}})
+			}
+			return lines, r.Next, err
+		})
+}
+
 func printDecision(
 	c *cobra.Command, g *command.Globals, d client.Decision, w *command.WriteMeta,
 ) error {

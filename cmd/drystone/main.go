@@ -68,9 +68,10 @@ func commands(g *command.Globals) (all []*cobra.Command) {
 		}
 	}
 	group("use", newPushCommand(g), newPopCommand(g), newTopCommand(g), newStackCommand(g),
-		newKVCommand(g), newDecideCommand(g), newTxnCommand(g))
+		newKVCommand(g), newDecideCommand(g), newDecisionsCommand(g), newTxnCommand(g))
 	group("use", newReserveCommand(g))
 	group("use", newLeaseCommands(g)...)
+	group("use", newLeasesCommand(g), newRequeueCommand(g))
 	for _, o := range store.Operations.All {
 		if o.Command.Use != "" {
 			all = append(all, command.NewOperationCommand(g, o.Description))

@@ -29,12 +29,15 @@ func (r *Reply) resultBytes() (sum int) {
 	for _, info := range r.Keys {
 		sum += len(info.Key)
 	}
+	for _, row := range r.Rows() {
+		sum += len(row.Name) + len(row.Value)
+	}
 	return sum
 }
 
 // cost is what it takes to build a reply, without the steps of a transaction.
 func (r *Reply) cost() int {
-	return r.resultBytes() + touchCost*(len(r.Values)+len(r.Stacks)+len(r.Keys))
+	return r.resultBytes() + touchCost*(len(r.Values)+len(r.Stacks)+len(r.Keys)+len(r.Rows()))
 }
 
 // overdrawn reports whether the command would cost too much with so many more bytes. It can stop

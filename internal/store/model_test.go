@@ -137,7 +137,7 @@ func drawQuery(t *rapid.T) store.Query {
 	list := store.ListStacks{Limit: limit,
 		Prefix: rapid.SampledFrom([]string{"", "s", "s1", "z"}).Draw(t, "prefix"),
 		After:  rapid.SampledFrom([]string{"", "a", "s1", "s30"}).Draw(t, "after")}
-	switch rapid.IntRange(0, 5).Draw(t, "query") {
+	switch rapid.IntRange(0, 8).Draw(t, "query") {
 	case 0:
 		return store.GetStack{Stack: drawName(t), WithTop: rapid.Bool().Draw(t, "top")}
 	case 1:
@@ -149,6 +149,13 @@ func drawQuery(t *rapid.T) store.Query {
 		return store.GetDecision{Name: drawName(t)}
 	case 4:
 		return store.ListKeys(list)
+	case 5:
+		return store.ListDecisions{ListStacks: list}
+	case 6:
+		return store.Browse{ListStacks: list, Of: uint8(rapid.IntRange(0, 2).Draw(t, "type"))}
+	case 7:
+		after := rapid.SampledFrom([]string{"", "", "20", "x"}).Draw(t, "lease")
+		return store.ListLeases{Stack: drawName(t), After: after, Limit: limit}
 	}
 	return list
 }

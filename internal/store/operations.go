@@ -33,6 +33,7 @@ const (
 	KindAck
 	KindNack
 	KindExtend
+	KindRequeue
 
 	// These exist only with statemachine.DialectBit: see Redis. Its reads are numbered here too.
 	kindSetKey
@@ -72,10 +73,17 @@ const (
 	kindGetKey
 	kindListKeys
 	kindGetDecision
+	kindListLeases
+	kindListDecisions
+	kindBrowse
 )
 
 // withKeys is the cluster version that added keys, leases, decisions and transactions.
 const withKeys = 3
+
+// forOperators is the cluster version that added requeue, browse, and the lists of leases and
+// decisions.
+const forOperators = 4
 
 // WatchNeeds is the first cluster version in which keys can be watched.
 const WatchNeeds = withKeys
@@ -184,6 +192,22 @@ var Operations = operation.NewSet(
 		Reply:      []string{"size", "index"},
 		MinVersion: withKeys,
 	}),
+	operation.Read(kindListLeases, (*Store).listLeases, ListLeases{Limit: 100}, operation.Description{
+		Name: "leases", Route: "GET /v1/stacks/{name}/leases", Type: "stack",
+		Summary:    "List the values that are reserved",
+		Doc200:     "One page of leases, oldest first.",
+		Reply:      []string{"leases", "next"},
+		MinVersion: forOperators,
+	}),
+	operation.Write(byte(KindRequeue), (*Store).requeue, Requeue{Count: MaxValues},
+		operation.Description{
+			Name: "requeue", Route: "POST /v1/stacks/{name}/requeue", Type: "stack",
+			Summary:    "Move values from the dead-letter stack NAME.dead back to the top, oldest first",
+			Doc200:     "How many values were moved, and the stack's new size.",
+			Reply:      []string{"moved", "size", "index"},
+			Frees:      true,
+			MinVersion: forOperators,
+		}),
 
 	operation.Read(kindListKeys, (*Store).listKeys, ListKeys{Limit: 100}, operation.Description{
 		Name: "listKeys", Route: "GET /v1/kv", Type: "key",
@@ -228,6 +252,14 @@ var Operations = operation.NewSet(
 		MinVersion:  withKeys,
 	}),
 
+	operation.Read(kindListDecisions, (*Store).listDecisions, ListDecisions{ListStacks{Limit: 100}},
+		operation.Description{
+			Name: "listDecisions", Route: "GET /v1/decide", Type: "decision",
+			Summary:    "List decisions by name",
+			Doc200:     "One page of decisions with their values, sorted bytewise by name.",
+			Reply:      []string{"decisions", "next"},
+			MinVersion: forOperators,
+		}),
 	operation.Write(byte(KindDecide), (*Store).decide, Decide{}, operation.Description{
 		Name: "decide", Route: "POST /v1/decide/{name}", Type: "decision",
 		ReturnsValues: true,
@@ -246,6 +278,15 @@ var Operations = operation.NewSet(
 		Reply:      []string{"value", "won", "decided"},
 		MinVersion: withKeys,
 	}),
+
+	operation.Read(kindBrowse, (*Store).browse, Browse{ListStacks: ListStacks{Limit: 100}},
+		operation.Description{
+			Name: "browse", Route: "GET /v1/browse", Type: "stack",
+			Summary:    "List stacks, keys or decisions with previews of their values, and count them",
+			Doc200:     "One page, sorted bytewise by name.",
+			Reply:      []string{"rows", "counts", "next"},
+			MinVersion: forOperators,
+		}),
 
 	operation.Write(byte(KindTxn), (*Store).txn, Txn{}, operation.Description{
 		Name: "txn", Route: "POST /v1/txn", Type: "transaction",

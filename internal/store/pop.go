@@ -59,7 +59,7 @@ func (s *Store) pop(_ *statemachine.Context, c Pop) Reply {
 	}
 	k = s.change(k)
 	s.popped.reset()
-	for n := 0; uint64(n) < count && s.fits(k.end(c.End), n); n++ {
+	for n := 0; uint64(n) < count && s.fits(len(k.end(c.End)), n); n++ {
 		item, _ := s.take(c.Stack, k, c.End)
 		s.popped.add(item)
 	}

@@ -92,7 +92,7 @@ func (s *Store) items(_ *statemachine.Context, q Items) Reply {
 	}
 	limit := listed(q.Limit)
 	for item := range k.fromTop(q.Offset) {
-		if len(r.Values) == limit || !s.fits(item, len(r.Values)) {
+		if len(r.Values) == limit || !s.fits(len(item), len(r.Values)) {
 			break
 		}
 		r.Values = append(r.Values, []byte(item))

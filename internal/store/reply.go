@@ -25,7 +25,17 @@ type Reply struct {
 	Deliveries uint64 // how often it was given out
 	Reserved   uint64 // items of the stack that are reserved now
 
+	Moved  uint64      // items that were requeued
 	Object *ObjectInfo // of Describe and Clock
+	Page   *Page
+}
+
+// Rows returns the rows of the reply's Page, or nil.
+func (r *Reply) Rows() []Row {
+	if r.Page == nil {
+		return nil
+	}
+	return r.Page.Rows
 }
 
 // StackInfo is one line of a list.
@@ -102,6 +112,8 @@ const (
 	_        // unused; stored replies hold the bits below
 	hasLease // Lease, Deliveries and Reserved
 	hasObject
+	hasMoved
+	hasPage
 )
 
 // has says which optional fields a reply has.
@@ -114,6 +126,8 @@ func (r *Reply) has() uint64 {
 		mark(hasIndex, r.Index > 0) |
 		mark(hasTxn, r.Txn != nil) |
 		mark(hasObject, r.Object != nil) |
+		mark(hasMoved, r.Moved > 0) |
+		mark(hasPage, r.Page != nil) |
 		mark(hasLease, r.Lease|r.Deliveries|r.Reserved > 0)
 }
 
@@ -163,7 +177,12 @@ func EncodeReply(dst []byte, r Reply) []byte {
 	if fields&hasObject != 0 {
 		dst = r.Object.append(dst)
 	}
-	if fields&hasTxn != 0 {
+	if fields&hasMoved != 0 {
+		dst = binary.AppendUvarint(dst, r.Moved)
+	}
+	if fields&hasPage != 0 {
+		dst = codec.Encode(dst, r.Page)
+	} else if fields&hasTxn != 0 {
 		dst = codec.Encode(dst, r.Txn)
 	}
 	return dst
@@ -203,11 +222,19 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	if fields&hasObject != 0 {
 		r.Object = &ObjectInfo{Type(d.Byte()), d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()}
 	}
-	if fields&hasTxn != 0 {
+	if fields&hasMoved != 0 {
+		r.Moved = d.Uvarint()
+	}
+	var err error
+	if fields&hasPage != 0 {
+		r.Page = &Page{}
+		err = codec.Decode(d.Take(uint64(d.Len())), r.Page)
+	} else if fields&hasTxn != 0 {
 		r.Txn = &TxnReply{}
-		if err := codec.Decode(d.Take(uint64(d.Len())), r.Txn); err != nil {
-			d.Fail(err)
-		}
+		err = codec.Decode(d.Take(uint64(d.Len())), r.Txn)
+	}
+	if err != nil {
+		d.Fail(err)
 	}
 	// Equal replies have equal encodings.
 	if fields != r.has() || r.Kind >= nextKind || r.Code >= nextCode {

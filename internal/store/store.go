@@ -46,6 +46,7 @@ type Store struct {
 	now, op         uint64 // log time and op of the command
 	version         uint64 // of the cluster
 	ttls            int    // how many TTLs the command has set
+	requeued        int    // how many bytes it has requeued
 	popped          poppedValues
 	operations      *operation.Set[Store, Reply]
 	decoder         *operation.Decoder[Store, Reply] // clone a name from it before you store it
@@ -103,7 +104,7 @@ func (s *Store) Query(ctx *statemachine.Context, q []byte) []byte {
 // begin prepares for a command or query, and returns its argument, or nil if it is malformed.
 func (s *Store) begin(ctx *statemachine.Context, o *Operation, encoded []byte) operation.Argument {
 	s.room, s.cost, s.allowance = MaxReplyBytes, 0, ctx.Allowance
-	s.now, s.op, s.version, s.ttls = ctx.LogTime, ctx.Op, ctx.Version, 0
+	s.now, s.op, s.version, s.ttls, s.requeued = ctx.LogTime, ctx.Op, ctx.Version, 0, 0
 	if o != nil && o.Dialect {
 		s.beginRedis(ctx, o)
 	}
@@ -142,11 +143,11 @@ func (s *Store) answer(ctx *statemachine.Context, o *Operation, a operation.Argu
 
 // fits takes the bytes of a value that follows some others from the room in the reply. It says
 // false if the value must wait for the next one. The first always fits.
-func (s *Store) fits(value string, others int) bool {
-	if others > 0 && (len(value) > s.room || s.overdrawn(MaxReplyBytes-s.room)) {
+func (s *Store) fits(bytes, others int) bool {
+	if others > 0 && (bytes > s.room || s.overdrawn(MaxReplyBytes-s.room)) {
 		return false
 	}
-	s.room -= len(value)
+	s.room -= bytes
 	return true
 }
 

@@ -1,15 +1,17 @@
 package store
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/operation"
 )
 
-// Words says what a command does, and to what: "push jobs", "put key color". It is empty for bytes
-// that are no command of this version.
+// Words says what a command does, and to what: `push jobs "a"`, `put key color "red"`. It shows
+// the beginning of the first value, and is empty for bytes that are no command of this version.
 func Words(command []byte) string {
 	o := WriteOf(command)
 	argument, err := o.Decode(command)
@@ -26,7 +28,23 @@ func Words(command []byte) string {
 	if name := operation.Name(argument); name != "" {
 		text.WriteString(" " + name)
 	}
+	for _, f := range argument.Fields() {
+		if values, ok := f.Value.(*[][]byte); ok && len(*values) > 0 {
+			text.WriteString(quoteValue((*values)[0], len(*values) > 1))
+		} else if value, ok := f.Value.(*[]byte); ok {
+			text.WriteString(quoteValue(*value, false))
+		}
+	}
 	return text.String()
+}
+
+func quoteValue(value []byte, more bool) string {
+	const maxRunes = 24
+	text := fmt.Sprintf(" %.*q", maxRunes, value)
+	if more || utf8.RuneCount(value) > maxRunes {
+		text += "…"
+	}
+	return text
 }
 
 // DescribeWrite returns the name of a command's operation, and the names that it may change: for a

@@ -11,9 +11,10 @@ func TestWords(t *testing.T) {
 		command store.Command
 		want    string
 	}{
-		{store.Push{Stack: "jobs", Values: [][]byte{[]byte("1")}}, "push jobs"},
-		{store.PutKey{Key: "color"}, "put key color"},
-		{store.Decide{Name: "hour", Value: []byte("dawn")}, "decide hour"},
+		{store.Push{Stack: "jobs", Values: [][]byte{[]byte("1")}}, `push jobs "1"`},
+		{store.PutKey{Key: "color", Value: []byte("\x1b012345678901234567890123")},
+			`put key color "\x1b01234567890123456789012"…`},
+		{store.Decide{Name: "hour", Value: []byte("dawn")}, `decide hour "dawn"`},
 		{store.Txn{}, "txn"},
 	} {
 		if got := store.Words(store.EncodeCommand(nil, c.command)); got != c.want {

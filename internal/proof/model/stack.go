@@ -58,6 +58,8 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, store.Reply
 			return s, store.Reply{Code: store.TooManyValues}
 		}
 		return s.push(c, ctx.Settings.MaxValueBytes)
+	case store.ListLeases:
+		return s, s.listLeases(ctx, c)
 	}
 	if s == nil {
 		return nil, store.Reply{Code: store.NoSuchStack}

@@ -83,6 +83,8 @@ func (s *Store) write(ctx *statemachine.Context, o *store.Operation, command []b
 			return s.txn(ctx, c)
 		case store.Nack:
 			return s.nack(ctx, c)
+		case store.Requeue:
+			return s.requeue(ctx, c)
 		}
 	}
 	name, now, reply := s.do(ctx, o, command)
@@ -129,6 +131,10 @@ func (s *Store) do(ctx *statemachine.Context, o *store.Operation, encoded []byte
 		return "", nil, s.listStacks(ctx.Index, q)
 	case store.ListKeys:
 		return "", nil, s.listKeys(ctx.Index, store.ListStacks(q))
+	case store.ListDecisions:
+		return "", nil, s.listDecisions(ctx, q.ListStacks)
+	case store.Browse:
+		return "", nil, s.browse(ctx, q)
 	}
 	name = operation.Name(a)
 	now, reply = Do(s.things.at(ctx.Index, name), o.Value(a), ctx)
@@ -157,8 +163,9 @@ func doTo[T comparable](was Thing, do func(T) (T, store.Reply)) (Thing, store.Re
 	now, reply := do(thing)
 	var nothing T
 	switch {
-	case was != nil && !ok && reply.Code != store.TooLarge && reply.Code != store.TooManyValues:
-		// These two are the answer under any name.
+	case was != nil && !ok && reply.Code != store.TooLarge && reply.Code != store.TooManyValues &&
+		reply.Code != store.BadRequest:
+		// These three are the answer under any name.
 		return was, store.Reply{Code: store.WrongType}
 	case was != nil && !ok:
 		return was, reply

@@ -28,6 +28,9 @@ func (s *Store) txn(ctx *statemachine.Context, c store.Txn) store.Reply {
 		for _, info := range r.Keys {
 			sum += len(info.Key)
 		}
+		for _, row := range r.Rows() {
+			sum += len(row.Name) + len(row.Value)
+		}
 		if sum > store.MaxReplyBytes && ctx.Version >= boundedSince {
 			r.Code = store.ResultsTooLarge
 		}

@@ -88,7 +88,7 @@ func (c *clients) encode(o *store.Operation, name string) []byte {
 		case *[]store.Step:
 			for range 1 + r.below(3) {
 				step := pick(r, store.Operations.All...)
-				if step != o {
+				if step != o && step.MinVersion <= c.world.truth.Version {
 					*v = append(*v, store.Step{Do: step.Name, Encoded: c.encode(step, name)})
 				}
 			}

@@ -139,6 +139,6 @@ func replyError(code store.Code, objectType, name string, outcome gateway.Outcom
 	case store.TooLarge:
 		return gateway.NewError(api.CodeValueTooLarge, "A value exceeds the setting max_value_bytes.")
 	}
-	return gateway.NewError(gateway.CodeBadRequest, "The request has an invalid name or count, or "+
-		"is a transaction that reserves more than one value from the same stack.")
+	return gateway.NewError(gateway.CodeBadRequest, "The request has an invalid name, count or lease "+
+		"ID, or is a transaction that reserves more than one value from the same stack.")
 }

@@ -3,6 +3,7 @@ package storehttp
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -10,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webjson"
+	"github.com/drystone-store/drystone/internal/words"
 )
 
 // readQuery fills in the argument's fields that come from query parameters.
@@ -27,6 +29,13 @@ func readQuery(p *web.Parameters, fields []operation.Field) bool {
 			*v = operation.Duration(p.Ms(f.Name))
 		case *operation.Not:
 			*v = operation.Not(!p.Bool(f.Name, !bool(*v)))
+		case operation.Choice:
+			if i := slices.Index(v.Of, words.Keyword(p.Text(f.Name))); i >= 0 {
+				*v.At = uint8(i)
+			} else if p.Has(f.Name) {
+				p.Failf("The parameter %s is %s; it must be one of %s.", f.Name, words.Quote(p.Text(f.Name)),
+					strings.Join(v.Of, ", "))
+			}
 		}
 	}
 	for _, f := range fields {

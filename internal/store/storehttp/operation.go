@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"net/http"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -38,8 +39,9 @@ type form struct {
 	defaults  reflect.Value     // what argument points to before a request is read
 	fields    []operation.Field // pointers to the fields of argument
 
-	parameters []string        // the names of the fields in the query string
-	bodyFields []webjson.Field // the parsers of the fields in a JSON body
+	parameters  []string        // the names of the fields in the query string
+	bodyFields  []webjson.Field // the parsers of the fields in a JSON body
+	showsExpiry bool            // the reply has expires_in_ms
 }
 
 // newHandler returns the handler for an operation. It reuses its requests, because it takes many
@@ -60,7 +62,8 @@ func newRequest(o *store.Operation) *request {
 	argument := o.New()
 	q := &request{form: &form{
 		operation: o, argument: argument, fields: argument.Fields(),
-		defaults: reflect.ValueOf(o.New()).Elem(),
+		defaults:    reflect.ValueOf(o.New()).Elem(),
+		showsExpiry: slices.Contains(o.Reply, "leases") || slices.Contains(o.Reply, "rows"),
 	}}
 	for _, f := range q.fields {
 		switch {
@@ -124,6 +127,7 @@ func (q *request) readPath() (ok bool) {
 func (q *request) readArgument() bool {
 	if q.operation.Read {
 		p, ok := q.ReadParameters(q.parameters...)
+		q.Call.Options.Timed = q.showsExpiry
 		return ok && readQuery(&p, q.fields)
 	}
 	if !q.BeginWrite() {
@@ -161,7 +165,7 @@ func (q *request) sendReply(r *store.Reply) {
 		status = http.StatusCreated
 	}
 	body := &q.response
-	body.name, body.reply = q.name, r
+	body.name, body.reply, body.logTime = q.name, r, q.Call.Result.LogTime
 	if !o.Read {
 		body.index = q.Call.Result.Index
 	}

@@ -15,6 +15,8 @@ type response struct {
 	name  string // the object's name, taken from the request
 	reply *store.Reply
 	index uint64
+	// logTime is api.ReadResult.LogTime.
+	logTime uint64
 	// steps are the steps that a transaction has executed. They are nil when a stored reply is
 	// rendered without its request.
 	steps    []store.Step
@@ -70,7 +72,16 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"next": func(dst []byte, a *response) []byte {
 		return webjson.AppendValue(dst, a.reply.Next, a.inBase64, a.out)
 	},
-	"keys": func(dst []byte, a *response) []byte { return appendKeys(dst, a.reply.Keys, a.out) },
+	"keys":   func(dst []byte, a *response) []byte { return appendKeys(dst, a.reply.Keys, a.out) },
+	"leases": func(dst []byte, a *response) []byte { return appendRows(dst, a, false, formatLease) },
+	"decisions": func(dst []byte, a *response) []byte {
+		return appendRows(dst, a, true, formatDecision)
+	},
+	"rows":   func(dst []byte, a *response) []byte { return appendRows(dst, a, true, formatBrowsed) },
+	"counts": appendCounts,
+	"moved": func(dst []byte, a *response) []byte {
+		return strconv.AppendUint(dst, a.reply.Moved, 10)
+	},
 	"revision": func(dst []byte, a *response) []byte {
 		return appendQuotedRevision(dst, a.reply.Revision)
 	},
