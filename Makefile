@@ -62,7 +62,7 @@ browser: ## the page in a real browser; needs Chromium
 	@$(SUITE) browser
 
 pictures: ## retake the screenshots in docs/pictures; needs Chromium
-	cd browser && $(GO) test -count=1 -run 'TestLiveCluster|TestPartition' . -pictures ../docs/pictures
+	cd browser && $(GO) test -count=1 -run 'TestLiveCluster|TestPartition|ClusterView|Edit|DeadLetters' . -pictures ../docs/pictures
 
 types: ## type-check the page's scripts; needs npm
 	npx --yes --package=typescript@7.1.2 tsc -p internal/web/page

@@ -17,6 +17,8 @@ func TestPartition(t *testing.T) {
 		(drystone.source.call("POST", "v1/leader/transfer", { to: 1 }), false))`
 	p.wait("leader that serves this page", lead)
 
+	p.key("h", "heartbeats", "drystone.all")
+
 	// M pauses, and goes through the messages of one scene. If none of them is the right one, the
 	// player goes on until the next look: else the scene would stay the same for ever.
 	p.wait("heartbeat of the leader: there will be more", `drystone.scene.flights.some(() => {
@@ -26,7 +28,7 @@ func TestPartition(t *testing.T) {
 	}) || (drystone.player.live(), false)`)
 	p.press(".details", "Drop the next such message")
 	p.wait("lost message", "drystone.recording.flights.some((f) => f.lost)")
-	p.run("drystone.pick(0); drystone.player.live()")
+	p.run("drystone.pick(0); drystone.player.live(); drystone.all = false")
 	p.press("#panel", "Push")
 	p.says("stack size 1")
 	p.run(`memory = drystone.recording.flights.findLast((f) => f.event.type === "AppendEntries").start

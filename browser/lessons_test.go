@@ -7,47 +7,63 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
+var lessons = []string{"Leader election", "Log replication", "A split vote", "Network partition",
+	"The trap of Figure 8", "The generals"}
+
 // All lessons come to their end on the model, and each step sees what it says.
 func TestLessons(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 3)+"#model5", 1280, 800)
 	p.wait("leader", "drystone.scene.leader")
-	haste := 3.0
-	if *pictures != "" {
-		haste = 0.5 // so that each shows the right moment
+	p.takeLessons(false)
+}
+
+// They also do on real clusters, even if a step of each is broken off and a node dies besides.
+// Figure 8 needs five nodes, and borrows the model on three.
+func TestLiveLessons(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{3, 5} {
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			t.Parallel()
+			p := open(t, cluster(t, nodes), 1280, 800)
+			p.says(fmt.Sprintf("All %d nodes respond", nodes))
+			p.takeLessons(true)
+		})
 	}
-	p.run(fmt.Sprintf(`setInterval(() => drystone.player.speed = %v, 1)`, haste))
+}
+
+func (p *tab) takeLessons(interrupt bool) {
+	p.run(`setInterval(() => drystone.player.speed = drystone.source.kind === "model" ? 3 : 1, 1)`)
 	p.press(".tabs", "Lessons")
-	number := 0
-	for i, lesson := range []string{"Leader election", "Log replication", "A split vote",
-		"Network partition", "The trap of Figure 8", "The generals"} {
+	for i, lesson := range lessons {
+		p.wait("leader", "drystone.now.leader")
 		p.do(chromedp.Click(chromedp.CSS(fmt.Sprintf(".tour li:nth-child(%d) button", i+1))))
 		p.says(lesson)
-		for step, done := 1, false; !done; step++ {
+		steps := value[int](p, "drystone.memory.lesson.lesson.steps.length")
+		for step := 1; step <= steps; step++ {
+			if interrupt && step == steps-1 {
+				p.breakOff()
+			}
 			p.do(chromedp.Click(chromedp.CSS(".lesson.ready .strong")))
 			p.wait("end of a step of "+lesson, `drystone.memory.lesson.phase !== "runs"`)
 			if trouble := value[string](p, "drystone.memory.lesson.trouble"); trouble != "" {
-				t.Fatalf("%s: %s", lesson, trouble)
+				p.Fatalf("%s, step %d: %s", lesson, step, trouble)
 			}
-			number++
-			p.stepPicture(fmt.Sprintf("%02d", number), step)
-			done = value[bool](p, `drystone.memory.lesson.step + 1 ===
-				drystone.memory.lesson.lesson.steps.length`)
+			p.picture(fmt.Sprintf("lesson-%d-%d.png", i+1, step), "")
 			p.do(chromedp.Click(chromedp.CSS(".lesson.happened .strong")))
 		}
 		p.wait("list of lessons", `document.querySelector(".tour")`)
 	}
 }
 
-// stepPicture shows what a step of a lesson has just done, as slowly as lessons do.
-func (p *tab) stepPicture(number string, step int) {
+// breakOff stops a step as soon as it has begun, and kills a node.
+func (p *tab) breakOff() {
 	p.Helper()
-	if *pictures == "" {
-		return
-	}
-	p.run("memory = drystone.edge + 50")
-	p.wait("moment to show", "drystone.edge > memory")
-	p.run("drystone.seek(memory); drystone.player.paused = true")
-	id := value[string](p, "drystone.memory.lesson.lesson.id")
-	p.picture(fmt.Sprintf("%s-%s-%d.png", number, id, step), "")
+	p.run(`(async (run) => {
+		const running = run.go();
+		run.stopped = true;
+		await running;
+		await drystone.source.call("POST", "v1/faults", { node: run.order[0], do: "kill" });
+	})(drystone.memory.lesson)`)
+	p.says("The step was stopped.")
 }

@@ -21,7 +21,7 @@ func TestLiveCluster(t *testing.T) {
 		{ detail, bubbles: true }))))(document.querySelector("#panel .strong"))`) // a double click
 	p.says("Duplicate, with the stored reply: stack size 1")
 	p.press(".tabs", "Data")
-	p.wait("value on the stack", `/^hello\s+jobs 1/.test(document.querySelector(".stacks")?.innerText)`)
+	p.wait("value on the stack", `/^hello\s+jobs\s+1/.test(document.querySelector(".stacks")?.innerText)`)
 
 	p.press(".tabs", "Lessons")
 	p.press(".tour", "Leader election\nThe leader crashes, and the followers elect a new one.")
@@ -64,6 +64,7 @@ func TestKeys(t *testing.T) {
 		{"b", "next leader", next},
 		{"l", "nodes that stand still", `drystone.scene.nodes.some(n => n.life === "paused")`},
 		{"b", "nodes that go on", calm},
+		{"h", "heartbeats", "drystone.all && drystone.scene.flights.length > 0"},
 		{"m", "message", "drystone.picked.message && drystone.player.paused"},
 		{kb.Escape, "no message", "!drystone.picked.message"},
 		{" ", "play", "!drystone.player.paused"},
@@ -88,6 +89,22 @@ func TestKeys(t *testing.T) {
 	if value[bool](p, "document.documentElement.scrollWidth > innerWidth") {
 		t.Error("a phone has to scroll sideways")
 	}
+}
+
+// In the model, the very message that was clicked is lost.
+func TestDropClickedMessage(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 3)+"#model3", 1280, 800)
+	p.run("drystone.speed(1)")
+	p.wait("leader", "drystone.scene.leader?.state.commit > 0")
+	p.watch(`(memory = drystone.scene.flights.find((f) => f.way < 0.5 &&
+		f.flight.event.type === "AppendEntries")?.flight) && (drystone.pick(0, memory), true)`)
+	p.run("drystone.speed(1 / 10), look()")
+	p.do(chromedp.KeyEvent("c"))
+	p.press(".details", "Drop this message")
+	p.wait("loss of that message, and of no other", `((lost) => lost.length === 1 &&
+		lost[0].start === memory.start && lost[0].to === memory.to)(
+		drystone.recording.flights.filter((f) => f.lost))`)
 }
 
 // A short message is seen also if the next frame comes late, and then it goes.

@@ -10,7 +10,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var pictures = flag.String("pictures", "", "a directory: save pictures of what the tests see there")
+var (
+	pictures    = flag.String("pictures", "", "a directory: save pictures of what the tests see there")
+	allPictures = flag.Bool("pictures.all", false, "also save each screen that axe checks")
+)
 
 // picture saves what is seen, or one element of it, if the flag -pictures says where. A name ends
 // in .png or .webp.

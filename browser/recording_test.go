@@ -68,6 +68,21 @@ func TestTortureRun(t *testing.T) {
 	p.picture("torture.png", "")
 }
 
+// A recording whose writer was killed plays as far as it is complete.
+func TestUnfinishedRecording(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 3), 1280, 800)
+	p.wait("events", "window.drystone?.recording.events.length > 300")
+	p.run(`(async () => {
+		const { save } = await import(new URL("page/events.js", document.baseURI));
+		const { first, source, nodes, events } = drystone.recording;
+		const whole = await save({ began: first, source, nodes, events });
+		await drystone.open(whole.slice(0, 0.9 * whole.size));
+	})()`)
+	p.says("This recording is unfinished or damaged.")
+	p.wait("its events", `drystone.source.kind === "file" && drystone.recording.events.length > 100`)
+}
+
 // choose answers a click that asks for a file.
 func (p *tab) choose(file string, click chromedp.Action[chromedp.Void]) {
 	p.Helper()

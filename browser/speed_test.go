@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -80,12 +79,7 @@ func BenchmarkWrites(b *testing.B) {
 
 // beside compares how fast writers are between begin and its end with how fast they are otherwise.
 func beside(b *testing.B, url string, begin func() (end func())) {
-	c, err := client.New(client.Options{
-		Endpoints: []string{strings.Trim(strings.TrimPrefix(url, "http://"), "/")}})
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer c.Close()
+	c := connect(b, url)
 	var with, without, ratios []float64
 	for b.Loop() {
 		end := begin()

@@ -19,6 +19,7 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
+	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -34,20 +35,21 @@ type tab struct {
 	close         func()
 	width, height int64
 	mu            sync.Mutex
-	asked         int      // requests to the node
-	seen          []string // complaints of the browser, and addresses that are not the node's
+	asked         int      // requests to the nodes
+	seen          []string // complaints of the browser, and addresses that are not a node's
 }
 
 // open opens a page of a node, in a window of so many pixels. The test fails if the browser
-// complains of anything, or asks another host.
+// complains of anything, or asks a host that is not this machine.
 func open(t testing.TB, url string, width, height int) *tab {
 	t.Helper()
-	address, err := neturl.Parse(url)
-	if err != nil {
-		t.Fatal(err)
+	port := must(strconv.Atoi(must(neturl.Parse(url))(t).Port()))(t)
+	var ports []string // any may be drawn; those of `dev` are 10,000 apart
+	for other := port % 10_000; other < 1<<16; other += 10_000 {
+		ports = append(ports, strconv.Itoa(other))
 	}
 	flags := append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.Flag("explicitly-allowed-ports", address.Port()), // any may be drawn
+		chromedp.Flag("explicitly-allowed-ports", strings.Join(ports, ",")),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("disable-gpu", true),
 		chromedp.WindowSize(width, height), chromedp.WSURLReadTimeout(patience))
@@ -65,7 +67,6 @@ func openIn(t testing.TB, ctx context.Context, url string, width, height int) *t
 	ctx, cancel := chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
 	p := &tab{TB: t, ctx: ctx, close: cancel, width: int64(width), height: int64(height)}
-	host, _, _ := strings.Cut(url, "#")
 	err := chromedp.Listen(ctx, func(event any) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -77,7 +78,7 @@ func openIn(t testing.TB, ctx context.Context, url string, width, height int) *t
 				p.seen = append(p.seen, e.Entry.Text)
 			}
 		case *network.EventRequestWillBeSent:
-			if u := e.Request.URL; strings.HasPrefix(u, host) {
+			if u := e.Request.URL; strings.HasPrefix(u, "http://127.0.0.1:") {
 				p.asked++
 			} else if !strings.HasPrefix(u, "blob:") {
 				p.seen = append(p.seen, "a request to "+u)
@@ -187,6 +188,40 @@ func (p *tab) press(below, text string) {
 	button := fmt.Sprintf(`[...document.querySelectorAll(%q)].find(
 		b => b.innerText.trim() === %q && !b.disabled)`, below+" button", text)
 	p.wait("button "+text, "((b) => b && (b.click(), true))("+button+")")
+}
+
+// enter replaces the text of a field.
+func (p *tab) enter(field, text string) {
+	p.Helper()
+	p.wait("field "+field, fmt.Sprintf(
+		"((e) => e && (e.focus(), e.select(), true))(document.querySelector(%q))", field))
+	p.do(chromedp.KeyEvent(text))
+}
+
+// view opens a view by its link.
+func (p *tab) view(id string) {
+	p.Helper()
+	p.do(chromedp.Click(chromedp.CSS(fmt.Sprintf(`nav a[href="#%s"]`, id))))
+	p.wait("view "+id, fmt.Sprintf("drystone.view === %q", id))
+}
+
+// must fails a test if a call has failed, and returns its result.
+func must[T any](v T, err error) func(testing.TB) T {
+	return func(t testing.TB) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+}
+
+// connect returns a client that is closed with the test.
+func connect(t testing.TB, urls ...string) *client.Client {
+	t.Helper()
+	c := must(client.New(client.Options{Endpoints: urls}))(t)
+	t.Cleanup(func() { c.Close() })
+	return c
 }
 
 // cluster starts some nodes, and returns the address of the first.

@@ -1,9 +1,9 @@
 package browser
 
 import (
-	"net/http"
-	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
 // A browser opens six connections to a host. More tabs than that show the cluster and take calls,
@@ -32,25 +32,35 @@ func TestManyTabs(t *testing.T) {
 	}
 }
 
-// A page whose node is dead says so, names the others, and goes on when its node is back.
+// The page kills its own node, goes on through another one, and starts its own again.
 func TestNodeOfThePageDies(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 3), 1280, 800)
 	p.says("All 3 nodes respond")
-	p.run(`drystone.source.call("POST", "v1/faults", { node: 1, do: "kill" })`)
-	p.says("The page reconnects when that node is back.")
-	p.picture("dead.png", "")
-	next := value[string](p, `document.querySelector(".verdict a").href`)
-	start := strings.NewReader(`{"node":1,"do":"start"}`)
-	r, err := http.Post(next+"v1/faults", "application/json", start)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Body.Close()
-	if r.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %s", next, r.Status)
-	}
-	p.says("All 3 nodes respond")
+	p.show("drystone.pick(1)")
+	p.press(".details", "Kill")
+	p.says("2 of 3 nodes respond")
+	p.wait("other node in use", `/^via n[23]$/.test(document.querySelector(".what")?.innerText)`)
 	p.press("#panel", "Push")
 	p.says("stack size 1")
+	p.picture("dead.png", "")
+	p.press(".details", "Start")
+	p.says("All 3 nodes respond")
+}
+
+// The page fails over when its node dies without warning. With no node left, it says so.
+func TestFailover(t *testing.T) {
+	t.Parallel()
+	c := proc.Start(t, proc.Options{})
+	p := open(t, c.Node(1).URL()+"/#raft", 1280, 800)
+	p.says("All 3 nodes respond")
+	c.Node(1).Kill()
+	p.says("2 of 3 nodes respond")
+	c.Node(2).Kill()
+	c.Node(3).Kill()
+	p.says("Disconnected from the cluster")
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	p.says("All 3 nodes respond")
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/auth"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/proof/proc"
@@ -29,7 +30,11 @@ func TestToken(t *testing.T) {
 	save(auth.Grant{Name: "prom", Role: operation.Monitor},
 		auth.Grant{Name: "root", Role: operation.Admin}, auth.Grant{Name: "look", Role: operation.Reader},
 		auth.Grant{Name: "shop", Role: operation.Writer, Prefix: "shop/"})
-	url := proc.Start(t, proc.Options{Flags: []string{"--tokens", path}}).Node(1).URL() + "/"
+	url := proc.Start(t, proc.Options{Flags: []string{"--tokens", path}}).Node(1).URL() + "/#raft"
+	store := must(client.New(client.Options{Endpoints: []string{url[:len(url)-len("/#raft")]},
+		Token: "secret-root"}))(t)
+	defer store.Close()
+	must(store.Put(t.Context(), "colour", []byte("red"), client.PutOptions{}))(t)
 	p := open(t, url, 1280, 800)
 	login := func(name string) {
 		p.wait("dialog", `document.querySelector("#login")?.open`)
@@ -46,21 +51,24 @@ func TestToken(t *testing.T) {
 	p.picture("token.png", "")
 
 	login("prom")
-	shows("Status,Lessons")
+	shows("Lessons")
+	p.view("cluster")
 	p.says("commit index")
+	p.view("raft")
 	p.picture("token-metrics.png", "")
 	p.press(".source", "Forget token")
 
 	login("shop")
-	shows("Try it,Data,Status,Lessons")
+	shows("Try it,Data,Lessons")
 	p.press("#panel", "Push")
 	p.says("stack size 1")
 	p.says("Bearer $DRYSTONE_TOKEN")
 	p.press(".source", "Forget token")
 
 	login("look")
-	shows("Data,Status,Lessons")
+	shows("Data,Lessons")
 	p.says("shop/jobs")
+	p.changesNothing()
 	p.press(".source", "Forget token")
 
 	login("root")
@@ -77,4 +85,29 @@ func TestToken(t *testing.T) {
 
 	save()
 	p.says("It may be mistyped or revoked")
+}
+
+// changesNothing checks that no view offers a write, and that the node refuses those that a script
+// sends with the page's token.
+func (p *tab) changesNothing() {
+	p.Helper()
+	for view, name := range map[string]string{"cluster": "", "data": "colour", "queues": "shop/jobs"} {
+		p.view(view)
+		if name != "" {
+			p.press(".list", name)
+		}
+		p.wait("content of "+view, `document.querySelector(".member, .detail :is(textarea, td)")`)
+		if offer := value[string](p, `[...document.querySelectorAll(
+			".view :is(.strong, .danger, .member button, .editor :read-write)")].map((e) => e.outerHTML).join()`); offer != "" {
+			p.Errorf("%s offers %s", view, offer)
+		}
+	}
+	statuses := value[string](p, `Promise.all([["PUT", "v1/kv/colour", "x"], ["DELETE", "v1/kv/colour"],
+		["POST", "v1/stacks/shop%2Fjobs/requeue", {}], ["DELETE", "v1/stacks/shop%2Fjobs"],
+		["POST", "v1/leader/transfer", { to: 2 }],
+	].map(async (call) => (await drystone.source.call(...call)).status)).then(String)`)
+	if statuses != "403,403,403,403,403" {
+		p.Errorf("writes with a read token get %s", statuses)
+	}
+	p.view("raft")
 }

@@ -65,6 +65,14 @@ type Status struct {
 	TokensDigest string `json:"tokens_digest,omitempty"`
 	// MemoryBytes is the memory that the node may use, or 0 if that is not known.
 	MemoryBytes uint64 `json:"memory_bytes,omitempty"`
+	// HeapBytes is the live heap, or 0 if that is not known. Writes are refused at half of
+	// MemoryBytes.
+	HeapBytes uint64 `json:"heap_bytes,omitempty"`
+	// DiskFreeBytes is the free space for the data directory, or nil if that is not known.
+	DiskFreeBytes *uint64 `json:"disk_free_bytes,omitempty"`
+	// BackupAgeMs is the time since this node last completed a backup, continuous or downloaded. It is
+	// nil if it has completed none since its start.
+	BackupAgeMs *uint64 `json:"backup_age_ms,omitempty"`
 
 	// SilentMs is when a voter that ought to be heard several times in an election timeout counts as
 	// not answering; 0: nothing is said of it.
@@ -81,6 +89,8 @@ type Application struct {
 
 	Lacks string `json:"app_lacks,omitempty"` // what programs of members lack that others have, in words
 	Held  bool   `json:"app_held,omitempty"`  // the setting hold-upgrades
+
+	Advice string `json:"-"` // for the developers; it becomes an advisory warning
 }
 
 // AddAdvisory appends a warning that does not fail `status --check`.

@@ -25,6 +25,10 @@ const (
 	meterEvery    = 100_000
 )
 
+// While a node's log grows by at most quietEntries in meterEvery, a listener gets each change of
+// its state, up to maxExactStates in that time. Otherwise it gets a sample.
+const quietEntries, maxExactStates = 8, 32
+
 // So many events of each kind are told in meterEvery: while somebody listens, and otherwise.
 const mostTold, mostKept = 10, 2
 
@@ -66,6 +70,11 @@ type watched struct {
 	metered   int64 // when the meters were set
 	skipped   uint64
 
+	exactStates   int        // how many more changes are reported at once, until the meters are set
+	meteredLast   raft.Index // the last index when they were set
+	listens, anew bool
+	elects        bool // a rule that is not routine may have changed the role, the term or the vote
+
 	looked int64 // when it was last seen whether the node has changed
 	told   int64 // when the state was told
 	last   outline
@@ -94,8 +103,9 @@ type outline struct {
 		hard    raft.HardState
 		members raft.Index
 	}
-	commit, applied, durable, last raft.Index
-	votes                          int
+	commit, last, matched raft.Index // matched: the sum of the peers' match indexes
+	votes                 int
+	lagging               struct{ applied, durable raft.Index } // these wait for the next sample
 }
 
 func (e *watched) tell(b Body) { e.Tell(Event{e.Now(), e.node, b}) }
@@ -125,7 +135,8 @@ func (e *watched) trace(x *raft.Event) {
 	case raft.EventDisk:
 		e.writing = append(e.writing, writingOf(&x.Append, e.Now()))
 	case raft.EventDecided:
-		if !daily[x.Reason] || e.takes(&e.decisions, uint64(x.A.Index)) {
+		if e.elects = e.elects || !daily[x.Reason]; !daily[x.Reason] ||
+			e.takes(&e.decisions, uint64(x.A.Index)) {
 			e.tell(Decided{x.Rule.String(), uint64(x.Term), x.Text(), x.Refused()})
 		}
 	}
@@ -209,17 +220,32 @@ func (e *watched) Tick() {
 	if e.ticks++; e.ticks == 64 {
 		e.tick, e.since, e.ticks = (now-e.since)/e.ticks, now, 0
 	}
+	e.listens, e.anew = e.Listens()
 	if now-e.metered >= meterEvery {
 		e.meter(now)
 	}
-	e.look(now)
+	if now-e.looked >= changeEvery || e.anew {
+		e.look(now, true)
+	}
+}
+
+// Ready reports a change of the state before the messages that follow from it leave.
+func (e *watched) Ready() (raft.Ready, bool) {
+	ready, ok := e.Engine.Ready()
+	if e.exactStates > 0 || e.elects {
+		e.look(e.Now(), false)
+	}
+	return ready, ok
 }
 
 func (e *watched) meter(now int64) {
 	most := uint32(mostTold)
-	if now, _ := e.Listens(); !now {
+	if e.exactStates = 0; !e.listens {
 		most = mostKept
+	} else if e.last.last <= e.meteredLast+quietEntries {
+		e.exactStates = maxExactStates
 	}
+	e.meteredLast = e.last.last
 	for _, l := range e.links {
 		l.sent.set(most)
 		l.got.set(most)
@@ -233,23 +259,25 @@ func (e *watched) meter(now int64) {
 	e.metered = now
 }
 
-// look tells how the node is, if it has changed or nothing was told for a while.
-func (e *watched) look(now int64) {
-	listens, anew := e.Listens()
-	if now-e.looked < changeEvery && !anew {
-		return
-	}
-	e.looked = now
+// look reports the state if it has changed. At the time of a sample, it also does if nothing was
+// reported for a while.
+func (e *watched) look(now int64, sample bool) {
 	s := e.Status()
-	o := outline{commit: s.Commit, applied: s.Applied, durable: s.Durable, last: s.LastIndex,
-		votes: len(s.Votes)}
+	o := outline{commit: s.Commit, last: s.LastIndex, votes: len(s.Votes), lagging: e.last.lagging}
 	o.fate.role, o.fate.leader, o.fate.hard, o.fate.members = s.Role, s.Leader, s.Hard, s.MembersIndex
-	since := now - e.told
-	due := anew || since >= unwatchedEach || listens && since >= stateEvery ||
-		o.fate != e.last.fate || listens && o != e.last
-	if !due {
+	for _, p := range s.Progress {
+		o.matched += p.Match
+	}
+	due := o.fate != e.last.fate || e.listens && o != e.last
+	o.lagging.applied, o.lagging.durable = s.Applied, s.Durable
+	if since := now - e.told; sample {
+		e.looked = now
+		due = due || e.anew || since >= unwatchedEach || e.listens && (since >= stateEvery || o != e.last)
+	}
+	if e.elects = false; !due {
 		return
 	}
+	e.exactStates--
 	var tail []raft.Entry
 	if log, ok := e.Engine.(interface{ Tail(int) []raft.Entry }); ok {
 		tail = log.Tail(LogTold)

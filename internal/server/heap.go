@@ -22,6 +22,7 @@ func (s *Server) watchHeap(guard *memory.Guard) {
 			return
 		case <-poll.C:
 			live, limit := guard.Usage()
+			s.heapBytes.Store(uint64(live))
 			s.node.SetHeap(host.Heap{Live: live, Limit: limit})
 		}
 	}

@@ -1,6 +1,9 @@
 package server
 
 import (
+	"time"
+
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/metrics"
 )
@@ -14,6 +17,16 @@ func (s *Server) sample() metrics.Sample {
 		LeaderChanges: s.node.LeaderChanges(), Repairs: s.Repairs(), PlainRequests: s.PlainRequests(),
 		BacksUp: backsUp, LastBackup: lastBackup, CertificateExpiry: s.CertificateExpiry(),
 	}
+}
+
+// resources implements web.Config.Resources.
+func (s *Server) resources(status *api.Status) (backup time.Time) {
+	status.HeapBytes = s.heapBytes.Load()
+	if free := s.node.DiskFree(); free >= 0 {
+		status.DiskFreeBytes = new(uint64(free))
+	}
+	backup, _ = s.LastBackup()
+	return backup
 }
 
 // declareRequests creates the request metrics of every operation that the node serves.

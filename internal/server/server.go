@@ -101,6 +101,7 @@ type Server struct {
 	resp    Protocol      // nil without Config.RESP
 	conns   *gateway.Connections
 
+	heapBytes     atomic.Uint64 // live, at the last poll
 	plainCommands atomic.Uint64 // of resp, that only Config.AllowPlain has let in
 
 	loaded chan struct{}
@@ -170,8 +171,9 @@ func Start(c Config) (*Server, error) {
 	})
 	tokens.follow(s.done)
 	s.api = web.New(s.gateway, web.Config{
-		Hosts:  append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
-		Logger: log, Routes: c.Routes, Faults: s.node, Process: c.Process,
+		Hosts:     append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
+		Resources: s.resources,
+		Logger:    log, Routes: c.Routes, Faults: s.node, Process: c.Process,
 		Metrics: s.metrics.Text,
 		Others:  s.otherNodes(), AllowPlain: c.AllowPlain, TLSOnly: c.requiresTLS(),
 		HasTokens: c.Tokens != "",

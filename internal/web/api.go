@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/faults"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/httpclient"
@@ -28,6 +29,9 @@ type Config struct {
 
 	// Metrics returns the Prometheus text for /metrics. If it is nil, that text is empty.
 	Metrics func() []byte
+	// Resources adds the heap and the disk to a status, and returns when the continuous backup was
+	// last up to date, or the zero time. It may be nil.
+	Resources func(*api.Status) (backup time.Time)
 
 	Faults  FaultInjector      // serves /v1/faults; if nil, those routes do not exist
 	Process faults.ProcessFunc // kills, pauses or starts a node's process; may be nil
@@ -60,6 +64,8 @@ type API struct {
 	writeTimeout time.Duration // see defaultWriteTimeout
 
 	plainRequests atomic.Uint64
+	collections   atomic.Int64              // see maxCollections
+	downloadedAt  atomic.Pointer[time.Time] // of the last backup that was sent completely
 }
 
 // These placeholder operations only specify the role that a caller needs. They are for routes that

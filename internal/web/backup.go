@@ -56,6 +56,8 @@ func streamBackup(x *Exchange) {
 		if x.r.Context().Value(http.ServerContextKey) != nil {
 			panic(http.ErrAbortHandler)
 		}
+	} else {
+		x.api.downloadedAt.Store(new(time.Now()))
 	}
 	_ = w.control.SetWriteDeadline(time.Time{}) // the connection may be reused
 }

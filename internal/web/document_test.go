@@ -195,7 +195,8 @@ func matches(template, path string) bool {
 
 // general are headers that any reply may have.
 var general = []string{"Content-Type", "Content-Length", "Date", "X-Content-Type-Options",
-	"Connection", "Cache-Control", "Vary"}
+	"Connection", "Cache-Control", "Vary",
+	"Access-Control-Allow-Origin", "Access-Control-Expose-Headers"}
 
 // checkReply holds a reply against the response at a place.
 func (d *document) checkReply(at string, a answer, head bool) error {
@@ -293,6 +294,8 @@ func (d *document) check(r *http.Request, sent []byte, a answer) (*documented, s
 	head := r.Method == http.MethodHead
 	problems := "/components/responses/"
 	switch {
+	case r.Method == http.MethodOptions && a.header["Access-Control-Allow-Methods"] != nil:
+		return nil, "", nil // a browser's preflight request is no operation
 	case o == nil && a.status == http.StatusForbidden && isOld(r.URL.Path):
 		return nil, "", d.checkReply(problems+"ErrorLine", a, head)
 	case o == nil && a.status == http.StatusForbidden:

@@ -23,6 +23,7 @@ type relay struct {
 	received chan batch
 	sources  map[uint64]*source
 	running  sync.WaitGroup
+	polledAt time.Time // when next was last called
 }
 
 // source is another node whose events are relayed.
@@ -77,8 +78,12 @@ func (o *relay) next() (all []batch) {
 			all = append(all, b)
 		}
 	}
+	stalled := time.Since(o.polledAt) > pausedAfter/4 // then the silence may be this node's own
+	o.polledAt = time.Now()
 	for id, n := range o.sources {
-		if !n.down && time.Since(n.receivedAt) > pausedAfter {
+		if stalled {
+			n.receivedAt = o.polledAt
+		} else if !n.down && time.Since(n.receivedAt) > pausedAfter {
 			n.receivedAt = time.Now()
 			all = append(all, absent(id, true, true, "node %d is connected, but sends no events"))
 		}
@@ -123,7 +128,7 @@ func (n *source) pass(ctx context.Context, b batch) {
 // listen relays the node's events until the connection fails. It returns a batch with one event,
 // which tells the client why this node's events are unavailable.
 func (n *source) listen(ctx context.Context) batch {
-	gone := absent(n.id, false, false, "node %d does not respond")
+	gone := func() batch { return absent(n.id, false, false, "node %d does not respond") }
 	if n.address == "" {
 		return absent(n.id, false, false, "the address of node %d is not known yet")
 	}
@@ -133,7 +138,7 @@ func (n *source) listen(ctx context.Context) batch {
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return gone
+		return gone()
 	}
 	if len(n.at) > 0 {
 		r.Header.Set("Last-Event-ID", n.at.String())
@@ -143,7 +148,7 @@ func (n *source) listen(ctx context.Context) batch {
 	}
 	reply, err := n.api.config.Others.RoundTrip(r)
 	if err != nil {
-		return gone
+		return gone()
 	}
 	defer reply.Body.Close()
 	switch reply.StatusCode {
@@ -158,5 +163,5 @@ func (n *source) listen(ctx context.Context) batch {
 		n.at[n.id] = b.At[n.id]
 		n.pass(ctx, batch{node: n.id, lines: b.Lines, end: b.At[n.id], gap: b.Gap})
 	}
-	return gone
+	return gone()
 }

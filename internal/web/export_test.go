@@ -24,6 +24,9 @@ func (a *API) AddOperation(op operation.Description) {
 	a.addOperation(&op)
 }
 
+// FillCollections uses up the limit on requests for all members' statuses.
+func (a *API) FillCollections() { a.collections.Add(maxCollections) }
+
 func (a *API) Config() *Config { return &a.config }
 
 func (a *API) SetWriteTimeout(d time.Duration) { a.writeTimeout = d }

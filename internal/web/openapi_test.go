@@ -60,6 +60,8 @@ var samples = map[string][]string{
 	"healFault":              {"DELETE /v1/faults/a"},
 	"showFaultReply":         {"GET /v1/faults/replies/used"},
 	"storeFaultReply":        faultReplySamples,
+	"browse":                 {"GET /v1/browse?type=stack", "GET /v1/browse?type=key"},
+	"memberStatuses":         {"GET /v1/status/members"},
 	"status":                 {"GET /v1/status", "GET /v1/status?applied=99"},
 	"events":                 {"GET /v1/events?local=1", "GET /v1/events?past_ms=-1"},
 	"metrics":                {"GET /metrics"},
@@ -100,6 +102,7 @@ type day struct {
 }
 
 const reads = "listStacks describeStack top size items listKeys getKey getDecision watch " +
+	"leases listDecisions browse " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"
 
 var days = func() (all []day) {
@@ -127,7 +130,7 @@ var days = func() (all []day) {
 		day{cluster: func(s *local) { s.Lose = true }, headers: "Idempotency-Key: k\r\n"},
 		day{cluster: func(s *local) {
 			s.Reply = store.EncodeReply(nil, store.Reply{Code: store.WrongType})
-		}, never: "listStacks listKeys watch"},
+		}, never: "listStacks listKeys listDecisions browse watch"},
 		day{headers: "Last-Event-ID: 99999\r\n", only: "watch"},
 		day{cluster: func(s *local) { s.StatusErr = fmt.Errorf("the node has stopped") }},
 		day{cluster: func(s *local) { s.View.LeaderID = 0 }},
@@ -183,6 +186,10 @@ func TestEveryOperation(t *testing.T) {
 				f.wait(t, 9)
 				f.ask(samples[o.id][0], day{})
 				f.json("POST", "/v1/stacks/jobs/push", `{"values":["1","2","3","4","5","6","7","8","9"]}`)
+			}
+			if o.id == "memberStatuses" {
+				f.api.FillCollections()
+				f.ask(samples[o.id][0], day{})
 			}
 			if strings.Contains(o.path, "/faults") && o.method != http.MethodGet {
 				f.fillFaultReplies()

@@ -1,6 +1,9 @@
 package web_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestForeignHosts(t *testing.T) {
 	f := newFront(t, "stacks.example", "http://api.example:8080", "10.1.2.3:12380", "[fd00::5]:1",
@@ -75,5 +78,37 @@ func TestCrossOrigin(t *testing.T) {
 		if a := f.curl("/v1/stacks/a/push", "1", headers...); a.status != 200 {
 			t.Errorf("%v: %d %s", headers, a.status, a.body)
 		}
+	}
+}
+
+// The page of a member may use this node, under exactly the address that the member advertises.
+func TestOriginsOfMembers(t *testing.T) {
+	f := newFront(t)
+	f.service.With(func(s *local) {
+		s.View.Members = contact(0, 0, 0)
+		s.View.Members[1].HTTP = "https://Two.example:443"
+		s.View.Members[2].HTTP = "three.example; script-src *"
+	})
+	for origin, allowed := range map[string]bool{
+		"http://127.0.0.1:12380": true, "https://two.example": true,
+		"http://two.example": false, "https://two.example:444": false, "http://localhost:12380": false,
+		"https://two.example.evil": false, "http://three.example": false, "null": false,
+	} {
+		push := f.curl("/v1/stacks/a/push", "1", "Origin", origin, "Sec-Fetch-Site", "cross-site")
+		preflight := f.raw("OPTIONS /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nOrigin: " + origin +
+			"\r\nAccess-Control-Request-Method: PUT\r\n\r\n")
+		for _, a := range []answer{push, preflight} {
+			named := a.header.Get("Access-Control-Allow-Origin")
+			if allowed && (a.status >= 300 || named != origin) || !allowed && named != "" {
+				t.Errorf("%s: status %d, and the allowed origin is %q", origin, a.status, named)
+			}
+		}
+		if !allowed {
+			push.wantProblem(t, 403, "cross_origin", "not_applied")
+		}
+	}
+	policy := f.call("GET", "/", nil).header.Get("Content-Security-Policy")
+	if !strings.Contains(policy, " https://two.example") || strings.Contains(policy, "three") {
+		t.Errorf("the page's policy is %s", policy)
 	}
 }

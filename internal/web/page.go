@@ -21,5 +21,5 @@ func showPage(x *Exchange) {
 		x.Failf(gateway.CodeNotFound, "The web UI has no file %s.", words.Quote(x.path))
 		return
 	}
-	f.ServeHTTP(x.Writer(), x.r)
+	f.Serve(x.Writer(), x.r, x.api.memberOrigins())
 }

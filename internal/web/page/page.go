@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,9 +20,9 @@ import (
 //go:embed files/*.html files/*.css files/*.js files/*.svg files/vendor/*.js files/vendor/*.woff2
 var embedded embed.FS
 
-// policy lets the page load its own files and ask its own node, and nothing else.
+// policy lets the page load its own files and call its own node. The members' origins follow.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; " +
-	"img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+	"img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; connect-src 'self'"
 
 var types = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8",
@@ -78,9 +79,9 @@ func (f *File) Size() int {
 	return len(f.plain)
 }
 
-// ServeHTTP answers GET and HEAD. A browser asks each time whether its copy is the latest, so that
-// the page is always that of the node's version.
-func (f *File) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+// Serve answers GET and HEAD. members are the origins that the page may call. A browser asks each
+// time whether its copy is the latest, so that the page is always that of the node's version.
+func (f *File) Serve(w http.ResponseWriter, r *http.Request, members []string) {
 	h, body, tag := w.Header(), f.plain, f.tag
 	if f.packed != nil {
 		h.Set("Vary", "Accept-Encoding")
@@ -92,7 +93,10 @@ func (f *File) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", f.kind)
 	h.Set("Cache-Control", "no-cache")
 	h.Set("ETag", `"`+tag+`"`)
-	h.Set("Content-Security-Policy", policy)
+	members = slices.DeleteFunc(members, func(origin string) bool {
+		return strings.ContainsAny(origin, "[_") // a policy cannot name such a host
+	})
+	h.Set("Content-Security-Policy", strings.Join(append([]string{policy}, members...), " "))
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))

@@ -16,7 +16,7 @@ func get(f *File, headers ...string) *http.Response {
 		r.Header.Set(headers[i], headers[i+1])
 	}
 	w := httptest.NewRecorder()
-	f.ServeHTTP(w, r)
+	f.Serve(w, r, nil)
 	return w.Result()
 }
 
@@ -41,7 +41,7 @@ func TestUnchangedFilesTravelOnce(t *testing.T) {
 }
 
 func TestThePageIsSmall(t *testing.T) {
-	const most = 120 << 10
+	const most = 160 << 10
 	total := 0
 	for _, f := range Files() {
 		total += f.Size()

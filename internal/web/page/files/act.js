@@ -1,7 +1,7 @@
 // What people do on the page. Every button is a call to a node, and shows the curl line that does
 // the same.
+import { url } from "./api.js";
 import { html } from "./html.js";
-import { url } from "./live.js";
 import { hasToken } from "./token.js";
 
 /** @typedef {import("./main.js").App} App */

@@ -1,19 +1,20 @@
 // The client's corner: send a request, send it twice, and see what became of both.
 import { curl, Line } from "./act.js";
+import { newKey } from "./api.js";
 import { html } from "./html.js";
 import { Live } from "./live.js";
+import { Operations } from "./operations.js";
+import { shown } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./act.js").Call} Call */
-/** @typedef {{call:Call, says:string, reply:import("./live.js").Reply|null, number:number}} Sent */
+/** @typedef {{call:Call, says:string, reply:import("./api.js").Reply|null, number:number}} Sent */
 
-/** @param {App} app @returns {{keyed:boolean, sent:Sent[], number:number, operations:any[]|null, last:Call|null}} */
-const memory = (app) => (app.memory.corner ||= { keyed: true, sent: [], number: 0, operations: null, last: null });
+/** @param {App} app @returns {{keyed:boolean, sent:Sent[], number:number, last:Call|null}} */
+const memory = (app) => (app.memory.corner ||= { keyed: true, sent: [], number: 0, last: null });
 
 /** The prefix of the names that the token may use. @param {App} app */
 const prefixOf = (app) => (app.source instanceof Live ? app.source.prefix : "");
-
-const newKey = () => `page-${Array.from(crypto.getRandomValues(new Uint8Array(5)), (b) => b.toString(36)).join("")}`;
 
 /** @type {(app:App, call:Call, says:string)=>Promise<void>} */
 async function send(app, call, says) {
@@ -55,6 +56,7 @@ const field = (id) => /** @type {HTMLInputElement} */ (document.getElementById(i
 
 /** @param {{app:App}} p */
 export function Corner({ app }) {
+  if (!app.source.data) return html`<${Operations} app=${app} />`;
   const m = memory(app);
   const fail = () => app.say("The name must not be empty.");
   const stack = (/** @type {string} */ verb) => (/** @type {any} */ e) => {
@@ -76,7 +78,7 @@ export function Corner({ app }) {
     <span>With an <code>Idempotency-Key</code><small>${m.keyed ? "A duplicate gets the stored reply, and has no effect." : "Every duplicate is executed again."}</small></span></label>`;
   return html`
     <p>Send a request to the cluster. <strong>Double-click</strong> a button to send it twice.</p>
-    ${app.source.data ? html`<div class="form">
+    <div class="form">
       <label>Stack<input id="stack" defaultValue=${`${prefixOf(app)}jobs`} maxlength="512" /></label>
       <label>Value<input id="value" defaultValue="hello" /></label>
       <span class="buttons"><button type="button" class="strong" onClick=${stack("push")}>Push</button>
@@ -84,7 +86,7 @@ export function Corner({ app }) {
       <label>Key<input id="key" defaultValue=${`${prefixOf(app)}color`} maxlength="512" /></label>
       <label>Value<input id="content" defaultValue="red" /></label>
       <span class="buttons"><button type="button" onClick=${put}>Put</button></span>
-    </div>` : html`<${Operations} app=${app} />`}
+    </div>
     ${keyed}
     <${Line} app=${app} />
     <ol class="sent">${m.sent.map((s) => html`<${Answer} key=${s.number} app=${app} s=${s} />`)}</ol>`;
@@ -98,12 +100,12 @@ function Answer({ app, s }) {
   const tone = !r ? "wait" : replayed ? "same" : ok ? "good" : "bad";
   return html`<li class=${tone}>
     <b>${!r ? "…" : replayed ? "=" : ok ? "✓" : "✕"}</b>
-    <span>${s.says}<small>${!r ? "waiting for a majority" : replayed ? "Duplicate, with the stored reply: " : ""}${r && says(r)}</small></span>
+    <span>${shown(s.says)}<small>${!r ? "waiting for a majority" : replayed ? "Duplicate, with the stored reply: " : ""}${r && shown(says(r))}</small></span>
     <button type="button" class="plain" title="Send the same request again" onClick=${() => send(app, s.call, s.says)}>Retry</button>
   </li>`;
 }
 
-/** A reply in words. @param {import("./live.js").Reply} r */
+/** A reply in words. @param {import("./api.js").Reply} r */
 function says({ status, body, ms }) {
   const time = ms ? ` · ${ms.toFixed(1)} ms` : "";
   if (status === 0 || status >= 400) return body?.detail || `status ${status}`;
@@ -112,32 +114,4 @@ function says({ status, body, ms }) {
   if (body?.size !== undefined) return `stack size ${body.size}${time}`;
   if (body?.revision) return `revision ${body.revision}${time}`;
   return `${typeof body === "string" ? body : JSON.stringify(body)}${time}`;
-}
-
-/** What an application on the framework offers, as its openapi.json says. @param {{app:App}} p */
-function Operations({ app }) {
-  const m = memory(app);
-  if (!m.operations) {
-    m.operations = [];
-    app.source.call("GET", "openapi.json").then((r) => {
-      m.operations = Object.entries(r.body?.paths || {}).flatMap(([path, methods]) =>
-        Object.entries(methods).filter(([method, o]) => o?.operationId && !o.tags && (method === "post" || !methods.post))
-          .map(([method, o]) => ({ path: path.slice(1), method: method.toUpperCase(), name: o.operationId, role: o.security?.[0]?.token?.[0] })));
-      app.draw();
-    });
-  }
-  const go = (/** @type {any} */ o) => (/** @type {any} */ e) => {
-    const text = field("argument").trim();
-    let body;
-    try {
-      body = text === "" ? undefined : JSON.parse(text);
-    } catch {
-      body = text;
-    }
-    clicked(app, e, { method: o.method, path: o.path, body }, `${o.name} ${text}`);
-  };
-  const { source } = app;
-  const allowed = m.operations.filter((o) => !(source instanceof Live) || (source.may(o.role) && o.path.startsWith(`v1/${source.prefix}`)));
-  return html`<div class="form one"><label>Argument (JSON)<input id="argument" placeholder="5" /></label>
-    <span class="buttons">${allowed.map((o) => html`<button type="button" onClick=${go(o)}>${o.name}</button>`)}</span></div>`;
 }

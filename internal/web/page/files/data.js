@@ -1,81 +1,28 @@
-// The stacks, keys and decisions themselves, as they are now.
+// A glance at the data beside the ring: the first few stacks, keys and decisions. The view Data has all.
 import { html } from "./html.js";
+import { load, loaded } from "./listing.js";
+import { decoded, number, shown } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
 
-const most = 12; // of each kind
-const every = 1000; // ms
-
-/** @param {App} app @returns {any} */
-const memory = (app) => {
-  const m = (app.memory.data ||= { at: 0, asked: new Map() });
-  if (m.source !== app.source) Object.assign(m, { source: app.source, at: 0, stacks: [], keys: [], trouble: "", asked: new Map() });
-  return m;
-};
-
-/** Reads everything that is shown. @param {App} app */
-async function refresh(app) {
-  const m = memory(app);
-  const { source } = app;
-  if (performance.now() - m.at < every) return;
-  m.at = Infinity; // one at a time
-  const get = (/** @type {string} */ path) => source.call("GET", path, undefined, { "Drystone-Timeout": "2s" });
-  const [stacks, keys] = await Promise.all([get(`v1/stacks?limit=${most}`), get(`v1/kv?limit=${most}`)]);
-  const bad = [stacks, keys].find((r) => r.status !== 200);
-  m.trouble = bad ? bad.body?.detail || "This node does not respond." : "";
-  if (!bad) {
-    const items = await Promise.all((stacks.body.stacks || []).map((/** @type {any} */ s) => get(`v1/stacks/${encodeURIComponent(s.name)}/items?limit=5`)));
-    m.stacks = (stacks.body.stacks || []).map((/** @type {any} */ s, /** @type {number} */ i) => ({ ...s, values: items[i].body?.values || [] }));
-    const values = await Promise.all((keys.body.keys || []).map((/** @type {any} */ k) => get(`v1/kv/${encodeURIComponent(k.key)}`)));
-    m.keys = (keys.body.keys || []).map((/** @type {any} */ k, /** @type {number} */ i) => ({ ...k, value: text(values[i].body) }));
-    m.more = !!(stacks.body.next || keys.body.next);
-  }
-  await decisions(app, get);
-  m.at = performance.now();
-}
-
-/** There is no list of decisions: those are shown that somebody made while this page listened. @type {(app:App, get:any)=>Promise<void>} */
-async function decisions(app, get) {
-  const { asked } = memory(app);
-  const made = app.recording.requests.filter((e) => e.operation === "decide" && e.name).slice(-most);
-  for (const { name } of made) if (!asked.has(name)) asked.set(name, "");
-  for (const [name, value] of asked) {
-    if (value) continue;
-    const r = await get(`v1/decide/${encodeURIComponent(name)}`);
-    if (r.status === 200) asked.set(name, text(r.body.value));
-  }
-}
-
-/** @param {any} value */
-const text = (value) => {
-  const s = typeof value === "string" ? value : JSON.stringify(value) ?? "";
-  return s.length > 60 ? `${s.slice(0, 57)}…` : s;
-};
+const most = 6; // of each type
+const refreshMs = 1000;
 
 /** @param {{app:App}} p */
 export function Data({ app }) {
-  const m = memory(app);
-  refresh(app);
-  const look = (/** @type {any} */ e) => {
-    e.preventDefault();
-    const name = e.target.elements.decision.value;
-    if (name) m.asked.set(name, "");
-    m.at = 0;
-  };
-  const decided = [...m.asked].filter(([, v]) => v);
+  const list = (/** @type {string} */ type, /** @type {string} */ none, /** @type {(rows:any[])=>any} */ render) =>
+    loaded(load(app, `first ${type}s`, `v1/browse?type=${type}&limit=${most}`, refreshMs), ({ rows, counts }) => html`
+      ${rows.length ? render(rows) : html`<p class="none">${none}</p>`}
+      ${counts[`${type}s`] > rows.length && html`<p class="none">The first ${rows.length} of ${number(counts[`${type}s`])}.</p>`}`);
+  const table = (/** @type {any[]} */ rows) => html`<table class="list"><tbody>${rows.map((r) => html`<tr key=${r.name}>
+    <th>${shown(decoded(r.name, r.encoding))}</th><td>${shown(decoded(r.value, r.encoding))}</td></tr>`)}</tbody></table>`;
+  const stacks = (/** @type {any[]} */ rows) => html`<div class="stacks">${rows.map((s) => html`<figure key=${s.name}>
+    <ol>${s.size > 0 && html`<li>${shown(decoded(s.value, s.encoding))}</li>`}${s.size > 1 && html`<li class="rest">${number(s.size - 1)} more</li>`}</ol>
+    <figcaption>${shown(decoded(s.name, s.encoding))} <small>${number(s.size)}${s.reserved > 0 && `, and ${number(s.reserved)} reserved`}</small></figcaption></figure>`)}</div>`;
   return html`
-    ${m.trouble && html`<p class="why">${m.trouble}</p>`}
-    <h2>Stacks</h2>
-    <div class="stacks">${m.stacks.map((/** @type {any} */ s) => html`<figure key=${s.name}>
-      <ol>${s.values.map((/** @type {any} */ v) => html`<li>${text(v)}</li>`)}${s.size > s.values.length && html`<li class="rest">${s.size - s.values.length} more</li>`}</ol>
-      <figcaption>${s.name} <small>${s.size}</small></figcaption></figure>`)}
-      ${!m.stacks.length && !m.trouble && html`<p class="none">No stacks yet. Push a value to create one.</p>`}</div>
-    <h2>Keys</h2>
-    ${m.keys.length ? html`<table class="fields"><tbody>${m.keys.map((/** @type {any} */ k) => html`<tr key=${k.key}><th>${k.key}</th><td>${k.value}</td><td><small>${k.revision}</small></td></tr>`)}</tbody></table>`
-      : html`<p class="none">No keys yet.</p>`}
-    <h2>Decisions</h2>
-    ${decided.length > 0 && html`<table class="fields"><tbody>${decided.map(([name, value]) => html`<tr key=${name}><th>${name}</th><td>${value}</td></tr>`)}</tbody></table>`}
-    <form class="look" onSubmit=${look}><label>Look up a decision<input name="decision" placeholder="name" /></label><button>Get</button></form>
-    ${m.more && html`<p class="none">The list is truncated; <code>drystone stack list</code> and <code>drystone kv list</code> show everything.</p>`}
+    <h2>Stacks</h2>${list("stack", "No stacks yet. Push a value to create one.", stacks)}
+    <h2>Keys</h2>${list("key", "No keys yet.", table)}
+    <h2>Decisions</h2>${list("decision", "No decisions yet.", table)}
+    ${app.source.kind === "live" && html`<p><a href="#data">Search and edit all data</a></p>`}
     ${!app.player.follows && html`<p class="none">This is the current data, not the data at the moment that the ring shows.</p>`}`;
 }

@@ -48,12 +48,12 @@ function NodeFields({ app, n }) {
     ["leader", s.leader ? name(s.leader) : "unknown"], ["commitIndex", s.commit], ["lastApplied", s.applied],
     ["log", s.last ? `${s.first} to ${s.last}` : "empty"], ["on disk", s.durable], ["snapshot", snapshot || "none"],
     ["timer", t && s.role !== "leader" ? `${Math.round(n.timer * t.timeout_ms)} of ${Math.round(t.timeout_ms)} ms` : ""],
-    ["votes", s.votes ? Object.entries(s.votes).map(([id, v]) => `n${id} ${v ? "yes" : "no"}`).join(", ") : ""],
+    ["votes", s.votes && s.role === "candidate" ? Object.entries(s.votes).map(([id, v]) => `n${id} ${v ? "yes" : "no"}`).join(", ") : ""],
   ].slice(0, s.polled ? 2 : undefined).filter(([, value]) => value !== "" && value !== undefined);
   return html`<h2><i class=${`stone ${hue(s.term)}`}></i>${name(n.id)} <small>${doing(n, app.scene)}</small></h2>
     ${s.health && s.health !== "ok" && html`<p class="why">${s.reason || s.health}</p>`}
     <dl>${rows.map(([k, v]) => html`<dt>${k}</dt><dd>${v}</dd>`)}</dl>
-    ${s.role === "leader" && s.peers?.length && html`<table class="fields"><thead><tr><th>node</th><th>matchIndex</th>
+    ${s.role === "leader" && n.life === "up" && !!s.peers?.length && html`<table class="fields"><thead><tr><th>node</th><th>matchIndex</th>
       <th>nextIndex</th><th>last contact</th></tr></thead><tbody>${s.peers.map((p) => html`<tr><th>${name(p.id)}</th>
       <td>${p.match}</td><td>${p.next}</td><td>${p.quiet_ms === undefined ? "" : `${p.quiet_ms} ms ago`}</td></tr>`)}</tbody></table>`}
     ${app.source.faults && html`<${NodeActions} app=${app} n=${n} />`}`;
@@ -76,6 +76,7 @@ function Message({ app, flight }) {
       <dt>term</dt><dd>${e.term}</dd>
       ${Object.entries(e.fields || {}).filter(([k]) => k !== "term").map(([k, v]) => html`<dt>${k}</dt><dd>${value(v)}</dd>`)}
     </dl>
-    ${app.source.faults && html`<div class="buttons"><${Do} app=${app}
+    ${app.source.kind === "model" && !flight.lost && html`<div class="buttons"><button type="button" onClick=${() => app.drop(flight)}>Drop this message</button></div>`}
+    ${app.source.kind === "live" && app.source.faults && html`<div class="buttons"><${Do} app=${app}
       calls=${fault({ link: [flight.from, flight.to], type: e.type, drop: 1 })}>Drop the next such message<//></div>`}`;
 }

@@ -73,7 +73,7 @@ export function says(e) {
 /** Heals all faults, and lets every node go on. @param {App} app */
 export function resumeAll(app) {
   const calls = [healAll];
-  for (const n of app.scene.nodes) {
+  for (const n of app.now.nodes) {
     if (n.life === "paused") calls.push(fault({ node: n.id, do: "resume" }));
     if (n.life === "down" || n.life === "silent") calls.push(fault({ node: n.id, do: "start" }));
   }

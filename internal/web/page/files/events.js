@@ -26,6 +26,7 @@
  * @property {string} kind
  * @property {boolean} [up]
  * @property {boolean} [paused]
+ * @property {number} [since] the page adds it: when the node took this role, term, vote and leader
  * @property {boolean} [polled] the page made it from a status, so it has only role, term and members
  * @property {string} [role]
  * @property {number} [term]
@@ -99,20 +100,36 @@ export function parse(text) {
  * @param {Blob} file
  */
 export async function open(file) {
-  const head = new Uint8Array(await file.slice(0, 2).arrayBuffer());
-  const packed = head[0] === 0x1f && head[1] === 0x8b;
-  const stream = packed ? file.stream().pipeThrough(new DecompressionStream("gzip")) : file.stream();
-  const { header, events, bad } = parse(await new Response(stream).text());
+  const { bytes, whole } = await unpack(new Uint8Array(await file.arrayBuffer()));
+  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : bytes[0] === 0xfe && bytes[1] === 0xff ? "utf-16be" : "utf-8";
+  const { header, events, bad } = parse(new TextDecoder(encoding).decode(bytes));
   if (events.length === 0) {
-    throw new Error(
-      "This file contains no events. A recording has one JSON object per line; " +
-        "the Save button writes one.",
-    );
+    throw new Error(whole
+      ? "This file contains no events. A recording has one JSON object per line; the Save button writes one."
+      : "This recording is unfinished, and has no complete event yet. Stop the command that is writing it, and open it again.");
   }
   if (header && header.version > 1) {
     throw new Error(`This recording has version ${header.version}; this page reads version 1.`);
   }
-  return { header, events, bad };
+  return { header, events, bad, whole };
+}
+
+/**
+ * Decompresses a file if it is gzip. One that is cut off or damaged gives its beginning.
+ * @param {Uint8Array<ArrayBuffer>} bytes
+ */
+async function unpack(bytes) {
+  if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return { bytes, whole: true };
+  const { readable, writable } = new DecompressionStream("gzip");
+  /** @type {Uint8Array<ArrayBuffer>[]} */
+  const pieces = [];
+  const read = readable.pipeTo(new WritableStream({ write: (piece) => void pieces.push(piece) })).then(() => true, () => false);
+  const writer = writable.getWriter();
+  await writer.write(bytes).catch(() => {});
+  await new Promise((done) => setTimeout(done)); // an error at the end would discard what has not been read
+  await writer.close().catch(() => {});
+  const whole = await read;
+  return { bytes: new Uint8Array(await new Blob(pieces).arrayBuffer()), whole };
 }
 
 /**

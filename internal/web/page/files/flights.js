@@ -15,7 +15,7 @@ export function look(e) {
   const reply = /Reply$/.test(e.type || "");
   if (reply && /Heartbeat/.test(e.type || "")) return { shape: "dot", sign: "", size: 3 };
   if (reply) return { shape: "round", sign: e.refused ? "−" : "+", size: 8 };
-  if (e.type === "Heartbeat") return { shape: "dot", sign: "", size: 4.5 };
+  if (e.type === "Heartbeat") return { shape: "dot", sign: "", size: 5 };
   if (e.type === "AppendEntries") return { shape: "square", sign: "", size: 7.5 };
   if (e.type === "InstallSnapshot") return { shape: "square", sign: "S", size: 11 };
   return { shape: "diamond", sign: e.type === "TimeoutNow" ? "!" : "?", size: 10 };
@@ -49,8 +49,9 @@ export function spots(scene, size) {
  * @param {Scene} scene
  * @param {Size} size
  * @param {number} picked number of the message that somebody looks at
+ * @param {number} speed of the player
  */
-export function draw(canvas, scene, size, picked) {
+export function draw(canvas, scene, size, picked, speed) {
   const scale = window.devicePixelRatio || 1;
   const width = Math.round(size.width * scale);
   const height = Math.round(size.height * scale);
@@ -60,6 +61,7 @@ export function draw(canvas, scene, size, picked) {
   c.setTransform(scale, 0, 0, scale, 0, 0);
   c.clearRect(0, 0, size.width, size.height);
   timers(c, scene, size, colors[8]);
+  pulses(c, scene, size, speed);
   c.textAlign = "center";
   c.textBaseline = "middle";
   for (const { flight, way, x, y } of spots(scene, size)) {
@@ -103,6 +105,25 @@ function timers(c, scene, size, color) {
     c.arc(place.x, place.y, radius + rimAt, -Math.PI / 2, (1.5 - 2 * timer) * Math.PI);
     c.stroke();
   }
+}
+
+const pulseMs = 1600; // of real time, from one pulse to the next; a pulse may stand for many heartbeats
+
+/** A leader's heartbeats, as a wave around it. @type {(c:CanvasRenderingContext2D, s:Scene, z:Size, speed:number)=>void} */
+function pulses(c, scene, size, speed) {
+  const { radius, at } = layout(scene, size);
+  const period = pulseMs * speed;
+  c.lineWidth = 2;
+  for (const [id, sent] of scene.beats) {
+    const place = at.get(id);
+    const way = (period > 50 ? scene.at % period : scene.at - sent) / period;
+    if (!place || way > 1 || scene.nodes.find((n) => n.id === id)?.life !== "up") continue;
+    c.globalAlpha = 0.4 * (1 - way);
+    c.beginPath();
+    c.arc(place.x, place.y, radius + rimAt + 4 + 22 * way, 0, 2 * Math.PI);
+    c.stroke();
+  }
+  c.globalAlpha = 1;
 }
 
 /** @type {string[]} */

@@ -18,6 +18,8 @@ export function Help({ app }) {
     <p>The <strong>arc</strong> around a node is its <strong>election timer</strong>, which each message from the leader resets. When it expires,
       the node first holds a <strong>pre-vote</strong>, to check that it could win. Then it becomes a <strong>candidate</strong> and
       requests votes in a new <strong>term</strong>. Each term has at most one leader, and one of six colours.</p>
+    <p>For each follower, the leader keeps a <strong>matchIndex</strong> (●), the last entry that it knows the follower to have, and a
+      <strong>nextIndex</strong> (▲), the next entry that it will send. A node's <strong>commitIndex</strong> is the last entry that it knows to be committed.</p>
     <${Legend} />
     <h3>Keyboard shortcuts</h3>
     <dl class="keys">${keys.map((k) => html`<dt>${k.shown.map((s) => html`<kbd>${s}</kbd>`)}</dt><dd>${k.does}</dd>`)}</dl>

@@ -48,6 +48,7 @@ export const keys = [
   { keys: ["b"], shown: ["B"], does: "resume all nodes and heal all faults", run: (app) => disturb(app, resumeAll(app)) },
   { keys: ["f"], shown: ["F"], name: "Fork", does: "fork: continue from this moment on a model", run: (app) => app.fork() },
   { keys: ["m"], shown: ["M"], does: "inspect a message; press again for the next one", run: nextMessage },
+  { keys: ["h"], shown: ["H"], does: "show or hide each heartbeat and each retry", run: (app) => { app.all = !app.all; } },
   { keys: ["Escape"], shown: ["esc"], does: "close the details", run: (app) => app.pick(0) },
   { keys: ["?"], shown: ["?"], does: "show this help", run: (app) => { app.help = !app.help; } },
 ];
@@ -63,7 +64,7 @@ function nextMessage(app) {
   const beats = (/** @type {{flight:import("./recording.js").Flight}} */ f) => Number(/^Heartbeat/.test(f.flight.event.type || ""));
   const flights = app.scene.flights.filter((f) => f.way > 0.05 && f.way < 0.95)
     .sort((a, b) => beats(a) - beats(b) || b.way - a.way).map((f) => f.flight);
-  if (!flights.length) return app.say("No message is in flight.");
+  if (!flights.length) return app.say("No message is in flight. H shows the heartbeats too.");
   app.player.paused = true;
   app.player.follows = false;
   const at = flights.findIndex((f) => f.number === app.picked.message?.number);
@@ -84,7 +85,7 @@ async function replication(app) {
 
 /** @type {(app:App, e:KeyboardEvent)=>void} */
 export function onKey(app, e) {
-  if (e.ctrlKey || e.metaKey || e.altKey || app.help) return;
+  if (e.ctrlKey || e.metaKey || e.altKey || app.help || app.question || app.view !== "raft") return;
   const target = /** @type {HTMLElement} */ (e.target);
   if (target.matches?.("input:not([type=checkbox]), select, textarea") && e.key !== "Escape") return;
   if (e.key === " " && target.closest("button, a, input")) return; // the button is meant

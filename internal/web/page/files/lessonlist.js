@@ -10,7 +10,7 @@ const newLeader = (l) => {
   return s && (s.state.term || 0) > l.memory.term ? `${name(s.id)} is the leader of term ${s.state.term}. The cluster recovered without an operator.` : "";
 };
 
-/** Remembers who leads; the node that serves this page must not be killed. @param {Run} l */
+/** Remembers who leads. That is not the page's node, since not every page can fail over. @param {Run} l */
 async function begin(l) {
   await l.calm();
   if (l.self && l.scene.leader?.id === l.self) await l.transfer(l.order[1]);
@@ -27,6 +27,8 @@ const push = (l, value, timeout = "10s") =>
 const mute = (l, from, types) => from.flatMap((a) => l.scene.voters.filter((b) => b !== a)
   .flatMap((b) => types.map((type) => ({ link: [a, b], type, loss: 1 }))));
 
+const eventDelayMs = 80; // a response reaches the page this much sooner than the events that led to it
+
 const asking = ["PreVote", "RequestVote"];
 
 /** @type {Lesson} */
@@ -35,20 +37,21 @@ const election = {
   about: "The leader crashes, and the followers elect a new one.",
   steps: [
     {
-      say: "Each node keeps a copy of the same log. One node, the leader (★), decides the order of its entries. The dots are its heartbeats, which tell the followers that it is alive.\nRaft divides time into numbered terms. Each term begins with an election and has at most one leader. A node's colour shows its term.",
+      say: "Each node keeps a copy of the same log. One node, the leader (★), decides the order of its entries. The waves around it stand for its heartbeats, which tell the followers that it is alive.\nRaft divides time into numbered terms. Each term begins with an election and has at most one leader. A node's colour shows its term.",
       watch: "The arc around each follower is its election timer. Every heartbeat resets it.", button: "I see the heartbeats", run: begin,
     },
     {
-      say: "Now the leader is killed. Its heartbeats stop, and the followers' election timers run out.\nThe first follower to time out becomes a candidate and sends RequestVote (?). A candidate that gets votes (+) from a majority becomes the leader.",
+      say: "Now the leader is killed. Its heartbeats stop, and the followers' election timers run out.\nOn a real cluster, the first follower to time out holds a pre-vote: it asks whether the others would vote for it, so that a node which cannot win disturbs nobody. Then it becomes a candidate and sends RequestVote (?). A candidate that gets votes (+) from a majority becomes the leader.",
       watch: "Each node votes at most once per term, and only for a candidate whose log is at least as up to date as its own. A majority is more than half of all nodes, running or not: two of three, or three of five. So no term can have two leaders.", button: "Kill the leader",
-      run: async (l) => { await begin(l); await l.fault({ node: l.memory.leader, do: "kill" }); }, happened: newLeader,
+      run: async (l) => { await begin(l); l.watch(); await l.fault({ node: l.memory.leader, do: "kill" }); }, happened: newLeader,
     },
     {
       say: "The old leader restarts as a follower. It keeps its old term until a message shows it the newer one. Each new leader first appends a no-op entry to the log, even without a client request.",
-      button: "Restart it", run: (l) => l.fault({ node: l.memory.leader, do: "start" }),
+      button: "Restart it", run: (l) => (l.watch(), l.fault({ node: l.memory.leader, do: "start" })),
       happened: (l) => {
-        const s = l.node(l.memory.leader)?.state;
-        return s?.role === "follower" && s.leader ? `${name(l.memory.leader)} follows ${name(s.leader)} in term ${s.term}.` : "";
+        const n = l.node(l.memory.leader);
+        const s = n?.state;
+        return n?.life === "up" && s?.role === "follower" && s.leader && s.commit === l.scene.leader?.state.last ? `${name(l.memory.leader)} follows ${name(s.leader)} in term ${s.term}.` : "";
       },
     },
   ],
@@ -61,24 +64,33 @@ const replication = {
   steps: [
     {
       say: "The leader appends each request to its log, and sends the entry to the followers with AppendEntries. Once a majority has it on disk, the entry is committed: it survives crashes, so the leader responds to the client.\nIf a message is lost, the leader gets no acknowledgement and retries.",
-      watch: "In the logs below the ring, an entry is an outline until it is committed.", button: "Push a value",
-      run: async (l) => { await l.calm(); l.memory.reply = null; push(l, "hello").then((r) => (l.memory.reply = r)); },
-      happened: (l) => (l.memory.reply?.status < 300 ? `The entry is committed, and the client has its response.` : ""),
+      watch: "In the logs below the ring, an entry is an outline until its node knows that it is committed.", button: "Push a value",
+      run: async (l) => {
+        await l.calm();
+        l.watch();
+        l.memory.index = (l.scene.leader?.state.last || 0) + 1;
+        l.memory.reply = await push(l, "hello");
+      },
+      happened: (l) => (l.memory.reply.status === 200 && l.scene.nodes.every((n) => (n.state.commit || 0) >= l.memory.index)
+        ? "The entry is committed, and the client has its response. The leader's next message has told the followers." : ""),
     },
     {
       say: "One follower is paused, and misses three values. The other nodes are still a majority, so they keep committing. A cluster of three tolerates one failure, and a cluster of five tolerates two.",
       watch: "The paused node's log stays short. Nothing is lost even if the leader crashes too: any two majorities share a node, and that node has every committed entry.", button: "Pause one, and push three",
       run: async (l) => {
         const id = (l.memory.late = l.order[1]);
+        l.memory.index = (l.scene.leader?.state.last || 0) + 3;
         await l.fault({ node: id, do: "pause" });
+        await l.until(() => l.node(id)?.life === "paused");
+        l.watch();
         for (const v of ["one", "two", "three"]) await push(l, v);
       },
-      happened: (l) => ((l.node(l.memory.late)?.state.last || 0) < (l.scene.leader?.state.commit || 0) ? `Three values are committed without ${name(l.memory.late)}.` : ""),
+      happened: (l) => (l.node(l.memory.late)?.life === "paused" && l.memory.index <= (l.scene.leader?.state.commit || 0) ? `Three values are committed without ${name(l.memory.late)}.` : ""),
     },
     {
       say: "The paused node resumes. Its election timer may run out first, so it may briefly campaign. Then the leader finds the last entry on which their logs match, and sends all later entries.",
       watch: "Under its log, ● is matchIndex: the last entry that the leader knows to be replicated. ▲ is nextIndex: the next entry to send.", button: "Resume it",
-      run: (l) => l.fault({ node: l.memory.late, do: "resume" }),
+      run: (l) => (l.watch(), l.fault({ node: l.memory.late, do: "resume" })),
       happened: (l) => {
         const n = l.node(l.memory.late);
         return n?.life === "up" && (n.state.commit || 0) >= (l.scene.leader?.state.commit || Infinity) ? `${name(n.id)} has caught up.` : "";
@@ -87,20 +99,24 @@ const replication = {
   ],
 };
 
-/** Candidates of a term that nobody won. @param {Run} l */
+/** Finds a term whose candidates have split the vote, and the last moment at which one learned more of that. @param {Run} l */
 function split(l) {
+  /** @type {Map<number, Map<number, {at:number, votes:number}>>} */
   const stood = new Map();
   for (const [id, list] of l.app.recording.states) {
-    for (const e of list) {
-      if (e.at > l.began && e.role === "candidate") stood.set(e.term, (stood.get(e.term) || new Set()).add(id));
+    for (const e of list.filter((x) => x.at > l.began && x.at <= l.app.edge && x.role === "candidate")) {
+      const [candidates, votes] = [stood.get(e.term || 0) || new Map(), Object.keys(e.votes || {}).length];
+      if (votes > (candidates.get(id)?.votes ?? -1)) stood.set(e.term || 0, candidates.set(id, { at: e.at, votes }));
     }
   }
-  for (const [term, ids] of stood) {
+  for (const [term, candidates] of stood) {
     const won = l.app.recording.leaders.some((x) => x.term === term);
-    const left = l.scene.voters.length - 1 - ids.size; // votes that somebody could still get
-    if (!won && ids.size > 1 && 2 * (1 + left) <= l.scene.voters.length) return `In term ${term}, ${names([...ids].sort())} became candidates at once. Each voted for itself, and none won a majority.`;
+    const left = l.scene.voters.length - 1 - candidates.size; // votes that somebody could still get
+    if (won || candidates.size < 2 || 2 * (1 + left) > l.scene.voters.length) continue;
+    const all = [...candidates.values()];
+    return { term, ids: [...candidates.keys()].sort(), at: Math.max(...all.map((c) => c.at)), rejected: all.every((c) => c.votes >= all.length) };
   }
-  return "";
+  return null;
 }
 
 /** @type {Lesson} */
@@ -118,14 +134,21 @@ const splitVote = {
         // and no vote is heard until all have stood.
         const late = mute(l, rest, ["PreVoteReply"]).map(({ link, type }) => ({ link, type, delay_ms: 200 }));
         await l.fault(...mute(l, rest, ["RequestVote"]), ...late);
+        l.watch();
         await l.fault({ node: l.memory.leader, do: "kill" });
         for (let i = 0; i < 12 && !split(l); i++) {
+          if (i > 0) l.watch();
           await l.fire(rest);
-          await l.until(() => split(l), 900).catch(() => {});
+          await l.within(() => split(l), 900);
         }
         await l.app.source.call("DELETE", "v1/faults");
+        await l.within(() => split(l)?.rejected, 200);
       },
-      happened: split,
+      happened: (l) => {
+        const s = split(l);
+        l.ended = s?.at || 0;
+        return s ? `In term ${s.term}, ${names(s.ids)} became candidates at once. Each voted for itself, and none won a majority.` : "";
+      },
     },
     {
       say: "Election timeouts are randomized, so the timers now run out at different moments. The first candidate to time out starts a new term, and soon one wins before the others campaign.",
@@ -148,8 +171,10 @@ const partition = {
         const few = l.scene.voters.length > 4 ? l.order.filter((id) => id !== l.self).slice(0, l.self ? 1 : 2) : [];
         const old = l.scene.leader;
         l.memory = { term: old?.state.term, leader: old?.id, index: (old?.state.last || 0) + 1, reply: null };
+        l.watch();
         await l.fault({ cut: [...new Set([l.memory.leader, ...few])] });
-        push(l, "minority write", "1s").then((r) => (l.memory.reply = r));
+        const { memory } = l;
+        push(l, "minority write", "1s").then((r) => (memory.reply = r));
       },
       happened: (l) => {
         const e = l.entry(l.memory.leader, l.memory.index);
@@ -162,7 +187,7 @@ const partition = {
     {
       say: "The partition heals. The old leader sees the higher term, and follows the new leader. The minority's uncommitted entries conflict with the new leader's log, so they are deleted.",
       watch: "The entry from the old term is replaced by one from the new term.", button: "Heal the network",
-      run: (l) => l.call("DELETE", "v1/faults"),
+      run: (l) => (l.watch(), l.call("DELETE", "v1/faults")),
       happened: (l) => {
         const e = l.entry(l.memory.leader, l.memory.index);
         return e && e.term > l.memory.term ? `${name(l.memory.leader)} has rolled back its entry: index ${e.index} is now from term ${e.term}. The lost push was never acknowledged.` : "";
@@ -173,7 +198,7 @@ const partition = {
 
 /** @type {Lesson} */
 const figure8 = {
-  id: "figure8", title: "The trap of Figure 8", nodes: 5,
+  id: "figure8", title: "The trap of Figure 8", nodes: 5, speed: 1 / 2,
   about: "An entry is stored on a majority, and can still be overwritten.",
   steps: [
     {
@@ -184,6 +209,7 @@ const figure8 = {
         const [a, b, e, ...rest] = l.order;
         l.memory = { ...l.memory, a, b, e, rest, index: (l.scene.leader?.state.last || 0) + 1, old: l.memory.term };
         await l.fault(...mute(l, [a], ["AppendEntries"]).filter((f) => f.link[1] !== b));
+        l.watch();
         push(l, "x".repeat(1 << 20), "2s"); // so large that it travels alone
       },
       happened: (l) => {
@@ -192,12 +218,13 @@ const figure8 = {
       },
     },
     {
-      say: ({ memory: { a, b, e } }) => `A (${name(a)}) crashes, and B (${name(b)}) is paused. The other nodes elect C (${name(e)}), which appends an entry of its own term at the same index. That entry reaches no other node.`,
+      say: ({ memory: { a, b, e } }) => `A (${name(a)}) and B (${name(b)}) crash. The other nodes elect C (${name(e)}), which appends an entry of its own term at the same index. That entry reaches no other node.`,
       button: "Kill A",
       run: async (l) => {
         const { a, b, e, rest } = l.memory;
         await l.fault(...mute(l, rest, asking), ...mute(l, [e], ["AppendEntries"]));
-        await l.fault({ node: b, do: "pause" }, { node: a, do: "kill" });
+        l.watch();
+        await l.fault({ node: b, do: "kill" }, { node: a, do: "kill" });
         await l.elect(e);
       },
       happened: (l) => {
@@ -210,14 +237,16 @@ const figure8 = {
       watch: "A majority has the entry, but it is still an outline. Committing A's next entry, from its current term, would commit both. That entry reaches no other node.", button: "Restart A",
       run: async (l) => {
         const { a, e, rest, index, old } = l.memory;
+        l.watch();
         await l.fault({ node: e, do: "kill" });
         await l.healBut(asking); // the rest still cannot stand
-        const slow = rest.map((/** @type {number} */ id) => ({ link: [id, a], type: "AppendReply", delay_ms: 1000 }));
-        await l.fault(...slow, { node: a, do: "start" });
+        const slow = rest.map((/** @type {number} */ id) => ({ link: [id, a], type: "AppendReply", delay_ms: 1500 }));
+        await l.fault(...slow);
+        l.fault({ node: a, do: "start" }).catch(() => {}); // it responds only when A has committed, which is too late
         await l.until(() => l.node(a)?.life === "up");
         await l.elect(a);
-        await l.until(() => rest.some((/** @type {number} */ id) => l.entry(id, index)?.term === old));
-        await l.fault(...mute(l, [a], ["AppendEntries"]));
+        await l.until(() => rest.every((/** @type {number} */ id) => l.entry(id, index)?.term === old));
+        await l.fault(...mute(l, [a], ["AppendEntries"]).filter((f) => rest.includes(f.link[1])));
         await l.healBut([...asking, "AppendEntries"]);
       },
       happened: (l) => {
@@ -231,12 +260,13 @@ const figure8 = {
       button: "Restart C",
       run: async (l) => {
         const { a, b, e, rest } = l.memory;
+        l.watch();
         await l.fault({ node: a, do: "kill" });
         await l.healBut(asking);
         await l.fault({ node: e, do: "start" });
         await l.until(() => l.node(e)?.life === "up");
         await l.elect(e);
-        await l.fault({ node: b, do: "resume" });
+        await l.fault({ node: b, do: "start" });
       },
       happened: (l) => {
         const { index, old, b, e, rest } = l.memory;
@@ -249,7 +279,7 @@ const figure8 = {
 
 /** @type {Lesson} */
 const generals = {
-  id: "generals", title: "The generals", nodes: 3, data: true,
+  id: "generals", title: "The generals", nodes: 3, data: true, speed: 1 / 2,
   about: "Messages are lost, but all nodes agree on one hour.",
   steps: [
     {
@@ -259,22 +289,24 @@ const generals = {
         await l.calm();
         const ids = l.scene.voters;
         await l.fault(...ids.flatMap((a) => ids.filter((b) => b !== a).map((b) => ({ link: [a, b], loss: 0.3 }))));
+        l.watch();
         l.memory.name = `attack-${Date.now().toString(36)}`;
         const answers = await Promise.all(["dawn", "noon", "night"].map((hour) =>
           l.call("POST", `v1/decide/${l.memory.name}`, hour, { "Idempotency-Key": `${l.memory.name}-${hour}` })));
         l.memory.hours = answers.map((r) => r.body?.value);
+        l.memory.answered = l.app.edge + eventDelayMs;
       },
       happened: (l) => {
         const [first, ...rest] = l.memory.hours;
-        if (first && rest.every((/** @type {string} */ h) => h === first)) return `All three proposals got the same response: ${first}.`;
-        throw new Error("Too many messages were lost, and a request timed out. Retry this step.");
+        if (!first || rest.some((/** @type {string} */ h) => h !== first)) throw new Error("Too many messages were lost, and a request timed out.");
+        return l.app.edge > l.memory.answered ? `All three proposals got the same response: ${first}.` : "";
       },
     },
     {
       say: "Midnight is proposed too late. It becomes a log entry too, but only the first proposal counts: a decision never changes.",
       button: "Propose midnight",
-      run: async (l) => { l.memory.late = (await l.call("POST", `v1/decide/${l.memory.name}`, "midnight")).body?.value; },
-      happened: (l) => (l.memory.late && l.memory.late === l.memory.hours[0] ? `The decision is still ${l.memory.late}.` : ""),
+      run: async (l) => { l.watch(); l.memory.late = (await l.call("POST", `v1/decide/${l.memory.name}`, "midnight")).body?.value; l.memory.answered = l.app.edge + eventDelayMs; },
+      happened: (l) => (l.app.edge > l.memory.answered && l.memory.late === l.memory.hours[0] ? `The decision is still ${l.memory.late}.` : ""),
     },
   ],
 };

@@ -1,6 +1,6 @@
 // A tour of the Raft paper. Each step makes calls as anybody could, and then looks whether what it
 // says has happened.
-import { curl, Line } from "./act.js";
+import { curl, healAll, Line } from "./act.js";
 import { resumeAll } from "./disturb.js";
 import { html } from "./html.js";
 import { Legend } from "./legend.js";
@@ -14,14 +14,18 @@ import { lessons } from "./lessonlist.js";
  * @property {string|((l:Run)=>string)} say what happens, for somebody who never read the paper; a paragraph a line
  * @property {string} [watch] where to look
  * @property {string} button
- * @property {(l:Run)=>Promise<any>} [run]
+ * @property {(l:Run)=>Promise<any>} [run] without it, the step plays on from where the previous one has paused
  * @property {(l:Run)=>string} [happened] what was seen; "": nothing yet
  */
-/** @typedef {{id:string, title:string, about:string, nodes:number, data?:boolean, steps:Step[]}} Lesson */
+/** @typedef {{id:string, title:string, about:string, nodes:number, data?:boolean, speed?:number, steps:Step[]}} Lesson */
 
-const patienceMs = 20_000;
+const timeoutMs = 10_000; // of the cluster's time, for what a step waits for
+const lessonSpeed = 1 / 5;
 
-/** One walk through a lesson. */
+/**
+ * One walk through a lesson. Its steps act on the cluster as it is now, while the player follows in
+ * slow motion, and pauses at the moment that a step is about.
+ */
 export class Run {
   /** @param {App} app @param {Lesson} lesson */
   constructor(app, lesson) {
@@ -29,7 +33,12 @@ export class Run {
     this.lesson = lesson;
     this.step = 0;
     this.phase = /** @type {"ready"|"runs"|"happened"} */ ("ready");
-    this.began = 0;
+    this.began = 0; // the moments at which the step's action began, and its result was there
+    this.ended = 0;
+    this.broken = false; // the cluster may not be as the earlier steps left it
+    this.preparing = false; // the earlier steps are being repeated
+    this.stopped = false;
+    this.borrowed = false; // the model has replaced the cluster only for this lesson
     this.proof = "";
     this.trouble = "";
     /** @type {any} */
@@ -37,10 +46,10 @@ export class Run {
   }
 
   get scene() {
-    return this.app.scene;
+    return this.app.now;
   }
 
-  /** The node that serves this page: it must stay. 0 in the model. */
+  /** The node that the page uses, which takes the requests. 0 in the model. */
   get self() {
     return /** @type {any} */ (this.app.source).status?.node_id || 0;
   }
@@ -70,6 +79,7 @@ export class Run {
    * @param {any} [headers]
    */
   call(method, path, body, headers) {
+    this.checkStopped();
     this.app.line = curl({ method, path, body, headers });
     return this.app.source.call(method, path, body, headers);
   }
@@ -94,20 +104,22 @@ export class Run {
     return Promise.all(ids.map((id) => this.call("POST", "v1/faults", { clock: id, fire: "election" })));
   }
 
-  /** @param {()=>any} holds @param {number} [ms] of the cluster's time */
-  async until(holds, ms = patienceMs) {
-    const began = this.app.edge;
-    while (!holds()) {
-      if (this.app.edge - began > ms) throw new Error("This step timed out. Try it again.");
-      if (this.app.memory.lesson !== this) throw new Error("The lesson was closed.");
-      await new Promise((go) => setTimeout(go, 20));
-    }
+  checkStopped() {
+    if (this.stopped) throw new Error("The step was stopped. Trying it again first sets up what it needs.");
   }
 
-  /** @param {number} ms of the cluster's time */
-  wait(ms) {
-    const end = this.app.edge + ms;
-    return this.until(() => this.app.edge >= end, 2 * ms + 1000);
+  /** Waits for a condition, and reports whether it holds. @param {()=>any} holds @param {number} ms of the cluster's time */
+  async within(holds, ms) {
+    for (const began = this.app.edge; !holds(); await new Promise((go) => setTimeout(go, 20))) {
+      this.checkStopped();
+      if (this.app.edge - began > ms) return false;
+    }
+    return true;
+  }
+
+  /** @param {()=>any} holds @param {number} [ms] of the cluster's time */
+  async until(holds, ms = timeoutMs) {
+    if (!(await this.within(holds, ms))) throw new Error("The cluster did not do what this step is about. Trying it again first sets up what it needs.");
   }
 
   /** Has a node stand for election until it leads. @param {number} id */
@@ -115,7 +127,7 @@ export class Run {
     const leads = () => this.scene.leader?.id === id;
     for (let i = 0; i < 30 && !leads(); i++) {
       await this.fire([id]);
-      await this.until(leads, 450).catch(() => {});
+      await this.within(leads, 450);
     }
     await this.until(leads, 0);
   }
@@ -127,37 +139,96 @@ export class Run {
     await this.until(() => this.scene.leader?.id === to);
   }
 
-  /** All is well: no faults, all nodes up, and all follow one for a while. */
+  /** Heals all faults and starts all nodes, until all have followed one leader for a while. */
   async calm() {
-    for (const c of resumeAll(this.app)) await this.app.source.call(c.method, c.path, c.body);
-    let since = Infinity;
-    await this.until(() => {
-      const { leader, nodes } = this.scene;
-      const all = leader && nodes.every((n) => n.life === "up" && n.state.leader === leader.id);
-      since = all ? Math.min(since, this.app.edge) : Infinity;
-      return this.app.edge - since > 200;
-    });
+    for (let attempt = 0; ; attempt++) {
+      await restore(this.app);
+      const began = this.app.edge;
+      let since = Infinity;
+      const settled = () => {
+        const { leader, nodes } = this.scene;
+        const all = leader && nodes.every((n) => n.life === "up" && n.state.at > began && n.state.leader === leader.id && n.state.commit === leader.state.last);
+        since = all ? Math.min(since, this.app.edge) : Infinity;
+        return this.app.edge - since > 200;
+      };
+      if (await this.within(settled, 2000)) break;
+      if (attempt === 15) throw new Error("Not all nodes follow one leader. Start the missing ones, and try again.");
+    }
+    await this.app.source.call(healAll.method, healAll.path); // a paused node has kept its faults
+  }
+
+  /** Begins the part of a step that is worth watching. */
+  watch() {
+    this.began = this.app.edge;
+    if (!this.preparing) this.replay();
+  }
+
+  replay() {
+    const { player, source } = this.app;
+    if (source.kind === "live" || this.phase === "happened") player.seek(this.began);
+    player.stopAt = this.phase === "happened" ? this.ended : Infinity;
+    this.app.speed(source.kind === "live" && this.lesson.speed || lessonSpeed);
+  }
+
+  /** Runs a step, and returns what it has shown. @param {Step} step */
+  async perform(step) {
+    let proof = "";
+    await step.run?.(this);
+    this.ended = 0; // unless happened names an earlier moment
+    if (step.happened) await this.until(() => (proof = step.happened?.(this) || ""));
+    this.ended ||= this.app.edge;
+    return proof;
+  }
+
+  /** Repeats the earlier steps at full speed, so that a step can be tried from any state. */
+  async prepare() {
+    this.preparing = true;
+    this.app.player.live();
+    try {
+      await this.calm();
+      for (const step of this.lesson.steps.slice(0, this.step)) await this.perform(step);
+    } finally {
+      this.preparing = false;
+    }
+  }
+
+  async attempt() {
+    const { player, source } = this.app;
+    const step = this.lesson.steps[this.step];
+    if (this.broken) await this.prepare();
+    this.broken = true;
+    if (step.run || source.kind === "model") this.app.present();
+    if (step.run) player.live();
+    else {
+      this.began = player.at;
+      this.app.speed(lessonSpeed);
+    }
+    const proof = await this.perform(step);
+    if (proof && source.kind === "live") {
+      player.stopAt = this.ended;
+      await this.within(() => player.at >= this.ended, Infinity);
+      player.stopAt = Infinity;
+      player.seek(this.ended);
+    }
+    player.paused = proof !== "";
+    this.broken = false;
+    return proof;
   }
 
   async go() {
     if (this.phase !== "ready") return; // a double click
-    const step = this.lesson.steps[this.step];
-    this.app.present();
-    this.phase = "runs";
-    this.trouble = "";
-    this.began = this.app.edge;
+    Object.assign(this, { phase: "runs", trouble: "", stopped: false });
     this.app.line = "";
     this.app.draw();
     try {
-      await step.run?.(this);
-      if (step.happened) await this.until(() => (this.proof = step.happened?.(this) || ""));
+      this.proof = await this.attempt().catch(() => (this.checkStopped(), this.attempt()));
       this.phase = "happened";
     } catch (err) {
       this.phase = "ready";
       this.trouble = err instanceof Error ? err.message : String(err);
+      if (this.app.memory.lesson === this) this.app.player.live();
     }
     this.app.draw();
-    show();
   }
 
   next() {
@@ -165,36 +236,43 @@ export class Run {
     this.step++;
     this.phase = "ready";
     this.proof = "";
-    this.app.player.live();
-    if (this.app.source.kind === "model") this.app.speed(1 / 5);
-    if (this.step === this.lesson.steps.length) leave(this.app);
+    if (this.step === this.lesson.steps.length) this.leave();
+    else if (this.lesson.steps[this.step].run) play(this.app);
     this.app.draw();
-    show();
+  }
+
+  leave() {
+    const { app } = this;
+    this.stopped = true;
+    app.memory.lesson = null;
+    app.line = "";
+    if (this.borrowed) return app.live();
+    play(app);
+    restore(app);
   }
 }
 
-/** On a phone, the words are below the ring: scrolls to where they begin. */
-function show() {
-  if (innerWidth > 900) return;
-  setTimeout(() => document.querySelector(".lesson")?.scrollIntoView({ behavior: "smooth" }), 200);
+/** Shows the present. @param {App} app */
+function play(app) {
+  app.present();
+  app.player.live();
+  if (app.source.kind === "model") app.speed(lessonSpeed);
 }
 
-/** @param {App} app */
-function leave(app) {
-  app.memory.lesson = null;
-  app.line = "";
-  if (app.source.faults) app.do(resumeAll(app));
+/** Starts and resumes all nodes, and then heals all faults. @param {App} app */
+async function restore(app) {
+  for (const c of resumeAll(app).reverse()) await app.source.call(c.method, c.path, c.body);
 }
 
 /** @type {(app:App, lesson:Lesson)=>void} */
 function begin(app, lesson) {
-  const live = app.source.kind === "live" && app.source.faults && app.scene.voters.length >= lesson.nodes && (!lesson.data || app.source.data);
-  if (!live && app.source.kind !== "model") app.model(Math.max(lesson.nodes, 3));
-  if (app.source.kind === "model") {
-    if (app.scene.voters.length < lesson.nodes && !live) app.model(lesson.nodes);
-    app.speed(1 / 5);
-  }
+  const { kind, faults, data } = app.source;
   const run = new Run(app, lesson);
+  if (kind === "file" || !faults || app.now.voters.length < lesson.nodes || (lesson.data && !data)) {
+    app.model(lesson.nodes);
+    run.borrowed = kind === "live";
+  }
+  play(app);
   app.memory.lesson = run;
   app.draw();
 }
@@ -217,20 +295,28 @@ function Walk({ app, run }) {
   const { lesson, phase } = run;
   const step = lesson.steps[run.step];
   const last = run.step === lesson.steps.length - 1;
-  const again = () => { app.player.seek(run.began); app.speed(app.source.kind === "model" ? 1 / 10 : 1 / 20); };
+  const buttons = {
+    ready: html`<button type="button" class="strong" onClick=${() => run.go()}>${run.trouble ? "Try again" : step.button}</button>`,
+    runs: html`<button type="button" class="strong" disabled>${run.preparing ? "Setting up again…" : "Watch the ring…"}</button>
+      <button type="button" onClick=${() => app.player.live()}>Skip ahead</button>
+      <button type="button" onClick=${() => (run.stopped = true)}>Stop</button>`,
+    happened: html`<button type="button" class="strong" onClick=${() => run.next()}>${last ? "Done" : "Next"}</button>
+      ${run.proof && html`<button type="button" onClick=${() => run.replay()}>Replay</button>`}`,
+  };
+  const reveal = (/** @type {HTMLElement|null} */ e) => {
+    if (!e || e.dataset.shown) return;
+    e.dataset.shown = "true";
+    e.scrollIntoView({ block: "nearest" });
+  };
   return html`<article class=${`lesson ${phase}`}>
-    <header><button type="button" class="plain" onClick=${() => { leave(app); app.draw(); }}>← All lessons</button>
+    <header key=${run.step} ref=${reveal}><button type="button" class="plain" onClick=${() => { run.leave(); app.draw(); }}>← All lessons</button>
       <small>${run.step + 1} of ${lesson.steps.length}</small></header>
     <h2>${lesson.title}</h2>
     ${(typeof step.say === "string" ? step.say : step.say(run)).split("\n").map((text) => html`<p>${text}</p>`)}
     ${step.watch && html`<p class="watch">${step.watch}</p>`}
-    ${run.trouble && html`<p class="why">${run.trouble}</p>`}
-    ${phase === "happened" && run.proof && html`<p class="proof"><b>✓</b> ${run.proof}</p>`}
-    <div class="buttons">
-      ${phase === "happened" ? html`<button type="button" class="strong" onClick=${() => run.next()}>${last ? "Done" : "Next"}</button>
-          ${run.proof && html`<button type="button" onClick=${again}>Replay slowly</button>`}`
-        : html`<button type="button" class="strong" disabled=${phase === "runs"} onClick=${() => run.go()}>${phase === "runs" ? "Watch the ring…" : step.button}</button>`}
-    </div>
+    ${run.trouble && html`<p class="why" role="alert" ref=${reveal}>${run.trouble}</p>`}
+    ${phase === "happened" && run.proof && html`<p class="proof" ref=${reveal}><b>✓</b> ${run.proof}</p>`}
+    <div class="buttons">${buttons[phase]}</div>
     <${Line} app=${app} />
     <${Legend} />
   </article>`;

@@ -1,4 +1,5 @@
-// The live cluster: events come as a stream, and calls go to the node that serves this page.
+// The live cluster: its events come as a stream, or else its status is polled.
+import { call, endpoints, failedOver, failure, findNode, learnMembers, url } from "./api.js";
 import { Check } from "./check.js";
 import { Recording } from "./recording.js";
 import { faultsAt } from "./scene.js";
@@ -7,14 +8,7 @@ import { eventsOf } from "./status.js";
 import { connect } from "./stream.js";
 import { authorization, includes } from "./token.js";
 
-/**
- * The answer to a call.
- * @typedef {Object} Reply
- * @property {number} status 0: there was none
- * @property {any} body parsed, if it was JSON
- * @property {Headers|null} headers
- * @property {number} ms
- */
+/** @typedef {import("./api.js").Reply} Reply */
 
 /**
  * Where events come from, and where calls go. A recording takes no calls.
@@ -32,52 +26,13 @@ import { authorization, includes } from "./token.js";
 const delayMs = 60; // nearly all events are here by then; a message that is late begins a little way on
 const skewMs = 300; // between clocks of machines: less is left as it is
 const pollMs = 1000; // between requests for the status, without a stream of events
+const silenceMs = 2000; // after which a stream may come from a node that is frozen
 const pastMs = 60_000; // what is shown of the time before the page was opened
-
-/**
- * @param {string} path below the page
- * @returns {string}
- */
-export const url = (path) => new URL(path.replace(/^\//, ""), document.baseURI).href;
-
-/**
- * @param {string} method
- * @param {string} path
- * @param {any} [body] an object is sent as JSON, a string as it is
- * @param {any} [headers]
- * @returns {Promise<Reply>}
- */
-export async function call(method, path, body, headers = {}) {
-  const began = performance.now();
-  const json = body !== undefined && typeof body !== "string";
-  try {
-    const r = await fetch(url(path), {
-      method, body: json ? JSON.stringify(body) : body, cache: "no-store",
-      headers: { ...(json ? { "Content-Type": "application/json" } : {}), ...authorization(), ...headers },
-    });
-    const text = await r.text();
-    const ms = performance.now() - began;
-    return { status: r.status, headers: r.headers, ms, body: parsed(text, r.headers.get("Content-Type") || "") };
-  } catch {
-    const detail = "The node that serves this page does not respond.";
-    return { status: 0, headers: null, ms: performance.now() - began, body: { detail } };
-  }
-}
 
 /** Decodes a percent-encoded string, unless its bytes are not UTF-8. @param {string} text */
 function unescaped(text) {
   try {
     return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
-
-/** @type {(text:string, type:string)=>any} */
-function parsed(text, type) {
-  if (!/json/.test(type)) return text;
-  try {
-    return JSON.parse(text);
   } catch {
     return text;
   }
@@ -106,6 +61,11 @@ class Clock {
   }
 }
 
+/** Whether an event is the relaying node's report that another one is silent. @param {import("./events.js").Event} e */
+const reportedByOthers = (e) => e.kind === "node" && e.role === undefined && !e.health;
+
+const noNode = "The page can reach no node. It reconnects when one is back.";
+
 export class Live {
   /** @param {()=>void} changed is called when it has learned what the node offers */
   constructor(changed) {
@@ -125,28 +85,46 @@ export class Live {
     this.role = "admin"; // of the token; a node without tokens allows everything
     this.prefix = ""; // of the names that the token may use
     this.locked = false; // the node has answered 401
-    this.polling = false; // the role may not read events, so the status is polled
+    this.polling = true; // until listen is called
     this.closed = false;
-    this.stream = connect(authorization());
-    this.stream.onmessage = ({ data }) => (Array.isArray(data) ? data.forEach((e) => this.take(e)) : this.turned(data));
+    /** @type {MessagePort|null} */
+    this.stream = null;
+    this.heardAt = 0; // when the stream last had an event, by performance.now
     this.stopPast = () => {};
-    this.recalls = setInterval(() => this.recall(), 2000);
-    this.ask();
+    this.timers = [setInterval(() => this.recall(), 2000), setInterval(() => this.checkStream(), 500)];
+    this.ask().then(() => this.poll());
   }
 
   /** Learns what the node offers, and who else there is. */
   async ask() {
     const [faults, stacks, status] = await Promise.all([
-      call("GET", "v1/faults"), call("GET", "v1/stacks?limit=1"), call("GET", "v1/status"),
+      call("GET", "v1/faults?local=true"), call("GET", "v1/stacks?limit=1&consistency=stale"), call("GET", "v1/status"),
     ]);
-    this.faults = faults.status === 200;
-    this.data = stacks.status !== 404;
+    if (faults.status !== 0) this.faults = faults.status === 200;
+    if (stacks.status !== 0) this.data = stacks.status !== 404;
     this.learn(status);
-    if (!this.polling && !this.may("admin")) {
+    if (!this.polling && !this.may("admin")) { // the token has lost its role
       this.polling = true;
       this.stopStreams();
       this.poll();
     }
+  }
+
+  /** Replaces polling by the stream of events, if the token may read that. It costs the nodes more. */
+  listen() {
+    if (!this.polling || !this.status || this.closed || !this.may("admin")) return;
+    Object.assign(this, { polling: false, recording: new Recording("live"), clocks: new Map(), main: new Clock() });
+    const stream = (this.stream = connect(authorization(), !failedOver()));
+    stream.onmessage = ({ data }) => (Array.isArray(data) ? data.forEach((e) => this.take(e)) : this.turned(data));
+    this.heardAt = performance.now();
+    endpoints.onChange = () => stream.postMessage({ node: endpoints.current });
+    endpoints.onChange();
+  }
+
+  checkStream() {
+    if (this.polling || performance.now() - this.heardAt < silenceMs) return;
+    this.heardAt = performance.now();
+    findNode();
   }
 
   /** Reports whether the token has a role, or a higher one. @param {string} role */
@@ -161,6 +139,7 @@ export class Live {
       this.close();
     } else if (r.status === 200) {
       this.status = r.body;
+      learnMembers(r.body);
       this.role = r.headers?.get("Drystone-Role") || "admin";
       this.prefix = unescaped(r.headers?.get("Drystone-Prefix") || "");
     }
@@ -169,10 +148,11 @@ export class Live {
 
   /** Records the status as events, until the source is closed. */
   async poll() {
-    while (!this.closed) {
-      const r = await call("GET", "v1/status");
+    while (!this.closed && this.polling) {
+      const r = await call("GET", "v1/status", undefined, { "Drystone-Timeout": "2s" });
+      if (!this.polling) return;
       this.learn(r);
-      this.trouble = r.status === 200 ? "" : r.body?.detail || `The node answers with status ${r.status}.`;
+      this.trouble = r.status === 0 ? noNode : failure(r);
       if (r.status === 200) for (const e of eventsOf(r.body, Date.now())) this.record(e);
       await new Promise((done) => setTimeout(done, pollMs));
     }
@@ -180,7 +160,7 @@ export class Live {
 
   /** Learns of faults that began before this page listened, or of which nobody told. */
   async recall() {
-    if (!this.faults || !this.clocks.size) return;
+    if (!this.faults || this.polling || !this.clocks.size) return;
     const r = await call("GET", "v1/faults");
     if (r.status !== 200) return;
     const at = performance.now() + this.main.ahead;
@@ -194,14 +174,13 @@ export class Live {
   /** Says why no events come, or asks anew: the node may have another program now. @param {{open:boolean, refused:boolean}} told */
   async turned({ open, refused }) {
     if (open) {
-      if (this.trouble) this.ask();
       this.trouble = "";
-      return;
-    }
-    const r = await call("GET", refused ? "v1/events?local=?" : "livez");
-    if (r.status === 401 || r.body?.code === "forbidden") this.ask();
-    else if (r.status === 0) this.trouble = "The node that serves this page does not respond. The page reconnects when that node is back.";
-    else if (refused) this.trouble = r.body?.detail || "This node does not provide an event stream.";
+      this.ask();
+    } else if (refused) {
+      const r = await call("GET", "v1/events?local=?");
+      if (r.status === 401 || r.body?.code === "forbidden") this.ask();
+      else this.trouble = r.body?.detail || "This node does not provide an event stream.";
+    } else if (!(await findNode())) this.trouble = noNode;
   }
 
   /** @param {string} data */
@@ -209,13 +188,14 @@ export class Live {
     const e = JSON.parse(data);
     if (typeof e.at !== "number" || !e.kind) return;
     this.trouble = "";
+    this.heardAt = performance.now();
     if (this.recording.events.length === 0) this.remember(e.at);
     this.record(e);
   }
 
   /** @param {import("./events.js").Event} e */
   record(e) {
-    if (e.node) {
+    if (e.node && !reportedByOthers(e)) {
       let clock = this.clocks.get(e.node);
       if (!clock) this.clocks.set(e.node, (clock = this.clocks.size ? new Clock() : this.main));
       clock.heard(e.at);
@@ -225,7 +205,7 @@ export class Live {
 
   /** An event in the time of the main clock, if its node's differs much. @param {import("./events.js").Event} e */
   timed(e) {
-    const clock = this.clocks.get(e.node);
+    const clock = this.clocks.get(reportedByOthers(e) ? this.status?.node_id : e.node);
     const ahead = clock ? clock.ahead - this.main.ahead : 0;
     return Math.abs(ahead) < skewMs ? e : { ...e, at: e.at - ahead };
   }
@@ -254,7 +234,7 @@ export class Live {
       if (e.at < until) past.push(e);
       else if (present.add(e.node).size >= this.recording.states.size) end();
     };
-    const stop = follow(url(`v1/events?past_ms=${pastMs}`), authorization(), { event, ended: end });
+    const stop = follow(url(`v1/events?past_ms=${pastMs}`), { ...authorization() }, { event, ended: end });
     this.stopPast = () => {
       ended = true;
       stop();
@@ -270,13 +250,16 @@ export class Live {
     this.closed = true;
     this.check.stop();
     this.stopStreams();
+    this.timers.forEach(clearInterval);
   }
 
   stopStreams() {
+    if (!this.stream) return;
+    endpoints.onChange = () => {};
     this.stream.onmessage = null;
-    this.stream.postMessage("it is enough");
+    this.stream.postMessage({});
+    this.stream = null;
     this.stopPast();
-    clearInterval(this.recalls);
   }
 }
 

@@ -1,62 +1,61 @@
-// The logs, side by side: equal columns are equal indexes. What is committed is filled.
+// The logs, side by side: equal columns are equal indexes. A node's cells are filled up to its commitIndex.
+import { entryAt } from "./cut.js";
 import { html } from "./html.js";
 import { doing, hue } from "./ring.js";
+import { printable } from "./text.js";
 import { name } from "./verdict.js";
 
 /** @typedef {import("./scene.js").Scene} Scene */
 /** @typedef {import("./scene.js").Node} Node */
+/** @typedef {import("./events.js").Peer} Peer */
 
-/** @param {{scene:Scene, columns:number, pick:(id:number)=>void}} p */
-export function Logs({ scene, columns, pick }) {
-  const end = Math.max(columns, ...scene.nodes.map((n) => n.state.last || 0));
-  const begin = end - columns + 1;
-  const last = end > columns ? end : 0; // a number stays in its column when all move on: that is drawn faster
-  const indexes = Array.from({ length: columns }, (_, i) => begin + i);
-  const peers = new Map((scene.leader?.state.peers || []).map((p) => [p.id, p]));
-  const newest = scene.nodes.reduce((/** @type {Node|null} */ a, b) => ((b.state.commit || 0) > (a?.state.commit || 0) ? b : a), null);
-  return html`<table>
-    <caption><span>Logs</span>
+/** @param {{scene:Scene, columns:number, pick:(id:number)=>void, say:(text:string)=>void}} p */
+export function Logs({ scene, columns, pick, say }) {
+  const end = Math.max(columns, ...scene.nodes.map((n) => (n.state.last || 0) + 1)); // nextIndex may be one past the log
+  const indexes = Array.from({ length: columns }, (_, i) => end - columns + 1 + i);
+  const peers = new Map((scene.leader?.state.peers || []).filter((p) => p.id !== scene.leader?.id).map((p) => [p.id, p]));
+  const gap = scene.nodes.some((n) => indexes.some((i) => i <= (n.state.last || 0) && (i > n.reported || !entryAt(n.state, i))));
+  const explain = (/** @type {any} */ e) => e.target.closest(".key")?.title && say(e.target.closest(".key").title);
+  return html`<p class="caption"><b>Logs</b>
       <small><i class="key done">3</i> committed; the number is its term</small>
-      <small><i class="key">3</i> uncommitted</small>
-      <small><b class="match">●</b> matchIndex: replicated</small><small><b class="next">▲</b> nextIndex: next to send</small>
-    </caption>
-    <thead><tr><td></td>${indexes.map((i) => ((last - i) % 5 === 0 ? html`<th scope="col">${i}</th>` : html`<td></td>`))}<td></td></tr></thead>
+      <small><i class="key">3</i> not committed here</small>
+      <small title="The last entry that the leader knows this follower to have"><b class="match">●</b> matchIndex</small>
+      <small title="The next entry that the leader will send to this follower"><b class="next">▲</b> nextIndex</small>
+      ${gap && html`<small><i class="key gap">3</i> not reported by this node</small>`}
+    </p>
+    <table class="grid" onClick=${explain}>
+    <thead><tr><td></td>${indexes.map((i) => html`<th scope="col">${i}</th>`)}<td class="lag"></td></tr></thead>
     <tbody>${scene.nodes.map((n) => html`<tr key=${n.id} class=${n.life}>
       <th scope="row"><button onClick=${() => pick(n.id)}>${name(n.id)}</button></th>
-      ${indexes.map((i) => html`<td>${cell(n, i, newest)}${marks(peers.get(n.id), i, begin)}</td>`)}
+      ${indexes.map((i) => html`<td>${cell(n, i)}${marks(peers.get(n.id), i, indexes[0])}</td>`)}
       <td class="lag">${lag(n, scene)}</td>
     </tr>`)}</tbody>
   </table>`;
 }
 
-/** @param {Node|null|undefined} n @param {number} index */
-const entry = (n, index) => n?.state.log?.[index - (n.state.log[0]?.index || 0)];
-
-/**
- * An entry is committed as soon as one node knows it: those that were just started do not know yet.
- * @type {(n:Node, index:number, newest:Node|null)=>any}
- */
-function cell(n, index, newest) {
-  const s = n.state;
-  if (index > (s.last || 0)) return html`<i class="none"></i>`;
-  const e = entry(n, index);
-  const same = !e || (entry(newest, index)?.term ?? e.term) === e.term;
-  const done = index <= (newest?.state.commit || 0) && same;
-  if (!e) return html`<i class=${done ? "key done old" : "key old"} title=${`entry ${index}`}>·</i>`;
-  const text = e.text || e.kind;
-  return html`<i class=${`key ${hue(e.term)} ${done ? "done" : ""}`}
-    title=${`${index}, term ${e.term}: ${text}${done ? "" : " (not committed)"}`}>${e.term}</i>`;
+/** @type {(n:Node, index:number)=>any} */
+function cell({ state, reported }, index) {
+  if (index > (state.last || 0)) return html`<i class="none"></i>`;
+  const e = entryAt(state, index);
+  const done = index <= (state.commit || 0);
+  if (!e) return html`<i class="key gap" title=${`Entry ${index}: the node has it, but has not reported it.`}></i>`;
+  const text = printable(e.text || e.kind);
+  const note = index > reported ? " The node has not reported it; another node's report proves that it has it." : "";
+  return html`<i class=${`key ${hue(e.term)} ${done ? "done" : ""} ${note && "gap"}`}
+    title=${`Entry ${index}, term ${e.term}, ${done ? "committed" : "not committed here"}: ${text}.${note}`}>
+    <b>${e.term}</b><bdi>${e.kind === "noop" ? "no-op" : text}</bdi></i>`;
 }
 
-/** @type {(p:any, index:number, begin:number)=>any} */
-function marks(p, index, begin) {
+/** A mark before the first column is shown there, with its index. @type {(p:Peer|undefined, index:number, first:number)=>any} */
+function marks(p, index, first) {
   if (!p) return null;
-  const at = (/** @type {number} */ i) => Math.max(i, begin) === index && i >= begin;
-  return html`<span class="marks">${at(p.match) && html`<b class="match">●</b>`}${at(p.next) && html`<b class="next">▲</b>`}</span>`;
+  const mark = (/** @type {number} */ at, /** @type {string} */ kind, /** @type {string} */ sign) =>
+    Math.max(at, first) === index && html`<b class=${kind}>${at < first ? `← ${sign} ${at}` : sign}</b>`;
+  return html`<span class="marks">${mark(p.match, "match", "●")}${mark(p.next, "next", "▲")}</span>`;
 }
 
 /** How far a node is behind what is committed, in words. @type {(n:Node, scene:Scene)=>string} */
-export function lag(n, scene) {
+function lag(n, scene) {
   if (n.life !== "up") return doing(n, scene);
   const commit = Math.max(...scene.nodes.filter((m) => m.life === "up").map((m) => m.state.commit || 0));
   const behind = scene.leader === n ? 0 : commit - (n.state.last || 0);

@@ -1,5 +1,6 @@
 // The page: one loop lets time pass, makes a scene of it, and draws that.
 import { curl } from "./act.js";
+import { failure } from "./api.js";
 import { Details } from "./details.js";
 import { open, save } from "./events.js";
 import { draw, repaint, spots } from "./flights.js";
@@ -12,12 +13,13 @@ import { Logs } from "./logs.js";
 import { modelOf, Modelled } from "./modelcalls.js";
 import { Player } from "./player.js";
 import { layout, Ring } from "./ring.js";
-import { ratesAt, sceneAt } from "./scene.js";
+import { advance, ratesAt, sceneAt } from "./scene.js";
 import { Side } from "./side.js";
 import { Members } from "./status.js";
 import { Time } from "./time.js";
 import { Top } from "./top.js";
 import { render } from "./vendor/preact.js";
+import { chooseView, Operate, Question } from "./views.js";
 
 /** @typedef {import("./live.js").Source} Source */
 /** @typedef {import("./recording.js").Flight} Flight */
@@ -38,7 +40,12 @@ export class App {
     this.scene = sceneAt(this.recording, 0, 0);
     /** @type {{node:number, message:Flight|null}} */
     this.picked = { node: 0, message: null };
+    this.now = this.scene; // at the edge, whatever moment is shown
+    this.view = "";
     this.tab = "try";
+    this.all = false; // each heartbeat and each retry is shown
+    /** @type {{action:string, text:any, answer:(yes:boolean)=>void}|null} */
+    this.question = null;
     this.help = false;
     this.line = ""; // the curl line of the control that was last pointed at
     this.told = ""; // a short message to the reader
@@ -62,6 +69,8 @@ export class App {
   play(source) {
     this.source.close();
     this.source = source;
+    if (this.memory.lesson) this.memory.lesson.stopped = true;
+    Object.assign(this.memory, { loaded: {}, lesson: null });
     this.picked = { node: 0, message: null };
     this.player = new Player();
     if (source.kind === "file") this.player.seek(source.recording.first);
@@ -109,8 +118,24 @@ export class App {
   /** @param {number} node @param {Flight|null} [message] */
   pick(node, message = null) {
     this.picked = { node: node === this.picked.node ? 0 : node, message };
+    if (message && this.source.kind === "model") this.player.paused = true; // so that it can still be dropped
     this.draw();
   }
+
+  /** Loses a message of the model, and plays on. @param {Flight} flight */
+  drop(flight) {
+    const dropped = this.source instanceof Modelled && this.source.drop(flight, this.player.at);
+    Object.assign(this.player, { follows: true, paused: false, back: false });
+    this.pick(0);
+    this.say(dropped ? `The ${flight.event.type} is lost.` : "This message is no longer on its way.");
+  }
+
+  /** Asks before an action that destroys or disturbs something. @type {(action:string, text:any)=>Promise<boolean>} */
+  confirm = (action, text) => new Promise((answer) => {
+    this.question?.answer(false);
+    this.question = { action, text, answer };
+    this.draw();
+  });
 
   /** @param {string} text */
   say(text) {
@@ -127,8 +152,8 @@ export class App {
     this.line = calls.map(curl).join("\n");
     this.present();
     const answers = await Promise.all(calls.map((c) => this.source.call(c.method, c.path, c.body, c.headers)));
-    const bad = answers.find((r) => r.status === 0 || r.status >= 400);
-    if (bad) this.say(bad.body?.detail || `The request failed with status ${bad.status}.`);
+    const problem = answers.map(failure).find(Boolean);
+    if (problem) this.say(problem);
     this.draw();
     return answers;
   }
@@ -156,7 +181,8 @@ export class App {
     try {
       const read = await open(file);
       this.play(new File(read));
-      if (read.bad) this.say(`Skipped ${read.bad} lines of this file that are not events.`);
+      if (!read.whole) this.say(`This recording is unfinished or damaged. It plays as far as it is complete: ${read.events.length.toLocaleString("en")} events.`);
+      else if (read.bad) this.say(`Skipped ${read.bad} lines of this file that are not events.`);
     } catch (err) {
       this.say(err instanceof Error ? err.message : String(err));
     }
@@ -183,9 +209,9 @@ export class App {
     this.drawn = 0;
   }
 
-  /** Whether the nodes are busy, and may need the processor that this page draws with. */
+  /** Whether few frames will do: nothing moves, or the nodes are busy and may need this processor. */
   get hurried() {
-    return navigator.hardwareConcurrency <= 4 && this.recording.sampled;
+    return this.view !== "raft" || (navigator.hardwareConcurrency <= 4 && this.now.sampled);
   }
 
   /** @param {number} now */
@@ -193,31 +219,59 @@ export class App {
     const ms = Math.min(250, now - (this.frame || now));
     this.frame = now;
     const { player, source } = this;
-    const goes = player.follows && !player.paused && !player.back;
-    this.edge = source.edge(goes ? ms * player.speed : 0);
-    player.tick(ms, this.recording.first, this.edge, source.kind === "model");
-    this.scene = sceneAt(this.recording, player.at, seenMs * player.speed);
+    const view = chooseView(this);
+    if (view !== this.view) this.show(view);
+    if (view === "raft" && source instanceof Live) source.listen();
+    // Slow motion waits for each message. At full speed, and under load, a message lingers after its effect.
+    const waits = player.speed < 1 && !player.back && !this.recording.sampledAt(player.at);
+    const next = (/** @type {number} */ at) => (waits ? advance(this.recording, at, ms, player.speed, this.all) : at + ms * player.speed);
+    const goes = source.kind === "model" && player.follows && !player.paused && !player.back;
+    this.edge = source.edge(goes ? next(this.edge) - this.edge : 0);
+    player.tick(ms, this.recording.first, this.edge, source.kind === "model", next);
+    this.scene = sceneAt(this.recording, player.at, waits ? 0 : seenMs * player.speed, this.all);
+    this.now = player.at === this.edge ? this.scene : sceneAt(this.recording, this.edge, 0);
     const { width, height } = this.size;
     if (width > 0) {
       render(html`<${Ring} scene=${this.scene} size=${this.size} picked=${this.picked.node}
         pick=${(/** @type {number} */ id) => this.pick(id)} rate=${this.rate} line=${this.knife} />`, element("ring"));
-      draw(/** @type {HTMLCanvasElement} */ (element("flights")), this.scene, { width, height }, this.picked.message?.number || 0);
+      draw(/** @type {HTMLCanvasElement} */ (element("flights")), this.scene, { width, height }, this.picked.message?.number || 0, player.speed);
     }
     if (now - this.drawn < (this.hurried ? 4 * panelMs : panelMs)) return;
     this.drawn = now;
-    document.body.classList.toggle("learning", !!this.memory.lesson);
     this.toldUntil ||= now + 5000;
     if (this.toldUntil < now) this.told = "";
-    const { rate, p50 } = ratesAt(this.recording, player.at, 2000);
-    this.rate = rate < 0.5 ? [] : [`${Math.round(rate).toLocaleString("en")} ${rate < 1.5 ? "request" : "requests"}/s`, `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)} ms`];
-    this.rate.push(...this.scene.faults.filter((e) => !e.fault).map((e) => e.text || ""));
-    const columns = Math.max(6, Math.min(24, Math.floor((element("logs").clientWidth - 150) / 34)));
     render(html`<${Top} app=${this} />`, element("top"));
+    render(html`<${Operate} app=${this} />`, element("operate"));
+    if (view === "raft") this.drawPanels();
+    document.body.classList.toggle("learning", view === "raft" && this.tab === "lessons" && !!this.memory.lesson);
+    render(html`<${Help} app=${this} /><${Login} app=${this} /><${Question} app=${this} />${this.told && html`<p id="told" role="status">${this.told}</p>`}`, element("over"));
+  }
+
+  /** @param {string} view */
+  show(view) {
+    this.view = view;
+    this.memory.loaded = {};
+    element("raft").hidden = element("time").hidden = view !== "raft";
+    element("operate").hidden = view === "raft";
+    this.draw();
+  }
+
+  /** Draws what is around the ring. */
+  drawPanels() {
+    const { source, scene } = this;
+    const { rate, p50 } = ratesAt(this.recording, scene.at, 2000);
+    this.rate = rate < 0.5 ? [] : [`${Math.round(rate).toLocaleString("en")} ${rate < 1.5 ? "request" : "requests"}/s`, `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)} ms`];
+    this.rate.push(...(scene.sampled ? ["only a sample of the messages is shown"] : []), ...scene.faults.filter((e) => !e.fault).map((e) => e.text || ""));
+    const width = element("logs").clientWidth;
+    const columns = width < 600 ? 4 : Math.min(16, Math.floor((width - 120) / 104));
+    element("raft").classList.toggle("crowded", scene.nodes.length > 6);
     if (source instanceof Live && source.polling) render(html`<${Members} status=${source.status} />`, element("logs"));
-    else render(html`<${Logs} scene=${this.scene} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)} />`, element("logs"));
+    else {
+      render(html`<${Logs} scene=${scene} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)}
+        say=${(/** @type {string} */ text) => this.say(text)} />`, element("logs"));
+    }
     render(html`<${Details} app=${this} /><${Side} app=${this} />`, element("side"));
     render(html`<${Time} app=${this} />`, element("time"));
-    render(html`<${Help} app=${this} /><${Login} app=${this} />${this.told && html`<p id="told" role="status">${this.told}</p>`}`, element("over"));
   }
 }
 

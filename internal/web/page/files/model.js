@@ -10,6 +10,7 @@
 
 /**
  * @typedef {Object} Wire a message on its way
+ * @property {string} id
  * @property {number} from
  * @property {number} to
  * @property {string} type
@@ -61,7 +62,7 @@ export class Model {
   constructor(tell, ids, seed) {
     this.tell = tell;
     this.state = {
-      now: 0, seed, faults: 0,
+      now: 0, seed, faults: 0, messages: 0,
       servers: ids.map((id) => newServer(id)),
       /** @type {Wire[]} */
       wires: [],
@@ -266,15 +267,16 @@ export class Model {
     const words = `${type} ${text}`.trim();
     const term = from.term;
     const wait = Math.max(0, from.stalled - this.now);
-    const wire = { from: from.id, to, type, term, text: words, refused, fields: { term, ...fields }, due: 0 };
+    const wire = { id: "", from: from.id, to, type, term, text: words, refused, fields: { term, ...fields }, due: 0 };
     const rule = this.disturbance(from.id, to, type);
     const copies = rule.duplicate && this.chance() < rule.duplicate ? 2 : 1;
     for (let i = 0; i < copies; i++) {
       const ahead = Math.max(0, ...this.state.wires.filter((w) => w.from === from.id && w.to === to).map((w) => w.due));
       const due = Math.max(ahead, this.now + wait + 8 + 8 * this.chance() + rule.delay_ms); // as TCP does
-      this.tell({ ...told(wire), at: this.now, node: from.id, kind: "sent", to });
+      wire.id = `m${++this.state.messages}`;
+      this.tell({ ...told(wire), at: this.now, node: from.id, kind: "sent", to, ms: due - this.now });
       if (this.chance() < rule.loss) {
-        this.tell({ ...told(wire), at: this.now + 6, node: from.id, kind: "lost", from: from.id, to, why: "an injected link fault" });
+        this.tell({ ...told(wire), at: this.now, node: from.id, kind: "lost", from: from.id, to, why: "an injected link fault" });
       } else {
         this.state.wires.push({ ...wire, due });
       }
@@ -301,6 +303,14 @@ export class Model {
       }
     }
     return rule;
+  }
+
+  /** Loses a message that is on its way, and reports whether it was. @param {string} id */
+  drop(id) {
+    const w = this.state.wires.find((x) => x.id === id);
+    this.state.wires = this.state.wires.filter((x) => x !== w);
+    if (w) this.tell({ ...told(w), at: this.now, node: w.from, kind: "lost", from: w.from, to: w.to, why: "dropped by hand" });
+    return !!w;
   }
 
   /** @param {Wire} w */
@@ -366,10 +376,10 @@ function fitting(entries) {
 }
 
 /** @param {Wire} w */
-function told({ type, term, text, refused, fields }) {
+function told({ id, type, term, text, refused, fields }) {
   const { entries } = fields;
   if (entries) fields = { ...fields, entries: entries.map(position), count: entries.length };
-  return { type, term, text, refused, fields };
+  return { id, type, term, text, refused, fields };
 }
 
 /**

@@ -3,7 +3,7 @@
 import { Model } from "./model.js";
 import { Recording } from "./recording.js";
 
-/** @typedef {import("./live.js").Reply} Reply */
+/** @typedef {import("./api.js").Reply} Reply */
 /** @typedef {import("./scene.js").Scene} Scene */
 
 /**
@@ -59,6 +59,19 @@ export class Modelled {
     this.model.run(at);
   }
 
+  /**
+   * Loses one message. If it has arrived, the model first goes back to when it was on its way.
+   * @param {import("./recording.js").Flight} flight
+   * @param {number} at the moment that is shown
+   */
+  drop(flight, at) {
+    const moment = Math.max(flight.start, Math.min(at, flight.start + 0.5 * flight.usual));
+    if (flight.end <= this.model.now) this.fork(moment);
+    const dropped = this.model.drop(flight.event.id || "");
+    this.saved.push(this.model.save());
+    return dropped;
+  }
+
   /** @param {Waiting} w */
   settled(w) {
     if (this.model.now < w.at) w.due = 0; // its time was forgotten
@@ -101,8 +114,7 @@ export class Modelled {
   async call(method, path, body, headers = {}) {
     const [, , kind, name, verb] = `/${path.replace(/^\//, "").split("?")[0]}`.split("/").map(decodeURIComponent);
     if (kind === "faults") return this.fault(method, name, body);
-    const data = this.data_();
-    if (method === "GET") return read(data, kind, name, verb);
+    if (method === "GET") return browse(this.data_(), new URLSearchParams(path.split("?")[1]));
     return this.write(method, kind, name, verb, body, headers);
   }
 
@@ -247,22 +259,13 @@ export function execute(log) {
   return { stacks, keys, decisions, replies };
 }
 
-/** @type {(data:any, kind:string, name:string, verb:string)=>Reply} */
-function read(data, kind, name, verb) {
-  const list = (/** @type {Map<string, any>} */ m) => [...m.keys()].sort();
-  if (kind === "stacks" && verb === "items") {
-    const values = [...(data.stacks.get(name) || [])].reverse();
-    return reply(200, { values, size: values.length });
-  }
-  if (kind === "stacks") {
-    return reply(200, { next: "", stacks: list(data.stacks).map((s) => ({ name: s, size: data.stacks.get(s).length })) });
-  }
-  if (kind === "kv" && name) {
-    return data.keys.has(name) ? reply(200, data.keys.get(name).value) : problem(404, "The key does not exist.");
-  }
-  if (kind === "kv") {
-    return reply(200, { next: "", keys: list(data.keys).map((k) => ({ key: k, revision: data.keys.get(k).revision })) });
-  }
-  if (kind === "decide" && data.decisions.has(name)) return reply(200, { value: data.decisions.get(name), won: false });
-  return problem(404, "No value has been decided under this name.");
+/** Answers GET /v1/browse, the only read of the model. @type {(data:ReturnType<typeof execute>, query:URLSearchParams)=>Reply} */
+function browse({ stacks, keys, decisions }, query) {
+  const rows = {
+    stack: [...stacks].map(([name, items]) => ({ name, value: items.at(-1) || "", size: items.length })),
+    key: [...keys].map(([name, { value }]) => ({ name, value })),
+    decision: [...decisions].map(([name, value]) => ({ name, value })),
+  }[query.get("type") || ""] || [];
+  const counts = { stacks: stacks.size, keys: keys.size, decisions: decisions.size };
+  return reply(200, { rows: rows.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, Number(query.get("limit"))), counts });
 }

@@ -9,6 +9,7 @@ export class Player {
     this.paused = false;
     this.back = false;
     this.follows = true; // stays at the end of what there is
+    this.stopAt = Infinity; // playback pauses at this moment
   }
 
   /**
@@ -18,14 +19,16 @@ export class Player {
    * @param {number} first
    * @param {number} edge
    * @param {boolean} waits
+   * @param {(from:number)=>number} advance returns the next moment of forward playback
    */
-  tick(ms, first, edge, waits) {
+  tick(ms, first, edge, waits, advance) {
     if (this.paused) return;
     if (this.follows && !this.back && (this.speed === 1 || waits)) {
       this.at = edge;
       return;
     }
-    this.at += ms * this.speed * (this.back ? -1 : 1);
+    this.at = this.back ? this.at - ms * this.speed : advance(this.at);
+    if (this.at >= this.stopAt) return void Object.assign(this, { at: this.stopAt, stopAt: Infinity, paused: true, follows: false });
     if (this.at >= edge) {
       this.at = edge;
       this.follows = true;
@@ -55,7 +58,7 @@ export class Player {
 
   /** Shows the end, at full speed. */
   live() {
-    Object.assign(this, { speed: 1, paused: false, back: false, follows: true });
+    Object.assign(this, { speed: 1, paused: false, back: false, follows: true, stopAt: Infinity });
   }
 
   /** @param {number} at */

@@ -11,6 +11,9 @@
  * @property {number} start
  * @property {number} end
  * @property {string} lost why it was dropped; "": it was not
+ * @property {number} usual how long it may be expected to take, while its end is not known
+ * @property {boolean} beat it is a heartbeat with no news, or the reply to a heartbeat
+ * @property {boolean} repeat it equals the previous message of its type on its link, which did not arrive
  * @property {Event} event
  */
 
@@ -42,6 +45,8 @@ export function after(list, at, time) {
 export const timeOf = (e) => e.at;
 /** @param {Flight} f */
 export const startOf = (f) => f.start;
+/** @param {Flight} f */
+export const arrived = (f) => f.end < Infinity && !f.lost;
 
 /**
  * Keeps a list in order. Most items come last, or nearly so.
@@ -90,14 +95,19 @@ export class Recording {
     this.took = new Map();
     /** Those that took longer than slowMs. @type {Flight[]} */
     this.slow = [];
+    /** The last message, by link and type. @type {Map<string, Flight>} */
+    this.previous = new Map();
+    /** The last term and commit index that a leader has sent, by link. @type {Map<string, string>} */
+    this.announced = new Map();
     this.number = 0;
     this.skipped = 0;
-    this.skippedAt = -Infinity;
+    /** When nodes reported that they had left out events. @type {number[]} */
+    this.skips = [];
   }
 
-  /** Whether nodes have so much to do that they tell a part of their messages. */
-  get sampled() {
-    return this.last - this.skippedAt < 1500;
+  /** Whether nodes were so busy that they reported only a part of their messages. @param {number} at */
+  sampledAt(at) {
+    return at - this.skips[after(this.skips, at + 1000, Number) - 1] < 1500; // they report it up to a second later
   }
 
   /** When it begins. */
@@ -129,8 +139,7 @@ export class Recording {
         return insert(this.requests, e, timeOf);
       case "skipped":
         this.skipped += e.count || 0;
-        this.skippedAt = e.at;
-        return;
+        return insert(this.skips, e.at, Number);
       case "wrote":
         return;
       case "fault":
@@ -147,16 +156,18 @@ export class Recording {
     let list = this.states.get(e.node);
     if (!list) this.states.set(e.node, (list = []));
     this.#share(e, list[list.length - 1]);
-    if (e.role === undefined) { // somebody else tells that it does not answer
-      const before = list[after(list, e.at, timeOf) - 1];
-      e = { ...before, votes: {}, peers: [], ...e };
-    }
+    const before = list[after(list, e.at, timeOf) - 1];
+    if (e.role === undefined) e = { ...before, votes: {}, ...e }; // another node reports that it is silent
+    const same = before && before.role === e.role && before.term === e.term && before.vote === e.vote && before.leader === e.leader;
+    e = { ...e, since: same ? before.since : e.at };
     insert(list, e, timeOf);
     const last = this.leaders[this.leaders.length - 1];
     if (e.role === "leader" && e.up !== false && (!last || (e.term || 0) > last.term)) {
       this.leaders.push({ at: e.at, end: Infinity, node: e.node, term: e.term || 0 });
     } else if (last?.node === e.node && last.end === Infinity && (e.role !== "leader" || e.up === false)) {
       last.end = e.at;
+    } else if (last?.node === e.node && last.term === e.term && e.role === "leader" && e.up !== false && e.at > last.end) {
+      last.end = Infinity; // only its events were missing
     }
   }
 
@@ -178,9 +189,14 @@ export class Recording {
   /** @param {Event} e */
   #sent(e) {
     const key = pairing(e.node, e.to || 0, e);
+    const link = `${e.node} ${e.to}`;
+    const previous = this.previous.get(`${link} ${e.type}`);
     const flight = {
       number: ++this.number, from: e.node, to: e.to || 0, start: e.at, end: Infinity, lost: "", event: e,
+      usual: e.ms ?? this.took.get(link) ?? 0, beat: !this.#announces(link, e) && /^Heartbeat/.test(e.type || ""),
+      repeat: !!previous && !arrived(previous) && previous.event.text === e.text && previous.event.term === e.term,
     };
+    this.previous.set(`${link} ${e.type}`, flight);
     insert(this.flights, flight, startOf);
     const early = this.early.get(key);
     while (early && early.length) {
@@ -191,6 +207,21 @@ export class Recording {
     const queue = this.open.get(key);
     if (queue) queue.push(flight);
     else this.open.set(key, [flight]);
+  }
+
+  /**
+   * Reports whether a leader's message has a new term or commit index for its receiver.
+   * @param {string} link
+   * @param {Event} e
+   */
+  #announces(link, e) {
+    const commit = e.fields?.leaderCommit ?? e.fields?.commit;
+    if (commit === undefined) return false;
+    const [before, now] = [this.announced.get(link), `${e.term} ${commit}`];
+    const [term, known] = (before || now).split(" ").map(Number);
+    const news = term !== e.term || commit > known;
+    if (news || !before) this.announced.set(link, now);
+    return news;
   }
 
   /** @param {Event} e */
@@ -254,6 +285,7 @@ export class Recording {
     cut(this.requests, timeOf);
     cut(this.notes, timeOf);
     cut(this.faults, timeOf);
+    cut(this.skips, Number);
     for (const list of this.heard.values()) cut(list, Number);
     for (const list of this.states.values()) {
       list.splice(0, Math.max(0, after(list, from, timeOf) - 1)); // the state at that moment stays
@@ -285,5 +317,5 @@ export class Recording {
  * @param {Event} e
  */
 function pairing(from, to, e) {
-  return `${from} ${to} ${e.type} ${e.term} ${e.text}`;
+  return `${from} ${to} ${e.type} ${e.term} ${e.text} ${e.id}`;
 }

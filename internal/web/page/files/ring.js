@@ -25,12 +25,19 @@ export const rimAt = 7;
  * @returns {{radius:number, at:Map<number, Place>, center:Place}}
  */
 export function layout(scene, size) {
-  const radius = Math.max(25, Math.min(44, Math.min(size.width, size.height) * 0.095));
-  const half = size.height / 2 - radius * 2 - 8;
-  const angles = scene.nodes.map((_, i) => (i / scene.nodes.length) * 2 * Math.PI - Math.PI / 2);
+  const count = scene.nodes.length;
+  const angles = scene.nodes.map((_, i) => (i / count) * 2 * Math.PI - Math.PI / 2);
   const lowest = Math.max(...angles.map(Math.sin)); // a triangle ends above the foot of its circle
-  const down = (2 * half) / (1 + Math.max(lowest, 0));
-  const across = Math.min(size.width / 2 - radius * 1.9, down * 1.35);
+  let radius = Math.round(Math.max(25, Math.min(44, Math.min(size.width, size.height) * 0.095))) + 1;
+  let [half, down, across] = [0, 0, 0];
+  const apart = (/** @type {number} */ a, /** @type {number} */ b) => // two neighbours, with room for a label between them
+    Math.hypot(across * (Math.cos(a) - Math.cos(b)), down * (Math.sin(a) - Math.sin(b))) > 2 * (radius + rimAt) + 24;
+  do {
+    radius--;
+    half = size.height / 2 - radius - rimAt - 30;
+    down = (2 * half) / (1 + Math.max(lowest, 0));
+    across = Math.min(size.width / 2 - Math.max(radius * 1.9, 46), down * (count > 5 ? 2.2 : 1.5));
+  } while (radius > 16 && count > 1 && !angles.every((a, i) => apart(a, angles[(i + 1) % count])));
   const center = { x: size.width / 2, y: size.height / 2 - half + down };
   const at = new Map();
   scene.nodes.forEach((n, i) => {
@@ -84,7 +91,7 @@ function links(scene, at) {
 export function doing(n, scene) {
   if (n.life === "down") return "down";
   if (n.life === "paused") return "paused";
-  if (n.life === "silent") return "unreachable";
+  if (n.life === "silent") return "no news";
   if (n.state.health && !["ok", "no_leader", "degraded"].includes(n.state.health)) {
     return n.state.health.replaceAll("_", " ");
   }
@@ -113,7 +120,7 @@ function Circle({ n, scene, r, place, above, picked, pick }) {
   };
   const rim = r + rimAt;
   const leads = s.role === "leader" && n.life === "up";
-  return html`<g class=${`node ${n.life} ${s.role} ${hue(s.term)} ${picked ? "picked" : ""}`}
+  return html`<g class=${`node ${n.life} ${s.role} ${hue(s.term)} ${picked ? "picked" : ""} ${r < 25 ? "small" : ""}`}
     transform=${`translate(${place.x.toFixed(1)} ${place.y.toFixed(1)})`} tabindex="0" role="button"
     onClick=${() => pick(n.id)} onKeyDown=${key}>
     <circle class="halo" r=${rim + 6} />
@@ -121,9 +128,9 @@ function Circle({ n, scene, r, place, above, picked, pick }) {
     ${leads && html`<circle class="crown" r=${rim} />`}
     <circle class="body" r=${r} />
     <text class="id" y=${r * 0.08}>${name(n.id)}</text>
-    <text class="term" y=${r * 0.5}>term ${s.term}</text>
+    <text class="term" y=${r * 0.5 + (r < 30 ? 2 : 0)}>${r < 25 ? "" : "term "}${s.term}</text>
     <text class="role" y=${above ? -rim - 10 : rim + 20}>${leads && scene.leader === n ? "★ " : ""}${role}</text>
-    ${n.life === "up" && s.role === "candidate" && votes(s, scene, above ? -rim - 28 : rim + 38)}
+    ${n.life === "up" && s.role === "candidate" && votes(s, scene, above ? rim + 18 : -rim - 8)}
   </g>`;
 }
 

@@ -1,18 +1,12 @@
 // A scene is all that is seen at one moment. It depends on the recording and the time alone, so a
 // pause, a rewind and a file need no code of their own.
-import { after, slowMs, startOf, timeOf } from "./recording.js";
+import { cutAt } from "./cut.js";
+import { after, arrived, slowMs, startOf, timeOf } from "./recording.js";
 
 /** @typedef {import("./events.js").Event} Event */
 /** @typedef {import("./recording.js").Recording} Recording */
 /** @typedef {import("./recording.js").Flight} Flight */
-
-/**
- * @typedef {Object} Node
- * @property {number} id
- * @property {Event} state what it last told
- * @property {"up"|"paused"|"down"|"silent"} life
- * @property {number} timer how much of its election timeout has passed, 0 to 1
- */
+/** @typedef {import("./cut.js").Node} Node */
 
 /**
  * @typedef {Object} Scene
@@ -22,28 +16,29 @@ import { after, slowMs, startOf, timeOf } from "./recording.js";
  * @property {number[]} voters
  * @property {{flight:Flight, way:number}[]} flights way: how much of its way is behind it
  * @property {Event[]} faults those in force
+ * @property {Map<number, number>} beats when each leader last sent a heartbeat
+ * @property {number} unheard for how many ms the page had got no event
+ * @property {boolean} sampled the nodes were reporting only a part of their messages
  */
 
 /** Where a message that is lost is seen to vanish. */
 export const lostWay = 0.55;
 
-const silentMs = 2500; // nodes tell their state at least once a second
+const briefMs = 0.2; // for a message that is lost at once
+const watchMs = 600; // how long slow motion shows a message at least, in real time
 
 /**
  * @param {Recording} r
  * @param {number} at
  * @param {number} least how long a message is seen at least, in ms of the recording. A message
  *   between two processes of one machine takes less than anybody sees.
+ * @param {boolean} [all] include the messages that change nothing
  * @returns {Scene}
  */
-export function sceneAt(r, at, least) {
-  /** @type {Node[]} */
-  const nodes = [];
-  for (const id of r.nodes) {
-    const list = /** @type {Event[]} */ (r.states.get(id));
-    const i = after(list, at, timeOf);
-    if (i > 0) nodes.push(nodeAt(r, id, list[i - 1], at));
-  }
+export function sceneAt(r, at, least, all = false) {
+  const heardAt = r.events[after(r.events, at, timeOf) - 1]?.at ?? at;
+  const nodes = cutAt(r, at, heardAt);
+  for (const n of nodes) n.timer = timerOf(r, n, Math.min(at, heardAt + slowMs));
   /** @type {Node|null} */
   let leader = null;
   for (const n of nodes) {
@@ -53,29 +48,18 @@ export function sceneAt(r, at, least) {
   const voters = votersOf(leader, nodes);
   const members = new Set([...voters, ...nodes.flatMap((n) => n.state.members?.learners || [])]);
   return {
-    at, leader, voters, flights: flightsAt(r, at, least), faults: faultsAt(r, at),
+    at, leader, voters, flights: flightsAt(r, at, least, all), faults: faultsAt(r, at), beats: beatsAt(r, at),
+    unheard: at - heardAt, sampled: r.sampledAt(at),
     nodes: nodes.filter((n) => members.size === 0 || members.has(n.id) || n.life === "up"),
   };
 }
 
-/**
- * @param {Recording} r
- * @param {number} id
- * @param {Event} state
- * @param {number} at
- * @returns {Node}
- */
-function nodeAt(r, id, state, at) {
-  const silent = at - state.at > silentMs;
-  const life = state.up === false ? "down" : state.paused ? "paused" : silent ? "silent" : "up";
-  let timer = 0;
-  if (life === "up" && state.role !== "leader" && state.timer && state.timer.timeout_ms > 0) {
-    const heard = r.heard.get(id) || [];
-    const i = after(heard, at, Number);
-    const since = Math.max(state.at - state.timer.waited_ms, i > 0 ? heard[i - 1] : 0);
-    timer = Math.min(1, Math.max(0, (at - since) / state.timer.timeout_ms));
-  }
-  return { id, state, life, timer };
+/** @type {(r:Recording, n:Node, at:number)=>number} */
+function timerOf(r, { id, state, life }, at) {
+  if (life !== "up" || state.role === "leader" || !state.timer?.timeout_ms) return 0;
+  const heard = r.heard.get(id) || [];
+  const since = Math.max(state.at - state.timer.waited_ms, heard[after(heard, at, Number) - 1] || 0);
+  return Math.min(1, Math.max(0, (at - since) / state.timer.timeout_ms));
 }
 
 /**
@@ -91,22 +75,43 @@ function votersOf(leader, nodes) {
 
 const mostFlights = 120; // that are drawn at once
 
+/** How long a message is on its way. @param {Flight} f */
+export const duration = (f) => Math.max(briefMs, arrived(f) ? f.end - f.start : f.usual);
+
+/** Whether a message can change its receiver: it is no plain heartbeat, and no retry that is lost again. @param {Flight} f */
+const matters = (f) => !f.beat && (!f.repeat || arrived(f));
+
+/** The messages that left up to a moment, and may have been on their way `back` ms before. @type {(r:Recording, at:number, back:number)=>Flight[]} */
+function recent(r, at, back) {
+  const from = at - Math.max(back, slowMs);
+  return r.flights.slice(after(r.flights, from, startOf), after(r.flights, at, startOf))
+    .concat(r.slow.filter((f) => f.start <= from && f.end > at));
+}
+
 /**
- * @param {Recording} r
- * @param {number} at
- * @param {number} least
+ * Returns the moment that slow motion reaches in `ms` of real time. It slows down further for each
+ * message that is shown, so that the message is seen to arrive before its effect.
+ * @type {(r:Recording, at:number, ms:number, speed:number, all:boolean)=>number}
  */
-function flightsAt(r, at, least) {
-  /** @type {{flight:Flight, way:number}[]} */
-  const seen = [];
-  const see = (/** @type {Flight} */ flight) => {
-    const took = flight.end === Infinity ? slowMs : flight.end - flight.start; // it fades if nobody tells
-    const way = (at - flight.start) / Math.max(least, took, 0.001);
-    if (way < (flight.lost ? 0.6 : 1)) seen.push({ flight, way });
-  };
-  const reach = Math.max(least, slowMs);
-  for (const flight of r.slow) if (flight.start < at - reach && flight.end > at) see(flight);
-  for (let i = after(r.flights, at, startOf) - 1; i >= 0 && r.flights[i].start >= at - reach; i--) see(r.flights[i]);
+export function advance(r, at, ms, speed, all) {
+  let to = at + ms * speed;
+  for (const f of recent(r, to, 0)) {
+    const shown = (all || matters(f)) && f.start + duration(f) * (f.lost ? lostWay : 1) > at;
+    if (shown) to = Math.min(to, Math.max(at, f.start) + (duration(f) * ms) / watchMs);
+  }
+  return to;
+}
+
+/** @type {(r:Recording, at:number)=>Map<number, number>} */
+function beatsAt(r, at) {
+  return new Map(recent(r, at, 0).filter((f) => f.event.type === "Heartbeat" && at - f.start < 250).map((f) => [f.from, f.start]));
+}
+
+/** @type {(r:Recording, at:number, least:number, all:boolean)=>Scene["flights"]} */
+function flightsAt(r, at, least, all) {
+  const seen = recent(r, at, least).filter((f) => all || matters(f))
+    .map((flight) => ({ flight, way: (at - flight.start) / Math.max(least, duration(flight)) }))
+    .filter(({ flight, way }) => way < (flight.lost ? lostWay : 1));
   let every = 1; // of too many, the same ones are drawn from beginning to end
   while (seen.length / every > mostFlights) every *= 2;
   return every === 1 ? seen : seen.filter((f) => f.flight.number % every === 0);

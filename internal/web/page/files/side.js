@@ -7,13 +7,12 @@ import { html } from "./html.js";
 import { Lessons } from "./lessons.js";
 import { Live } from "./live.js";
 import { Numbers } from "./numbers.js";
-import { Status } from "./status.js";
 
 /** @typedef {import("./main.js").App} App */
 
 /** @type {[string, string, any][]} */
 export const tabs = [
-  ["try", "Try it", Corner], ["data", "Data", Data], ["status", "Status", Status], ["lessons", "Lessons", Lessons],
+  ["try", "Try it", Corner], ["data", "Data", Data], ["lessons", "Lessons", Lessons],
   ["faults", "Faults", Disturb], ["numbers", "Numbers", Numbers],
 ];
 
@@ -25,7 +24,7 @@ export function Side({ app }) {
   const check = live && data && !live.prefix ? live.check : null;
   /** @type {Object<string,boolean|undefined>} */
   const hidden = {
-    try: kind === "file" || !may(data ? "write" : "read"), data: !data || !may("read"), status: !live?.polling,
+    try: kind === "file" || !may(data ? "write" : "read"), data: !data || !may("read"),
     faults: live?.polling, numbers: live?.polling,
   };
   const shown = tabs.filter(([id]) => !hidden[id]);

@@ -12,14 +12,13 @@ const reconnectMs = 2000;
 /**
  * Follows a stream until the returned function is called. It reconnects, and resumes after the last event.
  * @param {string|URL} url
- * @param {Object<string,string>} headers
+ * @param {Object<string,string>} headers gets Last-Event-ID, so that another call can resume
  * @param {Listener} listener
  * @returns {()=>void}
  */
 export function follow(url, headers, listener) {
   const abort = new AbortController();
   const { signal } = abort;
-  const sent = { ...headers };
   let id = "";
   /** @type {string[]} */
   let data = [];
@@ -27,13 +26,13 @@ export function follow(url, headers, listener) {
     if (line.startsWith("id: ")) id = line.slice(4);
     else if (line.startsWith("data: ")) data.push(line.slice(6));
     else if (line === "") {
-      if (id) sent["Last-Event-ID"] = id;
+      if (id) headers["Last-Event-ID"] = id;
       if (data.length && !signal.aborted) listener.event(data.join("\n"));
       data = [];
     }
   };
   const connect = async () => {
-    const r = await fetch(url, { headers: sent, cache: "no-store", signal }).catch(() => null);
+    const r = await fetch(url, { headers, cache: "no-store", signal }).catch(() => null);
     if (r?.ok && r.body) {
       listener.opened?.();
       [id, data] = ["", []]; // of an event that was cut off

@@ -1,5 +1,6 @@
 // The cluster as /v1/status reports it, for a token whose role may not read /v1/events.
 import { html } from "./html.js";
+import { number } from "./text.js";
 import { name } from "./verdict.js";
 
 /** @type {(status:any, member:any)=>string} */
@@ -26,35 +27,14 @@ export function eventsOf(status, at) {
   }));
 }
 
-/** @param {number} n */
-const number = (n) => n.toLocaleString("en");
-
 /** The table that takes the place of the logs. @param {{status:any}} p */
 export function Members({ status }) {
   if (!status) return null;
-  return html`<table class="fields members">
-    <caption><span>Members</span><small>as ${name(status.node_id)} sees them; only the leader knows the lag</small></caption>
+  return html`<table class="fields roster">
+    <caption><span>Members</span><small>as ${name(status.node_id)} sees them. Messages and logs need a token with the role admin.</small></caption>
     <thead><tr><th>node</th><th>role</th><th>responds</th><th>lag (entries)</th><th>address</th></tr></thead>
     <tbody>${status.members.map((/** @type {any} */ m) => html`<tr key=${m.id}><th>${name(m.id)}</th>
       <td>${roleOf(status, m).replaceAll("_", " ")}</td><td>${responds(status, m) ? "yes" : "no"}</td>
       <td>${m.lag === null ? "–" : number(m.lag)}</td><td>${m.http}</td></tr>`)}</tbody>
   </table>`;
-}
-
-/** @param {{app:import("./main.js").App}} p */
-export function Status({ app }) {
-  const s = /** @type {import("./live.js").Live} */ (app.source).status;
-  if (!s) return null;
-  const of = (/** @type {number} */ used, /** @type {number} */ limit) => `${number(used)}${limit ? ` of ${number(limit)}` : ""}`;
-  const rows = [
-    ["health", s.health.replaceAll("_", " ")], ["term", number(s.term)], ["commit index", number(s.commit)],
-    ["applied index", number(s.applied)], ["data (bytes)", of(s.data_bytes, s.settings.max_data_bytes)],
-    ["stored replies (bytes)", of(s.requests_bytes, s.settings.max_requests_bytes)],
-    ["sessions", of(s.sessions, s.settings.max_sessions)], ["release", `${s.version}, engine ${s.engine}`],
-  ];
-  return html`<h2>Node ${s.node_id}</h2>
-    ${s.health !== "ok" && html`<p class="why">${s.reason}</p>`}
-    ${s.warning && html`<p class="why">${s.warning}</p>`}
-    <table class="fields"><tbody>${rows.map(([key, value]) => html`<tr key=${key}><th>${key}</th><td>${value}</td></tr>`)}</tbody></table>
-    <p class="none">Messages, logs and requests are shown only for a token with the role admin.</p>`;
 }

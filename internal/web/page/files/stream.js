@@ -14,6 +14,9 @@ const tabs = new Set();
 /** Ends the stream; null while there is none. @type {(()=>void)|null} */
 let stop = null;
 let open = false;
+let node = ""; // the URL of the node that the stream comes from
+/** Those of the stream's requests. @type {Object<string,string>} */
+let sent = {};
 
 /** @param {Told} told */
 const tell = (told) => tabs.forEach((tab) => tab.postMessage(told));
@@ -31,9 +34,12 @@ function gather(event) {
   }, gatherMs);
 }
 
-/** @param {Object<string,string>} headers */
-function listen(headers) {
-  stop = follow(new URL("../v1/events", import.meta.url), headers, {
+/** Takes the stream from a node. Any node can resume where another one has stopped. @param {string} from */
+function listen(from) {
+  if (from === node) return;
+  stop?.();
+  [node, open] = [from, false];
+  stop = follow(new URL("v1/events", from), sent, {
     event: gather,
     opened: () => tell({ open: (open = true), refused: false }),
     ended: (refused) => tell({ open: (open = false), refused }),
@@ -45,28 +51,29 @@ function leave(tab) {
   tabs.delete(tab);
   if (tabs.size) return;
   stop?.();
-  [stop, open, gathered] = [null, false, []];
+  [stop, open, node, gathered] = [null, false, "", []];
 }
 
 /**
- * Sends all events to a tab, until it posts any message. Events for a tab that was closed are lost.
+ * Sends all events to a tab. The tab posts {node} to choose their source, and {} to leave. Events for a
+ * tab that was closed are lost.
  * @type {(tab:MessagePort, headers:Object<string,string>)=>void}
  */
 function serve(tab, headers) {
+  if (!tabs.size) sent = { ...headers };
   tabs.add(tab);
-  tab.onmessage = () => leave(tab);
-  if (!stop) listen(headers);
-  else if (open) tab.postMessage({ open, refused: false });
+  tab.onmessage = ({ data }) => (data.node ? listen(data.node) : leave(tab));
 }
 
 /**
  * Returns the port at which the events arrive.
  * @param {Object<string,string>} headers those that carry the token
+ * @param {boolean} shared false if the worker's script may be out of reach
  * @returns {MessagePort}
  */
-export function connect(headers) {
+export function connect(headers, shared) {
   try {
-    if (!headers.Authorization) return new SharedWorker(import.meta.url, { type: "module" }).port;
+    if (!headers.Authorization && shared) return new SharedWorker(import.meta.url, { type: "module" }).port;
   } catch { // the browser has none, or forbids it
   }
   const { port1, port2 } = new MessageChannel();

@@ -43,6 +43,8 @@ export function Time({ app }) {
       <input type="range" min="0" max=${speeds.length - 1} step="1" value=${speeds.length - 1 - slow}
         aria-valuetext=${fraction(player.speed)} onInput=${(/** @type {any} */ e) => app.speed(speeds[speeds.length - 1 - Number(e.target.value)])} />
       <b>${fraction(player.speed)}</b></label>
+    <button type="button" class="plain beats" aria-pressed=${app.all} title="Show each heartbeat and each retry (H)"
+      onClick=${() => { app.all = !app.all; app.draw(); }}>Heartbeats</button>
     <button type="button" class=${`live ${live && player.speed === 1 ? "on" : ""}`} onClick=${() => player.live()}>
       ${app.source.kind === "file" ? "To the end" : "● Live"}</button>`;
 }

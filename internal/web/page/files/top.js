@@ -1,14 +1,15 @@
 // The head of the page: the state of the cluster in one sentence, and what is shown.
+import { failedOver, pageOf } from "./api.js";
 import { html } from "./html.js";
 import { repaint } from "./flights.js";
 import { Live } from "./live.js";
 import { useToken } from "./login.js";
 import { hasToken } from "./token.js";
-import { verdict } from "./verdict.js";
+import { name, verdict } from "./verdict.js";
+import { Navigation } from "./views.js";
 
 /** @typedef {import("./main.js").App} App */
 
-const sources = { live: "Live cluster", file: "Recording", model: "Model" };
 const signs = { good: "✓", warn: "!", bad: "✕", wait: "…" };
 
 /** @param {{app:App}} p */
@@ -18,7 +19,7 @@ export function Top({ app }) {
   const check = source instanceof Live ? source.check : null;
   const wrong = { tone: /** @type {const} */ ("bad"), head: "Not linearizable", rest: "“Try it” lists the operations that contradict each other." };
   const locked = source instanceof Live && source.locked && { tone: /** @type {const} */ ("wait"), head: "A token is required", rest: "" };
-  const v = locked ? locked : source.trouble ? blind : check?.wrong.length ? wrong : verdict(app.scene);
+  const v = locked ? locked : source.trouble ? blind : check?.wrong.length ? wrong : verdict(app.view === "raft" ? app.scene : app.now);
   const choose = () => {
     const input = Object.assign(document.createElement("input"), { type: "file", accept: ".gz,.jsonl,.json,.txt" });
     input.onchange = () => input.files?.length && app.open(input.files[0]);
@@ -26,15 +27,17 @@ export function Top({ app }) {
   };
   return html`
     <a class="brand" href="." aria-label="drystone"><img src="page/icon.svg" alt="" width="26" height="26" /><span>drystone</span></a>
+    <${Navigation} app=${app} />
     <div class=${`verdict ${v.tone}`} role="status"><b aria-hidden="true">${signs[v.tone]}</b>
       <h1>${v.head}</h1><p>${v.rest}${source.trouble ? others(source) : check && v !== wrong && check.run > 0 && html`<span aria-live="off"> ${String(check)}.</span>`}</p></div>
     <div class="source">
-      <span class=${`what ${source.kind}`}>${sources[source.kind]}</span>
+      ${source instanceof Live ? failedOver() && source.status && html`<span class="what" title="The node that served this page went away">via ${name(source.status.node_id)}</span>`
+        : html`<span class=${`what ${source.kind}`}>${source.kind === "file" ? "Recording" : "Model"}</span>`}
       ${source.kind !== "live" && html`<button type="button" onClick=${() => app.live()}>Back to the cluster</button>`}
       ${source instanceof Live && hasToken() && !locked && html`<button type="button" onClick=${() => useToken(app, "")}
         title=${`The token has the role ${source.role}${source.prefix && ` and the prefix ${source.prefix}`}`}>Forget token</button>`}
-      <button type="button" onClick=${choose} title="Open a recording, or a trace of the simulator">Open</button>
-      <button type="button" onClick=${() => app.save()} title="Save the recorded events to a file">Save</button>
+      ${app.view === "raft" && html`<button type="button" onClick=${choose} title="Open a recording, or a trace of the simulator">Open</button>
+      <button type="button" onClick=${() => app.save()} title="Save the recorded events to a file">Save</button>`}
       <button type="button" class="plain" onClick=${theme} aria-label="Toggle dark mode" title="Toggle dark mode">◐</button>
       <button type="button" class="plain" onClick=${() => { app.help = true; app.draw(); }} aria-label="Help" title="Help ( ? )">?</button>
     </div>`;
@@ -42,9 +45,8 @@ export function Top({ app }) {
 
 /** The same page at other nodes. @param {any} source */
 function others(source) {
-  const rest = (source.status?.members || []).filter((/** @type {any} */ m) => m.id !== source.status.node_id && m.http);
-  const address = (/** @type {string} */ http) => (http.includes("://") ? http : `${location.protocol}//${http}/`);
-  const links = rest.map((/** @type {any} */ m) => html` <a href=${address(m.http)}>n${m.id}</a>`);
+  const rest = (source.status?.members || []).filter((/** @type {any} */ m) => m.id !== source.status.node_id && m.http && /^https?:/.test(pageOf(m)));
+  const links = rest.map((/** @type {any} */ m) => html` <a href=${pageOf(m)}>${name(m.id)}</a>`);
   return links.length > 0 && html` Open it on another node:${links}`;
 }
 

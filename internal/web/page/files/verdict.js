@@ -10,6 +10,8 @@ export const name = (n) => `n${n}`;
 export const names = (ids) =>
   ids.length < 2 ? ids.map(name).join("") : ids.slice(0, -1).map(name).join(", ") + " and " + name(ids[ids.length - 1]);
 
+const unheardMs = 2500; // events come several times a second, and a polled status once
+
 const numbers = ["none", "one", "two", "three", "four", "five", "six", "seven"];
 
 /**
@@ -18,11 +20,18 @@ const numbers = ["none", "one", "two", "three", "four", "five", "six", "seven"];
  */
 export function verdict(s) {
   if (s.nodes.length === 0) return { tone: "wait", head: "Waiting for the first event", rest: "" };
+  if (s.unheard > unheardMs) {
+    return { tone: "wait", head: "No news from the cluster", rest: `The page has heard nothing for ${Math.round(s.unheard / 1000)} s, and shows the last known state.` };
+  }
   const majority = Math.floor(s.voters.length / 2) + 1;
   const answer = s.voters.filter((id) => {
     const n = s.nodes.find((m) => m.id === id);
-    return n && n.life === "up" && reached(s, id);
+    return n && (n.life === "up" ? reached(s, id) : n.life === "silent" && !!s.leader && reached(s, id));
   });
+  const silent = s.voters.filter((id) => !answer.includes(id) && (s.nodes.find((n) => n.id === id)?.life ?? "silent") === "silent");
+  if (silent.length > 0 && (!s.leader || answer.length < majority) && answer.length + silent.length >= majority) {
+    return { tone: "wait", head: `No news from ${names(silent)}`, rest: "The page cannot tell whether the cluster takes writes." };
+  }
   const spare = answer.length - majority;
   const count = `${answer.length} of ${s.voters.length} nodes respond`;
   if (s.leader && spare >= 0) {

@@ -1,0 +1,113 @@
+// Calls to the cluster. They go to the node that served the page, and to another member once that is
+// down. Members accept each other's pages only under their advertised addresses.
+import { authorization } from "./token.js";
+
+/**
+ * The answer to a call.
+ * @typedef {Object} Reply
+ * @property {number} status 0: there was none
+ * @property {any} body parsed, if it was JSON
+ * @property {Headers|null} headers
+ * @property {number} ms
+ * @property {Uint8Array<ArrayBuffer>} [bytes] the body as it was sent
+ */
+
+const home = new URL(".", document.baseURI).href;
+const probeMs = 1500; // that a node may take to show that it is alive
+
+export const endpoints = {
+  /** The URL of the node in use. */
+  current: home,
+  /** The members that accept this page. @type {Map<number, string>} */
+  members: new Map(),
+  /** Called when the node in use may have changed. */
+  onChange: () => {},
+};
+
+/** The URL of a member's page. @param {{http:string}} member */
+export const pageOf = ({ http }) => (http.includes("://") ? http : `http://${http}`).replace(/\/*$/, "/");
+
+/** Takes the other nodes from a status. @param {{members:{id:number, http:string}[]}} status */
+export function learnMembers({ members }) {
+  const usable = members.filter((m) => m.http && URL.canParse(pageOf(m)) && pageOf(m).startsWith(location.protocol));
+  const accepted = usable.some((m) => new URL(pageOf(m)).origin === location.origin);
+  endpoints.members = new Map(accepted ? usable.map((m) => [m.id, pageOf(m)]) : []);
+}
+
+/** Whether another node has taken the place of the one that served the page. */
+export const failedOver = () => new URL(endpoints.current).origin !== location.origin;
+
+/** @param {string} base */
+async function probe(base) {
+  const r = await fetch(new URL("livez", base), { cache: "no-store", signal: AbortSignal.timeout(probeMs) });
+  if (!r.ok) throw new Error(`${base} is not alive`);
+  return base;
+}
+
+/**
+ * Moves to another node that responds, unless the one in use does. It reports whether any does.
+ * @param {boolean} [leave] move even if the one in use responds
+ */
+export async function findNode(leave = false) {
+  const { current, members } = endpoints;
+  const others = () => Promise.any([...members.values()].filter((base) => base !== current).map(probe));
+  const found = await (leave ? others() : probe(current).catch(others)).catch(() => "");
+  if (found && endpoints.current === current) endpoints.current = found;
+  if (found) endpoints.onChange();
+  return found !== "";
+}
+
+/** @param {string} path below a node's page */
+export const url = (path) => new URL(path.replace(/^\//, ""), endpoints.current).href;
+
+export const newKey = () => `page-${Array.from(crypto.getRandomValues(new Uint8Array(8)), (b) => b.toString(36)).join("")}`;
+
+/**
+ * Calls the node in use. If that does not respond, a call that is safe to repeat goes to another one.
+ * @param {string} method
+ * @param {string} path
+ * @param {any} [body] a string or bytes are sent as they are, and anything else as JSON
+ * @param {any} [headers]
+ * @returns {Promise<Reply>}
+ */
+export async function call(method, path, body, headers = {}) {
+  const struck = path === "v1/faults" && (body?.fail_sync ? body.disk : body?.do !== "start" && body?.node);
+  if (struck && endpoints.members.get(struck) === endpoints.current) await findNode(true);
+  const from = endpoints.current;
+  const reply = await send(method, path, body, headers);
+  if (reply.status !== 0 || !(await findNode()) || endpoints.current === from) return reply;
+  return method === "GET" || headers["Idempotency-Key"] ? send(method, path, body, headers) : reply;
+}
+
+/** @type {typeof call} */
+async function send(method, path, body, headers) {
+  const began = performance.now();
+  const json = body !== undefined && typeof body !== "string" && !(body instanceof Uint8Array);
+  const timeoutMs = 1000 * (parseFloat(headers["Drystone-Timeout"]) || 10) + 2000; // a node responds before
+  try {
+    const r = await fetch(url(path), {
+      method, body: json ? JSON.stringify(body) : body, cache: "no-store", signal: AbortSignal.timeout(timeoutMs),
+      headers: { ...(json ? { "Content-Type": "application/json" } : {}), ...authorization(), ...headers },
+    });
+    const bytes = new Uint8Array(await r.arrayBuffer());
+    const ms = performance.now() - began;
+    return { status: r.status, headers: r.headers, ms, bytes, body: parsed(bytes, r.headers.get("Content-Type") || "") };
+  } catch {
+    const detail = `The node does not respond.${method === "GET" ? "" : " The request may or may not have taken effect."}`;
+    return { status: 0, headers: null, ms: performance.now() - began, body: { detail } };
+  }
+}
+
+/** @type {(bytes:Uint8Array, type:string)=>any} */
+function parsed(bytes, type) {
+  const text = new TextDecoder().decode(bytes);
+  if (!/json/.test(type)) return text;
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+/** The reason why a call has failed, or "" if it has not. @param {Reply} r */
+export const failure = (r) => (r.status >= 200 && r.status < 300 ? "" : r.body?.detail || `The request failed with status ${r.status}.`);

@@ -1,0 +1,65 @@
+// The view Data: keys, stacks and decisions, a page at a time. Each page takes one request.
+import { html } from "./html.js";
+import { Editor, KeyCard } from "./keyeditor.js";
+import { Detail, load, loaded, may, Open, Pager, Pages, refresh, Search } from "./listing.js";
+import { StackCard } from "./queues.js";
+import { decoded, number, shown, size, timeSpan } from "./text.js";
+
+/** @typedef {import("./main.js").App} App */
+
+const maxCounted = 10_000; // names with a prefix
+
+/** @param {any} row */
+const ttl = (row) => (row.expires_in_ms === undefined ? "" : timeSpan(row.expires_in_ms));
+
+/** The columns after the name and the value. @type {Object<string, {title:string, value:string, columns:[string, (row:any)=>string][]}>} */
+const types = {
+  key: { title: "Keys", value: "value", columns: [["size", (r) => size(r.size)], ["TTL", ttl], ["revision", (r) => r.revision]] },
+  stack: { title: "Stacks", value: "top item", columns: [["items", (r) => number(r.size)], ["TTL", ttl], ["reserved", (r) => number(r.reserved)]] },
+  decision: { title: "Decisions", value: "value", columns: [["size", (r) => size(r.size)], ["log index", (r) => number(r.index)]] },
+};
+
+/** @param {{app:App}} p */
+export function Browser({ app }) {
+  /** @type {{type:string, pages:Pages, name:string, editor:Editor|null, counts:any}} */
+  const m = (app.memory.browser ||= { type: "key", pages: new Pages(), name: "", editor: null, counts: null });
+  const reply = load(app, "names", m.pages.browse(m.type));
+  m.counts = reply?.body.counts || m.counts;
+  const narrowed = m.pages.prefix || /** @type {any} */ (app.source).prefix;
+  const count = (/** @type {number|undefined} */ n) => (n === undefined ? "" : `${number(n)}${narrowed && n === maxCounted ? "+" : ""}`);
+  const close = () => Object.assign(m, { name: "", editor: null });
+  const open = (/** @type {string} */ name) => Object.assign(m, { name, editor: m.type === "key" ? new Editor(app, name) : null });
+  const choose = (/** @type {string} */ type) => () => {
+    Object.assign(close(), { type }).pages.afters = [""];
+    app.draw();
+  };
+  const { title, value, columns } = types[m.type];
+  const table = (/** @type {any} */ body) => html`
+    ${body.rows.length === 0 ? html`<p class="none">There are no ${title.toLowerCase()}${m.pages.prefix && " with this prefix"}.</p>` : html`<table class="list">
+      <thead><tr><th>name</th><th class="wide">${value}</th>${columns.map(([head]) => html`<th class="figure">${head}</th>`)}</tr></thead>
+      <tbody>${body.rows.map((/** @type {any} */ row) => html`<tr key=${row.name} class=${row.name === m.name ? "chosen" : ""}>
+        <td><${Open} app=${app} row=${row} open=${open}>${shown(decoded(row.name, row.encoding))}<//></td>
+        <td class="wide">${shown(decoded(row.value, row.encoding))}</td>
+        ${columns.map(([, of]) => html`<td class="figure">${of(row)}</td>`)}</tr>`)}</tbody></table>`}
+    <${Pager} app=${app} pages=${m.pages} body=${body} />`;
+  return html`<section class="card" aria-label=${title}>
+      <div class="buttons tools">
+        <span class="choice">${Object.entries(types).map(([type, t]) => html`<button type="button" key=${type} aria-pressed=${type === m.type}
+          onClick=${choose(type)}>${t.title} <small>${count(m.counts?.[`${type}s`])}</small></button>`)}</span>
+        <${Search} app=${app} pages=${m.pages} />
+        <button type="button" onClick=${() => refresh(app)}>Refresh</button>
+        ${m.type === "key" && may(app, "write") && html`<button type="button" class="strong" onClick=${() => { open(""); app.draw(); }}>New key</button>`}
+      </div>
+      ${loaded(reply, table)}
+    </section>
+    ${m.editor ? html`<${KeyCard} key=${m.editor} app=${app} editor=${m.editor} close=${close} />`
+      : m.name && html`<${m.type === "stack" ? StackCard : DecisionCard} key=${m.name} app=${app} name=${m.name} close=${close} />`}`;
+}
+
+/** @param {{app:App, name:string, close:()=>void}} p */
+function DecisionCard({ app, name, close }) {
+  return html`<${Detail} app=${app} title=${shown(name)} close=${close}>
+    ${loaded(load(app, "decision", `v1/decide/${encodeURIComponent(name)}`), (d) => html`
+      <label>Value<textarea readonly dir="auto" rows="8" value=${decoded(d.value, d.encoding, Infinity)}></textarea></label>
+      <p class="none">It was decided at log index ${number(d.index)}, and never changes.</p>`)}<//>`;
+}

@@ -1,0 +1,65 @@
+// The view Cluster: each member with its limits and its warnings.
+import { failure } from "./api.js";
+import { html } from "./html.js";
+import { load, loaded, may, refresh } from "./listing.js";
+import { number, size, timeSpan } from "./text.js";
+import { name } from "./verdict.js";
+
+/** @typedef {import("./main.js").App} App */
+/** @typedef {{id:number, status?:any, problem?:string}} Report */
+
+/** @param {{app:App}} p */
+export function Cluster({ app }) {
+  return loaded(load(app, "members", "v1/status/members", 2000), (/** @type {{members:Report[]}} */ { members }) => {
+    const all = members.flatMap((m) => m.status || []).sort((a, b) => b.term - a.term || Number(b.role === "leader") - Number(a.role === "leader"));
+    const [s] = all; // the leader's, if there is one
+    const backups = all.filter((x) => x.backup_age_ms !== undefined).sort((a, b) => a.backup_age_ms - b.backup_age_ms);
+    const warnings = members.flatMap((m) => [m.problem, m.status?.health !== "ok" && m.status?.reason, m.status?.warning].filter(Boolean).map((text) => [m.id, text]));
+    return html`
+      ${warnings.length > 0 && html`<section class="card warnings"><h2>Warnings</h2>
+        <ul>${warnings.map(([id, text]) => html`<li><b>${name(id)}</b><span>${text}</span></li>`)}</ul></section>`}
+      <section class="card"><h2>Cluster <small>${s.cluster_id}, cluster version ${s.cluster_version}</small></h2>
+        <dl class="figures">
+          <div><dt>data</dt><dd>${usage("data", s.data_bytes, s.settings.max_data_bytes, size)}</dd></div>
+          <div><dt>stored replies</dt><dd>${usage("stored replies", s.requests_bytes, s.settings.max_requests_bytes, size)}</dd></div>
+          <div><dt>sessions</dt><dd>${usage("sessions", s.sessions, s.settings.max_sessions, number)}</dd></div>
+          <div><dt>last backup</dt><dd>${backups.length ? `${timeSpan(backups[0].backup_age_ms)} ago, by ${name(backups[0].node_id)}` : "none since the nodes started"}</dd></div>
+        </dl></section>
+      <div class="members">${members.map((m) => html`<${Member} key=${m.id} app=${app} report=${m} cluster=${s} />`)}</div>`;
+  });
+}
+
+/** A figure against its limit; 0 is none. @type {(label:string, used:number, limit:number, format:(n:number)=>string)=>any} */
+function usage(label, used, limit, format) {
+  if (!limit) return `${format(used)}, no limit`;
+  return html`${format(used)} of ${format(limit)}<meter aria-label=${label} max=${limit} low=${0.8 * limit} high=${0.95 * limit} optimum="0" value=${used}></meter>`;
+}
+
+/** @param {{app:App, report:Report, cluster:any}} p */
+function Member({ app, report: { id, status: s }, cluster }) {
+  const member = cluster.members.find((/** @type {any} */ m) => m.id === id) || {};
+  const leads = s?.role === "leader" && s === cluster;
+  const transfer = async () => {
+    if (!(await app.confirm(`Make ${name(id)} the leader`, "Writes pause for a moment, and none is lost."))) return;
+    app.say(failure(await app.source.call("POST", "v1/leader/transfer", { to: id })) || `${name(id)} is the leader.`);
+    refresh(app);
+  };
+  const lag = leads ? 0 : member.lag;
+  const rows = [
+    ["address", member.http || "unknown"], member.resp && ["Redis port", member.resp],
+    ["lag", typeof lag !== "number" ? "unknown" : lag ? `${number(lag)} ${lag === 1 ? "entry" : "entries"}` : "none"],
+    ...(s ? [
+      ["release", `${s.version}, engine ${s.engine}`], ["up for", timeSpan(s.uptime_ms)],
+      ["commit index", number(s.commit)], ["applied index", number(s.applied)],
+      s.heap_bytes && ["memory", usage(`memory of ${name(id)}`, s.heap_bytes, (s.memory_bytes || 0) / 2, size)],
+      ["disk", `log ${size(s.wal_bytes)}${s.disk_free_bytes === undefined ? "" : `, ${size(s.disk_free_bytes)} free`}`],
+    ] : []),
+  ].filter(Boolean);
+  const state = !s ? "no response" : s.health === "ok" ? "healthy" : s.health.replaceAll("_", " ");
+  return html`<section class="card member">
+    <h2>${name(id)} <small>${leads ? "★ " : ""}${s ? s.role.replaceAll("_", "-") : member.voter ? "voter" : "learner"}</small>
+      <span class=${`badge ${s?.health === "ok" ? "good" : "bad"}`}>${state}</span></h2>
+    <dl>${rows.map(([term, value]) => html`<dt>${term}</dt><dd>${value}</dd>`)}</dl>
+    ${may(app, "admin") && s && member.voter && !leads && html`<button type="button" onClick=${transfer}>Make leader</button>`}
+  </section>`;
+}
