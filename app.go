@@ -118,8 +118,9 @@ func (a *App[S]) Snapshot(freeze func(*S) io.WriterTo, restore func(*S, io.Reade
 // after each log entry, so it must be fast.
 //
 // By default, nodes compare a hash of the whole state every 30 seconds, or less often if hashing is
-// slow. With [App.Snapshot] and without Hash, they compare only the results of all writes. A
-// release that changes the hash, or is the first to call Hash or Snapshot, must declare a new
+// slow. With [App.Snapshot] and without Hash, they compare only the results of all writes, and so
+// they do while copying the state takes more than 25 ms. A release
+// that changes the hash, or is the first to call Hash or Snapshot, must declare a new
 // version with [App.Upgrade].
 func (a *App[S]) Hash(of func(*S) uint64) {
 	var hash func(any) uint64
@@ -132,7 +133,8 @@ func (a *App[S]) Hash(of func(*S) uint64) {
 // Go adds a worker, which runs in its own goroutine on every node. Workers perform side effects,
 // such as sending mail: a worker claims a job with one operation, does it, and records the outcome
 // with another. Its context is canceled when the node stops. If a worker returns an error before
-// that, the node stops, and [Node.Wait] returns the error.
+// that, the node stops, and [Node.Wait] returns the error. To work only on the leader, call
+// [Node.Lead] in the worker.
 func (a *App[S]) Go(worker func(context.Context, *Node) error) {
 	a.workers = append(a.workers, worker)
 }

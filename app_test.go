@@ -229,10 +229,12 @@ func TestDivergenceWithoutMajorityWarns(t *testing.T) {
 		})
 		return app.Start(o)
 	})
-	if err := c.node(0).Write(within(t, time.Minute), "vote", "anna", nil); err != nil {
-		t.Fatal(err)
-	}
 	until(t, "all nodes warn", func() bool {
+		// On a busy machine, a comparison may come before all nodes have announced their releases. It
+		// then covers only the results, and the next one needs another write.
+		if err := c.node(0).Write(within(t, time.Minute), "vote", "anna", nil); err != nil {
+			t.Fatal(err)
+		}
 		return !slices.ContainsFunc(c.all(), func(i int) bool {
 			s := c.status(i)
 			return !strings.Contains(s.Warning, "no majority agrees") ||

@@ -22,7 +22,8 @@ type Log struct {
 }
 
 // Entry is one task for the loop over [Log.Committed]. If Restore is not nil, the loop replaces its
-// state. If Save is not nil, it saves its state. Otherwise it applies Command.
+// state. If Save is not nil, it saves its state. If Flush or Freeze is set, which happens only
+// after [OpenDiskLog], it does what they say. Otherwise it applies Command.
 //
 // The node also uses Save to measure the state for the setting max_data_bytes, so Save entries come
 // more often than snapshots: after writes, and at most once a second unless the limit is near. The
@@ -33,11 +34,33 @@ type Entry struct {
 	Restore io.Reader // a snapshot, as written to Save, that replaces the state
 	Save    io.Writer // receives a snapshot of the state
 
-	reply []byte
+	// Flush follows each run of commands. The loop must commit them together with [Entry.Position],
+	// durably, unless it has done so for each command. Their callers get their replies afterwards.
+	Flush bool
+
+	// Freeze asks for the whole state, for a backup or another node. The loop takes a view of the
+	// state as it is now, such as a read transaction, and calls Freeze with a function that writes
+	// that view and releases it. The node calls the function exactly once, on another goroutine, while
+	// the loop goes on. Its writes fail if the node no longer needs them. It has returned before any
+	// Restore.
+	//
+	// Restore gets these bytes as a stream, or no bytes for the empty state. The loop must store
+	// [Entry.Position] with the new state, and must have no position while the state is incomplete.
+	Freeze func(write func(io.Writer) error)
+
+	reply      []byte
+	position   func(reply []byte) []byte
+	positioned bool // Position was called
 }
 
-// Reply sets the result that [Log.Propose] returns for the entry's command.
-func (e *Entry) Reply(result []byte) { e.reply = result }
+// Reply sets the result that [Log.Propose] returns for the entry's command. It panics after
+// [Entry.Position], which includes the result.
+func (e *Entry) Reply(result []byte) {
+	if e.positioned {
+		panic("drystone: Entry.Reply must be called before Entry.Position")
+	}
+	e.reply = result
+}
 
 // OpenLog starts a node whose state the caller manages. The caller must then run a loop over
 // [Log.Committed]. If Options.HTTP is empty, the node serves only this program. OpenLog returns an
@@ -47,17 +70,22 @@ func OpenLog(o Options) (*Log, error) {
 	newMachine := func() statemachine.Machine {
 		return &application.LogMachine{Loop: l.loop, IsFreeing: l.isFreeing}
 	}
-	propose := application.Propose
-	propose.FreesIf = l.isFreeing
-	n, err := start("log", &o, newMachine, gateway.Application{
-		Operations: []*op.Description{&propose, &application.Sync},
-	})
-	if err != nil {
+	if err := l.start(&o, newMachine); err != nil {
 		return nil, err
 	}
-	l.node = n
-	n.runInBackground(l.loop.supervise)
 	return l, nil
+}
+
+func (l *Log) start(o *Options, newMachine func() statemachine.Machine) (err error) {
+	propose := application.Propose
+	propose.FreesIf = l.isFreeing
+	l.node, err = start("log", o, newMachine, gateway.Application{
+		Operations: []*op.Description{&propose, &application.Sync},
+	})
+	if err == nil {
+		l.node.runInBackground(l.loop.supervise)
+	}
+	return err
 }
 
 // Frees sets the function that reports whether a command removes data and adds none. Only such

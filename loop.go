@@ -28,6 +28,7 @@ type loop struct {
 	// Used only on the loop's goroutine.
 	body   func(*Entry) bool
 	inBody bool
+	failed error // see Fail
 }
 
 func newLoop() *loop {
@@ -53,10 +54,16 @@ func (l *loop) Run(work func()) error {
 
 // Deliver runs the loop's body for a task. If the loop ends, it panics to abandon the work.
 func (l *loop) Deliver(task application.LogTask) (reply []byte) {
-	e := &Entry{Index: task.Index, Command: task.Command, Restore: task.Restore, Save: task.Save}
+	e := &Entry{
+		Index: task.Index, Command: task.Command, Restore: task.Restore, Save: task.Save,
+		Flush: task.Flush, Freeze: task.Freeze, position: task.Position,
+	}
 	l.inBody = true
 	more := l.body(e)
-	l.inBody = false
+	l.inBody, e.position = false, nil
+	if l.failed != nil {
+		panic(l.failed)
+	}
 	select {
 	case <-l.ended:
 	default:
@@ -66,6 +73,9 @@ func (l *loop) Deliver(task application.LogTask) (reply []byte) {
 	}
 	panic(errLoopEnded)
 }
+
+// Fail makes the current Deliver panic with an error, once the body has returned.
+func (l *loop) Fail(err error) { l.failed = err }
 
 // serve does the node's work on the calling goroutine, until the body or the node stops.
 func (l *loop) serve(body func(*Entry) bool, stopped <-chan struct{}) {

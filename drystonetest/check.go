@@ -24,7 +24,7 @@ import (
 //
 // The test fails at the first violation, with the operation and the field. It also fails if a write
 // never succeeds, because that write is then untested: give it valid inputs with [Inputs].
-// `go test -v` shows how often each write succeeded.
+// `go test -v` shows how often each write succeeded, and names a plain Go map or slice that grows.
 //
 // Every run uses the same 60 histories, or up to 180 while a write has not succeeded. To run more,
 // set an environment variable such as DRYSTONETEST_HISTORIES=1000.
@@ -32,14 +32,26 @@ func Check[S any](t *testing.T, app *drystone.App[S], invariants ...func(*S) err
 	t.Helper()
 	all := underTest(app)
 	seen := newTally(all)
+	var largest struct {
+		path     string
+		elements int
+	}
 	histories(t, []*tally{seen}, func(r *rand.Rand) {
 		t.Helper()
 		h := newRun(t, all, r, seen)
 		h.holds = allHold(invariants)
 		h.upgrade()
 		h.steps(r.IntN(stepsMost))
+		if path, elements := h.now.LargestPlain(); elements > largest.elements {
+			largest.path, largest.elements = path, elements
+		}
 		h.fallDueTogether()
 	})
+	if largest.elements >= growingElements && all.Freeze == nil {
+		t.Logf("%s has grown to %d elements in a plain Go map or slice. If it can reach many "+
+			"thousands, keep it in a drystone.Map: a node holds a second copy of it, and writes wait "+
+			"while it is copied", largest.path, largest.elements)
+	}
 	simulate(t, all, seen)
 }
 
@@ -47,6 +59,8 @@ const (
 	historiesUsual = 60
 	historiesMore  = 180 // at most, while a write was never done
 	stepsMost      = 100 // of each
+
+	growingElements = 10 // a collection that gets so many in one history may grow without bound
 )
 
 // histories runs many of them, and fails the test if a write was done in none.

@@ -1,14 +1,17 @@
 package drystonetest
 
 import (
-	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/ports"
+	"github.com/drystone-store/drystone/internal/web"
 )
 
 // Cluster holds the nodes that [Start] started. The node at index i has the ID i+1. To stop a node,
@@ -43,7 +46,13 @@ func Start[S any](t testing.TB, app *drystone.App[S], flags ...string) Cluster {
 			n, err := app.Start(o)
 			if err == nil {
 				starts.Store(n, start)
-				t.Cleanup(func() { n.Close(); starts.Delete(n) })
+				t.Cleanup(func() {
+					if warning := n.Status().Warning; strings.Contains(warning, "drystone.Map") {
+						t.Logf("node %d warns: %s", i+1, warning)
+					}
+					n.Close()
+					starts.Delete(n)
+				})
 			}
 			return n, err
 		}
@@ -78,20 +87,39 @@ func (c Cluster) Leader(t testing.TB) int {
 	return c.leader(t, len(c)/2+1)
 }
 
+// Transfer moves leadership to the node at index i, and returns once a majority follows it. The
+// test fails if that takes more than 30 seconds.
+func (c Cluster) Transfer(t testing.TB, i int) {
+	t.Helper()
+	body := fmt.Sprintf(`{"to":%d}`, c[i].Status().NodeID)
+	reply := httptest.NewRecorder()
+	for end := time.Now().Add(electionTimeout); c.Leader(t) != i; <-time.After(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("the node at index %d does not lead after %v: %s", i, electionTimeout, reply.Body)
+		}
+		request := httptest.NewRequestWithContext(web.InProcess(t.Context()), http.MethodPost,
+			"http://localhost/v1/leader/transfer", strings.NewReader(body))
+		request.Header.Set("Content-Type", "application/json")
+		reply = httptest.NewRecorder()
+		c[i].ServeHTTP(reply, request)
+	}
+}
+
 // leader waits for a leader that so many nodes follow, itself among them.
 func (c Cluster) leader(t testing.TB, followers int) int {
 	t.Helper()
 	look := time.Tick(10 * time.Millisecond)
 	for end := time.Now().Add(electionTimeout); time.Now().Before(end); <-look {
-		all, follow := make([]client.Status, len(c)), map[uint64]int{}
+		all, follow := make([]uint64, len(c)), map[uint64]int{}
 		for i, n := range c {
-			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-			_ = n.Read(ctx, "status", nil, &all[i]) // a node that is closed follows nobody
-			cancel()
-			follow[all[i].LeaderID]++
+			for id := range n.Leaders(t.Context()) { // a node that is closed follows nobody
+				all[i] = id
+				break
+			}
+			follow[all[i]]++
 		}
-		for i, s := range all {
-			if s.Role == "leader" && follow[s.NodeID] >= followers {
+		for i, id := range all {
+			if id != 0 && id == c[i].Status().NodeID && follow[id] >= followers {
 				return i
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -177,7 +176,7 @@ func (h *run) guarded(
 ) (reply []byte, where string) {
 	defer func() {
 		if p := recover(); p != nil {
-			where = fmt.Sprintf("%v\n%s", p, debug.Stack())
+			where = fmt.Sprintf("%v\n%s", p, userFrames())
 		}
 	}()
 	return do(c), ""

@@ -114,7 +114,11 @@ func (i *Instance) compareLoop(ctx context.Context, n Node) {
 		}
 		if (c.Writes > 0 || c.Split) && status.LeaderID == status.NodeID && len(status.Members) > 1 &&
 			time.Since(lastStart) >= hashPauseFactor*c.Took {
-			submit(hashReport{})
+			start := hashReport{}
+			if c.Slow {
+				start = compareResults
+			}
+			submit(start)
 			lastStart = time.Now()
 		}
 		cancel()

@@ -31,6 +31,8 @@ type loopBody func(LogTask)
 
 func (loopBody) Run(work func()) error { work(); return nil }
 
+func (loopBody) Fail(err error) { panic(err) }
+
 func (body loopBody) Deliver(task LogTask) []byte { body(task); return nil }
 
 // TestLogSnapshotAllocatesOnce: saving and restoring each need one copy of the saved state.

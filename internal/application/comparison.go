@@ -28,12 +28,17 @@ type comparison struct {
 type comparisonStatus struct {
 	comparison
 	Took time.Duration // how long it took to hash the state
+	Slow bool          // copying the state stops the writes for long
 }
 
 // hashReport is the command by which a node reports the hash of its state. At identifies the
-// comparison (comparison.At). A zero hashReport starts a new comparison instead. The field names
+// comparison (comparison.At). A zero hashReport starts a new comparison instead, and so does
+// compareResults. The field names
 // are persisted: do not rename them.
 type hashReport struct{ Node, At, Hash uint64 }
+
+// compareResults starts a comparison of only the writes and their results, from exactSince on.
+var compareResults = hashReport{Hash: 1}
 
 var hashReportType, comparisonStatusType = mustType[hashReport](), mustType[comparisonStatus]()
 
@@ -46,8 +51,8 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	if hashReportType.Decode(command[1:], &report) != nil {
 		return nil
 	}
-	if report == (hashReport{}) {
-		m.startComparison(ctx)
+	if report == (hashReport{}) || report == compareResults && ctx.Version >= exactSince {
+		m.startComparison(ctx, report == compareResults)
 		return nil
 	}
 	c := &m.Compared
@@ -83,7 +88,7 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 
 // startComparison starts a comparison of the nodes' states as of the current command, and chooses
 // how this node hashes its state for it.
-func (m *Machine) startComparison(ctx *statemachine.Context) {
+func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 	c := &m.Compared
 	*c = comparison{At: ctx.Op, Told: map[uint64]uint64{}, Split: c.Split}
 	m.stateHash = nil
@@ -96,7 +101,10 @@ func (m *Machine) startComparison(ctx *statemachine.Context) {
 		// The members run different releases, which may hash or save the state differently. Compare
 		// only the hash of all writes and their results.
 		c.Hash = m.Results
-	case m.app.Hash == nil && m.app.Freeze == nil && m.heapTight:
+	case onlyResults:
+		c.Hash = m.Results
+	case m.app.Hash == nil && m.app.Freeze == nil &&
+		(m.heapTight || m.copyTime() >= 2*slowCopyTime):
 	case m.app.Hash == nil && m.app.Freeze == nil:
 		m.stateHash = &stateHash{at: ctx.Op, results: m.Results, state: m.app.stateType.Freeze(m.state)}
 	default:
@@ -158,7 +166,11 @@ func (m *Machine) comparedHash() uint64 {
 // call starts the goroutine that hashes the state. Starting it on demand means that a node which
 // replays its log does not hash the state for every past comparison.
 func (m *Machine) comparisonStatus() comparisonStatus {
-	status := comparisonStatus{comparison: m.Compared}
+	status := comparisonStatus{
+		comparison: m.Compared,
+		Slow: m.Exact && m.app.Hash == nil && m.app.Freeze == nil &&
+			m.copyTime() >= slowCopyTime,
+	}
 	if s := m.stateHash; s != nil {
 		if s.state != nil {
 			go s.compute(s.state)

@@ -19,6 +19,7 @@ type Instance struct {
 
 	version  atomic.Int64  // version of the state; 0 until the first command is applied
 	mismatch atomic.Value  // message that names an operation some members lack; "" if none
+	advice   atomic.Value  // see api.Application.Advice
 	started  atomic.Bool   // the new cluster has chosen the initial version of its state
 	held     atomic.Bool   // the setting hold-upgrades
 	epoch    atomic.Uint64 // increases whenever the set of enabled operations may have changed
@@ -38,6 +39,7 @@ func (a *App) NewInstance() *Instance {
 	}
 	i := &Instance{App: a, panics: panicQueue{added: make(chan struct{}, 1)}}
 	i.mismatch.Store("")
+	i.advice.Store("")
 	return i
 }
 
@@ -55,7 +57,7 @@ func (i *Instance) newMachine(log *slog.Logger) *Machine {
 func (i *Instance) Status() api.Application {
 	return api.Application{
 		State: int(i.version.Load()), Program: i.App.Version(), Lacks: i.mismatch.Load().(string),
-		Held: i.held.Load(),
+		Held: i.held.Load(), Advice: i.advice.Load().(string),
 	}
 }
 

@@ -32,14 +32,20 @@ type LogLoop interface {
 	// Deliver runs the loop's body for a task. It must be called within Run. It panics with an error
 	// if the loop ends.
 	Deliver(LogTask) (reply []byte)
+	// Fail makes the current Deliver panic with an error, once the loop's body has returned.
+	Fail(error)
 }
 
-// LogTask holds the exported fields of drystone.Entry, which documents them.
+// LogTask holds the content of a drystone.Entry, which documents them.
 type LogTask struct {
 	Index   uint64
 	Command []byte
 	Restore io.Reader
 	Save    io.Writer
+
+	Flush    bool
+	Freeze   func(write func(io.Writer) error)
+	Position func(reply []byte) []byte
 }
 
 var (

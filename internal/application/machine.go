@@ -28,6 +28,8 @@ type Machine struct {
 	prescanned   map[panicReport]bool // panic reports in log entries that are not applied yet
 	heapTight    bool                 // see SetHeapTight
 	fatal        error                // why this node must stop, or nil
+
+	previousCheckpointTime time.Duration // of the checkpoint before that in undo
 }
 
 // replicated is the bookkeeping that every node keeps in addition to the application's state. It is

@@ -107,6 +107,7 @@ func (m *Machine) tryStep(ctx *statemachine.Context, kind stepKind, command []by
 
 // checkpoint starts a new undo log with a copy of the current state.
 func (m *Machine) checkpoint() {
+	m.previousCheckpointTime = m.undo.checkpointTime
 	if m.undo.checkpointTime >= largeCopyTime {
 		m.undo = undoLog{}
 		m.collectIfTight()
@@ -120,6 +121,10 @@ func (m *Machine) checkpoint() {
 		m.undo.state = m.app.stateType.Freeze(m.state)
 	}
 	m.undo.checkpointTime = time.Since(start)
+	if m.app.Freeze == nil && !m.app.UnderTest &&
+		(m.undo.checkpointTime > time.Millisecond/10 || m.instance.advice.Load() != "") {
+		m.adviseOnSize()
+	}
 }
 
 // rollBack undoes the partial changes of a step that panicked. It restores the last checkpoint, and

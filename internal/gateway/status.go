@@ -55,6 +55,9 @@ func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) 
 	if app.Status != nil {
 		s.Application = app.Status()
 	}
+	if s.Advice != "" {
+		s.AddAdvisory(s.Advice)
+	}
 	for _, warning := range g.config.Warnings.Messages() {
 		s.AddAdvisory(app.renameCommands(warning))
 	}

@@ -85,6 +85,7 @@ func (a *Applier) Apply(entries []raft.Entry) ([]statemachine.EntryDone, error) 
 		a.Applied.Bytes += max(int64(len(e.Data)), 4096) // a write begins at a sector of the disk
 		a.Applied.HeapBytes += int64(len(e.Data)) + entryOverhead
 	}
+	a.State.Flush()
 	return done, nil
 }
 
@@ -109,6 +110,15 @@ func (a *Applier) Answer(q *replica.Query) api.ReadResult {
 
 // Freeze returns the state as it is now, to be saved as a snapshot while the applier goes on.
 func (a *Applier) Freeze() (raft.SnapshotMeta, io.WriterTo, error) {
+	return a.freeze(a.State.Snapshot)
+}
+
+// FreezeLocal is like Freeze, for a snapshot that only this node reads.
+func (a *Applier) FreezeLocal() (raft.SnapshotMeta, io.WriterTo, error) {
+	return a.freeze(a.State.LocalSnapshot)
+}
+
+func (a *Applier) freeze(snapshot func() io.WriterTo) (raft.SnapshotMeta, io.WriterTo, error) {
 	at := a.State.Point()
 	members, err := raft.DecodeMembers(a.State.Config())
 	if err != nil {
@@ -116,5 +126,5 @@ func (a *Applier) Freeze() (raft.SnapshotMeta, io.WriterTo, error) {
 	}
 	return raft.SnapshotMeta{
 		LastIncludedIndex: raft.Index(at.Index), LastIncludedTerm: raft.Term(at.Term), Members: members,
-	}, a.State.Snapshot(), nil
+	}, snapshot(), nil
 }

@@ -52,7 +52,8 @@ func (h *Host) compact(meta raft.SnapshotMeta) {
 	for _, p := range s.Progress {
 		if slices.Contains(h.catchingUp, p.ID) && h.space < api.SpaceLow {
 			after = min(after, p.Match)
-			maxBytes = max(minRetainBytes, retainSnapshots*h.config.Store.SnapshotBytes())
+			maxBytes = max(minRetainBytes, retainSnapshots*h.config.Store.SnapshotBytes(),
+				retainSnapshots*h.config.Store.ExportedBytes())
 		}
 	}
 	if memory := h.config.MemoryBytes; memory > 0 {

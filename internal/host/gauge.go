@@ -12,6 +12,7 @@ type Gauge struct {
 	measuring bool
 	began     uint64 // ms
 	ended     uint64 // ms
+	stalledMs uint64 // for how long the last one has stopped the writes
 }
 
 // The pause after a measurement is the longer of a minimum and a multiple of the time that it took.
@@ -19,6 +20,9 @@ const (
 	gaugePauseMs, gaugePauseFactor = 1000, 20
 	nearPauseMs, nearPauseFactor   = 20, 10
 	longPauseMs, longPauseFactor   = 3000, 5 // the longest that a quota allows
+
+	// A measurement that stops the writes for long is rare, unless the data is half of its quota.
+	longStallMs, stallPauseFactor = 50, 200
 )
 
 // Begin reports whether to measure the state now; if so, the caller must call End. Otherwise it
@@ -39,12 +43,18 @@ func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool
 	if quota > 0 {
 		pause = min(pause, max(longPauseMs, longPauseFactor*took))
 	}
+	if g.known && g.stalledMs >= longStallMs && (quota == 0 || estimate < quota/2) {
+		pause = max(pause, stallPauseFactor*g.stalledMs)
+	}
 	if now < g.ended+pause {
 		return false, g.ended + pause - now
 	}
 	g.known, g.op, g.logBytes, g.measuring, g.began = true, op, applied.HeapBytes, true, now
 	return true, 0
 }
+
+// Frozen says that the measurement has its copy of the state, and that writes go on.
+func (g *Gauge) Frozen(now uint64) { g.stalledMs = now - g.began }
 
 // Measuring reports whether a measurement has begun and not ended.
 func (g *Gauge) Measuring() bool { return g.measuring }

@@ -31,3 +31,18 @@ func TestGaugePauses(t *testing.T) {
 		}
 	}
 }
+
+// A measurement that has stopped the writes for a second is not repeated soon, unless the data
+// grows.
+func TestGaugeAvoidsStalls(t *testing.T) {
+	var g Gauge
+	g.Begin(0, 1, LogSize{}, 1000)
+	g.Frozen(1000)
+	g.End(2000, 100)
+	if begin, wait := g.Begin(60_000, 2, LogSize{HeapBytes: 1}, 1000); begin || wait < 60_000 {
+		t.Errorf("far from the quota: begin is %v, and the wait %d ms", begin, wait)
+	}
+	if begin, _ := g.Begin(60_000, 3, LogSize{HeapBytes: 400}, 1000); !begin {
+		t.Error("at half of the quota, the state is not measured")
+	}
+}

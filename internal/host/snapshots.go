@@ -79,10 +79,15 @@ func (s *Snapshots) BeginTransfer(now uint64) Transfer {
 }
 
 // ShouldThrottle reports whether a transfer should pause, to leave the CPU and the disk to writes.
-// The follower needs the log that grows meanwhile, so the limits are those of ShouldYield.
+// The follower needs the log that grows meanwhile, so the limits are those of ShouldYield, and a
+// part of what the leader can retain.
 func (s *Snapshots) ShouldThrottle(now uint64, t Transfer) bool {
+	maxLogBytes := t.Bytes/6 + maxLagBytes
+	if s.Heap.Limit > 0 {
+		maxLogBytes = min(maxLogBytes, s.Heap.Limit/retainMemoryShare/8)
+	}
 	return now < s.busyUntil && t.Bytes > minPacedBytes+int64(now-t.began)*maxBusyTransferRate/1000 &&
-		s.applied.HeapBytes-t.logBytes < t.Bytes/6+maxLagBytes && !s.Heap.Tight()
+		s.applied.HeapBytes-t.logBytes < maxLogBytes && !s.Heap.Tight()
 }
 
 // freesMemory reports whether a snapshot is due because the log since the last one, of logBytes,

@@ -17,6 +17,7 @@ type applier struct {
 	snapshots shared[host.Snapshots]
 	measured  statemachine.Measured // the machine, or nil
 	frugal    statemachine.Frugal   // the machine, or nil
+	external  external              // the machine, or nil
 	remeasure *time.Timer           // wakes the applier when a measurement is due
 
 	stopMeasuring func() // ends the last measurement, which frees its copy of the state; may be nil
@@ -63,6 +64,9 @@ func (a *applier) step() {
 	calls := a.calls
 	a.calls, a.unreported = nil, false
 	a.mu.Unlock()
+	if a.external != nil {
+		mergeEntries(a.taken)
+	}
 	for i := range a.taken {
 		a.flush()
 		if err := a.do(&a.taken[i]); err != nil {

@@ -16,20 +16,7 @@ func (n *Node) Freeze(ctx context.Context) (*backup.Full, error) {
 	if m == nil {
 		return nil, errClosed
 	}
-	frozen := make(chan *backup.Full, 1)
-	m.applier.call(func() {
-		if ctx.Err() == nil {
-			frozen <- m.applier.freeze()
-		}
-	})
-	select {
-	case full := <-frozen:
-		return full, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-m.ctx.Done():
-		return nil, errClosed
-	}
+	return withWholeState(ctx, m, m.applier.freeze)
 }
 
 func (a *applier) freeze() *backup.Full {

@@ -23,6 +23,7 @@ import (
 type member struct {
 	*Node
 	boot    uint64 // by which the log knows this process: see lives
+	lineage uint64 // of its cluster
 	store   *storage.Store
 	host    *host.Host       // the loop's alone
 	replica *replica.Replica // likewise
@@ -72,7 +73,7 @@ func (n *Node) openMember() error {
 	}
 	m := &member{
 		Node: n, boot: api.FirstBoot(id.Lineage()) + id.Boot*lives + n.life,
-		store: store, spare: make(bell, 1),
+		lineage: id.Lineage(), store: store, spare: make(bell, 1),
 		drained: make(chan struct{}), ended: make(chan struct{}),
 	}
 	m.ctx, m.halt = context.WithCancel(context.Background())
@@ -100,6 +101,12 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 			"acknowledged data", "where", restored.Torn)
 	}
 	machine := c.Machine()
+	external, _ := machine.(external)
+	if external != nil {
+		if err := external.Open(n.dir, id.Cluster, id.Incarnation); err != nil {
+			return err
+		}
+	}
 	state := statemachine.New(machine, statemachine.Options{
 		Node: c.ID, Boot: n.boot, Members: members.Nodes,
 		Config: raft.EncodeMembers(nil, restored.Raft.Snapshot.Members),
@@ -114,7 +121,7 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 		snapshot.Close()
 		if err != nil {
 			return fmt.Errorf("restore the snapshot of entry %d: %w",
-				restored.Raft.Snapshot.LastIncludedIndex, err)
+				restored.Raft.Snapshot.LastIncludedIndex, asDamage(err, restored.Raft.Snapshot))
 		}
 	}
 	var err error
@@ -153,6 +160,7 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 	n.roles.writer = role{step: n.writer.step, lendable: true}
 	n.roles.applier = role{step: n.applier.step, lendable: bounded}
 	n.roles.wake = make(chan struct{}, workerCount)
+	n.applier.external = external
 	n.applier.measured, _ = machine.(statemachine.Measured)
 	n.applier.frugal, _ = machine.(statemachine.Frugal)
 	n.memory.part.heap.Limit = c.MemoryBytes
@@ -179,6 +187,9 @@ func (n *member) close() {
 	n.running.Wait()
 	n.applier.remeasure.Stop()
 	n.shipper.close()
+	if external := n.applier.external; external != nil {
+		external.Release()
+	}
 	n.store.Close()
 }
 
@@ -201,6 +212,7 @@ func (n *member) publish(s *statemachine.State) {
 func (n *member) observe() {
 	s := n.replica.Status()
 	n.seen.Store(&observed{status: s, staleMs: n.replica.StaleMs(), diverged: n.host.Diverged()})
+	n.observeLeadership(&s)
 	if term := uint64(s.Hard.CurrentTerm); s.Leader != 0 && n.leaderTerm.Swap(term) != term {
 		n.leaderChanges.Add(1)
 	}

@@ -108,6 +108,7 @@ func (a *applier) measureIfDue() {
 	}
 	a.flush()
 	count := a.measured.Measure()
+	n.memory.with(func(s *memory) { s.gauge.Frozen(n.now()) })
 	ctx, cancel := context.WithCancel(n.ctx)
 	ended := make(chan struct{})
 	a.stopMeasuring = func() {

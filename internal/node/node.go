@@ -36,6 +36,7 @@ type Node struct {
 
 	leaderTerm    atomic.Uint64 // the last term in which this node knew the leader
 	leaderChanges atomic.Uint64
+	leadership    atomic.Pointer[leadership]
 
 	active  atomic.Pointer[member] // member, for the paths that must not take mu
 	removed atomic.Bool            // the identity says that this node was removed
@@ -85,6 +86,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		opened: make(chan struct{}), done: make(chan struct{}), closing: make(chan struct{}),
 		ending: make(chan struct{}), checked: make(chan struct{}),
 	}
+	n.leadership.Store(&leadership{changed: make(chan struct{})})
 	n.endCheck = sync.OnceFunc(func() { close(n.checked) })
 	n.pending = pending{now: n.now, open: map[replica.Ticket]*submission{}}
 	if config.Faults {

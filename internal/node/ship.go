@@ -51,7 +51,7 @@ func (s *shipper) close() {
 
 // open returns the snapshot of the last attempt if the log still continues from it, and otherwise
 // the newest.
-func (s *shipper) open(x raft.SnapshotSend) (*storage.Outgoing, error) {
+func (s *shipper) open(ctx context.Context, x raft.SnapshotSend) (*storage.Outgoing, error) {
 	var pinned, outdated *storage.Outgoing
 	s.with(func(h *host.Shipper) { pinned, outdated = h.Resume(x) })
 	if pinned != nil {
@@ -61,6 +61,9 @@ func (s *shipper) open(x raft.SnapshotSend) (*storage.Outgoing, error) {
 		s.node.config.Logger.Warn("restarting a snapshot transfer with a newer snapshot: the leader "+
 			"has compacted the log entries that follow the old one", "peer", x.To)
 		outdated.Close()
+	}
+	if s.node.applier.external != nil {
+		return s.export(ctx, x.To)
 	}
 	return s.node.store.OpenOutgoing()
 }
@@ -94,7 +97,7 @@ func (s *shipper) begin(h *host.Shipper) {
 
 func (s *shipper) ship(ctx context.Context, x raft.SnapshotSend) (raft.SnapshotMeta, error) {
 	began := time.Now()
-	o, err := s.open(x)
+	o, err := s.open(ctx, x)
 	if err != nil {
 		s.replaceDamaged(err)
 		return raft.SnapshotMeta{}, err

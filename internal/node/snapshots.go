@@ -25,13 +25,16 @@ func (a *applier) snapshotIfDue() {
 	}
 	a.snapshots.with(func(s *host.Snapshots) {
 		s.Heap, s.HeapFull = heap, full
+		if a.external != nil && a.external.WantsSnapshot() && at.Point.Index > 0 {
+			s.Damaged()
+		}
 		due = s.Begin(n.now(), a.Applied, space)
 	})
 	if !due {
 		return
 	}
 	a.flush()
-	meta, frozen, err := a.Freeze()
+	meta, frozen, err := a.FreezeLocal()
 	if err != nil {
 		n.fail(err)
 		return
@@ -52,6 +55,13 @@ func (a *applier) snapshotIfDue() {
 		a.snapshots.with(func(s *host.Snapshots) { s.End(n.now(), size, err != nil, space) })
 		if a.measured != nil {
 			a.wake() // a measurement may have waited
+		}
+		if err == nil && a.external != nil {
+			a.call(func() {
+				if err := a.external.Saved(at.Point.Op); err != nil {
+					n.fail(err)
+				}
+			})
 		}
 		if err == nil {
 			n.config.ObserveSnapshot(time.Since(began))

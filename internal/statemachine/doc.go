@@ -87,5 +87,6 @@
 //	expire, meter, body                  what is due; the budget of a batch; long replies
 //	lineage                              the first entry of a restored cluster
 //	quota, duplicate                     the size of the data; detecting a duplicate without the log
+//	external                             a machine whose data is in files of its own
 //	snapshot, restore, hash              the snapshot format; the state hash
 package statemachine

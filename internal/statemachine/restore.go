@@ -24,7 +24,16 @@ func (s *State) Restore(r io.Reader) error {
 	}
 	// A machine that reads to the end of frames has the whole stream checked before it changes.
 	frames := &frameReader{from: from}
-	if err := s.machine.Restore(frames); err != nil {
+	switch {
+	case s.external != nil:
+		err = s.external.RestoreAt(h.point.Op, frames, h.isReference)
+	case h.isReference:
+		err = errors.New("the snapshot refers to a state in the program's own files; open the log " +
+			"with OpenDiskLog, or restore a backup of the cluster")
+	default:
+		err = s.machine.Restore(frames)
+	}
+	if err != nil {
 		return fmt.Errorf("restore the state machine: %w", err)
 	}
 	if err := frames.finish(); err != nil {
@@ -56,14 +65,15 @@ func (s *State) readTables(from *codec.Reader) (*header, error) {
 		return nil, fmt.Errorf("the data does not start with a snapshot's magic bytes: %w",
 			codec.ErrMalformed)
 	}
-	version := r.Byte()
+	flagged := r.Byte()
+	version := flagged &^ referenceBit
 	if r.Err() == nil && version > snapshotVersion {
 		return nil, fmt.Errorf("snapshot version %d is unknown: %w", version, api.ErrNeedsUpgrade)
 	} else if r.Err() == nil && version == 0 {
 		return nil, fmt.Errorf("invalid snapshot version 0: %w", codec.ErrMalformed)
 	}
 	h := readHeader(r)
-	s.point = h.point
+	s.point, h.isReference = h.point, flagged != version
 	s.configure(h.config)
 	s.settings, s.settingsSet = h.settings, h.settingsSet
 	s.scoped = version >= 6

@@ -23,6 +23,7 @@ const (
 // frozen is a State as of one point. It is immutable and written on any goroutine.
 type frozen struct {
 	version byte
+	flags   byte // referenceBit, or 0
 	header  header
 	keys    keyRows
 	nodes   []*nodeSession
@@ -41,12 +42,15 @@ type header struct {
 	config      []byte
 	machineHash uint64 // 0 without a Hasher
 	hash        uint64 // State.Hash
+	isReference bool   // set when it is read
 }
 
 // Snapshot freezes the state as of Point, in time that does not grow with it. What it returns may
 // be written while Apply goes on, on another goroutine, more than once or never.
-func (s *State) Snapshot() io.WriterTo {
-	f := &frozen{version: s.version(), header: header{
+func (s *State) Snapshot() io.WriterTo { return s.snapshotWith(s.machine.Snapshot()) }
+
+func (s *State) snapshotWith(machine io.WriterTo) *frozen {
+	f := &frozen{version: s.version(), machine: machine, header: header{
 		point:       s.point,
 		settingsSet: s.settingsSet,
 		settings:    s.settings,
@@ -54,7 +58,6 @@ func (s *State) Snapshot() io.WriterTo {
 		machineHash: s.machineHash(),
 		hash:        s.Hash(),
 	}}
-	f.machine = s.machine.Snapshot()
 	s.freeze(f)
 	return f
 }
@@ -74,7 +77,7 @@ func (s *State) freeze(f *frozen) {
 func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	w := &replyWriter{Writer: codec.NewWriter(to), numbers: map[any]uint64{}}
 	w.Write([]byte(snapshotMagic))
-	w.Byte(f.version)
+	w.Byte(f.version | f.flags)
 	f.header.write(w)
 	w.Uvarint(uint64(f.keys.Len()))
 	for row := range f.keys.All() {

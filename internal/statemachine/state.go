@@ -48,6 +48,7 @@ type State struct {
 	metered   Metered   // the machine, or nil
 	sized     Sized     // the machine, or nil
 	confined  Confined  // the machine, or nil
+	external  External  // the machine, or nil
 	dated     bool      // the machine is Dated
 	compared  bool      // the machine is Compared
 	bilingual bool      // the machine is Bilingual
@@ -89,6 +90,7 @@ func New(m Machine, o Options) *State {
 	s.metered, _ = m.(Metered)
 	s.sized, _ = m.(Sized)
 	s.confined, _ = m.(Confined)
+	s.external, _ = m.(External)
 	_, s.compared = m.(Compared)
 	_, s.dated = m.(Dated)
 	_, s.bilingual = m.(Bilingual)

@@ -2,6 +2,8 @@ package storage
 
 import (
 	"fmt"
+	"io"
+	"math"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
@@ -41,9 +43,29 @@ func (s *Store) OpenOutgoing() (*Outgoing, error) {
 	}
 }
 
+// Export writes a snapshot for one peer to a file that disappears when it is closed.
+func (s *Store) Export(to raft.NodeID, meta raft.SnapshotMeta, content io.WriterTo) (
+	*Outgoing, error,
+) {
+	s.exported.Store(math.MaxInt32) // until its size is known
+	file, size, err := snapshot.SaveUnnamed(s.dir, uint64(to), meta, content)
+	if s.exported.Store(size); err != nil {
+		return nil, err
+	}
+	return &Outgoing{File: file, Meta: meta, Bytes: size}, nil
+}
+
+// ExportedBytes returns the size of the last snapshot that Export wrote; 0 if there is none.
+func (s *Store) ExportedBytes() int64 { return s.exported.Load() }
+
 // Verify reads a whole snapshot that arrived damaged at a peer. A *disk.DamageError says that it is
 // damaged on this node's disk.
-func (s *Store) Verify(o *Outgoing) error { return snapshot.Verify(s.dir, o.info) }
+func (s *Store) Verify(o *Outgoing) error {
+	if o.info.Name == "" {
+		return nil // an export is written anew for the next attempt
+	}
+	return snapshot.Verify(s.dir, o.info)
+}
 
 // Holds says whether this store has a snapshot, durable and complete.
 func (s *Store) Holds(meta raft.SnapshotMeta) bool { return s.find(meta) >= 0 }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
@@ -37,6 +38,8 @@ type Restored struct {
 type Store struct {
 	dir disk.Dir
 	log *wal.Log
+
+	exported atomic.Int64 // see ExportedBytes
 
 	mu        sync.Mutex
 	snapshots []snapshot.Info // durable, newest first

@@ -12,9 +12,9 @@ var dialing = regexp.MustCompile(`^((net|tls)\.Dial\w*|` +
 	`http\.(Client|Transport|DefaultClient|DefaultTransport|Get|Head|Post|PostForm))$`)
 
 // mayDial matches the files that may use these names: the peer dialer, the HTTP clients, the public
-// client, and the tools for tests and benchmarks.
+// client, the examples, and the tools for tests and benchmarks.
 var mayDial = regexp.MustCompile(
-	`^(internal/transport/dialer\.go|(bench|client|internal/(httpclient|proof|bench))/.*)$`)
+	`^(internal/transport/dialer\.go|(bench|client|examples|internal/(httpclient|proof|bench))/.*)$`)
 
 // TestOneDialer checks that connections are opened in one place for peers and in one for HTTP, so
 // that a setting such as TLS cannot miss a caller.

@@ -43,7 +43,7 @@ var layers = map[string][]string{
 	"members":          {"raft", "codec", "api", "wire", "storage"},
 	"faults":           {"raft", "api", "wire", "storage/disk"},
 	"node": {"faults", "raft", "api", "statemachine", "storage/disk", "wire", "storage", "replica",
-		"transport", "members", "host", "backup"},
+		"transport", "members", "host", "backup", "storage/snapshot"},
 	"host": {"raft", "api", "statemachine", "replica", "members", "wire", "storage",
 		"words"},
 	"events":          {"raft", "api", "replica"},
@@ -91,9 +91,10 @@ var layers = map[string][]string{
 	"generals": {"raft", "api", "statemachine", "store", "wire", "node", "web", "server", "ports",
 		"gateway", "operation", "store/storeapi", "store/storehttp", "words", "proof/torture/proxy"},
 	// Beside the root package, which may import everything below the command line.
+	"diskstate":   {"application", "codec", "statemachine", "storage/disk"},
 	"application": {"api", "codec", "exact", "jsonvalue", "operation", "statemachine", "words"},
 	"drystonetest": {
-		"client", "api", "application", "jsonvalue", "statemachine", "ports", "proof/sim",
+		"client", "api", "application", "jsonvalue", "statemachine", "ports", "proof/sim", "web",
 	},
 	"client":    {}, // alone, it can be imported under the path that it had at first
 	"jsonvalue": {},

@@ -1,7 +1,9 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 
@@ -16,6 +18,24 @@ func SaveAs(dir disk.Dir, name string, meta raft.SnapshotMeta, content io.Writer
 	}
 	_, err := saveFile(dir, Info{Name: name}, meta, content)
 	return err
+}
+
+// SaveUnnamed writes a snapshot to a file that is removed at once, and returns the open file and
+// its size. Concurrent calls need different numbers.
+func SaveUnnamed(dir disk.Dir, number uint64, meta raft.SnapshotMeta, content io.WriterTo) (
+	disk.File, int64, error,
+) {
+	name := fmt.Sprint(namePrefix, "for-", number, tempSuffix)
+	file, err := dir.Create(name)
+	if err != nil {
+		return nil, 0, fmt.Errorf("save snapshot: %w", disk.Full(err))
+	}
+	size, err := write(file, meta, content)
+	if err = cmp.Or(err, dir.Remove(name)); err != nil {
+		file.Close()
+		return nil, 0, fmt.Errorf("save snapshot %s: %w", name, disk.Full(err))
+	}
+	return file, size, nil
 }
 
 // OpenAs is Open for a file that SaveAs wrote.

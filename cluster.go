@@ -1,0 +1,87 @@
+package drystone
+
+import (
+	"context"
+	"encoding/json"
+	"iter"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/gateway"
+)
+
+// Status returns the node's status and its view of the members, as GET /v1/status does. It never
+// waits, and needs no majority.
+func (n *Node) Status() (status client.Status) {
+	call := calls.Get().(*gateway.Call)
+	n.server.Gateway().InitCall(call, gateway.Caller{Principal: gateway.Trusted, InProcess: true})
+	s, _ := call.Status(context.Background(), 0) // it fails only while waiting for an index
+	*call = gateway.Call{}
+	calls.Put(call)
+	// Package client imports nothing of this module, so the two types have only their JSON in common.
+	encoded, _ := json.Marshal(s)
+	_ = json.Unmarshal(encoded, &status)
+	return status
+}
+
+// Leaders returns an iterator over the leader's node ID and its term, as this node sees them. It
+// yields the current ones at once, and then each change. Both are 0 while no leader is known. A
+// loop that is slow skips to the newest. It ends with ctx, or when the node stops.
+//
+// To do something only on the leader, use [Node.Lead].
+func (n *Node) Leaders(ctx context.Context) iter.Seq2[uint64, uint64] {
+	return func(yield func(id, term uint64) bool) {
+		now, changed := n.server.Node().Leadership()
+		for yield(now.Leader, now.Term) {
+			for last := now; now.Leader == last.Leader && now.Term == last.Term; {
+				if !n.await(ctx, changed) {
+					return
+				}
+				now, changed = n.server.Node().Leadership()
+			}
+		}
+	}
+}
+
+// Lead calls work each time that this node becomes the leader, once it has applied all earlier
+// entries. The context of work is canceled when the node finds that it no longer leads. Lead does
+// not call work again before it has returned, nor twice in one term.
+//
+// A leader that is paused or cut off finds out late, so work may run on two nodes for a moment. The
+// fencing token makes that safe: it is higher than that of every earlier leader, also after a
+// restore or a recovery. Send it with each side effect, and have the receiver refuse a token that
+// is lower than the highest it has seen. It is not comparable with [Context.Op].
+//
+// Lead returns nil when ctx ends or the node stops. If work returns an error before its context is
+// canceled, Lead returns that error. In a service, call it from a worker: see [App.Go].
+func (n *Node) Lead(ctx context.Context, work func(ctx context.Context, token uint64) error) error {
+	for last := uint64(0); ctx.Err() == nil && n.running.Err() == nil; {
+		now, changed := n.server.Node().Leadership()
+		if now.Token <= last {
+			n.await(ctx, changed)
+			continue
+		}
+		last = now.Token
+		leading, cancel := context.WithCancel(ctx)
+		go func() {
+			n.await(leading, changed)
+			cancel()
+		}()
+		err := work(leading, now.Token)
+		failed := err != nil && leading.Err() == nil
+		if cancel(); failed {
+			return err
+		}
+	}
+	return nil
+}
+
+// await waits for a channel to be closed. It returns false if ctx ends or the node stops first.
+func (n *Node) await(ctx context.Context, closed <-chan struct{}) bool {
+	select {
+	case <-closed:
+		return true
+	case <-ctx.Done():
+	case <-n.running.Done():
+	}
+	return false
+}

@@ -1,0 +1,48 @@
+package drystone
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/diskstate"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// OpenDiskLog is like [OpenLog], for a program that keeps its state on disk, for example in bbolt,
+// pebble or SQLite. The state may be larger than memory, and does not count against the setting
+// max_data_bytes.
+//
+// position is the last [Entry.Position] that the program has stored, or nil if there is none. The
+// loop over [Log.Committed] then gets only the commands after it. If there is no position, or it
+// belongs to another cluster or data directory, the loop first gets an entry with Restore. That may
+// need a repair of the node, in which it copies the data from the leader.
+//
+// The loop gets no entry with Save, but two other kinds: see [Entry.Flush] and [Entry.Freeze].
+// OpenDiskLog also returns an error if position did not come from Entry.Position.
+func OpenDiskLog(o Options, position []byte) (*Log, error) {
+	l := &Log{loop: newLoop()}
+	machine, err := diskstate.New(l.loop, l.isFreeing, position)
+	if err != nil {
+		return nil, fmt.Errorf("log cannot start: %w", err)
+	}
+	if err := l.start(&o, func() statemachine.Machine { return machine }); err != nil {
+		return nil, err
+	}
+	context.AfterFunc(l.node.running, machine.Close)
+	return l, nil
+}
+
+// Position returns how far the log is applied once this entry is, or nil unless the log was opened
+// with [OpenDiskLog]. Store it in the same transaction as the changes up to this entry, and pass it
+// to OpenDiskLog at the next start. Each command has a position of its own, and so has an entry
+// with Flush or Restore.
+//
+// A position is opaque, and has about 2 KiB at most unless the disk is full. It includes the latest
+// replies, so call it after [Entry.Reply], and before the loop's body ends.
+func (e *Entry) Position() []byte {
+	if e.position == nil {
+		return nil
+	}
+	e.positioned = true
+	return e.position(e.reply)
+}

@@ -1,0 +1,25 @@
+// Package diskstate is the state machine of drystone.OpenDiskLog. The application keeps its state
+// in files of its own, which may be much larger than memory. With every commit it stores a
+// position, which says how far it has applied the log.
+//
+// # Starting without a restore
+//
+// The node's own snapshots are references: they have the deduplication table, and in place of the
+// state only the position that the application had made durable by then. So the log is compacted
+// cheaply, and never past that position. The whole state is written only for a backup, or for a
+// follower that needs it.
+//
+// After a start, the node replays its log from the snapshot, to rebuild the deduplication table.
+// The application has already applied the first of those commands, and does not see them again. But
+// the table needs their replies. The application's commit and a write of the node cannot be atomic,
+// so the newest replies are a part of the position itself. When they outgrow it, they move to a
+// journal in the data directory, before a position is given out that lacks them.
+//
+// # Positions that do not fit
+//
+// A position names the cluster and the incarnation that it belongs to. If it is foreign or too old,
+// the state is replaced: by the snapshot if that has the whole state, or by the empty state if
+// there is no snapshot. With only a reference, the node has lost its data, and needs a repair.
+//
+// docs/formats.md has the formats.
+package diskstate

@@ -1,0 +1,94 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/storage/snapshot"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// external is a machine whose data is in files of its own. Package diskstate documents its methods.
+type external interface {
+	statemachine.External
+	Open(dir disk.Dir, cluster, incarnation string) error
+	WantsSnapshot() bool
+	Saved(op uint64) error
+	Release()
+}
+
+// asDamage turns the loss of an external machine's data into damage, so that the node is repaired.
+func asDamage(err error, meta raft.SnapshotMeta) error {
+	if !errors.Is(err, statemachine.ErrExternalState) {
+		return err
+	}
+	return &disk.DamageError{File: snapshot.FileName(meta), Detail: errors.Unwrap(err).Error()}
+}
+
+// mergeEntries joins consecutive effects, so that an external machine commits once for all of them.
+func mergeEntries(queue []host.Effects) {
+	for i := 1; i < len(queue); i++ {
+		if before, fx := &queue[i-1], &queue[i]; len(before.Queries) == 0 && fx.Restore == nil {
+			before.Apply, fx.Apply = nil, append(before.Apply[:len(before.Apply):len(before.Apply)],
+				fx.Apply...)
+		}
+	}
+}
+
+// withWholeState calls freeze on the applier, once the machine's data is that of the applied state.
+func withWholeState[T any](ctx context.Context, m *member, freeze func() T) (frozen T, err error) {
+	done := make(chan T, 1)
+	var try func()
+	try = func() {
+		switch a := m.applier; {
+		case ctx.Err() != nil:
+		case a.external != nil && a.external.Ahead(a.State.Point().Op):
+			time.AfterFunc(10*time.Millisecond, func() { a.call(try) })
+		default:
+			done <- freeze()
+		}
+	}
+	m.applier.call(try)
+	select {
+	case frozen = <-done:
+		return frozen, nil
+	case <-ctx.Done():
+		return frozen, ctx.Err()
+	case <-m.ctx.Done():
+		return frozen, errClosed
+	}
+}
+
+// export writes the whole state of an external machine to a temporary file, to be sent to a peer.
+func (s *shipper) export(ctx context.Context, to raft.NodeID) (*storage.Outgoing, error) {
+	type frozen struct {
+		meta    raft.SnapshotMeta
+		content io.WriterTo
+		err     error
+	}
+	n := s.node
+	f, err := withWholeState(ctx, n, func() (f frozen) {
+		f.meta, f.content, f.err = n.applier.Freeze()
+		return f
+	})
+	if err = errors.Join(err, f.err); err != nil {
+		return nil, err
+	}
+	n.config.Logger.Info("writing the whole state for a peer", "peer", to,
+		"index", f.meta.LastIncludedIndex)
+	var progress host.Transfer
+	n.applier.snapshots.with(func(h *host.Snapshots) { progress = h.BeginTransfer(n.now()) })
+	shouldYield := func(written int64) (yield bool) {
+		progress.Bytes = written
+		n.applier.snapshots.with(func(h *host.Snapshots) { yield = h.ShouldThrottle(n.now(), progress) })
+		return yield
+	}
+	return n.store.Export(to, f.meta,
+		&pacedSnapshot{content: f.content, stop: ctx.Done(), shouldYield: shouldYield})
+}

@@ -1,0 +1,45 @@
+package statemachine
+
+import (
+	"errors"
+	"io"
+)
+
+// External is an optional part of a Machine whose data is durable in files of its own. Its node's
+// snapshots only refer to that data. Snapshot still returns all of it, for other nodes and backups.
+type External interface {
+	// Flush makes the commands so far durable, and visible to queries.
+	Flush()
+	// Reference returns what a snapshot has in place of the data.
+	Reference() io.WriterTo
+	// RestoreAt takes the place of Restore. op is that of the snapshot. The error wraps
+	// ErrExternalState if the files do not have the data that a reference refers to.
+	RestoreAt(op uint64, r io.Reader, isReference bool) error
+	// Ahead reports whether the data includes commands after an op, as it may after a restart.
+	// Snapshot would then not show the state at that op.
+	Ahead(op uint64) bool
+}
+
+// ErrExternalState says that a snapshot is a reference which cannot be followed.
+var ErrExternalState = errors.New("it refers to a state in the program's own files")
+
+// referenceBit is set in the version of a snapshot whose machine's part is a reference.
+const referenceBit = 0x80
+
+// Flush must be called after entries were applied, before their results are used.
+func (s *State) Flush() {
+	if s.external != nil {
+		s.external.Flush()
+	}
+}
+
+// LocalSnapshot is like Snapshot, for this node's own disk. Of an External machine it has only a
+// reference.
+func (s *State) LocalSnapshot() io.WriterTo {
+	if s.external == nil {
+		return s.Snapshot()
+	}
+	f := s.snapshotWith(s.external.Reference())
+	f.flags = referenceBit
+	return f
+}
