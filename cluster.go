@@ -67,7 +67,8 @@ func (n *Node) Lead(ctx context.Context, work func(ctx context.Context, token ui
 			cancel()
 		}()
 		err := work(leading, now.Token)
-		failed := err != nil && leading.Err() == nil
+		after, _ := n.server.Node().Leadership() // the context is canceled a moment later
+		failed := err != nil && leading.Err() == nil && after == now && n.running.Err() == nil
 		if cancel(); failed {
 			return err
 		}

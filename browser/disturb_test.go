@@ -29,6 +29,9 @@ func TestPartition(t *testing.T) {
 	p.press(".details", "Drop the next such message")
 	p.wait("lost message", "drystone.recording.flights.some((f) => f.lost)")
 	p.run("drystone.pick(0); drystone.player.live(); drystone.all = false")
+	if *pictures != "" { // nodes report only a sample until somebody listens
+		p.wait("exact events", "drystone.edge - (drystone.recording.skips.at(-1) || 0) > 1500")
+	}
 	p.press("#panel", "Push")
 	p.says("stack size 1")
 	p.run(`memory = drystone.recording.flights.findLast((f) => f.event.type === "AppendEntries").start
