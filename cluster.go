@@ -52,7 +52,8 @@ func (n *Node) Leaders(ctx context.Context) iter.Seq2[uint64, uint64] {
 // is lower than the highest it has seen. It is not comparable with [Context.Op].
 //
 // Lead returns nil when ctx ends or the node stops. If work returns an error before its context is
-// canceled, Lead returns that error. In a service, call it from a worker: see [App.Go].
+// canceled, Lead returns that error. In a service, call it from a worker: see [App.Go]. An error
+// then stops the node, and probably the next leader too, so retry what may pass.
 func (n *Node) Lead(ctx context.Context, work func(ctx context.Context, token uint64) error) error {
 	for last := uint64(0); ctx.Err() == nil && n.running.Err() == nil; {
 		now, changed := n.server.Node().Leadership()

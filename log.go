@@ -65,6 +65,9 @@ func (e *Entry) Reply(result []byte) {
 // OpenLog starts a node whose state the caller manages. The caller must then run a loop over
 // [Log.Committed]. If Options.HTTP is empty, the node serves only this program. OpenLog returns an
 // error if the options are invalid or the node cannot start.
+//
+// The state must be empty at every start, because the loop gets all commands again. For a state
+// that survives a restart, use [OpenDiskLog].
 func OpenLog(o Options) (*Log, error) {
 	l := &Log{loop: newLoop()}
 	newMachine := func() statemachine.Machine {
@@ -83,7 +86,9 @@ func (l *Log) start(o *Options, newMachine func() statemachine.Machine) (err err
 		Operations: []*op.Description{&propose, &application.Sync},
 	})
 	if err == nil {
-		l.node.runInBackground(l.loop.supervise)
+		l.node.runInBackground(func(ctx context.Context) error {
+			return l.loop.supervise(ctx, l.node.server.Logger())
+		})
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package drystone
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,9 @@ import (
 var errLoopEnded = errors.New("the loop over Log.Committed has ended, so this node can no longer " +
 	"apply log entries")
 
+// startPatience is how long a program may take to start its loop before the node warns.
+const startPatience = 3 * time.Second
+
 // loop connects the node to the user's loop over Log.Committed. It implements application.LogLoop.
 //
 // Handing each command to the loop's goroutine would wake two goroutines. So the node hands over
@@ -24,6 +28,8 @@ type loop struct {
 	started atomic.Bool
 	ended   chan struct{} // closed when the user's loop ends, or Close stops waiting for it
 	end     func()        // closes ended, once
+
+	cause atomic.Pointer[error] // of the work that has ended the loop; nil if none has
 
 	// Used only on the loop's goroutine.
 	body   func(*Entry) bool
@@ -42,14 +48,22 @@ func (l *loop) Run(work func()) error {
 	select {
 	case l.work <- work:
 	case <-l.ended:
-		return errLoopEnded
+		return l.endError()
 	}
 	select {
 	case err := <-l.result:
 		return err
 	case <-l.ended:
-		return errLoopEnded
+		return l.endError()
 	}
+}
+
+// endError says why the loop has ended.
+func (l *loop) endError() error {
+	if cause := l.cause.Load(); cause != nil {
+		return *cause
+	}
+	return errLoopEnded
 }
 
 // Deliver runs the loop's body for a task. If the loop ends, it panics to abandon the work.
@@ -86,6 +100,9 @@ func (l *loop) serve(body func(*Entry) bool, stopped <-chan struct{}) {
 		case work := <-l.work:
 			l.body = body
 			err := l.do(work)
+			if err != nil {
+				l.cause.Store(&err)
+			}
 			if l.result <- err; err != nil {
 				return
 			}
@@ -112,10 +129,16 @@ func (l *loop) do(work func()) (err error) {
 // supervise waits for the user's loop to end, and then returns an error, which stops the node. If
 // the node is closed first, supervise makes sure that a loop which hangs or never started cannot
 // block the shutdown.
-func (l *loop) supervise(ctx context.Context) error {
+func (l *loop) supervise(ctx context.Context, log *slog.Logger) error {
+	defer time.AfterFunc(startPatience, func() {
+		if !l.started.Load() {
+			log.Warn("the program has not started its loop over Log.Committed, so this node applies " +
+				"nothing, and its calls time out")
+		}
+	}).Stop()
 	select {
 	case <-l.ended:
-		return errLoopEnded
+		return l.endError()
 	case <-ctx.Done():
 	}
 	if !l.started.Load() {

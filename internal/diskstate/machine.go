@@ -113,7 +113,8 @@ func (m *Machine) store(task application.LogTask) {
 	task.Position = m.position
 	if m.loop.Deliver(task); !m.given {
 		panic(errors.New("the loop over Log.Committed did not call Entry.Position: it must store the " +
-			"position with the state, at the latest in an entry with Flush, and in each with Restore"))
+			"position after every command, even one that changes nothing, or else in the next entry " +
+			"with Flush, and also in each entry with Restore"))
 	}
 	m.unstored = false
 }

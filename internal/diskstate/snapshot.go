@@ -15,16 +15,18 @@ import (
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
+// errNoFreeze fails only the snapshot. If it stopped the node, a backup would stop one after the
+// other.
+var errNoFreeze = errors.New("the loop over Log.Committed did not call Entry.Freeze, so this " +
+	"node cannot write a backup, or send its state to another node")
+
 // Snapshot returns the whole state, in the format of an application.LogMachine.
 func (m *Machine) Snapshot() io.WriterTo {
-	var write func(io.Writer) error
+	write := func(io.Writer) error { return errNoFreeze }
 	m.Run(func() {
 		m.begin()
 		m.loop.Deliver(application.LogTask{Freeze: func(w func(io.Writer) error) { write = w }})
 	})
-	if write == nil {
-		panic(errors.New("the loop over Log.Committed did not call Entry.Freeze"))
-	}
 	m.hasWhole = true // a restored cluster's first snapshot is made so
 	return m.views.newSnapshot(binary.LittleEndian.AppendUint64(nil, m.results), write)
 }
@@ -99,7 +101,8 @@ func (m *Machine) checkReference(from io.Reader) (op uint64, err error) {
 	case m.at.op < op:
 		cause = "the program's position is older than one that it has committed"
 	}
-	return 0, fmt.Errorf("%w, but %s", statemachine.ErrExternalState, cause)
+	return 0, fmt.Errorf("%w (%s); check the path of its database", statemachine.ErrExternalState,
+		cause)
 }
 
 // resumes reports whether the application's state is the owner's at an op or later, and the replies

@@ -191,10 +191,14 @@ func (h *Host) replyOfRemoved(x *relay, s *raft.Status) api.AdminReply {
 	if q.Op != api.AdminRemove && q.Op != api.AdminReplace || raft.NodeID(q.Node) != s.ID {
 		return x.noAnswer(api.CodeQuarantined, h.removed)
 	}
-	shownAt := s.Commit
-	if members.IsMember(h.applied.Members, q.Node) {
-		shownAt = 0 // a peer has told it: the entry that says so never came here
-	}
+	// If only a peer has told it, this node knows no index. It may not even have applied its
+	// admission.
+	var shownAt raft.Index
+	h.config.Membership(func(m *Membership) {
+		if h.applied.Dismissed(q.Node, m.self.Identity.Incarnation) {
+			shownAt = s.Commit
+		}
+	})
 	out := h.describe(s, s.Members, shownAt)
 	out.Members = slices.DeleteFunc(out.Members, func(m api.MemberStatus) bool {
 		return m.ID == q.Node

@@ -21,7 +21,8 @@ type External interface {
 }
 
 // ErrExternalState says that a snapshot is a reference which cannot be followed.
-var ErrExternalState = errors.New("it refers to a state in the program's own files")
+var ErrExternalState = errors.New(
+	"the program's own files lack the state that this snapshot refers to")
 
 // referenceBit is set in the version of a snapshot whose machine's part is a reference.
 const referenceBit = 0x80

@@ -27,6 +27,7 @@ const (
 
 // These errors abort a transaction.
 var (
+	//lint:ignore ST1005 clients compare it with the text of Redis
 	errNoAuth          = errors.New("NOAUTH Authentication required.")
 	errCommandTooLarge = fmt.Errorf("ERR a command or a transaction may have at most %d MiB of "+
 		"names and values, %d arguments and %d commands", maxContentBytes>>20,
