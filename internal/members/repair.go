@@ -49,6 +49,7 @@ func repairPlan(q api.AdminRequest, quiet int) Plan {
 
 // UnlessConnected adds to the plan for a repair that the leader has no connection to the member. A
 // connected member is not damaged: the request is late, or comes from a copy of its directory.
+// The leader must be connected to a majority, or the change could never be committed or undone.
 func UnlessConnected(plan Plan, q api.AdminRequest, connected func(raft.NodeID) bool) Plan {
 	return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 		to, verdict := plan(s, r)
@@ -56,6 +57,14 @@ func UnlessConnected(plan Plan, q api.AdminRequest, connected func(raft.NodeID) 
 		id := raft.NodeID(q.Node)
 		if q.Op == api.AdminRepair && proceeds && (id == s.ID || connected(id)) {
 			return raft.Members{}, stillConnected(s, q.Node)
+		}
+		// Of two nodes that have failed together, one counts as responding for a tick longer.
+		up := slices.DeleteFunc(slices.Clone(s.Members.Voters), func(voter raft.NodeID) bool {
+			return voter != s.ID && !connected(voter)
+		})
+		if q.Op == api.AdminRepair && len(to.Voters) > 0 && 2*len(up) <= len(s.Members.Voters) {
+			return raft.Members{}, Refuse(api.CodeUnsafeChange, "only %d of %d voters are connected to "+
+				"the leader", len(up), len(s.Members.Voters))
 		}
 		return to, verdict
 	}

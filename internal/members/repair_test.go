@@ -44,10 +44,26 @@ func TestRepairPlan(t *testing.T) {
 		}
 		q := api.AdminRequest{Op: api.AdminRepair, Node: c.node, Incarnation: who(c.incarnation)}
 		plan, _ := PlanFor(q, quiet)
-		to, verdict := UnlessConnected(plan, q, func(raft.NodeID) bool { return c.connected })(s, roster)
+		connected := func(id raft.NodeID) bool { return c.connected || uint64(id) != c.node }
+		to, verdict := UnlessConnected(plan, q, connected)(s, roster)
 		if code(verdict) != c.want || (len(to.Voters) > 0) != c.changes ||
 			c.changes && (IsMember(to, c.node) || !RosterOf(to).Vacant(c.node)) {
 			t.Errorf("%s: %v, %+v", name, to, verdict)
+		}
+	}
+}
+
+// Nodes 2 and 3 have failed together, and node 3 still counts as responding.
+func TestRepairNeedsConnectedMajority(t *testing.T) {
+	s := raft.Status{ID: 1, Members: raft.Members{Voters: []raft.NodeID{1, 2, 3}}}
+	without2 := func(raft.Status, Roster) (raft.Members, *Refusal) {
+		return raft.Members{Voters: []raft.NodeID{1, 3}}, nil
+	}
+	for connected, want := range map[raft.NodeID]bool{0: false, 3: true} {
+		_, verdict := UnlessConnected(without2, api.AdminRequest{Op: api.AdminRepair, Node: 2},
+			func(id raft.NodeID) bool { return id == connected })(s, nil)
+		if (verdict == nil) != want {
+			t.Errorf("with a connection to node %d, the verdict is %v", connected, verdict)
 		}
 	}
 }

@@ -98,7 +98,7 @@ func TestEventsOfACluster(t *testing.T) {
 		"the log has it": func(h happening) bool {
 			// The first settings may be in the same entry.
 			return slices.ContainsFunc(h.Log, func(e entry) bool {
-				return strings.HasSuffix(e.Text, "push s")
+				return strings.HasSuffix(e.Text, `push s "x"`)
 			})
 		},
 		"a write is durable": func(h happening) bool { return h.Kind == "wrote" && h.ToIndex > 1 },
