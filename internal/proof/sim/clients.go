@@ -24,6 +24,7 @@ type clients struct {
 	floor     uint64                // what a read that starts now must reflect
 	acked     int
 	overQuota int // attempts that the log has refused for the quota
+	waitedOut int // blocking requests whose wait has run out
 	values    uint64
 
 	sessions []*clientSession // of each group of clients

@@ -219,7 +219,9 @@ func (w *world) onCheck() {
 			w.enter(phaseWork)
 		}
 	case phaseWork:
-		w.within(convergeWithin+w.missing*perOperation, "too few operations are acknowledged")
+		// A wait that runs out takes a client's time, and is no acknowledgement.
+		requests := w.missing + min(w.missing, int64(c.waitedOut))
+		w.within(convergeWithin+requests*perOperation, "too few operations are acknowledged")
 		if l := w.triable(); missing == 0 && w.now-w.phaseSince > 500*ms && l != nil {
 			w.tryStuck(l)
 			w.enter(phaseStuck)

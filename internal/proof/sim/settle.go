@@ -223,6 +223,7 @@ func (c *clients) refusedFor(h *server, a *attempt, r *api.Result) {
 			c.overQuota++
 		}
 	case api.CodeMustWait:
+		c.waitedOut++
 		c.world.reach(markWaitedInVain)
 	case api.CodeFenced:
 		// Only who knows a request can mean it: nobody does by its node's name before it is answered.
