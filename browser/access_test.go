@@ -59,7 +59,7 @@ func (p *tab) accessible(what string) {
 		for _, finding := range findings {
 			p.Errorf("%s, %s: %s", what, scheme, finding)
 		}
-		if *allPictures {
+		if *thorough {
 			p.picture(fmt.Sprintf("%s-%d-%s.png", strings.ReplaceAll(what, " ", "-"), p.width, scheme), "")
 		}
 	}
@@ -88,9 +88,13 @@ func (p *tab) fits(what string) {
 	})
 }
 
-// everyLook checks what is shown on a phone and on a desktop, in both themes.
+// everyLook checks that what is shown fits a phone and a desktop, and is accessible in both themes.
 func (p *tab) everyLook(what string) {
 	p.Helper()
 	p.fits(what)
-	p.onBothScreens(func() { p.accessible(what) })
+	if *thorough {
+		p.onBothScreens(func() { p.accessible(what) })
+	} else {
+		p.accessible(what)
+	}
 }

@@ -22,7 +22,11 @@ func TestLessons(t *testing.T) {
 // Figure 8 needs five nodes, and borrows the model on three.
 func TestLiveLessons(t *testing.T) {
 	t.Parallel()
-	for _, nodes := range []int{3, 5} {
+	sizes := []int{5}
+	if *thorough {
+		sizes = append(sizes, 3)
+	}
+	for _, nodes := range sizes {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			t.Parallel()
 			p := open(t, cluster(t, nodes), 1280, 800)

@@ -10,10 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var (
-	pictures    = flag.String("pictures", "", "a directory: save pictures of what the tests see there")
-	allPictures = flag.Bool("pictures.all", false, "also save each screen that axe checks")
-)
+var pictures = flag.String("pictures", "", "a directory: save pictures of what the tests see there")
 
 // picture saves what is seen, or one element of it, if the flag -pictures says where. A name ends
 // in .png or .webp.

@@ -4,6 +4,7 @@ package browser
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	neturl "net/url"
 	"os"
@@ -24,6 +25,9 @@ import (
 )
 
 func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
+
+var thorough = flag.Bool("thorough", false, "also take the lessons on three nodes, and run axe at "+
+	"a phone's width; with -pictures, save each screen that axe checks")
 
 // patience is for machines that do a lot besides.
 const patience = 2 * time.Minute

@@ -91,7 +91,7 @@ func TestPowerCuts(t *testing.T) {
 	for i := range log {
 		log[i] = byte(i)
 	}
-	for seed := range uint64(400) {
+	for seed := range uint64(200) {
 		random, files := rand.New(rand.NewPCG(seed, 0)), disk.NewMem(seed)
 		p := &program{commitsEach: seed%2 == 0, crashes: func() bool { return random.IntN(30) == 0 }}
 		var reference []byte

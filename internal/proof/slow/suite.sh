@@ -29,9 +29,12 @@ suite_fast() {
 	note "slow (make test-slow runs them)" "the tests in bench and redisclients"
 	# The packages that take longest begin first.
 	gotest ./internal/proof/e2e . ./internal/node ./drystonetest ./internal/proof/sim ./... || result=1
+	running=
 	for example in examples/*/; do
-		(cd "$example" && gotest .) || result=1
+		(cd "$example" && gotest .) &
+		running="$running $!"
 	done
+	for example in $running; do wait "$example" || result=1; done
 }
 
 # suite_slow runs the tests that call slow.Only, and those of two other modules.
