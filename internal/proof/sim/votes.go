@@ -108,8 +108,10 @@ func (c *checker) silent(h *server, m *raft.Message) {
 	_, asks := m.Body.(raft.RequestVote)
 	vote, votes := m.Body.(raft.VoteReply)
 	since := max(h.record.removed, h.halted)
+	// After a jump of its clock, a node still sends what it decides in the turn that sees the jump.
+	elapsed := min(c.world.now-since, h.watch.now(c.world.now)-h.watch.now(since))
 	if h.record.removed > 0 && m.Term > h.record.lastTerm && (asks || votes && vote.Granted) &&
-		h.watch.now(c.world.now)-h.watch.now(since) > 2*int64(h.memberClock().Election)*ms {
+		elapsed > 2*int64(h.memberClock().Election)*ms {
 		h.fail(votersOnly, "has learned of its removal, but takes part in the election of term %d",
 			m.Term)
 	}
