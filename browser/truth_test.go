@@ -53,16 +53,17 @@ func TestEveryStateIsSafe(t *testing.T) {
 	}
 	p.wait("20 elections", "drystone.recording.leaders.at(-1).term > 20")
 	p.run(safety + ";events = [...drystone.recording.events], 0")
-	for _, events := range []string{
-		"events", "skewed(events, 3)", "skewed(events, -40)", "sampled(events, 20)",
-		"sampled(skewed(events, 10), 100)",
+	for events, leastScenes := range map[string]int{
+		"events": 100, "skewed(events, 3)": 100, "skewed(events, -40)": 100,
+		"sampled(events, 20)": 100, "sampled(skewed(events, 10), 100)": 100,
+		"restartedEarly()": 8, "votedLate()": 6,
 	} {
 		played := value[struct {
 			Scenes, Wrong int
 			First         string
 		}](p, "play("+events+")")
 		t.Logf("%s: %d scenes, %d unsafe", events, played.Scenes, played.Wrong)
-		if played.Wrong > 0 || played.Scenes < 100 {
+		if played.Wrong > 0 || played.Scenes < leastScenes {
 			t.Errorf("%s: %s", events, played.First)
 		}
 	}

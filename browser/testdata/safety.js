@@ -33,13 +33,13 @@ function violation({ nodes }) {
   return "";
 }
 
-/** Checks every scene of some events. A scene changes only at a node's report, or a second after one. */
+/** Checks every scene of some events. A scene changes only at a node's report, or when an effect has waited 2.5 s for its cause. */
 async function play(events) {
   const { Recording } = await import(new URL("page/recording.js", document.baseURI));
   const { sceneAt } = await import(new URL("page/scene.js", document.baseURI));
   const r = new Recording("live");
   for (const e of events.toSorted((a, b) => a.at - b.at)) r.add(e);
-  const moments = [...new Set(events.filter((e) => e.kind === "node").flatMap((e) => [e.at, e.at + 1000.001]))].sort((a, b) => a - b);
+  const moments = [...new Set(events.filter((e) => e.kind === "node").flatMap((e) => [e.at, e.at + 2500.001]))].sort((a, b) => a - b);
   const result = { scenes: moments.length, wrong: 0, first: "" };
   const longest = new Map(); // each leader's log, by term
   for (const at of moments) {
@@ -65,3 +65,21 @@ function sampled(events, ms) {
   const due = new Map();
   return events.filter((e) => e.kind !== "node" || !e.role || (e.at >= (due.get(e.node) || 0) && due.set(e.node, e.at + ms + e.node)));
 }
+
+const report = (at, node, role, term, leader, last) => ({
+  kind: "node", at, node, role, term, leader, last, commit: 0, members: { voters: [1, 2, 3] },
+  log: Array.from({ length: last }, (_, i) => ({ index: i + 1, term: 1 })),
+});
+
+/** A leader dies before it reports its last entry, and restarts in a term whose leader has not reported yet. */
+const restartedEarly = () => [
+  report(1, 1, "follower", 1, 3, 1), report(2, 2, "follower", 1, 3, 1), report(3, 3, "leader", 1, 3, 1),
+  report(10, 1, "follower", 1, 3, 2), { kind: "node", at: 20, node: 3, up: false }, report(30, 3, "follower", 2, 1, 2),
+  report(40, 2, "follower", 2, 1, 2), report(50, 1, "leader", 2, 1, 2),
+];
+
+/** The first leader reports its election more than a second before the followers report their votes. */
+const votedLate = () => [
+  report(1, 1, "follower", 0, 0, 0), report(2, 2, "follower", 0, 0, 0), report(3, 3, "follower", 0, 0, 0),
+  report(10, 1, "leader", 1, 1, 1), report(1020, 1, "leader", 1, 1, 1), report(1100, 2, "follower", 1, 1, 1),
+];

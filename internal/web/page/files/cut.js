@@ -15,8 +15,9 @@ import { after, timeOf } from "./recording.js";
  * @property {number} reported the log index up to which the node itself has reported what is drawn
  */
 
-const silentMs = 2500; // nodes report their state at least once a second
-const causeMs = 1000; // that an effect waits for its cause, whose node may have died without reporting it
+// Nodes report their state at least once a second. An effect waits this long for its cause, whose node may have
+// died without reporting it.
+const silentMs = 2500;
 
 /** @type {(s:Event, index:number)=>import("./events.js").Entry|undefined} */
 export const entryAt = (s, index) => s.log?.[index - (s.log[0]?.index || 0)];
@@ -25,6 +26,8 @@ export const entryAt = (s, index) => s.log?.[index - (s.log[0]?.index || 0)];
 const termOf = (s) => s.term || 0;
 /** @param {Event} s */
 const lastOf = (s) => s.last || 0;
+/** @type {(s:Event, heardAt:number)=>Node["life"]} */
+const lifeOf = (s, heardAt) => (s.up === false ? "down" : s.paused ? "paused" : heardAt - s.at > silentMs ? "silent" : "up");
 
 /**
  * Returns the nodes at a moment.
@@ -39,14 +42,16 @@ export function cutAt(r, at, heardAt) {
     const i = after(list, at, timeOf) - 1;
     if (i < 0) return [];
     const state = list[i];
-    const life = state.up === false ? "down" : state.paused ? "paused" : heardAt - state.at > silentMs ? "silent" : "up";
-    return [{ list, i, node: /** @type {Node} */ ({ id, state, life, timer: 0, reported: Infinity }) }];
+    return [{ list, i, node: /** @type {Node} */ ({ id, state, life: lifeOf(state, heardAt), timer: 0, reported: Infinity }) }];
   });
   const nodes = places.map((p) => p.node);
   const known = new Map(nodes.filter((n) => n.state.log).map((n) => [n.id, n]));
   const early = (/** @type {typeof places[0]} */ p) =>
-    p.i > 0 && known.has(p.node.id) && at - (p.node.state.since || 0) < causeMs && !hasCause(p.node, known);
-  for (let p; (p = places.find(early));) p.node.state = p.list[--p.i];
+    p.i > 0 && known.has(p.node.id) && heardAt - (p.node.state.since || 0) < silentMs && !hasCause(p.node, known);
+  for (let p; (p = places.find(early));) {
+    p.node.state = p.list[--p.i];
+    if (p.node.life === "up") p.node.life = lifeOf(p.node.state, heardAt); // a restart is held back with its first report
+  }
 
   const leaders = [...known.values()].filter((n) => n.state.role === "leader").sort((a, b) => termOf(a.state) - termOf(b.state));
   for (const leader of leaders) {
