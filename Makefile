@@ -52,11 +52,11 @@ SUITE = GO='$(GO)' sh internal/proof/slow/suite.sh
 test: ## the tests that need only Go and make; lists the skipped ones at the end
 	@$(SUITE) fast
 
-test-slow: ## the rest: long runs of real clusters, the race detector, the browser
+test-slow: ## the rest: long runs of real clusters, the request path with the race detector, the browser
 	@$(SUITE) slow race browser
 
-race: ## the packages that start goroutines, with the race detector; needs a C compiler
-	@$(SUITE) race
+race: ## all packages that start goroutines, with the race detector; needs a C compiler
+	@$(SUITE) raceall
 
 browser: ## the page in a real browser; needs Chromium
 	@$(SUITE) browser

@@ -17,6 +17,7 @@ func TestLargestOverRESP(t *testing.T) {
 	slow.Only(t)
 	o := steady()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
+	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	for _, r := range largestOverRESP() {
 		c.fill()

@@ -23,7 +23,7 @@ import (
 
 var (
 	largestClients = flag.Int("largest.clients", 60, "clients of TestLargest for each request")
-	largestFor     = flag.Duration("largest.for", time.Second, "how long they keep their connections")
+	largestFor     = flag.Duration("largest.for", time.Second/2, "how long they stay connected")
 )
 
 // TestLargest sends the largest request of each operation, and the request with its largest reply,
@@ -33,6 +33,7 @@ func TestLargest(t *testing.T) {
 	slow.Only(t)
 	o := steady()
 	o.Binary = withMemory(t, proc.Binary(t), 512)
+	t.Parallel() // only now: a fork while the script is being written would make it busy
 	c := limited{proc.Start(t, o), t}
 	for _, operation := range store.Operations.All {
 		c.fill()

@@ -17,6 +17,7 @@ var slowLinkKB = flag.Int("slowlink.kb", 1500, "state that TestSlowLink transfer
 // newer snapshots. The link breaks once. The follower needs one snapshot, and then the log.
 func TestSlowLink(t *testing.T) {
 	slow.Only(t)
+	t.Parallel()
 	const rate = 64 << 10
 	c := startLined(t, proc.Options{Flags: append([]string{"--election", "3s"}, small...)})
 	leader, away := c.WaitLeader(), c.Followers()[0]

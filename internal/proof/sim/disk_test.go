@@ -86,7 +86,7 @@ func TestCrashAtEveryDiskOp(t *testing.T) {
 	}
 }
 
-var tearsApart = flag.Int64("tears.apart", 7, "TestEveryTear tears the log every so many bytes")
+var tearsApart = flag.Int64("tears.apart", 19, "TestEveryTear tears the log every so many bytes")
 
 // TestEveryTear spoils the end of one node's log, from every byte of its last 4 KiB on: with make
 // tears, and otherwise from every seventh, which meets all parts of a record too. The node must

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs the suites that its arguments name (fast, slow, race, browser), then prints what was left out
-# and why. The Makefile calls it from the root of the repository. It installs nothing.
+# Runs the suites that its arguments name (fast, slow, race, raceall, browser), then prints what was
+# left out and why. The Makefile calls it from the root of the repository. It installs nothing.
 #
 # Package slow, in this directory, explains the variables TEST_*.
 set -u
@@ -43,26 +43,42 @@ suite_slow() {
 		-exec grep -l 'slow\.Only(' {} +)
 	tests=$(awk -F '[ (]' '/^func / { name = $2 } /slow\.Only\(/ && name ~ /^Test/ { print name }' $files |
 		sort -u | paste -s -d '|' -)
-	packages=$(for file in $files; do dirname "$file"; done | sort -u)
-	TEST_SLOW=1 gotest -run "^($tests)\$" $packages || result=1
+	e2e=./internal/proof/e2e
+	others=$(for file in $files; do dirname "$file"; done | sort -u | grep -vxF $e2e)
+	# The tests of e2e take longest, and mostly wait. The others run beside them.
+	TEST_SLOW=1 gotest -run "^($tests)\$" $e2e &
+	running=$!
+	TEST_SLOW=1 gotest -run "^($tests)\$" $others || result=1
 	(cd bench && gotest ./...) || result=1
 	(cd redisclients && gotest .) || result=1
+	wait $running || result=1
 }
 
-# The race detector runs where goroutines share memory. Elsewhere it has nothing to find, and takes
-# ten times as long. It also turns on the deep checks of package raft.
-suite_race() {
+# race runs tests with the race detector, which also turns on the deep checks of package raft.
+race() {
 	if [ "$($GO env CGO_ENABLED)" != 1 ] || ! command -v "$($GO env CC | cut -d ' ' -f 1)" >/dev/null; then
 		lacks "a C compiler" "the race detector" || result=1
 		return
 	fi
-	without='raft|drystonetest|internal/(api|codec|etcdraft|exact|host|members|operation|replica'
-	without="$without|storage|storage/wal|tidy|proof/(contract|deploy|docs|e2e|explore|mutants|seeds|sim))"
 	# A program would wait a second before it ends, and the tests start hundreds.
 	export GORACE=atexit_sleep_ms=10
-	gotest -race $($GO list ./... | grep -vE "^$($GO list -m)/($without)\$") || result=1
+	gotest -race "$@" || result=1
 	gotest -race -run 'TestSizes|TestPrepareBesideAppend' ./internal/proof/sim ./internal/storage/wal ||
 		result=1
+}
+
+# suite_race covers the packages whose goroutines serve a request. The released service that it
+# skips is a program of its own, built without the detector.
+suite_race() {
+	race -skip TestReleasedService . ./client $(printf './internal/%s ' node web application budget \
+		gateway logqueue server store/storeresp transport watch web/http1)
+}
+
+# suite_raceall leaves out only what has no goroutines that share memory, or runs other programs.
+suite_raceall() {
+	without='raft|drystonetest|internal/(api|codec|etcdraft|exact|host|members|operation|replica'
+	without="$without|storage|storage/wal|tidy|proof/(contract|deploy|docs|e2e|explore|mutants|seeds|sim))"
+	race $($GO list ./... | grep -vE "^$($GO list -m)/($without)\$")
 }
 
 suite_browser() {
