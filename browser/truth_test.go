@@ -57,6 +57,7 @@ func TestEveryStateIsSafe(t *testing.T) {
 		"events": 100, "skewed(events, 3)": 100, "skewed(events, -40)": 100,
 		"sampled(events, 20)": 100, "sampled(skewed(events, 10), 100)": 100,
 		"restartedEarly()": 8, "votedLate()": 6,
+		"votedLate().slice(0, 4)": 4, // the events end before the votes are reported
 	} {
 		played := value[struct {
 			Scenes, Wrong int
