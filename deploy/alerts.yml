@@ -147,3 +147,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} still serves requests without TLS or a token"
           runbook_url: docs/operate.md#drystoneplainrequests
+
+      - alert: DrystoneWarning
+        expr: drystone_warning > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has the warning {{ $labels.kind }}"
+          runbook_url: docs/operate.md#drystonewarning

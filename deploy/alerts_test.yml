@@ -311,3 +311,20 @@ tests:
       - {series: 'drystone_plain_requests_total{instance="a",job="drystone"}', values: 7x60}
     alert_rule_test:
       - {alertname: DrystonePlainRequests, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_warning{instance="a",job="drystone",kind="tokens_file_invalid"}', values: 1x60}
+    alert_rule_test:
+      - alertname: DrystoneWarning
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone, kind: tokens_file_invalid}
+            exp_annotations:
+              summary: "a has the warning tokens_file_invalid"
+              runbook_url: docs/operate.md#drystonewarning
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_warning{instance="a",job="drystone",kind="tokens_file_invalid"}', values: 1x59 0}
+    alert_rule_test:
+      - {alertname: DrystoneWarning, eval_time: 1h, exp_alerts: []}

@@ -1,5 +1,7 @@
 package api
 
+import "github.com/drystone-store/drystone/internal/warning"
+
 // Health is a node's own verdict.
 type Health string
 
@@ -60,6 +62,8 @@ type Status struct {
 	// WarningAdvisory is set if nothing in Warning is a reason to stop a rolling restart, so that
 	// `status --check` still succeeds.
 	WarningAdvisory bool `json:"warning_advisory,omitempty"`
+	// Warnings are the parts of Warning, each with its kind.
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 
 	// TokensDigest identifies the tokens in force. It is set only for an admin, by a node with tokens.
 	TokensDigest string `json:"tokens_digest,omitempty"`
@@ -93,13 +97,15 @@ type Application struct {
 	Advice string `json:"-"` // for the developers; it becomes an advisory warning
 }
 
-// AddAdvisory appends a warning that does not fail `status --check`.
-func (s *Status) AddAdvisory(warning string) {
+// Warn adds a warning to Warnings, and its message to Warning.
+func (s *Status) Warn(kind warning.Kind, message string) {
+	s.Warnings = append(s.Warnings, warning.Warning{Kind: kind, Message: message})
 	if s.Warning == "" {
-		s.Warning, s.WarningAdvisory = warning, true
+		s.Warning, s.WarningAdvisory = message, !kind.Urgent()
 		return
 	}
-	s.Warning += "; " + warning
+	s.Warning += "; " + message
+	s.WarningAdvisory = s.WarningAdvisory && !kind.Urgent()
 }
 
 // Loads says that the node belongs to a cluster, and takes no part before it has loaded its data.

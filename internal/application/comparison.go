@@ -116,15 +116,11 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 // nodes has the same state.
 func (m *Machine) Diverged() bool { return m.Compared.Split }
 
-// logSplit logs a message when the nodes cease to have a majority with the same state, and when
-// they have one again. wasSplit is the previous value of comparison.Split.
+// logSplit logs a message when the nodes have a majority with the same state again. wasSplit is the
+// previous value of comparison.Split.
 func (m *Machine) logSplit(wasSplit bool) {
-	switch {
-	case m.log == nil || m.Compared.Split == wasSplit:
-	case wasSplit:
+	if m.log != nil && wasSplit && !m.Compared.Split {
 		m.log.Info("state hashes match again on a majority of the nodes")
-	default:
-		m.log.Error(splitWarning)
 	}
 }
 

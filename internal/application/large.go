@@ -67,7 +67,7 @@ func (m *Machine) LargestPlain() (path string, elements int) {
 	return path, elements
 }
 
-// adviseOnSize puts a large plain collection into the node's status, and logs it once.
+// adviseOnSize puts a large plain collection into the node's status.
 func (m *Machine) adviseOnSize() {
 	advice := ""
 	if path, elements := m.LargestPlain(); elements >= largeElements {
@@ -75,7 +75,5 @@ func (m *Machine) adviseOnSize() {
 			"second copy of it to undo panics, and writes wait while it is copied. Keep it in a "+
 			"drystone.Map", path, words.Plural(elements, "element"))
 	}
-	if before := m.instance.advice.Swap(advice); before == "" && advice != "" && m.log != nil {
-		m.log.Warn(advice)
-	}
+	m.instance.advice.Store(advice)
 }

@@ -2,6 +2,7 @@ package application
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -220,8 +221,8 @@ func TestRolloutEnablesFeatures(t *testing.T) {
 	fails = false
 	ctx.Members = []uint64{1, 2, 4}
 	apply(next.Announcement(4))
-	if apply(plain); upgraded != 1 || !strings.Contains(b.Warning(), "to version 2 panicked") {
-		t.Errorf("%d upgrades, before all members can have the fix; %q", upgraded, b.Warning())
+	if apply(plain); upgraded != 1 || !strings.Contains(fmt.Sprint(b.Warnings()), "2 panicked") {
+		t.Errorf("%d upgrades, before all members can have the fix; %q", upgraded, b.Warnings())
 	}
 	addVersion(next)
 	for node := range uint64(4) {

@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/exact"
 	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/warning"
 )
 
 // updateVersion runs after the membership has changed or a node has announced its release. It
@@ -49,19 +50,19 @@ func (m *Machine) upgrade(ctx *statemachine.Context) {
 	}
 }
 
-// Warning returns a message for the node's status if an upgrade panicked or the nodes have
-// diverged, and "" otherwise.
-func (m *Machine) Warning() string {
+// Warnings returns the warnings about an upgrade that panicked, and about nodes that have diverged.
+func (m *Machine) Warnings() (all []warning.Warning) {
 	if m.Members.upgradePending() {
-		return fmt.Sprintf("the upgrade of the state to version %d panicked and was rolled back: the "+
-			"nodes' logs have the stack trace. Deploy a release that fixes the upgrade function and "+
-			"declares one more version with App.Upgrade; the upgrade is retried when all nodes run that "+
-			"release", max(1, m.Members.Version)+1)
+		all = append(all, warning.Warning{Kind: warning.UpgradePanicked, Message: fmt.Sprintf(
+			"the upgrade of the state to version %d panicked and was rolled back: the nodes' logs have "+
+				"the stack trace. Deploy a release that fixes the upgrade function and declares one more "+
+				"version with App.Upgrade; the upgrade is retried when all nodes run that release",
+			max(1, m.Members.Version)+1)})
 	}
 	if m.Compared.Split {
-		return splitWarning
+		all = append(all, warning.Warning{Kind: warning.StatesDiffer, Message: splitWarning})
 	}
-	return ""
+	return all
 }
 
 // checkVersion returns an error if this release is too old for a state with the given version.

@@ -29,8 +29,10 @@ type Source[T any] struct {
 	// Parse gets the files' contents in the order of Paths. Its error should name the file.
 	Parse func(contents [][]byte) (T, error)
 	// Changed, if not nil, is called by Reload with each new value.
-	Changed  func(T)
+	Changed func(T)
+	// Warnings gets a warning of the kind Invalid while the files cannot be used.
 	Warnings *warning.Board
+	Invalid  warning.Kind
 }
 
 // Reloader holds the last valid value of a Source. It compares contents and not modification
@@ -93,13 +95,13 @@ func (r *Reloader[T]) Reload() {
 		return
 	}
 	r.pending = false
-	subject := "reload " + strings.Join(r.source.Paths, " ")
+	subject := strings.Join(r.source.Paths, " ")
 	if err := r.update(); err != nil {
-		r.source.Warnings.Set(subject, fmt.Sprintf(
+		r.source.Warnings.Set(r.source.Invalid, subject, fmt.Sprintf(
 			"%v. The former content stays in force until the file is fixed", err))
 		return
 	}
-	r.source.Warnings.Clear(subject)
+	r.source.Warnings.Clear(r.source.Invalid, subject)
 	if r.source.Changed != nil {
 		r.source.Changed(r.Value())
 	}
@@ -162,7 +164,7 @@ func LoadTokens(path string, warnings *warning.Board, changed func(Tokens)) (
 	*Reloader[Tokens], error,
 ) {
 	return Load(Source[Tokens]{
-		Paths: []string{path}, Warnings: warnings, Changed: changed,
+		Paths: []string{path}, Warnings: warnings, Invalid: warning.TokensFileInvalid, Changed: changed,
 		Parse: func(contents [][]byte) (Tokens, error) {
 			tokens, err := ParseTokens(contents[0])
 			if err != nil {

@@ -47,12 +47,6 @@ const (
 	maxBackoff    = 30 * time.Second
 )
 
-// The subjects of its warnings.
-const (
-	failureWarning = "backup"
-	stallWarning   = "backup stall"
-)
-
 // Continuous keeps a node's subfolder up to date. One goroutine appends entries and deletes old
 // files, a second writes the current full backup, and a third notices if either of them hangs.
 type Continuous struct {
@@ -363,15 +357,15 @@ func (c *Continuous) report() {
 	const advice = "The node keeps serving writes, and retries the backup"
 	switch w := c.config.Warnings; {
 	case c.chainFailed.err != nil:
-		w.Set(failureWarning, fmt.Sprintf("the continuous backup to %s fails: %s. %s", c.dir,
+		w.Set(warning.BackupFailing, "", fmt.Sprintf("the continuous backup to %s fails: %s. %s", c.dir,
 			words.File(c.chainFailed.err), advice))
 	case c.fullFailed.err != nil:
-		w.Set(failureWarning, fmt.Sprintf("a full backup to %s failed: %s. %s", c.dir,
+		w.Set(warning.BackupFailing, "", fmt.Sprintf("a full backup to %s failed: %s. %s", c.dir,
 			words.File(c.fullFailed.err), advice))
 	case c.deleteErr != nil:
-		w.Set(failureWarning, fmt.Sprintf("cannot delete the obsolete backups in %s: %s. The folder "+
-			"grows until that is fixed", c.dir, words.File(c.deleteErr)))
-	case w.Clear(failureWarning):
+		w.Set(warning.BackupFailing, "", fmt.Sprintf("cannot delete the obsolete backups in %s: %s. "+
+			"The folder grows until that is fixed", c.dir, words.File(c.deleteErr)))
+	case w.Clear(warning.BackupFailing, ""):
 		c.config.Logger.Info("the continuous backup works again", "folder", c.dir)
 	}
 }
@@ -396,10 +390,11 @@ func (c *Continuous) watch(ctx context.Context) {
 		// One observation is not enough: the whole process may have been suspended.
 		if stalls++; idle < stallTimeout-time.Second {
 			stalls = 0
-			c.config.Warnings.Clear(stallWarning)
+			c.config.Warnings.Clear(warning.BackupStalled, "")
 		} else if stalls > 1 {
-			c.config.Warnings.Set(stallWarning, fmt.Sprintf("the continuous backup to %s has made no "+
-				"progress for %s: check that the folder responds", c.config.Folder, words.Span(idle)))
+			c.config.Warnings.Set(warning.BackupStalled, "", fmt.Sprintf("the continuous backup to %s "+
+				"has made no progress for %s: check that the folder responds",
+				c.config.Folder, words.Span(idle)))
 		}
 	}
 }

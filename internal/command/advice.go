@@ -149,8 +149,10 @@ func (o *clusterView) isDev(a *App) bool {
 // advisory, and no node is still joining or a learner. It is strict because a rolling restart stops
 // the next node as soon as the check passes.
 func (o *clusterView) fullyHealthy() bool {
-	if best := o.bestStatus(); o.Verdict != "ok" || best == nil ||
-		best.Warning != "" && !best.WarningAdvisory {
+	isUrgent := func(n nodeView) bool {
+		return n.Status != nil && n.Status.Warning != "" && !n.Status.WarningAdvisory
+	}
+	if o.Verdict != "ok" || o.bestStatus() == nil || slices.ContainsFunc(o.Nodes, isUrgent) {
 		return false
 	}
 	hasLearner := slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Learner })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/warning"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -52,16 +53,33 @@ func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) 
 		s.TokensDigest = g.tokens.Load().digest
 	}
 	s.MemoryBytes = uint64(g.config.MemoryBytes)
+	g.complete(&s)
+	return s, nil
+}
+
+// FullStatus is LocalStatus with the application's part and with every warning. It logs the
+// warnings that are new, so call it periodically.
+func (g *Gateway) FullStatus() (api.Status, bool) {
+	s, ok := g.LocalStatus()
+	g.complete(&s)
+	return s, ok
+}
+
+// complete adds to a node's status the application's part, and the warnings of the other parts of
+// the process.
+func (g *Gateway) complete(s *api.Status) {
+	app := g.Application()
 	if app.Status != nil {
 		s.Application = app.Status()
 	}
 	if s.Advice != "" {
-		s.AddAdvisory(s.Advice)
+		s.Warn(warning.LargePlainCollection, s.Advice)
 	}
-	for _, warning := range g.config.Warnings.Messages() {
-		s.AddAdvisory(app.renameCommands(warning))
+	all := g.config.Warnings.Merge(s.Warnings)
+	s.Warning, s.Warnings = "", nil
+	for _, w := range all {
+		s.Warn(w.Kind, app.renameCommands(w.Message))
 	}
-	return s, nil
 }
 
 // CheckReady returns nil if the node is ready for requests: it has a leader and has caught up.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/warning"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -71,12 +72,13 @@ func (v *View) whyMemoryFull() string {
 	return ""
 }
 
-// addMemoryWarnings adds the warnings about memory that the health does not report.
+// addMemoryWarnings adds the warnings about the quota and the heap.
 func (v *View) addMemoryWarnings(s *api.Status) {
-	if warning := v.Applied.QuotaWarning(); warning != "" {
-		s.AddAdvisory(warning)
+	at := &v.Applied
+	if message := at.QuotaWarning(); message != "" {
+		s.Warn(warning.DataNearQuota, message)
 	}
-	if settings := &v.Applied.Settings; v.Heap.Low() && !v.Heap.Full(settings) {
-		s.AddAdvisory(v.Heap.Warning(settings))
+	if v.Heap.Low() && at.SettingsSet { // otherwise the message would give the quota as 0
+		s.Warn(warning.MemoryLow, v.Heap.Warning(&at.Settings))
 	}
 }

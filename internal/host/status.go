@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/warning"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -40,10 +41,10 @@ type State struct {
 	SettingsSet bool // by the cluster; or else they are the defaults
 	Sessions    uint64
 	Requests    uint64
-	Used, Room  uint64 // of the table of stored replies, in bytes
-	DataBytes   uint64 // what counts against Settings.MaxDataBytes
-	Warning     string // of the machine; "": none
-	Diverged    bool   // no majority of the nodes has the same state
+	Used, Room  uint64            // of the table of stored replies, in bytes
+	DataBytes   uint64            // what counts against Settings.MaxDataBytes
+	Warnings    []warning.Warning // of the machine
+	Diverged    bool              // no majority of the nodes has the same state
 }
 
 // StateOf is what others may see of a state.
@@ -52,7 +53,7 @@ func StateOf(s *statemachine.State) *State {
 	a.Settings, a.SettingsSet = s.Settings()
 	a.Used, a.Room = s.KeysRoom()
 	a.DataBytes, _ = s.DataBytes()
-	a.Warning, a.Diverged = s.Warning(), s.Diverged()
+	a.Warnings, a.Diverged = s.Warnings(), s.Diverged()
 	return a
 }
 
@@ -101,8 +102,11 @@ func (v *View) Status() api.Status {
 	s.StateHash = fmt.Sprintf("%016x", at.Hash)
 	s.Sessions, s.Requests = at.Sessions, at.Requests
 	s.RequestsBytes, s.DataBytes = at.Used, at.DataBytes
-	if _, s.Warning = at.TableWarning(); s.Warning == "" {
-		s.Warning = at.Warning
+	if kind, message := at.tableWarning(); kind != "" {
+		s.Warn(kind, message)
+	}
+	for _, w := range at.Warnings {
+		s.Warn(w.Kind, w.Message)
 	}
 	v.addMemoryWarnings(&s)
 	s.ClusterVersion = max(1, at.Point.Version)
@@ -143,7 +147,7 @@ func (v *View) Member(of raft.Members, id raft.NodeID) api.MemberStatus {
 func (v *View) health() (api.Health, string) {
 	leads := fmt.Sprintf("node %d is the leader", v.Raft.Leader)
 	silent, disk := v.Silent(), &v.Disk
-	table, _ := v.Applied.TableWarning()
+	table, _ := v.Applied.tableWarning()
 	memoryFull := v.whyMemoryFull()
 	switch {
 	case v.Removed != "":
@@ -183,7 +187,7 @@ func (v *View) health() (api.Health, string) {
 			leads + "; the nodes' states have diverged, and no majority has the same state"
 	case len(silent) > 0:
 		return api.HealthDegraded, leads + "; " + SilentWords(silent) + " to this node"
-	case table == TableFull:
+	case table == warning.DeduplicationFull:
 		return api.HealthDegraded, leads + "; the deduplication table is full"
 	}
 	return api.HealthOK, leads
@@ -241,21 +245,18 @@ func SilentWords(ids []uint64) string {
 	return "nodes " + strings.Join(names[:last], ", ") + " and " + names[last] + " are not responding"
 }
 
-// Levels of TableWarning.
-const TableHalf, TableFull = 1, 2
-
-// TableWarning warns of a table of stored replies that is half full, or full; 0: it is neither.
-func (a *State) TableWarning() (level int, text string) {
+// tableWarning returns the warning about a deduplication table that is half full or full, or "".
+func (a *State) tableWarning() (kind warning.Kind, message string) {
 	const what = "Replies to writes with an Idempotency-Key are kept for request_retention_ms. " +
 		"To store fewer replies, use the Go client or sessions, which need little space for any " +
 		"number of writes, or omit the key from writes that are never retried"
 	switch {
 	case a.Used >= a.Room-a.Room/64: // the last row needs some room, too
-		return TableFull, "the deduplication table is full: writes with a new Idempotency-Key are " +
-			"rejected until older replies expire. " + what
+		return warning.DeduplicationFull, "the deduplication table is full: writes with a new " +
+			"Idempotency-Key are rejected until older replies expire. " + what
 	case a.Used > a.Room/2:
-		return TableHalf, fmt.Sprintf("the deduplication table is %d %% full; once it is full, "+
-			"writes with a new Idempotency-Key are rejected. %s", a.Used*100/a.Room, what)
+		return warning.DeduplicationFilling, fmt.Sprintf("the deduplication table is %d %% full; once "+
+			"it is full, writes with a new Idempotency-Key are rejected. %s", a.Used*100/a.Room, what)
 	}
-	return 0, ""
+	return "", ""
 }

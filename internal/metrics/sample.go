@@ -2,12 +2,14 @@ package metrics
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/warning"
 )
 
 // Sample is the state of a node at one scrape.
@@ -35,6 +37,7 @@ func (sample sampler) Collect(metrics chan<- prometheus.Metric) {
 	s, out := sample(), output(metrics)
 	out.consensus(&s.Status)
 	out.capacity(&s)
+	out.warnings(s.Status.Warnings)
 	out.counter("leader_changes_total", "Newly elected leaders that this node has seen.",
 		s.LeaderChanges)
 	out.counter("repairs_total", "Self-repairs of this node's data directory.", s.Repairs)
@@ -91,6 +94,14 @@ func (out output) capacity(s *Sample) {
 	if s.DiskFreeBytes >= 0 {
 		out.gauge("disk_free_bytes", "Free space on the disk of the data directory.",
 			float64(s.DiskFreeBytes))
+	}
+}
+
+func (out output) warnings(current []warning.Warning) {
+	for _, d := range warning.Declarations() {
+		raised := slices.ContainsFunc(current, func(w warning.Warning) bool { return w.Kind == d.Kind })
+		out.gauge("warning", "1 while this node has a warning of this kind; its status has the message.",
+			oneIf(raised), "kind", string(d.Kind))
 	}
 }
 

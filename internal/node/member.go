@@ -34,7 +34,6 @@ type member struct {
 	shipper *shipper
 	space   shared[host.DiskSpace]
 	spare   bell // asks for a spare segment, so that the log's next file is ready
-	warned  int  // host.TableWarning's last level in the log; the applier's alone
 
 	memory   shared[memory]
 	heapFull bool // guarded by space
@@ -193,17 +192,9 @@ func (n *member) close() {
 	n.store.Close()
 }
 
-// publish shows others the applied state. The log warns once when the table of stored replies is
-// half full, and once when it is full; not again before it was down to a quarter.
+// publish shows others the applied state.
 func (n *member) publish(s *statemachine.State) {
 	a := host.StateOf(s)
-	level, warning := a.TableWarning()
-	if level > n.warned {
-		n.config.Logger.Warn(warning)
-	}
-	if level > n.warned || a.Used < a.Room/4 {
-		n.warned = level
-	}
 	if before := n.point.Swap(a); before != nil && before.Settings != a.Settings {
 		n.checkMemory()
 	}

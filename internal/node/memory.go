@@ -12,9 +12,6 @@ import (
 type memory struct {
 	heap  host.Heap
 	gauge host.Gauge // used only if the machine does not count its own bytes
-
-	// Whether each warning has been logged. A size that hovers around its threshold logs it once.
-	loggedQuota, loggedHeap bool
 }
 
 // SetHeap tells the node how much of its memory is in use. Call it periodically.
@@ -51,24 +48,10 @@ func (n *member) applied() (at host.State, heap host.Heap) {
 	return at, heap
 }
 
-// checkMemory logs new warnings about memory, and tells the loop whether the heap is full.
+// checkMemory tells the loop whether the heap is full.
 func (n *member) checkMemory() {
-	at, heap := n.applied()
-	n.memory.with(func(s *memory) {
-		warn := func(logged *bool, warning string, wellBelow bool) {
-			if warning != "" && !*logged {
-				n.config.Logger.Warn(warning)
-			}
-			*logged = warning != "" || *logged && !wellBelow
-		}
-		quota := at.Settings.MaxDataBytes
-		warn(&s.loggedQuota, at.QuotaWarning(), quota == 0 || at.DataBytes < quota/4*3)
-		if at.SettingsSet { // otherwise the warning would give the quota as 0
-			warn(&s.loggedHeap, heap.Warning(&at.Settings), heap.Live < heap.Limit/3)
-		}
-	})
 	n.space.with(func(s *host.DiskSpace) {
-		at, heap := n.applied() // again, so that the later of two concurrent calls wins
+		at, heap := n.applied() // under the lock, so that the later of two concurrent calls wins
 		if full := heap.Full(&at.Settings); full != n.heapFull {
 			n.heapFull = full
 			n.reportSpace(s)

@@ -36,9 +36,7 @@ func (n *member) scrub() {
 		if n.ctx.Err() != nil {
 			return
 		}
-		if old := n.scrubWarning.Swap(&warning); warning != "" && (old == nil || *old != warning) {
-			n.config.Logger.Warn(warning)
-		}
+		n.scrubWarning.Store(&warning)
 		if warning == "" {
 			wait, backoff = interval, interval/scrubRetryDivisor
 		} else {

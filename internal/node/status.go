@@ -10,6 +10,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/warning"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -72,8 +73,8 @@ func (n *Node) hostStatus() api.Status {
 		StalledMs: c.writer.stalledMs(), TimeoutMs: ms(n.config.DiskTimeout),
 	}
 	status := v.Status()
-	if warning := c.scrubWarning.Load(); warning != nil && *warning != "" {
-		status.AddAdvisory(*warning)
+	if message := c.scrubWarning.Load(); message != nil && *message != "" {
+		status.Warn(warning.DirectoryDamaged, *message)
 	}
 	return status
 }

@@ -1,41 +1,18 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-// lockedBuffer takes the lines of a log from many goroutines.
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedBuffer) count(text string) int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return strings.Count(l.b.String(), text)
-}
-
-// TestTheTableFillsUp: status and log say so long before writes are refused, the log once.
+// TestTheTableFillsUp: the status warns long before writes are refused.
 func TestTheTableFillsUp(t *testing.T) {
 	c := newCluster(t, 1)
-	log := &lockedBuffer{}
 	config := c.configs[1]
-	config.Logger = slog.New(slog.NewTextHandler(log, nil))
 	config.Settings = api.DefaultSettings()
 	config.Settings.MaxRequestsBytes = 100_000
 	c.configs[1] = config
@@ -66,9 +43,5 @@ func TestTheTableFillsUp(t *testing.T) {
 	}
 	if s := n.status(); s.Health != api.HealthDegraded || !strings.Contains(s.Warning, "is full") {
 		t.Errorf("in the end it is %s, %s", s.Health, s.Warning)
-	}
-	half, full := log.count("50 % full"), log.count("the deduplication table is full")
-	if half != 1 || full != 1 {
-		t.Errorf("the log warns %d times of a half, and %d times of a full table", half, full)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // sample reads the node's state for a scrape of its metrics.
 func (s *Server) sample() metrics.Sample {
-	status, _ := s.gateway.LocalStatus()
+	status, _ := s.gateway.FullStatus()
 	lastBackup, backsUp := s.LastBackup()
 	return metrics.Sample{
 		Status: status, DiskFreeBytes: s.node.DiskFree(), Connections: s.conns.Usage().Open,

@@ -261,7 +261,8 @@ func (e *ListenError) Unwrap() error { return e.Cause }
 // process's file descriptor limit, which can be lowered while it runs.
 const trimEvery = time.Second
 
-// healthEvery is how often the server polls the node's health, to publish it in the event stream.
+// healthEvery is how often the server polls the node's health, to publish it in the event stream
+// and to log new warnings.
 const healthEvery = 250 * time.Millisecond
 
 // run loads the node's data, and does periodic work until the server stops. It stops the server if
@@ -276,7 +277,7 @@ func (s *Server) run(served <-chan error) {
 	for {
 		select {
 		case <-health.C:
-			if v, err := s.node.Status(context.Background(), 0); err == nil {
+			if v, ok := s.gateway.FullStatus(); ok {
 				s.events.SetHealth(string(v.Health), v.Reason)
 			}
 		case err := <-loaded:

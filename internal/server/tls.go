@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/auth/certs"
 	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/transport"
+	"github.com/drystone-store/drystone/internal/warning"
 	"github.com/drystone-store/drystone/internal/web"
 )
 
@@ -26,8 +27,8 @@ func (e *CertificateError) Unwrap() error { return e.Cause }
 func (s *Server) openKeyring(c *Config) (err error) {
 	c.Node.AdvertiseHTTP = c.advertisedHTTP()
 	if c.AllowPlain {
-		s.warnings.Set("allow-plain", "--allow-plain: this node serves clients and peers without TLS "+
-			"or a token. Restart it without that flag once all of them have moved")
+		s.warnings.Set(warning.AllowPlain, "", "--allow-plain: this node serves clients and peers "+
+			"without TLS or a token. Restart it without that flag once all of them have moved")
 	}
 	if !c.TLS.SecuresHTTP() && !c.TLS.SecuresPeers() {
 		return nil

@@ -1,6 +1,10 @@
 package statemachine
 
-import "io"
+import (
+	"io"
+
+	"github.com/drystone-store/drystone/internal/warning"
+)
 
 // Machine is the user's state machine. Equal calls in equal order leave equal states and give
 // equal replies, on every replica, for ever: no clock, no randomness but Context's, no map order.
@@ -23,8 +27,8 @@ type Machine interface {
 // Hasher is an optional part of a Machine: an incremental hash of the whole state.
 type Hasher interface{ Hash() uint64 }
 
-// Warner is an optional part of a Machine that says what people should see to; "": nothing.
-type Warner interface{ Warning() string }
+// Warner is an optional part of a Machine that reports the warnings about its state.
+type Warner interface{ Warnings() []warning.Warning }
 
 // Diverger is an optional part of a Machine that compares its replicas. Diverged reports whether no
 // majority has the same state.

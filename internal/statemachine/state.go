@@ -3,6 +3,7 @@ package statemachine
 import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/warning"
 )
 
 // Point is how far a state has come.
@@ -259,12 +260,12 @@ func (s *State) ComparedHash() uint64 {
 	return s.Hash()
 }
 
-// Warning is what the machine says that people should see to; "": nothing.
-func (s *State) Warning() string {
+// Warnings returns the machine's warnings about its state.
+func (s *State) Warnings() []warning.Warning {
 	if machine, ok := s.machine.(Warner); ok {
-		return machine.Warning()
+		return machine.Warnings()
 	}
-	return ""
+	return nil
 }
 
 func (s *State) machineHash() uint64 {

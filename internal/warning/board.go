@@ -1,69 +1,119 @@
-// Package warning collects a node's problems that need an operator's attention but stop nothing,
-// such as a certificate that expires soon. Each is logged once, and shown in the node's status for
-// as long as it lasts.
 package warning
 
 import (
+	"cmp"
 	"log/slog"
 	"maps"
 	"slices"
 	"sync"
+	"time"
 )
 
-// Board holds the current warnings of one node, by subject. It is safe for concurrent use. A nil
-// Board ignores warnings.
+// relogAfter is how long a warning that follows from the node's state must have been absent to be
+// logged again. So a size that hovers around its threshold is logged once.
+const relogAfter = 10 * time.Second
+
+// Board holds the warnings that the parts of one node have set, and logs all of the node's
+// warnings. It is safe for concurrent use. A nil Board ignores Set and Clear.
 type Board struct {
 	log *slog.Logger
 
 	mu       sync.Mutex
-	messages map[string]string
+	messages map[key]string
+	// logged has the derived warnings that were logged, and since when each is absent, or zero.
+	logged map[Kind]time.Time
+}
+
+type key struct {
+	kind    Kind
+	subject string
 }
 
 // NewBoard returns an empty board that logs to log.
 func NewBoard(log *slog.Logger) *Board {
-	return &Board{log: log, messages: map[string]string{}}
+	return &Board{log: log, messages: map[key]string{}, logged: map[Kind]time.Time{}}
 }
 
-// Set raises the warning about a subject, or updates its message. It logs the message only when the
-// warning is raised, so a caller may call it periodically, with figures that change. A message
-// that several subjects share, as when one file has two uses, is logged and shown once.
-func (b *Board) Set(subject, message string) {
+// Set raises a warning, or updates its message. The subject distinguishes warnings of one kind,
+// such as those about two files, and may be empty.
+//
+// Set logs the message only when the warning is raised, so a caller may call it periodically, with
+// figures that change. A message that several subjects share, as when one file has two uses, is
+// logged and shown once.
+func (b *Board) Set(kind Kind, subject, message string) {
 	if b == nil {
 		return
 	}
 	b.mu.Lock()
-	_, raised := b.messages[subject]
-	raised = raised || slices.Contains(slices.Collect(maps.Values(b.messages)), message)
-	b.messages[subject] = message
-	b.mu.Unlock()
-	if !raised {
-		b.log.Warn(message)
+	defer b.mu.Unlock()
+	_, raised := b.messages[key{kind, subject}]
+	if !raised && !slices.Contains(slices.Collect(maps.Values(b.messages)), message) {
+		b.write(Warning{kind, message})
 	}
+	b.messages[key{kind, subject}] = message
 }
 
-// Clear removes the warning about a subject, and reports whether there was one.
-func (b *Board) Clear(subject string) bool {
+// Clear removes a warning, and reports whether it was raised.
+func (b *Board) Clear(kind Kind, subject string) bool {
 	if b == nil {
 		return false
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	_, raised := b.messages[subject]
-	delete(b.messages, subject)
+	_, raised := b.messages[key{kind, subject}]
+	delete(b.messages, key{kind, subject})
 	return raised
 }
 
-// Messages returns the current warnings, ordered by subject.
-func (b *Board) Messages() (messages []string) {
+// Merge returns all warnings of the node: derived, which follow from its present state, and then
+// the board's own, ordered by kind and subject. It logs the derived warnings that are new.
+func (b *Board) Merge(derived []Warning) []Warning {
 	if b == nil {
-		return nil
+		return derived
 	}
+	b.logNew(derived)
+	return b.appendOwn(slices.Clone(derived))
+}
+
+func (b *Board) logNew(derived []Warning) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, subject := range slices.Sorted(maps.Keys(b.messages)) {
-		if message := b.messages[subject]; !slices.Contains(messages, message) {
-			messages = append(messages, message)
+	for _, w := range derived {
+		if _, ok := b.logged[w.Kind]; !ok {
+			b.write(w)
 		}
+		b.logged[w.Kind] = time.Time{}
+	}
+	for kind, absentSince := range b.logged {
+		switch {
+		case slices.ContainsFunc(derived, func(w Warning) bool { return w.Kind == kind }):
+		case absentSince.IsZero():
+			b.logged[kind] = time.Now()
+		case time.Since(absentSince) > relogAfter:
+			delete(b.logged, kind)
+		}
+	}
+}
+
+func (b *Board) appendOwn(all []Warning) []Warning {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, k := range slices.SortedFunc(maps.Keys(b.messages), func(x, y key) int {
+		return cmp.Or(cmp.Compare(x.kind, y.kind), cmp.Compare(x.subject, y.subject))
+	}) {
+		if w := (Warning{k.kind, b.messages[k]}); !slices.Contains(all, w) {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// Messages returns the messages of the board's own warnings.
+func (b *Board) Messages() (messages []string) {
+	for _, w := range b.appendOwn(nil) {
+		messages = append(messages, w.Message)
 	}
 	return messages
 }
+
+func (b *Board) write(w Warning) { b.log.Warn(w.Message, "warning", string(w.Kind)) }

@@ -118,7 +118,7 @@ func load[T any](k *Keyring, source auth.Source[T]) (*auth.Reloader[T], error) {
 	if source.Paths[0] == "" {
 		return nil, nil
 	}
-	source.Warnings = k.config.Warnings
+	source.Warnings, source.Invalid = k.config.Warnings, warning.CertificateFileInvalid
 	source.Changed = func(T) {
 		k.config.Log.Info("reloaded certificate files", "files", strings.Join(source.Paths, ", "))
 	}
@@ -151,7 +151,7 @@ func (k *Keyring) refresh(now time.Time) {
 	for _, reload := range k.reloads {
 		reload()
 	}
-	k.warn("renewal", k.renew(now))
+	k.warn(warning.CertificateExpiring, "renewal", k.renew(now))
 	k.review(now)
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/warning"
 )
 
 // Expiry returns when the certificates in use expire, under the keys "http", "peer" and "ca". For
@@ -49,28 +51,32 @@ func lastToExpire(list []*x509.Certificate) *x509.Certificate {
 func (k *Keyring) review(now time.Time) {
 	c := &k.config
 	if k.http != nil {
-		k.warn("http expiry", checkExpiry("certificate", c.HTTP.Cert, k.http.Value().Leaf, now))
+		k.warn(warning.CertificateExpiring, "http expiry",
+			checkExpiry("certificate", c.HTTP.Cert, k.http.Value().Leaf, now))
 	}
 	if k.peer != nil {
-		k.warn("peer expiry", checkExpiry("certificate", c.Peer.Cert, k.peer.Value().Leaf, now))
+		k.warn(warning.CertificateExpiring, "peer expiry",
+			checkExpiry("certificate", c.Peer.Cert, k.peer.Value().Leaf, now))
 	}
 	if k.clientCA != nil {
 		ca := lastToExpire(k.clientCA.Value().list)
-		k.warn("client CA expiry", checkExpiry("CA certificate", c.ClientCA, ca, now))
+		k.warn(warning.CertificateExpiring, "client CA expiry",
+			checkExpiry("CA certificate", c.ClientCA, ca, now))
 	}
 	if k.peerCA != nil {
-		k.warn("CA expiry", checkExpiry("CA certificate", c.PeerCA, k.ownCA(), now))
-		k.warn("peer trust", k.checkOwnChain(now))
-		k.warn("shared CA", k.checkSeparateCAs())
+		k.warn(warning.CertificateExpiring, "CA expiry",
+			checkExpiry("CA certificate", c.PeerCA, k.ownCA(), now))
+		k.warn(warning.CertificateUnusable, "peer trust", k.checkOwnChain(now))
+		k.warn(warning.SharedCA, "", k.checkSeparateCAs())
 	}
 }
 
 // warn raises the warning about a subject, or clears it if problem is nil.
-func (k *Keyring) warn(subject string, problem error) {
-	if subject = "certificate " + subject; problem == nil {
-		k.config.Warnings.Clear(subject)
+func (k *Keyring) warn(kind warning.Kind, subject string, problem error) {
+	if problem == nil {
+		k.config.Warnings.Clear(kind, subject)
 	} else {
-		k.config.Warnings.Set(subject, problem.Error())
+		k.config.Warnings.Set(kind, subject, problem.Error())
 	}
 }
 

@@ -1,0 +1,54 @@
+package warning
+
+// Capacity.
+var (
+	DataNearQuota = declare("data_near_quota", advisory,
+		"The data takes 80 % of `max_data_bytes` or more. Remove data, or raise the "+
+			"[quota](operate.md#sizing)")
+	MemoryLow = declare("memory_low", advisory,
+		"The live heap takes half of the node's memory. Remove data, or add memory")
+	DeduplicationFilling = declare("deduplication_table_filling", urgent,
+		"The [deduplication table](requests.md#table-size) is more than half full")
+	DeduplicationFull = declare("deduplication_table_full", urgent,
+		"That table is full, and writes with a new idempotency key are refused")
+)
+
+// The data directory.
+var (
+	DirectoryDamaged = declare("directory_damaged", urgent,
+		"The daily check found a file damaged or unreadable, and could not [rewrite](repair.md) it")
+)
+
+// Backups.
+var (
+	BackupFailing = declare("backup_failing", advisory,
+		"The [continuous backup](backup.md#continuous-backup) cannot write or delete its files")
+	BackupStalled = declare("backup_stalled", advisory,
+		"The backup folder has not responded for 5 s")
+)
+
+// Tokens and certificates.
+var (
+	AllowPlain = declare("allow_plain", advisory,
+		"The node runs with `--allow-plain`. [Finish the move](tls.md#move-a-running-cluster-to-tls)")
+	TokensFileInvalid = declare("tokens_file_invalid", urgent,
+		"The changed tokens file cannot be used. The former tokens stay in force, even revoked ones")
+	CertificateFileInvalid = declare("certificate_file_invalid", urgent,
+		"A changed certificate, key or CA file cannot be used. The former content stays in force")
+	CertificateExpiring = declare("certificate_expiring", advisory,
+		"A certificate, or a CA of its chain, is in the last tenth of its life")
+	CertificateUnusable = declare("certificate_unusable", urgent,
+		"Peers or clients refuse a certificate in use, so new connections fail")
+	SharedCA = declare("shared_ca", advisory,
+		"A CA of `--client-ca` is also trusted for peers, so a client can act as a node")
+)
+
+// Services.
+var (
+	UpgradePanicked = declare("upgrade_panicked", urgent,
+		"A service's [upgrade function](service-upgrades.md) panicked, and was rolled back")
+	StatesDiffer = declare("states_differ", urgent,
+		"The nodes of a service have different states, and no majority agrees")
+	LargePlainCollection = declare("large_plain_collection", advisory,
+		"A service's state has a large Go map or slice, which belongs in a `drystone.Map`")
+)
