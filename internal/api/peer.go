@@ -22,6 +22,7 @@ type (
 	ReadAsk struct {
 		ID    uint64 // never used twice by one node, over all its boots
 		Space Space  // of the node that asks
+		LagMs uint64 // of its applier; 0 before cluster version LagSince
 	}
 	// ReadAnswer answers ReadAsk.
 	ReadAnswer struct {
@@ -56,3 +57,6 @@ func (AdminAnswer) peerMessage() {}
 
 // TimedReadsSince is the cluster version that introduced ReadAnswer.LogTime.
 const TimedReadsSince = 4
+
+// LagSince is the cluster version that introduced ReadAsk.LagMs.
+const LagSince = 5

@@ -83,6 +83,8 @@ type Status struct {
 	SilentMs uint64 `json:"-"`
 	// StaleMs is how old this node's state may be, as a stale read says it.
 	StaleMs uint64 `json:"-"`
+	// LagMs is how far this node lags in applying the log, if that makes it unhealthy, or else 0.
+	LagMs uint64 `json:"-"`
 }
 
 // Application is how far an application has been upgraded. 0: it has no versions, or the node does

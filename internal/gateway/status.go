@@ -105,6 +105,9 @@ func (g *Gateway) CheckReady(ctx context.Context) *Error {
 	case s.SilentMs > 0 && s.StaleMs > s.SilentMs:
 		return Errorf(CodeBehind, "Node %d has applied up to index %d, and is %d ms behind the leader, "+
 			"node %d.", s.NodeID, s.Applied, s.StaleMs, s.LeaderID)
+	case s.LagMs > 0:
+		return Errorf(CodeBehind, "Node %d is %d ms behind in applying the log: it has applied up to "+
+			"index %d of %d.", s.NodeID, s.LagMs, s.Applied, committed)
 	case !g.hasReplayedLog(ctx):
 		return Errorf(CodeBehind, "Node %d is replaying its log: it has applied up to index %d of %d.",
 			s.NodeID, s.Applied, committed)

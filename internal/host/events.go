@@ -24,6 +24,7 @@ type Events struct {
 	Cancelled []replica.Ticket // whose callers have left, or seem to have: each is answered now
 	Ticked    bool
 	Calendar  uint64 // with Ticked: what the node's shows, in ms since 1970
+	Applying  uint64 // with Ticked: see replica.Replica.SetApplying
 }
 
 // Received is what a peer sent in one piece.

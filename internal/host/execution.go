@@ -104,7 +104,7 @@ func (h *Host) change(x *execution, plan members.Plan) {
 	}
 	t := &members.Transfer{Clock: h.config.Clock}
 	x.next = func() {
-		done, verdict := t.Step(h.replica.Engine(), h.now)
+		done, verdict := h.stepTransfer(t, h.now)
 		if done {
 			x.end(members.NotLeader.Reply()) // the next leader removes this node
 		} else if verdict != nil || h.now >= x.until {
@@ -135,9 +135,15 @@ func (h *Host) advanceChange(x *execution, c *members.Change) {
 	h.finish(x, index, verdict)
 }
 
+// stepTransfer calls t.Step, with the members that are behind in applying the log.
+func (h *Host) stepTransfer(t *members.Transfer, now uint64) (bool, *members.Refusal) {
+	t.Behind = h.replica.PeersBehind()
+	return t.Step(h.replica.Engine(), now)
+}
+
 // transfer goes on with a transfer of leadership.
 func (h *Host) transfer(x *execution, t *members.Transfer) {
-	done, verdict := t.Step(h.replica.Engine(), h.now)
+	done, verdict := h.stepTransfer(t, h.now)
 	if verdict == nil && !done && h.now >= x.until {
 		verdict = &members.Refusal{Code: api.CodeOutcomeUnknown, Outcome: api.Unknown,
 			Detail: "the leadership transfer has started, but there is no leader yet"}

@@ -53,6 +53,8 @@ func (h *Host) mayStep(before *raft.Status, m *raft.Message) bool {
 		if m.Term >= before.Hard.CurrentTerm && b.Commit > before.LastIndex {
 			h.err = ErrSetBack
 		}
+	case raft.TimeoutNow:
+		return !h.replica.Behind() // as the leader, it could not propose until it has caught up
 	case raft.InstallSnapshot:
 		// The log would begin with what is not there.
 		if NeedsSnapshot(b.Meta, before.Commit, h.config.Store) {

@@ -112,6 +112,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 	}
 	if e.Ticked {
 		r.SetCalendar(e.Calendar)
+		r.SetApplying(e.Applying)
 		r.Tick()
 		h.expireWaiters()
 		h.tendMembers()
@@ -141,7 +142,7 @@ func (h *Host) HandOver(now uint64) bool {
 		return h.draining
 	}
 	t := &h.handover
-	done, refusal := t.Step(h.replica.Engine(), now)
+	done, refusal := h.stepTransfer(t, now)
 	if refusal == nil {
 		return done
 	}
@@ -264,6 +265,15 @@ func (h *Host) Ready(now uint64) (Effects, bool) {
 // Sleep returns the inputs that the host can do without for now, and when Ready is due again. Call
 // it after Ready has returned false.
 func (h *Host) Sleep() replica.Sleep { return h.replica.Sleep() }
+
+// LagMs returns how long the oldest work of the applier has been waiting, if that is longer than
+// the apply timeout, and otherwise 0.
+func (h *Host) LagMs() uint64 {
+	if !h.replica.Lagging() {
+		return 0
+	}
+	return h.replica.LagMs()
+}
 
 // Abandon answers all callers with what is known of their requests, because the node stops.
 func (h *Host) Abandon(now uint64, e *Events) {

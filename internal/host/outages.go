@@ -20,6 +20,7 @@ type outageLog struct {
 	lostAt    uint64      // ms; since when no leader is known; 0: one is
 	toldFirst bool        // that this node waits for its first leader
 	toldLost  bool        // that there is no leader
+	toldLag   bool        // that this node lags in applying the log
 	silences  []silence
 }
 
@@ -72,6 +73,18 @@ func (l *outageLog) look(now uint64, v *View, tell func(level int, text string, 
 			s.told = true
 			tell(Warn, SilentWords([]uint64{node})+" to this node")
 		}
+	}
+}
+
+// lookAtLag logs that this node lags in applying the log, and later that it is no longer behind.
+func (l *outageLog) lookAtLag(v *View, behind bool, tell func(int, string, ...any)) {
+	switch {
+	case v.LagMs > 0 && !l.toldLag:
+		l.toldLag = true
+		tell(Warn, v.whyLagging())
+	case !behind && l.toldLag:
+		l.toldLag = false
+		tell(Info, "this node has caught up in applying the log", "index", v.Raft.Applied)
 	}
 }
 

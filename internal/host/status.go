@@ -26,6 +26,7 @@ type View struct {
 	Lineage uint64 // of a restored cluster; otherwise 0
 	Raft    raft.Status
 	StaleMs uint64 // how old the state may be
+	LagMs   uint64 // see Host.LagMs
 	Applied State
 	Disk    Disk
 	Heap    Heap
@@ -100,6 +101,7 @@ func (v *View) Status() api.Status {
 	s.SnapshotIndex, s.WALBytes, s.StaleMs = uint64(r.SnapshotIndex), v.Disk.LogBytes, v.StaleMs
 	s.Applied, s.Op, s.LogTimeMs = at.Point.Index, at.Point.Op, at.Point.LogTime
 	s.StateHash = fmt.Sprintf("%016x", at.Hash)
+	s.LagMs = v.LagMs
 	s.Sessions, s.Requests = at.Sessions, at.Requests
 	s.RequestsBytes, s.DataBytes = at.Used, at.DataBytes
 	if kind, message := at.tableWarning(); kind != "" {
@@ -174,6 +176,8 @@ func (v *View) health() (api.Health, string) {
 			float64(disk.StalledMs)/1000)
 	case v.Raft.Leader == 0:
 		return api.HealthNoLeader, v.WhyNoLeader()
+	case v.LagMs > 0:
+		return api.HealthDegraded, leads + "; " + v.whyLagging()
 	case v.Applied.Point.Term < uint64(v.Raft.Hard.CurrentTerm), v.Applied.Point.Lineage != v.Lineage:
 		return api.HealthDegraded, fmt.Sprintf("%s; this node is catching up, at entry %d", leads,
 			v.Applied.Point.Index)
@@ -191,6 +195,13 @@ func (v *View) health() (api.Health, string) {
 		return api.HealthDegraded, leads + "; the deduplication table is full"
 	}
 	return api.HealthOK, leads
+}
+
+// whyLagging describes a node whose LagMs is not 0.
+func (v *View) whyLagging() string {
+	return fmt.Sprintf("this node is %s behind in applying the log, at entry %d of %d: its state "+
+		"machine is slow or hangs. Send requests to another node, and restart this one if it makes no "+
+		"progress", seconds(v.LagMs), v.Raft.Applied, v.Raft.Commit)
 }
 
 // Silent returns the voters that are not connected, or not heard though they ought to be, as a

@@ -27,7 +27,9 @@ func (h *Host) tendMembers() {
 		moved = leads && m.AnyMoved()
 		if !h.draining {
 			v := m.View(h.now, h.replica.Status())
+			v.LagMs = h.LagMs()
 			m.outages.look(h.now, &v, m.note)
+			m.outages.lookAtLag(&v, h.replica.Behind(), m.note)
 		}
 	})
 	if h.removed != "" {

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -11,6 +12,7 @@ import (
 type Transfer struct {
 	To     raft.NodeID   // 0: the choice is the leader's
 	Passed []raft.NodeID // whom it does not choose
+	Behind []raft.NodeID // voters that are behind in applying the log, and would refuse
 	Clock  Clock
 	begun  bool
 	beganT uint64
@@ -34,7 +36,8 @@ func (t *Transfer) Step(e Engine, now uint64) (done bool, verdict *Refusal) {
 		return s.Leader != 0 && s.Leader != s.ID, nil
 	}
 	if t.To == 0 {
-		t.To = Heir(s, t.Clock.Quiet, t.Passed)
+		t.To = cmp.Or(Heir(s, t.Clock.Quiet, slices.Concat(t.Passed, t.Behind)),
+			Heir(s, t.Clock.Quiet, t.Passed))
 	}
 	t.begun, t.beganT = true, now
 	at := slices.IndexFunc(s.Progress, func(p raft.Progress) bool { return p.ID == t.To })
@@ -52,6 +55,9 @@ func (t *Transfer) Step(e Engine, now uint64) (done bool, verdict *Refusal) {
 		return false, Refuse(api.CodeMemberUnreachable, "node %d is not responding to the "+
 			"leader, node %d",
 			t.To, s.ID)
+	case slices.Contains(t.Behind, t.To):
+		return false, Refuse(api.CodeTransferFailed, "node %d is behind in applying the log, and could "+
+			"accept no writes as the leader; node %d is still the leader", t.To, s.ID)
 	}
 	if e.Transfer(t.To) != nil {
 		return false, NotLeader

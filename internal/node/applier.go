@@ -2,6 +2,7 @@ package node
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/host"
@@ -25,6 +26,9 @@ type applier struct {
 	mu    sync.Mutex
 	queue []host.Effects
 	calls []func() // run after the queue
+
+	steps   uint64        // counts them
+	current atomic.Uint64 // the number of the step in progress; 0: none is
 
 	taken      []host.Effects // the queue of the step in progress; its memory is used again
 	unreported bool           // this step has made a report that the loop may not have seen
@@ -54,7 +58,10 @@ func (a *applier) call(f func()) {
 
 // step does what is queued.
 func (a *applier) step() {
+	a.steps++
+	a.current.Store(a.steps)
 	defer func() {
+		a.current.Store(0)
 		if p := recover(); p != nil {
 			a.node.fail(statemachine.Recovered(p))
 		}

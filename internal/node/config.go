@@ -52,6 +52,7 @@ type Config struct {
 	Heartbeat     time.Duration // a leader speaks at least this often
 	Election      time.Duration // the election timeout is drawn from [Election, 2·Election)
 	DiskTimeout   time.Duration // a leader whose write hangs longer gives up leadership
+	ApplyTimeout  time.Duration // likewise if it lags longer in applying the log
 	Compare       time.Duration // between comparisons of a statemachine.Compared machine's states
 	MemoryBytes   int64         // of the process, at the start; 0: not known
 	UnsafeNoFsync bool          // acknowledges what a power cut may take back
@@ -104,6 +105,7 @@ func (c *Config) setDefaults() error {
 	fill(&c.Heartbeat, 50*time.Millisecond)
 	fill(&c.Election, 300*time.Millisecond)
 	fill(&c.DiskTimeout, 2*time.Second)
+	fill(&c.ApplyTimeout, max(5*time.Second, c.DiskTimeout))
 	fill(&c.ScrubInterval, 24*time.Hour)
 	fill(&c.Compare, host.CompareMs*time.Millisecond)
 	fill(&c.SegmentBytes, 64<<20)

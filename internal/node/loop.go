@@ -85,6 +85,7 @@ func (n *member) turn(ticked bool) {
 	l.events = n.inbox.take(l.events, false)
 	if l.events.Ticked = ticked; ticked {
 		l.events.Calendar = uint64(max(0, time.Now().UnixMilli()))
+		l.events.Applying = n.applier.current.Load()
 	}
 	now := n.now()
 	n.host.Handle(now, &l.events)

@@ -55,6 +55,7 @@ type member struct {
 type observed struct {
 	status   raft.Status
 	staleMs  uint64
+	lagMs    uint64
 	diverged bool
 }
 
@@ -136,12 +137,13 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 	n.replica = replica.New(replica.Config{
 		ID: raft.NodeID(c.ID), Boot: n.boot,
 		MaxInflightBytes: int(c.MaxInflight), MaxEntryBytes: c.entryBytes(),
-		RetryMs:     ms(c.Election),
-		TickMs:      max(1, ms(c.tick())),
-		Settings:    c.Settings,
-		Lineage:     id.Lineage(),
-		Understands: func(b *api.Batch) bool { return statemachine.Understands(machine, b) },
-		Frees:       func(r *api.Request) bool { return statemachine.Frees(machine, r) },
+		RetryMs:        ms(c.Election),
+		ApplyTimeoutMs: ms(c.ApplyTimeout),
+		TickMs:         max(1, ms(c.tick())),
+		Settings:       c.Settings,
+		Lineage:        id.Lineage(),
+		Understands:    func(b *api.Batch) bool { return statemachine.Understands(machine, b) },
+		Frees:          func(r *api.Request) bool { return statemachine.Frees(machine, r) },
 	}, c.Engine.New(c.raftConfig(id), restored.Raft), state.Point(), n.now())
 	n.space.part = host.DiskSpace{Reserve: c.reserveBytes(), Segment: c.SegmentBytes}
 	n.host = host.New(n.replica, host.Config{
@@ -202,7 +204,9 @@ func (n *member) publish(s *statemachine.State) {
 
 func (n *member) observe() {
 	s := n.replica.Status()
-	n.seen.Store(&observed{status: s, staleMs: n.replica.StaleMs(), diverged: n.host.Diverged()})
+	n.seen.Store(&observed{
+		status: s, staleMs: n.replica.StaleMs(), lagMs: n.host.LagMs(), diverged: n.host.Diverged(),
+	})
 	n.observeLeadership(&s)
 	if term := uint64(s.Hard.CurrentTerm); s.Leader != 0 && n.leaderTerm.Swap(term) != term {
 		n.leaderChanges.Add(1)

@@ -74,7 +74,7 @@ func (r *Replica) Ready() (Effects, bool) {
 		r.onApply(rd.Apply)
 		r.onReadGrants(rd.Reads)
 		rd.Reads = nil
-		rd.Send = r.sparing(rd.Send)
+		rd.Send = r.deferCampaign(r.sparing(rd.Send))
 	}
 	r.serveReads()
 

@@ -15,7 +15,7 @@ type leadership struct {
 
 	queue      []held // batches to propose, in order of arrival
 	queueBytes int
-	spaces     map[raft.NodeID]peerSpace
+	peers      map[raft.NodeID]peer
 
 	// The one entry of this leadership that is not known to be committed. Everything that arrives
 	// meanwhile goes into the next: group commit that adapts by itself.
@@ -31,6 +31,17 @@ type leadership struct {
 
 	asks  []ask     // for a read index, since the last round
 	round readRound // under way in the engine
+}
+
+// peer is what a node has reported to its leader. Without a report, it has enough space.
+type peer struct {
+	boot       uint64 // of the peer, in which it reported
+	space      api.Space
+	lagMs      uint64
+	reportedAt uint64
+
+	sentAt    uint64 // when it last got entries with content though it had no room
+	offeredAt uint64 // when it was last offered the leadership
 }
 
 // batchID names a batch in the cluster.

@@ -117,7 +117,7 @@ func (r *Replica) askReads() {
 		if r.route.leader == r.config.ID {
 			r.onReadAsk(r.config.ID, api.ReadAsk{ID: q.round.id})
 		} else {
-			r.send(r.route.leader, api.ReadAsk{ID: q.round.id, Space: r.space.own})
+			r.send(r.route.leader, api.ReadAsk{ID: q.round.id, Space: r.space.own, LagMs: r.reportedLag()})
 		}
 	}
 	l := r.lead
@@ -142,8 +142,10 @@ func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
 	}
 	if from != r.config.ID {
 		l.linger.peerAskedAt = r.now
-		l.restamp = l.restamp || l.spaces[from].boot != id>>32
-		l.spaces[from] = peerSpace{boot: id >> 32, space: m.Space, sentAt: l.spaces[from].sentAt}
+		p := l.peers[from]
+		l.restamp = l.restamp || p.boot != id>>32
+		p.boot, p.space, p.lagMs, p.reportedAt = id>>32, m.Space, m.LagMs, r.now
+		l.peers[from] = p
 		r.touched = true
 	}
 	at := slices.IndexFunc(l.asks, func(a ask) bool { return a.from == from })

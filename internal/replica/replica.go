@@ -5,7 +5,7 @@
 // in order and once. The leader packs what arrives into one entry at a time (leader.go,
 // linger.go). Answers come from the node's own apply stream, never from the leader: the result came
 // out, or the deadline passed (deadline.go). Reads ask the leader for an index and wait until it is
-// applied (reads.go).
+// applied (reads.go). A node that is slow to apply the log avoids the leadership (lag.go).
 package replica
 
 import (
@@ -22,6 +22,7 @@ type Config struct {
 	MaxEntryBytes    int          // of batches packed into one log entry; one request may exceed it
 	RetryMs          uint64       // a batch or read without progress is sent again after this
 	TickMs           uint64       // between two Ticks; deadlines are met early by up to this
+	ApplyTimeoutMs   uint64       // a node whose applier lags more is unfit (lag.go); 0: none is
 	Settings         api.Settings // proposed when this node leads first in a cluster without any
 	Lineage          uint64       // of a restored cluster (see api.Entry); otherwise 0
 
@@ -59,6 +60,8 @@ type Replica struct {
 	origin        origin
 	reads         reads
 	space         space
+	lag           lag
+	handedAt      uint64 // when this node last tried to hand over its leadership
 	inflightBytes int    // of requests without a result and reads that have not run
 	earliest      uint64 // no deadline is before this
 	draining      bool
@@ -102,6 +105,7 @@ func (r *Replica) Tick() {
 	}
 	r.expire(r.now + r.config.TickMs)
 	r.observe()
+	r.tickLag()
 	r.retryBatches()
 	r.retryReads()
 	r.handOver()
@@ -155,6 +159,7 @@ func (r *Replica) AppliedEntries(done []statemachine.EntryDone) {
 			r.onBatchDone(d.Batches[j])
 		}
 	}
+	r.lag.applied(r.applied)
 	r.fillGap()
 	r.Engine().Applied(raft.Index(r.applied))
 }
@@ -176,6 +181,7 @@ func (r *Replica) Restored(p statemachine.Point, lookup func(uint64) ([]api.Resu
 	r.applied, r.appliedTerm, r.version = p.Index, raft.Term(p.Term), p.Version
 	r.due, r.calendar.start, r.lineage, r.appliedTime = p.Due, p.Calendar, p.Lineage, p.LogTime
 	r.handed = max(r.handed, p.Index)
+	r.lag.applied(p.Index)
 	r.settled = r.settled || p.Op > 0
 	r.clock.learn(p.LogTime, r.now)
 	r.Engine().Applied(raft.Index(p.Index))
@@ -211,7 +217,7 @@ func (r *Replica) observe() {
 		r.stepDown()
 	}
 	if leads && r.lead == nil {
-		r.lead = &leadership{term: term, since: r.now, spaces: make(map[raft.NodeID]peerSpace)}
+		r.lead = &leadership{term: term, since: r.now, peers: make(map[raft.NodeID]peer)}
 	}
 	if leads {
 		r.weighSpace(s.Members)

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -16,14 +15,6 @@ import (
 type space struct {
 	own     api.Space // of this node's disk
 	cluster api.Space // of a majority's, as the leader says
-	handed  uint64    // when this leader last tried to hand over to a node with more room
-}
-
-// peerSpace is what a node has told its leader; one that told nothing has enough.
-type peerSpace struct {
-	boot   uint64 // of the peer, in which it said so
-	space  api.Space
-	sentAt uint64 // when it last got entries with content though it had no room
 }
 
 // SetSpace says how much room this node's disk has for the log.
@@ -141,7 +132,7 @@ func (r *Replica) sparing(send []raft.Message) []raft.Message {
 		return send
 	}
 	return slices.DeleteFunc(send, func(m raft.Message) bool {
-		p := r.lead.spaces[m.To]
+		p := r.lead.peers[m.To]
 		if p.space != api.SpaceNone {
 			return false
 		}
@@ -151,7 +142,7 @@ func (r *Replica) sparing(send []raft.Message) []raft.Message {
 			return holds
 		}
 		p.sentAt = r.now
-		r.lead.spaces[m.To] = p
+		r.lead.peers[m.To] = p
 		return false
 	})
 }
@@ -160,7 +151,7 @@ func (r *Replica) spaceOf(id raft.NodeID) api.Space {
 	if id == r.config.ID {
 		return r.space.own
 	}
-	return r.lead.spaces[id].space
+	return r.lead.peers[id].space
 }
 
 // weighSpace finds out, on a leader, how much room a majority has.
@@ -170,24 +161,4 @@ func (r *Replica) weighSpace(m raft.Members) {
 		s++
 	}
 	r.learnSpace(s)
-}
-
-// handOver offers leadership to the best voter with enough room, when this leader has little.
-func (r *Replica) handOver() {
-	if r.lead == nil || r.space.own < api.SpaceLow ||
-		r.now-r.space.handed < 2*r.config.RetryMs && r.space.handed > 0 {
-		return
-	}
-	s := r.Status()
-	quiet := int(r.config.RetryMs / max(1, r.config.TickMs))
-	able := slices.DeleteFunc(s.Progress, func(p raft.Progress) bool {
-		return p.ID == r.config.ID || !s.Members.IsVoter(p.ID) || p.QuietTicks > quiet ||
-			r.spaceOf(p.ID) >= api.SpaceLow
-	})
-	if len(able) > 0 {
-		further := func(a, b raft.Progress) int { return cmp.Compare(a.Match, b.Match) }
-		best := slices.MaxFunc(able, further)
-		r.space.handed = r.now
-		_ = r.Engine().Transfer(best.ID) // it fails if this node leads no more, or hands over already
-	}
 }

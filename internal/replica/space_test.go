@@ -42,7 +42,7 @@ func TestFullMajority(t *testing.T) {
 	}
 	// The leader is full too; the one that has room does not know yet.
 	l.replica.SetSpace(api.SpaceLow)
-	l.replica.space.handed = w.now // and does not hand over
+	l.replica.handedAt = w.now // and does not hand over
 	l.pump()
 	late := w.submit(full[1], 1000)
 	if late.done() {

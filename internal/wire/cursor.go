@@ -64,9 +64,9 @@ func (c *cursor) skipTagged() {
 	}
 }
 
-// space reads the tagged fields of a body that may have a tagSpace, to its end. If logTime is not
-// nil, the body may also have a tagLogTime.
-func (c *cursor) space(logTime *uint64) (space api.Space) {
+// space reads the tagged fields of a body that may have a tagSpace, to its end. The body may also
+// have a u64 with numberTag, which is stored in number.
+func (c *cursor) space(numberTag uint8, number *uint64) (space api.Space) {
 	var last uint8
 	for {
 		tag, value, ok := c.tagged(&last)
@@ -77,8 +77,8 @@ func (c *cursor) space(logTime *uint64) (space api.Space) {
 			c.fail()
 		case tag == tagSpace:
 			space = api.Space(value[0])
-		case tag == tagLogTime && logTime != nil && len(value) == 8:
-			*logTime = binary.LittleEndian.Uint64(value)
+		case tag == numberTag && len(value) == 8:
+			*number = binary.LittleEndian.Uint64(value)
 		}
 	}
 }

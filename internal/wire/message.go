@@ -155,7 +155,7 @@ func encodePeer(dst []byte, m api.PeerMessage) []byte {
 	case api.ReadAsk:
 		dst = append(dst, Version, kindReadAsk)
 		dst = appendU64(dst, m.ID)
-		dst = appendSpace(dst, m.Space)
+		dst = appendTaggedNumber(appendSpace(dst, m.Space), tagLag, m.LagMs)
 	case api.ReadAnswer:
 		dst = append(dst, Version, kindReadAnswer)
 		dst = appendU64(dst, m.ID)
@@ -188,13 +188,15 @@ func (c *cursor) peer(kind uint8) (Message, error) {
 			Boot: c.Uint64(), Number: c.Uint64(), Leader: c.Uint64(), Code: api.Code(c.bytes()),
 		}
 	case kindReadAsk:
-		m = api.ReadAsk{ID: c.Uint64(), Space: c.space(nil)}
+		a := api.ReadAsk{ID: c.Uint64()}
+		a.Space = c.space(tagLag, &a.LagMs)
+		m = a
 	case kindReadAnswer:
 		a := api.ReadAnswer{
 			ID: c.Uint64(), Index: c.Uint64(), Flight: c.Uint64(), Clock: c.Uint64(),
 			OK: c.flags(flagOK) != 0,
 		}
-		a.Space = c.space(&a.LogTime)
+		a.Space = c.space(tagLogTime, &a.LogTime)
 		m = a
 	case kindAdminAsk:
 		m = api.AdminAsk{ID: c.Uint64(), Body: bytes.Clone(c.bytes())}

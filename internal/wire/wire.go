@@ -72,6 +72,7 @@ const (
 const (
 	tagSpace   = 1 // ReadAsk, ReadAnswer: one byte
 	tagLogTime = 2 // ReadAnswer: a u64 other than 0
+	tagLag     = 3 // ReadAsk: a u64 other than 0
 )
 
 // The bits of a flags byte. Others are refused: a later version adds tagged fields instead.

@@ -13,22 +13,28 @@ type applier struct {
 	host.Applier
 	snapshots host.Snapshots
 	queue     []host.Effects
-	busy      bool
+	steps     uint64 // counts them
+	step      uint64 // the number of the step in progress; 0: none is
+	since     int64  // the node's tick at which it began
 	saving    raft.SnapshotMeta
 	frozen    io.WriterTo // its content; nil: no snapshot is being saved
 }
 
 func (h *server) startApply() {
-	if !h.applier.busy {
-		h.applier.busy = true
-		h.world.after(h.world.random.spread(h.world.plan.applyMean), h, h.onApply)
+	if x := &h.applier; x.step == 0 {
+		x.steps++
+		x.step, x.since = x.steps, h.ticks
+		h.world.after(h.world.random.spread(h.world.plan.applyMean)+h.entryDelay(), h, h.onApply)
 	}
 }
 
 func (h *server) onApply() {
 	w, x := h.world, &h.applier
-	queue := x.queue
-	x.queue = nil
+	if h.delays.hungUntil > w.now {
+		w.after(min(h.delays.hungUntil-w.now, checkEvery), h, h.onApply) // it may be cured earlier
+		return
+	}
+	queue := h.takeWork()
 	for i := range queue {
 		t := &queue[i]
 		if !h.restore(t.Restore) {
@@ -46,11 +52,13 @@ func (h *server) onApply() {
 				h.events.Calls = append(h.events.Calls, func() { h.node.TakeOwnRead(a) })
 				continue
 			}
-			w.clients.onRead(h, q.Ticket, &r)
+			if !w.clients.attempts[q.Ticket-1].answered { // or else it has timed out meanwhile
+				w.clients.onRead(h, q.Ticket, &r)
+			}
 		}
 	}
 	h.snapshotIfDue()
-	if x.busy = false; len(x.queue) > 0 {
+	if x.step = 0; len(x.queue) > 0 {
 		h.startApply()
 	}
 	if e := &h.events; len(e.Applied)+len(e.Calls) > 0 {

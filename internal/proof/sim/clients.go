@@ -338,6 +338,10 @@ func (c *clients) onTimeout(i int, ticket uint64) {
 		w.always(h.local(left)+second, func() { c.onTimeout(i, ticket) })
 		return
 	}
+	if h.boot == a.boot && h.applier.holdsRead(x.ticket) { // package node times these out itself
+		c.onRead(h, x.ticket, &api.ReadResult{Code: api.CodeNoLeader})
+		return
+	}
 	if h.boot == a.boot && h.halted <= a.began && !h.paused {
 		h.fail("Deadline", "has not answered ticket %d, %d ms after its timeout of %d ms", ticket,
 			(w.now-a.began-h.local(int64(a.timeoutMs)*ms))/ms, a.timeoutMs)

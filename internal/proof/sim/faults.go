@@ -124,6 +124,10 @@ func (w *world) strike(f fault, h *server) {
 		h.stalled = max(h.stalled, w.now+length)
 		w.after(length-1, h, func() { w.check.says(h) }) // it must have noticed by then
 		w.trace.line(h, "the disk hangs")
+	case faultSlowApply:
+		h.slowApplier(w.random.between(10*ms, 500*ms), w.random.spread(6*second))
+	case faultHang:
+		h.hangApplier(pick(&w.random, w.random.spread(3*second), w.random.between(second, 60*second)))
 	case faultWipe:
 		w.wipe(h)
 	case faultSetBack:

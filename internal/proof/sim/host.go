@@ -24,6 +24,7 @@ type server struct {
 	crashAt uint64 // power is lost at that one; 0: not planned
 	slow    int64  // each write takes so long; 0: as the plan says
 	stalled int64  // its disk finishes nothing before
+	delays  applierDelays
 
 	watch  watch
 	ticks  int64
@@ -219,6 +220,7 @@ func (h *server) onTick() {
 	h.world.after(h.local(10*ms), h, h.onTick)
 	h.ticks++
 	h.events.Ticked, h.events.Calendar = true, h.calendar()
+	h.events.Applying = h.applier.step
 	h.wake()
 }
 

@@ -36,6 +36,7 @@ const (
 	phaseWork                // clients go on until enough is acknowledged
 	phaseStuck               // the leader's disk hangs: another must lead
 	phaseSlow                // the leader's disk is slow: it must lead on
+	phaseApply               // appliers hang or are slow: the others must serve
 	phaseLink                // a follower's link is slow: it must catch up
 	phaseQuiet               // nothing new begins; what is under way ends
 	phaseSettle              // each node takes a write, shows a read, and says that it is well
@@ -80,6 +81,9 @@ func (w *world) stable(h *server) {
 	if w.check.stood[candidacy{term, h.id}] && w.now-w.healed < wishesLast {
 		return
 	}
+	if w.phase == phaseApply {
+		return // the trial counts them
+	}
 	w.elections++
 	if w.elections > electionsHealthy {
 		h.fail("Stability", "is leader number %d since the last fault", w.elections)
@@ -87,7 +91,7 @@ func (w *world) stable(h *server) {
 }
 
 // chooseCore leaves a minority ill, the leader with preference: down, standing still, with a disk
-// that hangs, or behind links that carry nothing, one way or both.
+// or an applier that hangs, or behind links that carry nothing, one way or both.
 func (w *world) chooseCore() {
 	r := &w.random
 	if !w.founded() {
@@ -106,13 +110,15 @@ func (w *world) chooseCore() {
 			h.ill = false
 			continue
 		}
-		switch n := r.below(4); {
+		switch n := r.below(5); {
 		case n == 0 && h.up:
 			h.crash(lifePower)
 		case n == 1 && h.up:
 			w.pause(h)
 		case n == 2:
 			h.stalled = 1 << 62
+		case n == 3:
+			h.hangApplier(1 << 60)
 		}
 		for i := range w.hosts {
 			if i != h.index {
@@ -187,7 +193,7 @@ func (w *world) cureAll() {
 }
 
 func (w *world) cure(h *server) {
-	h.stalled, h.slow = 0, 0
+	h.stalled, h.slow, h.delays = 0, 0, applierDelays{}
 	if !h.keepsDamage() {
 		h.repair()
 	}
@@ -240,6 +246,10 @@ func (w *world) onCheck() {
 		}
 		if w.trial.leader.slow > 0 && w.slowOver() || w.now-w.phaseSince > 60*second {
 			w.trial.leader.slow = 0
+			w.enter(phaseApply)
+		}
+	case phaseApply:
+		if w.applyTrialOver() {
 			w.enter(w.tryLink())
 		}
 	case phaseLink:

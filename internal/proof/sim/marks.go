@@ -63,6 +63,10 @@ var (
 	markMoved         = newMark("member moved")       // the log has a member's new address
 	markHandedOver    = newMark("handed over")        // it stopped after another was elected
 
+	markHungLeader  = newMark("hung leader")   // its applier hung, and another was elected
+	markHungPassed  = newMark("hung follower") // its applier hung, and the others served without it
+	markEquallySlow = newMark("equally slow")  // all appliers lagged, and the leader remained
+
 	markSlowCatchUp = newMark("slow catch-up") // a follower caught up while the leader took snapshots
 
 	markVague  = newMark("vague hint")      // a refusal hinted at less than its sender knew

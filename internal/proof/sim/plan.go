@@ -43,13 +43,15 @@ const (
 	faultLull                    // clients are silent, but for some of a leader that is cut off
 	faultClock                   // a clock jumps ahead, or goes on at another rate
 	faultVanish                  // a file is gone, emptied, cut or older on a machine that is down
+	faultSlowApply               // a state machine takes long for each entry
+	faultHang                    // a state machine hangs for up to a minute
 	faultCount
 )
 
 var faultNames = [faultCount]string{"kill", "power", "blackout", "diskop", "syncerror",
 	"short-write", "read-error", "full", "rot", "pause",
 	"partition", "isolate", "clog", "reset", "stall", "transfer",
-	"stick", "wipe", "set-back", "lull", "clock", "vanish"}
+	"stick", "wipe", "set-back", "lull", "clock", "vanish", "slow-apply", "hang"}
 
 // plan is what a seed draws before its world begins: how large the cluster is, what goes wrong
 // in it and how often, and how tiny the limits are that code meets rarely in production. A
@@ -85,7 +87,7 @@ type plan struct {
 	retryMs  uint64
 	weighed  bool // a snapshot waits until the log outweighs the last one, as on a node
 
-	trials    bool // of the leader's disk, at the end
+	trials    bool // of the leader's disk and of the appliers, at the end
 	slowLinks bool // snapshots travel slowly during the faults, and the trials include a slow link
 
 	clients    int
@@ -229,5 +231,9 @@ func draw(r *random, nodes int) plan {
 	p.timeoutMs = pick(r, []uint64{10_000}, []uint64{300, 2000, 10_000}, []uint64{1000})
 	p.waits = pick(r, 0, 50_000, 300_000, 900_000)
 	p.slowLinks = r.below(3) == 0
+	if !calm {
+		p.every[faultSlowApply] = pick(r, 0, 0, 4*second, 12*second)
+		p.every[faultHang] = pick(r, 0, 0, 6*second, 24*second)
+	}
 	return p
 }

@@ -11,7 +11,7 @@
 // contacts, joining and administer (a node among others), loop, writer and applier (a node without
 // goroutines), clock and flags, network, faults, diskfaults, rot, repair, disks, operators,
 // clients, sessions, keys, waiting, blocking, settle and oracle, truth and what is settled in it,
-// check and configurations, live, trials and slowlink.
+// check and configurations, live, trials, slowapply and slowlink.
 package sim
 
 import (

@@ -22,6 +22,7 @@ func (h *server) view() host.View {
 	v, x := h.membership.View(h.clock(), h.core.Status()), &h.writer
 	h.replica.Advance(h.clock())
 	v.Applied, v.StaleMs = *host.StateOf(h.state), h.replica.StaleMs()
+	v.LagMs = h.node.LagMs()
 	v.Disk = host.Disk{
 		Name: "it", Space: h.space.Left(), Full: h.space.Full(),
 		TimeoutMs: uint64(h.world.plan.raft.DiskTicks) * 10,
@@ -68,6 +69,8 @@ func (w *world) serves(h *server, v *host.View) string {
 		return "it does not take part"
 	case v.Disk.StalledMs > v.Disk.TimeoutMs:
 		return "its disk hangs"
+	case h.applier.step != 0 && (h.ticks-h.applier.since)*10 > applyTimeoutMs+second/ms:
+		return "its applier hangs"
 	case w.phase == phaseCore && w.healing && h.ill && w.now-max(w.phaseSince, h.halted) > patience &&
 		len(w.check.latest().All()) > 1:
 		for _, peer := range w.hosts {

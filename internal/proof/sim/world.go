@@ -35,6 +35,7 @@ type world struct {
 	missing    int64 // acknowledged operations, when the last fault was over
 	elections  int   // since the last fault
 	trial      trial
+	applying   applyTrial
 	link       linkTrial
 	probes     int // the first probe among the operations
 }
