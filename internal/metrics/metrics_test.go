@@ -24,6 +24,7 @@ func leaderSample() Sample {
 			},
 		},
 		BacksUp: true, CertificateExpiry: map[string]time.Time{"ca": time.Unix(100, 0)},
+		AuthFailures: map[string]map[string]uint64{"http": {"forbidden": 2}},
 	}
 }
 

@@ -20,6 +20,7 @@ type Sample struct {
 
 	// Counted since the node started.
 	LeaderChanges, Repairs, PlainRequests uint64
+	AuthFailures                          map[string]map[string]uint64 // by protocol and reason
 
 	BacksUp    bool      // the node backs up continuously
 	LastBackup time.Time // zero before the first success
@@ -42,6 +43,12 @@ func (sample sampler) Collect(metrics chan<- prometheus.Metric) {
 		s.LeaderChanges)
 	out.counter("repairs_total", "Self-repairs of this node's data directory.", s.Repairs)
 	out.counter("plain_requests_total", "Requests that only --allow-plain let in.", s.PlainRequests)
+	for protocol, byReason := range s.AuthFailures {
+		for reason, count := range byReason {
+			out.counter("auth_failures_total", "Requests and connections refused for their token or TLS.",
+				count, "protocol", protocol, "reason", reason)
+		}
+	}
 	if s.BacksUp {
 		out.gauge("backup_last_success_timestamp_seconds",
 			"When the backup folder was last up to date; 0 before the first success.",
@@ -107,18 +114,21 @@ func (out output) warnings(current []warning.Warning) {
 
 // gauge sends a gauge. labels alternate between names and values.
 func (out output) gauge(name, help string, value float64, labels ...string) {
+	out.send(name, help, prometheus.GaugeValue, value, labels)
+}
+
+func (out output) counter(name, help string, value uint64, labels ...string) {
+	out.send(name, help, prometheus.CounterValue, float64(value), labels)
+}
+
+func (out output) send(
+	name, help string, kind prometheus.ValueType, value float64, labels []string,
+) {
 	fixed := prometheus.Labels{}
 	for i := 0; i < len(labels); i += 2 {
 		fixed[labels[i]] = cmp.Or(labels[i+1], "unknown")
 	}
-	out.send(prometheus.NewDesc(prefix+name, help, nil, fixed), prometheus.GaugeValue, value)
-}
-
-func (out output) counter(name, help string, value uint64) {
-	out.send(prometheus.NewDesc(prefix+name, help, nil, nil), prometheus.CounterValue, float64(value))
-}
-
-func (out output) send(desc *prometheus.Desc, kind prometheus.ValueType, value float64) {
+	desc := prometheus.NewDesc(prefix+name, help, nil, fixed)
 	metric, err := prometheus.NewConstMetric(desc, kind, value)
 	if err != nil { // a service's version is not valid UTF-8
 		metric = prometheus.NewInvalidMetric(desc, err)

@@ -83,6 +83,16 @@ func (n *Node) hostStatus() api.Status {
 // LeaderChanges returns the number of terms in which the node has known a leader since it started.
 func (n *Node) LeaderChanges() uint64 { return n.leaderChanges.Load() }
 
+// FailedHandshakes returns how many connections to the peer port had no valid handshake.
+func (n *Node) FailedHandshakes() uint64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.peers == nil {
+		return 0
+	}
+	return n.peers.Stats().FailedHandshakes
+}
+
 // DiskFree returns the free bytes on the disk of the data directory, or -1 if they are unknown.
 func (n *Node) DiskFree() int64 {
 	free, err := n.dir.Free()

@@ -16,7 +16,19 @@ func (s *Server) sample() metrics.Sample {
 		Status: status, DiskFreeBytes: s.node.DiskFree(), Connections: s.conns.Usage().Open,
 		LeaderChanges: s.node.LeaderChanges(), Repairs: s.Repairs(), PlainRequests: s.PlainRequests(),
 		BacksUp: backsUp, LastBackup: lastBackup, CertificateExpiry: s.CertificateExpiry(),
+		AuthFailures: s.authFailures(),
 	}
+}
+
+// authFailures returns the value of metrics.Sample.AuthFailures.
+func (s *Server) authFailures() map[string]map[string]uint64 {
+	all := map[string]map[string]uint64{
+		"http": s.api.AuthFailures().ByReason(), "peer": {"handshake": s.node.FailedHandshakes()},
+	}
+	if s.resp != nil {
+		all["redis"] = s.resp.AuthFailures().ByReason()
+	}
+	return all
 }
 
 // resources implements web.Config.Resources.

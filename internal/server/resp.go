@@ -15,6 +15,8 @@ type Protocol interface {
 	Serve(net.Listener) error
 	// Shutdown closes the listener and the connections. It waits for replies until ctx ends.
 	Shutdown(ctx context.Context)
+	// AuthFailures returns the counts of the callers that the port has turned away.
+	AuthFailures() *gateway.AuthFailures
 }
 
 // Port is what a Protocol needs of its node.

@@ -181,15 +181,15 @@ func Start(c Config) (*Server, error) {
 	s.declareRequests()
 	s.startBackup(&c)
 	served := make(chan error, 2)
+	if c.RESP != nil { // first, because the metrics read s.resp
+		s.serveRESP(&c, served)
+	}
 	if listener != nil {
 		s.http = web.NewServer(s.api, s.api.IsHot, log)
 		listener, scheme := s.listenHTTP(listener)
 		go func() { served <- &ListenError{s.address, s.http.Serve(listener)} }()
 		log.Info("listening", "node", c.Node.ID, "http", scheme+"://"+c.Node.HTTPListen,
 			"peers", c.Node.PeerListen, "dir", c.Node.Dir)
-	}
-	if c.RESP != nil {
-		s.serveRESP(&c, served)
 	}
 	if s.keyring != nil {
 		go s.keyring.Run(s.done)

@@ -150,7 +150,7 @@ func (s *Server) listenHTTP(l net.Listener) (_ net.Listener, scheme string) {
 	if s.keyring == nil || s.keyring.HTTPServer() == nil {
 		return web.Listen(l, s.conns), "http"
 	}
-	return web.ListenTLS(l, s.conns, s.keyring.HTTPServer(), s.log), "https"
+	return s.api.ListenTLS(l, s.conns, s.keyring.HTTPServer()), "https"
 }
 
 // CertificateExpiry returns when the node's certificates expire, under the keys "http", "peer" and

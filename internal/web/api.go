@@ -63,6 +63,7 @@ type API struct {
 	formatStored StoredFormatter
 	writeTimeout time.Duration // see defaultWriteTimeout
 
+	authFailures  gateway.AuthFailures
 	plainRequests atomic.Uint64
 	collections   atomic.Int64              // see maxCollections
 	downloadedAt  atomic.Pointer[time.Time] // of the last backup that was sent completely

@@ -28,13 +28,18 @@ func NewServer(h http.Handler, isHot func(*http.Request) bool, log *slog.Logger)
 	return &http1.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			c := r.Context().Value(connKey{})
-			if secure, ok := c.(*tlsConn); ok {
+			secure, _ := c.(*tlsConn)
+			if secure != nil {
 				r.TLS = secure.state
+				secure.responding.Store(true)
 			}
 			if counted := countedConn(c); counted != nil {
 				counted.SetIdle(false)
 			}
 			h.ServeHTTP(w, r)
+			if secure != nil { // not deferred, because a panic aborts the response
+				secure.responding.Store(false)
+			}
 		}),
 		Accepts: isHot,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {

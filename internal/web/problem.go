@@ -38,6 +38,9 @@ func (x *Exchange) sendError() bool {
 			x.Call.Result.Index = s.Applied
 		}
 	}
+	if !e.Refused { // a service chooses the codes of its own refusals
+		x.api.authFailures.Count(e.Code)
+	}
 	switch e.Status {
 	case http.StatusUnauthorized:
 		x.setChallenge()

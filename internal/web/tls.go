@@ -3,7 +3,6 @@ package web
 import (
 	"crypto/tls"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"strings"
@@ -25,16 +24,14 @@ const (
 
 // ListenTLS is like Listen for a port with TLS. It accepts plain connections too, so that the API
 // can refuse their requests with an explanation, or serve them under Config.AllowPlain.
-func ListenTLS(
-	l net.Listener, budget *gateway.Connections, config *tls.Config, log *slog.Logger,
-) net.Listener {
-	return &tlsListener{Listener: budget.Listen(l), config: config, log: log}
+func (a *API) ListenTLS(l net.Listener, budget *gateway.Connections, c *tls.Config) net.Listener {
+	return &tlsListener{Listener: budget.Listen(l), config: c, api: a}
 }
 
 type tlsListener struct {
 	net.Listener
 	config   *tls.Config
-	log      *slog.Logger
+	api      *API
 	loggedAt atomic.Int64 // Unix nanoseconds
 }
 
@@ -53,8 +50,7 @@ func (l *tlsListener) Accept() (net.Conn, error) {
 // connection's own goroutine. It is not a *tls.Conn, because its Write replaces the error responses
 // of net/http, as that of conn does.
 type tlsConn struct {
-	// Conn is the socket. Closing it sends no TLS alert, which could block; every HTTP response
-	// marks its own end.
+	// Conn is the socket. Closing it sends no TLS alert; see End.
 	net.Conn
 	counted  *gateway.Conn
 	listener *tlsListener
@@ -65,6 +61,17 @@ type tlsConn struct {
 	stream  interface {
 		io.ReadWriter
 		CloseWrite() error
+	}
+
+	secure     atomic.Pointer[tls.Conn] // stream, for other goroutines; nil before a handshake
+	responding atomic.Bool              // a handler is running, or has aborted its response
+}
+
+// End sends TLS's closure alert, unless a response was aborted. Only by that alert can a client
+// that reads to the end of the connection tell a whole response from a cut one (RFC 9112, 9.8).
+func (c *tlsConn) End() {
+	if secure := c.secure.Load(); secure != nil && !c.responding.Load() {
+		_ = secure.CloseWrite() // it gives up after 5 s, and the connection is closed anyway
 	}
 }
 
@@ -101,18 +108,22 @@ func (c *tlsConn) handshake() error {
 	}
 	state := secure.ConnectionState()
 	c.stream, c.state = secure, &state
+	c.secure.Store(secure)
 	return c.SetReadDeadline(time.Now().Add(readHeaderTimeout))
 }
 
-// report logs a handshake that either side has refused, unless one was logged recently. It ignores
-// connections that close or time out, as port checks do.
+// report counts a handshake that either side has refused, and logs it unless one was logged
+// recently. It ignores connections that close or time out, as port checks do.
 func (l *tlsListener) report(client net.Addr, err error) {
-	now, last := time.Now().UnixNano(), l.loggedAt.Load()
-	if !strings.Contains(err.Error(), "tls: ") || now-last < int64(handshakeLogEvery) ||
-		!l.loggedAt.CompareAndSwap(last, now) {
+	if !strings.Contains(err.Error(), "tls: ") {
 		return
 	}
-	l.log.Warn("a TLS handshake on the HTTP port failed", "client", client, "cause", err)
+	l.api.authFailures.Handshake.Add(1)
+	now, last := time.Now().UnixNano(), l.loggedAt.Load()
+	if now-last >= int64(handshakeLogEvery) && l.loggedAt.CompareAndSwap(last, now) {
+		l.api.config.Logger.Warn("a TLS handshake on the HTTP port failed", "client", client,
+			"cause", err)
+	}
 }
 
 // isPlainAtTLSPort reports whether a request came without TLS to a port from ListenTLS.

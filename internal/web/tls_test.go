@@ -22,7 +22,7 @@ func plainToTLSPort(f *front) answer {
 	}
 	log := slog.New(slog.DiscardHandler)
 	server := web.NewServer(f.api, f.api.IsHot, log)
-	go server.Serve(web.ListenTLS(listener, f.conns, &tls.Config{}, log))
+	go server.Serve(f.api.ListenTLS(listener, f.conns, &tls.Config{}))
 	f.t.Cleanup(func() { server.Close() })
 	f.address = listener.Addr().String()
 	return malformed("GET /v1/status" + toLocal + "\r\n")(f)

@@ -25,6 +25,9 @@ func bearerToken(r *http.Request) string {
 // isAuthenticated reports whether the caller may use more than the public routes.
 func (x *Exchange) isAuthenticated() bool { return x.Call.Principal().Role > operation.Anyone }
 
+// AuthFailures returns the counts of the callers that the API has turned away.
+func (a *API) AuthFailures() *gateway.AuthFailures { return &a.authFailures }
+
 // setChallenge sets the header that every 401 response needs (RFC 6750).
 func (x *Exchange) setChallenge() {
 	challenge := `Bearer realm="drystone"`

@@ -113,6 +113,7 @@ func (c *conn) serve() {
 		c.afterCommand()
 	}
 	if c.out.Flush() == nil {
+		c.endTLS()
 		sockets.Linger(c.socket.Conn)
 	}
 }
@@ -138,8 +139,16 @@ func (c *conn) close() {
 	}
 	c.claim.Release()
 	c.multi.claim.Release()
+	c.endTLS()
 	c.socket.claim.Release()
 	c.socket.Close()
+}
+
+// endTLS sends TLS's closure alert, without which OpenSSL reports the end as an error.
+func (c *conn) endTLS() {
+	if secure, ok := c.stream.(*tls.Conn); ok && c.out.Err() == nil {
+		_ = secure.CloseWrite() // the connection is closed anyway
+	}
 }
 
 // handshake runs the TLS handshake if the port has TLS. It returns the error to send to a client
@@ -159,12 +168,14 @@ func (c *conn) handshake() (refusal string, err error) {
 		secure := tls.Server(c.socket, c.server.TLS)
 		c.stream = secure
 		if err = secure.Handshake(); err != nil && strings.Contains(err.Error(), "tls: ") {
+			c.server.authFailures.Handshake.Add(1)
 			c.server.warn("a TLS handshake on the Redis port failed", "client", c.socket.RemoteAddr(),
 				"cause", err)
 			sockets.Linger(c.socket.Conn) // so that the client receives the alert with the reason
 		}
 		return "", err
 	case c.server.Plain == nil:
+		c.server.authFailures.Handshake.Add(1)
 		return "ERR this port requires TLS: connect with rediss://, or with redis-cli --tls", nil
 	}
 	c.plain = true
@@ -205,6 +216,7 @@ func (c *conn) readRefused(p []byte) (int, error) {
 	}
 	if c.refusal = nil; c.server.Gateway.IsDraining() { // the client should connect to another node
 		c.out.Flush()
+		c.endTLS()
 		sockets.Linger(c.socket.Conn)
 		return 0, io.EOF
 	}
@@ -303,6 +315,7 @@ func (c *conn) reject(err error) {
 		c.writeError(err)
 		return
 	}
+	c.server.countAuthFailure(err)
 	c.pipeline.addError(err)
 }
 
@@ -339,6 +352,7 @@ func (c *conn) enqueue(cmd *command, arguments [][]byte) {
 // writeError sends an error. If clients retry it, or its outcome is unknown, the commands that have
 // arrived behind it are refused.
 func (c *conn) writeError(err error) {
+	c.server.countAuthFailure(err)
 	c.out.Error(formatError(err))
 	if e, ok := err.(*gateway.Error); ok && stopsPipeline(e) && c.refusal == nil {
 		c.refusal, c.refusedAt = e, time.Now()

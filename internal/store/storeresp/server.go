@@ -27,6 +27,8 @@ type Server struct {
 	commands atomic.Int64 // received since the start
 	warnedAt atomic.Int64 // Unix nanoseconds
 
+	authFailures gateway.AuthFailures
+
 	mu       sync.Mutex
 	listener net.Listener
 	conns    map[*conn]struct{}

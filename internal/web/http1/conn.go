@@ -55,7 +55,7 @@ func (c *conn) run(first *http.Request) {
 				debug.Stack())
 		}
 		if !handedOver {
-			c.close()
+			c.end()
 		}
 	}()
 	if first != nil && !c.serve(first) {
@@ -131,6 +131,21 @@ func (c *conn) closeWrite() error {
 	if socket, ok := c.socket.(interface{ CloseWrite() error }); ok {
 		return socket.CloseWrite()
 	}
+	return nil
+}
+
+// end closes the connection between two responses. If the socket has a method End, which marks an
+// orderly end and may block, end first calls that, on another goroutine.
+func (c *conn) end() error {
+	socket, ok := c.socket.(interface{ End() })
+	if !ok {
+		return c.close()
+	}
+	c.ctx.cancel()
+	go func() {
+		socket.End()
+		c.close()
+	}()
 	return nil
 }
 

@@ -94,7 +94,7 @@ type lentConn struct {
 
 func (l *lentConn) Read(p []byte) (int, error) { return l.conn.in.Read(p) }
 func (l *lentConn) CloseWrite() error          { return l.conn.closeWrite() }
-func (l *lentConn) Close() error               { return l.conn.close() }
+func (l *lentConn) Close() error               { return l.conn.end() }
 
 // SetReadDeadline does not let net/http restart the timeout for the head of the first request.
 func (l *lentConn) SetReadDeadline(t time.Time) error {

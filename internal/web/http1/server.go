@@ -111,7 +111,7 @@ func (s *Server) stopAccepting() []*conn {
 func (s *Server) Shutdown(ctx context.Context) error {
 	for _, c := range s.stopAccepting() {
 		if c.idle.CompareAndSwap(true, false) {
-			c.close()
+			c.end()
 		}
 	}
 	if err := s.fallback.Shutdown(ctx); err != nil {

@@ -1,0 +1,24 @@
+package storeresp
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+)
+
+// AuthFailures returns the counts of the callers that the port has turned away.
+func (s *Server) AuthFailures() *gateway.AuthFailures { return &s.authFailures }
+
+// countAuthFailure counts the error of a command, if the connection's token is its cause.
+func (s *Server) countAuthFailure(err error) {
+	if e, ok := err.(*gateway.Error); ok {
+		s.authFailures.Count(e.Code)
+		return
+	}
+	switch prefix, _, _ := strings.Cut(err.Error(), " "); prefix {
+	case "NOAUTH", "WRONGPASS":
+		s.authFailures.Unauthenticated.Add(1)
+	case "NOPERM":
+		s.authFailures.Forbidden.Add(1)
+	}
+}
