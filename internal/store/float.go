@@ -3,8 +3,8 @@ package store
 import (
 	"bytes"
 	"math/big"
-	"regexp"
 	"strconv"
+	"strings"
 )
 
 // Redis adds floats as the long double of x86, and prints 17 decimals. Exact arithmetic gives the
@@ -15,14 +15,11 @@ const (
 	floatDecimals = 17
 	maxFloatBytes = 5120
 	maxTenPower   = 5000
+	// A number below 2 to this power prints as 0. Package big would compute all of its digits first.
+	minPrintedExponent = -64
 
 	// What an addition adds to Store.cost: a fixed part, and one for each digit, zeros included.
 	floatCost, digitCost = 1024, 64
-)
-
-var (
-	decimal  = regexp.MustCompile(`^([+-]?)(\d*)\.?(\d*)(?:[eE]([+-]?\d{1,5}))?$`)
-	infinity = regexp.MustCompile(`^[+-]?(?i:inf|infinity)$`)
 )
 
 // AddFloats returns the sum of two decimal numbers and the cost of computing it. The code is
@@ -36,6 +33,8 @@ func AddFloats(a, b []byte) (sum []byte, cost int, code Code) {
 		return nil, cost, NotANumber
 	case x.IsInf() || y.IsInf() || x.Add(x, y).MantExp(nil) > maxExponent:
 		return nil, cost, Overflow
+	case x.MantExp(nil) < minPrintedExponent:
+		return []byte("0"), cost, OK
 	}
 	sum = bytes.TrimSuffix(bytes.TrimRight(x.Append(nil, 'f', floatDecimals), "0"), []byte("."))
 	if string(sum) == "-0" {
@@ -50,19 +49,16 @@ func parseFloat(text []byte) (f *big.Float, digits int) {
 		return nil, 0
 	}
 	f = new(big.Float).SetPrec(floatBits)
-	if infinity.Match(text) {
+	sign, unsigned := cutSign(string(text))
+	if strings.EqualFold(unsigned, "inf") || strings.EqualFold(unsigned, "infinity") {
 		return f.SetInf(false), 0
 	}
-	parts := decimal.FindSubmatch(text)
-	if parts == nil {
+	number, power, ok := cutExponent(unsigned)
+	whole, fraction, _ := strings.Cut(number, ".")
+	if !ok || max(power, -power) > maxTenPower || !isDigits(whole+fraction) {
 		return nil, len(text)
 	}
-	sign, whole, fraction := string(parts[1]), string(parts[2]), string(parts[3])
-	power, _ := strconv.Atoi(string(parts[4])) // 0 if there is none
-	mantissa, ok := new(big.Int).SetString(sign+whole+fraction, 10)
-	if !ok || max(power, -power) > maxTenPower {
-		return nil, len(text)
-	}
+	mantissa, _ := new(big.Int).SetString(sign+whole+fraction, 10)
 	power -= len(fraction)
 	zeros := max(power, -power)
 	scale := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(zeros)), nil)
@@ -76,3 +72,23 @@ func parseFloat(text []byte) (f *big.Float, digits int) {
 	}
 	return f, len(text) + zeros
 }
+
+func cutSign(text string) (sign, rest string) {
+	if strings.HasPrefix(text, "+") || strings.HasPrefix(text, "-") {
+		return text[:1], text[1:]
+	}
+	return "", text
+}
+
+// cutExponent splits a number before its exponent, if it has one. That may have five digits.
+func cutExponent(text string) (number string, power int, ok bool) {
+	at := strings.IndexAny(text, "eE")
+	if at < 0 {
+		return text, 0, true
+	}
+	_, digits := cutSign(text[at+1:])
+	power, err := strconv.Atoi(text[at+1:])
+	return text[:at], power, err == nil && len(digits) <= 5
+}
+
+func isDigits(text string) bool { return text != "" && strings.Trim(text, "0123456789") == "" }
