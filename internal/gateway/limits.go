@@ -78,10 +78,10 @@ func (g *Gateway) CheckBodySize(e Encoding, size uint64) *Error {
 	case ok:
 		return nil
 	case e == Raw:
-		return Errorf(api.CodeValueTooLarge, "The value has at least %d bytes; the setting "+
+		return g.tooLarge("The value has at least %d bytes; the setting "+
 			"max_value_bytes allows %d.", size, limit)
 	default:
-		return Errorf(api.CodeValueTooLarge, "The body has at least %d bytes; the setting "+
+		return g.tooLarge("The body has at least %d bytes; the setting "+
 			"max_value_bytes allows %d for a JSON body.", size, limit)
 	}
 }
@@ -90,11 +90,31 @@ func (g *Gateway) CheckBodySize(e Encoding, size uint64) *Error {
 func (g *Gateway) CheckValues(values [][]byte) *Error {
 	for i, v := range values {
 		if limit, ok := g.BodyLimit(Raw, uint64(len(v))); !ok {
-			return Errorf(api.CodeValueTooLarge, "values[%d] has %d bytes; the setting max_value_bytes "+
+			return g.tooLarge("values[%d] has %d bytes; the setting max_value_bytes "+
 				"allows %d.", i, len(v), limit)
 		}
 	}
 	return nil
+}
+
+// tooLarge returns the error for a value over max_value_bytes. A node that has not loaded the
+// setting has compared with the default, so its refusal must not be final.
+func (g *Gateway) tooLarge(format string, arguments ...any) *Error {
+	if e := g.ValueLimitUnknown(); e != nil {
+		return e
+	}
+	return Errorf(api.CodeValueTooLarge, format, arguments...)
+}
+
+// ValueLimitUnknown returns an error that invites a retry if BodyLimit is only the default, because
+// the node has not loaded the cluster's settings. Otherwise it returns nil.
+func (g *Gateway) ValueLimitUnknown() *Error {
+	s, ok := g.LocalStatus()
+	if !ok || s.Settings.MaxValueBytes > 0 || s.Health == api.HealthOK {
+		return nil
+	}
+	return Errorf(api.CodeBootstrapping, "The value exceeds the default of max_value_bytes, and node "+
+		"%d has not loaded the cluster's settings yet.", s.NodeID)
 }
 
 // InvalidateValueLimit drops the cached max_value_bytes. Call it when the state machine has refused

@@ -53,7 +53,9 @@ func (c *Call) scopeOf(ctx context.Context, id api.RequestID) (string, *Error) {
 		if p.Role == operation.Admin {
 			return "", nil
 		}
-		if c.awaitVersion(ctx, api.OwnersSince) != nil {
+		if e := c.awaitVersion(ctx, api.OwnersSince); e != nil && e.Code != CodeNotFound {
+			return "", e
+		} else if e != nil {
 			return "", NewError(api.CodeForbidden, "Until every member runs this release, only an admin "+
 				"may use a request ID that a node has assigned.").
 				Advise("Use an admin token, or send writes with an Idempotency-Key.")

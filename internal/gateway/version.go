@@ -41,12 +41,25 @@ func (c *Call) RequireVersion(ctx context.Context, version uint64, feature strin
 	if c.gateway.clusterVersion.Load() >= version {
 		return nil
 	}
-	if s, ok := c.gateway.LocalStatus(); ok && s.ClusterVersion < version {
-		return Errorf(api.CodeNeedsUpgrade,
-			"%s needs cluster version %d, and the cluster has version %d.",
-			feature, version, s.ClusterVersion)
+	if e := c.catchUpTo(ctx, version); e != nil || c.gateway.hasVersion(version) {
+		return e
 	}
-	return c.awaitVersion(ctx, version)
+	s, _ := c.gateway.LocalStatus()
+	return Errorf(api.CodeNeedsUpgrade, "%s needs cluster version %d, and the cluster has version %d.",
+		feature, version, s.ClusterVersion)
+}
+
+// catchUpTo brings this node up to date with a linearizable read, unless it has the version. A node
+// that lags must not report that the cluster lacks it.
+func (c *Call) catchUpTo(ctx context.Context, version uint64) *Error {
+	if c.gateway.hasVersion(version) {
+		return nil
+	}
+	o := api.ReadOptions{Kind: api.DuplicateQuery} // finds nothing, in any state machine
+	if r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), nil, o); r.Code != "" {
+		return c.readError(r.Code, o)
+	}
+	return nil
 }
 
 // awaitVersion returns an error unless the cluster reaches version within Config.VersionTimeout.
@@ -57,14 +70,14 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	if version <= g.clusterVersion.Load() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, g.config.VersionTimeout)
+	short, cancel := context.WithTimeout(ctx, g.config.VersionTimeout)
 	defer cancel()
-	s, err := g.node.Status(ctx, 0)
+	s, err := g.node.Status(short, 0)
 	if s.Health == api.HealthQuarantined {
 		return c.Refusal(api.CodeQuarantined)
 	}
 	for err == nil && s.ClusterVersion < version {
-		s, err = g.node.Status(ctx, s.Applied+1)
+		s, err = g.node.Status(short, s.Applied+1)
 	}
 	switch {
 	case s.ClusterVersion >= version:
@@ -76,6 +89,9 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 		return c.Refusal(api.CodeBootstrapping)
 	case s.LeaderID == 0: // this node may not have seen the latest version yet
 		return c.Refusal(api.CodeNoLeader)
+	}
+	if e := c.catchUpTo(ctx, version); e != nil || g.hasVersion(version) {
+		return e
 	}
 	feature := "The command"
 	if route := c.Operation.Route; route != "" {
