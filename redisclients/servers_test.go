@@ -57,7 +57,7 @@ func startNodes(t *testing.T, secure bool) (all []target) {
 }
 
 // startRedis starts a redis-server, and returns its address.
-func startRedis(t *testing.T) string {
+func startRedis(t testing.TB) string {
 	slow.Needs(t, "redis-server")
 	port := proc.FreePorts(t, 1)[0]
 	server := exec.CommandContext(t.Context(), "redis-server", "--bind", "127.0.0.1",

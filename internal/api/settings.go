@@ -14,6 +14,10 @@ const settingsVersion = 3
 // QuotaSince is the cluster version that introduced Settings.MaxDataBytes.
 const QuotaSince = 4
 
+// JudgedSince is the cluster version from which on the store judges a write at the quota by its
+// effect, and not by its kind.
+const JudgedSince = 5
+
 // Settings change what an entry does, so they are replicated.
 type Settings struct {
 	MaxValueBytes      uint64 `json:"max_value_bytes"`

@@ -11,21 +11,33 @@ import (
 )
 
 // Three things make a write fail with no_space: data at the quota (max_data_bytes), a full heap and
-// a full disk. The gateway checks the quota, and the node the other two. All keep the write out of
-// the log, so the gateway has to detect the retry of an applied write with a read.
+// a full disk. The node checks heap and disk. The gateway checks the quota, except for the writes
+// that the store judges in the log by their effect.
+//
+// Duplicates are detected in the log, so a write that is kept out of it needs a read for that. If
+// the read fails, the write gets the read's error: clients take no_space as final, and the write
+// may be the retry of an applied one.
 
 // checkQuota returns an error if the data has reached the quota and the call may add to it.
 func (c *Call) checkQuota(ctx context.Context) *Error {
-	atQuota := c.gateway.config.AtQuota
-	if atQuota == nil || !c.Operation.Adds(c.Encoded) || !atQuota() {
+	if !c.refusedAtQuota() {
 		return nil
 	}
 	// The read also brings this node up to date: an acknowledged write may have made room.
 	s := c.lookUpDuplicate(ctx)
-	if _, found := duplicateResult(&s); found || s.Code() == api.CodeLargeReply || !atQuota() {
+	switch _, found := duplicateResult(&s); {
+	case found, s.Code() == api.CodeLargeReply, !c.refusedAtQuota():
 		return nil
+	case s.Code() != "":
+		return c.readError(s.Code(), s.Options)
 	}
 	return c.quotaError()
+}
+
+func (c *Call) refusedAtQuota() bool {
+	g, op := c.gateway, c.Operation
+	return g.config.AtQuota != nil && !op.Read && g.config.AtQuota() &&
+		!(op.Judged && g.hasVersion(api.JudgedSince)) && op.Adds(c.Encoded)
 }
 
 // recoverDuplicate replaces the refusal of a write for lack of space by the stored reply, if the
@@ -38,24 +50,22 @@ func (c *Call) recoverDuplicate(ctx context.Context, write *api.Call) {
 	c.retryLargeReply(ctx, &s)
 	if result, found := duplicateResult(&s); found {
 		write.Result = result
+	} else if s.Code() != "" {
+		write.Result.Code = s.Code()
 	}
 }
 
 func refusedInLog(r *api.Result) bool { return r.Index != 0 }
 
-// lookUpDuplicate runs a linearizable api.DuplicateQuery for the call's write. Without a leader it
-// fails at once, because the write can be refused in any case.
+// lookUpDuplicate runs a linearizable api.DuplicateQuery for the call's write. It leaves half of
+// the time to the write.
 func (c *Call) lookUpDuplicate(ctx context.Context) api.Call {
 	s := api.Call{
 		Read: true, Query: statemachine.EncodeDuplicateQuery(c.request(), c.Operation.Dialect),
 		Options:   api.ReadOptions{Kind: api.DuplicateQuery, MaxReply: api.SmallReply},
 		TimeoutMs: milliseconds(time.Until(c.deadline) / 2),
 	}
-	if status, ok := c.gateway.LocalStatus(); !ok || status.LeaderID == 0 {
-		s.Refuse(api.CodeNoLeader)
-	} else {
-		c.gateway.submit(c.cancellation(ctx), &s)
-	}
+	c.gateway.submit(c.cancellation(ctx), &s)
 	return s
 }
 

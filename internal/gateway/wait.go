@@ -79,6 +79,7 @@ func (c *Call) waitForValue(ctx context.Context) {
 		c.submitted = false
 		c.probe(ctx)
 	default:
+		c.recoverDuplicate(ctx, &s)
 		c.resolve(&s)
 	}
 }

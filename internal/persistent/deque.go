@@ -141,6 +141,25 @@ func (d *Deque[T]) At(i int) T {
 	return chunk[in]
 }
 
+// Set replaces the item i places above the bottom one. i is at least 0 and below Len.
+func (d *Deque[T]) Set(i int, v T) {
+	assert(i >= 0 && i < d.Len(), "position out of a deque")
+	switch at, top := d.lo+int64(i), d.hi-int64(len(d.top)); {
+	case i < len(d.bottom):
+		own(&d.bottom, &d.bottomShared)
+		d.bottom[len(d.bottom)-1-i] = v
+	case at >= top:
+		own(&d.top, &d.topShared)
+		d.top[at-top] = v
+	default:
+		in := (at - d.midLo) % chunkItems
+		shared, _ := d.middle.Get(at - in)
+		chunk := *shared
+		chunk[in] = v
+		d.middle.Set(at-in, &chunk)
+	}
+}
+
 // All yields the items from the bottom to the top.
 func (d *Deque[T]) All() iter.Seq[T] {
 	return func(yield func(T) bool) {

@@ -22,7 +22,7 @@ func TestDequeIsASliceOfItsMoment(t *testing.T) {
 		var want []int
 		for range rapid.IntRange(1, 30).Draw(t, "rounds") {
 			burst := rapid.IntRange(0, 300).Draw(t, "burst")
-			do := rapid.IntRange(0, 3).Draw(t, "do")
+			do := rapid.IntRange(0, 4).Draw(t, "do")
 			for range burst {
 				switch {
 				case do == 0:
@@ -33,6 +33,9 @@ func TestDequeIsASliceOfItsMoment(t *testing.T) {
 					want = slices.Insert(want, 0, next)
 					lo--
 				case len(want) == 0:
+				case do == 4:
+					d.Set(next*7%len(want), next)
+					want[next*7%len(want)] = next
 				case do == 2:
 					if v := d.PopTop(); v != want[len(want)-1] {
 						t.Fatalf("PopTop is %d, not %d", v, want[len(want)-1])

@@ -192,7 +192,10 @@ func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
 		s.point.Op--
 		return nil, code
 	}
-	s.spent += ctx.Cost
+	if s.spent += ctx.Cost; ctx.OverQuota {
+		s.point.Op--
+		return nil, api.CodeNoSpace
+	}
 	return reply, ""
 }
 

@@ -28,6 +28,9 @@ type Context struct {
 	// by the machine: about how many bytes it has copied, hashed or returned.
 	Allowance, Cost int
 
+	// OverQuota is set by a Sized machine that has refused the command, and has changed nothing.
+	OverQuota bool
+
 	// LongReply may be set by a Metered machine whose reply is too long to be built in one piece. It
 	// replaces what Apply returns.
 	LongReply *api.Rope
@@ -87,7 +90,7 @@ func (c *Context) Offer(name string, count int) {
 func (c *Context) enter(p Point, settings *api.Settings) *Context {
 	c.Index, c.Op, c.LogTime, c.Settings = p.Index, p.Op, p.LogTime, *settings
 	c.Version, c.seed, c.Now = p.Version, 0, 0
-	c.Allowance, c.Cost, c.View = 0, 0, nil
+	c.Allowance, c.Cost, c.OverQuota, c.View = 0, 0, false, nil
 	if p.Calendar > 0 {
 		c.Now = p.Calendar + p.LogTime
 	}

@@ -35,7 +35,8 @@
 //  2. Is it fenced?
 //  3. Has its deadline passed?
 //  4. Is it a blocking write (api.Request.Try) for which the machine (a Waiter) is not ready?
-//  5. Has the data reached its quota, and may the request add to it?
+//  5. Has the data reached its quota, and may the request add to it? From cluster version 5 on,
+//     the machine decides that while it executes the request.
 //  6. Is the deduplication table too full for its reply?
 //
 // If all answers are no, the machine executes the request as the next op, and the reply is stored

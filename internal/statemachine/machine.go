@@ -85,8 +85,13 @@ type Metered interface {
 type Dated interface{ Dated() }
 
 // Sized is an optional part of a Machine that counts the bytes of its data, in constant time and
-// equally on every replica. The setting MaxDataBytes is then enforced in the log.
-type Sized interface{ Bytes() uint64 }
+// equally on every replica. The setting MaxDataBytes is then enforced in the log: from cluster
+// version api.JudgedSince on by Apply, which sets Context.OverQuota.
+type Sized interface {
+	Bytes() uint64
+	// ExemptByKind reports whether a command is accepted at the quota before that version.
+	ExemptByKind(cmd []byte) bool
+}
 
 // Measured is an optional part of a Machine that is not Sized. Its node measures the data from time
 // to time, and the setting MaxDataBytes is enforced only before the log.
@@ -97,9 +102,8 @@ type Measured interface {
 }
 
 // Freeing is an optional part of a Machine with commands that add no data. Only they are accepted
-// at the quota, and while a disk or a heap is full. It must depend on the command alone: it is
-// called from other goroutines. For a Sized machine it decides what an entry does, so a change of
-// it needs a cluster version.
+// while a disk or a heap is full. It must depend on the command alone: it is called from other
+// goroutines.
 type Freeing interface{ Frees(cmd []byte) bool }
 
 // Frugal is an optional part of a Machine that can do without some memory while its node's heap is

@@ -10,11 +10,12 @@ func (s *State) DataBytes() (uint64, bool) {
 	return s.sized.Bytes(), true
 }
 
-// overQuota reports whether a request must be refused because the data has reached the quota. The
-// size of a command's effect is not known before it runs, so the last one may overshoot.
+// overQuota reports whether a request must be refused before it runs, because the data has reached
+// the quota. From cluster version api.JudgedSince on, the machine decides that by the effect.
 func (s *State) overQuota(r *api.Request) bool {
 	bytes, _ := s.DataBytes()
-	return r.Kind == api.MachineCommand && s.settings.AtQuota(bytes) && !Frees(s.machine, r)
+	return s.point.Version < api.JudgedSince && r.Kind == api.MachineCommand &&
+		s.settings.AtQuota(bytes) && !s.sized.ExemptByKind(r.Command)
 }
 
 // Frees reports whether a request is accepted while disk space or memory is short.

@@ -51,6 +51,7 @@ func (s *Store) ack(_ *statemachine.Context, c Ack) Reply {
 		return Reply{Code: code}
 	}
 	s.remove(&s.leases, name)
+	s.effect.took = true
 	return Reply{Size: k.size()}
 }
 

@@ -87,7 +87,7 @@ func (s *Store) rows(of Type, q ListStacks) iter.Seq[Row] {
 			})
 		case Key:
 			s.keys.From(from)(func(name, row []byte) bool {
-				k := readKey(row)
+				k := s.keyOf(string(name), row)
 				return add(Row{Name: string(name), Value: k.value, Number: k.revision, Expires: k.expires})
 			})
 		case Decision:

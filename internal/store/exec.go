@@ -74,22 +74,13 @@ func stepOf(redis *operation.Set[Store, Reply], step []byte) *Operation {
 	return o
 }
 
-// execFrees reports whether no step of an Exec adds data.
-func execFrees(command []byte) bool {
-	a, err := Redis.Write(command).Decode(command)
-	return err == nil && !slices.ContainsFunc(a.(*Exec).Steps, func(step []byte) bool {
-		o := stepOf(Redis, step)
-		return o == nil || !o.Read && !o.Frees
-	})
-}
-
 func (s *Store) exec(ctx *statemachine.Context, c Exec) Reply {
 	if len(c.Steps) > MaxExecSteps {
 		return Reply{Code: BadRequest}
 	}
 	if c.Pipelined {
 		s.setLimits(maxPipelineCost, maxPipelineRoom)
-		s.redis.pipelined = true
+		s.redis.pipelined, s.effect.pipeline = true, true
 	}
 	return s.steps(ctx, &c, false)
 }

@@ -22,7 +22,8 @@ func (s *Store) schedule(of Type, name string, at uint64, times int) {
 	} else {
 		s.due.Delete(due)
 	}
-	s.bytes += uint64(times) * uint64(len(due)+rowBytes)
+	bytes := uint64(times) * uint64(len(due)+rowBytes)
+	s.bytes, s.overhead = s.bytes+bytes, s.overhead+bytes
 }
 
 // Due is the log time at which a key expires or a lease ends next; 0 if none ever does.
@@ -86,8 +87,7 @@ func (s *Store) vacate(name string) {
 		s.drop(k)
 	}
 	if row, found := s.keys.Get(name); found && s.expired(readKey(row).expires) {
-		s.count(&s.keys, name, row, -1)
-		s.keys.Delete(name)
+		s.remove(&s.keys, name)
 		s.note(s.op, Expired, name, nil)
 	}
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -12,7 +13,7 @@ type Change struct {
 	Part  uint64 // numbers the changes of one op, from 1
 	Event Event
 	Key   string
-	Value string // after a Put
+	Value []byte // after a Put; it must not be modified
 }
 
 // Event is what happened to a key.
@@ -60,7 +61,15 @@ func (s *Store) setLastChange(op uint64) {
 	s.history.last = op
 }
 
-// note records a change.
+// copyOf returns a copy of a value for note, unless the change will have no observer.
+func (h *history) copyOf(value []byte) []byte {
+	if h.observer == nil {
+		return nil
+	}
+	return bytes.Clone(value)
+}
+
+// note records a change. It keeps value.
 func (s *Store) note(op uint64, event Event, key string, value []byte) {
 	h := &s.history
 	s.setLastChange(op)
@@ -74,12 +83,7 @@ func (s *Store) note(op uint64, event Event, key string, value []byte) {
 	if n := len(h.pending); n > 0 && h.pending[n-1].Op == op {
 		part = h.pending[n-1].Part + 1
 	}
-	var both strings.Builder // one allocation
-	both.Grow(len(key) + len(value))
-	both.WriteString(key)
-	both.Write(value)
-	copied := both.String()
-	h.pending = append(h.pending, Change{op, part, event, copied[:len(key)], copied[len(key):]})
+	h.pending = append(h.pending, Change{op, part, event, strings.Clone(key), value})
 }
 
 // maxPendingKept is how many changes the history keeps memory for between commands.

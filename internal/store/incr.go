@@ -50,7 +50,7 @@ func (s *Store) incrKey(ctx *statemachine.Context, c IncrKey) Reply {
 	if c.By > 0 && sum < n || c.By < 0 && sum > n {
 		return Reply{Code: Overflow}
 	}
-	k.revision, k.value = ctx.Op, strconv.AppendInt(nil, sum, 10)
+	k = key{revision: ctx.Op, expires: k.expires, value: strconv.AppendInt(nil, sum, 10)}
 	s.setKey(ctx, c.Key, k)
 	return Reply{Revision: ctx.Op, Values: [][]byte{k.value}}
 }

@@ -68,6 +68,7 @@ func (s *Store) deadOf(name string, ended uint64) (k *stack, ok bool) {
 	k, ok = s.stacks.Get(name)
 	ok = ok && (k.expires == 0 || k.expires > ended)
 	if !ok && validName(name) && !s.taken(name) {
+		s.effect.deadStacks += uint64(len(name)) + stackBytes
 		return s.create(name), true
 	}
 	return k, ok

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -195,7 +196,7 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 		var moments []moment
 		s, other, m := store.New(), store.New(), model.NewStore()
 		ctx, ops := *testContext, uint64(0)
-		ctx.Version = uint64(rapid.IntRange(3, 4).Draw(rt, "version"))
+		ctx.Version = uint64(rapid.IntRange(3, api.ClusterVersion).Draw(rt, "version"))
 		redisShare := rapid.IntRange(0, 3).Draw(rt, "quarters of the writes over the Redis protocol")
 		same := func(of any, want, got []byte) {
 			if !bytes.Equal(want, got) {
@@ -204,7 +205,7 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 		}
 		for range rapid.IntRange(1, 60).Draw(rt, "commands") {
 			if rapid.IntRange(0, 9).Draw(rt, "upgrade") == 0 {
-				ctx.Version = 4
+				ctx.Version = min(ctx.Version+1, api.ClusterVersion)
 			}
 			ctx.Index++
 			ctx.Op += 2

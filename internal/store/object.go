@@ -77,13 +77,19 @@ func (s *Store) hasLeases(k *stack) bool {
 
 // replace makes a name a key, in place of its key or stack.
 func (s *Store) replace(ctx *statemachine.Context, o *object, value []byte, expires uint64) {
+	s.replaceBy(ctx, o, key{value: value, expires: expires})
+}
+
+// replaceBy is like replace, for a key that may have a long value.
+func (s *Store) replaceBy(ctx *statemachine.Context, o *object, k key) {
 	if o.stack != nil {
 		s.drop(o.stack)
 	}
-	if expires != o.expires && expires > 0 {
+	if k.expires != o.expires && k.expires > 0 {
 		s.ttls++
 	}
-	s.setKey(ctx, o.name, key{ctx.Op, expires, value})
+	k.revision = ctx.Op
+	s.setKey(ctx, o.name, k)
 }
 
 // delete deletes the key or stack of a name, if it has one.

@@ -183,6 +183,7 @@ var Operations = operation.NewSet(
 		Summary:    "Return a reserved value to its stack immediately",
 		Doc200:     "The stack's size.",
 		Reply:      []string{"size", "index"},
+		Frees:      true,
 		MinVersion: withKeys,
 	}),
 	operation.Write(byte(KindExtend), (*Store).extend, Extend{LeaseMs: 30_000}, operation.Description{
@@ -190,6 +191,7 @@ var Operations = operation.NewSet(
 		Summary:    "Extend a lease; its new duration counts from now",
 		Doc200:     "The stack's size.",
 		Reply:      []string{"size", "index"},
+		Frees:      true,
 		MinVersion: withKeys,
 	}),
 	operation.Read(kindListLeases, (*Store).listLeases, ListLeases{Limit: 100}, operation.Description{

@@ -64,6 +64,7 @@ func (s *Store) pop(_ *statemachine.Context, c Pop) Reply {
 		s.popped.add(item)
 	}
 	s.changed(k)
+	s.effect.took = true
 	return Reply{Size: k.size(), Values: s.popped.values}
 }
 

@@ -109,7 +109,8 @@ func redisWait[In any, P redisArgument[In]](
 // These functions refer to all declarations, so the declarations cannot name them.
 func init() {
 	exec, move := Redis.Of(Exec{}), Redis.Of(Move{})
-	exec.FreesIf, exec.Reply = execFrees, []string{"succeeded", "results", "index"}
+	exec.Reply = []string{"succeeded", "results", "index"}
+	move.Frees = false // it may create a list
 	move.Awaited = func(command []byte) []string { return move.Names(command)[:1] }
 }
 

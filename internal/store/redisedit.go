@@ -184,10 +184,33 @@ func (s *Store) setItem(ctx *statemachine.Context, c SetItem) Reply {
 		return Reply{Code: TooLarge}
 	case count == 0:
 		return Reply{Code: OutOfRange}
+	case s.version >= inPlaceSince && k.returns.Len() == 0:
+		return s.setInPlace(k, int(k.size()-1-offset), string(c.Value))
 	}
 	return s.edit(k, offset, 1, func([]takenItem) []takenItem {
 		return []takenItem{{value: string(c.Value)}}
 	})
+}
+
+// inPlaceSince is the cluster version from which on SetItem costs only its own item.
+const inPlaceSince = 5
+
+// setInPlace replaces the item above so many others in a stack without slots.
+func (s *Store) setInPlace(k *stack, height int, item string) Reply {
+	old, position := k.items.At(height), k.items.Lo()+int64(height)
+	if !s.spend(touchCost + len(old) + len(item)) {
+		return Reply{Code: TooCostly}
+	}
+	row := numbered(k.name, uint64(position))
+	if _, found := s.returned.Get(row); found {
+		s.remove(&s.returned, row)
+	}
+	k = s.change(k)
+	k.items.Set(height, item)
+	k.sum += k.itemHash(position, item) - k.itemHash(position, old)
+	k.bytes += uint64(len(item) - len(old))
+	s.changed(k)
+	return Reply{Size: k.size()}
 }
 
 // Insert adds an item beside the topmost one that equals Pivot. If there is none, the code is

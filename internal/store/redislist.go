@@ -131,6 +131,7 @@ func (s *Store) popList(_ *statemachine.Context, c Pop) Reply {
 		s.popped.add(item)
 	}
 	s.shrunk(k)
+	s.effect.took = true
 	return Reply{Size: k.size(), Values: s.popped.values}
 }
 
@@ -246,6 +247,7 @@ func (s *Store) move(_ *statemachine.Context, c Move) Reply {
 	to.add(item, c.ToEnd)
 	s.changed(to)
 	s.offer(to, 1)
+	s.effect.took = true
 	return Reply{Size: to.size(), Values: [][]byte{[]byte(item)}}
 }
 

@@ -149,10 +149,10 @@ func (s *Store) setDeadline(ctx *statemachine.Context, o *object, expires uint64
 		s.setExpiry(k, expires)
 		s.changed(k)
 		s.ttls++
-	case !s.mayCopy(len(o.value)):
+	case !s.mayCopy(o.inlineBytes()):
 		return TooCostly
 	default:
-		s.replace(ctx, o, o.value, expires)
+		s.replaceBy(ctx, o, key{expires: expires, value: o.value, long: o.long})
 	}
 	return OK
 }
@@ -192,12 +192,14 @@ func (s *Store) rename(ctx *statemachine.Context, c Rename) Reply {
 		return Reply{Code: WrongType}
 	case s.hasLeases(from.stack):
 		return Reply{Code: HasLeases}
-	case !s.mayCopy(len(from.value)):
+	case !s.mayCopy(from.inlineBytes()):
 		return Reply{Code: TooCostly}
 	case from.Type == Key:
-		value := bytes.Clone(from.value)
+		if from.long.bytes == nil {
+			from.value = bytes.Clone(from.value) // it is a part of the row
+		}
 		s.delete(&from)
-		s.replace(ctx, &to, value, from.expires)
+		s.replaceBy(ctx, &to, from.key)
 		return Reply{}
 	}
 	s.delete(&to)
@@ -254,7 +256,8 @@ func (s *Store) flush(*statemachine.Context, Flush) Reply {
 		*t = table{seed: t.seed}
 	}
 	s.reserved, s.due = persistent.Map[string, uint64]{}, persistent.Packed{}
-	s.bytes, s.returns, s.filled = s.decisions.bytes, 0, 0
+	s.long = persistent.Map[string, longValue]{}
+	s.bytes, s.overhead, s.returns, s.filled = s.decisions.bytes, 0, 0, 0
 	s.hash = s.decisions.hash + s.deletions.hash + hashOfLast(s.history.last)
 	return Reply{}
 }

@@ -194,10 +194,15 @@ func (s *Store) appendString(ctx *statemachine.Context, c Append) Reply {
 		return Reply{Code: code}
 	case length > ctx.Settings.MaxValueBytes:
 		return Reply{Code: TooLarge}
-	case !s.mayCopy(len(o.value)):
+	case !s.mayCopy(o.inlineBytes()):
 		return Reply{Code: TooCostly}
+	case o.long.bytes == nil:
+		s.replace(ctx, &o, slices.Concat(o.value, c.Value), o.expires)
+	default:
+		long := o.long.append(c.Value)
+		s.cost += len(c.Value)
+		s.replaceBy(ctx, &o, key{expires: o.expires, value: long.bytes, long: long})
 	}
-	s.replace(ctx, &o, slices.Concat(o.value, c.Value), o.expires)
 	return Reply{Size: length}
 }
 

@@ -101,6 +101,7 @@ func (s *Store) requeue(ctx *statemachine.Context, c Requeue) (r Reply) {
 		s.requeued, s.cost = s.requeued+len(item), s.cost+touchCost+len(item)
 	}
 	s.changed(dead)
+	s.effect.took = true
 	s.changed(k)
 	ctx.Offer(c.Stack, int(r.Moved))
 	r.Size = k.size()

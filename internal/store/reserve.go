@@ -72,6 +72,10 @@ func (s *Store) reserve(ctx *statemachine.Context, c Reserve) Reply {
 		most: c.MaxDeliveries, end: c.End, place: place, value: []byte(item),
 	}
 	s.setLease(name, &l)
+	s.effect.took = true
+	if dead := c.Stack + deadSuffix; l.most > 0 && l.deliveries >= l.most && validName(dead) {
+		s.effect.mayCreateDead = s.effect.mayCreateDead || !s.taken(dead)
+	}
 	return Reply{
 		Size: k.size(), Values: [][]byte{l.value}, Lease: ctx.Op, Deliveries: l.deliveries,
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"encoding/binary"
 	"iter"
 	"slices"
 	"strings"
@@ -20,7 +21,7 @@ type Scan struct {
 	Cursor         uint64 // without From: its CursorOf; if no name has that, the scan begins anew
 	Pattern        []byte // see matchGlob
 	Strings, Lists bool   // which types match
-	Count          uint64 // names to look at; 0: all
+	Count          uint64 // names to look at, at least; 0: all
 }
 
 // Record is its encoding.
@@ -40,32 +41,20 @@ func (c *Scan) Names() []string { return []string{c.Prefix} }
 // Narrow limits the scan to the names with a prefix.
 func (c *Scan) Narrow(prefix string) { c.Prefix = operation.Narrow(c.Prefix, prefix) }
 
-// CursorOf returns the number that stands for a name in Redis's SCAN. It is not 0, and is exact as
-// a floating-point number.
-func CursorOf(name string) uint64 {
-	const cursorSeed, cursorBits = 0x637572, 53 // "cur"
-	return max(1, statemachine.HashString(cursorSeed, name)>>(64-cursorBits))
-}
-
 func (s *Store) scan(_ *statemachine.Context, q Scan) (r Reply) {
 	prefix := q.Prefix
 	if literal := literalPrefix(q.Pattern); strings.HasPrefix(literal, prefix) {
 		prefix = literal
 	}
 	if q.From == "" && q.Cursor != 0 {
-		for n := range s.names(prefix, "") {
-			if !s.spend(touchCost + len(n.name)) {
-				return Reply{Code: TooCostly}
-			}
-			if CursorOf(n.name) == q.Cursor {
-				q.From = n.name
-				break
-			}
+		var ok bool
+		if q.From, ok = s.nameOfCursor(q.Cursor, prefix); !ok {
+			return Reply{Code: TooCostly}
 		}
 	}
 	seen := uint64(0)
 	for n := range s.names(prefix, q.From) {
-		if seen++; seen-1 == q.Count && q.Count > 0 {
+		if seen++; seen > q.Count && q.Count > 0 && s.mayBeginPage(n.name) {
 			r.Next = n.name
 			break
 		}
@@ -97,12 +86,15 @@ func (c *Count) Names() []string { return []string{c.Prefix} }
 // Narrow limits the count to the names with a prefix.
 func (c *Count) Narrow(prefix string) { c.Prefix = operation.Narrow(c.Prefix, prefix) }
 
+// countsDueSince is the cluster version from which on a Count without a prefix never walks all
+// names. Its cost matters in a write.
+const countsDueSince = 5
+
 func (s *Store) countNames(_ *statemachine.Context, q Count) (r Reply) {
 	if q.Prefix == "" {
 		r.Reserved = uint64(s.due.Len() - s.leases.Len())
-		if !s.expired(s.Due()) {
-			r.Size = uint64(s.keys.Len() + s.decisions.Len() + s.filled)
-			return r
+		if !s.expired(s.Due()) || s.version >= countsDueSince {
+			return s.countUnexpired(r)
 		}
 	}
 	for n := range s.names(q.Prefix, "") {
@@ -110,6 +102,26 @@ func (s *Store) countNames(_ *statemachine.Context, q Count) (r Reply) {
 			return Reply{Code: TooCostly}
 		}
 		r.Size += mark(1, n.of != 0)
+	}
+	return r
+}
+
+// countUnexpired sets Reply.Size to the number of names. It looks only at those that have expired
+// and await their removal.
+func (s *Store) countUnexpired(r Reply) Reply {
+	r.Size = uint64(s.keys.Len() + s.decisions.Len() + s.filled)
+	for due := range s.due.All() {
+		if !s.expired(binary.BigEndian.Uint64(due)) {
+			break
+		}
+		if !s.spend(touchCost + len(due)) {
+			return Reply{Code: TooCostly}
+		}
+		if of := Type(due[8]); of == Key {
+			r.Size--
+		} else if k, _ := s.stacks.Get(string(due[9:])); of == Stack && k.size() > 0 {
+			r.Size--
+		}
 	}
 	return r
 }

@@ -16,19 +16,21 @@ import (
 // items, each in the order of their names, with type and content; the type 0; and the hash of the
 // whole. A store is written in the lowest version that can hold it: version 1 has only stacks,
 // from version 3 on each stack ends with the items in its slots, and version 4 has the deletions
-// after that op, and each stack's traits after its name.
+// after that op, and each stack's traits after its name. Version 5 has the quota's low-water mark
+// after the deletions, and the long values last.
 const (
 	snapshotMagic   = "drystone store "
-	snapshotVersion = 4
+	snapshotVersion = 5
 )
 
 // typeEnd stands where another thing would have its type.
 const typeEnd = 0
 
-// The types of rows that belong to a stack (numbered).
+// The types of rows that belong to a stack (numbered), and of a key's long value.
 const (
 	leaseRow    = Decision + 1 + iota
 	returnedRow // a back
+	longRow
 )
 
 // maxPosition is as far as an item can get from position 0, and far from where numbers end.
@@ -41,6 +43,9 @@ var errContradiction = errors.New("the snapshot is internally inconsistent")
 type frozen Store
 
 func (f *frozen) format() byte {
+	if f.long.Len() > 0 || f.lowWater > 0 {
+		return 5
+	}
 	if f.tracked {
 		return 4
 	}
@@ -64,6 +69,9 @@ func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	if f.tracked {
 		f.deletions.write(w)
 	}
+	if f.format() >= 5 {
+		w.Uvarint(f.lowWater)
+	}
 	for name, k := range f.stacks.From("") {
 		w.Byte(byte(Stack))
 		w.String(name)
@@ -83,8 +91,13 @@ func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	writeRows(w, Decision, &f.decisions)
 	writeRows(w, leaseRow, &f.leases)
 	writeRows(w, returnedRow, &f.returned)
+	for name, v := range f.long.All() {
+		w.Byte(byte(longRow))
+		w.String(name)
+		w.Bytes(v.bytes)
+	}
 	w.Byte(typeEnd)
-	w.Uint64(f.hash)
+	w.Uint64((*Store)(f).Hash())
 	return w.Flush()
 }
 
@@ -132,6 +145,9 @@ func (s *Store) read(r *codec.Reader) error {
 	if s.tracked = version >= 4; s.tracked {
 		s.readDeletions(r)
 	}
+	if version >= 5 {
+		s.lowWater = r.Uvarint()
+	}
 	last, kind := "", Stack
 	for r.Err() == nil {
 		next := Type(r.Byte())
@@ -143,8 +159,11 @@ func (s *Store) read(r *codec.Reader) error {
 		}
 		name := r.String()
 		switch {
-		case next < kind || next > returnedRow || next > Stack && version == 1:
+		case next < kind || next > longRow || next > Stack && version == 1 ||
+			next == longRow && version < 5:
 			r.Fail(codec.ErrMalformed)
+		case next == longRow && name > last:
+			s.readLong(r, name)
 		case next > Decision && name > last:
 			s.readNumbered(r, next, name)
 		case !validName(name), name <= last, s.taken(name):
@@ -156,7 +175,7 @@ func (s *Store) read(r *codec.Reader) error {
 		}
 		last, kind = name, next
 	}
-	if hash := r.Uint64(); r.Err() == nil && hash != s.hash {
+	if hash := r.Uint64(); r.Err() == nil && hash != s.Hash() {
 		r.Fail(errContradiction)
 	}
 	return r.End()

@@ -13,6 +13,7 @@ import (
 type stackTable struct {
 	numbers persistent.Map[string, int] // by name
 	arena   persistent.Arena[*stack]
+	anchors anchors
 	// index is shared by all forks, and is right only for the newest. It is never ranged over.
 	// It is nil in a View.
 	index map[string]*stack
@@ -51,12 +52,15 @@ func (t *stackTable) From(from string) iter.Seq2[string, *stack] {
 }
 
 // fork makes t a fork of itself. A copy of t from before may only be read, but not with Get.
-func (t *stackTable) fork() { t.numbers, t.arena = t.numbers.Fork(), t.arena.Fork() }
+func (t *stackTable) fork() {
+	t.numbers, t.arena, t.anchors.Packed = t.numbers.Fork(), t.arena.Fork(), t.anchors.Fork()
+}
 
 // add adds a stack with a new name.
 func (t *stackTable) add(k *stack) {
 	k.number = t.arena.Add(k)
 	t.numbers.Set(k.name, k.number)
+	t.anchors.add(k.name)
 	t.index[k.name] = k
 	t.note(k.name)
 }
@@ -71,6 +75,7 @@ func (t *stackTable) replace(k *stack) {
 func (t *stackTable) remove(k *stack) {
 	t.arena.Remove(k.number)
 	t.numbers.Delete(k.name)
+	t.anchors.remove(k.name)
 	delete(t.index, k.name)
 	t.note(k.name)
 }

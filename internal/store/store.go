@@ -31,9 +31,12 @@ type Store struct {
 	returned        table                          // how often those were given out that returned
 	reserved        persistent.Map[string, uint64] // how many leases a stack has, if it has any
 	due             persistent.Packed              // when which row ends, in this order
+	long            persistent.Map[string, longValue]
 	history         history
 	deletions       deletions
 	bytes           uint64
+	overhead        uint64 // the part of bytes that is not payload, without that of slots
+	lowWater        uint64 // the least bytes since they reached the quota; 0 below it
 	hash            uint64 // sum over all names
 	returns         int    // how many items of all stacks are in slots
 	filled          int    // how many stacks have items
@@ -47,6 +50,7 @@ type Store struct {
 	version         uint64 // of the cluster
 	ttls            int    // how many TTLs the command has set
 	requeued        int    // how many bytes it has requeued
+	effect          effect
 	popped          poppedValues
 	operations      *operation.Set[Store, Reply]
 	decoder         *operation.Decoder[Store, Reply] // clone a name from it before you store it
@@ -64,7 +68,7 @@ func New() *Store {
 }
 
 // Hash returns the hash of the whole content, in constant time.
-func (s *Store) Hash() uint64 { return s.hash }
+func (s *Store) Hash() uint64 { return s.hash + hashOfLowWater(s.lowWater) }
 
 // Bytes is what the content counts in memory, the same on every replica: for each stack its name
 // and 256 bytes, for each item its value and 32 bytes, for each other row its name, its content and
@@ -80,9 +84,11 @@ func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 	o := WriteOf(cmd)
 	a := s.begin(ctx, o, cmd)
 	var reply []byte
-	if ctx.Allowance > 0 && !s.isCheap(a) {
+	if judged := s.judges(ctx, a); judged || ctx.Allowance > 0 && !s.isCheap(a) {
 		before := s.checkpoint()
-		if reply = s.answer(ctx, o, a); ctx.Overdrawn() {
+		reply = s.answer(ctx, o, a)
+		ctx.OverQuota = judged && !ctx.Overdrawn() && !s.admits(&before, ctx.Settings.MaxDataBytes)
+		if ctx.Overdrawn() || ctx.OverQuota {
 			s.rollBack(before)
 		}
 	} else {
@@ -105,6 +111,7 @@ func (s *Store) Query(ctx *statemachine.Context, q []byte) []byte {
 func (s *Store) begin(ctx *statemachine.Context, o *Operation, encoded []byte) operation.Argument {
 	s.room, s.cost, s.allowance = MaxReplyBytes, 0, ctx.Allowance
 	s.now, s.op, s.version, s.ttls, s.requeued = ctx.LogTime, ctx.Op, ctx.Version, 0, 0
+	s.effect = effect{}
 	if o != nil && o.Dialect {
 		s.beginRedis(ctx, o)
 	}
@@ -173,12 +180,6 @@ func (s *Store) Understands(cmd []byte) bool {
 	txn := c.(Txn)
 	unknown := func(step Step) bool { return Operations.Named(step.Do) == nil }
 	return !slices.ContainsFunc(txn.Then, unknown) && !slices.ContainsFunc(txn.Else, unknown)
-}
-
-// Frees reports whether a command adds no data.
-func (s *Store) Frees(cmd []byte) bool {
-	o := WriteOf(cmd)
-	return o != nil && !o.Adds(cmd)
 }
 
 // EncodeCommand appends the encoding of c to dst. Equal commands have equal encodings.

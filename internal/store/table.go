@@ -11,7 +11,8 @@ const rowBytes = 16
 // table has small rows under names: the keys, the decisions, or what stacks have besides items.
 type table struct {
 	persistent.Packed
-	seed uint64 // sets its hashes apart from others
+	seed    uint64  // sets its hashes apart from others
+	anchors anchors // of keys and decisions
 
 	bytes, hash uint64 // its part of the store's sums
 	frozen      bool   // it belongs to a View
@@ -30,6 +31,8 @@ func (t *table) Get(name string) (row []byte, found bool) {
 func (s *Store) set(t *table, name string, row []byte) {
 	if old, found := t.Get(name); found {
 		s.count(t, name, old, -1)
+	} else if t == &s.keys || t == &s.decisions {
+		t.anchors.add(name)
 	}
 	t.Set(name, row)
 	s.count(t, name, row, 1)
@@ -40,6 +43,9 @@ func (s *Store) remove(t *table, name string) {
 	row, _ := t.Get(name)
 	s.count(t, name, row, -1)
 	t.Delete(name)
+	if t == &s.keys {
+		t.anchors.remove(name)
+	}
 }
 
 // count takes a row into bytes and hash, or with -1 out of them.
@@ -50,10 +56,18 @@ func (s *Store) count(t *table, name string, row []byte, times int) {
 	s.bytes, s.hash, t.bytes, t.hash = s.bytes+bytes, s.hash+hash, t.bytes+bytes, t.hash+hash
 	switch t {
 	case &s.keys:
-		s.schedule(Key, name, readKey(row).expires, times)
+		k := readKey(row)
+		s.schedule(Key, name, k.expires, times)
+		s.overhead += uint64(times * (len(row) - len(k.value)))
+		if times < 0 && len(k.value) == 0 {
+			s.removeLong(name)
+		}
+	case &s.returned:
+		s.overhead += bytes
 	case &s.leases:
 		l, _ := readLease(row)
 		s.schedule(leaseRow, name, l.ends, times)
+		s.overhead += bytes - uint64(times*(len(l.value)+itemBytes))
 		stack, _, _ := splitNumbered(name)
 		s.tally(stack, times)
 	}

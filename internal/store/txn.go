@@ -1,8 +1,6 @@
 package store
 
 import (
-	"slices"
-
 	"github.com/drystone-store/drystone/internal/codec"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -91,21 +89,6 @@ func (c *Txn) Steps(held bool) []Step {
 	return c.Else
 }
 
-// The declaration of txn cannot name txnFrees, which refers to all declarations.
-func init() { Operations.Named("txn").FreesIf = txnFrees }
-
-// txnFrees reports whether no step of a transaction, in either branch, adds data.
-func txnFrees(command []byte) bool {
-	decoded, err := DecodeCommand(command)
-	c, isTxn := decoded.(Txn)
-	adds := func(step Step) bool {
-		o := Operations.Named(step.Do)
-		return o == nil || !o.Read && !o.Frees
-	}
-	return err == nil && isTxn && !slices.ContainsFunc(c.Then, adds) &&
-		!slices.ContainsFunc(c.Else, adds)
-}
-
 func (s *Store) txn(ctx *statemachine.Context, c Txn) Reply {
 	t := results{TxnReply: TxnReply{Held: true}}
 	for _, condition := range c.If {
@@ -156,9 +139,10 @@ func (s *Store) step(ctx *statemachine.Context, step Step) Reply {
 func (s *Store) fork() Store {
 	now := *s
 	s.stacks.fork()
-	s.keys.Packed, s.decisions.Packed = s.keys.Fork(), s.decisions.Fork()
-	s.leases.Packed, s.returned.Packed = s.leases.Fork(), s.returned.Fork()
-	s.reserved, s.due = s.reserved.Fork(), s.due.Fork()
+	for _, t := range [...]*table{&s.keys, &s.decisions, &s.leases, &s.returned} {
+		t.Packed, t.anchors.Packed = t.Fork(), t.anchors.Fork()
+	}
+	s.reserved, s.due, s.long = s.reserved.Fork(), s.due.Fork(), s.long.Fork()
 	s.deletions.ops = s.deletions.ops.Fork()
 	s.epoch++
 	return now

@@ -28,7 +28,7 @@ func newFixture(t *testing.T, budgetBytes int64) *fixture {
 func (f *fixture) put(key, value string, times int) {
 	for range times {
 		f.op++
-		f.Changed([]store.Change{{Op: f.op, Part: 1, Key: key, Value: value}})
+		f.Changed([]store.Change{{Op: f.op, Part: 1, Key: key, Value: []byte(value)}})
 	}
 }
 
@@ -178,7 +178,7 @@ func TestConcurrentWatchers(t *testing.T) {
 		var changes []store.Change
 		for part := range uint64(parts) {
 			changes = append(changes,
-				store.Change{Op: op, Part: part + 1, Key: fmt.Sprint(op % 4), Value: mebibyte[:3000]})
+				store.Change{Op: op, Part: part + 1, Key: fmt.Sprint(op % 4), Value: []byte(mebibyte[:3000])})
 		}
 		f.Changed(changes)
 	}

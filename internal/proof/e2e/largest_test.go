@@ -137,12 +137,16 @@ func (c limited) until200(series ...rawRequest) {
 }
 
 func (c limited) send(n *proc.Node, r rawRequest) (status int, body string) {
+	return sendWithin("60s", n, r)
+}
+
+func sendWithin(timeout string, n *proc.Node, r rawRequest) (status int, body string) {
 	request, err := http.NewRequest(r.method, n.URL()+r.path, strings.NewReader(r.body))
 	if err != nil {
 		return 0, err.Error()
 	}
 	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("Drystone-Timeout", "60s")
+	request.Header.Set("Drystone-Timeout", timeout)
 	if r.key != "" {
 		request.Header.Set("Idempotency-Key", r.key)
 	}

@@ -50,8 +50,9 @@ func TestAtTheQuota(t *testing.T) {
 	}
 	c.expect(n, push(1, "first"), 422, "key_reused")
 	const get, del, put = `{"do":"get","key":"k"}`, `{"do":"delete","key":"k"}`,
-		`{"do":"put","key":"k","value":""}`
-	c.expect(n, rawRequest{"POST", "/v1/txn", `{"then":[` + del + `],"else":[` + put + "]}", ""}, 429,
+		`{"do":"put","key":"k","value":"longer"}`
+	c.expect(n, rawRequest{"PUT", "/v1/kv/k?ttl=1h", `{"value":"2"}`, ""}, 200, "revision")
+	c.expect(n, rawRequest{"POST", "/v1/txn", `{"then":[` + del + "," + put + "]}", ""}, 429,
 		"no_space")
 
 	// With a quota of one byte, the cluster stays full whatever is freed.
@@ -74,6 +75,26 @@ func TestAtTheQuota(t *testing.T) {
 	if logged := strings.Count(n.Log(), "of max_data_bytes"); logged < 1 || logged > 2 {
 		t.Errorf("the data has passed 80 %% twice, and the warning was logged %d times", logged)
 	}
+}
+
+// TestRetryAtTheQuotaWithoutMajority: a node that cannot look up an idempotency key must not refuse
+// its write with no_space, which clients take as final.
+func TestRetryAtTheQuotaWithoutMajority(t *testing.T) {
+	o := steady()
+	o.Flags = append(o.Flags, "--max-data-bytes=100")
+	c := limited{proc.Start(t, o), t}
+	push := rawRequest{"POST", "/v1/stacks/s/push", `{"values":["v"]}`, "order"}
+	c.until200(push)
+	n := c.Node(1)
+	c.expect(n, rawRequest{"POST", push.path, push.body, ""}, 429, "max_data_bytes")
+	c.Node(2).Kill()
+	c.Node(3).Kill()
+	if status, body := sendWithin("1s", n, push); status != 503 {
+		t.Errorf("without a majority the retry gets %d %s", status, body)
+	}
+	c.Node(2).Start()
+	c.until200(push)
+	c.expect(n, push, 200, `"size":1,`)
 }
 
 // TestQuotaAfterUpgrade: the setting waits for the last node of release 0.2, and then is 0.

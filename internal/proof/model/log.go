@@ -40,7 +40,7 @@ type Machine interface {
 // Sized is an optional part of a Machine for which the log enforces the setting MaxDataBytes.
 type Sized interface {
 	Bytes() uint64
-	Frees(command []byte) bool
+	ExemptByKind(command []byte) bool
 }
 
 // Moment is how far a log has come.

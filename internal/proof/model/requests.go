@@ -70,7 +70,7 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 	case r.Try && l.machine.MustWait(r.Command):
 		return result, api.CodeMustWait
 	case r.Kind == api.MachineCommand && l.sized != nil && l.Settings.MaxDataBytes > 0 &&
-		l.sized.Bytes() >= l.Settings.MaxDataBytes && !l.sized.Frees(r.Command):
+		l.Version < 5 && l.sized.Bytes() >= l.Settings.MaxDataBytes && !l.sized.ExemptByKind(r.Command):
 		return result, api.CodeNoSpace
 	case !l.roomFor(id):
 		return result, api.CodeTableFull
@@ -103,7 +103,12 @@ func (l *Log) execute(b *api.Batch, r *api.Request) (reply []byte, code api.Code
 	switch r.Kind {
 	case api.MachineCommand:
 		l.Op++
-		return bytes.Clone(l.machine.Apply(l.Context(), r.Command)), ""
+		ctx := l.Context()
+		if reply = bytes.Clone(l.machine.Apply(ctx, r.Command)); ctx.OverQuota {
+			l.Op--
+			return nil, api.CodeNoSpace
+		}
+		return reply, ""
 	case api.SettingsCommand:
 		change, err := api.DecodeSettings(r.Command)
 		if err != nil {

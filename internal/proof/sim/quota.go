@@ -43,7 +43,11 @@ type sizedStore struct {
 }
 
 func (s sizedStore) Apply(ctx *statemachine.Context, command []byte) []byte {
-	s.counter.Apply(new(*ctx), command)
+	counted := *ctx
+	if s.counter.Apply(&counted, command); counted.OverQuota {
+		ctx.OverQuota = true
+		return nil
+	}
 	return s.Store.Apply(ctx, command)
 }
 
@@ -52,5 +56,6 @@ func (s sizedStore) Expire(ctx *statemachine.Context) {
 	s.Store.Expire(ctx)
 }
 
-func (s sizedStore) Bytes() uint64             { return s.counter.Bytes() }
-func (s sizedStore) Frees(command []byte) bool { return s.counter.Frees(command) }
+func (s sizedStore) Bytes() uint64 { return s.counter.Bytes() }
+
+func (s sizedStore) ExemptByKind(command []byte) bool { return s.counter.ExemptByKind(command) }

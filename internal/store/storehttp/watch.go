@@ -234,7 +234,7 @@ func renderEvents(changes []store.Change) webjson.Renderer {
 				dst = strconv.AppendUint(append(dst, '.'), c.Part, 10)
 			}
 			dst = append(append(dst, "\nevent: "...), eventNames[c.Event]...)
-			inBase64 := !utf8.ValidString(c.Value)
+			inBase64 := !utf8.Valid(c.Value)
 			dst = webjson.AppendString(append(dst, "\ndata: {\"key\":"...), c.Key)
 			dst = append(dst, `,"value":`...)
 			if c.Event == store.Put {

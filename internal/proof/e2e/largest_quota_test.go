@@ -1,0 +1,125 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+// TestLargestAtTheQuota fills a node of 512 MiB to its default quota with small items, and repeats
+// every write in the form that adds most, with names of 500 bytes. The data stays within the
+// ceiling, workers go on, and the node restarts under the same limit.
+func TestLargestAtTheQuota(t *testing.T) {
+	slow.Only(t)
+	o := steady()
+	o.Nodes, o.RESP, o.Binary = 1, true, withMemory(t, proc.Binary(t), 512)
+	t.Parallel()
+	c := limited{proc.Start(t, o), t}
+	n := c.Node(1)
+	conn, err := respclient.Dial(n.RESP, 10*proc.Patience)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	// multi reports whether a transaction was applied. It retries until that is known.
+	multi := func(commands ...[]string) bool {
+		commands = slices.Concat([][]string{{"MULTI"}}, commands, [][]string{{"EXEC"}})
+		for {
+			go conn.Send(commands...)
+			var last respclient.Reply
+			for range commands {
+				if last, err = conn.Receive(); err != nil {
+					t.Fatalf("%s: %v\n%s", commands[1][0], err, n.Log())
+				}
+			}
+			if code := last.ErrorCode(); code == "" || code == "OOM" {
+				return code == ""
+			} else if code != "UNKNOWN" && code != "TRYAGAIN" {
+				t.Fatalf("%s: %v", commands[1][0], last)
+			}
+		}
+	}
+	name := func(kind string, i int) string { return fmt.Sprintf("%s%0490d", kind, i) }
+	created := 0
+	fill := func(command string) (commands [][]string) {
+		for range 2000 {
+			words := strings.Fields(command)
+			for i, word := range words {
+				created++
+				numbers := map[string]int{"new": created, "key": len(commands), "jobs": 0}
+				if number, isName := numbers[word]; isName {
+					words[i] = name(word, number)
+				}
+			}
+			commands = append(commands, words)
+		}
+		return commands
+	}
+	multi(fill("SET key 1")...)
+	for multi(append([]string{"RPUSH", name("jobs", 0)}, slices.Repeat([]string{"j"}, 50_000)...)) {
+	}
+	full := now(t, n)
+	quota, limit := full.Settings.MaxDataBytes, full.DataBytes+full.Settings.MaxDataBytes/4+5<<20
+	check := func(write string) {
+		if s := now(t, n); s.DataBytes > limit {
+			t.Fatalf("after %s the data has %d bytes, with a quota of %d", write, s.DataBytes, quota)
+		}
+	}
+
+	overRESP := map[string]string{
+		"push": "LPUSH new v", "pop": "LPOP jobs", "putKey": "SET new v", "deleteKey": "DEL new",
+		"incrKey": "INCR new", "decide": "DECIDE new v", "setKey": "GETSET new v",
+		"setKeys": "MSET new v new v", "takeKey": "GETEX key EX 1000", "append": "APPEND key jobs",
+		"incrFloat": "INCRBYFLOAT new 1", "popAny": "LMPOP 2 new jobs LEFT", "move": "RPOPLPUSH jobs new",
+		"trim": "LTRIM jobs 1 -1", "remove": "LREM jobs 1 j", "setItem": "LSET jobs 0 new",
+		"insert": "LINSERT jobs BEFORE j new", "delete": "DEL new new", "expire": "EXPIRE key 2000",
+		"rename": "RENAME key new",
+		"exec":   "PING", "flush": "PING", // each is a transaction; a flush would end the test
+	}
+	for _, o := range store.Redis.All {
+		if command, found := overRESP[o.Name]; found && !o.Read {
+			for round := 0; round < 12 && multi(fill(command)...) && o.Name == "move"; round++ {
+			}
+			check(command)
+		} else if !o.Read {
+			t.Errorf("the test has no command for %s", o.Name)
+		}
+	}
+
+	// Refill what the pops have freed, so that the writes of HTTP begin at the quota too.
+	for multi(append([]string{"RPUSH", name("jobs", 0)}, slices.Repeat([]string{"j"}, 1000)...)) {
+	}
+	for _, o := range store.Operations.All {
+		if !o.Read {
+			c.send(n, largestOf(t, o, "").withoutWait())
+			check(o.Name)
+		}
+	}
+	jobs := "/v1/stacks/" + name("jobs", 0)
+	reserve := func() int {
+		status, _ := c.send(n, rawRequest{"POST", jobs + "/reserve", `{"lease_ms":600000}`, ""})
+		return status
+	}
+	if status := reserve(); status != 200 {
+		t.Errorf("past the reserve, a worker gets %d", status)
+	}
+	var workers sync.WaitGroup
+	for range 32 {
+		workers.Go(func() {
+			for status := 200; status != 429 && status > 0; status = reserve() {
+			}
+		})
+	}
+	workers.Wait()
+	check("reserve")
+	c.expect(n, rawRequest{"POST", jobs + "/pop", "", ""}, 200, `"values":[`)
+	t.Logf("the data has grown from %d to %d MiB", full.DataBytes>>20, now(t, n).DataBytes>>20)
+	c.restart()
+}
