@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/diskstate"
+	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
@@ -17,6 +18,9 @@ import (
 // belongs to another cluster or data directory, the loop first gets an entry with Restore. That may
 // need a repair of the node, in which it copies the data from the leader.
 //
+// Nodes with empty data directories form no new cluster while one of them has a position, because
+// that would erase its state. They stop before any Restore, and [Node.Wait] returns the reason.
+//
 // The loop gets no entry with Save, but two other kinds: see [Entry.Flush] and [Entry.Freeze].
 // OpenDiskLog also returns an error if position did not come from Entry.Position.
 func OpenDiskLog(o Options, position []byte) (*Log, error) {
@@ -25,7 +29,10 @@ func OpenDiskLog(o Options, position []byte) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("log cannot start: %w", err)
 	}
-	if err := l.start(&o, func() statemachine.Machine { return machine }); err != nil {
+	describe := func(c *server.Config) {
+		c.Node.HasDatabase, c.Node.HasPosition = true, len(position) > 0
+	}
+	if err := l.start(&o, func() statemachine.Machine { return machine }, describe); err != nil {
 		return nil, err
 	}
 	context.AfterFunc(l.node.running, machine.Close)

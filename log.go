@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/application"
 	"github.com/drystone-store/drystone/internal/gateway"
 	op "github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
@@ -79,12 +80,14 @@ func OpenLog(o Options) (*Log, error) {
 	return l, nil
 }
 
-func (l *Log) start(o *Options, newMachine func() statemachine.Machine) (err error) {
+func (l *Log) start(
+	o *Options, newMachine func() statemachine.Machine, adjust ...func(*server.Config),
+) (err error) {
 	propose := application.Propose
 	propose.FreesIf = l.isFreeing
 	l.node, err = start("log", o, newMachine, gateway.Application{
 		Operations: []*op.Description{&propose, &application.Sync},
-	})
+	}, adjust...)
 	if err == nil {
 		l.node.runInBackground(func(ctx context.Context) error {
 			return l.loop.supervise(ctx, l.node.server.Logger())
@@ -110,6 +113,8 @@ func (l *Log) Node() *Node { return l.node }
 // Committed returns an iterator over the committed entries. Every node sees the commands in the
 // same order. An entry counts as applied when the loop body finishes; only then do the Propose and
 // Sync calls that wait for it return.
+//
+// The nodes compare their replies periodically, and one that differs from the majority stops.
 //
 // There must be exactly one such loop, and only that loop may modify the state. The loop ends when
 // the log is closed, and leaving it earlier stops the node. Close waits for the loop body, so break

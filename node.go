@@ -146,12 +146,16 @@ func (a *App[S]) runWorkers(ctx context.Context, n *Node, instance *application.
 // start starts a node with any state machine. It returns before the node has loaded its data.
 func start(
 	name string, o *Options, newMachine func() statemachine.Machine, app gateway.Application,
+	adjust ...func(*server.Config),
 ) (*Node, error) {
 	c, err := o.config(name)
 	if err != nil {
 		return nil, err
 	}
 	c.Node.Machine, c.Application = newMachine, app
+	for _, f := range adjust {
+		f(&c)
+	}
 	s, err := server.Start(c)
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot start: %w", name, err)

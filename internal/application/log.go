@@ -90,6 +90,9 @@ func (m *LogMachine) Query(*statemachine.Context, []byte) []byte { return nil }
 // Hash returns the hash of all commands and their results.
 func (m *LogMachine) Hash() uint64 { return m.results }
 
+// Compared implements statemachine.Compared.
+func (m *LogMachine) Compared() {}
+
 // Snapshot asks the user's loop over Log.Committed to write its state to a buffer in memory. No
 // command is applied meanwhile.
 func (m *LogMachine) Snapshot() io.WriterTo {

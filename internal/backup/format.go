@@ -31,10 +31,11 @@ const HeaderOffset = int64(len(magic))
 
 // The kinds of records.
 const (
-	recordHeader = 1 + iota // a Header in JSON; the first record of every file
-	recordState             // the next chunk of the state
-	recordEnd               // empty; the last record of a full backup
-	recordEntry             // an Entry
+	recordHeader  = 1 + iota // a Header in JSON; the first record of every file
+	recordState              // the next chunk of the state
+	recordEnd                // empty; the last record of a full backup
+	recordEntry              // an Entry
+	recordFailure            // why the node could not write the rest of the state; see Stream
 )
 
 // The values of Header.Kind.
@@ -91,6 +92,7 @@ type DamageError struct {
 	Offset int64 // of the first record that cannot be read
 	Detail string
 	Cut    bool // the file ends too early, and is intact before Offset
+	Failed bool // and Detail is the node's own error
 }
 
 func (e *DamageError) Error() string {
@@ -322,6 +324,9 @@ func (d *decoder) nextChunk() ([]byte, error) {
 		return nil, err
 	case kind == recordState:
 		return payload, nil
+	case kind == recordFailure:
+		return nil, &DamageError{File: d.file, Offset: d.start, Cut: true, Failed: true,
+			Detail: fmt.Sprintf("the node could not write its state: %q", payload)}
 	case kind != recordEnd || len(payload) > 0:
 		return nil, d.damaged("a record of kind %d does not belong in a full backup", kind)
 	}

@@ -25,12 +25,14 @@ func (f *Full) WriteTo(to io.Writer) (int64, error) {
 	h.Kind = KindFull
 	e := newEncoder(out, h)
 	if f.State != nil {
-		chunks := bufio.NewWriterSize(
-			&stateWriter{to: e, applied: f.Applied, resumed: time.Now()}, chunkBytes)
-		if _, err := f.State.WriteTo(chunks); err != nil {
-			return e.written, err
+		records := &stateWriter{to: e, applied: f.Applied, resumed: time.Now()}
+		var err error
+		if stream, ok := to.(Stream); ok {
+			err = f.streamState(stream, out, e, records)
+		} else {
+			err = f.writeState(records)
 		}
-		if err := chunks.Flush(); err != nil {
+		if err != nil {
 			return e.written, err
 		}
 	}
@@ -38,6 +40,14 @@ func (f *Full) WriteTo(to io.Writer) (int64, error) {
 		return e.written, e.err
 	}
 	return e.written, out.Flush()
+}
+
+func (f *Full) writeState(records io.Writer) error {
+	chunks := bufio.NewWriterSize(records, chunkBytes)
+	if _, err := f.State.WriteTo(chunks); err != nil {
+		return err
+	}
+	return chunks.Flush()
 }
 
 // While the node applies entries, a backup pauses after each chunk for pauseFactor times as long as

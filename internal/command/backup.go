@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/backup"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/httpclient"
 	"github.com/drystone-store/drystone/internal/words"
 )
@@ -200,7 +201,9 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 				}
 			}
 		}
-		if time.Until(deadline) < backupBackoff || failure.Status == http.StatusNotFound {
+		// A node whose state has failed may have copied its database, and would do so again.
+		if time.Until(deadline) < backupBackoff || failure.Status == http.StatusNotFound ||
+			failure.Status == http.StatusInternalServerError {
 			return backup.Header{}, d.callFailure(failure)
 		}
 		select {
@@ -242,7 +245,13 @@ func (d *download) fetchFrom(ctx context.Context, node string) (backup.Header, *
 		return h, nil
 	}
 	cause := httpclient.FormatError(err)
-	if _, damaged := errors.AsType[*backup.DamageError](err); damaged {
+	damage, damaged := errors.AsType[*backup.DamageError](err)
+	if damaged && damage.Failed {
+		e := backupError(node, string(gateway.CodeInternal), "The backup from %s failed after %s: %s",
+			node, formatSize(uint64(d.written)), damage.Detail)
+		e.Status, e.Next = http.StatusInternalServerError, "Fix that, or use another node."
+		return h, e
+	} else if damaged {
 		cause = err.Error()
 	}
 	e := backupError(node, client.CodeNoAnswer, "The backup from %s failed after %s: %s", node,

@@ -48,15 +48,25 @@ stop a majority of the old cluster that still runs elsewhere.`,
 			if err != nil {
 				return recoverError(dir, confirm, s, err)
 			}
+			database := judgeDatabase(dir, s)
 			if g.JSON {
 				return PrintJSON(c.OutOrStdout(), survivorJSON{
-					s.Origin.Cluster, s.Node, uint64(s.Origin.Term), uint64(s.Origin.Index), s.Damage != nil,
+					s.Origin.Cluster, s.Node, uint64(s.Origin.Term), uint64(s.Origin.Index),
+					s.Damage != nil || database == databaseUnusable, database,
 				})
 			}
 			printSurvivor(c.OutOrStdout(), s)
 			next := formatNextStep(dir, c.Name(), s)
-			if confirmed {
+			switch {
+			case database == databaseUnusable:
+				next = "Nothing was changed. " + unusableDatabaseAdvice(dir)
+			case confirmed && database == databaseUnchecked:
+				next = formatRecovered(dir, s) + "\n" + databaseAdvice
+			case confirmed:
 				next = formatRecovered(dir, s)
+			case database == databaseUnchecked:
+				fmt.Fprintln(c.OutOrStdout(), "database not checked: it is outside this directory")
+				next = uncheckedDatabaseAdvice + "\n\n" + next
 			}
 			fmt.Fprintln(c.ErrOrStderr(), "\n"+g.app.named(next))
 			return nil
@@ -69,11 +79,12 @@ stop a majority of the old cluster that still runs elsewhere.`,
 
 // survivorJSON is the output of recover --json.
 type survivorJSON struct {
-	Cluster string `json:"cluster_id"`
-	Node    uint64 `json:"node_id"`
-	Term    uint64 `json:"term"`
-	Index   uint64 `json:"index"`
-	Damaged bool   `json:"damaged"`
+	Cluster  string `json:"cluster_id"`
+	Node     uint64 `json:"node_id"`
+	Term     uint64 `json:"term"`
+	Index    uint64 `json:"index"`
+	Damaged  bool   `json:"damaged"`
+	Database string `json:"database,omitempty"` // see judgeDatabase
 }
 
 func runRecover(c *cobra.Command, dir string, confirmed bool, cluster string) (
@@ -91,6 +102,8 @@ func printSurvivor(w io.Writer, s recovery.Survivor) {
 	damaged := "no"
 	if d := s.Damage; d != nil {
 		damaged = fmt.Sprintf("yes: file %s, offset %d: %s", d.File, d.Offset, d.Detail)
+	} else if s.Database.Kind != "" {
+		damaged = "yes: its database is unusable: " + s.Database.Cause
 	}
 	fmt.Fprintf(w, "cluster  %s\nnode     %d\nterm     %d\nindex    %d\ndamaged  %s\n",
 		dash(s.Origin.Cluster), s.Node, s.Origin.Term, s.Origin.Index, damaged)
@@ -155,6 +168,9 @@ func recoverError(dir, confirm string, s recovery.Survivor, err error) error {
 	case errors.As(err, &other):
 		return Errorf("%s belongs to cluster %s, but --confirm is %s", dir, other.Found,
 			words.Quote(confirm)).WithNext("Check that this is the right directory. Nothing was changed.")
+	case errors.Is(err, recovery.ErrDatabase):
+		return Errorf("the node of %s has found its database unusable: %s", dir, s.Database.Cause).
+			WithNext("Nothing was changed. %s", unusableDatabaseAdvice(dir))
 	case errors.Is(err, storage.ErrNoData):
 		return Errorf("%s holds no data: its node has never been part of a cluster", dir).
 			WithNext("Run the command on the directory of a node that survived.")

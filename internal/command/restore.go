@@ -52,6 +52,7 @@ back to --before.`,
 type restoration struct {
 	*Globals
 	source, dir, before string
+	needsDatabase       bool // the source only refers to the state
 }
 
 func (r *restoration) run(c *cobra.Command) error {
@@ -94,6 +95,9 @@ func (r *restoration) run(c *cobra.Command) error {
 		c.PrintErrln(formatTornTail(source))
 	}
 	c.PrintErrln(r.app.named(restoredAdvice(r.dir, origin)))
+	if r.needsDatabase {
+		c.PrintErrln(databaseAdvice)
+	}
 	return nil
 }
 
@@ -129,6 +133,12 @@ func (r *restoration) restore(c *cobra.Command, before backup.Before, p *progres
 	defer source.Close()
 	if selection, err = source.Select(before); err != nil {
 		return source, nil, origin, err
+	}
+	r.needsDatabase = source.Kind == backup.SourceDataDir && backup.NeedsDatabase(&selection.Source)
+	if r.needsDatabase && selection.LeftOut > 0 {
+		return source, nil, origin, Errorf("%s does not have the state: that is in the program's "+
+			"database, from which --before cannot remove a write", r.source).WithNext("Restore a " +
+			"backup from before that write, or a subfolder of --backup-to. Both have the whole state.")
 	}
 	origin, err = recovery.Restore(r.dir, selection.Source)
 	_, damaged := errors.AsType[*backup.DamageError](err)

@@ -20,6 +20,7 @@
 // A position names the cluster and the incarnation that it belongs to. If it is foreign or too old,
 // the state is replaced: by the snapshot if that has the whole state, or by the empty state if
 // there is no snapshot. With only a reference, the node has lost its data, and needs a repair.
+// Package host forms no new cluster with such a position, because the state may be the only copy.
 //
 // docs/formats.md has the formats.
 package diskstate

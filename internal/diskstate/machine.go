@@ -101,8 +101,12 @@ func (m *Machine) position([]byte) []byte {
 	return m.at.encode()
 }
 
-// Flush has the application commit the commands since the last Flush.
+// Flush has the application commit the commands since the last Flush. After the first entries
+// of a log it also replaces a foreign state, even if they had no command: the node may lead now.
 func (m *Machine) Flush() {
+	if !m.begun {
+		m.Run(m.begin)
+	}
 	if m.unstored {
 		m.Run(func() { m.store(application.LogTask{Flush: true}) })
 	}
@@ -129,6 +133,15 @@ func (m *Machine) Query(*statemachine.Context, []byte) []byte {
 
 // Hash returns the hash of all commands and their results.
 func (m *Machine) Hash() uint64 { return m.results }
+
+// Compared implements statemachine.Compared.
+func (m *Machine) Compared() {}
+
+// OwnsPosition reports whether the application's position belongs to the directory of Open.
+func (m *Machine) OwnsPosition() bool { return m.at.owner == m.owner }
+
+// Op returns the op of the last command that the application has applied.
+func (m *Machine) Op() uint64 { return m.at.op }
 
 // Frees reports whether a command is accepted while disk space or memory is short.
 func (m *Machine) Frees(command []byte) bool { return m.isFreeing(command) }

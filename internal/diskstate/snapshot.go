@@ -42,8 +42,9 @@ func (m *Machine) Reference() io.WriterTo {
 	return bytes.NewReader(binary.AppendUvarint(b, m.applied))
 }
 
-// Ahead reports whether the application has applied commands after an op.
-func (m *Machine) Ahead(op uint64) bool { return m.fits(op) && m.at.op > op }
+// Ahead reports whether the application has applied commands after an op, which the node will
+// replay. A position from before a recovery may be ahead too, but the log has lost those commands.
+func (m *Machine) Ahead(op uint64) bool { return m.OwnsPosition() && m.fits(op) && m.at.op > op }
 
 func (m *Machine) fits(op uint64) bool { return m.begun || m.resumes(m.owner, op) }
 

@@ -85,7 +85,9 @@ func (a *Applier) Apply(entries []raft.Entry) ([]statemachine.EntryDone, error) 
 		a.Applied.Bytes += max(int64(len(e.Data)), 4096) // a write begins at a sector of the disk
 		a.Applied.HeapBytes += int64(len(e.Data)) + entryOverhead
 	}
-	a.State.Flush()
+	if len(done) > 0 {
+		a.State.Flush()
+	}
 	return done, nil
 }
 

@@ -132,7 +132,8 @@ func (h *Host) readHere(q *Read) {
 // on disk space forwards linearizable reads: it cannot append entries, so its own state may never
 // reach the read index.
 func (h *Host) readsAtLeader(o api.ReadOptions) bool {
-	if h.space < api.SpaceLow || h.draining || o.Consistency != api.Linearizable {
+	if h.space < api.SpaceLow || h.draining || o.Consistency != api.Linearizable ||
+		h.config.LocalQueries && o.Kind == api.MachineQuery {
 		return false
 	}
 	s := h.replica.Status()

@@ -50,6 +50,10 @@ type Config struct {
 	Hash        uint64 // statemachine.State.ComparedHash of the replica's first state
 	CompareMs   uint64 // between comparisons of the nodes' states; 0: there are none
 
+	// LocalQueries says that the program reads its own copy of the state after a query, so another
+	// node must not answer one.
+	LocalQueries bool
+
 	// Named is told which number a request gets in the log; it may be nil.
 	Named func(t replica.Ticket, serial uint64)
 

@@ -2,6 +2,7 @@ package host
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/members"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/wire"
+	"github.com/drystone-store/drystone/internal/words"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -28,10 +30,41 @@ func (m *Membership) form() {
 	if m.first == nil || m.next != nil || !m.begun || !m.first.Complete() {
 		return
 	}
-	// From here on a wiped directory is told from one that voted: the incarnations are durable.
-	if id, conflict := m.founding(); conflict == "" && m.dividedBy(id.Cluster) == nil {
-		m.save(id)
+	id, conflict := m.founding()
+	if conflict != "" || m.dividedBy(id.Cluster) != nil {
+		return
 	}
+	if err := m.protectDatabases(); err != nil && id.Origin.IsZero() {
+		m.begun, m.out.Step = false, &Step{Stop: err}
+		return
+	}
+	// From here on a wiped directory is told from one that voted: the incarnations are durable.
+	m.save(id)
+}
+
+// ErrWouldErase ends the nodes of a new cluster, because its empty state would replace a database.
+var ErrWouldErase = errors.New("the nodes have empty data directories, and would form a new " +
+	"cluster with an empty state")
+
+// protectDatabases returns ErrWouldErase if a node of the first start has a database with a
+// position. Its data directory is probably just not mounted, and the database the only copy.
+func (m *Membership) protectDatabases() error {
+	var holders []uint64
+	for _, node := range m.self.Listed {
+		self := node == m.self.Identity.Node
+		if self && m.config.HasPosition ||
+			!self && m.contact(node).hello.Features&wire.FeatureDatabase != 0 {
+			holders = append(holders, node)
+		}
+	}
+	if len(holders) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w, but the database on %s has data of an earlier cluster. No database was "+
+		"changed. Check that the data directory (Options.Dir) is mounted, and that its path is right. "+
+		"If the directories are lost, restore a backup, or make a database the first state, as "+
+		"docs/service-disk.md describes. To start empty, move the databases away",
+		ErrWouldErase, words.Nodes(holders))
 }
 
 // dividedBy is a peer that has formed another cluster than the one given; nil: nobody has.

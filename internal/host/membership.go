@@ -35,10 +35,11 @@ type Membership struct {
 
 // MembershipConfig is what a node is started with.
 type MembershipConfig struct {
-	Hello      wire.Hello        // its addresses, its life, and what its program knows
-	Cluster    map[uint64]string // peer addresses by node, as people gave them (--cluster)
-	Join       []string          // whom to ask to be let in, with an empty directory (--join)
-	ElectionMs uint64
+	Hello       wire.Hello        // its addresses, its life, and what its program knows
+	Cluster     map[uint64]string // peer addresses by node, as people gave them (--cluster)
+	Join        []string          // whom to ask to be let in, with an empty directory (--join)
+	ElectionMs  uint64
+	HasPosition bool // its program has started with the database of some cluster
 }
 
 // MembershipEffects is what is to be done, in the order of the fields.
@@ -129,6 +130,9 @@ func (m *Membership) Identity() storage.Identity { return m.self.Identity }
 func (m *Membership) Hello() wire.Hello {
 	h, id := m.config.Hello, &m.self.Identity
 	h.Cluster, h.Node, h.Incarnation, h.Boot = id.Cluster, id.Node, id.Incarnation, id.Boot
+	if m.config.HasPosition && id.Cluster == "" {
+		h.Features |= wire.FeatureDatabase
+	}
 	o := id.Origin
 	if m.Quarantined() {
 		h.Features |= wire.FeatureRepair

@@ -98,6 +98,12 @@ func (a *applier) do(fx *host.Effects) error {
 	if err != nil {
 		return err
 	}
+	if a.node.config.HasDatabase { // before the replies, upon which the clients send more
+		a.node.space.with(func(s *host.DiskSpace) { s.Applied(raft.Index(a.State.Point().Index)) })
+		if len(done) > 0 {
+			a.node.learnSpace(0, nil)
+		}
+	}
 	if len(done) > 0 {
 		a.node.config.BackupQueue.Add(fx.Apply, done)
 		a.node.publish(a.State)

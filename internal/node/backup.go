@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/backup"
@@ -19,9 +20,11 @@ func (n *Node) Freeze(ctx context.Context) (*backup.Full, error) {
 	return withWholeState(ctx, m, m.applier.freeze)
 }
 
-func (a *applier) freeze() *backup.Full {
+// freeze delivers the backup before it freezes the state, which may take a program any time.
+func (a *applier) freeze(deliver func(*backup.Full)) {
 	n, at, now := a.node, a.State.Point(), time.Now()
-	return &backup.Full{
+	state := &futureState{frozen: make(chan io.WriterTo, 1), stopped: n.ctx.Done()}
+	deliver(&backup.Full{
 		Header: backup.Header{
 			Origin: backup.Origin{Cluster: n.identity().Cluster, Node: n.config.ID},
 			Position: backup.Position{
@@ -29,9 +32,28 @@ func (a *applier) freeze() *backup.Full {
 			},
 			Created: now,
 		},
-		State:   a.State.Snapshot(),
+		State:   state,
 		Applied: func() uint64 { return n.point.Load().Point.Index },
+	})
+	state.frozen <- a.State.Snapshot()
+}
+
+// futureState is a state that the applier is about to freeze. It can be written once.
+type futureState struct {
+	frozen  chan io.WriterTo
+	stopped <-chan struct{}
+}
+
+func (s *futureState) WriteTo(to io.Writer) (int64, error) {
+	select {
+	case state := <-s.frozen:
+		return state.WriteTo(to)
+	case <-s.stopped:
 	}
+	if len(s.frozen) == 0 {
+		return 0, errClosed
+	}
+	return (<-s.frozen).WriteTo(to)
 }
 
 // startBackupQueue passes what the node has loaded to its continuous backup, if it has one.

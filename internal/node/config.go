@@ -69,6 +69,10 @@ type Config struct {
 	Flags         map[string]string // shown in the status
 	Logger        *slog.Logger
 
+	// HasDatabase says that the machine is external, and HasPosition that its database has the state
+	// of some cluster already.
+	HasDatabase, HasPosition bool
+
 	// SelfRepair makes a node with a damaged directory ask its cluster to replace it. Otherwise Open
 	// or Load returns the damage. The command line sets it by default.
 	SelfRepair bool

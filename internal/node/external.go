@@ -18,17 +18,21 @@ import (
 type external interface {
 	statemachine.External
 	Open(dir disk.Dir, cluster, incarnation string) error
+	OwnsPosition() bool
+	Op() uint64
 	WantsSnapshot() bool
 	Saved(op uint64) error
 	Release()
 }
 
 // asDamage turns the loss of an external machine's data into damage, so that the node is repaired.
-func asDamage(err error, meta raft.SnapshotMeta) error {
+func (n *member) asDamage(err error, meta raft.SnapshotMeta) error {
 	if !errors.Is(err, statemachine.ErrExternalState) {
 		return err
 	}
-	return &disk.DamageError{File: snapshot.FileName(meta), Detail: errors.Unwrap(err).Error()}
+	cause := errors.Unwrap(err).Error()
+	n.recordDatabase(storage.DatabaseFault{Kind: storage.DatabaseOutdated, Cause: cause})
+	return &disk.DamageError{File: snapshot.FileName(meta), Detail: cause}
 }
 
 // mergeEntries joins consecutive effects, so that an external machine commits once for all of them.
@@ -42,7 +46,10 @@ func mergeEntries(queue []host.Effects) {
 }
 
 // withWholeState calls freeze on the applier, once the machine's data is that of the applied state.
-func withWholeState[T any](ctx context.Context, m *member, freeze func() T) (frozen T, err error) {
+// It returns as soon as freeze has called deliver.
+func withWholeState[T any](ctx context.Context, m *member, freeze func(deliver func(T))) (
+	frozen T, err error,
+) {
 	done := make(chan T, 1)
 	var try func()
 	try = func() {
@@ -51,7 +58,7 @@ func withWholeState[T any](ctx context.Context, m *member, freeze func() T) (fro
 		case a.external != nil && a.external.Ahead(a.State.Point().Op):
 			time.AfterFunc(10*time.Millisecond, func() { a.call(try) })
 		default:
-			done <- freeze()
+			freeze(func(result T) { done <- result })
 		}
 	}
 	m.applier.call(try)
@@ -73,9 +80,10 @@ func (s *shipper) export(ctx context.Context, to raft.NodeID) (*storage.Outgoing
 		err     error
 	}
 	n := s.node
-	f, err := withWholeState(ctx, n, func() (f frozen) {
+	f, err := withWholeState(ctx, n, func(deliver func(frozen)) {
+		var f frozen
 		f.meta, f.content, f.err = n.applier.Freeze()
-		return f
+		deliver(f)
 	})
 	if err = errors.Join(err, f.err); err != nil {
 		return nil, err

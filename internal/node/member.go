@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -65,6 +66,7 @@ func (n *Node) openMember() error {
 	store, restored, err := storage.Open(n.dir, id, storage.Options{
 		SegmentBytes:   c.SegmentBytes,
 		ReserveBytes:   c.reserveBytes(),
+		KeepFreeBytes:  2 * c.headroom(),
 		Salt:           rand.Uint64(), // so that no checksum of another process fits this log
 		InitialMembers: members.First(id),
 	})
@@ -106,6 +108,9 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 		if err := external.Open(n.dir, id.Cluster, id.Incarnation); err != nil {
 			return err
 		}
+		if err := n.refuseDiverged(external); err != nil {
+			return err
+		}
 	}
 	state := statemachine.New(machine, statemachine.Options{
 		Node: c.ID, Boot: n.boot, Members: members.Nodes,
@@ -121,12 +126,15 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 		snapshot.Close()
 		if err != nil {
 			return fmt.Errorf("restore the snapshot of entry %d: %w",
-				restored.Raft.Snapshot.LastIncludedIndex, asDamage(err, restored.Raft.Snapshot))
+				restored.Raft.Snapshot.LastIncludedIndex, n.asDamage(err, restored.Raft.Snapshot))
 		}
 	}
 	var err error
-	if restored.Raft, err = n.replayRestored(id, restored.Raft, state); err != nil {
+	if restored.Raft, err = n.replayRestored(id, restored.Raft, state, external); err != nil {
 		return err
+	}
+	if external != nil {
+		n.recordDatabase(storage.DatabaseFault{})
 	}
 	if err := n.recordService(restored.Raft); err != nil {
 		return err
@@ -145,12 +153,16 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 		Understands:    func(b *api.Batch) bool { return statemachine.Understands(machine, b) },
 		Frees:          func(r *api.Request) bool { return statemachine.Frees(machine, r) },
 	}, c.Engine.New(c.raftConfig(id), restored.Raft), state.Point(), n.now())
-	n.space.part = host.DiskSpace{Reserve: c.reserveBytes(), Segment: c.SegmentBytes}
+	n.space.part = host.DiskSpace{
+		Reserve: c.reserveBytes(), Segment: c.SegmentBytes, Headroom: c.headroom(),
+	}
+	_, looped := machine.(statemachine.Confined)
 	n.host = host.New(n.replica, host.Config{
 		Boot: n.boot, Clock: members.Clock{Election: ms(c.Election), Quiet: c.ticks(c.Election)},
 		Applied: state.Config(), Membership: n.withMembership,
 		Store: n.store, Reserve: c.reserveBytes(), Reach: transport.Reachable,
 		MemoryBytes: c.MemoryBytes, Hash: state.ComparedHash(), CompareMs: ms(c.Compare),
+		LocalQueries: looped,
 	})
 	n.loop.out, n.loop.alarm = make(outbox), time.NewTimer(0)
 	n.writer = &writer{node: n, out: make(outbox)}
@@ -180,6 +192,9 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 // fail stops the node after an error that it cannot handle, such as a failed fsync.
 func (n *member) fail(err error) {
 	n.halt()
+	if n.config.HasDatabase && errors.Is(err, host.ErrDiverged) {
+		err = n.recordDiverged(err)
+	}
 	n.Node.fail(err)
 }
 

@@ -112,7 +112,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 			Life: n.life, Peer: c.AdvertisePeer, HTTP: c.AdvertiseHTTP, RESP: c.AdvertiseRESP,
 			Knows: api.ClusterVersion, Service: c.Service,
 		},
-		Cluster: c.Cluster, Join: c.Join, ElectionMs: ms(c.Election),
+		Cluster: c.Cluster, Join: c.Join, ElectionMs: ms(c.Election), HasPosition: c.HasPosition,
 	})
 	peers, err := transport.Start(transport.Config{
 		Listen: n.config.PeerListen, Listener: n.config.PeerListener, Hello: n.hello,

@@ -40,13 +40,17 @@ func (n *Node) checkRestored() error {
 // replayRestored applies the directory's restored data to the state, if the log does not include it
 // yet, and returns what the log holds then.
 func (n *member) replayRestored(
-	id storage.Identity, log raft.Restored, state *statemachine.State,
+	id storage.Identity, log raft.Restored, state *statemachine.State, machine external,
 ) (raft.Restored, error) {
 	log, err := n.store.Replay(id, log, func(src storage.Source) (
 		raft.SnapshotMeta, io.WriterTo, error,
 	) {
 		n.config.Logger.Info("replaying restored data", "origin", id.Origin.String())
-		return host.Replay(id, n.untilClosed(src), state)
+		meta, frozen, err := host.Replay(id, n.untilClosed(src), state)
+		if err == nil {
+			err = n.checkReplayed(machine, state.Point().Op)
+		}
+		return meta, frozen, err
 	})
 	if failed := (*storage.RestoredDataError)(nil); errors.As(err, &failed) &&
 		errors.Is(failed.Cause, errClosed) {

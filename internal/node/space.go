@@ -93,7 +93,7 @@ func (n *member) learnSpace(use host.Use, err error) {
 		free = math.MaxInt64 // the next write will tell
 	}
 	n.space.with(func(s *host.DiskSpace) {
-		was, before := s.Full(), s.Left()
+		was, crowded, before := s.Full(), s.Crowded(), s.Left()
 		s.Learn(n.now(), use, disk.IsFull(err), free, n.store.Room())
 		switch {
 		case !was && s.Full():
@@ -101,7 +101,11 @@ func (n *member) learnSpace(use host.Use, err error) {
 			n.config.Logger.Error("the disk is full: this node keeps serving reads, but will reject "+
 				"writes when its preallocated log space runs low. Free disk space, or delete data that is no "+
 				"longer needed", "dir", n.config.Dir, "cause", err)
-		case was && !s.Full():
+		case !crowded && s.Crowded():
+			n.config.Logger.Error("the disk is nearly full: this node rejects writes, so that its "+
+				"database does not fail. Free disk space, or enlarge the disk", "dir", n.config.Dir,
+				"free_bytes", free, "needed_bytes", s.Headroom+s.Headroom/4)
+		case (was || crowded) && !s.Full() && !s.Crowded():
 			n.config.Logger.Info("disk space is available again", "dir", n.config.Dir)
 		}
 		if s.Left() != before {

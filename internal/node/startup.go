@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -42,6 +43,12 @@ func (n *Node) takeStep(step *host.Step) (fx host.MembershipEffects, err error) 
 		then = started
 	case step.Finish:
 		return fx, storage.EndRepair(n.dir)
+	case errors.Is(step.Stop, host.ErrWouldErase):
+		select { // the peers must finish their handshakes with this node, to stop for the same reason
+		case <-time.After(checkWait / 4):
+		case <-n.ending:
+		}
+		fallthrough
 	default:
 		return fx, step.Stop
 	}

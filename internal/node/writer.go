@@ -91,6 +91,13 @@ func (w *writer) write(appends []raft.Append) error {
 	err := n.store.Write(appends)
 	n.config.ObserveFsync(time.Since(began))
 	w.busy.Store(0)
+	if n.config.HasDatabase && err == nil {
+		n.space.with(func(s *host.DiskSpace) {
+			for i := range appends {
+				s.Appended(appends[i].Entries)
+			}
+		})
+	}
 	n.learnSpace(host.ForLog, err)
 	if err != nil {
 		return err

@@ -19,6 +19,9 @@ const ArchiveName = "before-recovery"
 // ErrNothingReadable refuses to recover from a directory without any usable entry.
 var ErrNothingReadable = errors.New("no entry is readable")
 
+// ErrDatabase refuses to recover from a node that has found its database unusable.
+var ErrDatabase = errors.New("the node's database is unusable")
+
 // ClusterError refuses a recovery that was confirmed with the ID of another cluster.
 type ClusterError struct{ Found string }
 
@@ -29,6 +32,9 @@ type Survivor struct {
 	Node   uint64
 	Origin storage.Origin    // its cluster, and its last readable entry
 	Damage *disk.DamageError // nil: it is intact
+
+	// Database is why the node has found its program's database unusable, if it has.
+	Database storage.DatabaseFault
 
 	Restored   bool // it is a restored directory already
 	Unfinished bool // a recovery was interrupted, and Recover completes it
@@ -67,14 +73,14 @@ func examine(dir disk.Dir) (Survivor, *storage.Stopped, error) {
 	}
 	return Survivor{
 		Node: s.Node, Origin: storage.Origin{Cluster: s.Cluster, Index: s.Last.Index, Term: s.Last.Term},
-		Damage: s.Damage, Restored: id.Restored(),
+		Damage: s.Damage, Restored: id.Restored(), Database: storage.ReadDatabaseFault(dir),
 	}, s, nil
 }
 
 // Recover makes a stopped node's directory a restored one, with every readable entry, if it belongs
 // to the given cluster. It returns what the directory was before. After a crash or an error it can
-// be called again. The errors are those of Open and of the disk, *ClusterError and
-// ErrNothingReadable.
+// be called again. The errors are those of Open and of the disk, *ClusterError,
+// ErrNothingReadable and ErrDatabase.
 func Recover(path, cluster string) (Survivor, error) {
 	dir, err := disk.Existing(path)
 	if err != nil {
@@ -95,6 +101,8 @@ func Recover(path, cluster string) (Survivor, error) {
 		err = ErrNothingReadable
 	case survivor.Origin.Cluster != cluster:
 		err = &ClusterError{survivor.Origin.Cluster}
+	case survivor.Database.Kind != "":
+		err = ErrDatabase
 	case survivor.Unfinished:
 		err = storage.FinishRecovery(dir, archive(path))
 	default:

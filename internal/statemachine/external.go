@@ -44,3 +44,10 @@ func (s *State) LocalSnapshot() io.WriterTo {
 	f.flags = referenceBit
 	return f
 }
+
+// IsReference reports whether a snapshot has a reference in place of the machine's data.
+func IsReference(snapshot io.Reader) bool {
+	var head [len(snapshotMagic) + 1]byte
+	_, err := io.ReadFull(snapshot, head[:])
+	return err == nil && head[len(snapshotMagic)]&referenceBit != 0
+}

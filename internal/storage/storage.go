@@ -19,6 +19,7 @@ import (
 // Options are the settings of a Store.
 type Options struct {
 	SegmentBytes   int64        // of the log; 0: wal.SegmentBytesDefault
+	KeepFreeBytes  int64        // see wal.Options
 	ReserveBytes   int64        // of the log, for a full disk; see wal.Options
 	InitialMembers raft.Members // what the log begins with, before its first entry
 	Salt           uint64       // see wal.Options; random, another at each start
@@ -87,7 +88,8 @@ type reading struct {
 func read(dir disk.Dir, id Identity, o Options, visit func(wal.Record)) (*Store, reading, error) {
 	options := wal.Options{
 		SegmentBytes: o.SegmentBytes, ReserveBytes: o.ReserveBytes, Node: id.Node, Salt: o.Salt,
-		Boot: id.Boot, Begun: id.Version == 1 && id.Cluster != "",
+		KeepFreeBytes: o.KeepFreeBytes,
+		Boot:          id.Boot, Begun: id.Version == 1 && id.Cluster != "",
 	}
 	if id.Cluster != "" {
 		if n, err := hex.Decode(options.Cluster[:], []byte(id.Cluster)); err != nil || n != 16 {

@@ -43,7 +43,7 @@ var layers = map[string][]string{
 	"members":          {"raft", "codec", "api", "wire", "storage"},
 	"faults":           {"raft", "api", "wire", "storage/disk"},
 	"node": {"faults", "raft", "api", "statemachine", "storage/disk", "wire", "storage", "replica",
-		"transport", "members", "host", "backup", "storage/snapshot", "warning"},
+		"transport", "members", "host", "backup", "storage/snapshot", "warning", "recovery"},
 	"host": {"raft", "api", "statemachine", "replica", "members", "wire", "storage",
 		"warning", "words"},
 	"events":              {"raft", "api", "replica"},

@@ -51,6 +51,10 @@ const FeatureJoin = 1 << 1
 // remove the sender's incarnation; the answer HelloVacant means that this is committed.
 const FeatureRepair = 1 << 2
 
+// FeatureDatabase marks the Hello of a node that has no cluster yet, but whose program has the
+// database of one. A new cluster with this node would erase that database.
+const FeatureDatabase = 1 << 3
+
 // MaxJoinBytes bounds the body of an answer to FeatureJoin.
 const MaxJoinBytes = 1 << 20
 

@@ -8,11 +8,20 @@ import (
 
 // free is the room that the file system of path has for this user.
 func free(path string) (int64, error) {
-	var s syscall.Statfs_t
+	s, err := statfs(path)
+	return int64(s.Bavail) * s.Bsize, err
+}
+
+// Capacity returns the size of the file system of path in bytes, or 0 if that is not known.
+func Capacity(path string) int64 {
+	s, _ := statfs(path)
+	return int64(s.Blocks) * s.Bsize
+}
+
+func statfs(path string) (s syscall.Statfs_t, err error) {
 	for {
-		err := syscall.Statfs(path, &s)
-		if err != syscall.EINTR {
-			return int64(s.Bavail) * s.Bsize, err
+		if err = syscall.Statfs(path, &s); err != syscall.EINTR {
+			return s, err
 		}
 	}
 }

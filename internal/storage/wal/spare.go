@@ -102,6 +102,11 @@ func (l *Log) makeSpare() error {
 		return nil
 	}
 	size := l.options.SegmentBytes
+	if keep := l.options.KeepFreeBytes; keep > 0 {
+		if free, err := l.dir.Free(); err == nil && free-size < keep {
+			return nil // the next segment grows as it is written
+		}
+	}
 	for {
 		err := l.makeReady(spareTemp, spareName, &l.spare, size)
 		if size /= 4; !disk.IsFull(disk.Full(err)) || size < firstBytes {

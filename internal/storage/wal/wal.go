@@ -32,13 +32,14 @@ const (
 
 // Options are the settings of an open log.
 type Options struct {
-	SegmentBytes int64    // size of a segment; 0: SegmentBytesDefault. An Append may exceed it alone
-	ReserveBytes int64    // kept for a full disk (reserve.go); 0: nothing
-	Cluster      [16]byte // written into every segment, and checked; zero: not known yet
-	Node         uint64   // likewise
-	Salt         uint64   // random at each start, so that no client can forge a group
-	Boot         uint64   // the number of this start of the node, for the mark
-	Begun        bool     // there must be a log, whatever the mark says
+	SegmentBytes  int64    // size of a segment; 0: SegmentBytesDefault. An Append may exceed it alone
+	ReserveBytes  int64    // kept for a full disk (reserve.go); 0: nothing
+	KeepFreeBytes int64    // no spare is made that would leave less of the disk free
+	Cluster       [16]byte // written into every segment, and checked; zero: not known yet
+	Node          uint64   // likewise
+	Salt          uint64   // random at each start, so that no client can forge a group
+	Boot          uint64   // the number of this start of the node, for the mark
+	Begun         bool     // there must be a log, whatever the mark says
 }
 
 // Recovered is what a log held when it was opened. All of it is durable.

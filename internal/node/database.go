@@ -1,0 +1,79 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/recovery"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+)
+
+// This file has what a node does about the program's database, if its machine is external.
+
+// A node leaves a part of its disk to the database, within these bounds.
+const (
+	headroomShare            = 32
+	headroomMin, headroomMax = 32 << 20, 1 << 30
+)
+
+// headroom returns how many free bytes of the disk the node keeps for the database.
+func (c *Config) headroom() int64 {
+	if !c.HasDatabase {
+		return 0
+	}
+	return min(max(disk.Capacity(c.Dir)/headroomShare, headroomMin), headroomMax)
+}
+
+// refuseDiverged fails if the program starts again with a database that was found to differ.
+// Otherwise the node would serve from it until the next comparison, after every restart.
+func (n *member) refuseDiverged(machine external) error {
+	fault := storage.ReadDatabaseFault(n.dir)
+	if fault.Kind != storage.DatabaseDiverged || !machine.OwnsPosition() {
+		return nil
+	}
+	return n.adviseDiverged(fmt.Errorf("%w, as an earlier run has found", host.ErrDiverged))
+}
+
+// recordDiverged records that the database differs from the majority's, and adds advice to err.
+func (n *member) recordDiverged(err error) error {
+	n.recordDatabase(storage.DatabaseFault{Kind: storage.DatabaseDiverged, Cause: err.Error()})
+	return n.adviseDiverged(err)
+}
+
+func (n *member) adviseDiverged(err error) error {
+	return fmt.Errorf("%w. The database was changed outside the loop, or a command is not "+
+		"deterministic. Move the database away, and start the node without a position: it then gets "+
+		"the state anew. To start with this database all the same, delete %s", err,
+		filepath.Join(n.config.Dir, storage.DatabaseFaultName))
+}
+
+// recordDatabase records what is wrong with the database, or that nothing is. The node does the
+// same with and without the record, so a failure is only logged.
+func (n *member) recordDatabase(fault storage.DatabaseFault) {
+	if fault == storage.ReadDatabaseFault(n.dir) {
+		return
+	}
+	if err := storage.SaveDatabaseFault(n.dir, fault); err != nil {
+		n.config.Logger.Warn("cannot record the condition of the database in the data directory",
+			"cause", err)
+	}
+}
+
+// checkReplayed refuses a database that has commands after the end of the restored data. It keeps
+// one after a recovery, whose log may have lost acknowledged commands.
+func (n *member) checkReplayed(machine external, op uint64) error {
+	if machine == nil || machine.Op() <= op {
+		return nil
+	}
+	if _, err := os.Stat(filepath.Join(n.config.Dir, recovery.ArchiveName)); err == nil {
+		n.config.Logger.Warn("the database has commands that the recovered log has lost: they are " +
+			"kept, but their idempotency keys are not, so a retry would apply them again")
+		return nil
+	}
+	return errors.New("the program's database has later commands, which cannot be taken out of it; " +
+		"restore a backup, which has the whole state")
+}

@@ -1,0 +1,83 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+)
+
+// hoarder writes each command twice to a file on the disk of the log.
+type hoarder struct {
+	tape
+	file disk.File
+	size int64
+}
+
+func (m *hoarder) Apply(_ *statemachine.Context, command []byte) []byte {
+	for range 2 {
+		if _, err := m.file.WriteAt(command, m.size); err != nil {
+			panic(err)
+		}
+		m.size += int64(len(command))
+	}
+	return nil
+}
+
+func TestDatabaseGetsNoSpaceBeforeItFails(t *testing.T) {
+	mem := disk.NewMem(1)
+	file, err := mem.Dir().Create("database")
+	if err != nil {
+		t.Fatal(err)
+	}
+	mem.SetQuota(headroomMin + 16<<20)
+	n := alone(t, mem, func(c *Config) {
+		c.HasDatabase, c.SegmentBytes = true, 8<<20
+		c.Machine = func() statemachine.Machine { return &hoarder{file: file} }
+	})
+	leads(t, n)
+	write := func() api.Result {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		r, _ := n.Do(ctx, api.Request{Command: make([]byte, 512<<10)})
+		return r
+	}
+	applied, r := 0, write()
+	for ; r.Outcome == api.Applied; r = write() {
+		applied++
+	}
+	if applied == 0 || r.Code != api.CodeNoSpace || n.status().Health != api.HealthDiskFull {
+		t.Fatalf("after %d writes: %+v, with the health %s", applied, r, n.status().Health)
+	}
+	mem.SetQuota(0)
+	eventually(t, "writes resume", func() bool { return write().Outcome == api.Applied })
+}
+
+// looped stands for the loop over a log, whose queries are barriers for the node's own state.
+type looped struct {
+	tape
+	id uint64
+}
+
+func (m *looped) Run(work func())                            { work() }
+func (m *looped) Query(*statemachine.Context, []byte) []byte { return fmt.Append(nil, m.id) }
+
+func TestSyncStaysAtNodeWithoutSpace(t *testing.T) {
+	c := newCluster(t, 3)
+	for id := uint64(1); id <= 3; id++ {
+		config := c.configs[id]
+		config.Machine = func() statemachine.Machine { return &looped{id: id} }
+		c.configs[id] = config
+		c.start(id)
+	}
+	id := c.follower()
+	n := c.nodes[id]
+	n.inbox.put(func(p *host.Events) { p.Space = api.SpaceLow })
+	if got := tapeOf(t, n); got != fmt.Sprint(id) {
+		t.Errorf("node %s has answered the query of node %d", got, id)
+	}
+}

@@ -1,0 +1,41 @@
+package storage
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
+)
+
+// DatabaseFaultName is the file in which a node with its state on disk records that the program's
+// database is unusable. Only a running node can tell that, but `recover` must know it too.
+const DatabaseFaultName = "database-fault"
+
+// DatabaseFault is the content of that file. The zero value stands for no file.
+type DatabaseFault struct {
+	Kind  string // DatabaseOutdated or DatabaseDiverged
+	Cause string // for people
+}
+
+// The kinds of a DatabaseFault.
+const (
+	DatabaseOutdated = "outdated" // or lost, or foreign: it lacks the state of the node's snapshot
+	DatabaseDiverged = "diverged" // its replies differed from the majority's
+)
+
+// ReadDatabaseFault returns the fault that is recorded in a directory, if any is readable.
+func ReadDatabaseFault(dir disk.Dir) (f DatabaseFault) {
+	content, _ := readFile(dir, DatabaseFaultName, 4<<10)
+	f.Kind, f.Cause, _ = strings.Cut(strings.TrimSpace(string(content)), "\n")
+	return f
+}
+
+// SaveDatabaseFault records a fault durably. The zero value removes the record.
+func SaveDatabaseFault(dir disk.Dir, f DatabaseFault) error {
+	if f.Kind != "" {
+		return replaceFile(dir, DatabaseFaultName, []byte(f.Kind+"\n"+f.Cause+"\n"))
+	}
+	if err := removeFiles(dir, DatabaseFaultName); err != nil {
+		return err
+	}
+	return dir.Sync()
+}
