@@ -121,7 +121,7 @@ func (s *State) applyBatch(b *api.Batch) []api.Result {
 func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 	var print fingerprint
 	if r.Identity.Key != "" || r.Identity.Session != 0 {
-		print = fingerprintOf(r, s.bilingual)
+		print = s.fingerprint(r)
 	}
 	if settled, found := s.recall(r, print); found {
 		if r.MaxReply > 0 && uint64(bodyOf(&settled).len()) > r.MaxReply {

@@ -27,6 +27,22 @@ func fingerprintOf(r *api.Request, bilingual bool) fingerprint {
 	return fingerprint(h.Sum(sum[:0])[:16])
 }
 
+// fingerprint returns the fingerprint under which a request is looked up and stored.
+func (s *State) fingerprint(r *api.Request) fingerprint {
+	whole := fingerprintOf(r, s.bilingual)
+	if s.guarded == nil || s.point.Version < GuardsSince || r.Kind != api.MachineCommand {
+		return whole
+	}
+	bare := api.Request{Kind: r.Kind, Command: s.guarded.WithoutGuard(r.Command)}
+	if bare.Command == nil {
+		return whole
+	}
+	if earlier, _ := s.recall(r, whole); earlier.Outcome == api.Applied { // before GuardsSince
+		return whole
+	}
+	return fingerprintOf(&bare, s.bilingual)
+}
+
 // keyRow returns the stored reply of a request with a key, or the fence of that key.
 func (s *State) keyRow(id keyID) (row storedRow, found bool) {
 	return s.keys.find(id, s.point.LogTime, s.settings.RequestRetentionMs)

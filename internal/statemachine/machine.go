@@ -128,5 +128,16 @@ type Compared interface{ Compared() }
 // protocol can be retried over the other.
 type Bilingual interface{ Bilingual() }
 
+// Guarded is an optional part of a Machine whose commands may have a guard: a condition that the
+// caller reads anew for each attempt, such as the ops of Redis's WATCH. From cluster version
+// GuardsSince on, deduplication ignores the guard, so that a retry gets the first reply.
+type Guarded interface {
+	// WithoutGuard returns the command without its guard, or nil if it has none.
+	WithoutGuard(command []byte) []byte
+}
+
+// GuardsSince is explained at Guarded.
+const GuardsSince = 5
+
 // DialectBit is explained at Bilingual.
 const DialectBit = 0x80

@@ -48,6 +48,7 @@ type State struct {
 	timed     Timed     // the machine, or nil
 	metered   Metered   // the machine, or nil
 	sized     Sized     // the machine, or nil
+	guarded   Guarded   // the machine, or nil
 	confined  Confined  // the machine, or nil
 	external  External  // the machine, or nil
 	dated     bool      // the machine is Dated
@@ -90,6 +91,7 @@ func New(m Machine, o Options) *State {
 	s.timed, _ = m.(Timed)
 	s.metered, _ = m.(Metered)
 	s.sized, _ = m.(Sized)
+	s.guarded, _ = m.(Guarded)
 	s.confined, _ = m.(Confined)
 	s.external, _ = m.(External)
 	_, s.compared = m.(Compared)

@@ -62,6 +62,22 @@ func (c *Exec) written() []string {
 	return slices.Compact(slices.Sorted(slices.Values(writes.Names())))
 }
 
+// WithoutGuard implements statemachine.Guarded: the guard of an Exec is its watched names.
+func (s *Store) WithoutGuard(command []byte) []byte { return withoutWatched(command) }
+
+func withoutWatched(command []byte) []byte {
+	o := Redis.Write(command)
+	if o == nil || KindOf(o) != KindExec {
+		return nil
+	}
+	a, err := o.Decode(command)
+	if err != nil || len(a.(*Exec).Watched) == 0 {
+		return nil
+	}
+	a.(*Exec).Watched = nil
+	return o.Encode(nil, a)
+}
+
 // ReadExec is an Exec of queries alone, as one read.
 type ReadExec struct{ Exec }
 

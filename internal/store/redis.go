@@ -110,6 +110,7 @@ func redisWait[In any, P redisArgument[In]](
 func init() {
 	exec, move := Redis.Of(Exec{}), Redis.Of(Move{})
 	exec.Reply = []string{"succeeded", "results", "index"}
+	exec.WithoutGuard = withoutWatched
 	move.Frees = false // it may create a list
 	move.Awaited = func(command []byte) []string { return move.Names(command)[:1] }
 }

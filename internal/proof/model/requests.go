@@ -80,16 +80,30 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 		return result, code
 	}
 	result = api.Result{Outcome: api.Applied, Reply: reply, Index: l.Index, Op: l.Op}
-	l.remember(r, result)
+	l.remember(l.unguarded(r), result)
 	return result, ""
 }
 
 // same reports whether a request is a retry of another.
 func (l *Log) same(a, b *api.Request) bool {
 	if _, ok := l.machine.(statemachine.Bilingual); ok && a.Kind == api.MachineCommand {
-		return a.Kind == b.Kind && SameCommand(a.Command, b.Command)
+		return a.Kind == b.Kind &&
+			(SameCommand(a.Command, b.Command) || SameCommand(a.Command, l.unguarded(b).Command))
 	}
 	return a.Kind == b.Kind && bytes.Equal(a.Command, b.Command)
+}
+
+// unguarded returns a request as the table stores it; see statemachine.Guarded.
+func (l *Log) unguarded(r *api.Request) *api.Request {
+	m, ok := l.machine.(statemachine.Guarded)
+	if !ok || l.Version < statemachine.GuardsSince || r.Kind != api.MachineCommand {
+		return r
+	}
+	bare := *r
+	if bare.Command = m.WithoutGuard(r.Command); bare.Command == nil {
+		return r
+	}
+	return &bare
 }
 
 // SameCommand reports whether two commands of the store differ at most in their protocol.

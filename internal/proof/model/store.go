@@ -216,5 +216,14 @@ func named[T any](s *Store, index uint64, q store.ListStacks) iter.Seq2[string, 
 	}
 }
 
+// WithoutGuard implements statemachine.Guarded.
+func (s *Store) WithoutGuard(command []byte) []byte {
+	a, err := store.WriteOf(command).Decode(command)
+	if exec, ok := a.(*store.Exec); ok && err == nil && len(exec.Watched) > 0 {
+		return store.Redis.Encode(nil, store.Exec{Steps: exec.Steps, Pipelined: exec.Pipelined})
+	}
+	return nil
+}
+
 // Bilingual is the marker of statemachine.Bilingual.
 func (s *Store) Bilingual() {}
