@@ -18,7 +18,8 @@ type PopOptions struct {
 	// The client long-polls for 30 seconds at a time, in case the node hangs, and each poll joins the
 	// end of the node's wait queue. With the caller's own Key or Seq, one node waits for the whole
 	// time, at most a day. Such a wait should be much shorter than Client.Retention: otherwise the
-	// outcome is unknown if the response is lost.
+	// outcome is unknown if the response is lost. A node that is cut off from the others ends the
+	// wait after some seconds, and the client continues it at another node.
 	//
 	// If the context is cancelled, the client fences the pop, and returns the items if the pop had
 	// already taken them. A fenced Key cannot be used again.

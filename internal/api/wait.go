@@ -34,6 +34,10 @@ type Wait struct {
 	// client that has only half-closed its connection still wants the reply.
 	AbortOnCancel bool
 
+	// EndIfCutOff refuses the request with CodeNoLeader if it sleeps at a node that has been out of
+	// date for some seconds. Nothing can wake it there, so its client should try another node.
+	EndIfCutOff bool
+
 	// Admit, if not nil, runs each time a write that had to wait is about to be sent to the log. It
 	// returns the code with which to refuse the write, or "" to let it proceed.
 	//

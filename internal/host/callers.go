@@ -61,6 +61,7 @@ type callers struct {
 	queues   waitQueues
 	earliest uint64 // no waiter times out before this time, in monotonic ms
 	watching bool   // watchState has succeeded, and need not run again
+	freshAt  uint64 // the last tick at which this node was up to date, in monotonic ms
 
 	reads    map[replica.Ticket]func(api.ReadResult) // callbacks of internal reads, by ticket
 	lastRead replica.Ticket                          // counter from which readOwn makes tickets

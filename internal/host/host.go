@@ -119,6 +119,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 		r.SetApplying(e.Applying)
 		r.Tick()
 		h.expireWaiters()
+		h.endWaitsIfCutOff()
 		h.tendMembers()
 		h.compareIfDue()
 	}

@@ -422,3 +422,23 @@ func (h *Host) expireWaiters() {
 		}
 	}
 }
+
+// cutOffMs is how long a node may be out of date before it counts as cut off. It is out of date,
+// as for /readyz, if no leader has confirmed its state for two election timeouts.
+const cutOffMs = 3000
+
+// endWaitsIfCutOff implements api.Wait.EndIfCutOff. It runs at each tick.
+func (h *Host) endWaitsIfCutOff() {
+	c := &h.callers
+	if len(c.waiters) == 0 || h.replica.StaleMs() <= 2*h.config.Clock.Election {
+		c.freshAt = h.now
+	}
+	if h.now-c.freshAt < cutOffMs {
+		return
+	}
+	for _, w := range slices.Backward(slices.Clone(c.waiters)) { // removing the last is cheapest
+		if w.step == sleeping && w.Wait.EndIfCutOff {
+			h.refuse(w, api.CodeNoLeader)
+		}
+	}
+}
