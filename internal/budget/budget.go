@@ -11,16 +11,20 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // Budget is a number of bytes that claims share. Its methods may be called from any goroutine.
 type Budget struct {
-	size int64
+	size  int64
+	moves atomic.Uint64 // counts the claims that were served as the oldest in the queue
 
 	mu      sync.Mutex
 	used    int64
 	queue   []*waiter // ascending by ticket
 	parked  int64     // the part of used that waiting claims hold
+	large   int       // claims that hold a large part of size, and do not wait
 	tickets uint64
 }
 
@@ -74,9 +78,23 @@ func (c *Claim) Wait(ctx context.Context, total int64) error {
 	if i < 0 { // granted at the last moment
 		return nil
 	}
-	b.queue, b.parked = slices.Delete(b.queue, i, i+1), b.parked-c.bytes
+	b.queue = slices.Delete(b.queue, i, i+1)
+	b.park(c, -1)
 	b.grant()
 	return ctx.Err()
+}
+
+// WaitWhileMoving is like Wait, but also gives up once the oldest claim has not been served during
+// a whole interval.
+func (c *Claim) WaitWhileMoving(ctx context.Context, total int64, interval time.Duration) error {
+	for {
+		moves := c.budget.moves.Load()
+		limited, cancel := context.WithTimeout(ctx, interval)
+		err := c.Wait(limited, total)
+		if cancel(); err == nil || ctx.Err() != nil || c.budget.moves.Load() == moves {
+			return err
+		}
+	}
 }
 
 // Try grows the claim to total bytes if at least half of the budget stays free, and reports whether
@@ -91,7 +109,7 @@ func (c *Claim) Try(total int64) bool {
 	if b.used+total-c.bytes > b.size/2 {
 		return false
 	}
-	b.used, c.bytes = b.used+total-c.bytes, total
+	b.resize(c, total)
 	return true
 }
 
@@ -104,12 +122,38 @@ func (c *Claim) Set(total int64) {
 	b := c.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.used, c.bytes = b.used+total-c.bytes, total
+	b.resize(c, total)
 	b.grant()
 }
 
-// Release gives back all that the claim holds.
-func (c *Claim) Release() { c.Set(0) }
+// Release gives back all that the claim holds, and its place in the queue.
+func (c *Claim) Release() {
+	c.Set(0)
+	c.ticket = 0
+}
+
+// Bytes returns what the claim holds.
+func (c *Claim) Bytes() int64 { return c.bytes }
+
+// countLarge returns 1 for the size of a large claim, and otherwise 0.
+func (b *Budget) countLarge(bytes int64) int {
+	if bytes > b.size/16 {
+		return 1
+	}
+	return 0
+}
+
+// resize changes a claim that does not wait.
+func (b *Budget) resize(c *Claim, total int64) {
+	b.large += b.countLarge(total) - b.countLarge(c.bytes)
+	b.used, c.bytes = b.used+total-c.bytes, total
+}
+
+// park records that a claim begins to wait (sign 1), or ends its wait (sign -1).
+func (b *Budget) park(c *Claim, sign int) {
+	b.parked += int64(sign) * c.bytes
+	b.large -= sign * b.countLarge(c.bytes)
+}
 
 func (b *Budget) enqueue(w *waiter) {
 	b.mu.Lock()
@@ -122,20 +166,21 @@ func (b *Budget) enqueue(w *waiter) {
 	at, _ := slices.BinarySearchFunc(b.queue, c.ticket, func(w *waiter, ticket uint64) int {
 		return cmp.Compare(w.claim.ticket, ticket)
 	})
-	b.queue, b.parked = slices.Insert(b.queue, at, w), b.parked+c.bytes
+	b.queue = slices.Insert(b.queue, at, w)
+	b.park(c, 1)
 	b.grant()
 }
 
 // grant serves the waiting claims that fit, oldest first.
 //
 // A large claim leaves a quarter of the budget free, and smaller claims may pass it, so that a few
-// huge replies do not block all other traffic. If waiting claims hold all that is used, nothing
-// would ever be released: the oldest claim then overdraws the budget. That rule also serves a claim
-// that is larger than the whole budget.
+// huge replies do not block all other traffic. The oldest claim overdraws the budget in two cases.
+// If waiting claims hold all that is used, nothing would ever be released. And one large claim may
+// always run, or small claims could starve a claim that needs nearly the whole budget, or more.
 func (b *Budget) grant() {
 	largeBlocked, allBlocked := false, false
 	b.queue = slices.DeleteFunc(b.queue, func(w *waiter) bool {
-		large, limit := w.want > b.size/16, b.size
+		large, limit := b.countLarge(w.want) > 0, b.size
 		if large {
 			limit -= b.size / 4
 		}
@@ -143,11 +188,15 @@ func (b *Budget) grant() {
 			return false
 		}
 		c := w.claim
-		if b.used+w.want-c.bytes > limit && b.used > b.parked {
+		if b.used+w.want-c.bytes > limit && b.used > b.parked && (!large || b.large > 0) {
 			largeBlocked, allBlocked = true, !large
 			return false
 		}
-		b.used, b.parked, c.bytes = b.used+w.want-c.bytes, b.parked-c.bytes, w.want
+		if !largeBlocked {
+			b.moves.Add(1)
+		}
+		b.park(c, -1)
+		b.resize(c, w.want)
 		close(w.granted)
 		return true
 	})

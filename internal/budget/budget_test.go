@@ -77,6 +77,43 @@ func TestClaimsThatWaitForEachOtherTakeTurns(t *testing.T) {
 	})
 }
 
+func TestSmallClaimsDoNotStarveALargeClaim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(1600)
+		holding(b, 100)
+		running := holding(b, 0)
+		first, second := grow(t, running, 2000), grow(t, holding(b, 0), 2000)
+		if !first() || second() {
+			t.Fatal("one large claim must run beside small ones, and no other")
+		}
+		if running.Release(); !second() {
+			t.Fatal("the second claim still waits")
+		}
+	})
+}
+
+func TestWaitWhileMoving(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(1600)
+		var all sync.WaitGroup
+		for range 10 {
+			all.Go(func() {
+				c := b.Claim()
+				defer c.Release()
+				if err := c.WaitWhileMoving(t.Context(), 1000, 3*time.Second); err != nil {
+					t.Errorf("a claim gave up in a queue that moves: %v", err)
+				}
+				<-time.After(2 * time.Second)
+			})
+		}
+		all.Wait()
+		holding(b, 1000)
+		if holding(b, 0).WaitWhileMoving(t.Context(), 1000, time.Second) == nil {
+			t.Error("a claim was granted beyond the budget")
+		}
+	})
+}
+
 func TestTryLeavesHalf(t *testing.T) {
 	b := New(1600)
 	if c := holding(b, 0); !c.Try(800) || c.Try(801) || holding(b, 0).Try(1) {
@@ -114,7 +151,7 @@ func TestRandomClaims(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if used, waiting := b.Usage(); used != 0 || waiting != 0 || b.parked != 0 {
+		if used, waiting := b.Usage(); used != 0 || waiting != 0 || b.parked != 0 || b.large != 0 {
 			t.Errorf("%d bytes are used, %d are parked, and %d claims wait", used, b.parked, waiting)
 		}
 	})

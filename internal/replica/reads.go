@@ -74,7 +74,7 @@ func (r *Replica) Read(t Ticket, q []byte, opts api.ReadOptions, timeoutMs uint6
 	case r.draining:
 		r.failRead(&rd, api.CodeDraining)
 		return
-	case r.inflightBytes > r.config.MaxInflightBytes:
+	case r.inflightBytes > max(size, r.config.MaxInflightBytes): // a larger read may run alone
 		r.failRead(&rd, api.CodeOverload)
 		return
 	}
