@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/budget"
 )
 
 // The byte budget limits the memory of all requests in flight at a node. A call reserves ("claims")
@@ -27,8 +28,9 @@ const MaxReplyBytes = 16 << 20
 const FreeBodyBytes = 32 << 10
 
 const (
-	bodyCopies = 3       // a body is in memory three times: as received, as a command, and in a batch
-	anyReply   = 1 << 30 // as a reply size limit (MaxReply), this means no limit
+	bodyCopies       = 3       // a body is in memory as received, as a command, and in a batch
+	smallReplyCopies = 2       // from the store, and in the protocol's encoding
+	anyReply         = 1 << 30 // as a reply size limit (MaxReply), this means no limit
 )
 
 func claimOfBody(size int64) int64 {
@@ -38,19 +40,49 @@ func claimOfBody(size int64) int64 {
 	return bodyCopies * size
 }
 
+// ShareClaim makes the call use the claim with which the protocol has read its request. With a
+// second claim, a request could wait for memory that it holds itself. Finish leaves the claim at
+// its present size, except after a blocking wait, which releases it.
+func (c *Call) ShareClaim(claim *budget.Claim) { c.shared, c.bodyClaim = claim, claim.Bytes() }
+
+func (c *Call) claim() *budget.Claim {
+	if c.shared != nil {
+		return c.shared
+	}
+	return &c.ownClaim
+}
+
+func (c *Call) releaseMemory() {
+	if c.ownClaim.Release(); c.shared != nil {
+		c.shared.Set(c.bodyClaim)
+	}
+	if conn := c.caller.Conn; conn != nil {
+		conn.holdPayload(0)
+	}
+}
+
 // ClaimBody reserves memory for a request body whose buffer now needs size bytes, and may grow to
 // total bytes. While at least half of the node's memory budget is free, it reserves only for the
 // current size, so a slow upload holds little memory. Otherwise it waits until it can reserve for
 // the whole body, because partial uploads could fill the budget and block each other forever.
 func (c *Call) ClaimBody(ctx context.Context, size, total int64) *Error {
 	if size <= FreeBodyBytes {
+		if c.smallBody = size; total <= FreeBodyBytes {
+			c.smallBody *= bodyCopies
+		}
+		if conn := c.caller.Conn; conn != nil && !conn.reservePayload(c.smallBody, c.deadline) {
+			return NewError(api.CodeOverload, "The connections of this node hold too much memory.")
+		}
 		return nil
 	}
-	if !c.claim.Try(claimOfBody(size)) {
+	if !c.claim().Try(claimOfBody(size)) {
 		if code := c.waitForBudget(ctx, claimOfBody(total)); code != "" {
-			c.claim.Release()
+			c.claim().Release()
 			return c.Refusal(code)
 		}
+	}
+	if c.smallBody = 0; c.caller.Conn != nil {
+		c.caller.Conn.holdPayload(0)
 	}
 	return nil
 }
@@ -59,30 +91,56 @@ func (c *Call) ClaimBody(ctx context.Context, size, total int64) *Error {
 // the call's memory reservation to what that buffer needs.
 func (c *Call) HoldBody(size int) {
 	c.bodyClaim = claimOfBody(int64(size))
-	c.claim.Set(c.bodyClaim)
+	c.claim().Set(c.bodyClaim)
 }
 
 // holdReply sets the call's memory reservation to cover its body plus a reply of the given size. A
 // reply of up to api.SmallReply bytes needs no reservation, unless the call is pipelined behind
-// another call. Finish releases the reservation.
+// another call; it is charged to the connection instead. Finish releases the reservation.
 func (c *Call) holdReply(bytes int) {
+	small := c.smallBody
 	if bytes <= api.SmallReply && !c.pipelined {
-		bytes = 0
+		small, bytes = small+smallReplyCopies*int64(bytes), 0
 	}
-	c.claim.Set(c.bodyClaim + int64(bytes))
+	if conn := c.caller.Conn; conn != nil {
+		conn.holdPayload(small)
+	}
+	c.claim().Set(c.bodyClaim + int64(bytes))
 }
 
 // waitForBudget waits until the call has reserved total bytes of memory, and returns "". If that
 // fails, it returns the code with which to refuse the call. It waits for at most half of the call's
 // remaining time, so that a call which gets the memory still has time to finish.
 func (c *Call) waitForBudget(ctx context.Context, total int64) (refusal api.Code) {
+	if began := time.Now(); c.WaitsItsTurn {
+		defer func() { c.deadline = c.deadline.Add(time.Since(began)) }()
+		return c.gateway.AwaitTurn(c.claim(), total)
+	}
 	ctx, cancel := context.WithTimeout(c.cancellation(ctx), time.Until(c.deadline)/2)
 	defer cancel()
 	defer context.AfterFunc(c.gateway.draining, cancel)()
 	switch {
-	case c.claim.Wait(ctx, total) == nil:
+	case c.claim().Wait(ctx, total) == nil:
 		return ""
 	case c.gateway.IsDraining():
+		return api.CodeDraining
+	}
+	return api.CodeOverload
+}
+
+// AwaitTurn gives up after maxTurnWait, or when the queue has not moved for stalledQueue.
+const stalledQueue, maxTurnWait = 2 * time.Second, 30 * time.Second
+
+// AwaitTurn grows a claim to total bytes, and returns "". It is for a protocol whose clients set no
+// timeout, and waits for as long as the claims before it are served. If that fails, it returns the
+// code with which to refuse the request.
+func (g *Gateway) AwaitTurn(claim *budget.Claim, total int64) (refusal api.Code) {
+	ctx, cancel := context.WithTimeout(g.draining, maxTurnWait)
+	defer cancel()
+	switch {
+	case claim.WaitWhileMoving(ctx, total, stalledQueue) == nil:
+		return ""
+	case g.IsDraining():
 		return api.CodeDraining
 	}
 	return api.CodeOverload
@@ -95,7 +153,7 @@ func (c *Call) claimPipelined() bool {
 	if op := c.Operation; !op.Read && !op.ReturnsValues && op.FormatResult == nil {
 		return true // a store write that returns no values has a reply of a few bytes
 	}
-	c.pipelined = c.claim.Try(c.bodyClaim + api.SmallReply)
+	c.pipelined = c.claim().Try(c.bodyClaim + api.SmallReply)
 	return c.pipelined
 }
 

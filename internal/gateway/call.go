@@ -36,8 +36,11 @@ type Call struct {
 	// call's timeout restarts when the wait ends. A blocking operation of a user's service ignores
 	// Wait, and blocks for up to the call's timeout.
 	Wait time.Duration
+	// WaitsItsTurn makes the call wait for the byte budget as Gateway.AwaitTurn does, in addition to
+	// its timeout. Otherwise it waits for half of its remaining time.
+	WaitsItsTurn bool
 	// Parts are the operations of the commands that the protocol has packed into this call. If there
-	// are any, the metrics count them in place of Operation.
+	// are any, the metrics count them in place of Operation. The caller needs the role of each.
 	Parts []*operation.Description
 
 	Result Result
@@ -54,9 +57,11 @@ type Call struct {
 	submitted bool   // a write was passed to the node, so it may be in the log
 	binary    bool   // see AcceptEncoded
 
-	claim     budget.Claim // the memory reserved for the request body and the reply
-	bodyClaim int64        // how many bytes of claim are for the body
-	pipelined bool         // sent behind another call, so even a small reply reserves memory
+	ownClaim  budget.Claim  // the memory reserved for the request body and the reply
+	shared    *budget.Claim // used in place of ownClaim; see ShareClaim
+	bodyClaim int64         // how many bytes of the claim are for the body
+	smallBody int64         // the memory of a body that needs no claim
+	pipelined bool          // sent behind another call, so even a small reply reserves memory
 
 	waited bool        // the call has been in the node's wait queue
 	alone  [1]api.Call // passed to Node.Submit if the call is submitted alone, to save an allocation
@@ -97,7 +102,7 @@ func (g *Gateway) NewCall(from Caller) (c Call) {
 
 // InitCall is like NewCall, but fills in a zero Call, which saves a copy.
 func (g *Gateway) InitCall(c *Call, from Caller) {
-	c.gateway, c.caller, c.arrived, c.claim = g, from, time.Now(), g.budget.Claim()
+	c.gateway, c.caller, c.arrived, c.ownClaim = g, from, time.Now(), g.budget.Claim()
 	c.identity.Scope = from.Principal.Name
 	c.SetTimeout(DefaultTimeout)
 }
@@ -162,7 +167,7 @@ func (c *Call) Fail(e *Error) {
 // Finish releases the memory that the call has reserved, and records the call in the node's
 // metrics. Call it once, after sending the reply.
 func (c *Call) Finish() {
-	c.claim.Release()
+	c.releaseMemory()
 	if observe, op := c.gateway.config.Observe, c.Operation; observe != nil && op != nil &&
 		op.Name != "" {
 		outcome, code := c.outcomeAndCode()

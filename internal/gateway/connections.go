@@ -29,12 +29,14 @@ const (
 )
 
 // Connections limits the client connections of a node, across all protocols, so that the log and
-// peers keep enough file descriptors. At the limit, accepting a new connection closes the
-// connection that has been idle longest. Those that have shown no token are closed first.
+// peers keep enough file descriptors, and the node enough memory (connmemory.go). At the limit,
+// accepting a new connection closes the connection that has been idle longest. Those that have
+// shown no token are closed first.
 type Connections struct {
 	log         *slog.Logger
 	descriptors func() int
 	started     time.Time
+	memory      connectionMemory
 
 	mu       sync.Mutex
 	open     map[*Conn]struct{}
@@ -49,9 +51,11 @@ type Connections struct {
 // NewConnections returns a limiter for client connections. descriptors must return the process's
 // current limit on open files.
 func NewConnections(descriptors func() int, log *slog.Logger) *Connections {
-	return &Connections{
+	b := &Connections{
 		log: log, descriptors: descriptors, open: map[*Conn]struct{}{}, started: time.Now(),
 	}
+	b.FitMemory(0, false)
+	return b
 }
 
 // ConnectionUsage counts a node's client connections.
@@ -79,7 +83,8 @@ func (b *Connections) Usage() ConnectionUsage {
 func (b *Connections) limit() (served, overflow int) {
 	all := b.descriptors()
 	overflow = min(maxOverflow, all/8)
-	return max(1, all-min(reservedDescriptors, all/2)-overflow), overflow
+	served = all - min(reservedDescriptors, all/2) - overflow
+	return max(1, min(served, b.memory.maxConnections)), overflow
 }
 
 // Listen wraps l so that its TCP connections count against the limit. Accept returns them as *Conn.
@@ -140,16 +145,19 @@ func (b *Connections) add(tcp *net.TCPConn) *Conn {
 	c := &Conn{TCPConn: tcp, stream: sockets.Wrap(tcp), budget: b, overflow: len(b.open) >= served}
 	b.open[c] = struct{}{}
 	b.addAnonymous(c)
+	c.startCharging()
 	return c
 }
 
-// Trim closes idle connections above the limit. Call it periodically, because the limit on open
-// files can be lowered while the process runs.
+// Trim closes idle connections above the limit, which can be lowered while the process runs. It
+// also closes those that have stalled without a token, or with memory that others wait for. Call
+// it about once a second.
 func (b *Connections) Trim() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	served, _ := b.limit()
 	b.trim(served)
+	b.closeStalled()
 }
 
 // trim closes connections in the order of nextVictim, until at most limit are open or none may be
@@ -160,8 +168,9 @@ func (b *Connections) trim(limit int) {
 	}
 	if now := time.Now(); now.Sub(b.warnedAt) > time.Minute {
 		b.warnedAt = now
-		b.log.Warn("too many connections: closing idle ones to keep file descriptors for the log, "+
-			"snapshots and peers", "connections", len(b.open), "descriptors", b.descriptors())
+		b.log.Warn("too many connections: closing idle ones to keep memory and file descriptors "+
+			"for the log, snapshots and peers", "connections", len(b.open), "descriptors",
+			b.descriptors())
 	}
 	now := b.now()
 	for len(b.open) > limit {
@@ -169,15 +178,21 @@ func (b *Connections) trim(limit int) {
 		if victim == nil {
 			return
 		}
-		b.remove(victim)
-		victim.TCPConn.Close()
+		b.evict(victim)
 	}
+}
+
+// evict closes a connection, whose goroutine then fails and calls Close. The caller holds mu.
+func (b *Connections) evict(c *Conn) {
+	b.remove(c)
+	c.TCPConn.Close()
 }
 
 // remove stops counting a connection. The caller holds mu.
 func (b *Connections) remove(c *Conn) {
 	delete(b.open, c)
 	b.removeAnonymous(c)
+	c.charge.cancel()
 }
 
 func (b *Connections) now() int64 { return int64(time.Since(b.started)) }
@@ -196,6 +211,7 @@ type Conn struct {
 	activeAt  atomic.Int64
 	idle      atomic.Bool
 	uploading atomic.Bool
+	charge    charge
 
 	authenticated atomic.Bool
 	source        *source // not nil while it counts as anonymous; guarded by Connections.mu
@@ -216,15 +232,30 @@ func (c *Conn) IsIdle() bool { return c.idle.Load() }
 // SetUploading records whether the protocol is reading the body of a request.
 func (c *Conn) SetUploading(uploading bool) { c.uploading.Store(uploading) }
 
+// Read charges the connection for what it reads while it is idle, such as a request's header or a
+// TLS handshake. It may wait for that memory.
 func (c *Conn) Read(p []byte) (int, error) {
+	idle, uploading := c.idle.Load(), c.uploading.Load()
+	if !idle && !uploading {
+		return c.stream.Read(p)
+	}
+	c.awaitClient()
 	n, err := c.stream.Read(p)
-	if n > 0 && c.uploading.Load() {
+	c.charge.awaitedAt.Store(0)
+	if n > 0 && uploading {
 		c.activeAt.Store(c.budget.now())
+	}
+	if n > 0 && idle && !c.ReserveInput(inputCopies*n) {
+		return 0, errNoMemory
 	}
 	return n, err
 }
 
-func (c *Conn) Write(p []byte) (int, error) { return c.stream.Write(p) }
+func (c *Conn) Write(p []byte) (int, error) {
+	c.awaitClient()
+	defer c.charge.awaitedAt.Store(0)
+	return c.stream.Write(p)
+}
 
 // TryWrite writes as much of p as the socket takes without blocking, and returns how much that was.
 func (c *Conn) TryWrite(p []byte) int {
@@ -239,6 +270,7 @@ func (c *Conn) Close() error {
 	c.budget.mu.Lock()
 	c.budget.remove(c)
 	c.budget.mu.Unlock()
+	c.stopCharging()
 	return c.TCPConn.Close()
 }
 
@@ -255,16 +287,21 @@ func (c *Conn) CheckLimit() *Error {
 	if served, _ := b.limit(); len(b.open) <= served {
 		return nil
 	}
-	return Errorf(api.CodeOverload, "This node has %d busy connections, and no file descriptors for "+
-		"more.", len(b.open))
+	return Errorf(api.CodeOverload, "This node has %d busy connections, and no memory or file "+
+		"descriptors for more.", len(b.open))
 }
 
 // ReserveWait counts the call's connection as blocked, in a wait or a stream, until release is
 // called. It fails if three quarters of the allowed connections are already blocked. The rest must
-// stay available for the writes that will wake the blocked calls.
+// stay available for the writes that will wake the blocked calls. For the same reason it fails if
+// the connection holds memory that is short.
 func (c *Call) ReserveWait() (release func(), e *Error) {
 	if c.caller.Conn == nil {
 		return func() {}, nil
+	}
+	if c.caller.Conn.HoldsScarceMemory() {
+		return nil, NewError(api.CodeOverload, "The connections of this node hold too much memory for "+
+			"one more large request that blocks.")
 	}
 	b := c.caller.Conn.budget
 	b.mu.Lock()

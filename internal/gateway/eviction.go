@@ -32,9 +32,10 @@ func (c *Conn) SetAuthenticated() {
 		return
 	}
 	c.budget.mu.Lock()
-	defer c.budget.mu.Unlock()
 	c.authenticated.Store(true)
 	c.budget.removeAnonymous(c)
+	c.budget.mu.Unlock()
+	c.chargeTo(c.budget.memory.shared)
 }
 
 // addAnonymous counts a new connection for its source. The caller holds mu.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/statemachine"
 )
 
 // A write with an identity, either an idempotency key or a sequence number in a session, is applied
@@ -52,6 +53,17 @@ func (c *Call) SetIdempotencyKey(key string) *Error {
 func (c *Call) Identity() api.Identity { return c.identity }
 
 func (c *Call) hasIdentity() bool { return c.identity.Key != "" || c.identity.Session != 0 }
+
+// unguarded returns the call's write as deduplication compares it; see statemachine.Guarded.
+func (c *Call) unguarded() api.Request {
+	r, strip := c.request(), c.Operation.WithoutGuard
+	if strip != nil && c.gateway.hasVersion(statemachine.GuardsSince) {
+		if bare := strip(r.Command); bare != nil {
+			r.Command = bare
+		}
+	}
+	return r
+}
 
 // ID returns the request ID to show in the reply. If the call has an idempotency key or a session
 // sequence number, the ID is made from that. Otherwise it is the ID that the node assigned to the

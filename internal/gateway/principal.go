@@ -48,6 +48,11 @@ func (p *Principal) Authorize(op *operation.Description, encoded []byte) ([]byte
 }
 
 func (c *Call) authorize() (e *Error) {
+	for _, part := range c.Parts { // the role may have been lowered since the protocol packed them
+		if needs := part.RequiredRole(); needs > c.caller.Principal.Role {
+			return c.caller.Principal.CheckRole(needs)
+		}
+	}
 	c.Encoded, e = c.caller.Principal.Authorize(c.Operation, c.Encoded)
 	return e
 }

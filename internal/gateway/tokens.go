@@ -10,6 +10,7 @@ import (
 type tokenTable struct {
 	known    map[auth.Hash]credential
 	required bool   // false: a caller without a known token is Trusted
+	version  uint64 // counts the calls of SetTokens
 	digest   string // "" before the first SetTokens
 }
 
@@ -26,7 +27,7 @@ type credential struct {
 func (g *Gateway) SetTokens(tokens auth.Tokens, required bool) {
 	former := g.tokens.Load().known
 	table := &tokenTable{known: make(map[auth.Hash]credential, len(tokens)), required: required}
-	table.digest = tokens.Digest()
+	table.version, table.digest = g.TokensVersion()+1, tokens.Digest()
 	for hash, grant := range tokens {
 		c := former[hash]
 		p := &c.principal
@@ -46,6 +47,9 @@ func (g *Gateway) SetTokens(tokens auth.Tokens, required bool) {
 
 // RequiresTokens reports whether a caller without a known token is limited to public operations.
 func (g *Gateway) RequiresTokens() bool { return g.tokens.Load().required }
+
+// TokensVersion returns a number that changes whenever Authenticate may give another result.
+func (g *Gateway) TokensVersion() uint64 { return g.tokens.Load().version }
 
 // Authenticate returns the principal for a token, which is "" if the caller has shown none. A
 // protocol may keep the principal for a whole connection, because every check notices a revocation.

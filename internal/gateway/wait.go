@@ -55,11 +55,11 @@ func (c *Call) waitForValue(ctx context.Context) {
 	until := time.Now().Add(c.Wait)
 	var s api.Call
 	for {
-		c.claim.Release()
+		c.claim().Release()
 		s = c.nodeCall()
 		s.Wait = &api.Wait{
 			Names: c.awaited(), AtMostMs: milliseconds(time.Until(until)),
-			TimeoutMs: max(1, milliseconds(c.timeout)),
+			TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
 		}
 		c.gateway.submit(ctx, &s)
 		if c.deadline = time.Now().Add(c.timeout); s.Result.Code != api.CodeLargeReply {
@@ -116,7 +116,7 @@ func (c *Call) waitToWrite(ctx context.Context) {
 				return api.CodeNeedsUpgrade
 			}
 		}
-		if bytes := c.predictedClaim(); bytes > 0 && !c.claim.Try(bytes) {
+		if bytes := c.predictedClaim(); bytes > 0 && !c.claim().Try(bytes) {
 			return api.CodeLargeReply
 		}
 		return ""
@@ -184,6 +184,7 @@ func (c *Call) untilDeadline(margin time.Duration) *api.Wait {
 	return &api.Wait{
 		AtMostMs: milliseconds(time.Until(c.deadline) - margin), TimeoutMs: max(1, c.remainingMs()),
 		Strict: true, AbortOnCancel: c.caller.InProcess,
+		EndIfCutOff: !c.caller.InProcess && c.Options.Consistency == api.Linearizable,
 	}
 }
 

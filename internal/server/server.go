@@ -169,6 +169,7 @@ func Start(c Config) (*Server, error) {
 		MaxInflightBytes: c.Node.MaxInflight, Warnings: s.warnings,
 		MemoryBytes: c.Node.MemoryBytes, AtQuota: s.node.AtQuota,
 	})
+	s.conns.FitMemory(c.Node.MemoryBytes, s.keyring != nil)
 	tokens.follow(s.done)
 	s.api = web.New(s.gateway, web.Config{
 		Hosts:     append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),

@@ -1,10 +1,13 @@
 package web
 
 import (
+	"bytes"
 	"context"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -35,6 +38,7 @@ func NewServer(h http.Handler, isHot func(*http.Request) bool, log *slog.Logger)
 			}
 			if counted := countedConn(c); counted != nil {
 				counted.SetIdle(false)
+				defer c.(interface{ endRequest() }).endRequest()
 			}
 			h.ServeHTTP(w, r)
 			if secure != nil { // not deferred, because a panic aborts the response
@@ -74,13 +78,46 @@ type listener struct{ net.Listener }
 func (l listener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if counted, ok := c.(*gateway.Conn); ok {
-		return conn{counted}, err
+		return &conn{Conn: counted, headMeter: headMeter{counted: counted}}, err
 	}
 	return c, err
 }
 
 // conn is an HTTP connection. Its Write replaces the error responses of net/http: see malformed.go.
-type conn struct{ *gateway.Conn }
+type conn struct {
+	*gateway.Conn
+	headMeter
+}
+
+func (c *conn) Read(b []byte) (int, error) { return c.read(c.Conn, b) }
+
+const (
+	fieldBytes  = 128  // about the memory that a parsed header field takes, besides its content
+	bufferBytes = 4096 // of the bufio.Reader through which heads are read
+)
+
+// headMeter charges a connection for the header fields that it receives. The connection itself
+// counts only bytes, and a short field takes many times its length.
+type headMeter struct {
+	counted  *gateway.Conn
+	lastRead atomic.Int64 // the charge for the last read, which may belong to the next request
+}
+
+func (m *headMeter) read(from io.Reader, b []byte) (int, error) {
+	n, err := from.Read(b)
+	if n == 0 {
+		return 0, err
+	}
+	buffered := b[max(0, n-bufferBytes):n] // a longer read is of a body
+	fields := min(bytes.Count(buffered, []byte("\n")), bytes.Count(buffered, []byte(":")))
+	m.lastRead.Store(int64(fields * fieldBytes))
+	if m.counted.IsIdle() && !m.counted.ReserveInput(fields*fieldBytes) {
+		return 0, io.EOF
+	}
+	return n, err
+}
+
+func (m *headMeter) endRequest() { m.counted.HoldInput(int(m.lastRead.Load())) }
 
 type connKey struct{}
 
@@ -89,7 +126,7 @@ func connOf(ctx context.Context) *gateway.Conn { return countedConn(ctx.Value(co
 
 func countedConn(c any) *gateway.Conn {
 	switch c := c.(type) {
-	case conn:
+	case *conn:
 		return c.Conn
 	case *tlsConn:
 		return c.counted

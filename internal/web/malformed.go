@@ -14,7 +14,7 @@ import (
 // line of text or no body. The API promises a JSON problem document (RFC 9457) for every error, so
 // the connection rewrites those responses.
 
-func (c conn) Write(b []byte) (int, error) { return writeResponse(c.Conn, c.Conn, b) }
+func (c *conn) Write(b []byte) (int, error) { return writeResponse(c.Conn, c.Conn, b) }
 
 // writeResponse sends b. If no handler is running on c, b is an error response of net/http, and is
 // rewritten.

@@ -41,7 +41,9 @@ func (l *tlsListener) Accept() (net.Conn, error) {
 	case nil:
 		return nil, err
 	case *gateway.Conn:
-		return &tlsConn{Conn: counted, counted: counted, listener: l, stream: counted}, nil
+		return &tlsConn{
+			Conn: counted, headMeter: headMeter{counted: counted}, listener: l, stream: counted,
+		}, nil
 	}
 	return tls.Server(c, l.config), nil // not TCP
 }
@@ -52,7 +54,7 @@ func (l *tlsListener) Accept() (net.Conn, error) {
 type tlsConn struct {
 	// Conn is the socket. Closing it sends no TLS alert; see End.
 	net.Conn
-	counted  *gateway.Conn
+	headMeter
 	listener *tlsListener
 
 	started bool
@@ -85,7 +87,7 @@ func (c *tlsConn) Read(b []byte) (int, error) {
 	if c.err != nil {
 		return 0, c.err
 	}
-	return c.stream.Read(b)
+	return c.read(c.stream, b)
 }
 
 func (c *tlsConn) Write(b []byte) (int, error) { return writeResponse(c.stream, c.counted, b) }
@@ -101,7 +103,7 @@ func (c *tlsConn) handshake() error {
 		return err
 	}
 	secure := tls.Server(c.counted, c.listener.config)
-	if err := secure.Handshake(); err != nil {
+	if err := c.counted.Handshake(secure); err != nil {
 		c.listener.report(c.RemoteAddr(), err)
 		sockets.Linger(c.counted) // so that the client receives the alert with the reason
 		return err
