@@ -19,6 +19,8 @@ const (
 const (
 	// FreeBytes is how much memory a command may take without Reader.Admit.
 	FreeBytes = 32 << 10
+	// FrugalBytes replaces FreeBytes and MaxLineBytes while Reader.Frugal is set.
+	FrugalBytes = 2 << 10
 	// argumentBytes is the memory that an argument takes besides its content.
 	argumentBytes = 32
 
@@ -33,7 +35,13 @@ func (e ProtocolError) Error() string { return "Protocol error: " + string(e) }
 
 // DroppedError is a command that Reader.Admit has refused. All of it was read and dropped, so the
 // next command can be read.
-type DroppedError struct{ Cause error }
+type DroppedError struct {
+	Cause error
+	Head  [][]byte // the first bytes of its first arguments, which tell what the command was
+}
+
+// The size of DroppedError.Head.
+const headArguments, headBytes = 3, 16
 
 func (e *DroppedError) Error() string { return e.Cause.Error() }
 
@@ -44,6 +52,8 @@ type Reader struct {
 	// Admit is called before a command takes more than FreeBytes, and again whenever it grows. An
 	// error drops the command. If Admit is nil, everything is admitted.
 	Admit func(Size) error
+	// Frugal limits the Reader to a few KiB, for a client that has not logged in.
+	Frugal bool
 
 	buffer     []byte // the bytes from next on have not been parsed
 	next       int
@@ -53,8 +63,9 @@ type Reader struct {
 	content   []byte // the arguments, one after the other
 	ends      []int  // of each in content
 	arguments [][]byte
-	admitted  int   // the Size.Held that needs no call of Admit
-	dropped   error // why the rest of the command is skipped
+	admitted  int           // the Size.Held that needs no call of Admit
+	dropped   *DroppedError // not nil while the rest of the command is skipped
+	headEnded bool          // dropped.Head is complete
 }
 
 // Size is the memory of a command that is being read, in bytes.
@@ -66,6 +77,25 @@ type Size struct {
 
 // Incomplete reports whether a part of a command has been read, and the rest has not.
 func (r *Reader) Incomplete() bool { return r.incomplete || r.next < len(r.buffer) }
+
+// Bytes returns the memory that the Reader holds, besides what Admit has allowed.
+func (r *Reader) Bytes() int {
+	return cap(r.buffer) + min(FreeBytes, cap(r.content)+argumentBytes*cap(r.ends))
+}
+
+// Shrink frees all memory but the bytes that have not been parsed. Call it between two commands.
+func (r *Reader) Shrink() {
+	r.buffer, r.next, r.filled = append([]byte(nil), r.buffer[r.next:]...), 0, false
+	r.content, r.ends, r.arguments = nil, nil, nil
+}
+
+// limit returns one of the limits on memory, or FrugalBytes in its place.
+func (r *Reader) limit(usual int) int {
+	if r.Frugal {
+		return FrugalBytes
+	}
+	return usual
+}
 
 // Next returns the arguments of the next command, at least one. They are valid until the next call.
 // The error is a *DroppedError, a ProtocolError, or that of Source.
@@ -87,7 +117,10 @@ func (r *Reader) Next() ([][]byte, error) {
 		case err != nil:
 			return nil, err
 		case r.dropped != nil:
-			return nil, &DroppedError{r.dropped}
+			if !r.headEnded { // the last element was begun for an argument that has not come
+				r.dropped.Head = r.dropped.Head[:len(r.dropped.Head)-1]
+			}
+			return nil, r.dropped
 		case len(r.ends) > 0:
 			start := 0
 			for _, end := range r.ends {
@@ -104,16 +137,16 @@ func (r *Reader) reset() {
 		r.content, r.ends, r.arguments = nil, nil, nil
 	}
 	r.content, r.ends, r.arguments = r.content[:0], r.ends[:0], r.arguments[:0]
-	r.admitted, r.dropped = FreeBytes, nil
+	r.admitted, r.dropped, r.headEnded = r.limit(FreeBytes), nil, false
 }
 
 // fill reads more bytes into the buffer, behind those that have not been parsed.
 func (r *Reader) fill() error {
 	rest, size := r.buffer[r.next:], max(cap(r.buffer), minBufferBytes)
-	if len(rest) == size || r.filled && size < maxBufferBytes {
+	if len(rest) == size || r.filled && size < r.limit(maxBufferBytes) {
 		size *= 2
 	} else if len(rest) == 0 {
-		size = min(size, maxBufferBytes) // after a long line
+		size = min(size, r.limit(maxBufferBytes)) // after a long line
 	}
 	if size != cap(r.buffer) {
 		r.buffer = make([]byte, 0, size)
@@ -129,11 +162,11 @@ func (r *Reader) line(what string) ([]byte, error) {
 	for searched := 0; ; {
 		rest := r.buffer[r.next:]
 		end := bytes.IndexByte(rest[searched:], '\n')
-		if end >= 0 && searched+end <= MaxLineBytes {
+		if end >= 0 && searched+end <= r.limit(MaxLineBytes) {
 			r.next += searched + end + 1
 			return bytes.TrimSuffix(rest[:searched+end], []byte("\r")), nil
 		}
-		if searched = len(rest); searched > MaxLineBytes {
+		if searched = len(rest); searched > r.limit(MaxLineBytes) {
 			return nil, ProtocolError("too big " + what)
 		}
 		if err := r.fill(); err != nil {
@@ -184,9 +217,7 @@ func (r *Reader) readBulk() error {
 			return err
 		}
 	}
-	if r.dropped == nil {
-		r.ends = append(r.ends, len(r.content))
-	}
+	r.endArgument()
 	if line, err = r.line("bulk string"); err == nil && len(line) > 0 {
 		return ProtocolError("a bulk string is longer than its length")
 	}
@@ -197,19 +228,53 @@ func (r *Reader) readBulk() error {
 // the argument, including the piece.
 func (r *Reader) keep(piece []byte, left, length int) {
 	if r.dropped != nil {
+		r.keepHead(piece)
 		return
 	}
 	held := len(r.content) + argumentBytes*(len(r.ends)+1)
 	size := Size{Held: held + len(piece), Known: held + left, Argument: length}
 	if r.Admit != nil && (size.Held > r.admitted || left == length && length > FreeBytes) {
 		size.Held = max(size.Held, min(size.Held+size.Held/2, size.Known+FreeBytes))
-		if r.admitted, r.dropped = size.Held, r.Admit(size); r.dropped != nil {
-			r.content, r.ends = nil, nil
+		if err := r.Admit(size); err != nil {
+			r.drop(err)
+			r.keepHead(piece)
 			return
 		}
+		r.admitted = size.Held
 		r.content = slices.Grow(r.content, min(left, size.Held-held))
 	}
 	r.content = append(r.content, piece...)
+}
+
+func (r *Reader) endArgument() {
+	switch d := r.dropped; {
+	case d == nil:
+		r.ends = append(r.ends, len(r.content))
+	case len(d.Head) < headArguments:
+		d.Head = append(d.Head, nil)
+	default:
+		r.headEnded = true
+	}
+}
+
+// drop frees what has been read of a command, except for its head.
+func (r *Reader) drop(cause error) {
+	r.dropped = &DroppedError{Cause: cause, Head: [][]byte{nil}}
+	start := 0
+	for _, end := range r.ends[:min(len(r.ends), headArguments)] {
+		r.keepHead(r.content[start:end])
+		r.endArgument()
+		start = end
+	}
+	r.keepHead(r.content[start:])
+	r.content, r.ends, r.arguments = nil, nil, nil
+}
+
+// keepHead is like keep for a command that is dropped.
+func (r *Reader) keepHead(piece []byte) {
+	if last := &r.dropped.Head[len(r.dropped.Head)-1]; !r.headEnded {
+		*last = append(*last, piece[:min(len(piece), headBytes-len(*last))]...)
+	}
 }
 
 var errQuotes = ProtocolError("unbalanced quotes in request")
@@ -223,9 +288,8 @@ func (r *Reader) readInline() error {
 		}
 		var word []byte
 		if word, line, err = cutWord(line); err == nil {
-			if r.keep(word, len(word), len(word)); r.dropped == nil {
-				r.ends = append(r.ends, len(r.content))
-			}
+			r.keep(word, len(word), len(word))
+			r.endArgument()
 		}
 	}
 	return err

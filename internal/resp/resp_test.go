@@ -83,6 +83,31 @@ func TestReaderGoesOnAfterADroppedCommand(t *testing.T) {
 	}
 }
 
+func TestDroppedCommandKeepsItsHead(t *testing.T) {
+	long := strings.Repeat("k", 2*FrugalBytes)
+	for want, arguments := range map[string][]string{
+		`["kkkkkkkkkkkkkkkk"]`:               {long},
+		`["EXEC" "kkkkkkkkkkkkkkkk"]`:        {"EXEC", long},
+		`["ONCE" "kkkkkkkkkkkkkkkk" "EXEC"]`: {"ONCE", long, "EXEC"},
+		`["a" "" "c"]`:                       {"a", "", "c", "d", long, "e"},
+	} {
+		var w Writer
+		w.Array(len(arguments))
+		for _, argument := range arguments {
+			w.String(argument)
+		}
+		r := Reader{Source: bytes.NewReader(w.Bytes()), Frugal: true}
+		r.Admit = func(Size) error { return errors.New("too large") }
+		_, err := r.Next()
+		if d, ok := errors.AsType[*DroppedError](err); !ok || fmt.Sprintf("%q", d.Head) != want {
+			t.Errorf("got %#v, want the head %s", err, want)
+		}
+		if r.Bytes() > 2*FrugalBytes {
+			t.Errorf("a frugal reader holds %d bytes", r.Bytes())
+		}
+	}
+}
+
 // FuzzReader checks that commands do not depend on how a stream is cut into packets, and that each
 // is read back from its encoding.
 func FuzzReader(f *testing.F) {

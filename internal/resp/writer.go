@@ -28,6 +28,13 @@ func (w *Writer) Reset() {
 	}
 }
 
+// Shrink frees the buffer if it is empty.
+func (w *Writer) Shrink() {
+	if len(w.buffer) == 0 {
+		w.buffer = nil
+	}
+}
+
 // Truncate keeps only the first n bytes of the buffer.
 func (w *Writer) Truncate(n int) { w.buffer = w.buffer[:n] }
 

@@ -107,7 +107,8 @@ var layers = map[string][]string{
 	"store/storeapi": {"api", "gateway", "store", "words"},
 	"store/storehttp": {"api", "gateway", "openapi", "operation", "statemachine", "store",
 		"store/storeapi", "watch", "web", "web/webjson", "words"},
-	"store/storeresp": {"api", "budget", "gateway", "operation", "resp", "server", "sockets", "store",
+	"store/storeresp": {"words",
+		"api", "budget", "gateway", "operation", "resp", "server", "sockets", "store",
 		"store/storeapi"},
 	"resp": {},
 	// Socket options that Go's package net does not offer.

@@ -34,6 +34,11 @@ func (b *batch) bytes() int {
 	return len(b.encoded) + len(b.local.Bytes()) + itemBytes*(len(b.commands)+len(b.steps))
 }
 
+// capacity returns the memory that the batch holds.
+func (b *batch) capacity() int {
+	return cap(b.encoded) + cap(b.local.Bytes()) + itemBytes*(cap(b.commands)+cap(b.steps))
+}
+
 // reset empties the batch, and frees its memory if that is large.
 func (b *batch) reset() {
 	if cap(b.encoded)+itemBytes*(cap(b.commands)+cap(b.steps)) > 2*resp.FreeBytes {

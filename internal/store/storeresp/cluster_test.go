@@ -175,7 +175,8 @@ func (c client) awaitBlocked(count int) {
 }
 
 func (c client) expectClosed() {
-	if reply, err := c.Receive(); err == nil {
-		c.cluster.t.Errorf("got %s, and not the end of the connection", reply)
+	c.cluster.t.Helper()
+	if reply, err := c.Receive(); err != io.EOF {
+		c.cluster.t.Errorf("got %s, %v, and not the end of the connection", reply, err)
 	}
 }

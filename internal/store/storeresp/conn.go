@@ -1,7 +1,6 @@
 package storeresp
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/resp"
@@ -25,16 +23,19 @@ const (
 	requestTimeout = 2500 * time.Millisecond
 
 	handshakeTimeout = 5 * time.Second
-	// uploadTimeout is how long a large command may take to arrive, while it holds memory.
-	uploadTimeout = 30 * time.Second
-	// pipelineGap is the silence after which a refused pipeline counts as complete.
-	pipelineGap = 10 * time.Millisecond
-	// maxRefusalDelay is how long a client that never pauses waits for the first refusal.
-	maxRefusalDelay = 250 * time.Millisecond
+	// loginTimeout is how long a connection may stay without a role.
+	loginTimeout = 5 * time.Second
+	// quietTimeout is the silence after which a connection frees its large buffers.
+	quietTimeout = 100 * time.Millisecond
+	// drainTimeout is how long the node waits for a client to close a connection that has ended.
+	drainTimeout = 5 * time.Second
+)
 
-	// commandCopies is how often a command is in memory: as arguments, as a step, as a request, and in
-	// a batch of the log.
-	commandCopies = 4
+// Errors of conn.Read.
+var (
+	errQuiet   = errors.New("no command has arrived for a while")
+	errNoLogin = errors.New("the client has not logged in")
+	errStuck   = errors.New("the client should connect to another node")
 )
 
 // conn is a client connection. Other goroutines may use only id, began, socket and shown.
@@ -49,33 +50,34 @@ type conn struct {
 	in     resp.Reader
 	out    resp.Writer
 
-	claim    budget.Claim // for a large command
-	uploadBy time.Time    // when that must have arrived; zero if there is none
+	claim    budget.Claim  // for a large command and its reply, from the byte budget
+	kept     budget.Claim  // for a transaction or a blocked command; see Server.kept
+	uploadBy time.Time     // when a large command must have arrived; zero if there is none
+	queued   time.Duration // how long the command or transaction has waited for memory
+	shrunk   bool          // nothing has been read since errQuiet
 
 	token     string
+	tokens    uint64 // the gateway's TokensVersion when token was looked up
 	principal gateway.Principal
 	plain     bool // the port has TLS, and the client does not use it
 
-	pipeline  batch // the commands that have arrived, and have no reply yet
-	multi     transaction
-	plan      plan           // of the current command
-	call      *gateway.Call  // reused
-	format    formatter      // reused
-	refusal   *gateway.Error // the reply to all commands until the input pauses; nil: there is none
-	refusedAt time.Time      // when refusal was set
-	closing   bool           // close once the replies have been sent
+	pipeline batch // the commands that have arrived, and have no reply yet
+	multi    transaction
+	plan     plan          // of the current command
+	call     *gateway.Call // reused
+	format   formatter     // reused
+	refusals
+	closing bool // close once the replies have been sent
 }
 
 func newConn(s *Server, tcp *gateway.Conn, id int64) *conn {
-	budget := s.Gateway.Budget()
 	c := &conn{
-		server: s, id: id, began: time.Now(), claim: budget.Claim(),
-		socket: &socket{Conn: tcp, claim: budget.Claim()},
+		server: s, id: id, began: time.Now(), claim: s.Gateway.Budget().Claim(), kept: s.kept.Claim(),
 	}
-	c.stream, c.multi.claim = c.socket, budget.Claim()
+	c.socket = &socket{Conn: tcp, claim: s.kept.Claim(), stalled: c.holdBuffers}
+	c.stream = c.socket
 	c.in = resp.Reader{Source: c, Admit: c.admit}
 	c.shown.Store(&clientInfo{protocol: 2})
-	c.authenticate("")
 	return c
 }
 
@@ -87,6 +89,7 @@ func (c *conn) serve() {
 		return
 	}
 	c.out.Sink = c.stream
+	c.authenticate("")
 	if e := c.socket.CheckLimit(); e != nil {
 		refusal = "ERR max number of clients reached. " + e.Detail
 	}
@@ -102,31 +105,47 @@ func (c *conn) serve() {
 		case err == nil:
 			c.handle(arguments)
 		case isDropped:
-			c.reject(dropped.Cause)
+			c.reject(dropped.Head, dropped.Cause)
+			c.afterDropped(dropped.Head)
 		case isMalformed:
-			c.flushPipeline()
-			c.out.Error("ERR " + malformed.Error())
+			c.endWith("ERR " + malformed.Error())
+		case err == errNoLogin:
+			c.endWith("NOAUTH The connection has shown no valid token for 5 s, and is closed.")
+		case err == errQuiet:
+			c.shrink()
+			c.shrunk = true
+		case err == errStuck:
 			c.closing = true
 		default:
 			return
 		}
 		c.afterCommand()
 	}
-	if c.out.Flush() == nil {
-		c.endTLS()
-		sockets.Linger(c.socket.Conn)
-	}
+	c.hangUp()
 }
 
-// afterCommand executes the pipeline early if it holds much memory.
-func (c *conn) afterCommand() {
-	if c.uploadBy.IsZero() && c.pipeline.bytes() < resp.FreeBytes {
+// endWith answers the commands that have arrived, and ends the connection with an error.
+func (c *conn) endWith(text string) {
+	c.flushPipeline()
+	c.out.Error(text)
+	c.closing = true
+}
+
+// hangUp sends the replies, half-closes the connection, and discards its input until the client
+// closes it too. A close with unread input is a reset, which can destroy replies.
+func (c *conn) hangUp() {
+	if c.out.Flush() != nil {
 		return
 	}
-	c.flushPipeline()
-	c.uploadBy = time.Time{}
-	c.socket.SetUploading(false)
-	c.claim.Release()
+	c.endTransaction()
+	c.shrink()
+	c.endTLS()
+	if c.principal.Role == 0 || c.server.Gateway.IsDraining() {
+		sockets.Linger(c.socket.Conn)
+	} else if c.socket.CloseWrite() == nil {
+		c.socket.SetReadDeadline(time.Now().Add(drainTimeout))
+		c.socket.discard()
+	}
 }
 
 func (c *conn) close() {
@@ -138,7 +157,7 @@ func (c *conn) close() {
 		c.call.Finish()
 	}
 	c.claim.Release()
-	c.multi.claim.Release()
+	c.kept.Release()
 	c.endTLS()
 	c.socket.claim.Release()
 	c.socket.Close()
@@ -167,7 +186,7 @@ func (c *conn) handshake() (refusal string, err error) {
 	case isTLS:
 		secure := tls.Server(c.socket, c.server.TLS)
 		c.stream = secure
-		if err = secure.Handshake(); err != nil && strings.Contains(err.Error(), "tls: ") {
+		if err = c.socket.Handshake(secure); err != nil && strings.Contains(err.Error(), "tls: ") {
 			c.server.authFailures.Handshake.Add(1)
 			c.server.warn("a TLS handshake on the Redis port failed", "client", c.socket.RemoteAddr(),
 				"cause", err)
@@ -194,78 +213,31 @@ func (c *conn) Read(p []byte) (int, error) {
 	if err := c.out.Flush(); err != nil {
 		return 0, err
 	}
-	c.socket.SetReadDeadline(c.uploadBy)
+	c.holdBuffers()
+	deadline, timedOut := c.uploadBy, error(os.ErrDeadlineExceeded)
+	switch {
+	case !c.socket.loginBy.IsZero():
+		deadline, timedOut = c.socket.loginBy, errNoLogin
+	case c.shrunk || !c.socket.IsCharged() || c.in.Incomplete():
+	case c.socket.HoldsScarceMemory():
+		return 0, errQuiet
+	default:
+		deadline, timedOut = time.Now().Add(quietTimeout), errQuiet
+	}
+	c.socket.SetReadDeadline(deadline)
 	c.socket.SetIdle(c.uploadBy.IsZero())
 	n, err := c.stream.Read(p)
 	c.socket.SetIdle(false)
+	if c.shrunk = false; errors.Is(err, os.ErrDeadlineExceeded) && !c.socket.interrupted.Load() {
+		err = timedOut
+	}
 	return n, err
 }
-
-// readRefused reads the rest of a refused pipeline, before the client gets the first refusal and
-// may begin to retry. It returns 0 and nil if nothing comes.
-func (c *conn) readRefused(p []byte) (int, error) {
-	if time.Since(c.refusedAt) > maxRefusalDelay {
-		c.out.Flush()
-	}
-	c.socket.SetReadDeadline(time.Now().Add(pipelineGap))
-	if n, _ := c.stream.Read(p); n > 0 { // the next read gets the same error, unless it is the timeout
-		return n, nil
-	}
-	if c.in.Incomplete() {
-		return 0, nil
-	}
-	if c.refusal = nil; c.server.Gateway.IsDraining() { // the client should connect to another node
-		c.out.Flush()
-		c.endTLS()
-		sockets.Linger(c.socket.Conn)
-		return 0, io.EOF
-	}
-	return 0, nil
-}
-
-// admit decides whether a command may take more memory. It implements resp.Reader.Admit.
-func (c *conn) admit(size resp.Size) error {
-	g := c.server.Gateway
-	if c.principal.Role == 0 {
-		return errNoAuth
-	}
-	if size.Argument > resp.FreeBytes {
-		if limit, ok := g.BodyLimit(gateway.Raw, uint64(size.Argument)); !ok {
-			return valueTooLarge(limit)
-		}
-	}
-	if size.Known > maxCommandBytes {
-		return errCommandTooLarge
-	}
-	if c.uploadBy.IsZero() {
-		c.uploadBy = time.Now().Add(uploadTimeout)
-		c.socket.SetUploading(true)
-	}
-	if c.claim.Try(commandCopies * int64(size.Held)) {
-		return nil
-	}
-	// Partial commands could fill the budget and block each other, so wait for all that is known.
-	ctx, cancel := context.WithTimeout(g.Draining(), requestTimeout/2)
-	defer cancel()
-	if c.claim.Wait(ctx, commandCopies*int64(max(size.Held, size.Known))) != nil {
-		c.claim.Release()
-		return gateway.NewError(api.CodeOverload, "")
-	}
-	return nil
-}
-
-// Bounds of a command or a MULTI.
-const (
-	maxCommandBytes = api.MaxRequestBytes // with 32 bytes for each argument or step
-	maxContentBytes = 6 << 20             // as in HTTP's largest body: the log copies it several times
-)
 
 // handle plans a command, and queues or executes it.
 func (c *conn) handle(arguments [][]byte) {
 	c.server.commands.Add(1)
-	if c.principal.Name == "" || c.principal.Revoked() { // the tokens may have changed
-		c.authenticate(c.token)
-	}
+	c.followTokens()
 	if c.server.Plain != nil && (c.plain || c.server.HasTokens && c.principal.Name == "") {
 		c.server.Plain()
 	}
@@ -280,9 +252,12 @@ func (c *conn) handle(arguments [][]byte) {
 	if err == nil {
 		err = c.checkAllowed(cmd)
 	}
+	if err == nil && !c.multi.open && c.hasLeft() {
+		err = errClientLeft
+	}
 	switch {
 	case err != nil:
-		c.reject(err)
+		c.reject(arguments, err)
 	case cmd.run == nil, cmd.plan != nil && c.multi.open:
 		c.enqueue(cmd, arguments)
 	default:
@@ -299,6 +274,7 @@ func isHTTP(name []byte) bool { return is(name, "post") || is(name, "host:") }
 
 func (c *conn) checkAllowed(cmd *command) error {
 	switch {
+	case c.multi.open && cmd.name == "discard": // after a revocation too: AUTH must follow it
 	case c.principal.Role == 0 && cmd.flags&public == 0:
 		return errNoAuth
 	case c.multi.open && cmd.flags&notInMulti != 0:
@@ -307,16 +283,24 @@ func (c *conn) checkAllowed(cmd *command) error {
 	return nil
 }
 
-// reject answers a command that cannot even be queued. That aborts a transaction.
-func (c *conn) reject(err error) {
-	c.multi.aborted = c.multi.aborted || c.multi.open
-	if e, ok := err.(*gateway.Error); ok && stopsPipeline(e) && !c.multi.open {
+// reject answers a command that cannot even be queued. That aborts a transaction, and ends it if
+// the command was meant to.
+func (c *conn) reject(arguments [][]byte, err error) {
+	c.server.countAuthFailure(err)
+	e, isRefusal := err.(*gateway.Error)
+	if isRefusal = isRefusal && stopsPipeline(e); isExec(arguments) {
+		if c.endTransaction(); !isRefusal {
+			err = execAborted(err)
+		}
+	} else if c.multi.open {
+		c.abortTransaction()
+	}
+	if isRefusal {
 		c.flushPipeline()
 		c.writeError(err)
-		return
+	} else {
+		c.pipeline.addError(err)
 	}
-	c.server.countAuthFailure(err)
-	c.pipeline.addError(err)
 }
 
 // enqueue plans a command, and adds it to the transaction or the pipeline.
@@ -326,39 +310,25 @@ func (c *conn) enqueue(cmd *command, arguments [][]byte) {
 		into = &c.multi.batch
 	}
 	p, err := c.makePlan(into, cmd, arguments)
-	if err == nil && p.blocks && !c.multi.open {
-		c.runAlone(p, "")
-		return
-	}
-	if err == nil && c.multi.open {
-		err = c.multi.reserve()
-	}
-	if _, isFinal := err.(replyError); err != nil && !isFinal {
-		p.discard()
-		c.reject(err)
-		return
-	}
-	if err == nil {
-		p.commit()
-	} else {
+	if _, isFinal := err.(replyError); isFinal {
 		p.discard()
 		into.addError(err)
-	}
-	if c.multi.open {
-		c.pipeline.addStatus("QUEUED")
-	}
-}
-
-// writeError sends an error. If clients retry it, or its outcome is unknown, the commands that have
-// arrived behind it are refused.
-func (c *conn) writeError(err error) {
-	c.server.countAuthFailure(err)
-	c.out.Error(formatError(err))
-	if e, ok := err.(*gateway.Error); ok && stopsPipeline(e) && c.refusal == nil {
-		c.refusal, c.refusedAt = e, time.Now()
-		if e.Outcome == gateway.Unknown {
-			c.refusal = gateway.NewError(api.CodeOverload, "The command was not sent to the log, because "+
-				"the outcome of an earlier command in its pipeline is unknown.")
+		err = nil
+	} else if err != nil {
+		p.discard()
+	} else if p.blocks && !c.multi.open {
+		if err := c.runAlone(p, ""); err != nil {
+			c.writeError(err)
 		}
+	} else {
+		p.commit()
+	}
+	if err == nil && c.multi.open {
+		err = c.keepQueued()
+	}
+	if err != nil {
+		c.reject(nil, err)
+	} else if c.multi.open {
+		c.pipeline.addStatus("QUEUED")
 	}
 }

@@ -18,11 +18,13 @@
 // Clients retry TRYAGAIN, CLUSTERDOWN and LOADING by themselves, and some resend a whole pipeline
 // if its first reply is one of them. So these errors mean that nothing was applied, and all that
 // has arrived behind a refused command is refused too. A write whose outcome is unknown gets
-// UNKNOWN, before the clients' own timeouts.
+// UNKNOWN, before the clients' own timeouts. A connection that has been refused for a second, or
+// was blocked at a node that is cut off, is ended, so that its client connects again.
 //
 // # How to read it
 //
 //	server, socket, conn       accepting; bytes, with read-ahead; the loop over commands
+//	memory, refusal            what a connection may hold; its state after a refusal
 //	commands, plan             the table of commands; how one is planned
 //	batch, execute, format     collecting plans; running them; writing their replies
 //	strings, lists, names      the commands on data

@@ -30,9 +30,16 @@ var (
 	//lint:ignore ST1005 clients compare it with the text of Redis
 	errNoAuth          = errors.New("NOAUTH Authentication required.")
 	errCommandTooLarge = fmt.Errorf("ERR a command or a transaction may have at most %d MiB of "+
-		"names and values, %d arguments and %d commands", maxContentBytes>>20,
-		maxCommandBytes/itemBytes, store.MaxExecSteps)
+		"names and values, %d MiB with %d bytes for each argument, %d commands and %d MiB of watched "+
+		"names", maxContentBytes>>20, maxCommandBytes>>20, itemBytes, store.MaxExecSteps,
+		maxWatchedBytes>>20)
 )
+
+// execAborted returns the error of an EXEC that was refused, and has ended its transaction.
+func execAborted(cause error) error {
+	return replyError("EXECABORT Transaction discarded because of: " +
+		strings.TrimPrefix(formatError(cause), "ERR "))
+}
 
 func valueTooLarge(limit uint64) error {
 	return fmt.Errorf("ERR string exceeds maximum allowed size (max-value-bytes is %d)", limit)
@@ -101,6 +108,8 @@ func formatError(err error) string {
 		advice = " Send it again with the same ONCE key."
 	case e.Outcome == gateway.Unknown:
 		advice = " It may take effect: `drystone request ID --fence` gives its outcome."
+	case e.Code == api.CodeKeyReused:
+		advice = " This command was not applied; `drystone request KEY` shows the earlier one."
 	case e.Code == api.CodeNoSpace:
 		advice += " " + e.Next
 	}

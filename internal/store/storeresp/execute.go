@@ -19,6 +19,8 @@ type request struct {
 	atomic  bool          // it is a MULTI; otherwise a write may stop before its last step
 	key     string        // the idempotency key, or ""
 	wait    time.Duration // how long it may block
+
+	conflict bool // set by execute: a watched name has changed
 }
 
 var (
@@ -70,8 +72,9 @@ func (c *conn) fail(s span, e *gateway.Error) {
 	}
 }
 
-// runAlone executes the pipeline, and then the command with this plan, which was made for it.
-func (c *conn) runAlone(p *plan, key string) {
+// runAlone executes the pipeline, and then the command with this plan, which was made for it. It
+// writes the command's reply, or returns its error.
+func (c *conn) runAlone(p *plan, key string) error {
 	var own batch
 	b := p.batch
 	first, _ := b.startOf(len(b.commands))
@@ -80,12 +83,19 @@ func (c *conn) runAlone(p *plan, key string) {
 	own.add(p.format)
 	p.discard()
 	c.flushPipeline()
-	if c.closing {
-		return
+	if c.pipeline.reset(); c.closing {
+		return nil
+	}
+	if p.blocks {
+		if err := c.keep(blockedBytes(p.arguments, p.content)); err != nil {
+			return err
+		}
+		defer c.keep(0)
 	}
 	if _, e := c.execute(&request{span: own.all(), key: key, wait: p.wait}); e != nil {
-		c.writeError(e)
+		return e
 	}
+	return nil
 }
 
 // execute runs a request. Unless it fails, it writes the replies to its first commands, and returns
@@ -105,7 +115,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	if e := c.do(call); e != nil {
 		return 0, e
 	}
-	f.logTime = call.Result.LogTime
+	f.logTime, c.failingSince = call.Result.LogTime, time.Time{}
 	if view, ok := call.Result.View.(*store.View); ok {
 		return f.writeFrom(view, r)
 	}
@@ -117,6 +127,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	default:
 		reply := storeapi.MustDecode(call.Result.Reply)
 		if reply.Code == store.RevisionMismatch {
+			r.conflict = true
 			c.out.NullArray()
 			return r.to - r.from, nil
 		} else if reply.Code != store.OK {
@@ -143,6 +154,7 @@ func (c *conn) newCall(r *request) *gateway.Call {
 		call.SetIdempotencyKey(r.key) // it fails only in a session
 	}
 	call.Options.Timed, call.Wait = true, r.wait
+	call.ShareClaim(&c.claim)
 	if first, end := r.stepRange(); end == first+1 && len(r.watched) == 0 {
 		call.Operation, call.Encoded = &r.steps[first].operation.Description, bytes.Clone(r.step(first))
 		return call
@@ -166,6 +178,10 @@ func (c *conn) do(call *gateway.Call) *gateway.Error {
 	ctx := context.Background()
 	if call.Wait > 0 {
 		c.out.Flush() // an error also ends the connection's reads
+		if c.holdBuffers(); c.socket.IsCharged() {
+			c.shrink()
+		}
+		c.socket.SetUploading(false)
 		var leave context.CancelCauseFunc
 		ctx, leave = context.WithCancelCause(ctx)
 		defer leave(nil)
@@ -173,7 +189,11 @@ func (c *conn) do(call *gateway.Call) *gateway.Error {
 		c.setBlocked(true)
 		defer c.setBlocked(false)
 	}
+	// A client that times out resends its command, which is harmless only for a read.
+	call.WaitsItsTurn = call.Operation.Read
 	e := call.Do(ctx)
+	// A worker would block at this node again, while its jobs pile up at the others.
+	c.stuck = c.stuck || e != nil && call.Wait > 0 && e.Code == api.CodeNoLeader
 	if e != nil && e.Outcome == gateway.Unknown {
 		e.Detail = "request " + call.ID() + " " + e.Detail
 	}

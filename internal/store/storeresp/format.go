@@ -54,7 +54,7 @@ func (f *formatter) writeFrom(view *store.View, r *request) (done int, _ *gatewa
 	select {
 	case views <- struct{}{}:
 		defer func() { <-views }()
-	default:
+	case <-time.After(requestTimeout):
 		return 0, gateway.Errorf(api.CodeOverload, "This node is already sending %d large replies.",
 			maxViews)
 	}

@@ -1,8 +1,8 @@
 package storeresp
 
 import (
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/budget"
+	"cmp"
+
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/resp"
 	"github.com/drystone-store/drystone/internal/store"
@@ -12,39 +12,67 @@ import (
 type transaction struct {
 	batch
 	open    bool
-	aborted bool // a command could not be queued
+	failure error       // if not nil, the reply to EXEC; no commands are kept
+	content int         // the bytes in the arguments of the commands
+	labels  *clientInfo // as queued commands have set them, or nil
 
 	watched      []store.Watch
 	watchedBytes int
-	claim        budget.Claim
 }
 
-// reserve claims memory for what the transaction holds, or returns why it cannot have that.
-func (t *transaction) reserve() error {
-	bytes := t.bytes() + t.watchedBytes
-	switch {
-	case bytes > maxCommandBytes || t.watchedBytes > maxContentBytes/2 ||
-		len(t.steps) > store.MaxExecSteps:
-		return errCommandTooLarge
-	case bytes > resp.FreeBytes && !t.claim.Try(int64(bytes)):
-		return gateway.NewError(api.CodeOverload, "The transaction needs more memory than this node "+
-			"has free for requests (--max-inflight-bytes).")
+const errQueueFailed replyError = "EXECABORT Transaction discarded because of previous errors."
+
+// keepQueued claims memory for the command that has just been queued, or returns why it cannot.
+func (c *conn) keepQueued() error {
+	t := &c.multi
+	if t.content += c.plan.content; t.failure != nil {
+		t.batch, t.content = batch{}, 0
 	}
-	return nil
+	if t.bytes()+t.watchedBytes > maxCommandBytes || len(t.steps) > store.MaxExecSteps {
+		return errCommandTooLarge
+	}
+	if err := c.checkContent(t.content); err != nil {
+		return err
+	}
+	return c.keep(0)
 }
 
-// end forgets the queued commands and the watched names.
-func (t *transaction) end() {
-	t.reset()
-	t.open, t.aborted, t.watched, t.watchedBytes = false, false, nil, 0
-	t.claim.Release()
+// abortTransaction makes EXEC fail, and frees the transaction's memory.
+func (c *conn) abortTransaction() {
+	c.multi = transaction{open: true, failure: cmp.Or(c.multi.failure, error(errQueueFailed))}
+	c.kept.Release()
+}
+
+// endTransaction forgets the queued commands and the watched names.
+func (c *conn) endTransaction() {
+	reused := c.multi.batch
+	if reused.reset(); reused.capacity() > freeKeptBytes {
+		reused = batch{}
+	}
+	c.multi = transaction{batch: reused}
+	c.kept.Release()
+}
+
+// isExec reports whether a command, valid or not, was meant to end a transaction.
+func isExec(a [][]byte) bool {
+	switch {
+	case len(a) == 0:
+		return false
+	case !is(a[0], "once"):
+		return is(a[0], "exec")
+	case len(a) > 2 && commandNamed(a[2]) != nil:
+		return is(a[2], "exec")
+	}
+	return is(a[len(a)-1], "exec") // the key is missing, or is several words
 }
 
 func multi(c *conn, _ [][]byte) error {
 	if c.multi.open {
 		return replyError("ERR MULTI calls can not be nested")
 	}
-	c.multi.open = true
+	if c.multi.open = true; c.refusal != nil { // its EXEC may come after the pipeline has ended
+		c.multi.failure = c.refusal
+	}
 	c.out.Status("OK")
 	return nil
 }
@@ -53,7 +81,7 @@ func discard(c *conn, _ [][]byte) error {
 	if !c.multi.open {
 		return replyError("ERR DISCARD without MULTI")
 	}
-	c.multi.end()
+	c.endTransaction()
 	c.out.Status("OK")
 	return nil
 }
@@ -66,60 +94,86 @@ func (c *conn) exec(key string) error {
 	if !t.open {
 		return replyError("ERR EXEC without MULTI")
 	}
-	defer t.end()
-	if t.aborted {
-		return replyError("EXECABORT Transaction discarded because of previous errors.")
+	defer c.endTransaction()
+	if t.failure != nil {
+		return t.failure
 	}
-	if t.bytes() > resp.FreeBytes {
-		if err := c.admit(resp.Size{Held: t.bytes() / 2}); err != nil { // two more copies
+	if bytes := t.bytes() + t.watchedBytes; bytes > resp.FreeBytes {
+		if err := c.admit(resp.Size{Held: bytes / 2}); err != nil { // two more copies
 			return err
 		}
+	}
+	if c.hasLeft() {
+		return errClientLeft
 	}
 	r := request{span: t.all(), watched: t.watched, atomic: true, key: key}
 	if _, e := c.execute(&r); e != nil {
 		return e
 	}
+	if l := t.labels; l != nil && !r.conflict {
+		c.show(func(i *clientInfo) {
+			i.name, i.library, i.libraryVersion = l.name, l.library, l.libraryVersion
+		})
+	}
 	return nil
 }
 
-// watch reads the op that the cluster has reached. EXEC carries it into the log with each name.
+// watch reads the op that the cluster has reached. EXEC carries it into the log with each name. A
+// WATCH that fails watches nothing.
 func watch(c *conn, a [][]byte) error {
 	t := &c.multi
 	if t.open {
 		return replyError("ERR WATCH inside MULTI is not allowed")
 	}
-	// A client may send MULTI and EXEC without waiting for this reply. They must not run unguarded.
-	wasAborted, before, bytes := t.aborted, len(t.watched), t.watchedBytes
-	t.aborted = true
+	bytes := 0
 	for _, name := range a[1:] {
-		t.watched = append(t.watched, store.Watch{Name: string(name)})
-		t.watchedBytes += len(name) + itemBytes
+		bytes += len(name) + itemBytes
 	}
-	if err := t.reserve(); err != nil {
-		t.watched, t.watchedBytes = t.watched[:before], bytes
-		return err
+	err := errCommandTooLarge
+	if t.watchedBytes+bytes <= maxWatchedBytes {
+		err = c.keep(bytes)
 	}
-	c.plan = plan{conn: c, batch: &c.pipeline}
-	c.plan.step(store.Clock{Watched: a[1:]}, func(f *formatter) {
-		if f.failed(f.next()) {
-			return
+	defer c.keep(0)
+	if err == nil {
+		c.plan = plan{conn: c, batch: &c.pipeline}
+		c.plan.step(store.Clock{Watched: a[1:]}, func(f *formatter) {
+			if f.failed(f.next()) {
+				c.refuseRest(errUnguarded)
+				return
+			}
+			for _, name := range a[1:] {
+				t.watched = append(t.watched, store.Watch{Name: string(name), Op: c.call.Result.Op})
+			}
+			t.watchedBytes += bytes
+			f.Status("OK")
+		})
+		if err = c.plan.err; err != nil { // as in Redis, a missing permission stops nothing else
+			c.plan.discard()
+			return err
 		}
-		for i := before; i < len(t.watched); i++ {
-			t.watched[i].Op = c.call.Result.Op
-		}
-		t.aborted = wasAborted
-		f.Status("OK")
-	})
-	if err := c.plan.err; err != nil {
-		c.plan.discard()
-		return err
+		err = c.runAlone(&c.plan, "")
 	}
-	c.runAlone(&c.plan, "")
+	if err != nil {
+		c.writeError(err)
+		c.refuseRest(errUnguarded)
+	}
 	return nil
 }
 
+// A client may send MULTI and EXEC without waiting for the reply to WATCH. They must not run
+// unguarded.
+var errUnguarded = notSent("an earlier WATCH in its pipeline has failed.")
+
+// afterDropped refuses the rest of the pipeline if a command that was not read whole is WATCH.
+func (c *conn) afterDropped(head [][]byte) {
+	if is(head[0], "watch") && !c.multi.open && c.principal.Role != 0 {
+		c.flushPipeline()
+		c.refuseRest(errUnguarded)
+	}
+}
+
 func unwatch(c *conn, _ [][]byte) error {
-	c.multi.end()
+	c.endTransaction()
 	c.out.Status("OK")
 	return nil
 }
@@ -127,19 +181,18 @@ func unwatch(c *conn, _ [][]byte) error {
 // once runs ONCE key command...: a write with an idempotency key.
 func once(c *conn, a [][]byte) error {
 	key := string(a[1])
-	if !gateway.ValidIdempotencyKey(key) {
-		return replyError("ERR the key of ONCE must have 1 to 128 visible ASCII characters")
-	}
-	if is(a[2], "exec") && len(a) == 3 {
-		return c.exec(key)
-	}
-	if c.multi.open {
-		c.multi.aborted = true
-		return replyError("ERR ONCE is not allowed inside a transaction; end that with ONCE key EXEC")
-	}
 	cmd, err := lookUp(a[2:])
+	switch {
+	case !gateway.ValidIdempotencyKey(key):
+		err = replyError("ERR the key of ONCE must have 1 to 128 visible ASCII characters")
+	case err == nil && cmd.name == "exec":
+		return c.exec(key)
+	case err == nil && c.multi.open:
+		err = replyError("ERR ONCE is not allowed inside a transaction; end that with ONCE key EXEC")
+	}
 	if err != nil {
-		return err
+		c.reject(a, err)
+		return nil
 	}
 	if cmd.flags&writes == 0 {
 		return replyError("ERR ONCE needs a command that writes, and '" + cmd.name + "' does not")
@@ -147,8 +200,8 @@ func once(c *conn, a [][]byte) error {
 	p, err := c.makePlan(&c.pipeline, cmd, a[2:])
 	if err != nil {
 		p.discard()
+		c.pipeline.reset()
 		return err
 	}
-	c.runAlone(p, key)
-	return nil
+	return c.runAlone(p, key)
 }

@@ -22,6 +22,8 @@ type plan struct {
 
 	blocks bool          // outside MULTI, the command waits until there is an item
 	wait   time.Duration // for at most this long
+
+	arguments, content int // the number of the command's arguments, and their bytes
 	// err is the first error of the methods below, so a plan function need not check each of them.
 	err error
 }
@@ -32,6 +34,13 @@ func (c *conn) makePlan(into *batch, cmd *command, arguments [][]byte) (*plan, e
 	into.local.RESP3 = c.out.RESP3
 	p := &c.plan
 	*p = plan{conn: c, batch: into, name: cmd.name, local: &into.local}
+	p.arguments = len(arguments) - 1
+	for _, argument := range arguments[1:] {
+		p.content += len(argument)
+	}
+	if err := c.checkContent(p.content); err != nil {
+		return p, err
+	}
 	cmd.plan(p, arguments)
 	return p, p.err
 }
@@ -65,12 +74,6 @@ func (p *plan) step(argument any, f format) {
 	if e != nil {
 		p.fail(e)
 		return
-	}
-	if bytes := len(b.encoded); bytes > maxContentBytes { // one value may be larger, by a setting
-		if _, ok := p.conn.server.Gateway.BodyLimit(gateway.Raw, uint64(bytes-2*resp.FreeBytes)); !ok {
-			p.fail(errCommandTooLarge)
-			return
-		}
 	}
 	if o.Narrow != nil {
 		b.encoded = append(b.encoded[:start], narrowed...)

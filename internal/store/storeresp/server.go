@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/server"
 )
@@ -20,7 +21,8 @@ const maxViews = 4
 type Server struct {
 	server.Port
 	cursors cursors
-	views   chan struct{} // holds an element for each store.View in use
+	kept    *budget.Budget // see memory.go
+	views   chan struct{}  // holds an element for each store.View in use
 
 	closing  atomic.Bool
 	blocked  atomic.Int64 // connections in a blocking command
@@ -38,7 +40,10 @@ type Server struct {
 
 // New returns a server that does not listen yet.
 func New(port server.Port) server.Protocol {
-	return &Server{Port: port, views: make(chan struct{}, maxViews), conns: map[*conn]struct{}{}}
+	return &Server{
+		Port: port, kept: budget.New(port.Gateway.Budget().Size()),
+		views: make(chan struct{}, maxViews), conns: map[*conn]struct{}{},
+	}
 }
 
 // Serve accepts connections until l fails, and closes l. l must come from

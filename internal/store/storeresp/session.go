@@ -2,6 +2,7 @@ package storeresp
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,10 +41,26 @@ func (c *conn) setBlocked(blocked bool) {
 // authenticate makes a token that of the connection. Without a known one, the caller has no role,
 // unless the node does not require tokens.
 func (c *conn) authenticate(token string) {
+	c.tokens = c.server.Gateway.TokensVersion()
 	c.token, c.principal = token, c.server.Gateway.Authenticate(token)
+	if c.principal.Name == "" && len(token) > maxLabelBytes { // a node without tokens takes any
+		c.token = ""
+	}
+	if c.in.Frugal = c.principal.Role == 0; !c.in.Frugal {
+		c.socket.loginBy = time.Time{}
+	} else if c.socket.loginBy.IsZero() {
+		c.socket.loginBy = time.Now().Add(loginTimeout)
+	}
 	if c.principal.Name != c.shown.Load().user {
 		c.show(func(i *clientInfo) { i.user = c.principal.Name })
 		c.socket.SetAuthenticated()
+	}
+}
+
+// followTokens looks the connection's token up again if the node's tokens have changed.
+func (c *conn) followTokens() {
+	if c.tokens != c.server.Gateway.TokensVersion() {
+		c.authenticate(c.token)
 	}
 }
 
@@ -122,7 +139,7 @@ func writeStrings(w *resp.Writer, all ...string) {
 }
 
 func reset(c *conn, _ [][]byte) error {
-	c.multi.end()
+	c.endTransaction()
 	c.out.RESP3 = false
 	c.authenticate("")
 	c.show(func(i *clientInfo) { i.name, i.protocol = "", 2 })
@@ -177,7 +194,7 @@ func checkLabel(what string, label []byte) error {
 func clientID(p *plan, _ [][]byte) { p.local.Integer(p.conn.id) }
 
 func clientGetName(p *plan, _ [][]byte) {
-	if name := p.conn.shown.Load().name; name == "" {
+	if name := p.conn.labels().name; name == "" {
 		p.local.Null()
 	} else {
 		p.local.String(name)
@@ -200,11 +217,20 @@ func clientSetInfo(p *plan, a [][]byte) {
 }
 
 func (p *plan) setLabel(what string, label []byte, field func(*clientInfo) *string) {
-	if p.fail(checkLabel(what, label)); p.err == nil {
-		p.conn.show(func(i *clientInfo) { *field(i) = string(label) })
-		p.local.Status("OK")
+	if p.fail(checkLabel(what, label)); p.err != nil {
+		return
 	}
+	info := *p.conn.labels()
+	if *field(&info) = string(label); p.conn.multi.open {
+		p.conn.multi.labels = &info
+	} else {
+		p.conn.shown.Store(&info)
+	}
+	p.local.Status("OK")
 }
+
+// labels returns the connection's labels, with the changes that a transaction has queued.
+func (c *conn) labels() *clientInfo { return cmp.Or(c.multi.labels, c.shown.Load()) }
 
 func clientInfoLine(p *plan, _ [][]byte) { p.local.Text(p.conn.describe()) }
 

@@ -18,11 +18,11 @@ const (
 
 	// Bytes are read ahead in pieces. The first freeAheadBytes draw on no budget.
 	minPieceBytes, maxPieceBytes = 512, 64 << 10
-	freeAheadBytes               = 32 << 10
+	freeAheadBytes               = 2 << 10
 
-	// backlogTimeout is how long more than that may wait behind a blocking command. It holds memory,
-	// and the end of the connection cannot be seen behind bytes that are not read.
-	backlogTimeout = 10 * time.Second
+	// backlogTimeout is how long more than backlogBytes may wait behind a blocking command. They hold
+	// memory, and the end of the connection cannot be seen behind bytes that are not read.
+	backlogTimeout, backlogBytes = 10 * time.Second, 32 << 10
 )
 
 var errBacklog = errors.New("a backlog has waited too long")
@@ -41,6 +41,8 @@ type socket struct {
 	claim      budget.Claim
 
 	writeBy time.Time // when a stalled reply times out; zero if it has not stalled
+	loginBy time.Time // if not zero, the client has no role, and a stalled reply times out then
+	stalled func()    // called before a write blocks
 }
 
 var past = time.Unix(1, 0)
@@ -87,11 +89,17 @@ func (s *socket) Write(p []byte) (int, error) {
 	if written == len(p) {
 		return written, nil
 	}
+	s.stalled()
+	defer s.SetWriteDeadline(time.Time{})
+	if !s.loginBy.IsZero() {
+		s.SetWriteDeadline(s.loginBy)
+		n, err := s.Conn.Write(p[written:])
+		return written + n, err
+	}
 	defer s.readAhead(func(error) {})()
 	if s.writeBy.IsZero() {
 		s.writeBy = time.Now().Add(writeTimeout)
 	}
-	defer s.SetWriteDeadline(time.Time{})
 	for written < len(p) {
 		piece := p[written:min(len(p), written+minWriteRate)]
 		s.writeBy = s.writeBy.Add(time.Duration(len(piece)) * time.Second / minWriteRate)
@@ -114,7 +122,7 @@ func (s *socket) readAhead(ended func(cause error)) (stop func()) {
 		defer close(done)
 		for s.aheadErr == nil {
 			hasRoom := s.makeRoom()
-			if backlog == nil && (!hasRoom || s.aheadBytes > freeAheadBytes) {
+			if backlog == nil && (!hasRoom || s.aheadBytes > backlogBytes) {
 				backlog = time.AfterFunc(backlogTimeout, func() { ended(errBacklog) })
 			}
 			if !hasRoom {
@@ -140,6 +148,30 @@ func (s *socket) readAhead(ended func(cause error)) (stop func()) {
 		}
 		s.SetReadDeadline(readBy)
 		s.claim.Set(max(0, s.aheadBytes-freeAheadBytes))
+	}
+}
+
+// hasEnded reports whether the end of the connection has arrived, behind any bytes.
+func (s *socket) hasEnded() bool {
+	ended := make(chan error, 2)
+	defer s.readAhead(func(cause error) { ended <- cause })()
+	select {
+	case <-ended:
+		return true
+	case <-time.After(pipelineGap):
+		return false
+	}
+}
+
+// discard drops all input, until the connection ends or its read deadline passes.
+func (s *socket) discard() {
+	s.ahead = nil
+	s.claim.Release()
+	s.SetIdle(true) // it may be closed for a new connection
+	for buffer := make([]byte, 4<<10); ; {
+		if _, err := s.TCPConn.Read(buffer); err != nil {
+			return
+		}
 	}
 }
 
