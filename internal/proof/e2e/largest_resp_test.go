@@ -2,9 +2,12 @@ package e2e
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
@@ -26,6 +29,59 @@ func TestLargestOverRESP(t *testing.T) {
 		})
 	}
 	c.restart()
+	c.fitsAnIdleNode()
+}
+
+// fitsAnIdleNode sends requests at the documented limits, one at a time.
+func (c limited) fitsAnIdleNode() {
+	c.fill()
+	for _, r := range []struct{ name, sent, want string }{
+		{"MGET of 60,000 names", mgetOf(60_000, "small"), "60000 elements"},
+		{"MGET of 600,000 names", mgetOf(600_000, "small"), "600000 elements"},
+		{"MGET of large values", mgetOf(100, largeName("key")), "100 elements"},
+		{"BLPOP with the most names", blockedOn(110_000, "1"), "*nil"},
+		{"BLPOP with too many names", blockedOn(600_000, "0"), "32 MiB of this node's memory"},
+	} {
+		var got string
+		// A machine that is busy with other tests may need more than the deadline of a command.
+		for end := time.Now().Add(proc.Patience); time.Now().Before(end); {
+			conn := c.dialRESP(c.Node(1))
+			conn.Do("SET", "small", "twenty bytes of value")
+			io.WriteString(conn, r.sent)
+			reply, err := conn.Receive()
+			if got = fmt.Sprint(len(reply.Elements), " elements"); len(reply.Elements) == 0 {
+				got = fmt.Sprint(reply, err)
+			}
+			if conn.Close(); reply.ErrorCode() != "CLUSTERDOWN" {
+				break
+			}
+			c.t.Logf("%s: %s", r.name, got)
+		}
+		if !strings.Contains(got, r.want) {
+			c.t.Errorf("%s at an idle node: %.300s", r.name, got)
+		}
+	}
+}
+
+func (c limited) dialRESP(n *proc.Node) *respclient.Conn {
+	conn, err := respclient.Dial(n.RESP, proc.Patience)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return conn
+}
+
+func mgetOf(times int, name string) string {
+	return string(respclient.Encode(append([]string{"MGET"}, slices.Repeat([]string{name}, times)...)))
+}
+
+// blockedOn returns a BLPOP with so many different names.
+func blockedOn(names int, timeout string) string {
+	command := []string{"BLPOP"}
+	for i := range names {
+		command = append(command, fmt.Sprintf("%08d", i))
+	}
+	return string(respclient.Encode(append(command, timeout)))
 }
 
 type respRequest struct{ name, sent string }
@@ -59,6 +115,8 @@ func largestOverRESP() []respRequest {
 		{"BLPOP", many(1, slices.Concat([]string{"BLPOP"},
 			slices.Repeat([]string{largeName("no")}, 10_000),
 			[]string{"0"})...)},
+		{"BLPOP with the most names", blockedOn(110_000, "0")},
+		{"BLPOP with too many names", blockedOn(600_000, "0")},
 		{"behind BLPOP", many(1, "BLPOP", "no", "0") + many(23, "ECHO", value)},
 		{"ECHO", many(23, "ECHO", value)},
 		{"COMMAND", many(20_000, "COMMAND")},
