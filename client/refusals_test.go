@@ -26,7 +26,7 @@ func TestRefusalsUseUpNoRoom(t *testing.T) {
 	}
 	o := client.PushOptions{WriteOptions: client.WriteOptions{Session: s}}
 	for i := range 1100 {
-		if _, err := c.Push(ctx, "\xff", [][]byte{[]byte("x")}, o); err == nil {
+		if _, err := c.Push(ctx, "", [][]byte{[]byte("x")}, o); err == nil {
 			t.Fatalf("push %d onto a stack that has no name", i)
 		}
 	}

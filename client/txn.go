@@ -26,11 +26,14 @@ type Txn struct {
 //	Fields{"do": "put", "key": "color", "value": "red"}
 //
 // The field value is a string or a []byte, or a type based on one, and values is a slice of these.
-// The fields ttl and lease_ms may be a time.Duration.
+// Names and values may be any bytes. The fields ttl and lease_ms may be a time.Duration.
 type Fields map[string]any
 
-// MarshalJSON encodes values as strings, or in base64 if any is not valid UTF-8. It returns an
-// error if a value has another type, or if another field is not valid UTF-8.
+// nameFields are the fields that "name_encoding" applies to.
+var nameFields = []string{"key", "stack", "name", "prefix", "after"}
+
+// MarshalJSON encodes values as strings, or in base64 if any is not valid UTF-8, and likewise
+// names. It returns an error if a value has another type, or if another field is not valid UTF-8.
 func (f Fields) MarshalJSON() ([]byte, error) {
 	out := map[string]any{}
 	values, inBase64 := map[string][]string{}, false
@@ -45,7 +48,7 @@ func (f Fields) MarshalJSON() ([]byte, error) {
 			}
 			values[name] = all
 			inBase64 = inBase64 || slices.ContainsFunc(all, notUTF8)
-		case isText && notUTF8(text):
+		case isText && notUTF8(text) && !slices.Contains(nameFields, name):
 			return nil, fmt.Errorf("the field %s is not valid UTF-8: %q", name, text)
 		case isText:
 			out[name] = text
@@ -68,7 +71,25 @@ func (f Fields) MarshalJSON() ([]byte, error) {
 			out[name] = all[0]
 		}
 	}
+	encodeNames(out)
 	return json.Marshal(out)
+}
+
+// encodeNames encodes all names of a condition or step in base64 if any is not valid UTF-8.
+func encodeNames(fields map[string]any) {
+	isBinary := func(field string) bool {
+		name, _ := fields[field].(string)
+		return notUTF8(name)
+	}
+	if !slices.ContainsFunc(nameFields, isBinary) {
+		return
+	}
+	for _, field := range nameFields {
+		if name, ok := fields[field].(string); ok {
+			fields[field] = base64.StdEncoding.EncodeToString([]byte(name))
+		}
+	}
+	fields["name_encoding"] = "base64"
 }
 
 func notUTF8(s string) bool { return !utf8.ValidString(s) }

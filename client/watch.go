@@ -233,14 +233,18 @@ func (w *watch) listen(ctx context.Context, endpoint string) *Error {
 	return nil
 }
 
-// UnmarshalJSON decodes the data of a node's event, including a base64-encoded value.
+// UnmarshalJSON decodes the data of a node's event, including a base64-encoded key or value.
 func (e *Event) UnmarshalJSON(data []byte) error {
 	var in struct {
 		Key, Revision, Encoding string
 		Value                   *string
+		NameEncoding            string `json:"name_encoding"`
 	}
-	err := json.Unmarshal(data, &in)
-	if e.Key, e.Revision = in.Key, in.Revision; err == nil && in.Value != nil {
+	if err := json.Unmarshal(data, &in); err != nil {
+		return err
+	}
+	key, err := decoded(in.Key, in.NameEncoding)
+	if e.Key, e.Revision = string(key), in.Revision; err == nil && in.Value != nil {
 		e.Value, err = decoded(*in.Value, in.Encoding)
 	}
 	return err

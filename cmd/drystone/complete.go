@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,9 +14,7 @@ func completeNames(g *command.Globals, c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		completeNames(g, sub)
 	}
-	_, first, _ := strings.Cut(c.Use, " ")
-	first, _, _ = strings.Cut(first, " ")
-	switch first {
+	switch firstArgument(c) {
 	case "STACK":
 		c.ValidArgsFunction = g.Names(func(ctx context.Context, cl *client.Client, prefix string) (
 			names []string, err error,

@@ -60,7 +60,7 @@ func newDecisionsCommand(g *command.Globals) *cobra.Command {
 			r, err := cl.ListDecisions(ctx, o)
 			for _, d := range r.Decisions {
 				texts, encoding := command.JSONStrings([][]byte{[]byte(d.Name), d.Value})
-				lines = append(lines, listEntry{d.Name, command.Cell(c.OutOrStdout(), string(d.Value)), struct {
+				lines = append(lines, listEntry{d.Name, cell(c, string(d.Value)), struct {
 					Name     string `json:"name"`
 					Value    string `json:"value"`
 					Encoding string `json:"encoding,omitempty"`

@@ -158,7 +158,12 @@ func newKVList(g *command.Globals) *cobra.Command {
 		) {
 			r, err := cl.ListKeys(ctx, o)
 			for _, k := range r.Keys {
-				lines = append(lines, listEntry{k.Key, k.Revision, k})
+				name, encoding := jsonName(k.Key)
+				lines = append(lines, listEntry{k.Key, k.Revision, struct {
+					Key      string `json:"key"`
+					Revision string `json:"revision"`
+					Encoding string `json:"encoding,omitempty"`
+				}{name, k.Revision, encoding}})
 			}
 			return lines, r.Next, err
 		})

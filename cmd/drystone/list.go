@@ -59,7 +59,7 @@ func listCommand(
 }
 
 func (l *listEntry) print(c *cobra.Command, g *command.Globals, more bool) error {
-	name := command.Cell(c.OutOrStdout(), l.name)
+	name := cell(c, l.name)
 	switch {
 	case g.JSON:
 		return command.PrintJSON(c.OutOrStdout(), l.json)

@@ -81,6 +81,9 @@ func commands(g *command.Globals) (all []*cobra.Command) {
 		newTortureCommand(), newCheckCommand(), newBenchCommand(g))
 	for _, c := range all {
 		completeNames(g, c)
+		if c.GroupID == "use" {
+			addQuotedFlag(c)
+		}
 	}
 	return all
 }

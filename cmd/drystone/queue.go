@@ -41,7 +41,7 @@ func printListedLease(c *cobra.Command, g *command.Globals, l *client.Lease) err
 	out := c.OutOrStdout()
 	if !g.JSON {
 		_, err := fmt.Fprintf(out, "%d\t%d\t%v\t%s\n", l.ID, l.Deliveries,
-			l.ExpiresIn.Round(100*time.Millisecond), command.Cell(out, string(l.Value)))
+			l.ExpiresIn.Round(100*time.Millisecond), cell(c, string(l.Value)))
 		return err
 	}
 	texts, encoding := command.JSONStrings([][]byte{l.Value})

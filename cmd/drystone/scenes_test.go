@@ -117,7 +117,8 @@ var clusterScenes = []cliScene{
 			"once space is available. Free disk space, or delete data that is no longer needed"
 	}, []string{"--key k1 push jobs 1"}},
 	{"too_large", nil, []string{"push jobs 12345678901"}},
-	{"bad_name", nil, []string{"top \xff", "stack create " + strings.Repeat("n", 513)}},
+	{"bad_name", nil, []string{`top --quoted ""`, `top --quoted "a`,
+		"stack create " + strings.Repeat("n", 513)}},
 	{"empty", nil, []string{"stack create jobs", "pop jobs", "--json pop jobs", "top jobs",
 		"size jobs"}},
 	{"missing", nil, []string{"pop jobs", "--json pop jobs", "top jobs", "size jobs",

@@ -32,12 +32,14 @@ func newStackCreate(g *command.Globals) *cobra.Command {
 				}
 				w := g.RecordWrite(c, r.Meta)
 				if g.JSON {
+					name, encoding := jsonName(args[0])
 					return command.PrintJSON(c.OutOrStdout(), struct {
-						Name    string `json:"name"`
-						Size    uint64 `json:"size"`
-						Created bool   `json:"created"`
+						Name     string `json:"name"`
+						Encoding string `json:"encoding,omitempty"`
+						Size     uint64 `json:"size"`
+						Created  bool   `json:"created"`
 						command.WriteMeta
-					}{args[0], r.Size, r.Created, w})
+					}{name, encoding, r.Size, r.Created, w})
 				}
 				if r.Created {
 					c.PrintErrf("stack %q was created\n", args[0])
@@ -85,7 +87,12 @@ func newStackList(g *command.Globals) *cobra.Command {
 		) {
 			r, err := cl.ListStacks(ctx, o)
 			for _, s := range r.Stacks {
-				lines = append(lines, listEntry{s.Name, s.Size, s})
+				name, encoding := jsonName(s.Name)
+				lines = append(lines, listEntry{s.Name, s.Size, struct {
+					Name     string `json:"name"`
+					Size     uint64 `json:"size"`
+					Encoding string `json:"encoding,omitempty"`
+				}{name, s.Size, encoding}})
 			}
 			return lines, r.Next, err
 		})

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -24,7 +25,10 @@ is applied. If TRANSACTION is "-", it is read from standard input.
 Each step names its operation in "do", and has the same fields and defaults as
 that operation's HTTP request; see /openapi.json on any node. For example, a
 list step returns at most 100 names unless it sets "limit". Each step's result
-is printed in the same format as by the corresponding command.`,
+is printed in the same format as by the corresponding command.
+
+For bytes that are not UTF-8, write a step's values in base64 with
+"encoding":"base64", and its names with "name_encoding":"base64".`,
 		Example: `  drystone txn '{
     "if":   [{"key":"lock","exists":false}],
     "then": [{"do":"put","key":"lock","value":"me"}, {"do":"pop","stack":"jobs"}]
@@ -72,7 +76,10 @@ is printed in the same format as by the corresponding command.`,
 // txnSteps holds the parts of a transaction that are needed to print its results.
 type txnSteps struct{ Then, Else []txnStep }
 
-type txnStep struct{ Do, Stack string }
+type txnStep struct {
+	Do, Stack    string
+	NameEncoding string `json:"name_encoding"`
+}
 
 // readTxn reads a transaction, and checks that it is valid JSON. The cluster validates the rest.
 func readTxn(g *command.Globals, c *cobra.Command, arg string) (
@@ -103,6 +110,9 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	if err := errors.Join(json.Unmarshal(reply, &r), json.Unmarshal(reply, &has)); err != nil {
 		return err
 	}
+	if name, err := base64.StdEncoding.DecodeString(s.Stack); err == nil && s.NameEncoding != "" {
+		s.Stack = string(name)
+	}
 	if r.Lease > 0 {
 		printLease(c, s.Stack, r.Lease, r.Deliveries)
 	}
@@ -120,10 +130,10 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 		lines = [][]byte{has.Size}
 	}
 	for _, k := range r.Keys {
-		lines = append(lines, []byte(command.Cell(c.OutOrStdout(), k.Key)))
+		lines = append(lines, []byte(cell(c, k.Key)))
 	}
 	for _, k := range r.Stacks {
-		lines = append(lines, []byte(command.Cell(c.OutOrStdout(), k.Name)))
+		lines = append(lines, []byte(cell(c, k.Name)))
 	}
 	return command.PrintValues(c.OutOrStdout(), lines)
 }

@@ -70,24 +70,27 @@ func printEvent(c *cobra.Command, g *command.Globals, e client.Event) error {
 		c.PrintErrf("listed all keys; watching for changes after %s\n", e.ID)
 		return nil
 	case !g.JSON:
-		line := e.Type + "\t" + command.Cell(c.OutOrStdout(), e.Key)
+		line := e.Type + "\t" + cell(c, e.Key)
 		if e.Type == client.EventPut {
-			line += "\t" + command.Cell(c.OutOrStdout(), string(e.Value))
+			line += "\t" + cell(c, string(e.Value))
 		}
 		_, err := fmt.Fprintln(c.OutOrStdout(), line)
 		return err
 	}
-	texts, encoding := command.JSONStrings([][]byte{e.Value})
+	key, keyEncoding := jsonName(e.Key)
+	// As in a node's event, the value of a binary key is in base64 too.
+	texts, encoding := command.JSONStrings([][]byte{e.Value, []byte(e.Key)})
 	value := &texts[0]
 	if e.Type != client.EventPut {
 		value = nil
 	}
 	return command.PrintJSON(c.OutOrStdout(), struct {
-		ID       string  `json:"id"`
-		Event    string  `json:"event"`
-		Key      string  `json:"key"`
-		Value    *string `json:"value"`
-		Encoding string  `json:"encoding,omitempty"`
-		Revision string  `json:"revision"`
-	}{e.ID, e.Type, e.Key, value, encoding, e.Revision})
+		ID           string  `json:"id"`
+		Event        string  `json:"event"`
+		Key          string  `json:"key"`
+		Value        *string `json:"value"`
+		Encoding     string  `json:"encoding,omitempty"`
+		NameEncoding string  `json:"name_encoding,omitempty"`
+		Revision     string  `json:"revision"`
+	}{e.ID, e.Type, key, value, encoding, keyEncoding, e.Revision})
 }

@@ -118,7 +118,7 @@ func (g *Globals) callFailure(err error) error {
 	case g.adviseToken(e) != "":
 		f.Next = g.adviseToken(e)
 	case e.Code == "bad_name": // the server's advice on percent-encoding does not apply here
-		f.Next = "A name must be 1 to 512 bytes of valid UTF-8."
+		f.Next = "A name must have 1 to 512 bytes."
 	case e.Code == "bad_json":
 		f.Status, f.Next = ExitUsage, "Fix the value and run the command again."
 	case e.Code == "no_leader": // the server's advice includes stale reads, which only HTTP offers

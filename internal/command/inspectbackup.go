@@ -97,12 +97,18 @@ func (g *Globals) printWrites(out io.Writer, s *backup.Source) error {
 			when = at.Time.UTC().Format(backup.TimeFormat)
 		}
 		if g.JSON {
+			var raw [][]byte
+			for _, name := range names {
+				raw = append(raw, []byte(name))
+			}
+			texts, encoding := JSONStrings(raw)
 			return PrintJSON(lines, struct {
 				Index     uint64   `json:"index"`
 				Time      string   `json:"time"`
 				Operation string   `json:"operation"`
 				Names     []string `json:"names"`
-			}{at.Index, when, operation, append([]string{}, names...)}) == nil
+				Encoding  string   `json:"encoding,omitempty"`
+			}{at.Index, when, operation, texts, encoding}) == nil
 		}
 		_, err := fmt.Fprintln(lines, at.Index, when, formatName(operation, false), formatNames(names))
 		return err == nil

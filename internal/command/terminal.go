@@ -76,10 +76,19 @@ func Terminal(w io.Writer) *os.File {
 	return nil
 }
 
-// Cell formats a name or value as one field of a line. On a terminal it quotes s with Go syntax if
-// s could be mistaken for several fields or lines, or for a quoted name.
+// Cell formats a name or value as one field of a line: like QuoteCell on a terminal, and otherwise
+// raw.
 func Cell(w io.Writer, s string) string {
-	if (!words.Printable(s) || strings.HasPrefix(s, `"`)) && Terminal(w) != nil {
+	if Terminal(w) != nil {
+		return QuoteCell(s)
+	}
+	return s
+}
+
+// QuoteCell quotes s with Go syntax if it could be mistaken for several fields or lines, or for a
+// quoted name.
+func QuoteCell(s string) string {
+	if !words.Printable(s) || strings.HasPrefix(s, `"`) {
 		return strconv.Quote(s)
 	}
 	return s

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -47,8 +46,8 @@ with the same NAME, move the clients to it, and delete the old line.`,
 			case prefix == "" && c.Flags().Changed("prefix"): // probably an unset shell variable
 				return Usagef("--prefix is empty, which would allow every name: give a prefix, or omit " +
 					"the flag")
-			case len(prefix) > gateway.MaxNameBytes || !utf8.ValidString(prefix):
-				return Usagef("invalid --prefix: must be at most %d bytes of UTF-8, like a name",
+			case len(prefix) > gateway.MaxNameBytes:
+				return Usagef("invalid --prefix: must be at most %d bytes, like a name",
 					gateway.MaxNameBytes)
 			}
 			return g.addToken(c, path, grant)
@@ -68,9 +67,14 @@ func (g *Globals) addToken(c *cobra.Command, path string, grant auth.Grant) erro
 	var printErr error
 	err := auth.AddToken(path, grant, func(token string) error {
 		if g.JSON {
-			printErr = PrintJSON(c.OutOrStdout(), map[string]string{
-				"name": grant.Name, "role": grant.Role.String(), "prefix": grant.Prefix, "token": token,
-			})
+			prefix, encoding := JSONStrings([][]byte{[]byte(grant.Prefix)})
+			fields := map[string]string{
+				"name": grant.Name, "role": grant.Role.String(), "prefix": prefix[0], "token": token,
+			}
+			if encoding != "" {
+				fields["prefix_encoding"] = encoding
+			}
+			printErr = PrintJSON(c.OutOrStdout(), fields)
 		} else {
 			_, printErr = fmt.Fprintln(c.OutOrStdout(), token)
 		}

@@ -28,7 +28,8 @@ func TestEventsAsJSON(t *testing.T) {
 		{Decided{"§6.4", 3, "reads at 2 → granted", false}, "rule term text refused"},
 		{Wrote{1.5, 2, 3, 4}, "ms entries from_index to_index"},
 		{Snapshot{What: "saved"}, "what to index term"},
-		{Request{Name: "a\n\x00\xff"}, "id operation name outcome code index ms replayed"},
+		{Request{Name: "a\n\x00"}, "id operation name outcome code index ms replayed"},
+		{Request{Name: "\xff"}, "id operation name name_encoding outcome code index ms replayed"},
 		{Fault{}, "id fault healed text"}, {Skipped{7}, "count"},
 		{Absence{}, "up paused health reason"},
 		{stateOf(&raft.Status{}, []Entry{}, 1), "up paused role term vote leader commit applied " +

@@ -1,8 +1,10 @@
 package events
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/raft"
 )
@@ -117,7 +119,12 @@ func (w Wrote) write(o *object) {
 func (r Request) write(o *object) {
 	o.text("id", r.ID)
 	o.text("operation", r.Operation)
-	o.text("name", r.Name)
+	if utf8.ValidString(r.Name) {
+		o.text("name", r.Name)
+	} else {
+		o.text("name", base64.StdEncoding.EncodeToString([]byte(r.Name)))
+		o.text("name_encoding", "base64")
+	}
 	o.text("outcome", r.Outcome)
 	o.text("code", r.Code)
 	o.number("index", r.Index)

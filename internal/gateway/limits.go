@@ -1,11 +1,7 @@
 package gateway
 
 import (
-	"strconv"
-	"unicode/utf8"
-
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/words"
 )
 
 // MaxNameBytes is the maximum length of the name of a stack, key or decision.
@@ -14,27 +10,15 @@ const MaxNameBytes = 512
 // MaxIndex is the highest log index that a request may wait for.
 const MaxIndex uint64 = 1 << 63
 
-// CheckName returns an error unless name is 1 to MaxNameBytes bytes of UTF-8.
+// CheckName returns an error unless name has 1 to MaxNameBytes bytes. They may be any bytes.
 func CheckName(name string) *Error {
 	switch {
 	case name == "":
 		return NewError(CodeBadName, "The name is empty.")
 	case len(name) > MaxNameBytes:
 		return Errorf(CodeBadName, "The name has %d bytes; the maximum is %d.", len(name), MaxNameBytes)
-	case !utf8.ValidString(name):
-		return Errorf(CodeBadName, "The name is not valid UTF-8: %s. In Latin-1 these bytes mean "+
-			"%s; if you meant that name, send it in UTF-8.", strconv.QuoteToASCII(name),
-			words.Quote(fromLatin1(name)))
 	}
 	return nil
-}
-
-func fromLatin1(s string) string {
-	runes := make([]rune, len(s))
-	for i := range len(s) {
-		runes[i] = rune(s[i])
-	}
-	return string(runes)
 }
 
 // Encoding is how a body represents its values, which determines how large it may be.

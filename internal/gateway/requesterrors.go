@@ -47,9 +47,9 @@ var requestErrors = Table{{
 }, {
 	Code: CodeBadName, Statuses: []int{400}, Outcomes: notApplied,
 	Title:  "Invalid name",
-	Cause:  "A name must be 1 to 512 bytes of UTF-8, and percent-encoded in a path.",
+	Cause:  "A name must have 1 to 512 bytes, and be percent-encoded in a path.",
 	Effect: NoEffect,
-	Next:   "Choose a name of 1 to 512 bytes of UTF-8, and percent-encode it: `a/b` is `a%2Fb`.",
+	Next:   "Choose a name of 1 to 512 bytes, and percent-encode it: `a/b` is `a%2Fb`.",
 }, {
 	Code: CodeBadJSON, Statuses: []int{400}, Outcomes: notApplied,
 	Title: "Invalid JSON body",

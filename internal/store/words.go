@@ -25,7 +25,9 @@ func Words(command []byte) string {
 		}
 		text.WriteRune(unicode.ToLower(r))
 	}
-	if name := operation.Name(argument); name != "" {
+	if name := operation.Name(argument); !utf8.ValidString(name) {
+		fmt.Fprintf(&text, " %q", name)
+	} else if name != "" {
 		text.WriteString(" " + name)
 	}
 	for _, f := range argument.Fields() {

@@ -37,7 +37,7 @@ func TestBadInput(t *testing.T) {
 	}
 	named := append([]string{}, writes...)
 	for _, r := range append(named, reads[1:]...) {
-		for _, bad := range []string{"", "%FF", "%C3%28", strings.Repeat("x", 513)} {
+		for _, bad := range []string{"", strings.Repeat("%FF", 513), strings.Repeat("x", 513)} {
 			add(400, "bad_name", []string{strings.Replace(r, "/a", "/"+bad, 1)}, "", "-")
 		}
 	}

@@ -29,6 +29,7 @@ type Exchange struct {
 	params     []string          // the path's wildcard segments, still percent-encoded
 	paramSpace [maxParams]string // backing array of params, to save an allocation
 
+	taken        string // the query parameter that TakeParameter has read
 	headerValues headerValues
 
 	plainErrors bool // send errors as plain text; see Route.PlainErrors

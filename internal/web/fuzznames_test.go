@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -31,7 +30,7 @@ func FuzzNames(f *testing.F) {
 			}
 			a := m.call("PUT", "/v1/stacks/"+everyByte(name), "")
 			switch {
-			case len(name) < 1 || len(name) > 512 || !utf8.ValidString(name):
+			case len(name) < 1 || len(name) > 512:
 				a.wantProblem(t, 400, "bad_name", notApplied)
 				continue
 			case slices.Contains(want, name):

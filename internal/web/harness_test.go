@@ -3,6 +3,7 @@ package web_test
 import (
 	"bufio"
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
@@ -94,6 +96,10 @@ func (f *front) handle(route string, h web.Handler) {
 
 // emptyStack returns the JSON that describes an empty stack.
 func emptyStack(name string) string {
+	if !utf8.ValidString(name) {
+		return `{"name":"` + base64.StdEncoding.EncodeToString([]byte(name)) +
+			`","size":0,"encoding":"base64"}`
+	}
 	return `{"name":` + string(webjson.AppendString(nil, name)) + `,"size":0}`
 }
 

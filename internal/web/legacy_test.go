@@ -7,9 +7,6 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 )
 
-const notUTF8 = "bad_name: The name is not valid UTF-8: \"\\xff\". In Latin-1 these bytes " +
-	"mean \"ÿ\"; if you meant that name, send it in UTF-8.\n"
-
 // The seed's README, call by call.
 func TestLegacyRoutes(t *testing.T) {
 	f := newFront(t)
@@ -56,8 +53,8 @@ func TestLegacyRoutes(t *testing.T) {
 		{"/sPush", "1,50\n1,60\n", 400, twoLines},
 		{"/sTop", "", 400, noName},
 		{"/sSize", "", 400, noName},
-		{"/sCreate", "\xff", 400, notUTF8},
-		{"/sPush", "\xff,1", 400, notUTF8},
+		{"/sCreate", "\xff", 200, "\xff\n"},
+		{"/sPush", "\xff,1", 200, "1\n"},
 		{"/sCreate", strings.Repeat("x", 513), 400, tooLong},
 		{"/sSize", "1", 200, "1\n"},
 	}

@@ -74,7 +74,7 @@ var samples = map[string][]string{
 	"showPageFile":           {"GET /page/html.js", "GET /page/none"},
 	"showVendoredPageFile":   {"GET /page/vendor/htm.js", "GET /page/vendor/none"},
 	"listErrors":             {"GET /errors"},
-	"explainError":           {"GET /errors/no_leader", "GET /errors/none", "GET /errors/%ff"},
+	"explainError":           {"GET /errors/no_leader", "GET /errors/none", "GET /errors/"},
 	"sCreate":                {"POST /sCreate new"},
 	"sPush":                  {"POST /sPush full,10"},
 	"sPop":                   {"POST /sPop full"},

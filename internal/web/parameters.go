@@ -35,6 +35,7 @@ func (x *Exchange) Parameters(known ...string) (Parameters, bool) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.values)) {
 		switch {
+		case x.taken != "" && name == x.taken && len(p.values[name]) == 1:
 		case len(known) == 0:
 			p.Failf("Unknown parameter %s; this route has no parameters.", words.Quote(name))
 		case !slices.Contains(known, name):
@@ -48,6 +49,14 @@ func (x *Exchange) Parameters(known ...string) (Parameters, bool) {
 		}
 	}
 	return p, p.OK()
+}
+
+// TakeParameter returns a query parameter before the others are read. Parameters then accepts it
+// beside those that it knows. A handler may take only one.
+func (x *Exchange) TakeParameter(name string) (value string, found bool) {
+	values := x.r.URL.Query()
+	x.taken = name
+	return values.Get(name), values.Has(name)
 }
 
 func (x *Exchange) noParameters() bool {

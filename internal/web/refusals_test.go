@@ -50,7 +50,7 @@ var refusals = []scene{
 		return f.json("POST", "/v1/stacks/jobs/pop", `{"wait_ms":86400001}`)
 	}},
 	{"bad_request_session", fine, pushing("Drystone-Session", "12")},
-	{"bad_name", fine, get("/v1/stacks/%ff")},
+	{"bad_name", fine, get("/v1/stacks/-?name=")},
 	{"bad_name_long", fine, get("/v1/stacks/" + strings.Repeat("n", 600))},
 	{"bad_json", fine, pushingJSON(`{"values":["1"}`)},
 	{"bad_json_number", fine, pushingJSON(`{"values":[10]}`)},

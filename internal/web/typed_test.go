@@ -75,10 +75,6 @@ func TestOtherEncodings(t *testing.T) {
 			t.Errorf("%q: %s, want %s", body, p.Detail, name)
 		}
 	}
-	p := f.call("GET", "/v1/stacks/caf%E9", nil).wantProblem(t, 400, "bad_name", "not_applied")
-	if !strings.Contains(p.Detail, `Latin-1 these bytes mean "café"`) {
-		t.Error(p.Detail)
-	}
 }
 
 // Where JSON alone is taken, a body of another type gets the line to type instead.

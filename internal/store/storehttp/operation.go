@@ -114,7 +114,7 @@ func (q *request) encode() []byte {
 func (q *request) readPath() (ok bool) {
 	for _, f := range q.fields {
 		if f.In == operation.Path {
-			q.name, ok = q.Name(0)
+			q.name, ok = q.readName()
 			*f.Value.(*string) = q.name
 			return ok && q.Check(q.Call.AuthorizeName(q.name))
 		}

@@ -2,6 +2,7 @@ package storehttp
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -30,7 +31,7 @@ type response struct {
 // replyFields maps the name of each reply field to a function that appends its JSON value.
 var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"name": func(dst []byte, a *response) []byte {
-		return webjson.AppendString(dst, a.name)
+		return webjson.AppendValue(dst, a.name, a.inBase64, a.out)
 	},
 	"size": func(dst []byte, a *response) []byte {
 		return strconv.AppendUint(dst, a.reply.Size, 10)
@@ -112,7 +113,8 @@ func appendQuotedRevision(dst []byte, op uint64) []byte {
 // appendReply appends a reply as a JSON object with the named fields.
 func appendReply(dst []byte, fields []string, a *response) []byte {
 	a.inBase64 = a.reply.Kind != store.KindExec &&
-		(webjson.NeedsBase64(a.reply.Values...) || !utf8.ValidString(a.reply.Next))
+		(webjson.NeedsBase64(a.reply.Values...) || !utf8.ValidString(a.reply.Next) ||
+			!utf8.ValidString(a.name) && slices.Contains(fields, "name"))
 	a.appendResults = (*response).results
 	for i, f := range fields {
 		if f == "reserved" && a.reply.Reserved == 0 {
@@ -174,8 +176,8 @@ func (a *response) execResults(dst []byte) []byte {
 	return append(dst, ']')
 }
 
-// appendStack appends one entry of a stack listing. A name that is not valid UTF-8, which a
-// protocol other than HTTP may have created, is encoded in base64.
+// appendStack appends one entry of a stack listing. A name that is not valid UTF-8 is encoded in
+// base64.
 func appendStack(dst []byte, name string, size uint64, out *webjson.Pieces) []byte {
 	inBase64 := !utf8.ValidString(name)
 	dst = webjson.AppendValue(append(dst, `{"name":`...), name, inBase64, out)

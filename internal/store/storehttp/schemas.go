@@ -89,6 +89,12 @@ var encodingField = openapi.Schema{
 	Description: "Set to base64 if the values are base64-encoded. Omit it or leave it empty for text.",
 }
 
+// nameEncodingField is the schema of the field of a step that marks its names as base64.
+var nameEncodingField = openapi.Schema{
+	Enum:        []string{"", "base64"},
+	Description: "Set to base64 if key, stack, name, prefix and after are base64-encoded.",
+}
+
 // requestBody returns the OpenAPI request body of a write whose argument has these fields.
 func requestBody(fields []operation.Field) *openapi.RequestBody {
 	object := closedObject()
@@ -230,5 +236,6 @@ func stepSchema(o *store.Operation) openapi.Schema {
 		}
 	}
 	object.Properties.Set("encoding", encodingField)
+	object.Properties.Set(nameEncoding, nameEncodingField)
 	return object
 }

@@ -71,13 +71,13 @@ func readCondition(r *webjson.Reader, c *store.Condition) *gateway.Error {
 		return onRead(f, func() { c.Is, tests = is, tests+1 })
 	}
 	missing, revision, value := false, "", [][]byte{{}}
-	e := readWithValues(&value, []webjson.Field{
+	e := readWithNames(r, []*string{&c.Name}, &value, []webjson.Field{
 		name("key", store.Key), name("stack", store.Stack), name("name", store.Decision),
 		test(store.Exists, webjson.Not("exists", &missing)),
 		test(store.HasRevision, webjson.String("revision", &revision)),
 		test(store.HasValue, webjson.SingleString("value", &value)),
 		test(store.HasSize, webjson.Uint("size", &c.Number, 0)),
-	}, r.Object)
+	})
 	validRevision := true
 	if c.Is == store.HasRevision {
 		c.Number, validRevision = parseRevision(strings.Trim(revision, `"`))
@@ -115,16 +115,20 @@ func readStep(r *webjson.Reader, s *store.Step, total *int) *gateway.Error {
 	}
 	a := o.New()
 	var values [][]byte
+	var names []*string
 	fields := []webjson.Field{webjson.String("do", new(string))}
 	for _, f := range stepFields(a) {
 		if f.In == operation.Path {
 			f.Name = nameField(o)
 		}
+		if name, ok := f.Value.(*string); ok {
+			names = append(names, name)
+		}
 		if fields = append(fields, jsonField(f, &values, nil)); f.Name == "values" {
 			fields = append(fields, webjson.SingleString("value", &values))
 		}
 	}
-	e = readWithValues(&values, fields, r.Object)
+	e = readWithNames(r, names, &values, fields)
 	switch *total += len(values); {
 	case e != nil:
 		return e
@@ -174,7 +178,7 @@ func scanStep(r webjson.Reader) (found *store.Operation, has map[string]bool, e 
 
 // stepFieldNames are all JSON fields that a transaction step can have, except "do".
 var stepFieldNames = func() []string {
-	names := []string{"key", "stack", "name", "value", "encoding"}
+	names := []string{"key", "stack", "name", "value", "encoding", nameEncoding}
 	for _, o := range stepOperations {
 		for _, f := range stepFields(o.New()) {
 			if !slices.Contains(names, f.Name) {

@@ -234,8 +234,10 @@ func renderEvents(changes []store.Change) webjson.Renderer {
 				dst = strconv.AppendUint(append(dst, '.'), c.Part, 10)
 			}
 			dst = append(append(dst, "\nevent: "...), eventNames[c.Event]...)
-			inBase64 := !utf8.Valid(c.Value)
-			dst = webjson.AppendString(append(dst, "\ndata: {\"key\":"...), c.Key)
+			// A binary value alone leaves the key as text, so "encoding" cannot describe the key.
+			binaryKey := !utf8.ValidString(c.Key)
+			inBase64 := binaryKey || !utf8.Valid(c.Value)
+			dst = webjson.AppendValue(append(dst, "\ndata: {\"key\":"...), c.Key, binaryKey, out)
 			dst = append(dst, `,"value":`...)
 			if c.Event == store.Put {
 				dst = webjson.AppendValue(dst, c.Value, inBase64, out)
@@ -245,6 +247,9 @@ func renderEvents(changes []store.Change) webjson.Renderer {
 			dst = webjson.AppendString(append(dst, `,"revision":`...), formatRevision(c.Op))
 			if inBase64 {
 				dst = append(dst, webjson.Base64Field...)
+			}
+			if binaryKey {
+				dst = append(dst, webjson.NameBase64Field...)
 			}
 			dst = out.Flush(append(dst, "}\n\n"...))
 		}

@@ -99,6 +99,9 @@ func NeedsBase64(values ...[]byte) bool {
 // Base64Field is appended as the last field of a JSON object whose values are in base64.
 const Base64Field = `,"encoding":"base64"`
 
+// NameBase64Field marks the name in an object whose "encoding" applies only to its values.
+const NameBase64Field = `,"name_encoding":"base64"`
+
 // AppendNumber appends key, a JSON fragment such as `,"size":`, and then n in decimal.
 func AppendNumber(dst []byte, key string, n uint64) []byte {
 	dst = append(dst, key...)

@@ -33,7 +33,8 @@ func (r *Reader) string(expected string) ([]byte, *gateway.Error) {
 			if !utf8.Valid(s) {
 				return nil, r.syntaxError("the string that ends at this byte is not valid UTF-8: %.60s. If "+
 					"it is Latin-1, convert it with `iconv -f LATIN1 -t UTF-8`. Send binary data in base64, with "+
-					"\"encoding\":\"base64\".", strconv.QuoteToASCII(string(s)))
+					"\"encoding\":\"base64\" for values or \"name_encoding\":\"base64\" for names.",
+					strconv.QuoteToASCII(string(s)))
 			}
 			r.pos++
 			return s, nil

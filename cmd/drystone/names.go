@@ -1,0 +1,85 @@
+package main
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/internal/command"
+)
+
+// A name may be any bytes, but an argument cannot contain NUL, and a line cannot contain a newline.
+// With --quoted, a command reads and prints such names as a terminal shows them: "id:\xff\x00".
+
+const quotedFlag = "quoted"
+
+// firstArgument returns the placeholder of a command's first argument, such as KEY.
+func firstArgument(c *cobra.Command) string {
+	_, first, _ := strings.Cut(c.Use, " ")
+	first, _, _ = strings.Cut(first, " ")
+	return first
+}
+
+// addQuotedFlag adds --quoted to each command that takes or prints names.
+func addQuotedFlag(c *cobra.Command) {
+	for _, sub := range c.Commands() {
+		addQuotedFlag(sub)
+	}
+	takesName := slices.Contains([]string{"STACK", "KEY", "NAME"}, firstArgument(c))
+	if !takesName && c.Flags().Lookup("prefix") == nil && c.Name() != "txn" {
+		return
+	}
+	quoted := c.Flags().Bool(quotedFlag, false, `read and print unusual names with Go syntax, such `+
+		`as "id:\xff\x00"`)
+	run := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		if !*quoted {
+			return run(c, args)
+		}
+		if args = slices.Clone(args); takesName {
+			args[0], err = unquoteName(args[0])
+		}
+		for _, flag := range []string{"prefix", "after"} {
+			if f := c.Flags().Lookup(flag); f != nil && f.Changed && err == nil {
+				var name string
+				if name, err = unquoteName(f.Value.String()); err == nil {
+					err = f.Value.Set(name)
+				}
+			}
+		}
+		if err != nil {
+			return err
+		}
+		return run(c, args)
+	}
+}
+
+// unquoteName reverses command.QuoteCell.
+func unquoteName(text string) (string, error) {
+	if !strings.HasPrefix(text, `"`) {
+		return text, nil
+	}
+	name, err := strconv.Unquote(text)
+	if err != nil || !utf8.ValidString(text) { // Unquote would replace the invalid bytes
+		return "", command.Usagef(`invalid name %q: with --quoted, a name that starts with " must `+
+			`be a Go string, such as "id:\xff"`, text)
+	}
+	return name, nil
+}
+
+// cell formats a name or value as one field of a line.
+func cell(c *cobra.Command, s string) string {
+	if quoted, _ := c.Flags().GetBool(quotedFlag); quoted {
+		return command.QuoteCell(s)
+	}
+	return command.Cell(c.OutOrStdout(), s)
+}
+
+// jsonName returns a name as a JSON string, in base64 if it is not valid UTF-8.
+func jsonName(name string) (text, encoding string) {
+	texts, encoding := command.JSONStrings([][]byte{[]byte(name)})
+	return texts[0], encoding
+}
