@@ -2,7 +2,9 @@ package browser
 
 import (
 	"fmt"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -54,10 +56,66 @@ func (p *tab) takeLessons(interrupt bool) {
 				p.Fatalf("%s, step %d: %s", lesson, step, trouble)
 			}
 			p.picture(fmt.Sprintf("lesson-%d-%d.png", i+1, step), "")
+			if lesson == "The trap of Figure 8" {
+				p.checkFigure8(step)
+			}
+			if lesson == "A split vote" && step == 2 {
+				p.checkEndsAtElection()
+			}
 			p.do(chromedp.Click(chromedp.CSS(".lesson.happened .strong")))
 		}
 		p.wait("list of lessons", `document.querySelector(".tour")`)
 	}
+}
+
+// checkFigure8 checks that the lesson's large entry has a name wherever it is in the logs, and that
+// the lesson explains a retry.
+func (p *tab) checkFigure8(step int) {
+	p.Helper()
+	p.show("")
+	labels := value[[]string](p, `[...document.querySelectorAll(".grid .key")]
+		.filter((e) => /KiB|bytes/.test(e.title)).map((e) => e.querySelector("bdi").textContent)`)
+	explained := value[bool](p, `document.querySelector(".lesson").innerText.includes("“its retry”")`)
+	for _, label := range labels {
+		if label != "the push" && (label != "its retry" || !explained) {
+			p.Errorf("step %d of Figure 8 has the unexplained entry %q", step, label)
+		}
+	}
+	if !slices.Contains(labels, "the push") { // A is down in the end, and still has it
+		p.Errorf("step %d of Figure 8 shows the entries %q", step, labels)
+	}
+}
+
+// checkEndsAtElection checks that a step ends when the new leader is first shown.
+func (p *tab) checkEndsAtElection() {
+	p.Helper()
+	if got := value[string](p, `import(new URL("page/scene.js", document.baseURI)).then((m) => {
+		const { ended, memory } = drystone.memory.lesson;
+		return String([ended - 0.001, ended].map((at) =>
+			m.sceneAt(drystone.recording, at, 0).leader?.state.term > memory.term));
+	})`); got != "false,true" {
+		p.Errorf("whether there is a new leader just before the step's end, and at it: %s", got)
+	}
+}
+
+// A real cluster elects its next leader while the user still reads of the split vote. The second
+// step then plays up to that election, and not all the way to the present.
+func TestSplitVoteAfterReading(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 3), 1280, 800)
+	p.says("All 3 nodes respond")
+	p.press(".tabs", "Lessons")
+	p.do(chromedp.Click(chromedp.CSS(".tour li:nth-child(3) button")))
+	p.press(".lesson", "Time out all followers")
+	p.press(".lesson", "Next")
+	p.wait("leader that has led for a while", `drystone.now.leader &&
+		drystone.edge - drystone.recording.leaders.at(-1).at > 1000`)
+	began := time.Now()
+	p.press(".lesson", "Wait for the next election")
+	p.says("The cluster recovered without an operator")
+	t.Logf("the second step took %v", time.Since(began))
+	p.checkEndsAtElection()
+	p.picture("split-vote.png", "")
 }
 
 // breakOff stops a step as soon as it has begun, and kills a node.

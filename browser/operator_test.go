@@ -40,8 +40,33 @@ func TestClusterView(t *testing.T) {
 		t.Errorf("node %d leads, want node %d", got, to)
 	}
 	c.Node(3).Kill()
-	p.says("no response")
+	p.wait("others that miss the member", `drystone.memory.loaded.members.reply.body.members.filter(
+		(m) => /node 3 is not responding/.test(m.status?.reason)).length === 2`)
+	p.wait("one red badge and one warning", `String([...document.querySelectorAll(".badge, .warnings b")]
+		.map((e) => e.className + ":" + e.innerText)) ===
+		":n3,badge good:healthy,badge good:healthy,badge bad:no response"`)
+	p.picture("member-down.png", "")
 	p.everyLook("a member is down")
+}
+
+// A member that responds to the page but not to another member has not failed: the link has. A
+// warning that several members have is shown once.
+func TestClusterViewOfFailedLink(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 3)+"#cluster", 1440, 800)
+	p.says("healthy")
+	p.run(`{ const { call } = drystone.source;
+		drystone.source.call = async (...args) => {
+			const r = await call(...args);
+			for (const { id, status } of r.body.members || []) {
+				Object.assign(status || {}, { warning: "the disk is slow", health: id < 3 ? "degraded" : "ok",
+					reason: "node 1 is the leader; node 3 is not responding to this node" });
+			}
+			return r;
+		} }`)
+	p.wait("two warnings", `String([...document.querySelectorAll(".badge.warn, .warnings b")]
+		.map((e) => e.innerText)) === "n1 and n2,all,degraded,degraded"`)
+	p.picture("failed-link.png", "")
 }
 
 // An edit does not overwrite what another client wrote meanwhile, unless the user says so.

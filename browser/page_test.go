@@ -107,6 +107,42 @@ func TestDropClickedMessage(t *testing.T) {
 		drystone.recording.flights.filter((f) => f.lost))`)
 }
 
+// Slow motion goes back to the push that the user has just made, and forward to one that is made
+// while it lags. It does not take the user away from a moment of their own choice.
+func TestSlowMotionGoesToPush(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 3), 1280, 800)
+	p.says("All 3 nodes respond")
+	const slowest = `((e) => (e.value = 0, e.dispatchEvent(new Event("input"))))(
+		document.querySelector(".speed input"))`
+	const pushInFlight = `drystone.scene.flights.some(({ flight: { event: { fields } } }) =>
+		fields?.entries?.some((e) => parseInt(e) === drystone.memory.corner.sent[0].reply?.body.index))`
+	push := func(size int) {
+		p.wait("exact events", "drystone.edge - (drystone.recording.skips.at(-1) || 0) > 1500")
+		p.press("#panel", "Push")
+		p.says(fmt.Sprint("stack size ", size))
+	}
+	push(1)
+	p.run("memory = drystone.edge")
+	p.wait("a later moment", "drystone.player.at > memory + 500")
+	p.watch(pushInFlight)
+	p.run(slowest + ", look()")
+	p.wait("first push in slow motion", "saw")
+	p.picture("slow-motion.png", "")
+
+	p.watch("drystone.memory.corner.sent.length === 2 && " + pushInFlight)
+	p.run("look()")
+	push(2)
+	p.wait("second push in slow motion", "saw")
+
+	p.show("drystone.player.live()")
+	push(3)
+	p.show("drystone.seek(memory), " + slowest)
+	if value[bool](p, "drystone.player.at > drystone.recording.requests.at(-2).at") {
+		t.Error("slow motion has left the moment that the user chose")
+	}
+}
+
 // A short message is seen also if the next frame comes late, and then it goes.
 func TestMessageBeforeLateFrame(t *testing.T) {
 	t.Parallel()

@@ -82,7 +82,8 @@ func openIn(t testing.TB, ctx context.Context, url string, width, height int) *t
 				p.seen = append(p.seen, e.Entry.Text)
 			}
 		case *network.EventRequestWillBeSent:
-			if u := e.Request.URL; strings.HasPrefix(u, "http://127.0.0.1:") {
+			if u := e.Request.URL; strings.HasPrefix(u, "http://127.0.0.1:") ||
+				strings.HasPrefix(u, "http://localhost:") {
 				p.asked++
 			} else if !strings.HasPrefix(u, "blob:") {
 				p.seen = append(p.seen, "a request to "+u)

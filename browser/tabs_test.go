@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/proof/proc"
@@ -62,5 +63,24 @@ func TestFailover(t *testing.T) {
 	for _, n := range c.Nodes {
 		n.Start()
 	}
+	p.says("All 3 nodes respond")
+}
+
+// Under a name that the other nodes do not accept, the page cannot fail over. It then draws its own
+// node as down, and claims nothing about the others.
+func TestNoFailoverFromLocalhost(t *testing.T) {
+	t.Parallel()
+	c := proc.Start(t, proc.Options{})
+	p := open(t, strings.Replace(c.Node(1).URL(), "127.0.0.1", "localhost", 1)+"/#raft", 1280, 800)
+	p.says("All 3 nodes respond")
+	p.wait("leader that serves this page", `drystone.scene.leader?.id === 1 ||
+		(drystone.source.call("POST", "v1/leader/transfer", { to: 1 }), false)`)
+	c.Node(1).Kill()
+	p.says("Open it on another node: n2 n3")
+	p.wait("ring without a leader", `String([...document.querySelectorAll(".node .role")]
+		.map((e) => e.textContent.trim())) === "down,no news,no news" &&
+		!document.querySelector(".crown")`)
+	p.picture("localhost.png", "")
+	c.Node(1).Start()
 	p.says("All 3 nodes respond")
 }

@@ -111,6 +111,7 @@ func TestSilenceIsNoOutage(t *testing.T) {
 	p.watch(`/\d of 3 nodes/.test(document.querySelector(".verdict").innerText)`)
 	p.run("drystone.recording.add = () => {}, look()")
 	p.says("The page has heard nothing for")
+	p.wait("nodes without news", `document.querySelectorAll(".node.silent").length === 3`)
 	if value[bool](p, "saw") {
 		t.Error("the page has counted nodes as down")
 	}

@@ -28,7 +28,7 @@ func EntryText(e *raft.Entry, command func([]byte) string) string {
 		return "members " + m.String()
 	}
 	if len(e.Data) >= largeEntry {
-		return fmt.Sprintf("requests (%d KiB in total)", len(e.Data)>>10)
+		return fmt.Sprintf("%d KiB of requests", len(e.Data)>>10)
 	}
 	entry, err := api.DecodeEntry(e.Data)
 	if err != nil {

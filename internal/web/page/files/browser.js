@@ -1,7 +1,8 @@
 // The view Data: keys, stacks and decisions, a page at a time. Each page takes one request.
 import { html } from "./html.js";
 import { Editor, KeyCard } from "./keyeditor.js";
-import { Detail, load, loaded, may, Open, Pager, Pages, refresh, Search } from "./listing.js";
+import { Detail, load, loaded, may, Open, Pager, Pages, refresh, rowsOf, Search } from "./listing.js";
+import { pathOf } from "./names.js";
 import { StackCard } from "./queues.js";
 import { decoded, number, shown, size, timeSpan } from "./text.js";
 
@@ -37,8 +38,8 @@ export function Browser({ app }) {
   const table = (/** @type {any} */ body) => html`
     ${body.rows.length === 0 ? html`<p class="none">There are no ${title.toLowerCase()}${m.pages.prefix && " with this prefix"}.</p>` : html`<table class="list">
       <thead><tr><th>name</th><th class="wide">${value}</th>${columns.map(([head]) => html`<th class="figure">${head}</th>`)}</tr></thead>
-      <tbody>${body.rows.map((/** @type {any} */ row) => html`<tr key=${row.name} class=${row.name === m.name ? "chosen" : ""}>
-        <td><${Open} app=${app} row=${row} open=${open}>${shown(decoded(row.name, row.encoding))}<//></td>
+      <tbody>${rowsOf(body).map((row) => html`<tr key=${row.name} class=${row.name === m.name ? "chosen" : ""}>
+        <td><${Open} app=${app} name=${row.name} open=${open} /></td>
         <td class="wide">${shown(decoded(row.value, row.encoding))}</td>
         ${columns.map(([, of]) => html`<td class="figure">${of(row)}</td>`)}</tr>`)}</tbody></table>`}
     <${Pager} app=${app} pages=${m.pages} body=${body} />`;
@@ -59,7 +60,7 @@ export function Browser({ app }) {
 /** @param {{app:App, name:string, close:()=>void}} p */
 function DecisionCard({ app, name, close }) {
   return html`<${Detail} app=${app} title=${shown(name)} close=${close}>
-    ${loaded(load(app, "decision", `v1/decide/${encodeURIComponent(name)}`), (d) => html`
+    ${loaded(load(app, "decision", pathOf("decide", name)), (d) => html`
       <label>Value<textarea readonly dir="auto" rows="8" value=${decoded(d.value, d.encoding, Infinity)}></textarea></label>
       <p class="none">It was decided at log index ${number(d.index)}, and never changes.</p>`)}<//>`;
 }

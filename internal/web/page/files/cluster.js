@@ -3,10 +3,31 @@ import { failure } from "./api.js";
 import { html } from "./html.js";
 import { load, loaded, may, refresh } from "./listing.js";
 import { number, size, timeSpan } from "./text.js";
-import { name } from "./verdict.js";
+import { name, names } from "./verdict.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {{id:number, status?:any, problem?:string}} Report */
+
+/**
+ * A member's own health. A node calls itself degraded while another one is down. That is the other node's
+ * problem, unless the other node responds to the page: then the link between them has failed.
+ * @type {(status:any, members:Report[])=>string}
+ */
+function healthOf({ health, reason }, members) {
+  const silent = health === "degraded" && /; nodes? ([\d, and]+) (?:is|are) not responding to this node$/.exec(reason)?.[1].match(/\d+/g);
+  return silent && silent.every((id) => members.some((m) => m.id === Number(id) && !m.status)) ? "ok" : health;
+}
+
+/** Each warning once, with the members that have it. @param {Report[]} members */
+function warningsOf(members) {
+  /** @type {Map<string, number[]>} */
+  const all = new Map();
+  for (const { id, problem, status: s } of members) {
+    const texts = [problem, s && healthOf(s, members) !== "ok" && s.reason, s?.warning];
+    for (const text of new Set(texts.filter(Boolean))) all.set(text, [...all.get(text) || [], id]);
+  }
+  return [...all];
+}
 
 /** @param {{app:App}} p */
 export function Cluster({ app }) {
@@ -14,10 +35,10 @@ export function Cluster({ app }) {
     const all = members.flatMap((m) => m.status || []).sort((a, b) => b.term - a.term || Number(b.role === "leader") - Number(a.role === "leader"));
     const [s] = all; // the leader's, if there is one
     const backups = all.filter((x) => x.backup_age_ms !== undefined).sort((a, b) => a.backup_age_ms - b.backup_age_ms);
-    const warnings = members.flatMap((m) => [m.problem, m.status?.health !== "ok" && m.status?.reason, m.status?.warning].filter(Boolean).map((text) => [m.id, text]));
+    const warnings = warningsOf(members);
     return html`
       ${warnings.length > 0 && html`<section class="card warnings"><h2>Warnings</h2>
-        <ul>${warnings.map(([id, text]) => html`<li><b>${name(id)}</b><span>${text}</span></li>`)}</ul></section>`}
+        <ul>${warnings.map(([text, ids]) => html`<li><b>${ids.length > 1 && ids.length === members.length ? "all" : names(ids)}</b><span>${text}</span></li>`)}</ul></section>`}
       <section class="card"><h2>Cluster <small>${s.cluster_id}, cluster version ${s.cluster_version}</small></h2>
         <dl class="figures">
           <div><dt>data</dt><dd>${usage("data", s.data_bytes, s.settings.max_data_bytes, size)}</dd></div>
@@ -25,7 +46,8 @@ export function Cluster({ app }) {
           <div><dt>sessions</dt><dd>${usage("sessions", s.sessions, s.settings.max_sessions, number)}</dd></div>
           <div><dt>last backup</dt><dd>${backups.length ? `${timeSpan(backups[0].backup_age_ms)} ago, by ${name(backups[0].node_id)}` : "none since the nodes started"}</dd></div>
         </dl></section>
-      <div class="members">${members.map((m) => html`<${Member} key=${m.id} app=${app} report=${m} cluster=${s} />`)}</div>`;
+      <div class="members">${members.map((m) => html`<${Member} key=${m.id} app=${app} report=${m}
+        health=${m.status ? healthOf(m.status, members) : "no response"} cluster=${s} />`)}</div>`;
   });
 }
 
@@ -35,8 +57,8 @@ function usage(label, used, limit, format) {
   return html`${format(used)} of ${format(limit)}<meter aria-label=${label} max=${limit} low=${0.8 * limit} high=${0.95 * limit} optimum="0" value=${used}></meter>`;
 }
 
-/** @param {{app:App, report:Report, cluster:any}} p */
-function Member({ app, report: { id, status: s }, cluster }) {
+/** @param {{app:App, report:Report, health:string, cluster:any}} p */
+function Member({ app, report: { id, status: s }, health, cluster }) {
   const member = cluster.members.find((/** @type {any} */ m) => m.id === id) || {};
   const leads = s?.role === "leader" && s === cluster;
   const transfer = async () => {
@@ -55,10 +77,10 @@ function Member({ app, report: { id, status: s }, cluster }) {
       ["disk", `log ${size(s.wal_bytes)}${s.disk_free_bytes === undefined ? "" : `, ${size(s.disk_free_bytes)} free`}`],
     ] : []),
   ].filter(Boolean);
-  const state = !s ? "no response" : s.health === "ok" ? "healthy" : s.health.replaceAll("_", " ");
+  const tone = { ok: "good", degraded: "warn" }[health] || "bad";
   return html`<section class="card member">
     <h2>${name(id)} <small>${leads ? "★ " : ""}${s ? s.role.replaceAll("_", "-") : member.voter ? "voter" : "learner"}</small>
-      <span class=${`badge ${s?.health === "ok" ? "good" : "bad"}`}>${state}</span></h2>
+      <span class=${`badge ${tone}`}>${health === "ok" ? "healthy" : health.replaceAll("_", " ")}</span></h2>
     <dl>${rows.map(([term, value]) => html`<dt>${term}</dt><dd>${value}</dd>`)}</dl>
     ${may(app, "admin") && s && member.voter && !leads && html`<button type="button" onClick=${transfer}>Make leader</button>`}
   </section>`;

@@ -3,8 +3,10 @@ import { curl, Line } from "./act.js";
 import { newKey } from "./api.js";
 import { html } from "./html.js";
 import { Live } from "./live.js";
+import { pathOf } from "./names.js";
 import { Operations } from "./operations.js";
-import { shown } from "./text.js";
+import { Target } from "./target.js";
+import { decoded, shown } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./act.js").Call} Call */
@@ -23,7 +25,9 @@ async function send(app, call, says) {
   m.sent = [sent, ...m.sent].slice(0, 8);
   app.line = curl(call);
   app.draw();
+  const target = (app.player.target = new Target(app));
   sent.reply = await app.source.call(call.method, call.path, call.body, call.headers);
+  target.index = Number(sent.reply?.headers?.get("Drystone-Index"));
   app.draw();
 }
 
@@ -46,7 +50,7 @@ export function request(app) {
   app.present();
   if (app.source.data) {
     const stack = `${prefixOf(app)}page`;
-    return send(app, { method: "POST", path: `v1/stacks/${encodeURIComponent(stack)}/push`, body: String(n), headers: { "Idempotency-Key": newKey() } }, `push ${n} onto ${stack}`);
+    return send(app, { method: "POST", path: pathOf("stacks", stack, "/push"), body: String(n), headers: { "Idempotency-Key": newKey() } }, `push ${n} onto ${stack}`);
   }
   return send(app, { method: "POST", path: "v1/sessions" }, "open a session");
 }
@@ -62,7 +66,7 @@ export function Corner({ app }) {
   const stack = (/** @type {string} */ verb) => (/** @type {any} */ e) => {
     const name = field("stack");
     if (!name) return fail();
-    const path = `v1/stacks/${encodeURIComponent(name)}/${verb}`;
+    const path = pathOf("stacks", name, `/${verb}`);
     const value = field("value");
     if (verb === "push") clicked(app, e, { method: "POST", path, body: value }, `push ${value} onto ${name}`);
     else clicked(app, e, { method: "POST", path }, `pop from ${name}`);
@@ -71,7 +75,7 @@ export function Corner({ app }) {
     const name = field("key");
     if (!name) return fail();
     const value = field("content");
-    clicked(app, e, { method: "PUT", path: `v1/kv/${encodeURIComponent(name)}`, body: value }, `put ${value} at ${name}`);
+    clicked(app, e, { method: "PUT", path: pathOf("kv", name), body: value }, `put ${value} at ${name}`);
   };
   const keyed = html`<label class="check"><input type="checkbox" checked=${m.keyed}
     onChange=${(/** @type {any} */ e) => { m.keyed = e.target.checked; app.draw(); }} />
@@ -110,7 +114,7 @@ function says({ status, body, ms }) {
   const time = ms ? ` · ${ms.toFixed(1)} ms` : "";
   if (status === 0 || status >= 400) return body?.detail || `status ${status}`;
   if (body?.empty) return `the stack is empty${time}`;
-  if (body?.values) return `got ${body.values.join(", ")}; ${body.size} left${time}`;
+  if (body?.values) return `got ${body.values.map((/** @type {string} */ v) => decoded(v, body.encoding)).join(", ")}; ${body.size} left${time}`;
   if (body?.size !== undefined) return `stack size ${body.size}${time}`;
   if (body?.revision) return `revision ${body.revision}${time}`;
   return `${typeof body === "string" ? body : JSON.stringify(body)}${time}`;

@@ -17,7 +17,7 @@ import { after, timeOf } from "./recording.js";
 
 // Nodes report their state at least once a second. An effect waits this long for its cause, whose node may have
 // died without reporting it.
-const silentMs = 2500;
+export const silentMs = 2500;
 
 /** @type {(s:Event, index:number)=>import("./events.js").Entry|undefined} */
 export const entryAt = (s, index) => s.log?.[index - (s.log[0]?.index || 0)];

@@ -1,7 +1,9 @@
 // Viewing, editing and deleting one key. Every write names the revision that the user has seen.
 import { failure } from "./api.js";
+import { Draft } from "./draft.js";
 import { html } from "./html.js";
-import { addressOf, Detail, may, write } from "./listing.js";
+import { Detail, may, write } from "./listing.js";
+import { encodeName, pathOf } from "./names.js";
 import { escaped, shown, size, utf8 } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -11,7 +13,7 @@ import { escaped, shown, size, utf8 } from "./text.js";
  * @typedef {Object} Version
  * @property {string} etag "" if the key does not exist
  * @property {Uint8Array} bytes
- * @property {string} text as a text area has it
+ * @property {string} text with escapes if it is binary
  * @property {boolean} binary
  * @property {number} expires by performance.now; 0: never
  */
@@ -32,16 +34,12 @@ export class Editor {
     this.base = this.creates ? absent : null;
     /** What another client has written meanwhile. @type {Version|null} */
     this.theirs = null;
-    this.text = "";
+    this.draft = new Draft("");
     this.ttl = "";
     this.ttlEdited = false;
     this.busy = false;
     this.problem = "";
     if (!this.creates) this.run(async () => this.adopt(await this.read()));
-  }
-
-  get path() {
-    return `v1/kv/${encodeURIComponent(this.name.toWellFormed())}`;
   }
 
   /** Runs one action at a time, and shows its error. @param {()=>Promise<any>} action */
@@ -59,7 +57,7 @@ export class Editor {
     const { source } = this.app;
     for (let attempt = 0; attempt < 5; attempt++) {
       const [value, listed] = await Promise.all([
-        source.call("GET", this.path), source.call("GET", `v1/browse?type=key&limit=1&prefix=${encodeURIComponent(this.name)}`),
+        source.call("GET", pathOf("kv", this.name)), source.call("GET", `v1/browse?type=key&limit=1&prefix=${encodeName(this.name)}`),
       ]);
       if (value.body?.code === "no_such_key") return absent;
       if (failure(value) || failure(listed)) throw new Error(failure(value) || failure(listed));
@@ -67,14 +65,14 @@ export class Editor {
       if (!etag.endsWith(`"${row?.revision}"`)) continue;
       const text = utf8(bytes);
       const expires = row.expires_in_ms === undefined ? 0 : performance.now() + row.expires_in_ms;
-      return { etag, bytes, expires, binary: text === null, text: text?.replace(/\r\n?/g, "\n") ?? escaped(bytes) };
+      return { etag, bytes, expires, binary: text === null, text: text ?? escaped(bytes) };
     }
     throw new Error("This key changes too often to be edited here.");
   }
 
   /** Discards the draft. @param {Version} base */
   adopt(base) {
-    Object.assign(this, { base, theirs: null, text: base.text, ttl: ttlOf(base), ttlEdited: false });
+    Object.assign(this, { base, theirs: null, draft: new Draft(base.text), ttl: ttlOf(base), ttlEdited: false });
   }
 
   /**
@@ -83,7 +81,8 @@ export class Editor {
    */
   send = async (method, query, body, expected) => {
     const condition = expected.etag ? { "If-Match": expected.etag } : { "If-None-Match": "*" };
-    const reply = await write(this.app, method, this.path + query, body, condition);
+    const type = body && { "Content-Type": "application/octet-stream" }; // without it, an empty value is refused
+    const reply = await write(this.app, method, pathOf("kv", this.name, query), body, { ...condition, ...type });
     if (reply.status === 412 || reply.body?.code === "no_such_key") this.theirs = await this.read();
     else if (failure(reply)) throw new Error(failure(reply));
     return !failure(reply);
@@ -92,9 +91,8 @@ export class Editor {
   /** @param {Version} expected */
   async save(expected) {
     const base = this.base || absent;
-    if (!addressOf({ name: this.name })) throw new Error("A name must not be empty, and a browser cannot use the names . and .. in a URL.");
     const ttl = this.ttlEdited ? this.ttl.trim() : ttlOf(base);
-    const body = this.text === base.text ? base.bytes : this.text; // which keeps its line endings
+    const body = base.binary ? base.bytes : this.draft.bytes;
     if (!(await this.send("PUT", ttl && `?ttl=${encodeURIComponent(ttl)}`, body, expected))) return;
     this.creates = false;
     this.app.say("The key is saved.");
@@ -106,7 +104,7 @@ export class Editor {
 export function KeyCard({ app, editor: e, close }) {
   const { base, theirs } = e;
   const writes = may(app, "write");
-  const bind = (/** @type {"name"|"text"|"ttl"} */ field) => (/** @type {any} */ event) => {
+  const bind = (/** @type {"name"|"ttl"} */ field) => (/** @type {any} */ event) => {
     e[field] = event.target.value;
     e.ttlEdited ||= field === "ttl";
     if (field === "name") e.theirs = null;
@@ -125,16 +123,17 @@ export function KeyCard({ app, editor: e, close }) {
   return html`<${Detail} app=${app} title=${e.creates ? "New key" : shown(e.name)} close=${close}>
     ${base && html`<form class="editor" onSubmit=${submit}>
       ${e.creates && html`<label>Name<input name="name" dir="auto" required value=${e.name} onInput=${bind("name")} /></label>`}
-      <label>Value<textarea name="value" dir="auto" rows="8" spellcheck=${false} readonly=${!writes || base.binary} value=${e.text} onInput=${bind("text")}></textarea></label>
+      <label>Value<textarea name="value" dir="auto" rows="8" spellcheck=${false} readonly=${!writes || base.binary} value=${e.draft.text}
+        onInput=${(/** @type {any} */ { target }) => e.draft.edit(target.value, target.selectionEnd)}></textarea></label>
       ${!e.creates && html`<p class="none">${base.etag ? `Revision ${base.etag.replace(/^W\/|"/g, "")}, ${size(base.bytes.length)}.` : "This key does not exist any more."}
-        ${base.binary && " The value is not text, so only its TTL can be changed here."}</p>`}
+        ${base.binary ? " The value is not text, so only its TTL can be changed here." : writes && ` ${e.draft.hidden}`}</p>`}
       <label>TTL<input name="ttl" placeholder="none, or such as 30s or 2h" readonly=${!writes} value=${e.ttl} onInput=${bind("ttl")} /></label>
       ${writes && !theirs && html`<div class="buttons"><button class="strong" disabled=${e.busy}>Save</button>
         ${base.etag && html`<button type="button" class="danger" disabled=${e.busy} onClick=${remove}>Delete</button>`}</div>`}
     </form>`}
     ${theirs && html`<div class="conflict">
       <p class="why" role="alert">Nothing was changed: ${e.creates ? "a key with this name exists" : theirs.etag ? "another client has changed this key meanwhile" : "this key was deleted or has expired meanwhile"}.</p>
-      ${theirs.etag && html`<label>Its value now<textarea name="theirs" dir="auto" rows="4" readonly value=${theirs.text}></textarea></label>`}
+      ${theirs.etag && html`<label>Its value now<textarea name="theirs" dir="auto" rows="4" readonly value=${theirs.text.replace(/\r\n?/g, "\n")}></textarea></label>`}
       <div class="buttons"><button type="button" onClick=${() => { e.creates = false; e.adopt(theirs); app.draw(); }}>Discard mine</button>
         <button type="button" class="danger" disabled=${e.busy} onClick=${overwrite}>Save mine anyway</button></div></div>`}
     ${e.problem ? html`<p class="why" role="alert">${e.problem}</p>` : !base && html`<p class="none">Loading…</p>`}<//>`;

@@ -4,11 +4,23 @@ import { name, names } from "./verdict.js";
 /** @typedef {import("./lessons.js").Lesson} Lesson */
 /** @typedef {import("./lessons.js").Run} Run */
 
+/** @param {import("./scene.js").Node} leader */
+const recovered = ({ id, state }) => `${name(id)} is the leader of term ${state.term}. The cluster recovered without an operator.`;
+
 /** @param {Run} l */
-const newLeader = (l) => {
-  const s = l.scene.leader;
-  return s && (s.state.term || 0) > l.memory.term ? `${name(s.id)} is the leader of term ${s.state.term}. The cluster recovered without an operator.` : "";
-};
+const newLeader = ({ scene: { leader }, memory }) => (leader && (leader.state.term || 0) > memory.term ? recovered(leader) : "");
+
+/**
+ * Like newLeader, but ends the step at the election. A real cluster has held that while the user was reading,
+ * and slow motion would take minutes from there to the present.
+ * @param {Run} l
+ */
+function nextElection(l) {
+  const won = l.app.recording.leaders.find((x) => x.term > l.memory.term);
+  const scene = won && l.firstScene(won.at, (s) => (s.leader?.state.term || 0) >= won.term);
+  l.ended = scene?.at || 0;
+  return scene?.leader ? recovered(scene.leader) : "";
+}
 
 /** Remembers who leads. That is not the page's node, since not every page can fail over. @param {Run} l */
 async function begin(l) {
@@ -147,12 +159,13 @@ const splitVote = {
       happened: (l) => {
         const s = split(l);
         l.ended = s?.at || 0;
+        l.memory.term = s?.term;
         return s ? `In term ${s.term}, ${names(s.ids)} became candidates at once. Each voted for itself, and none won a majority.` : "";
       },
     },
     {
       say: "Election timeouts are randomized, so the timers now run out at different moments. The first candidate to time out starts a new term, and soon one wins before the others campaign.",
-      button: "Wait for the next election", happened: newLeader,
+      button: "Wait for the next election", happened: nextElection,
     },
   ],
 };
@@ -196,14 +209,18 @@ const partition = {
   ],
 };
 
+/** Explains why the push of Figure 8 returns in the logs. The model has no retries. @param {Run} l */
+const retries = (l) => (l.self ? `The push may come back at a later index, as “its retry”: ${name(l.self)} took the request and has no response, so it sends it to each new leader. A retry is a new entry, not the old one. The cluster applies a request at most once, and not after its timeout.` : "");
+
 /** @type {Lesson} */
 const figure8 = {
   id: "figure8", title: "The trap of Figure 8", nodes: 5, speed: 1 / 2,
   about: "An entry is stored on a majority, and can still be overwritten.",
+  label: ({ memory: { index, old, text } }, e) => (e.index === index && e.term === old ? "the push" : text && e.text === text && e.index > index ? "its retry" : ""),
   steps: [
     {
-      say: "This is Raft's subtlest rule, from Figure 8 of the paper. The leader, A, replicates an entry to only one follower, B. Its AppendEntries to the other nodes are lost (~).",
-      watch: "Two logs have one more entry than the others.", button: "Set it up",
+      say: "This is Raft's subtlest rule, from Figure 8 of the paper. The leader, A, gets a push, and replicates its entry to only one follower, B. Its AppendEntries to the other nodes are lost (~).",
+      watch: "Two logs have one more entry than the others: “the push”.", button: "Set it up",
       run: async (l) => {
         await begin(l);
         const [a, b, e, ...rest] = l.order;
@@ -214,12 +231,13 @@ const figure8 = {
       },
       happened: (l) => {
         const { a, b, index, old } = l.memory;
+        l.memory.text = l.entry(a, index)?.text;
         return l.entry(a, index)?.term === old && l.entry(b, index)?.term === old ? `${name(a)} (A) and ${name(b)} (B) have entry ${index} from term ${old}. It is not committed.` : "";
       },
     },
     {
       say: ({ memory: { a, b, e } }) => `A (${name(a)}) and B (${name(b)}) crash. The other nodes elect C (${name(e)}), which appends an entry of its own term at the same index. That entry reaches no other node.`,
-      button: "Kill A",
+      watch: retries, button: "Kill A",
       run: async (l) => {
         const { a, b, e, rest } = l.memory;
         await l.fault(...mute(l, rest, asking), ...mute(l, [e], ["AppendEntries"]));
@@ -234,7 +252,8 @@ const figure8 = {
     },
     {
       say: ({ memory: { a, e } }) => `C (${name(e)}) crashes, and A (${name(a)}) restarts. A is elected again, and resumes replicating its old entry. Now a majority stores it, as matchIndex (●) shows. But A does not commit it, because it is from an earlier term.`,
-      watch: "A majority has the entry, but it is still an outline. Committing A's next entry, from its current term, would commit both. That entry reaches no other node.", button: "Restart A",
+      watch: (l) => `A majority has the entry, but it is still an outline. Committing A's next entry, from its current term, would commit both. That entry reaches no other node. ${retries(l)}`,
+      button: "Restart A",
       run: async (l) => {
         const { a, e, rest, index, old } = l.memory;
         l.watch();
@@ -257,7 +276,7 @@ const figure8 = {
     },
     {
       say: ({ memory: { a, e } }) => `A (${name(a)}) crashes again, B resumes, and C (${name(e)}) restarts. C's last entry has a later term, so the others may vote for it. As leader, C overwrites the old entry on every running node. Had A acknowledged that entry, an acknowledged write would now be lost.`,
-      button: "Restart C",
+      watch: retries, button: "Restart C",
       run: async (l) => {
         const { a, b, e, rest } = l.memory;
         l.watch();

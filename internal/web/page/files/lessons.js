@@ -5,19 +5,24 @@ import { resumeAll } from "./disturb.js";
 import { html } from "./html.js";
 import { Legend } from "./legend.js";
 import { lessons } from "./lessonlist.js";
+import { sceneAt } from "./scene.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./scene.js").Node} Node */
+/** @typedef {import("./events.js").Entry} Entry */
 
 /**
  * @typedef {Object} Step
  * @property {string|((l:Run)=>string)} say what happens, for somebody who never read the paper; a paragraph a line
- * @property {string} [watch] where to look
+ * @property {string|((l:Run)=>string)} [watch] where to look
  * @property {string} button
  * @property {(l:Run)=>Promise<any>} [run] without it, the step plays on from where the previous one has paused
  * @property {(l:Run)=>string} [happened] what was seen; "": nothing yet
  */
-/** @typedef {{id:string, title:string, about:string, nodes:number, data?:boolean, speed?:number, steps:Step[]}} Lesson */
+/**
+ * @typedef {{id:string, title:string, about:string, nodes:number, data?:boolean, speed?:number, steps:Step[],
+ *   label?:(l:Run, e:Entry)=>string}} Lesson label: what it calls an entry in the logs; "": as usual
+ */
 
 const timeoutMs = 10_000; // of the cluster's time, for what a step waits for
 const lessonSpeed = 1 / 5;
@@ -62,6 +67,18 @@ export class Run {
   /** The entry of a node at an index. @param {number} id @param {number} index */
   entry(id, index) {
     return this.node(id)?.state.log?.find((e) => e.index === index);
+  }
+
+  /** @param {Entry} e */
+  label(e) {
+    return this.lesson.label?.(this, e);
+  }
+
+  /** The first scene from a moment on in which a condition holds. @type {(from:number, holds:(s:import("./scene.js").Scene)=>boolean)=>import("./scene.js").Scene|undefined} */
+  firstScene(from, holds) {
+    const { recording, edge } = this.app;
+    const first = recording.events.find((e) => e.kind === "node" && e.at >= from && e.at <= edge && holds(sceneAt(recording, e.at, 0)));
+    return first && sceneAt(recording, first.at, 0);
   }
 
   /** Voters, the leader first and the node of this page last. */
@@ -200,7 +217,8 @@ export class Run {
     if (step.run || source.kind === "model") this.app.present();
     if (step.run) player.live();
     else {
-      this.began = player.at;
+      this.began = source.kind === "live" ? this.ended : player.at;
+      if (source.kind === "live") player.seek(this.began);
       this.app.speed(lessonSpeed);
     }
     const proof = await this.perform(step);
@@ -295,6 +313,7 @@ function Walk({ app, run }) {
   const { lesson, phase } = run;
   const step = lesson.steps[run.step];
   const last = run.step === lesson.steps.length - 1;
+  const [say, watch] = [step.say, step.watch || ""].map((text) => (typeof text === "string" ? text : text(run)));
   const buttons = {
     ready: html`<button type="button" class="strong" onClick=${() => run.go()}>${run.trouble ? "Try again" : step.button}</button>`,
     runs: html`<button type="button" class="strong" disabled>${run.preparing ? "Setting up again…" : "Watch the ring…"}</button>
@@ -312,8 +331,8 @@ function Walk({ app, run }) {
     <header key=${run.step} ref=${reveal}><button type="button" class="plain" onClick=${() => { run.leave(); app.draw(); }}>← All lessons</button>
       <small>${run.step + 1} of ${lesson.steps.length}</small></header>
     <h2>${lesson.title}</h2>
-    ${(typeof step.say === "string" ? step.say : step.say(run)).split("\n").map((text) => html`<p>${text}</p>`)}
-    ${step.watch && html`<p class="watch">${step.watch}</p>`}
+    ${say.split("\n").map((text) => html`<p>${text}</p>`)}
+    ${watch && html`<p class="watch">${watch}</p>`}
     ${run.trouble && html`<p class="why" role="alert" ref=${reveal}>${run.trouble}</p>`}
     ${phase === "happened" && run.proof && html`<p class="proof" ref=${reveal}><b>✓</b> ${run.proof}</p>`}
     <div class="buttons">${buttons[phase]}</div>

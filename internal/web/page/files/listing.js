@@ -2,7 +2,8 @@
 import { failure, newKey } from "./api.js";
 import { html } from "./html.js";
 import { Live } from "./live.js";
-import { bytesOf, decoded, utf8 } from "./text.js";
+import { encodeName, nameOf } from "./names.js";
+import { printable, shown } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./api.js").Reply} Reply */
@@ -57,21 +58,12 @@ export function loaded(reply, render) {
   return failure(reply) ? html`<p class="why" role="alert">${failure(reply)}</p>` : render(reply.body);
 }
 
-/** The name in a row, or null if no URL can have it. @param {{name:string, encoding?:string}} row */
-export function addressOf(row) {
-  const name = utf8(bytesOf(row.name, row.encoding));
-  return name === "." || name === ".." ? null : name;
-}
+/** The rows of a page of names, each with its name decoded. @type {(body:any)=>any[]} */
+export const rowsOf = (body) => body.rows.map((/** @type {any} */ row) => ({ ...row, name: nameOf(row.name, row.encoding) }));
 
-/** The name in a row, as a button that opens it. @param {{app:App, row:any, open:(name:string)=>void, children:any}} p */
-export function Open({ app, row, open, children }) {
-  const name = addressOf(row);
-  const click = () => {
-    if (name === null) app.say("A browser cannot put this name into a URL. Use the command line, or a Redis client.");
-    else open(name);
-    app.draw();
-  };
-  return html`<button type="button" class="open" title=${decoded(row.name, row.encoding)} onClick=${click}>${children}</button>`;
+/** A name, as a button that opens it. @param {{app:App, name:string, open:(name:string)=>void}} p */
+export function Open({ app, name, open }) {
+  return html`<button type="button" class="open" title=${printable(name)} onClick=${() => { open(name); app.draw(); }}>${shown(name)}</button>`;
 }
 
 /** A position in a list: the `after` of each page up to the one that is shown, percent-encoded. */
@@ -88,14 +80,14 @@ export class Pages {
 
   /** The path of the current page of names. @param {string} type */
   browse(type) {
-    return `v1/browse?type=${type}&prefix=${encodeURIComponent(this.prefix.toWellFormed())}&${this.query}`;
+    return `v1/browse?type=${type}&prefix=${encodeName(this.prefix)}&${this.query}`;
   }
 }
 
 /** @param {{app:App, pages:Pages, body:{next:string, encoding?:string}}} p */
 export function Pager({ app, pages, body }) {
   if (pages.afters.length === 1 && !body.next) return null;
-  const next = Array.from(bytesOf(body.next, body.encoding), (b) => `%${b.toString(16).padStart(2, "0")}`).join("");
+  const next = encodeName(nameOf(body.next, body.encoding));
   const turn = (/** @type {string[]} */ afters) => () => { pages.afters = afters; app.draw(); };
   return html`<div class="buttons pager">
     <button type="button" disabled=${pages.afters.length === 1} onClick=${turn(pages.afters.slice(0, -1))}>Previous</button>

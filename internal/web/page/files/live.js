@@ -1,6 +1,7 @@
 // The live cluster: its events come as a stream, or else its status is polled.
 import { call, endpoints, failedOver, failure, findNode, learnMembers, url } from "./api.js";
 import { Check } from "./check.js";
+import { decodeName } from "./names.js";
 import { Recording } from "./recording.js";
 import { faultsAt } from "./scene.js";
 import { follow } from "./sse.js";
@@ -28,15 +29,6 @@ const skewMs = 300; // between clocks of machines: less is left as it is
 const pollMs = 1000; // between requests for the status, without a stream of events
 const silenceMs = 2000; // after which a stream may come from a node that is frozen
 const pastMs = 60_000; // what is shown of the time before the page was opened
-
-/** Decodes a percent-encoded string, unless its bytes are not UTF-8. @param {string} text */
-function unescaped(text) {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
 
 /**
  * The clock of a node, as far as its events tell: how far it is ahead of that of this page. The event
@@ -141,7 +133,7 @@ export class Live {
       this.status = r.body;
       learnMembers(r.body);
       this.role = r.headers?.get("Drystone-Role") || "admin";
-      this.prefix = unescaped(r.headers?.get("Drystone-Prefix") || "");
+      this.prefix = decodeName(r.headers?.get("Drystone-Prefix") || "");
     }
     this.changed();
   }
@@ -152,7 +144,8 @@ export class Live {
       const r = await call("GET", "v1/status", undefined, { "Drystone-Timeout": "2s" });
       if (!this.polling) return;
       this.learn(r);
-      this.trouble = r.status === 0 ? noNode : failure(r);
+      if (r.status === 0) this.disconnect();
+      else this.trouble = failure(r);
       if (r.status === 200) for (const e of eventsOf(r.body, Date.now())) this.record(e);
       await new Promise((done) => setTimeout(done, pollMs));
     }
@@ -180,7 +173,14 @@ export class Live {
       const r = await call("GET", "v1/events?local=?");
       if (r.status === 401 || r.body?.code === "forbidden") this.ask();
       else this.trouble = r.body?.detail || "This node does not provide an event stream.";
-    } else if (!(await findNode())) this.trouble = noNode;
+    } else if (!(await findNode())) this.disconnect();
+  }
+
+  /** Records that the node in use does not respond. No other node can be reached to report that. */
+  disconnect() {
+    this.trouble = noNode;
+    const last = this.recording.states.get(this.status?.node_id)?.at(-1);
+    if (last && last.up !== false) this.recording.add({ at: Math.max(last.at, this.edge()), node: last.node, kind: "node", up: false });
   }
 
   /** @param {string} data */

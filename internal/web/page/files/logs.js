@@ -8,9 +8,10 @@ import { name } from "./verdict.js";
 /** @typedef {import("./scene.js").Scene} Scene */
 /** @typedef {import("./scene.js").Node} Node */
 /** @typedef {import("./events.js").Peer} Peer */
+/** @typedef {(e:import("./events.js").Entry)=>string|undefined} Label what a lesson calls an entry */
 
-/** @param {{scene:Scene, columns:number, pick:(id:number)=>void, say:(text:string)=>void}} p */
-export function Logs({ scene, columns, pick, say }) {
+/** @param {{scene:Scene, columns:number, pick:(id:number)=>void, say:(text:string)=>void, label:Label}} p */
+export function Logs({ scene, columns, pick, say, label }) {
   const end = Math.max(columns, ...scene.nodes.map((n) => (n.state.last || 0) + 1)); // nextIndex may be one past the log
   const indexes = Array.from({ length: columns }, (_, i) => end - columns + 1 + i);
   const peers = new Map((scene.leader?.state.peers || []).filter((p) => p.id !== scene.leader?.id).map((p) => [p.id, p]));
@@ -27,14 +28,14 @@ export function Logs({ scene, columns, pick, say }) {
     <thead><tr><td></td>${indexes.map((i) => html`<th scope="col">${i}</th>`)}<td class="lag"></td></tr></thead>
     <tbody>${scene.nodes.map((n) => html`<tr key=${n.id} class=${n.life}>
       <th scope="row"><button onClick=${() => pick(n.id)}>${name(n.id)}</button></th>
-      ${indexes.map((i) => html`<td>${cell(n, i)}${marks(peers.get(n.id), i, indexes[0])}</td>`)}
+      ${indexes.map((i) => html`<td>${cell(n, i, label)}${marks(peers.get(n.id), i, indexes[0])}</td>`)}
       <td class="lag">${lag(n, scene)}</td>
     </tr>`)}</tbody>
   </table>`;
 }
 
-/** @type {(n:Node, index:number)=>any} */
-function cell({ state, reported }, index) {
+/** @type {(n:Node, index:number, label:Label)=>any} */
+function cell({ state, reported }, index, label) {
   if (index > (state.last || 0)) return html`<i class="none"></i>`;
   const e = entryAt(state, index);
   const done = index <= (state.commit || 0);
@@ -43,7 +44,7 @@ function cell({ state, reported }, index) {
   const note = index > reported ? " The node has not reported it; another node's report proves that it has it." : "";
   return html`<i class=${`key ${hue(e.term)} ${done ? "done" : ""} ${note && "gap"}`}
     title=${`Entry ${index}, term ${e.term}, ${done ? "committed" : "not committed here"}: ${text}.${note}`}>
-    <b>${e.term}</b><bdi>${e.kind === "noop" ? "no-op" : text}</bdi></i>`;
+    <b>${e.term}</b><bdi>${label(e) || (e.kind === "noop" ? "no-op" : text)}</bdi></i>`;
 }
 
 /** A mark before the first column is shown there, with its index. @type {(p:Peer|undefined, index:number, first:number)=>any} */

@@ -222,6 +222,7 @@ export class App {
     const view = chooseView(this);
     if (view !== this.view) this.show(view);
     if (view === "raft" && source instanceof Live) source.listen();
+    player.target?.visit(this);
     // Slow motion waits for each message. At full speed, and under load, a message lingers after its effect.
     const waits = player.speed < 1 && !player.back && !this.recording.sampledAt(player.at);
     const next = (/** @type {number} */ at) => (waits ? advance(this.recording, at, ms, player.speed, this.all) : at + ms * player.speed);
@@ -268,7 +269,7 @@ export class App {
     if (source instanceof Live && source.polling) render(html`<${Members} status=${source.status} />`, element("logs"));
     else {
       render(html`<${Logs} scene=${scene} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)}
-        say=${(/** @type {string} */ text) => this.say(text)} />`, element("logs"));
+        say=${(/** @type {string} */ text) => this.say(text)} label=${(/** @type {any} */ e) => this.memory.lesson?.label(e)} />`, element("logs"));
     }
     render(html`<${Details} app=${this} /><${Side} app=${this} />`, element("side"));
     render(html`<${Time} app=${this} />`, element("time"));

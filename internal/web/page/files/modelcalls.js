@@ -1,6 +1,7 @@
 // The model as a source: it takes the calls of a node, so that everything that is tried on it can
 // be tried on a real cluster as it is.
 import { Model } from "./model.js";
+import { decodeName } from "./names.js";
 import { Recording } from "./recording.js";
 
 /** @typedef {import("./api.js").Reply} Reply */
@@ -91,6 +92,7 @@ export class Modelled {
   answer(w, outcome, r) {
     const { does, name } = w.command;
     r.ms = Math.max(0, this.model.now - w.at);
+    if (outcome === "applied") r.headers?.set("Drystone-Index", String(w.index));
     this.model.tell({
       at: this.model.now, node: 0, kind: "request", operation: does, name, outcome, ms: r.ms, replayed: !!r.body?.replayed,
     });
@@ -112,10 +114,11 @@ export class Modelled {
    * @returns {Promise<Reply>}
    */
   async call(method, path, body, headers = {}) {
-    const [, , kind, name, verb] = `/${path.replace(/^\//, "").split("?")[0]}`.split("/").map(decodeURIComponent);
+    const [, , kind, name, verb] = `/${path.replace(/^\//, "").split("?")[0]}`.split("/").map(decodeName);
+    const query = new URLSearchParams(path.split("?")[1]);
     if (kind === "faults") return this.fault(method, name, body);
-    if (method === "GET") return browse(this.data_(), new URLSearchParams(path.split("?")[1]));
-    return this.write(method, kind, name, verb, body, headers);
+    if (method === "GET") return browse(this.data_(), query);
+    return this.write(method, kind, query.get("name") || name, verb, body, headers);
   }
 
   /** @type {(method:string, kind:string, name:string, verb:string, body:any, headers:any)=>Promise<Reply>} */

@@ -10,6 +10,8 @@ export class Player {
     this.back = false;
     this.follows = true; // stays at the end of what there is
     this.stopAt = Infinity; // playback pauses at this moment
+    /** Where slow motion goes, unless the user chooses a moment first. @type {import("./target.js").Target|null} */
+    this.target = null;
   }
 
   /**
@@ -51,6 +53,7 @@ export class Player {
   }
 
   rewind() {
+    this.target = null;
     this.back = !this.back;
     this.paused = false;
     this.follows = false;
@@ -63,6 +66,7 @@ export class Player {
 
   /** @param {number} at */
   seek(at) {
+    this.target = null;
     this.at = at;
     this.back = false;
     this.follows = false;

@@ -1,7 +1,8 @@
 // The view Queues: each stack with its waiting, reserved and dead items.
 import { failure } from "./api.js";
 import { html } from "./html.js";
-import { Detail, load, loaded, may, Open, Pager, Pages, Search, write } from "./listing.js";
+import { Detail, load, loaded, may, Open, Pager, Pages, rowsOf, Search, write } from "./listing.js";
+import { encodeName, nameOf, pathOf } from "./names.js";
 import { decoded, number, plural, shown, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -14,12 +15,13 @@ export function Queues({ app }) {
   /** @type {{pages:Pages, name:string}} */
   const m = (app.memory.queues ||= { pages: new Pages(), name: "" });
   const table = (/** @type {any} */ body) => {
-    const names = new Set(body.rows.map((/** @type {any} */ row) => `${row.name}.dead`));
-    const rows = body.rows.filter((/** @type {any} */ row) => !names.has(row.name)); // their queues count them
+    const all = rowsOf(body);
+    const names = new Set(all.map((row) => `${row.name}.dead`));
+    const rows = all.filter((row) => !names.has(row.name)); // their queues count them
     return html`${rows.length === 0 ? html`<p class="none">There are no queues${m.pages.prefix && " with this prefix"}. Any stack is one: push to it, and reserve from it.</p>` : html`<table class="list">
       <thead><tr><th>queue</th><th class="figure">waiting</th><th class="figure">reserved</th><th class="figure">dead</th></tr></thead>
-      <tbody>${rows.map((/** @type {any} */ row) => html`<tr key=${row.name} class=${row.name === m.name ? "chosen" : ""}>
-        <td><${Open} app=${app} row=${row} open=${(/** @type {string} */ name) => (m.name = name)}>${shown(decoded(row.name, row.encoding))}<//></td>
+      <tbody>${rows.map((row) => html`<tr key=${row.name} class=${row.name === m.name ? "chosen" : ""}>
+        <td><${Open} app=${app} name=${row.name} open=${(/** @type {string} */ name) => (m.name = name)} /></td>
         <td class="figure">${number(row.size)}</td><td class="figure">${number(row.reserved)}</td>
         <td class=${`figure ${row.dead ? "why" : ""}`}>${number(row.dead)}</td></tr>`)}</tbody></table>`}
       <${Pager} app=${app} pages=${m.pages} body=${body} />`;
@@ -36,25 +38,25 @@ export function StackCard({ app, name, close }) {
   if (app.memory.stack?.name !== name) app.memory.stack = { name, part: "size", offset: 0, pages: new Pages() };
   /** @type {{part:string, offset:number, pages:Pages}} */
   const m = app.memory.stack;
-  const path = `v1/stacks/${encodeURIComponent(name)}`;
-  const first = load(app, "stack", `v1/browse?type=stack&limit=1&prefix=${encodeURIComponent(name)}`, refreshMs)?.body.rows?.[0];
-  const row = first && decoded(first.name, first.encoding) === name ? first : { size: 0, reserved: 0, dead: 0 };
+  const chosen = m.part === "dead" ? `${name}.dead` : name;
+  const first = load(app, "stack", `v1/browse?type=stack&limit=1&prefix=${encodeName(name)}`, refreshMs)?.body.rows?.[0];
+  const row = first && nameOf(first.name, first.encoding) === name ? first : { size: 0, reserved: 0, dead: 0 };
   const choose = (/** @type {string} */ part) => () => { Object.assign(m, { part, offset: 0, pages: new Pages() }); app.draw(); };
   const requeue = async () => {
     if (!(await app.confirm("Requeue", html`Workers of ${shown(name)} will get ${plural(Math.min(row.dead, 10_000), "dead item")} again.`))) return;
-    const r = await write(app, "POST", `${path}/requeue`, { count: Math.min(row.dead, 10_000) });
+    const r = await write(app, "POST", pathOf("stacks", name, "/requeue"), { count: Math.min(row.dead, 10_000) });
     app.say(failure(r) || `Requeued ${plural(r.body.moved, "item")}.`);
   };
   const remove = async () => {
     const dead = m.part === "dead";
     const lost = dead ? plural(row.dead, "dead item") : `${plural(row.size, "waiting item")} and ${plural(row.reserved, "reserved item")}`;
     if (!(await app.confirm(dead ? "Delete the dead items" : "Delete the stack", html`${lost} of ${shown(name)} will be gone for good.`))) return;
-    const r = await write(app, "DELETE", dead ? `${path}.dead` : path);
+    const r = await write(app, "DELETE", pathOf("stacks", chosen));
     app.say(failure(r) || "Deleted.");
     if (!failure(r) && !dead) close();
   };
-  const list = m.part === "reserved" ? html`<${Leases} app=${app} path=${path} pages=${m.pages} />`
-    : html`<${Items} app=${app} path=${m.part === "dead" ? `${path}.dead` : path} position=${m} count=${row[m.part]} />`;
+  const list = m.part === "reserved" ? html`<${Leases} app=${app} name=${name} pages=${m.pages} />`
+    : html`<${Items} app=${app} name=${chosen} position=${m} count=${row[m.part]} />`;
   return html`<${Detail} app=${app} title=${shown(name)} close=${close}>
     <div class="choice">${[["size", "Waiting"], ["reserved", "Reserved"], ["dead", "Dead"]].map(([part, title]) => html`<button type="button" key=${part}
       aria-pressed=${part === m.part} onClick=${choose(part)}>${title} <small>${number(row[part])}</small></button>`)}</div>
@@ -64,20 +66,20 @@ export function StackCard({ app, name, close }) {
       ${(m.part !== "dead" || row.dead > 0) && html`<button type="button" class="danger" onClick=${remove}>${m.part === "dead" ? "Delete dead items" : "Delete stack"}</button>`}</div>`}<//>`;
 }
 
-/** @param {{app:App, path:string, position:{offset:number}, count:number}} p */
-function Items({ app, path, position, count }) {
+/** @param {{app:App, name:string, position:{offset:number}, count:number}} p */
+function Items({ app, name, position, count }) {
   const offset = Math.min(position.offset, count - 1);
   const turn = (/** @type {number} */ by) => () => { position.offset = Math.max(0, offset + by); app.draw(); };
-  return loaded(load(app, "items", `${path}/items?limit=${itemsShown}&offset=${offset}`, 2 * refreshMs), ({ values, encoding, size }) => html`
+  return loaded(load(app, "items", pathOf("stacks", name, `/items?limit=${itemsShown}&offset=${offset}`), 2 * refreshMs), ({ values, encoding, size }) => html`
     <table class="list"><thead><tr><th class="figure">from the top</th><th>value</th></tr></thead>
       <tbody>${values.map((/** @type {string} */ v, /** @type {number} */ i) => html`<tr><td class="figure">${number(offset + i + 1)}</td><td>${expandable(v, encoding)}</td></tr>`)}</tbody></table>
     ${size > values.length && html`<div class="buttons pager"><button type="button" disabled=${offset === 0} onClick=${turn(-itemsShown)}>Previous</button>
       <button type="button" disabled=${offset + values.length >= size} onClick=${turn(values.length)}>Next</button></div>`}`);
 }
 
-/** @param {{app:App, path:string, pages:Pages}} p */
-function Leases({ app, path, pages }) {
-  return loaded(load(app, "leases", `${path}/leases?${pages.query}`, refreshMs), (body) => html`
+/** @param {{app:App, name:string, pages:Pages}} p */
+function Leases({ app, name, pages }) {
+  return loaded(load(app, "leases", pathOf("stacks", name, `/leases?${pages.query}`), refreshMs), (body) => html`
     <table class="list"><thead><tr><th>value</th><th class="figure">lease</th><th class="figure">deliveries</th><th class="figure">expires in</th></tr></thead>
       <tbody>${body.leases.map((/** @type {any} */ l) => html`<tr key=${l.lease}><td>${expandable(l.value, l.encoding)}</td>
         <td class="figure">${l.lease}</td><td class="figure">${l.deliveries}</td><td class="figure">${timeSpan(l.expires_in_ms)}</td></tr>`)}</tbody></table>
@@ -87,5 +89,5 @@ function Leases({ app, path, pages }) {
 /** A value on one line, which opens if it is long. @type {(value:string, encoding?:string)=>any} */
 function expandable(value, encoding) {
   const text = decoded(value, encoding, 4096);
-  return text.length < 24 ? shown(text) : html`<details><summary>${shown(text.slice(0, 100))}</summary>${shown(text)}</details>`;
+  return text.length < 24 ? shown(text) : html`<details><summary>${shown(text.slice(0, 100).toWellFormed())}</summary>${shown(text)}</details>`;
 }

@@ -1,6 +1,6 @@
 // A scene is all that is seen at one moment. It depends on the recording and the time alone, so a
 // pause, a rewind and a file need no code of their own.
-import { cutAt } from "./cut.js";
+import { cutAt, silentMs } from "./cut.js";
 import { after, arrived, slowMs, startOf, timeOf } from "./recording.js";
 
 /** @typedef {import("./events.js").Event} Event */
@@ -38,6 +38,7 @@ const watchMs = 600; // how long slow motion shows a message at least, in real t
 export function sceneAt(r, at, least, all = false) {
   const heardAt = r.events[after(r.events, at, timeOf) - 1]?.at ?? at;
   const nodes = cutAt(r, at, heardAt);
+  for (const n of nodes) if (n.life === "up" && at - heardAt > silentMs) n.life = "silent"; // its last state may be over
   for (const n of nodes) n.timer = timerOf(r, n, Math.min(at, heardAt + slowMs));
   /** @type {Node|null} */
   let leader = null;

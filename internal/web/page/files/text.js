@@ -1,8 +1,12 @@
 // Users' names and values as text that cannot disturb the page, and numbers in words.
 import { html } from "./html.js";
 
-/** Escapes control characters, including those that reverse the text around them. @param {string} text */
-export const printable = (text) => text.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
+/**
+ * Escapes control characters, including those that reverse the text around them, and the bytes of a name
+ * that is not UTF-8 (see names.js).
+ * @param {string} text
+ */
+export const printable = (text) => text.replace(/[\udc80-\udcff]/gu, (c) => `\\x${(c.charCodeAt(0) - 0xdc00).toString(16)}`).replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
   (c) => ({ "\n": "\\n", "\t": "\\t", "\r": "\\r" })[c] || `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /** A name or a value, in its own writing direction. @param {string} text */
@@ -27,7 +31,7 @@ export const escaped = (bytes) => Array.from(bytes, (b) => (b < 32 || b > 126 ? 
 export function decoded(text, encoding, most = 512) {
   const bytes = encoding ? bytesOf(text, encoding) : null;
   const whole = bytes ? utf8(bytes) ?? escaped(bytes.subarray(0, most)) : text;
-  return whole.length > most ? `${whole.slice(0, most)}…` : whole;
+  return whole.length > most ? `${whole.slice(0, most).toWellFormed()}…` : whole;
 }
 
 /** @param {number} n */

@@ -1,4 +1,5 @@
 // The bar at the bottom: who led when, and where we are in it.
+import { silentMs } from "./cut.js";
 import { html } from "./html.js";
 import { speeds } from "./player.js";
 import { hue } from "./ring.js";
@@ -56,7 +57,7 @@ const fraction = (speed) => (speed === 1 ? "1×" : `1/${Math.round(1 / speed)}×
 function bands(r, first, edge) {
   const span = Math.max(1, edge - first);
   return r.leaders.map((l, i) => {
-    const end = Math.min(l.end, r.leaders[i + 1]?.at ?? edge);
+    const end = Math.min(l.end, r.leaders[i + 1]?.at ?? edge, r.last + silentMs);
     const begin = Math.max(first, l.at);
     if (end <= first) return null;
     const width = (end - begin) / span;

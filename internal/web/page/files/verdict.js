@@ -1,4 +1,5 @@
 // The state of a cluster in words, for somebody who looks for two seconds.
+import { silentMs } from "./cut.js";
 import { disturbed } from "./scene.js";
 
 /** @typedef {import("./scene.js").Scene} Scene */
@@ -10,8 +11,6 @@ export const name = (n) => `n${n}`;
 export const names = (ids) =>
   ids.length < 2 ? ids.map(name).join("") : ids.slice(0, -1).map(name).join(", ") + " and " + name(ids[ids.length - 1]);
 
-const unheardMs = 2500; // events come several times a second, and a polled status once
-
 const numbers = ["none", "one", "two", "three", "four", "five", "six", "seven"];
 
 /**
@@ -20,7 +19,7 @@ const numbers = ["none", "one", "two", "three", "four", "five", "six", "seven"];
  */
 export function verdict(s) {
   if (s.nodes.length === 0) return { tone: "wait", head: "Waiting for the first event", rest: "" };
-  if (s.unheard > unheardMs) {
+  if (s.unheard > silentMs) {
     return { tone: "wait", head: "No news from the cluster", rest: `The page has heard nothing for ${Math.round(s.unheard / 1000)} s, and shows the last known state.` };
   }
   const majority = Math.floor(s.voters.length / 2) + 1;
