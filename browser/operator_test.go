@@ -59,7 +59,8 @@ func TestClusterViewOfFailedLink(t *testing.T) {
 		drystone.source.call = async (...args) => {
 			const r = await call(...args);
 			for (const { id, status } of r.body.members || []) {
-				Object.assign(status || {}, { warning: "the disk is slow", health: id < 3 ? "degraded" : "ok",
+				Object.assign(status || {}, { warnings: [{ message: "the disk is slow" }],
+					health: id < 3 ? "degraded" : "ok",
 					reason: "node 1 is the leader; node 3 is not responding to this node" });
 			}
 			return r;

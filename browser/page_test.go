@@ -115,14 +115,18 @@ func TestSlowMotionGoesToPush(t *testing.T) {
 	p.says("All 3 nodes respond")
 	const slowest = `((e) => (e.value = 0, e.dispatchEvent(new Event("input"))))(
 		document.querySelector(".speed input"))`
-	const pushInFlight = `drystone.scene.flights.some(({ flight: { event: { fields } } }) =>
-		fields?.entries?.some((e) => parseInt(e) === drystone.memory.corner.sent[0].reply?.body.index))`
+	// A starved node may leave the message out. The player is then where the entry is first reported.
+	const pushInFlight = `((index) => drystone.scene.flights.some((f) =>
+		f.flight.event.fields?.entries?.some((e) => parseInt(e) === index)) || drystone.scene.sampled &&
+		Math.abs(drystone.player.at - drystone.recording.events.find((e) => e.last >= index)?.at) < 1
+	)(drystone.memory.corner.sent[0].reply?.body.index)`
 	push := func(size int) {
-		p.wait("exact events", "drystone.edge - (drystone.recording.skips.at(-1) || 0) > 1500")
 		p.press("#panel", "Push")
 		p.says(fmt.Sprint("stack size ", size))
 	}
 	push(1)
+	p.wait("commit of the push", `drystone.scene.nodes.every((n) =>
+		n.state.commit >= drystone.memory.corner.sent[0].reply.body.index)`)
 	p.run("memory = drystone.edge")
 	p.wait("a later moment", "drystone.player.at > memory + 500")
 	p.watch(pushInFlight)
@@ -138,7 +142,8 @@ func TestSlowMotionGoesToPush(t *testing.T) {
 	p.show("drystone.player.live()")
 	push(3)
 	p.show("drystone.seek(memory), " + slowest)
-	if value[bool](p, "drystone.player.at > drystone.recording.requests.at(-2).at") {
+	if value[bool](p, `drystone.scene.nodes.some((n) =>
+		n.state.last >= drystone.memory.corner.sent[0].reply.body.index)`) {
 		t.Error("slow motion has left the moment that the user chose")
 	}
 }

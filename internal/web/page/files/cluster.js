@@ -23,7 +23,7 @@ function warningsOf(members) {
   /** @type {Map<string, number[]>} */
   const all = new Map();
   for (const { id, problem, status: s } of members) {
-    const texts = [problem, s && healthOf(s, members) !== "ok" && s.reason, s?.warning];
+    const texts = [problem, s && healthOf(s, members) !== "ok" && s.reason, ...s?.warnings?.map((/** @type {any} */ w) => w.message) || [s?.warning]];
     for (const text of new Set(texts.filter(Boolean))) all.set(text, [...all.get(text) || [], id]);
   }
   return [...all];

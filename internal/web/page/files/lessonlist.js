@@ -199,7 +199,8 @@ const partition = {
     },
     {
       say: "The partition heals. The old leader sees the higher term, and follows the new leader. The minority's uncommitted entries conflict with the new leader's log, so they are deleted.",
-      watch: "The entry from the old term is replaced by one from the new term.", button: "Heal the network",
+      watch: (l) => `The entry from the old term is replaced by one from the new term.${l.self ? " The push may then come back at a later index: the node that took it retries it at the new leader. That is why its outcome was unknown." : ""}`,
+      button: "Heal the network",
       run: (l) => (l.watch(), l.call("DELETE", "v1/faults")),
       happened: (l) => {
         const e = l.entry(l.memory.leader, l.memory.index);
@@ -210,7 +211,7 @@ const partition = {
 };
 
 /** Explains why the push of Figure 8 returns in the logs. The model has no retries. @param {Run} l */
-const retries = (l) => (l.self ? `The push may come back at a later index, as “its retry”: ${name(l.self)} took the request and has no response, so it sends it to each new leader. A retry is a new entry, not the old one. The cluster applies a request at most once, and not after its timeout.` : "");
+const retries = (l) => (l.self ? `The push may come back at a later index, as “its retry”: ${name(l.self)} took the request and has no response, so it sends it to each new leader. A retry is a new entry, not the old one. The cluster applies a request at most once.` : "");
 
 /** @type {Lesson} */
 const figure8 = {

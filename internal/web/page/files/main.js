@@ -13,7 +13,7 @@ import { Logs } from "./logs.js";
 import { modelOf, Modelled } from "./modelcalls.js";
 import { Player } from "./player.js";
 import { layout, Ring } from "./ring.js";
-import { advance, ratesAt, sceneAt } from "./scene.js";
+import { advance, fade, ratesAt, sceneAt } from "./scene.js";
 import { Side } from "./side.js";
 import { Members } from "./status.js";
 import { Time } from "./time.js";
@@ -233,9 +233,10 @@ export class App {
     this.now = player.at === this.edge ? this.scene : sceneAt(this.recording, this.edge, 0);
     const { width, height } = this.size;
     if (width > 0) {
-      render(html`<${Ring} scene=${this.scene} size=${this.size} picked=${this.picked.node}
+      const scene = fade(this.scene);
+      render(html`<${Ring} scene=${scene} size=${this.size} picked=${this.picked.node}
         pick=${(/** @type {number} */ id) => this.pick(id)} rate=${this.rate} line=${this.knife} />`, element("ring"));
-      draw(/** @type {HTMLCanvasElement} */ (element("flights")), this.scene, { width, height }, this.picked.message?.number || 0, player.speed);
+      draw(/** @type {HTMLCanvasElement} */ (element("flights")), scene, { width, height }, this.picked.message?.number || 0, player.speed);
     }
     if (now - this.drawn < (this.hurried ? 4 * panelMs : panelMs)) return;
     this.drawn = now;
@@ -268,7 +269,7 @@ export class App {
     element("raft").classList.toggle("crowded", scene.nodes.length > 6);
     if (source instanceof Live && source.polling) render(html`<${Members} status=${source.status} />`, element("logs"));
     else {
-      render(html`<${Logs} scene=${scene} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)}
+      render(html`<${Logs} scene=${fade(scene)} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)}
         say=${(/** @type {string} */ text) => this.say(text)} label=${(/** @type {any} */ e) => this.memory.lesson?.label(e)} />`, element("logs"));
     }
     render(html`<${Details} app=${this} /><${Side} app=${this} />`, element("side"));

@@ -38,7 +38,6 @@ const watchMs = 600; // how long slow motion shows a message at least, in real t
 export function sceneAt(r, at, least, all = false) {
   const heardAt = r.events[after(r.events, at, timeOf) - 1]?.at ?? at;
   const nodes = cutAt(r, at, heardAt);
-  for (const n of nodes) if (n.life === "up" && at - heardAt > silentMs) n.life = "silent"; // its last state may be over
   for (const n of nodes) n.timer = timerOf(r, n, Math.min(at, heardAt + slowMs));
   /** @type {Node|null} */
   let leader = null;
@@ -53,6 +52,12 @@ export function sceneAt(r, at, least, all = false) {
     unheard: at - heardAt, sampled: r.sampledAt(at),
     nodes: nodes.filter((n) => members.size === 0 || members.has(n.id) || n.life === "up"),
   };
+}
+
+/** A scene as it is drawn: after a while without any event, no node is shown as running. @type {(s:Scene)=>Scene} */
+export function fade(s) {
+  if (s.unheard <= silentMs) return s;
+  return { ...s, leader: null, nodes: s.nodes.map((n) => (n.life === "up" ? { ...n, life: "silent", timer: 0 } : n)) };
 }
 
 /** @type {(r:Recording, n:Node, at:number)=>number} */

@@ -28,10 +28,12 @@ export class Target {
 
   /** When the leader began to replicate the request, or Infinity if that is not known yet. @param {Event[]} events */
   #start(events) {
+    let appended = Infinity;
     for (let i = after(events, this.since - 1, timeOf); i < events.length; i++) {
-      const { at, kind, type, fields, last = 0 } = events[i];
-      const carries = kind === "sent" && type === "AppendEntries" && fields?.prevLogIndex + fields?.count >= this.index;
-      if (carries || last >= this.index) return at;
+      const { at, kind, type, fields, last = 0, commit = 0 } = events[i];
+      if (kind === "sent" && type === "AppendEntries" && fields?.prevLogIndex + fields?.count >= this.index) return at;
+      if (last >= this.index) appended = Math.min(appended, at);
+      if (commit >= this.index) return appended; // the node is alone, or has not reported the messages
     }
     return Infinity;
   }
