@@ -71,6 +71,7 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 	renew := store.PutKey{Key: "lock", Value: anna, TTL: 1 << 40, Match: operation.Present}
 	push := func(size int) store.Push { return store.Push{Stack: "done", Values: valuesOf(1, size)} }
 	pop, hour := store.Pop{Stack: "jobs", Count: 1}, store.Expiry{Mode: store.After, Ms: 3_600_000}
+	finish := store.Remove{Stack: "jobs", Value: make([]byte, 1000), Count: 1}
 	pipeline := store.Exec{Steps: steps(pop, push(2000)), Pipelined: true}
 	for name, c := range map[string]struct {
 		command  []byte
@@ -90,9 +91,10 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 		"RPOPLPUSH, in place":    {overRedis(store.Move{From: "jobs", To: "jobs"}), always},
 		"FLUSHALL":               {overRedis(store.Flush{}), always},
 
-		"ack, a larger result": {txnOf(ack, push(2000)), withinReserve},
-		"RPOPLPUSH, new list":  {overRedis(store.Move{From: "jobs", To: "working"}), withinReserve},
-		"MULTI that pops":      {overRedis(store.Exec{Steps: steps(pop, push(2000))}), withinReserve},
+		"ack, a larger result":  {txnOf(ack, push(2000)), withinReserve},
+		"RPOPLPUSH, new list":   {overRedis(store.Move{From: "jobs", To: "working"}), withinReserve},
+		"LREM, a larger result": {overRedis(store.Exec{Steps: steps(finish, push(2000))}), withinReserve},
+		"MULTI that pops":       {overRedis(store.Exec{Steps: steps(pop, push(2000))}), withinReserve},
 
 		"push":                 {overHTTP(push(0)), never},
 		"a new key":            {overHTTP(store.PutKey{Key: "k"}), never},

@@ -85,6 +85,7 @@ func (s *Store) trim(_ *statemachine.Context, c Trim) Reply {
 	for end, n := range dropped {
 		for range n {
 			s.take(k.name, k, End(end))
+			s.effect.took = true
 		}
 	}
 	s.shrunk(k)
@@ -151,7 +152,7 @@ func (s *Store) removeItems(_ *statemachine.Context, c Remove) Reply {
 		return slices.DeleteFunc(items, func(i takenItem) bool { return i.value == string(c.Value) })
 	})
 	if r.Code == OK {
-		r.Size = matches
+		r.Size, s.effect.took = matches, true
 	}
 	return r
 }
