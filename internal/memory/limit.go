@@ -5,10 +5,8 @@ import (
 	"io/fs"
 	"math"
 	"os"
-	"path"
 	"runtime/debug"
 	"runtime/metrics"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -71,31 +69,6 @@ func limitsIn(root fs.FS, goBytes int64) limits {
 		l.lower(limit, usable)
 	}
 	return l
-}
-
-// groupLimit returns the least limit of the process's control group and its ancestors.
-func groupLimit(root fs.FS) int64 {
-	limit := int64(unlimited)
-	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
-	for line := range strings.Lines(string(groups)) {
-		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(fields) < 3 {
-			continue
-		}
-		controllers, file := fields[1], "memory.max"
-		if slices.Contains(strings.Split(controllers, ","), "memory") { // version 1
-			file = "memory.limit_in_bytes"
-		} else if controllers != "" {
-			continue
-		}
-		for group := path.Join("/", fields[2]); ; group = path.Dir(group) {
-			limit = min(limit, number(root, path.Join("sys/fs/cgroup", controllers, group, file), ""))
-			if group == "/" {
-				break
-			}
-		}
-	}
-	return limit
 }
 
 // number returns the first word after a label in a file if it is a number, or unlimited.

@@ -35,6 +35,26 @@ func TestLimit(t *testing.T) {
 			"proc/meminfo": ram, "proc/self/cgroup": "0::/a/b\n",
 			"sys/fs/cgroup/a/b/memory.max": "700\n", "sys/fs/cgroup/a/memory.max": "600\n",
 		}, limits{600, 600}},
+		"memory.high of a parent group": {map[string]string{
+			"proc/self/cgroup": "0::/a/b\n", "sys/fs/cgroup/a/b/memory.max": "700\n",
+			"sys/fs/cgroup/a/b/memory.high": "max\n", "sys/fs/cgroup/a/memory.high": "650\n",
+		}, limits{650, 650}},
+		"version 1, with the limit in a parent that is not mounted": {map[string]string{
+			"proc/self/cgroup":                           "2:memory:/pod/container\n",
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+			"sys/fs/cgroup/memory/memory.stat":           "rss 7\nhierarchical_memory_limit 450\n",
+		}, limits{450, 450}},
+		"a group below a container's own": {map[string]string{
+			"proc/self/cgroup": "0::/docker/a/node\n",
+			"proc/self/mountinfo": "9 8 0:3 /docker/a /sys/fs/cgroup ro shared:4 - cgroup2 cgroup rw\n" +
+				"7 8 0:3 /docker/a/no /other ro - cgroup2 cgroup rw\n",
+			"sys/fs/cgroup/node/memory.max": "350\n", "other/memory.max": "1\n",
+		}, limits{350, 350}},
+		"version 1 in another place": {map[string]string{
+			"proc/self/cgroup":                  "2:memory:/a\n",
+			"proc/self/mountinfo":               `9 8 0:3 / /my\040groups rw - cgroup none rw,memory` + "\n",
+			"my groups/a/memory.limit_in_bytes": "250\n",
+		}, limits{250, 250}},
 		"a container with version 1": {map[string]string{
 			"proc/meminfo": ram, "proc/self/cgroup": "3:cpu:/x\n2:memory:/not/mounted\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "400\n",

@@ -1,0 +1,64 @@
+package memory
+
+import (
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+)
+
+// mount is a part of a hierarchy of control groups in the file system.
+type mount struct {
+	group string // the group that it shows
+	dir   string
+}
+
+// groupLimit returns the least limit of the process's control group and its ancestors.
+func groupLimit(root fs.FS) int64 {
+	limit := int64(unlimited)
+	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
+	for line := range strings.Lines(string(groups)) {
+		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
+		if len(fields) < 3 || fields[1] != "" && !hasMemory(fields[1]) {
+			continue
+		}
+		for _, m := range mounts(root, fields[1]) {
+			below, ok := strings.CutPrefix(fields[2]+"/", strings.TrimSuffix(m.group, "/")+"/")
+			for group := path.Join("/", below); ok; group = path.Dir(group) {
+				limit = min(limit, limitOfGroup(root, path.Join(".", m.dir, group)))
+				ok = group != "/"
+			}
+		}
+	}
+	return limit
+}
+
+func hasMemory(list string) bool { return slices.Contains(strings.Split(list, ","), "memory") }
+
+// mounts returns the usual place of the hierarchy with these controllers, which are "" in version
+// 2, and each place where it is mounted. A container may see only its own group there.
+func mounts(root fs.FS, controllers string) []mount {
+	all := []mount{{"/", path.Join("/sys/fs/cgroup", controllers)}}
+	table, _ := fs.ReadFile(root, "proc/self/mountinfo")
+	unescape := strings.NewReplacer(`\040`, " ", `\134`, `\`).Replace
+	for line := range strings.Lines(string(table)) {
+		before, after, _ := strings.Cut(line, " - ")
+		place, system := strings.Fields(before), strings.Fields(after)
+		if len(place) < 5 || len(system) < 3 {
+			continue
+		}
+		if controllers == "" && system[0] == "cgroup2" ||
+			controllers != "" && system[0] == "cgroup" && hasMemory(system[2]) {
+			all = append(all, mount{unescape(place[3]), unescape(place[4])})
+		}
+	}
+	return all
+}
+
+// limitOfGroup returns the least limit in a group's directory. Above memory.high the kernel stalls
+// the process. In version 1, memory.stat also shows the limits of ancestors that are not mounted.
+func limitOfGroup(root fs.FS, dir string) int64 {
+	return min(number(root, dir+"/memory.max", ""), number(root, dir+"/memory.high", ""),
+		number(root, dir+"/memory.limit_in_bytes", ""),
+		number(root, dir+"/memory.stat", "hierarchical_memory_limit "))
+}
