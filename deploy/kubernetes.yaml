@@ -37,7 +37,7 @@ spec:
       port: 12380
       targetPort: https
 ---
-# Draining machines must leave a majority running.
+# Draining machines and evicting pods must leave a majority running.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -60,9 +60,13 @@ spec:
   # One for each entry of --cluster. Scaling does not change the cluster's members.
   replicas: 3
   serviceName: drystone-peers
-  # No node becomes ready alone, so all must start together. Updates still go one pod at a time.
+  # No node becomes ready alone, so all must start together, also after all have stopped.
   podManagementPolicy: Parallel
-  minReadySeconds: 10
+  # With Parallel, a RollingUpdate may delete a second pod while one is down, and it ignores the
+  # PodDisruptionBudget. So a change of the template restarts no pod: evict them one by one, as
+  # docs/deploy.md shows.
+  updateStrategy:
+    type: OnDelete
   selector:
     matchLabels:
       app.kubernetes.io/name: drystone

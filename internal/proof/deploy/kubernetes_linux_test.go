@@ -98,6 +98,7 @@ type object struct {
 		podSpec
 		Replicas                 int
 		ServiceName              string
+		UpdateStrategy           struct{ Type string }
 		PodManagementPolicy      string
 		PublishNotReadyAddresses bool
 		Template                 struct{ Spec podSpec }
@@ -205,7 +206,8 @@ func (p pod) waitProbes(spec podSpec) {
 }
 
 // TestKubernetes validates the manifests. It then runs the containers that the API server returned,
-// through the steps of docs/deploy.md: first start, a new volume, and a restore.
+// through the steps of docs/deploy.md: first start, a full restart, a new volume,
+// and a restore.
 func TestKubernetes(t *testing.T) {
 	slow.Only(t)
 	t.Parallel()
@@ -218,6 +220,9 @@ func TestKubernetes(t *testing.T) {
 	if set.PodManagementPolicy != "Parallel" ||
 		!objects["Service/"+set.ServiceName].Spec.PublishNotReadyAddresses {
 		t.Error("the first pod would wait forever for the others")
+	}
+	if set.UpdateStrategy.Type != "OnDelete" {
+		t.Error("with Parallel, a rolling update may delete a second pod while one is down")
 	}
 
 	n, spec := newNetwork(t), set.Template.Spec
@@ -253,6 +258,12 @@ func TestKubernetes(t *testing.T) {
 	}
 	startPods()
 	operator.run(binary, "kv", "put", "color", "red")
+
+	for i := range nodes { // a full restart
+		nodes[i].stop()
+		nodes[i] = nil
+	}
+	startPods()
 
 	operator.run(binary, "member", "replace", "3", "--yes", "--timeout=1m")
 	nodes[2].signal(syscall.SIGTERM) // it may have ended by itself
