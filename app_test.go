@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+
+	"github.com/drystone-store/drystone/internal/warning"
+	"github.com/drystone-store/drystone/internal/warning/warningtest"
 )
 
 // clock is a state that changes by itself.
@@ -221,12 +224,14 @@ func TestDivergenceWithoutMajorityWarns(t *testing.T) {
 	t.Parallel()
 	app := drystone.New[votes]("votes")
 	drystone.SetCompareInterval(app, 50*time.Millisecond)
+	var logs [3]warningtest.Log
 	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 		app := *app
 		drystone.Write(&app, "vote", func(v *votes, _ *drystone.Context, _ string) (int, error) {
 			v.For = map[string]int{"the number of this node": i}
 			return 0, nil
 		})
+		o.Log = logs[i].Logger()
 		return app.Start(o)
 	})
 	until(t, "all nodes warn", func() bool {
@@ -241,6 +246,7 @@ func TestDivergenceWithoutMajorityWarns(t *testing.T) {
 				s.Health != "degraded" || !strings.Contains(s.Reason, "states have diverged")
 		})
 	})
+	warningtest.Expect(t, warning.StatesDiffer, warningtest.InProcess(c.node(0), "", &logs[0]))
 }
 
 // A date passes while all nodes are down and log time stands still. The timer handles it before the

@@ -10,6 +10,8 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/warning"
+	"github.com/drystone-store/drystone/internal/warning/warningtest"
 )
 
 type tally struct{ N int }
@@ -142,7 +144,10 @@ func TestLargePlainMapIsNamed(t *testing.T) {
 		}
 		return n, nil
 	})
-	n, err := app.Start(drystone.Options{Dir: t.TempDir(), Flags: []string{"--snapshot-entries=1"}})
+	log := &warningtest.Log{}
+	n, err := app.Start(drystone.Options{
+		Dir: t.TempDir(), Flags: []string{"--snapshot-entries=1"}, Log: log.Logger(),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,5 +161,8 @@ func TestLargePlainMapIsNamed(t *testing.T) {
 			return s.Warning == want || want != "" &&
 				strings.HasPrefix(s.Warning, want) && strings.Contains(s.Warning, "drystone.Map")
 		})
+		if want != "" {
+			warningtest.Expect(t, warning.LargePlainCollection, warningtest.InProcess(n, "", log))
+		}
 	}
 }

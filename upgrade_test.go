@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+
+	"github.com/drystone-store/drystone/internal/warning"
+	"github.com/drystone-store/drystone/internal/warning/warningtest"
 )
 
 // accounts is the state of a first release.
@@ -236,7 +239,9 @@ func TestUpgradeFixesPanickedUpgrade(t *testing.T) {
 		return app
 	}
 	app := release(false)
-	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+	var logs [3]warningtest.Log
+	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
+		o.Log = logs[i].Logger()
 		return app.Start(o)
 	})
 	votes := func(want int) {
@@ -251,6 +256,7 @@ func TestUpgradeFixesPanickedUpgrade(t *testing.T) {
 		s := c.status(0)
 		return s.Op >= 3+3 && strings.Contains(s.Warning, "to version 2 panicked")
 	})
+	warningtest.Expect(t, warning.UpgradePanicked, warningtest.InProcess(c.node(0), "", &logs[0]))
 	votes(1)
 	app = release(true)
 	for i := range c.nodes {

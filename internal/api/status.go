@@ -110,6 +110,12 @@ func (s *Status) Warn(kind warning.Kind, message string) {
 	s.WarningAdvisory = s.WarningAdvisory && !kind.Urgent()
 }
 
+// QuotaExceedsMemory reports whether a value of max_data_bytes is well above an eighth of the
+// node's memory. An eighth may have been rounded up.
+func (s *Status) QuotaExceedsMemory(quota uint64) bool {
+	return s.MemoryBytes > 0 && quota > s.MemoryBytes/7
+}
+
 // Loads says that the node belongs to a cluster, and takes no part before it has loaded its data.
 func (s *Status) Loads() bool { return s.Health == HealthBootstrapping && s.ClusterID != "" }
 

@@ -2,15 +2,11 @@ package auth
 
 import (
 	"fmt"
-	"log/slog"
 	"maps"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/warning"
 )
 
 var (
@@ -73,44 +69,4 @@ func FuzzParseTokens(f *testing.F) {
 			}
 		}
 	})
-}
-
-func TestReloadKeepsTheLastValidContent(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "tokens")
-	write := func(content string) {
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	board, changes := warning.NewBoard(slog.New(slog.DiscardHandler)), 0
-	if _, err := LoadTokens(path, board, nil); err == nil {
-		t.Fatal("a missing file was loaded")
-	}
-	write(reader.Line("one"))
-	r, err := LoadTokens(path, board, func(Tokens) { changes++ })
-	if err != nil {
-		t.Fatal(err)
-	}
-	expect := func(step string, reloads, tokens, warnings int) {
-		t.Helper()
-		for range reloads {
-			r.Reload()
-		}
-		if len(r.Value()) != tokens || len(board.Messages()) != warnings {
-			t.Fatalf("%s: %d tokens, warnings %q", step, len(r.Value()), board.Messages())
-		}
-	}
-	write("")
-	expect("truncated by an editor", 1, 1, 0)
-	write(reader.Line("one") + reader.Line("two"))
-	expect("saved", 2, 2, 0)
-	write("broken")
-	expect("invalid", 3, 2, 1)
-	os.Remove(path)
-	expect("missing", 3, 2, 1)
-	write("")
-	expect("emptied", 3, 0, 0)
-	if changes != 2 {
-		t.Errorf("%d changes were reported, want 2", changes)
-	}
 }

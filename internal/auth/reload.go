@@ -15,8 +15,8 @@ import (
 	"github.com/drystone-store/drystone/internal/words"
 )
 
-// reloadEvery is the polling interval. A change takes effect after at most two intervals.
-const reloadEvery = 500 * time.Millisecond
+// ReloadEvery is how often to call Reload. It accepts a change after at most two intervals.
+const ReloadEvery = 250 * time.Millisecond
 
 // maxFileBytes bounds the cost of a path that names the wrong file, such as a log.
 const maxFileBytes = 64 << 20
@@ -28,8 +28,6 @@ type Source[T any] struct {
 	Read func(path string) ([]byte, error)
 	// Parse gets the files' contents in the order of Paths. Its error should name the file.
 	Parse func(contents [][]byte) (T, error)
-	// Changed, if not nil, is called by Reload with each new value.
-	Changed func(T)
 	// Warnings gets a warning of the kind Invalid while the files cannot be used.
 	Warnings *warning.Board
 	Invalid  warning.Kind
@@ -44,6 +42,7 @@ type Reloader[T any] struct {
 	// Owned by the caller of Reload.
 	last    reading
 	pending bool // last has not been parsed yet
+	invalid bool // last could not be read or parsed
 }
 
 // reading is the result of reading all files of a source once.
@@ -52,7 +51,7 @@ type reading struct {
 	failure  string
 }
 
-// Load reads and parses the files for the first time. Call Run to follow their changes.
+// Load reads and parses the files for the first time. Call Reload to follow their changes.
 func Load[T any](source Source[T]) (*Reloader[T], error) {
 	if source.Read == nil {
 		source.Read = ReadFile
@@ -68,44 +67,30 @@ func Load[T any](source Source[T]) (*Reloader[T], error) {
 // Value returns the last valid value. It is safe for concurrent use.
 func (r *Reloader[T]) Value() T { return *r.value.Load() }
 
-// Run calls Reload periodically until done is closed.
-func (r *Reloader[T]) Run(done <-chan struct{}) {
-	poll := time.NewTicker(reloadEvery)
-	defer poll.Stop()
-	for {
-		select {
-		case <-done:
-			return
-		case <-poll.C:
-			r.Reload()
-		}
-	}
-}
-
-// Reload reads the files, and accepts a change once two consecutive calls have read the same
-// contents. Otherwise a file that is being rewritten in place could revoke every token for a
-// moment. If the files are unreadable or invalid, it raises a warning and keeps the former value.
-func (r *Reloader[T]) Reload() {
+// Reload reads the files, and reports whether it has accepted a change. It does so once two
+// consecutive calls have read the same contents, because an editor empties a file for a moment. If
+// the files are unreadable or invalid, it raises a warning and keeps the former value.
+func (r *Reloader[T]) Reload() (changed bool) {
 	now := r.read()
 	if now.failure != r.last.failure || !slices.EqualFunc(now.contents, r.last.contents, bytes.Equal) {
 		r.last, r.pending = now, true
-		return
+		return false
 	}
 	if !r.pending {
-		return
+		return false
 	}
-	r.pending = false
-	subject := strings.Join(r.source.Paths, " ")
-	if err := r.update(); err != nil {
-		r.source.Warnings.Set(r.source.Invalid, subject, fmt.Sprintf(
-			"%v. The former content stays in force until the file is fixed", err))
-		return
+	subject, err := strings.Join(r.source.Paths, " "), r.update()
+	if r.pending, r.invalid = false, err != nil; r.invalid {
+		r.source.Warnings.Set(r.source.Invalid, subject, fmt.Sprintf("%v. The former content stays in "+
+			"force until the file is fixed, but this node cannot restart with it", err))
+		return false
 	}
 	r.source.Warnings.Clear(r.source.Invalid, subject)
-	if r.source.Changed != nil {
-		r.source.Changed(r.Value())
-	}
+	return true
 }
+
+// IsCurrent reports whether Value is from the contents that the last Reload has read.
+func (r *Reloader[T]) IsCurrent() bool { return !r.pending && !r.invalid }
 
 func (r *Reloader[T]) read() (result reading) {
 	for _, path := range r.source.Paths {
@@ -157,20 +142,4 @@ func readLimited(f *os.File) ([]byte, error) {
 		return nil, fmt.Errorf("it is larger than %d MiB", maxFileBytes>>20)
 	}
 	return content, err
-}
-
-// LoadTokens loads a tokens file. Reload calls changed with each new content.
-func LoadTokens(path string, warnings *warning.Board, changed func(Tokens)) (
-	*Reloader[Tokens], error,
-) {
-	return Load(Source[Tokens]{
-		Paths: []string{path}, Warnings: warnings, Invalid: warning.TokensFileInvalid, Changed: changed,
-		Parse: func(contents [][]byte) (Tokens, error) {
-			tokens, err := ParseTokens(contents[0])
-			if err != nil {
-				return nil, fmt.Errorf("invalid tokens file %s: %w", path, err)
-			}
-			return tokens, nil
-		},
-	})
 }

@@ -33,7 +33,7 @@ func (o *clusterView) formatQuotaWarning(quota uint64) string {
 			smallest = s
 		}
 	}
-	if smallest == nil || quota <= smallest.MemoryBytes/7 { // an eighth may be rounded up
+	if smallest == nil || !smallest.QuotaExceedsMemory(quota) {
 		return ""
 	}
 	return fmt.Sprintf("warning: that is more than an eighth of the memory of node %d (%s), which "+

@@ -38,6 +38,7 @@ func newServeCommand(g *Globals) *cobra.Command {
 		Use:   "serve",
 		Short: "Run one node",
 		Long: `Run one node of a cluster until SIGTERM or Ctrl-C. A second signal stops it immediately.
+SIGHUP is ignored: the node reloads its certificate and tokens files by itself.
 
 Every flag is also an environment variable (--log-level is ` + g.app.env("log-level") + `) and a key in
 the TOML file given with --config (log-level = "debug"). Flags override the environment, which
@@ -69,6 +70,7 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 				return err
 			}
 			defer lines.Close()
+			defer ignoreHangUp(logger)()
 			for _, name := range strange {
 				logger.Warn("ignoring an environment variable that is "+
 					"not a setting of "+f.app.Name, "name", name)
@@ -90,6 +92,23 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 	f.register(c.Flags())
 	g.app.describeSettings(c.Flags())
 	return c
+}
+
+// ignoreHangUp keeps SIGHUP from ending the process, until stop is called. Hooks send it after they
+// renew a certificate or rotate a log, and systemd does not restart a process that it has ended.
+func ignoreHangUp(log *slog.Logger) (stop func()) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGHUP)
+	go func() {
+		for range signals {
+			log.Info("ignoring SIGHUP: changed certificate and tokens files count without a signal, " +
+				"and other settings need a restart")
+		}
+	}()
+	return func() {
+		signal.Stop(signals)
+		close(signals)
+	}
 }
 
 // running is a server that the command line has started.
@@ -136,6 +155,7 @@ func (s *running) run() error {
 	if resp != nil {
 		defer resp.Close()
 		config.RESP, config.NewRESP = resp, s.flags.app.RESP
+		config.Hosts = append(config.Hosts, s.flags.resp.listen) // it may have a name
 		config.Node.AdvertiseRESP = s.plan.advertised(s.flags.resp.advertise, resp.Addr().String())
 	}
 	started := make(chan error, 1)
@@ -153,7 +173,7 @@ func (s *running) run() error {
 		s.log.Info("stopped during startup", "signal", sig.String())
 		return nil
 	}
-	s.warn()
+	s.flags.warnOfSettings(&config.Node)
 	go s.compareSettings(ctx)
 	failed := s.work()
 	select {
@@ -270,16 +290,16 @@ func (s *running) config(http, peers net.Listener) server.Config {
 	return config
 }
 
-// warn logs settings that are allowed but rarely intended.
-func (s *running) warn() {
-	if n := len(s.plan.members); n%2 == 0 && !s.flags.join {
-		s.log.Warn(words.EvenClusterWarning(n))
+// warnOfSettings logs settings that are allowed but rarely intended.
+func (f *serveFlags) warnOfSettings(c *node.Config) {
+	if n := len(c.Cluster); n > 0 && n%2 == 0 && len(c.Join) == 0 {
+		c.Logger.Warn(words.EvenClusterWarning(n))
 	}
-	if s.flags.unsafeNoFsync {
-		s.log.Warn("--unsafe-no-fsync: a power failure can lose acknowledged writes")
+	if f.unsafeNoFsync {
+		c.Logger.Warn("--unsafe-no-fsync: a power failure can lose acknowledged writes")
 	}
-	if s.flags.insecureBind && !s.flags.isSecure() {
-		s.log.Warn("--insecure-bind: anyone who can reach these addresses can read and write")
+	if f.insecureBind && !f.isSecure() {
+		c.Logger.Warn("--insecure-bind: anyone who can reach these addresses can read and write")
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/warning"
 )
 
 // upVoter returns the view of a reachable voter.
@@ -84,6 +85,11 @@ func TestAdvice(t *testing.T) {
 	follower := upVoter(2, "follower", api.HealthOK, 8, "bb")
 	warns := upVoter(1, "leader", api.HealthOK, 9, "aa")
 	warns.Status.Warning = "its table is half full"
+	cannotRestart := upVoter(2, "follower", api.HealthOK, 8, "bb")
+	advised := upVoter(2, "follower", api.HealthOK, 8, "bb")
+	cannotRestart.Status.Warn(warning.AllowPlain, "plain")
+	cannotRestart.Status.Warn(warning.CertificateNotReplaced, "useless")
+	advised.Status.Warn(warning.CertificateExpiring, "soon")
 	for _, c := range []struct {
 		name  string
 		nodes []nodeView
@@ -95,6 +101,8 @@ func TestAdvice(t *testing.T) {
 		{"a silent learner", []nodeView{leader, learner(4, nil)}, false, false, ""},
 		{"a learner", []nodeView{leader, learner(4, follower.Status)}, false, false, ""},
 		{"a warning", []nodeView{warns, follower}, false, false, ""},
+		{"an urgent warning of a follower", []nodeView{leader, cannotRestart}, false, false, ""},
+		{"an advisory warning", []nodeView{leader, advised}, false, true, ""},
 		{"one away", []nodeView{leader, follower, downVoter(3)}, false, false,
 			"Restart node 3 with the same flags"},
 		{"one away of dev", []nodeView{leader, follower, downVoter(3)}, true, false, "dev start 3`."},

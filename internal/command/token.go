@@ -31,7 +31,7 @@ The token is stored nowhere. Each role includes those before it:
 Tokens are not replicated: copy the file to every node. A running node uses it
 within seconds. To revoke a token, delete its line. To rotate a token, add one
 with the same NAME, move the clients to it, and delete the old line.`,
-		Example: "  drystone token add shop --role write --prefix shop. --tokens certs/tokens",
+		Example: "  drystone token add shop --role write --prefix shop/ --tokens certs/tokens",
 		Args:    ExactArgs("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			grant := auth.Grant{Name: args[0], Role: auth.RoleNamed(role), Prefix: prefix}

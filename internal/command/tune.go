@@ -56,6 +56,9 @@ func (a *App) Tune(config *server.Config, flags []string) error {
 			c.Logger.Warn("Options.Flags: " + warning)
 		}
 	})
+	if c.Logger != nil {
+		f.warnOfSettings(c)
+	}
 	return nil
 }
 

@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -52,7 +53,6 @@ func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) 
 	} else {
 		s.TokensDigest = g.tokens.Load().digest
 	}
-	s.MemoryBytes = uint64(g.config.MemoryBytes)
 	g.complete(&s)
 	return s, nil
 }
@@ -74,6 +74,13 @@ func (g *Gateway) complete(s *api.Status) {
 	}
 	if s.Advice != "" {
 		s.Warn(warning.LargePlainCollection, s.Advice)
+	}
+	s.MemoryBytes = uint64(g.config.MemoryBytes)
+	if quota := s.Settings.MaxDataBytes; s.QuotaExceedsMemory(quota) {
+		s.Warn(warning.QuotaAboveMemory, fmt.Sprintf("max_data_bytes (%s) is more than an eighth of "+
+			"this node's memory (%s), which may be full before the data reaches the quota. Run `drystone "+
+			"settings set max-data-bytes` with at most %s, or add memory", words.Size(quota),
+			words.Size(s.MemoryBytes), words.Size(s.MemoryBytes/8)))
 	}
 	all := g.config.Warnings.Merge(s.Warnings)
 	s.Warning, s.Warnings = "", nil

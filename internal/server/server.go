@@ -195,6 +195,9 @@ func Start(c Config) (*Server, error) {
 	if s.keyring != nil {
 		go s.keyring.Run(s.done)
 	}
+	if c.Node.PeerSecurity != nil {
+		go s.checkPeers(c.Node.PeerSecurity)
+	}
 	go s.watchHeap(memory.NewGuard(c.FitCollector))
 	go s.run(served)
 	return s, nil

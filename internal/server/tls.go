@@ -35,7 +35,7 @@ func (s *Server) openKeyring(c *Config) (err error) {
 	}
 	hosts := c.ownHosts()
 	c.Hosts = hosts // the Host header may have any name that the certificate has
-	everywhere := isUnspecified(c.Node.HTTPListen)
+	everywhere := c.listensEverywhere()
 	s.keyring, err = certs.Open(certs.Config{
 		Files: c.TLS, Node: c.Node.ID, Warnings: s.warnings, Log: s.log,
 		Hosts: func() []string {
@@ -93,9 +93,9 @@ func (c *Config) ownHosts() []string {
 	n := &c.Node
 	all := append([]string{
 		"localhost", "127.0.0.1", "::1", c.HTTP, n.HTTPListen, n.AdvertiseHTTP, n.AdvertiseRESP,
-		n.PeerListen, n.AdvertisePeer, n.Cluster[n.ID],
+		c.respListen(), n.PeerListen, n.AdvertisePeer, n.Cluster[n.ID],
 	}, c.Hosts...)
-	if isUnspecified(n.HTTPListen) {
+	if c.listensEverywhere() {
 		all = append(all, machineName())
 	}
 	var hosts []string
@@ -106,6 +106,19 @@ func (c *Config) ownHosts() []string {
 		}
 	}
 	return sortedSet(hosts)
+}
+
+// respListen returns the address of the Redis port, or "".
+func (c *Config) respListen() string {
+	if c.RESP == nil {
+		return ""
+	}
+	return c.RESP.Addr().String()
+}
+
+// listensEverywhere reports whether a client port is open on all interfaces of this machine.
+func (c *Config) listensEverywhere() bool {
+	return isUnspecified(c.Node.HTTPListen) || isUnspecified(c.respListen())
 }
 
 func sortedSet(list []string) []string {

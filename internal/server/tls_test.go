@@ -1,7 +1,9 @@
 package server
 
 import (
+	"net"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/auth/certs"
@@ -28,6 +30,27 @@ func TestAdvertisedHTTP(t *testing.T) {
 	for _, want := range []string{"localhost", "127.0.0.1", "::1", "a", "lb.example", "fe80::1"} {
 		if hosts := c.ownHosts(); !slices.Contains(hosts, want) || slices.Contains(hosts, "bücher") {
 			t.Errorf("the certificate names %q; want %s, and only ASCII", hosts, want)
+		}
+	}
+}
+
+// addressOnly is a listener of which only the address is used.
+type addressOnly struct {
+	net.Listener
+	ip string
+}
+
+func (l addressOnly) Addr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(l.ip), Port: 6379} }
+
+func TestCertificateNamesTheRedisPort(t *testing.T) {
+	c := Config{Node: node.Config{HTTPListen: "127.0.0.1:80"}, RESP: addressOnly{ip: "192.0.2.1"}}
+	if hosts := c.ownHosts(); !slices.Contains(hosts, "192.0.2.1") || c.listensEverywhere() {
+		t.Errorf("with one address, the certificate names %q", hosts)
+	}
+	for _, ip := range []string{"0.0.0.0", "::"} {
+		c.RESP = addressOnly{ip: ip}
+		if !c.listensEverywhere() || !slices.Contains(c.ownHosts(), strings.ToLower(machineName())) {
+			t.Errorf("with %s, the certificate names %q", ip, c.ownHosts())
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 // tokensFile keeps the gateway's tokens equal to those in Config.Tokens. A nil *tokensFile stands
 // for a node without tokens.
 type tokensFile struct {
-	*auth.Reloader[auth.Tokens]
+	*auth.TokensFile
 	apply func(auth.Tokens)
 }
 
@@ -23,7 +23,7 @@ func (s *Server) loadTokens(c *Config) (f *tokensFile, err error) {
 		s.gateway.SetTokens(tokens, !c.AllowPlain)
 		s.log.Info("loaded the tokens file", "file", c.Tokens, "tokens", len(tokens))
 	}}
-	f.Reloader, err = auth.LoadTokens(c.Tokens, s.warnings, f.apply)
+	f.TokensFile, err = auth.LoadTokens(c.Tokens, s.warnings, f.apply)
 	return f, err
 }
 

@@ -48,6 +48,15 @@ func describeMismatch(err error) string {
 	return ""
 }
 
+// CertificateMismatch returns the mismatch that an error of WhoIs shows, if one side has refused
+// the other's certificate, and otherwise "".
+func CertificateMismatch(err error) string {
+	if errors.Is(err, errPeerIsPlain) { // a node that is stopping hangs up in the same way
+		return ""
+	}
+	return describeMismatch(err)
+}
+
 const (
 	// A peer that keeps hanging up is diagnosed only after this time, and then at this interval. A
 	// node that is stopping hangs up too, but not for long.

@@ -5,6 +5,8 @@ var (
 	DataNearQuota = declare("data_near_quota", advisory,
 		"The data takes 80 % of `max_data_bytes` or more. Remove data, or raise the "+
 			"[quota](operate.md#sizing)")
+	QuotaAboveMemory = declare("quota_above_memory", advisory,
+		"`max_data_bytes` is more than an eighth of the node's memory, which may be full first")
 	MemoryLow = declare("memory_low", advisory,
 		"The live heap takes half of the node's memory. Remove data, or add memory")
 	DeduplicationFilling = declare("deduplication_table_filling", urgent,
@@ -33,12 +35,18 @@ var (
 		"The node runs with `--allow-plain`. [Finish the move](tls.md#move-a-running-cluster-to-tls)")
 	TokensFileInvalid = declare("tokens_file_invalid", urgent,
 		"The changed tokens file cannot be used. The former tokens stay in force, even revoked ones")
+	NoTokens = declare("no_tokens", advisory,
+		"The tokens file has no tokens, so no client can log in")
 	CertificateFileInvalid = declare("certificate_file_invalid", urgent,
 		"A changed certificate, key or CA file cannot be used. The former content stays in force")
+	CertificateNotReplaced = declare("certificate_not_replaced", urgent,
+		"Peers or clients would refuse a changed certificate or CA, so the former stays in force")
 	CertificateExpiring = declare("certificate_expiring", advisory,
 		"A certificate, or a CA of its chain, is in the last tenth of its life")
 	CertificateUnusable = declare("certificate_unusable", urgent,
 		"Peers or clients refuse a certificate in use, so new connections fail")
+	PeerRefusesCertificate = declare("peer_refuses_certificate", urgent,
+		"After a change of this node's files, a trial connection to a peer failed: their CAs differ")
 	SharedCA = declare("shared_ca", advisory,
 		"A CA of `--client-ca` is also trusted for peers, so a client can act as a node")
 )

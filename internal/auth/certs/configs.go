@@ -34,7 +34,7 @@ func (k *Keyring) acceptPeer() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
 		Certificates: []tls.Certificate{*k.peerCertificate()},
-		ClientAuth:   tls.RequireAndVerifyClientCert, ClientCAs: k.peerCA.Value().pool,
+		ClientAuth:   tls.RequireAndVerifyClientCert, ClientCAs: k.inForce.Load().peerCA.pool,
 	}
 }
 
@@ -51,7 +51,7 @@ func (k *Keyring) PeerClient() *tls.Config {
 }
 
 func (k *Keyring) verifyPeer(s tls.ConnectionState) error {
-	return verify(s.PeerCertificates, x509.VerifyOptions{Roots: k.peerCA.Value().pool})
+	return verify(s.PeerCertificates, x509.VerifyOptions{Roots: k.inForce.Load().peerCA.pool})
 }
 
 // verify checks a chain that starts with the leaf. It fails with the error type of crypto/tls.
@@ -81,8 +81,8 @@ func (k *Keyring) HTTPServer() *tls.Config {
 			MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true, NextProtos: []string{protocolHTTP},
 			Certificates: []tls.Certificate{*k.httpCertificate()},
 		}
-		if k.clientCA != nil {
-			config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, k.clientCA.Value().pool
+		if clientCA := k.inForce.Load().clientCA; clientCA != nil {
+			config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, clientCA.pool
 		}
 		return config, nil
 	}}
@@ -123,11 +123,12 @@ func (k *Keyring) httpRoots() *x509.CertPool {
 		roots = x509.NewCertPool()
 	}
 	var own []*x509.Certificate
+	s := k.inForce.Load()
 	if k.http != nil {
-		own, _ = x509.ParseCertificates(slices.Concat(k.http.Value().Certificate...)) // parsed before
+		own = append(own, s.http.presented...)
 	}
-	if k.peerCA != nil {
-		own = append(own, k.peerCA.Value().list...)
+	if s.peerCA != nil {
+		own = append(own, s.peerCA.list...)
 	}
 	for _, cert := range own {
 		roots.AddCert(cert)

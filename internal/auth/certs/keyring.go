@@ -51,15 +51,18 @@ type Keyring struct {
 	reloads []func() // one for each Reloader
 
 	// Each is nil if the node does not use such a file.
-	signer, http, peer *auth.Reloader[*tls.Certificate]
-	peerCA, clientCA   *auth.Reloader[authorities]
+	signer, http, peer *auth.Reloader[*identity]
+	peerCA, clientCA   *auth.Reloader[*authorities]
 
-	signed atomic.Pointer[signed]
+	signed *signed // nil without a signer; only Open and Run use it
+
+	inForce     atomic.Pointer[selection]
+	peerChanges atomic.Uint64
 }
 
 // signed is the certificate that the node has signed for itself, and the inputs of that.
 type signed struct {
-	cert, ca *tls.Certificate
+	cert, ca *identity
 	hosts    []string
 }
 
@@ -93,22 +96,26 @@ func Open(c Config) (k *Keyring, err error) {
 	return k, nil
 }
 
-func (k *Keyring) loadAuthorities(path string) (*auth.Reloader[authorities], error) {
-	return load(k, auth.Source[authorities]{
+func (k *Keyring) loadAuthorities(path string) (*auth.Reloader[*authorities], error) {
+	return load(k, auth.Source[*authorities]{
 		Paths: []string{path},
-		Parse: func(files [][]byte) (authorities, error) { return parseAuthorities(path, files[0]) },
+		Parse: func(files [][]byte) (*authorities, error) { return parseAuthorities(path, files[0]) },
 	})
 }
 
-func (k *Keyring) loadPair(p Pair, isCA bool) (*auth.Reloader[*tls.Certificate], error) {
-	return load(k, auth.Source[*tls.Certificate]{
+func (k *Keyring) loadPair(p Pair, isCA bool) (*auth.Reloader[*identity], error) {
+	return load(k, auth.Source[*identity]{
 		Paths: []string{p.Cert, p.Key}, Read: p.read,
-		Parse: func(files [][]byte) (*tls.Certificate, error) {
+		Parse: func(files [][]byte) (*identity, error) {
 			pair, err := p.parse(files[0], files[1])
-			if err == nil && isCA && !pair.Leaf.IsCA {
-				err = fmt.Errorf("the certificate in %s is not a CA, so the node cannot sign with it", p.Cert)
+			if err != nil {
+				return nil, err
 			}
-			return pair, err
+			if isCA && !pair.Leaf.IsCA {
+				return nil, fmt.Errorf("the certificate in %s is not a CA, so the node cannot sign with it",
+					p.Cert)
+			}
+			return newIdentity(pair, p.Cert), nil
 		},
 	})
 }
@@ -119,12 +126,13 @@ func load[T any](k *Keyring, source auth.Source[T]) (*auth.Reloader[T], error) {
 		return nil, nil
 	}
 	source.Warnings, source.Invalid = k.config.Warnings, warning.CertificateFileInvalid
-	source.Changed = func(T) {
-		k.config.Log.Info("reloaded certificate files", "files", strings.Join(source.Paths, ", "))
-	}
 	r, err := auth.Load(source)
 	if err == nil {
-		k.reloads = append(k.reloads, r.Reload)
+		k.reloads = append(k.reloads, func() {
+			if r.Reload() {
+				k.config.Log.Info("reloaded certificate files", "files", strings.Join(source.Paths, ", "))
+			}
+		})
 	}
 	return r, err
 }
@@ -151,43 +159,54 @@ func (k *Keyring) refresh(now time.Time) {
 	for _, reload := range k.reloads {
 		reload()
 	}
-	k.warn(warning.CertificateExpiring, "renewal", k.renew(now))
+	k.warn(warning.CertificateFileInvalid, "renewal", k.renew(now))
 	k.review(now)
 }
 
 // renew signs a new certificate for the node if the current one is old, or if the CA or the node's
 // hosts have changed.
-func (k *Keyring) renew(now time.Time) (err error) {
+func (k *Keyring) renew(now time.Time) error {
 	if k.signer == nil {
 		return nil
 	}
-	next := &signed{ca: k.signer.Value()}
-	if k.config.Hosts != nil {
-		next.hosts = k.config.Hosts()
-	}
-	if old := k.signed.Load(); old != nil && old.ca == next.ca &&
+	next := &signed{ca: k.signer.Value(), hosts: k.hosts()}
+	if old := k.signed; old != nil && old.ca == next.ca &&
 		slices.Equal(old.hosts, next.hosts) && !needsRenewal(old.cert.Leaf, now) {
 		return nil
 	}
-	if next.cert, err = issue(next.ca, k.config.Node, next.hosts, now); err != nil {
+	cert, err := issue(next.ca.Certificate, k.config.Node, next.hosts, now)
+	if err != nil {
 		return fmt.Errorf("cannot sign this node's certificate with the CA in %s: %w", k.config.Dir, err)
 	}
-	k.signed.Store(next)
+	next.cert, k.signed = newIdentity(cert, ""), next
 	k.config.Log.Info("signed this node's certificate", "ca", next.ca.Leaf.Subject.CommonName,
 		"names", strings.Join(next.hosts, ","), "expires", formatTime(next.cert.Leaf.NotAfter))
 	return nil
 }
 
-// current returns the certificate from a file, or else the one that the node has signed, or nil.
-func (k *Keyring) current(file *auth.Reloader[*tls.Certificate]) *tls.Certificate {
-	if file != nil {
-		return file.Value()
+func (k *Keyring) hosts() []string {
+	if k.config.Hosts == nil {
+		return nil
 	}
-	if s := k.signed.Load(); s != nil {
-		return s.cert
-	}
-	return nil
+	return k.config.Hosts()
 }
 
-func (k *Keyring) httpCertificate() *tls.Certificate { return k.current(k.http) }
-func (k *Keyring) peerCertificate() *tls.Certificate { return k.current(k.peer) }
+// loaded returns the last valid content of the files. A port without a certificate file gets the
+// certificate that the node has signed.
+func (k *Keyring) loaded() selection {
+	s := selection{valueOf(k.http), valueOf(k.peer), valueOf(k.peerCA), valueOf(k.clientCA)}
+	if k.signed != nil {
+		s.http, s.peer = cmp.Or(s.http, k.signed.cert), cmp.Or(s.peer, k.signed.cert)
+	}
+	return s
+}
+
+func valueOf[T any](r *auth.Reloader[*T]) *T {
+	if r == nil {
+		return nil
+	}
+	return r.Value()
+}
+
+func (k *Keyring) httpCertificate() *tls.Certificate { return k.inForce.Load().http.Certificate }
+func (k *Keyring) peerCertificate() *tls.Certificate { return k.inForce.Load().peer.Certificate }

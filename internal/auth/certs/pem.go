@@ -138,15 +138,16 @@ func (p Pair) read(path string) ([]byte, error) {
 
 // authorities is the content of a CA file.
 type authorities struct {
+	path string
 	list []*x509.Certificate
 	pool *x509.CertPool
 }
 
-func parseAuthorities(path string, content []byte) (authorities, error) {
+func parseAuthorities(path string, content []byte) (*authorities, error) {
 	list, err := parseCertificates(path, content)
 	pool := x509.NewCertPool()
 	for _, cert := range list {
 		pool.AddCert(cert)
 	}
-	return authorities{list, pool}, err
+	return &authorities{path, list, pool}, err
 }

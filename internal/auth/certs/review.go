@@ -1,74 +1,89 @@
 package certs
 
 import (
-	"crypto/x509"
-	"errors"
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/warning"
 )
 
-// Expiry returns when the certificates in use expire, under the keys "http", "peer" and "ca". For
-// "ca" it is the CA of this node's peer certificate. Certificates that the node lacks are left out.
-func (k *Keyring) Expiry() map[string]time.Time {
-	expiry := map[string]time.Time{}
-	if cert := k.httpCertificate(); cert != nil {
-		expiry["http"] = cert.Leaf.NotAfter
-	}
-	if cert := k.peerCertificate(); cert != nil {
-		expiry["peer"], expiry["ca"] = cert.Leaf.NotAfter, k.ownCA().NotAfter
-	}
-	return expiry
+// selection is a node's certificates and trusted CAs. It is not changed once it is in force. Each
+// field is nil if the node has no such thing.
+type selection struct {
+	http, peer       *identity
+	peerCA, clientCA *authorities
 }
 
-// ownCA returns the CA that has signed this node's peer certificate. If that is an intermediate CA
-// or unknown, it returns the trusted CA that expires last.
-func (k *Keyring) ownCA() *x509.Certificate {
-	if k.peer == nil {
-		return k.signed.Load().ca.Leaf
-	}
-	leaf, trusted := k.peer.Value().Leaf, k.peerCA.Value().list
-	issuers := slices.DeleteFunc(slices.Clone(trusted), func(ca *x509.Certificate) bool {
-		return leaf.CheckSignatureFrom(ca) != nil
-	})
-	if len(issuers) == 0 {
-		issuers = trusted
-	}
-	return lastToExpire(issuers)
-}
-
-func lastToExpire(list []*x509.Certificate) *x509.Certificate {
-	return slices.MaxFunc(list, func(a, b *x509.Certificate) int {
-		return a.NotAfter.Compare(b.NotAfter)
-	})
-}
-
-// review raises or clears the warnings about certificates that are valid files, but that clients
-// or peers refuse now or will refuse soon.
+// review puts the content of the files in force, and updates the warnings. Where peers or clients
+// would refuse that content and accept the former, the former stays in force. The node could not
+// restart with such files, so that warning is urgent.
 func (k *Keyring) review(now time.Time) {
-	c := &k.config
-	if k.http != nil {
-		k.warn(warning.CertificateExpiring, "http expiry",
-			checkExpiry("certificate", c.HTTP.Cert, k.http.Value().Leaf, now))
+	files := k.loaded()
+	next, former := files, cmp.Or(k.inForce.Load(), &files)
+	if files.peer != nil {
+		problem := files.peer.checkPeer(files.peerCA, now)
+		// One of the two changes may be good, as when a renewal coincides with a wrong CA file.
+		choices := []selection{
+			{peer: former.peer, peerCA: files.peerCA}, {peer: files.peer, peerCA: former.peerCA}, *former,
+		}
+		i := slices.IndexFunc(choices, func(s selection) bool {
+			return problem != nil && s.peer.checkPeer(s.peerCA, now) == nil
+		})
+		if i >= 0 {
+			next.peer, next.peerCA = choices[i].peer, choices[i].peerCA
+		}
+		k.report("peer", problem, i >= 0)
+		k.warn(warning.CertificateExpiring, "peer", next.peer.chain(next.peerCA, now).checkExpiring(now))
 	}
-	if k.peer != nil {
-		k.warn(warning.CertificateExpiring, "peer expiry",
-			checkExpiry("certificate", c.Peer.Cert, k.peer.Value().Leaf, now))
+	if files.http != nil {
+		problem := files.http.checkHTTP(next.peerCA, now)
+		keep := former.http != files.http && former.http.checkHTTP(next.peerCA, now) == nil
+		switch {
+		case problem != nil:
+		case keep && k.http != nil:
+			problem = former.http.checkSuccessor(files.http, k.hosts())
+		case keep && k.peer == nil && next.peer != files.peer:
+			next.http = former.http // one certificate serves both ports, and peers refuse the new one
+		}
+		if keep = keep && problem != nil; keep {
+			next.http = former.http
+		}
+		k.report("http", problem, keep)
+		k.warn(warning.CertificateExpiring, "http",
+			next.http.httpChain(next.peerCA, now).checkExpiring(now))
 	}
-	if k.clientCA != nil {
-		ca := lastToExpire(k.clientCA.Value().list)
-		k.warn(warning.CertificateExpiring, "client CA expiry",
-			checkExpiry("CA certificate", c.ClientCA, ca, now))
+	if files.clientCA != nil {
+		problem := files.clientCA.longestLived(now).checkDates(now)
+		keep := problem != nil && former.clientCA.longestLived(now).checkDates(now) == nil
+		if keep {
+			next.clientCA = former.clientCA
+		}
+		k.report("client CA", problem, keep)
+		k.warn(warning.CertificateExpiring, "client CA",
+			next.clientCA.longestLived(now).checkExpiring(now))
 	}
-	if k.peerCA != nil {
-		k.warn(warning.CertificateExpiring, "CA expiry",
-			checkExpiry("CA certificate", c.PeerCA, k.ownCA(), now))
-		k.warn(warning.CertificateUnusable, "peer trust", k.checkOwnChain(now))
-		k.warn(warning.SharedCA, "", k.checkSeparateCAs())
+	k.warn(warning.SharedCA, "", next.checkSeparateCAs())
+	k.inForce.Store(&next)
+	if next.peer != former.peer || next.peerCA != former.peerCA {
+		k.peerChanges.Add(1)
 	}
+}
+
+// report raises or clears the warning about files that peers or clients refuse. keptFormer is true
+// if the former content stays in force.
+func (k *Keyring) report(subject string, problem error, keptFormer bool) {
+	var unused, unusable error
+	switch {
+	case keptFormer:
+		unused = fmt.Errorf("%w. The former content stays in force, but after a restart connections "+
+			"would fail: fix the file first", problem)
+	case problem != nil:
+		unusable = fmt.Errorf("%w, so new connections fail: replace it before any node restarts", problem)
+	}
+	k.warn(warning.CertificateNotReplaced, subject, unused)
+	k.warn(warning.CertificateUnusable, subject, unusable)
 }
 
 // warn raises the warning about a subject, or clears it if problem is nil.
@@ -80,58 +95,37 @@ func (k *Keyring) warn(kind warning.Kind, subject string, problem error) {
 	}
 }
 
-// checkExpiry returns an error if a certificate is not valid, or is in the last tenth of its life.
-func checkExpiry(kind, path string, cert *x509.Certificate, now time.Time) error {
-	// In seconds, because a life until the year 9999 overflows a time.Duration.
-	life, left := cert.NotAfter.Unix()-cert.NotBefore.Unix(), cert.NotAfter.Unix()-now.Unix()
-	switch {
-	case now.Before(cert.NotBefore):
-		return fmt.Errorf("the %s in %s is not valid before %s: check this machine's clock", kind, path,
-			formatTime(cert.NotBefore))
-	case left < 0:
-		return fmt.Errorf("the %s in %s expired at %s, so new connections fail: replace it", kind, path,
-			formatTime(cert.NotAfter))
-	case left <= life/10:
-		return fmt.Errorf("the %s in %s expires at %s: replace it before then", kind, path,
-			formatTime(cert.NotAfter))
-	}
-	return nil
-}
-
-func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-
-// checkOwnChain returns an error if a peer with this node's CA file would refuse this node.
-func (k *Keyring) checkOwnChain(now time.Time) error {
-	chain, err := x509.ParseCertificates(slices.Concat(k.peerCertificate().Certificate...))
-	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if err == nil {
-			err = verify(chain, x509.VerifyOptions{
-				Roots: k.peerCA.Value().pool, KeyUsages: []x509.ExtKeyUsage{usage}, CurrentTime: now,
-			})
-		}
-	}
-	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
-	switch {
-	case err == nil, isInvalid && invalid.Reason == x509.Expired: // checkExpiry reports that
-		return nil
-	case isInvalid && invalid.Reason == x509.IncompatibleUsage:
-		return errors.New("this node's peer certificate needs the extended key usages serverAuth and " +
-			"clientAuth, or peers refuse it")
-	}
-	return fmt.Errorf("this node's peer certificate is not valid under the CAs in %s, so peers with "+
-		"that file refuse it: %s", k.config.PeerCA, strings.TrimPrefix(err.Error(), "x509: "))
-}
-
 // checkSeparateCAs returns an error if a CA is trusted for both clients and peers.
-func (k *Keyring) checkSeparateCAs() error {
-	if k.clientCA == nil {
+func (s *selection) checkSeparateCAs() error {
+	if s.clientCA == nil || s.peerCA == nil {
 		return nil
 	}
-	for _, ca := range k.clientCA.Value().list {
-		if slices.ContainsFunc(k.peerCA.Value().list, ca.Equal) {
+	for _, ca := range s.clientCA.list {
+		if slices.ContainsFunc(s.peerCA.list, ca.Equal) {
 			return fmt.Errorf("a CA in --client-ca %s is also trusted for peers, so a client with a "+
-				"certificate can act as a node: sign client certificates with another CA", k.config.ClientCA)
+				"certificate can act as a node: sign client certificates with another CA", s.clientCA.path)
 		}
 	}
 	return nil
 }
+
+// Expiry returns when the certificates in force expire, under the keys "http", "peer" and "ca". The
+// first two include their intermediate CAs, and "ca" is the trusted CA of the peer certificate.
+// Certificates that the node lacks are left out.
+func (k *Keyring) Expiry() map[string]time.Time {
+	s, now, expiry := k.inForce.Load(), time.Now(), map[string]time.Time{}
+	if s.http != nil {
+		expiry["http"] = s.http.httpChain(s.peerCA, now).withoutRoot().end()
+	}
+	if s.peer != nil {
+		c := s.peer.chain(s.peerCA, now)
+		expiry["peer"], expiry["ca"] = c.withoutRoot().end(), s.peerCA.longestLived(now).end()
+		if root := c[len(c)-1]; root.trusted {
+			expiry["ca"] = root.NotAfter
+		}
+	}
+	return expiry
+}
+
+// PeerChanges counts how often the peer certificate or the peers' CAs in force have changed.
+func (k *Keyring) PeerChanges() uint64 { return k.peerChanges.Load() }

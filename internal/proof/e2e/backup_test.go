@@ -19,9 +19,10 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/warning"
+	"github.com/drystone-store/drystone/internal/warning/warningtest"
 )
 
 func wantExit(t *testing.T, want int, args ...string) string {
@@ -449,9 +450,7 @@ func TestBackupFolderHangs(t *testing.T) {
 	n.Start()
 	n.WaitReady()
 	fill(t, n.URL(), "jobs", 40<<20, 512<<10) // more than the queue holds
-	n.WaitStatus("a warning", func(s api.Status) bool {
-		return strings.Contains(s.Warning, "no progress")
-	})
+	warningtest.Expect(t, warning.BackupStalled, watched(n))
 	wantExit(t, 0, "status", "--check", "--endpoints", n.HTTP)
 	if status := n.Stop(); status != 0 {
 		t.Errorf("the node exits with %d", status)

@@ -215,6 +215,19 @@ func (n *Node) WaitStatus(what string, ok func(api.Status) bool) (s api.Status) 
 	return s
 }
 
+// Get returns the body of the node's response to a GET, or "" if there is none.
+func (n *Node) Get(path string) string {
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	defer cancel()
+	reply, err := n.get(ctx, path)
+	if err != nil {
+		return ""
+	}
+	defer reply.Body.Close()
+	body, _ := io.ReadAll(reply.Body) // a partial body lacks what the test looks for
+	return string(body)
+}
+
 func (n *Node) get(ctx context.Context, path string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL()+path, nil)
 	if err != nil {

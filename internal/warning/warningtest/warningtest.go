@@ -1,5 +1,5 @@
 // Package warningtest checks that a warning reaches a node's status, log and metrics. A test in
-// package warning fails unless some test calls Expect with each declared kind.
+// package tidy fails unless some test calls Expect with each declared kind.
 package warningtest
 
 import (

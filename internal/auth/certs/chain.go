@@ -1,0 +1,224 @@
+package certs
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/words"
+)
+
+// chain is a certificate followed by its issuers, as far as the node has them. It is only as valid
+// as its weakest link.
+type chain []link
+
+type link struct {
+	*x509.Certificate
+	name    string // for messages: what it is, and in which file
+	trusted bool   // it comes from a CA file
+}
+
+// identity is a certificate that the node shows, with its key.
+type identity struct {
+	*tls.Certificate
+	path      string              // of its file; "" if the node has signed it
+	presented []*x509.Certificate // the leaf, and the certificates that are sent with it
+}
+
+func newIdentity(cert *tls.Certificate, path string) *identity {
+	presented, _ := x509.ParseCertificates(slices.Concat(cert.Certificate...)) // parsed before
+	return &identity{cert, path, presented}
+}
+
+// chain returns the chain that a verifier with the CAs in trusted, which may be nil, would build. A
+// file may hold more than that, such as an expired cross-certificate.
+func (id *identity) chain(trusted *authorities, now time.Time) chain {
+	leaf := link{Certificate: id.Leaf, name: "the certificate in " + id.path}
+	if id.path == "" {
+		leaf.name = "the certificate that this node has signed"
+	}
+	var issuers []link
+	if trusted != nil {
+		for _, ca := range trusted.list {
+			issuers = append(issuers, link{ca, "the CA certificate in " + trusted.path, true})
+		}
+	}
+	for _, ca := range id.presented[1:] {
+		issuers = append(issuers, link{ca, fmt.Sprintf("the CA %s in the chain of %s",
+			words.Quote(ca.Subject.CommonName), leaf.name), false})
+	}
+	return chain{leaf}.extend(issuers, now)
+}
+
+// maxChainLength bounds the search for issuers, which may sign each other.
+const maxChainLength = 6
+
+// extend returns the best chain that continues c with some of the issuers.
+func (c chain) extend(issuers []link, now time.Time) chain {
+	last, best := c[len(c)-1], c
+	if last.trusted || len(c) == maxChainLength {
+		return c
+	}
+	for _, ca := range issuers {
+		isUsed := slices.ContainsFunc(c, func(l link) bool { return l.Equal(ca.Certificate) })
+		if isUsed || !hasIssued(ca.Certificate, last.Certificate) {
+			continue
+		}
+		longer := append(slices.Clip(c), ca).extend(issuers, now)
+		if len(best) == len(c) || longer.isBetter(best, now) {
+			best = longer
+		}
+	}
+	return best
+}
+
+func hasIssued(ca, cert *x509.Certificate) bool {
+	return bytes.Equal(ca.RawSubject, cert.RawIssuer) && cert.CheckSignatureFrom(ca) == nil
+}
+
+// isBetter prefers a chain that ends at a trusted CA, then one that is valid, then the longer life.
+func (c chain) isBetter(other chain, now time.Time) bool {
+	if trusted := c[len(c)-1].trusted; trusted != other[len(other)-1].trusted {
+		return trusted
+	}
+	if valid := c.checkDates(now) == nil; valid != (other.checkDates(now) == nil) {
+		return valid
+	}
+	return c.end().After(other.end())
+}
+
+// end returns when the first certificate of the chain expires.
+func (c chain) end() time.Time {
+	return slices.MinFunc(c, func(a, b link) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
+}
+
+// withoutRoot returns the chain without the trusted CA at its end, if it has one.
+func (c chain) withoutRoot() chain {
+	if c[len(c)-1].trusted {
+		return c[:len(c)-1]
+	}
+	return c
+}
+
+// checkDates returns an error if a certificate of the chain is not valid now.
+func (c chain) checkDates(now time.Time) error {
+	for _, l := range c {
+		switch {
+		case now.Before(l.NotBefore):
+			return fmt.Errorf("%s is not valid before %s by this machine's clock", l.name,
+				formatTime(l.NotBefore))
+		case now.After(l.NotAfter):
+			return fmt.Errorf("%s expired at %s", l.name, formatTime(l.NotAfter))
+		}
+	}
+	return nil
+}
+
+// checkExpiring returns an error if a certificate of the chain is in the last tenth of its life.
+func (c chain) checkExpiring(now time.Time) error {
+	for _, l := range c {
+		// In seconds, because a life until the year 9999 overflows a time.Duration.
+		life, left := l.NotAfter.Unix()-l.NotBefore.Unix(), l.NotAfter.Unix()-now.Unix()
+		if left >= 0 && left <= life/10 {
+			return fmt.Errorf("%s expires at %s: replace it before then", l.name, formatTime(l.NotAfter))
+		}
+	}
+	return nil
+}
+
+// checkUsage returns an error if a certificate of the chain is restricted to other usages.
+func (c chain) checkUsage(usage x509.ExtKeyUsage, name string) error {
+	for _, l := range c {
+		restricted := len(l.ExtKeyUsage)+len(l.UnknownExtKeyUsage) > 0
+		if restricted && !slices.Contains(l.ExtKeyUsage, usage) &&
+			!slices.Contains(l.ExtKeyUsage, x509.ExtKeyUsageAny) {
+			return fmt.Errorf("%s lacks the extended key usage %s", l.name, name)
+		}
+	}
+	return nil
+}
+
+// checkPeer returns an error if a peer that trusts these CAs would refuse the certificate.
+func (id *identity) checkPeer(trusted *authorities, now time.Time) error {
+	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
+		err := verify(id.presented, x509.VerifyOptions{
+			Roots: trusted.pool, KeyUsages: []x509.ExtKeyUsage{usage}, CurrentTime: now,
+		})
+		if err == nil {
+			continue
+		}
+		c := id.chain(trusted, now)
+		return cmp.Or(c.checkDates(now), c.checkUsage(x509.ExtKeyUsageServerAuth, "serverAuth"),
+			c.checkUsage(x509.ExtKeyUsageClientAuth, "clientAuth"),
+			fmt.Errorf("%s is not valid under the CAs in %s (%s)", c[0].name, trusted.path,
+				strings.TrimPrefix(errors.Unwrap(err).Error(), "x509: ")))
+	}
+	return nil
+}
+
+// httpChain returns the chain of an HTTP certificate. The clients' CAs are unknown, so it ends at a
+// CA of the peers, which may be nil, or of the system, or with the last issuer in its file.
+func (id *identity) httpChain(peerCAs *authorities, now time.Time) chain {
+	c := id.chain(peerCAs, now)
+	for length := 2; length < len(c) && id.path != ""; length++ {
+		if verify(c[:length].certificates(), x509.VerifyOptions{CurrentTime: now}) == nil {
+			return c[:length] // the rest is a cross-certificate of a CA that the system trusts
+		}
+	}
+	return c
+}
+
+func (c chain) certificates() (all []*x509.Certificate) {
+	for _, l := range c {
+		all = append(all, l.Certificate)
+	}
+	return all
+}
+
+// checkHTTP returns an error if clients would refuse the certificate, whatever CAs they trust.
+func (id *identity) checkHTTP(peerCAs *authorities, now time.Time) error {
+	c := id.httpChain(peerCAs, now)
+	return cmp.Or(c.checkDates(now), c.checkUsage(x509.ExtKeyUsageServerAuth, "serverAuth"))
+}
+
+// checkSuccessor returns an error if clients that accept the HTTP certificate id would refuse next,
+// although nothing is wrong with next by itself. hosts are the names of the node.
+func (id *identity) checkSuccessor(next *identity, hosts []string) error {
+	if id.namesAny(hosts) && !next.namesAny(hosts) {
+		return fmt.Errorf("the certificate in %s has none of this node's names (%s)", next.path,
+			strings.Join(hosts, ", "))
+	}
+	hasIssuer := func(list []*x509.Certificate, onlyIntermediate bool) bool {
+		return slices.ContainsFunc(list, func(ca *x509.Certificate) bool {
+			return hasIssued(ca, next.Leaf) && !(onlyIntermediate && hasIssued(ca, ca))
+		})
+	}
+	if hasIssuer(id.presented[1:], true) && !hasIssuer(next.presented[1:], false) {
+		return fmt.Errorf("the certificate in %s is no longer followed by its intermediate CA", next.path)
+	}
+	return nil
+}
+
+func (id *identity) namesAny(hosts []string) bool {
+	return slices.ContainsFunc(hosts, func(h string) bool { return id.Leaf.VerifyHostname(h) == nil })
+}
+
+// longestLived returns the CA that is valid for longest, as a chain of one. A CA file may keep
+// expired CAs beside it.
+func (a *authorities) longestLived(now time.Time) (best chain) {
+	for _, ca := range a.list {
+		c := chain{{ca, "the CA certificate in " + a.path, true}}
+		if best == nil || c.isBetter(best, now) {
+			best = c
+		}
+	}
+	return best
+}
+
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
