@@ -158,7 +158,7 @@ func TestWarningsOfCertificates(t *testing.T) {
 
 	ending := root.CA("ending", certstest.Days(-99, 1))
 	certstest.Write(t, path, ending.Node(), ending)
-	wantText(t, warningtest.Expect(t, warning.CertificateExpiring, n), `"ending"`)
+	wantText(t, warningtest.Expect(t, warning.CertificateExpiring, n), "=ending")
 	warningtest.ExpectGone(t, warning.CertificateUnusable, n)
 
 	writeFile(t, path, "noise")

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/drystone-store/drystone/internal/words"
 )
 
 // chain is a certificate followed by its issuers, as far as the node has them. It is only as valid
@@ -50,8 +48,8 @@ func (id *identity) chain(trusted *authorities, now time.Time) chain {
 		}
 	}
 	for _, ca := range id.presented[1:] {
-		issuers = append(issuers, link{ca, fmt.Sprintf("the CA %s in the chain of %s",
-			words.Quote(ca.Subject.CommonName), leaf.name), false})
+		name := fmt.Sprintf("the CA %s in the chain of %s", ca.Subject, leaf.name)
+		issuers = append(issuers, link{ca, name, false})
 	}
 	return chain{leaf}.extend(issuers, now)
 }

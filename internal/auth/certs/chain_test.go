@@ -48,10 +48,10 @@ func TestChainEndsWithItsWeakestLink(t *testing.T) {
 		kind  warning.Kind
 		text  string
 	}{
-		"an intermediate": {certList{ending.Node(), ending}, 2, warning.CertificateExpiring, `"ending"`},
+		"an intermediate": {certList{ending.Node(), ending}, 2, warning.CertificateExpiring, "=ending"},
 		"the upper of two, in any order": {
-			certList{below.Node(), ending, below}, 2, warning.CertificateExpiring, `"ending"`},
-		"expired": {certList{expired.Node(), expired}, -1, warning.CertificateUnusable, `"expired"`},
+			certList{below.Node(), ending, below}, 2, warning.CertificateExpiring, "=ending"},
+		"expired": {certList{expired.Node(), expired}, -1, warning.CertificateUnusable, "=expired"},
 
 		"beside its renewal":           {chain: certList{expired.Node(), expired, renewed}, days: 200},
 		"an unrelated CA":              {chain: certList{root.Node(), expired}, days: 365},
@@ -68,7 +68,7 @@ func TestChainEndsWithItsWeakestLink(t *testing.T) {
 		})
 	}
 	httpOnly := Files{HTTP: ownPKI(t, root, ending.Node(), ending).HTTP}
-	open(httpOnly).expect(t, warning.CertificateExpiring, `"ending"`)
+	open(httpOnly).expect(t, warning.CertificateExpiring, "=ending")
 }
 
 func TestUselessCertificateDoesNotReplaceAGoodOne(t *testing.T) {
@@ -85,10 +85,10 @@ func TestUselessCertificateDoesNotReplaceAGoodOne(t *testing.T) {
 	}{
 		"no clientAuth":        {certList{root.Node(onlyServer)}, false, true, "usage clientAuth"},
 		"no serverAuth":        {certList{root.Node(onlyClient)}, true, true, "usage serverAuth"},
-		"a restricted issuer":  {certList{restricted.Node(), restricted}, false, true, `"restricted"`},
+		"a restricted issuer":  {certList{restricted.Node(), restricted}, false, true, "=restricted"},
 		"expired":              {certList{root.Node(days(-9, -1))}, true, true, "expired at"},
 		"not valid yet":        {certList{root.Node(days(1, 90))}, true, true, "not valid before"},
-		"an expired issuer":    {certList{expired.Node(), expired}, true, true, `"expired"`},
+		"an expired issuer":    {certList{expired.Node(), expired}, true, true, "=expired"},
 		"without its chain":    {certList{middle.Node()}, true, true, "its intermediate CA"},
 		"of another CA":        {certList{certstest.Root("other").Node()}, false, true, "unknown auth"},
 		"for another hostname": {certList{root.Node(otherName)}, true, false, "none of this node's"},
