@@ -184,10 +184,14 @@ const partition = {
         const few = l.scene.voters.length > 4 ? l.order.filter((id) => id !== l.self).slice(0, l.self ? 1 : 2) : [];
         const old = l.scene.leader;
         l.memory = { term: old?.state.term, leader: old?.id, index: (old?.state.last || 0) + 1, reply: null };
-        l.watch();
-        await l.fault({ cut: [...new Set([l.memory.leader, ...few])] });
         const { memory } = l;
+        const cut = [...new Set([memory.leader, ...few])];
+        // On a busy machine, a leader that is cut off steps down before a later push arrives. So the push
+        // goes first, and its entry is kept from the majority.
+        await l.fault(...mute(l, [memory.leader], ["AppendEntries"]).filter((f) => !cut.includes(f.link[1])));
+        l.watch();
         push(l, "minority write", "1s").then((r) => (memory.reply = r));
+        await l.fault({ cut });
       },
       happened: (l) => {
         const e = l.entry(l.memory.leader, l.memory.index);
