@@ -77,11 +77,11 @@ func (p *tab) checkFigure8(step int) {
 		.filter((e) => /KiB|bytes/.test(e.title)).map((e) => e.querySelector("bdi").textContent)`)
 	explained := value[bool](p, `document.querySelector(".lesson").innerText.includes("“its retry”")`)
 	for _, label := range labels {
-		if label != "the push" && (label != "its retry" || !explained) {
+		if label != "the push" && label != "earlier push" && (label != "its retry" || !explained) {
 			p.Errorf("step %d of Figure 8 has the unexplained entry %q", step, label)
 		}
 	}
-	if !slices.Contains(labels, "the push") { // A is down in the end, and still has it
+	if step == 1 && !slices.Contains(labels, "the push") { // later entries may push it out of view
 		p.Errorf("step %d of Figure 8 shows the entries %q", step, labels)
 	}
 }

@@ -221,7 +221,11 @@ const retries = (l) => (l.self ? `The push may come back at a later index, as â€
 const figure8 = {
   id: "figure8", title: "The trap of Figure 8", nodes: 5, speed: 1 / 2,
   about: "An entry is stored on a majority, and can still be overwritten.",
-  label: ({ memory: { index, old, text } }, e) => (e.index === index && e.term === old ? "the push" : text && e.text === text && e.index > index ? "its retry" : ""),
+  label: ({ memory: { index, old, text } }, e) => {
+    if (e.index === index && e.term === old) return "the push";
+    if (!text || e.text !== text) return "";
+    return e.index > index ? "its retry" : "earlier push"; // of an earlier attempt at this lesson
+  },
   steps: [
     {
       say: "This is Raft's subtlest rule, from Figure 8 of the paper. The leader, A, gets a push, and replicates its entry to only one follower, B. Its AppendEntries to the other nodes are lost (~).",
