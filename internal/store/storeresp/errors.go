@@ -41,7 +41,10 @@ func execAborted(cause error) error {
 		strings.TrimPrefix(formatError(cause), "ERR "))
 }
 
-func valueTooLarge(limit uint64) error {
+func (c *conn) valueTooLarge(limit uint64) error {
+	if e := c.server.Gateway.ValueLimitUnknown(); e != nil {
+		return e
+	}
 	return fmt.Errorf("ERR string exceeds maximum allowed size (max-value-bytes is %d)", limit)
 }
 

@@ -68,7 +68,7 @@ func (c *conn) admit(size resp.Size) error {
 	}
 	if size.Argument > resp.FreeBytes {
 		if limit, ok := g.BodyLimit(gateway.Raw, uint64(size.Argument)); !ok {
-			return valueTooLarge(limit)
+			return c.valueTooLarge(limit)
 		}
 	}
 	if size.Known > maxCommandBytes {

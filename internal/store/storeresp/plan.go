@@ -105,7 +105,7 @@ func (p *plan) failIf(name []byte, wanted store.Type, absent func(*resp.Writer))
 // value checks an argument that will be stored, and returns it.
 func (p *plan) value(argument []byte) []byte {
 	if limit, ok := p.conn.server.Gateway.BodyLimit(gateway.Raw, uint64(len(argument))); !ok {
-		p.fail(valueTooLarge(limit))
+		p.fail(p.conn.valueTooLarge(limit))
 	}
 	return argument
 }
