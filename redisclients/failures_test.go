@@ -49,6 +49,7 @@ type twins struct {
 	history     []string // the commands, with the node's replies
 	codes       []string // of the node's errors
 	mayClose    bool
+	loggedOut   bool // by RESET, which leaves a redis-server without a password usable
 }
 
 // TestFailures fails each command in each way, inside and outside MULTI and WATCH, and then
@@ -222,6 +223,9 @@ func (f *failing) run(way failureWay, cases []*twins) {
 			slices.Contains(c.codes, "UNKNOWN") {
 			failed++
 		}
+		if c.loggedOut {
+			c.node.Do("AUTH", "secret") // if that fails, so does the probe
+		}
 		got, want := stateOf(c.node), stateOf(c.redis)
 		if got == "closed" && c.mayClose {
 			closed++
@@ -258,7 +262,10 @@ func (c *twins) send(command []string) {
 	}
 	switch name := command[0]; {
 	case name == "RESET" && code == "":
-		must(c.node.Do("AUTH", "secret"))
+		c.loggedOut = must(c.node.Do("AUTH", "secret")).Kind == '-' // the token may be revoked
+		c.mayClose = c.mayClose || c.loggedOut
+	case name == "CLUSTER" && code == "": // the node queues it with any arguments, to refuse it later
+		command = []string{"CLUSTER", "INFO"}
 	case name == "EXEC" && (refused || strings.Contains(reply.Text, "NOAUTH")):
 		command = []string{"EXEC", "refused"}
 	case refused, name == "DECIDE" && code != "", strings.Contains(reply.Text, "not allowed inside a"):

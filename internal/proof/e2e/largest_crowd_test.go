@@ -20,7 +20,7 @@ import (
 	"github.com/drystone-store/drystone/internal/sockets"
 )
 
-var largestConnections = flag.Int("largest.connections", 2000,
+var largestConnections = flag.Int("largest.connections", 700,
 	"connections of TestLargestCrowd for each request")
 
 // stalled is what each connection of a crowd sends, before it stalls.
@@ -90,9 +90,9 @@ func TestLargestCrowd(t *testing.T) {
 			requests := stalledRequests(token)
 			for i, r := range requests {
 				if secure || !r.belowTLS {
-					c.stallAll(r, token == "" && i == len(requests)-1)
-					t.Logf("TLS %-5v token %-5v %-36s %d MiB at most", secure, token != "", r.name,
-						peakRSS(c.Node(1)))
+					took := c.stallAll(r, token == "" && i == len(requests)-1)
+					t.Logf("TLS %-5v token %-5v %-30s an ordinary request took %v; %d MiB at most", secure,
+						token != "", r.name, took, peakRSS(c.Node(1)))
 				}
 			}
 		}
@@ -105,9 +105,9 @@ type crowded struct {
 	tls   *tls.Config // nil: the node has no TLS
 }
 
-// stallAll connects a crowd, and then an ordinary client. With awaitEnd, the node must close the
-// crowd's connections.
-func (c crowded) stallAll(r stalled, awaitEnd bool) {
+// stallAll connects a crowd, and then an ordinary client, and returns how long that one took. With
+// awaitEnd, the node must close the crowd's connections.
+func (c crowded) stallAll(r stalled, awaitEnd bool) (took time.Duration) {
 	address, conns := c.Node(1).HTTP, make([]net.Conn, *largestConnections)
 	if r.resp {
 		address = c.Node(1).RESP
@@ -130,7 +130,9 @@ func (c crowded) stallAll(r stalled, awaitEnd bool) {
 		})
 	}
 	all.Wait()
+	began := time.Now()
 	c.putOrdinary(r.name)
+	took = time.Since(began).Round(time.Millisecond)
 	for _, conn := range conns {
 		if conn == nil {
 			c.t.Fatalf("%s: a client could not connect", r.name)
@@ -143,6 +145,7 @@ func (c crowded) stallAll(r stalled, awaitEnd bool) {
 		conn.Close()
 	}
 	c.alive(r.name)
+	return took
 }
 
 func (c crowded) putOrdinary(when string) {

@@ -23,17 +23,24 @@ func TestLargestOverRESP(t *testing.T) {
 	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	for _, r := range largestOverRESP() {
-		c.fill()
-		c.crowdOf(r.name, func(ctx context.Context, n *proc.Node, reads bool) {
-			stall(ctx, n.RESP, reads, r.sent)
+		t.Run(r.name, func(t *testing.T) {
+			c := limited{c.Cluster, t}
+			c.fill()
+			c.crowdOf(r.name, func(ctx context.Context, n *proc.Node, reads bool) {
+				stall(ctx, n.RESP, reads, r.sent)
+			})
 		})
 	}
 	c.restart()
-	c.fitsAnIdleNode()
 }
 
-// fitsAnIdleNode sends requests at the documented limits, one at a time.
-func (c limited) fitsAnIdleNode() {
+// TestLargestFitsAnIdleNode sends commands at the documented limits, one at a time, to a node with
+// 512 MiB. None gets TRYAGAIN.
+func TestLargestFitsAnIdleNode(t *testing.T) {
+	slow.Only(t)
+	o := proc.Options{Nodes: 1, RESP: true, Binary: withMemory(t, proc.Binary(t), 512)}
+	t.Parallel()
+	c := limited{proc.Start(t, o), t}
 	c.fill()
 	for _, r := range []struct{ name, sent, want string }{
 		{"MGET of 60,000 names", mgetOf(60_000, "small"), "60000 elements"},
