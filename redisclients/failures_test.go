@@ -227,7 +227,7 @@ func (f *failing) run(way failureWay, cases []*twins) {
 			c.node.Do("AUTH", "secret") // if that fails, so does the probe
 		}
 		got, want := stateOf(c.node), stateOf(c.redis)
-		if got == "closed" && c.mayClose {
+		if got == "closed" && (c.mayClose || way.code == "NOAUTH") { // 5 s without a token end it
 			closed++
 		} else if got != want {
 			f.t.Errorf("seed %d, %s: after %q\nredis-server: %s\ndrystone:     %s", *firstSeed, way.name,
@@ -253,9 +253,9 @@ func (c *twins) send(command []string) {
 	} else if code != "" {
 		c.codes = append(c.codes, code)
 	}
-	// The node ends a connection that has no token, is refused again, or blocks without a leader.
 	refused := slices.Contains(strings.Fields("NOPERM NOAUTH TRYAGAIN CLUSTERDOWN UNKNOWN"), code)
-	c.mayClose = c.mayClose || strings.Contains(reply.Text, "NOAUTH") || refused && len(c.codes) > 1 ||
+	// The node ends a connection that is refused again, or blocks without a leader.
+	c.mayClose = c.mayClose || refused && code != "NOPERM" && len(c.codes) > 1 ||
 		code == "CLUSTERDOWN" && command[0][0] == 'B'
 	if command[0] == "ONCE" && len(command) > 2 {
 		refused, command = refused || code != "" && command[2] != "EXEC", command[2:]
@@ -263,7 +263,6 @@ func (c *twins) send(command []string) {
 	switch name := command[0]; {
 	case name == "RESET" && code == "":
 		c.loggedOut = must(c.node.Do("AUTH", "secret")).Kind == '-' // the token may be revoked
-		c.mayClose = c.mayClose || c.loggedOut
 	case name == "CLUSTER" && code == "": // the node queues it with any arguments, to refuse it later
 		command = []string{"CLUSTER", "INFO"}
 	case name == "EXEC" && (refused || strings.Contains(reply.Text, "NOAUTH")):

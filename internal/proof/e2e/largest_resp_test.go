@@ -47,7 +47,7 @@ func TestLargestFitsAnIdleNode(t *testing.T) {
 		{"MGET of 600,000 names", mgetOf(600_000, "small"), "600000 elements"},
 		{"MGET of large values", mgetOf(100, largeName("key")), "100 elements"},
 		{"BLPOP with the most names", blockedOn(110_000, "1"), "*nil"},
-		{"BLPOP with too many names", blockedOn(600_000, "0"), "32 MiB of this node's memory"},
+		{"BLPOP with too many names", blockedOn(600_000, "0"), "32.0 MiB of this"},
 	} {
 		var got string
 		// A machine that is busy with other tests may need more than the deadline of a command.

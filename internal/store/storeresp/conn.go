@@ -22,6 +22,10 @@ const (
 	// of which is 3 s. So they get UNKNOWN first.
 	requestTimeout = 2500 * time.Millisecond
 
+	// readStepTimeout is added for each step of a read, so that a huge MGET can finish on a slow
+	// machine. A read that its client resends does no harm.
+	readStepTimeout = 50 * time.Microsecond
+
 	handshakeTimeout = 5 * time.Second
 	// loginTimeout is how long a connection may stay without a role.
 	loginTimeout = 5 * time.Second
@@ -230,6 +234,11 @@ func (c *conn) Read(p []byte) (int, error) {
 	c.socket.SetIdle(false)
 	if c.shrunk = false; errors.Is(err, os.ErrDeadlineExceeded) && !c.socket.interrupted.Load() {
 		err = timedOut
+	}
+	if err == errNoLogin {
+		if c.followTokens(); c.principal.Role != 0 { // its token is in the file again
+			return c.Read(p)
+		}
 	}
 	return n, err
 }

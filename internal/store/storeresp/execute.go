@@ -164,6 +164,8 @@ func (c *conn) newCall(r *request) *gateway.Call {
 	o := execOperation
 	if !writes {
 		o = readExecOperation
+		more := time.Duration(len(steps)) * readStepTimeout
+		call.SetTimeout(min(requestTimeout+more, gateway.MaxTimeout))
 	}
 	call.Operation, call.Parts = &o.Description, parts
 	if writes && r.atomic && returnsValues {
