@@ -1,6 +1,9 @@
 package drystone_test
 
 import (
+	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -8,50 +11,145 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
-// A service written against release 0.2 builds with this tree, and opens the data that it wrote
-// then. The test builds a copy in which free ports replace the fixed ones.
-func TestReleasedService02(t *testing.T) {
-	t.Parallel()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+// A service written against a release builds with this tree, and opens the data that it wrote then.
+func TestReleasedService02(t *testing.T) { opensReleasedService(t, proc.Release02) }
+func TestReleasedService03(t *testing.T) { opensReleasedService(t, proc.Release03) }
+
+// releasedProgram is a copy of a module in testdata, with its data unpacked.
+type releasedProgram struct {
+	t                    *testing.T
+	source, binary, data string
+}
+
+func copyReleasedProgram(t *testing.T, release, name string) *releasedProgram {
+	p := &releasedProgram{t: t, source: t.TempDir(), data: t.TempDir()}
+	p.binary = filepath.Join(p.source, name)
+	p.must(os.CopyFS(p.source, os.DirFS(filepath.Join("testdata", release, name))))
+	p.must(proc.Unpack(os.DirFS(p.source), name+".tar.gz", p.data))
+	return p
+}
+
+func (p *releasedProgram) must(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
 	}
-	source, data := t.TempDir(), t.TempDir()
-	program := filepath.Join(source, "service")
-	must(os.CopyFS(source, os.DirFS("testdata/89072c3/service")))
-	must(proc.Unpack(os.DirFS(source), "service.tar.gz", data))
-	c := proc.New(t, proc.Options{Dir: data, Binary: program})
+}
+
+func (p *releasedProgram) run(name string, args ...string) {
+	p.t.Helper()
+	cmd := exec.CommandContext(p.t.Context(), name, args...)
+	cmd.Dir = p.source
+	if out, err := cmd.CombinedOutput(); err != nil {
+		p.t.Fatalf("%s %v: %v\n%s", name, args, err, out)
+	}
+}
+
+// build builds the program with this tree in place of its release.
+func (p *releasedProgram) build() {
+	tree, err := os.Getwd()
+	p.must(err)
+	p.run("go", "mod", "edit", "-replace", "github.com/drystone-store/drystone="+tree)
+	p.run("go", "build", "-mod=mod", "-buildvcs=false", "-o", p.binary, ".")
+}
+
+// opensReleasedService builds a copy in which free ports replace the fixed ones.
+func opensReleasedService(t *testing.T, release string) {
+	t.Parallel()
+	p := copyReleasedProgram(t, release, "service")
+	c := proc.New(t, proc.Options{Dir: p.data, Binary: p.binary})
 	addresses := []string{"127.0.0.1:32140", proc.Loopback(proc.FreePorts(t, 1)[0])}
 	for i, n := range c.Nodes {
 		addresses = append(addresses, "127.0.0.1:321"+strconv.Itoa(i+1)+"1", n.HTTP)
 	}
 	for _, name := range []string{"visits.go", "journal.go"} {
-		text, err := os.ReadFile(filepath.Join(source, name))
-		must(err)
+		text, err := os.ReadFile(filepath.Join(p.source, name))
+		p.must(err)
 		moved := strings.NewReplacer(addresses...).Replace(string(text))
-		must(os.WriteFile(filepath.Join(source, name), []byte(moved), 0o600))
+		p.must(os.WriteFile(filepath.Join(p.source, name), []byte(moved), 0o600))
 	}
-	run := func(name string, args ...string) {
-		t.Helper()
-		cmd := exec.CommandContext(t.Context(), name, args...)
-		cmd.Dir = source
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s %v: %v\n%s", name, args, err, out)
-		}
-	}
-	tree, err := os.Getwd()
-	must(err)
-	run("go", "mod", "edit", "-replace", "github.com/drystone-store/drystone="+tree)
-	run("go", "build", "-mod=mod", "-buildvcs=false", "-o", program, ".")
+	p.build()
 	for _, n := range c.Nodes {
+		n.Start("--self-repair=false") // a repair would hide a directory that it cannot read
+	}
+	c.WaitReady()
+	p.run(p.binary, "visit", "compare", p.data)
+	p.run(p.binary, "visit", "compare-journal", p.data)
+}
+
+// The released service's own tests, which use drystonetest, pass with this tree.
+func TestReleasedServiceTests03(t *testing.T) {
+	slow.Only(t)
+	t.Parallel()
+	p := copyReleasedProgram(t, proc.Release03, "service")
+	p.build()
+	p.run("go", "test", "-mod=mod", "-vet=off", "./depot")
+}
+
+// A program on OpenDiskLog of release 0.3 builds with this tree, and continues with its databases,
+// its directories and their journals of replies. Request N has appended N as three digits.
+func TestReleasedServiceOnDisk03(t *testing.T) {
+	t.Parallel()
+	p := copyReleasedProgram(t, proc.Release03, "diskkv")
+	p.build()
+	c := proc.New(t, proc.Options{Dir: p.data, Binary: p.binary})
+	var peers []string
+	for _, n := range c.Nodes {
+		peers = append(peers, n.Peer)
+	}
+	for _, n := range c.Nodes {
+		n.SetArgs("-id", fmt.Sprint(n.ID), "-cluster", strings.Join(peers, ","), "-http", n.HTTP,
+			"-dir", n.Dir, "--", "--segment-bytes=1MiB", "--trailing-bytes=4KiB", "--snapshot-entries=20")
 		n.Start()
 	}
 	c.WaitReady()
-	run(program, "visit", "compare", data)
-	run(program, "visit", "compare-journal", data)
+	call := func(n *proc.Node, method, id, body string) string {
+		var reply []byte
+		n.WaitStatus("a reply", func(api.Status) bool {
+			r, err := http.NewRequest(method, n.URL()+"/kv/line", strings.NewReader(body))
+			p.must(err)
+			r.Header.Set("Request-Id", id)
+			response, err := http.DefaultClient.Do(r)
+			p.must(err)
+			defer response.Body.Close()
+			reply, err = io.ReadAll(response.Body)
+			p.must(err)
+			return response.StatusCode != http.StatusServiceUnavailable
+		})
+		return string(reply)
+	}
+	holds := func(appends int) {
+		var want []byte
+		for i := range appends {
+			want = fmt.Appendf(want, "%03d", i+1)
+		}
+		for _, n := range c.Nodes {
+			if got := call(n, http.MethodGet, "", ""); got != string(want) {
+				t.Errorf("node %d holds %q, and not %d appends", n.ID, got, appends)
+			}
+		}
+	}
+	holds(400)
+	for _, i := range []int{1, 50, 100, 101, 200, 399, 400, 401} {
+		got := call(c.Nodes[i%3], http.MethodPost, fmt.Sprint("r", i), fmt.Sprintf("%03d", i))
+		if got != fmt.Sprint(3*i) {
+			t.Errorf("request %d gets %q", i, got)
+		}
+	}
+	holds(401)
+	var got []byte
+	for _, n := range c.Nodes {
+		s := n.WaitStatus("its status", func(api.Status) bool { return true })
+		got = fmt.Appendf(got, "\"cluster_id\":%q\n\"incarnation\":%q\n", s.ClusterID, s.Incarnation)
+	}
+	want, err := os.ReadFile(filepath.Join(p.data, "members"))
+	p.must(err)
+	if string(got) != string(want) { // a node that has repaired itself is a new incarnation
+		t.Errorf("the members are\n%s\nand were\n%s", got, want)
+	}
 }

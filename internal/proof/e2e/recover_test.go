@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -265,12 +265,13 @@ func TestRecoverDamaged(t *testing.T) {
 	}
 }
 
-// TestRecoverReleased: the directories of releases 0.1 and 0.2 can be recovered in place, and
+// TestRecoverReleased: the directories of each release can be recovered in place, and
 // restored under another node ID into a cluster of another size and engine.
 func TestRecoverReleased(t *testing.T) {
 	t.Parallel()
 	for release, engines := range map[string][2]string{
 		proc.Release01: {"native", "etcd"}, proc.Release02: {"etcd", "native"},
+		proc.Release03: {"native", "etcd"},
 	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
@@ -281,34 +282,17 @@ func TestRecoverReleased(t *testing.T) {
 			restoreDir(t, c.Node(3).Dir, single.Node(1).Dir)
 			removeDirs(t, c.Node(1), c.Node(3))
 			recoverDir(t, c.Node(2).Dir)
-			var want struct {
-				expected02
-				Popped string `json:"popped_reply"`
-				Stacks map[string]struct{ Values []any }
-			}
-			text, err := os.ReadFile(filepath.Join(dir, "expected.json"))
-			if err = errors.Join(err, json.Unmarshal(text, &want)); err != nil {
-				t.Fatal(err)
-			}
+			want := readExpected(t, dir)
+			want.restored = true
 			for _, c := range []*proc.Cluster{c, single} {
 				startAll(c)
 				n := c.Node(1)
-				reserved := map[string]bool{}
-				for _, l := range want.Leases {
-					reserved[l.Stack] = true
-				}
+				want.checkReads(t, n)
 				for _, d := range want.Due {
-					reserved[d.Stack] = true
-				}
-				for name, stack := range want.Stacks {
-					var got struct{ Values []any }
-					read(t, route(n, "stacks", name)+"/items?limit=1000", &got)
-					if reserved[name] && len(got.Values) <= len(stack.Values) ||
-						!reserved[name] && !reflect.DeepEqual(got.Values, stack.Values) {
-						t.Errorf("stack %q holds %.200v, and held %.200v", name, got.Values, stack.Values)
+					if got := items(t, n.URL(), url.PathEscape(d.Stack)); len(got) != 1 {
+						t.Errorf("stack %q holds %q, and had one reserved item", d.Stack, got)
 					}
 				}
-				want.checkReads(t, n)
 				if _, body, _ := post(n.URL()+"/v1/stacks/jobs/pop", "popped", ""); body != want.Popped {
 					t.Errorf("the key popped gets %s, and not again %s", body, want.Popped)
 				}

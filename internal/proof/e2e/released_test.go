@@ -1,14 +1,9 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
-	"reflect"
-	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/api"
@@ -40,82 +35,99 @@ func TestReleasedData(t *testing.T) {
 			}
 			c.WaitReady()
 			waitEqual(t, c.URLs())
-			holdsReleased(t, c, filepath.Join(dir, "expected.json"))
-			waitEqual(t, c.URLs())
+			readExpected(t, dir).check(t, c)
 		})
 	}
 }
 
-// holdsReleased compares a cluster with the state that its nodes had when they were killed.
-func holdsReleased(t *testing.T, c *proc.Cluster, file string) {
-	t.Helper()
-	var want struct {
-		Cluster string `json:"cluster_id"`
-		Session string
-		Popped  string         `json:"popped_reply"`
-		Stacks  map[string]any // as returned by /items
+// The tests below have TTLs and leases that end up to 50 s after the start. So they start their
+// nodes before they call t.Parallel, and that time passes while other tests run.
+
+// TestReleasedData02: today's nodes start from the data of release 0.2, and have everything that
+// its snapshots and logs held.
+func TestReleasedData02(t *testing.T) { opensReleased(t, proc.Release02) }
+
+// TestReleasedData03 is the same for release 0.3, which adds the Redis protocol and tokens.
+func TestReleasedData03(t *testing.T) { opensReleased(t, proc.Release03) }
+
+func opensReleased(t *testing.T, release string) {
+	for _, engine := range []string{"native", "etcd"} {
+		t.Run(engine, func(t *testing.T) {
+			dir := t.TempDir()
+			proc.ReleasedData(t, release, engine, dir)
+			want := readExpected(t, dir)
+			want.checkReplay(t, release, engine)
+			want.startAndCheck(t, proc.Options{Dir: dir, Flags: []string{"--engine", engine}}, dir)
+		})
 	}
-	text, err := os.ReadFile(file)
-	if err == nil {
-		err = json.Unmarshal(text, &want)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range c.Nodes {
-		n.WaitStatus("its cluster", func(s api.Status) bool { return s.ClusterID == want.Cluster })
-		var list struct{ Stacks []struct{ Name string } }
-		read(t, n.URL()+"/v1/stacks?limit=100", &list)
-		if len(list.Stacks) != len(want.Stacks) {
-			t.Errorf("node %d lists %v, not %d stacks", n.ID, list.Stacks, len(want.Stacks))
-		}
-		for name, items := range want.Stacks {
-			var got any
-			read(t, n.URL()+"/v1/stacks/"+url.PathEscape(name)+"/items?limit=1000", &got)
-			if !reflect.DeepEqual(got, items) {
-				t.Errorf("node %d: stack %q holds %.200v, and held %.200v", n.ID, name, got, items)
-			}
-		}
-	}
-	for i, n := range c.Nodes {
-		status, body, header := post(n.URL()+"/v1/stacks/jobs/pop", "popped", "")
-		if replayed := header.Get("Idempotency-Replayed"); body != want.Popped || replayed != "true" {
-			t.Errorf("node %d answers the key popped with %d %s, and not again with %s", n.ID, status, body,
-				want.Popped)
-		}
-		var fate struct{ Outcome string }
-		if read(t, n.URL()+"/v1/requests/never-came", &fate); fate.Outcome != "fenced" {
-			t.Errorf("node %d: never-came is %s, and was fenced", n.ID, fate.Outcome)
-		}
-		// 1 to 3 were sent then. 3 is repeated, and a new one follows on each node.
-		for _, seq := range []int{3, 4 + i} {
-			status, body := pushNumbered(t, n.URL(), want.Session, seq)
-			if status != http.StatusOK || !strings.HasPrefix(body, fmt.Sprintf(`{"size":%d,`, seq)) {
-				t.Errorf("node %d: number %d of the session: %d %s", n.ID, seq, status, body)
-			}
-		}
-	}
+	t.Parallel()
 }
 
-func pushNumbered(t *testing.T, node, session string, seq int) (status int, body string) {
-	t.Helper()
-	status, body, _ = eventually(t, func() (int, string, http.Header) {
-		r, err := http.NewRequest(http.MethodPost, node+"/v1/stacks/session/push",
-			strings.NewReader(fmt.Sprint("s", seq)))
-		if err != nil {
+// TestReleasedBackups03: each form of backup that release 0.3 wrote gives a cluster with its data.
+func TestReleasedBackups03(t *testing.T) {
+	dir := t.TempDir()
+	proc.ReleasedBackups(t, proc.Release03, dir)
+	want := readExpected(t, dir)
+	want.restored = true
+	subfolder := filepath.Join(dir, "continuous", want.Cluster+"-1")
+	for name, source := range map[string][]string{
+		"file":         {filepath.Join(dir, "file.backup")},
+		"before index": {subfolder, "--before", fmt.Sprint(want.Mistake.Index)},
+		"before time":  {subfolder, "--before", want.Mistake.Time},
+	} {
+		t.Run(name, func(t *testing.T) {
+			home := t.TempDir()
+			wantExit(t, 0, append([]string{"restore", "--dir", filepath.Join(home, "node-1")}, source...)...)
+			want.startAndCheck(t, proc.Options{Dir: home, Nodes: 1}, dir)
+		})
+	}
+	t.Run("with the mistake", func(t *testing.T) {
+		withRestored(t, proc.Options{Nodes: 1}, []string{subfolder}, func(url string) {
+			if got := items(t, url, "jobs"); len(got) != 1 || got[0] != "after the mistake" {
+				t.Errorf("the stack jobs holds %q", got)
+			}
+		})
+	})
+	t.Run("restored directory", func(t *testing.T) {
+		home := t.TempDir()
+		if err := os.Rename(filepath.Join(dir, "restored"), filepath.Join(home, "node-2")); err != nil {
 			t.Fatal(err)
 		}
-		r.Header.Set("Drystone-Session", session)
-		r.Header.Set("Drystone-Seq", fmt.Sprint(seq))
-		return send(r)
+		want.startAndCheck(t, proc.Options{Dir: home}, dir)
 	})
-	return status, body
+	t.Run("restored cluster", func(t *testing.T) {
+		c := want.startAndCheck(t, proc.Options{Dir: filepath.Join(dir, "restored-cluster")}, dir)
+		if id := now(t, c.Node(2)).ClusterID; id != want.RestoredCluster {
+			t.Errorf("the cluster is %s, and was %s", id, want.RestoredCluster)
+		}
+	})
+	t.Parallel()
 }
 
-func read(t *testing.T, url string, into any) {
-	t.Helper()
-	status, body, _ := eventually(t, func() (int, string, http.Header) { return get(url) })
-	if err := json.Unmarshal([]byte(body), into); err != nil || status != http.StatusOK {
-		t.Fatalf("%s: %d %s (%v)", url, status, body, err)
+// startAndCheck starts a cluster, and compares it with all of the expected state. It calls
+// t.Parallel. archive is the directory with the tokens file.
+func (want *expected) startAndCheck(t *testing.T, o proc.Options, archive string) *proc.Cluster {
+	// A repair would hide a directory that today's node cannot read.
+	o.RESP, o.Flags = true, append(o.Flags, "--self-repair=false")
+	var plain []string
+	if want.Tokens != nil {
+		o.Flags = append(o.Flags, "--tokens", filepath.Join(archive, "tokens"))
+		plain = []string{"--allow-plain"}
 	}
+	c := proc.New(t, o)
+	for _, n := range c.Nodes {
+		n.Start(plain...)
+	}
+	c.WaitReady()
+	want.check(t, c)
+	t.Parallel()
+	want.checkExpiry(t, c)
+	if want.Tokens != nil {
+		n := c.Node(1)
+		n.Kill()
+		n.Start()
+		n.WaitReady()
+		want.checkTokens(t, n)
+	}
+	return c
 }

@@ -21,9 +21,14 @@ import (
 // equal states, and the cluster version rises only after the last node.
 func TestUpgrade02(t *testing.T) {
 	slow.Only(t)
-	old := proc.ReleasedAt(t, proc.Release02)
-	c := proc.Start(t, proc.Options{Binary: old.Binary, Flags: small})
-	l := &mixedLoad{t: t, client: newClient(t, proc.Patience, c.URLs()...)}
+	c := proc.Start(t, proc.Options{Binary: proc.ReleasedAt(t, proc.Release02).Binary, Flags: small})
+	(&mixedLoad{t: t}).upgrade(c, 3)
+}
+
+// upgrade upgrades the nodes of a cluster that has oldVersion, under this load.
+func (l *mixedLoad) upgrade(c *proc.Cluster, oldVersion uint64) {
+	t := l.t
+	l.client = newClient(t, proc.Patience, c.URLs()...)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*proc.Patience)
 	l.changes.put(ctx, t, l.client, "watched/first", "")
 	after := fmt.Sprint("r", l.changes.inOrder()[0].revision)
@@ -44,7 +49,7 @@ func TestUpgrade02(t *testing.T) {
 	})
 	l.run(c, func() {})
 	for _, n := range c.Nodes {
-		if v := now(t, c.WaitLeader()).ClusterVersion; v != 3 {
+		if v := now(t, c.WaitLeader()).ClusterVersion; v != oldVersion {
 			t.Errorf("cluster version %d before node %d is upgraded", v, n.ID)
 		}
 		l.run(c, func() { upgrade(t, n) })
@@ -77,9 +82,15 @@ type mixedLoad struct {
 	client  *client.Client
 	changes changed
 	rounds  atomic.Int64
+	redis   *redisLoad // nil before release 0.3
+	samples []answered // of the first round of each run
 }
 
-// run writes during step and for some rounds after it. Then it compares the states of the nodes.
+// answered is a request under an idempotency key, and its reply.
+type answered struct{ method, path, key, body, reply string }
+
+// run writes during step and for some rounds after it. Then it retries requests of this run and all
+// earlier ones at every node, and compares the states of the nodes.
 func (l *mixedLoad) run(c *proc.Cluster, step func()) {
 	var stop atomic.Bool
 	var writing sync.WaitGroup
@@ -87,24 +98,39 @@ func (l *mixedLoad) run(c *proc.Cluster, step func()) {
 	defer stop.Store(true)
 	urls := c.URLs()
 	writing.Go(func() {
+		l.samples = append(l.samples, l.round(urls)...)
 		for !stop.Load() && !l.t.Failed() {
 			l.round(urls)
 		}
 	})
+	if l.redis != nil {
+		l.redis.start(&writing, &stop)
+	}
 	step()
 	goal := l.rounds.Load() + 20
 	waitFor(l.t, "more rounds", func() bool { return l.rounds.Load() >= goal || l.t.Failed() })
 	stop.Store(true)
 	writing.Wait()
+	for _, url := range urls {
+		for _, a := range l.samples {
+			reply, header := mustCall(l.t, a.method, url+"/v1/"+a.path, a.key, a.body)
+			if reply != a.reply || header.Get("Idempotency-Replayed") != "true" {
+				l.t.Errorf("%s: the retry of %+v gets %s", url, a, reply)
+			}
+		}
+	}
+	if l.redis != nil {
+		l.redis.retrySamples()
+	}
 	waitEqual(l.t, urls)
 }
 
-func (l *mixedLoad) round(urls []string) {
+func (l *mixedLoad) round(urls []string) (calls []answered) {
 	round, tries := l.rounds.Load(), 0
 	call := func(method, path, body string) {
+		key := fmt.Sprint(round, strings.ReplaceAll(path, "/", "-"))
 		status, reply, _ := eventually(l.t, func() (int, string, http.Header) {
 			tries++
-			key := fmt.Sprint(round, strings.ReplaceAll(path, "/", "-"))
 			r := keyedPost(urls[(int(round)+tries)%len(urls)]+"/v1/"+path, key, body)
 			r.Method = method
 			r.Header.Set("Content-Type", "application/json")
@@ -113,6 +139,7 @@ func (l *mixedLoad) round(urls []string) {
 		if status/100 != 2 {
 			l.t.Errorf("%s %s: %d %s", method, path, status, reply)
 		}
+		calls = append(calls, answered{method, path, key, body, reply})
 	}
 	l.changes.put(l.t.Context(), l.t, l.client, fmt.Sprint("watched/", round%7), fmt.Sprint(round))
 	call(http.MethodPut, fmt.Sprintf("kv/ttl%d?ttl=100ms", round), `{"value":"v"}`)
@@ -120,4 +147,5 @@ func (l *mixedLoad) round(urls []string) {
 		`{"then":[{"do":"incr","key":"rounds","by":1},{"do":"push","stack":"leased","value":"v"}]}`)
 	call(http.MethodPost, "stacks/leased/reserve", `{"lease_ms":50,"max_deliveries":3}`)
 	l.rounds.Add(1)
+	return calls
 }

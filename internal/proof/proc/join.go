@@ -38,6 +38,9 @@ func (n *Node) Move() {
 // Upgrade gives a stopped node another binary, for its next start.
 func (n *Node) Upgrade(binary string) { n.binary = binary }
 
+// SetArgs replaces the command line of a stopped node, for a program that has no `serve`.
+func (n *Node) SetArgs(args ...string) { n.args = args }
+
 // Wipe empties the data directory of a stopped node.
 func (n *Node) Wipe() {
 	n.tb.Helper()

@@ -30,6 +30,7 @@ type Release struct {
 const (
 	Release01 = "2caf2db"
 	Release02 = "89072c3"
+	Release03 = "2c4c30a6"
 )
 
 var building sync.Mutex
@@ -95,6 +96,13 @@ func ReleasedData(tb testing.TB, commit, engine, dir string) {
 	if err := unpack(commit+"/"+engine+".tar.gz", dir); err != nil {
 		tb.Fatal(err)
 	}
+}
+
+// ReleasedBackups unpacks into dir the backups and restored directories of a release from 0.3 on,
+// and their expected.json.
+func ReleasedBackups(tb testing.TB, commit, dir string) {
+	tb.Helper()
+	ReleasedData(tb, commit, "backups", dir)
 }
 
 func unpack(archive, dir string) error {
