@@ -94,7 +94,7 @@ func openChain(dir string, origin Origin) (*chain, error) {
 }
 
 // trimLog finds the last entry of the newest log file, and cuts off what a crash or a failed write
-// has left after it. It deletes a file without entries.
+// has left after it. It deletes a file without entries, and keeps a copy of a damaged one.
 func (c *chain) trimLog(path string) error {
 	err := readFile(path, nil, func(d *decoder) error {
 		return d.readEntries(func(e *Entry) bool {
@@ -103,11 +103,15 @@ func (c *chain) trimLog(path string) error {
 		})
 	})
 	damage, damaged := errors.AsType[*DamageError](err)
+	if damaged && !damage.Cut {
+		_, err = setAside(damage)
+		damaged = false
+	}
 	switch {
 	case err != nil && !damaged:
 		return err
 	case c.tail == nil:
-		return os.Remove(path)
+		return removeAll([]string{path})
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,7 @@ type Options struct {
 type Config struct {
 	Options
 	Service string // see Origin
+	DataDir string // the node's data directory, which gets the mountFile
 	Queue   *Queue
 	// Freeze returns the node's current state. The entries up to it are in Queue by then.
 	Freeze func(context.Context) (*Full, error)
@@ -48,7 +50,8 @@ const (
 )
 
 // Continuous keeps a node's subfolder up to date. One goroutine appends entries and deletes old
-// files, a second writes the current full backup, and a third notices if either of them hangs.
+// files, a second writes the current full backup, and a third notices if either of them hangs. Two
+// more check the result: see confirm.go and scrub.go.
 type Continuous struct {
 	config  Config
 	started time.Time
@@ -58,14 +61,24 @@ type Continuous struct {
 	lastSuccess atomic.Pointer[time.Time]
 	progress    atomic.Pointer[time.Time] // of the appending goroutine; nil before it begins
 	job         atomic.Pointer[fullJob]   // nil while no full backup is written
+	checkpoint  atomic.Pointer[checkpoint]
+	written     atomic.Uint64 // the last index of the chain, when that was last intact
+	// unusableFull is the path of the newest full backup if the scrubber has found that it, and the
+	// log files after it, do not restore the latest state.
+	unusableFull atomic.Pointer[string]
+
+	// These are set once the queue has started.
+	dir    string
+	origin Origin
 
 	// The appending goroutine owns these.
-	dir         string
-	origin      Origin
-	chain       *chain // nil after a failure
-	chainFailed attempt
-	fullFailed  attempt
-	deleteErr   error
+	chain         *chain // nil after a failure
+	chainFailed   attempt
+	fullFailed    attempt
+	deleteErr     error
+	lastRepair    time.Time // when a full backup last replaced an unusable chain
+	repairBackoff time.Duration
+	unsavedMount  mountRecord // zero unless writing the mountFile has failed
 }
 
 // attempt is the result of the last attempt at something that is retried.
@@ -104,8 +117,8 @@ func StartContinuous(config Config) *Continuous {
 	return c
 }
 
-// LastSuccess returns the last time at which the subfolder was known to hold everything that the
-// node had applied. It is zero if that has not happened since the start.
+// LastSuccess returns the last time at which the subfolder was known to hold every write that the
+// cluster had acknowledged. It is zero if that has not happened since the start.
 func (c *Continuous) LastSuccess() time.Time {
 	if t := c.lastSuccess.Load(); t != nil {
 		return *t
@@ -126,7 +139,8 @@ func (c *Continuous) Close() {
 }
 
 func (c *Continuous) run(ctx context.Context) {
-	q := c.config.Queue
+	// Nodes that share a folder all look at it before their new cluster forms, and one creates it.
+	q, first := c.config.Queue, locate(c.config.Folder)
 	select {
 	case <-q.started:
 	case <-ctx.Done():
@@ -134,6 +148,11 @@ func (c *Continuous) run(ctx context.Context) {
 	}
 	c.origin = Origin{Cluster: q.start.Cluster, Node: q.start.Node, Service: c.config.Service}
 	c.dir = filepath.Join(c.config.Folder, fmt.Sprintf("%s-%d", c.origin.Cluster, c.origin.Node))
+	c.checkMount(first, true)
+	var checks sync.WaitGroup
+	defer checks.Wait()
+	checks.Go(func() { c.confirm(ctx) })
+	checks.Go(func() { c.scrub(ctx) })
 	tick := time.NewTicker(flushInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
@@ -165,7 +184,11 @@ func (c *Continuous) run(ctx context.Context) {
 func (c *Continuous) step(ctx context.Context) {
 	began := time.Now()
 	c.progress.Store(&began)
+	confirmed := c.checkpoint.Load()
 	_, applied := c.config.Queue.bounds()
+	if ctx.Err() == nil {
+		c.checkMount(locate(c.config.Folder), false)
+	}
 	err := c.collectFull()
 	if err == nil && (c.chain != nil || c.job.Load() == nil && began.After(c.chainFailed.retryAt)) {
 		err = c.update(ctx, applied)
@@ -176,14 +199,24 @@ func (c *Continuous) step(ctx context.Context) {
 	}
 	if c.chain != nil && c.chain.state == chainIntact && c.chain.last >= applied {
 		c.chainFailed = attempt{}
-		c.lastSuccess.Store(&began)
+		c.written.Store(c.chain.last)
+		if confirmed != nil && c.chain.last >= confirmed.index && !c.isChainUnusable() {
+			c.lastSuccess.Store(&confirmed.at)
+		}
 	}
 	if ctx.Err() == nil {
 		c.report()
 	}
 }
 
+// isChainUnusable reports whether the scrubber has found a problem that no later full backup fixed.
+func (c *Continuous) isChainUnusable() bool {
+	path := c.unusableFull.Load()
+	return path != nil && slices.Contains(c.chain.files, *path)
+}
+
 func (c *Continuous) closeChain() {
+	c.written.Store(0)
 	if c.chain != nil {
 		c.chain.closeLog()
 		c.chain = nil
@@ -205,7 +238,7 @@ func (c *Continuous) update(ctx context.Context, applied uint64) (err error) {
 	if err := c.chain.checkFiles(l); err != nil {
 		return err
 	}
-	if err := c.checkHistory(ctx, applied); err != nil || applied < c.chain.last {
+	if err := c.checkHistory(applied); err != nil || applied < c.chain.last {
 		return err
 	}
 	// Delete first, because the folder may be full. If that fails, the entries are still appended.
@@ -226,13 +259,11 @@ var errOtherHistory = errors.New("it holds writes that this cluster does not hav
 
 // checkHistory checks that the node's log continues the subfolder's. A node that has restarted or
 // was replaced is behind its subfolder for a while, which is no error.
-func (c *Continuous) checkHistory(ctx context.Context, applied uint64) error {
+func (c *Continuous) checkHistory(applied uint64) error {
 	last := c.chain.last
 	if applied < last {
 		c.config.Queue.release(applied)
-		ctx, cancel := context.WithTimeout(ctx, flushInterval)
-		defer cancel()
-		if committed, ok := c.config.ReadIndex(ctx); ok && committed < last {
+		if confirmed := c.checkpoint.Load(); confirmed != nil && confirmed.index < last {
 			return errOtherHistory
 		}
 		return nil
@@ -266,6 +297,7 @@ func (c *Continuous) isFullDue(applied uint64) bool {
 		return false
 	}
 	return c.chain.state == chainBroken || c.chain.last < applied ||
+		c.isChainUnusable() && time.Since(c.lastRepair) >= c.repairBackoff ||
 		time.Since(c.chain.lastFull) >= c.config.Every
 }
 
@@ -349,6 +381,14 @@ func (c *Continuous) collectFull() error {
 		"bytes", job.bytes)
 	if c.chain == nil {
 		return nil
+	}
+	if c.isChainUnusable() {
+		// A disk that damages every file must not be filled with full backups.
+		if time.Since(c.lastRepair) > 2*c.config.Every {
+			c.repairBackoff = 0
+		}
+		c.lastRepair = time.Now()
+		c.repairBackoff = min(max(4*c.repairBackoff, minBackoff), c.config.Every)
 	}
 	return c.chain.finishFull(job.path, job.full)
 }

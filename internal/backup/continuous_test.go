@@ -25,6 +25,7 @@ type testNode struct {
 	*testing.T
 	options  Options
 	dir      string
+	dataDir  string
 	queue    *Queue
 	backup   *Continuous
 	warnings *warning.Board
@@ -34,6 +35,7 @@ type testNode struct {
 	mu      sync.Mutex
 	applied uint64
 	commit  uint64        // of the cluster
+	cutOff  bool          // no leader confirms a read index
 	gate    chan struct{} // if not nil, a full backup blocks until it is closed
 }
 
@@ -46,11 +48,16 @@ func stateAt(index uint64) string {
 }
 
 func inBubble(t *testing.T, test func(*testNode)) {
-	folder := filepath.Join(t.TempDir(), "backups")
+	inBubbleAt(t, filepath.Join(t.TempDir(), "backups"), test)
+}
+
+func inBubbleAt(t *testing.T, folder string, test func(*testNode)) {
+	dataDir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		n := &testNode{
 			T: t, options: Options{Folder: folder, Every: time.Minute, Keep: 3 * time.Minute},
 			dir: filepath.Join(folder, testOrigin.Cluster+"-2"), times: map[uint64]time.Time{}, term: 1,
+			dataDir: dataDir,
 		}
 		n.start(0)
 		defer func() { n.backup.Close() }()
@@ -64,10 +71,10 @@ func (n *testNode) start(snapshot uint64) {
 	n.queue, n.warnings, n.applied = NewQueue(), warning.NewBoard(log), snapshot
 	n.backup = StartContinuous(Config{
 		Options: n.options, Service: "drystone", Queue: n.queue, Warnings: n.warnings, Logger: log,
-		Freeze: n.freeze, ReadIndex: func(context.Context) (uint64, bool) {
+		DataDir: n.dataDir, Freeze: n.freeze, ReadIndex: func(context.Context) (uint64, bool) {
 			n.mu.Lock()
 			defer n.mu.Unlock()
-			return n.commit, true
+			return n.commit, !n.cutOff
 		},
 	})
 	n.queue.Start(Start{Cluster: testOrigin.Cluster, Node: 2, Applied: snapshot, IsNew: n.commit == 0})
@@ -348,6 +355,7 @@ func TestSubfolderMissingWrites(t *testing.T) {
 			n.pass(time.Second)
 			n.restart(n.applied)
 		}
+		n.backup.Close() // it would repair the subfolder
 		middle := filepath.Join(n.dir, formatLogName(3))
 		content, err := os.ReadFile(middle)
 		n.must(err)
@@ -362,6 +370,7 @@ func TestSubfolderMissingWrites(t *testing.T) {
 				n.Fatalf("with %d bytes of a file in the middle: %v", size, err)
 			}
 		}
+		n.start(n.applied)
 		n.pass(time.Minute) // a later full backup makes it a gap
 		n.wantRanges("[0,2][6,6]")
 	})

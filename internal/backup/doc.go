@@ -12,6 +12,10 @@
 // bounded Queue, and never the node's own log. So a slow folder cannot delay a write or the
 // compaction of the log: the queue overflows instead, and a new full backup follows the gap.
 //
+// Continuous also checks its own work, because a backup that fails in silence is found only on the
+// day of the restore: that the cluster has no later writes (confirm.go), that the files can be read
+// back (scrub.go), and that the folder's disk is mounted (mount.go).
+//
 // Open reads a full backup, a subfolder or a stopped node's data directory as a Source, and
 // Source.Select chooses the snapshot and the entries that restore one moment.
 package backup

@@ -218,7 +218,7 @@ func openSubfolder(dir string, progress Progress) (*Source, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		if err := s.checkHeader(f, h, KindFull); err != nil {
+		if err := s.checkHeader(f, h); err != nil {
 			return nil, err
 		}
 		snapshots = append(snapshots, snapshot{h.Position, h.FirstMembers,
@@ -242,13 +242,13 @@ func openSubfolder(dir string, progress Progress) (*Source, error) {
 }
 
 // checkHeader checks that a file is what its name says, and belongs with the others.
-func (s *Source) checkHeader(f listedFile, h Header, kind string) error {
+func (s *Source) checkHeader(f listedFile, h Header) error {
 	if s.Cluster == "" {
 		s.Origin = h.Origin
 	}
 	damage := &DamageError{File: f.path, Offset: HeaderOffset}
 	switch {
-	case h.Kind != kind || h.Index != f.index:
+	case h.Kind != f.kind || h.Index != f.index:
 		damage.Detail = "its header does not match its name"
 	case h.Cluster != s.Cluster:
 		damage.Detail = fmt.Sprintf("it is from cluster %s, and the files before it are from cluster %s",
@@ -277,7 +277,7 @@ func (s *Source) scanLogs(files []listedFile, progress Progress) (logs []scanned
 			return readFile(f.path, progress, func(d *decoder) error { return d.readEntries(visit) })
 		}
 		err := readFile(f.path, progress, func(d *decoder) error {
-			if err := s.checkHeader(f, d.Header, KindLog); err != nil {
+			if err := s.checkHeader(f, d.Header); err != nil {
 				return err
 			}
 			defer func() { log.end = d.end }()

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -19,7 +20,10 @@ import (
 //   - Only the newest log file grows. The others do not change.
 //   - A new log file begins after each full backup, so retention deletes whole files.
 
-const createdFormat = "20060102T150405.000Z"
+const (
+	createdFormat = "20060102T150405.000Z"
+	damagedSuffix = ".damaged" // ends the name of a file that setAside has kept
+)
 
 var (
 	subfolderName = regexp.MustCompile(`^[0-9a-f]{32}-[0-9]+$`)
@@ -36,22 +40,24 @@ func formatLogName(first uint64) string { return fmt.Sprintf("log-%020d.backup",
 // listedFile is what the name of a file says about it.
 type listedFile struct {
 	path    string
-	index   uint64    // as in its Header
+	kind    string    // as in its Header
+	index   uint64    // likewise
 	created time.Time // only of a full backup
 }
 
 // listing has the files of a subfolder, each kind in ascending order. It omits foreign files.
 type listing struct {
-	fulls, logs []listedFile
-	temps       []string // paths
+	fulls, logs    []listedFile
+	temps, damaged []string // paths
 }
 
 func list(dir string) (l listing, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		f := listedFile{path: filepath.Join(dir, e.Name())}
+		f := listedFile{path: filepath.Join(dir, e.Name()), kind: KindLog}
 		var badIndex, badTime error
 		if m := fullName.FindStringSubmatch(e.Name()); m != nil {
+			f.kind = KindFull
 			f.index, badIndex = strconv.ParseUint(m[1], 10, 64)
 			if f.created, badTime = time.Parse(createdFormat, m[2]); badIndex == nil && badTime == nil {
 				l.fulls = append(l.fulls, f)
@@ -62,6 +68,8 @@ func list(dir string) (l listing, err error) {
 			}
 		} else if tempName.MatchString(e.Name()) {
 			l.temps = append(l.temps, f.path)
+		} else if strings.HasSuffix(e.Name(), damagedSuffix) {
+			l.damaged = append(l.damaged, f.path)
 		}
 	}
 	return l, err

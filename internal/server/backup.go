@@ -26,7 +26,7 @@ func (s *Server) startBackup(c *Config) {
 	}
 	s.backup = backup.StartContinuous(backup.Config{
 		Options: c.Backup, Service: c.Application.DataName(), Queue: c.Node.BackupQueue,
-		Freeze: s.node.Freeze, Warnings: s.warnings, Logger: s.log,
+		Freeze: s.node.Freeze, Warnings: s.warnings, Logger: s.log, DataDir: c.Node.Dir,
 		ReadIndex: func(ctx context.Context) (uint64, bool) {
 			r := s.node.Query(ctx, nil, api.ReadOptions{Kind: api.SettingsQuery})
 			return r.Index, r.Code == ""
@@ -41,9 +41,9 @@ func (s *Server) stopBackup() {
 	}
 }
 
-// LastBackup returns the last time at which the continuous backup held everything that the node had
-// applied; it is zero if that has not happened since the start. It returns false if the node has no
-// continuous backup.
+// LastBackup returns the last time at which the continuous backup held every write that the
+// cluster had acknowledged; it is zero if that has not happened since the start. It returns false
+// if the node has no continuous backup.
 func (s *Server) LastBackup() (time.Time, bool) {
 	if s.backup == nil {
 		return time.Time{}, false

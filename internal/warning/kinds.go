@@ -27,6 +27,12 @@ var (
 		"The [continuous backup](backup.md#continuous-backup) cannot write or delete its files")
 	BackupStalled = declare("backup_stalled", advisory,
 		"The backup folder has not responded for 5 s")
+	BackupBehind = declare("backup_behind", advisory,
+		"For 10 s the node has reached no leader or has lagged, so its backup may lack writes")
+	BackupDamaged = declare("backup_damaged", advisory,
+		"A file of the continuous backup is [damaged or unreadable](backup.md#checks)")
+	BackupNotMounted = declare("backup_not_mounted", advisory,
+		"The backup folder's [disk is not mounted](backup.md#checks), or its path did not exist")
 )
 
 // Tokens and certificates.

@@ -14,7 +14,7 @@ const maxDirectBytes = 1 << 20
 
 func (f *osFile) WriteDirectly() {
 	if f.direct = setDirect(f.File, true); f.direct {
-		uncache(f.File) // or each write would have to drop the pages that it replaces
+		Uncache(f.File) // or each write would have to drop the pages that it replaces
 	}
 }
 

@@ -89,7 +89,7 @@ func (d osDir) Free() (int64, error) { return free(string(d)) }
 
 func (d osDir) Uncache(name string) {
 	if f, err := os.Open(d.path(name)); err == nil { // the read that follows reports an error
-		uncache(f)
+		Uncache(f)
 		f.Close()
 	}
 }
@@ -152,7 +152,7 @@ func (f *osFile) Refresh() error {
 	if err := f.Datasync(); err != nil {
 		return err
 	}
-	uncache(f.File)
+	Uncache(f.File)
 	return nil
 }
 

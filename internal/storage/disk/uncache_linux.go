@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// uncache drops the written pages of a file from the page cache. A file system may ignore that; the
+// Uncache drops the written pages of a file from the page cache. A file system may ignore that; the
 // pages then stay.
-func uncache(f *os.File) {
+func Uncache(f *os.File) {
 	conn, err := f.SyscallConn()
 	if err != nil {
 		return

@@ -4,6 +4,6 @@ package disk
 
 import "os"
 
-// uncache does nothing on systems that cannot drop pages. There, a start after a failed sync may
+// Uncache does nothing on systems that cannot drop pages. There, a start after a failed sync may
 // read what is only in the page cache.
-func uncache(*os.File) {}
+func Uncache(*os.File) {}
