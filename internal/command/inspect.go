@@ -223,13 +223,14 @@ func (i *inspection) conclude(v wal.Verdict) error {
 		return nil
 	case wal.TornTail:
 		f := &Failure{Status: ExitTorn, Text: "torn_tail at " + at}
-		if snapshot.IsFile(v.File) {
-			return f.WithNext("That snapshot is damaged. The next start removes it and uses an older one.")
-		}
 		return f.WithNext("The last write is incomplete. It was never acknowledged, and the next " +
 			"start truncates it.")
 	}
 	f := &Failure{Status: ExitCorrupt, Text: fmt.Sprintf("corrupt at %s: %s", at, v.Detail)}
+	if i.report.Redundant {
+		return f.WithNext("That snapshot is damaged, so check the disk. No data is lost: the node can " +
+			"start without it,\nfrom the other files.")
+	}
 	return f.WithNext("Durable data is unreadable. Start the node: if a majority of the cluster is " +
 		"intact, the node\nrepairs itself by copying the data. It exits instead, and prints the " +
 		"recovery commands, if it is\nthe only member, if its identity file is damaged, or with " +

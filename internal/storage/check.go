@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"io/fs"
+	"slices"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
@@ -16,6 +17,8 @@ type Report struct {
 	Nameless  bool // the identity is missing or damaged
 	Verdict   wal.Verdict
 	Snapshots []Checked // newest first
+	// Redundant is set if the verdict is corrupt only for snapshots that a start can do without.
+	Redundant bool
 }
 
 // Checked is a snapshot that was read from end to end.
@@ -25,9 +28,10 @@ type Checked struct {
 }
 
 // Check reads a directory as a start does, with the same code, and changes nothing. The verdict is
-// clean if a start would use everything, a torn tail if it would ignore something that it does not
-// need, and corrupt if it would refuse the directory. Check passes the log's records and bad places
-// to visit. The error comes from the disk.
+// corrupt if a start would refuse the directory, or if any snapshot is damaged: a snapshot gets its
+// name only when it is durable, so it is never torn. It is a torn tail if a start would cut off the
+// log's last write. Check passes the log's records and bad places to visit. The error comes from
+// the disk.
 func Check(dir disk.Dir, visit func(wal.Record)) (Report, error) {
 	id, err := examine(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -67,6 +71,10 @@ func Check(dir disk.Dir, visit func(wal.Record)) (Report, error) {
 	if torn != nil {
 		visit(wal.Record{File: torn.File, Offset: torn.Offset, Length: torn.Cut, Kind: "torn"})
 	}
+	bad := slices.IndexFunc(out.Snapshots, func(c Checked) bool { return c.Damage != nil })
+	if damage == nil && bad >= 0 {
+		damage, out.Redundant = out.Snapshots[bad].Damage, true
+	}
 	switch {
 	case damage != nil:
 		out.Verdict = wal.Verdict{Class: wal.Corrupt, File: damage.File, Offset: damage.Offset,
@@ -74,10 +82,6 @@ func Check(dir disk.Dir, visit func(wal.Record)) (Report, error) {
 	case torn != nil:
 		out.Verdict = wal.Verdict{Class: wal.TornTail, File: torn.File, Offset: torn.Offset,
 			Detail: torn.String()}
-	case len(r.damaged) > 0:
-		d := out.find(r.damaged[0]).Damage
-		out.Verdict = wal.Verdict{Class: wal.TornTail, File: d.File, Offset: d.Offset,
-			Detail: d.Detail + "; the node can recover from an older snapshot and the log"}
 	}
 	return out, nil
 }

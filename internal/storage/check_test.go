@@ -11,7 +11,7 @@ import (
 // TestCheckSaysWhatAStartSays: whatever was done to a directory, Check reports the same as a start,
 // and changes nothing.
 func TestCheckSaysWhatAStartSays(t *testing.T) {
-	var seen = map[wal.Class]int{}
+	seen, redundant := map[wal.Class]int{}, 0
 	for seed := range uint64(400) {
 		l := newLife(seed)
 		must(t, l.run(30))
@@ -50,13 +50,20 @@ func TestCheckSaysWhatAStartSays(t *testing.T) {
 		if err != nil && !refused {
 			t.Fatal(err)
 		}
-		if refused != (r.Verdict.Class == wal.Corrupt) ||
+		if refused != (r.Verdict.Class == wal.Corrupt && !r.Redundant) ||
 			refused && (damage.File != r.Verdict.File || damage.Offset != r.Verdict.Offset || bad == 0) {
 			t.Errorf("seed %d, %s: Check says %+v, a start %v", seed, name, r.Verdict, err)
 		}
-		seen[r.Verdict.Class]++
+		for _, s := range r.Snapshots {
+			if s.Damage != nil && r.Verdict.Class != wal.Corrupt {
+				t.Errorf("seed %d: %v, and Check says %+v", seed, s.Damage, r.Verdict)
+			}
+		}
+		if seen[r.Verdict.Class]++; r.Redundant {
+			redundant++
+		}
 	}
-	if seen[wal.Clean] < 20 || seen[wal.TornTail] < 3 || seen[wal.Corrupt] < 20 {
-		t.Errorf("one of them hardly shows: %v", seen)
+	if seen[wal.Clean] < 20 || seen[wal.TornTail] < 3 || seen[wal.Corrupt] < 20 || redundant < 3 {
+		t.Errorf("one of them hardly shows: %v, %d redundant", seen, redundant)
 	}
 }
