@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -140,18 +141,15 @@ func judged(path string, r *check.Report, limit time.Duration) error {
 	if len(r.Problems) > 0 {
 		f := command.Errorf("the history violates a guarantee: %s", r.Problems[0])
 		picture := path + ".html"
-		page, err := os.Create(picture)
+		var page bytes.Buffer
+		stacks, err := r.Picture(&page)
+		if err == nil && len(stacks) == 0 {
+			return f
+		} else if err == nil {
+			err = os.WriteFile(picture, page.Bytes(), 0o666)
+		}
 		if err != nil {
 			return f.WithNext("cannot write %s: %s", picture, words.File(err))
-		}
-		defer page.Close()
-		stacks, err := r.Picture(page)
-		switch {
-		case err != nil:
-			return f.WithNext("cannot write %s: %s", picture, words.File(err))
-		case len(stacks) == 0:
-			os.Remove(picture)
-			return f
 		}
 		return f.WithNext("Open %s in a browser to see the timeline of %s.", picture, words.List(stacks))
 	}

@@ -20,6 +20,10 @@ type Before struct {
 // is older than its first range, or in a gap between two.
 var ErrOutOfRange = errors.New("the source does not have that moment")
 
+// ErrFuture means that a source ends before the requested time, and that this time has not come
+// yet. No mistake can have happened then, so the time is wrong, and the mistake would be restored.
+var ErrFuture = errors.New("that time is in the future")
+
 // Selection is the part of a source that restores one moment.
 type Selection struct {
 	storage.Source
@@ -28,7 +32,7 @@ type Selection struct {
 }
 
 // Select returns the newest snapshot before the given entry, and the entries up to that entry. The
-// errors are ErrOutOfRange and those of reading.
+// errors are ErrOutOfRange, ErrFuture and those of reading.
 func (s *Source) Select(before Before) (*Selection, error) {
 	r, index, err := s.locate(before)
 	if err != nil {
@@ -93,6 +97,9 @@ func (s *Source) locateTime(t time.Time) (*Range, uint64, error) {
 		if at, found, err := r.firstCommandFrom(t); err != nil || found {
 			return r, at.Index - 1, err
 		}
+	}
+	if t.After(time.Now()) {
+		return nil, 0, ErrFuture
 	}
 	return r, r.Last.Index, nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -31,7 +32,7 @@ func newBackupCommand(g *Globals) *cobra.Command {
 With -, write it to standard output. Any node can send the backup; it needs a majority.
 
 FILE gets mode 0600, and appears only when it is complete and verified. An existing FILE is
-replaced only then. The backup is not encrypted.
+replaced only then; a symbolic link is followed, and stays. The backup is not encrypted.
 
 --timeout limits the wait for a node to start the backup, and not the transfer.
 To back up every write as it happens, see drystone serve --backup-to.`,
@@ -154,9 +155,9 @@ func (d *download) open() (closeOut func(), err error) {
 
 // createFile starts the file, or starts it again. If the path is a symbolic link, the link stays.
 func (d *download) createFile() error {
-	path, err := filepath.EvalSymlinks(d.path)
+	path, err := followLinks(d.path)
 	if err != nil {
-		path = d.path
+		return err
 	}
 	file, err := backup.Create(path)
 	if err != nil {
@@ -167,6 +168,30 @@ func (d *download) createFile() error {
 	}
 	d.out, d.file, d.written = file, file, 0
 	return nil
+}
+
+// followLinks returns the file that a write to path would go to. Unlike filepath.EvalSymlinks, it
+// also follows a link to a file that does not exist yet.
+func followLinks(path string) (string, error) {
+	for {
+		// This reports a loop, and a link that the kernel does not allow this user to follow.
+		if _, err := os.Stat(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return "", err
+		}
+		dir, name := filepath.Split(path)
+		dir, err := filepath.EvalSymlinks(dir + ".")
+		if err != nil {
+			return "", err
+		}
+		path = filepath.Join(dir, name)
+		target, err := os.Readlink(path)
+		if err != nil {
+			return path, nil // it is not a link
+		}
+		if path = target; !filepath.IsAbs(target) {
+			path = dir + "/" + target // Join would remove a ".." that comes after a link
+		}
+	}
 }
 
 func (d *download) Write(b []byte) (n int, _ error) {

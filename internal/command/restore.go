@@ -31,8 +31,8 @@ nodes that start with DIR form a new cluster.
 --before undoes a mistake: it leaves out that log index or time, and everything after it.
 drystone inspect SOURCE --writes lists the writes with their indexes and times.
 
-Nothing is written if DIR holds data, if SOURCE is damaged or cut short, or if it does not reach
-back to --before.`,
+Nothing is written if DIR holds data, if SOURCE is damaged or cut short, if it does not reach
+back to --before, or if that time is in the future.`,
 		Example: strings.ReplaceAll(`  NAME restore today.backup --dir NAME-1
   NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 4711
   NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 2026-05-04T09:30:00Z`, "NAME", g.app.Name),
@@ -74,6 +74,10 @@ func (r *restoration) run(c *cobra.Command) error {
 		f.Status, f.Text = ExitFailed, f.Text+"; nothing was written"
 		return f
 	}
+	if r.before != "" && selection.LeftOut == 0 {
+		c.PrintErrf("warning: left out nothing: %s ends before %s. If it has the write that you want "+
+			"to\nundo, so has %s: check the index, or the time and its zone.\n", r.source, r.before, r.dir)
+	}
 	if r.JSON {
 		return PrintJSON(c.OutOrStdout(), struct {
 			Dir string `json:"dir"`
@@ -84,17 +88,15 @@ func (r *restoration) run(c *cobra.Command) error {
 		}{r.dir, source.Origin, selection.Last, selection.LeftOut, source.Torn != nil})
 	}
 	c.PrintErrf("restored everything up to %s\n", formatPosition(selection.Last))
-	switch {
-	case selection.LeftOut > 0:
+	if selection.LeftOut > 0 {
 		c.PrintErrf("left out index %d and everything after it; the source ends at %s\n",
 			selection.Last.Index+1, formatPosition(source.Last()))
-	case r.before != "":
-		c.PrintErrf("left out nothing: %s ends before %s\n", r.source, r.before)
 	}
 	if source.Torn != nil && selection.LeftOut == 0 {
 		c.PrintErrln(formatTornTail(source))
 	}
-	c.PrintErrln(r.app.named(restoredAdvice(r.dir, origin)))
+	c.PrintErrln(r.app.named(restoredAdvice(r.dir, origin) + "\nA single broken node of a working " +
+		"cluster needs no restore: see `drystone member replace --help`."))
 	if r.needsDatabase {
 		c.PrintErrln(databaseAdvice)
 	}
@@ -171,6 +173,14 @@ func (r *restoration) explain(source *backup.Source, err error) *Failure {
 		}
 		return Errorf("%s does not have the moment before %s: it has %s", r.source, r.before,
 			strings.Join(has, ", and ")).WithNext("%s", advice)
+	}
+	if errors.Is(err, backup.ErrFuture) {
+		now := time.Now()
+		return Errorf("--before %s is in the future, and would leave out nothing", r.before).
+			WithNext("Check the time zone: Z means UTC. It is now %s, and in this machine's zone\n%s. "+
+				"The source ends at %s.\nTo restore all of it, omit --before.",
+				now.UTC().Format(time.RFC3339), now.Format("2006-01-02T15:04:05-07:00"),
+				formatPosition(source.Last()))
 	}
 	target, ok := errors.AsType[*targetError](err)
 	if !ok {

@@ -320,6 +320,15 @@ func TestBackupRefusals(t *testing.T) {
 	}
 	refused(`it has the state at index 6`, samples+"full.backup", "--before", "6")
 	refused(`to index 7`, samples+"subfolder", "--before", "2020-01-01T00:00:00Z")
+	// East of Greenwich, the local time with a Z is hours ahead. The samples' own times leave out
+	// something, and so are accepted whatever this machine's clock shows.
+	later := time.Now().Add(time.Hour)
+	if end := time.Date(2026, 12, 27, 0, 0, 0, 0, time.UTC); later.Before(end) {
+		later = end
+	}
+	for _, source := range []string{"subfolder", "full.backup"} {
+		refused(`is in the future`, samples+source, "--before", later.Format(time.RFC3339))
+	}
 	files, _ := filepath.Glob(samples + "subfolder/*")
 	for _, file := range append(files, samples+"full.backup") {
 		for _, damage := range []string{"damaged", "cut short"} {

@@ -114,8 +114,9 @@ func Run(ctx context.Context, o Options) (_ *Result, err error) {
 	}
 	defer func() {
 		file.Close()
-		if err != nil {
-			os.Remove(o.File) // it has no requests
+		// After an error the file has no requests. A link or a device is not ours to remove.
+		if info, _ := os.Lstat(o.File); err != nil && info != nil && info.Mode().IsRegular() {
+			os.Remove(o.File)
 		}
 	}()
 	if r.cluster, err = layOut(&o, home); err != nil {
