@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -47,15 +48,25 @@ func (o *clusterView) tokensWarning() string {
 }
 
 // oldClusterWarning returns a warning if a node with restored data waits for nodes that still run
-// in another cluster. Only its reason shows this; see members.CheckOrigin.
+// in another cluster. Only its reason shows this; see members.CheckOrigin. The operator may have
+// meant to fix one node, or to restore the cluster, so the way that loses no write comes first.
 func (o *clusterView) oldClusterWarning() string {
+	var restored []uint64
+	var commands []string
 	for _, n := range o.Nodes {
 		if s := n.Status; s != nil && s.ClusterID == "" &&
 			strings.Contains(s.Reason, "to the restored cluster") {
-			return "nodes of the old cluster are still running, and accept writes while they have a " +
-				"majority. Those writes are not in the restored data, and will be lost. To complete the " +
-				"restore, stop the old nodes now, and start them with empty directories"
+			restored = append(restored, n.ID)
+			commands = append(commands, fmt.Sprintf("`drystone member replace %d`", n.ID))
 		}
 	}
-	return ""
+	if restored == nil {
+		return ""
+	}
+	return "nodes of the old cluster are still running, and accept writes while they have a " +
+		"majority. Their writes since the backup are not in the restored data. To keep them, stop " +
+		words.Nodes(restored) + ", move the restored data away, run " + words.List(commands) +
+		", and start again with an empty directory; without a majority, see `drystone recover " +
+		"--help`. To complete the restore instead, stop the old nodes, move their directories away, " +
+		"and start them again: those writes will be lost"
 }

@@ -52,6 +52,10 @@ func TestOldClusterWarning(t *testing.T) {
 		restored.Status.ClusterID = ""
 		restored.Status.Reason = members.CheckOrigin(
 			wire.Hello{Node: 1, Origin: origin}, wire.Hello{Node: 2, Cluster: old}).Detail
+		harmless, _, _ := strings.Cut(restored.Status.Reason, "To add node 2")
+		if !strings.Contains(harmless, "member replace 1") {
+			t.Errorf("the reason is %q", restored.Status.Reason)
+		}
 		leader := upVoter(2, "leader", api.HealthOK, 9, "aa")
 		for _, other := range []nodeView{leader, downVoter(2)} {
 			o := &clusterView{Nodes: []nodeView{restored, other}}
@@ -59,6 +63,11 @@ func TestOldClusterWarning(t *testing.T) {
 			got, next := o.oldClusterWarning(), o.advise("drystone", false)
 			if !strings.Contains(got, "will be lost") || next != "" {
 				t.Errorf("restored from %s: warning %q, advice %q", origin, got, next)
+			}
+			// The way that keeps the running cluster comes before the one that gives it up.
+			harmless, _, _ := strings.Cut(got, "complete the restore")
+			if !strings.Contains(harmless, "member replace 1") {
+				t.Errorf("restored from %s: warning %q", origin, got)
 			}
 		}
 	}

@@ -150,7 +150,8 @@ func restoredAdvice(dir string, o storage.Origin) string {
 	return fmt.Sprintf("%s holds the data of %s.\n"+
 		"Start a node on it, and all other nodes with empty directories. Give every node the same "+
 		"--cluster, which\nlists all of them, and no --join. Once all have met, they form a cluster "+
-		"with a new ID.", dir, o)
+		"with a new ID.\nMove the nodes' old directories away, and keep them until the new cluster "+
+		"works.", dir, o)
 }
 
 // recoverError converts an error of recover into a message with advice.

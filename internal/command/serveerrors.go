@@ -80,8 +80,8 @@ func restoredDataError(p *servePlan, e *storage.RestoredDataError) error {
 	f := Errorf("%s: %v", p.dir, e)
 	var damage *wal.DamageError
 	if errors.As(e.Cause, &damage) || errors.Is(e.Cause, syscall.EIO) {
-		return f.WithNext("Restore the data again, into an empty directory. If the other nodes have no " +
-			"leader, empty their directories too.")
+		return f.WithNext("Restore the data again, into an empty directory. If the other nodes then " +
+			"elect no leader,\nstop them, move their directories away, and start them again.")
 	}
 	return f.WithNext("Start this directory with the program of the service that wrote the data, in " +
 		"the same or a newer release.\nThe data is unchanged.")

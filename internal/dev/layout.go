@@ -107,7 +107,7 @@ func planLayout(dir string, nodes int, ports Ports, defaultBase int, old *Layout
 		case nodes != len(old.Nodes):
 			return nil, failure.New("%s contains a cluster of %s, and --nodes cannot resize it", dir,
 				words.Plural(len(old.Nodes), "node")).
-				WithNext("Omit --nodes to resume it, add --reset to delete it, or choose another --dir.")
+				WithNext("Omit --nodes to resume it, choose another --dir, or add --reset to delete it.")
 		}
 		ports.Base, ports.Step = cmp.Or(ports.Base, old.Base), cmp.Or(ports.Step, old.Step)
 	}
@@ -136,7 +136,7 @@ func (l *Layout) chooseEngine(dir, requested string, old *Layout) error {
 	if requested != "" && requested != l.Engine {
 		return failure.New("%s contains a cluster with the %s engine, and --engine cannot change it",
 			dir, l.Engine).
-			WithNext("Omit --engine to resume it, add --reset to delete it, or choose another --dir.")
+			WithNext("Omit --engine to resume it, choose another --dir, or add --reset to delete it.")
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) (reply []byte
 		reply = r.reply
 	} else {
 		panic(errors.New("the position that the program has stored does not fit this node's log; " +
-			"delete the program's files, so that the node gets the state anew"))
+			"move the program's files away, so that the node gets the state anew"))
 	}
 	m.applied = ctx.Op
 	m.results = statemachine.HashBytes(statemachine.HashBytes(m.results, command), reply)

@@ -268,5 +268,5 @@ func (m *Membership) Waits() string {
 	}
 	return fmt.Sprintf("node %d formed cluster %s, but this node computes a different cluster ID, "+
 		"because some node's data directory was emptied during bootstrap. If node %d has no data yet, "+
-		"empty its directory too, and bootstrap will continue", by.node, by.hello.Cluster, by.node)
+		"move its directory away too, and bootstrap will continue", by.node, by.hello.Cluster, by.node)
 }

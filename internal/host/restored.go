@@ -95,8 +95,9 @@ func (m *Membership) explainRefusal(r wire.HelloReply) wire.HelloReply {
 	}
 	if m.self.Identity.Restored() && r.Code == wire.HelloVacant {
 		return wire.HelloReply{Code: wire.HelloOtherCluster, Detail: fmt.Sprintf("cluster %s has "+
-			"formed without this directory, and restored data cannot join it: start node %d with an "+
-			"empty data directory", r.Hello.Cluster, m.self.Identity.Node)}
+			"formed without this directory, and restored data cannot join it: stop node %d, move "+
+			"its directory away, and start it with an empty data directory",
+			r.Hello.Cluster, m.self.Identity.Node)}
 	}
 	return r
 }

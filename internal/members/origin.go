@@ -52,16 +52,14 @@ func CheckOrigin(a, b wire.Hello) wire.HelloReply {
 			"restored data", a.Node, b.Node)
 	case b.Cluster == ours.Cluster:
 		return refuse(wire.HelloOtherCluster, "node %d belongs to the old cluster %s, and node %d to "+
-			"a cluster that is restored from it. To add node %d to the restored cluster, stop it and "+
-			"start it with an empty data directory", b.Node, b.Cluster, a.Node, b.Node)
+			"a cluster that is restored from it. %s", b.Node, b.Cluster, a.Node, adviseChoice(a, b))
 	case a.Service != b.Service && a.Service != "" && b.Service != "":
 		return refuse(wire.HelloOtherCluster, "node %d has restored data of the service %q, but node "+
 			"%d runs the service %q: start the same program on all nodes",
 			a.Node, a.Service, b.Node, b.Service)
 	case b.Cluster != "" && b.Cluster != a.Cluster && theirs.IsZero():
 		return refuse(wire.HelloOtherCluster, "node %d has the restored data of %s, but node %d "+
-			"belongs to cluster %s. To add node %d to the restored cluster, stop it and start it with an "+
-			"empty data directory", a.Node, ours, b.Node, b.Cluster, b.Node)
+			"belongs to cluster %s. %s", a.Node, ours, b.Node, b.Cluster, adviseChoice(a, b))
 	case !theirs.IsZero() && theirs != ours:
 		return refuse(wire.HelloOtherCluster, "%s", OtherData(a, b))
 	case b.Knows < api.RestoreSince:
@@ -70,9 +68,23 @@ func CheckOrigin(a, b wire.Hello) wire.HelloReply {
 	return wire.HelloReply{}
 }
 
+// adviseChoice returns the advice for a node with restored data that has met a node of another
+// cluster. That cluster may have the only copy of the writes after the backup. So while the
+// restored data has not formed a cluster, the way that keeps those writes comes first.
+func adviseChoice(restored, other wire.Hello) string {
+	advice := fmt.Sprintf("To add node %d to the restored cluster, without the writes that only its "+
+		"own cluster has, stop it, move its directory away, and start it again", other.Node)
+	if restored.Cluster != "" {
+		return advice
+	}
+	return fmt.Sprintf("To keep that cluster and its writes, stop node %d, move its restored "+
+		"directory away, run `drystone member replace %[1]d`, and start it again. %s",
+		restored.Node, advice)
+}
+
 // OtherData describes two nodes that were restored from different data.
 func OtherData(a, b wire.Hello) string {
 	return fmt.Sprintf("nodes %d and %d were restored from different data: node %d has %s, and node "+
-		"%d has %s. Keep one of them, and start the other with an empty data directory",
+		"%d has %s. Choose one of them. Stop the other, move its directory away, and start it again",
 		a.Node, b.Node, a.Node, OriginOf(a), b.Node, OriginOf(b))
 }
