@@ -77,9 +77,9 @@ func adviseChoice(restored, other wire.Hello) string {
 	if restored.Cluster != "" {
 		return advice
 	}
-	return fmt.Sprintf("To keep that cluster and its writes, stop node %d, move its restored "+
-		"directory away, run `drystone member replace %[1]d`, and start it again. %s",
-		restored.Node, advice)
+	return fmt.Sprintf("To keep the cluster of node %d and its writes, stop node %d, move its "+
+		"restored directory away, run `drystone member replace %[2]d`, and start it again. %s",
+		other.Node, restored.Node, advice)
 }
 
 // OtherData describes two nodes that were restored from different data.
