@@ -2,6 +2,7 @@ package store
 
 import (
 	"encoding/binary"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/persistent"
 	"github.com/drystone-store/drystone/internal/statemachine"
@@ -63,8 +64,12 @@ func (a *anchors) find(cursor uint64) string {
 // false if the search costs too much.
 func (s *Store) nameOfCursor(cursor uint64, prefix string) (name string, ok bool) {
 	if s.version >= anchorsSince && isAnchor(cursor) {
-		return max(s.stacks.anchors.find(cursor), s.keys.anchors.find(cursor),
-			s.decisions.anchors.find(cursor)), true
+		name = max(s.stacks.anchors.find(cursor), s.keys.anchors.find(cursor),
+			s.decisions.anchors.find(cursor))
+		if !strings.HasPrefix(name, prefix) {
+			return "", true
+		}
+		return name, true
 	}
 	searched := 0
 	for n := range s.names(prefix, "") {

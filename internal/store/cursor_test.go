@@ -56,3 +56,16 @@ func TestScanOfAnUnknownCursorBeginsAnewAtOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestScanIgnoresACursorOutsideItsPrefix(t *testing.T) {
+	s := newStoreOfVersion(t, 5)
+	s.do(store.PutKey{Key: "a"})
+	for i := range 200 { // some of them are anchors
+		name := fmt.Sprint("b", i)
+		s.do(store.PutKey{Key: name})
+		r := s.do(store.Scan{Cursor: store.CursorOf(name), Pattern: []byte("a*"), Strings: true})
+		if len(r.Values) != 1 {
+			t.Fatalf("the cursor of %s finds %q", name, r.Values)
+		}
+	}
+}
