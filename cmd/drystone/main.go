@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 	"github.com/drystone-store/drystone/internal/store/storehttp"
 	"github.com/drystone-store/drystone/internal/store/storeresp"
@@ -72,7 +73,7 @@ func commands(g *command.Globals) (all []*cobra.Command) {
 	group("use", newReserveCommand(g))
 	group("use", newLeaseCommands(g)...)
 	group("use", newLeasesCommand(g), newRequeueCommand(g))
-	for _, o := range store.Operations.All {
+	for _, o := range native.Operations.All {
 		if o.Command.Use != "" {
 			all = append(all, command.NewOperationCommand(g, o.Description))
 		}

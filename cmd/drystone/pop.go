@@ -9,7 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // maxWait is the longest wait that a node accepts.
@@ -46,9 +46,9 @@ setting request-retention, 10 minutes by default).`,
   drystone pop files --count 10 -0 | xargs -0 rm`,
 		Args: command.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
-			if count == 0 || count > store.MaxListed {
+			if count == 0 || count > native.MaxListed {
 				return command.Usagef("invalid --count %d: must be between 1 and %d", count,
-					uint64(store.MaxListed))
+					uint64(native.MaxListed))
 			}
 			if err := checkWait(wait); err != nil {
 				return err

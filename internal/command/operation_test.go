@@ -14,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/jsonvalue"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -25,7 +25,7 @@ func echo(name, kind string) operation.Description {
 		Name: name, Input: kind, Output: kind,
 		ParseInput: func(body []byte) ([]byte, error) {
 			sent = body
-			return store.EncodeCommand(nil, store.Push{Stack: name, Values: [][]byte{body}}), nil
+			return native.EncodeCommand(nil, native.Push{Stack: name, Values: [][]byte{body}}), nil
 		},
 		FormatResult: func([]byte) ([]byte, *operation.Refusal) { return sent, nil },
 	}
@@ -152,11 +152,11 @@ func TestOperationOnNamedObject(t *testing.T) {
 		t.Fatal(err)
 	}
 	pushed.Body.Close()
-	pop := store.Operations.Named("pop").Description
+	pop := native.Operations.Named("pop").Description
 	pop.Command, pop.Reply = operation.Command{Use: "pop STACK"}, []string{"size"}
 	app := &App{Name: "store", Commands: func(g *Globals) []*cobra.Command {
 		return []*cobra.Command{
-			NewOperationCommand(g, store.Operations.Named("size").Description),
+			NewOperationCommand(g, native.Operations.Named("size").Description),
 			NewOperationCommand(g, pop),
 		}
 	}}

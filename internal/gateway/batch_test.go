@@ -13,7 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // A pipeline of writes reaches the node in few submissions, is applied in order at any node, and
@@ -128,7 +128,7 @@ func TestPipelineWithFailures(t *testing.T) {
 	}
 	reader := gateway.Principal{Role: operation.Reader}
 	duplicate := keyed("b")
-	got := p.run(p.push("s", "a"), &unparsed, p.callAs(reader, store.DeleteStack{Stack: "s"}),
+	got := p.run(p.push("s", "a"), &unparsed, p.callAs(reader, native.DeleteStack{Stack: "s"}),
 		keyed("b"),
 		duplicate, keyed("c"), p.push("s", "d"))
 	expect(t, "replies", got, "/1", "bad_request", "forbidden", "/2", "/2", "key_reused", "/3")
@@ -164,7 +164,7 @@ func TestRandomPipelines(t *testing.T) {
 	for i, p := range startCluster(t, 3) {
 		clients.Go(func() {
 			random, name := rand.New(rand.NewPCG(uint64(i), 0)), fmt.Sprint("s", i)
-			p.run(p.call(store.CreateStack{Stack: name}))
+			p.run(p.call(native.CreateStack{Stack: name}))
 			var stack []string
 			top := func() string { return strings.Join(stack[max(0, len(stack)-1):], "") }
 			for batch := range 20 {

@@ -19,6 +19,7 @@ import (
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 )
 
@@ -105,23 +106,23 @@ func (p *peer) call(argument any) *gateway.Call { return p.callAs(gateway.Truste
 func (p *peer) callAs(principal gateway.Principal, argument any) *gateway.Call {
 	c := p.NewCall(gateway.Caller{Principal: principal})
 	c.SetTimeout(gateway.MaxTimeout) // the machine may be busy
-	c.Encoded = store.Operations.Encode(nil, argument)
-	op := store.Operations.Read(c.Encoded)
-	if _, isWrite := argument.(store.Command); isWrite {
-		op = store.Operations.Write(c.Encoded)
+	c.Encoded = native.Operations.Encode(nil, argument)
+	op := native.Operations.Read(c.Encoded)
+	if _, isWrite := argument.(native.Command); isWrite {
+		op = native.Operations.Write(c.Encoded)
 	}
 	c.Operation = &op.Description
 	return &c
 }
 
 func (p *peer) push(stack, value string) *gateway.Call {
-	return p.call(store.Push{Stack: stack, Values: [][]byte{[]byte(value)}})
+	return p.call(native.Push{Stack: stack, Values: [][]byte{[]byte(value)}})
 }
 
-func (p *peer) pop(stack string) *gateway.Call { return p.call(store.Pop{Stack: stack, Count: 1}) }
+func (p *peer) pop(stack string) *gateway.Call { return p.call(native.Pop{Stack: stack, Count: 1}) }
 
 func (p *peer) top(stack string) *gateway.Call {
-	return p.call(store.GetStack{Stack: stack, WithTop: true})
+	return p.call(native.GetStack{Stack: stack, WithTop: true})
 }
 
 // waitingPop returns a pop that blocks for at most d.

@@ -5,13 +5,14 @@ import (
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // Every operation of the store needs the role that follows from its declaration.
 func TestRoles(t *testing.T) {
 	p := startCluster(t, 1)[0]
-	for _, o := range store.Operations.All {
+	for _, o := range native.Operations.All {
 		for role := range operation.Admin + 1 {
 			c := p.NewCall(gateway.Caller{Principal: gateway.Principal{Role: role}})
 			c.Operation, c.Encoded = &o.Description, o.Encode(nil, o.New())
@@ -31,27 +32,27 @@ func TestRoles(t *testing.T) {
 // A prefix applies to every name that a call touches, including both branches of a transaction.
 func TestPrefix(t *testing.T) {
 	p := startCluster(t, 1)[0]
-	get := func(key string) []store.Step {
-		return []store.Step{{Do: "getKey", Encoded: store.EncodeQuery(nil, store.GetKey{Key: key})}}
+	get := func(key string) []native.Step {
+		return []native.Step{{Do: "getKey", Encoded: native.EncodeQuery(nil, native.GetKey{Key: key})}}
 	}
-	exists := func(key string) []store.Condition {
-		return []store.Condition{{Of: store.Key, Name: key, Is: store.Exists}}
+	exists := func(key string) []native.Condition {
+		return []native.Condition{{Of: keyspace.Key, Name: key, Is: native.Exists}}
 	}
 	for _, c := range []struct {
 		argument any
 		allowed  bool
 	}{
-		{store.CreateStack{Stack: "app/s"}, true},
-		{store.CreateStack{Stack: "other/s"}, false},
-		{store.GetKey{Key: "app"}, false},
-		{store.ListKeys{Prefix: "app/x", Limit: 1}, true},
-		{store.ListKeys{Limit: 1}, true},
-		{store.ListStacks{Prefix: "a", Limit: 1}, true},
-		{store.ListStacks{Prefix: "b", Limit: 1}, false},
-		{store.Txn{If: exists("app/a"), Then: get("app/b"), Else: get("app/c")}, true},
-		{store.Txn{If: exists("other"), Then: get("app/b"), Else: get("app/c")}, false},
-		{store.Txn{If: exists("app/a"), Then: get("other"), Else: get("app/c")}, false},
-		{store.Txn{If: exists("app/a"), Then: get("app/b"), Else: get("other")}, false},
+		{native.CreateStack{Stack: "app/s"}, true},
+		{native.CreateStack{Stack: "other/s"}, false},
+		{native.GetKey{Key: "app"}, false},
+		{native.ListKeys{Prefix: "app/x", Limit: 1}, true},
+		{native.ListKeys{Limit: 1}, true},
+		{native.ListStacks{Prefix: "a", Limit: 1}, true},
+		{native.ListStacks{Prefix: "b", Limit: 1}, false},
+		{native.Txn{If: exists("app/a"), Then: get("app/b"), Else: get("app/c")}, true},
+		{native.Txn{If: exists("other"), Then: get("app/b"), Else: get("app/c")}, false},
+		{native.Txn{If: exists("app/a"), Then: get("other"), Else: get("app/c")}, false},
+		{native.Txn{If: exists("app/a"), Then: get("app/b"), Else: get("other")}, false},
 	} {
 		e := p.callAs(gateway.Principal{Role: operation.Writer, Prefix: "app/"},
 			c.argument).Do(t.Context())

@@ -9,7 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/auth"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 var worker = auth.Grant{Name: "worker", Role: operation.Writer, Prefix: "jobs"}
@@ -33,7 +33,7 @@ func TestRevocationEndsBlockedCall(t *testing.T) {
 		principal, submitted := p.Authenticate("secret"), make(chan struct{})
 		signal := sync.OnceFunc(func() { close(submitted) })
 		p.node.before = func([]api.Call) { signal() }
-		pop := p.callAs(principal, store.Pop{Stack: "jobs", Count: 1})
+		pop := p.callAs(principal, native.Pop{Stack: "jobs", Count: 1})
 		pop.Wait = time.Hour
 		done := make(chan *gateway.Error)
 		go func() { done <- pop.Do(t.Context()) }()
@@ -41,7 +41,7 @@ func TestRevocationEndsBlockedCall(t *testing.T) {
 		if p.SetTokens(c.tokens, true); !c.revoked {
 			p.run(p.push("jobs", "1"))
 		}
-		later := p.callAs(principal, store.GetKey{Key: "jobs2"})
+		later := p.callAs(principal, native.GetKey{Key: "jobs2"})
 		for _, e := range []*gateway.Error{<-done, later.Do(t.Context())} {
 			if (e != nil) != c.revoked || e != nil &&
 				(e.Code != gateway.CodeUnauthenticated || e.Outcome != gateway.NotApplied) {
@@ -57,7 +57,7 @@ func TestScopedRetryDoesNotBlock(t *testing.T) {
 	p.run(p.push("jobs", "1"))
 	p.SetTokens(only(worker), false)
 	for _, token := range []string{"", "secret"} {
-		pop := p.callAs(p.Authenticate(token), store.Pop{Stack: "jobs", Count: 1})
+		pop := p.callAs(p.Authenticate(token), native.Pop{Stack: "jobs", Count: 1})
 		pop.Wait = time.Hour
 		pop.SetIdempotencyKey("k")
 		if e := pop.Do(t.Context()); e != nil || pop.Result.Replayed != (token != "") {
@@ -70,7 +70,7 @@ func TestScopedRetryDoesNotBlock(t *testing.T) {
 func TestTokensDigest(t *testing.T) {
 	p := startCluster(t, 1)[0]
 	digest := func(token string) string {
-		c := p.callAs(p.Authenticate(token), store.GetKey{Key: "jobs"})
+		c := p.callAs(p.Authenticate(token), native.GetKey{Key: "jobs"})
 		s, e := c.Status(t.Context(), 0)
 		if e != nil {
 			t.Fatal(e)

@@ -8,7 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/web"
 )
 
@@ -58,7 +58,7 @@ func (c *camp) routes(a *web.API, i int, running func() *node.Node) {
 			return
 		}
 		// Only a linearizable read can prove that no hour has been decided.
-		if !x.Do(store.EncodeQuery(nil, store.GetDecision{Name: decision})) {
+		if !x.Do(native.EncodeQuery(nil, native.GetDecision{Name: decision})) {
 			return
 		}
 		if hour := hourOf(x.Call.Result.Reply); hour != "" {

@@ -8,7 +8,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/node"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
@@ -143,7 +144,7 @@ func (c *camp) ask(ctx context.Context, n *node.Node, i int, hour string) string
 // propose carries an hour to the log, until it is there or ctx ends. To repeat it does no harm:
 // only the first proposal counts.
 func (c *camp) propose(ctx context.Context, n *node.Node, hour string) {
-	command := store.EncodeCommand(nil, store.Decide{Name: decision, Value: []byte(hour)})
+	command := native.EncodeCommand(nil, native.Decide{Name: decision, Value: []byte(hour)})
 	for {
 		attempt, cancel := context.WithTimeout(ctx, time.Minute) // the node sends it again by itself
 		result, _ := n.Do(attempt, api.Request{Kind: api.MachineCommand, Command: command})
@@ -162,13 +163,13 @@ func (c *camp) propose(ctx context.Context, n *node.Node, hour string) {
 // read returns the hour in a general's own log; "": it has none yet. It needs no messenger: a node
 // applies only what a majority has, and a decision never changes.
 func read(ctx context.Context, n *node.Node) string {
-	query := store.EncodeQuery(nil, store.GetDecision{Name: decision})
+	query := native.EncodeQuery(nil, native.GetDecision{Name: decision})
 	return hourOf(n.Query(ctx, query, api.ReadOptions{Consistency: api.Stale}).Reply)
 }
 
 // hourOf is the hour in a reply; "": it has none.
 func hourOf(reply []byte) string {
-	r, err := store.DecodeReply(reply)
+	r, err := execution.DecodeReply(reply)
 	if err != nil || len(r.Values) != 1 {
 		return ""
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/drystone-store/drystone/internal/ports"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // trio is three nodes whose ways to each other a test can hold.
@@ -144,20 +146,20 @@ func (x *trio) leader() (leader int) {
 	return leader
 }
 
-func do(ctx context.Context, n *node.Node, c store.Command) (api.Result, store.Reply) {
-	r, _ := n.Do(ctx, api.Request{Command: store.EncodeCommand(nil, c)})
-	reply, err := store.DecodeReply(r.Reply)
+func do(ctx context.Context, n *node.Node, c native.Command) (api.Result, execution.Reply) {
+	r, _ := n.Do(ctx, api.Request{Command: native.EncodeCommand(nil, c)})
+	reply, err := execution.DecodeReply(r.Reply)
 	if r.Outcome == api.Applied && err != nil {
 		panic(err)
 	}
 	return r, reply
 }
 
-func push(stack, value string) store.Command {
-	return store.Push{Stack: stack, Values: [][]byte{[]byte(value)}}
+func push(stack, value string) native.Command {
+	return native.Push{Stack: stack, Values: [][]byte{[]byte(value)}}
 }
 
-func (x *trio) must(i int, c store.Command) {
+func (x *trio) must(i int, c native.Command) {
 	x.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
@@ -183,7 +185,7 @@ func (x *trio) churn(leader int, last uint64, snapshots int) {
 				default:
 				}
 				ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-				var command store.Command = store.Pop{Stack: stack, Count: 1}
+				var command native.Command = native.Pop{Stack: stack, Count: 1}
 				if i%2 == 0 {
 					command = push(stack, strings.Repeat("x", 2000))
 				}
@@ -262,7 +264,7 @@ func TestWaiterAnsweredByASnapshot(t *testing.T) {
 	}
 	type outcome struct {
 		result api.Result
-		reply  store.Reply
+		reply  execution.Reply
 	}
 	answered := make(chan outcome, 1)
 	go func() {
@@ -298,8 +300,8 @@ func size(t *testing.T, n *node.Node, stack string) uint64 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	r := n.Query(ctx, store.EncodeQuery(nil, store.GetStack{Stack: stack}), api.ReadOptions{})
-	reply, err := store.DecodeReply(r.Reply)
+	r := n.Query(ctx, native.EncodeQuery(nil, native.GetStack{Stack: stack}), api.ReadOptions{})
+	reply, err := execution.DecodeReply(r.Reply)
 	if r.Code != "" || err != nil {
 		t.Fatalf("%+v, %v", r, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -43,7 +44,7 @@ func (n *node) runJob() {
 			return n.state.Lookup(uint64(n.id), n.boot, number)
 		})
 	case j.query != nil:
-		reply, err := store.DecodeReply(n.state.Answer(j.query.Kind, j.query.Query))
+		reply, err := execution.DecodeReply(n.state.Answer(j.query.Kind, j.query.Query))
 		n.check(err)
 		n.w.readDone(n, j.query, reply)
 	default:

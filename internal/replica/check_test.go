@@ -8,7 +8,8 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -60,7 +61,7 @@ func (w *world) push(n *node, timeout uint64) *op {
 }
 
 func pushRequest(t Ticket) api.Request {
-	return api.Request{Command: store.EncodeCommand(nil, store.Push{
+	return api.Request{Command: native.EncodeCommand(nil, native.Push{
 		Stack: "s", Values: [][]byte{[]byte(strconv.FormatUint(uint64(t), 10))},
 	})}
 }
@@ -68,7 +69,7 @@ func pushRequest(t Ticket) api.Request {
 func (w *world) read(n *node, opts api.ReadOptions, timeout uint64) *op {
 	o := w.newOp(n, timeout)
 	o.read, o.stale = true, opts.Consistency == api.Stale
-	q := store.EncodeQuery(nil, store.GetStack{Stack: "s"})
+	q := native.EncodeQuery(nil, native.GetStack{Stack: "s"})
 	n.replica.Read(o.ticket, q, opts, timeout)
 	return o
 }
@@ -97,7 +98,7 @@ func (w *world) answered(n *node, a Answer) {
 	if o.outcome != api.Applied {
 		return
 	}
-	reply, err := store.DecodeReply(a.Result.Reply)
+	reply, err := execution.DecodeReply(a.Result.Reply)
 	n.check(err)
 	o.size = reply.Size
 }
@@ -121,7 +122,7 @@ func (w *world) readFailed(n *node, a ReadAnswer) {
 	o.outcome, o.code = api.NotApplied, a.Result.Code
 }
 
-func (w *world) readDone(n *node, q *Query, reply store.Reply) {
+func (w *world) readDone(n *node, q *Query, reply execution.Reply) {
 	w.ops[q.Ticket-1].handed = true
 	o := w.finish(n, q.Ticket)
 	o.outcome, o.size, o.staleMs = api.Applied, reply.Size, q.StaleMs
@@ -352,8 +353,8 @@ func (w *world) checkLinearizable(ops []*op) {
 
 // items returns the place from the bottom of every push that is in the state.
 func (w *world) items() map[Ticket]uint64 {
-	q := store.EncodeQuery(nil, store.Items{Stack: "s", Limit: 1 << 20})
-	reply, err := store.DecodeReply(w.nodes[0].state.Query(q))
+	q := native.EncodeQuery(nil, native.Items{Stack: "s", Limit: 1 << 20})
+	reply, err := execution.DecodeReply(w.nodes[0].state.Query(q))
 	if err != nil {
 		w.failf("items: %v", err)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -498,7 +498,7 @@ func TestANewLeaderKeepsItsOrder(t *testing.T) {
 	for range 20 { // each fills a batch, and most of an entry
 		o := w.newOp(n, 20_000)
 		o.serial = n.replica.Submit(o.ticket, api.Request{
-			Command: store.EncodeCommand(nil, store.Push{
+			Command: native.EncodeCommand(nil, native.Push{
 				Stack: "s", Values: [][]byte{fmt.Appendf(nil, "%03000d", o.ticket)},
 			}),
 		}, 20_000)

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -104,7 +104,8 @@ func TestLargeRequest(t *testing.T) {
 	l.pump()
 	large := w.newOp(rest[1], 1000)
 	large.serial = rest[1].replica.Submit(large.ticket, api.Request{
-		Command: store.EncodeCommand(nil, store.Push{Stack: "s", Values: [][]byte{make([]byte, 8<<20)}}),
+		Command: native.EncodeCommand(nil,
+			native.Push{Stack: "s", Values: [][]byte{make([]byte, 8<<20)}}),
 	}, 1000)
 	rest[1].pump()
 	if large.done() {

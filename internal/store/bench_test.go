@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // batchOf is what an entry of a busy cluster holds.
@@ -49,15 +50,15 @@ func scattered(i, names int) string { return fmt.Sprint("name ", uint64(i)*618_0
 
 func pushTo(stacks int) func(int) api.Request {
 	return func(i int) api.Request {
-		push := store.Push{Stack: scattered(i, stacks), Values: [][]byte{shortValue}}
-		return api.Request{Command: store.EncodeCommand(nil, push)}
+		push := native.Push{Stack: scattered(i, stacks), Values: [][]byte{shortValue}}
+		return api.Request{Command: native.EncodeCommand(nil, push)}
 	}
 }
 
 func putTo(keys int) func(int) api.Request {
 	return func(i int) api.Request {
-		put := store.PutKey{Key: scattered(i, keys), Value: shortValue}
-		return api.Request{Command: store.EncodeCommand(nil, put)}
+		put := native.PutKey{Key: scattered(i, keys), Value: shortValue}
+		return api.Request{Command: native.EncodeCommand(nil, put)}
 	}
 }
 
@@ -86,8 +87,8 @@ var workloads = []struct {
 		if i%2 == 0 {
 			return pushTo(1)(i)
 		}
-		pop := store.Pop{Stack: scattered(i, 1), Count: 1}
-		return api.Request{Command: store.EncodeCommand(nil, pop), MaxReply: api.SmallReply}
+		pop := native.Pop{Stack: scattered(i, 1), Count: 1}
+		return api.Request{Command: native.EncodeCommand(nil, pop), MaxReply: api.SmallReply}
 	}},
 	{"push with a key", 1000, 1.2, withKey(func(i int) string {
 		return fmt.Sprint("0123456789abcdef-", i)
@@ -143,11 +144,11 @@ func BenchmarkSnapshot(b *testing.B) {
 	s := store.New()
 	ctx := &statemachine.Context{Settings: api.DefaultSettings()}
 	for i := range 1_000_000 {
-		s.Apply(ctx, store.EncodeCommand(nil, store.Push{Stack: fmt.Sprint(i % 1000),
+		s.Apply(ctx, native.EncodeCommand(nil, native.Push{Stack: fmt.Sprint(i % 1000),
 			Values: [][]byte{[]byte("a value of 25 bytes or so")}}))
 	}
 	b.Run("freeze a million items and push one", func(b *testing.B) {
-		push := store.EncodeCommand(nil, store.Push{Stack: "1", Values: [][]byte{[]byte("x")}})
+		push := native.EncodeCommand(nil, native.Push{Stack: "1", Values: [][]byte{[]byte("x")}})
 		for b.Loop() {
 			s.Snapshot()
 			s.Apply(ctx, push)

@@ -9,6 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // replica applies one batch of node 1 with each entry.
@@ -24,17 +26,17 @@ func newReplica(t *testing.T, version uint64) *replica {
 	m := store.New()
 	r := &replica{t: t, version: version, machine: m,
 		State: statemachine.New(m, statemachine.Options{Node: 1, Boot: 1})}
-	r.do("", store.PutKey{Key: "big", Value: bytes.Repeat([]byte("0123456789abcdef"), 1<<16)})
+	r.do("", native.PutKey{Key: "big", Value: bytes.Repeat([]byte("0123456789abcdef"), 1<<16)})
 	return r
 }
 
-func (r *replica) do(key string, commands ...store.Command) []api.Result {
+func (r *replica) do(key string, commands ...native.Command) []api.Result {
 	index := r.Point().Index + 1
 	b := api.Batch{Node: 1, Boot: 1, Number: index, Ack: index - 1}
 	for _, c := range commands {
 		r.serial++
 		b.Requests = append(b.Requests, api.Request{Kind: api.MachineCommand, Serial: r.serial,
-			Identity: api.Identity{Key: key}, Command: store.EncodeCommand(nil, c)})
+			Identity: api.Identity{Key: key}, Command: native.EncodeCommand(nil, c)})
 	}
 	entry := api.Entry{Stamp: index, Raise: r.version, Batches: [][]byte{api.EncodeBatch(nil, b)}}
 	done, err := r.Apply(index, 1, statemachine.EntryCommand, api.EncodeEntry(nil, entry))
@@ -45,28 +47,30 @@ func (r *replica) do(key string, commands ...store.Command) []api.Result {
 }
 
 // reads is a transaction that increments a counter and then reads the key "big" so many times.
-func reads(times int) store.Txn {
-	get := store.Step{Do: "getKey", Encoded: store.EncodeQuery(nil, store.GetKey{Key: "big"})}
-	return store.Txn{Then: append([]store.Step{doing(store.IncrKey{Key: "n", By: 1})},
-		slices.Repeat([]store.Step{get}, times)...)}
+func reads(times int) native.Txn {
+	get := native.Step{Do: "getKey", Encoded: native.EncodeQuery(nil, native.GetKey{Key: "big"})}
+	return native.Txn{Then: append([]native.Step{doing(native.IncrKey{Key: "n", By: 1})},
+		slices.Repeat([]native.Step{get}, times)...)}
 }
 
 func (r *replica) count() string {
 	return string(bytes.Join(
-		decoded(r.t, r.Query(store.EncodeQuery(nil, store.GetKey{Key: "n"}))).Values, nil))
+		decoded(r.t, r.Query(native.EncodeQuery(nil, native.GetKey{Key: "n"}))).Values, nil))
 }
 
 func TestBoundsOfResultsAndValues(t *testing.T) {
 	r := newReplica(t, 4)
 	got := decoded(t, r.do("", reads(127))[0].Reply)
-	if got.Code != store.ResultsTooLarge || got.Txn.Failed != 17 || r.count() != "" {
+	if got.Code != execution.ResultsTooLarge || got.Txn.Failed != 17 || r.count() != "" {
 		t.Errorf("code %d, count %q", got.Code, r.count())
 	}
-	if got = decoded(t, r.do("", store.Txn{Then: reads(16).Then[1:]})[0].Reply); got.Code != store.OK {
+	if got = decoded(t,
+		r.do("", native.Txn{Then: reads(16).Then[1:]})[0].Reply); got.Code != execution.OK {
 		t.Errorf("exactly 16 MiB: code %d", got.Code)
 	}
-	for n, want := range map[int]store.Code{10_000: store.OK, 10_001: store.TooManyValues} {
-		push := store.Push{Stack: "s", Values: make([][]byte, n)}
+	for n, want := range map[int]execution.Code{10_000: execution.OK,
+		10_001: execution.TooManyValues} {
+		push := native.Push{Stack: "s", Values: make([][]byte, n)}
 		if got = decoded(t, r.do("", push)[0].Reply); got.Code != want {
 			t.Errorf("%d values: code %d", n, got.Code)
 		}
@@ -76,7 +80,7 @@ func TestBoundsOfResultsAndValues(t *testing.T) {
 // Past its budget, a batch executes only cheap commands. The others change nothing.
 func TestBoundOfABatch(t *testing.T) {
 	r := newReplica(t, 4)
-	all := append(slices.Repeat([]store.Command{reads(12)}, 20), store.IncrKey{Key: "n", By: 10})
+	all := append(slices.Repeat([]native.Command{reads(12)}, 20), native.IncrKey{Key: "n", By: 10})
 	for i, result := range r.do("", all...) {
 		if refused := i >= 3 && i < 20; refused != (result.Code == api.CodeOverload) {
 			t.Errorf("request %d: code %q", i, result.Code)
@@ -102,7 +106,7 @@ func TestBoundlessEntryOfARelease(t *testing.T) {
 	if r.Hash() != 0x9c3c42124c3dd34c || r.count() != "1" {
 		t.Errorf("hash %#x, count %q", r.Hash(), r.count())
 	}
-	if code := decoded(t, reply).Code; code != store.ResultsWithheld {
+	if code := decoded(t, reply).Code; code != execution.ResultsWithheld {
 		t.Errorf("code %d", code)
 	}
 	var stream bytes.Buffer

@@ -12,21 +12,24 @@ import (
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 func TestCommandsSurviveEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := drawCommand(t)
-		encoded := store.EncodeCommand([]byte("before"), c)[len("before"):]
-		got, err := store.DecodeCommand(encoded)
+		encoded := native.EncodeCommand([]byte("before"), c)[len("before"):]
+		got, err := native.DecodeCommand(encoded)
 		if diff := cmp.Diff(c, got); err != nil || diff != "" {
 			t.Fatalf("%v (-want +got):\n%s", err, diff)
 		}
 		cut := rapid.IntRange(0, len(encoded)-1).Draw(t, "cut")
-		if _, err := store.DecodeCommand(encoded[:cut]); err == nil {
+		if _, err := native.DecodeCommand(encoded[:cut]); err == nil {
 			t.Fatalf("cut to %d of %d bytes it still decodes", cut, len(encoded))
 		}
-		if _, err := store.DecodeCommand(append(encoded, 0)); !errors.Is(err, codec.ErrTrailing) {
+		if _, err := native.DecodeCommand(append(encoded, 0)); !errors.Is(err, codec.ErrTrailing) {
 			t.Fatalf("with a trailing byte: %v", err)
 		}
 	})
@@ -35,52 +38,52 @@ func TestCommandsSurviveEncoding(t *testing.T) {
 func TestQueriesSurviveEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q := drawQuery(t)
-		encoded := store.EncodeQuery([]byte("before"), q)[len("before"):]
-		got, err := store.DecodeQuery(encoded)
+		encoded := native.EncodeQuery([]byte("before"), q)[len("before"):]
+		got, err := native.DecodeQuery(encoded)
 		if diff := cmp.Diff(q, got); err != nil || diff != "" {
 			t.Fatalf("%v (-want +got):\n%s", err, diff)
 		}
 		for cut := range encoded {
-			if _, err := store.DecodeQuery(encoded[:cut]); err == nil {
+			if _, err := native.DecodeQuery(encoded[:cut]); err == nil {
 				t.Fatalf("cut to %d of %d bytes it still decodes", cut, len(encoded))
 			}
 		}
-		if _, err := store.DecodeQuery(append(encoded, 0)); !errors.Is(err, codec.ErrTrailing) {
+		if _, err := native.DecodeQuery(append(encoded, 0)); !errors.Is(err, codec.ErrTrailing) {
 			t.Fatalf("with a trailing byte: %v", err)
 		}
 	})
 }
 
 func TestRepliesSurviveEncoding(t *testing.T) {
-	for _, r := range []store.Reply{
+	for _, r := range []execution.Reply{
 		{},
-		{Code: store.TooLarge},
+		{Code: execution.TooLarge},
 		{Created: true, Size: 1 << 63},
 		{Size: 1, Values: values("", "x", "")},
-		{Stacks: []store.StackInfo{{Name: "a", Size: 3}, {Name: "b"}}, Next: "b"},
-		{Keys: []store.KeyInfo{{Key: "a", Revision: 3}, {Key: "b"}}, Next: "b"},
+		{Stacks: []execution.StackInfo{{Name: "a", Size: 3}, {Name: "b"}}, Next: "b"},
+		{Keys: []execution.KeyInfo{{Key: "a", Revision: 3}, {Key: "b"}}, Next: "b"},
 		{Revision: 300, Values: values("x")},
 		{Size: 2, Values: values("x"), Lease: 300, Deliveries: 2},
 		{Size: 2, Reserved: 1},
 		{Created: true, Index: 7, Values: values("dawn")},
-		{Code: store.NoSuchKey, Txn: &store.TxnReply{Held: true, Failed: 3}},
-		{Txn: &store.TxnReply{Steps: []store.StepReply{{Do: "push", Reply: []byte("x")}}}},
+		{Code: execution.NoSuchKey, Txn: &execution.TxnReply{Held: true, Failed: 3}},
+		{Txn: &execution.TxnReply{Steps: []execution.StepReply{{Do: "push", Reply: []byte("x")}}}},
 		{
-			Kind: store.KindPop, Code: store.BadRequest, Created: true, Size: 9, Values: values("v"),
+			Kind: native.KindPop, Code: execution.BadRequest, Created: true, Size: 9, Values: values("v"),
 			Next: "n",
 		},
 	} {
-		encoded := store.EncodeReply([]byte("before"), r)[len("before"):]
-		got, err := store.DecodeReply(encoded)
+		encoded := execution.EncodeReply([]byte("before"), r)[len("before"):]
+		got, err := execution.DecodeReply(encoded)
 		if diff := cmp.Diff(r, got); err != nil || diff != "" {
 			t.Fatalf("%v (-want +got):\n%s", err, diff)
 		}
 		for cut := range encoded {
-			if _, err := store.DecodeReply(encoded[:cut]); err == nil {
+			if _, err := execution.DecodeReply(encoded[:cut]); err == nil {
 				t.Fatalf("cut to %d of %d bytes it still decodes", cut, len(encoded))
 			}
 		}
-		if _, err := store.DecodeReply(append(encoded, 0)); !errors.Is(err, codec.ErrTrailing) {
+		if _, err := execution.DecodeReply(append(encoded, 0)); !errors.Is(err, codec.ErrTrailing) {
 			t.Fatalf("with a trailing byte: %v", err)
 		}
 	}
@@ -88,8 +91,9 @@ func TestRepliesSurviveEncoding(t *testing.T) {
 
 // What is no reply of this store must not be taken for one.
 func TestAReplyIsOfAKnownKind(t *testing.T) {
-	for _, r := range []store.Reply{{Kind: 255}, {Code: 255}} {
-		if got, err := store.DecodeReply(store.EncodeReply(nil, r)); !errors.Is(err, codec.ErrMalformed) {
+	for _, r := range []execution.Reply{{Kind: 255}, {Code: 255}} {
+		if got, err := execution.DecodeReply(execution.EncodeReply(nil, r)); !errors.Is(err,
+			codec.ErrMalformed) {
 			t.Errorf("%+v, %v", got, err)
 		}
 	}
@@ -97,27 +101,27 @@ func TestAReplyIsOfAKnownKind(t *testing.T) {
 
 func FuzzDecodeCommand(f *testing.F) {
 	f.Add([]byte{})
-	for _, c := range []store.Command{store.CreateStack{Stack: "a"}, store.DeleteStack{},
-		store.Push{Stack: "a", Values: values("1", "")}, store.Pop{Stack: "b", Count: 300},
-		store.PutKey{Key: "a", Value: []byte("1"), Match: operation.Missing},
-		store.IncrKey{Key: "a", By: -300}, store.DeleteKey{Key: "a", Match: operation.MatchRevision(7)},
-		store.DeleteKey{Key: "a", Match: operation.MatchRevision(7, 300)},
-		store.Decide{Name: "a", Value: []byte("x")},
-		store.Txn{If: []store.Condition{{Of: store.Key, Name: "a", Is: store.HasValue}},
-			Then: []store.Step{doing(store.Push{Stack: "b"})}, Else: []store.Step{{Do: "fly"}}},
-		store.Reserve{Stack: "a", LeaseMs: 300, MaxDeliveries: 2}, store.Nack{Stack: "a", Lease: 7},
-		store.Extend{Ack: store.Ack{Stack: "a", Lease: 7}, LeaseMs: 300}} {
-		f.Add(store.EncodeCommand(nil, c))
+	for _, c := range []native.Command{native.CreateStack{Stack: "a"}, native.DeleteStack{},
+		native.Push{Stack: "a", Values: values("1", "")}, native.Pop{Stack: "b", Count: 300},
+		native.PutKey{Key: "a", Value: []byte("1"), Match: operation.Missing},
+		native.IncrKey{Key: "a", By: -300}, native.DeleteKey{Key: "a", Match: operation.MatchRevision(7)},
+		native.DeleteKey{Key: "a", Match: operation.MatchRevision(7, 300)},
+		native.Decide{Name: "a", Value: []byte("x")},
+		native.Txn{If: []native.Condition{{Of: keyspace.Key, Name: "a", Is: native.HasValue}},
+			Then: []native.Step{doing(native.Push{Stack: "b"})}, Else: []native.Step{{Do: "fly"}}},
+		native.Reserve{Stack: "a", LeaseMs: 300, MaxDeliveries: 2}, native.Nack{Stack: "a", Lease: 7},
+		native.Extend{Ack: native.Ack{Stack: "a", Lease: 7}, LeaseMs: 300}} {
+		f.Add(native.EncodeCommand(nil, c))
 	}
 	f.Fuzz(func(t *testing.T, encoded []byte) {
-		c, err := store.DecodeCommand(encoded)
-		if err == nil && !bytes.Equal(store.EncodeCommand(nil, c), encoded) {
+		c, err := native.DecodeCommand(encoded)
+		if err == nil && !bytes.Equal(native.EncodeCommand(nil, c), encoded) {
 			t.Fatalf("%+v has another encoding", c)
 		}
 		apply := store.New().Apply(testContext, encoded)
-		if r, replyErr := store.DecodeReply(apply); replyErr != nil {
+		if r, replyErr := execution.DecodeReply(apply); replyErr != nil {
 			t.Fatal(replyErr)
-		} else if err != nil && r.Code != store.BadRequest {
+		} else if err != nil && r.Code != execution.BadRequest {
 			t.Fatalf("the reply is %+v", r)
 		}
 	})
@@ -125,20 +129,20 @@ func FuzzDecodeCommand(f *testing.F) {
 
 func FuzzDecodeQuery(f *testing.F) {
 	f.Add([]byte{})
-	for _, q := range []store.Query{store.GetStack{Stack: "a", WithTop: true},
-		store.Items{Stack: "a", Offset: 1, Limit: 2},
-		store.ListStacks{Prefix: "a", After: "ab", Limit: 9}, store.ListKeys{Limit: 1},
-		store.GetKey{Key: "a"}, store.GetDecision{Name: "a"}} {
-		f.Add(store.EncodeQuery(nil, q))
+	for _, q := range []native.Query{native.GetStack{Stack: "a", WithTop: true},
+		native.Items{Stack: "a", Offset: 1, Limit: 2},
+		native.ListStacks{Prefix: "a", After: "ab", Limit: 9}, native.ListKeys{Limit: 1},
+		native.GetKey{Key: "a"}, native.GetDecision{Name: "a"}} {
+		f.Add(native.EncodeQuery(nil, q))
 	}
 	s := store.New()
-	apply(f, s, store.Push{Stack: "a", Values: values("1", "2", "3")})
+	apply(f, s, native.Push{Stack: "a", Values: values("1", "2", "3")})
 	f.Fuzz(func(t *testing.T, encoded []byte) {
-		q, err := store.DecodeQuery(encoded)
-		if err == nil && !bytes.Equal(store.EncodeQuery(nil, q), encoded) {
+		q, err := native.DecodeQuery(encoded)
+		if err == nil && !bytes.Equal(native.EncodeQuery(nil, q), encoded) {
 			t.Fatalf("%+v has another encoding", q)
 		}
-		if _, err := store.DecodeReply(s.Query(testContext, encoded)); err != nil {
+		if _, err := execution.DecodeReply(s.Query(testContext, encoded)); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -146,12 +150,12 @@ func FuzzDecodeQuery(f *testing.F) {
 
 func FuzzDecodeReply(f *testing.F) {
 	f.Add([]byte{})
-	f.Add(store.EncodeReply(nil, store.Reply{Created: true, Size: 3, Values: values("x", ""),
-		Stacks: []store.StackInfo{{Name: "a", Size: 1}}, Next: "a"}))
-	f.Add(store.EncodeReply(nil, store.Reply{Txn: &store.TxnReply{Held: true, Failed: 2}}))
+	f.Add(execution.EncodeReply(nil, execution.Reply{Created: true, Size: 3, Values: values("x", ""),
+		Stacks: []execution.StackInfo{{Name: "a", Size: 1}}, Next: "a"}))
+	f.Add(execution.EncodeReply(nil, execution.Reply{Txn: &execution.TxnReply{Held: true, Failed: 2}}))
 	f.Fuzz(func(t *testing.T, encoded []byte) {
-		r, err := store.DecodeReply(encoded)
-		if err == nil && !bytes.Equal(store.EncodeReply(nil, r), encoded) {
+		r, err := execution.DecodeReply(encoded)
+		if err == nil && !bytes.Equal(execution.EncodeReply(nil, r), encoded) {
 			t.Fatalf("%+v has another encoding", r)
 		}
 	})
@@ -161,17 +165,17 @@ func FuzzRestore(f *testing.F) {
 	f.Add([]byte{})
 	s := store.New()
 	f.Add(stream(f, s))
-	apply(f, s, store.Push{Stack: "a", Values: values("1", "")})
-	apply(f, s, store.Push{Stack: "a", End: store.Bottom, Values: values("2")})
-	apply(f, s, store.CreateStack{Stack: "b"})
+	apply(f, s, native.Push{Stack: "a", Values: values("1", "")})
+	apply(f, s, native.Push{Stack: "a", End: keyspace.Bottom, Values: values("2")})
+	apply(f, s, native.CreateStack{Stack: "b"})
 	f.Add(stream(f, s))
-	apply(f, s, store.PutKey{Key: "k", Value: []byte("1")})
-	apply(f, s, store.Decide{Name: "d", Value: []byte("2")})
+	apply(f, s, native.PutKey{Key: "k", Value: []byte("1")})
+	apply(f, s, native.Decide{Name: "d", Value: []byte("2")})
 	f.Add(stream(f, s))
 	for range 2 {
-		apply(f, s, store.Reserve{Stack: "a", LeaseMs: 5})
+		apply(f, s, native.Reserve{Stack: "a", LeaseMs: 5})
 		f.Add(stream(f, s))
-		apply(f, s, store.Nack{Stack: "a"})
+		apply(f, s, native.Nack{Stack: "a"})
 		f.Add(stream(f, s))
 	}
 	f.Fuzz(func(t *testing.T, snapshot []byte) {
@@ -182,12 +186,12 @@ func FuzzRestore(f *testing.F) {
 		if again := restored(t, s.Snapshot()); again.Hash() != s.Hash() {
 			t.Fatal("restored again it is another store")
 		}
-		apply(t, s, store.Pop{Stack: "a", Count: 3, End: store.Bottom})
-		apply(t, s, store.IncrKey{Key: "k"})
-		apply(t, s, store.Nack{Stack: "a"})
+		apply(t, s, native.Pop{Stack: "a", Count: 3, End: keyspace.Bottom})
+		apply(t, s, native.IncrKey{Key: "k"})
+		apply(t, s, native.Nack{Stack: "a"})
 		s.Expire(&statemachine.Context{LogTime: 1 << 40})
-		apply(t, s, store.DeleteStack{Stack: "a"})
-		query(t, s, store.ListKeys{})
+		apply(t, s, native.DeleteStack{Stack: "a"})
+		query(t, s, native.ListKeys{})
 	})
 }
 
@@ -198,7 +202,7 @@ func TestMatchEncoding(t *testing.T) {
 		"\x03": operation.MatchRevision(), "\x0a": operation.MatchRevision(7, 7),
 		"\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x02\x01\x05": operation.MatchRevision(5, 1, 5),
 	} {
-		got := store.EncodeCommand(nil, store.DeleteKey{Key: "k", Match: m})
+		got := native.EncodeCommand(nil, native.DeleteKey{Key: "k", Match: m})
 		if string(got) != "\x06\x01k"+want {
 			t.Errorf("%+v is encoded as %q", m, got)
 		}

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // Each page comes from another replica, which has only the cursor. The caller deletes its names.
@@ -14,12 +16,12 @@ func TestScanPageCostsTheSameAtAnySize(t *testing.T) {
 		for i := range size {
 			name := fmt.Sprintf("%06d", i)
 			s.do([]any{
-				store.PutKey{Key: name}, store.Push{Stack: name, Values: valuesOf(1, 1)},
-				store.Decide{Name: name},
+				native.PutKey{Key: name}, native.Push{Stack: name, Values: valuesOf(1, 1)},
+				native.Decide{Name: name},
 			}[i%3])
 		}
 		replicas := []*redisStore{s, {restored(t, s.Snapshot()), t, s.ctx}}
-		q := store.Scan{Pattern: []byte("*"), Strings: true, Lists: true, Count: 10}
+		q := redis.Scan{Pattern: []byte("*"), Strings: true, Lists: true, Count: 10}
 		found, cost, pages := 0, 0, 0
 		for more := true; more; pages++ {
 			at := replicas[pages%2]
@@ -33,10 +35,10 @@ func TestScanPageCostsTheSameAtAnySize(t *testing.T) {
 				}
 				found++
 				for _, each := range replicas {
-					each.do(store.DeleteKey{Key: string(name)})
+					each.do(native.DeleteKey{Key: string(name)})
 				}
 			}
-			q.Cursor, more = store.CursorOf(r.Next), r.Next != ""
+			q.Cursor, more = keyspace.CursorOf(r.Next), r.Next != ""
 		}
 		if found != size || size > 300 && cost/size > 1000 || pages < size/40 {
 			t.Errorf("%d of %d names in %d pages, at a cost of %d each", found, size, pages, cost/size)
@@ -47,10 +49,10 @@ func TestScanPageCostsTheSameAtAnySize(t *testing.T) {
 func TestScanOfAnUnknownCursorBeginsAnewAtOnce(t *testing.T) {
 	s := newStoreOfVersion(t, 5)
 	for i := range 20_000 {
-		s.do(store.PutKey{Key: fmt.Sprintf("%06d", i)})
+		s.do(native.PutKey{Key: fmt.Sprintf("%06d", i)})
 	}
 	for cursor := range uint64(17) {
-		r := s.do(store.Scan{Cursor: cursor, Pattern: []byte("*"), Strings: true, Count: 1})
+		r := s.do(redis.Scan{Cursor: cursor, Pattern: []byte("*"), Strings: true, Count: 1})
 		if string(r.Values[0]) != "000000" || s.ctx.Cost > 200_000 {
 			t.Errorf("cursor %d begins at %s, and costs %d", cursor, r.Values[0], s.ctx.Cost)
 		}

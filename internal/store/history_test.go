@@ -10,6 +10,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/watch"
 )
 
@@ -40,7 +42,7 @@ func TestWhoWatchesMissesNothing(t *testing.T) {
 						rt.Fatalf("after %v comes %d.%d", at, c.Op, c.Part)
 					}
 					at = watch.Position{Op: c.Op, Part: c.Part}
-					if got[c.Key] = fmt.Sprintf("r%d %s", c.Op, c.Value); c.Event != store.Put {
+					if got[c.Key] = fmt.Sprintf("r%d %s", c.Op, c.Value); c.Event != keyspace.Put {
 						delete(got, c.Key)
 					}
 				}
@@ -52,7 +54,7 @@ func TestWhoWatchesMissesNothing(t *testing.T) {
 			s.Expire(&ctx)
 			ctx.Op++
 			ctx.Allowance = rapid.SampledFrom([]int{0, 0, 0, 40}).Draw(rt, "allowance")
-			s.Apply(&ctx, store.EncodeCommand(nil, drawCommand(rt)))
+			s.Apply(&ctx, native.EncodeCommand(nil, drawCommand(rt)))
 			switch rapid.IntRange(0, 5).Draw(rt, "then") {
 			case 0:
 				catchUp()
@@ -68,8 +70,8 @@ func TestWhoWatchesMissesNothing(t *testing.T) {
 		}
 		catchUp()
 		has := map[string]string{}
-		for _, k := range query(t, s, store.ListKeys{Prefix: prefix}).Keys {
-			value := query(t, s, store.GetKey{Key: k.Key}).Values[0]
+		for _, k := range query(t, s, native.ListKeys{Prefix: prefix}).Keys {
+			value := query(t, s, native.GetKey{Key: k.Key}).Values[0]
 			has[k.Key] = fmt.Sprintf("r%d %s", k.Revision, value)
 		}
 		if !maps.Equal(has, got) {

@@ -10,6 +10,9 @@ import (
 
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // mixedCommands returns commands of both protocols on a few names, with short and long values.
@@ -21,32 +24,32 @@ func mixedCommands(seed uint64, count int) (commands [][]byte) {
 		return bytes.Repeat([]byte{'0' + byte(random.IntN(2))}, size)
 	}
 	for op := uint64(1); len(commands) < count; op++ {
-		soon, list := store.Expiry{Mode: store.After, Ms: int64(random.IntN(30))}, "list"+name()
-		lease := store.Ack{Stack: list, Lease: op - uint64(random.IntN(4))}
+		soon, list := redis.Expiry{Mode: redis.After, Ms: int64(random.IntN(30))}, "list"+name()
+		lease := native.Ack{Stack: list, Lease: op - uint64(random.IntN(4))}
 		choices := [][]byte{
-			overHTTP(store.PutKey{Key: name(), Value: value()}),
-			overHTTP(store.IncrKey{Key: name(), By: 1}),
-			overHTTP(store.DeleteKey{Key: name()}),
-			overHTTP(store.Push{Stack: list, Values: [][]byte{value(), value()}}),
-			overHTTP(store.Reserve{Stack: list, LeaseMs: 1000, MaxDeliveries: 2}),
-			overHTTP(store.Nack(lease)),
-			overHTTP(store.Extend{Ack: lease, LeaseMs: 5}),
-			txnOf(store.PutKey{Key: name(), Value: value()}, lease), // it is often rolled back
-			txnOf(store.DeleteKey{Key: name()}, lease),
-			overRedis(store.Append{Key: name(), Value: value()}),
-			overRedis(store.Append{Key: name(), Value: value()}),
-			overRedis(store.SetKey{Key: name(), Value: value(), Expiry: soon, Get: true}),
-			overRedis(store.TakeKey{Key: name(), Expiry: soon}),
-			overRedis(store.Expire{Name: name()}),
-			overRedis(store.Rename{From: name(), To: name()}),
-			overRedis(store.IncrFloat{Key: name(), By: fmt.Append(nil, "3e", random.IntN(60)-40)}),
-			overRedis(store.Move{From: list, To: "list" + name()}),
-			overRedis(store.SetItem{Stack: list, Index: int64(random.IntN(9) - 4), Value: value()}),
-			overRedis(store.Exec{Steps: steps(store.Move{From: list, To: list}, store.Count{},
-				store.GetString{Key: name()}, store.Describe{Name: name()})}),
+			overHTTP(native.PutKey{Key: name(), Value: value()}),
+			overHTTP(native.IncrKey{Key: name(), By: 1}),
+			overHTTP(native.DeleteKey{Key: name()}),
+			overHTTP(native.Push{Stack: list, Values: [][]byte{value(), value()}}),
+			overHTTP(native.Reserve{Stack: list, LeaseMs: 1000, MaxDeliveries: 2}),
+			overHTTP(native.Nack(lease)),
+			overHTTP(native.Extend{Ack: lease, LeaseMs: 5}),
+			txnOf(native.PutKey{Key: name(), Value: value()}, lease), // it is often rolled back
+			txnOf(native.DeleteKey{Key: name()}, lease),
+			overRedis(redis.Append{Key: name(), Value: value()}),
+			overRedis(redis.Append{Key: name(), Value: value()}),
+			overRedis(redis.SetKey{Key: name(), Value: value(), Expiry: soon, Get: true}),
+			overRedis(redis.TakeKey{Key: name(), Expiry: soon}),
+			overRedis(redis.Expire{Name: name()}),
+			overRedis(redis.Rename{From: name(), To: name()}),
+			overRedis(redis.IncrFloat{Key: name(), By: fmt.Append(nil, "3e", random.IntN(60)-40)}),
+			overRedis(redis.Move{From: list, To: "list" + name()}),
+			overRedis(redis.SetItem{Stack: list, Index: int64(random.IntN(9) - 4), Value: value()}),
+			overRedis(redis.Exec{Steps: steps(redis.Move{From: list, To: list}, redis.Count{},
+				redis.GetString{Key: name()}, redis.Describe{Name: name()})}),
 		}
 		if random.IntN(200) == 0 {
-			choices = [][]byte{overRedis(store.Flush{})}
+			choices = [][]byte{overRedis(redis.Flush{})}
 		}
 		commands = append(commands, choices[random.IntN(len(choices))])
 	}
@@ -61,10 +64,10 @@ func digest(sum uint64, content []byte, numbers ...uint64) uint64 {
 }
 
 // changeLog keeps the changes of keys without copying their values.
-type changeLog []store.Change
+type changeLog []keyspace.Change
 
-func (l *changeLog) Changed(changes []store.Change) { *l = append(*l, changes...) }
-func (l *changeLog) Restored(uint64)                {}
+func (l *changeLog) Changed(changes []keyspace.Change) { *l = append(*l, changes...) }
+func (l *changeLog) Restored(uint64)                   {}
 
 // Version 5 stores long values in another way, which neither callers nor watchers may notice.
 func TestLongValuesBehaveLikeShortOnes(t *testing.T) {
@@ -101,36 +104,36 @@ func TestLongValuesBehaveLikeShortOnes(t *testing.T) {
 // A refused APPEND has written behind the value that a snapshot shares.
 func TestLongValueSurvivesARollback(t *testing.T) {
 	s, start := newStoreOfVersion(t, 5), strings.Repeat("x", 5000)
-	s.do(store.PutKey{Key: "k", Value: []byte(start)})
+	s.do(native.PutKey{Key: "k", Value: []byte(start)})
 	frozen := s.Snapshot()
 	s.ctx.Settings.MaxDataBytes = 1
-	s.accepts(overRedis(store.Append{Key: "k", Value: []byte("refused")}))
+	s.accepts(overRedis(redis.Append{Key: "k", Value: []byte("refused")}))
 	s.ctx.Settings.MaxDataBytes = 0
-	s.do(store.Append{Key: "k", Value: []byte("ok")})
+	s.do(redis.Append{Key: "k", Value: []byte("ok")})
 	for want, in := range map[string]*store.Store{start: restored(t, frozen), start + "ok": s.Store} {
 		s.Store = in
-		if got := s.do(store.GetString{Key: "k"}).Values[0]; string(got) != want {
+		if got := s.do(redis.GetString{Key: "k"}).Values[0]; string(got) != want {
 			t.Errorf("the value ends with %q", got[4990:])
 		}
 	}
 }
 
 func TestCostIsIndependentOfWhatACommandDoesNotTouch(t *testing.T) {
-	hour := store.Expiry{Mode: store.After, Ms: 3_600_000}
+	hour := redis.Expiry{Mode: redis.After, Ms: 3_600_000}
 	for _, argument := range []any{
-		store.Append{Key: "k", Value: []byte("line")}, store.Expire{Name: "k", Expiry: hour},
-		store.Rename{From: "k", To: "l"}, store.DeleteKey{Key: "k"}, store.PutKey{Key: "k"},
-		store.SetItem{Stack: "a", Index: 2500}, store.Count{},
+		redis.Append{Key: "k", Value: []byte("line")}, redis.Expire{Name: "k", Expiry: hour},
+		redis.Rename{From: "k", To: "l"}, native.DeleteKey{Key: "k"}, native.PutKey{Key: "k"},
+		redis.SetItem{Stack: "a", Index: 2500}, redis.Count{},
 	} {
 		var costs []int
 		for _, size := range []int{5000, 50_000} {
 			s := newStoreOfVersion(t, 5)
-			s.do(store.PutKey{Key: "k", Value: make([]byte, size)})
-			s.do(store.Push{Stack: "a", Values: valuesOf(size, 1)})
+			s.do(native.PutKey{Key: "k", Value: make([]byte, size)})
+			s.do(native.Push{Stack: "a", Values: valuesOf(size, 1)})
 			for i := range size / 10 {
-				s.do(store.PutKey{Key: fmt.Sprint(i)})
+				s.do(native.PutKey{Key: fmt.Sprint(i)})
 			}
-			s.do(store.PutKey{Key: "expired", TTL: 1})
+			s.do(native.PutKey{Key: "expired", TTL: 1})
 			s.ctx.LogTime, s.ctx.Op = 10, 1<<20
 			s.do(argument)
 			costs = append(costs, s.ctx.Cost)

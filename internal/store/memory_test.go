@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // liveBytes is the heap in use, after a collection.
@@ -29,20 +30,20 @@ func BenchmarkMemory(b *testing.B) {
 	for _, size := range []int{10, 100, 1000} {
 		value := bytes.Repeat([]byte("x"), size)
 		b.Run(fmt.Sprintf("%d bytes, keys", size), func(b *testing.B) {
-			benchmarkMemory(b, value, func(i int) store.Command {
-				return store.PutKey{Key: fmt.Sprintf("key-%08d", i), Value: value}
+			benchmarkMemory(b, value, func(i int) native.Command {
+				return native.PutKey{Key: fmt.Sprintf("key-%08d", i), Value: value}
 			})
 		})
 		b.Run(fmt.Sprintf("%d bytes, reserved", size), func(b *testing.B) {
-			push := store.Push{Stack: "stack-000000", Values: [][]byte{value}}
-			reserve := store.Reserve{Stack: push.Stack, LeaseMs: 30_000}
-			benchmarkMemory(b, value, func(int) store.Command { return push },
-				func(int) store.Command { return reserve })
+			push := native.Push{Stack: "stack-000000", Values: [][]byte{value}}
+			reserve := native.Reserve{Stack: push.Stack, LeaseMs: 30_000}
+			benchmarkMemory(b, value, func(int) native.Command { return push },
+				func(int) native.Command { return reserve })
 		})
 		for _, each := range []int{1, 10, 100, measured} {
 			b.Run(fmt.Sprintf("%d bytes, %d a stack", size, each), func(b *testing.B) {
-				benchmarkMemory(b, value, func(i int) store.Command {
-					return store.Push{Stack: fmt.Sprintf("stack-%06d", i/each), Values: [][]byte{value}}
+				benchmarkMemory(b, value, func(i int) native.Command {
+					return native.Push{Stack: fmt.Sprintf("stack-%06d", i/each), Values: [][]byte{value}}
 				})
 			})
 		}
@@ -51,12 +52,12 @@ func BenchmarkMemory(b *testing.B) {
 
 // benchmarkMemory does one command for each value, and then the next. The store has as many last
 // changes of keys as it keeps by then: how much they take does not depend on what it holds.
-func benchmarkMemory(b *testing.B, value []byte, commands ...func(i int) store.Command) {
+func benchmarkMemory(b *testing.B, value []byte, commands ...func(i int) native.Command) {
 	ctx := &statemachine.Context{Settings: api.DefaultSettings()}
 	var live, written float64
 	for range b.N {
 		s := store.New()
-		change := store.EncodeCommand(nil, store.PutKey{Key: "a-key-before", Value: value})
+		change := native.EncodeCommand(nil, native.PutKey{Key: "a-key-before", Value: value})
 		for range measured {
 			ctx.Op++
 			s.Apply(ctx, change)
@@ -65,7 +66,7 @@ func benchmarkMemory(b *testing.B, value []byte, commands ...func(i int) store.C
 		for _, command := range commands {
 			for i := range measured {
 				ctx.Op++
-				s.Apply(ctx, store.EncodeCommand(nil, command(i)))
+				s.Apply(ctx, native.EncodeCommand(nil, command(i)))
 			}
 		}
 		live = float64(liveBytes()-before) / float64(measured)

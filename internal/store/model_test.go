@@ -17,6 +17,10 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 func drawName(t *rapid.T) string {
@@ -27,8 +31,8 @@ func drawName(t *rapid.T) string {
 }
 
 // writes are all that a store can do, the common ones more than once.
-var writes = func() (all []*store.Operation) {
-	for _, o := range store.Operations.All {
+var writes = func() (all []*execution.Operation) {
+	for _, o := range native.Operations.All {
 		switch {
 		case o.Read:
 		case o.Name == "push" || o.Name == "pop":
@@ -40,12 +44,12 @@ var writes = func() (all []*store.Operation) {
 	return all
 }()
 
-func drawCommand(t *rapid.T) store.Command {
-	return drawArgument(t, rapid.SampledFrom(writes).Draw(t, "operation")).(store.Command)
+func drawCommand(t *rapid.T) native.Command {
+	return drawArgument(t, rapid.SampledFrom(writes).Draw(t, "operation")).(native.Command)
 }
 
 // drawArgument draws what an operation is asked with.
-func drawArgument(t *rapid.T, o *store.Operation) any {
+func drawArgument(t *rapid.T, o *execution.Operation) any {
 	a := o.New()
 	for _, f := range a.Fields() {
 		switch v := f.Value.(type) {
@@ -70,13 +74,13 @@ func drawArgument(t *rapid.T, o *store.Operation) any {
 			*v = operation.Not(rapid.Bool().Draw(t, f.Name))
 		case *[][]byte:
 			*v = drawValues(t)
-		case *[]store.Condition:
+		case *[]native.Condition:
 			for range rapid.IntRange(0, 2).Draw(t, f.Name) {
 				if c := drawCondition(t); c.Valid() {
 					*v = append(*v, c)
 				}
 			}
-		case *[]store.Step:
+		case *[]native.Step:
 			for range rapid.IntRange(0, 4).Draw(t, f.Name) {
 				*v = append(*v, drawStep(t))
 			}
@@ -85,36 +89,36 @@ func drawArgument(t *rapid.T, o *store.Operation) any {
 	return o.Value(a)
 }
 
-func drawCondition(t *rapid.T) store.Condition {
-	return store.Condition{
-		Of:   store.Type(rapid.IntRange(1, 3).Draw(t, "of")),
+func drawCondition(t *rapid.T) native.Condition {
+	return native.Condition{
+		Of:   keyspace.Type(rapid.IntRange(1, 3).Draw(t, "of")),
 		Name: drawName(t),
-		Is:   store.Test(rapid.IntRange(0, 4).Draw(t, "is")), Value: []byte("1"),
+		Is:   native.Test(rapid.IntRange(0, 4).Draw(t, "is")), Value: []byte("1"),
 		Number: uint64(rapid.IntRange(0, 9).Draw(t, "number")),
 	}
 }
 
 // drawStep draws any operation but a transaction.
-func drawStep(t *rapid.T) store.Step {
-	o := rapid.SampledFrom(store.Operations.All).Filter(func(o *store.Operation) bool {
+func drawStep(t *rapid.T) native.Step {
+	o := rapid.SampledFrom(native.Operations.All).Filter(func(o *execution.Operation) bool {
 		return o.Name != "txn"
 	}).Draw(t, "step")
-	return store.Step{Do: o.Name, Encoded: store.Operations.Encode(nil, drawArgument(t, o))}
+	return native.Step{Do: o.Name, Encoded: native.Operations.Encode(nil, drawArgument(t, o))}
 }
 
 // aboutLease makes a command that is about a lease of the stack "a" about one that there is.
-func aboutLease(t *rapid.T, a *model.Stack, c store.Command) store.Command {
+func aboutLease(t *rapid.T, a *model.Stack, c native.Command) native.Command {
 	if a == nil || len(a.Leases) == 0 {
 		return c
 	}
-	of := store.Ack{Stack: "a", Lease: rapid.SampledFrom(a.Leases).Draw(t, "lease").Number}
+	of := native.Ack{Stack: "a", Lease: rapid.SampledFrom(a.Leases).Draw(t, "lease").Number}
 	switch c := c.(type) {
-	case store.Ack:
+	case native.Ack:
 		return of
-	case store.Nack:
-		return store.Nack(of)
-	case store.Extend:
-		return store.Extend{Ack: of, LeaseMs: c.LeaseMs}
+	case native.Nack:
+		return native.Nack(of)
+	case native.Extend:
+		return native.Extend{Ack: of, LeaseMs: c.LeaseMs}
 	}
 	return c
 }
@@ -133,30 +137,30 @@ func drawValues(t *rapid.T) (values [][]byte) {
 	return values
 }
 
-func drawQuery(t *rapid.T) store.Query {
+func drawQuery(t *rapid.T) native.Query {
 	limit := rapid.SampledFrom([]uint64{1, 3, 200}).Draw(t, "limit")
-	list := store.ListStacks{Limit: limit,
+	list := native.ListStacks{Limit: limit,
 		Prefix: rapid.SampledFrom([]string{"", "s", "s1", "z"}).Draw(t, "prefix"),
 		After:  rapid.SampledFrom([]string{"", "a", "s1", "s30"}).Draw(t, "after")}
 	switch rapid.IntRange(0, 8).Draw(t, "query") {
 	case 0:
-		return store.GetStack{Stack: drawName(t), WithTop: rapid.Bool().Draw(t, "top")}
+		return native.GetStack{Stack: drawName(t), WithTop: rapid.Bool().Draw(t, "top")}
 	case 1:
-		return store.Items{Stack: drawName(t), Limit: limit,
+		return native.Items{Stack: drawName(t), Limit: limit,
 			Offset: rapid.Uint64Range(0, 500).Draw(t, "offset")}
 	case 2:
-		return store.GetKey{Key: drawName(t)}
+		return native.GetKey{Key: drawName(t)}
 	case 3:
-		return store.GetDecision{Name: drawName(t)}
+		return native.GetDecision{Name: drawName(t)}
 	case 4:
-		return store.ListKeys(list)
+		return native.ListKeys(list)
 	case 5:
-		return store.ListDecisions{ListStacks: list}
+		return native.ListDecisions{ListStacks: list}
 	case 6:
-		return store.Browse{ListStacks: list, Of: uint8(rapid.IntRange(0, 2).Draw(t, "type"))}
+		return native.Browse{ListStacks: list, Of: uint8(rapid.IntRange(0, 2).Draw(t, "type"))}
 	case 7:
 		after := rapid.SampledFrom([]string{"", "", "20", "x"}).Draw(t, "lease")
-		return store.ListLeases{Stack: drawName(t), After: after, Limit: limit}
+		return native.ListLeases{Stack: drawName(t), After: after, Limit: limit}
 	}
 	return list
 }
@@ -175,7 +179,7 @@ func redisDrawer(t *rapid.T, ctx *statemachine.Context) *model.RedisDrawer {
 }
 
 // argumentOf returns an operation in words.
-func argumentOf(o *store.Operation, encoded []byte) string {
+func argumentOf(o *execution.Operation, encoded []byte) string {
 	a, _ := o.Decode(encoded)
 	return fmt.Sprintf("%T%+[1]v, Redis: %v", o.Value(a), o.Dialect)
 }
@@ -220,10 +224,10 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			}
 			ctx.Op = ops
 			ctx.Now = 1<<40 + ctx.LogTime
-			redis := redisDrawer(rt, &ctx)
-			encoded := store.EncodeCommand(nil, aboutLease(rt, m.Stack(ctx.Index, "a"), drawCommand(rt)))
-			if ctx.Version >= store.RedisSince && redis.Below(4) < redisShare {
-				encoded = redis.Draw(false)
+			drawer := redisDrawer(rt, &ctx)
+			encoded := native.EncodeCommand(nil, aboutLease(rt, m.Stack(ctx.Index, "a"), drawCommand(rt)))
+			if ctx.Version >= redis.Since && drawer.Below(4) < redisShare {
+				encoded = drawer.Draw(false)
 			}
 			c := argumentOf(store.WriteOf(encoded), encoded)
 			if must := s.MustWait(encoded); must != m.MustWait(encoded) {
@@ -236,9 +240,9 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 				rt.Fatalf("two stores differ after %+v", c)
 			}
 			q := drawQuery(rt)
-			encoded = store.EncodeQuery(nil, q)
+			encoded = native.EncodeQuery(nil, q)
 			same(q, m.Query(&ctx, encoded), s.Query(&ctx, encoded))
-			encoded = redis.Draw(true)
+			encoded = drawer.Draw(true)
 			same(argumentOf(store.ReadOf(encoded), encoded), m.Query(&ctx, encoded), s.Query(&ctx, encoded))
 			switch rapid.IntRange(0, 9).Draw(rt, "freeze") {
 			case 0:
@@ -275,19 +279,19 @@ func restored(t testing.TB, view io.WriterTo) *store.Store {
 // compareContent compares all that names stand for, and what they count.
 func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *model.Store) {
 	count := 0
-	same := func(q store.Query) {
-		encoded := store.EncodeQuery(nil, q)
+	same := func(q native.Query) {
+		encoded := native.EncodeQuery(nil, q)
 		if !bytes.Equal(m.Query(ctx, encoded), s.Query(ctx, encoded)) {
 			t.Fatalf("%+v is answered otherwise", q)
 		}
 	}
-	same(store.ListStacks{})
-	same(store.ListKeys{})
+	same(native.ListStacks{})
+	same(native.ListKeys{})
 	for name, thing := range m.All(ctx.Index) {
 		count += len(name)
 		switch x := thing.(type) {
 		case *model.Stack:
-			same(store.Items{Stack: name})
+			same(native.Items{Stack: name})
 			if count += 256; x.Expires > 0 {
 				count += len(name) + 25
 			}
@@ -307,13 +311,13 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 				count += 2 + len(name) + 8 + len(row) + 16 + 2 + len(name) + 8 + 25
 			}
 		case *model.Key:
-			same(store.GetKey{Key: name})
+			same(native.GetKey{Key: name})
 			row := binary.AppendUvarint(binary.AppendUvarint(nil, x.Revision), x.Expires)
 			if count += len(row) + len(x.Value) + 16; x.Expires > 0 {
 				count += len(name) + 25
 			}
 		case *model.Decision:
-			same(store.GetDecision{Name: name})
+			same(native.GetDecision{Name: name})
 			count += len(binary.AppendUvarint(nil, x.Index)) + len(x.Value) + 16
 		}
 	}

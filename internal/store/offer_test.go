@@ -7,25 +7,27 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // Who waits for items hears of all that are pushed, at whichever end, and of nothing else.
 func TestWhatIsPushedIsOffered(t *testing.T) {
 	s := statemachine.New(store.New(), statemachine.Options{})
-	pop := store.EncodeCommand(nil, store.Pop{Stack: "a", Count: 1})
+	pop := native.EncodeCommand(nil, native.Pop{Stack: "a", Count: 1})
 	if waits := s.Answer(api.WaitQuery, pop); waits[0] != 1 {
 		t.Fatal("a pop need not wait for the first item")
 	}
 	var requests []api.Request
-	for _, c := range []store.Command{
-		store.CreateStack{Stack: "a"},
-		store.Push{Stack: "a", Values: values("1", "2", "3")},
-		store.Push{Stack: "b", Values: values("1"), End: store.Bottom},
-		store.Push{Stack: "none", Values: values("1"), MustExist: true},
-		store.Pop{Stack: "a", Count: 2},
-		store.DeleteStack{Stack: "b"},
+	for _, c := range []native.Command{
+		native.CreateStack{Stack: "a"},
+		native.Push{Stack: "a", Values: values("1", "2", "3")},
+		native.Push{Stack: "b", Values: values("1"), End: keyspace.Bottom},
+		native.Push{Stack: "none", Values: values("1"), MustExist: true},
+		native.Pop{Stack: "a", Count: 2},
+		native.DeleteStack{Stack: "b"},
 	} {
-		requests = append(requests, api.Request{Command: store.EncodeCommand(nil, c)})
+		requests = append(requests, api.Request{Command: native.EncodeCommand(nil, c)})
 	}
 	entry := api.EncodeEntry(nil, api.Entry{Batches: [][]byte{
 		api.EncodeBatch(nil, api.Batch{Node: 1, Boot: 1, Number: 1, Requests: requests}),

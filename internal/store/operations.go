@@ -1,310 +1,53 @@
 package store
 
 import (
-	"github.com/drystone-store/drystone/internal/codec"
-	"github.com/drystone-store/drystone/internal/operation"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Operation is the declaration of one of the store's operations.
-type Operation = operation.Operation[Store, Reply]
-
-// Command is the argument of a write. Only the writes declared below implement it.
-type Command interface{ command() }
-
-// Query is the argument of a read. Only the reads declared below implement it.
-type Query interface{ query() }
-
-// Kind identifies a write, and is the first byte of its encoding. The encoding of a kind never
-// changes, because logs store it: a new format needs a new kind at the end of the list.
-type Kind uint8
-
-// The kinds of writes. 0 is invalid.
-const (
-	KindCreateStack Kind = 1 + iota
-	KindDeleteStack
-	KindPush
-	KindPop
-	KindPutKey
-	KindDeleteKey
-	KindIncrKey
-	KindDecide
-	KindTxn
-	KindReserve
-	KindAck
-	KindNack
-	KindExtend
-	KindRequeue
-
-	// These exist only with statemachine.DialectBit: see Redis. Its reads are numbered here too.
-	kindSetKey
-	kindSetKeys
-	kindTakeKey
-	kindAppend
-	kindIncrFloat
-	kindDelete
-	kindExpire
-	kindRename
-	kindFlush
-	kindPopAny
-	kindMove
-	kindTrim
-	kindRemove
-	kindSetItem
-	kindInsert
-	KindExec
-	kindGetString
-	kindDecided
-	kindDescribe
-	kindRange
-	kindFind
-	kindScan
-	kindCount
-	kindClock
-	kindReadExec
-
-	nextKind
-)
-
-// The kinds of reads, which are numbered separately from writes.
-const (
-	kindGetStack = 1 + iota
-	kindItems
-	kindListStacks
-	kindGetKey
-	kindListKeys
-	kindGetDecision
-	kindListLeases
-	kindListDecisions
-	kindBrowse
-)
-
-// withKeys is the cluster version that added keys, leases, decisions and transactions.
-const withKeys = 3
-
-// forOperators is the cluster version that added requeue, browse, and the lists of leases and
-// decisions.
-const forOperators = 4
-
-// WatchNeeds is the first cluster version in which keys can be watched.
-const WatchNeeds = withKeys
-
-// Operations declares all operations of the store. ARCHITECTURE.md explains how to add one.
-var Operations = operation.NewSet(
-	operation.Read(kindListStacks, (*Store).listStacks, ListStacks{Limit: 100}, operation.Description{
-		Name: "listStacks", Route: "GET /v1/stacks", Type: "stack",
-		Summary: "List stacks by name",
-		Doc200:  "One page of stacks, sorted bytewise by name.",
-		Reply:   []string{"stacks", "next"},
-	}),
-	operation.Write(byte(KindCreateStack), (*Store).createStack, CreateStack{}, operation.Description{
-		Name: "createStack", Route: "PUT /v1/stacks/{name}", Type: "stack",
-		Summary:     "Create a stack if it does not exist",
-		Doc200:      "The stack already existed, and is unchanged.",
-		AutoCreates: true,
-		Doc201:      "The stack was created.",
-		Reply:       []string{"name", "size"},
-		LookupReply: []string{"created", "size", "index"},
-	}),
-	operation.Read(kindGetStack, (*Store).getStack, GetStack{}, operation.Description{
-		Name: "describeStack", Route: "GET /v1/stacks/{name}", Type: "stack",
-		Summary:     "Describe a stack",
-		Doc200:      "The stack's name and size.",
-		Reply:       []string{"name", "size", "reserved"},
-		LookupReply: []string{"size", "reserved"},
-	}),
-	operation.Write(byte(KindDeleteStack), (*Store).deleteStack, DeleteStack{}, operation.Description{
-		Name: "deleteStack", Route: "DELETE /v1/stacks/{name}", Type: "stack",
-		Summary:     "Delete a stack and its values",
-		Doc200:      "The stack was deleted.",
-		Reply:       []string{"deleted"},
-		LookupReply: []string{"deleted", "index"},
-		Frees:       true,
-	}),
-	operation.Write(byte(KindPush), (*Store).push, Push{}, operation.Description{
-		Name: "push", Route: "POST /v1/stacks/{name}/push", Type: "stack",
-		Summary: "Push values; the last value becomes the top",
-		Doc200:  "The stack's new size.",
-		Reply:   []string{"size", "index"},
-	}),
-	operation.WriteWhen(byte(KindPop), (*Store).canPop, (*Store).pop, Pop{Count: 1},
-		operation.Description{
-			Name: "pop", Route: "POST /v1/stacks/{name}/pop", Type: "stack",
-			ReturnsValues: true, Probe: probeStack,
-
-			Summary:    "Pop values from a stack",
-			Doc200:     "The values in the order popped; none if the stack is empty.",
-			Reply:      []string{"values", "empty", "size", "index"},
-			RawIfAsked: true,
-			Frees:      true,
-		}),
-	operation.Read(kindGetStack, (*Store).getStack, GetStack{WithTop: true}, operation.Description{
-		Name: "top", Route: "GET /v1/stacks/{name}/top", Type: "stack",
-		Summary:    "Read the top value without removing it",
-		Doc200:     "The top value; null if the stack is empty.",
-		Reply:      []string{"value", "empty", "size"},
-		RawIfAsked: true,
-	}),
-	operation.Read(kindGetStack, (*Store).getStack, GetStack{}, operation.Description{
-		Name: "size", Route: "GET /v1/stacks/{name}/size", Type: "stack",
-		Command: operation.Command{Use: "size STACK", Short: "Print the number of values in a stack"},
-		Summary: "Count the values in a stack",
-		Doc200:  "The number of values.",
-		Reply:   []string{"size"},
-	}),
-	operation.Read(kindItems, (*Store).items, Items{Limit: 100}, operation.Description{
-		Name: "items", Route: "GET /v1/stacks/{name}/items", Type: "stack",
-		Summary: "Read values from the top without removing them",
-		Doc200:  "The values, top first, and the stack's size.",
-		Reply:   []string{"values", "size"},
-	}),
-
-	operation.WriteWhen(byte(KindReserve), (*Store).canReserve, (*Store).reserve,
-		Reserve{LeaseMs: 30_000}, operation.Description{
-			Name: "reserve", Route: "POST /v1/stacks/{name}/reserve", Type: "stack",
-			ReturnsValues: true, Probe: probeStack,
-
-			Summary: "Lease a value; it returns to the stack unless it is acknowledged in time",
-			Doc200: "The value and its lease ID, or null for both if the stack is empty. Later leases " +
-				"have higher IDs.",
-			Reply:      []string{"lease", "value", "deliveries", "empty"},
-			Frees:      true,
-			MinVersion: withKeys,
-		}),
-	operation.Write(byte(KindAck), (*Store).ack, Ack{}, operation.Description{
-		Name: "ack", Route: "POST /v1/stacks/{name}/ack", Type: "stack",
-		Summary:    "Acknowledge a reserved value, which deletes it",
-		Doc200:     "The stack's size.",
-		Reply:      []string{"size", "index"},
-		Frees:      true,
-		MinVersion: withKeys,
-	}),
-	operation.Write(byte(KindNack), (*Store).nack, Nack{}, operation.Description{
-		Name: "nack", Route: "POST /v1/stacks/{name}/nack", Type: "stack",
-		Summary:    "Return a reserved value to its stack immediately",
-		Doc200:     "The stack's size.",
-		Reply:      []string{"size", "index"},
-		Frees:      true,
-		MinVersion: withKeys,
-	}),
-	operation.Write(byte(KindExtend), (*Store).extend, Extend{LeaseMs: 30_000}, operation.Description{
-		Name: "extend", Route: "POST /v1/stacks/{name}/extend", Type: "stack",
-		Summary:    "Extend a lease; its new duration counts from now",
-		Doc200:     "The stack's size.",
-		Reply:      []string{"size", "index"},
-		Frees:      true,
-		MinVersion: withKeys,
-	}),
-	operation.Read(kindListLeases, (*Store).listLeases, ListLeases{Limit: 100}, operation.Description{
-		Name: "leases", Route: "GET /v1/stacks/{name}/leases", Type: "stack",
-		Summary:    "List the values that are reserved",
-		Doc200:     "One page of leases, oldest first.",
-		Reply:      []string{"leases", "next"},
-		MinVersion: forOperators,
-	}),
-	operation.Write(byte(KindRequeue), (*Store).requeue, Requeue{Count: MaxValues},
-		operation.Description{
-			Name: "requeue", Route: "POST /v1/stacks/{name}/requeue", Type: "stack",
-			Summary:    "Move values from the dead-letter stack NAME.dead back to the top, oldest first",
-			Doc200:     "How many values were moved, and the stack's new size.",
-			Reply:      []string{"moved", "size", "index"},
-			Frees:      true,
-			MinVersion: forOperators,
-		}),
-
-	operation.Read(kindListKeys, (*Store).listKeys, ListKeys{Limit: 100}, operation.Description{
-		Name: "listKeys", Route: "GET /v1/kv", Type: "key",
-		Summary:    "List keys by name",
-		Doc200:     "One page of keys, sorted bytewise by name.",
-		Reply:      []string{"keys", "next"},
-		MinVersion: withKeys,
-	}),
-	operation.Write(byte(KindPutKey), (*Store).putKey, PutKey{}, operation.Description{
-		Name: "putKey", Route: "PUT /v1/kv/{name}", Type: "key",
-		Summary:     "Set a key's value",
-		Doc200:      "The key's new revision.",
-		Reply:       []string{"revision"},
-		LookupReply: []string{"revision", "index"},
-		AutoCreates: true,
-		MinVersion:  withKeys,
-	}),
-	operation.Read(kindGetKey, (*Store).getKey, GetKey{}, operation.Description{
-		Name: "getKey", Route: "GET /v1/kv/{name}", Type: "key",
-		Summary:    "Read a key's value",
-		Doc200:     "The value's raw bytes.",
-		Reply:      []string{"value", "revision"},
-		AlwaysRaw:  true,
-		MinVersion: withKeys,
-	}),
-	operation.Write(byte(KindDeleteKey), (*Store).deleteKey, DeleteKey{}, operation.Description{
-		Name: "deleteKey", Route: "DELETE /v1/kv/{name}", Type: "key",
-		Summary:     "Delete a key",
-		Doc200:      "The key was deleted.",
-		Reply:       []string{"deleted"},
-		LookupReply: []string{"deleted", "index"},
-		Frees:       true,
-		MinVersion:  withKeys,
-	}),
-	operation.Write(byte(KindIncrKey), (*Store).incrKey, IncrKey{By: 1}, operation.Description{
-		Name: "incrKey", Route: "POST /v1/kv/{name}/incr", Type: "key",
-		Summary:     "Increment a key's integer value; a missing key counts as 0",
-		Doc200:      "The new value, which the key stores as a decimal string.",
-		Reply:       []string{"number"},
-		LookupReply: []string{"number", "revision", "index"},
-		AutoCreates: true,
-		MinVersion:  withKeys,
-	}),
-
-	operation.Read(kindListDecisions, (*Store).listDecisions, ListDecisions{ListStacks{Limit: 100}},
-		operation.Description{
-			Name: "listDecisions", Route: "GET /v1/decide", Type: "decision",
-			Summary:    "List decisions by name",
-			Doc200:     "One page of decisions with their values, sorted bytewise by name.",
-			Reply:      []string{"decisions", "next"},
-			MinVersion: forOperators,
-		}),
-	operation.Write(byte(KindDecide), (*Store).decide, Decide{}, operation.Description{
-		Name: "decide", Route: "POST /v1/decide/{name}", Type: "decision",
-		ReturnsValues: true,
-
-		Summary:     "Propose a value; the first proposal wins permanently",
-		Doc200:      "The decided value, whether this proposal won, and the log index of the decision.",
-		Reply:       []string{"value", "won", "decided"},
-		AutoCreates: true,
-		MinVersion:  withKeys,
-	}),
-	operation.Read(kindGetDecision, (*Store).getDecision, GetDecision{}, operation.Description{
-		Name: "getDecision", Route: "GET /v1/decide/{name}", Type: "decision",
-		Summary: "Read a decided value",
-		Doc200: "The decided value and the log index of the decision. The field won is always " +
-			"false, because a read proposes nothing.",
-		Reply:      []string{"value", "won", "decided"},
-		MinVersion: withKeys,
-	}),
-
-	operation.Read(kindBrowse, (*Store).browse, Browse{ListStacks: ListStacks{Limit: 100}},
-		operation.Description{
-			Name: "browse", Route: "GET /v1/browse", Type: "stack",
-			Summary:    "List stacks, keys or decisions with previews of their values, and count them",
-			Doc200:     "One page, sorted bytewise by name.",
-			Reply:      []string{"rows", "counts", "next"},
-			MinVersion: forOperators,
-		}),
-
-	operation.Write(byte(KindTxn), (*Store).txn, Txn{}, operation.Description{
-		Name: "txn", Route: "POST /v1/txn", Type: "transaction",
-		ReturnsValues: true,
-
-		Summary:    "Execute several operations atomically",
-		Doc200:     "Whether the conditions held, and the result of each step that was executed.",
-		Reply:      []string{"succeeded", "results", "index"},
-		MinVersion: withKeys,
-	}),
-)
-
-// probeStack is the Probe of pop and reserve. It reads the size of their stack.
-func probeStack(names []string) (query []byte, ready func(reply []byte) bool) {
-	return codec.Encode([]byte{kindGetStack}, &GetStack{Stack: names[0]}), func(encoded []byte) bool {
-		reply, err := DecodeReply(encoded)
-		return err == nil && reply.Code == OK && reply.Size > 0
+// The first byte of an encoded operation has statemachine.DialectBit if it is one of Redis.
+func setOf(encoded []byte) *execution.Set {
+	if len(encoded) > 0 && encoded[0]&statemachine.DialectBit != 0 {
+		return redis.Operations
 	}
+	return native.Operations
+}
+
+// WriteOf returns the operation of an encoded command of either protocol, or nil.
+func WriteOf(command []byte) *execution.Operation { return setOf(command).Write(command) }
+
+// ReadOf returns the operation of an encoded query of either protocol, or nil.
+func ReadOf(query []byte) *execution.Operation { return setOf(query).Read(query) }
+
+// OfKind returns the operation that gives replies of a kind, or nil. It prefers that of HTTP.
+func OfKind(kind execution.Kind) *execution.Operation {
+	if o := native.Operations.Write([]byte{byte(kind)}); o != nil {
+		return o
+	}
+	return redis.StepOf([]byte{byte(kind) | statemachine.DialectBit})
+}
+
+// Understands reports whether this version has the command, and all that a transaction does; one
+// that no version has is answered BadRequest.
+func (s *Store) Understands(cmd []byte) bool {
+	if len(cmd) == 0 || execution.Kind(cmd[0]) != native.KindTxn {
+		return setOf(cmd).Knows(cmd)
+	}
+	c, err := native.DecodeCommand(cmd)
+	if err != nil {
+		return true
+	}
+	txn := c.(native.Txn)
+	unknown := func(step native.Step) bool { return native.Operations.Named(step.Do) == nil }
+	return !slices.ContainsFunc(txn.Then, unknown) && !slices.ContainsFunc(txn.Else, unknown)
+}
+
+// Recognizes reports whether cmd is a command of the store.
+func (s *Store) Recognizes(cmd []byte) bool {
+	_, err := WriteOf(cmd).Decode(cmd)
+	return err == nil
 }

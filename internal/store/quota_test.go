@@ -9,6 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 func newStoreOfVersion(t *testing.T, version uint64) *redisStore {
@@ -17,13 +20,13 @@ func newStoreOfVersion(t *testing.T, version uint64) *redisStore {
 	return s
 }
 
-func overHTTP(c store.Command) []byte { return store.EncodeCommand(nil, c) }
-func overRedis(argument any) []byte   { return store.Redis.Encode(nil, argument) }
+func overHTTP(c native.Command) []byte { return native.EncodeCommand(nil, c) }
+func overRedis(argument any) []byte    { return redis.Operations.Encode(nil, argument) }
 
-func txnOf(commands ...store.Command) []byte {
-	var c store.Txn
+func txnOf(commands ...native.Command) []byte {
+	var c native.Txn
 	for _, step := range commands {
-		c.Then = append(c.Then, store.Step{Do: store.Operations.Of(step).Name, Encoded: overHTTP(step)})
+		c.Then = append(c.Then, native.Step{Do: native.Operations.Of(step).Name, Encoded: overHTTP(step)})
 	}
 	return overHTTP(c)
 }
@@ -46,7 +49,7 @@ func (s *redisStore) accepts(command []byte) bool {
 	reply := decoded(s.t, s.Apply(&s.ctx, command))
 	if s.ctx.OverQuota && (s.Hash() != hash || s.Bytes() != size) {
 		s.t.Fatalf("the refused %s has changed the store", store.WriteOf(command).Name)
-	} else if !s.ctx.OverQuota && reply.Code != store.OK {
+	} else if !s.ctx.OverQuota && reply.Code != execution.OK {
 		s.t.Fatalf("%s has failed with code %d", store.WriteOf(command).Name, reply.Code)
 	}
 	return !s.ctx.OverQuota
@@ -54,7 +57,7 @@ func (s *redisStore) accepts(command []byte) bool {
 
 // moveUntilRefused uses up the reserve, and returns how many items it has moved.
 func (s *redisStore) moveUntilRefused() (moved int) {
-	for s.accepts(overRedis(store.Move{From: "jobs", To: fmt.Sprint("working:", s.ctx.Op)})) {
+	for s.accepts(overRedis(redis.Move{From: "jobs", To: fmt.Sprint("working:", s.ctx.Op)})) {
 		moved++
 	}
 	return moved
@@ -67,50 +70,50 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 		never
 	)
 	const lease = 3
-	ack, anna := store.Ack{Stack: "jobs", Lease: lease}, []byte("anna")
-	renew := store.PutKey{Key: "lock", Value: anna, TTL: 1 << 40, Match: operation.Present}
-	push := func(size int) store.Push { return store.Push{Stack: "done", Values: valuesOf(1, size)} }
-	pop, hour := store.Pop{Stack: "jobs", Count: 1}, store.Expiry{Mode: store.After, Ms: 3_600_000}
-	finish := store.Remove{Stack: "jobs", Value: make([]byte, 1000), Count: 1}
-	pipeline := store.Exec{Steps: steps(pop, push(2000)), Pipelined: true}
+	ack, anna := native.Ack{Stack: "jobs", Lease: lease}, []byte("anna")
+	renew := native.PutKey{Key: "lock", Value: anna, TTL: 1 << 40, Match: operation.Present}
+	push := func(size int) native.Push { return native.Push{Stack: "done", Values: valuesOf(1, size)} }
+	pop, hour := native.Pop{Stack: "jobs", Count: 1}, redis.Expiry{Mode: redis.After, Ms: 3_600_000}
+	finish := redis.Remove{Stack: "jobs", Value: make([]byte, 1000), Count: 1}
+	pipeline := redis.Exec{Steps: steps(pop, push(2000)), Pipelined: true}
 	for name, c := range map[string]struct {
 		command  []byte
 		accepted int
 	}{
 		"pop":                    {overHTTP(pop), always},
-		"reserve":                {overHTTP(store.Reserve{Stack: "jobs", LeaseMs: 1}), always},
+		"reserve":                {overHTTP(native.Reserve{Stack: "jobs", LeaseMs: 1}), always},
 		"ack":                    {overHTTP(ack), always},
-		"nack, to dead letters":  {overHTTP(store.Nack(ack)), always},
-		"extend":                 {overHTTP(store.Extend{Ack: ack, LeaseMs: 1 << 40}), always},
+		"nack, to dead letters":  {overHTTP(native.Nack(ack)), always},
+		"extend":                 {overHTTP(native.Extend{Ack: ack, LeaseMs: 1 << 40}), always},
 		"renewal of a lock":      {overHTTP(renew), always},
-		"extend and renewal":     {txnOf(store.Extend{Ack: ack, LeaseMs: 1 << 40}, renew), always},
+		"extend and renewal":     {txnOf(native.Extend{Ack: ack, LeaseMs: 1 << 40}, renew), always},
 		"ack, a smaller result":  {txnOf(ack, push(2)), always},
 		"an empty transaction":   {txnOf(), always},
-		"EXPIRE":                 {overRedis(store.Expire{Name: "jobs", Expiry: hour}), always},
-		"SET of a shorter value": {overRedis(store.SetKey{Key: "lock", Value: anna[:3]}), always},
-		"RPOPLPUSH, in place":    {overRedis(store.Move{From: "jobs", To: "jobs"}), always},
-		"FLUSHALL":               {overRedis(store.Flush{}), always},
+		"EXPIRE":                 {overRedis(redis.Expire{Name: "jobs", Expiry: hour}), always},
+		"SET of a shorter value": {overRedis(redis.SetKey{Key: "lock", Value: anna[:3]}), always},
+		"RPOPLPUSH, in place":    {overRedis(redis.Move{From: "jobs", To: "jobs"}), always},
+		"FLUSHALL":               {overRedis(redis.Flush{}), always},
 
 		"ack, a larger result":  {txnOf(ack, push(2000)), withinReserve},
-		"RPOPLPUSH, new list":   {overRedis(store.Move{From: "jobs", To: "working"}), withinReserve},
-		"LREM, a larger result": {overRedis(store.Exec{Steps: steps(finish, push(2000))}), withinReserve},
-		"MULTI that pops":       {overRedis(store.Exec{Steps: steps(pop, push(2000))}), withinReserve},
+		"RPOPLPUSH, new list":   {overRedis(redis.Move{From: "jobs", To: "working"}), withinReserve},
+		"LREM, a larger result": {overRedis(redis.Exec{Steps: steps(finish, push(2000))}), withinReserve},
+		"MULTI that pops":       {overRedis(redis.Exec{Steps: steps(pop, push(2000))}), withinReserve},
 
 		"push":                 {overHTTP(push(0)), never},
-		"a new key":            {overHTTP(store.PutKey{Key: "k"}), never},
-		"a decision":           {overHTTP(store.Decide{Name: "d"}), never},
-		"a new stack":          {overHTTP(store.CreateStack{Stack: "s"}), never},
-		"nack, and a push":     {txnOf(store.Nack(ack), push(1)), never},
+		"a new key":            {overHTTP(native.PutKey{Key: "k"}), never},
+		"a decision":           {overHTTP(native.Decide{Name: "d"}), never},
+		"a new stack":          {overHTTP(native.CreateStack{Stack: "s"}), never},
+		"nack, and a push":     {txnOf(native.Nack(ack), push(1)), never},
 		"ack, a huge result":   {txnOf(ack, push(1<<20)), never},
-		"APPEND":               {overRedis(store.Append{Key: "lock", Value: anna[:1]}), never},
-		"RENAME, longer":       {overRedis(store.Rename{From: "lock", To: "locks"}), never},
+		"APPEND":               {overRedis(redis.Append{Key: "lock", Value: anna[:1]}), never},
+		"RENAME, longer":       {overRedis(redis.Rename{From: "lock", To: "locks"}), never},
 		"a pipeline that pops": {overRedis(pipeline), never},
 	} {
 		for _, past := range []bool{false, true} {
 			s := newStoreOfVersion(t, api.JudgedSince)
-			s.accepts(overHTTP(store.Push{Stack: "jobs", Values: valuesOf(1000, 1000)}))
-			s.accepts(overHTTP(store.PutKey{Key: "lock", Value: anna, TTL: 1}))
-			s.accepts(overHTTP(store.Reserve{Stack: "jobs", LeaseMs: 1, MaxDeliveries: 1}))
+			s.accepts(overHTTP(native.Push{Stack: "jobs", Values: valuesOf(1000, 1000)}))
+			s.accepts(overHTTP(native.PutKey{Key: "lock", Value: anna, TTL: 1}))
+			s.accepts(overHTTP(native.Reserve{Stack: "jobs", LeaseMs: 1, MaxDeliveries: 1}))
 			s.accepts(overHTTP(push(1)))
 			// The data is far above the quota, and the next revision has more bytes.
 			s.ctx.Settings.MaxDataBytes, s.ctx.Op = s.Bytes()/10, 1<<30
@@ -130,14 +133,14 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 func TestQuotaLetsAQueueDrain(t *testing.T) {
 	s := newStoreOfVersion(t, api.JudgedSince)
 	s.ctx.Settings.MaxDataBytes = 1000
-	s.accepts(overHTTP(store.Push{Stack: "jobs", Values: valuesOf(5000, 1)}))
+	s.accepts(overHTTP(native.Push{Stack: "jobs", Values: valuesOf(5000, 1)}))
 	for i := range 5000 {
-		if !s.accepts(overRedis(store.Move{From: "jobs", To: "working"})) ||
-			!s.accepts(overRedis(store.DeleteKey{Key: "working"})) {
+		if !s.accepts(overRedis(redis.Move{From: "jobs", To: "working"})) ||
+			!s.accepts(overRedis(native.DeleteKey{Key: "working"})) {
 			t.Fatalf("job %d is stuck", i)
 		}
 	}
-	if !s.accepts(overHTTP(store.PutKey{Key: "k"})) {
+	if !s.accepts(overHTTP(native.PutKey{Key: "k"})) {
 		t.Error("writes do not resume")
 	}
 }
@@ -147,39 +150,39 @@ func TestQuotaBoundsEveryLoop(t *testing.T) {
 	const quota, rounds, ceiling = 1 << 20, 25_000, 16<<20 + 1<<19
 	jobs := strings.Repeat("j", 500)
 	name := func(i int) string { return fmt.Sprintf("%0500d", i) }
-	reserve := store.Reserve{Stack: jobs, LeaseMs: 1000}
-	hour := store.Expiry{Mode: store.After, Ms: 3_600_000}
+	reserve := native.Reserve{Stack: jobs, LeaseMs: 1000}
+	hour := redis.Expiry{Mode: redis.After, Ms: 3_600_000}
 	for title, c := range map[string]struct {
 		round     func(s *redisStore, i int)
 		maxGrowth uint64
 	}{
 		"moves to new lists": {func(s *redisStore, i int) {
-			s.accepts(overRedis(store.Move{From: jobs, To: name(i)}))
+			s.accepts(overRedis(redis.Move{From: jobs, To: name(i)}))
 		}, quota / 8},
 		"leases on a long name": {func(s *redisStore, _ int) { s.accepts(overHTTP(reserve)) }, ceiling},
 		"a lease traded for a key": {func(s *redisStore, i int) {
 			s.accepts(overHTTP(reserve))
-			ack := store.Ack{Stack: jobs, Lease: s.ctx.Op}
-			if !s.accepts(txnOf(store.Nack(ack), store.PutKey{Key: name(i)})) {
-				s.accepts(overHTTP(store.Nack(ack)))
+			ack := native.Ack{Stack: jobs, Lease: s.ctx.Op}
+			if !s.accepts(txnOf(native.Nack(ack), native.PutKey{Key: name(i)})) {
+				s.accepts(overHTTP(native.Nack(ack)))
 			}
 		}, 2000},
 		"a deadline traded for a key": {func(s *redisStore, i int) {
-			s.accepts(overRedis(store.Expire{Name: jobs, Expiry: hour}))
-			s.accepts(overRedis(store.Exec{
-				Steps: steps(store.Expire{Name: jobs}, store.PutKey{Key: name(i)}),
+			s.accepts(overRedis(redis.Expire{Name: jobs, Expiry: hour}))
+			s.accepts(overRedis(redis.Exec{
+				Steps: steps(redis.Expire{Name: jobs}, native.PutKey{Key: name(i)}),
 			}))
 		}, 2000},
 		"dead letters, renamed": {func(s *redisStore, i int) {
-			if s.accepts(overHTTP(store.Reserve{Stack: jobs, LeaseMs: 1000, MaxDeliveries: 1})) {
-				s.accepts(overHTTP(store.Nack{Stack: jobs, Lease: s.ctx.Op}))
-				s.accepts(overRedis(store.Rename{From: jobs + ".dead", To: name(i)}))
+			if s.accepts(overHTTP(native.Reserve{Stack: jobs, LeaseMs: 1000, MaxDeliveries: 1})) {
+				s.accepts(overHTTP(native.Nack{Stack: jobs, Lease: s.ctx.Op}))
+				s.accepts(overRedis(redis.Rename{From: jobs + ".dead", To: name(i)}))
 			}
 		}, ceiling},
 	} {
 		s := newStoreOfVersion(t, api.JudgedSince)
 		for s.Bytes() < quota {
-			s.accepts(overHTTP(store.Push{Stack: jobs, Values: valuesOf(100, 0)}))
+			s.accepts(overHTTP(native.Push{Stack: jobs, Values: valuesOf(100, 0)}))
 		}
 		s.ctx.Settings.MaxDataBytes = quota
 		before := s.Bytes()

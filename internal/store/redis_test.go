@@ -10,6 +10,10 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // redisStore is a store of cluster version 4 with the default settings.
@@ -20,13 +24,13 @@ type redisStore struct {
 }
 
 func newRedisStore(t *testing.T) *redisStore {
-	ctx := statemachine.Context{Version: store.RedisSince, Settings: api.DefaultSettings()}
+	ctx := statemachine.Context{Version: redis.Since, Settings: api.DefaultSettings()}
 	return &redisStore{store.New(), t, ctx}
 }
 
-func (s *redisStore) do(argument any) store.Reply {
-	encoded := store.Redis.Encode(nil, argument)
-	if s.ctx.View = nil; store.Redis.Of(argument).Read {
+func (s *redisStore) do(argument any) execution.Reply {
+	encoded := redis.Operations.Encode(nil, argument)
+	if s.ctx.View = nil; redis.Operations.Of(argument).Read {
 		return decoded(s.t, bytes.Clone(s.Query(&s.ctx, encoded)))
 	}
 	s.ctx.Op++
@@ -37,44 +41,44 @@ func (s *redisStore) do(argument any) store.Reply {
 func (s *redisStore) fill(count int) (value []byte) {
 	value = make([]byte, 1<<20)
 	for range count {
-		s.do(store.Push{Stack: "a", Values: [][]byte{value}})
+		s.do(native.Push{Stack: "a", Values: [][]byte{value}})
 	}
 	return value
 }
 
 func steps(arguments ...any) (all [][]byte) {
 	for _, a := range arguments {
-		all = append(all, store.Redis.Encode(nil, a))
+		all = append(all, redis.Operations.Encode(nil, a))
 	}
 	return all
 }
 
 func TestRedisLargeReadComesFromAView(t *testing.T) {
-	s, all := newRedisStore(t), store.Range{Stack: "a", Stop: -1}
+	s, all := newRedisStore(t), redis.Range{Stack: "a", Stop: -1}
 	s.fill(20)
 	s.do(all)
-	view, ok := s.ctx.View.(*store.View)
+	view, ok := s.ctx.View.(*redis.View)
 	if !ok {
 		t.Fatal("a read of 20 MiB has no view")
 	}
-	s.do(store.Flush{})
+	s.do(redis.Flush{})
 	items := 0
 	r := view.Query(steps(all)[0], func([]byte) bool { items++; return true },
 		func() bool { return false })
-	if r.Code != store.OK || items != 20 {
+	if r.Code != execution.OK || items != 20 {
 		t.Errorf("the view has %d items, code %d", items, r.Code)
 	}
 }
 
 func TestRedisWriteWithoutRoomChangesNothing(t *testing.T) {
 	s := newRedisStore(t)
-	s.do(store.PutKey{Key: "k", Value: s.fill(20)})
-	r := s.do(store.Exec{Steps: steps(store.Pop{Stack: "a", Count: 100},
-		store.TakeKey{Key: "k", Expiry: store.Expiry{Mode: store.After}},
-		store.IncrKey{Key: "n", By: 1})})
+	s.do(native.PutKey{Key: "k", Value: s.fill(20)})
+	r := s.do(redis.Exec{Steps: steps(native.Pop{Stack: "a", Count: 100},
+		redis.TakeKey{Key: "k", Expiry: redis.Expiry{Mode: redis.After}},
+		native.IncrKey{Key: "n", By: 1})})
 	popped, taken, added := decoded(t, r.Values[0]), decoded(t, r.Values[1]), decoded(t, r.Values[2])
-	if len(popped.Values) != 15 || popped.Size != 5 || taken.Code != store.ResultsTooLarge ||
-		added.Code != store.OK || s.do(store.Describe{Name: "k"}).Size != 1<<20 {
+	if len(popped.Values) != 15 || popped.Size != 5 || taken.Code != execution.ResultsTooLarge ||
+		added.Code != execution.OK || s.do(redis.Describe{Name: "k"}).Size != 1<<20 {
 		t.Errorf("%d popped, %d left, codes %d and %d", len(popped.Values), popped.Size, taken.Code,
 			added.Code)
 	}
@@ -82,23 +86,23 @@ func TestRedisWriteWithoutRoomChangesNothing(t *testing.T) {
 
 func TestRedisCostIsSummedOverAMulti(t *testing.T) {
 	s := newRedisStore(t)
-	search := store.Remove{Stack: "a", Value: bytes.Repeat([]byte("x"), len(s.fill(10)))}
-	var multi store.Exec
-	for range store.MaxWriteCost/(10<<20) + 1 {
+	search := redis.Remove{Stack: "a", Value: bytes.Repeat([]byte("x"), len(s.fill(10)))}
+	var multi redis.Exec
+	for range redis.MaxWriteCost/(10<<20) + 1 {
 		multi.Steps = append(multi.Steps, steps(search)...)
 	}
 	replies := s.do(multi).Values
 	first, last := decoded(t, replies[0]), decoded(t, replies[len(replies)-1])
-	if first.Code != store.OK || last.Code != store.TooCostly {
+	if first.Code != execution.OK || last.Code != execution.TooCostly {
 		t.Errorf("the first search has code %d, and the last %d", first.Code, last.Code)
 	}
 }
 
 func TestRedisPipelineEndsBeforeALargeReply(t *testing.T) {
-	s, incr := newRedisStore(t), store.IncrKey{Key: "n", By: 1}
+	s, incr := newRedisStore(t), native.IncrKey{Key: "n", By: 1}
 	s.fill(1)
-	r := s.do(store.Exec{Steps: steps(incr, store.Pop{Stack: "a", Count: 1}, incr), Pipelined: true})
-	if n := s.do(store.GetString{Key: "n"}); len(r.Values) != 1 || string(n.Values[0]) != "1" {
+	r := s.do(redis.Exec{Steps: steps(incr, native.Pop{Stack: "a", Count: 1}, incr), Pipelined: true})
+	if n := s.do(redis.GetString{Key: "n"}); len(r.Values) != 1 || string(n.Values[0]) != "1" {
 		t.Errorf("%d steps were executed, and the counter is %s", len(r.Values), n.Values[0])
 	}
 }
@@ -106,11 +110,11 @@ func TestRedisPipelineEndsBeforeALargeReply(t *testing.T) {
 func TestRedisLargeFlushCountsAsAChangeOfEveryName(t *testing.T) {
 	s := newRedisStore(t)
 	for i := range 10_001 {
-		s.do(store.PutKey{Key: fmt.Sprint(i)})
+		s.do(native.PutKey{Key: fmt.Sprint(i)})
 	}
-	watched := store.Exec{Watched: []store.Watch{{Name: "7", Op: s.ctx.Op}}}
-	s.do(store.Flush{})
-	if r := s.do(watched); r.Code != store.RevisionMismatch || s.Bytes() != 0 {
+	watched := redis.Exec{Watched: []redis.Watch{{Name: "7", Op: s.ctx.Op}}}
+	s.do(redis.Flush{})
+	if r := s.do(watched); r.Code != execution.RevisionMismatch || s.Bytes() != 0 {
 		t.Errorf("code %d, %d bytes", r.Code, s.Bytes())
 	}
 	if restored(t, s.Snapshot()).Hash() != s.Hash() {
@@ -120,15 +124,15 @@ func TestRedisLargeFlushCountsAsAChangeOfEveryName(t *testing.T) {
 
 func TestRedisWritesRefuseInvalidNames(t *testing.T) {
 	s, one := newRedisStore(t), [][]byte{[]byte("1")}
-	for _, name := range []string{"", strings.Repeat("x", store.MaxNameBytes+1)} {
+	for _, name := range []string{"", strings.Repeat("x", keyspace.MaxNameBytes+1)} {
 		names := [][]byte{[]byte(name)}
 		for _, write := range []any{
-			store.Push{Stack: name, Values: one}, store.PutKey{Key: name}, store.Append{Key: name},
-			store.SetKeys{Keys: names, Values: one}, store.IncrKey{Key: name}, store.Decide{Name: name},
-			store.IncrFloat{Key: name, By: one[0]}, store.Move{From: "a", To: name},
-			store.Rename{From: "a", To: name}, store.PopAny{Stacks: names, Count: 1},
+			native.Push{Stack: name, Values: one}, native.PutKey{Key: name}, redis.Append{Key: name},
+			redis.SetKeys{Keys: names, Values: one}, native.IncrKey{Key: name}, native.Decide{Name: name},
+			redis.IncrFloat{Key: name, By: one[0]}, redis.Move{From: "a", To: name},
+			redis.Rename{From: "a", To: name}, redis.PopAny{Stacks: names, Count: 1},
 		} {
-			if r := s.do(write); r.Code != store.BadRequest || s.Bytes() > 0 {
+			if r := s.do(write); r.Code != execution.BadRequest || s.Bytes() > 0 {
 				t.Errorf("%T with a name of %d bytes: code %d", write, len(name), r.Code)
 			}
 		}
@@ -144,8 +148,8 @@ func TestAddFloats(t *testing.T) {
 		{"1.2.3", "0", ""}, {"1e1e1", "0", ""}, {"0x10", "0", ""},
 		{" 1", "1", ""}, {"", "1", ""}, {"1", "inf", ""}, {"nan", "1", ""}, {"1e99999", "1", ""},
 	} {
-		sum, _, code := store.AddFloats([]byte(c[0]), []byte(c[1]))
-		if string(sum) != c[2] || (code == store.OK) != (c[2] != "") {
+		sum, _, code := redis.AddFloats([]byte(c[0]), []byte(c[1]))
+		if string(sum) != c[2] || (code == execution.OK) != (c[2] != "") {
 			t.Errorf("%q + %q = %q, code %d", c[0], c[1], sum, code)
 		}
 	}
@@ -158,7 +162,7 @@ func TestMatchGlob(t *testing.T) {
 		"[b-a]": "a", "a[": "", strings.Repeat("*a", 500): "",
 	} {
 		got := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-			return !store.MatchGlob([]byte(pattern), name)
+			return !redis.MatchGlob([]byte(pattern), name)
 		})
 		if strings.Join(got, " ") != want {
 			t.Errorf("%.20q matches %q", pattern, got)
@@ -171,13 +175,13 @@ func FuzzRedisNumbers(f *testing.F) {
 	f.Add([]byte("-12"), []byte("1.5e3"))
 	f.Fuzz(func(t *testing.T, a, b []byte) {
 		zero := []byte("0")
-		if n, ok := store.ParseInteger(a); ok {
-			if sum, _, _ := store.AddFloats(a, zero); string(sum) != fmt.Sprint(n) {
+		if n, ok := redis.ParseInteger(a); ok {
+			if sum, _, _ := redis.AddFloats(a, zero); string(sum) != fmt.Sprint(n) {
 				t.Fatalf("%q + 0 = %q", a, sum)
 			}
 		}
-		if sum, _, code := store.AddFloats(a, b); code == store.OK {
-			if _, _, code := store.AddFloats(sum, zero); code != store.OK {
+		if sum, _, code := redis.AddFloats(a, b); code == execution.OK {
+			if _, _, code := redis.AddFloats(sum, zero); code != execution.OK {
 				t.Fatalf("%q + %q = %q, which has code %d", a, b, sum, code)
 			}
 		}

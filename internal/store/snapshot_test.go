@@ -9,6 +9,9 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 func stream(t testing.TB, s *store.Store) []byte {
@@ -26,22 +29,22 @@ func TestBadSnapshotsAreRefused(t *testing.T) {
 	from, s := store.New(), store.New()
 	for i := range 20 {
 		name := fmt.Sprint("stack ", i%3)
-		apply(t, from, store.Push{Stack: name, Values: values("x", fmt.Sprint(i))})
-		apply(t, from, store.Push{Stack: name, Values: values("y"), End: store.Bottom})
-		apply(t, from, store.PutKey{Key: fmt.Sprint("key ", i%5), Value: []byte("v")})
-		apply(t, from, store.Decide{Name: fmt.Sprint("decision ", i%2), Value: []byte("d")})
+		apply(t, from, native.Push{Stack: name, Values: values("x", fmt.Sprint(i))})
+		apply(t, from, native.Push{Stack: name, Values: values("y"), End: keyspace.Bottom})
+		apply(t, from, native.PutKey{Key: fmt.Sprint("key ", i%5), Value: []byte("v")})
+		apply(t, from, native.Decide{Name: fmt.Sprint("decision ", i%2), Value: []byte("d")})
 	}
 	for op := range uint64(4) {
 		ctx := *testContext
 		ctx.Op = op
 		name := fmt.Sprint("stack ", op%3)
-		from.Apply(&ctx, store.EncodeCommand(nil, store.Reserve{Stack: name, LeaseMs: 1}))
+		from.Apply(&ctx, native.EncodeCommand(nil, native.Reserve{Stack: name, LeaseMs: 1}))
 		if op > 0 {
-			apply(t, from, store.Nack{Stack: name, Lease: op})
+			apply(t, from, native.Nack{Stack: name, Lease: op})
 		}
 	}
 	good := stream(t, from)
-	apply(t, s, store.Push{Stack: "before", Values: values("1")})
+	apply(t, s, native.Push{Stack: "before", Values: values("1")})
 	hash, size := s.Hash(), s.Bytes()
 	refused := func(bad []byte, what string, at int) {
 		t.Helper()
@@ -69,7 +72,7 @@ func TestBadSnapshotsAreRefused(t *testing.T) {
 	if err := s.Restore(bytes.NewReader(good)); err != nil || s.Hash() != from.Hash() {
 		t.Fatalf("Restore: %v", err)
 	}
-	if r := query(t, s, store.GetStack{Stack: "before"}); r.Code != store.NoSuchStack {
+	if r := query(t, s, native.GetStack{Stack: "before"}); r.Code != execution.NoSuchStack {
 		t.Fatal("a stack outlived the restore")
 	}
 }
@@ -77,7 +80,7 @@ func TestBadSnapshotsAreRefused(t *testing.T) {
 // What can be read by the first release is written as it was by it.
 func TestAStoreOfStacksIsWrittenAsEver(t *testing.T) {
 	s := store.New()
-	apply(t, s, store.Push{Stack: "a", Values: values("x", "yz")})
+	apply(t, s, native.Push{Stack: "a", Values: values("x", "yz")})
 	want := "drystone store \x01\x01\x01a\x00\x00\x00\x00\x00\x00\x00\x00\x02\x01x\x02yz\x00"
 	if got := stream(t, s); string(got[:len(got)-8]) != want {
 		t.Errorf("it is written as %q", got)
@@ -90,13 +93,13 @@ func TestSnapshotsAreWrittenWhileTheStoreGoesOn(t *testing.T) {
 	s := store.New()
 	var writers sync.WaitGroup
 	for i := range 2000 {
-		end := store.End(i / 7 % 2)
-		apply(t, s, store.Push{Stack: fmt.Sprint(i % 5), End: end, Values: values("a", "b")})
-		apply(t, s, store.Push{Stack: "long", End: end, Values: values("c", "d", "e")})
-		apply(t, s, store.Pop{Stack: fmt.Sprint(i % 3), End: 1 - end, Count: uint64(i%4 + 1)})
-		apply(t, s, store.IncrKey{Key: fmt.Sprint("key ", i%200), By: 1})
+		end := keyspace.End(i / 7 % 2)
+		apply(t, s, native.Push{Stack: fmt.Sprint(i % 5), End: end, Values: values("a", "b")})
+		apply(t, s, native.Push{Stack: "long", End: end, Values: values("c", "d", "e")})
+		apply(t, s, native.Pop{Stack: fmt.Sprint(i % 3), End: 1 - end, Count: uint64(i%4 + 1)})
+		apply(t, s, native.IncrKey{Key: fmt.Sprint("key ", i%200), By: 1})
 		if i%97 == 0 {
-			apply(t, s, store.DeleteStack{Stack: fmt.Sprint(i % 4)})
+			apply(t, s, native.DeleteStack{Stack: fmt.Sprint(i % 4)})
 		}
 		if i%50 == 0 {
 			view := s.Snapshot()

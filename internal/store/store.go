@@ -1,119 +1,100 @@
-// Package store is the built-in machine: one typed keyspace of stacks, keys and decisions. Names
-// and values are any bytes within the limits; both ends of a stack push and pop in O(1).
+// Package store is the built-in state machine: one keyspace of stacks, keys and decisions. Names
+// and values are any bytes within the limits.
 //
-// From cluster version 4 on, the cost of an entry is bounded. A command has a limit on its results,
-// summed over a transaction, and is rolled back if it exceeds it (cost.go). Each entry expires a
-// bounded number of keys and leases, in the order of their deadlines (expire.go). Reads and writes
-// compare deadlines with log time themselves, so an expired key is invisible before it is removed.
-// The item of an expired lease returns in logarithmic time, into an ordered map beside its stack's
-// deque (returns.go).
+//	store      the machine: it dispatches a command, and commits it or rolls it back
+//	native     the operations of HTTP
+//	redis      the operations and commands of the Redis protocol
+//	execution  what one command works with: keyspace, budget, scratch memory, reply
+//	keyspace   the data: names to objects, expiry, sums, forks and snapshots
 //
-// The store has two sets of operations on the same data: Operations for HTTP, and Redis for the
-// Redis protocol (redis.go).
+// The two protocols have different rules on the same mechanics. From cluster version 4 on, the cost
+// of an entry is bounded: each command has a budget, and each entry expires a bounded number of
+// names and leases.
 package store
 
 import (
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/persistent"
 	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Store is the machine: an ordered keyspace. It implements statemachine.Machine,
-// statemachine.Hasher, statemachine.Versioned, statemachine.Waiter and statemachine.Timed.
+// Store is the state machine. Create it with New.
 type Store struct {
-	stacks          stackTable
-	keys, decisions table
-	leases          table                          // the items that are reserved
-	returned        table                          // how often those were given out that returned
-	reserved        persistent.Map[string, uint64] // how many leases a stack has, if it has any
-	due             persistent.Packed              // when which row ends, in this order
-	long            persistent.Map[string, longValue]
-	history         history
-	deletions       deletions
-	bytes           uint64
-	overhead        uint64 // the part of bytes that is not payload, without that of slots
-	lowWater        uint64 // the least bytes since they reached the quota; 0 below it
-	hash            uint64 // sum over all names
-	returns         int    // how many items of all stacks are in slots
-	filled          int    // how many stacks have items
-	tracked         bool   // the ops of changes have been recorded; see watched.go
-	epoch           uint64 // counts forks: a stack of an earlier epoch is shared with one
+	x     execution.Execution
+	reply []byte // memory of the last one, used again
 
-	room            int    // for more values in the reply; below 0 when the first ones took more
-	cost, allowance int    // of the command; see statemachine.Context
-	row, reply      []byte // memory of the last ones, used again
-	now, op         uint64 // log time and op of the command
-	version         uint64 // of the cluster
-	ttls            int    // how many TTLs the command has set
-	requeued        int    // how many bytes it has requeued
-	effect          effect
-	popped          poppedValues
-	operations      *operation.Set[Store, Reply]
-	decoder         *operation.Decoder[Store, Reply] // clone a name from it before you store it
-	redis           redisState
+	nativeDecoder, redisDecoder execution.Decoder
 }
 
 // New returns an empty store.
 func New() *Store {
-	return &Store{
-		stacks: stackTable{index: map[string]*stack{}}, decoder: &operation.Decoder[Store, Reply]{},
-		keys: table{seed: keySeed}, decisions: table{seed: decisionSeed},
-		leases: table{seed: leaseSeed}, returned: table{seed: returnedSeed}, operations: Operations,
-		redis: newRedisState(),
-	}
+	s := &Store{}
+	s.x.Keyspace = keyspace.New()
+	return s
 }
 
 // Hash returns the hash of the whole content, in constant time.
-func (s *Store) Hash() uint64 { return s.hash + hashOfLowWater(s.lowWater) }
+func (s *Store) Hash() uint64 { return s.x.Hash() }
 
-// Bytes is what the content counts in memory, the same on every replica: for each stack its name
-// and 256 bytes, for each item its value and 32 bytes, for each other row its name, its content and
-// 16 bytes, and for one that ends by itself its name and 25 bytes once more.
-func (s *Store) Bytes() uint64 { return s.bytes }
+// Bytes returns what the content counts towards the quota, in constant time.
+func (s *Store) Bytes() uint64 { return s.x.Bytes() }
 
-// replyKept is how much memory a reply or a row may leave behind for the next one.
-const replyKept = 64 << 10
+// Observe sets the observer of the changes of keys. Call it before the first command.
+func (s *Store) Observe(o keyspace.Observer) { s.x.Observe(o) }
 
-// Apply executes an encoded Command and returns an encoded Reply, valid until the next call.
+// Apply executes an encoded command and returns an encoded Reply, valid until the next call.
 // What can't be decoded or is out of bounds is answered BadRequest, and changes nothing.
-func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) []byte {
-	o := WriteOf(cmd)
+func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) (reply []byte) {
+	x, o := &s.x, WriteOf(cmd)
 	a := s.begin(ctx, o, cmd)
-	var reply []byte
-	if judged := s.judges(ctx, a); judged || ctx.Allowance > 0 && !s.isCheap(a) {
-		before := s.checkpoint()
+	if judged := x.AtQuota(&ctx.Settings) && !neverAdds(a); judged || mayOverdraw(x, ctx, a) {
+		before := x.Checkpoint()
 		reply = s.answer(ctx, o, a)
-		ctx.OverQuota = judged && !ctx.Overdrawn() && !s.admits(&before, ctx.Settings.MaxDataBytes)
+		ctx.OverQuota = judged && !ctx.Overdrawn() && !x.Admits(before, ctx.Settings.MaxDataBytes)
 		if ctx.Overdrawn() || ctx.OverQuota {
-			s.rollBack(before)
+			x.RollBack(before)
 		}
 	} else {
 		reply = s.answer(ctx, o, a)
 	}
-	s.stacks.commit()
-	s.sendOffers(ctx)
-	s.keepUp(ctx)
-	s.history.publish()
+	x.Commit()
+	// In Redis, a blocked client does not notice items that a transaction pushes and pops.
+	x.SendOffers(ctx, o != nil && o.Dialect)
+	x.KeepUp()
+	s.publish(ctx)
 	return reply
 }
 
-// Query answers an encoded Query with an encoded Reply, valid until the next call.
+// mayOverdraw reports whether a command may exceed its allowance, and so needs a checkpoint.
+func mayOverdraw(x *execution.Execution, ctx *statemachine.Context, a operation.Argument) bool {
+	pop, isPop := a.(*native.Pop)
+	return ctx.Allowance > 0 && !(isPop && pop.IsCheap(x))
+}
+
+// publish wakes the requests and the watchers that the changes so far concern.
+func (s *Store) publish(ctx *statemachine.Context) {
+	s.x.SendOffers(ctx, false)
+	s.x.Publish()
+}
+
+// Query answers an encoded query with an encoded Reply, valid until the next call.
 func (s *Store) Query(ctx *statemachine.Context, q []byte) []byte {
 	o := ReadOf(q)
 	return s.answer(ctx, o, s.begin(ctx, o, q))
 }
 
 // begin prepares for a command or query, and returns its argument, or nil if it is malformed.
-func (s *Store) begin(ctx *statemachine.Context, o *Operation, encoded []byte) operation.Argument {
-	s.room, s.cost, s.allowance = MaxReplyBytes, 0, ctx.Allowance
-	s.now, s.op, s.version, s.ttls, s.requeued = ctx.LogTime, ctx.Op, ctx.Version, 0, 0
-	s.effect = effect{}
-	if o != nil && o.Dialect {
-		s.beginRedis(ctx, o)
+func (s *Store) begin(
+	ctx *statemachine.Context, o *execution.Operation, encoded []byte,
+) operation.Argument {
+	if s.x.Begin(ctx); o != nil && o.Dialect {
+		redis.SetLimits(&s.x, ctx, o)
 	}
 	a, err := s.decoderOf(o).Decode(o, encoded)
 	if err != nil {
@@ -122,104 +103,88 @@ func (s *Store) begin(ctx *statemachine.Context, o *Operation, encoded []byte) o
 	return a
 }
 
+func (s *Store) decoderOf(o *execution.Operation) *execution.Decoder {
+	if o != nil && o.Dialect {
+		return &s.redisDecoder
+	}
+	return &s.nativeDecoder
+}
+
 // answer executes what begin has returned, sets ctx.Cost, and returns the encoded reply.
-func (s *Store) answer(ctx *statemachine.Context, o *Operation, a operation.Argument) []byte {
+func (s *Store) answer(
+	ctx *statemachine.Context, o *execution.Operation, a operation.Argument,
+) []byte {
+	x := &s.x
 	defer s.decoderOf(o).Release()
-	defer s.popped.reset()
-	defer s.redis.replies.reset()
-	r := Reply{Code: BadRequest}
+	defer x.End()
+	r := execution.Reply{Code: execution.BadRequest}
 	if a != nil {
-		r = o.Do(s, ctx, a)
-		s.cost += r.cost()
+		r = o.Do(x, ctx, a)
+		x.Cost += r.Cost()
 		if !o.Read {
-			r.Kind = KindOf(o)
-		} else if o.Dialect && exceedsLimits(r.Code) && !s.overdrawn(0) {
-			ctx.View = s.view(ctx)
+			r.Kind = execution.KindOf(o)
+		} else if o.Dialect && r.Code.ExceedsLimits() && !x.Overdrawn(0) {
+			ctx.View = redis.NewView(x, ctx)
 		}
 	}
-	ctx.Cost = s.cost
-	if s.overdrawn(0) {
+	if ctx.Cost = x.Cost; x.Overdrawn(0) {
 		return nil // it is refused
 	}
-	reply := EncodeReply(s.reply[:0], r)
-	if cap(reply) <= replyKept {
+	reply := execution.EncodeReply(s.reply[:0], r)
+	if cap(reply) <= execution.MaxKeptBytes {
 		s.reply = reply
 	}
 	return reply
 }
 
-// fits takes the bytes of a value that follows some others from the room in the reply. It says
-// false if the value must wait for the next one. The first always fits.
-func (s *Store) fits(bytes, others int) bool {
-	if others > 0 && (bytes > s.room || s.overdrawn(MaxReplyBytes-s.room)) {
-		return false
-	}
-	s.room -= bytes
-	return true
-}
-
-// MustWait says whether a command would take an item and finds none: there is none in its stack, or
-// no such stack. Who pushes to a stack offers its name.
+// MustWait reports whether a command would take an item and finds none: there is none in its stack,
+// or no such stack. A command that adds items offers their stack's name.
 func (s *Store) MustWait(cmd []byte) bool {
 	o := WriteOf(cmd)
 	a, err := s.decoderOf(o).Decode(o, cmd)
 	defer s.decoderOf(o).Release()
-	return err == nil && o.MustWait(s, a)
+	return err == nil && o.MustWait(&s.x, a)
 }
 
-// Understands reports whether this version has the command, and all that a transaction does; one
-// that no version has is answered BadRequest.
-func (s *Store) Understands(cmd []byte) bool {
-	if len(cmd) == 0 || Kind(cmd[0]) != KindTxn {
-		return setOf(cmd).Knows(cmd)
-	}
-	c, err := DecodeCommand(cmd)
-	if err != nil {
-		return true
-	}
-	txn := c.(Txn)
-	unknown := func(step Step) bool { return Operations.Named(step.Do) == nil }
-	return !slices.ContainsFunc(txn.Then, unknown) && !slices.ContainsFunc(txn.Else, unknown)
+// Due returns the log time at which a name expires or a lease ends next; 0 if none ever does.
+func (s *Store) Due() uint64 { return s.x.Due() }
+
+// Expire deletes the objects whose time is over, and ends such leases, up to a bound.
+func (s *Store) Expire(ctx *statemachine.Context) {
+	s.x.Expire(ctx)
+	s.publish(ctx)
 }
 
-// EncodeCommand appends the encoding of c to dst. Equal commands have equal encodings.
-func EncodeCommand(dst []byte, c Command) []byte { return Operations.Encode(dst, c) }
-
-// DecodeCommand decodes what EncodeCommand made. Values alias the input.
-func DecodeCommand(encoded []byte) (Command, error) {
-	o := Operations.Write(encoded)
-	a, err := o.Decode(encoded)
-	if err != nil {
-		return nil, fmt.Errorf("decode command: %w", err)
-	}
-	return o.Value(a).(Command), nil
+// Succeed continues the store in a restored cluster. Reserved items return to their stacks.
+func (s *Store) Succeed(ctx *statemachine.Context) {
+	s.x.Begin(ctx)
+	s.x.Succeed()
+	s.publish(ctx)
 }
 
-// EncodeQuery appends the encoding of q to dst.
-func EncodeQuery(dst []byte, q Query) []byte { return Operations.Encode(dst, q) }
-
-// DecodeQuery decodes what EncodeQuery made.
-func DecodeQuery(encoded []byte) (Query, error) {
-	o := Operations.Read(encoded)
-	a, err := o.Decode(encoded)
-	if err != nil {
-		return nil, fmt.Errorf("decode query: %w", err)
-	}
-	return o.Value(a).(Query), nil
+// Withheld returns the reply to a transaction that was applied before cluster version 4, and whose
+// results are too long to be delivered.
+func (s *Store) Withheld() []byte {
+	return execution.EncodeReply(nil,
+		execution.Reply{Kind: native.KindTxn, Code: execution.ResultsWithheld})
 }
 
 // Snapshot freezes the store in constant time.
-func (s *Store) Snapshot() io.WriterTo {
-	now := frozen(s.fork())
-	return &now
+func (s *Store) Snapshot() io.WriterTo { return s.x.Freeze() }
+
+// Restore replaces the content by what a snapshot wrote, and reads r to its end. An error leaves
+// the content as it was.
+func (s *Store) Restore(r io.Reader) error {
+	restored, err := keyspace.Read(r)
+	if err != nil {
+		return fmt.Errorf("restore the store: %w", err)
+	}
+	s.x.Replace(restored, true)
+	return nil
 }
 
 // Discard empties the store ahead of a Restore. It keeps the observer.
-func (s *Store) Discard() {
-	observer := s.history.observer
-	*s = *New()
-	s.Observe(observer)
-}
+func (s *Store) Discard() { s.x.Replace(keyspace.New(), false) }
 
 // Compared is a marker method: the nodes of the store compare their state hashes.
 func (s *Store) Compared() {}

@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // Words says what a command does, and to what: `push jobs "a"`, `put key color "red"`. It shows
@@ -58,15 +60,16 @@ func DescribeWrite(command []byte) (name string, names []string) {
 	if err != nil {
 		return "", nil
 	}
-	if exec, ok := argument.(*Exec); ok {
-		return o.Name, exec.written()
+	if exec, ok := argument.(*redis.Exec); ok {
+		return o.Name, exec.Written()
 	}
-	txn, ok := argument.(*Txn)
+	txn, ok := argument.(*native.Txn)
 	if !ok {
 		return o.Name, operation.Names(argument)
 	}
 	for _, step := range slices.Concat(txn.Then, txn.Else) {
-		if o := Operations.Named(step.Do); o != nil && !o.Read && !slices.Contains(names, step.Name()) {
+		if o := native.Operations.Named(step.Do); o != nil && !o.Read &&
+			!slices.Contains(names, step.Name()) {
 			names = append(names, step.Name())
 		}
 	}

@@ -4,20 +4,21 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 func TestWords(t *testing.T) {
 	for _, c := range []struct {
-		command store.Command
+		command native.Command
 		want    string
 	}{
-		{store.Push{Stack: "jobs", Values: [][]byte{[]byte("1")}}, `push jobs "1"`},
-		{store.PutKey{Key: "color", Value: []byte("\x1b012345678901234567890123")},
+		{native.Push{Stack: "jobs", Values: [][]byte{[]byte("1")}}, `push jobs "1"`},
+		{native.PutKey{Key: "color", Value: []byte("\x1b012345678901234567890123")},
 			`put key color "\x1b01234567890123456789012"…`},
-		{store.Decide{Name: "hour", Value: []byte("dawn")}, `decide hour "dawn"`},
-		{store.Txn{}, "txn"},
+		{native.Decide{Name: "hour", Value: []byte("dawn")}, `decide hour "dawn"`},
+		{native.Txn{}, "txn"},
 	} {
-		if got := store.Words(store.EncodeCommand(nil, c.command)); got != c.want {
+		if got := store.Words(native.EncodeCommand(nil, c.command)); got != c.want {
 			t.Errorf("%+v is %q, want %q", c.command, got, c.want)
 		}
 	}

@@ -18,23 +18,24 @@ import (
 	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/persistent"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // HistoryBytes bounds the history. A change counts its key, its value and 64 bytes.
 const HistoryBytes = 16 << 20
 
-func bytesOf(c *store.Change) int64 { return int64(len(c.Key) + len(c.Value) + 64) }
+func bytesOf(c *keyspace.Change) int64 { return int64(len(c.Key) + len(c.Value) + 64) }
 
 // ErrCompacted means that the history no longer has all changes after a position.
 var ErrCompacted = errors.New("the requested changes were compacted out of the watch history")
 
-// Hub is the store.Observer of one node. Its methods may be called from any goroutine.
+// Hub is the keyspace.Observer of one node. Its methods may be called from any goroutine.
 type Hub struct {
 	budget   *budget.Budget
 	maxBytes int64 // of the history
 
 	mu       sync.Mutex
-	history  persistent.Deque[store.Change] // the newest is the top
+	history  persistent.Deque[keyspace.Change] // the newest is the top
 	bytes    int64
 	since    Position // the history has all changes after it
 	lastOp   uint64   // of the last change
@@ -64,7 +65,7 @@ func (h *Hub) Attach(machine any) {
 }
 
 // Changed adds changes to the history, and wakes the watchers of their keys.
-func (h *Hub) Changed(changes []store.Change) {
+func (h *Hub) Changed(changes []keyspace.Change) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for i := range changes {
@@ -92,7 +93,8 @@ func (h *Hub) Restored(lastOp uint64) {
 	if lastOp == h.lastOp {
 		return
 	}
-	h.history, h.bytes, h.since, h.lastOp = persistent.Deque[store.Change]{}, 0, After(lastOp), lastOp
+	h.history, h.bytes, h.since, h.lastOp = persistent.Deque[keyspace.Change]{}, 0, After(lastOp),
+		lastOp
 	for _, watchers := range h.byPrefix {
 		for w := range watchers {
 			if w.sent.before(h.since) {
@@ -152,7 +154,7 @@ func (h *Hub) count(length, by int) {
 
 // eachWatcher calls visit for the watchers that have yet to send a change. It takes one lookup for
 // each length that a prefix has.
-func (h *Hub) eachWatcher(c *store.Change, visit func(*Watcher, *store.Change)) {
+func (h *Hub) eachWatcher(c *keyspace.Change, visit func(*Watcher, *keyspace.Change)) {
 	for _, length := range h.lengths {
 		if length > len(c.Key) {
 			return

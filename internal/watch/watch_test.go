@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/budget"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 var mebibyte = strings.Repeat("x", 1<<20)
@@ -28,7 +28,7 @@ func newFixture(t *testing.T, budgetBytes int64) *fixture {
 func (f *fixture) put(key, value string, times int) {
 	for range times {
 		f.op++
-		f.Changed([]store.Change{{Op: f.op, Part: 1, Key: key, Value: []byte(value)}})
+		f.Changed([]keyspace.Change{{Op: f.op, Part: 1, Key: key, Value: []byte(value)}})
 	}
 }
 
@@ -175,10 +175,11 @@ func TestConcurrentWatchers(t *testing.T) {
 		})
 	}
 	for op := uint64(4); op < last; op++ {
-		var changes []store.Change
+		var changes []keyspace.Change
 		for part := range uint64(parts) {
 			changes = append(changes,
-				store.Change{Op: op, Part: part + 1, Key: fmt.Sprint(op % 4), Value: []byte(mebibyte[:3000])})
+				keyspace.Change{Op: op, Part: part + 1, Key: fmt.Sprint(op % 4),
+					Value: []byte(mebibyte[:3000])})
 		}
 		f.Changed(changes)
 	}

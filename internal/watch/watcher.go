@@ -7,7 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/budget"
 	"github.com/drystone-store/drystone/internal/persistent"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // Position is a place in the order of all changes: after one part of an op.
@@ -16,7 +16,7 @@ type Position struct{ Op, Part uint64 }
 // After returns the position after all changes of an op.
 func After(op uint64) Position { return Position{op, math.MaxUint64} }
 
-func positionOf(c *store.Change) Position { return Position{c.Op, c.Part} }
+func positionOf(c *keyspace.Change) Position { return Position{c.Op, c.Part} }
 
 func (p Position) before(q Position) bool { return p.Op < q.Op || p.Op == q.Op && p.Part < q.Part }
 
@@ -37,11 +37,11 @@ type Watcher struct {
 	taken  Position // the end of the batch that Next returned last
 
 	// Guarded by hub.mu.
-	sent      Position       // the client has been sent all up to here
-	idle      bool           // no change after sent has the prefix
-	woken     bool           // a change has come since Next last read the history
-	ended     bool           // it has lost a change, or was closed
-	held      []store.Change // after sent, and no longer in the history
+	sent      Position          // the client has been sent all up to here
+	idle      bool              // no change after sent has the prefix
+	woken     bool              // a change has come since Next last read the history
+	ended     bool              // it has lost a change, or was closed
+	held      []keyspace.Change // after sent, and no longer in the history
 	heldBytes int64
 	claim     budget.Claim
 }
@@ -52,7 +52,7 @@ func (w *Watcher) Ready() <-chan struct{} { return w.ready }
 // Next returns the next changes, in order and never a part of an op, or none if there are none yet.
 // The call confirms that the previous batch has been sent. It returns ErrCompacted if the watcher
 // has lost a change.
-func (w *Watcher) Next() ([]store.Change, error) {
+func (w *Watcher) Next() ([]keyspace.Change, error) {
 	h := w.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -76,9 +76,9 @@ func (w *Watcher) Next() ([]store.Change, error) {
 
 // scan returns a batch of the held changes and of those in the history after a position.
 func (w *Watcher) scan(
-	held []store.Change, history *persistent.Deque[store.Change], after Position,
-) (batch []store.Change) {
-	add := func(c store.Change) bool {
+	held []keyspace.Change, history *persistent.Deque[keyspace.Change], after Position,
+) (batch []keyspace.Change) {
+	add := func(c keyspace.Change) bool {
 		if len(batch) >= batchChanges && c.Op != w.taken.Op {
 			return false
 		}
@@ -109,7 +109,7 @@ func (w *Watcher) confirm() {
 	}
 	for len(w.held) > 0 && !w.sent.before(positionOf(&w.held[0])) {
 		w.heldBytes -= bytesOf(&w.held[0])
-		w.held[0], w.held = store.Change{}, w.held[1:]
+		w.held[0], w.held = keyspace.Change{}, w.held[1:]
 	}
 	if len(w.held) == 0 {
 		w.held = nil
@@ -118,7 +118,7 @@ func (w *Watcher) confirm() {
 }
 
 // wake signals a new change. An idle watcher skips all that came before it.
-func (w *Watcher) wake(c *store.Change) {
+func (w *Watcher) wake(c *keyspace.Change) {
 	if w.idle {
 		w.sent, w.idle = Position{c.Op, c.Part - 1}, false
 	}
@@ -130,7 +130,7 @@ func (w *Watcher) wake(c *store.Change) {
 }
 
 // hold keeps a change that leaves the history, or ends the watcher if it is too far behind.
-func (w *Watcher) hold(c *store.Change) {
+func (w *Watcher) hold(c *keyspace.Change) {
 	w.heldBytes += bytesOf(c)
 	if w.heldBytes > HistoryBytes+bytesOf(c) || !w.claim.Try(w.heldBytes-freeBytes) {
 		w.end()

@@ -12,7 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // budgetIs waits until the usage of the budget meets a condition.
@@ -137,12 +137,12 @@ func TestLargeRepliesLeaveRoomInTheTable(t *testing.T) {
 func TestTooManyValues(t *testing.T) {
 	f := newFront(t)
 	values := func(n int) string { return `"values":[""` + strings.Repeat(`,""`, n-1) + `]` }
-	if a := f.json("POST", "/v1/stacks/s/push", "{"+values(store.MaxValues)+"}"); a.status != 200 {
+	if a := f.json("POST", "/v1/stacks/s/push", "{"+values(native.MaxValues)+"}"); a.status != 200 {
 		t.Errorf("the largest push gets %d", a.status)
 	}
-	step := `{"do":"push","stack":"s",` + values(store.MaxValues/2+1) + "}"
+	step := `{"do":"push","stack":"s",` + values(native.MaxValues/2+1) + "}"
 	for path, body := range map[string]string{
-		"/v1/stacks/s/push": "{" + values(store.MaxValues+1) + "}",
+		"/v1/stacks/s/push": "{" + values(native.MaxValues+1) + "}",
 		"/v1/txn":           `{"then":[` + step + "," + step + "]}",
 	} {
 		p := f.json("POST", path, body).wantProblem(t, 413, "value_too_large", "not_applied")

@@ -12,7 +12,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // samples are requests that each operation takes, as method, path and body; full is a stack with
@@ -84,7 +85,7 @@ var samples = map[string][]string{
 }
 
 func init() {
-	for _, o := range store.Operations.All {
+	for _, o := range native.Operations.All {
 		if samples[o.Name] == nil {
 			samples[o.Name] = []string{strings.Replace(o.Route, "{name}", "full", 1)}
 		}
@@ -129,7 +130,7 @@ var days = func() (all []day) {
 		day{cluster: func(s *local) { s.Lose = true }},
 		day{cluster: func(s *local) { s.Lose = true }, headers: "Idempotency-Key: k\r\n"},
 		day{cluster: func(s *local) {
-			s.Reply = store.EncodeReply(nil, store.Reply{Code: store.WrongType})
+			s.Reply = execution.EncodeReply(nil, execution.Reply{Code: execution.WrongType})
 		}, never: "listStacks listKeys listDecisions browse watch"},
 		day{headers: "Last-Event-ID: 99999\r\n", only: "watch"},
 		day{cluster: func(s *local) { s.StatusErr = fmt.Errorf("the node has stopped") }},

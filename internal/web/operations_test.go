@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/storehttp"
 )
 
@@ -14,7 +14,7 @@ import (
 // do.
 func TestAnOperationWaitsForTheClustersVersion(t *testing.T) {
 	f := newFrontWith(t, gateway.Config{VersionTimeout: time.Millisecond})
-	later := *store.Operations.Write([]byte{byte(store.KindPush)})
+	later := *native.Operations.Write([]byte{byte(native.KindPush)})
 	later.Route, later.MinVersion = "POST /v9/{name}/push", 9
 	storehttp.AddOperation(f.api, &later)
 	f.service.With(func(s *local) { s.View.ClusterVersion = 8 })

@@ -11,7 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/auth"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // promisedRoles repeats the table in docs/tokens.md for the routes that the store does not declare.
@@ -28,7 +28,7 @@ var promisedRoles = []struct {
 }
 
 func promisedRole(t *testing.T, o *documented) operation.Role {
-	if declared := store.Operations.Named(o.id); declared != nil {
+	if declared := native.Operations.Named(o.id); declared != nil {
 		if declared.Read {
 			return operation.Reader
 		}
@@ -97,7 +97,7 @@ func TestPermissionMatrix(t *testing.T) {
 	cells := 0
 	for _, o := range served().operations {
 		needs, sample := promisedRole(t, o), strings.ReplaceAll(samples[o.id][0], "LEASE", "1")
-		if declared := store.Operations.Named(o.id); declared != nil || o.old {
+		if declared := native.Operations.Named(o.id); declared != nil || o.old {
 			sample = strings.Replace(sample, "new", "full", 1)
 			if !strings.Contains(sample, "full") && declared.Narrow == nil {
 				t.Errorf("%s is not a list, and its sample names no object", o.id)
@@ -144,7 +144,7 @@ func TestPermissionMatrixOfTransactions(t *testing.T) {
 		`{"if":[{"key":"full","exists":true}]}`, `{"if":[{"stack":"full","size":0}]}`,
 		`{"if":[{"name":"full","exists":false}]}`,
 	}
-	for _, o := range store.Operations.All {
+	for _, o := range native.Operations.All {
 		field := map[string]string{"stack": "stack", "key": "key", "decision": "name"}[o.Type]
 		if field == "" {
 			continue

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/web/webtest"
 )
 
@@ -38,7 +38,7 @@ func curling(path, body string) func(*front) answer {
 
 func fine(*local) {}
 
-var wrongType = store.EncodeReply(nil, store.Reply{Code: store.WrongType})
+var wrongType = execution.EncodeReply(nil, execution.Reply{Code: execution.WrongType})
 
 // refusals are one scene, or some, for each code.
 var refusals = []scene{

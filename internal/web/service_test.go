@@ -12,7 +12,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 	"github.com/drystone-store/drystone/internal/web/webjson"
 	"github.com/drystone-store/drystone/internal/web/webtest"
@@ -25,11 +26,11 @@ var take = operation.Description{
 		if len(body) == 0 {
 			return nil, errors.New("the body is empty, and the operation needs a text")
 		}
-		return store.EncodeCommand(nil, store.Pop{Stack: strings.Trim(string(body), `"`), Count: 1}), nil
+		return native.EncodeCommand(nil, native.Pop{Stack: strings.Trim(string(body), `"`), Count: 1}), nil
 	},
 	FormatResult: func(reply []byte) ([]byte, *operation.Refusal) {
 		r := storeapi.MustDecode(reply)
-		if r.Code != store.OK {
+		if r.Code != execution.OK {
 			return nil, &operation.Refusal{Status: 410, Code: "lease_lost", Title: "The lease has ended"}
 		}
 		return webjson.AppendString(nil, string(r.Values[0])), nil
@@ -118,7 +119,7 @@ func TestInputInParameters(t *testing.T) {
 				if sent = string(body); sent == "" || strings.Contains(sent, "never") {
 					return nil, errors.New("that is no duration")
 				}
-				return store.EncodeQuery(nil, store.GetStack{Stack: "a"}), nil
+				return native.EncodeQuery(nil, native.GetStack{Stack: "a"}), nil
 			},
 			FormatResult: func([]byte) ([]byte, *operation.Refusal) { return []byte(sent), nil },
 		}
@@ -199,7 +200,7 @@ func TestAdmissionAsksTheLog(t *testing.T) {
 	f := newFront(t)
 	c := take
 	c.Admit = func(_ []byte, ask func([]byte) []byte) *operation.Refusal {
-		ask(store.EncodeQuery(nil, store.ListStacks{}))
+		ask(native.EncodeQuery(nil, native.ListStacks{}))
 		return &operation.Refusal{Status: 503, Code: "needs_upgrade", Title: "Not all nodes have it yet"}
 	}
 	f.app(c, `"jobs"`, "1s").wantProblem(t, 503, "needs_upgrade", "not_applied")

@@ -16,6 +16,8 @@ import (
 	"github.com/drystone-store/drystone/internal/server"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 	"github.com/drystone-store/drystone/internal/store/storehttp"
 )
@@ -24,22 +26,22 @@ import (
 type kind struct {
 	name    string
 	each    int // values in one request
-	request func(from, to int, value []byte) store.Command
+	request func(from, to int, value []byte) native.Command
 }
 
 var kinds = []kind{
-	{"keys", 100, func(from, to int, value []byte) store.Command {
-		var t store.Txn
+	{"keys", 100, func(from, to int, value []byte) native.Command {
+		var t native.Txn
 		for i := from; i < to; i++ {
-			put := store.PutKey{Key: fmt.Sprintf("key-%08d", i), Value: value}
-			t.Then = append(t.Then, store.Step{
-				Do: "putKey", Encoded: store.Operations.Encode(nil, put),
+			put := native.PutKey{Key: fmt.Sprintf("key-%08d", i), Value: value}
+			t.Then = append(t.Then, native.Step{
+				Do: "putKey", Encoded: native.Operations.Encode(nil, put),
 			})
 		}
 		return t
 	}},
-	{"items", 1000, func(from, to int, value []byte) store.Command {
-		p := store.Push{Stack: "stack"}
+	{"items", 1000, func(from, to int, value []byte) native.Command {
+		p := native.Push{Stack: "stack"}
 		for range to - from {
 			p.Values = append(p.Values, value)
 		}
@@ -151,10 +153,10 @@ func fill(ctx context.Context, s *server.Server, k kind, count, size int) error 
 	for range connections {
 		all.Go(func() {
 			for from := range next {
-				command := store.EncodeCommand(nil, k.request(from, min(from+k.each, count), value))
+				command := native.EncodeCommand(nil, k.request(from, min(from+k.each, count), value))
 				result, _ := s.Node().Do(ctx, api.Request{Kind: api.MachineCommand, Command: command})
-				reply, err := store.DecodeReply(result.Reply)
-				if result.Outcome != api.Applied || err != nil || reply.Code != store.OK {
+				reply, err := execution.DecodeReply(result.Reply)
+				if result.Outcome != api.Applied || err != nil || reply.Code != execution.OK {
 					failed <- fmt.Errorf("cannot fill the store: error code %q, reply code %d, decoding error %v",
 						result.Code, reply.Code, err)
 					return

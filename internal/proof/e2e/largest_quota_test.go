@@ -10,7 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // TestLargestAtTheQuota fills a node of 512 MiB to its default quota with small items, and repeats
@@ -83,7 +84,7 @@ func TestLargestAtTheQuota(t *testing.T) {
 		"rename": "RENAME key new",
 		"exec":   "PING", "flush": "PING", // each is a transaction; a flush would end the test
 	}
-	for _, o := range store.Redis.All {
+	for _, o := range redis.Operations.All {
 		if command, found := overRESP[o.Name]; found && !o.Read {
 			for round := 0; round < 12 && multi(fill(command)...) && o.Name == "move"; round++ {
 			}
@@ -96,7 +97,7 @@ func TestLargestAtTheQuota(t *testing.T) {
 	// Refill what the pops have freed, so that the writes of HTTP begin at the quota too.
 	for multi(append([]string{"RPUSH", name("jobs", 0)}, slices.Repeat([]string{"j"}, 1000)...)) {
 	}
-	for _, o := range store.Operations.All {
+	for _, o := range native.Operations.All {
 		if !o.Read {
 			c.send(n, largestOf(t, o, "").withoutWait())
 			check(o.Name)

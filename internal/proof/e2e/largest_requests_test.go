@@ -7,6 +7,9 @@ import (
 
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // The requests of TestLargest are made from the declarations of the operations, so a new operation
@@ -21,7 +24,7 @@ const (
 // largeValue is the largest value as a JSON string, in which each of its bytes takes six.
 var largeValue = `"` + strings.Repeat(`\u0001`, maxValueBytes) + `"`
 
-func largeName(of string) string { return of + strings.Repeat("x", store.MaxNameBytes-len(of)) }
+func largeName(of string) string { return of + strings.Repeat("x", keyspace.MaxNameBytes-len(of)) }
 
 type rawRequest struct{ method, path, body, key string }
 
@@ -38,7 +41,7 @@ func (r rawRequest) withoutWait() rawRequest {
 func repeated(item string, times int) string { return item + strings.Repeat(","+item, times-1) }
 
 // largestOf returns the request that has every field at its limit, or the field past one beyond it.
-func largestOf(t *testing.T, o *store.Operation, past string) rawRequest {
+func largestOf(t *testing.T, o *execution.Operation, past string) rawRequest {
 	method, path := o.Path()
 	var query, body []string
 	for _, f := range o.New().Fields() {
@@ -62,7 +65,9 @@ func largestOf(t *testing.T, o *store.Operation, past string) rawRequest {
 
 // largestField returns the most expensive value of a field, and the limit that one more would pass.
 // An empty value leaves the field out, and a limit of 0 means that nothing is refused.
-func largestField(t *testing.T, o *store.Operation, f operation.Field, past bool) (string, int) {
+func largestField(
+	t *testing.T, o *execution.Operation, f operation.Field, past bool,
+) (string, int) {
 	more := 0
 	if past {
 		more = 1
@@ -70,14 +75,14 @@ func largestField(t *testing.T, o *store.Operation, f operation.Field, past bool
 	switch f.Value.(type) {
 	case *string:
 		if f.In == operation.Query && !past {
-			return "", store.MaxNameBytes // without a prefix, a list is longest
+			return "", keyspace.MaxNameBytes // without a prefix, a list is longest
 		}
-		return largeName(o.Type) + "x"[:more], store.MaxNameBytes
+		return largeName(o.Type) + "x"[:more], keyspace.MaxNameBytes
 	case *[]byte:
 		return `"` + "x"[:more] + largeValue[1:], maxValueBytes
 	case *[][]byte:
 		value := `"` + strings.Repeat("x", maxBodyBytes/store.MaxValues-4) + `"`
-		return "[" + repeated(value, store.MaxValues+more) + "]", store.MaxValues
+		return "[" + repeated(value, native.MaxValues+more) + "]", native.MaxValues
 	case *uint64:
 		if f.In == operation.Query && f.Most > 0 {
 			return fmt.Sprint(int(f.Most) + more), int(f.Most)
@@ -87,13 +92,13 @@ func largestField(t *testing.T, o *store.Operation, f operation.Field, past bool
 		}
 	case operation.Wait:
 		return fmt.Sprint(maxWaitMs + more), maxWaitMs
-	case *[]store.Condition:
+	case *[]native.Condition:
 		condition := fmt.Sprintf(`{"key":%q,"exists":true}`, largeName("key"))
-		return "[" + repeated(condition, store.MaxSteps+more) + "]", store.MaxSteps
-	case *[]store.Step:
-		const large = store.MaxReplyBytes / maxValueBytes
+		return "[" + repeated(condition, native.MaxSteps+more) + "]", native.MaxSteps
+	case *[]native.Step:
+		const large = execution.MaxReplyBytes / maxValueBytes
 		return "[" + repeated(fmt.Sprintf(`{"do":"get","key":%q}`, largeName("key")), large) + "," +
-			repeated(`{"do":"size","stack":"ordinary"}`, store.MaxSteps-large+more) + "]", store.MaxSteps
+			repeated(`{"do":"size","stack":"ordinary"}`, native.MaxSteps-large+more) + "]", native.MaxSteps
 	case *int64, *operation.Duration, *operation.Not, operation.Choice: // they cost nothing
 	default:
 		if f.In != operation.Header {
@@ -109,7 +114,7 @@ type pastLimit struct {
 	limit string
 }
 
-func pastLimits(t *testing.T, o *store.Operation) (all []pastLimit) {
+func pastLimits(t *testing.T, o *execution.Operation) (all []pastLimit) {
 	for _, f := range o.New().Fields() {
 		if _, limit := largestField(t, o, f, true); limit > 0 {
 			all = append(all, pastLimit{largestOf(t, o, f.Name), fmt.Sprint(limit)})

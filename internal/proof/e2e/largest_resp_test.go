@@ -12,7 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // TestLargestOverRESP is TestLargest for the port of the Redis protocol.
@@ -112,7 +112,7 @@ func largestOverRESP() []respRequest {
 		{"MULTI that reads", multi(many(20_000, "GET", key))},
 		{"MULTI that moves", multi(many(2000, "RPOPLPUSH", stack, stack))},
 		{"MULTI that searches", multi(many(20, "LREM", stack, "0", value))},
-		{"MULTI of many steps", multi(many(store.MaxExecSteps, "INCR", "n"))},
+		{"MULTI of many steps", multi(many(redis.MaxExecSteps, "INCR", "n"))},
 		{"an open MULTI", many(1, "MULTI") + many(5, "SET", key, value)},
 		{"LPUSH of large values", with(5, value, "LPUSH", stack)},
 		{"LPUSH past the limit", with(23, value, "LPUSH", stack)},

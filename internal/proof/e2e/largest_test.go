@@ -18,7 +18,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 var (
@@ -35,7 +35,7 @@ func TestLargest(t *testing.T) {
 	o.Binary = withMemory(t, proc.Binary(t), 512)
 	t.Parallel() // only now: a fork while the script is being written would make it busy
 	c := limited{proc.Start(t, o), t}
-	for _, operation := range store.Operations.All {
+	for _, operation := range native.Operations.All {
 		c.fill()
 		for _, r := range pastLimits(t, operation) {
 			status, body := c.send(c.Node(1), r.rawRequest)
@@ -69,7 +69,7 @@ func TestLargest(t *testing.T) {
 	c.crowd("watch", rawRequest{method: "GET", path: "/v1/watch"})
 	puts.Wait()
 	c.restart()
-	c.crowd("after the restart", largestOf(t, store.Operations.Named("items"), ""))
+	c.crowd("after the restart", largestOf(t, native.Operations.Named("items"), ""))
 }
 
 // withMemory returns a script that runs a binary with so many MiB of memory.

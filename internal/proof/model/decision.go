@@ -2,7 +2,8 @@ package model
 
 import (
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // Decision is what was decided. Nothing was where it is nil.
@@ -13,17 +14,17 @@ type Decision struct {
 
 // Do does the operation that has this argument. It returns what is decided afterwards, and the
 // answer.
-func (d *Decision) Do(argument any, ctx *statemachine.Context) (*Decision, store.Reply) {
-	c, proposes := argument.(store.Decide)
+func (d *Decision) Do(argument any, ctx *statemachine.Context) (*Decision, execution.Reply) {
+	c, proposes := argument.(native.Decide)
 	switch {
 	case proposes && uint64(len(c.Value)) > ctx.Settings.MaxValueBytes:
-		return d, store.Reply{Code: store.TooLarge}
+		return d, execution.Reply{Code: execution.TooLarge}
 	case d == nil && !proposes:
-		return nil, store.Reply{Code: store.Undecided}
+		return nil, execution.Reply{Code: execution.Undecided}
 	}
 	now := d
 	if d == nil {
 		now = &Decision{c.Value, ctx.Index}
 	}
-	return now, store.Reply{Created: d == nil, Index: now.Index, Values: [][]byte{now.Value}}
+	return now, execution.Reply{Created: d == nil, Index: now.Index, Values: [][]byte{now.Value}}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // Due is the log time at which a key expires or a lease ends next; 0: none does.
@@ -19,7 +19,7 @@ func (s *Store) Due() uint64 {
 }
 
 // Expire deletes the keys whose time is over, and ends such leases. It does all at once: no
-// history that it is compared with has more than store.MaxExpired of them in one entry.
+// history that it is compared with has more than keyspace.MaxExpired of them in one entry.
 func (s *Store) Expire(ctx *statemachine.Context) {
 	all := s.due()
 	if ctx.Version >= boundedSince {
@@ -49,8 +49,8 @@ func (s *Store) Expire(ctx *statemachine.Context) {
 type due struct {
 	at    uint64
 	name  string
-	lease uint64     // its number, or 0
-	of    store.Type // unless it is a lease
+	lease uint64        // its number, or 0
+	of    keyspace.Type // unless it is a lease
 }
 
 // due returns what ends. Keys come first, in the order of their ends, and by name. Leases come
@@ -60,9 +60,9 @@ func (s *Store) due() (all []due) {
 	for name, thing := range s.All(math.MaxUint64) {
 		switch x := thing.(type) {
 		case *Key:
-			all = append(all, due{x.Expires, name, 0, store.Key})
+			all = append(all, due{x.Expires, name, 0, keyspace.Key})
 		case *Stack:
-			all = append(all, due{x.Expires, name, 0, store.Stack})
+			all = append(all, due{x.Expires, name, 0, keyspace.Stack})
 			for _, l := range x.Leases {
 				all = append(all, due{l.Ends, name, l.Number, 0})
 			}

@@ -5,7 +5,8 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // Key is a key at one moment, and never changes. There is none where it is nil.
@@ -17,53 +18,53 @@ type Key struct {
 
 // Do does the operation that has this argument. It returns the key as it is afterwards, and the
 // answer. It takes this key for the one that the argument names.
-func (k *Key) Do(argument any, ctx *statemachine.Context) (*Key, store.Reply) {
+func (k *Key) Do(argument any, ctx *statemachine.Context) (*Key, execution.Reply) {
 	revision := uint64(0)
 	if k != nil {
 		revision = k.Revision
 	}
 	switch c := argument.(type) {
-	case store.PutKey:
+	case native.PutKey:
 		switch {
 		case uint64(len(c.Value)) > ctx.Settings.MaxValueBytes:
-			return k, store.Reply{Code: store.TooLarge}
+			return k, execution.Reply{Code: execution.TooLarge}
 		case !c.Match.Met(k != nil, revision):
-			return k, store.Reply{Code: store.RevisionMismatch}
+			return k, execution.Reply{Code: execution.RevisionMismatch}
 		}
 		now := &Key{Value: c.Value, Revision: ctx.Op}
 		if c.TTL > 0 {
 			now.Expires = ctx.LogTime + min(uint64(c.TTL), 1<<62)
 		}
-		return now, store.Reply{Created: k == nil, Revision: ctx.Op}
-	case store.IncrKey:
+		return now, execution.Reply{Created: k == nil, Revision: ctx.Op}
+	case native.IncrKey:
 		return k.incr(c, ctx)
 	}
 	if k == nil {
-		return nil, store.Reply{Code: store.NoSuchKey}
+		return nil, execution.Reply{Code: execution.NoSuchKey}
 	}
 	switch c := argument.(type) {
-	case store.DeleteKey:
+	case native.DeleteKey:
 		if !c.Match.Met(true, revision) {
-			return k, store.Reply{Code: store.RevisionMismatch}
+			return k, execution.Reply{Code: execution.RevisionMismatch}
 		}
-		return nil, store.Reply{}
-	default: // store.GetKey
-		return k, store.Reply{Revision: revision, Values: [][]byte{k.Value}}
+		return nil, execution.Reply{}
+	default: // native.GetKey
+		return k, execution.Reply{Revision: revision, Values: [][]byte{k.Value}}
 	}
 }
 
-func (k *Key) incr(c store.IncrKey, ctx *statemachine.Context) (*Key, store.Reply) {
+func (k *Key) incr(c native.IncrKey, ctx *statemachine.Context) (*Key, execution.Reply) {
 	sum, now := new(big.Int), Key{Revision: ctx.Op}
 	if k != nil {
 		now.Expires = k.Expires
 		if _, err := strconv.ParseInt(string(k.Value), 10, 64); err != nil {
-			return k, store.Reply{Code: store.NotANumber}
+			return k, execution.Reply{Code: execution.NotANumber}
 		}
 		sum.SetString(string(k.Value), 10)
 	}
 	if sum.Add(sum, big.NewInt(c.By)); !sum.IsInt64() {
-		return k, store.Reply{Code: store.Overflow}
+		return k, execution.Reply{Code: execution.Overflow}
 	}
 	now.Value = []byte(sum.String())
-	return &now, store.Reply{Revision: ctx.Op, Values: [][]byte{now.Value}}
+	return &now, execution.Reply{Revision: ctx.Op, Values: [][]byte{now.Value}}
 }

@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // Lease is an item that was given out.
@@ -16,16 +18,16 @@ type Lease struct {
 	Most   uint64 // deliveries; 0: there is no limit
 }
 
-func (s *Stack) reserve(c store.Reserve, ctx *statemachine.Context) (*Stack, store.Reply) {
+func (s *Stack) reserve(c native.Reserve, ctx *statemachine.Context) (*Stack, execution.Reply) {
 	switch _, again := s.find(ctx.Op); {
 	case again:
-		return s, store.Reply{Code: store.BadRequest}
+		return s, execution.Reply{Code: execution.BadRequest}
 	case s.Size() == 0:
-		return s, store.Reply{}
+		return s, execution.Reply{}
 	}
 	now := s.clone()
 	place := s.Bottom
-	if c.End == store.Top {
+	if c.End == keyspace.Top {
 		place--
 		for _, item := range s.Items {
 			place += item.positions()
@@ -41,7 +43,7 @@ func (s *Stack) reserve(c store.Reserve, ctx *statemachine.Context) (*Stack, sto
 	l.Deliveries++
 	l.End, l.Place = c.End, place
 	now.lease(l)
-	return now, store.Reply{
+	return now, execution.Reply{
 		Size: now.Size(), Values: [][]byte{l.Value}, Lease: l.Number, Deliveries: l.Deliveries,
 	}
 }
@@ -64,21 +66,21 @@ func (s *Stack) lease(l Lease) {
 }
 
 // settle takes a lease off, and does something with it.
-func (s *Stack) settle(c store.Ack, then func(now *Stack, l Lease)) (*Stack, store.Reply) {
+func (s *Stack) settle(c native.Ack, then func(now *Stack, l Lease)) (*Stack, execution.Reply) {
 	at, found := s.find(c.Lease)
 	if !found {
-		return s, store.Reply{Code: store.LeaseLost}
+		return s, execution.Reply{Code: execution.LeaseLost}
 	}
 	now := s.clone()
 	now.Leases = slices.Delete(now.Leases, at, at+1)
 	then(now, s.Leases[at])
-	return now, store.Reply{Size: now.Size()}
+	return now, execution.Reply{Size: now.Size()}
 }
 
 // nack ends a lease, unless there is none.
-func (s *Store) nack(ctx *statemachine.Context, c store.Nack) store.Reply {
-	_, r := Do(s.things.at(ctx.Index, c.Stack), store.Ack(c), ctx)
-	if r.Code == store.OK {
+func (s *Store) nack(ctx *statemachine.Context, c native.Nack) execution.Reply {
+	_, r := Do(s.things.at(ctx.Index, c.Stack), native.Ack(c), ctx)
+	if r.Code == execution.OK {
 		s.giveBack(ctx, c.Stack, c.Lease)
 		r.Size = s.Stack(ctx.Index, c.Stack).Size()
 	}
@@ -87,7 +89,7 @@ func (s *Store) nack(ctx *statemachine.Context, c store.Nack) store.Reply {
 
 // giveBack ends a lease: its item returns, or goes to the dead ones.
 func (s *Store) giveBack(ctx *statemachine.Context, name string, lease uint64) {
-	now, _ := s.Stack(ctx.Index, name).settle(store.Ack{Lease: lease}, func(now *Stack, l Lease) {
+	now, _ := s.Stack(ctx.Index, name).settle(native.Ack{Lease: lease}, func(now *Stack, l Lease) {
 		dead := name + ".dead"
 		there := s.things.at(ctx.Index, dead)
 		others, isStack := there.(*Stack)
@@ -96,7 +98,7 @@ func (s *Store) giveBack(ctx *statemachine.Context, name string, lease uint64) {
 			return
 		}
 		others = others.clone()
-		others.put(Item{Value: l.Value}, store.Top)
+		others.put(Item{Value: l.Value}, keyspace.Top)
 		s.change(ctx, dead, others)
 	})
 	s.update(ctx, name, now)
@@ -109,7 +111,7 @@ func (s *Stack) back(item Item, slots bool) {
 	for len(s.Items) > 0 && (len(passed) < 100 || passed[0].InSlot) {
 		outer := s.Items[len(s.Items)-1]
 		beyond := outer.Place > item.Place
-		if item.End == store.Bottom {
+		if item.End == keyspace.Bottom {
 			outer = s.Items[0]
 			beyond = outer.Place < item.Place
 		}

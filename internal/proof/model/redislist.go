@@ -5,103 +5,106 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // list returns a copy of a stack that may be changed, and the code of an operation that needs
 // items.
-func (r redis) list(name string) (*Stack, store.Code) {
+func (r redisRules) list(name string) (*Stack, execution.Code) {
 	s := r.Stack(r.ctx.Index, name)
 	switch {
 	case s.Size() > 0:
-		return s.clone(), store.OK
+		return s.clone(), execution.OK
 	case r.get(name) != nil:
-		return nil, store.WrongType
+		return nil, execution.WrongType
 	}
 	now := s.clone()
 	now.Expires, now.Transient = 0, now.Transient || s == nil
-	return now, store.NoSuchStack
+	return now, execution.NoSuchStack
 }
 
 // putList stores a changed list. An emptied one loses its deadline, or goes.
-func (r redis) putList(name string, s *Stack) store.Reply {
+func (r redisRules) putList(name string, s *Stack) execution.Reply {
 	if s.Size() == 0 {
 		s.Expires = 0
 	}
 	if r.put(name, s); s.Size() == 0 && s.Transient && len(s.Leases) == 0 {
 		r.put(name, nil)
 	}
-	return store.Reply{Size: s.Size()}
+	return execution.Reply{Size: s.Size()}
 }
 
 // mustWait reports whether a blocking write finds no item.
-func (r redis) mustWait(argument any) bool {
+func (r redisRules) mustWait(argument any) bool {
 	var names []string
 	switch c := argument.(type) {
-	case store.Pop:
+	case native.Pop:
 		names = []string{c.Stack}
-	case store.Move:
+	case redis.Move:
 		names = []string{c.From}
-	case store.PopAny:
+	case redis.PopAny:
 		names = c.Names()
 	}
 	return !slices.ContainsFunc(names, func(name string) bool { return r.get(name) != nil })
 }
 
-func (r redis) doToList(argument any) store.Reply {
+func (r redisRules) doToList(argument any) execution.Reply {
 	switch c := argument.(type) {
-	case store.Push:
+	case native.Push:
 		s, code := r.list(c.Stack)
 		if r.tooLarge(c.Values...) {
-			return refuse(store.TooLarge)
-		} else if code == store.WrongType || code != store.OK && c.MustExist {
+			return refuse(execution.TooLarge)
+		} else if code == execution.WrongType || code != execution.OK && c.MustExist {
 			return refuse(code)
 		}
 		s, reply := s.push(c, r.ctx.Settings.MaxValueBytes)
 		reply.Created = r.raw(c.Stack) == nil
 		r.putList(c.Stack, s)
 		return reply
-	case store.Pop:
+	case native.Pop:
 		return r.pop(c)
-	case store.PopAny:
+	case redis.PopAny:
 		for _, name := range c.Names() {
 			if r.get(name) != nil {
-				reply := r.pop(store.Pop{Stack: name, End: c.End, Count: c.Count})
-				if reply.Code == store.OK {
+				reply := r.pop(native.Pop{Stack: name, End: c.End, Count: c.Count})
+				if reply.Code == execution.OK {
 					reply.Next = name
 				}
 				return reply
 			}
 		}
-		return refuse(store.NoSuchStack)
-	case store.Move:
+		return refuse(execution.NoSuchStack)
+	case redis.Move:
 		return r.move(c)
-	case store.Range:
-		return r.withList(c.Stack, func(s *Stack) (reply store.Reply) {
+	case redis.Range:
+		return r.withList(c.Stack, func(s *Stack) (reply execution.Reply) {
 			from, to := s.span(c.Start, c.Stop)
-			reply.Values = s.values(store.Top)[from:to]
+			reply.Values = s.values(keyspace.Top)[from:to]
 			return reply
 		})
-	case store.Find:
-		return r.withList(c.Stack, func(s *Stack) store.Reply { return s.findAll(c) })
+	case redis.Find:
+		return r.withList(c.Stack, func(s *Stack) execution.Reply { return s.findAll(c) })
 	}
 	return r.editList(argument)
 }
 
 // withList calls do with a copy of a list that has items.
-func (r redis) withList(name string, do func(*Stack) store.Reply) store.Reply {
+func (r redisRules) withList(name string, do func(*Stack) execution.Reply) execution.Reply {
 	s, code := r.list(name)
-	if code != store.OK {
+	if code != execution.OK {
 		return refuse(code)
 	}
 	return do(s)
 }
 
-func (r redis) pop(c store.Pop) store.Reply {
+func (r redisRules) pop(c native.Pop) execution.Reply {
 	if s := r.Stack(r.ctx.Index, c.Stack); s != nil && s.Size() == 0 && c.Count > 0 {
-		return store.Reply{}
+		return execution.Reply{}
 	}
-	return r.withList(c.Stack, func(s *Stack) store.Reply {
+	return r.withList(c.Stack, func(s *Stack) execution.Reply {
 		s, reply := s.Do(c, r.ctx)
 		if c.Count > 0 {
 			r.putList(c.Stack, s)
@@ -110,10 +113,10 @@ func (r redis) pop(c store.Pop) store.Reply {
 	})
 }
 
-func (r redis) move(c store.Move) store.Reply {
-	return r.withList(c.From, func(from *Stack) store.Reply {
+func (r redisRules) move(c redis.Move) execution.Reply {
+	return r.withList(c.From, func(from *Stack) execution.Reply {
 		to, code := r.list(c.To)
-		if code == store.WrongType {
+		if code == execution.WrongType {
 			return refuse(code)
 		}
 		value := from.take(c.FromEnd).Value
@@ -123,52 +126,52 @@ func (r redis) move(c store.Move) store.Reply {
 			r.putList(c.From, from)
 		}
 		to.put(Item{Value: value}, c.ToEnd)
-		return store.Reply{Size: r.putList(c.To, to).Size, Values: [][]byte{value}}
+		return execution.Reply{Size: r.putList(c.To, to).Size, Values: [][]byte{value}}
 	})
 }
 
-func (r redis) editList(argument any) store.Reply {
-	replace := func(name string, s *Stack, from, to int, value []byte) store.Reply {
+func (r redisRules) editList(argument any) execution.Reply {
+	replace := func(name string, s *Stack, from, to int, value []byte) execution.Reply {
 		s.edit(from, to, func([]Item) []Item { return []Item{{Value: value}} })
 		return r.putList(name, s)
 	}
 	switch c := argument.(type) {
-	case store.Trim:
-		return r.withList(c.Stack, func(s *Stack) store.Reply {
+	case redis.Trim:
+		return r.withList(c.Stack, func(s *Stack) execution.Reply {
 			from, to := s.span(c.Start, c.Stop)
 			for range len(s.Items) - to {
-				s.take(store.Bottom)
+				s.take(keyspace.Bottom)
 			}
 			for range from {
-				s.take(store.Top)
+				s.take(keyspace.Top)
 			}
 			return r.putList(c.Stack, s)
 		})
-	case store.SetItem:
-		return r.withList(c.Stack, func(s *Stack) store.Reply {
+	case redis.SetItem:
+		return r.withList(c.Stack, func(s *Stack) execution.Reply {
 			from, to := s.span(c.Index, c.Index)
 			if r.tooLarge(c.Value) {
-				return refuse(store.TooLarge)
+				return refuse(execution.TooLarge)
 			} else if from == to {
-				return refuse(store.OutOfRange)
+				return refuse(execution.OutOfRange)
 			}
 			return replace(c.Stack, s, from, to, c.Value)
 		})
-	case store.Insert:
-		return r.withList(c.Stack, func(s *Stack) store.Reply {
-			at := s.indexes(c.Pivot, store.Top, 0)
+	case redis.Insert:
+		return r.withList(c.Stack, func(s *Stack) execution.Reply {
+			at := s.indexes(c.Pivot, keyspace.Top, 0)
 			if r.tooLarge(c.Value) {
-				return refuse(store.TooLarge)
+				return refuse(execution.TooLarge)
 			} else if len(at) == 0 {
-				return refuse(store.OutOfRange)
+				return refuse(execution.OutOfRange)
 			} else if c.Below {
 				at[0]++
 			}
 			return replace(c.Stack, s, at[0], at[0], c.Value)
 		})
 	}
-	c := argument.(store.Remove)
-	return r.withList(c.Stack, func(s *Stack) store.Reply {
+	c := argument.(redis.Remove)
+	return r.withList(c.Stack, func(s *Stack) execution.Reply {
 		at := first(s.indexes(c.Value, c.End, 0), c.Count)
 		if len(at) > 0 {
 			s.edit(slices.Min(at), slices.Max(at)+1, func(items []Item) []Item {
@@ -176,7 +179,7 @@ func (r redis) editList(argument any) store.Reply {
 			})
 			r.putList(c.Stack, s)
 		}
-		return store.Reply{Size: uint64(len(at))}
+		return execution.Reply{Size: uint64(len(at))}
 	})
 }
 
@@ -189,11 +192,11 @@ func first[T any](all []T, count uint64) []T {
 }
 
 // values returns the values from an end.
-func (s *Stack) values(end store.End) (all [][]byte) {
+func (s *Stack) values(end keyspace.End) (all [][]byte) {
 	for _, item := range s.Items {
 		all = append(all, item.Value)
 	}
-	if end == store.Top {
+	if end == keyspace.Top {
 		slices.Reverse(all)
 	}
 	return all
@@ -216,9 +219,9 @@ func (s *Stack) span(start, stop int64) (from, to int) {
 
 // indexes returns the offsets from the top of the items with a value. It compares the first
 // maxItems from an end, or all if that is 0.
-func (s *Stack) indexes(value []byte, end store.End, maxItems uint64) (all []int) {
+func (s *Stack) indexes(value []byte, end keyspace.End, maxItems uint64) (all []int) {
 	for i, v := range first(s.values(end), maxItems) {
-		if end == store.Bottom {
+		if end == keyspace.Bottom {
 			i = len(s.Items) - 1 - i
 		}
 		if bytes.Equal(v, value) {
@@ -228,7 +231,7 @@ func (s *Stack) indexes(value []byte, end store.End, maxItems uint64) (all []int
 	return all
 }
 
-func (s *Stack) findAll(q store.Find) (reply store.Reply) {
+func (s *Stack) findAll(q redis.Find) (reply execution.Reply) {
 	all := s.indexes(q.Value, q.End, q.MaxItems)
 	for _, index := range first(all[min(q.Skip, uint64(len(all))):], q.Count) {
 		reply.Values = append(reply.Values, []byte(strconv.Itoa(index)))
@@ -239,9 +242,9 @@ func (s *Stack) findAll(q store.Find) (reply store.Reply) {
 // edit replaces a range of offsets from the top by what change makes of its items. The items
 // between it and the nearer end get new positions.
 func (s *Stack) edit(from, to int, change func([]Item) []Item) {
-	end, outer := store.Top, from
+	end, outer := keyspace.Top, from
 	if below := len(s.Items) - to; below < outer {
-		end, outer = store.Bottom, below
+		end, outer = keyspace.Bottom, below
 	}
 	var taken []Item
 	for range outer + to - from {

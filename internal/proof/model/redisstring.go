@@ -8,45 +8,47 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-func (r redis) doToString(argument any) store.Reply {
+func (r redisRules) doToString(argument any) execution.Reply {
 	switch c := argument.(type) {
-	case store.GetString:
+	case redis.GetString:
 		if value, isString := valueOf(r.get(c.Key)); isString {
-			return store.Reply{Values: [][]byte{value}}
+			return execution.Reply{Values: [][]byte{value}}
 		} else if r.get(c.Key) != nil {
-			return refuse(store.WrongType)
+			return refuse(execution.WrongType)
 		}
-		return refuse(store.NoSuchKey)
-	case store.PutKey:
-		set := store.SetKey{Key: c.Key, Value: c.Value, Match: c.Match}
+		return refuse(execution.NoSuchKey)
+	case native.PutKey:
+		set := redis.SetKey{Key: c.Key, Value: c.Value, Match: c.Match}
 		if c.TTL > 0 {
-			set.Expiry = store.Expiry{Mode: store.After, Ms: int64(c.TTL)}
+			set.Expiry = redis.Expiry{Mode: redis.After, Ms: int64(c.TTL)}
 		}
 		return r.set(set)
-	case store.SetKey:
+	case redis.SetKey:
 		return r.set(c)
-	case store.SetKeys:
+	case redis.SetKeys:
 		return r.setAll(c)
-	case store.TakeKey:
+	case redis.TakeKey:
 		return r.take(c)
-	case store.Append:
-		return r.update(c.Key, func(k *Key) store.Reply {
+	case redis.Append:
+		return r.update(c.Key, func(k *Key) execution.Reply {
 			if k.Value = slices.Concat(k.Value, c.Value); r.tooLarge(k.Value) {
-				return refuse(store.TooLarge)
+				return refuse(execution.TooLarge)
 			}
-			return store.Reply{Size: uint64(len(k.Value))}
+			return execution.Reply{Size: uint64(len(k.Value))}
 		})
-	case store.IncrKey:
-		return r.update(c.Key, func(k *Key) store.Reply { return r.incr(k, c) })
-	case store.IncrFloat:
-		return r.update(c.Key, func(k *Key) store.Reply { return r.incrFloat(k, c) })
-	case store.GetDecision:
+	case native.IncrKey:
+		return r.update(c.Key, func(k *Key) execution.Reply { return r.incr(k, c) })
+	case redis.IncrFloat:
+		return r.update(c.Key, func(k *Key) execution.Reply { return r.incrFloat(k, c) })
+	case native.GetDecision:
 		_, reply := Do(r.get(c.Name), c, r.ctx)
 		return reply
-	case store.Decide:
+	case native.Decide:
 		was := r.get(c.Name)
 		if r.hasLeases(c.Name) {
 			was = r.raw(c.Name)
@@ -60,21 +62,21 @@ func (r redis) doToString(argument any) store.Reply {
 	panic(fmt.Sprintf("the model has no %T", argument))
 }
 
-func (r redis) set(c store.SetKey) (reply store.Reply) {
+func (r redisRules) set(c redis.SetKey) (reply execution.Reply) {
 	was := r.get(c.Key)
 	old, isString := valueOf(was)
 	met, ifAbsent := c.Match.Met(was != nil, 0), c.Match.Code == operation.Missing.Code
 	switch {
 	case r.tooLarge(c.Value):
-		return refuse(store.TooLarge)
+		return refuse(execution.TooLarge)
 	case r.isDecision(c.Key) && !ifAbsent, c.Get && was != nil && !isString,
 		was == nil && met && (ifAbsent || c.Get) && r.hasLeases(c.Key):
-		return refuse(store.WrongType)
+		return refuse(execution.WrongType)
 	case c.Get && isString:
 		reply.Values = [][]byte{old}
 	}
 	if !met {
-		reply.Code = store.RevisionMismatch
+		reply.Code = execution.RevisionMismatch
 		return reply
 	}
 	if at, past := r.deadline(c.Key, c.Expiry); !past {
@@ -86,79 +88,79 @@ func (r redis) set(c store.SetKey) (reply store.Reply) {
 	return reply
 }
 
-func (r redis) setAll(c store.SetKeys) store.Reply {
+func (r redisRules) setAll(c redis.SetKeys) execution.Reply {
 	if r.tooLarge(c.Values...) {
-		return refuse(store.TooLarge)
+		return refuse(execution.TooLarge)
 	}
 	for _, name := range c.Names() {
 		if c.IfAbsent && r.get(name) != nil {
-			return refuse(store.RevisionMismatch)
+			return refuse(execution.RevisionMismatch)
 		} else if r.isDecision(name) || c.IfAbsent && r.hasLeases(name) {
-			return refuse(store.WrongType)
+			return refuse(execution.WrongType)
 		}
 	}
 	for i, name := range c.Names() {
 		r.put(name, &Key{Value: c.Values[i], Revision: r.ctx.Op})
 	}
-	return store.Reply{}
+	return execution.Reply{}
 }
 
-func (r redis) take(c store.TakeKey) store.Reply {
+func (r redisRules) take(c redis.TakeKey) execution.Reply {
 	k, isKey := r.get(c.Key).(*Key)
 	if r.get(c.Key) == nil {
-		return refuse(store.NoSuchKey)
+		return refuse(execution.NoSuchKey)
 	} else if !isKey {
-		return refuse(store.WrongType)
+		return refuse(execution.WrongType)
 	}
 	if at, past := r.deadline(c.Key, c.Expiry); past || at != k.Expires {
 		r.setDeadline(c.Key, at, past)
 	}
-	return store.Reply{Values: [][]byte{k.Value}}
+	return execution.Reply{Values: [][]byte{k.Value}}
 }
 
 // update changes a copy of a key, and stores that unless the reply is an error. The copy of an
 // absent key has no revision.
-func (r redis) update(name string, change func(*Key) store.Reply) store.Reply {
+func (r redisRules) update(name string, change func(*Key) execution.Reply) execution.Reply {
 	var now Key
 	if k, isKey := r.get(name).(*Key); isKey {
 		now = *k
 	} else if r.get(name) != nil || r.hasLeases(name) {
-		return refuse(store.WrongType)
+		return refuse(execution.WrongType)
 	}
 	reply := change(&now)
-	if now.Revision = r.ctx.Op; reply.Code == store.OK {
+	if now.Revision = r.ctx.Op; reply.Code == execution.OK {
 		r.put(name, &now)
 	}
 	return reply
 }
 
-func (r redis) incr(k *Key, c store.IncrKey) store.Reply {
+func (r redisRules) incr(k *Key, c native.IncrKey) execution.Reply {
 	was := k
 	if n, _ := strconv.ParseInt(string(k.Value), 10, 64); k.Revision == 0 {
 		was = nil
 	} else if strconv.FormatInt(n, 10) != string(k.Value) {
-		return refuse(store.NotANumber)
+		return refuse(execution.NotANumber)
 	}
 	now, reply := was.incr(c, r.ctx)
-	if reply.Code == store.OK {
+	if reply.Code == execution.OK {
 		*k = *now
 	}
 	return reply
 }
 
 // incrFloat is right only for numbers that need no rounding.
-func (r redis) incrFloat(k *Key, c store.IncrFloat) store.Reply {
+func (r redisRules) incrFloat(k *Key, c redis.IncrFloat) execution.Reply {
 	if k.Revision == 0 {
 		k.Value = []byte("0")
 	}
 	sum, isNumber := new(big.Rat).SetString(string(k.Value))
 	by, isAmount := new(big.Rat).SetString(string(c.By))
 	if !isNumber || !isAmount {
-		return refuse(store.NotANumber)
+		return refuse(execution.NotANumber)
 	}
 	digits := strings.TrimRight(sum.Add(sum, by).FloatString(17), "0")
 	if k.Value = []byte(strings.TrimSuffix(digits, ".")); r.tooLarge(k.Value) {
-		return refuse(store.TooLarge)
+		return refuse(execution.TooLarge)
 	}
-	return store.Reply{Values: [][]byte{k.Value}}
+	return execution.Reply{Values: [][]byte{k.Value}}
 }

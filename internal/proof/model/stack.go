@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // Stack is a stack at one moment, and never changes. There is none where it is nil.
@@ -22,7 +24,7 @@ type Stack struct {
 type Item struct {
 	Value      []byte
 	Deliveries uint64 // how often it was given out
-	End        store.End
+	End        keyspace.End
 	Place      int64 // if it was given out: its position then, at that end
 	InSlot     bool  // it returned under cluster version 4, and takes no position
 }
@@ -44,46 +46,46 @@ func (s *Stack) Size() uint64 {
 
 // Do does the operation that has this argument. It returns the stack as it is afterwards, and the
 // answer. It takes this stack for the one that the argument names.
-func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, store.Reply) {
+func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, execution.Reply) {
 	switch c := argument.(type) {
-	case store.CreateStack:
+	case native.CreateStack:
 		if s == nil {
-			return &Stack{}, store.Reply{Created: true}
+			return &Stack{}, execution.Reply{Created: true}
 		}
 		now := s.clone()
 		now.Transient = false
-		return now, store.Reply{Size: s.Size()}
-	case store.Push:
-		if len(c.Values) > store.MaxValues && ctx.Version >= boundedSince {
-			return s, store.Reply{Code: store.TooManyValues}
+		return now, execution.Reply{Size: s.Size()}
+	case native.Push:
+		if len(c.Values) > native.MaxValues && ctx.Version >= boundedSince {
+			return s, execution.Reply{Code: execution.TooManyValues}
 		}
 		return s.push(c, ctx.Settings.MaxValueBytes)
-	case store.ListLeases:
+	case native.ListLeases:
 		return s, s.listLeases(ctx, c)
 	}
 	if s == nil {
-		return nil, store.Reply{Code: store.NoSuchStack}
+		return nil, execution.Reply{Code: execution.NoSuchStack}
 	}
 	switch c := argument.(type) {
-	case store.DeleteStack:
-		return nil, store.Reply{}
-	case store.Pop:
-		now, r := s.clone(), store.Reply{}
+	case native.DeleteStack:
+		return nil, execution.Reply{}
+	case native.Pop:
+		now, r := s.clone(), execution.Reply{}
 		for range min(c.Count, s.Size()) {
 			r.Values = append(r.Values, now.take(c.End).Value)
 		}
 		r.Size = now.Size()
 		return now, r
-	case store.GetStack:
-		r := store.Reply{Size: s.Size(), Reserved: uint64(len(s.Leases))}
+	case native.GetStack:
+		r := execution.Reply{Size: s.Size(), Reserved: uint64(len(s.Leases))}
 		if c.WithTop && r.Size > 0 {
 			r.Values = [][]byte{s.Items[r.Size-1].Value}
 		}
 		return s, r
-	case store.Items:
-		r := store.Reply{Size: s.Size()}
-		if c.Limit == 0 || c.Limit > store.MaxListed {
-			c.Limit = store.MaxListed
+	case native.Items:
+		r := execution.Reply{Size: s.Size()}
+		if c.Limit == 0 || c.Limit > native.MaxListed {
+			c.Limit = native.MaxListed
 		}
 		for _, item := range slices.Backward(s.Items[:r.Size-min(c.Offset, r.Size)]) {
 			if uint64(len(r.Values)) < c.Limit {
@@ -91,11 +93,11 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, store.Reply
 			}
 		}
 		return s, r
-	case store.Reserve:
+	case native.Reserve:
 		return s.reserve(c, ctx)
-	case store.Ack:
+	case native.Ack:
 		return s.settle(c, func(*Stack, Lease) {})
-	case store.Extend:
+	case native.Extend:
 		return s.settle(c.Ack, func(now *Stack, l Lease) {
 			l.Ends = ctx.LogTime + min(c.LeaseMs, 1<<62)
 			now.lease(l)
@@ -104,19 +106,19 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, store.Reply
 	panic(fmt.Sprintf("the model has no %T", argument))
 }
 
-func (s *Stack) push(c store.Push, maxValueBytes uint64) (*Stack, store.Reply) {
+func (s *Stack) push(c native.Push, maxValueBytes uint64) (*Stack, execution.Reply) {
 	tooLarge := func(v []byte) bool { return uint64(len(v)) > maxValueBytes }
 	switch {
 	case slices.ContainsFunc(c.Values, tooLarge):
-		return s, store.Reply{Code: store.TooLarge}
+		return s, execution.Reply{Code: execution.TooLarge}
 	case s == nil && c.MustExist:
-		return nil, store.Reply{Code: store.NoSuchStack}
+		return nil, execution.Reply{Code: execution.NoSuchStack}
 	}
 	now := s.clone()
 	for _, v := range c.Values {
 		now.put(Item{Value: v}, c.End)
 	}
-	return now, store.Reply{Created: s == nil, Size: now.Size()}
+	return now, execution.Reply{Created: s == nil, Size: now.Size()}
 }
 
 // clone returns a stack that may be changed.
@@ -127,18 +129,18 @@ func (s *Stack) clone() *Stack {
 	return &Stack{slices.Clone(s.Items), s.Bottom, slices.Clone(s.Leases), s.Expires, s.Transient}
 }
 
-func (s *Stack) put(item Item, end store.End) {
+func (s *Stack) put(item Item, end keyspace.End) {
 	at := len(s.Items)
-	if end == store.Bottom {
+	if end == keyspace.Bottom {
 		at = 0
 		s.Bottom -= item.positions()
 	}
 	s.Items = slices.Insert(s.Items, at, item)
 }
 
-func (s *Stack) take(end store.End) Item {
+func (s *Stack) take(end keyspace.End) Item {
 	at := len(s.Items) - 1
-	if end == store.Bottom {
+	if end == keyspace.Bottom {
 		at = 0
 		s.Bottom += s.Items[0].positions()
 	}

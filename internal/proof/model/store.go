@@ -10,6 +10,9 @@ import (
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // Store is what each name stands for. A write replaces it, and never changes it.
@@ -26,7 +29,7 @@ func NewStore() *Store { return &Store{past[string, Thing]{}, past[string, uint6
 
 // change makes a name stand for something else.
 func (s *Store) change(ctx *statemachine.Context, name string, now Thing) {
-	if s.things.set(ctx.Index, name, now); ctx.Version >= store.RedisSince {
+	if s.things.set(ctx.Index, name, now); ctx.Version >= redis.Since {
 		s.changed.set(ctx.Index, name, ctx.Op)
 	}
 }
@@ -62,7 +65,7 @@ func (s *Store) Stack(index uint64, name string) *Stack {
 
 // All yields what each name stood for after an entry, by name.
 func (s *Store) All(index uint64) iter.Seq2[string, Thing] {
-	return named[Thing](s, index, store.ListStacks{})
+	return named[Thing](s, index, native.ListStacks{})
 }
 
 // Apply carries out an encoded write in entry ctx.Index, which is the last one, and returns the
@@ -71,19 +74,21 @@ func (s *Store) Apply(ctx *statemachine.Context, command []byte) []byte {
 	o := store.WriteOf(command)
 	reply := s.write(ctx, o, command)
 	if _, err := o.Decode(command); err == nil {
-		reply.Kind = store.KindOf(o)
+		reply.Kind = execution.KindOf(o)
 	}
-	return store.EncodeReply(nil, reply)
+	return execution.EncodeReply(nil, reply)
 }
 
-func (s *Store) write(ctx *statemachine.Context, o *store.Operation, command []byte) store.Reply {
+func (s *Store) write(
+	ctx *statemachine.Context, o *execution.Operation, command []byte,
+) execution.Reply {
 	if a, err := o.Decode(command); err == nil {
 		switch c := o.Value(a).(type) {
-		case store.Txn:
+		case native.Txn:
 			return s.txn(ctx, c)
-		case store.Nack:
+		case native.Nack:
 			return s.nack(ctx, c)
-		case store.Requeue:
+		case native.Requeue:
 			return s.requeue(ctx, c)
 		}
 	}
@@ -95,7 +100,7 @@ func (s *Store) write(ctx *statemachine.Context, o *store.Operation, command []b
 // Query answers an encoded read as of entry ctx.Index.
 func (s *Store) Query(ctx *statemachine.Context, query []byte) []byte {
 	_, _, reply := s.do(ctx, store.ReadOf(query), query)
-	return store.EncodeReply(nil, reply)
+	return execution.EncodeReply(nil, reply)
 }
 
 // MustWait says whether an encoded write is one that may wait, and would find nothing now.
@@ -108,32 +113,32 @@ func (s *Store) MustWaitAt(index uint64, command []byte) bool {
 		return false
 	}
 	if a, err := o.Decode(command); err == nil && o.Dialect {
-		return redis{s, ctx}.mustWait(o.Value(a))
+		return redisRules{s, ctx}.mustWait(o.Value(a))
 	}
 	_, _, reply := s.do(ctx, o, command)
-	return len(reply.Values) == 0 && reply.Code != store.WrongType
+	return len(reply.Values) == 0 && reply.Code != execution.WrongType
 }
 
 // do returns what an operation makes of what it names, and its reply. An operation of Redis changes
 // the store by itself.
-func (s *Store) do(ctx *statemachine.Context, o *store.Operation, encoded []byte) (
-	name string, now Thing, reply store.Reply,
+func (s *Store) do(ctx *statemachine.Context, o *execution.Operation, encoded []byte) (
+	name string, now Thing, reply execution.Reply,
 ) {
 	a, err := o.Decode(encoded)
 	if err != nil {
-		return "", nil, store.Reply{Code: store.BadRequest}
+		return "", nil, execution.Reply{Code: execution.BadRequest}
 	}
 	if o.Dialect {
-		return "", nil, redis{s, ctx}.do(o.Value(a))
+		return "", nil, redisRules{s, ctx}.do(o.Value(a))
 	}
 	switch q := o.Value(a).(type) {
-	case store.ListStacks:
+	case native.ListStacks:
 		return "", nil, s.listStacks(ctx.Index, q)
-	case store.ListKeys:
-		return "", nil, s.listKeys(ctx.Index, store.ListStacks(q))
-	case store.ListDecisions:
+	case native.ListKeys:
+		return "", nil, s.listKeys(ctx.Index, native.ListStacks(q))
+	case native.ListDecisions:
 		return "", nil, s.listDecisions(ctx, q.ListStacks)
-	case store.Browse:
+	case native.Browse:
 		return "", nil, s.browse(ctx, q)
 	}
 	name = operation.Name(a)
@@ -143,30 +148,31 @@ func (s *Store) do(ctx *statemachine.Context, o *store.Operation, encoded []byte
 
 // Do does the operation that has this argument to what its name stands for. It returns what that is
 // afterwards, and the answer.
-func Do(was Thing, argument any, ctx *statemachine.Context) (now Thing, reply store.Reply) {
+func Do(was Thing, argument any, ctx *statemachine.Context) (now Thing, reply execution.Reply) {
 	switch argument.(type) {
-	case store.PutKey, store.GetKey, store.DeleteKey, store.IncrKey:
-		return doTo[*Key](was, func(k *Key) (*Key, store.Reply) { return k.Do(argument, ctx) })
-	case store.Decide, store.GetDecision:
-		return doTo[*Decision](was, func(d *Decision) (*Decision, store.Reply) {
+	case native.PutKey, native.GetKey, native.DeleteKey, native.IncrKey:
+		return doTo[*Key](was, func(k *Key) (*Key, execution.Reply) { return k.Do(argument, ctx) })
+	case native.Decide, native.GetDecision:
+		return doTo[*Decision](was, func(d *Decision) (*Decision, execution.Reply) {
 			return d.Do(argument, ctx)
 		})
 	}
-	return doTo[*Stack](was, func(s *Stack) (*Stack, store.Reply) {
+	return doTo[*Stack](was, func(s *Stack) (*Stack, execution.Reply) {
 		return s.Do(argument, ctx)
 	})
 }
 
 // doTo does something to a thing of one type, or to nothing.
-func doTo[T comparable](was Thing, do func(T) (T, store.Reply)) (Thing, store.Reply) {
+func doTo[T comparable](was Thing, do func(T) (T, execution.Reply)) (Thing, execution.Reply) {
 	thing, ok := was.(T)
 	now, reply := do(thing)
 	var nothing T
 	switch {
-	case was != nil && !ok && reply.Code != store.TooLarge && reply.Code != store.TooManyValues &&
-		reply.Code != store.BadRequest:
+	case was != nil && !ok && reply.Code != execution.TooLarge &&
+		reply.Code != execution.TooManyValues &&
+		reply.Code != execution.BadRequest:
 		// These three are the answer under any name.
-		return was, store.Reply{Code: store.WrongType}
+		return was, execution.Reply{Code: execution.WrongType}
 	case was != nil && !ok:
 		return was, reply
 	case now == nothing:
@@ -175,37 +181,37 @@ func doTo[T comparable](was Thing, do func(T) (T, store.Reply)) (Thing, store.Re
 	return now, reply
 }
 
-func (s *Store) listStacks(index uint64, q store.ListStacks) (r store.Reply) {
+func (s *Store) listStacks(index uint64, q native.ListStacks) (r execution.Reply) {
 	for name, k := range named[*Stack](s, index, q) {
 		if uint64(len(r.Stacks)) == limit(q) {
 			r.Next = r.Stacks[len(r.Stacks)-1].Name
 			break
 		}
-		r.Stacks = append(r.Stacks, store.StackInfo{Name: name, Size: k.Size()})
+		r.Stacks = append(r.Stacks, execution.StackInfo{Name: name, Size: k.Size()})
 	}
 	return r
 }
 
-func (s *Store) listKeys(index uint64, q store.ListStacks) (r store.Reply) {
+func (s *Store) listKeys(index uint64, q native.ListStacks) (r execution.Reply) {
 	for name, k := range named[*Key](s, index, q) {
 		if uint64(len(r.Keys)) == limit(q) {
 			r.Next = r.Keys[len(r.Keys)-1].Key
 			break
 		}
-		r.Keys = append(r.Keys, store.KeyInfo{Key: name, Revision: k.Revision})
+		r.Keys = append(r.Keys, execution.KeyInfo{Key: name, Revision: k.Revision})
 	}
 	return r
 }
 
-func limit(q store.ListStacks) uint64 {
-	if q.Limit == 0 || q.Limit > store.MaxListed {
-		return store.MaxListed
+func limit(q native.ListStacks) uint64 {
+	if q.Limit == 0 || q.Limit > native.MaxListed {
+		return native.MaxListed
 	}
 	return q.Limit
 }
 
 // named yields the things of one type that a list is about, by name.
-func named[T any](s *Store, index uint64, q store.ListStacks) iter.Seq2[string, T] {
+func named[T any](s *Store, index uint64, q native.ListStacks) iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
 		for _, name := range slices.Sorted(maps.Keys(s.things)) {
 			thing, ok := s.things.at(index, name).(T)
@@ -219,8 +225,8 @@ func named[T any](s *Store, index uint64, q store.ListStacks) iter.Seq2[string, 
 // WithoutGuard implements statemachine.Guarded.
 func (s *Store) WithoutGuard(command []byte) []byte {
 	a, err := store.WriteOf(command).Decode(command)
-	if exec, ok := a.(*store.Exec); ok && err == nil && len(exec.Watched) > 0 {
-		return store.Redis.Encode(nil, store.Exec{Steps: exec.Steps, Pipelined: exec.Pipelined})
+	if exec, ok := a.(*redis.Exec); ok && err == nil && len(exec.Watched) > 0 {
+		return redis.Operations.Encode(nil, redis.Exec{Steps: exec.Steps, Pipelined: exec.Pipelined})
 	}
 	return nil
 }

@@ -4,22 +4,24 @@ import (
 	"bytes"
 
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // boundedSince is the cluster version from which on results and pushes have bounds.
 const boundedSince = 4
 
 // txn does a transaction, and puts everything back if a step of it cannot be done.
-func (s *Store) txn(ctx *statemachine.Context, c store.Txn) store.Reply {
-	reply := store.TxnReply{Held: true}
+func (s *Store) txn(ctx *statemachine.Context, c native.Txn) execution.Reply {
+	reply := execution.TxnReply{Held: true}
 	for _, condition := range c.If {
 		reply.Held = reply.Held && holds(s.things.at(ctx.Index, condition.Name), condition)
 	}
 	before := Store{s.things.clone(), s.changed.clone()}
 	sum := 0
 	for i, step := range c.Steps(reply.Held) {
-		o := store.Operations.Named(step.Do)
+		o := native.Operations.Named(step.Do)
 		r := s.write(ctx, o, step.Encoded)
 		sum += len(bytes.Join(r.Values, nil))
 		for _, info := range r.Stacks {
@@ -31,36 +33,37 @@ func (s *Store) txn(ctx *statemachine.Context, c store.Txn) store.Reply {
 		for _, row := range r.Rows() {
 			sum += len(row.Name) + len(row.Value)
 		}
-		if sum > store.MaxReplyBytes && ctx.Version >= boundedSince {
-			r.Code = store.ResultsTooLarge
+		if sum > execution.MaxReplyBytes && ctx.Version >= boundedSince {
+			r.Code = execution.ResultsTooLarge
 		}
-		if r.Code != store.OK {
+		if r.Code != execution.OK {
 			*s = before
-			return store.Reply{Code: r.Code,
-				Txn: &store.TxnReply{Held: reply.Held, Failed: uint64(i + 1)}}
+			return execution.Reply{Code: r.Code,
+				Txn: &execution.TxnReply{Held: reply.Held, Failed: uint64(i + 1)}}
 		}
-		reply.Steps = append(reply.Steps, store.StepReply{Do: step.Do, Reply: store.EncodeReply(nil, r)})
+		reply.Steps = append(reply.Steps,
+			execution.StepReply{Do: step.Do, Reply: execution.EncodeReply(nil, r)})
 	}
-	return store.Reply{Txn: &reply}
+	return execution.Reply{Txn: &reply}
 }
 
-func holds(thing Thing, c store.Condition) bool {
+func holds(thing Thing, c native.Condition) bool {
 	stack, isStack := thing.(*Stack)
 	key, isKey := thing.(*Key)
 	decision, isDecision := thing.(*Decision)
-	found := map[store.Type]bool{
-		store.Stack: isStack, store.Key: isKey, store.Decision: isDecision,
+	found := map[keyspace.Type]bool{
+		keyspace.Stack: isStack, keyspace.Key: isKey, keyspace.Decision: isDecision,
 	}[c.Of]
 	switch c.Is {
-	case store.IsMissing:
+	case native.IsMissing:
 		return !found
-	case store.HasRevision:
-		return c.Of == store.Key && isKey && key.Revision == c.Number
-	case store.HasValue:
-		return c.Of == store.Key && isKey && bytes.Equal(key.Value, c.Value) ||
-			c.Of == store.Decision && isDecision && bytes.Equal(decision.Value, c.Value)
-	case store.HasSize:
-		return c.Of == store.Stack && stack.Size() == c.Number
+	case native.HasRevision:
+		return c.Of == keyspace.Key && isKey && key.Revision == c.Number
+	case native.HasValue:
+		return c.Of == keyspace.Key && isKey && bytes.Equal(key.Value, c.Value) ||
+			c.Of == keyspace.Decision && isDecision && bytes.Equal(decision.Value, c.Value)
+	case native.HasSize:
+		return c.Of == keyspace.Stack && stack.Size() == c.Number
 	}
 	return found
 }

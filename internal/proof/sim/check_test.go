@@ -7,7 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -193,7 +194,7 @@ func TestOracleNotices(t *testing.T) {
 		}},
 		"another reply": {rightAnswer, func(w *world, h *server, op *operation) {
 			ticket, result := open(w, h, w.clients.indexOf(op)), op.result
-			result.Reply = store.EncodeReply(nil, store.Reply{Size: 1 << 20})
+			result.Reply = execution.EncodeReply(nil, execution.Reply{Size: 1 << 20})
 			w.clients.onAnswer(h, ticket, &result)
 		}},
 		"answered twice": {rightAnswer, func(w *world, h *server, op *operation) {
@@ -207,10 +208,10 @@ func TestOracleNotices(t *testing.T) {
 			w.clients.onRead(h, ticket, &api.ReadResult{Index: 8})
 		}},
 		"a wrong read": {rightAnswer, func(w *world, h *server, op *operation) {
-			op.command = store.EncodeQuery(nil, store.GetStack{Stack: w.clients.names[op.stack]})
+			op.command = native.EncodeQuery(nil, native.GetStack{Stack: w.clients.names[op.stack]})
 			ticket := open(w, h, w.clients.indexOf(op))
 			w.clients.onRead(h, ticket, &api.ReadResult{
-				Index: w.truth.Index, Reply: store.EncodeReply(nil, store.Reply{Size: 1 << 20}),
+				Index: w.truth.Index, Reply: execution.EncodeReply(nil, execution.Reply{Size: 1 << 20}),
 			})
 		}},
 		"told that it never can, then executed": {exactlyOnce,
@@ -243,7 +244,8 @@ func TestOracleNotices(t *testing.T) {
 		}},
 		"an item too many": {equalState, func(w *world, h *server, op *operation) {
 			w.truth.store.Apply(&statemachine.Context{Index: w.truth.Index, Settings: w.truth.Settings},
-				store.EncodeCommand(nil, store.Push{Stack: w.clients.names[0], Values: [][]byte{[]byte("x")}}))
+				native.EncodeCommand(nil,
+					native.Push{Stack: w.clients.names[0], Values: [][]byte{[]byte("x")}}))
 			w.truth.compare(h)
 		}},
 		"no answer": {"Deadline", func(w *world, h *server, op *operation) {

@@ -4,7 +4,9 @@ import (
 	"strconv"
 
 	declared "github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // shares say how often a client asks for an operation, in a hundred writes or reads. One that is
@@ -29,8 +31,8 @@ func (c *clients) draw(op *operation) {
 		return
 	}
 	small := t.size(name, t.Index) < 20
-	var all []*store.Operation
-	for _, o := range store.Operations.All {
+	var all []*execution.Operation
+	for _, o := range native.Operations.All {
 		share, known := shares[o.Name]
 		switch {
 		case o.Read != op.read, o.MinVersion > t.Version, o.MinVersion > 0 && c.world.plan.stacksOnly:
@@ -55,7 +57,7 @@ func (c *clients) draw(op *operation) {
 
 // encode says what an operation does to the thing of that name: a write anything, a read shows all
 // that there is. Each type has names of its own, so that none is in another one's way.
-func (c *clients) encode(o *store.Operation, name string) []byte {
+func (c *clients) encode(o *execution.Operation, name string) []byte {
 	r, a := &c.random, o.New()
 	for _, f := range a.Fields() {
 		switch v := f.Value.(type) {
@@ -81,15 +83,15 @@ func (c *clients) encode(o *store.Operation, name string) []byte {
 			*v = pick(r, declared.Anything, declared.Missing, declared.Present)
 		case *uint64:
 			*v = c.number(o, f.Name, name)
-		case *[]store.Condition:
-			*v = []store.Condition{pick(r,
-				store.Condition{Of: store.Stack, Name: name, Is: store.HasSize},
-				store.Condition{Of: store.Key, Name: nameFor("key", name), Is: store.Exists})}
-		case *[]store.Step:
+		case *[]native.Condition:
+			*v = []native.Condition{pick(r,
+				native.Condition{Of: keyspace.Stack, Name: name, Is: native.HasSize},
+				native.Condition{Of: keyspace.Key, Name: nameFor("key", name), Is: native.Exists})}
+		case *[]native.Step:
 			for range 1 + r.below(3) {
-				step := pick(r, store.Operations.All...)
+				step := pick(r, native.Operations.All...)
 				if step != o && step.MinVersion <= c.world.truth.Version {
-					*v = append(*v, store.Step{Do: step.Name, Encoded: c.encode(step, name)})
+					*v = append(*v, native.Step{Do: step.Name, Encoded: c.encode(step, name)})
 				}
 			}
 		case declared.Choice:
@@ -102,7 +104,7 @@ func (c *clients) encode(o *store.Operation, name string) []byte {
 }
 
 // number is what an operation says of a stack in a field.
-func (c *clients) number(o *store.Operation, field, name string) uint64 {
+func (c *clients) number(o *execution.Operation, field, name string) uint64 {
 	r, t := &c.random, &c.world.truth
 	switch {
 	case o.Read:

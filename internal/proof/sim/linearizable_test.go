@@ -13,13 +13,14 @@ import (
 	declared "github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // told is what a client knows of its operation's result.
 type told struct {
 	unknown bool
-	reply   store.Reply
+	reply   execution.Reply
 }
 
 // unlimited lets values have any size.
@@ -41,7 +42,7 @@ var stackModel = porcupine.Model{
 	},
 }
 
-func sameReply(a, b *store.Reply) bool {
+func sameReply(a, b *execution.Reply) bool {
 	return a.Code == b.Code && a.Created == b.Created && a.Size == b.Size &&
 		slices.EqualFunc(a.Values, b.Values, slices.Equal)
 }
@@ -57,9 +58,9 @@ func history(t *testing.T, w *world) map[int][]porcupine.Operation {
 			op.outcome != api.Applied && op.outcome != api.Unknown {
 			continue // it is not about stacks, or nothing was promised, or nothing happened
 		}
-		o := store.Operations.Write(op.command)
+		o := native.Operations.Write(op.command)
 		if op.read {
-			o = store.Operations.Read(op.command)
+			o = native.Operations.Read(op.command)
 		}
 		argument, err := o.Decode(op.command)
 		if err != nil {
@@ -73,7 +74,7 @@ func history(t *testing.T, w *world) map[int][]porcupine.Operation {
 		}
 		if op.outcome == api.Unknown {
 			x.Return, x.Output = math.MaxInt64, told{unknown: true}
-		} else if r, err := store.DecodeReply(op.result.Reply); err == nil {
+		} else if r, err := execution.DecodeReply(op.result.Reply); err == nil {
 			x.Output = told{reply: r}
 		} else {
 			t.Fatal(err)
@@ -130,7 +131,7 @@ func TestLinearizableFinds(t *testing.T) {
 	for stack := range w.plan.stacks {
 		ops, reads := all[stack], 0
 		for i := range ops {
-			if _, read := ops[i].Input.(store.GetStack); !read {
+			if _, read := ops[i].Input.(native.GetStack); !read {
 				continue
 			}
 			reads++
@@ -139,7 +140,7 @@ func TestLinearizableFinds(t *testing.T) {
 			}
 			was := ops[i].Output.(told)
 			bad := slices.Clone(ops)
-			bad[i].Output = told{reply: store.Reply{Size: was.reply.Size + 1, Values: was.reply.Values}}
+			bad[i].Output = told{reply: execution.Reply{Size: was.reply.Size + 1, Values: was.reply.Values}}
 			if porcupine.CheckOperationsTimeout(stackModel, bad, 20*time.Second) == porcupine.Ok {
 				t.Errorf("a read of one item too many is accepted")
 			}

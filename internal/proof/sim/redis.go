@@ -5,6 +5,9 @@ import (
 
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // In a third of the seeds, every other client uses the operations of the Redis protocol, on the
@@ -14,7 +17,7 @@ import (
 func (c *clients) speaksRedis(op *operation) bool {
 	w := c.world
 	return w.Options.Seed%3 == 2 && op.client%2 == 0 && w.story == nil && !w.plan.stacksOnly &&
-		w.truth.Version >= store.RedisSince
+		w.truth.Version >= redis.Since
 }
 
 func (c *clients) drawRedis(op *operation) {
@@ -40,16 +43,16 @@ func (c *clients) drawRedis(op *operation) {
 // client fills the other list that some wait for.
 func (c *clients) drawForQueue(op *operation) {
 	r, queue := &c.random, c.names[op.stack]
-	push := store.Push{Stack: queue, Values: [][]byte{c.value()}}
-	pop := store.Pop{Stack: queue, Count: 1, End: store.Bottom}
-	both := store.Exec{Steps: [][]byte{
-		store.Redis.Encode(nil, push), store.Redis.Encode(nil, pick[any](r, push, pop)),
+	push := native.Push{Stack: queue, Values: [][]byte{c.value()}}
+	pop := native.Pop{Stack: queue, Count: 1, End: keyspace.Bottom}
+	both := redis.Exec{Steps: [][]byte{
+		redis.Operations.Encode(nil, push), redis.Operations.Encode(nil, pick[any](r, push, pop)),
 	}}
-	op.command = store.Redis.Encode(nil, pick[any](r, push, both, pop,
-		store.Move{From: c.names[0], To: queue},
-		store.Move{From: queue, To: "moved"},
-		store.PopAny{Stacks: [][]byte{[]byte("empty"), []byte(queue)}, Count: 1},
-		store.PopAny{Stacks: [][]byte{[]byte(queue), []byte("empty")}, Count: 2}))
+	op.command = redis.Operations.Encode(nil, pick[any](r, push, both, pop,
+		redis.Move{From: c.names[0], To: queue},
+		redis.Move{From: queue, To: "moved"},
+		redis.PopAny{Stacks: [][]byte{[]byte("empty"), []byte(queue)}, Count: 1},
+		redis.PopAny{Stacks: [][]byte{[]byte(queue), []byte("empty")}, Count: 2}))
 	names := awaited(op.command)
 	op.waits = len(names) > 0 && names[0] != c.names[0] && r.below(10) > 0
 }

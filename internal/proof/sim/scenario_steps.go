@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -113,15 +113,15 @@ func sends(verb string) func(*story, *line) {
 		stack := c.names[op.stack]
 		switch verb {
 		case "push":
-			push := store.Push{Stack: stack, Values: [][]byte{[]byte(l.Values[0])}}
-			op.command = store.EncodeCommand(nil, push)
+			push := native.Push{Stack: stack, Values: [][]byte{[]byte(l.Values[0])}}
+			op.command = native.EncodeCommand(nil, push)
 		case "pop":
-			op.command = store.EncodeCommand(nil, store.Pop{Stack: stack, Count: 1})
+			op.command = native.EncodeCommand(nil, native.Pop{Stack: stack, Count: 1})
 		case "decide":
-			decide := store.Decide{Name: "decision", Value: []byte(l.Values[0])}
-			op.command = store.EncodeCommand(nil, decide)
+			decide := native.Decide{Name: "decision", Value: []byte(l.Values[0])}
+			op.command = native.EncodeCommand(nil, decide)
 		case "read":
-			op.command = store.EncodeQuery(nil, store.Items{Stack: stack, Limit: 1 << 20})
+			op.command = native.EncodeQuery(nil, native.Items{Stack: stack, Limit: 1 << 20})
 		}
 		if l.Has("keyed") {
 			op.key = "k" + strconv.Itoa(id)

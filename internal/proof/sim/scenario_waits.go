@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/wire"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -158,7 +158,7 @@ func (s *story) shown(name string) string {
 	if s.outcome(name) != "applied" {
 		return ""
 	}
-	reply, err := store.DecodeReply(s.operation(name).result.Reply)
+	reply, err := execution.DecodeReply(s.operation(name).result.Reply)
 	if err != nil {
 		s.fail("%v", err)
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -120,10 +122,10 @@ func (t *truth) mark(r *api.Request, result *api.Result) {
 
 // markLease notes what a worker has met with a lease.
 func (t *truth) markLease(encoded []byte) {
-	reply, err := store.DecodeReply(encoded)
+	reply, err := execution.DecodeReply(encoded)
 	switch {
 	case err != nil:
-	case reply.Code == store.LeaseLost:
+	case reply.Code == execution.LeaseLost:
 		t.world.reach(markLeaseLost)
 	case reply.Deliveries > 1:
 		t.world.reach(markReturned)
@@ -155,7 +157,7 @@ func (t *truth) compare(h *server) {
 	if got := h.state.Sessions(); got != t.Sessions() {
 		h.fail(equalState, "has %d client sessions; the log says %d", got, t.Sessions())
 	}
-	for _, o := range store.Operations.All {
+	for _, o := range native.Operations.All {
 		for _, name := range w.clients.names {
 			if !o.Read || t.application != nil {
 				continue
@@ -183,7 +185,7 @@ func (t *truth) answer(query []byte, index uint64) []byte {
 
 // inWords is a reply for people.
 func inWords(reply []byte) string {
-	r, err := store.DecodeReply(reply)
+	r, err := execution.DecodeReply(reply)
 	if err != nil {
 		return err.Error()
 	}

@@ -9,10 +9,11 @@ import (
 	"github.com/drystone-store/drystone/internal/host"
 	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-var popOther = store.EncodeCommand(nil, store.Pop{Stack: "other", Count: 1, End: store.Top})
+var popOther = native.EncodeCommand(nil, native.Pop{Stack: "other", Count: 1, End: keyspace.Top})
 
 // queueFor is somebody who may wait at a node for a stack, which has so many items, by what the log
 // says.
@@ -20,8 +21,8 @@ func queueFor(w *world, h *server, items uint64) replica.Ticket {
 	c := &w.clients
 	stack := w.plan.stacks
 	c.names = append(c.names[:stack], "other")
-	push := store.Push{Stack: "other", Values: make([][]byte, items)}
-	w.truth.store.Apply(&statemachine.Context{Index: 1}, store.EncodeCommand(nil, push))
+	push := native.Push{Stack: "other", Values: make([][]byte, items)}
+	w.truth.store.Apply(&statemachine.Context{Index: 1}, native.EncodeCommand(nil, push))
 	c.ops = append(c.ops, operation{stack: stack, waits: true, command: popOther})
 	c.attempts = append(c.attempts,
 		attempt{op: len(c.ops) - 1, node: h.index, boot: h.boot, waits: true})

@@ -8,7 +8,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webjson"
 	"github.com/drystone-store/drystone/internal/words"
@@ -39,9 +40,9 @@ func readQuery(p *web.Parameters, fields []operation.Field) bool {
 		}
 	}
 	for _, f := range fields {
-		if s, ok := f.Value.(*string); ok && f.In == operation.Query && len(*s) > store.MaxNameBytes {
+		if s, ok := f.Value.(*string); ok && f.In == operation.Query && len(*s) > keyspace.MaxNameBytes {
 			p.Failf("The parameter %s is too long: %d bytes; the limit is %d.", f.Name, len(*s),
-				store.MaxNameBytes)
+				keyspace.MaxNameBytes)
 		}
 	}
 	return p.OK()
@@ -49,7 +50,7 @@ func readQuery(p *web.Parameters, fields []operation.Field) bool {
 
 // readBody fills in the argument's fields that come from the body of a write.
 func (q *request) readBody() bool {
-	if txn, ok := q.argument.(*store.Txn); ok {
+	if txn, ok := q.argument.(*native.Txn); ok {
 		return q.readTxn(txn)
 	}
 	if needsValues := !setValues(q.fields, nil); needsValues {
@@ -96,7 +97,7 @@ func checkNumbers(fields []operation.Field) *gateway.Error {
 func jsonField(f operation.Field, values *[][]byte, waitMs *uint64) webjson.Field {
 	switch v := f.Value.(type) {
 	case *[][]byte:
-		return webjson.Strings(f.Name, values, store.MaxValues)
+		return webjson.Strings(f.Name, values, native.MaxValues)
 	case *[]byte:
 		return webjson.SingleString(f.Name, values)
 	case *string:

@@ -7,7 +7,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webjson"
@@ -19,36 +20,36 @@ import (
 // legacyRoute is a plain-text route such as /sPop. Its body is STACK, or STACK,VALUE for a push.
 type legacyRoute struct {
 	path      string
-	operation string // name of the equivalent operation in store.Operations
+	operation string // name of the equivalent operation in native.Operations
 	encode    func(stack string, value []byte) []byte
-	send      func(x *web.Exchange, stack string, reply *store.Reply)
+	send      func(x *web.Exchange, stack string, reply *execution.Reply)
 }
 
 var legacyRoutes = []legacyRoute{
 	{"/sCreate", "createStack", func(stack string, _ []byte) []byte {
-		return store.EncodeCommand(nil, store.CreateStack{Stack: stack})
+		return native.EncodeCommand(nil, native.CreateStack{Stack: stack})
 	}, sendName},
 	{"/sPush", "push", func(stack string, value []byte) []byte {
-		return store.EncodeCommand(nil, store.Push{Stack: stack, Values: [][]byte{value},
+		return native.EncodeCommand(nil, native.Push{Stack: stack, Values: [][]byte{value},
 			MustExist: true})
 	}, sendSize},
 	{"/sPop", "pop", func(stack string, _ []byte) []byte {
-		return store.EncodeCommand(nil, store.Pop{Stack: stack, Count: 1})
+		return native.EncodeCommand(nil, native.Pop{Stack: stack, Count: 1})
 	}, sendValue},
 	{"/sTop", "top", func(stack string, _ []byte) []byte {
-		return store.EncodeQuery(nil, store.GetStack{Stack: stack, WithTop: true})
+		return native.EncodeQuery(nil, native.GetStack{Stack: stack, WithTop: true})
 	}, sendValue},
 	{"/sSize", "size", encodeGetStack, sendSize},
 	{"/sId", "describeStack", encodeGetStack, sendName},
 }
 
 func encodeGetStack(stack string, _ []byte) []byte {
-	return store.EncodeQuery(nil, store.GetStack{Stack: stack})
+	return native.EncodeQuery(nil, native.GetStack{Stack: stack})
 }
 
 func addLegacyRoutes(a *web.API) {
 	for _, l := range legacyRoutes {
-		route := a.Handle("POST "+l.path, &store.Operations.Named(l.operation).Description, l.serve)
+		route := a.Handle("POST "+l.path, &native.Operations.Named(l.operation).Description, l.serve)
 		route.PlainErrors = func(x *web.Exchange) { setDeprecation(x, "") }
 		route.Hot = true
 	}
@@ -105,13 +106,13 @@ func setDeprecation(x *web.Exchange, stack string) {
 	h["Deprecation"], h["Link"] = deprecatedSince, []string{"<" + link + `>; rel="successor-version"`}
 }
 
-func sendName(x *web.Exchange, stack string, _ *store.Reply) { sendLine(x, []byte(stack)) }
+func sendName(x *web.Exchange, stack string, _ *execution.Reply) { sendLine(x, []byte(stack)) }
 
-func sendSize(x *web.Exchange, _ string, reply *store.Reply) {
+func sendSize(x *web.Exchange, _ string, reply *execution.Reply) {
 	sendLine(x, strconv.AppendUint(nil, reply.Size, 10))
 }
 
-func sendValue(x *web.Exchange, _ string, reply *store.Reply) {
+func sendValue(x *web.Exchange, _ string, reply *execution.Reply) {
 	if len(reply.Values) == 0 {
 		sendEmpty(x)
 		return

@@ -6,7 +6,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/openapi"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // These are the handwritten parts of the OpenAPI document. They describe the legacy routes,
@@ -25,14 +26,14 @@ var (
 // OpenAPI returns the store's part of /openapi.json, for web.API.Describe.
 func OpenAPI() []byte {
 	generated := openapi.Document{Components: openapi.Components{Schemas: stepSchemas()}}
-	for _, o := range store.Operations.All {
+	for _, o := range native.Operations.All {
 		generated.AddOperation(&o.Description, signature(o))
 	}
 	return openapi.Merge(stacksDocument, keysDocument, txnDocument, watchDocument, generated.JSON())
 }
 
 // signature derives an operation's parameters, body and responses from its declaration.
-func signature(o *store.Operation) openapi.Signature {
+func signature(o *execution.Operation) openapi.Signature {
 	fields := o.New().Fields()
 	s := openapi.Signature{
 		Result: replySchema(o.Reply), Headers: responseHeaders(o),
@@ -80,7 +81,7 @@ var notFoundResponses = map[string]string{
 }
 
 // responseHeaders returns the headers of an operation's successful responses.
-func responseHeaders(o *store.Operation) map[string]openapi.Header {
+func responseHeaders(o *execution.Operation) map[string]openapi.Header {
 	headers := map[string]openapi.Header{}
 	set := func(header, component string) { headers[header] = openapi.HeaderRef(component) }
 	set("Drystone-Index", "Index")

@@ -11,7 +11,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webjson"
@@ -28,13 +29,13 @@ type request struct {
 	waitMs   uint64
 
 	rawValue [1][]byte // backs values if the body is one value
-	reply    store.Reply
+	reply    execution.Reply
 	response response
 }
 
 // form is the part of a request that depends only on its operation.
 type form struct {
-	operation *store.Operation
+	operation *execution.Operation
 	argument  operation.Argument
 	defaults  reflect.Value     // what argument points to before a request is read
 	fields    []operation.Field // pointers to the fields of argument
@@ -46,7 +47,7 @@ type form struct {
 
 // newHandler returns the handler for an operation. It reuses its requests, because it takes many
 // allocations to build a form.
-func newHandler(o *store.Operation) web.Handler {
+func newHandler(o *execution.Operation) web.Handler {
 	unused := sync.Pool{New: func() any { return newRequest(o) }}
 	return func(x *web.Exchange) {
 		q := unused.Get().(*request)
@@ -58,7 +59,7 @@ func newHandler(o *store.Operation) web.Handler {
 	}
 }
 
-func newRequest(o *store.Operation) *request {
+func newRequest(o *execution.Operation) *request {
 	argument := o.New()
 	q := &request{form: &form{
 		operation: o, argument: argument, fields: argument.Fields(),
@@ -137,7 +138,7 @@ func (q *request) readArgument() bool {
 	return ok && readQuery(&p, q.fields) && q.readPrecondition() && q.readBody()
 }
 
-func (q *request) sendReply(r *store.Reply) {
+func (q *request) sendReply(r *execution.Reply) {
 	o := q.operation
 	if !o.Read { // only reads report a term, but a blocking write may have ended with a read
 		delete(q.Header(), "Drystone-Term")
@@ -169,7 +170,7 @@ func (q *request) sendReply(r *store.Reply) {
 	if !o.Read {
 		body.index = q.Call.Result.Index
 	}
-	if txn, ok := q.argument.(*store.Txn); ok {
+	if txn, ok := q.argument.(*native.Txn); ok {
 		body.steps = txn.Steps(r.Txn.Held)
 	}
 	q.SendRendered(status, web.JSONType, func(dst []byte, out *webjson.Pieces) []byte {

@@ -7,6 +7,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 	"github.com/drystone-store/drystone/internal/web/webjson"
 )
@@ -14,13 +17,13 @@ import (
 // response holds the data needed to render a store reply as JSON.
 type response struct {
 	name  string // the object's name, taken from the request
-	reply *store.Reply
+	reply *execution.Reply
 	index uint64
 	// logTime is api.ReadResult.LogTime.
 	logTime uint64
 	// steps are the steps that a transaction has executed. They are nil when a stored reply is
 	// rendered without its request.
-	steps    []store.Step
+	steps    []native.Step
 	inBase64 bool
 	out      *webjson.Pieces
 	// appendResults is response.results. replyFields cannot refer to that method directly, because
@@ -112,7 +115,7 @@ func appendQuotedRevision(dst []byte, op uint64) []byte {
 
 // appendReply appends a reply as a JSON object with the named fields.
 func appendReply(dst []byte, fields []string, a *response) []byte {
-	a.inBase64 = a.reply.Kind != store.KindExec &&
+	a.inBase64 = a.reply.Kind != redis.KindExec &&
 		(webjson.NeedsBase64(a.reply.Values...) || !utf8.ValidString(a.reply.Next) ||
 			!utf8.ValidString(a.name) && slices.Contains(fields, "name"))
 	a.appendResults = (*response).results
@@ -130,7 +133,7 @@ func appendReply(dst []byte, fields []string, a *response) []byte {
 	return append(dst, '}')
 }
 
-func appendStacks(dst []byte, stacks []store.StackInfo, out *webjson.Pieces) []byte {
+func appendStacks(dst []byte, stacks []execution.StackInfo, out *webjson.Pieces) []byte {
 	dst = append(dst, '[')
 	for i, s := range stacks {
 		if i > 0 {
@@ -143,12 +146,12 @@ func appendStacks(dst []byte, stacks []store.StackInfo, out *webjson.Pieces) []b
 
 // results appends a JSON array with the result of each step of a transaction.
 func (a *response) results(dst []byte) []byte {
-	if a.reply.Kind == store.KindExec {
+	if a.reply.Kind == redis.KindExec {
 		return a.execResults(dst)
 	}
 	dst = append(dst, '[')
 	for i, s := range a.reply.Txn.Steps {
-		o, reply := store.Operations.Named(s.Do), storeapi.MustDecode(s.Reply)
+		o, reply := native.Operations.Named(s.Do), storeapi.MustDecode(s.Reply)
 		fields, name := storedFields(o), ""
 		if a.steps != nil {
 			fields, name = o.Reply, a.steps[i].Name()
@@ -188,7 +191,7 @@ func appendStack(dst []byte, name string, size uint64, out *webjson.Pieces) []by
 	return append(dst, '}')
 }
 
-func appendKeys(dst []byte, keys []store.KeyInfo, out *webjson.Pieces) []byte {
+func appendKeys(dst []byte, keys []execution.KeyInfo, out *webjson.Pieces) []byte {
 	dst = append(dst, '[')
 	for i, k := range keys {
 		if i > 0 {

@@ -6,6 +6,8 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 	"github.com/drystone-store/drystone/internal/web"
 	"github.com/drystone-store/drystone/internal/web/webjson"
@@ -14,7 +16,7 @@ import (
 // Routes adds the store's routes to the API of a node that runs storeapi.Application. Call it
 // before the node loads its data, so that watchers see every change.
 func Routes(a *web.API) {
-	for _, o := range store.Operations.All {
+	for _, o := range native.Operations.All {
 		AddOperation(a, o)
 	}
 	addWatch(a)
@@ -24,7 +26,7 @@ func Routes(a *web.API) {
 }
 
 // AddOperation adds the route of one operation.
-func AddOperation(a *web.API, o *store.Operation) {
+func AddOperation(a *web.API, o *execution.Operation) {
 	route := a.Handle(o.Route, &o.Description, newHandler(o))
 	route.Conditional, route.Hot = true, true
 }
@@ -32,7 +34,7 @@ func AddOperation(a *web.API, o *store.Operation) {
 // formatStored renders a store reply from the deduplication table, for /v1/requests/{id}. It
 // implements web.StoredFormatter.
 func formatStored(r api.Result) (webjson.Renderer, *gateway.Error, bool) {
-	reply, err := store.DecodeReply(r.Reply)
+	reply, err := execution.DecodeReply(r.Reply)
 	o := store.OfKind(reply.Kind)
 	if err != nil || o == nil {
 		return nil, nil, false
@@ -46,7 +48,7 @@ func formatStored(r api.Result) (webjson.Renderer, *gateway.Error, bool) {
 // storedFields returns the reply fields that /v1/requests/{id} shows for an operation. The
 // deduplication table keeps only the reply, so fields that are copied from the request are left
 // out.
-func storedFields(o *store.Operation) []string {
+func storedFields(o *execution.Operation) []string {
 	if o.LookupReply != nil {
 		return o.LookupReply
 	}

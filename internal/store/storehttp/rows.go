@@ -4,12 +4,13 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/web/webjson"
 )
 
 // rowFormat appends the fields of a row that come after its name and value.
-type rowFormat func(dst []byte, row *store.Row, a *response) []byte
+type rowFormat func(dst []byte, row *execution.Row, a *response) []byte
 
 // appendRows appends the rows of a page. If named, each object begins with the row's name.
 func appendRows(dst []byte, a *response, named bool, format rowFormat) []byte {
@@ -30,21 +31,21 @@ func appendRows(dst []byte, a *response, named bool, format rowFormat) []byte {
 	return append(dst, ']')
 }
 
-func formatLease(dst []byte, row *store.Row, a *response) []byte {
+func formatLease(dst []byte, row *execution.Row, a *response) []byte {
 	return appendExpiry(webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries), row, a)
 }
 
-func formatDecision(dst []byte, row *store.Row, _ *response) []byte {
+func formatDecision(dst []byte, row *execution.Row, _ *response) []byte {
 	return webjson.AppendNumber(dst, `,"index":`, row.Number)
 }
 
-func formatBrowsed(dst []byte, row *store.Row, a *response) []byte {
+func formatBrowsed(dst []byte, row *execution.Row, a *response) []byte {
 	dst = webjson.AppendNumber(dst, `,"size":`, row.Size)
 	switch a.reply.Page.Of {
-	case store.Stack:
+	case keyspace.Stack:
 		dst = webjson.AppendNumber(dst, `,"reserved":`, row.Reserved)
 		dst = webjson.AppendNumber(dst, `,"dead":`, row.Dead)
-	case store.Key:
+	case keyspace.Key:
 		dst = appendQuotedRevision(append(dst, `,"revision":`...), row.Number)
 	default:
 		dst = formatDecision(dst, row, a)
@@ -54,7 +55,7 @@ func formatBrowsed(dst []byte, row *store.Row, a *response) []byte {
 
 // appendExpiry counts from the leader's clock if the read has it, because log time stands still in
 // an idle cluster.
-func appendExpiry(dst []byte, row *store.Row, a *response) []byte {
+func appendExpiry(dst []byte, row *execution.Row, a *response) []byte {
 	if row.Expires == 0 {
 		return dst
 	}

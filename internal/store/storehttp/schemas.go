@@ -10,7 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/openapi"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // maxWaitMs is the maximum of wait_ms.
@@ -55,9 +56,9 @@ func fieldSchema(f operation.Field) openapi.Schema {
 				Enum: []string{"true", "false", "1", "0"}, Default: strconv.FormatBool(!bool(*v)),
 			}
 		}
-	case *[]store.Condition:
+	case *[]native.Condition:
 		s = arrayOf(openapi.SchemaRef("Condition"))
-	case *[]store.Step:
+	case *[]native.Step:
 		s = arrayOf(openapi.SchemaRef("Step"))
 	case *operation.Duration:
 		return openapi.Schema{Type: "string", MinLength: 1}
@@ -109,7 +110,7 @@ func requestBody(fields []operation.Field) *openapi.RequestBody {
 			values, required = valuesBody+f.About, true
 		case *[]byte:
 			values, required = valueBody+f.About, true
-		case *[]store.Step:
+		case *[]native.Step:
 			hasSteps = true
 		}
 		if required {
@@ -213,7 +214,7 @@ func stepSchemas() (schemas openapi.Object[openapi.Schema]) {
 
 // stepSchema returns the schema of an operation as a transaction step. A step has no URL, so the
 // operation's path and query parameters become JSON fields.
-func stepSchema(o *store.Operation) openapi.Schema {
+func stepSchema(o *execution.Operation) openapi.Schema {
 	object := closedObject()
 	object.Required = []string{"do"}
 	object.Properties.Set("do", openapi.Schema{

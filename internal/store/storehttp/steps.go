@@ -5,23 +5,24 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // In JSON, a step of a transaction is an operation with the fields of its route, such as
 // {"do":"put","key":"color","value":"red"}.
 
 // stepOperations are the operations that a transaction can contain: all but a transaction.
-var stepOperations = slices.DeleteFunc(slices.Clone(store.Operations.All), isTransaction)
+var stepOperations = slices.DeleteFunc(slices.Clone(native.Operations.All), isTransaction)
 
-func isTransaction(o *store.Operation) bool { return o.Type == "transaction" }
+func isTransaction(o *execution.Operation) bool { return o.Type == "transaction" }
 
 // takesName reports whether an operation acts on one named stack, key or decision.
-func takesName(o *store.Operation) bool { return strings.Contains(o.Route, "{name}") }
+func takesName(o *execution.Operation) bool { return strings.Contains(o.Route, "{name}") }
 
 // nameField returns the JSON field in which a transaction step names its object: "stack", "key", or
 // "name" for a decision.
-func nameField(o *store.Operation) string {
+func nameField(o *execution.Operation) string {
 	if o.Type == "decision" {
 		return "name"
 	}
@@ -29,7 +30,7 @@ func nameField(o *store.Operation) string {
 }
 
 // stepVerb returns the short name of an operation in a step: "put" for putKey.
-func stepVerb(o *store.Operation) string {
+func stepVerb(o *execution.Operation) string {
 	if !takesName(o) {
 		return o.Name
 	}

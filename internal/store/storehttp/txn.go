@@ -7,14 +7,16 @@ import (
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/web/webjson"
 	"github.com/drystone-store/drystone/internal/words"
 )
 
 // readTxn reads the body of a transaction. An empty body is an error: it most likely comes from a
 // missing file or an unset variable, and must not be answered with "succeeded".
-func (q *request) readTxn(txn *store.Txn) bool {
+func (q *request) readTxn(txn *native.Txn) bool {
 	body, ok := q.ReadBody(gateway.JSON)
 	if ok && len(body) == 0 {
 		return q.Fail(gateway.NewError(gateway.CodeEmptyBody, "The request body is empty; it must "+
@@ -26,7 +28,7 @@ func (q *request) readTxn(txn *store.Txn) bool {
 	})
 }
 
-// listField returns a field that holds an array of at most store.MaxSteps objects.
+// listField returns a field that holds an array of at most native.MaxSteps objects.
 func listField[T any](
 	name string, dst *[]T, read func(*webjson.Reader, *T) *gateway.Error,
 ) webjson.Field {
@@ -34,12 +36,12 @@ func listField[T any](
 		return r.Array("an array of objects", func() *gateway.Error {
 			var item T
 			e := read(r, &item)
-			if *dst = append(*dst, item); e == nil && len(*dst) > store.MaxSteps {
-				e = invalid("The list may have at most %d items.", store.MaxSteps)
+			if *dst = append(*dst, item); e == nil && len(*dst) > native.MaxSteps {
+				e = invalid("The list may have at most %d items.", native.MaxSteps)
 			}
 			if e != nil {
 				e.Detail = fmt.Sprintf("Item %d of %s: %s", len(*dst), name, e.Detail)
-				if _, isStep := any(item).(store.Step); isStep {
+				if _, isStep := any(item).(native.Step); isStep {
 					e.Step = len(*dst)
 				}
 			}
@@ -49,9 +51,9 @@ func listField[T any](
 }
 
 // stepsField returns the parser for the list of steps in a transaction's "then" or "else".
-func stepsField(name string, dst *[]store.Step) webjson.Field {
+func stepsField(name string, dst *[]native.Step) webjson.Field {
 	values := 0 // number of values in all steps of this list so far
-	return listField(name, dst, func(r *webjson.Reader, s *store.Step) *gateway.Error {
+	return listField(name, dst, func(r *webjson.Reader, s *native.Step) *gateway.Error {
 		return readStep(r, s, &values)
 	})
 }
@@ -62,28 +64,28 @@ func invalid(format string, args ...any) *gateway.Error {
 
 // readCondition reads one condition of a transaction, such as {"key":"a","exists":true}. It must
 // name exactly one object and have exactly one test.
-func readCondition(r *webjson.Reader, c *store.Condition) *gateway.Error {
+func readCondition(r *webjson.Reader, c *native.Condition) *gateway.Error {
 	names, tests := 0, 0
-	name := func(field string, of store.Type) webjson.Field {
+	name := func(field string, of keyspace.Type) webjson.Field {
 		return onRead(webjson.String(field, &c.Name), func() { c.Of, names = of, names+1 })
 	}
-	test := func(is store.Test, f webjson.Field) webjson.Field {
+	test := func(is native.Test, f webjson.Field) webjson.Field {
 		return onRead(f, func() { c.Is, tests = is, tests+1 })
 	}
 	missing, revision, value := false, "", [][]byte{{}}
 	e := readWithNames(r, []*string{&c.Name}, &value, []webjson.Field{
-		name("key", store.Key), name("stack", store.Stack), name("name", store.Decision),
-		test(store.Exists, webjson.Not("exists", &missing)),
-		test(store.HasRevision, webjson.String("revision", &revision)),
-		test(store.HasValue, webjson.SingleString("value", &value)),
-		test(store.HasSize, webjson.Uint("size", &c.Number, 0)),
+		name("key", keyspace.Key), name("stack", keyspace.Stack), name("name", keyspace.Decision),
+		test(native.Exists, webjson.Not("exists", &missing)),
+		test(native.HasRevision, webjson.String("revision", &revision)),
+		test(native.HasValue, webjson.SingleString("value", &value)),
+		test(native.HasSize, webjson.Uint("size", &c.Number, 0)),
 	})
 	validRevision := true
-	if c.Is == store.HasRevision {
+	if c.Is == native.HasRevision {
 		c.Number, validRevision = parseRevision(strings.Trim(revision, `"`))
 	}
 	if c.Value = value[0]; missing {
-		c.Is = store.IsMissing
+		c.Is = native.IsMissing
 	}
 	switch {
 	case e != nil:
@@ -108,7 +110,7 @@ func onRead(f webjson.Field, seen func()) webjson.Field {
 
 // readStep reads a transaction step, and adds the number of its values to total. It parses the
 // object twice: the valid fields depend on the operation in "do", which may be the last field.
-func readStep(r *webjson.Reader, s *store.Step, total *int) *gateway.Error {
+func readStep(r *webjson.Reader, s *native.Step, total *int) *gateway.Error {
 	o, has, e := scanStep(*r)
 	if e != nil {
 		return e
@@ -132,8 +134,8 @@ func readStep(r *webjson.Reader, s *store.Step, total *int) *gateway.Error {
 	switch *total += len(values); {
 	case e != nil:
 		return e
-	case *total > store.MaxValues:
-		return webjson.TooManyValues(store.MaxValues)
+	case *total > native.MaxValues:
+		return webjson.TooManyValues(native.MaxValues)
 	case has["value"] && has["values"]:
 		return invalid("The step has both value and values; send only one of them.")
 	case takesName(o) && operation.Name(a) == "":
@@ -144,20 +146,22 @@ func readStep(r *webjson.Reader, s *store.Step, total *int) *gateway.Error {
 	if e := checkNumbers(a.Fields()); e != nil {
 		return e
 	}
-	*s = store.Step{Do: o.Name, Encoded: o.Encode(nil, a)}
+	*s = native.Step{Do: o.Name, Encoded: o.Encode(nil, a)}
 	return nil
 }
 
 // scanStep looks ahead at the transaction step at r, and returns its operation and the set of
 // fields that it has. A verb such as "get" is ambiguous, so the field that names the object ("key",
 // "stack" or "name") selects the operation.
-func scanStep(r webjson.Reader) (found *store.Operation, has map[string]bool, e *gateway.Error) {
+func scanStep(
+	r webjson.Reader,
+) (found *execution.Operation, has map[string]bool, e *gateway.Error) {
 	do, has := "", map[string]bool{}
 	fields := []webjson.Field{webjson.String("do", &do)}
 	for _, name := range stepFieldNames {
 		fields = append(fields, webjson.Field{Name: name, Read: func(r *webjson.Reader) *gateway.Error {
 			has[name] = true
-			return r.Skip(store.MaxValues)
+			return r.Skip(native.MaxValues)
 		}})
 	}
 	if e := r.Object(fields...); e != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 	"github.com/drystone-store/drystone/internal/watch"
 	"github.com/drystone-store/drystone/internal/web"
@@ -39,7 +40,7 @@ const (
 // because any read returns the latest op (write number). The changes come from the watch.Hub.
 var watchOperation = &operation.Description{
 	Name: "watch", Route: "GET /v1/watch", Read: true, QueryKind: api.SettingsQuery,
-	MinVersion: store.WatchNeeds,
+	MinVersion: native.WatchNeeds,
 }
 
 // watchStream is one client's watch request and its streaming response.
@@ -219,14 +220,14 @@ func (w *watchStream) sendProgress(ctx context.Context) bool {
 		w.send(web.KeepAlive)
 }
 
-var eventNames = map[store.Event]string{
-	store.Put: "put", store.Deleted: "delete", store.Expired: "expire",
+var eventNames = map[keyspace.Event]string{
+	keyspace.Put: "put", keyspace.Deleted: "delete", keyspace.Expired: "expire",
 }
 
 // renderEvents renders changes as server-sent events. One write can change several keys, and the
 // slice must end with the last change of a write. That change's event ID is the write's op (its
 // number), such as "12". The write's earlier changes get a suffix, as in "12.3".
-func renderEvents(changes []store.Change) webjson.Renderer {
+func renderEvents(changes []keyspace.Change) webjson.Renderer {
 	return func(dst []byte, out *webjson.Pieces) []byte {
 		for i, c := range changes {
 			dst = strconv.AppendUint(append(dst, "id: "...), c.Op, 10)
@@ -239,7 +240,7 @@ func renderEvents(changes []store.Change) webjson.Renderer {
 			inBase64 := binaryKey || !utf8.Valid(c.Value)
 			dst = webjson.AppendValue(append(dst, "\ndata: {\"key\":"...), c.Key, binaryKey, out)
 			dst = append(dst, `,"value":`...)
-			if c.Event == store.Put {
+			if c.Event == keyspace.Put {
 				dst = webjson.AppendValue(dst, c.Value, inBase64, out)
 			} else {
 				dst = append(dst, "null"...)

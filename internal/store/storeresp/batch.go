@@ -3,7 +3,8 @@ package storeresp
 import (
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/resp"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // batch holds planned commands, in order.
@@ -18,12 +19,12 @@ type batch struct {
 // command end.
 type planned struct {
 	stepsEnd, localEnd int
-	format             format // nil if the reply is local
+	format             redis.Format // nil if the reply is local
 }
 
-// step is an operation of store.Redis.
+// step is an operation of redis.Operations.
 type step struct {
-	operation *store.Operation
+	operation *execution.Operation
 	end       int // in batch.encoded
 }
 
@@ -49,7 +50,7 @@ func (b *batch) reset() {
 }
 
 // add ends a command, after its steps or its local reply have been added.
-func (b *batch) add(f format) {
+func (b *batch) add(f redis.Format) {
 	b.commands = append(b.commands, planned{len(b.steps), len(b.local.Bytes()), f})
 }
 

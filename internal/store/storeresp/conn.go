@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/resp"
 	"github.com/drystone-store/drystone/internal/sockets"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 const (
@@ -257,7 +258,7 @@ func (c *conn) handle(arguments [][]byte) {
 		c.closing = true
 		return
 	}
-	cmd, err := lookUp(arguments)
+	cmd, err := commands.LookUp(arguments)
 	if err == nil {
 		err = c.checkAllowed(cmd)
 	}
@@ -267,11 +268,12 @@ func (c *conn) handle(arguments [][]byte) {
 	switch {
 	case err != nil:
 		c.reject(arguments, err)
-	case cmd.run == nil, cmd.plan != nil && c.multi.open:
+	case cmd.Flags&(redis.Reads|redis.Writes) != 0, runners[cmd] == nil,
+		cmd.Plan != nil && c.multi.open:
 		c.enqueue(cmd, arguments)
 	default:
 		c.flushPipeline()
-		if err := cmd.run(c, arguments); err != nil {
+		if err := runners[cmd](c, arguments); err != nil {
 			c.writeError(err)
 		}
 	}
@@ -279,15 +281,15 @@ func (c *conn) handle(arguments [][]byte) {
 
 // isHTTP reports whether a command is a line of an HTTP request. A web page can make a browser post
 // to this port, and the body would be read as inline commands.
-func isHTTP(name []byte) bool { return is(name, "post") || is(name, "host:") }
+func isHTTP(name []byte) bool { return redis.Is(name, "post") || redis.Is(name, "host:") }
 
-func (c *conn) checkAllowed(cmd *command) error {
+func (c *conn) checkAllowed(cmd *redis.Command) error {
 	switch {
-	case c.multi.open && cmd.name == "discard": // after a revocation too: AUTH must follow it
-	case c.principal.Role == 0 && cmd.flags&public == 0:
+	case c.multi.open && cmd.Name == "discard": // after a revocation too: AUTH must follow it
+	case c.principal.Role == 0 && cmd.Flags&redis.Public == 0:
 		return errNoAuth
-	case c.multi.open && cmd.flags&notInMulti != 0:
-		return replyError("ERR Command not allowed inside a transaction")
+	case c.multi.open && cmd.Flags&redis.NotInMulti != 0:
+		return redis.ReplyError("ERR Command not allowed inside a transaction")
 	}
 	return nil
 }
@@ -313,19 +315,19 @@ func (c *conn) reject(arguments [][]byte, err error) {
 }
 
 // enqueue plans a command, and adds it to the transaction or the pipeline.
-func (c *conn) enqueue(cmd *command, arguments [][]byte) {
+func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
 	into := &c.pipeline
 	if c.multi.open {
 		into = &c.multi.batch
 	}
 	p, err := c.makePlan(into, cmd, arguments)
-	if _, isFinal := err.(replyError); isFinal {
+	if _, isFinal := err.(redis.ReplyError); isFinal {
 		p.discard()
 		into.addError(err)
 		err = nil
 	} else if err != nil {
 		p.discard()
-	} else if p.blocks && !c.multi.open {
+	} else if p.Blocks && !c.multi.open {
 		if err := c.runAlone(p, ""); err != nil {
 			c.writeError(err)
 		}

@@ -3,7 +3,7 @@ package storeresp
 import (
 	"sync"
 
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // maxCursors is how many cursors a node remembers at least. It keeps twice as many at most.
@@ -21,7 +21,7 @@ func (c *cursors) of(name string) uint64 {
 	if name == "" {
 		return 0
 	}
-	cursor := store.CursorOf(name)
+	cursor := keyspace.CursorOf(name)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.recent == nil || len(c.recent) == maxCursors {

@@ -1,5 +1,6 @@
-// Package storeresp serves the store over the Redis protocol. It turns commands into operations of
-// store.Redis, and their replies into RESP. The gateway does the rest, as for HTTP.
+// Package storeresp serves the store over the Redis protocol. It has what belongs to a
+// connection: parsing, pipelines, MULTI, AUTH and blocking. Package redis turns the commands on
+// data into operations, and their replies into RESP. The gateway does the rest, as for HTTP.
 //
 // # The flow
 //
@@ -25,9 +26,8 @@
 //
 //	server, socket, conn       accepting; bytes, with read-ahead; the loop over commands
 //	memory, refusal            what a connection may hold; its state after a refusal
-//	commands, plan             the table of commands; how one is planned
-//	batch, execute, format     collecting plans; running them; writing their replies
-//	strings, lists, names      the commands on data
+//	commands, plan             the connection's own commands; adding a command to a batch
+//	batch, execute, format     collecting plans; running them; passing on their replies
 //	multi, session, info       transactions; the connection's own commands; those about the node
-//	errors, cursors            Redis's errors; the names that SCAN's cursors stand for
+//	errors, cursors            the gateway's errors; the names that SCAN's cursors stand for
 package storeresp

@@ -8,21 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/store"
-)
-
-// replyError is the reply to a command with a wrong argument. In a transaction it takes the place
-// of that command's result. The texts are those of Redis, because clients compare them.
-type replyError string
-
-func (e replyError) Error() string { return string(e) }
-
-const (
-	errSyntax       replyError = "ERR syntax error"
-	errNotAnInteger replyError = "ERR value is not an integer or out of range"
-
-	errWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
-	errNoSuchKey = "ERR no such key"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // These errors abort a transaction.
@@ -31,13 +17,13 @@ var (
 	errNoAuth          = errors.New("NOAUTH Authentication required.")
 	errCommandTooLarge = fmt.Errorf("ERR a command or a transaction may have at most %d MiB of "+
 		"names and values, %d MiB with %d bytes for each argument, %d commands and %d MiB of watched "+
-		"names", maxContentBytes>>20, maxCommandBytes>>20, itemBytes, store.MaxExecSteps,
+		"names", maxContentBytes>>20, maxCommandBytes>>20, itemBytes, redis.MaxExecSteps,
 		maxWatchedBytes>>20)
 )
 
 // execAborted returns the error of an EXEC that was refused, and has ended its transaction.
 func execAborted(cause error) error {
-	return replyError("EXECABORT Transaction discarded because of: " +
+	return redis.ReplyError("EXECABORT Transaction discarded because of: " +
 		strings.TrimPrefix(formatError(cause), "ERR "))
 }
 
@@ -46,23 +32,6 @@ func (c *conn) valueTooLarge(limit uint64) error {
 		return e
 	}
 	return fmt.Errorf("ERR string exceeds maximum allowed size (max-value-bytes is %d)", limit)
-}
-
-// storeErrors has the text for each code of the store that is an error in every command.
-var storeErrors = map[store.Code]string{
-	store.WrongType:  errWrongType,
-	store.TooLarge:   "ERR string exceeds maximum allowed size (max-value-bytes)",
-	store.BadRequest: fmt.Sprintf("ERR a key must have 1 to %d bytes", store.MaxNameBytes),
-	store.NotANumber: string(errNotAnInteger),
-	store.Overflow:   "ERR increment or decrement would overflow",
-	store.HasLeases:  "ERR the list has reserved items, and cannot be renamed until their leases end",
-
-	store.TooManyValues: fmt.Sprintf("ERR one push over HTTP may have at most %d values",
-		store.MaxValues),
-	store.ResultsTooLarge: "ERR the reply is too large, so the command had no effect; read large " +
-		"values outside a transaction that writes",
-	store.TooCostly: "ERR the command would copy or compare too much in one request, and had no " +
-		"effect; split it, or its transaction",
 }
 
 // prefixes has the first word of each error of the gateway. Any other is ERR.

@@ -8,14 +8,16 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 )
 
 // request is one call of the gateway, for the steps of some commands.
 type request struct {
 	span
-	watched []store.Watch
+	watched []redis.Watch
 	atomic  bool          // it is a MULTI; otherwise a write may stop before its last step
 	key     string        // the idempotency key, or ""
 	wait    time.Duration // how long it may block
@@ -24,8 +26,8 @@ type request struct {
 }
 
 var (
-	execOperation     = store.Redis.Of(store.Exec{})
-	readExecOperation = store.Redis.Of(store.ReadExec{})
+	execOperation     = redis.Operations.Of(redis.Exec{})
+	readExecOperation = redis.Operations.Of(redis.ReadExec{})
 	// largeExec is execOperation for a MULTI whose reply may be large.
 	largeExec = func() operation.Description {
 		d := execOperation.Description
@@ -80,19 +82,24 @@ func (c *conn) runAlone(p *plan, key string) error {
 	first, _ := b.startOf(len(b.commands))
 	own.encoded = bytes.Clone(b.step(first))
 	own.steps = []step{{b.steps[first].operation, len(own.encoded)}}
-	own.add(p.format)
 	p.discard()
 	c.flushPipeline()
 	if c.pipeline.reset(); c.closing {
 		return nil
 	}
-	if p.blocks {
+	if p.Destination != "" && p.WaitMs > redis.DoomedWaitMs &&
+		c.isNoList(p.Destination, api.Stale) && c.isNoList(p.Destination, api.Linearizable) {
+		p.Doom()
+	}
+	own.add(p.Format)
+	if p.Blocks {
 		if err := c.keep(blockedBytes(p.arguments, p.content)); err != nil {
 			return err
 		}
 		defer c.keep(0)
 	}
-	if _, e := c.execute(&request{span: own.all(), key: key, wait: p.wait}); e != nil {
+	wait := time.Duration(p.WaitMs) * time.Millisecond
+	if _, e := c.execute(&request{span: own.all(), key: key, wait: wait}); e != nil {
 		return e
 	}
 	return nil
@@ -103,7 +110,8 @@ func (c *conn) runAlone(p *plan, key string) error {
 func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	first, end := r.stepRange()
 	f := &c.format
-	*f = formatter{Writer: &c.out, conn: c, batch: r.batch, step: first}
+	*f = formatter{conn: c, batch: r.batch, step: first}
+	f.out = redis.Formatter{Writer: &c.out, Replies: f}
 	if first == end && len(r.watched) == 0 {
 		return f.write(r, 0), nil
 	}
@@ -116,7 +124,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 		return 0, e
 	}
 	f.logTime, c.failingSince = call.Result.LogTime, time.Time{}
-	if view, ok := call.Result.View.(*store.View); ok {
+	if view, ok := call.Result.View.(*redis.View); ok {
 		return f.writeFrom(view, r)
 	}
 	switch {
@@ -126,11 +134,11 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 		f.replies = [][]byte{call.Result.Reply}
 	default:
 		reply := storeapi.MustDecode(call.Result.Reply)
-		if reply.Code == store.RevisionMismatch {
+		if reply.Code == execution.RevisionMismatch {
 			r.conflict = true
 			c.out.NullArray()
 			return r.to - r.from, nil
-		} else if reply.Code != store.OK {
+		} else if reply.Code != execution.OK {
 			return 0, gateway.NewError(api.CodeValueTooLarge, "The reply is too large to be read "+
 				"through the leader, as this node must while its disk is full.")
 		}
@@ -140,7 +148,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 }
 
 // timedOut is the reply to a blocking command that has found no item.
-var timedOut = store.EncodeReply(nil, store.Reply{Code: store.NoSuchStack})
+var timedOut = execution.EncodeReply(nil, execution.Reply{Code: execution.NoSuchStack})
 
 // newCall returns the call of a request. A single step is sent as it is, and others in an Exec.
 func (c *conn) newCall(r *request) *gateway.Call {
@@ -160,7 +168,7 @@ func (c *conn) newCall(r *request) *gateway.Call {
 		return call
 	}
 	steps, parts, writes, returnsValues := r.pack()
-	exec := store.Exec{Watched: r.watched, Steps: steps, Pipelined: writes && !r.atomic}
+	exec := redis.Exec{Watched: r.watched, Steps: steps, Pipelined: writes && !r.atomic}
 	o := execOperation
 	if !writes {
 		o = readExecOperation
@@ -224,20 +232,26 @@ func (c *conn) finish(call *gateway.Call, r *request) {
 	}
 }
 
+// isNoList reports whether a name is known to stand for another type than a list.
+func (c *conn) isNoList(name string, consistency api.Consistency) bool {
+	r, ok := c.read(redis.Describe{Name: name}, operation.Reader, consistency)
+	return ok && r.Object.Type != 0 && r.Object.Type != keyspace.Stack
+}
+
 // read runs a query for the node's own use, if the caller has a role. ok is false if it fails.
 func (c *conn) read(query any, role operation.Role, consistency api.Consistency) (
-	_ store.Reply, ok bool,
+	_ execution.Reply, ok bool,
 ) {
-	description := store.Redis.Of(query).Description
+	description := redis.Operations.Of(query).Description
 	description.Role = role
 	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
 	defer call.Finish()
 	call.SetTimeout(requestTimeout)
-	call.Operation, call.Encoded = &description, store.Redis.Encode(nil, query)
+	call.Operation, call.Encoded = &description, redis.Operations.Encode(nil, query)
 	call.Options.Consistency = consistency
 	if call.Do(context.Background()) != nil {
-		return store.Reply{}, false
+		return execution.Reply{}, false
 	}
 	r := storeapi.MustDecode(call.Result.Reply)
-	return r, r.Code == store.OK
+	return r, r.Code == execution.OK
 }

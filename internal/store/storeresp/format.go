@@ -6,33 +6,29 @@ import (
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/resp"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/storeapi"
 )
 
-// format writes the reply to one command. It takes the reply to each of its steps from next.
-type format func(*formatter)
-
-// formatter writes the replies to the commands of a request.
+// formatter writes the replies to the commands of a request. It implements redis.Replies.
 type formatter struct {
-	*resp.Writer
+	out     redis.Formatter
 	conn    *conn
 	batch   *batch
 	logTime uint64 // see api.ReadResult
 
 	step, end int      // the next step, and the end of those of the current command
 	replies   [][]byte // from that step on, encoded; nil with a view
-	reply     store.Reply
-
-	view     *store.View
-	elements int // of the last reply from the view
+	reply     execution.Reply
+	view      *redis.View
 }
 
 // write writes the replies to the commands whose steps are among the first so many, and returns how
 // many those are.
 func (f *formatter) write(r *request, steps int) (done int) {
 	if r.atomic {
-		f.Array(r.to - r.from)
+		f.out.Array(r.to - r.from)
 	}
 	for last := f.step + steps; done < r.to-r.from; done++ {
 		cmd := &r.commands[r.from+done]
@@ -40,16 +36,16 @@ func (f *formatter) write(r *request, steps int) (done int) {
 			break
 		}
 		if f.end = cmd.stepsEnd; cmd.format == nil {
-			f.Raw(r.localReply(r.from + done))
+			f.out.Raw(r.localReply(r.from + done))
 		} else {
-			cmd.format(f)
+			cmd.format(&f.out)
 		}
 	}
 	return done
 }
 
 // writeFrom is like write for a read whose replies come from a view.
-func (f *formatter) writeFrom(view *store.View, r *request) (done int, _ *gateway.Error) {
+func (f *formatter) writeFrom(view *redis.View, r *request) (done int, _ *gateway.Error) {
 	views := f.conn.server.views
 	select {
 	case views <- struct{}{}:
@@ -63,45 +59,47 @@ func (f *formatter) writeFrom(view *store.View, r *request) (done int, _ *gatewa
 	return f.write(r, end-first), nil
 }
 
-// left returns how many steps of the current command have not been taken.
-func (f *formatter) left() int { return f.end - f.step }
+// Left returns how many steps of the current command have not been taken.
+func (f *formatter) Left() int { return f.end - f.step }
 
-// next returns the reply to the next step. It is valid until the next call.
-func (f *formatter) next() *store.Reply {
+// Next returns the reply to the next step, and the number of its elements.
+func (f *formatter) Next() (_ *execution.Reply, elements int) {
 	if f.step++; f.view == nil {
 		f.reply, f.replies = storeapi.MustDecode(f.replies[0]), f.replies[1:]
-		f.elements = len(f.reply.Values)
-	} else {
-		f.elements = 0
-		f.reply = f.query(func([]byte) bool { f.elements++; return true })
+		return &f.reply, len(f.reply.Values)
 	}
-	return &f.reply
+	return &f.reply, f.countElements()
+}
+
+func (f *formatter) countElements() (elements int) {
+	f.reply = f.query(func([]byte) bool { elements++; return true })
+	return elements
 }
 
 // viewTimeout bounds the time of one pass over a view without a result. A pattern can make it slow.
 const viewTimeout = time.Minute
 
 // query runs the last step on the view.
-func (f *formatter) query(each func([]byte) bool) store.Reply {
+func (f *formatter) query(each func([]byte) bool) execution.Reply {
 	calls, deadline := 0, time.Now().Add(viewTimeout)
 	return f.view.Query(f.batch.step(f.step-1), each, func() bool {
 		calls++
-		return calls%1024 == 0 && (f.Err() != nil || f.conn.server.closing.Load() ||
+		return calls%1024 == 0 && (f.out.Err() != nil || f.conn.server.closing.Load() ||
 			time.Now().After(deadline))
 	})
 }
 
-// each writes the elements of the last reply, of which there are f.elements.
-func (f *formatter) each(write func(*resp.Writer, []byte)) {
+// Each writes the elements of the last reply.
+func (f *formatter) Each(w *resp.Writer, write func(*resp.Writer, []byte)) {
 	if f.view == nil {
 		for _, element := range f.reply.Values {
-			write(f.Writer, element)
+			write(w, element)
 		}
 		return
 	}
 	r := f.query(func(element []byte) bool {
-		write(f.Writer, element)
-		return f.Err() == nil
+		write(w, element)
+		return f.out.Err() == nil
 	})
 	if r.Code != f.reply.Code { // the reply cannot be completed
 		f.conn.closing = true
@@ -109,96 +107,8 @@ func (f *formatter) each(write func(*resp.Writer, []byte)) {
 	}
 }
 
-// array writes the elements of the last reply as an array.
-func (f *formatter) array(write func(*resp.Writer, []byte)) {
-	f.Array(f.elements)
-	f.each(write)
-}
+// LogTime returns the leader's log time at a read, or 0.
+func (f *formatter) LogTime() uint64 { return f.logTime }
 
-// failed writes the error in a reply, and reports whether there was one. That a name is absent, or
-// that a condition did not hold, is no error.
-func (f *formatter) failed(r *store.Reply) bool {
-	text := storeErrors[r.Code]
-	if text != "" {
-		f.Error(text)
-	}
-	return text != ""
-}
-
-// skip drops the other replies of the current command.
-func (f *formatter) skip() {
-	for f.left() > 0 {
-		f.next()
-	}
-}
-
-// now returns the log time and the Unix time of a read, in ms.
-func (f *formatter) now(o *store.ObjectInfo) (logTime, unix int64) {
-	logTime = int64(max(o.LogTime, f.logTime))
-	return logTime, int64(o.Now) + logTime - int64(o.LogTime)
-}
-
-// The formats that several commands share.
-
-func formatOK(f *formatter) {
-	if r := f.next(); !f.failed(r) {
-		f.Status("OK")
-	}
-}
-
-func formatSize(f *formatter) {
-	if r := f.next(); !f.failed(r) {
-		f.Integer(int64(r.Size))
-	}
-}
-
-// formatDone writes 1 if the command had an effect, and otherwise 0.
-func formatDone(f *formatter) {
-	switch r := f.next(); {
-	case f.failed(r):
-	case r.Code == store.OK:
-		f.Integer(1)
-	default:
-		f.Integer(0)
-	}
-}
-
-// formatValue writes the reply's value, or null.
-func formatValue(f *formatter) {
-	if r := f.next(); !f.failed(r) {
-		f.value(r)
-	}
-}
-
-func (f *formatter) value(r *store.Reply) {
-	if len(r.Values) == 0 {
-		f.Null()
-	} else {
-		f.Bulk(r.Values[0])
-	}
-}
-
-func formatElements(f *formatter) {
-	if r := f.next(); !f.failed(r) {
-		f.array((*resp.Writer).Bulk)
-	}
-}
-
-// formatFirst writes the only element of the reply, or null.
-func formatFirst(write func(*resp.Writer, []byte)) format {
-	return func(f *formatter) {
-		switch r := f.next(); {
-		case f.failed(r):
-		case f.elements == 0:
-			f.Null()
-		default:
-			f.each(write)
-		}
-	}
-}
-
-// writeDecimal writes a decimal string as an integer.
-func writeDecimal(w *resp.Writer, digits []byte) {
-	n, _ := store.ParseInteger(digits) // the store has formatted it
-	w.Integer(n)
-}
+// CursorOf returns the cursor of a name, and has this node remember it.
+func (f *formatter) CursorOf(name string) uint64 { return f.conn.server.cursors.of(name) }

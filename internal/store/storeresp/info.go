@@ -11,7 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // infoSection is a part of the reply to INFO.
@@ -55,7 +55,7 @@ var infoSections = []infoSection{
 // info runs INFO [section...]. It needs no majority.
 func info(p *plan, a [][]byte) {
 	names := func(word string) bool {
-		return slices.ContainsFunc(a[1:], func(section []byte) bool { return is(section, word) })
+		return slices.ContainsFunc(a[1:], func(section []byte) bool { return redis.Is(section, word) })
 	}
 	all := len(a) == 1 || names("all") || names("default") || names("everything")
 	status, _ := p.conn.server.Gateway.LocalStatus()
@@ -76,10 +76,10 @@ func info(p *plan, a [][]byte) {
 // keyspaceLines counts the names in this node's state. It returns nothing if there are none, if the
 // node cannot read its state, or if the caller may not read all names.
 func keyspaceLines(c *conn, s *api.Status) []any {
-	if c.principal.Prefix != "" || s.ClusterVersion < store.RedisSince {
+	if c.principal.Prefix != "" || s.ClusterVersion < redis.Since {
 		return nil
 	}
-	if r, _ := c.read(store.Count{}, operation.Monitor, api.Stale); r.Size > 0 {
+	if r, _ := c.read(redis.Count{}, operation.Monitor, api.Stale); r.Size > 0 {
 		return []any{"db0", fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", r.Size, r.Reserved)}
 	}
 	return nil
@@ -114,9 +114,9 @@ func configGet(p *plan, a [][]byte) {
 	maps.Copy(all, tunings)
 	found := map[string]bool{}
 	for _, pattern := range a[2:min(len(a), 2+maxPatterns)] {
-		pattern = []byte(lowered(pattern))
+		pattern = []byte(redis.Lowered(pattern))
 		for name := range all {
-			if store.MatchGlob(pattern, name) {
+			if redis.MatchGlob(pattern, name) {
 				found[name] = true
 			}
 		}
@@ -132,12 +132,12 @@ const maxPatterns = 256
 
 func configSet(p *plan, a [][]byte) {
 	if len(a)%2 != 0 {
-		p.fail(errSyntax)
+		p.Fail(redis.ErrSyntax)
 	}
 	for i := 2; i < len(a); i += 2 {
-		if _, found := tunings[lowered(a[i])]; !found {
-			p.fail(replyError("ERR CONFIG SET failed (possibly related to argument '" + excerpt(a[i]) +
-				"') - use `drystone settings set`, or the flags of `drystone serve`"))
+		if _, found := tunings[redis.Lowered(a[i])]; !found {
+			p.Fail(redis.ReplyError("ERR CONFIG SET failed (possibly related to argument '" +
+				redis.Excerpt(a[i]) + "') - use `drystone settings set`, or the flags of `drystone serve`"))
 		}
 	}
 	p.local.Status("OK")
@@ -145,37 +145,37 @@ func configSet(p *plan, a [][]byte) {
 
 // Clients look for the word "cluster" in this error.
 func noCluster(p *plan, _ [][]byte) {
-	p.fail(replyError("ERR This instance has cluster support disabled"))
+	p.Fail(redis.ReplyError("ERR This instance has cluster support disabled"))
 }
 
 // commandInfo plans COMMAND and COMMAND INFO [name...].
 func commandInfo(p *plan, a [][]byte) {
 	names := a[min(2, len(a)):]
 	if len(names) > maxPatterns {
-		p.fail(replyError(fmt.Sprintf("ERR at most %d commands can be named", maxPatterns)))
+		p.Fail(redis.ReplyError(fmt.Sprintf("ERR at most %d commands can be named", maxPatterns)))
 		return
 	}
 	if len(names) == 0 {
-		for _, cmd := range commandTable {
-			names = append(names, []byte(cmd.name))
+		for _, cmd := range allCommands {
+			names = append(names, []byte(cmd.Name))
 		}
 	}
 	p.local.Array(len(names))
 	for _, name := range names {
-		if cmd := commandNamed(name); cmd != nil {
-			cmd.write(p.local)
+		if cmd := commands.Named(name); cmd != nil {
+			cmd.Describe(p.local)
 		} else {
 			p.local.Null()
 		}
 	}
 }
 
-func commandCount(p *plan, _ [][]byte) { p.local.Integer(int64(len(commandTable))) }
+func commandCount(p *plan, _ [][]byte) { p.local.Integer(int64(len(allCommands))) }
 
 func commandList(p *plan, _ [][]byte) {
-	p.local.Array(len(commandTable))
-	for _, cmd := range commandTable {
-		p.local.String(cmd.name)
+	p.local.Array(len(allCommands))
+	for _, cmd := range allCommands {
+		p.local.String(cmd.Name)
 	}
 }
 

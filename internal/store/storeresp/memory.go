@@ -67,8 +67,8 @@ func (c *conn) admit(size resp.Size) error {
 		return errNoAuth
 	}
 	if size.Argument > resp.FreeBytes {
-		if limit, ok := g.BodyLimit(gateway.Raw, uint64(size.Argument)); !ok {
-			return c.valueTooLarge(limit)
+		if err := c.checkValue(size.Argument); err != nil {
+			return err
 		}
 	}
 	if size.Known > maxCommandBytes {

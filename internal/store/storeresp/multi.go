@@ -5,7 +5,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/resp"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // transaction is the state of MULTI and WATCH on a connection.
@@ -16,11 +16,12 @@ type transaction struct {
 	content int         // the bytes in the arguments of the commands
 	labels  *clientInfo // as queued commands have set them, or nil
 
-	watched      []store.Watch
+	watched      []redis.Watch
 	watchedBytes int
 }
 
-const errQueueFailed replyError = "EXECABORT Transaction discarded because of previous errors."
+const errQueueFailed = redis.ReplyError(
+	"EXECABORT Transaction discarded because of previous errors.")
 
 // keepQueued claims memory for the command that has just been queued, or returns why it cannot.
 func (c *conn) keepQueued() error {
@@ -28,7 +29,7 @@ func (c *conn) keepQueued() error {
 	if t.content += c.plan.content; t.failure != nil {
 		t.batch, t.content = batch{}, 0
 	}
-	if t.bytes()+t.watchedBytes > maxCommandBytes || len(t.steps) > store.MaxExecSteps {
+	if t.bytes()+t.watchedBytes > maxCommandBytes || len(t.steps) > redis.MaxExecSteps {
 		return errCommandTooLarge
 	}
 	if err := c.checkContent(t.content); err != nil {
@@ -58,17 +59,17 @@ func isExec(a [][]byte) bool {
 	switch {
 	case len(a) == 0:
 		return false
-	case !is(a[0], "once"):
-		return is(a[0], "exec")
-	case len(a) > 2 && commandNamed(a[2]) != nil:
-		return is(a[2], "exec")
+	case !redis.Is(a[0], "once"):
+		return redis.Is(a[0], "exec")
+	case len(a) > 2 && commands.Named(a[2]) != nil:
+		return redis.Is(a[2], "exec")
 	}
-	return is(a[len(a)-1], "exec") // the key is missing, or is several words
+	return redis.Is(a[len(a)-1], "exec") // the key is missing, or is several words
 }
 
 func multi(c *conn, _ [][]byte) error {
 	if c.multi.open {
-		return replyError("ERR MULTI calls can not be nested")
+		return redis.ReplyError("ERR MULTI calls can not be nested")
 	}
 	if c.multi.open = true; c.refusal != nil { // its EXEC may come after the pipeline has ended
 		c.multi.failure = c.refusal
@@ -79,7 +80,7 @@ func multi(c *conn, _ [][]byte) error {
 
 func discard(c *conn, _ [][]byte) error {
 	if !c.multi.open {
-		return replyError("ERR DISCARD without MULTI")
+		return redis.ReplyError("ERR DISCARD without MULTI")
 	}
 	c.endTransaction()
 	c.out.Status("OK")
@@ -92,7 +93,7 @@ func exec(c *conn, _ [][]byte) error { return c.exec("") }
 func (c *conn) exec(key string) error {
 	t := &c.multi
 	if !t.open {
-		return replyError("ERR EXEC without MULTI")
+		return redis.ReplyError("ERR EXEC without MULTI")
 	}
 	defer c.endTransaction()
 	if t.failure != nil {
@@ -123,7 +124,7 @@ func (c *conn) exec(key string) error {
 func watch(c *conn, a [][]byte) error {
 	t := &c.multi
 	if t.open {
-		return replyError("ERR WATCH inside MULTI is not allowed")
+		return redis.ReplyError("ERR WATCH inside MULTI is not allowed")
 	}
 	bytes := 0
 	for _, name := range a[1:] {
@@ -135,19 +136,18 @@ func watch(c *conn, a [][]byte) error {
 	}
 	defer c.keep(0)
 	if err == nil {
-		c.plan = plan{conn: c, batch: &c.pipeline}
-		c.plan.step(store.Clock{Watched: a[1:]}, func(f *formatter) {
-			if f.failed(f.next()) {
+		c.newPlan(&c.pipeline, "watch").Step(redis.Clock{Watched: a[1:]}, func(f *redis.Formatter) {
+			if f.Failed(f.Next()) {
 				c.refuseRest(errUnguarded)
 				return
 			}
 			for _, name := range a[1:] {
-				t.watched = append(t.watched, store.Watch{Name: string(name), Op: c.call.Result.Op})
+				t.watched = append(t.watched, redis.Watch{Name: string(name), Op: c.call.Result.Op})
 			}
 			t.watchedBytes += bytes
 			f.Status("OK")
 		})
-		if err = c.plan.err; err != nil { // as in Redis, a missing permission stops nothing else
+		if err = c.plan.Err; err != nil { // as in Redis, a missing permission stops nothing else
 			c.plan.discard()
 			return err
 		}
@@ -166,7 +166,7 @@ var errUnguarded = notSent("an earlier WATCH in its pipeline has failed.")
 
 // afterDropped refuses the rest of the pipeline if a command that was not read whole is WATCH.
 func (c *conn) afterDropped(head [][]byte) {
-	if is(head[0], "watch") && !c.multi.open && c.principal.Role != 0 {
+	if redis.Is(head[0], "watch") && !c.multi.open && c.principal.Role != 0 {
 		c.flushPipeline()
 		c.refuseRest(errUnguarded)
 	}
@@ -181,21 +181,22 @@ func unwatch(c *conn, _ [][]byte) error {
 // once runs ONCE key command...: a write with an idempotency key.
 func once(c *conn, a [][]byte) error {
 	key := string(a[1])
-	cmd, err := lookUp(a[2:])
+	cmd, err := commands.LookUp(a[2:])
 	switch {
 	case !gateway.ValidIdempotencyKey(key):
-		err = replyError("ERR the key of ONCE must have 1 to 128 visible ASCII characters")
-	case err == nil && cmd.name == "exec":
+		err = redis.ReplyError("ERR the key of ONCE must have 1 to 128 visible ASCII characters")
+	case err == nil && cmd.Name == "exec":
 		return c.exec(key)
 	case err == nil && c.multi.open:
-		err = replyError("ERR ONCE is not allowed inside a transaction; end that with ONCE key EXEC")
+		err = redis.ReplyError(
+			"ERR ONCE is not allowed inside a transaction; end that with ONCE key EXEC")
 	}
 	if err != nil {
 		c.reject(a, err)
 		return nil
 	}
-	if cmd.flags&writes == 0 {
-		return replyError("ERR ONCE needs a command that writes, and '" + cmd.name + "' does not")
+	if cmd.Flags&redis.Writes == 0 {
+		return redis.ReplyError("ERR ONCE needs a command that writes, and '" + cmd.Name + "' does not")
 	}
 	p, err := c.makePlan(&c.pipeline, cmd, a[2:])
 	if err != nil {

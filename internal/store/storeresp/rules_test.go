@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // These tests cover what differs from Redis. The module redisclients compares the rest with a real
@@ -60,7 +60,7 @@ func TestTimeGoesOnInAnIdleCluster(t *testing.T) {
 }
 
 func TestLimitsLeaveTheConnectionOpen(t *testing.T) {
-	r, long := startCluster(t, 1, nil).connect(0), strings.Repeat("n", store.MaxNameBytes+1)
+	r, long := startCluster(t, 1, nil).connect(0), strings.Repeat("n", keyspace.MaxNameBytes+1)
 	r.run(`GET ""; SET "" 1; EXISTS `+long+"; LPUSH "+long+" 1", "$nil; -ERR a key…; :0; -ERR a key…",
 		"SELECT 1; SELECT 0; HSET h a 1", "-ERR DB index is out of range; +OK; -ERR unknown command…",
 		"MULTI; SET k 1", "+OK; +QUEUED")

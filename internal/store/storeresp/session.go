@@ -10,7 +10,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/resp"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // redisVersion is the release of Redis whose commands and options this package follows.
@@ -68,7 +68,7 @@ func (c *conn) followTokens() {
 func (c *conn) logIn(user, token []byte) error {
 	p := c.server.Gateway.Authenticate(string(token))
 	if p.Role == 0 || p.Name != "" && string(user) != p.Name && string(user) != "default" {
-		return replyError("WRONGPASS invalid username-password pair or user is disabled.")
+		return redis.ReplyError("WRONGPASS invalid username-password pair or user is disabled.")
 	}
 	c.authenticate(string(token))
 	return nil
@@ -77,7 +77,7 @@ func (c *conn) logIn(user, token []byte) error {
 func auth(c *conn, a [][]byte) error {
 	user := []byte("default")
 	if len(a) > 3 {
-		return errSyntax
+		return redis.ErrSyntax
 	} else if len(a) == 3 {
 		user = a[1]
 	}
@@ -92,30 +92,30 @@ func auth(c *conn, a [][]byte) error {
 func hello(c *conn, a [][]byte) error {
 	info := *c.shown.Load()
 	if len(a) > 1 {
-		protocol, ok := store.ParseInteger(a[1])
+		protocol, ok := redis.ParseInteger(a[1])
 		if !ok {
-			return replyError("ERR Protocol version is not an integer or out of range")
+			return redis.ReplyError("ERR Protocol version is not an integer or out of range")
 		} else if protocol != 2 && protocol != 3 {
-			return replyError("NOPROTO unsupported protocol version")
+			return redis.ReplyError("NOPROTO unsupported protocol version")
 		}
 		info.protocol = int(protocol)
 	}
 	for a = a[min(2, len(a)):]; len(a) > 0; {
 		var err error
 		switch {
-		case is(a[0], "auth") && len(a) >= 3:
+		case redis.Is(a[0], "auth") && len(a) >= 3:
 			err, a = c.logIn(a[1], a[2]), a[3:]
-		case is(a[0], "setname") && len(a) >= 2:
+		case redis.Is(a[0], "setname") && len(a) >= 2:
 			info.name, err, a = string(a[1]), checkLabel("Client names", a[1]), a[2:]
 		default:
-			err = replyError("ERR Syntax error in HELLO option '" + excerpt(a[0]) + "'")
+			err = redis.ReplyError("ERR Syntax error in HELLO option '" + redis.Excerpt(a[0]) + "'")
 		}
 		if err != nil {
 			return err
 		}
 	}
 	if c.principal.Role == 0 {
-		return replyError("NOAUTH HELLO must be called with the client already authenticated, " +
+		return redis.ReplyError("NOAUTH HELLO must be called with the client already authenticated, " +
 			"otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and " +
 			"select the RESP protocol version at the same time")
 	}
@@ -160,7 +160,7 @@ func ping(p *plan, a [][]byte) {
 	case 2:
 		p.local.Bulk(a[1])
 	default:
-		p.fail(replyError(wrongArity(p.name).Error()))
+		p.Fail(redis.ReplyError(redis.WrongArity(p.Name).Error()))
 	}
 }
 
@@ -171,8 +171,8 @@ func replyOK(p *plan, _ [][]byte) { p.local.Status("OK") }
 // selectDatabase refuses all databases but 0. An alias would let a cache's FLUSHDB delete the
 // queues that a user has put into another database to keep them safe.
 func selectDatabase(p *plan, a [][]byte) {
-	if p.integer(a[1]) != 0 {
-		p.fail(replyError("ERR DB index is out of range"))
+	if p.Integer(a[1]) != 0 {
+		p.Fail(redis.ReplyError("ERR DB index is out of range"))
 		p.conn.server.warn("a Redis client asked for a database other than 0, which is the only one; " +
 			"use prefixes, or another cluster")
 	}
@@ -184,9 +184,9 @@ const maxLabelBytes = 256
 
 func checkLabel(what string, label []byte) error {
 	if bytes.ContainsFunc(label, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return replyError("ERR " + what + " cannot contain spaces, newlines or special characters.")
+		return redis.ReplyError("ERR " + what + " cannot contain spaces, newlines or special characters.")
 	} else if len(label) > maxLabelBytes {
-		return replyError(fmt.Sprintf("ERR %s may have at most %d bytes.", what, maxLabelBytes))
+		return redis.ReplyError(fmt.Sprintf("ERR %s may have at most %d bytes.", what, maxLabelBytes))
 	}
 	return nil
 }
@@ -207,17 +207,17 @@ func clientSetName(p *plan, a [][]byte) {
 
 func clientSetInfo(p *plan, a [][]byte) {
 	switch {
-	case is(a[2], "lib-name"):
+	case redis.Is(a[2], "lib-name"):
 		p.setLabel("lib-name", a[3], func(i *clientInfo) *string { return &i.library })
-	case is(a[2], "lib-ver"):
+	case redis.Is(a[2], "lib-ver"):
 		p.setLabel("lib-ver", a[3], func(i *clientInfo) *string { return &i.libraryVersion })
 	default:
-		p.fail(replyError("ERR Unrecognized option '" + excerpt(a[2]) + "'"))
+		p.Fail(redis.ReplyError("ERR Unrecognized option '" + redis.Excerpt(a[2]) + "'"))
 	}
 }
 
 func (p *plan) setLabel(what string, label []byte, field func(*clientInfo) *string) {
-	if p.fail(checkLabel(what, label)); p.err != nil {
+	if p.Fail(checkLabel(what, label)); p.Err != nil {
 		return
 	}
 	info := *p.conn.labels()
@@ -242,19 +242,19 @@ const clientLineBytes = 1024
 func clientList(p *plan, a [][]byte) {
 	c, all := p.conn, p.conn.server.connections()
 	switch {
-	case len(a) == 4 && is(a[2], "type") && !is(a[3], "normal"):
+	case len(a) == 4 && redis.Is(a[2], "type") && !redis.Is(a[3], "normal"):
 		all = nil
-	case len(a) > 3 && is(a[2], "id"):
+	case len(a) > 3 && redis.Is(a[2], "id"):
 		ids := map[int64]bool{}
 		for _, id := range a[3:] {
-			ids[p.integerFrom(1, id, "ERR Invalid client ID")] = true
+			ids[p.IntegerFrom(1, id, "ERR Invalid client ID")] = true
 		}
 		all = slices.DeleteFunc(all, func(other *conn) bool { return !ids[other.id] })
-	case len(a) != 2 && (len(a) != 4 || !is(a[2], "type")):
-		p.fail(errSyntax)
+	case len(a) != 2 && (len(a) != 4 || !redis.Is(a[2], "type")):
+		p.Fail(redis.ErrSyntax)
 	}
 	if bytes := len(all) * clientLineBytes; bytes > resp.FreeBytes {
-		if p.fail(c.admit(resp.Size{Held: bytes / commandCopies})); p.err != nil {
+		if p.Fail(c.admit(resp.Size{Held: bytes / commandCopies})); p.Err != nil {
 			return
 		}
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // things is what the names of a part stand for. It never changes.
@@ -64,7 +65,7 @@ func (t things) ended(name string, by, version uint64) (all []things) {
 			if l.Ends <= by {
 				s := model.StoreOf(maps.All(t))
 				s.Apply(&statemachine.Context{Index: 1, Version: version},
-					store.Operations.Encode(nil, store.Nack{Stack: name, Lease: l.Number}))
+					native.Operations.Encode(nil, native.Nack{Stack: name, Lease: l.Number}))
 				all = append(all, maps.Collect(s.All(1)))
 			}
 		}
@@ -96,7 +97,7 @@ func (t things) step(r *request) (ok bool, next things) {
 		return true, next
 	}
 	reply := decoded(encoded)
-	if reply.Code != store.OK || r.answer.Result == nil {
+	if reply.Code != execution.OK || r.answer.Result == nil {
 		failed := 0
 		if reply.Txn != nil {
 			failed = int(reply.Txn.Failed)
@@ -108,15 +109,15 @@ func (t things) step(r *request) (ok bool, next things) {
 }
 
 // codes are the answers that are no results.
-var codes = map[store.Code]string{
-	store.NoSuchStack: history.NoSuchStack, store.LeaseLost: history.LeaseLost,
-	store.NoSuchKey: history.NoSuchKey, store.RevisionMismatch: history.RevisionMismatch,
-	store.NotANumber: history.NotANumber, store.Overflow: history.Overflow,
-	store.Undecided: history.Undecided, store.WrongType: history.WrongType,
+var codes = map[execution.Code]string{
+	execution.NoSuchStack: history.NoSuchStack, execution.LeaseLost: history.LeaseLost,
+	execution.NoSuchKey: history.NoSuchKey, execution.RevisionMismatch: history.RevisionMismatch,
+	execution.NotANumber: history.NotANumber, execution.Overflow: history.Overflow,
+	execution.Undecided: history.Undecided, execution.WrongType: history.WrongType,
 }
 
-func decoded(encoded []byte) store.Reply {
-	reply, err := store.DecodeReply(encoded)
+func decoded(encoded []byte) execution.Reply {
+	reply, err := execution.DecodeReply(encoded)
 	if err != nil {
 		panic("check: the model's reply can't be decoded: " + err.Error())
 	}
@@ -125,7 +126,7 @@ func decoded(encoded []byte) store.Reply {
 
 // explain reports whether a client was told what the model replied. It may learn a revision from
 // it: then it changes t, which nobody else has yet.
-func (t things) explain(do string, a *history.Args, r *store.Reply, told *history.Result) bool {
+func (t things) explain(do string, a *history.Args, r *execution.Reply, told *history.Result) bool {
 	if r.Txn != nil {
 		if r.Txn.Held != told.Succeeded {
 			return false

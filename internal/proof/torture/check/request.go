@@ -8,7 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/operation"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // request is an operation as the model of a store gets it.
@@ -62,44 +63,44 @@ func ttlOf(a *history.Args) time.Duration {
 
 // encode returns an operation as the store has it in its log.
 func encode(do string, a *history.Args) []byte {
-	return store.Operations.Encode(nil, argument(do, a))
+	return native.Operations.Encode(nil, argument(do, a))
 }
 
 // argument returns what the store is asked with.
 func argument(do string, a *history.Args) any {
 	switch do {
 	case history.Push:
-		return store.Push{Stack: a.Stack, Values: bytesOf(a.Values)}
+		return native.Push{Stack: a.Stack, Values: bytesOf(a.Values)}
 	case history.Pop:
-		return store.Pop{Stack: a.Stack, Count: uint64(a.Count)}
+		return native.Pop{Stack: a.Stack, Count: uint64(a.Count)}
 	case history.Top, history.Size, history.Describe:
-		return store.GetStack{Stack: a.Stack, WithTop: do == history.Top}
+		return native.GetStack{Stack: a.Stack, WithTop: do == history.Top}
 	case history.Items:
-		return store.Items{Stack: a.Stack}
+		return native.Items{Stack: a.Stack}
 	case history.Reserve:
-		return store.Reserve{Stack: a.Stack, LeaseMs: uint64(a.LeaseMs)}
+		return native.Reserve{Stack: a.Stack, LeaseMs: uint64(a.LeaseMs)}
 	case history.Ack:
-		return store.Ack{Stack: a.Stack, Lease: a.Lease}
+		return native.Ack{Stack: a.Stack, Lease: a.Lease}
 	case history.Nack:
-		return store.Nack{Stack: a.Stack, Lease: a.Lease}
+		return native.Nack{Stack: a.Stack, Lease: a.Lease}
 	case history.Extend:
-		return store.Extend{Ack: store.Ack{Stack: a.Stack, Lease: a.Lease}, LeaseMs: uint64(a.LeaseMs)}
+		return native.Extend{Ack: native.Ack{Stack: a.Stack, Lease: a.Lease}, LeaseMs: uint64(a.LeaseMs)}
 	case history.Put:
-		return store.PutKey{Key: a.Key, Value: []byte(a.Value), Match: match(a),
+		return native.PutKey{Key: a.Key, Value: []byte(a.Value), Match: match(a),
 			TTL: operation.Duration(ttlOf(a) / time.Millisecond)}
 	case history.Delete:
-		return store.DeleteKey{Key: a.Key, Match: match(a)}
+		return native.DeleteKey{Key: a.Key, Match: match(a)}
 	case history.Incr:
-		return store.IncrKey{Key: a.Key, By: a.By}
+		return native.IncrKey{Key: a.Key, By: a.By}
 	case history.Decide:
-		return store.Decide{Name: a.Name, Value: []byte(a.Value)}
+		return native.Decide{Name: a.Name, Value: []byte(a.Value)}
 	case history.Get:
 		if a.Name != "" {
-			return store.GetDecision{Name: a.Name}
+			return native.GetDecision{Name: a.Name}
 		}
-		return store.GetKey{Key: a.Key}
+		return native.GetKey{Key: a.Key}
 	case history.Txn:
-		txn := store.Txn{Then: stepsOf(a.Then), Else: stepsOf(a.Else)}
+		txn := native.Txn{Then: stepsOf(a.Then), Else: stepsOf(a.Else)}
 		for i := range a.If {
 			txn.If = append(txn.If, condition(&a.If[i]))
 		}
@@ -108,13 +109,13 @@ func argument(do string, a *history.Args) any {
 	panic("check: a history with an operation " + do)
 }
 
-func stepsOf(steps []history.Step) (all []store.Step) {
+func stepsOf(steps []history.Step) (all []native.Step) {
 	for i := range steps {
-		s := store.Step{Encoded: encode(steps[i].Do, &steps[i].Args)}
+		s := native.Step{Encoded: encode(steps[i].Do, &steps[i].Args)}
 		if history.Writes(steps[i].Do) {
-			s.Do = store.Operations.Write(s.Encoded).Name
+			s.Do = native.Operations.Write(s.Encoded).Name
 		} else {
-			s.Do = store.Operations.Read(s.Encoded).Name
+			s.Do = native.Operations.Read(s.Encoded).Name
 		}
 		all = append(all, s)
 	}
@@ -134,23 +135,23 @@ func match(a *history.Args) operation.Match {
 	return operation.Missing
 }
 
-func condition(c *history.Condition) store.Condition {
-	out := store.Condition{Of: store.Stack, Name: c.Thing()}
+func condition(c *history.Condition) native.Condition {
+	out := native.Condition{Of: keyspace.Stack, Name: c.Thing()}
 	switch {
 	case c.Key != "":
-		out.Of = store.Key
+		out.Of = keyspace.Key
 	case c.Name != "":
-		out.Of = store.Decision
+		out.Of = keyspace.Decision
 	}
 	switch {
 	case c.Revision > 0:
-		out.Is, out.Number = store.HasRevision, uint64(c.Revision)
+		out.Is, out.Number = native.HasRevision, uint64(c.Revision)
 	case c.Value != nil:
-		out.Is, out.Value = store.HasValue, []byte(*c.Value)
+		out.Is, out.Value = native.HasValue, []byte(*c.Value)
 	case c.Size != nil:
-		out.Is, out.Number = store.HasSize, uint64(*c.Size)
+		out.Is, out.Number = native.HasSize, uint64(*c.Size)
 	case *c.Exists:
-		out.Is = store.Exists
+		out.Is = native.Exists
 	}
 	return out
 }

@@ -7,34 +7,35 @@ import (
 
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
-	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // A client of the Redis protocol sees less of a reply than one of HTTP: no revision, no log index,
 // and no size after a pop. The commands of its pipeline take effect in order.
 
 // encodeRESP returns the command that a request over the Redis protocol stands for. Even a read is
-// wrapped in a store.Exec.
+// wrapped in a redis.Exec.
 func encodeRESP(op *history.Op) []byte {
 	steps := op.Args.Then
 	if op.Op != history.Txn {
 		steps = []history.Step{{Do: op.Op, Args: op.Args}}
 	}
-	var exec store.Exec
+	var exec redis.Exec
 	for i := range steps {
-		exec.Steps = append(exec.Steps, store.Redis.Encode(nil, argumentRESP(&steps[i])))
+		exec.Steps = append(exec.Steps, redis.Operations.Encode(nil, argumentRESP(&steps[i])))
 	}
-	return store.Redis.Encode(nil, exec)
+	return redis.Operations.Encode(nil, exec)
 }
 
 func argumentRESP(s *history.Step) any {
 	switch {
 	case s.Do == history.Top:
-		return store.Range{Stack: s.Stack}
+		return redis.Range{Stack: s.Stack}
 	case s.Do == history.Size:
-		return store.Describe{Name: s.Stack}
+		return redis.Describe{Name: s.Stack}
 	case s.Do == history.Get && s.Key != "":
-		return store.GetString{Key: s.Key}
+		return redis.GetString{Key: s.Key}
 	}
 	return argument(s.Do, &s.Args)
 }
@@ -91,9 +92,9 @@ func (t things) inOrder(op *history.Op) bool {
 func resultRESP(do string, encoded []byte) history.Result {
 	r := decoded(encoded)
 	switch takes := do == history.Pop || do == history.Top; {
-	case takes && (r.Code == store.OK || r.Code == store.NoSuchStack):
+	case takes && (r.Code == execution.OK || r.Code == execution.NoSuchStack):
 		return history.Result{Values: textsOf(r.Values), Empty: len(r.Values) == 0}
-	case r.Code != store.OK:
+	case r.Code != execution.OK:
 		return history.Result{Code: codes[r.Code]}
 	}
 	return history.Result{Values: textsOf(r.Values), Size: int(r.Size)}

@@ -1,0 +1,106 @@
+package execution
+
+import "github.com/drystone-store/drystone/internal/store/keyspace"
+
+// Budget bounds what one command may cost and return. There are two ways to stay within it:
+//
+//   - An operation of HTTP goes ahead, and stops early where Fits or Overdrawn say so. If it ends
+//     overdrawn, the store rolls it back.
+//   - An operation of Redis may be one step of many, which must go on without it. So it asks Spend,
+//     MayCopy and MayReturn before it changes anything. These need the limits of SetLimits.
+type Budget struct {
+	allowance int // of Cost; see statemachine.Context.Allowance
+	room      int // for more values in the reply; below 0 when the first ones took more
+
+	maxCost  int
+	copies   int // see costPerCopy
+	returned int // the bytes that MayReturn has admitted
+
+	Requeued int // the bytes of the items that the command has requeued
+
+	// Stream replaces all limits, for a read that runs beside the log. It may be nil.
+	Stream *Stream
+}
+
+// Stream receives the reply of a read piece by piece.
+type Stream struct {
+	Each    func(element []byte) bool // reports whether the read may go on
+	Stopped func() bool               // reports whether the reader has left
+}
+
+// costPerCopy is the ratio of the limit on the cost to the bytes of stored values that a request
+// may put again, as APPEND does. Watchers get each such value, so it takes memory as well as time.
+const costPerCopy = 10
+
+// SetLimits sets the most that the command may cost, and the bytes that its reply may have.
+func (b *Budget) SetLimits(maxCost, room int) {
+	b.maxCost, b.copies, b.returned, b.room = maxCost, maxCost/costPerCopy, 0, room
+}
+
+// ResetRoom gives the next step of a transaction the room that it would have alone.
+func (b *Budget) ResetRoom() { b.room = MaxReplyBytes }
+
+// Overdrawn reports whether the command would cost too much with so many more bytes. It can stop
+// then, for all that it did is rolled back.
+func (x *Execution) Overdrawn(more int) bool {
+	return x.allowance > 0 && x.Cost+more > x.allowance
+}
+
+// Fits takes the bytes of a value that follows some others from the room in the reply. It reports
+// false if the value must wait for the next request. The first always fits.
+func (x *Execution) Fits(bytes, others int) bool {
+	if others > 0 && (bytes > x.room || x.Overdrawn(MaxReplyBytes-x.room)) {
+		return false
+	}
+	x.room -= bytes
+	return true
+}
+
+// Spend adds to the cost of the command, and reports whether it may go on.
+func (x *Execution) Spend(cost int) bool {
+	if x.Stream != nil {
+		return !x.Stream.Stopped()
+	}
+	x.Cost += cost
+	return x.Cost <= x.maxCost && !x.Overdrawn(0)
+}
+
+// MayCopy reports whether the command may put a stored value of this size again.
+func (x *Execution) MayCopy(bytes int) bool {
+	if bytes > x.copies {
+		return false
+	}
+	x.copies -= bytes
+	return x.Spend(bytes)
+}
+
+// MayReturn takes room in the reply for a value of this size, and reports whether there was any.
+func (x *Execution) MayReturn(bytes int) bool {
+	if x.Stream != nil {
+		return true
+	}
+	if bytes += keyspace.TouchCost; bytes > x.room {
+		return false
+	}
+	x.room -= bytes
+	if x.returned += bytes; x.Overdrawn(x.returned) {
+		x.Cost += x.returned // so that the command is refused, and retried with more allowance
+		return false
+	}
+	return true
+}
+
+// Emit adds an element to the reply of a read, and reports whether the read may go on.
+func (x *Execution) Emit(r *Reply, element string) bool {
+	switch {
+	case x.Stream != nil:
+		return x.Stream.Each([]byte(element))
+	case !x.MayReturn(len(element)):
+		return false
+	}
+	r.Values = append(r.Values, []byte(element))
+	return true
+}
+
+// ExceedsLimits reports whether the budget is the reason for a code.
+func (c Code) ExceedsLimits() bool { return c == ResultsTooLarge || c == TooCostly }

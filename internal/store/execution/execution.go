@@ -1,0 +1,62 @@
+// Package execution has what one command of the store works with: the keyspace, a budget, scratch
+// memory, and the Reply that it returns. The operations of HTTP and of Redis share all of it.
+package execution
+
+import (
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Execution is the context of one command or query after another. Only its Keyspace is replicated.
+type Execution struct {
+	keyspace.Editor
+	Budget
+
+	Values      Values // of the reply to a pop
+	StepReplies Values // the encoded replies to the steps of a Redis transaction
+	StepDecoder Decoder
+}
+
+// Operation is the declaration of one of the store's operations.
+type Operation = operation.Operation[Execution, Reply]
+
+// Set is the operations of one protocol.
+type Set = operation.Set[Execution, Reply]
+
+// Decoder decodes the arguments of one Set. Clone a name from it before you store it.
+type Decoder = operation.Decoder[Execution, Reply]
+
+// KindOf returns the Reply.Kind of an operation, which is the same for both protocols.
+func KindOf(o *Operation) Kind { return Kind(o.Kind &^ statemachine.DialectBit) }
+
+// Begin prepares for a command or a query.
+func (x *Execution) Begin(ctx *statemachine.Context) {
+	x.Editor.Begin(ctx)
+	x.Budget = Budget{allowance: ctx.Allowance, room: MaxReplyBytes}
+}
+
+// End frees the memory of the reply, which must have been encoded.
+func (x *Execution) End() {
+	x.Values.Reset()
+	x.StepReplies.Reset()
+}
+
+// Missing returns the code for a name under which an operation does not find its type: WrongType if
+// there is another, and otherwise nothing.
+func (x *Execution) Missing(name string, nothing Code) Code {
+	if x.Taken(name) {
+		return WrongType
+	}
+	return nothing
+}
+
+// TooLong reports whether one of the values exceeds the setting max_value_bytes.
+func TooLong(ctx *statemachine.Context, values ...[]byte) bool {
+	for _, value := range values {
+		if uint64(len(value)) > ctx.Settings.MaxValueBytes {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,278 @@
+package execution
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Kind identifies an operation, and is the first byte of its encoding, apart from
+// statemachine.DialectBit. The encoding of a kind never changes, because logs store it: a new
+// format needs a new kind.
+type Kind uint8
+
+// Reply answers a command or a query.
+type Reply struct {
+	Kind     Kind // of the command that it answers; 0: of a query, or of what is no command
+	Code     Code
+	Created  bool     // of a write that may make something of that name: it did
+	Size     uint64   // items in the stack afterwards
+	Values   [][]byte // popped, top, or listed; that of a key or a decision
+	Stacks   []StackInfo
+	Keys     []KeyInfo
+	Next     string // of a list: give it as After for the rest; "" at the end
+	Revision uint64 // of the key
+	Index    uint64 // of the entry that decided
+	Txn      *TxnReply
+
+	Lease      uint64 // of the item that was reserved; 0: there was none
+	Deliveries uint64 // how often it was given out
+	Reserved   uint64 // items of the stack that are reserved now
+
+	Moved  uint64      // items that were requeued
+	Object *ObjectInfo // of Describe and Clock
+	Page   *Page
+}
+
+// Rows returns the rows of the reply's Page, or nil.
+func (r *Reply) Rows() []Row {
+	if r.Page == nil {
+		return nil
+	}
+	return r.Page.Rows
+}
+
+// StackInfo is one line of a list.
+type StackInfo struct {
+	Name string
+	Size uint64
+}
+
+// KeyInfo is one line of a list.
+type KeyInfo struct {
+	Key      string
+	Revision uint64
+}
+
+// ObjectInfo describes what a name stands for, and the moment of a read. Times are in ms.
+type ObjectInfo struct {
+	Type    keyspace.Type // 0 if the name is absent
+	Bytes   uint64        // what it counts in Keyspace.Bytes
+	Expires uint64        // log time; 0: never
+	LogTime uint64
+	Now     uint64 // the Unix time at LogTime; see statemachine.Context.Now
+}
+
+func (o *ObjectInfo) append(dst []byte) []byte {
+	dst = append(dst, byte(o.Type))
+	for _, n := range [...]uint64{o.Bytes, o.Expires, o.LogTime, o.Now} {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	return dst
+}
+
+// MaxReplyBytes bounds the values in one reply: a Pop, or Items, ends early rather than pass it,
+// but not before its first item. A transaction whose results pass it together fails.
+const MaxReplyBytes = 16 << 20
+
+// Code is how a command or query ended.
+type Code uint8
+
+// How a command or query can end.
+const (
+	OK Code = iota
+	NoSuchStack
+	WrongType
+	TooLarge   // a value over Settings.MaxValueBytes
+	BadRequest // undecodable, or a name or count out of bounds
+	NoSuchKey
+	RevisionMismatch // the key is not as it was expected
+	NotANumber       // the value of the key
+	Overflow         // the sum is no number of 64 bits
+	Undecided
+	_         // unused; stored replies hold the numbers of the codes below
+	LeaseLost // it has ended
+
+	ResultsTooLarge // those of a transaction pass MaxReplyBytes together
+	ResultsWithheld // see statemachine.MaxDeliveredBytes
+	TooManyValues   // more than a push may have
+
+	TooCostly  // it would copy or compare more than one request may
+	OutOfRange // there is no item at the index
+	HasLeases  // a stack with reserved items cannot be renamed
+
+	nextCode
+)
+
+// Which optional fields follow in an encoded reply.
+const (
+	hasValues = 1 << iota
+	hasStacks // Stacks and Next
+	isCreated // no field: Created itself
+	hasKeys   // Keys and Next
+	hasRevision
+	hasIndex
+	hasTxn
+	_        // unused; stored replies hold the bits below
+	hasLease // Lease, Deliveries and Reserved
+	hasObject
+	hasMoved
+	hasPage
+)
+
+// has says which optional fields a reply has.
+func (r *Reply) has() uint64 {
+	return mark(hasValues, len(r.Values) > 0) |
+		mark(hasStacks, len(r.Stacks) > 0 || r.Next != "" && len(r.Keys) == 0) |
+		mark(isCreated, r.Created) |
+		mark(hasKeys, len(r.Keys) > 0) |
+		mark(hasRevision, r.Revision > 0) |
+		mark(hasIndex, r.Index > 0) |
+		mark(hasTxn, r.Txn != nil) |
+		mark(hasObject, r.Object != nil) |
+		mark(hasMoved, r.Moved > 0) |
+		mark(hasPage, r.Page != nil) |
+		mark(hasLease, r.Lease|r.Deliveries|r.Reserved > 0)
+}
+
+func mark(field uint64, has bool) uint64 {
+	if has {
+		return field
+	}
+	return 0
+}
+
+// EncodeReply appends the encoding of r to dst.
+func EncodeReply(dst []byte, r Reply) []byte {
+	fields := r.has()
+	dst = append(dst, byte(r.Kind), byte(r.Code))
+	dst = binary.AppendUvarint(dst, fields)
+	dst = binary.AppendUvarint(dst, r.Size)
+	if fields&hasValues != 0 {
+		dst = codec.AppendValues(dst, r.Values)
+	}
+	if fields&hasStacks != 0 {
+		dst = binary.AppendUvarint(dst, uint64(len(r.Stacks)))
+		for _, info := range r.Stacks {
+			dst = codec.AppendString(dst, info.Name)
+			dst = binary.AppendUvarint(dst, info.Size)
+		}
+		dst = codec.AppendString(dst, r.Next)
+	}
+	if fields&hasKeys != 0 {
+		dst = binary.AppendUvarint(dst, uint64(len(r.Keys)))
+		for _, info := range r.Keys {
+			dst = codec.AppendString(dst, info.Key)
+			dst = binary.AppendUvarint(dst, info.Revision)
+		}
+		dst = codec.AppendString(dst, r.Next)
+	}
+	if fields&hasRevision != 0 {
+		dst = binary.AppendUvarint(dst, r.Revision)
+	}
+	if fields&hasIndex != 0 {
+		dst = binary.AppendUvarint(dst, r.Index)
+	}
+	if fields&hasLease != 0 {
+		dst = binary.AppendUvarint(dst, r.Lease)
+		dst = binary.AppendUvarint(dst, r.Deliveries)
+		dst = binary.AppendUvarint(dst, r.Reserved)
+	}
+	if fields&hasObject != 0 {
+		dst = r.Object.append(dst)
+	}
+	if fields&hasMoved != 0 {
+		dst = binary.AppendUvarint(dst, r.Moved)
+	}
+	if fields&hasPage != 0 {
+		dst = codec.Encode(dst, r.Page)
+	} else if fields&hasTxn != 0 {
+		dst = codec.Encode(dst, r.Txn)
+	}
+	return dst
+}
+
+// DecodeReply decodes what EncodeReply made. Values alias the input; a list that is empty is nil.
+func DecodeReply(encoded []byte) (Reply, error) {
+	d := codec.NewDecoder(encoded)
+	r := Reply{Kind: Kind(d.Byte()), Code: Code(d.Byte())}
+	fields := d.Uvarint()
+	r.Created = fields&isCreated != 0
+	r.Size = d.Uvarint()
+	if fields&hasValues != 0 {
+		r.Values = d.Values()
+	}
+	if fields&hasStacks != 0 {
+		for range d.Count(2) {
+			r.Stacks = append(r.Stacks, StackInfo{Name: d.String(), Size: d.Uvarint()})
+		}
+		r.Next = d.String()
+	}
+	if fields&hasKeys != 0 {
+		for range d.Count(2) {
+			r.Keys = append(r.Keys, KeyInfo{Key: d.String(), Revision: d.Uvarint()})
+		}
+		r.Next = d.String()
+	}
+	if fields&hasRevision != 0 {
+		r.Revision = d.Uvarint()
+	}
+	if fields&hasIndex != 0 {
+		r.Index = d.Uvarint()
+	}
+	if fields&hasLease != 0 {
+		r.Lease, r.Deliveries, r.Reserved = d.Uvarint(), d.Uvarint(), d.Uvarint()
+	}
+	if fields&hasObject != 0 {
+		r.Object = &ObjectInfo{
+			keyspace.Type(d.Byte()), d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint(),
+		}
+	}
+	if fields&hasMoved != 0 {
+		r.Moved = d.Uvarint()
+	}
+	var err error
+	if fields&hasPage != 0 {
+		r.Page = &Page{}
+		err = codec.Decode(d.Take(uint64(d.Len())), r.Page)
+	} else if fields&hasTxn != 0 {
+		r.Txn = &TxnReply{}
+		err = codec.Decode(d.Take(uint64(d.Len())), r.Txn)
+	}
+	if err != nil {
+		d.Fail(err)
+	}
+	// Equal replies have equal encodings.
+	if fields != r.has() || r.Kind >= statemachine.DialectBit || r.Code >= nextCode {
+		d.Fail(codec.ErrMalformed)
+	}
+	if err := d.End(); err != nil {
+		return Reply{}, fmt.Errorf("decode reply: %w", err)
+	}
+	return r, nil
+}
+
+// ResultBytes sums the values and names in a reply. MaxReplyBytes bounds it.
+func (r *Reply) ResultBytes() (sum int) {
+	for _, value := range r.Values {
+		sum += len(value)
+	}
+	for _, info := range r.Stacks {
+		sum += len(info.Name)
+	}
+	for _, info := range r.Keys {
+		sum += len(info.Key)
+	}
+	for _, row := range r.Rows() {
+		sum += len(row.Name) + len(row.Value)
+	}
+	return sum
+}
+
+// Cost is what it takes to build a reply, without the steps of a transaction.
+func (r *Reply) Cost() int {
+	return r.ResultBytes() + keyspace.TouchCost*(len(r.Values)+len(r.Stacks)+len(r.Keys)+len(r.Rows()))
+}

@@ -1,0 +1,72 @@
+package execution
+
+import (
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Row is one line of a list of leases or decisions, or of Browse. What it does not have is zero.
+type Row struct {
+	Name    string
+	Value   []byte
+	Size    uint64 // the length of the whole value, or the items of a stack
+	Number  uint64 // a key's revision, a decision's log index, or a lease's ID
+	Expires uint64 // log time, ms
+
+	Reserved, Dead uint64 // of a stack: its leases, and the items of its dead-letter stack
+	Deliveries     uint64 // of a lease
+}
+
+// Record is its encoding.
+func (w *Row) Record(r *codec.Record) {
+	r.String(&w.Name)
+	r.Bytes(&w.Value)
+	for _, n := range []*uint64{&w.Size, &w.Number, &w.Expires, &w.Reserved, &w.Dead, &w.Deliveries} {
+		r.Uvarint(n)
+	}
+}
+
+// Page is the part of a reply that has rows.
+type Page struct {
+	Rows    []Row
+	LogTime uint64 // of the read
+
+	// Browse sets these: the type of the rows, and how many names of each type have the prefix.
+	Of                      keyspace.Type
+	Stacks, Keys, Decisions uint64
+}
+
+// Record is its encoding.
+func (p *Page) Record(r *codec.Record) {
+	codec.List(r, &p.Rows)
+	r.Byte((*byte)(&p.Of))
+	for _, n := range []*uint64{&p.LogTime, &p.Stacks, &p.Keys, &p.Decisions} {
+		r.Uvarint(n)
+	}
+}
+
+// TxnReply is what a transaction came to.
+type TxnReply struct {
+	Held   bool        // all conditions
+	Failed uint64      // the step that could not be done, from 1; 0: all were done
+	Steps  []StepReply // nil if one failed
+}
+
+// StepReply is the encoded reply to one operation of a transaction.
+type StepReply struct {
+	Do    string
+	Reply []byte
+}
+
+// Record is its encoding.
+func (t *TxnReply) Record(r *codec.Record) {
+	r.Bool(&t.Held)
+	r.Uvarint(&t.Failed)
+	codec.List(r, &t.Steps)
+}
+
+// Record is its encoding.
+func (s *StepReply) Record(r *codec.Record) {
+	r.String(&s.Do)
+	r.Bytes(&s.Reply)
+}

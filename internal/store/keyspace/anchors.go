@@ -1,0 +1,95 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/persistent"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// A cursor of SCAN is the hash of the name at which the next page begins, and every node must find
+// that name at once. An index of all names would double the memory of small keys. So from cluster
+// version 5 on, a page ends only before an anchor: a name whose cursor is a multiple of anchorGap.
+// Only the anchors are indexed. In a small store any name will do, because a search is cheap.
+//
+// A Scan can be a step of a write, so changing one of these constants needs a cluster version.
+const (
+	anchorGap    = 16
+	maxSmallScan = 1024             // names in a store whose pages end anywhere
+	maxSearched  = 4 * maxSmallScan // names among which a cursor of such a page is searched
+)
+
+// CursorOf returns the number that stands for a name in Redis's SCAN. It is not 0, and is exact as
+// a floating-point number.
+func CursorOf(name string) uint64 {
+	const cursorSeed, cursorBits = 0x637572, 53 // "cur"
+	return max(1, statemachine.HashString(cursorSeed, name)>>(64-cursorBits))
+}
+
+func isAnchor(cursor uint64) bool { return cursor%anchorGap == 0 }
+
+// anchors indexes the anchors among the names of one type. Its keys are a cursor and its name. It
+// follows from the names, so it is neither hashed nor written to snapshots.
+type anchors struct{ persistent.Packed }
+
+func cursorKey(cursor uint64) string { return string(binary.BigEndian.AppendUint64(nil, cursor)) }
+
+func (a *anchors) add(name string) {
+	if cursor := CursorOf(name); isAnchor(cursor) {
+		a.Set(cursorKey(cursor)+name, nil)
+	}
+}
+
+func (a *anchors) remove(name string) {
+	if cursor := CursorOf(name); isAnchor(cursor) {
+		a.Delete(cursorKey(cursor) + name)
+	}
+}
+
+// find returns the name with a cursor, or "".
+func (a *anchors) find(cursor uint64) string {
+	key := cursorKey(cursor)
+	for found := range a.From(key) {
+		if string(found[:len(key)]) == key {
+			return string(found[len(key):])
+		}
+		break
+	}
+	return ""
+}
+
+// NameOfCursor returns the name with a prefix that a cursor stands for, or "" if it is gone. It
+// passes the cost of each step of a search to spend, and gives up if that returns false.
+func (e *Editor) NameOfCursor(cursor uint64, prefix string, spend func(cost int) bool) (
+	name string, ok bool,
+) {
+	indexed, searched := e.Version >= IncrementalSince, 0
+	if indexed && isAnchor(cursor) {
+		for _, c := range e.all() {
+			name = max(name, c.shared().anchors.find(cursor))
+		}
+		if !strings.HasPrefix(name, prefix) {
+			return "", true
+		}
+		return name, true
+	}
+	for n := range e.Names(prefix, "") {
+		if !spend(TouchCost + len(n.Name)) {
+			return "", false
+		}
+		if CursorOf(n.Name) == cursor {
+			return n.Name, true
+		}
+		if searched++; indexed && searched == maxSearched {
+			break
+		}
+	}
+	return "", true
+}
+
+// MayBeginPage reports whether every node can find a name by its cursor.
+func (e *Editor) MayBeginPage(name string) bool {
+	all, _ := e.Count()
+	return e.Version < IncrementalSince || isAnchor(CursorOf(name)) || all <= maxSmallScan
+}

@@ -1,0 +1,82 @@
+package keyspace
+
+import (
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/persistent"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// WATCH needs the op of each name's last change. Each object that can change has that op.
+// Absent names cannot have a row each, so they share a fixed number of buckets, by their hashes.
+// Two names in one bucket may make an EXEC fail needlessly, which is harmless.
+
+const (
+	deletionBuckets = 1 << 16
+	allNames        = deletionBuckets // the bucket of a Flush that has deleted too many names to list
+	deletionSeed    = 0x64656c        // "del"
+)
+
+// deletions has, for each bucket, the op at which one of its names was last deleted or decided.
+type deletions struct {
+	ops  persistent.Map[uint64, uint64]
+	hash uint64 // its part of the keyspace's hash
+}
+
+func bucketOf(name string) uint64 {
+	return statemachine.HashString(deletionSeed, name) % deletionBuckets
+}
+
+// track sets an object's op of its last change to that of the command.
+func (e *Editor) track(changedAt *uint64) {
+	if e.Version >= BoundedSince {
+		*changedAt, e.tracked = e.Op, true
+	}
+}
+
+// bury records that the command has deleted a name, or has made it permanent.
+func (e *Editor) bury(name string) {
+	if e.Version >= BoundedSince {
+		e.setDeletion(bucketOf(name), e.Op)
+	}
+}
+
+func (k *Keyspace) setDeletion(bucket, op uint64) {
+	d, seed := &k.deletions, statemachine.Mix(deletionSeed, bucket)
+	d.hash += statemachine.Mix(seed, op)
+	if old, found := d.ops.Get(bucket); found {
+		d.hash -= statemachine.Mix(seed, old)
+	}
+	d.ops.Set(bucket, op)
+	k.tracked = true
+}
+
+// ChangedSince reports whether a name has changed after an op. Expiry counts as a change, even
+// before the name is removed.
+func (e *Editor) ChangedSince(name string, op uint64) bool {
+	if o, found := e.stored(name); found && !o.Permanent {
+		return o.changedAt > op || e.Expired(o.Expires)
+	}
+	own, _ := e.deletions.ops.Get(bucketOf(name))
+	all, _ := e.deletions.ops.Get(allNames)
+	return max(own, all) > op
+}
+
+func (d *deletions) write(w *codec.Writer) {
+	w.Uvarint(uint64(d.ops.Len()))
+	for bucket, op := range d.ops.All() {
+		w.Uvarint(bucket)
+		w.Uvarint(op)
+	}
+}
+
+func (k *Keyspace) readDeletions(r *codec.Reader) {
+	for left, next := r.Uvarint(), uint64(0); left > 0 && r.Err() == nil; left-- {
+		bucket, op := r.Uvarint(), r.Uvarint()
+		if bucket < next || bucket > allNames {
+			r.Fail(errContradiction)
+			return
+		}
+		k.setDeletion(bucket, op)
+		next = bucket + 1
+	}
+}

@@ -1,0 +1,102 @@
+package keyspace
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// Change is a put, a deletion or an expiry of a key.
+type Change struct {
+	Op    uint64
+	Part  uint64 // numbers the changes of one op, from 1
+	Event Event
+	Key   string
+	Value []byte // after a Put; it must not be modified
+}
+
+// Event is what happened to a key.
+type Event uint8
+
+// What can happen to a key.
+const (
+	Put Event = iota
+	Deleted
+	Expired
+)
+
+// Observer receives the changes of keys, in the goroutine that applies the log. It must not block.
+type Observer interface {
+	// Changed receives all changes of one or more ops, in order. The slice is valid for the call.
+	Changed([]Change)
+	// Restored reports changes that are not known one by one: a snapshot has replaced the keyspace,
+	// or a Flush has deleted many keys. lastOp is the op of the last change.
+	Restored(lastOp uint64)
+}
+
+// Observe sets the observer. Call it before the first command.
+func (e *Editor) Observe(o Observer) { e.observer = o }
+
+// Keyspace.lastChange is replicated: by it a node that restores a snapshot knows whether its
+// watchers have missed a change.
+func hashOfLastChange(op uint64) uint64 {
+	const seed = 0x68697374 // "hist"
+	if op == 0 {
+		return 0
+	}
+	return statemachine.Mix(seed, op)
+}
+
+// copyToNote returns a copy of a value for note, unless the change will have no observer.
+func (e *Editor) copyToNote(value []byte) []byte {
+	if e.observer == nil {
+		return nil
+	}
+	return bytes.Clone(value)
+}
+
+// note records a change. It keeps value.
+func (e *Editor) note(event Event, key string, value []byte) {
+	if e.lastChange = e.Op; event != Put {
+		e.bury(key)
+	}
+	if e.observer == nil {
+		return
+	}
+	part := uint64(1)
+	if n := len(e.changes); n > 0 && e.changes[n-1].Op == e.Op {
+		part = e.changes[n-1].Part + 1
+	}
+	e.changes = append(e.changes, Change{e.Op, part, event, strings.Clone(key), value})
+}
+
+// Publish passes the recorded changes to the observer. They must be final.
+func (e *Editor) Publish() {
+	if e.gap && e.observer != nil {
+		e.observer.Restored(e.lastChange)
+	} else if len(e.changes) > 0 {
+		e.observer.Changed(e.changes)
+	}
+	e.gap, e.changes = false, emptied(e.changes)
+}
+
+// Replace makes the editor work on another keyspace. If it is restored, the observer learns that.
+func (e *Editor) Replace(k *Keyspace, restored bool) {
+	*e = Editor{Keyspace: k, observer: e.observer}
+	e.gap = restored
+	e.Publish()
+}
+
+// Succeed continues the keyspace in a restored cluster. Reserved items return to their stacks, also
+// those that have reached their maximum of deliveries: their consumers have not failed. Watches can
+// begin only from here on, because the old cluster may have reported changes that are now undone.
+func (e *Editor) Succeed() {
+	for e.stacks.leases.Len() > 0 {
+		name := string(e.stacks.leases.First())
+		l, _ := e.lease(name)
+		l.MaxDeliveries = 0
+		e.returnItem(name, l)
+	}
+	e.lastChange, e.gap = e.Op, true
+}

@@ -1,0 +1,72 @@
+package keyspace
+
+import "iter"
+
+// collection holds all objects of one type. Its methods do not look at deadlines.
+type collection interface {
+	// shared returns the part that all collections have.
+	shared() *base
+	// traits returns what is the same for all objects.
+	traits() traits
+
+	find(name string) (Object, bool)
+	// from yields the objects in the order of their names, from a name on.
+	from(name string) iter.Seq[Object]
+	// count returns the number of objects, and how many of them are not Object.Empty.
+	count() (all, filled int)
+
+	// The next four methods are not called for a permanent type, and only with a name that exists.
+
+	remove(e *Editor, name string, why Event)
+	// rename gives an object another name, with its deadline, in place of what has that name.
+	rename(e *Editor, from string, to Object)
+	setDeadline(e *Editor, name string, expires uint64)
+	// clear removes all objects in constant time. The caller clears the deadlines.
+	clear()
+
+	// fork makes the collection a fork of itself. A copy from before may only be read.
+	fork()
+	// freeze makes such a copy safe for reads on another goroutine.
+	freeze()
+	// format returns the lowest format of a snapshot that can hold the collection.
+	format() byte
+}
+
+type traits struct {
+	of        Type
+	permanent bool // its objects are never changed or deleted
+	watchable bool // HTTP's watchers receive the changes of its objects
+}
+
+// base is the part that all collections have.
+type base struct {
+	bytes    uint64 // see Keyspace.Bytes; without deadlines
+	overhead uint64 // the part of bytes that is not payload; see quota.go
+	hash     uint64 // the sum over all objects
+	anchors  anchors
+}
+
+func (b *base) shared() *base { return b }
+
+// Object is what a name stands for. The zero Object, with a name, stands for nothing. Its fields
+// are valid until the next change.
+type Object struct {
+	Name    string
+	Type    Type
+	Expires uint64 // log time, ms; 0: never
+	Size    uint64 // the length of its value, or the number of its items
+	Bytes   uint64 // what it counts in Keyspace.Bytes, roughly
+
+	Empty     bool // it is a container without items, which Redis takes for absent
+	Permanent bool // it is never changed or deleted
+	// CopyBytes is how much a change of its name or deadline copies.
+	CopyBytes int
+
+	Value    []byte // of a Key or a Decision
+	Revision uint64 // of a Key: the op that changed it last
+	Index    uint64 // of a Decision: the log index at which it was made
+	List     *List  // of a Stack
+
+	changedAt uint64     // the op of its last change
+	in        collection // nil if it stands for nothing
+}

@@ -1,0 +1,83 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"iter"
+
+	"github.com/drystone-store/drystone/internal/codec"
+)
+
+// decisions is the collection of the type Decision: the first value that was proposed under a name.
+// Its row is the index of the entry that made it, as a varint, and the value.
+type decisions struct {
+	base
+	permanent
+	rows table
+}
+
+// permanent has the methods that are never called for a permanent type.
+type permanent struct{}
+
+const errPermanent = "keyspace: a permanent object is changed"
+
+func (permanent) remove(*Editor, string, Event)       { panic(errPermanent) }
+func (permanent) rename(*Editor, string, Object)      { panic(errPermanent) }
+func (permanent) setDeadline(*Editor, string, uint64) { panic(errPermanent) }
+
+func (c *decisions) object(name string, row []byte) Object {
+	index, n := binary.Uvarint(row)
+	value := row[n:]
+	return Object{
+		Name: name, Type: Decision, Size: uint64(len(value)), Permanent: true, Value: value, Index: index,
+		Bytes: uint64(len(name) + len(value) + rowBytes), in: c,
+	}
+}
+
+func (*decisions) traits() traits { return traits{of: Decision, permanent: true} }
+
+func (c *decisions) find(name string) (Object, bool) {
+	if row, found := c.rows.Get(name); found {
+		return c.object(name, row), true
+	}
+	return Object{}, false
+}
+
+func (c *decisions) from(name string) iter.Seq[Object] {
+	return func(yield func(Object) bool) {
+		c.rows.From(name)(func(name, row []byte) bool { return yield(c.object(string(name), row)) })
+	}
+}
+
+func (c *decisions) count() (all, filled int) { return c.rows.Len(), c.rows.Len() }
+
+func (c *decisions) clear()  { *c = decisions{rows: table{seed: 0x646563}} } // "dec"
+func (c *decisions) fork()   { c.rows.fork() }
+func (c *decisions) freeze() { c.rows.frozen = true }
+
+func (c *decisions) format() byte {
+	if c.rows.Len() > 0 {
+		return keysFormat
+	}
+	return 1
+}
+
+// Decide makes a decision at a log index, under a name that stands for nothing.
+func (e *Editor) Decide(name string, index uint64, value []byte) {
+	e.vacate(name)
+	e.bury(name)
+	e.decisions.add(e, name, append(binary.AppendUvarint(nil, index), value...))
+}
+
+func (c *decisions) add(e *Editor, name string, row []byte) {
+	c.rows.Set(name, row)
+	c.anchors.add(name)
+	e.countRow(&c.base, &c.rows, name, row, len(name)+len(row)+rowBytes, 1)
+}
+
+func writeDecisions(k *Keyspace, w *codec.Writer, _ byte) { k.decisions.rows.write(w, Decision) }
+
+func readDecisionRow(e *Editor, r *codec.Reader, name string, _ byte) {
+	if row, ok := readRow(r, 1); ok {
+		e.decisions.add(e, name, row)
+	}
+}

@@ -1,0 +1,94 @@
+package keyspace
+
+import "github.com/drystone-store/drystone/internal/statemachine"
+
+// TouchCost is what a value or a row adds to Editor.Cost, besides its bytes.
+const TouchCost = 32
+
+// Editor reads and changes a keyspace on behalf of one command after another. It holds nothing that
+// is replicated.
+type Editor struct {
+	*Keyspace
+	Now, Op uint64 // the log time and the op of the command
+	Version uint64 // of the cluster
+	Cost    int    // about how many bytes the command has copied or hashed
+	Effect  Effect
+
+	journal
+	offers   []statemachine.Offer // a rollback leaves them: a needless wake-up is harmless
+	observer Observer
+	row      []byte // memory of the last row, used again
+}
+
+// journal is what a command has done that a rollback takes back, besides the data.
+type journal struct {
+	deadlines int      // how many it has set; see KeepUp
+	changes   []Change // for the observer
+	gap       bool     // it has changed more keys than it reports
+}
+
+// maxKept is how many changes or offers an Editor keeps memory for between commands.
+const maxKept = 1024
+
+// Begin prepares for a command or a query.
+func (e *Editor) Begin(ctx *statemachine.Context) {
+	e.Now, e.Op, e.Version = ctx.LogTime, ctx.Op, ctx.Version
+	e.Cost, e.Effect, e.deadlines = 0, Effect{}, 0
+}
+
+// Checkpoint is the state to which RollBack returns.
+type Checkpoint struct {
+	keyspace *Keyspace
+	journal  journal
+	effect   Effect
+}
+
+// Checkpoint returns the state as it is now, for a RollBack within the same command.
+func (e *Editor) Checkpoint() Checkpoint {
+	e.stacks.byName.undoable = true
+	return Checkpoint{e.fork(), e.journal, e.Effect}
+}
+
+// RollBack returns to a checkpoint. The work that was done still counts in Cost.
+func (e *Editor) RollBack(to Checkpoint) {
+	e.stacks.byName.undo(&to.keyspace.stacks.byName)
+	*e.Keyspace, e.journal, e.Effect = *to.keyspace, to.journal, to.effect
+	e.fork()
+}
+
+// Commit notes that the command will not be rolled back.
+func (e *Editor) Commit() { e.stacks.byName.commit() }
+
+// Offer notes that an object has got items for which requests may be waiting.
+func (e *Editor) Offer(name string, count int) {
+	if n := len(e.offers); n > 0 && e.offers[n-1].Name == name {
+		e.offers[n-1].Count += count
+		return
+	}
+	e.offers = append(e.offers, statemachine.Offer{Name: name, Count: count})
+}
+
+// SendOffers wakes the requests that wait for what was offered. With ifFilled it does so only for
+// the objects that still have items.
+func (e *Editor) SendOffers(ctx *statemachine.Context, ifFilled bool) {
+	for _, offer := range e.offers {
+		if !ifFilled || e.isFilled(offer.Name) {
+			ctx.Offer(offer.Name, offer.Count)
+		}
+	}
+	e.offers = emptied(e.offers)
+}
+
+// isFilled reports whether a name stands for an object with items.
+func (e *Editor) isFilled(name string) bool {
+	o := e.Find(name)
+	return o.Size > 0 && o.Value == nil
+}
+
+// emptied returns a slice without elements, in the memory of s unless that is large.
+func emptied[T any](s []T) []T {
+	if clear(s); cap(s) > maxKept {
+		return nil
+	}
+	return s[:0]
+}

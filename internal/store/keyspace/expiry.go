@@ -1,0 +1,143 @@
+package keyspace
+
+import (
+	"cmp"
+	"encoding/binary"
+	"iter"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// LongestTTL keeps sums of times from overflowing, in ms.
+const LongestTTL = 1 << 62
+
+// Bounds on the expiry that one entry begins with: objects and leases, and their cost.
+const (
+	MaxExpired    = 1024
+	maxExpiryCost = 4 << 20
+)
+
+// A key of Keyspace.due is a deadline in 8 bytes, a tag, and the name of an object or a lease.
+const dueHeadBytes = 9
+
+func splitDue(due []byte) (at uint64, of Type, name string) {
+	return binary.BigEndian.Uint64(due), Type(due[dueHeadBytes-1]), string(due[dueHeadBytes:])
+}
+
+// schedule notes when an object or a lease is due, or with -1 that it is not any more.
+func (k *Keyspace) schedule(of Type, name string, at uint64, times int) {
+	if at == 0 {
+		return
+	}
+	due := string(append(binary.BigEndian.AppendUint64(nil, at), byte(of))) + name
+	if times > 0 {
+		k.due.Set(due, nil)
+	} else {
+		k.due.Delete(due)
+	}
+	k.dueBytes += uint64(times) * uint64(len(due)+rowBytes)
+}
+
+// Due returns the log time at which an object expires or a lease ends next; 0 if none ever does.
+func (k *Keyspace) Due() uint64 {
+	if k.due.Len() == 0 {
+		return 0
+	}
+	return binary.BigEndian.Uint64(k.due.First())
+}
+
+// Volatile returns the number of objects that have a deadline.
+func (k *Keyspace) Volatile() int { return k.due.Len() - k.stacks.leases.Len() }
+
+// Expired reports whether a deadline has passed; 0 is none.
+func (e *Editor) Expired(deadline uint64) bool { return deadline > 0 && deadline <= e.Now }
+
+// Overdue yields a cost for each object and lease that has expired and awaits its removal, and
+// whether it is an object that is not empty.
+func (e *Editor) Overdue() iter.Seq2[int, bool] {
+	return func(yield func(cost int, filled bool) bool) {
+		for due := range e.due.All() {
+			at, of, name := splitDue(due)
+			if !e.Expired(at) {
+				return
+			}
+			o, _ := e.stored(name)
+			if !yield(TouchCost+len(due), of == o.Type && !o.Empty) {
+				return
+			}
+		}
+	}
+}
+
+// Expire deletes objects whose time is over, and ends such leases, in the order of their deadlines.
+// Each takes an op. What passes the bounds is left to later entries.
+func (e *Editor) Expire(ctx *statemachine.Context) {
+	if e.Begin(ctx); ctx.Version < BoundedSince {
+		e.expireAll(ctx)
+		return
+	}
+	for n := 0; n < MaxExpired && e.Cost < maxExpiryCost && e.Expired(e.Due()); n++ {
+		e.Op = ctx.NextOp()
+		e.expireFirst()
+	}
+}
+
+// CountDeadline notes that the command has set a deadline.
+func (e *Editor) CountDeadline() { e.deadlines++ }
+
+// KeepUp expires one overdue row for each deadline that the command has set, under the command's
+// op. So clients cannot create keys faster than they are removed.
+func (e *Editor) KeepUp() {
+	for ; e.deadlines > 0 && e.Cost < maxExpiryCost && e.Expired(e.Due()); e.deadlines-- {
+		e.expireFirst()
+	}
+}
+
+// expireFirst expires the row with the earliest deadline, which has passed.
+func (e *Editor) expireFirst() {
+	if _, of, name := splitDue(e.due.First()); of == leaseRow {
+		e.endLease(name)
+	} else {
+		e.vacate(name)
+	}
+}
+
+// vacate removes the object of a name if it has expired. A write calls it before it uses the name,
+// so that watchers get the expiry once, and before the write.
+func (e *Editor) vacate(name string) {
+	if e.due.Len() == 0 {
+		return
+	}
+	if o, found := e.stored(name); found && e.Expired(o.Expires) {
+		o.in.remove(e, name, Expired)
+	}
+}
+
+// expireAll is Expire before cluster version 4, which has no bound. Keys come in the order of their
+// ends, and then leases, the one that was given out last first: so its item is put behind no other.
+func (e *Editor) expireAll(ctx *statemachine.Context) {
+	var keys, leases []string
+	for due := range e.due.All() {
+		if at, of, name := splitDue(due); at > e.Now {
+			break
+		} else if of == leaseRow {
+			leases = append(leases, name)
+		} else {
+			keys = append(keys, name)
+		}
+	}
+	for _, name := range keys {
+		e.Op = ctx.NextOp()
+		e.vacate(name)
+	}
+	slices.SortFunc(leases, func(a, b string) int {
+		_, first, _ := splitNumbered(a)
+		_, second, _ := splitNumbered(b)
+		return cmp.Or(cmp.Compare(second, first), cmp.Compare(a, b))
+	})
+	for _, name := range leases {
+		e.Op = ctx.NextOp()
+		e.endLease(name)
+	}
+}

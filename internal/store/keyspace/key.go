@@ -1,0 +1,199 @@
+package keyspace
+
+import (
+	"bytes"
+	"encoding/binary"
+	"iter"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/persistent"
+)
+
+// keys is the collection of the type Key: a value under a name. Its row is revision and deadline as
+// varints, and the value unless that is a longValue.
+type keys struct {
+	base
+	rows table
+	long persistent.Map[string, longValue]
+}
+
+type key struct {
+	revision, expires uint64
+	value             []byte
+	long              longValue // empty unless value is its bytes
+}
+
+// splitKey reads a row, which the value is a part of.
+func splitKey(row []byte) key {
+	revision, n := binary.Uvarint(row)
+	expires, m := binary.Uvarint(row[n:])
+	return key{revision: revision, expires: expires, value: row[n+m:]}
+}
+
+// keyOf is splitKey with the key's long value, if it has one.
+func (c *keys) keyOf(name string, row []byte) key {
+	k := splitKey(row)
+	if len(k.value) == 0 {
+		k.long, _ = c.long.Get(name)
+		if k.long.bytes != nil {
+			k.value = k.long.bytes
+		}
+	}
+	return k
+}
+
+// get returns a key that exists.
+func (c *keys) get(name string) key {
+	row, _ := c.rows.Get(name)
+	return c.keyOf(name, row)
+}
+
+func (c *keys) object(name string, row []byte) Object {
+	k := c.keyOf(name, row)
+	return Object{
+		Name: name, Type: Key, Expires: k.expires, Size: uint64(len(k.value)),
+		Bytes: uint64(len(name) + len(k.value) + rowBytes), CopyBytes: len(k.value) - len(k.long.bytes),
+		Value: k.value, Revision: k.revision, changedAt: k.revision, in: c,
+	}
+}
+
+func (*keys) traits() traits { return traits{of: Key, watchable: true} }
+
+func (c *keys) find(name string) (Object, bool) {
+	if row, found := c.rows.Get(name); found {
+		return c.object(name, row), true
+	}
+	return Object{}, false
+}
+
+func (c *keys) from(name string) iter.Seq[Object] {
+	return func(yield func(Object) bool) {
+		c.rows.From(name)(func(name, row []byte) bool { return yield(c.object(string(name), row)) })
+	}
+}
+
+func (c *keys) count() (all, filled int) { return c.rows.Len(), c.rows.Len() }
+
+func (c *keys) remove(e *Editor, name string, why Event) {
+	row, _ := c.rows.Get(name)
+	c.countKey(e, name, row, -1)
+	c.rows.Delete(name)
+	c.anchors.remove(name)
+	e.note(why, name, nil)
+}
+
+func (c *keys) rename(e *Editor, from string, to Object) {
+	k := c.get(from)
+	if k.long.bytes == nil {
+		k.value = bytes.Clone(k.value) // it is a part of the row
+	}
+	c.remove(e, from, Deleted)
+	c.replace(e, &to, k)
+}
+
+func (c *keys) setDeadline(e *Editor, name string, expires uint64) {
+	k := c.get(name)
+	if expires != k.expires && expires > 0 {
+		e.CountDeadline()
+	}
+	k.expires = expires
+	c.set(e, name, k)
+}
+
+func (c *keys) clear() { *c = keys{rows: table{seed: 0x6b6579}} } // "key"
+
+func (c *keys) fork() {
+	c.rows.fork()
+	c.long = c.long.Fork()
+}
+
+func (c *keys) freeze() { c.rows.frozen = true }
+
+func (c *keys) format() byte {
+	if c.long.Len() > 0 {
+		return longFormat
+	}
+	return 1 // Keyspace.lastChange shows that there have been keys
+}
+
+// SetKey gives a key a value and a deadline, or creates it. The name must not stand for another
+// type.
+func (e *Editor) SetKey(name string, value []byte, expires uint64) {
+	e.keys.set(e, name, key{value: value, expires: expires})
+}
+
+// ReplaceByKey is like SetKey, but takes the place of any object that is not permanent.
+func (e *Editor) ReplaceByKey(o *Object, value []byte, expires uint64) {
+	e.keys.replace(e, o, key{value: value, expires: expires})
+}
+
+// Append appends to the value of a key, or creates one in place of an empty object.
+func (e *Editor) Append(o *Object, more []byte) {
+	if o.CopyBytes == len(o.Value) {
+		e.ReplaceByKey(o, slices.Concat(o.Value, more), o.Expires)
+		return
+	}
+	k := e.keys.get(o.Name)
+	k.long = k.long.append(more)
+	k.value, e.Cost = k.long.bytes, e.Cost+len(more)
+	e.keys.set(e, o.Name, k)
+}
+
+func (c *keys) replace(e *Editor, o *Object, k key) {
+	if o.Type != Key {
+		e.Delete(o)
+	}
+	if k.expires != o.Expires && k.expires > 0 {
+		e.CountDeadline()
+	}
+	c.set(e, o.Name, k)
+}
+
+// set stores a key, with the command's op as its revision.
+func (c *keys) set(e *Editor, name string, k key) {
+	e.vacate(name)
+	if e.Version >= IncrementalSince && k.long.bytes == nil && len(k.value) > maxInlineBytes {
+		k.long = longValue{}.append(k.value)
+		e.Cost += len(k.value)
+	}
+	row := binary.AppendUvarint(binary.AppendUvarint(e.row[:0], e.Op), k.expires)
+	if k.long.bytes == nil {
+		e.note(Put, name, e.copyToNote(k.value))
+		row = append(row, k.value...)
+		c.setRow(e, name, row)
+	} else {
+		e.note(Put, name, k.long.bytes)
+		c.setRow(e, name, row)
+		c.setLong(e, name, k.long)
+	}
+	e.keepRow(row)
+}
+
+func (c *keys) setRow(e *Editor, name string, row []byte) {
+	if old, found := c.rows.Get(name); found {
+		c.countKey(e, name, old, -1)
+	} else {
+		c.anchors.add(name)
+	}
+	c.rows.Set(name, row)
+	c.countKey(e, name, row, 1)
+}
+
+// countKey takes a row into the sums and deadlines, or with -1 out of them, with its long value.
+func (c *keys) countKey(e *Editor, name string, row []byte, times int) {
+	k := splitKey(row)
+	e.countRow(&c.base, &c.rows, name, row, len(name)+len(k.value)+rowBytes, times)
+	e.schedule(Key, name, k.expires, times)
+	if times < 0 && len(k.value) == 0 {
+		c.removeLong(name)
+	}
+}
+
+func writeKeys(k *Keyspace, w *codec.Writer, _ byte) { k.keys.rows.write(w, Key) }
+
+func readKeyRow(e *Editor, r *codec.Reader, name string, _ byte) {
+	if row, ok := readRow(r, 2); ok {
+		e.keys.setRow(e, name, row)
+	}
+}

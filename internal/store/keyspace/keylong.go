@@ -1,0 +1,73 @@
+package keyspace
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// A row is copied and hashed whole whenever it changes. So from cluster version 5 on, a long value
+// is kept beside its key's row, which then has an empty value. APPEND costs only what it adds, and
+// EXPIRE and RENAME do not touch the value. Changing a constant here needs a cluster version.
+const (
+	maxInlineBytes = 1024
+	longChunkBytes = 256
+	longSeed       = 0x6c6f6e67 // "long"
+)
+
+// longValue is a value that only grows at its end. Its bytes never change, so snapshots and
+// watchers share them.
+type longValue struct {
+	bytes     []byte
+	chunkHash uint64 // of all whole chunks
+}
+
+// append returns the value with more bytes. It uses the spare capacity of v, so of two results for
+// one v only the later is valid; the earlier must have been rolled back.
+func (v longValue) append(more []byte) longValue {
+	hashed := v.hashedBytes()
+	for v.bytes = append(v.bytes, more...); hashed < v.hashedBytes(); hashed += longChunkBytes {
+		v.chunkHash = statemachine.HashBytes(v.chunkHash, v.bytes[hashed:hashed+longChunkBytes])
+	}
+	return v
+}
+
+func (v longValue) hashedBytes() int { return len(v.bytes) - len(v.bytes)%longChunkBytes }
+
+func (v longValue) hash(name string) uint64 {
+	seed := statemachine.Mix(statemachine.HashString(longSeed, name), v.chunkHash)
+	return statemachine.HashBytes(seed, v.bytes[v.hashedBytes():])
+}
+
+// setLong adds the long value of a key that has none.
+func (c *keys) setLong(e *Editor, name string, v longValue) {
+	c.long.Set(strings.Clone(name), v)
+	c.bytes, c.hash, e.tracked = c.bytes+uint64(len(v.bytes)), c.hash+v.hash(name), true
+}
+
+// removeLong removes the long value of a key, if it has one.
+func (c *keys) removeLong(name string) {
+	if v, found := c.long.Get(name); found {
+		c.long.Delete(name)
+		c.bytes, c.hash = c.bytes-uint64(len(v.bytes)), c.hash-v.hash(name)
+	}
+}
+
+func writeLongValues(k *Keyspace, w *codec.Writer, _ byte) {
+	for name, v := range k.keys.long.All() {
+		w.Byte(byte(longRow))
+		w.String(name)
+		w.Bytes(v.bytes)
+	}
+}
+
+func readLongValue(e *Editor, r *codec.Reader, name string, _ byte) {
+	value := r.Bytes()
+	if row, found := e.keys.rows.Get(name); !found || len(splitKey(row).value) > 0 ||
+		len(value) <= maxInlineBytes {
+		r.Fail(errContradiction)
+		return
+	}
+	e.keys.setLong(e, name, longValue{}.append(value))
+}

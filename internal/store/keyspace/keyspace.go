@@ -1,0 +1,111 @@
+package keyspace
+
+import (
+	"github.com/drystone-store/drystone/internal/persistent"
+)
+
+// Limits of names, in bytes.
+const (
+	MinNameBytes = 1
+	MaxNameBytes = 512
+)
+
+// ValidName reports whether a name has a length that the keyspace takes.
+func ValidName[T string | []byte](name T) bool {
+	return len(name) >= MinNameBytes && len(name) <= MaxNameBytes
+}
+
+// The cluster versions that changed the mechanics.
+const (
+	// BoundedSince added slots for returned items, bounded expiry, and the ops of changes.
+	BoundedSince = 4
+	// IncrementalSince added long values, anchors, and changes of an item in place.
+	IncrementalSince = 5
+)
+
+// Keyspace is the replicated data. Create it with New, and use it through an Editor.
+type Keyspace struct {
+	types
+	due        persistent.Packed // when which object or lease ends, in this order
+	dueBytes   uint64
+	deletions  deletions
+	lastChange uint64 // the op of the last change that watchers receive
+	lowWater   uint64 // the smallest size since it reached the quota; 0 below the quota
+	tracked    bool   // the ops of changes have been recorded; see changeops.go
+}
+
+// New returns an empty keyspace.
+func New() *Keyspace {
+	k := &Keyspace{}
+	for _, c := range k.all() {
+		c.clear()
+	}
+	return k
+}
+
+// Hash returns the hash of the whole content, in constant time.
+func (k *Keyspace) Hash() uint64 {
+	sum := k.deletions.hash + hashOfLastChange(k.lastChange) + hashOfLowWater(k.lowWater)
+	for _, c := range k.all() {
+		sum += c.shared().hash
+	}
+	return sum
+}
+
+// Bytes is what the content counts in memory, the same on every replica: for each stack its name
+// and 256 bytes, for each item its value and 32 bytes, for each other row its name, its content and
+// 16 bytes, and for one that ends by itself its name and 25 bytes once more.
+func (k *Keyspace) Bytes() uint64 {
+	sum := k.dueBytes
+	for _, c := range k.all() {
+		sum += c.shared().bytes
+	}
+	return sum
+}
+
+// fork returns the keyspace as it is now, which does not change any more. It takes constant time.
+func (k *Keyspace) fork() *Keyspace {
+	now := *k
+	for _, c := range k.all() {
+		c.fork()
+		c.shared().anchors.Packed = c.shared().anchors.Fork()
+	}
+	k.due, k.deletions.ops = k.due.Fork(), k.deletions.ops.Fork()
+	return &now
+}
+
+// Freeze returns the keyspace as it is now, in constant time. Any goroutine may read the result
+// while k changes.
+func (k *Keyspace) Freeze() *Keyspace {
+	frozen := k.fork()
+	for _, c := range frozen.all() {
+		c.freeze()
+	}
+	return frozen
+}
+
+// Len returns the number of objects of a type, including those that have expired and await their
+// removal.
+func (k *Keyspace) Len(of Type) int {
+	all, _ := k.collectionOf(of).count()
+	return all
+}
+
+func (k *Keyspace) collectionOf(t Type) collection {
+	for _, c := range k.all() {
+		if c.traits().of == t {
+			return c
+		}
+	}
+	panic("keyspace: no collection has this type")
+}
+
+// stored returns what a name stands for, even if it has expired.
+func (k *Keyspace) stored(name string) (Object, bool) {
+	for _, c := range k.all() {
+		if o, found := c.find(name); found {
+			return o, true
+		}
+	}
+	return Object{Name: name}, false
+}

@@ -1,0 +1,135 @@
+package keyspace
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/persistent"
+)
+
+// This file has what can be done with a name, whatever its type.
+
+// Find returns what a name stands for. The Type is 0 if that is nothing, or has expired.
+func (e *Editor) Find(name string) Object {
+	if o, found := e.stored(name); found && !e.Expired(o.Expires) {
+		return o
+	}
+	return Object{Name: name}
+}
+
+// Taken reports whether a name stands for anything.
+func (e *Editor) Taken(name string) bool { return e.Find(name).in != nil }
+
+// Delete deletes what Find has returned, if anything. It must not be permanent.
+func (e *Editor) Delete(o *Object) {
+	if o.in != nil {
+		o.in.remove(e, o.Name, Deleted)
+	}
+}
+
+// Rename gives an object another name, with its deadline, in place of what has that name. Neither
+// may be permanent, and a stack must have no leases.
+func (e *Editor) Rename(from, to *Object) { from.in.rename(e, from.Name, *to) }
+
+// SetDeadline sets the log time at which an object expires, or 0 for never. It must not be
+// permanent.
+func (e *Editor) SetDeadline(o *Object, expires uint64) { o.in.setDeadline(e, o.Name, expires) }
+
+// maxFlushed is the number of names up to which Flush reports each deletion to watchers and to
+// ChangedSince. Beyond it, Flush takes constant time, and counts as a change of every name.
+const maxFlushed = 10_000
+
+// Flush deletes all objects that are not permanent.
+func (e *Editor) Flush() {
+	all, names := e.all(), 0
+	deleted := slices.DeleteFunc(all[:], func(c collection) bool { return c.traits().permanent })
+	for _, c := range deleted {
+		n, _ := c.count()
+		names += n
+	}
+	if names > maxFlushed {
+		e.setDeletion(allNames, e.Op)
+		e.lastChange, e.gap = e.Op, true
+	}
+	for _, c := range deleted {
+		if names <= maxFlushed {
+			e.reportDeletions(c)
+		}
+		c.clear()
+	}
+	e.due, e.dueBytes = persistent.Packed{}, 0
+}
+
+func (e *Editor) reportDeletions(c collection) {
+	for o := range c.from("") {
+		if e.Cost += TouchCost + len(o.Name); c.traits().watchable {
+			e.note(Deleted, o.Name, nil)
+		} else {
+			e.bury(o.Name)
+		}
+	}
+}
+
+// From yields the objects of one type in the order of their names, from a name on. It includes
+// those that have expired.
+func (k *Keyspace) From(of Type, name string) iter.Seq[Object] {
+	return k.collectionOf(of).from(name)
+}
+
+// Listed is a name with its type, which is 0 if its object is empty or has expired.
+type Listed struct {
+	Name string
+	Type Type
+}
+
+// maxMerged is how many names of each type are merged at a time.
+const maxMerged = 256
+
+// Names yields the names with a prefix, of all types, in order from a name on.
+func (e *Editor) Names(prefix, from string) iter.Seq[Listed] {
+	return func(yield func(Listed) bool) {
+		var merged []Listed
+		for from, count := max(prefix, from), 16; ; count = min(2*count, maxMerged) {
+			merged = merged[:0]
+			for _, c := range e.all() {
+				merged = e.appendNames(merged, c, from, count)
+			}
+			slices.SortFunc(merged, func(a, b Listed) int { return cmp.Compare(a.Name, b.Name) })
+			for _, n := range merged[:min(count, len(merged))] {
+				if !strings.HasPrefix(n.Name, prefix) || !yield(n) {
+					return
+				}
+			}
+			if len(merged) < count {
+				return
+			}
+			from = merged[count-1].Name + "\x00"
+		}
+	}
+}
+
+// appendNames appends the first count names of a collection, from a name on.
+func (e *Editor) appendNames(names []Listed, c collection, from string, count int) []Listed {
+	for o := range c.from(from) {
+		if o.Empty || e.Expired(o.Expires) {
+			o.Type = 0
+		}
+		names = append(names, Listed{o.Name, o.Type})
+		if count--; count == 0 {
+			break
+		}
+	}
+	return names
+}
+
+// Count returns the number of objects of all types, and how many of them are not empty. Both
+// include those that have expired and await their removal.
+func (k *Keyspace) Count() (all, filled int) {
+	for _, c := range k.all() {
+		n, f := c.count()
+		all, filled = all+n, filled+f
+	}
+	return all, filled
+}

@@ -1,0 +1,88 @@
+package keyspace
+
+import (
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// From cluster version 5 on, a command that begins at the quota is executed, judged by its effect,
+// and rolled back if it is refused. The data has two parts:
+//
+//   - The payload is names and values. Only a command that takes an item may add to it, and only
+//     within the reserve, so that workers can drain a full queue.
+//   - The overhead is revisions, deadlines and leases. It may grow until the data reaches the
+//     ceiling. Past that, only a few leases can be open at a time.
+//
+// Because the two are judged apart, a command cannot trade overhead that it frees for payload.
+//
+// Reserve and ceiling are counted from Keyspace.lowWater and not from the quota. The data may be
+// far above the quota, after a large write or a change of the setting, and must still be able to
+// drain.
+//
+// These constants decide what an entry does: changing one needs a cluster version.
+const (
+	reserveShare, minReserveBytes = 8, 16 << 10
+	ceilingShare, minCeilingBytes = 4, 16 << 20
+	maxLeasesAtCeiling            = 4096
+
+	lowWaterSeed = 0x6c6f77 // "low"
+)
+
+// Effect is what the quota needs to know of a command, besides the sizes before and after it.
+type Effect struct {
+	Took     bool // it has taken an item from a stack, or acknowledged one
+	Pipeline bool // its steps are separate commands, which must not use each other's reserve
+
+	deadStacks    uint64 // the bytes of the dead-letter stacks that it has created
+	mayCreateDead bool   // it has begun a lease whose end would create a dead-letter stack
+}
+
+// payload returns Bytes without the overhead. An item counts the same whether it waits, is reserved
+// or has returned.
+func (k *Keyspace) payload() (sum uint64) {
+	for _, c := range k.all() {
+		sum += c.shared().bytes - c.shared().overhead
+	}
+	return sum
+}
+
+// AtQuota reports whether a command that begins now must pass Admits. Call it before each command.
+func (e *Editor) AtQuota(settings *api.Settings) bool {
+	atQuota := e.Version >= api.JudgedSince && settings.AtQuota(e.Bytes())
+	if !atQuota {
+		e.lowWater = 0
+	}
+	return atQuota
+}
+
+// Admits reports whether a quota of so many bytes admits what was done since a checkpoint. If not,
+// the caller must roll it back.
+func (e *Editor) Admits(since Checkpoint, quota uint64) bool {
+	before, effect := since.keyspace, &e.Effect
+	if e.lowWater == 0 || before.Bytes() < e.lowWater {
+		e.lowWater, e.tracked = before.Bytes(), true
+	}
+	switch bytes := e.Bytes(); {
+	case e.payload() > before.payload()+effect.deadStacks: // a lease can end at any time
+		return effect.Took && !effect.Pipeline &&
+			bytes <= e.lowWater+max(quota/reserveShare, minReserveBytes)
+	case bytes <= e.lowWater+max(quota/ceilingShare, minCeilingBytes):
+		return true
+	case effect.mayCreateDead:
+		return false
+	}
+	leases, newRows := e.stacks.leases.Len(), e.overheadRows()-before.overheadRows()
+	return newRows <= 0 ||
+		newRows <= leases-before.stacks.leases.Len() && leases <= maxLeasesAtCeiling
+}
+
+// overheadRows counts the rows that repeat a name: one for each deadline, which a lease has too,
+// and one for each item that has returned into a deque.
+func (k *Keyspace) overheadRows() int { return k.due.Len() + k.stacks.returned.Len() }
+
+func hashOfLowWater(bytes uint64) uint64 {
+	if bytes == 0 {
+		return 0
+	}
+	return statemachine.Mix(lowWaterSeed, bytes)
+}

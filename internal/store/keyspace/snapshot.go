@@ -1,0 +1,125 @@
+package keyspace
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/codec"
+)
+
+// A snapshot is the magic, the format, a head, the records of each section in the order of their
+// names, the tag 0, and the hash of the whole (docs/formats.md). A keyspace is written in the
+// lowest format that can hold it, so that older releases can read it for as long as possible.
+const snapshotMagic = "drystone store "
+
+// The formats, by what each has added.
+const (
+	keysFormat    = 2 // keys, decisions and leases; the last change in the head
+	slotsFormat   = 3 // the slots at the end of each stack
+	trackedFormat = 4 // the deletions in the head, and the traits of each stack
+	longFormat    = 5 // long values; the low-water mark in the head
+	newestFormat  = 5
+)
+
+// errContradiction is a snapshot whose parts cannot have been true together.
+var errContradiction = errors.New("the snapshot is internally inconsistent")
+
+func (k *Keyspace) format() (format byte) {
+	switch {
+	case k.lowWater > 0:
+		format = longFormat
+	case k.tracked:
+		format = trackedFormat
+	case k.lastChange > 0:
+		format = keysFormat
+	}
+	for _, c := range k.all() {
+		format = max(format, c.format())
+	}
+	return format
+}
+
+// WriteTo writes a snapshot of a keyspace that Freeze has returned.
+func (k *Keyspace) WriteTo(to io.Writer) (int64, error) {
+	w, format := codec.NewWriter(to), k.format()
+	w.Write([]byte(snapshotMagic))
+	w.Byte(format)
+	if format >= keysFormat {
+		w.Uvarint(k.lastChange)
+	}
+	if format >= trackedFormat {
+		k.deletions.write(w)
+	}
+	if format >= longFormat {
+		w.Uvarint(k.lowWater)
+	}
+	for _, section := range sections[1:] {
+		section.write(k, w, format)
+	}
+	w.Byte(0)
+	w.Uint64(k.Hash())
+	return w.Flush()
+}
+
+// Read returns the keyspace of a snapshot, and reads from to its end. The error wraps
+// api.ErrNeedsUpgrade if a later release has written it.
+func Read(from io.Reader) (*Keyspace, error) {
+	r, e := codec.NewReader(from), &Editor{Keyspace: New()}
+	format, err := readFormat(r)
+	if err != nil {
+		return nil, err
+	}
+	if format >= keysFormat {
+		e.lastChange = r.Uvarint()
+	}
+	if e.tracked = format >= trackedFormat; e.tracked {
+		e.readDeletions(r)
+	}
+	if format >= longFormat {
+		e.lowWater = r.Uvarint()
+	}
+	e.readSections(r, format)
+	if hash := r.Uint64(); r.Err() == nil && hash != e.Hash() {
+		r.Fail(errContradiction)
+	}
+	return e.Keyspace, r.End()
+}
+
+func readFormat(r *codec.Reader) (byte, error) {
+	var magic [len(snapshotMagic)]byte
+	r.Full(magic[:])
+	if r.Err() == nil && string(magic[:]) != snapshotMagic {
+		return 0, fmt.Errorf("the data does not start with a store snapshot's magic bytes: %w",
+			codec.ErrMalformed)
+	}
+	switch format := r.Byte(); {
+	case r.Err() != nil:
+		return 0, r.End()
+	case format > newestFormat:
+		return 0, fmt.Errorf("snapshot version %d is unknown: %w", format, api.ErrNeedsUpgrade)
+	case format == 0:
+		return 0, fmt.Errorf("invalid snapshot version 0: %w", codec.ErrMalformed)
+	default:
+		return format, nil
+	}
+}
+
+func (e *Editor) readSections(r *codec.Reader, format byte) {
+	lastTag, lastName := Type(0), ""
+	for tag := Type(r.Byte()); tag != 0 && r.Err() == nil; tag = Type(r.Byte()) {
+		if tag != lastTag {
+			lastName = ""
+		}
+		switch name := r.String(); {
+		case tag < lastTag || int(tag) >= len(sections) || format < sections[tag].format:
+			r.Fail(codec.ErrMalformed)
+		case name <= lastName, tag.Class() != "" && (!ValidName(name) || e.Taken(name)):
+			r.Fail(errContradiction)
+		default:
+			sections[tag].read(e, r, name, format)
+			lastTag, lastName = tag, name
+		}
+	}
+}

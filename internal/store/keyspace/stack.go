@@ -1,0 +1,272 @@
+package keyspace
+
+import (
+	"bytes"
+	"iter"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/persistent"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// What a stack and an item count in Bytes besides name and value: about what they take.
+const (
+	stackBytes = 256
+	itemBytes  = 32
+)
+
+const stackSeed = 0x73746f7265 // "store"
+
+// stacks is the collection of the type Stack: a List under a name, with its leases.
+type stacks struct {
+	base
+	byName   stackTable
+	leases   table                          // the items that are reserved
+	returned table                          // the deliveries of the items that returned into a deque
+	reserved persistent.Map[string, uint64] // how many leases a stack has, if it has any
+	slots    int                            // how many items of all stacks are in slots
+	filled   int                            // how many stacks have items
+	epoch    uint64                         // counts forks: a List of an earlier epoch is shared
+}
+
+func (c *stacks) object(l *List) Object {
+	return Object{
+		Name: l.name, Type: Stack, Expires: l.expires, Size: l.Size(), Empty: l.Size() == 0, List: l,
+		Bytes: uint64(len(l.name)) + stackBytes + l.bytes, changedAt: l.changedAt, in: c,
+	}
+}
+
+func (*stacks) traits() traits { return traits{of: Stack} }
+
+func (c *stacks) find(name string) (Object, bool) {
+	if l, found := c.byName.Get(name); found {
+		return c.object(l), true
+	}
+	return Object{}, false
+}
+
+func (c *stacks) from(name string) iter.Seq[Object] {
+	return func(yield func(Object) bool) {
+		c.byName.From(name)(func(_ string, l *List) bool { return yield(c.object(l)) })
+	}
+}
+
+func (c *stacks) count() (all, filled int) { return c.byName.numbers.Len(), c.filled }
+
+// remove deletes a stack with its leases. Only those take time: the sums of its items go with it.
+func (c *stacks) remove(e *Editor, name string, _ Event) {
+	l, _ := c.byName.Get(name)
+	for _, row := range c.leases.rowsOf(name) {
+		e.removeLease(row)
+	}
+	for _, row := range c.returned.rowsOf(name) {
+		e.removeReturned(row)
+	}
+	c.byName.remove(l)
+	c.anchors.remove(name)
+	c.bytes -= uint64(len(name)) + stackBytes
+	e.schedule(Stack, name, l.expires, -1)
+	c.countList(l, -1)
+	e.bury(name)
+}
+
+func (c *stacks) rename(e *Editor, from string, to Object) {
+	l, _ := c.byName.Get(from)
+	e.Delete(&to)
+	e.vacate(to.Name)
+	for _, name := range c.returned.rowsOf(from) {
+		row, _ := c.returned.Get(name)
+		_, position, _ := splitNumbered(name)
+		e.setReturned(numbered(to.Name, position), bytes.Clone(row))
+	}
+	c.remove(e, from, Deleted)
+	l = l.fork(c.epoch)
+	c.attach(e, to.Name, l)
+	e.Offer(l.name, int(l.Size()))
+}
+
+func (c *stacks) setDeadline(e *Editor, name string, expires uint64) {
+	l, _ := c.byName.Get(name)
+	e.SetListDeadline(e.Change(l), expires)
+	e.CountDeadline()
+}
+
+// clear leaves the old hash index to a rollback.
+func (c *stacks) clear() {
+	c.byName.clear()
+	*c = stacks{
+		byName: c.byName, epoch: c.epoch,
+		leases: table{seed: 0x6c6561}, returned: table{seed: 0x726574}, // "lea", "ret"
+	}
+}
+
+func (c *stacks) fork() {
+	c.byName.fork()
+	c.leases.fork()
+	c.returned.fork()
+	c.reserved = c.reserved.Fork()
+	c.epoch++
+}
+
+func (c *stacks) freeze() { c.byName.index, c.leases.frozen, c.returned.frozen = nil, true, true }
+
+func (c *stacks) format() byte {
+	switch {
+	case c.slots > 0:
+		return slotsFormat
+	case c.leases.Len()+c.returned.Len() > 0:
+		return keysFormat
+	}
+	return 1
+}
+
+// countList takes a list into the sums, or with -1 out of them.
+func (c *stacks) countList(l *List, times int) {
+	c.bytes += uint64(times) * l.bytes
+	c.overhead += uint64(times * l.returns.Len() * (slotBytes + itemBytes))
+	c.hash += uint64(times) * l.hash()
+	c.slots += times * l.returns.Len()
+	c.filled += times * int(min(l.Size(), 1))
+}
+
+// attach adds a list under a free name. No fork may share it.
+func (c *stacks) attach(e *Editor, name string, l *List) {
+	l.epoch, l.name, l.nameHash = c.epoch, strings.Clone(name),
+		statemachine.HashString(stackSeed, name)
+	e.track(&l.changedAt)
+	c.byName.add(l)
+	c.anchors.add(name)
+	c.bytes += uint64(len(name)) + stackBytes
+	e.schedule(Stack, name, l.expires, 1)
+	c.countList(l, 1)
+}
+
+// Stack returns the list of a stack, unless it has expired.
+func (e *Editor) Stack(name string) (*List, bool) {
+	l, found := e.stacks.byName.Get(name)
+	if !found || e.Expired(l.expires) {
+		return nil, false
+	}
+	return l, true
+}
+
+// CreateStack adds an empty stack under a name that stands for nothing. The list may be changed.
+func (e *Editor) CreateStack(name string) *List {
+	e.vacate(name)
+	l := &List{}
+	l.seed = statemachine.HashString(stackSeed, name)
+	e.stacks.attach(e, name, l)
+	return l
+}
+
+// DeleteStack deletes a stack with its leases.
+func (e *Editor) DeleteStack(l *List) { e.stacks.remove(e, l.name, Deleted) }
+
+// Change records a change of a stack, and returns its list in a form that the methods below may
+// change. That is a copy if a fork shares l, so do not use l any more.
+func (e *Editor) Change(l *List) *List {
+	c := &e.stacks
+	if l.epoch != c.epoch {
+		l = l.fork(c.epoch)
+		c.byName.replace(l)
+	}
+	if l.changedAt != e.Op {
+		c.hash -= l.hash()
+		e.track(&l.changedAt)
+		c.hash += l.hash()
+	}
+	return l
+}
+
+// edit takes a list out of the sums. The caller changes it, and then calls edited.
+func (c *stacks) edit(l *List) {
+	if l.epoch != c.epoch {
+		panic("keyspace: a list that a fork shares is changed")
+	}
+	c.countList(l, -1)
+}
+
+func (c *stacks) edited(l *List) { c.countList(l, 1) }
+
+// SetListDeadline sets the deadline of a list that Change has returned.
+func (e *Editor) SetListDeadline(l *List, expires uint64) {
+	e.stacks.edit(l)
+	e.schedule(Stack, l.name, l.expires, -1)
+	l.expires = expires
+	e.schedule(Stack, l.name, l.expires, 1)
+	e.stacks.edited(l)
+}
+
+// SetTransient sets List.Transient of a list that Change has returned.
+func (e *Editor) SetTransient(l *List, transient bool) {
+	e.stacks.edit(l)
+	l.transient = transient
+	e.stacks.edited(l)
+}
+
+// Push pushes copies of values onto an end of a list that Change has returned.
+func (e *Editor) Push(l *List, end End, values [][]byte) {
+	e.stacks.edit(l)
+	for _, value := range values {
+		l.add(string(value), end)
+	}
+	e.stacks.edited(l)
+	e.Cost += TouchCost * len(values)
+}
+
+// SetItem replaces the item above so many others by one that was never given out. Change has
+// returned the list, and it has no List.Slots.
+func (e *Editor) SetItem(l *List, height int, item string) {
+	old, position := l.items.At(height), l.items.Lo()+int64(height)
+	row := numbered(l.name, uint64(position))
+	if _, found := e.stacks.returned.Get(row); found {
+		e.removeReturned(row)
+	}
+	e.stacks.edit(l)
+	l.items.Set(height, item)
+	l.sum += l.itemHash(position, item) - l.itemHash(position, old)
+	l.bytes += uint64(len(item) - len(old))
+	e.stacks.edited(l)
+}
+
+// maxPosition is as far as an item can get from position 0, and far from where numbers end.
+const maxPosition = 1 << 62
+
+func writeStacks(k *Keyspace, w *codec.Writer, format byte) {
+	for name, l := range k.stacks.byName.From("") {
+		w.Byte(byte(Stack))
+		w.String(name)
+		if format >= trackedFormat {
+			l.listTraits.write(w)
+		}
+		w.Uint64(uint64(l.items.Lo()))
+		w.Uvarint(uint64(l.items.Len()))
+		for item := range l.items.All() {
+			w.String(item)
+		}
+		if format >= slotsFormat {
+			l.writeSlots(w)
+		}
+	}
+}
+
+func readStack(e *Editor, r *codec.Reader, name string, format byte) {
+	l := &List{}
+	if l.seed = statemachine.HashString(stackSeed, name); format >= trackedFormat {
+		l.listTraits.read(r)
+	}
+	lo := int64(r.Uint64())
+	if lo < -maxPosition || lo > maxPosition {
+		r.Fail(errContradiction)
+		return
+	}
+	l.items = persistent.NewDequeAt[string](lo)
+	for left := r.Uvarint(); left > 0 && r.Err() == nil; left-- {
+		l.add(r.String(), Top)
+	}
+	if format >= slotsFormat {
+		l.readSlots(r)
+	}
+	e.stacks.attach(e, name, l)
+}

@@ -1,0 +1,150 @@
+package keyspace
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/codec"
+)
+
+// Item is an item that is not in its list. One with only a Value was never given out.
+type Item struct {
+	Value string
+	history
+}
+
+// history is what is known of an item that was given out and returned. In a deque, it is a row of
+// stacks.returned, under the position that the item has now.
+type history struct {
+	deliveries uint64
+	end        End   // to which it returned
+	place      int64 // its position when it was first taken
+}
+
+// Record encodes or decodes the row.
+func (h *history) Record(r *codec.Record) {
+	r.Uvarint(&h.deliveries)
+	r.Byte((*byte)(&h.end))
+	r.Varint(&h.place)
+}
+
+// MaxTakeCost is more than Take adds to Editor.Cost.
+const MaxTakeCost = 2 * MaxNameBytes
+
+// Take takes the item at an end off a list that Change has returned, and that is not empty.
+func (e *Editor) Take(l *List, end End) (item Item) {
+	e.stacks.edit(l)
+	if key, r, found := l.returnedAt(end); found {
+		l.returns.Delete(key)
+		l.countReturned(key, r, -1)
+		item = Item{r.value, history{r.deliveries, slotOf(key).end, slotOf(key).place}}
+	} else {
+		if item.history, found = e.historyAt(l, end); found {
+			e.removeReturned(numbered(l.name, l.outermost(end)))
+		} else {
+			item.place = int64(l.outermost(end))
+		}
+		item.Value = l.pop(end)
+	}
+	e.stacks.edited(l)
+	return item
+}
+
+// Put puts an item at an end of a list that Change has returned. It keeps its deliveries.
+func (e *Editor) Put(l *List, end End, item Item) {
+	e.stacks.edit(l)
+	l.add(item.Value, end)
+	e.stacks.edited(l)
+	if item.deliveries > 0 {
+		e.setReturned(numbered(l.name, l.outermost(end)), codec.Encode(nil, new(item.history)))
+	}
+}
+
+// historyAt reports whether the item at an end of a list has returned into the deque.
+func (e *Editor) historyAt(l *List, end End) (history, bool) {
+	if _, _, inSlot := l.returnedAt(end); inSlot || e.stacks.returned.Len() == 0 {
+		return history{}, false
+	}
+	row, found := e.stacks.returned.Get(numbered(l.name, l.outermost(end)))
+	if !found {
+		return history{}, false
+	}
+	var h history
+	_ = codec.Decode(row, &h) // it was encoded here, or checked when it was restored
+	return h, true
+}
+
+// setReturned adds a row to stacks.returned.
+func (e *Editor) setReturned(name string, row []byte) {
+	c := &e.stacks
+	c.returned.Set(name, row)
+	e.countRow(&c.base, &c.returned, name, row, 0, 1)
+}
+
+func (e *Editor) removeReturned(name string) {
+	c := &e.stacks
+	row, _ := c.returned.Get(name)
+	e.countRow(&c.base, &c.returned, name, row, 0, -1)
+	c.returned.Delete(name)
+}
+
+// maxPassed bounds how many items of the deque one that returns is put behind. Items return there
+// only before cluster version 4, or behind an item that did.
+const maxPassed = 100
+
+// returnItem ends a lease whose item was not acknowledged. The item returns to the end from which
+// it was taken, behind those that returned before it and had lain further out. So leases may end in
+// any order, and the items lie as if they had never been taken. If the item was given out too
+// often, it goes to the dead-letter stack.
+func (e *Editor) returnItem(leaseName string, lease Lease) {
+	from, _, _ := splitNumbered(leaseName)
+	l, _ := e.stacks.byName.Get(from)
+	item := Item{string(lease.Value), history{lease.Deliveries, lease.end, lease.place}}
+	if lease.isLast() {
+		if dead, ok := e.deadOf(from, min(lease.Ends, e.Now)); ok {
+			l, item.history = dead, history{end: Top}
+		}
+	}
+	l = e.Change(l)
+	var passed []Item
+	for item.deliveries > 0 && l.Size() > 0 && len(passed) < maxPassed {
+		outer, found := e.historyAt(l, item.end)
+		if !found || outer.end != item.end || !further(outer.place, item.place, item.end) {
+			break
+		}
+		passed = append(passed, e.Take(l, item.end))
+	}
+	if e.Version >= BoundedSince && item.deliveries > 0 && len(passed) == 0 {
+		e.stacks.edit(l)
+		l.insert(item)
+		e.stacks.edited(l)
+	} else {
+		e.Put(l, item.end, item)
+	}
+	for _, outer := range slices.Backward(passed) {
+		e.Put(l, outer.end, outer)
+	}
+	e.removeLease(leaseName)
+	e.Offer(l.name, 1)
+}
+
+// further reports whether a position is further out than another, as seen from an end.
+func further(a, b int64, end End) bool {
+	if end == Top {
+		return a > b
+	}
+	return a < b
+}
+
+func writeReturned(k *Keyspace, w *codec.Writer, _ byte) { k.stacks.returned.write(w, returnedRow) }
+
+func readReturnedRow(e *Editor, r *codec.Reader, name string, _ byte) {
+	var h history
+	row := r.Bytes()
+	l, position, ok := e.ownerOf(name)
+	if !ok || codec.Decode(row, &h) != nil || h.deliveries == 0 || !h.end.Valid() ||
+		int64(position) < l.items.Lo() || int64(position) >= l.items.Hi() {
+		r.Fail(errContradiction)
+		return
+	}
+	e.setReturned(name, row)
+}

@@ -1,0 +1,200 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"iter"
+
+	"github.com/drystone-store/drystone/internal/codec"
+)
+
+// DeadSuffix ends the name of the stack for items that were given out too often.
+const DeadSuffix = ".dead"
+
+// Lease is an item that was given out, and returns unless it is acknowledged in time. Its ID is the
+// op that gave it out.
+type Lease struct {
+	Ends          uint64 // log time, ms
+	Deliveries    uint64 // how often the item was given out
+	MaxDeliveries uint64 // after so many it is dead; 0: it never is
+	end           End    // from which it was taken
+	place         int64  // its position there
+	Value         []byte
+}
+
+// Record encodes or decodes the row of a lease.
+func (l *Lease) Record(r *codec.Record) {
+	r.Uvarint(&l.Ends)
+	r.Uvarint(&l.Deliveries)
+	r.Uvarint(&l.MaxDeliveries)
+	r.Byte((*byte)(&l.end))
+	r.Varint(&l.place)
+	r.Bytes(&l.Value)
+}
+
+func (l *Lease) isLast() bool { return l.MaxDeliveries > 0 && l.Deliveries >= l.MaxDeliveries }
+
+// splitLease reads a row, which the value is a part of.
+func splitLease(row []byte) (l Lease, err error) {
+	err = codec.Decode(row, &l)
+	return l, err
+}
+
+// Lease returns a lease of a stack, even if its time is over.
+func (k *Keyspace) Lease(stack string, id uint64) (Lease, bool) {
+	return k.lease(numbered(stack, id))
+}
+
+func (k *Keyspace) lease(name string) (Lease, bool) {
+	row, found := k.stacks.leases.Get(name)
+	if !found {
+		return Lease{}, false
+	}
+	l, _ := splitLease(row) // it was encoded here, or checked when it was restored
+	return l, true
+}
+
+// Leases yields the leases of a stack with their IDs, from an ID on.
+func (k *Keyspace) Leases(stack string, from uint64) iter.Seq2[uint64, Lease] {
+	return func(yield func(uint64, Lease) bool) {
+		k.stacks.leases.From(numbered(stack, from))(func(name, row []byte) bool {
+			of, id, _ := splitNumbered(string(name))
+			l, _ := splitLease(row)
+			return of == stack && yield(id, l)
+		})
+	}
+}
+
+// Reserved returns the number of leases of a stack.
+func (k *Keyspace) Reserved(stack string) uint64 {
+	count, _ := k.stacks.reserved.Get(stack)
+	return count
+}
+
+// Reserve gives out the item at an end of a list that Change has returned, and that is not empty.
+// The stack must have no lease of the command's op yet.
+func (e *Editor) Reserve(l *List, end End, ends, maxDeliveries uint64) Lease {
+	place := int64(l.outermost(end))
+	item := e.Take(l, end)
+	if e.Version >= BoundedSince {
+		place = item.place // so it returns to the same place each time
+	}
+	lease := Lease{ends, item.deliveries + 1, maxDeliveries, end, place, []byte(item.Value)}
+	e.setLease(numbered(l.name, e.Op), &lease)
+	if dead := l.name + DeadSuffix; lease.isLast() && ValidName(dead) && !e.Taken(dead) {
+		e.Effect.mayCreateDead = true
+	}
+	return lease
+}
+
+// Ack deletes a lease that exists, with its item.
+func (e *Editor) Ack(stack string, id uint64) { e.removeLease(numbered(stack, id)) }
+
+// Nack ends a lease that exists, as its time would.
+func (e *Editor) Nack(stack string, id uint64) { e.endLease(numbered(stack, id)) }
+
+// Extend sets the log time at which a lease that exists ends.
+func (e *Editor) Extend(stack string, id, ends uint64) {
+	name := numbered(stack, id)
+	l, _ := e.lease(name)
+	l.Ends = ends
+	e.setLease(name, &l)
+}
+
+func (e *Editor) endLease(name string) {
+	l, _ := e.lease(name)
+	e.returnItem(name, l)
+}
+
+func (e *Editor) setLease(name string, l *Lease) {
+	row := codec.Encode(e.row[:0], l)
+	if old, found := e.stacks.leases.Get(name); found {
+		e.countLease(name, old, -1)
+	}
+	e.stacks.leases.Set(name, row)
+	e.countLease(name, row, 1)
+	e.keepRow(row)
+}
+
+func (e *Editor) removeLease(name string) {
+	row, _ := e.stacks.leases.Get(name)
+	e.countLease(name, row, -1)
+	e.stacks.leases.Delete(name)
+}
+
+// countLease takes a lease into the sums, the deadlines and its stack's count, or with -1 out of
+// them. Its item has the same payload as in a list.
+func (e *Editor) countLease(name string, row []byte, times int) {
+	c := &e.stacks
+	l, _ := splitLease(row)
+	e.countRow(&c.base, &c.leases, name, row, len(l.Value)+itemBytes, times)
+	e.schedule(leaseRow, name, l.Ends, times)
+	stack, _, _ := splitNumbered(name)
+	if count := e.Reserved(stack) + uint64(times); count > 0 {
+		c.reserved.Set(stack, count)
+	} else {
+		c.reserved.Delete(stack)
+	}
+}
+
+// deadOf returns the dead-letter stack of another. It creates it, unless the name would be too long
+// or stands for something else. ended is the log time at which the item's lease ended.
+func (e *Editor) deadOf(name string, ended uint64) (l *List, ok bool) {
+	name += DeadSuffix
+	l, ok = e.stacks.byName.Get(name)
+	ok = ok && (l.expires == 0 || l.expires > ended)
+	if !ok && ValidName(name) && !e.Taken(name) {
+		e.Effect.deadStacks += uint64(len(name)) + stackBytes
+		return e.CreateStack(name), true
+	}
+	return l, ok
+}
+
+// numbered is the name of a row that belongs to a stack, such as a lease. The rows of a stack lie
+// side by side, by their numbers.
+func numbered(stack string, number uint64) string {
+	name := make([]byte, 0, 2+len(stack)+8)
+	name = append(binary.BigEndian.AppendUint16(name, uint16(len(stack))), stack...)
+	return string(binary.BigEndian.AppendUint64(name, number))
+}
+
+// splitNumbered takes such a name apart. ok is false for any other.
+func splitNumbered(name string) (stack string, number uint64, ok bool) {
+	n := len(name) - 8
+	if n < 2 || int(binary.BigEndian.Uint16([]byte(name))) != n-2 {
+		return "", 0, false
+	}
+	return name[2:n], binary.BigEndian.Uint64([]byte(name[n:])), true
+}
+
+// rowsOf returns the names of the rows that belong to a stack.
+func (t *table) rowsOf(stack string) (names []string) {
+	if t.Len() == 0 {
+		return nil
+	}
+	for name := range t.From(numbered(stack, 0)) {
+		if of, _, _ := splitNumbered(string(name)); of != stack {
+			break
+		}
+		names = append(names, string(name))
+	}
+	return names
+}
+
+// ownerOf returns the list to which a row of a snapshot belongs, and the row's number.
+func (k *Keyspace) ownerOf(name string) (l *List, number uint64, ok bool) {
+	stack, number, ok := splitNumbered(name)
+	l, found := k.stacks.byName.Get(stack)
+	return l, number, ok && found
+}
+
+func writeLeases(k *Keyspace, w *codec.Writer, _ byte) { k.stacks.leases.write(w, leaseRow) }
+
+func readLeaseRow(e *Editor, r *codec.Reader, name string, _ byte) {
+	l, err := splitLease(r.Bytes())
+	if _, _, ok := e.ownerOf(name); !ok || err != nil || l.Ends == 0 || l.Deliveries == 0 ||
+		!l.end.Valid() {
+		r.Fail(errContradiction)
+		return
+	}
+	e.setLease(name, &l)
+}

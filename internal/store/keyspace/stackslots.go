@@ -1,0 +1,136 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"iter"
+	"math"
+	"sort"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/statemachine"
+)
+
+// An item whose lease ends goes behind the items that returned before it and had lain further out.
+// In the deque that would move all of them. So from cluster version 4 on, returned items are in an
+// ordered map beside the deque, each in a gap between two positions: a return is O(log n).
+
+// slot is where a returned item lies. Slots are ordered by their fields, from bottom to top.
+type slot struct {
+	gap   int64 // below the deque's item at this position
+	end   End   // to which it returned; Bottom comes first
+	place int64 // its position when it was first taken
+	tie   int64 // among items of equal place, the one that returned last is outermost
+}
+
+const (
+	slotBytes = 25
+	signBit   = 1 << 63
+)
+
+func (at slot) key() string {
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, slotBytes), uint64(at.gap)^signBit)
+	b = binary.BigEndian.AppendUint64(append(b, byte(Bottom-at.end)), uint64(at.place)^signBit)
+	return string(binary.BigEndian.AppendUint64(b, uint64(at.tie)^signBit))
+}
+
+func slotOf(key string) slot {
+	number := func(at int) int64 {
+		return int64(binary.BigEndian.Uint64([]byte(key[at:at+8])) ^ signBit)
+	}
+	return slot{number(0), Bottom - End(key[8]), number(9), number(17)}
+}
+
+// returnedItem is the item in a slot.
+type returnedItem struct {
+	value      string
+	deliveries uint64
+}
+
+// gapAt returns the gap beyond an end of the deque.
+func (l *List) gapAt(end End) int64 {
+	if end == Top {
+		return l.items.Hi()
+	}
+	return l.items.Lo()
+}
+
+// returnedAt returns the outermost item at an end, if it is in a slot.
+func (l *List) returnedAt(end End) (key string, item returnedItem, found bool) {
+	rank := 0
+	if end == Top {
+		rank = l.returns.Len() - 1
+	}
+	key, item, found = l.returns.At(rank)
+	return key, item, found && slotOf(key).gap == l.gapAt(end)
+}
+
+// insert puts a returned item into its slot.
+func (l *List) insert(item Item) {
+	at := slot{l.gapAt(item.end), item.end, item.place, math.MaxInt64}
+	inward, outward := -1, int64(1)
+	if item.end == Bottom {
+		at.tie, inward, outward = math.MinInt64, 0, -1
+	}
+	key, _, found := l.returns.At(l.returns.Rank(at.key()) + inward)
+	if at.tie = 0; found {
+		if next := slotOf(key); next.gap == at.gap && next.end == at.end && next.place == at.place {
+			at.tie = next.tie + outward
+		}
+	}
+	l.setReturned(at.key(), returnedItem{item.Value, item.deliveries})
+}
+
+func (l *List) setReturned(key string, item returnedItem) {
+	l.returns.Set(key, item)
+	l.countReturned(key, item, 1)
+}
+
+// countReturned takes an item into the stack's bytes and hash, or with -1 out of them.
+func (l *List) countReturned(key string, item returnedItem, times int) {
+	h := statemachine.Mix(statemachine.HashString(l.seed, key), item.deliveries)
+	l.sum += uint64(times) * statemachine.HashString(h, item.value)
+	l.bytes += uint64(times) * uint64(len(item.value)+slotBytes+2*itemBytes)
+}
+
+// fromTop yields the items from the top down, after skipping offset, which is below the size.
+func (l *List) fromTop(offset uint64) iter.Seq[string] {
+	height := func(rank int) int { // how many items lie below the returned item of this rank
+		key, _, _ := l.returns.At(rank)
+		return int(slotOf(key).gap-l.items.Lo()) + rank
+	}
+	return func(yield func(string) bool) {
+		i := int(l.Size() - 1 - offset)
+		returned := sort.Search(l.returns.Len(), func(rank int) bool { return height(rank) > i })
+		for more := true; more && i >= 0; i-- {
+			if returned > 0 && height(returned-1) == i {
+				returned--
+				_, item, _ := l.returns.At(returned)
+				more = yield(item.value)
+			} else {
+				more = yield(l.items.At(i - returned))
+			}
+		}
+	}
+}
+
+func (l *List) writeSlots(w *codec.Writer) {
+	w.Uvarint(uint64(l.returns.Len()))
+	for key, item := range l.returns.All() {
+		w.String(key)
+		w.Uvarint(item.deliveries)
+		w.String(item.value)
+	}
+}
+
+func (l *List) readSlots(r *codec.Reader) {
+	for left, last := r.Uvarint(), ""; left > 0 && r.Err() == nil; left-- {
+		key, deliveries, value := r.String(), r.Uvarint(), r.String()
+		if len(key) != slotBytes || key <= last || deliveries == 0 || !slotOf(key).end.Valid() ||
+			slotOf(key).gap < l.items.Lo() || slotOf(key).gap > l.items.Hi() {
+			r.Fail(errContradiction)
+			return
+		}
+		l.setReturned(key, returnedItem{value, deliveries})
+		last = key
+	}
+}

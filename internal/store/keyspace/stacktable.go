@@ -1,0 +1,104 @@
+package keyspace
+
+import (
+	"iter"
+
+	"github.com/drystone-store/drystone/internal/persistent"
+)
+
+// stackTable holds the stacks. Lists and snapshots need their names in an ordered map that can be
+// forked. But among a million names, nearly every step of a search in that map misses the CPU's
+// cache. So operations find their stack through a hash index, and the copy of a stack that a
+// snapshot shares replaces it in an arena.
+type stackTable struct {
+	numbers persistent.Map[string, int] // by name
+	arena   persistent.Arena[*List]
+	// index is shared by all forks, and is right only for the newest. It is never ranged over.
+	// It is nil once frozen.
+	index map[string]*List
+
+	undoable bool     // a rollback may follow
+	changed  []string // the names that were set or deleted while the table was undoable
+}
+
+// Get returns the stack with a name, and whether there is one.
+func (t *stackTable) Get(name string) (*List, bool) {
+	if t.index == nil {
+		return t.search(name)
+	}
+	l, found := t.index[name]
+	return l, found
+}
+
+// search is Get without the index.
+func (t *stackTable) search(name string) (*List, bool) {
+	number, found := t.numbers.Get(name)
+	if !found {
+		return nil, false
+	}
+	return t.arena.Get(number), true
+}
+
+// From yields the stacks whose names are at least from, in the order of their names.
+func (t *stackTable) From(from string) iter.Seq2[string, *List] {
+	return func(yield func(string, *List) bool) {
+		for name, number := range t.numbers.From(from) {
+			if !yield(name, t.arena.Get(number)) {
+				return
+			}
+		}
+	}
+}
+
+// fork makes t a fork of itself. A copy of t from before may only be read, but not with Get.
+func (t *stackTable) fork() { t.numbers, t.arena = t.numbers.Fork(), t.arena.Fork() }
+
+// add adds a stack with a new name.
+func (t *stackTable) add(l *List) {
+	l.number = t.arena.Add(l)
+	t.numbers.Set(l.name, l.number)
+	t.index[l.name] = l
+	t.note(l.name)
+}
+
+// replace puts the copy of a stack in its place.
+func (t *stackTable) replace(l *List) {
+	t.arena.Set(l.number, l)
+	t.index[l.name] = l
+	t.note(l.name)
+}
+
+func (t *stackTable) remove(l *List) {
+	t.arena.Remove(l.number)
+	t.numbers.Delete(l.name)
+	delete(t.index, l.name)
+	t.note(l.name)
+}
+
+// clear removes all stacks. The old index is left to an undo.
+func (t *stackTable) clear() {
+	*t = stackTable{index: map[string]*List{}, undoable: t.undoable, changed: t.changed}
+}
+
+func (t *stackTable) note(name string) {
+	if t.undoable {
+		t.changed = append(t.changed, name)
+	}
+}
+
+// undo makes the index right for before, from which t was forked while it was undoable.
+func (t *stackTable) undo(before *stackTable) {
+	for _, name := range t.changed[len(before.changed):] {
+		if l, found := before.search(name); found {
+			before.index[l.name] = l
+		} else {
+			delete(before.index, name)
+		}
+	}
+}
+
+// commit notes that no rollback follows.
+func (t *stackTable) commit() {
+	clear(t.changed)
+	t.undoable, t.changed = false, t.changed[:0]
+}

@@ -1,0 +1,106 @@
+package native
+
+import (
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Ack says that what an item was reserved for is done: the item is gone.
+type Ack struct {
+	Stack string
+	Lease uint64
+}
+
+func (Ack) command() {}
+
+// Record is its encoding.
+func (c *Ack) Record(r *codec.Record) {
+	r.String(&c.Stack)
+	r.Uvarint(&c.Lease)
+}
+
+// Fields are what callers say.
+func (c *Ack) Fields() []operation.Field {
+	return []operation.Field{
+		NameField(&c.Stack),
+		{Name: "lease", Value: &c.Lease, Least: 1, About: "The lease ID that reserve returned."},
+	}
+}
+
+// leased returns the stack of a lease that has not ended.
+func leased(x *Execution, c Ack) (*keyspace.List, execution.Code) {
+	if !keyspace.ValidName(c.Stack) {
+		return nil, execution.BadRequest
+	}
+	k, found := x.Stack(c.Stack)
+	if !found {
+		return nil, x.Missing(c.Stack, execution.NoSuchStack)
+	}
+	if lease, found := x.Lease(c.Stack, c.Lease); !found || x.Expired(lease.Ends) {
+		return nil, execution.LeaseLost
+	}
+	return k, execution.OK
+}
+
+func ack(x *Execution, _ *statemachine.Context, c Ack) Reply {
+	k, code := leased(x, c)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	x.Ack(c.Stack, c.Lease)
+	x.Effect.Took = true
+	return Reply{Size: k.Size()}
+}
+
+// Nack ends a lease at once, as its time would.
+type Nack Ack
+
+func (Nack) command() {}
+
+// Record is its encoding.
+func (c *Nack) Record(r *codec.Record) { (*Ack)(c).Record(r) }
+
+// Fields are what callers say.
+func (c *Nack) Fields() []operation.Field { return (*Ack)(c).Fields() }
+
+func nack(x *Execution, _ *statemachine.Context, c Nack) Reply {
+	_, code := leased(x, Ack(c))
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	x.Nack(c.Stack, c.Lease)
+	k, _ := x.Stack(c.Stack)
+	return Reply{Size: k.Size()}
+}
+
+// Extend gives a lease more time, counted from now.
+type Extend struct {
+	Ack
+	LeaseMs uint64 // at least 1
+}
+
+// Record is its encoding.
+func (c *Extend) Record(r *codec.Record) {
+	c.Ack.Record(r)
+	r.Uvarint(&c.LeaseMs)
+}
+
+// Fields are what callers say.
+func (c *Extend) Fields() []operation.Field {
+	return append(c.Ack.Fields(), fieldLeaseMs(&c.LeaseMs))
+}
+
+func extend(x *Execution, ctx *statemachine.Context, c Extend) Reply {
+	k, code := leased(x, c.Ack)
+	switch {
+	case c.LeaseMs == 0:
+		return Reply{Code: execution.BadRequest}
+	case code != execution.OK:
+		return Reply{Code: code}
+	}
+	x.Extend(c.Stack, c.Lease, ctx.LogTime+min(c.LeaseMs, keyspace.LongestTTL))
+	return Reply{Size: k.Size()}
+}

@@ -1,0 +1,114 @@
+package native
+
+import (
+	"iter"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// page returns a reply with the first rows. It ends early rather than pass MaxReplyBytes.
+func page(x *Execution, rows iter.Seq[execution.Row], limit uint64) Reply {
+	p := &execution.Page{LogTime: x.Now}
+	next := list(x, rows, limit, func(row execution.Row, others int) bool {
+		fits := x.Fits(len(row.Name)+len(row.Value), others)
+		if fits {
+			p.Rows = append(p.Rows, row)
+		}
+		return fits
+	})
+	return Reply{Page: p, Next: next}
+}
+
+// ListDecisions lists decisions with their values, as ListStacks does stacks.
+type ListDecisions struct{ ListStacks }
+
+func listDecisions(x *Execution, _ *statemachine.Context, q ListDecisions) Reply {
+	return page(x, objects(x, keyspace.Decision, q.ListStacks), q.Limit)
+}
+
+// Browse lists the names of one type with all that an operator's table shows, and counts the names
+// of each type.
+type Browse struct {
+	ListStacks
+	Of uint8 // the Type, less 1
+}
+
+// Bounds of Browse.
+const (
+	PreviewBytes = 256    // of each value
+	MaxCounted   = 10_000 // names of each type with a prefix
+)
+
+// Record is its encoding.
+func (q *Browse) Record(r *codec.Record) {
+	q.ListStacks.Record(r)
+	r.Byte(&q.Of)
+}
+
+// Fields are what callers say.
+func (q *Browse) Fields() []operation.Field {
+	types := operation.Choice{At: &q.Of, Of: []string{"stack", "key", "decision"}, Schema: "Type"}
+	return slices.Insert(q.ListStacks.Fields(), 0, operation.Field{
+		Name: "type", In: operation.Query, Value: types, About: "The type of the names to list.",
+	})
+}
+
+func browse(x *Execution, _ *statemachine.Context, q Browse) Reply {
+	of := keyspace.Type(q.Of + 1)
+	r := page(x, func(yield func(execution.Row) bool) {
+		objects(x, of, q.ListStacks)(func(row execution.Row) bool { return yield(preview(x, of, row)) })
+	}, q.Limit)
+	p := r.Page
+	p.Of = of
+	p.Stacks = countRows(x, keyspace.Stack, q.Prefix)
+	p.Keys = countRows(x, keyspace.Key, q.Prefix)
+	p.Decisions = countRows(x, keyspace.Decision, q.Prefix)
+	return r
+}
+
+// preview cuts the value of a row, or adds a stack's top value and counts.
+func preview(x *Execution, of keyspace.Type, row execution.Row) execution.Row {
+	if of != keyspace.Stack {
+		row.Size, row.Value = uint64(len(row.Value)), cutPreview(row.Value)
+		return row
+	}
+	if k, found := x.Stack(row.Name); found && row.Size > 0 {
+		top := k.At(keyspace.Top)
+		row.Value = cutPreview([]byte(top[:min(len(top), PreviewBytes+1)]))
+	}
+	row.Reserved = x.Reserved(row.Name)
+	if dead, found := x.Stack(row.Name + keyspace.DeadSuffix); found {
+		row.Dead = dead.Size()
+	}
+	return row
+}
+
+// cutPreview returns at most PreviewBytes of a value, and does not split a character of UTF-8.
+func cutPreview(value []byte) []byte {
+	end := min(len(value), PreviewBytes)
+	for end < len(value) && end > PreviewBytes-utf8.UTFMax && !utf8.RuneStart(value[end]) {
+		end--
+	}
+	return value[:end]
+}
+
+// countRows counts the names of a type, up to MaxCounted if there is a prefix. It includes those
+// that have expired and await their removal.
+func countRows(x *Execution, of keyspace.Type, prefix string) (count uint64) {
+	if prefix == "" {
+		return uint64(x.Len(of))
+	}
+	for range objects(x, of, ListStacks{Prefix: prefix}) {
+		if x.Cost += keyspace.TouchCost; count == MaxCounted {
+			break
+		}
+		count++
+	}
+	return count
+}

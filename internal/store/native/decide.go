@@ -1,0 +1,60 @@
+package native
+
+import (
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Decide proposes a value for a decision.
+type Decide struct {
+	Name  string
+	Value []byte
+}
+
+func (Decide) command() {}
+
+// Record is its encoding.
+func (c *Decide) Record(r *codec.Record) {
+	r.String(&c.Name)
+	r.Bytes(&c.Value)
+}
+
+// Fields are what callers say.
+func (c *Decide) Fields() []operation.Field {
+	return []operation.Field{NameField(&c.Name), {Name: "value", Value: &c.Value}}
+}
+
+// Propose executes a Decide. Both protocols have the same rules for it.
+func Propose(x *Execution, ctx *statemachine.Context, c Decide) Reply {
+	r := getDecision(x, ctx, GetDecision{c.Name})
+	switch {
+	case r.Code != execution.BadRequest && execution.TooLong(ctx, c.Value):
+		return Reply{Code: execution.TooLarge}
+	case r.Code != execution.Undecided:
+		return r
+	}
+	x.Decide(c.Name, ctx.Index, c.Value)
+	return Reply{Created: true, Index: ctx.Index, Values: [][]byte{c.Value}}
+}
+
+// GetDecision asks for what was decided.
+type GetDecision struct{ Name string }
+
+func (GetDecision) query() {}
+
+// Record is its encoding.
+func (q *GetDecision) Record(r *codec.Record) { r.String(&q.Name) }
+
+// Fields are what callers say.
+func (q *GetDecision) Fields() []operation.Field { return []operation.Field{NameField(&q.Name)} }
+
+func getDecision(x *Execution, _ *statemachine.Context, q GetDecision) Reply {
+	o, code := find(x, q.Name, keyspace.Decision, execution.Undecided)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	return Reply{Index: o.Index, Values: [][]byte{o.Value}}
+}

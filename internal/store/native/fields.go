@@ -1,0 +1,35 @@
+package native
+
+import (
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// This file holds the types and fields that the arguments of several operations share.
+
+var ends = []string{"top", "bottom"}
+
+// NameField returns the field for the name in an operation's path.
+func NameField(at *string) operation.Field {
+	return operation.Field{Name: "name", In: operation.Path, Value: at}
+}
+
+func fieldEnd(at *keyspace.End) operation.Field {
+	return operation.Field{Name: "end",
+		Value: operation.Choice{At: (*uint8)(at), Of: ends, Schema: "End"}}
+}
+
+func fieldWait() operation.Field {
+	return operation.Field{Name: "wait_ms", Value: operation.Wait{}, About: "How many milliseconds " +
+		"to wait for a value if the stack is empty or missing. This wait does not count against the " +
+		"request's timeout."}
+}
+
+func fieldLimit(at *uint64, most uint64) operation.Field {
+	return operation.Field{Name: "limit", In: operation.Query, Value: at, Least: 1, Most: most,
+		About: "The maximum number of results."}
+}
+
+func fieldMatch(at *operation.Match) operation.Field {
+	return operation.Field{Name: "If-Match", In: operation.Header, Value: at}
+}

@@ -1,0 +1,45 @@
+package native
+
+import (
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// GetKey asks for a key's value (Reply.Values) and revision.
+type GetKey struct{ Key string }
+
+func (GetKey) query() {}
+
+// Record is its encoding.
+func (q *GetKey) Record(r *codec.Record) { r.String(&q.Key) }
+
+// Fields are what callers say.
+func (q *GetKey) Fields() []operation.Field { return []operation.Field{NameField(&q.Key)} }
+
+func getKey(x *Execution, _ *statemachine.Context, q GetKey) Reply {
+	o, code := find(x, q.Key, keyspace.Key, execution.NoSuchKey)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	return Reply{Revision: o.Revision, Values: [][]byte{o.Value}}
+}
+
+// find looks up a name that should stand for a type. The code is nothing if it stands for nothing.
+func find(
+	x *Execution, name string, of keyspace.Type, nothing execution.Code,
+) (keyspace.Object, execution.Code) {
+	if !keyspace.ValidName(name) {
+		return keyspace.Object{}, execution.BadRequest
+	}
+	switch o := x.Find(name); o.Type {
+	case of:
+		return o, execution.OK
+	case 0:
+		return o, nothing
+	default:
+		return o, execution.WrongType
+	}
+}

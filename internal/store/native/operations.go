@@ -1,0 +1,283 @@
+// Package native has the store's own operations, which HTTP, the Go client and the command line
+// offer: stacks, queues, keys, decisions, and transactions over all of them.
+package native
+
+import (
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+// Every operation takes the one and returns the other.
+type (
+	Execution = execution.Execution
+	Reply     = execution.Reply
+)
+
+// Command is the argument of a write. Only the writes declared below implement it.
+type Command interface{ command() }
+
+// Query is the argument of a read. Only the reads declared below implement it.
+type Query interface{ query() }
+
+// The kinds of writes. Logs store them, and package redis continues their numbers.
+const (
+	KindCreateStack execution.Kind = 1
+	KindDeleteStack execution.Kind = 2
+	KindPush        execution.Kind = 3
+	KindPop         execution.Kind = 4
+	KindPutKey      execution.Kind = 5
+	KindDeleteKey   execution.Kind = 6
+	KindIncrKey     execution.Kind = 7
+	KindDecide      execution.Kind = 8
+	KindTxn         execution.Kind = 9
+	KindReserve     execution.Kind = 10
+	KindAck         execution.Kind = 11
+	KindNack        execution.Kind = 12
+	KindExtend      execution.Kind = 13
+	KindRequeue     execution.Kind = 14
+)
+
+// The kinds of reads, which are numbered separately from writes.
+const (
+	kindGetStack = 1 + iota
+	kindItems
+	kindListStacks
+	kindGetKey
+	kindListKeys
+	kindGetDecision
+	kindListLeases
+	kindListDecisions
+	kindBrowse
+)
+
+// withKeys is the cluster version that added keys, leases, decisions and transactions.
+const withKeys = 3
+
+// forOperators is the cluster version that added requeue, browse, and the lists of leases and
+// decisions.
+const forOperators = 4
+
+// WatchNeeds is the first cluster version in which keys can be watched.
+const WatchNeeds = withKeys
+
+// Operations declares the operations of HTTP. ARCHITECTURE.md explains how to add one.
+var Operations = operation.NewSet(
+	operation.Read(kindListStacks, listStacks, ListStacks{Limit: 100}, operation.Description{
+		Name: "listStacks", Route: "GET /v1/stacks", Type: "stack",
+		Summary: "List stacks by name",
+		Doc200:  "One page of stacks, sorted bytewise by name.",
+		Reply:   []string{"stacks", "next"},
+	}),
+	operation.Write(byte(KindCreateStack), createStack, CreateStack{}, operation.Description{
+		Name: "createStack", Route: "PUT /v1/stacks/{name}", Type: "stack",
+		Summary:     "Create a stack if it does not exist",
+		Doc200:      "The stack already existed, and is unchanged.",
+		AutoCreates: true,
+		Doc201:      "The stack was created.",
+		Reply:       []string{"name", "size"},
+		LookupReply: []string{"created", "size", "index"},
+	}),
+	operation.Read(kindGetStack, getStack, GetStack{}, operation.Description{
+		Name: "describeStack", Route: "GET /v1/stacks/{name}", Type: "stack",
+		Summary:     "Describe a stack",
+		Doc200:      "The stack's name and size.",
+		Reply:       []string{"name", "size", "reserved"},
+		LookupReply: []string{"size", "reserved"},
+	}),
+	operation.Write(byte(KindDeleteStack), deleteStack, DeleteStack{}, operation.Description{
+		Name: "deleteStack", Route: "DELETE /v1/stacks/{name}", Type: "stack",
+		Summary:     "Delete a stack and its values",
+		Doc200:      "The stack was deleted.",
+		Reply:       []string{"deleted"},
+		LookupReply: []string{"deleted", "index"},
+		Frees:       true,
+	}),
+	operation.Write(byte(KindPush), push, Push{}, operation.Description{
+		Name: "push", Route: "POST /v1/stacks/{name}/push", Type: "stack",
+		Summary: "Push values; the last value becomes the top",
+		Doc200:  "The stack's new size.",
+		Reply:   []string{"size", "index"},
+	}),
+	operation.WriteWhen(byte(KindPop), canPop, pop, Pop{Count: 1},
+		operation.Description{
+			Name: "pop", Route: "POST /v1/stacks/{name}/pop", Type: "stack",
+			ReturnsValues: true, Probe: probeStack,
+
+			Summary:    "Pop values from a stack",
+			Doc200:     "The values in the order popped; none if the stack is empty.",
+			Reply:      []string{"values", "empty", "size", "index"},
+			RawIfAsked: true,
+			Frees:      true,
+		}),
+	operation.Read(kindGetStack, getStack, GetStack{WithTop: true}, operation.Description{
+		Name: "top", Route: "GET /v1/stacks/{name}/top", Type: "stack",
+		Summary:    "Read the top value without removing it",
+		Doc200:     "The top value; null if the stack is empty.",
+		Reply:      []string{"value", "empty", "size"},
+		RawIfAsked: true,
+	}),
+	operation.Read(kindGetStack, getStack, GetStack{}, operation.Description{
+		Name: "size", Route: "GET /v1/stacks/{name}/size", Type: "stack",
+		Command: operation.Command{Use: "size STACK", Short: "Print the number of values in a stack"},
+		Summary: "Count the values in a stack",
+		Doc200:  "The number of values.",
+		Reply:   []string{"size"},
+	}),
+	operation.Read(kindItems, items, Items{Limit: 100}, operation.Description{
+		Name: "items", Route: "GET /v1/stacks/{name}/items", Type: "stack",
+		Summary: "Read values from the top without removing them",
+		Doc200:  "The values, top first, and the stack's size.",
+		Reply:   []string{"values", "size"},
+	}),
+
+	operation.WriteWhen(byte(KindReserve), canReserve, reserve,
+		Reserve{LeaseMs: 30_000}, operation.Description{
+			Name: "reserve", Route: "POST /v1/stacks/{name}/reserve", Type: "stack",
+			ReturnsValues: true, Probe: probeStack,
+
+			Summary: "Lease a value; it returns to the stack unless it is acknowledged in time",
+			Doc200: "The value and its lease ID, or null for both if the stack is empty. Later leases " +
+				"have higher IDs.",
+			Reply:      []string{"lease", "value", "deliveries", "empty"},
+			Frees:      true,
+			MinVersion: withKeys,
+		}),
+	operation.Write(byte(KindAck), ack, Ack{}, operation.Description{
+		Name: "ack", Route: "POST /v1/stacks/{name}/ack", Type: "stack",
+		Summary:    "Acknowledge a reserved value, which deletes it",
+		Doc200:     "The stack's size.",
+		Reply:      []string{"size", "index"},
+		Frees:      true,
+		MinVersion: withKeys,
+	}),
+	operation.Write(byte(KindNack), nack, Nack{}, operation.Description{
+		Name: "nack", Route: "POST /v1/stacks/{name}/nack", Type: "stack",
+		Summary:    "Return a reserved value to its stack immediately",
+		Doc200:     "The stack's size.",
+		Reply:      []string{"size", "index"},
+		Frees:      true,
+		MinVersion: withKeys,
+	}),
+	operation.Write(byte(KindExtend), extend, Extend{LeaseMs: 30_000}, operation.Description{
+		Name: "extend", Route: "POST /v1/stacks/{name}/extend", Type: "stack",
+		Summary:    "Extend a lease; its new duration counts from now",
+		Doc200:     "The stack's size.",
+		Reply:      []string{"size", "index"},
+		Frees:      true,
+		MinVersion: withKeys,
+	}),
+	operation.Read(kindListLeases, listLeases, ListLeases{Limit: 100}, operation.Description{
+		Name: "leases", Route: "GET /v1/stacks/{name}/leases", Type: "stack",
+		Summary:    "List the values that are reserved",
+		Doc200:     "One page of leases, oldest first.",
+		Reply:      []string{"leases", "next"},
+		MinVersion: forOperators,
+	}),
+	operation.Write(byte(KindRequeue), requeue, Requeue{Count: MaxValues},
+		operation.Description{
+			Name: "requeue", Route: "POST /v1/stacks/{name}/requeue", Type: "stack",
+			Summary:    "Move values from the dead-letter stack NAME.dead back to the top, oldest first",
+			Doc200:     "How many values were moved, and the stack's new size.",
+			Reply:      []string{"moved", "size", "index"},
+			Frees:      true,
+			MinVersion: forOperators,
+		}),
+
+	operation.Read(kindListKeys, listKeys, ListKeys{Limit: 100}, operation.Description{
+		Name: "listKeys", Route: "GET /v1/kv", Type: "key",
+		Summary:    "List keys by name",
+		Doc200:     "One page of keys, sorted bytewise by name.",
+		Reply:      []string{"keys", "next"},
+		MinVersion: withKeys,
+	}),
+	operation.Write(byte(KindPutKey), putKey, PutKey{}, operation.Description{
+		Name: "putKey", Route: "PUT /v1/kv/{name}", Type: "key",
+		Summary:     "Set a key's value",
+		Doc200:      "The key's new revision.",
+		Reply:       []string{"revision"},
+		LookupReply: []string{"revision", "index"},
+		AutoCreates: true,
+		MinVersion:  withKeys,
+	}),
+	operation.Read(kindGetKey, getKey, GetKey{}, operation.Description{
+		Name: "getKey", Route: "GET /v1/kv/{name}", Type: "key",
+		Summary:    "Read a key's value",
+		Doc200:     "The value's raw bytes.",
+		Reply:      []string{"value", "revision"},
+		AlwaysRaw:  true,
+		MinVersion: withKeys,
+	}),
+	operation.Write(byte(KindDeleteKey), deleteKey, DeleteKey{}, operation.Description{
+		Name: "deleteKey", Route: "DELETE /v1/kv/{name}", Type: "key",
+		Summary:     "Delete a key",
+		Doc200:      "The key was deleted.",
+		Reply:       []string{"deleted"},
+		LookupReply: []string{"deleted", "index"},
+		Frees:       true,
+		MinVersion:  withKeys,
+	}),
+	operation.Write(byte(KindIncrKey), incrKey, IncrKey{By: 1}, operation.Description{
+		Name: "incrKey", Route: "POST /v1/kv/{name}/incr", Type: "key",
+		Summary:     "Increment a key's integer value; a missing key counts as 0",
+		Doc200:      "The new value, which the key stores as a decimal string.",
+		Reply:       []string{"number"},
+		LookupReply: []string{"number", "revision", "index"},
+		AutoCreates: true,
+		MinVersion:  withKeys,
+	}),
+
+	operation.Read(kindListDecisions, listDecisions, ListDecisions{ListStacks{Limit: 100}},
+		operation.Description{
+			Name: "listDecisions", Route: "GET /v1/decide", Type: "decision",
+			Summary:    "List decisions by name",
+			Doc200:     "One page of decisions with their values, sorted bytewise by name.",
+			Reply:      []string{"decisions", "next"},
+			MinVersion: forOperators,
+		}),
+	operation.Write(byte(KindDecide), Propose, Decide{}, operation.Description{
+		Name: "decide", Route: "POST /v1/decide/{name}", Type: "decision",
+		ReturnsValues: true,
+
+		Summary:     "Propose a value; the first proposal wins permanently",
+		Doc200:      "The decided value, whether this proposal won, and the log index of the decision.",
+		Reply:       []string{"value", "won", "decided"},
+		AutoCreates: true,
+		MinVersion:  withKeys,
+	}),
+	operation.Read(kindGetDecision, getDecision, GetDecision{}, operation.Description{
+		Name: "getDecision", Route: "GET /v1/decide/{name}", Type: "decision",
+		Summary: "Read a decided value",
+		Doc200: "The decided value and the log index of the decision. The field won is always " +
+			"false, because a read proposes nothing.",
+		Reply:      []string{"value", "won", "decided"},
+		MinVersion: withKeys,
+	}),
+
+	operation.Read(kindBrowse, browse, Browse{ListStacks: ListStacks{Limit: 100}},
+		operation.Description{
+			Name: "browse", Route: "GET /v1/browse", Type: "stack",
+			Summary:    "List stacks, keys or decisions with previews of their values, and count them",
+			Doc200:     "One page, sorted bytewise by name.",
+			Reply:      []string{"rows", "counts", "next"},
+			MinVersion: forOperators,
+		}),
+
+	operation.Write(byte(KindTxn), txn, Txn{}, operation.Description{
+		Name: "txn", Route: "POST /v1/txn", Type: "transaction",
+		ReturnsValues: true,
+
+		Summary:    "Execute several operations atomically",
+		Doc200:     "Whether the conditions held, and the result of each step that was executed.",
+		Reply:      []string{"succeeded", "results", "index"},
+		MinVersion: withKeys,
+	}),
+)
+
+// probeStack is the Probe of pop and reserve. It reads the size of their stack.
+func probeStack(names []string) (query []byte, ready func(reply []byte) bool) {
+	return codec.Encode([]byte{kindGetStack}, &GetStack{Stack: names[0]}), func(encoded []byte) bool {
+		reply, err := execution.DecodeReply(encoded)
+		return err == nil && reply.Code == execution.OK && reply.Size > 0
+	}
+}

@@ -1,0 +1,103 @@
+package native
+
+import (
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// MaxListed bounds the items or stacks in one reply to Items or ListStacks. Whoever pops on behalf
+// of others should take no more at a time.
+const MaxListed = 10_000
+
+// listed is how many a reply may list when limit are asked for; 0 asks for as many as there may
+// be.
+func listed(limit uint64) int {
+	if limit == 0 || limit > MaxListed {
+		return MaxListed
+	}
+	return int(limit)
+}
+
+// GetStack asks for a stack's size, how many items are reserved besides, and its top item
+// (Reply.Values, when WithTop).
+type GetStack struct {
+	Stack   string
+	WithTop bool
+}
+
+func (GetStack) query() {}
+
+// Record is its encoding.
+func (q *GetStack) Record(r *codec.Record) {
+	r.String(&q.Stack)
+	r.Bool(&q.WithTop)
+}
+
+// Fields are what callers say.
+func (q *GetStack) Fields() []operation.Field { return []operation.Field{NameField(&q.Stack)} }
+
+func getStack(x *Execution, _ *statemachine.Context, q GetStack) Reply {
+	if !keyspace.ValidName(q.Stack) {
+		return Reply{Code: execution.BadRequest}
+	}
+	k, found := x.Stack(q.Stack)
+	if !found {
+		return Reply{Code: x.Missing(q.Stack, execution.NoSuchStack)}
+	}
+	r := Reply{Size: k.Size()}
+	r.Reserved = x.Reserved(q.Stack)
+	if q.WithTop && r.Size > 0 {
+		r.Values = [][]byte{[]byte(k.At(keyspace.Top))}
+	}
+	return r
+}
+
+// Items lists items from the top: Limit of them, after skipping Offset.
+type Items struct {
+	Stack         string
+	Offset, Limit uint64
+}
+
+func (Items) query() {}
+
+// Record is its encoding.
+func (q *Items) Record(r *codec.Record) {
+	r.String(&q.Stack)
+	r.Uvarint(&q.Offset)
+	r.Uvarint(&q.Limit)
+}
+
+// Fields are what callers say.
+func (q *Items) Fields() []operation.Field {
+	return []operation.Field{
+		NameField(&q.Stack),
+		{Name: "offset", In: operation.Query, Value: &q.Offset,
+			About: "The number of values to skip, from the top."},
+		fieldLimit(&q.Limit, MaxListed),
+	}
+}
+
+func items(x *Execution, _ *statemachine.Context, q Items) Reply {
+	if !keyspace.ValidName(q.Stack) {
+		return Reply{Code: execution.BadRequest}
+	}
+	k, found := x.Stack(q.Stack)
+	if !found {
+		return Reply{Code: x.Missing(q.Stack, execution.NoSuchStack)}
+	}
+	r := Reply{Size: k.Size()}
+	if q.Offset >= r.Size {
+		return r
+	}
+	limit := listed(q.Limit)
+	for item := range k.Walk(keyspace.Top, q.Offset) {
+		if len(r.Values) == limit || !x.Fits(len(item), len(r.Values)) {
+			break
+		}
+		r.Values = append(r.Values, []byte(item))
+	}
+	return r
+}

@@ -1,0 +1,107 @@
+package native
+
+import (
+	"cmp"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// ListLeases lists the leases of a stack by their IDs. Each Row has the ID as its Name too.
+type ListLeases struct {
+	Stack string
+	After string // a lease ID in decimal, or ""
+	Limit uint64
+}
+
+func (ListLeases) query() {}
+
+// Record is its encoding.
+func (q *ListLeases) Record(r *codec.Record) {
+	r.String(&q.Stack)
+	r.String(&q.After)
+	r.Uvarint(&q.Limit)
+}
+
+// Fields are what callers say.
+func (q *ListLeases) Fields() []operation.Field {
+	return []operation.Field{
+		NameField(&q.Stack),
+		{Name: "after", In: operation.Query, Value: &q.After,
+			About: "List only leases with a higher ID. To get the next page, pass the \"next\" field of " +
+				"the previous response."},
+		fieldLimit(&q.Limit, 1000),
+	}
+}
+
+func listLeases(x *Execution, _ *statemachine.Context, q ListLeases) Reply {
+	after, err := strconv.ParseUint(cmp.Or(q.After, "0"), 10, 63)
+	if err != nil || !keyspace.ValidName(q.Stack) {
+		return Reply{Code: execution.BadRequest}
+	}
+	if _, found := x.Stack(q.Stack); !found {
+		return Reply{Code: x.Missing(q.Stack, execution.NoSuchStack)}
+	}
+	return page(x, func(yield func(execution.Row) bool) {
+		x.Leases(q.Stack, after+1)(func(id uint64, lease keyspace.Lease) bool {
+			return yield(execution.Row{
+				Name: strconv.FormatUint(id, 10), Number: id, Value: lease.Value,
+				Deliveries: lease.Deliveries, Expires: lease.Ends,
+			})
+		})
+	}, q.Limit)
+}
+
+// Requeue moves the oldest items of a stack's dead-letter stack to its top, as if they were pushed
+// anew. Reply.Moved is how many. It stops early once the command has moved MaxReplyBytes.
+type Requeue struct {
+	Stack string
+	Count uint64
+}
+
+func (Requeue) command() {}
+
+// Record is its encoding.
+func (c *Requeue) Record(r *codec.Record) {
+	r.String(&c.Stack)
+	r.Uvarint(&c.Count)
+}
+
+// Fields are what callers say.
+func (c *Requeue) Fields() []operation.Field {
+	return []operation.Field{NameField(&c.Stack), {
+		Name: "count", Value: &c.Count, Least: 1, Most: MaxValues,
+		About: "How many values to move at most. One request moves up to 10,000 values or 16 MiB.",
+	}}
+}
+
+func requeue(x *Execution, _ *statemachine.Context, c Requeue) (r Reply) {
+	k, found := x.Stack(c.Stack)
+	dead, hasDead := x.Stack(c.Stack + keyspace.DeadSuffix)
+	switch {
+	case !keyspace.ValidName(c.Stack):
+		return Reply{Code: execution.BadRequest}
+	case !found && (x.Taken(c.Stack) || !hasDead || dead.Size() == 0):
+		return Reply{Code: x.Missing(c.Stack, execution.NoSuchStack)}
+	case !found:
+		k = x.CreateStack(c.Stack)
+	}
+	if !hasDead || dead.Size() == 0 || c.Count == 0 {
+		return Reply{Size: k.Size()}
+	}
+	k, dead = x.Change(k), x.Change(dead)
+	for ; r.Moved < min(c.Count, MaxValues) && dead.Size() > 0 &&
+		x.Requeued < execution.MaxReplyBytes; r.Moved++ {
+		item := x.Take(dead, keyspace.Bottom).Value
+		x.Put(k, keyspace.Top, keyspace.Item{Value: item})
+		x.Requeued, x.Cost = x.Requeued+len(item), x.Cost+keyspace.TouchCost+len(item)
+	}
+	x.Effect.Took = true
+	x.Offer(c.Stack, int(r.Moved))
+	r.Size = k.Size()
+	return r
+}

@@ -1,0 +1,72 @@
+package native
+
+import (
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Reserve gives out the item at an end. The item returns there unless its lease is acknowledged in
+// time.
+type Reserve struct {
+	Stack         string
+	End           keyspace.End
+	LeaseMs       uint64 // at least 1
+	MaxDeliveries uint64 // an item that was given out so often is dead; 0: none ever is
+}
+
+func (Reserve) command() {}
+
+// Record is its encoding.
+func (c *Reserve) Record(r *codec.Record) {
+	r.String(&c.Stack)
+	r.Byte((*byte)(&c.End))
+	r.Uvarint(&c.LeaseMs)
+	r.Uvarint(&c.MaxDeliveries)
+}
+
+// Fields are what callers say.
+func (c *Reserve) Fields() []operation.Field {
+	return []operation.Field{
+		NameField(&c.Stack),
+		fieldLeaseMs(&c.LeaseMs),
+		{Name: "max_deliveries", Value: &c.MaxDeliveries, About: "If a value has been reserved this " +
+			"many times and its lease ends without an ack, it moves to the dead-letter stack NAME.dead. 0 " +
+			"means no limit."},
+		fieldWait(),
+		fieldEnd(&c.End),
+	}
+}
+
+func fieldLeaseMs(at *uint64) operation.Field {
+	return operation.Field{Name: "lease_ms", Value: at, Least: 1,
+		About: "The lease's duration in milliseconds, measured by the cluster's clock (log time)."}
+}
+
+func (c *Reserve) valid() bool {
+	return keyspace.ValidName(c.Stack) && c.End.Valid() && c.LeaseMs > 0
+}
+
+// canReserve says whether a reserve need not wait, as canPop does.
+func canReserve(x *Execution, c Reserve) bool { return !c.valid() || hasItem(x, c.Stack) }
+
+func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
+	k, found := x.Stack(c.Stack)
+	_, again := x.Lease(c.Stack, ctx.Op) // by the same transaction, and a lease's ID is its op
+	switch {
+	case !c.valid(), again:
+		return Reply{Code: execution.BadRequest}
+	case !found:
+		return Reply{Code: x.Missing(c.Stack, execution.NoSuchStack)}
+	case k.Size() == 0:
+		return Reply{}
+	}
+	k = x.Change(k)
+	lease := x.Reserve(k, c.End, ctx.LogTime+min(c.LeaseMs, keyspace.LongestTTL), c.MaxDeliveries)
+	x.Effect.Took = true
+	return Reply{
+		Size: k.Size(), Values: [][]byte{lease.Value}, Lease: ctx.Op, Deliveries: lease.Deliveries,
+	}
+}

@@ -1,0 +1,47 @@
+package native
+
+import (
+	"encoding/binary"
+
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+// results collects the replies to the steps of a transaction. Before cluster version 4 they have no
+// bound, and the state hash covers all of them. So once they are too long to be delivered, they are
+// encoded into a rope, which holds equal content once.
+type results struct {
+	execution.TxnReply
+	count, bytes int // of all steps, and of the replies in Steps
+	rope         *api.RopeBuilder
+}
+
+func (t *results) add(do string, r Reply) {
+	reply := execution.EncodeReply(nil, r)
+	t.Steps, t.bytes = append(t.Steps, execution.StepReply{Do: do, Reply: reply}), t.bytes+len(reply)
+	if t.bytes <= statemachine.MaxDeliveredBytes {
+		return
+	}
+	if t.rope == nil {
+		// A reply without steps ends with their count, which is one byte.
+		head := execution.EncodeReply(nil, Reply{Kind: KindTxn, Txn: &execution.TxnReply{Held: t.Held}})
+		t.rope = &api.RopeBuilder{}
+		t.rope.Append(binary.AppendUvarint(head[:len(head)-1], uint64(t.count)))
+	}
+	for _, step := range t.Steps {
+		t.rope.Append(binary.AppendUvarint(codec.AppendString(nil, step.Do), uint64(len(step.Reply))))
+		t.rope.Append(step.Reply)
+	}
+	t.Steps = nil
+}
+
+// reply returns the reply to the transaction, after its last step.
+func (t *results) reply(ctx *statemachine.Context) Reply {
+	if t.rope == nil {
+		return Reply{Txn: &t.TxnReply}
+	}
+	ctx.LongReply = t.rope.Rope()
+	return Reply{Code: execution.ResultsWithheld}
+}

@@ -1,0 +1,141 @@
+package redis
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/resp"
+)
+
+// Command is a row of a table of commands. It has Plan or Subcommands, unless a connection runs it
+// in a way of its own.
+type Command struct {
+	Name  string // in lower case; that of a subcommand is "parent|name"
+	Arity int    // the number of arguments with the name; if negative, the minimum
+	Flags Flags
+	Keys  KeyPositions
+
+	Plan        PlanFunc
+	Subcommands []*Command
+}
+
+// PlanFunc turns the arguments of a command, with its name, into a plan. It must not keep them.
+type PlanFunc = func(*Plan, [][]byte)
+
+// Flags describe a command.
+type Flags uint8
+
+// The flags, in the order in which COMMAND names them.
+const (
+	Reads Flags = 1 << iota
+	Writes
+	Blocking
+	Public     // it needs no token
+	NotInMulti // it is refused in a transaction
+)
+
+// AllKeys is the KeyPositions of a command whose arguments are all keys.
+var AllKeys = KeyPositions{1, -1, 1}
+
+// KeyPositions says which arguments are keys: from first to last, which counts from the end if it
+// is negative.
+type KeyPositions struct{ first, last, step int64 }
+
+var (
+	noKeys     = KeyPositions{}
+	oneKey     = KeyPositions{1, 1, 1}
+	twoKeys    = KeyPositions{1, 2, 1}
+	allButLast = KeyPositions{1, -2, 1}
+	keyPairs   = KeyPositions{1, -1, 2}
+)
+
+func data(name string, arity int, f Flags, keys KeyPositions, plan PlanFunc) *Command {
+	return &Command{Name: name, Arity: arity, Flags: f, Keys: keys, Plan: plan}
+}
+
+// Container returns a command that has only subcommands.
+func Container(name string, subcommands ...*Command) *Command {
+	return &Command{Name: name, Arity: -2, Subcommands: subcommands}
+}
+
+// Commands has all commands on data. A connection adds its own to them.
+var Commands = slices.Concat(stringCommands, listCommands, nameCommands)
+
+// Table finds commands by their names.
+type Table map[string]*Command
+
+// NewTable returns the table of some commands.
+func NewTable(commands []*Command) Table {
+	t := Table{}
+	for _, cmd := range commands {
+		t[cmd.Name] = cmd
+	}
+	return t
+}
+
+// maxNameBytes is more than the length of any command's name.
+const maxNameBytes = 16
+
+// Named returns the command with a name in any case, or nil.
+func (t Table) Named(name []byte) *Command {
+	var lowered [maxNameBytes]byte
+	if len(name) > len(lowered) {
+		return nil
+	}
+	for i, b := range name {
+		lowered[i] = lower(b)
+	}
+	return t[string(lowered[:len(name)])]
+}
+
+// LookUp returns the command or subcommand that arguments begin with, if their number is right.
+func (t Table) LookUp(a [][]byte) (*Command, error) {
+	cmd := t.Named(a[0])
+	if cmd == nil {
+		return nil, unknownCommand(a[0], a[1:])
+	}
+	if len(a) > 1 && cmd.Subcommands != nil {
+		if cmd = cmd.subcommand(a[1]); cmd == nil {
+			return nil, unknownCommand([]byte(Excerpt(a[0])+" "+Excerpt(a[1])), a[2:])
+		}
+	}
+	if len(a) < -cmd.Arity || cmd.Arity > 0 && len(a) != cmd.Arity {
+		return nil, WrongArity(cmd.Name)
+	}
+	return cmd, nil
+}
+
+func (c *Command) subcommand(name []byte) *Command {
+	for _, sub := range c.Subcommands {
+		if Is(name, sub.Name[len(c.Name)+1:]) {
+			return sub
+		}
+	}
+	return nil
+}
+
+// Describe writes the command's entry in the reply to COMMAND.
+func (c *Command) Describe(w *resp.Writer) {
+	var names []string
+	for i, name := range []string{"readonly", "write", "blocking", "no_auth", "no_multi"} {
+		if c.Flags&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	w.Array(10)
+	w.String(c.Name)
+	w.Integer(int64(c.Arity))
+	w.Set(len(names))
+	for _, name := range names {
+		w.Status(name)
+	}
+	for _, n := range []int64{c.Keys.first, c.Keys.last, c.Keys.step} {
+		w.Integer(n)
+	}
+	w.Set(0) // ACL categories
+	w.Set(0) // tips
+	w.Set(0) // key specifications
+	w.Array(len(c.Subcommands))
+	for _, sub := range c.Subcommands {
+		sub.Describe(w)
+	}
+}

@@ -1,0 +1,10 @@
+// Package redis has the commands of Redis on data: from arguments to effect to reply. It knows no
+// connection, gateway or clock, so it can also run while an entry is applied.
+//
+// A Command turns its arguments into a Plan: steps, which are encoded Operations, and a Format,
+// which writes their replies as RESP. A connection sends the steps through the log, many at a time
+// in an Exec, and formats the replies afterwards. Execute does all three at once, within an entry.
+//
+// Each type has a file of operations and a file of commands. operations.go and commands.go list
+// them.
+package redis

@@ -1,0 +1,144 @@
+package redis
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Exec executes operations of Redis in order, as one request. A step that fails changes nothing,
+// and the others go on. Reply.Values has the encoded reply to each step. If a watched name has
+// changed, no step is executed, and the code is RevisionMismatch.
+type Exec struct {
+	noFields
+	Watched []Watch
+	Steps   [][]byte // encoded commands and queries; none is an Exec
+	// Pipelined ends the request before a step whose reply or cost is large, so the reply may have
+	// fewer values than there are steps. The caller sends the other steps again.
+	Pipelined bool
+}
+
+// MaxExecSteps bounds the steps of an Exec.
+const MaxExecSteps = 1 << 17
+
+// Watch is a name that must not have changed since an op.
+type Watch struct {
+	Name string
+	Op   uint64
+}
+
+// Record is its encoding.
+func (w *Watch) Record(r *codec.Record) {
+	r.String(&w.Name)
+	r.Uvarint(&w.Op)
+}
+
+// Record is its encoding.
+func (c *Exec) Record(r *codec.Record) {
+	codec.List(r, &c.Watched)
+	r.Values(&c.Steps)
+	r.Bool(&c.Pipelined)
+}
+
+// Names returns the watched names, and those of all steps.
+func (c *Exec) Names() (names []string) {
+	for _, w := range c.Watched {
+		names = append(names, w.Name)
+	}
+	for _, step := range c.Steps {
+		if o := StepOf(step); o != nil {
+			names = append(names, o.Names(step)...)
+		}
+	}
+	return names
+}
+
+// Written returns the names in the steps that are writes, sorted.
+func (c *Exec) Written() []string {
+	isRead := func(step []byte) bool { return declared.Write(step) == nil }
+	writes := Exec{Steps: slices.DeleteFunc(slices.Clone(c.Steps), isRead)}
+	return slices.Compact(slices.Sorted(slices.Values(writes.Names())))
+}
+
+// WithoutGuard implements statemachine.Guarded: the guard of an Exec is its watched names.
+func WithoutGuard(x *Execution, command []byte) []byte { return withoutWatched(command) }
+
+func withoutWatched(command []byte) []byte {
+	o := declared.Write(command)
+	if o == nil || execution.KindOf(o) != KindExec {
+		return nil
+	}
+	a, err := o.Decode(command)
+	if err != nil || len(a.(*Exec).Watched) == 0 {
+		return nil
+	}
+	a.(*Exec).Watched = nil
+	return o.Encode(nil, a)
+}
+
+// ReadExec is an Exec of queries alone, as one read.
+type ReadExec struct{ Exec }
+
+// StepOf returns the operation of an encoded command or query, or nil.
+func StepOf(step []byte) *execution.Operation {
+	if o := declared.Write(step); o != nil {
+		return o
+	}
+	return declared.Read(step)
+}
+
+func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
+	if len(c.Steps) > MaxExecSteps {
+		return Reply{Code: execution.BadRequest}
+	}
+	if c.Pipelined {
+		x.SetLimits(maxPipelineCost, maxPipelineRoom)
+		x.Effect.Pipeline = true
+	}
+	return steps(x, ctx, &c, false)
+}
+
+func readExec(x *Execution, ctx *statemachine.Context, q ReadExec) Reply {
+	return steps(x, ctx, &q.Exec, true)
+}
+
+func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Reply {
+	for _, w := range c.Watched {
+		if x.ChangedSince(w.Name, w.Op) {
+			return Reply{Code: execution.RevisionMismatch}
+		}
+	}
+	replies := &x.StepReplies
+	for _, step := range c.Steps {
+		r := execStep(x, ctx, step, readOnly)
+		if r.Code.ExceedsLimits() {
+			if readOnly || x.Overdrawn(0) {
+				return Reply{Code: r.Code}
+			} else if c.Pipelined {
+				break
+			}
+		}
+		replies.AddReply(r)
+		x.Values.Reset()
+	}
+	return Reply{Values: replies.All}
+}
+
+func execStep(x *Execution, ctx *statemachine.Context, step []byte, readOnly bool) Reply {
+	o := StepOf(step)
+	a, err := x.StepDecoder.Decode(o, step)
+	defer x.StepDecoder.Release()
+	if err != nil || execution.KindOf(o) == KindExec || execution.KindOf(o) == kindReadExec ||
+		readOnly && !o.Read {
+		return Reply{Code: execution.BadRequest}
+	}
+	r := Reply{Code: execution.TooCostly}
+	if x.Spend(keyspace.TouchCost) {
+		r = o.Do(x, ctx, a)
+	}
+	r.Kind = execution.KindOf(o)
+	return r
+}

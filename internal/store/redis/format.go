@@ -1,0 +1,136 @@
+package redis
+
+import (
+	"github.com/drystone-store/drystone/internal/resp"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+// Format writes the reply to one command. It takes the reply to each of its steps from Next.
+type Format func(*Formatter)
+
+// Replies is where a Formatter gets the replies to the steps of a command.
+type Replies interface {
+	// Left returns how many steps of the command have not been taken.
+	Left() int
+	// Next returns the reply to the next step, which is valid until the next call, and the number of
+	// its elements.
+	Next() (r *Reply, elements int)
+	// Each writes the elements of the last reply.
+	Each(w *resp.Writer, write func(*resp.Writer, []byte))
+	// LogTime returns the leader's log time at a read, if that is known, and otherwise 0.
+	LogTime() uint64
+	// CursorOf returns the cursor of SCAN for a name, or 0 for "".
+	CursorOf(name string) uint64
+}
+
+// Formatter writes the replies to commands.
+type Formatter struct {
+	*resp.Writer
+	Replies  Replies
+	elements int // of the last reply
+}
+
+// Next returns the reply to the next step. It is valid until the next call.
+func (f *Formatter) Next() (r *Reply) {
+	r, f.elements = f.Replies.Next()
+	return r
+}
+
+func (f *Formatter) left() int { return f.Replies.Left() }
+
+// each writes the elements of the last reply, of which there are f.elements.
+func (f *Formatter) each(write func(*resp.Writer, []byte)) { f.Replies.Each(f.Writer, write) }
+
+// array writes the elements of the last reply as an array.
+func (f *Formatter) array(write func(*resp.Writer, []byte)) {
+	f.Array(f.elements)
+	f.each(write)
+}
+
+// Failed writes the error in a reply, and reports whether there was one. That a name is absent, or
+// that a condition did not hold, is no error.
+func (f *Formatter) Failed(r *Reply) bool {
+	text := storeErrors[r.Code]
+	if text != "" {
+		f.Error(text)
+	}
+	return text != ""
+}
+
+// skip drops the other replies of the current command.
+func (f *Formatter) skip() {
+	for f.left() > 0 {
+		f.Next()
+	}
+}
+
+// now returns the log time and the Unix time of a read, in ms.
+func (f *Formatter) now(o *execution.ObjectInfo) (logTime, unix int64) {
+	logTime = int64(max(o.LogTime, f.Replies.LogTime()))
+	return logTime, int64(o.Now) + logTime - int64(o.LogTime)
+}
+
+// The formats that several commands share.
+
+func formatOK(f *Formatter) {
+	if r := f.Next(); !f.Failed(r) {
+		f.Status("OK")
+	}
+}
+
+func formatSize(f *Formatter) {
+	if r := f.Next(); !f.Failed(r) {
+		f.Integer(int64(r.Size))
+	}
+}
+
+// formatDone writes 1 if the command had an effect, and otherwise 0.
+func formatDone(f *Formatter) {
+	switch r := f.Next(); {
+	case f.Failed(r):
+	case r.Code == execution.OK:
+		f.Integer(1)
+	default:
+		f.Integer(0)
+	}
+}
+
+// formatValue writes the reply's value, or null.
+func formatValue(f *Formatter) {
+	if r := f.Next(); !f.Failed(r) {
+		f.value(r)
+	}
+}
+
+func (f *Formatter) value(r *Reply) {
+	if len(r.Values) == 0 {
+		f.Null()
+	} else {
+		f.Bulk(r.Values[0])
+	}
+}
+
+func formatElements(f *Formatter) {
+	if r := f.Next(); !f.Failed(r) {
+		f.array((*resp.Writer).Bulk)
+	}
+}
+
+// formatFirst writes the only element of the reply, or null.
+func formatFirst(write func(*resp.Writer, []byte)) Format {
+	return func(f *Formatter) {
+		switch r := f.Next(); {
+		case f.Failed(r):
+		case f.elements == 0:
+			f.Null()
+		default:
+			f.each(write)
+		}
+	}
+}
+
+// writeDecimal writes a decimal string as an integer.
+func writeDecimal(w *resp.Writer, digits []byte) {
+	n, _ := ParseInteger(digits) // the store has formatted it
+	w.Integer(n)
+}

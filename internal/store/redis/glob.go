@@ -1,0 +1,86 @@
+package redis
+
+import (
+	"bytes"
+)
+
+// MaxPatternBytes bounds the pattern of a Scan. With the bound on names, it bounds one match.
+const MaxPatternBytes = 2048
+
+// matchGlob reports whether a name matches a pattern of Redis, and how many steps that took. In the
+// pattern, * stands for any bytes, ? for one, [a-z] and [^a-z] for one of a class, and a backslash
+// quotes the next byte. Only the last * is ever tried again, so the time is at most quadratic.
+func matchGlob(pattern []byte, name string) (matches bool, steps int) {
+	if len(pattern) > MaxPatternBytes {
+		return false, 0
+	}
+	p, n := 0, 0
+	afterStar, starTo := -1, 0 // where the pattern and the name go on after the last *
+	for n < len(name) {
+		length, ok := 1, false
+		if p < len(pattern) && pattern[p] == '*' {
+			if p++; p == len(pattern) {
+				return true, steps
+			}
+			afterStar, starTo = p, n
+			steps++
+			continue
+		} else if p < len(pattern) {
+			length, ok = matchByte(pattern[p:], name[n])
+		}
+		switch steps += length; {
+		case ok:
+			p, n = p+length, n+1
+		case afterStar < 0:
+			return false, steps
+		default:
+			starTo++
+			p, n = afterStar, starTo
+		}
+	}
+	return len(bytes.TrimLeft(pattern[p:], "*")) == 0, steps + len(pattern) - p
+}
+
+// MatchGlob reports whether a name matches a pattern as in Redis's KEYS.
+func MatchGlob(pattern []byte, name string) bool {
+	matches, _ := matchGlob(pattern, name)
+	return matches
+}
+
+// matchByte returns the length of the first element of a pattern, and whether it matches b.
+func matchByte(pattern []byte, b byte) (length int, ok bool) {
+	switch first := pattern[0]; {
+	case first == '?':
+		return 1, true
+	case first == '\\' && len(pattern) > 1:
+		return 2, pattern[1] == b
+	case first != '[':
+		return 1, first == b
+	}
+	i := 1
+	negated := i < len(pattern) && pattern[i] == '^'
+	if negated {
+		i++
+	}
+	// A class that is not closed ends with the pattern.
+	for ; i < len(pattern) && pattern[i] != ']'; i++ {
+		low, high := pattern[i], pattern[i]
+		if low == '\\' && i+1 < len(pattern) {
+			i++
+			low, high = pattern[i], pattern[i]
+		} else if i+2 < len(pattern) && pattern[i+1] == '-' {
+			i += 2
+			low, high = min(low, pattern[i]), max(low, pattern[i])
+		}
+		ok = ok || low <= b && b <= high
+	}
+	return min(i+1, len(pattern)), ok != negated
+}
+
+// literalPrefix returns the bytes that every name which matches a pattern begins with.
+func literalPrefix(pattern []byte) string {
+	if i := bytes.IndexAny(pattern, `*?[\`); i >= 0 {
+		pattern = pattern[:i]
+	}
+	return string(pattern)
+}

@@ -1,0 +1,32 @@
+package redis
+
+import (
+	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Some Redis commands take time in proportion to a list or to the keyspace. These limits on their
+// cost bound what one request does between two entries. Those of writes decide what an entry does,
+// so changing one needs a cluster version.
+const (
+	// MaxWriteCost is the limit of a write, summed over a MULTI.
+	MaxWriteCost = 256 << 20
+	// maxReadCost is the limit of a read. Beyond it, the read is answered from a View.
+	maxReadCost = 32 << 20
+
+	// A pipeline ends before the step that exceeds one of these limits.
+	maxPipelineCost = 4 << 20
+	maxPipelineRoom = api.SmallReply
+)
+
+// SetLimits sets the limits of a request for an operation.
+func SetLimits(x *Execution, ctx *statemachine.Context, o *execution.Operation) {
+	maxCost := MaxWriteCost
+	if o.Read {
+		maxCost = maxReadCost
+	}
+	oneValue := int(min(ctx.Settings.MaxValueBytes, api.MaxRequestBytes)) + keyspace.TouchCost
+	x.SetLimits(maxCost, max(execution.MaxReplyBytes, oneValue))
+}

@@ -1,0 +1,317 @@
+package redis
+
+import (
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// A Redis list is a stack whose head is the top. Indexes count from there.
+
+// span returns the offset and the number of the items from one index to another, both included.
+// Negative indexes count from the bottom.
+func span(k *keyspace.List, start, stop int64) (offset, count uint64) {
+	size := int64(k.Size())
+	if start < 0 {
+		start = max(start+size, 0)
+	}
+	if stop < 0 {
+		stop += size
+	}
+	if stop = min(stop, size-1); start > stop {
+		return 0, 0
+	}
+	return uint64(start), uint64(stop - start + 1)
+}
+
+// open returns a list that may be changed, to be pushed to. k is what list has returned for its
+// name.
+func open(x *Execution, name string, k *keyspace.List) *keyspace.List {
+	if k == nil {
+		k = x.CreateStack(name)
+		x.SetTransient(k, true)
+	} else if k = x.Change(k); k.Size() == 0 && k.Expires() > 0 {
+		x.SetListDeadline(k, 0) // to Redis, an empty list has gone with its TTL
+	}
+	return k
+}
+
+// shrunk ends the change of a list that may have lost its last item.
+func shrunk(x *Execution, k *keyspace.List) {
+	if k.Size() > 0 {
+		return
+	}
+	if x.SetListDeadline(k, 0); k.Transient() && !hasLeases(x, k) {
+		x.DeleteStack(k)
+	}
+}
+
+func pushList(x *Execution, ctx *statemachine.Context, c native.Push) Reply {
+	k, code := listToChange(x, c.Stack)
+	switch {
+	case code == execution.BadRequest, !c.End.Valid(), len(c.Values) == 0:
+		return Reply{Code: execution.BadRequest}
+	case execution.TooLong(ctx, c.Values...):
+		return Reply{Code: execution.TooLarge}
+	case code == execution.WrongType, code != execution.OK && c.MustExist:
+		return Reply{Code: code}
+	}
+	created := k == nil
+	k = open(x, c.Stack, k)
+	x.Push(k, c.End, c.Values)
+	x.Offer(k.Name(), len(c.Values))
+	return Reply{Created: created, Size: k.Size()}
+}
+
+func canPopList(x *Execution, c native.Pop) bool {
+	_, code := listToChange(x, c.Stack)
+	return code != execution.NoSuchStack
+}
+
+// popList takes fewer items than it may if the reply has no room for them, except in a pipeline.
+func popList(x *Execution, _ *statemachine.Context, c native.Pop) Reply {
+	k, code := listToChange(x, c.Stack)
+	switch {
+	case !c.End.Valid():
+		return Reply{Code: execution.BadRequest}
+	case code == execution.NoSuchStack && k != nil && c.Count > 0:
+		return Reply{} // as over HTTP
+	case code != execution.OK:
+		return Reply{Code: code}
+	case c.Count == 0:
+		return Reply{Size: k.Size()}
+	}
+	wanted, count := min(c.Count, k.Size()), uint64(0)
+	for item := range k.Walk(c.End, 0) {
+		if !x.MayReturn(len(item)) {
+			break
+		}
+		if count++; count == wanted {
+			break
+		}
+	}
+	if count == 0 || count < wanted && (x.Effect.Pipeline || x.Overdrawn(0)) {
+		return Reply{Code: execution.ResultsTooLarge}
+	}
+	k = x.Change(k)
+	x.Values.Reset()
+	for range count {
+		x.Values.Add(x.Take(k, c.End).Value)
+	}
+	shrunk(x, k)
+	x.Effect.Took = true
+	return Reply{Size: k.Size(), Values: x.Values.All}
+}
+
+// PopAny is a Pop from the first of several stacks that has an item. Reply.Next is its name.
+type PopAny struct {
+	noFields
+	Stacks [][]byte
+	End    keyspace.End
+	Count  uint64 // at least 1
+}
+
+// Record is its encoding.
+func (c *PopAny) Record(r *codec.Record) {
+	r.Values(&c.Stacks)
+	r.Byte((*byte)(&c.End))
+	r.Uvarint(&c.Count)
+}
+
+// Names returns the names that it touches.
+func (c *PopAny) Names() []string { return namesOf(c.Stacks) }
+
+// firstList returns the first name that is not absent, and false if all are.
+func firstList(x *Execution, names [][]byte) (string, bool) {
+	for _, name := range names {
+		if _, code := list(x, string(name)); code != execution.NoSuchStack {
+			return string(name), true
+		}
+	}
+	return "", false
+}
+
+func canPopAny(x *Execution, c PopAny) bool {
+	_, found := firstList(x, c.Stacks)
+	return found || !validNames(c.Stacks)
+}
+
+func popAny(x *Execution, ctx *statemachine.Context, c PopAny) Reply {
+	name, found := firstList(x, c.Stacks)
+	switch {
+	case !validNames(c.Stacks) || c.Count == 0:
+		return Reply{Code: execution.BadRequest}
+	case !found:
+		return Reply{Code: execution.NoSuchStack}
+	}
+	r := popList(x, ctx, native.Pop{Stack: name, Count: c.Count, End: c.End})
+	if r.Code == execution.OK {
+		r.Next = name
+	}
+	return r
+}
+
+// probeLists is the Probe of the writes that wait for items. It describes each name.
+func probeLists(names []string) (query []byte, ready func(reply []byte) bool) {
+	var q ReadExec
+	for _, name := range names {
+		kind := []byte{byte(kindDescribe) | statemachine.DialectBit}
+		q.Steps = append(q.Steps, codec.Encode(kind, &Describe{name}))
+	}
+	query = codec.Encode([]byte{byte(kindReadExec) | statemachine.DialectBit}, &q)
+	return query, func(encoded []byte) bool {
+		reply, err := execution.DecodeReply(encoded)
+		for _, step := range reply.Values {
+			if r, _ := execution.DecodeReply(step); r.Size > 0 && r.Object.Type == keyspace.Stack {
+				return true
+			}
+		}
+		return err != nil || reply.Code != execution.OK
+	}
+}
+
+// Move pops an item from one stack, pushes it to the same or another, and returns it.
+type Move struct {
+	noFields
+	From, To       string
+	FromEnd, ToEnd keyspace.End
+}
+
+// Record is its encoding.
+func (c *Move) Record(r *codec.Record) {
+	r.String(&c.From)
+	r.String(&c.To)
+	r.Byte((*byte)(&c.FromEnd))
+	r.Byte((*byte)(&c.ToEnd))
+}
+
+// Names returns the names that it touches.
+func (c *Move) Names() []string { return []string{c.From, c.To} }
+
+func canMove(x *Execution, c Move) bool {
+	return !keyspace.ValidName(c.To) || canPopList(x, native.Pop{Stack: c.From})
+}
+
+func move(x *Execution, _ *statemachine.Context, c Move) Reply {
+	from, code := listToChange(x, c.From)
+	_, target := listToChange(x, c.To)
+	switch {
+	case target == execution.BadRequest, !c.FromEnd.Valid(), !c.ToEnd.Valid():
+		return Reply{Code: execution.BadRequest}
+	case code != execution.OK:
+		return Reply{Code: code}
+	case target == execution.WrongType:
+		x.Offer(from.Name(), 1) // this request may have been woken for the item that it leaves
+		return Reply{Code: execution.WrongType}
+	case !x.MayReturn(len(from.At(c.FromEnd))):
+		return Reply{Code: execution.ResultsTooLarge}
+	}
+	from = x.Change(from)
+	item := x.Take(from, c.FromEnd).Value
+	to := from
+	if c.From != c.To {
+		shrunk(x, from)
+		to, _ = list(x, c.To)
+		to = open(x, c.To, to)
+	}
+	x.Put(to, c.ToEnd, keyspace.Item{Value: item})
+	x.Offer(to.Name(), 1)
+	x.Effect.Took = true
+	return Reply{Size: to.Size(), Values: [][]byte{[]byte(item)}}
+}
+
+// Range asks for the items from one index to another, both included.
+type Range struct {
+	Stack       string
+	Start, Stop int64
+}
+
+// Record is its encoding.
+func (c *Range) Record(r *codec.Record) {
+	r.String(&c.Stack)
+	r.Varint(&c.Start)
+	r.Varint(&c.Stop)
+}
+
+// Fields returns its name.
+func (c *Range) Fields() []operation.Field { return onlyName(&c.Stack) }
+
+func itemRange(x *Execution, _ *statemachine.Context, q Range) (r Reply) {
+	k, code := list(x, q.Stack)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	offset, count := span(k, q.Start, q.Stop)
+	for item := range k.Walk(keyspace.Top, offset) {
+		if count == 0 {
+			break
+		}
+		if count--; !x.Emit(&r, item) {
+			return Reply{Code: execution.ResultsTooLarge}
+		}
+	}
+	return r
+}
+
+// Find asks for the indexes of the items that equal a value. Reply.Values has them in decimal.
+type Find struct {
+	Stack    string
+	Value    []byte
+	End      keyspace.End // where the search begins
+	Skip     uint64       // matches to pass over
+	Count    uint64       // matches to return at most; 0: all
+	MaxItems uint64       // items to compare at most; 0: all
+}
+
+// Record is its encoding.
+func (c *Find) Record(r *codec.Record) {
+	r.String(&c.Stack)
+	r.Bytes(&c.Value)
+	r.Byte((*byte)(&c.End))
+	r.Uvarint(&c.Skip)
+	r.Uvarint(&c.Count)
+	r.Uvarint(&c.MaxItems)
+}
+
+// Fields returns its name.
+func (c *Find) Fields() []operation.Field { return onlyName(&c.Stack) }
+
+func find(x *Execution, _ *statemachine.Context, q Find) (r Reply) {
+	k, code := list(x, q.Stack)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	compared, matches := uint64(0), uint64(0)
+	for item := range k.Walk(q.End, 0) {
+		index := compared
+		if compared++; q.End != keyspace.Top {
+			index = k.Size() - compared
+		}
+		equal, affordable := compare(x, item, q.Value)
+		if !affordable {
+			return Reply{Code: execution.TooCostly}
+		}
+		if equal {
+			if matches++; matches > q.Skip && !x.Emit(&r, strconv.FormatUint(index, 10)) {
+				return Reply{Code: execution.ResultsTooLarge}
+			}
+		}
+		if compared == q.MaxItems || q.Count > 0 && matches == q.Skip+q.Count {
+			break
+		}
+	}
+	return r
+}
+
+// compare reports whether an item equals a value, and whether the command may go on.
+func compare(x *Execution, item string, value []byte) (equal, affordable bool) {
+	if len(item) != len(value) {
+		return false, x.Spend(keyspace.TouchCost)
+	}
+	return item == string(value), x.Spend(keyspace.TouchCost + len(item))
+}

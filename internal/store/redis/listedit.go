@@ -1,0 +1,248 @@
+package redis
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// A stack changes only at its ends. So these operations take the items off the nearer end, up to
+// the place of the change, and put them back with their counts of deliveries.
+
+// mayTake reports whether the command can afford to take so many items from an end.
+func mayTake(x *Execution, k *keyspace.List, end keyspace.End, count uint64) bool {
+	for item := range k.Walk(end, 0) {
+		if count == 0 {
+			break
+		}
+		if count--; !x.Spend(keyspace.TouchCost + len(item)) {
+			return false
+		}
+	}
+	return true
+}
+
+// edit replaces the items from offset to offset+count by what change makes of them. Both lists
+// begin with the item that is nearest to the top.
+func edit(
+	x *Execution, k *keyspace.List, offset, count uint64, change func([]keyspace.Item) []keyspace.Item,
+) Reply {
+	end, outer := keyspace.Top, offset
+	if below := k.Size() - offset - count; below < outer {
+		end, outer = keyspace.Bottom, below
+	}
+	if !mayTake(x, k, end, outer+count) {
+		return Reply{Code: execution.TooCostly}
+	}
+	k = x.Change(k)
+	taken := make([]keyspace.Item, outer+count)
+	for i := range taken {
+		taken[i] = x.Take(k, end)
+	}
+	inner := taken[outer:]
+	if end == keyspace.Bottom {
+		slices.Reverse(inner)
+	}
+	if inner = change(inner); end == keyspace.Bottom {
+		slices.Reverse(inner)
+	}
+	for _, items := range [][]keyspace.Item{inner, taken[:outer]} {
+		for _, item := range slices.Backward(items) {
+			x.Put(k, end, item)
+		}
+	}
+	shrunk(x, k)
+	return Reply{Size: k.Size()}
+}
+
+// Trim deletes all items but those from one index to another, both included.
+type Trim struct {
+	Stack       string
+	Start, Stop int64
+}
+
+// Record is its encoding.
+func (c *Trim) Record(r *codec.Record) {
+	r.String(&c.Stack)
+	r.Varint(&c.Start)
+	r.Varint(&c.Stop)
+}
+
+// Fields returns its name.
+func (c *Trim) Fields() []operation.Field { return onlyName(&c.Stack) }
+
+func trim(x *Execution, _ *statemachine.Context, c Trim) Reply {
+	k, code := listToChange(x, c.Stack)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	offset, count := span(k, c.Start, c.Stop)
+	dropped := [...]uint64{keyspace.Top: offset, keyspace.Bottom: k.Size() - offset - count}
+	if !mayTake(x, k, keyspace.Top, dropped[keyspace.Top]) ||
+		!mayTake(x, k, keyspace.Bottom, dropped[keyspace.Bottom]) {
+		return Reply{Code: execution.TooCostly}
+	}
+	k = x.Change(k)
+	for end, n := range dropped {
+		for range n {
+			x.Take(k, keyspace.End(end))
+			x.Effect.Took = true
+		}
+	}
+	shrunk(x, k)
+	return Reply{Size: k.Size()}
+}
+
+// Remove deletes the items that equal a value. Reply.Size is how many it deleted.
+type Remove struct {
+	Stack string
+	Value []byte
+	End   keyspace.End // where the search begins
+	Count uint64       // how many to delete at most; 0: all
+}
+
+// Record is its encoding.
+func (c *Remove) Record(r *codec.Record) {
+	r.String(&c.Stack)
+	r.Bytes(&c.Value)
+	r.Byte((*byte)(&c.End))
+	r.Uvarint(&c.Count)
+}
+
+// Fields returns its name.
+func (c *Remove) Fields() []operation.Field { return onlyName(&c.Stack) }
+
+// search returns the offsets, from an end, of the first and last of at most count items that equal
+// a value, and how many there are. A count of 0 stands for all.
+func search(x *Execution, k *keyspace.List, end keyspace.End, value []byte, count uint64) (
+	first, last, matches uint64, code execution.Code,
+) {
+	offset := uint64(0)
+	for item := range k.Walk(end, 0) {
+		equal, affordable := compare(x, item, value)
+		if !affordable {
+			return 0, 0, 0, execution.TooCostly
+		}
+		if equal {
+			if matches++; matches == 1 {
+				first = offset
+			}
+			if last = offset; matches == count {
+				break
+			}
+		}
+		offset++
+	}
+	return first, last, matches, execution.OK
+}
+
+func removeItems(x *Execution, _ *statemachine.Context, c Remove) Reply {
+	k, code := listToChange(x, c.Stack)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	first, last, matches, code := search(x, k, c.End, c.Value, c.Count)
+	if matches == 0 {
+		return Reply{Code: code}
+	}
+	offset := first
+	if c.End != keyspace.Top {
+		offset = k.Size() - 1 - last
+	}
+	r := edit(x, k, offset, last-first+1, func(items []keyspace.Item) []keyspace.Item {
+		return slices.DeleteFunc(items, func(i keyspace.Item) bool { return i.Value == string(c.Value) })
+	})
+	if r.Code == execution.OK {
+		r.Size, x.Effect.Took = matches, true
+	}
+	return r
+}
+
+// SetItem replaces the item at an index by a new one.
+type SetItem struct {
+	Stack string
+	Index int64
+	Value []byte
+}
+
+// Record is its encoding.
+func (c *SetItem) Record(r *codec.Record) {
+	r.String(&c.Stack)
+	r.Varint(&c.Index)
+	r.Bytes(&c.Value)
+}
+
+// Fields returns its name.
+func (c *SetItem) Fields() []operation.Field { return onlyName(&c.Stack) }
+
+func setItem(x *Execution, ctx *statemachine.Context, c SetItem) Reply {
+	k, code := listToChange(x, c.Stack)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	offset, count := span(k, c.Index, c.Index)
+	switch {
+	case execution.TooLong(ctx, c.Value):
+		return Reply{Code: execution.TooLarge}
+	case count == 0:
+		return Reply{Code: execution.OutOfRange}
+	case x.Version >= keyspace.IncrementalSince && k.Slots() == 0:
+		return setInPlace(x, k, k.Size()-1-offset, string(c.Value))
+	}
+	return edit(x, k, offset, 1, func([]keyspace.Item) []keyspace.Item {
+		return []keyspace.Item{{Value: string(c.Value)}}
+	})
+}
+
+// setInPlace replaces the item above so many others in a list without slots.
+func setInPlace(x *Execution, k *keyspace.List, height uint64, item string) Reply {
+	if !x.Spend(keyspace.TouchCost + len(k.Above(height)) + len(item)) {
+		return Reply{Code: execution.TooCostly}
+	}
+	x.SetItem(x.Change(k), int(height), item)
+	return Reply{Size: k.Size()}
+}
+
+// Insert adds an item beside the topmost one that equals Pivot. If there is none, the code is
+// OutOfRange.
+type Insert struct {
+	Stack        string
+	Pivot, Value []byte
+	Below        bool
+}
+
+// Record is its encoding.
+func (c *Insert) Record(r *codec.Record) {
+	r.String(&c.Stack)
+	r.Bytes(&c.Pivot)
+	r.Bytes(&c.Value)
+	r.Bool(&c.Below)
+}
+
+// Fields returns its name.
+func (c *Insert) Fields() []operation.Field { return onlyName(&c.Stack) }
+
+func insertItem(x *Execution, ctx *statemachine.Context, c Insert) Reply {
+	k, code := listToChange(x, c.Stack)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	offset, _, matches, code := search(x, k, keyspace.Top, c.Pivot, 1)
+	switch {
+	case execution.TooLong(ctx, c.Value):
+		return Reply{Code: execution.TooLarge}
+	case code != execution.OK:
+		return Reply{Code: code}
+	case matches == 0:
+		return Reply{Code: execution.OutOfRange}
+	case c.Below:
+		offset++
+	}
+	return edit(x, k, offset, 0, func([]keyspace.Item) []keyspace.Item {
+		return []keyspace.Item{{Value: string(c.Value)}}
+	})
+}

@@ -1,0 +1,231 @@
+package redis
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/resp"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+var nameCommands = []*Command{
+	data("del", -2, Writes, AllKeys, planDel),
+	data("unlink", -2, Writes, AllKeys, planDel),
+	data("exists", -2, Reads, AllKeys, planExists),
+	data("touch", -2, Reads, AllKeys, planExists),
+	data("type", 2, Reads, oneKey, planDescribe(writeType)),
+	data("rename", 3, Writes, twoKeys, planRename(false)),
+	data("renamenx", 3, Writes, twoKeys, planRename(true)),
+	data("expire", -3, Writes, oneKey, planExpire(inSeconds)),
+	data("pexpire", -3, Writes, oneKey, planExpire(inMilliseconds)),
+	data("expireat", -3, Writes, oneKey, planExpire(atSecond)),
+	data("pexpireat", -3, Writes, oneKey, planExpire(atMillisecond)),
+	data("persist", 2, Writes, oneKey, planPersist),
+	data("ttl", 2, Reads, oneKey, planDescribe(writeDeadline(inSeconds))),
+	data("pttl", 2, Reads, oneKey, planDescribe(writeDeadline(inMilliseconds))),
+	data("expiretime", 2, Reads, oneKey, planDescribe(writeDeadline(atSecond))),
+	data("pexpiretime", 2, Reads, oneKey, planDescribe(writeDeadline(atMillisecond))),
+	data("keys", 2, Reads, noKeys, planKeys),
+	data("scan", -2, Reads, noKeys, planScan),
+	data("dbsize", 1, Reads, noKeys, planDBSize),
+	data("flushdb", -1, Writes, noKeys, planFlush),
+	data("flushall", -1, Writes, noKeys, planFlush),
+	data("time", 1, Reads, noKeys, planTime),
+	Container("memory", data("memory|usage", -3, Reads, KeyPositions{2, 2, 1}, planMemoryUsage)),
+}
+
+func planDel(p *Plan, a [][]byte) {
+	if len(a) == 2 { // encoded like the deletion of a key over HTTP
+		p.Step(native.DeleteKey{Key: string(a[1])}, formatDone)
+	} else {
+		p.Step(Delete{Keys: a[1:]}, formatSize)
+	}
+}
+
+// planExists plans EXISTS and TOUCH.
+func planExists(p *Plan, a [][]byte) {
+	for _, name := range a[1:] {
+		p.Step(Describe{Name: string(name)}, formatExisting)
+	}
+}
+
+func formatExisting(f *Formatter) {
+	count := int64(0)
+	for f.left() > 0 {
+		r := f.Next()
+		if f.Failed(r) {
+			f.skip()
+			return
+		}
+		count += int64(min(r.Object.Type, 1))
+	}
+	f.Integer(count)
+}
+
+// planDescribe plans a command that writes something about the name in its first argument.
+func planDescribe(write func(*Formatter, *execution.ObjectInfo)) PlanFunc {
+	f := func(f *Formatter) {
+		if r := f.Next(); !f.Failed(r) {
+			write(f, r.Object)
+		}
+	}
+	return func(p *Plan, a [][]byte) { p.Step(Describe{Name: string(a[1])}, f) }
+}
+
+func writeType(f *Formatter, o *execution.ObjectInfo) {
+	f.Status(cmp.Or(o.Type.Class(), "none"))
+}
+
+// writeDeadline is the reply of TTL, PTTL, EXPIRETIME or PEXPIRETIME.
+func writeDeadline(unit timeUnit) func(*Formatter, *execution.ObjectInfo) {
+	return func(f *Formatter, o *execution.ObjectInfo) {
+		logTime, unix := f.now(o)
+		ms := int64(o.Expires) - logTime
+		if unit.mode == At {
+			ms += unix
+		}
+		switch {
+		case o.Type == 0:
+			f.Integer(-2)
+		case o.Expires == 0:
+			f.Integer(-1)
+		default:
+			f.Integer((max(0, ms) + unit.ms/2) / unit.ms)
+		}
+	}
+}
+
+var describeBytes = planDescribe(func(f *Formatter, o *execution.ObjectInfo) {
+	if o.Type == 0 {
+		f.Null()
+	} else {
+		f.Integer(int64(o.Bytes))
+	}
+})
+
+// planMemoryUsage plans MEMORY USAGE key [SAMPLES count].
+func planMemoryUsage(p *Plan, a [][]byte) {
+	if len(a) == 5 && Is(a[3], "samples") {
+		p.Integer(a[4])
+	} else if len(a) != 3 {
+		p.Fail(ErrSyntax)
+	}
+	describeBytes(p, a[1:])
+}
+
+var expireConditions = map[string]ExpireIf{
+	"nx": IfPersistent, "xx": IfVolatile, "gt": IfLater, "lt": IfEarlier,
+}
+
+func planExpire(unit timeUnit) PlanFunc {
+	return func(p *Plan, a [][]byte) {
+		c := Expire{Name: string(a[1])}
+		for _, option := range a[3:] {
+			condition := expireConditions[Lowered(option)]
+			if c.If |= condition; condition == 0 {
+				p.Fail(ReplyError("ERR Unsupported option " + Excerpt(option)))
+			}
+		}
+		const both = IfLater | IfEarlier
+		if c.If&IfPersistent != 0 && c.If != IfPersistent {
+			p.Fail(ReplyError("ERR NX and XX, GT or LT options at the same time are not compatible"))
+		} else if c.If&both == both {
+			p.Fail(ReplyError("ERR GT and LT options at the same time are not compatible"))
+		}
+		c.Expiry = p.expiry(unit, a[2], math.MinInt64)
+		p.Step(c, formatDone)
+	}
+}
+
+func planPersist(p *Plan, a [][]byte) {
+	p.Step(Expire{Name: string(a[1]), If: IfVolatile}, formatDone)
+}
+
+func planRename(ifAbsent bool) PlanFunc {
+	f := func(f *Formatter) {
+		switch r := f.Next(); {
+		case f.Failed(r):
+		case r.Code == execution.NoSuchKey:
+			f.Error(errNoSuchKey)
+		case !ifAbsent:
+			f.Status("OK")
+		case r.Code == execution.OK:
+			f.Integer(1)
+		default:
+			f.Integer(0)
+		}
+	}
+	return func(p *Plan, a [][]byte) {
+		p.Step(Rename{From: string(a[1]), To: string(a[2]), IfAbsent: ifAbsent}, f)
+	}
+}
+
+// planFlush plans FLUSHDB and FLUSHALL.
+func planFlush(p *Plan, a [][]byte) {
+	if len(a) > 2 || len(a) == 2 && !Is(a[1], "sync") && !Is(a[1], "async") {
+		p.Fail(ErrSyntax)
+	}
+	p.Step(Flush{}, formatOK)
+}
+
+func planDBSize(p *Plan, _ [][]byte) { p.Step(Count{}, formatSize) }
+
+func (p *Plan) pattern(argument []byte) []byte {
+	if len(argument) > MaxPatternBytes {
+		p.Fail(ReplyError(fmt.Sprintf("ERR a pattern may have at most %d bytes", MaxPatternBytes)))
+	}
+	return argument
+}
+
+func planKeys(p *Plan, a [][]byte) {
+	p.Step(Scan{Pattern: p.pattern(a[1]), Strings: true, Lists: true}, formatElements)
+}
+
+// planScan plans SCAN cursor [MATCH pattern] [COUNT count] [TYPE type].
+func planScan(p *Plan, a [][]byte) {
+	cursor, err := strconv.ParseUint(string(a[1]), 10, 64)
+	if err != nil {
+		p.Fail(ReplyError("ERR invalid cursor"))
+	}
+	q := Scan{Cursor: cursor, Pattern: []byte("*"), Strings: true, Lists: true, Count: 10}
+	q.From = p.Caller.NameOfCursor(cursor)
+	for a = a[2:]; len(a) > 0; a = a[min(2, len(a)):] {
+		switch {
+		case len(a) == 1:
+			p.Fail(ErrSyntax)
+		case Is(a[0], "match"):
+			q.Pattern = p.pattern(a[1])
+		case Is(a[0], "type"):
+			q.Strings, q.Lists = Is(a[1], "string"), Is(a[1], "list")
+		case Is(a[0], "count"):
+			count := p.Integer(a[1])
+			if q.Count = uint64(count); count < 1 {
+				p.Fail(ErrSyntax)
+			}
+		default:
+			p.Fail(ErrSyntax)
+		}
+	}
+	p.Step(q, func(f *Formatter) {
+		if r := f.Next(); !f.Failed(r) {
+			f.Array(2)
+			f.String(strconv.FormatUint(f.Replies.CursorOf(r.Next), 10))
+			f.array((*resp.Writer).Bulk)
+		}
+	})
+}
+
+// planTime plans TIME. It is the cluster's, by which EXPIREAT goes.
+func planTime(p *Plan, _ [][]byte) {
+	p.Step(Clock{}, func(f *Formatter) {
+		if r := f.Next(); !f.Failed(r) {
+			_, ms := f.now(r.Object)
+			f.Array(2)
+			f.String(strconv.FormatInt(ms/1000, 10))
+			f.String(strconv.FormatInt(ms%1000*1000, 10))
+		}
+	})
+}

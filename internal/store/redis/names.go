@@ -1,0 +1,207 @@
+package redis
+
+import (
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// Describe asks what a name stands for (Reply.Object). Reply.Size is the number of items of a
+// stack, or the length of a value.
+type Describe struct {
+	Name string
+}
+
+// Record is its encoding.
+func (c *Describe) Record(r *codec.Record) { r.String(&c.Name) }
+
+// Fields returns its name.
+func (c *Describe) Fields() []operation.Field { return onlyName(&c.Name) }
+
+func describe(x *Execution, ctx *statemachine.Context, q Describe) Reply {
+	o, r := lookUp(x, q.Name), clock(x, ctx, Clock{})
+	r.Object.Type, r.Object.Expires = o.Type, o.Expires
+	if o.Type != 0 {
+		r.Size, r.Object.Bytes = o.Size, o.Bytes
+	}
+	return r
+}
+
+// Clock asks for the time (Reply.Object). WATCH uses it for the op of the read, and lists its names
+// so that the permission to read them is checked.
+type Clock struct {
+	noFields
+	Watched [][]byte
+}
+
+// Record is its encoding.
+func (c *Clock) Record(r *codec.Record) { r.Values(&c.Watched) }
+
+// Names returns the names that it touches.
+func (c *Clock) Names() []string { return namesOf(c.Watched) }
+
+func clock(x *Execution, ctx *statemachine.Context, _ Clock) Reply {
+	return Reply{Object: &execution.ObjectInfo{LogTime: ctx.LogTime, Now: ctx.Now}}
+}
+
+// Delete deletes keys and stacks, or nothing if one name is a decision. Reply.Size is how many
+// it deleted.
+type Delete struct {
+	noFields
+	Keys [][]byte
+}
+
+// Record is its encoding.
+func (c *Delete) Record(r *codec.Record) { r.Values(&c.Keys) }
+
+// Names returns the names that it touches.
+func (c *Delete) Names() []string { return namesOf(c.Keys) }
+
+func deleteNames(x *Execution, _ *statemachine.Context, c Delete) (r Reply) {
+	if !validNames(c.Keys) {
+		return Reply{Code: execution.BadRequest}
+	}
+	names := c.Names()
+	for _, name := range names {
+		if x.Find(name).Permanent {
+			return Reply{Code: execution.WrongType}
+		}
+	}
+	for _, name := range names {
+		if o := lookUp(x, name); o.Type != 0 {
+			x.Delete(&o)
+			r.Size++
+		}
+	}
+	return r
+}
+
+func deleteOne(x *Execution, ctx *statemachine.Context, c native.DeleteKey) Reply {
+	r := deleteNames(x, ctx, Delete{Keys: [][]byte{[]byte(c.Key)}})
+	if r.Code == execution.OK && r.Size == 0 {
+		return Reply{Code: execution.NoSuchKey}
+	}
+	return Reply{Code: r.Code}
+}
+
+// Expire sets or removes the deadline of a key or a stack. If a condition does not hold, the code
+// is RevisionMismatch.
+type Expire struct {
+	Name   string
+	Expiry Expiry
+	If     ExpireIf
+}
+
+// Record is its encoding.
+func (c *Expire) Record(r *codec.Record) {
+	r.String(&c.Name)
+	c.Expiry.Record(r)
+	r.Byte((*byte)(&c.If))
+}
+
+// Fields returns its name.
+func (c *Expire) Fields() []operation.Field { return onlyName(&c.Name) }
+
+// ExpireIf is a set of conditions on the current deadline. A name without one expires last.
+type ExpireIf uint8
+
+// The conditions of Expire.
+const (
+	IfPersistent ExpireIf = 1 << iota
+	IfVolatile
+	IfLater
+	IfEarlier
+)
+
+func expire(x *Execution, ctx *statemachine.Context, c Expire) Reply {
+	o := lookUp(x, c.Name)
+	expires, past := c.Expiry.deadline(ctx, o.Expires)
+	volatile := o.Expires > 0
+	switch {
+	case !keyspace.ValidName(c.Name):
+		return Reply{Code: execution.BadRequest}
+	case o.Type == 0:
+		return Reply{Code: execution.NoSuchKey}
+	case o.Permanent:
+		return Reply{Code: execution.WrongType}
+	case c.If&IfPersistent != 0 && volatile, c.If&IfVolatile != 0 && !volatile,
+		c.If&IfLater != 0 && (!volatile || expires <= o.Expires),
+		c.If&IfEarlier != 0 && volatile && expires >= o.Expires:
+		return Reply{Code: execution.RevisionMismatch}
+	}
+	return Reply{Code: setDeadline(x, &o, expires, past)}
+}
+
+// setDeadline sets the deadline of an object, or deletes it if the deadline has passed.
+func setDeadline(x *Execution, o *keyspace.Object, expires uint64, past bool) execution.Code {
+	switch {
+	case past:
+		x.Delete(o)
+	case !x.MayCopy(o.CopyBytes):
+		return execution.TooCostly
+	default:
+		x.SetDeadline(o, expires)
+	}
+	return execution.OK
+}
+
+// Rename gives a key or a stack another name, with its deadline. It replaces what has that name;
+// with IfAbsent, the code is then RevisionMismatch.
+type Rename struct {
+	noFields
+	From, To string
+	IfAbsent bool
+}
+
+// Record is its encoding.
+func (c *Rename) Record(r *codec.Record) {
+	r.String(&c.From)
+	r.String(&c.To)
+	r.Bool(&c.IfAbsent)
+}
+
+// Names returns the names that it touches.
+func (c *Rename) Names() []string { return []string{c.From, c.To} }
+
+func rename(x *Execution, _ *statemachine.Context, c Rename) Reply {
+	from, to := lookUp(x, c.From), lookUp(x, c.To)
+	switch {
+	case !keyspace.ValidName(c.From) || !keyspace.ValidName(c.To):
+		return Reply{Code: execution.BadRequest}
+	case from.Type == 0:
+		return Reply{Code: execution.NoSuchKey}
+	case from.Permanent:
+		return Reply{Code: execution.WrongType}
+	case c.IfAbsent && to.Type != 0:
+		return Reply{Code: execution.RevisionMismatch}
+	case c.From == c.To:
+		return Reply{}
+	case to.Permanent, c.IfAbsent && hasLeases(x, to.List):
+		return Reply{Code: execution.WrongType}
+	case hasLeases(x, from.List):
+		return Reply{Code: execution.HasLeases}
+	case !x.MayCopy(from.CopyBytes):
+		return Reply{Code: execution.TooCostly}
+	}
+	x.Rename(&from, &to)
+	return Reply{}
+}
+
+// Flush deletes all keys and stacks, with their leases. Decisions stay.
+type Flush struct {
+	noFields
+}
+
+// Record is its encoding.
+func (c *Flush) Record(*codec.Record) {}
+
+// Names returns the names that it touches.
+func (c *Flush) Names() []string { return []string{""} }
+
+func flush(x *Execution, _ *statemachine.Context, _ Flush) Reply {
+	x.Flush()
+	return Reply{}
+}

@@ -1,0 +1,157 @@
+package redis
+
+import (
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// Every operation takes the one and returns the other.
+type (
+	Execution = execution.Execution
+	Reply     = execution.Reply
+)
+
+// Since is the cluster version that added the operations of the Redis protocol.
+const Since = 4
+
+// The kinds that only Redis has, of writes and reads. Logs store them, with
+// statemachine.DialectBit.
+const (
+	kindSetKey    execution.Kind = 15
+	kindSetKeys   execution.Kind = 16
+	KindTakeKey   execution.Kind = 17
+	kindAppend    execution.Kind = 18
+	kindIncrFloat execution.Kind = 19
+	KindDelete    execution.Kind = 20
+	KindExpire    execution.Kind = 21
+	kindRename    execution.Kind = 22
+	KindFlush     execution.Kind = 23
+	KindPopAny    execution.Kind = 24
+	KindMove      execution.Kind = 25
+	KindTrim      execution.Kind = 26
+	KindRemove    execution.Kind = 27
+	kindSetItem   execution.Kind = 28
+	kindInsert    execution.Kind = 29
+	KindExec      execution.Kind = 30
+	kindGetString execution.Kind = 31
+	kindDecided   execution.Kind = 32
+	kindDescribe  execution.Kind = 33
+	kindRange     execution.Kind = 34
+	kindFind      execution.Kind = 35
+	kindScan      execution.Kind = 36
+	kindCount     execution.Kind = 37
+	kindClock     execution.Kind = 38
+	kindReadExec  execution.Kind = 39
+)
+
+// Operations declares the operations of the Redis protocol. They follow Redis's rules where those
+// differ from HTTP's (docs/redis.md): for example, a stack without items is absent.
+//
+// Their first byte has statemachine.DialectBit. The first six are otherwise encoded like their
+// counterparts in native.Operations, and have the same replies, so a retry may use either protocol.
+//
+// Each is atomic by itself: it checks everything, its limits too, before it changes anything.
+var Operations = operation.NewSet(
+	declareWrite(native.KindPush, "push", pushList, 0),
+	declareWait(native.KindPop, "pop", canPopList, popList),
+	declareWrite(native.KindPutKey, "putKey", putString, 0),
+	declareWrite(native.KindDeleteKey, "deleteKey", deleteOne, frees),
+	declareWrite(native.KindIncrKey, "incrKey", incrString, 0),
+	declareWrite(native.KindDecide, "decide", decideString, returnsValues),
+
+	declareWrite(kindSetKey, "setKey", setString, returnsValues),
+	declareWrite(kindSetKeys, "setKeys", setStrings, 0),
+	declareWrite(KindTakeKey, "takeKey", takeString, returnsValues|frees),
+	declareWrite(kindAppend, "append", appendString, 0),
+	declareWrite(kindIncrFloat, "incrFloat", incrFloat, 0),
+	declareRead(kindGetString, "getKey", getString),
+	declareRead(kindDecided, "getDecision", getDecided),
+
+	declareWait(KindPopAny, "popAny", canPopAny, popAny),
+	declareWait(KindMove, "move", canMove, move),
+	declareWrite(KindTrim, "trim", trim, frees),
+	declareWrite(KindRemove, "remove", removeItems, frees),
+	declareWrite(kindSetItem, "setItem", setItem, 0),
+	declareWrite(kindInsert, "insert", insertItem, 0),
+	declareRead(kindRange, "items", itemRange),
+	declareRead(kindFind, "find", find),
+
+	declareWrite(KindDelete, "delete", deleteNames, frees),
+	declareWrite(KindExpire, "expire", expire, frees),
+	declareWrite(kindRename, "rename", rename, 0),
+	declareWrite(KindFlush, "flush", flush, frees|adminOnly),
+	declareRead(kindDescribe, "describe", describe),
+	declareRead(kindScan, "scan", scan),
+	declareRead(kindCount, "count", countNames),
+	declareRead(kindClock, "clock", clock),
+
+	declareWrite(KindExec, "exec", exec, 0),
+	declareRead(kindReadExec, "readExec", readExec),
+)
+
+// trait is a bit that stands for a field of operation.Description.
+type trait uint8
+
+const (
+	frees trait = 1 << iota
+	returnsValues
+	adminOnly
+)
+
+type argument[In any] interface {
+	*In
+	operation.Argument
+}
+
+func description(name string, traits trait) operation.Description {
+	d := operation.Description{
+		Name: name, Dialect: true, MinVersion: Since, Reply: []string{"size", "values", "index"},
+		Frees: traits&frees != 0, ReturnsValues: traits&returnsValues != 0,
+	}
+	if traits&adminOnly != 0 {
+		d.Role = operation.Admin
+	}
+	return d
+}
+
+func declareWrite[In any, P argument[In]](
+	kind execution.Kind, name string, do func(*Execution, *statemachine.Context, In) Reply,
+	traits trait,
+) *execution.Operation {
+	var zero In
+	return operation.Write[Execution, In, Reply, P](
+		byte(kind)|statemachine.DialectBit, do, zero, description(name, traits))
+}
+
+func declareRead[In any, P argument[In]](
+	kind execution.Kind, name string, do func(*Execution, *statemachine.Context, In) Reply,
+) *execution.Operation {
+	o := declareWrite[In, P](kind, name, do, 0)
+	o.Read = true
+	return o
+}
+
+// declareWait declares a write that takes items, and may block until there are some.
+func declareWait[In any, P argument[In]](
+	kind execution.Kind, name string,
+	ready func(*Execution, In) bool, do func(*Execution, *statemachine.Context, In) Reply,
+) *execution.Operation {
+	var zero In
+	d := description(name, frees|returnsValues)
+	d.Probe = probeLists
+	return operation.WriteWhen[Execution, In, Reply, P](
+		byte(kind)|statemachine.DialectBit, ready, do, zero, d)
+}
+
+// declared is Operations. Its declaration refers to exec, which therefore cannot name it.
+var declared *execution.Set
+
+func init() {
+	declared = Operations
+	exec, move := Operations.Of(Exec{}), Operations.Of(Move{})
+	exec.Reply = []string{"succeeded", "results", "index"}
+	move.Frees = false // it may create a list
+	move.Awaited = func(command []byte) []string { return move.Names(command)[:1] }
+}

@@ -1,0 +1,171 @@
+package redis
+
+import (
+	"bytes"
+	"math"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/resp"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Caller is whatever runs commands: a connection, or a script.
+type Caller interface {
+	// AddStep adds an operation to the command, or returns why the caller may not use it.
+	AddStep(o *execution.Operation, argument any) error
+	// CheckValue returns an error if a value of this size cannot be stored.
+	CheckValue(bytes int) error
+	// UnixMs returns the wall-clock time.
+	UnixMs() int64
+	// NameOfCursor returns the name that a cursor of SCAN stands for, or "" to let the store find it.
+	NameOfCursor(cursor uint64) string
+}
+
+// Plan is a command that is being turned into steps, which are operations, and a Format.
+type Plan struct {
+	Caller   Caller
+	Name     string // of the command, in lower case
+	MayBlock bool   // the caller can wait for an item
+
+	Format Format
+	Blocks bool  // the command waits until there is an item, if MayBlock
+	WaitMs int64 // for at most this long
+	// Destination is the name to which a move that blocks will push, or "". See Doom.
+	Destination string
+	// Err is the first error of the methods below, so a PlanFunc need not check each of them. A
+	// ReplyError is the command's reply; any other means that it cannot even be queued.
+	Err error
+}
+
+// Fail sets the plan's error, unless it has one.
+func (p *Plan) Fail(err error) {
+	if p.Err == nil {
+		p.Err = err
+	}
+}
+
+// Step adds the operation with an argument, if the caller may use it, and sets the format.
+func (p *Plan) Step(argument any, f Format) {
+	if p.Err == nil {
+		p.Err, p.Format = p.Caller.AddStep(declared.Of(argument), argument), f
+	}
+}
+
+// failIf replaces the plan's replyError by a read. Redis checks some arguments only once it has
+// found the name, so the error is the reply only if that has the wanted type.
+func (p *Plan) failIf(name []byte, wanted keyspace.Type, absent func(*resp.Writer)) {
+	invalid, ok := p.Err.(ReplyError)
+	if !ok {
+		return
+	}
+	p.Err = nil
+	p.Step(Describe{Name: string(name)}, func(f *Formatter) {
+		switch r := f.Next(); {
+		case f.Failed(r):
+		case r.Object.Type == 0:
+			absent(f.Writer)
+		case r.Object.Type == wanted:
+			f.Error(string(invalid))
+		default:
+			f.Error(errWrongType)
+		}
+	})
+}
+
+// value checks an argument that will be stored, and returns it.
+func (p *Plan) value(argument []byte) []byte {
+	p.Fail(p.Caller.CheckValue(len(argument)))
+	return argument
+}
+
+// Integer returns an integer argument.
+func (p *Plan) Integer(argument []byte) int64 {
+	return p.IntegerFrom(math.MinInt64, argument, errNotAnInteger)
+}
+
+// IntegerFrom returns an integer argument. It fails with err unless that is at least least.
+func (p *Plan) IntegerFrom(least int64, argument []byte, err ReplyError) int64 {
+	n, ok := ParseInteger(argument)
+	if !ok || n < least {
+		p.Fail(err)
+	}
+	return n
+}
+
+// end reads LEFT or RIGHT.
+func (p *Plan) end(argument []byte) keyspace.End {
+	if Is(argument, "right") {
+		return keyspace.Bottom
+	}
+	if !Is(argument, "left") {
+		p.Fail(ErrSyntax)
+	}
+	return keyspace.Top
+}
+
+// foreverMs is the wait of a timeout of 0: a hundred years.
+const foreverMs = 100 * 365 * 24 * 3600 * 1000
+
+// block reads the timeout of a blocking command, in seconds.
+func (p *Plan) block(argument []byte) {
+	seconds, err := strconv.ParseFloat(string(argument), 64)
+	switch {
+	case err != nil || math.IsNaN(seconds) || bytes.ContainsRune(argument, '_'):
+		p.Fail(ReplyError("ERR timeout is not a float or out of range"))
+	case seconds < 0:
+		p.Fail(ReplyError("ERR timeout is negative"))
+	case seconds*1000 > math.MaxInt64:
+		p.Fail(ReplyError("ERR timeout is out of range"))
+	case seconds == 0 || seconds > foreverMs/1000:
+		p.WaitMs = foreverMs
+	default:
+		p.WaitMs = int64(math.Ceil(seconds * 1000))
+	}
+	p.Blocks = true
+}
+
+// timeUnit is how a command or an option gives a time.
+type timeUnit struct {
+	mode ExpiryMode
+	ms   int64
+}
+
+var (
+	inSeconds      = timeUnit{After, 1000}
+	inMilliseconds = timeUnit{After, 1}
+	atSecond       = timeUnit{At, 1000}
+	atMillisecond  = timeUnit{At, 1}
+)
+
+// expiry reads a time. It fails if that is below least, or overflows as a Unix time in ms.
+func (p *Plan) expiry(unit timeUnit, argument []byte, least int64) Expiry {
+	n, most := p.Integer(argument), int64(math.MaxInt64)
+	if unit.mode == After {
+		most -= p.Caller.UnixMs()
+	}
+	if n < least || n > most/unit.ms || n < math.MinInt64/unit.ms {
+		p.Fail(ReplyError("ERR invalid expire time in '" + p.Name + "' command"))
+	}
+	return Expiry{Mode: unit.mode, Ms: n * unit.ms}
+}
+
+// Is reports whether an argument is a word in lower case, in any case.
+func Is(argument []byte, word string) bool {
+	if len(argument) != len(word) {
+		return false
+	}
+	for i, b := range argument {
+		if lower(b) != word[i] {
+			return false
+		}
+	}
+	return true
+}
+
+func lower(b byte) byte {
+	if 'A' <= b && b <= 'Z' {
+		return b + 'a' - 'A'
+	}
+	return b
+}

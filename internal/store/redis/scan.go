@@ -1,0 +1,124 @@
+package redis
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Scan asks for names of all types, in their order. Reply.Values has those that match, and
+// Reply.Next the name at which the next Scan begins, or "" at the end.
+type Scan struct {
+	noFields
+	Prefix         string
+	From           string // the first name to look at
+	Cursor         uint64 // without From: its cursor; if no name has that, the scan begins anew
+	Pattern        []byte // see matchGlob
+	Strings, Lists bool   // which types match; both: all
+	Count          uint64 // names to look at, at least; 0: all
+}
+
+// Record is its encoding.
+func (c *Scan) Record(r *codec.Record) {
+	r.String(&c.Prefix)
+	r.String(&c.From)
+	r.Uvarint(&c.Cursor)
+	r.Bytes(&c.Pattern)
+	r.Bool(&c.Strings)
+	r.Bool(&c.Lists)
+	r.Uvarint(&c.Count)
+}
+
+// Names returns the names that it touches.
+func (c *Scan) Names() []string { return []string{c.Prefix} }
+
+// Narrow limits the scan to the names with a prefix.
+func (c *Scan) Narrow(prefix string) { c.Prefix = operation.Narrow(c.Prefix, prefix) }
+
+func (c *Scan) wants(t keyspace.Type) bool {
+	class := t.Class()
+	return t != 0 &&
+		(c.Strings && c.Lists || c.Strings && class == "string" || c.Lists && class == "list")
+}
+
+func scan(x *Execution, _ *statemachine.Context, q Scan) (r Reply) {
+	prefix := q.Prefix
+	if literal := literalPrefix(q.Pattern); strings.HasPrefix(literal, prefix) {
+		prefix = literal
+	}
+	if q.From == "" && q.Cursor != 0 {
+		var ok bool
+		if q.From, ok = x.NameOfCursor(q.Cursor, prefix, x.Spend); !ok {
+			return Reply{Code: execution.TooCostly}
+		}
+	}
+	seen := uint64(0)
+	for n := range x.Names(prefix, q.From) {
+		if seen++; seen > q.Count && q.Count > 0 && x.MayBeginPage(n.Name) {
+			r.Next = n.Name
+			break
+		}
+		matches, steps := matchGlob(q.Pattern, n.Name)
+		if !x.Spend(keyspace.TouchCost + len(n.Name) + steps) {
+			return Reply{Code: execution.TooCostly}
+		}
+		if matches && q.wants(n.Type) && !x.Emit(&r, n.Name) {
+			return Reply{Code: execution.ResultsTooLarge}
+		}
+	}
+	return r
+}
+
+// Count asks how many names with a prefix exist (Reply.Size). Without a prefix, Reply.Reserved is
+// how many of them have a deadline.
+type Count struct {
+	noFields
+	Prefix string
+}
+
+// Record is its encoding.
+func (c *Count) Record(r *codec.Record) { r.String(&c.Prefix) }
+
+// Names returns the names that it touches.
+func (c *Count) Names() []string { return []string{c.Prefix} }
+
+// Narrow limits the count to the names with a prefix.
+func (c *Count) Narrow(prefix string) { c.Prefix = operation.Narrow(c.Prefix, prefix) }
+
+func countNames(x *Execution, _ *statemachine.Context, q Count) (r Reply) {
+	if q.Prefix == "" {
+		r.Reserved = uint64(x.Volatile())
+		if !x.Expired(x.Due()) || x.Version >= keyspace.IncrementalSince {
+			return countUnexpired(x, r)
+		}
+	}
+	for n := range x.Names(q.Prefix, "") {
+		if !x.Spend(keyspace.TouchCost + len(n.Name)) {
+			return Reply{Code: execution.TooCostly}
+		}
+		if n.Type != 0 {
+			r.Size++
+		}
+	}
+	return r
+}
+
+// countUnexpired sets Reply.Size to the number of names. It looks only at those that have expired
+// and await their removal.
+func countUnexpired(x *Execution, r Reply) Reply {
+	_, count := x.Count()
+	for cost, filled := range x.Overdue() {
+		if !x.Spend(cost) {
+			return Reply{Code: execution.TooCostly}
+		}
+		if filled {
+			count--
+		}
+	}
+	r.Size = uint64(count)
+	return r
+}

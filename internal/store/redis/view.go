@@ -1,0 +1,37 @@
+package redis
+
+import (
+	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+// View is the store as it was at a read whose reply was too large or too costly to be built between
+// two entries. It keeps that state in memory. It is not safe for concurrent use, but any goroutine
+// may use it while the store changes.
+type View struct {
+	x   Execution
+	ctx statemachine.Context
+}
+
+// NewView returns a view of the keyspace at the moment of a read.
+func NewView(x *Execution, ctx *statemachine.Context) *View {
+	v := &View{ctx: statemachine.Context{
+		Op: ctx.Op, LogTime: ctx.LogTime, Now: ctx.Now, Version: ctx.Version,
+	}}
+	v.x.Keyspace = x.Freeze()
+	v.x.Begin(&v.ctx)
+	return v
+}
+
+// Query answers a query other than ReadExec without limits. It passes the elements of a Range, Find
+// or Scan to each, in place of Reply.Values. If each returns false or stopped returns true, the
+// query ends with a code other than OK.
+func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) Reply {
+	o := Operations.Read(query)
+	a, err := o.Decode(query)
+	if err != nil {
+		return Reply{Code: execution.BadRequest}
+	}
+	v.x.Stream = &execution.Stream{Each: each, Stopped: stopped}
+	return o.Do(&v.x, &v.ctx, a)
+}
