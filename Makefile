@@ -34,7 +34,7 @@ check: ## gofmt, vet, staticcheck and go mod tidy, without changing files
 	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft
-	$(GO) test -count=1 ./internal/tidy
+	$(GO) test -count=1 ./internal/proof/tidy
 
 fix: ## format the tree and tidy go.mod
 	gofmt -w .
@@ -65,7 +65,7 @@ pictures: ## retake the screenshots in docs/pictures; needs Chromium
 	cd browser && $(GO) test -count=1 -run 'TestLiveCluster|TestPartition|ClusterView|Edit|DeadLetters' . -pictures ../docs/pictures
 
 types: ## type-check the page's scripts; needs npm
-	npx --yes --package=typescript@7.1.2 tsc -p internal/web/page
+	npx --yes --package=typescript@7.1.2 tsc -p internal/protocol/web/page
 
 sim: ## SEEDS=1000 simulated clusters
 	$(GO) run ./cmd/drystone sim --seeds $(SEEDS)
@@ -104,13 +104,13 @@ bench/out/etcd: bench/etcd/go.mod
 	@touch $@
 
 compare: build ## pushes per second and CPU per push: ./drystone against A=another-binary; COMPARE='-rounds 20'
-	$(GO) run ./internal/bench/compare $(COMPARE) $(or $(A),$(error A=BINARY is needed: what to compare with)) ./drystone
+	$(GO) run ./internal/command/bench/compare $(COMPARE) $(or $(A),$(error A=BINARY is needed: what to compare with)) ./drystone
 
 scale: ## memory, latency and restart time by number of keys and items: VALUES=1000000,10000000
-	$(GO) run ./internal/bench/scale -values $(VALUES)
+	$(GO) run ./internal/command/bench/scale -values $(VALUES)
 
 interference: build ## what mass expiry and unrelated watchers cost a node and its writes (Linux)
-	$(GO) run ./internal/bench/interference ./drystone
+	$(GO) run ./internal/command/bench/interference ./drystone
 
 module: ## give the module a path of your own in every file: MODULE=example.com/me/drystone
 	@test -n "$(MODULE)" || { echo "MODULE=PATH is needed: the new path"; exit 1; }

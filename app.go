@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // App is an application: a state of type S and the operations on it. Every node of a cluster keeps

@@ -11,8 +11,8 @@ import (
 
 	"github.com/drystone-store/drystone"
 
-	"github.com/drystone-store/drystone/internal/warning"
-	"github.com/drystone-store/drystone/internal/warning/warningtest"
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/proof/warningtest"
 )
 
 // clock is a state that changes by itself.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/ports"
+	"github.com/drystone-store/drystone/internal/base/ports"
 )
 
 // startThree starts three nodes that are connected directly, and returns the index of the leader.

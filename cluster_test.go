@@ -11,8 +11,8 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/ports"
-	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
+	"github.com/drystone-store/drystone/internal/base/ports"
+	"github.com/drystone-store/drystone/internal/node/proxy"
 )
 
 // cluster is a cluster in this process. Its nodes are indexed from 0. Each pair of nodes is

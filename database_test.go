@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/recovery"
+	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
 // database stands for a program's own files, and outlives its node. Its state is all commands,

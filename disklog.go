@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/drystone-store/drystone/internal/diskstate"
-	"github.com/drystone-store/drystone/internal/server"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/service/diskstate"
 )
 
 // OpenDiskLog is like [OpenLog], for a program that keeps its state on disk, for example in bbolt,

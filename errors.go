@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/application"
-	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Error is the error of a failed call; [client.Error] documents its fields. To refuse a call, an

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // SetCompareInterval sets how often the nodes of an application compare their states.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/protocol/web"
 )
 
 // inProcess connects the client inside a Node to that node, without a network. Calls of the

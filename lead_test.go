@@ -10,8 +10,8 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/warning"
-	"github.com/drystone-store/drystone/internal/warning/warningtest"
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/proof/warningtest"
 )
 
 type tally struct{ N int }

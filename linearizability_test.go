@@ -14,7 +14,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
+	"github.com/drystone-store/drystone/internal/node/proxy"
 )
 
 var linearTime = flag.Duration("linear.time", 3*time.Second, "how long faults are injected")

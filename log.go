@@ -6,11 +6,11 @@ import (
 	"iter"
 	"sync/atomic"
 
-	"github.com/drystone-store/drystone/internal/application"
+	op "github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
-	op "github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/server"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Log is a replicated log for a program that applies the commands itself, in a loop over

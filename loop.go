@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/application"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 var errLoopEnded = errors.New("the loop over Log.Committed has ended, so this node can no longer " +

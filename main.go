@@ -4,9 +4,9 @@ import (
 	"context"
 	"os"
 
-	"github.com/drystone-store/drystone/internal/application"
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/server"
+	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Main runs the application as a complete program: it executes the command in os.Args, and exits

@@ -3,7 +3,7 @@ package drystone
 import (
 	"iter"
 
-	"github.com/drystone-store/drystone/internal/exact"
+	"github.com/drystone-store/drystone/internal/service/exact"
 )
 
 // Map is an ordered map for the parts of a state that grow large. A snapshot captures it in

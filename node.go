@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/application"
+	op "github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/httpclient"
-	op "github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/server"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
+	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Node is a cluster member that runs in this process. It is a [Caller] that needs no network

@@ -14,8 +14,8 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/ports"
+	"github.com/drystone-store/drystone/internal/base/ports"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // Nodes can be mounted in the user's own HTTP servers. Clients and the command line discover all of

@@ -8,9 +8,9 @@ import (
 	"reflect"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/application"
-	"github.com/drystone-store/drystone/internal/jsonvalue"
-	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Operation is a declared operation with input type In and result type Out. [Write], [Read],

@@ -9,7 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/node"
-	"github.com/drystone-store/drystone/internal/server"
+	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
 // Options configures a node for [App.Start] and [OpenLog]. The zero value is a single-node cluster

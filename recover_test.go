@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/recovery"
+	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
 // loseMajority stops a cluster, empties all directories but one, and recovers that one.

@@ -11,12 +11,12 @@ import (
 	"os"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node"
-	"github.com/drystone-store/drystone/internal/server"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/protocol/storehttp"
 	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/store/storeapi"
-	"github.com/drystone-store/drystone/internal/store/storehttp"
 )
 
 // oneNode runs a cluster of one node in this process. It returns its address and a function that

@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/web/webtest"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // anyName returns 1 to 512 bytes of UTF-8. Most of the characters have a meaning in URLs.

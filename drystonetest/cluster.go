@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/ports"
-	"github.com/drystone-store/drystone/internal/web"
+	"github.com/drystone-store/drystone/internal/base/ports"
+	"github.com/drystone-store/drystone/internal/protocol/web"
 )
 
 // Cluster holds the nodes that [Start] started. The node at index i has the ID i+1. To stop a node,

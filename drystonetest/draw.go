@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 )
 
 // drawer draws values of any type.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/application"
-	"github.com/drystone-store/drystone/internal/jsonvalue"
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Began returns the value of Context.Now at which every [Machine] and every history of [Check]

@@ -11,9 +11,9 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/application"
-	"github.com/drystone-store/drystone/internal/jsonvalue"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Machine is one copy of an application's state, without a cluster, and with a fake clock that only

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 func initial(name string) string { return name[:1] }

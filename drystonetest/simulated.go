@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/proof/sim"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // clusters are how many Check simulates, in all tests equal.

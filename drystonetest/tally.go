@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // tally is what became of the calls of all histories.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // theTimer is what the timer is called that runs because something is due.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/application"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Upgrade tests that the release to can replace the release from in a rolling upgrade.

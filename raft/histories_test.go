@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/proof/rafttest"
-	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/bench"
+	"github.com/drystone-store/drystone/internal/command/bench"
 )
 
 const (

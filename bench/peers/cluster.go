@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
-	"github.com/drystone-store/drystone/internal/ports"
-	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/base/ports"
+	"github.com/drystone-store/drystone/internal/base/process"
 )
 
 // cluster is the processes of one system, in a temporary directory.

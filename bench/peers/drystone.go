@@ -14,10 +14,10 @@ import (
 
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/auth/certs"
-	"github.com/drystone-store/drystone/internal/bench"
-	"github.com/drystone-store/drystone/internal/httpclient"
+	"github.com/drystone-store/drystone/internal/command/bench"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
 var value = bytes.Repeat([]byte("x"), load.ValueBytes)

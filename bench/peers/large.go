@@ -11,7 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/bench"
+	"github.com/drystone-store/drystone/internal/command/bench"
 )
 
 // These experiments compare drystone with itself, under a large state or a long load. Each measures

@@ -10,12 +10,12 @@ import (
 	"github.com/drystone-store/drystone/bench/library"
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/replica"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/protocol/storehttp"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp"
 	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/store/storeapi"
-	"github.com/drystone-store/drystone/internal/store/storehttp"
-	"github.com/drystone-store/drystone/internal/store/storeresp"
 )
 
 // The benchmark runs its own binary as a node, with one of these as the first argument, and the

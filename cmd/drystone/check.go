@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/proof/torture/check"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
-	"github.com/drystone-store/drystone/internal/words"
 )
 
 func newCheckCommand() *cobra.Command {

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 

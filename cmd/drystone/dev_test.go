@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/process"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/generals"
+	"github.com/drystone-store/drystone/internal/command/generals"
 )
 
 // generalsPort is that of the first general, as in the exercise that the story comes from.

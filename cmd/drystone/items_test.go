@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/web"
-	"github.com/drystone-store/drystone/internal/web/webtest"
+	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // memoryNode is a node without a cluster, which a test can call besides the commands.

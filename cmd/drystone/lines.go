@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/words"
 )
 
 // delimiter is the byte that separates values in a stream: a newline, or NUL with the flag -0.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 

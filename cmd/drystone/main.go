@@ -14,14 +14,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/etcdraft"
-	"github.com/drystone-store/drystone/internal/replica"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/etcdraft"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/protocol/storehttp"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
-	"github.com/drystone-store/drystone/internal/store/storeapi"
-	"github.com/drystone-store/drystone/internal/store/storehttp"
-	"github.com/drystone-store/drystone/internal/store/storeresp"
 	"github.com/drystone-store/drystone/raft"
 )
 

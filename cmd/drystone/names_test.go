@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/web/webtest"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // A command reaches the right stack, whatever its name is. Only a zero byte is impossible in

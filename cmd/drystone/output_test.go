@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/web/webtest"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // fakeNode serves the routes of a node without a cluster behind it. It names other nodes by their

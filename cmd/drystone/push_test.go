@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/api"
 	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/web/webtest"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // endless is a standard input that never ends, and counts what is read of it.

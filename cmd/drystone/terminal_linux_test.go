@@ -16,9 +16,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/words"
 )
 
 // openTerminal returns both ends of a pseudo-terminal.

@@ -18,9 +18,9 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/proof/torture"
-	"github.com/drystone-store/drystone/internal/words"
 )
 
 func newTortureCommand() *cobra.Command {

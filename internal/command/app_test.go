@@ -3,8 +3,8 @@ package command
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/store/storeapi"
-	"github.com/drystone-store/drystone/internal/store/storehttp"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/protocol/storehttp"
 )
 
 // app has two commands of its own, which do nothing.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/drystone-store/drystone/internal/backup"
+	"github.com/drystone-store/drystone/internal/node/backup"
 )
 
 // backupFlags are the flags of serve for the continuous backup.

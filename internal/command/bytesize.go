@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 // byteSize is a flag value such as 64MiB. Units are case-insensitive. KiB and K mean 1024 bytes, as

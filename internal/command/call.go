@@ -20,8 +20,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/node"
-	"github.com/drystone-store/drystone/internal/words"
 )
 
 // Call runs do with a client for the cluster, and converts its error to a Failure.

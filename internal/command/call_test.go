@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/dev"
+	"github.com/drystone-store/drystone/internal/command/dev"
 )
 
 // The retry command is the original command line plus its idempotency key. Building it must tell

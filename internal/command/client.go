@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/httpclient"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
 // clientOptions returns the options for every client that the command line creates.

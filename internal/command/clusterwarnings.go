@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/httpclient"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
 // compareNodes returns the warnings that this command derives from the nodes' statuses.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/drystone-store/drystone/internal/backup"
-	"github.com/drystone-store/drystone/internal/recovery"
+	"github.com/drystone-store/drystone/internal/node/backup"
 	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
 // The directory of a program that uses OpenDiskLog may only refer to the state, which is in the

@@ -3,8 +3,8 @@ package command
 import (
 	"fmt"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // formatData returns the line of `status` about the size of the data and its quota, or "" if the

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/dev"
+	"github.com/drystone-store/drystone/internal/command/dev"
 )
 
 // devProgram returns the description of the application that package dev needs.

@@ -3,7 +3,7 @@ package command
 import (
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
 // Engines are the consensus engines that --engine chooses from; the first is the default.

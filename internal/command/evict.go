@@ -11,7 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // eviction is a command that removes a node's data directory from the cluster for good. If the node

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 // holdUpgrades names a setting that only services have. Unlike the other settings it is stored in

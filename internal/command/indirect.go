@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // Behind a proxy, or outside the cluster's network, the status command cannot reach each node. It

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/httpclient"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
 // A node that was added or replaced is not a member until it has joined, so no node's status lists

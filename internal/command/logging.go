@@ -13,8 +13,8 @@ import (
 
 	"github.com/lmittmann/tint"
 
-	"github.com/drystone-store/drystone/internal/logqueue"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/logqueue"
 )
 
 // newLogger writes to w: text for people, in colour on a terminal, or a line of JSON for each. It

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/logqueue"
+	"github.com/drystone-store/drystone/internal/command/logqueue"
 )
 
 // gate is a writer that blocks until it is opened.

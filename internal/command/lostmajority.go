@@ -3,8 +3,8 @@ package command
 import (
 	"regexp"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // Replacing a member is a membership change, and needs a majority of voters that have their data.

@@ -3,7 +3,7 @@ package command
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/manual"
+	"github.com/drystone-store/drystone/internal/command/manual"
 )
 
 // newManualCommand returns the hidden command from which packages get their man pages.

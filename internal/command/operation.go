@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/jsonvalue"
-	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
 // operationCommand is the subcommand that follows from an operation's description.

@@ -5,7 +5,7 @@ import (
 	"net"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/bind"
+	"github.com/drystone-store/drystone/internal/command/bind"
 )
 
 // listenForPeers opens the peer port. Debian and Ubuntu map a machine's own name to 127.0.1.1 in

@@ -13,11 +13,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
-	"github.com/drystone-store/drystone/internal/transport"
-	"github.com/drystone-store/drystone/internal/wire"
-	"github.com/drystone-store/drystone/internal/words"
 )
 
 // peerQueryTimeout is how long a node with a damaged directory waits for responses from its peers.

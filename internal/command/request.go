@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 func newRequestCommand(g *Globals) *cobra.Command {

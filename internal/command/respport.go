@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/drystone-store/drystone/internal/bind"
+	"github.com/drystone-store/drystone/internal/command/bind"
 )
 
 // respFlags are the flags of serve for the port of the Redis protocol.

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/dev"
-	"github.com/drystone-store/drystone/internal/jsonvalue"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/dev"
 )
 
 // Globals holds the global flags, and the state of the running command.

@@ -12,13 +12,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/bind"
-	"github.com/drystone-store/drystone/internal/logqueue"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/bind"
+	"github.com/drystone-store/drystone/internal/command/logqueue"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node"
-	"github.com/drystone-store/drystone/internal/replica"
-	"github.com/drystone-store/drystone/internal/server"
-	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
 // stopTimeout is how long a graceful stop waits for the requests in progress.

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"syscall"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/bind"
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/server"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/bind"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
-	"github.com/drystone-store/drystone/internal/words"
 )
 
 // startError converts the error that prevented a node from starting into a message with advice.

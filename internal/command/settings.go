@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 func newSettingsCommand(g *Globals) *cobra.Command {

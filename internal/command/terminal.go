@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 // terminal wraps standard output or standard error when it is a terminal, and escapes control

@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/drystone-store/drystone/internal/auth/certs"
-	"github.com/drystone-store/drystone/internal/httpclient"
-	"github.com/drystone-store/drystone/internal/server"
-	"github.com/drystone-store/drystone/internal/transport"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
+	"github.com/drystone-store/drystone/internal/node/transport"
+	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
 // tlsFlags are the flags of serve for TLS and host names.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/drystone-store/drystone/internal/memory"
-	"github.com/drystone-store/drystone/internal/server"
+	"github.com/drystone-store/drystone/internal/node/memory"
+	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
 // placed are the flags that a program gives by other means: which node it is, and where.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // maxRun is the maximum number of calls that are submitted to the node together.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/budget"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway/budget"
 )
 
 // The byte budget limits the memory of all requests in flight at a node. A call reserves ("claims")

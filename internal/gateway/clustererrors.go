@@ -1,6 +1,6 @@
 package gateway
 
-import "github.com/drystone-store/drystone/internal/api"
+import "github.com/drystone-store/drystone/internal/core/api"
 
 // Codes for failures of the node that the gateway detects itself.
 const (

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/sockets"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/node/sockets"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/budget"
+	"github.com/drystone-store/drystone/internal/gateway/budget"
 )
 
 // The byte budget ignores whatever is below 32 KiB, which thousands of connections could each hold

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/sockets"
+	"github.com/drystone-store/drystone/internal/node/sockets"
 )
 
 // Every connection is anonymous until its first request. So a few recent ones are closed last, or

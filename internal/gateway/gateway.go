@@ -6,12 +6,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/budget"
-	"github.com/drystone-store/drystone/internal/events"
-	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/warning"
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/gateway/budget"
+	"github.com/drystone-store/drystone/internal/node/events"
 )
 
 // Node is the node behind a gateway: a *node.Node, or a fake in tests.

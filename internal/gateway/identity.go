@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // A write with an identity, either an idempotency key or a sequence number in a session, is applied

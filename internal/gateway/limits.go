@@ -1,7 +1,7 @@
 package gateway
 
 import (
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // MaxNameBytes is the maximum length of the name of a stack, key or decision.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
 // Principal is an authenticated caller; see Gateway.Authenticate. The zero value may only call

@@ -1,6 +1,6 @@
 package gateway
 
-import "github.com/drystone-store/drystone/internal/api"
+import "github.com/drystone-store/drystone/internal/core/api"
 
 // Codes for invalid requests, which are rejected before they reach the node. The codes that the
 // node and the state machine return are in package api.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
 // Idempotency keys, sessions and request IDs belong to a scope: the name of the caller's token.

@@ -1,6 +1,6 @@
 package gateway
 
-import "github.com/drystone-store/drystone/internal/api"
+import "github.com/drystone-store/drystone/internal/core/api"
 
 // Error codes that the framework returns for any service. A service can also define its own codes.
 const (

@@ -1,6 +1,6 @@
 package gateway
 
-import "github.com/drystone-store/drystone/internal/api"
+import "github.com/drystone-store/drystone/internal/core/api"
 
 // sessionErrors are the errors of client sessions, and of fences, which cancel a pending write.
 var sessionErrors = Table{{

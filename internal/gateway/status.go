@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/warning"
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
 // probeTimeout is the timeout of a local read that only serves to explain an error or to check

@@ -3,7 +3,7 @@ package gateway
 import (
 	"context"
 
-	"github.com/drystone-store/drystone/internal/auth"
+	"github.com/drystone-store/drystone/internal/gateway/auth"
 )
 
 // tokenTable holds the tokens that a node accepts. It never changes: SetTokens replaces it.

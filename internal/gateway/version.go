@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
 // The checks in this file keep a command out of the log until every member can execute it, because

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
 // A blocking call, such as a pop of an empty stack, waits in the node's wait queue (package host).

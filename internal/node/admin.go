@@ -3,9 +3,9 @@ package node
 import (
 	"context"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/members"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/members"
 )
 
 // Administer carries an operator's request to the leader, from any node, and answers by ctx's

@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // Who asks for the members learns up to where the log is in the answer, and not only where they

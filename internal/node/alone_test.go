@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // TestWhatIsLeftAlone: all nodes stop, and one comes back. Whoever asks for what it has gets all

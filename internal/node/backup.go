@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/backup"
+	"github.com/drystone-store/drystone/internal/node/backup"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // skewed is a tape whose replicas are compared. Its hash differs by skew once it has a command.

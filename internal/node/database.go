@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/recovery"
+	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
 // This file has what a node does about the program's database, if its machine is external.

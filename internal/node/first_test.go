@@ -6,10 +6,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/transport"
-	"github.com/drystone-store/drystone/internal/wire"
 	"github.com/drystone-store/drystone/raft"
 )
 

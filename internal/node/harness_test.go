@@ -13,15 +13,15 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage/disk"
-	"github.com/drystone-store/drystone/internal/wire"
 )
 
 func TestMain(m *testing.M) {
 	// Other tests of this package start processes, from a goroutine that stays for that.
-	const starter = "github.com/drystone-store/drystone/internal/process.runThread"
+	const starter = "github.com/drystone-store/drystone/internal/base/process.runThread"
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(starter))
 }
 

@@ -4,9 +4,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/replica"
-	"github.com/drystone-store/drystone/internal/wire"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
 // receivedMax bounds what peers have sent and the loop has not taken, in bytes.

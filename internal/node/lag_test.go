@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // A leader hangs in a query while no entry waits. It is not healthy, hands over, and is not given

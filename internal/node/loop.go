@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/replica"
-	"github.com/drystone-store/drystone/internal/wire"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/raft"
 )
 

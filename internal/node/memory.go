@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
 )
 
 // memory is what a node knows of its heap and the size of its data.

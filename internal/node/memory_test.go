@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
 )
 
 // TestFullHeap: a node with a full heap counts as one with a full disk, unless the quota is off.

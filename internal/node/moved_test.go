@@ -4,8 +4,8 @@ import (
 	"net"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/members"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/members"
 )
 
 // move has a node start at another address next time. Nobody's --cluster names that.

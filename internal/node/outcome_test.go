@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // What callers are told is true, whatever ends under them: applied is once, not applied is never,

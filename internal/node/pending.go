@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
 // submission holds the calls of one Node.Submit. Each call has a ticket, the number that matches a

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // TestTheTableFillsUp: the status warns long before writes are refused.

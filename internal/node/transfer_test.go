@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // TestLeadershipMovesOnce: a follower that was asked to have leadership handed to anybody else may

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/store/storeapi"
-	"github.com/drystone-store/drystone/internal/web/webtest"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // TestRoutes compares http.md with openapi.json: each route has a section, and the page names all

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/base/process"
 )
 
 // patience is the longest that a command takes, and that anything takes to be as the page shows it.

@@ -19,10 +19,10 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/warning"
-	"github.com/drystone-store/drystone/internal/warning/warningtest"
+	"github.com/drystone-store/drystone/internal/proof/warningtest"
 )
 
 func wantExit(t *testing.T, want int, args ...string) string {

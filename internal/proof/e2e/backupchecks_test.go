@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/warning"
-	"github.com/drystone-store/drystone/internal/warning/warningtest"
+	"github.com/drystone-store/drystone/internal/proof/warningtest"
 )
 
 func asOperatorSees(n *proc.Node) warningtest.Node {

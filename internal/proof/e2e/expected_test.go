@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/host"
-	membership "github.com/drystone-store/drystone/internal/members"
+	"github.com/drystone-store/drystone/internal/core/host"
+	membership "github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/store"

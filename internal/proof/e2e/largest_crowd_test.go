@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/node/sockets"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/sockets"
 )
 
 var largestConnections = flag.Int("largest.connections", 700,

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/node/proxy"
 	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
 )
 
 // lined is a cluster whose nodes reach each other through proxies, which can cause faults. Each

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/node/proxy"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
 )
 
 // newMoves starts three members with load. Their logs are so short that a new node needs a

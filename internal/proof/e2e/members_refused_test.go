@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/recovery"
+	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
 // runProgram runs a command of today's binary, and returns its output and exit status.

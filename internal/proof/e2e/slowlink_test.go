@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/node/proxy"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
 )
 
 var slowLinkKB = flag.Int("slowlink.kb", 1500, "state that TestSlowLink transfers, in KiB")

@@ -17,13 +17,13 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/auth"
-	"github.com/drystone-store/drystone/internal/auth/certs"
-	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/gateway/auth"
+	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/wire"
 )
 
 // pushers push unique values to the stack "secure". A push that fails fails the test.

@@ -5,9 +5,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/warning"
-	"github.com/drystone-store/drystone/internal/warning/warningtest"
+	"github.com/drystone-store/drystone/internal/proof/warningtest"
 )
 
 func watched(n *proc.Node) warningtest.Node { return warningtest.Node{Get: n.Get, Log: n.Log} }

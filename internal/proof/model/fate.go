@@ -1,6 +1,6 @@
 package model
 
-import "github.com/drystone-store/drystone/internal/api"
+import "github.com/drystone-store/drystone/internal/core/api"
 
 // Fate returns what a replica knows of a request that has applied the log up to an entry.
 func (l *Log) Fate(id api.RequestID, index uint64) api.Fate {

@@ -3,8 +3,8 @@ package model
 import (
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // ApplyFirst is Apply for the first entry of a restored cluster.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // Log is what a log says: each request is executed once, and in the log's order.

@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // owner is a request whose scope differs from that of the request before it in its stream.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // row is what is stored of a request, under one of its names.

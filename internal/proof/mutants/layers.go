@@ -40,9 +40,9 @@ func layers(packages []string) []layer {
 
 // otherLayers are tried if those do not notice the mutant.
 var otherLayers = []layer{
-	own("raft"), own("internal/api"), own("internal/statemachine"), own("internal/replica"),
-	own("internal/store"), own("internal/members"), own("internal/storage/wal"),
-	own("internal/storage/snapshot"), own("internal/storage"), own("internal/host"),
+	own("raft"), own("internal/core/api"), own("internal/core/statemachine"), own("internal/core/replica"),
+	own("internal/store"), own("internal/core/members"), own("internal/storage/wal"),
+	own("internal/storage/snapshot"), own("internal/storage"), own("internal/core/host"),
 	{"service", "internal/proof/sim", []string{"-test.run=^TestBlockingService$"}},
 	{"scenarios", "internal/proof/sim", []string{"-test.run=^TestScenarios$"}}, own("internal/node"),
 }

@@ -23,7 +23,7 @@ type tree struct {
 
 // declaration is a function, a type, a constant or a variable.
 type declaration struct {
-	name     string // internal/replica.Replica.Step
+	name     string // internal/core/replica.Replica.Step
 	file     string
 	from, to int // bytes of the file's text
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/base/process"
 )
 
 // Dev is a `drystone dev` in the foreground. It ends with the test.

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/base/process"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // Patience is the longest wait of this package. A test that waits longer fails, and prints the

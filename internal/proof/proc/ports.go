@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/ports"
+	"github.com/drystone-store/drystone/internal/base/ports"
 )
 
 // FreePorts returns n loopback TCP ports that nobody listens on.

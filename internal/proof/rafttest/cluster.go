@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/raft"
 )
 

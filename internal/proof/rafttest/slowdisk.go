@@ -3,7 +3,7 @@ package rafttest
 import (
 	"fmt"
 
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 // cuts puts into words which machines do not hear which: "1↛3 2↛3". It is "" for none. who has the

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/drystone-store/drystone/internal/events"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/node/events"
 	"github.com/drystone-store/drystone/internal/proof/sim"
-	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/raft"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/proof/sim"
-	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -5,9 +5,9 @@ import (
 	"io"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/proof/sim"
 	"github.com/drystone-store/drystone/internal/proof/story"
-	"github.com/drystone-store/drystone/internal/replica"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -3,8 +3,8 @@ package sim
 import (
 	"io"
 
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/raft"
 )
 

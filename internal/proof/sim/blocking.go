@@ -3,9 +3,9 @@ package sim
 import (
 	"bytes"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/replica"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // This file has the blocking writes and reads of an Application. They wait as those of a service

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // TestBlockingService runs a service's blocking writes and reads under faults. Beside the

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
 // clients are everybody who uses the cluster. Each has one operation under way; those with a key

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/wire"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/raft"
 )
 

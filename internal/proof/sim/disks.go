@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage/disk"
-	"github.com/drystone-store/drystone/internal/wire"
 )
 
 // directory is a disk with a node's data directory, and what the checker knows of that.

@@ -3,7 +3,7 @@ package sim
 import (
 	"strconv"
 
-	declared "github.com/drystone-store/drystone/internal/operation"
+	declared "github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"

@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/etcdraft"
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/etcdraft"
+	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/raft"
 )
 

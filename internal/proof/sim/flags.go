@@ -1,9 +1,9 @@
 package sim
 
 import (
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/statemachine"
-	"github.com/drystone-store/drystone/internal/wire"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
 // flags are what a node is started with. They need not be those of the others, nor of its last

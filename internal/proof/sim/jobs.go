@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // jobs is a service with two queues of numbered jobs. A command or query is a verb and a queue: 'a'

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/model"
 )
 

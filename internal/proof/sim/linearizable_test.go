@@ -9,10 +9,10 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/drystone-store/drystone/internal/api"
-	declared "github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/core/api"
+	declared "github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/proof/model"
-	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 )

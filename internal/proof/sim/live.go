@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/members"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -1,10 +1,10 @@
 package sim
 
 import (
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/members"
-	"github.com/drystone-store/drystone/internal/replica"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/raft"

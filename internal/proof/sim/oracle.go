@@ -3,9 +3,9 @@ package sim
 import (
 	"bytes"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/proof/model"
-	"github.com/drystone-store/drystone/internal/replica"
 )
 
 // What clients rely on.

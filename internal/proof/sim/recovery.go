@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/members"
+	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -3,11 +3,11 @@ package sim
 import (
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/host"
-	"github.com/drystone-store/drystone/internal/members"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
-	"github.com/drystone-store/drystone/internal/wire"
 )
 
 // safeRepair: a node is quarantined only for damage, and changes no file until its removal is

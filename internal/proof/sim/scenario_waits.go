@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/store/execution"
-	"github.com/drystone-store/drystone/internal/wire"
 	"github.com/drystone-store/drystone/raft"
 )
 

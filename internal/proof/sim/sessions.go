@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // clientSession is a client session as the clients that share it know it: they number their

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
 // named is told what a node calls a request. A directory that was set back has names of the true

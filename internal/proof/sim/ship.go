@@ -5,10 +5,10 @@ import (
 	"hash/crc32"
 	"io"
 
-	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
-	"github.com/drystone-store/drystone/internal/wire"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -22,7 +22,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
 // Options are what a run depends on: equal Options but Trace, equal runs. Each is a flag of

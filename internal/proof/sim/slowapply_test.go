@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/replica"
+	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
 // TestSlowLinkCatchUp: a transfer outlasts several snapshots and breaks, and the follower catches

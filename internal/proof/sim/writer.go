@@ -3,7 +3,7 @@ package sim
 import (
 	"cmp"
 
-	"github.com/drystone-store/drystone/internal/host"
+	"github.com/drystone-store/drystone/internal/core/host"
 )
 
 // writer is a node's way to its log. What it writes is decided by package host.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/words"
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/raft"
 )
 

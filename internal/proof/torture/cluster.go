@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/events/recorder"
-	"github.com/drystone-store/drystone/internal/ports"
-	"github.com/drystone-store/drystone/internal/process"
-	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
+	"github.com/drystone-store/drystone/internal/base/ports"
+	"github.com/drystone-store/drystone/internal/base/process"
+	"github.com/drystone-store/drystone/internal/node/events/recorder"
+	"github.com/drystone-store/drystone/internal/node/proxy"
 )
 
 // cluster has the processes and the proxies between them. Each node reaches each other node through

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/base/process"
 )
 
 // stopPatience is how long a node may take to stop when it is asked to.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/base/process"
 )
 
 // smallDiskBytes is enough for the data of a node in a run, and little enough to be filled quickly.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/base/process"
 )
 
 // apart gives the thread that starts processes a mount namespace of its own. It must be called

@@ -5,7 +5,7 @@ package torture
 import (
 	"errors"
 
-	"github.com/drystone-store/drystone/internal/process"
+	"github.com/drystone-store/drystone/internal/base/process"
 )
 
 var errNotHere = errors.New("this is supported only on Linux")

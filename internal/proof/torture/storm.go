@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/events"
-	"github.com/drystone-store/drystone/internal/events/recorder"
+	"github.com/drystone-store/drystone/internal/node/events"
+	"github.com/drystone-store/drystone/internal/node/events/recorder"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 

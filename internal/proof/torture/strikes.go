@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/torture/proxy"
+	"github.com/drystone-store/drystone/internal/node/proxy"
 )
 
 func strikeKill(s *storm) (string, func()) {

@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/torture/check"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )

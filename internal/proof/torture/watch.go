@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/api"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 const (

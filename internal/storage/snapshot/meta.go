@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/raft"
 )

@@ -3,8 +3,8 @@
 package execution
 
 import (
-	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 

@@ -1,7 +1,7 @@
 package execution
 
 import (
-	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 

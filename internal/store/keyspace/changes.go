@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // Change is a put, a deletion or an expiry of a key.

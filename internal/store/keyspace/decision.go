@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"iter"
 
-	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/base/codec"
 )
 
 // decisions is the collection of the type Decision: the first value that was proposed under a name.

@@ -1,6 +1,6 @@
 package keyspace
 
-import "github.com/drystone-store/drystone/internal/statemachine"
+import "github.com/drystone-store/drystone/internal/core/statemachine"
 
 // TouchCost is what a value or a row adds to Editor.Cost, besides its bytes.
 const TouchCost = 32

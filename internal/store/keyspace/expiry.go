@@ -6,7 +6,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // LongestTTL keeps sums of times from overflowing, in ms.

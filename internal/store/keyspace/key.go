@@ -6,8 +6,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/codec"
-	"github.com/drystone-store/drystone/internal/persistent"
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
 )
 
 // keys is the collection of the type Key: a value under a name. Its row is revision and deadline as

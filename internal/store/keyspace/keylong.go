@@ -3,8 +3,8 @@ package keyspace
 import (
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/codec"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // A row is copied and hashed whole whenever it changes. So from cluster version 5 on, a long value

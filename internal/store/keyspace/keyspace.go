@@ -1,7 +1,7 @@
 package keyspace
 
 import (
-	"github.com/drystone-store/drystone/internal/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent"
 )
 
 // Limits of names, in bytes.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent"
 )
 
 // This file has what can be done with a name, whatever its type.

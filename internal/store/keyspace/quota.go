@@ -1,8 +1,8 @@
 package keyspace
 
 import (
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // From cluster version 5 on, a command that begins at the quota is executed, judged by its effect,

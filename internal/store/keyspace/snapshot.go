@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/drystone-store/drystone/internal/api"
-	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // A snapshot is the magic, the format, a head, the records of each section in the order of their

@@ -5,9 +5,9 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/codec"
-	"github.com/drystone-store/drystone/internal/persistent"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // What a stack and an item count in Bytes besides name and value: about what they take.

@@ -3,7 +3,7 @@ package keyspace
 import (
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/codec"
+	"github.com/drystone-store/drystone/internal/base/codec"
 )
 
 // Item is an item that is not in its list. One with only a Value was never given out.

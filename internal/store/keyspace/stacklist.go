@@ -3,9 +3,9 @@ package keyspace
 import (
 	"iter"
 
-	"github.com/drystone-store/drystone/internal/codec"
-	"github.com/drystone-store/drystone/internal/persistent"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // End is an end of a stack.

@@ -6,8 +6,8 @@ import (
 	"math"
 	"sort"
 
-	"github.com/drystone-store/drystone/internal/codec"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // An item whose lease ends goes behind the items that returned before it and had lain further out.

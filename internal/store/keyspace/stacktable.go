@@ -3,7 +3,7 @@ package keyspace
 import (
 	"iter"
 
-	"github.com/drystone-store/drystone/internal/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent"
 )
 
 // stackTable holds the stacks. Lists and snapshots need their names in an ordered map that can be

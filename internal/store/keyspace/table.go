@@ -1,9 +1,9 @@
 package keyspace
 
 import (
-	"github.com/drystone-store/drystone/internal/codec"
-	"github.com/drystone-store/drystone/internal/persistent"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // rowBytes is what a row counts in Bytes besides its name and content: about what it takes.

@@ -1,6 +1,6 @@
 package keyspace
 
-import "github.com/drystone-store/drystone/internal/codec"
+import "github.com/drystone-store/drystone/internal/base/codec"
 
 // Type is what a name can stand for. It also tags the other records of a snapshot. Snapshots,
 // replies and conditions store these numbers, so they never change.

@@ -1,7 +1,7 @@
 package native
 
 import (
-	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 

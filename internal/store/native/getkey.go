@@ -1,9 +1,9 @@
 package native
 
 import (
-	"github.com/drystone-store/drystone/internal/codec"
-	"github.com/drystone-store/drystone/internal/operation"
-	"github.com/drystone-store/drystone/internal/statemachine"
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )

@@ -3,7 +3,7 @@ package native
 import (
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/operation"
+	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
 // Most operations touch the one name in their path. These are the exceptions: see operation.Names.

@@ -3,7 +3,7 @@ package redis
 import (
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/resp"
+	"github.com/drystone-store/drystone/internal/base/resp"
 )
 
 // Command is a row of a table of commands. It has Plan or Subcommands, unless a connection runs it

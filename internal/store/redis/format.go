@@ -1,7 +1,7 @@
 package redis
 
 import (
-	"github.com/drystone-store/drystone/internal/resp"
+	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 

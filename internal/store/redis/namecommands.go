@@ -6,7 +6,7 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/resp"
+	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
-	"github.com/drystone-store/drystone/internal/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 )

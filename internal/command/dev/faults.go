@@ -1,0 +1,150 @@
+package dev
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/failure"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/node/faults"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
+	"github.com/drystone-store/drystone/internal/protocol/idempotency"
+)
+
+// selfActionTimeout is how long a node waits for the supervisor's response after it has asked to be
+// killed, stopped or paused itself.
+const selfActionTimeout = 200 * time.Millisecond
+
+// ProcessFunc returns the function that a node calls to kill, stop, start, pause or resume a node
+// of the dev cluster in dir. The function forwards the action to the cluster's supervisor.
+func (p Program) ProcessFunc(dir string) faults.ProcessFunc {
+	return func(ctx context.Context, action faults.ProcessAction) (replayed bool, err error) {
+		c, err := p.NewClient(dir)
+		if err != nil {
+			return false, err
+		}
+		if !action.Wait {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, selfActionTimeout)
+			defer cancel()
+		}
+		method, route := http.MethodPost, fmt.Sprintf("/%d/%s", action.Node, action.Do)
+		if action.Key != "" {
+			route += "?" + url.Values{"key": {action.Key}, "request": {action.Request}}.Encode()
+		}
+		if action.Check {
+			method = http.MethodGet
+		}
+		var result actionResult
+		err = c.call(ctx, method, route, &result)
+		var f *failure.Error
+		switch {
+		case errors.As(err, &f):
+			return false, &faults.ProcessError{
+				Detail: words.OfProgram(p.Name, f.Text), Next: words.OfProgram(p.Name, f.Next),
+			}
+		case result.KeyReused:
+			return false, idempotency.ErrKeyReused
+		case result.TableFull:
+			return false, idempotency.ErrTableFull
+		}
+		return result.Replayed, err
+	}
+}
+
+// FaultRequest is a request to a node's /v1/faults.
+type FaultRequest struct {
+	Method  string     // GET lists the faults, POST injects a fault, DELETE heals faults
+	ID      string     // for DELETE, the ID of the fault to heal; "" heals all faults
+	Fault   *api.Fault // for POST, the fault to inject
+	Token   string
+	Timeout time.Duration
+}
+
+// FaultResponse is a node's response to a FaultRequest.
+type FaultResponse struct {
+	Faults []api.Fault `json:"faults"`
+	Silent []uint64    `json:"silent"` // nodes that did not respond
+
+	Body []byte `json:"-"` // the response as it was received
+	Curl string `json:"-"` // a curl command that sends the same request
+}
+
+// Faults lists, injects or heals faults. It sends the request to the first running node, which
+// forwards it to the other nodes.
+func (c *Client) Faults(ctx context.Context, r FaultRequest) (*FaultResponse, error) {
+	var cluster clusterInfo
+	if err := c.call(ctx, http.MethodGet, "/", &cluster); err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(cluster.Nodes, func(n NodeInfo) bool { return n.State == stateRunning })
+	if i < 0 {
+		return nil, failure.New("no node of the dev cluster is running").
+			WithNext("Start one with `drystone dev start N%s`.", c.program.dirFlag(c.Dir))
+	}
+	target := cluster.Nodes[i].HTTP + "/v1/faults"
+	if r.ID != "" {
+		target += "/" + url.PathEscape(r.ID)
+	}
+	curl := "curl "
+	var body []byte
+	switch {
+	case r.Fault != nil:
+		var err error
+		if body, err = encodeFault(r.Fault); err != nil {
+			return nil, err
+		}
+		curl += "-d " + words.Shell(string(body)) + " "
+	case r.Method == http.MethodDelete:
+		curl += "-X DELETE "
+	}
+	response, err := r.send(ctx, "http://"+target, body)
+	if err != nil {
+		return nil, err
+	}
+	response.Curl = curl + words.Shell(target)
+	return response, nil
+}
+
+// encodeFault validates a fault and encodes it as JSON. It omits the fields "id" and "text", which
+// the node fills in.
+func encodeFault(f *api.Fault) ([]byte, error) {
+	if mistake := f.Mistake(); mistake != "" {
+		return nil, failure.Usage("%s", strings.TrimSuffix(mistake, "."))
+	}
+	text, err := json.Marshal(f)
+	return bytes.Replace(text, []byte(`"id":"","text":"",`), nil, 1), err
+}
+
+func (r FaultRequest) send(ctx context.Context, url string, body []byte) (*FaultResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	reply, err := httpclient.Do(ctx, r.Method, url, httpclient.Credentials{Token: r.Token}, body)
+	if err != nil {
+		return nil, failure.New("%s: %s", url, httpclient.FormatError(err))
+	}
+	defer reply.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(reply.Body, 1<<20))
+	if err != nil {
+		return nil, failure.New("%s: %s", url, httpclient.FormatError(err))
+	}
+	response := &FaultResponse{Body: text}
+	if reply.StatusCode == http.StatusOK && json.Unmarshal(text, response) == nil {
+		return response, nil
+	}
+	var problem struct{ Detail, Next string }
+	if json.Unmarshal(text, &problem) != nil || problem.Detail == "" {
+		return nil, failure.New("%s: unexpected response %s", url, reply.Status)
+	}
+	return nil, failure.New("%s", strings.TrimSuffix(problem.Detail, ".")).WithNext("%s", problem.Next)
+}

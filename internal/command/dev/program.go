@@ -1,0 +1,90 @@
+package dev
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/failure"
+)
+
+// Program describes the binary whose nodes the cluster runs: drystone, or a service built on it.
+type Program struct {
+	Name        string        // name of the command, such as "drystone"
+	BasePort    int           // default peer port of node 1
+	StopTimeout time.Duration // how long a node may take to stop gracefully
+	RESP        bool          // its nodes can serve the Redis protocol
+
+	// Examples lists the sample commands that `dev` prints at startup, each as {label, command}.
+	// "URL" in a command is replaced by the URL of a node.
+	Examples [][2]string
+}
+
+// DefaultDir returns the directory of the cluster if --dir is not given.
+func (p Program) DefaultDir() string { return p.Name + "-data" }
+
+// dirFlag returns " --dir DIR", to append to a command that a message suggests. It returns "" if
+// dir is the default directory.
+func (p Program) dirFlag(dir string) string {
+	if defaultDir, err := filepath.Abs(p.DefaultDir()); err == nil && defaultDir == dir {
+		return ""
+	}
+	return " --dir " + words.Shell(dir)
+}
+
+// absDir returns the absolute path of a cluster's directory.
+func absDir(dir string) (string, error) {
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return "", failure.New("--dir %s: %s", dir, words.Cause(err))
+	}
+	return abs, nil
+}
+
+// createDir creates a cluster's directory if it does not exist, and returns its absolute path.
+func createDir(dir string) (string, error) {
+	dir, err := absDir(dir)
+	if err != nil {
+		return "", err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", failure.New("--dir %s: %s", dir, words.File(err))
+	}
+	return dir, nil
+}
+
+// lock locks the cluster's directory, so that only one supervisor runs in it. If another process
+// holds the lock, it fails without waiting.
+func (p Program) lock(dir string) (unlock func(), err error) {
+	path := filepath.Join(dir, "dev.lock")
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, failure.New("%s: %s", path, words.File(err))
+	}
+	if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+		f.Close()
+		owner := "another process"
+		if l, err := ReadLayout(dir); err == nil && l != nil && l.PID != 0 {
+			owner = fmt.Sprintf("process %d", l.PID)
+		}
+		return nil, failure.New("a dev cluster is already running in %s (%s)", dir, owner).
+			WithNext("Show it with `drystone dev status%[1]s`, or stop it with `drystone dev down%[1]s`.",
+				p.dirFlag(dir))
+	}
+	return func() { f.Close() }, nil
+}
+
+// selfCommand returns a command that runs this binary again, under the same name.
+func selfCommand(args []string) *exec.Cmd {
+	self, err := os.Executable()
+	if err != nil {
+		self = os.Args[0]
+	}
+	cmd := exec.Command(self, args...)
+	cmd.Args[0] = os.Args[0]
+	return cmd
+}

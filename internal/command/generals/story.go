@@ -1,0 +1,141 @@
+package generals
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// event is a line of the story. docs/generals.md lists the kinds and outcomes.
+type event struct {
+	Seconds   float64 `json:"seconds"`
+	Kind      string  `json:"event"`
+	General   int     `json:"general,omitempty"`
+	Outcome   string  `json:"outcome,omitempty"`
+	Hour      string  `json:"hour,omitempty"`
+	Attackers []int   `json:"attackers,omitempty"`
+	Text      string  `json:"text"`
+}
+
+// deed is what one general does, or what happens to him.
+func deed(kind string, i int, what, hour string) event {
+	return event{Kind: kind, General: i + 1, Hour: hour, Text: general(i) + " " + what}
+}
+
+// story is told by many goroutines.
+type story struct {
+	json  bool
+	began time.Time
+
+	mu sync.Mutex
+	to io.Writer // nil: nobody listens, or the story has ended
+}
+
+// legend explains the notation of the lines that come from Raft's trace.
+const legend = `Legend
+  n1@2       node 1 (General 1) in term 2; each election starts a new term
+  3@2        the log entry at index 3, from term 2; "last" is a node's last entry
+  n1@2 → n3  a message from node 1 to node 3; "lost" means that its messenger was caught
+  C.1, RV.2  a rule in Figure 2 of the Raft paper: C candidates, L leaders, RV RequestVote
+  PreVote    a trial vote that a node must win before it starts an election
+  commit     a majority has stored an entry of the leader's term; all up to it are permanent
+
+`
+
+// printLegend prints the legend, unless the output is JSON.
+func (s *story) printLegend() {
+	s.pause(func() {
+		if s.to != nil && !s.json {
+			fmt.Fprint(s.to, legend)
+		}
+	})
+}
+
+// tell adds a line.
+func (s *story) tell(e event) {
+	s.pause(func() { s.write(e) })
+}
+
+// end adds the last line. The nodes run for a moment longer, and that is not told.
+func (s *story) end(e event) {
+	s.pause(func() {
+		s.write(e)
+		s.to = nil
+	})
+}
+
+// pause lets nobody else add a line while f runs.
+func (s *story) pause(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+func (s *story) write(e event) {
+	e.Seconds = float64(time.Since(s.began).Milliseconds()) / 1000
+	switch {
+	case s.to == nil:
+	case s.json:
+		lines := json.NewEncoder(s.to)
+		lines.SetEscapeHTML(false)
+		_ = lines.Encode(e) // the generals do not depend on a listener
+	default:
+		fmt.Fprintf(s.to, "%5.1f s  %s\n", e.Seconds, e.Text)
+	}
+}
+
+// caught tells of a messenger who does not arrive, if he has a vote or something for the log. The
+// others only say that a general is still there, or how he is.
+func (s *story) caught(m wire.Message) {
+	if m.Raft == nil {
+		if from := proposer(m.Peer); from > 0 {
+			text := fmt.Sprintf("the proposal of General %d is lost on its way to the leader", from)
+			s.tell(event{Kind: "caught", General: from, Text: text})
+		}
+		return
+	}
+	switch body := m.Raft.Body.(type) {
+	case raft.RequestVote, raft.VoteReply:
+	case raft.AppendEntries:
+		if len(body.Entries) == 0 {
+			return
+		}
+	default:
+		return
+	}
+	e := raft.Event{
+		Kind: raft.EventSent, Node: m.Raft.From, Term: m.Raft.Term, Peer: m.Raft.To, Message: *m.Raft,
+	}
+	s.tell(event{Kind: "caught", General: int(e.Node), Text: e.String() + ": lost"})
+}
+
+// proposer is the number of the general whose proposal a message carries; 0: it carries none.
+func proposer(m api.PeerMessage) int {
+	forward, _ := m.(api.Forward)
+	batch, err := api.DecodeBatch(forward.Batch)
+	proposal := func(r api.Request) bool { return r.Kind == api.MachineCommand }
+	if err != nil || !slices.ContainsFunc(batch.Requests, proposal) {
+		return 0
+	}
+	return int(batch.Node)
+}
+
+// told are the decisions of a node that belong to the story.
+var told = map[raft.Reason]bool{
+	raft.StandForElection: true, raft.MajorityVoted: true, raft.Voted: true, raft.VoteGiven: true,
+	raft.NobodyWon: true, raft.AnotherWon: true, raft.QuorumSilent: true, raft.OnMajority: true,
+}
+
+// decides tells what a node decides, in the words of its own log.
+func (s *story) decides(e raft.Event) {
+	if e.Kind == raft.EventDecided && told[e.Reason] {
+		s.tell(event{Kind: "log", General: int(e.Node), Text: e.String()})
+	}
+}

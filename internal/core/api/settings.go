@@ -1,0 +1,142 @@
+package api
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+)
+
+// A SettingsChange is encoded in the lowest version that can hold it. Version 1 has no Keep, and
+// version 2 no MaxDataBytes.
+const settingsVersion = 3
+
+// QuotaSince is the cluster version that introduced Settings.MaxDataBytes.
+const QuotaSince = 4
+
+// JudgedSince is the cluster version from which on the store judges a write at the quota by its
+// effect, and not by its kind.
+const JudgedSince = 5
+
+// Settings change what an entry does, so they are replicated.
+type Settings struct {
+	MaxValueBytes      uint64 `json:"max_value_bytes"`
+	MaxSessions        uint64 `json:"max_sessions"`
+	SessionTTLMs       uint64 `json:"session_ttl_ms"`
+	MaxRequestsBytes   uint64 `json:"max_requests_bytes"`
+	RequestRetentionMs uint64 `json:"request_retention_ms"`
+	// MaxDataBytes is the quota of Status.DataBytes; 0: there is none.
+	MaxDataBytes uint64 `json:"max_data_bytes"`
+}
+
+// DefaultSettings are what a new cluster gets when no flag says otherwise, if its nodes do not know
+// their memory. They are also in force until a cluster has settings.
+func DefaultSettings() Settings {
+	return Settings{
+		MaxValueBytes:      1 << 20,
+		MaxSessions:        10_000,
+		SessionTTLMs:       3_600_000,
+		MaxRequestsBytes:   256 << 20,
+		RequestRetentionMs: 600_000,
+	}
+}
+
+// SettingsChange is the command of a SettingsCommand.
+type SettingsChange struct {
+	IfUnset  bool   // change nothing when the cluster has settings
+	Keep     uint64 // a bit for each of Settings.Fields that stays as it is; since cluster version 3
+	Settings Settings
+	// NoQuota makes a MaxDataBytes of 0 turn the quota off. Without it, 0 leaves the quota as it is,
+	// as the changes of releases that do not know the setting must.
+	NoQuota bool
+}
+
+// KeepAll is the SettingsChange.Keep of a change that leaves all of Settings.Fields as they are.
+const KeepAll = 1<<5 - 1
+
+// SetsQuota reports whether the change sets MaxDataBytes. It then needs cluster version QuotaSince.
+func (c SettingsChange) SetsQuota() bool { return c.NoQuota || c.Settings.MaxDataBytes > 0 }
+
+// Of returns what the change makes of the settings.
+func (c SettingsChange) Of(now Settings) Settings {
+	after := c.Settings
+	old, fields := now.Fields(), after.Fields()
+	for i, field := range fields {
+		if c.Keep&(1<<i) != 0 {
+			*field = *old[i]
+		}
+	}
+	if !c.SetsQuota() {
+		after.MaxDataBytes = now.MaxDataBytes
+	}
+	return after
+}
+
+// EncodeSettings appends the encoding of c to dst.
+func EncodeSettings(dst []byte, c SettingsChange) []byte {
+	version := byte(1)
+	if c.SetsQuota() {
+		version = 3
+	} else if c.Keep != 0 {
+		version = 2
+	}
+	dst = codec.AppendBool(append(dst, version), c.IfUnset)
+	if version >= 2 {
+		dst = binary.AppendUvarint(dst, c.Keep)
+	}
+	for _, field := range c.Settings.Fields() {
+		dst = binary.AppendUvarint(dst, *field)
+	}
+	if version >= 3 {
+		dst = binary.AppendUvarint(dst, c.Settings.MaxDataBytes)
+	}
+	return dst
+}
+
+// DecodeSettings decodes what EncodeSettings made: the command of a SettingsCommand, or its
+// reply, which holds the settings that are in force after it.
+func DecodeSettings(encoded []byte) (SettingsChange, error) {
+	d := codec.NewDecoder(encoded)
+	if err := decodeVersion(&d, settingsVersion); err != nil {
+		return SettingsChange{}, err
+	}
+	c := SettingsChange{IfUnset: d.Bool()}
+	version := encoded[0]
+	if version >= 2 {
+		if c.Keep = d.Uvarint(); c.Keep == 0 && version == 2 || c.Keep > KeepAll {
+			d.Fail(codec.ErrMalformed)
+		}
+	}
+	for _, field := range c.Settings.Fields() {
+		*field = d.Uvarint()
+	}
+	if version >= 3 {
+		c.Settings.MaxDataBytes = d.Uvarint()
+		c.NoQuota = c.Settings.MaxDataBytes == 0
+	}
+	if err := d.End(); err != nil {
+		return SettingsChange{}, fmt.Errorf("decode settings: %w", err)
+	}
+	return c, nil
+}
+
+// Fields lists the settings that every cluster version has, in the order of their encoding. That
+// is all but MaxDataBytes, which is encoded and hashed only where it is set.
+func (s *Settings) Fields() [5]*uint64 {
+	return [...]*uint64{&s.MaxValueBytes, &s.MaxSessions, &s.SessionTTLMs,
+		&s.MaxRequestsBytes, &s.RequestRetentionMs}
+}
+
+// All lists Fields, and then MaxDataBytes.
+func (s *Settings) All() []*uint64 {
+	fields := s.Fields()
+	return append(fields[:], &s.MaxDataBytes)
+}
+
+// AtQuota reports whether data of this size has reached MaxDataBytes.
+func (s *Settings) AtQuota(dataBytes uint64) bool {
+	return s.MaxDataBytes > 0 && dataBytes >= s.MaxDataBytes
+}
+
+// LaterSettings says whether a SettingsCommand is of a later version than this one.
+func LaterSettings(command []byte) bool { return len(command) > 0 && command[0] > settingsVersion }

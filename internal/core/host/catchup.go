@@ -1,0 +1,64 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// A follower that needs a snapshot also needs every entry written while the snapshot travels. If
+// the leader compacted those, a follower behind a slow link would need one snapshot after another.
+// So the leader retains its log until the follower has caught up, within these bounds.
+const (
+	// The retained log weighs at most retainSnapshots times the newest snapshot, or minRetainBytes.
+	// A snapshot is up to its own size of log old when its transfer begins, and less than that is
+	// written during the transfer, unless the link is too slow to ever keep up with the writes.
+	retainSnapshots = 2
+	minRetainBytes  = 64 << 20
+
+	// In any case it takes at most this fraction of the node's memory.
+	retainMemoryShare = 6
+
+	// catchUpTimeoutMs is how long such a follower may be silent. Its connection may be down, or its
+	// heartbeats may wait behind a large entry.
+	catchUpTimeoutMs = 120_000
+)
+
+// trackCatchUps updates the followers that needed a snapshot and have not caught up since.
+func (h *Host) trackCatchUps(s *raft.Status) {
+	clock := h.config.Clock
+	var peers []raft.NodeID
+	for _, p := range s.Progress {
+		begins := p.State == raft.ProgressSnapshot && p.QuietTicks <= clock.Quiet
+		ends := p.State == raft.ProgressReplicate && p.Match >= s.Commit ||
+			uint64(p.QuietTicks)*clock.Election > catchUpTimeoutMs*uint64(clock.Quiet)
+		if begins || !ends && slices.Contains(h.catchingUp, p.ID) {
+			peers = append(peers, p.ID)
+		}
+	}
+	if !slices.Equal(peers, h.catchingUp) {
+		h.catchingUp, h.out.CatchingUp = peers, &peers
+	}
+}
+
+// compact drops the log before a saved snapshot, except for the entries that followers need to
+// catch up. A leader that is short of disk space retains none for them.
+func (h *Host) compact(meta raft.SnapshotMeta) {
+	engine := h.replica.Engine()
+	s := engine.Status()
+	h.trackCatchUps(&s)
+	after, maxBytes := s.LastIndex, int64(0)
+	for _, p := range s.Progress {
+		if slices.Contains(h.catchingUp, p.ID) && h.space < api.SpaceLow {
+			after = min(after, p.Match)
+			maxBytes = max(minRetainBytes, retainSnapshots*h.config.Store.SnapshotBytes(),
+				retainSnapshots*h.config.Store.ExportedBytes())
+		}
+	}
+	if memory := h.config.MemoryBytes; memory > 0 {
+		maxBytes = min(maxBytes, memory/retainMemoryShare)
+	}
+	engine.Retain(after, int(maxBytes))
+	engine.Compact(meta)
+}

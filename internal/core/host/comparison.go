@@ -1,0 +1,149 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// The nodes of a machine with a running hash (statemachine.Compared) compare their states without
+// the log, so a comparison takes no op and leaves an idle cluster idle. Each node keeps the state
+// hashes of its recent entries. Periodically it asks the other voters for their hash at the index
+// that it has applied, and stops if a majority agrees on a hash that is not its own.
+
+// ErrDiverged ends a node whose state differs from the majority's.
+var ErrDiverged = errors.New("this node's state has diverged from the majority")
+
+const (
+	// CompareMs is how often a node compares its state with the others'.
+	CompareMs = 30_000
+
+	// compareSince is the cluster version from which all members answer api.AdminHash.
+	compareSince = 4
+
+	// compareAttempts is how many times per interval a node tries, until a comparison has a result.
+	compareAttempts = 10
+
+	// keptHashes is how many entries a node can be behind the others, and still be compared.
+	keptHashes = 8192
+)
+
+// comparison is a node's part in the comparison of states.
+type comparison struct {
+	hashes []uint64 // of the state after each of the last entries
+	last   uint64   // the index of the last of these
+
+	next     uint64                 // when the next attempt begins, in ms; 0 before the first tick
+	id       uint64                 // of the question of the current attempt; 0: there is none
+	index    uint64                 // that it asks about
+	reported map[raft.NodeID]uint64 // the answers so far, and this node's own hash
+	split    bool                   // in the last comparison, no majority had the same hash
+}
+
+// record adds the hash of the state at an index, unless it is 0: such states are not compared.
+func (c *comparison) record(index, hash uint64) {
+	if hash == 0 {
+		return
+	}
+	if index != c.last+1 { // a snapshot was restored
+		c.hashes = c.hashes[:0]
+	} else if len(c.hashes) == 2*keptHashes {
+		c.hashes = slices.Delete(c.hashes, 0, keptHashes)
+	}
+	c.hashes, c.last = append(c.hashes, hash), index
+}
+
+// hashAt returns the hash of the state at an index, and whether it is still kept.
+func (c *comparison) hashAt(index uint64) (uint64, bool) {
+	if index > c.last || c.last-index >= uint64(len(c.hashes)) {
+		return 0, false
+	}
+	return c.hashes[len(c.hashes)-1-int(c.last-index)], true
+}
+
+// Diverged reports whether the last comparison found no majority of nodes with the same state.
+func (h *Host) Diverged() bool { return h.comparison.split }
+
+// compareIfDue asks the other voters for their hashes, if it is time to.
+func (h *Host) compareIfDue() {
+	c, timeoutMs := &h.comparison, h.config.CompareMs/compareAttempts
+	if timeoutMs == 0 || h.now < c.next {
+		return
+	}
+	first := c.next == 0 // the node is still connecting and replaying its log
+	c.next, c.id = h.now+timeoutMs, 0
+	own, known := c.hashAt(c.last)
+	if first || !known || h.draining || h.replica.Version() < compareSince {
+		return
+	}
+	self := h.replica.Status().ID
+	h.admin.asked++
+	c.id, c.index = h.config.Boot<<32|h.admin.asked, c.last
+	c.reported = map[raft.NodeID]uint64{self: own}
+	question := encode(api.AdminRequest{Op: api.AdminHash, MinIndex: c.index, TimeoutMs: timeoutMs})
+	for _, id := range h.inForce.All() {
+		if id != self && h.inForce.IsVoter(id) {
+			h.sendPeer(id, api.AdminAsk{ID: c.id, Body: question})
+		}
+	}
+	h.judgeHashes()
+}
+
+// reportHash answers another node's api.AdminHash, once this node has applied the index.
+func (h *Host) reportHash(x *execution) {
+	c, index := &h.comparison, x.request.MinIndex
+	x.next = func() {
+		if hash, known := c.hashAt(index); known {
+			x.end(api.AdminReply{Outcome: api.Applied, Index: index, Hash: hash})
+		} else if index <= c.last || h.now >= x.until {
+			x.end(members.Refuse(api.CodeExpired, "no state hash at index %d", index).Reply())
+		}
+	}
+}
+
+// takeHash takes a peer's reply if it answers the current question.
+func (h *Host) takeHash(from raft.NodeID, id uint64, r *api.AdminReply) {
+	if c := &h.comparison; c.id != 0 && id == c.id && r.Code == "" && r.Index == c.index {
+		c.reported[from] = r.Hash
+		h.judgeHashes()
+	}
+}
+
+// judgeHashes ends the current comparison if a majority has reported the same hash, or all voters
+// have reported and there is none.
+func (h *Host) judgeHashes() {
+	c, m := &h.comparison, h.inForce.Members
+	own := c.reported[h.replica.Status().ID]
+	common, agreed, complete := uint64(0), false, true
+	for _, id := range m.All() {
+		hash, reported := c.reported[id]
+		complete = complete && (reported || !m.IsVoter(id))
+		if reported && m.Quorum(func(id raft.NodeID) bool {
+			other, reported := c.reported[id]
+			return reported && other == hash
+		}) {
+			common, agreed = hash, true
+		}
+	}
+	if !agreed && !complete {
+		return
+	}
+	if agreed && common != own && h.err == nil {
+		h.err = fmt.Errorf("%w: after entry %d its state hash is %016x, and the majority's is %016x",
+			ErrDiverged, c.index, own, common)
+	}
+	h.config.Membership(func(m *Membership) {
+		switch {
+		case !agreed && !c.split:
+			m.note(Error, "the nodes have different states, and no majority agrees: this is a bug. "+
+				"Keep all data directories, and report it", "index", c.index)
+		case agreed && c.split && common == own:
+			m.note(Info, "state hashes match again on a majority of the nodes")
+		}
+	})
+	c.split, c.id, c.next = !agreed, 0, h.now+h.config.CompareMs
+}

@@ -1,0 +1,94 @@
+package host
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/raft"
+)
+
+var (
+	// ErrSetBack ends a node when a leader counts more of its log than its disk holds.
+	ErrSetBack = errors.New("the data directory is missing entries that this node has " +
+		"acknowledged: the directory is an older copy, or the disk lost the entries")
+
+	// ErrForked ends a node that holds committed entries in whose place the others have put new ones.
+	ErrForked = errors.New("this node has committed entries that the rest of the cluster has lost: " +
+		"another node is running on an older copy of its data directory, or its disk lost the entries")
+
+	// ErrFenced ends a node whose number a newer process has in the log.
+	ErrFenced = errors.New("another process has started as this node, with a copy of its data " +
+		"directory: this process can no longer accept requests")
+)
+
+// Err is why the node must stop. It is nil while the node can go on.
+func (h *Host) Err() error {
+	if h.err == nil && h.replica.Fenced() {
+		return ErrFenced
+	}
+	return h.err
+}
+
+// mayStep says whether a message of consensus may reach the replica. Otherwise it is dropped like
+// one that the network has lost, and its sender repeats it. before is the status when it came.
+func (h *Host) mayStep(before *raft.Status, m *raft.Message) bool {
+	if h.err != nil {
+		return false
+	}
+	switch b := m.Body.(type) {
+	case raft.AppendEntries:
+		switch {
+		case !h.hasRoomFor(b.Entries):
+			return false
+		case forked(before, b.Entries):
+			h.err = ErrForked
+		default:
+			h.err = members.Legible(b.Entries, raft.Members{})
+		}
+	case raft.Heartbeat:
+		// The leader counts what this node has acknowledged, and so had before these messages came.
+		if m.Term >= before.Hard.CurrentTerm && b.Commit > before.LastIndex {
+			h.err = ErrSetBack
+		}
+	case raft.TimeoutNow:
+		return !h.replica.Behind() // as the leader, it could not propose until it has caught up
+	case raft.InstallSnapshot:
+		// The log would begin with what is not there.
+		if NeedsSnapshot(b.Meta, before.Commit, h.config.Store) {
+			return false
+		}
+		h.err = members.Legible(nil, b.Meta.Members)
+	}
+	return h.err == nil
+}
+
+// NeedsSnapshot says whether a node has not committed all of a snapshot, nor has its file.
+func NeedsSnapshot(meta raft.SnapshotMeta, commit raft.Index, disk *storage.Store) bool {
+	return meta.LastIncludedIndex > commit && !disk.Holds(meta)
+}
+
+// forked says whether a leader sends entries of a later term in place of those committed here.
+func forked(s *raft.Status, entries []raft.Entry) bool {
+	return slices.ContainsFunc(entries, func(e raft.Entry) bool {
+		return e.Index <= s.Commit && e.Term > s.LastTerm
+	})
+}
+
+// hasRoomFor says whether the log takes the entries of a message. A node whose disk is full falls
+// behind while the others go on, but it still votes: the last of the reserve is kept for that.
+func (h *Host) hasRoomFor(entries []raft.Entry) bool {
+	if h.space != api.SpaceNone {
+		return true
+	}
+	bytes := int64(0)
+	for i := range entries {
+		bytes += int64(len(entries[i].Data))
+	}
+	// A leader's first entry is empty, and may be all that it needs. Others come one message at a
+	// time: what waits for the disk is not counted in the room that there is.
+	s := h.replica.Status()
+	return bytes == 0 || s.Durable == s.LastIndex && h.config.Store.Room()-bytes >= h.config.Reserve/8
+}

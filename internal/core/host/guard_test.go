@@ -1,0 +1,100 @@
+package host
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// follower is a node in term 3 with five entries of it, the first four committed.
+func follower(t *testing.T) *Host {
+	t.Helper()
+	members := raft.Members{Voters: []raft.NodeID{1, 2, 3}}
+	store, _, err := storage.Open(disk.NewMem(1).Dir(), storage.Identity{Node: 1},
+		storage.Options{InitialMembers: members, SegmentBytes: 64 << 10})
+	if err == nil {
+		err = store.Prepare()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := raft.Restored{Hard: raft.HardState{CurrentTerm: 3}, Commit: 4}
+	found.Snapshot.Members = members
+	for i := range raft.Index(5) {
+		found.Entries = append(found.Entries, raft.Entry{Index: i + 1, Term: 3})
+	}
+	r := replica.New(replica.Config{ID: 1, Boot: 1, RetryMs: 1, MaxEntryBytes: 1, MaxInflightBytes: 1},
+		raft.New(raft.Config{ID: 1}, found), statemachine.Point{}, 0)
+	c := plainConfig(members)
+	c.Store = store
+	return New(r, c)
+}
+
+func entry(i raft.Index, term raft.Term, data string) raft.AppendEntries {
+	return raft.AppendEntries{Entries: []raft.Entry{{Index: i, Term: term, Data: []byte(data)}}}
+}
+
+func snapshotOf(i raft.Index) raft.InstallSnapshot {
+	return raft.InstallSnapshot{Meta: raft.SnapshotMeta{LastIncludedIndex: i, LastIncludedTerm: 3}}
+}
+
+// TestMayStep: which messages reach the replica, and which end the node.
+func TestMayStep(t *testing.T) {
+	for name, c := range map[string]struct {
+		term   raft.Term
+		body   raft.Body
+		stands bool
+		err    error
+	}{
+		"an entry in place of one that is not committed": {4, entry(5, 4, "x"), true, nil},
+		"an entry in place of a committed one":           {4, entry(4, 4, "x"), false, ErrForked},
+		"a committed entry, repeated":                    {4, entry(4, 3, ""), true, nil},
+		"a leader counts what is here":                   {3, raft.Heartbeat{Commit: 5}, true, nil},
+		"a leader counts one more": {3, raft.Heartbeat{Commit: 6}, false,
+			ErrSetBack},
+		"a former leader counted more":    {2, raft.Heartbeat{Commit: 6}, true, nil},
+		"a snapshot that is not here":     {3, snapshotOf(9), false, nil},
+		"a snapshot of what is committed": {3, snapshotOf(4), true, nil},
+	} {
+		h := follower(t)
+		s := h.replica.Status()
+		m := raft.Message{From: 2, To: 1, Term: c.term, Body: c.body}
+		if got := h.mayStep(&s, &m); got != c.stands || !errors.Is(h.Err(), c.err) {
+			t.Errorf("%s: %v, %v", name, got, h.Err())
+		}
+		m.Body = raft.Heartbeat{}
+		if h.mayStep(&s, &m) != (c.err == nil) {
+			t.Errorf("%s: what comes after it", name)
+		}
+	}
+}
+
+// TestNoRoomForEntries: a full log takes a leader's first entry, and others while there is room.
+func TestNoRoomForEntries(t *testing.T) {
+	h := follower(t)
+	h.space = api.SpaceNone
+	takes := func(b raft.AppendEntries) bool {
+		s := h.replica.Status()
+		return h.mayStep(&s, &raft.Message{From: 2, To: 1, Term: 3, Body: b})
+	}
+	if !takes(entry(6, 3, "")) || !takes(entry(6, 3, "x")) {
+		t.Error("refused while there is room")
+	}
+	h.config.Reserve = 8 * h.config.Store.Room()
+	if !takes(entry(6, 3, "")) || takes(entry(6, 3, "x")) {
+		t.Error("what is kept for votes is used up, or not even an empty entry is taken")
+	}
+	h.config.Reserve = 0
+	e := entry(6, 3, "x")
+	e.PrevLogIndex, e.PrevLogTerm = 5, 3
+	h.replica.Engine().Step(raft.Message{From: 2, To: 1, Term: 3, Body: e})
+	if takes(entry(7, 3, "x")) {
+		t.Error("taken while another one waits for the disk")
+	}
+}

@@ -1,0 +1,200 @@
+package host
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/raft"
+)
+
+func who(c string) string { return strings.Repeat(c, 32) }
+
+// plainConfig is for node 1 of tests that are about something else.
+func plainConfig(of raft.Members) Config {
+	m := NewMembership(storage.Identity{Node: 1, Incarnation: who("a")}, MembershipConfig{})
+	return Config{
+		Applied:    raft.EncodeMembers(nil, of),
+		Membership: func(f func(*Membership)) { f(m) },
+	}
+}
+
+// founder is a node of a first start, whose cluster has so many nodes.
+func founder(node uint64, nodes int) *Membership {
+	c := MembershipConfig{
+		Hello: wire.Hello{Peer: "told", Knows: 1}, Cluster: map[uint64]string{}, ElectionMs: 100,
+	}
+	for n := range uint64(nodes) {
+		c.Cluster[n+1] = "given"
+	}
+	m := NewMembership(storage.Identity{Node: node, Incarnation: who("a"), Boot: 1}, c)
+	m.Begin()
+	return m
+}
+
+func hello(node uint64, incarnation string) wire.Hello {
+	return wire.Hello{
+		Node: node, To: 1, Incarnation: who(incarnation), Boot: 1, Peer: "told:" + incarnation,
+	}
+}
+
+// TestIdentityBeforeUse: a node that has met all the others speaks as a member only once it cannot
+// forget that it is one.
+func TestIdentityBeforeUse(t *testing.T) {
+	m := founder(1, 2)
+	if fx := m.Effects(); fx.Save != nil || fx.Open || len(fx.Dial) != 1 {
+		t.Fatalf("alone: %+v", fx)
+	}
+	m.Met(1, hello(2, "b"))
+	fx := m.Effects()
+	if fx.Save == nil || fx.Save.Cluster == "" || fx.Open || m.Hello().Cluster != "" {
+		t.Fatalf("before it is durable: %+v, says %+v", fx, m.Hello())
+	}
+	m.Met(1, hello(2, "c")) // who was met is final
+	m.Saved()
+	if now := m.Effects(); !now.Open || now.Save != nil || m.Hello().Cluster != fx.Save.Cluster {
+		t.Fatalf("since: %+v, says %+v", now, m.Hello())
+	}
+	h := hello(2, "b")
+	if m.Accepts(1, &h) {
+		t.Error("a handshake of before counts")
+	}
+}
+
+// formed is node 1 of three, whose log says what the founders are.
+func formed(t *testing.T) (*Membership, raft.Members) {
+	t.Helper()
+	m := founder(1, 3)
+	m.Met(1, hello(2, "b"))
+	m.Met(1, hello(3, "c"))
+	m.Saved()
+	first := members.First(m.Identity())
+	c := members.ConfigurationOf(first)
+	m.Follow(1, c, c, 0)
+	for _, h := range []wire.Hello{hello(2, "b"), hello(3, "c")} {
+		h.Cluster = m.Identity().Cluster
+		m.Met(1, h)
+	}
+	m.Effects()
+	return m, first
+}
+
+// TestDismissedDirectory: from the moment that its removal is applied, a directory is not heard,
+// and is told so when it comes again.
+func TestDismissedDirectory(t *testing.T) {
+	m, first := formed(t)
+	h := hello(3, "c")
+	if !m.Accepts(2, &h) {
+		t.Fatal("a member is not heard")
+	}
+	first.Voters = []raft.NodeID{1, 2}
+	c := members.ConfigurationOf(first)
+	m.Follow(3, c, c, 0)
+	fx := m.Effects()
+	if m.Accepts(4, &h) || len(fx.HangUp) != 1 || fx.HangUp[0] != 3 || len(fx.Dial) != 1 {
+		t.Errorf("removed: %+v", fx)
+	}
+	if v := m.Check(h); v.Code != wire.HelloRemoved {
+		t.Errorf("it comes again: %+v", v)
+	}
+	m.Met(5, h) // by a handshake that was judged before, and took long
+	if fx := m.Effects(); m.Accepts(6, &h) || len(fx.HangUp) != 1 || fx.HangUp[0] != 3 {
+		t.Errorf("it stays connected, and never hears that it was removed: %+v", fx)
+	}
+}
+
+// TestOwnRemoval: a node that was removed notes that, speaks for an election timeout still, and
+// then takes part no more.
+func TestOwnRemoval(t *testing.T) {
+	m, first := formed(t)
+	first.Voters = []raft.NodeID{2, 3}
+	c := members.ConfigurationOf(first)
+	m.Follow(10, c, c, 0)
+	fx := m.Effects()
+	if fx.Save == nil || fx.Save.Removed == "" || fx.Leave || m.Identity().Removed != "" {
+		t.Fatalf("noticed: %+v", fx)
+	}
+	m.Saved()
+	for now, leaves := range map[uint64]bool{20: false, 119: false} {
+		m.Follow(20, c, c, 0)
+		m.Follow(now, c, c, 0)
+		if fx := m.Effects(); fx.Leave != leaves {
+			t.Errorf("at %d: %+v", now, fx)
+		}
+	}
+	m.Follow(120, c, c, 0)
+	if fx := m.Effects(); !fx.Leave || fx.Dial == nil || len(fx.Dial) > 0 {
+		t.Errorf("in the end: %+v", fx)
+	}
+	if v := m.Check(hello(2, "b")); v.Code != wire.HelloNotMember {
+		t.Errorf("it still takes part: %+v", v)
+	}
+}
+
+// A leader that has removed itself does not raise the cluster to a version that it does not know.
+func TestAFormerMemberKnowsTooLittle(t *testing.T) {
+	m, inForce := formed(t)
+	for node, incarnation := range map[uint64]string{2: "b", 3: "c"} {
+		h := hello(node, incarnation)
+		h.Cluster, h.Knows = m.Identity().Cluster, 2
+		m.Met(2, h)
+	}
+	inForce.Voters = []raft.NodeID{2, 3}
+	m.self.InForce = members.ConfigurationOf(inForce)
+	for _, knows := range []uint64{1, 2} {
+		m.config.Hello.Knows = knows
+		if got := m.KnownToAll(); got != knows {
+			t.Errorf("it knows %d, and all know %d", knows, got)
+		}
+	}
+}
+
+// TestAsksInTurn: a node that is not let in asks the next one, for ever, and pauses between rounds.
+func TestAsksInTurn(t *testing.T) {
+	m := NewMembership(storage.Identity{Node: 4, Incarnation: who("d"), Boot: 1},
+		MembershipConfig{Join: []string{"x", "y"}})
+	m.Begin()
+	for i, want := range []Question{{"x", 0, 0}, {"y", 0, 0}, {"x", joinPauseMs, 0}, {"y", 0, 0}} {
+		fx := m.Effects()
+		if fx.Ask == nil || *fx.Ask != want || fx.Open {
+			t.Fatalf("question %d: %+v", i, fx)
+		}
+		m.JoinAnswered(fx.Ask.Address, nil)
+	}
+	m.Effects()
+	member, _ := formed(t)
+	verdict := member.JoinReply(hello(4, "d"), member.describe(1, &raft.Status{}, raft.Members{}, 7))
+	m.JoinAnswered("x", &verdict)
+	fx := m.Effects()
+	id := member.Identity()
+	if fx.Save == nil || fx.Save.Cluster != id.Cluster || fx.Save.Admitted != 7 || fx.Open {
+		t.Fatalf("let in: %+v", fx)
+	}
+	if m.Saved(); !m.Effects().Open {
+		t.Error("it does not take part")
+	}
+}
+
+// TestWhere: what a number's former directory told, or a flag says of it, is no word about the
+// directory that has it now.
+func TestWhere(t *testing.T) {
+	m := founder(1, 4)
+	m.Met(1, hello(2, "b"))
+	for _, c := range []struct {
+		entry members.Entry
+		want  string
+	}{
+		{members.Entry{Node: 1, Incarnation: who("a")}, "told"},
+		{members.Entry{Node: 2, Incarnation: who("b"), Peer: "old:2"}, "told:b"},
+		{members.Entry{Node: 2, Incarnation: who("c"), Peer: "asked:2"}, "asked:2"},
+		{members.Entry{Node: 3, Incarnation: who("d"), Peer: "asked:3"}, "asked:3"},
+		{members.Entry{Node: 4, Incarnation: who("e")}, "given"},
+		{members.Entry{Node: 4, Generation: 1}, ""},
+	} {
+		if got := m.Where(c.entry); got != c.want {
+			t.Errorf("%+v is at %q, want %q", c.entry, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package host
+
+import (
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// Heap is how much of its memory a node uses, in bytes.
+type Heap struct {
+	Live  int64
+	Limit int64 // 0: not known
+}
+
+// Low reports whether the live heap takes half of the memory. The other half is for garbage, and
+// for what arrives before writes stop.
+func (h Heap) Low() bool { return h.Limit > 0 && h.Live >= h.Limit/2 }
+
+// Tight reports whether a snapshot and a measurement of the state must take turns, because each may
+// hold a copy of a service's state.
+func (h Heap) Tight() bool { return h.Limit > 0 && h.Live >= h.Limit/3 }
+
+// Full reports whether the node must refuse writes, as with a full disk. An operator who has turned
+// the quota off gets only a warning.
+func (h Heap) Full(s *api.Settings) bool { return h.Low() && s.MaxDataBytes > 0 }
+
+// nearQuota reports whether so many bytes are 80 % of the quota or more.
+func nearQuota(bytes, quota uint64) bool { return quota > 0 && bytes >= quota-quota/5 }
+
+// QuotaWarning returns the warning about data that is near its quota or has reached it, or "".
+func (a *State) QuotaWarning() string {
+	quota := a.Settings.MaxDataBytes
+	if !nearQuota(a.DataBytes, quota) {
+		return ""
+	}
+	return fmt.Sprintf("the data takes %s, %.0f %% of max_data_bytes (%s); from 100 %% on, writes "+
+		"that add data are rejected. Remove data, or raise the setting if the nodes have the memory",
+		words.Size(a.DataBytes), float64(a.DataBytes)*100/float64(quota), words.Size(quota))
+}
+
+// Warning returns the warning about a heap that is low on memory, or "".
+func (h Heap) Warning(s *api.Settings) string {
+	switch {
+	case !h.Low():
+		return ""
+	case h.Full(s):
+		return h.describe() + ": this node rejects writes that add data, and resumes automatically. " +
+			"Remove data, or give the node more memory; max_data_bytes (" + words.Size(s.MaxDataBytes) +
+			") may be too high for it"
+	}
+	return h.describe() + ", and max_data_bytes is 0: nothing stops it from running out of memory. " +
+		"Remove data or give the node more memory, and set max_data_bytes"
+}
+
+func (h Heap) describe() string {
+	return fmt.Sprintf("the live heap (%s) takes half of the node's usable memory (%s) or more",
+		words.Size(uint64(h.Live)), words.Size(uint64(h.Limit)))
+}
+
+// whyMemoryFull returns the reason for api.HealthMemoryFull, or "" if memory is not full.
+func (v *View) whyMemoryFull() string {
+	at := &v.Applied
+	switch {
+	case at.Settings.AtQuota(at.DataBytes):
+		return fmt.Sprintf("the data (%s) has reached max_data_bytes (%s): writes that add data are "+
+			"rejected", words.Size(at.DataBytes), words.Size(at.Settings.MaxDataBytes))
+	case v.Heap.Full(&at.Settings):
+		return v.Heap.Warning(&at.Settings)
+	}
+	return ""
+}
+
+// addMemoryWarnings adds the warnings about the quota and the heap.
+func (v *View) addMemoryWarnings(s *api.Status) {
+	at := &v.Applied
+	if message := at.QuotaWarning(); message != "" {
+		s.Warn(warning.DataNearQuota, message)
+	}
+	if v.Heap.Low() && at.SettingsSet { // otherwise the message would give the quota as 0
+		s.Warn(warning.MemoryLow, v.Heap.Warning(&at.Settings))
+	}
+}

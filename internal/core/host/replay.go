@@ -1,0 +1,96 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// Replay applies restored data to a new state, under the old cluster's configurations, because a
+// machine may depend on its members. It then replaces the configuration by the new cluster's, and
+// returns a snapshot of the result, with which the log begins. So consensus never sees an old
+// configuration, and nodes with empty directories get the data as they get any snapshot.
+func Replay(id storage.Identity, src storage.Source, state *statemachine.State) (
+	meta raft.SnapshotMeta, frozen io.WriterTo, err error,
+) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = statemachine.Recovered(p)
+		}
+	}()
+	a := Applier{State: state}
+	if err := a.load(src); err != nil {
+		return meta, nil, err
+	}
+	if err := a.scan(src); err != nil {
+		return meta, nil, err
+	}
+	for e, err := range src.Entries {
+		if err == nil {
+			_, err = a.Apply([]raft.Entry{e})
+		}
+		if err != nil {
+			return meta, nil, err
+		}
+	}
+	if at := state.Point(); at.Index != uint64(id.Origin.Index) || at.Term != uint64(id.Origin.Term) {
+		return meta, nil, fmt.Errorf("it ends at entry %d of term %d, but the identity "+
+			"names %s", at.Index, at.Term, id.Origin)
+	}
+	base := id.Origin.Base()
+	if _, err := a.Apply([]raft.Entry{{
+		Index: base.Index, Term: base.Term, Kind: raft.EntryConfig,
+		Data: raft.EncodeMembers(nil, members.First(id)),
+	}}); err != nil {
+		return meta, nil, err
+	}
+	return a.Freeze()
+}
+
+// load gives the state the snapshot of restored data, or else its first configuration.
+func (a *Applier) load(src storage.Source) error {
+	if src.Content == nil {
+		a.State.SetFirstConfig(raft.EncodeMembers(nil, src.Snapshot.Members))
+		return nil
+	}
+	content, err := src.Content()
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	err = a.State.Restore(content)
+	var damage *storage.DamageError
+	if src.Service == "" && err != nil && !errors.As(err, &damage) {
+		return fmt.Errorf("it may belong to another service: %w", err)
+	}
+	return err
+}
+
+// scan shows the state what it must know of later entries. Data with neither a snapshot nor the
+// name of its application can be told from another's only by its commands.
+func (a *Applier) scan(src storage.Source) error {
+	const enough = 1000 // commands
+	own, foreign := 0, 0
+	for e, err := range src.Entries {
+		if err != nil {
+			return err
+		}
+		if e.Kind != raft.EntryCommand {
+			continue
+		}
+		a.State.Foresee(e.Data)
+		if src.Service == "" && src.Content == nil && own+foreign < enough {
+			o, f := a.State.Recognize(e.Data)
+			own, foreign = own+o, foreign+f
+		}
+	}
+	if foreign > own {
+		return errors.New("its commands belong to another service")
+	}
+	return nil
+}

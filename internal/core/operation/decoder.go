@@ -1,0 +1,37 @@
+package operation
+
+import "github.com/drystone-store/drystone/internal/base/codec"
+
+// Decoder decodes the arguments of one command or query after another, in memory that it reuses.
+// The zero value is ready. It is not safe for concurrent use.
+type Decoder[S, R any] struct {
+	scratch   codec.Scratch
+	arguments []Argument       // indexed by Operation.number; nil until the operation is decoded
+	current   *Operation[S, R] // whose argument has not been released; may be nil
+}
+
+// Decode is like Operation.Decode, but the argument is valid only until Release, which the caller
+// must call before the next Decode. The argument's strings stay valid, but share their memory with
+// others: see codec.Strings.
+func (d *Decoder[S, R]) Decode(o *Operation[S, R], encoded []byte) (Argument, error) {
+	if o == nil {
+		return nil, codec.ErrMalformed
+	}
+	for len(d.arguments) <= o.number {
+		d.arguments = append(d.arguments, nil)
+	}
+	if d.arguments[o.number] == nil {
+		d.arguments[o.number] = o.New()
+	}
+	d.current = o
+	return d.arguments[o.number], d.scratch.Decode(encoded[1:], d.arguments[o.number])
+}
+
+// Release resets the last argument, so that it does not keep the encoded bytes in memory.
+func (d *Decoder[S, R]) Release() {
+	if o := d.current; o != nil {
+		o.reset(d.arguments[o.number])
+		d.current = nil
+		d.scratch.Release()
+	}
+}

@@ -1,0 +1,145 @@
+package operation
+
+import (
+	"net/url"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// Description describes an operation to the layers above the state machine: the gateway, the
+// protocols, the OpenAPI document and the command line. The store and services share it.
+type Description struct {
+	Name    string // the operationId in openapi.json, and the label in events
+	Route   string // HTTP method and path, as in "POST /v1/stacks/{name}/push"
+	Summary string // one line for help texts; may be empty
+
+	Read       bool // it does not change the state
+	Idempotent bool // a write that is safe to retry without an idempotency key
+	Frees      bool // it adds no data, so it is accepted at the quota, and with a full disk or heap
+	// FreesIf replaces Frees for a write that frees space only with some commands. It may be nil.
+	FreesIf func(command []byte) bool
+	// Judged is true if, from cluster version api.JudgedSince on, the write enters the log even at the
+	// quota, because the state machine judges it by its effect.
+	Judged bool
+	// ReturnsValues marks a write whose reply may be large, such as a pop. If the reply would exceed
+	// api.Request.MaxReply, the state machine refuses the write and changes nothing.
+	ReturnsValues bool
+
+	// RequestKind and QueryKind identify a built-in operation, such as opening a session or reading
+	// the settings. They are zero for the operations of the store and of services.
+	RequestKind api.RequestKind
+	QueryKind   api.QueryKind
+
+	// Role is the lowest role that may call the operation. If it is 0, a read needs Reader and a
+	// write needs Writer.
+	Role Role
+	// Names returns the object names, or prefixes of names, that an encoded command or query touches.
+	// It is nil if the operation touches no named object.
+	Names func(encoded []byte) []string
+	// Narrow returns the encoded command or query with each of its lists limited to the names that
+	// start with prefix. It is nil if the operation lists no names.
+	Narrow func(encoded []byte, prefix string) []byte
+
+	// Dialect marks a write whose first byte has statemachine.DialectBit.
+	Dialect bool
+	// WithoutGuard is that of statemachine.Guarded, or nil if no command of this write has a guard.
+	WithoutGuard func(command []byte) []byte
+
+	// Waits marks a blocking operation: its caller may wait until it is ready, as a pop waits until
+	// the stack has a value.
+	Waits bool
+	// Awaited returns the names on which a blocked command waits. If it is nil, Names is used.
+	Awaited func(command []byte) []string
+	// Probe is set for operations such as pop, where blocking is optional and a timeout gives an
+	// empty result instead of an error. After a timeout, the gateway runs the returned query and uses
+	// its reply as the result. If ready reports that the reply shows a value after all, the gateway
+	// runs the operation instead.
+	Probe func(names []string) (query []byte, ready func(reply []byte) bool)
+
+	// MinVersion is the lowest cluster version at which the operation may be called, because all
+	// members then support it. It is 0 if every version supports the operation.
+	MinVersion uint64
+	// Admit returns the reason why a command must not enter the log now, or nil if it may. A service
+	// uses it to reject commands that a member with an older release cannot execute. It is optional.
+	//
+	// If a write passes Admit and then has to wait, the node's event loop calls Admit again. In that
+	// call Admit must not block, and ask may return a reply from before the call.
+	Admit func(command []byte, ask Ask) *Refusal
+
+	// The next fields describe an operation of a service, which takes and returns JSON.
+	Input, Output string // JSON schemas of the input and the result
+	// ParseInput converts a JSON input to a command or query. Its error is meant for the caller.
+	ParseInput func(json []byte) ([]byte, error)
+	// FormatResult converts the state machine's reply to JSON. If the reply encodes an error instead
+	// of a result, it returns that error as a Refusal.
+	FormatResult func(reply []byte) (json []byte, refused *Refusal)
+
+	// The remaining fields describe an operation of the store, whose input is Argument.Fields.
+	Type    string  // the type of the object that {name} in the route names, as in "stack"
+	Command Command // the generated subcommand; zero if there is none, or if it is handwritten
+	Doc200  string  // describes the response with status 200 in openapi.json
+	Doc201  string  // describes the response with status 201; "" if the operation never sends it
+
+	// Reply lists the JSON fields of the response.
+	Reply []string
+	// LookupReply lists the fields that GET /v1/requests/{name} returns from the stored reply. If it
+	// is nil, Reply is used.
+	LookupReply []string
+
+	RawIfAsked  bool // a caller that accepts application/octet-stream gets the bare value, not JSON
+	AlwaysRaw   bool // every caller gets the bare value, not JSON, except within a transaction
+	AutoCreates bool // the operation creates the named object if it does not exist
+}
+
+// Command describes an operation's subcommand on the command line.
+type Command struct {
+	Use   string // as in "size STACK"
+	Short string // one line for the list of commands
+}
+
+// Ask runs a query on the local state machine, and returns the reply, or nil if there is none yet.
+type Ask = func(query []byte) (reply []byte)
+
+// Refusal is an error that a service's state machine returns in place of a result. It is stored as
+// JSON in replies, so the names of its fields must not change.
+type Refusal struct {
+	Own                 bool `json:",omitempty"` // from the service's own code, not the framework
+	Status              int  // HTTP status, 400 or above
+	Code, Title, Detail string
+	Next                string `json:",omitempty"` // advice; if "", the default for Code is used
+}
+
+// Path returns the method and the path of the route.
+func (d *Description) Path() (method, path string) {
+	method, path, _ = strings.Cut(d.Route, " ")
+	return method, path
+}
+
+// RelativePath returns the path of the route without the leading /v1/, and with name in place of
+// {name}, as in "stacks/jobs/size".
+func (d *Description) RelativePath(name string) string {
+	_, path := d.Path()
+	return strings.Replace(strings.TrimPrefix(path, "/v1/"), "{name}", Segment(name), 1)
+}
+
+// Segment encodes a name as one segment of a path. It also encodes "." and "..", which HTTP clients
+// would resolve as directories.
+func Segment(name string) string {
+	switch name {
+	case ".":
+		return "%2E"
+	case "..":
+		return "%2E%2E"
+	}
+	return url.PathEscape(name)
+}
+
+// Adds reports whether a call with this command may add data. Such a call is refused when the data
+// has reached its quota.
+func (d *Description) Adds(command []byte) bool {
+	if d.Read || d.RequestKind != api.MachineCommand || d.Frees {
+		return false
+	}
+	return d.FreesIf == nil || !d.FreesIf(command)
+}

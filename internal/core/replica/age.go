@@ -1,0 +1,39 @@
+package replica
+
+import "github.com/drystone-store/drystone/internal/core/api"
+
+// age is how old this node's state may be. A round of reads names an index that holds all that was
+// committed when it began (reads.go). Once that is handed out to be applied, the state is as new as
+// the round. That a leader was heard says less: its message may be old, and another one may lead.
+type age struct {
+	known bool   // a round counted in this boot
+	since uint64 // when the youngest that counts began
+	next  struct {
+		since uint64
+		need  uint64 // it counts once this is handed out; 0: none
+	}
+}
+
+// answered takes the answer to a round.
+func (a *age) answered(since, need, handed uint64) {
+	a.catchUp(handed)
+	if a.next.need == 0 { // else that one counts sooner, and there will be others
+		a.next.since, a.next.need = since, need
+	}
+}
+
+// catchUp lets a round count once all that it needs is handed out.
+func (a *age) catchUp(handed uint64) {
+	if a.next.need > 0 && handed >= a.next.need {
+		a.known, a.since, a.next.need = true, max(a.since, a.next.since), 0
+	}
+}
+
+// StaleMs is how old this node's state may be, or api.NeverHeardMs.
+func (r *Replica) StaleMs() uint64 {
+	r.age.catchUp(r.handed)
+	if !r.age.known {
+		return api.NeverHeardMs
+	}
+	return r.now - r.age.since
+}

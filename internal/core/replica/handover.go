@@ -1,0 +1,50 @@
+package replica
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// handOver transfers the leadership to the best other voter, if this leader has little disk space
+// (space.go) or lags in applying the log (lag.go).
+func (r *Replica) handOver() {
+	l := r.lead
+	if l == nil {
+		return
+	}
+	// The new leader must have more space than needed, and the transfers a pause between them, because
+	// each stops proposals for up to an election timeout.
+	needed, backoffMs := api.SpaceLow, 2*r.config.RetryMs
+	if r.lagsAsLeader() {
+		needed, backoffMs = api.SpaceNone, max(backoffMs, r.config.ApplyTimeoutMs/5)
+	} else if r.space.own < api.SpaceLow {
+		return
+	}
+	if r.handedAt > 0 && r.now-r.handedAt < backoffMs {
+		return
+	}
+	s := r.Status()
+	quiet := int(r.config.RetryMs / max(1, r.config.TickMs))
+	able := slices.DeleteFunc(slices.Clone(s.Progress), func(p raft.Progress) bool {
+		peer := l.peers[p.ID]
+		// A peer may have been stuck ever since its last report.
+		mayBeBehind := r.exceeds(peer.lagMs+r.now-max(l.since, peer.reportedAt), 1)
+		return p.ID == r.config.ID || !s.Members.IsVoter(p.ID) || p.QuietTicks > quiet ||
+			peer.space >= needed || mayBeBehind
+	})
+	if len(able) == 0 {
+		return
+	}
+	// The voters take turns, because one may refuse: it reports no lag before api.LagSince.
+	best := slices.MaxFunc(able, func(a, b raft.Progress) int {
+		return cmp.Or(cmp.Compare(l.peers[b.ID].offeredAt, l.peers[a.ID].offeredAt),
+			cmp.Compare(a.Match, b.Match))
+	})
+	peer := l.peers[best.ID]
+	r.handedAt, peer.offeredAt = r.now, r.now
+	l.peers[best.ID] = peer
+	_ = r.Engine().Transfer(best.ID) // it fails if this node leads no more, or hands over already
+}

@@ -1,0 +1,131 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// Raft elects a node for its log, but a leader proposes nothing until it has applied that log. So a
+// node whose state machine is slow, or hangs, must stay out of the leadership if another node can
+// lead. Its lag is how long the oldest work of its applier has been waiting. With T for
+// Config.ApplyTimeoutMs, a node whose lag is above
+//
+//	T/5    is behind: it accepts no leadership transfer, and campaigns after the others
+//	2T/5   hands over a leadership in which it could not propose yet
+//	T      is lagging: it hands over any leadership, and is not healthy
+//
+// A leader hands over only to a voter that is not behind, so equally slow nodes keep their leader.
+// All of this only drops messages and begins transfers, and so cannot harm Raft's safety.
+
+// deferElections is for how many times Config.RetryMs without a leader a node that is behind does
+// not campaign. It must in the end, because it may be the only one with the whole log.
+const deferElections = 4
+
+// lag measures in ticks, so that a process that was paused does not find itself lagging.
+type lag struct {
+	ticks      uint64
+	marks      []lagMark // of the entries that could be applied, but are not; oldest first
+	step       lagMark   // the applier's step in progress, if its index is not 0
+	leaderless uint64    // ticks since a leader was known
+}
+
+// lagMark records when an entry, or a step of the applier, began to wait.
+type lagMark struct{ index, tick uint64 }
+
+// tick notes up to which index the log can be applied now.
+func (l *lag) tick(applicable, applied uint64) {
+	l.ticks++
+	last := lagMark{index: applied}
+	if n := len(l.marks); n > 0 {
+		last = l.marks[n-1]
+	}
+	// The marks are further apart the longer the lag is, so a hang of days needs only a few hundred.
+	if applicable > last.index && l.ticks-last.tick > l.waited()/16 {
+		l.marks = append(l.marks, lagMark{applicable, l.ticks})
+	}
+}
+
+// applied drops the marks up to an index.
+func (l *lag) applied(index uint64) {
+	l.marks = slices.DeleteFunc(l.marks, func(m lagMark) bool { return m.index <= index })
+}
+
+// waited returns the lag in ticks.
+func (l *lag) waited() uint64 {
+	since := l.ticks
+	if len(l.marks) > 0 {
+		since = l.marks[0].tick
+	}
+	if l.step.index != 0 {
+		since = min(since, l.step.tick)
+	}
+	return l.ticks - since
+}
+
+// SetApplying reports which step the applier is in, by a number that is new for each step, or 0 if
+// it is idle. Call it before each Tick. It reveals a hang while no entry waits.
+func (r *Replica) SetApplying(step uint64) {
+	if l := &r.lag; step != l.step.index {
+		l.step = lagMark{step, l.ticks}
+	}
+}
+
+func (r *Replica) tickLag() {
+	r.lag.tick(uint64(min(r.status.Commit, r.status.Durable)), r.applied)
+	if r.lag.leaderless++; r.route.leader != 0 {
+		r.lag.leaderless = 0
+	}
+}
+
+// LagMs returns how long the oldest work of the applier has been waiting.
+func (r *Replica) LagMs() uint64 { return r.lag.waited() * r.config.TickMs }
+
+// exceeds reports whether a lag is above so many fifths of the apply timeout.
+func (r *Replica) exceeds(lagMs, fifths uint64) bool {
+	return r.config.ApplyTimeoutMs != 0 && 5*lagMs > fifths*r.config.ApplyTimeoutMs
+}
+
+// Behind reports whether this node lags too far to accept a leadership transfer.
+func (r *Replica) Behind() bool { return r.exceeds(r.LagMs(), 1) }
+
+// Lagging reports whether this node's lag is above Config.ApplyTimeoutMs.
+func (r *Replica) Lagging() bool { return r.exceeds(r.LagMs(), 5) }
+
+// lagsAsLeader reports whether this leader should hand over because of its lag.
+func (r *Replica) lagsAsLeader() bool {
+	return r.Lagging() || !r.leads() && r.exceeds(r.LagMs(), 2)
+}
+
+// reportedLag returns the lag for the leader, or 0 if it may not know that field.
+func (r *Replica) reportedLag() uint64 {
+	if r.version < api.LagSince {
+		return 0
+	}
+	return r.LagMs()
+}
+
+// PeersBehind returns the members that have reported to this leader that they are behind.
+func (r *Replica) PeersBehind() (behind []raft.NodeID) {
+	if r.observe(); r.lead == nil {
+		return nil
+	}
+	for _, p := range r.status.Progress {
+		if r.exceeds(r.lead.peers[p.ID].lagMs, 1) {
+			behind = append(behind, p.ID)
+		}
+	}
+	return behind
+}
+
+// deferCampaign drops the pre-vote requests of a node that is behind, so that another node wins.
+func (r *Replica) deferCampaign(send []raft.Message) []raft.Message {
+	if !r.Behind() || r.lag.leaderless*r.config.TickMs >= deferElections*r.config.RetryMs {
+		return send
+	}
+	return slices.DeleteFunc(send, func(m raft.Message) bool {
+		ask, _ := m.Body.(raft.RequestVote)
+		return ask.PreVote
+	})
+}

@@ -1,0 +1,247 @@
+package replica
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// leadership is what a node holds while it leads in one term. Each term gets a new one.
+type leadership struct {
+	term  raft.Term
+	since uint64 // monotonic ms at which it began
+
+	queue      []held // batches to propose, in order of arrival
+	queueBytes int
+	peers      map[raft.NodeID]peer
+
+	// The one entry of this leadership that is not known to be committed. Everything that arrives
+	// meanwhile goes into the next: group commit that adapts by itself.
+	flight      []held // whose batches it holds
+	flightIndex raft.Index
+	stalled     bool // the engine takes no proposals: until the next tick
+	linger      linger
+
+	last     raft.Index // the newest entry of this leadership
+	raised   uint64     // the cluster version that one of its entries raises to; 0: none does
+	calendar uint64     // what one of its entries corrects the calendar to; 0: none does
+	restamp  bool       // a peer may have started, and lost the log time since the last entry
+
+	asks  []ask     // for a read index, since the last round
+	round readRound // under way in the engine
+}
+
+// peer is what a node has reported to its leader. Without a report, it has enough space.
+type peer struct {
+	boot       uint64 // of the peer, in which it reported
+	space      api.Space
+	lagMs      uint64
+	reportedAt uint64
+
+	sentAt    uint64 // when it last got entries with content though it had no room
+	offeredAt uint64 // when it was last offered the leadership
+}
+
+// batchID names a batch in the cluster.
+type batchID struct{ node, boot, number uint64 }
+
+// own names a batch of this node.
+func (r *Replica) own(number uint64) batchID {
+	return batchID{uint64(r.config.ID), r.config.Boot, number}
+}
+
+// held is a batch that a leader took.
+type held struct {
+	batchID
+	encoded   []byte // ours: stamped in place
+	takenAt   uint64 // monotonic ms
+	elapsedMs uint64 // that it had waited before, at its node and on its way
+}
+
+// has says whether a batch waits, or is in the entry under way. A committed one does not count: its
+// node sends it again only if it came out behind a gap. A copy too many is skipped when applied.
+func (l *leadership) has(id batchID) bool {
+	same := func(h held) bool { return h.batchID == id }
+	return slices.ContainsFunc(l.queue, same) || slices.ContainsFunc(l.flight, same)
+}
+
+// take queues a batch, before the later ones of its origin: the network may reorder.
+func (l *leadership) take(h held) {
+	at := slices.IndexFunc(l.queue, func(q held) bool {
+		return q.node == h.node && q.boot == h.boot && q.number > h.number
+	})
+	if at < 0 {
+		at = len(l.queue)
+	}
+	l.queue = slices.Insert(l.queue, at, h)
+	l.queueBytes += len(h.encoded)
+}
+
+// leads says whether this node may propose: it leads, and has applied an entry of its term. Only
+// then does it know the log time before, and which of its own batches are in its log.
+func (r *Replica) leads() bool { return r.lead != nil && r.appliedTerm == r.lead.term }
+
+// onForward takes another node's batch. A leader that may not propose yet keeps it until it may.
+func (r *Replica) onForward(from raft.NodeID, m api.Forward) {
+	var id batchID
+	id.node, id.boot, id.number = api.BatchName(m.Batch)
+	if id.node != uint64(from) || id.boot == 0 || id.number == 0 {
+		return // it is damaged, or not from whom it says
+	}
+	r.observe()
+	// All of it is decoded: in the log, what this version cannot read would stop every replica.
+	b, err := api.DecodeBatch(m.Batch)
+	legible := err == nil && (r.config.Understands == nil || r.config.Understands(&b))
+	// Clocks that differ in speed may make it a little less than nothing.
+	elapsed := int64(r.now - m.EncodedAt)
+	switch {
+	case r.lead == nil:
+		r.refuse(id, api.CodeNoLeader)
+	case !legible:
+		r.refuse(id, api.CodeNeedsUpgrade)
+	case elapsed < -int64(r.config.RetryMs): // by the clock of another life of this node
+	case r.lead.has(id):
+	case !r.allFit(&b, r.space.cluster):
+		r.refuse(id, api.CodeNoSpace)
+	case r.lead.queueBytes+len(m.Batch) > r.config.MaxInflightBytes && len(r.lead.queue) > 0:
+		r.refuse(id, api.CodeOverload)
+	default:
+		r.lead.linger.peerAskedAt = r.now
+		r.lead.take(held{
+			batchID: id, encoded: slices.Clone(m.Batch), takenAt: r.now,
+			elapsedMs: uint64(max(0, elapsed)),
+		})
+	}
+}
+
+// refuse tells a node that its batch was not taken.
+func (r *Replica) refuse(id batchID, c api.Code) {
+	r.send(raft.NodeID(id.node), api.Refusal{
+		Boot: id.boot, Number: id.number, Code: c, Leader: uint64(r.route.leader),
+	})
+}
+
+// takeOwn queues what of the own stream is not in this leadership's log yet.
+func (r *Replica) takeOwn() {
+	o, l := &r.origin, r.lead
+	for ; o.sent < len(o.ring); o.sent++ {
+		b := &o.ring[o.sent]
+		if id := r.own(b.number); !l.has(id) {
+			r.spare(b)
+			l.take(held{
+				batchID: id, encoded: slices.Clone(b.encoded), takenAt: r.now,
+				elapsedMs: r.now - b.encodedAt,
+			})
+		}
+	}
+}
+
+// propose packs everything that waits into one entry, unless one is under way.
+func (r *Replica) propose() {
+	l := r.lead
+	if !r.leads() || l.flightIndex != 0 || l.stalled || r.missingRequests() > 0 {
+		return
+	}
+	if !r.fenced {
+		r.proposeSettings()
+		r.proposeOwedQuota()
+		r.takeOwn()
+	}
+	// Own requests are cut only now, so that they share one batch. Half of the entry is theirs.
+	own, limit := r.mayCut() && !r.fenced, r.config.MaxEntryBytes
+	if own {
+		limit -= r.maxBatchBytes()
+	}
+	stamp := r.clock.read(r.now)
+	count, size := 0, 0
+	var batches [][]byte
+	for i := range l.queue {
+		h := &l.queue[i]
+		if count > 0 && size+len(h.encoded) > limit {
+			break
+		}
+		api.StampBatch(h.encoded, r.admitted(stamp, h))
+		batches = append(batches, h.encoded)
+		count, size = count+1, size+len(h.encoded)
+	}
+	// Nothing is cut past older batches that do not fit: it would come out before its turn.
+	own = own && !slices.ContainsFunc(l.queue[count:], func(h held) bool {
+		return h.batchID == r.own(h.number)
+	})
+	var b outBatch
+	var requests int
+	if own {
+		b, requests = r.cut(max(r.maxBatchBytes(), r.config.MaxEntryBytes-size), int64(stamp))
+		batches = append(batches, b.encoded)
+		size += len(b.encoded)
+	}
+	// Nothing of a new cluster goes before its settings, with which the first batch begins.
+	raise := uint64(0)
+	if r.settled || len(batches) > 0 {
+		raise = r.raise()
+	}
+	first := r.owesFirstEntry()
+	if first {
+		raise = max(raise, api.RestoreSince) // no older release gets through the handshake
+	}
+	if len(batches) == 0 && raise == 0 && !r.isDue(stamp) {
+		return
+	}
+	correction := uint64(0)
+	if max(raise, l.raised, r.version) >= dueSince {
+		// Each election loses some log time. If the calendar stayed behind by that, a restore to a
+		// wall-clock time would include the writes that came just after it.
+		correction = r.correction(stamp, 0)
+	}
+	content := api.Entry{Stamp: stamp, Raise: raise, Calendar: correction, Batches: batches}
+	if first {
+		r.makeFirstEntry(&content)
+	}
+	entry := api.EncodeEntry(make([]byte, 0, size+32+8*len(batches)), content)
+	r.touched = true
+	if r.engine.Propose(entry) != nil {
+		// It hands over, or leads no more, as observe will notice. All stays unsent until the next tick.
+		l.stalled = true
+		return
+	}
+	r.clock.issued(r.now)
+	l.raised, l.calendar, l.restamp = max(l.raised, raise), cmp.Or(correction, l.calendar), false
+	l.flight = append(l.flight[:0], l.queue[:count]...)
+	l.queue = slices.Delete(l.queue, 0, count)
+	for i := range l.flight {
+		l.queueBytes -= len(l.flight[i].encoded)
+		l.flight[i].encoded = nil
+	}
+	if own {
+		l.flight = append(l.flight, held{batchID: r.own(b.number)})
+		r.keep(b, requests)
+	}
+	// A leader only appends (Figure 3): while it leads in this term, that index is this entry.
+	l.flightIndex = r.Status().LastIndex
+	l.last = l.flightIndex
+	r.endLinger()
+}
+
+// admitted is the log time at which a batch was encoded, as far as this leader can tell.
+func (r *Replica) admitted(stamp uint64, h *held) int64 {
+	return int64(stamp) - int64(h.elapsedMs) - int64(r.now-h.takenAt)
+}
+
+// stepDown forgets a leadership. Who waits on it is told, so that nobody waits for a retry; what
+// was proposed may still be committed, and says so itself when it is applied.
+func (r *Replica) stepDown() {
+	l := r.lead
+	r.lead = nil
+	for i := range l.queue {
+		if h := &l.queue[i]; h.node != uint64(r.config.ID) {
+			r.refuse(h.batchID, api.CodeNoLeader)
+		}
+	}
+	for _, a := range append(l.asks, l.round.asks...) {
+		if a.from != r.config.ID {
+			r.send(a.from, api.ReadAnswer{ID: a.id})
+		}
+	}
+}

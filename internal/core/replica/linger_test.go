@@ -1,0 +1,139 @@
+package replica
+
+import (
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// loopClients runs clients that each send their next write one ms after a reply, until they have
+// sent writes in all. They start one after the other. It returns the writes, all answered.
+func (w *world) loopClients(n *node, clients, writes int) (sent []*op) {
+	open := map[*op]bool{}
+	send := func() {
+		if len(sent) < writes {
+			sent = append(sent, w.submit(n, 1000))
+			open[sent[len(sent)-1]] = true
+		}
+	}
+	for i := range clients {
+		w.at(uint64(i%3), send)
+	}
+	w.spy = func() {
+		for o := range open {
+			if o.done() {
+				delete(open, o)
+				w.at(1, send)
+			}
+		}
+	}
+	w.until(10_000, "all replies", func() bool { return len(sent) == writes && len(open) == 0 })
+	w.spy = nil
+	return sent
+}
+
+// commitDelay returns how long the followers take to learn the leader's commit index, in ms.
+func (w *world) commitDelay(leader *node) uint64 {
+	began, commit := w.now, leader.replica.Status().Commit
+	w.until(1000, "the commit index", func() bool {
+		for _, n := range w.nodes {
+			if n.replica.Status().Commit < commit {
+				return false
+			}
+		}
+		return true
+	})
+	return w.now - began
+}
+
+func TestLingerGathersClients(t *testing.T) {
+	w, l := quiet(t, defaults(3, 1))
+	const clients, rounds = 30, 50
+	before := w.proposals()
+	w.loopClients(l, clients, clients*rounds)
+	if entries := w.proposals() - before; entries > rounds+3 {
+		t.Errorf("%d rounds of %d clients took %d entries", rounds, clients, entries)
+	}
+	w.settle()
+}
+
+func TestLingerNeverDelaysALoneClient(t *testing.T) {
+	w, l := quiet(t, defaults(3, 1))
+	heartbeats := 0
+	w.keep = func(_, _ raft.NodeID, m any) bool {
+		if m, ok := m.(raft.Message); ok {
+			if _, ok := m.Body.(raft.Heartbeat); ok {
+				heartbeats++
+			}
+		}
+		return true
+	}
+	const writes = 200
+	for _, o := range w.loopClients(l, 1, writes) {
+		if roundTrip := 2 * w.o.netMax; o.ret-o.inv != roundTrip {
+			t.Fatalf("a write took %d ms, and a round trip %d", o.ret-o.inv, roundTrip)
+		}
+	}
+	if heartbeats > writes/2 { // one for each write and follower, without lingering
+		t.Errorf("%d heartbeats for %d writes", heartbeats, writes)
+	}
+}
+
+func TestLingerEndsIfClientsStayAway(t *testing.T) {
+	w, l := quiet(t, defaults(3, 1))
+	w.loopClients(l, 30, 300)
+	o := w.submit(l, 1000)
+	w.until(1000, "a reply", o.done)
+	if limit := lingerMs + 2*w.o.netMax; o.ret-o.inv > limit {
+		t.Errorf("the write took %d ms, more than %d", o.ret-o.inv, limit)
+	}
+}
+
+func TestLingerBoundsTheDelayOfFollowers(t *testing.T) {
+	for seed := range uint64(20) {
+		w, l := quiet(t, defaults(3, seed))
+		w.run(100 + seed)
+		w.until(1000, "a reply", w.submit(l, 1000).done)
+		if delay := w.commitDelay(l); delay > w.o.netMax {
+			t.Errorf("seed %d: followers learn of an isolated write after %d ms", seed, delay)
+		}
+		w.loopClients(l, 1, 20)
+		if delay := w.commitDelay(l); delay > lingerMs+w.o.netMax {
+			t.Errorf("seed %d: followers learn of the last of many writes after %d ms", seed, delay)
+		}
+	}
+}
+
+func TestLingerNeverDelaysAFollowersClient(t *testing.T) {
+	w, _ := quiet(t, defaults(3, 1))
+	w.run(100)
+	for _, o := range w.loopClients(w.follower(), 1, 50) {
+		w.expect(o, api.Applied, "")
+		if limit := 4 * w.o.netMax; o.ret-o.inv > limit {
+			t.Fatalf("a forwarded write took %d ms, more than %d", o.ret-o.inv, limit)
+		}
+	}
+}
+
+func TestLingerGathersReads(t *testing.T) {
+	w, l := quiet(t, defaults(3, 1))
+	read := func(count int) (last *op) {
+		for range count {
+			last = w.read(l, api.ReadOptions{}, 1000)
+			l.pump()
+		}
+		return last
+	}
+	w.until(1000, "two rounds", read(1+minGathered).done)
+	if read(minGathered - 1); len(l.replica.reads.round.readers) > 0 {
+		t.Error("a round began before the readers were back")
+	}
+	if w.until(1000, "a round", read(1).done); l.replica.reads.len() > 0 {
+		t.Error("the readers did not share a round")
+	}
+	o := read(1) // the others stay away
+	if w.until(1000, "a reply", o.done); o.ret-o.inv > lingerMs+2*w.o.netMax {
+		t.Errorf("the read took %d ms", o.ret-o.inv)
+	}
+}

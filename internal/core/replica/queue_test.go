@@ -1,0 +1,85 @@
+package replica
+
+import (
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// TestQueueForgets: an empty queue does not keep the room that a flood needed.
+func TestQueueForgets(t *testing.T) {
+	pending := make([]call, 2*idleCapacity)
+	if pending = taken(pending, len(pending)-1); len(pending) != 1 || cap(pending) < idleCapacity {
+		t.Errorf("%d are left, with room for %d", len(pending), cap(pending))
+	}
+	if pending = taken(pending, 1); cap(pending) > idleCapacity {
+		t.Errorf("room for %d is kept", cap(pending))
+	}
+}
+
+// TestLogClock: a follower follows the stamps, a leader's own stamps do not slow it down.
+func TestLogClock(t *testing.T) {
+	c := logClock{stamp: 100, at: 10}
+	if got := c.read(15); got != 105 {
+		t.Errorf("read %d", got)
+	}
+	if c.learn(103, 15); c.read(20) != 108 {
+		t.Error("a newer stamp is not followed, though the clock had run ahead of it")
+	}
+	if c.learn(103, 30); c.read(30) != 118 {
+		t.Error("an entry without a newer stamp stopped the clock")
+	}
+	stamp := c.read(40)
+	c.issued(40)
+	if c.learn(stamp, 50); c.read(50) != stamp+10 {
+		t.Error("a leader's stamp came back and slowed its clock")
+	}
+	if c.learn(stamp-1, 60); c.read(60) != stamp+20 {
+		t.Error("log time went back")
+	}
+}
+
+// BenchmarkSubmit is a burst of requests through a single replica, without disk or machine.
+func BenchmarkSubmit(b *testing.B) {
+	w := newWorld(b, defaults(1, 1))
+	n := w.elect()
+	w.run(1000)
+	r := n.replica
+	r.config.MaxInflightBytes, r.config.MaxEntryBytes = 1<<30, 1<<20
+	request := pushRequest(1)
+	b.ReportAllocs()
+	for b.Loop() {
+		r.Submit(1, request, 1000)
+		if len(r.origin.pending) == 1000 {
+			calls, size := fit(r.origin.pending, 1<<30)
+			r.origin.pending = taken(r.origin.pending, len(calls))
+			r.inflightBytes -= size
+		}
+	}
+}
+
+// TestFitIsBounded: a batch holds no more requests than whoever decodes it takes, and no more bytes
+// than it may unless it is one request.
+func TestFitIsBounded(t *testing.T) {
+	pending := make([]call, api.MaxBatchRequests+1)
+	if calls, _ := fit(pending, 1<<40); len(calls) != api.MaxBatchRequests {
+		t.Errorf("%d requests in a batch", len(calls))
+	}
+	for want, limit := range []int{1, requestOverheadBytes, 2*requestOverheadBytes + 1} {
+		calls, size := fit(pending, limit)
+		if len(calls) != max(want, 1) || size != len(calls)*requestOverheadBytes {
+			t.Errorf("%d requests of %d bytes fit %d", len(calls), size, limit)
+		}
+	}
+}
+
+// TestFencedByNumberWaits: a request whose number somebody fenced by chance waits on, because its
+// node sends it once more. In between it is nowhere but in an answer to that node.
+func TestFencedByNumberWaits(t *testing.T) {
+	r := &Replica{}
+	named := func(key string) api.Request { return api.Request{Identity: api.Identity{Key: key}} }
+	r.out.Answers = []Answer{{}, {Fenced: &Fenced{Request: named("a")}}}
+	if !r.Waits(api.RequestID{Key: "a"}) || r.Waits(api.RequestID{Key: "b"}) {
+		t.Error("what waits to be sent once more is not told from what does not")
+	}
+}

@@ -1,0 +1,300 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// reads are this node's own. Linearizable ones wait for a round: the leader names its commitIndex
+// once a majority has confirmed that it still leads (thesis §6.4). There is one round at a time,
+// for all that wait when it begins: its index may be too old for those that come later. When nobody
+// reads there is one now and then, to know how old the state is (age.go).
+type reads struct {
+	waiting []reader
+	round   struct {
+		readers []reader
+		id      uint64 // 0: not asked yet, or the answer was no
+		askedAt uint64
+	}
+	gathering gathering // of the readers for the next round
+
+	refused bool     // the leader said no: wait for another, or for RetryMs
+	granted []reader // need is known: they wait for that to be applied
+	counter uint64   // of ids
+
+	refreshAt uint64 // when a round begins though nobody reads
+	routeID   uint64 // the last id before the route was this one
+	committed uint64 // the newest index that a round named: its entry may be on its way here yet
+}
+
+// reader is one read.
+type reader struct {
+	ticket     Ticket
+	kind       api.QueryKind
+	query      []byte
+	deadline   uint64
+	need       uint64 // the index that must be applied before
+	flight     uint64 // and this one, if it asks about a request and the route stays
+	stale      bool
+	maxStaleMs uint64
+	maxReply   uint64
+	asked      bool   // it waited for a round
+	timed      bool   // see api.ReadOptions.Timed
+	logTime    uint64 // if timed: the leader's, at the end of its round
+}
+
+func (q *reads) len() int { return len(q.waiting) + len(q.round.readers) + len(q.granted) }
+
+// ask is somebody's wish for a read index.
+type ask struct {
+	from raft.NodeID
+	id   uint64 // theirs
+}
+
+// readRound is a question under way in a leader's engine, for everybody who had asked.
+type readRound struct {
+	id      uint64 // ours; 0: none
+	asks    []ask
+	askedAt uint64
+	flight  raft.Index // of the entry that was under way when it began; 0: none
+}
+
+// Read hands in a read. It comes out in Effects.Queries once it may run, or in Effects.ReadAnswers,
+// within timeoutMs; 0 waits for ever. A stale read waits for a round only if the state is too old.
+func (r *Replica) Read(t Ticket, q []byte, opts api.ReadOptions, timeoutMs uint64) {
+	rd := reader{
+		ticket: t, kind: opts.Kind, query: q, deadline: r.deadline(timeoutMs), need: opts.MinIndex,
+		maxReply: opts.MaxReply, timed: opts.Timed,
+	}
+	size := readBytes(&rd)
+	r.inflightBytes += size
+	switch {
+	case r.draining:
+		r.failRead(&rd, api.CodeDraining)
+		return
+	case r.inflightBytes > max(size, r.config.MaxInflightBytes): // a larger read may run alone
+		r.failRead(&rd, api.CodeOverload)
+		return
+	}
+	r.earliest = min(r.earliest, rd.deadline)
+	if opts.Consistency == api.Linearizable {
+		r.reads.waiting = append(r.reads.waiting, rd)
+		return
+	}
+	rd.stale, rd.maxStaleMs = true, opts.MaxStaleMs
+	r.observe()
+	if rd.maxStaleMs != 0 && r.StaleMs() > rd.maxStaleMs {
+		r.reads.waiting = append(r.reads.waiting, rd)
+		return
+	}
+	r.reads.granted = append(r.reads.granted, rd)
+	r.serveReads()
+}
+
+func readBytes(rd *reader) int { return requestOverheadBytes + len(rd.query) }
+
+// nextReadID is never used twice, over as many boots as 32 bits tell apart: an answer to an old
+// question, late in the network, would confirm a new one. A boot that asks more than 2^32 times
+// uses the numbers of later boots, of which thousands are free (node).
+func (r *Replica) nextReadID() uint64 {
+	r.reads.counter++
+	return r.config.Boot<<32 + r.reads.counter
+}
+
+// askReads begins a round for what waits, or begins it anew after a no or a change of leader.
+func (r *Replica) askReads() {
+	q := &r.reads
+	if len(q.round.readers) == 0 && len(q.waiting) > 0 && r.missingReads() == 0 {
+		q.round.readers, q.waiting = q.waiting, q.round.readers[:0]
+		q.round.id = 0 // of one for nobody, which is older than they are
+	}
+	due := len(q.round.readers) > 0 || r.now >= q.refreshAt
+	if due && q.round.id == 0 && r.route.leader != 0 && !q.refused {
+		q.round.id, q.round.askedAt = r.nextReadID(), r.now
+		q.refreshAt = r.now + r.config.RetryMs
+		if r.route.leader == r.config.ID {
+			r.onReadAsk(r.config.ID, api.ReadAsk{ID: q.round.id})
+		} else {
+			r.send(r.route.leader, api.ReadAsk{ID: q.round.id, Space: r.space.own, LagMs: r.reportedLag()})
+		}
+	}
+	l := r.lead
+	if !r.leads() || l.round.id != 0 || len(l.asks) == 0 {
+		return
+	}
+	id := r.nextReadID()
+	r.touched = true
+	if r.engine.Read(id) == nil {
+		l.round = readRound{id: id, asks: l.asks, askedAt: r.now, flight: l.flightIndex}
+		l.asks = nil
+	}
+}
+
+// onReadAsk joins the next round of this leader. Of one node only the latest question counts.
+func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
+	r.observe()
+	id, l := m.ID, r.lead
+	if l == nil {
+		r.send(from, api.ReadAnswer{ID: id})
+		return
+	}
+	if from != r.config.ID {
+		l.linger.peerAskedAt = r.now
+		p := l.peers[from]
+		l.restamp = l.restamp || p.boot != id>>32
+		p.boot, p.space, p.lagMs, p.reportedAt = id>>32, m.Space, m.LagMs, r.now
+		l.peers[from] = p
+		r.touched = true
+	}
+	at := slices.IndexFunc(l.asks, func(a ask) bool { return a.from == from })
+	switch {
+	case at < 0:
+		l.asks = append(l.asks, ask{from: from, id: id})
+	case l.asks[at].id < id:
+		l.asks[at].id = id
+	}
+}
+
+// onReadGrants answers everybody whose round is confirmed.
+func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
+	for _, g := range grants {
+		l := r.lead
+		if l == nil || g.ID != l.round.id {
+			continue // of a past leadership, or of a round begun anew
+		}
+		// An entry may have been committed since the round began, and be in neither index.
+		asks, flight := l.round.asks, max(l.round.flight, l.flightIndex)
+		l.round = readRound{}
+		for _, a := range asks {
+			m := api.ReadAnswer{
+				ID: a.id, Index: uint64(g.Index), Flight: uint64(flight), Clock: r.now, OK: true,
+				Space: r.space.cluster,
+			}
+			if r.version >= api.TimedReadsSince {
+				m.LogTime = r.clock.read(r.now)
+			}
+			if a.from == r.config.ID {
+				r.onReadAnswer(m)
+			} else {
+				r.send(a.from, m)
+			}
+		}
+	}
+}
+
+// onReadAnswer ends this node's round, if it is the answer to that.
+func (r *Replica) onReadAnswer(m api.ReadAnswer) {
+	round := &r.reads.round
+	if m.OK && m.ID > r.reads.routeID { // also when it was given up, where the way is long
+		r.origin.learnClock(m.Clock - r.now)
+	}
+	if m.ID != round.id || round.id == 0 {
+		return
+	}
+	round.id = 0
+	if !m.OK {
+		r.reads.refused = true
+		return
+	}
+	r.learnSpace(m.Space)
+	r.age.answered(round.askedAt, m.Index, r.handed)
+	for i := range round.readers {
+		rd := round.readers[i]
+		rd.need, rd.asked = max(rd.need, m.Index), true
+		if rd.timed {
+			rd.logTime = m.LogTime
+		}
+		if rd.kind == api.RequestQuery || rd.kind == api.PendingQuery {
+			// It may be in the log already. Who hears after this that nothing is known may rely on that.
+			rd.flight = m.Flight
+		}
+		r.reads.granted = append(r.reads.granted, rd)
+	}
+	if n := len(round.readers); n > 0 {
+		r.reads.gathering = gathering{until: r.now + lingerMs, expected: n + len(r.reads.waiting)}
+	}
+	clear(round.readers)
+	round.readers = round.readers[:0]
+	r.reads.committed = max(r.reads.committed, m.Index)
+}
+
+// rerouteReads asks again, with fresh ids, when there is another leader or another term.
+func (r *Replica) rerouteReads() {
+	q := &r.reads
+	q.round.id, q.refused, q.refreshAt, q.routeID = 0, false, 0, r.config.Boot<<32+q.counter
+	// The entry that was under way may be lost with its leader, and its index never come.
+	q.granted = slices.DeleteFunc(q.granted, func(rd reader) bool {
+		lost := rd.flight > r.handed || r.awaitsExpiry(&rd) // the next leader's clock may be behind
+		if lost {
+			rd.flight, rd.logTime = 0, 0
+			q.waiting = append(q.waiting, rd)
+		}
+		return lost
+	})
+}
+
+// retryReads gives up on questions that were not answered for RetryMs.
+func (r *Replica) retryReads() {
+	round := &r.reads.round
+	if r.now-round.askedAt >= r.config.RetryMs {
+		round.id, r.reads.refused = 0, false
+	}
+	if l := r.lead; l != nil && l.round.id != 0 && r.now-l.round.askedAt >= r.config.RetryMs {
+		l.round = readRound{} // whoever had asked asks again
+	}
+}
+
+// serveReads lets go what needs nothing that was not handed out to be applied.
+func (r *Replica) serveReads() {
+	if r.awaitsFirstEntry() {
+		return
+	}
+	q := &r.reads
+	q.granted = slices.DeleteFunc(q.granted, func(rd reader) bool {
+		if max(rd.need, rd.flight) > r.handed || r.awaitsExpiry(&rd) {
+			return false
+		}
+		query := Query{
+			Ticket: rd.ticket, Kind: rd.kind, Query: rd.query, MaxReply: rd.maxReply, LogTime: rd.logTime,
+		}
+		if rd.stale && !rd.asked { // else it sees all there was when it came
+			query.StaleMs = r.StaleMs()
+			if rd.maxStaleMs != 0 && query.StaleMs > rd.maxStaleMs {
+				r.failRead(&rd, api.CodeNoLeader)
+				return true
+			}
+		}
+		r.inflightBytes -= readBytes(&rd)
+		r.out.Queries = append(r.out.Queries, query)
+		return true
+	})
+}
+
+// awaitsExpiry reports whether something was due when the leader confirmed a timed read, and no
+// entry has reached that time yet. The leader appends one at once, unless the disks are full.
+func (r *Replica) awaitsExpiry(rd *reader) bool {
+	return r.appliedTime < r.due && r.due <= rd.logTime && r.space.cluster < api.SpaceNone
+}
+
+func (r *Replica) failRead(rd *reader, c api.Code) {
+	r.inflightBytes -= readBytes(rd)
+	failed := ReadAnswer{Ticket: rd.ticket, Result: api.ReadResult{Code: c}}
+	r.out.ReadAnswers = append(r.out.ReadAnswers, failed)
+}
+
+// failReads fails some reads; which chooses them.
+func (r *Replica) failReads(c api.Code, which func(*reader) bool) {
+	remove := func(rd reader) bool {
+		fails := which(&rd)
+		if fails {
+			r.failRead(&rd, c)
+		}
+		return fails
+	}
+	q := &r.reads
+	q.waiting = slices.DeleteFunc(q.waiting, remove)
+	q.round.readers = slices.DeleteFunc(q.round.readers, remove)
+	q.granted = slices.DeleteFunc(q.granted, remove)
+}

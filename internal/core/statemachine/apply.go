@@ -1,0 +1,233 @@
+package statemachine
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"math/bits"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// Apply applies the log's next entry. Every replica does the same with it. It fails only when the
+// entry can't be understood, with ErrNeedsUpgrade or a *DamagedEntryError, and then has changed
+// nothing. It panics with a *MachinePanic when the machine panics. The results it returns are
+// kept for Lookup: they must not be changed.
+func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDone, error) {
+	assert(index == s.point.Index+1, "an entry is not the log's next")
+	assert(term >= s.point.Term, "the terms of a log never fall")
+	done := EntryDone{Index: index, Term: term, Dated: s.dated}
+	calendar := s.point.Calendar
+	var entry api.Entry
+	switch kind {
+	case EntryCommand:
+		// Everything is decoded before anything is changed: an entry is applied whole or not.
+		var err error
+		entry, err = s.decode(data)
+		if errors.Is(err, api.ErrNeedsUpgrade) {
+			return EntryDone{}, err
+		} else if err != nil {
+			return EntryDone{}, &DamagedEntryError{Index: index, Term: term, Err: err}
+		}
+		// A new leader may know an earlier log time than the old one: log time never goes back.
+		s.point.LogTime = max(s.point.LogTime, entry.Stamp)
+		s.point.Version = max(s.point.Version, entry.Raise)
+		s.point.Calendar = cmp.Or(entry.Calendar, s.point.Calendar)
+	case EntryConfig:
+		s.configure(bytes.Clone(data))
+		done.Config = s.config
+	case EntryNoop:
+	default:
+		return EntryDone{}, fmt.Errorf("unknown entry kind %d: %w", kind, api.ErrNeedsUpgrade)
+	}
+	s.point.Index, s.point.Term = index, term
+	s.succeed(&entry)
+	s.keys.evict(s.point.LogTime, s.settings.RequestRetentionMs)
+	s.kept.evict(s.point.LogTime, s.settings.RequestRetentionMs)
+	s.slots.evict(s.point.LogTime, s.settings.RequestRetentionMs)
+	s.nodes.evict(s.point.LogTime, s.settings.RequestRetentionMs)
+	s.expireSessions()
+	if kind == EntryCommand {
+		s.expire(s.dated && s.point.Calendar != calendar)
+		done.Batches, done.Skipped = s.runBatches()
+		s.scratch.release()
+		s.giveWay()
+	}
+	s.point.Due = s.due()
+	done.LogTime, done.Version = s.point.LogTime, s.point.Version
+	done.Calendar, done.Due, done.Lineage = s.point.Calendar, s.point.Due, s.point.Lineage
+	done.Offers, done.Settled = s.context.offers, s.justSettled
+	s.context.offers, s.justSettled = nil, nil
+	done.Hash = s.ComparedHash()
+	return done, nil
+}
+
+// runBatches calls applyBatches on the goroutine that the machine needs.
+func (s *State) runBatches() ([]BatchDone, []uint32) {
+	defer s.namePanic()
+	if s.confined == nil || len(s.scratch.batches) == 0 {
+		return s.applyBatches()
+	}
+	var done EntryDone
+	s.confined.Run(func() { done.Batches, done.Skipped = s.applyBatches() })
+	return done.Batches, done.Skipped
+}
+
+// applyBatches applies the decoded batches and returns the results of this boot's own, and
+// EntryDone.Skipped.
+func (s *State) applyBatches() (own []BatchDone, skipped []uint32) {
+	deliver, number := s.delivery(), uint32(0)
+	for i := range s.scratch.batches {
+		b := &s.scratch.batches[i]
+		done := BatchDone{Number: b.Number}
+		done.Status = s.nodes.admit(b.Node, b.Boot, b.Number)
+		if done.Status == BatchApplied {
+			done.Results = s.applyBatch(b)
+		}
+		for j := range b.Requests {
+			if r := done.Results; r == nil || r[j].Outcome != api.Applied || r[j].Replayed {
+				skipped = append(skipped, number)
+			}
+			number++
+		}
+		if b.Node == s.options.Node && b.Boot == s.options.Boot {
+			done.Results = deliver.results(done.Results)
+			own = append(own, done)
+		}
+	}
+	return own, skipped
+}
+
+// applyBatch applies a batch that comes in order and keeps its results in its node's session.
+func (s *State) applyBatch(b *api.Batch) []api.Result {
+	results := make([]api.Result, len(b.Requests))
+	s.batch, s.spent = b, s.nodes.find(b.Node, b.Boot).outstanding(b.Ack)
+	for i := range b.Requests {
+		s.results = results[:i]
+		results[i] = s.applyRequest(&b.Requests[i], b)
+	}
+	s.batch, s.results = nil, nil
+	session := s.nodes.change(b.Node, b.Boot, s.epoch, s.point.LogTime)
+	s.keep(session, b.Keep)
+	session.add(results, b.Ack)
+	s.recordOwners(session, b)
+	s.nodes.changed(session)
+	return results
+}
+
+// applyRequest decides about one request, in an order that is part of the contract: a repeat gets
+// its first execution's reply also after a fence or its deadline, and a refusal is never stored.
+func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
+	var print fingerprint
+	if r.Identity.Key != "" || r.Identity.Session != 0 {
+		print = s.fingerprint(r)
+	}
+	if settled, found := s.recall(r, print); found {
+		if r.MaxReply > 0 && uint64(bodyOf(&settled).len()) > r.MaxReply {
+			return s.refuse(r, api.CodeLargeReply)
+		}
+		return settled
+	}
+	if s.fences.has(nodeRequest{b.Node, b.Boot, r.Serial, s.ownerOf(r)}) {
+		return s.refuse(r, api.CodeFenced)
+	}
+	if s.tooLate(r, b) {
+		return s.refuse(r, api.CodeExpired)
+	}
+	if r.Try && s.mustWait(r.Command) {
+		return s.refuse(r, api.CodeMustWait)
+	}
+	if s.overQuota(r) {
+		return s.refuse(r, api.CodeNoSpace)
+	}
+	if !s.roomFor(r) {
+		return s.refuse(r, api.CodeTableFull)
+	}
+	reply, code := s.execute(r)
+	if code != "" {
+		return s.refuse(r, code)
+	}
+	held := s.hold(reply)
+	s.remember(r, print, held)
+	return api.Result{
+		Outcome: api.Applied, Reply: held.flat, Rope: held.rope,
+		Index: s.point.Index, Op: s.point.Op, Serial: r.Serial,
+	}
+}
+
+func (s *State) refuse(r *api.Request, c api.Code) api.Result {
+	return api.Result{Outcome: api.NotApplied, Code: c, Index: s.point.Index, Serial: r.Serial}
+}
+
+// execute runs the request as the next op, unless its command can't be one.
+func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
+	switch r.Kind {
+	case api.SettingsCommand:
+		change, err := api.DecodeSettings(r.Command)
+		if err != nil {
+			return nil, api.CodeBadCommand
+		}
+		s.point.Op++
+		return s.applySettings(change), ""
+	case api.OpenSession:
+		return s.openSession(r.Identity.Scope, r.Command)
+	case api.KeepSession:
+		return s.keepSession(r.Identity.Scope, r.Command)
+	case api.CloseSession:
+		return s.closeSession(r.Identity.Scope, r.Command)
+	case api.FenceRequest:
+		return s.fenceRequest(r)
+	case api.FreeRequest:
+		return s.freeRequest(r)
+	}
+	s.point.Op++
+	ctx := s.context.enter(s.point, &s.settings)
+	ctx.Allowance, code = s.allowance(r)
+	s.inMachine = true
+	reply = s.machine.Apply(ctx, r.Command)
+	assert(ctx.Op == s.point.Op, "a request is one op")
+	s.inMachine = false
+	if ctx.Overdrawn() {
+		s.point.Op--
+		return nil, code
+	}
+	if s.spent += ctx.Cost; ctx.OverQuota {
+		s.point.Op--
+		return nil, api.CodeNoSpace
+	}
+	return reply, ""
+}
+
+// namePanic adds to a panic of the machine where it happened.
+func (s *State) namePanic() {
+	if !s.inMachine {
+		return
+	}
+	if value := recover(); value != nil {
+		panic(&MachinePanic{Index: s.point.Index, Term: s.point.Term, Op: s.point.Op,
+			Value: value})
+	}
+}
+
+// tooLate says whether a request has no time left. Its time is also over when the reply to an
+// earlier copy may have been dropped: then nobody can tell whether it is a repeat.
+func (s *State) tooLate(r *api.Request, b *api.Batch) bool {
+	now, retention := s.point.LogTime, s.settings.RequestRetentionMs
+	return r.BudgetMs != 0 &&
+		(overdue(now, b.Admitted, r.BudgetMs) || overdue(now+1, b.Admitted, retention))
+}
+
+// overdue says whether log time has passed admitted + budgetMs. A budget of 0 is no deadline.
+func overdue(logTime uint64, admitted int64, budgetMs uint64) bool {
+	if budgetMs == 0 {
+		return false
+	}
+	if admitted >= 0 {
+		deadline, carry := bits.Add64(uint64(admitted), budgetMs, 0)
+		return carry == 0 && logTime > deadline
+	}
+	// Admitted before the cluster's time began, by what the batch had waited.
+	before := -uint64(admitted)
+	return budgetMs < before || logTime > budgetMs-before
+}

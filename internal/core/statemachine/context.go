@@ -1,0 +1,98 @@
+package statemachine
+
+import (
+	"math/rand/v2"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// Context is where a command runs.
+type Context struct {
+	Index    uint64 // of the log entry
+	Op       uint64 // of this request; on a query, of the last one applied
+	LogTime  uint64 // ms since the cluster began; whatever expires does so by this
+	Settings api.Settings
+	Members  []uint64 // of the cluster, as of the entry; nil: Options.Members was not given
+
+	// Version is the cluster version as of the entry (api.ClusterVersion); 0 stands for 1. A rule
+	// that changes what an entry does applies only from the version that introduced it, so that
+	// entries written by older releases keep their effect.
+	Version uint64
+
+	// Now is what the leader's calendar shows, in ms since 1970, to a second or so. It is for people
+	// who read records, and for nothing else: it may jump, and go back. 0: the cluster has had no
+	// calendar yet, for a member is older than cluster version 3.
+	Now uint64
+
+	// Allowance bounds the Cost of a command of a Metered machine; 0: there is no bound. Cost is set
+	// by the machine: about how many bytes it has copied, hashed or returned.
+	Allowance, Cost int
+
+	// OverQuota is set by a Sized machine that has refused the command, and has changed nothing.
+	OverQuota bool
+
+	// LongReply may be set by a Metered machine whose reply is too long to be built in one piece. It
+	// replaces what Apply returns.
+	LongReply *api.Rope
+
+	// View may be set by a query whose reply is too large to be built between two entries. It is a
+	// frozen copy of the machine, from which the caller at this node reads the reply itself.
+	View any
+
+	watched bool    // a WaitQuery was asked: somebody may wait for offers
+	offers  []Offer // of the entry that is being applied
+
+	seed   uint64 // of random; 0 until it is asked for
+	source rand.PCG
+	random *rand.Rand // of source
+}
+
+// Overdrawn reports whether the command costs more than it may. It is then refused.
+func (c *Context) Overdrawn() bool { return c.Allowance > 0 && c.Cost > c.Allowance }
+
+// seedOfRand sets the generators of this package apart from others seeded with a counter.
+const seedOfRand = mixA ^ mixC
+
+// Rand returns the request's generator. It is seeded by Op alone: the same numbers on every
+// replica, and no secret to anybody.
+func (c *Context) Rand() *rand.Rand {
+	if c.seed == 0 {
+		c.seed = Mix(seedOfRand, c.Op) | 1
+		c.source.Seed(c.seed, c.Op)
+		if c.random == nil {
+			c.random = rand.New(&c.source)
+		}
+	}
+	return c.random
+}
+
+// NextOp gives the next thing that Timed.Expire does an op of its own, and random numbers with it.
+func (c *Context) NextOp() uint64 {
+	c.Op++
+	c.seed = 0
+	return c.Op
+}
+
+// Offer says that there is something now for which commands wait (Waiter): under which name, and
+// for how many commands it may be enough. It changes nothing that is replicated.
+func (c *Context) Offer(name string, count int) {
+	if !c.watched {
+		return
+	}
+	if n := len(c.offers); n > 0 && c.offers[n-1].Name == name {
+		c.offers[n-1].Count += count
+		return
+	}
+	c.offers = append(c.offers, Offer{Name: name, Count: count})
+}
+
+// enter prepares the context for the next call of the machine.
+func (c *Context) enter(p Point, settings *api.Settings) *Context {
+	c.Index, c.Op, c.LogTime, c.Settings = p.Index, p.Op, p.LogTime, *settings
+	c.Version, c.seed, c.Now = p.Version, 0, 0
+	c.Allowance, c.Cost, c.OverQuota, c.View = 0, 0, false, nil
+	if p.Calendar > 0 {
+		c.Now = p.Calendar + p.LogTime
+	}
+	return c
+}

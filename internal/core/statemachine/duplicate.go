@@ -1,0 +1,40 @@
+package statemachine
+
+import "github.com/drystone-store/drystone/internal/core/api"
+
+// A node that is out of space keeps writes out of the log, which is where duplicates are detected.
+// An api.DuplicateQuery detects them without the log, so that a retry still gets its stored reply.
+
+// EncodeDuplicateQuery returns the api.DuplicateQuery for a request: a batch that holds the
+// request, with a fingerprint in place of its command. dialect is true if that has DialectBit.
+func EncodeDuplicateQuery(r api.Request, dialect bool) []byte {
+	var print fingerprint
+	if r.Identity.Key != "" || r.Identity.Session != 0 {
+		print = fingerprintOf(&r, dialect)
+	}
+	r.Command = print[:]
+	return api.EncodeBatch(nil, api.Batch{Requests: []api.Request{r}})
+}
+
+// duplicate answers an api.DuplicateQuery.
+func (s *State) duplicate(query []byte) api.Fate {
+	b, err := api.DecodeBatch(query)
+	if err != nil || len(b.Requests) != 1 || len(b.Requests[0].Command) != len(fingerprint{}) {
+		return api.Fate{State: api.FateAbsent}
+	}
+	r := &b.Requests[0]
+	var result api.Result
+	var found bool
+	if print, id := fingerprint(r.Command), &r.Identity; id.Session == 0 {
+		result, found = s.recall(r, print)
+	} else { // recall would renew the session, and a query must change nothing
+		result, found = s.recallInSession(r, print, s.clients.find(id.Session, id.Scope))
+	}
+	switch {
+	case !found, result.Code == api.CodeWindowFull: // the request's Ack may move the window
+		return api.Fate{State: api.FateAbsent}
+	case result.Outcome == api.Applied:
+		return api.Fate{State: api.FateApplied, Result: result}
+	}
+	return api.Fate{State: api.FateRefused, Result: result}
+}

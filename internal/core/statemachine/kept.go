@@ -1,0 +1,60 @@
+package statemachine
+
+import (
+	"cmp"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// nodeRequest is a request as its node calls it, in the scope that owns it or asks for it.
+type nodeRequest struct {
+	node, boot, serial uint64
+	scope              string
+}
+
+func nodeRequestOf(id api.RequestID) nodeRequest {
+	return nodeRequest{id.Node, id.Boot, id.Serial, id.Scope}
+}
+
+func (id nodeRequest) hash() uint64 {
+	h := Mix(Mix(Mix(mixA, id.node), id.boot), id.serial)
+	if id.scope != "" {
+		h = HashString(h, id.scope)
+	}
+	return h
+}
+
+func compareNodeRequests(a, b nodeRequest) int {
+	return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.boot, b.boot),
+		cmp.Compare(a.serial, b.serial), cmp.Compare(a.scope, b.scope))
+}
+
+// keep keeps results of a session's batches whose callers do not know them.
+func (s *State) keep(session *nodeSession, serials []uint64) {
+	for _, serial := range serials {
+		if result := session.find(serial); result != nil {
+			owner, _ := session.owner(serial)
+			s.keepFate(nodeRequest{session.node, session.boot, serial, owner}, fateOf(result))
+		}
+	}
+}
+
+func (s *State) keepFate(id nodeRequest, f api.Fate) {
+	s.kept.store(&keptRow{
+		rowFields: rowFields{
+			state: f.State, storedAt: s.point.LogTime, index: f.Result.Index, op: f.Result.Op,
+		},
+		id: id, code: f.Result.Code, reply: bodyOf(&f.Result).outlasting(),
+	})
+}
+
+// fateOf is what a result says of its request.
+func fateOf(r *api.Result) api.Fate {
+	switch {
+	case r.Outcome == api.Applied:
+		return api.Fate{State: api.FateApplied, Result: *r}
+	case r.Code == api.CodeFenced:
+		return api.Fate{State: api.FateFenced}
+	}
+	return api.Fate{State: api.FateRefused, Result: *r}
+}

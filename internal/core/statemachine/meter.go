@@ -1,0 +1,58 @@
+package statemachine
+
+import "github.com/drystone-store/drystone/internal/core/api"
+
+// A machine bounds what one command costs, but an entry holds the commands of many clients. So from
+// cluster version 4 on, each batch has a budget. Once the batch has spent it, only cheap commands
+// are executed, and the others are refused with CodeOverload. The first command of a node that has
+// no replies outstanding is always executed, so a retry gets through.
+//
+// These constants decide what an entry does: changing one needs a cluster version.
+const (
+	meteredSince = 4
+
+	// batchBudget is spent by Context.Cost, and by the long replies of the node's earlier batches
+	// that it has not acknowledged.
+	batchBudget = 32 << 20
+
+	// cheapCost is what a command may cost past the budget, besides twice its own length.
+	cheapCost = 64 << 10
+)
+
+// meters reports whether the costs of the machine's commands are bounded as of this entry.
+func (s *State) meters() bool { return s.metered != nil && s.point.Version >= meteredSince }
+
+// allowance returns Context.Allowance for the next request of the batch, and the code with which
+// the request is refused if it costs more.
+func (s *State) allowance(r *api.Request) (int, api.Code) {
+	switch own := 2 * len(r.Command); {
+	case !s.meters():
+	case s.spent >= batchBudget && (r.MaxReply == 0 || r.MaxReply > cheapCost):
+		return cheapCost + own, api.CodeOverload
+	case r.MaxReply > 0:
+		return int(r.MaxReply) + own, api.CodeLargeReply
+	}
+	return 0, ""
+}
+
+// longBytes sums the long replies of a batch. A duplicate shares the reply that is stored.
+func longBytes(results []api.Result) (sum int) {
+	for i := range results {
+		if n := bodyOf(&results[i]).len(); n > longReply && !results[i].Replayed {
+			sum += n
+		}
+	}
+	return sum
+}
+
+// outstanding sums the long replies that a node's session holds once ack has been applied.
+func (n *nodeSession) outstanding(ack uint64) int {
+	if n == nil {
+		return 0
+	}
+	sum := n.long
+	for number := n.acked + 1; sum > 0 && number <= min(ack, n.number); number++ {
+		sum -= n.results.At(int(number - n.acked - 1)).long
+	}
+	return sum
+}

@@ -1,0 +1,235 @@
+package statemachine
+
+import (
+	"io"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// A snapshot stream is: the magic, whose last byte is the version; the header; the stored replies
+// in the order of storing; the node sessions; from version 2 on the kept results, the fences of
+// nodes' requests and the client sessions; from version 3 on the cluster version, from version 4 on
+// the calendar, from version 5 on the quota, from version 7 on the lineage, and the slots; and the
+// machine's own stream, in frames. The hash in the header covers all of it. A state is written in
+// the lowest version that can hold it. Version 6 adds scopes to the node sessions, the kept results
+// and the fences.
+const (
+	snapshotMagic   = "drystone state "
+	snapshotVersion = 7
+)
+
+// frozen is a State as of one point. It is immutable and written on any goroutine.
+type frozen struct {
+	version byte
+	flags   byte // referenceBit, or 0
+	header  header
+	keys    keyRows
+	nodes   []*nodeSession
+	kept    persistent.Map[uint64, *keptRow]
+	slots   keyRows
+	fences  []nodeFence
+	clients persistent.Map[uint64, *clientSession]
+	machine io.WriterTo
+}
+
+// header is the part of a snapshot that has one of each.
+type header struct {
+	point       Point
+	settingsSet bool
+	settings    api.Settings
+	config      []byte
+	machineHash uint64 // 0 without a Hasher
+	hash        uint64 // State.Hash
+	isReference bool   // set when it is read
+}
+
+// Snapshot freezes the state as of Point, in time that does not grow with it. What it returns may
+// be written while Apply goes on, on another goroutine, more than once or never.
+func (s *State) Snapshot() io.WriterTo { return s.snapshotWith(s.machine.Snapshot()) }
+
+func (s *State) snapshotWith(machine io.WriterTo) *frozen {
+	f := &frozen{version: s.version(), machine: machine, header: header{
+		point:       s.point,
+		settingsSet: s.settingsSet,
+		settings:    s.settings,
+		config:      s.config,
+		machineHash: s.machineHash(),
+		hash:        s.Hash(),
+	}}
+	s.freeze(f)
+	return f
+}
+
+// freeze gives a snapshot what it shares with the state, and moves the state on to the next epoch.
+func (s *State) freeze(f *frozen) {
+	s.epoch++
+	f.keys, f.slots = s.keys.freeze(), s.slots.freeze()
+	f.kept, f.clients = s.kept.byAge, s.clients.rows
+	s.kept.byAge = f.kept.Fork()
+	s.clients.rows = f.clients.Fork()
+	f.nodes = append([]*nodeSession(nil), s.nodes.rows...)
+	f.fences = s.fences.rows
+}
+
+// WriteTo writes the snapshot.
+func (f *frozen) WriteTo(to io.Writer) (int64, error) {
+	w := &replyWriter{Writer: codec.NewWriter(to), numbers: map[any]uint64{}}
+	w.Write([]byte(snapshotMagic))
+	w.Byte(f.version | f.flags)
+	f.header.write(w)
+	w.Uvarint(uint64(f.keys.Len()))
+	for row := range f.keys.All() {
+		row.write(w, f.version)
+	}
+	w.Uvarint(uint64(len(f.nodes)))
+	for _, session := range f.nodes {
+		session.write(w)
+		if f.version >= 6 {
+			session.writeOwners(w)
+		}
+	}
+	if f.version >= 2 {
+		f.writeSettled(w)
+	}
+	if f.version >= 3 {
+		f.writeSlots(w)
+	}
+	frames := &frameWriter{to: w.Writer}
+	if _, err := f.machine.WriteTo(frames); err != nil {
+		n, _ := w.Flush()
+		return n, err
+	}
+	frames.end()
+	return w.Flush()
+}
+
+func (h *header) write(w *replyWriter) {
+	w.Uvarint(h.point.Index)
+	w.Uvarint(h.point.Term)
+	w.Uvarint(h.point.Op)
+	w.Uvarint(h.point.LogTime)
+	w.Bool(h.settingsSet)
+	for _, field := range h.settings.Fields() {
+		w.Uvarint(*field)
+	}
+	w.Bytes(h.config)
+	w.Uint64(h.machineHash)
+	w.Uint64(h.hash)
+}
+
+// write writes the row of a key.
+func (r storedRow) write(w *replyWriter, version byte) {
+	w.Bytes(r.scope())
+	w.Bytes(r.key())
+	r.writeReply(w)
+	if version >= 2 {
+		w.Bool(r.state == api.FateFenced)
+	}
+}
+
+// writeReply writes the part of a row that keys and slots have in common.
+func (r storedRow) writeReply(w *replyWriter) {
+	w.Write(r.print[:])
+	w.Uvarint(r.storedAt)
+	w.Uvarint(r.index)
+	w.Uvarint(r.op)
+	w.reply(r.reply())
+}
+
+// writeSettled writes what version 2 added.
+func (f *frozen) writeSettled(w *replyWriter) {
+	w.Uvarint(uint64(f.kept.Len()))
+	for _, row := range f.kept.All() {
+		row.id.write(w, f.version)
+		w.Byte(byte(row.state))
+		w.String(string(row.code))
+		w.Uvarint(row.storedAt)
+		w.Uvarint(row.index)
+		w.Uvarint(row.op)
+		w.reply(row.reply)
+	}
+	w.Uvarint(uint64(len(f.fences)))
+	for _, fence := range f.fences {
+		fence.nodeRequest.write(w, f.version)
+		w.Uvarint(fence.storedAt)
+	}
+	w.Uvarint(uint64(f.clients.Len()))
+	for _, session := range f.clients.All() {
+		session.write(w)
+	}
+}
+
+// writeSlots writes what version 3 added.
+func (f *frozen) writeSlots(w *replyWriter) {
+	w.Uvarint(f.header.point.Version)
+	if f.version >= 4 {
+		w.Uvarint(f.header.point.Calendar)
+	}
+	if f.version >= 5 {
+		w.Uvarint(f.header.settings.MaxDataBytes)
+	}
+	if f.version >= 7 {
+		w.Uint64(f.header.point.Lineage)
+	}
+	w.Uvarint(uint64(f.slots.Len()))
+	for row := range f.slots.All() {
+		w.Bytes(row.scope())
+		w.Bytes(row.key())
+		w.Uvarint(row.number)
+		w.Bool(row.state == api.FateForgotten)
+		row.writeReply(w)
+	}
+}
+
+func (id nodeRequest) write(w *replyWriter, version byte) {
+	w.Uvarint(id.node)
+	w.Uvarint(id.boot)
+	w.Uvarint(id.serial)
+	if version >= 6 {
+		w.String(id.scope)
+	}
+}
+
+func (c *clientSession) write(w *replyWriter) {
+	w.Uvarint(c.id)
+	w.String(c.scope)
+	w.Uvarint(c.usedAt)
+	w.Uvarint(c.acked)
+	w.Uvarint(uint64(len(c.replies)))
+	for _, r := range c.replies {
+		w.Uvarint(r.seq)
+		w.Write(r.print[:])
+		w.Bool(r.fenced)
+		w.Uvarint(r.index)
+		w.Uvarint(r.op)
+		w.reply(r.reply)
+	}
+}
+
+func (n *nodeSession) write(w *replyWriter) {
+	w.Uvarint(n.node)
+	w.Uvarint(n.boot)
+	w.Uvarint(n.number)
+	w.Uvarint(n.acked)
+	w.Bool(n.retired)
+	w.Uvarint(n.retiredAt)
+	// There are number-acked of them.
+	for batch := range n.results.All() {
+		w.Uvarint(uint64(len(batch.results)))
+		for i := range batch.results {
+			writeResult(w, &batch.results[i])
+		}
+	}
+}
+
+func writeResult(w *replyWriter, r *api.Result) {
+	w.Byte(byte(r.Outcome))
+	w.String(string(r.Code))
+	w.reply(bodyOf(r))
+	w.Uvarint(r.Index)
+	w.Uvarint(r.Op)
+	w.Bool(r.Replayed)
+	w.Uvarint(r.Serial)
+}

@@ -1,0 +1,333 @@
+package statemachine
+
+import (
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// Point is how far a state has come.
+type Point struct {
+	Index, Term uint64 // of the last entry applied
+	Op          uint64
+	LogTime     uint64 // ms
+	Version     uint64 // of the cluster (ClusterVersion); 0 stands for 1
+	Calendar    uint64 // what calendars showed at log time 0, in ms since 1970; 0: not known
+	Due         uint64 // log time at which something is due next; 0: nothing is
+	Lineage     uint64 // of the restored cluster whose first entry was applied last; 0: none was
+}
+
+// EntryKind mirrors raft's: who interprets an entry.
+type EntryKind uint8
+
+// The kinds of raft.
+const (
+	EntryCommand EntryKind = iota
+	EntryNoop
+	EntryConfig
+)
+
+// Options is what a State is made with. Node and Boot name the caller of Apply, for EntryDone.
+// Nothing replicated depends on them.
+type Options struct {
+	Node, Boot uint64
+	Config     []byte // the encoded membership the cluster begins with; opaque here
+
+	// Members reads the nodes of an encoded membership, for Context.Members; nil: nobody asks.
+	Members func(config []byte) []uint64
+}
+
+// State is everything that is replicated: the machine, and around it the stored replies, the node
+// sessions, the client sessions, the fences, the settings, the clock and the configuration. All
+// methods are called from one goroutine. Only what Snapshot returned may be written from another.
+type State struct {
+	machine   Machine
+	hasher    Hasher    // the machine, or nil
+	versioned Versioned // the machine, or nil
+	waiter    Waiter    // the machine, or nil
+	timed     Timed     // the machine, or nil
+	metered   Metered   // the machine, or nil
+	sized     Sized     // the machine, or nil
+	guarded   Guarded   // the machine, or nil
+	confined  Confined  // the machine, or nil
+	external  External  // the machine, or nil
+	dated     bool      // the machine is Dated
+	compared  bool      // the machine is Compared
+	bilingual bool      // the machine is Bilingual
+	options   Options
+
+	point       Point
+	settings    api.Settings // the defaults until some are set
+	settingsSet bool
+	config      []byte // never changed in place: snapshots share it
+	keys        keyTable
+	nodes       nodeSessions
+	kept        keptTable
+	slots       keyTable
+	fences      nodeFences
+	clients     clientSessions
+	scoped      bool   // a node-assigned request ID has had a scope, so snapshots need version 6
+	epoch       uint64 // counts snapshots: rows of earlier epochs are shared with one
+
+	context   Context
+	inMachine bool         // the machine is executing a command
+	batch     *api.Batch   // that is being applied
+	results   []api.Result // of its requests so far: their session has them only when it is done
+	spent     int          // of its budget; see batchBudget
+	scratch   scratch
+	replies   replyArena
+
+	justSettled []api.RequestID // by the entry that is being applied
+}
+
+// New returns the state of a cluster that has applied nothing. m must be in its initial state.
+func New(m Machine, o Options) *State {
+	assert(m != nil, "a State needs a Machine")
+	s := &State{machine: m, options: o, settings: api.DefaultSettings()}
+	s.configure(clone(o.Config))
+	s.hasher, _ = m.(Hasher)
+	s.versioned, _ = m.(Versioned)
+	s.waiter, _ = m.(Waiter)
+	s.timed, _ = m.(Timed)
+	s.metered, _ = m.(Metered)
+	s.sized, _ = m.(Sized)
+	s.guarded, _ = m.(Guarded)
+	s.confined, _ = m.(Confined)
+	s.external, _ = m.(External)
+	_, s.compared = m.(Compared)
+	_, s.dated = m.(Dated)
+	_, s.bilingual = m.(Bilingual)
+	s.keys, s.kept = newKeyTable(mixB), newKeptTable()
+	s.slots, s.clients = newKeyTable(mixC), newClientSessions()
+	return s
+}
+
+// AnswerWithin is Answer, but returns false if the reply would be longer than maxReply bytes,
+// unless that is 0. It does not build such a reply if the machine is Metered.
+func (s *State) AnswerWithin(kind api.QueryKind, q []byte, maxReply uint64) ([]byte, bool) {
+	switch {
+	case maxReply == 0:
+	case kind == api.MachineQuery:
+		ctx := s.context.enter(s.point, &s.settings)
+		ctx.Allowance = int(maxReply)
+		reply := s.machine.Query(ctx, q)
+		if ctx.Overdrawn() || uint64(len(reply)) > maxReply {
+			return nil, false
+		}
+		return clone(reply), true
+	case kind == api.DuplicateQuery:
+		if fate := s.duplicate(q); uint64(bodyOf(&fate.Result).len()) > maxReply {
+			return nil, false
+		}
+	case kind == api.RequestQuery, kind == api.PendingQuery:
+		if id, err := api.DecodeRequestID(q); err == nil {
+			if fate := s.fate(id); uint64(bodyOf(&fate.Result).len()) > maxReply {
+				return nil, false
+			}
+		}
+	}
+	return s.Answer(kind, q), true
+}
+
+// TakeView returns the Context.View of the last query, or nil.
+func (s *State) TakeView() (view any) {
+	view, s.context.View = s.context.View, nil
+	return view
+}
+
+// Answer answers a query of any kind, as of Point.
+func (s *State) Answer(kind api.QueryKind, q []byte) []byte {
+	switch kind {
+	case api.MachineQuery:
+		return s.Query(q)
+	case api.WaitQuery:
+		s.context.watched = true
+		return codec.AppendBool(nil, s.mustWait(q))
+	case api.SettingsQuery:
+		return s.encodedSettings()
+	case api.DuplicateQuery:
+		return s.encodeFate(s.duplicate(q))
+	}
+	id, err := api.DecodeRequestID(q)
+	if err != nil {
+		return nil
+	}
+	fate := s.fate(id)
+	if kind == api.PendingQuery && fate.State == api.FateAbsent {
+		fate.State = api.FatePending
+	}
+	return s.encodeFate(fate)
+}
+
+func (s *State) encodeFate(fate api.Fate) []byte {
+	deliver := s.delivery()
+	fate.Result = deliver.result(fate.Result)
+	return api.EncodeFate(nil, fate)
+}
+
+// settled notes that the answer to a request is known from now on, by its key or number, because it
+// was executed or fenced. With Seq 0, a whole session is gone.
+func (s *State) settled(id api.RequestID) {
+	if s.context.watched {
+		s.justSettled = append(s.justSettled, id)
+	}
+}
+
+func (s *State) mustWait(command []byte) bool {
+	return s.waiter != nil && s.waiter.MustWait(command)
+}
+
+// Query asks the machine, as of Point.
+func (s *State) Query(q []byte) []byte {
+	return clone(s.machine.Query(s.context.enter(s.point, &s.settings), q))
+}
+
+// Point returns how far the state has come.
+func (s *State) Point() Point { return s.point }
+
+// Settings returns the settings in force, and whether the cluster has set them: until then they
+// are the defaults.
+func (s *State) Settings() (api.Settings, bool) { return s.settings, s.settingsSet }
+
+func (s *State) configure(config []byte) {
+	s.config = config
+	if s.options.Members != nil {
+		s.context.Members = s.options.Members(config)
+	}
+}
+
+// Config returns the encoded membership as of Point. It must not be changed.
+func (s *State) Config() []byte { return s.config }
+
+// Requests counts stored replies (of keys, in client sessions, and kept ones) and fences. Expired
+// ones are not found any more, but count until they are evicted, a thousand with each entry.
+func (s *State) Requests() uint64 {
+	rows := s.keys.Len() + s.slots.Len() + s.kept.byAge.Len() + len(s.fences.rows)
+	return uint64(rows) + s.clients.replies
+}
+
+// RequestsBytes is what the stored replies count against Settings.MaxRequestsBytes: scope, key
+// and reply, and for each row what it takes. Kept replies count nothing: they give way.
+func (s *State) RequestsBytes() uint64 { return s.keysBytes() + s.slots.bytes + s.clients.bytes }
+
+// Sessions counts open client sessions.
+func (s *State) Sessions() uint64 { return uint64(s.clients.rows.Len()) }
+
+// Lookup returns the results of a node's batch: from when it is applied until the node has
+// acknowledged them with Batch.Ack, or its session is gone. They must not be changed.
+func (s *State) Lookup(node, boot, number uint64) ([]api.Result, bool) {
+	session := s.nodes.find(node, boot)
+	if session == nil {
+		return nil, false
+	}
+	deliver := s.delivery()
+	results, found := session.lookup(number)
+	return deliver.results(results), found
+}
+
+// Batches returns the results of all of a node's batches that Lookup finds, and the number of the
+// first. They may be kept while the state goes on, and must not be changed.
+func (s *State) Batches(node, boot uint64) (first uint64, results [][]api.Result) {
+	session := s.nodes.find(node, boot)
+	if session == nil {
+		return 0, nil
+	}
+	deliver := s.delivery()
+	for number := session.acked + 1; number <= session.number; number++ {
+		r, _ := session.lookup(number)
+		results = append(results, deliver.results(r))
+	}
+	return session.acked + 1, results
+}
+
+// LookupKey returns what a repeat of the request with this key would be answered now, unless it
+// would be executed or is fenced.
+func (s *State) LookupKey(scope, key string) (api.Result, bool) {
+	fate := s.fateOfKey(keyID{scope, key})
+	deliver := s.delivery()
+	return deliver.result(fate.Result), fate.State == api.FateApplied
+}
+
+// Hash returns the hash of everything replicated, in constant time. Equal states have equal
+// hashes; the machine's own part is covered when it is a Hasher.
+func (s *State) Hash() uint64 {
+	return s.tablesHash(s.machineHash())
+}
+
+// ComparedHash returns Hash if the machine is Compared, and otherwise 0.
+func (s *State) ComparedHash() uint64 {
+	if !s.compared {
+		return 0
+	}
+	return s.Hash()
+}
+
+// Warnings returns the machine's warnings about its state.
+func (s *State) Warnings() []warning.Warning {
+	if machine, ok := s.machine.(Warner); ok {
+		return machine.Warnings()
+	}
+	return nil
+}
+
+func (s *State) machineHash() uint64 {
+	if s.hasher == nil {
+		return 0
+	}
+	return s.hasher.Hash()
+}
+
+// tablesHash hashes everything but the machine onto the hash of the machine.
+func (s *State) tablesHash(machine uint64) uint64 {
+	h := Mix(Mix(machine, s.point.Index), s.point.Term)
+	h = Mix(Mix(h, s.point.Op), s.point.LogTime)
+	h = HashBytes(Mix(h, s.settingsHash()), s.config)
+	h = Mix(Mix(h, s.keys.hash), s.nodes.hash)
+	if s.version() == 1 {
+		return h // as it was before there was more
+	}
+	h = Mix(Mix(Mix(h, s.kept.hash), s.fences.hash), s.clients.hash)
+	if s.version() == 2 {
+		return h // nodes of the first cluster version compute it so
+	}
+	h = Mix(Mix(h, s.point.Version), s.slots.hash)
+	if s.point.Lineage != 0 {
+		h = Mix(h, s.point.Lineage)
+	}
+	if s.point.Calendar == 0 {
+		return h // likewise those of the second
+	}
+	return Mix(h, s.point.Calendar)
+}
+
+// version is the lowest version of the snapshot that can hold the state. Version 1 has no client
+// sessions, fences and kept results; version 2 has no cluster version and no slots; version 3 has
+// no calendar; version 4 has no quota; version 5 has no scopes of node-assigned request IDs;
+// version 6 has no lineage.
+func (s *State) version() byte {
+	if s.point.Lineage != 0 {
+		return 7
+	}
+	if s.scoped {
+		return 6
+	}
+	if s.settings.MaxDataBytes > 0 {
+		return 5
+	}
+	if s.point.Calendar > 0 {
+		return 4
+	}
+	if s.point.Version > 0 {
+		return 3
+	}
+	if s.keys.others+s.kept.byAge.Len()+len(s.fences.rows)+s.clients.rows.Len() > 0 {
+		return 2
+	}
+	return 1
+}
+
+// Diverged reports whether the machine has found that no majority of replicas has the same state.
+func (s *State) Diverged() bool {
+	machine, ok := s.machine.(Diverger)
+	return ok && machine.Diverged()
+}

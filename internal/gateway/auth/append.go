@@ -1,0 +1,70 @@
+package auth
+
+import (
+	"bytes"
+	"encoding/binary"
+	"os"
+	"syscall"
+	"unicode/utf16"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+)
+
+// AddToken creates a token with a valid grant, appends its line to a tokens file, and passes the
+// token to deliver. It creates a missing file with mode 0600, and refuses a file that nodes could
+// not parse. If deliver fails, the line is removed again. Concurrent calls are serialized by a lock
+// on the file.
+func AddToken(path string, grant Grant, deliver func(token string) error) error {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err == nil && !info.Mode().IsRegular() {
+		return errNotRegular
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
+		return err
+	}
+	content, err := readLimited(f)
+	if err != nil {
+		return err
+	}
+	if _, err := ParseTokens(content); err != nil {
+		return err
+	}
+	token := NewToken()
+	if _, err = f.Write(continuation(content, grant.Line(token))); err == nil {
+		err = f.Sync()
+	}
+	if err == nil {
+		err = deliver(token)
+	}
+	if err != nil {
+		_ = f.Truncate(int64(len(content))) // a line that stays grants nothing: nobody has its token
+	}
+	return err
+}
+
+// continuation returns the bytes that add a line to a valid tokens file, in the file's encoding.
+func continuation(content []byte, line string) (added []byte) {
+	switch text, _ := words.ToUTF8(content); {
+	case len(text) == 0:
+		line = FileHeader + line
+	case !bytes.HasSuffix(text, []byte("\n")):
+		line = "\n" + line
+	}
+	var order binary.AppendByteOrder
+	switch words.EncodingOf(content) {
+	case "UTF-16LE":
+		order = binary.LittleEndian
+	case "UTF-16BE":
+		order = binary.BigEndian
+	default:
+		return []byte(line)
+	}
+	for _, unit := range utf16.Encode([]rune(line)) {
+		added = order.AppendUint16(added, unit)
+	}
+	return added
+}

@@ -1,0 +1,131 @@
+package certs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+)
+
+// selection is a node's certificates and trusted CAs. It is not changed once it is in force. Each
+// field is nil if the node has no such thing.
+type selection struct {
+	http, peer       *identity
+	peerCA, clientCA *authorities
+}
+
+// review puts the content of the files in force, and updates the warnings. Where peers or clients
+// would refuse that content and accept the former, the former stays in force. The node could not
+// restart with such files, so that warning is urgent.
+func (k *Keyring) review(now time.Time) {
+	files := k.loaded()
+	next, former := files, cmp.Or(k.inForce.Load(), &files)
+	if files.peer != nil {
+		problem := files.peer.checkPeer(files.peerCA, now)
+		// One of the two changes may be good, as when a renewal coincides with a wrong CA file.
+		choices := []selection{
+			{peer: former.peer, peerCA: files.peerCA}, {peer: files.peer, peerCA: former.peerCA}, *former,
+		}
+		i := slices.IndexFunc(choices, func(s selection) bool {
+			return problem != nil && s.peer.checkPeer(s.peerCA, now) == nil
+		})
+		if i >= 0 {
+			next.peer, next.peerCA = choices[i].peer, choices[i].peerCA
+		}
+		k.report("peer", problem, i >= 0)
+		k.warn(warning.CertificateExpiring, "peer", next.peer.chain(next.peerCA, now).checkExpiring(now))
+	}
+	if files.http != nil {
+		problem := files.http.checkHTTP(next.peerCA, now)
+		keep := former.http != files.http && former.http.checkHTTP(next.peerCA, now) == nil
+		switch {
+		case problem != nil:
+		case keep && k.http != nil:
+			problem = former.http.checkSuccessor(files.http, k.hosts())
+		case keep && k.peer == nil && next.peer != files.peer:
+			next.http = former.http // one certificate serves both ports, and peers refuse the new one
+		}
+		if keep = keep && problem != nil; keep {
+			next.http = former.http
+		}
+		k.report("http", problem, keep)
+		k.warn(warning.CertificateExpiring, "http",
+			next.http.httpChain(next.peerCA, now).checkExpiring(now))
+	}
+	if files.clientCA != nil {
+		problem := files.clientCA.longestLived(now).checkDates(now)
+		keep := problem != nil && former.clientCA.longestLived(now).checkDates(now) == nil
+		if keep {
+			next.clientCA = former.clientCA
+		}
+		k.report("client CA", problem, keep)
+		k.warn(warning.CertificateExpiring, "client CA",
+			next.clientCA.longestLived(now).checkExpiring(now))
+	}
+	k.warn(warning.SharedCA, "", next.checkSeparateCAs())
+	k.inForce.Store(&next)
+	if next.peer != former.peer || next.peerCA != former.peerCA {
+		k.peerChanges.Add(1)
+	}
+}
+
+// report raises or clears the warning about files that peers or clients refuse. keptFormer is true
+// if the former content stays in force.
+func (k *Keyring) report(subject string, problem error, keptFormer bool) {
+	var unused, unusable error
+	switch {
+	case keptFormer:
+		unused = fmt.Errorf("%w. The former content stays in force, but after a restart connections "+
+			"would fail: fix the file first", problem)
+	case problem != nil:
+		unusable = fmt.Errorf("%w, so new connections fail: replace it before any node restarts", problem)
+	}
+	k.warn(warning.CertificateNotReplaced, subject, unused)
+	k.warn(warning.CertificateUnusable, subject, unusable)
+}
+
+// warn raises the warning about a subject, or clears it if problem is nil.
+func (k *Keyring) warn(kind warning.Kind, subject string, problem error) {
+	if problem == nil {
+		k.config.Warnings.Clear(kind, subject)
+	} else {
+		k.config.Warnings.Set(kind, subject, problem.Error())
+	}
+}
+
+// checkSeparateCAs returns an error if a CA is trusted for both clients and peers.
+func (s *selection) checkSeparateCAs() error {
+	if s.clientCA == nil || s.peerCA == nil {
+		return nil
+	}
+	for _, ca := range s.clientCA.list {
+		if slices.ContainsFunc(s.peerCA.list, ca.Equal) {
+			return fmt.Errorf("a CA in --client-ca %s is also trusted for peers, so a client with a "+
+				"certificate can act as a node: sign client certificates with another CA", s.clientCA.path)
+		}
+	}
+	return nil
+}
+
+// Expiry returns when the certificates in force expire, under the keys "http", "peer" and "ca". The
+// first two include their intermediate CAs, and "ca" is the trusted CA of the peer certificate.
+// Certificates that the node lacks are left out.
+func (k *Keyring) Expiry() map[string]time.Time {
+	s, now, expiry := k.inForce.Load(), time.Now(), map[string]time.Time{}
+	if s.http != nil {
+		expiry["http"] = s.http.httpChain(s.peerCA, now).withoutRoot().end()
+	}
+	if s.peer != nil {
+		c := s.peer.chain(s.peerCA, now)
+		expiry["peer"], expiry["ca"] = c.withoutRoot().end(), s.peerCA.longestLived(now).end()
+		if root := c[len(c)-1]; root.trusted {
+			expiry["ca"] = root.NotAfter
+		}
+	}
+	return expiry
+}
+
+// PeerChanges counts how often the peer certificate or the peers' CAs in force have changed.
+func (k *Keyring) PeerChanges() uint64 { return k.peerChanges.Load() }

@@ -1,0 +1,145 @@
+package auth
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/base/words"
+)
+
+// ReloadEvery is how often to call Reload. It accepts a change after at most two intervals.
+const ReloadEvery = 250 * time.Millisecond
+
+// maxFileBytes bounds the cost of a path that names the wrong file, such as a log.
+const maxFileBytes = 64 << 20
+
+// Source describes files that together give one value, such as a certificate and its key.
+type Source[T any] struct {
+	Paths []string
+	// Read reads one of the files. If it is nil, ReadFile is used.
+	Read func(path string) ([]byte, error)
+	// Parse gets the files' contents in the order of Paths. Its error should name the file.
+	Parse func(contents [][]byte) (T, error)
+	// Warnings gets a warning of the kind Invalid while the files cannot be used.
+	Warnings *warning.Board
+	Invalid  warning.Kind
+}
+
+// Reloader holds the last valid value of a Source. It compares contents and not modification
+// times, so it notices renames, and the symbolic links that Kubernetes swaps.
+type Reloader[T any] struct {
+	source Source[T]
+	value  atomic.Pointer[T]
+
+	// Owned by the caller of Reload.
+	last    reading
+	pending bool // last has not been parsed yet
+	invalid bool // last could not be read or parsed
+}
+
+// reading is the result of reading all files of a source once.
+type reading struct {
+	contents [][]byte
+	failure  string
+}
+
+// Load reads and parses the files for the first time. Call Reload to follow their changes.
+func Load[T any](source Source[T]) (*Reloader[T], error) {
+	if source.Read == nil {
+		source.Read = ReadFile
+	}
+	r := &Reloader[T]{source: source}
+	r.last = r.read()
+	if err := r.update(); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// Value returns the last valid value. It is safe for concurrent use.
+func (r *Reloader[T]) Value() T { return *r.value.Load() }
+
+// Reload reads the files, and reports whether it has accepted a change. It does so once two
+// consecutive calls have read the same contents, because an editor empties a file for a moment. If
+// the files are unreadable or invalid, it raises a warning and keeps the former value.
+func (r *Reloader[T]) Reload() (changed bool) {
+	now := r.read()
+	if now.failure != r.last.failure || !slices.EqualFunc(now.contents, r.last.contents, bytes.Equal) {
+		r.last, r.pending = now, true
+		return false
+	}
+	if !r.pending {
+		return false
+	}
+	subject, err := strings.Join(r.source.Paths, " "), r.update()
+	if r.pending, r.invalid = false, err != nil; r.invalid {
+		r.source.Warnings.Set(r.source.Invalid, subject, fmt.Sprintf("%v. The former content stays in "+
+			"force until the file is fixed, but this node cannot restart with it", err))
+		return false
+	}
+	r.source.Warnings.Clear(r.source.Invalid, subject)
+	return true
+}
+
+// IsCurrent reports whether Value is from the contents that the last Reload has read.
+func (r *Reloader[T]) IsCurrent() bool { return !r.pending && !r.invalid }
+
+func (r *Reloader[T]) read() (result reading) {
+	for _, path := range r.source.Paths {
+		content, err := r.source.Read(path)
+		if err != nil {
+			return reading{failure: err.Error()}
+		}
+		result.contents = append(result.contents, content)
+	}
+	return result
+}
+
+// update replaces the value with that of the last reading, unless it returns an error.
+func (r *Reloader[T]) update() error {
+	if r.last.failure != "" {
+		return errors.New(r.last.failure)
+	}
+	value, err := r.source.Parse(r.last.contents)
+	if err == nil {
+		r.value.Store(&value)
+	}
+	return err
+}
+
+// ReadFile reads a regular file of limited size. Its error names the file and the cause.
+func ReadFile(path string) (content []byte, err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("cannot read %s: %s", path, words.File(err))
+		}
+	}()
+	// A pipe would block, or be empty at the first reload.
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, errNotRegular
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return readLimited(f)
+}
+
+var errNotRegular = errors.New("it is not a regular file")
+
+func readLimited(f *os.File) ([]byte, error) {
+	content, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	if len(content) > maxFileBytes {
+		return nil, fmt.Errorf("it is larger than %d MiB", maxFileBytes>>20)
+	}
+	return content, err
+}

@@ -1,0 +1,133 @@
+package auth
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/operation"
+)
+
+// FileHeader is the comment at the top of a new tokens file.
+const FileHeader = "# NAME ROLE sha256:HEX [PREFIX]. To revoke a token, delete its line.\n"
+
+// MaxNameBytes is the maximum length of a token's name.
+const MaxNameBytes = 255
+
+// Grant is what a token allows.
+type Grant struct {
+	Name   string // owns the idempotency keys, sessions and request IDs of the token's requests
+	Role   operation.Role
+	Prefix string // if not empty, only object names that start with it may be used
+}
+
+// Tokens is the content of a tokens file.
+type Tokens map[Hash]Grant
+
+// Digest returns 16 hexadecimal digits that are equal for files with the same tokens and grants,
+// whatever their order, comments and encoding. No token or hash can be derived from it.
+func (t Tokens) Digest() string {
+	lines := make([]string, 0, len(t))
+	for hash, g := range t {
+		lines = append(lines, fmt.Sprintf("%x %q %s %q", hash, g.Name, g.Role, g.Prefix))
+	}
+	slices.Sort(lines)
+	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))
+	return hex.EncodeToString(sum[:8])
+}
+
+// Validate returns an error if the grant cannot be written to a tokens file. The error quotes no
+// field, because a token may have been pasted into it.
+func (g Grant) Validate() error {
+	switch {
+	case g.Name == "" || len(g.Name) > MaxNameBytes:
+		return fmt.Errorf("the name must have 1 to %d bytes", MaxNameBytes)
+	case g.Name[0] == '#' || !words.Printable(g.Name) || strings.ContainsFunc(g.Name, isSeparator):
+		return errors.New("the name must be UTF-8 without spaces or control characters, and must " +
+			"not start with #")
+	case g.Role < operation.Monitor || g.Role > operation.Admin:
+		return errors.New("the role must be metrics, read, write or admin")
+	case g.Role == operation.Admin && g.Prefix != "":
+		return errors.New("an admin token cannot have a prefix")
+	}
+	return nil
+}
+
+// Line returns the line of a tokens file, with its newline, that gives the grant to a token. The
+// grant must be valid.
+func (g Grant) Line(token string) string {
+	line := fmt.Sprintf("%s %s sha256:%x", g.Name, g.Role, HashOf(token))
+	if g.Prefix != "" {
+		line += " " + strings.ReplaceAll(url.PathEscape(g.Prefix), "%2F", "/")
+	}
+	return line + "\n"
+}
+
+// RoleNamed returns the role with a name in any letter case, or 0 if a token cannot have it.
+func RoleNamed(name string) operation.Role {
+	for role := operation.Monitor; role <= operation.Admin; role++ {
+		if words.Keyword(name) == role.String() {
+			return role
+		}
+	}
+	return 0
+}
+
+// ParseTokens parses a tokens file in UTF-8 or UTF-16. A field that starts with # begins a comment.
+// An error names the line, and never quotes it.
+func ParseTokens(content []byte) (Tokens, error) {
+	content, err := words.ToUTF8(content)
+	if err != nil {
+		return nil, err
+	}
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content))
+	tokens, lineOf := Tokens{}, map[Hash]int{}
+	for i, line := range strings.Split(text, "\n") {
+		fields := strings.FieldsFunc(line, isSeparator)
+		if n := slices.IndexFunc(fields, func(f string) bool { return f[0] == '#' }); n >= 0 {
+			fields = fields[:n]
+		}
+		if len(fields) == 0 {
+			continue
+		}
+		hash, grant, err := parseFields(fields)
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", i+1, err)
+		}
+		if earlier, ok := tokens[hash]; ok && earlier != grant {
+			return nil, fmt.Errorf("line %d: line %d has the same hash with another name, role or prefix",
+				i+1, lineOf[hash])
+		}
+		tokens[hash], lineOf[hash] = grant, i+1
+	}
+	return tokens, nil
+}
+
+// isSeparator includes the byte order mark, which concatenated files have between their lines.
+func isSeparator(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' }
+
+func parseFields(fields []string) (hash Hash, grant Grant, err error) {
+	if len(fields) < 3 || len(fields) > 4 {
+		return hash, grant, fmt.Errorf("expected NAME ROLE sha256:HEX [PREFIX], but found %s",
+			words.Plural(len(fields), "field"))
+	}
+	digits, ok := strings.CutPrefix(strings.ToLower(fields[2]), "sha256:")
+	sum, err := hex.DecodeString(digits)
+	if !ok || err != nil || len(sum) != len(hash) {
+		return hash, grant, errors.New("the third field must be sha256: and the 64 hexadecimal " +
+			"digits of the token's hash")
+	}
+	grant = Grant{Name: fields[0], Role: RoleNamed(fields[1])}
+	if len(fields) == 4 {
+		if grant.Prefix, err = url.PathUnescape(fields[3]); err != nil {
+			return hash, grant, errors.New("the prefix must be percent-encoded: write % as %25")
+		}
+	}
+	return Hash(sum), grant, grant.Validate()
+}

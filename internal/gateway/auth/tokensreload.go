@@ -1,0 +1,120 @@
+package auth
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+)
+
+// revokeAfter is how long the file must have lacked or restricted a token before that counts. A
+// file that is written in place lacks tokens until its writer is done, and a revocation ends
+// streams for good. With the polls before and after it, a change still counts within 5 s.
+const revokeAfter = 3600 * time.Millisecond
+
+// TokensFile follows the changes of a tokens file. Its methods must not be called concurrently.
+type TokensFile struct {
+	path     string
+	file     *Reloader[tokensContent]
+	warnings *warning.Board
+	changed  func(Tokens)
+
+	inForce Tokens
+	delayed map[Hash]delayedChange
+}
+
+type tokensContent struct {
+	tokens Tokens
+	// mayBeCut is set if the last line has no end, and so may still lack its prefix.
+	mayBeCut bool
+}
+
+// delayedChange is a difference between the file and the tokens in force.
+type delayedChange struct {
+	grant Grant // in the file; zero if the token is missing
+	since time.Time
+}
+
+// LoadTokens loads a tokens file. Run calls changed whenever other tokens come into force.
+func LoadTokens(path string, warnings *warning.Board, changed func(Tokens)) (*TokensFile, error) {
+	file, err := Load(Source[tokensContent]{
+		Paths: []string{path}, Warnings: warnings, Invalid: warning.TokensFileInvalid,
+		Parse: func(contents [][]byte) (tokensContent, error) {
+			tokens, err := ParseTokens(contents[0])
+			if err != nil {
+				return tokensContent{}, fmt.Errorf("invalid tokens file %s: %w", path, err)
+			}
+			text := bytes.TrimRight(contents[0], "\x00") // of UTF-16
+			return tokensContent{tokens, !bytes.HasSuffix(text, []byte("\n"))}, nil
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	f := &TokensFile{path: path, file: file, warnings: warnings, changed: changed}
+	f.putInForce(file.Value().tokens)
+	return f, nil
+}
+
+// Value returns the tokens in force.
+func (f *TokensFile) Value() Tokens { return f.inForce }
+
+// Run follows the file until done is closed.
+func (f *TokensFile) Run(done <-chan struct{}) {
+	poll := time.NewTicker(ReloadEvery)
+	defer poll.Stop()
+	for {
+		select {
+		case <-done:
+			return
+		case <-poll.C:
+			f.refresh(time.Now())
+		}
+	}
+}
+
+// refresh reads the file. A new token or a higher role counts at once, and any other change after
+// revokeAfter. Each token has its own delay, so that later edits do not postpone a revocation.
+func (f *TokensFile) refresh(now time.Time) {
+	changed := f.file.Reload()
+	if !f.file.IsCurrent() || !changed && len(f.delayed) == 0 {
+		return
+	}
+	content, next, delayed := f.file.Value(), maps.Clone(f.inForce), map[Hash]delayedChange{}
+	for _, tokens := range []Tokens{f.inForce, content.tokens} {
+		for hash := range tokens {
+			former, wasKnown := f.inForce[hash]
+			grant, isKnown := content.tokens[hash]
+			change, ok := f.delayed[hash]
+			if !ok || change.grant != grant {
+				change = delayedChange{grant, now}
+			}
+			onlyAdds := !wasKnown ||
+				grant.Name == former.Name && grant.Prefix == former.Prefix && grant.Role > former.Role
+			switch {
+			case grant == former:
+			case (!onlyAdds || content.mayBeCut) && now.Sub(change.since) < revokeAfter:
+				delayed[hash] = change
+			case isKnown:
+				next[hash] = grant
+			default:
+				delete(next, hash)
+			}
+		}
+	}
+	if f.delayed = delayed; !maps.Equal(next, f.inForce) {
+		f.putInForce(next)
+		f.changed(next)
+	}
+}
+
+func (f *TokensFile) putInForce(tokens Tokens) {
+	if f.inForce = tokens; len(tokens) > 0 {
+		f.warnings.Clear(warning.NoTokens, "")
+		return
+	}
+	f.warnings.Set(warning.NoTokens, "", "the tokens file "+f.path+" has no tokens, so no client "+
+		"can log in: restore the file, or run `drystone token add`")
+}

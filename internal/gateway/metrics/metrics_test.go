@@ -1,0 +1,86 @@
+package metrics
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// leaderSample is a leader with every optional metric, and one voter that does not respond.
+func leaderSample() Sample {
+	none, seven := uint64(0), uint64(7)
+	return Sample{
+		Status: api.Status{
+			Version: "v1", Engine: "native", NodeID: 1, LeaderID: 1, Role: "leader",
+			Health: api.HealthDegraded, Members: []api.MemberStatus{
+				{ID: 1, Voter: true, Responding: true, Lag: &none},
+				{ID: 2, Voter: true, Responding: true, Lag: &none},
+				{ID: 3, Voter: true, Lag: &seven},
+				{ID: 4, Responding: true, Lag: &none},
+			},
+		},
+		BacksUp: true, CertificateExpiry: map[string]time.Time{"ca": time.Unix(100, 0)},
+		AuthFailures: map[string]map[string]uint64{"http": {"forbidden": 2}},
+	}
+}
+
+func wantLines(t *testing.T, m *Metrics, lines ...string) {
+	t.Helper()
+	text := string(m.Text())
+	for _, line := range lines {
+		if !strings.Contains(text, "\n"+prefix+line+"\n") {
+			t.Errorf("the metrics lack %s", line)
+		}
+	}
+}
+
+func TestGauges(t *testing.T) {
+	m := New(leaderSample)
+	wantLines(t, m, `build_info{engine="native",version="v1"} 1`, `health{state="degraded"} 1`,
+		`health{state="ok"} 0`, "is_leader 1", "voters 3", "voters_reachable 2",
+		`peer_lag_entries{peer="3"} 7`, "backup_last_success_timestamp_seconds 0",
+		`certificate_expiry_timestamp_seconds{use="ca"} 100`)
+	if strings.Contains(string(m.Text()), `peer="1"`) {
+		t.Error("the leader is listed as its own peer")
+	}
+}
+
+func TestOptionalGaugesAreAbsent(t *testing.T) {
+	text := string(New(func() Sample { return Sample{DiskFreeBytes: -1} }).Text())
+	for _, name := range []string{"backup_", "certificate_", "disk_free", "peer_lag"} {
+		if strings.Contains(text, prefix+name) {
+			t.Errorf("a node without it has the metric %s", name)
+		}
+	}
+}
+
+func TestErrorCodesAreBounded(t *testing.T) {
+	m := New(leaderSample)
+	m.ObserveRequest("add", "applied", "bad\xff\"\n", 0)
+	for i := range 3 * maxRequestSeries {
+		m.ObserveRequest("add", "applied", fmt.Sprint("code", i), 0)
+	}
+	m.ObserveRequest("get", "", "", 0)
+	wantLines(t, m, `requests_total{code="other",operation="add",outcome="applied"} 2001`,
+		`requests_total{code="bad?\"\n",operation="add",outcome="applied"} 1`,
+		`requests_total{code="",operation="get",outcome=""} 1`)
+}
+
+func TestConcurrentRequestsAreAllCounted(t *testing.T) {
+	m := New(leaderSample)
+	var wg sync.WaitGroup
+	for range 8 {
+		wg.Go(func() {
+			for i := range 100 {
+				m.ObserveRequest("push", "not_applied", fmt.Sprint(i%10), time.Millisecond)
+			}
+		})
+	}
+	wg.Wait()
+	wantLines(t, m, `requests_total{code="3",operation="push",outcome="not_applied"} 80`,
+		`request_duration_seconds_count{operation="push"} 800`)
+}

@@ -1,0 +1,49 @@
+package httpclient
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"strings"
+	"syscall"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+)
+
+// FormatError returns the cause of a failed request, without the method, URL and system call that
+// net/http puts before it.
+func FormatError(err error) string {
+	var dns *net.DNSError
+	var certificate *tls.CertificateVerificationError
+	switch {
+	case errors.As(err, &certificate):
+		return "untrusted certificate: " + strings.TrimPrefix(certificate.Err.Error(), "x509: ")
+	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
+		return "does not speak TLS"
+	case strings.Contains(err.Error(), "remote error: tls: certificate required"):
+		return "requires a client certificate"
+	case strings.Contains(err.Error(), "remote error: tls: ") &&
+		strings.Contains(words.Cause(err), "certificate"):
+		return "refused the client certificate: " + strings.TrimPrefix(words.Cause(err), "tls: ")
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return "nothing is listening"
+	case errors.Is(err, context.Canceled):
+		return "interrupted"
+	case errors.As(err, &dns):
+		return "cannot resolve host " + dns.Name
+	case IsTimeout(err), errors.Is(err, context.DeadlineExceeded):
+		return "timed out"
+	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
+		strings.HasSuffix(err.Error(), "EOF"):
+		return "connection closed by the server"
+	}
+	return words.Cause(err)
+}
+
+// IsTimeout reports whether a request failed because of a timeout.
+func IsTimeout(err error) bool {
+	var t interface{ Timeout() bool }
+	return errors.As(err, &t) && t.Timeout()
+}

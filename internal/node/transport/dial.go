@@ -1,0 +1,218 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net"
+	"os"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/node/sockets"
+)
+
+const (
+	// The pause before a peer that does not answer is dialled again. It doubles from the first to the
+	// second, less a random part of at most half.
+	dialPauseMin = 40 * time.Millisecond
+	dialPauseMax = 200 * time.Millisecond
+
+	// The pause after a peer has refused this node: usually people must act first.
+	refusedPause = time.Second
+
+	// A connection that lasted for less counts as a failed dial. Otherwise a peer that accepts and
+	// closes would be dialled without a pause.
+	shortLife = time.Second
+
+	// So many failures in a row are logged. Fewer are normal while a process starts.
+	failuresToTell = 20
+
+	// So many bytes are encoded and written at a time, or one message. Urgent messages wait no longer
+	// than that takes.
+	burstBytes = 256 << 10
+
+	// A blocked write is woken only when much of the system's buffer is free, which takes long on a
+	// slow link. So it is retried this often in a timeout, to see whether any bytes have left.
+	checksPerTimeout = 5
+
+	// A peer that answers, but keeps its window closed, has so many times the WriteTimeout.
+	throttledTimeouts = 12
+
+	// A buffer up to this size is kept while nothing is sent. A larger one is given up, because it may
+	// have been needed only once.
+	keepBytes = 5 << 20
+)
+
+var errRefused = errors.New("refused")
+
+// dial keeps a connection to the peer until ctx ends, and writes what is queued.
+func (p *peer) dial(ctx context.Context) {
+	failures := 0
+	pause := time.NewTimer(0)
+	defer pause.Stop()
+	for {
+		select {
+		case <-pause.C:
+		case <-p.kick:
+		case <-ctx.Done():
+			return
+		}
+		l, err := p.connect(ctx)
+		began := time.Now()
+		if err == nil {
+			l.sender.run(ctx)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		switch {
+		case errors.Is(err, errRefused):
+			p.miss()
+			pause.Reset(refusedPause + rand.N(refusedPause/2))
+			continue
+		case err == nil && time.Since(began) >= shortLife:
+			failures = 0
+			pause.Reset(0)
+			continue
+		case err != nil:
+			p.failedDial(err, failures)
+		}
+		failures++
+		longest := min(dialPauseMin<<min(failures-1, 8), dialPauseMax)
+		pause.Reset(longest/2 + rand.N(longest/2))
+	}
+}
+
+// failedDial notes that a dial failed, and drops the queue: a peer that comes back later does not
+// need it.
+func (p *peer) failedDial(err error, failures int) {
+	p.mu.Lock()
+	p.counters.dropped += uint64(p.queue.clear())
+	p.counters.failedDials++
+	p.mu.Unlock()
+	address := p.miss()
+	if failures == failuresToTell {
+		p.t.log.Info("cannot connect to a peer; retrying", "peer", p.id, "address", address,
+			"cause", innermost(err))
+	}
+}
+
+// innermost returns the error of the system, without the errors around it.
+func innermost(err error) error {
+	for {
+		inner := errors.Unwrap(err)
+		if inner == nil {
+			return err
+		}
+		err = inner
+	}
+}
+
+// connect dials once, with the handshake. errRefused: one of the two nodes refuses the other.
+func (p *peer) connect(ctx context.Context) (*link, error) {
+	p.mu.Lock()
+	address := p.where()
+	p.counters.dials++
+	p.mu.Unlock()
+	conn, err := p.t.dial(ctx, address)
+	if err != nil {
+		p.t.diagnose(ctx, address, err)
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	defer stop()
+	h, err := p.introduce(conn)
+	p.t.diagnose(ctx, address, err)
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	l := newLink(conn, h)
+	l.sender = newSender(p, l)
+	if !p.establish(ctx, l, false) {
+		return nil, errors.New("the connection was superseded by a newer one to the same peer")
+	}
+	p.t.log.Debug("connected to a peer", "peer", p.id, "address", address)
+	return l, nil
+}
+
+// introduce is the handshake of a connection for messages.
+func (p *peer) introduce(conn net.Conn) (wire.Hello, error) {
+	shaken, err := p.t.shake(conn, p.id, 0)
+	if shaken.theirs.Code != wire.HelloOK {
+		p.refusedBy(shaken.theirs)
+	}
+	if shaken.ours.Code != wire.HelloOK {
+		p.setRefusal(shaken.ours)
+	}
+	return shaken.hello, err
+}
+
+// refusedBy notes that the peer refuses this node.
+func (p *peer) refusedBy(reply wire.HelloReply) {
+	p.setRefusal(reply)
+	p.t.counters.refusedBy.Add(1)
+	p.t.handler.Refused(p.id, reply)
+}
+
+func (p *peer) setRefusal(reply wire.HelloReply) {
+	reply.Hello = wire.Hello{}
+	p.mu.Lock()
+	p.refusal = reply
+	p.counters.dropped += uint64(p.queue.clear())
+	p.mu.Unlock()
+}
+
+var errSilent = errors.New("timed out waiting for a response from the peer")
+
+// silent notes that something was sent, and says whether the peer has not answered for too long.
+// Called with mu held.
+func (p *peer) silent() bool {
+	limit := p.t.config.AnswerTimeout
+	if limit == 0 {
+		return false
+	}
+	if p.asked.IsZero() {
+		p.asked = time.Now()
+	}
+	return time.Since(p.asked) > limit
+}
+
+// stallLimit returns how long a connection may take no data.
+func (p *peer) stallLimit(l *link) time.Duration {
+	if l.throttled.Load() {
+		return throttledTimeouts * p.t.config.WriteTimeout
+	}
+	return p.t.config.WriteTimeout
+}
+
+// watch reads from a connection on which nothing should arrive. So it notices a broken connection
+// before the next write does.
+//
+// It also notices a closed window. A slow proxy opens its window in large steps, many seconds
+// apart, and the system would close the connection as if the peer were unreachable.
+func (p *peer) watch(l *link) {
+	socket := socketOf(l.conn) // a read of TLS could write an alert, and only the sender may write
+	tcp, _ := socket.(*net.TCPConn)
+	var b [1]byte
+	for wasClosed := false; ; {
+		if tcp != nil {
+			tcp.SetReadDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
+		}
+		_, err := socket.Read(b[:])
+		if err == nil {
+			p.t.counters.badFrames.Add(1)
+			err = errors.New("the peer sent unexpected data on a one-way connection")
+		}
+		if tcp == nil || !errors.Is(err, os.ErrDeadlineExceeded) {
+			p.breaks(l, err)
+			return
+		}
+		closed := sockets.WindowClosed(tcp)
+		if throttled := closed || wasClosed; l.throttled.Swap(throttled) != throttled {
+			sockets.LimitUnacked(tcp, p.stallLimit(l)) // tune has logged it if this cannot work
+		}
+		wasClosed = closed
+	}
+}

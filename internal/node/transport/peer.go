@@ -1,0 +1,272 @@
+package transport
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// idleQueueBytes limits the queue while there is no connection. It is enough for the votes of a
+// first election, and a peer that returns after hours does not get much old data.
+const idleQueueBytes = 1 << 20
+
+// peer is one other node: the connection to it, the one from it, and what waits to be sent.
+type peer struct {
+	t    *Transport
+	id   raft.NodeID
+	wake chan struct{} // something is queued
+	kick chan struct{} // the peer is alive: dial now
+
+	events sync.Mutex // held while Met or Lost runs, one at a time; lock it before mu
+
+	mu       sync.Mutex
+	address  string
+	astray   bool               // it was not at address: try Config.Otherwise next
+	cancel   context.CancelFunc // ends the dialer; nil: none
+	in, out  *link
+	bulks    map[*link]struct{} // connections that carry snapshots
+	hello    wire.Hello         // of the last handshake that both accepted
+	met      bool
+	asked    time.Time // when the first message was sent since it was heard; zero: none was
+	lost     bool      // Lost was called since the last Met
+	refusal  wire.HelloReply
+	queue    queue
+	counters peerCounters
+}
+
+// link is one established connection.
+type link struct {
+	conn   net.Conn
+	hello  wire.Hello
+	broken chan struct{} // closed when the connection has ended
+	once   sync.Once
+
+	reader *reader // of an accepted connection for messages
+	sender *sender // of a dialled one
+
+	throttled atomic.Bool // the receiver's window was closed a moment ago: see watch
+}
+
+func newLink(conn net.Conn, h wire.Hello) *link {
+	return &link{conn: conn, hello: h, broken: make(chan struct{})}
+}
+
+func (l *link) close() {
+	l.once.Do(func() {
+		close(l.broken)
+		l.conn.Close()
+	})
+}
+
+func newPeer(t *Transport, id raft.NodeID) *peer {
+	return &peer{t: t, id: id, wake: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
+}
+
+// dialTo starts to keep a connection to address. Called with t.mu held.
+func (p *peer) dialTo(address string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.cancel != nil {
+		if p.address != address {
+			p.address, p.astray = address, false
+			signal(p.kick)
+		}
+		return
+	}
+	p.address, p.astray = address, false
+	p.startDialer()
+}
+
+// startDialer starts to dial. Called with mu held.
+func (p *peer) startDialer() {
+	ctx, cancel := context.WithCancel(p.t.ctx)
+	p.cancel = cancel
+	p.t.running.Go(func() { p.dial(ctx) })
+}
+
+// where returns the address to dial next. If the peer was not at the one given, Config.Otherwise
+// may know better, or the peer itself, which has dialled this node. Called with mu held.
+func (p *peer) where() string {
+	if !p.astray {
+		return p.address
+	}
+	other := p.t.config.Otherwise[uint64(p.id)]
+	if other == p.address {
+		other = p.hello.Peer
+	}
+	return cmp.Or(other, p.hello.Peer, p.address)
+}
+
+// miss notes that the peer was not met where it was dialled, and returns that address.
+func (p *peer) miss() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	address := p.where()
+	p.astray = !p.astray
+	return address
+}
+
+// undial ends the dialer and both connections, and does not call Lost.
+func (p *peer) undial() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.cancel == nil {
+		return
+	}
+	p.cancel()
+	p.cancel = nil
+	p.counters.dropped += uint64(p.queue.clear())
+	for _, l := range []*link{p.in, p.out} {
+		if l != nil {
+			l.close()
+		}
+	}
+	p.in, p.out = nil, nil
+	p.closeBulks(nil)
+}
+
+func (p *peer) send(messages []wire.Message) {
+	p.mu.Lock()
+	if p.cancel == nil {
+		p.counters.dropped += uint64(len(messages))
+		p.mu.Unlock()
+		return
+	}
+	if p.out != nil && p.out.sender.sendDirect(messages) {
+		p.mu.Unlock()
+		return
+	}
+	limit := p.t.config.MaxQueueBytes
+	if p.out == nil {
+		limit = min(limit, idleQueueBytes)
+	}
+	dropped := 0
+	for _, m := range messages {
+		dropped += p.queue.push(m, limit, p.t.config.MaxFrameBytes)
+	}
+	p.counters.dropped += uint64(dropped)
+	connected := p.out != nil
+	p.mu.Unlock()
+	signal(p.wake)
+	if dropped > 0 && connected {
+		p.t.warn("dropped", p.id, "dropped messages to a peer: its send queue is full, or a "+
+			"message is too large", "peer", p.id, "messages", dropped)
+	}
+}
+
+// stale says whether h is from before the last start of the peer that this node has met. It may be
+// a late message of a process that has ended, or the directory was replaced by an older copy. Such
+// a copy does not know all votes and acknowledgements of the node, so it must be refused.
+func (p *peer) stale(h wire.Hello) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.staleLocked(h)
+}
+
+func (p *peer) staleLocked(h wire.Hello) bool {
+	return p.met && h.Incarnation == p.hello.Incarnation &&
+		(h.Boot < p.hello.Boot || h.Boot == p.hello.Boot && h.Life != p.hello.Life)
+}
+
+// establish makes l the peer's connection in its direction, and calls the Handler. If there is a
+// newer one already, it closes l and returns false.
+func (p *peer) establish(ctx context.Context, l *link, inbound bool) bool {
+	p.events.Lock()
+	defer p.events.Unlock()
+	p.mu.Lock()
+	if ctx.Err() != nil || p.staleLocked(l.hello) {
+		p.mu.Unlock()
+		l.close()
+		return false
+	}
+	lost := false
+	var overtaken []*link
+	if p.met && (l.hello.Boot != p.hello.Boot || l.hello.Incarnation != p.hello.Incarnation) {
+		// The peer has started again, so the connections of the old process are dead, even if the system
+		// has not noticed yet.
+		lost = !p.lost && (p.in != nil || p.out != nil)
+		overtaken = append(overtaken, p.in, p.out)
+		p.in, p.out = nil, nil
+		p.closeBulks(&l.hello)
+		p.counters.dropped += uint64(p.queue.clear())
+		if lost {
+			p.counters.breaks++
+		}
+	}
+	side := &p.out
+	if inbound {
+		side = &p.in
+	}
+	overtaken = append(overtaken, *side)
+	*side = l
+	p.hello, p.met, p.lost = l.hello, true, false
+	p.asked = time.Time{}
+	if !inbound {
+		p.refusal = wire.HelloReply{}
+		select {
+		case <-p.kick:
+		default:
+		}
+	}
+	p.mu.Unlock()
+	for _, old := range overtaken {
+		if old != nil {
+			old.close()
+		}
+	}
+	if lost {
+		p.t.handler.Lost(p.id)
+	}
+	p.t.handler.Met(l.hello)
+	return true
+}
+
+// breaks ends l, and calls the Handler if l was in use.
+func (p *peer) breaks(l *link, cause error) {
+	p.events.Lock()
+	defer p.events.Unlock()
+	p.mu.Lock()
+	used := true
+	switch l {
+	case p.in:
+		p.in = nil
+	case p.out:
+		p.out = nil
+		p.counters.dropped += uint64(p.queue.clear())
+	default:
+		used = false
+	}
+	tell := used && !p.lost && p.t.ctx.Err() == nil
+	if tell {
+		p.lost = true
+		p.counters.breaks++
+	}
+	p.mu.Unlock()
+	l.close()
+	if tell {
+		p.t.log.Debug("lost the connection to a peer", "peer", p.id, "cause", cause)
+		p.t.handler.Lost(p.id)
+	}
+}
+
+// lives lets the dialer try at once, unless there is a connection.
+func (p *peer) lives() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.out == nil {
+		signal(p.kick)
+	}
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,33 @@
+package tidy
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestTransitiveImports checks what layers cannot: that a package does not link another one through
+// any chain of imports.
+func TestTransitiveImports(t *testing.T) {
+	const internal = module + "internal/"
+	for pkg, banned := range map[string][]string{
+		".":                              {internal + "store"},
+		"./internal/gateway":             {"net/http", internal + "store"},
+		"./internal/protocol/web":        {internal + "store"},
+		"./internal/service/application": {"net/http", internal + "gateway"},
+	} {
+		list := exec.Command("go", "list", "-deps", pkg)
+		list.Dir = root
+		out, err := list.Output()
+		deps := strings.Fields(string(out))
+		if err != nil || len(deps) == 0 {
+			t.Fatalf("go list -deps %s: %v", pkg, err)
+		}
+		for _, path := range banned {
+			if slices.Contains(deps, path) {
+				t.Errorf("%s depends on %s", pkg, path)
+			}
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package server
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/node/backup"
+)
+
+// freeze returns the node's state as a full backup.
+func (s *Server) freeze(ctx context.Context) (io.WriterTo, error) {
+	full, err := s.node.Freeze(ctx)
+	if err != nil {
+		return nil, err
+	}
+	full.Service = s.gateway.Application().DataName()
+	return full, nil
+}
+
+// startBackup starts the continuous backup, if one is configured.
+func (s *Server) startBackup(c *Config) {
+	if c.Node.BackupQueue == nil {
+		return
+	}
+	s.backup = backup.StartContinuous(backup.Config{
+		Options: c.Backup, Service: c.Application.DataName(), Queue: c.Node.BackupQueue,
+		Freeze: s.node.Freeze, Warnings: s.warnings, Logger: s.log, DataDir: c.Node.Dir,
+		ReadIndex: func(ctx context.Context) (uint64, bool) {
+			r := s.node.Query(ctx, nil, api.ReadOptions{Kind: api.SettingsQuery})
+			return r.Index, r.Code == ""
+		},
+	})
+}
+
+// stopBackup writes the last entries of a node that has stopped.
+func (s *Server) stopBackup() {
+	if s.backup != nil {
+		s.backup.Close()
+	}
+}
+
+// LastBackup returns the last time at which the continuous backup held every write that the
+// cluster had acknowledged; it is zero if that has not happened since the start. It returns false
+// if the node has no continuous backup.
+func (s *Server) LastBackup() (time.Time, bool) {
+	if s.backup == nil {
+		return time.Time{}, false
+	}
+	return s.backup.LastSuccess(), true
+}

@@ -1,0 +1,188 @@
+package server
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/node"
+)
+
+// breakable starts a cluster that makes faults. Nobody stands by himself within the election
+// timeout.
+func breakable(t *testing.T, election, diskTimeout time.Duration) *broken {
+	t.Helper()
+	t.Cleanup(http.DefaultClient.CloseIdleConnections)
+	b := &broken{t, three(t, func(c *node.Config) {
+		c.Faults, c.Election, c.DiskTimeout = true, election, diskTimeout
+	})}
+	post(t, b.url(1)+"/v1/stacks/s/push", "a")
+	return b
+}
+
+type broken struct {
+	t       *testing.T
+	servers []*Server
+}
+
+func (b *broken) url(id uint64) string { return "http://" + b.servers[id-1].Address() }
+
+// ask sends a request about faults to a node, which takes it, and returns the reply.
+func (b *broken) ask(id uint64, method, path, body string) string {
+	b.t.Helper()
+	status, text := b.try(id, method, path, body)
+	if status != http.StatusOK {
+		b.t.Fatalf("%s %s: %d %s", method, body, status, text)
+	}
+	return text
+}
+
+func (b *broken) try(id uint64, method, path, body string) (status int, text string) {
+	b.t.Helper()
+	r, err := http.NewRequest(method, b.url(id)+"/v1/faults"+path, strings.NewReader(body))
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	reply, err := http.DefaultClient.Do(r)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	defer reply.Body.Close()
+	all, err := io.ReadAll(reply.Body)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return reply.StatusCode, string(all)
+}
+
+// until waits until a node is as it should be.
+func (b *broken) until(id uint64, what string, ok func(api.Status) bool) {
+	b.t.Helper()
+	look := time.NewTicker(5 * time.Millisecond)
+	defer look.Stop()
+	var s api.Status
+	for end := time.Now().Add(patience); time.Now().Before(end); <-look.C {
+		var err error
+		if s, err = b.servers[id-1].Node().Status(b.t.Context(), 0); err == nil && ok(s) {
+			return
+		}
+	}
+	b.t.Fatalf("not before the test gave up: %s: %+v", what, s)
+}
+
+// leader returns the node that leads, and the others.
+func (b *broken) leader() (leader uint64, others [2]uint64) {
+	b.t.Helper()
+	b.until(1, "a leader is known", func(s api.Status) bool {
+		leader = s.LeaderID
+		return leader > 0
+	})
+	return leader, [2]uint64{leader%3 + 1, (leader+1)%3 + 1}
+}
+
+// A leader that is cut off commits nothing, and another is elected. Once it is healed, it gives up
+// what it had written.
+func TestCutOffLeader(t *testing.T) {
+	t.Parallel() // it mostly waits
+	b := breakable(t, 2*time.Second, patience)
+	old, others := b.leader()
+	b.ask(others[0], "POST", "", fmt.Sprintf(`{"cut":[%d]}`, old))
+	r, err := http.NewRequest("POST", b.url(old)+"/v1/stacks/s/push", strings.NewReader("lost"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("Drystone-Timeout", "1s") // long enough to reach the log
+	reply, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	reply.Body.Close()
+	if reply.StatusCode == http.StatusOK {
+		t.Error("a leader without followers has committed a write")
+	}
+	b.until(others[0], "another leads", func(s api.Status) bool {
+		return s.LeaderID > 0 && s.LeaderID != old
+	})
+	post(t, b.url(others[0])+"/v1/stacks/s/push", "b")
+	b.until(old, "the old leader has given up", func(s api.Status) bool { return s.LeaderID == 0 })
+	b.ask(old, "DELETE", "", "")
+	b.until(old, "it follows", func(s api.Status) bool {
+		return s.LeaderID > 0 && s.LeaderID != old && s.Health == api.HealthOK
+	})
+	hear(t, b.servers[old-1], "?local=true&past_ms=600000", map[string]func(happening) bool{
+		"the cut lost messages": func(h happening) bool { return h.Kind == "lost" && h.From == int(old) },
+		"entries were removed":  func(h happening) bool { return h.Rule == "AE.3" },
+	})
+}
+
+// A leader whose disk hangs gives up, and follows again once it works.
+func TestStalledDisk(t *testing.T) {
+	t.Parallel() // it mostly waits
+	b := breakable(t, time.Second, time.Second)
+	old, others := b.leader()
+	made := b.ask(others[0], "POST", "", fmt.Sprintf(`{"disk":%d,"stall_ms":600000}`, old))
+	post(t, b.url(others[0])+"/v1/stacks/s/push", "b")
+	b.until(others[0], "another leads", func(s api.Status) bool {
+		return s.LeaderID > 0 && s.LeaderID != old
+	})
+	var list struct{ Faults []api.Fault }
+	if err := json.Unmarshal([]byte(made), &list); err != nil {
+		t.Fatal(err)
+	}
+	b.ask(others[1], "DELETE", "/"+list.Faults[0].ID, "")
+	b.until(old, "the disk works", func(s api.Status) bool { return s.Health == api.HealthOK })
+}
+
+// One message is lost, and nothing else. The write arrives all the same.
+func TestDroppedMessage(t *testing.T) {
+	b := breakable(t, 5*time.Second, patience)
+	leader, others := b.leader()
+	b.ask(others[0], "POST", "",
+		fmt.Sprintf(`{"id":"one","link":[%d,%d],"drop":1,"type":"AppendEntries"}`, leader, others[1]))
+	post(t, b.url(leader)+"/v1/stacks/s/push", "b")
+	lost := 0
+	hear(t, b.servers[others[0]-1], "?past_ms=600000", map[string]func(happening) bool{
+		"a message was lost": func(h happening) bool {
+			if h.Kind == "lost" {
+				lost++
+			}
+			return lost == 1 && h.Type == "AppendEntries" && h.To == int(others[1])
+		},
+		"the fault is over": func(h happening) bool {
+			return h.Kind == "fault" && h.ID == "one" && h.Healed
+		},
+	})
+	var applied uint64
+	b.until(leader, "it is applied", func(s api.Status) bool {
+		applied = s.Applied
+		return s.Applied == s.LastIndex
+	})
+	b.until(others[1], "it has arrived", func(s api.Status) bool { return s.Applied >= applied })
+	if left := b.ask(leader, "GET", "", ""); lost != 1 || !strings.HasPrefix(left, `{"faults":[]`) {
+		t.Errorf("%d messages were lost, and there is %s", lost, left)
+	}
+}
+
+// Nobody would stand for two minutes: an election takes place because timers run out on request.
+func TestFiredElection(t *testing.T) {
+	b := breakable(t, 2*time.Minute, patience)
+	old, others := b.leader()
+	b.ask(old, "POST", "", fmt.Sprintf(`{"cut":[%d]}`, old))
+	again := time.NewTicker(100 * time.Millisecond)
+	defer again.Stop()
+	b.until(others[0], "another leads", func(s api.Status) bool {
+		if s.LeaderID > 0 && s.LeaderID != old {
+			return true
+		}
+		for _, id := range others { // one that leads already refuses
+			b.try(others[0], "POST", "", fmt.Sprintf(`{"clock":%d,"fire":"election"}`, id))
+		}
+		<-again.C // a heartbeat that was on its way may have come between
+		return false
+	})
+}

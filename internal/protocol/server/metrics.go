@@ -1,0 +1,53 @@
+package server
+
+import (
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/gateway/metrics"
+)
+
+// sample reads the node's state for a scrape of its metrics.
+func (s *Server) sample() metrics.Sample {
+	status, _ := s.gateway.FullStatus()
+	lastBackup, backsUp := s.LastBackup()
+	return metrics.Sample{
+		Status: status, DiskFreeBytes: s.node.DiskFree(), Connections: s.conns.Usage().Open,
+		LeaderChanges: s.node.LeaderChanges(), Repairs: s.Repairs(), PlainRequests: s.PlainRequests(),
+		BacksUp: backsUp, LastBackup: lastBackup, CertificateExpiry: s.CertificateExpiry(),
+		AuthFailures: s.authFailures(),
+	}
+}
+
+// authFailures returns the value of metrics.Sample.AuthFailures.
+func (s *Server) authFailures() map[string]map[string]uint64 {
+	all := map[string]map[string]uint64{
+		"http": s.api.AuthFailures().ByReason(), "peer": {"handshake": s.node.FailedHandshakes()},
+	}
+	if s.resp != nil {
+		all["redis"] = s.resp.AuthFailures().ByReason()
+	}
+	return all
+}
+
+// resources implements web.Config.Resources.
+func (s *Server) resources(status *api.Status) (backup time.Time) {
+	status.HeapBytes = s.heapBytes.Load()
+	if free := s.node.DiskFree(); free >= 0 {
+		status.DiskFreeBytes = new(uint64(free))
+	}
+	backup, _ = s.LastBackup()
+	return backup
+}
+
+// declareRequests creates the request metrics of every operation that the node serves.
+func (s *Server) declareRequests() {
+	for _, op := range s.api.Operations() {
+		outcome := gateway.Applied
+		if op.Read {
+			outcome = ""
+		}
+		s.metrics.DeclareRequest(op.Name, string(outcome))
+	}
+}

@@ -1,0 +1,218 @@
+package storehttp
+
+import (
+	"encoding/binary"
+	"net/http"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// request is an HTTP request for an operation of the store. As with web.Exchange, a method that
+// returns false has already sent the error response.
+type request struct {
+	*form
+	*web.Exchange
+	name     string   // object name from the path; "" if the route has none
+	wantsRaw bool     // the response is the bare value, not JSON
+	values   [][]byte // the values to store, from the body
+	waitMs   uint64
+
+	rawValue [1][]byte // backs values if the body is one value
+	reply    execution.Reply
+	response response
+}
+
+// form is the part of a request that depends only on its operation.
+type form struct {
+	operation *execution.Operation
+	argument  operation.Argument
+	defaults  reflect.Value     // what argument points to before a request is read
+	fields    []operation.Field // pointers to the fields of argument
+
+	parameters  []string        // the names of the fields in the query string
+	bodyFields  []webjson.Field // the parsers of the fields in a JSON body
+	showsExpiry bool            // the reply has expires_in_ms
+}
+
+// newHandler returns the handler for an operation. It reuses its requests, because it takes many
+// allocations to build a form.
+func newHandler(o *execution.Operation) web.Handler {
+	unused := sync.Pool{New: func() any { return newRequest(o) }}
+	return func(x *web.Exchange) {
+		q := unused.Get().(*request)
+		q.Exchange = x
+		q.serve()
+		*q = request{form: q.form}
+		reflect.ValueOf(q.argument).Elem().Set(q.defaults)
+		unused.Put(q)
+	}
+}
+
+func newRequest(o *execution.Operation) *request {
+	argument := o.New()
+	q := &request{form: &form{
+		operation: o, argument: argument, fields: argument.Fields(),
+		defaults:    reflect.ValueOf(o.New()).Elem(),
+		showsExpiry: slices.Contains(o.Reply, "leases") || slices.Contains(o.Reply, "rows"),
+	}}
+	for _, f := range q.fields {
+		switch {
+		case f.In == operation.Query:
+			q.parameters = append(q.parameters, f.Name)
+		case f.In == operation.Body && !o.Read && !isTransaction(o):
+			q.bodyFields = append(q.bodyFields, jsonField(f, &q.values, &q.waitMs))
+		}
+	}
+	return q
+}
+
+// serve reads the operation's argument from the path, the query string, the headers and the body,
+// runs it, and sends its reply.
+func (q *request) serve() {
+	o := q.operation
+	q.wantsRaw = o.RawIfAsked && acceptsRaw(q.Exchange)
+	if !q.readPath() {
+		return
+	}
+	q.Publish(q.name)
+	if !q.readArgument() || !q.Do(q.encode()) {
+		return
+	}
+	var e *gateway.Error
+	q.reply, e = storeapi.Reply(&q.Call)
+	// The header Drystone-Op holds the op (cluster-wide write number) of the last write that the
+	// result reflects. A client can start a watch there without missing a change. A transaction gets
+	// the header too, because it may read keys.
+	if op := q.Call.Result.Op; op > 0 && (o.Read || e == nil && isTransaction(o)) {
+		q.SetNumber("Drystone-Op", op)
+	}
+	if q.Check(e) {
+		q.sendReply(&q.reply)
+	}
+}
+
+// encode returns the encoded command or query. For most requests it allocates once.
+func (q *request) encode() []byte {
+	size := 24 + len(q.name) // the kind, lengths and numbers rarely take more
+	for _, v := range q.values {
+		size += binary.MaxVarintLen32 + len(v)
+	}
+	return q.operation.Encode(make([]byte, 0, size), q.argument)
+}
+
+// readPath reads the name in the path, if the route has one.
+func (q *request) readPath() (ok bool) {
+	for _, f := range q.fields {
+		if f.In == operation.Path {
+			q.name, ok = q.readName()
+			*f.Value.(*string) = q.name
+			return ok && q.Check(q.Call.AuthorizeName(q.name))
+		}
+	}
+	return true
+}
+
+// readArgument reads the operation's argument from the query string, headers and body. readPath has
+// already read the name.
+func (q *request) readArgument() bool {
+	if q.operation.Read {
+		p, ok := q.ReadParameters(q.parameters...)
+		q.Call.Options.Timed = q.showsExpiry
+		return ok && readQuery(&p, q.fields)
+	}
+	if !q.BeginWrite() {
+		return false
+	}
+	p, ok := q.Parameters(q.parameters...)
+	return ok && readQuery(&p, q.fields) && q.readPrecondition() && q.readBody()
+}
+
+func (q *request) sendReply(r *execution.Reply) {
+	o := q.operation
+	if !o.Read { // only reads report a term, but a blocking write may have ended with a read
+		delete(q.Header(), "Drystone-Term")
+	}
+	if o.AlwaysRaw && q.Request().Header["If-Match"] != nil && !q.matches("If-Match", r.Revision) {
+		q.Fail(storeapi.RevisionMismatch(q.name))
+		return
+	}
+	if r.Revision > 0 {
+		var tag [24]byte
+		q.SetHeader("ETag", appendQuotedRevision(tag[:0], r.Revision))
+	}
+	status := http.StatusOK
+	switch {
+	case q.wantsRaw && len(r.Values) == 0:
+		sendEmpty(q.Exchange)
+		return
+	case o.AlwaysRaw && q.matches("If-None-Match", r.Revision):
+		q.SendStatus(http.StatusNotModified)
+		return
+	case q.wantsRaw, o.AlwaysRaw:
+		q.Send(status, web.BytesType, r.Values[0])
+		return
+	case o.Doc201 != "" && r.Created:
+		status = http.StatusCreated
+	}
+	body := &q.response
+	body.name, body.reply, body.logTime = q.name, r, q.Call.Result.LogTime
+	if !o.Read {
+		body.index = q.Call.Result.Index
+	}
+	if txn, ok := q.argument.(*native.Txn); ok {
+		body.steps = txn.Steps(r.Txn.Held)
+	}
+	q.SendRendered(status, web.JSONType, func(dst []byte, out *webjson.Pieces) []byte {
+		body.out = out
+		return append(appendReply(dst, o.Reply, body), '\n')
+	})
+}
+
+// sendEmpty reports an empty stack to a client that expects a bare value.
+func sendEmpty(x *web.Exchange) {
+	x.Header()["Drystone-Empty"] = []string{"true"}
+	x.SendStatus(http.StatusNoContent)
+}
+
+var varyAccept = []string{"Accept"}
+
+// acceptsRaw reports whether the Accept header prefers raw bytes to JSON. It also sets Vary:
+// Accept, because the response's format depends on that header.
+func acceptsRaw(x *web.Exchange) bool {
+	x.Header()["Vary"] = varyAccept
+	raw, asJSON := 0.0, 0.0
+	for _, line := range x.Request().Header["Accept"] {
+		for item := range strings.SplitSeq(line, ",") {
+			media, params, _ := strings.Cut(item, ";")
+			switch media = strings.TrimSpace(media); {
+			case strings.EqualFold(media, web.BytesType[0]):
+				raw = max(raw, quality(params))
+			case strings.EqualFold(media, web.JSONType[0]):
+				asJSON = max(asJSON, quality(params))
+			}
+		}
+	}
+	return raw > asJSON
+}
+
+// quality returns the q parameter of an item in an Accept header, which defaults to 1.
+func quality(params string) float64 {
+	for param := range strings.SplitSeq(params, ";") {
+		name, value, _ := strings.Cut(strings.TrimSpace(param), "=")
+		if q, err := strconv.ParseFloat(value, 64); strings.EqualFold(name, "q") && err == nil {
+			return q
+		}
+	}
+	return 1
+}

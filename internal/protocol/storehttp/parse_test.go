@@ -1,0 +1,58 @@
+package storehttp
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
+)
+
+// The routes are tested over HTTP in package web, against openapi.json.
+
+// A name that came by another protocol may not be UTF-8, and is then listed in base64.
+func TestListBinaryName(t *testing.T) {
+	got := string(appendStack(nil, "\xff", 3, &webjson.Pieces{}))
+	if want := `{"name":"/w==","size":3,"encoding":"base64"}`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// FuzzIfMatch checks that an accepted header names only revisions that occur in it.
+func FuzzIfMatch(f *testing.F) {
+	for _, s := range []string{"*", `"r12"`, `W/"r1", "x,y", r3`, `"r01"`, `"`, ",,", "r99999999999999999999"} {
+		f.Add(s)
+	}
+	f.Fuzz(func(t *testing.T, header string) {
+		match, e := parseIfMatch(header)
+		if e != nil && e.Status != 400 {
+			t.Errorf("%q: status %d", header, e.Status)
+		}
+		for _, op := range match.Revisions {
+			if !strings.Contains(header, formatRevision(uint64(op))) {
+				t.Errorf("%q matches the revision %d", header, op)
+			}
+		}
+	})
+}
+
+// FuzzEventID checks that an accepted ID is the position that its digits spell.
+func FuzzEventID(f *testing.F) {
+	for _, s := range []string{"7", "7.2", "7.0", "7.", ".2", "-1", "007", "9223372036854775808"} {
+		f.Add(s)
+	}
+	f.Fuzz(func(t *testing.T, id string) {
+		after, ok := parseEventID(id)
+		if !ok {
+			return
+		}
+		canonical := fmt.Sprint(after.Op)
+		if strings.Contains(id, ".") {
+			canonical += fmt.Sprint(".", after.Part)
+		}
+		if again, ok := parseEventID(canonical); !ok || again != after || strings.Trim(id,
+			"0123456789.") != "" {
+			t.Errorf("%q is read as %+v, and %q as %+v", id, after, canonical, again)
+		}
+	})
+}

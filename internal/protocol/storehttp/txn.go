@@ -1,0 +1,194 @@
+package storehttp
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// readTxn reads the body of a transaction. An empty body is an error: it most likely comes from a
+// missing file or an unset variable, and must not be answered with "succeeded".
+func (q *request) readTxn(txn *native.Txn) bool {
+	body, ok := q.ReadBody(gateway.JSON)
+	if ok && len(body) == 0 {
+		return q.Fail(gateway.NewError(gateway.CodeEmptyBody, "The request body is empty; it must "+
+			"contain the transaction.").Advise("Send the transaction as JSON: " + q.Curl("--json @FILE")))
+	}
+	return ok && q.ParseJSON(body, []webjson.Field{
+		listField("if", &txn.If, readCondition), stepsField("then", &txn.Then),
+		stepsField("else", &txn.Else),
+	})
+}
+
+// listField returns a field that holds an array of at most native.MaxSteps objects.
+func listField[T any](
+	name string, dst *[]T, read func(*webjson.Reader, *T) *gateway.Error,
+) webjson.Field {
+	return webjson.Field{Name: name, Read: func(r *webjson.Reader) *gateway.Error {
+		return r.Array("an array of objects", func() *gateway.Error {
+			var item T
+			e := read(r, &item)
+			if *dst = append(*dst, item); e == nil && len(*dst) > native.MaxSteps {
+				e = invalid("The list may have at most %d items.", native.MaxSteps)
+			}
+			if e != nil {
+				e.Detail = fmt.Sprintf("Item %d of %s: %s", len(*dst), name, e.Detail)
+				if _, isStep := any(item).(native.Step); isStep {
+					e.Step = len(*dst)
+				}
+			}
+			return e
+		})
+	}}
+}
+
+// stepsField returns the parser for the list of steps in a transaction's "then" or "else".
+func stepsField(name string, dst *[]native.Step) webjson.Field {
+	values := 0 // number of values in all steps of this list so far
+	return listField(name, dst, func(r *webjson.Reader, s *native.Step) *gateway.Error {
+		return readStep(r, s, &values)
+	})
+}
+
+func invalid(format string, args ...any) *gateway.Error {
+	return gateway.Errorf(gateway.CodeBadRequest, format, args...)
+}
+
+// readCondition reads one condition of a transaction, such as {"key":"a","exists":true}. It must
+// name exactly one object and have exactly one test.
+func readCondition(r *webjson.Reader, c *native.Condition) *gateway.Error {
+	names, tests := 0, 0
+	name := func(field string, of keyspace.Type) webjson.Field {
+		return onRead(webjson.String(field, &c.Name), func() { c.Of, names = of, names+1 })
+	}
+	test := func(is native.Test, f webjson.Field) webjson.Field {
+		return onRead(f, func() { c.Is, tests = is, tests+1 })
+	}
+	missing, revision, value := false, "", [][]byte{{}}
+	e := readWithNames(r, []*string{&c.Name}, &value, []webjson.Field{
+		name("key", keyspace.Key), name("stack", keyspace.Stack), name("name", keyspace.Decision),
+		test(native.Exists, webjson.Not("exists", &missing)),
+		test(native.HasRevision, webjson.String("revision", &revision)),
+		test(native.HasValue, webjson.SingleString("value", &value)),
+		test(native.HasSize, webjson.Uint("size", &c.Number, 0)),
+	})
+	validRevision := true
+	if c.Is == native.HasRevision {
+		c.Number, validRevision = parseRevision(strings.Trim(revision, `"`))
+	}
+	if c.Value = value[0]; missing {
+		c.Is = native.IsMissing
+	}
+	switch {
+	case e != nil:
+		return e
+	case !validRevision:
+		return invalid(`The revision is %s; it must have the form "r12", as in replies.`, words.Quote(revision))
+	case names != 1 || tests != 1 || !c.Valid():
+		return invalid(`A condition must name one key, stack or decision, and make one ` +
+			`comparison. Valid pairs are "key" with "value" or "revision", "stack" with "size", ` +
+			`"name" (a decision) with "value", and any of the three with "exists".`)
+	}
+	return nil
+}
+
+// onRead wraps the field f, so that seen is called if the field occurs in the JSON.
+func onRead(f webjson.Field, seen func()) webjson.Field {
+	return webjson.Field{Name: f.Name, Read: func(r *webjson.Reader) *gateway.Error {
+		seen()
+		return f.Read(r)
+	}}
+}
+
+// readStep reads a transaction step, and adds the number of its values to total. It parses the
+// object twice: the valid fields depend on the operation in "do", which may be the last field.
+func readStep(r *webjson.Reader, s *native.Step, total *int) *gateway.Error {
+	o, has, e := scanStep(*r)
+	if e != nil {
+		return e
+	}
+	a := o.New()
+	var values [][]byte
+	var names []*string
+	fields := []webjson.Field{webjson.String("do", new(string))}
+	for _, f := range stepFields(a) {
+		if f.In == operation.Path {
+			f.Name = nameField(o)
+		}
+		if name, ok := f.Value.(*string); ok {
+			names = append(names, name)
+		}
+		if fields = append(fields, jsonField(f, &values, nil)); f.Name == "values" {
+			fields = append(fields, webjson.SingleString("value", &values))
+		}
+	}
+	e = readWithNames(r, names, &values, fields)
+	switch *total += len(values); {
+	case e != nil:
+		return e
+	case *total > native.MaxValues:
+		return webjson.TooManyValues(native.MaxValues)
+	case has["value"] && has["values"]:
+		return invalid("The step has both value and values; send only one of them.")
+	case takesName(o) && operation.Name(a) == "":
+		return invalid("The field %s is missing or empty.", nameField(o))
+	case !setValues(a.Fields(), values):
+		return invalid("The step has no value.")
+	}
+	if e := checkNumbers(a.Fields()); e != nil {
+		return e
+	}
+	*s = native.Step{Do: o.Name, Encoded: o.Encode(nil, a)}
+	return nil
+}
+
+// scanStep looks ahead at the transaction step at r, and returns its operation and the set of
+// fields that it has. A verb such as "get" is ambiguous, so the field that names the object ("key",
+// "stack" or "name") selects the operation.
+func scanStep(
+	r webjson.Reader,
+) (found *execution.Operation, has map[string]bool, e *gateway.Error) {
+	do, has := "", map[string]bool{}
+	fields := []webjson.Field{webjson.String("do", &do)}
+	for _, name := range stepFieldNames {
+		fields = append(fields, webjson.Field{Name: name, Read: func(r *webjson.Reader) *gateway.Error {
+			has[name] = true
+			return r.Skip(native.MaxValues)
+		}})
+	}
+	if e := r.Object(fields...); e != nil {
+		return nil, nil, e
+	}
+	for _, o := range stepOperations {
+		if do == stepVerb(o) || do == o.Name {
+			if found = o; has[nameField(o)] {
+				break
+			}
+		}
+	}
+	if found == nil {
+		return nil, nil, invalid("Unknown operation %s in the step's \"do\" field.", words.Quote(do))
+	}
+	return found, has, nil
+}
+
+// stepFieldNames are all JSON fields that a transaction step can have, except "do".
+var stepFieldNames = func() []string {
+	names := []string{"key", "stack", "name", "value", "encoding", nameEncoding}
+	for _, o := range stepOperations {
+		for _, f := range stepFields(o.New()) {
+			if !slices.Contains(names, f.Name) {
+				names = append(names, f.Name)
+			}
+		}
+	}
+	return names
+}()

@@ -1,0 +1,270 @@
+package storehttp
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/protocol/watch"
+	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// A watch streams key changes as server-sent events until the client disconnects. Any node can
+// serve it, because applied changes are committed, and the client can resume on any other node.
+// Applied writes are numbered in the same order on all nodes. A write's number is called its op, as
+// in the header Drystone-Op, and serves as the event ID.
+
+const (
+	// watchStale is how far a node may be out of date before it ends its watches, so that the clients
+	// move to another node.
+	watchStale = 10 * time.Second
+	// A watch with no changes to report sends the latest op (write number) as an event ID every
+	// watchProgress. Otherwise a reconnecting client would resume from an old op, which may no longer
+	// be in the node's history of changes. With many watches the interval grows, so that the node
+	// sends about one such ID per progressGap in total.
+	watchProgress = time.Second
+	progressGap   = 10 * time.Millisecond
+)
+
+// watchOperation describes the watch route to the gateway. Its query reads the settings, but only
+// because any read returns the latest op (write number). The changes come from the watch.Hub.
+var watchOperation = &operation.Description{
+	Name: "watch", Route: "GET /v1/watch", Read: true, QueryKind: api.SettingsQuery,
+	MinVersion: native.WatchNeeds,
+}
+
+// watchStream is one client's watch request and its streaming response.
+type watchStream struct {
+	*web.Exchange
+	hub     *watch.Hub
+	watcher *watch.Watcher
+	lost    context.Context // canceled when the watcher falls behind and misses a change
+	lastID  uint64          // the op (write number) in the last event ID sent
+	sentAt  time.Time
+}
+
+func addWatch(a *web.API) {
+	hub := watch.NewHub(a.Gateway().Budget(), a.Gateway().MemoryBytes())
+	a.Gateway().OnNewMachine(func(m statemachine.Machine) { hub.Attach(m) })
+	a.Handle(watchOperation.Route, watchOperation, func(x *web.Exchange) {
+		(&watchStream{Exchange: x, hub: hub}).serve()
+	})
+}
+
+func (w *watchStream) serve() {
+	p, ok := w.Parameters("prefix", "from")
+	prefix, e := w.Call.AuthorizePrefix(p.Text("prefix"))
+	if !ok || !w.Check(e) {
+		return
+	}
+	after, ok := w.start(&p)
+	if !ok {
+		return
+	}
+	release, e := w.Call.ReserveWait()
+	if !w.Check(e) {
+		return
+	}
+	defer release()
+	lost, lose := context.WithCancel(context.Background())
+	defer lose()
+	watcher, err := w.hub.Watch(prefix, after, lose)
+	if err != nil {
+		w.Fail(storeapi.Compacted(""))
+		return
+	}
+	defer watcher.Close()
+	w.watcher, w.lost = watcher, lost
+	w.run(after)
+}
+
+// start returns the position after which the watch begins. It comes from Last-Event-ID or ?from,
+// and defaults to the latest write. A position that the cluster has not reached is an error.
+func (w *watchStream) start(p *web.Parameters) (after watch.Position, ok bool) {
+	switch last := w.Request().Header.Get("Last-Event-ID"); {
+	case last != "":
+		if after, ok = parseEventID(last); !ok {
+			return after, w.FailEventID()
+		}
+	case p.Has("from"):
+		from, isRevision := parseRevision(strings.Trim(p.Text("from"), `"`))
+		if !isRevision {
+			from = p.Number("from", 0, 0, 1<<63)
+		}
+		if after = watch.After(max(1, from) - 1); !p.OK() {
+			return after, false
+		}
+	default: // start after all writes that have been acknowledged so far
+		op, ok := w.currentOp(api.Linearizable)
+		return watch.After(op), ok
+	}
+	op, ok := w.currentOp(api.Stale)
+	if ok && op < after.Op { // this node may lag behind the node that issued the event ID
+		delete(w.Header(), "Drystone-Stale-Ms")
+		op, ok = w.currentOp(api.Linearizable)
+	}
+	if ok && op < after.Op {
+		return after, w.Fail(storeapi.Compacted(fmt.Sprintf("The watch asks for changes after op %d, "+
+			"but the cluster's latest op (Drystone-Op) is %d. The start position comes from another "+
+			"cluster, or this cluster was reset.", after.Op, op)))
+	}
+	return after, ok
+}
+
+// currentOp returns the op (write number) of the last applied write, read with the given
+// consistency.
+func (w *watchStream) currentOp(consistency api.Consistency) (uint64, bool) {
+	c := &w.Call
+	c.Options = api.ReadOptions{Consistency: consistency}
+	ok := w.Do(nil)
+	// A leader that runs release 0.2 returns the log index but no op. Get the op from a local read,
+	// once this node has applied that index.
+	if ok && c.Result.Op == 0 && consistency != api.Stale {
+		c.Options = api.ReadOptions{Consistency: api.Stale, MinIndex: c.Result.Index}
+		ok = w.Do(nil)
+	}
+	return c.Result.Op, ok
+}
+
+// run sends events until the client disconnects or the node shuts down.
+func (w *watchStream) run(after watch.Position) {
+	ctx, cancel, ok := w.StartStream()
+	if !ok {
+		return
+	}
+	defer cancel()
+	defer w.InterruptOn(w.lost)()
+	// Send the start position as an event ID, so that a client that reconnects before the first
+	// change misses nothing. If the client is resuming between two changes of one write, it already
+	// has an exact ID, so send only an empty comment.
+	first := fmt.Appendf(nil, "id: %d\n\n", after.Op)
+	if w.lastID = after.Op; after != watch.After(after.Op) {
+		first = []byte(":\n\n")
+	}
+	progress, turnover := time.NewTimer(w.progressInterval()), w.hub.Turnover()
+	defer progress.Stop()
+	for ok = w.send(webjson.Literal(first)); ok && w.catchUp(ctx); {
+		select {
+		case <-w.watcher.Ready():
+		case <-turnover:
+			turnover = nil
+			progress.Reset(watchProgress - time.Since(w.sentAt))
+		case <-progress.C:
+			turnover = w.hub.Turnover()
+			ok = w.sendProgress(ctx)
+			progress.Reset(w.progressInterval())
+		case <-w.lost.Done():
+		case <-ctx.Done():
+		}
+	}
+	if w.Gateway().IsDraining() { // send a last event ID, from which the client can resume elsewhere
+		ctx, cancel := context.WithTimeout(w.Request().Context(), watchProgress)
+		defer cancel()
+		w.sendProgress(ctx)
+	}
+}
+
+func (w *watchStream) progressInterval() time.Duration {
+	all := time.Duration(w.hub.Watchers()) * progressGap
+	return min(max(watchProgress, all), web.KeepAliveInterval)
+}
+
+func (w *watchStream) send(events webjson.Renderer) bool {
+	w.sentAt = time.Now()
+	return w.SendEvents(w.lost, events)
+}
+
+// catchUp sends all pending changes, and returns false if the watch must end. If it ends because
+// the client fell behind the history, the client gets the error "compacted" when it reconnects.
+func (w *watchStream) catchUp(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		changes, err := w.watcher.Next()
+		if len(changes) == 0 {
+			return err == nil
+		}
+		w.lastID = changes[len(changes)-1].Op
+		if !w.send(renderEvents(changes)) {
+			break
+		}
+	}
+	return false
+}
+
+// sendProgress sends the latest op (write number) as an event ID if it is above the last ID sent.
+// Otherwise it sends a keep-alive if one is due. It returns false if the watch must end.
+func (w *watchStream) sendProgress(ctx context.Context) bool {
+	// Read the status before catchUp, so that all changes up to s.Op are sent before that ID.
+	s, ok := w.Gateway().LocalStatus()
+	switch {
+	case !ok || !w.catchUp(ctx):
+		return false
+	case s.Op > w.lastID:
+		w.lastID = s.Op
+		return w.send(webjson.Literal(fmt.Appendf(nil, "id: %d\n\n", s.Op)))
+	case s.StaleMs > uint64(watchStale.Milliseconds()) || s.Health == api.HealthQuarantined:
+		if !w.Gateway().AwaitFresh(ctx, watchStale, w.Call.Timeout()) {
+			return false
+		}
+	}
+	return time.Since(w.sentAt)+w.progressInterval() <= web.KeepAliveInterval ||
+		w.send(web.KeepAlive)
+}
+
+var eventNames = map[keyspace.Event]string{
+	keyspace.Put: "put", keyspace.Deleted: "delete", keyspace.Expired: "expire",
+}
+
+// renderEvents renders changes as server-sent events. One write can change several keys, and the
+// slice must end with the last change of a write. That change's event ID is the write's op (its
+// number), such as "12". The write's earlier changes get a suffix, as in "12.3".
+func renderEvents(changes []keyspace.Change) webjson.Renderer {
+	return func(dst []byte, out *webjson.Pieces) []byte {
+		for i, c := range changes {
+			dst = strconv.AppendUint(append(dst, "id: "...), c.Op, 10)
+			if i+1 < len(changes) && changes[i+1].Op == c.Op {
+				dst = strconv.AppendUint(append(dst, '.'), c.Part, 10)
+			}
+			dst = append(append(dst, "\nevent: "...), eventNames[c.Event]...)
+			// A binary value alone leaves the key as text, so "encoding" cannot describe the key.
+			binaryKey := !utf8.ValidString(c.Key)
+			inBase64 := binaryKey || !utf8.Valid(c.Value)
+			dst = webjson.AppendValue(append(dst, "\ndata: {\"key\":"...), c.Key, binaryKey, out)
+			dst = append(dst, `,"value":`...)
+			if c.Event == keyspace.Put {
+				dst = webjson.AppendValue(dst, c.Value, inBase64, out)
+			} else {
+				dst = append(dst, "null"...)
+			}
+			dst = webjson.AppendString(append(dst, `,"revision":`...), formatRevision(c.Op))
+			if inBase64 {
+				dst = append(dst, webjson.Base64Field...)
+			}
+			if binaryKey {
+				dst = append(dst, webjson.NameBase64Field...)
+			}
+			dst = out.Flush(append(dst, "}\n\n"...))
+		}
+		return dst
+	}
+}
+
+// parseEventID parses a watch's event ID: an op (write number) such as "12", or "12.3" for one of
+// several changes that write 12 made.
+func parseEventID(id string) (after watch.Position, ok bool) {
+	first, second, hasPart := strings.Cut(id, ".")
+	op, err := strconv.ParseUint(first, 10, 63)
+	if after = watch.After(op); hasPart && err == nil {
+		after.Part, err = strconv.ParseUint(second, 10, 63)
+	}
+	return after, err == nil && after.Part > 0
+}

@@ -1,0 +1,117 @@
+package storeresp
+
+import (
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// batch holds planned commands, in order.
+type batch struct {
+	commands []planned
+	steps    []step
+	encoded  []byte      // the steps, one after the other
+	local    resp.Writer // the replies that the node gives by itself
+}
+
+// planned is a command in a batch. Its steps and its local reply begin where those of the previous
+// command end.
+type planned struct {
+	stepsEnd, localEnd int
+	format             redis.Format // nil if the reply is local
+}
+
+// step is an operation of redis.Operations.
+type step struct {
+	operation *execution.Operation
+	end       int // in batch.encoded
+}
+
+// itemBytes is about the memory of a command or a step, besides its content.
+const itemBytes = 32
+
+func (b *batch) bytes() int {
+	return len(b.encoded) + len(b.local.Bytes()) + itemBytes*(len(b.commands)+len(b.steps))
+}
+
+// capacity returns the memory that the batch holds.
+func (b *batch) capacity() int {
+	return cap(b.encoded) + cap(b.local.Bytes()) + itemBytes*(cap(b.commands)+cap(b.steps))
+}
+
+// reset empties the batch, and frees its memory if that is large.
+func (b *batch) reset() {
+	if cap(b.encoded)+itemBytes*(cap(b.commands)+cap(b.steps)) > 2*resp.FreeBytes {
+		b.commands, b.steps, b.encoded = nil, nil, nil
+	}
+	b.commands, b.steps, b.encoded = b.commands[:0], b.steps[:0], b.encoded[:0]
+	b.local.Reset()
+}
+
+// add ends a command, after its steps or its local reply have been added.
+func (b *batch) add(f redis.Format) {
+	b.commands = append(b.commands, planned{len(b.steps), len(b.local.Bytes()), f})
+}
+
+func (b *batch) addStatus(text string) {
+	b.local.Status(text)
+	b.add(nil)
+}
+
+func (b *batch) addError(err error) {
+	b.local.Error(formatError(err))
+	b.add(nil)
+}
+
+// startOf returns where the steps and the local reply of a command begin.
+func (b *batch) startOf(command int) (step, local int) {
+	if command == 0 {
+		return 0, 0
+	}
+	return b.commands[command-1].stepsEnd, b.commands[command-1].localEnd
+}
+
+// localReply returns the reply to a command without steps.
+func (b *batch) localReply(command int) []byte {
+	_, start := b.startOf(command)
+	return b.local.Bytes()[start:b.commands[command].localEnd]
+}
+
+// step returns the encoding of a step.
+func (b *batch) step(i int) []byte { return b.encoded[b.offsetOf(i):b.steps[i].end] }
+
+func (b *batch) offsetOf(step int) int {
+	if step == 0 {
+		return 0
+	}
+	return b.steps[step-1].end
+}
+
+// span is the commands of a batch from one index up to, but not including, another.
+type span struct {
+	*batch
+	from, to int
+}
+
+func (b *batch) all() span { return span{b, 0, len(b.commands)} }
+
+// stepRange returns the index of the span's first step, and that after its last.
+func (s span) stepRange() (first, end int) {
+	first, _ = s.startOf(s.from)
+	end, _ = s.startOf(s.to)
+	return first, end
+}
+
+// pack returns the span's steps and their operations. writes is true if one of them is a write, and
+// returnsValues if one may have a large reply.
+func (s span) pack() (steps [][]byte, parts []*operation.Description, writes, returnsValues bool) {
+	first, end := s.stepRange()
+	steps, parts = make([][]byte, end-first), make([]*operation.Description, end-first)
+	for i := range steps {
+		o := s.steps[first+i].operation
+		steps[i], parts[i] = s.step(first+i), &o.Description
+		writes, returnsValues = writes || !o.Read, returnsValues || o.Read || o.ReturnsValues
+	}
+	return steps, parts, writes, returnsValues
+}

@@ -1,0 +1,182 @@
+package storeresp_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ports"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/protocol/storehttp"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+const timeout = time.Minute
+
+// cluster is nodes in this process, which serve both protocols.
+type cluster struct {
+	t     *testing.T
+	nodes []*server.Server
+	resp  []string
+}
+
+func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster {
+	c, dir, members := &cluster{t: t}, t.TempDir(), map[uint64]string{}
+	free, err := ports.Free(size)
+	c.must(err)
+	for i, port := range free {
+		members[uint64(i+1)] = ports.Loopback(port)
+	}
+	for id := uint64(1); id <= uint64(size); id++ {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		c.must(err)
+		config := server.Config{
+			HTTP: "127.0.0.1:0", Application: storeapi.Application, Routes: storehttp.Routes,
+			RESP: l, NewRESP: storeresp.New,
+			Node: node.Config{
+				ID: id, Dir: filepath.Join(dir, fmt.Sprint(id)), Cluster: members, PeerListen: members[id],
+				Logger:  slog.New(slog.DiscardHandler),
+				Machine: func() statemachine.Machine { return store.New() },
+			},
+		}
+		if change != nil {
+			change(&config)
+		}
+		s, err := server.Start(config)
+		c.must(err)
+		t.Cleanup(func() { s.Close(context.Background()) })
+		c.nodes, c.resp = append(c.nodes, s), append(c.resp, l.Addr().String())
+	}
+	for _, s := range c.nodes {
+		c.await("the cluster version", func() bool {
+			return statusOf(s).ClusterVersion == api.ClusterVersion
+		})
+	}
+	return c
+}
+
+func statusOf(s *server.Server) api.Status {
+	status, _ := s.Gateway().LocalStatus()
+	return status
+}
+
+func (c *cluster) must(err error) {
+	if c.t.Helper(); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *cluster) await(what string, done func() bool) {
+	c.t.Helper()
+	for end, again := time.Now().Add(timeout), time.Tick(2*time.Millisecond); !done(); <-again {
+		if time.Now().After(end) {
+			c.t.Fatal("timed out waiting for", what)
+		}
+	}
+}
+
+// match fails unless got is want, in which … stands for anything.
+func (c *cluster) match(request, got, want string) {
+	c.t.Helper()
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*")
+	if !regexp.MustCompile("(?s)^" + pattern + "$").MatchString(got) {
+		c.t.Errorf("%.80s: got %.300s, want %s", request, got, want)
+	}
+}
+
+// http sends "METHOD PATH BODY" to the first node, with an idempotency key unless that is "".
+func (c *cluster) http(request, key, want string) {
+	c.t.Helper()
+	parts := append(strings.SplitN(request, " ", 3), "")
+	r, err := http.NewRequest(parts[0], "http://"+c.nodes[0].Address()+parts[1],
+		strings.NewReader(parts[2]))
+	c.must(err)
+	if r.Close = true; key != "" {
+		r.Header.Set("Idempotency-Key", key)
+	}
+	if strings.HasPrefix(parts[2], "{") {
+		r.Header.Set("Content-Type", "application/json")
+	}
+	reply, err := http.DefaultClient.Do(r)
+	c.must(err)
+	defer reply.Body.Close()
+	body, err := io.ReadAll(reply.Body)
+	c.must(err)
+	c.match(request, fmt.Sprint(reply.StatusCode, " ", strings.TrimSpace(string(body))), want)
+}
+
+type client struct {
+	*respclient.Conn
+	cluster *cluster
+}
+
+// connect connects to a node, counted from 0.
+func (c *cluster) connect(node int) client {
+	conn, err := respclient.Dial(c.resp[node], timeout)
+	c.must(err)
+	c.t.Cleanup(func() { conn.Close() })
+	return client{conn, c}
+}
+
+// send sends inline commands, which "; " separates, in one write.
+func (c client) send(commands string) {
+	c.cluster.t.Helper()
+	_, err := io.WriteString(c, strings.ReplaceAll(commands, "; ", "\r\n")+"\r\n")
+	c.cluster.must(err)
+}
+
+// expect receives one reply for each part of want, which "; " separates.
+func (c client) expect(request, want string) {
+	c.cluster.t.Helper()
+	for one := range strings.SplitSeq(want, "; ") {
+		reply, err := c.Receive()
+		c.cluster.must(err)
+		c.cluster.match(request, reply.String(), one)
+	}
+}
+
+// run runs pairs of commands and their replies.
+func (c client) run(script ...string) {
+	c.cluster.t.Helper()
+	for ; len(script) > 0; script = script[2:] {
+		c.send(script[0])
+		c.expect(script[0], script[1])
+	}
+}
+
+func (c client) do(command ...string) respclient.Reply {
+	c.cluster.t.Helper()
+	reply, err := c.Do(command...)
+	c.cluster.must(err)
+	return reply
+}
+
+// awaitBlocked waits until so many clients of this client's node are blocked.
+func (c client) awaitBlocked(count int) {
+	c.cluster.t.Helper()
+	c.cluster.await("blocked clients", func() bool {
+		return strings.Contains(c.do("INFO", "clients").Text, fmt.Sprintf("blocked_clients:%d\r", count))
+	})
+	c.do("TIME") // they have joined their queues by the end of a linearizable read
+}
+
+func (c client) expectClosed() {
+	c.cluster.t.Helper()
+	if reply, err := c.Receive(); err != io.EOF {
+		c.cluster.t.Errorf("got %s, %v, and not the end of the connection", reply, err)
+	}
+}

@@ -1,0 +1,89 @@
+package storeresp
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// These errors abort a transaction.
+var (
+	//lint:ignore ST1005 clients compare it with the text of Redis
+	errNoAuth          = errors.New("NOAUTH Authentication required.")
+	errCommandTooLarge = fmt.Errorf("ERR a command or a transaction may have at most %d MiB of "+
+		"names and values, %d MiB with %d bytes for each argument, %d commands and %d MiB of watched "+
+		"names", maxContentBytes>>20, maxCommandBytes>>20, itemBytes, redis.MaxExecSteps,
+		maxWatchedBytes>>20)
+)
+
+// execAborted returns the error of an EXEC that was refused, and has ended its transaction.
+func execAborted(cause error) error {
+	return redis.ReplyError("EXECABORT Transaction discarded because of: " +
+		strings.TrimPrefix(formatError(cause), "ERR "))
+}
+
+func (c *conn) valueTooLarge(limit uint64) error {
+	if e := c.server.Gateway.ValueLimitUnknown(); e != nil {
+		return e
+	}
+	return fmt.Errorf("ERR string exceeds maximum allowed size (max-value-bytes is %d)", limit)
+}
+
+// prefixes has the first word of each error of the gateway. Any other is ERR.
+var prefixes = map[api.Code]string{
+	api.CodeNoLeader:      "CLUSTERDOWN",
+	api.CodeQuarantined:   "CLUSTERDOWN",
+	api.CodeBootstrapping: "LOADING",
+	api.CodeDraining:      "TRYAGAIN",
+	api.CodeOverload:      "TRYAGAIN",
+	api.CodeExpired:       "TRYAGAIN",
+	api.CodeTableFull:     "TRYAGAIN",
+	gateway.CodeBehind:    "TRYAGAIN",
+
+	api.CodeNoSpace:             "OOM",
+	gateway.CodeUnauthenticated: "NOAUTH",
+	api.CodeForbidden:           "NOPERM",
+}
+
+func prefixOf(e *gateway.Error) string {
+	if e.Outcome == gateway.Unknown {
+		return "UNKNOWN"
+	}
+	return cmp.Or(prefixes[e.Code], "ERR")
+}
+
+// stopsPipeline reports whether the commands behind one that has failed with e must be refused.
+func stopsPipeline(e *gateway.Error) bool {
+	switch prefixOf(e) {
+	case "CLUSTERDOWN", "LOADING", "TRYAGAIN", "UNKNOWN":
+		return true
+	}
+	return false
+}
+
+var inRedisTerms = strings.NewReplacer("Idempotency-Key", "ONCE key")
+
+// formatError returns an error as the client gets it.
+func formatError(err error) string {
+	e, ok := err.(*gateway.Error)
+	if !ok {
+		return err.Error()
+	}
+	advice := " Nothing was applied."
+	switch {
+	case e.Outcome == gateway.Unknown && e.RetrySafe:
+		advice = " Send it again with the same ONCE key."
+	case e.Outcome == gateway.Unknown:
+		advice = " It may take effect: `drystone request ID --fence` gives its outcome."
+	case e.Code == api.CodeKeyReused:
+		advice = " This command was not applied; `drystone request KEY` shows the earlier one."
+	case e.Code == api.CodeNoSpace:
+		advice += " " + e.Next
+	}
+	return prefixOf(e) + " " + inRedisTerms.Replace(e.Detail) + advice
+}

@@ -1,0 +1,257 @@
+package storeresp
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// request is one call of the gateway, for the steps of some commands.
+type request struct {
+	span
+	watched []redis.Watch
+	atomic  bool          // it is a MULTI; otherwise a write may stop before its last step
+	key     string        // the idempotency key, or ""
+	wait    time.Duration // how long it may block
+
+	conflict bool // set by execute: a watched name has changed
+}
+
+var (
+	execOperation     = redis.Operations.Of(redis.Exec{})
+	readExecOperation = redis.Operations.Of(redis.ReadExec{})
+	// largeExec is execOperation for a MULTI whose reply may be large.
+	largeExec = func() operation.Description {
+		d := execOperation.Description
+		d.ReturnsValues = true
+		return d
+	}()
+)
+
+// flushPipeline executes the commands that have arrived, and writes their replies.
+func (c *conn) flushPipeline() {
+	rest := c.pipeline.all()
+	if rest.to == 0 {
+		return
+	}
+	for alone := 0; rest.from < rest.to && !c.closing; {
+		r := request{span: rest}
+		if rest.from < alone {
+			r.to = rest.from + 1
+		}
+		done, e := c.execute(&r)
+		switch {
+		case e == nil && done == 0: // the first command is too large to share a request
+			alone = rest.from + 1
+		case e == nil:
+		case r.to > r.from+1 && e.Code == api.CodeNoSpace && e.Outcome == gateway.NotApplied:
+			alone = rest.to // some of them may succeed: pops go on while memory is full
+		default:
+			c.fail(r.span, e)
+			done = r.to - r.from
+		}
+		rest.from += done
+	}
+	c.pipeline.reset()
+}
+
+// fail answers the commands of a span with an error, except for those with a local reply.
+func (c *conn) fail(s span, e *gateway.Error) {
+	for i := s.from; i < s.to; i++ {
+		if s.commands[i].format == nil {
+			c.out.Raw(s.localReply(i))
+		} else {
+			c.writeError(e)
+		}
+	}
+}
+
+// runAlone executes the pipeline, and then the command with this plan, which was made for it. It
+// writes the command's reply, or returns its error.
+func (c *conn) runAlone(p *plan, key string) error {
+	var own batch
+	b := p.batch
+	first, _ := b.startOf(len(b.commands))
+	own.encoded = bytes.Clone(b.step(first))
+	own.steps = []step{{b.steps[first].operation, len(own.encoded)}}
+	p.discard()
+	c.flushPipeline()
+	if c.pipeline.reset(); c.closing {
+		return nil
+	}
+	if p.Destination != "" && p.WaitMs > redis.DoomedWaitMs &&
+		c.isNoList(p.Destination, api.Stale) && c.isNoList(p.Destination, api.Linearizable) {
+		p.Doom()
+	}
+	own.add(p.Format)
+	if p.Blocks {
+		if err := c.keep(blockedBytes(p.arguments, p.content)); err != nil {
+			return err
+		}
+		defer c.keep(0)
+	}
+	wait := time.Duration(p.WaitMs) * time.Millisecond
+	if _, e := c.execute(&request{span: own.all(), key: key, wait: wait}); e != nil {
+		return e
+	}
+	return nil
+}
+
+// execute runs a request. Unless it fails, it writes the replies to its first commands, and returns
+// how many those are.
+func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
+	first, end := r.stepRange()
+	f := &c.format
+	*f = formatter{conn: c, batch: r.batch, step: first}
+	f.out = redis.Formatter{Writer: &c.out, Replies: f}
+	if first == end && len(r.watched) == 0 {
+		return f.write(r, 0), nil
+	}
+	if c.refusal != nil {
+		return 0, c.refusal
+	}
+	call := c.newCall(r)
+	defer c.finish(call, r)
+	if e := c.do(call); e != nil {
+		return 0, e
+	}
+	f.logTime, c.failingSince = call.Result.LogTime, time.Time{}
+	if view, ok := call.Result.View.(*redis.View); ok {
+		return f.writeFrom(view, r)
+	}
+	switch {
+	case call.Result.Queried && !call.Operation.Read: // its wait has ended
+		f.replies = [][]byte{timedOut}
+	case call.Parts == nil:
+		f.replies = [][]byte{call.Result.Reply}
+	default:
+		reply := storeapi.MustDecode(call.Result.Reply)
+		if reply.Code == execution.RevisionMismatch {
+			r.conflict = true
+			c.out.NullArray()
+			return r.to - r.from, nil
+		} else if reply.Code != execution.OK {
+			return 0, gateway.NewError(api.CodeValueTooLarge, "The reply is too large to be read "+
+				"through the leader, as this node must while its disk is full.")
+		}
+		f.replies = reply.Values
+	}
+	return f.write(r, len(f.replies)), nil
+}
+
+// timedOut is the reply to a blocking command that has found no item.
+var timedOut = execution.EncodeReply(nil, execution.Reply{Code: execution.NoSuchStack})
+
+// newCall returns the call of a request. A single step is sent as it is, and others in an Exec.
+func (c *conn) newCall(r *request) *gateway.Call {
+	if c.call == nil {
+		c.call = new(gateway.Call)
+	}
+	call := c.call
+	c.server.Gateway.InitCall(call, gateway.Caller{Principal: c.principal, Conn: c.socket.Conn})
+	call.SetTimeout(requestTimeout)
+	if r.key != "" {
+		call.SetIdempotencyKey(r.key) // it fails only in a session
+	}
+	call.Options.Timed, call.Wait = true, r.wait
+	call.ShareClaim(&c.claim)
+	if first, end := r.stepRange(); end == first+1 && len(r.watched) == 0 {
+		call.Operation, call.Encoded = &r.steps[first].operation.Description, bytes.Clone(r.step(first))
+		return call
+	}
+	steps, parts, writes, returnsValues := r.pack()
+	exec := redis.Exec{Watched: r.watched, Steps: steps, Pipelined: writes && !r.atomic}
+	o := execOperation
+	if !writes {
+		o = readExecOperation
+		more := time.Duration(len(steps)) * readStepTimeout
+		call.SetTimeout(min(requestTimeout+more, gateway.MaxTimeout))
+	}
+	call.Operation, call.Parts = &o.Description, parts
+	if writes && r.atomic && returnsValues {
+		call.Operation = &largeExec
+	}
+	call.Encoded = o.Encode(make([]byte, 0, len(r.encoded)+4*len(steps)+16), &exec)
+	return call
+}
+
+// do passes a call to the gateway. A blocking one ends when the client leaves.
+func (c *conn) do(call *gateway.Call) *gateway.Error {
+	ctx := context.Background()
+	if call.Wait > 0 {
+		c.out.Flush() // an error also ends the connection's reads
+		if c.holdBuffers(); c.socket.IsCharged() {
+			c.shrink()
+		}
+		c.socket.SetUploading(false)
+		var leave context.CancelCauseFunc
+		ctx, leave = context.WithCancelCause(ctx)
+		defer leave(nil)
+		defer c.socket.readAhead(leave)()
+		c.setBlocked(true)
+		defer c.setBlocked(false)
+	}
+	// A client that times out resends its command, which is harmless only for a read.
+	call.WaitsItsTurn = call.Operation.Read
+	e := call.Do(ctx)
+	// A worker would block at this node again, while its jobs pile up at the others.
+	c.stuck = c.stuck || e != nil && call.Wait > 0 && e.Code == api.CodeNoLeader
+	if e != nil && e.Outcome == gateway.Unknown {
+		e.Detail = "request " + call.ID() + " " + e.Detail
+	}
+	if e != nil && e.Outcome != gateway.Unknown && context.Cause(ctx) == errBacklog {
+		e = gateway.NewError(api.CodeOverload, "More than 32 KiB of commands have waited behind this "+
+			"blocking command for 10 s. Send blocking commands on a connection of their own.")
+	}
+	c.closing = c.closing || e != nil && ctx.Err() != nil // the commands behind it are dropped
+	return e
+}
+
+// finish releases a call, after its replies have been written.
+func (c *conn) finish(call *gateway.Call, r *request) {
+	if call.Parts != nil {
+		first, _ := r.stepRange()
+		if done := c.format.step - first; call.Err == nil && !r.atomic && done > 0 {
+			call.Parts = call.Parts[:done] // the others are sent again
+		}
+	}
+	call.Publish("")
+	call.Finish()
+	if c.format = (formatter{}); call.Reusable() {
+		*call = gateway.Call{}
+	} else {
+		c.call = nil
+	}
+}
+
+// isNoList reports whether a name is known to stand for another type than a list.
+func (c *conn) isNoList(name string, consistency api.Consistency) bool {
+	r, ok := c.read(redis.Describe{Name: name}, operation.Reader, consistency)
+	return ok && r.Object.Type != 0 && r.Object.Type != keyspace.Stack
+}
+
+// read runs a query for the node's own use, if the caller has a role. ok is false if it fails.
+func (c *conn) read(query any, role operation.Role, consistency api.Consistency) (
+	_ execution.Reply, ok bool,
+) {
+	description := redis.Operations.Of(query).Description
+	description.Role = role
+	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
+	defer call.Finish()
+	call.SetTimeout(requestTimeout)
+	call.Operation, call.Encoded = &description, redis.Operations.Encode(nil, query)
+	call.Options.Consistency = consistency
+	if call.Do(context.Background()) != nil {
+		return execution.Reply{}, false
+	}
+	r := storeapi.MustDecode(call.Result.Reply)
+	return r, r.Code == execution.OK
+}

@@ -1,0 +1,114 @@
+package storeresp
+
+import (
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// formatter writes the replies to the commands of a request. It implements redis.Replies.
+type formatter struct {
+	out     redis.Formatter
+	conn    *conn
+	batch   *batch
+	logTime uint64 // see api.ReadResult
+
+	step, end int      // the next step, and the end of those of the current command
+	replies   [][]byte // from that step on, encoded; nil with a view
+	reply     execution.Reply
+	view      *redis.View
+}
+
+// write writes the replies to the commands whose steps are among the first so many, and returns how
+// many those are.
+func (f *formatter) write(r *request, steps int) (done int) {
+	if r.atomic {
+		f.out.Array(r.to - r.from)
+	}
+	for last := f.step + steps; done < r.to-r.from; done++ {
+		cmd := &r.commands[r.from+done]
+		if cmd.stepsEnd > last {
+			break
+		}
+		if f.end = cmd.stepsEnd; cmd.format == nil {
+			f.out.Raw(r.localReply(r.from + done))
+		} else {
+			cmd.format(&f.out)
+		}
+	}
+	return done
+}
+
+// writeFrom is like write for a read whose replies come from a view.
+func (f *formatter) writeFrom(view *redis.View, r *request) (done int, _ *gateway.Error) {
+	views := f.conn.server.views
+	select {
+	case views <- struct{}{}:
+		defer func() { <-views }()
+	case <-time.After(requestTimeout):
+		return 0, gateway.Errorf(api.CodeOverload, "This node is already sending %d large replies.",
+			maxViews)
+	}
+	first, end := r.stepRange()
+	f.view = view
+	return f.write(r, end-first), nil
+}
+
+// Left returns how many steps of the current command have not been taken.
+func (f *formatter) Left() int { return f.end - f.step }
+
+// Next returns the reply to the next step, and the number of its elements.
+func (f *formatter) Next() (_ *execution.Reply, elements int) {
+	if f.step++; f.view == nil {
+		f.reply, f.replies = storeapi.MustDecode(f.replies[0]), f.replies[1:]
+		return &f.reply, len(f.reply.Values)
+	}
+	return &f.reply, f.countElements()
+}
+
+func (f *formatter) countElements() (elements int) {
+	f.reply = f.query(func([]byte) bool { elements++; return true })
+	return elements
+}
+
+// viewTimeout bounds the time of one pass over a view without a result. A pattern can make it slow.
+const viewTimeout = time.Minute
+
+// query runs the last step on the view.
+func (f *formatter) query(each func([]byte) bool) execution.Reply {
+	calls, deadline := 0, time.Now().Add(viewTimeout)
+	return f.view.Query(f.batch.step(f.step-1), each, func() bool {
+		calls++
+		return calls%1024 == 0 && (f.out.Err() != nil || f.conn.server.closing.Load() ||
+			time.Now().After(deadline))
+	})
+}
+
+// Each writes the elements of the last reply.
+func (f *formatter) Each(w *resp.Writer, write func(*resp.Writer, []byte)) {
+	if f.view == nil {
+		for _, element := range f.reply.Values {
+			write(w, element)
+		}
+		return
+	}
+	r := f.query(func(element []byte) bool {
+		write(w, element)
+		return f.out.Err() == nil
+	})
+	if r.Code != f.reply.Code { // the reply cannot be completed
+		f.conn.closing = true
+		f.conn.socket.Close()
+	}
+}
+
+// LogTime returns the leader's log time at a read, or 0.
+func (f *formatter) LogTime() uint64 { return f.logTime }
+
+// CursorOf returns the cursor of a name, and has this node remember it.
+func (f *formatter) CursorOf(name string) uint64 { return f.conn.server.cursors.of(name) }

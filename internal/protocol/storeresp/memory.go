@@ -1,0 +1,157 @@
+package storeresp
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+)
+
+// A connection's memory is charged to three budgets, by how long it is held:
+//
+//   - Its buffers are charged to the gateway.Conn, and freed when the client is quiet.
+//   - A large command and its reply draw on the byte budget, until the reply has been sent.
+//   - A transaction, the names of a blocked command, and the bytes behind that draw on Server.kept.
+//     The client decides for how long, so they must not use up the byte budget.
+
+// Bounds of a command or a MULTI.
+const (
+	maxCommandBytes = api.MaxRequestBytes // with 32 bytes for each argument or step
+	maxContentBytes = 6 << 20             // as in HTTP's largest body: the log copies it several times
+	maxWatchedBytes = maxContentBytes / 2 // with 32 bytes for each name
+)
+
+const (
+	// commandCopies is how often a command is in memory: as arguments, as a step, as a request, and in
+	// a batch of the log.
+	commandCopies = 4
+	// waitQueueBytes is about the memory of a name's wait queue.
+	waitQueueBytes = 256
+	// freeKeptBytes is how much a connection keeps without a claim, and the step by which that grows.
+	freeKeptBytes = 4 << 10
+
+	// uploadTimeout is how long a large command may take to arrive, while it holds memory.
+	uploadTimeout = 30 * time.Second
+	// A client whose command has waited for longer than stalledClient may have timed out, and resent
+	// the command on another connection.
+	stalledClient = time.Second
+)
+
+var errClientLeft = notSent("the client closed the connection while the command waited for memory.")
+
+// hasLeft reports whether the client has given up on a command that has waited for memory.
+func (c *conn) hasLeft() bool { return c.queued > stalledClient && c.socket.hasEnded() }
+
+// holdBuffers charges the connection for its buffers. Call it before waiting for the client.
+func (c *conn) holdBuffers() {
+	pipeline := min(c.pipeline.capacity(), 4*resp.FreeBytes) // a larger one has a claim
+	c.socket.HoldInput(c.in.Bytes() + cap(c.out.Bytes()) + pipeline)
+}
+
+// shrink frees the buffers between two commands.
+func (c *conn) shrink() {
+	c.in.Shrink()
+	if c.out.Shrink(); len(c.pipeline.commands) == 0 {
+		c.pipeline = batch{}
+	}
+	c.holdBuffers()
+}
+
+// admit decides whether a command may take more memory. It implements resp.Reader.Admit.
+func (c *conn) admit(size resp.Size) error {
+	g := c.server.Gateway
+	if c.followTokens(); c.principal.Role == 0 {
+		return errNoAuth
+	}
+	if size.Argument > resp.FreeBytes {
+		if err := c.checkValue(size.Argument); err != nil {
+			return err
+		}
+	}
+	if size.Known > maxCommandBytes {
+		return errCommandTooLarge
+	}
+	if c.uploadBy.IsZero() {
+		c.uploadBy = time.Now().Add(uploadTimeout)
+		c.socket.SetUploading(true)
+	}
+	if c.claim.Try(commandCopies * int64(size.Held)) {
+		return nil
+	}
+	// Partial commands could fill the budget and block each other, so wait for all that is known.
+	began := time.Now()
+	refusal := g.AwaitTurn(&c.claim, commandCopies*int64(max(size.Held, size.Known)))
+	c.queued, c.uploadBy = c.queued+time.Since(began), c.uploadBy.Add(time.Since(began))
+	if refusal != "" {
+		c.claim.Release()
+		return overloaded(refusal, "large commands and replies")
+	}
+	return nil
+}
+
+func overloaded(code api.Code, holders string) *gateway.Error {
+	if code != api.CodeOverload {
+		return gateway.NewError(code, "")
+	}
+	return gateway.NewError(code, "Other clients' "+holders+" hold the memory that this command "+
+		"needs (--max-inflight-bytes).")
+}
+
+// afterCommand executes the pipeline early if it holds much memory.
+func (c *conn) afterCommand() {
+	if !c.multi.open { // the waits of a transaction add up
+		c.queued = 0
+	}
+	if !c.socket.loginBy.IsZero() && c.pipeline.bytes() >= resp.FrugalBytes {
+		c.flushPipeline()
+		c.out.Flush()
+	}
+	if c.uploadBy.IsZero() && c.pipeline.bytes() < resp.FreeBytes {
+		return
+	}
+	c.flushPipeline()
+	c.uploadBy = time.Time{}
+	c.socket.SetUploading(false)
+	c.claim.Release()
+}
+
+// keep claims memory for the transaction and so many bytes more, or returns why it cannot.
+func (c *conn) keep(more int) error {
+	bytes, size := int64(c.multi.bytes()+c.multi.watchedBytes+more), c.server.kept.Size()
+	switch claim := bytes / freeKeptBytes * freeKeptBytes; {
+	case bytes > size:
+		return fmt.Errorf("ERR a transaction, or the names of a blocking command, may take at most %s "+
+			"of this node's memory (--max-inflight-bytes); send less at once, or raise that limit",
+			words.Size(uint64(size)))
+	case claim <= c.kept.Bytes():
+		c.kept.Set(claim)
+	case !c.kept.Try(claim):
+		began := time.Now()
+		refusal := c.server.Gateway.AwaitTurn(&c.kept, claim)
+		if c.queued += time.Since(began); refusal != "" {
+			return overloaded(refusal, "transactions and blocked commands")
+		}
+	}
+	return nil
+}
+
+// blockedBytes returns the memory of a blocked command with so many arguments and bytes.
+func blockedBytes(arguments, content int) int {
+	return arguments*waitQueueBytes + (commandCopies-1)*content
+}
+
+// checkContent returns an error if a command or a transaction has too many bytes in its arguments.
+func (c *conn) checkContent(bytes int) error {
+	const options = 2 * resp.FreeBytes
+	if bytes <= maxContentBytes+options {
+		return nil
+	}
+	// One value may be larger, by a setting.
+	if _, ok := c.server.Gateway.BodyLimit(gateway.Raw, uint64(bytes-options)); !ok {
+		return errCommandTooLarge
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+package storeresp
+
+import (
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// plan is a command that is being added to a batch. A command either adds steps and sets the
+// format, or writes its reply to local. It implements redis.Caller.
+type plan struct {
+	redis.Plan
+	conn  *conn
+	batch *batch
+	local *resp.Writer
+
+	arguments, content int // the number of the command's arguments, and their bytes
+}
+
+// newPlan returns the connection's plan, empty.
+func (c *conn) newPlan(into *batch, name string) *plan {
+	into.local.RESP3 = c.out.RESP3
+	p := &c.plan
+	*p = plan{conn: c, batch: into, local: &into.local}
+	p.Plan = redis.Plan{Caller: p, Name: name, MayBlock: !c.multi.open}
+	return p
+}
+
+// makePlan plans a command. The caller must commit or discard the plan, also after an error. A
+// replyError is the command's reply; any other error means that it could not be queued.
+func (c *conn) makePlan(into *batch, cmd *redis.Command, arguments [][]byte) (*plan, error) {
+	p := c.newPlan(into, cmd.Name)
+	p.arguments = len(arguments) - 1
+	for _, argument := range arguments[1:] {
+		p.content += len(argument)
+	}
+	if err := c.checkContent(p.content); err != nil {
+		return p, err
+	}
+	cmd.Plan(&p.Plan, arguments)
+	return p, p.Err
+}
+
+func (p *plan) commit() { p.batch.add(p.Format) }
+
+// discard removes the plan's steps from its batch.
+func (p *plan) discard() {
+	b := p.batch
+	first, local := b.startOf(len(b.commands))
+	b.encoded, b.steps = b.encoded[:b.offsetOf(first)], b.steps[:first]
+	b.local.Truncate(local)
+}
+
+// AddStep adds an operation to the batch, if the connection's token may use it.
+func (p *plan) AddStep(o *execution.Operation, argument any) error {
+	b := p.batch
+	start := len(b.encoded)
+	b.encoded = redis.Operations.Encode(b.encoded, argument)
+	narrowed, e := p.conn.principal.Authorize(&o.Description, b.encoded[start:])
+	if e != nil {
+		return e
+	}
+	if o.Narrow != nil {
+		b.encoded = append(b.encoded[:start], narrowed...)
+	}
+	b.steps = append(b.steps, step{o, len(b.encoded)})
+	return nil
+}
+
+// CheckValue returns an error if a value exceeds the setting max_value_bytes.
+func (p *plan) CheckValue(bytes int) error { return p.conn.checkValue(bytes) }
+
+func (c *conn) checkValue(bytes int) error {
+	if limit, ok := c.server.Gateway.BodyLimit(gateway.Raw, uint64(bytes)); !ok {
+		return c.valueTooLarge(limit)
+	}
+	return nil
+}
+
+// UnixMs returns this node's time.
+func (*plan) UnixMs() int64 { return time.Now().UnixMilli() }
+
+// NameOfCursor returns the name of a cursor that this node remembers, or "".
+func (p *plan) NameOfCursor(cursor uint64) string { return p.conn.server.cursors.name(cursor) }

@@ -1,0 +1,79 @@
+package storeresp
+
+import (
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+)
+
+const (
+	// pipelineGap is the silence after which a refused pipeline counts as complete.
+	pipelineGap = 10 * time.Millisecond
+	// maxRefusalDelay is how long a client that never pauses waits for the first refusal.
+	maxRefusalDelay = 250 * time.Millisecond
+	// maxRefusedFor is how long a connection is refused before it is ended. A busy shared connection
+	// never pauses, and a pool stays at its node, until it has to connect again.
+	maxRefusedFor = time.Second
+)
+
+// refusals is a connection's state after errors that clients retry, or whose outcome is unknown.
+type refusals struct {
+	refusal      *gateway.Error // the reply to all commands until the input pauses; nil: there is none
+	refusedAt    time.Time      // when refusal was set
+	failingSince time.Time      // the first refusal since a request has succeeded; zero: there is none
+	stuck        bool           // the connection ends with the refused pipeline
+}
+
+// writeError sends an error. If clients retry it, or its outcome is unknown, the commands that have
+// arrived behind it are refused.
+func (c *conn) writeError(err error) {
+	c.server.countAuthFailure(err)
+	c.out.Error(formatError(err))
+	switch e, ok := err.(*gateway.Error); {
+	case !ok || !stopsPipeline(e):
+	case e.Outcome == gateway.Unknown:
+		c.refuseRest(notSent("the outcome of an earlier command in its pipeline is unknown."))
+	default:
+		c.refuseRest(e)
+	}
+}
+
+func notSent(cause string) *gateway.Error {
+	return gateway.NewError(api.CodeOverload, "The command was not sent to the log, because "+cause)
+}
+
+// refuseRest makes e the reply to the rest of the pipeline, unless that is refused already.
+func (r *refusals) refuseRest(e *gateway.Error) {
+	if r.refusal != nil {
+		return
+	}
+	if r.refusal, r.refusedAt = e, time.Now(); r.failingSince.IsZero() {
+		r.failingSince = r.refusedAt
+	}
+	r.stuck = r.stuck || r.refusedAt.Sub(r.failingSince) > maxRefusedFor
+}
+
+// readRefused reads the rest of a refused pipeline, before the client gets the first refusal and
+// may begin to retry. It returns 0 and nil if nothing comes, and errStuck if the connection must
+// end. Each command that has been read has its reply by then.
+func (c *conn) readRefused(p []byte) (int, error) {
+	refusedFor := time.Since(c.refusedAt)
+	if refusedFor > maxRefusedFor && len(c.socket.ahead) == 0 {
+		return 0, errStuck
+	} else if refusedFor > maxRefusalDelay {
+		c.out.Flush()
+	}
+	c.holdBuffers()
+	c.socket.SetReadDeadline(time.Now().Add(pipelineGap))
+	if n, _ := c.stream.Read(p); n > 0 { // the next read gets the same error, unless it is the timeout
+		return n, nil
+	}
+	if c.in.Incomplete() {
+		return 0, nil
+	}
+	if c.refusal = nil; c.stuck || c.server.Gateway.IsDraining() {
+		return 0, errStuck
+	}
+	return 0, nil
+}

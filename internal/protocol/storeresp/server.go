@@ -1,0 +1,129 @@
+package storeresp
+
+import (
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/gateway/budget"
+	"github.com/drystone-store/drystone/internal/protocol/server"
+)
+
+// maxViews is how many large reads a node streams at once. Each keeps an old state in memory.
+const maxViews = 4
+
+// Server serves one listener. It is safe for concurrent use.
+type Server struct {
+	server.Port
+	cursors cursors
+	kept    *budget.Budget // see memory.go
+	views   chan struct{}  // holds an element for each store.View in use
+
+	closing  atomic.Bool
+	blocked  atomic.Int64 // connections in a blocking command
+	commands atomic.Int64 // received since the start
+	warnedAt atomic.Int64 // Unix nanoseconds
+
+	authFailures gateway.AuthFailures
+
+	mu       sync.Mutex
+	listener net.Listener
+	conns    map[*conn]struct{}
+	lastID   int64
+	open     sync.WaitGroup // counts conns
+}
+
+// New returns a server that does not listen yet.
+func New(port server.Port) server.Protocol {
+	return &Server{
+		Port: port, kept: budget.New(port.Gateway.Budget().Size()),
+		views: make(chan struct{}, maxViews), conns: map[*conn]struct{}{},
+	}
+}
+
+// Serve accepts connections until l fails, and closes l. l must come from
+// gateway.Connections.Listen. After Shutdown, Serve returns nil.
+func (s *Server) Serve(l net.Listener) error {
+	defer l.Close()
+	s.mu.Lock()
+	s.listener = l
+	s.mu.Unlock()
+	for !s.closing.Load() {
+		socket, err := l.Accept()
+		if err == nil {
+			s.add(socket.(*gateway.Conn))
+		} else if !s.closing.Load() {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Server) add(socket *gateway.Conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing.Load() {
+		socket.Close()
+		return
+	}
+	s.lastID++
+	c := newConn(s, socket, s.lastID)
+	s.conns[c] = struct{}{}
+	s.open.Go(func() {
+		c.serve()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.conns, c)
+	})
+}
+
+// connections returns the open connections, oldest first.
+func (s *Server) connections() []*conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(s.conns), func(a, b *conn) int { return int(a.id - b.id) })
+}
+
+type connectionCount struct{ open, accepted int64 }
+
+func (s *Server) count() connectionCount {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return connectionCount{int64(len(s.conns)), s.lastID}
+}
+
+// Shutdown closes the listener, and each connection once it has answered the commands that it has
+// read. When ctx ends, it closes the others too.
+func (s *Server) Shutdown(ctx context.Context) {
+	s.mu.Lock()
+	if s.closing.Store(true); s.listener != nil {
+		s.listener.Close()
+	}
+	s.mu.Unlock()
+	conns := s.connections()
+	for _, c := range conns {
+		c.socket.interrupt()
+	}
+	defer context.AfterFunc(ctx, func() {
+		for _, c := range conns {
+			c.socket.Close()
+		}
+	})()
+	s.open.Wait()
+}
+
+// warnEvery is the minimum time between two warnings about clients.
+const warnEvery = 10 * time.Second
+
+// warn logs a warning that a client has caused, unless one was logged recently.
+func (s *Server) warn(message string, attributes ...any) {
+	now, last := time.Now().UnixNano(), s.warnedAt.Load()
+	if now-last >= int64(warnEvery) && s.warnedAt.CompareAndSwap(last, now) {
+		s.Log.Warn(message, attributes...)
+	}
+}

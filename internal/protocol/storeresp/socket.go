@@ -1,0 +1,189 @@
+package storeresp
+
+import (
+	"errors"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/gateway/budget"
+)
+
+const (
+	// A client may stall its replies for writeTimeout, and for a second more with each minWriteRate
+	// bytes that it reads.
+	writeTimeout = 10 * time.Second
+	minWriteRate = 256 << 10
+
+	// Bytes are read ahead in pieces. The first freeAheadBytes draw on no budget.
+	minPieceBytes, maxPieceBytes = 512, 64 << 10
+	freeAheadBytes               = 2 << 10
+
+	// backlogTimeout is how long more than backlogBytes may wait behind a blocking command. They hold
+	// memory, and the end of the connection cannot be seen behind bytes that are not read.
+	backlogTimeout, backlogBytes = 10 * time.Second, 32 << 10
+)
+
+var errBacklog = errors.New("a backlog has waited too long")
+
+// socket is a client's TCP connection, below TLS. While its goroutine is blocked, in a write or in
+// a blocking command, another one reads ahead. That notices when the client leaves. It also keeps
+// a client going that sends a long pipeline before it reads the first reply.
+type socket struct {
+	*gateway.Conn
+	interrupted atomic.Bool // the server is shutting down: no more bytes are read
+	readBy      time.Time   // the current read deadline
+
+	ahead      [][]byte // bytes that were read ahead, oldest first
+	aheadBytes int64    // the capacity of those pieces
+	aheadErr   error    // what ended the connection after them
+	claim      budget.Claim
+
+	writeBy time.Time // when a stalled reply times out; zero if it has not stalled
+	loginBy time.Time // if not zero, the client has no role, and a stalled reply times out then
+	stalled func()    // called before a write blocks
+}
+
+var past = time.Unix(1, 0)
+
+// interrupt makes all reads from the network fail. Any goroutine may call it.
+func (s *socket) interrupt() {
+	s.interrupted.Store(true)
+	s.Conn.SetReadDeadline(past)
+}
+
+func (s *socket) SetReadDeadline(t time.Time) error {
+	if t.Equal(s.readBy) {
+		return nil
+	}
+	s.readBy = t
+	s.Conn.SetReadDeadline(t) // it fails only on a closed connection, as the next read will
+	if s.interrupted.Load() {
+		s.Conn.SetReadDeadline(past)
+	}
+	return nil
+}
+
+func (s *socket) Read(p []byte) (int, error) {
+	s.writeBy = time.Time{}
+	switch {
+	case len(s.ahead) > 0:
+	case s.aheadErr != nil:
+		return 0, s.aheadErr
+	default:
+		return s.Conn.Read(p)
+	}
+	n := copy(p, s.ahead[0])
+	s.ahead[0], s.aheadBytes = s.ahead[0][n:], s.aheadBytes-int64(n)
+	if len(s.ahead[0]) == 0 {
+		s.aheadBytes -= int64(cap(s.ahead[0]))
+		s.ahead[0], s.ahead = nil, s.ahead[1:]
+		s.claim.Set(max(0, s.aheadBytes-freeAheadBytes))
+	}
+	return n, nil
+}
+
+func (s *socket) Write(p []byte) (int, error) {
+	written := s.TryWrite(p)
+	if written == len(p) {
+		return written, nil
+	}
+	s.stalled()
+	defer s.SetWriteDeadline(time.Time{})
+	if !s.loginBy.IsZero() {
+		s.SetWriteDeadline(s.loginBy)
+		n, err := s.Conn.Write(p[written:])
+		return written + n, err
+	}
+	defer s.readAhead(func(error) {})()
+	if s.writeBy.IsZero() {
+		s.writeBy = time.Now().Add(writeTimeout)
+	}
+	for written < len(p) {
+		piece := p[written:min(len(p), written+minWriteRate)]
+		s.writeBy = s.writeBy.Add(time.Duration(len(piece)) * time.Second / minWriteRate)
+		s.SetWriteDeadline(s.writeBy)
+		n, err := s.Conn.Write(piece)
+		if written += n; err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+// readAhead reads on another goroutine until stop is called, or the node's budget allows no more.
+// It calls ended if the connection ends, or with errBacklog.
+func (s *socket) readAhead(ended func(cause error)) (stop func()) {
+	readBy, done := s.readBy, make(chan struct{})
+	s.SetReadDeadline(time.Time{})
+	var backlog *time.Timer
+	go func() {
+		defer close(done)
+		for s.aheadErr == nil {
+			hasRoom := s.makeRoom()
+			if backlog == nil && (!hasRoom || s.aheadBytes > backlogBytes) {
+				backlog = time.AfterFunc(backlogTimeout, func() { ended(errBacklog) })
+			}
+			if !hasRoom {
+				return
+			}
+			last := &s.ahead[len(s.ahead)-1]
+			n, err := s.Conn.Read((*last)[len(*last):cap(*last)])
+			if *last = (*last)[:len(*last)+n]; len(*last) == 0 {
+				s.aheadBytes -= int64(cap(*last))
+				s.ahead = s.ahead[:len(s.ahead)-1]
+			}
+			if errors.Is(err, os.ErrDeadlineExceeded) {
+				return
+			}
+			s.aheadErr = err
+		}
+		ended(s.aheadErr)
+	}()
+	return func() {
+		s.SetReadDeadline(past)
+		if <-done; backlog != nil {
+			backlog.Stop()
+		}
+		s.SetReadDeadline(readBy)
+		s.claim.Set(max(0, s.aheadBytes-freeAheadBytes))
+	}
+}
+
+// hasEnded reports whether the end of the connection has arrived, behind any bytes.
+func (s *socket) hasEnded() bool {
+	ended := make(chan error, 2)
+	defer s.readAhead(func(cause error) { ended <- cause })()
+	select {
+	case <-ended:
+		return true
+	case <-time.After(pipelineGap):
+		return false
+	}
+}
+
+// discard drops all input, until the connection ends or its read deadline passes.
+func (s *socket) discard() {
+	s.ahead = nil
+	s.claim.Release()
+	s.SetIdle(true) // it may be closed for a new connection
+	for buffer := make([]byte, 4<<10); ; {
+		if _, err := s.TCPConn.Read(buffer); err != nil {
+			return
+		}
+	}
+}
+
+// makeRoom makes sure that the last piece is not full, and reports whether the budget allowed it.
+func (s *socket) makeRoom() bool {
+	if n := len(s.ahead); n > 0 && len(s.ahead[n-1]) < cap(s.ahead[n-1]) {
+		return true
+	}
+	size := min(max(s.aheadBytes, minPieceBytes), maxPieceBytes)
+	if !s.claim.Try(s.aheadBytes + size - freeAheadBytes) {
+		return false
+	}
+	s.ahead, s.aheadBytes = append(s.ahead, make([]byte, 0, size)), s.aheadBytes+size
+	return true
+}

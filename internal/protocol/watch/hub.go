@@ -1,0 +1,168 @@
+// Package watch delivers the changes of keys to the watchers of one node.
+//
+// A Hub keeps the last changes in one history that all watchers share, and finds the watchers of a
+// key by its prefixes. So a change costs only the watchers that it concerns, and a slow watcher is
+// a position in the history, not a copy of it. A change that leaves the history before a watcher
+// has sent it is held for that watcher, at the cost of the node's byte budget.
+//
+// The history is not replicated: a node has the changes that it has applied itself since it started
+// or restored a snapshot.
+package watch
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/gateway/budget"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// HistoryBytes bounds the history. A change counts its key, its value and 64 bytes.
+const HistoryBytes = 16 << 20
+
+func bytesOf(c *keyspace.Change) int64 { return int64(len(c.Key) + len(c.Value) + 64) }
+
+// ErrCompacted means that the history no longer has all changes after a position.
+var ErrCompacted = errors.New("the requested changes were compacted out of the watch history")
+
+// Hub is the keyspace.Observer of one node. Its methods may be called from any goroutine.
+type Hub struct {
+	budget   *budget.Budget
+	maxBytes int64 // of the history
+
+	mu       sync.Mutex
+	history  persistent.Deque[keyspace.Change] // the newest is the top
+	bytes    int64
+	since    Position // the history has all changes after it
+	lastOp   uint64   // of the last change
+	byPrefix map[string]map[*Watcher]struct{}
+	lengths  []int // of the prefixes, ascending, each length once
+	ofLength map[int]int
+	watchers int
+	added    int64 // bytes since the last turnover
+	turnover chan struct{}
+}
+
+// NewHub returns a hub that charges the backlogs of slow watchers to b. Its history takes at most a
+// sixteenth of the node's memory, unless that is given as 0.
+func NewHub(b *budget.Budget, memoryBytes int64) *Hub {
+	return &Hub{
+		maxBytes: min(HistoryBytes, cmp.Or(memoryBytes/16, HistoryBytes)),
+		budget:   b, since: After(0), byPrefix: map[string]map[*Watcher]struct{}{},
+		ofLength: map[int]int{}, turnover: make(chan struct{}),
+	}
+}
+
+// Attach makes the hub the observer of a machine, if that is a store.
+func (h *Hub) Attach(machine any) {
+	if s, ok := machine.(*store.Store); ok {
+		s.Observe(h)
+	}
+}
+
+// Changed adds changes to the history, and wakes the watchers of their keys.
+func (h *Hub) Changed(changes []keyspace.Change) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for i := range changes {
+		c := &changes[i]
+		h.history.PushTop(*c)
+		h.bytes, h.added, h.lastOp = h.bytes+bytesOf(c), h.added+bytesOf(c), c.Op
+		h.eachWatcher(c, (*Watcher).wake)
+		for h.bytes > h.maxBytes {
+			oldest := h.history.PopBottom()
+			h.bytes, h.since = h.bytes-bytesOf(&oldest), positionOf(&oldest)
+			h.eachWatcher(&oldest, (*Watcher).hold)
+		}
+	}
+	if h.added >= h.maxBytes/2 {
+		close(h.turnover)
+		h.added, h.turnover = 0, make(chan struct{})
+	}
+}
+
+// Restored drops the history if the snapshot has changes that the hub has not seen, and ends the
+// watchers that may have missed them.
+func (h *Hub) Restored(lastOp uint64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if lastOp == h.lastOp {
+		return
+	}
+	h.history, h.bytes, h.since, h.lastOp = persistent.Deque[keyspace.Change]{}, 0, After(lastOp),
+		lastOp
+	for _, watchers := range h.byPrefix {
+		for w := range watchers {
+			if w.sent.before(h.since) {
+				w.end()
+			}
+		}
+	}
+}
+
+// Turnover returns a channel that is closed when half of the history has been replaced. A watcher
+// should then tell its client how far it is, or the client could not resume after a failure.
+func (h *Hub) Turnover() <-chan struct{} {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.turnover
+}
+
+// Watchers returns the number of watchers.
+func (h *Hub) Watchers() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.watchers
+}
+
+// Watch returns a watcher of the changes after a position to keys with a prefix, or ErrCompacted.
+// The hub calls ended, which must not block, if the watcher loses a change. The caller must Close
+// the watcher.
+func (h *Hub) Watch(prefix string, after Position, ended func()) (*Watcher, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if after.before(h.since) {
+		return nil, ErrCompacted
+	}
+	w := &Watcher{
+		hub: h, prefix: prefix, sent: after, idle: after.Op > h.lastOp, onEnd: ended,
+		claim: h.budget.Claim(), ready: make(chan struct{}, 1),
+	}
+	if h.byPrefix[prefix] == nil {
+		h.byPrefix[prefix] = map[*Watcher]struct{}{}
+	}
+	h.byPrefix[prefix][w] = struct{}{}
+	h.count(len(prefix), 1)
+	return w, nil
+}
+
+// count counts a watcher that comes (1) or goes (-1), whose prefix has a length.
+func (h *Hub) count(length, by int) {
+	h.watchers += by
+	h.ofLength[length] += by
+	switch at, found := slices.BinarySearch(h.lengths, length); {
+	case !found:
+		h.lengths = slices.Insert(h.lengths, at, length)
+	case h.ofLength[length] == 0:
+		h.lengths = slices.Delete(h.lengths, at, at+1)
+	}
+}
+
+// eachWatcher calls visit for the watchers that have yet to send a change. It takes one lookup for
+// each length that a prefix has.
+func (h *Hub) eachWatcher(c *keyspace.Change, visit func(*Watcher, *keyspace.Change)) {
+	for _, length := range h.lengths {
+		if length > len(c.Key) {
+			return
+		}
+		for w := range h.byPrefix[c.Key[:length]] {
+			if !w.ended && w.sent.before(positionOf(c)) {
+				visit(w, c)
+			}
+		}
+	}
+}

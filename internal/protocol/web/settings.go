@@ -1,0 +1,73 @@
+package web
+
+import (
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
+)
+
+func (a *API) addSettings() {
+	a.Handle(gateway.ReadSettings.Route, gateway.ReadSettings, func(x *Exchange) {
+		if _, ok := x.ReadParameters(); ok && x.Do(nil) {
+			x.sendSettings()
+		}
+	})
+	a.Handle(gateway.ChangeSettings.Route, gateway.ChangeSettings, changeSettings)
+}
+
+// settingFields are the cluster-wide settings with their bounds, in the order of Settings.All.
+var settingFields = []struct {
+	name             string
+	minimum, maximum uint64
+}{
+	{"max_value_bytes", 1, api.MaxRequestBytes}, {"max_sessions", 0, 1 << 53},
+	{"session_ttl_ms", 1, 1 << 53}, {"max_requests_bytes", 1, 1 << 53},
+	{"request_retention_ms", 1, 1 << 53}, {"max_data_bytes", 0, 1 << 53},
+}
+
+// changeSettings updates the cluster-wide settings that the body names. The others keep their
+// values.
+func changeSettings(x *Exchange) {
+	change := api.SettingsChange{Keep: api.KeepAll}
+	var fields []webjson.Field
+	for i, s := range settingFields {
+		value := change.Settings.All()[i]
+		fields = append(fields, webjson.Field{Name: s.name, Read: func(r *webjson.Reader) *gateway.Error {
+			change.Keep &^= 1 << i
+			change.NoQuota = change.NoQuota || value == &change.Settings.MaxDataBytes
+			if e := r.Uint(s.name, value, s.minimum); e != nil || *value <= s.maximum {
+				return e
+			}
+			return gateway.Errorf(gateway.CodeBadRequest, "%s is %d; the maximum is %d.", s.name, *value,
+				s.maximum)
+		}})
+	}
+	if x.BeginWrite() && x.noParameters() && x.readObject(fields...) && x.allowQuota(&change) &&
+		x.Do(api.EncodeSettings(nil, change)) {
+		x.sendSettings()
+	}
+}
+
+// allowQuota reports whether all members can apply the change. If not, it sends the error response.
+// Before they can, max_data_bytes is 0, and a client may send back the settings that it has read.
+func (x *Exchange) allowQuota(change *api.SettingsChange) bool {
+	if !change.SetsQuota() {
+		return true
+	}
+	e := x.Call.RequireVersion(x.r.Context(), api.QuotaSince, "The setting max_data_bytes")
+	switch {
+	case e == nil:
+	case change.Settings.MaxDataBytes == 0 && e.Code == api.CodeNeedsUpgrade:
+		change.NoQuota = false
+	default:
+		x.Fail(e)
+		return false
+	}
+	return true
+}
+
+func (x *Exchange) sendSettings() {
+	current, err := api.DecodeSettings(x.Call.Result.Reply)
+	assert(err == nil, "web: the settings cannot be decoded")
+	x.sendJSON(current.Settings)
+}

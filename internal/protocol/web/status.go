@@ -1,0 +1,162 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+)
+
+func (a *API) addStatus() {
+	a.Handle("GET /v1/status", monitor, showStatus).Hot = true // the Go client starts with it
+	a.Handle("GET /v1/status/members", monitor, showMemberStatuses)
+	a.Handle("GET /metrics", monitor, showMetrics)
+	a.Handle("GET /livez", public, sendOK)
+	a.Handle("GET /readyz", public, func(x *Exchange) {
+		e := a.gateway.CheckReady(x.r.Context())
+		if e != nil && !x.isAuthenticated() { // the detail may have paths and addresses
+			e = gateway.NewError(e.Code, "")
+		}
+		if x.Check(e) {
+			sendOK(x)
+		}
+	})
+}
+
+// sendOK answers a health check with "ok". /livez always does so, whatever the cluster's state,
+// because restarting a node whose peers are down would only make things worse.
+func sendOK(x *Exchange) { x.Send(http.StatusOK, TextType, []byte("ok\n")) }
+
+// metricsType is the media type of the Prometheus text format.
+var metricsType = []string{"text/plain; version=0.0.4; charset=utf-8"}
+
+func showMetrics(x *Exchange) {
+	var text []byte
+	if metrics := x.api.config.Metrics; metrics != nil {
+		text = metrics()
+	}
+	x.Send(http.StatusOK, metricsType, text)
+}
+
+// showStatus sends the node's status. With ?applied=N, it first waits until the node has applied
+// log index N.
+func showStatus(x *Exchange) {
+	if !x.Begin() {
+		return
+	}
+	p, _ := x.Parameters("applied")
+	index := p.Number("applied", 0, 0, 1<<63)
+	if !p.OK() {
+		return
+	}
+	s, ok := x.status(index)
+	if !ok {
+		return
+	}
+	x.SetNumber("Drystone-Index", s.Applied)
+	x.SetNumber("Drystone-Term", s.Term)
+	if p := x.Call.Principal(); p.Name != "" { // the page shows what they allow
+		h := x.w.Header()
+		h.Set("Drystone-Role", p.Role.String())
+		h.Set("Drystone-Prefix", url.PathEscape(p.Prefix))
+	}
+	x.sendJSON(s)
+}
+
+// status returns this node's status once it has applied an index. If ok is false, it has already
+// sent the error response.
+func (x *Exchange) status(applied uint64) (s api.Status, ok bool) {
+	s, e := x.Call.Status(x.r.Context(), applied)
+	if s.Members == nil {
+		s.Members = []api.MemberStatus{}
+	}
+	if s.Flags == nil {
+		s.Flags = map[string]string{}
+	}
+	var backup time.Time
+	if resources := x.api.config.Resources; resources != nil {
+		backup = resources(&s)
+	}
+	if downloaded := x.api.downloadedAt.Load(); downloaded != nil && downloaded.After(backup) {
+		backup = *downloaded
+	}
+	if !backup.IsZero() {
+		s.BackupAgeMs = new(uint64(max(0, time.Since(backup).Milliseconds())))
+	}
+	return s, x.Check(e)
+}
+
+// memberReport is a member's status, or the reason why there is none.
+type memberReport struct {
+	ID      uint64      `json:"id"`
+	Status  *api.Status `json:"status,omitempty"`
+	Problem string      `json:"problem,omitempty"`
+}
+
+// maxCollections bounds the concurrent requests for all members' statuses, each of which takes a
+// connection to every member.
+const maxCollections = 8
+
+// showMemberStatuses serves callers that can reach only this node, such as a page behind a proxy.
+func showMemberStatuses(x *Exchange) {
+	defer x.api.collections.Add(-1)
+	if x.api.collections.Add(1) > maxCollections {
+		x.Failf(api.CodeOverload, "This node is already collecting statuses for %d clients.",
+			maxCollections)
+		return
+	}
+	if !x.Begin() || !x.noParameters() {
+		return
+	}
+	own, ok := x.status(0)
+	if !ok {
+		return
+	}
+	reports := []memberReport{{ID: own.NodeID, Status: &own}}
+	others := slices.DeleteFunc(slices.Clone(own.Members), func(m api.MemberStatus) bool {
+		return m.ID == own.NodeID
+	})
+	reports = append(reports, make([]memberReport, len(others))...)
+	var each sync.WaitGroup
+	for i, m := range others {
+		each.Go(func() { reports[1+i] = x.askStatus(&m) })
+	}
+	each.Wait()
+	slices.SortFunc(reports, func(a, b memberReport) int { return cmp.Compare(a.ID, b.ID) })
+	x.sendJSON(map[string]any{"members": reports})
+}
+
+func (x *Exchange) askStatus(m *api.MemberStatus) memberReport {
+	ctx, cancel := context.WithTimeout(x.r.Context(), nodeTimeout)
+	defer cancel()
+	silent := memberReport{ID: m.ID, Problem: "It does not respond."}
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, x.nodeURL(m.HTTP)+"/v1/status", nil)
+	if err != nil || m.HTTP == "" {
+		return silent
+	}
+	r.Header["Authorization"] = x.r.Header["Authorization"]
+	reply, err := x.api.config.Others.RoundTrip(r)
+	if err != nil {
+		return silent
+	}
+	defer reply.Body.Close()
+	var s api.Status
+	err = json.NewDecoder(io.LimitReader(reply.Body, maxFaultReplyBytes)).Decode(&s)
+	switch {
+	case reply.StatusCode != http.StatusOK:
+		return memberReport{ID: m.ID, Problem: fmt.Sprintf("It refuses the request with status %d.",
+			reply.StatusCode)}
+	case err != nil || s.NodeID != m.ID:
+		return memberReport{ID: m.ID, Problem: "Another node or program responds at its HTTP address."}
+	}
+	return memberReport{ID: m.ID, Status: &s}
+}

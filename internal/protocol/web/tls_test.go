@@ -1,0 +1,60 @@
+package web_test
+
+import (
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
+)
+
+// plainToTLSPort moves the front to a port with TLS, and sends a plain request there.
+func plainToTLSPort(f *front) answer {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	log := slog.New(slog.DiscardHandler)
+	server := web.NewServer(f.api, f.api.IsHot, log)
+	go server.Serve(f.api.ListenTLS(listener, f.conns, &tls.Config{}))
+	f.t.Cleanup(func() { server.Close() })
+	f.address = listener.Addr().String()
+	return malformed("GET /v1/status" + toLocal + "\r\n")(f)
+}
+
+// forwarded records the URLs of the requests that a node sends to other nodes.
+type forwarded chan string
+
+func (f forwarded) RoundTrip(r *http.Request) (*http.Response, error) {
+	f <- r.URL.Scheme + "://" + r.URL.Host
+	return nil, net.ErrClosed
+}
+
+func TestTokenFromTLSIsForwardedOverTLS(t *testing.T) {
+	for _, c := range []struct{ scheme, token, advertised, want string }{
+		{"https", "secret", "b:1", "https://b:1"},
+		{"https", "secret", "http://b:1/path", "https://b:1"},
+		{"https", "", "b:1", "http://b:1"},
+		{"http", "secret", "b:1", "http://b:1"},
+		{"http", "", "https://b:1", "https://b:1"},
+	} {
+		service, others := webtest.New(), make(forwarded, 1)
+		service.With(func(s *local) { s.View.Members = []api.MemberStatus{{ID: 2, HTTP: c.advertised}} })
+		r := httptest.NewRequest(http.MethodGet, c.scheme+"://localhost/v1/faults", nil)
+		if c.token != "" {
+			r.Header.Set("Authorization", "Bearer "+c.token)
+		}
+		webtest.NewAPIWith(service, gateway.Config{Application: *app}, web.Config{Others: others}).
+			ServeHTTP(httptest.NewRecorder(), r)
+		close(others)
+		if got := <-others; got != c.want {
+			t.Errorf("%+v: forwarded to %q", c, got)
+		}
+	}
+}

@@ -1,0 +1,147 @@
+package application
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// Node is the part of a running node that Instance.Run uses.
+type Node interface {
+	Status(ctx context.Context, applied uint64) (api.Status, error)
+	Query(ctx context.Context, query []byte, o api.ReadOptions) api.ReadResult
+	Do(ctx context.Context, r api.Request) (api.Result, string)
+}
+
+const (
+	// startInterval is how long a new cluster waits for all members to announce their releases,
+	// before it starts without the missing ones. It is also how often a node checks for a
+	// membership change, which can enable a new release's operations: the member that was removed
+	// may have been the last one with the old release.
+	startInterval = 2 * time.Second
+
+	// defaultCompareInterval is how often the nodes compare their states, if there were writes.
+	defaultCompareInterval = 30 * time.Second
+	// hashPauseFactor limits the share of time that is spent on hashing the state. If the leader's
+	// last hash took time t, it starts state comparisons at least hashPauseFactor*t apart.
+	hashPauseFactor = 100
+
+	attemptTimeout = 10 * time.Second      // for one attempt to submit a control command
+	retryBackoff   = 50 * time.Millisecond // between attempts to submit a control command
+)
+
+// Run appends this node's own commands to the log until ctx is canceled: the announcement of its
+// release, a report for each panic, and the hashes of its state. The node must have loaded its
+// data.
+func (i *Instance) Run(ctx context.Context, n Node) {
+	var wg sync.WaitGroup
+	wg.Go(func() { i.reportLoop(ctx, n) })
+	i.compareLoop(ctx, n)
+	wg.Wait()
+}
+
+// reportLoop announces this node's release in the log, and then appends a report for each command,
+// timer run or upgrade that panics on this node.
+func (i *Instance) reportLoop(ctx context.Context, n Node) {
+	status, _ := n.Status(ctx, 0) // does not block for index 0
+	Submit(ctx, n, i.App.Announcement(status.NodeID))
+	tick := time.Tick(startInterval)
+	for {
+		for _, id := range i.panics.drain() {
+			Submit(ctx, n, panicReport{id, status.NodeID}.command())
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-i.panics.added:
+		case <-tick:
+			Submit(ctx, n, []byte{kindStart})
+		}
+	}
+}
+
+// Submit appends a control command, such as a release announcement, to the log, unless the command
+// would change nothing. It retries until the command is applied or ctx is canceled.
+func Submit(ctx context.Context, n Node, command []byte) {
+	for ctx.Err() == nil && !trySubmit(ctx, n, command) {
+		select {
+		case <-ctx.Done():
+		case <-time.After(retryBackoff):
+		}
+	}
+}
+
+// trySubmit makes one attempt to append a control command to the log. It first sends the command as
+// a query, which returns whether appending it would change nothing. On a node whose release is too
+// old to apply the log, that query fails, so the node never announces its release.
+func trySubmit(ctx context.Context, n Node, command []byte) (done bool) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	redundant := n.Query(ctx, command, api.ReadOptions{})
+	if redundant.Code != "" {
+		return false
+	}
+	if len(redundant.Reply) > 0 && redundant.Reply[0] == 1 {
+		return true
+	}
+	result, _ := n.Do(ctx, api.Request{Kind: api.MachineCommand, Command: command})
+	return result.Outcome == api.Applied
+}
+
+// compareLoop takes part in the periodic comparisons of the nodes' states: for each one, it appends
+// the hash of this node's state to the log. While the node is the leader, it also starts the
+// comparisons.
+func (i *Instance) compareLoop(ctx context.Context, n Node) {
+	interval := i.App.CompareInterval
+	ticker, lastStart := time.NewTicker(interval), time.Time{}
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		status, _ := n.Status(ctx, 0)
+		submit := func(r hashReport) {
+			n.Do(ctx, api.Request{Kind: api.MachineCommand, Command: r.command()})
+		}
+		c := queryComparison(ctx, n, min(interval/4, time.Second))
+		if _, reported := c.Told[status.NodeID]; c.Hash != 0 && !reported {
+			submit(hashReport{status.NodeID, c.At, c.Hash})
+		}
+		if (c.Writes > 0 || c.Split) && status.LeaderID == status.NodeID && len(status.Members) > 1 &&
+			time.Since(lastStart) >= hashPauseFactor*c.Took {
+			start := hashReport{}
+			if c.Slow {
+				start = compareResults
+			}
+			submit(start)
+			lastStart = time.Now()
+		}
+		cancel()
+	}
+}
+
+// queryComparison asks this node's state machine for the progress of the current comparison of the
+// nodes' states. If this node is still hashing its state, queryComparison asks once more after
+// delay. It returns the zero value if a query fails.
+func queryComparison(ctx context.Context, n Node, delay time.Duration) (c comparisonStatus) {
+	for range 2 {
+		result := n.Query(ctx, []byte{kindComparison}, api.ReadOptions{Consistency: api.Stale})
+		c = comparisonStatus{}
+		if result.Code != "" || comparisonStatusType.Decode(result.Reply, &c) != nil {
+			return comparisonStatus{}
+		}
+		if c.At == 0 || c.Hash != 0 {
+			return c
+		}
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+		}
+	}
+	return c
+}

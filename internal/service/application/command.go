@@ -1,0 +1,99 @@
+package application
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+)
+
+// The first byte of a command or query is its kind. The values are stored in the log.
+const (
+	kindOperation  = 1 + iota // followed by the operation's name and its encoded input
+	kindAnnounce              // announces a release; as a query, asks if it is already announced
+	kindSupport               // query: can all members execute the command that follows?
+	kindPanic                 // a panicReport; as a query, asks if it is already in the log
+	kindHash                  // followed by a hashReport
+	kindComparison            // query: returns the comparisonStatus
+	kindNewer                 // query: which members have this operation and input field?
+	kindStart                 // runs releases.start; as a query, asks if that can be skipped
+	kindHold                  // followed by a bool, the new value of hold-upgrades
+)
+
+// kindOf returns the kind of a command or query, or 0 if it is empty.
+func kindOf(encoded []byte) byte {
+	if len(encoded) == 0 {
+		return 0
+	}
+	return encoded[0]
+}
+
+// isControl reports whether a command coordinates the nodes, rather than calling an operation.
+func isControl(command []byte) bool {
+	switch kindOf(command) {
+	case kindAnnounce, kindPanic, kindHash, kindStart, kindHold:
+		return true
+	}
+	return false
+}
+
+// Encode returns the command or query that calls the operation. in is a pointer to its input.
+func (o *Operation) Encode(in any) []byte {
+	return o.input.Append(codec.AppendString([]byte{kindOperation}, o.Name), in)
+}
+
+// OperationName returns the name of the operation that a command calls, or "" for a control
+// command.
+func OperationName(command []byte) string {
+	d := codec.NewDecoder(command)
+	if d.Byte() != kindOperation {
+		return ""
+	}
+	return d.String()
+}
+
+// decode returns the operation that a command or query calls, and a pointer to its input.
+func (a *App) decode(encoded []byte) (o *Operation, in any, err error) {
+	d := codec.NewDecoder(encoded)
+	if d.Byte() != kindOperation {
+		return nil, nil, codec.ErrMalformed
+	}
+	name := d.Bytes()
+	input := d.Take(uint64(d.Len()))
+	if d.Err() != nil {
+		return nil, nil, d.Err()
+	}
+	if o = a.Operation(string(name)); o == nil {
+		return nil, nil, fmt.Errorf("this program has no operation %s", name)
+	}
+	in = o.input.New()
+	if err := o.input.Decode(input, in); err != nil {
+		return o, in, fmt.Errorf("%s: %w", name, err)
+	}
+	return o, in, nil
+}
+
+// Understands reports whether this release has the command's operation and every field of its
+// input. If not, the node stops, because its state would diverge from the other nodes'. A malformed
+// command counts as understood, because every release refuses it.
+func (m *Machine) Understands(command []byte) bool {
+	if isControl(command) {
+		return true
+	}
+	_, _, err := m.app.decode(command)
+	return err == nil || errors.Is(err, codec.ErrMalformed)
+}
+
+// Frees reports whether a command is accepted while disk space or memory is short: it is a control
+// command, or its operation is marked as adding no data.
+func (m *Machine) Frees(command []byte) bool {
+	o := m.app.Operation(OperationName(command))
+	return isControl(command) || o != nil && o.Frees
+}
+
+// Lacks returns an error that names the missing operation or field of a command for which
+// Understands returned false.
+func (m *Machine) Lacks(command []byte) error {
+	_, _, err := m.app.decode(command)
+	return err
+}

@@ -1,0 +1,179 @@
+package application
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/service/exact"
+)
+
+// Nodes compare their states through the log. The leader appends a command that starts a
+// comparison. Each node hashes its state as of that command, and reports the hash with another
+// command. A node whose hash differs from the majority's stops, so that it serves no more wrong
+// results.
+
+// comparison records the most recent comparison of the nodes' states. Its field names are a stored
+// format.
+type comparison struct {
+	At     uint64            // Context.Op of the command that started it; 0 if there was none
+	Hash   uint64            // this node's state hash; 0 if unknown or in Machine.stateHash
+	Told   map[uint64]uint64 // the reported hashes, by node
+	Writes int               // the number of writes since the comparison started
+	Split  bool              // in the last complete comparison, no majority had the same hash
+}
+
+// comparisonStatus is the reply to a kindComparison query.
+type comparisonStatus struct {
+	comparison
+	Took time.Duration // how long it took to hash the state
+	Slow bool          // copying the state stops the writes for long
+}
+
+// hashReport is the command by which a node reports the hash of its state. At identifies the
+// comparison (comparison.At). A zero hashReport starts a new comparison instead, and so does
+// compareResults. The field names
+// are persisted: do not rename them.
+type hashReport struct{ Node, At, Hash uint64 }
+
+// compareResults starts a comparison of only the writes and their results, from exactSince on.
+var compareResults = hashReport{Hash: 1}
+
+var hashReportType, comparisonStatusType = mustType[hashReport](), mustType[comparisonStatus]()
+
+func (r hashReport) command() []byte { return hashReportType.Append([]byte{kindHash}, &r) }
+
+// compare executes a kindHash command, which starts a comparison of the nodes' states or records
+// one node's hash. It returns an error if this node's state differs from the majority's.
+func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
+	var report hashReport
+	if hashReportType.Decode(command[1:], &report) != nil {
+		return nil
+	}
+	if report == (hashReport{}) || report == compareResults && ctx.Version >= exactSince {
+		m.startComparison(ctx, report == compareResults)
+		return nil
+	}
+	c := &m.Compared
+	if report.At != c.At {
+		return nil // the report belongs to an earlier comparison
+	}
+	c.Told[report.Node] = report.Hash
+	votes := map[uint64]int{}
+	var commonest uint64
+	missing := len(ctx.Members)
+	for _, node := range ctx.Members {
+		if hash, ok := c.Told[node]; ok {
+			missing--
+			if votes[hash]++; votes[hash] > votes[commonest] {
+				commonest = hash
+			}
+		}
+	}
+	majority := votes[commonest] > len(ctx.Members)/2
+	if majority || missing == 0 {
+		wasSplit := c.Split
+		c.Split = !majority
+		m.logSplit(wasSplit)
+	}
+	if own := m.comparedHash(); !majority || own == 0 || own == commonest {
+		return nil
+	}
+	return fmt.Errorf("this node's state has diverged from the majority, at or before write %d of "+
+		"the log: an operation is not deterministic, or this release changes an operation's behavior "+
+		"without checking Context.Version. Start the node with a release that behaves like the "+
+		"previous one. If it stops again, replace it (member replace)", c.At)
+}
+
+// startComparison starts a comparison of the nodes' states as of the current command, and chooses
+// how this node hashes its state for it.
+func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
+	c := &m.Compared
+	*c = comparison{At: ctx.Op, Told: map[uint64]uint64{}, Split: c.Split}
+	m.stateHash = nil
+	switch {
+	case ctx.Version < exactSince:
+		// A member may run drystone 0.2, which restores and hashes some states differently. So this
+		// node computes no hash. Otherwise old and new nodes could wrongly find that they have
+		// diverged, and stop.
+	case !m.Members.sameVersion(ctx.Members):
+		// The members run different releases, which may hash or save the state differently. Compare
+		// only the hash of all writes and their results.
+		c.Hash = m.Results
+	case onlyResults:
+		c.Hash = m.Results
+	case m.app.Hash == nil && m.app.Freeze == nil &&
+		(m.heapTight || m.copyTime() >= 2*slowCopyTime):
+	case m.app.Hash == nil && m.app.Freeze == nil:
+		m.stateHash = &stateHash{at: ctx.Op, results: m.Results, state: m.app.stateType.Freeze(m.state)}
+	default:
+		c.Hash = m.Hash()
+	}
+}
+
+// Diverged reports whether the last comparison of the nodes' states found that no majority of the
+// nodes has the same state.
+func (m *Machine) Diverged() bool { return m.Compared.Split }
+
+// logSplit logs a message when the nodes have a majority with the same state again. wasSplit is the
+// previous value of comparison.Split.
+func (m *Machine) logSplit(wasSplit bool) {
+	if m.log != nil && wasSplit && !m.Compared.Split {
+		m.log.Info("state hashes match again on a majority of the nodes")
+	}
+}
+
+const splitWarning = "the nodes have different states, and no majority agrees: an operation is " +
+	"not deterministic. Keep the node whose state is correct, and replace the others " +
+	"(member replace)"
+
+// stateHash computes, in the background, the hash of the state as it was when a comparison of the
+// nodes' states started. The hash depends only on the values in the state: it ignores which
+// pointers are shared, and fields that are zero (which another release may not have).
+type stateHash struct {
+	at      uint64        // comparison.At
+	results uint64        // replicated.Results when the comparison started
+	state   *exact.Frozen // nil once the computation has started
+	hash    atomic.Uint64 // 0 until the computation has finished
+	took    atomic.Int64  // how long the computation took, as a time.Duration
+}
+
+func (s *stateHash) compute(state *exact.Frozen) {
+	start := time.Now()
+	hash, err := state.Hash()
+	if err != nil {
+		return // the next snapshot fails for the same reason, and reports the error to the user
+	}
+	s.took.Store(int64(time.Since(start)))
+	s.hash.Store(max(1, statemachine.Mix(s.results, hash)))
+}
+
+// comparedHash returns the hash of this node's state for the current comparison between the nodes,
+// or 0 if it has not been computed.
+func (m *Machine) comparedHash() uint64 {
+	if m.stateHash != nil && m.stateHash.at == m.Compared.At {
+		return m.stateHash.hash.Load()
+	}
+	return m.Compared.Hash
+}
+
+// comparisonStatus returns the progress of the current comparison of the nodes' states. The first
+// call starts the goroutine that hashes the state. Starting it on demand means that a node which
+// replays its log does not hash the state for every past comparison.
+func (m *Machine) comparisonStatus() comparisonStatus {
+	status := comparisonStatus{
+		comparison: m.Compared,
+		Slow: m.Exact && m.app.Hash == nil && m.app.Freeze == nil &&
+			m.copyTime() >= slowCopyTime,
+	}
+	if s := m.stateHash; s != nil {
+		if s.state != nil {
+			go s.compute(s.state)
+			s.state = nil
+		}
+		status.Took = time.Duration(s.took.Load())
+	}
+	status.Hash = m.comparedHash()
+	return status
+}

@@ -1,0 +1,79 @@
+package application
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+)
+
+// Writes wait while the plain maps and slices of a state are copied. So the node names a large one,
+// and does not copy it only to compare states.
+const (
+	largeElements = 100_000
+
+	// From this copy time on, a leader starts comparisons of the writes' results alone. From twice
+	// that time on, a node takes no part in a comparison of whole states.
+	slowCopyTime = 25 * time.Millisecond
+)
+
+// copyTime returns how long a copy of the state takes. One slow copy of a state that is not known
+// to be large may be due to a busy machine.
+func (m *Machine) copyTime() time.Duration {
+	if m.instance.advice.Load() != "" {
+		return m.undo.checkpointTime
+	}
+	return min(m.undo.checkpointTime, m.previousCheckpointTime)
+}
+
+// LargestPlain returns the Go map or slice in the state that has the most elements, and its path,
+// such as "Jobs.Done". It looks only at a sample of a collection's elements, and not into a
+// drystone.Map.
+func (m *Machine) LargestPlain() (path string, elements int) {
+	const maxVisits, sample = 2000, 8
+	type place struct {
+		path  string
+		value reflect.Value
+	}
+	queue := []place{{reflect.TypeOf(m.state).Elem().Name(), reflect.ValueOf(m.state).Elem()}}
+	for i := 0; i < len(queue) && i < maxVisits; i++ {
+		at, v := queue[i].path, queue[i].value
+		switch v.Kind() {
+		case reflect.Pointer:
+			queue = append(queue, place{at, v.Elem()})
+		case reflect.Struct:
+			if t := v.Type(); !strings.HasSuffix(t.PkgPath(), "/internal/service/exact") && t.PkgPath() != "time" {
+				for f := range v.NumField() {
+					queue = append(queue, place{at + "." + t.Field(f).Name, v.Field(f)})
+				}
+			}
+		case reflect.Map, reflect.Slice:
+			if v.Type().Elem().Kind() == reflect.Uint8 && v.Kind() == reflect.Slice {
+				continue // bytes are one value
+			}
+			if v.Len() > elements {
+				path, elements = at, v.Len()
+			}
+			end := len(queue) + sample
+			for _, element := range v.Seq2() {
+				if queue = append(queue, place{at + "[…]", element}); len(queue) == end {
+					break
+				}
+			}
+		}
+	}
+	return path, elements
+}
+
+// adviseOnSize puts a large plain collection into the node's status.
+func (m *Machine) adviseOnSize() {
+	advice := ""
+	if path, elements := m.LargestPlain(); elements >= largeElements {
+		advice = fmt.Sprintf("%s in the state has %s in a plain Go map or slice: the node keeps a "+
+			"second copy of it to undo panics, and writes wait while it is copied. Keep it in a "+
+			"drystone.Map", path, words.Plural(elements, "element"))
+	}
+	m.instance.advice.Store(advice)
+}

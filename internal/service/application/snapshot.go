@@ -1,0 +1,106 @@
+package application
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/service/exact"
+)
+
+// snapshotHeader precedes the application's state in a snapshot. Its field names are a stored
+// format.
+type snapshotHeader struct {
+	replicated
+	Due  time.Duration // Machine.due
+	Hash uint64        // Machine.Hash
+}
+
+var snapshotHeaderType = mustType[snapshotHeader]()
+
+// mustType returns the encoder for T, which is one of this package's own types. It panics if
+// package exact cannot encode T.
+func mustType[T any]() *exact.Type {
+	t, err := exact.For[T]()
+	if err != nil {
+		panic("drystone: " + err.Error())
+	}
+	return t
+}
+
+// snapshot is a point-in-time view of a Machine.
+type snapshot struct {
+	header []byte
+	state  io.WriterTo
+}
+
+// Snapshot returns a point-in-time view of the state. Another goroutine can write the view out
+// while more commands are applied.
+func (m *Machine) Snapshot() io.WriterTo {
+	h := snapshotHeader{replicated: m.replicated, Due: m.due, Hash: m.Hash()}
+	return &snapshot{header: snapshotHeaderType.Append(nil, &h), state: m.freeze()}
+}
+
+// freeze returns a point-in-time view of the application's state. It first takes a checkpoint,
+// which releases the data that was deleted since the last one, and whose copy the view can share.
+func (m *Machine) freeze() io.WriterTo {
+	if m.undo.header == nil || len(m.undo.steps) > 0 || m.app.UnderTest {
+		m.checkpoint()
+	}
+	if m.app.Freeze != nil {
+		return m.app.Freeze(m.state) // a service's view may be writable only once
+	}
+	state := *m.undo.state
+	state.Legacy = !m.Exact
+	return &state
+}
+
+// Discard drops the state ahead of a Restore.
+func (m *Machine) Discard() {
+	m.state, m.undo, m.stateHash = m.app.newState(), undoLog{}, nil
+	m.collectIfTight()
+}
+
+// WriteTo writes the header with its length, and then the state.
+func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
+	headerBytes, err := to.Write(codec.AppendBytes(nil, s.header))
+	if err != nil {
+		return int64(headerBytes), err
+	}
+	stateBytes, err := s.state.WriteTo(to)
+	return int64(headerBytes) + stateBytes, err
+}
+
+// Restore replaces the machine's state with a snapshot. The error wraps api.ErrNeedsUpgrade if the
+// snapshot needs a newer release.
+func (m *Machine) Restore(from io.Reader) error {
+	header, err := codec.ReadBytes(from)
+	if err != nil {
+		return err
+	}
+	state, h := m.app.newState(), snapshotHeader{}
+	if err := snapshotHeaderType.Decode(header, &h); err != nil {
+		return explainMissingField(err)
+	}
+	if err := m.app.checkCompatible(&h.Members); err != nil {
+		return err
+	}
+	if m.app.Restore != nil {
+		if err = m.app.Restore(state, from); err == nil {
+			_, err = io.Copy(io.Discard, from) // reading to the end verifies the checksum
+		}
+	} else {
+		err = m.app.stateType.Read(from, state)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot read the state of %s from the snapshot: %w", m.app.Name,
+			explainMissingField(err))
+	}
+	m.state, m.replicated, m.due, m.undo = state, h.replicated, h.Due, undoLog{}
+	m.restoredHash, m.stateHash = h.Hash, nil
+	m.logSplit(false)
+	m.instance.epoch.Add(1)
+	m.publishStatus()
+	return nil
+}

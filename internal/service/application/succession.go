@@ -1,0 +1,35 @@
+package application
+
+import "github.com/drystone-store/drystone/internal/core/statemachine"
+
+// Succeed continues the state in a restored cluster. It raises Context.Op as the cluster's op was
+// raised, so that fencing tokens made from it stay above those of the old cluster. It also drops
+// what the old members reported, because the new ones may have their IDs and other releases.
+func (m *Machine) Succeed(ctx *statemachine.Context) {
+	if m.fatal = m.checkSince(); m.fatal != nil { // it needs the old members' releases
+		panic(m.fatal)
+	}
+	m.Op = max(m.Op+statemachine.MinOpJump, ctx.Op)
+	m.Members.Told, m.Members.Counted, m.Members.Lacks = nil, nil, ""
+	m.Compared, m.stateHash, m.restoredHash = comparison{Writes: 1}, nil, 0
+	m.undo = undoLog{} // a rollback must not go back to before this
+	m.instance.epoch.Add(1)
+	m.publishStatus()
+}
+
+// Recognizes reports whether a command is one that this application could have written.
+func (m *Machine) Recognizes(command []byte) bool {
+	switch kindOf(command) {
+	case kindAnnounce:
+		return releaseType.Decode(command[1:], new(release)) == nil
+	case kindHash:
+		return hashReportType.Decode(command[1:], new(hashReport)) == nil
+	case kindPanic:
+		_, ok := decodePanicReport(command)
+		return ok
+	case kindStart, kindHold:
+		return len(command) <= 2
+	}
+	_, _, err := m.app.decode(command)
+	return err == nil
+}

@@ -1,0 +1,170 @@
+package diskstate
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/service/application"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+)
+
+const (
+	// maxPositionReplies is how many bytes of replies a position may hold, unless the disk is full.
+	maxPositionReplies = 2 << 10
+	// maxSegmentBytes is the size of the journal at which a snapshot is due. A start reads the
+	// journal into memory.
+	maxSegmentBytes = 8 << 20
+)
+
+// Machine passes the log on to the user's loop over Log.Committed. It implements
+// statemachine.External. Only Close may be called concurrently with its other methods.
+type Machine struct {
+	loop      application.LogLoop
+	isFreeing func(command []byte) bool
+
+	owner   string // of the positions that it gives out
+	journal *journal
+	views   views
+
+	at       position // of the application, if it stores what it was given
+	given    bool     // the application has asked for that position
+	unstored bool     // there were commands since the last Flush
+	replayed records  // the replies up to at.op; nil once the node has caught up with it
+
+	begun    bool   // the application's state is known to fit the log
+	applied  uint64 // the op of the node's last command; less than at.op during a replay
+	results  uint64 // running hash of all commands and their results
+	saved    uint64 // the op of the last snapshot
+	hasWhole bool   // the node's newest snapshot may have the whole state
+}
+
+// New returns the machine of an application that has stored a position, which may be empty.
+func New(loop application.LogLoop, isFreeing func([]byte) bool, stored []byte) (*Machine, error) {
+	at, err := decodePosition(stored)
+	return &Machine{loop: loop, isFreeing: isFreeing, at: at}, err
+}
+
+// Open sets the machine to the beginning of the log in a data directory. It is called again after a
+// repair of the directory.
+func (m *Machine) Open(dir disk.Dir, cluster, incarnation string) (err error) {
+	m.endSegment()
+	m.owner, m.replayed = cluster+"/"+incarnation, records{}
+	m.begun, m.applied, m.results, m.saved = false, 0, 0, 0
+	m.journal, err = openJournal(dir, m.replayed)
+	m.replayed.add(bytes.Clone(m.at.replies))
+	return err
+}
+
+// Apply passes a command to the loop, unless the application has applied it before this start.
+func (m *Machine) Apply(ctx *statemachine.Context, command []byte) (reply []byte) {
+	m.begin()
+	if ctx.Op > m.at.op {
+		m.replayed = nil
+		reply = m.deliver(ctx, bytes.Clone(command))
+	} else if r, found := m.replayed[ctx.Op]; found {
+		reply = r.reply
+	} else {
+		panic(errors.New("the position that the program has stored does not fit this node's log; " +
+			"move the program's files away, so that the node gets the state anew"))
+	}
+	m.applied = ctx.Op
+	m.results = statemachine.HashBytes(statemachine.HashBytes(m.results, command), reply)
+	return reply
+}
+
+func (m *Machine) deliver(ctx *statemachine.Context, command []byte) []byte {
+	advance := func(reply []byte) {
+		if m.at.op < ctx.Op {
+			m.at.replies = record{ctx.Op, m.at.op, reply}.appendTo(m.at.replies)
+			m.at.owner, m.at.op, m.given, m.unstored = m.owner, ctx.Op, false, true
+		}
+	}
+	reply := m.loop.Deliver(application.LogTask{
+		Index: ctx.Index, Command: command,
+		Position: func(reply []byte) []byte { advance(reply); return m.position(nil) },
+	})
+	advance(reply)
+	return reply
+}
+
+// position returns the application's position. It first moves long replies to the journal.
+func (m *Machine) position([]byte) []byte {
+	if len(m.at.replies) > maxPositionReplies {
+		if err := m.journal.append(m.at.replies, m.at.op); err == nil {
+			m.at.replies = nil
+		} else if !disk.IsFull(err) {
+			m.loop.Fail(err)
+		}
+	}
+	m.given = true
+	return m.at.encode()
+}
+
+// Flush has the application commit the commands since the last Flush. After the first entries
+// of a log it also replaces a foreign state, even if they had no command: the node may lead now.
+func (m *Machine) Flush() {
+	if !m.begun {
+		m.Run(m.begin)
+	}
+	if m.unstored {
+		m.Run(func() { m.store(application.LogTask{Flush: true}) })
+	}
+}
+
+// store delivers a task after which the application must have stored its position.
+func (m *Machine) store(task application.LogTask) {
+	task.Position = m.position
+	if m.loop.Deliver(task); !m.given {
+		panic(errors.New("the loop over Log.Committed did not call Entry.Position: it must store the " +
+			"position after every command, even one that changes nothing, or else in the next entry " +
+			"with Flush, and also in each entry with Restore"))
+	}
+	m.unstored = false
+}
+
+// Query executes the Sync operation, after which the program may read its state.
+func (m *Machine) Query(*statemachine.Context, []byte) []byte {
+	if !m.begun {
+		m.Run(m.begin)
+	}
+	return nil
+}
+
+// Hash returns the hash of all commands and their results.
+func (m *Machine) Hash() uint64 { return m.results }
+
+// Compared implements statemachine.Compared.
+func (m *Machine) Compared() {}
+
+// OwnsPosition reports whether the application's position belongs to the directory of Open.
+func (m *Machine) OwnsPosition() bool { return m.at.owner == m.owner }
+
+// Op returns the op of the last command that the application has applied.
+func (m *Machine) Op() uint64 { return m.at.op }
+
+// Frees reports whether a command is accepted while disk space or memory is short.
+func (m *Machine) Frees(command []byte) bool { return m.isFreeing(command) }
+
+// Run implements statemachine.Confined. If the loop has ended, it panics, which stops the node.
+func (m *Machine) Run(work func()) {
+	if err := m.loop.Run(work); err != nil {
+		panic(err)
+	}
+}
+
+// Close abandons the snapshots that are being written, and all later ones, so that the application
+// can close its files.
+func (m *Machine) Close() {
+	m.views.closed.Store(true)
+	m.views.abandon()
+}
+
+// Release closes the machine's file, after the node has stopped.
+func (m *Machine) Release() { m.endSegment() }
+
+func (m *Machine) endSegment() {
+	if m.journal != nil {
+		m.journal.endSegment()
+	}
+}
