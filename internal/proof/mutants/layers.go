@@ -40,7 +40,8 @@ func layers(packages []string) []layer {
 
 // otherLayers are tried if those do not notice the mutant.
 var otherLayers = []layer{
-	own("raft"), own("internal/core/api"), own("internal/core/statemachine"), own("internal/core/replica"),
+	own("raft"), own("internal/core/api"), own("internal/core/statemachine"),
+	own("internal/core/replica"),
 	own("internal/store"), own("internal/core/members"), own("internal/storage/wal"),
 	own("internal/storage/snapshot"), own("internal/storage"), own("internal/core/host"),
 	{"service", "internal/proof/sim", []string{"-test.run=^TestBlockingService$"}},

@@ -70,14 +70,16 @@ race() {
 # suite_race covers the packages whose goroutines serve a request. The released service that it
 # skips is a program of its own, built without the detector.
 suite_race() {
-	race -skip TestReleasedService . ./client $(printf './internal/%s ' node web application budget \
-		gateway logqueue server store/storeresp transport watch web/http1)
+	race -skip TestReleasedService . ./client $(printf './internal/%s ' node node/transport \
+		service/application gateway gateway/budget command/logqueue protocol/server protocol/storeresp \
+		protocol/watch protocol/web protocol/web/http1)
 }
 
 # suite_raceall leaves out only what has no goroutines that share memory, or runs other programs.
 suite_raceall() {
-	without='raft|drystonetest|internal/(api|codec|etcdraft|exact|host|members|operation|replica'
-	without="$without|storage|storage/wal|tidy|proof/(contract|deploy|docs|e2e|explore|mutants|seeds|sim))"
+	without='raft|drystonetest|internal/(core/(api|etcdraft|host|members|operation|replica)'
+	without="$without|base/codec|service/exact|storage|storage/wal"
+	without="$without|proof/(contract|deploy|docs|e2e|explore|mutants|seeds|sim|tidy))"
 	race $($GO list ./... | grep -vE "^$($GO list -m)/($without)\$")
 }
 

@@ -15,6 +15,7 @@ func TestTransitiveImports(t *testing.T) {
 		".":                              {internal + "store"},
 		"./internal/gateway":             {"net/http", internal + "store"},
 		"./internal/protocol/web":        {internal + "store"},
+		"./internal/store/...":           {"net", internal + "gateway"},
 		"./internal/service/application": {"net/http", internal + "gateway"},
 	} {
 		list := exec.Command("go", "list", "-deps", pkg)

@@ -28,6 +28,9 @@ func TestEveryDecoderIsFuzzed(t *testing.T) {
 	found := map[string]string{}            // decoder → its package
 	targets := map[string][]string{}        // package → its Fuzz functions
 	for _, s := range sources(t) {
+		if within(s.room, []string{"store"}) { // its packages are fuzzed together, through the machine
+			s.room = "store"
+		}
 		for _, d := range s.file.Decls {
 			f, ok := d.(*ast.FuncDecl)
 			if !ok || f.Body == nil {

@@ -14,7 +14,8 @@ var dialing = regexp.MustCompile(`^((net|tls)\.Dial\w*|` +
 // mayDial matches the files that may use these names: the peer dialer, the HTTP clients, the public
 // client, the examples, and the tools for tests and benchmarks.
 var mayDial = regexp.MustCompile(
-	`^(internal/node/transport/dialer\.go|(bench|client|examples|internal/(httpclient|proof|bench))/.*)$`)
+	`^(internal/node/transport/dialer\.go|(bench|client|examples|` +
+		`internal/(node/httpclient|node/proxy|proof|command/bench))/.*)$`)
 
 // TestOneDialer checks that connections are opened in one place for peers and in one for HTTP, so
 // that a setting such as TLS cannot miss a caller.
@@ -33,7 +34,8 @@ func TestOneDialer(t *testing.T) {
 					t.Errorf("%s: %s: use package httpclient, or the dialer of package transport",
 						fset.Position(n.Pos()), name)
 				}
-				commandLine := s.room == "command" || s.room == "dev" || strings.HasPrefix(s.room, "cmd/")
+				commandLine := s.room == "command" || s.room == "command/dev" ||
+					strings.HasPrefix(s.room, "cmd/")
 				if name == "client.Options" && commandLine && s.path != "internal/command/client.go" {
 					t.Errorf("%s: client.Options: use clientOptions", fset.Position(n.Pos()))
 				}

@@ -4,6 +4,7 @@ package tidy
 
 import (
 	"bufio"
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -20,150 +21,46 @@ const root = "../../.."
 // module is the path that all import paths of this repository begin with.
 const module = "github.com/drystone-store/drystone/"
 
-// layers says which packages of this repository each package may import, with "internal/" left
-// out.
-var layers = map[string][]string{
-	"raft":             {},
-	"persistent":       {},
-	"storage/disk":     {},
-	"codec":            {},
-	"exact":            {"codec", "persistent"},
-	"api":              {"codec", "warning"},
-	"statemachine":     {"api", "codec", "persistent", "warning"},
-	"operation":        {"api", "codec", "statemachine"},
-	"store":            {"api", "codec", "statemachine", "persistent", "operation"},
-	"wire":             {"raft", "api", "codec"},
-	"etcdraft":         {"raft"},
-	"storage/wal":      {"raft", "codec", "storage/disk", "storage/snapshot"},
-	"storage/snapshot": {"raft", "codec", "storage/disk"},
-	"storage":          {"raft", "storage/disk", "storage/wal", "storage/snapshot"},
-	"recovery":         {"storage", "storage/disk"},
-	"replica":          {"raft", "api", "statemachine"},
-	"transport":        {"raft", "api", "wire", "sockets"},
-	"members":          {"raft", "codec", "api", "wire", "storage"},
-	"faults":           {"raft", "api", "wire", "storage/disk"},
-	"node": {"faults", "raft", "api", "statemachine", "storage/disk", "wire", "storage", "replica",
-		"transport", "members", "host", "backup", "storage/snapshot", "warning", "recovery"},
-	"host": {"raft", "api", "statemachine", "replica", "members", "wire", "storage",
-		"warning", "words"},
-	"events":               {"raft", "api", "replica"},
-	"events/recorder":      {"events", "httpclient"},
-	"metrics":              {"api", "warning"},
-	"auth/certs":           {"auth", "warning", "words"},
-	"warning":              {},
-	"auth/certs/certstest": {},
-	"warning/warningtest":  {"api", "warning"},
-	"gateway": {"warning", "auth",
-		"api", "budget", "events", "jsonvalue", "operation", "sockets", "statemachine",
-		"words"},
-	"web": {"api", "events", "faults", "gateway", "httpclient", "idempotency", "jsonvalue",
-		"sockets", "web/http1",
-		"auth/certs", "openapi", "operation", "statemachine", "web/page", "web/webjson", "words"},
-	"web/webjson": {"api", "gateway", "jsonvalue", "words"},
-	"budget":      {},
-	"idempotency": {},
-	"auth":        {"operation", "warning", "words"},
-	"memory":      {},
-	"watch":       {"budget", "persistent", "store"},
-	"openapi":     {"jsonvalue", "operation"},
-	"web/http1":   {},
-	"web/page":    {},
-	"web/webtest": {"api", "gateway", "operation", "statemachine", "store", "store/storeapi",
-		"store/storehttp", "web"},
-	"server": {"api", "backup", "metrics", "auth", "auth/certs", "httpclient", "transport",
-		"host", "memory",
-		"events", "faults", "gateway", "node", "sockets", "statemachine", "warning", "web",
-		"web/http1"},
-	"words": {},
-	"command": {"application", "backup", "auth", "auth/certs",
-		"bind", "dev", "failure", "httpclient", "logqueue",
-		"api", "client", "host", "jsonvalue", "members", "node",
-		"replica", "server", "statemachine", "storage", "storage/disk", "storage/snapshot", "storage/wal",
-		"transport", "gateway", "wire", "words", "memory", "manual", "recovery",
-		"operation"},
-	"backup": {"raft", "api", "codec", "recovery", "statemachine", "storage", "storage/disk",
-		"warning", "words"},
-	"failure":    {},
-	"bind":       {"failure", "words"},
-	"logqueue":   {"words"},
-	"httpclient": {"api", "words"},
-	"dev": {"api", "bind", "events/recorder", "failure",
-		"faults", "httpclient", "idempotency", "logqueue",
-		"process", "replica", "words"},
-	"generals": {"raft", "api", "statemachine", "store", "wire", "node", "web", "server", "ports",
-		"gateway", "operation", "store/storeapi", "store/storehttp", "words", "proof/torture/proxy"},
-	// Beside the root package, which may import everything below the command line.
-	"diskstate": {"application", "codec", "statemachine", "storage/disk"},
-	"application": {"api", "codec", "exact", "jsonvalue", "operation", "statemachine", "words",
-		"warning"},
-	"drystonetest": {
-		"client", "api", "application", "jsonvalue", "statemachine", "ports", "proof/sim", "web",
-	},
-	"client":    {}, // alone, it can be imported under the path that it had at first
-	"jsonvalue": {},
-	"tidy":      {},
-	"ports":     {},
-	"process":   {},
-	// The store's API.
-	"store/storeapi": {"api", "gateway", "store", "words"},
-	"store/storehttp": {"api", "gateway", "openapi", "operation", "statemachine", "store",
-		"store/storeapi", "watch", "web", "web/webjson", "words"},
-	"store/storeresp": {"words",
-		"api", "budget", "gateway", "operation", "resp", "server", "sockets", "store",
-		"store/storeapi"},
-	"resp": {},
-	// Socket options that Go's package net does not offer.
-	"sockets":            {},
-	"bench":              {},
-	"bench/compare":      {"auth/certs", "bench", "httpclient", "ports", "process"},
-	"bench/interference": {"ports", "process"},
-	"bench/scale": {"api", "statemachine", "store", "node", "server", "bench",
-		"store/storeapi", "store/storehttp"},
-	// The module bench.
-	"bench/load":    {"bench"},
-	"bench/library": {"bench/load", "client"},
-	"bench/peers": {"bench/library", "bench/load", "api", "auth/certs", "bench", "client", "command",
-		"httpclient", "ports", "process", "replica", "statemachine", "store", "store/storeapi",
-		"store/storehttp", "store/storeresp"},
-	// Tests on simulated clusters and on real processes.
-	"proof/explore": {"raft"},
-	"proof/model":   {"api", "codec", "statemachine", "operation", "store"},
-	// Texts that say what happens to a simulated cluster.
-	"proof/scenario": {},
-	"proof/sim": {"raft", "codec", "api", "statemachine", "operation", "store",
-		"proof/model", "proof/scenario", "storage/disk", "storage/wal", "wire", "storage",
-		"replica", "members", "host"},
-	"proof/story": {"raft", "words"},
-	"proof/seeds": {"raft", "events", "replica", "store", "words", "proof/sim", "proof/story"},
-	"proof/torture": {"api", "client", "events", "events/recorder",
-		"ports", "process", "proof/respclient", "proof/torture/check",
-		"proof/torture/history", "proof/torture/proxy"},
-	"proof/torture/proxy":   {"wire"},
-	"proof/torture/history": {},
-	"proof/torture/check": {"proof/torture/history", "proof/model", "statemachine", "store",
-		"operation"},
-	"proof/proc":       {"api", "ports", "process"},
-	"proof/rafttest":   {"raft", "replica"},
-	"proof/mutants":    {},
-	"proof/respclient": {},
-	"proof/slow":       {},
-	// The release.
-	"manual":     {},
-	"tools/dist": {},
+// ranks orders the folders, with "internal/" left out. A package may import those of its own
+// folder, and those of a folder with a lower rank.
+var ranks = map[string]int{
+	"raft": 1, "client": 1, // alone, each can be imported under the path that it had at first
+	"base":    2,
+	"storage": 3,
+	"core":    4,
+	"store":   5, "service": 5,
+	"node":     6,
+	"gateway":  7,
+	"protocol": 8,
+	"command":  9,
+	".":        10,
+	"proof":    11,
+
+	"drystonetest": 12, "cmd": 12, "bench": 12, "browser": 12, "redisclients": 12, "tools": 12,
+	"examples": 13,
 }
 
-// pure packages are deterministic: equal inputs give equal outputs.
-var pure = []string{"raft", "etcdraft", "proof/explore", "persistent", "codec",
-	"api", "statemachine", "operation", "store", "proof/model", "replica", "members", "host"}
+// public are the packages that other programs, and so the examples, may import.
+var public = []string{".", "client", "drystonetest", "raft"}
+
+// pure folders and packages are deterministic: equal inputs give equal outputs.
+var pure = []string{"raft", "base/codec", "base/persistent", "base/resp", "core/api",
+	"core/etcdraft",
+	"core/host", "core/members", "core/operation", "core/replica", "core/statemachine", "store",
+	"proof/explore", "proof/model"}
 
 var impureImports = []string{"time", "os", "net", "sync", "sync/atomic", "context", "log",
 	"log/slog", "math/rand", "crypto/rand", "runtime", "unsafe"}
 
-// stdlibOnly packages import nothing from outside but golang.org/x/sys.
-var stdlibOnly = []string{"raft", "proof/explore", "persistent", "codec", "exact", "api",
-	"statemachine", "operation", "store", "proof/model", "storage/disk", "wire", "storage/wal",
-	"storage/snapshot", "storage", "replica", "members", "transport", "faults", "node", "client",
-	"gateway", "web", "web/http1", "server", "events"}
+// stdlibOnly folders and packages import nothing from outside but golang.org/x/sys.
+var stdlibOnly = []string{"raft", "client", "base", "storage", "store", "service", "node",
+	"protocol", "core/api", "core/host", "core/members", "core/operation", "core/replica",
+	"core/statemachine", "core/wire", "gateway/auth", "gateway/budget", "proof/explore", "proof/model"}
+
+// within reports whether a package is one of some, or below one of them.
+func within(room string, some []string) bool {
+	return slices.ContainsFunc(some, func(s string) bool { return strings.HasPrefix(room+"/", s+"/") })
+}
 
 // allowedModules is the list of the design and its decisions; a new one needs a decision record.
 var allowedModules = []string{
@@ -251,26 +148,23 @@ func imports(s source) (paths []string) {
 
 func TestLayers(t *testing.T) {
 	for _, s := range sources(t) {
-		below, known := layers[s.room]
+		folder, _, _ := strings.Cut(s.room, "/")
+		if ranks[folder] == 0 {
+			t.Errorf("%s: folder %q has no rank; add it to the table and to ARCHITECTURE.md", s.path, folder)
+		}
 		if s.test {
 			continue
 		}
-		if strings.HasPrefix(s.room, "examples/") { // they have what anybody has
-			below, known = []string{"client", "drystonetest"}, true
-		}
-		if !known && !strings.HasPrefix(s.room, "cmd/") && s.room != "." {
-			t.Errorf("%s: package %q has no layer; add it to the table and to ARCHITECTURE.md", s.path,
-				s.room)
-		}
 		for _, path := range imports(s) {
-			room, ours := strings.CutPrefix(path, module)
-			room = strings.TrimPrefix(room, "internal/")
-			if known && ours && !slices.Contains(below, room) {
-				t.Errorf("%s imports %s: %s may import only %v", s.path, path, s.room, below)
-			}
-			foreign := !ours && strings.Contains(strings.Split(path, "/")[0], ".")
-			if foreign && slices.Contains(stdlibOnly, s.room) &&
-				!strings.HasPrefix(path, "golang.org/x/sys/") {
+			room, ours := strings.CutPrefix(path+"/", module)
+			room = cmp.Or(strings.TrimSuffix(strings.TrimPrefix(room, "internal/"), "/"), ".")
+			switch other, _, _ := strings.Cut(room, "/"); {
+			case ours && folder == "examples" && !slices.Contains(public, room):
+				t.Errorf("%s imports %s: an example has what anybody has", s.path, path)
+			case ours && other != folder && ranks[other] >= ranks[folder]:
+				t.Errorf("%s imports %s: %s is not below %s", s.path, path, other, folder)
+			case !ours && strings.Contains(other, ".") && !strings.HasPrefix(path, "golang.org/x/sys/") &&
+				(within(s.room, stdlibOnly) || s.room == "gateway"):
 				t.Errorf("%s imports %s: %s uses the standard library only", s.path, path, s.room)
 			}
 		}
@@ -279,7 +173,7 @@ func TestLayers(t *testing.T) {
 
 func TestPurity(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.test || !slices.Contains(pure, s.room) {
+		if s.test || !within(s.room, pure) {
 			continue
 		}
 		for _, path := range imports(s) {

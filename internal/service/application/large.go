@@ -44,7 +44,8 @@ func (m *Machine) LargestPlain() (path string, elements int) {
 		case reflect.Pointer:
 			queue = append(queue, place{at, v.Elem()})
 		case reflect.Struct:
-			if t := v.Type(); !strings.HasSuffix(t.PkgPath(), "/internal/service/exact") && t.PkgPath() != "time" {
+			if t := v.Type(); !strings.HasSuffix(t.PkgPath(), "/internal/service/exact") &&
+				t.PkgPath() != "time" {
 				for f := range v.NumField() {
 					queue = append(queue, place{at + "." + t.Field(f).Name, v.Field(f)})
 				}
