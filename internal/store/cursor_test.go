@@ -61,11 +61,11 @@ func TestScanOfAnUnknownCursorBeginsAnewAtOnce(t *testing.T) {
 
 func TestScanIgnoresACursorOutsideItsPrefix(t *testing.T) {
 	s := newStoreOfVersion(t, 5)
-	s.do(store.PutKey{Key: "a"})
+	s.do(native.PutKey{Key: "a"})
 	for i := range 200 { // some of them are anchors
 		name := fmt.Sprint("b", i)
-		s.do(store.PutKey{Key: name})
-		r := s.do(store.Scan{Cursor: store.CursorOf(name), Pattern: []byte("a*"), Strings: true})
+		s.do(native.PutKey{Key: name})
+		r := s.do(redis.Scan{Cursor: keyspace.CursorOf(name), Pattern: []byte("a*"), Strings: true})
 		if len(r.Values) != 1 {
 			t.Fatalf("the cursor of %s finds %q", name, r.Values)
 		}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/operation"
-	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -81,7 +80,7 @@ func largestField(
 	case *[]byte:
 		return `"` + "x"[:more] + largeValue[1:], maxValueBytes
 	case *[][]byte:
-		value := `"` + strings.Repeat("x", maxBodyBytes/store.MaxValues-4) + `"`
+		value := `"` + strings.Repeat("x", maxBodyBytes/native.MaxValues-4) + `"`
 		return "[" + repeated(value, native.MaxValues+more) + "]", native.MaxValues
 	case *uint64:
 		if f.In == operation.Query && f.Most > 0 {

@@ -53,7 +53,7 @@ type operation struct {
 	command []byte // or the query of a read
 	read    bool
 	stale   bool
-	redis   bool // it is an operation of store.Redis
+	redis   bool // it is an operation of redis.Operations
 	stack   int
 	waits   bool // until there is something for it
 	kind    api.RequestKind
