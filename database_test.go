@@ -174,7 +174,8 @@ func TestNewClusterErasesNoDatabase(t *testing.T) {
 	}
 }
 
-// The steps of docs/service-disk.md. The other nodes have databases with positions, and lose them.
+// The steps of docs/guides/service-disk.md. The other nodes have databases with positions, and lose
+// them.
 func TestDatabaseBecomesTheFirstState(t *testing.T) {
 	t.Parallel()
 	c := newDatabases(t, 3)

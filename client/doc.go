@@ -40,8 +40,8 @@
 //   - neither: the request was executed, and its result is this error, for example ErrNoSuchStack.
 //
 // All errors of the package are of type *Error, except those of New. An Error has a code, which
-// docs/errors.md and `drystone explain` describe, the cause, advice, and the request ID. An empty
-// stack is not an error.
+// docs/reference/errors.md and `drystone explain` describe, the cause, advice, and the request ID.
+// An empty stack is not an error.
 //
 // After ErrUnknown you can retry the call with Error.RequestID as its key, or in its session with
 // Error.Seq. The write is then executed unless it already was. Or you can resolve the unknown

@@ -65,8 +65,8 @@ const (
 	OutcomeUnknown    = "unknown"
 )
 
-// Error codes that the client produces. All other codes come from the nodes. docs/errors.md
-// describes them.
+// Error codes that the client produces. All other codes come from the nodes.
+// docs/reference/errors.md describes them.
 const (
 	// CodeUnreachable means that no endpoint accepted a connection.
 	CodeUnreachable = "unreachable"
@@ -105,7 +105,7 @@ const (
 // Error describes a failed call: its cause, the outcome of the request, and what to do next. It
 // comes from a node, or from the client if no node responded.
 type Error struct {
-	Code    string `json:"code"`    // stable and machine-readable; see docs/errors.md
+	Code    string `json:"code"`    // stable and machine-readable; see docs/reference/errors.md
 	Title   string `json:"title"`   // a short summary of the code
 	Status  int    `json:"status"`  // the HTTP status; 0 if no response was received
 	Detail  string `json:"detail"`  // the cause, as a sentence

@@ -1,5 +1,5 @@
 # Restores a backup from standard input into a new volume for the pod drystone-0.
-# docs/deploy.md has the steps. Keep the claim equal to the template in kubernetes.yaml.
+# docs/operate/deploy.md has the steps. Keep the claim equal to the template in kubernetes.yaml.
 
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -1,4 +1,4 @@
-# A cluster of three nodes, in any namespace. docs/deploy.md has the steps.
+# A cluster of three nodes, in any namespace. docs/operate/deploy.md has the steps.
 # It needs the Secret drystone-certs with the files from `drystone cert init`, and your image.
 
 # The pods' DNS names. A node is ready only after it has reached the others, so the names must
@@ -64,7 +64,7 @@ spec:
   podManagementPolicy: Parallel
   # With Parallel, a RollingUpdate may delete a second pod while one is down, and it ignores the
   # PodDisruptionBudget. So a change of the template restarts no pod: evict them one by one, as
-  # docs/deploy.md shows.
+  # docs/operate/deploy.md shows.
   updateStrategy:
     type: OnDelete
   selector:

@@ -124,7 +124,8 @@ func checkSections(t *testing.T, tour string, c *coverage, cited citations) (n t
 		case len(at) == 0:
 			t.Errorf("%s: no code cites it", section)
 		case len(by) == 0:
-			t.Errorf("%s: cited at %v; docs/raft.md names no script or test that shows it", section, at)
+			t.Errorf("%s: cited at %v; docs/internals/raft.md names no script or test that shows it",
+				section, at)
 		case traced && len(c.rules[rule]) == 0:
 			t.Errorf("%s: no script traces %v", section, rule)
 		default:
@@ -137,7 +138,7 @@ func checkSections(t *testing.T, tour string, c *coverage, cited citations) (n t
 
 func readTour(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../docs/raft.md")
+	text, err := os.ReadFile("../docs/internals/raft.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +146,7 @@ func readTour(t *testing.T) string {
 }
 
 var (
-	scriptLink = regexp.MustCompile(`\]\(\.\./raft/(testdata/[^)]+)\)`)
+	scriptLink = regexp.MustCompile(`\]\(\.\./\.\./raft/(testdata/[^)]+)\)`)
 	testName   = regexp.MustCompile("`([a-z/]+/[a-z0-9_]+_test\\.go): (Test[A-Za-z0-9]+)`")
 )
 
@@ -216,7 +217,7 @@ func testText(t *testing.T, path, name string) string {
 	pattern := regexp.MustCompile(`(?ms)(^//[^\n]*\n)*^func ` + name + `\(t \*testing\.T\) \{\n.*?^\}`)
 	found := pattern.FindString(string(text))
 	if found == "" {
-		t.Errorf("docs/raft.md names %s in %s, which is not there", name, path)
+		t.Errorf("docs/internals/raft.md names %s in %s, which is not there", name, path)
 	}
 	return found
 }

@@ -8,7 +8,8 @@
 // then never lost or replaced, whichever nodes crash, pause or are partitioned, as long as disks
 // keep what they acknowledged. "The paper" is Ongaro and Ousterhout, In Search of an Understandable
 // Consensus Algorithm (extended version); "thesis" is Ongaro's. Fig2/AE.3 is the third rule of
-// AppendEntries in Figure 2 of the paper. DIFFERS(n) refers to entry n of docs/divergence.md.
+// AppendEntries in Figure 2 of the paper. DIFFERS(n) refers to entry n of
+// docs/internals/divergence.md.
 //
 // # How to read it
 //

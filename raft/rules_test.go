@@ -68,7 +68,7 @@ func TestRules(t *testing.T) {
 		}
 		toured := s.group == our || strings.Contains(tour, "\n| "+s.rule.String()+" ")
 		if !toured {
-			t.Errorf("%v: docs/raft.md does not say where it is", s.rule)
+			t.Errorf("%v: docs/internals/raft.md does not say where it is", s.rule)
 		}
 		n := count[s.group]
 		n.all++
@@ -187,9 +187,10 @@ func TestRoleMessageTable(t *testing.T) {
 	t.Logf("role × message × term: %d/%d played", played, all)
 }
 
-// TestDivergencesAreExplained checks that docs/divergence.md has an entry for every DIFFERS(n).
+// TestDivergencesAreExplained checks that docs/internals/divergence.md has an entry for every
+// DIFFERS(n).
 func TestDivergencesAreExplained(t *testing.T) {
-	text, err := os.ReadFile("../docs/divergence.md")
+	text, err := os.ReadFile("../docs/internals/divergence.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,14 +199,14 @@ func TestDivergencesAreExplained(t *testing.T) {
 	for i, e := range entries {
 		n := string(e[1])
 		if n != fmt.Sprint(i+1) {
-			t.Errorf("docs/divergence.md: entry %d is numbered %s", i+1, n)
+			t.Errorf("docs/internals/divergence.md: entry %d is numbered %s", i+1, n)
 		}
 		if len(cited.of("DIFFERS("+n+")")) == 0 {
-			t.Errorf("docs/divergence.md explains DIFFERS(%s), which no code cites", n)
+			t.Errorf("docs/internals/divergence.md explains DIFFERS(%s), which no code cites", n)
 		}
 	}
 	beyond := fmt.Sprintf("DIFFERS(%d)", len(entries)+1)
 	if at := citedIn(t, "").of(beyond); len(at) > 0 || len(entries) == 0 {
-		t.Errorf("docs/divergence.md does not explain %s, cited at %v", beyond, at)
+		t.Errorf("docs/internals/divergence.md does not explain %s, cited at %v", beyond, at)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 // The pages have blocks from <!-- NAME --> to <!-- /NAME -->, whose text is generated.
 const (
-	performancePage = "docs/performance.md"
+	performancePage = "docs/reference/performance.md"
 	chartPath       = "docs/pictures/performance.svg"
 	readme          = "README.md"
 )
@@ -54,7 +54,7 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 			return err
 		}
 		blocks["peers"] = formatBlock("![Throughput of drystone, as a multiple of each peer's]"+
-			"(pictures/performance.svg)", formatComparisons(all), formatLatencies(all))
+			"(../pictures/performance.svg)", formatComparisons(all), formatLatencies(all))
 	}
 	if all := slices.Concat(groups["large"], groups["elections"]); all != nil {
 		blocks["large"] = formatBlock(formatComparisons(all))

@@ -1,7 +1,7 @@
 // Command peers measures drystone beside etcd, hashicorp/raft and a floor, each as a cluster of
 // processes on this machine. The machine's speed drifts, so each round measures every system on a
 // new cluster, and the result is the median of the ratios within a round. `make bench-peers` runs
-// it from the root of the repository, and docs/performance.md describes the method.
+// it from the root of the repository, and docs/reference/performance.md describes the method.
 package main
 
 import (

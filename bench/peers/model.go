@@ -12,7 +12,8 @@ func sizeSeries(nodes, connections int) series {
 	return series(fmt.Sprintf("drystone-%d-nodes push/%d", nodes, connections))
 }
 
-// model predicts a cluster whose nodes have machines of their own. docs/performance.md explains it.
+// model predicts a cluster whose nodes have machines of their own. docs/reference/performance.md
+// explains it.
 type model struct {
 	leaderCPU   line    // µs for each write under load, by the number of followers
 	software    line    // ms of a lone write that are not its durable write, by the same

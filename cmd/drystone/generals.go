@@ -38,7 +38,7 @@ general proposes an hour, but they can only send messengers, and some messengers
 
 Each general is a node of a real Raft cluster in this process, and each messenger is a message
 between nodes. The output shows their elections and commits, after a legend.
-docs/generals.md explains more.`,
+docs/start/generals.md explains more.`,
 		Example: `  drystone generals
   drystone generals --loss 0.5 --capture 2
   drystone generals --serve               then: curl -X POST localhost:10000/attack -d midnight`,

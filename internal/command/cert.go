@@ -92,7 +92,8 @@ func (g *Globals) initCerts(c *cobra.Command, dir string) (err error) {
 		c.PrintErrf("Created a CA and the token admin, which is not shown again.\n"+
 			"To secure a cluster, copy %s to each machine, and start every node with --certs %s.\n"+
 			"Clients need --ca %s and a token in --token or %s.\n"+
-			"To rotate the CA of a cluster that has one, follow the steps in docs/tls.md instead.\n",
+			"To rotate the CA of a cluster that has one, follow the steps in "+
+			"docs/operate/tls.md instead.\n",
 			words.ShellPath(dir), words.ShellPath(dir), words.ShellPath(ca), g.app.env("token"))
 	}
 	return nil

@@ -23,7 +23,7 @@ type Explanation struct {
 }
 
 // Table is a list of error codes and their explanations. Error responses, the output of `drystone
-// explain` and docs/errors.md are all generated from it.
+// explain` and docs/reference/errors.md are all generated from it.
 type Table []Explanation
 
 // builtinErrors are the errors of every node. An application adds its own (Application.Errors).
@@ -91,7 +91,7 @@ func (a *Application) Explain(code string) (Explanation, bool) {
 	return Explanation{}, false
 }
 
-// Markdown returns the row as a section of docs/errors.md.
+// Markdown returns the row as a section of docs/reference/errors.md.
 func (e Explanation) Markdown() string {
 	return "## " + string(e.Code) + "\n\n" + e.Title + ". Status " + e.FormatStatuses(" or ") +
 		", outcome " + e.FormatOutcomes(" or ") + ".\n\n" +

@@ -4,13 +4,13 @@ package warning
 var (
 	DataNearQuota = declare("data_near_quota", advisory,
 		"The data takes 80 % of `max_data_bytes` or more. Remove data, or raise the "+
-			"[quota](operate.md#sizing)")
+			"[quota](cluster.md#sizing)")
 	QuotaAboveMemory = declare("quota_above_memory", advisory,
 		"`max_data_bytes` is more than an eighth of the node's memory, which may be full first")
 	MemoryLow = declare("memory_low", advisory,
 		"The live heap takes half of the node's memory. Remove data, or add memory")
 	DeduplicationFilling = declare("deduplication_table_filling", urgent,
-		"The [deduplication table](requests.md#table-size) is more than half full")
+		"The [deduplication table](../reference/requests.md#table-size) is more than half full")
 	DeduplicationFull = declare("deduplication_table_full", urgent,
 		"That table is full, and writes with a new idempotency key are refused")
 )
@@ -60,7 +60,7 @@ var (
 // Services.
 var (
 	UpgradePanicked = declare("upgrade_panicked", urgent,
-		"A service's [upgrade function](service-upgrades.md) panicked, and was rolled back")
+		"A service's [upgrade function](../guides/service-upgrades.md) panicked, and was rolled back")
 	StatesDiffer = declare("states_differ", urgent,
 		"The nodes of a service have different states, and no majority agrees")
 	LargePlainCollection = declare("large_plain_collection", advisory,

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the table of warnings in docs/monitoring.md")
+var update = flag.Bool("update", false, "rewrite the table of warnings in the manual")
 
 func readFile(t *testing.T, path string) string {
 	t.Helper()
@@ -30,7 +30,7 @@ func TestKindsAreDistinctLabels(t *testing.T) {
 }
 
 func TestTableInDocs(t *testing.T) {
-	const path = "../../../docs/monitoring.md"
+	const path = "../../../docs/operate/monitoring.md"
 	want := "| kind | urgent | meaning |\n|---|---|---|\n"
 	for _, d := range Declarations() {
 		want += fmt.Sprintf("| `%s` | %s | %s |\n", d.Kind,
@@ -44,6 +44,6 @@ func TestTableInDocs(t *testing.T) {
 		}
 	}
 	if table.FindString(page) != want {
-		t.Error("the table in docs/monitoring.md is outdated: run `go test ./internal/base/warning -update`")
+		t.Error("the table in " + path + " is outdated: run `go test ./internal/base/warning -update`")
 	}
 }

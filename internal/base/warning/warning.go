@@ -8,7 +8,7 @@
 //  2. Raise it. If it follows from the node's state, call Status.Warn of package api where the
 //     status is computed. Otherwise call Board.Set and Board.Clear. Do not log it: the Board does.
 //  3. Cause it in a test of any package, and call warningtest.Expect there.
-//  4. Run `go test ./internal/base/warning -update`, which rewrites the table in docs/monitoring.md.
+//  4. Run `go test ./internal/base/warning -update`, which rewrites the table in the manual.
 package warning
 
 import "slices"
@@ -28,7 +28,7 @@ type Declaration struct {
 	// Urgent is set if a rolling restart must not continue, mostly because a restarted node could not
 	// come back. Such a warning fails `status --check`.
 	Urgent  bool
-	Meaning string // Markdown for the table in docs/monitoring.md
+	Meaning string // Markdown for the table in docs/operate/monitoring.md
 }
 
 const advisory, urgent = false, true

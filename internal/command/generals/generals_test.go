@@ -103,11 +103,11 @@ func serve(t *testing.T) [Count]string {
 	return o.HTTP
 }
 
-// The curl lines of docs/generals.md are typed as they stand there, but for the ports, and print
-// what stands below them.
+// The curl lines of docs/start/generals.md are typed as they stand there, but for the ports, and
+// print what stands below them.
 func TestCurlLines(t *testing.T) {
 	slow.Needs(t, "curl")
-	page, err := os.ReadFile("../../../docs/generals.md")
+	page, err := os.ReadFile("../../../docs/start/generals.md")
 	if err != nil {
 		t.Fatal(err)
 	}

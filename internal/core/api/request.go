@@ -117,7 +117,7 @@ const (
 )
 
 // Code is a refusal's reason. The zero Code is no refusal. Codes are the words of the public
-// error table (docs/errors.md).
+// error table (docs/reference/errors.md).
 type Code string
 
 // Codes decided in the log, the same on every replica.

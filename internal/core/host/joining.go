@@ -63,7 +63,7 @@ func (m *Membership) protectDatabases() error {
 	return fmt.Errorf("%w, but the database on %s has data of an earlier cluster. No database was "+
 		"changed. Check that the data directory (Options.Dir) is mounted, and that its path is right. "+
 		"If the directories are lost, restore a backup, or make a database the first state, as "+
-		"docs/service-disk.md describes. To start empty, move the databases away",
+		"docs/guides/service-disk.md describes. To start empty, move the databases away",
 		ErrWouldErase, words.Nodes(holders))
 }
 

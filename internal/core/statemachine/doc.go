@@ -41,8 +41,8 @@
 //
 // If all answers are no, the machine executes the request as the next op, and the reply is stored
 // under the request's identity. A refusal is never stored, so a refused request may be retried.
-// The order is part of what clients are promised (docs/requests.md). EntryDone returns the results
-// of this node's own batches, and what blocked requests need to be woken.
+// The order is part of what clients are promised (docs/reference/requests.md). EntryDone returns
+// the results of this node's own batches, and what blocked requests need to be woken.
 //
 // # Time
 //
@@ -61,7 +61,7 @@
 // Every node applies every entry, and applies it again after a restart. An entry that takes too
 // much memory or time therefore takes it from the whole cluster, so its cost is bounded here. The
 // bounds decide what an entry does. They apply from cluster version 4 on (Context.Version), and
-// changing one needs another version. docs/limits.md has the numbers.
+// changing one needs another version. docs/reference/limits.md has the numbers.
 //
 //   - A command is bounded by its machine. A Metered machine reports the bytes that each command
 //     read, changed or returned, and changes nothing if they exceed Context.Allowance.

@@ -50,15 +50,15 @@ func TestAlertsFire(t *testing.T) {
 
 func TestEachAlertHasTestAndRunbook(t *testing.T) {
 	rules, tests := readFile(t, "deploy/alerts.yml"), readFile(t, "deploy/alerts_test.yml")
-	manual := readFile(t, "docs/operate.md")
+	manual := readFile(t, "docs/operate/cluster.md")
 	for _, match := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(rules, -1) {
 		name := match[1]
 		if !strings.Contains(tests, "- alertname: "+name+"\n") {
 			t.Errorf("no test makes %s fire", name)
 		}
-		if !strings.Contains(rules, "docs/operate.md#"+strings.ToLower(name)+"\n") ||
+		if !strings.Contains(rules, "docs/operate/cluster.md#"+strings.ToLower(name)+"\n") ||
 			!strings.Contains(manual, "\n### "+name+"\n") {
-			t.Errorf("%s does not link to its section of docs/operate.md", name)
+			t.Errorf("%s does not link to its section of docs/operate/cluster.md", name)
 		}
 	}
 }
@@ -75,11 +75,11 @@ func TestUsedMetricsExist(t *testing.T) {
 }
 
 func TestMetricsAreDocumented(t *testing.T) {
-	page := readFile(t, "docs/monitoring.md")
+	page := readFile(t, "docs/operate/monitoring.md")
 	names := regexp.MustCompile(`# TYPE ` + prefix + `(\w+)`)
 	for _, match := range names.FindAllSubmatch(allMetrics(), -1) {
 		if !regexp.MustCompile("`" + string(match[1]) + "[`{]").MatchString(page) {
-			t.Errorf("docs/monitoring.md lacks %s", match[1])
+			t.Errorf("docs/operate/monitoring.md lacks %s", match[1])
 		}
 	}
 }

@@ -206,7 +206,7 @@ func (p pod) waitProbes(spec podSpec) {
 }
 
 // TestKubernetes validates the manifests. It then runs the containers that the API server returned,
-// through the steps of docs/deploy.md: first start, a full restart, a new volume,
+// through the steps of docs/operate/deploy.md: first start, a full restart, a new volume,
 // and a restore.
 func TestKubernetes(t *testing.T) {
 	slow.Only(t)

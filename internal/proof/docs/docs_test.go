@@ -31,25 +31,27 @@ const root = "../../.."
 var installing = regexp.MustCompile(`(?s)\n## Install\n.*?\n## `)
 
 func TestPages(t *testing.T) {
-	followPages(t, "README.md", "docs/http.md", "docs/faults.md", "docs/members.md", "docs/once.md",
-		"docs/backup.md", "docs/queue.md", "docs/tokens.md", "docs/tutorial.md")
+	followPages(t, "README.md", "docs/reference/http.md", "docs/guides/faults.md",
+		"docs/operate/members.md", "docs/guides/once.md", "docs/operate/backup.md",
+		"docs/guides/queue.md", "docs/operate/tokens.md", "docs/start/tutorial.md")
 }
 
 // TestPagesThatCompile follows the pages whose readers build programs.
 func TestPagesThatCompile(t *testing.T) {
 	slow.Only(t)
-	followPages(t, "docs/service.md", "docs/lock.md")
+	followPages(t, "docs/guides/service.md", "docs/guides/lock.md")
 }
 
 func TestRedisPage(t *testing.T) {
 	slow.Only(t)
 	slow.Needs(t, "redis-cli")
-	followPages(t, "docs/redis.md")
+	followPages(t, "docs/reference/redis.md")
 }
 
 // sequels lists the pages that continue another page, in its shell and its directory.
 var sequels = map[string][]string{
-	"docs/service.md": {"docs/service-upgrades.md", "docs/service-reference.md"},
+	"docs/guides/service.md": {"docs/guides/service-upgrades.md",
+		"docs/reference/service-reference.md"},
 }
 
 func followPages(t *testing.T, pages ...string) {

@@ -14,7 +14,7 @@ import (
 // TestRoutes compares http.md with openapi.json: each route has a section, and the page names all
 // errors that nodes answer with.
 func TestRoutes(t *testing.T) {
-	text, err := os.ReadFile(root + "/docs/http.md")
+	text, err := os.ReadFile(root + "/docs/reference/http.md")
 	must(t, err)
 	sections := map[string]string{} // by route, such as GET /v1/kv
 	route := regexp.MustCompile("`([A-Z]+ /[^`]*)`")

@@ -15,8 +15,9 @@ import (
 
 const modulePath = "github.com/drystone-store/drystone"
 
-// TestInstall follows the README and docs/client.md outside the checkout. It installs drystone from
-// a git URL, starts `drystone dev`, and runs the client program in a module of its own.
+// TestInstall follows the README and docs/start/client.md outside the checkout. It installs
+// drystone from a git URL, starts `drystone dev`, and runs the client program in a module of its
+// own.
 func TestInstall(t *testing.T) {
 	slow.Only(t)
 	slow.Needs(t, "git")
@@ -25,7 +26,7 @@ func TestInstall(t *testing.T) {
 	repository := makeRepository(t)
 	base := proc.FreeBase(t, 3)
 	var pages []byte
-	for _, name := range []string{"README.md", "docs/client.md"} {
+	for _, name := range []string{"README.md", "docs/start/client.md"} {
 		page, err := os.ReadFile(filepath.Join(moduleRoot(t), name))
 		if err != nil {
 			t.Fatal(err)
@@ -48,7 +49,7 @@ func TestInstall(t *testing.T) {
 	program := filepath.Join(home, "jobs")
 	source := regexp.MustCompile("(?s)```go\n(package main\n.*?)```").FindStringSubmatch(text)
 	if source == nil {
-		t.Fatal("docs/client.md has no program")
+		t.Fatal("docs/start/client.md has no program")
 	}
 	if err := os.Mkdir(program, 0o700); err != nil {
 		t.Fatal(err)
@@ -60,7 +61,7 @@ func TestInstall(t *testing.T) {
 	exports := regexp.MustCompile(`(?m)^export .*\n`).FindString(install)
 	out := runShell(t, program, env, exports+commands(t, text, "## A first program"))
 	if !strings.HasSuffix(out, "\n[one]\n") {
-		t.Errorf("the program of docs/client.md printed %s", out)
+		t.Errorf("the program of docs/start/client.md printed %s", out)
 	}
 }
 

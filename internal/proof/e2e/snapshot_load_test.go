@@ -28,8 +28,8 @@ const snapshotEntries = 50
 
 // TestSnapshotUnderLoad: a follower was away while the others took ten snapshots. It gets a
 // snapshot while writes go on. There is no election, the nodes use no more memory than
-// docs/limits.md allows, and in the end all are equal. Then the same, with the sender killed at
-// random moments.
+// docs/reference/limits.md allows, and in the end all are equal. Then the same, with the sender
+// killed at random moments.
 func TestSnapshotUnderLoad(t *testing.T) {
 	slow.Only(t)
 	state := *snapshotMB << 20
@@ -201,14 +201,15 @@ func (f *far) shipUnderLoad(left api.Status) {
 	waitEqual(t, f.c.URLs())
 }
 
-// within checks that a node uses no more memory than docs/limits.md allows: for the state, and for
-// a log that may be as large before the next snapshot.
+// within checks that a node uses no more memory than docs/reference/limits.md allows: for the
+// state, and for a log that may be as large before the next snapshot.
 func (f *far) within(n *proc.Node, what string, state int) {
 	f.t.Helper()
 	peak, bound := peakRSS(n), 2*11*2*(state>>20)/10+96
 	f.t.Logf("node %d: peak RSS %s %d MB, bound %d MB", n.ID, what, peak, bound)
 	if peak > bound {
-		f.t.Errorf("node %d holds %d MB, more than docs/limits.md says: %d MB", n.ID, peak, bound)
+		f.t.Errorf("node %d holds %d MB, more than docs/reference/limits.md says: %d MB",
+			n.ID, peak, bound)
 	}
 }
 

@@ -151,7 +151,7 @@ func readCertFile(t *testing.T, certs proc.Certs, name string) []byte {
 }
 
 // TestTLSRotation: the token, the CA and with it the nodes' certificates are replaced as
-// docs/tls.md describes, while clients open a connection for each request and never retry.
+// docs/operate/tls.md describes, while clients open a connection for each request and never retry.
 func TestTLSRotation(t *testing.T) {
 	slow.Only(t)
 	old, next := proc.NewCerts(t), proc.NewCerts(t)

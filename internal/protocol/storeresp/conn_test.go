@@ -104,12 +104,12 @@ func TestStoppingNodeAnswersBlockedClients(t *testing.T) {
 // Every command is in the table of the documentation, and survives any number of odd arguments.
 func TestEveryCommand(t *testing.T) {
 	c := startCluster(t, 1, nil)
-	page, err := os.ReadFile("../../../docs/redis.md")
+	page, err := os.ReadFile("../../../docs/reference/redis.md")
 	c.must(err)
 	r := c.connect(0)
 	for _, name := range r.do("COMMAND", "LIST").Texts() {
 		if !strings.Contains(string(page), "`"+strings.ToUpper(name)) {
-			t.Errorf("docs/redis.md lacks %s", name)
+			t.Errorf("docs/reference/redis.md lacks %s", name)
 		}
 		var commands [][]string
 		for _, argument := range []string{"", "-1", "0.001", "99999999999999999999"} {

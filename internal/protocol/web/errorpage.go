@@ -57,7 +57,8 @@ Besides type, title, status and detail, it has these fields:
 the Go client, when no node has responded.
 `
 
-// ErrorsPage returns docs/errors.md: an introduction, a summary table and a section for each code.
+// ErrorsPage returns docs/reference/errors.md: an introduction, a summary table and a section for
+// each code.
 func ErrorsPage(app *gateway.Application) string {
 	table := app.ErrorTable()
 	var b strings.Builder

@@ -14,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web"
 )
 
-var update = flag.Bool("update", false, "write golden files and docs/errors.md anew")
+var update = flag.Bool("update", false, "write golden files and docs/reference/errors.md anew")
 
 func writeFile(t *testing.T, name string, data []byte) {
 	t.Helper()
@@ -26,9 +26,9 @@ func writeFile(t *testing.T, name string, data []byte) {
 	}
 }
 
-// docs/errors.md is the table, and the node serves its sections.
+// docs/reference/errors.md is the table, and the node serves its sections.
 func TestErrorsPage(t *testing.T) {
-	const file = "../../../docs/errors.md"
+	const file = "../../../docs/reference/errors.md"
 	if *update {
 		writeFile(t, file, []byte(web.ErrorsPage(app)))
 	}

@@ -22,5 +22,5 @@
 // there is no snapshot. With only a reference, the node has lost its data, and needs a repair.
 // Package host forms no new cluster with such a position, because the state may be the only copy.
 //
-// docs/formats.md has the formats.
+// docs/internals/formats.md has the formats.
 package diskstate

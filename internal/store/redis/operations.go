@@ -47,7 +47,7 @@ const (
 )
 
 // Operations declares the operations of the Redis protocol. They follow Redis's rules where those
-// differ from HTTP's (docs/redis.md): for example, a stack without items is absent.
+// differ from HTTP's (docs/reference/redis.md): for example, a stack without items is absent.
 //
 // Their first byte has statemachine.DialectBit. The first six are otherwise encoded like their
 // counterparts in native.Operations, and have the same replies, so a retry may use either protocol.

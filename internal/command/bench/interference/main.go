@@ -1,7 +1,7 @@
 // Command interference measures what mass expiry and unrelated watchers cost a node, at the usual
 // size and at ten times that. It runs the node as a process, so that only the node's CPU time
 // counts, and it needs Linux to read that time. It exits with status 1 if a ratio of CPU times
-// passes its limit. docs/limits.md has its figures.
+// passes its limit. docs/reference/limits.md has its figures.
 package main
 
 import (

@@ -1,5 +1,6 @@
 // Package page has what a browser gets from a node: a page that shows the cluster, a recording or a
-// model of it. docs/page.md is its manual. The files are served as they are; nothing builds them.
+// model of it. docs/start/page.md is its manual. The files are served as they are; nothing builds
+// them.
 package page
 
 import (
