@@ -62,7 +62,7 @@ func (c *Call) awaitAcknowledged(ctx context.Context) *Error {
 	o := api.ReadOptions{Kind: api.SettingsQuery}
 	for range 2 {
 		s := api.Call{Read: true, Options: o, TimeoutMs: c.remainingMs()}
-		if c.gateway.submit(c.cancellation(ctx), &s); s.Code() != "" {
+		if c.gateway.node.Submit(c.cancellation(ctx), &s); s.Code() != "" {
 			return c.readError(s.Code(), o)
 		}
 		o.Consistency, o.MinIndex = api.Stale, s.ReadResult.Index

@@ -95,11 +95,11 @@ func (c *Call) HoldBody(size int) {
 }
 
 // holdReply sets the call's memory reservation to cover its body plus a reply of the given size. A
-// reply of up to api.SmallReply bytes needs no reservation, unless the call is pipelined behind
-// another call; it is charged to the connection instead. Finish releases the reservation.
+// reply of up to api.SmallReply bytes needs no reservation; it is charged to the connection
+// instead. Finish releases the reservation.
 func (c *Call) holdReply(bytes int) {
 	small := c.smallBody
-	if bytes <= api.SmallReply && !c.pipelined {
+	if bytes <= api.SmallReply {
 		small, bytes = small+smallReplyCopies*int64(bytes), 0
 	}
 	if conn := c.caller.Conn; conn != nil {
@@ -146,17 +146,6 @@ func (g *Gateway) AwaitTurn(claim *budget.Claim, total int64) (refusal api.Code)
 	return api.CodeOverload
 }
 
-// claimPipelined reserves memory for the reply to a call that is pipelined behind other calls on
-// its connection, and reports whether it succeeded. A reply of up to api.SmallReply bytes normally
-// needs no reservation, but a long pipeline of such replies could use unlimited memory.
-func (c *Call) claimPipelined() bool {
-	if op := c.Operation; !op.Read && !op.ReturnsValues && op.FormatResult == nil {
-		return true // a store write that returns no values has a reply of a few bytes
-	}
-	c.pipelined = c.claim().Try(c.bodyClaim + api.SmallReply)
-	return c.pipelined
-}
-
 // retryLargeReply handles a call that the node refused because its reply would exceed the call's
 // size limit. It reserves more memory, raises the limit and resends the call, until the reply fits.
 // If the memory cannot be reserved, the call fails with api.CodeOverload or api.CodeDraining.
@@ -172,7 +161,7 @@ func (c *Call) retryLargeReply(ctx context.Context, s *api.Call) {
 			return
 		}
 		s.TimeoutMs = c.remainingMs()
-		c.gateway.submit(c.cancellation(ctx), s)
+		c.gateway.node.Submit(c.cancellation(ctx), s)
 	}
 }
 

@@ -57,7 +57,7 @@ func (c *Call) StoredReply(ctx context.Context, fence api.Fate, index uint64) (a
 	s := api.Call{Read: true, Query: c.Encoded, TimeoutMs: c.remainingMs(), Options: api.ReadOptions{
 		Kind: api.RequestQuery, Consistency: api.Stale, MinIndex: index, MaxReply: api.SmallReply,
 	}}
-	c.gateway.submit(c.cancellation(ctx), &s)
+	c.gateway.node.Submit(c.cancellation(ctx), &s)
 	c.retryLargeReply(ctx, &s)
 	c.holdReply(len(s.ReadResult.Reply))
 	stored, err := api.DecodeFate(s.ReadResult.Reply)

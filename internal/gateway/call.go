@@ -26,8 +26,8 @@ type Caller struct {
 }
 
 // Call is one request on its way through the gateway. A protocol gets it from NewCall, fills in the
-// request, passes it to Do or Run, encodes the result, and calls Finish. A Call is not safe for
-// concurrent use, and must not be copied after its first use.
+// request, calls Do, encodes the result, and calls Finish. A Call is not safe for concurrent use,
+// and must not be copied after its first use.
 type Call struct {
 	Operation *operation.Description
 	Encoded   []byte          // the command or query, in the state machine's encoding
@@ -61,10 +61,9 @@ type Call struct {
 	shared    *budget.Claim // used in place of ownClaim; see ShareClaim
 	bodyClaim int64         // how many bytes of the claim are for the body
 	smallBody int64         // the memory of a body that needs no claim
-	pipelined bool          // sent behind another call, so even a small reply reserves memory
 
-	waited bool        // the call has been in the node's wait queue
-	alone  [1]api.Call // passed to Node.Submit if the call is submitted alone, to save an allocation
+	waited     bool     // the call has been in the node's wait queue
+	submission api.Call // passed to Node.Submit; it is a field to save an allocation
 }
 
 // Result is what the node returned for a call.

@@ -16,8 +16,6 @@
 //   - A [Call] is one request for an operation, with its argument, deadline and identity. The
 //     identity is an idempotency key or a sequence number in a session; it makes retries safe.
 //   - A [Principal] is the authenticated caller. [Gateway.Authenticate] finds it by its token.
-//   - A batch is the calls that a connection has pipelined. A run is a part of a batch that can be
-//     submitted to the node at once: consecutive writes, or consecutive reads.
 //   - The byte budget limits the memory of all request bodies and replies in flight. A call's claim
 //     is the part of the budget that it has reserved.
 //   - The [Outcome] of a failed call is not_applied, applied or unknown. An [Error] carries it,
@@ -26,22 +24,22 @@
 // # The flow
 //
 // A protocol gets a call from [Gateway.NewCall], and reserves memory for the request's body with
-// [Call.ClaimBody]. It passes a batch to [Gateway.Run], or runs a single call with [Call.Do]. Each
-// call then goes through these steps:
+// [Call.ClaimBody]. [Call.Do] then takes the call through these steps:
 //
 //  1. The permission check verifies that the caller may use the operation (principal.go).
 //     The token's name is the scope of the call's identity (scope.go).
 //  2. The version gate rejects commands that an older member could not execute (version.go).
 //  3. Memory for the reply is reserved from the byte budget (budget.go).
-//  4. The call is submitted to the node, together with adjacent pipelined calls (batch.go). A
-//     blocking call is submitted alone, and joins the node's wait queue (wait.go).
+//  4. The call is submitted to the node (execute.go). A blocking call joins the node's wait queue
+//     (wait.go).
 //  5. The node's result becomes a [Result] or an [Error] (outcome.go).
 //
 // The protocol encodes the result or error, and calls [Call.Finish].
 //
-// Run executes on the connection's goroutine, and blocks once for each group of calls that it
-// submits. The node enforces deadlines, so a call needs no goroutine, timer or context of its own.
-// Only slow paths, such as waiting for the byte budget, create a timer.
+// Do runs on the connection's goroutine, and blocks until the node has the result. The node
+// enforces deadlines, so a call needs no goroutine, timer or context of its own. Only slow paths,
+// such as waiting for the byte budget, create a timer. A protocol with pipelines packs the commands
+// that have arrived into one call: see [Call.Parts].
 //
 // [Connections] limits the number of client connections, so that the node does not run out of file
 // descriptors. Every protocol accepts its connections through it.

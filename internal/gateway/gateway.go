@@ -16,9 +16,9 @@ import (
 
 // Node is the node behind a gateway: a *node.Node, or a fake in tests.
 type Node interface {
-	// Submit passes calls to the node in order, and returns when each has its result. The node
-	// enforces their timeouts. Cancelling ctx means that the caller has left.
-	Submit(ctx context.Context, calls []api.Call)
+	// Submit passes a call to the node, and returns when it has its result. The node enforces its
+	// timeout. Cancelling ctx means that the caller has left.
+	Submit(ctx context.Context, call *api.Call)
 	// Status returns the node's status. If applied is not 0, it first waits until the node has
 	// applied the log up to that index.
 	Status(ctx context.Context, applied uint64) (api.Status, error)
@@ -134,20 +134,13 @@ func (g *Gateway) Draining() context.Context { return g.draining }
 // IsDraining reports whether Drain was called.
 func (g *Gateway) IsDraining() bool { return g.draining.Err() != nil }
 
-// submit passes a single call to the node.
-func (g *Gateway) submit(ctx context.Context, s *api.Call) {
-	calls := []api.Call{*s}
-	g.node.Submit(ctx, calls)
-	*s = calls[0]
-}
-
 // query runs one read for the gateway's own use. It skips the permission and version checks, and
 // reserves no memory for the reply.
 func (g *Gateway) query(
 	ctx context.Context, timeout time.Duration, query []byte, o api.ReadOptions,
 ) api.ReadResult {
 	s := api.Call{Read: true, Query: query, Options: o, TimeoutMs: milliseconds(timeout)}
-	g.submit(ctx, &s)
+	g.node.Submit(ctx, &s)
 	return s.ReadResult
 }
 

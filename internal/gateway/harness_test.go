@@ -8,7 +8,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -25,32 +24,17 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// spy is a real node that records the size of each submission.
+// spy is a real node that shows each call to a test before it is submitted.
 type spy struct {
 	*node.Node
-	mu     sync.Mutex
-	sizes  []int
-	before func(calls []api.Call) // runs before each submission; may be nil
+	before func(*api.Call) // may be nil
 }
 
-func (s *spy) Submit(ctx context.Context, calls []api.Call) {
-	s.mu.Lock()
-	s.sizes = append(s.sizes, len(calls))
-	before := s.before
-	s.mu.Unlock()
-	if before != nil {
-		before(calls)
+func (s *spy) Submit(ctx context.Context, call *api.Call) {
+	if s.before != nil {
+		s.before(call)
 	}
-	s.Node.Submit(ctx, calls)
-}
-
-// submissions returns the sizes of the submissions since its last call.
-func (s *spy) submissions() []int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	sizes := s.sizes
-	s.sizes = nil
-	return sizes
+	s.Node.Submit(ctx, call)
 }
 
 // peer is one node of a cluster that runs the store, with its gateway.
@@ -132,16 +116,13 @@ func (p *peer) waitingPop(stack string, d time.Duration) *gateway.Call {
 	return c
 }
 
-// run runs a batch, checks that its calls are delivered in order, and returns their summaries.
+// run executes calls one after another, and returns their summaries.
 func (p *peer) run(calls ...*gateway.Call) (summaries []string) {
-	p.t.Helper()
-	p.Run(p.t.Context(), calls, func(c *gateway.Call) {
-		if c != calls[len(summaries)] {
-			p.t.Errorf("delivery %d is of another call", len(summaries))
-		}
+	for _, c := range calls {
+		c.Do(p.t.Context())
 		summaries = append(summaries, summarize(c))
 		c.Finish()
-	})
+	}
 	return summaries
 }
 

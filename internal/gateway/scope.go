@@ -152,7 +152,7 @@ func (c *Call) adoptUnscoped(ctx context.Context) *Error {
 // submitUnscoped submits a write that prepares the call, within the call's deadline.
 func (c *Call) submitUnscoped(ctx context.Context, r api.Request) api.Result {
 	s := api.Call{Request: r, TimeoutMs: c.remainingMs()}
-	c.gateway.submit(c.cancellation(ctx), &s)
+	c.gateway.node.Submit(c.cancellation(ctx), &s)
 	return s.Result
 }
 

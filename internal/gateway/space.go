@@ -65,7 +65,7 @@ func (c *Call) lookUpDuplicate(ctx context.Context) api.Call {
 		Options:   api.ReadOptions{Kind: api.DuplicateQuery, MaxReply: api.SmallReply},
 		TimeoutMs: milliseconds(time.Until(c.deadline) / 2),
 	}
-	c.gateway.submit(c.cancellation(ctx), &s)
+	c.gateway.node.Submit(c.cancellation(ctx), &s)
 	return s
 }
 

@@ -32,7 +32,7 @@ func TestRevocationEndsBlockedCall(t *testing.T) {
 		p.SetTokens(only(worker), true)
 		principal, submitted := p.Authenticate("secret"), make(chan struct{})
 		signal := sync.OnceFunc(func() { close(submitted) })
-		p.node.before = func([]api.Call) { signal() }
+		p.node.before = func(*api.Call) { signal() }
 		pop := p.callAs(principal, native.Pop{Stack: "jobs", Count: 1})
 		pop.Wait = time.Hour
 		done := make(chan *gateway.Error)

@@ -21,7 +21,7 @@ const lastAttempt = 200 * time.Millisecond
 
 // blocks reports whether the call may wait until its operation is ready.
 func (c *Call) blocks() bool {
-	return c.Err == nil && c.Operation.Waits && (c.Wait > 0 || c.Operation.Probe == nil)
+	return c.Operation.Waits && (c.Wait > 0 || c.Operation.Probe == nil)
 }
 
 // wait runs a blocking call.
@@ -61,7 +61,7 @@ func (c *Call) waitForValue(ctx context.Context) {
 			Names: c.awaited(), AtMostMs: milliseconds(time.Until(until)),
 			TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
 		}
-		c.gateway.submit(ctx, &s)
+		c.gateway.node.Submit(ctx, &s)
 		if c.deadline = time.Now().Add(c.timeout); s.Result.Code != api.CodeLargeReply {
 			break
 		}
@@ -103,7 +103,7 @@ func (c *Call) probe(ctx context.Context) {
 		c.Fail(e)
 	case found(r.Reply): // a value has arrived after all
 		c.Result = Result{}
-		c.gateway.execute(ctx, []*Call{c})
+		c.execute(ctx)
 	}
 }
 
@@ -128,14 +128,14 @@ func (c *Call) waitToWrite(ctx context.Context) {
 			// Memory for a large reply is already reserved. Try without blocking first, because waiting
 			// releases that memory.
 			s.Wait, s.TimeoutMs = nil, c.remainingMs()
-			if c.gateway.submit(c.cancellation(ctx), &s); s.Result.Code != api.CodeMustWait {
+			if c.gateway.node.Submit(c.cancellation(ctx), &s); s.Result.Code != api.CodeMustWait {
 				break
 			}
 		}
 		c.holdReply(0)
 		s.Wait = c.untilDeadline(min(lastAttempt, c.timeout/3))
 		s.Wait.Admit = admit
-		if c.gateway.submit(ctx, &s); s.Result.Code != api.CodeLargeReply {
+		if c.gateway.node.Submit(ctx, &s); s.Result.Code != api.CodeLargeReply {
 			break
 		}
 		if e := c.claimPredictedReply(ctx); e != nil {
@@ -161,7 +161,7 @@ func (c *Call) waitToRead(ctx context.Context) {
 	for {
 		s := c.nodeCall()
 		s.Wait = c.untilDeadline(0)
-		c.gateway.submit(ctx, &s)
+		c.gateway.node.Submit(ctx, &s)
 		if code := s.ReadResult.Code; code != "" && code != api.CodeLargeReply {
 			c.Fail(c.waitError(ctx, code))
 			return

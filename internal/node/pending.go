@@ -9,18 +9,16 @@ import (
 	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
-// submission holds the calls of one Node.Submit. Each call has a ticket, the number that matches a
-// result to its call. The tickets of a submission are consecutive.
+// submission is the state of one Node.Submit.
 type submission struct {
-	calls []api.Call
-	first replica.Ticket // the ticket of calls[0]
-	began uint64         // when the calls were submitted, in ms on the node's clock
-	open  int            // the number of calls that have no result yet
-	done  bell           // rings when open reaches 0
+	call   *api.Call
+	ticket replica.Ticket // matches a result to the call
+	began  uint64         // when the call was submitted, in ms on the node's clock
+	done   bell           // rings when the call has its result
 
 	next *submission // in the list pending.finished
 
-	enqueued bool // the calls have been passed to the event loop
+	enqueued bool // the call has been passed to the event loop
 }
 
 var submissions = sync.Pool{New: func() any { return &submission{done: make(bell, 1)} }}
@@ -42,87 +40,66 @@ type pending struct {
 	expireAt uint64      // when the timer fires, in ms on the node's clock; 0 if it is stopped
 }
 
-// add assigns tickets to the calls of s, and registers those that have not already been refused. It
-// reports whether it registered any.
-func (p *pending) add(s *submission) bool {
+// add assigns a ticket to s, and registers it.
+func (p *pending) add(s *submission) {
 	now := p.now()
 	p.mu.Lock()
 	defer p.unlock()
-	s.first, s.began = p.last+1, now
-	for i := range s.calls {
-		c := &s.calls[i]
-		if p.last++; c.Code() != "" {
-			continue
-		}
-		p.open[p.last] = s
-		if s.open++; c.Read && c.Wait == nil {
-			p.expireBy(now+c.TimeoutMs, now)
-		}
-	}
-	return s.open > 0
-}
-
-// each calls visit for the calls of s that have no result yet.
-func (p *pending) each(s *submission, visit func(replica.Ticket, *api.Call)) {
-	p.mu.Lock()
-	defer p.unlock()
-	for i := range s.calls {
-		if t := s.first + replica.Ticket(i); p.open[t] != nil {
-			visit(t, &s.calls[i])
-		}
+	p.last++
+	s.ticket, s.began = p.last, now
+	p.open[s.ticket] = s
+	if c := s.call; c.Read && c.Wait == nil {
+		p.expireBy(now+c.TimeoutMs, now)
 	}
 }
 
-// enqueue adds the unfinished calls of s to e, the next input of the node's event loop. It reports
-// whether they are urgent. Only writes and linearizable reads that do not block, with a timeout
-// above minHeldMs, can wait for more calls.
+// enqueue adds the call of s to e, the next input of the node's event loop, unless it has ended. It
+// reports whether the call is urgent. Only writes and linearizable reads that do not block, with a
+// timeout above minHeldMs, can wait for more calls.
 func (p *pending) enqueue(s *submission, e *host.Events, minHeldMs uint64) (urgent bool) {
 	p.mu.Lock()
 	defer p.unlock()
 	s.enqueued = true
-	for i := range s.calls {
-		c, t := &s.calls[i], s.first+replica.Ticket(i)
-		if c.Code() != "" { // refused, or timed out already
-			continue
-		}
-		urgent = urgent || c.Wait != nil || c.TimeoutMs <= minHeldMs ||
-			c.Read && c.Options.Consistency != api.Linearizable
-		until := s.began + c.TimeoutMs
-		if c.Read {
-			e.Reads = append(e.Reads, host.Read{
-				Ticket: t, Query: c.Query, Options: c.Options, Until: until, Wait: c.Wait,
-			})
-			continue
-		}
+	c := s.call
+	if c.Code() != "" { // refused, or timed out already
+		return false
+	}
+	if until := s.began + c.TimeoutMs; c.Read {
+		e.Reads = append(e.Reads, host.Read{
+			Ticket: s.ticket, Query: c.Query, Options: c.Options, Until: until, Wait: c.Wait,
+		})
+	} else {
 		e.Submits = append(e.Submits, host.Submit{
-			Ticket: t, Request: c.Request, Until: until, Wait: c.Wait,
+			Ticket: s.ticket, Request: c.Request, Until: until, Wait: c.Wait,
 		})
 	}
-	return urgent
+	return c.Wait != nil || c.TimeoutMs <= minHeldMs ||
+		c.Read && c.Options.Consistency != api.Linearizable
 }
 
-// refuse fails every unfinished call of s with code.
+// refuse fails the call of s with code, unless it has ended.
 func (p *pending) refuse(s *submission, code api.Code) {
-	p.each(s, func(t replica.Ticket, _ *api.Call) { p.refuseTicket(t, code) })
+	p.mu.Lock()
+	defer p.unlock()
+	p.refuseTicket(s.ticket, code)
 }
 
-// leave is called when the context of a Submit has ended. It fails the unfinished reads, and
-// returns the tickets of the calls that the event loop must cancel: all unfinished calls if the
-// context was cancelled, and only the blocking calls if it timed out. The event loop times out
-// non-blocking calls itself.
-func (p *pending) leave(s *submission, cancelled bool) (tickets []replica.Ticket) {
-	p.each(s, func(t replica.Ticket, c *api.Call) {
-		if cancelled || c.Wait != nil {
-			tickets = append(tickets, t)
-		}
-		switch {
-		case c.Read && c.Wait != nil:
-			p.refuseTicket(t, api.CodeExpired)
-		case c.Read:
-			p.refuseTicket(t, api.CodeNoLeader)
-		}
-	})
-	return tickets
+// leave is called when the context of a Submit has ended. It fails an unfinished read, and reports
+// whether the event loop must cancel the call: any unfinished call if the context was cancelled,
+// and only a blocking call if it timed out. The event loop times out non-blocking calls itself.
+func (p *pending) leave(s *submission, cancelled bool) (mustCancel bool) {
+	p.mu.Lock()
+	defer p.unlock()
+	c := s.call
+	switch {
+	case p.open[s.ticket] == nil:
+		return false
+	case c.Read && c.Wait != nil:
+		p.refuseTicket(s.ticket, api.CodeExpired)
+	case c.Read:
+		p.refuseTicket(s.ticket, api.CodeNoLeader)
+	}
+	return cancelled || c.Wait != nil
 }
 
 // answer stores the results of writes and reads in their calls. It ignores a result whose call has
@@ -148,7 +125,7 @@ func (p *pending) close() {
 	p.mu.Lock()
 	defer p.unlock()
 	for t, s := range p.open {
-		if s.enqueued && !s.calls[t-s.first].Read {
+		if s.enqueued && !s.call.Read {
 			p.finish(t, func(c *api.Call) { c.Result = api.Result{Outcome: api.Unknown} })
 		} else {
 			p.refuseTicket(t, api.CodeDraining)
@@ -183,7 +160,7 @@ func (p *pending) expireReads() {
 	now := p.now()
 	p.expireAt = 0
 	for t, s := range p.open {
-		switch c := &s.calls[t-s.first]; {
+		switch c := s.call; {
 		case !c.Read || c.Wait != nil:
 		case s.began+c.TimeoutMs <= now:
 			p.refuseTicket(t, api.CodeNoLeader)
@@ -212,18 +189,16 @@ func (p *pending) refuseTicket(t replica.Ticket, code api.Code) {
 	p.finish(t, func(c *api.Call) { c.Refuse(code) })
 }
 
-// finish ends the call with ticket t: it calls set to store the result. If this was the last
-// unfinished call of its submission, unlock wakes Submit. It does nothing if the call has ended.
+// finish ends the call with ticket t: it calls set to store the result, and unlock wakes Submit.
+// It does nothing if the call has ended.
 func (p *pending) finish(t replica.Ticket, set func(*api.Call)) {
 	s := p.open[t]
 	if s == nil {
 		return
 	}
 	delete(p.open, t)
-	set(&s.calls[t-s.first])
-	if s.open--; s.open == 0 {
-		s.next, p.finished = p.finished, s
-	}
+	set(s.call)
+	s.next, p.finished = p.finished, s
 }
 
 // unlock releases mu, and then wakes the finished submissions. Their callers soon need mu again.

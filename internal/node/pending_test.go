@@ -106,17 +106,17 @@ func TestWhatIsSettledSurvivesARestart(t *testing.T) {
 func TestCloseLeavesOutcomeUnknown(t *testing.T) {
 	p := pending{now: func() uint64 { return 0 }, open: map[replica.Ticket]*submission{}}
 	add := func() *submission {
-		s := &submission{calls: make([]api.Call, 1), done: make(chan struct{})}
+		s := &submission{call: new(api.Call), done: make(chan struct{})}
 		p.add(s)
 		return s
 	}
 	seen, unseen := add(), add()
 	p.enqueue(seen, new(host.Events), 0)
 	p.close()
-	if r := seen.calls[0].Result; r.Outcome != api.Unknown {
+	if r := seen.call.Result; r.Outcome != api.Unknown {
 		t.Errorf("a write that the loop has taken has the result %+v", r)
 	}
-	if r := unseen.calls[0].Result; r.Outcome != api.NotApplied || r.Code != api.CodeDraining {
+	if r := unseen.call.Result; r.Outcome != api.NotApplied || r.Code != api.CodeDraining {
 		t.Errorf("a write that the loop has not taken has the result %+v", r)
 	}
 }

@@ -8,47 +8,38 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 )
 
-// Submit passes calls to the node's event loop as one batch, and returns when each call has its
-// result. Writes enter the log in the order given. Reads are not ordered relative to the writes in
-// the batch.
+// Submit passes a call to the node's event loop, and returns when the call has its result.
 //
-// Each call ends within its own timeout, with its result, a refusal or an unknown outcome. If ctx
-// is cancelled, reads and blocked writes end at once, and other writes end with their outcome as
-// far as it is known at that moment.
-func (n *Node) Submit(ctx context.Context, calls []api.Call) {
+// The call ends within its own timeout, with its result, a refusal or an unknown outcome. If ctx is
+// cancelled, a read or a blocked write ends at once, and another write ends with its outcome as far
+// as it is known at that moment.
+func (n *Node) Submit(ctx context.Context, c *api.Call) {
 	m, code := n.serving()
-	for i := range calls {
-		c := &calls[i]
-		r := &c.Request
-		switch c.Refuse(code); {
-		case code != "":
-		case len(r.Command)+len(r.Identity.Scope)+len(r.Identity.Key) > api.MaxRequestBytes:
-			c.Refuse(api.CodeValueTooLarge)
-		case len(r.Command) > n.config.entryBytes():
-			// Before a large write, check the free disk space: other programs may have filled the disk
-			// since the last write.
-			m.learnSpace(0, nil)
-		}
-	}
-	if m == nil {
+	r := &c.Request
+	switch c.Refuse(code); { // an empty code clears the result of an earlier attempt
+	case code != "":
 		return
+	case len(r.Command)+len(r.Identity.Scope)+len(r.Identity.Key) > api.MaxRequestBytes:
+		c.Refuse(api.CodeValueTooLarge)
+		return
+	case len(r.Command) > n.config.entryBytes():
+		// Before a large write, check the free disk space: other programs may have filled the disk
+		// since the last write.
+		m.learnSpace(0, nil)
 	}
 	s := submissions.Get().(*submission)
-	if s.calls = calls; n.pending.add(s) {
-		m.execute(ctx, s)
-	}
+	s.call = c
+	n.pending.add(s)
+	m.execute(ctx, s)
 	*s = submission{done: s.done}
 	submissions.Put(s)
-	for i := range calls {
-		c := &calls[i]
-		c.Result.Code, c.ReadResult.Code = n.whyRefused(c.Result.Code), n.whyRefused(c.ReadResult.Code)
-		if c.Result.Serial != 0 {
-			c.ID = api.RequestID{Node: n.config.ID, Boot: m.boot, Serial: c.Result.Serial}
-		}
+	c.Result.Code, c.ReadResult.Code = n.whyRefused(c.Result.Code), n.whyRefused(c.ReadResult.Code)
+	if c.Result.Serial != 0 {
+		c.ID = api.RequestID{Node: n.config.ID, Boot: m.boot, Serial: c.Result.Serial}
 	}
 }
 
-// execute passes a submission to the loop, and returns when all its calls have results.
+// execute passes a submission to the loop, and returns when its call has a result.
 func (n *member) execute(ctx context.Context, s *submission) {
 	minHeldMs := 2 * ms(n.config.tick())
 	if !n.inbox.submit(func(e *host.Events) bool { return n.pending.enqueue(s, e, minHeldMs) }) {
@@ -64,8 +55,8 @@ func (n *member) execute(ctx context.Context, s *submission) {
 	select {
 	case <-s.done:
 	case <-ctx.Done():
-		if left := n.pending.leave(s, ctx.Err() == context.Canceled); len(left) > 0 {
-			n.inbox.put(func(e *host.Events) { e.Cancelled = append(e.Cancelled, left...) })
+		if t := s.ticket; n.pending.leave(s, ctx.Err() == context.Canceled) {
+			n.inbox.put(func(e *host.Events) { e.Cancelled = append(e.Cancelled, t) })
 		}
 		<-s.done
 	}
@@ -74,20 +65,20 @@ func (n *member) execute(ctx context.Context, s *submission) {
 // Do submits one write with ctx's deadline. It returns the result and the request ID that the node
 // assigned. The ID is "" if the write was refused before it got one.
 func (n *Node) Do(ctx context.Context, r api.Request) (api.Result, string) {
-	calls := []api.Call{{Request: r, TimeoutMs: ms(timeout(ctx))}}
-	if n.Submit(ctx, calls); calls[0].ID == (api.RequestID{}) {
-		return calls[0].Result, ""
+	call := api.Call{Request: r, TimeoutMs: ms(timeout(ctx))}
+	if n.Submit(ctx, &call); call.ID == (api.RequestID{}) {
+		return call.Result, ""
 	}
-	return calls[0].Result, calls[0].ID.String()
+	return call.Result, call.ID.String()
 }
 
 // Query submits one read with ctx's deadline. If the read looks up a request's outcome
 // (api.RequestQuery) and that request is still queued at this node, the reply is FatePending
 // instead of FateAbsent.
 func (n *Node) Query(ctx context.Context, q []byte, o api.ReadOptions) api.ReadResult {
-	calls := []api.Call{{Read: true, Query: q, Options: o, TimeoutMs: ms(timeout(ctx))}}
-	n.Submit(ctx, calls)
-	return calls[0].ReadResult
+	call := api.Call{Read: true, Query: q, Options: o, TimeoutMs: ms(timeout(ctx))}
+	n.Submit(ctx, &call)
+	return call.ReadResult
 }
 
 // serving returns the member, the part of the node that takes part in the cluster and serves calls.

@@ -301,10 +301,10 @@ func TestWhatStandsBehindATryIsNotMissed(t *testing.T) {
 
 // doWhenReady submits one write that may block.
 func (n *Node) doWhenReady(ctx context.Context, r api.Request, w api.Wait) (api.Result, string) {
-	calls := []api.Call{{Request: r, Wait: &w}}
+	call := api.Call{Request: r, Wait: &w}
 	w.TimeoutMs = max(1, w.TimeoutMs)
-	if n.Submit(ctx, calls); calls[0].ID == (api.RequestID{}) {
-		return calls[0].Result, ""
+	if n.Submit(ctx, &call); call.ID == (api.RequestID{}) {
+		return call.Result, ""
 	}
-	return calls[0].Result, calls[0].ID.String()
+	return call.Result, call.ID.String()
 }

@@ -1,7 +1,7 @@
 package api
 
 // Call is a write or a read that is submitted to a node. The node stores the result in the same
-// struct. A node accepts many calls at once, and enforces their timeouts itself.
+// struct. The node enforces its timeout.
 type Call struct {
 	Read    bool
 	Request Request     // the write, if Read is false

@@ -24,12 +24,12 @@ type repeater struct {
 	frozen bool
 }
 
-func (r *repeater) Submit(ctx context.Context, calls []api.Call) {
+func (r *repeater) Submit(ctx context.Context, call *api.Call) {
 	if !r.frozen {
-		r.Service.Submit(ctx, calls)
-		r.last = calls[0]
+		r.Service.Submit(ctx, call)
+		r.last = *call
 	}
-	calls[0] = r.last
+	*call = r.last
 }
 
 const curlHead = " HTTP/1.1\r\nHost: 127.0.0.1:12380\r\nUser-Agent: curl/8.14.1\r\nAccept: */*\r\n"

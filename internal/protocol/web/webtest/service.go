@@ -122,24 +122,20 @@ func (s *Service) execute(r api.Request) api.Result {
 	return done.Batches[0].Results[0]
 }
 
-// Submit runs calls one after another.
-func (s *Service) Submit(ctx context.Context, calls []api.Call) {
-	for i := range calls {
-		c := &calls[i]
-		if c.Wait != nil && c.Read {
-			c.ReadResult = s.readWhenReady(ctx, c.Query, c.Options, *c.Wait)
-			continue
-		}
-		if c.Wait != nil {
-			c.Result, c.ID = s.writeWhenReady(ctx, c.Request, *c.Wait)
-			continue
-		}
+// Submit runs a call.
+func (s *Service) Submit(ctx context.Context, c *api.Call) {
+	if c.Wait == nil {
 		s.With(func(*Service) { s.noteTimeout(time.Duration(c.TimeoutMs) * time.Millisecond) })
-		if c.Read {
-			c.ReadResult = s.read(c.Query, c.Options)
-		} else {
-			c.Result, c.ID = s.write(c.Request)
-		}
+	}
+	switch {
+	case c.Wait != nil && c.Read:
+		c.ReadResult = s.readWhenReady(ctx, c.Query, c.Options, *c.Wait)
+	case c.Wait != nil:
+		c.Result, c.ID = s.writeWhenReady(ctx, c.Request, *c.Wait)
+	case c.Read:
+		c.ReadResult = s.read(c.Query, c.Options)
+	default:
+		c.Result, c.ID = s.write(c.Request)
 	}
 }
 
