@@ -162,6 +162,9 @@ func (s *Store) Succeed(ctx *statemachine.Context) {
 	s.publish(ctx)
 }
 
+// WithoutGuard returns a command as deduplication compares it, or nil if it has no guard.
+func (s *Store) WithoutGuard(cmd []byte) []byte { return redis.WithoutGuard(cmd) }
+
 // Withheld returns the reply to a transaction that was applied before cluster version 4, and whose
 // results are too long to be delivered.
 func (s *Store) Withheld() []byte {

@@ -63,10 +63,8 @@ func (c *Exec) Written() []string {
 	return slices.Compact(slices.Sorted(slices.Values(writes.Names())))
 }
 
-// WithoutGuard implements statemachine.Guarded: the guard of an Exec is its watched names.
-func WithoutGuard(x *Execution, command []byte) []byte { return withoutWatched(command) }
-
-func withoutWatched(command []byte) []byte {
+// WithoutGuard returns an Exec without its guard, the watched names, or nil if it has none.
+func WithoutGuard(command []byte) []byte {
 	o := declared.Write(command)
 	if o == nil || execution.KindOf(o) != KindExec {
 		return nil

@@ -152,6 +152,7 @@ func init() {
 	declared = Operations
 	exec, move := Operations.Of(Exec{}), Operations.Of(Move{})
 	exec.Reply = []string{"succeeded", "results", "index"}
+	exec.WithoutGuard = WithoutGuard
 	move.Frees = false // it may create a list
 	move.Awaited = func(command []byte) []string { return move.Names(command)[:1] }
 }
