@@ -11,7 +11,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer scrapes"
-          runbook_url: docs/operate/cluster.md#drystonenodedown
+          runbook_url: docs/operate/monitoring.md#drystonenodedown
 
       - alert: DrystoneNoLeader
         expr: drystone_has_leader == 0
@@ -19,7 +19,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no leader, and rejects writes"
-          runbook_url: docs/operate/cluster.md#drystonenoleader
+          runbook_url: docs/operate/monitoring.md#drystonenoleader
 
       - alert: DrystoneVoterUnreachable
         expr: drystone_voters_reachable < drystone_voters and drystone_is_leader == 1
@@ -27,7 +27,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The leader {{ $labels.instance }} reaches only {{ $value }} voters"
-          runbook_url: docs/operate/cluster.md#drystonevoterunreachable
+          runbook_url: docs/operate/monitoring.md#drystonevoterunreachable
 
       - alert: DrystoneFrequentElections
         expr: increase(drystone_leader_changes_total[15m]) > 5
@@ -35,7 +35,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has seen more than 5 elections in 15 minutes"
-          runbook_url: docs/operate/cluster.md#drystonefrequentelections
+          runbook_url: docs/operate/monitoring.md#drystonefrequentelections
 
       - alert: DrystoneFollowerLagging
         expr: min_over_time(drystone_peer_lag_entries[5m]) > 1000
@@ -43,7 +43,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.peer }} stays more than 1000 log entries behind"
-          runbook_url: docs/operate/cluster.md#drystonefollowerlagging
+          runbook_url: docs/operate/monitoring.md#drystonefollowerlagging
 
       - alert: DrystoneUnknownOutcomes
         expr: >-
@@ -53,7 +53,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "More than 1% of the requests to {{ $labels.instance }} end with an unknown outcome"
-          runbook_url: docs/operate/cluster.md#drystoneunknownoutcomes
+          runbook_url: docs/operate/monitoring.md#drystoneunknownoutcomes
 
       - alert: DrystoneQuarantined
         expr: drystone_health{state="quarantined"} == 1
@@ -61,7 +61,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is excluded from its cluster"
-          runbook_url: docs/operate/cluster.md#drystonequarantined
+          runbook_url: docs/operate/monitoring.md#drystonequarantined
 
       - alert: DrystoneRepaired
         expr: >-
@@ -70,7 +70,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has repaired a damaged data directory"
-          runbook_url: docs/operate/cluster.md#drystonerepaired
+          runbook_url: docs/operate/monitoring.md#drystonerepaired
 
       - alert: DrystoneDataNearQuota
         expr: drystone_data_bytes / (drystone_max_data_bytes > 0) > 0.8
@@ -78,7 +78,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The data on {{ $labels.instance }} takes more than 80% of max_data_bytes"
-          runbook_url: docs/operate/cluster.md#drystonedatanearquota
+          runbook_url: docs/operate/monitoring.md#drystonedatanearquota
 
       - alert: DrystoneMemoryFull
         expr: drystone_health{state="memory_full"} == 1
@@ -86,7 +86,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects writes that add data"
-          runbook_url: docs/operate/cluster.md#drystonememoryfull
+          runbook_url: docs/operate/monitoring.md#drystonememoryfull
 
       - alert: DrystoneDeduplicationTableFilling
         expr: drystone_requests_bytes / drystone_max_requests_bytes > 0.8
@@ -94,7 +94,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The deduplication table on {{ $labels.instance }} is more than 80% full"
-          runbook_url: docs/operate/cluster.md#drystonededuplicationtablefilling
+          runbook_url: docs/operate/monitoring.md#drystonededuplicationtablefilling
 
       - alert: DrystoneDiskLow
         expr: drystone_disk_free_bytes < 2 * drystone_data_bytes + 512 * 1024 * 1024
@@ -102,7 +102,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has little free disk space for its next snapshots"
-          runbook_url: docs/operate/cluster.md#drystonedisklow
+          runbook_url: docs/operate/monitoring.md#drystonedisklow
 
       - alert: DrystoneDiskFull
         expr: drystone_health{state="disk_full"} == 1
@@ -110,7 +110,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is full"
-          runbook_url: docs/operate/cluster.md#drystonediskfull
+          runbook_url: docs/operate/monitoring.md#drystonediskfull
 
       - alert: DrystoneDiskSlow
         expr: >-
@@ -120,7 +120,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Log writes on {{ $labels.instance }} are slow or stalled"
-          runbook_url: docs/operate/cluster.md#drystonediskslow
+          runbook_url: docs/operate/monitoring.md#drystonediskslow
 
       - alert: DrystoneBackupStale
         expr: time() - drystone_backup_last_success_timestamp_seconds > 600
@@ -128,7 +128,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backup folder of {{ $labels.instance }} is more than 10 minutes behind"
-          runbook_url: docs/operate/cluster.md#drystonebackupstale
+          runbook_url: docs/operate/monitoring.md#drystonebackupstale
 
       - alert: DrystoneCertificateExpiring
         expr: >-
@@ -138,7 +138,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires soon"
-          runbook_url: docs/operate/cluster.md#drystonecertificateexpiring
+          runbook_url: docs/operate/monitoring.md#drystonecertificateexpiring
 
       - alert: DrystonePlainRequests
         expr: rate(drystone_plain_requests_total[10m]) > 0
@@ -146,7 +146,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} still serves requests without TLS or a token"
-          runbook_url: docs/operate/cluster.md#drystoneplainrequests
+          runbook_url: docs/operate/monitoring.md#drystoneplainrequests
 
       - alert: DrystoneWarning
         expr: drystone_warning > 0
@@ -154,4 +154,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has the warning {{ $labels.kind }}"
-          runbook_url: docs/operate/cluster.md#drystonewarning
+          runbook_url: docs/operate/monitoring.md#drystonewarning

@@ -14,7 +14,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "a does not answer scrapes"
-              runbook_url: docs/operate/cluster.md#drystonenodedown
+              runbook_url: docs/operate/monitoring.md#drystonenodedown
   - interval: 1m
     input_series:
       - {series: 'up{instance="a",job="drystone"}', values: 1x58 0 0}
@@ -31,7 +31,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, job: drystone}
             exp_annotations:
               summary: "a has no leader, and rejects writes"
-              runbook_url: docs/operate/cluster.md#drystonenoleader
+              runbook_url: docs/operate/monitoring.md#drystonenoleader
   - interval: 1m
     input_series:
       - {series: 'drystone_has_leader{instance="a",job="drystone"}', values: 1x59 0}
@@ -50,7 +50,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "The leader a reaches only 2 voters"
-              runbook_url: docs/operate/cluster.md#drystonevoterunreachable
+              runbook_url: docs/operate/monitoring.md#drystonevoterunreachable
   - interval: 1m
     input_series:
       - {series: 'drystone_voters_reachable{instance="a",job="drystone"}', values: 3x60}
@@ -69,7 +69,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "a has seen more than 5 elections in 15 minutes"
-              runbook_url: docs/operate/cluster.md#drystonefrequentelections
+              runbook_url: docs/operate/monitoring.md#drystonefrequentelections
   - interval: 1m
     input_series:
       - {series: 'drystone_leader_changes_total{instance="a",job="drystone"}', values: 1x49 4x10}
@@ -86,7 +86,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone, peer: "2"}
             exp_annotations:
               summary: "Node 2 stays more than 1000 log entries behind"
-              runbook_url: docs/operate/cluster.md#drystonefollowerlagging
+              runbook_url: docs/operate/monitoring.md#drystonefollowerlagging
   - interval: 1m
     input_series:
       - {series: 'drystone_peer_lag_entries{instance="a",job="drystone",peer="2"}', values: 3x58 5000 5000}
@@ -104,7 +104,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "More than 1% of the requests to a end with an unknown outcome"
-              runbook_url: docs/operate/cluster.md#drystoneunknownoutcomes
+              runbook_url: docs/operate/monitoring.md#drystoneunknownoutcomes
   - interval: 1m
     input_series:
       - {series: 'drystone_requests_total{instance="a",job="drystone",operation="push",outcome="unknown",code="outcome_unknown"}', values: 0+5x60}
@@ -122,7 +122,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, job: drystone, state: quarantined}
             exp_annotations:
               summary: "a is excluded from its cluster"
-              runbook_url: docs/operate/cluster.md#drystonequarantined
+              runbook_url: docs/operate/monitoring.md#drystonequarantined
   - interval: 1m
     input_series:
       - {series: 'drystone_health{instance="a",job="drystone",state="ok"}', values: 1x60}
@@ -141,7 +141,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "a has repaired a damaged data directory"
-              runbook_url: docs/operate/cluster.md#drystonerepaired
+              runbook_url: docs/operate/monitoring.md#drystonerepaired
   - interval: 1m
     input_series:
       - {series: 'drystone_repairs_total{instance="a",job="drystone"}', values: 0x60}
@@ -160,7 +160,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "The data on a takes more than 80% of max_data_bytes"
-              runbook_url: docs/operate/cluster.md#drystonedatanearquota
+              runbook_url: docs/operate/monitoring.md#drystonedatanearquota
   - interval: 1m
     input_series:
       - {series: 'drystone_data_bytes{instance="a",job="drystone"}', values: 90x60}
@@ -178,7 +178,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, job: drystone, state: memory_full}
             exp_annotations:
               summary: "a rejects writes that add data"
-              runbook_url: docs/operate/cluster.md#drystonememoryfull
+              runbook_url: docs/operate/monitoring.md#drystonememoryfull
   - interval: 1m
     input_series:
       - {series: 'drystone_health{instance="a",job="drystone",state="memory_full"}', values: 0x60}
@@ -196,7 +196,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "The deduplication table on a is more than 80% full"
-              runbook_url: docs/operate/cluster.md#drystonededuplicationtablefilling
+              runbook_url: docs/operate/monitoring.md#drystonededuplicationtablefilling
   - interval: 1m
     input_series:
       - {series: 'drystone_requests_bytes{instance="a",job="drystone"}', values: 50x60}
@@ -215,7 +215,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "a has little free disk space for its next snapshots"
-              runbook_url: docs/operate/cluster.md#drystonedisklow
+              runbook_url: docs/operate/monitoring.md#drystonedisklow
   - interval: 1m
     input_series:
       - {series: 'drystone_disk_free_bytes{instance="a",job="drystone"}', values: 1000000000x60}
@@ -233,7 +233,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, job: drystone, state: disk_full}
             exp_annotations:
               summary: "The disk of a is full"
-              runbook_url: docs/operate/cluster.md#drystonediskfull
+              runbook_url: docs/operate/monitoring.md#drystonediskfull
   - interval: 1m
     input_series:
       - {series: 'drystone_health{instance="a",job="drystone",state="disk_full"}', values: 0x60}
@@ -252,7 +252,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "Log writes on a are slow or stalled"
-              runbook_url: docs/operate/cluster.md#drystonediskslow
+              runbook_url: docs/operate/monitoring.md#drystonediskslow
   - interval: 1m
     input_series:
       - {series: 'drystone_wal_fsync_duration_seconds_bucket{instance="a",job="drystone",le="0.25"}', values: 0+100x60}
@@ -270,7 +270,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "The backup folder of a is more than 10 minutes behind"
-              runbook_url: docs/operate/cluster.md#drystonebackupstale
+              runbook_url: docs/operate/monitoring.md#drystonebackupstale
   - interval: 1m
     input_series:
       - {series: 'drystone_backup_last_success_timestamp_seconds{instance="a",job="drystone"}', values: 0+60x60}
@@ -288,7 +288,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone, use: ca}
             exp_annotations:
               summary: "The ca certificate of a expires soon"
-              runbook_url: docs/operate/cluster.md#drystonecertificateexpiring
+              runbook_url: docs/operate/monitoring.md#drystonecertificateexpiring
   - interval: 1m
     input_series:
       - {series: 'drystone_certificate_expiry_timestamp_seconds{instance="a",job="drystone",use="http"}', values: 5184000x60}
@@ -305,7 +305,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "a still serves requests without TLS or a token"
-              runbook_url: docs/operate/cluster.md#drystoneplainrequests
+              runbook_url: docs/operate/monitoring.md#drystoneplainrequests
   - interval: 1m
     input_series:
       - {series: 'drystone_plain_requests_total{instance="a",job="drystone"}', values: 7x60}
@@ -322,7 +322,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone, kind: tokens_file_invalid}
             exp_annotations:
               summary: "a has the warning tokens_file_invalid"
-              runbook_url: docs/operate/cluster.md#drystonewarning
+              runbook_url: docs/operate/monitoring.md#drystonewarning
   - interval: 1m
     input_series:
       - {series: 'drystone_warning{instance="a",job="drystone",kind="tokens_file_invalid"}', values: 1x59 0}

@@ -1,20 +1,30 @@
 package command
 
 import (
+	"io"
+
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/command/manual"
 )
 
-// newManualCommand returns the hidden command from which packages get their man pages.
+// newManualCommand returns the hidden command from which packages get their man pages, and the
+// manual its reference of commands.
 func newManualCommand(g *Globals) *cobra.Command {
-	return &cobra.Command{
+	var markdown bool
+	c := &cobra.Command{
 		Use:    "__manual",
 		Short:  "Print the man pages as a JSON object, by file name",
 		Hidden: true,
 		Args:   NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if markdown {
+				_, err := io.WriteString(c.OutOrStdout(), manual.Markdown(c.Root()))
+				return err
+			}
 			return PrintJSON(c.OutOrStdout(), manual.Pages(c.Root(), g.app.Version))
 		},
 	}
+	c.Flags().BoolVar(&markdown, "markdown", false, "print a reference in Markdown instead")
+	return c
 }

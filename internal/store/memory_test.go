@@ -25,8 +25,7 @@ func liveBytes() uint64 {
 const measured = 200_000
 
 // BenchmarkMemory reports what a value takes in memory and in a snapshot, itself included: that
-// of a key, reserved, or on a stack, by how many share one. docs/reference/limits.md has its
-// figures.
+// of a key, reserved, or on a stack, by how many share one. docs/operate/sizing.md has its figures.
 func BenchmarkMemory(b *testing.B) {
 	for _, size := range []int{10, 100, 1000} {
 		value := bytes.Repeat([]byte("x"), size)

@@ -48,7 +48,7 @@ func (r *release) collectContents(dir string, archs []string) (*contents, error)
 		return nil, err
 	}
 	c.sources, err = r.readSources("LICENSE", "README.md", "CHANGELOG.md", "deploy/*.*",
-		"docs/*/*.md", "tools/dist/debian/*")
+		"docs/*.md", "docs/*/*.md", "tools/dist/debian/*")
 	return c, err
 }
 

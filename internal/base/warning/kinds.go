@@ -4,7 +4,7 @@ package warning
 var (
 	DataNearQuota = declare("data_near_quota", advisory,
 		"The data takes 80 % of `max_data_bytes` or more. Remove data, or raise the "+
-			"[quota](cluster.md#sizing)")
+			"[quota](sizing.md)")
 	QuotaAboveMemory = declare("quota_above_memory", advisory,
 		"`max_data_bytes` is more than an eighth of the node's memory, which may be full first")
 	MemoryLow = declare("memory_low", advisory,
@@ -18,7 +18,8 @@ var (
 // The data directory.
 var (
 	DirectoryDamaged = declare("directory_damaged", urgent,
-		"The daily check found a file damaged or unreadable, and could not [rewrite](repair.md) it")
+		"The daily check found a file damaged or unreadable, and could not "+
+			"[rewrite](../reference/recovery.md#the-daily-check) it")
 )
 
 // Backups.
@@ -30,9 +31,10 @@ var (
 	BackupBehind = declare("backup_behind", advisory,
 		"For 10 s the node has reached no leader or has lagged, so its backup may lack writes")
 	BackupDamaged = declare("backup_damaged", advisory,
-		"A file of the continuous backup is [damaged or unreadable](backup.md#checks)")
+		"A file of the continuous backup is [damaged or unreadable](../reference/recovery.md#checks)")
 	BackupNotMounted = declare("backup_not_mounted", advisory,
-		"The backup folder's [disk is not mounted](backup.md#checks), or its path did not exist")
+		"The backup folder's [disk is not mounted](../reference/recovery.md#checks), "+
+			"or its path did not exist")
 )
 
 // Tokens and certificates.

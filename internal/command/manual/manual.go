@@ -1,4 +1,5 @@
-// Package manual renders a tree of commands as man pages, from the same text as their help.
+// Package manual renders a tree of commands as man pages and as a reference in Markdown, from the
+// same text as their help.
 package manual
 
 import (
@@ -14,14 +15,9 @@ import (
 // reproducible.
 func Pages(root *cobra.Command, version string) map[string]string {
 	pages := map[string]string{}
-	var add func(*cobra.Command)
-	add = func(c *cobra.Command) {
+	for _, c := range append(descendants(root), root) {
 		pages[pageName(c)+".1"] = render(c, version)
-		for _, sub := range subcommands(c) {
-			add(sub)
-		}
 	}
-	add(root)
 	return pages
 }
 
@@ -96,18 +92,9 @@ func (p *page) writeFlags(title string, flags *pflag.FlagSet) {
 		return
 	}
 	fmt.Fprintf(p, ".SH %s\n", title)
-	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Hidden {
-			return
-		}
-		// Only pflag's own formatting decides whether a default is shown. Its line for a flag has two
-		// columns: the names with the type of the value, and the description.
-		one := pflag.NewFlagSet("", pflag.ContinueOnError)
-		one.AddFlag(f)
-		names, description, _ := strings.Cut(strings.TrimSpace(one.FlagUsages()), "  ")
-		fmt.Fprintf(p, ".TP\n\\fB%s\\fR\n%s\n", escape(names),
-			escape(strings.Join(strings.Fields(description), " ")))
-	})
+	for _, o := range options(flags) {
+		fmt.Fprintf(p, ".TP\n\\fB%s\\fR\n%s\n", escape(o.synopsis), escape(o.description))
+	}
 }
 
 // escape returns text that roff prints literally, so that a reader can paste it into a shell.

@@ -50,15 +50,15 @@ func TestAlertsFire(t *testing.T) {
 
 func TestEachAlertHasTestAndRunbook(t *testing.T) {
 	rules, tests := readFile(t, "deploy/alerts.yml"), readFile(t, "deploy/alerts_test.yml")
-	manual := readFile(t, "docs/operate/cluster.md")
+	manual := readFile(t, "docs/operate/monitoring.md")
 	for _, match := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(rules, -1) {
 		name := match[1]
 		if !strings.Contains(tests, "- alertname: "+name+"\n") {
 			t.Errorf("no test makes %s fire", name)
 		}
-		if !strings.Contains(rules, "docs/operate/cluster.md#"+strings.ToLower(name)+"\n") ||
+		if !strings.Contains(rules, "docs/operate/monitoring.md#"+strings.ToLower(name)+"\n") ||
 			!strings.Contains(manual, "\n### "+name+"\n") {
-			t.Errorf("%s does not link to its section of docs/operate/cluster.md", name)
+			t.Errorf("%s does not link to its section of docs/operate/monitoring.md", name)
 		}
 	}
 }

@@ -32,7 +32,7 @@ var installing = regexp.MustCompile(`(?s)\n## Install\n.*?\n## `)
 
 func TestPages(t *testing.T) {
 	followPages(t, "README.md", "docs/reference/http.md", "docs/guides/faults.md",
-		"docs/operate/members.md", "docs/guides/once.md", "docs/operate/backup.md",
+		"docs/operate/lost-nodes.md", "docs/guides/once.md", "docs/operate/backup.md",
 		"docs/guides/queue.md", "docs/operate/tokens.md", "docs/start/tutorial.md")
 }
 
@@ -45,7 +45,7 @@ func TestPagesThatCompile(t *testing.T) {
 func TestRedisPage(t *testing.T) {
 	slow.Only(t)
 	slow.Needs(t, "redis-cli")
-	followPages(t, "docs/reference/redis.md")
+	followPages(t, "docs/guides/redis.md")
 }
 
 // sequels lists the pages that continue another page, in its shell and its directory.

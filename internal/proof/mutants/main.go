@@ -23,7 +23,7 @@ func main() {
 	flag.IntVar(&c.limits.workers, "workers", 1, "parallel simulations for each mutant")
 	flag.IntVar(&c.jobs, "jobs", runtime.NumCPU(), "number of mutants to run in parallel")
 	flag.BoolVar(&c.layers, "layers", true, "also run the other tests")
-	flag.BoolVar(&c.write, "write", false, "write the table in docs/internals/proof.md")
+	flag.BoolVar(&c.write, "write", false, "write the table in the mutants' README.md")
 	flag.StringVar(&c.output, "o", "", "only build the binary of the mutant that -only names, at "+
 		"this path")
 	flag.Parse()

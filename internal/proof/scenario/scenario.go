@@ -1,6 +1,6 @@
 // Package scenario reads scenarios: texts that say, line by line, what happens to a simulated
-// cluster. Package sim says which lines there are, and plays them. docs/internals/simulator.md
-// describes the language.
+// cluster. Package sim says which lines there are, and plays them. README.md describes the
+// language.
 package scenario
 
 import (

@@ -1,7 +1,7 @@
 // Command scale fills a node with keys, and then one with the items of a stack, and measures what
 // they cost: memory, the time of a write while a snapshot is saved and otherwise, and the time of a
 // restart. Ten times as many should cost about ten times as much, and a write always the same.
-// docs/reference/limits.md has its figures.
+// docs/operate/sizing.md has its figures.
 package main
 
 import (

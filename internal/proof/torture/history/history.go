@@ -1,6 +1,6 @@
 // Package history defines the file that a torture run writes and a check reads: the requests of all
 // clients with their times and answers, and the faults of the cluster. It has a JSON object on each
-// line; docs/internals/torture.md describes the fields.
+// line; README.md describes the fields.
 package history
 
 import (
