@@ -1,10 +1,6 @@
 package redis
 
-import (
-	"slices"
-
-	"github.com/drystone-store/drystone/internal/base/resp"
-)
+import "github.com/drystone-store/drystone/internal/base/resp"
 
 // Command is a row of a table of commands. It has Plan or Subcommands, unless a connection runs it
 // in a way of its own.
@@ -58,7 +54,7 @@ func Container(name string, subcommands ...*Command) *Command {
 }
 
 // Commands has all commands on data. A connection adds its own to them.
-var Commands = slices.Concat(stringCommands, listCommands, nameCommands)
+var Commands = all(func(f family) []*Command { return f.commands })
 
 // Table finds commands by their names.
 type Table map[string]*Command

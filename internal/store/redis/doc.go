@@ -5,6 +5,5 @@
 // which writes their replies as RESP. A connection sends the steps through the log, many at a time
 // in an Exec, and formats the replies afterwards. Execute does all three at once, within an entry.
 //
-// Each type has a file of operations and a file of commands. operations.go and commands.go list
-// them.
+// Each type has a file of operations and a file of commands. families.go lists them.
 package redis

@@ -7,6 +7,17 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
+var listOperations = []*execution.Operation{
+	declareWait(KindPopAny, "popAny", canPopAny, popAny),
+	declareWait(KindMove, "move", canMove, move),
+	declareWrite(KindTrim, "trim", trim, frees),
+	declareWrite(KindRemove, "remove", removeItems, frees),
+	declareWrite(kindSetItem, "setItem", setItem, 0),
+	declareWrite(kindInsert, "insert", insertItem, 0),
+	declareRead(kindRange, "items", itemRange),
+	declareRead(kindFind, "find", find),
+}
+
 var listCommands = []*Command{
 	data("lpush", -3, Writes, oneKey, planPush(keyspace.Top, false)),
 	data("rpush", -3, Writes, oneKey, planPush(keyspace.Bottom, false)),

@@ -11,6 +11,17 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
+var nameOperations = []*execution.Operation{
+	declareWrite(KindDelete, "delete", deleteNames, frees),
+	declareWrite(KindExpire, "expire", expire, frees),
+	declareWrite(kindRename, "rename", rename, 0),
+	declareWrite(KindFlush, "flush", flush, frees|adminOnly),
+	declareRead(kindDescribe, "describe", describe),
+	declareRead(kindScan, "scan", scan),
+	declareRead(kindCount, "count", countNames),
+	declareRead(kindClock, "clock", clock),
+}
+
 var nameCommands = []*Command{
 	data("del", -2, Writes, AllKeys, planDel),
 	data("unlink", -2, Writes, AllKeys, planDel),

@@ -49,47 +49,27 @@ const (
 // Operations declares the operations of the Redis protocol. They follow Redis's rules where those
 // differ from HTTP's (docs/reference/redis.md): for example, a stack without items is absent.
 //
-// Their first byte has statemachine.DialectBit. The first six are otherwise encoded like their
+// Their first byte has statemachine.DialectBit. The shared ones are otherwise encoded like their
 // counterparts in native.Operations, and have the same replies, so a retry may use either protocol.
 //
 // Each is atomic by itself: it checks everything, its limits too, before it changes anything.
-var Operations = operation.NewSet(
+var Operations = operation.NewSet(all(func(f family) []*execution.Operation {
+	return f.operations
+})...)
+
+var sharedOperations = []*execution.Operation{
 	declareWrite(native.KindPush, "push", pushList, 0),
 	declareWait(native.KindPop, "pop", canPopList, popList),
 	declareWrite(native.KindPutKey, "putKey", putString, 0),
 	declareWrite(native.KindDeleteKey, "deleteKey", deleteOne, frees),
 	declareWrite(native.KindIncrKey, "incrKey", incrString, 0),
 	declareWrite(native.KindDecide, "decide", decideString, returnsValues),
+}
 
-	declareWrite(kindSetKey, "setKey", setString, returnsValues),
-	declareWrite(kindSetKeys, "setKeys", setStrings, 0),
-	declareWrite(KindTakeKey, "takeKey", takeString, returnsValues|frees),
-	declareWrite(kindAppend, "append", appendString, 0),
-	declareWrite(kindIncrFloat, "incrFloat", incrFloat, 0),
-	declareRead(kindGetString, "getKey", getString),
-	declareRead(kindDecided, "getDecision", getDecided),
-
-	declareWait(KindPopAny, "popAny", canPopAny, popAny),
-	declareWait(KindMove, "move", canMove, move),
-	declareWrite(KindTrim, "trim", trim, frees),
-	declareWrite(KindRemove, "remove", removeItems, frees),
-	declareWrite(kindSetItem, "setItem", setItem, 0),
-	declareWrite(kindInsert, "insert", insertItem, 0),
-	declareRead(kindRange, "items", itemRange),
-	declareRead(kindFind, "find", find),
-
-	declareWrite(KindDelete, "delete", deleteNames, frees),
-	declareWrite(KindExpire, "expire", expire, frees),
-	declareWrite(kindRename, "rename", rename, 0),
-	declareWrite(KindFlush, "flush", flush, frees|adminOnly),
-	declareRead(kindDescribe, "describe", describe),
-	declareRead(kindScan, "scan", scan),
-	declareRead(kindCount, "count", countNames),
-	declareRead(kindClock, "clock", clock),
-
+var execOperations = []*execution.Operation{
 	declareWrite(KindExec, "exec", exec, 0),
 	declareRead(kindReadExec, "readExec", readExec),
-)
+}
 
 // trait is a bit that stands for a field of operation.Description.
 type trait uint8

@@ -10,6 +10,16 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
+var stringOperations = []*execution.Operation{
+	declareWrite(kindSetKey, "setKey", setString, returnsValues),
+	declareWrite(kindSetKeys, "setKeys", setStrings, 0),
+	declareWrite(KindTakeKey, "takeKey", takeString, returnsValues|frees),
+	declareWrite(kindAppend, "append", appendString, 0),
+	declareWrite(kindIncrFloat, "incrFloat", incrFloat, 0),
+	declareRead(kindGetString, "getKey", getString),
+	declareRead(kindDecided, "getDecision", getDecided),
+}
+
 var stringCommands = []*Command{
 	data("get", 2, Reads, oneKey, planGet),
 	data("mget", -2, Reads, AllKeys, planMGet),
