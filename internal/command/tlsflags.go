@@ -29,7 +29,7 @@ type tlsFlags struct {
 
 func (t *tlsFlags) register(fs *pflag.FlagSet) {
 	f := &t.files
-	fs.StringVar(&f.Dir, "certs", "", "directory from 'drystone cert init'; turns on TLS for both "+
+	fs.StringVar(&f.Dir, "certs", "", "directory from 'drystone cert init'; turns on TLS for all "+
 		"ports, and the tokens in its file tokens")
 	fs.Var(&t.hostnames, "hostname", "another name or IP address under which clients and proxies "+
 		"call this node; repeatable")
@@ -38,7 +38,7 @@ func (t *tlsFlags) register(fs *pflag.FlagSet) {
 	fs.StringVar(&f.HTTP.Cert, "tls-cert", "", "PEM certificate for the HTTP port, with its chain; "+
 		"overrides --certs")
 	fs.StringVar(&f.HTTP.Key, "tls-key", "", "PEM private key of --tls-cert")
-	fs.StringVar(&f.ClientCA, "client-ca", "", "PEM file of CAs; HTTP clients must show a "+
+	fs.StringVar(&f.ClientCA, "client-ca", "", "PEM file of CAs; clients must show a "+
 		"certificate from one of them")
 	fs.StringVar(&f.Peer.Cert, "peer-cert", "", "PEM certificate that this node shows to peers, with "+
 		"its chain; overrides --certs")
