@@ -153,15 +153,15 @@ func (h *Hub) count(length, by int) {
 }
 
 // eachWatcher calls visit for the watchers that have yet to send a change. It takes one lookup for
-// each length that a prefix has.
-func (h *Hub) eachWatcher(c *keyspace.Change, visit func(*Watcher, *keyspace.Change)) {
+// each length that a prefix has. visit gets a copy, or every c would escape to the heap.
+func (h *Hub) eachWatcher(c *keyspace.Change, visit func(*Watcher, keyspace.Change)) {
 	for _, length := range h.lengths {
 		if length > len(c.Key) {
 			return
 		}
 		for w := range h.byPrefix[c.Key[:length]] {
 			if !w.ended && w.sent.before(positionOf(c)) {
-				visit(w, c)
+				visit(w, *c)
 			}
 		}
 	}

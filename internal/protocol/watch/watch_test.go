@@ -185,3 +185,12 @@ func TestConcurrentWatchers(t *testing.T) {
 	}
 	all.Wait()
 }
+
+func TestFullHistoryAllocatesNothingPerChange(t *testing.T) {
+	f := newFixture(t, 0)
+	f.put("a", mebibyte, 20)
+	changes := slices.Repeat([]keyspace.Change{{Key: "a", Value: []byte(mebibyte)}}, 1000)
+	if n := testing.AllocsPerRun(3, func() { f.Changed(changes) }); n > float64(len(changes))/2 {
+		t.Errorf("%v allocations for %d changes", n, len(changes))
+	}
+}

@@ -118,7 +118,7 @@ func (w *Watcher) confirm() {
 }
 
 // wake signals a new change. An idle watcher skips all that came before it.
-func (w *Watcher) wake(c *keyspace.Change) {
+func (w *Watcher) wake(c keyspace.Change) {
 	if w.idle {
 		w.sent, w.idle = Position{c.Op, c.Part - 1}, false
 	}
@@ -130,13 +130,13 @@ func (w *Watcher) wake(c *keyspace.Change) {
 }
 
 // hold keeps a change that leaves the history, or ends the watcher if it is too far behind.
-func (w *Watcher) hold(c *keyspace.Change) {
-	w.heldBytes += bytesOf(c)
-	if w.heldBytes > HistoryBytes+bytesOf(c) || !w.claim.Try(w.heldBytes-freeBytes) {
+func (w *Watcher) hold(c keyspace.Change) {
+	w.heldBytes += bytesOf(&c)
+	if w.heldBytes > HistoryBytes+bytesOf(&c) || !w.claim.Try(w.heldBytes-freeBytes) {
 		w.end()
 		return
 	}
-	w.held = append(w.held, *c)
+	w.held = append(w.held, c)
 }
 
 func (w *Watcher) end() {
