@@ -95,22 +95,23 @@ fuzz: ## every decoder, FUZZTIME=10s each
 bench: ## benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
+BENCH = $(GO) build -C bench -o out/peers ./peers && bench/out/peers
+
 bench-peers: build bench/out/etcd ## drystone beside etcd, Redis, hashicorp/raft and a floor (Linux), 12 minutes; PEERS='-help'
-	$(GO) build -C bench -o out/peers ./peers
-	bench/out/peers $(PEERS)
+	$(BENCH) $(PEERS)
 
 bench/out/etcd: bench/etcd/go.mod
 	$(GO) build -C bench/etcd -o ../out/etcd go.etcd.io/etcd/server/v3
 	@touch $@
 
 compare: build ## pushes per second and CPU per push: ./drystone against A=another-binary; COMPARE='-rounds 20'
-	$(GO) run ./internal/command/bench/compare $(COMPARE) $(or $(A),$(error A=BINARY is needed: what to compare with)) ./drystone
+	$(BENCH) compare $(COMPARE) $(A)
 
 scale: ## memory, latency and restart time by number of keys and items: VALUES=1000000,10000000
-	$(GO) run ./internal/command/bench/scale -values $(VALUES)
+	$(BENCH) scale -values $(VALUES)
 
-interference: build ## what mass expiry and unrelated watchers cost a node and its writes (Linux)
-	$(GO) run ./internal/command/bench/interference ./drystone
+interference: build ## what mass expiry and unrelated watchers cost a node and its writes (Linux); INTERFERENCE='-help'
+	$(BENCH) interference $(INTERFERENCE)
 
 module: ## give the module a path of your own in every file: MODULE=example.com/me/drystone
 	@test -n "$(MODULE)" || { echo "MODULE=PATH is needed: the new path"; exit 1; }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/rpc"
 	"os"
+	"runtime"
 	"runtime/pprof"
 	"slices"
 
@@ -51,7 +52,7 @@ func Open(c Config) (*Node, error) {
 	return &Node{log: log}, err
 }
 
-// Node has the methods that the benchmark calls by RPC. The zero value can only take profiles.
+// Node has the methods that the benchmark calls by RPC. The zero value has no log to write to.
 type Node struct {
 	log     replicatedLog
 	profile *os.File
@@ -99,6 +100,15 @@ func (n *Node) WriteKeyless(s load.Spec, sample *load.Sample) error {
 func measure(propose func(context.Context, []byte) error, s load.Spec) load.Sample {
 	call := func(ctx context.Context, key int) error { return propose(ctx, newCommand(key)) }
 	return load.Measure(context.Background(), slices.Repeat([]load.Call{call}, s.Callers), s)
+}
+
+// LiveBytes returns the size of the heap after a garbage collection.
+func (n *Node) LiveBytes(_ struct{}, bytes *float64) error {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	*bytes = float64(m.HeapAlloc)
+	return nil
 }
 
 // StartProfile begins to write a CPU profile to a file.

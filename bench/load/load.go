@@ -146,10 +146,13 @@ type Sample struct {
 	PerSecond float64 `json:"per_second,omitempty"`
 	P50       float64 `json:"p50_ms,omitempty"`
 	P99       float64 `json:"p99_ms,omitempty"`
+	Max       float64 `json:"max_ms,omitempty"`
 	CPU       float64 `json:"cpu_us,omitempty"` // of all nodes
 	LeaderCPU float64 `json:"leader_cpu_us,omitempty"`
 	Switches  float64 `json:"switches,omitempty"`       // context switches of all nodes' threads
 	Bytes     float64 `json:"follower_bytes,omitempty"` // that a follower reads
+	Memory    float64 `json:"memory_bytes,omitempty"`   // for each stored value
+	Disk      float64 `json:"disk_bytes,omitempty"`     // the same, in a snapshot
 	Elections int     `json:"elections,omitempty"`
 	Failures  int     `json:"failures,omitempty"`
 	Failure   string  `json:"failure,omitempty"` // the message of the last one

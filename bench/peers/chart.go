@@ -28,7 +28,7 @@ func drawChart(all []comparison) []byte {
 	})
 	highest := 1.0
 	for _, c := range all {
-		highest = max(highest, math.Ceil(max(slices.Max(c.ratios), c.target)))
+		highest = max(highest, math.Ceil(slices.Max(c.ratios)))
 	}
 	x := func(ratio float64) float64 { return left + ratio/highest*(width-left-right) }
 	bottom := float64(top + step*len(all))
@@ -45,7 +45,7 @@ func drawChart(all []comparison) []byte {
 		`font-family="sans-serif" font-size="13" fill="%s">`+"\n", width, bottom+36, ink)
 	svg.WriteString(`<rect width="100%" height="100%" fill="white"/>` + "\n")
 	text(16, 26, ` font-size="16" font-weight="bold"`, "Throughput, as a multiple of the peer's")
-	text(16, 46, "", "Bar: median of the rounds. Line: lowest to highest. Triangle: target.")
+	text(16, 46, "", "Bar: median of the rounds. Line: lowest to highest.")
 	for ratio := 0.0; ratio <= highest; ratio += math.Ceil(highest / 10) {
 		line(x(ratio), top, x(ratio), bottom, grid)
 		text(x(ratio), bottom+18, ` text-anchor="middle"`, fmt.Sprint(ratio, "×"))
@@ -56,7 +56,6 @@ func drawChart(all []comparison) []byte {
 		fmt.Fprintf(&svg, `<rect x="%d" y="%.0f" width="%.1f" height="%d" fill="%s"/>`+"\n", left,
 			middle-bar/2, x(median(c.ratios))-left, bar, fill)
 		line(x(slices.Min(c.ratios)), middle, x(slices.Max(c.ratios)), middle, ink)
-		fmt.Fprintf(&svg, `<path d="M%.1f %.0fl4 -7h-8z"/>`+"\n", x(c.target), middle-bar/2+3)
 		text(width-right+14, middle+4, "", fmt.Sprintf("%.1f × %s", median(c.ratios), peer(c)))
 	}
 	svg.WriteString("</svg>\n")

@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/base/process"
+	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
 // cluster is the processes of one system, in a temporary directory.
@@ -27,53 +28,37 @@ type cluster struct {
 
 // node is one process. It listens only on loopback.
 type node struct {
-	*process.Process
-	index                 int // in the order of the start
-	dir                   string
-	peer, client, control string // addresses
-	resp                  string // of the Redis protocol
-	command               []string
+	*launch.Node
+	control string // the address for RPCs
+	command []string
 }
 
 var starter = process.NewStarter()
 
-// nextPort is where the search for a free port continues.
-var nextPort = 24_000
-
-func freeAddress() (string, error) {
-	const firstEphemeral = 32_768
-	for ; nextPort < firstEphemeral; nextPort++ {
-		if ports.Take([]int{nextPort}) {
-			return ports.Loopback(nextPort), nil
-		}
-	}
-	return "", errors.New("no port is free on loopback: run fewer rounds")
-}
-
 // newCluster chooses the addresses and directories of the nodes. The caller must call close.
 func newCluster(o *options, size int) (c *cluster, err error) {
 	c = &cluster{options: o, timeout: 2 * time.Minute}
-	for i := range size {
-		n := &node{index: i}
-		for _, address := range []*string{&n.peer, &n.client, &n.control, &n.resp} {
-			if *address, err = freeAddress(); err != nil {
-				return nil, err
-			}
-		}
-		c.nodes = append(c.nodes, n)
+	controls, err := ports.Free(size)
+	if err != nil {
+		return nil, err
 	}
 	if c.dir, err = os.MkdirTemp(o.dataDir, "drystone-peers-"); err != nil {
 		return nil, err
 	}
-	for i, n := range c.nodes {
-		n.dir = filepath.Join(c.dir, fmt.Sprint(i+1))
+	for i, port := range controls {
+		n := &node{control: ports.Loopback(port)}
+		if n.Node, err = launch.NewNode(starter, c.dir, uint64(i+1)); err != nil {
+			c.close()
+			return nil, err
+		}
+		c.nodes = append(c.nodes, n)
 	}
 	return c, nil
 }
 
 func (c *cluster) peers() (addresses []string) {
 	for _, n := range c.nodes {
-		addresses = append(addresses, n.peer)
+		addresses = append(addresses, n.Peer)
 	}
 	return addresses
 }
@@ -91,21 +76,7 @@ func (c *cluster) start(
 	return c.findLeader(ctx, leads)
 }
 
-func (n *node) start() error {
-	log, err := os.Create(n.dir + ".log")
-	if err != nil {
-		return err
-	}
-	defer log.Close()
-	command := exec.Command(n.command[0], n.command[1:]...)
-	command.Stdout, command.Stderr = log, log
-	// Both servers read flags from the environment, which must not change what is measured.
-	command.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
-		return strings.HasPrefix(variable, "DRYSTONE_") || strings.HasPrefix(variable, "ETCD_")
-	})
-	n.Process, err = starter.Start(command, nil)
-	return err
-}
+func (n *node) start() error { return n.Start(exec.Command(n.command[0], n.command[1:]...), nil) }
 
 // findLeader waits for a leader, and moves it to the front.
 func (c *cluster) findLeader(ctx context.Context, leads func(*node) bool) error {
@@ -137,20 +108,17 @@ func (c *cluster) await(ctx context.Context, what string, done func() bool) erro
 func (c *cluster) checkRunning() error {
 	for _, n := range c.running() {
 		if !n.Running() {
-			log, _ := os.ReadFile(n.dir + ".log") // the exit status is of use without it
-			return fmt.Errorf("node %d has ended (%s):\n%s", n.index+1, process.Ending(n.Wait()),
-				log[max(0, len(log)-2000):])
+			return fmt.Errorf("node %d has ended (%s):\n%s", n.ID, process.Ending(n.Process.Wait()),
+				strings.Join(n.LastLines(20), "\n"))
 		}
 	}
 	return nil
 }
 
 func (n *node) kill() error {
-	p := n.Process
-	if n.Process = nil; p == nil {
-		return nil
-	}
-	return p.Kill()
+	err := n.Kill()
+	n.Process = nil
+	return err
 }
 
 func (c *cluster) close() {
@@ -169,7 +137,7 @@ func (c *cluster) running() []*node {
 
 func (c *cluster) pids() (ids []int) {
 	for _, n := range c.running() {
-		ids = append(ids, n.ID())
+		ids = append(ids, n.Process.ID())
 	}
 	return ids
 }

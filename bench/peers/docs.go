@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -15,13 +16,15 @@ import (
 const (
 	performancePage = "docs/reference/performance.md"
 	chartPath       = "docs/pictures/performance.svg"
+	benchPage       = "bench/README.md" // has the targets, and the figures of each series
 	readme          = "README.md"
 )
 
 // writeDocs puts the figures from files of results into the pages below root. Of several results
 // for a row, the last counts. A block for which the files have no results stays as it is.
 func writeDocs(root string, paths []string, stdout io.Writer) error {
-	byName, blocks := map[string]comparison{}, map[string]string{}
+	byName := map[string]comparison{}
+	blocks, benchBlocks := map[string]string{}, map[string]string{}
 	for _, path := range paths {
 		r, err := readResults(path)
 		if err != nil {
@@ -45,7 +48,7 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 		if c, found := byName[row.name]; found {
 			groups[row.group] = append(groups[row.group], c)
 			if c.missed() {
-				fmt.Fprintf(stdout, "%s misses its target: give the reason below its table\n", c.name)
+				fmt.Fprintf(stdout, "%s misses its target: give the reason in %s\n", c.name, benchPage)
 			}
 		}
 	}
@@ -54,12 +57,17 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 			return err
 		}
 		blocks["peers"] = formatBlock("![Throughput of drystone, as a multiple of each peer's]"+
-			"(../pictures/performance.svg)", formatComparisons(all), formatLatencies(all))
+			"(../pictures/performance.svg)", formatRatios(all), formatCaptions(all))
+		benchBlocks["peers"] = formatBlock(formatTargets(all), formatLatencies(all), formatCaptions(all))
 	}
 	if all := slices.Concat(groups["large"], groups["elections"]); all != nil {
-		blocks["large"] = formatBlock(formatComparisons(all))
+		blocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))
+		benchBlocks["large"] = formatBlock(formatTargets(all), formatCaptions(all))
 	}
 	if err := replaceBlocks(filepath.Join(root, performancePage), blocks); err != nil {
+		return err
+	}
+	if err := replaceBlocks(filepath.Join(root, benchPage), benchBlocks); err != nil {
 		return err
 	}
 	if headline, ok := formatHeadline(byName); ok {
@@ -96,17 +104,34 @@ func (t table) markdown() string {
 	return strings.Join(slices.Insert(lines, 1, strings.Repeat("|---", len(t[0]))+"|"), "\n")
 }
 
-// formatComparisons returns a table, and a caption for each run that it draws on.
-func formatComparisons(all []comparison) string {
-	t := table{{"", "drystone", "baseline", "which is", "ratio (lowest to highest)", "target"}}
+func formatRatios(all []comparison) string {
+	t := table{{"", "drystone", "baseline", "which is", "ratio (lowest to highest)"}}
+	for _, c := range all {
+		t = append(t, c.cells()[:len(t[0])])
+	}
+	return t.markdown()
+}
+
+// formatTargets returns a table of the rows that have a target.
+func formatTargets(all []comparison) string {
+	t := table{{"row", "", "ratio (lowest to highest)", "target"}}
+	for _, c := range all {
+		if cells := c.cells(); c.target != noTarget {
+			t = append(t, []string{"`" + c.name + "`", c.title, cmp.Or(cells[4], cells[1]), cells[5]})
+		}
+	}
+	return t.markdown()
+}
+
+// formatCaptions returns a caption for each run that the rows draw on.
+func formatCaptions(all []comparison) string {
 	var captions []string
 	for _, c := range all {
-		t = append(t, c.cells())
 		if caption := c.run.caption(); !slices.Contains(captions, caption) {
 			captions = append(captions, caption)
 		}
 	}
-	return t.markdown() + "\n\n" + strings.Join(captions, "\n\n")
+	return strings.Join(captions, "\n\n")
 }
 
 // formatLatencies returns a table of the series behind the rows of throughput.
@@ -118,7 +143,7 @@ func formatLatencies(all []comparison) string {
 		}
 	}
 	t := table{{"system and workload", "per second", "p50", "p99", "CPU of all nodes, each"}}
-	for _, s := range allSeries() {
+	for _, s := range standard.allSeries() {
 		if r := runs[s]; r != nil {
 			m := r.medians(s)
 			t = append(t, []string{string(s), formatNumber(m.PerSecond), formatNumber(m.P50) + " ms",

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,9 @@ var value = bytes.Repeat([]byte("x"), load.ValueBytes)
 type drystoneServer struct {
 	*cluster
 	credentials httpclient.Credentials
-	resp        bool // the nodes serve the Redis protocol too
+	binary      string // if not that of the options
+	controlled  bool   // the nodes run in this program, and answer RPCs
+	resp        bool   // the nodes serve the Redis protocol too
 }
 
 func measureDrystone(ctx context.Context, t *trial) error {
@@ -39,8 +42,17 @@ func measureDrystone(ctx context.Context, t *trial) error {
 
 // measureSecureDrystone uses TLS for clients and between the nodes, and a token.
 func measureSecureDrystone(ctx context.Context, t *trial) error {
-	s, dir := &drystoneServer{cluster: t.cluster}, filepath.Join(t.dir, "certs")
-	token, err := exec.CommandContext(ctx, t.drystone, "cert", "init", dir).Output()
+	s := &drystoneServer{cluster: t.cluster}
+	if err := s.serveSecurely(ctx); err != nil {
+		return err
+	}
+	return measureServer(ctx, t, s)
+}
+
+// serveSecurely is like serve, with new certificates and a token.
+func (s *drystoneServer) serveSecurely(ctx context.Context) error {
+	dir := filepath.Join(s.dir, "certs")
+	token, err := exec.CommandContext(ctx, s.drystone, "cert", "init", dir).Output()
 	if err != nil {
 		return fmt.Errorf("cert init: %w", err)
 	}
@@ -48,27 +60,43 @@ func measureSecureDrystone(ctx context.Context, t *trial) error {
 	if s.credentials.TLS, err = certs.ClientConfig(dir, ""); err != nil {
 		return err
 	}
-	if err := s.serve(ctx, "--certs", dir); err != nil {
-		return err
-	}
-	return measureServer(ctx, t, s)
+	return s.serve(ctx, "--certs", dir)
 }
 
 // serve starts the nodes, and waits for a leader.
 func (s *drystoneServer) serve(ctx context.Context, flags ...string) error {
-	peers := strings.Join(s.peers(), ",")
 	return s.start(ctx, func(n *node) []string {
-		program := []string{s.drystone}
-		if s.profileDir != "" {
+		program := []string{cmp.Or(s.binary, s.drystone)}
+		if s.controlled || s.profileDir != "" {
 			program = []string{s.self, storeMode, n.control}
 		}
-		command := slices.Concat(program, []string{"serve", "--id", fmt.Sprint(n.index + 1),
-			"--cluster", peers, "--http", n.client, "--dir", n.dir}, flags)
+		command := slices.Concat(program, n.ServeArgs("--cluster", strings.Join(s.peers(), ",")), flags)
 		if s.resp {
-			command = append(command, "--resp", n.resp)
+			command = append(command, "--resp", n.RESP)
 		}
 		return command
 	}, func(n *node) bool { return s.leads(ctx, n) })
+}
+
+// awaitApplied waits until every running node knows a leader and has applied its log.
+func (s *drystoneServer) awaitApplied(ctx context.Context) error {
+	return s.await(ctx, "the nodes to apply their logs", func() bool {
+		return !slices.ContainsFunc(s.running(), func(n *node) bool {
+			status := s.status(ctx, n)
+			return status.LeaderID == 0 || status.Applied < status.LastIndex
+		})
+	})
+}
+
+// awaitUpgraded is like awaitApplied, and first waits for the cluster version that this program
+// has. Until then a new cluster refuses TTLs and transactions.
+func (s *drystoneServer) awaitUpgraded(ctx context.Context) error {
+	if err := s.await(ctx, "the cluster version", func() bool {
+		return s.status(ctx, s.nodes[0]).ClusterVersion >= api.ClusterVersion
+	}); err != nil {
+		return err
+	}
+	return s.awaitApplied(ctx)
 }
 
 // status returns the zero value if the node does not answer.
@@ -77,7 +105,7 @@ func (s *drystoneServer) status(ctx context.Context, n *node) api.Status {
 	if s.credentials.TLS != nil {
 		scheme = "https://"
 	}
-	status, err := httpclient.Status(ctx, scheme+n.client, s.credentials)
+	status, err := httpclient.Status(ctx, scheme+n.HTTP, s.credentials)
 	if err != nil {
 		return api.Status{}
 	}
@@ -95,7 +123,7 @@ func (s *drystoneServer) settle(ctx context.Context) error { return awaitSpares(
 func awaitSpares(ctx context.Context, c *cluster) error {
 	return c.await(ctx, "the spare log segments", func() bool {
 		return !slices.ContainsFunc(c.running(), func(n *node) bool {
-			_, err := os.Stat(filepath.Join(n.dir, "spare"))
+			_, err := os.Stat(filepath.Join(n.Dir, "spare"))
 			return err != nil
 		})
 	})
@@ -133,7 +161,7 @@ func (s *drystoneServer) newClient(ctx context.Context, to *node, timeout time.D
 	*client.Client, error,
 ) {
 	c, err := client.New(client.Options{
-		Endpoints: []string{to.client}, Fixed: true, Timeout: timeout,
+		Endpoints: []string{to.HTTP}, Fixed: true, Timeout: timeout,
 		Token: s.credentials.Token, TLS: s.credentials.TLS,
 	})
 	if err == nil {
@@ -147,7 +175,7 @@ func (s *drystoneServer) connectBare(
 	ctx context.Context, to *node, callers int, requests ...request,
 ) (calls []load.Call, _ error) {
 	access := bench.Access{
-		Endpoints: []string{to.client}, Token: s.credentials.Token, TLS: s.credentials.TLS,
+		Endpoints: []string{to.HTTP}, Token: s.credentials.Token, TLS: s.credentials.TLS,
 		Timeout: client.DefaultTimeout,
 	}
 	for range callers {

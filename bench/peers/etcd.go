@@ -23,10 +23,10 @@ func measureEtcd(ctx context.Context, t *trial) error {
 	s := etcdServer{map[*node][]*etcd.Client{}}
 	var members []string
 	for _, n := range t.nodes {
-		members = append(members, fmt.Sprintf("%d=http://%s", n.index, n.peer))
+		members = append(members, fmt.Sprintf("%d=http://%s", n.ID, n.Peer))
 	}
 	connect := func(n *node) error {
-		c, err := etcd.New(etcd.Config{Endpoints: []string{n.client}, Logger: zap.NewNop()})
+		c, err := etcd.New(etcd.Config{Endpoints: []string{n.HTTP}, Logger: zap.NewNop()})
 		if err == nil {
 			s.clients[n] = append(s.clients[n], c)
 			context.AfterFunc(ctx, func() { c.Close() })
@@ -34,8 +34,8 @@ func measureEtcd(ctx context.Context, t *trial) error {
 		return err
 	}
 	err := t.start(ctx, func(n *node) []string {
-		peer, client := "http://"+n.peer, "http://"+n.client
-		return []string{t.etcd, "--name", fmt.Sprint(n.index), "--data-dir", n.dir,
+		peer, client := "http://"+n.Peer, "http://"+n.HTTP
+		return []string{t.etcd, "--name", fmt.Sprint(n.ID), "--data-dir", n.Dir,
 			"--initial-cluster", strings.Join(members, ","), "--log-level", "error",
 			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 			"--listen-client-urls", client, "--advertise-client-urls", client}
@@ -56,7 +56,7 @@ func (s etcdServer) leads(ctx context.Context, n *node) bool {
 	defer cancel()
 	c := s.clients[n][0]
 	status, err := etcd.NewMaintenanceFromMaintenanceClient(
-		etcd.RetryMaintenanceClient(c, c.ActiveConnection()), c).Status(ctx, n.client)
+		etcd.RetryMaintenanceClient(c, c.ActiveConnection()), c).Status(ctx, n.HTTP)
 	return err == nil && status.Leader == status.Header.MemberId
 }
 

@@ -70,7 +70,7 @@ func (l large) stacks(ctx context.Context) error {
 		workload string
 		count    int
 	}{{"few", smallCount}, {"many", l.scaled(1_000_000)}} {
-		if err := l.fillNames(ctx, "push", "stack", step.count); err != nil {
+		if err := l.fillNames(ctx, "push", "stack", step.count, value); err != nil {
 			return err
 		}
 		if err := l.measureSettled(ctx, step.workload, step.count, push); err != nil {
@@ -85,7 +85,7 @@ func (l large) stacks(ctx context.Context) error {
 func (l large) snapshots(ctx context.Context) error {
 	const callers, minSnapshots = 64, 2
 	keys := l.scaled(1_000_000)
-	if err := l.fillNames(ctx, "put", "key", keys); err != nil {
+	if err := l.fillNames(ctx, "put", "key", keys, value); err != nil {
 		return err
 	}
 	puts, err := l.startSettled(ctx, callers, keys, request{"PUT", "/v1/kv/" + bench.Number, value})
@@ -232,7 +232,7 @@ func (l large) settle(ctx context.Context) error {
 // isSaving reports whether a node is writing a snapshot file.
 func (l large) isSaving() bool {
 	return slices.ContainsFunc(l.running(), func(n *node) bool {
-		unfinished, _ := filepath.Glob(filepath.Join(n.dir, "snap-*.tmp")) // the pattern is valid
+		unfinished, _ := filepath.Glob(filepath.Join(n.Dir, "snap-*.tmp")) // the pattern is valid
 		return len(unfinished) > 0
 	})
 }
@@ -250,7 +250,7 @@ func (l large) fillStack(ctx context.Context, count int, item []byte) error {
 }
 
 // fillNames executes a step of a transaction, such as "put" on a "key", for count names.
-func (l large) fillNames(ctx context.Context, step, object string, count int) error {
+func (l large) fillNames(ctx context.Context, step, object string, count int, value []byte) error {
 	return l.fill(ctx, count, 128, func(ctx context.Context, c *client.Client, from, to int) error {
 		var txn client.Txn
 		for n := from; n < to; n++ {

@@ -62,7 +62,7 @@ func measureLibrary(name string) func(context.Context, *trial) error {
 		peers := t.peers()
 		if err := t.start(ctx, func(n *node) []string {
 			config, _ := json.Marshal(library.Config{ // cannot fail for these types
-				Library: name, Index: n.index, Peers: peers, Dir: n.dir,
+				Library: name, Index: int(n.ID - 1), Peers: peers, Dir: n.Dir,
 			})
 			return []string{t.self, libraryMode, n.control, string(config)}
 		}, leads); err != nil {

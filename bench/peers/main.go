@@ -1,7 +1,8 @@
 // Command peers measures drystone beside etcd, hashicorp/raft and a floor, each as a cluster of
 // processes on this machine. The machine's speed drifts, so each round measures every system on a
 // new cluster, and the result is the median of the ratios within a round. `make bench-peers` runs
-// it from the root of the repository, and docs/reference/performance.md describes the method.
+// it from the root of the repository. With the first argument compare, scale or interference, it
+// measures the rows of that make target instead. bench/README.md describes them all.
 package main
 
 import (
@@ -13,6 +14,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -21,83 +23,136 @@ import (
 )
 
 type options struct {
-	rows, systems    string
+	systems          string
 	rounds           int
 	warmUp, duration time.Duration
 	scale            float64
 
 	drystone, etcd, self string // programs
 	dataDir, profileDir  string
-	resultsPath          string
+	resultsPath          string // empty if the results are not saved
 	progress             io.Writer
 }
 
+// A mode declares its flags, and may change the defaults of the common ones. The function that it
+// returns runs it, after the flags are parsed.
+type mode func(*options) func(context.Context) error
+
+var modes = map[string]mode{
+	"compare": compareMode, "scale": scaleMode, "interference": interferenceMode,
+}
+
+var errUsage = errors.New("usage")
+
 func main() {
 	runIfNode()
-	o := &options{progress: os.Stderr}
-	flag.StringVar(&o.rows, "rows", defaultGroup,
-		"comma-separated rows or groups of rows; push stands for push/1, push/64 and push/256")
-	flag.StringVar(&o.systems, "systems", "",
-		"measure only these of drystone, etcd, hashicorp and floor (default all that the rows compare)")
-	flag.IntVar(&o.rounds, "rounds", 5, "number of rounds")
-	flag.DurationVar(&o.duration, "for", 2*time.Second, "duration of each measurement")
-	flag.DurationVar(&o.warmUp, "warm-up", 300*time.Millisecond, "load before each measurement")
-	flag.Float64Var(&o.scale, "scale", 1,
-		"for a trial of the groups large and elections: the share of their data or time, such as 0.01")
-	docs := flag.Bool("docs", false,
-		"measure nothing, and put the figures from the files in the arguments into the documentation")
-	flag.StringVar(&o.drystone, "drystone", "./drystone", "the drystone binary")
-	flag.StringVar(&o.etcd, "etcd", "bench/out/etcd", "the etcd binary")
-	flag.StringVar(&o.dataDir, "dir", os.TempDir(), "where the nodes store data; it must be on a disk")
-	flag.StringVar(&o.profileDir, "profile", "",
-		"write CPU profiles of drystone's leader and of a follower, of the last round, to this directory")
-	flag.StringVar(&o.resultsPath, "save", time.Now().Format("bench/out/2006-01-02T150405.json"),
-		"save the results to this file")
-	flag.Usage = printUsage
-	flag.Parse()
-	inRange := o.rounds >= 1 && o.duration > 0 && o.warmUp >= 0 && o.scale > 0
-	if !inRange || *docs != (flag.NArg() > 0) {
-		flag.Usage()
-		os.Exit(2)
+	o := &options{
+		progress: os.Stderr, rounds: 5, duration: 2 * time.Second, warmUp: 300 * time.Millisecond,
 	}
+	declare, args := standardMode, os.Args[1:]
+	if len(args) > 0 && modes[args[0]] != nil {
+		declare, args = modes[args[0]], args[1:]
+	}
+	runMode := declare(o)
+	flag.IntVar(&o.rounds, "rounds", o.rounds, "number of rounds")
+	flag.DurationVar(&o.duration, "for", o.duration, "duration of each measurement")
+	flag.DurationVar(&o.warmUp, "warm-up", o.warmUp, "load before each measurement")
+	flag.StringVar(&o.drystone, "drystone", "./drystone", "the drystone binary")
+	flag.StringVar(&o.dataDir, "dir", os.TempDir(), "where the nodes store data; it must be on a disk")
+	_ = flag.CommandLine.Parse(args) // it exits on an error
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	var err error
-	if *docs {
-		err = writeDocs(".", flag.Args(), os.Stdout)
-	} else {
-		err = run(ctx, o, os.Stdout)
+	err := errUsage
+	if o.rounds >= 1 && o.duration > 0 && o.warmUp >= 0 {
+		err = runMode(ctx)
 	}
 	if ctx.Err() != nil {
 		err = errors.New("interrupted")
 	}
 	stop()
-	if err != nil {
+	if errors.Is(err, errUsage) {
+		flag.Usage()
+		os.Exit(2)
+	} else if err != nil {
 		fmt.Fprintln(os.Stderr, "peers:", err)
 		os.Exit(1)
 	}
 }
 
-func printUsage() {
-	w := flag.CommandLine.Output()
-	fmt.Fprint(w, "usage: make bench-peers PEERS='FLAGS'\n"+
-		"       make bench-peers PEERS='-docs RESULTS.json...'\n\n")
-	flag.PrintDefaults()
-	fmt.Fprintln(w)
-	t := table{{"group", "row"}}
-	for _, r := range rows {
-		t = append(t, []string{r.group, r.name, r.title})
+func standardMode(o *options) func(context.Context) error {
+	list := flag.String("rows", defaultGroup,
+		"comma-separated rows or groups of rows; push stands for push/1, push/64 and push/256")
+	flag.StringVar(&o.systems, "systems", "",
+		"measure only these of drystone, etcd, hashicorp and floor (default all that the rows compare)")
+	flag.Float64Var(&o.scale, "scale", 1,
+		"for a trial of the groups large and elections: the share of their data or time, such as 0.01")
+	docs := flag.Bool("docs", false,
+		"measure nothing, and put the figures from the files in the arguments into the documentation")
+	flag.StringVar(&o.etcd, "etcd", "bench/out/etcd", "the etcd binary")
+	flag.StringVar(&o.resultsPath, "save", time.Now().Format("bench/out/2006-01-02T150405.json"),
+		"save the results to this file")
+	declareProfileFlag(o)
+	setUsage("make bench-peers PEERS='FLAGS'\n       make bench-peers PEERS='-docs RESULTS.json...'",
+		rows)
+	return func(ctx context.Context) error {
+		if o.scale <= 0 || *docs != (flag.NArg() > 0) {
+			return errUsage
+		}
+		if *docs {
+			return writeDocs(".", flag.Args(), os.Stdout)
+		}
+		p, err := selectRows(*list)
+		if err != nil {
+			return err
+		}
+		return run(ctx, o, p, os.Stdout)
 	}
-	t.print(w)
+}
+
+func declareProfileFlag(o *options) {
+	flag.StringVar(&o.profileDir, "profile", "",
+		"write CPU profiles of drystone's leader and of a follower, of the last round, to this directory")
+}
+
+// setUsage makes -help print a synopsis, the flags, and the rows to choose from.
+func setUsage(synopsis string, choices []row) {
+	flag.Usage = func() {
+		w := flag.CommandLine.Output()
+		fmt.Fprintf(w, "usage: %s\n\n", synopsis)
+		flag.PrintDefaults()
+		if choices != nil {
+			t := table{{}, {"group", "row"}}
+			for _, r := range choices {
+				t = append(t, []string{r.group, r.name, r.title})
+			}
+			t.print(w)
+		}
+	}
+}
+
+// counts is a flag with a list of positive integers.
+type counts []int
+
+func (c *counts) String() string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint([]int(*c)), "[]"), " ", ",")
+}
+
+func (c *counts) Set(list string) error {
+	*c = nil
+	for text := range strings.SplitSeq(list, ",") {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 1 {
+			return errors.New("expected positive integers, separated by commas")
+		}
+		*c = append(*c, n)
+	}
+	return nil
 }
 
 // run measures the rounds and prints the results. If it fails or ctx ends, it still prints and
 // saves the rounds that are complete.
-func run(ctx context.Context, o *options, stdout io.Writer) error {
-	selected, err := selectRows(o.rows)
-	if err != nil {
-		return err
-	}
-	wanted, err := selectSeries(selected, o.systems)
+func run(ctx context.Context, o *options, p plan, stdout io.Writer) error {
+	wanted, err := selectSeries(p.rows, o.systems)
 	if err != nil {
 		return err
 	}
@@ -109,8 +164,10 @@ func run(ctx context.Context, o *options, stdout io.Writer) error {
 			return err
 		}
 	}
-	r := &results{Command: formatCommand(), Scale: o.scale, Samples: map[series][]load.Sample{}}
-	for _, row := range selected {
+	r := &results{
+		plan: p, Command: formatCommand(), Scale: o.scale, Samples: map[series][]load.Sample{},
+	}
+	for _, row := range p.rows {
 		r.Rows = append(r.Rows, row.name)
 	}
 	if r.Machine, err = describeMachine(ctx, o.dataDir); err != nil {
@@ -121,17 +178,25 @@ func run(ctx context.Context, o *options, stdout io.Writer) error {
 	}
 	for round := 0; round < o.rounds && err == nil; round++ {
 		var samples map[series]load.Sample
-		samples, err = runRound(ctx, o, round, wanted)
+		samples, err = p.runRound(ctx, o, round, wanted)
 		for s, sample := range samples {
 			r.Samples[s] = append(r.Samples[s], sample)
 		}
 	}
-	if len(r.Samples) > 0 {
-		r.print(stdout)
+	if len(r.Samples) == 0 {
+		return err
+	}
+	r.print(stdout)
+	if o.resultsPath != "" {
 		if err := r.save(o.resultsPath); err != nil {
 			return err
 		}
 		fmt.Fprintln(stdout, "The results are in", o.resultsPath)
+	}
+	for _, c := range r.comparisons() {
+		if p.strict && c.missed() {
+			err = errors.Join(err, fmt.Errorf("%s: the ratio exceeds its limit", c.title))
+		}
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/command/bench"
 )
 
 func TestMain(m *testing.M) {
@@ -24,11 +25,15 @@ func TestMain(m *testing.M) {
 func TestRound(t *testing.T) {
 	dir := t.TempDir()
 	o := &options{
-		rows: "push/64,client,failover,log/64,floor/64", systems: "drystone,hashicorp,floor",
-		rounds: 1, duration: 50 * time.Millisecond, progress: t.Output(),
+		systems: "drystone,hashicorp,floor",
+		rounds:  1, duration: 50 * time.Millisecond, progress: t.Output(),
 		dataDir: dir, profileDir: dir, resultsPath: filepath.Join(dir, "results.json"),
 	}
-	if err := run(t.Context(), o, t.Output()); err != nil {
+	p, err := selectRows("push/64,client,failover,log/64,floor/64")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := run(t.Context(), o, p, t.Output()); err != nil {
 		t.Fatal(err)
 	}
 	r, err := readResults(o.resultsPath)
@@ -51,10 +56,36 @@ func TestRound(t *testing.T) {
 	}
 }
 
+// TestOtherPlans measures the rows of compare, scale and interference at small sizes.
+func TestOtherPlans(t *testing.T) {
+	c := &comparer{connections: []int{2}, load: bench.Options{ValueBytes: 1}}
+	for name, p := range map[string]plan{
+		"compare":      c.plan(),
+		"scale":        scalePlan([]int{1000}, 100),
+		"interference": interferencePlan(100, 0, 2),
+	} {
+		dir := t.TempDir()
+		o := &options{
+			rounds: 1, duration: 50 * time.Millisecond, progress: t.Output(),
+			dataDir: dir, profileDir: dir,
+		}
+		p.strict = false // the ratios of such short runs are random
+		var printed strings.Builder
+		if err := run(t.Context(), o, p, &printed); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		for _, row := range p.rows {
+			if !strings.Contains(printed.String(), row.title) {
+				t.Errorf("%s lacks the row %q:\n%s", name, row.title, &printed)
+			}
+		}
+	}
+}
+
 func TestEveryRowIsMeasured(t *testing.T) {
 	wanted, _ := selectSeries(rows, "")
 	for _, s := range wanted {
-		if !slices.Contains(allSeries(), s) {
+		if !slices.Contains(standard.allSeries(), s) {
 			t.Errorf("no experiment measures %q", s)
 		}
 	}
@@ -68,7 +99,7 @@ func withRates(rates ...float64) (samples []load.Sample) {
 }
 
 func TestRatiosAreWithinRoundsAndAgainstTheBestBaseline(t *testing.T) {
-	r := &results{Rows: []string{"log/64"}, Samples: map[series][]load.Sample{
+	r := &results{plan: standard, Rows: []string{"log/64"}, Samples: map[series][]load.Sample{
 		"drystone-log write/64":    withRates(3000, 8000, 4000),
 		"hashicorp write/64":       withRates(1500, 1500, 1500),
 		"hashicorp-tuned write/64": withRates(1000, 4000, 4000),
@@ -82,11 +113,13 @@ func TestRatiosAreWithinRoundsAndAgainstTheBestBaseline(t *testing.T) {
 
 // madeUpResults has every series. Latency and CPU time are linear in the number of followers.
 func madeUpResults() *results {
-	r := &results{Scale: 1, Machine: machine{SyncMs: 0.1}, Samples: map[series][]load.Sample{}}
+	r := &results{
+		plan: standard, Scale: 1, Machine: machine{SyncMs: 0.1}, Samples: map[series][]load.Sample{},
+	}
 	for _, row := range rows {
 		r.Rows = append(r.Rows, row.name)
 	}
-	for i, s := range allSeries() {
+	for i, s := range standard.allSeries() {
 		r.Samples[s] = []load.Sample{{Seconds: 1, PerSecond: 1e5 / float64(i+5), P50: 1, P99: 2, CPU: 3}}
 	}
 	for _, nodes := range clusterSizes {
@@ -133,7 +166,8 @@ func TestDocs(t *testing.T) {
 		return string(text)
 	}
 	must(os.MkdirAll(filepath.Join(root, filepath.Dir(chartPath)), 0o777))
-	for _, name := range []string{performancePage, readme} {
+	for _, name := range []string{performancePage, benchPage, readme} {
+		must(os.MkdirAll(filepath.Join(root, filepath.Dir(name)), 0o777))
 		text, err := os.ReadFile(filepath.Join("../..", name))
 		must(err)
 		must(os.WriteFile(filepath.Join(root, name), text, 0o666))
@@ -141,11 +175,20 @@ func TestDocs(t *testing.T) {
 	r, saved := madeUpResults(), filepath.Join(root, "results.json")
 	must(r.save(saved))
 	must(writeDocs(root, []string{saved}, io.Discard))
-	page := read(performancePage)
+	page, notes := read(performancePage), read(benchPage)
 	for _, row := range rows {
 		if row.group != "nodes" && !strings.Contains(page, "| "+row.title+" |") {
 			t.Errorf("the page lacks the row %s", row.name)
 		}
+		has := strings.Contains(notes, "| `"+row.name+"` | "+row.title)
+		if has != (row.target != noTarget) {
+			t.Errorf("the row %s has the target %v; listed in %s: %v", row.name, row.target, benchPage, has)
+		}
+	}
+	const rawRow = "| 1 ms | 2 ms | 3 µs |"
+	if !strings.Contains(notes, rawRow) || strings.Contains(page, rawRow) ||
+		strings.Contains(page, "target |") {
+		t.Errorf("targets and series belong only in %s:\n%s\n%s", benchPage, notes, page)
 	}
 	if !strings.Contains(page, "(10 + 1 × followers) µs") ||
 		!strings.Contains(read(readme), "sharing 0 cores") {
@@ -154,7 +197,7 @@ func TestDocs(t *testing.T) {
 	must(xml.Unmarshal([]byte(read(chartPath)), new(struct{})))
 
 	must(writeDocs(root, []string{saved}, io.Discard))
-	if read(performancePage) != page {
+	if read(performancePage) != page || read(benchPage) != notes {
 		t.Error("generating the page again changes it")
 	}
 	r.Scale = 0.1

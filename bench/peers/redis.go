@@ -24,12 +24,12 @@ var redisWorkloads = []string{
 // measureRedis measures one redis-server that syncs each write before it replies.
 func measureRedis(ctx context.Context, t *trial) error {
 	n := t.nodes[0]
-	host, port, _ := net.SplitHostPort(n.client)
-	if err := os.Mkdir(n.dir, 0o700); err != nil {
+	host, port, _ := net.SplitHostPort(n.HTTP)
+	if err := os.Mkdir(n.Dir, 0o700); err != nil {
 		return err
 	}
 	err := t.start(ctx, func(*node) []string {
-		return []string{"redis-server", "--bind", host, "--port", port, "--dir", n.dir, "--save", "",
+		return []string{"redis-server", "--bind", host, "--port", port, "--dir", n.Dir, "--save", "",
 			"--appendonly", "yes", "--appendfsync", "always"}
 	}, func(*node) bool {
 		return exec.CommandContext(ctx, "redis-cli", "-h", host, "-p", port, "ping").Run() == nil
@@ -37,7 +37,7 @@ func measureRedis(ctx context.Context, t *trial) error {
 	if err != nil {
 		return fmt.Errorf("%w (it needs redis-server and Redis's tools)", err)
 	}
-	return measureRedisPort(ctx, t, func() (string, error) { return n.client, nil })
+	return measureRedisPort(ctx, t, func() (string, error) { return n.HTTP, nil })
 }
 
 // measureDrystoneRESP measures three nodes at the Redis port of their leader.
@@ -52,7 +52,7 @@ func measureDrystoneRESP(ctx context.Context, t *trial) error {
 	}
 	return measureRedisPort(ctx, t, func() (string, error) {
 		err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) })
-		return t.nodes[0].resp, err
+		return t.nodes[0].RESP, err
 	})
 }
 

@@ -47,7 +47,7 @@ func (r *results) print(w io.Writer) {
 func (r *results) seriesTable() table {
 	t := table{{"medians", "per second", "p50 ms", "p99 ms", "CPU µs/op", "of which leader",
 		"switches/op", "seconds"}}
-	for _, s := range allSeries() {
+	for _, s := range r.plan.allSeries() {
 		if len(r.Samples[s]) == 0 {
 			continue
 		}

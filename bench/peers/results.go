@@ -17,6 +17,8 @@ type results struct {
 	Machine machine                  `json:"machine"`
 	Rows    []string                 `json:"rows"`
 	Samples map[series][]load.Sample `json:"samples"` // by round
+
+	plan plan
 }
 
 func (r *results) save(path string) error {
@@ -35,6 +37,7 @@ func readResults(path string) (r *results, _ error) {
 	if err := json.Unmarshal(data, &r); err != nil || r == nil || len(r.Samples) == 0 {
 		return nil, fmt.Errorf("%s is not a file of results from this benchmark", path)
 	}
+	r.plan = standard
 	return r, nil
 }
 
@@ -99,7 +102,7 @@ func (r *results) compare(row row) (c comparison, ok bool) {
 
 // comparisons evaluates the rows that the run was asked for.
 func (r *results) comparisons() (all []comparison) {
-	for _, row := range rows {
+	for _, row := range r.plan.rows {
 		if c, ok := r.compare(row); ok && slices.Contains(r.Rows, row.name) {
 			all = append(all, c)
 		}

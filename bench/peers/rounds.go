@@ -10,6 +10,16 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
+// plan is a set of rows, and the experiments that measure their series.
+type plan struct {
+	rows        []row
+	experiments []experiment
+	strict      bool // the run fails if a row misses its target
+}
+
+// standard has the rows that `make bench-peers` chooses from.
+var standard = plan{rows: rows, experiments: experiments}
+
 // experiment starts a new cluster of one system, and measures workloads on it.
 type experiment struct {
 	name  string
@@ -50,8 +60,8 @@ func sizeExperiments() (all []experiment) {
 	return all
 }
 
-func allSeries() (all []series) {
-	for _, e := range experiments {
+func (p plan) allSeries() (all []series) {
+	for _, e := range p.experiments {
 		for _, workload := range e.workloads {
 			all = append(all, series(e.name+" "+workload))
 		}
@@ -112,11 +122,11 @@ func (t *trial) keep(workload string, sample load.Sample) error {
 
 // runRound measures each of the wanted series once. Every other round runs the experiments in
 // reverse order, so that a drift of the machine's speed favors none.
-func runRound(ctx context.Context, o *options, round int, wanted []series) (
+func (p plan) runRound(ctx context.Context, o *options, round int, wanted []series) (
 	map[series]load.Sample, error,
 ) {
 	samples := map[series]load.Sample{}
-	order := slices.Clone(experiments)
+	order := slices.Clone(p.experiments)
 	if round%2 == 1 {
 		slices.Reverse(order)
 	}

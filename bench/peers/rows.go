@@ -155,23 +155,25 @@ func sizeRows() (all []row) {
 	return all
 }
 
-// selectRows returns the rows that a list names: by name, by group, or by the part before a slash.
-func selectRows(list string) (selected []row, _ error) {
+// selectRows returns the standard plan with only the rows that a list names: by name, by group, or
+// by the part before a slash.
+func selectRows(list string) (plan, error) {
+	p := plan{experiments: experiments}
 	names := strings.Split(list, ",")
 	matches := func(r row, name string) bool {
 		return name == r.name || name == r.group || strings.HasPrefix(r.name, name+"/")
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(rows, func(r row) bool { return matches(r, name) }) {
-			return nil, fmt.Errorf("-rows: there is no row %q; -help lists them", name)
+			return p, fmt.Errorf("-rows: there is no row %q; -help lists them", name)
 		}
 	}
 	for _, r := range rows {
 		if slices.ContainsFunc(names, func(name string) bool { return matches(r, name) }) {
-			selected = append(selected, r)
+			p.rows = append(p.rows, r)
 		}
 	}
-	return selected, nil
+	return p, nil
 }
 
 // selectSeries returns the series of the rows. If systems is not empty, it leaves out those of
@@ -196,4 +198,13 @@ func selectSeries(rows []row, systems string) (wanted []series, _ error) {
 		}
 	}
 	return kept, nil
+}
+
+// newRow returns a row with at most one baseline; "" is none.
+func newRow(name, title string, m metric, target float64, ours, baseline string) row {
+	r := row{name: name, title: title, metric: m, target: target, ours: series(ours)}
+	if baseline != "" {
+		r.baselines = []series{series(baseline)}
+	}
+	return r
 }

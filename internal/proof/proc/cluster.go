@@ -3,10 +3,11 @@ package proc
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
 // Options are for a cluster of processes. The zero value is a cluster of three nodes with default
@@ -40,25 +41,30 @@ func New(tb testing.TB, o Options) *Cluster {
 		o.Binary = Binary(tb)
 	}
 	c := &Cluster{tb: tb, options: o}
-	ports := FreePorts(tb, 2*o.Nodes)
 	var members []string
-	for i := range o.Nodes {
-		peer, http := Loopback(ports[2*i]), Loopback(ports[2*i+1])
-		members = append(members, "http://"+peer)
-		c.Nodes = append(c.Nodes, newNode(tb, o, o.Dir, uint64(i+1), peer, http))
+	for range o.Nodes {
+		members = append(members, "http://"+c.addNode().Peer)
 	}
 	for _, n := range c.Nodes {
-		n.args = append([]string{
-			"serve", "--id", strconv.FormatUint(n.ID, 10), "--cluster", strings.Join(members, ","),
-			"--http", n.HTTP, "--dir", n.Dir,
-		}, o.Flags...)
+		n.args = append(n.ServeArgs("--cluster", strings.Join(members, ",")), o.Flags...)
 		if o.RESP {
-			n.RESP = Loopback(FreePorts(tb, 1)[0])
 			n.args = append(n.args, "--resp", n.RESP)
 		}
-		tb.Cleanup(n.end)
 	}
 	return c
+}
+
+// addNode adds a node with the next ID, which has no arguments yet.
+func (c *Cluster) addNode() *Node {
+	c.tb.Helper()
+	place, err := launch.NewNode(starter, c.options.Dir, uint64(len(c.Nodes)+1))
+	if err != nil {
+		c.tb.Fatal(err)
+	}
+	n := &Node{Node: place, tb: c.tb, binary: c.options.Binary, env: c.options.Env}
+	c.tb.Cleanup(n.end)
+	c.Nodes = append(c.Nodes, n)
+	return n
 }
 
 // Start starts all nodes of a new cluster and waits until each is ready.

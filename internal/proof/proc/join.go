@@ -2,22 +2,15 @@ package proc
 
 import (
 	"os"
-	"strconv"
+	"slices"
 )
 
 // Add prepares a further node, with a number and a directory of its own, without starting it. args
 // are its flags besides --id, --http, --peer and --dir.
 func (c *Cluster) Add(args ...string) *Node {
 	c.tb.Helper()
-	ports := FreePorts(c.tb, 2)
-	id := uint64(len(c.Nodes) + 1)
-	n := newNode(c.tb, c.options, c.options.Dir, id, Loopback(ports[0]), Loopback(ports[1]))
-	n.args = append([]string{
-		"serve", "--id", strconv.FormatUint(id, 10), "--http", n.HTTP, "--peer", n.Peer,
-		"--dir", n.Dir,
-	}, append(args, c.options.Flags...)...)
-	c.tb.Cleanup(n.end)
-	c.Nodes = append(c.Nodes, n)
+	n := c.addNode()
+	n.args = slices.Concat(n.ServeArgs("--peer", n.Peer), args, c.options.Flags)
 	return n
 }
 

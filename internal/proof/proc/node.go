@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
 // Patience is the longest wait of this package. A test that waits longer fails, and prints the
@@ -30,22 +32,15 @@ var starter = process.NewStarter()
 
 // Node is one `drystone serve`: a process that a test can kill, pause and start again.
 type Node struct {
-	ID   uint64
-	Dir  string // data directory
-	Peer string // address
-	HTTP string // address
-	RESP string // address, with Options.RESP
+	*launch.Node
 
 	tb     testing.TB
 	binary string
 	args   []string
 	env    []string
-	log    string
 
 	secure *http.Client // nil until Secure
 	token  string
-
-	process *process.Process // nil if none was started
 }
 
 // URL returns http://host:port of the node, or https://host:port after Secure.
@@ -61,11 +56,8 @@ func (n *Node) Pid() int {
 	if !n.Running() {
 		return 0
 	}
-	return n.process.ID()
+	return n.Process.ID()
 }
-
-// Running reports whether the process exists. It may be paused.
-func (n *Node) Running() bool { return n.process != nil && n.process.Running() }
 
 // Start starts the process, and does not wait until it serves. Its log is appended to.
 func (n *Node) Start(more ...string) {
@@ -73,16 +65,10 @@ func (n *Node) Start(more ...string) {
 	if n.Running() {
 		n.tb.Fatalf("node %d runs already", n.ID)
 	}
-	log, err := os.OpenFile(n.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		n.tb.Fatalf("node %d: %v", n.ID, err)
-	}
-	defer log.Close()
-	cmd := exec.Command(n.binary, append(append([]string{}, n.args...), more...)...)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd := exec.Command(n.binary, slices.Concat(n.args, more)...)
 	cmd.Env = append(os.Environ(), n.env...)
-	if n.process, err = starter.Start(cmd, nil); err != nil {
-		n.tb.Fatalf("node %d: %v", n.ID, err)
+	if err := n.Node.Start(cmd, nil); err != nil {
+		n.tb.Fatal(err)
 	}
 }
 
@@ -106,7 +92,7 @@ func (n *Node) Pause() {
 	n.tb.Helper()
 	n.signal(syscall.SIGSTOP)
 	n.wait("it is frozen", func(context.Context) error {
-		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", n.process.ID()))
+		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", n.Process.ID()))
 		for _, thread := range threads {
 			// "pid (name) state ..."; the name may hold anything.
 			stat, _ := os.ReadFile(thread)
@@ -139,7 +125,7 @@ func (n *Node) signal(sig syscall.Signal) {
 	if !n.Running() {
 		n.tb.Fatalf("node %d does not run\n%s", n.ID, n.Log())
 	}
-	if err := n.process.Signal(sig); err != nil {
+	if err := n.Process.Signal(sig); err != nil {
 		n.tb.Fatalf("node %d: %v: %v\n%s", n.ID, sig, err, n.Log())
 	}
 }
@@ -150,12 +136,12 @@ func (n *Node) Exited() int {
 	patience := time.NewTimer(Patience)
 	defer patience.Stop()
 	select {
-	case <-n.process.Done():
+	case <-n.Process.Done():
 	case <-patience.C:
 		n.tb.Fatalf("node %d did not end\n%s", n.ID, n.Log())
 	}
 	var exit *exec.ExitError
-	if errors.As(n.process.Wait(), &exit) {
+	if errors.As(n.Process.Wait(), &exit) {
 		return exit.ExitCode()
 	}
 	return 0
@@ -256,7 +242,7 @@ func (n *Node) wait(what string, try func(context.Context) error) {
 		}
 		select {
 		case <-again.C:
-		case <-n.process.Done():
+		case <-n.Process.Done():
 			n.tb.Fatalf("node %d ended while the test waited for %s\n%s", n.ID, what, n.Log())
 		case <-ctx.Done():
 			n.tb.Fatalf("node %d: waited in vain for %s: %v\n%s", n.ID, what, err, n.Log())
@@ -265,30 +251,14 @@ func (n *Node) wait(what string, try func(context.Context) error) {
 }
 
 // Log returns everything that the node's processes have logged.
-func (n *Node) Log() string {
-	text, err := os.ReadFile(n.log)
-	if err != nil {
-		return err.Error()
-	}
-	return fmt.Sprintf("--- log of node %d\n%s", n.ID, text)
-}
+func (n *Node) Log() string { return fmt.Sprintf("--- log of node %d\n%s", n.ID, n.Node.Log()) }
 
 // end kills the process at the end of the test.
 func (n *Node) end() {
-	if n.process != nil {
-		if err := n.process.Kill(); err != nil {
-			n.tb.Errorf("node %d: %v", n.ID, err)
-		}
+	if err := n.Node.Kill(); err != nil {
+		n.tb.Errorf("node %d: %v", n.ID, err)
 	}
 	if n.tb.Failed() {
-		lines := strings.Split(n.Log(), "\n")
-		n.tb.Log(strings.Join(lines[max(0, len(lines)-40):], "\n"))
-	}
-}
-
-func newNode(tb testing.TB, o Options, home string, id uint64, peer, http string) *Node {
-	return &Node{
-		ID: id, Dir: filepath.Join(home, fmt.Sprintf("node-%d", id)), Peer: peer, HTTP: http,
-		tb: tb, binary: o.Binary, env: o.Env, log: filepath.Join(home, fmt.Sprintf("node-%d.log", id)),
+		n.tb.Logf("--- end of the log of node %d\n%s", n.ID, strings.Join(n.LastLines(40), "\n"))
 	}
 }

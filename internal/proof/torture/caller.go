@@ -46,7 +46,7 @@ func newCaller(c *cluster, now func() int64) *Caller {
 	behind := map[string]string{} // line to node
 	for i, line := range c.front {
 		front = append(front, line.Address())
-		behind[line.Address()] = c.nodes[i].http
+		behind[line.Address()] = c.nodes[i].HTTP
 	}
 	caller := NewCaller(front, now)
 	for _, line := range c.resp {

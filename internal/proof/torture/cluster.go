@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/node/events/recorder"
 	"github.com/drystone-store/drystone/internal/node/proxy"
+	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
 // cluster has the processes and the proxies between them. Each node reaches each other node through
@@ -47,19 +46,11 @@ func layOut(o *Options, home string) (c *cluster, err error) {
 			c.close()
 		}
 	}()
-	free, err := ports.Free(3 * o.Nodes)
-	if err != nil {
-		return c, err
-	}
 	starter := process.NewStarter()
 	for i := range o.Nodes {
-		n := &node{
-			id: i + 1, peer: ports.Loopback(free[3*i]), http: ports.Loopback(free[3*i+1]),
-			resp: ports.Loopback(free[3*i+2]),
-			dir:  filepath.Join(home, fmt.Sprintf("node-%d", i+1)),
-			log:  filepath.Join(home, fmt.Sprintf("node-%d.log", i+1)), binary: o.Binary,
-			starter: starter,
-			onEnd:   c.endedByItself,
+		n := &node{binary: o.Binary, onEnd: c.endedByItself}
+		if n.Node, err = launch.NewNode(starter, home, uint64(i+1)); err != nil {
+			return c, err
 		}
 		c.nodes = append(c.nodes, n)
 	}
@@ -81,7 +72,7 @@ func (c *cluster) connect() error {
 			if from == to {
 				continue
 			}
-			line, err := proxy.Listen(n.peer, true)
+			line, err := proxy.Listen(n.Peer, true)
 			if err != nil {
 				return err
 			}
@@ -89,12 +80,12 @@ func (c *cluster) connect() error {
 		}
 	}
 	for _, n := range c.nodes {
-		line, err := proxy.Listen(n.http, false)
+		line, err := proxy.Listen(n.HTTP, false)
 		if err != nil {
 			return err
 		}
 		c.front = append(c.front, line)
-		if line, err = proxy.Listen(n.resp, false); err != nil {
+		if line, err = proxy.Listen(n.RESP, false); err != nil {
 			return err
 		}
 		c.resp = append(c.resp, line)
@@ -115,8 +106,8 @@ func (c *cluster) mountSmallDisks(starter process.Starter, count int) {
 			break
 		}
 		var d *smallDisk
-		if d, err = mountSmall(starter, filepath.Join(c.home, fmt.Sprintf("disk-%d", n.id))); err == nil {
-			n.disk, n.dir = d, filepath.Join(d.path, "data")
+		if d, err = mountSmall(starter, filepath.Join(c.home, fmt.Sprintf("disk-%d", n.ID))); err == nil {
+			n.disk, n.Dir = d, filepath.Join(d.path, "data")
 		}
 	}
 	if err != nil {
@@ -129,19 +120,18 @@ func (c *cluster) mountSmallDisks(starter process.Starter, count int) {
 func (c *cluster) serveArgs(i int, engine string) []string {
 	var members []string
 	for j, n := range c.nodes {
-		address := n.peer
+		address := n.Peer
 		if line := c.peers[i][j]; line != nil {
 			address = line.Address()
 		}
-		members = append(members, fmt.Sprintf("%d=%s", n.id, address))
+		members = append(members, fmt.Sprintf("%d=%s", n.ID, address))
 	}
 	n := c.nodes[i]
-	return []string{
-		"serve", "--id", strconv.Itoa(n.id), "--cluster", strings.Join(members, ","),
-		"--http", n.http, "--resp", n.resp, "--dir", n.dir, "--engine", engine,
+	return n.ServeArgs(
+		"--cluster", strings.Join(members, ","), "--resp", n.RESP, "--engine", engine,
 		"--segment-bytes", "64KiB", "--trailing-bytes", "4KiB", "--snapshot-entries", "100",
 		"--request-retention", "2m",
-	}
+	)
 }
 
 func (c *cluster) endedByItself(n *node, how string) {
@@ -262,7 +252,7 @@ func (c *cluster) record(path string) (*recorder.Recorder, error) {
 	var nodes []uint64
 	var addresses []string
 	for _, n := range c.nodes {
-		nodes, addresses = append(nodes, uint64(n.id)), append(addresses, n.http)
+		nodes, addresses = append(nodes, n.ID), append(addresses, n.HTTP)
 	}
 	return recorder.Start(path, "torture", nodes, addresses)
 }

@@ -2,16 +2,15 @@ package torture
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/process"
+	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
 // stopPatience is how long a node may take to stop when it is asked to.
@@ -19,47 +18,29 @@ const stopPatience = 15 * time.Second
 
 // node is one `drystone serve`. Its process may end and be started again.
 type node struct {
-	id         int
-	peer, http string // addresses
-	resp       string
-	dir, log   string
-	binary     string
-	args       []string
-	starter    process.Starter
-	disk       *smallDisk // nil if its directory is on the disk of all
-	onEnd      func(n *node, how string)
+	*launch.Node // mu guards its Process
+	binary       string
+	args         []string
+	disk         *smallDisk // nil if its directory is on the disk of all
+	onEnd        func(n *node, how string)
 
 	mu      sync.Mutex
-	process *process.Process // nil before the first start
-	doomed  bool             // a fault or the end of the run ends the process
-	claimed bool             // a fault uses it
-	over    bool             // it is not started again
+	doomed  bool // a fault or the end of the run ends the process
+	claimed bool // a fault uses it
+	over    bool // it is not started again
 }
 
 // start starts the process, and does not wait until it serves.
 func (n *node) start() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.over || n.process != nil && n.process.Running() {
+	if n.over || n.Running() {
 		return nil
 	}
-	log, err := os.OpenFile(n.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
 	cmd := exec.Command(n.binary, n.args...)
 	cmd.Args[0] = "drystone"
-	cmd.Stdout, cmd.Stderr = log, log
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "DRYSTONE_") // its settings are ours alone
-	})
 	n.doomed = false
-	n.process, err = n.starter.Start(cmd, n.ended)
-	if err != nil {
-		return fmt.Errorf("cannot start node %d: %w", n.id, err)
-	}
-	return nil
+	return n.Start(cmd, n.ended)
 }
 
 // ended reports that the process ended by itself.
@@ -68,18 +49,8 @@ func (n *node) ended(err error) {
 	meant := n.doomed
 	n.mu.Unlock()
 	if !meant {
-		n.onEnd(n, process.Ending(err)+n.lastWords())
+		n.onEnd(n, process.Ending(err)+"; its final log lines: "+strings.Join(n.LastLines(2), " / "))
 	}
-}
-
-// lastWords returns the last lines of the log.
-func (n *node) lastWords() string {
-	text, err := os.ReadFile(n.log)
-	if err != nil {
-		return ""
-	}
-	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-	return "; its final log lines: " + strings.Join(lines[max(0, len(lines)-2):], " / ")
 }
 
 // doom notes that the process is about to be ended, and returns it; nil if none was started.
@@ -87,7 +58,7 @@ func (n *node) doom() *process.Process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.doomed = true
-	return n.process
+	return n.Process
 }
 
 // kill ends the process with SIGKILL, and waits until it has ended.
@@ -121,8 +92,8 @@ func (n *node) resume() { n.signal(syscall.SIGCONT) }
 func (n *node) signal(sig syscall.Signal) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.process != nil {
-		_ = n.process.Signal(sig) // fails only for a process of another user
+	if n.Process != nil {
+		_ = n.Process.Signal(sig) // fails only for a process of another user
 	}
 }
 
@@ -149,5 +120,5 @@ func (n *node) keep(home string) error {
 	if n.disk == nil {
 		return nil
 	}
-	return n.disk.save(filepath.Join(home, fmt.Sprintf("node-%d", n.id)))
+	return n.disk.save(filepath.Join(home, fmt.Sprintf("node-%d", n.ID)))
 }

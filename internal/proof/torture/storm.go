@@ -163,9 +163,9 @@ func (s *storm) respawn(ctx context.Context) {
 		rest(ctx, watchPause)
 		for _, e := range s.cluster.takeEnded() {
 			at := s.now() - time.Since(e.at).Nanoseconds()
-			s.accuse("node %d exited unexpectedly at %.3fs: %s", e.node.id, float64(at)/1e9, e.how)
+			s.accuse("node %d exited unexpectedly at %.3fs: %s", e.node.ID, float64(at)/1e9, e.how)
 			s.out.Fault(history.Fault{
-				Class: "ended", Detail: fmt.Sprintf("node %d: %s", e.node.id, e.how), FromNs: max(0, at),
+				Class: "ended", Detail: fmt.Sprintf("node %d: %s", e.node.ID, e.how), FromNs: max(0, at),
 				ToNs: s.now(),
 			})
 			rest(ctx, respawnPause)
@@ -211,7 +211,7 @@ func (s *storm) victims() (who string, nodes []*node) {
 func nodeNames(nodes []*node) string {
 	var ids []string
 	for _, n := range nodes {
-		ids = append(ids, fmt.Sprint(n.id))
+		ids = append(ids, fmt.Sprint(n.ID))
 	}
 	if len(ids) == 1 {
 		return "node " + ids[0]

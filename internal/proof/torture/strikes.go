@@ -16,7 +16,7 @@ func strikeKill(s *storm) (string, func()) {
 func strikeRestart(s *storm) (string, func()) {
 	return s.away("stop", func(n *node) {
 		if !n.stop() {
-			s.accuse("node %d did not stop within %v of SIGTERM", n.id, stopPatience)
+			s.accuse("node %d did not stop within %v of SIGTERM", n.ID, stopPatience)
 		}
 	})
 }
@@ -226,15 +226,15 @@ func strikeDiskFull(s *storm) (string, func()) {
 			n.release()
 		}
 	}
-	s.watch.sawDiskFull(chosen.id) // forgets an earlier report
+	s.watch.sawDiskFull(int(chosen.ID)) // forgets an earlier report
 	if err := chosen.disk.fill(); err != nil {
-		s.accuse("cannot fill the disk of node %d: %v", chosen.id, err)
+		s.accuse("cannot fill the disk of node %d: %v", chosen.ID, err)
 	}
-	return fmt.Sprintf("the disk of node %d is full", chosen.id), func() {
+	return fmt.Sprintf("the disk of node %d is full", chosen.ID), func() {
 		if err := chosen.disk.free(); err != nil {
-			s.accuse("cannot free space on the disk of node %d: %v", chosen.id, err)
+			s.accuse("cannot free space on the disk of node %d: %v", chosen.ID, err)
 		}
-		if s.watch.sawDiskFull(chosen.id) {
+		if s.watch.sawDiskFull(int(chosen.ID)) {
 			s.noticeDiskFull()
 		}
 		chosen.release()

@@ -102,7 +102,7 @@ func TestEveryFault(t *testing.T) {
 			if err := n.disk.starter.Do(func() error {
 				return os.WriteFile(n.disk.path+"/more", []byte("x"), 0o600)
 			}); err == nil || !strings.Contains(err.Error(), "no space") {
-				t.Errorf("the disk of node %d is not full: %v", n.id, err)
+				t.Errorf("the disk of node %d is not full: %v", n.ID, err)
 			}
 		}
 		lift()

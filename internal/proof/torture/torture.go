@@ -207,7 +207,7 @@ func (r *run) start(ctx context.Context) error {
 			return nil
 		}
 		if ended := r.cluster.takeEnded(); len(ended) > 0 {
-			return fmt.Errorf("node %d exited during startup: %s", ended[0].node.id, ended[0].how)
+			return fmt.Errorf("node %d exited during startup: %s", ended[0].node.ID, ended[0].how)
 		}
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {

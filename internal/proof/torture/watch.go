@@ -88,7 +88,7 @@ func (w *watch) look(ctx context.Context) []view {
 func (w *watch) ask(ctx context.Context, n *node) (v view) {
 	ctx, cancel := context.WithTimeout(ctx, watchPatience)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.http+"/v1/status", nil)
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+"/v1/status", nil)
 	if err != nil {
 		return v
 	}

@@ -1,0 +1,193 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+// expiry is a way to fill a node with keys or leases that expire.
+type expiry struct {
+	name        string
+	limit       float64 // on the CPU time of ten times as many, relative to the usual number
+	perRequest  int
+	connections int
+	fillTime    time.Duration // allowed for each key or lease; a run adapts it to the machine
+	interval    time.Duration // between two deadlines
+	queued      bool          // each needs an item in the stack "stack"
+	request     func(from, to int, ttl time.Duration) (route, body string)
+}
+
+// keysTogether takes n log n time, which is 12 times as much for a million keys as for 100,000. The
+// limit adds a quarter for the noise of a measurement.
+var keysTogether = expiry{
+	name: "keys", limit: 15, perRequest: 125, connections: 8, fillTime: 15 * time.Microsecond,
+	request: func(from, to int, ttl time.Duration) (route, body string) {
+		var steps []string
+		for i := from; i < to; i++ {
+			steps = append(steps, fmt.Sprintf(`{"do":"put","key":"key-%08d","value":%q,"ttl":"%dms"}`,
+				i, smallValue, ttl.Milliseconds()))
+		}
+		return "POST /v1/txn", `{"then":[` + strings.Join(steps, ",") + `]}`
+	},
+}
+
+// leasesInTurn takes all items from one queue. The oldest lease ends first, so each item returns
+// behind all that returned before it.
+var leasesInTurn = expiry{
+	name: "leases", limit: 12, perRequest: 1, connections: 128, fillTime: 120 * time.Microsecond,
+	interval: 50 * time.Microsecond, queued: true,
+	request: func(_, _ int, ttl time.Duration) (route, body string) {
+		return "POST /v1/stacks/stack/reserve",
+			fmt.Sprintf(`{"end":"bottom","lease_ms":%d}`, ttl.Milliseconds())
+	},
+}
+
+// addTo adds the experiments and rows for the usual number, and for ten times as many.
+func (e *expiry) addTo(p *plan, usual int) {
+	allCPU := metric{" ms", true, func(s load.Sample) float64 {
+		return s.CPU * s.PerSecond * s.Seconds / 1000
+	}}
+	slowest := metric{" ms", true, func(s load.Sample) float64 { return s.Max }}
+	baseline, limit := "", float64(noTarget)
+	for _, count := range []int{usual, 10 * usual} {
+		name := fmt.Sprintf("drystone-%d-%s", count, e.name)
+		p.experiments = append(p.experiments, experiment{
+			name, 1, func(ctx context.Context, t *trial) error {
+				return e.measure(ctx, t, count, 10*usual/count)
+			}, []string{"expiry"},
+		})
+		ours, title := name+" expiry", fmt.Sprintf("%d %s expire: ", count, e.name)
+		p.rows = append(p.rows, newRow(e.name, title+"CPU", allCPU, limit, ours, baseline),
+			newRow(e.name, title+"slowest write", slowest, noTarget, ours, ""))
+		baseline, limit = ours, e.limit
+	}
+}
+
+var errLate = errors.New("the first key or lease expired before all of them were created")
+
+// measure takes the mean of some runs on one node. Both sizes remove as many in all: a single small
+// run would neither fill the watch history nor start the garbage collector, and so be cheaper. The
+// deadlines are chosen before the node is filled, so a run that fills too slowly starts over.
+func (e *expiry) measure(ctx context.Context, t *trial, count, runs int) error {
+	l := large{t, &drystoneServer{cluster: t.cluster}}
+	if err := l.server.serve(ctx); err != nil {
+		return err
+	}
+	err := l.server.awaitUpgraded(ctx)
+	if err == nil && e.queued {
+		err = l.fillStack(ctx, count, []byte(smallValue))
+	}
+	var mean load.Sample
+	for left := runs; left > 0 && err == nil; left-- {
+		var s load.Sample
+		for s, err = e.run(ctx, t, count); errors.Is(err, errLate); s, err = e.run(ctx, t, count) {
+			e.fillTime *= 2
+		}
+		mean.CPU += s.CPU / float64(runs)
+		mean.Seconds += s.Seconds / float64(runs)
+		mean.Max = max(mean.Max, s.Max)
+	}
+	if err != nil {
+		return err
+	}
+	mean.PerSecond = float64(count) / mean.Seconds
+	return t.keep("expiry", mean)
+}
+
+// run fills the node, and measures it from the first deadline until all has expired. Meanwhile a
+// client writes to another stack.
+func (e *expiry) run(ctx context.Context, t *trial, count int) (s load.Sample, _ error) {
+	const writeInterval = 10 * time.Millisecond
+	n, began := t.nodes[0], time.Now()
+	first := began.Add(time.Second/2 + time.Duration(count)*e.fillTime)
+	last, err := e.fill(ctx, n, count, first)
+	if err != nil && !errors.Is(err, errLate) {
+		return s, err
+	}
+	isLate, filled := err != nil, time.Since(began)
+	done, err := watchMarker(ctx, n, last)
+	if err != nil {
+		return s, err
+	}
+	if isLate || time.Now().After(first) {
+		return s, cmp.Or(<-done, errLate) // the next run must not find any of these
+	}
+	e.fillTime = filled / time.Duration(count) * 3 / 2
+	load.Sleep(ctx, time.Until(first))
+	err = t.profile(ctx, t.name, func() error {
+		before, began := load.CPUTime(t.pids()...), time.Now()
+		for {
+			sent := time.Now()
+			if err := n.write(ctx, pushRoute, smallValue); err != nil {
+				return err
+			}
+			s.Max = max(s.Max, time.Since(sent).Seconds()*1000)
+			select {
+			case err := <-done:
+				s.CPU = float64((load.CPUTime(t.pids()...) - before).Microseconds()) / float64(count)
+				s.Seconds = time.Since(began).Seconds()
+				return err
+			case <-time.After(writeInterval):
+			}
+		}
+	})
+	return s, err
+}
+
+// fill creates keys or leases whose deadlines begin at first. A TTL runs from the moment at which
+// its request is applied, so fill returns a time by which all deadlines have certainly passed.
+func (e *expiry) fill(ctx context.Context, n *node, count int, first time.Time) (time.Time, error) {
+	const margin = 200 * time.Millisecond // for the last replies and the marker
+	var mu sync.Mutex
+	last := first
+	call := func(_ context.Context, part int) error { // a late caller does not cancel the others
+		if time.Until(first) < margin {
+			return errLate
+		}
+		from := part * e.perRequest
+		ttl := time.Until(first) + time.Duration(from)*e.interval
+		route, body := e.request(from, min(from+e.perRequest, count), ttl)
+		err := n.write(ctx, route, body)
+		mu.Lock()
+		defer mu.Unlock()
+		if deadline := time.Now().Add(ttl); deadline.After(last) {
+			last = deadline
+		}
+		return err
+	}
+	parts := (count + e.perRequest - 1) / e.perRequest
+	err := load.Each(ctx, slices.Repeat([]load.Call{call}, e.connections), parts)
+	return last, err
+}
+
+// watchMarker puts a key that expires just after last, and reports on the channel when a watcher
+// gets its expiry. Reads cannot show that a node has finished, because an expired key is invisible
+// before it is removed. But a node removes keys and leases in the order of their deadlines.
+func watchMarker(ctx context.Context, n *node, last time.Time) (<-chan error, error) {
+	events, err := n.open(ctx, "GET /v1/watch?prefix=marker", "")
+	if err != nil {
+		return nil, err
+	}
+	done := make(chan error, 1)
+	go func() { // ends with the node
+		defer events.Close()
+		for lines := bufio.NewScanner(events); lines.Scan(); {
+			if lines.Text() == "event: expire" {
+				done <- nil
+				return
+			}
+		}
+		done <- errWatchClosed
+	}()
+	ttl := max(time.Until(last).Milliseconds(), 0) + 2 // log time is rounded to ms
+	return done, n.write(ctx, fmt.Sprintf("PUT /v1/kv/marker?ttl=%dms", ttl), smallValue)
+}

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+// maxWatcherRatio limits the CPU time of a write beside watchers, relative to one beside none.
+const maxWatcherRatio = 1.5
+
+// interferenceMode measures what mass expiry and unrelated watchers cost a node, at the usual size
+// and at ten times that.
+func interferenceMode(o *options) func(context.Context) error {
+	o.rounds, o.duration = 3, time.Second
+	const also = "; also measured with 10 times as many; 0 skips these rows"
+	keys := flag.Int("keys", 100_000, "number of keys that expire at the same time"+also)
+	leases := flag.Int("leases", 10_000, "number of leases that expire one after another"+also)
+	watchers := flag.Int("watchers", 200, "number of watchers on keys that are not written"+also)
+	declareProfileFlag(o)
+	setUsage("make interference INTERFERENCE='FLAGS'", nil)
+	return func(ctx context.Context) error {
+		return run(ctx, o, interferencePlan(*keys, *leases, *watchers), os.Stdout)
+	}
+}
+
+func interferencePlan(keys, leases, watchers int) plan {
+	p := plan{strict: true}
+	if keys > 0 {
+		keysTogether.addTo(&p, keys)
+	}
+	if leases > 0 {
+		leasesInTurn.addTo(&p, leases)
+	}
+	if watchers > 0 {
+		e := experiment{name: "watchers", nodes: 1, run: measureWatchers}
+		for _, count := range []int{0, watchers, 10 * watchers} {
+			for _, write := range []string{"push", "put"} {
+				workload := fmt.Sprint(write, "/", count)
+				if e.workloads = append(e.workloads, workload); count > 0 {
+					title := fmt.Sprintf("CPU per %s, %d watchers", write, count)
+					p.rows = append(p.rows, newRow("watchers", title, cpu, maxWatcherRatio,
+						e.name+" "+workload, e.name+" "+write+"/0"))
+				}
+			}
+		}
+		p.experiments = append(p.experiments, e)
+	}
+	return p
+}
+
+// measureWatchers measures the workloads WRITE/WATCHERS. Each number of watchers has a node of its
+// own. The workloads take turns, so that a change in the machine's load affects all of them alike.
+func measureWatchers(ctx context.Context, t *trial) error {
+	const turns = 10
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	clusters, meters := map[int]*cluster{0: t.cluster}, map[string]*load.Meter{}
+	for _, workload := range t.workloads {
+		_, count := splitWorkload(workload)
+		if clusters[count] == nil {
+			c, err := newCluster(t.options, 1)
+			if err != nil {
+				return err
+			}
+			defer c.close()
+			clusters[count] = c
+		}
+		if c := clusters[count]; len(c.running()) == 0 {
+			if err := serveWatchers(ctx, c, count, fail); err != nil {
+				return err
+			}
+		}
+		meters[workload] = load.NewMeter(clusters[count].pids())
+	}
+	for _, workload := range slices.Repeat(t.workloads, turns) {
+		write, count := splitWorkload(workload)
+		route := map[string]string{"push": pushRoute, "put": "PUT /v1/kv/unwatched"}[write]
+		writes := load.Start(ctx, []load.Call{func(ctx context.Context, _ int) error {
+			// The node finishes the work of one write, which it could otherwise share with the next.
+			time.Sleep(time.Millisecond)
+			return clusters[count].nodes[0].write(ctx, route, smallValue)
+		}}, 1)
+		writes.Record(meters[workload], func() {
+			load.Sleep(ctx, t.duration/turns)
+			writes.Stop()
+		})
+	}
+	err := context.Cause(ctx)
+	for workload, m := range meters {
+		err = cmp.Or(err, t.keep(workload, m.Sample()))
+	}
+	return err
+}
+
+// serveWatchers starts a node with watchers of unused prefixes, and calls fail if a stream ends.
+func serveWatchers(ctx context.Context, c *cluster, count int, fail func(error)) error {
+	s := &drystoneServer{cluster: c}
+	if err := s.serve(ctx); err != nil {
+		return err
+	}
+	if err := s.awaitUpgraded(ctx); err != nil {
+		return err
+	}
+	for i := range count {
+		events, err := c.nodes[0].open(ctx, fmt.Sprintf("GET /v1/watch?prefix=tenant-%d/", i), "")
+		if err != nil {
+			return err
+		}
+		go func() { // ends with the node
+			defer events.Close()
+			_, err := io.Copy(io.Discard, events)
+			fail(errors.Join(errWatchClosed, err))
+		}()
+	}
+	return nil
+}
+
+const smallValue, pushRoute = "0123456789abcdef", "POST /v1/stacks/other/push"
+
+var (
+	errWatchClosed = errors.New("the node closed the watch stream of an unrelated key")
+	plainClient    = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256}}
+)
+
+// open sends a request such as "GET /v1/watch", and returns the body of a successful response.
+func (n *node) open(ctx context.Context, route, body string) (io.ReadCloser, error) {
+	method, path, _ := strings.Cut(route, " ")
+	r, err := http.NewRequestWithContext(ctx, method, "http://"+n.HTTP+path, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	if strings.HasPrefix(body, "{") {
+		r.Header.Set("Content-Type", "application/json")
+	}
+	response, err := plainClient.Do(r)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode >= http.StatusMultipleChoices {
+		defer response.Body.Close()
+		problem, _ := io.ReadAll(response.Body)
+		return nil, fmt.Errorf("%s: %s", route, problem)
+	}
+	return response.Body, nil
+}
+
+// write sends a request, and discards a successful response.
+func (n *node) write(ctx context.Context, route, body string) error {
+	response, err := n.open(ctx, route, body)
+	if err != nil {
+		return err
+	}
+	defer response.Close()
+	_, err = io.Copy(io.Discard, response)
+	return err
+}
