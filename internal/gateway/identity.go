@@ -54,7 +54,7 @@ func (c *Call) Identity() api.Identity { return c.identity }
 
 func (c *Call) hasIdentity() bool { return c.identity.Key != "" || c.identity.Session != 0 }
 
-// unguarded returns the call's write as deduplication compares it; see statemachine.Guarded.
+// unguarded returns the call's write as deduplication compares it; see statemachine.Traits.
 func (c *Call) unguarded() api.Request {
 	r, strip := c.request(), c.Operation.WithoutGuard
 	if strip != nil && c.gateway.hasVersion(statemachine.GuardsSince) {

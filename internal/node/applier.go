@@ -16,10 +16,8 @@ type applier struct {
 	host.Applier
 	node      *member
 	snapshots shared[host.Snapshots]
-	measured  statemachine.Measured // the machine, or nil
-	frugal    statemachine.Frugal   // the machine, or nil
-	external  external              // the machine, or nil
-	remeasure *time.Timer           // wakes the applier when a measurement is due
+	traits    statemachine.Traits // of the machine
+	remeasure *time.Timer         // wakes the applier when a measurement is due
 
 	stopMeasuring func() // ends the last measurement, which frees its copy of the state; may be nil
 
@@ -71,7 +69,7 @@ func (a *applier) step() {
 	calls := a.calls
 	a.calls, a.unreported = nil, false
 	a.mu.Unlock()
-	if a.external != nil {
+	if a.traits.External != nil {
 		mergeEntries(a.taken)
 	}
 	for i := range a.taken {

@@ -17,7 +17,10 @@ type skewed struct {
 }
 
 func (m *skewed) Hash() uint64 { return uint64(len(m.commands)) * (1 + m.skew) }
-func (m *skewed) Compared()    {}
+
+func (m *skewed) Traits() statemachine.Traits {
+	return statemachine.Traits{Hash: m.Hash, Compared: true}
+}
 
 func startSkewed(t *testing.T, skews ...uint64) *cluster {
 	c := newCluster(t, len(skews))

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
@@ -30,7 +31,7 @@ func (c *Config) headroom() int64 {
 
 // refuseDiverged fails if the program starts again with a database that was found to differ.
 // Otherwise the node would serve from it until the next comparison, after every restart.
-func (n *member) refuseDiverged(machine external) error {
+func (n *member) refuseDiverged(machine statemachine.External) error {
 	fault := storage.ReadDatabaseFault(n.dir)
 	if fault.Kind != storage.DatabaseDiverged || !machine.OwnsPosition() {
 		return nil
@@ -65,7 +66,7 @@ func (n *member) recordDatabase(fault storage.DatabaseFault) {
 
 // checkReplayed refuses a database that has commands after the end of the restored data. It keeps
 // one after a recovery, whose log may have lost acknowledged commands.
-func (n *member) checkReplayed(machine external, op uint64) error {
+func (n *member) checkReplayed(machine statemachine.External, op uint64) error {
 	if machine == nil || machine.Op() <= op {
 		return nil
 	}

@@ -63,7 +63,10 @@ type looped struct {
 	id uint64
 }
 
-func (m *looped) Run(work func())                            { work() }
+func (m *looped) Traits() statemachine.Traits {
+	return statemachine.Traits{Run: func(work func()) { work() }}
+}
+
 func (m *looped) Query(*statemachine.Context, []byte) []byte { return fmt.Append(nil, m.id) }
 
 func TestSyncStaysAtNodeWithoutSpace(t *testing.T) {

@@ -14,17 +14,6 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// external is a machine whose data is in files of its own. Package diskstate documents its methods.
-type external interface {
-	statemachine.External
-	Open(dir disk.Dir, cluster, incarnation string) error
-	OwnsPosition() bool
-	Op() uint64
-	WantsSnapshot() bool
-	Saved(op uint64) error
-	Release()
-}
-
 // asDamage turns the loss of an external machine's data into damage, so that the node is repaired.
 func (n *member) asDamage(err error, meta raft.SnapshotMeta) error {
 	if !errors.Is(err, statemachine.ErrExternalState) {
@@ -55,7 +44,7 @@ func withWholeState[T any](ctx context.Context, m *member, freeze func(deliver f
 	try = func() {
 		switch a := m.applier; {
 		case ctx.Err() != nil:
-		case a.external != nil && a.external.Ahead(a.State.Point().Op):
+		case a.traits.External != nil && a.traits.External.Ahead(a.State.Point().Op):
 			time.AfterFunc(10*time.Millisecond, func() { a.call(try) })
 		default:
 			freeze(func(result T) { done <- result })

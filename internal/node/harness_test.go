@@ -88,6 +88,8 @@ func (m *tape) Snapshot() io.WriterTo {
 	return bytes.NewReader([]byte(strings.Join(m.commands, "\n")))
 }
 
+func (m *tape) Traits() statemachine.Traits { return statemachine.Traits{} }
+
 func (m *tape) Restore(r io.Reader) error {
 	b, err := io.ReadAll(r)
 	m.commands = nil

@@ -103,7 +103,8 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 			"acknowledged data", "where", restored.Torn)
 	}
 	machine := c.Machine()
-	external, _ := machine.(external)
+	traits := machine.Traits()
+	external := traits.External
 	if external != nil {
 		if err := external.Open(n.dir, id.Cluster, id.Incarnation); err != nil {
 			return err
@@ -150,32 +151,28 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 		TickMs:         max(1, ms(c.tick())),
 		Settings:       c.Settings,
 		Lineage:        id.Lineage(),
-		Understands:    func(b *api.Batch) bool { return statemachine.Understands(machine, b) },
-		Frees:          func(r *api.Request) bool { return statemachine.Frees(machine, r) },
+		Understands:    func(b *api.Batch) bool { return statemachine.Understands(&traits, b) },
+		Frees:          func(r *api.Request) bool { return statemachine.Frees(&traits, r) },
 	}, c.Engine.New(c.raftConfig(id), restored.Raft), state.Point(), n.now())
 	n.space.part = host.DiskSpace{
 		Reserve: c.reserveBytes(), Segment: c.SegmentBytes, Headroom: c.headroom(),
 	}
-	_, looped := machine.(statemachine.Confined)
 	n.host = host.New(n.replica, host.Config{
 		Boot: n.boot, Clock: members.Clock{Election: ms(c.Election), Quiet: c.ticks(c.Election)},
 		Applied: state.Config(), Membership: n.withMembership,
 		Store: n.store, Reserve: c.reserveBytes(), Reach: transport.Reachable,
 		MemoryBytes: c.MemoryBytes, Hash: state.ComparedHash(), CompareMs: ms(c.Compare),
-		LocalQueries: looped,
+		LocalQueries: traits.Run != nil,
 	})
 	n.loop.out, n.loop.alarm = make(outbox), time.NewTimer(0)
 	n.writer = &writer{node: n, out: make(outbox)}
 	n.applier = &applier{Applier: host.Applier{State: state, Node: c.ID, Boot: n.boot}, node: n}
 	n.applier.remeasure = time.AfterFunc(time.Hour, n.applier.wake)
 	n.applier.remeasure.Stop()
-	_, bounded := machine.(statemachine.Metered)
 	n.roles.writer = role{step: n.writer.step, lendable: true}
-	n.roles.applier = role{step: n.applier.step, lendable: bounded}
+	n.roles.applier = role{step: n.applier.step, lendable: traits.Builtin}
 	n.roles.wake = make(chan struct{}, workerCount)
-	n.applier.external = external
-	n.applier.measured, _ = machine.(statemachine.Measured)
-	n.applier.frugal, _ = machine.(statemachine.Frugal)
+	n.applier.traits = traits
 	n.memory.part.heap.Limit = c.MemoryBytes
 	n.applier.Foresee(restored.Raft.Entries)
 	n.applier.snapshots.part = host.Snapshots{
@@ -203,7 +200,7 @@ func (n *member) close() {
 	n.running.Wait()
 	n.applier.remeasure.Stop()
 	n.shipper.close()
-	if external := n.applier.external; external != nil {
+	if external := n.applier.traits.External; external != nil {
 		external.Release()
 	}
 	n.store.Close()

@@ -71,7 +71,7 @@ func (n *member) reportSpace(disk *host.DiskSpace) {
 
 // measureIfDue measures a state that does not count its own bytes, beside the applier.
 func (a *applier) measureIfDue() {
-	if a.measured == nil {
+	if a.traits.Measure == nil {
 		return
 	}
 	n, saving, begin, waitMs := a.node, false, false, uint64(0)
@@ -90,7 +90,7 @@ func (a *applier) measureIfDue() {
 		return
 	}
 	a.flush()
-	count := a.measured.Measure()
+	count := a.traits.Measure()
 	n.memory.with(func(s *memory) { s.gauge.Frozen(n.now()) })
 	ctx, cancel := context.WithCancel(n.ctx)
 	ended := make(chan struct{})

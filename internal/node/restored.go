@@ -40,7 +40,8 @@ func (n *Node) checkRestored() error {
 // replayRestored applies the directory's restored data to the state, if the log does not include it
 // yet, and returns what the log holds then.
 func (n *member) replayRestored(
-	id storage.Identity, log raft.Restored, state *statemachine.State, machine external,
+	id storage.Identity, log raft.Restored, state *statemachine.State,
+	machine statemachine.External,
 ) (raft.Restored, error) {
 	log, err := n.store.Replay(id, log, func(src storage.Source) (
 		raft.SnapshotMeta, io.WriterTo, error,

@@ -62,7 +62,7 @@ func (s *shipper) open(ctx context.Context, x raft.SnapshotSend) (*storage.Outgo
 			"has compacted the log entries that follow the old one", "peer", x.To)
 		outdated.Close()
 	}
-	if s.node.applier.external != nil {
+	if s.node.applier.traits.External != nil {
 		return s.export(ctx, x.To)
 	}
 	return s.node.store.OpenOutgoing()

@@ -16,8 +16,8 @@ func (a *applier) snapshotIfDue() {
 	space := n.diskSpace()
 	at, heap := n.applied()
 	full, measuring := heap.Full(&at.Settings), false
-	if a.frugal != nil {
-		a.frugal.SetHeapTight(heap.Tight())
+	if a.traits.SetHeapTight != nil {
+		a.traits.SetHeapTight(heap.Tight())
 	}
 	n.memory.with(func(s *memory) { measuring = s.gauge.Measuring() })
 	if measuring && heap.Tight() {
@@ -25,7 +25,7 @@ func (a *applier) snapshotIfDue() {
 	}
 	a.snapshots.with(func(s *host.Snapshots) {
 		s.Heap, s.HeapFull = heap, full
-		if a.external != nil && a.external.WantsSnapshot() && at.Point.Index > 0 {
+		if a.traits.External != nil && a.traits.External.WantsSnapshot() && at.Point.Index > 0 {
 			s.Damaged()
 		}
 		due = s.Begin(n.now(), a.Applied, space)
@@ -53,12 +53,12 @@ func (a *applier) snapshotIfDue() {
 		n.learnSpace(host.ForSnapshot, err)
 		space := n.diskSpace()
 		a.snapshots.with(func(s *host.Snapshots) { s.End(n.now(), size, err != nil, space) })
-		if a.measured != nil {
+		if a.traits.Measure != nil {
 			a.wake() // a measurement may have waited
 		}
-		if err == nil && a.external != nil {
+		if err == nil && a.traits.External != nil {
 			a.call(func() {
-				if err := a.external.Saved(at.Point.Op); err != nil {
+				if err := a.traits.External.Saved(at.Point.Op); err != nil {
 					n.fail(err)
 				}
 			})

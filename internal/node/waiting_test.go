@@ -45,6 +45,10 @@ func (s *shelf) Query(
 
 func (s *shelf) Snapshot() io.WriterTo { return bytes.NewReader(nil) }
 
+func (s *shelf) Traits() statemachine.Traits {
+	return statemachine.Traits{MustWait: s.MustWait}
+}
+
 func (s *shelf) Restore(r io.Reader) error {
 	_, err := io.Copy(io.Discard, r)
 	return err

@@ -217,7 +217,7 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			if s.Due() != m.Due() {
 				rt.Fatalf("a key expires at %d, not %d", s.Due(), m.Due())
 			}
-			for _, timed := range []statemachine.Timed{m, s, other} {
+			for _, timed := range []statemachine.Traits{m.Traits(), s.Traits(), other.Traits()} {
 				at := ctx
 				timed.Expire(&at)
 				ops = at.Op

@@ -39,6 +39,19 @@ func New() *Store {
 	return s
 }
 
+// Traits implements statemachine.Machine.
+func (s *Store) Traits() statemachine.Traits {
+	return statemachine.Traits{
+		Hash: s.Hash, Compared: true,
+		Understands: s.Understands, Succeed: s.Succeed, Recognizes: s.Recognizes,
+		MustWait: s.MustWait, Due: s.Due, Expire: s.Expire,
+		Metered: true, Withheld: s.Withheld,
+		Bytes: s.Bytes, ExemptByKind: s.ExemptByKind, Frees: s.Frees, Discard: s.Discard,
+		Bilingual: true, WithoutGuard: redis.WithoutGuard,
+		Builtin: true,
+	}
+}
+
 // Hash returns the hash of the whole content, in constant time.
 func (s *Store) Hash() uint64 { return s.x.Hash() }
 
@@ -162,9 +175,6 @@ func (s *Store) Succeed(ctx *statemachine.Context) {
 	s.publish(ctx)
 }
 
-// WithoutGuard returns a command as deduplication compares it, or nil if it has no guard.
-func (s *Store) WithoutGuard(cmd []byte) []byte { return redis.WithoutGuard(cmd) }
-
 // Withheld returns the reply to a transaction that was applied before cluster version 4, and whose
 // results are too long to be delivered.
 func (s *Store) Withheld() []byte {
@@ -188,9 +198,3 @@ func (s *Store) Restore(r io.Reader) error {
 
 // Discard empties the store ahead of a Restore. It keeps the observer.
 func (s *Store) Discard() { s.x.Replace(keyspace.New(), false) }
-
-// Compared is a marker method: the nodes of the store compare their state hashes.
-func (s *Store) Compared() {}
-
-// Bilingual is a marker method: a write can be retried over HTTP or the Redis protocol.
-func (s *Store) Bilingual() {}

@@ -51,7 +51,7 @@ type Request struct {
 	Serial   uint64 // counts the requests of one boot of one node; names a request without a key
 	Kind     RequestKind
 	BudgetMs uint64 // time it had left when its batch was encoded; 0: no deadline
-	// Try refuses a MachineCommand with CodeMustWait if the machine, a Waiter, says that it must
+	// Try refuses a MachineCommand with CodeMustWait if the machine says that it must
 	// wait. It is no part of the command: a repeat without it is the same request.
 	Try bool
 	// MaxReply refuses a MachineCommand with CodeLargeReply if its reply would be much longer than

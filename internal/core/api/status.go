@@ -159,7 +159,7 @@ const (
 	// RequestQuery asks what became of a request. The query is an encoded RequestID, the reply an
 	// encoded Fate, or empty if the query can't be decoded.
 	RequestQuery
-	// WaitQuery asks whether a command must wait now (Waiter). The query is the command, the reply
+	// WaitQuery asks whether a command must wait now. The query is the command, the reply
 	// one byte: 1, or 0 if it need not.
 	WaitQuery
 	// PendingQuery is a RequestQuery about a request that waits at the node that was asked. The reply
@@ -168,7 +168,7 @@ const (
 	// SettingsQuery asks for the settings. There is no query, and the reply is an encoded
 	// SettingsChange.
 	SettingsQuery
-	// TryQuery is a MachineQuery that is refused with CodeMustWait if the machine, a Waiter, is not
+	// TryQuery is a MachineQuery that is refused with CodeMustWait if the machine is not
 	// ready for it. A node never sends it to a peer.
 	TryQuery
 	// DuplicateQuery asks what the deduplication table would answer to a request, without the log.

@@ -1,7 +1,7 @@
 package api
 
 // Wait makes a write or a read block at its node until the state machine is ready for it
-// (statemachine.Waiter), as a pop waits until its stack has a value. It is local to that node: no
+// (statemachine.Traits), as a pop waits until its stack has a value. It is local to that node: no
 // part of it reaches the log or a peer.
 type Wait struct {
 	// Names are the objects, such as stacks, that the request waits on. When the state machine

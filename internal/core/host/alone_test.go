@@ -195,6 +195,10 @@ func (s *shelf) MustWait(command []byte) bool {
 	return string(command) == "take" && len(s.things) == 0
 }
 
+func (s *shelf) Traits() statemachine.Traits {
+	return statemachine.Traits{MustWait: s.MustWait}
+}
+
 func (s *shelf) Query(*statemachine.Context, []byte) []byte { return nil }
 
 func (s *shelf) Snapshot() io.WriterTo { return bytes.NewReader(nil) }

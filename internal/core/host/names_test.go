@@ -46,6 +46,10 @@ func (b *bins) Apply(ctx *statemachine.Context, command []byte) []byte {
 
 func (b *bins) MustWait(command []byte) bool { return b.firstFilled(command) == "" }
 
+func (b *bins) Traits() statemachine.Traits {
+	return statemachine.Traits{MustWait: b.MustWait}
+}
+
 func (b *bins) Query(_ *statemachine.Context, query []byte) []byte {
 	return []byte(b.firstFilled(query))
 }

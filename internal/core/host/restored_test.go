@@ -37,6 +37,10 @@ func (n *notes) Snapshot() io.WriterTo                      { return bytes.NewRe
 
 func (n *notes) Hash() uint64 { return statemachine.HashBytes(0, n.text) }
 
+func (n *notes) Traits() statemachine.Traits {
+	return statemachine.Traits{Hash: n.Hash}
+}
+
 func (n *notes) Restore(r io.Reader) (err error) {
 	n.text, err = io.ReadAll(r)
 	return err

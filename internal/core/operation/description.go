@@ -43,7 +43,7 @@ type Description struct {
 
 	// Dialect marks a write whose first byte has statemachine.DialectBit.
 	Dialect bool
-	// WithoutGuard is that of statemachine.Guarded, or nil if no command of this write has a guard.
+	// WithoutGuard is that of statemachine.Traits, or nil if no command of this write has a guard.
 	WithoutGuard func(command []byte) []byte
 
 	// Waits marks a blocking operation: its caller may wait until it is ready, as a pop waits until

@@ -38,7 +38,7 @@ type calendar struct {
 	start uint64 // of log time, as of the entry applied last, in ms since 1970; 0: not known
 	zero  int64  // what this node's calendar showed at its monotonic 0
 	known bool
-	dated bool // things may be due by it: see statemachine.Dated
+	dated bool // things may be due by it: see statemachine.Traits.Dated
 }
 
 // calendarMs is by how much the log's calendar may be off: most entries need no correction.

@@ -21,6 +21,12 @@ func (m *timed) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 	return m.Store.Apply(ctx, cmd)
 }
 
+func (m *timed) Traits() statemachine.Traits {
+	t := m.Store.Traits()
+	t.Hash, t.Due, t.Expire = m.Hash, m.Due, m.Expire
+	return t
+}
+
 func (m *timed) Due() uint64 {
 	if len(m.due) == 0 {
 		return 0

@@ -17,7 +17,7 @@ import (
 func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDone, error) {
 	assert(index == s.point.Index+1, "an entry is not the log's next")
 	assert(term >= s.point.Term, "the terms of a log never fall")
-	done := EntryDone{Index: index, Term: term, Dated: s.dated}
+	done := EntryDone{Index: index, Term: term, Dated: s.traits.Dated}
 	calendar := s.point.Calendar
 	var entry api.Entry
 	switch kind {
@@ -49,7 +49,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	s.nodes.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.expireSessions()
 	if kind == EntryCommand {
-		s.expire(s.dated && s.point.Calendar != calendar)
+		s.expire(s.traits.Dated && s.point.Calendar != calendar)
 		done.Batches, done.Skipped = s.runBatches()
 		s.scratch.release()
 		s.giveWay()
@@ -66,11 +66,11 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 // runBatches calls applyBatches on the goroutine that the machine needs.
 func (s *State) runBatches() ([]BatchDone, []uint32) {
 	defer s.namePanic()
-	if s.confined == nil || len(s.scratch.batches) == 0 {
+	if s.traits.Run == nil || len(s.scratch.batches) == 0 {
 		return s.applyBatches()
 	}
 	var done EntryDone
-	s.confined.Run(func() { done.Batches, done.Skipped = s.applyBatches() })
+	s.traits.Run(func() { done.Batches, done.Skipped = s.applyBatches() })
 	return done.Batches, done.Skipped
 }
 

@@ -12,7 +12,7 @@ const (
 	longReply = 64 << 10
 
 	// MaxDeliveredBytes bounds the reply of a Metered machine that is handed to a caller. Only an
-	// entry from before cluster version 4 can have a longer one; see Metered.Withheld.
+	// entry from before cluster version 4 can have a longer one; see Traits.Withheld.
 	MaxDeliveredBytes = 32 << 20
 )
 
@@ -62,7 +62,7 @@ func (s *State) hold(reply []byte) body {
 		s.context.LongReply = nil
 		return body{rope: rope}
 	}
-	if s.metered == nil || len(reply) <= longReply {
+	if !s.traits.Metered || len(reply) <= longReply {
 		return body{flat: s.replies.keep(reply)}
 	}
 	var b api.RopeBuilder
@@ -73,17 +73,17 @@ func (s *State) hold(reply []byte) body {
 // delivery turns stored results into the results that callers get, which have no ropes. Duplicates
 // of one request share one copy of its reply.
 type delivery struct {
-	machine Metered
-	copies  map[*api.Rope][]byte
+	withheld func() []byte // see Traits
+	copies   map[*api.Rope][]byte
 }
 
-func (s *State) delivery() delivery { return delivery{machine: s.metered} }
+func (s *State) delivery() delivery { return delivery{withheld: s.traits.Withheld} }
 
 func (d *delivery) result(r api.Result) api.Result {
 	switch rope := r.Rope; {
 	case rope == nil:
 	case rope.Len() > MaxDeliveredBytes:
-		r.Reply = d.machine.Withheld()
+		r.Reply = d.withheld()
 	default:
 		if d.copies == nil {
 			d.copies = map[*api.Rope][]byte{}

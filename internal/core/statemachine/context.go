@@ -28,7 +28,7 @@ type Context struct {
 	// by the machine: about how many bytes it has copied, hashed or returned.
 	Allowance, Cost int
 
-	// OverQuota is set by a Sized machine that has refused the command, and has changed nothing.
+	// OverQuota is set by a machine with Traits.Bytes that refused the command, and changed nothing.
 	OverQuota bool
 
 	// LongReply may be set by a Metered machine whose reply is too long to be built in one piece. It
@@ -66,14 +66,14 @@ func (c *Context) Rand() *rand.Rand {
 	return c.random
 }
 
-// NextOp gives the next thing that Timed.Expire does an op of its own, and random numbers with it.
+// NextOp gives the next thing that Traits.Expire does an op of its own, and random numbers with it.
 func (c *Context) NextOp() uint64 {
 	c.Op++
 	c.seed = 0
 	return c.Op
 }
 
-// Offer says that there is something now for which commands wait (Waiter): under which name, and
+// Offer says that there is something now for which commands wait (MustWait): under which name, and
 // for how many commands it may be enough. It changes nothing that is replicated.
 func (c *Context) Offer(name string, count int) {
 	if !c.watched {

@@ -28,13 +28,13 @@
 // # The flow
 //
 // State.Apply decodes a whole entry before it changes anything. It then advances log time, evicts
-// stored replies and sessions that have expired, lets a Timed machine do what is due, and applies
+// stored replies and sessions that have expired, lets the machine do what is due, and applies
 // each batch that is next in its node session. For each request it asks, in this order:
 //
 //  1. Is it a duplicate? Then it gets the stored reply, even after a fence or its deadline.
 //  2. Is it fenced?
 //  3. Has its deadline passed?
-//  4. Is it a blocking write (api.Request.Try) for which the machine (a Waiter) is not ready?
+//  4. Is it a blocking write (api.Request.Try) for which the machine is not ready?
 //  5. Has the data reached its quota, and may the request add to it? From cluster version 5 on,
 //     the machine decides that while it executes the request.
 //  6. Is the deduplication table too full for its reply?
@@ -47,14 +47,14 @@
 // # Time
 //
 // The state's clock is log time: milliseconds since the cluster began. Leaders stamp it on entries,
-// and it never goes back. Deadlines, retention, sessions and expiry in a Timed machine all use it.
+// and it never goes back. Deadlines, retention, sessions and expiry in the machine all use it.
 // When something is due and no request comes, the leader appends an entry for it. A restart of all
 // nodes loses the time since the last entry, so while any deadline is pending, an idle leader also
 // appends an entry periodically.
 //
 // The wall clock (Context.Now) is only for timestamps and dates. The leader writes its wall-clock
 // time to the log when the time derived from the log is more than a second off. If the state
-// machine implements Dated, its Expire method runs at that entry.
+// machine is Dated, its Traits.Expire runs at that entry.
 //
 // # What one entry may cost
 //

@@ -32,14 +32,14 @@ type EntryDone struct {
 	Calendar    uint64      // likewise
 	Due         uint64      // likewise
 	Lineage     uint64      // see Point
-	Dated       bool        // the machine is one
+	Dated       bool        // see Traits.Dated
 	Batches     []BatchDone // of this node's own boot only
 	Config      []byte      // the encoded membership, if the entry changed it
 	// Skipped lists the requests that were not executed: duplicates, and those that were refused.
 	// They are numbered from 0 through all batches of the entry.
 	Skipped []uint32
 
-	// For requests that wait at a node (Waiter), from the first WaitQuery on. Nothing replicated
+	// For requests that wait at a node (MustWait), from the first WaitQuery on. Nothing replicated
 	// depends on it.
 	Offers  []Offer         // what the machine offers now (Context.Offer)
 	Settled []api.RequestID // whose answer is known now, by key or number
@@ -47,7 +47,7 @@ type EntryDone struct {
 	Hash uint64 // State.ComparedHash after the entry
 }
 
-// Offer is something that requests wait for (Waiter).
+// Offer is something that requests wait for (MustWait).
 type Offer struct {
 	Name  string // under which they wait
 	Count int    // of requests that it may do for

@@ -3,7 +3,7 @@ package statemachine
 // timedSince is the cluster version from which on all members know that things fall due.
 const timedSince = 3
 
-// expire lets the machine do what is due, before the requests of an entry. early: see Dated.
+// expire lets the machine do what is due, before the requests of an entry. early: see Traits.Dated.
 func (s *State) expire(early bool) {
 	if due := s.due(); due == 0 || due > s.point.LogTime && !early {
 		return
@@ -11,7 +11,7 @@ func (s *State) expire(early bool) {
 	defer s.namePanic()
 	ctx := s.context.enter(s.point, &s.settings)
 	s.inMachine = true
-	s.timed.Expire(ctx)
+	s.traits.Expire(ctx)
 	due := s.due()
 	assert(due == 0 || due > s.point.LogTime || s.meters(), "the machine has not done all that is due")
 	s.inMachine = false
@@ -20,8 +20,8 @@ func (s *State) expire(early bool) {
 
 // due is when something is due next in the machine; 0: nothing is.
 func (s *State) due() uint64 {
-	if s.timed == nil || s.point.Version < timedSince {
+	if s.traits.Due == nil || s.point.Version < timedSince {
 		return 0
 	}
-	return s.timed.Due()
+	return s.traits.Due()
 }

@@ -50,7 +50,11 @@ func TestWhatIsDueIsDoneFirst(t *testing.T) {
 // idler is a journal that does nothing of what is due.
 type idler struct{ *journal }
 
-func (idler) Expire(*statemachine.Context) {}
+func (i idler) Traits() statemachine.Traits {
+	t := i.journal.Traits()
+	t.Expire = func(*statemachine.Context) {}
+	return t
+}
 
 func TestAMachineThatLeavesWorkUndone(t *testing.T) {
 	j := &journal{due: 5}

@@ -3,9 +3,11 @@ package statemachine
 import (
 	"errors"
 	"io"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// External is an optional part of a Machine whose data is durable in files of its own. Its node's
+// External is the part of a Machine whose data is durable in files of its own. Its node's
 // snapshots only refer to that data. Snapshot still returns all of it, for other nodes and backups.
 type External interface {
 	// Flush makes the commands so far durable, and visible to queries.
@@ -18,6 +20,14 @@ type External interface {
 	// Ahead reports whether the data includes commands after an op, as it may after a restart.
 	// Snapshot would then not show the state at that op.
 	Ahead(op uint64) bool
+
+	// Only the node calls the methods below. Package diskstate documents them.
+	Open(dir disk.Dir, cluster, incarnation string) error
+	OwnsPosition() bool
+	Op() uint64
+	WantsSnapshot() bool
+	Saved(op uint64) error
+	Release()
 }
 
 // ErrExternalState says that a snapshot is a reference which cannot be followed.
@@ -29,18 +39,18 @@ const referenceBit = 0x80
 
 // Flush must be called after entries were applied, before their results are used.
 func (s *State) Flush() {
-	if s.external != nil {
-		s.external.Flush()
+	if s.traits.External != nil {
+		s.traits.External.Flush()
 	}
 }
 
 // LocalSnapshot is like Snapshot, for this node's own disk. Of an External machine it has only a
 // reference.
 func (s *State) LocalSnapshot() io.WriterTo {
-	if s.external == nil {
+	if s.traits.External == nil {
 		return s.Snapshot()
 	}
-	f := s.snapshotWith(s.external.Reference())
+	f := s.snapshotWith(s.traits.External.Reference())
 	f.flags = referenceBit
 	return f
 }

@@ -25,6 +25,12 @@ type journal struct {
 // alarmMs is after how long the two lines are due.
 const alarmMs = 30
 
+func (j *journal) Traits() statemachine.Traits {
+	return statemachine.Traits{
+		Hash: j.Hash, Understands: j.Understands, MustWait: j.MustWait, Due: j.Due, Expire: j.Expire,
+	}
+}
+
 func (j *journal) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 	if bytes.HasPrefix(cmd, []byte("panic")) {
 		panic(fmt.Errorf("asked to %s", cmd))

@@ -29,18 +29,18 @@ func fingerprintOf(r *api.Request, bilingual bool) fingerprint {
 
 // fingerprint returns the fingerprint under which a request is looked up and stored.
 func (s *State) fingerprint(r *api.Request) fingerprint {
-	whole := fingerprintOf(r, s.bilingual)
-	if s.guarded == nil || s.point.Version < GuardsSince || r.Kind != api.MachineCommand {
+	whole := fingerprintOf(r, s.traits.Bilingual)
+	if s.traits.WithoutGuard == nil || s.point.Version < GuardsSince || r.Kind != api.MachineCommand {
 		return whole
 	}
-	bare := api.Request{Kind: r.Kind, Command: s.guarded.WithoutGuard(r.Command)}
+	bare := api.Request{Kind: r.Kind, Command: s.traits.WithoutGuard(r.Command)}
 	if bare.Command == nil {
 		return whole
 	}
 	if earlier, _ := s.recall(r, whole); earlier.Outcome == api.Applied { // before GuardsSince
 		return whole
 	}
-	return fingerprintOf(&bare, s.bilingual)
+	return fingerprintOf(&bare, s.traits.Bilingual)
 }
 
 // keyRow returns the stored reply of a request with a key, or the fence of that key.

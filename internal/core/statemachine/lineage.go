@@ -9,17 +9,6 @@ import "github.com/drystone-store/drystone/internal/core/api"
 // MinOpJump is the least by which the first entry of a restored cluster raises the op.
 const MinOpJump = 1 << 32
 
-// Successor is an optional part of a Machine that must know when its state continues in another
-// cluster.
-type Successor interface {
-	// Succeed is called at the first entry of a restored cluster, when Context.Op has been raised.
-	Succeed(ctx *Context)
-}
-
-// Recognizer is an optional part of a Machine that can tell its commands from those of another
-// application. It is asked only about restored data that does not name its application.
-type Recognizer interface{ Recognizes(cmd []byte) bool }
-
 // succeed applies the first entry of a restored cluster. Replies under idempotency keys and in
 // slots stay, because a retry must still find them.
 func (s *State) succeed(entry *api.Entry) {
@@ -30,10 +19,10 @@ func (s *State) succeed(entry *api.Entry) {
 	s.clients, s.nodes, s.fences = newClientSessions(), nodeSessions{}, nodeFences{}
 	s.kept = newKeptTable()
 	s.scoped = true // as every state is whose snapshot has a lineage
-	if machine, ok := s.machine.(Successor); ok {
+	if s.traits.Succeed != nil {
 		defer s.namePanic()
 		s.inMachine = true
-		machine.Succeed(s.context.enter(s.point, &s.settings))
+		s.traits.Succeed(s.context.enter(s.point, &s.settings))
 		s.inMachine = false
 	}
 }
@@ -47,8 +36,7 @@ func (s *State) SetFirstConfig(config []byte) {
 // Recognize counts the machine's commands in an entry of kind Command that it takes for its own,
 // and those that it does not.
 func (s *State) Recognize(data []byte) (own, foreign int) {
-	machine, ok := s.machine.(Recognizer)
-	if !ok {
+	if s.traits.Recognizes == nil {
 		return 0, 0
 	}
 	entry, _ := api.DecodeEntry(data) // Apply reports what is wrong
@@ -57,7 +45,7 @@ func (s *State) Recognize(data []byte) (own, foreign int) {
 		for i := range b.Requests {
 			switch r := &b.Requests[i]; {
 			case r.Kind != api.MachineCommand:
-			case machine.Recognizes(r.Command):
+			case s.traits.Recognizes(r.Command):
 				own++
 			default:
 				foreign++

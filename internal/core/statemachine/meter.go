@@ -20,7 +20,7 @@ const (
 )
 
 // meters reports whether the costs of the machine's commands are bounded as of this entry.
-func (s *State) meters() bool { return s.metered != nil && s.point.Version >= meteredSince }
+func (s *State) meters() bool { return s.traits.Metered && s.point.Version >= meteredSince }
 
 // allowance returns Context.Allowance for the next request of the batch, and the code with which
 // the request is refused if it costs more.

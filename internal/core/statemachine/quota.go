@@ -2,12 +2,12 @@ package statemachine
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
-// DataBytes returns the size of the machine's data, and false if the machine is not Sized.
+// DataBytes returns the size of the machine's data, and false if it has no Traits.Bytes.
 func (s *State) DataBytes() (uint64, bool) {
-	if s.sized == nil {
+	if s.traits.Bytes == nil {
 		return 0, false
 	}
-	return s.sized.Bytes(), true
+	return s.traits.Bytes(), true
 }
 
 // overQuota reports whether a request must be refused before it runs, because the data has reached
@@ -15,22 +15,21 @@ func (s *State) DataBytes() (uint64, bool) {
 func (s *State) overQuota(r *api.Request) bool {
 	bytes, _ := s.DataBytes()
 	return s.point.Version < api.JudgedSince && r.Kind == api.MachineCommand &&
-		s.settings.AtQuota(bytes) && !s.sized.ExemptByKind(r.Command)
+		s.settings.AtQuota(bytes) && !s.traits.ExemptByKind(r.Command)
 }
 
 // Frees reports whether a request is accepted while disk space or memory is short.
-func Frees(m Machine, r *api.Request) bool {
+func Frees(t *Traits, r *api.Request) bool {
 	if r.Kind != api.MachineCommand {
 		return r.Kind != api.OpenSession
 	}
-	machine, ok := m.(Freeing)
-	return ok && machine.Frees(r.Command)
+	return t.Frees != nil && t.Frees(r.Command)
 }
 
 // Discard drops the whole state, so that the Restore that must follow does not need memory for two.
 func (s *State) Discard() {
-	if machine, ok := s.machine.(Discarder); ok {
-		machine.Discard()
+	if s.traits.Discard != nil {
+		s.traits.Discard()
 	}
 	watched := s.context.watched
 	*s = *New(s.machine, s.options)

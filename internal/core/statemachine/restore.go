@@ -25,8 +25,8 @@ func (s *State) Restore(r io.Reader) error {
 	// A machine that reads to the end of frames has the whole stream checked before it changes.
 	frames := &frameReader{from: from}
 	switch {
-	case s.external != nil:
-		err = s.external.RestoreAt(h.point.Op, frames, h.isReference)
+	case s.traits.External != nil:
+		err = s.traits.External.RestoreAt(h.point.Op, frames, h.isReference)
 	case h.isReference:
 		err = errors.New("the snapshot refers to a state in the program's own files; open the log " +
 			"with OpenDiskLog, or restore a backup of the cluster")
@@ -51,14 +51,14 @@ func (s *State) Restore(r io.Reader) error {
 
 // ReadPoint returns the Point of a snapshot, except for its Due. It needs no machine.
 func ReadPoint(r io.Reader) (Point, error) {
-	s := New(struct{ Machine }{}, Options{})
+	s := newState(Options{})
 	_, err := s.readTables(codec.NewReader(r))
 	return s.point, err
 }
 
 // readTables reads everything but the machine's part into a new state.
 func (s *State) readTables(from *codec.Reader) (*header, error) {
-	r := &replyReader{Reader: from, ropes: s.metered != nil}
+	r := &replyReader{Reader: from, ropes: s.traits.Metered}
 	var magic [len(snapshotMagic)]byte
 	r.Full(magic[:])
 	if r.Err() == nil && string(magic[:]) != snapshotMagic {

@@ -38,7 +38,7 @@ func (s *State) decode(data []byte) (entry api.Entry, err error) {
 			return api.Entry{}, err
 		}
 		for i := range b.Requests {
-			if err := understand(s.versioned, &b.Requests[i]); err != nil {
+			if err := understand(&s.traits, &b.Requests[i]); err != nil {
 				return api.Entry{}, err
 			}
 		}
@@ -49,29 +49,28 @@ func (s *State) decode(data []byte) (entry api.Entry, err error) {
 
 // understand returns ErrNeedsUpgrade for a request whose command is of a later version. One that
 // no version understands is answered with a refusal when its turn comes.
-func understand(machine Versioned, r *api.Request) error {
+func understand(t *Traits, r *api.Request) error {
 	switch r.Kind {
 	case api.SettingsCommand:
 		if api.LaterSettings(r.Command) {
 			return api.ErrNeedsUpgrade
 		}
 	case api.MachineCommand:
-		if machine == nil || machine.Understands(r.Command) {
+		if t.Understands == nil || t.Understands(r.Command) {
 			return nil
 		}
-		if m, ok := machine.(interface{ Lacks(command []byte) error }); ok {
-			return fmt.Errorf("%w: %w", api.ErrNeedsUpgrade, m.Lacks(r.Command))
+		if t.Lacks != nil {
+			return fmt.Errorf("%w: %w", api.ErrNeedsUpgrade, t.Lacks(r.Command))
 		}
 		return api.ErrNeedsUpgrade
 	}
 	return nil
 }
 
-// Understands says whether a State of this machine would apply a batch, and not stop at it.
-func Understands(m Machine, b *api.Batch) bool {
-	machine, _ := m.(Versioned)
+// Understands says whether a State with these traits would apply a batch, and not stop at it.
+func Understands(t *Traits, b *api.Batch) bool {
 	for i := range b.Requests {
-		if understand(machine, &b.Requests[i]) != nil {
+		if understand(t, &b.Requests[i]) != nil {
 			return false
 		}
 	}
@@ -80,8 +79,8 @@ func Understands(m Machine, b *api.Batch) bool {
 
 // Foresee shows the machine what it must know of an entry of kind Command before its turn comes.
 func (s *State) Foresee(data []byte) {
-	machine, ok := s.machine.(Foreseer)
-	if !ok || !bytes.Contains(data, []byte(machine.Foresees())) {
+	t := &s.traits
+	if t.Foresee == nil || !bytes.Contains(data, []byte(t.ForeseePrefix)) {
 		return
 	}
 	entry, err := api.DecodeEntryInto(data, nil)
@@ -95,8 +94,8 @@ func (s *State) Foresee(data []byte) {
 		}
 		for i := range b.Requests {
 			r := &b.Requests[i]
-			if r.Kind == api.MachineCommand && bytes.HasPrefix(r.Command, []byte(machine.Foresees())) {
-				machine.Foresee(r.Command)
+			if r.Kind == api.MachineCommand && bytes.HasPrefix(r.Command, []byte(t.ForeseePrefix)) {
+				t.Foresee(r.Command)
 			}
 		}
 	}

@@ -40,7 +40,7 @@ type header struct {
 	settingsSet bool
 	settings    api.Settings
 	config      []byte
-	machineHash uint64 // 0 without a Hasher
+	machineHash uint64 // 0 without Traits.Hash
 	hash        uint64 // State.Hash
 	isReference bool   // set when it is read
 }

@@ -214,8 +214,10 @@ func TestSnapshotsAreWrittenWhileTheStateGoesOn(t *testing.T) {
 	writers.Wait()
 }
 
-// unhashed is a journal that is no Hasher, and that leaves the end of its stream unread.
+// unhashed is a journal without traits, and that leaves the end of its stream unread.
 type unhashed struct{ journal *journal }
+
+func (unhashed) Traits() statemachine.Traits { return statemachine.Traits{} }
 
 func (u unhashed) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 	return u.journal.Apply(ctx, cmd)

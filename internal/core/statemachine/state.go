@@ -41,20 +41,9 @@ type Options struct {
 // sessions, the client sessions, the fences, the settings, the clock and the configuration. All
 // methods are called from one goroutine. Only what Snapshot returned may be written from another.
 type State struct {
-	machine   Machine
-	hasher    Hasher    // the machine, or nil
-	versioned Versioned // the machine, or nil
-	waiter    Waiter    // the machine, or nil
-	timed     Timed     // the machine, or nil
-	metered   Metered   // the machine, or nil
-	sized     Sized     // the machine, or nil
-	guarded   Guarded   // the machine, or nil
-	confined  Confined  // the machine, or nil
-	external  External  // the machine, or nil
-	dated     bool      // the machine is Dated
-	compared  bool      // the machine is Compared
-	bilingual bool      // the machine is Bilingual
-	options   Options
+	machine Machine
+	traits  Traits // of the machine
+	options Options
 
 	point       Point
 	settings    api.Settings // the defaults until some are set
@@ -83,20 +72,16 @@ type State struct {
 // New returns the state of a cluster that has applied nothing. m must be in its initial state.
 func New(m Machine, o Options) *State {
 	assert(m != nil, "a State needs a Machine")
-	s := &State{machine: m, options: o, settings: api.DefaultSettings()}
+	s := newState(o)
+	s.machine, s.traits = m, m.Traits()
+	s.traits.check()
+	return s
+}
+
+// newState returns an empty state without a machine.
+func newState(o Options) *State {
+	s := &State{options: o, settings: api.DefaultSettings()}
 	s.configure(clone(o.Config))
-	s.hasher, _ = m.(Hasher)
-	s.versioned, _ = m.(Versioned)
-	s.waiter, _ = m.(Waiter)
-	s.timed, _ = m.(Timed)
-	s.metered, _ = m.(Metered)
-	s.sized, _ = m.(Sized)
-	s.guarded, _ = m.(Guarded)
-	s.confined, _ = m.(Confined)
-	s.external, _ = m.(External)
-	_, s.compared = m.(Compared)
-	_, s.dated = m.(Dated)
-	_, s.bilingual = m.(Bilingual)
 	s.keys, s.kept = newKeyTable(mixB), newKeptTable()
 	s.slots, s.clients = newKeyTable(mixC), newClientSessions()
 	return s
@@ -174,7 +159,7 @@ func (s *State) settled(id api.RequestID) {
 }
 
 func (s *State) mustWait(command []byte) bool {
-	return s.waiter != nil && s.waiter.MustWait(command)
+	return s.traits.MustWait != nil && s.traits.MustWait(command)
 }
 
 // Query asks the machine, as of Point.
@@ -249,14 +234,14 @@ func (s *State) LookupKey(scope, key string) (api.Result, bool) {
 }
 
 // Hash returns the hash of everything replicated, in constant time. Equal states have equal
-// hashes; the machine's own part is covered when it is a Hasher.
+// hashes; the machine's own part is covered if it has Traits.Hash.
 func (s *State) Hash() uint64 {
 	return s.tablesHash(s.machineHash())
 }
 
 // ComparedHash returns Hash if the machine is Compared, and otherwise 0.
 func (s *State) ComparedHash() uint64 {
-	if !s.compared {
+	if !s.traits.Compared {
 		return 0
 	}
 	return s.Hash()
@@ -264,17 +249,17 @@ func (s *State) ComparedHash() uint64 {
 
 // Warnings returns the machine's warnings about its state.
 func (s *State) Warnings() []warning.Warning {
-	if machine, ok := s.machine.(Warner); ok {
-		return machine.Warnings()
+	if s.traits.Warnings != nil {
+		return s.traits.Warnings()
 	}
 	return nil
 }
 
 func (s *State) machineHash() uint64 {
-	if s.hasher == nil {
+	if s.traits.Hash == nil {
 		return 0
 	}
-	return s.hasher.Hash()
+	return s.traits.Hash()
 }
 
 // tablesHash hashes everything but the machine onto the hash of the machine.
@@ -328,6 +313,5 @@ func (s *State) version() byte {
 
 // Diverged reports whether the machine has found that no majority of replicas has the same state.
 func (s *State) Diverged() bool {
-	machine, ok := s.machine.(Diverger)
-	return ok && machine.Diverged()
+	return s.traits.Diverged != nil && s.traits.Diverged()
 }

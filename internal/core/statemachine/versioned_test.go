@@ -10,7 +10,11 @@ import (
 // ancient is a journal that understands no command at all.
 type ancient struct{ *journal }
 
-func (ancient) Understands([]byte) bool { return false }
+func (a ancient) Traits() statemachine.Traits {
+	t := a.journal.Traits()
+	t.Understands = func([]byte) bool { return false }
+	return t
+}
 
 // What is for the State is none of the machine's: a session's number may begin with the byte of a
 // command that only a later machine knows, and no node may stop for that.
@@ -45,7 +49,7 @@ func TestWhatAStateUnderstands(t *testing.T) {
 		{ancient{&journal{}}, known, true}, {&journal{}, later, false},
 	} {
 		b := api.Batch{Requests: []api.Request{{Kind: api.OpenSession}, of.q}}
-		if got := statemachine.Understands(of.m, &b); got != of.want {
+		if got := statemachine.Understands(new(of.m.Traits()), &b); got != of.want {
 			t.Errorf("%q of kind %d: %v", of.q.Command, of.q.Kind, got)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // ApplyFirst is Apply for the first entry of a restored cluster.
@@ -23,8 +22,8 @@ func (l *Log) ApplyFirst(e api.Entry, batches []api.Batch) []Done {
 		for _, t := range []*table{&l.kept, &l.fences} {
 			t.removeIf(l.Index, func(*row) bool { return true })
 		}
-		if machine, ok := l.machine.(statemachine.Successor); ok {
-			machine.Succeed(l.Context())
+		if l.traits.Succeed != nil {
+			l.traits.Succeed(l.Context())
 		}
 	}
 	return l.finish(batches)

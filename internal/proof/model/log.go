@@ -14,8 +14,7 @@ type Log struct {
 	moments []Moment // after those before, by index
 
 	machine Machine
-	timed   statemachine.Timed // the machine, or nil
-	sized   Sized              // the machine, or nil
+	traits  statemachine.Traits // of the machine
 	nodes   past[stream, node]
 	boots   past[uint64, uint64] // the newest boot of each node
 	retired []stream             // of older boots, which are forgotten after the retention
@@ -31,16 +30,10 @@ type Log struct {
 	lastCalendar uint64 // as of the entry before
 }
 
-// Machine executes commands. A statemachine.Machine that is a Waiter is one, and so is Store.
+// Machine executes commands. A statemachine.Machine with Traits.MustWait is one, and so is Store.
 type Machine interface {
 	Apply(ctx *statemachine.Context, command []byte) []byte
-	MustWait(command []byte) bool
-}
-
-// Sized is an optional part of a Machine for which the log enforces the setting MaxDataBytes.
-type Sized interface {
-	Bytes() uint64
-	ExemptByKind(command []byte) bool
+	Traits() statemachine.Traits
 }
 
 // Moment is how far a log has come.
@@ -111,8 +104,7 @@ func NewLog(m Machine) *Log {
 		machine: m, nodes: past[stream, node]{}, boots: past[uint64, uint64]{},
 		came: map[api.RequestID]*arrival{}, clients: past[uint64, client]{},
 	}
-	l.timed, _ = m.(statemachine.Timed)
-	l.sized, _ = m.(Sized)
+	l.traits = m.Traits()
 	l.Settings = api.DefaultSettings()
 	for _, t := range []*table{&l.keys, &l.slots, &l.numbers, &l.kept, &l.fences} {
 		t.past = past[api.RequestID, *row]{}
@@ -145,12 +137,11 @@ func (l *Log) next(stamp, raise uint64) {
 // finish does what is due, and then applies the entry's batches.
 func (l *Log) finish(batches []api.Batch) (all []Done) {
 	l.expire()
-	_, dated := l.timed.(statemachine.Dated)
 	corrected := l.Calendar != l.lastCalendar
 	l.lastCalendar = l.Calendar
-	if due := l.Due(); due > 0 && (due <= l.LogTime || dated && corrected) {
+	if due := l.Due(); due > 0 && (due <= l.LogTime || l.traits.Dated && corrected) {
 		ctx := l.Context()
-		l.timed.Expire(ctx)
+		l.traits.Expire(ctx)
 		l.Op = ctx.Op
 	}
 	for i := range batches {
@@ -167,10 +158,10 @@ const timedSince = 3
 
 // Due returns the log time at which something is due next in the machine; 0: nothing is.
 func (l *Log) Due() uint64 {
-	if l.timed == nil || l.Version < timedSince {
+	if l.traits.Due == nil || l.Version < timedSince {
 		return 0
 	}
-	return l.timed.Due()
+	return l.traits.Due()
 }
 
 // Context is where a command runs now, or a query.

@@ -67,10 +67,11 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 		return result, api.CodeFenced
 	case r.BudgetMs > 0 && (waited > int64(r.BudgetMs) || retention > 0 && waited >= retention):
 		return result, api.CodeExpired
-	case r.Try && l.machine.MustWait(r.Command):
+	case r.Try && l.traits.MustWait(r.Command):
 		return result, api.CodeMustWait
-	case r.Kind == api.MachineCommand && l.sized != nil && l.Settings.MaxDataBytes > 0 &&
-		l.Version < 5 && l.sized.Bytes() >= l.Settings.MaxDataBytes && !l.sized.ExemptByKind(r.Command):
+	case r.Kind == api.MachineCommand && l.traits.Bytes != nil && l.Settings.MaxDataBytes > 0 &&
+		l.Version < 5 && l.traits.Bytes() >= l.Settings.MaxDataBytes &&
+		!l.traits.ExemptByKind(r.Command):
 		return result, api.CodeNoSpace
 	case !l.roomFor(id):
 		return result, api.CodeTableFull
@@ -86,21 +87,21 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 
 // same reports whether a request is a retry of another.
 func (l *Log) same(a, b *api.Request) bool {
-	if _, ok := l.machine.(statemachine.Bilingual); ok && a.Kind == api.MachineCommand {
+	if l.traits.Bilingual && a.Kind == api.MachineCommand {
 		return a.Kind == b.Kind &&
 			(SameCommand(a.Command, b.Command) || SameCommand(a.Command, l.unguarded(b).Command))
 	}
 	return a.Kind == b.Kind && bytes.Equal(a.Command, b.Command)
 }
 
-// unguarded returns a request as the table stores it; see statemachine.Guarded.
+// unguarded returns a request as the table stores it; see statemachine.Traits.WithoutGuard.
 func (l *Log) unguarded(r *api.Request) *api.Request {
-	m, ok := l.machine.(statemachine.Guarded)
-	if !ok || l.Version < statemachine.GuardsSince || r.Kind != api.MachineCommand {
+	withoutGuard := l.traits.WithoutGuard
+	if withoutGuard == nil || l.Version < statemachine.GuardsSince || r.Kind != api.MachineCommand {
 		return r
 	}
 	bare := *r
-	if bare.Command = m.WithoutGuard(r.Command); bare.Command == nil {
+	if bare.Command = withoutGuard(r.Command); bare.Command == nil {
 		return r
 	}
 	return &bare

@@ -222,7 +222,7 @@ func named[T any](s *Store, index uint64, q native.ListStacks) iter.Seq2[string,
 	}
 }
 
-// WithoutGuard implements statemachine.Guarded.
+// WithoutGuard returns an Exec without its watched names, or nil if it has none.
 func (s *Store) WithoutGuard(command []byte) []byte {
 	a, err := store.WriteOf(command).Decode(command)
 	if exec, ok := a.(*redis.Exec); ok && err == nil && len(exec.Watched) > 0 {
@@ -231,5 +231,10 @@ func (s *Store) WithoutGuard(command []byte) []byte {
 	return nil
 }
 
-// Bilingual is the marker of statemachine.Bilingual.
-func (s *Store) Bilingual() {}
+// Traits implements Machine.
+func (s *Store) Traits() statemachine.Traits {
+	return statemachine.Traits{
+		MustWait: s.MustWait, Due: s.Due, Expire: s.Expire,
+		Bilingual: true, WithoutGuard: s.WithoutGuard,
+	}
+}

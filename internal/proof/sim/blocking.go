@@ -5,7 +5,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/replica"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // This file has the blocking writes and reads of an Application. They wait as those of a service
@@ -84,7 +83,7 @@ func (c *clients) checkReadiness(h *server, q *replica.Query, r *api.ReadResult)
 	if r.Index != t.Index || q.Kind == api.MachineQuery {
 		return
 	}
-	want := !t.application.(statemachine.Waiter).MustWait(q.Query)
+	want := !t.application.Traits().MustWait(q.Query)
 	ready := q.Kind == api.WaitQuery && api.Ready(r.Reply) || q.Kind == api.TryQuery && r.Code == ""
 	switch {
 	case ready != want:
@@ -112,7 +111,7 @@ func (c *clients) checkSleepers(h *server, applied uint64) {
 		}
 	})
 	for _, op := range sleepers {
-		if !covered[string(op.command)] && !h.machine.(statemachine.Waiter).MustWait(op.command) {
+		if !covered[string(op.command)] && !h.machine.Traits().MustWait(op.command) {
 			h.fail(noOfferLost, "lets the %v sleep, although it is ready at entry %d", op, applied)
 		}
 		covered[string(op.command)] = true

@@ -102,7 +102,10 @@ func (h *server) fill() {
 // reserveBytes is what is kept for a full disk: as little as will do, for these disks are small.
 func (f *flags) reserveBytes() int64 { return max(2*f.segmentBytes, 64<<10) }
 
-func frees(q *api.Request) bool { return statemachine.Frees(&store.Store{}, q) }
+// storeTraits is shared by all runs, so only its functions that need no state may be called.
+var storeTraits = store.New().Traits()
+
+func frees(q *api.Request) bool { return statemachine.Frees(&storeTraits, q) }
 
 // fared takes how one use of the disk has, and tells the loop how much room is left. It returns
 // whether the disk was full, and whether the process has ended.

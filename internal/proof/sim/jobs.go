@@ -15,6 +15,10 @@ import (
 // It makes no offers.
 type jobs struct{ Added, Taken [2]int }
 
+func (j *jobs) Traits() statemachine.Traits {
+	return statemachine.Traits{MustWait: j.MustWait}
+}
+
 func (j *jobs) MustWait(c []byte) bool {
 	return jobsWait(c) && j.Taken[c[1]] == j.Added[c[1]]
 }

@@ -51,7 +51,7 @@ func (d *draws) check() {
 
 // Application is what a simulated cluster replicates in place of the store.
 type Application struct {
-	New func() statemachine.Machine // a Waiter, too
+	New func() statemachine.Machine // with Traits.MustWait
 	// Draw returns a command or a query. below returns a number from 0 on, and below n.
 	Draw func(below func(n int) int, read bool) []byte
 	// Waits reports whether a command or query blocks until it is ready; nil: none does.

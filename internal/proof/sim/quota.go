@@ -56,6 +56,8 @@ func (s sizedStore) Expire(ctx *statemachine.Context) {
 	s.Store.Expire(ctx)
 }
 
-func (s sizedStore) Bytes() uint64 { return s.counter.Bytes() }
-
-func (s sizedStore) ExemptByKind(command []byte) bool { return s.counter.ExemptByKind(command) }
+func (s sizedStore) Traits() statemachine.Traits {
+	t := s.Store.Traits()
+	t.Expire, t.Bytes, t.ExemptByKind = s.Expire, s.counter.Bytes, s.counter.ExemptByKind
+	return t
+}

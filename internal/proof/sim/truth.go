@@ -37,7 +37,7 @@ func newTruth(w *world) truth {
 	}
 	if a := w.Options.application; a != nil {
 		t.application = a.New()
-		t.Log = model.NewLog(t.application.(model.Machine))
+		t.Log = model.NewLog(t.application)
 	}
 	return t
 }

@@ -90,8 +90,12 @@ func (m *LogMachine) Query(*statemachine.Context, []byte) []byte { return nil }
 // Hash returns the hash of all commands and their results.
 func (m *LogMachine) Hash() uint64 { return m.results }
 
-// Compared implements statemachine.Compared.
-func (m *LogMachine) Compared() {}
+// Traits implements statemachine.Machine.
+func (m *LogMachine) Traits() statemachine.Traits {
+	return statemachine.Traits{
+		Hash: m.Hash, Compared: true, Measure: m.Measure, Frees: m.Frees, Run: m.Run,
+	}
+}
 
 // Snapshot asks the user's loop over Log.Committed to write its state to a buffer in memory. No
 // command is applied meanwhile.
@@ -133,7 +137,7 @@ func (m *LogMachine) Restore(from io.Reader) error {
 	return nil
 }
 
-// Run implements statemachine.Confined: the commands of an entry reach the loop's goroutine
+// Run is statemachine.Traits.Run: the commands of an entry reach the loop's goroutine
 // together. If the loop has ended, Run panics, which stops the node.
 func (m *LogMachine) Run(work func()) {
 	if err := m.Loop.Run(work); err != nil {

@@ -65,6 +65,18 @@ const (
 // also runs the timer, and may do so earlier.
 const timerBackoff = time.Minute
 
+// Traits implements statemachine.Machine.
+func (m *Machine) Traits() statemachine.Traits {
+	return statemachine.Traits{
+		Hash: m.Hash, Diverged: m.Diverged, Warnings: m.Warnings,
+		Understands: m.Understands, Lacks: m.Lacks, Foresee: m.Foresee, ForeseePrefix: panicPrefix,
+		Succeed: m.Succeed, Recognizes: m.Recognizes,
+		MustWait: m.MustWait, Due: m.Due, Expire: m.Expire,
+		Dated:   true, // the application's timer may compare dates with Context.Now
+		Measure: m.Measure, Frees: m.Frees, SetHeapTight: m.SetHeapTight, Discard: m.Discard,
+	}
+}
+
 // Apply executes a command, then any upgrades that have become possible, then the timer. It panics,
 // which stops the node, if this node cannot stay consistent with the others.
 func (m *Machine) Apply(ctx *statemachine.Context, command []byte) []byte {
@@ -234,11 +246,6 @@ func (m *Machine) Expire(ctx *statemachine.Context) {
 	ctx.NextOp()
 	m.tryTimer(ctx)
 }
-
-// Dated is a marker method: the node runs the timer of a state machine that has it not only when
-// the timer is due, but also when the wall clock jumps. The application's timer needs that, because
-// it may compare dates with Context.Now.
-func (m *Machine) Dated() {}
 
 // tryTimer runs the application's timer, and rolls back its changes if it panics. It does nothing
 // until every member's release has a timer, because all members must make the same changes.

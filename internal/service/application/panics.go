@@ -95,11 +95,6 @@ func (h *panicHistory) record(r panicReport, members []uint64) error {
 		"(member replace)", r.Op)
 }
 
-// Foresees returns the bytes with which every panic report begins. The node scans the log entries
-// that it has not applied yet, mainly at startup, and passes each command with this prefix to
-// Foresee.
-func (m *Machine) Foresees() string { return panicPrefix }
-
 // Foresee records a panic report that the node found in a log entry that it has not applied yet.
 // The state machine can then skip a step that is known to have panicked on a majority.
 func (m *Machine) Foresee(command []byte) {

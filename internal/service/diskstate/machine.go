@@ -134,8 +134,12 @@ func (m *Machine) Query(*statemachine.Context, []byte) []byte {
 // Hash returns the hash of all commands and their results.
 func (m *Machine) Hash() uint64 { return m.results }
 
-// Compared implements statemachine.Compared.
-func (m *Machine) Compared() {}
+// Traits implements statemachine.Machine.
+func (m *Machine) Traits() statemachine.Traits {
+	return statemachine.Traits{
+		Hash: m.Hash, Compared: true, Frees: m.Frees, Run: m.Run, External: m,
+	}
+}
 
 // OwnsPosition reports whether the application's position belongs to the directory of Open.
 func (m *Machine) OwnsPosition() bool { return m.at.owner == m.owner }
@@ -146,7 +150,7 @@ func (m *Machine) Op() uint64 { return m.at.op }
 // Frees reports whether a command is accepted while disk space or memory is short.
 func (m *Machine) Frees(command []byte) bool { return m.isFreeing(command) }
 
-// Run implements statemachine.Confined. If the loop has ended, it panics, which stops the node.
+// Run is statemachine.Traits.Run. If the loop has ended, it panics, which stops the node.
 func (m *Machine) Run(work func()) {
 	if err := m.loop.Run(work); err != nil {
 		panic(err)
