@@ -28,12 +28,6 @@ func (n inProcess) HasOperation(name string, write bool) bool {
 	return op != nil && op.Read != write
 }
 
-// binaryWriter calls a write whose input and result are bytes, without JSON. key may be empty.
-type binaryWriter = func(ctx context.Context, name, key string, input []byte) ([]byte, error)
-
-// SetBinaryWriter is called by client.New.
-func (n inProcess) SetBinaryWriter(write binaryWriter) { n.writeBinary = write }
-
 // CallOperation calls an operation through this node's gateway, once. Retries are up to the client.
 // If binary is true, the input and the result are in the state machine's encoding, and not JSON.
 func (n inProcess) CallOperation(

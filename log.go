@@ -6,6 +6,7 @@ import (
 	"iter"
 	"sync/atomic"
 
+	"github.com/drystone-store/drystone/client"
 	op "github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -140,7 +141,14 @@ func (l *Log) Propose(ctx context.Context, command []byte) (result []byte, err e
 func (l *Log) ProposeOnce(ctx context.Context, id string, command []byte) (
 	result []byte, err error,
 ) {
-	return l.node.writeBinary(ctx, application.Propose.Name, id, command)
+	var w client.LocalWrite
+	var failure *Error
+	name := application.Propose.Name
+	if l.node.calls.BeginLocal(ctx, &w, id) { // the first attempt goes straight to the gateway
+		result, failure = inProcess{l.node}.CallOperation(
+			ctx, name, command, true, client.Once(w.Key), w.Timeout)
+	}
+	return w.Finish(ctx, name, command, result, failure)
 }
 
 // Sync blocks until this node's loop has applied every command that any node acknowledged before

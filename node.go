@@ -22,10 +22,9 @@ import (
 // Node is a cluster member that runs in this process. It is a [Caller] that needs no network
 // connection, and an http.Handler. It is safe for concurrent use.
 type Node struct {
-	server      *server.Server
-	calls       *client.Client
-	writeBinary binaryWriter // through calls
-	closing     atomic.Bool  // set when the node accepts no more calls
+	server  *server.Server
+	calls   *client.Client
+	closing atomic.Bool // set when the node accepts no more calls
 
 	running   context.Context // canceled when the node stops, or begins to close
 	cancel    context.CancelFunc
@@ -171,7 +170,8 @@ func newNode(s *server.Server) (n *Node, err error) {
 		n.cancel()
 	}()
 	n.calls, err = client.New(client.Options{
-		Endpoints: []string{"localhost"}, Fixed: true, HTTP: httpclient.InProcess(inProcess{n}),
+		Endpoints: []string{"localhost"}, Fixed: true,
+		Local: inProcess{n}, HTTP: httpclient.InProcess(inProcess{n}),
 	})
 	return n, err
 }

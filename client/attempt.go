@@ -76,8 +76,8 @@ func (c *Client) attempt(ctx context.Context, k call, e *endpoint) (reply, *Erro
 func (c *Client) exchange(ctx context.Context, k call, endpoint string, share time.Duration) (
 	r reply, err *Error,
 ) {
-	if node := c.localNodeFor(&k); node != nil {
-		return exchangeLocal(ctx, node, &k, endpoint, share)
+	if c.isLocal(&k) {
+		return c.exchangeLocal(ctx, &k, endpoint, share)
 	}
 	// If there was no connection yet, TLS handshake included, the request was not sent. After that it
 	// may have been sent, whatever the error says.

@@ -29,7 +29,7 @@ type call struct {
 	patience    patience
 	readOptions ReadOptions // also in query
 
-	binary bool          // body and reply are not JSON, and the result is a *[]byte; see localNode
+	binary bool          // body and reply are not JSON, and the result is a *[]byte; see LocalNode
 	early  *earlyAttempt // made before the call was built; may be nil
 
 	// The identity of a write. A read has none.

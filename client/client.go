@@ -52,6 +52,8 @@ type Options struct {
 	// with Meta.RequestID. By default, a reply above 256 KiB is freed before its call returns, and
 	// Close frees those above 1 KiB.
 	KeepReplies bool
+	// Local is set by package drystone, for the client inside a node. Other programs leave it nil.
+	Local LocalNode
 }
 
 // Client sends requests to a cluster, with retries and failover. It is safe for concurrent use. It
@@ -61,6 +63,7 @@ type Client struct {
 	token   string
 	timeout time.Duration
 	http    *http.Client
+	local   LocalNode // may be nil
 	doubts  doubts
 
 	keepReplies bool
@@ -69,7 +72,7 @@ type Client struct {
 // New returns a client, which connects when it is first used. It returns an error if an endpoint is
 // not a valid address, the timeout is negative, or an option contradicts Options.TLS.
 func New(o Options) (*Client, error) {
-	c := &Client{token: o.Token, timeout: o.Timeout, keepReplies: o.KeepReplies}
+	c := &Client{token: o.Token, timeout: o.Timeout, local: o.Local, keepReplies: o.KeepReplies}
 	if c.timeout < 0 {
 		return nil, errors.New("Options.Timeout must not be negative")
 	}
@@ -93,9 +96,6 @@ func New(o Options) (*Client, error) {
 		}
 	}
 	c.http = newHTTP(o.HTTP)
-	if node, ok := c.http.Transport.(localNode); ok {
-		node.SetBinaryWriter(c.writeBinary)
-	}
 	if o.TLS != nil {
 		t, ok := c.http.Transport.(*http.Transport)
 		if !ok {

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// localNode is implemented by the transport that package drystone gives to the client of a node in
-// the same process. Operations of the service then go straight to the node, without HTTP. Retries,
-// idempotency keys and fences stay in this package, so they work the same in both cases.
-type localNode interface {
+// LocalNode is a node in the same process, as package drystone has one. Operations of its service
+// go straight to it, without HTTP. Retries, idempotency keys and fences stay in this package, so
+// they work the same in both cases. A program that connects to a cluster does not need it.
+type LocalNode interface {
 	// HasOperation reports whether the service has a write, or a read, with a name.
 	HasOperation(name string, write bool) bool
 	// CallOperation makes one attempt, which the node must answer within timeout. If binary is true,
@@ -19,28 +19,23 @@ type localNode interface {
 		ctx context.Context, name string, input []byte, binary bool, o CallOptions,
 		timeout time.Duration,
 	) (result []byte, err *Error)
-	// SetBinaryWriter receives the client's writeBinary, which is not a part of the public API.
-	SetBinaryWriter(write func(ctx context.Context, name, key string, input []byte) ([]byte, error))
 }
 
-// localNodeFor returns the node in this process that can serve a call directly, or nil.
-func (c *Client) localNodeFor(k *call) localNode {
-	node, ok := c.http.Transport.(localNode)
-	if !ok || !k.byName || k.session != nil || !node.HasOperation(k.operation(), k.write) {
-		return nil
-	}
-	return node
+// isLocal reports whether the node in this process can serve a call directly.
+func (c *Client) isLocal(k *call) bool {
+	return c.local != nil && k.byName && k.session == nil &&
+		c.local.HasOperation(k.operation(), k.write)
 }
 
 func (k *call) operation() string { return strings.TrimPrefix(k.path, "/v1/") }
 
 // exchangeLocal is like exchange, for a node in this process.
-func exchangeLocal(
-	ctx context.Context, node localNode, k *call, endpoint string, share time.Duration,
+func (c *Client) exchangeLocal(
+	ctx context.Context, k *call, endpoint string, share time.Duration,
 ) (reply, *Error) {
 	var meta Meta
 	o := CallOptions{WriteOptions: WriteOptions{Key: k.key}, ReadOptions: k.readOptions, Meta: &meta}
-	body, err := node.CallOperation(ctx, k.operation(), k.body, k.binary, o, nodeTimeout(share))
+	body, err := c.local.CallOperation(ctx, k.operation(), k.body, k.binary, o, nodeTimeout(share))
 	return localReply(endpoint, meta, body, err)
 }
 
@@ -80,14 +75,13 @@ func (c *Client) beginEarly(ctx context.Context, now time.Time) (*endpoint, time
 	return c.pool.soleMember(now), left
 }
 
-// attemptEarly returns the early attempt of a call, which it makes unless writeBinary has.
+// attemptEarly returns the early attempt of a call, which it makes unless a LocalWrite has.
 func (c *Client) attemptEarly(ctx context.Context, k *call) (a earlyAttempt) {
 	if k.early != nil {
 		return *k.early
 	}
 	a.began = time.Now()
-	node := c.localNodeFor(k)
-	if node == nil || !k.known.IsZero() {
+	if !c.isLocal(k) || !k.known.IsZero() {
 		return a
 	}
 	var share time.Duration
@@ -97,49 +91,71 @@ func (c *Client) attemptEarly(ctx context.Context, k *call) (a earlyAttempt) {
 	if k.repeatable() {
 		share = fairShare(share, 1)
 	}
-	a.reply, a.err = exchangeLocal(ctx, node, k, a.endpoint.url, share)
+	a.reply, a.err = c.exchangeLocal(ctx, k, a.endpoint.url, share)
 	return a
 }
 
-// writeBinary is Caller.Write for an operation of the node in this process that takes and returns
-// bytes. If the first attempt succeeds it does not even build a call, because hundreds of callers
-// wait in it at once, and their stacks compete for the CPU's cache.
-func (c *Client) writeBinary(ctx context.Context, name, key string, input []byte) ([]byte, error) {
-	began := time.Now()
-	e, left := c.beginEarly(ctx, began)
+// LocalWrite is a write of bytes whose first attempt the caller makes itself, at Options.Local. The
+// client provides the idempotency key, and retries if that attempt fails. If it succeeds, no state
+// for retries is ever built: hundreds of callers may wait at once, and their stacks compete for the
+// CPU's cache.
+type LocalWrite struct {
+	Key     string        // the idempotency key of the first attempt
+	Timeout time.Duration // within which the node must answer the first attempt
+
+	client   *Client
+	givenKey string // "": Key is the last key of slot
+	slot     slot
+	endpoint *endpoint // nil: the client makes the first attempt too
+	began    time.Time
+}
+
+// BeginLocal begins a write with an idempotency key, or with a generated one if key is empty. It
+// reports whether the caller must make the first attempt. In both cases the caller must then call
+// w.Finish, once. Options.Local must be set, and w must be a zero LocalWrite.
+func (c *Client) BeginLocal(ctx context.Context, w *LocalWrite, key string) (attempt bool) {
+	w.client, w.givenKey, w.began = c, key, time.Now()
+	e, left := c.beginEarly(ctx, w.began)
 	parsed, valid := ParseKey(key)
 	if e == nil || key != "" && (!valid || c.doubts.has(parsed)) {
-		return c.finishBinary(ctx, name, key, input, nil, nil)
-	}
-	var s slot
-	if key == "" {
-		s = resting.take()
-		parsed = s.next()
-	}
-	result, err := c.http.Transport.(localNode).CallOperation(
-		ctx, name, input, true, Once(parsed), nodeTimeout(fairShare(left, 1)))
-	if err != nil || len(result) > lightReply {
-		early := &earlyAttempt{endpoint: e, began: began}
-		early.reply, early.err = localReply(e.url, Meta{}, result, err)
-		return c.finishBinary(ctx, name, key, input, early, new(s))
+		return false
 	}
 	if key == "" {
-		s.stored(c, len(result))
-		resting.put(s)
+		w.slot = resting.take()
+		parsed = w.slot.next()
+	}
+	w.Key, w.Timeout, w.endpoint = parsed, nodeTimeout(fairShare(left, 1)), e
+	return true
+}
+
+// Finish takes the result or the error of the first attempt, both nil if there was none. It returns
+// the write's final result, after retries as for Caller.Write. Errors are of type *Error.
+func (w *LocalWrite) Finish(
+	ctx context.Context, operation string, input, result []byte, err *Error,
+) ([]byte, error) {
+	if w.endpoint == nil || err != nil || len(result) > lightReply {
+		return w.resume(ctx, operation, input, result, err)
+	}
+	if w.givenKey == "" {
+		w.slot.stored(w.client, len(result))
+		resting.put(w.slot)
 	}
 	return result, nil
 }
 
-// finishBinary continues writeBinary on the usual way. If early is not nil and key is empty, the
-// attempt has used the last key of s.
-func (c *Client) finishBinary(
-	ctx context.Context, name, key string, input []byte, early *earlyAttempt, s *slot,
+// resume continues the write as an ordinary call, which takes over the first attempt.
+func (w *LocalWrite) resume(
+	ctx context.Context, operation string, input, firstResult []byte, firstErr *Error,
 ) (result []byte, err error) {
-	k, _ := named(http.MethodPost, name, nil)
-	k.body, k.binary, k.early = input, true, early
-	if key == "" {
-		k.slot = s
+	k, _ := named(http.MethodPost, operation, nil)
+	k.body, k.binary = input, true
+	if w.endpoint != nil {
+		k.early = &earlyAttempt{endpoint: w.endpoint, began: w.began}
+		k.early.reply, k.early.err = localReply(w.endpoint.url, Meta{}, firstResult, firstErr)
+		if w.givenKey == "" {
+			k.slot = new(w.slot)
+		}
 	}
-	_, err = c.write(ctx, k, WriteOptions{Key: key}, &result)
+	_, err = w.client.write(ctx, k, WriteOptions{Key: w.givenKey}, &result)
 	return result, err
 }
