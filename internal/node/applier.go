@@ -143,12 +143,11 @@ func (a *applier) report(done host.Applied) {
 }
 
 // flush passes the reports so far to the loop, so that their replies do not wait for more work,
-// which may be slow. The last report of a step is passed on by runRole.
+// which may be slow. The last report of a step is passed on by advance.
 func (a *applier) flush() {
 	if a.unreported {
 		a.unreported = false
-		a.node.runLoop()
-		a.node.roles.announce()
+		a.node.advance(turnsOnly)
 	}
 }
 

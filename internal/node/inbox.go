@@ -15,7 +15,7 @@ const receivedMax = 32 << 20
 // inbox gathers events until the loop takes them all, so that a burst costs a single write.
 //
 // Only put wakes the loop's goroutine. After submit, receive and report, the caller runs the loop
-// itself, with runLoop.
+// itself, with member.advance.
 type inbox struct {
 	due  atomic.Bool // the events should not wait for the next tick; set with mu held
 	wake bell

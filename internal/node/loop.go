@@ -54,13 +54,12 @@ func (n *member) keepLooping() {
 		n.loop.mu.Lock()
 		n.turn(ticked)
 		n.loop.mu.Unlock()
-		n.runLoop()
-		n.roles.announce()
+		n.advance(turnsOnly)
 	}
 }
 
 // runLoop runs the turns that are due on the calling goroutine, unless another one is running them.
-// The caller must hold no lock, and must afterwards take or announce the roles.
+// Only advance calls it.
 func (n *member) runLoop() {
 	for turns := 0; n.inbox.due.Load(); turns++ {
 		if turns == maxTurns {

@@ -1,5 +1,3 @@
-// Package node runs one node of a cluster: it gives package host a clock, a disk and a network, and
-// callers a way in. Below the fronts, only this package and transport start goroutines.
 package node
 
 import (

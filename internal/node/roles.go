@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"sync"
 	"time"
 )
@@ -38,7 +39,7 @@ type roles struct {
 // workerCount is the number of workers: one for each role.
 const workerCount = 2
 
-// request marks a role as due. The caller must call take or announce afterwards.
+// request marks a role as due. It is for a turn of the loop, which member.advance follows up.
 func (s *roles) request(r *role) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,23 +80,22 @@ func (s *roles) wakeFor(r *role) {
 func (s *roles) take(may func(*role) bool) *role {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	first, second := &s.writer, &s.applier
+	order := [...]*role{&s.writer, &s.applier}
 	if s.applyFirst {
-		first, second = second, first
+		order[0], order[1] = order[1], order[0]
 	}
-	if !first.waits() || !may(first) {
-		s.wakeFor(first)
-		first, second = second, first
+	for i, r := range order {
+		if !r.waits() || !may(r) {
+			s.wakeFor(r)
+			continue
+		}
+		r.due, r.announced, r.running = false, false, true
+		if other := order[1-i]; !r.quick || !may(other) {
+			s.wakeFor(other)
+		}
+		return r
 	}
-	if !first.waits() || !may(first) {
-		s.wakeFor(first)
-		return nil
-	}
-	first.due, first.announced, first.running = false, false, true
-	if !first.quick || !may(second) {
-		s.wakeFor(second)
-	}
-	return first
+	return nil
 }
 
 // run does one step of a role that take has returned, and frees the role.
@@ -112,7 +112,46 @@ func anyRole(*role) bool { return true }
 
 func quickAndLendable(r *role) bool { return r.quick && r.lendable }
 
-// work is a worker's goroutine.
+// share is the work that a goroutine does itself, besides turns of the loop.
+type share struct {
+	maxSteps int
+	may      func(*role) bool // reports whether it may take a role
+}
+
+var (
+	turnsOnly  = share{}
+	quickSteps = share{workerCount, quickAndLendable}
+	allSteps   = share{math.MaxInt, anyRole}
+)
+
+// advance runs the turns of the loop that are due, and the caller's share of the steps that they
+// cause. It wakes workers for the other steps, so no work is left without a goroutine: see "The
+// rule of the roles" in the package documentation. The caller must hold no lock.
+func (n *member) advance(s share) {
+	for steps := 0; ; steps++ {
+		n.runLoop()
+		if steps == s.maxSteps {
+			n.roles.announce()
+			return
+		}
+		if !n.runRole(s.may) {
+			return // take has woken workers for the roles that wait
+		}
+	}
+}
+
+// runRole does one step of a role, whose result advance must then pass to the loop. It reports
+// false if no role waits that the caller may take, or if the node has stopped.
+func (n *member) runRole(may func(*role) bool) bool {
+	r := n.roles.take(may)
+	if r == nil || n.ctx.Err() != nil {
+		return false
+	}
+	n.roles.run(r)
+	return true
+}
+
+// work is a worker's goroutine. It is woken for a role, so it begins with a step and not a turn.
 func (n *member) work() {
 	for {
 		select {
@@ -120,36 +159,17 @@ func (n *member) work() {
 			return
 		case <-n.roles.wake:
 		}
-		for n.runRole(anyRole) {
+		if n.runRole(anyRole) {
+			n.advance(allSteps)
 		}
 	}
-}
-
-// runRole does one step of a role, and passes the result to the loop. It reports false if no role
-// waits that the caller may take, or if the node has stopped.
-func (n *member) runRole(may func(*role) bool) bool {
-	r := n.roles.take(may)
-	if r == nil || n.ctx.Err() != nil {
-		return false
-	}
-	n.roles.run(r)
-	n.runLoop()
-	return true
 }
 
 // borrow is called by a connection's goroutine after it has delivered a peer's messages. It does
 // the work that they cause, up to one step for each role. If a step hangs, the loop's tick has the
 // transport continue on another goroutine, so heartbeats are still read.
 func (n *Node) borrow() {
-	m := n.joined()
-	if m == nil {
-		return
+	if m := n.joined(); m != nil {
+		m.advance(quickSteps)
 	}
-	m.runLoop()
-	for range workerCount {
-		if !m.runRole(quickAndLendable) {
-			return
-		}
-	}
-	m.roles.announce()
 }

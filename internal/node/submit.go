@@ -45,8 +45,7 @@ func (n *member) execute(ctx context.Context, s *submission) {
 	if !n.inbox.submit(func(e *host.Events) bool { return n.pending.enqueue(s, e, minHeldMs) }) {
 		n.pending.refuse(s, api.CodeDraining)
 	} else if n.inbox.due.Load() {
-		n.runLoop()
-		n.roles.announce()
+		n.advance(turnsOnly)
 	}
 	if ctx.Done() == nil {
 		<-s.done
