@@ -39,8 +39,8 @@ suite_fast() {
 
 # suite_slow runs the tests that call slow.Only, and those of two other modules.
 suite_slow() {
-	files=$(find . -name '*_test.go' ! -path './browser/*' ! -path '*/testdata/*' ! -path '*/.*' \
-		-exec grep -l 'slow\.Only(' {} +)
+	files=$(find . -name '*_test.go' ! -path './browser/*' ! -path './redisclients/*' \
+		! -path '*/testdata/*' ! -path '*/.*' -exec grep -l 'slow\.Only(' {} +)
 	tests=$(awk -F '[ (]' '/^func / { name = $2 } /slow\.Only\(/ && name ~ /^Test/ { print name }' $files |
 		sort -u | paste -s -d '|' -)
 	e2e=./internal/proof/e2e
@@ -50,7 +50,7 @@ suite_slow() {
 	running=$!
 	TEST_SLOW=1 gotest -run "^($tests)\$" $others || result=1
 	(cd bench && gotest ./...) || result=1
-	(cd redisclients && gotest .) || result=1
+	(cd redisclients && TEST_SLOW=1 gotest .) || result=1
 	wait $running || result=1
 }
 
