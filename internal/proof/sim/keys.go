@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/model"
@@ -59,10 +60,11 @@ func (c *clients) keyed(op *operation) {
 }
 
 // giveToken lets a client move to a token between two attempts of a write that has taken effect
-// without its knowledge. The retry must get the first reply.
+// without its knowledge. The retry must get the first reply. That does not hold for the key of a
+// slot, even a freed one: a later write in the slot may have replaced the reply.
 func (c *clients) giveToken(op *operation, tries int) {
 	if tries%2 == 0 && op.done != nil && op.key != "" && op.scope == "" && op.session == nil &&
-		op.slot.name == "" && !op.shared && c.world.truth.Version >= api.OwnersSince {
+		!strings.HasPrefix(op.key, "slot:") && !op.shared && c.world.truth.Version >= api.OwnersSince {
 		op.scope, op.moved = "t1", true
 		c.world.reach(markMovedToToken)
 	}
