@@ -77,7 +77,7 @@ removes faults and clients as long as the same property is violated. The exit st
 	f.IntVar(&run.Clients, "clients", 0, "number of clients (default chosen by the seed)")
 	f.StringVar(&run.Only, "only", "", "inject only these fault classes, such as kill,power; or none")
 	f.StringVar(&run.Faults, "faults", "",
-		"number the seed's faults in order, and inject only these, such as 3,7-9; or none")
+		"inject only the faults at these positions, such as 3,7-9, or none")
 	f.StringVar(&run.Calm, "calm", "", "background faults to turn off: all, or any of loss, "+
 		"duplicate, replay and reorder (message faults), skew (clock skew) and flags (nodes run with "+
 		"different flags)")
