@@ -68,6 +68,10 @@ const MaxReplySince = 4
 // scope, and a scoped retry of an unscoped write gets that write's reply.
 const OwnersSince = 4
 
+// RetryByIDSince is the cluster version from which the node-assigned ID of a write without a key or
+// session works as its idempotency key.
+const RetryByIDSince = 5
+
 // SmallReply is the length in bytes up to which a reply needs no part of a node's byte budget.
 const SmallReply = 32 << 10
 
