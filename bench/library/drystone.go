@@ -61,11 +61,6 @@ func (l *drystoneLog) proposeOnce(ctx context.Context, command []byte) error {
 	return err
 }
 
-func (l *drystoneLog) proposeKeyless(ctx context.Context, command []byte) error {
-	keyless := client.CallOptions{WriteOptions: client.WriteOptions{NoKey: true}}
-	return l.Node().With(keyless).Write(ctx, "propose", command, nil)
-}
-
 func (l *drystoneLog) leads(ctx context.Context) bool {
 	var status client.Status
 	return l.Node().Read(ctx, "status", nil, &status) == nil && status.Role == "leader"

@@ -90,13 +90,6 @@ func (n *Node) WriteOnce(s load.Spec, sample *load.Sample) error {
 	return nil
 }
 
-// WriteKeyless is like Write, without even the key that drystone generates for its own retries.
-// The library must be drystone.
-func (n *Node) WriteKeyless(s load.Spec, sample *load.Sample) error {
-	*sample = measure(n.log.(*drystoneLog).proposeKeyless, s)
-	return nil
-}
-
 func measure(propose func(context.Context, []byte) error, s load.Spec) load.Sample {
 	call := func(ctx context.Context, key int) error { return propose(ctx, newCommand(key)) }
 	return load.Measure(context.Background(), slices.Repeat([]load.Call{call}, s.Callers), s)

@@ -27,11 +27,17 @@ type Load struct {
 	meter   atomic.Pointer[Meter] // nil while nothing is recorded
 	stopped atomic.Bool
 	callers sync.WaitGroup
+
+	maxPause time.Duration // see Spec
 }
 
 // Start runs each call again and again, with a random key below keys, until Stop.
 func Start(ctx context.Context, calls []Call, keys int) *Load {
-	l := &Load{}
+	return start(ctx, calls, keys, 0)
+}
+
+func start(ctx context.Context, calls []Call, keys int, maxPause time.Duration) *Load {
+	l := &Load{maxPause: maxPause}
 	for _, call := range calls {
 		l.callers.Go(func() { l.repeat(ctx, call, keys) })
 	}
@@ -42,6 +48,10 @@ func (l *Load) repeat(ctx context.Context, call Call, keys int) {
 	const backoff = 10 * time.Millisecond
 	epoch := time.Now() // time.Since reads one clock, and time.Now two
 	for start := time.Duration(0); !l.stopped.Load(); {
+		if l.maxPause > 0 {
+			time.Sleep(rand.N(l.maxPause))
+			start = time.Since(epoch)
+		}
 		err := call(ctx, rand.IntN(keys))
 		end := time.Since(epoch)
 		if m := l.meter.Load(); m != nil {
@@ -75,12 +85,15 @@ type Spec struct {
 	Callers     int
 	WarmUp, For time.Duration
 	Nodes       []int // process IDs, the leader's first
+
+	// MaxPause bounds a random pause before each call, which does not count as latency.
+	MaxPause time.Duration
 }
 
 // Measure runs the calls on Keys keys for a warm-up and then for the measurement, which it
 // prolongs until at least one call has returned.
 func Measure(ctx context.Context, calls []Call, s Spec) Sample {
-	l, m := Start(ctx, calls, Keys), NewMeter(s.Nodes)
+	l, m := start(ctx, calls, Keys, s.MaxPause), NewMeter(s.Nodes)
 	Sleep(ctx, s.WarmUp)
 	for m.latencies.Count() == 0 && m.failures.Load() == 0 && ctx.Err() == nil {
 		l.Record(m, func() { Sleep(ctx, s.For) })

@@ -30,6 +30,8 @@ type drystoneServer struct {
 	binary      string // if not that of the options
 	controlled  bool   // the nodes run in this program, and answer RPCs
 	resp        bool   // the nodes serve the Redis protocol too
+
+	proxies []string // if the nodes reach each other through proxies: their addresses, by node ID
 }
 
 func measureDrystone(ctx context.Context, t *trial) error {
@@ -70,7 +72,12 @@ func (s *drystoneServer) serve(ctx context.Context, flags ...string) error {
 		if s.controlled || s.profileDir != "" {
 			program = []string{s.self, storeMode, n.control}
 		}
-		command := slices.Concat(program, n.ServeArgs("--cluster", strings.Join(s.peers(), ",")), flags)
+		peers := []string{"--cluster", strings.Join(s.peers(), ",")}
+		if s.proxies != nil {
+			peers = []string{"--cluster", strings.Join(s.proxies, ","), "--peer", n.Peer,
+				"--advertise-peer", s.proxies[n.ID-1]}
+		}
+		command := slices.Concat(program, n.ServeArgs(peers...), flags)
 		if s.resp {
 			command = append(command, "--resp", n.RESP)
 		}
@@ -144,6 +151,13 @@ func (s *drystoneServer) connect(ctx context.Context, to *node, operation string
 		return s.connectBare(ctx, to, callers, request{"PUT", key, value})
 	case "get":
 		return s.connectBare(ctx, to, callers, request{"GET", key, nil})
+	case "mixed":
+		each, err := s.prepare(ctx, to, callers, request{"GET", key, nil}, request{"PUT", key, value})
+		var calls []load.Call
+		for i, c := range each {
+			calls = append(calls, mix(i, c[0], c[1]))
+		}
+		return calls, err
 	case "push":
 		return s.connectBare(ctx, to, callers, request{"POST", "/v1/stacks/stack/push", value})
 	case "client":
@@ -174,31 +188,44 @@ func (s *drystoneServer) newClient(ctx context.Context, to *node, timeout time.D
 func (s *drystoneServer) connectBare(
 	ctx context.Context, to *node, callers int, requests ...request,
 ) (calls []load.Call, _ error) {
+	each, err := s.prepare(ctx, to, callers, requests...)
+	for _, prepared := range each {
+		sent := 0
+		calls = append(calls, func(ctx context.Context, key int) error {
+			call := prepared[sent%len(prepared)]
+			sent++
+			return call(ctx, key)
+		})
+	}
+	return calls, err
+}
+
+// prepare opens a connection for each caller, and returns a call on it for each of the requests.
+func (s *drystoneServer) prepare(
+	ctx context.Context, to *node, callers int, requests ...request,
+) ([][]load.Call, error) {
 	access := bench.Access{
 		Endpoints: []string{to.HTTP}, Token: s.credentials.Token, TLS: s.credentials.TLS,
 		Timeout: client.DefaultTimeout,
 	}
-	for range callers {
+	each := make([][]load.Call, callers)
+	for i := range each {
 		conn, err := access.Dial(ctx, 0, time.Time{})
 		if err != nil {
 			return nil, err
 		}
 		context.AfterFunc(ctx, func() { conn.Close() })
-		var prepared []*bench.Request
 		for _, r := range requests {
-			prepared = append(prepared, access.NewRequest(r.method, r.path, "", r.body))
+			prepared := access.NewRequest(r.method, r.path, "", r.body)
+			each[i] = append(each[i], func(_ context.Context, key int) error {
+				prepared.SetNumber(key)
+				code, err := conn.Do(prepared)
+				if err == nil && code != "" {
+					return errors.New(code)
+				}
+				return err
+			})
 		}
-		sent := 0
-		calls = append(calls, func(_ context.Context, key int) error {
-			r := prepared[sent%len(prepared)]
-			sent++
-			r.SetNumber(key)
-			code, err := conn.Do(r)
-			if err == nil && code != "" {
-				return errors.New(code)
-			}
-			return err
-		})
 	}
-	return calls, nil
+	return each, nil
 }

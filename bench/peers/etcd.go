@@ -76,17 +76,21 @@ func (s etcdServer) connect(_ context.Context, to *node, operation string, calle
 	text := string(value)
 	for i := range callers {
 		c := s.clients[to][i%etcdConnections]
+		put := func(ctx context.Context, key int) error {
+			_, err := c.Put(ctx, etcdKeys[key], text)
+			return err
+		}
+		get := func(ctx context.Context, key int) error {
+			_, err := c.Get(ctx, etcdKeys[key])
+			return err
+		}
 		switch operation {
 		case "put":
-			calls = append(calls, func(ctx context.Context, key int) error {
-				_, err := c.Put(ctx, etcdKeys[key], text)
-				return err
-			})
+			calls = append(calls, put)
 		case "get":
-			calls = append(calls, func(ctx context.Context, key int) error {
-				_, err := c.Get(ctx, etcdKeys[key])
-				return err
-			})
+			calls = append(calls, get)
+		case "mixed":
+			calls = append(calls, mix(i, get, put))
 		default:
 			return nil, fmt.Errorf("etcd has no operation %q", operation)
 		}

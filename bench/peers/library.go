@@ -53,7 +53,7 @@ func runIfNode() {
 }
 
 // measureLibrary returns the experiment for a library, whose callers run in the leader's process.
-// Its operations are "write", and for drystone "keyed" and "keyless".
+// Its operations are "write", and for drystone "keyed".
 func measureLibrary(name string) func(context.Context, *trial) error {
 	return func(ctx context.Context, t *trial) error {
 		leads := func(n *node) (leads bool) {
@@ -85,9 +85,7 @@ func measureLibrary(name string) func(context.Context, *trial) error {
 			}
 			if err := t.measure(ctx, workload, func() (sample load.Sample, err error) {
 				operation, callers := splitWorkload(workload)
-				method := map[string]string{
-					"write": "Write", "keyed": "WriteOnce", "keyless": "WriteKeyless",
-				}[operation]
+				method := map[string]string{"write": "Write", "keyed": "WriteOnce"}[operation]
 				err = t.nodes[0].call(ctx, method, t.spec(callers), &sample)
 				return sample, err
 			}); err != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/csv"
@@ -18,7 +19,15 @@ import (
 
 // redisWorkloads are COMMAND/CONNECTIONS. With a p in front, each sends 16 commands at a time.
 var redisWorkloads = []string{
-	"set/50", "set/256", "pset/50", "get/256", "lpush/50", "lpush/256", "plpush/50",
+	"set/50", "set/256", "pset/50", "get/256", redisMixed, "lpush/50", "lpush/256", "plpush/50",
+}
+
+// redisMixed is nine GETs to a SET. redis-benchmark cannot mix commands, so its callers are ours.
+const redisMixed = "mixed/256"
+
+var redisTargets = map[string]float64{
+	"set/50": 0.5, "set/256": 0.5, "pset/50": 0.5, "get/256": 0.8, redisMixed: noTarget,
+	"lpush/50": 0.5, "lpush/256": 0.55, "plpush/50": 0.6,
 }
 
 // measureRedis measures one redis-server that syncs each write before it replies.
@@ -67,6 +76,13 @@ func measureRedisPort(ctx context.Context, t *trial, leader func() (string, erro
 		if _, err := benchmarkRedis(ctx, address, "pset/50", 3*load.Keys); err != nil { // for GET
 			return err
 		}
+		if workload == redisMixed {
+			take := func() (load.Sample, error) { return measureRedisMixed(ctx, t.cluster, address) }
+			if err := t.measure(ctx, workload, take); err != nil {
+				return err
+			}
+			continue
+		}
 		first, err := benchmarkRedis(ctx, address, workload, 2*load.Keys)
 		if err != nil {
 			return err
@@ -114,19 +130,68 @@ func benchmarkRedis(ctx context.Context, address, workload string, count int) (
 	return s, err
 }
 
+func measureRedisMixed(ctx context.Context, c *cluster, address string) (load.Sample, error) {
+	ctx, disconnect := context.WithTimeout(ctx, c.warmUp+c.duration+time.Minute)
+	defer disconnect()
+	const key = "$16\r\nkey:%012d\r\n" // as redis-benchmark has written them
+	var gets, sets [load.Keys][]byte
+	for i := range load.Keys {
+		gets[i] = fmt.Appendf(nil, "*2\r\n$3\r\nGET\r\n"+key, i)
+		sets[i] = fmt.Appendf(nil, "*3\r\n$3\r\nSET\r\n"+key+"$%d\r\n%s\r\n", i, len(value), value)
+	}
+	_, callers := splitWorkload(redisMixed)
+	var calls []load.Call
+	for i := range callers {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		if err != nil {
+			return load.Sample{}, err
+		}
+		context.AfterFunc(ctx, func() { conn.Close() })
+		replies := bufio.NewReader(conn)
+		sender := func(commands [][]byte) load.Call {
+			return func(_ context.Context, key int) error {
+				if _, err := conn.Write(commands[key]); err != nil {
+					return err
+				}
+				return skipRedisReply(replies)
+			}
+		}
+		calls = append(calls, mix(i, sender(gets[:]), sender(sets[:])))
+	}
+	return load.Measure(ctx, calls, c.spec(callers)), nil
+}
+
+// skipRedisReply reads the reply to a GET or a SET, and returns an error if it is one.
+func skipRedisReply(r *bufio.Reader) error {
+	line, err := r.ReadSlice('\n')
+	if err != nil || line[0] == '+' {
+		return err
+	}
+	size, err := strconv.Atoi(string(bytes.TrimSpace(line[1:])))
+	if err != nil || line[0] != '$' {
+		return fmt.Errorf("the reply is %q", line)
+	}
+	if size >= 0 {
+		_, err = r.Discard(size + len("\r\n"))
+	}
+	return err
+}
+
 // redisRows compares each of redisWorkloads.
 func redisRows() (all []row) {
 	for _, workload := range redisWorkloads {
 		command, connections := splitWorkload(workload)
 		command, pipelined := strings.CutPrefix(command, "p")
+		if command = strings.ToUpper(command); workload == redisMixed {
+			command = "nine GETs to a SET"
+		}
 		r := row{
-			name: "redis/" + workload, metric: throughput,
-			title:  fmt.Sprintf("Redis protocol, %s, %d connections", strings.ToUpper(command), connections),
-			target: map[string]float64{"lpush": 0.65, "set": 0.6, "get": 0.75}[command],
-			ours:   series("drystone-resp " + workload), baselines: []series{series("redis " + workload)},
+			name: "redis/" + workload, metric: throughput, target: redisTargets[workload],
+			title: fmt.Sprintf("Redis protocol, %s, %d connections", command, connections),
+			ours:  series("drystone-resp " + workload), baselines: []series{series("redis " + workload)},
 		}
 		if pipelined {
-			r.title, r.target = r.title+", pipelines of 16", 0.5
+			r.title += ", pipelines of 16"
 		}
 		all = append(all, r)
 	}

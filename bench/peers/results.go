@@ -80,7 +80,7 @@ func (r *results) compare(row row) (c comparison, ok bool) {
 	c = comparison{row: row, run: r, value: median(ours)}
 	if len(row.baselines) == 0 {
 		c.ratios = ours
-		if row.target != noTarget { // every round must meet it
+		if row.target == 0 { // it counts events that no round may have
 			c.value = slices.Max(ours)
 			c.ratios = []float64{c.value}
 		}

@@ -35,16 +35,19 @@ var libraryWorkloads = []string{"write/1", "write/64", "write/256", "write/1024"
 // experiments are in the order of a round, so that the two sides of a ratio are close in time.
 var experiments = append([]experiment{
 	{"drystone-tls", 3, measureSecureDrystone, []string{"push/64", "push/256"}},
-	{"drystone", 3, measureDrystone,
-		[]string{"push/1", "get/64", "get/256", "push/64", "push/256", "client/64", failover}},
-	{"etcd", 3, measureEtcd, []string{"put/1", "get/64", "get/256", "put/64", "put/256", failover}},
+	{"drystone", 3, measureDrystone, []string{
+		"push/1", "get/64", "get/256", "mixed/256", "push/64", "push/256", "client/64", failover,
+	}},
+	{"etcd", 3, measureEtcd,
+		[]string{"put/1", "get/64", "get/256", "mixed/256", "put/64", "put/256", failover}},
 	{"drystone-resp", 3, measureDrystoneRESP, redisWorkloads},
 	{"redis", 1, measureRedis, redisWorkloads},
 	{"hashicorp", 3, measureLibrary("hashicorp"), libraryWorkloads},
 	{"hashicorp-tuned", 3, measureLibrary("hashicorp-tuned"), libraryWorkloads},
 	{"drystone-log", 3, measureLibrary("drystone"),
-		slices.Concat(libraryWorkloads, []string{"keyless/1024", "keyed/1024"})},
+		slices.Concat(libraryWorkloads, []string{"keyed/1024"})},
 	{"floor", 3, measureLibrary("floor"), libraryWorkloads},
+	{"drystone-far", 3, measureFar, farWorkloads},
 	{"drystone-items", 3, onLarge(large.items), []string{"few", "many"}},
 	{"drystone-stacks", 3, onLarge(large.stacks), []string{"few", "many"}},
 	{"drystone-snapshot", 3, onLarge(large.snapshots), []string{"calm", "saving"}},

@@ -44,7 +44,7 @@ var rows = slices.Concat(
 		perCallers(row{
 			name: "push/#", title: "HTTP push, # connections", metric: throughput,
 			ours: "drystone push/#", baselines: []series{"etcd put/#"},
-		}, targets{1: 2.5, 64: 4, 256: 3.5}),
+		}, targets{1: 2.5, 64: 4, 256: 4.5}),
 		perCallers(row{
 			name: "client/#", title: "push with the Go client, # callers", metric: throughput,
 			ours: "drystone client/#", baselines: []series{"etcd put/#"},
@@ -52,7 +52,11 @@ var rows = slices.Concat(
 		perCallers(row{
 			name: "get/#", title: "linearizable get, # connections", metric: throughput,
 			ours: "drystone get/#", baselines: []series{"etcd get/#"},
-		}, targets{64: 3, 256: 2.5}),
+		}, targets{64: 3, 256: 3}),
+		perCallers(row{
+			name: "mixed/#", title: "nine gets to a put, # connections", metric: throughput,
+			ours: "drystone mixed/#", baselines: []series{"etcd mixed/#"},
+		}, targets{256: noTarget}),
 		perCallers(row{
 			name: "cpu/#", title: "CPU of all nodes per push, # connections", metric: cpu,
 			ours: "drystone push/#", baselines: []series{"etcd put/#"},
@@ -69,22 +73,23 @@ var rows = slices.Concat(
 			name: "log/#", title: "in process, # callers", metric: throughput,
 			ours:      "drystone-log write/#",
 			baselines: []series{"hashicorp write/#", "hashicorp-tuned write/#"},
-		}, targets{64: 2.8, 256: 2.8, 1024: 1.9}),
+		}, targets{64: 2.8, 256: 2.8, 1024: 2.5}),
 		[]row{{
 			name: "lone", title: "in process, p50 of a lone caller", metric: p50, target: 0.7,
 			ours:      "drystone-log write/1",
 			baselines: []series{"hashicorp write/1", "hashicorp-tuned write/1"},
 		}},
 		perCallers(row{
-			name: "keyed/#", title: "in process with idempotency keys, # callers", metric: throughput,
+			name: "keyed/#", title: "in process with keys, # callers", metric: throughput,
 			ours:      "drystone-log keyed/#",
-			baselines: []series{"drystone-log write/#", "drystone-log keyless/#"},
-		}, targets{1024: 0.8}),
+			baselines: []series{"hashicorp write/#", "hashicorp-tuned write/#"},
+		}, targets{1024: 1.6}),
 		perCallers(row{
 			name: "floor/#", title: "share of the floor, # callers", metric: throughput,
 			ours: "drystone-log write/#", baselines: []series{"floor write/#"},
-		}, targets{64: 0.8, 256: 0.5, 1024: 0.4}),
+		}, targets{64: 0.85, 256: 0.55, 1024: 0.5}),
 		redisRows(),
+		farRows,
 	),
 	inGroup("large", []row{{
 		name: "items", title: "pushes and pops on 10 million items", metric: throughput, target: 0.8,

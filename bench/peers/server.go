@@ -15,7 +15,7 @@ import (
 // add an entry to experiments and rows that name the entry.
 type server interface {
 	// connect returns the calls of a number of callers, who send an operation to a node. Every server
-	// has the operations "put" and "get". The connections close when ctx ends.
+	// has the operations "put", "get" and "mixed". The connections close when ctx ends.
 	connect(ctx context.Context, to *node, operation string, callers int) ([]load.Call, error)
 	// settle waits until the work that the nodes do after their start is over.
 	settle(ctx context.Context) error
@@ -24,6 +24,18 @@ type server interface {
 
 // failover is the name of the workload that kills the leader. All others are OPERATION/CALLERS.
 const failover = "failover"
+
+// mix returns a call that makes nine reads and a write in turn. Each caller starts at another point
+// of that cycle, so the writes do not come in waves.
+func mix(caller int, read, write load.Call) load.Call {
+	turn := caller
+	return func(ctx context.Context, key int) error {
+		if turn++; turn%10 == 0 {
+			return write(ctx, key)
+		}
+		return read(ctx, key)
+	}
+}
 
 func splitWorkload(workload string) (operation string, callers int) {
 	operation, number, _ := strings.Cut(workload, "/")

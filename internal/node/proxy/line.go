@@ -25,6 +25,8 @@ type Faults struct {
 	Break float64
 	// Delay is the least delay of everything; the greatest is twice as much. The order stays.
 	Delay time.Duration
+	// Latency is a further delay in each direction, which does not vary.
+	Latency time.Duration
 	// Rate is how many bytes per second pass in each direction; 0 for no limit.
 	Rate int
 	// Hold keeps back what the dialer sends, and HoldBack what it is sent, until the fault ends.
@@ -39,8 +41,8 @@ func (f Faults) and(g Faults) Faults {
 	}
 	return Faults{
 		Loss: max(f.Loss, g.Loss), Duplicate: max(f.Duplicate, g.Duplicate),
-		Break: max(f.Break, g.Break), Delay: f.Delay + g.Delay, Rate: rate,
-		Hold: f.Hold || g.Hold, HoldBack: f.HoldBack || g.HoldBack,
+		Break: max(f.Break, g.Break), Delay: f.Delay + g.Delay, Latency: f.Latency + g.Latency,
+		Rate: rate, Hold: f.Hold || g.Hold, HoldBack: f.HoldBack || g.HoldBack,
 	}
 }
 

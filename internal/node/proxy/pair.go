@@ -94,7 +94,7 @@ func (p *pair) read(from net.Conn, forward bool, waiting chan<- piece) {
 		}
 		if len(b) > 0 && !lost {
 			x.breaks = x.message && rand.Float64() < f.Break
-			x.due = later(last, f.Delay)
+			x.due = later(last, f.Latency, f.Delay)
 			last = x.due
 			waiting <- x
 			if x.message && rand.Float64() < f.Duplicate {
@@ -109,8 +109,8 @@ func (p *pair) read(from net.Conn, forward bool, waiting chan<- piece) {
 }
 
 // later returns when something that arrives now is passed on, which is not before last.
-func later(last time.Time, delay time.Duration) time.Time {
-	due := time.Now()
+func later(last time.Time, latency, delay time.Duration) time.Time {
+	due := time.Now().Add(latency)
 	if delay > 0 {
 		due = due.Add(delay + rand.N(delay))
 	}
