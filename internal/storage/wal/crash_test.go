@@ -18,7 +18,7 @@ type world struct {
 	life      uint64
 	acked     model
 	attempted model
-	refused   []model // appends that a full disk refused since the last acknowledged one
+	refused   []model // appends that a full disk refused since the last acknowledged write
 }
 
 func newWorld(seed uint64) *world {
@@ -84,7 +84,8 @@ func (w *world) append(l *Log) error {
 	w.attempted = w.acked.apply(appends)
 	err := l.Append(appends)
 	switch {
-	case err == nil:
+	case err == nil && w.attempted.groups > w.acked.groups:
+		// An append that changes nothing writes nothing, so it does not supersede a refused group.
 		w.acked, w.refused = w.attempted, nil
 	case disk.IsFull(err):
 		w.refused = append(w.refused, w.attempted)

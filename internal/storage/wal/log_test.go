@@ -190,7 +190,7 @@ func TestBigEntry(t *testing.T) {
 // TestFullDisk: appends fail while the disk is full. No data is lost, and they work again when
 // there is space.
 func TestFullDisk(t *testing.T) {
-	for seed := range uint64(50) {
+	for seed := range uint64(350) {
 		w := newWorld(seed)
 		l, err := w.boot()
 		if err != nil {

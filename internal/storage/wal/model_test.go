@@ -19,6 +19,7 @@ type model struct {
 	entries  []raft.Entry
 	released raft.Index // everything before it may be missing
 	commit   raft.Index // the commit index in the last group that was written
+	groups   int        // how many were written
 }
 
 func (m model) last() raft.Index { return m.base + raft.Index(len(m.entries)) }
@@ -43,6 +44,7 @@ func (m model) apply(appends []raft.Append) model {
 	}
 	if wrote {
 		m.commit = commit
+		m.groups++
 	}
 	return m
 }
