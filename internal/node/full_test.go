@@ -4,10 +4,12 @@ import (
 	"context"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
@@ -184,4 +186,22 @@ func TestSmallDiskGetsItsReserveAtOnce(t *testing.T) {
 			t.Errorf("quota %d: the first spare is delayed by %v, want %v", quota, got, want)
 		}
 	}
+}
+
+// TestFullDiskDropsNextSpare: a snapshot exceeds the user's quota, which the free space does not
+// show. The node deletes the segment that it keeps for reuse.
+func TestFullDiskDropsNextSpare(t *testing.T) {
+	c := fullCluster(t)
+	id := c.leader()
+	hasNextSpare := func() bool {
+		return c.mems[id].Content("spare") != nil && c.mems[id].Content("spare.tmp") != nil
+	}
+	eventually(t, "the node keeps a released segment", func() bool {
+		do(t, c.nodes[id], strings.Repeat("x", 100_000))
+		return hasNextSpare()
+	})
+	eventually(t, "the node deletes it", func() bool {
+		c.nodes[id].joined().learnSpace(host.ForSnapshot, disk.Full(syscall.EDQUOT))
+		return !hasNextSpare()
+	})
 }

@@ -61,6 +61,10 @@ func (n *member) keepSpare() {
 		n.learnSpace(host.ForSpare, err)
 		asked = n.spare
 		if space := n.diskSpace(); space.Full() {
+			if err := n.store.DropNextSpare(); err != nil {
+				n.fail(fmt.Errorf("the disk is full, and freeing space failed: %w", err))
+				return
+			}
 			asked = nil
 			n.applier.wake()
 			next.Reset(fullPause)

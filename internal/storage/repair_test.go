@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -139,7 +140,7 @@ func TestRepairSurvivesCrashes(t *testing.T) {
 	base, _, id := usedMember(t)
 	base.Crash()
 	repairableDamage["a bit in the log"](t, base)
-	kept := filesOf(t, base, func(name string) bool { return name != "spare" })
+	kept := filesOf(t, base, func(name string) bool { return !strings.HasPrefix(name, "spare") })
 	record := Repair{Cluster: id.Cluster, Damaged: id.Incarnation, Addresses: []string{"a"}}
 	fresh := Identity{Node: 1, Engine: id.Engine, Incarnation: hex32("f")}
 	for at, done := 1, false; !done; at++ {

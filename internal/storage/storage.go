@@ -156,6 +156,9 @@ func (s *Store) findLocked(m raft.SnapshotMeta) int {
 // Prepare makes a spare log segment if none is ready. See wal.Log.Prepare.
 func (s *Store) Prepare() error { return s.log.Prepare() }
 
+// DropNextSpare frees the space of a segment that is kept for reuse. See wal.Log.DropNextSpare.
+func (s *Store) DropNextSpare() error { return s.log.DropNextSpare() }
+
 // Rolled says whether the log began a segment since the last Prepare: only then is another due.
 func (s *Store) Rolled() bool { return s.log.Rolled() }
 

@@ -144,6 +144,9 @@ func (h *server) onPrepare() {
 		return
 	}
 	if _, over := h.fared(host.ForSpare, "prepare a segment", err); !over && h.space.Full() {
+		if h.failed("drop the next spare", h.store.DropNextSpare()) {
+			return
+		}
 		h.startApply()
 		h.spareAt = now + pause
 		h.onDisk(pause, h.onPrepare)

@@ -5,14 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
 
 // Release removes the segments that have only entries before first. The caller has a durable
-// snapshot that includes them. One becomes the spare if there is none, and the newest segment
-// always stays. Unused files are removed first, because one between removed and remaining segments
-// would look like a rest of a longer log. If they cannot be removed yet (see tidy), nothing is.
+// snapshot that includes them. Their files may be recycled, and the newest segment always stays.
+// Unused files are removed first, because one between removed and remaining segments would look
+// like a rest of a longer log. If they cannot be removed yet (see tidy), nothing is.
 func (l *Log) Release(first raft.Index) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -95,22 +94,5 @@ func (l *Log) shorten(s *segment) error {
 		return err
 	}
 	s.size = size
-	return nil
-}
-
-// recycle removes the oldest segment from the log, or makes it the spare. After a crash before the
-// directory is synced, only the newest of the removed segments can be back.
-func (l *Log) recycle(s *segment) error {
-	if l.spare > 0 || s.size != l.options.SegmentBytes {
-		return l.dir.Remove(s.name)
-	}
-	err := l.dir.Rename(s.name, spareName)
-	if disk.IsFull(disk.Full(err)) {
-		return l.dir.Remove(s.name) // a full disk has better uses for it
-	}
-	if err != nil {
-		return err
-	}
-	l.spare = s.size
 	return nil
 }

@@ -52,6 +52,9 @@ func (l *Log) Prepare() error {
 	if err == nil {
 		_, err = l.tidy()
 	}
+	if err == nil {
+		err = l.useNextSpare()
+	}
 	if err != nil || l.preparing {
 		l.mu.Unlock()
 		return err
@@ -175,12 +178,19 @@ func shrink(dir disk.Dir, name string) error {
 	return errors.Join(err, dir.Remove(name))
 }
 
-// findReady looks for the spare and the reserve that an earlier process left.
+// findReady looks for the spare and the reserve that an earlier process left. It removes the next
+// spare, which cannot be told from a spare that was being filled with zeros.
 func (l *Log) findReady() (err error) {
 	if l.spare, err = l.sizeOf(spareName); err == nil {
 		l.reserve, err = l.sizeOf(reserveName)
 	}
-	return err
+	if err == nil {
+		l.nextSpare, err = l.sizeOf(spareTemp)
+	}
+	if err != nil {
+		return err
+	}
+	return l.dropNextSpare()
 }
 
 func (l *Log) sizeOf(name string) (int64, error) {

@@ -111,13 +111,16 @@ func (s segment) skimGroup(r *bufio.Reader, off int64) (g group, ok bool, err er
 }
 
 // Seal rewrites the mark, and begins a new segment with the term and the vote. It returns the last
-// entry in the older segments: once a snapshot includes it, Release removes them all. Errors are
-// those of Append.
+// entry in the older segments: once a snapshot includes it, Release removes them all, and recycles
+// none, because the disk may be bad where they are. Errors are those of Append.
 func (l *Log) Seal() (raft.Index, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.err != nil {
 		return 0, l.err
+	}
+	for i := range l.segments {
+		l.segments[i].suspect = true
 	}
 	if err := createMark(l.dir, l.mark); err != nil {
 		return 0, l.fail("rewrite the mark", err)

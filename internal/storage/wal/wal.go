@@ -1,5 +1,5 @@
 // Package wal is the log on disk: Figure 2's persistent state. It is in files of a fixed size, the
-// segments, which are filled with zeros before they are used.
+// segments, which are filled with zeros before their first use, and recycled (recycle.go).
 //
 // An Append writes one group of records, with one write and one Datasync. A group has the
 // generation of its segment, its own number, the checksum of the group before it, and the number of
@@ -104,6 +104,7 @@ type Log struct {
 
 	spare     int64 // bytes of the segment that stands ready under spareName; 0: none does
 	reserve   int64 // likewise under reserveName
+	nextSpare int64 // likewise under spareTemp: a released segment (recycle.go)
 	preparing bool
 	bytes     atomic.Uint64
 	room      atomic.Int64
@@ -132,6 +133,8 @@ type segment struct {
 	used  bool       // the bytes after end may be of another segment, or of a failed write
 	base  raft.Index // the log has every entry after it if it begins with this segment
 	max   raft.Index // the last entry in it that still counts; 0: none
+
+	suspect bool // it was sealed because of damage, so its file is not recycled
 }
 
 // Bytes is the length of everything written in the segments that are kept.
