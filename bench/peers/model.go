@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"slices"
 )
 
@@ -78,7 +79,13 @@ func (r *results) fitModel() (m model, ok bool) {
 const (
 	assumedCores  = 8
 	assumedSyncMs = 0.5
-	maxEntryBytes = 4 << 20 // a leader has one entry in flight
+)
+
+// These are the limits of package replica.
+const (
+	maxEntryBytes = 4 << 20 // with so much in flight, a leader proposes no further entry
+	minSpacingMs  = 4
+	maxWindow     = 8
 )
 
 // placement is an assumed network.
@@ -92,6 +99,11 @@ var placements = []placement{
 	{"one rack", 0.1, 10}, {"three zones", 1, 5}, {"three continents", 100, 1},
 }
 
+// window returns the number of entries in flight.
+func (p placement) window() float64 {
+	return min(max(math.Floor(p.roundTripMs/minSpacingMs), 1), maxWindow)
+}
+
 // roundMs is the time to commit one entry.
 func (m model) roundMs(p placement, nodes int) float64 {
 	return max(0, m.software.at(nodes-1)) + assumedSyncMs + p.roundTripMs
@@ -99,7 +111,7 @@ func (m model) roundMs(p placement, nodes int) float64 {
 
 // ceiling returns the writes a second of any number of callers, and what limits them.
 func (m model) ceiling(p placement, nodes int) (perSecond float64, limit string) {
-	names := []string{"the leader's cores", "applying in order", "bandwidth", "one entry a round"}
+	names := []string{"the leader's cores", "applying in order", "bandwidth", "bytes in flight"}
 	rates := []float64{
 		assumedCores * 1e6 / m.leaderCPU.at(nodes-1),
 		1e6 / m.followerCPU,
@@ -109,11 +121,12 @@ func (m model) ceiling(p placement, nodes int) (perSecond float64, limit string)
 	return slices.Min(rates), names[slices.Index(rates, slices.Min(rates))]
 }
 
-// throughput returns the writes a second of callers in a closed loop. Each write waits for the
-// entry in flight, for its own entry, and for the work on all others.
+// throughput returns the writes a second of callers in a closed loop. Each write waits until its
+// entry may leave, for that entry's round, and for the work on all others.
 func (m model) throughput(p placement, nodes, callers int) float64 {
 	ceiling, _ := m.ceiling(p, nodes)
-	return float64(callers) / (2*m.roundMs(p, nodes)/1000 + float64(callers)/ceiling)
+	waitMs := (1 + 1/p.window()) * m.roundMs(p, nodes)
+	return float64(callers) / (waitMs/1000 + float64(callers)/ceiling)
 }
 
 // fitTable has the measurements beside the model's values for them.

@@ -106,7 +106,7 @@ func (n *member) turn(ticked bool) {
 		return
 	}
 	sleep := n.host.Sleep()
-	if sleep.Until != 0 && l.alarmAt <= now {
+	if sleep.Until != 0 && (l.alarmAt <= now || sleep.Until < l.alarmAt) {
 		// An alarm that is set stays, though it may be early: moving a timer can wake a thread.
 		l.alarmAt = sleep.Until
 		l.alarm.Reset(time.Duration(sleep.Until-now) * time.Millisecond)

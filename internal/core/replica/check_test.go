@@ -236,7 +236,7 @@ func (n *node) checkReplica() {
 	if bytes != r.inflightBytes || bytes > n.w.o.config.MaxInflightBytes+1<<10 {
 		n.w.failf("n%d counts %d bytes in flight, and has %d", n.id, r.inflightBytes, bytes)
 	}
-	if len(o.ring) > unackedBatches || o.sent > len(o.ring) {
+	if len(o.ring) > unpacedBatches-1+maxWindow || o.sent > len(o.ring) {
 		n.w.failf("n%d has %d batches unacknowledged", n.id, len(o.ring))
 	}
 }
@@ -248,7 +248,7 @@ func (w *world) settle() {
 	w.until(60_000, "quiescence", func() bool {
 		l := w.leader()
 		for _, n := range w.nodes {
-			if l == nil || !n.replica.Idle() || len(n.jobs) > 0 || l.replica.lead.flightIndex != 0 ||
+			if l == nil || !n.replica.Idle() || len(n.jobs) > 0 || l.replica.lead.flightIndex() != 0 ||
 				n.state.Point().Index != uint64(l.core.Status().LastIndex) {
 				return false
 			}
@@ -284,7 +284,7 @@ func (n *node) checkEmpty() {
 		r.reads.len() + len(r.out.Answers) + len(r.out.ReadAnswers) + len(r.out.Forward) +
 		len(r.out.Queries)
 	if r.lead != nil {
-		left += len(r.lead.queue) + r.lead.queueBytes + len(r.lead.flight)
+		left += len(r.lead.queue) + r.lead.queueBytes + len(r.lead.flights)
 		// Now and then somebody asks how old its state is.
 		left += max(0, len(r.lead.asks)-len(n.w.nodes)) + max(0, len(r.lead.round.asks)-len(n.w.nodes))
 	}

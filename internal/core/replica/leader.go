@@ -17,12 +17,11 @@ type leadership struct {
 	queueBytes int
 	peers      map[raft.NodeID]peer
 
-	// The one entry of this leadership that is not known to be committed. Everything that arrives
-	// meanwhile goes into the next: group commit that adapts by itself.
-	flight      []held // whose batches it holds
-	flightIndex raft.Index
-	stalled     bool // the engine takes no proposals: until the next tick
-	linger      linger
+	// The entries of this leadership that are not known to be committed, oldest first. Everything that
+	// arrives until the next may leave goes into it: group commit that adapts by itself.
+	flights []flight
+	stalled bool // the engine takes no proposals: until the next tick
+	linger  linger
 
 	last     raft.Index // the newest entry of this leadership
 	raised   uint64     // the cluster version that one of its entries raises to; 0: none does
@@ -31,6 +30,53 @@ type leadership struct {
 
 	asks  []ask     // for a read index, since the last round
 	round readRound // under way in the engine
+}
+
+// flight is an entry in flight.
+type flight struct {
+	index      raft.Index
+	proposedAt uint64 // monotonic ms
+	bytes      int
+	batches    []batchID
+	requests   int // of this node's callers
+}
+
+// flightIndex returns the index of the newest entry in flight, or 0.
+func (l *leadership) flightIndex() raft.Index {
+	if len(l.flights) == 0 {
+		return 0
+	}
+	return l.flights[len(l.flights)-1].index
+}
+
+// onCommit forgets the entries in flight that are committed.
+func (r *Replica) onCommit(commit raft.Index) {
+	l := r.lead
+	count, requests := 0, 0
+	for ; count < len(l.flights) && l.flights[count].index <= commit; count++ {
+		requests += l.flights[count].requests
+	}
+	if count > 0 {
+		l.flights = slices.Delete(l.flights, 0, count)
+		r.beginLinger(requests)
+	}
+}
+
+// nextEntryAt returns when the entries in flight allow another one; never: after a commit. They
+// hold at most twice MaxEntryBytes, which is what a follower may have unacknowledged. If disks are
+// short of space, only one is in flight, because the log's reserve may have to take it.
+func (r *Replica) nextEntryAt() uint64 {
+	flights, bytes := r.lead.flights, 0
+	if len(flights) == 0 {
+		return 0
+	}
+	for i := range flights {
+		bytes += flights[i].bytes
+	}
+	if bytes >= r.config.MaxEntryBytes || max(r.space.own, r.space.cluster) != api.SpaceEnough {
+		return never
+	}
+	return r.pace.nextAt(len(flights), flights[len(flights)-1].proposedAt)
 }
 
 // peer is what a node has reported to its leader. Without a report, it has enough space.
@@ -60,11 +106,12 @@ type held struct {
 	elapsedMs uint64 // that it had waited before, at its node and on its way
 }
 
-// has says whether a batch waits, or is in the entry under way. A committed one does not count: its
-// node sends it again only if it came out behind a gap. A copy too many is skipped when applied.
+// has reports whether a batch waits, or is in an entry in flight. A committed one does not count:
+// its node sends it again only if it came out behind a gap. A duplicate is skipped when applied.
 func (l *leadership) has(id batchID) bool {
 	same := func(h held) bool { return h.batchID == id }
-	return slices.ContainsFunc(l.queue, same) || slices.ContainsFunc(l.flight, same)
+	holds := func(f flight) bool { return slices.Contains(f.batches, id) }
+	return slices.ContainsFunc(l.queue, same) || slices.ContainsFunc(l.flights, holds)
 }
 
 // take queues a batch, before the later ones of its origin: the network may reorder.
@@ -138,10 +185,11 @@ func (r *Replica) takeOwn() {
 	}
 }
 
-// propose packs everything that waits into one entry, unless one is under way.
+// propose packs everything that waits into one entry, once the entries in flight (pace.go) and the
+// wait for more requests (linger.go) allow it.
 func (r *Replica) propose() {
 	l := r.lead
-	if !r.leads() || l.flightIndex != 0 || l.stalled || r.missingRequests() > 0 {
+	if !r.leads() || r.now < r.nextEntryAt() || l.stalled || r.missingRequests() > 0 {
 		return
 	}
 	if !r.fenced {
@@ -208,19 +256,19 @@ func (r *Replica) propose() {
 	}
 	r.clock.issued(r.now)
 	l.raised, l.calendar, l.restamp = max(l.raised, raise), cmp.Or(correction, l.calendar), false
-	l.flight = append(l.flight[:0], l.queue[:count]...)
-	l.queue = slices.Delete(l.queue, 0, count)
-	for i := range l.flight {
-		l.queueBytes -= len(l.flight[i].encoded)
-		l.flight[i].encoded = nil
+	// A leader only appends (Figure 3): while it leads in this term, that index is this entry.
+	l.last = r.Status().LastIndex
+	f := flight{index: l.last, proposedAt: r.now, bytes: size, requests: requests}
+	for i := range l.queue[:count] {
+		l.queueBytes -= len(l.queue[i].encoded)
+		f.batches = append(f.batches, l.queue[i].batchID)
 	}
+	l.queue = slices.Delete(l.queue, 0, count)
 	if own {
-		l.flight = append(l.flight, held{batchID: r.own(b.number)})
+		f.batches = append(f.batches, r.own(b.number))
 		r.keep(b, requests)
 	}
-	// A leader only appends (Figure 3): while it leads in this term, that index is this entry.
-	l.flightIndex = r.Status().LastIndex
-	l.last = l.flightIndex
+	l.flights = append(l.flights, f)
 	r.endLinger()
 }
 

@@ -173,7 +173,7 @@ func TestRegainedLeadership(t *testing.T) {
 		return vote && from != l.id
 	})
 	w.until(10_000, "leadership again", func() bool { return l.replica.lead != nil })
-	if l.replica.lead.term == term || l.replica.lead.flightIndex != 0 || l.replica.leads() {
+	if l.replica.lead.term == term || l.replica.lead.flightIndex() != 0 || l.replica.leads() {
 		t.Error("a new term is a new leadership, and its first entry is not applied yet")
 	}
 	w.settle()
@@ -284,7 +284,7 @@ func TestRepeatedForward(t *testing.T) {
 	})
 	o := w.submit(n, 1000)
 	number := n.replica.origin.last
-	w.until(100, "the entry", func() bool { return l.replica.lead.flightIndex != 0 })
+	w.until(100, "the entry", func() bool { return l.replica.lead.flightIndex() != 0 })
 	for range 3 {
 		l.receive(n.id, sent)
 	}

@@ -43,13 +43,10 @@ type linger struct {
 	peerAskedAt uint64 // when a follower last forwarded a write or asked for a read index
 }
 
-// beginLinger is called when the entry in flight has been committed.
-func (r *Replica) beginLinger() {
-	l, o := &r.lead.linger, &r.origin
-	l.until, l.expected = r.now+lingerMs, len(o.pending)
-	if n := len(o.ring); n > 0 {
-		l.expected += len(o.ring[n-1].waiters)
-	}
+// beginLinger is called when entries have been committed, with so many of this node's requests.
+func (r *Replica) beginLinger(committed int) {
+	l := &r.lead.linger
+	l.until, l.expected = r.now+lingerMs, committed+len(r.origin.pending)
 }
 
 // endLinger is called when an entry has been proposed.
@@ -98,10 +95,27 @@ func (r *Replica) Sleep() Sleep {
 	} else if s.Reads = r.missingReads(); s.Reads > 0 {
 		s.Until = r.reads.gathering.until
 	}
-	if r.lead != nil && r.lead.flightIndex != 0 {
+	if len(r.origin.pending) > 0 {
+		s.wakeAt(r.now, r.nextBatchAt())
+	}
+	if r.lead == nil {
+		return s
+	}
+	if at := r.nextEntryAt(); r.now < at {
 		s.Writes = maxHeld // they wait for the next entry
-	} else if s.Writes = r.missingRequests(); s.Writes > 0 || r.defersCommit() {
-		s.Until = min(cmp.Or(s.Until, never), r.lead.linger.until)
+		s.wakeAt(r.now, at)
+	} else if s.Writes = r.missingRequests(); s.Writes > 0 {
+		s.wakeAt(r.now, r.lead.linger.until)
+	}
+	if r.defersCommit() {
+		s.wakeAt(r.now, r.lead.linger.until)
 	}
 	return s
+}
+
+// wakeAt makes the sleep end by a time, unless that has passed or is never.
+func (s *Sleep) wakeAt(now, at uint64) {
+	if now < at && at < cmp.Or(s.Until, never) {
+		s.Until = at
+	}
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// unackedBatches is how many batches may be without a result. New requests wait for the next one.
-const unackedBatches = 4
+// unpacedBatches is how many batches may be without a result on any network. On a slow one, more
+// may follow at intervals (pace.go). New requests wait for the next batch.
+const unpacedBatches = 4
 
 // retryMaxFactor bounds the pause between copies of a batch, in RetryMs: copies fill the log.
 const retryMaxFactor = 16
@@ -19,7 +20,7 @@ const retryMaxFactor = 16
 // sent once is sent again unchanged until its result comes out of this node's own apply stream.
 type origin struct {
 	pending   []call        // never sent, in order of arrival
-	ring      []outBatch    // sent and not done, ascending and without a gap; at most unackedBatches
+	ring      []outBatch    // sent and not done, ascending and without a gap
 	sent      int           // those of ring that went to the current route
 	last      uint64        // number of the newest batch
 	serial    uint64        // of the newest request
@@ -86,7 +87,16 @@ func (r *Replica) Submit(t Ticket, q api.Request, timeoutMs uint64) uint64 {
 // node sends nothing else until the log holds a command, or its own stream begins with them.
 func (r *Replica) mayCut() bool {
 	o := &r.origin
-	return (r.settled || o.settings) && len(o.ring) < unackedBatches && len(o.pending) > 0
+	return (r.settled || o.settings) && len(o.pending) > 0 && r.now >= r.nextBatchAt()
+}
+
+// nextBatchAt returns when the batches without a result allow another one; never: after a result.
+func (r *Replica) nextBatchAt() uint64 {
+	ring := r.origin.ring
+	if len(ring) < unpacedBatches {
+		return 0
+	}
+	return r.pace.nextAt(1+len(ring)-unpacedBatches, ring[len(ring)-1].encodedAt)
 }
 
 // proposeSettings puts the settings into the stream of the first leader, before everything else.

@@ -19,7 +19,7 @@ func quiet(t *testing.T, o options) (*world, *node) {
 				return false
 			}
 		}
-		return w.leader() != nil && w.leader().replica.lead.flightIndex == 0
+		return w.leader() != nil && w.leader().replica.lead.flightIndex() == 0
 	})
 	return w, w.leader()
 }

@@ -87,6 +87,9 @@ func TestStorms(t *testing.T) {
 	for seed := range histories {
 		o := defaults(1+2*(seed%3), uint64(seed))
 		o.netMax = 1 + uint64(seed%4)*7
+		if seed%7 < 3 { // several entries are in flight
+			o.netMin, o.netMax = 20, 20+o.netMax
+		}
 		o.diskMax = uint64(seed % 5 * 6)
 		o.execMax = uint64(seed % 7 * 5)
 		o.lose, o.repeat = float64(seed%3)*0.05, float64(seed%4)*0.05

@@ -58,7 +58,7 @@ type readRound struct {
 	id      uint64 // ours; 0: none
 	asks    []ask
 	askedAt uint64
-	flight  raft.Index // of the entry that was under way when it began; 0: none
+	flight  raft.Index // of the newest entry in flight when it began; 0: none
 }
 
 // Read hands in a read. It comes out in Effects.Queries once it may run, or in Effects.ReadAnswers,
@@ -127,7 +127,7 @@ func (r *Replica) askReads() {
 	id := r.nextReadID()
 	r.touched = true
 	if r.engine.Read(id) == nil {
-		l.round = readRound{id: id, asks: l.asks, askedAt: r.now, flight: l.flightIndex}
+		l.round = readRound{id: id, asks: l.asks, askedAt: r.now, flight: l.flightIndex()}
 		l.asks = nil
 	}
 }
@@ -165,7 +165,8 @@ func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
 			continue // of a past leadership, or of a round begun anew
 		}
 		// An entry may have been committed since the round began, and be in neither index.
-		asks, flight := l.round.asks, max(l.round.flight, l.flightIndex)
+		asks, flight := l.round.asks, max(l.round.flight, l.flightIndex())
+		r.sampleRoundTrip(l.round.askedAt)
 		l.round = readRound{}
 		for _, a := range asks {
 			m := api.ReadAnswer{
@@ -198,6 +199,9 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 		r.reads.refused = true
 		return
 	}
+	if r.lead == nil {
+		r.sampleRoundTrip(round.askedAt)
+	}
 	r.learnSpace(m.Space)
 	r.age.answered(round.askedAt, m.Index, r.handed)
 	for i := range round.readers {
@@ -224,7 +228,7 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 func (r *Replica) rerouteReads() {
 	q := &r.reads
 	q.round.id, q.refused, q.refreshAt, q.routeID = 0, false, 0, r.config.Boot<<32+q.counter
-	// The entry that was under way may be lost with its leader, and its index never come.
+	// An entry that was in flight may be lost with its leader, and its index never come.
 	q.granted = slices.DeleteFunc(q.granted, func(rd reader) bool {
 		lost := rd.flight > r.handed || r.awaitsExpiry(&rd) // the next leader's clock may be behind
 		if lost {

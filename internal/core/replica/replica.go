@@ -2,10 +2,11 @@
 //
 // A request enters at any node with Submit and waits there. Each node sends its requests to the
 // leader in one stream of numbered batches (origin.go), which package statemachine applies strictly
-// in order and once. The leader packs what arrives into one entry at a time (leader.go,
-// linger.go). Answers come from the node's own apply stream, never from the leader: the result came
-// out, or the deadline passed (deadline.go). Reads ask the leader for an index and wait until it is
-// applied (reads.go). A node that is slow to apply the log avoids the leadership (lag.go).
+// in order and once. The leader packs what arrives into entries (leader.go, linger.go), of which
+// one is in flight, or several on a slow network (pace.go). Answers come from the node's own apply
+// stream, never from the leader: the result came out, or the deadline passed (deadline.go). Reads
+// ask the leader for an index and wait until it is applied (reads.go). A node that is slow to apply
+// the log avoids the leadership (lag.go).
 package replica
 
 import (
@@ -43,6 +44,7 @@ type Replica struct {
 	status  raft.Status // the engine's, unless it was touched
 	age     age
 	route   route
+	pace    pace        // of the route
 	lead    *leadership // nil: this node does not lead
 
 	clock       logClock
@@ -221,12 +223,10 @@ func (r *Replica) observe() {
 	}
 	if leads {
 		r.weighSpace(s.Members)
-		if l := r.lead; l.flightIndex != 0 && s.Commit >= l.flightIndex {
-			l.flight, l.flightIndex = l.flight[:0], 0
-			r.beginLinger()
-		}
+		r.onCommit(s.Commit)
 	}
 	if changed {
+		r.pace = pace{}
 		r.rerouteBatches()
 		r.rerouteReads()
 	}

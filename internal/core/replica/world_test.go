@@ -373,7 +373,7 @@ func (n *node) pump() {
 		e, ok := n.replica.Ready()
 		if !ok {
 			n.checkReplica()
-			if until := n.replica.Sleep().Until; until > n.alarm {
+			if until := n.replica.Sleep().Until; until != 0 && until != n.alarm {
 				n.alarm = until
 				n.later(until-n.w.now, func() {})
 			}

@@ -75,7 +75,8 @@ type part struct {
 	events      host.Events
 	effects     host.Effects
 	loopPlanned bool
-	alarmSet    bool
+	proposed    raft.Position // of the newest entry that its replica has proposed
+	alarmAt     uint64        // when the turn that setAlarm has planned is due; 0: none is
 	looping     bool
 	writer      writer
 	applier     applier

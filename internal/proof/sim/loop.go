@@ -65,11 +65,13 @@ func (h *server) loop() {
 
 // setAlarm plans the turn that the host asks for between two ticks.
 func (h *server) setAlarm(now uint64) {
-	if until := h.node.Sleep().Until; until != 0 && !h.alarmSet {
-		h.alarmSet = true
+	if until := h.node.Sleep().Until; until != 0 && (h.alarmAt == 0 || until < h.alarmAt) {
+		h.alarmAt = until
 		h.world.after(h.local(int64(until-now)*ms), h, func() {
-			h.alarmSet = false
-			h.wake()
+			if h.alarmAt == until {
+				h.alarmAt = 0
+				h.wake()
+			}
 		})
 	}
 }
@@ -100,6 +102,17 @@ func (e watched) Step(m raft.Message) {
 	before := check.beforeStep(e.node, &m)
 	e.Engine.Step(m)
 	check.stepped(e.node, &m, before)
+}
+
+func (e watched) Propose(entry []byte) error {
+	s := e.Status()
+	err := e.Engine.Propose(entry)
+	if h := e.node; err == nil {
+		inFlight := h.proposed.Term == s.Hard.CurrentTerm && h.proposed.Index > s.Commit
+		h.world.reachIf(inFlight, markPipelined)
+		h.proposed = raft.Position{Index: s.LastIndex + 1, Term: s.Hard.CurrentTerm}
+	}
+	return err
 }
 
 func (h *server) carryOut(fx *host.Effects) {

@@ -67,6 +67,8 @@ var (
 	markHungPassed  = newMark("hung follower") // its applier hung, and the others served without it
 	markEquallySlow = newMark("equally slow")  // all appliers lagged, and the leader remained
 
+	markPipelined = newMark("entries in flight") // a leader proposed before its last entry committed
+
 	markSlowCatchUp = newMark("slow catch-up") // a follower caught up while the leader took snapshots
 
 	markVague  = newMark("vague hint")      // a refusal hinted at less than its sender knew

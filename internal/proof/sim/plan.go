@@ -235,5 +235,9 @@ func draw(r *random, nodes int) plan {
 		p.every[faultSlowApply] = pick(r, 0, 0, 4*second, 12*second)
 		p.every[faultHang] = pick(r, 0, 0, 6*second, 24*second)
 	}
+	if r.below(3) == 0 { // the nodes are so far apart that several entries are in flight
+		p.delayMin = pick(r, 6*ms, 16*ms)
+		p.maxEntry, p.retryMs = pick(r, 500, 1<<20), max(p.retryMs, 100)
+	}
 	return p
 }

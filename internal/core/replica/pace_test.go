@@ -1,0 +1,175 @@
+package replica
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// farRoundTripMs is the round trip between the nodes of far.
+const farRoundTripMs = 100
+
+// far returns a world whose nodes are far apart and have measured that, and its leader.
+func far(t *testing.T) (*world, *node) {
+	o := defaults(3, 1)
+	o.config.RetryMs = 1000
+	w, l := quiet(t, o)
+	w.o.netMin, w.o.netMax = farRoundTripMs/2, farRoundTripMs/2
+	w.run(3 * periodRetries * o.config.RetryMs)
+	return w, l
+}
+
+// steadyLoad starts an operation every 3 ms for two seconds. It returns their median latency, and
+// the most entries that the leader had in flight.
+func (w *world) steadyLoad(start func() *op) (medianMs uint64, maxFlights int) {
+	var ops []*op
+	l := w.leader()
+	w.spy = func() { maxFlights = max(maxFlights, len(l.replica.lead.flights)) }
+	for range 2000 / 3 {
+		ops = append(ops, start())
+		w.run(3)
+	}
+	var latencies []uint64
+	for _, o := range ops {
+		w.until(5000, "a reply", o.done)
+		w.expect(o, api.Applied, "")
+		latencies = append(latencies, o.ret-o.inv)
+	}
+	w.spy = nil
+	slices.Sort(latencies)
+	return latencies[len(latencies)/2], maxFlights
+}
+
+func (w *world) steadyWrites(n *node) (medianMs uint64, maxFlights int) {
+	return w.steadyLoad(func() *op { return w.submit(n, 5000) })
+}
+
+func TestPaceSpreadsEntriesOverASlowRound(t *testing.T) {
+	w, l := far(t)
+	if ms, flights := w.steadyWrites(l); ms > farRoundTripMs*11/10 || flights != maxWindow {
+		t.Errorf("the median write took %d ms, with up to %d entries in flight", ms, flights)
+	}
+	w.settle()
+}
+
+func TestPaceSpreadsAFollowersBatches(t *testing.T) {
+	w, _ := far(t)
+	if ms, _ := w.steadyWrites(w.follower()); ms > 2*farRoundTripMs*11/10 {
+		t.Errorf("the median write took %d ms", ms)
+	}
+	w.settle()
+}
+
+// TestPaceNeedsNoOtherEvent: the replica asks to be woken when the next entry or batch is due.
+func TestPaceNeedsNoOtherEvent(t *testing.T) {
+	w, l := far(t)
+	for n, unpaced := range map[*node]int{l: 1, w.follower(): unpacedBatches} {
+		for range unpaced + 1 {
+			w.submit(n, 5000)
+		}
+		until := n.replica.Sleep().Until
+		if len(n.replica.origin.pending) != 1 || until <= w.now || until > w.now+farRoundTripMs/3 {
+			t.Errorf("n%d holds %d requests from %d until %d", n.id, len(n.replica.origin.pending),
+				w.now, until)
+		}
+	}
+}
+
+func TestPaceIgnoresASlowDisk(t *testing.T) {
+	w, l := quiet(t, defaults(3, 1))
+	w.o.diskMin, w.o.diskMax = 50, 50
+	for range 3 {
+		if _, flights := w.steadyWrites(l); flights != 1 {
+			t.Fatalf("%d entries were in flight", flights)
+		}
+	}
+}
+
+// TestPaceIgnoresQueueing: messages wait for up to 40 ms, as for a busy CPU, but some do not.
+func TestPaceIgnoresQueueing(t *testing.T) {
+	w, l := quiet(t, defaults(3, 1))
+	for range 3 {
+		w.at(1500, func() { w.o.netMin, w.o.netMax = 1, 1 })
+		w.o.netMin, w.o.netMax = 20, 20
+		if _, flights := w.steadyWrites(l); flights != 1 {
+			t.Fatalf("%d entries were in flight", flights)
+		}
+	}
+}
+
+func TestPaceReturnsToOneEntry(t *testing.T) {
+	w, l := far(t)
+	w.o.netMin, w.o.netMax = 1, 1
+	w.run(w.o.config.RetryMs + farRoundTripMs)
+	w.o.diskMin, w.o.diskMax = 50, 50
+	if _, flights := w.steadyWrites(l); flights != 1 {
+		t.Errorf("%d entries were in flight", flights)
+	}
+}
+
+func TestPaceKeepsOneEntryIfSpaceIsShort(t *testing.T) {
+	w, l := far(t)
+	l.replica.SetSpace(api.SpaceEnough + 1)
+	if _, flights := w.steadyWrites(l); flights != 1 {
+		t.Errorf("%d entries were in flight", flights)
+	}
+}
+
+func TestPaceBoundsTheBytesInFlight(t *testing.T) {
+	w, l := far(t)
+	const limit = 200
+	l.replica.config.MaxEntryBytes = limit
+	w.spy = func() {
+		bytes := 0
+		for _, f := range l.replica.lead.flights {
+			bytes += f.bytes
+		}
+		if bytes > 2*limit {
+			t.Fatalf("%d bytes are in flight", bytes)
+		}
+	}
+	for range 100 {
+		w.submit(l, 60_000)
+		w.run(3)
+	}
+	w.spy = nil
+	w.settle()
+}
+
+// TestPaceRecoversFromALostBatch: the batches in flight behind a lost one are skipped and resent.
+// That must end although the load goes on.
+func TestPaceRecoversFromALostBatch(t *testing.T) {
+	w, _ := far(t)
+	forwards := 0
+	w.keep = func(_, _ raft.NodeID, m any) bool {
+		if _, ok := m.(api.Forward); !ok {
+			return true
+		}
+		forwards++
+		return forwards != 10
+	}
+	if ms, _ := w.steadyWrites(w.follower()); ms > 2*farRoundTripMs*12/10 {
+		t.Errorf("the median write took %d ms", ms)
+	}
+	w.settle()
+}
+
+// TestPaceAnswersWithTheNewestEntry: a query for a request's status waits for all entries in
+// flight, because any of them may hold the request.
+func TestPaceAnswersWithTheNewestEntry(t *testing.T) {
+	w, l := far(t)
+	answers := 0
+	w.keep = func(_, _ raft.NodeID, m any) bool {
+		if a, ok := m.(api.ReadAnswer); ok && len(l.replica.lead.flights) > 1 {
+			if answers++; a.Flight < uint64(l.replica.lead.last-1) { // one may have followed
+				t.Errorf("the answer names entry %d, and %d is in flight", a.Flight, l.replica.lead.last)
+			}
+		}
+		return true
+	}
+	if w.steadyWrites(l); answers == 0 {
+		t.Error("no follower asked")
+	}
+}
