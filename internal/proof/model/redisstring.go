@@ -155,7 +155,8 @@ func (r redisRules) incrFloat(k *Key, c redis.IncrFloat) execution.Reply {
 	}
 	sum, isNumber := new(big.Rat).SetString(string(k.Value))
 	by, isAmount := new(big.Rat).SetString(string(c.By))
-	if !isNumber || !isAmount {
+	// Package big also reads hexadecimal numbers, and APPEND can make one. The store does not.
+	if !isNumber || !isAmount || strings.Contains(string(k.Value), "x") {
 		return refuse(execution.NotANumber)
 	}
 	digits := strings.TrimRight(sum.Add(sum, by).FloatString(17), "0")
