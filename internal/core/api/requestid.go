@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -55,13 +56,43 @@ func joined(separator byte, numbers ...uint64) string {
 // ParseRequestID reads an id: "node.boot.serial", "session/seq", or else a key, which may be any
 // text. The caller must know whether a key is meant that looks like one of the others.
 func ParseRequestID(scope, text string) RequestID {
-	if n, ok := parseNumbers(text, "."); ok && len(n) == 3 {
-		return RequestID{Scope: scope, Node: n[0], Boot: n[1], Serial: n[2]}
+	if node, boot, serial, ok := ParseNodeID(text); ok {
+		return RequestID{Scope: scope, Node: node, Boot: boot, Serial: serial}
 	}
 	if n, ok := parseNumbers(text, "/"); ok && len(n) == 2 {
 		return RequestID{Scope: scope, Session: n[0], Seq: n[1]}
 	}
 	return RequestID{Scope: scope, Key: text}
+}
+
+// ParseNodeID reads "node.boot.serial": numbers from 1 on, as strconv writes them.
+func ParseNodeID[T string | []byte](text T) (node, boot, serial uint64, ok bool) {
+	var numbers [3]uint64
+	at := 0
+	for i := range len(text) {
+		switch n, digit := numbers[at], uint64(text[i]-'0'); {
+		case text[i] == '.' && n > 0 && at < len(numbers)-1:
+			at++
+		case digit > 9, n == 0 && digit == 0, n > (math.MaxUint64-digit)/10:
+			return 0, 0, 0, false
+		default:
+			numbers[at] = n*10 + digit
+		}
+	}
+	return numbers[0], numbers[1], numbers[2], numbers[2] > 0
+}
+
+// Alias returns the other name of a write without a key or session, from cluster version
+// RetryByIDSince on: the key that spells a node-assigned ID, or the ID that a key spells. It
+// returns any other id unchanged.
+func (id RequestID) Alias() RequestID {
+	if id.Node != 0 {
+		return RequestID{Scope: id.Scope, Key: id.String()}
+	}
+	if node, boot, serial, ok := ParseNodeID(id.Key); ok {
+		return RequestID{Scope: id.Scope, Node: node, Boot: boot, Serial: serial}
+	}
+	return id
 }
 
 // parseNumbers reads numbers from 1 on, as strconv writes them.

@@ -189,10 +189,14 @@ func (h *Host) TakeOwnRead(a replica.ReadAnswer) {
 }
 
 // isPending reports whether the request with the given ID is in progress at this node. It scans all
-// requests in progress.
+// requests in progress. A write without a key and its retries count for each other.
 func (h *Host) isPending(id api.RequestID) bool {
-	return h.replica.Waits(id) ||
-		slices.ContainsFunc(h.callers.waiters, func(w *waiter) bool { return w.id() == id })
+	has := func(id api.RequestID) bool {
+		return h.replica.Waits(id) ||
+			slices.ContainsFunc(h.callers.waiters, func(w *waiter) bool { return w.id() == id })
+	}
+	alias := id.Alias()
+	return has(id) || alias != id && h.replica.Version() >= api.RetryByIDSince && has(alias)
 }
 
 // cancel handles a request whose client seems to have disconnected. A client that has only

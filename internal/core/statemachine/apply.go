@@ -45,6 +45,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	s.succeed(&entry)
 	s.keys.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.kept.evict(s.point.LogTime, s.settings.RequestRetentionMs)
+	s.evicted.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.slots.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.nodes.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.expireSessions()
@@ -106,11 +107,15 @@ func (s *State) applyBatch(b *api.Batch) []api.Result {
 	for i := range b.Requests {
 		s.results = results[:i]
 		results[i] = s.applyRequest(&b.Requests[i], b)
+		if results[i].Outcome == api.Applied && s.isOriginal(&b.Requests[i]) {
+			s.recordOriginal(i)
+		}
 	}
-	s.batch, s.results = nil, nil
+	prints := s.prints
+	s.batch, s.results, s.prints = nil, nil, nil
 	session := s.nodes.change(b.Node, b.Boot, s.epoch, s.point.LogTime)
 	s.keep(session, b.Keep)
-	session.add(results, b.Ack)
+	session.add(results, prints, b.Ack)
 	s.recordOwners(session, b)
 	s.nodes.changed(session)
 	return results
@@ -120,10 +125,18 @@ func (s *State) applyBatch(b *api.Batch) []api.Result {
 // its first execution's reply also after a fence or its deadline, and a refusal is never stored.
 func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 	var print fingerprint
+	var settled api.Result
+	var found bool
 	if r.Identity.Key != "" || r.Identity.Session != 0 {
 		print = s.fingerprint(r)
+		settled, found = s.recall(r, print)
+		if id, isRetry := s.originalOf(keyID{r.Identity.Scope, r.Identity.Key}); isRetry && !found {
+			settled, found = s.recallOriginal(r, id, s.shortPrint(r))
+		}
+	} else if s.keys.retries.mayHave(b.Node, b.Boot, r.Serial) && s.isOriginal(r) {
+		settled, found = s.recallRetry(r, b)
 	}
-	if settled, found := s.recall(r, print); found {
+	if found {
 		if r.MaxReply > 0 && uint64(bodyOf(&settled).len()) > r.MaxReply {
 			return s.refuse(r, api.CodeLargeReply)
 		}

@@ -23,6 +23,7 @@
 //	retention            how long a stored reply is kept (api.Settings.RequestRetentionMs)
 //	fate                 a request's status: applied, refused, fenced, forgotten or absent
 //	request fence        a record that stops a request, if not yet executed, from ever executing
+//	original             a write without a key or session; its request ID is the key of its retries
 //	cluster version      the newest rules that all members support; it is raised through the log
 //
 // # The flow
@@ -84,6 +85,7 @@
 //	identity, keys, slots, sessions      the deduplication table and client sessions
 //	keytable, rowchunk, replies          how its rows lie in memory
 //	settle, fences, kept                 request status, request fences, results kept for queries
+//	retries, evictionmarks               retries of a write without a key, by its request ID
 //	owners                               the scopes of node-assigned request IDs; unscoped retries
 //	expire, meter, body                  what is due; the budget of a batch; long replies
 //	lineage                              the first entry of a restored cluster

@@ -6,11 +6,15 @@ import "github.com/drystone-store/drystone/internal/core/api"
 // An api.DuplicateQuery detects them without the log, so that a retry still gets its stored reply.
 
 // EncodeDuplicateQuery returns the api.DuplicateQuery for a request: a batch that holds the
-// request, with a fingerprint in place of its command. dialect is true if that has DialectBit.
+// request, with a fingerprint in place of its command, and its shortPrint in place of its serial.
+// dialect is true if the command has DialectBit.
 func EncodeDuplicateQuery(r api.Request, dialect bool) []byte {
 	var print fingerprint
 	if r.Identity.Key != "" || r.Identity.Session != 0 {
 		print = fingerprintOf(&r, dialect)
+	}
+	if _, _, _, isRetry := api.ParseNodeID(r.Identity.Key); isRetry {
+		r.Serial = uint64(shortPrintOf(r.Kind, r.Command, dialect))
 	}
 	r.Command = print[:]
 	return api.EncodeBatch(nil, api.Batch{Requests: []api.Request{r}})
@@ -27,6 +31,9 @@ func (s *State) duplicate(query []byte) api.Fate {
 	var found bool
 	if print, id := fingerprint(r.Command), &r.Identity; id.Session == 0 {
 		result, found = s.recall(r, print)
+		if original, isRetry := s.originalOf(keyID{id.Scope, id.Key}); isRetry && !found {
+			result, found = s.recallOriginal(r, original, shortPrint(r.Serial))
+		}
 	} else { // recall would renew the session, and a query must change nothing
 		result, found = s.recallInSession(r, print, s.clients.find(id.Session, id.Scope))
 	}

@@ -30,6 +30,7 @@ func drawHistory(t *rapid.T) []step {
 	first, stream := openTwo()
 	steps[0].batches = []api.Batch{first}
 	stamp, streams := uint64(0), map[[2]uint64]*drawnStream{{first.Node, first.Boot}: stream}
+	steps[0].raise = rapid.SampledFrom([]uint64{0, api.ClusterVersion}).Draw(t, "first version")
 	lineage := uint64(0)
 	for i := range steps[1:] {
 		s := &steps[i+1]
@@ -41,7 +42,7 @@ func drawHistory(t *rapid.T) []step {
 			s.kind, s.data = statemachine.EntryConfig, fmt.Appendf(nil, "config %d", i)
 			continue
 		case 2:
-			s.raise = rapid.Uint64Range(2, 3).Draw(t, "version")
+			s.raise = rapid.Uint64Range(2, api.ClusterVersion).Draw(t, "version")
 		case 3:
 			if rapid.IntRange(0, 2).Draw(t, "restored") == 0 {
 				lineage = rapid.Uint64Range(max(1, lineage), lineage+1).Draw(t, "lineage")
@@ -115,6 +116,8 @@ func drawRequest(t *rapid.T) api.Request {
 		r.Identity.Key = drawKey.Draw(t, "key")
 	case 4, 5, 6:
 		r.Identity = drawInSession(t)
+	case 7:
+		r.Identity.Scope = "me"
 	}
 	switch rapid.IntRange(0, 9).Draw(t, "other") {
 	case 4, 5:

@@ -32,20 +32,41 @@ func compareNodeRequests(a, b nodeRequest) int {
 // keep keeps results of a session's batches whose callers do not know them.
 func (s *State) keep(session *nodeSession, serials []uint64) {
 	for _, serial := range serials {
-		if result := session.find(serial); result != nil {
+		if result, print := session.find(serial); result != nil {
 			owner, _ := session.owner(serial)
-			s.keepFate(nodeRequest{session.node, session.boot, serial, owner}, fateOf(result))
+			s.keepFate(nodeRequest{session.node, session.boot, serial, owner}, fateOf(result), print)
 		}
 	}
 }
 
-func (s *State) keepFate(id nodeRequest, f api.Fate) {
-	s.kept.store(&keptRow{
+func (s *State) keepFate(id nodeRequest, f api.Fate, print shortPrint) {
+	row := &keptRow{
 		rowFields: rowFields{
 			state: f.State, storedAt: s.point.LogTime, index: f.Result.Index, op: f.Result.Op,
 		},
 		id: id, code: f.Result.Code, reply: bodyOf(&f.Result).outlasting(),
-	})
+	}
+	row.setShortPrint(print)
+	s.kept.store(row)
+}
+
+// storedFate returns the status and the fingerprint of a request whose result is in the batch that
+// is being applied, in its node session or in the kept table. Any other request is absent.
+func (s *State) storedFate(id nodeRequest) (api.Fate, shortPrint) {
+	if b := s.batch; b != nil && b.Node == id.node && b.Boot == id.boot {
+		if result, print := findResult(s.results, s.prints, id.serial); result != nil {
+			return fateOf(result), print
+		}
+	}
+	if session := s.nodes.find(id.node, id.boot); session != nil {
+		if result, print := session.find(id.serial); result != nil {
+			return fateOf(result), print
+		}
+	}
+	if row := s.kept.find(id, s.point.LogTime, s.settings.RequestRetentionMs); row != nil {
+		return row.fate(), row.shortPrint()
+	}
+	return api.Fate{State: api.FateAbsent}, 0
 }
 
 // fateOf is what a result says of its request.

@@ -101,5 +101,13 @@ func (s *State) roomWithin(need, limit uint64) bool {
 
 // giveWay drops kept results, oldest first, when promised rows need their memory.
 func (s *State) giveWay() {
-	s.kept.shrink(s.settings.MaxRequestsBytes - min(s.settings.MaxRequestsBytes, s.RequestsBytes()))
+	spare := s.settings.MaxRequestsBytes - min(s.settings.MaxRequestsBytes, s.RequestsBytes())
+	for s.kept.bytes > spare {
+		_, row, _ := s.kept.byAge.Min()
+		s.kept.remove(row)
+		if s.retriesByID() && !expired(row.storedAt, s.point.LogTime, s.settings.RequestRetentionMs) {
+			s.evicted.add(row)
+			s.printed = true
+		}
+	}
 }

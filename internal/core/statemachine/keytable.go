@@ -26,6 +26,8 @@ type keyTable struct {
 	// sought is the last lookup, until the table changes. A request looks up its ID several times.
 	sought lookup
 
+	retries retryFilter
+
 	others  int    // rows that are not replies
 	bytes   uint64 // what the rows count
 	hash    uint64 // sum over the rows
@@ -168,6 +170,7 @@ func (t *keyTable) owned(c *rowChunk) *rowChunk {
 func (t *keyTable) count(row storedRow, times int) {
 	t.sought = lookup{}
 	t.length += times
+	t.retries.count(row.key(), times)
 	t.bytes += uint64(times) * row.bytes()
 	t.hash += uint64(times) * row.hash(row.idHash, "", row.reply())
 	if row.state != api.FateApplied {

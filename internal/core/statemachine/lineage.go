@@ -10,20 +10,47 @@ import "github.com/drystone-store/drystone/internal/core/api"
 const MinOpJump = 1 << 32
 
 // succeed applies the first entry of a restored cluster. Replies under idempotency keys and in
-// slots stay, because a retry must still find them.
+// slots stay, because a retry must still find them. From api.RetryByIDSince on, so do the replies
+// and fences of node-assigned IDs.
 func (s *State) succeed(entry *api.Entry) {
 	if entry.Lineage == 0 || entry.Lineage == s.point.Lineage {
 		return
 	}
 	s.point.Lineage, s.point.Op = entry.Lineage, max(s.point.Op+MinOpJump, entry.MinOp)
-	s.clients, s.nodes, s.fences = newClientSessions(), nodeSessions{}, nodeFences{}
-	s.kept = newKeptTable()
+	s.keepOnlyOriginals()
+	s.clients, s.nodes = newClientSessions(), nodeSessions{}
+	if !s.retriesByID() {
+		s.fences = nodeFences{}
+	}
 	s.scoped = true // as every state is whose snapshot has a lineage
 	if s.traits.Succeed != nil {
 		defer s.namePanic()
 		s.inMachine = true
 		s.traits.Succeed(s.context.enter(s.point, &s.settings))
 		s.inMachine = false
+	}
+}
+
+// keepOnlyOriginals leaves in the kept table the old cluster's results that a retry may ask for,
+// including those in node sessions.
+func (s *State) keepOnlyOriginals() {
+	old := s.kept
+	s.kept = newKeptTable()
+	for _, row := range old.byAge.All() {
+		if row.shortPrint() != 0 && api.IsOldBoot(row.id.boot, s.point.Lineage) {
+			s.kept.store(new(*row))
+		}
+	}
+	for _, session := range s.nodes.rows {
+		var serials []uint64
+		for batch := range session.results.All() {
+			for i, print := range batch.prints {
+				if print != 0 && api.IsOldBoot(session.boot, s.point.Lineage) {
+					serials = append(serials, batch.results[i].Serial)
+				}
+			}
+		}
+		s.keep(session, serials)
 	}
 }
 

@@ -32,6 +32,7 @@ type nodeSession struct {
 // batchResults are the results of one batch. They never change: snapshots and hosts share them.
 type batchResults struct {
 	results []api.Result
+	prints  []shortPrint // by position; nil if all are 0
 	hash    uint64
 	long    int // see longBytes
 }
@@ -144,9 +145,12 @@ func (t *nodeSessions) evict(logTime, retentionMs uint64) {
 }
 
 // add stores the results of the session's next batch and drops those that ack covers.
-func (n *nodeSession) add(results []api.Result, ack uint64) {
+func (n *nodeSession) add(results []api.Result, prints []shortPrint, ack uint64) {
 	n.number++
-	batch := batchResults{results, hashResults(n.number, results), longBytes(results)}
+	batch := batchResults{results, prints, hashResults(n.number, results), longBytes(results)}
+	for _, print := range prints {
+		batch.hash = Mix(batch.hash, uint64(print))
+	}
 	n.results.PushTop(batch)
 	n.sum, n.long = n.sum+batch.hash, n.long+batch.long
 	// A node cannot know the results of this very batch yet.
@@ -156,23 +160,28 @@ func (n *nodeSession) add(results []api.Result, ack uint64) {
 	}
 }
 
-// find returns the result of a request that is still kept, or nil.
-func (n *nodeSession) find(serial uint64) *api.Result {
+// find returns the result of a request that is still kept, or nil, and its fingerprint.
+func (n *nodeSession) find(serial uint64) (*api.Result, shortPrint) {
 	for batch := range n.results.All() {
-		if result := findResult(batch.results, serial); result != nil {
-			return result
+		if result, print := findResult(batch.results, batch.prints, serial); result != nil {
+			return result, print
 		}
 	}
-	return nil
+	return nil, 0
 }
 
-// findResult returns the result of a serial, or nil. A batch's serials ascend.
-func findResult(results []api.Result, serial uint64) *api.Result {
-	at, found := searchResults(results, serial)
-	if !found {
-		return nil
+// findResult returns the result of a serial, or nil, and its fingerprint. A batch's serials ascend.
+func findResult(results []api.Result, prints []shortPrint, serial uint64) (
+	*api.Result, shortPrint,
+) {
+	switch at, found := searchResults(results, serial); {
+	case !found:
+		return nil, 0
+	case prints == nil:
+		return &results[at], 0
+	default:
+		return &results[at], prints[at]
 	}
-	return &results[at]
 }
 
 func searchResults(results []api.Result, serial uint64) (int, bool) {

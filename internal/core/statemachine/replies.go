@@ -1,6 +1,8 @@
 package statemachine
 
 import (
+	"encoding/binary"
+
 	"github.com/drystone-store/drystone/internal/base/persistent"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
@@ -81,6 +83,16 @@ func (r *keptRow) bytes() uint64  { return uint64(r.reply.len()) + rowBytes }
 func (r *keptRow) hash() uint64   { return r.rowFields.hash(r.id.hash(), r.code, r.reply) }
 func (r *keptRow) fate() api.Fate { return r.rowFields.fate(r.code, r.reply) }
 
+// A kept row has the shortPrint of its request in the first half of rowFields.print.
+
+func (r *keptRow) shortPrint() shortPrint {
+	return shortPrint(binary.LittleEndian.Uint64(r.print[:]))
+}
+
+func (r *keptRow) setShortPrint(print shortPrint) {
+	binary.LittleEndian.PutUint64(r.print[:], uint64(print))
+}
+
 // keptTable holds kept results for the retention.
 type keptTable struct {
 	// byAge holds the rows in the order of storing. Log time never falls, so whatever has expired
@@ -133,14 +145,6 @@ func (t *keptTable) evictOne(logTime, retentionMs uint64) bool {
 	}
 	t.remove(row)
 	return true
-}
-
-// shrink removes rows, oldest first, until all count at most so many bytes.
-func (t *keptTable) shrink(bytes uint64) {
-	for t.bytes > bytes {
-		_, row, _ := t.byAge.Min()
-		t.remove(row)
-	}
 }
 
 func (t *keptTable) remove(row *keptRow) {

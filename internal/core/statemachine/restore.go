@@ -76,7 +76,7 @@ func (s *State) readTables(from *codec.Reader) (*header, error) {
 	s.point, h.isReference = h.point, flagged != version
 	s.configure(h.config)
 	s.settings, s.settingsSet = h.settings, h.settingsSet
-	s.scoped = version >= 6
+	s.scoped, s.printed = version >= 6, version >= 8
 	s.readKeys(r, version)
 	s.readNodes(r)
 	if version >= 2 {
@@ -96,6 +96,9 @@ func (s *State) readTables(from *codec.Reader) (*header, error) {
 			s.point.Lineage = r.Uint64()
 		}
 		s.readSlots(r)
+	}
+	if version >= 8 {
+		s.readEvictionMarks(r)
 	}
 	if r.Err() == nil && s.version() != version {
 		r.Fail(errContradiction)
@@ -154,7 +157,7 @@ func (f *rowFields) readReply(r *replyReader) body {
 func (s *State) readNodes(r *replyReader) {
 	count := r.Uvarint()
 	for ; count > 0 && r.Err() == nil; count-- {
-		row := readNodeSession(r)
+		row := s.readNodeSession(r)
 		if s.scoped {
 			row.readOwners(r)
 		}
@@ -181,7 +184,7 @@ func (s *State) readNodes(r *replyReader) {
 	}
 }
 
-func readNodeSession(r *replyReader) *nodeSession {
+func (s *State) readNodeSession(r *replyReader) *nodeSession {
 	n := &nodeSession{node: r.Uvarint(), boot: r.Uvarint()}
 	last, acked := r.Uvarint(), r.Uvarint()
 	n.retired, n.retiredAt = r.Bool(), r.Uvarint()
@@ -191,7 +194,13 @@ func readNodeSession(r *replyReader) *nodeSession {
 	n.number, n.acked = acked, acked
 	for n.number < last && r.Err() == nil {
 		// All of them are kept: the acknowledgement that is added was counted already.
-		n.add(readResults(r), acked)
+		results, prints := readResults(r), []shortPrint(nil)
+		if s.printed && r.Bool() {
+			for range results {
+				prints = append(prints, shortPrint(r.Uint64()))
+			}
+		}
+		n.add(results, prints, acked)
 	}
 	return n
 }

@@ -20,6 +20,9 @@ func (s *State) readKept(r *replyReader) {
 		row := &keptRow{id: s.readNodeRequest(r)}
 		row.state, row.code = api.FateState(r.Byte()), api.Code(r.String())
 		row.storedAt, row.index, row.op, row.reply = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.reply()
+		if s.printed {
+			row.setShortPrint(shortPrint(r.Uint64()))
+		}
 		if row.state < api.FateApplied || row.state > api.FateFenced || row.storedAt < last ||
 			!s.before(row.index, row.op, row.storedAt) {
 			r.Fail(errContradiction)

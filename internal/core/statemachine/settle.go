@@ -10,7 +10,7 @@ func (s *State) fate(id api.RequestID) api.Fate {
 	case id.Session != 0:
 		return s.fateInSession(id)
 	case id.Node != 0:
-		return s.fateAtNode(nodeRequestOf(id))
+		return s.fateWithRetries(nodeRequestOf(id))
 	}
 	return s.fateOfKey(keyID{id.Scope, id.Key})
 }
@@ -21,6 +21,10 @@ func (s *State) fateOfKey(id keyID) api.Fate {
 	}
 	if slot, number := s.slotOf(id); number > 0 {
 		fate, _ := s.fateInSlot(slot, number)
+		return fate
+	}
+	if original, found := s.originalOf(id); found {
+		fate, _ := s.fateOfOriginal(original)
 		return fate
 	}
 	return api.Fate{State: api.FateAbsent}
@@ -53,20 +57,9 @@ func (s *State) fateAtNode(id nodeRequest) api.Fate {
 		return api.Fate{State: api.FateForeign}
 	}
 	session := s.nodes.find(id.node, id.boot)
-	if b := s.batch; b != nil && b.Node == id.node && b.Boot == id.boot {
-		if result := findResult(s.results, id.serial); result != nil {
-			return fateOf(result)
-		}
-	}
-	if session != nil {
-		if result := session.find(id.serial); result != nil {
-			return fateOf(result)
-		}
-	}
-	row := s.kept.find(id, s.point.LogTime, s.settings.RequestRetentionMs)
-	switch {
-	case row != nil:
-		return row.fate()
+	switch fate, _ := s.storedFate(id); {
+	case fate.State != api.FateAbsent:
+		return fate
 	case s.fences.has(id):
 		return api.Fate{State: api.FateFenced}
 	case session == nil && s.nodes.admit(id.node, id.boot, 1) == BatchForgotten:
@@ -93,12 +86,37 @@ func (s *State) fenceRequest(r *api.Request) (reply []byte, code api.Code) {
 			return nil, code
 		}
 		fate.State = api.FateFenced
-	case fate.State == api.FateApplied && id.Node != 0:
+	case fate.State == api.FateRefused && s.retriesByID() && !s.fences.has(nodeRequestOf(id)):
+		if code := s.fence(id); code != "" { // a retry could still be executed
+			return nil, code
+		}
+	case fate.State == api.FateApplied:
 		// Its result is asked for next, and may be gone with this very batch.
-		s.keepFate(nodeRequestOf(id), fate)
+		if atNode, _ := s.names(id); atNode.node != 0 && !s.isForeign(atNode) {
+			if stored, print := s.storedFate(atNode); stored.State == api.FateApplied {
+				s.keepFate(atNode, stored, print)
+			}
+		}
 	}
 	s.point.Op++
 	return encodeSettled(fate), ""
+}
+
+// names returns the node-assigned ID and the key that id stands for. Each is zero if there is none.
+// Only the ID of an original and the key of its retries stand for both.
+func (s *State) names(id api.RequestID) (atNode nodeRequest, key keyID) {
+	switch {
+	case id.Key != "":
+		key = keyID{id.Scope, id.Key}
+		if original, found := s.originalOf(key); found {
+			atNode = original
+		}
+	case id.Node != 0:
+		if atNode = nodeRequestOf(id); s.retriesByID() {
+			key = atNode.key()
+		}
+	}
+	return atNode, key
 }
 
 // encodeSettled encodes the reply to a FenceRequest or FreeRequest. It leaves out the reply of the
@@ -113,8 +131,9 @@ func encodeSettled(f api.Fate) []byte {
 // cannot be fenced. And if it had that key, its own reply would be stored where the other's is
 // looked for.
 func (s *State) isItself(r *api.Request, id api.RequestID) bool {
-	return id.Key != "" && id.Key == r.Identity.Key && id.Scope == r.Identity.Scope ||
-		id.Node == s.batch.Node && id.Boot == s.batch.Boot && id.Serial == r.Serial
+	atNode, key := s.names(id)
+	return key.key != "" && key == keyID{r.Identity.Scope, r.Identity.Key} ||
+		atNode.node == s.batch.Node && atNode.boot == s.batch.Boot && atNode.serial == r.Serial
 }
 
 // fence stores a fence, for the op that comes next.
@@ -139,6 +158,9 @@ func (s *State) fence(id api.RequestID) (refused api.Code) {
 			return api.CodeTooManyFences
 		}
 		s.scoped = s.scoped || id.Scope != ""
+		if s.retriesByID() {
+			s.settledOriginal(request)
+		}
 	default:
 		key := keyID{id.Scope, id.Key}
 		if !s.room(s.keyNeeds(key)) {
@@ -160,11 +182,11 @@ func (s *State) freeRequest(r *api.Request) (reply []byte, code api.Code) {
 	if fate.State == api.FateForeign {
 		return nil, api.CodeForbidden
 	}
-	if id.Key != "" && fate.State == api.FateApplied {
-		s.freeKey(keyID{id.Scope, id.Key})
+	atNode, key := s.names(id)
+	if key.key != "" && fate.State == api.FateApplied {
+		s.freeKey(key)
 	}
-	if row := s.kept.byID[nodeRequestOf(id)]; row != nil &&
-		row.state != api.FateFenced {
+	if row := s.kept.byID[atNode]; row != nil && row.state != api.FateFenced {
 		s.kept.remove(row)
 	}
 	s.point.Op++

@@ -21,8 +21,11 @@ func openTwo() (api.Batch, *drawnStream) {
 	return b, &drawnStream{serial: 2, serials: [][]uint64{nil, {1, 2}}}
 }
 
-// names are the keys of histories. The last ones share a slot, once there are any.
-var names = []string{"k", "l", "m", slotA + "1", slotA + "2", slotA + "3"}
+// names are the keys of histories. Some share a slot, once there are any, and some spell the
+// node-assigned ID of a request.
+var names = []string{
+	"k", "1.7.3", "l", "2.7.1", "m", "1.7.4", slotA + "1", slotA + "2", slotA + "3", "1.8.1", "1.7.6",
+}
 
 var drawKey = rapid.SampledFrom(names)
 
@@ -42,6 +45,7 @@ func drawID(t *rapid.T) api.RequestID {
 	switch rapid.IntRange(0, 2).Draw(t, "id") {
 	case 0:
 		return api.RequestID{
+			Scope:  rapid.SampledFrom([]string{"", "", "", "me"}).Draw(t, "scope"),
 			Node:   rapid.Uint64Range(1, 3).Draw(t, "node"),
 			Boot:   rapid.Uint64Range(thisBoot, thisBoot+2).Draw(t, "boot"),
 			Serial: rapid.Uint64Range(1, 12).Draw(t, "serial"),
@@ -96,7 +100,10 @@ func compareSettled(t *rapid.T, r *replica, m *model.Log) {
 	for node := uint64(1); node <= 3; node++ {
 		for boot := uint64(thisBoot); boot <= thisBoot+3; boot++ {
 			for serial := uint64(1); serial <= 14; serial++ {
-				ids = append(ids, api.RequestID{Node: node, Boot: boot, Serial: serial})
+				id := api.RequestID{Node: node, Boot: boot, Serial: serial}
+				if ids = append(ids, id); serial <= 6 && boot <= thisBoot+1 {
+					ids = append(ids, id.Alias(), api.ParseRequestID("me", id.String()))
+				}
 				if first := api.FirstBoot(m.Lineage); first > 0 {
 					ids = append(ids, api.RequestID{Node: node, Boot: first + boot, Serial: serial})
 				}

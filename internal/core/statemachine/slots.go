@@ -72,13 +72,18 @@ func (s *State) roomInSlot(slot keyID) bool {
 	return s.room(slot.bytes() + rowBytes)
 }
 
-// freeKey drops the reply of a key that has one. The numbers before it in a slot stay refused.
+// freeKey drops the reply that is stored under a key. The numbers before it in a slot stay refused.
 func (s *State) freeKey(id keyID) {
 	if row, found := s.keyRow(id); found {
-		s.keys.remove(row)
+		if row.state == api.FateApplied {
+			s.keys.remove(row)
+		}
 		return
 	}
 	slot, number := s.slotOf(id)
+	if number == 0 {
+		return
+	}
 	row, _ := s.slotRow(slot)
 	s.slots.remove(row)
 	if number > 1 {

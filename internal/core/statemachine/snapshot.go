@@ -2,6 +2,7 @@ package statemachine
 
 import (
 	"io"
+	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent"
@@ -14,10 +15,11 @@ import (
 // the calendar, from version 5 on the quota, from version 7 on the lineage, and the slots; and the
 // machine's own stream, in frames. The hash in the header covers all of it. A state is written in
 // the lowest version that can hold it. Version 6 adds scopes to the node sessions, the kept results
-// and the fences.
+// and the fences. Version 8 adds fingerprints to the node sessions and the kept results, and the
+// eviction marks after the slots.
 const (
 	snapshotMagic   = "drystone state "
-	snapshotVersion = 7
+	snapshotVersion = 8
 )
 
 // frozen is a State as of one point. It is immutable and written on any goroutine.
@@ -28,6 +30,7 @@ type frozen struct {
 	keys    keyRows
 	nodes   []*nodeSession
 	kept    persistent.Map[uint64, *keptRow]
+	evicted evictionMarks
 	slots   keyRows
 	fences  []nodeFence
 	clients persistent.Map[uint64, *clientSession]
@@ -70,7 +73,7 @@ func (s *State) freeze(f *frozen) {
 	s.kept.byAge = f.kept.Fork()
 	s.clients.rows = f.clients.Fork()
 	f.nodes = append([]*nodeSession(nil), s.nodes.rows...)
-	f.fences = s.fences.rows
+	f.fences, f.evicted = s.fences.rows, slices.Clone(s.evicted)
 }
 
 // WriteTo writes the snapshot.
@@ -85,7 +88,7 @@ func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	w.Uvarint(uint64(len(f.nodes)))
 	for _, session := range f.nodes {
-		session.write(w)
+		session.write(w, f.version)
 		if f.version >= 6 {
 			session.writeOwners(w)
 		}
@@ -95,6 +98,9 @@ func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if f.version >= 3 {
 		f.writeSlots(w)
+	}
+	if f.version >= 8 {
+		f.evicted.write(w)
 	}
 	frames := &frameWriter{to: w.Writer}
 	if _, err := f.machine.WriteTo(frames); err != nil {
@@ -149,6 +155,9 @@ func (f *frozen) writeSettled(w *replyWriter) {
 		w.Uvarint(row.index)
 		w.Uvarint(row.op)
 		w.reply(row.reply)
+		if f.version >= 8 {
+			w.Uint64(uint64(row.shortPrint()))
+		}
 	}
 	w.Uvarint(uint64(len(f.fences)))
 	for _, fence := range f.fences {
@@ -208,7 +217,7 @@ func (c *clientSession) write(w *replyWriter) {
 	}
 }
 
-func (n *nodeSession) write(w *replyWriter) {
+func (n *nodeSession) write(w *replyWriter, version byte) {
 	w.Uvarint(n.node)
 	w.Uvarint(n.boot)
 	w.Uvarint(n.number)
@@ -220,6 +229,12 @@ func (n *nodeSession) write(w *replyWriter) {
 		w.Uvarint(uint64(len(batch.results)))
 		for i := range batch.results {
 			writeResult(w, &batch.results[i])
+		}
+		if version >= 8 {
+			w.Bool(batch.prints != nil)
+		}
+		for _, print := range batch.prints {
+			w.Uint64(uint64(print))
 		}
 	}
 }

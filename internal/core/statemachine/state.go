@@ -52,16 +52,19 @@ type State struct {
 	keys        keyTable
 	nodes       nodeSessions
 	kept        keptTable
+	evicted     evictionMarks
 	slots       keyTable
 	fences      nodeFences
 	clients     clientSessions
 	scoped      bool   // a node-assigned request ID has had a scope, so snapshots need version 6
+	printed     bool   // there has been a shortPrint or an evictionMark, so they need version 8
 	epoch       uint64 // counts snapshots: rows of earlier epochs are shared with one
 
 	context   Context
 	inMachine bool         // the machine is executing a command
 	batch     *api.Batch   // that is being applied
 	results   []api.Result // of its requests so far: their session has them only when it is done
+	prints    []shortPrint // likewise; see batchResults
 	spent     int          // of its budget; see batchBudget
 	scratch   scratch
 	replies   replyArena
@@ -279,6 +282,9 @@ func (s *State) tablesHash(machine uint64) uint64 {
 	if s.point.Lineage != 0 {
 		h = Mix(h, s.point.Lineage)
 	}
+	for _, mark := range s.evicted {
+		h = Mix(h, mark.hash())
+	}
 	if s.point.Calendar == 0 {
 		return h // likewise those of the second
 	}
@@ -288,8 +294,11 @@ func (s *State) tablesHash(machine uint64) uint64 {
 // version is the lowest version of the snapshot that can hold the state. Version 1 has no client
 // sessions, fences and kept results; version 2 has no cluster version and no slots; version 3 has
 // no calendar; version 4 has no quota; version 5 has no scopes of node-assigned request IDs;
-// version 6 has no lineage.
+// version 6 has no lineage; version 7 has nothing for retries by request ID.
 func (s *State) version() byte {
+	if s.printed {
+		return 8
+	}
 	if s.point.Lineage != 0 {
 		return 7
 	}

@@ -24,7 +24,7 @@ func (l *Log) lookup(m *Moment, id api.RequestID) *row {
 	var x *row
 	switch {
 	case id.Node != 0:
-		return l.lookupAtNode(m, id)
+		return l.lookupWithRetries(m, id)
 	case id.Session != 0:
 		c, open := l.session(m, id.Session, id.Scope)
 		switch {
@@ -37,9 +37,13 @@ func (l *Log) lookup(m *Moment, id api.RequestID) *row {
 		}
 		x = l.numbers.past.at(m.Index, id)
 	default:
-		if x = l.keys.find(m, id); x == nil {
-			return l.lookupInSlot(m, id)
+		if x = l.keys.find(m, id); x != nil {
+			return x
 		}
+		if original, _ := m.names(id); original.Node != 0 {
+			return l.lookupOriginal(m, original)
+		}
+		return l.lookupInSlot(m, id)
 	}
 	if x == nil {
 		return absent
@@ -81,13 +85,10 @@ func (l *Log) lookupAtNode(m *Moment, id api.RequestID) *row {
 	if api.IsOldBoot(id.Boot, m.Lineage) {
 		return forgotten
 	}
-	if owner, known := l.owner(m, id); known && owner != id.Scope {
+	if l.isForeign(m, id) {
 		return foreign
 	}
-	if r := l.Known(id, m.Index); r != nil {
-		return &row{fate: fateOf(r)}
-	}
-	if x := l.kept.find(m, id); x != nil {
+	if x := l.stored(m, id); x != nil {
 		return x
 	}
 	if x := l.fenceOf(m, id); x != nil {
@@ -101,15 +102,16 @@ func (l *Log) lookupAtNode(m *Moment, id api.RequestID) *row {
 }
 
 // keep keeps a result for whoever asks later.
-func (l *Log) keep(id api.RequestID, f api.Fate) {
-	l.kept.store(l.Index, &row{id: id, fate: f, storedAt: l.LogTime})
+func (l *Log) keep(id api.RequestID, x *row) {
+	l.kept.store(l.Index, &row{id: id, request: x.request, fate: x.fate, storedAt: l.LogTime})
 }
 
 // settle executes a request that is about another one.
 func (l *Log) settle(b *api.Batch, r *api.Request) (reply []byte, code api.Code) {
 	id, err := api.DecodeRequestID(r.Command)
-	itself := id.Key != "" && id.Key == r.Identity.Key && id.Scope == r.Identity.Scope ||
-		unscoped(id) == stream{b.Node, b.Boot}.name(r.Serial)
+	atNode, key := l.names(id)
+	itself := key.Key != "" && key.Key == r.Identity.Key && key.Scope == r.Identity.Scope ||
+		unscoped(atNode) == stream{b.Node, b.Boot}.name(r.Serial)
 	if err != nil || itself || r.Kind == api.FreeRequest && id.Session != 0 {
 		return nil, api.CodeBadCommand
 	}
@@ -124,8 +126,14 @@ func (l *Log) settle(b *api.Batch, r *api.Request) (reply []byte, code api.Code)
 			return nil, code
 		}
 		f.State = api.FateFenced
-	case f.State == api.FateApplied && id.Node != 0:
-		l.keep(id, f)
+	case f.State == api.FateRefused && key.Key != "" && l.fenceOf(&l.Moment, id) == nil:
+		if code := l.fence(id); code != "" { // against its retries
+			return nil, code
+		}
+	case f.State == api.FateApplied && atNode.Node != 0:
+		if x := l.stored(&l.Moment, atNode); x != nil && x.fate.State == api.FateApplied {
+			l.keep(atNode, x)
+		}
 	}
 	l.Op++
 	f.Result.Reply = nil
@@ -135,17 +143,23 @@ func (l *Log) settle(b *api.Batch, r *api.Request) (reply []byte, code api.Code)
 // free drops what is stored of a request, unless that is a fence. The numbers before it in its slot
 // stay forgotten.
 func (l *Log) free(id api.RequestID, state api.FateState) {
+	atNode, id := l.names(id)
 	l.kept.removeIf(l.Index, func(x *row) bool {
-		return x.id == id && x.fate.State != api.FateFenced
+		return x.id == atNode && x.fate.State != api.FateFenced
 	})
 	if id.Key == "" || state != api.FateApplied {
 		return
 	}
 	if x := l.keys.find(&l.Moment, id); x != nil {
-		l.keys.remove(l.Index, x)
+		if x.fate.State == api.FateApplied {
+			l.keys.remove(l.Index, x)
+		}
 		return
 	}
 	slot, number := l.slotOf(id)
+	if number == 0 {
+		return
+	}
 	l.slots.remove(l.Index, l.slots.find(&l.Moment, slot))
 	if number > 1 {
 		l.slots.store(l.Index,

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -14,17 +15,31 @@ func (l *Log) ApplyFirst(e api.Entry, batches []api.Batch) []Done {
 		for _, id := range slices.Clone(l.open) {
 			l.end(id)
 		}
+		l.keepOnlyOriginals()
 		for of := range l.nodes {
 			l.nodes.set(l.Index, of, node{gone: true})
 			l.boots.set(l.Index, of.node, 0)
 		}
 		l.retired = nil
-		for _, t := range []*table{&l.kept, &l.fences} {
-			t.removeIf(l.Index, func(*row) bool { return true })
-		}
+		l.fences.removeIf(l.Index, func(*row) bool { return l.Version < api.RetryByIDSince })
 		if l.traits.Succeed != nil {
 			l.traits.Succeed(l.Context())
 		}
 	}
 	return l.finish(batches)
+}
+
+// keepOnlyOriginals keeps the old cluster's results that a retry may ask for, and no others.
+func (l *Log) keepOnlyOriginals() {
+	stays := func(id api.RequestID, x *row) bool {
+		return x.request != nil && api.IsOldBoot(id.Boot, l.Lineage)
+	}
+	l.kept.removeIf(l.Index, func(x *row) bool { return !stays(x.id, x) })
+	for _, id := range slices.SortedFunc(maps.Keys(l.came), func(a, b api.RequestID) int {
+		return slices.Compare([]uint64{a.Node, a.Boot, a.Serial}, []uint64{b.Node, b.Boot, b.Serial})
+	}) {
+		if x := l.came[id]; l.Known(id, l.Index) != nil && stays(id, x.row()) {
+			l.keep(x.scoped(id), x.row())
+		}
+	}
 }

@@ -27,6 +27,8 @@ type Log struct {
 	kept                 table // results whose callers were left without them, by their nodes' names
 	fences               table // of requests by their nodes' names
 
+	marks past[stream, mark]
+
 	lastCalendar uint64 // as of the entry before
 }
 
@@ -76,7 +78,11 @@ type arrival struct {
 	number uint64 // of the batch
 	result api.Result
 	scope  string // that owns its name
+
+	original *api.Request // without its guard; nil unless it has a reply, and its name is its key
 }
+
+func (a *arrival) row() *row { return &row{request: a.original, fate: fateOf(&a.result)} }
 
 // Done is what became of a batch.
 type Done struct {
@@ -103,6 +109,7 @@ func NewLog(m Machine) *Log {
 	l := &Log{
 		machine: m, nodes: past[stream, node]{}, boots: past[uint64, uint64]{},
 		came: map[api.RequestID]*arrival{}, clients: past[uint64, client]{},
+		marks: past[stream, mark]{},
 	}
 	l.traits = m.Traits()
 	l.Settings = api.DefaultSettings()
@@ -148,7 +155,7 @@ func (l *Log) finish(batches []api.Batch) (all []Done) {
 		all = append(all, l.batch(&batches[i]))
 	}
 	for l.kept.bytes+min(l.Bytes(), l.Settings.MaxRequestsBytes) > l.Settings.MaxRequestsBytes {
-		l.kept.remove(l.Index, l.kept.rows[0]) // what is promised to be stored needs the room
+		l.evictKept() // what is promised to be stored needs the room
 	}
 	return all
 }
@@ -185,6 +192,7 @@ func (l *Log) expire() {
 		for l.evict(t) {
 		}
 	}
+	l.expireMarks()
 	for len(l.retired) > 0 && l.due(l.nodes.at(l.Index, l.retired[0]).retiredAt) {
 		l.nodes.set(l.Index, l.retired[0], node{gone: true})
 		l.retired = l.retired[1:]
@@ -231,14 +239,18 @@ func (l *Log) batch(b *api.Batch) Done {
 	for i := range b.Requests {
 		result, scope := l.request(b, &b.Requests[i]), l.scopeOf(&b.Requests[i])
 		d.Results = append(d.Results, result)
-		l.came[of.name(result.Serial)] = &arrival{l.Index, b.Number, result, scope}
+		x := &arrival{index: l.Index, number: b.Number, result: result, scope: scope}
+		if result.Outcome == api.Applied && l.isOriginal(&b.Requests[i]) {
+			x.original = l.unguarded(&b.Requests[i])
+		}
+		l.came[of.name(result.Serial)] = x
 		n.noteOwner(owner{result.Serial, b.Number, scope})
 		n.serial = max(n.serial, result.Serial)
 	}
 	for _, serial := range b.Keep {
 		x := l.came[of.name(serial)]
 		if x != nil && x.number < b.Number && serial > n.acked {
-			l.keep(x.scoped(of.name(serial)), fateOf(&x.result))
+			l.keep(x.scoped(of.name(serial)), x.row())
 		}
 	}
 	if n.last == 0 {

@@ -64,6 +64,11 @@ func (l *Log) owner(m *Moment, id api.RequestID) (scope string, known bool) {
 	return "", false
 }
 
+func (l *Log) isForeign(m *Moment, id api.RequestID) bool {
+	owner, known := l.owner(m, id)
+	return known && owner != id.Scope
+}
+
 // fenceOf returns the fence of a node-assigned ID, or nil. An unscoped fence holds in all scopes.
 func (l *Log) fenceOf(m *Moment, id api.RequestID) *row {
 	if x := l.fences.past.at(m.Index, id); x != nil {

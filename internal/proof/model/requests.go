@@ -39,7 +39,10 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 			return result, api.CodeBadCommand
 		}
 	}
-	if id != (api.RequestID{}) {
+	// A retry's key without a row is judged further down.
+	original, _ := l.names(id)
+	isRetry := original.Node != 0 && l.keys.find(&l.Moment, id) == nil
+	if id != (api.RequestID{}) && !isRetry {
 		switch x := l.lookup(&l.Moment, id); {
 		case x.fate.State == api.FateForgotten:
 			return result, api.CodeReplyForgotten
@@ -57,9 +60,18 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 	if named.Scope = l.scopeOf(r); named.Scope != "" && id.Key != "" {
 		// It may be the retry of a write that was made without a token.
 		x := l.lookup(&l.Moment, unscoped(id))
-		if x.fate.State == api.FateApplied && l.same(x.request, r) {
+		hasRow := !isRetry || l.keys.find(&l.Moment, unscoped(id)) != nil
+		if hasRow && x.fate.State == api.FateApplied && l.same(x.request, r) {
 			return x.fate.Result, ""
 		}
+	}
+	if isRetry {
+		result, code = l.decideRetry(r, original)
+	} else if l.isOriginal(r) {
+		result, code = l.decideOriginal(r, named)
+	}
+	if code != "" || result.Outcome == api.Applied {
+		return result, code
 	}
 	waited, retention := int64(l.LogTime)-b.Admitted, int64(l.Settings.RequestRetentionMs)
 	switch {

@@ -65,6 +65,11 @@ func (c *Exec) Written() []string {
 
 // WithoutGuard returns an Exec without its guard, the watched names, or nil if it has none.
 func WithoutGuard(command []byte) []byte {
+	// Nearly every write comes here, on every node. An Exec has the count of its watched names right
+	// after its kind, so one without them need not be decoded.
+	if len(command) < 2 || command[1] == 0 {
+		return nil
+	}
 	o := declared.Write(command)
 	if o == nil || execution.KindOf(o) != KindExec {
 		return nil

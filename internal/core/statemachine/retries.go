@@ -1,0 +1,181 @@
+package statemachine
+
+import "github.com/drystone-store/drystone/internal/core/api"
+
+// A write without a key or session stores no row in the deduplication table, which makes it cheap.
+// From cluster version api.RetryByIDSince on it can be retried all the same: its node-assigned ID,
+// node.boot.serial, works as its idempotency key. Such a write is the "original", and a request
+// with that key is a "retry". They may reach the log in either order:
+//
+//   - A retry looks for the original's result in the node session, and in the kept table, where
+//     the node puts it if the caller did not get it. If the original was refused, or has not
+//     arrived, the retry is an ordinary request with a new key.
+//   - The original looks for a row under its key, and is not executed if there is one.
+//
+// A result that is gone was delivered, was freed or has expired, so its key is an ordinary one.
+// The exception is a kept result that was evicted early; see evictionMarks.
+
+// shortPrint is the fingerprint of a write without a key or session. Every such write needs one, so
+// it is not a cryptographic hash. It is 0 for all other requests, for those that were refused, and
+// before api.RetryByIDSince.
+type shortPrint uint64
+
+func shortPrintOf(kind api.RequestKind, command []byte, bilingual bool) shortPrint {
+	seed := uint64(kind) << 16
+	if len(command) > 0 {
+		first := command[0]
+		if bilingual && kind == api.MachineCommand {
+			first &^= DialectBit
+		}
+		seed, command = seed|1<<8|uint64(first), command[1:]
+	}
+	return shortPrint(HashBytes(seed, command) | 1)
+}
+
+// shortPrint returns the fingerprint by which a retry is compared with its original.
+func (s *State) shortPrint(r *api.Request) shortPrint {
+	command := r.Command
+	if s.traits.WithoutGuard != nil && r.Kind == api.MachineCommand {
+		if bare := s.traits.WithoutGuard(command); bare != nil {
+			command = bare
+		}
+	}
+	return shortPrintOf(r.Kind, command, s.traits.Bilingual)
+}
+
+func (s *State) retriesByID() bool { return s.point.Version >= api.RetryByIDSince }
+
+// isOriginal reports whether a request's node-assigned ID is its idempotency key.
+func (s *State) isOriginal(r *api.Request) bool {
+	return s.retriesByID() && r.Identity.Key == "" && r.Identity.Session == 0 && r.Serial != 0
+}
+
+// originalOf returns the node-assigned ID that a key spells, if it does.
+func (s *State) originalOf(key keyID) (id nodeRequest, found bool) {
+	if !s.retriesByID() {
+		return id, false
+	}
+	id.scope = key.scope
+	id.node, id.boot, id.serial, found = api.ParseNodeID(key.key)
+	return id, found
+}
+
+// key returns the idempotency key of the request's retries.
+func (id nodeRequest) key() keyID {
+	return keyID{id.scope, api.RequestID{Node: id.node, Boot: id.boot, Serial: id.serial}.String()}
+}
+
+// recordOriginal notes the fingerprint of the batch's request at a position, which has a reply.
+func (s *State) recordOriginal(position int) {
+	b := s.batch
+	r := &b.Requests[position]
+	if s.prints == nil {
+		s.prints, s.printed = make([]shortPrint, len(b.Requests)), true
+	}
+	s.prints[position] = s.shortPrint(r)
+	if r.Try { // its retry may be blocked at another node
+		s.settledOriginal(nodeRequest{b.Node, b.Boot, r.Serial, r.Identity.Scope})
+	}
+}
+
+// settledOriginal is State.settled for the retries of a request.
+func (s *State) settledOriginal(id nodeRequest) {
+	if s.context.watched {
+		s.settled(api.RequestID{Scope: id.scope, Key: id.key().key})
+	}
+}
+
+// fateOfOriginal returns the status of a key that has no row and spells id. It is applied, with the
+// fingerprint if there is one, fenced, forgotten, or absent if a retry would be executed.
+func (s *State) fateOfOriginal(id nodeRequest) (api.Fate, shortPrint) {
+	if s.isForeign(id) {
+		return api.Fate{State: api.FateAbsent}, 0
+	}
+	switch fate, print := s.storedFate(id); {
+	case fate.State == api.FateApplied:
+		fate.Result.Replayed = true
+		return fate, print
+	case fate.State == api.FateFenced, s.fences.has(id):
+		return api.Fate{State: api.FateFenced}, 0
+	case fate.State == api.FateAbsent && s.evicted.covers(id):
+		return api.Fate{State: api.FateForgotten}, 0
+	}
+	return api.Fate{State: api.FateAbsent}, 0
+}
+
+// recallOriginal decides about a retry whose key has no row, if its original is enough for that.
+func (s *State) recallOriginal(r *api.Request, id nodeRequest, print shortPrint) (
+	settled api.Result, found bool,
+) {
+	fate, stored := s.fateOfOriginal(id)
+	if fate.State == api.FateAbsent && id.scope != "" {
+		// As in recallUnscoped, only the same command finds a write that was made without a token.
+		id.scope = ""
+		fate, stored = s.fateOfOriginal(id)
+		if fate.State == api.FateFenced || stored != 0 && stored != print {
+			return api.Result{}, false
+		}
+	}
+	switch {
+	case fate.State == api.FateAbsent:
+		return api.Result{}, false
+	case fate.State != api.FateFenced && stored == 0: // evicted, or the commands cannot be compared
+		return s.refuse(r, api.CodeReplyForgotten), true
+	}
+	return s.repeat(r, fate, stored == print), true
+}
+
+// recallRetry decides about an original by the row under its key, if there is one. It gets the
+// reply of a retry with its command. Any other row fences it: if its caller is still waiting, the
+// row was not meant for it, and its node proposes it again under a new ID.
+func (s *State) recallRetry(r *api.Request, b *api.Batch) (settled api.Result, found bool) {
+	keyed := *r
+	keyed.Identity.Key = nodeRequest{node: b.Node, boot: b.Boot, serial: r.Serial}.key().key
+	settled, found = s.recall(&keyed, s.fingerprint(&keyed))
+	if found && settled.Outcome != api.Applied {
+		settled = s.refuse(r, api.CodeFenced)
+	}
+	return settled, found
+}
+
+// fateWithRetries returns the status of a node-assigned ID, which includes that of its retries.
+func (s *State) fateWithRetries(id nodeRequest) api.Fate {
+	fate := s.fateAtNode(id)
+	if !s.retriesByID() || fate.State == api.FateApplied || fate.State == api.FateForeign {
+		return fate
+	}
+	row, found := s.keyRow(id.key())
+	if found && (row.state == api.FateApplied || fate.State == api.FateAbsent) {
+		return row.fate()
+	}
+	return fate
+}
+
+// retryFilter spares nearly all originals the lookup of their key. It summarizes the keys of a
+// table that spell a node-assigned ID. Retries have lower serials than the new requests of their
+// boot, so these skip the lookup even while there are retries in the table. The filter is not
+// replicated: it may differ between replicas, but never misses a key.
+type retryFilter [64]retryBucket
+
+type retryBucket struct{ keys, maxSerial uint64 }
+
+func (f *retryFilter) bucket(node, boot uint64) *retryBucket {
+	return &f[(node*31+boot)%uint64(len(f))]
+}
+
+// count adds a key or, if times is -1, removes it.
+func (f *retryFilter) count(key []byte, times int) {
+	node, boot, serial, ok := api.ParseNodeID(key)
+	if !ok {
+		return
+	}
+	b := f.bucket(node, boot)
+	b.keys, b.maxSerial = b.keys+uint64(times), max(b.maxSerial, serial)
+	if b.keys == 0 {
+		b.maxSerial = 0
+	}
+}
+
+func (f *retryFilter) mayHave(node, boot, serial uint64) bool {
+	return serial <= f.bucket(node, boot).maxSerial
+}
