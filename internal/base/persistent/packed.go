@@ -2,6 +2,7 @@ package persistent
 
 import (
 	"encoding/binary"
+	"hash/maphash"
 	"iter"
 	"math/bits"
 	"slices"
@@ -31,23 +32,26 @@ type Packed struct {
 	drained     *page
 	drainedFrom string
 
-	sought place // the result of the last Seek; its page is nil after any change
+	sought place  // the result of the last Seek; its page is nil after any change
+	index  *index // nil until Seek is used on minIndexedKeys keys
 }
 
 // place is where the record of a key is, or would be.
 type place struct {
 	key     string
-	first   string // the key of the page in Packed.pages
+	first   string // the key of the page in Packed.pages, unless indexed
 	page    *page  // nil if the map has no page
 	at, end int    // in its records; equal if there is no such record
+	indexed bool   // it was found through the index
 }
 
 func (p *place) value() (value []byte, found bool) {
 	if p.at == p.end {
 		return nil, false
 	}
-	_, value, _ = split(p.page.records[p.at:p.end])
-	return value, true
+	record := p.page.records[p.at:p.end]
+	head, key, _ := lengths(record)
+	return record[head+key:], true
 }
 
 // page holds records: the lengths of key and value, as varints, and both. They are in the order of
@@ -55,54 +59,101 @@ func (p *place) value() (value []byte, found bool) {
 type page struct {
 	epoch   uint64 // of the map that may change it
 	records []byte
-	behind  int32 // where the last record that was added ends
-	run     int32 // how many were added there before, one behind the other
+	behind  int32  // where the last record that was added ends
+	run     int32  // how many were added there before, one behind the other
+	number  uint32 // in the index; only the newest fork uses it, so it may change in a shared page
 }
 
 // Len returns the number of keys.
 func (m *Packed) Len() int { return m.length }
 
 // Fork returns a map with the same content that may be changed; m may only be read from now on. It
-// takes constant time.
+// takes constant time. To roll back, fork m again: the earlier fork may then only be read.
 func (m *Packed) Fork() Packed {
+	if m.index != nil {
+		m.index.fork(m.epoch)
+	}
 	fork := *m
 	fork.pages, fork.epoch = m.pages.Fork(), m.epoch+1
 	return fork
 }
 
+// DropIndex keeps a map that was forked from holding the memory of its forks.
+func (m *Packed) DropIndex() { m.index = nil }
+
 // Get returns the value of k, and whether there is one. It is valid until the next change.
 func (m *Packed) Get(k string) (value []byte, found bool) {
-	at := m.search(k)
+	var at place
+	m.search(k, &at)
 	return at.value()
 }
 
 // Seek is like Get, but remembers where k is. Until the map changes, no other operation on k has to
-// search for it. Seek does not count as reading: do not call it on a map that was forked.
+// search for it. A key that was sought before is usually found in constant time, through a hash
+// index. Seek does not count as reading: do not call it on a map that was forked.
 func (m *Packed) Seek(k string) (value []byte, found bool) {
-	m.sought = m.search(k)
+	if !m.isSought(k) {
+		m.searchIndex(k, &m.sought)
+	}
 	return m.sought.value()
 }
 
-func (m *Packed) search(k string) place {
-	if m.sought.page != nil && m.sought.key == k {
-		return m.sought
-	}
-	at := place{key: k}
+func (m *Packed) isSought(k string) bool { return m.sought.page != nil && m.sought.key == k }
+
+// search finds the place of k in the tree.
+func (m *Packed) search(k string, at *place) {
+	at.key, at.at, at.end, at.indexed = k, 0, 0, false
 	if at.first, at.page, _ = m.pageOf(k); at.page != nil {
 		at.at, at.end = at.page.find(k)
 	}
-	return at
+}
+
+// searchIndex is like search, but tries the index first.
+func (m *Packed) searchIndex(k string, at *place) {
+	if m.index == nil && m.length >= minIndexedKeys {
+		m.index = &index{epoch: m.epoch}
+	}
+	if m.index != nil {
+		m.index.fit(m.length)
+	}
+	if m.index == nil || k >= m.topFrom { // as in a restore: the page is known
+		m.search(k, at)
+		return
+	}
+	hash := maphash.String(indexSeed, k)
+	if at.page, at.at, at.end = m.index.find(k, hash); at.page != nil {
+		at.key, at.indexed = k, true
+	} else if m.search(k, at); at.at < at.end {
+		m.index.add(hash, at.page)
+	}
+}
+
+// placeOf returns the place of k, for a change.
+func (m *Packed) placeOf(k string) *place {
+	if !m.isSought(k) {
+		m.search(k, &m.sought)
+	}
+	return &m.sought
+}
+
+// firstOf returns the key that the page of a place has in the tree.
+func (m *Packed) firstOf(at *place) string {
+	if at.indexed {
+		at.first, _, _ = m.pageOf(at.key)
+		at.indexed = false
+	}
+	return at.first
 }
 
 // Set gives k the value v, of which it keeps a copy.
 func (m *Packed) Set(k string, v []byte) {
-	var lengths [2 * binary.MaxVarintLen64]byte
-	head := binary.AppendUvarint(lengths[:0], uint64(len(k)))
+	var memory [2 * binary.MaxVarintLen64]byte
+	head := binary.AppendUvarint(memory[:0], uint64(len(k)))
 	head = binary.AppendUvarint(head, uint64(len(v)))
 	size := len(head) + len(k) + len(v)
 	for {
-		found := m.search(k)
-		p, at, end := m.own(&found), found.at, found.end
+		found := m.placeOf(k)
+		p, at, end := m.own(found), found.at, found.end
 		others := len(p.records) - (end - at)
 		if others > 0 && others+size > pageBytes {
 			m.divide(p, at, end, size)
@@ -121,11 +172,11 @@ func (m *Packed) Set(k string, v []byte) {
 
 // Delete removes k and reports whether it was there.
 func (m *Packed) Delete(k string) bool {
-	found := m.search(k)
+	found := m.placeOf(k)
 	if found.at == found.end {
 		return false
 	}
-	first, p, at, end := found.first, m.own(&found), found.at, found.end
+	first, p, at, end := m.firstOf(found), m.own(found), found.at, found.end
 	p.replace(at, end, 0)
 	m.length--
 	if m.drained = nil; at == 0 {
@@ -177,10 +228,32 @@ func (m *Packed) From(from string) iter.Seq2[[]byte, []byte] {
 
 // split takes the first of some records apart.
 func split(records []byte) (k, v, rest []byte) {
-	key, n := binary.Uvarint(records)
-	value, m := binary.Uvarint(records[n:])
-	start := uint64(n + m)
-	return records[start : start+key], records[start+key : start+key+value], records[start+key+value:]
+	head, key, value := lengths(records)
+	return records[head : head+key], records[head+key : head+key+value], records[head+key+value:]
+}
+
+// lengths returns the lengths of the three parts of the first of some records.
+func lengths(records []byte) (head, key, value int) {
+	if key, value = int(records[0]), int(records[1]); key|value < 0x80 {
+		return 2, key, value
+	} else if key|int(records[2]) < 0x80 {
+		return 3, key, value&0x7f | int(records[2])<<7
+	}
+	k, n := binary.Uvarint(records)
+	v, m := binary.Uvarint(records[n:])
+	return n + m, int(k), int(v)
+}
+
+// locate is like find, but faster, because it returns nothing if there is no record of k.
+func (p *page) locate(k string) (at, end int) {
+	for records := p.records; at < len(records); at = end {
+		head, key, value := lengths(records[at:])
+		start := at + head
+		if end = start + key + value; string(records[start:start+key]) == k {
+			return at, end
+		}
+	}
+	return 0, 0
 }
 
 // find returns where the record of k is. If there is none, it is empty, and where it would be.
@@ -220,7 +293,8 @@ func (m *Packed) setPage(first string, p *page) {
 	}
 }
 
-func (m *Packed) deletePage(first string) {
+func (m *Packed) deletePage(first string, p *page) {
+	m.index.remove(p)
 	m.pages.Delete(first)
 	m.drained = nil
 	if first == m.topFrom {
@@ -230,17 +304,19 @@ func (m *Packed) deletePage(first string) {
 
 // own returns the page of a place, to be changed. It is copied if a fork shares it.
 func (m *Packed) own(at *place) *page {
-	m.sought.page = nil
 	p := at.page
+	m.sought.page = nil
 	switch {
 	case p == nil:
 		p = &page{epoch: m.epoch}
 	case p.epoch == m.epoch:
 		return p
 	default:
+		old := p
 		p = &page{epoch: m.epoch, records: slices.Clone(p.records), behind: p.behind, run: p.run}
+		m.index.replace(old, p)
 	}
-	m.setPage(at.first, p)
+	m.setPage(m.firstOf(at), p)
 	return p
 }
 
@@ -316,7 +392,7 @@ func (p *page) middle() int {
 // merge puts the records of the next page behind those of one that has few, if both have.
 func (m *Packed) merge(first string, p *page) {
 	if len(p.records) == 0 && first != "" {
-		m.deletePage(first) // its keys are for the page before
+		m.deletePage(first, p) // its keys are for the page before
 		return
 	}
 	for next, q := range m.pages.From(first) {
@@ -325,7 +401,7 @@ func (m *Packed) merge(first string, p *page) {
 		}
 		if len(p.records)+len(q.records) <= pageBytes/2 {
 			copy(p.replace(len(p.records), len(p.records), len(q.records)), q.records)
-			m.deletePage(next)
+			m.deletePage(next, q)
 		}
 		return
 	}

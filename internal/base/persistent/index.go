@@ -1,0 +1,167 @@
+package persistent
+
+import "hash/maphash"
+
+// index is a hash table from the keys of a Packed to their pages. It spares Seek the descent
+// through the tree, in which most steps miss the CPU's cache.
+//
+// It is a cache, and not a part of the content. A slot may be out of date, or belong to another
+// key. But pages has only pages of the newest fork, so a record that is found in one of them is the
+// right one. If none is found, Seek searches the tree and fills a slot.
+//
+// All forks of a map share one index, and only the newest uses it. A map keeps its index for good,
+// because a page has one number: a rollback must not return to an index that has lost track of it.
+type index struct {
+	buckets []bucket
+	pages   []*page  // by page.number; 0 is not used
+	free    []uint32 // the numbers without a page
+	epoch   uint64   // of the newest fork
+
+	// recent has the numbers of all pages whose epoch is above recentAfter, for a rollback.
+	recent      []uint32
+	recentAfter uint64
+
+	loaded byte // keeps the compiler from removing the reads of load
+}
+
+// bucket has the newest slot first. A slot is the number of a page, and checkBits more bits of the
+// key's hash.
+type bucket [8]uint32
+
+const (
+	checkBits = 8
+	checkMask = 1<<checkBits - 1
+	maxPages  = 1 << (32 - checkBits)
+
+	// An index is built for keysPerBucket, and is replaced when the map has left the bounds. So it
+	// takes 6 to 16 bytes for each key, and its buckets at most 64 MiB.
+	minKeysPerBucket, keysPerBucket, maxKeysPerBucket = 2, 3, 5
+	maxBuckets                                        = 2 << 20
+
+	minIndexedKeys = 64
+	maxRecent      = 1024
+	cacheLineBytes = 64
+)
+
+// indexSeed differs between processes. It decides only which searches are fast.
+var indexSeed = maphash.MakeSeed()
+
+// fit empties the index unless its size suits a map with so many keys.
+func (x *index) fit(keys int) {
+	keys = min(max(keys, minIndexedKeys), maxBuckets*keysPerBucket)
+	if n := len(x.buckets); keys < n*minKeysPerBucket || keys > n*maxKeysPerBucket {
+		x.buckets = make([]bucket, (keys+keysPerBucket-1)/keysPerBucket)
+		x.dropPages()
+	}
+}
+
+func (x *index) dropPages() {
+	x.pages, x.free = make([]*page, 1), nil
+	x.resetRecent(0)
+}
+
+func (x *index) bucketOf(hash uint64) *bucket {
+	return &x.buckets[hash>>32*uint64(len(x.buckets))>>32]
+}
+
+// pageOf returns the page in a slot, or nil if the slot is not for a hash.
+func (x *index) pageOf(slot uint32, hash uint64) *page {
+	if number := int(slot >> checkBits); byte(slot) == byte(hash) && number < len(x.pages) {
+		return x.pages[number]
+	}
+	return nil
+}
+
+// find returns the page of a key and where its record is, or nil if the index does not have it.
+func (x *index) find(k string, hash uint64) (p *page, at, end int) {
+	for _, slot := range x.bucketOf(hash) {
+		if p = x.pageOf(slot, hash); p != nil {
+			x.load(p)
+			if at, end = p.locate(k); at < end {
+				return p, at, end
+			}
+		}
+	}
+	return nil, 0, 0
+}
+
+// load reads a page into the CPU's cache. Its misses overlap here, while those of a search would
+// follow each other.
+func (x *index) load(p *page) {
+	sum, records := byte(0), p.records[:min(len(p.records), pageBytes)]
+	for at := 0; at < len(records); at += cacheLineBytes {
+		sum += records[at]
+	}
+	x.loaded = sum
+}
+
+// add records the page of a key, in place of the oldest slot of its bucket.
+func (x *index) add(hash uint64, p *page) {
+	if !x.has(p) {
+		switch last := len(x.free) - 1; {
+		case last >= 0:
+			p.number, x.free = x.free[last], x.free[:last]
+		case len(x.pages) < maxPages:
+			p.number, x.pages = uint32(len(x.pages)), append(x.pages, nil)
+		default:
+			return
+		}
+		x.set(p)
+	}
+	b := x.bucketOf(hash)
+	copy(b[1:], b[:])
+	b[0] = p.number<<checkBits | uint32(hash&checkMask)
+}
+
+// has reports whether a page has a number. x may be nil.
+func (x *index) has(p *page) bool {
+	return x != nil && int(p.number) < len(x.pages) && x.pages[p.number] == p
+}
+
+func (x *index) set(p *page) {
+	x.pages[p.number] = p
+	if p.epoch > x.recentAfter {
+		if x.recent = append(x.recent, p.number); len(x.recent) == maxRecent {
+			x.resetRecent(x.epoch)
+		}
+	}
+}
+
+// resetRecent empties recent. No page in the index may be of a later epoch.
+func (x *index) resetRecent(epoch uint64) { x.recent, x.recentAfter = x.recent[:0], epoch }
+
+// replace gives the number of a page to its copy, so that the slots of its keys stay right.
+func (x *index) replace(old, p *page) {
+	if x.has(old) {
+		p.number = old.number
+		x.set(p)
+	}
+}
+
+// remove forgets a page that has left the map.
+func (x *index) remove(p *page) {
+	if x.has(p) {
+		x.pages[p.number], x.free = nil, append(x.free, p.number)
+	}
+}
+
+// fork notes that the map of an epoch is forked. If that is not the newest, it is a rollback, and
+// the index forgets the pages of the abandoned forks. The older pages are all in that map.
+func (x *index) fork(epoch uint64) {
+	switch {
+	case epoch == x.epoch:
+		if len(x.recent) >= maxRecent/2 { // it should not fill up between here and a rollback
+			x.resetRecent(epoch)
+		}
+	case epoch < x.recentAfter:
+		x.dropPages()
+	default:
+		for _, number := range x.recent {
+			if p := x.pages[number]; p != nil && p.epoch > epoch {
+				x.remove(p)
+			}
+		}
+		x.resetRecent(epoch)
+	}
+	x.epoch = epoch + 1
+}
