@@ -86,8 +86,8 @@ func (s *Store) Apply(ctx *statemachine.Context, cmd []byte) (reply []byte) {
 
 // mayOverdraw reports whether a command may exceed its allowance, and so needs a checkpoint.
 func mayOverdraw(x *execution.Execution, ctx *statemachine.Context, a operation.Argument) bool {
-	pop, isPop := a.(*native.Pop)
-	return ctx.Allowance > 0 && !(isPop && pop.IsCheap(x))
+	return ctx.Allowance > 0 &&
+		maxCost(x, a, ctx.Allowance) > min(ctx.Allowance, keyspace.UnknownCost-1)
 }
 
 // publish wakes the requests and the watchers that the changes so far concern.
@@ -143,7 +143,7 @@ func (s *Store) answer(
 	if ctx.Cost = x.Cost; x.Overdrawn(0) {
 		return nil // it is refused
 	}
-	reply := execution.EncodeReply(s.reply[:0], r)
+	reply := r.Append(s.reply[:0])
 	if cap(reply) <= execution.MaxKeptBytes {
 		s.reply = reply
 	}

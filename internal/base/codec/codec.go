@@ -105,6 +105,10 @@ func (d *Decoder) Uint16() uint16 {
 
 // Uvarint reads a varint in its shortest form.
 func (d *Decoder) Uvarint() uint64 {
+	if rest := d.rest; len(rest) > 0 && rest[0] < 0x80 {
+		d.rest = rest[1:]
+		return uint64(rest[0])
+	}
 	n, size := binary.Uvarint(d.rest)
 	switch {
 	case size == 0:
@@ -132,7 +136,7 @@ func (d *Decoder) Count(minBytes int) int {
 // Bytes reads a varint length and that many bytes. The result aliases the input, with no room to
 // grow into it, and is nil when empty.
 func (d *Decoder) Bytes() []byte {
-	return d.Take(uint64(d.Count(1)))
+	return d.Take(d.Uvarint())
 }
 
 // Take reads the next n bytes, as Bytes does.

@@ -11,16 +11,32 @@ type Strings struct{ chunk strings.Builder }
 
 // Of returns string(b).
 func (s *Strings) Of(b []byte) string {
-	if len(b) == 0 || len(b) > stringChunk/4 {
+	if !s.reserve(len(b)) {
 		return string(b)
 	}
-	if s.chunk.Cap()-s.chunk.Len() < len(b) {
+	s.chunk.Write(b)
+	return s.chunk.String()[s.chunk.Len()-len(b):]
+}
+
+// Clone returns a copy of text.
+func (s *Strings) Clone(text string) string {
+	if !s.reserve(len(text)) {
+		return strings.Clone(text)
+	}
+	s.chunk.WriteString(text)
+	return s.chunk.String()[s.chunk.Len()-len(text):]
+}
+
+// reserve makes space in the chunk for a string, or returns false if it does not belong there.
+func (s *Strings) reserve(length int) bool {
+	if length == 0 || length > stringChunk/4 {
+		return false
+	}
+	if s.chunk.Cap()-s.chunk.Len() < length {
 		s.chunk.Reset()
 		s.chunk.Grow(stringChunk)
 	}
-	start := s.chunk.Len()
-	s.chunk.Write(b)
-	return s.chunk.String()[start:]
+	return true
 }
 
 // maxScratchValues is the length of the longest list of values for which a Scratch keeps memory.
@@ -36,7 +52,7 @@ type Scratch struct {
 // Decode is like the function Decode. Strings in fields come from a Strings, and lists of values
 // are valid until Release.
 func (s *Scratch) Decode(b []byte, fields interface{ Record(*Record) }) error {
-	s.record = Record{reads: true, from: NewDecoder(b), scratch: s}
+	s.record.reads, s.record.scratch, s.record.from.rest = true, s, b
 	fields.Record(&s.record)
 	err := s.record.from.End()
 	s.record.from = Decoder{}
@@ -45,6 +61,9 @@ func (s *Scratch) Decode(b []byte, fields interface{ Record(*Record) }) error {
 
 // Release drops all references to the bytes that were decoded.
 func (s *Scratch) Release() {
+	if len(s.values) == 0 {
+		return
+	}
 	clear(s.values)
 	if s.values = s.values[:0]; cap(s.values) > maxScratchValues {
 		s.values = nil

@@ -194,3 +194,19 @@ func TestFullHistoryAllocatesNothingPerChange(t *testing.T) {
 		t.Errorf("%v allocations for %d changes", n, len(changes))
 	}
 }
+
+// The changes of the history share chunks of memory, which a slow watcher must not keep alive.
+func TestWatcherCopiesShortValues(t *testing.T) {
+	f := newFixture(t, 64<<20)
+	w, _ := f.watch("k")
+	chunk := []byte("value")
+	f.op++
+	f.Changed([]keyspace.Change{{Op: f.op, Part: 1, Key: "k", Value: chunk}})
+	batch, _ := w.Next()
+	f.put("other", mebibyte, 20)
+	for _, c := range []keyspace.Change{batch[0], w.held[0]} {
+		if string(c.Value) != "value" || &c.Value[0] == &chunk[0] {
+			t.Errorf("the value %q is wrong, or is not a copy", c.Value)
+		}
+	}
+}

@@ -83,7 +83,7 @@ func (w *Watcher) scan(
 			return false
 		}
 		if w.taken = positionOf(&c); strings.HasPrefix(c.Key, w.prefix) {
-			batch = append(batch, c)
+			batch = append(batch, c.Detached()) // a slow client keeps it for long
 		}
 		return true
 	}
@@ -136,7 +136,7 @@ func (w *Watcher) hold(c keyspace.Change) {
 		w.end()
 		return
 	}
-	w.held = append(w.held, c)
+	w.held = append(w.held, c.Detached())
 }
 
 func (w *Watcher) end() {

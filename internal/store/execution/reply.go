@@ -146,7 +146,10 @@ func mark(field uint64, has bool) uint64 {
 }
 
 // EncodeReply appends the encoding of r to dst.
-func EncodeReply(dst []byte, r Reply) []byte {
+func EncodeReply(dst []byte, r Reply) []byte { return r.Append(dst) }
+
+// Append is EncodeReply without a copy of the reply.
+func (r *Reply) Append(dst []byte) []byte {
 	fields := r.has()
 	dst = append(dst, byte(r.Kind), byte(r.Code))
 	dst = binary.AppendUvarint(dst, fields)

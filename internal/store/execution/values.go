@@ -4,7 +4,7 @@ package execution
 const MaxKeptBytes = 64 << 10
 
 // maxKeptValues is how many values the next reply may find memory for.
-const maxKeptValues = 64
+const maxKeptValues = 1024
 
 // Values holds Reply.Values until the reply is encoded, in memory that is reused.
 type Values struct {
@@ -22,18 +22,28 @@ func (v *Values) Add(item string) {
 	}
 }
 
+// Only returns a list with one value, which it does not copy, in place of all others.
+func (v *Values) Only(value []byte) [][]byte {
+	v.Reset()
+	v.All = append(v.All, value)
+	return v.All
+}
+
 // AddReply adds the encoding of a reply.
-func (v *Values) AddReply(r Reply) {
+func (v *Values) AddReply(r *Reply) {
 	if start := len(v.memory); start+r.ResultBytes() < MaxKeptBytes {
-		v.memory = EncodeReply(v.memory, r)
+		v.memory = r.Append(v.memory)
 		v.All = append(v.All, v.memory[start:])
 	} else {
-		v.All = append(v.All, EncodeReply(nil, r))
+		v.All = append(v.All, r.Append(nil))
 	}
 }
 
 // Reset drops all values.
 func (v *Values) Reset() {
+	if len(v.All) == 0 {
+		return
+	}
 	clear(v.All)
 	if v.All, v.memory = v.All[:0], v.memory[:0]; cap(v.All) > maxKeptValues {
 		v.All = nil

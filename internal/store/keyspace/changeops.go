@@ -53,7 +53,8 @@ func (k *Keyspace) setDeletion(bucket, op uint64) {
 // ChangedSince reports whether a name has changed after an op. Expiry counts as a change, even
 // before the name is removed.
 func (e *Editor) ChangedSince(name string, op uint64) bool {
-	if o, found := e.stored(name); found && !o.Permanent {
+	var o Object
+	if e.stored(name, &o) && !o.Permanent {
 		return o.changedAt > op || e.Expired(o.Expires)
 	}
 	own, _ := e.deletions.ops.Get(bucketOf(name))

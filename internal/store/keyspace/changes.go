@@ -7,13 +7,25 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// Change is a put, a deletion or an expiry of a key.
+// Change is a put, a deletion or an expiry of a key. Its key and a short value share chunks of
+// memory with the changes before and after it. To keep it without those, use Detached.
 type Change struct {
 	Op    uint64
 	Part  uint64 // numbers the changes of one op, from 1
 	Event Event
 	Key   string
 	Value []byte // after a Put; it must not be modified
+}
+
+// Values of up to maxChunkedBytes are copied into chunks, to save an allocation for each.
+const maxChunkedBytes, chunkBytes = 1 << 10, 16 << 10
+
+// Detached returns a copy of the change that keeps no other change in memory.
+func (c Change) Detached() Change {
+	if c.Key = strings.Clone(c.Key); len(c.Value) <= maxChunkedBytes {
+		c.Value = bytes.Clone(c.Value)
+	}
+	return c
 }
 
 // Event is what happened to a key.
@@ -50,10 +62,17 @@ func hashOfLastChange(op uint64) uint64 {
 
 // copyToNote returns a copy of a value for note, unless the change will have no observer.
 func (e *Editor) copyToNote(value []byte) []byte {
-	if e.observer == nil {
+	switch {
+	case e.observer == nil:
 		return nil
+	case len(value) == 0 || len(value) > maxChunkedBytes:
+		return bytes.Clone(value)
+	case len(value) > len(e.chunk):
+		e.chunk = make([]byte, chunkBytes)
 	}
-	return bytes.Clone(value)
+	n := copy(e.chunk, value)
+	value, e.chunk = e.chunk[:n:n], e.chunk[n:]
+	return value
 }
 
 // note records a change. It keeps value.
@@ -68,7 +87,9 @@ func (e *Editor) note(event Event, key string, value []byte) {
 	if n := len(e.changes); n > 0 && e.changes[n-1].Op == e.Op {
 		part = e.changes[n-1].Part + 1
 	}
-	e.changes = append(e.changes, Change{e.Op, part, event, strings.Clone(key), value})
+	e.changes = append(e.changes, Change{})
+	c := &e.changes[len(e.changes)-1]
+	c.Op, c.Part, c.Event, c.Key, c.Value = e.Op, part, event, key, value
 }
 
 // Publish passes the recorded changes to the observer. They must be final.
@@ -76,6 +97,10 @@ func (e *Editor) Publish() {
 	if e.gap && e.observer != nil {
 		e.observer.Restored(e.lastChange)
 	} else if len(e.changes) > 0 {
+		for i := range e.changes {
+			c := &e.changes[i]
+			c.Key = e.changedKeys.Clone(c.Key) // it may share memory with the names of other commands
+		}
 		e.observer.Changed(e.changes)
 	}
 	e.gap, e.changes = false, emptied(e.changes)

@@ -9,15 +9,18 @@ type collection interface {
 	// traits returns what is the same for all objects.
 	traits() traits
 
-	find(name string) (Object, bool)
+	// find fills in an empty Object, and reports whether the name exists.
+	find(name string, o *Object) bool
 	// from yields the objects in the order of their names, from a name on.
 	from(name string) iter.Seq[Object]
 	// count returns the number of objects, and how many of them are not Object.Empty.
 	count() (all, filled int)
 
-	// The next four methods are not called for a permanent type, and only with a name that exists.
+	// The next five methods are not called for a permanent type, and only with a name that exists.
 
 	remove(e *Editor, name string, why Event)
+	// maxRemoveCost bounds what remove adds to Editor.Cost, or returns UnknownCost.
+	maxRemoveCost(name string) int
 	// rename gives an object another name, with its deadline, in place of what has that name.
 	rename(e *Editor, from string, to Object)
 	setDeadline(e *Editor, name string, expires uint64)

@@ -21,13 +21,14 @@ type permanent struct{}
 const errPermanent = "keyspace: a permanent object is changed"
 
 func (permanent) remove(*Editor, string, Event)       { panic(errPermanent) }
+func (permanent) maxRemoveCost(string) int            { panic(errPermanent) }
 func (permanent) rename(*Editor, string, Object)      { panic(errPermanent) }
 func (permanent) setDeadline(*Editor, string, uint64) { panic(errPermanent) }
 
-func (c *decisions) object(name string, row []byte) Object {
+func (c *decisions) describe(name string, row []byte, o *Object) {
 	index, n := binary.Uvarint(row)
 	value := row[n:]
-	return Object{
+	*o = Object{
 		Name: name, Type: Decision, Size: uint64(len(value)), Permanent: true, Value: value, Index: index,
 		Bytes: uint64(len(name) + len(value) + rowBytes), in: c,
 	}
@@ -35,16 +36,21 @@ func (c *decisions) object(name string, row []byte) Object {
 
 func (*decisions) traits() traits { return traits{of: Decision, permanent: true} }
 
-func (c *decisions) find(name string) (Object, bool) {
-	if row, found := c.rows.Get(name); found {
-		return c.object(name, row), true
+func (c *decisions) find(name string, o *Object) bool {
+	row, found := c.rows.Get(name)
+	if found {
+		c.describe(name, row, o)
 	}
-	return Object{}, false
+	return found
 }
 
 func (c *decisions) from(name string) iter.Seq[Object] {
 	return func(yield func(Object) bool) {
-		c.rows.From(name)(func(name, row []byte) bool { return yield(c.object(string(name), row)) })
+		c.rows.From(name)(func(name, row []byte) bool {
+			var o Object
+			c.describe(string(name), row, &o)
+			return yield(o)
+		})
 	}
 }
 
@@ -52,7 +58,7 @@ func (c *decisions) count() (all, filled int) { return c.rows.Len(), c.rows.Len(
 
 func (c *decisions) clear()  { *c = decisions{rows: table{seed: 0x646563}} } // "dec"
 func (c *decisions) fork()   { c.rows.fork() }
-func (c *decisions) freeze() { c.rows.frozen = true }
+func (c *decisions) freeze() { c.rows.freeze() }
 
 func (c *decisions) format() byte {
 	if c.rows.Len() > 0 {

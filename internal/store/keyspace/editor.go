@@ -1,6 +1,9 @@
 package keyspace
 
-import "github.com/drystone-store/drystone/internal/core/statemachine"
+import (
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
 
 // TouchCost is what a value or a row adds to Editor.Cost, besides its bytes.
 const TouchCost = 32
@@ -18,12 +21,15 @@ type Editor struct {
 	offers   []statemachine.Offer // a rollback leaves them: a needless wake-up is harmless
 	observer Observer
 	row      []byte // memory of the last row, used again
+
+	changedKeys codec.Strings // the memory of Change.Key
 }
 
 // journal is what a command has done that a rollback takes back, besides the data.
 type journal struct {
 	deadlines int      // how many it has set; see KeepUp
 	changes   []Change // for the observer
+	chunk     []byte   // the unused memory for their values
 	gap       bool     // it has changed more keys than it reports
 }
 

@@ -62,7 +62,8 @@ func (e *Editor) Overdue() iter.Seq2[int, bool] {
 			if !e.Expired(at) {
 				return
 			}
-			o, _ := e.stored(name)
+			var o Object
+			e.stored(name, &o)
 			if !yield(TouchCost+len(due), of == o.Type && !o.Empty) {
 				return
 			}
@@ -109,7 +110,8 @@ func (e *Editor) vacate(name string) {
 	if e.due.Len() == 0 {
 		return
 	}
-	if o, found := e.stored(name); found && e.Expired(o.Expires) {
+	var o Object
+	if e.stored(name, &o) && e.Expired(o.Expires) {
 		o.in.remove(e, name, Expired)
 	}
 }

@@ -19,22 +19,22 @@ type keys struct {
 }
 
 type key struct {
-	revision, expires uint64
-	value             []byte
-	long              longValue // empty unless value is its bytes
+	expires uint64
+	value   []byte
+	long    longValue // empty unless value is its bytes
 }
 
 // splitKey reads a row, which the value is a part of.
-func splitKey(row []byte) key {
+func splitKey(row []byte) (revision, expires uint64, value []byte) {
 	revision, n := binary.Uvarint(row)
 	expires, m := binary.Uvarint(row[n:])
-	return key{revision: revision, expires: expires, value: row[n+m:]}
+	return revision, expires, row[n+m:]
 }
 
-// keyOf is splitKey with the key's long value, if it has one.
-func (c *keys) keyOf(name string, row []byte) key {
-	k := splitKey(row)
-	if len(k.value) == 0 {
+// get returns a key that exists.
+func (c *keys) get(name string) (k key) {
+	row, _ := c.rows.Get(name)
+	if _, k.expires, k.value = splitKey(row); len(k.value) == 0 {
 		k.long, _ = c.long.Get(name)
 		if k.long.bytes != nil {
 			k.value = k.long.bytes
@@ -43,33 +43,36 @@ func (c *keys) keyOf(name string, row []byte) key {
 	return k
 }
 
-// get returns a key that exists.
-func (c *keys) get(name string) key {
-	row, _ := c.rows.Get(name)
-	return c.keyOf(name, row)
-}
-
-func (c *keys) object(name string, row []byte) Object {
-	k := c.keyOf(name, row)
-	return Object{
-		Name: name, Type: Key, Expires: k.expires, Size: uint64(len(k.value)),
-		Bytes: uint64(len(name) + len(k.value) + rowBytes), CopyBytes: len(k.value) - len(k.long.bytes),
-		Value: k.value, Revision: k.revision, changedAt: k.revision, in: c,
+// describe fills in an empty Object.
+func (c *keys) describe(name string, row []byte, o *Object) {
+	revision, expires, value := splitKey(row)
+	if o.CopyBytes = len(value); len(value) == 0 {
+		if long, found := c.long.Get(name); found {
+			value = long.bytes
+		}
 	}
+	o.Name, o.Type, o.in, o.Value = name, Key, c, value
+	o.Expires, o.Revision, o.changedAt = expires, revision, revision
+	o.Size, o.Bytes = uint64(len(value)), uint64(len(name)+len(value)+rowBytes)
 }
 
 func (*keys) traits() traits { return traits{of: Key, watchable: true} }
 
-func (c *keys) find(name string) (Object, bool) {
-	if row, found := c.rows.Get(name); found {
-		return c.object(name, row), true
+func (c *keys) find(name string, o *Object) bool {
+	row, found := c.rows.Get(name)
+	if found {
+		c.describe(name, row, o)
 	}
-	return Object{}, false
+	return found
 }
 
 func (c *keys) from(name string) iter.Seq[Object] {
 	return func(yield func(Object) bool) {
-		c.rows.From(name)(func(name, row []byte) bool { return yield(c.object(string(name), row)) })
+		c.rows.From(name)(func(name, row []byte) bool {
+			var o Object
+			c.describe(string(name), row, &o)
+			return yield(o)
+		})
 	}
 }
 
@@ -83,13 +86,18 @@ func (c *keys) remove(e *Editor, name string, why Event) {
 	e.note(why, name, nil)
 }
 
+func (c *keys) maxRemoveCost(name string) int {
+	row, _ := c.rows.Get(name)
+	return len(name) + len(row) + TouchCost
+}
+
 func (c *keys) rename(e *Editor, from string, to Object) {
 	k := c.get(from)
 	if k.long.bytes == nil {
 		k.value = bytes.Clone(k.value) // it is a part of the row
 	}
 	c.remove(e, from, Deleted)
-	c.replace(e, &to, k)
+	c.replace(e, &to, &k)
 }
 
 func (c *keys) setDeadline(e *Editor, name string, expires uint64) {
@@ -98,7 +106,7 @@ func (c *keys) setDeadline(e *Editor, name string, expires uint64) {
 		e.CountDeadline()
 	}
 	k.expires = expires
-	c.set(e, name, k)
+	c.set(e, name, &k)
 }
 
 func (c *keys) clear() { *c = keys{rows: table{seed: 0x6b6579}} } // "key"
@@ -108,7 +116,7 @@ func (c *keys) fork() {
 	c.long = c.long.Fork()
 }
 
-func (c *keys) freeze() { c.rows.frozen = true }
+func (c *keys) freeze() { c.rows.freeze() }
 
 func (c *keys) format() byte {
 	if c.long.Len() > 0 {
@@ -120,12 +128,17 @@ func (c *keys) format() byte {
 // SetKey gives a key a value and a deadline, or creates it. The name must not stand for another
 // type.
 func (e *Editor) SetKey(name string, value []byte, expires uint64) {
-	e.keys.set(e, name, key{value: value, expires: expires})
+	e.keys.set(e, name, &key{value: value, expires: expires})
+}
+
+// MaxSetCost bounds what the new row of a key adds to Editor.Cost.
+func MaxSetCost(name string, value []byte) int {
+	return len(name) + 2*binary.MaxVarintLen64 + len(value) + TouchCost
 }
 
 // ReplaceByKey is like SetKey, but takes the place of any object that is not permanent.
 func (e *Editor) ReplaceByKey(o *Object, value []byte, expires uint64) {
-	e.keys.replace(e, o, key{value: value, expires: expires})
+	e.keys.replace(e, o, &key{value: value, expires: expires})
 }
 
 // Append appends to the value of a key, or creates one in place of an empty object.
@@ -137,10 +150,10 @@ func (e *Editor) Append(o *Object, more []byte) {
 	k := e.keys.get(o.Name)
 	k.long = k.long.append(more)
 	k.value, e.Cost = k.long.bytes, e.Cost+len(more)
-	e.keys.set(e, o.Name, k)
+	e.keys.set(e, o.Name, &k)
 }
 
-func (c *keys) replace(e *Editor, o *Object, k key) {
+func (c *keys) replace(e *Editor, o *Object, k *key) {
 	if o.Type != Key {
 		e.Delete(o)
 	}
@@ -151,7 +164,7 @@ func (c *keys) replace(e *Editor, o *Object, k key) {
 }
 
 // set stores a key, with the command's op as its revision.
-func (c *keys) set(e *Editor, name string, k key) {
+func (c *keys) set(e *Editor, name string, k *key) {
 	e.vacate(name)
 	if e.Version >= IncrementalSince && k.long.bytes == nil && len(k.value) > maxInlineBytes {
 		k.long = longValue{}.append(k.value)
@@ -182,10 +195,10 @@ func (c *keys) setRow(e *Editor, name string, row []byte) {
 
 // countKey takes a row into the sums and deadlines, or with -1 out of them, with its long value.
 func (c *keys) countKey(e *Editor, name string, row []byte, times int) {
-	k := splitKey(row)
-	e.countRow(&c.base, &c.rows, name, row, len(name)+len(k.value)+rowBytes, times)
-	e.schedule(Key, name, k.expires, times)
-	if times < 0 && len(k.value) == 0 {
+	_, expires, value := splitKey(row)
+	e.countRow(&c.base, &c.rows, name, row, len(name)+len(value)+rowBytes, times)
+	e.schedule(Key, name, expires, times)
+	if times < 0 && len(value) == 0 {
 		c.removeLong(name)
 	}
 }

@@ -64,8 +64,8 @@ func writeLongValues(k *Keyspace, w *codec.Writer, _ byte) {
 
 func readLongValue(e *Editor, r *codec.Reader, name string, _ byte) {
 	value := r.Bytes()
-	if row, found := e.keys.rows.Get(name); !found || len(splitKey(row).value) > 0 ||
-		len(value) <= maxInlineBytes {
+	var o Object
+	if !e.keys.find(name, &o) || o.Size > 0 || len(value) <= maxInlineBytes {
 		r.Fail(errContradiction)
 		return
 	}

@@ -99,13 +99,3 @@ func (k *Keyspace) collectionOf(t Type) collection {
 	}
 	panic("keyspace: no collection has this type")
 }
-
-// stored returns what a name stands for, even if it has expired.
-func (k *Keyspace) stored(name string) (Object, bool) {
-	for _, c := range k.all() {
-		if o, found := c.find(name); found {
-			return o, true
-		}
-	}
-	return Object{Name: name}, false
-}

@@ -12,11 +12,11 @@ import (
 // This file has what can be done with a name, whatever its type.
 
 // Find returns what a name stands for. The Type is 0 if that is nothing, or has expired.
-func (e *Editor) Find(name string) Object {
-	if o, found := e.stored(name); found && !e.Expired(o.Expires) {
-		return o
+func (e *Editor) Find(name string) (o Object) {
+	if !e.stored(name, &o) || e.Expired(o.Expires) {
+		o = Object{Name: name}
 	}
-	return Object{Name: name}
+	return o
 }
 
 // Taken reports whether a name stands for anything.
@@ -27,6 +27,28 @@ func (e *Editor) Delete(o *Object) {
 	if o.in != nil {
 		o.in.remove(e, o.Name, Deleted)
 	}
+}
+
+// UnknownCost stands for a cost without a bound. The sum of a few does not overflow.
+const UnknownCost = 1 << 28
+
+// MaxRemoveCost bounds what it adds to Editor.Cost to delete or replace the object of a name, even
+// if that has expired.
+func (e *Editor) MaxRemoveCost(name string) int {
+	var o Object
+	if !e.stored(name, &o) || o.Permanent {
+		return 0
+	}
+	return o.in.maxRemoveCost(name)
+}
+
+// MaxVacateCost bounds what it adds to Editor.Cost to remove the object of a name if it has
+// expired, as every write does before it uses the name.
+func (e *Editor) MaxVacateCost(name string) int {
+	if !e.Expired(e.Due()) || e.Taken(name) {
+		return 0
+	}
+	return e.MaxRemoveCost(name)
 }
 
 // Rename gives an object another name, with its deadline, in place of what has that name. Neither

@@ -39,11 +39,12 @@ func (c *stacks) object(l *List) Object {
 
 func (*stacks) traits() traits { return traits{of: Stack} }
 
-func (c *stacks) find(name string) (Object, bool) {
-	if l, found := c.byName.Get(name); found {
-		return c.object(l), true
+func (c *stacks) find(name string, o *Object) bool {
+	l, found := c.byName.Get(name)
+	if found {
+		*o = c.object(l)
 	}
-	return Object{}, false
+	return found
 }
 
 func (c *stacks) from(name string) iter.Seq[Object] {
@@ -69,6 +70,13 @@ func (c *stacks) remove(e *Editor, name string, _ Event) {
 	e.schedule(Stack, name, l.expires, -1)
 	c.countList(l, -1)
 	e.bury(name)
+}
+
+func (c *stacks) maxRemoveCost(name string) int {
+	if _, hasLeases := c.reserved.Get(name); hasLeases || c.returned.Len() > 0 {
+		return UnknownCost
+	}
+	return 0
 }
 
 func (c *stacks) rename(e *Editor, from string, to Object) {
@@ -109,7 +117,11 @@ func (c *stacks) fork() {
 	c.epoch++
 }
 
-func (c *stacks) freeze() { c.byName.index, c.leases.frozen, c.returned.frozen = nil, true, true }
+func (c *stacks) freeze() {
+	c.byName.index = nil
+	c.leases.freeze()
+	c.returned.freeze()
+}
 
 func (c *stacks) format() byte {
 	switch {

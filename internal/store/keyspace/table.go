@@ -30,6 +30,11 @@ func (t *table) Get(name string) (row []byte, found bool) {
 
 func (t *table) fork() { t.Packed = t.Fork() }
 
+func (t *table) freeze() {
+	t.frozen = true
+	t.DropIndex()
+}
+
 // countRow takes a row into the sums of its collection, or with -1 out of them. payload is the part
 // of its bytes that is not overhead.
 func (e *Editor) countRow(b *base, t *table, name string, row []byte, payload, times int) {

@@ -23,8 +23,14 @@ type types struct {
 	decisions decisions
 }
 
-// all returns the collections, in the order in which a name is looked up.
+// all returns the collections.
 func (t *types) all() [3]collection { return [...]collection{&t.keys, &t.stacks, &t.decisions} }
+
+// stored fills in an empty Object with what a name stands for, even if it has expired. A loop over
+// all would move o to the heap.
+func (t *types) stored(name string, o *Object) (found bool) {
+	return t.keys.find(name, o) || t.stacks.find(name, o) || t.decisions.find(name, o)
+}
 
 // sections has the records of a snapshot, by their tags, which is also their order.
 var sections = [...]struct {

@@ -67,14 +67,3 @@ func pop(x *Execution, _ *statemachine.Context, c Pop) Reply {
 	x.Effect.Took = true
 	return Reply{Size: k.Size(), Values: x.Values.All}
 }
-
-// IsCheap reports whether the pop is certain to stay within its allowance, and so needs no
-// checkpoint. It is the most frequent command with an allowance.
-func (c *Pop) IsCheap(x *Execution) bool {
-	if c.Count != 1 || !c.valid() {
-		return false
-	}
-	k, found := x.Stack(c.Stack)
-	return !found || k.Size() == 0 ||
-		!x.Overdrawn(len(k.At(c.End))+keyspace.TouchCost+keyspace.MaxTakeCost)
-}

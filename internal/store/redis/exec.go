@@ -115,8 +115,9 @@ func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Repl
 		}
 	}
 	replies := &x.StepReplies
+	var r Reply
 	for _, step := range c.Steps {
-		r := execStep(x, ctx, step, readOnly)
+		execStep(x, ctx, step, readOnly, &r)
 		if r.Code.ExceedsLimits() {
 			if readOnly || x.Overdrawn(0) {
 				return Reply{Code: r.Code}
@@ -124,24 +125,26 @@ func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Repl
 				break
 			}
 		}
-		replies.AddReply(r)
+		replies.AddReply(&r)
 		x.Values.Reset()
 	}
 	return Reply{Values: replies.All}
 }
 
-func execStep(x *Execution, ctx *statemachine.Context, step []byte, readOnly bool) Reply {
+// execStep executes a step, and sets r to its reply.
+func execStep(x *Execution, ctx *statemachine.Context, step []byte, readOnly bool, r *Reply) {
 	o := StepOf(step)
 	a, err := x.StepDecoder.Decode(o, step)
 	defer x.StepDecoder.Release()
 	if err != nil || execution.KindOf(o) == KindExec || execution.KindOf(o) == kindReadExec ||
 		readOnly && !o.Read {
-		return Reply{Code: execution.BadRequest}
+		*r = Reply{Code: execution.BadRequest}
+		return
 	}
-	r := Reply{Code: execution.TooCostly}
 	if x.Spend(keyspace.TouchCost) {
-		r = o.Do(x, ctx, a)
+		*r = o.Do(x, ctx, a)
+	} else {
+		*r = Reply{Code: execution.TooCostly}
 	}
 	r.Kind = execution.KindOf(o)
-	return r
 }

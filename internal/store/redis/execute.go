@@ -56,7 +56,8 @@ func (*direct) LogTime() uint64            { return 0 }
 func (c *direct) Left() int                { return len(c.steps) }
 
 func (c *direct) Next() (*Reply, int) {
-	c.reply, c.steps = execStep(c.x, c.ctx, c.steps[0], false), c.steps[1:]
+	execStep(c.x, c.ctx, c.steps[0], false, &c.reply)
+	c.steps = c.steps[1:]
 	return &c.reply, len(c.reply.Values)
 }
 

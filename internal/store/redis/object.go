@@ -11,9 +11,8 @@ import (
 
 // lookUp returns what a name stands for under Redis's rules: an object without items has the Type
 // 0, and no deadline.
-func lookUp(x *Execution, name string) keyspace.Object {
-	o := x.Find(name)
-	if o.Empty {
+func lookUp(x *Execution, name string) (o keyspace.Object) {
+	if o = x.Find(name); o.Empty {
 		o.Type, o.Expires = 0, 0
 	}
 	return o

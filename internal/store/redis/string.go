@@ -32,12 +32,13 @@ func getString(x *Execution, _ *statemachine.Context, q GetString) Reply {
 	case !x.MayReturn(len(o.Value)):
 		return Reply{Code: execution.ResultsTooLarge}
 	default:
-		return Reply{Values: [][]byte{o.Value}}
+		return Reply{Values: x.Values.Only(o.Value)}
 	}
 }
 
 func putString(x *Execution, ctx *statemachine.Context, c native.PutKey) Reply {
-	set := SetKey{Key: c.Key, Value: c.Value, Match: c.Match}
+	var set SetKey
+	set.Key, set.Value, set.Match = c.Key, c.Value, c.Match
 	if c.TTL > 0 {
 		set.Expiry = Expiry{After, int64(min(c.TTL, keyspace.LongestTTL))}
 	}
