@@ -36,7 +36,10 @@ type member struct {
 	space   shared[host.DiskSpace]
 	spare   bell // asks for a spare segment, so that the log's next file is ready
 
-	memory   shared[memory]
+	memory shared[memory]
+
+	measuredBytes atomic.Uint64 // a copy of memory.gauge.Bytes
+
 	heapFull bool // guarded by space
 
 	point atomic.Pointer[host.State] // what the applier last told

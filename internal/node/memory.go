@@ -34,9 +34,8 @@ func (n *Node) AtQuota() bool {
 	if m == nil {
 		return false
 	}
-	at, measured := m.point.Load(), uint64(0) // every write asks, so the state is not copied
-	m.memory.with(func(s *memory) { measured = s.gauge.Bytes })
-	return at.Settings.AtQuota(max(at.DataBytes, measured))
+	at := m.point.Load() // every write asks, so the state is not copied, and no lock is taken
+	return at.Settings.AtQuota(max(at.DataBytes, m.measuredBytes.Load()))
 }
 
 // applied returns the applied state with the size of its data, and the heap.
@@ -107,6 +106,7 @@ func (a *applier) measureIfDue() {
 				bytes = s.gauge.Bytes // the count is incomplete
 			}
 			s.gauge.End(n.now(), bytes)
+			n.measuredBytes.Store(bytes)
 		})
 		a.wake() // the state may have changed meanwhile
 	})

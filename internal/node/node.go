@@ -11,7 +11,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
-	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/node/faults"
 	"github.com/drystone-store/drystone/internal/node/transport"
@@ -86,7 +85,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	}
 	n.leadership.Store(&leadership{changed: make(chan struct{})})
 	n.endCheck = sync.OnceFunc(func() { close(n.checked) })
-	n.pending = pending{now: n.now, open: map[replica.Ticket]*submission{}}
+	n.pending = pending{now: n.now}
 	if config.Faults {
 		n.faults = faults.New(config.ID, n.deliver, config.Witness)
 		dir = n.faults.Dir(dir)

@@ -276,5 +276,5 @@ func TestCallerLeaves(t *testing.T) {
 func waiting(n *Node) int {
 	n.pending.mu.Lock()
 	defer n.pending.mu.Unlock()
-	return len(n.pending.open)
+	return n.pending.open.count
 }

@@ -17,8 +17,6 @@ type submission struct {
 	done   bell           // rings when the call has its result
 
 	next *submission // in the list pending.finished
-
-	enqueued bool // the call has been passed to the event loop
 }
 
 var submissions = sync.Pool{New: func() any { return &submission{done: make(bell, 1)} }}
@@ -33,38 +31,21 @@ type pending struct {
 	now func() uint64 // the node's clock
 
 	mu       sync.Mutex
-	last     replica.Ticket // the most recently assigned ticket
-	open     map[replica.Ticket]*submission
+	open     tickets
 	finished *submission // the submissions that unlock will wake
 	timer    *time.Timer // runs expireReads
 	expireAt uint64      // when the timer fires, in ms on the node's clock; 0 if it is stopped
 }
 
-// add assigns a ticket to s, and registers it.
-func (p *pending) add(s *submission) {
-	now := p.now()
-	p.mu.Lock()
-	defer p.unlock()
-	p.last++
-	s.ticket, s.began = p.last, now
-	p.open[s.ticket] = s
-	if c := s.call; c.Read && c.Wait == nil {
-		p.expireBy(now+c.TimeoutMs, now)
-	}
-}
-
-// enqueue adds the call of s to e, the next input of the node's event loop, unless it has ended. It
-// reports whether the call is urgent. Only writes and linearizable reads that do not block, with a
-// timeout above minHeldMs, can wait for more calls.
-func (p *pending) enqueue(s *submission, e *host.Events, minHeldMs uint64) (urgent bool) {
-	p.mu.Lock()
-	defer p.unlock()
-	s.enqueued = true
+// add assigns a ticket to s, and adds its call to e, the next input of the node's event loop.
+func (p *pending) add(s *submission, e *host.Events) {
 	c := s.call
-	if c.Code() != "" { // refused, or timed out already
-		return false
+	until := s.began + c.TimeoutMs
+	p.mu.Lock()
+	if p.open.add(s); c.Read && c.Wait == nil {
+		p.expireBy(until, s.began)
 	}
-	if until := s.began + c.TimeoutMs; c.Read {
+	if c.Read {
 		e.Reads = append(e.Reads, host.Read{
 			Ticket: s.ticket, Query: c.Query, Options: c.Options, Until: until, Wait: c.Wait,
 		})
@@ -73,15 +54,7 @@ func (p *pending) enqueue(s *submission, e *host.Events, minHeldMs uint64) (urge
 			Ticket: s.ticket, Request: c.Request, Until: until, Wait: c.Wait,
 		})
 	}
-	return c.Wait != nil || c.TimeoutMs <= minHeldMs ||
-		c.Read && c.Options.Consistency != api.Linearizable
-}
-
-// refuse fails the call of s with code, unless it has ended.
-func (p *pending) refuse(s *submission, code api.Code) {
-	p.mu.Lock()
-	defer p.unlock()
-	p.refuseTicket(s.ticket, code)
+	p.mu.Unlock()
 }
 
 // leave is called when the context of a Submit has ended. It fails an unfinished read, and reports
@@ -92,12 +65,12 @@ func (p *pending) leave(s *submission, cancelled bool) (mustCancel bool) {
 	defer p.unlock()
 	c := s.call
 	switch {
-	case p.open[s.ticket] == nil:
+	case p.open.find(s.ticket) == nil:
 		return false
 	case c.Read && c.Wait != nil:
-		p.refuseTicket(s.ticket, api.CodeExpired)
+		p.refuse(s, api.CodeExpired)
 	case c.Read:
-		p.refuseTicket(s.ticket, api.CodeNoLeader)
+		p.refuse(s, api.CodeNoLeader)
 	}
 	return cancelled || c.Wait != nil
 }
@@ -111,10 +84,16 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 	p.mu.Lock()
 	defer p.unlock()
 	for i := range writes {
-		p.finish(writes[i].Ticket, func(c *api.Call) { c.Result = writes[i].Result })
+		if s := p.open.find(writes[i].Ticket); s != nil {
+			s.call.Result = writes[i].Result
+			p.finish(s)
+		}
 	}
 	for i := range reads {
-		p.finish(reads[i].Ticket, func(c *api.Call) { c.ReadResult = reads[i].Result })
+		if s := p.open.find(reads[i].Ticket); s != nil {
+			s.call.ReadResult = reads[i].Result
+			p.finish(s)
+		}
 	}
 }
 
@@ -124,11 +103,12 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 func (p *pending) close() {
 	p.mu.Lock()
 	defer p.unlock()
-	for t, s := range p.open {
-		if s.enqueued && !s.call.Read {
-			p.finish(t, func(c *api.Call) { c.Result = api.Result{Outcome: api.Unknown} })
+	for s := range p.open.all() {
+		if s.call.Read {
+			p.refuse(s, api.CodeDraining)
 		} else {
-			p.refuseTicket(t, api.CodeDraining)
+			s.call.Result = api.Result{Outcome: api.Unknown}
+			p.finish(s)
 		}
 	}
 	if p.timer != nil {
@@ -141,7 +121,7 @@ func (p *pending) close() {
 func (p *pending) empty() bool {
 	p.mu.Lock()
 	defer p.unlock()
-	return len(p.open) == 0
+	return p.open.count == 0
 }
 
 // wanted reports whether the result of a read is still needed: either its caller is still waiting,
@@ -150,7 +130,7 @@ func (p *pending) wanted(t replica.Ticket) bool {
 	p.mu.Lock()
 	defer p.unlock()
 	_, own := host.OwnRead(t)
-	return own || p.open[t] != nil
+	return own || p.open.find(t) != nil
 }
 
 // expireReads refuses the reads whose timeout has passed, and sets the timer for the next one.
@@ -159,11 +139,11 @@ func (p *pending) expireReads() {
 	defer p.unlock()
 	now := p.now()
 	p.expireAt = 0
-	for t, s := range p.open {
+	for s := range p.open.all() {
 		switch c := s.call; {
 		case !c.Read || c.Wait != nil:
 		case s.began+c.TimeoutMs <= now:
-			p.refuseTicket(t, api.CodeNoLeader)
+			p.refuse(s, api.CodeNoLeader)
 		default:
 			p.expireBy(s.began+c.TimeoutMs, now)
 		}
@@ -185,19 +165,14 @@ func (p *pending) expireBy(deadline, now uint64) {
 	}
 }
 
-func (p *pending) refuseTicket(t replica.Ticket, code api.Code) {
-	p.finish(t, func(c *api.Call) { c.Refuse(code) })
+func (p *pending) refuse(s *submission, code api.Code) {
+	s.call.Refuse(code)
+	p.finish(s)
 }
 
-// finish ends the call with ticket t: it calls set to store the result, and unlock wakes Submit.
-// It does nothing if the call has ended.
-func (p *pending) finish(t replica.Ticket, set func(*api.Call)) {
-	s := p.open[t]
-	if s == nil {
-		return
-	}
-	delete(p.open, t)
-	set(s.call)
+// finish ends a call that has its result. unlock wakes its Submit.
+func (p *pending) finish(s *submission) {
+	p.open.remove(s)
 	s.next, p.finished = p.finished, s
 }
 

@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -102,21 +104,51 @@ func TestWhatIsSettledSurvivesARestart(t *testing.T) {
 	}
 }
 
-// When the node stops, only a write that the loop has never seen is known not to be applied.
+// When the node stops, a write that the loop has taken may be in the log.
 func TestCloseLeavesOutcomeUnknown(t *testing.T) {
-	p := pending{now: func() uint64 { return 0 }, open: map[replica.Ticket]*submission{}}
-	add := func() *submission {
-		s := &submission{call: new(api.Call), done: make(chan struct{})}
-		p.add(s)
-		return s
-	}
-	seen, unseen := add(), add()
-	p.enqueue(seen, new(host.Events), 0)
+	p := pending{now: func() uint64 { return 0 }}
+	write := &submission{call: new(api.Call), done: make(bell, 1)}
+	read := &submission{call: &api.Call{Read: true, TimeoutMs: 60_000}, done: make(bell, 1)}
+	p.add(write, new(host.Events))
+	p.add(read, new(host.Events))
 	p.close()
-	if r := seen.call.Result; r.Outcome != api.Unknown {
-		t.Errorf("a write that the loop has taken has the result %+v", r)
+	if r := write.call.Result; r.Outcome != api.Unknown {
+		t.Errorf("the write has the result %+v", r)
 	}
-	if r := unseen.call.Result; r.Outcome != api.NotApplied || r.Code != api.CodeDraining {
-		t.Errorf("a write that the loop has not taken has the result %+v", r)
+	if r := read.call.ReadResult; r.Code != api.CodeDraining {
+		t.Errorf("the read has the result %+v", r)
+	}
+}
+
+// Calls that stay open, as blocked ones do, keep their places while others come and go.
+func TestTicketsAscendAndAreFound(t *testing.T) {
+	var table tickets
+	var open []*submission
+	var ended []replica.Ticket
+	last, random := replica.Ticket(0), rand.New(rand.NewPCG(1, 2))
+	for range 20_000 {
+		if i := random.IntN(len(open) + 300); i < len(open) {
+			table.remove(open[i])
+			ended, open = append(ended, open[i].ticket), slices.Delete(open, i, i+1)
+			continue
+		}
+		s := new(submission)
+		if table.add(s); s.ticket <= last {
+			t.Fatalf("ticket %d follows %d", s.ticket, last)
+		}
+		last, open = s.ticket, append(open, s)
+	}
+	for _, s := range open {
+		if table.find(s.ticket) != s {
+			t.Fatalf("the open ticket %d is not found", s.ticket)
+		}
+	}
+	for _, ticket := range ended {
+		if table.find(ticket) != nil {
+			t.Fatalf("the ended ticket %d is found", ticket)
+		}
+	}
+	if n := len(slices.Collect(table.all())); n != len(open) {
+		t.Errorf("%d submissions are listed, and %d are open", n, len(open))
 	}
 }

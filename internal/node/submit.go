@@ -28,8 +28,7 @@ func (n *Node) Submit(ctx context.Context, c *api.Call) {
 		m.learnSpace(0, nil)
 	}
 	s := submissions.Get().(*submission)
-	s.call = c
-	n.pending.add(s)
+	s.call, s.began = c, n.now()
 	m.execute(ctx, s)
 	*s = submission{done: s.done}
 	submissions.Put(s)
@@ -41,10 +40,12 @@ func (n *Node) Submit(ctx context.Context, c *api.Call) {
 
 // execute passes a submission to the loop, and returns when its call has a result.
 func (n *member) execute(ctx context.Context, s *submission) {
-	minHeldMs := 2 * ms(n.config.tick())
-	if !n.inbox.submit(func(e *host.Events) bool { return n.pending.enqueue(s, e, minHeldMs) }) {
-		n.pending.refuse(s, api.CodeDraining)
-	} else if n.inbox.due.Load() {
+	urgent := isUrgent(s.call, 2*ms(n.config.tick()))
+	if !n.inbox.submit(func(e *host.Events) bool { n.pending.add(s, e); return urgent }) {
+		s.call.Refuse(api.CodeDraining)
+		return
+	}
+	if n.inbox.due.Load() {
 		n.advance(turnsOnly)
 	}
 	if ctx.Done() == nil {
@@ -59,6 +60,13 @@ func (n *member) execute(ctx context.Context, s *submission) {
 		}
 		<-s.done
 	}
+}
+
+// isUrgent reports whether a call must reach the loop at once. Only writes and linearizable reads
+// that do not block, with a timeout above minHeldMs, can wait in the inbox for more calls.
+func isUrgent(c *api.Call, minHeldMs uint64) bool {
+	return c.Wait != nil || c.TimeoutMs <= minHeldMs ||
+		c.Read && c.Options.Consistency != api.Linearizable
 }
 
 // Do submits one write with ctx's deadline. It returns the result and the request ID that the node

@@ -263,13 +263,15 @@ func (h *Host) refuseWaiters(steps ...step) {
 // results of the reads and proposals that the host made itself, and refusals with CodeFenced, after
 // which the host may have to propose the write again.
 func (h *Host) takeAnswers(fx *replica.Effects) {
-	fx.Answers = slices.DeleteFunc(fx.Answers, func(a replica.Answer) bool {
-		own := a.Ticket&ownRead != 0 || a.Fenced != nil
-		if own {
-			h.onResult(&a)
+	kept := 0
+	for i := range fx.Answers {
+		if a := &fx.Answers[i]; a.Ticket&ownRead != 0 || a.Fenced != nil {
+			h.onResult(a)
+		} else if kept++; kept <= i {
+			fx.Answers[kept-1] = *a
 		}
-		return own
-	})
+	}
+	fx.Answers = fx.Answers[:kept]
 	fx.ReadAnswers = slices.DeleteFunc(fx.ReadAnswers, func(a replica.ReadAnswer) bool {
 		_, own := OwnRead(a.Ticket)
 		if own {

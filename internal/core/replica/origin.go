@@ -160,7 +160,8 @@ func (r *Replica) cut(limit int, admitted int64) (b outBatch, count int) {
 	}
 	b = outBatch{number: o.last + 1, encodedAt: r.now, bytes: size}
 	// Ack: results up to there have left for their callers, but for those to be kept.
-	b.encoded = api.EncodeBatch(make([]byte, 0, size+64), api.Batch{
+	encodedBytes := 64 + size - len(calls)*(requestOverheadBytes-requestHeadBytes)
+	b.encoded = api.EncodeBatch(make([]byte, 0, encodedBytes), api.Batch{
 		Node:     uint64(r.config.ID),
 		Boot:     r.config.Boot,
 		Number:   b.number,

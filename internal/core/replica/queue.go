@@ -12,6 +12,9 @@ const never = ^uint64(0)
 // requestOverheadBytes is what a waiting request or read costs beside its bytes.
 const requestOverheadBytes = 128
 
+// requestHeadBytes is about the most that a request takes in a batch beside its bytes.
+const requestHeadBytes = 24
+
 // idleCapacity is how many requests an empty queue keeps room for.
 const idleCapacity = 1 << 14
 
