@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"iter"
+	"time"
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -13,7 +14,8 @@ import (
 // waits, and needs no majority.
 func (n *Node) Status() (status client.Status) {
 	call := calls.Get().(*gateway.Call)
-	n.server.Gateway().InitCall(call, gateway.Caller{Principal: gateway.Trusted, InProcess: true})
+	n.server.Gateway().InitCall(call, gateway.Caller{Principal: gateway.Trusted, InProcess: true},
+		time.Now())
 	s, _ := call.Status(context.Background(), 0) // it fails only while waiting for an index
 	*call = gateway.Call{}
 	calls.Put(call)

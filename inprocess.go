@@ -34,15 +34,12 @@ func (n inProcess) CallOperation(
 	ctx context.Context, name string, input []byte, binary bool, o client.CallOptions,
 	timeout time.Duration,
 ) ([]byte, *Error) {
-	if n.closing.Load() {
+	call := n.newCall(name, time.Now(), timeout)
+	if call == nil {
 		return nil, &Error{Code: client.CodeUnreachable}
 	}
-	g := n.server.Gateway()
-	call := calls.Get().(*gateway.Call)
-	g.InitCall(call, gateway.Caller{Principal: gateway.Trusted, InProcess: true})
 	defer finish(call)
-	call.Operation, call.Options = g.Application().Operation(name), readOptions(o.ReadOptions)
-	call.SetTimeout(timeout)
+	call.Options = readOptions(o.ReadOptions)
 	if n.run(ctx, call, input, binary, o.Key); call.Err != nil {
 		return nil, errorOf(call)
 	}
@@ -60,6 +57,37 @@ func (n inProcess) CallOperation(
 		result = r.Reply
 	}
 	return bytes.Clone(result), nil // result may be a part of the deduplication table
+}
+
+// RetriesByID implements client.LocalNode.
+func (n inProcess) RetriesByID() bool { return n.server.Gateway().RetriesByID() }
+
+// write is like CallOperation, for the first attempt of a client.LocalWrite.
+func (n inProcess) write(
+	ctx context.Context, name string, command []byte, w *client.LocalWrite, now time.Time,
+) ([]byte, *Error) {
+	call := n.newCall(name, now, w.Timeout)
+	if call == nil {
+		return nil, &Error{Code: client.CodeUnreachable}
+	}
+	defer finish(call)
+	call.RetriedByID = true
+	if n.run(ctx, call, command, true, w.Key); call.Err != nil {
+		return nil, errorOf(call)
+	}
+	return bytes.Clone(call.Result.Reply), nil
+}
+
+// newCall returns a call that the caller must finish, or nil if the node accepts no more calls.
+func (n inProcess) newCall(name string, now time.Time, timeout time.Duration) *gateway.Call {
+	if n.closing.Load() {
+		return nil
+	}
+	g, call := n.server.Gateway(), calls.Get().(*gateway.Call)
+	g.InitCall(call, gateway.Caller{Principal: gateway.Trusted, InProcess: true}, now)
+	call.Operation = g.Application().Operation(name)
+	call.SetTimeout(timeout)
+	return call
 }
 
 func errorOf(call *gateway.Call) *Error {

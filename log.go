@@ -5,6 +5,7 @@ import (
 	"io"
 	"iter"
 	"sync/atomic"
+	"time"
 
 	"github.com/drystone-store/drystone/client"
 	op "github.com/drystone-store/drystone/internal/core/operation"
@@ -137,16 +138,15 @@ func (l *Log) Propose(ctx context.Context, command []byte) (result []byte, err e
 // A retry with the same id, at any node, returns the first result and is not applied again. That
 // holds for --request-retention, 10 minutes by default. A different command with the same id fails
 // with the code "key_reused". To retry a Propose that failed with [ErrUnknown], pass its
-// Error.RequestID as id.
+// Error.RequestID as id. That also works as the Idempotency-Key of an HTTP request.
 func (l *Log) ProposeOnce(ctx context.Context, id string, command []byte) (
 	result []byte, err error,
 ) {
 	var w client.LocalWrite
 	var failure *Error
-	name := application.Propose.Name
-	if l.node.calls.BeginLocal(ctx, &w, id) { // the first attempt goes straight to the gateway
-		result, failure = inProcess{l.node}.CallOperation(
-			ctx, name, command, true, client.Once(w.Key), w.Timeout)
+	name, now := application.Propose.Name, time.Now()
+	if l.node.calls.BeginLocal(ctx, &w, id, now) { // the first attempt goes straight to the gateway
+		result, failure = inProcess{l.node}.write(ctx, name, command, &w, now)
 	}
 	return w.Finish(ctx, name, command, result, failure)
 }

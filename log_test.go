@@ -503,7 +503,7 @@ func TestLogProposeAllocations(t *testing.T) {
 		}
 	}()
 	// Many callers share an entry, whose own allocations then count little.
-	const callers, each, limit = 256, 8, 16
+	const callers, each, limit = 256, 8, 4
 	command := make([]byte, 128)
 	got := testing.AllocsPerRun(1, func() {
 		var wg sync.WaitGroup

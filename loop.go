@@ -32,10 +32,14 @@ type loop struct {
 	cause atomic.Pointer[error] // of the work that has ended the loop; nil if none has
 
 	// Used only on the loop's goroutine.
-	body   func(*Entry) bool
-	inBody bool
-	failed error // see Fail
+	body    func(*Entry) bool
+	inBody  bool
+	failed  error   // see Fail
+	entries []Entry // not delivered yet; each is delivered once, so the user may keep it
 }
+
+// entriesPerAllocation is small, because an Entry that the user keeps holds its neighbours too.
+const entriesPerAllocation = 8
 
 func newLoop() *loop {
 	l := &loop{work: make(chan func()), result: make(chan error, 1), ended: make(chan struct{})}
@@ -68,7 +72,12 @@ func (l *loop) endError() error {
 
 // Deliver runs the loop's body for a task. If the loop ends, it panics to abandon the work.
 func (l *loop) Deliver(task application.LogTask) (reply []byte) {
-	e := &Entry{
+	if len(l.entries) == 0 {
+		l.entries = make([]Entry, entriesPerAllocation)
+	}
+	e := &l.entries[0]
+	l.entries = l.entries[1:]
+	*e = Entry{
 		Index: task.Index, Command: task.Command, Restore: task.Restore, Save: task.Save,
 		Flush: task.Flush, Freeze: task.Freeze, position: task.Position,
 	}

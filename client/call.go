@@ -36,6 +36,7 @@ type call struct {
 	write      bool
 	key        string // its Idempotency-Key; "" for none
 	slot       *slot  // from which the key is; nil if the caller gave it
+	ownKey     bool   // key is the request ID of its first attempt; see LocalWrite
 	session    *Session
 	seq        uint64 // in the session
 	again      bool   // an earlier call has sent it, and its outcome is unknown

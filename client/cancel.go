@@ -21,7 +21,7 @@ func (k *call) mustFence(err *Error) bool {
 		k.key == "" && k.session == nil {
 		return false
 	}
-	ownIdentity := k.slot != nil || k.session != nil && !k.again
+	ownIdentity := k.slot != nil || k.ownKey || k.session != nil && !k.again
 	return k.patience.wait > 0 || k.blocks || k.byName && ownIdentity
 }
 

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -12,6 +13,7 @@ const mostDoubts = 1024
 // doubts has the keys of writes whose outcome is unknown. If another call repeats such a write and
 // fails, the outcome stays unknown, because the first one may have been applied.
 type doubts struct {
+	any  atomic.Bool // keys is not empty; most writes look no further
 	mu   sync.Mutex
 	keys map[string]time.Time // until when the cluster knows the key; zero: not known
 }
@@ -23,6 +25,7 @@ func (d *doubts) take(key string) (known time.Time, doubt bool) {
 	defer d.mu.Unlock()
 	known, doubt = d.keys[key]
 	delete(d.keys, key)
+	d.any.Store(len(d.keys) > 0)
 	if !known.IsZero() && time.Now().After(known) {
 		return time.Time{}, false
 	}
@@ -31,6 +34,9 @@ func (d *doubts) take(key string) (known time.Time, doubt bool) {
 
 // has reports whether take may find a key.
 func (d *doubts) has(key string) bool {
+	if !d.any.Load() {
+		return false
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	_, found := d.keys[key]
@@ -55,4 +61,5 @@ func (d *doubts) keep(key string, err error) {
 		delete(d.keys, other)
 	}
 	d.keys[key] = e.known
+	d.any.Store(true)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -35,6 +36,8 @@ const memberFor = time.Minute
 
 // pool is the endpoints of a client: those given, and those that the cluster tells.
 type pool struct {
+	recent atomic.Pointer[recentMember]
+
 	mu      sync.Mutex
 	all     []*endpoint // the given ones first, in their order
 	current *endpoint   // the one that answered last
@@ -201,6 +204,9 @@ func (p *pool) isMember(e *endpoint) bool {
 
 // soleMember returns the first endpoint if isMember would return true for it, and otherwise nil.
 func (p *pool) soleMember(now time.Time) *endpoint {
+	if r := p.recent.Load(); r != nil && now.Sub(r.at) < memberFor/2 {
+		return r.endpoint // many callers at once would contend for the lock
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	e := p.all[0]
@@ -208,7 +214,14 @@ func (p *pool) soleMember(now time.Time) *endpoint {
 		return nil
 	}
 	e.member = now
+	p.recent.Store(&recentMember{e, now})
 	return e
+}
+
+// recentMember is a result of soleMember, with its time.
+type recentMember struct {
+	endpoint *endpoint
+	at       time.Time
 }
 
 // meet asks an endpoint which node and cluster it is, before a call is sent to it. Another cluster

@@ -13,6 +13,9 @@ import (
 type LocalNode interface {
 	// HasOperation reports whether the service has a write, or a read, with a name.
 	HasOperation(name string, write bool) bool
+	// RetriesByID reports whether the cluster takes the request ID of a write without an idempotency
+	// key as the key of its retry.
+	RetriesByID() bool
 	// CallOperation makes one attempt, which the node must answer within timeout. If binary is true,
 	// the input and the result are not JSON. It sets o.Meta unless that is nil.
 	CallOperation(
@@ -96,33 +99,30 @@ func (c *Client) attemptEarly(ctx context.Context, k *call) (a earlyAttempt) {
 }
 
 // LocalWrite is a write of bytes whose first attempt the caller makes itself, at Options.Local. The
-// client provides the idempotency key, and retries if that attempt fails. If it succeeds, no state
-// for retries is ever built: hundreds of callers may wait at once, and their stacks compete for the
-// CPU's cache.
+// client retries if that attempt fails. If it succeeds, no state for retries is ever built.
+//
+// Unless the caller has an idempotency key, the first attempt has none, so the cluster stores no
+// reply for it. If its outcome is unknown, its request ID becomes the key of the retries.
 type LocalWrite struct {
-	Key     string        // the idempotency key of the first attempt
+	Key     string        // the idempotency key of the first attempt, or ""
 	Timeout time.Duration // within which the node must answer the first attempt
 
 	client   *Client
-	givenKey string // "": Key is the last key of slot
-	slot     slot
+	givenKey string
 	endpoint *endpoint // nil: the client makes the first attempt too
 	began    time.Time
 }
 
-// BeginLocal begins a write with an idempotency key, or with a generated one if key is empty. It
+// BeginLocal begins a write at the time now, with an idempotency key unless that is empty. It
 // reports whether the caller must make the first attempt. In both cases the caller must then call
 // w.Finish, once. Options.Local must be set, and w must be a zero LocalWrite.
-func (c *Client) BeginLocal(ctx context.Context, w *LocalWrite, key string) (attempt bool) {
-	w.client, w.givenKey, w.began = c, key, time.Now()
-	e, left := c.beginEarly(ctx, w.began)
+func (c *Client) BeginLocal(ctx context.Context, w *LocalWrite, key string, now time.Time) bool {
+	w.client, w.givenKey, w.began = c, key, now
+	e, left := c.beginEarly(ctx, now)
 	parsed, valid := ParseKey(key)
-	if e == nil || key != "" && (!valid || c.doubts.has(parsed)) {
+	if e == nil || key == "" && !c.local.RetriesByID() ||
+		key != "" && (!valid || c.doubts.has(parsed)) {
 		return false
-	}
-	if key == "" {
-		w.slot = resting.take()
-		parsed = w.slot.next()
 	}
 	w.Key, w.Timeout, w.endpoint = parsed, nodeTimeout(fairShare(left, 1)), e
 	return true
@@ -133,29 +133,29 @@ func (c *Client) BeginLocal(ctx context.Context, w *LocalWrite, key string) (att
 func (w *LocalWrite) Finish(
 	ctx context.Context, operation string, input, result []byte, err *Error,
 ) ([]byte, error) {
-	if w.endpoint == nil || err != nil || len(result) > lightReply {
-		return w.resume(ctx, operation, input, result, err)
-	}
-	if w.givenKey == "" {
-		w.slot.stored(w.client, len(result))
-		resting.put(w.slot)
+	if w.endpoint == nil || err != nil {
+		return w.resume(ctx, operation, input, err)
 	}
 	return result, nil
 }
 
 // resume continues the write as an ordinary call, which takes over the first attempt.
-func (w *LocalWrite) resume(
-	ctx context.Context, operation string, input, firstResult []byte, firstErr *Error,
-) (result []byte, err error) {
+func (w *LocalWrite) resume(ctx context.Context, operation string, input []byte, first *Error) (
+	result []byte, err error,
+) {
 	k, _ := named(http.MethodPost, operation, nil)
 	k.body, k.binary = input, true
+	o := WriteOptions{Key: w.givenKey}
 	if w.endpoint != nil {
 		k.early = &earlyAttempt{endpoint: w.endpoint, began: w.began}
-		k.early.reply, k.early.err = localReply(w.endpoint.url, Meta{}, firstResult, firstErr)
-		if w.givenKey == "" {
-			k.slot = new(w.slot)
+		_, k.early.err = localReply(w.endpoint.url, Meta{}, nil, first)
+		if o.Key == "" && first.Outcome == OutcomeUnknown {
+			// Without a request ID of the node there is no safe retry.
+			if k.ownKey, o.NoKey = first.RetrySafe, !first.RetrySafe; k.ownKey {
+				o.Key = first.RequestID
+			}
 		}
 	}
-	_, err = w.client.write(ctx, k, WriteOptions{Key: w.givenKey}, &result)
+	_, err = w.client.write(ctx, k, o, &result)
 	return result, err
 }

@@ -50,11 +50,6 @@ func (s *slot) next() string {
 		*s = slot{name: NewKey()}
 	}
 	s.last += step
-	return s.key()
-}
-
-// key returns the key of the slot's last write.
-func (s *slot) key() string {
 	var digits [20]byte
 	return "slot:" + s.name + ":" + string(strconv.AppendUint(digits[:0], s.last, 10))
 }
@@ -98,14 +93,9 @@ func (s *slots) put(free slot) {
 // writeInSlot sends a write with a key that the client makes. If the outcome is unknown, the slot
 // is never used again, so that the write can be repeated and settled like one with any other key.
 func (c *Client) writeInSlot(ctx context.Context, k call, out any) (Meta, error) {
-	for ; ; k.slot, k.early = nil, nil {
-		if k.slot == nil {
-			k.slot = new(resting.take())
-			k.key = k.slot.next()
-		} else { // an early attempt has used it
-			k.key = k.slot.key()
-		}
-		s := k.slot
+	for ; ; k.early = nil {
+		s := new(resting.take())
+		k.slot, k.key = s, s.next()
 		meta, err := c.send(ctx, k, out)
 		var e *Error
 		switch {

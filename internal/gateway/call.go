@@ -39,6 +39,10 @@ type Call struct {
 	// WaitsItsTurn makes the call wait for the byte budget as Gateway.AwaitTurn does, in addition to
 	// its timeout. Otherwise it waits for half of its remaining time.
 	WaitsItsTurn bool
+	// RetriedByID says that the caller of a write without identity retries it with its request ID as
+	// the idempotency key. An unknown outcome is then reported as for a write with that key. It needs
+	// Gateway.RetriesByID.
+	RetriedByID bool
 	// Parts are the operations of the commands that the protocol has packed into this call. If there
 	// are any, the metrics count them in place of Operation. The caller needs the role of each.
 	Parts []*operation.Description
@@ -53,9 +57,10 @@ type Call struct {
 	deadline time.Time
 
 	identity  api.Identity
-	id        string // the request ID; "" until one is assigned
-	submitted bool   // a write was passed to the node, so it may be in the log
-	binary    bool   // see AcceptEncoded
+	assigned  api.RequestID // by the node, to a write without identity
+	id        string        // the request ID as text; "" until it is needed
+	submitted bool          // a write was passed to the node, so it may be in the log
+	binary    bool          // see AcceptEncoded
 
 	ownClaim  budget.Claim  // the memory reserved for the request body and the reply
 	shared    *budget.Claim // used in place of ownClaim; see ShareClaim
@@ -95,13 +100,13 @@ const replySlack = 50 * time.Millisecond
 
 // NewCall returns a call with the default timeout, counted from now.
 func (g *Gateway) NewCall(from Caller) (c Call) {
-	g.InitCall(&c, from)
+	g.InitCall(&c, from, time.Now())
 	return c
 }
 
 // InitCall is like NewCall, but fills in a zero Call, which saves a copy.
-func (g *Gateway) InitCall(c *Call, from Caller) {
-	c.gateway, c.caller, c.arrived, c.ownClaim = g, from, time.Now(), g.budget.Claim()
+func (g *Gateway) InitCall(c *Call, from Caller, now time.Time) {
+	c.gateway, c.caller, c.arrived, c.ownClaim = g, from, now, g.budget.Claim()
 	c.identity.Scope = from.Principal.Name
 	c.SetTimeout(DefaultTimeout)
 }
@@ -172,13 +177,17 @@ func (c *Call) Finish() {
 		outcome, code := c.outcomeAndCode()
 		elapsed := time.Since(c.arrived)
 		if len(c.Parts) == 0 {
-			observe(op.Name, outcome, code, elapsed)
+			observe(op.Name, outcome, code, elapsed, 1)
 		}
-		for _, part := range c.Parts {
-			if part.Read && c.Err == nil {
-				observe(part.Name, "", "", elapsed)
+		for parts := c.Parts; len(parts) > 0; {
+			part, count := parts[0], 1
+			for count < len(parts) && parts[count] == part {
+				count++
+			}
+			if parts = parts[count:]; part.Read && c.Err == nil {
+				observe(part.Name, "", "", elapsed, count)
 			} else {
-				observe(part.Name, outcome, code, elapsed)
+				observe(part.Name, outcome, code, elapsed, count)
 			}
 		}
 	}
@@ -202,15 +211,20 @@ func (c *Call) Publish(name string) {
 	if hub == nil {
 		return
 	}
-	r := events.Request{Operation: c.Operation.Name, Name: name, Index: c.Result.Index}
-	r.Outcome, r.Code = c.outcomeAndCode()
 	logIndex := uint64(0)
 	if c.submitted {
-		logIndex = r.Index
+		logIndex = c.Result.Index
 	}
-	if hub.Answers(logIndex) {
-		r.ID, r.Replayed = c.id, c.Result.Replayed
-		r.Ms = float64(time.Since(c.arrived).Microseconds()) / 1000
-		hub.Tell(r)
+	if hub.Answers(logIndex, c.arrived) {
+		c.tell(hub, name)
 	}
+}
+
+func (c *Call) tell(hub *events.Hub, name string) {
+	r := events.Request{
+		Operation: c.Operation.Name, Name: name, Index: c.Result.Index, ID: c.knownID(),
+		Replayed: c.Result.Replayed, Ms: float64(time.Since(c.arrived).Microseconds()) / 1000,
+	}
+	r.Outcome, r.Code = c.outcomeAndCode()
+	hub.Tell(r)
 }

@@ -23,8 +23,7 @@ func (c *Call) execute(ctx context.Context) {
 	if !c.passesChecks(ctx) {
 		return
 	}
-	s := &c.submission
-	*s = c.nodeCall()
+	s := c.nodeCall()
 	c.gateway.node.Submit(c.cancellation(ctx), s)
 	c.retryLargeReply(ctx, s)
 	c.recoverDuplicate(ctx, s)
@@ -53,11 +52,12 @@ func (c *Call) passesChecks(ctx context.Context) bool {
 	return e == nil
 }
 
-// nodeCall converts the call to the api.Call that Node.Submit takes. For a write it also sets
-// c.submitted, because the write may take effect from then on.
-func (c *Call) nodeCall() api.Call {
-	op := c.Operation
-	s := api.Call{Read: op.Read, TimeoutMs: c.remainingMs()}
+// nodeCall converts the call to the api.Call that Node.Submit takes, which is valid until the next
+// nodeCall. For a write it also sets c.submitted, because the write may take effect from then on.
+func (c *Call) nodeCall() *api.Call {
+	op, s := c.Operation, &c.submission
+	*s = api.Call{}
+	s.Read, s.TimeoutMs = op.Read, c.remainingMs()
 	if op.Read {
 		s.Query, s.Options = c.Encoded, c.Options
 		s.Options.Kind, s.Options.MaxReply = op.QueryKind, api.SmallReply
@@ -106,7 +106,7 @@ func (c *Call) resolveRead(r *api.ReadResult) *Error {
 
 func (c *Call) resolveWrite(r *api.Result, id api.RequestID) *Error {
 	if !c.hasIdentity() && id != (api.RequestID{}) {
-		c.id = id.String()
+		c.id, c.assigned = "", id
 	}
 	c.Result = Result{Reply: r.Reply, Index: r.Index, Op: r.Op, Logged: true, Replayed: r.Replayed}
 	if r.Outcome != api.Applied {
@@ -123,6 +123,9 @@ func (c *Call) writeError(r *api.Result) *Error {
 	}
 	if r.Outcome == api.NotApplied {
 		return c.Refusal(r.Code)
+	}
+	if c.RetriedByID && !c.hasIdentity() && c.assigned.Node != 0 {
+		c.SetIdempotencyKey(c.assigned.String()) // it fails only in a session
 	}
 	return c.UnknownOutcome(c.explainUnknown())
 }

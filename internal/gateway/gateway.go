@@ -34,8 +34,8 @@ type Config struct {
 	Warnings    *warning.Board // added to the node's status; may be nil
 
 	// Observe, if not nil, receives each finished call of a named operation, with the labels of its
-	// request event. It must not block.
-	Observe func(operation, outcome, code string, d time.Duration)
+	// request event. count is above 1 for equal Call.Parts in a row. It must not block.
+	Observe func(operation, outcome, code string, d time.Duration, count int)
 	// Freeze returns the node's current state as a full backup. If it is nil, backups are refused.
 	Freeze func(context.Context) (io.WriterTo, error)
 

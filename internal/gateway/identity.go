@@ -69,11 +69,23 @@ func (c *Call) unguarded() api.Request {
 // sequence number, the ID is made from that. Otherwise it is the ID that the node assigned to the
 // write or, if the request never reached the log, a random ID from NewLocalID.
 func (c *Call) ID() string {
-	if c.id == "" {
+	if c.knownID() == "" {
 		c.id = NewLocalID()
 	}
 	return c.id
 }
+
+// knownID is like ID, but returns "" in place of a random ID.
+func (c *Call) knownID() string {
+	if c.id == "" && c.assigned.Node != 0 {
+		c.id = c.assigned.String()
+	}
+	return c.id
+}
+
+// RetriesByID reports whether the request ID of a write without identity can serve as the
+// idempotency key of its retry.
+func (g *Gateway) RetriesByID() bool { return g.hasVersion(api.RetryByIDSince) }
 
 // localPrefix is the prefix of the IDs of requests that never reached the log. Their outcome cannot
 // be looked up.

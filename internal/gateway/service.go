@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"bytes"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -45,12 +44,12 @@ func (c *Call) AcceptInput(ctx context.Context, input []byte) *Error {
 }
 
 // AcceptEncoded is like AcceptInput, for an operation whose JSON input is its command in base64. It
-// takes the command itself and copies it, and the call gets no Result.JSON.
+// takes the command itself, which must not change until Do returns. The call gets no Result.JSON.
 func (c *Call) AcceptEncoded(ctx context.Context, command []byte) *Error {
 	if e := c.acceptSize(ctx, base64.StdEncoding.EncodedLen(len(command))+len(`""`)); e != nil {
 		return e
 	}
-	c.Encoded, c.binary = bytes.Clone(command), true
+	c.Encoded, c.binary = command, true
 	return nil
 }
 

@@ -53,7 +53,7 @@ func (c *Call) wait(ctx context.Context) {
 func (c *Call) waitForValue(ctx context.Context) {
 	c.bodyClaim = 0 // the body held only options, and is no longer needed
 	until := time.Now().Add(c.Wait)
-	var s api.Call
+	var s *api.Call
 	for {
 		c.claim().Release()
 		s = c.nodeCall()
@@ -61,14 +61,14 @@ func (c *Call) waitForValue(ctx context.Context) {
 			Names: c.awaited(), AtMostMs: milliseconds(time.Until(until)),
 			TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
 		}
-		c.gateway.node.Submit(ctx, &s)
+		c.gateway.node.Submit(ctx, s)
 		if c.deadline = time.Now().Add(c.timeout); s.Result.Code != api.CodeLargeReply {
 			break
 		}
 		// The value is too large for the reply limit. Reserve memory for it, and try again without
 		// blocking. If another caller has taken the value meanwhile, go back to waiting.
 		s.Wait, s.Request.Try = nil, true
-		if c.retryLargeReply(ctx, &s); s.Result.Code != api.CodeMustWait {
+		if c.retryLargeReply(ctx, s); s.Result.Code != api.CodeMustWait {
 			break
 		}
 	}
@@ -79,8 +79,8 @@ func (c *Call) waitForValue(ctx context.Context) {
 		c.submitted = false
 		c.probe(ctx)
 	default:
-		c.recoverDuplicate(ctx, &s)
-		c.resolve(&s)
+		c.recoverDuplicate(ctx, s)
+		c.resolve(s)
 	}
 }
 
@@ -128,14 +128,14 @@ func (c *Call) waitToWrite(ctx context.Context) {
 			// Memory for a large reply is already reserved. Try without blocking first, because waiting
 			// releases that memory.
 			s.Wait, s.TimeoutMs = nil, c.remainingMs()
-			if c.gateway.node.Submit(c.cancellation(ctx), &s); s.Result.Code != api.CodeMustWait {
+			if c.gateway.node.Submit(c.cancellation(ctx), s); s.Result.Code != api.CodeMustWait {
 				break
 			}
 		}
 		c.holdReply(0)
 		s.Wait = c.untilDeadline(min(lastAttempt, c.timeout/3))
 		s.Wait.Admit = admit
-		if c.gateway.node.Submit(ctx, &s); s.Result.Code != api.CodeLargeReply {
+		if c.gateway.node.Submit(ctx, s); s.Result.Code != api.CodeLargeReply {
 			break
 		}
 		if e := c.claimPredictedReply(ctx); e != nil {
@@ -143,7 +143,7 @@ func (c *Call) waitToWrite(ctx context.Context) {
 			return
 		}
 	}
-	c.recoverDuplicate(ctx, &s)
+	c.recoverDuplicate(ctx, s)
 	switch {
 	case s.Result.Code == api.CodeNeedsUpgrade && refused != nil:
 		c.submitted = false
@@ -152,7 +152,7 @@ func (c *Call) waitToWrite(ctx context.Context) {
 		c.submitted = false
 		c.Fail(c.waitError(ctx, s.Result.Code))
 	default:
-		c.resolve(&s)
+		c.resolve(s)
 	}
 }
 
@@ -161,16 +161,16 @@ func (c *Call) waitToRead(ctx context.Context) {
 	for {
 		s := c.nodeCall()
 		s.Wait = c.untilDeadline(0)
-		c.gateway.node.Submit(ctx, &s)
+		c.gateway.node.Submit(ctx, s)
 		if code := s.ReadResult.Code; code != "" && code != api.CodeLargeReply {
 			c.Fail(c.waitError(ctx, code))
 			return
 		}
 		s.Wait = nil
-		c.retryLargeReply(ctx, &s)
+		c.retryLargeReply(ctx, s)
 		// The read was ready when its wait ended, but it may have run later, on a changed state: after
 		// a retry with a higher reply limit, or at the leader. If it is no longer ready, wait again.
-		if c.resolve(&s); c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
+		if c.resolve(s); c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
 			return
 		}
 		c.Result, c.Err = Result{}, nil

@@ -18,7 +18,7 @@ const prefix = "drystone_"
 
 // latencyBuckets are the histogram bounds for requests and log writes, in seconds. The last is the
 // longest timeout of a request.
-var latencyBuckets = []float64{
+var latencyBuckets = [...]float64{
 	.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 10, 60,
 }
 
@@ -38,7 +38,7 @@ func New(sample func() Sample) *Metrics {
 	m := &Metrics{
 		requests: newRequests(),
 		fsyncs: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: prefix + "wal_fsync_duration_seconds", Buckets: latencyBuckets,
+			Name: prefix + "wal_fsync_duration_seconds", Buckets: latencyBuckets[:],
 			Help: "Time to write and sync one group of log records.",
 		}),
 		snapshots: prometheus.NewHistogram(prometheus.HistogramOpts{
@@ -49,7 +49,7 @@ func New(sample func() Sample) *Metrics {
 	}
 	m.registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		m.requests.total, m.requests.duration, m.fsyncs, m.snapshots, sampler(sample),
+		m.requests, m.fsyncs, m.snapshots, sampler(sample),
 	)
 	return m
 }

@@ -60,11 +60,11 @@ func TestOptionalGaugesAreAbsent(t *testing.T) {
 
 func TestErrorCodesAreBounded(t *testing.T) {
 	m := New(leaderSample)
-	m.ObserveRequest("add", "applied", "bad\xff\"\n", 0)
+	m.ObserveRequest("add", "applied", "bad\xff\"\n", 0, 1)
 	for i := range 3 * maxRequestSeries {
-		m.ObserveRequest("add", "applied", fmt.Sprint("code", i), 0)
+		m.ObserveRequest("add", "applied", fmt.Sprint("code", i), 0, 1)
 	}
-	m.ObserveRequest("get", "", "", 0)
+	m.ObserveRequest("get", "", "", 0, 1)
 	wantLines(t, m, `requests_total{code="other",operation="add",outcome="applied"} 2001`,
 		`requests_total{code="bad?\"\n",operation="add",outcome="applied"} 1`,
 		`requests_total{code="",operation="get",outcome=""} 1`)
@@ -76,11 +76,23 @@ func TestConcurrentRequestsAreAllCounted(t *testing.T) {
 	for range 8 {
 		wg.Go(func() {
 			for i := range 100 {
-				m.ObserveRequest("push", "not_applied", fmt.Sprint(i%10), time.Millisecond)
+				m.ObserveRequest("push", "not_applied", fmt.Sprint(i%10), time.Millisecond, 1)
 			}
 		})
 	}
 	wg.Wait()
 	wantLines(t, m, `requests_total{code="3",operation="push",outcome="not_applied"} 80`,
 		`request_duration_seconds_count{operation="push"} 800`)
+}
+
+func TestDurationsOfAllOutcomesShareAHistogram(t *testing.T) {
+	m := New(leaderSample)
+	m.ObserveRequest("push", "applied", "", time.Millisecond, 16)
+	m.ObserveRequest("push", "unknown", "outcome_unknown", 2*time.Minute, 1)
+	wantLines(t, m, `requests_total{code="",operation="push",outcome="applied"} 16`,
+		`request_duration_seconds_bucket{operation="push",le="0.0005"} 0`,
+		`request_duration_seconds_bucket{operation="push",le="0.001"} 16`,
+		`request_duration_seconds_bucket{operation="push",le="60"} 16`,
+		`request_duration_seconds_bucket{operation="push",le="+Inf"} 17`,
+		`request_duration_seconds_sum{operation="push"} 120.016`)
 }

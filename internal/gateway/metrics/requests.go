@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,40 +20,41 @@ const (
 
 type requestLabels struct{ operation, outcome, code string }
 
+// requestSeries counts the requests with the same labels. Every request updates one, so it is two
+// atomic additions, and Collect derives both metrics from them.
 type requestSeries struct {
-	total    prometheus.Counter
-	duration prometheus.Observer
+	sumMicros atomic.Uint64
+	counts    [len(latencyBuckets) + 1]atomic.Uint64 // by the first bound that is not exceeded
 }
 
-// requests has the metrics that every request updates.
+// requests is the collector of the metrics that every request updates.
 type requests struct {
-	total    *prometheus.CounterVec
-	duration *prometheus.HistogramVec
-
 	adding sync.Mutex
-	series atomic.Pointer[map[requestLabels]requestSeries] // copied on write, so reads take no lock
+	series atomic.Pointer[map[requestLabels]*requestSeries] // copied on write, so reads take no lock
 }
+
+var (
+	requestsTotal = prometheus.NewDesc(prefix+"requests_total",
+		"Requests that this node has answered. A successful read has an empty outcome.",
+		[]string{"operation", "outcome", "code"}, nil)
+	requestDuration = prometheus.NewDesc(prefix+"request_duration_seconds",
+		"Time from the arrival of a request to its reply, including a blocking wait.",
+		[]string{"operation"}, nil)
+)
 
 func newRequests() *requests {
-	r := &requests{
-		total: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: prefix + "requests_total",
-			Help: "Requests that this node has answered. A successful read has an empty outcome.",
-		}, []string{"operation", "outcome", "code"}),
-		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: prefix + "request_duration_seconds", Buckets: latencyBuckets,
-			Help: "Time from the arrival of a request to its reply, including a blocking wait.",
-		}, []string{"operation"}),
-	}
-	r.series.Store(&map[requestLabels]requestSeries{})
+	r := &requests{}
+	r.series.Store(&map[requestLabels]*requestSeries{})
 	return r
 }
 
-// ObserveRequest records an answered request. outcome and code are those of a request event.
-func (m *Metrics) ObserveRequest(operation, outcome, code string, d time.Duration) {
-	s := m.requests.lookUp(requestLabels{operation, outcome, code})
-	s.total.Inc()
-	s.duration.Observe(d.Seconds())
+// ObserveRequest records count answered requests that have each taken d. outcome and code are those
+// of a request event.
+func (m *Metrics) ObserveRequest(operation, outcome, code string, d time.Duration, count int) {
+	s := m.requests.lookUp(requestLabels{operation, outcome, strings.ToValidUTF8(code, "?")})
+	bucket, _ := slices.BinarySearch(latencyBuckets[:], d.Seconds())
+	s.counts[bucket].Add(uint64(count))
+	s.sumMicros.Add(uint64(count) * uint64(d.Round(time.Microsecond).Microseconds()))
 }
 
 // DeclareRequest creates the series of an operation's successful requests with the value 0, so that
@@ -61,9 +63,9 @@ func (m *Metrics) DeclareRequest(operation, outcome string) {
 	m.requests.lookUp(requestLabels{operation: operation, outcome: outcome})
 }
 
-func (r *requests) lookUp(l requestLabels) requestSeries {
+func (r *requests) lookUp(l requestLabels) *requestSeries {
 	known := *r.series.Load()
-	if s, ok := known[l]; ok {
+	if s := known[l]; s != nil {
 		return s
 	}
 	if len(known) >= maxRequestSeries && l.code != "" && l.code != otherCode {
@@ -71,12 +73,47 @@ func (r *requests) lookUp(l requestLabels) requestSeries {
 	}
 	r.adding.Lock()
 	defer r.adding.Unlock()
-	s := requestSeries{
-		total:    r.total.WithLabelValues(l.operation, l.outcome, strings.ToValidUTF8(l.code, "?")),
-		duration: r.duration.WithLabelValues(l.operation),
+	if known = *r.series.Load(); known[l] == nil {
+		more := maps.Clone(known)
+		more[l] = new(requestSeries)
+		r.series.Store(&more)
+		return more[l]
 	}
-	known = maps.Clone(*r.series.Load())
-	known[l] = s
-	r.series.Store(&known)
-	return s
+	return known[l]
+}
+
+// Describe implements prometheus.Collector.
+func (*requests) Describe(out chan<- *prometheus.Desc) {
+	out <- requestsTotal
+	out <- requestDuration
+}
+
+// Collect implements prometheus.Collector.
+func (r *requests) Collect(out chan<- prometheus.Metric) {
+	type histogram struct {
+		count      uint64
+		seconds    float64
+		cumulative map[float64]uint64
+	}
+	byOperation := map[string]*histogram{}
+	for l, s := range *r.series.Load() {
+		h := byOperation[l.operation]
+		if h == nil {
+			h = &histogram{cumulative: map[float64]uint64{}}
+			byOperation[l.operation] = h
+		}
+		total := uint64(0)
+		for i := range s.counts {
+			if total += s.counts[i].Load(); i < len(latencyBuckets) {
+				h.cumulative[latencyBuckets[i]] += total
+			}
+		}
+		h.count, h.seconds = h.count+total, h.seconds+float64(s.sumMicros.Load())/1e6
+		out <- prometheus.MustNewConstMetric(requestsTotal, prometheus.CounterValue, float64(total),
+			l.operation, l.outcome, l.code)
+	}
+	for operation, h := range byOperation {
+		out <- prometheus.MustNewConstHistogram(requestDuration, h.count, h.seconds, h.cumulative,
+			operation)
+	}
 }

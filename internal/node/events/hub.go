@@ -2,6 +2,7 @@ package events
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -21,18 +22,25 @@ type Hub struct {
 	text      atomic.Pointer[func([]byte) string]
 	losses    losses
 
+	answered atomic.Uint64 // counts the requests
+	sampling atomic.Pointer[sampling]
+
 	mu       sync.Mutex
 	told     []told
 	next     uint64 // number of the event after the last of told
 	bytes    int    // of told
 	buffer   []byte // in which the next is written down
 	state    int64  // when the last State came
-	requests meter
-	answered uint64
-	metered  int64
-	skipped  uint64
+	lastTold uint64 // the number of the last request that was told
 	health   string
 	reason   string
+}
+
+// sampling says which requests are told, until it is replaced.
+type sampling struct {
+	meter
+	since    int64  // Unix time in µs
+	answered uint64 // Hub.answered at that time
 }
 
 // told is an event, written down.
@@ -50,10 +58,9 @@ const toldBytes = 48
 
 // NewHub returns the Hub of a node.
 func NewHub(node uint64) *Hub {
-	return &Hub{
-		node: node, life: strconv.FormatInt(time.Now().UnixMicro(), 36),
-		requests: meter{most: mostTold},
-	}
+	h := &Hub{node: node, life: strconv.FormatInt(time.Now().UnixMicro(), 36)}
+	h.sampling.Store(&sampling{meter: meter{most: mostTold}})
+	return h
 }
 
 // Watcher returns one whose events the Hub keeps.
@@ -83,7 +90,7 @@ func (h *Hub) Tell(b Body) { h.tell(Event{now(), h.node, b}) }
 func (h *Hub) tell(e Event) {
 	if s, ok := e.Of.(State); ok {
 		h.mu.Lock()
-		s.Health, s.Reason, s.Answered = h.health, h.reason, h.answered
+		s.Health, s.Reason, s.Answered = h.health, h.reason, h.answered.Load()
 		h.state = e.At
 		h.mu.Unlock()
 		e.Of = s
@@ -104,31 +111,32 @@ func (h *Hub) tell(e Event) {
 }
 
 // Answers counts a request that was answered, and says whether to tell of it: if there are many,
-// not of each. index is that of the entry with which others tell of it; 0: there is none.
-func (h *Hub) Answers(index uint64) (tell bool) {
-	h.mu.Lock()
-	if at := now(); at-h.metered >= meterEvery {
+// not of each. index is that of the entry with which others tell of it; 0: there is none. A request
+// that is left out takes no lock, and reads no clock: the time of its arrival is recent enough.
+func (h *Hub) Answers(index uint64, arrived time.Time) (tell bool) {
+	s := h.sampling.Load()
+	number := h.answered.Add(1)
+	m := s.meter
+	m.seen = uint32(number - 1 - s.answered)
+	if at := arrived.UnixMicro(); at-s.since >= meterEvery {
 		most := uint32(2 * mostTold)
 		if h.listeners.Load() == 0 {
 			most = 2 * mostKept
 		}
-		h.requests.set(most)
-		h.metered = at
+		m.set(most)
+		h.sampling.CompareAndSwap(s, &sampling{m, at, number - 1})
 	}
-	h.answered++
-	if index == 0 {
-		index = h.answered
+	if !m.takes(cmp.Or(index, number)) {
+		return false
 	}
-	tell = h.requests.takes(index)
-	skipped := h.skipped
-	if h.skipped++; tell {
-		h.skipped = 0
-	}
+	h.mu.Lock()
+	skipped := number - min(number, h.lastTold+1)
+	h.lastTold = max(h.lastTold, number)
 	h.mu.Unlock()
-	if tell && skipped > 0 {
+	if skipped > 0 {
 		h.Tell(Skipped{skipped})
 	}
-	return tell
+	return true
 }
 
 // SetHealth says what the node thinks of itself. A node that takes no part in a cluster tells

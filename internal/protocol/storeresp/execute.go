@@ -156,7 +156,8 @@ func (c *conn) newCall(r *request) *gateway.Call {
 		c.call = new(gateway.Call)
 	}
 	call := c.call
-	c.server.Gateway.InitCall(call, gateway.Caller{Principal: c.principal, Conn: c.socket.Conn})
+	caller := gateway.Caller{Principal: c.principal, Conn: c.socket.Conn}
+	c.server.Gateway.InitCall(call, caller, time.Now())
 	call.SetTimeout(requestTimeout)
 	if r.key != "" {
 		call.SetIdempotencyKey(r.key) // it fails only in a session
