@@ -67,6 +67,9 @@ func ParseRequestID(scope, text string) RequestID {
 
 // ParseNodeID reads "node.boot.serial": numbers from 1 on, as strconv writes them.
 func ParseNodeID[T string | []byte](text T) (node, boot, serial uint64, ok bool) {
+	if len(text) == 0 || text[0]-'1' > 8 { // most keys end here
+		return 0, 0, 0, false
+	}
 	var numbers [3]uint64
 	at := 0
 	for i := range len(text) {

@@ -105,6 +105,9 @@ func (s *State) applyBatch(b *api.Batch) []api.Result {
 	results := make([]api.Result, len(b.Requests))
 	s.batch, s.spent = b, s.nodes.find(b.Node, b.Boot).outstanding(b.Ack)
 	for i := range b.Requests {
+		if i%prefetchKeys == 0 {
+			s.keys.prefetchRequests(b.Requests[i:min(i+prefetchKeys, len(b.Requests))])
+		}
 		s.results = results[:i]
 		results[i] = s.applyRequest(&b.Requests[i], b)
 		if results[i].Outcome == api.Applied && s.isOriginal(&b.Requests[i]) {

@@ -16,6 +16,9 @@ type keyTable struct {
 	seed  uint64 // sets the hashes of its IDs apart from those of another table
 	epoch uint64 // counts snapshots: chunks of earlier epochs are shared with one
 
+	unscopedSeed uint64 // seed, after the empty scope
+	prefetched   uint64 // never read; it keeps the compiler from removing lookups
+
 	next uint64    // the order of the next row; rows are numbered in the order of storing
 	last *rowChunk // of the row before that, or nil; it is in chunks only while it has live rows
 
@@ -40,6 +43,7 @@ type lookup struct {
 	hash  uint64
 	row   storedRow
 	found bool
+	taken bool // byHash has the hash, for this ID or another
 }
 
 // keyRows is the part of a keyTable that snapshots share.
@@ -54,7 +58,10 @@ type keyRows struct {
 const maxGarbage = 1 << 20
 
 func newKeyTable(seed uint64) keyTable {
-	return keyTable{seed: seed, byHash: map[uint64]uint64{}, collided: map[keyID]uint64{}}
+	return keyTable{
+		seed: seed, unscopedSeed: HashString(seed, ""),
+		byHash: map[uint64]uint64{}, collided: map[keyID]uint64{},
+	}
 }
 
 // Len returns the number of rows.
@@ -95,15 +102,57 @@ func (t *keyTable) seek(id keyID) *lookup {
 	if l.id == id && id.key != "" {
 		return l
 	}
-	*l = lookup{id: id, hash: HashString(HashString(t.seed, id.scope), id.key)}
+	*l = lookup{id: id, hash: t.hashID(id)}
 	if order, found := t.byHash[l.hash]; found {
-		l.row = t.at(order)
+		l.row, l.taken = t.at(order), true
 		l.found = l.row.has(id)
+	}
+	if len(t.collided) == 0 {
+		return l
 	}
 	if order, found := t.collided[id]; found {
 		l.row, l.found = t.at(order), true
 	}
 	return l
+}
+
+func (t *keyTable) hashID(id keyID) uint64 {
+	if id.scope == "" {
+		return HashString(t.unscopedSeed, id.key)
+	}
+	return HashString(HashString(t.seed, id.scope), id.key)
+}
+
+// In a large table, every lookup in the index misses the cache. The processor overlaps these misses
+// if the lookups follow each other closely, so the table looks up keys ahead of their use.
+const (
+	prefetchKeys    = 32
+	minPrefetchRows = 1 << 15
+)
+
+// prefetchRequests loads the index for the keys of at most prefetchKeys requests.
+func (t *keyTable) prefetchRequests(requests []api.Request) {
+	if t.length < minPrefetchRows || len(requests) < 2 {
+		return
+	}
+	hashes := make([]uint64, 0, prefetchKeys)
+	for i := range requests {
+		if id := &requests[i].Identity; id.Key != "" {
+			hashes = append(hashes, t.hashID(keyID{id.Scope, id.Key}))
+		}
+	}
+	for _, hash := range hashes {
+		t.prefetched += t.byHash[hash]
+	}
+}
+
+// prefetchChunk loads the index for the rows of a chunk.
+func (t *keyTable) prefetchChunk(c *rowChunk) {
+	if t.length >= minPrefetchRows {
+		for i := range c.rows {
+			t.prefetched += t.byHash[c.rows[i].idHash]
+		}
+	}
 }
 
 func (t *keyTable) at(order uint64) storedRow {
@@ -115,12 +164,13 @@ func (t *keyTable) at(order uint64) storedRow {
 // the ID and a small reply.
 func (t *keyTable) store(id keyID, fields rowFields, reply body) {
 	l := t.seek(id)
-	hash := l.hash
+	hash, taken := l.hash, l.taken
 	if l.found {
 		t.remove(l.row)
+		_, taken = t.byHash[hash]
 	}
 	row := t.openChunk().add(int(t.next%chunkRows), id, hash, fields, reply)
-	if _, taken := t.byHash[hash]; taken {
+	if taken {
 		t.collided[row.id()] = t.next
 	} else {
 		t.byHash[hash] = t.next
@@ -194,14 +244,26 @@ func (t *keyTable) evictOne(logTime, retentionMs uint64) bool {
 	if !expired(row.storedAt, logTime, retentionMs) {
 		return false
 	}
+	if c.live == c.packed {
+		t.prefetchChunk(c)
+	}
 	t.remove(row)
 	return true
+}
+
+// isInByHash reports whether byHash, and not collided, has a row.
+func (t *keyTable) isInByHash(row storedRow) bool {
+	if len(t.collided) == 0 {
+		return true
+	}
+	order, found := t.byHash[row.idHash]
+	return found && order == row.order()
 }
 
 // remove removes a row that was looked up since the last change.
 func (t *keyTable) remove(row storedRow) {
 	t.count(row, -1)
-	if order, found := t.byHash[row.idHash]; found && order == row.order() {
+	if t.isInByHash(row) {
 		delete(t.byHash, row.idHash)
 	} else {
 		delete(t.collided, row.id())

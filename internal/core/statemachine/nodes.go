@@ -148,8 +148,12 @@ func (t *nodeSessions) evict(logTime, retentionMs uint64) {
 func (n *nodeSession) add(results []api.Result, prints []shortPrint, ack uint64) {
 	n.number++
 	batch := batchResults{results, prints, hashResults(n.number, results), longBytes(results)}
-	for _, print := range prints {
-		batch.hash = Mix(batch.hash, uint64(print))
+	if prints != nil {
+		sum := uint64(0)
+		for i, print := range prints {
+			sum += uint64(print) * uint64(2*i+1)
+		}
+		batch.hash = Mix(batch.hash, sum)
 	}
 	n.results.PushTop(batch)
 	n.sum, n.long = n.sum+batch.hash, n.long+batch.long
