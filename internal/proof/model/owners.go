@@ -69,6 +69,11 @@ func (l *Log) isForeign(m *Moment, id api.RequestID) bool {
 	return known && owner != id.Scope
 }
 
+// HasUnscopedFence reports whether a node-assigned ID was fenced in all scopes after an entry.
+func (l *Log) HasUnscopedFence(id api.RequestID, index uint64) bool {
+	return l.fenceOf(l.moment(index), unscoped(id)) != nil
+}
+
 // fenceOf returns the fence of a node-assigned ID, or nil. An unscoped fence holds in all scopes.
 func (l *Log) fenceOf(m *Moment, id api.RequestID) *row {
 	if x := l.fences.past.at(m.Index, id); x != nil {

@@ -11,7 +11,7 @@ import (
 
 // clients are everybody who uses the cluster. Each has one operation under way; those with a key
 // repeat theirs through any node until they know its outcome, those without never repeat what
-// may have happened.
+// may have happened, except by its request ID (retries.go).
 type clients struct {
 	world     *world
 	random    random
@@ -65,6 +65,7 @@ type operation struct {
 	early   uint64         // so much more is acknowledged than is known
 	about   *api.RequestID // it asks about that request, or settles it
 	moved   bool           // it began without a token, and is retried with one
+	byID    bool           // it began without a key, and is retried with its request ID as one
 	shared  bool           // another operation has its key or number too
 	freed   bool           // its stored reply is dropped, or will be
 
@@ -317,6 +318,7 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 			s.Request.Try = w.Options.application != nil && op.kind == api.MachineCommand
 		}
 		op.open++
+		c.cancelSoon(op, ticket)
 		h.events.Submits = append(h.events.Submits, s)
 	}
 	a.due = h.watch.now(w.now) + int64(a.timeoutMs)*ms

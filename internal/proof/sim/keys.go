@@ -107,5 +107,6 @@ func (c *clients) reuse(op *operation) bool {
 	}
 	op.scope, op.key, op.session, op.seq = x.scope, x.key, x.session, x.seq
 	op.shared, x.shared = true, true
+	op.byID, op.waits = x.byID, op.waits && (x.waits || !x.byID)
 	return true
 }

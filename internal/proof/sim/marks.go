@@ -130,4 +130,8 @@ var (
 	markRaised          = newMark("version raised")      // although old programs took part
 	markLeaseLost       = newMark("lease lost")          // it had ended when it was acknowledged
 	markReturned        = newMark("item returned")       // and was given out again
+
+	markRetryReplayed = newMark("retry by ID replayed") // a write without a key had been executed
+	markRetryExecuted = newMark("retry by ID executed") // it had been refused, or had not arrived
+	markOriginalLate  = newMark("original after retry") // it arrived, and got its retry's reply
 )

@@ -99,6 +99,9 @@ func (c *clients) onAnswer(h *server, ticket replica.Ticket, result *api.Result)
 		w.moment(h)
 		c.floor = max(c.floor, result.Index)
 	}
+	if result.Outcome == api.Unknown {
+		c.retryByID(op, a)
+	}
 	op.code = result.Code
 	c.settle(op.client, result.Outcome)
 }
@@ -134,6 +137,9 @@ func (c *clients) checkAnswer(h *server, a *attempt, op *operation, result *api.
 	}
 	f, _ := api.DecodeFate(result.Reply)
 	c.learns(*op.about, f.State)
+	if op.kind == api.FenceRequest {
+		c.fencedByID(*op.about, f.State, result.Index)
+	}
 	if key := op.about.Key; key != "" && op.kind == api.FreeRequest && !op.freed {
 		op.freed = true // once for each
 		if f.State == api.FateApplied && op.about.Scope == "" {

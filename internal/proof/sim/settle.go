@@ -74,7 +74,7 @@ func (c *clients) ask(op *operation, x *client) bool {
 		return true
 	}
 	op.kind = api.FenceRequest
-	if r.below(8) == 0 && c.mayFree(id) {
+	if r.below(8) == 0 && c.mayFreeOriginal(a, id) && c.mayFree(id) {
 		op.kind = api.FreeRequest
 	}
 	c.keyed(op)
@@ -198,7 +198,11 @@ func (c *clients) never(id api.RequestID) {
 // never will.
 func (c *clients) checkPromises(named api.RequestID, id *api.Identity, x *api.Result) {
 	session := api.RequestID{Scope: id.Scope, Session: id.Session}
-	for _, name := range []api.RequestID{named, id.RequestID(), session} {
+	key := id.RequestID()
+	if key == (api.RequestID{}) { // that of its retries
+		key = api.RequestID{Scope: id.Scope, Key: named.String()}
+	}
+	for _, name := range []api.RequestID{named, key, session} {
 		if at := c.promised[name]; at > 0 {
 			c.world.fail(exactlyOnce, "request %v (%v) takes effect at entry %d, although a client was "+
 				"told, when entry %d was committed, that it never would", named, name, x.Index, at)

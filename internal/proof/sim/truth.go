@@ -71,6 +71,7 @@ func (t *truth) apply(e *raft.Entry) {
 		for k := range done[i].Results {
 			r, result := &batches[i].Requests[k], &done[i].Results[k]
 			t.mark(r, result)
+			t.markRetries(&batches[i], r, result)
 			if r.Kind == api.MachineCommand {
 				t.markLease(result.Reply)
 			}

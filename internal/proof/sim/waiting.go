@@ -99,6 +99,10 @@ func (c *clients) checkQueues(h *server) {
 		f := w.truth.Fate(id, at)
 		// Its client has gone on, in the session or the slot: it is told when it tries.
 		passed := f.State == api.FateForgotten && (id.Key != "" || w.truth.Open(id, at))
+		// An unscoped fence of a request ID holds in all scopes, but wakes only unscoped retries.
+		if f.State == api.FateFenced && c.ops[c.attempts[t-1].op].byID {
+			passed = w.truth.HasUnscopedFence(id.Alias(), at)
+		}
 		if f.State != api.FateAbsent && !passed {
 			w.fail(noOfferLost, "request %v is still blocked at n%d, although its status at entry %d is %s",
 				id, h.id, at, f.State)
@@ -153,15 +157,20 @@ func (c *clients) waiting(h *server, id api.RequestID) (must, may bool) {
 	if h.record.rolledBack {
 		return false, true
 	}
-	told := uint64(h.core.Status().Applied)
+	told, alias := uint64(h.core.Status().Applied), id
+	if h.replica.Version() >= api.RetryByIDSince {
+		alias = id.Alias()
+	}
 	for i := len(c.attempts) - 1; i >= 0 && c.attempts[i].began >= h.started; i-- {
 		a := &c.attempts[i]
-		named := withoutOwner(id) == a.named && id.Scope == a.identity.Scope ||
-			id == a.identity.RequestID()
-		if a.node != h.index || a.boot != h.boot || !a.taken || !named {
+		names := func(id api.RequestID) bool {
+			return withoutOwner(id) == a.named && id.Scope == a.identity.Scope ||
+				id == a.identity.RequestID()
+		}
+		if a.node != h.index || a.boot != h.boot || !a.taken || !names(id) && !names(alias) {
 			continue
 		}
-		must = must || !a.answered
+		must = must || !a.answered && names(id)
 		out := c.world.truth.Fate(a.named, told).State != api.FateAbsent
 		may = may || !a.answered || a.outcome == api.Unknown && !out
 	}

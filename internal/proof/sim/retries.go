@@ -1,0 +1,78 @@
+package sim
+
+import (
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/replica"
+)
+
+// A write without a key is retried too, if its node has answered that the outcome is unknown: its
+// request ID is then its key. From there on it is an operation like any other with a key, which
+// other clients may look up, fence, or use again for another command.
+
+// mayRetryByID reports whether the operation could be retried under the ID of its attempt.
+func (c *clients) mayRetryByID(op *operation) bool {
+	return !op.identified() && op.kind == api.MachineCommand && op.session == nil && !op.freed &&
+		!c.all[op.client].scripted && c.world.truth.Version >= api.RetryByIDSince
+}
+
+// cancelSoon cancels some writes without a key while they are in flight. Their clients wait for the
+// answer, as a caller in the node's process does.
+func (c *clients) cancelSoon(op *operation, ticket replica.Ticket) {
+	w := c.world
+	draw := mix(mix(1, w.Options.Seed), uint64(ticket))
+	if c.mayRetryByID(op) && !op.waits && !w.healing && w.plan.asks > 0 && draw%8 == 0 {
+		w.always(int64(draw>>8%uint64(4*ms)), func() {
+			if a := &c.attempts[ticket-1]; !a.answered {
+				c.leaves(uint64(ticket))
+				w.hosts[a.node].wake()
+			}
+		})
+	}
+}
+
+// retryByID gives an operation the ID of its attempt as its key, after an unknown outcome.
+func (c *clients) retryByID(op *operation, a *attempt) {
+	if !c.mayRetryByID(op) || a.named.Node == 0 {
+		return
+	}
+	op.scope, op.key, op.byID = a.identity.Scope, a.named.String(), true
+	op.waits = a.waits // only a try wakes the retries that are blocked
+}
+
+// mayFreeOriginal reports whether a node-assigned ID that was drawn for an attempt may be freed.
+// The attempt is then never retried by its ID.
+func (c *clients) mayFreeOriginal(a *attempt, id api.RequestID) bool {
+	op := &c.ops[a.op]
+	if id.Node == 0 || op.identified() {
+		return id.Node == 0 || !op.byID
+	}
+	op.freed = true
+	return true
+}
+
+// fencedByID notes that a fence of a node-assigned ID, applied at an index, also stops its retries.
+func (c *clients) fencedByID(id api.RequestID, s api.FateState, index uint64) {
+	ticket := c.tickets[withoutOwner(id)]
+	if id.Node > 0 && ticket > 0 && c.attempts[ticket-1].identity.Scope == id.Scope &&
+		(s == api.FateFenced || s == api.FateRefused) &&
+		c.world.truth.ContextAt(index-1).Version >= api.RetryByIDSince {
+		c.never(id.Alias())
+	}
+}
+
+// markRetries notes how a write without a key and its retries have met in the log.
+func (t *truth) markRetries(b *api.Batch, r *api.Request, result *api.Result) {
+	c := &t.world.clients
+	ticket := c.tickets[api.RequestID{Node: b.Node, Boot: b.Boot, Serial: r.Serial}]
+	if ticket == 0 || !c.ops[c.attempts[ticket-1].op].byID {
+		return
+	}
+	switch isRetry := r.Identity.Key != ""; {
+	case isRetry && result.Replayed:
+		t.world.reach(markRetryReplayed)
+	case isRetry && result.Outcome == api.Applied:
+		t.world.reach(markRetryExecuted)
+	case !isRetry && result.Replayed:
+		t.world.reach(markOriginalLate)
+	}
+}
