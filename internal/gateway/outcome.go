@@ -13,6 +13,12 @@ import (
 // retrying. A retry is unsafe unless the write is idempotent or has an idempotency key or a
 // session. If it is unsafe, the status is 409, which HTTP libraries do not retry automatically.
 func (c *Call) UnknownOutcome(detail string) *Error {
+	return c.unknownOutcome(detail, c.gateway.hasVersion(api.RetryByIDSince))
+}
+
+// unknownOutcome is UnknownOutcome. byID is true if a write without a key can be retried with its
+// request ID as the key.
+func (c *Call) unknownOutcome(detail string, byID bool) *Error {
 	e := NewError(api.CodeOutcomeUnknown, detail)
 	idempotent := c.Operation != nil && c.Operation.Idempotent
 	e.RetrySafe = c.hasIdentity() || idempotent
@@ -27,6 +33,10 @@ func (c *Call) UnknownOutcome(detail string) *Error {
 	case c.hasIdentity():
 		e.Next = "Retry on any node with the same Drystone-Session and Drystone-Seq: it cannot be " +
 			"applied twice. Or fence it: " + fence
+	case !IsLocalID(c.ID()) && byID:
+		e.Status = 409
+		e.Next = "Do not retry it unchanged, because it may be applied twice. Retry on any node with " +
+			"the Idempotency-Key " + c.ID() + ", within request_retention_ms. Or fence it: " + fence
 	case !IsLocalID(c.ID()):
 		e.Status = 409
 		e.Next = "Do not retry yet, because it may be applied twice. " + fence + " With an " +
@@ -43,7 +53,8 @@ func (c *Call) UnknownOutcome(detail string) *Error {
 // after it has recovered from the panic.
 func (c *Call) PanicError() *Error {
 	if c.submitted {
-		return c.UnknownOutcome("The server hit a bug after it submitted the request to the log.")
+		// The node may have delivered the result, and then does not keep it for a retry by request ID.
+		return c.unknownOutcome("The server hit a bug after it submitted the request to the log.", false)
 	}
 	return NewError(CodeInternal, "The server hit a bug before it submitted the request to the log.")
 }
@@ -78,6 +89,10 @@ func (c *Call) Refusal(code api.Code) *Error {
 		// its outcome is unknown.
 		e := Errorf(code, "The reply for the Idempotency-Key %s is no longer stored: the reply to a "+
 			"later write of the same client has replaced it.", words.Quote(key))
+		if _, _, _, isRetry := api.ParseNodeID(key); isRetry {
+			e = Errorf(code, "The result of request %s is no longer stored: the deduplication table was "+
+				"full, or the request was applied before cluster version %d.", key, api.RetryByIDSince)
+		}
 		e.Outcome, e.RetrySafe = Unknown, true
 		return e.Advise("Read the state to check whether it was applied. To apply it again, use a " +
 			"new key.")

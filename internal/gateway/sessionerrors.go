@@ -24,7 +24,8 @@ var sessionErrors = Table{{
 	Title: "Reply is no longer stored",
 	Cause: "The client has already acknowledged this sequence number with Drystone-Ack, so the " +
 		"session has dropped the reply. Or the Go client generated the idempotency key, and the " +
-		"reply to a later write of that client has replaced the stored reply.",
+		"reply to a later write of that client has replaced the stored reply. Or the key is the " +
+		"request ID of a write without a key, whose result was evicted from a full table.",
 	Effect: "This attempt had no effect. An earlier attempt keeps its effect.",
 	Next: "Acknowledge a sequence number only after all replies up to it have arrived. Use " +
 		"the next sequence number for a new request.",

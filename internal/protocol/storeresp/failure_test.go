@@ -3,10 +3,12 @@ package storeresp_test
 import (
 	"context"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 	"github.com/drystone-store/drystone/internal/protocol/server"
@@ -46,6 +48,23 @@ func TestWatchedOnceCanBeRetried(t *testing.T) {
 	c.connect(0).run("WATCH q; MULTI; LPUSH q b; ONCE k EXEC", "+OK; +OK; +QUEUED; -ERR …ONCE key…",
 		"WATCH q; LPOP q; MULTI; LPUSH q a; ONCE null EXEC", `+OK; "a"; +OK; +QUEUED; *nil`,
 		"WATCH q; MULTI; LPUSH q a; ONCE null EXEC; LLEN q", "+OK; +OK; +QUEUED; *nil; :0")
+}
+
+func TestOnceWithRequestID(t *testing.T) {
+	c := startCluster(t, 3, nil)
+	c.connect(0).run("SET warm 1", "+OK")
+	c.await("the cluster version", func() bool {
+		return statusOf(c.nodes[0]).ClusterVersion >= api.RetryByIDSince
+	})
+	// The node sends no later write, so the result stays in its session.
+	reply, err := http.Post("http://"+c.nodes[0].Address()+"/v1/stacks/q/push", "text/plain",
+		strings.NewReader("a"))
+	c.must(err)
+	c.must(reply.Body.Close())
+	once := "ONCE " + reply.Header.Get("Drystone-Request-Id")
+	for node := 1; node < 3; node++ {
+		c.connect(node).run(once+" LPUSH q a; LLEN q", ":1; :1", once+" LPUSH q b", "-ERR …ONCE key…")
+	}
 }
 
 // setRole gives the first node one token, "secret", and requires it. A role of 0 revokes it.

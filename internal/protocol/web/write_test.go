@@ -152,6 +152,22 @@ func TestUnknownOutcome(t *testing.T) {
 	}
 }
 
+func TestUnknownOutcomeRetriedByID(t *testing.T) {
+	f := newFront(t)
+	f.service.With(func(s *local) { s.Lose = true })
+	id := f.curl("/v1/stacks/a/push", "1").wantProblem(t, 409, "outcome_unknown", "unknown").RequestID
+	f.service.With(func(s *local) { s.Lose = false })
+	for _, key := range []string{id, `"` + id + `"`, id} {
+		a := f.curl("/v1/stacks/a/push", "1", "Idempotency-Key", key)
+		a.want(t, 200, "{\"size\":1,\"index\":2}\n")
+		if a.header.Get("Idempotency-Replayed") != "true" {
+			t.Errorf("headers %v", a.header)
+		}
+	}
+	f.curl("/v1/stacks/a/push", "2", "Idempotency-Key", id).
+		wantProblem(t, 422, "key_reused", "not_applied")
+}
+
 // Whatever becomes of a write, its reply names it.
 func TestEveryWriteIsNamed(t *testing.T) {
 	f := newFront(t)
