@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/client"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
@@ -185,11 +186,19 @@ func TestDivergenceStopsMinority(t *testing.T) {
 			})
 			return app.Start(o)
 		})
-		ctx := within(t, time.Minute)
-		for _, name := range []string{"anna", "eve", "anna", "eve", "eve"} {
-			if err := c.node(0).Write(ctx, "vote", name, nil); err != nil {
-				t.Fatal(err)
+		// A call takes at most 10 s. On a busy machine, new nodes can need longer than that while they
+		// preallocate their logs.
+		vote := func(i int, name string) {
+			ctx, once := within(t, time.Minute), c.node(i).With(client.Once(client.NewKey()))
+			for err := once.Write(ctx, "vote", name, nil); err != nil; {
+				if ctx.Err() != nil {
+					t.Fatalf("node %d: %v", i, err)
+				}
+				err = once.Write(ctx, "vote", name, nil)
 			}
+		}
+		for _, name := range []string{"anna", "eve", "anna", "eve", "eve"} {
+			vote(0, name)
 		}
 		ended := make(chan error, 1)
 		go func() { ended <- c.node(1).Wait() }()
@@ -210,11 +219,8 @@ func TestDivergenceStopsMinority(t *testing.T) {
 		if err := <-ended; err == nil || !strings.Contains(err.Error(), "diverged from the majority") {
 			t.Errorf("the node that differs has ended with %v", err)
 		}
-		for _, i := range []int{0, 2} {
-			if err := c.node(i).Write(ctx, "vote", "anna", nil); err != nil {
-				t.Errorf("node %d: %v", i, err)
-			}
-		}
+		vote(0, "anna")
+		vote(2, "anna")
 	}
 }
 
