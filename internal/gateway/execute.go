@@ -40,7 +40,7 @@ func (c *Call) passesChecks(ctx context.Context) bool {
 	if e == nil {
 		e = c.adoptUnscoped(ctx)
 	}
-	if e == nil {
+	if e == nil && c.refusedAtQuota() {
 		e = c.checkQuota(ctx)
 	}
 	if e == nil {

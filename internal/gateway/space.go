@@ -18,11 +18,8 @@ import (
 // the read fails, the write gets the read's error: clients take no_space as final, and the write
 // may be the retry of an applied one.
 
-// checkQuota returns an error if the data has reached the quota and the call may add to it.
+// checkQuota returns the error for a call that is refusedAtQuota, or nil if it may go on after all.
 func (c *Call) checkQuota(ctx context.Context) *Error {
-	if !c.refusedAtQuota() {
-		return nil
-	}
 	// The read also brings this node up to date: an acknowledged write may have made room.
 	s := c.lookUpDuplicate(ctx)
 	switch _, found := duplicateResult(&s); {

@@ -20,8 +20,6 @@ type index struct {
 	// recent has the numbers of all pages whose epoch is above recentAfter, for a rollback.
 	recent      []uint32
 	recentAfter uint64
-
-	loaded byte // keeps the compiler from removing the reads of load
 }
 
 // bucket has the newest slot first. A slot is the number of a page, and checkBits more bits of the
@@ -40,7 +38,6 @@ const (
 
 	minIndexedKeys = 64
 	maxRecent      = 1024
-	cacheLineBytes = 64
 )
 
 // indexSeed differs between processes. It decides only which searches are fast.
@@ -76,23 +73,12 @@ func (x *index) pageOf(slot uint32, hash uint64) *page {
 func (x *index) find(k string, hash uint64) (p *page, at, end int) {
 	for _, slot := range x.bucketOf(hash) {
 		if p = x.pageOf(slot, hash); p != nil {
-			x.load(p)
 			if at, end = p.locate(k); at < end {
 				return p, at, end
 			}
 		}
 	}
 	return nil, 0, 0
-}
-
-// load reads a page into the CPU's cache. Its misses overlap here, while those of a search would
-// follow each other.
-func (x *index) load(p *page) {
-	sum, records := byte(0), p.records[:min(len(p.records), pageBytes)]
-	for at := 0; at < len(records); at += cacheLineBytes {
-		sum += records[at]
-	}
-	x.loaded = sum
 }
 
 // add records the page of a key, in place of the oldest slot of its bucket.

@@ -104,9 +104,10 @@ func (s *State) applyBatches() (own []BatchDone, skipped []uint32) {
 func (s *State) applyBatch(b *api.Batch) []api.Result {
 	results := make([]api.Result, len(b.Requests))
 	s.batch, s.spent = b, s.nodes.find(b.Node, b.Boot).outstanding(b.Ack)
+	prefetched := 0
 	for i := range b.Requests {
-		if i%prefetchKeys == 0 {
-			s.keys.prefetchRequests(b.Requests[i:min(i+prefetchKeys, len(b.Requests))])
+		if i == prefetched && s.traits.Prefetch != nil {
+			prefetched += s.traits.Prefetch(b.Requests[i:])
 		}
 		s.results = results[:i]
 		results[i] = s.applyRequest(&b.Requests[i], b)

@@ -17,7 +17,6 @@ type keyTable struct {
 	epoch uint64 // counts snapshots: chunks of earlier epochs are shared with one
 
 	unscopedSeed uint64 // seed, after the empty scope
-	prefetched   uint64 // never read; it keeps the compiler from removing lookups
 
 	next uint64    // the order of the next row; rows are numbered in the order of storing
 	last *rowChunk // of the row before that, or nil; it is in chunks only while it has live rows
@@ -123,38 +122,6 @@ func (t *keyTable) hashID(id keyID) uint64 {
 	return HashString(HashString(t.seed, id.scope), id.key)
 }
 
-// In a large table, every lookup in the index misses the cache. The processor overlaps these misses
-// if the lookups follow each other closely, so the table looks up keys ahead of their use.
-const (
-	prefetchKeys    = 32
-	minPrefetchRows = 1 << 15
-)
-
-// prefetchRequests loads the index for the keys of at most prefetchKeys requests.
-func (t *keyTable) prefetchRequests(requests []api.Request) {
-	if t.length < minPrefetchRows || len(requests) < 2 {
-		return
-	}
-	hashes := make([]uint64, 0, prefetchKeys)
-	for i := range requests {
-		if id := &requests[i].Identity; id.Key != "" {
-			hashes = append(hashes, t.hashID(keyID{id.Scope, id.Key}))
-		}
-	}
-	for _, hash := range hashes {
-		t.prefetched += t.byHash[hash]
-	}
-}
-
-// prefetchChunk loads the index for the rows of a chunk.
-func (t *keyTable) prefetchChunk(c *rowChunk) {
-	if t.length >= minPrefetchRows {
-		for i := range c.rows {
-			t.prefetched += t.byHash[c.rows[i].idHash]
-		}
-	}
-}
-
 func (t *keyTable) at(order uint64) storedRow {
 	c, _ := t.chunks.Get(order / chunkRows)
 	return c.row(int(order % chunkRows))
@@ -243,9 +210,6 @@ func (t *keyTable) evictOne(logTime, retentionMs uint64) bool {
 	row := c.row(bits.TrailingZeros64(c.live))
 	if !expired(row.storedAt, logTime, retentionMs) {
 		return false
-	}
-	if c.live == c.packed {
-		t.prefetchChunk(c)
 	}
 	t.remove(row)
 	return true

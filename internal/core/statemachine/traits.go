@@ -1,6 +1,9 @@
 package statemachine
 
-import "github.com/drystone-store/drystone/internal/base/warning"
+import (
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
 
 // Traits are the optional features of a Machine. A nil function or a false flag turns a feature
 // off. They are fields, and not optional interfaces, so that the compiler checks their signatures.
@@ -79,6 +82,9 @@ type Traits struct {
 	SetHeapTight func(tight bool)
 	// Discard drops the data. Restore is called next.
 	Discard func()
+	// Prefetch loads into the CPU's cache what the next requests of a batch will need. It returns how
+	// many of them it has covered, at least one. It must not change what an entry does.
+	Prefetch func(requests []api.Request) (covered int)
 
 	// Bilingual means that commands may have DialectBit in their first byte, which selects the rules
 	// of a second protocol. Deduplication ignores that bit, so a write that was made over one protocol

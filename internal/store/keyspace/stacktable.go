@@ -102,3 +102,25 @@ func (t *stackTable) commit() {
 	clear(t.changed)
 	t.undoable, t.changed = false, t.changed[:0]
 }
+
+// prefetch is like persistent.Packed.Prefetch, for the lists of names and their top items.
+func (t *stackTable) prefetch(names [][]byte) (sum int) {
+	if len(t.index) < minPrefetchedNames {
+		return 0
+	}
+	lists := make([]*List, 0, persistent.MaxPrefetched)
+	for _, name := range names {
+		if l := t.index[string(name)]; l != nil {
+			lists = append(lists, l)
+		}
+	}
+	for _, l := range lists {
+		sum += int(l.epoch + l.Size() + l.sum + l.expires)
+	}
+	for _, l := range lists {
+		if n := l.items.Len(); n > 0 {
+			sum += len(l.items.At(n - 1))
+		}
+	}
+	return sum
+}
