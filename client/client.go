@@ -57,7 +57,7 @@ type Options struct {
 }
 
 // Client sends requests to a cluster, with retries and failover. It is safe for concurrent use. It
-// keeps no goroutine running; only a Session has a keepalive timer.
+// keeps no goroutine running; only a Session and a Lock have a keepalive timer.
 type Client struct {
 	pool    pool
 	token   string

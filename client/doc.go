@@ -39,9 +39,9 @@
 //     ended before a response arrived.
 //   - neither: the request was executed, and its result is this error, for example ErrNoSuchStack.
 //
-// All errors of the package are of type *Error, except those of New. An Error has a code, which
-// docs/reference/errors.md and `drystone explain` describe, the cause, advice, and the request ID.
-// An empty stack is not an error.
+// All errors of the package are of type *Error, except those of New and some of Work and Lock.
+// An Error has a code, which docs/reference/errors.md and `drystone explain` describe, the cause,
+// advice, and the request ID. An empty stack is not an error.
 //
 // After ErrUnknown you can retry the call with Error.RequestID as its key, or in its session with
 // Error.Seq. The write is then executed unless it already was. Or you can resolve the unknown
@@ -49,11 +49,15 @@
 // write was applied. Otherwise it fences the request: the cluster records that it must never be
 // executed. With an idempotency key, both work for the duration in Error.RepeatWithin.
 //
-// # Work queues
+// # Work queues and locks
 //
 // A popped item is lost if the program crashes before it has processed it. Reserve leases an item
 // instead, and Ack deletes it when the work is done. If the lease expires first, the item returns
-// to its stack.
+// to its stack. Client.Work is a whole worker: it calls a function for each job, renews the lease
+// meanwhile, and retries failed jobs with backoff. PushDelayed enqueues a job for later.
+//
+// Client.Lock waits for a lock, and renews it until Unlock. It gives a fencing token, and a context
+// that ends before the lock can expire.
 //
 // # Timeouts and backoff
 //

@@ -140,6 +140,7 @@ type Error struct {
 	RepeatWithin time.Duration `json:"-"`
 
 	cause      error         // the context's error, if that ended the call
+	masked     *Error        // the last attempt's error, if an earlier one left the outcome unknown
 	known      time.Time     // until when the cluster knows the key; zero: not told
 	retryAfter time.Duration // the node asks for so long a pause
 	resent     bool          // an earlier copy of the attempt may have arrived

@@ -20,6 +20,31 @@ type ReserveOptions struct {
 	// ends, the item moves to the dead-letter stack NAME.dead. Zero means no limit.
 	MaxDeliveries uint64
 	Wait          time.Duration // see PopOptions.Wait
+	// Backoff delays redelivery. When the n-th delivery ends by Nack or expiry, the item is delayed
+	// for between half of and the whole of min(Backoff × 2^(n−1), MaxBackoff). Zero means no delay.
+	Backoff    time.Duration
+	MaxBackoff time.Duration // zero means an hour
+}
+
+// reserveBody is the request of Reserve and ReserveMany.
+type reserveBody struct {
+	Stacks        []string `json:"stacks,omitempty"`
+	NameEncoding  string   `json:"name_encoding,omitempty"`
+	Count         uint64   `json:"count,omitempty"`
+	LeaseMs       int64    `json:"lease_ms,omitempty"`
+	MaxDeliveries uint64   `json:"max_deliveries,omitempty"`
+	End           End      `json:"end,omitempty"`
+	WaitMs        int64    `json:"wait_ms,omitempty"`
+	BackoffMs     int64    `json:"backoff_ms,omitempty"`
+	MaxBackoffMs  int64    `json:"max_backoff_ms,omitempty"`
+}
+
+func (o *ReserveOptions) body(wait time.Duration) reserveBody {
+	return reserveBody{
+		LeaseMs: milliseconds(o.Lease), MaxDeliveries: o.MaxDeliveries, End: o.End,
+		WaitMs: wait.Milliseconds(), BackoffMs: milliseconds(o.Backoff),
+		MaxBackoffMs: milliseconds(o.MaxBackoff),
+	}
 }
 
 // Reserved is the result of Reserve. An empty stack is not an error.
@@ -41,14 +66,7 @@ func (c *Client) Reserve(ctx context.Context, stack string, o ReserveOptions) (
 	r Reserved, err error,
 ) {
 	k := call{method: http.MethodPost, path: stackPath(stack) + "/reserve"}
-	ask := func(wait time.Duration) []byte {
-		return marshal(struct {
-			LeaseMs       int64  `json:"lease_ms,omitempty"`
-			MaxDeliveries uint64 `json:"max_deliveries,omitempty"`
-			End           End    `json:"end,omitempty"`
-			WaitMs        int64  `json:"wait_ms,omitempty"`
-		}{milliseconds(o.Lease), o.MaxDeliveries, o.End, wait.Milliseconds()})
-	}
+	ask := func(wait time.Duration) []byte { return marshal(o.body(wait)) }
 	err = c.inParts(ctx, o.WriteOptions, o.Wait, func(part time.Duration) (bool, error) {
 		r = Reserved{}
 		meta, err := c.write(ctx, k.waiting(part, ask), o.WriteOptions, &r)
@@ -87,6 +105,30 @@ func (c *Client) Nack(
 	ctx context.Context, stack string, lease uint64, o WriteOptions,
 ) (Meta, error) {
 	return c.aboutLease(ctx, stack, "/nack", lease, 0, o)
+}
+
+// NackOptions are the options of NackWith.
+type NackOptions struct {
+	WriteOptions
+	// Delay is how long the item is delayed, at most a year. Zero means the lease's backoff, and a
+	// negative value no delay in spite of it.
+	Delay time.Duration
+	// Uncounted returns the item at once, and does not count this delivery. It excludes a Delay.
+	Uncounted bool
+}
+
+// NackWith is like Nack, but can delay the item, or leave its delivery uncounted.
+func (c *Client) NackWith(
+	ctx context.Context, stack string, lease uint64, o NackOptions,
+) (Meta, error) {
+	body := Fields{"lease": lease}
+	if o.Delay != 0 {
+		body["delay_ms"] = max(0, o.Delay)
+	}
+	if o.Uncounted {
+		body["count"] = false
+	}
+	return c.write(ctx, postJSON(stackPath(stack)+"/nack", body), o.WriteOptions, nil)
 }
 
 // Extend sets a lease to expire at now plus later; zero means 30 seconds. It returns ErrLeaseLost

@@ -25,25 +25,27 @@ type Stack struct {
 	Size uint64 `json:"size"` // the number of items
 	// Reserved is the number of leased items, which Size does not include. Only GetStack sets it.
 	Reserved uint64 `json:"reserved,omitempty"`
+	// Delayed is the number of items that are not due yet, with the same rules as Reserved.
+	Delayed uint64 `json:"delayed,omitempty"`
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded name.
 func (s *Stack) UnmarshalJSON(data []byte) error {
 	var in struct {
-		Name, Encoding string
-		Size, Reserved uint64
+		Name, Encoding          string
+		Size, Reserved, Delayed uint64
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}
 	name, err := decoded(in.Name, in.Encoding)
 	if err == nil {
-		s.Name, s.Size, s.Reserved = string(name), in.Size, in.Reserved
+		s.Name, s.Size, s.Reserved, s.Delayed = string(name), in.Size, in.Reserved, in.Delayed
 	}
 	return err
 }
 
-// GetStack returns the size of a stack and its number of reserved items, or ErrNoSuchStack.
+// GetStack returns a stack's numbers of waiting, reserved and delayed items, or ErrNoSuchStack.
 func (c *Client) GetStack(ctx context.Context, stack string, o ReadOptions) (Stack, Meta, error) {
 	var out Stack
 	meta, err := c.read(ctx, stackPath(stack), url.Values{}, o, &out)

@@ -44,7 +44,7 @@ func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o Push
 	if len(values) == 1 && (o.End == "" || o.End == Top) {
 		k.body, k.contentType = values[0], bytesType
 	} else {
-		k.body, k.contentType = pushBody(values, o.End), "application/json"
+		k.body, k.contentType = pushBody(values, o.End, dueTime{}), "application/json"
 	}
 	var out Pushed
 	meta, err := c.write(ctx, k, o.WriteOptions, &out)
@@ -52,12 +52,13 @@ func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o Push
 	return out, err
 }
 
-func pushBody(values [][]byte, end End) []byte {
+func pushBody(values [][]byte, end End, due dueTime) []byte {
 	body := struct {
 		Values   []string `json:"values"`
 		End      End      `json:"end,omitempty"`
 		Encoding string   `json:"encoding,omitempty"`
-	}{Values: make([]string, len(values)), End: end}
+		dueTime
+	}{Values: make([]string, len(values)), End: end, dueTime: due}
 	size, valid := 0, true
 	for i, v := range values {
 		body.Values[i] = string(v)
@@ -98,6 +99,12 @@ func (c *Client) CreateStack(ctx context.Context, stack string, o WriteOptions) 
 // DeleteStack deletes a stack and its items.
 func (c *Client) DeleteStack(ctx context.Context, stack string, o WriteOptions) (Meta, error) {
 	return c.write(ctx, call{method: http.MethodDelete, path: stackPath(stack)}, o, nil)
+}
+
+func postJSON(path string, body any) call {
+	return call{
+		method: http.MethodPost, path: path, contentType: "application/json", body: marshal(body),
+	}
 }
 
 func marshal(v any) []byte {

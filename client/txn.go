@@ -26,7 +26,8 @@ type Txn struct {
 //	Fields{"do": "put", "key": "color", "value": "red"}
 //
 // The field value is a string or a []byte, or a type based on one, and values is a slice of these.
-// Names and values may be any bytes. The fields ttl and lease_ms may be a time.Duration.
+// Names and values may be any bytes. The field ttl and those that end in _ms may be a
+// time.Duration, and at may be a time.Time.
 type Fields map[string]any
 
 // nameFields are the fields that "name_encoding" applies to.
@@ -77,6 +78,9 @@ func (f Fields) MarshalJSON() ([]byte, error) {
 
 // encodeNames encodes all names of a condition or step in base64 if any is not valid UTF-8.
 func encodeNames(fields map[string]any) {
+	if stacks, _ := fields["stacks"].([]string); slices.ContainsFunc(stacks, notUTF8) {
+		fields["stacks"], fields["name_encoding"] = encodeStacks(stacks)
+	}
 	isBinary := func(field string) bool {
 		name, _ := fields[field].(string)
 		return notUTF8(name)
@@ -146,9 +150,15 @@ type Result struct {
 
 	Lease, Deliveries uint64 // of reserve
 
+	Items             []ReservedItem // of a reserve from several stacks
+	IDs               []uint64       // of a delayed push
+	Cancelled         bool           // of cancel
+	Reserved, Delayed uint64         // of describe
+	DelayedItems      []DelayedItem  // of delayed
+
 	Keys   []Key   // of listKeys
 	Stacks []Stack // of listStacks
-	Next   string  // of both: the field after for the next page; "" on the last page
+	Next   string  // of lists: the field after for the next page; "" on the last page
 }
 
 // UnmarshalJSON decodes a node's reply, including base64-encoded values.
@@ -162,7 +172,10 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Won      bool
 		Encoding string
 
-		Lease, Deliveries uint64
+		Lease, Deliveries, Reserved uint64
+		Items                       reservedItems
+		Cancelled                   bool
+		Delayed                     json.RawMessage
 	}
 	var list listReply
 	err := cmp.Or(json.Unmarshal(data, &in), json.Unmarshal(data, &list))
@@ -172,6 +185,19 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 	*r = Result{
 		Empty: in.Empty, Size: in.Size, Revision: in.Revision, Won: in.Won, Lease: in.Lease,
 		Deliveries: in.Deliveries, Keys: list.Keys, Stacks: list.Stacks, Next: list.next,
+		Items: in.Items, Cancelled: in.Cancelled, Reserved: in.Reserved,
+	}
+	switch { // three operations have a field of this name
+	case len(in.Delayed) == 0:
+	case in.Delayed[0] != '[':
+		err = json.Unmarshal(in.Delayed, &r.Delayed)
+	case slices.Contains(in.Delayed, '{'):
+		err = json.Unmarshal(in.Delayed, &r.DelayedItems)
+	default:
+		err = json.Unmarshal(in.Delayed, &r.IDs)
+	}
+	if err != nil {
+		return err
 	}
 	var text string
 	switch {

@@ -99,7 +99,7 @@ func (a *attempts) verdict(k call, e *Error) *Error {
 	case a.doubt && v.Outcome == OutcomeNotApplied && v.Code != codeKeyReused && v.Code != codeFenced:
 		v.Code, v.Title, v.Outcome = codeOutcomeUnknown, "Unknown outcome", OutcomeUnknown
 		v.Detail = "An earlier attempt may have taken effect. The last attempt failed: " + e.Detail
-		v.Next = ""
+		v.Next, v.masked = "", e
 	}
 	switch v.Outcome {
 	case OutcomeUnknown:

@@ -1,0 +1,122 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// DelayOptions are the options of PushDelayed. Set Delay or At, at most a year ahead.
+type DelayOptions struct {
+	PushOptions
+	// Delay counts from when the cluster executes the push, and is never cut short. Time in which no
+	// node runs does not count.
+	Delay time.Duration
+	// At follows the cluster's wall clock, to a second.
+	At time.Time
+}
+
+// dueTime is the part of a push request that delays it.
+type dueTime struct {
+	DelayMs int64  `json:"delay_ms,omitempty"`
+	At      string `json:"at,omitempty"`
+}
+
+// Scheduled is the result of PushDelayed.
+type Scheduled struct {
+	Meta
+	Size uint64   `json:"size"`    // the number of items, without the delayed ones
+	IDs  []uint64 `json:"delayed"` // one for each value, for Cancel; none if they were due at once
+}
+
+// PushDelayed is like Push, but the values are invisible until they are due. Without a delay, or
+// with a time that has passed, it is an ordinary push.
+func (c *Client) PushDelayed(ctx context.Context, stack string, values [][]byte, o DelayOptions) (
+	Scheduled, error,
+) {
+	due := dueTime{DelayMs: milliseconds(o.Delay)}
+	if !o.At.IsZero() {
+		due.At = o.At.UTC().Format(time.RFC3339Nano)
+	}
+	if due == (dueTime{}) {
+		r, err := c.Push(ctx, stack, values, o.PushOptions)
+		return Scheduled{Meta: r.Meta, Size: r.Size}, err
+	}
+	k := call{
+		method: http.MethodPost, path: stackPath(stack) + "/push", contentType: "application/json",
+		body: pushBody(values, o.End, due),
+	}
+	if o.MustExist {
+		k.query = url.Values{"create": {"false"}}
+	}
+	var out Scheduled
+	meta, err := c.write(ctx, k, o.WriteOptions, &out)
+	out.Meta = meta
+	return out, err
+}
+
+// DelayedItem is an item that is not due yet.
+type DelayedItem struct {
+	ID         uint64 // for Cancel
+	Value      []byte
+	DueIn      time.Duration // at the time of the read
+	Deliveries uint64        // how many times the item was delivered so far
+}
+
+// UnmarshalJSON decodes a node's reply, including a base64-encoded value.
+func (d *DelayedItem) UnmarshalJSON(data []byte) error {
+	var in struct {
+		ID, Deliveries  uint64
+		Value, Encoding string
+		DueInMs         int64 `json:"due_in_ms"`
+	}
+	if err := json.Unmarshal(data, &in); err != nil {
+		return err
+	}
+	value, err := decoded(in.Value, in.Encoding)
+	*d = DelayedItem{in.ID, value, time.Duration(in.DueInMs) * time.Millisecond, in.Deliveries}
+	return err
+}
+
+// ListDelayedOptions are the options of ListDelayed.
+type ListDelayedOptions struct {
+	ReadOptions
+	After string // the previous page's Next
+	Limit uint64 // the maximum number of items, up to 1000; 0 selects the node's default
+}
+
+// DelayedList is one page of delayed items, the earliest first.
+type DelayedList struct {
+	Meta
+	Items []DelayedItem `json:"delayed"`
+	Next  string        `json:"next"` // an opaque position for the next page; "" on the last page
+}
+
+// ListDelayed returns one page of the delayed items of a stack, or ErrNoSuchStack.
+func (c *Client) ListDelayed(ctx context.Context, stack string, o ListDelayedOptions) (
+	DelayedList, error,
+) {
+	var out DelayedList
+	query := (&ListOptions{After: o.After, Limit: o.Limit}).query()
+	meta, err := c.read(ctx, stackPath(stack)+"/delayed", query, o.ReadOptions, &out)
+	out.Meta = meta
+	return out, err
+}
+
+// Cancelled is the result of Cancel.
+type Cancelled struct {
+	Meta
+	Cancelled bool // false: the item is no longer delayed, and nothing was changed
+}
+
+// Cancel deletes a delayed item. An item that is no longer delayed is not an error.
+func (c *Client) Cancel(ctx context.Context, stack string, id uint64, o WriteOptions) (
+	Cancelled, error,
+) {
+	var out Cancelled
+	meta, err := c.write(ctx, postJSON(stackPath(stack)+"/cancel", Fields{"id": id}), o, &out)
+	out.Meta = meta
+	return out, err
+}

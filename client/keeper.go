@@ -1,0 +1,106 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// MinTTL is the shortest lease of Work, and the shortest TTL of Lock. To outlast a failover, either
+// needs a few seconds.
+const MinTTL = 100 * time.Millisecond
+
+// keeper renews a lease or a lock, and cancels a context before it can expire.
+//
+// The cluster counts the TTL from when it executes a request. The client knows only that this was
+// after it first sent the request, so it counts from then. It renews after a quarter of the TTL,
+// and gives up after three quarters. The last quarter is the holder's time to stop.
+type keeper struct {
+	ttl   time.Duration
+	renew func(context.Context, WriteOptions) error
+	lost  error // ErrLeaseLost or ErrLockLost
+
+	mu   sync.Mutex
+	sent time.Time // of the last confirmed request
+}
+
+// after returns the time at which some quarters of the TTL have passed.
+func (k *keeper) after(quarters time.Duration) time.Time {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.sent.Add(k.ttl / 4 * quarters)
+}
+
+// renewBy retries one renewal until a deadline.
+func (k *keeper) renewBy(ctx context.Context, deadline time.Time) error {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	return retry(ctx, nil, func(WriteOptions) error {
+		// A duplicate renewal is harmless. A new idempotency key lets the TTL count from this call.
+		sent := time.Now()
+		err := k.renew(ctx, WriteOptions{})
+		if err == nil {
+			k.mu.Lock()
+			k.sent = sent
+			k.mu.Unlock()
+		}
+		return err
+	})
+}
+
+// confirm renews before the work begins, if a renewal is due already. After a long poll or a
+// replayed reply, any part of the TTL may be left, or none.
+func (k *keeper) confirm(ctx context.Context, report func(error)) error {
+	if time.Now().Before(k.after(1)) {
+		return nil
+	}
+	for {
+		err := k.renewBy(ctx, time.Now().Add(k.ttl/2))
+		switch {
+		case err == nil && time.Now().Before(k.after(2)):
+			return nil
+		case err == nil: // this process was paused
+		case !isTransient(err) || ctx.Err() != nil:
+			return err
+		case report != nil:
+			report(err)
+		}
+	}
+}
+
+// keep renews until stop is called, even after parent has ended: the holder may still be at work.
+// Work that ends before the first renewal costs a timer and no goroutine.
+func (k *keeper) keep(parent context.Context) (held context.Context, stop func()) {
+	held, cancel := context.WithCancelCause(parent)
+	renewing, stopRenewing := context.WithCancel(context.WithoutCancel(parent))
+	done := make(chan struct{})
+	first := time.AfterFunc(time.Until(k.after(1)), func() {
+		defer close(done)
+		cancel(k.renewUntilLost(renewing))
+	})
+	return held, func() {
+		cancel(nil)
+		if stopRenewing(); !first.Stop() {
+			<-done
+		}
+	}
+}
+
+func (k *keeper) renewUntilLost(ctx context.Context) error {
+	for {
+		switch err := k.renewBy(ctx, k.after(3)); {
+		case isTransient(err):
+			return fmt.Errorf("%w: the cluster did not confirm a renewal in time", k.lost)
+		case err == k.lost:
+			return fmt.Errorf("%w: its key has expired, or was deleted or overwritten", k.lost)
+		case err != nil:
+			return fmt.Errorf("%w: %w", k.lost, err)
+		}
+		select {
+		case <-time.After(time.Until(k.after(1))):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}

@@ -1,0 +1,178 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// DefaultLockTTL is the TTL of a lock if LockOptions.TTL is zero.
+const DefaultLockTTL = 15 * time.Second
+
+// Errors of locks, to test for with errors.Is.
+var (
+	// ErrLocked means that another holder had the lock until LockOptions.Wait was over.
+	ErrLocked = errors.New("the lock is held by another process")
+	// ErrLockLost means that the lock has ended, or that it could not be renewed and is about to.
+	ErrLockLost = errors.New("the lock was lost")
+)
+
+// LockOptions are the options of Lock.
+type LockOptions struct {
+	// TTL is how long the lock outlives a holder that has crashed, at least MinTTL. The holder
+	// outlasts an outage of half the TTL. Zero means DefaultLockTTL.
+	TTL time.Duration
+	// Wait limits the wait for the lock. Zero means no limit, and a negative value does not wait.
+	Wait time.Duration
+	// OnError, if not nil, gets the transient errors after which the wait goes on.
+	OnError func(error)
+}
+
+// Lock is a held lock, which is renewed until Unlock. It is safe for concurrent use.
+type Lock struct {
+	// Token is the fencing token, which rises from holder to holder. It is the number of the
+	// revision that created the key.
+	Token uint64
+	// Value is the key's value, unique to this holder. Use it in a transaction's condition: renewals
+	// change the revision.
+	Value string
+
+	client *Client
+	name   string
+	keeper keeper
+	ctx    context.Context
+	stop   func()
+}
+
+// Lock waits until it can create the key name, and holds it as a lock. The caller must call Unlock,
+// also if ctx ends. A waiter watches the key, and outlasts outages. Waiters are served in no
+// particular order, and the lock is not reentrant.
+//
+// Lock returns ErrLocked when o.Wait is over. It returns an *Error if the cluster was unavailable
+// until then, if ctx ends, or if a retry cannot help, as with ErrForbidden.
+func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
+	if o.TTL = cmp.Or(o.TTL, DefaultLockTTL); o.TTL < MinTTL {
+		return nil, invalidOptions(fmt.Sprintf("TTL must be at least %v.", MinTTL))
+	}
+	waiting, trying := ctx, ctx
+	if o.Wait != 0 {
+		var cancel context.CancelFunc
+		waiting, cancel = context.WithTimeout(ctx, o.Wait)
+		defer cancel()
+		// An attempt may outlast the wait, so that the shortest wait gets a free lock.
+		end, _ := waiting.Deadline()
+		if o.Wait < 0 {
+			end = time.Now()
+		}
+		trying, cancel = context.WithDeadline(ctx, end.Add(min(c.timeout, lastTryTimeout)))
+		defer cancel()
+	}
+	for {
+		l, err := c.tryLock(trying, name, &o)
+		if err == nil {
+			held, stop := l.keeper.keep(ctx)
+			l.ctx, l.stop = held, sync.OnceFunc(stop)
+			return l, nil
+		}
+		if !errors.Is(err, ErrRevisionMismatch) && !errors.Is(err, ErrLockLost) {
+			return nil, err
+		}
+		err = retry(waiting, o.OnError, func(WriteOptions) error { return c.awaitFree(waiting, name) })
+		if waiting.Err() != nil && ctx.Err() == nil {
+			return nil, ErrLocked
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// lastTryTimeout is how long an attempt to create the key may go on after LockOptions.Wait.
+const lastTryTimeout = 2 * time.Second
+
+// tryLock creates the key, or returns ErrRevisionMismatch.
+func (c *Client) tryLock(ctx context.Context, name string, o *LockOptions) (*Lock, error) {
+	host, _ := os.Hostname() // only for a person who looks for the holder
+	l := &Lock{client: c, name: name, Value: fmt.Sprintf("%s:%d:%s", host, os.Getpid(), NewKey())}
+	renewal := Fields{"do": "put", "key": name, "value": l.Value, "ttl": o.TTL}
+	l.keeper = keeper{
+		ttl: o.TTL, lost: ErrLockLost, sent: time.Now(),
+		renew: func(ctx context.Context, w WriteOptions) error { return l.ifHeld(ctx, renewal, w) },
+	}
+	err := retry(ctx, o.OnError, func(w WriteOptions) error {
+		r, err := c.Put(ctx, name, []byte(l.Value), PutOptions{w, Condition{Missing: true}, o.TTL})
+		l.Token, _ = strconv.ParseUint(strings.TrimPrefix(r.Revision, "r"), 10, 64)
+		return err
+	})
+	mayExist := err == nil || errors.Is(err, ErrUnknown)
+	if err == nil {
+		err = l.keeper.confirm(ctx, o.OnError)
+	}
+	if mayExist && isTransient(err) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		defer cancel()
+		_ = l.release(ctx) // otherwise the key expires
+	}
+	return l, err
+}
+
+// awaitFree returns when the key may be missing.
+func (c *Client) awaitFree(ctx context.Context, name string) error {
+	v, err := c.Get(ctx, name, ReadOptions{})
+	if errors.Is(err, ErrNoSuchKey) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for e, err := range c.Watch(ctx, WatchOptions{Prefix: name, After: strconv.FormatUint(v.Op, 10)}) {
+		if errors.Is(err, ErrCompacted) {
+			rest(ctx, 0, lastPause)
+			break
+		}
+		if err != nil || e.Key == name && e.Type != EventPut {
+			return err
+		}
+	}
+	return nil
+}
+
+// ifHeld executes a step if the key still has this holder's value, or returns ErrLockLost.
+func (l *Lock) ifHeld(ctx context.Context, step Fields, o WriteOptions) error {
+	t := Txn{If: []Fields{{"key": l.name, "value": l.Value}}, Then: []Fields{step}}
+	r, err := l.client.Txn(ctx, t, o)
+	if err == nil && !r.Succeeded {
+		return ErrLockLost
+	}
+	return err
+}
+
+func (l *Lock) release(ctx context.Context) error {
+	return l.ifHeld(ctx, Fields{"do": "delete", "key": l.name}, WriteOptions{})
+}
+
+// Context returns the context for the work under the lock. If renewals fail, it ends a quarter of
+// the TTL before Expiry, and its context.Cause is ErrLockLost. It also ends with Unlock, and with
+// the context that was passed to Client.Lock. A process that is paused can miss its end: use Token.
+func (l *Lock) Context() context.Context { return l.ctx }
+
+// Expiry returns the earliest time at which the lock can expire, on the local monotonic clock: one
+// TTL after the last confirmed renewal was sent.
+func (l *Lock) Expiry() time.Time { return l.keeper.after(4) }
+
+// Unlock ends the lock's context and its renewals, and deletes the key. It takes at most the TTL or
+// Options.Timeout. It returns ErrLockLost if the key no longer has this holder's value. After any
+// other error, the lock expires by itself.
+func (l *Lock) Unlock() error {
+	l.stop()
+	timeout := min(l.keeper.ttl, max(time.Until(l.Expiry()), cleanupTimeout))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(l.ctx), timeout)
+	defer cancel()
+	return l.release(ctx)
+}

@@ -1,0 +1,91 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// Limits of ReserveMany.
+const (
+	MaxReserveStacks = 128
+	MaxReserveCount  = 1000
+)
+
+// ReservedItem is an item with a lease of its own.
+type ReservedItem struct {
+	Stack      string
+	Lease      uint64 // see Reserved.Lease
+	Value      []byte
+	Deliveries uint64 // how many times the item was delivered, including this time
+}
+
+// ReservedBatch is the result of ReserveMany.
+type ReservedBatch struct {
+	Meta
+	Items []ReservedItem // none if all stacks were empty
+}
+
+// ReserveMany leases up to count items; 0 means 1. It takes from a later stack only when the
+// earlier ones are empty or missing. Unlike Reserve, it takes from the bottom unless o.End is Top.
+// With o.Wait, it returns as soon as there is one item.
+func (c *Client) ReserveMany(ctx context.Context, stacks []string, count uint64, o ReserveOptions) (
+	r ReservedBatch, err error,
+) {
+	k := call{method: http.MethodPost, path: "/v1/reserve"}
+	ask := func(wait time.Duration) []byte {
+		body := o.body(wait)
+		body.Count = max(1, count)
+		body.Stacks, body.NameEncoding = encodeStacks(stacks)
+		return marshal(body)
+	}
+	err = c.inParts(ctx, o.WriteOptions, o.Wait, func(part time.Duration) (bool, error) {
+		var in struct{ Items reservedItems }
+		meta, err := c.write(ctx, k.waiting(part, ask), o.WriteOptions, &in)
+		r = ReservedBatch{meta, in.Items}
+		return len(r.Items) == 0, err
+	})
+	return r, err
+}
+
+// encodeStacks returns names for JSON: all in base64, if any is not valid UTF-8.
+func encodeStacks(stacks []string) (names []string, encoding string) {
+	if !slices.ContainsFunc(stacks, notUTF8) {
+		return stacks, ""
+	}
+	for _, s := range stacks {
+		names = append(names, base64.StdEncoding.EncodeToString([]byte(s)))
+	}
+	return names, "base64"
+}
+
+type reservedItems []ReservedItem
+
+// UnmarshalJSON decodes a node's reply, including base64-encoded names and values.
+func (r *reservedItems) UnmarshalJSON(data []byte) error {
+	var rows []struct {
+		Stack        string `json:"stack"`
+		Lease        uint64 `json:"lease"`
+		Value        string `json:"value"`
+		Deliveries   uint64 `json:"deliveries"`
+		Encoding     string `json:"encoding"`
+		NameEncoding string `json:"name_encoding"`
+	}
+	if err := json.Unmarshal(data, &rows); err != nil {
+		return err
+	}
+	*r = make(reservedItems, len(rows))
+	for i, in := range rows {
+		stack, nameErr := decoded(in.Stack, in.NameEncoding)
+		value, err := decoded(in.Value, in.Encoding)
+		if err = cmp.Or(nameErr, err); err != nil {
+			return err
+		}
+		(*r)[i] = ReservedItem{string(stack), in.Lease, value, in.Deliveries}
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"time"
+)
+
+// cleanupTimeout limits the requests with which a cancelled Work or Lock gives back what it holds.
+const cleanupTimeout = 2 * time.Second
+
+// retry repeats a call beyond Options.Timeout, until it succeeds, fails permanently, or ctx ends.
+// While the outcome of a write is unknown, it passes the same idempotency key. If report is not
+// nil, it gets each error that is retried.
+func retry(ctx context.Context, report func(error), call func(WriteOptions) error) error {
+	var o WriteOptions
+	for backoff := firstPause; ; backoff = min(2*backoff, lastPause) {
+		err := call(o)
+		e, ok := errors.AsType[*Error](err)
+		if !ok {
+			return err
+		}
+		if e.permanent() {
+			return cmp.Or(e.masked, e)
+		}
+		if o.Key = ""; e.Outcome == OutcomeUnknown && e.Status != http.StatusGone {
+			o.Key = e.RequestID
+		}
+		if rest(ctx, 0, backoff); ctx.Err() != nil {
+			return err
+		}
+		if report != nil {
+			report(cmp.Or(e.masked, e))
+		}
+	}
+}
+
+// permanent reports whether a call would fail in the same way after an outage has ended.
+func (e *Error) permanent() bool {
+	last := cmp.Or(e.masked, e)
+	switch last.Code {
+	case codeNeedsUpgrade:
+		return true
+	case codeOutcomeUnknown, codeReplyForgotten, codeFenced:
+		return false
+	}
+	if e.cause != nil { // the call ran out of time, not out of endpoints
+		return false
+	}
+	return last.hopeless || last.Code == CodeOtherCluster ||
+		!passing(last.Status) && last.Status != http.StatusInternalServerError
+}
+
+// isTransient reports whether err is the error of a call that may succeed later.
+func isTransient(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && !e.permanent()
+}
+
+func invalidOptions(detail string) *Error {
+	return &Error{
+		Code: codeBadRequest, Title: "Invalid request", Outcome: OutcomeNotApplied, RetrySafe: true,
+		Detail: detail, Next: "Fix the options of the call.",
+	}
+}

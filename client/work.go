@@ -1,0 +1,136 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"time"
+)
+
+// The defaults of WorkOptions.
+const (
+	DefaultLease         = 30 * time.Second
+	DefaultBackoff       = time.Second
+	DefaultMaxBackoff    = 10 * time.Minute
+	DefaultMaxDeliveries = 20
+)
+
+// MaxConcurrency is the highest WorkOptions.Concurrency.
+const MaxConcurrency = 100_000
+
+// ErrStopWorker is for a function of Work that cannot do any job. If it returns an error that wraps
+// ErrStopWorker, its job is returned uncounted, and Work drains and returns that error.
+var ErrStopWorker = errors.New("the worker cannot continue")
+
+// WorkOptions are the options of Work. Zero selects a field's default.
+type WorkOptions struct {
+	Concurrency int // how many jobs run at once; the default is 1
+	// Lease is how long a job stays reserved after its worker has crashed, at least MinTTL. It is
+	// renewed while the job runs. A running job outlasts an outage of half the lease.
+	Lease time.Duration
+	// Backoff and MaxBackoff delay a failed job as in ReserveOptions. A negative Backoff means none.
+	Backoff, MaxBackoff time.Duration
+	// MaxDeliveries is the number of failed deliveries after which a job moves to the dead-letter
+	// stack NAME.dead. A negative value means no limit.
+	MaxDeliveries int
+	// JobTimeout ends the context of a job after this time. The default is no limit.
+	JobTimeout time.Duration
+	// UntilEmpty makes Work return when the stacks have no waiting, reserved or delayed item.
+	UntilEmpty bool
+	// Drain shuts the worker down gracefully when it is closed: Work takes no more jobs, and returns
+	// when the running ones have finished.
+	Drain <-chan struct{}
+	// OnError gets the errors that the worker outlives, one at a time: a *JobError for each failed
+	// job, and other errors for outages and lost leases. The default prints them with package log.
+	OnError func(error)
+}
+
+// Job is one delivery of an item to a function of Work.
+type Job struct {
+	Stack      string
+	Value      []byte
+	Lease      uint64 // the lease ID, which is a fencing token: see Reserved.Lease
+	Deliveries uint64 // how many times the job was delivered, including this time
+
+	keeper keeper
+}
+
+// Expiry returns the earliest time at which the job's lease can expire, on the local monotonic
+// clock: one lease after the last confirmed renewal was sent.
+func (j *Job) Expiry() time.Time { return j.keeper.after(4) }
+
+// JobError reports a failed delivery.
+type JobError struct {
+	Job  *Job
+	Err  error // the function's error, or its panic with the stack trace
+	Dead bool  // it was the last delivery, so the job moves to the dead letters
+	// Backoff is the longest delay before the next attempt. The shortest is half of it.
+	Backoff time.Duration
+}
+
+// Error returns the job's stack, lease and delivery, its next attempt, and the cause.
+func (e *JobError) Error() string {
+	next := fmt.Sprintf("next attempt in %v to %v", e.Backoff/2, e.Backoff)
+	if e.Dead {
+		next = fmt.Sprintf("no next attempt: it moves to %q", e.Job.Stack+".dead")
+	} else if e.Backoff == 0 {
+		next = "next attempt at once"
+	}
+	return fmt.Sprintf("job of stack %q failed (lease %d, delivery %d; %s): %v", e.Job.Stack,
+		e.Job.Lease, e.Job.Deliveries, next, e.Err)
+}
+
+// Unwrap returns Err.
+func (e *JobError) Unwrap() error { return e.Err }
+
+// Work calls do for each job of the stacks, oldest first, and takes from a later stack only when
+// the earlier ones are empty. If do returns nil, the job is acknowledged. If it returns an error or
+// panics, the job is retried with backoff. Delivery is at least once.
+//
+// The function must return when its context ends. If the lease cannot be renewed, that happens a
+// quarter of the lease before Job.Expiry, and the context.Cause is ErrLeaseLost.
+//
+// When ctx ends, so do the contexts of the running jobs, and those that then fail are returned
+// uncounted. To let them finish instead, use o.Drain. In both cases Work returns nil, once all
+// calls of do have returned. It outlasts failovers and outages, and returns an error only if a
+// retry cannot help, such as ErrForbidden or ErrNeedsUpgrade.
+func (c *Client) Work(
+	ctx context.Context, stacks []string, do func(context.Context, *Job) error, o WorkOptions,
+) error {
+	o.Concurrency, o.Lease = cmp.Or(o.Concurrency, 1), cmp.Or(o.Lease, DefaultLease)
+	o.MaxBackoff = cmp.Or(o.MaxBackoff, DefaultMaxBackoff)
+	o.Backoff = min(max(0, cmp.Or(o.Backoff, DefaultBackoff)), o.MaxBackoff)
+	o.MaxDeliveries = max(0, cmp.Or(o.MaxDeliveries, DefaultMaxDeliveries))
+	if o.OnError == nil {
+		o.OnError = func(err error) { log.Print("drystone: ", err) }
+	}
+	switch {
+	case do == nil || len(stacks) == 0 || len(stacks) > MaxReserveStacks:
+		return invalidOptions(fmt.Sprintf("Work needs a function, and 1 to %d stacks.", MaxReserveStacks))
+	case o.Concurrency < 0 || o.Concurrency > MaxConcurrency:
+		return invalidOptions(fmt.Sprintf("Concurrency must be between 1 and %d.", MaxConcurrency))
+	case o.Lease < MinTTL:
+		return invalidOptions(fmt.Sprintf("Lease must be at least %v.", MinTTL))
+	case o.MaxBackoff < 0 || o.JobTimeout < 0:
+		return invalidOptions("MaxBackoff and JobTimeout must not be negative.")
+	}
+	w := worker{
+		WorkOptions: o, client: c, stacks: stacks, do: do, freed: make(chan struct{}, 1),
+		results: make(chan jobResult, o.Concurrency),
+	}
+	return w.run(ctx)
+}
+
+// jobError adds to a job's error what the cluster does with the job.
+func (o *WorkOptions) jobError(j *Job, err error) *JobError {
+	if o.MaxDeliveries > 0 && j.Deliveries >= uint64(o.MaxDeliveries) {
+		return &JobError{Job: j, Err: err, Dead: true}
+	}
+	backoff := o.MaxBackoff
+	if doublings := j.Deliveries - 1; o.Backoff <= backoff>>doublings {
+		backoff = o.Backoff << doublings
+	}
+	return &JobError{Job: j, Err: err, Backoff: backoff}
+}

@@ -1,0 +1,234 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// workerPoll is the length of a worker's long poll, and so how long a hung node can stall it.
+	workerPoll = 10 * time.Second
+	// emptyPoll is the longest time between the checks of UntilEmpty.
+	emptyPoll = time.Second
+	// outageNotice is the shortest time between two reports of requests that are retried.
+	outageNotice = 10 * time.Second
+)
+
+// worker is a call of Work. One goroutine reserves a job for each free slot, each job runs in a
+// goroutine of its own, and one goroutine sends the results. Both ends take all that has
+// accumulated during their last request, so batches grow with the load, without a timer.
+type worker struct {
+	WorkOptions // with the defaults filled in; 0 means no backoff, and no limit of deliveries
+	client      *Client
+	stacks      []string
+	do          func(context.Context, *Job) error
+
+	taking     context.Context // ends when the worker takes no more jobs
+	stopTaking context.CancelFunc
+	busy       atomic.Int64  // slots in use
+	freed      chan struct{} // signals that busy has fallen
+	running    sync.WaitGroup
+	results    chan jobResult
+
+	mu         sync.Mutex // also serializes OnError
+	err        error      // the result of Work
+	lastNotice time.Time
+}
+
+func (w *worker) run(ctx context.Context) error {
+	w.taking, w.stopTaking = context.WithCancel(ctx)
+	sending, stopSending := context.WithCancel(context.WithoutCancel(ctx))
+	var background sync.WaitGroup
+	background.Go(func() {
+		select {
+		case <-w.Drain:
+			w.stopTaking()
+		case <-w.taking.Done():
+		}
+	})
+	background.Go(func() {
+		defer stopSending()
+		w.sendResults(sending)
+	})
+	if err := w.takeJobs(ctx); !isTransient(err) {
+		w.stop(err)
+	}
+	w.running.Wait()
+	close(w.results)
+	// In an outage, the last results are retried until their leases would have expired anyway.
+	select {
+	case <-sending.Done():
+	case <-ctx.Done():
+	case <-time.After(w.Lease):
+	}
+	defer time.AfterFunc(cleanupTimeout, stopSending).Stop()
+	background.Wait()
+	return w.err
+}
+
+// stop drains the worker. Work returns the first error.
+func (w *worker) stop(err error) {
+	w.stopTaking()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.err = cmp.Or(w.err, err)
+}
+
+// stopping reports whether the worker must start no more jobs.
+func (w *worker) stopping() bool {
+	select {
+	case <-w.Drain:
+		w.stopTaking()
+	default:
+	}
+	return w.taking.Err() != nil
+}
+
+func (w *worker) report(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.OnError(err)
+}
+
+func (w *worker) reportRetry(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if time.Since(w.lastNotice) >= outageNotice {
+		w.lastNotice = time.Now()
+		w.OnError(fmt.Errorf("the worker keeps retrying: %w", err))
+	}
+}
+
+// takeJobs reserves and starts jobs until the worker stops.
+func (w *worker) takeJobs(ctx context.Context) error {
+	var idle time.Duration // grows while there is no job
+	for !w.stopping() {
+		free := w.Concurrency - int(w.busy.Load())
+		if free == 0 {
+			select {
+			case <-w.freed:
+			case <-w.taking.Done():
+			}
+			continue
+		}
+		wait, sent := workerPoll, time.Now()
+		if w.UntilEmpty {
+			wait = idle
+		}
+		items, err := w.reserve(uint64(min(free, MaxReserveCount)), wait)
+		if err != nil {
+			return err
+		}
+		w.busy.Add(int64(len(items)))
+		for _, item := range items {
+			w.running.Go(func() { w.runJob(ctx, item, sent) })
+		}
+		if idle = min(max(firstPause, 2*idle), emptyPoll); len(items) > 0 {
+			idle = 0
+		} else if w.UntilEmpty && w.busy.Load() == 0 {
+			if empty, err := w.isEmpty(); empty || err != nil && !isTransient(err) {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (w *worker) reserve(count uint64, wait time.Duration) ([]ReservedItem, error) {
+	o := ReserveOptions{Lease: w.Lease, MaxDeliveries: uint64(w.MaxDeliveries), Wait: wait}
+	if w.Backoff > 0 {
+		o.Backoff, o.MaxBackoff = w.Backoff, w.MaxBackoff
+	}
+	var batch ReservedBatch
+	err := retry(w.taking, w.reportRetry, func(identity WriteOptions) (err error) {
+		o.WriteOptions = identity
+		batch, err = w.client.ReserveMany(w.taking, w.stacks, count, o)
+		return err
+	})
+	if e, ok := errors.AsType[*Error](err); ok && e.Outcome == OutcomeUnknown && w.stopping() {
+		// The request may have taken jobs. Fetch them, so that they can be returned uncounted.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(w.taking), cleanupTimeout)
+		defer cancel()
+		o.Key, o.Wait = e.RequestID, 0
+		batch, err = w.client.ReserveMany(ctx, w.stacks, count, o)
+	}
+	return batch.Items, err
+}
+
+// isEmpty reports whether the stacks had no item of any kind at one moment.
+func (w *worker) isEmpty() (bool, error) {
+	var t Txn
+	for _, name := range w.stacks {
+		s, _, err := w.client.GetStack(w.taking, name, ReadOptions{})
+		if err != nil && !errors.Is(err, ErrNoSuchStack) || s.Size+s.Reserved+s.Delayed > 0 {
+			return false, err
+		}
+		t.If = append(t.If, Fields{"stack": name, "exists": err == nil})
+		if err == nil {
+			t.Then = append(t.Then, Fields{"do": "describe", "stack": name})
+		}
+	}
+	if len(w.stacks) == 1 || len(t.Then) == 0 {
+		return true, nil
+	}
+	// Between the reads, another worker's job may have pushed its successor onto an earlier stack.
+	r, err := w.client.Txn(w.taking, t, WriteOptions{})
+	for _, s := range r.Results {
+		if s.Size+s.Reserved+s.Delayed > 0 {
+			return false, nil
+		}
+	}
+	return r.Succeeded, err
+}
+
+var errGoexit = errors.New("the function called runtime.Goexit")
+
+// runJob does a job whose reserve was first sent at a given time, and queues its result.
+func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) {
+	j := &Job{Stack: item.Stack, Value: item.Value, Lease: item.Lease, Deliveries: item.Deliveries}
+	j.keeper = keeper{
+		ttl: w.Lease, lost: ErrLeaseLost, sent: sent,
+		renew: func(ctx context.Context, o WriteOptions) error {
+			_, err := w.client.Extend(ctx, item.Stack, item.Lease, w.Lease, o)
+			return err
+		},
+	}
+	result := jobResult{stack: item.Stack, lease: item.Lease, outcome: jobReturned}
+	defer func() { w.results <- result }()
+	if j.keeper.confirm(w.taking, w.reportRetry) != nil || w.stopping() {
+		return
+	}
+	held, stop := j.keeper.keep(ctx)
+	defer stop()
+	if w.JobTimeout > 0 {
+		var cancel context.CancelFunc
+		held, cancel = context.WithTimeout(held, w.JobTimeout)
+		defer cancel()
+	}
+	began, err := time.Now(), errGoexit
+	defer func() {
+		p := recover()
+		if p != nil {
+			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+		}
+		switch {
+		case err == nil:
+			result.outcome, result.quick = jobDone, time.Since(began) < quickJob
+		case errors.Is(err, ErrStopWorker):
+			w.stop(err)
+		case ctx.Err() == nil || p != nil:
+			if err == context.Canceled {
+				err = cmp.Or(context.Cause(held), err)
+			}
+			result.outcome = jobFailed
+			w.report(w.jobError(j, err))
+		}
+	}()
+	err = w.do(held, j)
+}

@@ -1,0 +1,123 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+)
+
+// maxSteps is the most steps that a transaction may have.
+const maxSteps = 128
+
+// A job keeps its slot until the cluster has its result, so a worker holds no more leases than it
+// has slots. For a job shorter than quickJob that would halve the throughput. Its slot is freed as
+// its acknowledgement is sent, so that the next reserve shares that round of replication.
+const quickJob = time.Millisecond
+
+type jobOutcome uint8
+
+const (
+	jobDone     jobOutcome = iota // ack
+	jobFailed                     // nack
+	jobReturned                   // nack, uncounted
+)
+
+type jobResult struct {
+	stack   string
+	lease   uint64
+	outcome jobOutcome
+	quick   bool // see quickJob
+}
+
+// sendResults sends the results of jobs in batches, until their channel is closed.
+func (w *worker) sendResults(ctx context.Context) {
+	var batch []jobResult
+	for first := range w.results {
+		runtime.Gosched() // jobs that began together often end together
+		batch = append(batch[:0], first)
+		for range len(w.results) {
+			batch = append(batch, <-w.results)
+		}
+		quick := 0
+		for _, r := range batch {
+			if r.quick {
+				quick++
+			}
+		}
+		w.freeSlots(quick)
+		w.sendChunks(ctx, batch, maxSteps)
+		w.freeSlots(len(batch) - quick)
+	}
+}
+
+func (w *worker) freeSlots(n int) {
+	w.busy.Add(-int64(n))
+	select {
+	case w.freed <- struct{}{}:
+	default:
+	}
+}
+
+func (w *worker) sendChunks(ctx context.Context, batch []jobResult, size int) {
+	if len(batch) <= size {
+		w.sendBatch(ctx, batch)
+		return
+	}
+	var all sync.WaitGroup
+	for chunk := range slices.Chunk(batch, size) {
+		all.Go(func() { w.sendBatch(ctx, chunk) })
+	}
+	all.Wait()
+}
+
+// sendBatch sends results in one transaction. One lost lease fails all of it, so a batch that is
+// refused is split, until the refusal concerns a single job.
+func (w *worker) sendBatch(ctx context.Context, batch []jobResult) {
+	k := resultsCall(batch)
+	err := retry(ctx, w.reportRetry, func(o WriteOptions) error {
+		_, err := w.client.write(ctx, k, o, nil)
+		return err
+	})
+	switch r := batch[0]; {
+	case err == nil:
+	case isTransient(err):
+		for _, r := range batch {
+			w.report(fmt.Errorf("the result of lease %d of stack %q is not confirmed, so its job may "+
+				"run again: %w", r.lease, r.stack, err))
+		}
+	case len(batch) > 1:
+		w.sendChunks(ctx, batch, (len(batch)+3)/4)
+	case !errors.Is(err, ErrLeaseLost) && !errors.Is(err, ErrNoSuchStack):
+		w.stop(err)
+	case r.outcome != jobFailed: // which has been reported
+		w.report(fmt.Errorf("lease %d of stack %q: %w; its job may run again, unless it has "+
+			"acknowledged itself", r.lease, r.stack, ErrLeaseLost))
+	}
+}
+
+// resultsCall builds the transaction without Fields, which costs more than the rest of a job.
+func resultsCall(batch []jobResult) call {
+	type step struct {
+		Do           string `json:"do"`
+		Stack        string `json:"stack"`
+		NameEncoding string `json:"name_encoding,omitempty"`
+		Lease        uint64 `json:"lease"`
+		Count        *bool  `json:"count,omitempty"`
+	}
+	steps := make([]step, len(batch))
+	for i, r := range batch {
+		names, encoding := encodeStacks([]string{r.stack})
+		steps[i] = step{Do: "nack", Stack: names[0], NameEncoding: encoding, Lease: r.lease}
+		switch r.outcome {
+		case jobDone:
+			steps[i].Do = "ack"
+		case jobReturned:
+			steps[i].Count = new(false)
+		}
+	}
+	return postJSON("/v1/txn", map[string][]step{"then": steps})
+}
