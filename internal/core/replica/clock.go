@@ -23,3 +23,14 @@ func (c *logClock) learn(stamp, now uint64) {
 
 // issued notes the stamp of a new entry at once: learned a commit later, it would slow log time.
 func (c *logClock) issued(now uint64) { *c = logClock{stamp: c.read(now), at: now} }
+
+// setAppliedTime notes the log time of the applied state. A new stamp of another leader replaces
+// even a later one that this node issued and that was never committed. Otherwise log time would
+// leap ahead when this node leads again, and delays and leases would end early.
+func (r *Replica) setAppliedTime(stamp uint64) {
+	if stamp > r.appliedTime && !r.leads() {
+		r.clock = logClock{}
+	}
+	r.appliedTime = stamp
+	r.clock.learn(stamp, r.now)
+}

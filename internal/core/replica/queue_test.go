@@ -83,3 +83,12 @@ func TestFencedByNumberWaits(t *testing.T) {
 		t.Error("what waits to be sent once more is not told from what does not")
 	}
 }
+
+func TestClockDropsAnUncommittedStamp(t *testing.T) {
+	r := &Replica{now: 9000, appliedTime: 100, clock: logClock{stamp: 100}}
+	r.clock.issued(r.now)
+	r.setAppliedTime(300) // the next leader has restarted, and lost the time since the last entry
+	if got := r.clock.read(9050); got != 350 {
+		t.Errorf("the log time is %d, want 350", got)
+	}
+}

@@ -155,8 +155,8 @@ func (r *Replica) AppliedEntries(done []statemachine.EntryDone) {
 		assert(d.Index == r.applied+1 && d.Index <= r.handed, "applied what was not next")
 		r.applied, r.appliedTerm, r.version = d.Index, raft.Term(d.Term), d.Version
 		r.due, r.calendar.start, r.calendar.dated = d.Due, d.Calendar, d.Dated
-		r.lineage, r.appliedTime = d.Lineage, d.LogTime
-		r.clock.learn(d.LogTime, r.now)
+		r.lineage = d.Lineage
+		r.setAppliedTime(d.LogTime)
 		for j := range d.Batches {
 			r.onBatchDone(d.Batches[j])
 		}
@@ -181,11 +181,11 @@ func (r *Replica) Restored(p statemachine.Point, lookup func(uint64) ([]api.Resu
 		r.finish(results)
 	}
 	r.applied, r.appliedTerm, r.version = p.Index, raft.Term(p.Term), p.Version
-	r.due, r.calendar.start, r.lineage, r.appliedTime = p.Due, p.Calendar, p.Lineage, p.LogTime
+	r.due, r.calendar.start, r.lineage = p.Due, p.Calendar, p.Lineage
 	r.handed = max(r.handed, p.Index)
 	r.lag.applied(p.Index)
 	r.settled = r.settled || p.Op > 0
-	r.clock.learn(p.LogTime, r.now)
+	r.setAppliedTime(p.LogTime)
 	r.Engine().Applied(raft.Index(p.Index))
 }
 
