@@ -65,7 +65,7 @@ func (c *Call) nodeCall() *api.Call {
 	}
 	c.submitted = true
 	s.Request = c.request()
-	if op.ReturnsValues && c.gateway.hasVersion(api.MaxReplySince) {
+	if op.ReturnsValues && !c.ShortReply && c.gateway.hasVersion(api.MaxReplySince) {
 		s.Request.MaxReply = api.SmallReply
 	}
 	return s

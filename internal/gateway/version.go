@@ -97,7 +97,11 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	if route := c.Operation.Route; route != "" {
 		feature = "The route " + route
 	}
-	return Errorf(CodeNotFound, "%s is not available until every member runs a release that "+
+	code := api.CodeNeedsUpgrade
+	if version < api.JobsSince {
+		code = CodeNotFound // as released
+	}
+	return Errorf(code, "%s is not available until every member runs a release that "+
 		"supports it.", feature)
 }
 

@@ -83,7 +83,7 @@ func TestReservedItemsReturnOrAreDone(t *testing.T) {
 	w.wants(four, execution.Reply{Size: 2})
 	w.wants(four, lost)
 	w.wants(native.Ack{Stack: "q", Lease: 99}, lost)
-	w.wants(native.Nack(one), execution.Reply{Size: 3})
+	w.wants(nackOf(one), execution.Reply{Size: 3})
 	w.wants(native.Extend{Ack: one, LeaseMs: 1}, lost)
 	w.has("q", "3 2 1", 0)
 
@@ -103,7 +103,7 @@ func TestReservedItemsReturnOrAreDone(t *testing.T) {
 	w.wants(one, execution.Reply{Size: 2})
 
 	// Who pops it has it, and whoever pushes it again pushes something new.
-	w.wants(native.Nack(w.reserve(top, "3", 1)), execution.Reply{Size: 2})
+	w.wants(nackOf(w.reserve(top, "3", 1)), execution.Reply{Size: 2})
 	w.do(native.Pop{Stack: "q", Count: 1})
 	w.do(native.Push{Stack: "q", Values: values("3")})
 	w.reserve(top, "3", 1)
@@ -139,9 +139,9 @@ func TestReturnedItemsLieAsBefore(t *testing.T) {
 	w.do(native.Push{Stack: "q", Values: values("1", "2", "3")})
 	three, two := w.reserve(top, "3", 1), w.reserve(top, "2", 1)
 	w.do(native.Push{Stack: "q", Values: values("new")})
-	w.do(native.Nack(three))
-	w.do(native.Nack(w.reserve(top, "3", 2)))
-	w.do(native.Nack(two))
+	w.do(nackOf(three))
+	w.do(nackOf(w.reserve(top, "3", 2)))
+	w.do(nackOf(two))
 	w.has("q", "3 2 new 1", 0)
 }
 
@@ -150,7 +150,7 @@ func TestDeadItems(t *testing.T) {
 	w := newWorker(t)
 	w.do(native.Push{Stack: "q", Values: values("1", "2")})
 	twice := native.Reserve{Stack: "q", LeaseMs: 10, MaxDeliveries: 2}
-	w.wants(native.Nack(w.reserve(twice, "2", 1)), execution.Reply{Size: 2})
+	w.wants(nackOf(w.reserve(twice, "2", 1)), execution.Reply{Size: 2})
 	w.reserve(twice, "2", 2)
 	w.at = 10
 	w.do(native.CreateStack{Stack: "other"})
@@ -163,8 +163,8 @@ func TestDeadItems(t *testing.T) {
 	for _, name := range []string{"k", long} {
 		w.do(native.Push{Stack: name, Values: values("1")})
 		once := native.Reserve{Stack: name, LeaseMs: 10, MaxDeliveries: 1}
-		w.wants(native.Nack(w.reserve(once, "1", 1)), execution.Reply{Size: 1})
-		w.wants(native.Nack(w.reserve(once, "1", 2)), execution.Reply{Size: 1})
+		w.wants(nackOf(w.reserve(once, "1", 1)), execution.Reply{Size: 1})
+		w.wants(nackOf(w.reserve(once, "1", 2)), execution.Reply{Size: 1})
 	}
 }
 
@@ -177,7 +177,7 @@ func TestADeletedStackHasNoLeases(t *testing.T) {
 	for _, name := range all {
 		w.do(native.Push{Stack: name, Values: values("1", "2", "3")})
 		leases[name] = w.reserve(native.Reserve{Stack: name, LeaseMs: 10}, "3", 1)
-		w.do(native.Nack(w.reserve(native.Reserve{Stack: name, LeaseMs: 10}, "2", 1)))
+		w.do(nackOf(w.reserve(native.Reserve{Stack: name, LeaseMs: 10}, "2", 1)))
 	}
 	w.wants(native.DeleteStack{Stack: "a"}, execution.Reply{})
 	w.wants(leases["a"], execution.Reply{Code: execution.NoSuchStack})
@@ -235,3 +235,5 @@ func TestSucceedReturnsItems(t *testing.T) {
 		t.Error("a snapshot has another hash")
 	}
 }
+
+func nackOf(a native.Ack) native.Nack { return native.Nack{Stack: a.Stack, Lease: a.Lease} }

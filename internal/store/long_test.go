@@ -32,7 +32,7 @@ func mixedCommands(seed uint64, count int) (commands [][]byte) {
 			overHTTP(native.DeleteKey{Key: name()}),
 			overHTTP(native.Push{Stack: list, Values: [][]byte{value(), value()}}),
 			overHTTP(native.Reserve{Stack: list, LeaseMs: 1000, MaxDeliveries: 2}),
-			overHTTP(native.Nack(lease)),
+			overHTTP(nackOf(lease)),
 			overHTTP(native.Extend{Ack: lease, LeaseMs: 5}),
 			txnOf(native.PutKey{Key: name(), Value: value()}, lease), // it is often rolled back
 			txnOf(native.DeleteKey{Key: name()}, lease),

@@ -26,7 +26,9 @@ func maxCost(x *execution.Execution, a operation.Argument, limit int) int {
 			return x.MaxRemoveCost(c.Key) + keyspace.MaxSetCost(c.Key, c.Value)
 		}
 	case *native.Push:
-		return x.MaxVacateCost(c.Stack) + keyspace.TouchCost*len(c.Values)
+		if !native.NeedsJobs(c) {
+			return x.MaxVacateCost(c.Stack) + keyspace.TouchCost*len(c.Values)
+		}
 	case *native.Pop:
 		if c.Count == 1 {
 			return maxPopCost(x, c.Stack, c.End)
@@ -43,6 +45,10 @@ func maxCost(x *execution.Execution, a operation.Argument, limit int) int {
 		return maxPopCost(x, c.From, c.FromEnd) + x.MaxVacateCost(c.To)
 	case *native.Reserve:
 		return 2 * maxPopCost(x, c.Stack, c.End) // the lease's row has the item and the name again
+	case *native.ReserveMany:
+		if len(c.Stacks) <= maxBoundedStacks {
+			return maxReserveCost(x, c)
+		}
 	case *redis.Exec:
 		return maxExecCost(x, c, limit)
 	}
@@ -59,6 +65,22 @@ func maxPopCost(x *execution.Execution, stack string, end keyspace.End) int {
 		return 0
 	}
 	return keyspace.MaxTakeCost + keyspace.TouchCost + len(l.At(end))
+}
+
+// maxReserveCost returns the cost of a reply with all items that a command asks for.
+func maxReserveCost(x *execution.Execution, c *native.ReserveMany) (sum int) {
+	left := min(c.Count, native.MaxReserved)
+	for _, name := range c.Names() {
+		if l, found := x.Stack(name); found {
+			for item := range l.Walk(c.Each.End, 0) {
+				if left == 0 || sum >= keyspace.UnknownCost {
+					return sum
+				}
+				left, sum = left-1, sum+keyspace.TouchCost+len(name)+len(item)
+			}
+		}
+	}
+	return sum
 }
 
 // maxStepCost bounds what a put or a push adds to the cost by being a step, with its reply.

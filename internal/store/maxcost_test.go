@@ -33,6 +33,11 @@ func drawMetered(d *model.RedisDrawer) []byte {
 	case 3:
 		reserve := native.Reserve{Stack: d.Name(), End: end, LeaseMs: uint64(1 + d.Below(50))}
 		return native.Operations.Encode(nil, reserve)
+	case 5:
+		return native.Operations.Encode(nil, native.ReserveMany{
+			Stacks: []string{d.Name(), d.Name(), d.Name()}, Count: uint64(1 + d.Below(5)),
+			Each: native.Reserve{End: end, LeaseMs: 20},
+		})
 	case 4:
 		return redis.Operations.Encode(nil, redis.Exec{Steps: steps(put(), push(), put(), put())})
 	}

@@ -7,11 +7,13 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -55,7 +57,16 @@ func drawArgument(t *rapid.T, o *execution.Operation) any {
 		switch v := f.Value.(type) {
 		case *string:
 			*v = drawName(t)
+		case *[]string:
+			*v = rapid.SliceOfN(rapid.Custom(drawName), 1, 3).Draw(t, f.Name)
+		case *operation.Delay:
+			*v = rapid.SampledFrom([]operation.Delay{0, 0, 0, 0, 1, 60, 200}).Draw(t, f.Name)
+		case *operation.Time:
+			*v = rapid.SampledFrom([]operation.Time{0, 0, 0, 0, 1<<40 + 200, 1<<40 + 900}).Draw(t, f.Name)
 		case *uint64:
+			if strings.HasSuffix(f.Name, "backoff_ms") && rapid.Bool().Draw(t, "no backoff") {
+				continue
+			}
 			*v = rapid.SampledFrom([]uint64{1, 2, 100, 500, 1 << 63}).Draw(t, f.Name)
 		case *int64:
 			*v = rapid.SampledFrom([]int64{1, 1, -1, 99, 0, math.MaxInt64, math.MinInt64}).Draw(t, f.Name)
@@ -106,8 +117,33 @@ func drawStep(t *rapid.T) native.Step {
 	return native.Step{Do: o.Name, Encoded: native.Operations.Encode(nil, drawArgument(t, o))}
 }
 
+// withoutJobs removes the delays from a command, as the gateway refuses them in an older cluster.
+func withoutJobs(o *execution.Operation, encoded []byte) []byte {
+	a, _ := o.Decode(encoded)
+	switch c := a.(type) {
+	case *native.Push:
+		c.DelayMs, c.At = 0, 0
+	case *native.Nack:
+		c.DelayMs, c.Uncounted = 0, false
+	case *native.Reserve:
+		c.Backoff = keyspace.Backoff{}
+	case *native.ReserveMany:
+		c.Each.Backoff = keyspace.Backoff{}
+	case *native.Txn:
+		for _, steps := range [][]native.Step{c.Then, c.Else} {
+			for i, step := range steps {
+				steps[i].Encoded = withoutJobs(native.Operations.Named(step.Do), step.Encoded)
+			}
+		}
+	}
+	return o.Encode(nil, a)
+}
+
 // aboutLease makes a command that is about a lease of the stack "a" about one that there is.
 func aboutLease(t *rapid.T, a *model.Stack, c native.Command) native.Command {
+	if _, ok := c.(native.Cancel); ok && a != nil && len(a.Delayed) > 0 {
+		return native.Cancel{Stack: "a", ID: rapid.SampledFrom(a.Delayed).Draw(t, "id").ID}
+	}
 	if a == nil || len(a.Leases) == 0 {
 		return c
 	}
@@ -116,7 +152,8 @@ func aboutLease(t *rapid.T, a *model.Stack, c native.Command) native.Command {
 	case native.Ack:
 		return of
 	case native.Nack:
-		return native.Nack(of)
+		c.Stack, c.Lease = of.Stack, of.Lease
+		return c
 	case native.Extend:
 		return native.Extend{Ack: of, LeaseMs: c.LeaseMs}
 	}
@@ -142,7 +179,7 @@ func drawQuery(t *rapid.T) native.Query {
 	list := native.ListStacks{Limit: limit,
 		Prefix: rapid.SampledFrom([]string{"", "s", "s1", "z"}).Draw(t, "prefix"),
 		After:  rapid.SampledFrom([]string{"", "a", "s1", "s30"}).Draw(t, "after")}
-	switch rapid.IntRange(0, 8).Draw(t, "query") {
+	switch rapid.IntRange(0, 9).Draw(t, "query") {
 	case 0:
 		return native.GetStack{Stack: drawName(t), WithTop: rapid.Bool().Draw(t, "top")}
 	case 1:
@@ -161,6 +198,8 @@ func drawQuery(t *rapid.T) native.Query {
 	case 7:
 		after := rapid.SampledFrom([]string{"", "", "20", "x"}).Draw(t, "lease")
 		return native.ListLeases{Stack: drawName(t), After: after, Limit: limit}
+	case 8:
+		return native.ListDelayed{Stack: drawName(t), Limit: limit}
 	}
 	return list
 }
@@ -192,8 +231,7 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		type moment struct {
 			view  io.WriterTo
-			index uint64
-			time  uint64
+			ctx   statemachine.Context
 			hash  uint64
 			bytes uint64
 		}
@@ -214,6 +252,7 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			ctx.Index++
 			ctx.Op += 2
 			ctx.LogTime += rapid.SampledFrom([]uint64{0, 1, 60}).Draw(rt, "ms")
+			ctx.Now = 1<<40 + ctx.LogTime + rapid.SampledFrom([]uint64{0, 0, 0, 300}).Draw(rt, "clock")
 			if s.Due() != m.Due() {
 				rt.Fatalf("a key expires at %d, not %d", s.Due(), m.Due())
 			}
@@ -223,9 +262,11 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 				ops = at.Op
 			}
 			ctx.Op = ops
-			ctx.Now = 1<<40 + ctx.LogTime
 			drawer := redisDrawer(rt, &ctx)
 			encoded := native.EncodeCommand(nil, aboutLease(rt, m.Stack(ctx.Index, "a"), drawCommand(rt)))
+			if ctx.Version < api.JobsSince {
+				encoded = withoutJobs(store.WriteOf(encoded), encoded)
+			}
 			if ctx.Version >= redis.Since && drawer.Below(4) < redisShare {
 				encoded = drawer.Draw(false)
 			}
@@ -234,8 +275,12 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 				rt.Fatalf("%+v must wait: %v", c, must)
 			}
 			want := m.Apply(&ctx, encoded)
+			extraOps := ctx.ExtraOps
 			same(c, want, s.Apply(&ctx, encoded))
 			same(c, want, other.Apply(&ctx, encoded))
+			if ctx.Op += ctx.ExtraOps; ctx.ExtraOps != extraOps {
+				rt.Fatalf("%+v takes %d more ops, not %d", c, ctx.ExtraOps, extraOps)
+			}
 			if s.Hash() != other.Hash() {
 				rt.Fatalf("two stores differ after %+v", c)
 			}
@@ -246,19 +291,18 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			same(argumentOf(store.ReadOf(encoded), encoded), m.Query(&ctx, encoded), s.Query(&ctx, encoded))
 			switch rapid.IntRange(0, 9).Draw(rt, "freeze") {
 			case 0:
-				moments = append(moments, moment{s.Snapshot(), ctx.Index, ctx.LogTime, s.Hash(), s.Bytes()})
+				moments = append(moments, moment{s.Snapshot(), ctx, s.Hash(), s.Bytes()})
 			case 1:
 				s = restored(t, s.Snapshot())
 			}
 		}
-		moments = append(moments, moment{s.Snapshot(), ctx.Index, ctx.LogTime, s.Hash(), s.Bytes()})
+		moments = append(moments, moment{s.Snapshot(), ctx, s.Hash(), s.Bytes()})
 		for _, at := range moments {
 			r := restored(t, at.view)
 			if r.Hash() != at.hash || r.Bytes() != at.bytes {
 				rt.Fatalf("a frozen view has another hash, or %d bytes", r.Bytes())
 			}
-			ctx.Index, ctx.LogTime = at.index, at.time
-			compareContent(rt, &ctx, r, m)
+			compareContent(rt, &at.ctx, r, m)
 		}
 	})
 }
@@ -292,6 +336,11 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 		switch x := thing.(type) {
 		case *model.Stack:
 			same(native.Items{Stack: name})
+			same(native.ListDelayed{Stack: name})
+			count += min(len(x.Delayed), 1) * (768 + 2*len(name))
+			for _, d := range x.Delayed {
+				count += len(d.Value) + 64
+			}
 			if count += 256; x.Expires > 0 {
 				count += len(name) + 25
 			}
@@ -308,6 +357,7 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 				row = append(binary.AppendUvarint(row, l.Most), byte(l.End))
 				row = binary.AppendVarint(row, l.Place)
 				row = append(binary.AppendUvarint(row, uint64(len(l.Value))), l.Value...)
+				row = codec.Encode(row, &l.Backoff)
 				count += 2 + len(name) + 8 + len(row) + 16 + 2 + len(name) + 8 + 25
 			}
 		case *model.Key:

@@ -17,6 +17,11 @@ func setOf(encoded []byte) *execution.Set {
 	return native.Operations
 }
 
+// Only Redis has a read of the sizes of several stacks.
+func init() {
+	native.Operations.Of(native.ReserveMany{}).Probe = redis.Operations.Of(redis.PopAny{}).Probe
+}
+
 // WriteOf returns the operation of an encoded command of either protocol, or nil.
 func WriteOf(command []byte) *execution.Operation { return setOf(command).Write(command) }
 
@@ -34,8 +39,11 @@ func OfKind(kind execution.Kind) *execution.Operation {
 // Understands reports whether this version has the command, and all that a transaction does; one
 // that no version has is answered BadRequest.
 func (s *Store) Understands(cmd []byte) bool {
-	if len(cmd) == 0 || execution.Kind(cmd[0]) != native.KindTxn {
+	if len(cmd) == 0 || cmd[0] == 0 || setOf(cmd) == redis.Operations {
 		return setOf(cmd).Knows(cmd)
+	}
+	if execution.Kind(cmd[0]) != native.KindTxn {
+		return WriteOf(cmd) != nil // the kinds of HTTP have gaps
 	}
 	c, err := native.DecodeCommand(cmd)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 // most frequent commands of a worker, and are spared the checkpoint.
 func neverAdds(a operation.Argument) bool {
 	switch a.(type) {
-	case *native.Pop, *redis.PopAny, *native.Ack:
+	case *native.Pop, *redis.PopAny, *native.Ack, *native.Cancel:
 		return true
 	}
 	return false

@@ -75,6 +75,7 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 	push := func(size int) native.Push { return native.Push{Stack: "done", Values: valuesOf(1, size)} }
 	pop, hour := native.Pop{Stack: "jobs", Count: 1}, redis.Expiry{Mode: redis.After, Ms: 3_600_000}
 	finish := redis.Remove{Stack: "jobs", Value: make([]byte, 1000), Count: 1}
+	snooze := native.Nack{Stack: "jobs", Lease: lease, DelayMs: 1, Uncounted: true}
 	pipeline := redis.Exec{Steps: steps(pop, push(2000)), Pipelined: true}
 	for name, c := range map[string]struct {
 		command  []byte
@@ -83,7 +84,7 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 		"pop":                    {overHTTP(pop), always},
 		"reserve":                {overHTTP(native.Reserve{Stack: "jobs", LeaseMs: 1}), always},
 		"ack":                    {overHTTP(ack), always},
-		"nack, to dead letters":  {overHTTP(native.Nack(ack)), always},
+		"nack, to dead letters":  {overHTTP(nackOf(ack)), always},
 		"extend":                 {overHTTP(native.Extend{Ack: ack, LeaseMs: 1 << 40}), always},
 		"renewal of a lock":      {overHTTP(renew), always},
 		"extend and renewal":     {txnOf(native.Extend{Ack: ack, LeaseMs: 1 << 40}, renew), always},
@@ -93,6 +94,8 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 		"SET of a shorter value": {overRedis(redis.SetKey{Key: "lock", Value: anna[:3]}), always},
 		"RPOPLPUSH, in place":    {overRedis(redis.Move{From: "jobs", To: "jobs"}), always},
 		"FLUSHALL":               {overRedis(redis.Flush{}), always},
+		"reserve many":           {overHTTP(reserveMany(100, "jobs")), always},
+		"nack with a delay":      {overHTTP(snooze), always},
 
 		"ack, a larger result":  {txnOf(ack, push(2000)), withinReserve},
 		"RPOPLPUSH, new list":   {overRedis(redis.Move{From: "jobs", To: "working"}), withinReserve},
@@ -100,10 +103,11 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 		"MULTI that pops":       {overRedis(redis.Exec{Steps: steps(pop, push(2000))}), withinReserve},
 
 		"push":                 {overHTTP(push(0)), never},
+		"a delayed push":       {txnOf(native.Push{Stack: "done", Values: values(""), DelayMs: 1}), never},
 		"a new key":            {overHTTP(native.PutKey{Key: "k"}), never},
 		"a decision":           {overHTTP(native.Decide{Name: "d"}), never},
 		"a new stack":          {overHTTP(native.CreateStack{Stack: "s"}), never},
-		"nack, and a push":     {txnOf(native.Nack(ack), push(1)), never},
+		"nack, and a push":     {txnOf(nackOf(ack), push(1)), never},
 		"ack, a huge result":   {txnOf(ack, push(1<<20)), never},
 		"APPEND":               {overRedis(redis.Append{Key: "lock", Value: anna[:1]}), never},
 		"RENAME, longer":       {overRedis(redis.Rename{From: "lock", To: "locks"}), never},
@@ -163,8 +167,8 @@ func TestQuotaBoundsEveryLoop(t *testing.T) {
 		"a lease traded for a key": {func(s *redisStore, i int) {
 			s.accepts(overHTTP(reserve))
 			ack := native.Ack{Stack: jobs, Lease: s.ctx.Op}
-			if !s.accepts(txnOf(native.Nack(ack), native.PutKey{Key: name(i)})) {
-				s.accepts(overHTTP(native.Nack(ack)))
+			if !s.accepts(txnOf(nackOf(ack), native.PutKey{Key: name(i)})) {
+				s.accepts(overHTTP(nackOf(ack)))
 			}
 		}, 2000},
 		"a deadline traded for a key": {func(s *redisStore, i int) {

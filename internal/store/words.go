@@ -37,6 +37,8 @@ func Words(command []byte) string {
 			text.WriteString(quoteValue((*values)[0], len(*values) > 1))
 		} else if value, ok := f.Value.(*[]byte); ok {
 			text.WriteString(quoteValue(*value, false))
+		} else if names, ok := f.Value.(*[]string); ok && len(*names) > 0 {
+			text.WriteString(quoteValue([]byte((*names)[0]), len(*names) > 1))
 		}
 	}
 	return text.String()
@@ -67,10 +69,14 @@ func DescribeWrite(command []byte) (name string, names []string) {
 	if !ok {
 		return o.Name, operation.Names(argument)
 	}
+	seen := map[string]bool{}
 	for _, step := range slices.Concat(txn.Then, txn.Else) {
-		if o := native.Operations.Named(step.Do); o != nil && !o.Read &&
-			!slices.Contains(names, step.Name()) {
-			names = append(names, step.Name())
+		if o := native.Operations.Named(step.Do); o != nil && !o.Read {
+			for _, name := range o.Names(step.Encoded) {
+				if !seen[name] {
+					names, seen[name] = append(names, name), true
+				}
+			}
 		}
 	}
 	return o.Name, names

@@ -1,6 +1,9 @@
 package codec
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // Record is a record that is written down or read back, field by field. Who names the fields to it
 // once, in their order, has its encoder and its decoder, and the two cannot differ.
@@ -93,6 +96,33 @@ func (r *Record) Values(values *[][]byte) {
 		*values = r.from.Values()
 	default:
 		r.to = AppendValues(r.to, *values)
+	}
+}
+
+// Strings is a varint count and as many strings. Read back, an empty list is nil.
+func (r *Record) Strings(list *[]string) {
+	if r.reads {
+		*list = append([]string(nil), make([]string, r.from.Count(1))...)
+	} else {
+		r.to = binary.AppendUvarint(r.to, uint64(len(*list)))
+	}
+	for i := range *list {
+		r.String(&(*list)[i])
+	}
+}
+
+// Tail is varints that a later release has added at the very end of an encoding. They are left out
+// if all are 0, so a record that does not use them keeps its earlier encoding.
+func (r *Record) Tail(numbers ...*uint64) {
+	isSet := func(n *uint64) bool { return *n != 0 }
+	if r.reads && r.from.Len() == 0 || !r.reads && !slices.ContainsFunc(numbers, isSet) {
+		return
+	}
+	for _, n := range numbers {
+		r.Uvarint(n)
+	}
+	if !slices.ContainsFunc(numbers, isSet) {
+		r.from.Fail(ErrMalformed) // equal records have equal encodings
 	}
 }
 

@@ -57,6 +57,7 @@ type Status struct {
 	Warning        string            `json:"warning"` // of what will be wrong if nobody acts; "": nothing
 	Flags          map[string]string `json:"flags"`
 	UptimeMs       uint64            `json:"uptime_ms"`
+	Queues         QueueStats        `json:"-"`
 	Application
 
 	// WarningAdvisory is set if nothing in Warning is a reason to stop a rolling restart, so that

@@ -42,8 +42,9 @@ type State struct {
 	SettingsSet bool // by the cluster; or else they are the defaults
 	Sessions    uint64
 	Requests    uint64
-	Used, Room  uint64            // of the table of stored replies, in bytes
-	DataBytes   uint64            // what counts against Settings.MaxDataBytes
+	Used, Room  uint64 // of the table of stored replies, in bytes
+	DataBytes   uint64 // what counts against Settings.MaxDataBytes
+	Queues      api.QueueStats
 	Warnings    []warning.Warning // of the machine
 	Diverged    bool              // no majority of the nodes has the same state
 }
@@ -54,6 +55,7 @@ func StateOf(s *statemachine.State) *State {
 	a.Settings, a.SettingsSet = s.Settings()
 	a.Used, a.Room = s.KeysRoom()
 	a.DataBytes, _ = s.DataBytes()
+	a.Queues = s.Queues()
 	a.Warnings, a.Diverged = s.Warnings(), s.Diverged()
 	return a
 }
@@ -103,7 +105,7 @@ func (v *View) Status() api.Status {
 	s.StateHash = fmt.Sprintf("%016x", at.Hash)
 	s.LagMs = v.LagMs
 	s.Sessions, s.Requests = at.Sessions, at.Requests
-	s.RequestsBytes, s.DataBytes = at.Used, at.DataBytes
+	s.RequestsBytes, s.DataBytes, s.Queues = at.Used, at.DataBytes, at.Queues
 	if kind, message := at.tableWarning(); kind != "" {
 		s.Warn(kind, message)
 	}

@@ -10,9 +10,10 @@ type Field struct {
 	About string // description for openapi.json and --help
 
 	// Least and Most are the minimum and maximum of a numeric field; Most is 0 if there is no
-	// maximum. A larger number in a request body is reduced to Most. A larger query parameter is
-	// rejected.
+	// maximum. A larger number in a request body is reduced to Most, unless Strict is set. A larger
+	// query parameter is rejected.
 	Least, Most uint64
+	Strict      bool
 }
 
 // Missing reports whether the caller has omitted a required number, which is the case if the
@@ -62,8 +63,8 @@ func Narrow(wanted, allowed string) string {
 	return wanted
 }
 
-// Field.Value holds one of the types below, or a *string, *uint64, *int64, *[]byte, *[][]byte or
-// *Match.
+// Field.Value holds one of the types below, or a *string, *uint64, *int64, *[]byte, *[][]byte,
+// *Match, or a *[]string with 1 to Most names of objects.
 type (
 	// Choice is an enumeration. The caller sends one of the strings in Of, and its index is stored in
 	// *At.
@@ -76,6 +77,11 @@ type (
 	Not bool
 	// Duration is a positive number of milliseconds. Callers write it with a unit, as in 30s.
 	Duration uint64
+	// Delay is a number of milliseconds up to Field.Most. In a query string it has a unit, as in 30s.
+	// A request may have only one Delay or Time.
+	Delay uint64
+	// Time is a Unix time in milliseconds, or 0 for none. Callers write it as in RFC 3339.
+	Time uint64
 	// Wait marks the field that gives how many milliseconds the caller is willing to block. That
 	// value is not stored in the argument, and so does not reach the log.
 	Wait struct{}

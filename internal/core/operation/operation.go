@@ -11,7 +11,7 @@ import (
 // Argument is the input of an operation. It is a pointer to a struct.
 type Argument interface {
 	// Record encodes or decodes the struct's fields in order. Old logs must stay readable, so the
-	// encoding can never change: to add a field, declare a new operation.
+	// encoding can never change, except by a codec.Record.Tail that waits for a cluster version.
 	Record(*codec.Record)
 	// Fields returns the inputs that callers may set, in the order in which they are documented.
 	Fields() []Field

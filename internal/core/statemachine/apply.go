@@ -203,7 +203,7 @@ func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
 	ctx.Allowance, code = s.allowance(r)
 	s.inMachine = true
 	reply = s.machine.Apply(ctx, r.Command)
-	assert(ctx.Op == s.point.Op, "a request is one op")
+	assert(ctx.Op == s.point.Op, "a request keeps its op")
 	s.inMachine = false
 	if ctx.Overdrawn() {
 		s.point.Op--
@@ -213,6 +213,7 @@ func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
 		s.point.Op--
 		return nil, api.CodeNoSpace
 	}
+	s.point.Op += ctx.ExtraOps
 	return reply, ""
 }
 

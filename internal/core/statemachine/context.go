@@ -28,6 +28,9 @@ type Context struct {
 	// by the machine: about how many bytes it has copied, hashed or returned.
 	Allowance, Cost int
 
+	// ExtraOps counts the ops after Op that the command has taken with NewID.
+	ExtraOps uint64
+
 	// OverQuota is set by a machine with Traits.Bytes that refused the command, and changed nothing.
 	OverQuota bool
 
@@ -73,6 +76,13 @@ func (c *Context) NextOp() uint64 {
 	return c.Op
 }
 
+// NewID takes one more op for a command that needs several unique, rising IDs. Op stays as it is,
+// and the request's api.Result has the last op that it took.
+func (c *Context) NewID() uint64 {
+	c.ExtraOps++
+	return c.Op + c.ExtraOps
+}
+
 // Offer says that there is something now for which commands wait (MustWait): under which name, and
 // for how many commands it may be enough. It changes nothing that is replicated.
 func (c *Context) Offer(name string, count int) {
@@ -89,7 +99,7 @@ func (c *Context) Offer(name string, count int) {
 // enter prepares the context for the next call of the machine.
 func (c *Context) enter(p Point, settings *api.Settings) *Context {
 	c.Index, c.Op, c.LogTime, c.Settings = p.Index, p.Op, p.LogTime, *settings
-	c.Version, c.seed, c.Now = p.Version, 0, 0
+	c.Version, c.seed, c.Now, c.ExtraOps = p.Version, 0, 0, 0
 	c.Allowance, c.Cost, c.OverQuota, c.View = 0, 0, false, nil
 	if p.Calendar > 0 {
 		c.Now = p.Calendar + p.LogTime

@@ -10,6 +10,14 @@ func (s *State) DataBytes() (uint64, bool) {
 	return s.traits.Bytes(), true
 }
 
+// Queues returns the result of Traits.Queues, or the zero value.
+func (s *State) Queues() api.QueueStats {
+	if s.traits.Queues == nil {
+		return api.QueueStats{}
+	}
+	return s.traits.Queues()
+}
+
 // overQuota reports whether a request must be refused before it runs, because the data has reached
 // the quota. From cluster version api.JudgedSince on, the machine decides that by the effect.
 func (s *State) overQuota(r *api.Request) bool {

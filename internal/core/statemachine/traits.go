@@ -17,6 +17,8 @@ type Traits struct {
 	Diverged func() bool
 	// Warnings returns the warnings about the state.
 	Warnings func() []warning.Warning
+	// Queues returns the totals of the store's stacks, in constant time.
+	Queues func() api.QueueStats
 
 	// Understands is for a machine whose later versions add commands. A node that does not understand
 	// a command stops applying before the entry that holds it, and needs an upgrade; otherwise its

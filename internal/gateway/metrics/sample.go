@@ -38,6 +38,9 @@ func (sample sampler) Collect(metrics chan<- prometheus.Metric) {
 	s, out := sample(), output(metrics)
 	out.consensus(&s.Status)
 	out.capacity(&s)
+	if s.Status.Queues.Known {
+		out.queues(&s.Status.Queues)
+	}
 	out.warnings(s.Status.Warnings)
 	out.counter("leader_changes_total", "Newly elected leaders that this node has seen.",
 		s.LeaderChanges)
@@ -102,6 +105,22 @@ func (out output) capacity(s *Sample) {
 		out.gauge("disk_free_bytes", "Free space on the disk of the data directory.",
 			float64(s.DiskFreeBytes))
 	}
+}
+
+func (out output) queues(q *api.QueueStats) {
+	out.gauge("items_waiting", "Items in all stacks, without dead letters.", float64(q.Waiting))
+	out.gauge("items_reserved", "Items that have a lease.", float64(q.Reserved))
+	out.gauge("items_delayed", "Items that wait for a delay or a backoff to end.", float64(q.Delayed))
+	out.gauge("items_dead", "Items in dead-letter stacks.", float64(q.Dead))
+	count, buckets := uint64(0), map[float64]uint64{}
+	for i, n := range q.Lateness.Buckets {
+		if count += n; i < len(api.LatenessBounds) {
+			buckets[float64(api.LatenessBounds[i])/1000] = count
+		}
+	}
+	desc := prometheus.NewDesc(prefix+"delayed_lateness_seconds",
+		"How long after their time delayed items entered their stacks.", nil, nil)
+	out <- prometheus.MustNewConstHistogram(desc, count, float64(q.Lateness.SumMs)/1000, buckets)
 }
 
 func (out output) warnings(current []warning.Warning) {

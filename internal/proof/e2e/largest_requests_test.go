@@ -82,8 +82,14 @@ func largestField(
 	case *[][]byte:
 		value := `"` + strings.Repeat("x", maxBodyBytes/native.MaxValues-4) + `"`
 		return "[" + repeated(value, native.MaxValues+more) + "]", native.MaxValues
+	case *[]string:
+		return "[" + repeated(`"`+largeName(o.Type)+`"`, int(f.Most)+more) + "]", int(f.Most)
+	case *operation.Delay:
+		if past && f.In == operation.Body { // otherwise the other requests would find no items
+			return fmt.Sprint(f.Most + 1), int(f.Most)
+		}
 	case *uint64:
-		if f.In == operation.Query && f.Most > 0 {
+		if (f.In == operation.Query || f.Strict) && f.Most > 0 {
 			return fmt.Sprint(int(f.Most) + more), int(f.Most)
 		}
 		if f.In == operation.Body { // more than the most counts as the most; a short lease returns
@@ -98,7 +104,7 @@ func largestField(
 		const large = execution.MaxReplyBytes / maxValueBytes
 		return "[" + repeated(fmt.Sprintf(`{"do":"get","key":%q}`, largeName("key")), large) + "," +
 			repeated(`{"do":"size","stack":"ordinary"}`, native.MaxSteps-large+more) + "]", native.MaxSteps
-	case *int64, *operation.Duration, *operation.Not, operation.Choice: // they cost nothing
+	case *int64, *operation.Duration, *operation.Time, *operation.Not, operation.Choice: // no cost
 	default:
 		if f.In != operation.Header {
 			t.Fatalf("%s: the field %s is of a kind that has no largest value", o.Name, f.Name)

@@ -7,11 +7,17 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// Due is the log time at which a key expires or a lease ends next; 0: none does.
+// Due is the log time at which a key expires or a lease or delay ends next; 0: none does.
 func (s *Store) Due() uint64 {
 	all := s.due()
+	for _, stack := range named[*Stack](s, math.MaxUint64, native.ListStacks{}) {
+		for _, d := range stack.Delayed {
+			all = append(all, due{at: d.dueAt(s.calendar)})
+		}
+	}
 	if len(all) == 0 {
 		return 0
 	}
@@ -37,12 +43,13 @@ func (s *Store) Expire(ctx *statemachine.Context) {
 		case d.lease > 0 && !s.Stack(ctx.Index, d.name).hasLease(d.lease): // its stack has expired
 		case d.lease > 0:
 			ctx.NextOp()
-			s.giveBack(ctx, d.name, d.lease)
+			s.giveBack(ctx, native.Nack{Stack: d.name, Lease: d.lease})
 		default:
 			ctx.NextOp()
 			s.change(ctx, d.name, nil)
 		}
 	}
+	s.deliver(ctx)
 }
 
 // due is a stack, a key or a lease that ends.

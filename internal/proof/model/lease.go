@@ -13,18 +13,48 @@ import (
 // Lease is an item that was given out.
 type Lease struct {
 	Item
-	Number uint64 // the op that gave it out
-	Ends   uint64 // log time
-	Most   uint64 // deliveries; 0: there is no limit
+	Number  uint64 // the op that gave it out
+	Ends    uint64 // log time
+	Most    uint64 // deliveries; 0: there is no limit
+	Backoff keyspace.Backoff
 }
 
 func (s *Stack) reserve(c native.Reserve, ctx *statemachine.Context) (*Stack, execution.Reply) {
 	switch _, again := s.find(ctx.Op); {
-	case again:
+	case again, slices.ContainsFunc(s.Delayed, func(d Delayed) bool { return d.ID == ctx.Op }):
 		return s, execution.Reply{Code: execution.BadRequest}
 	case s.Size() == 0:
 		return s, execution.Reply{}
+	case ctx.ExtraOps > 0:
+		return s.reserveAs(ctx.NewID(), c, ctx)
 	}
+	return s.reserveAs(ctx.Op, c, ctx)
+}
+
+// reserveMany has no bound on the bytes of its reply.
+func (s *Store) reserveMany(ctx *statemachine.Context, c native.ReserveMany) execution.Reply {
+	for _, name := range c.Stacks {
+		if s.Stack(ctx.Index, name) == nil && s.things.at(ctx.Index, name) != nil {
+			return execution.Reply{Code: execution.WrongType, Next: name}
+		}
+	}
+	p := &execution.Page{}
+	for _, name := range c.Stacks {
+		stack, r := s.Stack(ctx.Index, name), execution.Reply{}
+		for stack.Size() > 0 && uint64(len(p.Rows)) < min(c.Count, native.MaxReserved) {
+			stack, r = stack.reserveAs(ctx.NewID(), c.Each, ctx)
+			p.Rows = append(p.Rows,
+				execution.Row{Name: name, Number: r.Lease, Value: r.Values[0], Deliveries: r.Deliveries})
+			s.update(ctx, name, stack)
+		}
+	}
+	return execution.Reply{Page: p}
+}
+
+// reserveAs gives out an item of a stack that has some, under a lease ID.
+func (s *Stack) reserveAs(
+	id uint64, c native.Reserve, ctx *statemachine.Context,
+) (*Stack, execution.Reply) {
 	now := s.clone()
 	place := s.Bottom
 	if c.End == keyspace.Top {
@@ -34,10 +64,10 @@ func (s *Stack) reserve(c native.Reserve, ctx *statemachine.Context) (*Stack, ex
 		}
 	}
 	l := Lease{
-		Item: now.take(c.End), Number: ctx.Op, Ends: ctx.LogTime + min(c.LeaseMs, 1<<62),
-		Most: c.MaxDeliveries,
+		Item: now.take(c.End), Number: id, Ends: ctx.LogTime + min(c.LeaseMs, 1<<62),
+		Most: c.MaxDeliveries, Backoff: c.Backoff,
 	}
-	if l.Deliveries > 0 && ctx.Version >= boundedSince {
+	if l.returned() && ctx.Version >= boundedSince {
 		place = l.Place
 	}
 	l.Deliveries++
@@ -79,22 +109,33 @@ func (s *Stack) settle(c native.Ack, then func(now *Stack, l Lease)) (*Stack, ex
 
 // nack ends a lease, unless there is none.
 func (s *Store) nack(ctx *statemachine.Context, c native.Nack) execution.Reply {
-	_, r := Do(s.things.at(ctx.Index, c.Stack), native.Ack(c), ctx)
+	_, r := Do(s.things.at(ctx.Index, c.Stack), native.Ack{Stack: c.Stack, Lease: c.Lease}, ctx)
 	if r.Code == execution.OK {
-		s.giveBack(ctx, c.Stack, c.Lease)
+		s.giveBack(ctx, c)
 		r.Size = s.Stack(ctx.Index, c.Stack).Size()
 	}
 	return r
 }
 
 // giveBack ends a lease: its item returns, or goes to the dead ones.
-func (s *Store) giveBack(ctx *statemachine.Context, name string, lease uint64) {
+func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) {
+	name, lease := c.Stack, c.Lease
 	now, _ := s.Stack(ctx.Index, name).settle(native.Ack{Lease: lease}, func(now *Stack, l Lease) {
 		dead := name + ".dead"
 		there := s.things.at(ctx.Index, dead)
 		others, isStack := there.(*Stack)
+		if c.Uncounted {
+			l.Deliveries, l.Most = l.Deliveries-1, 0
+		} else if c.DelayMs == 0 {
+			c.DelayMs = l.backoffMs()
+		}
 		if l.Most == 0 || l.Deliveries < l.Most || there != nil && !isStack || len(dead) > 512 {
-			now.back(l.Item, ctx.Version >= boundedSince)
+			if c.DelayMs == 0 {
+				now.back(l.Item, ctx.Version >= boundedSince)
+			} else {
+				at := keyspace.Schedule{At: ctx.LogTime + min(c.DelayMs, keyspace.MaxDelayMs), ID: lease}
+				now.Delayed = append(now.Delayed, Delayed{Item: l.Item, Schedule: at, Returns: true})
+			}
 			return
 		}
 		others = others.clone()
@@ -115,7 +156,7 @@ func (s *Stack) back(item Item, slots bool) {
 			outer = s.Items[0]
 			beyond = outer.Place < item.Place
 		}
-		if outer.Deliveries == 0 || outer.End != item.End || !beyond ||
+		if !outer.returned() || outer.End != item.End || !beyond ||
 			len(passed) > 0 && outer.InSlot != passed[0].InSlot {
 			break
 		}

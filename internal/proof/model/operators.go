@@ -43,6 +43,7 @@ func (s *Store) browse(ctx *statemachine.Context, q native.Browse) execution.Rep
 			of, row.Number = keyspace.Decision, x.Index
 		case *Stack:
 			of, row.Size, row.Reserved = keyspace.Stack, x.Size(), uint64(len(x.Leases))
+			row.Delayed = uint64(len(x.Delayed))
 			if row.Dead = s.Stack(ctx.Index, name+".dead").Size(); row.Size > 0 {
 				value = x.Items[row.Size-1].Value
 			}

@@ -39,9 +39,9 @@ func (r redisRules) isDecision(name string) bool {
 	return is
 }
 
-func (r redisRules) hasLeases(name string) bool {
+func (r redisRules) hasHidden(name string) bool {
 	s := r.Stack(r.ctx.Index, name)
-	return s != nil && len(s.Leases) > 0
+	return s != nil && len(s.Leases)+len(s.Delayed) > 0
 }
 
 func (r redisRules) tooLarge(values ...[]byte) bool {
@@ -225,9 +225,9 @@ func (r redisRules) rename(c redis.Rename) execution.Reply {
 		return refuse(execution.RevisionMismatch)
 	case c.From == c.To:
 		return execution.Reply{}
-	case r.isDecision(c.To), c.IfAbsent && r.hasLeases(c.To):
+	case r.isDecision(c.To), c.IfAbsent && r.hasHidden(c.To):
 		return refuse(execution.WrongType)
-	case r.hasLeases(c.From):
+	case len(r.Stack(r.ctx.Index, c.From).clone().Leases) > 0:
 		return refuse(execution.HasLeases)
 	}
 	if k, isKey := moved.(*Key); isKey {

@@ -31,7 +31,7 @@ func (r redisRules) putList(name string, s *Stack) execution.Reply {
 	if s.Size() == 0 {
 		s.Expires = 0
 	}
-	if r.put(name, s); s.Size() == 0 && s.Transient && len(s.Leases) == 0 {
+	if r.put(name, s); s.Size() == 0 && s.Transient && !r.hasHidden(name) {
 		r.put(name, nil)
 	}
 	return execution.Reply{Size: s.Size()}

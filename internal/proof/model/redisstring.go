@@ -50,7 +50,7 @@ func (r redisRules) doToString(argument any) execution.Reply {
 		return reply
 	case native.Decide:
 		was := r.get(c.Name)
-		if r.hasLeases(c.Name) {
+		if r.hasHidden(c.Name) {
 			was = r.raw(c.Name)
 		}
 		now, reply := Do(was, c, r.ctx)
@@ -70,7 +70,7 @@ func (r redisRules) set(c redis.SetKey) (reply execution.Reply) {
 	case r.tooLarge(c.Value):
 		return refuse(execution.TooLarge)
 	case r.isDecision(c.Key) && !ifAbsent, c.Get && was != nil && !isString,
-		was == nil && met && (ifAbsent || c.Get) && r.hasLeases(c.Key):
+		was == nil && met && (ifAbsent || c.Get) && r.hasHidden(c.Key):
 		return refuse(execution.WrongType)
 	case c.Get && isString:
 		reply.Values = [][]byte{old}
@@ -95,7 +95,7 @@ func (r redisRules) setAll(c redis.SetKeys) execution.Reply {
 	for _, name := range c.Names() {
 		if c.IfAbsent && r.get(name) != nil {
 			return refuse(execution.RevisionMismatch)
-		} else if r.isDecision(name) || c.IfAbsent && r.hasLeases(name) {
+		} else if r.isDecision(name) || c.IfAbsent && r.hasHidden(name) {
 			return refuse(execution.WrongType)
 		}
 	}
@@ -124,7 +124,7 @@ func (r redisRules) update(name string, change func(*Key) execution.Reply) execu
 	var now Key
 	if k, isKey := r.get(name).(*Key); isKey {
 		now = *k
-	} else if r.get(name) != nil || r.hasLeases(name) {
+	} else if r.get(name) != nil || r.hasHidden(name) {
 		return refuse(execution.WrongType)
 	}
 	reply := change(&now)

@@ -135,6 +135,7 @@ func (l *Log) execute(b *api.Batch, r *api.Request) (reply []byte, code api.Code
 			l.Op--
 			return nil, api.CodeNoSpace
 		}
+		l.Op += ctx.ExtraOps
 		return reply, ""
 	case api.SettingsCommand:
 		change, err := api.DecodeSettings(r.Command)

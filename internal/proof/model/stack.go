@@ -12,9 +12,10 @@ import (
 
 // Stack is a stack at one moment, and never changes. There is none where it is nil.
 type Stack struct {
-	Items  []Item  // the top is last
-	Bottom int64   // the position of the first item, which never changes while it lies there
-	Leases []Lease // by their numbers
+	Items   []Item  // the top is last
+	Bottom  int64   // the position of the first item, which never changes while it lies there
+	Leases  []Lease // by their numbers
+	Delayed []Delayed
 
 	Expires   uint64 // log time; 0: never
 	Transient bool   // the Redis protocol has created it
@@ -28,6 +29,9 @@ type Item struct {
 	Place      int64 // if it was given out: its position then, at that end
 	InSlot     bool  // it returned under cluster version 4, and takes no position
 }
+
+// returned reports whether the item has an End and a Place.
+func (i Item) returned() bool { return i.Deliveries > 0 || i.InSlot }
 
 func (i Item) positions() int64 {
 	if i.InSlot {
@@ -59,7 +63,9 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, execution.R
 		if len(c.Values) > native.MaxValues && ctx.Version >= boundedSince {
 			return s, execution.Reply{Code: execution.TooManyValues}
 		}
-		return s.push(c, ctx.Settings.MaxValueBytes)
+		return s.pushLater(c, ctx)
+	case native.ListDelayed:
+		return s, s.listDelayed(ctx, c)
 	case native.ListLeases:
 		return s, s.listLeases(ctx, c)
 	}
@@ -78,6 +84,7 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, execution.R
 		return now, r
 	case native.GetStack:
 		r := execution.Reply{Size: s.Size(), Reserved: uint64(len(s.Leases))}
+		r.Delayed = uint64(len(s.Delayed))
 		if c.WithTop && r.Size > 0 {
 			r.Values = [][]byte{s.Items[r.Size-1].Value}
 		}
@@ -95,6 +102,8 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, execution.R
 		return s, r
 	case native.Reserve:
 		return s.reserve(c, ctx)
+	case native.Cancel:
+		return s.cancel(c.ID)
 	case native.Ack:
 		return s.settle(c, func(*Stack, Lease) {})
 	case native.Extend:
@@ -126,7 +135,10 @@ func (s *Stack) clone() *Stack {
 	if s == nil {
 		return &Stack{}
 	}
-	return &Stack{slices.Clone(s.Items), s.Bottom, slices.Clone(s.Leases), s.Expires, s.Transient}
+	now := *s
+	now.Items, now.Leases = slices.Clone(s.Items), slices.Clone(s.Leases)
+	now.Delayed = slices.Clone(s.Delayed)
+	return &now
 }
 
 func (s *Stack) put(item Item, end keyspace.End) {

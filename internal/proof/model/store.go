@@ -19,13 +19,15 @@ import (
 type Store struct {
 	things  past[string, Thing]
 	changed past[string, uint64] // the op of each name's last change, as WATCH sees it
+
+	calendar uint64 // see calendarOf; as of the last write or expiry
 }
 
 // Thing is what a name stands for: a *Stack, a *Key, a *Decision, or nothing if it is nil.
 type Thing any
 
 // NewStore returns an empty store.
-func NewStore() *Store { return &Store{past[string, Thing]{}, past[string, uint64]{}} }
+func NewStore() *Store { return &Store{past[string, Thing]{}, past[string, uint64]{}, 0} }
 
 // change makes a name stand for something else.
 func (s *Store) change(ctx *statemachine.Context, name string, now Thing) {
@@ -72,6 +74,7 @@ func (s *Store) All(index uint64) iter.Seq2[string, Thing] {
 // encoded reply.
 func (s *Store) Apply(ctx *statemachine.Context, command []byte) []byte {
 	o := store.WriteOf(command)
+	s.calendar, ctx.ExtraOps = calendarOf(ctx), 0
 	reply := s.write(ctx, o, command)
 	if _, err := o.Decode(command); err == nil {
 		reply.Kind = execution.KindOf(o)
@@ -88,6 +91,8 @@ func (s *Store) write(
 			return s.txn(ctx, c)
 		case native.Nack:
 			return s.nack(ctx, c)
+		case native.ReserveMany:
+			return s.reserveMany(ctx, c)
 		case native.Requeue:
 			return s.requeue(ctx, c)
 		}
@@ -114,6 +119,10 @@ func (s *Store) MustWaitAt(index uint64, command []byte) bool {
 	}
 	if a, err := o.Decode(command); err == nil && o.Dialect {
 		return redisRules{s, ctx}.mustWait(o.Value(a))
+	} else if many, ok := a.(*native.ReserveMany); ok {
+		return !slices.ContainsFunc(many.Stacks, func(name string) bool {
+			return redisRules{s, ctx}.get(name) != nil
+		})
 	}
 	_, _, reply := s.do(ctx, o, command)
 	return len(reply.Values) == 0 && reply.Code != execution.WrongType
@@ -156,6 +165,9 @@ func Do(was Thing, argument any, ctx *statemachine.Context) (now Thing, reply ex
 		return doTo[*Decision](was, func(d *Decision) (*Decision, execution.Reply) {
 			return d.Do(argument, ctx)
 		})
+	}
+	if _, isStack := was.(*Stack); was != nil && !isStack {
+		ctx = new(*ctx) // the operation is refused, and takes no IDs
 	}
 	return doTo[*Stack](was, func(s *Stack) (*Stack, execution.Reply) {
 		return s.Do(argument, ctx)
@@ -234,7 +246,7 @@ func (s *Store) WithoutGuard(command []byte) []byte {
 // Traits implements Machine.
 func (s *Store) Traits() statemachine.Traits {
 	return statemachine.Traits{
-		MustWait: s.MustWait, Due: s.Due, Expire: s.Expire,
+		MustWait: s.MustWait, Due: s.Due, Expire: s.Expire, Dated: true,
 		Bilingual: true, WithoutGuard: s.WithoutGuard,
 	}
 }

@@ -2,7 +2,9 @@ package sim
 
 import (
 	"strconv"
+	"strings"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	declared "github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -59,6 +61,7 @@ func (c *clients) draw(op *operation) {
 // that there is. Each type has names of its own, so that none is in another one's way.
 func (c *clients) encode(o *execution.Operation, name string) []byte {
 	r, a := &c.random, o.New()
+	jobs := c.world.truth.Version >= api.JobsSince && !c.world.plan.stacksOnly
 	for _, f := range a.Fields() {
 		switch v := f.Value.(type) {
 		case *string:
@@ -79,10 +82,27 @@ func (c *clients) encode(o *execution.Operation, name string) []byte {
 			*v = int64(r.below(9)) - 4
 		case *declared.Duration:
 			*v = pick(r, declared.Duration(0), 1, 100, 5000)
+		case *declared.Delay:
+			if jobs && f.In == declared.Body && r.below(5) == 0 {
+				*v = pick(r, declared.Delay(1), 100, 1000, 5000)
+			}
+		case *declared.Time:
+			if jobs && f.In == declared.Body && r.below(8) == 0 {
+				*v = declared.Time(c.world.truth.Context().Now + pick(r, uint64(1), 500, 5000))
+			}
+		case *[]string:
+			*v = pick(r, []string{name}, []string{"empty", name}, []string{name, "empty", name})
+			if name != c.names[len(c.names)-1] { // no client waits
+				*v = append(*v, c.names[0])
+			}
 		case *declared.Match:
 			*v = pick(r, declared.Anything, declared.Missing, declared.Present)
 		case *uint64:
-			*v = c.number(o, f.Name, name)
+			if !strings.HasSuffix(f.Name, "backoff_ms") {
+				*v = c.number(o, f.Name, name)
+			} else if jobs {
+				*v = pick(r, uint64(0), 0, 20, 1000)
+			}
 		case *[]native.Condition:
 			*v = []native.Condition{pick(r,
 				native.Condition{Of: keyspace.Stack, Name: name, Is: native.HasSize},
@@ -97,7 +117,7 @@ func (c *clients) encode(o *execution.Operation, name string) []byte {
 		case declared.Choice:
 			*v.At = uint8(r.below(len(v.Of)))
 		case *declared.Not:
-			*v = r.below(10) == 0
+			*v = declared.Not(r.below(10) == 0 && (jobs || o.Name != "nack"))
 		}
 	}
 	return o.Encode(nil, a)
@@ -111,6 +131,10 @@ func (c *clients) number(o *execution.Operation, field, name string) uint64 {
 		return 0
 	case field == "lease_ms":
 		return pick(r, uint64(10), 500, 5000)
+	case field == "id":
+		if k := t.store.Stack(t.Index, name); k != nil && len(k.Delayed) > 0 {
+			return pick(r, k.Delayed...).ID
+		}
 	case field == "lease":
 		if k := t.store.Stack(t.Index, name); k != nil && len(k.Leases) > 0 {
 			return pick(r, k.Leases...).Number

@@ -130,6 +130,10 @@ var (
 	markRaised          = newMark("version raised")      // although old programs took part
 	markLeaseLost       = newMark("lease lost")          // it had ended when it was acknowledged
 	markReturned        = newMark("item returned")       // and was given out again
+	markDelayed         = newMark("push delayed")
+	markBackedOff       = newMark("retry delayed") // by a backoff or a nack
+	markCancelled       = newMark("delay cancelled")
+	markReservedMany    = newMark("many reserved") // by one request
 
 	markRetryReplayed = newMark("retry by ID replayed") // a write without a key had been executed
 	markRetryExecuted = newMark("retry by ID executed") // it had been refused, or had not arrived

@@ -130,6 +130,19 @@ func (t *truth) markLease(encoded []byte) {
 		t.world.reach(markLeaseLost)
 	case reply.Deliveries > 1:
 		t.world.reach(markReturned)
+	case reply.FirstID > 0:
+		t.world.reach(markDelayed)
+	case reply.Kind == native.KindCancel && reply.Delayed > 0:
+		t.world.reach(markCancelled)
+	case reply.Kind == native.KindReserveMany && len(reply.Rows()) > 1:
+		t.world.reach(markReservedMany)
+	case reply.Kind == native.KindNack:
+		returns := func(d model.Delayed) bool { return d.Returns }
+		for _, name := range t.world.clients.names {
+			if k := t.store.Stack(t.Index, name); k != nil && slices.ContainsFunc(k.Delayed, returns) {
+				t.world.reach(markBackedOff)
+			}
+		}
 	}
 }
 

@@ -100,6 +100,7 @@ type Schema struct {
 	Maximum              uint64         `json:"maximum,omitempty"`
 	MinLength            int            `json:"minLength,omitempty"`
 	MinItems             int            `json:"minItems,omitempty"`
+	MaxItems             uint64         `json:"maxItems,omitempty"`
 	Default              any            `json:"default,omitempty"`
 	Items                *Schema        `json:"items,omitempty"`
 	AnyOf                []Schema       `json:"anyOf,omitempty"`

@@ -74,7 +74,7 @@ func (q *request) checkOptions() bool {
 				"response can hold only one value. Leave %s at 1, or accept application/json.", f.Name)
 		}
 	}
-	return q.Check(checkNumbers(q.fields))
+	return q.Check(checkNumbers(q.fields)) && q.Check(decodeNameLists(q.fields, q.nameEncoding))
 }
 
 // checkNumbers returns an error if a required numeric field is missing. It lowers any number that
@@ -103,7 +103,16 @@ func jsonField(f operation.Field, values *[][]byte, waitMs *uint64) webjson.Fiel
 	case *string:
 		return webjson.String(f.Name, v)
 	case *uint64:
+		if f.Strict {
+			return boundedField(f, v)
+		}
 		return webjson.Uint(f.Name, v, f.Least)
+	case *operation.Delay:
+		return boundedField(f, (*uint64)(v))
+	case *operation.Time:
+		return timeField(f)
+	case *[]string:
+		return namesField(f, v)
 	case *int64:
 		return webjson.Int(f.Name, v)
 	case operation.Choice:
@@ -116,6 +125,17 @@ func jsonField(f operation.Field, values *[][]byte, waitMs *uint64) webjson.Fiel
 		return webjson.Uint(f.Name, waitMs, 0)
 	}
 	panic("storehttp: the field " + f.Name + " has a type without a JSON form")
+}
+
+// boundedField returns the parser of a number that is refused above its maximum.
+func boundedField(f operation.Field, n *uint64) webjson.Field {
+	return webjson.Field{Name: f.Name, Read: func(r *webjson.Reader) *gateway.Error {
+		e := r.Uint(f.Name, n, f.Least)
+		if e == nil && *n > f.Most {
+			return invalid("%s is %d; the maximum is %d.", f.Name, *n, f.Most)
+		}
+		return e
+	}}
 }
 
 func choiceField(name string, c operation.Choice) webjson.Field {

@@ -1,7 +1,10 @@
 package storehttp
 
 import (
+	"cmp"
+
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 )
@@ -12,23 +15,71 @@ import (
 // nameEncoding is the field that marks the names in a condition or a step as base64.
 const nameEncoding = "name_encoding"
 
+func nameEncodingParser(encoding *string) webjson.Field {
+	return webjson.OneOf(nameEncoding, encoding, "base64", "")
+}
+
 // readWithNames is like readWithValues for an object of a transaction, whose fields also store
-// strings in names. It decodes those in place if the object has nameEncoding.
+// strings in names. It decodes those in place if the object has nameEncoding, which it returns.
 func readWithNames(
 	r *webjson.Reader, names []*string, values *[][]byte, fields []webjson.Field,
-) *gateway.Error {
-	var encoding string
-	fields = append(fields, webjson.OneOf(nameEncoding, &encoding, "base64", ""))
-	if e := readWithValues(values, fields, r.Object); e != nil || encoding == "" {
-		return e
-	}
+) (encoding string, e *gateway.Error) {
+	e = readWithValues(values, append(fields, nameEncodingParser(&encoding)), r.Object)
 	for _, name := range names {
-		decoded := [][]byte{[]byte(*name)}
-		if webjson.DecodeBase64(decoded) != nil {
-			return invalid("The name %s is not valid base64: use the alphabet with + and /, padding "+
-				"with =, and no line breaks.", words.Quote(*name))
+		e = cmp.Or(e, decodeName(name, encoding))
+	}
+	return encoding, e
+}
+
+func decodeName(name *string, encoding string) *gateway.Error {
+	if encoding == "" {
+		return nil
+	}
+	decoded := [][]byte{[]byte(*name)}
+	if webjson.DecodeBase64(decoded) != nil {
+		return invalid("The name %s is not valid base64: use the alphabet with + and /, padding "+
+			"with =, and no line breaks.", words.Quote(*name))
+	}
+	*name = string(decoded[0])
+	return nil
+}
+
+func isNameList(f operation.Field) bool {
+	_, is := f.Value.(*[]string)
+	return is
+}
+
+// namesField returns the parser of a list of names. Call decodeNameLists afterwards.
+func namesField(f operation.Field, names *[]string) webjson.Field {
+	return webjson.Field{Name: f.Name, Read: func(r *webjson.Reader) *gateway.Error {
+		return r.Array(`an array of names, such as ["jobs"]`, func() *gateway.Error {
+			if uint64(len(*names)) == f.Most {
+				return invalid("%s has too many names; the limit is %d.", f.Name, f.Most)
+			}
+			*names = append(*names, "")
+			return webjson.String(f.Name, &(*names)[len(*names)-1]).Read(r)
+		})
+	}}
+}
+
+// decodeNameLists decodes and validates the fields that are lists of names.
+func decodeNameLists(fields []operation.Field, encoding string) *gateway.Error {
+	for _, f := range fields {
+		names, ok := f.Value.(*[]string)
+		if !ok {
+			continue
 		}
-		*name = string(decoded[0])
+		if len(*names) == 0 {
+			return invalid("The field %s is missing or empty.", f.Name)
+		}
+		for i := range *names {
+			if e := decodeName(&(*names)[i], encoding); e != nil {
+				return e
+			}
+			if e := gateway.CheckName((*names)[i]); e != nil {
+				return e
+			}
+		}
 	}
 	return nil
 }

@@ -28,6 +28,10 @@ type request struct {
 	values   [][]byte // the values to store, from the body
 	waitMs   uint64
 
+	nameEncoding  string // of a list of names in the body
+	delays        int    // how many of the given fields are delays
+	stepsNeedJobs bool   // see native.NeedsJobs
+
 	rawValue [1][]byte // backs values if the body is one value
 	reply    execution.Reply
 	response response
@@ -42,7 +46,7 @@ type form struct {
 
 	parameters  []string        // the names of the fields in the query string
 	bodyFields  []webjson.Field // the parsers of the fields in a JSON body
-	showsExpiry bool            // the reply has expires_in_ms
+	showsExpiry bool            // the reply has expires_in_ms or due_in_ms
 }
 
 // newHandler returns the handler for an operation. It reuses its requests, because it takes many
@@ -63,16 +67,20 @@ func newRequest(o *execution.Operation) *request {
 	argument := o.New()
 	q := &request{form: &form{
 		operation: o, argument: argument, fields: argument.Fields(),
-		defaults:    reflect.ValueOf(o.New()).Elem(),
-		showsExpiry: slices.Contains(o.Reply, "leases") || slices.Contains(o.Reply, "rows"),
+		defaults: reflect.ValueOf(o.New()).Elem(),
+		showsExpiry: slices.Contains(o.Reply, "leases") || slices.Contains(o.Reply, "rows") ||
+			slices.Contains(o.Reply, "delayed"),
 	}}
 	for _, f := range q.fields {
 		switch {
 		case f.In == operation.Query:
 			q.parameters = append(q.parameters, f.Name)
 		case f.In == operation.Body && !o.Read && !isTransaction(o):
-			q.bodyFields = append(q.bodyFields, jsonField(f, &q.values, &q.waitMs))
+			q.bodyFields = append(q.bodyFields, countDelay(f, jsonField(f, &q.values, &q.waitMs), &q.delays))
 		}
+	}
+	if slices.ContainsFunc(q.fields, isNameList) {
+		q.bodyFields = append(q.bodyFields, nameEncodingParser(&q.nameEncoding))
 	}
 	return q
 }
@@ -86,11 +94,14 @@ func (q *request) serve() {
 		return
 	}
 	q.Publish(q.name)
-	if !q.readArgument() || !q.Do(q.encode()) {
+	if !q.readArgument() || !q.checkJobs() || !q.Do(q.encode()) {
 		return
 	}
 	var e *gateway.Error
 	q.reply, e = storeapi.Reply(&q.Call)
+	if o.Waits && q.Call.Result.Queried {
+		q.reply.Values = nil // the reply is that of the probe, which has found no item
+	}
 	// The header Drystone-Op holds the op (cluster-wide write number) of the last write that the
 	// result reflects. A client can start a watch there without missing a change. A transaction gets
 	// the header too, because it may read keys.
@@ -135,7 +146,8 @@ func (q *request) readArgument() bool {
 		return false
 	}
 	p, ok := q.Parameters(q.parameters...)
-	return ok && readQuery(&p, q.fields) && q.readPrecondition() && q.readBody()
+	return ok && readQuery(&p, q.fields) && q.readDelayParameters(&p) && q.readPrecondition() &&
+		q.readBody()
 }
 
 func (q *request) sendReply(r *execution.Reply) {

@@ -77,12 +77,24 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 		return webjson.AppendValue(dst, a.reply.Next, a.inBase64, a.out)
 	},
 	"keys":   func(dst []byte, a *response) []byte { return appendKeys(dst, a.reply.Keys, a.out) },
-	"leases": func(dst []byte, a *response) []byte { return appendRows(dst, a, false, formatLease) },
+	"leases": func(dst []byte, a *response) []byte { return appendRows(dst, a, "lease", formatLease) },
 	"decisions": func(dst []byte, a *response) []byte {
-		return appendRows(dst, a, true, formatDecision)
+		return appendRows(dst, a, "name", formatDecision)
 	},
-	"rows":   func(dst []byte, a *response) []byte { return appendRows(dst, a, true, formatBrowsed) },
+	"rows":   func(dst []byte, a *response) []byte { return appendRows(dst, a, "name", formatBrowsed) },
 	"counts": appendCounts,
+	"items":  appendItems,
+	"noItems": func(dst []byte, a *response) []byte {
+		return strconv.AppendBool(dst, len(a.reply.Rows()) == 0)
+	},
+	"delayed": func(dst []byte, a *response) []byte { return appendRows(dst, a, "id", formatDelayed) },
+	"delayedCount": func(dst []byte, a *response) []byte {
+		return strconv.AppendUint(dst, a.reply.Delayed, 10)
+	},
+	"delayedIDs": appendDelayedIDs,
+	"cancelled": func(dst []byte, a *response) []byte {
+		return strconv.AppendBool(dst, a.reply.Delayed > 0)
+	},
 	"moved": func(dst []byte, a *response) []byte {
 		return strconv.AppendUint(dst, a.reply.Moved, 10)
 	},
@@ -120,8 +132,9 @@ func appendReply(dst []byte, fields []string, a *response) []byte {
 			!utf8.ValidString(a.name) && slices.Contains(fields, "name"))
 	a.appendResults = (*response).results
 	for i, f := range fields {
-		if f == "reserved" && a.reply.Reserved == 0 {
-			continue // omitted unless some of the stack's values are reserved
+		if f == "reserved" && a.reply.Reserved == 0 ||
+			(f == "delayedCount" || f == "delayedIDs") && a.reply.Delayed == 0 {
+			continue // omitted unless some of the stack's values are reserved, or delayed
 		}
 		dst = append(dst, "{,"[min(i, 1)], '"')
 		dst = append(append(dst, cmp.Or(replySchemas[f].name, f)...), `":`...)
@@ -154,7 +167,10 @@ func (a *response) results(dst []byte) []byte {
 		o, reply := native.Operations.Named(s.Do), storeapi.MustDecode(s.Reply)
 		fields, name := storedFields(o), ""
 		if a.steps != nil {
-			fields, name = o.Reply, a.steps[i].Name()
+			fields = o.Reply
+		}
+		if slices.Contains(fields, "name") {
+			name = a.steps[i].Name()
 		}
 		dst = append(dst, ","[:min(i, 1)]...)
 		dst = appendReply(dst, fields, &response{name: name, reply: &reply, index: a.index, out: a.out})

@@ -12,15 +12,17 @@ import (
 // rowFormat appends the fields of a row that come after its name and value.
 type rowFormat func(dst []byte, row *execution.Row, a *response) []byte
 
-// appendRows appends the rows of a page. If named, each object begins with the row's name.
-func appendRows(dst []byte, a *response, named bool, format rowFormat) []byte {
+// appendRows appends the rows of a page. Each object begins with the field first, which is the
+// row's name or its number.
+func appendRows(dst []byte, a *response, first string, format rowFormat) []byte {
 	dst = append(dst, '[')
 	for i, row := range a.reply.Rows() {
 		inBase64 := !utf8.ValidString(row.Name) || webjson.NeedsBase64(row.Value)
-		if dst = append(dst, ","[:min(i, 1)]...); named {
-			dst = webjson.AppendValue(append(dst, `{"name":`...), row.Name, inBase64, a.out)
+		dst = append(webjson.AppendString(append(dst, ",{"[1-min(i, 1):]...), first), ':')
+		if first == "name" {
+			dst = webjson.AppendValue(dst, row.Name, inBase64, a.out)
 		} else {
-			dst = strconv.AppendUint(append(dst, `{"lease":`...), row.Number, 10)
+			dst = strconv.AppendUint(dst, row.Number, 10)
 		}
 		dst = format(webjson.AppendValue(append(dst, `,"value":`...), row.Value, inBase64, a.out), &row, a)
 		if inBase64 {
@@ -35,6 +37,40 @@ func formatLease(dst []byte, row *execution.Row, a *response) []byte {
 	return appendExpiry(webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries), row, a)
 }
 
+// appendItems appends the items of a ReserveMany. Name and value are encoded separately, as in a
+// step, so that a binary value leaves the name of its stack readable.
+func appendItems(dst []byte, a *response) []byte {
+	dst = append(dst, '[')
+	for i, row := range a.reply.Rows() {
+		binaryName, binaryValue := !utf8.ValidString(row.Name), webjson.NeedsBase64(row.Value)
+		dst = append(dst, ","[:min(i, 1)]...)
+		dst = webjson.AppendValue(append(dst, `{"stack":`...), row.Name, binaryName, a.out)
+		dst = webjson.AppendNumber(dst, `,"lease":`, row.Number)
+		dst = webjson.AppendValue(append(dst, `,"value":`...), row.Value, binaryValue, a.out)
+		if dst = webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries); binaryValue {
+			dst = append(dst, webjson.Base64Field...)
+		}
+		if binaryName {
+			dst = append(dst, `,"`+nameEncoding+`":"base64"`...)
+		}
+		dst = append(dst, '}')
+	}
+	return append(dst, ']')
+}
+
+func formatDelayed(dst []byte, row *execution.Row, a *response) []byte {
+	dst = webjson.AppendNumber(dst, `,"due_in_ms":`, timeLeft(row, a))
+	return webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries)
+}
+
+func appendDelayedIDs(dst []byte, a *response) []byte {
+	dst = append(dst, '[')
+	for i := range a.reply.Delayed {
+		dst = webjson.AppendNumber(dst, ","[:min(i, 1)], a.reply.FirstID+i)
+	}
+	return append(dst, ']')
+}
+
 func formatDecision(dst []byte, row *execution.Row, _ *response) []byte {
 	return webjson.AppendNumber(dst, `,"index":`, row.Number)
 }
@@ -45,6 +81,9 @@ func formatBrowsed(dst []byte, row *execution.Row, a *response) []byte {
 	case keyspace.Stack:
 		dst = webjson.AppendNumber(dst, `,"reserved":`, row.Reserved)
 		dst = webjson.AppendNumber(dst, `,"dead":`, row.Dead)
+		if row.Delayed > 0 {
+			dst = webjson.AppendNumber(dst, `,"delayed":`, row.Delayed)
+		}
 	case keyspace.Key:
 		dst = appendQuotedRevision(append(dst, `,"revision":`...), row.Number)
 	default:
@@ -53,14 +92,17 @@ func formatBrowsed(dst []byte, row *execution.Row, a *response) []byte {
 	return appendExpiry(dst, row, a)
 }
 
-// appendExpiry counts from the leader's clock if the read has it, because log time stands still in
-// an idle cluster.
+// timeLeft counts from the leader's clock if the read has it, because log time stands still in an
+// idle cluster.
+func timeLeft(row *execution.Row, a *response) uint64 {
+	return row.Expires - min(row.Expires, max(a.logTime, a.reply.Page.LogTime))
+}
+
 func appendExpiry(dst []byte, row *execution.Row, a *response) []byte {
 	if row.Expires == 0 {
 		return dst
 	}
-	now := min(row.Expires, max(a.logTime, a.reply.Page.LogTime))
-	return webjson.AppendNumber(dst, `,"expires_in_ms":`, row.Expires-now)
+	return webjson.AppendNumber(dst, `,"expires_in_ms":`, timeLeft(row, a))
 }
 
 func appendCounts(dst []byte, a *response) []byte {

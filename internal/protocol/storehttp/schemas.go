@@ -39,12 +39,20 @@ func fieldSchema(f operation.Field) openapi.Schema {
 	switch v := f.Value.(type) {
 	case *uint64:
 		s = openapi.Schema{Type: "integer", Minimum: &f.Least}
-		if f.In == operation.Query { // in a body, a number above the maximum is clamped, not refused
+		if f.In == operation.Query || f.Strict { // otherwise a number above the maximum is clamped
 			s.Maximum = f.Most
 		}
 		if !f.Missing() {
 			s.Default = *v
 		}
+	case *operation.Delay:
+		if s = stringSchema; f.In == operation.Body {
+			s = openapi.Schema{Type: "integer", Minimum: &f.Least, Maximum: f.Most}
+		}
+	case *operation.Time:
+		s = stringSchema
+	case *[]string:
+		s = openapi.Schema{Type: "array", MinItems: 1, MaxItems: f.Most, Items: &stringSchema}
 	case *int64:
 		s = openapi.Schema{Type: "integer", Default: *v}
 	case operation.Wait:
@@ -63,7 +71,10 @@ func fieldSchema(f operation.Field) openapi.Schema {
 	case *operation.Duration:
 		return openapi.Schema{Type: "string", MinLength: 1}
 	case operation.Choice:
-		return openapi.SchemaRef(v.Schema)
+		if s = openapi.SchemaRef(v.Schema); *v.At > 0 {
+			s.Default = v.Of[*v.At]
+		}
+		return s
 	case *[][]byte:
 		return openapi.Schema{Type: "array", MinItems: 1, Items: &stringSchema}
 	default:
@@ -93,7 +104,7 @@ var encodingField = openapi.Schema{
 // nameEncodingField is the schema of the field of a step that marks its names as base64.
 var nameEncodingField = openapi.Schema{
 	Enum:        []string{"", "base64"},
-	Description: "Set to base64 if key, stack, name, prefix and after are base64-encoded.",
+	Description: "Set to base64 if key, stack, stacks, name, prefix and after are base64-encoded.",
 }
 
 // requestBody returns the OpenAPI request body of a write whose argument has these fields.
@@ -104,7 +115,7 @@ func requestBody(fields []operation.Field) *openapi.RequestBody {
 		if f.In != operation.Body {
 			continue
 		}
-		required := f.Missing()
+		required := f.Missing() || isNameList(f)
 		switch f.Value.(type) {
 		case *[][]byte:
 			values, required = valuesBody+f.About, true
@@ -120,6 +131,9 @@ func requestBody(fields []operation.Field) *openapi.RequestBody {
 	}
 	if object.Properties == nil {
 		return openapi.RequestBodyRef("Nothing")
+	}
+	if slices.ContainsFunc(fields, isNameList) {
+		object.Properties.Set(nameEncoding, nameEncodingField)
 	}
 	content := openapi.Content{}
 	if values != "" {
@@ -165,6 +179,12 @@ var replySchemas = map[string]struct {
 	"deliveries": {schema: openapi.Schema{
 		Type: "integer", Description: "How many times the value was delivered, including this time.",
 	}},
+	"items":        {schema: arrayOf(openapi.SchemaRef("ReservedItem"))},
+	"noItems":      {schema: booleanSchema, name: "empty"},
+	"delayed":      {schema: arrayOf(openapi.SchemaRef("DelayedItem"))},
+	"delayedCount": {schema: openapi.SchemaRef("Count"), name: "delayed"},
+	"delayedIDs":   {schema: arrayOf(openapi.Schema{Type: "integer"}), name: "delayed"},
+	"cancelled":    {schema: booleanSchema},
 	"next": {strings: true, schema: openapi.Schema{
 		Type:        "string",
 		Description: "Pass this as the parameter `after` to get the next page; empty on the last page.",
@@ -183,7 +203,9 @@ func replySchema(fields []string) openapi.Schema {
 			panic("storehttp: the reply field " + field + " has no schema")
 		}
 		name := cmp.Or(f.name, field)
-		object.Required = append(object.Required, name)
+		if field != "delayedIDs" {
+			object.Required = append(object.Required, name)
+		}
 		object.Properties.Set(name, f.schema)
 		hasStrings = hasStrings || f.strings
 	}
@@ -225,7 +247,8 @@ func stepSchema(o *execution.Operation) openapi.Schema {
 		if f.In == operation.Path {
 			f.Name = nameField(o)
 		}
-		if _, isValue := f.Value.(*[]byte); isValue || f.In == operation.Path || f.Missing() {
+		_, isValue := f.Value.(*[]byte)
+		if isValue || isNameList(f) || f.In == operation.Path || f.Missing() {
 			object.Required = append(object.Required, f.Name)
 		}
 		f.In = operation.Body

@@ -15,6 +15,19 @@ import (
 // stepOperations are the operations that a transaction can contain: all but a transaction.
 var stepOperations = slices.DeleteFunc(slices.Clone(native.Operations.All), isTransaction)
 
+var reserveMany = native.Operations.Of(native.ReserveMany{})
+
+// stepsByVerb has the operations that each value of "do" may stand for.
+var stepsByVerb = func() map[string][]*execution.Operation {
+	all := map[string][]*execution.Operation{}
+	for _, o := range stepOperations {
+		for _, verb := range slices.Compact([]string{o.Name, stepVerb(o)}) {
+			all[verb] = append(all[verb], o)
+		}
+	}
+	return all
+}()
+
 func isTransaction(o *execution.Operation) bool { return o.Type == "transaction" }
 
 // takesName reports whether an operation acts on one named stack, key or decision.
@@ -31,6 +44,9 @@ func nameField(o *execution.Operation) string {
 
 // stepVerb returns the short name of an operation in a step: "put" for putKey.
 func stepVerb(o *execution.Operation) string {
+	if o == reserveMany {
+		return "reserve"
+	}
 	if !takesName(o) {
 		return o.Name
 	}
@@ -42,7 +58,7 @@ func stepVerb(o *execution.Operation) string {
 func stepFields(a operation.Argument) []operation.Field {
 	return slices.DeleteFunc(a.Fields(), func(f operation.Field) bool {
 		_, waits := f.Value.(operation.Wait)
-		return waits || f.In == operation.Header
+		return waits || f.In == operation.Header || f.In == operation.Query && isDelay(f)
 	})
 }
 

@@ -1,6 +1,7 @@
 package storehttp
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,10 +23,14 @@ func (q *request) readTxn(txn *native.Txn) bool {
 		return q.Fail(gateway.NewError(gateway.CodeEmptyBody, "The request body is empty; it must "+
 			"contain the transaction.").Advise("Send the transaction as JSON: " + q.Curl("--json @FILE")))
 	}
-	return ok && q.ParseJSON(body, []webjson.Field{
-		listField("if", &txn.If, readCondition), stepsField("then", &txn.Then),
-		stepsField("else", &txn.Else),
+	var then, otherwise stepReader
+	ok = ok && q.ParseJSON(body, []webjson.Field{
+		listField("if", &txn.If, readCondition), listField("then", &txn.Then, then.read),
+		listField("else", &txn.Else, otherwise.read),
 	})
+	q.stepsNeedJobs = then.needsJobs || otherwise.needsJobs
+	q.Call.ShortReply = !then.returnsValues && !otherwise.returnsValues
+	return ok
 }
 
 // listField returns a field that holds an array of at most native.MaxSteps objects.
@@ -50,12 +55,16 @@ func listField[T any](
 	}}
 }
 
-// stepsField returns the parser for the list of steps in a transaction's "then" or "else".
-func stepsField(name string, dst *[]native.Step) webjson.Field {
-	values := 0 // number of values in all steps of this list so far
-	return listField(name, dst, func(r *webjson.Reader, s *native.Step) *gateway.Error {
-		return readStep(r, s, &values)
-	})
+// stepReader reads the list of steps in a transaction's "then" or "else".
+type stepReader struct {
+	// Of all steps so far:
+	values        int  // that they store or reserve
+	needsJobs     bool // see native.NeedsJobs
+	returnsValues bool
+
+	scanners []webjson.Field // they set do and given
+	do       string          // of the current step
+	given    []string        // its other fields
 }
 
 func invalid(format string, args ...any) *gateway.Error {
@@ -73,7 +82,7 @@ func readCondition(r *webjson.Reader, c *native.Condition) *gateway.Error {
 		return onRead(f, func() { c.Is, tests = is, tests+1 })
 	}
 	missing, revision, value := false, "", [][]byte{{}}
-	e := readWithNames(r, []*string{&c.Name}, &value, []webjson.Field{
+	_, e := readWithNames(r, []*string{&c.Name}, &value, []webjson.Field{
 		name("key", keyspace.Key), name("stack", keyspace.Stack), name("name", keyspace.Decision),
 		test(native.Exists, webjson.Not("exists", &missing)),
 		test(native.HasRevision, webjson.String("revision", &revision)),
@@ -108,77 +117,88 @@ func onRead(f webjson.Field, seen func()) webjson.Field {
 	}}
 }
 
-// readStep reads a transaction step, and adds the number of its values to total. It parses the
-// object twice: the valid fields depend on the operation in "do", which may be the last field.
-func readStep(r *webjson.Reader, s *native.Step, total *int) *gateway.Error {
-	o, has, e := scanStep(*r)
+// read reads a transaction step. It parses the object twice: the valid fields depend on the
+// operation in "do", which may be the last field.
+func (sr *stepReader) read(r *webjson.Reader, s *native.Step) *gateway.Error {
+	o, e := sr.scan(*r)
 	if e != nil {
 		return e
 	}
 	a := o.New()
 	var values [][]byte
 	var names []*string
-	fields := []webjson.Field{webjson.String("do", new(string))}
-	for _, f := range stepFields(a) {
+	declared, delays := stepFields(a), 0
+	fields := append(make([]webjson.Field, 0, len(declared)+4), sr.scanners[0])
+	for _, f := range declared {
 		if f.In == operation.Path {
 			f.Name = nameField(o)
 		}
 		if name, ok := f.Value.(*string); ok {
 			names = append(names, name)
 		}
-		if fields = append(fields, jsonField(f, &values, nil)); f.Name == "values" {
+		fields = append(fields, countDelay(f, jsonField(f, &values, nil), &delays))
+		if f.Name == "values" {
 			fields = append(fields, webjson.SingleString("value", &values))
 		}
 	}
-	e = readWithNames(r, names, &values, fields)
-	switch *total += len(values); {
+	encoding, e := readWithNames(r, names, &values, fields)
+	if many, ok := a.(*native.ReserveMany); ok && e == nil {
+		sr.values += int(many.Count)
+	}
+	switch sr.values += len(values); {
 	case e != nil:
 		return e
-	case *total > native.MaxValues:
+	case sr.values > native.MaxValues:
 		return webjson.TooManyValues(native.MaxValues)
-	case has["value"] && has["values"]:
+	case sr.has("value") && sr.has("values"):
 		return invalid("The step has both value and values; send only one of them.")
 	case takesName(o) && operation.Name(a) == "":
 		return invalid("The field %s is missing or empty.", nameField(o))
-	case !setValues(a.Fields(), values):
+	case !setValues(declared, values):
 		return invalid("The step has no value.")
 	}
-	if e := checkNumbers(a.Fields()); e != nil {
+	e = cmp.Or(checkNumbers(declared), decodeNameLists(declared, encoding), checkDelays(a, delays))
+	if e != nil {
 		return e
 	}
+	sr.needsJobs = sr.needsJobs || native.NeedsJobs(a)
+	sr.returnsValues = sr.returnsValues || o.Read || o.ReturnsValues
 	*s = native.Step{Do: o.Name, Encoded: o.Encode(nil, a)}
 	return nil
 }
 
-// scanStep looks ahead at the transaction step at r, and returns its operation and the set of
-// fields that it has. A verb such as "get" is ambiguous, so the field that names the object ("key",
-// "stack" or "name") selects the operation.
-func scanStep(
-	r webjson.Reader,
-) (found *execution.Operation, has map[string]bool, e *gateway.Error) {
-	do, has := "", map[string]bool{}
-	fields := []webjson.Field{webjson.String("do", &do)}
-	for _, name := range stepFieldNames {
-		fields = append(fields, webjson.Field{Name: name, Read: func(r *webjson.Reader) *gateway.Error {
-			has[name] = true
-			return r.Skip(native.MaxValues)
-		}})
-	}
-	if e := r.Object(fields...); e != nil {
-		return nil, nil, e
-	}
-	for _, o := range stepOperations {
-		if do == stepVerb(o) || do == o.Name {
-			if found = o; has[nameField(o)] {
-				break
+// scan looks ahead at the transaction step at r, returns its operation, and sets sr.given. A verb
+// such as "get" is ambiguous, so the field that names the object ("key", "stack", "stacks" or
+// "name") selects the operation.
+func (sr *stepReader) scan(r webjson.Reader) (found *execution.Operation, e *gateway.Error) {
+	if sr.do, sr.given = "", sr.given[:0]; sr.scanners == nil {
+		sr.scanners = []webjson.Field{webjson.String("do", &sr.do)}
+		for _, name := range stepFieldNames {
+			skip := func(r *webjson.Reader) *gateway.Error {
+				sr.given = append(sr.given, name)
+				return r.Skip(native.MaxValues)
 			}
+			sr.scanners = append(sr.scanners, webjson.Field{Name: name, Read: skip})
+		}
+	}
+	if e := r.Object(sr.scanners...); e != nil {
+		return nil, e
+	}
+	for _, o := range stepsByVerb[sr.do] {
+		if o == reserveMany && found != nil && !sr.has("stacks") {
+			break
+		}
+		if found = o; sr.has(nameField(o)) {
+			break
 		}
 	}
 	if found == nil {
-		return nil, nil, invalid("Unknown operation %s in the step's \"do\" field.", words.Quote(do))
+		return nil, invalid("Unknown operation %s in the step's \"do\" field.", words.Quote(sr.do))
 	}
-	return found, has, nil
+	return found, nil
 }
+
+func (sr *stepReader) has(field string) bool { return slices.Contains(sr.given, field) }
 
 // stepFieldNames are all JSON fields that a transaction step can have, except "do".
 var stepFieldNames = func() []string {

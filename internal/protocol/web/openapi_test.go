@@ -77,6 +77,8 @@ var samples = map[string][]string{
 	"listErrors":             {"GET /errors"},
 	"explainError":           {"GET /errors/no_leader", "GET /errors/none", "GET /errors/"},
 	"sCreate":                {"POST /sCreate new"},
+	"reserveMany":            {`POST /v1/reserve {"stacks":["full"],"count":2}`},
+	"cancel":                 {`POST /v1/stacks/full/cancel {"id":1}`},
 	"sPush":                  {"POST /sPush full,10"},
 	"sPop":                   {"POST /sPop full"},
 	"sTop":                   {"POST /sTop full"},
@@ -103,7 +105,7 @@ type day struct {
 }
 
 const reads = "listStacks describeStack top size items listKeys getKey getDecision watch " +
-	"leases listDecisions browse " +
+	"leases delayed listDecisions browse " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"
 
 var days = func() (all []day) {

@@ -139,7 +139,7 @@ func TestPermissionMatrixOfTransactions(t *testing.T) {
 	f.requireTokens(everyGrant()...)
 	arguments := map[string]string{
 		"push": `,"values":["1"]`, "putKey": `,"value":"1"`, "decide": `,"value":"1"`,
-		"ack": `,"lease":1`, "nack": `,"lease":1`, "extend": `,"lease":1`,
+		"ack": `,"lease":1`, "nack": `,"lease":1`, "extend": `,"lease":1`, "cancel": `,"id":1`,
 	}
 	bodies := []string{
 		`{"if":[{"key":"full","exists":true}]}`, `{"if":[{"stack":"full","size":0}]}`,
@@ -152,11 +152,16 @@ func TestPermissionMatrixOfTransactions(t *testing.T) {
 		} else if o.Narrow != nil {
 			field = "prefix"
 		}
+		name := `"full"`
+		if o.Name == "reserveMany" {
+			field, name = "stacks", `["full"]`
+		}
 		for _, branch := range []string{"then", "else"} {
 			bodies = append(bodies,
-				fmt.Sprintf(`{%q:[{"do":%q,%q:"full"%s}]}`, branch, o.Name, field, arguments[o.Name]))
+				fmt.Sprintf(`{%q:[{"do":%q,%q:%s%s}]}`, branch, o.Name, field, name, arguments[o.Name]))
 		}
 	}
+	f.wantAccess("writefu", `POST /v1/reserve {"stacks":["full","other"]}`, http.StatusForbidden)
 	for _, body := range bodies {
 		f.wantAccess("writefu", "POST /v1/txn "+body, 0)
 		f.wantAccess("writeother", "POST /v1/txn "+body, http.StatusForbidden)

@@ -32,6 +32,9 @@ type Reply struct {
 	Deliveries uint64 // how often it was given out
 	Reserved   uint64 // items of the stack that are reserved now
 
+	Delayed uint64 // the delayed items that a stack has, a push has added, or a cancel has removed
+	FirstID uint64 // of those that a push has added; the others have the next numbers
+
 	Moved  uint64      // items that were requeued
 	Object *ObjectInfo // of Describe and Clock
 	Page   *Page
@@ -121,6 +124,7 @@ const (
 	hasObject
 	hasMoved
 	hasPage
+	hasDelayed // Delayed and FirstID
 )
 
 // has says which optional fields a reply has.
@@ -134,6 +138,7 @@ func (r *Reply) has() uint64 {
 		mark(hasTxn, r.Txn != nil) |
 		mark(hasObject, r.Object != nil) |
 		mark(hasMoved, r.Moved > 0) |
+		mark(hasDelayed, r.Delayed|r.FirstID > 0) |
 		mark(hasPage, r.Page != nil) |
 		mark(hasLease, r.Lease|r.Deliveries|r.Reserved > 0)
 }
@@ -190,6 +195,9 @@ func (r *Reply) Append(dst []byte) []byte {
 	if fields&hasMoved != 0 {
 		dst = binary.AppendUvarint(dst, r.Moved)
 	}
+	if fields&hasDelayed != 0 {
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, r.Delayed), r.FirstID)
+	}
 	if fields&hasPage != 0 {
 		dst = codec.Encode(dst, r.Page)
 	} else if fields&hasTxn != 0 {
@@ -236,6 +244,9 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	}
 	if fields&hasMoved != 0 {
 		r.Moved = d.Uvarint()
+	}
+	if fields&hasDelayed != 0 {
+		r.Delayed, r.FirstID = d.Uvarint(), d.Uvarint()
 	}
 	var err error
 	if fields&hasPage != 0 {

@@ -5,16 +5,18 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Row is one line of a list of leases or decisions, or of Browse. What it does not have is zero.
+// Row is one line of a list of leases, delayed items or decisions, or of Browse. What it does not
+// have is zero.
 type Row struct {
 	Name    string
 	Value   []byte
 	Size    uint64 // the length of the whole value, or the items of a stack
-	Number  uint64 // a key's revision, a decision's log index, or a lease's ID
+	Number  uint64 // a key's revision, a decision's log index, or the ID of an item
 	Expires uint64 // log time, ms
 
 	Reserved, Dead uint64 // of a stack: its leases, and the items of its dead-letter stack
-	Deliveries     uint64 // of a lease
+	Deliveries     uint64 // of an item
+	Delayed        uint64 // of a stack; Page encodes it
 }
 
 // Record is its encoding.
@@ -42,6 +44,13 @@ func (p *Page) Record(r *codec.Record) {
 	r.Byte((*byte)(&p.Of))
 	for _, n := range []*uint64{&p.LogTime, &p.Stacks, &p.Keys, &p.Decisions} {
 		r.Uvarint(n)
+	}
+	if p.Of == keyspace.Stack {
+		delayed := make([]*uint64, len(p.Rows))
+		for i := range p.Rows {
+			delayed[i] = &p.Rows[i].Delayed
+		}
+		r.Tail(delayed...)
 	}
 }
 

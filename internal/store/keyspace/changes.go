@@ -108,7 +108,7 @@ func (e *Editor) Publish() {
 
 // Replace makes the editor work on another keyspace. If it is restored, the observer learns that.
 func (e *Editor) Replace(k *Keyspace, restored bool) {
-	*e = Editor{Keyspace: k, observer: e.observer}
+	*e = Editor{Keyspace: k, observer: e.observer, lateness: e.lateness}
 	e.gap = restored
 	e.Publish()
 }
@@ -121,7 +121,7 @@ func (e *Editor) Succeed() {
 		name := string(e.stacks.leases.First())
 		l, _ := e.lease(name)
 		l.MaxDeliveries = 0
-		e.returnItem(name, l)
+		e.returnItem(name, l, 0)
 	}
 	e.lastChange, e.gap = e.Op, true
 }

@@ -39,8 +39,11 @@ func (k *Keyspace) schedule(of Type, name string, at uint64, times int) {
 	k.dueBytes += uint64(times) * uint64(len(due)+rowBytes)
 }
 
-// Due returns the log time at which an object expires or a lease ends next; 0 if none ever does.
-func (k *Keyspace) Due() uint64 {
+// Due returns the log time at which Expire has work next, or 0 if it never has.
+func (k *Keyspace) Due() uint64 { return earlier(k.nextExpiry(), k.stacks.nextDelivery()) }
+
+// nextExpiry returns the log time at which an object expires or a lease ends next, or 0.
+func (k *Keyspace) nextExpiry() uint64 {
 	if k.due.Len() == 0 {
 		return 0
 	}
@@ -72,16 +75,17 @@ func (e *Editor) Overdue() iter.Seq2[int, bool] {
 }
 
 // Expire deletes objects whose time is over, and ends such leases, in the order of their deadlines.
-// Each takes an op. What passes the bounds is left to later entries.
+// Each takes an op. Then it delivers delayed items. What passes the bounds is left to later entries.
 func (e *Editor) Expire(ctx *statemachine.Context) {
 	if e.Begin(ctx); ctx.Version < BoundedSince {
 		e.expireAll(ctx)
 		return
 	}
-	for n := 0; n < MaxExpired && e.Cost < maxExpiryCost && e.Expired(e.Due()); n++ {
+	for n := 0; n < MaxExpired && e.Cost < maxExpiryCost && e.Expired(e.nextExpiry()); n++ {
 		e.Op = ctx.NextOp()
 		e.expireFirst()
 	}
+	e.deliverDue(ctx)
 }
 
 // CountDeadline notes that the command has set a deadline.
@@ -90,7 +94,7 @@ func (e *Editor) CountDeadline() { e.deadlines++ }
 // KeepUp expires one overdue row for each deadline that the command has set, under the command's
 // op. So clients cannot create keys faster than they are removed.
 func (e *Editor) KeepUp() {
-	for ; e.deadlines > 0 && e.Cost < maxExpiryCost && e.Expired(e.Due()); e.deadlines-- {
+	for ; e.deadlines > 0 && e.Cost < maxExpiryCost && e.Expired(e.nextExpiry()); e.deadlines-- {
 		e.expireFirst()
 	}
 }

@@ -20,7 +20,8 @@ const (
 	slotsFormat   = 3 // the slots at the end of each stack
 	trackedFormat = 4 // the deletions in the head, and the traits of each stack
 	longFormat    = 5 // long values; the low-water mark in the head
-	newestFormat  = 5
+	delayedFormat = 6 // delayed items; the calendar in the head
+	newestFormat  = 6
 )
 
 // errContradiction is a snapshot whose parts cannot have been true together.
@@ -55,6 +56,9 @@ func (k *Keyspace) WriteTo(to io.Writer) (int64, error) {
 	if format >= longFormat {
 		w.Uvarint(k.lowWater)
 	}
+	if format >= delayedFormat {
+		w.Uvarint(k.stacks.usedCalendar())
+	}
 	for _, section := range sections[1:] {
 		section.write(k, w, format)
 	}
@@ -79,6 +83,9 @@ func Read(from io.Reader) (*Keyspace, error) {
 	}
 	if format >= longFormat {
 		e.lowWater = r.Uvarint()
+	}
+	if format >= delayedFormat {
+		e.stacks.calendar = r.Uvarint()
 	}
 	e.readSections(r, format)
 	if hash := r.Uint64(); r.Err() == nil && hash != e.Hash() {

@@ -91,29 +91,43 @@ func (e *Editor) removeReturned(name string) {
 // only before cluster version 4, or behind an item that did.
 const maxPassed = 100
 
-// returnItem ends a lease whose item was not acknowledged. The item returns to the end from which
-// it was taken, behind those that returned before it and had lain further out. So leases may end in
-// any order, and the items lie as if they had never been taken. If the item was given out too
-// often, it goes to the dead-letter stack.
-func (e *Editor) returnItem(leaseName string, lease Lease) {
-	from, _, _ := splitNumbered(leaseName)
-	l, _ := e.stacks.byName.Get(from)
+// returnItem ends a lease whose item was not acknowledged. The item returns after delayMs. If it
+// was given out too often, it goes to the dead-letter stack at once.
+func (e *Editor) returnItem(leaseName string, lease Lease, delayMs uint64) {
 	item := Item{string(lease.Value), history{lease.Deliveries, lease.end, lease.place}}
+	e.removeLease(leaseName)
+	from, id, _ := splitNumbered(leaseName)
+	l, _ := e.stacks.byName.Get(from)
 	if lease.isLast() {
 		if dead, ok := e.deadOf(from, min(lease.Ends, e.Now)); ok {
-			l, item.history = dead, history{end: Top}
+			e.Put(e.Change(dead), Top, Item{Value: item.Value})
+			e.Offer(dead.name, 1)
+			return
 		}
 	}
-	l = e.Change(l)
+	if delayMs == 0 {
+		e.putBack(e.Change(l), item)
+		e.Offer(l.name, 1)
+		return
+	}
+	l = e.own(l)
+	later := &Delayed{LogClock, Schedule{e.Now + delayMs, id}, []byte(item.Value), item.history, true}
+	e.stacks.editDelays(l, func() { e.addDelayed(l.delays, later) })
+}
+
+// putBack returns an item to the end from which it was taken, behind those that returned before it
+// and had lain further out. So leases may end in any order, and the items lie as if they had never
+// been taken. Change has returned the list.
+func (e *Editor) putBack(l *List, item Item) {
 	var passed []Item
-	for item.deliveries > 0 && l.Size() > 0 && len(passed) < maxPassed {
+	for l.Size() > 0 && len(passed) < maxPassed {
 		outer, found := e.historyAt(l, item.end)
 		if !found || outer.end != item.end || !further(outer.place, item.place, item.end) {
 			break
 		}
 		passed = append(passed, e.Take(l, item.end))
 	}
-	if e.Version >= BoundedSince && item.deliveries > 0 && len(passed) == 0 {
+	if e.Version >= BoundedSince && len(passed) == 0 {
 		e.stacks.edit(l)
 		l.insert(item)
 		e.stacks.edited(l)
@@ -123,8 +137,6 @@ func (e *Editor) returnItem(leaseName string, lease Lease) {
 	for _, outer := range slices.Backward(passed) {
 		e.Put(l, outer.end, outer)
 	}
-	e.removeLease(leaseName)
-	e.Offer(l.name, 1)
 }
 
 // further reports whether a position is further out than another, as seen from an end.

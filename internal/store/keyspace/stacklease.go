@@ -19,6 +19,7 @@ type Lease struct {
 	end           End    // from which it was taken
 	place         int64  // its position there
 	Value         []byte
+	Backoff       Backoff
 }
 
 // Record encodes or decodes the row of a lease.
@@ -29,6 +30,7 @@ func (l *Lease) Record(r *codec.Record) {
 	r.Byte((*byte)(&l.end))
 	r.Varint(&l.place)
 	r.Bytes(&l.Value)
+	l.Backoff.Record(r)
 }
 
 func (l *Lease) isLast() bool { return l.MaxDeliveries > 0 && l.Deliveries >= l.MaxDeliveries }
@@ -71,15 +73,16 @@ func (k *Keyspace) Reserved(stack string) uint64 {
 }
 
 // Reserve gives out the item at an end of a list that Change has returned, and that is not empty.
-// The stack must have no lease of the command's op yet.
-func (e *Editor) Reserve(l *List, end End, ends, maxDeliveries uint64) Lease {
+// The stack must have no lease with this ID yet. lease has Ends, MaxDeliveries and Backoff.
+func (e *Editor) Reserve(l *List, end End, id uint64, lease Lease) Lease {
 	place := int64(l.outermost(end))
 	item := e.Take(l, end)
 	if e.Version >= BoundedSince {
 		place = item.place // so it returns to the same place each time
 	}
-	lease := Lease{ends, item.deliveries + 1, maxDeliveries, end, place, []byte(item.Value)}
-	e.setLease(numbered(l.name, e.Op), &lease)
+	lease.Deliveries, lease.Value = item.deliveries+1, []byte(item.Value)
+	lease.end, lease.place = end, place
+	e.setLease(numbered(l.name, id), &lease)
 	if dead := l.name + DeadSuffix; lease.isLast() && ValidName(dead) && !e.Taken(dead) {
 		e.Effect.mayCreateDead = true
 	}
@@ -89,8 +92,18 @@ func (e *Editor) Reserve(l *List, end End, ends, maxDeliveries uint64) Lease {
 // Ack deletes a lease that exists, with its item.
 func (e *Editor) Ack(stack string, id uint64) { e.removeLease(numbered(stack, id)) }
 
-// Nack ends a lease that exists, as its time would.
-func (e *Editor) Nack(stack string, id uint64) { e.endLease(numbered(stack, id)) }
+// Nack ends a lease that exists, as its time would. A delay other than 0 replaces the lease's
+// backoff. A delivery that is uncounted has no backoff, and is never the last.
+func (e *Editor) Nack(stack string, id, delayMs uint64, uncounted bool) {
+	name := numbered(stack, id)
+	l, _ := e.lease(name)
+	if uncounted {
+		l.Deliveries, l.MaxDeliveries = l.Deliveries-1, 0
+	} else if delayMs == 0 {
+		delayMs = l.Backoff.delayMs(l.Deliveries, id)
+	}
+	e.returnItem(name, l, min(delayMs, MaxDelayMs))
+}
 
 // Extend sets the log time at which a lease that exists ends.
 func (e *Editor) Extend(stack string, id, ends uint64) {
@@ -101,8 +114,8 @@ func (e *Editor) Extend(stack string, id, ends uint64) {
 }
 
 func (e *Editor) endLease(name string) {
-	l, _ := e.lease(name)
-	e.returnItem(name, l)
+	stack, id, _ := splitNumbered(name)
+	e.Nack(stack, id, 0, false)
 }
 
 func (e *Editor) setLease(name string, l *Lease) {

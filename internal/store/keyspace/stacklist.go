@@ -30,6 +30,7 @@ type List struct {
 	returns  persistent.Map[string, returnedItem] // by slot
 	bytes    uint64                               // of the items, as Bytes counts
 	sum      uint64                               // of the hashes of the items
+	delays   *delays                              // nil without delayed items
 	listTraits
 }
 
@@ -100,6 +101,9 @@ func (l *List) hash() uint64 {
 	if l.changedAt > 0 {
 		h = statemachine.Mix(statemachine.Mix(statemachine.Mix(h, l.seed), l.changedAt), l.flags())
 	}
+	if l.delays != nil {
+		h = statemachine.Mix(h, l.delays.sum)
+	}
 	return statemachine.Mix(h, l.sum)
 }
 
@@ -146,6 +150,7 @@ func (l *List) outermost(end End) uint64 {
 func (l *List) fork(epoch uint64) *List {
 	fork := *l
 	fork.epoch, fork.items, fork.returns = epoch, l.items.Fork(), l.returns.Fork()
+	fork.delays = l.delays.fork()
 	return &fork
 }
 

@@ -125,7 +125,7 @@ func (l *List) writeSlots(w *codec.Writer) {
 func (l *List) readSlots(r *codec.Reader) {
 	for left, last := r.Uvarint(), ""; left > 0 && r.Err() == nil; left-- {
 		key, deliveries, value := r.String(), r.Uvarint(), r.String()
-		if len(key) != slotBytes || key <= last || deliveries == 0 || !slotOf(key).end.Valid() ||
+		if len(key) != slotBytes || key <= last || !slotOf(key).end.Valid() ||
 			slotOf(key).gap < l.items.Lo() || slotOf(key).gap > l.items.Hi() {
 			r.Fail(errContradiction)
 			return

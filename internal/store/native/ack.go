@@ -24,10 +24,12 @@ func (c *Ack) Record(r *codec.Record) {
 
 // Fields are what callers say.
 func (c *Ack) Fields() []operation.Field {
-	return []operation.Field{
-		NameField(&c.Stack),
-		{Name: "lease", Value: &c.Lease, Least: 1, About: "The lease ID that reserve returned."},
-	}
+	return []operation.Field{NameField(&c.Stack), fieldLease(&c.Lease)}
+}
+
+func fieldLease(at *uint64) operation.Field {
+	return operation.Field{Name: "lease", Value: at, Least: 1,
+		About: "The lease ID that reserve returned."}
 }
 
 // leased returns the stack of a lease that has not ended.
@@ -56,22 +58,45 @@ func ack(x *Execution, _ *statemachine.Context, c Ack) Reply {
 }
 
 // Nack ends a lease at once, as its time would.
-type Nack Ack
+type Nack struct {
+	Stack     string
+	Lease     uint64
+	DelayMs   uint64 // until the item returns, in place of the lease's backoff
+	Uncounted bool   // the delivery does not count
+}
 
 func (Nack) command() {}
 
 // Record is its encoding.
-func (c *Nack) Record(r *codec.Record) { (*Ack)(c).Record(r) }
+func (c *Nack) Record(r *codec.Record) {
+	r.String(&c.Stack)
+	r.Uvarint(&c.Lease)
+	options := c.DelayMs << 1
+	if c.Uncounted {
+		options |= 1
+	}
+	r.Tail(&options)
+	c.DelayMs, c.Uncounted = options>>1, options&1 != 0
+}
 
 // Fields are what callers say.
-func (c *Nack) Fields() []operation.Field { return (*Ack)(c).Fields() }
+func (c *Nack) Fields() []operation.Field {
+	return []operation.Field{
+		NameField(&c.Stack),
+		fieldLease(&c.Lease),
+		fieldDelayMs(&c.DelayMs, "How many milliseconds to delay the value before it returns. With 0, "+
+			"the lease's backoff applies, if it has one."),
+		{Name: "count", Value: (*operation.Not)(&c.Uncounted),
+			About: "If false, this delivery is not counted, and no backoff follows it."},
+	}
+}
 
 func nack(x *Execution, _ *statemachine.Context, c Nack) Reply {
-	_, code := leased(x, Ack(c))
+	_, code := leased(x, Ack{c.Stack, c.Lease})
 	if code != execution.OK {
 		return Reply{Code: code}
 	}
-	x.Nack(c.Stack, c.Lease)
+	x.Nack(c.Stack, c.Lease, c.DelayMs, c.Uncounted)
 	k, _ := x.Stack(c.Stack)
 	return Reply{Size: k.Size()}
 }

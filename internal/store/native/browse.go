@@ -82,6 +82,9 @@ func preview(x *Execution, of keyspace.Type, row execution.Row) execution.Row {
 		top := k.At(keyspace.Top)
 		row.Value = cutPreview([]byte(top[:min(len(top), PreviewBytes+1)]))
 	}
+	if k, found := x.Stack(row.Name); found {
+		row.Delayed = k.Delayed()
+	}
 	row.Reserved = x.Reserved(row.Name)
 	if dead, found := x.Stack(row.Name + keyspace.DeadSuffix); found {
 		row.Dead = dead.Size()

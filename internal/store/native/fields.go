@@ -33,3 +33,8 @@ func fieldLimit(at *uint64, most uint64) operation.Field {
 func fieldMatch(at *operation.Match) operation.Field {
 	return operation.Field{Name: "If-Match", In: operation.Header, Value: at}
 }
+
+func fieldDelayMs(at *uint64, about string) operation.Field {
+	return operation.Field{Name: "delay_ms", Value: (*operation.Delay)(at), Most: keyspace.MaxDelayMs,
+		About: about}
+}

@@ -4,8 +4,10 @@ package native
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // Every operation takes the one and returns the other.
@@ -20,7 +22,7 @@ type Command interface{ command() }
 // Query is the argument of a read. Only the reads declared below implement it.
 type Query interface{ query() }
 
-// The kinds of writes. Logs store them, and package redis continues their numbers.
+// The kinds of writes. Logs store them, and package redis has the numbers in between.
 const (
 	KindCreateStack execution.Kind = 1
 	KindDeleteStack execution.Kind = 2
@@ -36,6 +38,8 @@ const (
 	KindNack        execution.Kind = 12
 	KindExtend      execution.Kind = 13
 	KindRequeue     execution.Kind = 14
+	KindReserveMany execution.Kind = 40
+	KindCancel      execution.Kind = 41
 )
 
 // The kinds of reads, which are numbered separately from writes.
@@ -49,6 +53,7 @@ const (
 	kindListLeases
 	kindListDecisions
 	kindBrowse
+	kindListDelayed
 )
 
 // withKeys is the cluster version that added keys, leases, decisions and transactions.
@@ -82,8 +87,8 @@ var Operations = operation.NewSet(
 		Name: "describeStack", Route: "GET /v1/stacks/{name}", Type: "stack",
 		Summary:     "Describe a stack",
 		Doc200:      "The stack's name and size.",
-		Reply:       []string{"name", "size", "reserved"},
-		LookupReply: []string{"size", "reserved"},
+		Reply:       []string{"name", "size", "reserved", "delayedCount"},
+		LookupReply: []string{"size", "reserved", "delayedCount"},
 	}),
 	operation.Write(byte(KindDeleteStack), deleteStack, DeleteStack{}, operation.Description{
 		Name: "deleteStack", Route: "DELETE /v1/stacks/{name}", Type: "stack",
@@ -96,8 +101,8 @@ var Operations = operation.NewSet(
 	operation.Write(byte(KindPush), push, Push{}, operation.Description{
 		Name: "push", Route: "POST /v1/stacks/{name}/push", Type: "stack",
 		Summary: "Push values; the last value becomes the top",
-		Doc200:  "The stack's new size.",
-		Reply:   []string{"size", "index"},
+		Doc200:  "The stack's new size, and the IDs of the values if they are delayed.",
+		Reply:   []string{"size", "index", "delayedIDs"},
 	}),
 	operation.WriteWhen(byte(KindPop), canPop, pop, Pop{Count: 1},
 		operation.Description{
@@ -153,7 +158,7 @@ var Operations = operation.NewSet(
 	}),
 	operation.Write(byte(KindNack), nack, Nack{}, operation.Description{
 		Name: "nack", Route: "POST /v1/stacks/{name}/nack", Type: "stack",
-		Summary:    "Return a reserved value to its stack immediately",
+		Summary:    "Return a reserved value to its stack, at once or after a delay",
 		Doc200:     "The stack's size.",
 		Reply:      []string{"size", "index"},
 		Frees:      true,
@@ -183,6 +188,34 @@ var Operations = operation.NewSet(
 			Frees:      true,
 			MinVersion: forOperators,
 		}),
+	operation.WriteWhen(byte(KindReserveMany), canReserveMany, reserveMany,
+		ReserveMany{Count: 1, Each: Reserve{End: keyspace.Bottom, LeaseMs: 30_000}},
+		operation.Description{
+			Name: "reserveMany", Route: "POST /v1/reserve", Type: "stack",
+			ReturnsValues: true, // package store sets its Probe
+
+			Summary:    "Lease many values from several stacks, by priority; from the bottom by default",
+			Doc200:     "The values in the order taken, each with its own lease ID.",
+			Reply:      []string{"items", "noItems"},
+			Frees:      true,
+			MinVersion: api.JobsSince,
+		}),
+	operation.Read(kindListDelayed, listDelayed, ListDelayed{Limit: 100}, operation.Description{
+		Name: "delayed", Route: "GET /v1/stacks/{name}/delayed", Type: "stack",
+		Summary:    "List the values that are delayed",
+		Doc200:     "One page of delayed values, earliest first.",
+		Reply:      []string{"delayed", "next"},
+		MinVersion: api.JobsSince,
+	}),
+	operation.Write(byte(KindCancel), cancel, Cancel{}, operation.Description{
+		Name: "cancel", Route: "POST /v1/stacks/{name}/cancel", Type: "stack",
+		Summary:     "Delete a delayed value",
+		Doc200:      "Whether the value was deleted; false if it is no longer delayed.",
+		Reply:       []string{"cancelled"},
+		LookupReply: []string{"cancelled", "index"},
+		Frees:       true,
+		MinVersion:  api.JobsSince,
+	}),
 
 	operation.Read(kindListKeys, listKeys, ListKeys{Limit: 100}, operation.Description{
 		Name: "listKeys", Route: "GET /v1/kv", Type: "key",

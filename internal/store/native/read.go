@@ -21,7 +21,7 @@ func listed(limit uint64) int {
 	return int(limit)
 }
 
-// GetStack asks for a stack's size, how many items are reserved besides, and its top item
+// GetStack asks for a stack's size, how many items are reserved or delayed, and its top item
 // (Reply.Values, when WithTop).
 type GetStack struct {
 	Stack   string
@@ -48,7 +48,7 @@ func getStack(x *Execution, _ *statemachine.Context, q GetStack) Reply {
 		return Reply{Code: x.Missing(q.Stack, execution.NoSuchStack)}
 	}
 	r := Reply{Size: k.Size()}
-	r.Reserved = x.Reserved(q.Stack)
+	r.Reserved, r.Delayed = x.Reserved(q.Stack), k.Delayed()
 	if q.WithTop && r.Size > 0 {
 		r.Values = [][]byte{[]byte(k.At(keyspace.Top))}
 	}

@@ -15,6 +15,7 @@ type Reserve struct {
 	End           keyspace.End
 	LeaseMs       uint64 // at least 1
 	MaxDeliveries uint64 // an item that was given out so often is dead; 0: none ever is
+	Backoff       keyspace.Backoff
 }
 
 func (Reserve) command() {}
@@ -25,6 +26,7 @@ func (c *Reserve) Record(r *codec.Record) {
 	r.Byte((*byte)(&c.End))
 	r.Uvarint(&c.LeaseMs)
 	r.Uvarint(&c.MaxDeliveries)
+	c.Backoff.Record(r)
 }
 
 // Fields are what callers say.
@@ -37,6 +39,10 @@ func (c *Reserve) Fields() []operation.Field {
 			"means no limit."},
 		fieldWait(),
 		fieldEnd(&c.End),
+		{Name: "backoff_ms", Value: &c.Backoff.Ms, About: "If the lease ends without an ack, delay the " +
+			"value for between half and all of this many milliseconds, doubled for each earlier delivery."},
+		{Name: "max_backoff_ms", Value: &c.Backoff.MaxMs,
+			About: "The cap of the doubled backoff, in milliseconds. 0 means an hour."},
 	}
 }
 
@@ -55,6 +61,7 @@ func canReserve(x *Execution, c Reserve) bool { return !c.valid() || hasItem(x, 
 func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 	k, found := x.Stack(c.Stack)
 	_, again := x.Lease(c.Stack, ctx.Op) // by the same transaction, and a lease's ID is its op
+	again = again || found && k.HasDelayed(ctx.Op)
 	switch {
 	case !c.valid(), again:
 		return Reply{Code: execution.BadRequest}
@@ -64,9 +71,21 @@ func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 		return Reply{}
 	}
 	k = x.Change(k)
-	lease := x.Reserve(k, c.End, ctx.LogTime+min(c.LeaseMs, keyspace.LongestTTL), c.MaxDeliveries)
-	x.Effect.Took = true
-	return Reply{
-		Size: k.Size(), Values: [][]byte{lease.Value}, Lease: ctx.Op, Deliveries: lease.Deliveries,
+	id := ctx.Op
+	if ctx.ExtraOps > 0 { // an earlier step has given out higher IDs
+		id = ctx.NewID()
 	}
+	lease := c.lease(x, k, id)
+	return Reply{
+		Size: k.Size(), Values: [][]byte{lease.Value}, Lease: id, Deliveries: lease.Deliveries,
+	}
+}
+
+// lease gives out an item of a list that Change has returned.
+func (c *Reserve) lease(x *Execution, k *keyspace.List, id uint64) keyspace.Lease {
+	x.Effect.Took = true
+	return x.Reserve(k, c.End, id, keyspace.Lease{
+		Ends: x.Now + min(c.LeaseMs, keyspace.LongestTTL), MaxDeliveries: c.MaxDeliveries,
+		Backoff: c.Backoff,
+	})
 }

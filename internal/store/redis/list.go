@@ -46,7 +46,7 @@ func shrunk(x *Execution, k *keyspace.List) {
 	if k.Size() > 0 {
 		return
 	}
-	if x.SetListDeadline(k, 0); k.Transient() && !hasLeases(x, k) {
+	if x.SetListDeadline(k, 0); k.Transient() && !hasHidden(x, k) {
 		x.DeleteStack(k)
 	}
 }

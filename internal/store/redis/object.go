@@ -47,14 +47,16 @@ func stringToChange(x *Execution, name string) (keyspace.Object, execution.Code)
 	switch {
 	case !keyspace.ValidName(name):
 		return o, execution.BadRequest
-	case o.Type != 0 && o.Type != keyspace.Key, hasLeases(x, o.List):
+	case o.Type != 0 && o.Type != keyspace.Key, hasHidden(x, o.List):
 		return o, execution.WrongType
 	}
 	return o, execution.OK
 }
 
-// hasLeases reports whether a stack has reserved items. k may be nil.
-func hasLeases(x *Execution, k *keyspace.List) bool { return k != nil && x.Reserved(k.Name()) > 0 }
+// hasHidden reports whether a stack has reserved or delayed items. k may be nil.
+func hasHidden(x *Execution, k *keyspace.List) bool {
+	return k != nil && (k.Delayed() > 0 || x.Reserved(k.Name()) > 0)
+}
 
 // Expiry is how a command sets the deadline of a name.
 type Expiry struct {

@@ -17,7 +17,7 @@ type (
 const Since = 4
 
 // The kinds that only Redis has, of writes and reads. Logs store them, with
-// statemachine.DialectBit.
+// statemachine.DialectBit. Package native has 40 and 41.
 const (
 	kindSetKey    execution.Kind = 15
 	kindSetKeys   execution.Kind = 16

@@ -1,0 +1,30 @@
+package api
+
+import "slices"
+
+// JobsSince is the cluster version that added delayed items, backoff, and reserves of many items.
+const JobsSince = 5
+
+// QueueStats counts the items of all stacks, for the metrics.
+type QueueStats struct {
+	Known bool // false for a service, which has no stacks
+
+	Waiting, Reserved, Delayed, Dead uint64
+	Lateness                         Lateness
+}
+
+// LatenessBounds are the upper bounds of the buckets of a Lateness, in ms.
+var LatenessBounds = [...]uint64{5, 10, 25, 50, 100, 250, 1000, 10_000, 60_000}
+
+// Lateness is a histogram of how long after their time delayed items entered their stacks.
+type Lateness struct {
+	Buckets [len(LatenessBounds) + 1]uint64 // not cumulative; the last has no bound
+	SumMs   uint64
+}
+
+// Observe counts one item.
+func (l *Lateness) Observe(ms uint64) {
+	bucket, _ := slices.BinarySearch(LatenessBounds[:], ms)
+	l.Buckets[bucket]++
+	l.SumMs += ms
+}

@@ -1,0 +1,126 @@
+package model
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// Delayed is an item that enters its stack once a clock is past a time.
+type Delayed struct {
+	Item
+	keyspace.Schedule
+	Clock   keyspace.Clock
+	Returns bool // it was reserved; otherwise it is pushed at its End
+}
+
+// calendarOf returns the Unix time of log time 0.
+func calendarOf(ctx *statemachine.Context) uint64 { return ctx.Now - min(ctx.Now, ctx.LogTime) }
+
+func (d *Delayed) logTime(calendar uint64) int64 {
+	if d.Clock == keyspace.WallClock {
+		return int64(d.At) - int64(calendar)
+	}
+	return int64(d.At)
+}
+
+// dueAt returns the first log time at which the item is delivered.
+func (d *Delayed) dueAt(calendar uint64) uint64 { return uint64(max(0, d.logTime(calendar))) + 1 }
+
+// byTime returns the delayed items, the earliest first.
+func (s *Stack) byTime(calendar uint64) []Delayed {
+	return slices.SortedFunc(slices.Values(s.Delayed), func(a, b Delayed) int {
+		return cmp.Or(cmp.Compare(a.logTime(calendar), b.logTime(calendar)), cmp.Compare(a.ID, b.ID))
+	})
+}
+
+// pushLater is push for a command that may have a delay.
+func (s *Stack) pushLater(c native.Push, ctx *statemachine.Context) (*Stack, execution.Reply) {
+	now, r := s.push(c, ctx.Settings.MaxValueBytes)
+	if r.Code != execution.OK || c.DelayMs == 0 && c.At <= ctx.Now {
+		return now, r
+	}
+	d := Delayed{Clock: keyspace.WallClock, Schedule: keyspace.Schedule{At: min(c.At, 1<<62)}}
+	if c.DelayMs > 0 {
+		d.Clock, d.At = keyspace.LogClock, ctx.LogTime+min(c.DelayMs, keyspace.MaxDelayMs)
+	}
+	now, r.Size = s.clone(), s.Size()
+	for _, value := range c.Values {
+		d.Item, d.ID = Item{Value: value, End: c.End}, ctx.NewID()
+		now.Delayed = append(now.Delayed, d)
+		r.FirstID, r.Delayed = cmp.Or(r.FirstID, d.ID), r.Delayed+1
+	}
+	return now, r
+}
+
+func (s *Stack) cancel(id uint64) (*Stack, execution.Reply) {
+	now := s.clone()
+	now.Delayed = slices.DeleteFunc(now.Delayed, func(d Delayed) bool { return d.ID == id })
+	return now, execution.Reply{Delayed: uint64(len(s.Delayed) - len(now.Delayed))}
+}
+
+func (s *Stack) listDelayed(ctx *statemachine.Context, q native.ListDelayed) execution.Reply {
+	cursor, ok := q.Cursor()
+	if !ok {
+		return refuse(execution.BadRequest)
+	} else if s == nil {
+		return refuse(execution.NoSuchStack)
+	}
+	p := &execution.Page{LogTime: ctx.LogTime}
+	for _, d := range s.byTime(calendarOf(ctx)) {
+		if last := cursor[d.Clock]; d.At < last.At || d.At == last.At && d.ID <= last.ID {
+			continue
+		}
+		if uint64(len(p.Rows)) == limit(native.ListStacks{Limit: q.Limit}) {
+			return execution.Reply{Page: p, Next: native.FormatCursor(cursor)}
+		}
+		cursor[d.Clock] = d.Schedule
+		p.Rows = append(p.Rows, execution.Row{
+			Number: d.ID, Value: d.Value, Deliveries: d.Deliveries, Expires: d.dueAt(calendarOf(ctx)) - 1,
+		})
+	}
+	return execution.Reply{Page: p}
+}
+
+// Deliver returns the stack after its delayed item with an ID has fallen due.
+func (s *Stack) Deliver(id uint64) *Stack {
+	d := s.Delayed[slices.IndexFunc(s.Delayed, func(d Delayed) bool { return d.ID == id })]
+	now, _ := s.cancel(id)
+	if d.Returns {
+		now.back(d.Item, true)
+	} else {
+		now.put(Item{Value: d.Value}, d.End)
+	}
+	return now
+}
+
+// deliver moves all items that are due into their stacks, under one op. No history that it is
+// compared with has more than keyspace.MaxDelivered of them in one entry.
+func (s *Store) deliver(ctx *statemachine.Context) {
+	if s.calendar = calendarOf(ctx); s.Due() == 0 || s.Due() > ctx.LogTime {
+		return
+	}
+	ctx.NextOp()
+	for name, stack := range named[*Stack](s, ctx.Index, native.ListStacks{}) {
+		for _, d := range stack.byTime(s.calendar) {
+			if d.dueAt(s.calendar) <= ctx.LogTime {
+				stack = stack.Deliver(d.ID)
+			}
+		}
+		s.update(ctx, name, stack)
+	}
+}
+
+// backoffMs returns how long the item is delayed when the lease fails.
+func (l *Lease) backoffMs() uint64 {
+	limit := min(cmp.Or(l.Backoff.MaxMs, 3_600_000), keyspace.MaxDelayMs)
+	whole := min(l.Backoff.Ms, limit)
+	for range l.Deliveries - 1 {
+		whole = min(2*whole, limit)
+	}
+	return whole - statemachine.Mix(0x6a6974, l.Number)%(whole/2+1)
+}

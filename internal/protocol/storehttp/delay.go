@@ -1,0 +1,101 @@
+package storehttp
+
+import (
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// This file reads the fields that delay an item: operation.Delay and operation.Time.
+
+func isDelay(f operation.Field) bool {
+	switch f.Value.(type) {
+	case *operation.Delay, *operation.Time:
+		return true
+	}
+	return false
+}
+
+// countDelay makes the parser of a field increment *count if the field is a delay.
+func countDelay(f operation.Field, parser webjson.Field, count *int) webjson.Field {
+	if !isDelay(f) {
+		return parser
+	}
+	return onRead(parser, func() { *count++ })
+}
+
+// checkDelays validates what an argument has about delays. count is how many the request gave.
+func checkDelays(a operation.Argument, count int) *gateway.Error {
+	if count > 1 {
+		return invalid("The request has more than one of delay_ms, delay and at; send only one.")
+	}
+	if list, ok := a.(*native.ListDelayed); ok {
+		if _, ok := list.Cursor(); !ok {
+			return invalid(`after is %s; it must be the field "next" of the previous page.`,
+				words.Quote(list.After))
+		}
+	}
+	return nil
+}
+
+// parseDelay sets a delay field from its text.
+func parseDelay(f operation.Field, text string) *gateway.Error {
+	const roundUp = time.Millisecond - 1 // an item must not be early
+	if at, ok := f.Value.(*operation.Time); ok {
+		// In a query string, the plus sign of a zone arrives as a space unless it was escaped.
+		t, err := time.Parse(time.RFC3339, strings.ToUpper(strings.ReplaceAll(text, " ", "+")))
+		if err != nil {
+			return invalid("%s is %s; it must be a time in RFC 3339 with a zone, such as "+
+				"2030-01-31T09:00:00Z.", f.Name, words.Quote(text))
+		}
+		*at = operation.Time(max(1, t.Add(roundUp).UnixMilli()))
+		return nil
+	}
+	d, ok := jsonvalue.ParseDuration(text)
+	if !ok || d < 0 || d > time.Duration(f.Most)*time.Millisecond {
+		return invalid("%s is %s; it must be a duration from 0 to ten years, such as 500ms or 30 "+
+			"(seconds).", f.Name, words.Quote(text))
+	}
+	*f.Value.(*operation.Delay) = operation.Delay((d + roundUp).Milliseconds())
+	return nil
+}
+
+func timeField(f operation.Field) webjson.Field {
+	return webjson.Field{Name: f.Name, Read: func(r *webjson.Reader) *gateway.Error {
+		var text string
+		if e := webjson.String(f.Name, &text).Read(r); e != nil {
+			return e
+		}
+		return parseDelay(f, text)
+	}}
+}
+
+// readDelayParameters fills in the delay fields that come from query parameters.
+func (q *request) readDelayParameters(p *web.Parameters) bool {
+	for i := range q.fields {
+		if f := &q.fields[i]; f.In == operation.Query && p.Has(f.Name) && isDelay(*f) {
+			if q.delays++; !q.Check(parseDelay(*f, p.Text(f.Name))) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// checkJobs validates the request's delays, and that the cluster's version supports all its fields.
+func (q *request) checkJobs() bool {
+	e := checkDelays(q.argument, q.delays)
+	if e == nil && (q.stepsNeedJobs || native.NeedsJobs(q.argument)) {
+		e = q.Call.RequireVersion(q.Request().Context(), api.JobsSince,
+			"A request with delayed items, backoff, an uncounted nack or a reserve of many items")
+	}
+	return q.Check(e)
+}

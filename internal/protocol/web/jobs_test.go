@@ -1,0 +1,32 @@
+package web_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+func TestJobsNeedClusterVersion5(t *testing.T) {
+	f := newFront(t)
+	f.service.With(func(s *local) { s.View.ClusterVersion = api.JobsSince - 1 })
+	refused := func(method, path, body string) {
+		t.Helper()
+		f.json(method, path, body).wantProblem(t, 503, "needs_upgrade", "not_applied")
+	}
+	for _, c := range [][2]string{
+		{"push", `"values":["1"],"delay_ms":1`}, {"push", `"values":["1"],"at":"2100-01-01T00:00:00Z"`},
+		{"nack", `"lease":1,"delay_ms":1`}, {"nack", `"lease":1,"count":false`},
+		{"reserve", `"backoff_ms":1`}, {"reserve", `"max_backoff_ms":1`}, {"cancel", `"id":1`},
+	} {
+		refused("POST", "/v1/stacks/q/"+c[0], "{"+c[1]+"}")
+		refused("POST", "/v1/txn", fmt.Sprintf(`{"else":[{"do":%q,"stack":"q",%s}]}`, c[0], c[1]))
+	}
+	refused("GET", "/v1/stacks/q/delayed", "")
+	refused("POST", "/v1/reserve", `{"stacks":["q"]}`)
+	refused("POST", "/v1/txn", `{"then":[{"do":"reserve","stacks":["q"]}]}`)
+	refused("POST", "/v1/txn", `{"then":[{"do":"delayed","stack":"q"}]}`)
+	if a := f.curl("/v1/stacks/q/push?delay=0", "1"); a.status != 200 {
+		t.Errorf("a push without a delay gets %s", a.body)
+	}
+}

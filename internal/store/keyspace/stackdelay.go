@@ -1,0 +1,250 @@
+package keyspace
+
+import (
+	"encoding/binary"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// Delayed items are a part of their List, so they are deleted and renamed with it in constant time.
+// Outside of it there is only a timer for the earliest item by each clock (stackdelivery.go).
+
+// Clock is what the time of a delayed item refers to.
+type Clock uint8
+
+// The clocks. Both count milliseconds.
+const (
+	LogClock  Clock = iota // stops while all nodes are down
+	WallClock              // Unix time; see statemachine.Context.Now
+	clocks
+)
+
+// MaxDelayMs is the longest delay or backoff: ten years.
+const MaxDelayMs = 3653 * 24 * 60 * 60 * 1000
+
+// The overhead of a delayed item, and of a stack that has any, besides the names in its timers.
+const delayedBytes, delaysBytes = 32, 768
+
+// Schedule orders the delayed items of one clock. An item is due once the clock is past At, because
+// a clock that has only reached At may be up to a millisecond short of the delay.
+type Schedule struct{ At, ID uint64 }
+
+const scheduleBytes = 16
+
+func (s Schedule) key() string {
+	var key [scheduleBytes]byte
+	return string(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(key[:0], s.At), s.ID))
+}
+
+func scheduleOf(key []byte) Schedule {
+	return Schedule{binary.BigEndian.Uint64(key), binary.BigEndian.Uint64(key[8:])}
+}
+
+func idKey(id uint64) string { return Schedule{ID: id}.key()[8:] }
+
+// Delayed is a delayed item. Its ID is that of its lease if it had one. Its Value is valid until
+// the next change.
+type Delayed struct {
+	Clock Clock
+	Schedule
+	Value []byte
+	history
+	returns bool // to its former place; otherwise it is pushed at history.end
+}
+
+// Deliveries returns how often the item was given out.
+func (d *Delayed) Deliveries() uint64 { return d.deliveries }
+
+// Record encodes or decodes the item's row, which lacks the Clock and the Schedule.
+func (d *Delayed) Record(r *codec.Record) {
+	d.history.Record(r)
+	r.Bool(&d.returns)
+	r.Bytes(&d.Value)
+}
+
+func splitDelayed(clock Clock, key, row []byte) Delayed {
+	d := Delayed{Clock: clock, Schedule: scheduleOf(key)}
+	_ = codec.Decode(row, &d) // it was encoded here
+	return d
+}
+
+// delays holds the delayed items of one list.
+type delays struct {
+	rows    [clocks]persistent.Packed // by Schedule
+	byID    persistent.Packed         // the Clock and the Schedule.At of each row
+	payload uint64
+	sum     uint64 // of the hashes of the rows
+}
+
+func (d *delays) fork() *delays {
+	if d == nil {
+		return nil
+	}
+	fork := &delays{byID: d.byID.Fork(), payload: d.payload, sum: d.sum}
+	for clock := range clocks {
+		fork.rows[clock] = d.rows[clock].Fork()
+	}
+	return fork
+}
+
+// count takes an item into the sums, or with -1 out of them.
+func (d *delays) count(item *Delayed, row []byte, times int) {
+	seed := statemachine.Mix(statemachine.Mix(stackSeed+uint64(item.Clock), item.At), item.ID)
+	d.sum += uint64(times) * statemachine.HashBytes(seed, row)
+	d.payload += uint64(times * (len(item.Value) + itemBytes))
+}
+
+// Delayed returns the number of delayed items, which Size does not include.
+func (l *List) Delayed() uint64 {
+	if l.delays == nil {
+		return 0
+	}
+	return uint64(l.delays.byID.Len())
+}
+
+// HasDelayed reports whether a delayed item has an ID.
+func (l *List) HasDelayed(id uint64) bool {
+	_, _, found := l.findDelayed(id)
+	return found
+}
+
+// findDelayed returns the clock and the schedule of the delayed item with an ID.
+func (l *List) findDelayed(id uint64) (clock Clock, at Schedule, found bool) {
+	if l.delays != nil {
+		if row, found := l.delays.byID.Get(idKey(id)); found {
+			return Clock(row[0]), Schedule{binary.BigEndian.Uint64(row[1:]), id}, true
+		}
+	}
+	return 0, Schedule{}, false
+}
+
+// editDelays calls edit, which may add and take delayed items of a list that no fork shares, and
+// then updates the sums and the timers.
+func (c *stacks) editDelays(l *List, edit func()) {
+	before := l.timers()
+	if c.edit(l); l.delays == nil {
+		l.delays = &delays{}
+	}
+	if edit(); l.Delayed() == 0 {
+		l.delays = nil
+	}
+	c.edited(l)
+	c.moveTimers(l.name, before, l.timers())
+}
+
+func (e *Editor) addDelayed(d *delays, item *Delayed) {
+	e.tracked = true // as after a restore of delayedFormat
+	row := codec.Encode(e.row[:0], item)
+	d.rows[item.Clock].Set(item.key(), row)
+	d.count(item, row, 1)
+	e.Cost += len(row) + delayedCost
+	row = binary.BigEndian.AppendUint64(append(row[:0], byte(item.Clock)), item.At)
+	d.byID.Set(idKey(item.ID), row)
+	e.keepRow(row)
+}
+
+// delayedCost is what it costs to add or take a delayed item, besides its row.
+const delayedCost = 8 * TouchCost
+
+// takeDelayed removes an item that exists, and returns it.
+func (e *Editor) takeDelayed(d *delays, clock Clock, at Schedule) Item {
+	key := at.key()
+	row, _ := d.rows[clock].Get(key)
+	found := splitDelayed(clock, []byte(key), row)
+	item := Item{string(found.Value), found.history}
+	d.count(&found, row, -1)
+	e.Cost += len(row) + delayedCost
+	d.rows[clock].Delete(key)
+	d.byID.Delete(idKey(at.ID))
+	return item
+}
+
+// PushLater delays copies of values until a clock is past at, and then pushes them onto an end.
+// Each gets an ID from ctx.
+func (e *Editor) PushLater(
+	ctx *statemachine.Context, l *List, end End, values [][]byte, clock Clock, at uint64,
+) {
+	e.stacks.setCalendar(ctx)
+	l = e.own(l)
+	e.stacks.editDelays(l, func() {
+		item := &Delayed{Clock: clock, history: history{end: end}}
+		for _, value := range values {
+			item.Schedule, item.Value = Schedule{at, ctx.NewID()}, value
+			e.addDelayed(l.delays, item)
+		}
+	})
+}
+
+// Cancel deletes the delayed item with an ID, and reports whether there was one.
+func (e *Editor) Cancel(l *List, id uint64) bool {
+	clock, at, found := l.findDelayed(id)
+	if found {
+		l = e.own(l)
+		e.stacks.editDelays(l, func() { e.takeDelayed(l.delays, clock, at) })
+	}
+	return found
+}
+
+// DelayCursor has the last item of each clock that a listing has passed. One position would not do,
+// because a correction of the wall clock moves the items of one clock past those of the other.
+type DelayCursor [clocks]Schedule
+
+// NextDelayed returns the earliest delayed item of a list after a cursor, and its time as log time.
+func (k *Keyspace) NextDelayed(l *List, after DelayCursor) (next Delayed, at int64, found bool) {
+	for clock := LogClock; clock < clocks && l.delays != nil; clock++ {
+		for key, row := range l.delays.rows[clock].From(after[clock].key() + "\x00") {
+			s := scheduleOf(key)
+			if t := k.stacks.logTime(clock, s.At); !found || t < at || t == at && s.ID < next.ID {
+				next, at, found = splitDelayed(clock, key, row), t, true
+			}
+			break
+		}
+	}
+	return next, at, found
+}
+
+func writeDelayed(k *Keyspace, w *codec.Writer, format byte) {
+	if format < delayedFormat {
+		return
+	}
+	for name, l := range k.stacks.byName.From("") {
+		if l.delays == nil {
+			continue
+		}
+		w.Byte(byte(delayedRow))
+		w.String(name)
+		for clock := range clocks {
+			rows := &l.delays.rows[clock]
+			w.Uvarint(uint64(rows.Len()))
+			for key, row := range rows.All() {
+				w.Write(key)
+				w.Bytes(row)
+			}
+		}
+	}
+}
+
+func readDelayed(e *Editor, r *codec.Reader, name string, _ byte) {
+	l, found := e.stacks.byName.Get(name)
+	if !found {
+		r.Fail(errContradiction)
+		return
+	}
+	e.stacks.editDelays(l, func() {
+		var key [scheduleBytes]byte
+		for clock := range clocks {
+			for left := r.Uvarint(); left > 0 && r.Err() == nil; left-- {
+				r.Full(key[:])
+				item := &Delayed{Clock: clock, Schedule: scheduleOf(key[:])}
+				twice := l.HasDelayed(item.ID)
+				if codec.Decode(r.Bytes(), item) != nil || twice || item.At == 0 || !item.end.Valid() {
+					r.Fail(errContradiction)
+					return
+				}
+				e.addDelayed(l.delays, item)
+			}
+		}
+	})
+}

@@ -1,0 +1,141 @@
+package keyspace
+
+import (
+	"cmp"
+	"encoding/binary"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// MaxDelivered bounds the delayed items that one entry moves into their stacks. They have this
+// bound and their timers to themselves, so that a backlog holds back no lease and no TTL.
+const MaxDelivered = 2048
+
+// timers has the time of a list's earliest delayed item by each clock, or 0.
+type timers [clocks]uint64
+
+func (l *List) timers() (t timers) {
+	for clock := range clocks {
+		if l.delays != nil && l.delays.rows[clock].Len() > 0 {
+			t[clock] = scheduleOf(l.delays.rows[clock].First()).At
+		}
+	}
+	return t
+}
+
+// moveTimers updates the rows of a stack in stacks.timers.
+func (c *stacks) moveTimers(name string, from, to timers) {
+	key := func(at uint64) string { return string(binary.BigEndian.AppendUint64(nil, at)) + name }
+	for clock := range clocks {
+		if from[clock] != to[clock] && from[clock] > 0 {
+			c.timers[clock].Delete(key(from[clock]))
+		}
+		if from[clock] != to[clock] && to[clock] > 0 {
+			c.timers[clock].Set(key(to[clock]), nil)
+		}
+	}
+}
+
+// setCalendar notes the Unix time of log time 0. While there are delayed items, Expire runs at each
+// correction of it (statemachine.Traits.Dated). Without them it is not used, and may be outdated.
+func (c *stacks) setCalendar(ctx *statemachine.Context) {
+	c.calendar = ctx.Now - min(ctx.Now, ctx.LogTime)
+}
+
+// usedCalendar returns the calendar if it is a part of the replicated state, and otherwise 0.
+func (c *stacks) usedCalendar() uint64 {
+	if c.timers[WallClock].Len() == 0 {
+		return 0
+	}
+	return c.calendar
+}
+
+// logTime converts the time of a clock. After a long outage the result may be negative.
+func (c *stacks) logTime(clock Clock, at uint64) int64 {
+	if clock == WallClock {
+		return int64(at - c.calendar)
+	}
+	return int64(at)
+}
+
+// dueAt returns the log time at which the stack of a timer has an item due.
+func (c *stacks) dueAt(clock Clock, timer []byte) uint64 {
+	return uint64(max(0, c.logTime(clock, binary.BigEndian.Uint64(timer)))) + 1
+}
+
+// nextDelivery returns the log time at which a delayed item is due next, or 0.
+func (c *stacks) nextDelivery() (at uint64) {
+	for clock := range clocks {
+		if c.timers[clock].Len() > 0 {
+			at = earlier(at, c.dueAt(clock, c.timers[clock].First()))
+		}
+	}
+	return at
+}
+
+// earlier returns the earlier of two deadlines, of which 0 is none.
+func earlier(a, b uint64) uint64 { return cmp.Or(min(a, b), a, b) }
+
+// deliverDue moves the items that are due into their stacks, under one op. The stacks share the
+// bounds equally, so that the backlog of one does not hold back the others.
+func (e *Editor) deliverDue(ctx *statemachine.Context) {
+	if e.stacks.setCalendar(ctx); !e.Expired(e.stacks.nextDelivery()) {
+		return
+	}
+	e.Op, e.Cost = ctx.NextOp(), 0
+	for left := MaxDelivered; e.Expired(e.stacks.nextDelivery()); {
+		names := e.dueStacks()
+		count, cost := max(1, left/len(names)), maxExpiryCost/len(names)
+		for _, name := range names {
+			if left -= e.deliver(name, count, e.Cost+cost); left <= 0 || e.Cost >= maxExpiryCost {
+				return
+			}
+		}
+	}
+}
+
+// dueStacks returns the first stacks with due items, by each clock.
+func (e *Editor) dueStacks() (names []string) {
+	for clock := range clocks {
+		limit := len(names) + MaxDelivered/int(clocks)
+		for timer := range e.stacks.timers[clock].All() {
+			if len(names) == limit || !e.Expired(e.stacks.dueAt(clock, timer)) {
+				break
+			}
+			names = append(names, string(timer[8:]))
+		}
+	}
+	return names
+}
+
+// deliver moves up to count due items into a stack, while Cost is below maxCost. It returns how
+// many it has moved.
+func (e *Editor) deliver(name string, count, maxCost int) (moved int) {
+	l, _ := e.stacks.byName.Get(name)
+	for l = e.Change(l); moved < count && e.Cost < maxCost; moved++ {
+		next, at, found := e.NextDelayed(l, DelayCursor{})
+		if !found || at >= int64(e.Now) {
+			break
+		}
+		var item Item
+		e.stacks.editDelays(l, func() { item = e.takeDelayed(l.delays, next.Clock, next.Schedule) })
+		if next.returns {
+			e.putBack(l, item)
+		} else {
+			e.Put(l, item.end, item)
+		}
+		e.Offer(l.name, 1)
+		e.lateness.Observe(uint64(int64(e.Now) - at))
+	}
+	return moved
+}
+
+// Queues returns the totals of all stacks, in constant time.
+func (e *Editor) Queues() api.QueueStats {
+	c := &e.stacks
+	return api.QueueStats{
+		Known: true, Waiting: c.waiting, Reserved: uint64(c.leases.Len()), Delayed: c.delayed,
+		Dead: c.dead, Lateness: e.lateness,
+	}
+}
