@@ -26,8 +26,9 @@ func TestCommandsSurviveEncoding(t *testing.T) {
 			t.Fatalf("%v (-want +got):\n%s", err, diff)
 		}
 		cut := rapid.IntRange(0, len(encoded)-1).Draw(t, "cut")
-		if _, err := native.DecodeCommand(encoded[:cut]); err == nil {
-			t.Fatalf("cut to %d of %d bytes it still decodes", cut, len(encoded))
+		atTail := bytes.Equal(encoded[:cut], withoutJobs(store.WriteOf(encoded), encoded))
+		if _, err := native.DecodeCommand(encoded[:cut]); (err == nil) != atTail {
+			t.Fatalf("cut to %d of %d bytes its error is %v", cut, len(encoded), err)
 		}
 		if _, err := native.DecodeCommand(append(encoded, 0)); !errors.Is(err, codec.ErrTrailing) {
 			t.Fatalf("with a trailing byte: %v", err)

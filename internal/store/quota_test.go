@@ -75,6 +75,7 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 	push := func(size int) native.Push { return native.Push{Stack: "done", Values: valuesOf(1, size)} }
 	pop, hour := native.Pop{Stack: "jobs", Count: 1}, redis.Expiry{Mode: redis.After, Ms: 3_600_000}
 	finish := redis.Remove{Stack: "jobs", Value: make([]byte, 1000), Count: 1}
+	later := native.Push{Stack: "done", Values: values(""), DelayMs: 1}
 	snooze := native.Nack{Stack: "jobs", Lease: lease, DelayMs: 1, Uncounted: true}
 	pipeline := redis.Exec{Steps: steps(pop, push(2000)), Pipelined: true}
 	for name, c := range map[string]struct {
@@ -103,7 +104,7 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 		"MULTI that pops":       {overRedis(redis.Exec{Steps: steps(pop, push(2000))}), withinReserve},
 
 		"push":                 {overHTTP(push(0)), never},
-		"a delayed push":       {txnOf(native.Push{Stack: "done", Values: values(""), DelayMs: 1}), never},
+		"a delayed push":       {txnOf(later), never},
 		"a new key":            {overHTTP(native.PutKey{Key: "k"}), never},
 		"a decision":           {overHTTP(native.Decide{Name: "d"}), never},
 		"a new stack":          {overHTTP(native.CreateStack{Stack: "s"}), never},

@@ -115,14 +115,14 @@ func (r *Record) Strings(list *[]string) {
 // if all are 0, so a record that does not use them keeps its earlier encoding.
 func (r *Record) Tail(numbers ...*uint64) {
 	isSet := func(n *uint64) bool { return *n != 0 }
-	if r.reads && r.from.Len() == 0 || !r.reads && !slices.ContainsFunc(numbers, isSet) {
+	if r.reads && r.from.Len() < max(1, len(numbers)) || !r.reads && !slices.ContainsFunc(numbers, isSet) {
 		return
 	}
 	for _, n := range numbers {
 		r.Uvarint(n)
 	}
 	if !slices.ContainsFunc(numbers, isSet) {
-		r.from.Fail(ErrMalformed) // equal records have equal encodings
+		r.from.Fail(ErrTrailing) // equal records have equal encodings
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // The routes are tested over HTTP in package web, against openapi.json.
@@ -53,6 +55,35 @@ func FuzzEventID(f *testing.F) {
 		if again, ok := parseEventID(canonical); !ok || again != after || strings.Trim(id,
 			"0123456789.") != "" {
 			t.Errorf("%q is read as %+v, and %q as %+v", id, after, canonical, again)
+		}
+	})
+}
+
+func FuzzDelay(f *testing.F) {
+	for _, seed := range []string{"0", "1.5ms", "-1s", "99999h", "0001-01-01T00:00:00 02:00"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		var push native.Push
+		for _, field := range push.Fields() {
+			if isDelay(field) && parseDelay(field, text) == nil &&
+				(push.DelayMs > keyspace.MaxDelayMs || push.At > 1<<48) {
+				t.Fatalf("%q gives %+v", text, push)
+			}
+		}
+	})
+}
+
+func FuzzNames(f *testing.F) {
+	for _, seed := range []string{"", "/w==", "not base64"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, name string) {
+		many := native.ReserveMany{Stacks: []string{name}}
+		valid := decodeName(&name, "base64") == nil && keyspace.ValidName(name)
+		e := decodeNameLists(many.Fields(), "base64")
+		if valid != (e == nil) || valid && many.Stacks[0] != name {
+			t.Fatalf("%q gives %q and %v", name, many.Stacks, e)
 		}
 	})
 }

@@ -81,7 +81,9 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"decisions": func(dst []byte, a *response) []byte {
 		return appendRows(dst, a, "name", formatDecision)
 	},
-	"rows":   func(dst []byte, a *response) []byte { return appendRows(dst, a, "name", formatBrowsed) },
+	"rows": func(dst []byte, a *response) []byte {
+		return appendRows(dst, a, "name", formatBrowsed)
+	},
 	"counts": appendCounts,
 	"items":  appendItems,
 	"noItems": func(dst []byte, a *response) []byte {

@@ -18,7 +18,7 @@ func TestAnOperationWaitsForTheClustersVersion(t *testing.T) {
 	later.Route, later.MinVersion = "POST /v9/{name}/push", 9
 	storehttp.AddOperation(f.api, &later)
 	f.service.With(func(s *local) { s.View.ClusterVersion = 8 })
-	p := f.curl("/v9/a/push", "1").wantProblem(t, 404, "not_found", "not_applied")
+	p := f.curl("/v9/a/push", "1").wantProblem(t, 503, "needs_upgrade", "not_applied")
 	if !strings.Contains(p.Detail, "until every member") || f.service.Ops() != 1 {
 		t.Errorf("%s; %d requests took effect", p.Detail, f.service.Ops())
 	}

@@ -75,7 +75,7 @@ func (e *Editor) Overdue() iter.Seq2[int, bool] {
 }
 
 // Expire deletes objects whose time is over, and ends such leases, in the order of their deadlines.
-// Each takes an op. Then it delivers delayed items. What passes the bounds is left to later entries.
+// Each takes an op. Delayed items come last. What passes the bounds is left to later entries.
 func (e *Editor) Expire(ctx *statemachine.Context) {
 	if e.Begin(ctx); ctx.Version < BoundedSince {
 		e.expireAll(ctx)
