@@ -73,6 +73,7 @@ func commands(g *command.Globals) (all []*cobra.Command) {
 	group("use", newReserveCommand(g))
 	group("use", newLeaseCommands(g)...)
 	group("use", newLeasesCommand(g), newRequeueCommand(g))
+	group("use", newDelayedCommand(g), newCancelCommand(g), newWorkCommand(g), newLockCommand(g))
 	for _, o := range native.Operations.All {
 		if o.Command.Use != "" {
 			all = append(all, command.NewOperationCommand(g, o.Description))

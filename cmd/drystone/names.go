@@ -20,7 +20,18 @@ const quotedFlag = "quoted"
 func firstArgument(c *cobra.Command) string {
 	_, first, _ := strings.Cut(c.Use, " ")
 	first, _, _ = strings.Cut(first, " ")
-	return first
+	return strings.TrimSuffix(first, "...")
+}
+
+// countNames returns how many of the first arguments of a command that takes a name are names.
+func countNames(c *cobra.Command, args []string) int {
+	switch {
+	case strings.Contains(c.Use, " -- "):
+		return c.ArgsLenAtDash()
+	case strings.HasSuffix(c.Use, "STACK..."):
+		return len(args)
+	}
+	return 1
 }
 
 // addQuotedFlag adds --quoted to each command that takes or prints names.
@@ -39,8 +50,9 @@ func addQuotedFlag(c *cobra.Command) {
 		if !*quoted {
 			return run(c, args)
 		}
-		if args = slices.Clone(args); takesName {
-			args[0], err = unquoteName(args[0])
+		args = slices.Clone(args)
+		for i := 0; takesName && i < countNames(c, args) && err == nil; i++ {
+			args[i], err = unquoteName(args[i])
 		}
 		for _, flag := range []string{"prefix", "after"} {
 			if f := c.Flags().Lookup(flag); f != nil && f.Changed && err == nil {

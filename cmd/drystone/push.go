@@ -13,6 +13,8 @@ import (
 func newPushCommand(g *command.Globals) *cobra.Command {
 	var bottom, mustExist, lines bool
 	var end delimiter
+	var o client.DelayOptions
+	var at string
 	c := &cobra.Command{
 		Use:   "push STACK VALUE...",
 		Short: "Push values onto a stack",
@@ -23,11 +25,16 @@ exist.
 If VALUE is "-", the value is all of standard input, byte for byte (echo adds a
 newline, printf does not). With --lines, each non-empty line of standard input
 is a value, without its CR or LF. With -0, values on standard input are
-separated by NUL bytes and are pushed unchanged.`,
+separated by NUL bytes and are pushed unchanged.
+
+With --delay or --at, the values are invisible until they are due, and their IDs
+for "drystone cancel" are printed instead of the size. With a delay of 0, or a
+time that has passed, it is an ordinary push.`,
 		Example: `  drystone push jobs one two
   printf 'any bytes' | drystone push jobs -
   ls | drystone push files --lines
-  drystone push --key order-17 jobs once`,
+  drystone push --key order-17 jobs once
+  drystone push mails "to anna" --delay 10m`,
 		Args: func(c *cobra.Command, args []string) error {
 			if lines || end.null {
 				if len(args) > 1 {
@@ -45,6 +52,13 @@ separated by NUL bytes and are pushed unchanged.`,
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			if err := checkNotNegative(c, "delay"); err != nil {
+				return err
+			}
+			if c.Flags().Changed("at") && o.At.UnmarshalText([]byte(at)) != nil {
+				return command.Usagef("invalid --at %q: must be an RFC 3339 time with a zone, such as "+
+					"2030-01-31T09:00:00Z or 2030-01-31T09:00:00+01:00", at)
+			}
 			read := func() ([][]byte, error) { return g.Values(c, args[1:]) }
 			if lines || end.null {
 				read = func() ([][]byte, error) { return end.values(g, c) }
@@ -53,21 +67,25 @@ separated by NUL bytes and are pushed unchanged.`,
 			if err != nil {
 				return err
 			}
-			o := client.PushOptions{WriteOptions: g.Write(), MustExist: mustExist}
+			o.WriteOptions, o.MustExist = g.Write(), mustExist
 			if bottom {
 				o.End = client.Bottom
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-				r, err := cl.Push(ctx, args[0], values, o)
+				r, err := cl.PushDelayed(ctx, args[0], values, o)
 				if err != nil {
 					return err
 				}
 				w := g.RecordWrite(c, r.Meta)
 				if g.JSON {
 					return command.PrintJSON(c.OutOrStdout(), struct {
-						Size uint64 `json:"size"`
+						Size    uint64   `json:"size"`
+						Delayed []uint64 `json:"delayed,omitempty"`
 						command.WriteMeta
-					}{r.Size, w})
+					}{r.Size, r.IDs, w})
+				}
+				if len(r.IDs) > 0 {
+					return command.PrintValues(c.OutOrStdout(), formatIDs(r.IDs))
 				}
 				_, err = fmt.Fprintln(c.OutOrStdout(), r.Size)
 				return err
@@ -78,5 +96,8 @@ separated by NUL bytes and are pushed unchanged.`,
 	end.add(c, "read NUL-separated values from standard input, as from find -print0")
 	c.Flags().BoolVar(&bottom, "bottom", false, "push onto the bottom; the last value ends up lowest")
 	c.Flags().BoolVar(&mustExist, "must-exist", false, "fail if the stack does not exist")
+	c.Flags().DurationVar(&o.Delay, "delay", 0, "deliver the values after this time, at most a year")
+	c.Flags().StringVar(&at, "at", "", "deliver the values at `TIME`, in RFC 3339 with a zone")
+	c.MarkFlagsMutuallyExclusive("delay", "at")
 	return c
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -14,9 +15,10 @@ import (
 
 func newReserveCommand(g *command.Globals) *cobra.Command {
 	o := client.ReserveOptions{Lease: 30 * time.Second}
-	bottom := false
+	var bottom, top bool
+	var count uint64
 	c := &cobra.Command{
-		Use:   "reserve STACK",
+		Use:   "reserve STACK...",
 		Short: "Take a value under a lease; it returns to the stack unless acknowledged",
 		Long: `Take the top value of a stack under a lease, and print it. The lease ID is
 printed to standard error, or with --json next to the value.
@@ -24,22 +26,45 @@ printed to standard error, or with --json next to the value.
 Run "drystone ack" once the value has been processed. If the lease expires first,
 the value returns to the stack, so it is not lost when a worker crashes.
 
+With --count or several stacks, take the oldest values, from the bottom, each
+under a lease of its own. A later stack is used only when the earlier ones are
+empty. "drystone work" does all of this for you.
+
 The exit status is 4 if the stack is empty or does not exist.`,
 		Example: `  drystone reserve jobs --wait 1m
   drystone reserve jobs --bottom --lease 5m --max-deliveries 3
+  drystone reserve urgent bulk --count 10 --backoff 1s --json
   drystone ack jobs 12`,
-		Args: command.ExactArgs("STACK"),
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) > client.MaxReserveStacks {
+				return command.Usagef("too many stacks: at most %d", client.MaxReserveStacks)
+			}
+			return command.ExactArgs("STACK")(c, args[:min(1, len(args))])
+		},
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.Lease <= 0 {
 				return command.Usagef("invalid --lease %s: must be greater than 0", o.Lease)
 			}
-			if err := checkWait(o.Wait); err != nil {
+			if count == 0 || count > client.MaxReserveCount {
+				return command.Usagef("invalid --count %d: must be between 1 and %d", count,
+					client.MaxReserveCount)
+			}
+			if err := cmp.Or(checkWait(o.Wait), checkNotNegative(c, "backoff", "max-backoff")); err != nil {
 				return err
 			}
 			if o.WriteOptions = g.Write(); bottom {
 				o.End = client.Bottom
+			} else if top {
+				o.End = client.Top
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+				if len(args) > 1 || c.Flags().Changed("count") {
+					r, err := cl.ReserveMany(ctx, args, count, o)
+					if err != nil {
+						return err
+					}
+					return printBatch(c, g, args, r)
+				}
 				r, err := cl.Reserve(ctx, args[0], o)
 				if err == nil {
 					err = printReserved(c, g, args[0], r)
@@ -58,6 +83,13 @@ The exit status is 4 if the stack is empty or does not exist.`,
 			"(default no limit)")
 	c.Flags().BoolVar(&bottom, "bottom", false, "reserve from the bottom instead of the top")
 	c.Flags().DurationVar(&o.Wait, "wait", 0, "wait up to this long for a value")
+	c.Flags().BoolVar(&top, "top", false, "reserve from the top even with --count or several stacks")
+	c.MarkFlagsMutuallyExclusive("bottom", "top")
+	c.Flags().Uint64Var(&count, "count", 1, "reserve up to `N` values, at most 1000, oldest first")
+	c.Flags().DurationVar(&o.Backoff, "backoff", 0,
+		"longest delay after a value's first nack or expiry, doubled after each further one")
+	c.Flags().DurationVar(&o.MaxBackoff, "max-backoff", 0, "upper limit of the backoff (default 1h)")
+	command.ZeroMeansDefault(c.Flags(), "max-backoff")
 	return c
 }
 
@@ -103,12 +135,31 @@ func newLeaseCommands(g *command.Globals) []*cobra.Command {
 			func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
 				return c.Ack(ctx, stack, lease, g.Write())
 			}),
-		leaseCommand(g, "nack", "Return a reserved value to its stack now", "was released",
-			func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
-				return c.Nack(ctx, stack, lease, g.Write())
-			}),
+		newNackCommand(g),
 		extend,
 	}
+}
+
+func newNackCommand(g *command.Globals) *cobra.Command {
+	var o client.NackOptions
+	c := leaseCommand(g, "nack", "Return a reserved value to its stack", "was released",
+		func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
+			o.WriteOptions = g.Write()
+			return c.NackWith(ctx, stack, lease, o)
+		})
+	c.PreRunE = func(c *cobra.Command, _ []string) error {
+		err := checkNotNegative(c, "delay")
+		if c.Flags().Changed("delay") && o.Delay == 0 {
+			o.Delay = -1
+		}
+		return err
+	}
+	c.Flags().DurationVar(&o.Delay, "delay", 0,
+		"return the value after this time (default the --backoff of reserve, or at once)")
+	c.Flags().BoolVar(&o.Uncounted, "uncounted", false,
+		"return the value at once, and do not count this delivery")
+	c.MarkFlagsMutuallyExclusive("delay", "uncounted")
+	return c
 }
 
 func leaseCommand(

@@ -106,7 +106,7 @@ func readTxn(g *command.Globals, c *cobra.Command, arg string) (
 // print prints a step's reply in the format of the corresponding command.
 func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	var r client.Result
-	var has struct{ Values, Revision, Size json.RawMessage }
+	var has struct{ Values, Revision, Size, Cancelled json.RawMessage }
 	if err := errors.Join(json.Unmarshal(reply, &r), json.Unmarshal(reply, &has)); err != nil {
 		return err
 	}
@@ -116,8 +116,21 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	if r.Lease > 0 {
 		printLease(c, s.Stack, r.Lease, r.Deliveries)
 	}
+	err := printReservedItems(c, r.Items)
+	for i := 0; i < len(r.DelayedItems) && err == nil; i++ {
+		err = printDelayed(c, false, &r.DelayedItems[i])
+	}
+	if err != nil {
+		return err
+	}
 	var lines [][]byte
 	switch {
+	case len(r.IDs) > 0:
+		lines = formatIDs(r.IDs)
+	case has.Cancelled != nil:
+		lines = [][]byte{has.Cancelled}
+	case r.Empty && s.Stack == "":
+		c.PrintErrln("the stacks are empty")
 	case r.Empty:
 		c.PrintErrf("stack %q is empty\n", s.Stack)
 	case r.Value != nil:

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command"
+)
+
+// checkNotNegative validates flags that are numbers or durations.
+func checkNotNegative(c *cobra.Command, flags ...string) error {
+	for _, name := range flags {
+		if value := c.Flags().Lookup(name).Value.String(); strings.HasPrefix(value, "-") {
+			return command.Usagef("invalid --%s %s: must not be negative", name, value)
+		}
+	}
+	return nil
+}
+
+func newDelayedCommand(g *command.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use:   "delayed STACK",
+		Short: "List the delayed values of a stack",
+		Long: `List the values of a stack that are not due yet, the earliest first. These come
+from push --delay or --at, and from retries with backoff. Each line has the ID,
+the number of deliveries, the time until it is due, and the value, separated by
+tabs.`,
+		Example: "  drystone delayed jobs",
+		Args:    command.ExactArgs("STACK"),
+		RunE: func(c *cobra.Command, args []string) error {
+			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+				for o := (client.ListDelayedOptions{Limit: itemsPage}); ; {
+					page, err := cl.ListDelayed(ctx, args[0], o)
+					for i := 0; i < len(page.Items) && err == nil; i++ {
+						err = printDelayed(c, g.JSON, &page.Items[i])
+					}
+					if o.After = page.Next; err != nil || page.Next == "" {
+						return err
+					}
+				}
+			})
+		},
+	}
+}
+
+func printDelayed(c *cobra.Command, asJSON bool, d *client.DelayedItem) error {
+	if !asJSON {
+		_, err := fmt.Fprintf(c.OutOrStdout(), "%d\t%d\t%v\t%s\n", d.ID, d.Deliveries,
+			d.DueIn.Round(100*time.Millisecond), cell(c, string(d.Value)))
+		return err
+	}
+	texts, encoding := command.JSONStrings([][]byte{d.Value})
+	return command.PrintJSON(c.OutOrStdout(), struct {
+		ID         uint64 `json:"id"`
+		Value      string `json:"value"`
+		Encoding   string `json:"encoding,omitempty"`
+		DueInMs    int64  `json:"due_in_ms"`
+		Deliveries uint64 `json:"deliveries"`
+	}{d.ID, texts[0], encoding, d.DueIn.Milliseconds(), d.Deliveries})
+}
+
+func formatIDs(ids []uint64) (lines [][]byte) {
+	for _, id := range ids {
+		lines = append(lines, strconv.AppendUint(nil, id, 10))
+	}
+	return lines
+}
+
+func newCancelCommand(g *command.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use:   "cancel STACK ID",
+		Short: "Delete a delayed value before it is due",
+		Long: `Delete a delayed value, by the ID that push or delayed printed. The exit status
+is 4 if the value is no longer delayed.`,
+		Example: "  drystone cancel jobs 12",
+		Args:    command.ExactArgs("STACK", "ID"),
+		RunE: func(c *cobra.Command, args []string) error {
+			id, err := strconv.ParseUint(args[1], 10, 64)
+			if err != nil || id == 0 {
+				return command.Usagef("invalid ID %q: must be an ID that push or delayed printed", args[1])
+			}
+			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+				r, err := cl.Cancel(ctx, args[0], id, g.Write())
+				if err != nil {
+					return err
+				}
+				if w := g.RecordWrite(c, r.Meta); g.JSON {
+					err = command.PrintJSON(c.OutOrStdout(), struct {
+						Cancelled bool `json:"cancelled"`
+						command.WriteMeta
+					}{r.Cancelled, w})
+				} else if r.Cancelled {
+					c.PrintErrf("delayed value %d of stack %q was cancelled\n", id, args[0])
+				}
+				if err == nil && !r.Cancelled {
+					return command.NotFound(fmt.Sprintf("stack %q has no delayed value %d: it may have "+
+						"become due, or been cancelled", args[0], id))
+				}
+				return err
+			})
+		},
+	}
+}

@@ -1,0 +1,150 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/child"
+)
+
+// The exit statuses of a shell for a command that it cannot start.
+const (
+	exitCannotExecute = 126
+	exitNoSuchCommand = 127
+)
+
+func newLockCommand(g *command.Globals) *cobra.Command {
+	var o client.LockOptions
+	c := &cobra.Command{
+		Use:   "lock NAME -- COMMAND...",
+		Short: "Run a command while holding a lock",
+		Long: `Wait for the lock, run COMMAND without a shell, and release the lock. The lock is
+the key NAME, with a TTL that is renewed while the command runs.
+
+The command's environment has DRYSTONE_FENCING_TOKEN, a number that rises from
+holder to holder, and DRYSTONE_LOCK_VALUE, the key's value, for the condition of
+a transaction. Signals are forwarded to the command's process group.
+
+If the lock cannot be renewed, the group gets SIGTERM and then SIGKILL before the
+lock can expire. A pause of this process or its machine defeats that, and so does
+a process that leaves the group: let the protected resource check the token.
+
+The exit status is the command's, or 128 plus the signal that killed it, or:
+  1    the lock was not acquired, and the command did not run
+  3    the lock was lost, and the command was stopped
+  126  the command cannot be started; 127 if it does not exist`,
+		Example: `  drystone lock nightly -- ./report.sh
+  drystone lock migrate --wait 0 -- ./migrate.sh`,
+		Args: namesAndCommand(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := cmp.Or(checkTTL("ttl", o.TTL), checkNotNegative(c, "wait")); err != nil {
+				return err
+			}
+			if c.Flags().Changed("wait") && o.Wait == 0 {
+				o.Wait = -1
+			}
+			if _, err := child.Find(args[1]); err != nil {
+				return lockedCommandFailure(args[0], err)
+			}
+			var lastNotice time.Time
+			o.OnError = func(err error) {
+				if time.Since(lastNotice) > 10*time.Second {
+					lastNotice = time.Now()
+					errorLine(fmt.Errorf("still trying to get the lock: %w", err)).print(c, g)
+				}
+			}
+			return g.Call(c, func(interrupted context.Context, cl *client.Client) error {
+				// A signal ends the wait. Once the command runs, the command decides what a signal means.
+				ctx, cancel := context.WithCancel(context.Background())
+				defer cancel()
+				detach := context.AfterFunc(interrupted, cancel)
+				l, err := cl.Lock(ctx, args[0], o)
+				if err != nil {
+					return acquireFailure(args[0], err)
+				}
+				signals := notify(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT,
+					syscall.SIGUSR1, syscall.SIGUSR2)
+				defer signal.Stop(signals)
+				if err = context.Canceled; detach() {
+					err = runLocked(l, o.TTL, args[1:], signals)
+				}
+				if failed := l.Unlock(); failed != nil && !errors.Is(err, client.ErrLockLost) {
+					logLine{Message: formatUnlockError(args[0], failed)}.print(c, g)
+				}
+				return lockedCommandFailure(args[0], err)
+			})
+		},
+	}
+	c.Flags().DurationVar(&o.TTL, "ttl", client.DefaultLockTTL,
+		"time until the lock of a crashed holder expires; renewed while the command runs")
+	c.Flags().DurationVar(&o.Wait, "wait", 0,
+		"give up after this time; 0 gives up at once (default no limit)")
+	return c
+}
+
+func runLocked(l *client.Lock, ttl time.Duration, args []string, signals chan os.Signal) error {
+	cmd := child.Command{
+		Args: args, Interactive: true, Signals: signals, Expiry: l.Expiry, TTL: ttl,
+		Env: []string{fmt.Sprint("DRYSTONE_FENCING_TOKEN=", l.Token), "DRYSTONE_LOCK_VALUE=" + l.Value},
+	}
+	err := cmd.Run(l.Context())
+	if !errors.Is(err, client.ErrLockLost) && time.Now().After(l.Expiry()) {
+		return fmt.Errorf("%w: this process was paused past the TTL", client.ErrLockLost)
+	}
+	return err
+}
+
+func formatUnlockError(name string, err error) string {
+	if errors.Is(err, client.ErrLockLost) {
+		return fmt.Sprintf("warning: lock %q was deleted or overwritten before its release", name)
+	}
+	return fmt.Sprintf("warning: lock %q may stay until its TTL ends: %v", name, err)
+}
+
+// acquireFailure never has the status of an unknown outcome, because the command did not run.
+func acquireFailure(name string, err error) error {
+	switch e, _ := errors.AsType[*client.Error](err); {
+	case errors.Is(err, client.ErrLocked):
+		return command.Errorf("lock %q is held by another process", name).WithNext(
+			"The command did not run. Retry later, or use a longer --wait.")
+	case errors.Is(err, context.Canceled):
+		return command.Errorf("interrupted while waiting for lock %q", name).WithNext(
+			"The command did not run.")
+	case errors.Is(err, client.ErrUnknown):
+		return command.Errorf("lock %q was not acquired: %s", name, strings.TrimSuffix(e.Detail, ".")).
+			WithNext("The command did not run. Retry when the cluster is available.")
+	}
+	return err
+}
+
+func lockedCommandFailure(name string, err error) error {
+	if e, ok := errors.AsType[*child.ExitError](err); ok {
+		return &command.Failure{Status: e.Status()}
+	}
+	if e, ok := errors.AsType[*child.StartError](err); ok {
+		f := &command.Failure{Status: exitCannotExecute, Text: e.Error(), Next: startAdvice}
+		if e.NotFound() {
+			f.Status = exitNoSuchCommand
+		}
+		return f
+	}
+	if err == nil || err == context.Canceled {
+		return acquireFailure(name, err)
+	}
+	return &command.Failure{
+		Status: command.ExitUnknown, Text: fmt.Sprintf("lock %q: %v", name, err),
+		Next: "The command was stopped, and may have done part of its work. Check that before you " +
+			"run it again. A longer --ttl outlasts longer outages.",
+	}
+}

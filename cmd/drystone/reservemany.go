@@ -1,0 +1,64 @@
+package main
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command"
+)
+
+// printBatch prints the result of a reserve with --count or several stacks. It returns a failure
+// with exit status 4 if there was no item.
+func printBatch(
+	c *cobra.Command, g *command.Globals, stacks []string, r client.ReservedBatch,
+) (err error) {
+	if w := g.RecordWrite(c, r.Meta); g.JSON {
+		err = printBatchJSON(c, r.Items, w)
+	} else {
+		err = printReservedItems(c, r.Items)
+	}
+	if err != nil || len(r.Items) > 0 {
+		return err
+	}
+	var quoted []string
+	for _, s := range stacks {
+		quoted = append(quoted, strconv.Quote(s))
+	}
+	return command.NotFound(fmt.Sprintf("no value is waiting in %s", words.List(quoted)))
+}
+
+func printReservedItems(c *cobra.Command, items []client.ReservedItem) error {
+	for _, item := range items {
+		printLease(c, item.Stack, item.Lease, item.Deliveries)
+		if err := command.PrintValues(c.OutOrStdout(), [][]byte{item.Value}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func printBatchJSON(c *cobra.Command, items []client.ReservedItem, w command.WriteMeta) error {
+	type row struct {
+		Stack        string `json:"stack"`
+		NameEncoding string `json:"name_encoding,omitempty"`
+		Lease        uint64 `json:"lease"`
+		Value        string `json:"value"`
+		Encoding     string `json:"encoding,omitempty"`
+		Deliveries   uint64 `json:"deliveries"`
+	}
+	rows := make([]row, len(items))
+	for i, item := range items {
+		name, nameEncoding := jsonName(item.Stack)
+		texts, encoding := command.JSONStrings([][]byte{item.Value})
+		rows[i] = row{name, nameEncoding, item.Lease, texts[0], encoding, item.Deliveries}
+	}
+	return command.PrintJSON(c.OutOrStdout(), struct {
+		Items []row `json:"items"`
+		Empty bool  `json:"empty"`
+		command.WriteMeta
+	}{rows, len(rows) == 0, w})
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"os/signal"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command"
+)
+
+// This file has what work and lock share. Package child supervises their commands.
+
+// namesAndCommand validates arguments of the form NAME... -- COMMAND...
+func namesAndCommand(maxNames int) cobra.PositionalArgs {
+	return func(c *cobra.Command, args []string) error {
+		switch names := c.ArgsLenAtDash(); {
+		case len(args) == 0 || names == 0:
+			return command.Usagef("missing %s", firstArgument(c))
+		case names < 0 || names == len(args):
+			return command.Usagef("missing COMMAND: put it after --, as in `drystone %s`", c.Use)
+		case names > maxNames:
+			return command.Usagef("unexpected argument %q: this command takes at most %s before --",
+				args[maxNames], words.Plural(maxNames, "name"))
+		case c.Flags().Changed("key"):
+			return command.Usagef("--key cannot be used with %s, which makes many writes", c.Name())
+		}
+		return nil
+	}
+}
+
+func checkTTL(flag string, ttl time.Duration) error {
+	if ttl < client.MinTTL {
+		return command.Usagef("invalid --%s %v: must be at least %v", flag, ttl, client.MinTTL)
+	}
+	return nil
+}
+
+// notify catches signals, except those that this process was started to ignore, as by nohup.
+func notify(signals ...os.Signal) chan os.Signal {
+	caught := make(chan os.Signal, len(signals))
+	for _, s := range signals {
+		if !signal.Ignored(s) {
+			signal.Notify(caught, s)
+		}
+	}
+	return caught
+}
+
+const startAdvice = "Check the command's path, its permissions and its #! line. It runs without " +
+	"a shell; for one, use: -- sh -c '...'"
+
+// logLine is a line that work or lock logs to standard error.
+type logLine struct {
+	Time       string `json:"time"`
+	Message    string `json:"message"`
+	Stack      string `json:"stack,omitempty"`
+	Lease      uint64 `json:"lease,omitempty"`
+	Deliveries uint64 `json:"deliveries,omitempty"`
+	Dead       bool   `json:"dead,omitempty"`
+}
+
+func (l logLine) print(c *cobra.Command, g *command.Globals) {
+	if l.Time = time.Now().Format(time.RFC3339); g.JSON {
+		_ = command.PrintJSON(c.ErrOrStderr(), l)
+		return
+	}
+	c.PrintErrln(l.Time, strings.ReplaceAll(words.Escape(l.Message), "\n", `\n`))
+}
+
+func errorLine(err error) logLine {
+	l := logLine{Message: err.Error()}
+	if e, ok := errors.AsType[*client.JobError](err); ok {
+		l.Stack, l.Lease, l.Deliveries, l.Dead = e.Job.Stack, e.Job.Lease, e.Job.Deliveries, e.Dead
+	}
+	return l
+}

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/child"
+)
+
+func newWorkCommand(g *command.Globals) *cobra.Command {
+	var o client.WorkOptions
+	c := &cobra.Command{
+		Use:   "work STACK... -- COMMAND...",
+		Short: "Run a command for each job of some stacks",
+		Long: `Run COMMAND once for each job, without a shell, oldest job first. A later STACK
+is served only when the earlier ones are empty.
+
+The job's value is on the command's standard input. Its environment has
+DRYSTONE_JOB_STACK, DRYSTONE_JOB_LEASE and DRYSTONE_JOB_DELIVERIES. Exit status 0
+acknowledges the job; any other returns it with backoff. If the command cannot be
+started, the worker exits with status 1, and the delivery is not counted.
+
+The lease is renewed while the command runs. If that fails, the command's process
+group gets SIGTERM and then SIGKILL before the lease can expire. The worker itself
+outlives failovers and outages.
+
+After the first SIGTERM or Ctrl-C, the worker takes no more jobs and lets the
+running ones finish. The second stops them, and returns their jobs uncounted.`,
+		Example: `  drystone work urgent mails --concurrency 4 -- ./send.sh
+  drystone work files --until-empty -- sh -c 'gzip -- "$(cat)"'`,
+		Args: namesAndCommand(client.MaxReserveStacks),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := checkWorkFlags(c, &o); err != nil {
+				return err
+			}
+			// For these flags 0 means none, and for the client the default.
+			o.Backoff, o.MaxDeliveries = cmp.Or(o.Backoff, -1), cmp.Or(o.MaxDeliveries, -1)
+			o.OnError = func(err error) { errorLine(err).print(c, g) }
+			stacks, program := args[:c.ArgsLenAtDash()], args[c.ArgsLenAtDash():]
+			_, err := child.Find(program[0])
+			if err == nil {
+				err = g.Call(c, func(interrupted context.Context, cl *client.Client) error {
+					ctx, stop := untilSecondSignal(c, g)
+					defer stop()
+					o.Drain = interrupted.Done()
+					return cl.Work(ctx, stacks, func(ctx context.Context, j *client.Job) error {
+						return runJob(ctx, j, program, &o)
+					}, o)
+				})
+			}
+			if e, ok := errors.AsType[*child.StartError](err); ok {
+				return command.Errorf("%v", e).WithNext("No delivery was counted for this. %s", startAdvice)
+			}
+			return err
+		},
+	}
+	f := c.Flags()
+	f.IntVar(&o.Concurrency, "concurrency", 1, "run up to `N` jobs at once")
+	f.DurationVar(&o.Lease, "lease", client.DefaultLease,
+		"time until the job of a crashed worker returns; renewed while the command runs")
+	f.DurationVar(&o.Backoff, "backoff", client.DefaultBackoff,
+		"longest delay after a job's first failure, doubled after each further one; 0 for none")
+	f.DurationVar(&o.MaxBackoff, "max-backoff", client.DefaultMaxBackoff, "upper limit of the backoff")
+	f.IntVar(&o.MaxDeliveries, "max-deliveries", client.DefaultMaxDeliveries,
+		"move a job to the dead-letter stack STACK.dead after `N` failures; 0 for no limit")
+	f.DurationVar(&o.JobTimeout, "job-timeout", 0,
+		"stop a command after this time, and fail its job (default no limit)")
+	f.BoolVar(&o.UntilEmpty, "until-empty", false,
+		"exit when the stacks have no waiting, reserved or delayed job")
+	return c
+}
+
+func checkWorkFlags(c *cobra.Command, o *client.WorkOptions) error {
+	switch {
+	case o.Concurrency < 1 || o.Concurrency > client.MaxConcurrency:
+		return command.Usagef("invalid --concurrency %d: must be between 1 and %d", o.Concurrency,
+			client.MaxConcurrency)
+	case o.MaxBackoff <= 0:
+		return command.Usagef("invalid --max-backoff %v: must be greater than 0", o.MaxBackoff)
+	}
+	return cmp.Or(checkTTL("lease", o.Lease),
+		checkNotNegative(c, "backoff", "max-deliveries", "job-timeout"))
+}
+
+func runJob(ctx context.Context, j *client.Job, program []string, o *client.WorkOptions) error {
+	cmd := child.Command{Args: program, Input: j.Value, Expiry: j.Expiry, TTL: o.Lease, Env: []string{
+		"DRYSTONE_JOB_STACK=" + j.Stack,
+		fmt.Sprint("DRYSTONE_JOB_LEASE=", j.Lease),
+		fmt.Sprint("DRYSTONE_JOB_DELIVERIES=", j.Deliveries),
+	}}
+	err := cmd.Run(ctx)
+	if _, ok := errors.AsType[*child.StartError](err); ok {
+		return errors.Join(client.ErrStopWorker, err)
+	}
+	if err == context.DeadlineExceeded {
+		return fmt.Errorf("stopped after the --job-timeout of %v", o.JobTimeout)
+	}
+	return err
+}
+
+// untilSecondSignal returns a context that the second SIGINT, SIGTERM or SIGHUP cancels.
+func untilSecondSignal(c *cobra.Command, g *command.Globals) (context.Context, func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	signals := notify(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	// Ctrl-C also ends a program that reads the log, such as tee. That must not kill the jobs.
+	brokenPipe := notify(syscall.SIGPIPE)
+	go func() {
+		if _, ok := <-signals; !ok {
+			return
+		}
+		first := time.Now()
+		logLine{Message: "taking no more jobs; a second signal stops the running ones"}.print(c, g)
+		for range signals {
+			if time.Since(first) > duplicateSignal {
+				cancel()
+			}
+		}
+	}()
+	return ctx, func() {
+		cancel()
+		signal.Stop(brokenPipe)
+		signal.Stop(signals)
+		close(signals)
+	}
+}
+
+// duplicateSignal is how long after a signal another one counts as the same. timeout(1) signals the
+// process and then its group.
+const duplicateSignal = 30 * time.Millisecond

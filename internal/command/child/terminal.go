@@ -1,0 +1,59 @@
+package child
+
+import (
+	"os/signal"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+	"golang.org/x/term"
+)
+
+// terminal is the controlling terminal. Only its foreground process group may read it, so this
+// process lends that place to an interactive command.
+type terminal struct {
+	fd   int
+	lent bool
+}
+
+// openTerminal returns nil if there is no terminal. If standard input and output are the terminal,
+// it sets attr to start the command in the foreground. Otherwise another part of a pipeline, such
+// as a pager, may need the terminal, and the command gets it only when it tries to use it.
+func openTerminal(attr *syscall.SysProcAttr) *terminal {
+	fd, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return nil
+	}
+	t := &terminal{fd: fd}
+	if t.inForeground() && term.IsTerminal(unix.Stdin) && term.IsTerminal(unix.Stdout) {
+		attr.Foreground, attr.Ctty, t.lent = true, fd, true
+	}
+	// If another member of this process's group reads the terminal meanwhile, all get SIGTTIN.
+	signal.Notify(discarded, syscall.SIGTTIN)
+	return t
+}
+
+func (t *terminal) inForeground() bool {
+	id, err := unix.IoctlGetInt(t.fd, unix.TIOCGPGRP)
+	return err == nil && id == syscall.Getpgrp()
+}
+
+// lend puts a group in the foreground, and reports whether it could.
+func (t *terminal) lend(group int) bool {
+	if !t.inForeground() || unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, group) != nil {
+		return false
+	}
+	t.lent = true
+	return true
+}
+
+// close takes the foreground back, for the script that has called this program.
+func (t *terminal) close() {
+	if t == nil {
+		return
+	}
+	if t.lent {
+		signal.Ignore(syscall.SIGTTOU) // or the next call would suspend this process
+		_ = unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, syscall.Getpgrp())
+	}
+	unix.Close(t.fd)
+}
