@@ -110,8 +110,7 @@ func (c *Client) Nack(
 // NackOptions are the options of NackWith.
 type NackOptions struct {
 	WriteOptions
-	// Delay is how long the item is delayed, at most a year. Zero means the lease's backoff, and a
-	// negative value no delay in spite of it.
+	// Delay is how long the item is delayed, at most a year. Zero means the lease's backoff.
 	Delay time.Duration
 	// Uncounted returns the item at once, and does not count this delivery. It excludes a Delay.
 	Uncounted bool
@@ -123,7 +122,7 @@ func (c *Client) NackWith(
 ) (Meta, error) {
 	body := Fields{"lease": lease}
 	if o.Delay != 0 {
-		body["delay_ms"] = max(0, o.Delay)
+		body["delay_ms"] = o.Delay
 	}
 	if o.Uncounted {
 		body["count"] = false

@@ -147,15 +147,10 @@ func newNackCommand(g *command.Globals) *cobra.Command {
 			o.WriteOptions = g.Write()
 			return c.NackWith(ctx, stack, lease, o)
 		})
-	c.PreRunE = func(c *cobra.Command, _ []string) error {
-		err := checkNotNegative(c, "delay")
-		if c.Flags().Changed("delay") && o.Delay == 0 {
-			o.Delay = -1
-		}
-		return err
-	}
+	c.PreRunE = func(c *cobra.Command, _ []string) error { return checkNotNegative(c, "delay") }
 	c.Flags().DurationVar(&o.Delay, "delay", 0,
 		"return the value after this time (default the --backoff of reserve, or at once)")
+	command.ZeroMeansDefault(c.Flags(), "delay")
 	c.Flags().BoolVar(&o.Uncounted, "uncounted", false,
 		"return the value at once, and do not count this delivery")
 	c.MarkFlagsMutuallyExclusive("delay", "uncounted")

@@ -9,6 +9,7 @@
 //	go test . -run 'TestOnce$' -once.ops 2000 -once.kills 20 -once.late 60s -timeout 1h -v
 //	go test . -run TestCurl -curl.kills 10 -v
 //	go test . -run TestWorkers -workers.items 1000 -workers.kills 200 -v
+//	go test . -run TestSupervised -supervised.full -v
 //	go test . -run TestKeyless -keyless.pushes 10000 -keyless.kills 50 -v
 //	go test . -run TestFreeze -freezes 500 -timeout 1h -v
 //	go test . -run TestParted -parted.rounds 20 -v
