@@ -29,6 +29,7 @@ func (c *Call) wait(ctx context.Context) {
 	if !c.passesChecks(ctx) {
 		return
 	}
+	c.chargeNames()
 	release, e := c.ReserveWait()
 	if e != nil {
 		c.Fail(e)
@@ -45,6 +46,17 @@ func (c *Call) wait(ctx context.Context) {
 		c.waitToRead(ctx)
 	default:
 		c.waitToWrite(ctx)
+	}
+}
+
+// chargeNames charges the connection for the names on which a call of the store waits, because the
+// wait releases the claim on its body. The Redis protocol has its own budget for that.
+func (c *Call) chargeNames() {
+	const waitQueueBytes = 256 // of each name
+	if conn, op := c.caller.Conn, c.Operation; conn != nil && op.Probe != nil && !op.Dialect {
+		names := inputCopies*len(c.Encoded) + waitQueueBytes*len(c.awaited())
+		c.smallBody = max(c.smallBody, int64(names))
+		conn.holdPayload(c.smallBody)
 	}
 }
 
