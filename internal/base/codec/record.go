@@ -115,7 +115,8 @@ func (r *Record) Strings(list *[]string) {
 // if all are 0, so a record that does not use them keeps its earlier encoding.
 func (r *Record) Tail(numbers ...*uint64) {
 	isSet := func(n *uint64) bool { return *n != 0 }
-	if r.reads && r.from.Len() < max(1, len(numbers)) || !r.reads && !slices.ContainsFunc(numbers, isSet) {
+	if r.reads && r.from.Len() < max(1, len(numbers)) ||
+		!r.reads && !slices.ContainsFunc(numbers, isSet) {
 		return
 	}
 	for _, n := range numbers {
