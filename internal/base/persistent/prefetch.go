@@ -4,8 +4,8 @@ import "hash/maphash"
 
 // A lookup follows several pointers, and in a large map each of them misses the CPU's cache. The
 // misses of one lookup follow each other, but those of many lookups overlap if a short loop takes
-// the same step for all of them. Go has no prefetch instruction, so these functions read the memory,
-// and return a sum that the caller must store, or the compiler would remove the reads.
+// the same step for all of them. Go has no prefetch instruction, so the loops read the memory, and
+// return a sum that the caller must store, or the compiler would remove the reads.
 
 // MaxPrefetched is the number of keys that Packed.Prefetch takes at most.
 const MaxPrefetched = 32
