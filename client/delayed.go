@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// DelayOptions are the options of PushDelayed. Set Delay or At, at most a year ahead.
+// DelayOptions are the options of PushDelayed. Set either Delay, at most ten years, or At.
 type DelayOptions struct {
 	PushOptions
 	// Delay counts from when the cluster executes the push, and is never cut short. Time in which no

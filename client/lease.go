@@ -110,7 +110,7 @@ func (c *Client) Nack(
 // NackOptions are the options of NackWith.
 type NackOptions struct {
 	WriteOptions
-	// Delay is how long the item is delayed, at most a year. Zero means the lease's backoff.
+	// Delay is how long the item is delayed, at most ten years. Zero means the lease's backoff.
 	Delay time.Duration
 	// Uncounted returns the item at once, and does not count this delivery. It excludes a Delay.
 	Uncounted bool

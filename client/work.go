@@ -31,6 +31,7 @@ type WorkOptions struct {
 	// renewed while the job runs. A running job outlasts an outage of half the lease.
 	Lease time.Duration
 	// Backoff and MaxBackoff delay a failed job as in ReserveOptions. A negative Backoff means none.
+	// The default of MaxBackoff is at least Backoff.
 	Backoff, MaxBackoff time.Duration
 	// MaxDeliveries is the number of failed deliveries after which a job moves to the dead-letter
 	// stack NAME.dead. A negative value means no limit.
@@ -100,7 +101,7 @@ func (c *Client) Work(
 	ctx context.Context, stacks []string, do func(context.Context, *Job) error, o WorkOptions,
 ) error {
 	o.Concurrency, o.Lease = cmp.Or(o.Concurrency, 1), cmp.Or(o.Lease, DefaultLease)
-	o.MaxBackoff = cmp.Or(o.MaxBackoff, DefaultMaxBackoff)
+	o.MaxBackoff = cmp.Or(o.MaxBackoff, max(DefaultMaxBackoff, o.Backoff))
 	o.Backoff = min(max(0, cmp.Or(o.Backoff, DefaultBackoff)), o.MaxBackoff)
 	o.MaxDeliveries = max(0, cmp.Or(o.MaxDeliveries, DefaultMaxDeliveries))
 	if o.OnError == nil {

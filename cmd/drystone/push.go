@@ -87,6 +87,10 @@ time that has passed, it is an ordinary push.`,
 				if len(r.IDs) > 0 {
 					return command.PrintValues(c.OutOrStdout(), formatIDs(r.IDs))
 				}
+				if !o.At.IsZero() && len(values) > 0 {
+					c.PrintErrln("warning: the time of --at has passed, so the values were pushed at once; " +
+						"the output is the stack's size, not an ID")
+				}
 				_, err = fmt.Fprintln(c.OutOrStdout(), r.Size)
 				return err
 			})
@@ -96,7 +100,7 @@ time that has passed, it is an ordinary push.`,
 	end.add(c, "read NUL-separated values from standard input, as from find -print0")
 	c.Flags().BoolVar(&bottom, "bottom", false, "push onto the bottom; the last value ends up lowest")
 	c.Flags().BoolVar(&mustExist, "must-exist", false, "fail if the stack does not exist")
-	c.Flags().DurationVar(&o.Delay, "delay", 0, "deliver the values after this time, at most a year")
+	c.Flags().DurationVar(&o.Delay, "delay", 0, "deliver the values after this time, such as 10m or 2d")
 	c.Flags().StringVar(&at, "at", "", "deliver the values at `TIME`, in RFC 3339 with a zone")
 	c.MarkFlagsMutuallyExclusive("delay", "at")
 	return c

@@ -84,6 +84,9 @@ again for the rest.`,
 						command.WriteMeta
 					}{r.Moved, r.Size, w})
 				}
+				if r.Moved == 0 {
+					c.PrintErrf("nothing was moved: there are no dead letters in %q\n", args[0]+".dead")
+				}
 				c.PrintErrf("stack %q now has %s\n", args[0], words.Plural(int(r.Size), "value"))
 				_, err = fmt.Fprintln(c.OutOrStdout(), r.Moved)
 				return err

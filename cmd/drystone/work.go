@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -43,10 +44,17 @@ running ones finish. The second stops them, and returns their jobs uncounted.`,
 			if err := checkWorkFlags(c, &o); err != nil {
 				return err
 			}
+			if !c.Flags().Changed("max-backoff") {
+				o.MaxBackoff = 0 // the client's default is at least the backoff
+			}
 			// For these flags 0 means none, and for the client the default.
 			o.Backoff, o.MaxDeliveries = cmp.Or(o.Backoff, -1), cmp.Or(o.MaxDeliveries, -1)
 			o.OnError = func(err error) { errorLine(err).print(c, g) }
 			stacks, program := args[:c.ArgsLenAtDash()], args[c.ArgsLenAtDash():]
+			if len(stacks) == 1 && strings.Contains(stacks[0], ",") {
+				logLine{Message: fmt.Sprintf("warning: %q is one stack; separate several stacks by spaces",
+					stacks[0])}.print(c, g)
+			}
 			_, err := child.Find(program[0])
 			if err == nil {
 				err = g.Call(c, func(interrupted context.Context, cl *client.Client) error {
