@@ -7,7 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// set names what some clients use at a time: a stack, keys, a key that is only added to, and
+// set names what some clients use at a time: two stacks, keys, a key that is only added to, and
 // decisions. In every other set transactions connect them.
 type set struct{ group, number int }
 
@@ -15,10 +15,11 @@ const (
 	keysOfSet      = 3 // what is put under the first one has a time to live
 	decisionsOfSet = 4
 
-	longestMs = 500 // that a key lives, or a lease lasts
+	longestMs = 500 // that a key lives, or a lease or delay lasts
 )
 
 func (s set) stack() string         { return fmt.Sprintf("s%d-%d", s.group, s.number) }
+func (s set) urgent() string        { return fmt.Sprintf("u%d-%d", s.group, s.number) }
 func (s set) key(i int) string      { return fmt.Sprintf("k%d-%d.%d", s.group, s.number, i) }
 func (s set) counter() string       { return fmt.Sprintf("n%d-%d", s.group, s.number) }
 func (s set) decision(i int) string { return fmt.Sprintf("d%d-%d.%d", s.group, s.number, i) }
@@ -28,6 +29,8 @@ func (s set) reads() []history.Op {
 	all := []history.Op{
 		{Op: history.Describe, Args: history.Args{Stack: s.stack()}},
 		{Op: history.Items, Args: history.Args{Stack: s.stack()}},
+		{Op: history.Describe, Args: history.Args{Stack: s.urgent()}},
+		{Op: history.Items, Args: history.Args{Stack: s.urgent()}},
 		{Op: history.Get, Args: history.Args{Key: s.counter()}},
 	}
 	for i := range keysOfSet {
@@ -39,9 +42,10 @@ func (s set) reads() []history.Op {
 	return all
 }
 
-// ended reports whether the answer to a read shows no lease and no time to live.
+// ended reports whether the answer to a read shows no lease, no delay and no time to live.
 func (s set) ended(read *history.Op) bool {
-	return read.Result == nil || read.Result.Reserved == 0 && read.Args.Key != s.key(0)
+	return read.Result == nil ||
+		read.Result.Reserved+read.Result.Delayed == 0 && read.Args.Key != s.key(0)
 }
 
 // draw returns a random operation. Its values and its key are new.
@@ -50,10 +54,12 @@ func (c *loadClient) draw(in set) history.Op {
 	if in.number%2 == 1 && c.random.IntN(4) == 0 {
 		op.Op, op.Args = history.Txn, c.txn(in)
 	} else {
-		step := c.step(in, 0)
+		step := c.stepHTTP(in, 0)
 		op.Op, op.Args = step.Do, step.Args
 		if op.Op == history.Put || op.Op == history.Delete {
 			op.Args.Revision, op.Args.Exists = c.expect(op.Args.Key)
+		} else if op.Op == history.Push {
+			c.useWallClock(&op.Args)
 		}
 	}
 	if op.Writes() && c.random.IntN(10) < 6 {
@@ -98,9 +104,22 @@ func (c *loadClient) stepRESP(in set, number int) history.Step {
 	return step
 }
 
+// stepHTTP draws any step.
+func (c *loadClient) stepHTTP(in set, number int) history.Step {
+	if c.random.IntN(7) == 0 {
+		return c.jobStep(in, c.value(number))
+	}
+	return c.step(in, number)
+}
+
+// value returns the unique value for a step of the current operation.
+func (c *loadClient) value(number int) string {
+	return fmt.Sprintf("c%d-%d.%d", c.id, c.made, number)
+}
+
 // step draws an operation on one thing. Of several in one transaction each has a number.
 func (c *loadClient) step(in set, number int) history.Step {
-	value := fmt.Sprintf("c%d-%d.%d", c.id, c.made, number)
+	value := c.value(number)
 	do := func(operation string, a history.Args) history.Step {
 		return history.Step{Do: operation, Args: a}
 	}
@@ -117,11 +136,9 @@ func (c *loadClient) step(in set, number int) history.Step {
 	case n < 35:
 		return do(history.Pop, history.Args{Stack: in.stack(), Count: few})
 	case n < 45 && c.leases[in.stack()] > 0:
-		return c.settle(in)
+		return c.settle(in.stack())
 	case n < 45 && number == 0: // a transaction can reserve one
-		return do(history.Reserve, history.Args{
-			Stack: in.stack(), LeaseMs: c.shortMs(),
-		})
+		return do(history.Reserve, c.withLease(history.Args{Stack: in.stack()}))
 	case n < 49:
 		return do(history.Top, history.Args{Stack: in.stack()})
 	case n < 52:
@@ -154,14 +171,18 @@ func (c *loadClient) step(in set, number int) history.Step {
 func (c *loadClient) shortMs() int { return longestMs / 10 * (1 + c.random.IntN(10)) }
 
 // settle draws what becomes of the lease that the client has on a stack.
-func (c *loadClient) settle(in set) history.Step {
-	do, a := history.Ack, history.Args{Stack: in.stack(), Lease: c.leases[in.stack()]}
-	switch c.random.IntN(6) {
+func (c *loadClient) settle(stack string) history.Step {
+	do, a := history.Ack, history.Args{Stack: stack, Lease: c.leases[stack]}
+	switch c.random.IntN(8) {
 	case 0:
 		do = history.Nack
 	case 1:
 		a.LeaseMs = c.shortMs()
 		return history.Step{Do: history.Extend, Args: a}
+	case 2:
+		do, a.DelayMs = history.Nack, c.shortMs()
+	case 3:
+		do, a.Uncounted = history.Nack, true
 	}
 	delete(c.leases, a.Stack)
 	return history.Step{Do: do, Args: a}
@@ -173,10 +194,10 @@ func (c *loadClient) txn(in set) (a history.Args) {
 		a.If = append(a.If, c.condition(in))
 	}
 	for i := range 1 + c.random.IntN(3) {
-		a.Then = append(a.Then, c.step(in, i))
+		a.Then = append(a.Then, c.stepHTTP(in, i))
 	}
 	for i := range c.random.IntN(3) {
-		a.Else = append(a.Else, c.step(in, len(a.Then)+i))
+		a.Else = append(a.Else, c.stepHTTP(in, len(a.Then)+i))
 	}
 	return a
 }
@@ -221,6 +242,7 @@ func (c *loadClient) remember(op *history.Op) {
 		if r.Lease > 0 {
 			c.leases[a.Stack] = r.Lease
 		}
+		c.rememberJobs(a, r)
 	}
 	note(&op.Args, op.Result)
 	for i, step := range op.Args.Steps(op.Result.Succeeded) {

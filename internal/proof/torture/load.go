@@ -168,8 +168,8 @@ func (l *load) lastRead(ctx context.Context, random *rand.Rand, in set, op histo
 			return ""
 		case ctx.Err() == nil && time.Since(began) < lastPatience:
 		case got.Outcome == history.Applied:
-			return fmt.Sprintf("%s: a lease or TTL of at most %d ms has still not expired, %v after the "+
-				"last fault",
+			return fmt.Sprintf("%s: a lease, delay or TTL of at most %d ms has still not expired, %v "+
+				"after the last fault",
 				op.Args.Thing(), longestMs, lastPatience)
 		default:
 			return op.Args.Thing() + " could not be read in the final check, after all faults had ended"
@@ -179,15 +179,16 @@ func (l *load) lastRead(ctx context.Context, random *rand.Rand, in set, op histo
 
 // loadClient is one client. It does one operation at a time.
 type loadClient struct {
-	load   *load
-	id     int
-	things *sharedThings
-	random *rand.Rand
-	node   int                         // that answered last
-	made   int                         // operations so far
-	seen   map[string]history.Revision // of keys, when it was told of them last
-	leases map[string]uint64           // that it has, by stack
-	resp   *respCaller                 // nil if it uses HTTP
+	load    *load
+	id      int
+	things  *sharedThings
+	random  *rand.Rand
+	node    int                         // that answered last
+	made    int                         // operations so far
+	seen    map[string]history.Revision // of keys, when it was told of them last
+	leases  map[string]uint64           // that it has, by stack
+	delayed history.Args                // the stack and ID of the last delayed item that it has seen
+	resp    *respCaller                 // nil if it uses HTTP
 }
 
 func (c *loadClient) run(ctx context.Context) {

@@ -2,6 +2,7 @@ package torture
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -33,6 +34,10 @@ var routes = map[string]route{
 	history.Incr:     {http.MethodPost, "/v1/kv/", "/incr"},
 	history.Decide:   {http.MethodPost, "/v1/decide/", ""},
 	history.Txn:      {http.MethodPost, "/v1/txn", ""},
+
+	history.ReserveMany: {http.MethodPost, "/v1/reserve", ""},
+	history.Delayed:     {http.MethodGet, "/v1/stacks/", "/delayed?limit=1000"},
+	history.Cancel:      {http.MethodPost, "/v1/stacks/", "/cancel"},
 }
 
 func (c *Caller) request(ctx context.Context, op *history.Op, timeout time.Duration) *http.Request {
@@ -40,7 +45,7 @@ func (c *Caller) request(ctx context.Context, op *history.Op, timeout time.Durat
 	if op.Op == history.Get && a.Name != "" {
 		r.path = routes[history.Decide].path
 	}
-	url := "http://" + c.addresses[op.Node-1] + r.path + a.Thing() + r.rest
+	url := "http://" + c.addresses[op.Node-1] + r.path + cmp.Or(a.Stack, a.Key, a.Name) + r.rest
 	if a.TTL != "" {
 		url += "?ttl=" + a.TTL
 	}
@@ -75,12 +80,15 @@ func bodyOf(op *history.Op) (body io.Reader, contentType string) {
 	switch op.Op {
 	case history.Put, history.Decide:
 		return bytes.NewReader([]byte(in.Value)), "application/octet-stream"
-	case history.Top, history.Size, history.Items, history.Describe, history.Get, history.Delete:
+	case history.Top, history.Size, history.Items, history.Describe, history.Delayed, history.Get,
+		history.Delete:
 		return nil, ""
 	}
 	in.Stack, in.Key = "", "" // which the path has
 	text, err := json.Marshal(in)
 	assert(err == nil, "a request can't be written")
+	// In a history, count is a number. The pattern cannot occur inside a JSON string.
+	text = bytes.ReplaceAll(text, []byte(`"uncounted":true`), []byte(`"count":false`))
 	return bytes.NewReader(text), "application/json"
 }
 
@@ -138,6 +146,9 @@ type answer struct {
 	Index      uint64 // of a decision, where it was made
 	Succeeded  *bool
 	Results    []answer
+	Items      []history.Item
+	Cancelled  *bool
+	Delayed    json.RawMessage // IDs, items or their number
 }
 
 // result returns the answer to an operation. complete reports whether it has all that it must have.
@@ -157,12 +168,27 @@ func (in *answer) result(do string, a *history.Args) (r history.Result, complete
 	case do == history.Reserve:
 		r.Lease, r.Deliveries = in.Lease, in.Deliveries
 		return r, r.Empty == (r.Lease == 0) && r.Empty == (len(r.Values) == 0)
+	case do == history.ReserveMany:
+		r.Items = append(r.Items, in.Items...)
+		return r, r.Empty == (len(r.Items) == 0)
+	case do == history.Delayed:
+		complete = json.Unmarshal(in.Delayed, &in.Items) == nil
+		r.Items = append(r.Items, in.Items...)
+		return r, complete
+	case do == history.Cancel:
+		r.Cancelled = in.Cancelled != nil && *in.Cancelled
+		return r, in.Cancelled != nil
 	case a.Stack != "":
 		if in.Size == nil || *in.Size < 0 {
 			return r, false
 		}
 		r.Size, r.Reserved = *in.Size, in.Reserved
-		return r, true
+		if complete = in.Delayed == nil; !complete && do == history.Push {
+			complete = json.Unmarshal(in.Delayed, &r.IDs) == nil && len(r.IDs) == len(a.Values)
+		} else if !complete {
+			complete = json.Unmarshal(in.Delayed, &r.Delayed) == nil
+		}
+		return r, complete
 	case a.Name != "":
 		r.Won, r.Decided = in.Won, in.Index
 		return r, len(r.Values) == 1 && in.Index > 0

@@ -174,8 +174,9 @@ func (r *run) now() int64 { return time.Since(r.began).Nanoseconds() }
 func (r *run) prepare(out io.Writer) {
 	o := &r.options
 	r.out = history.NewWriter(out, history.Header{
-		Version: o.Version, Seed: o.Seed, Began: r.began.UTC().Format(time.RFC3339), Nodes: o.Nodes,
-		Clients: o.Clients, Engine: o.Engine, Flags: o.Flags, ClusterVersion: api.ClusterVersion,
+		Version: o.Version, Seed: o.Seed, Began: r.began.UTC().Format(time.RFC3339Nano),
+		Nodes: o.Nodes, Clients: o.Clients, Engine: o.Engine, Flags: o.Flags,
+		ClusterVersion: api.ClusterVersion,
 	})
 	r.watch = newWatch(r.cluster)
 	r.caller = newCaller(r.cluster, r.now)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
@@ -100,14 +101,14 @@ func (a *act) matters() bool { return a.fate == done || a.fate == open && a.op.W
 func (a *act) things() (names []string) {
 	args := &a.op.Args
 	if a.op.Op != history.Txn {
-		return []string{args.Thing()}
+		return slices.Clone(args.Things())
 	}
 	for i := range args.If {
 		names = append(names, args.If[i].Thing())
 	}
 	for _, steps := range [][]history.Step{args.Then, args.Else} {
 		for i := range steps {
-			names = append(names, steps[i].Thing())
+			names = append(names, steps[i].Things()...)
 		}
 	}
 	return names
@@ -137,7 +138,9 @@ func deedsOf(acts []*act) map[string][]deed {
 			continue
 		}
 		for _, d := range a.deeds() {
-			all[d.args.Thing()] = append(all[d.args.Thing()], d)
+			for _, name := range d.args.Things() {
+				all[name] = append(all[name], d)
+			}
 		}
 	}
 	return all

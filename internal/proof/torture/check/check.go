@@ -67,6 +67,7 @@ func Quick(h *history.History) *Report {
 	}
 	for _, p := range r.parts {
 		p.version = h.Header.ClusterVersion
+		p.began, _ = time.Parse(time.RFC3339, h.Header.Began) // without it, no time has passed
 		r.Longest = max(r.Longest, len(p.acts))
 	}
 	deeds := deedsOf(acts)

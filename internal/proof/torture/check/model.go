@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -50,8 +51,8 @@ func (t things) due(r *request) []things {
 	return all
 }
 
-// ended returns t without the key of that name, or with a reserved item back on the stack, for each
-// time that can be over by then.
+// ended returns t without the key of that name, or with a lease or delay of that stack ended, for
+// each time that can be over by then.
 func (t things) ended(name string, by, version uint64) (all []things) {
 	switch x := t[name].(type) {
 	case *model.Key:
@@ -61,11 +62,17 @@ func (t things) ended(name string, by, version uint64) (all []things) {
 			all = append(all, next)
 		}
 	case *model.Stack:
+		all = t.delivered(name, x, by)
 		for _, l := range x.Leases {
 			if l.Ends <= by {
 				s := model.StoreOf(maps.All(t))
-				s.Apply(&statemachine.Context{Index: 1, Version: version},
-					native.Operations.Encode(nil, native.Nack{Stack: name, Lease: l.Number}))
+				nack := native.Nack{Stack: name, Lease: l.Number, DelayMs: minBackoffMs(l)}
+				s.Apply(&statemachine.Context{Index: 1, Version: version, LogTime: l.Ends},
+					native.Operations.Encode(nil, nack))
+				// Leases that end in another order then give an equal state.
+				slices.SortFunc(s.Stack(1, name).Delayed, func(a, b model.Delayed) int {
+					return cmp.Compare(a.ID, b.ID)
+				})
 				all = append(all, maps.Collect(s.All(1)))
 			}
 		}
@@ -93,7 +100,7 @@ func (t things) step(r *request) (ok bool, next things) {
 		encoded = s.Query(&ctx, r.encoded)
 	}
 	next = maps.Collect(s.All(ctx.Index))
-	if r.answer == nil {
+	if next.removeJitter(t, r); r.answer == nil {
 		return true, next
 	}
 	reply := decoded(encoded)
@@ -149,7 +156,22 @@ func (t things) explain(do string, a *history.Args, r *execution.Reply, told *hi
 	case history.Reserve:
 		want.Empty, want.Size = len(r.Values) == 0, 0
 	case history.Describe:
-		want.Reserved = int(r.Reserved)
+		want.Reserved, want.Delayed = int(r.Reserved), int(r.Delayed)
+	case history.Push:
+		for i := range r.Delayed {
+			want.IDs = append(want.IDs, r.FirstID+i)
+		}
+	case history.ReserveMany:
+		for _, row := range r.Rows() {
+			want.Items = append(want.Items, history.Item{
+				Stack: row.Name, Lease: row.Number, Value: string(row.Value), Deliveries: int(row.Deliveries),
+			})
+		}
+		want.Empty = want.Items == nil
+	case history.Cancel:
+		want.Cancelled = r.Delayed > 0
+	case history.Delayed:
+		return t.explainDelayed(a.Stack, r.Rows(), told.Items)
 	case history.Decide:
 		want.Won = r.Created
 	}

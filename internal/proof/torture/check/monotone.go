@@ -44,6 +44,29 @@ func monotone(acts []*act) []Problem {
 	return nil
 }
 
+// leasesRise checks that lease IDs rise within a batch, and from one log entry to the next.
+func leasesRise(stack string, deeds []deed) []Problem {
+	deeds = slices.DeleteFunc(slices.Clone(deeds), func(d deed) bool { return len(d.leases()) == 0 })
+	slices.SortStableFunc(deeds, func(a, b deed) int {
+		return cmp.Or(cmp.Compare(a.index(), b.index()),
+			cmp.Compare(a.leases()[0].Lease, b.leases()[0].Lease))
+	})
+	var last uint64
+	for _, d := range deeds {
+		for _, item := range d.leases() {
+			if item.Stack != stack {
+				continue
+			}
+			if item.Lease <= last {
+				return []Problem{{Monotone, stack, fmt.Sprintf("stack %s: lease %d was given out after "+
+					"lease %d, by %s", stack, item.Lease, last, asked(d.op))}}
+			}
+			last = item.Lease
+		}
+	}
+	return nil
+}
+
 func seconds(ns int64) float64 { return float64(ns) / 1e9 }
 
 // revisions returns the values that clients know of the revisions of a key. Each is of one write,

@@ -3,7 +3,6 @@ package check
 import (
 	"fmt"
 	"maps"
-	"math"
 	"math/big"
 	"slices"
 	"strconv"
@@ -17,9 +16,9 @@ func (r *Report) once(deeds map[string][]deed) {
 		all := deeds[thing]
 		var problems []Problem
 		switch a := all[0].args; {
-		case a.Stack != "":
+		case a.Stack != "" || a.Stacks != nil:
 			r.Stacks++
-			problems = onceOnStack(thing, all)
+			problems = append(onceOnStack(thing, all), leasesRise(thing, all)...)
 			for _, d := range all {
 				if d.do == history.Push && d.fate == done {
 					r.Pushes += len(d.args.Values)
@@ -57,37 +56,18 @@ func onceOnStack(stack string, deeds []deed) (problems []Problem) {
 		}
 		return counts[value]
 	}
-	leased := map[uint64]string{} // values by the numbers of their leases
 	for _, d := range deeds {
-		if d.do == history.Reserve && d.result != nil && d.result.Lease > 0 {
-			leased[d.result.Lease] = d.result.Values[0]
+		for _, v := range d.args.Values {
+			if d.do == history.Push && d.fate == done {
+				of(v).pushed++
+			} else if d.do == history.Push {
+				of(v).perhaps++
+			}
 		}
 	}
-	swallowed := 0 // values that pops of unknown outcome may have taken, or that may be reserved
-	for _, d := range deeds {
-		switch {
-		case d.do == history.Reserve && (d.fate == open || d.result != nil && d.result.Lease > 0):
-			swallowed++
-		case d.do == history.Ack && d.result != nil:
-			if value, known := leased[d.args.Lease]; known {
-				swallowed--
-				of(value).out++
-			}
-		case d.do == history.Push:
-			for _, v := range d.args.Values {
-				if d.fate == done {
-					of(v).pushed++
-				} else {
-					of(v).perhaps++
-				}
-			}
-		case d.do == history.Pop && d.fate == open:
-			swallowed += min(d.args.Count, math.MaxInt32) // more would overflow, and is never there
-		case d.do == history.Pop && d.result != nil:
-			for _, v := range d.result.Values {
-				of(v).out++
-			}
-		}
+	removed, swallowed := removals(stack, deeds)
+	for _, v := range removed {
+		of(v).out++
 	}
 	last := lastRead(deeds, history.Items)
 	if last != nil {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // part is what can be checked by itself: one stack, key or decision, or several that transactions
@@ -13,7 +14,8 @@ type part struct {
 	things []string // by name
 	acts   []*act
 
-	version uint64 // the cluster version, which decides where a returned item lies
+	version uint64    // the cluster version, which decides where a returned item lies
+	began   time.Time // of the run
 }
 
 func (p *part) String() string {

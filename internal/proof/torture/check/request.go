@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -26,10 +27,32 @@ type request struct {
 // sees the real one.
 const unknownOp = 1 << 61
 
+// idsOfRequest separates unknown ops: the IDs of a request's items follow its op.
+const idsOfRequest = 1 << 24
+
+// knownOp returns the op that follows from the first revision or ID in the response, or 0.
+func (a *act) knownOp() uint64 {
+	for _, d := range a.deeds() {
+		switch r := d.result; {
+		case r == nil:
+		case d.do == history.Put && r.Revision > 0:
+			return uint64(r.Revision)
+		case d.do == history.Reserve && r.Lease > 0:
+			return r.Lease
+		case d.do == history.Push && len(r.IDs) > 0:
+			return r.IDs[0] - 1
+		case d.do == history.ReserveMany && len(r.Items) > 0:
+			return r.Items[0].Lease - 1
+		}
+	}
+	return 0
+}
+
 // requestsOf returns the requests of a part.
 func requestsOf(p *part) (all []*request) {
 	for i, a := range p.acts {
-		r := &request{act: a, part: p, names: a.things(), encoded: encode(a.op.Op, &a.op.Args)}
+		r := &request{act: a, part: p, names: a.things()}
+		r.encoded = encode(a.op.Op, a.withoutWallClock(p.began))
 		if a.op.RESP {
 			r.encoded = encodeRESP(a.op)
 		}
@@ -38,19 +61,10 @@ func requestsOf(p *part) (all []*request) {
 		// Nor do clients know log time. It does not run ahead of their clock: this is the least that it
 		// can have been.
 		r.context = statemachine.Context{
-			Index: 1, Op: unknownOp + uint64(i), LogTime: uint64(a.call / int64(time.Millisecond)),
-			Version: p.version,
+			Index: 1, Op: cmp.Or(a.knownOp(), unknownOp+uint64(i)*idsOfRequest), Version: p.version,
+			LogTime: uint64(a.call / int64(time.Millisecond)),
 		}
 		r.context.Settings.MaxValueBytes = math.MaxUint64
-		for _, d := range a.deeds() {
-			switch {
-			case d.result == nil:
-			case d.do == history.Put && d.result.Revision > 0:
-				r.context.Op = uint64(d.result.Revision)
-			case d.do == history.Reserve && d.result.Lease > 0:
-				r.context.Op = d.result.Lease
-			}
-		}
 		all = append(all, r)
 	}
 	return all
@@ -70,7 +84,7 @@ func encode(do string, a *history.Args) []byte {
 func argument(do string, a *history.Args) any {
 	switch do {
 	case history.Push:
-		return native.Push{Stack: a.Stack, Values: bytesOf(a.Values)}
+		return native.Push{Stack: a.Stack, Values: bytesOf(a.Values), DelayMs: uint64(a.DelayMs)}
 	case history.Pop:
 		return native.Pop{Stack: a.Stack, Count: uint64(a.Count)}
 	case history.Top, history.Size, history.Describe:
@@ -78,11 +92,19 @@ func argument(do string, a *history.Args) any {
 	case history.Items:
 		return native.Items{Stack: a.Stack}
 	case history.Reserve:
-		return native.Reserve{Stack: a.Stack, LeaseMs: uint64(a.LeaseMs)}
+		return reserveOf(a, keyspace.Top)
+	case history.ReserveMany:
+		return native.ReserveMany{Stacks: a.Stacks, Count: uint64(a.Count),
+			Each: reserveOf(a, keyspace.Bottom)}
+	case history.Delayed:
+		return native.ListDelayed{Stack: a.Stack}
+	case history.Cancel:
+		return native.Cancel{Stack: a.Stack, ID: a.ID}
 	case history.Ack:
 		return native.Ack{Stack: a.Stack, Lease: a.Lease}
 	case history.Nack:
-		return native.Nack{Stack: a.Stack, Lease: a.Lease}
+		return native.Nack{Stack: a.Stack, Lease: a.Lease, DelayMs: uint64(a.DelayMs),
+			Uncounted: a.Uncounted}
 	case history.Extend:
 		return native.Extend{Ack: native.Ack{Stack: a.Stack, Lease: a.Lease}, LeaseMs: uint64(a.LeaseMs)}
 	case history.Put:
@@ -107,6 +129,11 @@ func argument(do string, a *history.Args) any {
 		return txn
 	}
 	panic("check: a history with an operation " + do)
+}
+
+func reserveOf(a *history.Args, end keyspace.End) native.Reserve {
+	return native.Reserve{Stack: a.Stack, End: end, LeaseMs: uint64(a.LeaseMs),
+		Backoff: keyspace.Backoff{Ms: uint64(a.BackoffMs), MaxMs: uint64(a.MaxBackoffMs)}}
 }
 
 func stepsOf(steps []history.Step) (all []native.Step) {

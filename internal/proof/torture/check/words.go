@@ -24,6 +24,10 @@ func inWords(do string, a *history.Args) string {
 		what = fmt.Sprintf("pop(%d)", a.Count)
 	case history.Reserve:
 		what = fmt.Sprintf("reserve for %d ms", a.LeaseMs)
+	case history.ReserveMany:
+		what = fmt.Sprintf("reserve(%d) for %d ms", a.Count, a.LeaseMs)
+	case history.Cancel:
+		what = fmt.Sprint("cancel ", a.ID)
 	case history.Ack, history.Nack, history.Extend:
 		what = fmt.Sprintf("%s %d", do, a.Lease)
 	case history.Put, history.Decide:
@@ -38,10 +42,19 @@ func inWords(do string, a *history.Args) string {
 		return fmt.Sprintf("if (%s) then (%s) else (%s)", strings.Join(conditions, " and "),
 			stepsInWords(a.Then), stepsInWords(a.Else))
 	}
-	if a.TTL != "" {
+	switch {
+	case a.TTL != "":
 		what += " for " + a.TTL
+	case a.At != "":
+		what += " at " + a.At
+	case a.DelayMs > 0:
+		what += fmt.Sprintf(" in %d ms", a.DelayMs)
+	case a.BackoffMs > 0:
+		what += fmt.Sprintf(" with a backoff of %d ms", a.BackoffMs)
+	case a.Uncounted:
+		what += " uncounted"
 	}
-	return a.Thing() + ": " + what + expected(a.Exists, a.Revision, " if ")
+	return strings.Join(a.Things(), " ") + ": " + what + expected(a.Exists, a.Revision, " if ")
 }
 
 func stepsInWords(steps []history.Step) string {
@@ -100,11 +113,23 @@ func resultInWords(do string, r *history.Result) string {
 	if r.Code != "" {
 		return r.Code
 	}
+	if len(r.IDs) > 0 {
+		return fmt.Sprintf("size %d, delayed as %v", r.Size, r.IDs)
+	}
 	switch do {
+	case history.ReserveMany, history.Delayed:
+		var items []string
+		for _, item := range r.Items {
+			items = append(items, fmt.Sprintf("%s, ID %d, delivery %d", item.Value,
+				max(item.Lease, item.ID), item.Deliveries))
+		}
+		return "[" + strings.Join(items, "; ") + "]"
+	case history.Cancel:
+		return fmt.Sprint("cancelled: ", r.Cancelled)
 	case history.Reserve:
 		return fmt.Sprintf("%v, lease %d, delivery %d", r.Values, r.Lease, r.Deliveries)
 	case history.Describe:
-		return fmt.Sprintf("size %d, and %d reserved", r.Size, r.Reserved)
+		return fmt.Sprintf("size %d, %d reserved and %d delayed", r.Size, r.Reserved, r.Delayed)
 	case history.Push, history.Size, history.Ack, history.Nack, history.Extend:
 		return fmt.Sprintf("size %d", r.Size)
 	case history.Pop, history.Top, history.Items:

@@ -11,8 +11,8 @@ import (
 )
 
 // Version is the version of the format. The first line of a file has it. In version 1 there are
-// only stacks, and in version 2 only HTTP.
-const Version = 3
+// only stacks, in version 2 only HTTP, and in version 3 no delays or batches.
+const Version = 4
 
 // The operations, as the steps of a transaction call them.
 const (
@@ -26,7 +26,11 @@ const (
 	Ack      = "ack"
 	Nack     = "nack"
 	Extend   = "extend"
-	Describe = "describe" // how many items there are, and how many are reserved
+	Describe = "describe" // how many items there are, and how many are reserved or delayed
+
+	ReserveMany = "reserveMany" // several items, from several stacks
+	Delayed     = "delayed"     // the list of delayed items
+	Cancel      = "cancel"
 
 	Put    = "put"
 	Get    = "get" // a key, or what was decided
@@ -74,7 +78,7 @@ type Header struct {
 	Format  int               `json:"format"`
 	Version string            `json:"version"` // of the program
 	Seed    uint64            `json:"seed"`
-	Began   string            `json:"began"` // RFC 3339, for people
+	Began   string            `json:"began"` // RFC 3339
 	Nodes   int               `json:"nodes"`
 	Clients int               `json:"clients"`
 	Engine  string            `json:"engine"`
@@ -113,7 +117,7 @@ func (op *Op) Writes() bool { return Writes(op.Op) }
 // Writes reports whether an operation may change something.
 func Writes(operation string) bool {
 	switch operation {
-	case Top, Size, Items, Describe, Get:
+	case Top, Size, Items, Describe, Delayed, Get:
 		return false
 	}
 	return true
@@ -127,13 +131,21 @@ type Args struct {
 	Name  string `json:"name,omitempty"` // of a decision
 
 	Values  []string `json:"values,omitempty"`  // of a push, the last becomes the top
-	Count   int      `json:"count,omitempty"`   // of a pop
+	Count   int      `json:"count,omitempty"`   // of a pop or a batch
 	WaitMs  int      `json:"wait_ms,omitempty"` // of a blocking pop
 	LeaseMs int      `json:"lease_ms,omitempty"`
 	Lease   uint64   `json:"lease,omitempty"`
 	Value   string   `json:"value,omitempty"` // put or proposed
 	TTL     string   `json:"ttl,omitempty"`   // of a put, as in 300ms
 	By      int64    `json:"by,omitempty"`    // of an incr
+
+	Stacks       []string `json:"stacks,omitempty"`   // of a batch, by priority
+	DelayMs      int      `json:"delay_ms,omitempty"` // of a push or nack
+	At           string   `json:"at,omitempty"`       // of a push, in RFC 3339
+	BackoffMs    int      `json:"backoff_ms,omitempty"`
+	MaxBackoffMs int      `json:"max_backoff_ms,omitempty"`
+	Uncounted    bool     `json:"uncounted,omitempty"` // a nack with "count":false
+	ID           uint64   `json:"id,omitempty"`        // of the item to cancel
 
 	Revision Revision `json:"revision,omitempty"` // what a put or delete expects of the key
 	Exists   *bool    `json:"exists,omitempty"`   // the same
@@ -144,8 +156,19 @@ type Args struct {
 }
 
 // Thing returns the name of the stack, key or decision that the operation is about. All share one
-// space of names.
-func (a *Args) Thing() string { return cmp.Or(a.Stack, a.Key, a.Name) }
+// space of names. For a batch it is the first stack.
+func (a *Args) Thing() string { return a.Things()[0] }
+
+// Things returns the stacks of a batch, or else the one name of Thing.
+func (a *Args) Things() []string {
+	if len(a.Stacks) > 0 {
+		return a.Stacks
+	}
+	return []string{cmp.Or(a.Stack, a.Key, a.Name)}
+}
+
+// Delays reports whether the operation has a delay or a time.
+func (a *Args) Delays() bool { return a.DelayMs > 0 || a.At != "" }
 
 // Condition is what a transaction expects of one stack, key or decision.
 type Condition struct {
@@ -180,12 +203,26 @@ type Result struct {
 	Won        bool     `json:"won,omitempty"`     // this proposal was decided
 	Decided    uint64   `json:"decided,omitempty"` // the index at which it was
 
+	IDs       []uint64 `json:"ids,omitempty"`     // of the values that a push has delayed
+	Delayed   int      `json:"delayed,omitempty"` // the number of delayed items
+	Items     []Item   `json:"items,omitempty"`   // of a batch, or of the list of delayed items
+	Cancelled bool     `json:"cancelled,omitempty"`
+
 	Succeeded bool     `json:"succeeded,omitempty"` // the conditions held
 	Results   []Result `json:"results,omitempty"`   // of each step that was done
 	Code      string   `json:"code,omitempty"`      // of a step of a MULTI that has failed
 
 	Index    uint64 `json:"index,omitempty"` // of the log, which the answer reflects; 0: not told
 	Replayed bool   `json:"replayed,omitempty"`
+}
+
+// Item is a reserved item with its stack and lease, or a delayed item with its ID.
+type Item struct {
+	Stack      string `json:"stack,omitempty"`
+	Lease      uint64 `json:"lease,omitempty"`
+	ID         uint64 `json:"id,omitempty"`
+	Value      string `json:"value"`
+	Deliveries int    `json:"deliveries,omitempty"`
 }
 
 // Revision is that of a key, written as in r12. 0 is none.

@@ -3,6 +3,7 @@ package history
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -43,7 +44,9 @@ func (op *Op) wrong() string {
 func (a *Args) wrong(operation string) string {
 	kind, name := "stack", a.Stack
 	switch operation {
-	case Push, Pop, Top, Size, Items, Reserve, Ack, Nack, Extend, Describe:
+	case Push, Pop, Top, Size, Items, Reserve, Ack, Nack, Extend, Describe, Delayed, Cancel:
+	case ReserveMany:
+		name = strings.Join(a.Stacks, "")
 	case Put, Delete, Incr:
 		kind, name = "key", a.Key
 	case Decide:
@@ -58,16 +61,22 @@ func (a *Args) wrong(operation string) string {
 	switch {
 	case name == "":
 		return "an operation names no " + kind
-	case name != a.Stack+a.Key+a.Name || a.If != nil || a.Then != nil || a.Else != nil:
+	case name != a.Stack+a.Key+a.Name+strings.Join(a.Stacks, "") ||
+		(a.Stacks != nil) != (operation == ReserveMany) || a.If != nil || a.Then != nil || a.Else != nil:
 		return fmt.Sprintf("a %s names more than one %s", operation, kind)
 	case operation == Push && len(a.Values) == 0:
 		return "a push has no values"
-	case operation == Pop && a.Count < 1:
-		return fmt.Sprintf("a pop has a count of %d; the minimum is 1", a.Count)
-	case (operation == Reserve || operation == Extend) && a.LeaseMs < 1:
+	case (operation == Pop || operation == ReserveMany) && a.Count < 1:
+		return fmt.Sprintf("a %s has a count of %d; the minimum is 1", operation, a.Count)
+	case (operation == Reserve || operation == ReserveMany || operation == Extend) && a.LeaseMs < 1:
 		return fmt.Sprintf("a lease lasts for %d ms; the minimum is 1", a.LeaseMs)
 	case operation == Incr && a.By == 0:
 		return "an incr adds 0; the amount must not be zero"
+	case min(a.DelayMs, a.BackoffMs, a.MaxBackoffMs) < 0:
+		return "a delay or backoff is negative"
+	}
+	if _, err := time.Parse(time.RFC3339, a.At); a.At != "" && err != nil {
+		return fmt.Sprintf("invalid time %q", a.At)
 	}
 	if a.TTL != "" {
 		if ttl, err := time.ParseDuration(a.TTL); err != nil || ttl < time.Millisecond {
@@ -100,6 +109,9 @@ func (a *Args) wrongTxn() string {
 			if s.Do == Txn {
 				return "a transaction is nested in another"
 			}
+			if s.At != "" {
+				return "a step has a time, which can be checked only outside a transaction"
+			}
 			if text := s.wrong(s.Do); text != "" {
 				return text
 			}
@@ -111,7 +123,7 @@ func (a *Args) wrongTxn() string {
 func (a *Args) fitsRESP(operation string) bool {
 	switch operation {
 	case Push, Pop, Top, Size, Put, Get, Incr, Decide:
-		return a.Revision == 0
+		return a.Revision == 0 && !a.Delays()
 	case Delete:
 		return a.Revision == 0 && a.Exists == nil
 	}
@@ -141,6 +153,8 @@ func (r *Result) wrong(operation string, a *Args) string {
 	case operation == Reserve && (r.Lease > 0) != (len(r.Values) == 1):
 		return fmt.Sprintf("a reserve returns lease ID %d and %d values, expected a lease with one "+
 			"value, or neither", r.Lease, len(r.Values))
+	case len(r.IDs) > 0 && len(r.IDs) != len(a.Values):
+		return fmt.Sprintf("a push of %d values returns %d IDs", len(a.Values), len(r.IDs))
 	case len(r.Results) != len(steps):
 		return fmt.Sprintf("a transaction executed %d steps, but has %d results", len(steps),
 			len(r.Results))
