@@ -11,6 +11,8 @@
 //	go test . -run TestWorkers -workers.items 1000 -workers.kills 200 -v
 //	go test . -run TestSupervised -supervised.full -v
 //	go test . -run TestKeyless -keyless.pushes 10000 -keyless.kills 50 -v
+//	go test . -run TestDelayedJobs -delayed.jobs 100000 -delayed.over 30s -delayed.kills 5 -v
+//	go test . -run TestBeanstalkd -beanstalkd.seeds 20 -beanstalkd.moments 20 -v
 //	go test . -run TestFreeze -freezes 500 -timeout 1h -v
 //	go test . -run TestParted -parted.rounds 20 -v
 //	go test . -run TestClientStall -client.stall 1m -v

@@ -36,7 +36,9 @@ func TestLargest(t *testing.T) {
 	t.Parallel() // only now: a fork while the script is being written would make it busy
 	c := limited{proc.Start(t, o), t}
 	for _, operation := range native.Operations.All {
-		c.fill()
+		if c.fill(); operation.Name == "delayed" {
+			c.fillWith(inADay)
+		}
 		for _, r := range pastLimits(t, operation) {
 			status, body := c.send(c.Node(1), r.rawRequest)
 			if status != 400 && status != 413 || !strings.Contains(body, r.limit) {
@@ -55,6 +57,11 @@ func TestLargest(t *testing.T) {
 			status == 413 || status >= 500 {
 			t.Errorf("the largest %s gets %d %.300s", operation.Name, status, body)
 		}
+	}
+	push := largestOf(t, native.Operations.Named("push"), "")
+	for _, delay := range []string{inADay, `"delay_ms":1,`} {
+		c.fill()
+		c.crowd("push with "+delay, rawRequest{"POST", push.path, "{" + delay + push.body[1:], ""})
 	}
 	c.fill()
 	c.until200(rawRequest{"POST", "/v1/stacks/" + largeName("stack") + "/pop", `{"count":16}`, "kept"})
@@ -104,9 +111,14 @@ func (c limited) restart() {
 }
 
 // fill leaves a stack, a key and a decision that have the largest replies, and nothing else.
-func (c limited) fill() {
+func (c limited) fill() { c.fillWith("") }
+
+const inADay = `"delay_ms":86400000,`
+
+// fillWith is like fill, with further fields for the pushes.
+func (c limited) fillWith(fields string) {
 	stack, value := "/v1/stacks/"+largeName("stack"), `{"value":`+largeValue+"}"
-	push := rawRequest{"POST", stack + "/push", `{"values":[` + largeValue + "]}", ""}
+	push := rawRequest{"POST", stack + "/push", "{" + fields + `"values":[` + largeValue + "]}", ""}
 	c.until200(slices.Concat(
 		[]rawRequest{{method: "DELETE", path: stack}}, slices.Repeat([]rawRequest{push}, 20),
 		[]rawRequest{
