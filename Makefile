@@ -97,12 +97,15 @@ bench: ## benchmarks
 
 BENCH = $(GO) build -C bench -o out/peers ./peers && bench/out/peers
 
-bench-peers: build bench/out/etcd ## drystone beside etcd, Redis, hashicorp/raft and a floor (Linux), 12 minutes; PEERS='-help'
+bench-peers: build bench/out/etcd bench/out/nats-server ## drystone beside etcd, Redis, job queues, hashicorp/raft and a floor (Linux), 15 minutes; PEERS='-help'
 	$(BENCH) $(PEERS)
 
 bench/out/etcd: bench/etcd/go.mod
 	$(GO) build -C bench/etcd -o ../out/etcd go.etcd.io/etcd/server/v3
 	@touch $@
+
+bench/out/nats-server:
+	GOBIN='$(CURDIR)/bench/out' $(GO) install github.com/nats-io/nats-server/v2@v2.15.3
 
 compare: build ## pushes per second and CPU per push: ./drystone against A=another-binary; COMPARE='-rounds 20'
 	$(BENCH) compare $(COMPARE) $(A)
@@ -110,7 +113,7 @@ compare: build ## pushes per second and CPU per push: ./drystone against A=anoth
 scale: ## memory, latency and restart time by number of keys and items: VALUES=1000000,10000000
 	$(BENCH) scale -values $(VALUES)
 
-interference: build ## what mass expiry and unrelated watchers cost a node and its writes (Linux); INTERFERENCE='-help'
+interference: build ## what mass expiry, delayed items and unrelated watchers cost a node and its writes (Linux); INTERFERENCE='-help'
 	$(BENCH) interference $(INTERFERENCE)
 
 module: ## give the module a path of your own in every file: MODULE=example.com/me/drystone

@@ -38,6 +38,9 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 				byName[c.name] = c
 			}
 		}
+		if r.Delays > 0 {
+			benchBlocks["delays"] = formatDelays(*r)
+		}
 		if m, ok := r.fitModel(); ok {
 			blocks["model"] = formatBlock(m.fitTable(r).markdown(), r.caption(),
 				m.parameterTable().markdown(), m.predictionTable().markdown())
@@ -60,6 +63,10 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 			"(../pictures/performance.svg)", formatRatios(all), formatCaptions(all))
 		benchBlocks["peers"] = formatBlock(formatTargets(all), formatLatencies(all), formatCaptions(all))
 	}
+	if all := groups[jobsGroup]; all != nil {
+		blocks["jobs"] = formatBlock(formatRatios(all), formatCaptions(all))
+		benchBlocks["jobs"] = formatBlock(formatTargets(all), formatLatencies(all), formatCaptions(all))
+	}
 	if all := slices.Concat(groups["large"], groups["elections"]); all != nil {
 		blocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))
 		benchBlocks["large"] = formatBlock(formatTargets(all), formatCaptions(all))
@@ -74,6 +81,17 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 		return replaceBlocks(filepath.Join(root, readme), map[string]string{"headline": headline})
 	}
 	return nil
+}
+
+// formatDelays returns the rows about delayed items from a run of `make interference`.
+func formatDelays(r results) string {
+	r.plan = interferencePlan(0, 0, r.Delays, 0)
+	t := table{{"", "drystone", "ratio (lowest to highest)", "target"}}
+	for _, c := range r.comparisons() {
+		cells := c.cells()
+		t = append(t, []string{c.title, cells[1], cells[4], cells[5]})
+	}
+	return formatBlock(t.markdown(), r.caption())
 }
 
 func replaceBlocks(path string, blocks map[string]string) error {

@@ -14,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// expiry is a way to fill a node with keys or leases that expire.
+// expiry is a way to fill a node with keys, leases or delays that expire.
 type expiry struct {
 	name        string
 	limit       float64 // on the CPU time of ten times as many, relative to the usual number
@@ -23,6 +23,7 @@ type expiry struct {
 	fillTime    time.Duration // allowed for each key or lease; a run adapts it to the machine
 	interval    time.Duration // between two deadlines
 	queued      bool          // each needs an item in the stack "stack"
+	delayed     bool          // they are delayed items of that stack
 	request     func(from, to int, ttl time.Duration) (route, body string)
 }
 
@@ -57,7 +58,11 @@ func (e *expiry) addTo(p *plan, usual int) {
 		return s.CPU * s.PerSecond * s.Seconds / 1000
 	}}
 	slowest := metric{" ms", true, func(s load.Sample) float64 { return s.Max }}
-	baseline, limit := "", float64(noTarget)
+	latest := metric{" ms", true, func(s load.Sample) float64 { return s.Late }}
+	baseline, limit, writeLimit := "", float64(noTarget), float64(noTarget)
+	if e.delayed {
+		writeLimit = maxLateMs
+	}
 	for _, count := range []int{usual, 10 * usual} {
 		name := fmt.Sprintf("drystone-%d-%s", count, e.name)
 		p.experiments = append(p.experiments, experiment{
@@ -67,7 +72,10 @@ func (e *expiry) addTo(p *plan, usual int) {
 		})
 		ours, title := name+" expiry", fmt.Sprintf("%d %s expire: ", count, e.name)
 		p.rows = append(p.rows, newRow(e.name, title+"CPU", allCPU, limit, ours, baseline),
-			newRow(e.name, title+"slowest write", slowest, noTarget, ours, ""))
+			newRow(e.name, title+"slowest write", slowest, writeLimit, ours, ""))
+		if e.delayed {
+			p.rows = append(p.rows, newRow(e.name, title+"lateness of a lease", latest, maxLateMs, ours, ""))
+		}
 		baseline, limit = ours, e.limit
 	}
 }
@@ -94,7 +102,7 @@ func (e *expiry) measure(ctx context.Context, t *trial, count, runs int) error {
 		}
 		mean.CPU += s.CPU / float64(runs)
 		mean.Seconds += s.Seconds / float64(runs)
-		mean.Max = max(mean.Max, s.Max)
+		mean.Max, mean.Late = max(mean.Max, s.Max), max(mean.Late, s.Late)
 	}
 	if err != nil {
 		return err
@@ -114,7 +122,8 @@ func (e *expiry) run(ctx context.Context, t *trial, count int) (s load.Sample, _
 		return s, err
 	}
 	isLate, filled := err != nil, time.Since(began)
-	done, err := watchMarker(ctx, n, last)
+	var lateMs float64
+	done, err := e.watch(ctx, n, first, last, &lateMs)
 	if err != nil {
 		return s, err
 	}
@@ -134,7 +143,7 @@ func (e *expiry) run(ctx context.Context, t *trial, count int) (s load.Sample, _
 			select {
 			case err := <-done:
 				s.CPU = float64((load.CPUTime(t.pids()...) - before).Microseconds()) / float64(count)
-				s.Seconds = time.Since(began).Seconds()
+				s.Seconds, s.Late = time.Since(began).Seconds(), lateMs
 				return err
 			case <-time.After(writeInterval):
 			}
@@ -167,6 +176,23 @@ func (e *expiry) fill(ctx context.Context, n *node, count int, first time.Time) 
 	parts := (count + e.perRequest - 1) / e.perRequest
 	err := load.Each(ctx, slices.Repeat([]load.Call{call}, e.connections), parts)
 	return last, err
+}
+
+// watch reports on the channel when all has expired. For delayed items, which a marker would
+// overtake, it first sets lateMs to the result of probeLeases.
+func (e *expiry) watch(ctx context.Context, n *node, first, last time.Time, lateMs *float64) (
+	<-chan error, error,
+) {
+	if !e.delayed {
+		return watchMarker(ctx, n, last)
+	}
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		*lateMs, err = probeLeases(ctx, n, first)
+		done <- err
+	}()
+	return done, nil
 }
 
 // watchMarker puts a key that expires just after last, and reports on the channel when a watcher

@@ -23,24 +23,31 @@ const maxWatcherRatio = 1.5
 // and at ten times that.
 func interferenceMode(o *options) func(context.Context) error {
 	o.rounds, o.duration = 3, time.Second
+	o.command = "make interference INTERFERENCE"
 	const also = "; also measured with 10 times as many; 0 skips these rows"
 	keys := flag.Int("keys", 100_000, "number of keys that expire at the same time"+also)
 	leases := flag.Int("leases", 10_000, "number of leases that expire one after another"+also)
+	delays := flag.Int("delays", 100_000, "number of delayed items that fall due together"+also)
 	watchers := flag.Int("watchers", 200, "number of watchers on keys that are not written"+also)
+	flag.StringVar(&o.resultsPath, "save", "", "save the results to this file, for -docs")
 	declareProfileFlag(o)
 	setUsage("make interference INTERFERENCE='FLAGS'", nil)
 	return func(ctx context.Context) error {
-		return run(ctx, o, interferencePlan(*keys, *leases, *watchers), os.Stdout)
+		return run(ctx, o, interferencePlan(*keys, *leases, *delays, *watchers), os.Stdout)
 	}
 }
 
-func interferencePlan(keys, leases, watchers int) plan {
-	p := plan{strict: true}
+func interferencePlan(keys, leases, delays, watchers int) plan {
+	p := plan{strict: true, delays: delays}
 	if keys > 0 {
 		keysTogether.addTo(&p, keys)
 	}
 	if leases > 0 {
 		leasesInTurn.addTo(&p, leases)
+	}
+	if delays > 0 {
+		addLateness(&p)
+		delaysTogether.addTo(&p, delays)
 	}
 	if watchers > 0 {
 		e := experiment{name: "watchers", nodes: 1, run: measureWatchers}

@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// TestRound runs real clusters of every system but etcd, which takes long to compile. With
+// TestRound runs real clusters of every system that needs no other program. With
 // profiles, the store runs in this binary.
 func TestRound(t *testing.T) {
 	dir := t.TempDir()
@@ -29,7 +29,7 @@ func TestRound(t *testing.T) {
 		rounds:  1, duration: 50 * time.Millisecond, progress: t.Output(),
 		dataDir: dir, profileDir: dir, resultsPath: filepath.Join(dir, "results.json"),
 	}
-	p, err := selectRows("push/64,client,failover,log/64,floor/64")
+	p, err := selectRows("push/64,client,failover,log/64,floor/64,jobs/nats/64")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,17 +41,18 @@ func TestRound(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := r.comparisons()
-	if len(all) != 5 {
-		t.Errorf("%d of 5 rows have results", len(all))
+	if len(all) != 6 {
+		t.Errorf("%d of 6 rows have results", len(all))
 	}
 	for _, c := range all {
-		if withEtcd := c.baselines[0].system() == "etcd"; c.value <= 0 || (c.theirs > 0) == withEtcd {
+		measured := strings.Contains(o.systems, c.baselines[0].system())
+		if c.value <= 0 || (c.theirs > 0) != measured {
 			t.Errorf("%s: drystone has %v, and %q %v", c.name, c.value, c.baseline, c.theirs)
 		}
 	}
 	profiles, _ := filepath.Glob(filepath.Join(dir, "*.prof"))
 	left, _ := filepath.Glob(filepath.Join(dir, "drystone-peers-*"))
-	if len(profiles) != 6 || len(left) > 0 {
+	if len(profiles) != 8 || len(left) > 0 {
 		t.Errorf("profiles: %q; data left behind: %q", profiles, left)
 	}
 }
@@ -62,7 +63,7 @@ func TestOtherPlans(t *testing.T) {
 	for name, p := range map[string]plan{
 		"compare":      c.plan(),
 		"scale":        scalePlan([]int{1000}, 100),
-		"interference": interferencePlan(100, 0, 2),
+		"interference": interferencePlan(100, 0, 100, 2),
 	} {
 		dir := t.TempDir()
 		o := &options{
@@ -199,6 +200,19 @@ func TestDocs(t *testing.T) {
 	must(writeDocs(root, []string{saved}, io.Discard))
 	if read(performancePage) != page || read(benchPage) != notes {
 		t.Error("generating the page again changes it")
+	}
+
+	separate := &results{Scale: 1, Delays: 10, Rows: []string{"delays", "jobs/nats/64"},
+		Samples: map[series][]load.Sample{
+			"drystone-work jobs/64": withRates(7000), "nats jobs/64": withRates(1000),
+			"drystone-100-delays expiry": {{Late: 51}},
+		}}
+	must(separate.save(saved))
+	must(writeDocs(root, []string{saved}, io.Discard))
+	for _, want := range []string{"| `push/64` |", "| 7.00 (", "| 51 ms |  | ≤ 50, missed |"} {
+		if !strings.Contains(read(benchPage), want) {
+			t.Errorf("after a separate run, %s lacks %q", benchPage, want)
+		}
 	}
 	r.Scale = 0.1
 	must(r.save(saved))

@@ -16,7 +16,8 @@ type results struct {
 	Scale   float64                  `json:"scale"`
 	Machine machine                  `json:"machine"`
 	Rows    []string                 `json:"rows"`
-	Samples map[series][]load.Sample `json:"samples"` // by round
+	Delays  int                      `json:"delays,omitempty"` // see plan
+	Samples map[series][]load.Sample `json:"samples"`          // by round
 
 	plan plan
 }

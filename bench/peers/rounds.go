@@ -15,6 +15,7 @@ type plan struct {
 	rows        []row
 	experiments []experiment
 	strict      bool // the run fails if a row misses its target
+	delays      int  // the flag -delays of `make interference`, from which its rows follow
 }
 
 // standard has the rows that `make bench-peers` chooses from.
@@ -42,6 +43,9 @@ var experiments = append([]experiment{
 		[]string{"put/1", "get/64", "get/256", "mixed/256", "put/64", "put/256", failover}},
 	{"drystone-resp", 3, measureDrystoneRESP, redisWorkloads},
 	{"redis", 1, measureRedis, redisWorkloads},
+	{"beanstalkd", 1, measureBeanstalkd, jobWorkloads},
+	{"drystone-work", 3, measureDrystoneJobs, jobWorkloads},
+	{"nats", 3, measureNATS, jobWorkloads},
 	{"hashicorp", 3, measureLibrary("hashicorp"), libraryWorkloads},
 	{"hashicorp-tuned", 3, measureLibrary("hashicorp-tuned"), libraryWorkloads},
 	{"drystone-log", 3, measureLibrary("drystone"),

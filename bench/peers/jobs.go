@@ -1,0 +1,152 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strconv"
+	"sync"
+
+	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/client"
+)
+
+const jobsGroup = "jobs"
+
+// jobWorkloads are jobs/PRODUCERS. There are as many workers.
+var jobWorkloads = []string{"jobs/64", "jobs/256"}
+
+func jobRows() (all []row) {
+	for _, peer := range []string{"beanstalkd", "nats"} {
+		all = append(all, perCallers(row{
+			name: "jobs/" + peer + "/#", title: "whole jobs, # producers and workers", metric: throughput,
+			ours: "drystone-work jobs/#", baselines: []series{series(peer + " jobs/#")},
+		}, targets{64: 1, 256: 1})...)
+	}
+	return all
+}
+
+// jobQueue is one queue of a running system.
+type jobQueue struct {
+	// push returns when a job is durable. Each producer has a number, from 0.
+	push func(ctx context.Context, producer int, job []byte) error
+	// work runs the workers until ctx ends. Each passes a job to handle, and has its
+	// acknowledgement confirmed before it handles the next.
+	work func(ctx context.Context, handle func(job []byte)) error
+}
+
+// openQueue creates a queue for a number of producers and as many workers. Its connections close
+// when ctx ends.
+type openQueue func(ctx context.Context, name string, callers int) (jobQueue, error)
+
+// measureJobs measures each workload on a new queue.
+func measureJobs(ctx context.Context, t *trial, open openQueue) error {
+	for _, workload := range t.workloads {
+		if err := t.measure(ctx, workload, func() (load.Sample, error) {
+			ctx, disconnect := context.WithCancel(ctx)
+			defer disconnect()
+			_, callers := splitWorkload(workload)
+			q, err := open(ctx, fmt.Sprint("jobs", callers), callers)
+			if err != nil {
+				return load.Sample{}, err
+			}
+			return q.measure(ctx, t.cluster, callers)
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// measure runs a closed loop: each producer pushes its next job when a worker has got the last.
+// So no backlog grows, and every job that counts is also reserved and acknowledged.
+func (q jobQueue) measure(ctx context.Context, c *cluster, callers int) (load.Sample, error) {
+	const warmUpJobs = 10 // of each producer
+	ctx, cancel := context.WithTimeout(ctx, c.timeout+c.warmUp+c.duration)
+	defer cancel()
+	ctx, stop := context.WithCancelCause(ctx)
+	calls, handled := make([]load.Call, callers), make([]chan struct{}, callers)
+	for i := range calls {
+		job := fmt.Appendf(nil, "%-*d", load.ValueBytes, i)
+		handled[i] = make(chan struct{}, 1)
+		calls[i] = func(ctx context.Context, _ int) error {
+			if err := q.push(ctx, i, job); err != nil {
+				return err
+			}
+			select {
+			case <-handled[i]:
+				return nil
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		}
+	}
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	defer stop(nil)
+	workers.Go(func() {
+		stop(q.work(ctx, func(job []byte) {
+			producer, _ := strconv.Atoi(string(bytes.TrimSpace(job))) // as formatted above
+			select {
+			case handled[producer] <- struct{}{}:
+			default:
+				stop(fmt.Errorf("a job of producer %d was delivered twice", producer))
+			}
+		}))
+	})
+	if err := load.Each(ctx, calls, warmUpJobs*callers); err != nil {
+		return load.Sample{}, err
+	}
+	return load.Measure(ctx, calls, c.spec(callers)), context.Cause(ctx)
+}
+
+// runWorkers repeats a step in each of some workers, until ctx ends or a step fails. It does not
+// wait for workers that are blocked: they end when their connections close.
+func runWorkers(ctx context.Context, workers int, step func(worker int) error) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	for worker := range workers {
+		go func() {
+			for ctx.Err() == nil {
+				if err := step(worker); err != nil {
+					fail(err)
+				}
+			}
+		}()
+	}
+	<-ctx.Done()
+	return context.Cause(ctx)
+}
+
+// measureDrystoneJobs uses the Go client for both sides, with the defaults of Work.
+func measureDrystoneJobs(ctx context.Context, t *trial) error {
+	s := &drystoneServer{cluster: t.cluster}
+	if err := s.serve(ctx); err != nil {
+		return err
+	}
+	if err := s.awaitUpgraded(ctx); err != nil {
+		return err
+	}
+	fill := func() error { return fillKeys(ctx, t.cluster, s) }
+	if err := warmUp(fill, func() error { return s.settle(ctx) }); err != nil {
+		return err
+	}
+	return measureJobs(ctx, t, func(ctx context.Context, name string, callers int) (jobQueue, error) {
+		if err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) }); err != nil {
+			return jobQueue{}, err
+		}
+		c, err := s.newClient(ctx, t.nodes[0], client.DefaultTimeout)
+		return jobQueue{
+			push: func(ctx context.Context, _ int, job []byte) error {
+				_, err := c.Push(ctx, name, [][]byte{job}, client.PushOptions{})
+				return err
+			},
+			work: func(ctx context.Context, handle func([]byte)) error {
+				return c.Work(ctx, []string{name}, func(_ context.Context, job *client.Job) error {
+					handle(job.Value)
+					return nil
+				}, client.WorkOptions{Concurrency: callers})
+			},
+		}, err
+	})
+}
