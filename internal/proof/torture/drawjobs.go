@@ -17,18 +17,28 @@ func (c *loadClient) jobStep(in set, value string) history.Step {
 	switch n := c.random.IntN(10); {
 	case n < 6 && c.leases[in.urgent()] > 0:
 		return c.settle(in.urgent())
-	case n < 3:
+	case n < 4 && c.mayStartTimers():
 		s.Do, s.Args = history.ReserveMany, c.withLease(history.Args{
 			Stacks: []string{in.urgent(), in.stack()}, Count: count,
 		})
 	case n < 6 && (c.delayed.Stack == in.stack() || c.delayed.Stack == in.urgent()):
 		s.Do, s.Args, c.delayed = history.Cancel, c.delayed, history.Args{}
-	case n < 5:
+	case n < 5 || !c.mayStartTimers():
 		s.Do = history.Delayed
 	default:
 		s.Values, s.DelayMs = []string{value, value + ".1"}[:count], c.shortMs()
 	}
 	return s
+}
+
+// mayStartTimers reports whether the client's last delayed push or batch has had time to end. If
+// so, the next one begins now. That bounds the pending ones at any rate of requests.
+func (c *loadClient) mayStartTimers() bool {
+	if time.Since(c.timersStarted) < longestMs*time.Millisecond {
+		return false
+	}
+	c.timersStarted = time.Now()
+	return true
 }
 
 // withLease adds a lease to the arguments of a reserve, and sometimes a backoff.

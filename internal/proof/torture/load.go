@@ -189,6 +189,8 @@ type loadClient struct {
 	leases  map[string]uint64           // that it has, by stack
 	delayed history.Args                // the stack and ID of the last delayed item that it has seen
 	resp    *respCaller                 // nil if it uses HTTP
+
+	timersStarted time.Time // see mayStartTimers
 }
 
 func (c *loadClient) run(ctx context.Context) {

@@ -123,7 +123,9 @@ func TestJobs(t *testing.T) {
 			s.h.Header = history.Header{ClusterVersion: 5, Began: jobsBegan}
 			c.tell(&s, ok)
 			r := All(&s.h, limit)
-			found := slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.Property == c.property })
+			found := slices.ContainsFunc(r.Problems, func(p Problem) bool {
+				return p.Property == c.property
+			})
 			if r.OK() != ok || found == ok {
 				t.Errorf("%s, correct %v: %v", c.name, ok, r.Problems)
 			}

@@ -2,6 +2,7 @@ package check
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"reflect"
@@ -23,33 +24,6 @@ type things map[string]model.Thing
 // clockSlackMs is what log time may gain on the clients' clock: it counts in ms, and each new
 // leader begins a new one.
 const clockSlackMs = 10
-
-// after returns what names stand for after a request. That can be one of several if a time may have
-// ended, and is none if the answer cannot be explained.
-func (t things) after(r *request) (all []any) {
-	for _, before := range t.due(r) {
-		if ok, next := before.step(r); ok {
-			all = append(all, next)
-		}
-	}
-	return all
-}
-
-// due returns what t may be when a request is carried out. Keys and leases whose time can be over
-// by its answer may have ended, in any order, or not.
-func (t things) due(r *request) []things {
-	all := []things{t}
-	for i := 0; i < len(all); i++ {
-		for _, name := range r.names {
-			for _, next := range all[i].ended(name, uint64(r.ret/1e6+clockSlackMs), r.part.version) {
-				if !slices.ContainsFunc(all, next.equal) {
-					all = append(all, next)
-				}
-			}
-		}
-	}
-	return all
-}
 
 // ended returns t without the key of that name, or with a lease or delay of that stack ended, for
 // each time that can be over by then.
@@ -225,10 +199,13 @@ func (t things) String() string {
 }
 
 // linear is the model for porcupine, the linearizability checker.
-var linear = (&porcupine.NondeterministicModel{
-	Init:  func() []any { return []any{things(nil)} },
-	Step:  func(state, input, _ any) []any { return state.(things).after(input.(*request)) },
-	Equal: func(a, b any) bool { return a.(things).equal(b.(things)) },
+var linear = porcupine.Model{
+	Init: func() any { return newStates(things{}) },
+	StepContext: func(ctx context.Context, state, input, _ any) (bool, any) {
+		next := state.(*states).after(ctx, input.(*request))
+		return len(next.all) > 0, next
+	},
+	Equal: func(a, b any) bool { return a.(*states).equal(b.(*states)) },
 	Partition: func(all []porcupine.Operation) (parts [][]porcupine.Operation) {
 		at := map[*part]int{}
 		for _, op := range all {
@@ -246,8 +223,8 @@ var linear = (&porcupine.NondeterministicModel{
 		r := input.(*request)
 		return asked(r.op) + " → " + told(r.answer)
 	},
-	DescribeState: func(state any) string { return state.(things).String() },
-}).ToModel()
+	DescribeState: func(state any) string { return state.(*states).String() },
+}
 
 // operations returns a part in porcupine's types. What may take effect at any later time returns
 // after all others, and has a client of its own.

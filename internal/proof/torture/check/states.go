@@ -1,0 +1,87 @@
+package check
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/model"
+)
+
+// states is the set of all that a part may be, given the responses so far. Delays and leases that
+// end in an unknown order can make it large, so it finds duplicates by their hashes.
+type states struct {
+	all    []things
+	byHash map[uint64][]things
+}
+
+func newStates(all ...things) *states {
+	s := &states{byHash: map[uint64][]things{}}
+	s.add(all...)
+	return s
+}
+
+func (s *states) add(all ...things) {
+	for _, t := range all {
+		if hash := t.hash(); !slices.ContainsFunc(s.byHash[hash], t.equal) {
+			s.all, s.byHash[hash] = append(s.all, t), append(s.byHash[hash], t)
+		}
+	}
+}
+
+// after returns the states after a request: none if its response cannot be explained, or if ctx
+// ends. Before it, the TTLs, leases and delays that can be over by its response may have ended, in
+// any order, or not.
+func (s *states) after(ctx context.Context, r *request) *states {
+	before, after := newStates(s.all...), newStates()
+	for i := 0; i < len(before.all); i++ {
+		if ctx.Err() != nil {
+			return newStates()
+		}
+		for _, name := range r.names {
+			before.add(before.all[i].ended(name, uint64(r.ret/1e6+clockSlackMs), r.part.version)...)
+		}
+		if ok, next := before.all[i].step(r); ok {
+			after.add(next)
+		}
+	}
+	return after
+}
+
+func (s *states) equal(other *states) bool {
+	for hash, all := range s.byHash {
+		for _, t := range all {
+			if !slices.ContainsFunc(other.byHash[hash], t.equal) {
+				return false
+			}
+		}
+	}
+	return len(s.all) == len(other.all)
+}
+
+func (s *states) String() string {
+	var all []string
+	for _, t := range s.all {
+		all = append(all, t.String())
+	}
+	slices.Sort(all)
+	return "{" + strings.Join(slices.Compact(all), ", ") + "}"
+}
+
+// hash covers the number of names, and where the items of the stacks are.
+func (t things) hash() (sum uint64) {
+	for _, thing := range t {
+		hash := uint64(1)
+		if s, ok := thing.(*model.Stack); ok {
+			for _, item := range s.Items {
+				hash = statemachine.HashBytes(hash+uint64(item.Place), item.Value)
+			}
+			for _, l := range s.Leases {
+				hash = statemachine.Mix(hash+uint64(l.Place), l.Number)
+			}
+		}
+		sum += hash
+	}
+	return sum
+}
