@@ -159,12 +159,13 @@ func TestDelayedItems(t *testing.T) {
 	t.Parallel()
 	url := cluster(t, 1)
 	store, ctx := connect(t, url), t.Context()
-	push := func(value string, count int, o client.PushOptions) []uint64 {
-		return must(store.Push(ctx, "mail", slices.Repeat([][]byte{[]byte(value)}, count), o))(t).Delayed
+	push := func(value string, count int, o client.DelayOptions) []uint64 {
+		values := slices.Repeat([][]byte{[]byte(value)}, count)
+		return must(store.PushDelayed(ctx, "mail", values, o))(t).IDs
 	}
 	at := time.Now().Add(5 * time.Hour)
-	reminders := push("reminder", 50, client.PushOptions{Delay: 72 * time.Hour})
-	push("<b>to anna</b>", 1, client.PushOptions{At: at})
+	reminders := push("reminder", 50, client.DelayOptions{Delay: 72 * time.Hour})
+	push("<b>to anna</b>", 1, client.DelayOptions{At: at})
 	p := open(t, url+"#queues", 1440, 600)
 	p.says("0\t0\t51\t0")
 	p.press(".list", "mail")
