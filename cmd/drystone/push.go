@@ -100,7 +100,8 @@ time that has passed, it is an ordinary push.`,
 	end.add(c, "read NUL-separated values from standard input, as from find -print0")
 	c.Flags().BoolVar(&bottom, "bottom", false, "push onto the bottom; the last value ends up lowest")
 	c.Flags().BoolVar(&mustExist, "must-exist", false, "fail if the stack does not exist")
-	c.Flags().DurationVar(&o.Delay, "delay", 0, "deliver the values after this time, such as 10m or 2d")
+	c.Flags().DurationVar(&o.Delay, "delay", 0,
+		"deliver the values after this time, such as 10m or 2d")
 	c.Flags().StringVar(&at, "at", "", "deliver the values at `TIME`, in RFC 3339 with a zone")
 	c.MarkFlagsMutuallyExclusive("delay", "at")
 	return c
