@@ -14,6 +14,7 @@ type Budget struct {
 
 	maxCost  int
 	copies   int // see costPerCopy
+	members  int // see MayTouch
 	returned int // the bytes that MayReturn has admitted
 
 	Requeued int // the bytes of the items that the command has requeued
@@ -32,9 +33,14 @@ type Stream struct {
 // may put again, as APPEND does. Watchers get each such value, so it takes memory as well as time.
 const costPerCopy = 10
 
+// CostPerMember is the ratio of the limit on the cost to the members that a request may touch. A
+// search in a large tree takes as long as a copy of so many bytes, but needs no memory.
+const CostPerMember = 4096
+
 // SetLimits sets the most that the command may cost, and the bytes that its reply may have.
 func (b *Budget) SetLimits(maxCost, room int) {
 	b.maxCost, b.copies, b.returned, b.room = maxCost, maxCost/costPerCopy, 0, room
+	b.members = maxCost / CostPerMember
 }
 
 // ResetRoom gives the next step of a transaction the room that it would have alone.
@@ -74,6 +80,19 @@ func (x *Execution) MayCopy(bytes int) bool {
 	return x.Spend(bytes)
 }
 
+// MayTouch reports whether the command may look up, add or delete so many more members of hashes,
+// sets, sorted sets and streams. If not, its code is TooManyMembers.
+func (x *Execution) MayTouch(members int) bool {
+	if x.Stream != nil {
+		return !x.Stream.Stopped()
+	}
+	if members > x.members {
+		return false
+	}
+	x.members -= members
+	return true
+}
+
 // MayReturn takes room in the reply for a value of this size, and reports whether there was any.
 func (x *Execution) MayReturn(bytes int) bool {
 	if x.Stream != nil {
@@ -103,4 +122,6 @@ func (x *Execution) Emit(r *Reply, element string) bool {
 }
 
 // ExceedsLimits reports whether the budget is the reason for a code.
-func (c Code) ExceedsLimits() bool { return c == ResultsTooLarge || c == TooCostly }
+func (c Code) ExceedsLimits() bool {
+	return c == ResultsTooLarge || c == TooCostly || c == TooManyMembers
+}

@@ -107,6 +107,8 @@ const (
 	OutOfRange // there is no item at the index
 	HasLeases  // a stack with reserved items cannot be renamed
 
+	TooManyMembers // see Execution.MayTouch
+
 	nextCode
 )
 

@@ -30,7 +30,7 @@ const (
 
 // Effect is what the quota needs to know of a command, besides the sizes before and after it.
 type Effect struct {
-	Took     bool // it has taken an item from a stack, or acknowledged one
+	Took     bool // it has taken an item or a member, or acknowledged an item
 	Pipeline bool // its steps are separate commands, which must not use each other's reserve
 
 	deadStacks    uint64 // the bytes of the dead-letter stacks that it has created

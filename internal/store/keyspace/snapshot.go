@@ -21,7 +21,8 @@ const (
 	trackedFormat = 4 // the deletions in the head, and the traits of each stack
 	longFormat    = 5 // long values; the low-water mark in the head
 	delayedFormat = 6 // delayed items; the calendar in the head
-	newestFormat  = 6
+	dictsFormat   = 7 // hashes, sets, sorted sets and streams
+	newestFormat  = 7
 )
 
 // errContradiction is a snapshot whose parts cannot have been true together.

@@ -13,6 +13,7 @@ var families = []family{
 	{sharedOperations, nil},
 	{stringOperations, stringCommands},
 	{listOperations, listCommands},
+	{dictOperations, nil},
 	{nameOperations, nameCommands},
 	{execOperations, nil},
 }

@@ -13,6 +13,8 @@ import (
 const (
 	// MaxWriteCost is the limit of a write, summed over a MULTI.
 	MaxWriteCost = 256 << 20
+	// MaxMembers is how many members such a write may touch; see Execution.MayTouch.
+	MaxMembers = MaxWriteCost / execution.CostPerMember
 	// maxReadCost is the limit of a read. Beyond it, the read is answered from a View.
 	maxReadCost = 32 << 20
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
@@ -195,31 +196,48 @@ func planKeys(p *Plan, a [][]byte) {
 	p.Step(Scan{Pattern: p.pattern(a[1]), Strings: true, Lists: true}, formatElements)
 }
 
-// planScan plans SCAN cursor [MATCH pattern] [COUNT count] [TYPE type].
-func planScan(p *Plan, a [][]byte) {
-	cursor, err := strconv.ParseUint(string(a[1]), 10, 64)
+func (p *Plan) cursor(argument []byte) uint64 {
+	cursor, err := strconv.ParseUint(string(argument), 10, 64)
 	if err != nil {
 		p.Fail(ReplyError("ERR invalid cursor"))
 	}
-	q := Scan{Cursor: cursor, Pattern: []byte("*"), Strings: true, Lists: true, Count: 10}
-	q.From = p.Caller.NameOfCursor(cursor)
-	for a = a[2:]; len(a) > 0; a = a[min(2, len(a)):] {
+	return cursor
+}
+
+// scanOptions reads MATCH and COUNT, and TYPE unless setType is nil.
+func (p *Plan) scanOptions(a [][]byte, setType func([]byte)) (pattern []byte, count uint64) {
+	for pattern, count = []byte("*"), 10; len(a) > 0; a = a[min(2, len(a)):] {
 		switch {
 		case len(a) == 1:
 			p.Fail(ErrSyntax)
 		case Is(a[0], "match"):
-			q.Pattern = p.pattern(a[1])
-		case Is(a[0], "type"):
-			q.Strings, q.Lists = Is(a[1], "string"), Is(a[1], "list")
+			pattern = p.pattern(a[1])
+		case Is(a[0], "type") && setType != nil:
+			setType(a[1])
 		case Is(a[0], "count"):
-			count := p.Integer(a[1])
-			if q.Count = uint64(count); count < 1 {
+			n := p.Integer(a[1])
+			if count = uint64(n); n < 1 {
 				p.Fail(ErrSyntax)
 			}
 		default:
 			p.Fail(ErrSyntax)
 		}
 	}
+	return pattern, count
+}
+
+// planScan plans SCAN cursor [MATCH pattern] [COUNT count] [TYPE type].
+func planScan(p *Plan, a [][]byte) {
+	q := Scan{Cursor: p.cursor(a[1]), Strings: true, Lists: true}
+	q.From = p.Caller.NameOfCursor(q.Cursor)
+	q.Pattern, q.Count = p.scanOptions(a[2:], func(class []byte) {
+		q.Strings, q.Lists, q.Dicts = Is(class, "string"), Is(class, "list"), 0
+		for _, of := range keyspace.DictTypes {
+			if Is(class, of.Class()) {
+				q.Dicts = uint64(of)
+			}
+		}
+	})
 	p.Step(q, func(f *Formatter) {
 		if r := f.Next(); !f.Failed(r) {
 			f.Array(2)

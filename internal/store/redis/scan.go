@@ -20,6 +20,7 @@ type Scan struct {
 	Pattern        []byte // see matchGlob
 	Strings, Lists bool   // which types match; both: all
 	Count          uint64 // names to look at, at least; 0: all
+	Dicts          uint64 // a type of keyspace.Dict that matches too, or 0
 }
 
 // Record is its encoding.
@@ -31,6 +32,7 @@ func (c *Scan) Record(r *codec.Record) {
 	r.Bool(&c.Strings)
 	r.Bool(&c.Lists)
 	r.Uvarint(&c.Count)
+	r.Tail(&c.Dicts)
 }
 
 // Names returns the names that it touches.
@@ -41,8 +43,8 @@ func (c *Scan) Narrow(prefix string) { c.Prefix = operation.Narrow(c.Prefix, pre
 
 func (c *Scan) wants(t keyspace.Type) bool {
 	class := t.Class()
-	return t != 0 &&
-		(c.Strings && c.Lists || c.Strings && class == "string" || c.Lists && class == "list")
+	return t != 0 && (c.Strings && c.Lists || c.Dicts == uint64(t) ||
+		c.Strings && class == "string" || c.Lists && class == "list")
 }
 
 func scan(x *Execution, _ *statemachine.Context, q Scan) (r Reply) {

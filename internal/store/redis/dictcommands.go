@@ -1,0 +1,103 @@
+package redis
+
+import (
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// TypesSince is the cluster version that added hashes, sets, sorted sets and streams.
+const TypesSince = 5
+
+// since keeps operations out of the log before a cluster version, and returns them.
+func since(version uint64, operations ...*execution.Operation) []*execution.Operation {
+	for _, o := range operations {
+		o.MinVersion = version
+	}
+	return operations
+}
+
+const (
+	kindGetMembers    execution.Kind = 42
+	kindDeleteMembers execution.Kind = 43
+	kindScanMembers   execution.Kind = 44
+	kindCountMembers  execution.Kind = 45
+)
+
+var dictOperations = since(TypesSince,
+	declareRead(kindGetMembers, "getMembers", getMembers),
+	declareWrite(kindDeleteMembers, "deleteMembers", deleteMembers, frees),
+	declareRead(kindScanMembers, "scanMembers", scanMembers),
+	declareRead(kindCountMembers, "countMembers", countMembers),
+)
+
+// planCountMembers plans a command like HLEN key.
+func planCountMembers(of keyspace.Type) PlanFunc {
+	return func(p *Plan, a [][]byte) { p.Step(CountMembers{Typed{string(a[1]), of}}, formatSize) }
+}
+
+// planDeleteMembers plans a command like HDEL key member….
+func planDeleteMembers(of keyspace.Type) PlanFunc {
+	return func(p *Plan, a [][]byte) {
+		p.Step(DeleteMembers{Typed{string(a[1]), of}, a[2:]}, formatSize)
+	}
+}
+
+// planGetMembers plans a command like HMGET key member….
+func planGetMembers(of keyspace.Type, withValues bool, f Format) PlanFunc {
+	return func(p *Plan, a [][]byte) {
+		p.Step(GetMembers{Typed{string(a[1]), of}, a[2:], withValues}, f)
+	}
+}
+
+// orNull returns a function that writes the value in an element of GetMembers, or null.
+func orNull(write func(*resp.Writer, []byte)) func(*resp.Writer, []byte) {
+	return func(w *resp.Writer, element []byte) {
+		if len(element) == 0 {
+			w.Null()
+		} else {
+			write(w, element[1:])
+		}
+	}
+}
+
+// formatArray writes the elements of the reply as an array.
+func formatArray(write func(*resp.Writer, []byte)) Format {
+	return func(f *Formatter) {
+		if r := f.Next(); !f.Failed(r) {
+			f.array(write)
+		}
+	}
+}
+
+// planScanMembers plans a command like HSCAN key cursor [MATCH pattern] [COUNT count]. writeValue
+// writes every second element.
+func planScanMembers(of keyspace.Type, writeValue func(*resp.Writer, []byte)) PlanFunc {
+	format := func(f *Formatter) {
+		if r := f.Next(); !f.Failed(r) {
+			f.Array(2)
+			f.String(strconv.FormatUint(r.Size, 10))
+			write, other := (*resp.Writer).Bulk, writeValue
+			f.array(func(w *resp.Writer, element []byte) {
+				write(w, element)
+				write, other = other, write
+			})
+		}
+	}
+	return func(p *Plan, a [][]byte) {
+		q := ScanMembers{Typed: Typed{string(a[1]), of}, Cursor: p.cursor(a[2])}
+		if p.Err == nil {
+			q.Pattern, q.Count = p.scanOptions(a[3:], nil)
+			p.Step(q, format)
+			p.failIf(a[1], of, writeEmptyPage)
+		}
+	}
+}
+
+func writeEmptyPage(w *resp.Writer) {
+	w.Array(2)
+	w.String("0")
+	w.Array(0)
+}
