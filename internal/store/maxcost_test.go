@@ -38,6 +38,10 @@ func drawMetered(d *model.RedisDrawer) []byte {
 			Stacks: []string{d.Name(), d.Name(), d.Name()}, Count: uint64(1 + d.Below(5)),
 			Each: native.Reserve{End: end, LeaseMs: 20},
 		})
+	case 6:
+		hash := redis.Typed{Name: d.Name(), Type: keyspace.Hash}
+		set := redis.SetMembers{Typed: hash, Elements: [][]byte{d.Value(), d.Value()}}
+		return redis.Operations.Encode(nil, redis.Exec{Steps: steps(set, put(), set)})
 	case 4:
 		return redis.Operations.Encode(nil, redis.Exec{Steps: steps(put(), push(), put(), put())})
 	}
@@ -50,7 +54,7 @@ func TestMaxCostIsAnUpperBound(t *testing.T) {
 	for version := uint64(3); version <= api.ClusterVersion; version++ {
 		r := rand.New(rand.NewPCG(version, 0))
 		d := &model.RedisDrawer{
-			Below: r.IntN,
+			Below: r.IntN, Version: version,
 			Name: func() string {
 				return strings.Repeat(string(rune('a'+r.IntN(4))), []int{1, keyspace.MaxNameBytes}[r.IntN(2)])
 			},

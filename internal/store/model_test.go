@@ -209,7 +209,7 @@ func redisDrawer(t *rapid.T, ctx *statemachine.Context) *model.RedisDrawer {
 	random := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), ctx.Op))
 	oneOf := func(all ...string) string { return all[random.IntN(len(all))] }
 	return &model.RedisDrawer{
-		Below: random.IntN, Now: ctx.Now, Op: ctx.Op,
+		Below: random.IntN, Now: ctx.Now, Op: ctx.Op, Version: ctx.Version,
 		Name: func() string { return oneOf("a", "a", "a", "b", "b", "a.dead", "s1") },
 		Value: func() []byte {
 			return []byte(oneOf("1", "1", "1", "x", "x", "x", "", "007", "2.5", "more than 8 bytes"))
@@ -364,6 +364,10 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 			same(native.GetKey{Key: name})
 			row := binary.AppendUvarint(binary.AppendUvarint(nil, x.Revision), x.Expires)
 			if count += len(row) + len(x.Value) + 16; x.Expires > 0 {
+				count += len(name) + 25
+			}
+		case *model.Dict:
+			if count += x.Bytes(); x.Expires > 0 {
 				count += len(name) + 25
 			}
 		case *model.Decision:

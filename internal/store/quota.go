@@ -13,7 +13,8 @@ import (
 // most frequent commands of a worker, and are spared the checkpoint.
 func neverAdds(a operation.Argument) bool {
 	switch a.(type) {
-	case *native.Pop, *redis.PopAny, *native.Ack, *native.Cancel:
+	case *native.Pop, *redis.PopAny, *native.Ack, *native.Cancel, *redis.DeleteMembers,
+		*redis.PopMembers:
 		return true
 	}
 	return false

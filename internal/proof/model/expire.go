@@ -68,6 +68,8 @@ func (s *Store) due() (all []due) {
 		switch x := thing.(type) {
 		case *Key:
 			all = append(all, due{x.Expires, name, 0, keyspace.Key})
+		case *Dict:
+			all = append(all, due{x.Expires, name, 0, x.Type})
 		case *Stack:
 			all = append(all, due{x.Expires, name, 0, keyspace.Stack})
 			for _, l := range x.Leases {

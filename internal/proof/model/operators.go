@@ -41,6 +41,8 @@ func (s *Store) browse(ctx *statemachine.Context, q native.Browse) execution.Rep
 			row.Number = x.Revision
 		case *Decision:
 			of, row.Number = keyspace.Decision, x.Index
+		case *Dict:
+			of, row.Size = x.Type, uint64(len(x.Members))
 		case *Stack:
 			of, row.Size, row.Reserved = keyspace.Stack, x.Size(), uint64(len(x.Leases))
 			row.Delayed = uint64(len(x.Delayed))

@@ -62,6 +62,15 @@ func (r redisRules) do(argument any) execution.Reply {
 	case native.Push, native.Pop, redis.PopAny, redis.Move, redis.Trim, redis.Remove, redis.SetItem,
 		redis.Insert, redis.Range, redis.Find:
 		return r.doToList(argument)
+	case redis.CountMembers, redis.GetMembers, redis.DeleteMembers, redis.ScanMembers,
+		redis.SetMembers, redis.ListMembers, redis.IncrField:
+		return r.doToMembers(argument)
+	case redis.MoveMember, redis.PopMembers, redis.SampleMembers, redis.CombineSets, redis.StoreSets:
+		return r.doToSet(argument)
+	case redis.EditBits:
+		return r.editBits(c, true)
+	case redis.ReadBits:
+		return r.editBits(c.EditBits, false)
 	case redis.Describe:
 		return r.describe(c.Name)
 	case redis.Clock:
@@ -119,6 +128,8 @@ func expiryOf(thing Thing) uint64 {
 		return x.Expires
 	case *Stack:
 		return x.Expires
+	case *Dict:
+		return x.Expires
 	}
 	return 0
 }
@@ -145,6 +156,9 @@ func (r redisRules) describe(name string) execution.Reply {
 		o.Type = keyspace.Key
 	case *Decision:
 		o.Type = keyspace.Decision
+	case *Dict:
+		inRow, inTree := x.sizes()
+		o.Type, size, extra = x.Type, len(x.Members), 16+inRow+inTree
 	case *Stack:
 		o.Type, size, extra = keyspace.Stack, len(x.Items), 256
 		for _, item := range x.Items {
@@ -181,13 +195,18 @@ func (r redisRules) deadline(name string, e redis.Expiry) (at uint64, past bool)
 	return r.ctx.LogTime + uint64(min(max(e.Ms, 0), 1<<62)), e.Ms <= 0
 }
 
-// setDeadline sets the deadline of a key or a stack that exists.
+// setDeadline sets the deadline of an object that exists.
 func (r redisRules) setDeadline(name string, at uint64, past bool) {
+	d, isDict := r.get(name).(*Dict)
 	switch k, isKey := r.get(name).(*Key); {
 	case past:
 		r.put(name, nil)
 	case isKey:
 		r.put(name, &Key{k.Value, r.ctx.Op, at})
+	case isDict:
+		d = new(*d)
+		d.Expires = at
+		r.save(name, d)
 	default:
 		s := r.Stack(r.ctx.Index, name).clone()
 		s.Expires = at
@@ -232,6 +251,9 @@ func (r redisRules) rename(c redis.Rename) execution.Reply {
 	}
 	if k, isKey := moved.(*Key); isKey {
 		moved = &Key{k.Value, r.ctx.Op, k.Expires}
+	} else if d, isDict := moved.(*Dict); isDict {
+		d = new(*d)
+		d.Revision, moved = r.ctx.Op, d
 	}
 	r.put(c.From, nil)
 	r.put(c.To, moved)
@@ -259,7 +281,11 @@ func (r redisRules) scan(q redis.Scan) (reply execution.Reply) {
 	for _, name := range names {
 		_, isString := valueOf(r.get(name))
 		matches, _ := path.Match(string(q.Pattern), name)
-		if matches && r.get(name) != nil && (isString && q.Strings || !isString && q.Lists) {
+		wanted := isString && q.Strings || !isString && q.Lists
+		if d, isDict := r.get(name).(*Dict); isDict {
+			wanted = q.Strings && q.Lists || q.Dicts == uint64(d.Type)
+		}
+		if matches && r.get(name) != nil && wanted {
 			reply.Values = append(reply.Values, []byte(name))
 		}
 	}

@@ -15,6 +15,7 @@ type RedisDrawer struct {
 	Value func() []byte
 	// Now and Op are about the Unix time in ms and the op that the operation will meet.
 	Now, Op uint64
+	Version uint64 // of the cluster; no operation of a later one is drawn
 }
 
 func oneOf[T any](d *RedisDrawer, all ...T) T { return all[d.Below(len(all))] }
@@ -31,6 +32,9 @@ func (d *RedisDrawer) Draw(read bool) []byte {
 // operation draws an operation. Pushes are frequent, so that there are lists, and flushes are rare.
 func (d *RedisDrawer) operation() *execution.Operation {
 	o := oneOf(d, redis.Operations.All...)
+	for o.MinVersion > max(d.Version, redis.Since) {
+		o = oneOf(d, redis.Operations.All...)
+	}
 	if d.Below(5) == 0 || o.Name == "flush" && d.Below(4) > 0 {
 		return redis.Operations.Named("push")
 	}
@@ -116,6 +120,7 @@ func (d *RedisDrawer) argument(zero any) any {
 			Prefix: oneOf(d, "", "", d.Name()[:1]), Cursor: oneOf(d, 0, keyspace.CursorOf(d.Name())),
 			From: oneOf(d, "", "", d.Name()), Pattern: []byte(oneOf(d, "*", "*", d.Name()+"*", "?[0-2]")),
 			Strings: few() > 0, Lists: few() > 0, Count: few(),
+			Dicts: uint64(oneOf(d, 0, keyspace.Hash, keyspace.Set)),
 		}
 	case redis.Count:
 		return redis.Count{Prefix: oneOf(d, "", d.Name()[:1])}
@@ -124,7 +129,7 @@ func (d *RedisDrawer) argument(zero any) any {
 	case redis.ReadExec:
 		return redis.ReadExec{Exec: d.exec(true)}
 	}
-	return zero // it has no arguments
+	return d.hashArgument(zero)
 }
 
 func (d *RedisDrawer) exec(readOnly bool) (c redis.Exec) {

@@ -23,7 +23,7 @@ type Store struct {
 	calendar uint64 // see calendarOf; as of the last write or expiry
 }
 
-// Thing is what a name stands for: a *Stack, a *Key, a *Decision, or nothing if it is nil.
+// Thing is what a name stands for: a *Stack, a *Key, a *Decision, a *Dict, or nothing if it is nil.
 type Thing any
 
 // NewStore returns an empty store.

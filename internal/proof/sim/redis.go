@@ -29,7 +29,7 @@ func (c *clients) drawRedis(op *operation) {
 	}
 	now := t.Context()
 	d := model.RedisDrawer{
-		Below: r.below, Now: now.Now, Op: now.Op,
+		Below: r.below, Now: now.Now, Op: now.Op, Version: t.Version,
 		Name: func() string {
 			name := pick(r, c.names[op.stack], c.names[r.below(c.world.plan.stacks)])
 			return pick(r, name, name, nameFor("key", name), "other "+name)

@@ -1,6 +1,7 @@
 package storeresp
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
@@ -82,6 +83,14 @@ func (c *conn) checkValue(bytes int) error {
 
 // UnixMs returns this node's time.
 func (*plan) UnixMs() int64 { return time.Now().UnixMilli() }
+
+// Seed is random, except in a transaction, whose retry with ONCE must be encoded alike.
+func (p *plan) Seed() uint64 {
+	if p.conn.multi.open {
+		return uint64(len(p.batch.steps))
+	}
+	return rand.Uint64()
+}
 
 // NameOfCursor returns the name of a cursor that this node remembers, or "".
 func (p *plan) NameOfCursor(cursor uint64) string { return p.conn.server.cursors.name(cursor) }

@@ -7,6 +7,9 @@ import (
 // MaxPatternBytes bounds the pattern of a Scan. With the bound on names, it bounds one match.
 const MaxPatternBytes = 2048
 
+// maxMatchSteps ends a match without a result. Only a text that is longer than a name reaches it.
+const maxMatchSteps = 8 << 20
+
 // matchGlob reports whether a name matches a pattern of Redis, and how many steps that took. In the
 // pattern, * stands for any bytes, ? for one, [a-z] and [^a-z] for one of a class, and a backslash
 // quotes the next byte. Only the last * is ever tried again, so the time is at most quadratic.
@@ -31,7 +34,7 @@ func matchGlob(pattern []byte, name string) (matches bool, steps int) {
 		switch steps += length; {
 		case ok:
 			p, n = p+length, n+1
-		case afterStar < 0:
+		case afterStar < 0, steps > maxMatchSteps:
 			return false, steps
 		default:
 			starTo++

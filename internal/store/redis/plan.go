@@ -18,6 +18,8 @@ type Caller interface {
 	CheckValue(bytes int) error
 	// UnixMs returns the wall-clock time.
 	UnixMs() int64
+	// Seed returns a number by which the random choices of two reads of the same state differ.
+	Seed() uint64
 	// NameOfCursor returns the name that a cursor of SCAN stands for, or "" to let the store find it.
 	NameOfCursor(cursor uint64) string
 }

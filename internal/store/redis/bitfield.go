@@ -1,0 +1,193 @@
+package redis
+
+import (
+	"bytes"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+// BitField is an integer within a string, most significant bit first, and what to do with it.
+type BitField struct {
+	Offset   uint64 // in bits
+	Operand  int64
+	Bits     uint8 // 1 to 63, or to 64 if Signed
+	Signed   bool
+	Action   BitAction
+	Overflow BitOverflow
+}
+
+// BitAction is what happens to a BitField.
+type BitAction uint8
+
+// The actions. IncrBits returns the new number, and the others the old one.
+const (
+	GetBits BitAction = iota
+	SetBits
+	IncrBits
+)
+
+// BitOverflow is what happens to a number that its BitField cannot hold.
+type BitOverflow uint8
+
+// The number loses its upper bits, becomes the nearest that fits, or is not stored.
+const (
+	WrapBits BitOverflow = iota
+	SaturateBits
+	FailBits
+)
+
+// maxBitOffset is the last bit of Redis's longest string.
+const maxBitOffset = 1<<32 - 1
+
+// Record is its encoding.
+func (c *BitField) Record(r *codec.Record) {
+	r.Uvarint(&c.Offset)
+	r.Varint(&c.Operand)
+	r.Byte(&c.Bits)
+	r.Bool(&c.Signed)
+	r.Byte((*byte)(&c.Action))
+	r.Byte((*byte)(&c.Overflow))
+}
+
+func (c *BitField) valid() bool {
+	return c.Offset <= maxBitOffset && c.Bits > 0 && (c.Bits < 64 || c.Bits == 64 && c.Signed)
+}
+
+// wrap returns the number that the lowest bits of n stand for.
+func (c *BitField) wrap(n int64) int64 {
+	unused := 64 - c.Bits
+	if c.Signed {
+		return n << unused >> unused
+	}
+	return int64(uint64(n) << unused >> unused)
+}
+
+// load returns the number in a value, which counts as followed by zeros.
+func (c *BitField) load(value []byte) (n int64) {
+	for at := c.Offset; at < c.Offset+uint64(c.Bits); at++ {
+		if n <<= 1; at/8 < uint64(len(value)) {
+			n |= int64(value[at/8] >> (7 - at%8) & 1)
+		}
+	}
+	return c.wrap(n)
+}
+
+func (c *BitField) store(value []byte, n int64) {
+	for at := c.Offset + uint64(c.Bits); at > c.Offset; n >>= 1 {
+		at--
+		value[at/8] = value[at/8]&^(0x80>>(at%8)) | byte(n&1)<<(7-at%8)
+	}
+}
+
+// next returns the number that replaces old, and false if there is none.
+func (c *BitField) next(old int64) (n int64, ok bool) {
+	if c.Action == SetBits {
+		old = 0
+	}
+	n, down := old+c.Operand, c.Operand < 0
+	if fits := n == c.wrap(n) && (n < old) == down; fits || c.Overflow != SaturateBits {
+		return c.wrap(n), fits || c.Overflow == WrapBits
+	}
+	least := int64(0)
+	if c.Signed {
+		least = -1 << (c.Bits - 1)
+	}
+	if down && (c.Signed || c.Action == IncrBits) { // an unsigned SET takes its operand as unsigned
+		return least, true
+	}
+	return c.wrap(least - 1), true
+}
+
+// apply carries out the action, and returns its result in decimal, or "" if it has failed.
+func (c *BitField) apply(value []byte) string {
+	result := c.load(value)
+	if c.Action != GetBits {
+		n, ok := c.next(result)
+		if !ok {
+			return ""
+		}
+		if c.store(value, n); c.Action == IncrBits {
+			result = n
+		}
+	}
+	return strconv.FormatInt(result, 10)
+}
+
+// EditBits applies actions to the value of a key in order. It first creates the key, or pads it
+// with zeros, to hold all fields that it may write. Reply.Values has the result of each action.
+type EditBits struct {
+	Name    string
+	Actions []BitField
+}
+
+// Record is its encoding.
+func (c *EditBits) Record(r *codec.Record) {
+	r.String(&c.Name)
+	codec.List(r, &c.Actions)
+}
+
+// Fields returns its name.
+func (c *EditBits) Fields() []operation.Field { return onlyName(&c.Name) }
+
+// length returns the bytes that a value needs for the writes.
+func (c *EditBits) length() (length uint64) {
+	for _, f := range c.Actions {
+		if f.Action != GetBits {
+			length = max(length, (f.Offset+uint64(f.Bits)+7)/8)
+		}
+	}
+	return length
+}
+
+func (c *EditBits) apply(x *Execution, value []byte) (r Reply) {
+	if !x.MayTouch(len(c.Actions)) {
+		return Reply{Code: execution.TooManyMembers}
+	}
+	for _, f := range c.Actions {
+		if !f.valid() {
+			return Reply{Code: execution.BadRequest}
+		} else if !x.Emit(&r, f.apply(value)) {
+			return Reply{Code: execution.ResultsTooLarge}
+		}
+	}
+	return r
+}
+
+// editBits works on a copy, because snapshots and watchers share the stored value.
+func editBits(x *Execution, ctx *statemachine.Context, c EditBits) Reply {
+	o, code := stringToChange(x, c.Name)
+	length := max(c.length(), o.Size)
+	switch {
+	case code != execution.OK:
+		return Reply{Code: code}
+	case length > ctx.Settings.MaxValueBytes:
+		return Reply{Code: execution.TooLarge}
+	case !x.MayCopy(int(length)):
+		return Reply{Code: execution.TooCostly}
+	}
+	value := make([]byte, length)
+	copy(value, o.Value)
+	r := c.apply(x, value)
+	if r.Code == execution.OK && !bytes.Equal(value, o.Value) {
+		x.ReplaceByKey(&o, value, o.Expires)
+	}
+	return r
+}
+
+// ReadBits is an EditBits with no other action than GetBits, as a read.
+type ReadBits struct{ EditBits }
+
+func readBits(x *Execution, _ *statemachine.Context, q ReadBits) Reply {
+	switch o := lookUp(x, q.Name); {
+	case q.length() > 0:
+		return Reply{Code: execution.BadRequest}
+	case o.Type != 0 && !isString(&o):
+		return Reply{Code: execution.WrongType}
+	default:
+		return q.apply(x, o.Value)
+	}
+}

@@ -1,0 +1,152 @@
+package redis
+
+import (
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// SetMembers adds members to a hash or a set, or creates it. Reply.Size is how many are new.
+type SetMembers struct {
+	Typed
+	Elements [][]byte // the members; in a hash, each is followed by its value
+	IfAbsent bool     // a member that exists keeps its value
+}
+
+// Record is its encoding.
+func (c *SetMembers) Record(r *codec.Record) {
+	c.Typed.Record(r)
+	r.Values(&c.Elements)
+	r.Bool(&c.IfAbsent)
+}
+
+func setMembers(x *Execution, ctx *statemachine.Context, c SetMembers) (r Reply) {
+	width := 1
+	if c.Type == keyspace.Hash && len(c.Elements)%2 == 0 {
+		width = 2
+	} else if c.Type != keyspace.Set {
+		return Reply{Code: execution.BadRequest}
+	}
+	d, code := dictToChange(x, c.Type, c.Name)
+	switch {
+	case code != execution.OK:
+		return Reply{Code: code}
+	case execution.TooLong(ctx, c.Elements...):
+		return Reply{Code: execution.TooLarge}
+	case !x.MayTouch(len(c.Elements) / width):
+		return Reply{Code: execution.TooManyMembers}
+	}
+	before, changed := d.Len(), false
+	for i := 0; i < len(c.Elements); i += width {
+		member, value := string(c.Elements[i]), ""
+		if c.Type == keyspace.Hash {
+			value = string(c.Elements[i+1])
+		}
+		if !c.IfAbsent || !d.Has(member) {
+			d.Set(member, value)
+			changed = true
+		}
+	}
+	if changed {
+		d.Save()
+	}
+	return Reply{Size: uint64(d.Len() - before)}
+}
+
+// ListMembers asks for all members, for all their values, or for both in turn.
+type ListMembers struct {
+	Typed
+	Members, Values bool
+}
+
+// Record is its encoding.
+func (c *ListMembers) Record(r *codec.Record) {
+	c.Typed.Record(r)
+	r.Bool(&c.Members)
+	r.Bool(&c.Values)
+}
+
+func listMembers(x *Execution, _ *statemachine.Context, q ListMembers) (r Reply) {
+	d, code := q.dict(x)
+	if code != execution.OK || !q.Members && !q.Values {
+		return Reply{Code: code}
+	} else if !x.MayTouch(d.Len() / listedPerTouch) {
+		return Reply{Code: execution.TooManyMembers}
+	}
+	for member, value := range d.From(0) {
+		if q.Members && !x.Emit(&r, member) || q.Values && !x.Emit(&r, value) {
+			return Reply{Code: execution.ResultsTooLarge}
+		}
+	}
+	return r
+}
+
+// listedPerTouch is how many members can be read in order in the time that it takes to find one.
+const listedPerTouch = 4
+
+// IncrField adds a decimal number to a field of a hash, and returns the sum. A missing field counts
+// as 0.
+type IncrField struct {
+	Name, Field string
+	By          []byte
+	Float       bool // otherwise both numbers must be integers
+}
+
+// Record is its encoding.
+func (c *IncrField) Record(r *codec.Record) {
+	r.String(&c.Name)
+	r.String(&c.Field)
+	r.Bytes(&c.By)
+	r.Bool(&c.Float)
+}
+
+// Fields returns its name.
+func (c *IncrField) Fields() []operation.Field { return onlyName(&c.Name) }
+
+func incrField(x *Execution, ctx *statemachine.Context, c IncrField) Reply {
+	d, code := dictToChange(x, keyspace.Hash, c.Name)
+	if code != execution.OK {
+		return Reply{Code: code}
+	} else if !x.MayTouch(1) {
+		return Reply{Code: execution.TooManyMembers}
+	}
+	value, found := d.Get(c.Field)
+	if !found {
+		value = "0"
+	}
+	add := addIntegers
+	if c.Float {
+		add = AddFloats
+	}
+	sum, cost, code := add([]byte(value[:min(len(value), maxFloatBytes)]), c.By)
+	switch affordable := x.Spend(cost); {
+	case code != execution.OK:
+		return Reply{Code: code}
+	case execution.TooLong(ctx, sum, []byte(c.Field)):
+		return Reply{Code: execution.TooLarge}
+	case !affordable:
+		return Reply{Code: execution.TooCostly}
+	case !x.MayReturn(len(sum)):
+		return Reply{Code: execution.ResultsTooLarge}
+	}
+	d.Set(c.Field, string(sum))
+	d.Save()
+	return Reply{Values: x.Values.Only(sum)}
+}
+
+// addIntegers is AddFloats for integers of 64 bits.
+func addIntegers(a, b []byte) (sum []byte, cost int, code execution.Code) {
+	x, xValid := ParseInteger(a)
+	y, yValid := ParseInteger(b)
+	switch {
+	case !xValid || !yValid:
+		return nil, 0, execution.NotANumber
+	case y > 0 && x+y < x, y < 0 && x+y > x:
+		return nil, 0, execution.Overflow
+	}
+	return strconv.AppendInt(nil, x+y, 10), 0, execution.OK
+}

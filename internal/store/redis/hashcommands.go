@@ -1,0 +1,96 @@
+package redis
+
+import (
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+const (
+	kindSetMembers  execution.Kind = 46
+	kindListMembers execution.Kind = 47
+	kindIncrField   execution.Kind = 48
+)
+
+var hashOperations = since(TypesSince,
+	declareWrite(kindSetMembers, "setMembers", setMembers, 0),
+	declareRead(kindListMembers, "listMembers", listMembers),
+	declareWrite(kindIncrField, "incrField", incrField, 0),
+)
+
+var hashCommands = []*Command{
+	data("hset", -4, Writes, oneKey, planSetMembers(keyspace.Hash, false, formatSize)),
+	data("hmset", -4, Writes, oneKey, planSetMembers(keyspace.Hash, false, formatOK)),
+	data("hsetnx", 4, Writes, oneKey, planSetMembers(keyspace.Hash, true, formatSize)),
+	data("hget", 3, Reads, oneKey, planGetMembers(keyspace.Hash, true, formatFirst(writeFound))),
+	data("hmget", -3, Reads, oneKey, planGetMembers(keyspace.Hash, true, formatArray(writeFound))),
+	data("hexists", 3, Reads, oneKey, planGetMembers(keyspace.Hash, false, formatFirst(writeExists))),
+	data("hstrlen", 3, Reads, oneKey, planGetMembers(keyspace.Hash, false, formatSize)),
+	data("hdel", -3, Writes, oneKey, planDeleteMembers(keyspace.Hash)),
+	data("hlen", 2, Reads, oneKey, planCountMembers(keyspace.Hash)),
+	data("hgetall", 2, Reads, oneKey, planListMembers(keyspace.Hash, true, true, formatMap)),
+	data("hkeys", 2, Reads, oneKey, planListMembers(keyspace.Hash, true, false, formatElements)),
+	data("hvals", 2, Reads, oneKey, planListMembers(keyspace.Hash, false, true, formatElements)),
+	data("hincrby", 4, Writes, oneKey, planHIncrBy),
+	data("hincrbyfloat", 4, Writes, oneKey, planHIncrByFloat),
+	data("hscan", -3, Reads, oneKey, planScanMembers(keyspace.Hash, (*resp.Writer).Bulk)),
+}
+
+var writeFound = orNull((*resp.Writer).Bulk)
+
+// writeExists writes an element of GetMembers without values as 0 or 1.
+func writeExists(w *resp.Writer, element []byte) { w.Integer(int64(len(element))) }
+
+func formatMap(f *Formatter) {
+	if r := f.Next(); !f.Failed(r) {
+		f.Map(f.elements / 2)
+		f.each((*resp.Writer).Bulk)
+	}
+}
+
+func planSetMembers(of keyspace.Type, ifAbsent bool, f Format) PlanFunc {
+	return func(p *Plan, a [][]byte) {
+		if of == keyspace.Hash && len(a)%2 != 0 {
+			p.Fail(ReplyError(WrongArity(p.Name).Error()))
+		}
+		for _, element := range a[2:] {
+			p.value(element)
+		}
+		p.Step(SetMembers{Typed{string(a[1]), of}, a[2:], ifAbsent}, f)
+	}
+}
+
+func planListMembers(of keyspace.Type, members, values bool, f Format) PlanFunc {
+	return func(p *Plan, a [][]byte) {
+		p.Step(ListMembers{Typed{string(a[1]), of}, members, values}, f)
+	}
+}
+
+func planHIncrBy(p *Plan, a [][]byte) {
+	p.Integer(a[3])
+	p.Step(IncrField{string(a[1]), string(p.value(a[2])), a[3], false}, func(f *Formatter) {
+		if r := f.Next(); r.Code == execution.NotANumber {
+			f.Error("ERR hash value is not an integer")
+		} else if !f.Failed(r) {
+			writeDecimal(f.Writer, r.Values[0])
+		}
+	})
+}
+
+func planHIncrByFloat(p *Plan, a [][]byte) {
+	if by, _ := parseFloat(a[3]); by == nil {
+		p.Fail(ReplyError("ERR value is not a valid float"))
+	} else if by.IsInf() {
+		p.Fail(ReplyError("ERR value is NaN or Infinity"))
+	}
+	p.Step(IncrField{string(a[1]), string(p.value(a[2])), a[3], true}, func(f *Formatter) {
+		switch r := f.Next(); {
+		case r.Code == execution.NotANumber:
+			f.Error("ERR hash value is not a float")
+		case r.Code == execution.Overflow:
+			f.Error("ERR increment would produce NaN or Infinity")
+		case !f.Failed(r):
+			f.value(r)
+		}
+	})
+}

@@ -1,0 +1,158 @@
+package redis
+
+import (
+	"iter"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// MoveMember moves a member from one set to another. Reply.Size is 1 if the first had it.
+type MoveMember struct {
+	noFields
+	From, To, Member string
+}
+
+// Record is its encoding.
+func (c *MoveMember) Record(r *codec.Record) {
+	r.String(&c.From)
+	r.String(&c.To)
+	r.String(&c.Member)
+}
+
+// Names returns the names that it touches.
+func (c *MoveMember) Names() []string { return []string{c.From, c.To} }
+
+func moveMember(x *Execution, _ *statemachine.Context, c MoveMember) Reply {
+	from, code := dict(x, keyspace.Set, c.From)
+	to, target := dictToChange(x, keyspace.Set, c.To)
+	switch {
+	case !keyspace.ValidName(c.From) || target == execution.BadRequest:
+		return Reply{Code: execution.BadRequest}
+	case !from.Exists():
+		return Reply{Code: code}
+	case target != execution.OK || !from.Has(c.Member):
+		return Reply{Code: target}
+	case c.From == c.To:
+		return Reply{Size: 1}
+	case !x.MayTouch(2):
+		return Reply{Code: execution.TooManyMembers}
+	}
+	from.Delete(c.Member)
+	from.Save()
+	if !to.Has(c.Member) {
+		to.Set(c.Member, "")
+		to.Save()
+	}
+	x.Effect.Took = true
+	return Reply{Size: 1}
+}
+
+// drawRanks yields count random numbers below size, which follow from the seed and the size. With
+// distinct, they are the beginning of a Fisher-Yates shuffle.
+func drawRanks(seed uint64, size, count int, distinct bool) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		seed := statemachine.Mix(seed, uint64(size))
+		shifts := map[int]int{} // the shuffled number at each position, minus that position
+		for i := range count {
+			random := statemachine.Mix(seed, uint64(i))
+			rank := int(random % uint64(size))
+			if distinct {
+				j := i + int(random%uint64(size-i))
+				rank, shifts[j] = j+shifts[j], i+shifts[i]-j
+			}
+			if !yield(rank) {
+				return
+			}
+		}
+	}
+}
+
+// PopMembers removes up to Count random members from a set, and returns them. It takes fewer if the
+// reply has no room for them, except in a pipeline.
+type PopMembers struct {
+	Name  string
+	Count uint64
+}
+
+// Record is its encoding.
+func (c *PopMembers) Record(r *codec.Record) {
+	r.String(&c.Name)
+	r.Uvarint(&c.Count)
+}
+
+// Fields returns its name.
+func (c *PopMembers) Fields() []operation.Field { return onlyName(&c.Name) }
+
+func popMembers(x *Execution, ctx *statemachine.Context, c PopMembers) Reply {
+	d, code := dict(x, keyspace.Set, c.Name)
+	wanted := int(min(c.Count, uint64(d.Len())))
+	switch {
+	case !keyspace.ValidName(c.Name):
+		return Reply{Code: execution.BadRequest}
+	case wanted == 0:
+		return Reply{Code: code}
+	case !x.MayTouch(wanted):
+		return Reply{Code: execution.TooManyMembers}
+	}
+	x.Values.Reset()
+	for rank := range drawRanks(ctx.Op, d.Len(), wanted, true) {
+		member, _ := d.At(rank)
+		if !x.MayReturn(len(member)) {
+			break
+		}
+		x.Values.Add(member)
+	}
+	if n := len(x.Values.All); n == 0 || n < wanted && (x.Effect.Pipeline || x.Overdrawn(0)) {
+		return Reply{Code: execution.ResultsTooLarge}
+	}
+	for _, member := range x.Values.All {
+		d.Delete(string(member))
+	}
+	d.Save()
+	x.Effect.Took = true
+	return Reply{Values: x.Values.All}
+}
+
+// SampleMembers asks for Count random members of a set. If Distinct, there may be fewer.
+type SampleMembers struct {
+	Name     string
+	Count    uint64
+	Distinct bool
+	Seed     uint64 // see Caller.Seed
+}
+
+// Record is its encoding.
+func (c *SampleMembers) Record(r *codec.Record) {
+	r.String(&c.Name)
+	r.Uvarint(&c.Count)
+	r.Bool(&c.Distinct)
+	r.Uvarint(&c.Seed)
+}
+
+// Fields returns its name.
+func (c *SampleMembers) Fields() []operation.Field { return onlyName(&c.Name) }
+
+func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r Reply) {
+	d, code := dict(x, keyspace.Set, q.Name)
+	switch {
+	case !d.Exists():
+		return Reply{Code: code}
+	case q.Distinct && q.Count >= uint64(d.Len()):
+		return listMembers(x, ctx, ListMembers{Typed: Typed{q.Name, keyspace.Set}, Members: true})
+	case q.Count > MaxMembers: // also in a View
+		return Reply{Code: execution.TooManyMembers}
+	}
+	for rank := range drawRanks(statemachine.Mix(ctx.Op, q.Seed), d.Len(), int(q.Count), q.Distinct) {
+		if !x.MayTouch(1) {
+			return Reply{Code: execution.TooManyMembers}
+		}
+		if member, _ := d.At(rank); !x.Emit(&r, member) {
+			return Reply{Code: execution.ResultsTooLarge}
+		}
+	}
+	return r
+}

@@ -1,0 +1,182 @@
+package redis
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// SetOperator is how CombineSets combines its sets.
+type SetOperator uint8
+
+// The operators, with the order of their results.
+const (
+	SetUnion        SetOperator = iota // one set after the other
+	SetIntersection                    // that of the first smallest set
+	SetDifference                      // that of the first set
+)
+
+// maxCombinedSets bounds the names in a CombineSets, which holds a copy of each packed set.
+const maxCombinedSets = 4096
+
+// CombineSets asks for the union, the intersection or the difference of sets.
+type CombineSets struct {
+	noFields
+	Sets     [][]byte
+	Operator SetOperator
+}
+
+// Record is its encoding.
+func (c *CombineSets) Record(r *codec.Record) {
+	r.Values(&c.Sets)
+	r.Byte((*byte)(&c.Operator))
+}
+
+// Names returns the names that it touches.
+func (c *CombineSets) Names() []string { return namesOf(c.Sets) }
+
+func combineSets(x *Execution, _ *statemachine.Context, q CombineSets) (r Reply) {
+	code := q.each(x, func(member string) execution.Code {
+		if !x.Emit(&r, member) {
+			return execution.ResultsTooLarge
+		}
+		return execution.OK
+	})
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	return r
+}
+
+// StoreSets puts the result of a CombineSets in the place of whatever has a name. Reply.Size is the
+// number of its members.
+type StoreSets struct {
+	To string
+	CombineSets
+}
+
+// Record is its encoding.
+func (c *StoreSets) Record(r *codec.Record) {
+	r.String(&c.To)
+	c.CombineSets.Record(r)
+}
+
+// Names returns the names that it touches.
+func (c *StoreSets) Names() []string { return append(namesOf(c.Sets), c.To) }
+
+func storeSets(x *Execution, _ *statemachine.Context, c StoreSets) Reply {
+	d, code := dictToReplace(x, keyspace.Set, c.To)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	code = c.each(x, func(member string) execution.Code {
+		if !x.MayCopy(len(member)) {
+			return execution.TooCostly
+		}
+		d.Set(member, "")
+		return execution.OK
+	})
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	if d.Len() > 0 || lookUp(x, c.To).Type != 0 {
+		d.Save()
+	}
+	return Reply{Size: uint64(d.Len())}
+}
+
+// each passes the members of the result to emit, until that returns an error.
+func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code) execution.Code {
+	if len(c.Sets) == 0 || len(c.Sets) > maxCombinedSets || c.Operator > SetDifference {
+		return execution.BadRequest
+	} else if !x.MayTouch(len(c.Sets)) {
+		return execution.TooManyMembers
+	}
+	sets := make([]*keyspace.Dict, len(c.Sets))
+	for i, name := range c.Sets {
+		d, code := dict(x, keyspace.Set, string(name))
+		if sets[i] = &d; code != execution.OK {
+			return code
+		}
+	}
+	f := setFilter{x: x, seen: map[string]bool{}}
+	switch c.Operator {
+	case SetUnion:
+		for i, d := range sets {
+			f.pass(d, i < len(sets)-1, emit)
+		}
+	case SetIntersection:
+		slices.SortStableFunc(sets, func(a, b *keyspace.Dict) int { return a.Len() - b.Len() })
+		f.searched, f.inAll = sets[1:], true
+		f.pass(sets[0], false, emit)
+	case SetDifference:
+		var larger []*keyspace.Dict
+		for _, d := range sets[1:] {
+			if d.Len() < sets[0].Len() {
+				f.pass(d, true, func(string) execution.Code { return execution.OK })
+			} else {
+				larger = append(larger, d)
+			}
+		}
+		f.searched = append(f.searched, larger...)
+		f.pass(sets[0], false, emit)
+	}
+	return f.code
+}
+
+// setFilter passes the members that are in none of some sets, or in all of them.
+type setFilter struct {
+	x        *Execution
+	seen     map[string]bool  // the members of some sets, which spares a search in each
+	searched []*keyspace.Dict // the other sets
+	inAll    bool
+	code     execution.Code // the first error
+}
+
+// maxSeenMembers bounds the memory of a setFilter.
+const maxSeenMembers = 1 << 18
+
+// pass emits the members of d that pass. With exclude, no member of d passes afterwards.
+func (f *setFilter) pass(d *keyspace.Dict, exclude bool, emit func(string) execution.Code) {
+	remember := exclude && len(f.seen)+d.Len() <= maxSeenMembers
+	for member := range d.From(0) {
+		if f.passes(member) {
+			if f.code = emit(member); remember {
+				f.seen[member] = true
+			}
+		}
+		if f.code != execution.OK {
+			return
+		}
+	}
+	if exclude && !remember {
+		f.searched = append(f.searched, d)
+	}
+}
+
+func (f *setFilter) passes(member string) bool {
+	if !f.maySearch(member) || f.seen[member] {
+		return false
+	}
+	for _, d := range f.searched {
+		if !f.maySearch(member) || d.Has(member) != f.inAll {
+			return false
+		}
+	}
+	return true
+}
+
+func (f *setFilter) maySearch(member string) bool {
+	const passes = 4 // over the member, which is hashed, copied and compared
+	switch {
+	case f.code != execution.OK:
+	case !f.x.MayTouch(1):
+		f.code = execution.TooManyMembers
+	case !f.x.Spend(passes * len(member)):
+		f.code = execution.TooCostly
+	}
+	return f.code == execution.OK
+}
