@@ -79,11 +79,14 @@ func (g *generator) expand(pattern string) (arguments []string) {
 	return arguments
 }
 
+// Without their last argument, these commands may have more than one right reply.
+var needsLastArgument = map[string]bool{"SCAN": true, "SPOP": true, "SRANDMEMBER": true}
+
 func (g *generator) command() []string {
 	all := strings.Split(strings.Join(patterns, "; "), "; ")
 	command := g.expand(all[g.IntN(len(all))])
 	switch n := g.IntN(200); {
-	case n < 3 && len(command) > 1 && command[0] != "SCAN":
+	case n < 3 && len(command) > 1 && !needsLastArgument[command[0]]:
 		return command[:len(command)-1]
 	case n < 6:
 		return append(command, "x")
@@ -112,6 +115,7 @@ func (g *generator) round() (commands [][]string) {
 
 // normalize removes what may differ: the order of names, and the exact time.
 func normalize(command []string, r *respclient.Reply) {
+	sortMembers(command[0], r)
 	switch command[0] {
 	case "SCAN":
 		if len(r.Elements) == 2 {

@@ -13,10 +13,13 @@ import (
 // operation declares a minimum cluster version. For a service, the gateway queries the state
 // machine, which records the release that each member runs.
 
-// checkVersion returns an error unless all members can execute the call's operation.
+// checkVersion returns an error unless all members can execute the call's operation and parts.
 func (c *Call) checkVersion(ctx context.Context) *Error {
-	op := c.Operation
-	if e := c.awaitVersion(ctx, op.MinVersion); e != nil || op.Admit == nil {
+	op, version := c.Operation, c.Operation.MinVersion
+	for _, part := range c.Parts {
+		version = max(version, part.MinVersion)
+	}
+	if e := c.awaitVersion(ctx, version); e != nil || op.Admit == nil {
 		return e
 	}
 	var failed *Error

@@ -67,13 +67,13 @@ func maxCost(x *execution.Execution, a operation.Argument, limit int) int {
 func maxEditCost(elements [][]byte) int {
 	sum := keyspace.MaxSaveCost
 	for _, element := range elements {
-		sum += keyspace.TouchCost + len(element)
+		sum += execution.SearchCost + keyspace.TouchCost + len(element)
 	}
 	return sum
 }
 
-// maxSumCost bounds the cost of storing an integer, and of returning it.
-const maxSumCost = 2 * (keyspace.TouchCost + len("-9223372036854775808"))
+// maxSumCost bounds the cost of finding, storing and returning an integer.
+const maxSumCost = execution.SearchCost + 2*(keyspace.TouchCost+len("-9223372036854775808"))
 
 // maxBoundedStacks is the number of names up to which a checkpoint takes longer than their lookups.
 const maxBoundedStacks = 32
@@ -106,8 +106,8 @@ func maxReserveCost(x *execution.Execution, c *native.ReserveMany) (sum int) {
 // maxStepCost bounds what a put or a push adds to the cost by being a step, with its reply.
 const maxStepCost = 2*keyspace.TouchCost + 4 + 2*binary.MaxVarintLen64
 
-// maxExecCost bounds an Exec of puts, pushes and SetMembers. The cost of other steps would depend
-// on those before them.
+// maxExecCost bounds an Exec of puts and pushes. The cost of other steps would depend on those
+// before them.
 func maxExecCost(x *execution.Execution, c *redis.Exec, limit int) (sum int) {
 	for _, step := range c.Steps {
 		a, _ := x.StepDecoder.Decode(redis.StepOf(step), step) // a malformed step costs less
@@ -116,8 +116,6 @@ func maxExecCost(x *execution.Execution, c *redis.Exec, limit int) (sum int) {
 			sum += maxStepCost + maxCost(x, c, limit) + keyspace.MaxSetCost(c.Key, c.Value)
 		case *native.Push:
 			sum += maxStepCost + maxCost(x, c, limit)
-		case *redis.SetMembers: // a later step may delete its row
-			sum += maxStepCost + maxCost(x, c, limit) + keyspace.MaxSaveCost/2
 		default:
 			sum = keyspace.UnknownCost
 		}

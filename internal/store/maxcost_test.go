@@ -41,7 +41,7 @@ func drawMetered(d *model.RedisDrawer) []byte {
 	case 6:
 		hash := redis.Typed{Name: d.Name(), Type: keyspace.Hash}
 		set := redis.SetMembers{Typed: hash, Elements: [][]byte{d.Value(), d.Value()}}
-		return redis.Operations.Encode(nil, redis.Exec{Steps: steps(set, put(), set)})
+		return redis.Operations.Encode(nil, set)
 	case 4:
 		return redis.Operations.Encode(nil, redis.Exec{Steps: steps(put(), push(), put(), put())})
 	}

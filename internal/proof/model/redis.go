@@ -95,7 +95,9 @@ func (r redisRules) do(argument any) execution.Reply {
 		}
 		return execution.Reply{}
 	case redis.Scan:
-		return r.scan(c)
+		return r.scan(c, 0)
+	case redis.ScanType:
+		return r.scan(c.Scan, c.Type)
 	case redis.Count:
 		return r.count(c.Prefix)
 	}
@@ -261,7 +263,7 @@ func (r redisRules) rename(c redis.Rename) execution.Reply {
 }
 
 // scan takes only patterns that package path matches as Redis does.
-func (r redisRules) scan(q redis.Scan) (reply execution.Reply) {
+func (r redisRules) scan(q redis.Scan, of keyspace.Type) (reply execution.Reply) {
 	literal := q.Pattern[:bytes.IndexAny(append(bytes.Clone(q.Pattern), '*'), `*?[\`)]
 	if bytes.HasPrefix(literal, []byte(q.Prefix)) {
 		q.Prefix = string(literal)
@@ -283,7 +285,7 @@ func (r redisRules) scan(q redis.Scan) (reply execution.Reply) {
 		matches, _ := path.Match(string(q.Pattern), name)
 		wanted := isString && q.Strings || !isString && q.Lists
 		if d, isDict := r.get(name).(*Dict); isDict {
-			wanted = q.Strings && q.Lists || q.Dicts == uint64(d.Type)
+			wanted = q.Strings && q.Lists || d.Type == of
 		}
 		if matches && r.get(name) != nil && wanted {
 			reply.Values = append(reply.Values, []byte(name))

@@ -120,7 +120,6 @@ func (d *RedisDrawer) argument(zero any) any {
 			Prefix: oneOf(d, "", "", d.Name()[:1]), Cursor: oneOf(d, 0, keyspace.CursorOf(d.Name())),
 			From: oneOf(d, "", "", d.Name()), Pattern: []byte(oneOf(d, "*", "*", d.Name()+"*", "?[0-2]")),
 			Strings: few() > 0, Lists: few() > 0, Count: few(),
-			Dicts: uint64(oneOf(d, 0, keyspace.Hash, keyspace.Set)),
 		}
 	case redis.Count:
 		return redis.Count{Prefix: oneOf(d, "", d.Name()[:1])}

@@ -27,6 +27,10 @@ func (d *RedisDrawer) hashArgument(zero any) any {
 	const hash, set = keyspace.Hash, keyspace.Set
 	yes := func() bool { return d.Below(2) == 0 }
 	switch zero.(type) {
+	case redis.ScanType:
+		q := d.argument(redis.Scan{}).(redis.Scan)
+		q.Strings, q.Lists = false, false
+		return redis.ScanType{Scan: q, Type: oneOf(d, keyspace.DictTypes[:]...)}
 	case redis.CountMembers:
 		return redis.CountMembers{Typed: d.typed(keyspace.DictTypes[:]...)}
 	case redis.GetMembers:

@@ -52,7 +52,8 @@ func (c *conn) flushPipeline() {
 		case e == nil && done == 0: // the first command is too large to share a request
 			alone = rest.from + 1
 		case e == nil:
-		case r.to > r.from+1 && e.Code == api.CodeNoSpace && e.Outcome == gateway.NotApplied:
+		case r.to > r.from+1 && e.Outcome == gateway.NotApplied &&
+			(e.Code == api.CodeNoSpace || e.Code == api.CodeNeedsUpgrade):
 			alone = rest.to // some of them may succeed: pops go on while memory is full
 		default:
 			c.fail(r.span, e)

@@ -37,6 +37,10 @@ const costPerCopy = 10
 // search in a large tree takes as long as a copy of so many bytes, but needs no memory.
 const CostPerMember = 4096
 
+// SearchCost is what each such member adds to the cost, so that a batch has room for only a few
+// commands at that limit.
+const SearchCost = 128
+
 // SetLimits sets the most that the command may cost, and the bytes that its reply may have.
 func (b *Budget) SetLimits(maxCost, room int) {
 	b.maxCost, b.copies, b.returned, b.room = maxCost, maxCost/costPerCopy, 0, room
@@ -90,7 +94,8 @@ func (x *Execution) MayTouch(members int) bool {
 		return false
 	}
 	x.members -= members
-	return true
+	x.Cost += members * SearchCost
+	return !x.Overdrawn(0)
 }
 
 // MayReturn takes room in the reply for a value of this size, and reports whether there was any.

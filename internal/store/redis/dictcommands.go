@@ -24,6 +24,7 @@ const (
 	kindDeleteMembers execution.Kind = 43
 	kindScanMembers   execution.Kind = 44
 	kindCountMembers  execution.Kind = 45
+	kindScanType      execution.Kind = 56
 )
 
 var dictOperations = since(TypesSince,
@@ -31,6 +32,7 @@ var dictOperations = since(TypesSince,
 	declareWrite(kindDeleteMembers, "deleteMembers", deleteMembers, frees),
 	declareRead(kindScanMembers, "scanMembers", scanMembers),
 	declareRead(kindCountMembers, "countMembers", countMembers),
+	declareRead(kindScanType, "scanType", scanType),
 )
 
 // planCountMembers plans a command like HLEN key.

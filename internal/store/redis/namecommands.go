@@ -230,21 +230,25 @@ func (p *Plan) scanOptions(a [][]byte, setType func([]byte)) (pattern []byte, co
 func planScan(p *Plan, a [][]byte) {
 	q := Scan{Cursor: p.cursor(a[1]), Strings: true, Lists: true}
 	q.From = p.Caller.NameOfCursor(q.Cursor)
-	q.Pattern, q.Count = p.scanOptions(a[2:], func(class []byte) {
-		q.Strings, q.Lists, q.Dicts = Is(class, "string"), Is(class, "list"), 0
-		for _, of := range keyspace.DictTypes {
-			if Is(class, of.Class()) {
-				q.Dicts = uint64(of)
-			}
-		}
+	var class []byte
+	q.Pattern, q.Count = p.scanOptions(a[2:], func(argument []byte) {
+		class, q.Strings, q.Lists = argument, Is(argument, "string"), Is(argument, "list")
 	})
-	p.Step(q, func(f *Formatter) {
-		if r := f.Next(); !f.Failed(r) {
-			f.Array(2)
-			f.String(strconv.FormatUint(f.Replies.CursorOf(r.Next), 10))
-			f.array((*resp.Writer).Bulk)
+	for _, of := range keyspace.DictTypes {
+		if Is(class, of.Class()) {
+			p.Step(ScanType{q, of}, formatScan)
+			return
 		}
-	})
+	}
+	p.Step(q, formatScan)
+}
+
+func formatScan(f *Formatter) {
+	if r := f.Next(); !f.Failed(r) {
+		f.Array(2)
+		f.String(strconv.FormatUint(f.Replies.CursorOf(r.Next), 10))
+		f.array((*resp.Writer).Bulk)
+	}
 }
 
 // planTime plans TIME. It is the cluster's, by which EXPIREAT goes.

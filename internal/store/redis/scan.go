@@ -20,7 +20,6 @@ type Scan struct {
 	Pattern        []byte // see matchGlob
 	Strings, Lists bool   // which types match; both: all
 	Count          uint64 // names to look at, at least; 0: all
-	Dicts          uint64 // a type of keyspace.Dict that matches too, or 0
 }
 
 // Record is its encoding.
@@ -32,7 +31,6 @@ func (c *Scan) Record(r *codec.Record) {
 	r.Bool(&c.Strings)
 	r.Bool(&c.Lists)
 	r.Uvarint(&c.Count)
-	r.Tail(&c.Dicts)
 }
 
 // Names returns the names that it touches.
@@ -43,11 +41,29 @@ func (c *Scan) Narrow(prefix string) { c.Prefix = operation.Narrow(c.Prefix, pre
 
 func (c *Scan) wants(t keyspace.Type) bool {
 	class := t.Class()
-	return t != 0 && (c.Strings && c.Lists || c.Dicts == uint64(t) ||
-		c.Strings && class == "string" || c.Lists && class == "list")
+	return t != 0 &&
+		(c.Strings && c.Lists || c.Strings && class == "string" || c.Lists && class == "list")
 }
 
-func scan(x *Execution, _ *statemachine.Context, q Scan) (r Reply) {
+// ScanType is a Scan for the names of one type, in place of Strings and Lists.
+type ScanType struct {
+	Scan
+	Type keyspace.Type
+}
+
+// Record is its encoding.
+func (c *ScanType) Record(r *codec.Record) {
+	c.Scan.Record(r)
+	r.Byte((*byte)(&c.Type))
+}
+
+func scan(x *Execution, _ *statemachine.Context, q Scan) Reply { return scanFor(x, q, q.wants) }
+
+func scanType(x *Execution, _ *statemachine.Context, q ScanType) Reply {
+	return scanFor(x, q.Scan, func(t keyspace.Type) bool { return t != 0 && t == q.Type })
+}
+
+func scanFor(x *Execution, q Scan, wants func(keyspace.Type) bool) (r Reply) {
 	prefix := q.Prefix
 	if literal := literalPrefix(q.Pattern); strings.HasPrefix(literal, prefix) {
 		prefix = literal
@@ -68,7 +84,7 @@ func scan(x *Execution, _ *statemachine.Context, q Scan) (r Reply) {
 		if !x.Spend(keyspace.TouchCost + len(n.Name) + steps) {
 			return Reply{Code: execution.TooCostly}
 		}
-		if matches && q.wants(n.Type) && !x.Emit(&r, n.Name) {
+		if matches && wants(n.Type) && !x.Emit(&r, n.Name) {
 			return Reply{Code: execution.ResultsTooLarge}
 		}
 	}

@@ -1,0 +1,62 @@
+package storeresp_test
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+func TestHashesAndSets(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	r := c.connect(0)
+	r.run("HSET h a 1; SADD s a b c d e f g h", ":1; :8",
+		"ONCE k HINCRBY h a 1; ONCE k HINCRBY h a 1", ":2; :2",
+		"BITFIELD bits SET u8 #1048576 1; EXISTS bits", "-ERR string exceeds…; :0",
+		`HSET "" a 1; HLEN ""`, "-ERR a key must…; :0")
+	for _, request := range []string{
+		"GET /v1/kv/h", "PUT /v1/kv/h 1", "DELETE /v1/kv/s", "GET /v1/stacks/h", "PUT /v1/stacks/s",
+		"DELETE /v1/stacks/s", "POST /v1/stacks/h/push 1", "POST /v1/stacks/s/pop", "POST /v1/decide/s 1",
+	} {
+		c.http(request, "", "409 …wrong_type…")
+	}
+	drawn, replies := map[string]bool{}, map[string]bool{}
+	for range 300 {
+		drawn[r.do("SRANDMEMBER", "s").Text] = true
+	}
+	for range 2 {
+		r.run("MULTI; SRANDMEMBER s; SPOP s", "+OK; +QUEUED; +QUEUED")
+		replies[r.do("ONCE", "pop", "EXEC").String()] = true
+	}
+	if r.run("SCARD s", ":7"); len(drawn) != 8 || len(replies) != 1 {
+		t.Errorf("reads drew %v, and a transaction and its retry got %v", drawn, replies)
+	}
+}
+
+func TestMembersLimitOnlyWrites(t *testing.T) {
+	t.Parallel()
+	r, add := startCluster(t, 1, nil).connect(0), []string{"SADD", "s"}
+	for i := range redis.MaxMembers + 1 {
+		add = append(add, strconv.Itoa(i))
+	}
+	refused := fmt.Sprintf("-ERR …at most %d members…", redis.MaxMembers)
+	r.cluster.match("SADD", r.do(add...).String(), refused)
+	for part := range slices.Chunk(add[2:], 5000) {
+		r.do(append(add[:2:2], part...)...)
+	}
+	r.run("SUNIONSTORE t s; EXISTS t", refused+"; :0", "SPOP s 1000000", refused,
+		"SRANDMEMBER s -1000000", refused)
+	for _, read := range [][]string{
+		{"SMEMBERS", "s"}, {"SUNION", "s", "s"}, append([]string{"SMISMEMBER"}, add[1:]...),
+	} {
+		if got := len(r.do(read...).Elements); got != redis.MaxMembers+1 {
+			t.Errorf("%s has %d elements", read[0], got)
+		}
+	}
+	r.do("SADD", "long", strings.Repeat("a", 100_000))
+	r.run("SSCAN long 0 MATCH *"+strings.Repeat("a", 1000)+"b", "-ERR …too much…")
+}
