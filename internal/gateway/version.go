@@ -79,7 +79,11 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	if s.Health == api.HealthQuarantined {
 		return c.Refusal(api.CodeQuarantined)
 	}
-	for err == nil && s.ClusterVersion < version {
+	awaited := version
+	if c.Operation.Dialect { // during an upgrade, each command of a Redis pipeline would wait in turn
+		awaited = min(version, api.JobsSince-1)
+	}
+	for err == nil && s.ClusterVersion < awaited {
 		s, err = g.node.Status(short, s.Applied+1)
 	}
 	switch {

@@ -64,6 +64,7 @@ func TestLargestAtTheQuota(t *testing.T) {
 		return commands
 	}
 	multi(fill("SET key 1")...)
+	multi(append(fill("SADD set key"), []string{"SADD", "few", "v"})...)
 	for multi(append([]string{"RPUSH", name("jobs", 0)}, slices.Repeat([]string{"j"}, 50_000)...)) {
 	}
 	full := now(t, n)
@@ -79,6 +80,10 @@ func TestLargestAtTheQuota(t *testing.T) {
 		"incrKey": "INCR new", "decide": "DECIDE new v", "setKey": "GETSET new v",
 		"setKeys": "MSET new v new v", "takeKey": "GETEX key EX 1000", "append": "APPEND key jobs",
 		"incrFloat": "INCRBYFLOAT new 1", "popAny": "LMPOP 2 new jobs LEFT", "move": "RPOPLPUSH jobs new",
+		"setMembers": "SADD new v", "deleteMembers": "HDEL new f", "incrField": "HINCRBY new f 1",
+		"moveMember": "SMOVE set new key", "popMembers": "SPOP set", "storeSets": "SUNIONSTORE new few",
+		"editBits": "BITFIELD key SET u8 #1000 1",
+
 		"trim": "LTRIM jobs 1 -1", "remove": "LREM jobs 1 j", "setItem": "LSET jobs 0 new",
 		"insert": "LINSERT jobs BEFORE j new", "delete": "DEL new new", "expire": "EXPIRE key 2000",
 		"rename": "RENAME key new",
