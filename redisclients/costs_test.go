@@ -77,6 +77,7 @@ func fillForCosts(b *testing.B, conn *respclient.Conn, size int) *strings.Replac
 		do(append([]string{"RPUSH", "list"}, slices.Repeat([]string{"v"}, 10_000)...)...)
 	}
 	fillHashAndSet(do, size)
+	must(0, fillSortedAndStreams(conn, size))
 	do("LSET", "list", strconv.Itoa(size/2), "mid")
 	do("MSET", "k", "1", "big", strings.Repeat("x", 4*size))
 	cursor := do("SCAN", "0", "MATCH", "*none", "COUNT", strconv.Itoa(size/2)).Texts()[0]

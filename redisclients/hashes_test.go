@@ -71,7 +71,7 @@ func fillHashAndSet(do func(...string) respclient.Reply, size int) {
 func sortMembers(command string, r *respclient.Reply) {
 	width := map[string]int{
 		"HGETALL": 2, "HSCAN": 2, "HKEYS": 1, "HVALS": 1, "SMEMBERS": 1, "SSCAN": 1, "SPOP": 1,
-		"SRANDMEMBER": 1, "SINTER": 1, "SUNION": 1, "SDIFF": 1,
+		"SRANDMEMBER": 1, "SINTER": 1, "SUNION": 1, "SDIFF": 1, "ZSCAN": 2,
 	}[command]
 	if width == 0 || len(r.Elements) == 0 {
 		return

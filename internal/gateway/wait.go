@@ -21,7 +21,7 @@ const lastAttempt = 200 * time.Millisecond
 
 // blocks reports whether the call may wait until its operation is ready.
 func (c *Call) blocks() bool {
-	return c.Operation.Waits && (c.Wait > 0 || c.Operation.Probe == nil)
+	return c.Operation.Waits && (c.Wait > 0 || c.Operation.Probe == nil && c.Operation.Empty == nil)
 }
 
 // wait runs a blocking call.
@@ -42,6 +42,8 @@ func (c *Call) wait(ctx context.Context) {
 	switch {
 	case c.Operation.Probe != nil:
 		c.waitForValue(ctx)
+	case c.Operation.Empty != nil:
+		c.waitForEntries(ctx)
 	case c.Operation.Read:
 		c.waitToRead(ctx)
 	default:
@@ -69,10 +71,7 @@ func (c *Call) waitForValue(ctx context.Context) {
 	for {
 		c.claim().Release()
 		s = c.nodeCall()
-		s.Wait = &api.Wait{
-			Names: c.awaited(), AtMostMs: milliseconds(time.Until(until)),
-			TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
-		}
+		s.Wait = c.onNames(until)
 		c.gateway.node.Submit(ctx, s)
 		if c.deadline = time.Now().Add(c.timeout); s.Result.Code != api.CodeLargeReply {
 			break
@@ -93,6 +92,40 @@ func (c *Call) waitForValue(ctx context.Context) {
 	default:
 		c.recoverDuplicate(ctx, s)
 		c.resolve(s)
+	}
+}
+
+// waitForEntries runs a blocking read of the store, such as that of a stream. It waits for up to
+// Call.Wait until the read finds something.
+func (c *Call) waitForEntries(ctx context.Context) {
+	c.bodyClaim = 0
+	for until := time.Now().Add(c.Wait); ; c.Result = (Result{}) {
+		c.claim().Release()
+		s := c.nodeCall()
+		s.Wait = c.onNames(until)
+		c.gateway.node.Submit(ctx, s)
+		c.deadline, s.Wait = time.Now().Add(c.timeout), nil
+		switch {
+		case s.ReadResult.Code == api.CodeExpired && ctx.Err() != nil:
+			c.Fail(c.cancelled())
+			return
+		case s.ReadResult.Code == api.CodeMustWait: // the time is over, but this node may be stale
+			c.execute(ctx)
+			return
+		}
+		// A large reply is read again, and its entries may have been deleted by then.
+		c.retryLargeReply(ctx, s)
+		if c.resolve(s); c.Err != nil || !c.Operation.Empty(c.Result.Reply) {
+			return
+		}
+	}
+}
+
+// onNames returns the options for blocking on the call's names until a time.
+func (c *Call) onNames(until time.Time) *api.Wait {
+	return &api.Wait{
+		Names: c.awaited(), Class: c.Operation.WaitClass, AtMostMs: milliseconds(time.Until(until)),
+		TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
 	}
 }
 

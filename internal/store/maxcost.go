@@ -53,6 +53,17 @@ func maxCost(x *execution.Execution, a operation.Argument, limit int) int {
 		return x.MaxRemoveCost(c.Name) + maxEditCost(c.Elements)
 	case *redis.DeleteMembers:
 		return maxEditCost(c.Members)
+	case *redis.AddScored:
+		scores := len(c.Scores) + maxSumCost
+		return x.MaxRemoveCost(c.Name) + maxEditCost(c.Members) + scores
+	case *redis.AddEntry:
+		if c.Keep == redis.KeepAll { // its ID is two integers
+			return x.MaxRemoveCost(c.Name) + maxEditCost(c.Values) + 2*maxSumCost
+		}
+	case *redis.PopScored:
+		if c.Count == 1 && len(c.Sets) == 1 {
+			return maxPopScoredCost(x, c)
+		}
 	case *redis.IncrField:
 		if !c.Float {
 			return x.MaxRemoveCost(c.Name) + keyspace.MaxSaveCost + len(c.Field) + maxSumCost
@@ -85,6 +96,18 @@ func maxPopCost(x *execution.Execution, stack string, end keyspace.End) int {
 		return 0
 	}
 	return keyspace.MaxTakeCost + keyspace.TouchCost + len(l.At(end))
+}
+
+// maxPopScoredCost bounds the cost of taking one member from the only set, and returning it.
+func maxPopScoredCost(x *execution.Execution, c *redis.PopScored) int {
+	d, rank := x.Dict(keyspace.SortedSet, string(c.Sets[0])), 0
+	if d.Len() == 0 {
+		return 0
+	} else if c.Highest {
+		rank = d.Len() - 1
+	}
+	member, score := d.At(rank)
+	return keyspace.MaxSaveCost + 3*keyspace.TouchCost + 2*len(member) + len(score)
 }
 
 // maxReserveCost returns the cost of a reply with all items that a command asks for.

@@ -7,12 +7,15 @@ type Wait struct {
 	// Names are the objects, such as stacks, that the request waits on. When the state machine
 	// signals that one of them has something to take, the requests that wait on it are woken in order
 	// of arrival. If one of those requests is still not ready, the node assumes that the object has
-	// nothing for the others either.
+	// nothing for the others either. Reads take nothing, so they are all woken.
 	//
 	// If Names is empty, any change of the state may make the request ready. Requests with identical
 	// commands or queries then share a queue, and after a change only the first request in each queue
 	// is checked.
 	Names []string
+	// Class separates requests that wait for different things under one name, such as for a stack and
+	// for a sorted set. An offer wakes only the requests of its class.
+	Class uint8
 
 	// AtMostMs is how long the request may wait. After that it is refused with CodeMustWait. The
 	// exception, unless Strict is set, is a write with an idempotency key or in a session: it is

@@ -52,6 +52,7 @@
 //  3. An offer of n items wakes the first n sleeping requests of that name. In the queue of a
 //     command, any entry wakes the first request, which checks this node's state for the whole
 //     queue. So the cost of an entry does not grow with the number of identical requests.
+//     Reads take nothing, so an offer wakes all that wait on its name.
 //  4. A woken request makes an attempt. The state machine refuses a write (api.Request.Try) or a
 //     read (api.TryQuery) that is no longer ready. The request then sleeps again in its old place,
 //     unless an entry that it has not seen wakes it at once.

@@ -135,3 +135,21 @@ func TestNamesAreLeftTogether(t *testing.T) {
 	a.wants(next, "b")
 	a.wantsEmpty()
 }
+
+// The first requests in line wait for something else under the same name, and are not ready.
+func TestNamesKeepClassesAndReadsApart(t *testing.T) {
+	a := newBins(t)
+	otherClass := waitFor("a")
+	otherClass.Class = 1
+	write := a.submit(api.Request{Command: []byte("take never")}, otherClass)
+	read := a.peek("never", api.ReadOptions{}, waitFor("a"))
+	first := a.peek("a", api.ReadOptions{}, waitFor("a"))
+	second := a.peek("a", api.ReadOptions{}, waitFor("a"))
+	taker := a.takeAny("a")
+	a.put("a")
+	for _, served := range []replica.Ticket{first, second, taker} {
+		a.wants(served, "a")
+	}
+	a.wants(write, "")
+	a.wants(read, "")
+}

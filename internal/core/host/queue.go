@@ -33,14 +33,22 @@ type waitQueues struct {
 type queueKey struct {
 	name      string
 	isCommand bool
+	class     uint8 // see api.Wait.Class
+	reads     bool  // the reads that wait on a name have a queue apart from the writes
 }
 
 // compare orders keys, so that map iteration order never decides which request is woken first.
 func (k queueKey) compare(other queueKey) int {
+	return cmp.Or(compareBools(k.isCommand, other.isCommand), cmp.Compare(k.name, other.name),
+		cmp.Compare(k.class, other.class), compareBools(k.reads, other.reads))
+}
+
+// compareBools orders false before true.
+func compareBools(a, b bool) int {
 	switch {
-	case k.isCommand == other.isCommand:
-		return cmp.Compare(k.name, other.name)
-	case k.isCommand:
+	case a == b:
+		return 0
+	case a:
 		return 1
 	}
 	return -1
@@ -65,7 +73,7 @@ type waitQueue struct {
 // join appends w to the wait queue of each object, such as a stack, in names. If names is empty, w
 // joins the queue of requests with the same command. w does not sleep yet: the caller first checks
 // whether it is ready.
-func (qs *waitQueues) join(w *waiter, names []string) {
+func (qs *waitQueues) join(w *waiter, names []string, class uint8) {
 	if qs.byKey == nil {
 		qs.byKey, qs.byID = make(map[queueKey]*waitQueue), make(map[api.RequestID][]*waiter)
 	}
@@ -73,7 +81,7 @@ func (qs *waitQueues) join(w *waiter, names []string) {
 		qs.enqueue(w, queueKey{name: string(w.command()), isCommand: true})
 	}
 	for _, name := range names {
-		qs.enqueue(w, queueKey{name: name})
+		qs.enqueue(w, queueKey{name: name, class: class, reads: w.read != nil})
 	}
 	if w.hasID() {
 		id := sessionOrKey(w.id())
@@ -112,7 +120,7 @@ func (qs *waitQueues) onApplied(entries []statemachine.EntryDone) {
 	for i := range entries {
 		d := &entries[i]
 		for _, o := range d.Offers {
-			qs.offer(d.Index, o.Name, o.Count)
+			qs.offer(d.Index, o)
 		}
 		for _, id := range d.Settled {
 			qs.resolve(d.Index, id)
@@ -138,12 +146,22 @@ func (qs *waitQueues) onRestored(index uint64) {
 	}
 }
 
-// offer is called when the entry at index has added count items to the named object, for example by
-// a push to a stack. It wakes the first count requests that sleep in that object's wait queue.
-func (qs *waitQueues) offer(index uint64, name string, count int) {
-	if q := qs.byKey[queueKey{name: name}]; q != nil && count > 0 {
+// offer is called when the entry at index has added items to an object, for example by
+// a push to a stack. It wakes the first o.Count writes that sleep on that object, and all reads.
+func (qs *waitQueues) offer(index uint64, o statemachine.Offer) {
+	if o.Count <= 0 {
+		return
+	}
+	if q := qs.byKey[queueKey{name: o.Name, class: o.Class, reads: true}]; q != nil {
+		// No read falls asleep during an entry, so one pass serves all offers of that entry.
+		if q.offered != index {
+			qs.wakeAll(q)
+		}
 		q.offered = index
-		qs.wakeFirst(q, count)
+	}
+	if q := qs.byKey[queueKey{name: o.Name, class: o.Class}]; q != nil {
+		q.offered = index
+		qs.wakeFirst(q, o.Count)
 	}
 }
 

@@ -62,13 +62,13 @@ func TestNoOfferIsLost(t *testing.T) {
 			n := rapid.IntRange(1, 3).Draw(t, "items")
 			items += n
 			index += uint64(rapid.IntRange(0, 1).Draw(t, "entry"))
-			q.offer(index, "shelf", n)
+			q.offer(index, statemachine.Offer{Name: "shelf", Count: n})
 		}
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			switch rapid.IntRange(0, 8).Draw(t, "step") {
 			case 0, 1:
 				w := newWaiter(name())
-				q.join(w, []string{"shelf"})
+				q.join(w, []string{"shelf"}, 0)
 				all = append(all, w)
 			case 2:
 				push()
@@ -128,7 +128,7 @@ func TestNoOfferIsLost(t *testing.T) {
 // addSleeper adds a request that was not ready before the first entry.
 func addSleeper(q *waitQueues, id api.RequestID) *waiter {
 	w := newWaiter(id)
-	q.join(w, []string{"shelf"})
+	q.join(w, []string{"shelf"}, 0)
 	w.unseen = 1
 	q.sleep(w, 0)
 	return w
@@ -140,8 +140,8 @@ func TestQueueWakesInOrder(t *testing.T) {
 	for range 4 {
 		all = append(all, addSleeper(&q, api.RequestID{}))
 	}
-	q.offer(1, "another", 9)
-	q.offer(2, "shelf", 2)
+	q.offer(1, statemachine.Offer{Name: "another", Count: 9})
+	q.offer(2, statemachine.Offer{Name: "shelf", Count: 2})
 	q.leave(all[0], false) // it took nothing, so the third gets its wake-up
 	if woken := q.takeWoken(); !slices.Equal(woken, all[:3]) {
 		t.Errorf("woken are %v", woken)
@@ -152,15 +152,15 @@ func TestQueueWakesInOrder(t *testing.T) {
 func TestQueueWakesOnlySleepers(t *testing.T) {
 	var q waitQueues
 	w := newWaiter(api.RequestID{})
-	q.join(w, []string{"shelf"})
-	q.offer(1, "shelf", 1)
+	q.join(w, []string{"shelf"}, 0)
+	q.offer(1, statemachine.Offer{Name: "shelf", Count: 1})
 	q.onRestored(1)
 	if len(q.takeWoken()) != 0 {
 		t.Error("it is woken during its readiness check")
 	}
 	w.unseen = 1
 	q.sleep(w, 0) // it has not seen the offer that came meanwhile
-	q.offer(2, "shelf", 1)
+	q.offer(2, statemachine.Offer{Name: "shelf", Count: 1})
 	if woken := q.takeWoken(); len(woken) != 1 {
 		t.Errorf("it is woken %d times, not once", len(woken))
 	}
@@ -181,7 +181,7 @@ func TestQueueWakesADuplicateOfAServedRequest(t *testing.T) {
 	var q waitQueues
 	first, other := addSleeper(&q, api.RequestID{Key: "k"}), addSleeper(&q, api.RequestID{Key: "l"})
 	duplicate := addSleeper(&q, api.RequestID{Key: "k"})
-	q.offer(1, "shelf", 1)
+	q.offer(1, statemachine.Offer{Name: "shelf", Count: 1})
 	q.resolve(2, first.id())
 	q.leave(first, true)
 	if duplicate.step != woken || other.step != sleeping {
@@ -198,7 +198,7 @@ func TestQueueChecksAgainAfterAConcurrentEntry(t *testing.T) {
 	var q waitQueues
 	w := newWaiter(api.RequestID{})
 	w.unseen = 1
-	q.join(w, nil)
+	q.join(w, nil, 0)
 	q.sleep(w, 0)
 	q.onApplied([]statemachine.EntryDone{{Index: 1}})
 	q.onApplied([]statemachine.EntryDone{{Index: 2}})

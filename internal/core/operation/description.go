@@ -56,6 +56,11 @@ type Description struct {
 	// its reply as the result. If ready reports that the reply shows a value after all, the gateway
 	// runs the operation instead.
 	Probe func(names []string) (query []byte, ready func(reply []byte) bool)
+	// Empty replaces Probe for a read whose blocking is optional. It reports whether a reply has found
+	// nothing.
+	Empty func(reply []byte) bool
+	// WaitClass is the api.Wait.Class of an operation with Probe or Empty.
+	WaitClass uint8
 
 	// MinVersion is the lowest cluster version at which the operation may be called, because all
 	// members then support it. It is 0 if every version supports the operation.

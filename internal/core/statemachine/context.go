@@ -85,15 +85,18 @@ func (c *Context) NewID() uint64 {
 
 // Offer says that there is something now for which commands wait (MustWait): under which name, and
 // for how many commands it may be enough. It changes nothing that is replicated.
-func (c *Context) Offer(name string, count int) {
+func (c *Context) Offer(name string, count int) { c.OfferTo(0, name, count) }
+
+// OfferTo is Offer for the requests of one api.Wait.Class.
+func (c *Context) OfferTo(class uint8, name string, count int) {
 	if !c.watched {
 		return
 	}
-	if n := len(c.offers); n > 0 && c.offers[n-1].Name == name {
+	if n := len(c.offers); n > 0 && c.offers[n-1].Name == name && c.offers[n-1].Class == class {
 		c.offers[n-1].Count += count
 		return
 	}
-	c.offers = append(c.offers, Offer{Name: name, Count: count})
+	c.offers = append(c.offers, Offer{Name: name, Count: count, Class: class})
 }
 
 // enter prepares the context for the next call of the machine.

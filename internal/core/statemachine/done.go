@@ -51,4 +51,5 @@ type EntryDone struct {
 type Offer struct {
 	Name  string // under which they wait
 	Count int    // of requests that it may do for
+	Class uint8  // see api.Wait.Class
 }

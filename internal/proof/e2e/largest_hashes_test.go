@@ -59,13 +59,15 @@ func largestOnHashes() (setUp [][]string, requests []respRequest) {
 }
 
 // TestLargestOnHashes is TestLargestOverRESP for hashes, sets and bit fields.
-func TestLargestOnHashes(t *testing.T) {
+func TestLargestOnHashes(t *testing.T) { survivesLargest(t, largestOnHashes) }
+
+func survivesLargest(t *testing.T, largest func() (setUp [][]string, requests []respRequest)) {
 	slow.Only(t)
 	o := steady()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
 	t.Parallel()
 	c := limited{proc.Start(t, o), t}
-	setUp, requests := largestOnHashes()
+	setUp, requests := largest()
 	conn := c.dialRESP(c.Node(1))
 	defer conn.Close()
 	for end := time.Now().Add(proc.Patience); len(setUp) > 0; {

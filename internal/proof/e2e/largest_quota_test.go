@@ -84,6 +84,10 @@ func TestLargestAtTheQuota(t *testing.T) {
 		"moveMember": "SMOVE set new key", "popMembers": "SPOP set", "storeSets": "SUNIONSTORE new few",
 		"editBits": "BITFIELD key SET u8 #1000 1",
 
+		"addScored": "ZADD new 1 v", "popScored": "ZPOPMIN new", "addEntry": "XADD new * f v",
+		"removeInterval": "ZREMRANGEBYRANK new 0 0", "combineScored": "ZUNIONSTORE new 1 few",
+		"trimStream": "XTRIM new MAXLEN 0",
+
 		"trim": "LTRIM jobs 1 -1", "remove": "LREM jobs 1 j", "setItem": "LSET jobs 0 new",
 		"insert": "LINSERT jobs BEFORE j new", "delete": "DEL new new", "expire": "EXPIRE key 2000",
 		"rename": "RENAME key new",

@@ -67,6 +67,11 @@ func (r redisRules) do(argument any) execution.Reply {
 		return r.doToMembers(argument)
 	case redis.MoveMember, redis.PopMembers, redis.SampleMembers, redis.CombineSets, redis.StoreSets:
 		return r.doToSet(argument)
+	case redis.AddScored, redis.PopScored, redis.CombineScored, redis.GetRank, redis.CountInterval,
+		redis.ReadInterval, redis.RemoveInterval:
+		return r.doToSorted(argument)
+	case redis.AddEntry, redis.TrimStream, redis.ReadEntries, redis.ReadStreams:
+		return r.doToStream(argument)
 	case redis.EditBits:
 		return r.editBits(c, true)
 	case redis.ReadBits:

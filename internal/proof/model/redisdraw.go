@@ -128,7 +128,7 @@ func (d *RedisDrawer) argument(zero any) any {
 	case redis.ReadExec:
 		return redis.ReadExec{Exec: d.exec(true)}
 	}
-	return d.hashArgument(zero)
+	return d.sortedArgument(d.hashArgument(zero))
 }
 
 func (d *RedisDrawer) exec(readOnly bool) (c redis.Exec) {

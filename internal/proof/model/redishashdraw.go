@@ -37,8 +37,8 @@ func (d *RedisDrawer) hashArgument(zero any) any {
 		t := d.typed(hash, set, keyspace.SortedSet)
 		return redis.GetMembers{Typed: t, Members: d.several(d.member), WithValues: yes()}
 	case redis.DeleteMembers:
-		t := d.typed(hash, set, keyspace.SortedSet)
-		return redis.DeleteMembers{Typed: t, Members: d.several(d.member)}
+		members := append(d.several(d.member), []byte(d.streamID().Member()))
+		return redis.DeleteMembers{Typed: d.typed(keyspace.DictTypes[:]...), Members: members}
 	case redis.ScanMembers:
 		return redis.ScanMembers{
 			Typed: d.typed(hash, set, keyspace.SortedSet), Pattern: []byte(oneOf(d, "*", "1*")),

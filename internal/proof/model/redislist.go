@@ -47,6 +47,8 @@ func (r redisRules) mustWait(argument any) bool {
 		names = []string{c.From}
 	case redis.PopAny:
 		names = c.Names()
+	case redis.PopScored:
+		names = c.Names()
 	}
 	return !slices.ContainsFunc(names, func(name string) bool { return r.get(name) != nil })
 }

@@ -109,7 +109,7 @@ func (c *Conn) Receive() (Reply, error) {
 	r := Reply{Kind: line[0], Null: line[0] == '_'}
 	length, err := strconv.Atoi(text)
 	switch {
-	case complete && strings.IndexByte("+-:_", r.Kind) >= 0:
+	case complete && strings.IndexByte("+-:_,", r.Kind) >= 0:
 		r.Text = text
 	case !complete || err != nil || strings.IndexByte("$=*~%", r.Kind) < 0:
 		return r, fmt.Errorf("%q does not begin a reply", line)

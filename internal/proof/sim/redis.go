@@ -39,6 +39,10 @@ func (c *clients) drawRedis(op *operation) {
 	op.command = d.Draw(op.read)
 }
 
+// sortedQueue is the sorted set for which clients wait. Some also wait for a sorted set under the
+// name of the stack, and must not take the wake-ups of its pops.
+const sortedQueue = "sorted queue"
+
 // drawForQueue draws a write that fills the stack for which clients wait, or waits for it. No
 // client fills the other list that some wait for.
 func (c *clients) drawForQueue(op *operation) {
@@ -53,6 +57,14 @@ func (c *clients) drawForQueue(op *operation) {
 		redis.Move{From: queue, To: "moved"},
 		redis.PopAny{Stacks: [][]byte{[]byte("empty"), []byte(queue)}, Count: 1},
 		redis.PopAny{Stacks: [][]byte{[]byte(queue), []byte("empty")}, Count: 2}))
+	if c.world.truth.Version >= redis.TypesSince && r.below(3) == 0 {
+		add := redis.AddScored{
+			Name: sortedQueue, Members: push.Values, Scores: redis.Scores{}.With(float64(r.below(3))),
+		}
+		sets := [][]byte{[]byte(sortedQueue), []byte(pick(r, sortedQueue, queue))}
+		take := redis.PopScored{Sets: sets, Count: 1}
+		op.command = redis.Operations.Encode(nil, pick[any](r, add, take))
+	}
 	names := awaited(op.command)
 	op.waits = len(names) > 0 && names[0] != c.names[0] && r.below(10) > 0
 }

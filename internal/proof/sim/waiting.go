@@ -7,6 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/store"
 )
 
 // noOfferLost: as far as a node has applied the log, nobody sleeps there whose answer is known, nor
@@ -25,6 +26,7 @@ func (c *clients) wait(ticket replica.Ticket, a *attempt) *api.Wait {
 	}
 	names := awaited(c.ops[a.op].command)
 	wait := &api.Wait{Names: names, AtMostMs: atMost, TimeoutMs: timeout}
+	wait.Class = store.WriteOf(c.ops[a.op].command).WaitClass
 	// It may look, recall, try, review and ask at its end.
 	a.waits, a.timeoutMs = true, atMost+8*wait.TimeoutMs
 	// A client is tired by its own clock. By that of a slow node which stands still it would wait for
@@ -87,10 +89,16 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 // checkQueues checks that no offer is lost, by what the log says is there.
 func (c *clients) checkQueues(h *server) {
 	w, at := c.world, uint64(h.replica.Status().Applied)
-	waiting, awake := uint64(0), uint64(0)
+	var waiting, awake [2]uint64 // for the stack, and for sortedQueue
 	h.node.Queued(func(t replica.Ticket, id api.RequestID, sleeps bool) {
-		if waiting++; !sleeps {
-			awake++
+		of := 0
+		if w.Options.application == nil {
+			if o := store.WriteOf(c.ops[c.attempts[t-1].op].command); o != nil && o.WaitClass != 0 {
+				of = 1
+			}
+		}
+		if waiting[of]++; !sleeps {
+			awake[of]++
 			return
 		}
 		if c.attempts[t-1].slept = true; id == (api.RequestID{}) {
@@ -113,10 +121,17 @@ func (c *clients) checkQueues(h *server) {
 	}
 	if w.Options.application != nil {
 		c.checkSleepers(h, at)
-	} else if items := w.truth.size(c.names[w.plan.stacks], at); awake < items {
-		w.fail(noOfferLost, "%d requests wait at n%d and only %d were woken, although at entry %d "+
-			"there are %d items",
-			waiting, h.id, awake, at, items)
+		return
+	}
+	there := [...]uint64{
+		w.truth.size(c.names[w.plan.stacks], at), w.truth.store.Members(at, sortedQueue),
+	}
+	for of, items := range there {
+		if awake[of] < min(items, waiting[of]) {
+			w.fail(noOfferLost, "%d requests wait at n%d and only %d were woken, although at entry %d "+
+				"there are %d items",
+				waiting[of], h.id, awake[of], at, items)
+		}
 	}
 }
 

@@ -328,7 +328,7 @@ func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
 	} else if err != nil {
 		p.discard()
 	} else if p.Blocks && !c.multi.open {
-		if err := c.runAlone(p, ""); err != nil {
+		if err := c.runBlocking(p); err != nil {
 			c.writeError(err)
 		}
 	} else {

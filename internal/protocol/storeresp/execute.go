@@ -106,6 +106,21 @@ func (c *conn) runAlone(p *plan, key string) error {
 	return nil
 }
 
+// runBlocking is runAlone for a command that may block, followed by its redis.Plan.Sequel.
+func (c *conn) runBlocking(p *plan) error {
+	first := *p
+	if err := c.runAlone(p, ""); err != nil || first.Sequel == nil || c.closing {
+		return err
+	}
+	p = c.newPlan(&c.pipeline, first.Name)
+	p.arguments, p.content = first.arguments, first.content
+	if first.Sequel(&p.Plan); p.Err != nil || p.Format == nil {
+		p.discard()
+		return p.Err
+	}
+	return c.runAlone(p, "")
+}
+
 // execute runs a request. Unless it fails, it writes the replies to its first commands, and returns
 // how many those are.
 func (c *conn) execute(r *request) (done int, _ *gateway.Error) {

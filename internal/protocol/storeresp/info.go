@@ -95,6 +95,7 @@ var parameters = map[string]string{
 // SET takes them, to no effect.
 var tunings = func() map[string]string {
 	all := map[string]string{"save": "", "list-compress-depth": "0", "set-max-intset-entries": "512"}
+	all["stream-node-max-entries"], all["stream-node-max-bytes"] = "100", "4096"
 	for _, encoding := range []string{"-max-ziplist-", "-max-listpack-"} {
 		all["list"+encoding+"size"] = "-2"
 		for _, collection := range []string{"hash", "zset"} {

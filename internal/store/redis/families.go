@@ -17,6 +17,8 @@ var families = []family{
 	{setOperations, setCommands},
 	{bitOperations, bitCommands},
 	{dictOperations, nil},
+	{sortedOperations, sortedCommands},
+	{streamOperations, streamCommands},
 	{nameOperations, nameCommands},
 	{execOperations, nil},
 }

@@ -16,7 +16,10 @@ import (
 // span returns the offset and the number of the items from one index to another, both included.
 // Negative indexes count from the bottom.
 func span(k *keyspace.List, start, stop int64) (offset, count uint64) {
-	size := int64(k.Size())
+	return spanOf(int64(k.Size()), start, stop)
+}
+
+func spanOf(size, start, stop int64) (offset, count uint64) {
 	if start < 0 {
 		start = max(start+size, 0)
 	}
@@ -126,8 +129,8 @@ func (c *PopAny) Record(r *codec.Record) {
 // Names returns the names that it touches.
 func (c *PopAny) Names() []string { return namesOf(c.Stacks) }
 
-// firstList returns the first name that is not absent, and false if all are.
-func firstList(x *Execution, names [][]byte) (string, bool) {
+// firstPresent returns the first name that is not absent, and false if all are.
+func firstPresent(x *Execution, names [][]byte) (string, bool) {
 	for _, name := range names {
 		if _, code := list(x, string(name)); code != execution.NoSuchStack {
 			return string(name), true
@@ -137,12 +140,12 @@ func firstList(x *Execution, names [][]byte) (string, bool) {
 }
 
 func canPopAny(x *Execution, c PopAny) bool {
-	_, found := firstList(x, c.Stacks)
+	_, found := firstPresent(x, c.Stacks)
 	return found || !validNames(c.Stacks)
 }
 
 func popAny(x *Execution, ctx *statemachine.Context, c PopAny) Reply {
-	name, found := firstList(x, c.Stacks)
+	name, found := firstPresent(x, c.Stacks)
 	switch {
 	case !validNames(c.Stacks) || c.Count == 0:
 		return Reply{Code: execution.BadRequest}
@@ -156,8 +159,12 @@ func popAny(x *Execution, ctx *statemachine.Context, c PopAny) Reply {
 	return r
 }
 
-// probeLists is the Probe of the writes that wait for items. It describes each name.
-func probeLists(names []string) (query []byte, ready func(reply []byte) bool) {
+// probe returns the Probe of the writes that wait for a type. It describes each name.
+func probe(of keyspace.Type) func([]string) ([]byte, func([]byte) bool) {
+	return func(names []string) ([]byte, func([]byte) bool) { return probeNames(of, names) }
+}
+
+func probeNames(of keyspace.Type, names []string) (query []byte, ready func(reply []byte) bool) {
 	var q ReadExec
 	for _, name := range names {
 		kind := []byte{byte(kindDescribe) | statemachine.DialectBit}
@@ -167,7 +174,7 @@ func probeLists(names []string) (query []byte, ready func(reply []byte) bool) {
 	return query, func(encoded []byte) bool {
 		reply, err := execution.DecodeReply(encoded)
 		for _, step := range reply.Values {
-			if r, _ := execution.DecodeReply(step); r.Size > 0 && r.Object.Type == keyspace.Stack {
+			if r, _ := execution.DecodeReply(step); r.Size > 0 && r.Object.Type == of {
 				return true
 			}
 		}

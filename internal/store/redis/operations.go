@@ -4,6 +4,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
@@ -120,7 +121,7 @@ func declareWait[In any, P argument[In]](
 ) *execution.Operation {
 	var zero In
 	d := description(name, frees|returnsValues)
-	d.Probe = probeLists
+	d.Probe = probe(keyspace.Stack)
 	return operation.WriteWhen[Execution, In, Reply, P](
 		byte(kind)|statemachine.DialectBit, ready, do, zero, d)
 }

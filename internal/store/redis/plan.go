@@ -3,6 +3,7 @@ package redis
 import (
 	"bytes"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
@@ -35,6 +36,9 @@ type Plan struct {
 	WaitMs int64 // for at most this long
 	// Destination is the name to which a move that blocks will push, or "". See Doom.
 	Destination string
+	// Sequel, if set, runs after the step, which must run alone. If Format has written no reply,
+	// Sequel adds the step that does to an empty plan. It is set only if MayBlock.
+	Sequel func(*Plan)
 	// Err is the first error of the methods below, so a PlanFunc need not check each of them. A
 	// ReplyError is the command's reply; any other means that it cannot even be queued.
 	Err error
@@ -73,6 +77,28 @@ func (p *Plan) failIf(name []byte, wanted keyspace.Type, absent func(*resp.Write
 			f.Error(errWrongType)
 		}
 	})
+}
+
+// checkTypesFirst is like failIf for an error that is the reply unless one of some names exists
+// with an unwanted type.
+func (p *Plan) checkTypesFirst(names [][]byte, wanted ...keyspace.Type) {
+	invalid, ok := p.Err.(ReplyError)
+	if !ok || len(names) > MaxMembers {
+		return
+	}
+	format := func(f *Formatter) {
+		text := string(invalid)
+		for f.left() > 0 {
+			if o := f.Next().Object; o != nil && o.Type != 0 && !slices.Contains(wanted, o.Type) {
+				text = errWrongType
+			}
+		}
+		f.Error(text)
+	}
+	p.Err = nil
+	for _, name := range names {
+		p.Step(Describe{Name: string(name)}, format)
+	}
 }
 
 // value checks an argument that will be stored, and returns it.

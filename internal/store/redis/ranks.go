@@ -1,0 +1,84 @@
+package redis
+
+import (
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// ranks is a part of a sorted set or a stream: from one rank up to, but not including, another.
+type ranks struct{ from, to int }
+
+func (s ranks) len() int { return max(s.to-s.from, 0) }
+
+// page returns at most count of the ranks after skipping some, from the low or from the high end.
+func (s ranks) page(skip, count uint64, reverse bool) ranks {
+	skip = min(skip, uint64(s.len()))
+	count = min(count, uint64(s.len())-skip)
+	if reverse {
+		return ranks{s.to - int(skip+count), s.to - int(skip)}
+	}
+	return ranks{s.from + int(skip), s.from + int(skip+count)}
+}
+
+// dictToSearch is like dict, and pays for one search.
+func dictToSearch(x *Execution, of keyspace.Type, name string) (keyspace.Dict, execution.Code) {
+	d, code := dict(x, of, name)
+	if code == execution.OK && !x.MayTouch(1) {
+		code = execution.TooManyMembers
+	}
+	return d, code
+}
+
+// walk visits some members until visit returns false, and reports whether that never happened.
+func walk(d *keyspace.Dict, s ranks, reverse bool, visit func(member, value string) bool) bool {
+	left, ok := s.len(), true
+	step := func(member, value string) bool {
+		left, ok = left-1, visit(member, value)
+		return ok && left > 0
+	}
+	if left > 0 && reverse {
+		d.BackwardFrom(s.to - 1)(step)
+	} else if left > 0 {
+		d.From(s.from)(step)
+	}
+	return ok
+}
+
+// removeRanks removes some members, or none if that exceeds a limit. The caller saves the object.
+func removeRanks(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
+	pay := func(member, _ string) bool { return x.Spend(len(member)) }
+	switch {
+	case s.len() == 0:
+		return execution.OK
+	case s.len() == d.Len():
+	case s.len() > MaxMembers:
+		return rebuildWithout(x, d, s)
+	case !x.MayTouch(s.len()):
+		return execution.TooManyMembers
+	case !walk(d, s, false, pay):
+		return execution.TooCostly
+	}
+	d.DeleteRange(s.from, s.len())
+	return execution.OK
+}
+
+// rebuildWithout is removeRanks at the cost of the members that stay, so that one command can cut a
+// huge object down to a few.
+func rebuildWithout(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
+	if !x.MayTouch(d.Len() - s.len()) {
+		return execution.TooManyMembers
+	}
+	var kept [][2]string
+	keep := func(member, value string) bool {
+		kept = append(kept, [2]string{member, value})
+		return x.MayCopy(len(member) + len(value))
+	}
+	if !walk(d, ranks{0, s.from}, false, keep) || !walk(d, ranks{s.to, d.Len()}, false, keep) {
+		return execution.TooCostly
+	}
+	d.DeleteRange(0, d.Len())
+	for _, pair := range kept {
+		d.Set(pair[0], pair[1])
+	}
+	return execution.OK
+}

@@ -1,0 +1,55 @@
+package redis
+
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+)
+
+// StreamID is the ID of an entry: usually a Unix time in ms, and a number within that time. No
+// entry has the zero ID.
+type StreamID struct{ Ms, Seq uint64 }
+
+var maxStreamID = StreamID{math.MaxUint64, math.MaxUint64}
+
+const streamIDBytes = 16
+
+// Record is its encoding.
+func (id *StreamID) Record(r *codec.Record) {
+	r.Uvarint(&id.Ms)
+	r.Uvarint(&id.Seq)
+}
+
+// Member returns the ID as a member of a keyspace.Dict. Such members sort like their IDs.
+func (id StreamID) Member() string {
+	var member [streamIDBytes]byte
+	binary.BigEndian.PutUint64(member[:], id.Ms)
+	binary.BigEndian.PutUint64(member[8:], id.Seq)
+	return string(member[:])
+}
+
+// StreamIDOf returns the ID with whose Member a text begins. It is zero for "".
+func StreamIDOf[T string | []byte](text T) StreamID {
+	var member [streamIDBytes]byte
+	copy(member[:], text)
+	return StreamID{binary.BigEndian.Uint64(member[:]), binary.BigEndian.Uint64(member[8:])}
+}
+
+// Text returns the ID as clients see it, such as 1800000000000-0.
+func (id StreamID) Text() []byte {
+	return strconv.AppendUint(append(strconv.AppendUint(make([]byte, 0, 24), id.Ms, 10), '-'),
+		id.Seq, 10)
+}
+
+func (id StreamID) next() StreamID {
+	seq, carry := bits.Add64(id.Seq, 1, 0)
+	return StreamID{id.Ms + carry, seq}
+}
+
+func (id StreamID) previous() StreamID {
+	seq, borrow := bits.Sub64(id.Seq, 1, 0)
+	return StreamID{id.Ms - borrow, seq}
+}

@@ -1,0 +1,147 @@
+package redis
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// ReadEntries asks for the entries of a stream from one ID to another, both included. The element
+// of an entry is its member followed by its value. The code is NoSuchKey if the stream is absent.
+type ReadEntries struct {
+	Name     string
+	Min, Max StreamID
+	Reverse  bool   // from the newest entry down
+	Count    uint64 // entries to return at most
+}
+
+// Record is its encoding.
+func (c *ReadEntries) Record(r *codec.Record) {
+	r.String(&c.Name)
+	c.Min.Record(r)
+	c.Max.Record(r)
+	r.Bool(&c.Reverse)
+	r.Uvarint(&c.Count)
+}
+
+// Fields returns its name.
+func (c *ReadEntries) Fields() []operation.Field { return onlyName(&c.Name) }
+
+// rankAfter returns the number of entries up to and including an ID.
+func rankAfter(d *keyspace.Dict, id StreamID) int { return d.Rank(id.Member()+"\x00", "") }
+
+func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bool) bool {
+	return walk(d, s, reverse, func(member, value string) bool {
+		return x.Spend(len(value)) && x.Emit(r, member+value)
+	})
+}
+
+func readEntries(x *Execution, _ *statemachine.Context, q ReadEntries) (r Reply) {
+	d, code := dictToSearch(x, keyspace.Stream, q.Name)
+	if code != execution.OK || !d.Exists() {
+		return Reply{Code: cmp.Or(code, execution.NoSuchKey)}
+	}
+	s := ranks{d.Rank(q.Min.Member(), ""), rankAfter(&d, q.Max)}
+	if !emitEntries(x, &r, &d, s.page(0, q.Count, q.Reverse), q.Reverse) {
+		return Reply{Code: execution.ResultsTooLarge}
+	}
+	return r
+}
+
+// ReadStreams asks for the entries after a position in each of some streams. Reply.Size is how many
+// streams have any. Each of those has the element "COUNT NAME", followed by so many entries as in
+// ReadEntries. If none has any, Reply.Values has the Head of each stream with AtEnd.
+type ReadStreams struct {
+	noFields
+	From  []Position
+	Count uint64 // entries of each stream to return at most; 0: all
+	// Waiting takes a name of another type for absent, as a client does once it is blocked.
+	Waiting bool
+}
+
+// Position is a place in a stream.
+type Position struct {
+	Name  string
+	After StreamID
+	AtEnd bool // in place of After
+}
+
+// Record is its encoding.
+func (p *Position) Record(r *codec.Record) {
+	r.String(&p.Name)
+	p.After.Record(r)
+	r.Bool(&p.AtEnd)
+}
+
+// Record is its encoding.
+func (c *ReadStreams) Record(r *codec.Record) {
+	codec.List(r, &c.From)
+	r.Uvarint(&c.Count)
+	r.Bool(&c.Waiting)
+}
+
+// Names returns the names that it touches.
+func (c *ReadStreams) Names() []string {
+	names := make([]string, len(c.From))
+	for i, p := range c.From {
+		names[i] = p.Name
+	}
+	return names
+}
+
+// rest returns the entries after the position.
+func (p *Position) rest(d *keyspace.Dict) ranks {
+	if p.AtEnd {
+		return ranks{}
+	}
+	return ranks{rankAfter(d, p.After), d.Len()}
+}
+
+func canReadStreams(x *Execution, q ReadStreams) bool {
+	for _, p := range q.From {
+		if d := x.Dict(keyspace.Stream, p.Name); p.rest(&d).len() > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply) {
+	if !x.MayTouch(len(q.From)) {
+		return Reply{Code: execution.TooManyMembers}
+	}
+	var lastIDs []string
+	for _, p := range q.From {
+		d, code := dict(x, keyspace.Stream, p.Name)
+		s := p.rest(&d).page(0, cmp.Or(q.Count, math.MaxUint64), false)
+		switch {
+		case code != execution.OK && !q.Waiting:
+			return Reply{Code: code}
+		case p.AtEnd:
+			lastIDs = append(lastIDs, d.Head)
+		case s.len() == 0:
+		case x.Emit(&r, strconv.Itoa(s.len())+" "+p.Name) && emitEntries(x, &r, &d, s, false):
+			r.Size++
+		default:
+			return Reply{Code: execution.ResultsTooLarge}
+		}
+	}
+	for _, id := range lastIDs {
+		if r.Size == 0 && !x.Emit(&r, id) {
+			return Reply{Code: execution.ResultsTooLarge}
+		}
+	}
+	return r
+}
+
+// foundNoEntries is the Description.Empty of ReadStreams.
+func foundNoEntries(reply []byte) bool {
+	r, _ := execution.DecodeReply(reply) // this node has encoded it
+	return r.Code == execution.OK && r.Size == 0
+}

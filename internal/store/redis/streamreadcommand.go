@@ -1,0 +1,137 @@
+package redis
+
+import (
+	"bytes"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// MaxStreams bounds the streams of one XREAD. A blocked one looks at all whenever one has changed.
+const MaxStreams = 10_000
+
+// planXRead plans XREAD [COUNT count] [BLOCK ms] STREAMS key… id…
+func planXRead(p *Plan, a [][]byte) {
+	q, waitMs := ReadStreams{}, int64(0)
+	for a = a[1:]; p.Err == nil && (len(a) < 2 || !Is(a[0], "streams")); a = a[min(2, len(a)):] {
+		switch {
+		case len(a) > 1 && Is(a[0], "count"):
+			q.Count = uint64(max(p.Integer(a[1]), 0))
+		case len(a) > 1 && Is(a[0], "block"):
+			waitMs = p.timeoutMs(a[1])
+		case len(a) > 2 && Is(a[0], "group"), len(a) > 0 && Is(a[0], "noack"):
+			p.Fail(ReplyError("ERR The " + strings.ToUpper(string(a[0])) + " option is only supported " +
+				"by XREADGROUP. You called XREAD instead."))
+		default:
+			p.Fail(ErrSyntax)
+		}
+	}
+	if p.Err != nil || len(a)%2 == 0 {
+		p.Fail(ReplyError("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' " +
+			"must be specified."))
+		return
+	}
+	names, ids := a[1:1+len(a)/2], a[1+len(a)/2:]
+	if len(names) > MaxStreams {
+		p.Fail(ReplyError("ERR XREAD may read at most " + strconv.Itoa(MaxStreams) + " streams"))
+		return
+	}
+	q.From = make([]Position, len(names))
+	for i, name := range names {
+		if q.From[i] = p.position(name, ids[i]); p.Err != nil {
+			p.checkTypesFirst(names[:i+1], keyspace.Stream)
+			return
+		}
+	}
+	if waitMs > 0 && p.MayBlock {
+		p.awaitEntries(q, waitMs)
+	} else {
+		p.Step(q, formatStreams)
+	}
+}
+
+func (p *Plan) timeoutMs(argument []byte) int64 {
+	ms := p.IntegerFrom(math.MinInt64, argument, "ERR timeout is not an integer or out of range")
+	if ms < 0 {
+		p.Fail(ReplyError("ERR timeout is negative"))
+	} else if ms == 0 || ms > foreverMs {
+		return foreverMs
+	}
+	return ms
+}
+
+func (p *Plan) position(name, id []byte) Position {
+	if Is(id, "$") {
+		return Position{Name: string(name), AtEnd: true}
+	} else if Is(id, ">") {
+		p.Fail(ReplyError("ERR The > ID can be specified only when calling XREADGROUP using the " +
+			"GROUP <group> <consumer> option."))
+	}
+	return Position{Name: string(name), After: p.streamID(id, 0)}
+}
+
+// wokenCount is the COUNT of an XREAD without one that has had to wait, as in Redis.
+const wokenCount = 1000
+
+// awaitEntries plans a blocking XREAD. Its first read does not wait: it checks the types, and finds
+// the IDs that $ stands for. If it finds no entry, a second read waits for one after those IDs.
+func (p *Plan) awaitEntries(q ReadStreams, waitMs int64) {
+	p.Step(q, func(f *Formatter) {
+		r := f.Next()
+		if q.Waiting = r.Code == execution.OK && r.Size == 0; !q.Waiting {
+			f.streams(r)
+			return
+		}
+		rest := q.From
+		f.each(func(_ *resp.Writer, id []byte) {
+			for !rest[0].AtEnd {
+				rest = rest[1:]
+			}
+			rest[0].After, rest[0].AtEnd = StreamIDOf(id), false
+		})
+	})
+	p.Blocks, p.Sequel = true, func(p *Plan) {
+		if q.Count == 0 {
+			q.Count = wokenCount
+		}
+		if q.Waiting {
+			p.Blocks, p.WaitMs = true, waitMs
+			p.Step(q, formatStreams)
+		}
+	}
+}
+
+func formatStreams(f *Formatter) { f.streams(f.Next()) }
+
+// streams writes the reply to ReadStreams, which must be the last one.
+func (f *Formatter) streams(r *Reply) {
+	switch {
+	case f.Failed(r):
+		return
+	case r.Size == 0:
+		f.NullArray()
+		return
+	case f.RESP3:
+		f.Map(int(r.Size))
+	default:
+		f.Array(int(r.Size))
+	}
+	left := int64(0) // entries of the current stream
+	f.each(func(w *resp.Writer, element []byte) {
+		if left > 0 {
+			left--
+			writeEntry(w, element)
+			return
+		}
+		count, name, _ := bytes.Cut(element, []byte(" "))
+		if left, _ = ParseInteger(count); !w.RESP3 {
+			w.Array(2)
+		}
+		w.Bulk(name)
+		w.Array(int(left))
+	})
+}
