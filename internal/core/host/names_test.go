@@ -136,20 +136,23 @@ func TestNamesAreLeftTogether(t *testing.T) {
 	a.wantsEmpty()
 }
 
-// The first requests in line wait for something else under the same name, and are not ready.
-func TestNamesKeepClassesAndReadsApart(t *testing.T) {
+// The first request in line waits for something else under the same name, and is not ready.
+func TestNamesKeepClassesApart(t *testing.T) {
 	a := newBins(t)
 	otherClass := waitFor("a")
 	otherClass.Class = 1
-	write := a.submit(api.Request{Command: []byte("take never")}, otherClass)
-	read := a.peek("never", api.ReadOptions{}, waitFor("a"))
-	first := a.peek("a", api.ReadOptions{}, waitFor("a"))
-	second := a.peek("a", api.ReadOptions{}, waitFor("a"))
-	taker := a.takeAny("a")
+	other, taker := a.submit(api.Request{Command: []byte("take never")}, otherClass), a.takeAny("a")
 	a.put("a")
-	for _, served := range []replica.Ticket{first, second, taker} {
-		a.wants(served, "a")
-	}
-	a.wants(write, "")
-	a.wants(read, "")
+	a.wants(taker, "a")
+	a.wants(other, "")
+}
+
+func TestNamesWakeAllReads(t *testing.T) {
+	a := newBins(t)
+	peek := func(bin string) replica.Ticket { return a.peek(bin, api.ReadOptions{}, waitFor("a")) }
+	notReady, first, second := peek("never"), peek("a"), peek("a")
+	a.put("a")
+	a.wants(first, "a")
+	a.wants(second, "a")
+	a.wants(notReady, "")
 }

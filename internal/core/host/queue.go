@@ -34,21 +34,14 @@ type queueKey struct {
 	name      string
 	isCommand bool
 	class     uint8 // see api.Wait.Class
-	reads     bool  // the reads that wait on a name have a queue apart from the writes
 }
 
 // compare orders keys, so that map iteration order never decides which request is woken first.
 func (k queueKey) compare(other queueKey) int {
-	return cmp.Or(compareBools(k.isCommand, other.isCommand), cmp.Compare(k.name, other.name),
-		cmp.Compare(k.class, other.class), compareBools(k.reads, other.reads))
-}
-
-// compareBools orders false before true.
-func compareBools(a, b bool) int {
 	switch {
-	case a == b:
-		return 0
-	case a:
+	case k.isCommand == other.isCommand:
+		return cmp.Or(cmp.Compare(k.name, other.name), cmp.Compare(k.class, other.class))
+	case k.isCommand:
 		return 1
 	}
 	return -1
@@ -81,7 +74,7 @@ func (qs *waitQueues) join(w *waiter, names []string, class uint8) {
 		qs.enqueue(w, queueKey{name: string(w.command()), isCommand: true})
 	}
 	for _, name := range names {
-		qs.enqueue(w, queueKey{name: name, class: class, reads: w.read != nil})
+		qs.enqueue(w, queueKey{name: name, class: class})
 	}
 	if w.hasID() {
 		id := sessionOrKey(w.id())
@@ -146,23 +139,20 @@ func (qs *waitQueues) onRestored(index uint64) {
 	}
 }
 
-// offer is called when the entry at index has added items to an object, for example by
-// a push to a stack. It wakes the first o.Count writes that sleep on that object, and all reads.
+// offer is called when the entry at index has added items to an object, for example by a push to a
+// stack. It wakes the first o.Count requests that sleep in that object's wait queue, or all if they
+// are reads. Reads that differ in when they are ready need a class without writes.
 func (qs *waitQueues) offer(index uint64, o statemachine.Offer) {
-	if o.Count <= 0 {
+	q := qs.byKey[queueKey{name: o.Name, class: o.Class}]
+	switch {
+	case q == nil || o.Count <= 0:
 		return
-	}
-	if q := qs.byKey[queueKey{name: o.Name, class: o.Class, reads: true}]; q != nil {
-		// No read falls asleep during an entry, so one pass serves all offers of that entry.
-		if q.offered != index {
-			qs.wakeAll(q)
-		}
-		q.offered = index
-	}
-	if q := qs.byKey[queueKey{name: o.Name, class: o.Class}]; q != nil {
-		q.offered = index
+	case q.waiters[0].read == nil:
 		qs.wakeFirst(q, o.Count)
+	case q.offered != index: // one pass serves all offers of an entry
+		qs.wakeAll(q)
 	}
+	q.offered = index
 }
 
 // resolve wakes the blocked requests with the given ID, because the entry at index has decided
