@@ -1,5 +1,6 @@
 # A cluster of three nodes, in any namespace. docs/operate/deploy.md has the steps.
 # It needs the Secret drystone-certs with the files from `drystone cert init`, and your image.
+# For the Redis port, enable the four list items that are commented out.
 
 # The pods' DNS names. A node is ready only after it has reached the others, so the names must
 # resolve before that.
@@ -21,6 +22,7 @@ spec:
     - name: https
       port: 12380
       targetPort: https
+    #- {name: redis, port: 6379, targetPort: redis}
 ---
 # The address for clients. It leads to ready nodes only.
 apiVersion: v1
@@ -36,6 +38,7 @@ spec:
     - name: https
       port: 12380
       targetPort: https
+    #- {name: redis, port: 6379, targetPort: redis}
 ---
 # Draining machines and evicting pods must leave a majority running.
 apiVersion: policy/v1
@@ -112,6 +115,7 @@ spec:
             # After a restart, the pod's name may still resolve to its previous address.
             - --peer=0.0.0.0:12379
             - --http=0.0.0.0:12380
+            #- --resp=0.0.0.0:6379
             - --certs=/etc/drystone/certs
             # Below the root of the volume, which belongs to root and may contain lost+found.
             - --dir=/var/lib/drystone/data
@@ -131,6 +135,7 @@ spec:
               containerPort: 12379
             - name: https
               containerPort: 12380
+            #- {name: redis, containerPort: 6379}
           # /livez responds while the node loads its data or repairs itself, and without a leader.
           livenessProbe:
             httpGet:

@@ -22,12 +22,8 @@ func TestClients(t *testing.T) {
 		"redis-cli": useCLI, "redis-benchmark": useBenchmark, "go-redis": useGoRedis,
 		"rueidis": useRueidis, "redis-py": usePython,
 	}
-	slow.Needs(t, "npm", "node", "redis-cli", "redis-benchmark", debianPython)
-	scripts := t.TempDir()
-	if err := os.CopyFS(scripts, os.DirFS("testdata")); err != nil {
-		t.Fatal(err)
-	}
-	run(t, nil, "npm", "install", "--prefix", scripts, "--ignore-scripts", "--no-audit", "--no-fund")
+	slow.Needs(t, "redis-cli", "redis-benchmark", debianPython)
+	scripts := installScripts(t)
 	for _, name := range []string{"node-redis", "ioredis"} {
 		clients[name] = func(t *testing.T, to target) {
 			run(t, &to, "node", filepath.Join(scripts, name+".mjs"))
@@ -46,6 +42,20 @@ func TestClients(t *testing.T) {
 			}
 		})
 	}
+}
+
+// installed is the result of installScripts, or "" before its first call.
+var installed string
+
+// installScripts returns a copy of testdata with the packages that its scripts need. Tests that
+// call it must not run in parallel.
+func installScripts(t *testing.T) string {
+	if slow.Needs(t, "npm", "node"); installed == "" {
+		installed = must(os.MkdirTemp("", "redisclients"))
+		must(0, os.CopyFS(installed, os.DirFS("testdata")))
+		run(t, nil, "npm", "install", "--prefix", installed, "--ignore-scripts", "--no-audit", "--no-fund")
+	}
+	return installed
 }
 
 // run returns the output of a program, which finds a target in its environment.

@@ -14,7 +14,8 @@ import (
 
 // costRows has every command on data, with the commands that undo it. "big" is a string, and "list"
 // a list with the item "mid" at the index MID; they grow with the number of keys.
-var costRows = strings.Split(`GET k; GET big; MGET k k; STRLEN big; SET k 1; SETNX big 1
+var costRows = strings.Split(`PUBLISH news v; PUBSUB NUMSUB news
+GET k; GET big; MGET k k; STRLEN big; SET k 1; SETNX big 1
 SETEX k 1000 1; PSETEX k 1000000 1; GETSET k 1; GETDEL k, SET k 1; GETEX k EX 1000; MSET k 1 l 1
 MSETNX big 1 k 1; APPEND big x; INCR k; DECR k; INCRBY k 2; DECRBY k 2; INCRBYFLOAT f 0.1
 INCRBYFLOAT tiny 1e-4900; INCRBYFLOAT huge 1e4900; LPUSH list v, LPOP list; RPUSH list v, RPOP list

@@ -23,7 +23,8 @@ import (
 const otherPatterns = `MULTI; EXEC; DISCARD; WATCH key; ONCE once EXEC; ONCE once INCR key
 DECIDE decision value; FLUSHDB; FLUSHALL; TIME; MEMORY USAGE key; HELLO 3; AUTH secret; RESET; QUIT
 READONLY; READWRITE; CLUSTER INFO; INFO server; CLIENT SETNAME name; CONFIG GET save; FUNCTION FLUSH
-COMMAND COUNT`
+COMMAND COUNT; PUBLISH nobody value; PUBSUB NUMPAT; SUBSCRIBE key; PSUBSCRIBE key; UNSUBSCRIBE
+PUNSUBSCRIBE; SENTINEL masters; ROLE; WAIT 0 0`
 
 // The states in which a command fails.
 var preludes = []string{
@@ -269,6 +270,16 @@ func (c *twins) send(command []string) {
 		command = []string{"EXEC", "refused"}
 	case refused, name == "DECIDE" && code != "", strings.Contains(reply.Text, "not allowed inside a"):
 		command = []string{"REFUSED"} // redis-server treats every command that it refuses alike
+	case name == "SENTINEL" && code == "":
+		command = []string{"PING"}
+	case strings.HasSuffix(name, "SUBSCRIBE") && code == "": // it has a reply for each argument
+		must(0, c.redis.Send(command))
+		must(c.redis.Receive())
+		for range len(command) - 2 {
+			c.node.Receive() // if that fails, so does the probe
+			must(c.redis.Receive())
+		}
+		return
 	case name == "DECIDE":
 		command = []string{"GET", "decision"}
 	}

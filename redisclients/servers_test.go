@@ -18,7 +18,11 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
-func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
+func TestMain(m *testing.M) {
+	status := proc.Main(m)
+	os.RemoveAll(installed)
+	os.Exit(status)
+}
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -35,10 +39,15 @@ type target struct {
 }
 
 // startNodes starts a cluster, with TLS and tokens if it is secure.
-func startNodes(t *testing.T, secure bool) (all []target) {
+func startNodes(t *testing.T, secure bool) []target {
+	_, all := startCluster(t, secure)
+	return all
+}
+
+// startCluster is startNodes with flags for the nodes, and returns their processes too.
+func startCluster(t *testing.T, secure bool, flags ...string) (c *proc.Cluster, all []target) {
 	var access target
-	var c *proc.Cluster
-	if o := (proc.Options{RESP: true}); secure {
+	if o := (proc.Options{RESP: true, Flags: flags}); secure {
 		certs := proc.NewCerts(t)
 		access = target{token: certs.Token, ca: filepath.Join(certs.Dir, "ca.pem"), tls: certs.TLS}
 		c = proc.StartSecure(t, o, certs)
@@ -53,7 +62,7 @@ func startNodes(t *testing.T, secure bool) (all []target) {
 		access.host, access.port, _ = net.SplitHostPort(n.RESP)
 		all = append(all, access)
 	}
-	return all
+	return c, all
 }
 
 // startRedis starts a redis-server, and returns its address.

@@ -40,7 +40,7 @@ func (p *Principal) Authorize(op *operation.Description, encoded []byte) ([]byte
 		encoded = op.Narrow(encoded, p.Prefix)
 	}
 	for _, name := range op.Names(encoded) {
-		if e := p.checkName(name); e != nil {
+		if e := p.CheckName(name); e != nil {
 			return encoded, e
 		}
 	}
@@ -59,9 +59,10 @@ func (c *Call) authorize() (e *Error) {
 
 // AuthorizeName checks that the principal may use a name. Run checks all names of a call. A
 // protocol that learns a name before it has read the rest of a request may call it to refuse early.
-func (c *Call) AuthorizeName(name string) *Error { return c.caller.Principal.checkName(name) }
+func (c *Call) AuthorizeName(name string) *Error { return c.caller.Principal.CheckName(name) }
 
-func (p *Principal) checkName(name string) *Error {
+// CheckName returns an error if a name is outside the principal's prefix.
+func (p *Principal) CheckName(name string) *Error {
 	if !strings.HasPrefix(name, p.Prefix) {
 		return Errorf(api.CodeForbidden, "The name %s is outside the token's prefix %s.",
 			words.Quote(name), words.Quote(p.Prefix))

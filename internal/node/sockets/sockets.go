@@ -30,6 +30,20 @@ func LimitUnacked(conn net.Conn, limit time.Duration) error {
 	return set
 }
 
+// LimitUnsent makes writes block while the kernel holds about so many bytes that it has not sent.
+// Unlike a small send buffer, that does not limit the bytes in flight.
+func LimitUnsent(conn *net.TCPConn, bytes int) error {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var set error
+	if err := raw.Control(func(fd uintptr) { set = limitUnsent(int(fd), bytes) }); err != nil {
+		return err
+	}
+	return set
+}
+
 // WindowClosed reports whether data waits because the receiver's window is closed, while the
 // receiver still answers. It is false on systems that do not tell.
 func WindowClosed(conn *net.TCPConn) (closed bool) {

@@ -8,3 +8,5 @@ import "time"
 const KnowsUnacked = false
 
 func limitUnacked(int, time.Duration) error { return nil }
+
+func limitUnsent(int, int) error { return nil }

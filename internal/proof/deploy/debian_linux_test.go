@@ -162,7 +162,7 @@ func TestPackageCluster(t *testing.T) {
 	n := newNetwork(t)
 	nodes, operator := n.addNodes(), n.add("operator")
 	operator.introduce(nodes...)
-	var binary string
+	var binary, token string
 	for i, m := range nodes {
 		m.resolve(m.name, "127.0.1.1") // as Debian's installer does
 		m.introduce(nodes[(i+1)%3], nodes[(i+2)%3])
@@ -170,14 +170,16 @@ func TestPackageCluster(t *testing.T) {
 		s.install()
 		if binary == "" {
 			binary = s.file("usr/bin/drystone")
-			operator.initCerts(binary, "a:12380,b:12380,c:12380")
+			token = operator.initCerts(binary, "a:12380,b:12380,c:12380")
 		}
 		_, gid := s.owner()
 		operator.copyCerts(s.file("etc/drystone/certs"), gid, 0o640)
-		s.run("sed", "-i", "-E", `s/^#(cluster|id|peer|http|certs|hostname) =/\1 =/`,
+		s.run("sed", "-i", "-E", `s/^#(cluster|id|peer|http|certs|hostname|resp) =/\1 =/`,
 			s.file("etc/drystone/drystone.toml"))
 		s.startUnit()
 	}
 	operator.waitHealthy(binary)
 	operator.run(binary, "kv", "put", "color", "red")
+	operator.awaitRedis("b", "certs/ca.pem", token, "SENTINEL get-master-addr-by-name drystone",
+		`["b" "6379"]`)
 }

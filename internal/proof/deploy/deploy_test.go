@@ -1,8 +1,9 @@
 // Package deploy tests the files in deploy/ and the output of `make dist` with their real
 // counterparts: dpkg, systemd-analyze, skopeo, the Kubernetes API server, HAProxy and nginx.
 //
-// The files are used unchanged. Their host names, ports and paths exist in Linux namespaces that
-// stand for machines, so most tests need root. None changes the machine that runs it.
+// The files are used unchanged, with their optional lines enabled. Their host names, ports and
+// paths exist in Linux namespaces that stand for machines, so most tests need root. None changes
+// the machine that runs it.
 package deploy
 
 import (

@@ -131,7 +131,7 @@ type probe struct {
 func (s apiServer) validate(t *testing.T) map[string]object {
 	objects := map[string]object{}
 	for _, file := range []string{"kubernetes.yaml", "kubernetes-restore.yaml"} {
-		for document := range strings.SplitSeq(readFile(t, root, "deploy", file), "\n---\n") {
+		for document := range strings.SplitSeq(withRedis(readFile(t, root, "deploy", file)), "\n---\n") {
 			accepted, err := s.dryRun(t, document)
 			must(t, err)
 			var o object
@@ -238,7 +238,7 @@ func TestKubernetes(t *testing.T) {
 	}
 	operator.resolve(service, pods[0].ip)
 	binary := pods[0].image.binary()
-	operator.initCerts(binary, service+":12380")
+	token := operator.initCerts(binary, service+":12380")
 	nodes := make([]*daemon, len(pods))
 	startPods := func() {
 		for i, p := range pods {
@@ -258,6 +258,11 @@ func TestKubernetes(t *testing.T) {
 	}
 	startPods()
 	operator.run(binary, "kv", "put", "color", "red")
+	first := fmt.Sprintf("%s.%s.%s.svc", pods[0].name, set.ServiceName, namespace)
+	operator.resolve(first, pods[0].ip)
+	operator.awaitRedis(service, "certs/ca.pem", token, "SENTINEL get-master-addr-by-name drystone",
+		fmt.Sprintf(`[%q "6379"]`, first))
+	operator.awaitRedis(first, "certs/ca.pem", token, "GET color", `"red"`)
 
 	for i := range nodes { // a full restart
 		nodes[i].stop()

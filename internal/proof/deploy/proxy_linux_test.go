@@ -57,7 +57,8 @@ func testProxy(t *testing.T, program, config string, command func(*machine) *exe
 	for _, m := range nodes {
 		m.introduce(nodes...)
 		// With the default timeout, a busy machine could change the leader under the requests below.
-		daemons = append(daemons, m.serve(proxy, "--hostname", publicName, "--election", "2s"))
+		daemons = append(daemons, m.serve(proxy, "--hostname", publicName, "--election", "2s",
+			"--resp", "0.0.0.0:6379"))
 		direct = append(direct,
 			caller{proxy.client(proxy.path("certs/ca.pem")), "https://" + m.name + ":12380", token})
 	}
@@ -68,7 +69,7 @@ func testProxy(t *testing.T, program, config string, command func(*machine) *exe
 	user.env = append(user.env, "DRYSTONE_TOKEN="+token, "DRYSTONE_CA=public.pem",
 		"DRYSTONE_ENDPOINTS=https://"+publicName)
 	for name, text := range map[string]string{
-		config: readFile(t, root, "deploy", config), "proxy.pem": certificate + key,
+		config: withRedis(readFile(t, root, "deploy", config)), "proxy.pem": certificate + key,
 		"drystone-ca.pem": readFile(t, proxy.path("certs/ca.pem")),
 	} {
 		writeFile(t, proxy.path("etc/"+name), text, 0o600)
@@ -87,6 +88,9 @@ func testProxy(t *testing.T, program, config string, command func(*machine) *exe
 	for i := range 2 * len(nodes) {
 		expect(t, "the size after a push without node 1",
 			user.run(binary, "push", "--timeout=1m", "jobs", "x"), fmt.Sprint(i+1))
+	}
+	if program == "haproxy" {
+		user.awaitRedis(publicName, "public.pem", token, "LLEN jobs", ":6")
 	}
 	eventually(t, "status --check reports the dead node", func() error {
 		_, err := user.try(binary, "status", "--check")

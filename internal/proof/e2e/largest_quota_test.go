@@ -76,6 +76,8 @@ func TestLargestAtTheQuota(t *testing.T) {
 	}
 
 	overRESP := map[string]string{
+		"publish": "PUBLISH new v",
+
 		"push": "LPUSH new v", "pop": "LPOP jobs", "putKey": "SET new v", "deleteKey": "DEL new",
 		"incrKey": "INCR new", "decide": "DECIDE new v", "setKey": "GETSET new v",
 		"setKeys": "MSET new v new v", "takeKey": "GETEX key EX 1000", "append": "APPEND key jobs",

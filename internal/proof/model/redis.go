@@ -78,6 +78,11 @@ func (r redisRules) do(argument any) execution.Reply {
 		return r.editBits(c.EditBits, false)
 	case redis.Describe:
 		return r.describe(c.Name)
+	case redis.Publish: // messages are not state
+		if r.tooLarge(c.Payload) {
+			return refuse(execution.TooLarge)
+		}
+		return execution.Reply{}
 	case redis.Clock:
 		return execution.Reply{Object: &execution.ObjectInfo{LogTime: r.ctx.LogTime, Now: r.ctx.Now}}
 	case native.DeleteKey:

@@ -102,6 +102,8 @@ func (d *RedisDrawer) argument(zero any) any {
 		return native.Decide{Name: oneOf(d, d.Name(), "d", "d", "d", "d", "d"), Value: d.Value()}
 	case native.GetDecision:
 		return native.GetDecision{Name: oneOf(d, d.Name(), "d")}
+	case redis.Publish:
+		return redis.Publish{Channel: d.Name(), Payload: d.Value()}
 	case redis.GetString:
 		return redis.GetString{Key: d.Name()}
 	case native.DeleteKey:

@@ -29,7 +29,7 @@ func (r Reply) String() string {
 		return strconv.Quote(r.Text)
 	case r.Kind == '*':
 		return fmt.Sprint(r.Elements)
-	case r.Kind == '%' || r.Kind == '~':
+	case r.Kind == '%' || r.Kind == '~' || r.Kind == '>':
 		return string(r.Kind) + fmt.Sprint(r.Elements)
 	}
 	return string(r.Kind) + r.Text
@@ -111,7 +111,7 @@ func (c *Conn) Receive() (Reply, error) {
 	switch {
 	case complete && strings.IndexByte("+-:_,", r.Kind) >= 0:
 		r.Text = text
-	case !complete || err != nil || strings.IndexByte("$=*~%", r.Kind) < 0:
+	case !complete || err != nil || strings.IndexByte("$=*~%>", r.Kind) < 0:
 		return r, fmt.Errorf("%q does not begin a reply", line)
 	case length < 0:
 		r.Null = true

@@ -70,6 +70,7 @@ func init() {
 		redis.Container("config", local("config|get", -3, configGet), local("config|set", -4, configSet)),
 		redis.Container("function", local("function|flush", -2, replyOK)), // there are none
 		describing,
-	})
+		pubsubCommand(),
+	}, subscribeCommands(), sentinelCommands())
 	commands = redis.NewTable(allCommands)
 }

@@ -73,6 +73,9 @@ type conn struct {
 	format   formatter     // reused
 	refusals
 	closing bool // close once the replies have been sent
+
+	subscribed    subscriptions
+	askedSentinel bool
 }
 
 func newConn(s *Server, tcp *gateway.Conn, id int64) *conn {
@@ -114,6 +117,8 @@ func (c *conn) serve() {
 			c.afterDropped(dropped.Head)
 		case isMalformed:
 			c.endWith("ERR " + malformed.Error())
+		case err == errNoLogin && c.askedSentinel: // a pool would take an error for its next reply
+			c.closing = true
 		case err == errNoLogin:
 			c.endWith("NOAUTH The connection has shown no valid token for 5 s, and is closed.")
 		case err == errQuiet:
@@ -139,6 +144,7 @@ func (c *conn) endWith(text string) {
 // hangUp sends the replies, half-closes the connection, and discards its input until the client
 // closes it too. A close with unread input is a reset, which can destroy replies.
 func (c *conn) hangUp() {
+	c.endSubscriptions()
 	if c.out.Flush() != nil {
 		return
 	}
@@ -161,6 +167,7 @@ func (c *conn) close() {
 	if c.call != nil && c.call.Operation != nil {
 		c.call.Finish()
 	}
+	c.endSubscriptions()
 	c.claim.Release()
 	c.kept.Release()
 	c.endTLS()
@@ -229,10 +236,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	default:
 		deadline, timedOut = time.Now().Add(quietTimeout), errQuiet
 	}
-	c.socket.SetReadDeadline(deadline)
-	c.socket.SetIdle(c.uploadBy.IsZero())
-	n, err := c.stream.Read(p)
-	c.socket.SetIdle(false)
+	n, err := c.readUntil(p, deadline)
 	if c.shrunk = false; errors.Is(err, os.ErrDeadlineExceeded) && !c.socket.interrupted.Load() {
 		err = timedOut
 	}
@@ -240,8 +244,21 @@ func (c *conn) Read(p []byte) (int, error) {
 		if c.followTokens(); c.principal.Role != 0 { // its token is in the file again
 			return c.Read(p)
 		}
+		if c.subscribed.events != 0 && !c.in.Incomplete() { // clients keep such a connection for good
+			c.socket.loginBy, err = time.Now().Add(loginTimeout), errQuiet
+		}
 	}
 	return n, err
+}
+
+func (c *conn) readUntil(p []byte, deadline time.Time) (int, error) {
+	if c.subscribed.feed != nil {
+		return c.readOrDeliver(p, deadline)
+	}
+	c.socket.SetReadDeadline(deadline)
+	c.socket.SetIdle(c.uploadBy.IsZero())
+	defer c.socket.SetIdle(false)
+	return c.stream.Read(p)
 }
 
 // handle plans a command, and queues or executes it.
@@ -286,8 +303,11 @@ func isHTTP(name []byte) bool { return redis.Is(name, "post") || redis.Is(name, 
 func (c *conn) checkAllowed(cmd *redis.Command) error {
 	switch {
 	case c.multi.open && cmd.Name == "discard": // after a revocation too: AUTH must follow it
+	case c.subscribed.events != 0 && cmd.Name == "ping": // the health check of a sentinel's client
 	case c.principal.Role == 0 && cmd.Flags&redis.Public == 0:
 		return errNoAuth
+	case c.isListening():
+		return checkWhileListening(cmd)
 	case c.multi.open && cmd.Flags&redis.NotInMulti != 0:
 		return redis.ReplyError("ERR Command not allowed inside a transaction")
 	}

@@ -122,7 +122,11 @@ func TestEveryCommand(t *testing.T) {
 			continue
 		}
 		for c.must(r.Send(commands...)); len(commands) > 0; commands = commands[1:] {
-			if _, err := r.Receive(); err != nil {
+			reply, err := r.Receive()
+			for err == nil && commands[0][0] == "RESET" && strings.Contains(reply.String(), `subscribe"`) {
+				reply, err = r.Receive() // there is one for each channel
+			}
+			if err != nil {
 				t.Fatalf("%q: %v", commands[0], err)
 			}
 		}

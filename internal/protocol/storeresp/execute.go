@@ -134,6 +134,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	if c.refusal != nil {
 		return 0, c.refusal
 	}
+	f.receivers = c.countReceivers(r)
 	call := c.newCall(r)
 	defer c.finish(call, r)
 	if e := c.do(call); e != nil {
@@ -202,7 +203,7 @@ func (c *conn) newCall(r *request) *gateway.Call {
 
 // do passes a call to the gateway. A blocking one ends when the client leaves.
 func (c *conn) do(call *gateway.Call) *gateway.Error {
-	ctx := context.Background()
+	ctx, stopDelivery := context.Background(), func() {}
 	if call.Wait > 0 {
 		c.out.Flush() // an error also ends the connection's reads
 		if c.holdBuffers(); c.socket.IsCharged() {
@@ -215,10 +216,14 @@ func (c *conn) do(call *gateway.Call) *gateway.Error {
 		defer c.socket.readAhead(leave)()
 		c.setBlocked(true)
 		defer c.setBlocked(false)
+		if c.subscribed.feed != nil {
+			stopDelivery = c.deliverWhileBlocked(leave)
+		}
 	}
 	// A client that times out resends its command, which is harmless only for a read.
 	call.WaitsItsTurn = call.Operation.Read
 	e := call.Do(ctx)
+	stopDelivery()
 	// A worker would block at this node again, while its jobs pile up at the others.
 	c.stuck = c.stuck || e != nil && call.Wait > 0 && e.Code == api.CodeNoLeader
 	if e != nil && e.Outcome == gateway.Unknown {

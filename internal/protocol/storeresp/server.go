@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
+	"github.com/drystone-store/drystone/internal/protocol/pubsub"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
@@ -23,6 +24,7 @@ type Server struct {
 	cursors cursors
 	kept    *budget.Budget // see memory.go
 	views   chan struct{}  // holds an element for each store.View in use
+	hub     *pubsub.Hub
 
 	closing  atomic.Bool
 	blocked  atomic.Int64 // connections in a blocking command
@@ -38,18 +40,24 @@ type Server struct {
 	open     sync.WaitGroup // counts conns
 }
 
-// New returns a server that does not listen yet.
+// New returns a server that does not listen yet. Call it before the node loads its data.
 func New(port server.Port) server.Protocol {
-	return &Server{
+	s := &Server{
 		Port: port, kept: budget.New(port.Gateway.Budget().Size()),
 		views: make(chan struct{}, maxViews), conns: map[*conn]struct{}{},
+		hub: pubsub.NewHub(port.Gateway.Budget()),
 	}
+	port.Gateway.OnNewMachine(s.listenTo)
+	return s
 }
 
 // Serve accepts connections until l fails, and closes l. l must come from
 // gateway.Connections.Listen. After Shutdown, Serve returns nil.
 func (s *Server) Serve(l net.Listener) error {
 	defer l.Close()
+	done := make(chan struct{})
+	defer close(done)
+	go s.endSubscribersIfCutOff(done)
 	s.mu.Lock()
 	s.listener = l
 	s.mu.Unlock()

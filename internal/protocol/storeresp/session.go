@@ -22,6 +22,15 @@ type clientInfo struct {
 	user                          string // the name of its token
 	protocol                      int
 	blocked                       bool
+	channels, patterns            int // its subscriptions
+}
+
+// kind returns the connection's TYPE in CLIENT LIST.
+func (i *clientInfo) kind() string {
+	if i.channels+i.patterns > 0 {
+		return "pubsub"
+	}
+	return "normal"
 }
 
 func (c *conn) show(change func(*clientInfo)) {
@@ -69,6 +78,9 @@ func (c *conn) logIn(user, token []byte) error {
 	p := c.server.Gateway.Authenticate(string(token))
 	if p.Role == 0 || p.Name != "" && string(user) != p.Name && string(user) != "default" {
 		return redis.ReplyError("WRONGPASS invalid username-password pair or user is disabled.")
+	}
+	if c.subscribed.feed != nil && string(token) != c.token && p.Name+c.principal.Name != "" {
+		return redis.ReplyError("ERR a subscriber cannot change its token; unsubscribe first")
 	}
 	c.authenticate(string(token))
 	return nil
@@ -139,6 +151,7 @@ func writeStrings(w *resp.Writer, all ...string) {
 }
 
 func reset(c *conn, _ [][]byte) error {
+	c.endSubscriptions()
 	c.endTransaction()
 	c.out.RESP3 = false
 	c.authenticate("")
@@ -154,10 +167,14 @@ func quit(c *conn, _ [][]byte) error {
 }
 
 func ping(p *plan, a [][]byte) {
-	switch len(a) {
-	case 1:
+	switch {
+	case len(a) <= 2 && p.conn.isListening():
+		p.local.Array(2)
+		p.local.String("pong")
+		p.local.Bulk(bytes.Join(a[1:], nil))
+	case len(a) == 1:
 		p.local.Status("PONG")
-	case 2:
+	case len(a) == 2:
 		p.local.Bulk(a[1])
 	default:
 		p.Fail(redis.ReplyError(redis.WrongArity(p.Name).Error()))
@@ -242,15 +259,17 @@ const clientLineBytes = 1024
 func clientList(p *plan, a [][]byte) {
 	c, all := p.conn, p.conn.server.connections()
 	switch {
-	case len(a) == 4 && redis.Is(a[2], "type") && !redis.Is(a[3], "normal"):
-		all = nil
+	case len(a) == 4 && redis.Is(a[2], "type"):
+		all = slices.DeleteFunc(all, func(other *conn) bool {
+			return !redis.Is(a[3], other.shown.Load().kind())
+		})
 	case len(a) > 3 && redis.Is(a[2], "id"):
 		ids := map[int64]bool{}
 		for _, id := range a[3:] {
 			ids[p.IntegerFrom(1, id, "ERR Invalid client ID")] = true
 		}
 		all = slices.DeleteFunc(all, func(other *conn) bool { return !ids[other.id] })
-	case len(a) != 2 && (len(a) != 4 || !redis.Is(a[2], "type")):
+	case len(a) != 2:
 		p.Fail(redis.ErrSyntax)
 	}
 	if bytes := len(all) * clientLineBytes; bytes > resp.FreeBytes {
@@ -273,11 +292,14 @@ func (c *conn) describe() string {
 	flags, user := "N", i.user
 	if i.blocked {
 		flags = "b"
+	} else if i.kind() == "pubsub" {
+		flags = "P"
 	}
 	if user == "" {
 		user = "default"
 	}
-	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s age=%d flags=%s db=0 sub=0 psub=0 user=%s "+
+	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s age=%d flags=%s db=0 sub=%d psub=%d user=%s "+
 		"resp=%d lib-name=%s lib-ver=%s\n", c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), i.name,
-		int(time.Since(c.began).Seconds()), flags, user, i.protocol, i.library, i.libraryVersion)
+		int(time.Since(c.began).Seconds()), flags, i.channels, i.patterns, user, i.protocol,
+		i.library, i.libraryVersion)
 }

@@ -39,6 +39,7 @@ type socket struct {
 	aheadBytes int64    // the capacity of those pieces
 	aheadErr   error    // what ended the connection after them
 	claim      budget.Claim
+	readsAhead bool // the goroutine of readAhead runs
 
 	writeBy time.Time // when a stalled reply times out; zero if it has not stalled
 	loginBy time.Time // if not zero, the client has no role, and a stalled reply times out then
@@ -115,6 +116,10 @@ func (s *socket) Write(p []byte) (int, error) {
 // readAhead reads on another goroutine until stop is called, or the node's budget allows no more.
 // It calls ended if the connection ends, or with errBacklog.
 func (s *socket) readAhead(ended func(cause error)) (stop func()) {
+	if s.readsAhead { // a message is written during a blocking command
+		return func() {}
+	}
+	s.readsAhead = true
 	readBy, done := s.readBy, make(chan struct{})
 	s.SetReadDeadline(time.Time{})
 	var backlog *time.Timer
@@ -146,6 +151,7 @@ func (s *socket) readAhead(ended func(cause error)) (stop func()) {
 		if <-done; backlog != nil {
 			backlog.Stop()
 		}
+		s.readsAhead = false
 		s.SetReadDeadline(readBy)
 		s.claim.Set(max(0, s.aheadBytes-freeAheadBytes))
 	}

@@ -20,6 +20,7 @@ var families = []family{
 	{sortedOperations, sortedCommands},
 	{streamOperations, streamCommands},
 	{nameOperations, nameCommands},
+	{pubsubOperations, pubsubCommands},
 	{execOperations, nil},
 }
 

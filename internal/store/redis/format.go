@@ -19,6 +19,8 @@ type Replies interface {
 	Each(w *resp.Writer, write func(*resp.Writer, []byte))
 	// LogTime returns the leader's log time at a read, if that is known, and otherwise 0.
 	LogTime() uint64
+	// Receivers returns how many subscriptions of this node match the last step, a Publish.
+	Receivers() int
 	// CursorOf returns the cursor of SCAN for a name, or 0 for "".
 	CursorOf(name string) uint64
 }

@@ -1,0 +1,191 @@
+// Package pubsub delivers published messages to the subscribers of one node.
+//
+// The applier only puts a command's messages into an inbox, whatever the number of subscribers and
+// patterns. Other goroutines dispatch them from there, in order, to the subscribers' queues. All
+// queues share one copy of a message.
+//
+// A subscriber gets every message from its subscription on, or it is ended: there are no gaps.
+// Subscriptions may take a quarter of the node's byte budget, and queued messages half of it. Past
+// that, a subscription is refused, and the subscriber with the largest backlog is ended.
+package pubsub
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"github.com/drystone-store/drystone/internal/gateway/budget"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// The causes for which a hub ends subscribers.
+var (
+	ErrSlow    = errors.New("it does not read its messages as fast as they are published")
+	ErrSkipped = errors.New("this node has skipped messages, to catch up with the cluster")
+)
+
+// About the memory of each thing, besides its names and payload.
+const (
+	messageBytes      = 96
+	deliveryBytes     = 32
+	queuedBytes       = 16 // of a delivery in one queue
+	topicBytes        = 512
+	subscriptionBytes = 64
+)
+
+// workPerTurn is after how many deliveries and steps of matching a dispatch releases the lock.
+const workPerTurn = 1 << 16
+
+// Hub is the store.Listener of one node. Its methods may be called from any goroutine.
+type Hub struct {
+	inbox  inbox
+	active atomic.Bool // there are subscribers
+
+	mu          sync.Mutex // the applier never takes it
+	index       index
+	subscribers map[*Subscriber]struct{}
+	backlog     int64 // the memory of all queued messages
+	charge      charge
+}
+
+// NewHub returns a hub that draws on a budget.
+func NewHub(b *budget.Budget) *Hub {
+	return &Hub{
+		inbox: inbox{maxBytes: b.Size()}, index: newIndex(), charge: charge{budget: b},
+		subscribers: map[*Subscriber]struct{}{},
+	}
+}
+
+// Published implements store.Listener.
+func (h *Hub) Published(messages []keyspace.Message) {
+	if h.active.Load() && h.inbox.put(messages) {
+		go h.dispatchAll()
+	}
+}
+
+// Skipped implements store.Listener. It ends all subscribers.
+func (h *Hub) Skipped() {
+	if h.active.Load() && h.inbox.putGap() {
+		go h.dispatchAll()
+	}
+}
+
+func (h *Hub) dispatchAll() {
+	for more := true; more; more = !h.inbox.rest() {
+		h.CatchUp()
+	}
+}
+
+// CatchUp returns when all messages that the node has applied are in their subscribers' queues.
+func (h *Hub) CatchUp() {
+	for end := h.inbox.end.Load(); h.inbox.done.Load() < end; {
+		h.mu.Lock()
+		for work := 0; work < workPerTurn && h.inbox.done.Load() < end; {
+			m, position, isGap := h.inbox.take()
+			if isGap {
+				h.endAll(ErrSkipped)
+			} else {
+				work += h.dispatch(m)
+			}
+			h.inbox.done.Store(position)
+		}
+		h.unlock()
+	}
+}
+
+// unlock charges the budget for what the hub holds, and releases mu.
+func (h *Hub) unlock() {
+	h.charge.set(h.index.bytes + h.backlog + h.inbox.bytes.Load())
+	h.active.Store(len(h.subscribers) > 0)
+	h.mu.Unlock()
+}
+
+// message is a published message that is in some queues.
+type message struct {
+	keyspace.Message
+	bytes  int64
+	queued int
+}
+
+func bytesOf(m keyspace.Message) int64 {
+	return int64(len(m.Channel) + len(m.Payload) + messageBytes)
+}
+
+// delivery is a message for the subscribers of one topic.
+type delivery struct {
+	*message
+	topic *topic
+}
+
+// dispatch adds a message to the queues of its subscribers, and returns about how much work it was.
+func (h *Hub) dispatch(published keyspace.Message) (work int) {
+	for h.backlog > h.charge.budget.Size()/2 {
+		h.slowest().end(ErrSlow)
+	}
+	m := &message{Message: published, bytes: bytesOf(published)}
+	work = h.index.match(m.Channel, func(t *topic) {
+		d := &delivery{m, t}
+		m.bytes, m.queued = m.bytes+deliveryBytes, m.queued+len(t.subscribers)
+		for s := range t.subscribers {
+			s.push(d)
+		}
+	})
+	if m.queued > 0 {
+		h.backlog += m.bytes + int64(m.queued)*queuedBytes
+	}
+	return work + m.queued
+}
+
+func (h *Hub) slowest() (slowest *Subscriber) {
+	for s := range h.subscribers {
+		if slowest == nil || s.backlog > slowest.backlog {
+			slowest = s
+		}
+	}
+	return slowest
+}
+
+// EndAll ends all subscribers.
+func (h *Hub) EndAll(cause error) {
+	h.mu.Lock()
+	defer h.unlock()
+	h.endAll(cause)
+}
+
+func (h *Hub) endAll(cause error) {
+	for s := range h.subscribers {
+		s.end(cause)
+	}
+}
+
+// HasSubscribers reports whether any subscriber has not ended.
+func (h *Hub) HasSubscribers() bool { return h.active.Load() }
+
+// Receivers returns the number of subscriptions that match a channel. It first dispatches the
+// inbox, so that the publishers of this node cannot outrun the hub.
+func (h *Hub) Receivers(channel string) (count int) {
+	h.CatchUp()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.index.match(channel, func(t *topic) { count += len(t.subscribers) })
+	return count
+}
+
+// Subscribers returns the number of subscribers of a channel, without those of patterns.
+func (h *Hub) Subscribers(channel string) int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if t := h.index.topics[Topic{Name: channel}]; t != nil {
+		return len(t.subscribers)
+	}
+	return 0
+}
+
+// Each calls visit for each topic with a subscriber, in any order. visit must not block.
+func (h *Hub) Each(visit func(Topic)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for t := range h.index.topics {
+		visit(t)
+	}
+}

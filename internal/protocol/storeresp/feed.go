@@ -1,0 +1,201 @@
+package storeresp
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node/sockets"
+	"github.com/drystone-store/drystone/internal/protocol/pubsub"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+const (
+	// A subscriber's messages wait in the hub, which has one copy for all. Its connection buffers
+	// about feedBufferBytes, and the kernel feedUnsentBytes besides what is in flight.
+	feedBufferBytes, feedUnsentBytes = 8 << 10, 32 << 10
+	// busyReadTimeout is how long a connection looks for commands while messages are waiting.
+	busyReadTimeout = 100 * time.Microsecond
+
+	// cutOffMs is how long a node may be out of date before it ends its subscribers, as it ends
+	// blocked commands.
+	cutOffMs    = 3000
+	cutOffEvery = 250 * time.Millisecond
+)
+
+// Why subscriptions end, besides the causes of package pubsub.
+var (
+	errCutOff       = errors.New("this node is cut off from the majority")
+	errRevoked      = errors.New("its token was revoked or restricted")
+	errUnsubscribed = errors.New("it has unsubscribed")
+)
+
+// feed brings messages to a connection, whose own goroutine writes them between two replies. It
+// implements pubsub.Client.
+type feed struct {
+	*pubsub.Subscriber
+	socket *socket
+	close  func()
+	ready  chan struct{} // holds an element after Wake
+
+	mu      sync.Mutex
+	reading bool // the connection waits for a command, and Wake must interrupt that
+}
+
+// openFeed returns a feed that counts as a blocked connection, and ends with the call's token.
+func (c *conn) openFeed(call *gateway.Call) (*feed, *gateway.Error) {
+	release, e := call.ReserveWait()
+	if e != nil {
+		return nil, e
+	}
+	_ = sockets.LimitUnsent(c.socket.TCPConn, feedUnsentBytes) // without it, the kernel buffers more
+	f := &feed{socket: c.socket, ready: make(chan struct{}, 1)}
+	f.Subscriber = c.server.hub.NewSubscriber(f)
+	stop := context.AfterFunc(call.Revocation(), func() { f.End(errRevoked) })
+	f.close = func() {
+		stop()
+		f.End(errUnsubscribed)
+		release()
+	}
+	return f, nil
+}
+
+// Wake makes the connection deliver its messages.
+func (f *feed) Wake() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	select {
+	case f.ready <- struct{}{}:
+	default:
+	}
+	if f.reading {
+		f.socket.Conn.SetReadDeadline(past)
+	}
+}
+
+// Abort closes the socket. That waits for its writer, so it needs a goroutine.
+func (f *feed) Abort() { go f.socket.TCPConn.Close() }
+
+// setReading begins or ends a read that Wake may interrupt, and reports whether Wake was called.
+func (f *feed) setReading(reading bool) (woken bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	woken = len(f.ready) > 0
+	f.reading = reading && !woken
+	return woken
+}
+
+// readOrDeliver reads from the client until a deadline, and sends messages meanwhile.
+func (c *conn) readOrDeliver(p []byte, deadline time.Time) (int, error) {
+	for f := c.subscribed.feed; ; {
+		if c.socket.SetReadDeadline(deadline); f.setReading(true) {
+			c.socket.SetReadDeadline(time.Now().Add(busyReadTimeout))
+		}
+		// An idle connection may be closed for a new one.
+		c.socket.SetIdle(c.uploadBy.IsZero() && c.in.Incomplete())
+		n, err := c.stream.Read(p)
+		c.socket.SetIdle(false)
+		woken := f.setReading(false)
+		if woken {
+			c.socket.SetReadDeadline(past) // as Wake may have done behind the socket's back
+		}
+		if n > 0 || c.socket.interrupted.Load() { // what was published before comes first
+			c.server.hub.CatchUp()
+		}
+		if !c.deliver() || c.out.Flush() != nil {
+			return 0, errStuck
+		}
+		if n > 0 || !woken || !errors.Is(err, os.ErrDeadlineExceeded) || c.socket.interrupted.Load() ||
+			!deadline.IsZero() && time.Now().After(deadline) {
+			return n, err
+		}
+	}
+}
+
+// deliver writes the messages that are waiting. It reports false if the subscriber has ended, and
+// the connection must be closed.
+func (c *conn) deliver() bool {
+	f := c.subscribed.feed
+	if f == nil {
+		return true
+	}
+	select {
+	case <-f.ready:
+	default:
+	}
+	err := f.Deliver(c.writeMessage)
+	if err != nil {
+		c.server.warn("closing the connection of a Redis subscriber", "client", c.socket.RemoteAddr(),
+			"cause", err)
+		c.closing = true
+	}
+	return err == nil
+}
+
+func (c *conn) writeMessage(t pubsub.Topic, m keyspace.Message) {
+	w := &c.out
+	if t.IsPattern {
+		w.Push(4)
+		writeStrings(w, "pmessage", t.Name, m.Channel)
+	} else {
+		w.Push(3)
+		writeStrings(w, "message", m.Channel)
+	}
+	w.SharedBulk(m.Payload, feedBufferBytes)
+}
+
+// deliverWhileBlocked sends messages on another goroutine until stop is called, for a subscriber in
+// RESP3 that runs a blocking command. It calls leave if the connection must end.
+func (c *conn) deliverWhileBlocked(leave func(cause error)) (stop func()) {
+	stopped, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		for c.deliver() && c.out.Flush() == nil {
+			select {
+			case <-c.subscribed.feed.ready:
+				c.socket.writeBy = time.Time{}
+			case <-stopped:
+				return
+			}
+		}
+		leave(errStuck)
+	}()
+	return func() {
+		close(stopped)
+		<-done
+	}
+}
+
+// listenTo makes the hub the listener of a new state machine.
+func (s *Server) listenTo(m statemachine.Machine) {
+	if machine, ok := m.(*store.Store); ok {
+		s.hub.Skipped() // it may replace another one
+		machine.Listen(s.hub)
+	}
+}
+
+// endSubscribersIfCutOff runs until done is closed. A node that is cut off gets no messages, and
+// its subscribers could not tell that from silence.
+func (s *Server) endSubscribersIfCutOff(done <-chan struct{}) {
+	for again := time.Tick(cutOffEvery); ; {
+		select {
+		case <-done:
+			return
+		case <-again:
+		}
+		if s.hub.HasSubscribers() && s.isCutOff() {
+			s.hub.EndAll(errCutOff)
+		}
+	}
+}
+
+func (s *Server) isCutOff() bool {
+	status, _ := s.Gateway.LocalStatus()
+	return status.StaleMs > status.SilentMs+cutOffMs || status.Health == api.HealthQuarantined
+}

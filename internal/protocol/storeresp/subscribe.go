@@ -1,0 +1,244 @@
+package storeresp
+
+import (
+	"context"
+	"fmt"
+	"math/bits"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/pubsub"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// subscriptions is a connection's state of SUBSCRIBE and PSUBSCRIBE.
+type subscriptions struct {
+	channels, patterns int // how many it has
+	// events has a bit for each of redis.SentinelChannels among the channels. They never have a
+	// message, so they need no token, no majority and no feed.
+	events uint64
+	feed   *feed // nil without other subscriptions
+}
+
+func (s *subscriptions) count() int { return s.channels + s.patterns }
+
+// eventBit returns a topic's bit in subscriptions.events, or 0.
+func eventBit(t pubsub.Topic) uint64 {
+	if i := slices.Index(redis.SentinelChannels, t.Name); i >= 0 && !t.IsPattern {
+		return 1 << i
+	}
+	return 0
+}
+
+func subscribeCommands() []*redis.Command {
+	return []*redis.Command{
+		alone("subscribe", -2, redis.Public|redis.NotInMulti, subscribe),
+		alone("unsubscribe", -1, redis.Public|redis.NotInMulti, unsubscribe),
+		alone("psubscribe", -2, redis.NotInMulti, subscribe),
+		alone("punsubscribe", -1, redis.NotInMulti, unsubscribe),
+	}
+}
+
+// isListening reports whether the connection is in RESP2's subscribed mode, in which a client could
+// not tell the replies to most commands from messages.
+func (c *conn) isListening() bool { return c.subscribed.count() > 0 && !c.out.RESP3 }
+
+func checkWhileListening(cmd *redis.Command) error {
+	switch cmd.Name {
+	case "subscribe", "unsubscribe", "psubscribe", "punsubscribe", "ping", "quit", "reset":
+		return nil
+	}
+	return redis.ReplyError("ERR Can't execute '" + cmd.Name + "': only (P|S)SUBSCRIBE / " +
+		"(P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
+}
+
+// topicsOf returns the name of one of subscribeCommands, and its arguments.
+func (c *conn) topicsOf(a [][]byte) (name string, topics []pubsub.Topic) {
+	name, topics = redis.Lowered(a[0]), make([]pubsub.Topic, len(a)-1)
+	for i, argument := range a[1:] {
+		if name[0] == 'p' {
+			topics[i] = pubsub.Pattern(argument, c.principal.Prefix)
+		} else {
+			topics[i].Name = string(argument)
+		}
+	}
+	return name, topics
+}
+
+// subscribe runs SUBSCRIBE and PSUBSCRIBE, for all their arguments or for none.
+func subscribe(c *conn, a [][]byte) error {
+	defer c.afterSubscribing()
+	name, topics := c.topicsOf(a)
+	isEvent, fed := func(t pubsub.Topic) bool { return eventBit(t) != 0 }, topics
+	if slices.ContainsFunc(topics, isEvent) {
+		fed = slices.DeleteFunc(slices.Clone(topics), isEvent)
+	}
+	added, err := c.addTopics(fed)
+	if err != nil {
+		return err
+	}
+	for _, t := range topics {
+		s, bit := &c.subscribed, eventBit(t)
+		isNew := s.events&bit == 0
+		if s.events |= bit; bit == 0 {
+			isNew, added = added[0], added[1:]
+		}
+		if isNew {
+			s.note(t, 1)
+		}
+		c.confirm(name, &t)
+	}
+	return nil
+}
+
+// subscribeOperation is the linearizable read before a subscription.
+var subscribeOperation = func() operation.Description {
+	d := redis.Operations.Of(redis.Clock{}).Description
+	d.MinVersion = redis.PubSubSince
+	return d
+}()
+
+var errLongPattern = redis.ReplyError(fmt.Sprintf("ERR a pattern may have at most %d bytes",
+	redis.MaxPatternBytes))
+
+// addTopics subscribes at the hub, once the node has applied all that was published before. It
+// reports for each topic whether it is new.
+func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal, Conn: c.socket.Conn})
+	defer call.Finish()
+	if err := c.checkTopics(topics); err != nil {
+		return nil, err
+	} else if c.refusal != nil {
+		return nil, c.refusal
+	}
+	call.SetTimeout(requestTimeout)
+	call.Operation, call.Encoded = &subscribeOperation, redis.Operations.Encode(nil, redis.Clock{})
+	e := call.Do(context.Background())
+	if e == nil { // a node with a full disk reads through the leader, and may lag
+		_, e = call.Status(context.Background(), call.Result.Index)
+	}
+	if e == nil && c.subscribed.feed == nil {
+		c.subscribed.feed, e = c.openFeed(&call)
+	}
+	if e != nil {
+		return nil, e
+	}
+	c.failingSince = time.Time{}
+	added, err = c.subscribed.feed.Add(topics)
+	return added, c.subscribeError(err)
+}
+
+func (c *conn) checkTopics(topics []pubsub.Topic) error {
+	if c.principal.Role == 0 {
+		return errNoAuth
+	}
+	for _, t := range topics {
+		switch e := c.principal.CheckName(t.Scope()); {
+		case !t.IsPattern && len(t.Name) > redis.MaxChannelBytes:
+			return redis.ErrLongChannel
+		case len(t.Name) > redis.MaxPatternBytes:
+			return errLongPattern
+		case e != nil:
+			return e
+		}
+	}
+	return nil
+}
+
+// subscribeError returns an error of pubsub.Subscriber.Add as the client gets it.
+func (c *conn) subscribeError(err error) error {
+	switch err {
+	case nil:
+		return nil
+	case pubsub.ErrNoMemory:
+		return fmt.Errorf("ERR the subscriptions at this node may take at most %s, a quarter of "+
+			"--max-inflight-bytes; none was added: subscribe to less, or raise that limit",
+			words.Size(uint64(c.server.hub.MaxSubscribedBytes())))
+	case pubsub.ErrWildcards:
+		return fmt.Errorf("ERR the patterns at this node may have at most %d bytes from their first "+
+			"wildcards on; none was added: use channels, or patterns like prefix*", pubsub.MaxWildcardBytes)
+	}
+	c.closing = true
+	return fmt.Errorf("TRYAGAIN the connection's subscriptions have ended, because %w", err)
+}
+
+// unsubscribe runs UNSUBSCRIBE and PUNSUBSCRIBE.
+func unsubscribe(c *conn, a [][]byte) error {
+	defer c.afterSubscribing()
+	name, topics := c.topicsOf(a)
+	s := &c.subscribed
+	if len(topics) == 0 {
+		topics = s.all(name[0] == 'p')
+	}
+	if len(topics) == 0 && c.deliver() {
+		c.confirm(name, nil)
+	}
+	for _, t := range topics {
+		if s.events&eventBit(t) != 0 || s.feed != nil && s.feed.Remove(t) {
+			s.events &^= eventBit(t)
+			s.note(t, -1)
+		}
+		if !c.deliver() { // no message of the topic may follow its confirmation
+			break
+		}
+		c.confirm(name, &t)
+	}
+	return nil
+}
+
+// all returns the patterns or the channels, sorted.
+func (s *subscriptions) all(patterns bool) (topics []pubsub.Topic) {
+	if s.feed != nil {
+		topics = s.feed.Topics(patterns)
+	}
+	for i, name := range redis.SentinelChannels {
+		if s.events&(1<<i) != 0 && !patterns {
+			topics = append(topics, pubsub.Topic{Name: name})
+		}
+	}
+	slices.SortFunc(topics, func(a, b pubsub.Topic) int { return strings.Compare(a.Name, b.Name) })
+	return topics
+}
+
+// note counts a subscription that comes (1) or goes (-1).
+func (s *subscriptions) note(t pubsub.Topic, by int) {
+	if t.IsPattern {
+		s.patterns += by
+	} else {
+		s.channels += by
+	}
+}
+
+// confirm writes the reply for one topic of a command, or for none.
+func (c *conn) confirm(command string, t *pubsub.Topic) {
+	c.out.Push(3)
+	if c.out.String(command); t == nil {
+		c.out.Null()
+	} else {
+		c.out.String(t.Name)
+	}
+	c.out.Integer(int64(c.subscribed.count()))
+}
+
+// afterSubscribing closes the feed if it is not needed, and updates CLIENT LIST.
+func (c *conn) afterSubscribing() {
+	s := &c.subscribed
+	if s.feed != nil && s.count() == bits.OnesCount64(s.events) {
+		s.feed.close()
+		s.feed = nil
+	}
+	c.show(func(i *clientInfo) { i.channels, i.patterns = s.channels, s.patterns })
+}
+
+// endSubscriptions ends all subscriptions without a reply.
+func (c *conn) endSubscriptions() {
+	c.subscribed = subscriptions{feed: c.subscribed.feed}
+	c.afterSubscribing()
+}

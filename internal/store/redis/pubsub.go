@@ -1,0 +1,118 @@
+package redis
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// PubSubSince is the cluster version that added Publish.
+const PubSubSince = 5
+
+const kindPublish execution.Kind = 110
+
+// MaxChannelBytes bounds the name of a channel, which may be empty.
+const MaxChannelBytes = keyspace.MaxNameBytes
+
+// ErrLongChannel is the reply to a channel above MaxChannelBytes.
+var ErrLongChannel = ReplyError(fmt.Sprintf("ERR a channel may have at most %d bytes",
+	MaxChannelBytes))
+
+// SentinelChannels are the channels of Sentinel's events. Clients take the address of their server
+// from them, so nobody may publish there. The list is part of cluster version 5.
+var SentinelChannels = strings.Fields(`+switch-master +reset-master +sdown -sdown +odown -odown
+	+slave +replica +sentinel -dup-sentinel +reboot +role-change -role-change +new-epoch +tilt -tilt
+	+monitor -monitor +set +try-failover +vote-for-leader +elected-leader +selected-slave
+	+promoted-slave +convert-to-slave +fix-slave-config +config-update-from +redirect-to-master
+	+slave-reconf-sent +slave-reconf-inprog +slave-reconf-done +replica-reconf-done +failover-detected
+	+failover-state-select-slave +failover-state-send-slaveof-noone +failover-state-wait-promotion
+	+failover-state-reconf-slaves +failover-end +failover-end-for-timeout __sentinel__:hello`)
+
+var pubsubOperations = func() []*execution.Operation {
+	o := declareWrite(kindPublish, "publish", publish, 0)
+	o.MinVersion = PubSubSince
+	return []*execution.Operation{o}
+}()
+
+var pubsubCommands = []*Command{data("publish", 3, Writes, noKeys, planPublish)}
+
+// Publish sends a message to the subscribers of a channel, at each node that applies it. It changes
+// no data, and its reply has no count of subscribers, which would differ between nodes.
+type Publish struct {
+	Channel string
+	Payload []byte
+}
+
+// Record is its encoding.
+func (c *Publish) Record(r *codec.Record) {
+	r.String(&c.Channel)
+	r.Bytes(&c.Payload)
+}
+
+// Fields returns the channel, to which a token's prefix applies.
+func (c *Publish) Fields() []operation.Field { return onlyName(&c.Channel) }
+
+func publish(x *Execution, ctx *statemachine.Context, c Publish) Reply {
+	switch {
+	case checkPublishable(c.Channel) != nil:
+		return Reply{Code: execution.BadRequest}
+	case execution.TooLong(ctx, c.Payload):
+		return Reply{Code: execution.TooLarge}
+	case !x.MayCopy(len(c.Channel) + len(c.Payload) + 2*keyspace.TouchCost):
+		return Reply{Code: execution.TooCostly}
+	}
+	x.AddMessage(keyspace.Message{Channel: strings.Clone(c.Channel), Payload: bytes.Clone(c.Payload)})
+	return Reply{}
+}
+
+func checkPublishable(channel string) error {
+	switch {
+	case len(channel) > MaxChannelBytes:
+		return ErrLongChannel
+	case slices.Contains(SentinelChannels, channel):
+		return ReplyError("ERR the channel '" + channel + "' is reserved for Sentinel's events")
+	}
+	return nil
+}
+
+func planPublish(p *Plan, a [][]byte) {
+	c := Publish{Channel: string(a[1]), Payload: p.value(a[2])}
+	p.Fail(checkPublishable(c.Channel))
+	p.Step(c, func(f *Formatter) {
+		if !f.Failed(f.Next()) {
+			f.Integer(int64(f.Replies.Receivers()))
+		}
+	})
+}
+
+// Receivers returns 0: what an entry does cannot depend on the subscribers of a node.
+func (*direct) Receivers() int { return 0 }
+
+// directPubSub is PUBSUB for Execute, which sees no subscribers. A connection has its own.
+var directPubSub = Container("pubsub",
+	data("pubsub|channels", -2, 0, noKeys, func(p *Plan, _ [][]byte) {
+		p.Format = func(f *Formatter) { f.Array(0) }
+	}),
+	data("pubsub|numpat", 2, 0, noKeys, func(p *Plan, _ [][]byte) {
+		p.Format = func(f *Formatter) { f.Integer(0) }
+	}),
+	data("pubsub|numsub", -2, 0, noKeys, func(p *Plan, a [][]byte) {
+		channels := namesOf(a[2:])
+		p.Format = func(f *Formatter) {
+			f.Array(2 * len(channels))
+			for _, channel := range channels {
+				f.String(channel)
+				f.Integer(0)
+			}
+		}
+	}))
+
+// ChannelPrefix returns the bytes that every channel which matches a pattern begins with.
+func ChannelPrefix(pattern []byte) string { return literalPrefix(pattern) }
