@@ -24,7 +24,7 @@ const otherPatterns = `MULTI; EXEC; DISCARD; WATCH key; ONCE once EXEC; ONCE onc
 DECIDE decision value; FLUSHDB; FLUSHALL; TIME; MEMORY USAGE key; HELLO 3; AUTH secret; RESET; QUIT
 READONLY; READWRITE; CLUSTER INFO; INFO server; CLIENT SETNAME name; CONFIG GET save; FUNCTION FLUSH
 COMMAND COUNT; PUBLISH nobody value; PUBSUB NUMPAT; SUBSCRIBE key; PSUBSCRIBE key; UNSUBSCRIBE
-PUNSUBSCRIBE; SENTINEL masters; ROLE; WAIT 0 0`
+PUNSUBSCRIBE; SENTINEL replicas drystone; ROLE; WAIT 0 0`
 
 // The states in which a command fails.
 var preludes = []string{

@@ -43,7 +43,7 @@ var (
 	errStuck   = errors.New("the client should connect to another node")
 )
 
-// conn is a client connection. Other goroutines may use only id, began, socket and shown.
+// conn is a client connection. Other goroutines may use only id, began, socket and the atomics.
 type conn struct {
 	server *Server
 	id     int64
@@ -75,7 +75,7 @@ type conn struct {
 	closing bool // close once the replies have been sent
 
 	subscribed    subscriptions
-	askedSentinel bool
+	askedSentinel atomic.Bool
 }
 
 func newConn(s *Server, tcp *gateway.Conn, id int64) *conn {
@@ -117,7 +117,7 @@ func (c *conn) serve() {
 			c.afterDropped(dropped.Head)
 		case isMalformed:
 			c.endWith("ERR " + malformed.Error())
-		case err == errNoLogin && c.askedSentinel: // a pool would take an error for its next reply
+		case err == errNoLogin && c.askedSentinel.Load(): // a pool would take an error for a reply
 			c.closing = true
 		case err == errNoLogin:
 			c.endWith("NOAUTH The connection has shown no valid token for 5 s, and is closed.")

@@ -226,6 +226,9 @@ func (c *conn) do(call *gateway.Call) *gateway.Error {
 	stopDelivery()
 	// A worker would block at this node again, while its jobs pile up at the others.
 	c.stuck = c.stuck || e != nil && call.Wait > 0 && e.Code == api.CodeNoLeader
+	if e != nil && stopsPipeline(e) && c.server.failOver() {
+		c.stuck = true
+	}
 	if e != nil && e.Outcome == gateway.Unknown {
 		e.Detail = "request " + call.ID() + " " + e.Detail
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -22,7 +23,7 @@ const errNoSuchMaster = redis.ReplyError("ERR No such master with that name")
 func sentinelCommands() []*redis.Command {
 	public := func(name string, arity int, reply func(*sentinel, string)) *redis.Command {
 		cmd := local("sentinel|"+name, arity, func(p *plan, a [][]byte) {
-			p.conn.askedSentinel = true
+			p.conn.askedSentinel.Store(true)
 			reply(newSentinel(p), redis.Excerpt(a[len(a)-1]))
 		})
 		cmd.Flags = redis.Public
@@ -85,6 +86,7 @@ func (s *sentinel) masterAddress(name string) {
 		s.local.NullArray()
 		return
 	}
+	s.conn.server.namedItself.Store(true)
 	host, port, _ := net.SplitHostPort(s.self.RESP)
 	s.local.Array(2)
 	writeStrings(s.local, host, port)
@@ -93,7 +95,9 @@ func (s *sentinel) masterAddress(name string) {
 func (s *sentinel) master(name string) {
 	if s.checkName(name); !s.isMaster {
 		s.Fail(errNoSuchMaster + ": this node has no leader; ask another one")
+		return
 	}
+	s.conn.server.namedItself.Store(true)
 	writeInstance(s.local, name, s.self, "flags", "master", "role-reported", "master",
 		"num-slaves", 0, "num-other-sentinels", len(s.others), "quorum", s.majority,
 		"down-after-milliseconds", s.status.SilentMs, "config-epoch", 0)
@@ -140,6 +144,25 @@ func writeInstance(w *resp.Writer, name string, m api.MemberStatus, more ...any)
 	for _, field := range fields {
 		w.String(fmt.Sprint(field))
 	}
+}
+
+// failOver reports whether the node is cut off, and has clients of Sentinel. It then closes the
+// idle connections from before the cut, as Sentinel does at a failover. A pool asks for the master
+// only when it has none left, and would wait for a refusal on each.
+func (s *Server) failOver() bool {
+	if !s.namedItself.Load() || !s.isCutOff() {
+		return false
+	}
+	now, last := time.Now().UnixNano(), s.failedOverAt.Load()
+	if now-last > int64(cutOffEvery) && s.failedOverAt.CompareAndSwap(last, now) {
+		for _, c := range s.connections() {
+			if c.socket.IsIdle() && time.Since(c.began) > cutOffMs*time.Millisecond &&
+				!c.askedSentinel.Load() && c.shown.Load().channels == 0 {
+				c.socket.interrupt()
+			}
+		}
+	}
+	return true
 }
 
 // role plans ROLE. The replication offset is the applied index.

@@ -31,6 +31,9 @@ type Server struct {
 	commands atomic.Int64 // received since the start
 	warnedAt atomic.Int64 // Unix nanoseconds
 
+	namedItself  atomic.Bool  // as the master, to a client of Sentinel
+	failedOverAt atomic.Int64 // Unix nanoseconds; see failOver
+
 	authFailures gateway.AuthFailures
 
 	mu       sync.Mutex

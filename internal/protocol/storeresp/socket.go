@@ -32,7 +32,7 @@ var errBacklog = errors.New("a backlog has waited too long")
 // a client going that sends a long pipeline before it reads the first reply.
 type socket struct {
 	*gateway.Conn
-	interrupted atomic.Bool // the server is shutting down: no more bytes are read
+	interrupted atomic.Bool // the server ends the connection: no more bytes are read
 	readBy      time.Time   // the current read deadline
 
 	ahead      [][]byte // bytes that were read ahead, oldest first
