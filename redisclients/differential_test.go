@@ -35,18 +35,19 @@ LTRIM key index index; LREM key index value; DEL key key?; UNLINK key; EXISTS ke
 TOUCH key key; TYPE key; RENAME key key; RENAMENX key key
 EXPIRE key seconds when? when?; PEXPIRE key ms when?
 EXPIREAT key at; PEXPIREAT key atms; PERSIST key; TTL key; PTTL key; EXPIRETIME key; PEXPIRETIME key
-KEYS glob; SCAN 0 COUNT 1000 filter?; DBSIZE; PING value?; ECHO value; SELECT 0; UNWATCH`, "\n")
+KEYS glob; SCAN 0 COUNT 1000 filter?; DBSIZE; PING value?; ECHO value; SELECT database; UNWATCH`, "\n")
 
 // Deadlines are far apart, so that GT and LT compare them alike on both sides.
 var words = map[string]string{
 	"key": "a|b|c|l|m|l|m", "list": "l|m",
-	"value":   "|0|1|1|-5|007|+5|x|x|1.5| 1|9223372036854775807|\r\n\x00\xff",
-	"number":  "1|-3|0|x|1.5|9223372036854775807|-9223372036854775808",
-	"float":   "0.1|-2.5|1e3|3|x|inf| 1",
-	"index":   "0|0|1|1|2|-1|-2|100|-100|x",
-	"seconds": "later|later|later|0|-1|x|9223372036854775807",
-	"ms":      "later000|later000|0|-1",
-	"at":      "4000000000|1|-1", "atms": "4000000000000|1",
+	"database": "0|0|1|15|16|-1|x|99999999999",
+	"value":    "|0|1|1|-5|007|+5|x|x|1.5| 1|9223372036854775807|\r\n\x00\xff",
+	"number":   "1|-3|0|x|1.5|9223372036854775807|-9223372036854775808",
+	"float":    "0.1|-2.5|1e3|3|x|inf| 1",
+	"index":    "0|0|1|1|2|-1|-2|100|-100|x",
+	"seconds":  "later|later|later|0|-1|x|9223372036854775807",
+	"ms":       "later000|later000|0|-1",
+	"at":       "4000000000|1|-1", "atms": "4000000000000|1",
 	"deadline":  "EX seconds|px ms|EXAT at|PXAT atms|KEEPTTL",
 	"condition": "NX|xx", "when": "NX|XX|GT|LT|gt|x", "end": "LEFT|right|LEFT|RIGHT|x",
 	"side": "BEFORE|after|BEFORE|AFTER|x", "wait": "0.001|0.001|0.001|-1|x", "count": "COUNT index",
@@ -91,7 +92,7 @@ func (g *generator) command() []string {
 	case n < 6:
 		return append(command, "x")
 	case n < 7:
-		return []string{"FLUSHDB"}
+		return []string{[]string{"FLUSHDB", "FLUSHALL"}[g.IntN(2)]}
 	}
 	return command
 }
@@ -156,7 +157,8 @@ func TestDifferential(t *testing.T) {
 		g := generator{Rand: rand.New(rand.NewPCG(uint64(seed), 0))}
 		g.deadlines = g.Perm(2000)
 		for i := 0; i < 200 && !t.Failed(); i++ {
-			commands := g.round()
+			// Each node has a connection of its own, which has missed the SELECTs at the others.
+			commands := append([][]string{{"SELECT", fmt.Sprint(i / 20 % 2)}}, g.round()...)
 			compareRound(t, seed, commands, conns[0], conns[1+i%3])
 			compared += len(commands)
 		}

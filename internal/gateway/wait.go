@@ -123,8 +123,9 @@ func (c *Call) waitForEntries(ctx context.Context) {
 
 // onNames returns the options for blocking on the call's names until a time.
 func (c *Call) onNames(until time.Time) *api.Wait {
+	queues := operation.QueueNames(operation.DatabaseOf(c.Encoded), c.awaited())
 	return &api.Wait{
-		Names: c.awaited(), Class: c.Operation.WaitClass, AtMostMs: milliseconds(time.Until(until)),
+		Names: queues, Class: c.Operation.WaitClass, AtMostMs: milliseconds(time.Until(until)),
 		TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
 	}
 }
@@ -142,6 +143,7 @@ func (c *Call) awaited() []string {
 // read. If the stack has a value after all, probe runs the pop or reserve.
 func (c *Call) probe(ctx context.Context) {
 	query, found := c.Operation.Probe(c.awaited())
+	query = append(operation.AppendDatabase(nil, operation.DatabaseOf(c.Encoded)), query...)
 	r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), query, api.ReadOptions{})
 	switch e := c.resolveRead(&r); {
 	case e != nil:

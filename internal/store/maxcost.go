@@ -132,7 +132,10 @@ const maxStepCost = 2*keyspace.TouchCost + 4 + 2*binary.MaxVarintLen64
 // maxExecCost bounds an Exec of puts and pushes. The cost of other steps would depend on those
 // before them.
 func maxExecCost(x *execution.Execution, c *redis.Exec, limit int) (sum int) {
+	outer := x.Database()
+	defer x.Select(outer)
 	for _, step := range c.Steps {
+		x.Select(redis.DatabaseOfStep(step, outer))
 		a, _ := x.StepDecoder.Decode(redis.StepOf(step), step) // a malformed step costs less
 		switch c := a.(type) {
 		case *native.PutKey: // a later step may replace its row

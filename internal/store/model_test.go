@@ -329,9 +329,10 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 			t.Fatalf("%+v is answered otherwise", q)
 		}
 	}
+	compareDatabases(t, ctx, s, m)
 	same(native.ListStacks{})
 	same(native.ListKeys{})
-	for name, thing := range m.All(ctx.Index) {
+	for name, thing := range everyThing(m, ctx.Index) {
 		count += len(name)
 		switch x := thing.(type) {
 		case *model.Stack:

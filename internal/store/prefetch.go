@@ -4,6 +4,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
@@ -19,10 +20,10 @@ func (s *Store) Prefetch(requests []api.Request) (covered int) {
 		command := requests[covered].Command
 		d := codec.NewDecoder(command)
 		if d.Byte() != byte(redis.KindExec)|statemachine.DialectBit {
-			names = append(names, firstName(command))
+			names = append(names, s.firstName(command))
 		} else if watched := d.Uvarint(); watched == 0 {
 			for range min(d.Count(1), cap(names)-len(names)) {
-				names = append(names, firstName(d.Bytes()))
+				names = append(names, s.firstName(d.Bytes()))
 			}
 		}
 	}
@@ -32,7 +33,10 @@ func (s *Store) Prefetch(requests []api.Request) (covered int) {
 	return covered
 }
 
-func firstName(command []byte) []byte {
+// firstName also selects the command's database. Prefetch looks for all names in the last one.
+func (s *Store) firstName(command []byte) []byte {
+	database, command := operation.SplitDatabase(command)
+	s.x.Select(database)
 	d := codec.NewDecoder(command)
 	d.Byte()
 	return d.Bytes()

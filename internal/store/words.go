@@ -41,6 +41,9 @@ func Words(command []byte) string {
 			text.WriteString(quoteValue([]byte((*names)[0]), len(*names) > 1))
 		}
 	}
+	if database := operation.DatabaseOf(command); database != 0 {
+		fmt.Fprintf(&text, " in database %d", database)
+	}
 	return text.String()
 }
 
@@ -55,7 +58,7 @@ func quoteValue(value []byte, more bool) string {
 
 // DescribeWrite returns the name of a command's operation, and the names that it may change: for a
 // transaction, those in the writes of both branches. The operation is "" for bytes that are no
-// command of this version.
+// command of this version. Unless it writes only to database 0, its databases follow: "exec@0,3".
 func DescribeWrite(command []byte) (name string, names []string) {
 	o := WriteOf(command)
 	argument, err := o.Decode(command)
@@ -63,11 +66,11 @@ func DescribeWrite(command []byte) (name string, names []string) {
 		return "", nil
 	}
 	if exec, ok := argument.(*redis.Exec); ok {
-		return o.Name, exec.Written()
+		return o.Name + formatDatabases(exec.Steps...), exec.Written()
 	}
 	txn, ok := argument.(*native.Txn)
 	if !ok {
-		return o.Name, operation.Names(argument)
+		return o.Name + formatDatabases(command), operation.Names(argument)
 	}
 	seen := map[string]bool{}
 	for _, step := range slices.Concat(txn.Then, txn.Else) {
@@ -80,4 +83,24 @@ func DescribeWrite(command []byte) (name string, names []string) {
 		}
 	}
 	return o.Name, names
+}
+
+// formatDatabases lists the databases of the steps that are writes, unless that is only 0.
+func formatDatabases(steps ...[]byte) string {
+	var written [operation.Databases]bool
+	for _, step := range steps {
+		if WriteOf(step) != nil {
+			written[operation.DatabaseOf(step)] = true
+		}
+	}
+	if !slices.Contains(written[1:], true) {
+		return ""
+	}
+	var numbers []string
+	for n, is := range written {
+		if is {
+			numbers = append(numbers, fmt.Sprint(n))
+		}
+	}
+	return "@" + strings.Join(numbers, ",")
 }

@@ -24,7 +24,7 @@ func (d *Decoder[S, R]) Decode(o *Operation[S, R], encoded []byte) (Argument, er
 		d.arguments[o.number] = o.New()
 	}
 	d.current = o
-	return d.arguments[o.number], d.scratch.Decode(encoded[1:], d.arguments[o.number])
+	return d.arguments[o.number], d.scratch.Decode(argumentOf(encoded), d.arguments[o.number])
 }
 
 // Release resets the last argument, so that it does not keep the encoded bytes in memory.

@@ -68,7 +68,7 @@ func (o *Operation[S, R]) narrow(encoded []byte, prefix string) []byte {
 		return encoded
 	}
 	a.(narrower).Narrow(prefix)
-	return o.Encode(nil, a)
+	return o.Encode(AppendDatabase(nil, DatabaseOf(encoded)), a)
 }
 
 // names returns the object names that an encoded command or query touches (Description.Names).
@@ -121,7 +121,7 @@ func (o *Operation[S, R]) Decode(encoded []byte) (Argument, error) {
 		return nil, codec.ErrMalformed
 	}
 	a := o.New()
-	return a, codec.Decode(encoded[1:], a)
+	return a, codec.Decode(argumentOf(encoded), a)
 }
 
 // Do executes the operation on the state s.

@@ -57,6 +57,7 @@ func (s *Set[S, R]) Write(encoded []byte) *Operation[S, R] { return find(s.write
 func (s *Set[S, R]) Read(encoded []byte) *Operation[S, R] { return find(s.reads, encoded) }
 
 func find[O any](list []*O, encoded []byte) *O {
+	_, encoded = SplitDatabase(encoded)
 	if len(encoded) == 0 || int(encoded[0]) >= len(list) {
 		return nil
 	}
@@ -67,5 +68,6 @@ func find[O any](list []*O, encoded []byte) *O {
 // kind is above all known kinds, and so may come from a newer release. It returns true for a
 // command that is invalid in every release, such as an empty one: applying that rejects it.
 func (s *Set[S, R]) Knows(encoded []byte) bool {
+	_, encoded = SplitDatabase(encoded)
 	return len(encoded) == 0 || int(encoded[0]) < len(s.writes)
 }

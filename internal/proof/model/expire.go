@@ -12,27 +12,28 @@ import (
 
 // Due is the log time at which a key expires or a lease or delay ends next; 0: none does.
 func (s *Store) Due() uint64 {
-	all := s.due()
+	all := s.dueAnywhere()
 	for _, stack := range named[*Stack](s, math.MaxUint64, native.ListStacks{}) {
 		for _, d := range stack.Delayed {
-			all = append(all, due{at: d.dueAt(s.calendar)})
+			all = append(all, dueIn{due: due{at: d.dueAt(s.calendar)}})
 		}
 	}
 	if len(all) == 0 {
 		return 0
 	}
-	return slices.MinFunc(all, func(a, b due) int { return cmp.Compare(a.at, b.at) }).at
+	return slices.MinFunc(all, func(a, b dueIn) int { return cmp.Compare(a.at, b.at) }).at
 }
 
 // Expire deletes the keys whose time is over, and ends such leases. It does all at once: no
 // history that it is compared with has more than keyspace.MaxExpired of them in one entry.
 func (s *Store) Expire(ctx *statemachine.Context) {
-	all := s.due()
+	all := s.dueAnywhere()
 	if ctx.Version >= boundedSince {
-		// By deadline; then stacks and keys by name, and leases by stack and number.
-		slices.SortFunc(all, func(a, b due) int {
+		// By deadline and database; then stacks and keys by name, and leases by stack and number.
+		slices.SortFunc(all, func(a, b dueIn) int {
 			x, y := min(a.lease, 1), min(b.lease, 1)
-			return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(x, y), cmp.Compare(a.of, b.of),
+			return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.database, b.database),
+				cmp.Compare(x, y), cmp.Compare(a.of, b.of),
 				cmp.Compare(x*uint64(len(a.name)), y*uint64(len(b.name))),
 				cmp.Compare(a.name, b.name), cmp.Compare(a.lease, b.lease))
 		})
@@ -46,7 +47,7 @@ func (s *Store) Expire(ctx *statemachine.Context) {
 			s.giveBack(ctx, native.Nack{Stack: d.name, Lease: d.lease})
 		default:
 			ctx.NextOp()
-			s.change(ctx, d.name, nil)
+			s.In(d.database).change(ctx, d.name, nil)
 		}
 	}
 	s.deliver(ctx)
@@ -58,6 +59,20 @@ type due struct {
 	name  string
 	lease uint64        // its number, or 0
 	of    keyspace.Type // unless it is a lease
+}
+
+type dueIn struct {
+	due
+	database int
+}
+
+func (s *Store) dueAnywhere() (all []dueIn) {
+	for n, database := range s.Databases() {
+		for _, d := range database.due() {
+			all = append(all, dueIn{d, n})
+		}
+	}
+	return all
 }
 
 // due returns what ends. Keys come first, in the order of their ends, and by name. Leases come

@@ -104,6 +104,8 @@ func (r redisRules) do(argument any) execution.Reply {
 			}
 		}
 		return execution.Reply{}
+	case redis.FlushAll:
+		return r.flushAll()
 	case redis.Scan:
 		return r.scan(c, 0)
 	case redis.ScanType:
@@ -116,6 +118,7 @@ func (r redisRules) do(argument any) execution.Reply {
 
 func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 	for _, w := range c.Watched {
+		r := redisRules{r.In(int(w.Database)), r.ctx}
 		changed := r.changed.at(r.ctx.Index, w.Name)
 		if k, ok := r.raw(w.Name).(*Key); ok {
 			changed = k.Revision
@@ -127,7 +130,7 @@ func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 	for _, step := range c.Steps {
 		o := cmp.Or(redis.Operations.Write(step), redis.Operations.Read(step))
 		a, _ := o.Decode(step) // a malformed step panics
-		result := r.do(o.Value(a))
+		result := redisRules{r.of(step), r.ctx}.do(o.Value(a))
 		result.Kind = execution.KindOf(o)
 		reply.Values = append(reply.Values, execution.EncodeReply(nil, result))
 	}

@@ -35,14 +35,14 @@ func (d *RedisDrawer) operation() *execution.Operation {
 	for o.MinVersion > max(d.Version, redis.Since) {
 		o = oneOf(d, redis.Operations.All...)
 	}
-	if d.Below(5) == 0 || o.Name == "flush" && d.Below(4) > 0 {
+	if d.Below(5) == 0 || o.Role == operation.Admin && d.Below(4) > 0 {
 		return redis.Operations.Named("push")
 	}
 	return o
 }
 
 func (d *RedisDrawer) encode(o *execution.Operation) []byte {
-	return redis.Operations.Encode(nil, d.argument(o.Value(o.New())))
+	return redis.EncodeIn(nil, d.database(), d.argument(o.Value(o.New())))
 }
 
 // argument draws a value of the same type as zero.
@@ -136,7 +136,8 @@ func (d *RedisDrawer) argument(zero any) any {
 func (d *RedisDrawer) exec(readOnly bool) (c redis.Exec) {
 	for range d.Below(2) * d.Below(3) {
 		since := d.Op - min(d.Op, uint64(d.Below(20)))
-		c.Watched = append(c.Watched, redis.Watch{Name: d.Name(), Op: since})
+		c.Watched = append(c.Watched,
+			redis.Watch{Name: d.Name(), Op: since, Database: uint64(d.database())})
 	}
 	for steps := d.Below(5); len(c.Steps) < steps; {
 		o := d.operation()

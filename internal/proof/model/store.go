@@ -21,13 +21,17 @@ type Store struct {
 	changed past[string, uint64] // the op of each name's last change, as WATCH sees it
 
 	calendar uint64 // see calendarOf; as of the last write or expiry
+
+	databases *[operation.Databases]*Store // shared by all of them; see In
 }
 
 // Thing is what a name stands for: a *Stack, a *Key, a *Decision, a *Dict, or nothing if it is nil.
 type Thing any
 
 // NewStore returns an empty store.
-func NewStore() *Store { return &Store{past[string, Thing]{}, past[string, uint64]{}, 0} }
+func NewStore() *Store {
+	return &Store{things: past[string, Thing]{}, changed: past[string, uint64]{}}
+}
 
 // change makes a name stand for something else.
 func (s *Store) change(ctx *statemachine.Context, name string, now Thing) {
@@ -118,7 +122,7 @@ func (s *Store) MustWaitAt(index uint64, command []byte) bool {
 		return false
 	}
 	if a, err := o.Decode(command); err == nil && o.Dialect {
-		return redisRules{s, ctx}.mustWait(o.Value(a))
+		return redisRules{s.of(command), ctx}.mustWait(o.Value(a))
 	} else if many, ok := a.(*native.ReserveMany); ok {
 		return !slices.ContainsFunc(many.Stacks, func(name string) bool {
 			return redisRules{s, ctx}.get(name) != nil
@@ -138,7 +142,7 @@ func (s *Store) do(ctx *statemachine.Context, o *execution.Operation, encoded []
 		return "", nil, execution.Reply{Code: execution.BadRequest}
 	}
 	if o.Dialect {
-		return "", nil, redisRules{s, ctx}.do(o.Value(a))
+		return "", nil, redisRules{s.of(encoded), ctx}.do(o.Value(a))
 	}
 	switch q := o.Value(a).(type) {
 	case native.ListStacks:
@@ -238,7 +242,8 @@ func named[T any](s *Store, index uint64, q native.ListStacks) iter.Seq2[string,
 func (s *Store) WithoutGuard(command []byte) []byte {
 	a, err := store.WriteOf(command).Decode(command)
 	if exec, ok := a.(*redis.Exec); ok && err == nil && len(exec.Watched) > 0 {
-		return redis.Operations.Encode(nil, redis.Exec{Steps: exec.Steps, Pipelined: exec.Pipelined})
+		return redis.EncodeIn(nil, operation.DatabaseOf(command),
+			redis.Exec{Steps: exec.Steps, Pipelined: exec.Pipelined})
 	}
 	return nil
 }

@@ -18,7 +18,8 @@ func (s *Store) txn(ctx *statemachine.Context, c native.Txn) execution.Reply {
 	for _, condition := range c.If {
 		reply.Held = reply.Held && holds(s.things.at(ctx.Index, condition.Name), condition)
 	}
-	before := Store{s.things.clone(), s.changed.clone(), s.calendar}
+	before := *s
+	before.things, before.changed = s.things.clone(), s.changed.clone()
 	sum := 0
 	for i, step := range c.Steps(reply.Held) {
 		o := native.Operations.Named(step.Do)

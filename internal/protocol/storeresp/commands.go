@@ -34,6 +34,8 @@ func alone(name string, arity int, f redis.Flags, run func(*conn, [][]byte) erro
 func init() {
 	watching, unwatching := alone("watch", -2, 0, watch), local("unwatch", 1, replyOK)
 	watching.Keys, runners[unwatching] = redis.AllKeys, unwatch
+	selecting := local("select", 2, queueSelect)
+	runners[selecting] = selectDatabase
 	describing := local("command", -1, commandInfo)
 	describing.Subcommands = []*redis.Command{
 		local("command|info", -2, commandInfo),
@@ -55,7 +57,7 @@ func init() {
 		alone("quit", -1, redis.Public, quit),
 		local("ping", -1, ping),
 		local("echo", 2, echo),
-		local("select", 2, selectDatabase),
+		selecting,
 		local("readonly", 1, replyOK),
 		local("readwrite", 1, replyOK),
 		local("cluster", -2, noCluster),

@@ -29,6 +29,7 @@
 //	commands, plan             the connection's own commands; adding a command to a batch
 //	batch, execute, format     collecting plans; running them; passing on their replies
 //	multi, session, info       transactions; the connection's own commands; those about the node
+//	databases                  SELECT, and the counts of INFO
 //	subscribe, feed, channels  subscriptions; sending their messages; counting them
 //	sentinel                   how clients find a node that has a leader
 //	errors, cursors            the gateway's errors; the names that SCAN's cursors stand for

@@ -267,12 +267,19 @@ func (c *conn) isNoList(name string, consistency api.Consistency) bool {
 func (c *conn) read(query any, role operation.Role, consistency api.Consistency) (
 	_ execution.Reply, ok bool,
 ) {
+	return c.readIn(c.database(), query, role, consistency)
+}
+
+// readIn is like read, in any database.
+func (c *conn) readIn(database int, query any, role operation.Role, consistency api.Consistency) (
+	_ execution.Reply, ok bool,
+) {
 	description := redis.Operations.Of(query).Description
 	description.Role = role
 	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
 	defer call.Finish()
 	call.SetTimeout(requestTimeout)
-	call.Operation, call.Encoded = &description, redis.Operations.Encode(nil, query)
+	call.Operation, call.Encoded = &description, redis.EncodeIn(nil, database, query)
 	call.Options.Consistency = consistency
 	if call.Do(context.Background()) != nil {
 		return execution.Reply{}, false

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -73,21 +72,9 @@ func info(p *plan, a [][]byte) {
 	p.local.Text(strings.Join(sections, "\r\n"))
 }
 
-// keyspaceLines counts the names in this node's state. It returns nothing if there are none, if the
-// node cannot read its state, or if the caller may not read all names.
-func keyspaceLines(c *conn, s *api.Status) []any {
-	if c.principal.Prefix != "" || s.ClusterVersion < redis.Since {
-		return nil
-	}
-	if r, _ := c.read(redis.Count{}, operation.Monitor, api.Stale); r.Size > 0 {
-		return []any{"db0", fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", r.Size, r.Reserved)}
-	}
-	return nil
-}
-
 // parameters are those of CONFIG GET that have the same value on every node.
 var parameters = map[string]string{
-	"appendonly": "yes", "appendfsync": "always", "databases": "1", "maxmemory-policy": "noeviction",
+	"appendonly": "yes", "appendfsync": "always", "maxmemory-policy": "noeviction",
 	"timeout": "0", "notify-keyspace-events": "",
 }
 
@@ -108,6 +95,7 @@ var tunings = func() map[string]string {
 func configGet(p *plan, a [][]byte) {
 	status, _ := p.conn.server.Gateway.LocalStatus()
 	all := map[string]string{
+		"databases":          strconv.Itoa(databasesOf(&status)),
 		"maxmemory":          strconv.FormatUint(status.Settings.MaxDataBytes, 10),
 		"proto-max-bulk-len": strconv.FormatUint(status.Settings.MaxValueBytes, 10),
 	}

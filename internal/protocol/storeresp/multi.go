@@ -114,6 +114,7 @@ func (c *conn) exec(key string) error {
 	if l := t.labels; l != nil && !r.conflict {
 		c.show(func(i *clientInfo) {
 			i.name, i.library, i.libraryVersion = l.name, l.library, l.libraryVersion
+			i.database = l.database
 		})
 	}
 	return nil
@@ -142,7 +143,9 @@ func watch(c *conn, a [][]byte) error {
 				return
 			}
 			for _, name := range a[1:] {
-				t.watched = append(t.watched, redis.Watch{Name: string(name), Op: c.call.Result.Op})
+				t.watched = append(t.watched, redis.Watch{
+					Name: string(name), Op: c.call.Result.Op, Database: uint64(c.database()),
+				})
 			}
 			t.watchedBytes += bytes
 			f.Status("OK")

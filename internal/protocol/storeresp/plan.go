@@ -57,9 +57,12 @@ func (p *plan) discard() {
 
 // AddStep adds an operation to the batch, if the connection's token may use it.
 func (p *plan) AddStep(o *execution.Operation, argument any) error {
+	if all, is := argument.(redis.FlushAll); is && p.conn.lacksDatabases() {
+		o, argument = redis.Operations.Of(all.Flush), all.Flush
+	}
 	b := p.batch
 	start := len(b.encoded)
-	b.encoded = redis.Operations.Encode(b.encoded, argument)
+	b.encoded = redis.EncodeIn(b.encoded, p.conn.database(), argument)
 	narrowed, e := p.conn.principal.Authorize(&o.Description, b.encoded[start:])
 	if e != nil {
 		return e

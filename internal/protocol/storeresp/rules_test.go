@@ -62,7 +62,7 @@ func TestTimeGoesOnInAnIdleCluster(t *testing.T) {
 func TestLimitsLeaveTheConnectionOpen(t *testing.T) {
 	r, long := startCluster(t, 1, nil).connect(0), strings.Repeat("n", keyspace.MaxNameBytes+1)
 	r.run(`GET ""; SET "" 1; EXISTS `+long+"; LPUSH "+long+" 1", "$nil; -ERR a key…; :0; -ERR a key…",
-		"SELECT 1; SELECT 0; PFADD h a", "-ERR DB index is out of range; +OK; -ERR unknown command…",
+		"SELECT 16; SELECT 0; PFADD h a", "-ERR DB index is out of range; +OK; -ERR unknown command…",
 		"MULTI; SET k 1", "+OK; +QUEUED")
 	r.cluster.must(r.Send([]string{"SET", "k", strings.Repeat("v", 5<<20)}))
 	r.expect("a large value", "-ERR string exceeds maximum allowed size…")

@@ -20,7 +20,7 @@ const redisVersion = "7.0.0"
 type clientInfo struct {
 	name, library, libraryVersion string
 	user                          string // the name of its token
-	protocol                      int
+	protocol, database            int
 	blocked                       bool
 	channels, patterns            int // its subscriptions
 }
@@ -155,7 +155,7 @@ func reset(c *conn, _ [][]byte) error {
 	c.endTransaction()
 	c.out.RESP3 = false
 	c.authenticate("")
-	c.show(func(i *clientInfo) { i.name, i.protocol = "", 2 })
+	c.show(func(i *clientInfo) { i.name, i.protocol, i.database = "", 2, 0 })
 	c.out.Status("RESET")
 	return nil
 }
@@ -184,17 +184,6 @@ func ping(p *plan, a [][]byte) {
 func echo(p *plan, a [][]byte) { p.local.Bulk(a[1]) }
 
 func replyOK(p *plan, _ [][]byte) { p.local.Status("OK") }
-
-// selectDatabase refuses all databases but 0. An alias would let a cache's FLUSHDB delete the
-// queues that a user has put into another database to keep them safe.
-func selectDatabase(p *plan, a [][]byte) {
-	if p.Integer(a[1]) != 0 {
-		p.Fail(redis.ReplyError("ERR DB index is out of range"))
-		p.conn.server.warn("a Redis client asked for a database other than 0, which is the only one; " +
-			"use prefixes, or another cluster")
-	}
-	p.local.Status("OK")
-}
 
 // maxLabelBytes bounds the name of a client or of its library.
 const maxLabelBytes = 256
@@ -298,8 +287,8 @@ func (c *conn) describe() string {
 	if user == "" {
 		user = "default"
 	}
-	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s age=%d flags=%s db=0 sub=%d psub=%d user=%s "+
+	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s age=%d flags=%s db=%d sub=%d psub=%d user=%s "+
 		"resp=%d lib-name=%s lib-ver=%s\n", c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), i.name,
-		int(time.Since(c.began).Seconds()), flags, i.channels, i.patterns, user, i.protocol,
+		int(time.Since(c.began).Seconds()), flags, i.database, i.channels, i.patterns, user, i.protocol,
 		i.library, i.libraryVersion)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Execution is the context of one command or query after another. Only its Keyspace is replicated.
+// Execution is the context of one command or query after another. Only its data is replicated.
 type Execution struct {
 	keyspace.Editor
 	Budget

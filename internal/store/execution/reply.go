@@ -63,7 +63,7 @@ type KeyInfo struct {
 // ObjectInfo describes what a name stands for, and the moment of a read. Times are in ms.
 type ObjectInfo struct {
 	Type    keyspace.Type // 0 if the name is absent
-	Bytes   uint64        // what it counts in Keyspace.Bytes
+	Bytes   uint64        // what it counts in Databases.Bytes
 	Expires uint64        // log time; 0: never
 	LogTime uint64
 	Now     uint64 // the Unix time at LogTime; see statemachine.Context.Now

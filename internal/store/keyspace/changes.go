@@ -7,8 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// Change is a put, a deletion or an expiry of a key. Its key and a short value share chunks of
-// memory with the changes before and after it. To keep it without those, use Detached.
+// Change is a put, a deletion or an expiry of a key in database 0. Its key and a short value share
+// chunks of memory with the changes before and after it. To keep it without those, use Detached.
 type Change struct {
 	Op    uint64
 	Part  uint64 // numbers the changes of one op, from 1
@@ -63,7 +63,7 @@ func hashOfLastChange(op uint64) uint64 {
 // copyToNote returns a copy of a value for note, unless the change will have no observer.
 func (e *Editor) copyToNote(value []byte) []byte {
 	switch {
-	case e.observer == nil:
+	case e.observer == nil || e.selected != 0:
 		return nil
 	case len(value) == 0 || len(value) > maxChunkedBytes:
 		return bytes.Clone(value)
@@ -77,10 +77,13 @@ func (e *Editor) copyToNote(value []byte) []byte {
 
 // note records a change. It keeps value.
 func (e *Editor) note(event Event, key string, value []byte) {
-	if e.lastChange = e.Op; event != Put {
+	if event != Put {
 		e.bury(key)
 	}
-	if e.observer == nil {
+	if e.selected != 0 {
+		return
+	}
+	if e.lastChange = e.Op; e.observer == nil {
 		return
 	}
 	part := uint64(1)
@@ -95,7 +98,7 @@ func (e *Editor) note(event Event, key string, value []byte) {
 // Publish passes the recorded changes to the observer. They must be final.
 func (e *Editor) Publish() {
 	if e.gap && e.observer != nil {
-		e.observer.Restored(e.lastChange)
+		e.observer.Restored(e.byNumber[0].lastChange)
 	} else if len(e.changes) > 0 {
 		for i := range e.changes {
 			c := &e.changes[i]
@@ -106,9 +109,9 @@ func (e *Editor) Publish() {
 	e.gap, e.changes = false, emptied(e.changes)
 }
 
-// Replace makes the editor work on another keyspace. If it is restored, the observer learns that.
-func (e *Editor) Replace(k *Keyspace, restored bool) {
-	*e = Editor{Keyspace: k, observer: e.observer, lateness: e.lateness}
+// Replace makes the editor work on other data. If it is restored, the observer learns that.
+func (e *Editor) Replace(d *Databases, restored bool) {
+	*e = Editor{Databases: d, Keyspace: d.byNumber[0], observer: e.observer, lateness: e.lateness}
 	e.gap = restored
 	e.Publish()
 }

@@ -43,7 +43,7 @@ type traits struct {
 
 // base is the part that all collections have.
 type base struct {
-	bytes    uint64 // see Keyspace.Bytes; without deadlines
+	bytes    uint64 // see Databases.Bytes; without deadlines
 	overhead uint64 // the part of bytes that is not payload; see quota.go
 	hash     uint64 // the sum over all objects
 	anchors  anchors
@@ -58,7 +58,7 @@ type Object struct {
 	Type    Type
 	Expires uint64 // log time, ms; 0: never
 	Size    uint64 // the length of its value, or the number of its items
-	Bytes   uint64 // what it counts in Keyspace.Bytes, roughly
+	Bytes   uint64 // what it counts in Databases.Bytes, roughly
 
 	Empty     bool // it is a container without items, which Redis takes for absent
 	Permanent bool // it is never changed or deleted

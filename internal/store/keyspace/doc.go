@@ -1,9 +1,10 @@
 // Package keyspace holds the data of the store: names, and the object that each stands for. It has
 // no operation and no protocol. The rules of HTTP and of Redis stand on the same mechanics here.
 //
-// A Keyspace is the replicated state. It knows its size and its hash at all times, and forks in
-// constant time, for a snapshot, a large read or a rollback. An Editor reads and changes a Keyspace
-// at one moment, and records the cost, the changes and the wake-ups of one command.
+// Databases is the replicated state, with a Keyspace for each database. It knows its size and its
+// hash at all times, and forks in constant time, for a snapshot, a large read or a rollback. An
+// Editor reads and changes the selected Keyspace at one moment, and records the cost, the changes
+// and the wake-ups of one command. The code of a type sees only that Keyspace.
 //
 // Each type is a collection in a file of its own, and types.go is the only list of them. Whatever
 // concerns all types goes through that interface: lookup, deletion, renaming, deadlines, iteration,

@@ -40,7 +40,27 @@ func (k *Keyspace) schedule(of Type, name string, at uint64, times int) {
 }
 
 // Due returns the log time at which Expire has work next, or 0 if it never has.
-func (k *Keyspace) Due() uint64 { return earlier(k.nextExpiry(), k.stacks.nextDelivery()) }
+func (d *Databases) Due() uint64 {
+	at, _ := d.firstExpiry()
+	return earlier(at, d.byNumber[0].stacks.nextDelivery())
+}
+
+// firstExpiry returns the earliest nextExpiry, and the lowest database that has it.
+func (d *Databases) firstExpiry() (at uint64, database int) {
+	for n := range d.active.each {
+		if first := earlier(at, d.byNumber[n].nextExpiry()); first != at {
+			at, database = first, n
+		}
+	}
+	return at, database
+}
+
+// selectOverdue selects the database with the earliest deadline, and reports whether it has passed.
+func (e *Editor) selectOverdue() bool {
+	at, database := e.firstExpiry()
+	e.Select(database)
+	return e.Expired(at)
+}
 
 // nextExpiry returns the log time at which an object expires or a lease ends next, or 0.
 func (k *Keyspace) nextExpiry() uint64 {
@@ -81,10 +101,11 @@ func (e *Editor) Expire(ctx *statemachine.Context) {
 		e.expireAll(ctx)
 		return
 	}
-	for n := 0; n < MaxExpired && e.Cost < maxExpiryCost && e.Expired(e.nextExpiry()); n++ {
+	for n := 0; n < MaxExpired && e.Cost < maxExpiryCost && e.selectOverdue(); n++ {
 		e.Op = ctx.NextOp()
 		e.expireFirst()
 	}
+	e.Select(0)
 	e.deliverDue(ctx)
 }
 
@@ -92,9 +113,9 @@ func (e *Editor) Expire(ctx *statemachine.Context) {
 func (e *Editor) CountDeadline() { e.deadlines++ }
 
 // KeepUp expires one overdue row for each deadline that the command has set, under the command's
-// op. So clients cannot create keys faster than they are removed.
+// op. So clients cannot create keys faster than they are removed. It may select another database.
 func (e *Editor) KeepUp() {
-	for ; e.deadlines > 0 && e.Cost < maxExpiryCost && e.Expired(e.nextExpiry()); e.deadlines-- {
+	for ; e.deadlines > 0 && e.Cost < maxExpiryCost && e.selectOverdue(); e.deadlines-- {
 		e.expireFirst()
 	}
 }

@@ -3,9 +3,14 @@ package keyspace
 // minPrefetchedNames is the number of keys or stacks below which they stay in the CPU's cache.
 const minPrefetchedNames = 2048
 
-// WantsPrefetch reports whether the keyspace is so large that Prefetch saves time.
-func (k *Keyspace) WantsPrefetch() bool {
-	return max(k.keys.rows.Len(), len(k.stacks.byName.index)) >= minPrefetchedNames
+// WantsPrefetch reports whether a database is so large that Prefetch saves time.
+func (d *Databases) WantsPrefetch() bool {
+	for n := range d.active.each {
+		if k := d.byNumber[n]; max(k.keys.rows.Len(), len(k.stacks.byName.index)) >= minPrefetchedNames {
+			return true
+		}
+	}
+	return false
 }
 
 // Prefetch loads the objects of at most persistent.MaxPrefetched names into the CPU's cache.

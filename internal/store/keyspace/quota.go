@@ -39,9 +39,11 @@ type Effect struct {
 
 // payload returns Bytes without the overhead. An item counts the same whether it waits, is reserved
 // or has returned.
-func (k *Keyspace) payload() (sum uint64) {
-	for _, c := range k.all() {
-		sum += c.shared().bytes - c.shared().overhead
+func (d *Databases) payload() (sum uint64) {
+	for n := range d.active.each {
+		for _, c := range d.byNumber[n].all() {
+			sum += c.shared().bytes - c.shared().overhead
+		}
 	}
 	return sum
 }
@@ -50,15 +52,16 @@ func (k *Keyspace) payload() (sum uint64) {
 func (e *Editor) AtQuota(settings *api.Settings) bool {
 	atQuota := e.Version >= api.JudgedSince && settings.AtQuota(e.Bytes())
 	if !atQuota {
-		e.lowWater = 0
+		e.byNumber[0].lowWater = 0
 	}
 	return atQuota
 }
 
 // Admits reports whether a quota of so many bytes admits what was done since a checkpoint. If not,
-// the caller must roll it back.
+// the caller must roll it back. It selects database 0.
 func (e *Editor) Admits(since Checkpoint, quota uint64) bool {
-	before, effect := since.keyspace, &e.Effect
+	e.Select(0)
+	before, effect := e.at(since), &e.Effect
 	if e.lowWater == 0 || before.Bytes() < e.lowWater {
 		e.lowWater, e.tracked = before.Bytes(), true
 	}
@@ -73,12 +76,17 @@ func (e *Editor) Admits(since Checkpoint, quota uint64) bool {
 	}
 	leases, newRows := e.stacks.leases.Len(), e.overheadRows()-before.overheadRows()
 	return newRows <= 0 ||
-		newRows <= leases-before.stacks.leases.Len() && leases <= maxLeasesAtCeiling
+		newRows <= leases-before.byNumber[0].stacks.leases.Len() && leases <= maxLeasesAtCeiling
 }
 
 // overheadRows counts the rows that repeat a name: one for each deadline, which a lease has too,
 // and one for each item that has returned into a deque.
-func (k *Keyspace) overheadRows() int { return k.due.Len() + k.stacks.returned.Len() }
+func (d *Databases) overheadRows() (sum int) {
+	for n := range d.active.each {
+		sum += d.byNumber[n].due.Len() + d.byNumber[n].stacks.returned.Len()
+	}
+	return sum
+}
 
 func hashOfLowWater(bytes uint64) uint64 {
 	if bytes == 0 {

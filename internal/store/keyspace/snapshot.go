@@ -25,6 +25,10 @@ const (
 	newestFormat  = 7
 )
 
+// databaseTag follows the records of database 0 for each other database that is not pristine, with
+// its number, its deletions and its records.
+const databaseTag Type = 20
+
 // errContradiction is a snapshot whose parts cannot have been true together.
 var errContradiction = errors.New("the snapshot is internally inconsistent")
 
@@ -43,9 +47,15 @@ func (k *Keyspace) format() (format byte) {
 	return format
 }
 
-// WriteTo writes a snapshot of a keyspace that Freeze has returned.
-func (k *Keyspace) WriteTo(to io.Writer) (int64, error) {
+// WriteTo writes a snapshot of databases that Freeze has returned.
+func (d *Databases) WriteTo(to io.Writer) (int64, error) {
+	k, others := d.byNumber[0], numbers(0)
 	w, format := codec.NewWriter(to), k.format()
+	for n := range (d.active &^ 1).each {
+		if other := d.byNumber[n]; !other.pristine() {
+			others, format = others|1<<n, max(format, other.format(), dictsFormat)
+		}
+	}
 	w.Write([]byte(snapshotMagic))
 	w.Byte(format)
 	if format >= keysFormat {
@@ -60,18 +70,29 @@ func (k *Keyspace) WriteTo(to io.Writer) (int64, error) {
 	if format >= delayedFormat {
 		w.Uvarint(k.stacks.usedCalendar())
 	}
-	for _, section := range sections[1:] {
-		section.write(k, w, format)
+	k.writeSections(w, format)
+	for n := range others.each {
+		w.Byte(byte(databaseTag))
+		w.Byte(byte(n))
+		d.byNumber[n].deletions.write(w)
+		d.byNumber[n].writeSections(w, format)
 	}
 	w.Byte(0)
-	w.Uint64(k.Hash())
+	w.Uint64(d.Hash())
 	return w.Flush()
 }
 
-// Read returns the keyspace of a snapshot, and reads from to its end. The error wraps
+func (k *Keyspace) writeSections(w *codec.Writer, format byte) {
+	for _, section := range sections[1:] {
+		section.write(k, w, format)
+	}
+}
+
+// Read returns the databases of a snapshot, and reads from to its end. The error wraps
 // api.ErrNeedsUpgrade if a later release has written it.
-func Read(from io.Reader) (*Keyspace, error) {
-	r, e := codec.NewReader(from), &Editor{Keyspace: New()}
+func Read(from io.Reader) (*Databases, error) {
+	r, e := codec.NewReader(from), &Editor{}
+	e.Replace(New(), false)
 	format, err := readFormat(r)
 	if err != nil {
 		return nil, err
@@ -92,7 +113,7 @@ func Read(from io.Reader) (*Keyspace, error) {
 	if hash := r.Uint64(); r.Err() == nil && hash != e.Hash() {
 		r.Fail(errContradiction)
 	}
-	return e.Keyspace, r.End()
+	return e.Databases, r.End()
 }
 
 func readFormat(r *codec.Reader) (byte, error) {
@@ -114,9 +135,24 @@ func readFormat(r *codec.Reader) (byte, error) {
 	}
 }
 
+// readDatabase reads the head of the next database, and selects it.
+func (e *Editor) readDatabase(r *codec.Reader) {
+	if n := int(r.Byte()); n > e.selected && n < len(e.byNumber) {
+		e.Select(n)
+		e.readDeletions(r)
+	} else {
+		r.Fail(codec.ErrMalformed)
+	}
+}
+
 func (e *Editor) readSections(r *codec.Reader, format byte) {
 	lastTag, lastName := Type(0), ""
 	for tag := Type(r.Byte()); tag != 0 && r.Err() == nil; tag = Type(r.Byte()) {
+		if tag == databaseTag && format >= dictsFormat {
+			e.readDatabase(r)
+			lastTag = 0
+			continue
+		}
 		if tag != lastTag {
 			lastName = ""
 		}

@@ -131,9 +131,9 @@ func (e *Editor) deliver(name string, count, maxCost int) (moved int) {
 	return moved
 }
 
-// Queues returns the totals of all stacks, in constant time.
+// Queues returns the totals of all stacks in database 0, in constant time.
 func (e *Editor) Queues() api.QueueStats {
-	c := &e.stacks
+	c := &e.byNumber[0].stacks
 	return api.QueueStats{
 		Known: true, Waiting: c.waiting, Reserved: uint64(c.leases.Len()), Delayed: c.delayed,
 		Dead: c.dead, Lateness: e.lateness,

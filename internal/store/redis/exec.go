@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -26,8 +27,9 @@ const MaxExecSteps = 1 << 17
 
 // Watch is a name that must not have changed since an op.
 type Watch struct {
-	Name string
-	Op   uint64
+	Name     string
+	Op       uint64
+	Database uint64 // Exec encodes it
 }
 
 // Record is its encoding.
@@ -41,6 +43,11 @@ func (c *Exec) Record(r *codec.Record) {
 	codec.List(r, &c.Watched)
 	r.Values(&c.Steps)
 	r.Bool(&c.Pipelined)
+	databases := make([]*uint64, len(c.Watched))
+	for i := range c.Watched {
+		databases[i] = &c.Watched[i].Database
+	}
+	r.Tail(databases...)
 }
 
 // Names returns the watched names, and those of all steps.
@@ -79,7 +86,7 @@ func WithoutGuard(command []byte) []byte {
 		return nil
 	}
 	a.(*Exec).Watched = nil
-	return o.Encode(nil, a)
+	return o.Encode(operation.AppendDatabase(nil, operation.DatabaseOf(command)), a)
 }
 
 // ReadExec is an Exec of queries alone, as one read.
@@ -91,6 +98,14 @@ func StepOf(step []byte) *execution.Operation {
 		return o
 	}
 	return declared.Read(step)
+}
+
+// DatabaseOfStep returns the database of a step: its own if it names one, or else that of its Exec.
+func DatabaseOfStep(step []byte, ofExec int) int {
+	if own := operation.DatabaseOf(step); own != 0 {
+		return own
+	}
+	return ofExec
 }
 
 func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
@@ -109,14 +124,20 @@ func readExec(x *Execution, ctx *statemachine.Context, q ReadExec) Reply {
 }
 
 func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Reply {
+	outer := x.Database()
+	defer x.Select(outer)
 	for _, w := range c.Watched {
-		if x.ChangedSince(w.Name, w.Op) {
+		if w.Database >= operation.Databases {
+			return Reply{Code: execution.BadRequest}
+		}
+		if x.Select(int(w.Database)); x.ChangedSince(w.Name, w.Op) {
 			return Reply{Code: execution.RevisionMismatch}
 		}
 	}
 	replies := &x.StepReplies
 	var r Reply
 	for _, step := range c.Steps {
+		x.Select(DatabaseOfStep(step, outer))
 		execStep(x, ctx, step, readOnly, &r)
 		if r.Code.ExceedsLimits() {
 			if readOnly || x.Overdrawn(0) {

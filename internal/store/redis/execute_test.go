@@ -16,7 +16,7 @@ import (
 // script runs commands within one entry, and returns their replies with spaces for line ends.
 func script(t *testing.T) func(command string) string {
 	x := &Execution{}
-	x.Keyspace = keyspace.New()
+	x.Replace(keyspace.New(), false)
 	ctx := &statemachine.Context{
 		Op: 1, LogTime: 5000, Now: 1_800_000_000_123, Version: api.ClusterVersion,
 		Settings: api.DefaultSettings(),

@@ -22,6 +22,7 @@ var families = []family{
 	{nameOperations, nameCommands},
 	{pubsubOperations, pubsubCommands},
 	{execOperations, nil},
+	{databaseOperations, nil},
 }
 
 // all returns a part of every family, in their order.

@@ -43,8 +43,8 @@ var nameCommands = []*Command{
 	data("keys", 2, Reads, noKeys, planKeys),
 	data("scan", -2, Reads, noKeys, planScan),
 	data("dbsize", 1, Reads, noKeys, planDBSize),
-	data("flushdb", -1, Writes, noKeys, planFlush),
-	data("flushall", -1, Writes, noKeys, planFlush),
+	data("flushdb", -1, Writes, noKeys, planFlush(Flush{})),
+	data("flushall", -1, Writes, noKeys, planFlush(FlushAll{})),
 	data("time", 1, Reads, noKeys, planTime),
 	Container("memory", data("memory|usage", -3, Reads, KeyPositions{2, 2, 1}, planMemoryUsage)),
 }
@@ -176,11 +176,13 @@ func planRename(ifAbsent bool) PlanFunc {
 }
 
 // planFlush plans FLUSHDB and FLUSHALL.
-func planFlush(p *Plan, a [][]byte) {
-	if len(a) > 2 || len(a) == 2 && !Is(a[1], "sync") && !Is(a[1], "async") {
-		p.Fail(ErrSyntax)
+func planFlush(argument any) PlanFunc {
+	return func(p *Plan, a [][]byte) {
+		if len(a) > 2 || len(a) == 2 && !Is(a[1], "sync") && !Is(a[1], "async") {
+			p.Fail(ErrSyntax)
+		}
+		p.Step(argument, formatOK)
 	}
-	p.Step(Flush{}, formatOK)
 }
 
 func planDBSize(p *Plan, _ [][]byte) { p.Step(Count{}, formatSize) }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
@@ -18,7 +19,7 @@ func NewView(x *Execution, ctx *statemachine.Context) *View {
 	v := &View{ctx: statemachine.Context{
 		Op: ctx.Op, LogTime: ctx.LogTime, Now: ctx.Now, Version: ctx.Version,
 	}}
-	v.x.Keyspace = x.Freeze()
+	v.x.Replace(x.Freeze(), false)
 	v.x.Begin(&v.ctx)
 	return v
 }
@@ -32,6 +33,7 @@ func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) 
 	if err != nil {
 		return Reply{Code: execution.BadRequest}
 	}
+	v.x.Select(operation.DatabaseOf(query))
 	v.x.Stream = &execution.Stream{Each: each, Stopped: stopped}
 	return o.Do(&v.x, &v.ctx, a)
 }

@@ -1,0 +1,62 @@
+package operation
+
+import "github.com/drystone-store/drystone/internal/core/statemachine"
+
+// An operation with Description.Dialect can run in any of the store's numbered databases. For a
+// database other than 0, two bytes precede its encoding: databaseMark and the number. This package
+// skips them when it finds or decodes an operation, so no declaration needs to know of databases.
+
+const (
+	// Databases is the number of databases, which count from 0.
+	Databases = 16
+	// DatabasesSince is the cluster version that added the databases other than 0.
+	DatabasesSince = 5
+
+	databaseMark = 105 | statemachine.DialectBit // no operation may have this kind
+)
+
+// AppendDatabase appends the bytes that precede an operation in a database: none for database 0.
+func AppendDatabase(dst []byte, database int) []byte {
+	if database == 0 {
+		return dst
+	}
+	return append(dst, databaseMark, byte(database))
+}
+
+// SplitDatabase returns the database of an encoded command or query, and the rest of the encoding.
+func SplitDatabase(encoded []byte) (database int, rest []byte) {
+	if len(encoded) > 2 && encoded[0] == databaseMark && encoded[1] > 0 && encoded[1] < Databases {
+		return int(encoded[1]), encoded[2:]
+	}
+	return 0, encoded
+}
+
+// DatabaseOf returns the database of an encoded command or query.
+func DatabaseOf(encoded []byte) int {
+	database, _ := SplitDatabase(encoded)
+	return database
+}
+
+// QueueName returns the name of an object's wait queue, which differs for any two objects.
+func QueueName(database int, name string) string {
+	const escape = 0
+	if database == 0 && (name == "" || name[0] != escape) {
+		return name
+	}
+	return string([]byte{escape, byte(database)}) + name
+}
+
+// QueueNames returns the QueueName of each name.
+func QueueNames(database int, names []string) []string {
+	queues := make([]string, len(names))
+	for i, name := range names {
+		queues[i] = QueueName(database, name)
+	}
+	return queues
+}
+
+// argumentOf returns an encoded command or query without its database and its kind.
+func argumentOf(encoded []byte) []byte {
+	_, rest := SplitDatabase(encoded)
+	return rest[1:]
+}

@@ -1,0 +1,55 @@
+package model
+
+import (
+	"iter"
+
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// In returns a database of the same cluster. NewStore has returned database 0.
+func (s *Store) In(database int) *Store {
+	if s.databases == nil {
+		s.databases = &[operation.Databases]*Store{s}
+	}
+	if s.databases[database] == nil {
+		s.databases[database] = NewStore()
+		s.databases[database].databases = s.databases
+	}
+	return s.databases[database]
+}
+
+// of returns the database that an encoded operation names, or else s.
+func (s *Store) of(encoded []byte) *Store {
+	if database := operation.DatabaseOf(encoded); database != 0 {
+		return s.In(database)
+	}
+	return s
+}
+
+// Databases yields the databases that have been used, in order.
+func (s *Store) Databases() iter.Seq2[int, *Store] {
+	return func(yield func(int, *Store) bool) {
+		for n, database := range s.In(0).databases {
+			if database != nil && !yield(n, database) {
+				return
+			}
+		}
+	}
+}
+
+func (r redisRules) flushAll() execution.Reply {
+	for _, database := range r.Databases() {
+		redisRules{database, r.ctx}.do(redis.Flush{})
+	}
+	return execution.Reply{}
+}
+
+// database draws a database, mostly 0.
+func (d *RedisDrawer) database() int {
+	if d.Version < operation.DatabasesSince {
+		return 0
+	}
+	return oneOf(d, 0, 0, 0, 0, 0, 1, 1, operation.Databases-1)
+}

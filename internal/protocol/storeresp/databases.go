@@ -1,0 +1,111 @@
+package storeresp
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// SELECT never reaches the log: each step is encoded with the database that is selected when it is
+// planned.
+
+// database returns the selected database, with the changes that a transaction has queued.
+func (c *conn) database() int { return c.labels().database }
+
+// selectDatabase runs SELECT outside a transaction. In a refused pipeline it is refused too, so
+// that a client which resends the pipeline finds the connection in the same database.
+func selectDatabase(c *conn, a [][]byte) error {
+	database, err := c.parseDatabase(a[1])
+	if err != nil {
+		return err
+	}
+	if database != c.database() {
+		if c.refusal != nil {
+			return c.refusal
+		}
+		c.show(func(i *clientInfo) { i.database = database })
+	}
+	c.out.Status("OK")
+	return nil
+}
+
+// queueSelect plans SELECT in a transaction. The connection keeps the database if EXEC succeeds.
+func queueSelect(p *plan, a [][]byte) {
+	database, err := p.conn.parseDatabase(a[1])
+	if p.Fail(err); err == nil {
+		info := *p.conn.labels()
+		info.database, p.conn.multi.labels = database, &info
+		p.local.Status("OK")
+	}
+}
+
+func (c *conn) parseDatabase(argument []byte) (int, error) {
+	switch n, ok := redis.ParseInteger(argument); {
+	case !ok:
+		return 0, redis.ReplyError("ERR value is not an integer or out of range")
+	case n < math.MinInt32 || n > math.MaxInt32:
+		return 0, redis.ReplyError("ERR value is out of range, value must between -2147483648 and " +
+			"2147483647")
+	case n < 0 || n >= operation.Databases:
+		return 0, redis.ReplyError("ERR DB index is out of range")
+	case n > 0 && c.lacksDatabases():
+		return 0, errNoDatabases
+	default:
+		return int(n), nil
+	}
+}
+
+// errNoDatabases aborts a transaction, whose other commands would run in the wrong database.
+var errNoDatabases = fmt.Errorf("ERR DB index is out of range: databases other than 0 need "+
+	"cluster version %d; upgrade every member", operation.DatabasesSince)
+
+// lacksDatabases reports whether the cluster is known to have only database 0. A node that cannot
+// tell accepts SELECT and refuses the commands on data, because some clients ignore a failed SELECT
+// and would go on in database 0.
+func (c *conn) lacksDatabases() bool {
+	if c.refusal != nil {
+		return false
+	}
+	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
+	defer call.Finish()
+	call.SetTimeout(requestTimeout)
+	call.Operation = &operation.Description{
+		Read: true, Role: operation.Anyone, MinVersion: operation.DatabasesSince,
+	}
+	e := call.Precheck(context.Background())
+	return e != nil && e.Code == api.CodeNeedsUpgrade
+}
+
+// keyspaceLines counts the names of each database in this node's state. It returns nothing if the
+// node cannot read its state, or if the caller may not read all names.
+func keyspaceLines(c *conn, s *api.Status) (lines []any) {
+	if c.principal.Prefix != "" || s.ClusterVersion < redis.Since {
+		return nil
+	}
+	var counts redis.ReadExec
+	for n := range databasesOf(s) {
+		counts.Steps = append(counts.Steps, redis.EncodeIn(nil, n, redis.Count{}))
+	}
+	all, _ := c.readIn(0, counts, operation.Monitor, api.Stale)
+	for n, encoded := range all.Values {
+		if r := storeapi.MustDecode(encoded); r.Size > 0 {
+			lines = append(lines, fmt.Sprint("db", n),
+				fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", r.Size, r.Reserved))
+		}
+	}
+	return lines
+}
+
+// databasesOf returns the number of databases that a cluster has.
+func databasesOf(s *api.Status) int {
+	if s.ClusterVersion < operation.DatabasesSince {
+		return 1
+	}
+	return operation.Databases
+}
