@@ -124,13 +124,15 @@ func searched(r *check.Report) string {
 	for _, x := range []struct {
 		n    int
 		what string
-	}{{r.Stacks, "stack"}, {r.Keys, "key"}, {r.Decisions, "decision"}} {
+	}{
+		{r.Stacks, "stack"}, {r.Keys, "key"}, {r.Decisions, "decision"}, {r.Collections, "collection"},
+	} {
 		if x.n > 0 || x.what == "stack" {
 			all = append(all, words.Plural(x.n, x.what))
 		}
 	}
 	text := words.List(all)
-	if r.Parts < r.Stacks+r.Keys+r.Decisions {
+	if r.Parts < r.Stacks+r.Keys+r.Decisions+r.Collections {
 		text += " in " + words.Plural(r.Parts, "part")
 	}
 	return text

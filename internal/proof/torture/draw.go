@@ -94,6 +94,9 @@ func (c *loadClient) drawRESP(in set) history.Op {
 
 // stepRESP draws a step that the Redis protocol has.
 func (c *loadClient) stepRESP(in set, number int) history.Step {
+	if c.random.IntN(4) == 0 {
+		return c.collectionStep(in, number)
+	}
 	step := c.step(in, number)
 	for step.Do == history.Reserve {
 		step = c.step(in, number)

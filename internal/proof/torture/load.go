@@ -104,7 +104,8 @@ func (l *load) start(ctx context.Context, clients int, seed uint64) {
 			random: rand.New(rand.NewPCG(seed, uint64(i)+1)), seen: map[string]history.Revision{},
 			leases: map[string]uint64{},
 		}
-		if l.caller.resp != nil && i/len(l.shared)%clientsOfSet == 1 { // one of those that share a set
+		if l.caller.resp != nil {
+			c.onlyRESP = i/len(l.shared)%clientsOfSet == 1 // one of those that share a set
 			c.resp = &respCaller{addresses: l.caller.resp, now: l.caller.now}
 		}
 		l.wait.Go(func() { c.run(ctx) })
@@ -115,6 +116,11 @@ func (l *load) start(ctx context.Context, clients int, seed uint64) {
 func (l *load) attempt(
 	ctx context.Context, op history.Op, node int, patience time.Duration,
 ) history.Op {
+	if op.RESP {
+		c := respCaller{addresses: l.caller.resp, now: l.caller.now}
+		defer c.close()
+		return l.record(c.do(ctx, []history.Op{op}, node, patience)[0])
+	}
 	return l.record(l.caller.Do(ctx, op, node, patience))
 }
 
@@ -150,7 +156,11 @@ func (l *load) record(op history.Op) history.Op {
 func (l *load) lastReads(ctx context.Context, random *rand.Rand) (wrong []string) {
 	for _, shared := range l.shared {
 		for _, s := range shared.all() {
-			for _, op := range s.reads() {
+			reads := s.reads()
+			if l.caller.resp != nil {
+				reads = append(reads, s.collectionReads()...)
+			}
+			for _, op := range reads {
 				if text := l.lastRead(ctx, random, s, op); text != "" {
 					wrong = append(wrong, text)
 				}
@@ -188,8 +198,9 @@ type loadClient struct {
 	seen    map[string]history.Revision // of keys, when it was told of them last
 	leases  map[string]uint64           // that it has, by stack
 	delayed history.Args                // the stack and ID of the last delayed item that it has seen
-	resp    *respCaller                 // nil if it uses HTTP
+	resp    *respCaller                 // nil if the nodes have no Redis port
 
+	onlyRESP      bool      // otherwise it uses HTTP for all but collections
 	timersStarted time.Time // see mayStartTimers
 }
 
@@ -205,13 +216,16 @@ func (c *loadClient) run(ctx context.Context) {
 		c.made++
 		in := c.things.next()
 		var op history.Op
-		if c.resp == nil {
-			op = c.draw(in)
-		} else {
+		switch {
+		case c.onlyRESP:
 			op = c.drawRESP(in)
+		case c.resp != nil && c.random.IntN(6) == 0:
+			op = c.drawForCollection(in)
+		default:
+			op = c.draw(in)
 		}
 		switch {
-		case op.RESP && op.Op != history.Txn && op.Key == "" && c.random.IntN(3) == 0:
+		case c.onlyRESP && op.Op != history.Txn && op.Key == "" && c.random.IntN(3) == 0:
 			c.pipeline(ctx, op, in)
 		case op.Key != "":
 			c.withKey(ctx, op, in)

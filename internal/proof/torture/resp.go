@@ -27,7 +27,7 @@ func (c *respCaller) close() {
 	}
 }
 
-// connect reports whether it has a connection to a node that has just answered.
+// connect reports whether it has a connection to a node that has just answered, in database 0.
 func (c *respCaller) connect(node int, patience time.Duration) bool {
 	if c.node != node {
 		c.close()
@@ -38,8 +38,8 @@ func (c *respCaller) connect(node int, patience time.Duration) bool {
 		}
 	}
 	c.conn.SetDeadline(time.Now().Add(patience))
-	reply, err := c.conn.Do("PING")
-	if err != nil || reply.Text != "PONG" {
+	reply, err := c.conn.Do("SELECT", "0")
+	if err != nil || reply.Text != "OK" {
 		c.close()
 	}
 	return c.conn != nil
@@ -54,11 +54,11 @@ func (c *respCaller) do(
 	if watched { // the history needs a condition even if nothing is read
 		ops[0].Args.If = []history.Condition{{Key: ops[0].Args.If[0].Key, Exists: new(false)}}
 	}
-	var commands [][]string
+	commands, selected := make([][][]string, len(ops)), 0
 	for i := range ops {
 		ops[i].Node, ops[i].CallNs, ops[i].ReturnNs = node, called, called
 		ops[i].Outcome, ops[i].Code, ops[i].Result = history.NotApplied, codeUnreachable, nil
-		if commands = append(commands, commandsOf(&ops[i])...); len(ops) > 1 {
+		if commands[i] = commandsOf(&ops[i], &selected); len(ops) > 1 {
 			ops[i].Position = i + 1
 		}
 	}
@@ -73,10 +73,10 @@ func (c *respCaller) do(
 		c.close()
 		return ops
 	}
-	err := conn.Send(commands...)
+	err := conn.Send(slices.Concat(commands...)...)
 	for i := range ops {
 		var reply respclient.Reply
-		for n := len(commandsOf(&ops[i])); n > 0 && err == nil; n-- {
+		for n := len(commands[i]); n > 0 && err == nil; n-- {
 			reply, err = conn.Receive()
 		}
 		ops[i].Outcome, ops[i].Code, ops[i].ReturnNs = history.Unknown, codeNoAnswer, c.now()
@@ -103,11 +103,12 @@ func (c *respCaller) watch(condition *history.Condition) (ok bool) {
 }
 
 // commandsOf returns the commands of an operation. The last one gets its reply.
-func commandsOf(op *history.Op) (all [][]string) {
-	last := []string{"EXEC"}
+func commandsOf(op *history.Op, selected *int) [][]string {
+	all, last := selecting(selected, &op.Args), []string{"EXEC"}
 	if op.Op == history.Txn {
 		all = append(all, []string{"MULTI"})
 		for i := range op.Args.Then {
+			all = append(all, selecting(selected, &op.Args.Then[i].Args)...)
 			all = append(all, commandOf(op.Args.Then[i].Do, &op.Args.Then[i].Args))
 		}
 	} else {
@@ -120,6 +121,9 @@ func commandsOf(op *history.Op) (all [][]string) {
 }
 
 func commandOf(do string, a *history.Args) []string {
+	if history.OnCollection(do) {
+		return collectionCommand(do, a)
+	}
 	switch do {
 	case history.Push:
 		return append([]string{"LPUSH", a.Stack}, a.Values...)
@@ -175,6 +179,8 @@ func resultOf(do string, a *history.Args, reply respclient.Reply) history.Result
 		return code(history.NotANumber)
 	case reply.Kind == '-':
 		return code(strings.ToLower(reply.ErrorCode()))
+	case history.OnCollection(do):
+		return collectionResult(do, reply)
 	case do == history.Txn:
 		return resultOfMulti(a, reply)
 	case do == history.Pop && a.WaitMs > 0 && len(reply.Elements) == 2:
@@ -198,12 +204,19 @@ func resultOf(do string, a *history.Args, reply respclient.Reply) history.Result
 func resultOfMulti(a *history.Args, reply respclient.Reply) history.Result {
 	if reply.Null && a.If != nil {
 		return history.Result{Code: codeAborted}
-	} else if len(reply.Elements) != len(a.Then) {
+	}
+	var positions []int // of the steps' replies, among those to SELECT
+	replies, selected := 0, 0
+	for i := range a.Then {
+		replies += len(selecting(&selected, &a.Then[i].Args)) + 1
+		positions = append(positions, replies-1)
+	}
+	if len(reply.Elements) != replies {
 		return history.Result{Code: codeStrange}
 	}
 	r := history.Result{Succeeded: true}
-	for i, element := range reply.Elements {
-		step := resultOf(a.Then[i].Do, &a.Then[i].Args, element)
+	for i, at := range positions {
+		step := resultOf(a.Then[i].Do, &a.Then[i].Args, reply.Elements[at])
 		if r.Results = append(r.Results, step); step.Code != "" && !history.IsAnswer(step.Code) {
 			return history.Result{Code: codeStrange}
 		}

@@ -40,6 +40,7 @@ type Report struct {
 	Ops, Acted, Pushes, Repeated int // requests; operations; acknowledged values; repeats
 	Events                       int // that were heard by who watches keys
 	Stacks, Keys, Decisions      int
+	Collections                  int // hashes, sets, sorted sets and streams
 	Parts, Longest               int // checked each by itself; most operations in one
 	Open                         int // operations of unknown outcome
 	Unread                       int // stacks that could not be read completely at the end

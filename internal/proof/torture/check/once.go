@@ -27,6 +27,8 @@ func (r *Report) once(deeds map[string][]deed) {
 			if lastRead(all, history.Items) == nil {
 				r.Unread++
 			}
+		case a.Collection != "": // linearizability covers them
+			r.Collections++
 		case a.Key != "":
 			r.Keys++
 			_, problems = revisions(thing, all)

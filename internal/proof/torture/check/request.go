@@ -52,9 +52,10 @@ func (a *act) knownOp() uint64 {
 func requestsOf(p *part) (all []*request) {
 	for i, a := range p.acts {
 		r := &request{act: a, part: p, names: a.things()}
-		r.encoded = encode(a.op.Op, a.withoutWallClock(p.began))
 		if a.op.RESP {
 			r.encoded = encodeRESP(a.op)
+		} else {
+			r.encoded = encode(a.op.Op, a.withoutWallClock(p.began))
 		}
 		slices.Sort(r.names)
 		r.names = slices.Compact(r.names)

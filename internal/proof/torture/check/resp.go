@@ -15,17 +15,22 @@ import (
 // and no size after a pop. The commands of its pipeline take effect in order.
 
 // encodeRESP returns the command that a request over the Redis protocol stands for. Even a read is
-// wrapped in a redis.Exec.
+// wrapped in a redis.Exec. It leaves out the steps on collections.
 func encodeRESP(op *history.Op) []byte {
-	steps := op.Args.Then
-	if op.Op != history.Txn {
-		steps = []history.Step{{Do: op.Op, Args: op.Args}}
-	}
 	var exec redis.Exec
-	for i := range steps {
-		exec.Steps = append(exec.Steps, redis.Operations.Encode(nil, argumentRESP(&steps[i])))
+	for _, step := range stepsRESP(op) {
+		if !history.OnCollection(step.Do) {
+			exec.Steps = append(exec.Steps, redis.Operations.Encode(nil, argumentRESP(&step)))
+		}
 	}
 	return redis.Operations.Encode(nil, exec)
+}
+
+func stepsRESP(op *history.Op) []history.Step {
+	if op.Op == history.Txn {
+		return op.Args.Then
+	}
+	return []history.Step{{Do: op.Op, Args: op.Args}}
 }
 
 func argumentRESP(s *history.Step) any {
@@ -51,6 +56,14 @@ func (t things) stepRESP(r *request) (ok bool, next things) {
 	if last, _ := t[pipelineOf(r.op)].(position); r.op.Position > 0 && r.op.CallNs >= last.call {
 		next[pipelineOf(r.op)] = position{r.op.CallNs, r.op.Position}
 	}
+	want := history.Result{Succeeded: true}
+	for _, step := range stepsRESP(r.op) {
+		if history.OnCollection(step.Do) {
+			want.Results = append(want.Results, next.stepCollection(&step))
+		} else {
+			want.Results, replies = append(want.Results, resultRESP(step.Do, replies[0])), replies[1:]
+		}
+	}
 	if r.answer == nil {
 		return true, next
 	}
@@ -59,11 +72,7 @@ func (t things) stepRESP(r *request) (ok bool, next things) {
 		got = *r.answer.Result
 	}
 	if r.op.Op != history.Txn {
-		return reflect.DeepEqual(got, resultRESP(r.op.Op, replies[0])), next
-	}
-	want := history.Result{Succeeded: true}
-	for i, reply := range replies {
-		want.Results = append(want.Results, resultRESP(r.op.Args.Then[i].Do, reply))
+		want = want.Results[0]
 	}
 	return reflect.DeepEqual(got, want), next
 }

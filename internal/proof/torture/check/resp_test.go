@@ -31,6 +31,41 @@ func (t *tale) watched(read, code string) {
 	op.RESP, op.Result.Index = true, 0
 }
 
+// collected adds a write to a collection in database 9 with its reply, and a later read.
+func (t *tale) collected(write, reply, read string, database int, content ...string) {
+	a := history.Args{Collection: "c", Database: 9, Value: "m", By: 2}
+	t.ask(write, a, history.Result{Values: []string{reply}})
+	t.ask(read, history.Args{Collection: "c", Database: database}, history.Result{Values: content})
+	for i := range t.h.Ops {
+		t.h.Ops[i].RESP, t.h.Ops[i].Result.Index = true, 0
+	}
+}
+
+func TestRedisCollections(t *testing.T) {
+	for _, c := range []struct {
+		write, reply, read string
+		once, twice        []string
+	}{
+		{history.HIncrBy, "2", history.HGetAll, []string{"m", "2"}, []string{"m", "4"}},
+		{history.SAdd, "1", history.SMembers, []string{"m"}, []string{"m", "m"}},
+		{history.ZIncrBy, "2", history.ZPopMin, []string{"m", "2"}, []string{"m", "4"}},
+		{history.XAdd, "1-0", history.XRange, []string{"1-0", "v", "m"},
+			[]string{"1-0", "v", "m", "1-1", "v", "m"}},
+	} {
+		accepts := func(database int, content []string) bool {
+			var s tale
+			s.collected(c.write, c.reply, c.read, database, content...)
+			return All(&s.h, limit).OK()
+		}
+		if !accepts(9, c.once) || !accepts(0, nil) {
+			t.Errorf("%s: a correct history is rejected", c.write)
+		}
+		if accepts(9, nil) || accepts(9, c.twice) || accepts(0, c.once) {
+			t.Errorf("%s: a write that is lost, doubled or in the wrong database is accepted", c.write)
+		}
+	}
+}
+
 func TestRedisProtocol(t *testing.T) {
 	for name, c := range map[string]struct {
 		ok   bool

@@ -30,7 +30,9 @@ func inWords(do string, a *history.Args) string {
 		what = fmt.Sprint("cancel ", a.ID)
 	case history.Ack, history.Nack, history.Extend:
 		what = fmt.Sprintf("%s %d", do, a.Lease)
-	case history.Put, history.Decide:
+	case history.HIncrBy, history.ZIncrBy:
+		what = fmt.Sprintf("%s(%d) %s", do, a.By, a.Value)
+	case history.Put, history.Decide, history.HDel, history.SAdd, history.SRem, history.XAdd:
 		what = do + " " + a.Value
 	case history.Incr:
 		what = fmt.Sprintf("incr(%d)", a.By)

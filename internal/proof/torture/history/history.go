@@ -11,7 +11,7 @@ import (
 )
 
 // Version is the version of the format. The first line of a file has it. In version 1 there are
-// only stacks, in version 2 only HTTP, and in version 3 no delays or batches.
+// only stacks, in version 2 only HTTP, and in version 3 no delays, batches or collections.
 const Version = 4
 
 // The operations, as the steps of a transaction call them.
@@ -117,7 +117,7 @@ func (op *Op) Writes() bool { return Writes(op.Op) }
 // Writes reports whether an operation may change something.
 func Writes(operation string) bool {
 	switch operation {
-	case Top, Size, Items, Describe, Delayed, Get:
+	case Top, Size, Items, Describe, Delayed, Get, HGetAll, SMembers, ZRange, XRange:
 		return false
 	}
 	return true
@@ -129,6 +129,9 @@ type Args struct {
 	Stack string `json:"stack,omitempty"`
 	Key   string `json:"key,omitempty"`
 	Name  string `json:"name,omitempty"` // of a decision
+
+	Collection string `json:"collection,omitempty"` // a hash, set, sorted set or stream
+	Database   int    `json:"db,omitempty"`         // of a collection
 
 	Values  []string `json:"values,omitempty"`  // of a push, the last becomes the top
 	Count   int      `json:"count,omitempty"`   // of a pop or a batch
@@ -156,13 +159,15 @@ type Args struct {
 }
 
 // Thing returns the name of the stack, key or decision that the operation is about. All share one
-// space of names. For a batch it is the first stack.
+// space of names. For a batch it is the first stack, and for a collection NAME@DATABASE.
 func (a *Args) Thing() string { return a.Things()[0] }
 
 // Things returns the stacks of a batch, or else the one name of Thing.
 func (a *Args) Things() []string {
 	if len(a.Stacks) > 0 {
 		return a.Stacks
+	} else if a.Collection != "" {
+		return []string{a.Collection + "@" + strconv.Itoa(a.Database)}
 	}
 	return []string{cmp.Or(a.Stack, a.Key, a.Name)}
 }

@@ -26,6 +26,9 @@ func (op *Op) wrong() string {
 		return "a read has an idempotency key, which only a write may have"
 	case op.RESP && !op.Args.fitsRESP(op.Op):
 		return "an operation over the Redis protocol has arguments that only HTTP has"
+	case !op.RESP && (OnCollection(op.Op) || slices.ContainsFunc(slices.Concat(op.Args.Then,
+		op.Args.Else), func(s Step) bool { return OnCollection(s.Do) })):
+		return "an operation over HTTP names a collection, which only the Redis protocol has"
 	case answered && op.Code != "":
 		return fmt.Sprintf("an operation was applied, but has the error code %q, which an applied "+
 			"operation cannot have", op.Code)
@@ -42,6 +45,9 @@ func (op *Op) wrong() string {
 
 // wrong returns what is impossible about the arguments of an operation.
 func (a *Args) wrong(operation string) string {
+	if OnCollection(operation) || a.Collection != "" || a.Database != 0 {
+		return a.wrongCollection(operation)
+	}
 	kind, name := "stack", a.Stack
 	switch operation {
 	case Push, Pop, Top, Size, Items, Reserve, Ack, Nack, Extend, Describe, Delayed, Cancel:
@@ -127,7 +133,7 @@ func (a *Args) fitsRESP(operation string) bool {
 	case Delete:
 		return a.Revision == 0 && a.Exists == nil
 	}
-	return operation == Txn && a.Else == nil &&
+	return OnCollection(operation) || operation == Txn && a.Else == nil &&
 		!slices.ContainsFunc(a.Then, func(s Step) bool { return !s.fitsRESP(s.Do) })
 }
 
