@@ -106,6 +106,12 @@ func (r redisRules) do(argument any) execution.Reply {
 		return execution.Reply{}
 	case redis.FlushAll:
 		return r.flushAll()
+	case redis.ListObjects:
+		return r.listObjects(c)
+	case redis.ReadObject:
+		return r.readObject(c)
+	case redis.DeleteObject:
+		return r.do(native.DeleteKey{Key: c.Name})
 	case redis.Scan:
 		return r.scan(c, 0)
 	case redis.ScanType:

@@ -115,6 +115,8 @@ func (d *RedisDrawer) argument(zero any) any {
 		return redis.Expire{Name: d.Name(), Expiry: d.expiry(), If: condition}
 	case redis.Rename:
 		return redis.Rename{From: d.Name(), To: d.Name(), IfAbsent: yes()}
+	case redis.ListObjects, redis.ReadObject, redis.DeleteObject:
+		return d.routedArgument(zero)
 	case redis.Describe:
 		return redis.Describe{Name: d.Name()}
 	case redis.Scan:

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/proof/model"
@@ -67,6 +68,23 @@ func (c *clients) drawForQueue(op *operation) {
 	}
 	names := awaited(op.command)
 	op.waits = len(names) > 0 && names[0] != c.names[0] && r.below(10) > 0
+}
+
+// compareDatabases checks the objects of every database of a replica against the log.
+func (t *truth) compareDatabases(h *server) {
+	for n, database := range t.store.Databases() {
+		queries := []any{redis.Count{}}
+		for name := range database.All(t.Index) {
+			queries = append(queries, redis.ReadObject{Name: name, Limit: redis.PageRows})
+		}
+		for _, q := range queries {
+			query := redis.EncodeIn(nil, n, q)
+			if got, want := h.state.Query(query), t.answer(query, t.Index); !bytes.Equal(got, want) {
+				h.fail(equalState, "has %+v of database %d as %s; the log says %s", q, n, inWords(got),
+					inWords(want))
+			}
+		}
+	}
 }
 
 // awaited returns the names on which a command of the store waits, if it is a blocking one.

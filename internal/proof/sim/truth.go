@@ -171,6 +171,9 @@ func (t *truth) compare(h *server) {
 	if got := h.state.Sessions(); got != t.Sessions() {
 		h.fail(equalState, "has %d client sessions; the log says %d", got, t.Sessions())
 	}
+	if t.application == nil {
+		t.compareDatabases(h)
+	}
 	for _, o := range native.Operations.All {
 		for _, name := range w.clients.names {
 			if !o.Read || t.application != nil {

@@ -7,7 +7,6 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/protocol/openapi"
 	"github.com/drystone-store/drystone/internal/store/execution"
-	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // These are the handwritten parts of the OpenAPI document. They describe the legacy routes,
@@ -26,7 +25,7 @@ var (
 // OpenAPI returns the store's part of /openapi.json, for web.API.Describe.
 func OpenAPI() []byte {
 	generated := openapi.Document{Components: openapi.Components{Schemas: stepSchemas()}}
-	for _, o := range native.Operations.All {
+	for _, o := range Operations {
 		generated.AddOperation(&o.Description, signature(o))
 	}
 	return openapi.Merge(stacksDocument, keysDocument, txnDocument, watchDocument, generated.JSON())
@@ -34,7 +33,7 @@ func OpenAPI() []byte {
 
 // signature derives an operation's parameters, body and responses from its declaration.
 func signature(o *execution.Operation) openapi.Signature {
-	fields := o.New().Fields()
+	fields := routeFields(o, o.New(), new(uint64))
 	s := openapi.Signature{
 		Result: replySchema(o.Reply), Headers: responseHeaders(o),
 		Problems: map[string]openapi.Response{},
@@ -65,7 +64,7 @@ func signature(o *execution.Operation) openapi.Signature {
 	case !o.Read:
 		s.Body = requestBody(fields)
 		s.Problems["409"] = openapi.ResponseRef("Conflict")
-	case takesName(o):
+	case takesName(o) && !o.Dialect:
 		s.Problems["409"] = openapi.ResponseRef("WrongType")
 	}
 	if isTransaction(o) {
@@ -101,7 +100,7 @@ func responseHeaders(o *execution.Operation) map[string]openapi.Header {
 	if o.RawIfAsked {
 		set("Vary", "Vary")
 	}
-	if o.Type == "key" && takesName(o) && !o.Frees { // a deleted key has no revision
+	if o.Type == "key" && takesName(o) && !o.Frees && !o.Dialect { // a deleted key has no revision
 		set("ETag", "Revision")
 	}
 	return headers

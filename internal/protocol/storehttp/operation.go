@@ -27,6 +27,7 @@ type request struct {
 	wantsRaw bool     // the response is the bare value, not JSON
 	values   [][]byte // the values to store, from the body
 	waitMs   uint64
+	database uint64
 
 	nameEncoding  string // of a list of names in the body
 	delays        int    // how many of the given fields are delays
@@ -66,11 +67,12 @@ func newHandler(o *execution.Operation) web.Handler {
 func newRequest(o *execution.Operation) *request {
 	argument := o.New()
 	q := &request{form: &form{
-		operation: o, argument: argument, fields: argument.Fields(),
+		operation: o, argument: argument,
 		defaults: reflect.ValueOf(o.New()).Elem(),
 		showsExpiry: slices.Contains(o.Reply, "leases") || slices.Contains(o.Reply, "rows") ||
-			slices.Contains(o.Reply, "delayed"),
+			slices.Contains(o.Reply, "delayed") || slices.Contains(o.Reply, "objects"),
 	}}
+	q.fields = routeFields(o, argument, &q.database)
 	for _, f := range q.fields {
 		switch {
 		case f.In == operation.Query:
@@ -119,7 +121,8 @@ func (q *request) encode() []byte {
 	for _, v := range q.values {
 		size += binary.MaxVarintLen32 + len(v)
 	}
-	return q.operation.Encode(make([]byte, 0, size), q.argument)
+	encoded := operation.AppendDatabase(make([]byte, 0, size), int(q.database))
+	return q.operation.Encode(encoded, q.argument)
 }
 
 // readPath reads the name in the path, if the route has one.

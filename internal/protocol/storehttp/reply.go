@@ -84,8 +84,12 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"rows": func(dst []byte, a *response) []byte {
 		return appendRows(dst, a, "name", formatBrowsed)
 	},
-	"counts": appendCounts,
-	"items":  appendItems,
+	"objects":   appendObjects,
+	"databases": appendDatabases,
+	"members":   appendMembers,
+	"type":      func(dst []byte, a *response) []byte { return appendType(dst, a.reply.Page.Of) },
+	"counts":    appendCounts,
+	"items":     appendItems,
 	"noItems": func(dst []byte, a *response) []byte {
 		return strconv.AppendBool(dst, len(a.reply.Rows()) == 0)
 	},

@@ -3,6 +3,8 @@
 package storehttp
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
@@ -11,12 +13,16 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
+
+// Operations has the store's operations that have a route.
+var Operations = slices.Concat(native.Operations.All, redis.Routed)
 
 // Routes adds the store's routes to the API of a node that runs storeapi.Application. Call it
 // before the node loads its data, so that watchers see every change.
 func Routes(a *web.API) {
-	for _, o := range native.Operations.All {
+	for _, o := range Operations {
 		AddOperation(a, o)
 	}
 	addWatch(a)

@@ -63,3 +63,23 @@ func TestDatabasesStreamLargeReads(t *testing.T) {
 		t.Errorf("MGET returns %d values, or a wrong one", len(got))
 	}
 }
+
+func TestDatabasesOverHTTP(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	c.connect(0).run("SET h 0; SELECT 2; DECIDE d x; HSET h a 1 b "+strings.Repeat("é", 3000),
+		`+OK; +OK; "x"; :2`)
+	for _, x := range [][2]string{
+		{"GET /v1/objects?db=2&limit=1",
+			`200 {"objects":[{"name":"d","size":1,"type":"decision"}],"databases":[0,2],"next":"d"}`},
+		{"GET /v1/objects?db=2&after=d", `200 {"objects":[{"name":"h","size":2,"type":"hash"}],…""}`},
+		{"GET /v1/objects/h?db=2", `200 {"type":"hash","size":2,…éé","truncated":true}…`},
+		{"GET /v1/objects/h?db=2&offset=9", `200 {"type":"hash","size":2,"members":[]}`},
+		{"DELETE /v1/objects/h?db=16", "400 …"}, {"GET /v1/kv/h?db=2", "400 …"},
+		{"DELETE /v1/objects/d?db=2", "409 …"}, {"DELETE /v1/objects/h?db=2", `200 {"deleted":true}`},
+		{"GET /v1/objects/h?db=2", "404 …"},
+		{"GET /v1/objects/h", `200 {"type":"string","size":1,"members":[{"name":"","value":"0"}]}`},
+	} {
+		c.http(x[0], "", x[1])
+	}
+}

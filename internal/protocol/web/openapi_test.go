@@ -12,8 +12,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/storehttp"
 	"github.com/drystone-store/drystone/internal/store/execution"
-	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // samples are requests that each operation takes, as method, path and body; full is a stack with
@@ -87,7 +87,7 @@ var samples = map[string][]string{
 }
 
 func init() {
-	for _, o := range native.Operations.All {
+	for _, o := range storehttp.Operations {
 		if samples[o.Name] == nil {
 			samples[o.Name] = []string{strings.Replace(o.Route, "{name}", "full", 1)}
 		}
@@ -105,7 +105,7 @@ type day struct {
 }
 
 const reads = "listStacks describeStack top size items listKeys getKey getDecision watch " +
-	"leases delayed listDecisions browse " +
+	"leases delayed listDecisions browse listObjects readObject " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"
 
 var days = func() (all []day) {
@@ -133,7 +133,7 @@ var days = func() (all []day) {
 		day{cluster: func(s *local) { s.Lose = true }, headers: "Idempotency-Key: k\r\n"},
 		day{cluster: func(s *local) {
 			s.Reply = execution.EncodeReply(nil, execution.Reply{Code: execution.WrongType})
-		}, never: "listStacks listKeys listDecisions browse watch"},
+		}, never: "listStacks listKeys listDecisions browse watch listObjects readObject"},
 		day{headers: "Last-Event-ID: 99999\r\n", only: "watch"},
 		day{cluster: func(s *local) { s.StatusErr = fmt.Errorf("the node has stopped") }},
 		day{cluster: func(s *local) { s.View.LeaderID = 0 }},

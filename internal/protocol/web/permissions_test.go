@@ -23,8 +23,8 @@ var promisedRoles = []struct {
 }{
 	{`GET /(livez|readyz|openapi.json|errors.*|page/.*|)`, operation.Anyone},
 	{`GET /(metrics|v1/status.*|v1/members|v1/settings)`, operation.Monitor},
-	{`GET /v1/watch|POST /s(Top|Size|Id)`, operation.Reader},
-	{`\w+ /v1/(sessions|requests).*|POST /s(Create|Push|Pop)`, operation.Writer},
+	{`GET /v1/(watch|objects.*)|POST /s(Top|Size|Id)`, operation.Reader},
+	{`\w+ /v1/(sessions|requests|objects).*|POST /s(Create|Push|Pop)`, operation.Writer},
 	{`\w+ /v1/(members|leader|settings|events|faults|(drystone\.)?backup).*`, operation.Admin},
 }
 

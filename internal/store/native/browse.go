@@ -75,12 +75,12 @@ func browse(x *Execution, _ *statemachine.Context, q Browse) Reply {
 // preview cuts the value of a row, or adds a stack's top value and counts.
 func preview(x *Execution, of keyspace.Type, row execution.Row) execution.Row {
 	if of != keyspace.Stack {
-		row.Size, row.Value = uint64(len(row.Value)), cutPreview(row.Value)
+		row.Size, row.Value = uint64(len(row.Value)), CutPreview(row.Value, PreviewBytes)
 		return row
 	}
 	if k, found := x.Stack(row.Name); found && row.Size > 0 {
 		top := k.At(keyspace.Top)
-		row.Value = cutPreview([]byte(top[:min(len(top), PreviewBytes+1)]))
+		row.Value = CutPreview([]byte(top[:min(len(top), PreviewBytes+1)]), PreviewBytes)
 	}
 	if k, found := x.Stack(row.Name); found {
 		row.Delayed = k.Delayed()
@@ -92,10 +92,10 @@ func preview(x *Execution, of keyspace.Type, row execution.Row) execution.Row {
 	return row
 }
 
-// cutPreview returns at most PreviewBytes of a value, and does not split a character of UTF-8.
-func cutPreview(value []byte) []byte {
-	end := min(len(value), PreviewBytes)
-	for end < len(value) && end > PreviewBytes-utf8.UTFMax && !utf8.RuneStart(value[end]) {
+// CutPreview returns at most maxBytes of a value, and does not split a character of UTF-8.
+func CutPreview(value []byte, maxBytes int) []byte {
+	end := min(len(value), maxBytes)
+	for end < len(value) && end > maxBytes-utf8.UTFMax && !utf8.RuneStart(value[end]) {
 		end--
 	}
 	return value[:end]

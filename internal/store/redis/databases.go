@@ -9,14 +9,9 @@ import (
 // The kind 105 marks the database of an operation; see operation.AppendDatabase.
 const kindFlushAll execution.Kind = 106
 
-var databaseOperations = []*execution.Operation{
-	withDatabases(declareWrite(kindFlushAll, "flushAll", flushAll, frees|adminOnly)),
-}
-
-func withDatabases(o *execution.Operation) *execution.Operation {
-	o.MinVersion = operation.DatabasesSince
-	return o
-}
+var databaseOperations = since(operation.DatabasesSince,
+	declareWrite(kindFlushAll, "flushAll", flushAll, frees|adminOnly),
+)
 
 // EncodeIn appends the encoded operation with an argument, in a database.
 func EncodeIn(dst []byte, database int, argument any) []byte {

@@ -23,6 +23,7 @@ var families = []family{
 	{pubsubOperations, pubsubCommands},
 	{execOperations, nil},
 	{databaseOperations, nil},
+	{Routed, nil},
 }
 
 // all returns a part of every family, in their order.

@@ -1,8 +1,9 @@
-// The view Data: keys, stacks and decisions, a page at a time. Each page takes one request.
+// The view Data: keys, stacks, decisions and the other types and databases of Redis, a page at a time. Each page takes one request.
 import { html } from "./html.js";
 import { Editor, KeyCard } from "./keyeditor.js";
 import { Detail, load, loaded, may, Open, Pager, Pages, refresh, rowsOf, Search } from "./listing.js";
 import { pathOf } from "./names.js";
+import { DatabaseChoice, ObjectCard, Objects, objectsPath } from "./objects.js";
 import { StackCard } from "./queues.js";
 import { decoded, number, shown, size, timeSpan } from "./text.js";
 
@@ -18,14 +19,16 @@ const types = {
   key: { title: "Keys", value: "value", columns: [["size", (r) => size(r.size)], ["TTL", ttl], ["revision", (r) => r.revision]] },
   stack: { title: "Stacks", value: "top item", columns: [["items", (r) => number(r.size)], ["TTL", ttl], ["reserved", (r) => number(r.reserved)]] },
   decision: { title: "Decisions", value: "value", columns: [["size", (r) => size(r.size)], ["log index", (r) => number(r.index)]] },
+  all: { title: "All types", value: "", columns: [] }, // see objects.js
 };
 
 /** @param {{app:App}} p */
 export function Browser({ app }) {
-  /** @type {{type:string, pages:Pages, name:string, editor:Editor|null, counts:any}} */
-  const m = (app.memory.browser ||= { type: "key", pages: new Pages(), name: "", editor: null, counts: null });
-  const reply = load(app, "names", m.pages.browse(m.type));
-  m.counts = reply?.body.counts || m.counts;
+  /** @type {{db:number, type:string, pages:Pages, name:string, editor:Editor|null, counts:any}} */
+  const m = (app.memory.browser ||= { db: 0, type: "key", pages: new Pages(), name: "", editor: null, counts: null });
+  const all = m.type === "all";
+  const reply = load(app, "names", all ? objectsPath(m.db, m.pages) : m.pages.browse(m.type));
+  m.counts = all ? null : reply?.body.counts || m.counts;
   const narrowed = m.pages.prefix || /** @type {any} */ (app.source).prefix;
   const count = (/** @type {number|undefined} */ n) => (n === undefined ? "" : `${number(n)}${narrowed && n === maxCounted ? "+" : ""}`);
   const close = () => Object.assign(m, { name: "", editor: null });
@@ -34,6 +37,8 @@ export function Browser({ app }) {
     Object.assign(close(), { type }).pages.afters = [""];
     app.draw();
   };
+  const chooseDatabase = (/** @type {number} */ db) => { m.db = db; choose("all")(); };
+  const objects = (/** @type {any} */ body) => html`<${Objects} app=${app} body=${body} at=${m} open=${open} choose=${chooseDatabase} />`;
   const { title, value, columns } = types[m.type];
   const table = (/** @type {any} */ body) => html`
     ${body.rows.length === 0 ? html`<p class="none">There are no ${title.toLowerCase()}${m.pages.prefix && " with this prefix"}.</p>` : html`<table class="list">
@@ -45,16 +50,17 @@ export function Browser({ app }) {
     <${Pager} app=${app} pages=${m.pages} body=${body} />`;
   return html`<section class="card" aria-label=${title}>
       <div class="buttons tools">
-        <span class="choice">${Object.entries(types).map(([type, t]) => html`<button type="button" key=${type} aria-pressed=${type === m.type}
+        <${DatabaseChoice} db=${m.db} choose=${chooseDatabase} />
+        <span class="choice">${m.db === 0 && Object.entries(types).map(([type, t]) => html`<button type="button" key=${type} aria-pressed=${type === m.type}
           onClick=${choose(type)}>${t.title} <small>${count(m.counts?.[`${type}s`])}</small></button>`)}</span>
         <${Search} app=${app} pages=${m.pages} />
         <button type="button" onClick=${() => refresh(app)}>Refresh</button>
         ${m.type === "key" && may(app, "write") && html`<button type="button" class="strong" onClick=${() => { open(""); app.draw(); }}>New key</button>`}
       </div>
-      ${loaded(reply, table)}
+      ${loaded(reply, all ? objects : table)}
     </section>
     ${m.editor ? html`<${KeyCard} key=${m.editor} app=${app} editor=${m.editor} close=${close} />`
-      : m.name && html`<${m.type === "stack" ? StackCard : DecisionCard} key=${m.name} app=${app} name=${m.name} close=${close} />`}`;
+      : m.name && html`<${all ? ObjectCard : m.type === "stack" ? StackCard : DecisionCard} key=${m.name} app=${app} db=${m.db} name=${m.name} close=${close} />`}`;
 }
 
 /** @param {{app:App, name:string, close:()=>void}} p */

@@ -3,7 +3,7 @@ import { failure } from "./api.js";
 import { html } from "./html.js";
 import { Detail, load, loaded, may, Open, Pager, Pages, rowsOf, Search, write } from "./listing.js";
 import { encodeName, nameOf, pathOf } from "./names.js";
-import { decoded, number, plural, shown, timeSpan } from "./text.js";
+import { decoded, expandable, number, plural, shown, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
 
@@ -110,9 +110,3 @@ const dayAndTime = new Intl.DateTimeFormat("en", { month: "short", day: "numeric
 
 /** A moment in the browser's time zone. @param {Date} at */
 const localTime = (at) => html`<time datetime=${at.toISOString()} title=${at.toString()}>${dayAndTime.format(at)}</time>`;
-
-/** A value on one line, which opens if it is long. @type {(value:string, encoding?:string)=>any} */
-function expandable(value, encoding) {
-  const text = decoded(value, encoding, 4096);
-  return text.length < 24 ? shown(text) : html`<details><summary>${shown(text.slice(0, 100).toWellFormed())}</summary>${shown(text)}</details>`;
-}

@@ -1,0 +1,199 @@
+package redis
+
+import (
+	"encoding/binary"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+const (
+	kindListObjects  execution.Kind = 107
+	kindReadObject   execution.Kind = 108
+	kindDeleteObject execution.Kind = 109
+)
+
+// Routed has the operations that have an HTTP route and no command. With them the page shows every
+// type in every database, as Redis clients see it.
+var Routed = since(operation.DatabasesSince,
+	operation.Read(byte(kindListObjects)|statemachine.DialectBit, listObjects,
+		ListObjects{native.ListStacks{Limit: PageRows}}, operation.Description{
+			Name: "listObjects", Route: "GET /v1/objects", Type: "key", Dialect: true,
+			Summary: "List the names of all types in a Redis database",
+			Doc200:  "One page, sorted bytewise by name.",
+			Reply:   []string{"objects", "databases", "next"},
+		}),
+	operation.Read(byte(kindReadObject)|statemachine.DialectBit, readObject,
+		ReadObject{Limit: PageRows}, operation.Description{
+			Name: "readObject", Route: "GET /v1/objects/{name}", Type: "key", Dialect: true,
+			Summary: "Preview the content of a name of any type",
+			Doc200:  "Its type, its size and one page of its members.",
+			Reply:   []string{"type", "size", "members"},
+		}),
+	operation.Write(byte(kindDeleteObject)|statemachine.DialectBit, deleteObject,
+		DeleteObject{}, operation.Description{
+			Name: "deleteObject", Route: "DELETE /v1/objects/{name}", Type: "key", Dialect: true,
+			Summary:     "Delete a name of any type but a decision",
+			Doc200:      "The name was deleted.",
+			Reply:       []string{"deleted"},
+			LookupReply: []string{"deleted", "index"},
+			Frees:       true,
+		}),
+)
+
+// Bounds of ListObjects and ReadObject.
+const (
+	PageRows           = 100  // the default and the maximum of Limit
+	MemberPreviewBytes = 4096 // of each member and each value
+
+	maxSkippedNames = 10_000 // that are empty or have expired; the page then ends early
+)
+
+func limitField(limit *uint64) operation.Field {
+	return operation.Field{Name: "limit", In: operation.Query, Value: limit, Least: 1, Most: PageRows,
+		About: "The maximum number of results."}
+}
+
+func pageRows(limit uint64) int { return int(min(max(limit, 1), PageRows)) }
+
+// ListObjects asks for a page of names. The Number of each row is its keyspace.Type. Reply.Size has
+// a bit for each database in which a name has the prefix.
+type ListObjects struct{ native.ListStacks }
+
+// Fields returns its parameters.
+func (q *ListObjects) Fields() []operation.Field {
+	fields := q.ListStacks.Fields()
+	fields[len(fields)-1] = limitField(&q.Limit)
+	return fields
+}
+
+func listObjects(x *Execution, _ *statemachine.Context, q ListObjects) Reply {
+	p, skipped, last := &execution.Page{LogTime: x.Now}, 0, ""
+	r := Reply{Page: p, Size: databasesWith(x, q.Prefix)}
+	for n := range x.Names(q.Prefix, q.After+"\x00") {
+		if len(p.Rows) == pageRows(q.Limit) || skipped == maxSkippedNames {
+			r.Next = last
+			break
+		}
+		if last = n.Name; n.Type == 0 {
+			skipped++
+			continue
+		}
+		o := x.Find(n.Name)
+		p.Rows = append(p.Rows,
+			execution.Row{Name: n.Name, Size: o.Size, Number: uint64(o.Type), Expires: o.Expires})
+	}
+	return r
+}
+
+func databasesWith(x *Execution, prefix string) (set uint64) {
+	defer x.Select(x.Database())
+	for database := range operation.Databases {
+		x.Select(database)
+		for range x.Names(prefix, "") {
+			set |= 1 << database
+			break
+		}
+	}
+	return set
+}
+
+// ReadObject asks for the type of a name (Page.Of), its size, and its members from an offset on. A
+// row has a field and its value, a member and its score, the ID of an entry and its fields, the
+// index of an item and the item, or only a string's value. Its Number is 1 if it is truncated.
+type ReadObject struct {
+	Name          string
+	Offset, Limit uint64
+}
+
+// Record is its encoding.
+func (q *ReadObject) Record(r *codec.Record) {
+	r.String(&q.Name)
+	r.Uvarint(&q.Offset)
+	r.Uvarint(&q.Limit)
+}
+
+// Fields returns its parameters.
+func (q *ReadObject) Fields() []operation.Field {
+	return append(onlyName(&q.Name), limitField(&q.Limit), operation.Field{
+		Name: "offset", In: operation.Query, Value: &q.Offset, About: "How many members to skip.",
+	})
+}
+
+func readObject(x *Execution, _ *statemachine.Context, q ReadObject) Reply {
+	o := lookUp(x, q.Name)
+	p, offset := &execution.Page{Of: o.Type}, int(min(q.Offset, o.Size))
+	add := func(member, value string) bool {
+		p.Rows = append(p.Rows, previewMember(member, value))
+		return len(p.Rows) < pageRows(q.Limit)
+	}
+	switch {
+	case o.Type == 0:
+		return Reply{Code: execution.NoSuchKey}
+	case o.Type == keyspace.Stack:
+		o.List.Walk(keyspace.Top, uint64(offset))(func(item string) bool {
+			return add(strconv.Itoa(offset+len(p.Rows)), item)
+		})
+	case o.Type.IsDict():
+		d := x.Dict(o.Type, q.Name)
+		d.From(offset)(func(member, value string) bool { return add(formatMember(o.Type, member, value)) })
+	case q.Offset == 0:
+		add("", string(beginning(o.Value)))
+	}
+	return Reply{Size: o.Size, Page: p}
+}
+
+// beginning returns a byte more than a preview has, at most.
+func beginning[T string | []byte](text T) T { return text[:min(len(text), MemberPreviewBytes+1)] }
+
+func previewMember(member, value string) (row execution.Row) {
+	cut := func(text string) []byte {
+		return native.CutPreview([]byte(beginning(text)), MemberPreviewBytes)
+	}
+	if max(len(member), len(value)) > MemberPreviewBytes {
+		row.Number = 1
+	}
+	row.Name, row.Value = string(cut(member)), cut(value)
+	return row
+}
+
+// formatMember returns a stored member and its value as people read them.
+func formatMember(of keyspace.Type, member, value string) (string, string) {
+	switch of {
+	case keyspace.SortedSet:
+		return member, FormatScore(DecodeScore(value))
+	case keyspace.Stream:
+		return string(StreamIDOf(member).Text()), previewEntry(value)
+	}
+	return member, value
+}
+
+// previewEntry formats the beginning of a stream's entry as "field=value, field=value".
+func previewEntry(encoded string) string {
+	number := func() int {
+		n, width := binary.Uvarint([]byte(encoded[:min(len(encoded), binary.MaxVarintLen32)]))
+		encoded = encoded[width:]
+		return min(int(n), len(encoded))
+	}
+	var text []byte
+	for i, count := 0, number(); i < count && len(text) <= MemberPreviewBytes; i++ {
+		if i > 0 {
+			text = append(text, [...]string{", ", "="}[i%2]...)
+		}
+		length := number()
+		text, encoded = append(text, beginning(encoded[:length])...), encoded[length:]
+	}
+	return string(text)
+}
+
+// DeleteObject deletes a name, as DEL does.
+type DeleteObject struct{ Describe }
+
+func deleteObject(x *Execution, ctx *statemachine.Context, c DeleteObject) Reply {
+	return deleteOne(x, ctx, native.DeleteKey{Key: c.Name})
+}
