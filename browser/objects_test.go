@@ -56,7 +56,8 @@ func TestRedisTypes(t *testing.T) {
 		}
 		p.press(".detail", "Delete")
 		p.press("#question", "Delete the "+c[1])
-		p.wait("a shorter list", fmt.Sprint(`document.querySelectorAll(".objects .open").length === `, 5-i))
+		p.wait("a shorter list",
+			fmt.Sprint(`document.querySelectorAll(".objects .open").length === `, 5-i))
 	}
 	if p.says("There are no names in database 3."); do("DBSIZE") != "0" {
 		t.Error("database 3 is not empty")

@@ -28,6 +28,7 @@ LPUSH list v, LTRIM list 1 -1; DEL k, SET k 1; UNLINK k, SET k 1; EXISTS big lis
 TYPE big; MEMORY USAGE list; RENAME big b, RENAME b big; RENAMENX list m, RENAME m list
 EXPIRE big 1000, PERSIST big; PEXPIRE list 1000000, PERSIST list; EXPIREAT big 4000000000
 PEXPIREAT big 4000000000000; TTL big; PTTL big; EXPIRETIME big; PEXPIRETIME big; KEYS key:1234
+SELECT 1, SET k 1, FLUSHDB, SELECT 0
 SCAN CURSOR; DBSIZE; TIME; INFO keyspace; WATCH big list, UNWATCH; MULTI, INCR k, EXEC`, "\n")
 
 // BenchmarkCosts times every command on data in a state of some size, and in one of ten times that

@@ -41,7 +41,9 @@ func compareDatabases(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *
 	}
 }
 
-func inDatabase(database int, argument any) []byte { return redis.EncodeIn(nil, database, argument) }
+func inDatabase(database int, argument any) []byte {
+	return redis.EncodeIn(nil, database, argument)
+}
 
 func newDatabases(t *testing.T) *redisStore {
 	s := newRedisStore(t)

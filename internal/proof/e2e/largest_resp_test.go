@@ -113,6 +113,8 @@ func largestOverRESP() []respRequest {
 		{"MULTI that moves", multi(many(2000, "RPOPLPUSH", stack, stack))},
 		{"MULTI that searches", multi(many(20, "LREM", stack, "0", value))},
 		{"MULTI of many steps", multi(many(redis.MaxExecSteps, "INCR", "n"))},
+		{"MULTI across databases", multi(strings.Repeat(many(1, "SELECT", "1")+many(1, "INCR", "n")+
+			many(1, "SELECT", "15")+many(1, "FLUSHDB"), redis.MaxExecSteps/2))},
 		{"an open MULTI", many(1, "MULTI") + many(5, "SET", key, value)},
 		{"LPUSH of large values", with(5, value, "LPUSH", stack)},
 		{"LPUSH past the limit", with(23, value, "LPUSH", stack)},

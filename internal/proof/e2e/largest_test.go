@@ -66,6 +66,8 @@ func TestLargest(t *testing.T) {
 	c.fill()
 	c.until200(rawRequest{"POST", "/v1/stacks/" + largeName("stack") + "/pop", `{"count":16}`, "kept"})
 	c.crowd("a stored reply", rawRequest{method: "GET", path: "/v1/requests/kept"})
+	c.crowd("listObjects", rawRequest{method: "GET", path: "/v1/objects"})
+	c.crowd("readObject", rawRequest{method: "GET", path: "/v1/objects/" + largeName("stack")})
 	c.crowd("events", rawRequest{method: "GET", path: "/v1/events?past_ms=600000"})
 	var puts sync.WaitGroup
 	puts.Go(func() {

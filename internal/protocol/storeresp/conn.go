@@ -66,6 +66,8 @@ type conn struct {
 	principal gateway.Principal
 	plain     bool // the port has TLS, and the client does not use it
 
+	hasDatabases bool // requireDatabases has succeeded
+
 	pipeline batch // the commands that have arrived, and have no reply yet
 	multi    transaction
 	plan     plan          // of the current command

@@ -65,20 +65,32 @@ func (c *conn) parseDatabase(argument []byte) (int, error) {
 var errNoDatabases = fmt.Errorf("ERR DB index is out of range: databases other than 0 need "+
 	"cluster version %d; upgrade every member", operation.DatabasesSince)
 
-// lacksDatabases reports whether the cluster is known to have only database 0. A node that cannot
-// tell accepts SELECT and refuses the commands on data, because some clients ignore a failed SELECT
-// and would go on in database 0.
-func (c *conn) lacksDatabases() bool {
-	if c.refusal != nil {
-		return false
+var anyCommand = operation.Description{Read: true, Role: operation.Anyone, MinVersion: redis.Since}
+
+// requireDatabases returns an error unless the cluster version has databases other than 0.
+func (c *conn) requireDatabases() *gateway.Error {
+	if c.hasDatabases {
+		return nil
+	} else if c.refusal != nil {
+		return c.refusal
 	}
 	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
 	defer call.Finish()
 	call.SetTimeout(requestTimeout)
-	call.Operation = &operation.Description{
-		Read: true, Role: operation.Anyone, MinVersion: operation.DatabasesSince,
+	call.Operation = &anyCommand
+	e := call.Precheck(context.Background()) // it waits for a cluster that is just forming
+	if e == nil {
+		e = call.RequireVersion(context.Background(), operation.DatabasesSince, "This database")
 	}
-	e := call.Precheck(context.Background())
+	c.hasDatabases = e == nil
+	return e
+}
+
+// lacksDatabases reports whether the cluster is known to have only database 0. A node that cannot
+// tell accepts SELECT and refuses the commands on data, because some clients ignore a failed SELECT
+// and would go on in database 0.
+func (c *conn) lacksDatabases() bool {
+	e := c.requireDatabases()
 	return e != nil && e.Code == api.CodeNeedsUpgrade
 }
 

@@ -31,8 +31,8 @@ var forms = map[string]string{
 }
 
 // nameless has the commands, or their parents, that take no name.
-var nameless = strings.Fields(`keys scan dbsize flushdb flushall time multi exec discard unwatch once
-	hello auth reset quit ping echo select readonly readwrite cluster info client config function
+var nameless = strings.Fields(`keys scan dbsize flushdb flushall time multi exec discard unwatch
+	once hello auth reset quit ping echo select readonly readwrite cluster info client config function
 	command unsubscribe punsubscribe pubsub sentinel role wait`)
 
 // call is a command with the word NAME for each name.

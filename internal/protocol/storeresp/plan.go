@@ -60,10 +60,13 @@ func (p *plan) AddStep(o *execution.Operation, argument any) error {
 	if all, is := argument.(redis.FlushAll); is && p.conn.lacksDatabases() {
 		o, argument = redis.Operations.Of(all.Flush), all.Flush
 	}
-	b := p.batch
+	b, database := p.batch, p.conn.database()
 	start := len(b.encoded)
-	b.encoded = redis.EncodeIn(b.encoded, p.conn.database(), argument)
+	b.encoded = redis.EncodeIn(b.encoded, database, argument)
 	narrowed, e := p.conn.principal.Authorize(&o.Description, b.encoded[start:])
+	if e == nil && database != 0 {
+		e = p.conn.requireDatabases()
+	}
 	if e != nil {
 		return e
 	}

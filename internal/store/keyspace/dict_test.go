@@ -11,7 +11,12 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-func newTestEditor() *Editor { return &Editor{Keyspace: New(), Op: 1, Version: IncrementalSince} }
+func newTestEditor() *Editor {
+	e := &Editor{}
+	e.Replace(New(), false)
+	e.Op, e.Version = 1, IncrementalSince
+	return e
+}
 
 // editAtRandom makes the same few changes to the object "d" and to a map.
 func editAtRandom(e *Editor, of Type, r *rand.Rand, members int, want map[string]string) {
@@ -35,9 +40,9 @@ func editAtRandom(e *Editor, of Type, r *rand.Rand, members int, want map[string
 	d.Save()
 }
 
-func checkDict(t *testing.T, k *Keyspace, of Type, want map[string]string) {
+func checkDict(t *testing.T, k *Databases, of Type, want map[string]string) {
 	t.Helper()
-	d := (&Editor{Keyspace: k}).Dict(of, "d")
+	d := (&Editor{Keyspace: k.byNumber[0]}).Dict(of, "d")
 	rank := d.Len()
 	for member, value := range d.BackwardFrom(rank - 1) {
 		rank--
@@ -64,7 +69,7 @@ func TestDictRollbacksAndSnapshots(t *testing.T) {
 			editAtRandom(e, of, r, members, map[string]string{})
 			e.RollBack(before)
 			editAtRandom(e, of, r, members, want)
-			checkDict(t, e.Keyspace, of, want)
+			checkDict(t, e.Databases, of, want)
 
 			var snapshot bytes.Buffer
 			frozen.WriteTo(&snapshot)

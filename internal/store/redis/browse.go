@@ -141,7 +141,9 @@ func readObject(x *Execution, _ *statemachine.Context, q ReadObject) Reply {
 		})
 	case o.Type.IsDict():
 		d := x.Dict(o.Type, q.Name)
-		d.From(offset)(func(member, value string) bool { return add(formatMember(o.Type, member, value)) })
+		d.From(offset)(func(member, value string) bool {
+			return add(formatMember(o.Type, member, value))
+		})
 	case q.Offset == 0:
 		add("", string(beginning(o.Value)))
 	}

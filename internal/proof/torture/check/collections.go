@@ -12,8 +12,8 @@ import (
 // A history has the replies about collections as Redis clients see them, so their model works on
 // those, and shares no code with the store.
 
-// collection is a hash, a set, a sorted set or a stream. It has a number for each member: its value,
-// 0, its score, or its position. The entries of a stream have unique values.
+// collection is a hash, a set, a sorted set or a stream. It has a number for each member: its
+// value, 0, its score, or its position. The entries of a stream have unique values.
 type collection map[string]int64
 
 // stepCollection executes an operation on a collection. It changes t, which is not shared yet.
