@@ -18,14 +18,15 @@ type collection map[string]int64
 
 // stepCollection executes an operation on a collection. It changes t, which is not shared yet.
 func (t things) stepCollection(s *history.Step) history.Result {
-	was, _ := t[s.Thing()].(collection)
 	c := collection{}
-	maps.Copy(c, was)
+	if was, found := t[s.Thing()].(*collection); found { // a pointer, because things are compared
+		maps.Copy(c, *was)
+	}
 	var r history.Result
 	for _, value := range c.do(s) {
 		r.Values = append(r.Values, fmt.Sprint(value))
 	}
-	if t[s.Thing()] = c; len(c) == 0 {
+	if t[s.Thing()] = &c; len(c) == 0 {
 		delete(t, s.Thing())
 	}
 	return r

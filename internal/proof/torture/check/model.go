@@ -187,8 +187,8 @@ func (t things) String() string {
 			}
 		case *model.Decision:
 			text = string(x.Value)
-		case collection:
-			text = strings.TrimPrefix(fmt.Sprint(x), "map")
+		case *collection:
+			text = strings.TrimPrefix(fmt.Sprint(*x), "map")
 		case position:
 			continue
 		}
