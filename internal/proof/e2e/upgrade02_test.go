@@ -53,6 +53,9 @@ func (l *mixedLoad) upgrade(c *proc.Cluster, oldVersion uint64) {
 			t.Errorf("cluster version %d before node %d is upgraded", v, n.ID)
 		}
 		l.run(c, func() { upgrade(t, n) })
+		if l.redis != nil && n.ID == 1 {
+			wantHashesRefused(t, n)
+		}
 	}
 	for _, n := range c.Nodes {
 		n.WaitStatus("the new cluster version", func(s api.Status) bool {

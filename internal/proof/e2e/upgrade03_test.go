@@ -51,6 +51,24 @@ func TestUpgrade03(t *testing.T) {
 	t.Logf("%d rounds of Redis commands", redis.rounds)
 }
 
+// wantHashesRefused checks an upgraded node whose cluster still has version 4.
+func wantHashesRefused(t *testing.T, n *proc.Node) {
+	set, get := []string{"HSET", "hash", "f", "v"}, []string{"GET", "guarded"}
+	for _, commands := range [][][]string{{set}, {{"MULTI"}, get, set, {"EXEC"}}} {
+		if got := retryRedis(t, []string{n.RESP}, commands...); got.ErrorCode() != "ERR" {
+			t.Errorf("%q before cluster version 5: %v", commands, got)
+		}
+	}
+	waitFor(t, "a pipeline of which only HSET is refused", func() bool {
+		conn := limited{t: t}.dialRESP(n)
+		defer conn.Close()
+		conn.Send(set, get)
+		first, _ := conn.Receive()
+		second, _ := conn.Receive()
+		return first.ErrorCode() == "ERR" && second.Text == "1"
+	})
+}
+
 // redisLoad has a client for each node, which moves on to the next node when a command fails.
 type redisLoad struct {
 	t         *testing.T
