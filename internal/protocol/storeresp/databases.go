@@ -21,7 +21,7 @@ func (c *conn) database() int { return c.labels().database }
 // selectDatabase runs SELECT outside a transaction. In a refused pipeline it is refused too, so
 // that a client which resends the pipeline finds the connection in the same database.
 func selectDatabase(c *conn, a [][]byte) error {
-	database, err := c.parseDatabase(a[1])
+	database, err := c.checkDatabase(redis.ParseInteger(a[1]))
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func selectDatabase(c *conn, a [][]byte) error {
 
 // queueSelect plans SELECT in a transaction. The connection keeps the database if EXEC succeeds.
 func queueSelect(p *plan, a [][]byte) {
-	database, err := p.conn.parseDatabase(a[1])
+	database, err := p.conn.checkDatabase(redis.ParseInteger(a[1]))
 	if p.Fail(err); err == nil {
 		info := *p.conn.labels()
 		info.database, p.conn.multi.labels = database, &info
@@ -45,9 +45,10 @@ func queueSelect(p *plan, a [][]byte) {
 	}
 }
 
-func (c *conn) parseDatabase(argument []byte) (int, error) {
-	switch n, ok := redis.ParseInteger(argument); {
-	case !ok:
+// checkDatabase returns the argument of SELECT as a database, or why it is none.
+func (c *conn) checkDatabase(n int64, isInteger bool) (int, error) {
+	switch {
+	case !isInteger:
 		return 0, redis.ReplyError("ERR value is not an integer or out of range")
 	case n < math.MinInt32 || n > math.MaxInt32:
 		return 0, redis.ReplyError("ERR value is out of range, value must between -2147483648 and " +
