@@ -1,7 +1,9 @@
 package redisclients
 
 import (
+	"flag"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,11 +33,15 @@ PEXPIREAT big 4000000000000; TTL big; PTTL big; EXPIRETIME big; PEXPIRETIME big;
 SELECT 1, SET k 1, FLUSHDB, SELECT 0
 SCAN CURSOR; DBSIZE; TIME; INFO keyspace; WATCH big list, UNWATCH; MULTI, INCR k, EXEC`, "\n")
 
+var costFilter = flag.String("rows", "", "regular expression for the rows of BenchmarkCosts")
+
 // BenchmarkCosts times every command on data in a state of some size, and in one of ten times that
 // size, on one node and on redis-server. It prints the microseconds per round, and their ratio.
 func BenchmarkCosts(b *testing.B) {
 	node := proc.Start(b, proc.Options{Nodes: 1, RESP: true, Flags: []string{"--unsafe-no-fsync"}})
 	rows := strings.Split(strings.Join(costRows, "; "), "; ")
+	wanted := regexp.MustCompile(*costFilter)
+	rows = slices.DeleteFunc(rows, func(row string) bool { return !wanted.MatchString(row) })
 	var columns [][]float64
 	for _, address := range []string{node.Node(1).RESP, startRedis(b)} {
 		conn := must(respclient.Dial(address, 10*proc.Patience))
