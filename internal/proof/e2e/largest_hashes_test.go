@@ -59,10 +59,12 @@ func largestOnHashes() (setUp [][]string, requests []respRequest) {
 }
 
 // TestLargestOnHashes is TestLargestOverRESP for hashes, sets and bit fields.
-func TestLargestOnHashes(t *testing.T) { survivesLargest(t, largestOnHashes) }
+func TestLargestOnHashes(t *testing.T) {
+	slow.Only(t)
+	survivesLargest(t, largestOnHashes)
+}
 
 func survivesLargest(t *testing.T, largest func() (setUp [][]string, requests []respRequest)) {
-	slow.Only(t)
 	o := steady()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
 	t.Parallel()

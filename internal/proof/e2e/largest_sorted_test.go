@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -56,4 +57,7 @@ func largestOnSorted() (setUp [][]string, requests []respRequest) {
 }
 
 // TestLargestOnSorted is TestLargestOverRESP for sorted sets and streams.
-func TestLargestOnSorted(t *testing.T) { survivesLargest(t, largestOnSorted) }
+func TestLargestOnSorted(t *testing.T) {
+	slow.Only(t)
+	survivesLargest(t, largestOnSorted)
+}

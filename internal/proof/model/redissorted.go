@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -177,8 +178,8 @@ func (r redisRules) combineScored(c redis.CombineScored) execution.Reply {
 			scores[member] = append(scores[member], score)
 		}
 	}
-	for member, all := range scores {
-		if !c.Intersect || len(all) == len(sources) {
+	for _, member := range slices.Sorted(maps.Keys(scores)) {
+		if all := scores[member]; !c.Intersect || len(all) == len(sources) {
 			result.set(member, redis.EncodeScore(aggregate(c, all)))
 		}
 	}
