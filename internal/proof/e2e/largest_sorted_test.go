@@ -13,13 +13,13 @@ import (
 
 // largestOnSorted is like largestOnHashes, for sorted sets and streams.
 func largestOnSorted() (setUp [][]string, requests []respRequest) {
-	numbers := make([]string, 2*redis.MaxMembers)
+	numbers := make([]string, redis.MaxMembers)
 	for i := range numbers {
 		numbers[i] = strconv.Itoa(i)
 	}
 	long := strings.Repeat("v", maxValueBytes-2)
 	lists := map[string][]string{
-		"PAIRS": numbers, "SOME": numbers[:redis.MaxMembers-16], "NAMES": numbers[:redis.MaxStreams],
+		"PAIRS": numbers, "SOME": numbers[:redis.MaxMembers/2-16], "NAMES": numbers[:redis.MaxStreams],
 		"SAME":  slices.Repeat([]string{"stream"}, redis.MaxStreams),
 		"ENDS":  slices.Repeat([]string{"$"}, redis.MaxStreams),
 		"ZEROS": slices.Repeat([]string{"0"}, redis.MaxStreams),

@@ -41,8 +41,9 @@ var storeErrors = map[execution.Code]string{
 		"large values outside a transaction that writes",
 	execution.TooCostly: "ERR the command would copy or compare too much in one request, and had no " +
 		"effect; split it, or its transaction",
-	execution.TooManyMembers: fmt.Sprintf("ERR one request may touch at most %d members, so the "+
-		"command had no effect; split it, or its transaction", MaxMembers),
+	execution.TooManyMembers: fmt.Sprintf("ERR one request may touch at most %d members, or "+
+		"change half as many of sorted sets, so the command had no effect; split it, or its transaction",
+		MaxMembers),
 }
 
 // WrongArity returns the error for a wrong number of arguments.

@@ -29,6 +29,14 @@ func dictToSearch(x *Execution, of keyspace.Type, name string) (keyspace.Dict, e
 	return d, code
 }
 
+// touches returns what a change of one member counts for MayTouch. A sorted set has two trees.
+func touches(d *keyspace.Dict) int {
+	if d.Type() == keyspace.SortedSet {
+		return 2
+	}
+	return 1
+}
+
 // walk visits some members until visit returns false, and reports whether that never happened.
 func walk(d *keyspace.Dict, s ranks, reverse bool, visit func(member, value string) bool) bool {
 	left, ok := s.len(), true
@@ -51,9 +59,9 @@ func removeRanks(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 	case s.len() == 0:
 		return execution.OK
 	case s.len() == d.Len():
-	case s.len() > MaxMembers:
+	case s.len() > MaxMembers/touches(d):
 		return rebuildWithout(x, d, s)
-	case !x.MayTouch(s.len()):
+	case !x.MayTouch(touches(d) * s.len()):
 		return execution.TooManyMembers
 	case !walk(d, s, false, pay):
 		return execution.TooCostly
@@ -65,7 +73,7 @@ func removeRanks(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 // rebuildWithout is removeRanks at the cost of the members that stay, so that one command can cut a
 // huge object down to a few.
 func rebuildWithout(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
-	if !x.MayTouch(d.Len() - s.len()) {
+	if !x.MayTouch(touches(d) * (d.Len() - s.len())) {
 		return execution.TooManyMembers
 	}
 	var kept [][2]string

@@ -122,7 +122,7 @@ func (a Aggregate) unite(x *Execution, result *keyspace.Dict, sources []weighted
 	for _, s := range sources {
 		members = min(members+s.Len(), MaxMembers+1)
 	}
-	if !x.MayTouch(members) {
+	if !x.MayTouch(touches(result) * members) {
 		return execution.TooManyMembers
 	}
 	for _, s := range sources {
@@ -143,7 +143,7 @@ func (a Aggregate) unite(x *Execution, result *keyspace.Dict, sources []weighted
 func (a Aggregate) intersect(
 	x *Execution, result *keyspace.Dict, sources []weighted,
 ) execution.Code {
-	if !x.MayTouch(sources[0].Len()) {
+	if !x.MayTouch(touches(result) * sources[0].Len()) {
 		return execution.TooManyMembers
 	}
 members:
