@@ -127,9 +127,11 @@ func hello(c *conn, a [][]byte) error {
 		}
 	}
 	if c.principal.Role == 0 {
+		// ioredis asks its sentinels in RESP2 only if this error has the word NOPROTO.
 		return redis.ReplyError("NOAUTH HELLO must be called with the client already authenticated, " +
 			"otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and " +
-			"select the RESP protocol version at the same time")
+			"select the RESP protocol version at the same time. To ask SENTINEL without a token, " +
+			"go on in RESP2, as after NOPROTO")
 	}
 	c.show(func(i *clientInfo) { i.name, i.protocol = info.name, info.protocol })
 	w := &c.out
