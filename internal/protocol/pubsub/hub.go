@@ -46,6 +46,7 @@ type Hub struct {
 	subscribers map[*Subscriber]struct{}
 	backlog     int64 // the memory of all queued messages
 	charge      charge
+	receipts    receipts
 }
 
 // NewHub returns a hub that draws on a budget.
@@ -131,6 +132,7 @@ func (h *Hub) dispatch(published keyspace.Message) (work int) {
 		}
 	})
 	if m.queued > 0 {
+		h.receipts.add(m.Op, m.Channel, m.queued)
 		h.backlog += m.bytes + int64(m.queued)*queuedBytes
 	}
 	return work + m.queued
@@ -161,12 +163,16 @@ func (h *Hub) endAll(cause error) {
 // HasSubscribers reports whether any subscriber has not ended.
 func (h *Hub) HasSubscribers() bool { return h.active.Load() }
 
-// Receivers returns the number of subscriptions that match a channel. It first dispatches the
-// inbox, so that the publishers of this node cannot outrun the hub.
-func (h *Hub) Receivers(channel string) (count int) {
+// Receivers returns how many subscriptions have got the message of an op on a channel, or how many
+// match the channel now if that was long ago. It waits until the message has been dispatched, so
+// the publishers of this node cannot outrun the hub.
+func (h *Hub) Receivers(op uint64, channel string) (count int) {
 	h.CatchUp()
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if recorded, known := h.receipts.lookUp(op, channel); known {
+		return recorded
+	}
 	h.index.match(channel, func(t *topic) { count += len(t.subscribers) })
 	return count
 }

@@ -75,6 +75,23 @@ func TestSlowSubscribersAreEnded(t *testing.T) {
 	}
 }
 
+func TestReceiversAreCountedAtDelivery(t *testing.T) {
+	h := NewHub(budget.New(64 << 20))
+	subscribe(t, h, Topic{Name: "c"})
+	leaving := subscribe(t, h, Topic{Name: "c"})
+	const last = 2*maxReceipts + 1
+	for op := range uint64(last) {
+		h.Published([]keyspace.Message{{Op: op + 1, Channel: "c"}})
+	}
+	h.CatchUp()
+	leaving.End(ErrSlow)
+	for op, want := range map[uint64]int{1: 1, last - 1: 2, last: 2, last + 1: 0} {
+		if got := h.Receivers(op, "c"); got != want {
+			t.Errorf("op %d has %d receivers, want %d", op, got, want)
+		}
+	}
+}
+
 func TestApplierNeverWaits(t *testing.T) {
 	h := NewHub(budget.New(1 << 20))
 	s := subscribe(t, h, Topic{Name: "c"})
@@ -101,7 +118,7 @@ func TestRefusedSubscriptionsAddNothing(t *testing.T) {
 		for i := range 1000 {
 			topics = append(topics, Pattern(fmt.Append(nil, i, strings.Repeat("*", wildcards)), ""))
 		}
-		if _, err := s.Add(topics); err != want || h.Receivers("1") != 0 || h.Receivers("c") != 1 {
+		if _, err := s.Add(topics); err != want || len(h.index.topics) != 1 || h.Subscribers("c") != 1 {
 			t.Errorf("got %v, want %v; the patterns are %v", err, want, s.Topics(true))
 		}
 	}

@@ -12,28 +12,11 @@ import (
 
 // PUBSUB and the reply to PUBLISH count the subscribers of this node alone.
 
-var publishOperation = redis.Operations.Of(redis.Publish{})
-
-// countReceivers returns the count for each PUBLISH of a request, by its step. It runs before the
-// request, because a subscriber may leave as soon as it has its message.
-func (c *conn) countReceivers(r *request) (counts map[int]int) {
-	if !c.server.hub.HasSubscribers() {
-		return nil
-	}
-	for i, end := r.stepRange(); i < end; i++ {
-		if r.steps[i].operation != publishOperation {
-			continue
-		}
-		if counts == nil {
-			counts = map[int]int{}
-		}
-		counts[i] = c.server.hub.Receivers(redis.StepOf(r.step(i)).Names(r.step(i))[0])
-	}
-	return counts
-}
-
 // Receivers returns the count for the last step, which is a PUBLISH.
-func (f *formatter) Receivers() int { return f.receivers[f.step-1] }
+func (f *formatter) Receivers() int {
+	c, step := f.conn, f.batch.step(f.step-1)
+	return c.server.hub.Receivers(c.call.Result.Op, redis.StepOf(step).Names(step)[0])
+}
 
 func pubsubCommand() *redis.Command {
 	forReaders := func(name string, arity int, reply func(*plan, [][]byte)) *redis.Command {

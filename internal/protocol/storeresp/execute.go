@@ -134,7 +134,6 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	if c.refusal != nil {
 		return 0, c.refusal
 	}
-	f.receivers = c.countReceivers(r)
 	call := c.newCall(r)
 	defer c.finish(call, r)
 	if e := c.do(call); e != nil {

@@ -22,8 +22,6 @@ type formatter struct {
 	replies   [][]byte // from that step on, encoded; nil with a view
 	reply     execution.Reply
 	view      *redis.View
-
-	receivers map[int]int // see countReceivers
 }
 
 // write writes the replies to the commands whose steps are among the first so many, and returns how

@@ -51,7 +51,7 @@ func TestPubSubDeliversOnce(t *testing.T) {
 		"MULTI; PUBLISH c no; DISCARD", "+OK; +QUEUED; +OK",
 		"WATCH k; SET k 1; MULTI; PUBLISH c no; EXEC", "+OK; +OK; +OK; +QUEUED; *nil",
 		"MULTI; PUBLISH c 2; GET large; EXEC", `+OK; +QUEUED; +QUEUED; [:1 "v…]`,
-		"PUBLISH c 3; GET large; PUBLISH d no; PUBLISH c 4", `:1; "v…; :0; :1`,
+		"PUBLISH c 3; GET large; PUBLISH d no; SELECT 3; PUBLISH c 4", `:1; "v…; :0; +OK; :1`,
 		"CLIENT LIST TYPE pubsub", `"id=… flags=P db=0 sub=1 psub=0 …`)
 	s.run("RESET; PING", `[…"1"]; […"2"]; […"3"]; […"4"]; +RESET; +PONG`)
 	long := strings.Repeat("c", 513)

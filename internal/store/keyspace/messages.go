@@ -2,6 +2,7 @@ package keyspace
 
 // Message is what a command has published on a channel. It is not part of the state.
 type Message struct {
+	Op      uint64 // of the command
 	Channel string
 	Payload []byte // it must not be modified
 }

@@ -68,7 +68,9 @@ func publish(x *Execution, ctx *statemachine.Context, c Publish) Reply {
 	case !x.MayCopy(len(c.Channel) + len(c.Payload) + 2*keyspace.TouchCost):
 		return Reply{Code: execution.TooCostly}
 	}
-	x.AddMessage(keyspace.Message{Channel: strings.Clone(c.Channel), Payload: bytes.Clone(c.Payload)})
+	x.AddMessage(keyspace.Message{
+		Op: ctx.Op, Channel: strings.Clone(c.Channel), Payload: bytes.Clone(c.Payload),
+	})
 	return Reply{}
 }
 
