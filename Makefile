@@ -7,7 +7,7 @@ EXPLORETIME ?= 10m
 # Only from the command line: many environments set ARCH and VERSION for other purposes.
 DIST_ARCH = $(if $(filter command,$(origin ARCH)),$(ARCH),amd64,arm64)
 DIST_VERSION = $(if $(filter command,$(origin VERSION)),$(VERSION))
-STATICCHECK = $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
+STATICCHECK = GOGC=400 $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
