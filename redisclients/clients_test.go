@@ -53,7 +53,8 @@ func installScripts(t *testing.T) string {
 	if slow.Needs(t, "npm", "node"); installed == "" {
 		installed = must(os.MkdirTemp("", "redisclients"))
 		must(0, os.CopyFS(installed, os.DirFS("testdata")))
-		run(t, nil, "npm", "install", "--prefix", installed, "--ignore-scripts", "--no-audit", "--no-fund")
+		run(t, nil, "npm", "install", "--prefix", installed, "--ignore-scripts", "--no-audit",
+			"--no-fund")
 	}
 	return installed
 }
