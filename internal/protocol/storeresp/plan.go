@@ -59,6 +59,8 @@ func (p *plan) discard() {
 func (p *plan) AddStep(o *execution.Operation, argument any) error {
 	if all, is := argument.(redis.FlushAll); is && p.conn.lacksDatabases() {
 		o, argument = redis.Operations.Of(all.Flush), all.Flush
+	} else if q, is := argument.(redis.ScanType); is && p.conn.lacksDatabases() {
+		o, argument = redis.Operations.Of(q.Scan), q.Scan // the cluster lacks the type too
 	}
 	b, database := p.batch, p.conn.database()
 	start := len(b.encoded)
