@@ -37,7 +37,8 @@ BITFIELD_RO key GET bittype bitoffset bitop?; GET bitmap`, "\n")...)
 		"hash": "h|h|h|a|b", "set": "s|s|t|t|b|c", "bitmap": "bits|bits|bits|c",
 		"field":      "a|a|b|b|c|1|-5|10||" + strings.Repeat("long", 520),
 		"everything": "100|0|0|-1|x", "overflow": "WRAP|SAT|sat|FAIL|x",
-		"bitop":   "GET bittype bitoffset|SET bittype bitoffset bitvalue|INCRBY bittype bitoffset bitvalue",
+		"bitop": "GET bittype bitoffset|SET bittype bitoffset bitvalue|" +
+			"INCRBY bittype bitoffset bitvalue",
 		"bittype": "u1|u8|i8|u8|i8|i5|u16|u63|i64|i64|i1|u64", "bitoffset": "0|0|0|0|3|13|#1|#2|100|-1",
 		"bitvalue": "0|1|-1|127|-129|300|9223372036854775807|-4611686018427387904",
 	})

@@ -35,7 +35,7 @@ const costPerCopy = 10
 
 // CostPerMember is the ratio of the limit on the cost to the members that a request may touch. A
 // search in a large tree takes as long as a copy of so many bytes, but needs no memory.
-const CostPerMember = 4096
+const CostPerMember = 8192
 
 // SearchCost is what each such member adds to the cost, so that a batch has room for only a few
 // commands at that limit.
