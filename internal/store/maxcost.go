@@ -74,11 +74,14 @@ func maxCost(x *execution.Execution, a operation.Argument, limit int) int {
 	return keyspace.UnknownCost
 }
 
+// maxSearchCost bounds the cost of finding a member to change it. A sorted set has two trees.
+const maxSearchCost = 2 * execution.SearchCost
+
 // maxEditCost bounds the cost of setting or deleting members of a keyspace.Dict, and saving it.
 func maxEditCost(elements [][]byte) int {
 	sum := keyspace.MaxSaveCost
 	for _, element := range elements {
-		sum += execution.SearchCost + keyspace.TouchCost + len(element)
+		sum += maxSearchCost + keyspace.TouchCost + len(element)
 	}
 	return sum
 }
@@ -107,7 +110,7 @@ func maxPopScoredCost(x *execution.Execution, c *redis.PopScored) int {
 		rank = d.Len() - 1
 	}
 	member, score := d.At(rank)
-	return keyspace.MaxSaveCost + 3*keyspace.TouchCost + 2*len(member) + len(score)
+	return keyspace.MaxSaveCost + maxSearchCost + 3*keyspace.TouchCost + 2*len(member) + len(score)
 }
 
 // maxReserveCost returns the cost of a reply with all items that a command asks for.

@@ -87,8 +87,8 @@ var errorTable = gateway.Table{{
 	Cause: "Stacks, keys and decisions share one namespace, and the name is already used by an " +
 		"object of another type.",
 	Effect: finalResult,
-	Next: "Use another name, or delete the stack or key that has this one. A decision cannot " +
-		"be deleted.",
+	Next: "Use another name, or delete the object that has this one: /v1/objects/NAME shows and " +
+		"deletes any type. A decision cannot be deleted.",
 }, {
 	Code: codeLeaseLost, Statuses: []int{410}, Outcomes: notApplied,
 	Title: "Lease lost",

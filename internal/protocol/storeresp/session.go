@@ -153,6 +153,7 @@ func writeStrings(w *resp.Writer, all ...string) {
 }
 
 func reset(c *conn, _ [][]byte) error {
+	c.deliver() // PUBLISH has counted these messages; after a failure the connection closes
 	c.endSubscriptions()
 	c.endTransaction()
 	c.out.RESP3 = false
