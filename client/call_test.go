@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -258,7 +259,8 @@ func testDeadlines(t *testing.T) {
 		if !errors.Is(err, ErrNotApplied) {
 			t.Errorf("%s: %v", name, err)
 		}
-		text += err.Error()
+		// A random key may contain any letters.
+		text = regexp.MustCompile(`slot:\w+`).ReplaceAllString(text+err.Error(), "")
 		for _, bare := range []string{"context deadline", "context canceled", "EOF", "Post ", "Get "} {
 			if strings.Contains(text, bare) {
 				t.Errorf("%s: %s has the words of a library", name, text)
