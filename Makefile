@@ -7,7 +7,7 @@ EXPLORETIME ?= 10m
 # Only from the command line: many environments set ARCH and VERSION for other purposes.
 DIST_ARCH = $(if $(filter command,$(origin ARCH)),$(ARCH),amd64,arm64)
 DIST_VERSION = $(if $(filter command,$(origin VERSION)),$(VERSION))
-STATICCHECK = GOGC=400 $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
+STATICCHECK = $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -26,6 +26,9 @@ quick: ## format, vet and the short tests
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) vet ./...
 	$(GO) test -short ./...
+
+# The compiler and the linters spend less time on garbage collection.
+check dist: export GOGC = 400
 
 check: ## gofmt, vet, staticcheck and go mod tidy, without changing files
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }

@@ -106,7 +106,8 @@ func installEnvironment(t *testing.T, home string) []string {
 		"GOCACHE=" + known[1], "GOPROXY=file://" + known[0] + "/cache/download," + known[2],
 		"GOSUMDB=off", "GOTOOLCHAIN=local",
 		// Without its paths a package is compiled once for all directories that it is installed from.
-		"GOFLAGS=-modcacherw -trimpath",
+		"GOFLAGS=-modcacherw -trimpath -ldflags=-w",
+		"GOGC=400", // shortens the build
 	}
 }
 

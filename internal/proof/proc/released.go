@@ -62,8 +62,9 @@ func buildReleased(commit string) (r Release, err error) {
 	if err := unpack(commit+"/source.tar.gz", temp); err != nil {
 		return r, err
 	}
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", "drystone", "./cmd/drystone")
-	build.Dir = temp
+	build := exec.Command("go", "build", "-buildvcs=false", "-gcflags=./...=-dwarf=false",
+		"-o", "drystone", "./cmd/drystone")
+	build.Dir, build.Env = temp, append(os.Environ(), "GOGC=400") // both shorten the build
 	if out, err := build.CombinedOutput(); err != nil {
 		return r, fmt.Errorf("%v: %s", err, out)
 	}

@@ -12,7 +12,8 @@ trap 'exit 130' INT TERM
 
 # gotest never takes results from the cache: a cached test would not record that it is left out.
 # `make check` runs vet. More packages than cores run at a time, since tests of clusters mostly wait.
-gotest() { $GO test -count=1 -vet=off -p 4 -timeout 20m "$@"; }
+# GOGC speeds up the compiler and the linker, and does not reach the tests.
+gotest() { GOGC=400 $GO test -exec 'env -u GOGC' -count=1 -vet=off -p 4 -timeout 20m "$@"; }
 
 # note records a reason, and what is left out for it.
 note() { printf '%s\t%s\n' "$1" "$2" >>"$TEST_NOTES"; }
@@ -72,7 +73,7 @@ race() {
 suite_race() {
 	race -skip TestReleasedService . ./client $(printf './internal/%s ' node node/transport \
 		service/application gateway gateway/budget command/logqueue protocol/server protocol/storeresp \
-		protocol/watch protocol/web protocol/web/http1)
+		protocol/pubsub protocol/watch protocol/web protocol/web/http1)
 }
 
 # suite_raceall leaves out only what has no goroutines that share memory, or runs other programs.
