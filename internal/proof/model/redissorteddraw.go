@@ -32,7 +32,8 @@ func (d *RedisDrawer) sortedArgument(zero any) any {
 		for i := range d.Below(8) / 7 * keyspace.MaxPackedMembers {
 			c.Members = append(c.Members, strconv.AppendInt(nil, int64(i), 10))
 		}
-		if c.Options = redis.AddOptions(d.Below(64) & d.Below(64)); c.Options.Has(redis.Increment) {
+		mask := d.Below(64) // so each option has a chance of one in four
+		if c.Options = redis.AddOptions(mask & d.Below(64)); c.Options.Has(redis.Increment) {
 			c.Members = c.Members[:1]
 		}
 		c.Scores = d.scores(len(c.Members))
