@@ -46,6 +46,8 @@ type relay struct {
 	begun raft.Term       // of the first leader that may have begun; 0: none has
 	pause uint64          // nobody is asked before, in ms
 	reply *api.AdminReply // the leader's: given once this node has applied the entry that it names
+
+	identifyAt uint64 // if not 0, the index at which to look up request.Incarnation; see identify
 }
 
 // relayPauseMs is how long a relay waits after it has asked a node that did not lead.
@@ -62,14 +64,29 @@ func (h *Host) Administer(q api.AdminRequest, timeoutMs uint64, answer func(api.
 			return
 		}
 	}
-	if q.Op == api.AdminReplace && q.Incarnation == "" {
-		// The operator means the directory that has the number now. The request may be executed late, or
-		// again because an answer was lost, and by then another directory may have joined.
-		held, _ := h.applied.Roster.Holder(q.Node)
-		q.Incarnation = held.Incarnation
+	x := &relay{adminCall: adminCall{request: q, until: h.now + timeoutMs, answer: answer}}
+	if h.admin.relays = append(h.admin.relays, x); q.Op == api.AdminReplace && q.Incarnation == "" {
+		h.identify(x)
 	}
-	h.admin.relays = append(h.admin.relays,
-		&relay{adminCall: adminCall{request: q, until: h.now + timeoutMs, answer: answer}})
+}
+
+// identify names the directory that a replacement means: the one that has the node ID now. The
+// request may be executed late or twice, and by then another directory may have joined.
+//
+// If this node knows no such directory, it may lag. The request then waits until the node has
+// applied a read index, and times out if that read fails.
+func (h *Host) identify(x *relay) {
+	if held, known := h.applied.Roster.Holder(x.request.Node); known {
+		x.request.Incarnation = held.Incarnation
+		return
+	}
+	x.identifyAt = never
+	read := Read{Options: api.ReadOptions{Kind: api.SettingsQuery}, Until: x.until}
+	h.readOwn(read, func(r api.ReadResult) {
+		if r.Code == "" {
+			x.identifyAt = r.Index
+		}
+	})
 }
 
 // lost says that the connection to a peer broke: an answer may have been lost with it.
@@ -113,6 +130,10 @@ func (h *Host) advanceRelay(x *relay) {
 	if x.id != 0 && !here && (s.Leader != x.asked || !h.connected(x.asked)) {
 		x.giveUp()
 	}
+	if x.identifyAt != 0 && uint64(s.Applied) >= x.identifyAt {
+		held, _ := h.applied.Roster.Holder(x.request.Node)
+		x.request.Incarnation, x.identifyAt = held.Incarnation, 0
+	}
 	switch {
 	case x.reply != nil:
 		// Then this node shows what it reports. It does not hear of its own removal.
@@ -124,7 +145,7 @@ func (h *Host) advanceRelay(x *relay) {
 	case here: // the execution ends in time
 	case h.now >= x.until:
 		x.end(x.noAnswer(api.CodeNoLeader, "timed out waiting for the leader"))
-	case h.now < x.pause || x.id != 0:
+	case h.now < x.pause || x.id != 0 || x.identifyAt != 0:
 	case x.request.Stale:
 		h.ask(x, &s, s.ID, x.request)
 	case s.Leader == s.ID || s.Leader != 0 && h.connected(s.Leader):

@@ -155,3 +155,7 @@ func TestReport(t *testing.T) {
 		t.Errorf("report %q", r.String())
 	}
 }
+
+// In this run a node that lags is asked to replace a member that it does not know yet, and the
+// network delivers its messages again after the new directory has joined.
+func TestReplaceAtALaggingNode(t *testing.T) { seedsOK(t, Options{Engine: etcdEngine}, 238, 1) }
