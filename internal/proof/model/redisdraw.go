@@ -141,13 +141,16 @@ func (d *RedisDrawer) exec(readOnly bool) (c redis.Exec) {
 		c.Watched = append(c.Watched,
 			redis.Watch{Name: d.Name(), Op: since, Database: uint64(d.database())})
 	}
+	// A pipeline may end early at its limit on members, which the model does not count.
+	onMembers := false
 	for steps := d.Below(5); len(c.Steps) < steps; {
 		o := d.operation()
 		if o.Name != "exec" && o.Name != "readExec" && (o.Read || !readOnly) {
 			c.Steps = append(c.Steps, d.encode(o))
+			onMembers = onMembers || o.MinVersion > redis.Since && o.Name != "publish"
 		}
 	}
-	c.Pipelined = !readOnly && c.Watched == nil && d.Below(2) == 0
+	c.Pipelined = !readOnly && c.Watched == nil && d.Below(2) == 0 && !onMembers
 	return c
 }
 

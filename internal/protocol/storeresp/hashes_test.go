@@ -60,3 +60,15 @@ func TestMembersLimitOnlyWrites(t *testing.T) {
 	r.do("SADD", "long", strings.Repeat("a", 100_000))
 	r.run("SSCAN long 0 MATCH *"+strings.Repeat("a", 1000)+"b", "-ERR …too much…")
 }
+
+// A pipeline's request ends before a step that touches many members. The client does not notice.
+func TestMembersLimitSplitsAPipeline(t *testing.T) {
+	t.Parallel()
+	r, add := startCluster(t, 1, nil).connect(0), []string{"SADD", "s"}
+	for i := range 256 {
+		add = append(add, strconv.Itoa(i))
+	}
+	r.do(add...)
+	r.run("INCR n; SINTERSTORE t s s s; SUNIONSTORE u s t; INCR n; SCARD u",
+		":1; :256; :256; :2; :256")
+}
