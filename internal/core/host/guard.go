@@ -43,7 +43,8 @@ func (h *Host) mayStep(before *raft.Status, m *raft.Message) bool {
 		switch {
 		case !h.hasRoomFor(b.Entries):
 			return false
-		case forked(before, b.Entries):
+		// A former leader's entry may have lost to one of an earlier term (Figure 8).
+		case m.Term >= before.Hard.CurrentTerm && forked(before, b.Entries):
 			h.err = ErrForked
 		default:
 			h.err = members.Legible(b.Entries, raft.Members{})

@@ -98,3 +98,14 @@ func TestNoRoomForEntries(t *testing.T) {
 		t.Error("taken while another one waits for the disk")
 	}
 }
+
+// The leader of term 5 has committed an entry of term 3. A message of the leader of term 4, which
+// had another entry there, arrives late.
+func TestMayStepFromAFormerLeader(t *testing.T) {
+	h := follower(t)
+	s := h.replica.Status()
+	s.Hard.CurrentTerm = 5
+	if h.mayStep(&s, &raft.Message{From: 2, To: 1, Term: 4, Body: entry(4, 4, "x")}); h.Err() != nil {
+		t.Error(h.Err())
+	}
+}
