@@ -269,7 +269,7 @@ func (w *world) onCheck() {
 		// the time that a snapshot takes.
 		w.within(convergeWithin+200*w.plan.saveMean,
 			"the nodes have not caught up, or do not report that they are healthy")
-		if c.idle() && w.converged() && w.allSayOK() {
+		if c.idle() && w.converged() && w.allSayOK() && !w.awaitsSnapshot() {
 			w.check.ends()
 			w.done = true
 			return
@@ -281,10 +281,27 @@ func (w *world) onCheck() {
 // shortLog: a node takes snapshots as long as it runs, whatever befell its disk.
 const shortLog = "Short Log"
 
+func (h *server) entriesAfterSnapshot() (count uint64, tooMany bool) {
+	const late = 300 // entries that may come while a snapshot is saved
+	s := h.core.Status()
+	count = uint64(s.LastIndex - s.SnapshotIndex)
+	return count, count > h.flags.snapEntries+late && !h.world.plan.weighed
+}
+
+// awaitsSnapshot reports whether a member with a long log is still saving a snapshot, which can
+// take seconds on a slow disk.
+func (w *world) awaitsSnapshot() bool {
+	for _, h := range w.machinesOf(w.check.latest()) {
+		if _, tooMany := h.entriesAfterSnapshot(); tooMany && h.applier.frozen != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // ends checks what every run ends with: each probe was served, and each member has what the log
 // says, and nothing for anybody else.
 func (c *checker) ends() {
-	const late = 300 // entries that may come while a snapshot is saved
 	w := c.world
 	for i := w.probes; i < len(w.clients.ops); i++ {
 		op := &w.clients.ops[i]
@@ -295,9 +312,7 @@ func (c *checker) ends() {
 	}
 	for _, h := range w.machinesOf(c.latest()) {
 		w.truth.compare(h)
-		s := h.core.Status()
-		behind := uint64(s.LastIndex - s.SnapshotIndex)
-		if behind > h.flags.snapEntries+late && !w.plan.weighed {
+		if behind, tooMany := h.entriesAfterSnapshot(); tooMany {
 			h.fail(shortLog, "has %d entries after its last snapshot, but should take a snapshot after %d",
 				behind,
 				h.flags.snapEntries)
