@@ -100,7 +100,7 @@ bench: ## benchmarks
 
 BENCH = $(GO) build -C bench -o out/peers ./peers && bench/out/peers
 
-bench-peers: build bench/out/etcd bench/out/nats-server ## drystone beside etcd, Redis, job queues, hashicorp/raft and a floor (Linux), 15 minutes; PEERS='-help'
+bench-peers: build bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, job queues, hashicorp/raft and a floor (Linux), 15 minutes; PEERS='-help'
 	$(BENCH) $(PEERS)
 
 bench/out/etcd: bench/etcd/go.mod
@@ -109,6 +109,11 @@ bench/out/etcd: bench/etcd/go.mod
 
 bench/out/nats-server:
 	GOBIN='$(CURDIR)/bench/out' $(GO) install github.com/nats-io/nats-server/v2@v2.15.3
+
+bench/out/.npm/node_modules: redisclients/testdata/package.json
+	mkdir -p $(@D) && cp $< $(@D)
+	npm install --prefix $(@D) --ignore-scripts --no-audit --no-fund
+	@touch $@
 
 compare: build ## pushes per second and CPU per push: ./drystone against A=another-binary; COMPARE='-rounds 20'
 	$(BENCH) compare $(COMPARE) $(A)

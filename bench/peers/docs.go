@@ -63,9 +63,11 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 			"(../pictures/performance.svg)", formatRatios(all), formatCaptions(all))
 		benchBlocks["peers"] = formatBlock(formatTargets(all), formatLatencies(all), formatCaptions(all))
 	}
-	if all := groups[jobsGroup]; all != nil {
-		blocks["jobs"] = formatBlock(formatRatios(all), formatCaptions(all))
-		benchBlocks["jobs"] = formatBlock(formatTargets(all), formatLatencies(all), formatCaptions(all))
+	for _, group := range []string{jobsGroup, scriptsGroup} {
+		if all := groups[group]; all != nil {
+			blocks[group] = formatBlock(formatRatios(all), formatCaptions(all))
+			benchBlocks[group] = formatBlock(formatTargets(all), formatLatencies(all), formatCaptions(all))
+		}
 	}
 	if all := slices.Concat(groups["large"], groups["elections"]); all != nil {
 		blocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))

@@ -30,8 +30,11 @@ var redisTargets = map[string]float64{
 	"lpush/50": 0.5, "lpush/256": 0.55, "plpush/50": 0.6,
 }
 
-// measureRedis measures one redis-server that syncs each write before it replies.
-func measureRedis(ctx context.Context, t *trial) error {
+// redisLoad measures a trial's workloads. leader returns the address to use for the next one.
+type redisLoad func(ctx context.Context, t *trial, leader func() (string, error)) error
+
+// onRedis measures one redis-server that syncs each write before it replies.
+func (measure redisLoad) onRedis(ctx context.Context, t *trial) error {
 	n := t.nodes[0]
 	host, port, _ := net.SplitHostPort(n.HTTP)
 	if err := os.Mkdir(n.Dir, 0o700); err != nil {
@@ -46,20 +49,23 @@ func measureRedis(ctx context.Context, t *trial) error {
 	if err != nil {
 		return fmt.Errorf("%w (it needs redis-server and Redis's tools)", err)
 	}
-	return measureRedisPort(ctx, t, func() (string, error) { return n.HTTP, nil })
+	return measure(ctx, t, func() (string, error) { return n.HTTP, nil })
 }
 
-// measureDrystoneRESP measures three nodes at the Redis port of their leader.
-func measureDrystoneRESP(ctx context.Context, t *trial) error {
+// onDrystone measures three nodes at the Redis port of their leader.
+func (measure redisLoad) onDrystone(ctx context.Context, t *trial) error {
 	s := &drystoneServer{cluster: t.cluster, resp: true}
 	if err := s.serve(ctx); err != nil {
+		return err
+	}
+	if err := s.awaitUpgraded(ctx); err != nil {
 		return err
 	}
 	fill := func() error { return fillKeys(ctx, t.cluster, s) }
 	if err := warmUp(fill, func() error { return s.settle(ctx) }); err != nil {
 		return err
 	}
-	return measureRedisPort(ctx, t, func() (string, error) {
+	return measure(ctx, t, func() (string, error) {
 		err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) })
 		return t.nodes[0].RESP, err
 	})

@@ -36,7 +36,7 @@ var (
 	elections  = metric{"", true, func(s load.Sample) float64 { return float64(s.Elections) }}
 )
 
-// defaultGroup and jobsGroup have the rows that run unless -rows names others.
+// defaultGroup, jobsGroup and scriptsGroup have the rows that run unless -rows names others.
 const defaultGroup = "peers"
 
 var rows = slices.Concat(
@@ -92,6 +92,7 @@ var rows = slices.Concat(
 		farRows,
 	),
 	inGroup(jobsGroup, jobRows()),
+	inGroup(scriptsGroup, scriptRows()),
 	inGroup("large", []row{{
 		name: "items", title: "pushes and pops on 10 million items", metric: throughput, target: 0.8,
 		ours: "drystone-items many", baselines: []series{"drystone-items few"},

@@ -1,0 +1,37 @@
+// The closed loop of jobs.go for BullMQ. It prints two samples: the warm-up and the measurement.
+import { Queue, Worker } from "bullmq";
+
+const [host, port] = process.argv[1].split(":");
+const [callers, valueBytes, warmUpMs, durationMs] = process.argv.slice(2).map(Number);
+const connection = { host, port: +port };
+const warmUpJobs = 3000; // for Node's compiler
+
+const handled = [];
+const queue = new Queue("jobs", { connection, defaultJobOptions: { removeOnComplete: true } });
+const worker = new Worker("jobs", async (job) => handled[+job.data](), { connection, concurrency: callers });
+worker.on("error", (error) => {
+  console.error(error);
+  process.exit(1);
+});
+
+async function measure(minMs, minJobs) {
+  const began = performance.now();
+  const latencies = [];
+  async function produce(_, producer) {
+    const data = String(producer).padEnd(valueBytes);
+    while (performance.now() - began < minMs || latencies.length < minJobs) {
+      const start = performance.now();
+      await Promise.all([new Promise((resolve) => (handled[producer] = resolve)), queue.add("job", data)]);
+      latencies.push(performance.now() - start);
+    }
+  }
+  await Promise.all(Array.from({ length: callers }, produce));
+  const seconds = (performance.now() - began) / 1000;
+  latencies.sort((a, b) => a - b);
+  const [p50_ms, p99_ms] = [0.5, 0.99].map((share) => latencies[Math.floor(share * latencies.length)]);
+  console.log(JSON.stringify({ seconds, per_second: latencies.length / seconds, p50_ms, p99_ms }));
+}
+
+await measure(warmUpMs, warmUpJobs);
+await measure(durationMs, 1);
+await Promise.all([worker.close(), queue.close()]);
