@@ -1,0 +1,150 @@
+package lua
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Program is a compiled source. It is immutable.
+type Program struct{ main function }
+
+// Value returns the program's main function.
+func (p *Program) Value() Value { return Value{ref: &p.main} }
+
+// Compile compiles a source, or returns its first syntax error. Messages call the source "name" if
+// chunkName is "@name" or "=name". The caller must limit the source's length: see CompileCost.
+func Compile(chunkName, source string) (program *Program, err error) {
+	defer func() {
+		switch e := recover().(type) {
+		case nil:
+		case syntaxError:
+			err = fmt.Errorf("%s:%d: %s", displayName(chunkName, 80), e.line, e.message)
+		default:
+			panic(e)
+		}
+	}()
+	return &Program{function{proto: compile(parse(source), chunkName)}}, nil
+}
+
+// displayName shortens a chunk's name to less than width bytes, for an error message.
+func displayName(name string, width int) string {
+	if file, ok := strings.CutPrefix(name, "@"); ok {
+		if excess := len(file) - (width - 8); excess > 0 {
+			return "..." + file[excess:]
+		}
+		return file
+	}
+	if strings.HasPrefix(name, "=") {
+		return name[1:min(len(name), width)]
+	}
+	shown := name[:min(len(name), width-17)]
+	if i := strings.IndexAny(shown, "\r\n"); i >= 0 {
+		shown = shown[:i]
+	}
+	if len(shown) < len(name) {
+		shown += "..."
+	}
+	return `[string "` + shown + `"]`
+}
+
+// prototype is a compiled function, which all its closures share.
+type prototype struct {
+	code       []instruction
+	constants  []Value
+	functions  []*prototype
+	captures   []int16       // for each upvalue: the outer function's register r, or its upvalue ^r
+	names      []operandName // in the order of the code
+	chunkName  string
+	parameters int
+	variadic   bool
+	registers  int
+	width      int // the stack slots that a call counts, whatever the number of registers
+}
+
+// instruction is an operation of the register machine. In the comments on opcodes, A, B and C are
+// the values of registers, and a, b and c are the fields themselves. An operand that is only read
+// may also be a constant: a negative field x stands for constants[^x].
+type instruction struct {
+	op      opcode
+	when    bool  // the outcome on which a test jumps
+	steps   int32 // of the statements that begin here
+	a, b, c int32
+	line    int32
+}
+
+// allValues, as a count of results, keeps them all. As a count of inputs, it means the registers up
+// to the last result of the previous instruction.
+const allValues = -1
+
+type opcode uint8
+
+const (
+	opNothing    opcode = iota
+	opMove              // A = B
+	opClear             // b registers from a on = nil
+	opNewCell           // A = a cell that holds A
+	opGetCell           // A = the value in the cell B
+	opSetCell           // the value in the cell A = B
+	opGetUpvalue        // A = upvalue b
+	opSetUpvalue        // upvalue a = B
+	opGetGlobal         // A = _G[B]
+	opSetGlobal         // _G[A] = B
+	opGetIndex          // A = B[C]
+	opSetIndex          // A[B] = C
+	opMethod            // A, register a+1 = B[C], B
+	opNewTable          // A = a table for b positional items and c pairs
+	opSetItems          // A[c+1], A[c+2] and so on = the b registers after a
+	opClosure           // A = a closure of functions[b]
+	opVararg            // c registers from a on = ...
+	opArgTable          // A = {n = select('#', ...), ...}
+	opAdd               // A = B + C
+	opSubtract          // A = B - C
+	opMultiply          // A = B * C
+	opDivide            // A = B / C
+	opModulo            // A = B % C
+	opPower             // A = B ^ C
+	opNegate            // A = -B
+	opNot               // A = not B
+	opLength            // A = #B
+	opConcat            // A = the registers b to c, concatenated
+	opCall              // c registers from a on = A(the b registers after a)
+	opTailCall          // like opCall, but a Lua function takes over the frame
+	opReturn            // return b registers from a on
+
+	// These jump to instruction a.
+	opJump
+	opTest       // on B
+	opEqual      // on B == C
+	opLess       // on B < C
+	opLessEqual  // on B <= C
+	opStartCount // always, after checking a numeric loop's start, limit and step, from b on
+	opCount      // if that loop goes on; its variable is register b+3
+	opIterate    // if the generic loop at b goes on; its c variables begin at register b+3
+
+	// These occur only in the syntax tree.
+	opNotEqual
+	opGreater
+	opGreaterEqual
+)
+
+// operandName records the variable that an instruction's operand came from, for error messages.
+type operandName struct {
+	pc, register int32
+	kind         nameKind
+	name         string
+}
+
+type nameKind uint8
+
+const (
+	noName nameKind = iota
+	localName
+	upvalueName
+	globalName
+	fieldName
+	methodName
+)
+
+func (k nameKind) String() string {
+	return [...]string{"", "local", "upvalue", "global", "field", "method"}[k]
+}

@@ -1,0 +1,111 @@
+package lua
+
+import (
+	"maps"
+	"slices"
+)
+
+// Globals are the read-only global variables that all runs share.
+type Globals struct{ table, stringMeta *Table }
+
+// NewGlobals returns the base library, coroutine, and the given fields, whose tables must be
+// frozen. The field "string" also provides the methods of strings.
+func NewGlobals(fields Fields) *Globals {
+	all := baseLibrary()
+	maps.Copy(all, fields)
+	g := &Globals{table: Frozen(all), stringMeta: Frozen(Fields{"__index": all["string"]})}
+	g.table.meta = Frozen(Fields{"__index": Func(missingGlobal)})
+	return g
+}
+
+// State runs programs, one at a time. Reusing it saves allocations; no run can observe an earlier
+// one.
+type State struct {
+	Host    any    // for the Go functions of the embedding program
+	Seed    uint64 // for math.random
+	Library any    // for the libraries; nil at the start of each run
+
+	*thread // the running coroutine, or main
+	main    thread
+	limits  Cost
+	left    Cost
+	shared  *Globals
+	globals Table // a copy of shared.table, for SetGlobal
+	changed []int // the entries that SetGlobal has changed
+	scratch
+}
+
+// scratch is the part of a State that is zero at the start of a run.
+type scratch struct {
+	depth      int  // nested calls from Go
+	raising    bool // an *Error is unwinding the Go stack
+	identities map[any]int
+	functions  slab[function]
+	cells      slab[Value]
+	upvalues   slab[*Value]
+}
+
+// slab allocates small objects in batches, because scripts often begin by defining many functions.
+type slab[T any] []T
+
+func (s *slab[T]) take(n int) []T {
+	if n > len(*s) {
+		*s = make([]T, max(n, 12))
+	}
+	taken := (*s)[:n:n]
+	*s = (*s)[n:]
+	return taken
+}
+
+// NewState returns a state whose runs have the given globals.
+func NewState(g *Globals) *State {
+	s := &State{shared: g, globals: *g.table}
+	s.thread = &s.main
+	s.globals.entries = slices.Clone(g.table.entries)
+	s.globals.entries[s.globals.find(String("_G"))].value = s.globals.Value()
+	return s
+}
+
+// SetGlobal sets a global variable until the run ends. NewGlobals must have been given the name.
+func (s *State) SetGlobal(name string, v Value) {
+	i := s.globals.find(String(name))
+	s.globals.entries[i].value = v
+	s.changed = append(s.changed, i)
+}
+
+// Run calls body, which may use all methods of s, within limits. It returns ErrSteps, ErrBytes, the
+// error given to Abort, an *Error that nothing caught, or nil.
+func (s *State) Run(limits Cost, body func()) (err error) {
+	s.limits = Cost{max(0, limits.Steps), max(0, limits.Bytes)}
+	s.left = s.limits
+	s.frames = append(s.frames, frame{}) // for body, as if it were a Go function
+	defer func() {
+		s.reset()
+		switch e := recover().(type) {
+		case nil:
+		case abort:
+			err = e.cause
+		case *Error:
+			err = e
+		default:
+			panic(e)
+		}
+	}()
+	body()
+	return nil
+}
+
+// reset drops all references to the values of a run. It keeps the stack if that is small.
+func (s *State) reset() {
+	stack, frames := s.main.stack, s.main.frames
+	if cap(stack) > 1024 || cap(frames) > 32 {
+		stack, frames = nil, nil
+	}
+	clear(stack)
+	clear(frames[:cap(frames)])
+	s.main = thread{stack: stack[:0], frames: frames[:0]}
+	for _, i := range s.changed {
+		s.globals.entries[i] = s.shared.table.entries[i]
+	}
+	s.thread, s.changed, s.scratch, s.Library = &s.main, s.changed[:0], scratch{}, nil
+}

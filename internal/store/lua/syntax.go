@@ -1,0 +1,104 @@
+package lua
+
+type exprKind uint8
+
+const (
+	constantExpr exprKind = iota // data is a Value
+	varargExpr
+	localExpr    // data is the *variable
+	upvalueExpr  // data is the *variable
+	globalExpr   // data is the name
+	functionExpr // data is the *functionSyntax
+	tableExpr    // data is a []*expr of positional items and pairs
+	pairExpr     // [left] = right, in a table constructor
+	indexExpr    // left[right]
+	callExpr     // left(data...), or left:right(data...)
+	parenExpr    // (left)
+	unaryExpr    // op left
+	notExpr      // not left
+	arithExpr    // left op right
+	compareExpr  // left op right
+	concatExpr   // left .. right
+	andExpr      // left and right
+	orExpr       // left or right
+)
+
+// expr is a node of an expression. It is compact because a source can have one for each byte.
+type expr struct {
+	kind        exprKind
+	op          opcode
+	height      uint16 // of the tree below, through function bodies too
+	line        int32
+	left, right *expr
+	data        any
+}
+
+func (e *expr) constant() Value     { return e.data.(Value) }
+func (e *expr) variable() *variable { return e.data.(*variable) }
+func (e *expr) list() []*expr       { return e.data.([]*expr) }
+
+// isMultiple reports whether e can have any number of values.
+func (e *expr) isMultiple() bool { return e.kind == callExpr || e.kind == varargExpr }
+
+// bare returns e without parentheses.
+func (e *expr) bare() *expr {
+	for e.kind == parenExpr {
+		e = e.left
+	}
+	return e
+}
+
+type statementKind uint8
+
+const (
+	localStatement         statementKind = iota // local variables = values
+	localFunctionStatement                      // the same, but the value can refer to the variable
+	assignStatement                             // targets = values
+	callStatement                               // values[0]
+	doStatement                                 // do body end
+	ifStatement                                 // body is a chain of clauses
+	clauseStatement                             // values[0] then body; else has no values
+	whileStatement                              // while values[0] do body end
+	repeatStatement                             // repeat body until values[0]
+	countStatement                              // for variables[0] = values do body end
+	iterateStatement                            // for variables in values do body end
+	returnStatement                             // return values
+	breakStatement
+)
+
+// statement is a node of a block, which is a chain of statements.
+type statement struct {
+	kind            statementKind
+	line            int32
+	steps           int32 // without those of the body
+	variables       []*variable
+	targets, values []*expr
+	body, next      *statement
+}
+
+// variable is a local variable or parameter.
+type variable struct {
+	name     string
+	owner    *functionSyntax
+	shadowed *variable // has the same name, in an outer scope
+	used     bool
+	captured bool  // by an inner function; its register then holds a cell, a *Value
+	register int32 // set by the compiler
+}
+
+type functionSyntax struct {
+	outer      *functionSyntax
+	line       int32 // 0 for the main function
+	parameters []*variable
+	variadic   bool
+	usesVararg bool
+	arg        *variable // Lua 5.1's implicit table of the extra arguments
+	upvalues   []*variable
+	body       *statement
+	width      int    // the maximum of a statement's steps plus the local variables in its scope
+	height     uint16 // of its highest expression
+
+	// While the function is being parsed:
+	scope []*variable
+	loops int
+}

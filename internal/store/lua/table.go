@@ -1,0 +1,316 @@
+package lua
+
+import (
+	"hash/maphash"
+	"iter"
+	"maps"
+	"math/bits"
+	"slices"
+)
+
+// Table is a Lua table. Its list has the keys 1 to len(list), and its entries have all other keys
+// in the order of their first insertion. Neither shrinks: a removed value leaves a nil behind.
+// Tables are accessed through a State, which counts the work.
+type Table struct {
+	list    []Value
+	entries []entry  // the key len(list)+1 never has a value here
+	index   []bucket // open addressing, at most half full; nil up to smallTable entries
+	meta    *Table
+	frozen  bool
+}
+
+type entry struct{ key, value Value }
+
+type bucket struct {
+	hash  uint32
+	place uint32 // in entries, counted from 1; 0 if the bucket is empty
+}
+
+const smallTable = 8
+
+// hashSeed is random, so that a script cannot choose keys that collide. No result or count depends
+// on it.
+var hashSeed = maphash.MakeSeed()
+
+// Fields are the contents of a read-only table.
+type Fields map[string]Value
+
+// Frozen returns a read-only table, with its keys in sorted order, that concurrent runs may share.
+// Tables among the fields must be frozen too.
+func Frozen(fields Fields) *Table {
+	t := &Table{frozen: true}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		t.insert(String(name), fields[name])
+	}
+	return t
+}
+
+// Value returns t as a value.
+func (t *Table) Value() Value { return Value{ref: t} }
+
+func hashOf(key Value) uint32 {
+	switch ref := key.ref.(type) {
+	case string:
+		return uint32(maphash.String(hashSeed, ref))
+	case numberTag:
+		return uint32(maphash.Comparable(hashSeed, key.n))
+	}
+	return uint32(maphash.Comparable(hashSeed, key.ref))
+}
+
+// slot returns the position of key in the list, if it has one.
+func (t *Table) slot(key Value) (int, bool) {
+	if key.n >= 1 && key.n <= float64(len(t.list)) {
+		i := int(key.n)
+		return i - 1, float64(i) == key.n
+	}
+	return 0, false
+}
+
+// find returns the position of key among the entries, or -1.
+func (t *Table) find(key Value) int {
+	if t.index != nil {
+		hash, mask := hashOf(key), uint32(len(t.index)-1)
+		for i := hash & mask; t.index[i].place != 0; i = (i + 1) & mask {
+			if b := t.index[i]; b.hash == hash && t.entries[b.place-1].key == key {
+				return int(b.place - 1)
+			}
+		}
+		return -1
+	}
+	if name, ok := key.AsString(); ok {
+		for i := range t.entries {
+			if other, ok := t.entries[i].key.AsString(); ok && other == name {
+				return i
+			}
+		}
+		return -1
+	}
+	for i := range t.entries {
+		if other := &t.entries[i].key; other.n == key.n && other.ref == key.ref {
+			return i
+		}
+	}
+	return -1
+}
+
+// insert adds an entry for a key that has none.
+func (t *Table) insert(key, value Value) {
+	t.entries = appendDoubling(t.entries, entry{key, value})
+	n := len(t.entries)
+	switch {
+	case n <= smallTable:
+		return
+	case t.index == nil:
+		t.index = make([]bucket, 4*smallTable)
+		for i, e := range t.entries[:smallTable] {
+			t.link(bucket{hashOf(e.key), uint32(i + 1)})
+		}
+	case 2*n > len(t.index):
+		old := t.index
+		t.index = make([]bucket, 2*len(old))
+		for _, b := range old {
+			if b.place != 0 {
+				t.link(b)
+			}
+		}
+	}
+	t.link(bucket{hashOf(key), uint32(n)})
+}
+
+func (t *Table) link(b bucket) {
+	mask := uint32(len(t.index) - 1)
+	i := b.hash & mask
+	for t.index[i].place != 0 {
+		i = (i + 1) & mask
+	}
+	t.index[i] = b
+}
+
+// appendDoubling is like append, but also doubles large slices, which halves the garbage.
+func appendDoubling[T any](items []T, item T) []T {
+	if len(items) == cap(items) {
+		items = append(make([]T, 0, max(2, 2*len(items))), items...)
+	}
+	return append(items, item)
+}
+
+// NewTable returns an empty table with space for so many list slots and entries. The space is
+// counted now, and each slot and entry again when it is added.
+func (s *State) NewTable(slots, entries int) *Table {
+	s.Alloc(tableBytes + slots*slotBytes + entries*entryBytes/2)
+	return &Table{list: make([]Value, 0, slots), entries: make([]entry, 0, entries)}
+}
+
+// search is like find, but counts its work.
+func (s *State) search(t *Table, key Value) int {
+	if len(t.entries) == 0 {
+		return -1
+	}
+	text, _ := key.AsString()
+	steps := searchSteps + len(text)/scannedPerStep
+	if len(t.entries) > largeTable {
+		steps += largeSteps
+	}
+	s.Step(steps)
+	return t.find(key)
+}
+
+func (s *State) get(t *Table, key Value) Value {
+	if i, ok := t.slot(key); ok {
+		return t.list[i]
+	}
+	if i := s.search(t, key); i >= 0 {
+		return t.entries[i].value
+	}
+	return Nil
+}
+
+func (s *State) set(t *Table, key, value Value) {
+	if i, ok := t.slot(key); ok {
+		t.list[i] = value
+		return
+	}
+	s.checkKey(key)
+	if key.n == float64(len(t.list)+1) && !value.IsNil() {
+		s.extend(t, value)
+	} else if i := s.search(t, key); i >= 0 {
+		t.entries[i].value = value
+	} else if !value.IsNil() {
+		text, _ := key.AsString()
+		s.Scan(len(text))
+		s.Alloc(entryBytes)
+		t.insert(key, value)
+	}
+}
+
+// extend adds a slot to the list, and moves the keys that follow it there from the entries.
+func (s *State) extend(t *Table, value Value) {
+	for {
+		s.Alloc(slotBytes)
+		t.list = appendDoubling(t.list, value)
+		i := s.search(t, Int(len(t.list)+1))
+		if i < 0 || t.entries[i].value.IsNil() {
+			return
+		}
+		value, t.entries[i].value = t.entries[i].value, Nil
+	}
+}
+
+// setItems stores a constructor's positional items from a position in the list on, nils included.
+func (s *State) setItems(t *Table, position int, items []Value) {
+	for i, item := range items {
+		if position+i < len(t.list) {
+			t.list[position+i] = item
+		} else {
+			s.extend(t, item)
+		}
+	}
+}
+
+func (s *State) checkKey(key Value) {
+	if key.IsNil() {
+		s.fail("table index is nil")
+	}
+	if key.n != key.n {
+		s.fail("table index is NaN")
+	}
+}
+
+func (s *State) checkWritable(t *Table) {
+	if t.frozen {
+		s.fail("Attempt to modify a readonly table")
+	}
+}
+
+// Get returns t[key], without metamethods.
+func (s *State) Get(t *Table, key Value) Value {
+	s.Step(1)
+	return s.get(t, key)
+}
+
+// GetInt is Get for an integer key.
+func (s *State) GetInt(t *Table, i int) Value { return s.Get(t, Int(i)) }
+
+// GetString is Get for a string key.
+func (s *State) GetString(t *Table, name string) Value { return s.Get(t, String(name)) }
+
+// Set assigns t[key], without metamethods. It raises an error if t is frozen or key is nil or NaN.
+func (s *State) Set(t *Table, key, value Value) {
+	s.Step(1)
+	s.checkWritable(t)
+	s.set(t, key, value)
+}
+
+// SetInt is Set for an integer key.
+func (s *State) SetInt(t *Table, i int, value Value) { s.Set(t, Int(i), value) }
+
+// SetString is Set for a string key.
+func (s *State) SetString(t *Table, name string, value Value) { s.Set(t, String(name), value) }
+
+// Append adds a slot to the list of a table under construction. The value may be nil.
+func (s *State) Append(t *Table, value Value) {
+	s.Step(1)
+	s.checkWritable(t)
+	s.extend(t, value)
+}
+
+// Len returns #t: the size of the list if its last slot has a value, and otherwise a border that
+// bisection finds.
+func (s *State) Len(t *Table) int {
+	filled, empty := 0, len(t.list)
+	if empty == 0 || !t.list[empty-1].IsNil() {
+		return empty
+	}
+	s.Step(bits.Len(uint(empty)) / 2)
+	for empty-filled > 1 {
+		if middle := (filled + empty) / 2; t.list[middle-1].IsNil() {
+			empty = middle
+		} else {
+			filled = middle
+		}
+	}
+	return filled
+}
+
+// Next returns the key and value that follow key, or the first if key is nil. After the last it
+// returns nils. It raises an error if t has never had the key.
+func (s *State) Next(t *Table, key Value) (Value, Value) {
+	from := 0
+	if i, ok := t.slot(key); ok {
+		from = i + 1
+	} else if !key.IsNil() {
+		if i = s.search(t, key); i < 0 {
+			s.fail("invalid key to 'next'")
+		}
+		from = len(t.list) + i + 1
+	}
+	e, _ := s.advance(t, from)
+	return e.key, e.value
+}
+
+// All iterates over t in the order of Next.
+func (s *State) All(t *Table) iter.Seq2[Value, Value] {
+	return func(yield func(Value, Value) bool) {
+		e, at := s.advance(t, 0)
+		for !e.key.IsNil() && yield(e.key, e.value) {
+			e, at = s.advance(t, at+1)
+		}
+	}
+}
+
+// advance returns the first pair with a value from a position on, and its position. Positions run
+// through the list and then through the entries.
+func (s *State) advance(t *Table, from int) (found entry, at int) {
+	for at = from; at < len(t.list)+len(t.entries); at++ {
+		if i := at - len(t.list); i < 0 && !t.list[at].IsNil() {
+			found = entry{Int(at + 1), t.list[at]}
+			break
+		} else if i >= 0 && !t.entries[i].value.IsNil() {
+			found = t.entries[i]
+			break
+		}
+	}
+	s.Step(1 + (at-from)/skippedPerStep)
+	return found, at
+}
