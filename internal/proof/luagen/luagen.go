@@ -44,7 +44,7 @@ func generate(seed uint64, statement string) string {
 	g := generator{random: rand.New(rand.NewPCG(seed, 0))}
 	g.out.WriteString(prelude)
 	for range statements {
-		g.expand("try(function(...) @locals "+statement+" emit(a, b, s, v) end, @values)\n", 0)
+		g.expand("try(function(...) @locals "+statement+" emit(a, b, s, v) end, @operand, @text)\n", 0)
 	}
 	return g.out.String() + epilogue
 }

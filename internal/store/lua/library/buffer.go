@@ -1,0 +1,52 @@
+package library
+
+import "github.com/drystone-store/drystone/internal/store/lua"
+
+// buffer builds a string from pieces, and counts each piece before it is added.
+type buffer struct {
+	s    *lua.State
+	data []byte
+}
+
+func newBuffer(s *lua.State) buffer {
+	s.Step(bufferSteps)
+	s.AllocString(0)
+	return buffer{s: s}
+}
+
+// extend adds a piece of n zero bytes, and returns it.
+func (b *buffer) extend(n int) []byte {
+	b.s.Step(1)
+	b.s.Alloc(n)
+	start := len(b.data)
+	if n > cap(b.data)-start {
+		b.data = append(make([]byte, 0, max(start+n, 2*start)+64), b.data...)
+	}
+	b.data = b.data[:start+n]
+	return b.data[start:]
+}
+
+func (b *buffer) write(piece string) { copy(b.extend(len(piece)), piece) }
+
+func (b *buffer) writeByte(c byte) { b.extend(1)[0] = c }
+
+// escapes has the replacement of each byte in a quoted string, or "" if the byte stays.
+type escapes [256]string
+
+// writeQuoted adds text in double quotes.
+func (b *buffer) writeQuoted(text string, table *escapes) {
+	examine(b.s, len(text))
+	b.writeByte('"')
+	start := 0
+	for i := range len(text) {
+		if escape := table[text[i]]; escape != "" {
+			b.write(text[start:i])
+			b.write(escape)
+			start = i + 1
+		}
+	}
+	b.write(text[start:])
+	b.writeByte('"')
+}
+
+func (b *buffer) value() lua.Value { return lua.String(string(b.data)) }

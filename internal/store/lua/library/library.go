@@ -1,0 +1,93 @@
+// Package library provides the libraries that Redis 7.0 offers to scripts: string, table, math, bit,
+// struct, cjson and cmsgpack. Package lua has the base library and coroutines.
+//
+// Every function counts its work and memory with the run's meter. Results, error messages and counts
+// decide what a log entry does, so they are a format: see docs/internals/lua.md.
+package library
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/store/lua"
+)
+
+// Globals returns the libraries by name, for lua.NewGlobals. The caller may add to the map.
+func Globals() lua.Fields {
+	return lua.Fields{
+		"string":   lua.Frozen(stringLibrary()).Value(),
+		"table":    lua.Frozen(tableLibrary()).Value(),
+		"math":     lua.Frozen(mathLibrary()).Value(),
+		"bit":      lua.Frozen(bitLibrary()).Value(),
+		"struct":   lua.Frozen(structLibrary()).Value(),
+		"cjson":    lua.Frozen(jsonLibrary(nil)).Value(),
+		"cmsgpack": lua.Frozen(msgpackLibrary()).Value(),
+	}
+}
+
+// The libraries' own counts. Tables, calls and conversions are counted by package lua.
+const (
+	examinedPerStep = 8 // bytes that are read one by one
+
+	bufferSteps         = 8 // a string that is built from pieces
+	substringSteps      = 2
+	searchSteps         = 4  // a call that takes a pattern
+	compareSteps        = 2  // in table.sort
+	itemSteps           = 2  // an option of struct, a token of JSON, or a value to encode or unpack
+	nestingSteps        = 16 // a table that is encoded or decoded
+	directiveSteps      = 12 // in string.format
+	floatSteps          = 20 // formatting with a precision
+	longFloatSteps      = 60 // the same, in addition, for more than shortFloatDigits
+	exponentSteps       = 3  // and then for each unit of the binary exponent
+	shortFloatDigits    = 17
+	simpleMathSteps     = 2
+	transcendentalSteps = 30
+
+	patternBytes     = 256
+	patternItemBytes = 80 // for each byte of a pattern
+	sortBytes        = 48 // for each element
+	jsonLibraryBytes = 4096
+)
+
+// maxNesting limits the depth of JSON and MessagePack, and so that of Go's stack.
+const maxNesting = 4000
+
+// runState is the state of the libraries during one run.
+type runState struct {
+	random   generator
+	json     jsonOptions
+	patterns map[string]*pattern
+}
+
+func stateOf(s *lua.State) *runState {
+	if s.Library == nil {
+		s.Library = &runState{random: newGenerator(s.Seed), json: defaultJSONOptions}
+	}
+	return s.Library.(*runState)
+}
+
+// examine counts the steps for reading n bytes one by one.
+func examine(s *lua.State, n int) { s.Step(n / examinedPerStep) }
+
+// substring returns a part of another string as a value. It shares that string's bytes, so only its
+// header counts.
+func substring(s *lua.State, part string) lua.Value {
+	s.Step(substringSteps)
+	s.AllocString(0)
+	return lua.String(part)
+}
+
+// untilZero returns text up to its first zero byte, where Redis takes it for a C string.
+func untilZero(text string) string {
+	text, _, _ = strings.Cut(text, "\x00")
+	return text
+}
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+
+// byteAt returns text[i], or 0 past the end.
+func byteAt(text string, i int) byte {
+	if i < len(text) {
+		return text[i]
+	}
+	return 0
+}

@@ -1,0 +1,142 @@
+package library
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/store/lua"
+)
+
+// noMatch takes the place of an offset.
+const noMatch = -1
+
+// search returns the offsets of the first match that starts at from or, unless the search is
+// anchored, after it.
+func (p *pattern) search(s *lua.State, text string, from int, anchored bool) (start, end int) {
+	for start = from; start <= len(text); start++ {
+		if end = p.matchAt(s, text, start); end != noMatch || anchored {
+			return start, end
+		}
+	}
+	return start, noMatch
+}
+
+// matchAt returns the end of the match that starts at an offset.
+func (p *pattern) matchAt(s *lua.State, text string, at int) int {
+	choice := -1 // the latest item with an open choice
+	for i := 0; i < len(p.items); i++ {
+		s.Step(1)
+		it := &p.items[i]
+		at = p.advance(s, it, text, at)
+		if at != noMatch && optional <= it.kind && it.kind <= lazy {
+			it.end, it.previous, choice = at, choice, i
+		}
+		for at == noMatch {
+			if choice < 0 {
+				return noMatch
+			}
+			s.Step(1)
+			i = choice
+			if at = p.items[i].retry(text); at == noMatch {
+				choice = p.items[i].previous
+			}
+		}
+	}
+	return at
+}
+
+// retry moves a repetition to its next choice, and returns its new end.
+func (it *item) retry(text string) int {
+	switch {
+	case it.kind != lazy && it.end > it.minEnd:
+		it.end--
+	case it.kind == lazy && it.end < len(text) && it.set.has(text[it.end]):
+		it.end++
+	default:
+		return noMatch
+	}
+	return it.end
+}
+
+// advance matches one item at an offset, with its first choice, and returns the offset after it.
+func (p *pattern) advance(s *lua.State, it *item, text string, at int) int {
+	rest, n, ok := text[at:], 0, true
+	switch it.kind {
+	case single:
+		n, ok = 1, rest != "" && it.set.has(rest[0])
+	case optional:
+		n, it.minEnd = it.set.span(rest[:min(1, len(rest))]), at
+	case zeroOrMore:
+		n, it.minEnd = it.set.span(rest), at
+	case oneOrMore:
+		n, it.minEnd = it.set.span(rest), at+1
+		ok = n > 0
+	case captureStart:
+		p.captures[it.capture].start = at
+	case captureEnd:
+		p.captures[it.capture].end = at
+	case backReference:
+		c := p.captures[it.capture]
+		if c.isPosition {
+			return noMatch
+		}
+		n, ok = c.end-c.start, strings.HasPrefix(rest, text[c.start:c.end])
+	case balanced:
+		n, ok = balance(rest, it.open, it.close)
+		s.Step(n / 4) // the branches are hard to predict
+	case frontier:
+		var before byte
+		if at > 0 {
+			before = text[at-1]
+		}
+		ok = !it.set.has(before) && it.set.has(byteAt(rest, 0))
+	case textEnd:
+		ok = rest == ""
+	case malformed:
+		s.Errorf("%s", p.problem)
+	}
+	examine(s, n)
+	if !ok {
+		return noMatch
+	}
+	return at + n
+}
+
+// balance reads from an opening byte to the closing one that belongs to it. It returns the number of
+// bytes read, also if it fails.
+func balance(text string, opening, closing byte) (n int, ok bool) {
+	if text == "" || text[0] != opening {
+		return 0, false
+	}
+	depth := 1
+	for n = 1; n < len(text) && depth > 0; n++ {
+		switch text[n] {
+		case closing:
+			depth--
+		case opening:
+			depth++
+		}
+	}
+	return n, depth == 0
+}
+
+// captured returns capture i, from 0, of the latest match in text. A pattern without captures
+// captures the whole match.
+func (p *pattern) captured(s *lua.State, i int, text, whole string) lua.Value {
+	switch {
+	case i == 0 && len(p.captures) == 0:
+		return substring(s, whole)
+	case i >= len(p.captures):
+		s.Errorf("invalid capture index")
+	case !p.captures[i].closed:
+		s.Errorf("unfinished capture")
+	case p.captures[i].isPosition:
+		return lua.Int(p.captures[i].start + 1)
+	}
+	return substring(s, text[p.captures[i].start:p.captures[i].end])
+}
+
+func (p *pattern) pushCaptures(s *lua.State, text, whole string) {
+	for i := range max(len(p.captures), 1) {
+		s.Push(p.captured(s, i, text, whole))
+	}
+}
