@@ -62,6 +62,8 @@ type serveFlags struct {
 	maxRequestsBytes scaledSize
 	requestRetention time.Duration
 	maxDataBytes     scaledSize
+	maxScriptSteps   uint64
+	maxScriptBytes   byteSize
 }
 
 func (f *serveFlags) register(fs *pflag.FlagSet) {
@@ -139,6 +141,13 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 		"cluster setting: how long an idempotency key is kept to deduplicate retries")
 	fs.Var(&f.maxDataBytes, "max-data-bytes", "cluster setting: maximum size of the data, or 0 for "+
 		"no limit (default an eighth of the first leader's memory)")
+	f.maxScriptSteps, f.maxScriptBytes = api.DefaultScriptSteps, api.DefaultScriptBytes
+	if !f.app.isService() {
+		fs.Uint64Var(&f.maxScriptSteps, "max-script-steps", f.maxScriptSteps,
+			"cluster setting: maximum number of steps of a Lua script")
+		fs.Var(&f.maxScriptBytes, "max-script-bytes",
+			"cluster setting: maximum memory that a Lua script allocates")
+	}
 
 	ZeroMeansDefault(fs, "cluster", "dir", "peer", "http", "advertise-peer", "advertise-http",
 		"trailing-bytes", "config", "tokens")
@@ -149,7 +158,8 @@ func millis(n uint64) time.Duration { return time.Duration(n) * time.Millisecond
 // settingFlags are the flags of the cluster settings: replicated, so that a node's own flag
 // counts only while the cluster has none.
 var settingFlags = []string{"max-value-bytes", "max-sessions", "session-ttl",
-	"max-requests-bytes", "request-retention", "max-data-bytes"}
+	"max-requests-bytes", "request-retention", "max-data-bytes",
+	"max-script-steps", "max-script-bytes"}
 
 func (f *serveFlags) settings() api.Settings {
 	return api.Settings{
@@ -159,6 +169,8 @@ func (f *serveFlags) settings() api.Settings {
 		MaxRequestsBytes:   uint64(f.maxRequestsBytes.byteSize),
 		RequestRetentionMs: uint64(f.requestRetention.Milliseconds()),
 		MaxDataBytes:       uint64(f.maxDataBytes.byteSize),
+		MaxScriptSteps:     f.maxScriptSteps,
+		MaxScriptBytes:     uint64(f.maxScriptBytes),
 	}
 }
 
@@ -166,6 +178,8 @@ func (f *serveFlags) setSettings(s api.Settings) {
 	f.maxValueBytes, f.maxDataBytes.byteSize = byteSize(s.MaxValueBytes), byteSize(s.MaxDataBytes)
 	f.maxRequestsBytes.byteSize = byteSize(s.MaxRequestsBytes)
 	f.maxSessions = s.MaxSessions
+	s = s.WithScriptLimits()
+	f.maxScriptSteps, f.maxScriptBytes = s.MaxScriptSteps, byteSize(s.MaxScriptBytes)
 	f.sessionTTL, f.requestRetention = millis(s.SessionTTLMs), millis(s.RequestRetentionMs)
 }
 
@@ -355,6 +369,7 @@ func (f *serveFlags) checkBounds() error {
 		{"max-inflight-bytes", f.maxInflightBytes.byteSize, 64 << 10},
 		{"max-value-bytes", f.maxValueBytes, 1},
 		{"max-requests-bytes", f.maxRequestsBytes.byteSize, 1},
+		{"max-script-bytes", f.maxScriptBytes, api.MinScriptBytes},
 	} {
 		if s.n < s.least {
 			return Usagef("--%s %s is too small: the minimum is %s",
@@ -364,6 +379,14 @@ func (f *serveFlags) checkBounds() error {
 	if most := byteSize(node.MaxValueBytes); f.maxValueBytes > most {
 		return Usagef("--max-value-bytes %s is too large: the maximum is %s", f.maxValueBytes.String(),
 			most.String())
+	}
+	if most := byteSize(api.MaxScriptBytes); f.maxScriptBytes > most {
+		return Usagef("--max-script-bytes %s is too large: the maximum is %s", f.maxScriptBytes.String(),
+			most.String())
+	}
+	if f.maxScriptSteps < api.MinScriptSteps || f.maxScriptSteps > api.MaxScriptSteps {
+		return Usagef("--max-script-steps %d is out of range: it must be from %d to %d",
+			f.maxScriptSteps, api.MinScriptSteps, api.MaxScriptSteps)
 	}
 	return f.backup.check()
 }

@@ -51,7 +51,7 @@ effect, and only "drystone settings set" changes a setting.`,
 				t := Table{Header: []string{"SETTING", "VALUE", ""}}
 				flags := settingsAsFlags(all)
 				g.app.describeSettings(flags)
-				for _, name := range settingFlags {
+				for _, name := range g.app.settingFlags() {
 					f := flags.Lookup(name)
 					meaning, _, _ := strings.Cut(f.Usage, " (default ")
 					t.Add(name, f.Value.String(), strings.TrimPrefix(meaning, "cluster setting: "))
@@ -114,16 +114,25 @@ effect, and only "drystone settings set" changes a setting.`,
 
 // settings returns the names of the application's settings, as the command line spells them.
 func (a *App) settings() []string {
-	names := slices.Clone(settingFlags)
+	names := slices.Clone(a.settingFlags())
 	if a.isService() {
 		names = append(names, holdUpgrades)
 	}
 	return names
 }
 
+// settingFlags returns those of settingFlags that the application has.
+func (a *App) settingFlags() []string {
+	if a.isService() {
+		return settingFlags[:api.ServiceSettings]
+	}
+	return settingFlags
+}
+
 // settingNames are the HTTP API's names for settingFlags, in the same order.
 var settingNames = []string{"max_value_bytes", "max_sessions", "session_ttl_ms",
-	"max_requests_bytes", "request_retention_ms", "max_data_bytes"}
+	"max_requests_bytes", "request_retention_ms", "max_data_bytes",
+	"max_script_steps", "max_script_bytes"}
 
 // newSettingFlags returns a new set of the flags of serve, which include the cluster settings.
 func newSettingFlags() (*serveFlags, *pflag.FlagSet) {
@@ -154,7 +163,7 @@ func settingsAsFlags(all client.Settings) *pflag.FlagSet {
 
 // settingChange parses and validates a setting's value in the same way as its flag of serve.
 func (a *App) settingChange(name, value string) (client.Settings, error) {
-	at := slices.Index(settingFlags, name)
+	at := slices.Index(a.settingFlags(), name)
 	if at < 0 {
 		return nil, Usagef("unknown setting %q; the settings are %s", name, words.List(a.settings()))
 	}

@@ -72,6 +72,9 @@ func (f *serveFlags) tune(config *server.Config) {
 	c.UnsafeNoFsync = f.unsafeNoFsync
 	f.repair.tune(c)
 	c.Settings, c.Faults = f.settings(), f.enableFaults
+	if c.Settings.HasDefaultScriptLimits() { // so the settings keep the format of older releases
+		c.Settings = c.Settings.WithoutScriptLimits()
+	}
 	config.Tokens = f.tokensFile()
 	f.tls.tune(config)
 	f.tuneMemory(c, memory.Limit())

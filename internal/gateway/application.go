@@ -37,6 +37,14 @@ type Application struct {
 // the store.
 func (a *Application) IsService() bool { return len(a.Operations) > 0 }
 
+// ShownSettings returns the settings as clients see them. Only the store has limits of scripts.
+func (a *Application) ShownSettings(s api.Settings) api.Settings {
+	if a.IsService() {
+		return s.WithoutScriptLimits()
+	}
+	return s.WithScriptLimits()
+}
+
 // Operation returns the service's operation with the given name, or nil.
 func (a *Application) Operation(name string) *operation.Description {
 	for _, op := range a.Operations {

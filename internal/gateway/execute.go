@@ -26,6 +26,10 @@ func (c *Call) execute(ctx context.Context) {
 	s := c.nodeCall()
 	c.gateway.node.Submit(c.cancellation(ctx), s)
 	c.retryLargeReply(ctx, s)
+	if e := c.retryScript(ctx, s); e != nil {
+		c.Fail(e)
+		return
+	}
 	c.recoverDuplicate(ctx, s)
 	c.resolve(s)
 }

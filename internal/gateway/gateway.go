@@ -61,7 +61,8 @@ type Gateway struct {
 	draining context.Context // cancelled when the node starts to shut down
 	drain    context.CancelFunc
 
-	backups chan struct{} // holds an element for each backup that is being streamed
+	backups    chan struct{} // holds an element for each backup that is being streamed
+	scriptTurn chan struct{} // holds an element while a long script has its turn
 
 	observers []func(statemachine.Machine)
 	// replySizes holds the predicted reply size, in bytes, of each operation of a service.
@@ -85,6 +86,7 @@ func New(node Node, c Config) *Gateway {
 		node: node, config: c, budget: budget.New(c.MaxInflightBytes),
 		replySizes: map[*operation.Description]*atomic.Int64{},
 		backups:    make(chan struct{}, maxBackups),
+		scriptTurn: make(chan struct{}, 1),
 	}
 	g.tokens.Store(&tokenTable{})
 	g.draining, g.drain = context.WithCancel(context.Background())

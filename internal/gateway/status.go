@@ -75,7 +75,7 @@ func (g *Gateway) complete(s *api.Status) {
 	if s.Advice != "" {
 		s.Warn(warning.LargePlainCollection, s.Advice)
 	}
-	s.MemoryBytes = uint64(g.config.MemoryBytes)
+	s.Settings, s.MemoryBytes = app.ShownSettings(s.Settings), uint64(g.config.MemoryBytes)
 	if quota := s.Settings.MaxDataBytes; s.QuotaExceedsMemory(quota) {
 		s.Warn(warning.QuotaAboveMemory, fmt.Sprintf("max_data_bytes (%s) is more than an eighth of "+
 			"this node's memory (%s), which may be full before the data reaches the quota. Run `drystone "+

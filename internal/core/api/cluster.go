@@ -11,5 +11,5 @@ package api
 //	4  results, pushes and the cost of a batch have bounds; expiry is spread over entries;
 //	   the setting max_data_bytes; the nodes of the store compare their states
 //	5  the store judges a write at the quota by its effect; long values; anchors of SCAN;
-//	   a node-assigned request ID works as an idempotency key
+//	   a node-assigned request ID works as an idempotency key; scripts
 const ClusterVersion = 5

@@ -56,7 +56,7 @@ type Request struct {
 	Try bool
 	// MaxReply refuses a MachineCommand with CodeLargeReply if its reply would be much longer than
 	// this many bytes; 0: there is no limit. Like Try, it is no part of the command. It needs cluster
-	// version MaxReplySince, and a machine that is Metered.
+	// version MaxReplySince, and a machine that is Metered. It also limits scripts to a few steps.
 	MaxReply uint64
 	Command  []byte // at most 1 GiB; the machine's own encoding
 }
@@ -140,6 +140,7 @@ const (
 	CodeMustWait        Code = "must_wait"         // Try, and there is nothing to be had yet
 	CodeForbidden       Code = "forbidden"         // the request ID belongs to another scope
 	CodeLargeReply      Code = "large_reply"       // it would pass MaxReply; no client sees it
+	CodeLongScript      Code = "long_script"       // it must come without MaxReply; likewise
 )
 
 // Codes decided by a node.

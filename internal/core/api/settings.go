@@ -1,15 +1,26 @@
 package api
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 )
 
-// A SettingsChange is encoded in the lowest version that can hold it. Version 1 has no Keep, and
-// version 2 no MaxDataBytes.
-const settingsVersion = 3
+// A SettingsChange is encoded in the lowest version that can hold it. Version 1 has no Keep,
+// version 2 no MaxDataBytes, and version 3 no limits of scripts.
+const settingsVersion = 4
+
+// ScriptsSince is the cluster version that introduced scripts, and their settings.
+const ScriptsSince = 5
+
+// The defaults and the bounds of the limits of scripts. A default is in force while its setting is
+// 0, so changing one needs a cluster version.
+const (
+	DefaultScriptSteps, MinScriptSteps, MaxScriptSteps = 20_000_000, 1000, 200_000_000
+	DefaultScriptBytes, MinScriptBytes, MaxScriptBytes = 64 << 20, 64 << 10, 1 << 30
+)
 
 // QuotaSince is the cluster version that introduced Settings.MaxDataBytes.
 const QuotaSince = 4
@@ -27,6 +38,30 @@ type Settings struct {
 	RequestRetentionMs uint64 `json:"request_retention_ms"`
 	// MaxDataBytes is the quota of Status.DataBytes; 0: there is none.
 	MaxDataBytes uint64 `json:"max_data_bytes"`
+	// The limits of one script. 0 stands for the default, and in a SettingsChange for no change.
+	MaxScriptSteps uint64 `json:"max_script_steps,omitempty"`
+	MaxScriptBytes uint64 `json:"max_script_bytes,omitempty"`
+}
+
+// HasScriptLimits reports whether a limit of scripts is set, which needs ScriptsSince.
+func (s *Settings) HasScriptLimits() bool { return s.MaxScriptSteps|s.MaxScriptBytes != 0 }
+
+// WithScriptLimits returns the settings with the limits of scripts that are in force.
+func (s Settings) WithScriptLimits() Settings {
+	s.MaxScriptSteps = cmp.Or(s.MaxScriptSteps, DefaultScriptSteps)
+	s.MaxScriptBytes = cmp.Or(s.MaxScriptBytes, DefaultScriptBytes)
+	return s
+}
+
+// WithoutScriptLimits returns the settings as a cluster before ScriptsSince can hold them.
+func (s Settings) WithoutScriptLimits() Settings {
+	s.MaxScriptSteps, s.MaxScriptBytes = 0, 0
+	return s
+}
+
+// HasDefaultScriptLimits reports whether WithoutScriptLimits would leave the same limits in force.
+func (s Settings) HasDefaultScriptLimits() bool {
+	return s.WithScriptLimits() == s.WithoutScriptLimits().WithScriptLimits()
 }
 
 // DefaultSettings are what a new cluster gets when no flag says otherwise, if its nodes do not know
@@ -69,13 +104,17 @@ func (c SettingsChange) Of(now Settings) Settings {
 	if !c.SetsQuota() {
 		after.MaxDataBytes = now.MaxDataBytes
 	}
+	after.MaxScriptSteps = cmp.Or(after.MaxScriptSteps, now.MaxScriptSteps)
+	after.MaxScriptBytes = cmp.Or(after.MaxScriptBytes, now.MaxScriptBytes)
 	return after
 }
 
 // EncodeSettings appends the encoding of c to dst.
 func EncodeSettings(dst []byte, c SettingsChange) []byte {
 	version := byte(1)
-	if c.SetsQuota() {
+	if c.Settings.HasScriptLimits() {
+		version = 4
+	} else if c.SetsQuota() {
 		version = 3
 	} else if c.Keep != 0 {
 		version = 2
@@ -89,6 +128,11 @@ func EncodeSettings(dst []byte, c SettingsChange) []byte {
 	}
 	if version >= 3 {
 		dst = binary.AppendUvarint(dst, c.Settings.MaxDataBytes)
+	}
+	if version >= 4 {
+		dst = codec.AppendBool(dst, c.NoQuota)
+		dst = binary.AppendUvarint(dst, c.Settings.MaxScriptSteps)
+		dst = binary.AppendUvarint(dst, c.Settings.MaxScriptBytes)
 	}
 	return dst
 }
@@ -114,23 +158,33 @@ func DecodeSettings(encoded []byte) (SettingsChange, error) {
 		c.Settings.MaxDataBytes = d.Uvarint()
 		c.NoQuota = c.Settings.MaxDataBytes == 0
 	}
+	if s := &c.Settings; version >= 4 {
+		c.NoQuota, s.MaxScriptSteps, s.MaxScriptBytes = d.Bool(), d.Uvarint(), d.Uvarint()
+		if !s.HasScriptLimits() || s.MaxScriptSteps > MaxScriptSteps ||
+			s.MaxScriptBytes > MaxScriptBytes {
+			d.Fail(codec.ErrMalformed)
+		}
+	}
 	if err := d.End(); err != nil {
 		return SettingsChange{}, fmt.Errorf("decode settings: %w", err)
 	}
 	return c, nil
 }
 
-// Fields lists the settings that every cluster version has, in the order of their encoding. That
-// is all but MaxDataBytes, which is encoded and hashed only where it is set.
+// Fields lists the settings that every cluster version has, in the order of their encoding. The
+// others are encoded and hashed only where they are set.
 func (s *Settings) Fields() [5]*uint64 {
 	return [...]*uint64{&s.MaxValueBytes, &s.MaxSessions, &s.SessionTTLMs,
 		&s.MaxRequestsBytes, &s.RequestRetentionMs}
 }
 
-// All lists Fields, and then MaxDataBytes.
+// ServiceSettings is how many of Settings.All a service has. The others concern only the store.
+const ServiceSettings = 6
+
+// All lists Fields, and then the others.
 func (s *Settings) All() []*uint64 {
 	fields := s.Fields()
-	return append(fields[:], &s.MaxDataBytes)
+	return append(fields[:], &s.MaxDataBytes, &s.MaxScriptSteps, &s.MaxScriptBytes)
 }
 
 // AtQuota reports whether data of this size has reached MaxDataBytes.

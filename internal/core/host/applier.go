@@ -22,6 +22,7 @@ type Applier struct {
 type LogSize struct {
 	Entries, Bytes int64 // Bytes is on the disk
 	HeapBytes      int64
+	Steps          int64 // of scripts
 }
 
 // entryOverhead is about how many bytes an entry takes in memory besides its data.
@@ -82,6 +83,7 @@ func (a *Applier) Apply(entries []raft.Entry) ([]statemachine.EntryDone, error) 
 		}
 		done = append(done, d)
 		a.Applied.Entries++
+		a.Applied.Steps += d.Steps
 		a.Applied.Bytes += max(int64(len(e.Data)), 4096) // a write begins at a sector of the disk
 		a.Applied.HeapBytes += int64(len(e.Data)) + entryOverhead
 	}
@@ -100,6 +102,7 @@ func (a *Applier) Answer(q *replica.Query) api.ReadResult {
 		}
 		kind = api.MachineQuery
 	}
+	a.State.SetReadTime(q.LogTime)
 	reply, ok := a.State.AnswerWithin(kind, q.Query, q.MaxReply)
 	if !ok {
 		return api.ReadResult{Code: api.CodeLargeReply}

@@ -35,6 +35,7 @@ func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
 	worth := bytes > s.LastBytes || s.Due.Entries == 1 // a large state is not saved for little
 	due := (entries >= s.Due.Entries || bytes >= s.Due.Bytes) && worth
 	due = due || entries > 0 && s.freesMemory(now, applied.HeapBytes-s.saved.HeapBytes)
+	due = due || applied.Steps-s.saved.Steps >= maxReplaySteps+stepsPerSavedByte*s.LastBytes
 	// On a full disk, a snapshot frees the log before it, and what callers have deleted.
 	due = due || s.again || entries > 0 && disk.left >= api.SpaceLow
 	if !due || s.saving || now < s.pause && disk.free <= 2*s.free {
@@ -46,6 +47,9 @@ func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
 }
 
 const (
+	// A restart runs the scripts since the last snapshot again, however short their entries are. So
+	// one is due after a few seconds of them, plus several times as long as it takes to save.
+	maxReplaySteps, stepsPerSavedByte = 400_000_000, 4
 	// busyMs is how long a node counts as busy after it has applied an entry.
 	busyMs = 20
 	// minPacedBytes is the size from which snapshots yield. A smaller one is over soon.

@@ -25,6 +25,8 @@ type Description struct {
 	// ReturnsValues marks a write whose reply may be large, such as a pop. If the reply would exceed
 	// api.Request.MaxReply, the state machine refuses the write and changes nothing.
 	ReturnsValues bool
+	// Scripted marks an operation that runs or compiles a script, and so may need many steps.
+	Scripted bool
 
 	// RequestKind and QueryKind identify a built-in operation, such as opening a session or reading
 	// the settings. They are zero for the operations of the store and of services.

@@ -31,6 +31,7 @@ type Operation[S, R any] struct {
 	reset    func(Argument)          // gives an argument the default values
 	ready    func(*S, Argument) bool // nil if the operation never blocks
 	do       func(*S, *statemachine.Context, Argument) R
+	doValue  func(*S, *statemachine.Context, any) R
 }
 
 // argument constrains a type parameter to be *In and to implement Argument.
@@ -51,6 +52,7 @@ func Write[S, In, R any, P argument[In]](
 		reset: func(a Argument) { *a.(P) = defaults },
 		do:    func(s *S, ctx *statemachine.Context, a Argument) R { return do(s, ctx, *a.(P)) },
 	}
+	o.doValue = func(s *S, ctx *statemachine.Context, v any) R { return do(s, ctx, v.(In)) }
 	o.Names = o.names
 	if _, ok := o.New().(narrower); ok {
 		o.Narrow = o.narrow
@@ -69,6 +71,15 @@ func (o *Operation[S, R]) narrow(encoded []byte, prefix string) []byte {
 	}
 	a.(narrower).Narrow(prefix)
 	return o.Encode(AppendDatabase(nil, DatabaseOf(encoded)), a)
+}
+
+// Narrowed returns a copy of an argument's struct, with its lists limited to a prefix.
+func (o *Operation[S, R]) Narrowed(argument any, prefix string) Argument {
+	a := o.point(argument)
+	if n, ok := a.(narrower); ok {
+		n.Narrow(prefix)
+	}
+	return a
 }
 
 // names returns the object names that an encoded command or query touches (Description.Names).
@@ -127,6 +138,11 @@ func (o *Operation[S, R]) Decode(encoded []byte) (Argument, error) {
 // Do executes the operation on the state s.
 func (o *Operation[S, R]) Do(s *S, ctx *statemachine.Context, a Argument) R {
 	return o.do(s, ctx, a)
+}
+
+// DoValue is like Do, but takes the argument's struct.
+func (o *Operation[S, R]) DoValue(s *S, ctx *statemachine.Context, argument any) R {
+	return o.doValue(s, ctx, argument)
 }
 
 // MayWait reports whether the operation can block, which means that WriteWhen declared it.

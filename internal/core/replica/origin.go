@@ -25,7 +25,7 @@ type origin struct {
 	last      uint64        // number of the newest batch
 	serial    uint64        // of the newest request
 	settings  bool          // a request for Settings is in the stream
-	quotaOwed bool          // it has left out MaxDataBytes, because a member was not connected
+	quotaOwed bool          // it has left out newer settings, because a member was not connected
 	told      uint64        // number of the newest batch whose answers have left in Effects
 	scratch   []api.Request // of the batch that is being encoded
 	orphans   []uint64      // serials, ascending, of requests with results, whose callers have none
@@ -107,8 +107,11 @@ func (r *Replica) proposeSettings() {
 	}
 	o.settings = true
 	settings := r.config.Settings
-	if version := r.agreedVersion(); version < api.QuotaSince {
-		o.quotaOwed, settings.MaxDataBytes = version == 0 && settings.MaxDataBytes > 0, 0
+	if version := r.agreedVersion(); version < api.ScriptsSince {
+		if settings = settings.WithoutScriptLimits(); version < api.QuotaSince {
+			settings.MaxDataBytes = 0
+		}
+		o.quotaOwed = version == 0 && settings != r.config.Settings
 	}
 	// It has no serial: it overtakes what waits, and serials ascend in the stream.
 	c := call{waiter{deadline: never, internal: true}, api.Request{
@@ -122,23 +125,26 @@ func (r *Replica) proposeSettings() {
 }
 
 // proposeOwedQuota completes the settings of a new cluster, if proposeSettings could not tell
-// whether all members know MaxDataBytes. It does so before the cluster version is raised, so no
-// operator can have changed the setting.
+// whether all members know the newer ones. It does so before the cluster version is raised, so no
+// operator can have changed them.
 func (r *Replica) proposeOwedQuota() {
 	o := &r.origin
 	if !o.quotaOwed || r.agreedVersion() == 0 {
 		return
 	}
 	o.quotaOwed = false
-	if r.raise() < api.QuotaSince {
+	flags := &r.config.Settings
+	owed := api.Settings{MaxDataBytes: flags.MaxDataBytes}
+	if r.raise() >= api.ScriptsSince {
+		owed.MaxScriptSteps, owed.MaxScriptBytes = flags.MaxScriptSteps, flags.MaxScriptBytes
+	}
+	if r.raise() < api.QuotaSince || owed == (api.Settings{}) {
 		return
 	}
 	o.serial++
 	c := call{waiter{serial: o.serial, deadline: never, internal: true}, api.Request{
 		Kind: api.SettingsCommand, Serial: o.serial,
-		Command: api.EncodeSettings(nil, api.SettingsChange{
-			Keep: api.KeepAll, Settings: api.Settings{MaxDataBytes: r.config.Settings.MaxDataBytes},
-		}),
+		Command: api.EncodeSettings(nil, api.SettingsChange{Keep: api.KeepAll, Settings: owed}),
 	}}
 	r.inflightBytes += c.bytes()
 	o.pending = append(o.pending, c)

@@ -33,7 +33,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 		// A new leader may know an earlier log time than the old one: log time never goes back.
 		s.point.LogTime = max(s.point.LogTime, entry.Stamp)
 		s.point.Version = max(s.point.Version, entry.Raise)
-		s.point.Calendar = cmp.Or(entry.Calendar, s.point.Calendar)
+		s.setCalendar(cmp.Or(entry.Calendar, calendar))
 	case EntryConfig:
 		s.configure(bytes.Clone(data))
 		done.Config = s.config
@@ -42,6 +42,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 		return EntryDone{}, fmt.Errorf("unknown entry kind %d: %w", kind, api.ErrNeedsUpgrade)
 	}
 	s.point.Index, s.point.Term = index, term
+	s.steps, s.context.ReadTime = 0, 0
 	s.succeed(&entry)
 	s.keys.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.kept.evict(s.point.LogTime, s.settings.RequestRetentionMs)
@@ -60,8 +61,17 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	done.Calendar, done.Due, done.Lineage = s.point.Calendar, s.point.Due, s.point.Lineage
 	done.Offers, done.Settled = s.context.offers, s.justSettled
 	s.context.offers, s.justSettled = nil, nil
-	done.Hash = s.ComparedHash()
+	done.Steps, done.Hash = s.steps, s.ComparedHash()
 	return done, nil
+}
+
+// setCalendar corrects the wall clock, and keeps Context.SteadyNow from going back with it.
+func (s *State) setCalendar(calendar uint64) {
+	p := &s.point
+	if calendar < p.Calendar && s.traits.Dated && p.Version >= api.ScriptsSince {
+		p.ClockFloor = max(p.ClockFloor, p.Calendar+p.LogTime-p.LogTime/2)
+	}
+	p.Calendar = calendar
 }
 
 // runBatches calls applyBatches on the goroutine that the machine needs.
@@ -166,7 +176,9 @@ func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 		return s.refuse(r, code)
 	}
 	held := s.hold(reply)
-	s.remember(r, print, held)
+	if r.Kind != api.MachineCommand || r.Identity.Key == "" || !s.context.Provisional {
+		s.remember(r, print, held)
+	}
 	return api.Result{
 		Outcome: api.Applied, Reply: held.flat, Rope: held.rope,
 		Index: s.point.Index, Op: s.point.Op, Serial: r.Serial,
@@ -201,10 +213,16 @@ func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
 	s.point.Op++
 	ctx := s.context.enter(s.point, &s.settings)
 	ctx.Allowance, code = s.allowance(r)
+	ctx.Trial, ctx.EntryFull = s.meters() && r.MaxReply > 0, s.steps >= entrySteps
 	s.inMachine = true
 	reply = s.machine.Apply(ctx, r.Command)
 	assert(ctx.Op == s.point.Op, "a request keeps its op")
 	s.inMachine = false
+	if s.steps += ctx.Steps; ctx.OutOfSteps && ctx.EntryFull {
+		code = api.CodeOverload
+	} else if ctx.OutOfSteps {
+		code = api.CodeLongScript
+	}
 	if ctx.Overdrawn() {
 		s.point.Op--
 		return nil, code

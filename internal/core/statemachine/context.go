@@ -23,10 +23,24 @@ type Context struct {
 	// who read records, and for nothing else: it may jump, and go back. 0: the cluster has had no
 	// calendar yet, for a member is older than cluster version 3.
 	Now uint64
+	// ClockFloor is that of Point; see SteadyNow.
+	ClockFloor uint64
+	// ReadTime is the leader's log time at a query, if that is known, and otherwise 0.
+	ReadTime uint64
 
 	// Allowance bounds the Cost of a command of a Metered machine; 0: there is no bound. Cost is set
 	// by the machine: about how many bytes it has copied, hashed or returned.
 	Allowance, Cost int
+
+	// Steps is set by a Metered machine that has run scripts; see meter.go. With Trial they may take
+	// only a few steps, and with EntryFull none. If they need more, the machine changes nothing and
+	// sets OutOfSteps.
+	Steps                        int64
+	Trial, EntryFull, OutOfSteps bool
+
+	// Provisional is set by a machine that has changed nothing, and whose reply asks the caller to
+	// retry in another form. The reply is not stored under the request's idempotency key.
+	Provisional bool
 
 	// ExtraOps counts the ops after Op that the command has taken with NewID.
 	ExtraOps uint64
@@ -51,7 +65,17 @@ type Context struct {
 }
 
 // Overdrawn reports whether the command costs more than it may. It is then refused.
-func (c *Context) Overdrawn() bool { return c.Allowance > 0 && c.Cost > c.Allowance }
+func (c *Context) Overdrawn() bool {
+	return c.OutOfSteps || c.Allowance > 0 && c.Cost > c.Allowance
+}
+
+// SteadyNow is like Now, but never goes back in a Dated machine, from cluster version
+// api.ScriptsSince on. After the wall clock was set back, it runs at half speed until that has
+// caught up: if it stood still, so would rate limiters.
+func (c *Context) SteadyNow() uint64 {
+	logTime := max(c.LogTime, c.ReadTime)
+	return max(c.Now+logTime-c.LogTime, c.ClockFloor+logTime/2)
+}
 
 // seedOfRand sets the generators of this package apart from others seeded with a counter.
 const seedOfRand = mixA ^ mixC
@@ -104,6 +128,8 @@ func (c *Context) enter(p Point, settings *api.Settings) *Context {
 	c.Index, c.Op, c.LogTime, c.Settings = p.Index, p.Op, p.LogTime, *settings
 	c.Version, c.seed, c.Now, c.ExtraOps = p.Version, 0, 0, 0
 	c.Allowance, c.Cost, c.OverQuota, c.View = 0, 0, false, nil
+	c.Steps, c.Trial, c.EntryFull, c.OutOfSteps, c.Provisional = 0, false, false, false, false
+	c.ClockFloor = p.ClockFloor
 	if p.Calendar > 0 {
 		c.Now = p.Calendar + p.LogTime
 	}

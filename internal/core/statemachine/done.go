@@ -44,7 +44,8 @@ type EntryDone struct {
 	Offers  []Offer         // what the machine offers now (Context.Offer)
 	Settled []api.RequestID // whose answer is known now, by key or number
 
-	Hash uint64 // State.ComparedHash after the entry
+	Steps int64  // that its scripts took
+	Hash  uint64 // State.ComparedHash after the entry
 }
 
 // Offer is something that requests wait for (MustWait).

@@ -17,6 +17,11 @@ const (
 
 	// cheapCost is what a command may cost past the budget, besides twice its own length.
 	cheapCost = 64 << 10
+
+	// entrySteps is spent by the scripts of an entry, also by those that are undone. After that,
+	// requests with scripts are refused with CodeOverload. A request with MaxReply is a trial: if its
+	// scripts need more than a few steps, it is refused with CodeLongScript.
+	entrySteps = 10_000_000
 )
 
 // meters reports whether the costs of the machine's commands are bounded as of this entry.

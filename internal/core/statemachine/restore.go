@@ -100,6 +100,10 @@ func (s *State) readTables(from *codec.Reader) (*header, error) {
 	if version >= 8 {
 		s.readEvictionMarks(r)
 	}
+	if version >= 9 {
+		s.point.ClockFloor = r.Uvarint()
+		s.settings.MaxScriptSteps, s.settings.MaxScriptBytes = r.Uvarint(), r.Uvarint()
+	}
 	if r.Err() == nil && s.version() != version {
 		r.Fail(errContradiction)
 	}

@@ -16,10 +16,10 @@ import (
 // machine's own stream, in frames. The hash in the header covers all of it. A state is written in
 // the lowest version that can hold it. Version 6 adds scopes to the node sessions, the kept results
 // and the fences. Version 8 adds fingerprints to the node sessions and the kept results, and the
-// eviction marks after the slots.
+// eviction marks after the slots. Version 9 adds the clock's floor and the limits of scripts.
 const (
 	snapshotMagic   = "drystone state "
-	snapshotVersion = 8
+	snapshotVersion = 9
 )
 
 // frozen is a State as of one point. It is immutable and written on any goroutine.
@@ -101,6 +101,11 @@ func (f *frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if f.version >= 8 {
 		f.evicted.write(w)
+	}
+	if f.version >= 9 {
+		w.Uvarint(f.header.point.ClockFloor)
+		w.Uvarint(f.header.settings.MaxScriptSteps)
+		w.Uvarint(f.header.settings.MaxScriptBytes)
 	}
 	frames := &frameWriter{to: w.Writer}
 	if _, err := f.machine.WriteTo(frames); err != nil {

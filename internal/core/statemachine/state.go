@@ -15,6 +15,7 @@ type Point struct {
 	Calendar    uint64 // what calendars showed at log time 0, in ms since 1970; 0: not known
 	Due         uint64 // log time at which something is due next; 0: nothing is
 	Lineage     uint64 // of the restored cluster whose first entry was applied last; 0: none was
+	ClockFloor  uint64 // Context.SteadyNow is at least this plus half the log time
 }
 
 // EntryKind mirrors raft's: who interprets an entry.
@@ -66,6 +67,7 @@ type State struct {
 	results   []api.Result // of its requests so far: their session has them only when it is done
 	prints    []shortPrint // likewise; see batchResults
 	spent     int          // of its budget; see batchBudget
+	steps     int64        // of the entry's scripts; see entrySteps
 	scratch   scratch
 	replies   replyArena
 
@@ -116,6 +118,9 @@ func (s *State) AnswerWithin(kind api.QueryKind, q []byte, maxReply uint64) ([]b
 	}
 	return s.Answer(kind, q), true
 }
+
+// SetReadTime sets Context.ReadTime for the queries until the next entry.
+func (s *State) SetReadTime(logTime uint64) { s.context.ReadTime = logTime }
 
 // TakeView returns the Context.View of the last query, or nil.
 func (s *State) TakeView() (view any) {
@@ -282,6 +287,9 @@ func (s *State) tablesHash(machine uint64) uint64 {
 	if s.point.Lineage != 0 {
 		h = Mix(h, s.point.Lineage)
 	}
+	if s.version() >= 9 {
+		h = Mix(Mix(Mix(h, s.point.ClockFloor), s.settings.MaxScriptSteps), s.settings.MaxScriptBytes)
+	}
 	for _, mark := range s.evicted {
 		h = Mix(h, mark.hash())
 	}
@@ -294,8 +302,12 @@ func (s *State) tablesHash(machine uint64) uint64 {
 // version is the lowest version of the snapshot that can hold the state. Version 1 has no client
 // sessions, fences and kept results; version 2 has no cluster version and no slots; version 3 has
 // no calendar; version 4 has no quota; version 5 has no scopes of node-assigned request IDs;
-// version 6 has no lineage; version 7 has nothing for retries by request ID.
+// version 6 has no lineage; version 7 has nothing for retries by request ID; version 8 has nothing
+// for scripts.
 func (s *State) version() byte {
+	if s.point.ClockFloor > 0 || s.settings.HasScriptLimits() {
+		return 9
+	}
 	if s.printed {
 		return 8
 	}

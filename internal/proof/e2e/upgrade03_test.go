@@ -54,7 +54,10 @@ func TestUpgrade03(t *testing.T) {
 // wantHashesRefused checks an upgraded node whose cluster still has version 4.
 func wantHashesRefused(t *testing.T, n *proc.Node) {
 	set, get := []string{"HSET", "hash", "f", "v"}, []string{"GET", "guarded"}
-	for _, commands := range [][][]string{{set}, {{"MULTI"}, get, set, {"EXEC"}}} {
+	for _, commands := range [][][]string{
+		{set}, {{"MULTI"}, get, set, {"EXEC"}},
+		{{"EVAL", "return", "0"}}, {{"EVAL_RO", "return", "0"}}, {{"SCRIPT", "LOAD", "return"}},
+	} {
 		if got := retryRedis(t, []string{n.RESP}, commands...); got.ErrorCode() != "ERR" {
 			t.Errorf("%q before cluster version 5: %v", commands, got)
 		}

@@ -3,7 +3,6 @@ package storeresp
 import (
 	"context"
 	"fmt"
-	"math"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
@@ -21,7 +20,7 @@ func (c *conn) database() int { return c.labels().database }
 // selectDatabase runs SELECT outside a transaction. In a refused pipeline it is refused too, so
 // that a client which resends the pipeline finds the connection in the same database.
 func selectDatabase(c *conn, a [][]byte) error {
-	database, err := c.checkDatabase(redis.ParseInteger(a[1]))
+	database, err := c.checkDatabase(a[1])
 	if err != nil {
 		return err
 	}
@@ -37,7 +36,7 @@ func selectDatabase(c *conn, a [][]byte) error {
 
 // queueSelect plans SELECT in a transaction. The connection keeps the database if EXEC succeeds.
 func queueSelect(p *plan, a [][]byte) {
-	database, err := p.conn.checkDatabase(redis.ParseInteger(a[1]))
+	database, err := p.conn.checkDatabase(a[1])
 	if p.Fail(err); err == nil {
 		info := *p.conn.labels()
 		info.database, p.conn.multi.labels = database, &info
@@ -46,20 +45,12 @@ func queueSelect(p *plan, a [][]byte) {
 }
 
 // checkDatabase returns the argument of SELECT as a database, or why it is none.
-func (c *conn) checkDatabase(n int64, isInteger bool) (int, error) {
-	switch {
-	case !isInteger:
-		return 0, redis.ReplyError("ERR value is not an integer or out of range")
-	case n < math.MinInt32 || n > math.MaxInt32:
-		return 0, redis.ReplyError("ERR value is out of range, value must between -2147483648 and " +
-			"2147483647")
-	case n < 0 || n >= operation.Databases:
-		return 0, redis.ReplyError("ERR DB index is out of range")
-	case n > 0 && c.lacksDatabases():
+func (c *conn) checkDatabase(argument []byte) (int, error) {
+	database, err := redis.ParseDatabase(argument)
+	if database > 0 && c.lacksDatabases() {
 		return 0, errNoDatabases
-	default:
-		return int(n), nil
 	}
+	return database, err
 }
 
 // errNoDatabases aborts a transaction, whose other commands would run in the wrong database.

@@ -23,6 +23,7 @@ type request struct {
 	wait    time.Duration // how long it may block
 
 	conflict bool // set by execute: a watched name has changed
+	split    bool // set by execute: the commands must be sent one by one
 }
 
 var (
@@ -49,6 +50,8 @@ func (c *conn) flushPipeline() {
 		}
 		done, e := c.execute(&r)
 		switch {
+		case r.split:
+			alone = rest.to
 		case e == nil && done == 0: // the first command is too large to share a request
 			alone = rest.from + 1
 		case e == nil:
@@ -136,11 +139,18 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	}
 	call := c.newCall(r)
 	defer c.finish(call, r)
+	if call.IsScripted() {
+		call.Abandoned = c.hasAbandoned
+	}
 	if e := c.do(call); e != nil {
 		return 0, e
 	}
 	f.logTime, c.failingSince = call.Result.LogTime, time.Time{}
 	if view, ok := call.Result.View.(*redis.View); ok {
+		// The scripts of a view share their limit, and keep those of other clients waiting.
+		if r.split = call.IsScripted() && !r.atomic && r.to > r.from+1; r.split {
+			return 0, nil
+		}
 		return f.writeFrom(view, r)
 	}
 	switch {

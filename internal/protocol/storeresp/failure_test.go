@@ -89,6 +89,8 @@ func TestExecChecksPermissionsAgain(t *testing.T) {
 		{operation.Reader, "", "DEL kept", "-NOPERM …"},
 		{operation.Writer, "shop/", "DEL kept", "-NOPERM …"},
 		{operation.Writer, "shop/", "KEYS *", "-NOPERM …"},
+		{operation.Writer, "", eval("redis.call('flushall')"), "-NOPERM …"},
+		{operation.Writer, "shop/", eval("redis.call('del', 'kept')"), "-NOPERM …"},
 		{0, "", "DEL kept", "-EXECABORT …NOAUTH…"},
 	} {
 		r.run("MULTI; GET shop/k; "+x.queued, "+OK; +QUEUED; +QUEUED")

@@ -46,13 +46,15 @@ func (f *formatter) write(r *request, steps int) (done int) {
 
 // writeFrom is like write for a read whose replies come from a view.
 func (f *formatter) writeFrom(view *redis.View, r *request) (done int, _ *gateway.Error) {
-	views := f.conn.server.views
+	views, busy := f.conn.server.views, "sending %d large replies"
+	if f.conn.call.IsScripted() {
+		views, busy = f.conn.server.scriptViews, "running %d long read-only script"
+	}
 	select {
 	case views <- struct{}{}:
 		defer func() { <-views }()
 	case <-time.After(requestTimeout):
-		return 0, gateway.Errorf(api.CodeOverload, "This node is already sending %d large replies.",
-			maxViews)
+		return 0, gateway.Errorf(api.CodeOverload, "This node is already "+busy+".", cap(views))
 	}
 	first, end := r.stepRange()
 	f.view = view

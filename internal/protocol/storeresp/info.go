@@ -31,9 +31,10 @@ var infoSections = []infoSection{
 		return []any{"connected_clients", c.server.count().open,
 			"blocked_clients", c.server.blocked.Load()}
 	}},
-	{"Memory", func(_ *conn, s *api.Status) []any {
+	{"Memory", func(c *conn, s *api.Status) []any {
 		return []any{"used_memory", s.DataBytes, "maxmemory", s.Settings.MaxDataBytes,
-			"maxmemory_policy", "noeviction", "mem_allocator", "go"}
+			"maxmemory_policy", "noeviction", "mem_allocator", "go",
+			"number_of_cached_scripts", countScripts(c, s), "used_memory_lua", 0}
 	}},
 	{"Persistence", func(*conn, *api.Status) []any { return []any{"loading", 0, "aof_enabled", 1} }},
 	{"Stats", func(c *conn, _ *api.Status) []any {

@@ -12,9 +12,10 @@ import (
 type transaction struct {
 	batch
 	open    bool
-	failure error       // if not nil, the reply to EXEC; no commands are kept
-	content int         // the bytes in the arguments of the commands
-	labels  *clientInfo // as queued commands have set them, or nil
+	failure error          // if not nil, the reply to EXEC; no commands are kept
+	content int            // the bytes in the arguments of the commands
+	labels  *clientInfo    // as queued commands have set them, or nil
+	granted []redis.Access // to the queued scripts
 
 	watched      []redis.Watch
 	watchedBytes int
@@ -106,6 +107,9 @@ func (c *conn) exec(key string) error {
 	}
 	if c.hasLeft() {
 		return errClientLeft
+	}
+	if e := c.checkGranted(); e != nil {
+		return e
 	}
 	r := request{span: t.all(), watched: t.watched, atomic: true, key: key}
 	if _, e := c.execute(&r); e != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // forms has the arguments of the commands whose row in the table does not give a valid call. NAME
@@ -28,12 +29,16 @@ var forms = map[string]string{
 	"xread":   "STREAMS NAME NAME 0 0; BLOCK 1 STREAMS NAME NAME $ $; BLOCK 1 STREAMS NAME 0",
 	"publish": "NAME 1", "subscribe": "NAME NAME", "psubscribe": "NAME NAME",
 	"pubsub|numsub": "NAME NAME", "keys": "*; secret*", "scan": "0 COUNT 999; 0 MATCH secret*",
+	"eval": "return 2 NAME NAME", "eval_ro": "return 2 NAME NAME",
+	"evalsha": returnDigest + " 1 NAME", "evalsha_ro": returnDigest + " 1 NAME",
 }
+
+var returnDigest = redis.DigestOf([]byte("return"))
 
 // nameless has the commands, or their parents, that take no name.
 var nameless = strings.Fields(`keys scan dbsize flushdb flushall time multi exec discard unwatch
 	once hello auth reset quit ping echo select readonly readwrite cluster info client config function
-	command unsubscribe punsubscribe pubsub sentinel role wait`)
+	command unsubscribe punsubscribe pubsub sentinel role wait script`)
 
 // call is a command with the word NAME for each name.
 type call struct {

@@ -18,6 +18,9 @@ import (
 // maxViews is how many large reads a node streams at once. Each keeps an old state in memory.
 const maxViews = 4
 
+// maxScriptViews is the same for long read-only scripts. Each takes a core and max_script_bytes.
+const maxScriptViews = 1
+
 // Server serves one listener. It is safe for concurrent use.
 type Server struct {
 	server.Port
@@ -25,6 +28,8 @@ type Server struct {
 	kept    *budget.Budget // see memory.go
 	views   chan struct{}  // holds an element for each store.View in use
 	hub     *pubsub.Hub
+
+	scriptViews chan struct{} // like views
 
 	closing  atomic.Bool
 	blocked  atomic.Int64 // connections in a blocking command
@@ -48,7 +53,7 @@ func New(port server.Port) server.Protocol {
 	s := &Server{
 		Port: port, kept: budget.New(port.Gateway.Budget().Size()),
 		views: make(chan struct{}, maxViews), conns: map[*conn]struct{}{},
-		hub: pubsub.NewHub(port.Gateway.Budget()),
+		hub: pubsub.NewHub(port.Gateway.Budget()), scriptViews: make(chan struct{}, maxScriptViews),
 	}
 	port.Gateway.OnNewMachine(s.listenTo)
 	return s

@@ -162,7 +162,8 @@ func (a *API) renderStored(r api.Result) (webjson.Renderer, *gateway.Error) {
 	}
 	body := fmt.Appendf(nil, `{"index":%d}`, r.Index)
 	if change, err := api.DecodeSettings(r.Reply); err == nil {
-		body, _ = json.Marshal(change.Settings) // it has only numbers
+		shown := a.gateway.Application().ShownSettings(change.Settings)
+		body, _ = json.Marshal(shown) // it has only numbers
 	} else if info, err := statemachine.DecodeSessionInfo(r.Reply); err == nil {
 		body = formatSession(info)
 	} else if status, err := api.DecodeFate(r.Reply); err == nil {

@@ -23,6 +23,8 @@ var settingFields = []struct {
 	{"max_value_bytes", 1, api.MaxRequestBytes}, {"max_sessions", 0, 1 << 53},
 	{"session_ttl_ms", 1, 1 << 53}, {"max_requests_bytes", 1, 1 << 53},
 	{"request_retention_ms", 1, 1 << 53}, {"max_data_bytes", 0, 1 << 53},
+	{"max_script_steps", api.MinScriptSteps, api.MaxScriptSteps},
+	{"max_script_bytes", api.MinScriptBytes, api.MaxScriptBytes},
 }
 
 // changeSettings updates the cluster-wide settings that the body names. The others keep their
@@ -42,8 +44,11 @@ func changeSettings(x *Exchange) {
 				s.maximum)
 		}})
 	}
+	if x.Call.Gateway().Application().IsService() {
+		fields = fields[:api.ServiceSettings]
+	}
 	if x.BeginWrite() && x.noParameters() && x.readObject(fields...) && x.allowQuota(&change) &&
-		x.Do(api.EncodeSettings(nil, change)) {
+		x.allowScriptLimits(&change.Settings) && x.Do(api.EncodeSettings(nil, change)) {
 		x.sendSettings()
 	}
 }
@@ -66,8 +71,25 @@ func (x *Exchange) allowQuota(change *api.SettingsChange) bool {
 	return true
 }
 
+// allowScriptLimits is like allowQuota, for the limits of scripts.
+func (x *Exchange) allowScriptLimits(s *api.Settings) bool {
+	if !s.HasScriptLimits() {
+		return true
+	}
+	e := x.Call.RequireVersion(x.r.Context(), api.ScriptsSince, "A setting for scripts")
+	switch {
+	case e == nil:
+	case s.HasDefaultScriptLimits() && e.Code == api.CodeNeedsUpgrade:
+		*s = s.WithoutScriptLimits()
+	default:
+		x.Fail(e)
+		return false
+	}
+	return true
+}
+
 func (x *Exchange) sendSettings() {
 	current, err := api.DecodeSettings(x.Call.Result.Reply)
 	assert(err == nil, "web: the settings cannot be decoded")
-	x.sendJSON(current.Settings)
+	x.sendJSON(x.Call.Gateway().Application().ShownSettings(current.Settings))
 }

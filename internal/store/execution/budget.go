@@ -18,6 +18,7 @@ type Budget struct {
 	returned int // the bytes that MayReturn has admitted
 
 	Requeued int // the bytes of the items that the command has requeued
+	Scripts  Scripts
 
 	// Stream replaces all limits, for a read that runs beside the log. It may be nil.
 	Stream *Stream
@@ -46,6 +47,9 @@ func (b *Budget) SetLimits(maxCost, room int) {
 	b.maxCost, b.copies, b.returned, b.room = maxCost, maxCost/costPerCopy, 0, room
 	b.members = maxCost / CostPerMember
 }
+
+// Room returns how many more bytes the reply may have.
+func (b *Budget) Room() int { return b.room }
 
 // ResetRoom gives the next step of a transaction the room that it would have alone.
 func (b *Budget) ResetRoom() { b.room = MaxReplyBytes }

@@ -16,6 +16,7 @@ type Execution struct {
 	Values      Values // of the reply to a pop
 	StepReplies Values // the encoded replies to the steps of a Redis transaction
 	StepDecoder Decoder
+	Interpreter any // of scripts; nil until one runs
 }
 
 // Operation is the declaration of one of the store's operations.
@@ -34,6 +35,7 @@ func KindOf(o *Operation) Kind { return Kind(o.Kind &^ statemachine.DialectBit) 
 func (x *Execution) Begin(ctx *statemachine.Context) {
 	x.Editor.Begin(ctx)
 	x.Budget = Budget{allowance: ctx.Allowance, room: MaxReplyBytes}
+	x.Scripts.Trial = ctx.Trial
 }
 
 // End frees the memory of the reply, which must have been encoded.

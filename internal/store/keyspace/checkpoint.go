@@ -20,13 +20,14 @@ type Checkpoint struct {
 	firstFork int // in undoLog.forks
 	journal   journal
 	effect    Effect
+	scripts   scripts
 }
 
 // Checkpoint returns the state as it is now, for one RollBack within the same command.
 func (e *Editor) Checkpoint() Checkpoint {
 	e.undo.saved = 0
 	e.saveSelected()
-	return Checkpoint{len(e.undo.forks) - 1, e.journal, e.Effect}
+	return Checkpoint{len(e.undo.forks) - 1, e.journal, e.Effect, e.scripts}
 }
 
 func (e *Editor) saveSelected() {
@@ -58,7 +59,20 @@ func (e *Editor) RollBack(to Checkpoint) {
 		k.fork()
 	}
 	u.forks, u.saved = slices.Delete(u.forks, to.firstFork, len(u.forks)), 0
-	e.journal, e.Effect = to.journal, to.effect
+	e.journal, e.Effect, e.scripts = to.journal, to.effect, to.scripts
+}
+
+// Release frees the memory of a checkpoint that is no longer needed. Of the earlier checkpoints,
+// only the command's first stays valid.
+func (e *Editor) Release(c Checkpoint) {
+	u, older := &e.undo, numbers(0)
+	for _, f := range u.forks[:c.firstFork] {
+		older |= 1 << f.database
+	}
+	kept := slices.DeleteFunc(u.forks[c.firstFork:], func(f databaseFork) bool {
+		return older&(1<<f.database) != 0
+	})
+	u.forks = u.forks[:c.firstFork+len(kept)]
 }
 
 // Commit notes that the command will not be rolled back.

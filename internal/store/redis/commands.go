@@ -27,7 +27,10 @@ const (
 	Blocking
 	Public     // it needs no token
 	NotInMulti // it is refused in a transaction
+	NotInScript
 )
+
+var flagNames = []string{"readonly", "write", "blocking", "no_auth", "no_multi", "noscript"}
 
 // AllKeys is the KeyPositions of a command whose arguments are all keys.
 var AllKeys = KeyPositions{1, -1, 1}
@@ -94,10 +97,15 @@ func (t Table) LookUp(a [][]byte) (*Command, error) {
 			return nil, unknownCommand([]byte(Excerpt(a[0])+" "+Excerpt(a[1])), a[2:])
 		}
 	}
-	if len(a) < -cmd.Arity || cmd.Arity > 0 && len(a) != cmd.Arity {
+	if !cmd.takes(len(a)) {
 		return nil, WrongArity(cmd.Name)
 	}
 	return cmd, nil
+}
+
+// takes reports whether the command may have so many arguments, with its name.
+func (c *Command) takes(count int) bool {
+	return count == c.Arity || c.Arity <= 0 && count >= -c.Arity
 }
 
 func (c *Command) subcommand(name []byte) *Command {
@@ -112,7 +120,7 @@ func (c *Command) subcommand(name []byte) *Command {
 // Describe writes the command's entry in the reply to COMMAND.
 func (c *Command) Describe(w *resp.Writer) {
 	var names []string
-	for i, name := range []string{"readonly", "write", "blocking", "no_auth", "no_multi"} {
+	for i, name := range flagNames {
 		if c.Flags&(1<<i) != 0 {
 			names = append(names, name)
 		}

@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"math"
+
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -16,6 +18,20 @@ var databaseOperations = since(operation.DatabasesSince,
 // EncodeIn appends the encoded operation with an argument, in a database.
 func EncodeIn(dst []byte, database int, argument any) []byte {
 	return declared.Encode(operation.AppendDatabase(dst, database), argument)
+}
+
+// ParseDatabase returns the argument of SELECT as a database, or why it is none.
+func ParseDatabase(argument []byte) (int, error) {
+	switch n, isInteger := ParseInteger(argument); {
+	case !isInteger:
+		return 0, errNotAnInteger
+	case n < math.MinInt32 || n > math.MaxInt32:
+		return 0, ReplyError("ERR value is out of range, value must between -2147483648 and 2147483647")
+	case n < 0 || n >= operation.Databases:
+		return 0, ReplyError("ERR DB index is out of range")
+	default:
+		return int(n), nil
+	}
 }
 
 // FlushAll is a Flush of every database.

@@ -3,7 +3,8 @@
 //
 // A Command turns its arguments into a Plan: steps, which are encoded Operations, and a Format,
 // which writes their replies as RESP. A connection sends the steps through the log, many at a time
-// in an Exec, and formats the replies afterwards. Execute does all three at once, within an entry.
+// in an Exec, and formats the replies afterwards. A script does all three at once, within an entry:
+// see eval.go, and the files that begin with "script".
 //
 // Each type has a file of operations and a file of commands. families.go lists them.
 package redis

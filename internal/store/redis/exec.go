@@ -70,22 +70,28 @@ func (c *Exec) Written() []string {
 	return slices.Compact(slices.Sorted(slices.Values(writes.Names())))
 }
 
-// WithoutGuard returns an Exec without its guard, the watched names, or nil if it has none.
+// WithoutGuard returns a command without the part in which a retry may differ, or nil if it has
+// none: an Exec without its watched names, or an Eval without its text.
 func WithoutGuard(command []byte) []byte {
-	// Nearly every write comes here, on every node. An Exec has the count of its watched names right
-	// after its kind, so one without them need not be decoded.
-	if len(command) < 2 || command[1] == 0 {
+	// Nearly every write comes here, on every node. The byte after the kind is 0 if that part is
+	// missing, so such a command need not be decoded.
+	if _, rest := operation.SplitDatabase(command); len(rest) < 2 || rest[1] == 0 {
 		return nil
 	}
 	o := declared.Write(command)
-	if o == nil || execution.KindOf(o) != KindExec {
+	if o == nil || o.WithoutGuard == nil {
 		return nil
 	}
 	a, err := o.Decode(command)
-	if err != nil || len(a.(*Exec).Watched) == 0 {
+	if err != nil {
 		return nil
 	}
-	a.(*Exec).Watched = nil
+	switch c := a.(type) {
+	case *Exec:
+		c.Watched = nil
+	case *Eval:
+		c.HasText, c.Text = false, nil
+	}
 	return o.Encode(operation.AppendDatabase(nil, operation.DatabaseOf(command)), a)
 }
 
@@ -115,6 +121,9 @@ func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
 	if c.Pipelined {
 		x.SetLimits(maxPipelineCost, maxPipelineRoom)
 		x.Effect.Pipeline = true
+		if slices.ContainsFunc(c.Steps, isScript) {
+			return scriptPipeline(x, ctx, &c)
+		}
 	}
 	return steps(x, ctx, &c, false)
 }
@@ -140,7 +149,7 @@ func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Repl
 		x.Select(DatabaseOfStep(step, outer))
 		execStep(x, ctx, step, readOnly, &r)
 		if r.Code.ExceedsLimits() {
-			if readOnly || x.Overdrawn(0) {
+			if readOnly || x.Overdrawn(0) || x.Scripts.Stopped && !c.Pipelined {
 				return Reply{Code: r.Code}
 			} else if c.Pipelined {
 				break

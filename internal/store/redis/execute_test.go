@@ -2,77 +2,122 @@ package redis
 
 import (
 	"bytes"
-	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// script runs commands within one entry, and returns their replies with spaces for line ends.
-func script(t *testing.T) func(command string) string {
+// scriptRunner runs scripts on one keyspace, and returns their replies with spaces for line ends.
+func scriptRunner() (*Execution, func(text string, args ...[]byte) string) {
 	x := &Execution{}
 	x.Replace(keyspace.New(), false)
 	ctx := &statemachine.Context{
 		Op: 1, LogTime: 5000, Now: 1_800_000_000_123, Version: api.ClusterVersion,
 		Settings: api.DefaultSettings(),
 	}
-	x.Begin(ctx)
-	SetLimits(x, ctx, Operations.Of(Exec{}))
-	admit := func(o *execution.Operation, step []byte) ([]byte, error) {
-		if bytes.Contains(step, []byte("secret")) {
-			return nil, errors.New("NOPERM " + o.Name)
-		}
-		return step, nil
-	}
-	return func(command string) string {
-		t.Helper()
-		var w resp.Writer
-		Execute(x, ctx, bytes.Fields([]byte(command)), admit, &w)
-		return strings.Join(strings.Fields(string(w.Bytes())), " ")
+	return x, func(text string, args ...[]byte) string {
+		x.Begin(ctx)
+		defer x.Commit()
+		SetLimits(x, ctx, Operations.Of(Eval{}))
+		r := eval(x, ctx, Eval{
+			HasText: true, Text: []byte(text), Digest: DigestOf([]byte(text)), Args: args,
+			Access: Access{Role: operation.Admin},
+		})
+		return strings.Join(strings.Fields(string(r.Values[0])), " ")
 	}
 }
 
-func TestExecute(t *testing.T) {
-	run := script(t)
-	for _, c := range [][2]string{
-		{"set k v EX 10", "+OK"},
-		{"PEXPIRETIME k", ":1800000010123"},
-		{"TIME", "*2 $10 1800000000 $6 123000"},
-		{"RPUSH l a b", ":2"},
-		{"MGET k l none", "*3 $1 v $-1 $-1"},
-		{"BLMOVE l m LEFT LEFT 0", "$1 a"},
-		{"BLMOVE none m LEFT LEFT 0", "$-1"},
-		{"BLPOP none 0", "*-1"},
-		{"SCAN 0 TYPE list", "*2 $1 0 *2 $1 l $1 m"},
-		{"PUBLISH c m", ":0"},
-		{"PUBLISH secret m", "-NOPERM publish"},
-		{"PUBSUB NUMSUB c", "*2 $1 c :0"},
-		{"MEMORY USAGE none", "$-1"},
-		{"INCR l", "-WRONGTYPE Operation against a key holding the wrong kind of value"},
-		{"LINDEX l x", "-ERR value is not an integer or out of range"},
-		{"GET", "-ERR wrong number of arguments for 'get' command"},
-		{"MULTI", "-ERR unknown command 'MULTI', with args beginning with:"},
-		{"MSET k w secret x", "-NOPERM setKeys"},
-		{"GET k", "$1 v"},
+const anyCommand = "return redis.pcall(unpack(ARGV))"
+
+// The steps are a format: see docs/internals/lua.md.
+func TestScriptCommands(t *testing.T) {
+	x, run := scriptRunner()
+	run(anyCommand)
+	for _, c := range []struct {
+		command, reply string
+		steps          int64
+	}{
+		{"set k v EX 10", "+OK", 0},
+		{"PEXPIRETIME k", ":1800000010123", 0},
+		{"TIME", "*2 $10 1800000000 $6 123000", 0},
+		{"RPUSH l a b", ":2", 0},
+		{"MGET k l none", "*3 $1 v _ _", 0},
+		{"LMOVE l m LEFT LEFT", "$1 a", 0},
+		{"BLMPOP 0 1 none LEFT", "_", 0},
+		{"BLPOP none 0", "-ERR This Redis command is not allowed from script", 0},
+		{"SCAN 0 TYPE list", "*2 $1 0 *2 $1 l $1 m", 0},
+		{"ZADD z 1 a 1e-300 b", ":2", 0},
+		{"PUBLISH c m", ":0", 0},
+		{"PUBSUB NUMSUB c", "*2 $1 c :0", 0},
+		{"MEMORY USAGE none", "_", 0},
+		{"INCR l", "-WRONGTYPE Operation against a key holding the wrong kind of value", 0},
+		{"LINDEX l x", "-ERR value is not an integer or out of range", 0},
+		{"GET", "-ERR Wrong number of args calling Redis command from script", 0},
+		{"SORT l", "-ERR Unknown Redis command called from script", 0},
+		{"SELECT 1", "+OK", 0},
+		{"GET k", "$1 v", 0},
 	} {
-		if got := run(c[0]); got != c[1] {
-			t.Errorf("%s: got %q, want %q", c[0], got, c[1])
+		got := run(anyCommand, bytes.Fields([]byte(c.command))...)
+		if got != c.reply || x.Scripts.Steps != c.steps {
+			t.Errorf("%s: got %q in %d steps, want %q in %d", c.command, got, x.Scripts.Steps, c.reply,
+				c.steps)
 		}
 	}
 }
 
-func TestExecuteAnswersEveryCommand(t *testing.T) {
-	run := script(t)
+func TestScriptAnswersEveryCommand(t *testing.T) {
+	_, run := scriptRunner()
 	for _, cmd := range Commands {
 		for count := range 7 {
-			if command := cmd.Name + strings.Repeat(" 1", count); run(command) == "" {
-				t.Errorf("%s has no reply", command)
+			for _, text := range []string{anyCommand, "redis.setresp(3) " + anyCommand} {
+				command := cmd.Name + strings.Repeat(" 1", count)
+				if got := run(text, bytes.Fields([]byte(command))...); strings.Contains(got, "undone") {
+					t.Errorf("%s: %s", command, got)
+				}
 			}
 		}
+	}
+}
+
+func TestScriptIsUndoneAfterAPanic(t *testing.T) {
+	scriptTable["bug"] = data("bug", 1, 0, noKeys, func(*Plan, [][]byte) { panic("a bug") })
+	defer delete(scriptTable, "bug")
+	_, run := scriptRunner()
+	got := run("redis.call('set', 'k', 1) pcall(redis.call, 'bug')")
+	if after := run("return redis.call('get', 'k')"); got != "-"+string(errInterpreter) ||
+		after != "_" {
+		t.Errorf("the script got %s, and left %s", got, after)
+	}
+}
+
+// BenchmarkScriptLimit times endless loops of commands up to the default limits. All should take
+// about as long.
+func BenchmarkScriptLimit(b *testing.B) {
+	x, run := scriptRunner()
+	for part := range 10 {
+		run(`for i = ARGV[1] * 5000, ARGV[1] * 5000 + 4999 do
+			redis.call('set', 'k' .. i, i) redis.call('rpush', 'l', i) redis.call('sadd', 's', i)
+			redis.call('zadd', 'z', i / 7, i) redis.call('xadd', 'x', '*', 'f', i)
+			redis.call('hset', 'h', i % 120, i) end`, fmt.Append(nil, part))
+	}
+	for _, command := range []string{
+		"'ping'", "'nothing'", "'get','k'..i%50000", "'set','n'..i,i,'ex',i", "'lpush','n'..i,i",
+		"'hget','h',119", "'hset','h',119,i", "'hgetall','h'", "'hset','n'..i,1,1", "'zadd','z',i%977,i",
+		"'zrange','z',0,999,'withscores'", "'zunionstore','u',1,'z'", "'sinter','s','s'",
+		"'lrange','l',0,999", "'lpos','l','x'", "'linsert','l','after',25000,1", "'xadd','x','*',1,1",
+		"'xrange','x','-','+','count',99", "'keys','*x*y'", "'scan',0,'count',1", "'scan',i",
+		"'incrbyfloat','f',0.1", "'publish','c',i", "'flushall'", "'srandmember','s',999",
+	} {
+		b.Run(command, func(b *testing.B) {
+			for b.Loop() {
+				run("for i = 1, 1e9 do redis.pcall(" + command + ") end")
+			}
+			b.ReportMetric(float64(x.Scripts.Steps), "steps")
+		})
 	}
 }

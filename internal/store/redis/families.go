@@ -21,6 +21,7 @@ var families = []family{
 	{streamOperations, streamCommands},
 	{nameOperations, nameCommands},
 	{pubsubOperations, pubsubCommands},
+	{scriptOperations, scriptCommands},
 	{execOperations, nil},
 	{databaseOperations, nil},
 	{Routed, nil},

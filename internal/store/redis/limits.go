@@ -27,8 +27,11 @@ const (
 func SetLimits(x *Execution, ctx *statemachine.Context, o *execution.Operation) {
 	maxCost := MaxWriteCost
 	if o.Read {
-		maxCost = maxReadCost
+		maxCost, x.Scripts.Trial = maxReadCost, true
 	}
-	oneValue := int(min(ctx.Settings.MaxValueBytes, api.MaxRequestBytes)) + keyspace.TouchCost
-	x.SetLimits(maxCost, max(execution.MaxReplyBytes, oneValue))
+	x.SetLimits(maxCost, max(execution.MaxReplyBytes, roomForOneValue(ctx)))
+}
+
+func roomForOneValue(ctx *statemachine.Context) int {
+	return int(min(ctx.Settings.MaxValueBytes, api.MaxRequestBytes)) + keyspace.TouchCost
 }

@@ -258,9 +258,13 @@ func planTime(p *Plan, _ [][]byte) {
 	p.Step(Clock{}, func(f *Formatter) {
 		if r := f.Next(); !f.Failed(r) {
 			_, ms := f.now(r.Object)
-			f.Array(2)
-			f.String(strconv.FormatInt(ms/1000, 10))
-			f.String(strconv.FormatInt(ms%1000*1000, 10))
+			f.time(ms)
 		}
 	})
+}
+
+func (f *Formatter) time(ms int64) {
+	f.Array(2)
+	f.String(strconv.FormatInt(ms/1000, 10))
+	f.String(strconv.FormatInt(ms%1000*1000, 10))
 }

@@ -79,6 +79,7 @@ const (
 	frees trait = 1 << iota
 	returnsValues
 	adminOnly
+	scripted
 )
 
 type argument[In any] interface {
@@ -90,6 +91,7 @@ func description(name string, traits trait) operation.Description {
 	d := operation.Description{
 		Name: name, Dialect: true, MinVersion: Since, Reply: []string{"size", "values", "index"},
 		Frees: traits&frees != 0, ReturnsValues: traits&returnsValues != 0,
+		Scripted: traits&scripted != 0,
 	}
 	if traits&adminOnly != 0 {
 		d.Role = operation.Admin
@@ -133,7 +135,8 @@ func init() {
 	declared = Operations
 	exec, move := Operations.Of(Exec{}), Operations.Of(Move{})
 	exec.Reply = []string{"succeeded", "results", "index"}
-	exec.WithoutGuard = WithoutGuard
+	exec.WithoutGuard, Operations.Of(Eval{}).WithoutGuard = WithoutGuard, WithoutGuard
+	Operations.Of(ReadEval{}).Scripted = true
 	move.Frees = false // it may create a list
 	move.Awaited = func(command []byte) []string { return move.Names(command)[:1] }
 }

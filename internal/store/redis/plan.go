@@ -15,6 +15,8 @@ import (
 type Caller interface {
 	// AddStep adds an operation to the command, or returns why the caller may not use it.
 	AddStep(o *execution.Operation, argument any) error
+	// Access returns what the caller's token allows.
+	Access() Access
 	// CheckValue returns an error if a value of this size cannot be stored.
 	CheckValue(bytes int) error
 	// UnixMs returns the wall-clock time.
@@ -30,6 +32,7 @@ type Plan struct {
 	Caller   Caller
 	Name     string // of the command, in lower case
 	MayBlock bool   // the caller can wait for an item
+	InScript bool
 
 	Format Format
 	Blocks bool  // the command waits until there is an item, if MayBlock

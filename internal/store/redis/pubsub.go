@@ -94,11 +94,8 @@ func planPublish(p *Plan, a [][]byte) {
 	})
 }
 
-// Receivers returns 0: what an entry does cannot depend on the subscribers of a node.
-func (*direct) Receivers() int { return 0 }
-
-// directPubSub is PUBSUB for Execute, which sees no subscribers. A connection has its own.
-var directPubSub = Container("pubsub",
+// scriptPubSub is PUBSUB for a script, which sees no subscribers. A connection has its own.
+var scriptPubSub = Container("pubsub",
 	data("pubsub|channels", -2, 0, noKeys, func(p *Plan, _ [][]byte) {
 		p.Format = func(f *Formatter) { f.Array(0) }
 	}),

@@ -16,11 +16,14 @@ const MaxStreams = 10_000
 
 // planXRead plans XREAD [COUNT count] [BLOCK ms] STREAMS key… id…
 func planXRead(p *Plan, a [][]byte) {
-	q, waitMs := ReadStreams{}, int64(0)
+	name, q, waitMs := a[0], ReadStreams{}, int64(0)
 	for a = a[1:]; p.Err == nil && (len(a) < 2 || !Is(a[0], "streams")); a = a[min(2, len(a)):] {
 		switch {
 		case len(a) > 1 && Is(a[0], "count"):
 			q.Count = uint64(max(p.Integer(a[1]), 0))
+		case len(a) > 1 && Is(a[0], "block") && p.InScript:
+			p.Fail(ReplyError("ERR " + string(name) +
+				" command is not allowed with BLOCK option from scripts"))
 		case len(a) > 1 && Is(a[0], "block"):
 			waitMs = p.timeoutMs(a[1])
 		case len(a) > 2 && Is(a[0], "group"), len(a) > 0 && Is(a[0], "noack"):

@@ -18,6 +18,7 @@ type View struct {
 func NewView(x *Execution, ctx *statemachine.Context) *View {
 	v := &View{ctx: statemachine.Context{
 		Op: ctx.Op, LogTime: ctx.LogTime, Now: ctx.Now, Version: ctx.Version,
+		Settings: ctx.Settings, ReadTime: ctx.ReadTime, ClockFloor: ctx.ClockFloor,
 	}}
 	v.x.Replace(x.Freeze(), false)
 	v.x.Begin(&v.ctx)
@@ -34,6 +35,7 @@ func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) 
 		return Reply{Code: execution.BadRequest}
 	}
 	v.x.Select(operation.DatabaseOf(query))
+	v.x.SetLimits(0, max(execution.MaxReplyBytes, roomForOneValue(&v.ctx))) // for a script
 	v.x.Stream = &execution.Stream{Each: each, Stopped: stopped}
 	return o.Do(&v.x, &v.ctx, a)
 }

@@ -1,0 +1,30 @@
+package execution
+
+// Scripts is what the scripts of one request have used.
+type Scripts struct {
+	// Trial gives the scripts only a few steps, so that they cannot delay other clients for long. One
+	// that reaches any limit sets Stopped, and is not undone by itself: a write is then refused whole,
+	// a pipeline ends before that script, and a read is answered from a view.
+	Trial, Stopped bool
+	Changed        bool // the last script has changed something
+
+	Steps       int64 // all, with those of compiling
+	SharedSteps int64 // those that count towards the limit which the scripts of a MULTI share
+	Written     int64 // bytes
+
+	maxMembers, maxCopies int // of the current operation
+}
+
+// BeginInScript gives an operation of a script limits of its own, and a Cost of 0. The caller must
+// restore Budget and Cost after the script.
+func (x *Execution) BeginInScript(maxCost, members, room int) {
+	x.Values.Reset()
+	x.Cost, x.allowance, x.returned, x.Stream = 0, 0, 0, nil
+	x.maxCost, x.copies, x.members, x.room = maxCost, min(maxCost, 2*MaxReplyBytes), members, room
+	x.Scripts.maxMembers, x.Scripts.maxCopies = x.members, x.copies
+}
+
+// UsedInScript returns what MayTouch and MayCopy have admitted since BeginInScript.
+func (b *Budget) UsedInScript() (members, copied int) {
+	return b.Scripts.maxMembers - b.members, b.Scripts.maxCopies - b.copies
+}

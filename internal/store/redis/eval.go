@@ -1,0 +1,200 @@
+package redis
+
+import (
+	"crypto/sha1"
+	"encoding/hex"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/lua"
+)
+
+// The kinds of the operations on scripts.
+const (
+	kindEval         execution.Kind = 115
+	kindReadEval     execution.Kind = 116
+	kindLoadScript   execution.Kind = 117
+	kindFindScripts  execution.Kind = 118
+	kindFlushScripts execution.Kind = 119
+)
+
+var scriptOperations = since(api.ScriptsSince,
+	declareWrite(kindEval, "eval", eval, returnsValues|scripted),
+	declareRead(kindReadEval, "readEval", readEval),
+	declareWrite(kindLoadScript, "loadScript", loadScript, returnsValues|scripted),
+	declareRead(kindFindScripts, "findScripts", findScripts),
+	declareWrite(kindFlushScripts, "flushScripts", flushScripts, frees|adminOnly),
+)
+
+// Eval runs a script, and stores its text. Reply.Values has the reply in RESP3, which may be an
+// error. The code is NoSuchKey if the script is unknown, and TooCostly if it must be sent again
+// with more steps: see execution.Scripts.
+type Eval struct {
+	noFields
+	HasText    bool
+	Text       []byte
+	Digest     string // DigestOf the text
+	Keys, Args [][]byte
+	Access
+}
+
+// Access is what the caller's token allows. It holds for each command of a script.
+type Access struct {
+	Role   operation.Role
+	Prefix string
+}
+
+// Record is its encoding.
+func (c *Eval) Record(r *codec.Record) {
+	r.Bool(&c.HasText)
+	r.Bytes(&c.Text)
+	r.String(&c.Digest)
+	r.Values(&c.Keys)
+	r.Values(&c.Args)
+	r.Byte((*byte)(&c.Role))
+	r.String(&c.Prefix)
+}
+
+// Names returns the declared keys, without the empty ones that libraries pass as placeholders. The
+// script may touch others.
+func (c *Eval) Names() []string {
+	return slices.DeleteFunc(namesOf(c.Keys), func(name string) bool { return name == "" })
+}
+
+// ReadEval is an Eval that may not write, and does not store its text.
+type ReadEval struct{ Eval }
+
+// DigestOf returns the name of a script: the SHA-1 of its text, in lower-case hexadecimal.
+func DigestOf(text []byte) string {
+	sum := sha1.Sum(text)
+	return hex.EncodeToString(sum[:])
+}
+
+func eval(x *Execution, ctx *statemachine.Context, c Eval) Reply {
+	return evaluate(x, ctx, &c, false)
+}
+
+func readEval(x *Execution, ctx *statemachine.Context, q ReadEval) Reply {
+	return evaluate(x, ctx, &q.Eval, true)
+}
+
+func evaluate(x *Execution, ctx *statemachine.Context, c *Eval, readOnly bool) Reply {
+	if c.Role > operation.Admin {
+		return Reply{Code: execution.BadRequest}
+	} else if !mayBegin(x, ctx, runSteps) {
+		return stopped(x, errRequestSteps)
+	}
+	script := x.Script(c.Digest)
+	if script == nil {
+		if !c.HasText {
+			return Reply{Code: execution.NoSuchKey}
+		}
+		var failure Reply
+		if script, failure = newScript(x, ctx, c.Text); script == nil {
+			return failure
+		} else if !readOnly {
+			x.StoreScript(script)
+			x.Scripts.Changed = true
+		}
+	}
+	return interpreterOf(x).run(ctx, script, c, readOnly)
+}
+
+// newScript compiles a text at the expense of the request. If it returns nil, failure is the reply.
+func newScript(x *Execution, ctx *statemachine.Context, text []byte) (
+	_ *keyspace.Script, failure Reply,
+) {
+	if len(text) > keyspace.MaxScriptBytes {
+		return nil, errorReply(x, errLongScript)
+	} else if !mayBegin(x, ctx, lua.CompileCost(len(text)).Steps) {
+		return nil, stopped(x, errRequestSteps)
+	}
+	script := &keyspace.Script{Digest: DigestOf(text), Text: string(text)}
+	if err := Compile(script); err != nil {
+		return nil, errorReply(x, err)
+	}
+	return script, Reply{}
+}
+
+func errorReply(x *Execution, err error) Reply {
+	var w resp.Writer
+	w.Error(err.Error())
+	return encodedReply(x, w.Bytes())
+}
+
+func encodedReply(x *Execution, encoded []byte) Reply {
+	x.Fits(len(encoded), 0)
+	return Reply{Values: x.Values.Only(encoded)}
+}
+
+// LoadScript stores a script as the newest. Its reply is like that of Eval, and has the digest.
+type LoadScript struct {
+	noNames
+	Text []byte
+}
+
+// Record is its encoding.
+func (c *LoadScript) Record(r *codec.Record) { r.Bytes(&c.Text) }
+
+func loadScript(x *Execution, ctx *statemachine.Context, c LoadScript) (r Reply) {
+	if !mayBegin(x, ctx, runSteps+int64(len(c.Text)/hashedPerStep)) {
+		return stopped(x, errRequestSteps)
+	}
+	script := x.Script(DigestOf(c.Text))
+	if script == nil {
+		if script, r = newScript(x, ctx, c.Text); script == nil {
+			return r
+		}
+	}
+	x.StoreScript(script)
+	var w resp.Writer
+	w.String(script.Digest)
+	return encodedReply(x, w.Bytes())
+}
+
+// FindScripts asks which scripts are stored. Reply.Values has "1" or "0" for each digest, and
+// Reply.Size is the number of all scripts.
+type FindScripts struct {
+	noNames
+	Digests [][]byte // in any case
+}
+
+// Record is its encoding.
+func (c *FindScripts) Record(r *codec.Record) { r.Values(&c.Digests) }
+
+func findScripts(x *Execution, _ *statemachine.Context, q FindScripts) Reply {
+	r := Reply{Size: uint64(x.ScriptCount())}
+	for _, digest := range q.Digests {
+		found := "0"
+		if x.Script(Lowered(digest)) != nil {
+			found = "1"
+		}
+		if !x.Emit(&r, found) {
+			return Reply{Code: execution.ResultsTooLarge}
+		}
+	}
+	return r
+}
+
+// FlushScripts deletes all scripts.
+type FlushScripts struct{ noNames }
+
+// Record is its encoding.
+func (*FlushScripts) Record(*codec.Record) {}
+
+func flushScripts(x *Execution, _ *statemachine.Context, _ FlushScripts) Reply {
+	x.FlushScripts()
+	return Reply{}
+}
+
+// noNames is embedded in the arguments that touch no object, so any prefix allows them.
+type noNames struct{ noFields }
+
+// Names returns nothing.
+func (noNames) Names() []string { return nil }

@@ -1,0 +1,110 @@
+package redis
+
+import (
+	"crypto/sha1"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+var scriptCommands = []*Command{
+	data("eval", -3, Writes|NotInScript, noKeys, planEval(true, false)),
+	data("evalsha", -3, Writes|NotInScript, noKeys, planEval(false, false)),
+	data("eval_ro", -3, Reads|NotInScript, noKeys, planEval(true, true)),
+	data("evalsha_ro", -3, Reads|NotInScript, noKeys, planEval(false, true)),
+	Container("script",
+		data("script|load", 3, Writes|NotInScript, noKeys, planScriptLoad),
+		data("script|exists", -3, Reads|NotInScript, noKeys, planScriptExists),
+		data("script|flush", -2, Writes|NotInScript, noKeys, planScriptFlush),
+		data("script|kill", 2, NotInScript, noKeys, planScriptKill),
+		data("script|help", 2, NotInScript, noKeys, planScriptHelp)),
+}
+
+const errNoScript ReplyError = "NOSCRIPT No matching script. Please use EVAL."
+
+var errLongScript = ReplyError(fmt.Sprintf("ERR a script may have at most %d bytes",
+	keyspace.MaxScriptBytes))
+
+// planEval plans EVAL script numkeys [key…] [arg…], and its relatives. The script of a caller who
+// may only read is always a read.
+func planEval(hasText, readOnly bool) PlanFunc {
+	return func(p *Plan, a [][]byte) {
+		c := Eval{HasText: hasText, Access: p.Caller.Access()}
+		if hasText {
+			c.Text, c.Digest = p.script(a[1]), DigestOf(a[1])
+		} else if c.Digest = Lowered(a[1]); len(a[1]) != 2*sha1.Size {
+			p.Fail(errNoScript)
+		}
+		switch keys := p.Integer(a[2]); {
+		case keys < 0:
+			p.Fail(ReplyError("ERR Number of keys can't be negative"))
+		case keys > int64(len(a)-3):
+			p.Fail(ReplyError("ERR Number of keys can't be greater than number of args"))
+		default:
+			c.Keys, c.Args = a[3:3+keys], a[3+keys:]
+		}
+		if readOnly || c.Role == operation.Reader {
+			p.Step(ReadEval{c}, formatScriptReply)
+		} else {
+			p.Step(c, formatScriptReply)
+		}
+	}
+}
+
+func (p *Plan) script(text []byte) []byte {
+	if len(text) > keyspace.MaxScriptBytes {
+		p.Fail(errLongScript)
+	}
+	return text
+}
+
+func formatScriptReply(f *Formatter) {
+	switch r := f.Next(); {
+	case f.Failed(r):
+	case r.Code == execution.NoSuchKey:
+		f.Error(string(errNoScript))
+	default:
+		f.Convert(r.Values[0])
+	}
+}
+
+func planScriptLoad(p *Plan, a [][]byte) {
+	p.Step(LoadScript{Text: p.script(a[2])}, formatScriptReply)
+}
+
+func planScriptExists(p *Plan, a [][]byte) {
+	p.Step(FindScripts{Digests: a[2:]}, func(f *Formatter) {
+		if !f.Failed(f.Next()) {
+			f.array(writeDecimal)
+		}
+	})
+}
+
+func planScriptFlush(p *Plan, a [][]byte) {
+	if len(a) > 3 || len(a) == 3 && !Is(a[2], "sync") && !Is(a[2], "async") {
+		p.Fail(ReplyError("ERR SCRIPT FLUSH only support SYNC|ASYNC option"))
+	}
+	p.Step(FlushScripts{}, formatOK)
+}
+
+func planScriptKill(p *Plan, _ [][]byte) {
+	p.Fail(ReplyError("NOTBUSY No scripts in execution right now."))
+}
+
+var scriptHelp = []string{
+	"SCRIPT LOAD <script>: store a script on all nodes, and return its SHA-1 for EVALSHA.",
+	"SCRIPT EXISTS <sha1> [<sha1> ...]: return 1 for each script that is stored, otherwise 0.",
+	"SCRIPT FLUSH [ASYNC|SYNC]: delete all stored scripts.",
+	"SCRIPT KILL: has no effect, because a script ends by itself at max-script-steps.",
+}
+
+func planScriptHelp(p *Plan, _ [][]byte) {
+	p.Format = func(f *Formatter) {
+		f.Array(len(scriptHelp))
+		for _, line := range scriptHelp {
+			f.Status(line)
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package redis
+
+import (
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/lua"
+)
+
+// interpreter runs the scripts of one Execution. Between two runs it keeps only empty memory.
+type interpreter struct {
+	x     *Execution
+	state *lua.State
+
+	out     resp.Writer // the reply of the script
+	replies resp.Writer // that of a command; redis.setresp sets its protocol
+	command scriptCommand
+
+	scriptRun
+}
+
+// scriptRun is the state of one run.
+type scriptRun struct {
+	ctx      *statemachine.Context
+	access   Access
+	readOnly bool
+	limits   lua.Cost
+	maxReply int                  // bytes
+	undo     *keyspace.Checkpoint // nil before the first write, and in a trial
+}
+
+func interpreterOf(x *Execution) *interpreter {
+	in, ok := x.Interpreter.(*interpreter)
+	if !ok {
+		in = &interpreter{x: x, state: lua.NewState(globals), out: resp.Writer{RESP3: true}}
+		in.state.Host, in.command.interpreter, x.Interpreter = in, in, in
+	}
+	return in
+}
+
+// run runs a script. One that fails keeps its writes, unless it has reached a limit.
+func (in *interpreter) run(
+	ctx *statemachine.Context, script *keyspace.Script, c *Eval, readOnly bool,
+) Reply {
+	x, p := in.x, script.Compiled.(*program)
+	if readOnly && p.hasShebang && !p.noWrites && c.Role > operation.Reader {
+		return errorReply(x,
+			ReplyError("ERR Can not execute a script with write flag using *_ro command."))
+	}
+	in.scriptRun = scriptRun{
+		ctx: ctx, access: c.Access, readOnly: readOnly || p.noWrites, limits: limitsOfRun(x, ctx),
+		maxReply: x.Room(),
+	}
+	if x.Effect.Pipeline {
+		in.maxReply = maxPipelineRoom
+	}
+	in.state.Seed = statemachine.Mix(statemachine.Mix(ctx.Op, ctx.ReadTime), uint64(x.Scripts.Steps))
+	defer in.release()
+
+	// The commands of a script count as steps, and not towards the limits of the request.
+	budget, cost, database := x.Budget, x.Cost, x.Database()
+	limit := in.interpret(p, c)
+	budget.Scripts = x.Scripts
+	x.Budget, x.Cost = budget, cost
+	used := in.state.Used().Steps
+	x.Scripts.Steps += used
+	x.Scripts.SharedSteps += max(used-ownSteps, 0)
+
+	if in.undo != nil && limit != nil {
+		x.RollBack(*in.undo)
+	} else if in.undo != nil {
+		x.Release(*in.undo)
+	}
+	if x.Select(database); limit != nil {
+		return stopped(x, explainLimit(limit, in.limits, ctx.Settings))
+	}
+	return encodedReply(x, in.out.Bytes())
+}
+
+// interpret writes the script's result or error to in.out, or returns the limit that has ended it.
+func (in *interpreter) interpret(p *program, c *Eval) (limit error) {
+	// A panic would end every node, and again at every restart.
+	defer func() {
+		if recover() != nil {
+			limit, in.x.Interpreter = errInterpreter, nil
+		}
+	}()
+	s := in.state
+	return s.Run(in.limits, func() {
+		s.SetGlobal("KEYS", listOf(s, c.Keys))
+		s.SetGlobal("ARGV", listOf(s, c.Args))
+		var result lua.Value
+		if failure := s.Try(func() { result = s.Call(p.main) }); failure != nil {
+			in.writeFailure(failure, c.Digest)
+		} else {
+			in.writeValue(result, 0)
+		}
+		in.reserve(0)
+	})
+}
+
+// release ends a run. The bytes of its reply stay valid until the next run.
+func (in *interpreter) release() {
+	in.out.Reset()
+	in.command.release()
+	in.scriptRun, in.replies.RESP3 = scriptRun{}, false
+}
+
+// beforeWrite makes sure that the script can be undone.
+func (in *interpreter) beforeWrite() {
+	m := &in.x.Scripts
+	if m.Changed = true; !m.Trial && in.undo == nil {
+		in.undo = new(in.x.Checkpoint())
+		m.Steps += checkpointSteps
+	}
+}
+
+// countWritten counts bytes that outlive the run.
+func (in *interpreter) countWritten(bytes int) {
+	m := &in.x.Scripts
+	if m.Written += int64(bytes); m.Written > max(minWrittenBytes, in.limits.Bytes/2) {
+		in.state.Abort(errWritten)
+	}
+}

@@ -1,0 +1,146 @@
+package redis
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/store/lua"
+	"github.com/drystone-store/drystone/internal/store/lua/library"
+	"github.com/drystone-store/drystone/internal/store/lua/portable"
+)
+
+// globals is what a script finds defined. It never changes.
+var globals *lua.Globals
+
+// The highest log level, and all flags of redis.set_repl.
+const logWarning, replicateAll = 3, 3
+
+func init() {
+	constant := func(results ...lua.Value) lua.Value {
+		return lua.Func(func(s *lua.State) { s.Push(results...) })
+	}
+	fields := library.Globals()
+	fields["KEYS"], fields["ARGV"] = lua.False, lua.False // each run sets them
+	fields["redis"] = lua.Frozen(lua.Fields{
+		"call": lua.Func(luaCall), "pcall": lua.Func(luaProtectedCall),
+		"error_reply": lua.Func(luaErrorReply), "status_reply": lua.Func(luaStatusReply),
+		"sha1hex": lua.Func(luaSHA1), "log": lua.Func(luaLog), "setresp": lua.Func(luaSetProtocol),
+		"set_repl": lua.Func(luaSetReplication), "acl_check_cmd": lua.Func(luaCheckCommand),
+		"replicate_commands": constant(lua.True), "breakpoint": constant(lua.False), "debug": constant(),
+
+		"LOG_DEBUG": lua.Int(0), "LOG_VERBOSE": lua.Int(1), "LOG_NOTICE": lua.Int(2),
+		"LOG_WARNING": lua.Int(logWarning), "REPL_NONE": lua.Int(0), "REPL_AOF": lua.Int(1),
+		"REPL_SLAVE": lua.Int(2), "REPL_REPLICA": lua.Int(2), "REPL_ALL": lua.Int(replicateAll),
+		"REDIS_VERSION": lua.String("7.0.0"), "REDIS_VERSION_NUM": lua.Int(7 << 16),
+	}).Value()
+	globals = lua.NewGlobals(fields)
+}
+
+func raise(s *lua.State, text string) { s.Raise(tagged(s, "err", lua.String(text))) }
+
+// callCommand executes the command in the arguments, and returns its reply.
+func callCommand(s *lua.State) (reply lua.Value, failed bool) {
+	in := s.Host.(*interpreter)
+	in.command.execute()
+	reply, _ = readValue(s, in.replies.Bytes())
+	return reply, in.replies.Bytes()[0] == '-'
+}
+
+func luaCall(s *lua.State) {
+	reply, failed := callCommand(s)
+	if failed {
+		s.Raise(reply)
+	}
+	s.Push(reply)
+}
+
+func luaProtectedCall(s *lua.State) {
+	reply, _ := callCommand(s)
+	s.Push(reply)
+}
+
+// luaCheckCommand returns whether the caller's token allows a command.
+func luaCheckCommand(s *lua.State) {
+	c := &s.Host.(*interpreter).command
+	if err := c.readArguments(); err != nil {
+		raise(s, err.Error())
+	}
+	err := c.makePlan()
+	if err == errUnknownInScript {
+		raise(s, "ERR Invalid command passed to redis.acl_check_cmd()")
+	}
+	_, denied := err.(permissionError)
+	s.Push(lua.Bool(!denied))
+}
+
+// onlyString returns the only argument. Unless that is a string, it pushes an error as the result.
+func onlyString(s *lua.State) (text string, ok bool) {
+	if text, ok = s.Arg(1).AsString(); !ok || s.NumArgs() != 1 {
+		s.Push(tagged(s, "err", lua.String("ERR wrong number or type of arguments")))
+		return "", false
+	}
+	return text, true
+}
+
+func luaStatusReply(s *lua.State) {
+	if _, ok := onlyString(s); ok {
+		s.Push(tagged(s, "ok", s.Arg(1)))
+	}
+}
+
+// luaErrorReply returns an error. A text of one word gets the code ERR.
+func luaErrorReply(s *lua.State) {
+	if text, ok := onlyString(s); ok {
+		s.AllocString(len(text))
+		code, message, hasCode := strings.Cut(strings.TrimPrefix(beforeZero(text), "-"), " ")
+		if !hasCode {
+			code, message = "ERR", code
+		}
+		s.Push(tagged(s, "err", lua.String(code+" "+strings.Trim(message, "\r\n"))))
+	}
+}
+
+func luaSHA1(s *lua.State) {
+	if s.NumArgs() != 1 {
+		raise(s, "ERR wrong number of arguments")
+	}
+	text, _ := s.ToString(s.Arg(1))
+	s.Step(commandSteps + len(text)/hashedPerStep)
+	s.Push(s.NewString(DigestOf([]byte(text))))
+}
+
+// luaLog checks its arguments and logs nothing: every node would, and again at each restart.
+func luaLog(s *lua.State) {
+	switch level, ok := integerArgument(s); {
+	case s.NumArgs() < 2:
+		raise(s, "ERR redis.log() requires two arguments or more.")
+	case !ok:
+		raise(s, "ERR First argument must be a number (log level).")
+	case level < 0 || level > logWarning:
+		raise(s, "ERR Invalid debug level.")
+	}
+}
+
+func luaSetProtocol(s *lua.State) {
+	version, _ := integerArgument(s)
+	if s.NumArgs() != 1 {
+		raise(s, "ERR redis.setresp() requires one argument.")
+	} else if version != 2 && version != 3 {
+		raise(s, "ERR RESP version must be 2 or 3.")
+	}
+	s.Host.(*interpreter).replies.RESP3 = version == 3
+}
+
+// luaSetReplication only checks its argument: every write is replicated.
+func luaSetReplication(s *lua.State) {
+	if flags, _ := integerArgument(s); s.NumArgs() != 1 {
+		raise(s, "ERR redis.set_repl() requires two arguments.")
+	} else if flags&^replicateAll != 0 {
+		raise(s, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
+	}
+}
+
+// integerArgument returns the first argument, or 0 and false if it is not a number.
+func integerArgument(s *lua.State) (int64, bool) {
+	n, ok := s.ToNumber(s.Arg(1))
+	return portable.Int64(n), ok
+}

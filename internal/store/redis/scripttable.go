@@ -1,0 +1,74 @@
+package redis
+
+import (
+	"slices"
+	"strings"
+)
+
+// scriptTable has the commands of a script: those on data, and its own forms of a connection's.
+// It decides what an entry does, so a new command or option must be hidden from scripts until its
+// cluster version.
+var scriptTable Table
+
+// notInScripts has the other commands of a connection. They depend on it, or on its node.
+const notInScripts = `multi exec discard watch unwatch once hello auth reset quit readonly readwrite
+	cluster info client config function command subscribe unsubscribe psubscribe punsubscribe
+	sentinel role wait`
+
+func init() {
+	scriptTable = NewTable(slices.Concat(Commands, []*Command{
+		data("ping", -1, 0, noKeys, planScriptPing),
+		data("echo", 2, 0, noKeys, planScriptPing),
+		data("select", 2, 0, noKeys, planScriptSelect),
+		data("time", 1, 0, noKeys, planScriptTime),
+		scriptPubSub,
+	}))
+	for name := range strings.FieldsSeq(notInScripts) {
+		scriptTable[name] = &Command{Name: name, Arity: -1, Flags: NotInScript}
+	}
+}
+
+const errUnknownInScript ReplyError = "ERR Unknown Redis command called from script"
+
+// lookUpInScript is Table.LookUp with the errors that a script gets.
+func lookUpInScript(a [][]byte) (*Command, error) {
+	cmd := scriptTable.Named(a[0])
+	if cmd != nil && cmd.Subcommands != nil && len(a) > 1 {
+		cmd = cmd.subcommand(a[1])
+	}
+	switch {
+	case cmd == nil:
+		return nil, errUnknownInScript
+	case !cmd.takes(len(a)):
+		return nil, ReplyError("ERR Wrong number of args calling Redis command from script")
+	case cmd.Flags&NotInScript != 0:
+		return nil, ReplyError("ERR This Redis command is not allowed from script")
+	}
+	return cmd, nil
+}
+
+// planScriptPing plans PING and ECHO.
+func planScriptPing(p *Plan, a [][]byte) {
+	switch len(a) {
+	case 1:
+		p.Format = func(f *Formatter) { f.Status("PONG") }
+	case 2:
+		p.Format = func(f *Formatter) { f.Bulk(a[1]) }
+	default:
+		p.Fail(WrongArity(p.Name))
+	}
+}
+
+// planScriptSelect plans SELECT, which lasts until the script ends.
+func planScriptSelect(p *Plan, a [][]byte) {
+	database, err := ParseDatabase(a[1])
+	p.Fail(err)
+	p.Format = func(f *Formatter) {
+		p.Caller.(*scriptCommand).x.Select(database)
+		f.Status("OK")
+	}
+}
+
+func planScriptTime(p *Plan, _ [][]byte) {
+	p.Format = func(f *Formatter) { f.time(int64(p.Caller.(*scriptCommand).ctx.SteadyNow())) }
+}
