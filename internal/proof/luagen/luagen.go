@@ -30,8 +30,8 @@ const (
 func Program(seed uint64) string { return generate(seed, "@statement") }
 
 // Unrestricted returns a program that also observes what Lua leaves open: the order of pairs, the
-// names of tables, unseeded random numbers, and every bit of floating-point results. Its result must
-// be the same on all nodes.
+// names of tables, unseeded random numbers, and every bit of floating-point results. Its result
+// must be the same on all nodes.
 func Unrestricted(seed uint64) string { return generate(seed, "@unspecified @statement") }
 
 // Snippet returns a program that runs the body of a function, and returns its results or its error

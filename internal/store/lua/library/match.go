@@ -101,8 +101,8 @@ func (p *pattern) advance(s *lua.State, it *item, text string, at int) int {
 	return at + n
 }
 
-// balance reads from an opening byte to the closing one that belongs to it. It returns the number of
-// bytes read, also if it fails.
+// balance reads from an opening byte to the closing one that belongs to it. It returns the number
+// of bytes read, also if it fails.
 func balance(text string, opening, closing byte) (n int, ok bool) {
 	if text == "" || text[0] != opening {
 		return 0, false

@@ -36,8 +36,8 @@ func stringFind(s *lua.State) {
 	}
 }
 
-// findPlain returns the offset of needle. It avoids strings.Index, whose worst case is quadratic and
-// cannot be counted.
+// findPlain returns the offset of needle. It avoids strings.Index, whose worst case is quadratic
+// and cannot be counted.
 func findPlain(s *lua.State, text, needle string, from int) int {
 	s.Step(searchSteps)
 	if needle == "" {

@@ -210,7 +210,7 @@ func structUnpack(s *lua.State) {
 		last = v
 	}
 	for l.next() {
-		at += l.padding(at)
+		take(l.padding(at))
 		switch field := take(l.size); {
 		case l.option == 's':
 			text, _, found := strings.Cut(data[at:], "\x00")

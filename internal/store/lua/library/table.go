@@ -98,7 +98,7 @@ func tableSetn(s *lua.State) {
 	s.Errorf("'setn' is obsolete")
 }
 
-// tableSort sorts a copy of the list, so the order function cannot disturb it by changing the table.
+// tableSort sorts a copy, so the order function cannot disturb it by changing the table.
 func tableSort(s *lua.State) {
 	t, order := s.CheckTable(1), s.Arg(2)
 	if !order.IsNil() {

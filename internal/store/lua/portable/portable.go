@@ -3,8 +3,8 @@
 //
 // Package math does not qualify: it has assembly for some processors, and the compiler may fuse a
 // multiplication with an addition. Here every product that feeds a sum is rounded by an explicit
-// conversion, or fused by an explicit math.FMA, and package math is used only where IEEE 754 defines
-// the result exactly.
+// conversion, or fused by an explicit math.FMA, and package math is used only where IEEE 754
+// defines the result exactly.
 //
 // The functions compute with about 90 bits and round once, so their results are correctly rounded
 // but for very rare cases and subnormal numbers. Special arguments have the results of C99.
