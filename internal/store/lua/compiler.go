@@ -44,6 +44,9 @@ func compile(f *functionSyntax, chunkName string) *prototype {
 			c.code[i].a = c.targets[in.a]
 		}
 	}
+	// A program is kept for long, so drop the spare capacity.
+	c.code, c.names = slices.Clone(c.code), slices.Clone(c.names)
+	c.constants = slices.Clone(c.constants)
 	return c.prototype
 }
 
