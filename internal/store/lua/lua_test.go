@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var update = flag.Bool("update", false, "rewrite the golden files")
+var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
 var (
 	ample       = Cost{Steps: 10e6, Bytes: 64 << 20}
@@ -81,7 +81,7 @@ func TestGolden(t *testing.T) {
 		for _, source := range sources {
 			got += source + "\n" + outcome(s, source, ample)
 		}
-		if *update {
+		if *rewrite {
 			if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
 				t.Fatal(err)
 			}
