@@ -19,7 +19,10 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 var (
 	ample       = Cost{Steps: 10e6, Bytes: 64 << 20}
 	errStopped  = errors.New("stopped")
-	testGlobals = NewGlobals(Fields{"KEYS": False, "stop": Func(func(s *State) { s.Abort(errStopped) })})
+	testGlobals = NewGlobals(Fields{
+		"KEYS": False,
+		"stop": Func(func(s *State) { s.Abort(errStopped) }),
+	})
 )
 
 func mustCompile(t testing.TB, source string) *Program {
@@ -167,7 +170,8 @@ func TestRunsAreIsolated(t *testing.T) {
 
 func TestErrorPosition(t *testing.T) {
 	t.Parallel()
-	err := run(NewState(testGlobals), mustCompile(t, "local function f()\nerror(7, 0) end\nf()"), ample)
+	p := mustCompile(t, "local function f()\nerror(7, 0) end\nf()")
+	err := run(NewState(testGlobals), p, ample)
 	if e, ok := errors.AsType[*Error](err); !ok || *e != (Error{Int(7), "=test", 2}) {
 		t.Errorf("got %#v", err)
 	}
