@@ -2,6 +2,7 @@ package torture
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
@@ -233,12 +234,16 @@ func (c *loadClient) expect(key string) (revision history.Revision, exists *bool
 	return 0, nil
 }
 
-// remember notes the revisions and leases that an answer told.
+// remember notes the values, revisions and leases in a response.
 func (c *loadClient) remember(op *history.Op) {
 	if op.Result == nil {
 		return
 	}
+	c.scriptStored = c.scriptStored || op.Script && hasWrites(&op.Args)
 	note := func(a *history.Args, r *history.Result) {
+		if a.Key != "" && r.Code == "" {
+			c.values[a.Key] = a.Value + strings.Join(r.Values, "") // written, or read
+		}
 		if r.Revision > 0 {
 			c.seen[a.Key] = r.Revision
 		}

@@ -102,7 +102,7 @@ func (l *load) start(ctx context.Context, clients int, seed uint64) {
 		c := &loadClient{
 			load: l, id: i, things: l.shared[i%len(l.shared)], node: 1 + i%l.nodes,
 			random: rand.New(rand.NewPCG(seed, uint64(i)+1)), seen: map[string]history.Revision{},
-			leases: map[string]uint64{},
+			leases: map[string]uint64{}, values: map[string]string{},
 		}
 		if l.caller.resp != nil {
 			c.onlyRESP = i/len(l.shared)%clientsOfSet == 1 // one of those that share a set
@@ -196,11 +196,13 @@ type loadClient struct {
 	node    int                         // that answered last
 	made    int                         // operations so far
 	seen    map[string]history.Revision // of keys, when it was told of them last
+	values  map[string]string           // of keys, as it last read or wrote them
 	leases  map[string]uint64           // that it has, by stack
 	delayed history.Args                // the stack and ID of the last delayed item that it has seen
 	resp    *respCaller                 // nil if the nodes have no Redis port
 
-	onlyRESP      bool      // otherwise it uses HTTP for all but collections
+	onlyRESP      bool      // otherwise it uses HTTP for all but collections and scripts
+	scriptStored  bool      // an EVAL of txnScript has been acknowledged
 	timersStarted time.Time // see mayStartTimers
 }
 
@@ -217,6 +219,8 @@ func (c *loadClient) run(ctx context.Context) {
 		in := c.things.next()
 		var op history.Op
 		switch {
+		case c.resp != nil && c.random.IntN(8) == 0:
+			op = c.drawScript(in)
 		case c.onlyRESP:
 			op = c.drawRESP(in)
 		case c.resp != nil && c.random.IntN(6) == 0:

@@ -50,7 +50,7 @@ func (c *respCaller) do(
 	ctx context.Context, ops []history.Op, node int, patience time.Duration,
 ) []history.Op {
 	ops, called := slices.Clone(ops), c.now()
-	watched := ops[0].Args.If != nil
+	watched := ops[0].Args.If != nil && !ops[0].Script
 	if watched { // the history needs a condition even if nothing is read
 		ops[0].Args.If = []history.Condition{{Key: ops[0].Args.If[0].Key, Exists: new(false)}}
 	}
@@ -105,19 +105,26 @@ func (c *respCaller) watch(condition *history.Condition) (ok bool) {
 // commandsOf returns the commands of an operation. The last one gets its reply.
 func commandsOf(op *history.Op, selected *int) [][]string {
 	all, last := selecting(selected, &op.Args), []string{"EXEC"}
-	if op.Op == history.Txn {
-		all = append(all, []string{"MULTI"})
-		for i := range op.Args.Then {
-			all = append(all, selecting(selected, &op.Args.Then[i].Args)...)
-			all = append(all, commandOf(op.Args.Then[i].Do, &op.Args.Then[i].Args))
-		}
-	} else {
+	switch {
+	case op.Script:
+		last = scriptCommand(op)
+	case op.Op == history.Txn:
+		all = append(append(all, []string{"MULTI"}), stepCommands(op.Args.Then, selected)...)
+	default:
 		last = commandOf(op.Op, &op.Args)
 	}
 	if op.Key != "" {
 		last = append([]string{"ONCE", op.Key}, last...)
 	}
 	return append(all, last)
+}
+
+func stepCommands(steps []history.Step, selected *int) (all [][]string) {
+	for i := range steps {
+		all = append(all, selecting(selected, &steps[i].Args)...)
+		all = append(all, commandOf(steps[i].Do, &steps[i].Args))
+	}
+	return all
 }
 
 func commandOf(do string, a *history.Args) []string {
@@ -132,6 +139,8 @@ func commandOf(do string, a *history.Args) []string {
 			return []string{"BLPOP", a.Stack, strconv.FormatFloat(float64(a.WaitMs)/1000, 'f', -1, 64)}
 		}
 		return []string{"LPOP", a.Stack, strconv.Itoa(a.Count)}
+	case history.Move: // see txnScript
+		return append([]string{do}, a.Stacks...)
 	case history.Top:
 		return []string{"LINDEX", a.Stack, "0"}
 	case history.Size:
@@ -157,7 +166,12 @@ func commandOf(do string, a *history.Args) []string {
 
 // understandRESP fills in the outcome of an operation from its reply.
 func understandRESP(op *history.Op, reply respclient.Reply) {
-	result := resultOf(op.Op, &op.Args, reply)
+	var result history.Result
+	if op.Script && reply.Kind != '-' {
+		result = resultOfScript(&op.Args, reply)
+	} else {
+		result = resultOf(op.Op, &op.Args, reply)
+	}
 	switch op.Outcome, op.Code = history.Applied, result.Code; {
 	case op.Code == "":
 		op.Result = &result
@@ -181,11 +195,13 @@ func resultOf(do string, a *history.Args, reply respclient.Reply) history.Result
 		return code(strings.ToLower(reply.ErrorCode()))
 	case history.OnCollection(do):
 		return collectionResult(do, reply)
+	case do == history.Txn && reply.Null && a.If != nil:
+		return code(codeAborted)
 	case do == history.Txn:
-		return resultOfMulti(a, reply)
+		return resultOfSteps(a, true, reply)
 	case do == history.Pop && a.WaitMs > 0 && len(reply.Elements) == 2:
 		return history.Result{Values: reply.Texts()[1:]}
-	case do == history.Pop, do == history.Top:
+	case do == history.Pop, do == history.Top, do == history.Move:
 		return history.Result{Values: reply.Texts(), Empty: reply.Null}
 	case do == history.Push, do == history.Size:
 		return history.Result{Size: number}
@@ -201,22 +217,21 @@ func resultOf(do string, a *history.Args, reply respclient.Reply) history.Result
 	return history.Result{Values: reply.Texts()}
 }
 
-func resultOfMulti(a *history.Args, reply respclient.Reply) history.Result {
-	if reply.Null && a.If != nil {
-		return history.Result{Code: codeAborted}
-	}
+// resultOfSteps returns the result of a transaction from the replies to one of its branches.
+func resultOfSteps(a *history.Args, held bool, reply respclient.Reply) history.Result {
+	steps := a.Steps(held)
 	var positions []int // of the steps' replies, among those to SELECT
 	replies, selected := 0, 0
-	for i := range a.Then {
-		replies += len(selecting(&selected, &a.Then[i].Args)) + 1
+	for i := range steps {
+		replies += len(selecting(&selected, &steps[i].Args)) + 1
 		positions = append(positions, replies-1)
 	}
 	if len(reply.Elements) != replies {
 		return history.Result{Code: codeStrange}
 	}
-	r := history.Result{Succeeded: true}
+	r := history.Result{Succeeded: held}
 	for i, at := range positions {
-		step := resultOf(a.Then[i].Do, &a.Then[i].Args, reply.Elements[at])
+		step := resultOf(steps[i].Do, &steps[i].Args, reply.Elements[at])
 		if r.Results = append(r.Results, step); step.Code != "" && !history.IsAnswer(step.Code) {
 			return history.Result{Code: codeStrange}
 		}

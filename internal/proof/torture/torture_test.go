@@ -48,7 +48,7 @@ func TestRun(t *testing.T) {
 		o := options(t)
 		o.For, o.Record = length, filepath.Join(t.TempDir(), "run.jsonl")
 		if r, faults := checkedRun(t, o); r.Acked >= 50 && r.Pushes >= 20 && faults >= 2 &&
-			r.Stacks >= 3 {
+			r.Stacks >= 3 && slices.ContainsFunc(read(t, o.File).Ops, comparesInScript) {
 			tamper(t, o.File)
 			recorded(t, o.Record)
 			return
@@ -111,6 +111,9 @@ func tamper(t *testing.T, path string) {
 		{"a push over the Redis protocol is doubled", check.Linearizable,
 			func(op *history.Op) bool { return op.RESP && op.Op == history.Push && op.Result != nil },
 			func(op *history.Op) { op.Result.Size += 20 }},
+		{"a script compares with a stale value", check.Linearizable,
+			func(op *history.Op) bool { return comparesInScript(*op) },
+			func(op *history.Op) { op.Args.If[0].Value, op.Result.Succeeded = new("stale"), true }},
 		{"a repeat gets another answer", check.Repeats, answeredTwice(t, path),
 			func(op *history.Op) { op.Result.Size++ }},
 		{"an index goes back", check.Monotone,
@@ -133,6 +136,10 @@ func tamper(t *testing.T, path string) {
 			t.Errorf("%s: %v, undecided %v", x.name, verdict.Problems, verdict.Undecided)
 		}
 	}
+}
+
+func comparesInScript(op history.Op) bool {
+	return op.Script && op.Args.If != nil && op.Key == "" && op.Result != nil
 }
 
 // fullest finds the last read of the stack with the most items.

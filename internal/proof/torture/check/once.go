@@ -58,7 +58,13 @@ func onceOnStack(stack string, deeds []deed) (problems []Problem) {
 		}
 		return counts[value]
 	}
+	unknownMoves := 0 // each may have brought any value
 	for _, d := range deeds {
+		if arrives := d.do == history.Move && d.args.Stacks[1] == stack; arrives && d.fate == open {
+			unknownMoves++
+		} else if arrives && d.result != nil && len(d.result.Values) > 0 {
+			of(d.result.Values[0]).pushed++
+		}
 		for _, v := range d.args.Values {
 			if d.do == history.Push && d.fate == done {
 				of(v).pushed++
@@ -80,7 +86,9 @@ func onceOnStack(stack string, deeds []deed) (problems []Problem) {
 	var missing []string
 	for _, v := range slices.Sorted(maps.Keys(counts)) {
 		c := counts[v]
-		if c.out > c.pushed+c.perhaps {
+		if surplus := max(0, c.out-c.pushed-c.perhaps); surplus <= unknownMoves {
+			unknownMoves -= surplus
+		} else {
 			problems = append(problems, Problem{Once, stack, fmt.Sprintf("stack %s: %q was pushed at "+
 				"most %d×, but was popped or left on the stack %d×", stack, v, c.pushed+c.perhaps, c.out)})
 		}

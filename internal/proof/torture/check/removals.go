@@ -56,7 +56,8 @@ func removals(stack string, deeds []deed) (removed []string, excused int) {
 		}
 	}
 	for _, d := range deeds {
-		takes := d.do == history.Pop || d.do == history.Reserve || d.do == history.ReserveMany
+		pops := d.do == history.Pop || d.do == history.Move && d.args.Stacks[0] == stack
+		takes := pops || d.do == history.Reserve || d.do == history.ReserveMany
 		switch {
 		case d.do == history.Push && d.args.Delays():
 			hidden += len(d.args.Values)
@@ -65,7 +66,7 @@ func removals(stack string, deeds []deed) (removed []string, excused int) {
 		case d.fate == open && (d.do == history.Ack || d.do == history.Cancel):
 			unknown++
 		case d.result == nil:
-		case d.do == history.Pop:
+		case pops:
 			removed = append(removed, d.result.Values...)
 		case d.do == history.Ack:
 			remove(leased, d.args.Lease)

@@ -53,7 +53,7 @@ func requestsOf(p *part) (all []*request) {
 	for i, a := range p.acts {
 		r := &request{act: a, part: p, names: a.things()}
 		if a.op.RESP {
-			r.encoded = encodeRESP(a.op)
+			r.encoded = encodeRESP(a.op, true)
 		} else {
 			r.encoded = encode(a.op.Op, a.withoutWallClock(p.began))
 		}

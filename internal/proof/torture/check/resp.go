@@ -15,10 +15,10 @@ import (
 // and no size after a pop. The commands of its pipeline take effect in order.
 
 // encodeRESP returns the command that a request over the Redis protocol stands for. Even a read is
-// wrapped in a redis.Exec. It leaves out the steps on collections.
-func encodeRESP(op *history.Op) []byte {
+// wrapped in a redis.Exec. It leaves out the steps on collections. held selects the branch.
+func encodeRESP(op *history.Op, held bool) []byte {
 	var exec redis.Exec
-	for _, step := range stepsRESP(op) {
+	for _, step := range stepsRESP(op, held) {
 		if !history.OnCollection(step.Do) {
 			exec.Steps = append(exec.Steps, redis.Operations.Encode(nil, argumentRESP(&step)))
 		}
@@ -26,9 +26,9 @@ func encodeRESP(op *history.Op) []byte {
 	return redis.Operations.Encode(nil, exec)
 }
 
-func stepsRESP(op *history.Op) []history.Step {
+func stepsRESP(op *history.Op, held bool) []history.Step {
 	if op.Op == history.Txn {
-		return op.Args.Then
+		return op.Args.Steps(held)
 	}
 	return []history.Step{{Do: op.Op, Args: op.Args}}
 }
@@ -37,6 +37,8 @@ func argumentRESP(s *history.Step) any {
 	switch {
 	case s.Do == history.Top:
 		return redis.Range{Stack: s.Stack}
+	case s.Do == history.Move:
+		return redis.Move{From: s.Stacks[0], To: s.Stacks[1]}
 	case s.Do == history.Size:
 		return redis.Describe{Name: s.Stack}
 	case s.Do == history.Get && s.Key != "":
@@ -48,16 +50,20 @@ func argumentRESP(s *history.Step) any {
 // stepRESP is things.step for a request over the Redis protocol.
 func (t things) stepRESP(r *request) (ok bool, next things) {
 	s, ctx := model.StoreOf(maps.All(t)), r.context
-	if !t.inOrder(r.op) || !conditionsHold(s, r) {
+	held, encoded := conditionsHold(s, r), r.encoded
+	if !t.inOrder(r.op) || !held && !r.op.Script {
 		return r.answer == nil, t // it never took effect
 	}
-	replies := decoded(s.Apply(&ctx, r.encoded)).Values
+	if !held {
+		encoded = encodeRESP(r.op, false)
+	}
+	replies := decoded(s.Apply(&ctx, encoded)).Values
 	next = maps.Collect(s.All(ctx.Index))
 	if last, _ := t[pipelineOf(r.op)].(position); r.op.Position > 0 && r.op.CallNs >= last.call {
 		next[pipelineOf(r.op)] = position{r.op.CallNs, r.op.Position}
 	}
-	want := history.Result{Succeeded: true}
-	for _, step := range stepsRESP(r.op) {
+	want := history.Result{Succeeded: held}
+	for _, step := range stepsRESP(r.op, held) {
 		if history.OnCollection(step.Do) {
 			want.Results = append(want.Results, next.stepCollection(&step))
 		} else {
@@ -100,7 +106,7 @@ func (t things) inOrder(op *history.Op) bool {
 // resultRESP returns what a client sees of the reply to a step.
 func resultRESP(do string, encoded []byte) history.Result {
 	r := decoded(encoded)
-	switch takes := do == history.Pop || do == history.Top; {
+	switch takes := do == history.Pop || do == history.Top || do == history.Move; {
 	case takes && (r.Code == execution.OK || r.Code == execution.NoSuchStack):
 		return history.Result{Values: textsOf(r.Values), Empty: len(r.Values) == 0}
 	case r.Code != execution.OK:

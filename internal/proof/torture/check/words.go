@@ -9,6 +9,9 @@ import (
 
 // asked returns an operation in words.
 func asked(op *history.Op) string {
+	if op.Script {
+		return inWords(op.Op, &op.Args) + " in a script"
+	}
 	if op.RESP {
 		return inWords(op.Op, &op.Args) + " over RESP"
 	}

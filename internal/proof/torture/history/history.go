@@ -11,7 +11,8 @@ import (
 )
 
 // Version is the version of the format. The first line of a file has it. In version 1 there are
-// only stacks, in version 2 only HTTP, and in version 3 no delays, batches or collections.
+// only stacks, in version 2 only HTTP, and in version 3 no delays, batches, collections or
+// scripts.
 const Version = 4
 
 // The operations, as the steps of a transaction call them.
@@ -21,6 +22,7 @@ const (
 	Top   = "top"
 	Size  = "size"
 	Items = "items"
+	Move  = "move" // the top item of the first of Stacks, to the top of the second; only in a script
 
 	Reserve  = "reserve"
 	Ack      = "ack"
@@ -107,6 +109,10 @@ type Op struct {
 	// RESP is true if the request used the Redis protocol. A transaction is then a MULTI, and its
 	// conditions were read under WATCH.
 	RESP bool `json:"resp,omitempty"`
+	// Script is true if such a transaction is a Lua script instead, which tests the conditions itself.
+	// ByHash is true if it was sent with EVALSHA.
+	Script bool `json:"script,omitempty"`
+	ByHash bool `json:"by_hash,omitempty"`
 	// Position counts from 1 among the commands of a pipeline, which share Client and CallNs.
 	Position int `json:"position,omitempty"`
 }

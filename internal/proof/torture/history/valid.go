@@ -24,10 +24,13 @@ func (op *Op) wrong() string {
 			"at %d ns", op.CallNs, op.ReturnNs)
 	case op.Key != "" && !op.Writes():
 		return "a read has an idempotency key, which only a write may have"
-	case op.RESP && !op.Args.fitsRESP(op.Op):
+	case op.Script && (!op.RESP || op.Op != Txn):
+		return "a script must be a transaction over the Redis protocol"
+	case !op.Script && op.has(func(do string) bool { return do == Move }):
+		return "a move is outside a script"
+	case op.RESP && (!op.Args.fitsRESP(op.Op) || op.Args.Else != nil && !op.Script):
 		return "an operation over the Redis protocol has arguments that only HTTP has"
-	case !op.RESP && (OnCollection(op.Op) || slices.ContainsFunc(slices.Concat(op.Args.Then,
-		op.Args.Else), func(s Step) bool { return OnCollection(s.Do) })):
+	case !op.RESP && op.has(OnCollection):
 		return "an operation over HTTP names a collection, which only the Redis protocol has"
 	case answered && op.Code != "":
 		return fmt.Sprintf("an operation was applied, but has the error code %q, which an applied "+
@@ -43,6 +46,12 @@ func (op *Op) wrong() string {
 	return ""
 }
 
+// has reports whether the operation, or one of its steps, passes a test.
+func (op *Op) has(test func(do string) bool) bool {
+	return test(op.Op) || slices.ContainsFunc(slices.Concat(op.Args.Then, op.Args.Else),
+		func(s Step) bool { return test(s.Do) })
+}
+
 // wrong returns what is impossible about the arguments of an operation.
 func (a *Args) wrong(operation string) string {
 	if OnCollection(operation) || a.Collection != "" || a.Database != 0 {
@@ -51,7 +60,7 @@ func (a *Args) wrong(operation string) string {
 	kind, name := "stack", a.Stack
 	switch operation {
 	case Push, Pop, Top, Size, Items, Reserve, Ack, Nack, Extend, Describe, Delayed, Cancel:
-	case ReserveMany:
+	case ReserveMany, Move:
 		name = strings.Join(a.Stacks, "")
 	case Put, Delete, Incr:
 		kind, name = "key", a.Key
@@ -68,8 +77,11 @@ func (a *Args) wrong(operation string) string {
 	case name == "":
 		return "an operation names no " + kind
 	case name != a.Stack+a.Key+a.Name+strings.Join(a.Stacks, "") ||
-		(a.Stacks != nil) != (operation == ReserveMany) || a.If != nil || a.Then != nil || a.Else != nil:
+		(a.Stacks != nil) != (operation == ReserveMany || operation == Move) ||
+		a.If != nil || a.Then != nil || a.Else != nil:
 		return fmt.Sprintf("a %s names more than one %s", operation, kind)
+	case operation == Move && (len(a.Stacks) != 2 || a.Stacks[0] == a.Stacks[1]):
+		return "a move must name two different stacks"
 	case operation == Push && len(a.Values) == 0:
 		return "a push has no values"
 	case (operation == Pop || operation == ReserveMany) && a.Count < 1:
@@ -128,13 +140,13 @@ func (a *Args) wrongTxn() string {
 
 func (a *Args) fitsRESP(operation string) bool {
 	switch operation {
-	case Push, Pop, Top, Size, Put, Get, Incr, Decide:
+	case Push, Pop, Move, Top, Size, Put, Get, Incr, Decide:
 		return a.Revision == 0 && !a.Delays()
 	case Delete:
 		return a.Revision == 0 && a.Exists == nil
 	}
-	return OnCollection(operation) || operation == Txn && a.Else == nil &&
-		!slices.ContainsFunc(a.Then, func(s Step) bool { return !s.fitsRESP(s.Do) })
+	return OnCollection(operation) || operation == Txn &&
+		!slices.ContainsFunc(slices.Concat(a.Then, a.Else), func(s Step) bool { return !s.fitsRESP(s.Do) })
 }
 
 // Steps returns the steps that a transaction does when its conditions hold, or when they do not.
