@@ -277,7 +277,10 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			want := m.Apply(&ctx, encoded)
 			extraOps := ctx.ExtraOps
 			same(c, want, s.Apply(&ctx, encoded))
-			same(c, want, other.Apply(&ctx, encoded))
+			cost, steps := ctx.Cost, ctx.Steps
+			if same(c, want, other.Apply(&ctx, encoded)); ctx.Cost != cost || ctx.Steps != steps {
+				rt.Fatalf("%+v has another cost or other steps after a snapshot", c)
+			}
 			if ctx.Op += ctx.ExtraOps; ctx.ExtraOps != extraOps {
 				rt.Fatalf("%+v takes %d more ops, not %d", c, ctx.ExtraOps, extraOps)
 			}

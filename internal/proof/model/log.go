@@ -30,6 +30,8 @@ type Log struct {
 	marks past[stream, mark]
 
 	lastCalendar uint64 // as of the entry before
+	steps        int64  // of the scripts of the last entry
+	provisional  bool   // see statemachine.Context; of the last command
 }
 
 // Machine executes commands. A statemachine.Machine with Traits.MustWait is one, and so is Store.
@@ -137,7 +139,7 @@ func (l *Log) Apply(stamp, raise uint64, batches []api.Batch) []Done {
 func (l *Log) next(stamp, raise uint64) {
 	l.moments = append(l.moments, l.Moment)
 	l.moments[l.Index].Calendar = l.lastCalendar // the caller has set that of the next entry
-	l.Index++
+	l.Index, l.steps = l.Index+1, 0
 	l.LogTime, l.Version = max(l.LogTime, stamp), max(l.Version, raise)
 }
 

@@ -72,6 +72,8 @@ func (r redisRules) do(argument any) execution.Reply {
 		return r.doToSorted(argument)
 	case redis.AddEntry, redis.TrimStream, redis.ReadEntries, redis.ReadStreams:
 		return r.doToStream(argument)
+	case redis.Eval, redis.ReadEval, redis.LoadScript, redis.FindScripts, redis.FlushScripts:
+		return r.doToScripts(argument)
 	case redis.EditBits:
 		return r.editBits(c, true)
 	case redis.ReadBits:
@@ -133,10 +135,18 @@ func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 			return refuse(execution.RevisionMismatch)
 		}
 	}
+	if c.Pipelined {
+		r.ctx = asTrial(r.ctx)
+	}
 	for _, step := range c.Steps {
 		o := cmp.Or(redis.Operations.Write(step), redis.Operations.Read(step))
 		a, _ := o.Decode(step) // a malformed step panics
 		result := redisRules{r.of(step), r.ctx}.do(o.Value(a))
+		if result.Code == execution.TooCostly && c.Pipelined {
+			break
+		} else if result.Code == execution.TooCostly { // in a read; the model has no trials of MULTI
+			return result
+		}
 		result.Kind = execution.KindOf(o)
 		reply.Values = append(reply.Values, execution.EncodeReply(nil, result))
 	}

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -37,6 +38,9 @@ func (d *RedisDrawer) operation() *execution.Operation {
 	}
 	if d.Below(5) == 0 || o.Role == operation.Admin && d.Below(4) > 0 {
 		return redis.Operations.Named("push")
+	}
+	if d.Version >= api.ScriptsSince && d.Below(8) == 0 { // scripts have many cases
+		return redis.Operations.Named(oneOf(d, "eval", "eval", "eval", "readEval"))
 	}
 	return o
 }
@@ -132,7 +136,7 @@ func (d *RedisDrawer) argument(zero any) any {
 	case redis.ReadExec:
 		return redis.ReadExec{Exec: d.exec(true)}
 	}
-	return d.sortedArgument(d.hashArgument(zero))
+	return d.scriptArgument(d.sortedArgument(d.hashArgument(zero)))
 }
 
 func (d *RedisDrawer) exec(readOnly bool) (c redis.Exec) {
@@ -147,7 +151,7 @@ func (d *RedisDrawer) exec(readOnly bool) (c redis.Exec) {
 		o := d.operation()
 		if o.Name != "exec" && o.Name != "readExec" && (o.Read || !readOnly) {
 			c.Steps = append(c.Steps, d.encode(o))
-			onMembers = onMembers || o.MinVersion > redis.Since && o.Name != "publish"
+			onMembers = onMembers || o.MinVersion > redis.Since && o.Name != "publish" && !o.Scripted
 		}
 	}
 	c.Pipelined = !readOnly && c.Watched == nil && d.Below(2) == 0 && !onMembers

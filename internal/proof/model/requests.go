@@ -2,6 +2,7 @@ package model
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
@@ -93,7 +94,9 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 		return result, code
 	}
 	result = api.Result{Outcome: api.Applied, Reply: reply, Index: l.Index, Op: l.Op}
-	l.remember(l.unguarded(r), result)
+	if r.Kind != api.MachineCommand || id.Key == "" || !l.provisional {
+		l.remember(l.unguarded(r), result)
+	}
 	return result, ""
 }
 
@@ -129,14 +132,7 @@ func SameCommand(a, b []byte) bool {
 func (l *Log) execute(b *api.Batch, r *api.Request) (reply []byte, code api.Code) {
 	switch r.Kind {
 	case api.MachineCommand:
-		l.Op++
-		ctx := l.Context()
-		if reply = bytes.Clone(l.machine.Apply(ctx, r.Command)); ctx.OverQuota {
-			l.Op--
-			return nil, api.CodeNoSpace
-		}
-		l.Op += ctx.ExtraOps
-		return reply, ""
+		return l.command(r)
 	case api.SettingsCommand:
 		change, err := api.DecodeSettings(r.Command)
 		if err != nil {
@@ -152,6 +148,8 @@ func (l *Log) execute(b *api.Batch, r *api.Request) (reply []byte, code api.Code
 			if change.NoQuota || change.Settings.MaxDataBytes > 0 {
 				l.Settings.MaxDataBytes = change.Settings.MaxDataBytes
 			}
+			l.Settings.MaxScriptSteps = cmp.Or(change.Settings.MaxScriptSteps, l.Settings.MaxScriptSteps)
+			l.Settings.MaxScriptBytes = cmp.Or(change.Settings.MaxScriptBytes, l.Settings.MaxScriptBytes)
 			l.SettingsSet = true
 		}
 		l.Op++
@@ -184,6 +182,23 @@ func (l *Log) execute(b *api.Batch, r *api.Request) (reply []byte, code api.Code
 		return nil, ""
 	}
 	return l.settle(b, r)
+}
+
+// command executes a command of the machine, which may refuse it.
+func (l *Log) command(r *api.Request) (reply []byte, code api.Code) {
+	ctx := l.Context()
+	ctx.Op, ctx.Trial, ctx.EntryFull = l.Op+1, r.MaxReply > 0, l.steps >= entrySteps
+	reply = bytes.Clone(l.machine.Apply(ctx, r.Command))
+	switch l.steps += ctx.Steps; {
+	case ctx.OutOfSteps && ctx.EntryFull:
+		return nil, api.CodeOverload
+	case ctx.OutOfSteps:
+		return nil, api.CodeLongScript
+	case ctx.OverQuota:
+		return nil, api.CodeNoSpace
+	}
+	l.Op, l.provisional = ctx.Op+ctx.ExtraOps, ctx.Provisional
+	return reply, ""
 }
 
 func (l *Log) sessionInfo(id uint64) []byte {

@@ -19,6 +19,7 @@ import (
 type Store struct {
 	things  past[string, Thing]
 	changed past[string, uint64] // the op of each name's last change, as WATCH sees it
+	scripts past[string, bool]   // whether a digest has a text; only in database 0
 
 	calendar uint64 // see calendarOf; as of the last write or expiry
 
@@ -30,7 +31,9 @@ type Thing any
 
 // NewStore returns an empty store.
 func NewStore() *Store {
-	return &Store{things: past[string, Thing]{}, changed: past[string, uint64]{}}
+	return &Store{
+		things: past[string, Thing]{}, changed: past[string, uint64]{}, scripts: past[string, bool]{},
+	}
 }
 
 // change makes a name stand for something else.
@@ -78,9 +81,15 @@ func (s *Store) All(index uint64) iter.Seq2[string, Thing] {
 // encoded reply.
 func (s *Store) Apply(ctx *statemachine.Context, command []byte) []byte {
 	o := store.WriteOf(command)
-	s.calendar, ctx.ExtraOps = calendarOf(ctx), 0
+	s.calendar, ctx.ExtraOps, ctx.Steps = calendarOf(ctx), 0, 0
+	if ctx.OutOfSteps = ctx.EntryFull && hasScripts(command); ctx.OutOfSteps {
+		return nil
+	}
 	reply := s.write(ctx, o, command)
-	if _, err := o.Decode(command); err == nil {
+	if a, err := o.Decode(command); err == nil {
+		_, isEval := a.(*redis.Eval)
+		ctx.OutOfSteps = isEval && reply.Code == execution.TooCostly
+		ctx.Provisional = isEval && reply.Code == execution.NoSuchKey
 		reply.Kind = execution.KindOf(o)
 	}
 	return execution.EncodeReply(nil, reply)
@@ -108,7 +117,7 @@ func (s *Store) write(
 
 // Query answers an encoded read as of entry ctx.Index.
 func (s *Store) Query(ctx *statemachine.Context, query []byte) []byte {
-	_, _, reply := s.do(ctx, store.ReadOf(query), query)
+	_, _, reply := s.do(asTrial(ctx), store.ReadOf(query), query)
 	return execution.EncodeReply(nil, reply)
 }
 
@@ -238,9 +247,13 @@ func named[T any](s *Store, index uint64, q native.ListStacks) iter.Seq2[string,
 	}
 }
 
-// WithoutGuard returns an Exec without its watched names, or nil if it has none.
+// WithoutGuard returns an Exec without its watched names or an Eval without its text, or nil.
 func (s *Store) WithoutGuard(command []byte) []byte {
 	a, err := store.WriteOf(command).Decode(command)
+	if eval, ok := a.(*redis.Eval); ok && err == nil && eval.HasText {
+		eval.HasText, eval.Text = false, nil
+		return redis.EncodeIn(nil, operation.DatabaseOf(command), *eval)
+	}
 	if exec, ok := a.(*redis.Exec); ok && err == nil && len(exec.Watched) > 0 {
 		return redis.EncodeIn(nil, operation.DatabaseOf(command),
 			redis.Exec{Steps: exec.Steps, Pipelined: exec.Pipelined})

@@ -309,7 +309,7 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 		s := host.Submit{
 			Ticket: ticket, Until: h.clock() + a.timeoutMs,
 			Request: api.Request{
-				Identity: a.identity, Kind: op.kind, Command: op.command,
+				Identity: a.identity, Kind: op.kind, Command: op.command, MaxReply: op.maxReply(ticket),
 			},
 		}
 		if op.waits && c.random.below(8) > 0 { // or it is repeated without

@@ -139,3 +139,11 @@ var (
 	markRetryExecuted = newMark("retry by ID executed") // it had been refused, or had not arrived
 	markOriginalLate  = newMark("original after retry") // it arrived, and got its retry's reply
 )
+
+// The ends of Lua scripts.
+var (
+	markNoScript     = newMark("unknown script") // EVALSHA got NOSCRIPT
+	markScriptFailed = newMark("script failed")  // and kept its writes
+	markScriptUndone = newMark("script undone")  // at a limit
+	markLongScript   = newMark("long script")    // a trial was refused
+)

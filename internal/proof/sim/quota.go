@@ -45,7 +45,7 @@ type sizedStore struct {
 func (s sizedStore) Apply(ctx *statemachine.Context, command []byte) []byte {
 	counted := *ctx
 	if s.counter.Apply(&counted, command); counted.OverQuota {
-		ctx.OverQuota = true
+		ctx.OverQuota, ctx.Steps = true, counted.Steps
 		return nil
 	}
 	return s.Store.Apply(ctx, command)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -65,6 +66,9 @@ func (c *clients) drawForQueue(op *operation) {
 		sets := [][]byte{[]byte(sortedQueue), []byte(pick(r, sortedQueue, queue))}
 		take := redis.PopScored{Sets: sets, Count: 1}
 		op.command = redis.Operations.Encode(nil, pick[any](r, add, take))
+	}
+	if c.world.truth.Version >= api.ScriptsSince && r.below(6) == 0 {
+		op.command = c.drawWakingScript(queue)
 	}
 	names := awaited(op.command)
 	op.waits = len(names) > 0 && names[0] != c.names[0] && r.below(10) > 0

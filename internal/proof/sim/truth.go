@@ -75,6 +75,9 @@ func (t *truth) apply(e *raft.Entry) {
 			if r.Kind == api.MachineCommand {
 				t.markLease(result.Reply)
 			}
+			if isLuaScript(r.Kind, r.Command) {
+				t.markLuaScript(result)
+			}
 			if result.Outcome == api.Applied && r.Kind != api.SettingsCommand {
 				w.clients.executed(&batches[i], r, result)
 			}

@@ -1,0 +1,204 @@
+package model
+
+import (
+	"crypto/sha1"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// The model has no interpreter. It has the meaning of a few texts, which run the commands in their
+// arguments and then end in different ways.
+
+type ending int
+
+const (
+	returnsReplies ending = iota
+	raisesError
+	exceedsBytes
+	exceedsSteps
+	failsToCompile
+)
+
+// runCommands takes each command from ARGV, after the number of its words. It shortens the replies.
+const runCommands = `local replies, at = {}, 1
+while ARGV[at] do
+	local r = redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
+	r = type(r) == 'table' and (r.ok or r.err:match('%u+')) or tostring(r):sub(1, 12)
+	replies[#replies + 1], at = r, at + ARGV[at] + 1
+end
+`
+
+// scriptTexts has the text for each ending. Both limits are reached in little time: a search counts
+// the whole needle at each place where its first byte is.
+var scriptTexts = [...]string{
+	returnsReplies: runCommands + "return table.concat(replies, ' ')",
+	raisesError:    runCommands + "error({err = 'FAILED ' .. #replies})",
+	exceedsBytes:   runCommands + "pcall(string.rep, 'xx', 2^30)",
+	exceedsSteps: runCommands + "local text, needle = ('a'):rep(2^12), ('a'):rep(2^16) " +
+		"while true do pcall(string.find, text, needle, 1, true) end",
+	failsToCompile: runCommands + "end",
+}
+
+var scriptDigests = func() (all []string) {
+	for _, text := range scriptTexts {
+		all = append(all, fmt.Sprintf("%x", sha1.Sum([]byte(text))))
+	}
+	return all
+}()
+
+const (
+	// entrySteps is how many steps of scripts fill an entry. The model counts only those of scripts
+	// that run into their limit: the others are far too short.
+	entrySteps = 10_000_000
+
+	compileError = "-ERR Error compiling script (new function): user_script:7: '<eof>' expected " +
+		"near 'end'"
+	limitError = "-ERR the script exceeded its limit of %d %s, and was undone; do less in each " +
+		"call, or raise the setting max-script-%[2]s"
+	sharedLimitError = "-ERR the scripts of this transaction have together reached their limit on " +
+		"steps (max-script-steps), so this one had no effect; split the transaction"
+)
+
+func scriptReply(format string, a ...any) execution.Reply {
+	return execution.Reply{Values: [][]byte{fmt.Appendf(nil, format+"\r\n", a...)}}
+}
+
+func bulkReply(text string) execution.Reply { return scriptReply("$%d\r\n%s", len(text), text) }
+
+func (r redisRules) doToScripts(argument any) (reply execution.Reply) {
+	stored := r.In(0).scripts
+	switch c := argument.(type) {
+	case redis.Eval:
+		return r.eval(c, false)
+	case redis.ReadEval:
+		return r.eval(c.Eval, true)
+	case redis.LoadScript:
+		end := ending(slices.Index(scriptTexts[:], string(c.Text)))
+		if end == failsToCompile {
+			return scriptReply(compileError)
+		}
+		stored.set(r.ctx.Index, scriptDigests[end], true)
+		return bulkReply(scriptDigests[end])
+	case redis.FindScripts:
+		for _, digest := range c.Digests {
+			found := oneIf(stored.at(r.ctx.Index, string(digest)))
+			reply.Values = append(reply.Values, fmt.Append(nil, found))
+		}
+		for digest := range stored {
+			reply.Size += oneIf(stored.at(r.ctx.Index, digest))
+		}
+	case redis.FlushScripts:
+		for digest := range stored {
+			stored.set(r.ctx.Index, digest, false)
+		}
+	}
+	return reply
+}
+
+func oneIf(holds bool) uint64 {
+	if holds {
+		return 1
+	}
+	return 0
+}
+
+// eval undoes nothing: it does not run the commands of a script that will reach a limit.
+func (r redisRules) eval(c redis.Eval, readOnly bool) execution.Reply {
+	end, stored := ending(slices.Index(scriptDigests, c.Digest)), r.In(0).scripts
+	switch {
+	case !c.HasText && !stored.at(r.ctx.Index, c.Digest):
+		return refuse(execution.NoSuchKey)
+	case end == failsToCompile:
+		return scriptReply(compileError)
+	case r.ctx.Trial && (end == exceedsBytes || end == exceedsSteps):
+		return refuse(execution.TooCostly)
+	case !readOnly:
+		stored.set(r.ctx.Index, c.Digest, true)
+	}
+	switch limits := r.ctx.Settings.WithScriptLimits(); {
+	case end == exceedsBytes:
+		return scriptReply(limitError, limits.MaxScriptBytes, "bytes")
+	case end == exceedsSteps && r.ctx.Steps > 0:
+		return scriptReply(sharedLimitError)
+	case end == exceedsSteps:
+		r.ctx.Steps = int64(limits.MaxScriptSteps)
+		return scriptReply(limitError, limits.MaxScriptSteps, "steps")
+	}
+	var replies []string
+	for rest := c.Args; len(rest) > 0; {
+		words, _ := strconv.Atoi(string(rest[0]))
+		reply := r.commandInScript(rest[1:1+words], c.Access, readOnly)
+		replies, rest = append(replies, reply[:min(len(reply), 12)]), rest[1+words:]
+	}
+	if end == raisesError {
+		return scriptReply("-FAILED %d script: %s, on @user_script:7.", len(replies), c.Digest)
+	}
+	return bulkReply(strings.Join(replies, " "))
+}
+
+// commandInScript runs a command, and returns its reply as runCommands shows it. SELECT changes r.
+func (r *redisRules) commandInScript(words [][]byte, access redis.Access, readOnly bool) string {
+	command, name, values := string(words[0]), string(words[1]), words[len(words)-1:]
+	switch writes := command != "GET"; {
+	case command == "SELECT":
+		database, _ := strconv.Atoi(name)
+		r.Store = r.In(database)
+		return "OK"
+	case writes && access.Role < operation.Writer, !strings.HasPrefix(name, access.Prefix):
+		return "NOPERM"
+	case writes && readOnly:
+		return "ERR"
+	}
+	switch reply := r.do(map[string]any{
+		"GET":   redis.GetString{Key: name},
+		"SET":   native.PutKey{Key: name, Value: values[0]},
+		"INCR":  native.IncrKey{Key: name, By: 1},
+		"DEL":   redis.Delete{Keys: values},
+		"LPUSH": native.Push{Stack: name, Values: values},
+		"RPOP":  native.Pop{Stack: name, End: keyspace.Bottom, Count: 1},
+		"ZADD":  redis.AddScored{Name: name, Members: values, Scores: redis.Scores{}.With(1)},
+	}[command]); {
+	case reply.Code == execution.WrongType:
+		return "WRONGTYPE"
+	case reply.Code == execution.TooLarge, reply.Code == execution.NotANumber,
+		reply.Code == execution.Overflow:
+		return "ERR"
+	case command == "SET":
+		return "OK"
+	case command == "DEL", command == "LPUSH", command == "ZADD":
+		return fmt.Sprint(reply.Size)
+	case command == "INCR": // Lua's numbers are floats
+		sum, _ := strconv.ParseFloat(string(reply.Values[0]), 64)
+		return fmt.Sprintf("%.14g", sum)
+	case len(reply.Values) > 0:
+		return string(reply.Values[0])
+	}
+	return "false"
+}
+
+// asTrial returns a context in which scripts may take only a few steps.
+func asTrial(ctx *statemachine.Context) *statemachine.Context {
+	trial := *ctx
+	trial.Trial = true
+	return &trial
+}
+
+// hasScripts reports whether an encoded operation runs or compiles a script.
+func hasScripts(encoded []byte) bool {
+	switch a, _ := redis.StepOf(encoded).Decode(encoded); c := a.(type) {
+	case *redis.Eval, *redis.ReadEval, *redis.LoadScript:
+		return true
+	case *redis.Exec:
+		return slices.ContainsFunc(c.Steps, hasScripts)
+	}
+	return false
+}

@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"bytes"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// drawWakingScript draws a Lua script that fills a stack or the sorted set for which clients wait.
+func (c *clients) drawWakingScript(queue string) []byte {
+	r, value := &c.random, string(c.value())
+	commands := [][]string{{"LPUSH", queue, value}, {"RPOP", queue}, {"ZADD", sortedQueue, "1", value}}
+	d := model.RedisDrawer{Below: r.below}
+	return redis.Operations.Encode(nil, d.Script(pick(r, commands...), pick(r, commands...)))
+}
+
+// maxReply makes every other attempt of a Lua script a trial. No reply reaches the limit.
+func (op *operation) maxReply(ticket replica.Ticket) uint64 {
+	if op.redis && ticket%2 == 0 && isLuaScript(op.kind, op.command) {
+		return execution.MaxReplyBytes
+	}
+	return 0
+}
+
+func isLuaScript(kind api.RequestKind, command []byte) bool {
+	return kind == api.MachineCommand && store.WriteOf(command) == redis.Operations.Of(redis.Eval{})
+}
+
+// markLuaScript notes how a Lua script has ended.
+func (t *truth) markLuaScript(result *api.Result) {
+	w := t.world
+	reply, _ := execution.DecodeReply(result.Reply) // a refusal has none
+	w.reachIf(reply.Code == execution.NoSuchKey, markNoScript)
+	w.reachIf(bytes.Contains(result.Reply, []byte("-FAILED")), markScriptFailed)
+	w.reachIf(bytes.Contains(result.Reply, []byte("was undone")), markScriptUndone)
+	w.reachIf(result.Code == api.CodeLongScript, markLongScript)
+}
