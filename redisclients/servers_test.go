@@ -71,6 +71,7 @@ func startRedis(t testing.TB) string {
 	port := proc.FreePorts(t, 1)[0]
 	server := exec.CommandContext(t.Context(), "redis-server", "--bind", "127.0.0.1",
 		"--port", fmt.Sprint(port), "--save", "", "--dir", t.TempDir())
+	server.Env = append(os.Environ(), "LC_ALL=C") // Lua compares strings by the locale
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}
