@@ -52,6 +52,14 @@ func TestScriptTextsAreBoundedAndRestored(t *testing.T) {
 	}
 }
 
+func TestScriptTextCountsItsTokens(t *testing.T) {
+	s := newStoreOfVersion(t, api.ScriptsSince)
+	r := s.do(evalOf("return x" + strings.Repeat("+x", 100_000)))
+	if !bytes.Contains(r.Values[0], []byte("174762 words")) || s.do(redis.FindScripts{}).Size != 0 {
+		t.Errorf("a dense text got %q", r.Values[0])
+	}
+}
+
 func TestScriptsDrainAFullStore(t *testing.T) {
 	s := newStoreOfVersion(t, api.ScriptsSince)
 	add := overRedis(evalOf(`local id = redis.call('incr', 'id')

@@ -12,13 +12,31 @@ import (
 // count towards the quota, so a worker can load its own into a full store. Changing a bound needs
 // a cluster version.
 const (
-	// MaxScriptBytes bounds one text.
+	// MaxScriptBytes bounds the ScriptSize of one text.
 	MaxScriptBytes = 1 << 20
-	// MaxScriptsBytes bounds all texts, with ScriptOverhead for each.
+	// MaxScriptsBytes bounds that of all texts, with ScriptOverhead for each.
 	MaxScriptsBytes = 2 << 20
 	// ScriptOverhead is what a script counts besides its text.
 	ScriptOverhead = 128
 )
+
+// ScriptTokenBytes is the least that ScriptSize counts for a word or a punctuation mark. Ordinary
+// code is about that dense, and each may take 100 bytes when it is compiled.
+const ScriptTokenBytes = 6
+
+// ScriptSize returns what a text counts towards the bounds: its length, or more if it is dense.
+func ScriptSize[T string | []byte](text T) int {
+	tokens, inWord := 0, false
+	for i := range len(text) {
+		b := text[i]
+		isWord := 'a' <= b && b <= 'z' || 'A' <= b && b <= 'Z' || '0' <= b && b <= '9' || b == '_'
+		if b > ' ' && b <= '~' && !(isWord && inWord) {
+			tokens++
+		}
+		inWord = isWord
+	}
+	return max(len(text), ScriptTokenBytes*tokens)
+}
 
 // scriptsTag precedes the scripts in a snapshot, after all databases.
 const scriptsTag Type = 21
@@ -86,7 +104,7 @@ func (s *scripts) count(number uint64, script *Script, times int) {
 	const seed = 0x6c7561 // "lua"
 	hash := statemachine.HashString(statemachine.Mix(seed, number), script.Digest)
 	s.hash += uint64(times) * statemachine.HashString(hash, script.Text)
-	s.bytes += times * (len(script.Text) + ScriptOverhead)
+	s.bytes += times * (ScriptSize(script.Text) + ScriptOverhead)
 }
 
 func (s *scripts) write(w *codec.Writer) {

@@ -110,7 +110,7 @@ func evaluate(x *Execution, ctx *statemachine.Context, c *Eval, readOnly bool) R
 func newScript(x *Execution, ctx *statemachine.Context, text []byte) (
 	_ *keyspace.Script, failure Reply,
 ) {
-	if len(text) > keyspace.MaxScriptBytes {
+	if keyspace.ScriptSize(text) > keyspace.MaxScriptBytes {
 		return nil, errorReply(x, errLongScript)
 	} else if !mayBegin(x, ctx, lua.CompileCost(len(text)).Steps) {
 		return nil, stopped(x, errRequestSteps)

@@ -24,8 +24,9 @@ var scriptCommands = []*Command{
 
 const errNoScript ReplyError = "NOSCRIPT No matching script. Please use EVAL."
 
-var errLongScript = ReplyError(fmt.Sprintf("ERR a script may have at most %d bytes",
-	keyspace.MaxScriptBytes))
+var errLongScript = ReplyError(fmt.Sprintf("ERR a script may have at most %d bytes, and %d words "+
+	"and punctuation marks; pass data in ARGV",
+	keyspace.MaxScriptBytes, keyspace.MaxScriptBytes/keyspace.ScriptTokenBytes))
 
 // planEval plans EVAL script numkeys [key…] [arg…], and its relatives. The script of a caller who
 // may only read is always a read.

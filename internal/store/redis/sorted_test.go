@@ -8,8 +8,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
@@ -28,16 +28,38 @@ func newRequests(t *testing.T) *requests {
 	return r
 }
 
+// plainCommand is like a command in a script, but has the limits of a request.
+type plainCommand struct{ scriptCommand }
+
+func (c *plainCommand) Next() (*Reply, int) {
+	execStep(c.x, c.ctx, Operations.Encode(nil, c.steps[c.next].argument), false, &c.reply)
+	c.next++
+	return &c.reply, len(c.reply.Values)
+}
+
+func (c *plainCommand) Each(w *resp.Writer, write func(*resp.Writer, []byte)) {
+	for _, element := range c.reply.Values {
+		write(w, element)
+	}
+}
+
 // expect runs pairs of a command and words that its reply must contain.
 func (r *requests) expect(pairs ...string) {
 	r.t.Helper()
-	admit := func(_ *execution.Operation, step []byte) ([]byte, error) { return step, nil }
 	for ; len(pairs) > 0; pairs = pairs[2:] {
 		var w resp.Writer
 		r.ctx.Op++
 		r.x.Begin(&r.ctx)
 		SetLimits(&r.x, &r.ctx, Operations.Of(Exec{}))
-		Execute(&r.x, &r.ctx, bytes.Fields([]byte(pairs[0])), admit, &w)
+		a, c := bytes.Fields([]byte(pairs[0])), &plainCommand{}
+		c.interpreter = &interpreter{x: &r.x}
+		c.ctx, c.access.Role = &r.ctx, operation.Admin
+		p := Plan{Caller: c}
+		if scriptTable.Named(a[0]).Plan(&p, a); p.Err != nil {
+			w.Error(p.Err.Error())
+		} else {
+			p.Format(&Formatter{Writer: &w, Replies: c})
+		}
 		got := " " + strings.ReplaceAll(string(w.Bytes()), "\r\n", " ")
 		if !strings.Contains(got, " "+pairs[1]+" ") {
 			r.t.Errorf("%.60s: got %.200q, want %q", pairs[0], got, pairs[1])
