@@ -175,6 +175,9 @@ func FuzzRedisNumbers(f *testing.F) {
 	f.Add([]byte("-12"), []byte("1.5e3"))
 	f.Fuzz(func(t *testing.T, a, b []byte) {
 		zero := []byte("0")
+		if n, err := redis.ParseDatabase(a); err == nil && string(a) != fmt.Sprint(n&15) {
+			t.Fatalf("%q is the database %d", a, n)
+		}
 		if n, ok := redis.ParseInteger(a); ok {
 			if sum, _, _ := redis.AddFloats(a, zero); string(sum) != fmt.Sprint(n) {
 				t.Fatalf("%q + 0 = %q", a, sum)

@@ -115,7 +115,8 @@ func TestScriptStepsOfAnEntryAreBounded(t *testing.T) {
 		small, api.Request{Command: endless}, small, api.Request{Command: overRedis(redis.Delete{})}) {
 		codes = append(codes, r.Code)
 	}
-	if want := []api.Code{api.CodeLongScript, "", "", api.CodeOverload, ""}; !slices.Equal(codes, want) {
+	want := []api.Code{api.CodeLongScript, "", "", api.CodeOverload, ""}
+	if !slices.Equal(codes, want) {
 		t.Errorf("got %q, want %q", codes, want)
 	}
 	if got := decoded(t, l.apply(api.Entry{}, small)[0].Reply).Values[0]; string(got) != ":2\r\n" {

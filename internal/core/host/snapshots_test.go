@@ -161,3 +161,12 @@ func TestTransfersAreThrottledOnlyOnABusyLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotsFollowCostlyScripts(t *testing.T) {
+	s := Snapshots{Due: LogSize{Entries: 1000, Bytes: 1 << 30}, LastBytes: 1 << 20}
+	const due = maxReplaySteps + stepsPerSavedByte<<20
+	if s.Begin(0, LogSize{Entries: 20, Steps: due - 1}, DiskSpace{}) ||
+		!s.Begin(0, LogSize{Entries: 21, Steps: due}, DiskSpace{}) {
+		t.Errorf("a snapshot is not due at %d steps", due)
+	}
+}

@@ -19,6 +19,8 @@ type Budget struct {
 
 	Requeued int // the bytes of the items that the command has requeued
 	Scripts  Scripts
+	// MoveCost is added for each item that an edit of a list moves. It is 0 outside scripts.
+	MoveCost int
 
 	// Stream replaces all limits, for a read that runs beside the log. It may be nil.
 	Stream *Stream

@@ -19,7 +19,7 @@ func mayTake(x *Execution, k *keyspace.List, end keyspace.End, count uint64) boo
 		if count == 0 {
 			break
 		}
-		if count--; !x.Spend(keyspace.TouchCost + len(item)) {
+		if count--; !x.Spend(keyspace.TouchCost + x.MoveCost + len(item)) {
 			return false
 		}
 	}

@@ -60,6 +60,7 @@ func (in *interpreter) run(
 
 	// The commands of a script count as steps, and not towards the limits of the request.
 	budget, cost, database := x.Budget, x.Cost, x.Database()
+	x.MoveCost = moveSteps * costPerStep
 	limit := in.interpret(p, c)
 	budget.Scripts = x.Scripts
 	x.Budget, x.Cost = budget, cost

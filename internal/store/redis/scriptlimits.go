@@ -35,14 +35,17 @@ const (
 	argumentSteps = 8
 	readSteps     = 20 // for each operation of a command
 	writeSteps    = 50
-	walkSteps     = 1000 // in place of those, if it walks the names
+	walkSteps     = 500 // in place of those, if it walks the names
 	memberSteps   = 40
+	moveSteps     = 16   // for each item that an edit of a list takes
 	elementSteps  = 8    // of a reply, in either direction
 	floatSteps    = 40   // to format a number that is not an integer
 	numeralSteps  = 3000 // see isHardNumeral
 
+	maxGrowthSteps = 256 // of a write, which pays one for each byte by which the data grows
+
 	costPerStep     = 16 // of Editor.Cost, and bytes of a reply
-	walkCostPerStep = 1
+	walkCostPerStep = 2
 	hashedPerStep   = 4 // bytes of SHA-1
 )
 
