@@ -199,6 +199,9 @@ func structUnpack(s *lua.State) {
 		at += n
 		return data[at-n : at]
 	}
+	if byteAt(l.format, 0) != 0 {
+		take(0) // Redis checks the offset before the first option
+	}
 	last := lua.Nil // held back, because c0 consumes it as a length
 	yield := func(v lua.Value) {
 		if !s.CanPush(2) {
