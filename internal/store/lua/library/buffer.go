@@ -1,11 +1,21 @@
 package library
 
-import "github.com/drystone-store/drystone/internal/store/lua"
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/store/lua"
+)
+
+// chunkBytes is the size from which a buffer adds chunks. Doubling a large one would take three
+// times the memory that it counts.
+const chunkBytes = 64 << 10
 
 // buffer builds a string from pieces, and counts each piece before it is added.
 type buffer struct {
 	s    *lua.State
-	data []byte
+	full [][]byte // the earlier chunks
+	data []byte   // the last chunk
+	size int      // of all chunks
 }
 
 func newBuffer(s *lua.State) buffer {
@@ -18,6 +28,9 @@ func newBuffer(s *lua.State) buffer {
 func (b *buffer) extend(n int) []byte {
 	b.s.Step(1)
 	b.s.Alloc(n)
+	if b.size += n; n > cap(b.data)-len(b.data) && len(b.data) >= chunkBytes {
+		b.full, b.data = append(b.full, b.data), nil
+	}
 	start := len(b.data)
 	if n > cap(b.data)-start {
 		b.data = append(make([]byte, 0, max(start+n, 2*start)+64), b.data...)
@@ -49,4 +62,12 @@ func (b *buffer) writeQuoted(text string, table *escapes) {
 	b.writeByte('"')
 }
 
-func (b *buffer) value() lua.Value { return lua.String(string(b.data)) }
+func (b *buffer) value() lua.Value {
+	var text strings.Builder
+	text.Grow(b.size)
+	for _, chunk := range b.full {
+		text.Write(chunk)
+	}
+	text.Write(b.data)
+	return lua.String(text.String())
+}

@@ -127,9 +127,9 @@ func (e *jsonEncoder) array(t *lua.Table, length, depth int) {
 
 func (e *jsonEncoder) object(t *lua.Table, depth int) {
 	e.writeByte('{')
-	start := len(e.data)
+	start := e.size
 	for k, v := range e.s.All(t) {
-		if len(e.data) > start {
+		if e.size > start {
 			e.writeByte(',')
 		}
 		name, ok := k.AsString()

@@ -133,3 +133,12 @@ func holds(t *testing.T, source, a, b string) {
 }
 
 func isLimit(err error) bool { return errors.Is(err, lua.ErrSteps) || errors.Is(err, lua.ErrBytes) }
+
+func TestBufferSpansChunks(t *testing.T) {
+	got, err := run(t, lua.NewState(globals), `local x = ('a'):rep(70001)
+		return cjson.encode({x, {k = x, l = 1}}) .. struct.pack('!4c0c0c0i4', x, x, x, 66)`)
+	x := strings.Repeat("a", 70001)
+	if want := `["` + x + `",{"k":"` + x + `","l":1}]` + x + x + x + "\x00B\x00\x00\x00"; got != want {
+		t.Errorf("got %q, %v", strings.ReplaceAll(got, x, "x"), err)
+	}
+}

@@ -89,8 +89,9 @@ func transform(change func(text []byte)) lua.Value {
 	return lua.Func(func(s *lua.State) {
 		text, out := s.CheckString(1), newBuffer(s)
 		examine(s, len(text))
-		out.write(text)
-		change(out.data)
+		piece := out.extend(len(text))
+		copy(piece, text)
+		change(piece)
 		s.Push(out.value())
 	})
 }

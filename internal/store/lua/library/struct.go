@@ -142,7 +142,7 @@ func structSize(s *lua.State) {
 func structPack(s *lua.State) {
 	l, out := newLayout(s), newBuffer(s)
 	for arg := 2; l.next(); {
-		out.extend(l.padding(len(out.data)))
+		out.extend(l.padding(out.size))
 		switch l.option {
 		case 'x':
 			out.writeByte(0)
