@@ -19,7 +19,7 @@ const ScriptsSince = 5
 // 0, so changing one needs a cluster version.
 const (
 	DefaultScriptSteps, MinScriptSteps, MaxScriptSteps = 20_000_000, 1000, 200_000_000
-	DefaultScriptBytes, MinScriptBytes, MaxScriptBytes = 64 << 20, 64 << 10, 1 << 30
+	DefaultScriptBytes, MinScriptBytes, MaxScriptBytes = 32 << 20, 64 << 10, 1 << 30
 )
 
 // QuotaSince is the cluster version that introduced Settings.MaxDataBytes.

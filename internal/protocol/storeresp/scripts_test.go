@@ -27,7 +27,7 @@ func startForScripts(t *testing.T, size int) *cluster {
 	t.Parallel()
 	c := startCluster(t, size, nil)
 	c.http(`PUT /v1/settings {"max_script_steps":1000000}`, "",
-		`200 …"max_script_steps":1000000,"max_script_bytes":67108864}`)
+		`200 …"max_script_steps":1000000,"max_script_bytes":33554432}`)
 	return c
 }
 
