@@ -146,7 +146,8 @@ func (a *Args) fitsRESP(operation string) bool {
 		return a.Revision == 0 && a.Exists == nil
 	}
 	return OnCollection(operation) || operation == Txn &&
-		!slices.ContainsFunc(slices.Concat(a.Then, a.Else), func(s Step) bool { return !s.fitsRESP(s.Do) })
+		!slices.ContainsFunc(slices.Concat(a.Then, a.Else),
+			func(s Step) bool { return !s.fitsRESP(s.Do) })
 }
 
 // Steps returns the steps that a transaction does when its conditions hold, or when they do not.
