@@ -18,7 +18,7 @@ import (
 func evalOf(text string) redis.Eval {
 	return redis.Eval{
 		HasText: true, Text: []byte(text), Digest: redis.DigestOf([]byte(text)),
-		Access: redis.Access{Role: operation.Writer},
+		Access: redis.Access{Role: operation.Admin},
 	}
 }
 
@@ -82,6 +82,31 @@ func TestScriptsDrainAFullStore(t *testing.T) {
 	}
 	if left := s.do(redis.Count{}).Size; left != 1 || jobs < 50 {
 		t.Errorf("%d jobs have left %d names", jobs, left)
+	}
+}
+
+// changedKeys is an observer.
+type changedKeys []string
+
+func (c *changedKeys) Restored(uint64) { *c = append(*c, "a gap") }
+
+func (c *changedKeys) Changed(changes []keyspace.Change) {
+	for _, change := range changes {
+		*c = append(*c, change.Key+"="+string(change.Value))
+	}
+}
+
+func TestScriptReachesWatchersUnlessUndone(t *testing.T) {
+	s, got := newStoreOfVersion(t, api.ScriptsSince), changedKeys{}
+	s.Observe(&got)
+	s.ctx.Settings.MaxScriptSteps = 10_000
+	all := steps(evalOf("redis.call('incr', 'a')"),
+		evalOf("redis.call('flushdb') redis.call('incr', 'b') while true do end"),
+		evalOf("redis.call('incr', 'c') error()"))
+	s.do(redis.Exec{Steps: all})
+	s.do(redis.Exec{Steps: all, Pipelined: true})
+	if fmt.Sprint(got) != "[a=1 c=1 a=2]" {
+		t.Error(got)
 	}
 }
 

@@ -194,6 +194,7 @@ func FuzzDecodeSettings(f *testing.F) {
 	f.Add([]byte{})
 	f.Add(api.EncodeSettings(nil, api.SettingsChange{Settings: api.DefaultSettings()}))
 	f.Add(api.EncodeSettings(nil, api.SettingsChange{Keep: 3, Settings: api.DefaultSettings()}))
+	f.Add(api.EncodeSettings(nil, api.SettingsChange{Settings: api.Settings{MaxScriptSteps: 1000}}))
 	f.Fuzz(func(t *testing.T, encoded []byte) {
 		c, err := api.DecodeSettings(encoded)
 		if err == nil && !bytes.Equal(api.EncodeSettings(nil, c), encoded) {

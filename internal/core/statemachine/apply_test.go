@@ -317,7 +317,7 @@ func TestAnEntryThatCannotBeUnderstoodChangesNothing(t *testing.T) {
 		{"later kind of entry", 9, nil, true},
 		{"later command", statemachine.EntryCommand, entry(good, request(command("later"))), true},
 		{"later settings", statemachine.EntryCommand, entry(good, request(api.Request{
-			Kind: api.SettingsCommand, Command: []byte{4}})), true},
+			Kind: api.SettingsCommand, Command: []byte{5}})), true},
 		{"damaged batch", statemachine.EntryCommand, entry(good, good[:len(good)-1]), false},
 		{"unknown kind of request", statemachine.EntryCommand,
 			entry(good, request(api.Request{Kind: 7})), false},

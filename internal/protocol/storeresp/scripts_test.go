@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -25,8 +27,11 @@ const (
 // startForScripts starts a cluster in which an endless script ends soon.
 func startForScripts(t *testing.T, size int) *cluster {
 	t.Parallel()
-	c := startCluster(t, size, nil)
-	c.http(`PUT /v1/settings {"max_script_steps":1000000}`, "",
+	c := startCluster(t, size, func(c *server.Config) {
+		c.Node.Settings = api.DefaultSettings()
+		c.Node.Settings.MaxScriptSteps = 1_000_000
+	})
+	c.http("GET /v1/settings", "",
 		`200 …"max_script_steps":1000000,"max_script_bytes":33554432}`)
 	return c
 }
