@@ -85,6 +85,20 @@ func TestScriptsDrainAFullStore(t *testing.T) {
 	}
 }
 
+func TestScriptReserveIsHalfOfASmallQuota(t *testing.T) {
+	s := newStoreOfVersion(t, api.ScriptsSince)
+	s.do(evalOf("for i = 1, 100 do redis.call('lpush', 'wait', ('x'):rep(1000)) end"))
+	s.ctx.Settings.MaxDataBytes = 100_000
+	double := overRedis(evalOf("redis.call('lpush', 'log', redis.call('lpop', 'wait'):rep(2))"))
+	taken := 0
+	for taken < 100 && s.accepts(double) {
+		taken++
+	}
+	if taken != 49 {
+		t.Errorf("the reserve took %d items", taken)
+	}
+}
+
 // changedKeys is an observer.
 type changedKeys []string
 

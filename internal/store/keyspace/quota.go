@@ -25,6 +25,10 @@ const (
 	ceilingShare, minCeilingBytes = 4, 16 << 20
 	maxLeasesAtCeiling            = 4096
 
+	// A script may use half of a small quota. BullMQ's workers log more bytes of events than a short
+	// job frees, until that log has reached its length.
+	scriptReserveShare, maxScriptReserveBytes = 2, 1 << 20
+
 	lowWaterSeed = 0x6c6f77 // "low"
 )
 
@@ -32,6 +36,7 @@ const (
 type Effect struct {
 	Took     bool // it has taken an item or a member, or acknowledged an item
 	Pipeline bool // its steps are separate commands, which must not use each other's reserve
+	Scripted bool // a script in it has written
 
 	deadStacks    uint64 // the bytes of the dead-letter stacks that it has created
 	mayCreateDead bool   // it has begun a lease whose end would create a dead-letter stack
@@ -67,8 +72,11 @@ func (e *Editor) Admits(since Checkpoint, quota uint64) bool {
 	}
 	switch bytes := e.Bytes(); {
 	case e.payload() > before.payload()+effect.deadStacks: // a lease can end at any time
-		return effect.Took && !effect.Pipeline &&
-			bytes <= e.lowWater+max(quota/reserveShare, minReserveBytes)
+		reserve := max(quota/reserveShare, minReserveBytes)
+		if effect.Scripted {
+			reserve = max(reserve, min(quota/scriptReserveShare, maxScriptReserveBytes))
+		}
+		return effect.Took && !effect.Pipeline && bytes <= e.lowWater+reserve
 	case bytes <= e.lowWater+max(quota/ceilingShare, minCeilingBytes):
 		return true
 	case effect.mayCreateDead:

@@ -115,6 +115,7 @@ func (in *interpreter) beforeWrite() {
 		in.undo = new(in.x.Checkpoint())
 		m.Steps += checkpointSteps
 	}
+	in.x.Effect.Scripted = true
 }
 
 // countWritten counts bytes that outlive the run.
