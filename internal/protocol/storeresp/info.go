@@ -3,6 +3,7 @@ package storeresp
 import (
 	"fmt"
 	"maps"
+	"math/bits"
 	"net"
 	"os"
 	"slices"
@@ -25,15 +26,17 @@ var infoSections = []infoSection{
 		_, port, _ := net.SplitHostPort(c.socket.LocalAddr().String())
 		return []any{"redis_version", redisVersion, "redis_mode", "standalone",
 			"drystone_version", s.Version, "process_id", os.Getpid(), "tcp_port", port,
-			"uptime_in_seconds", s.UptimeMs / 1000}
+			"uptime_in_seconds", s.UptimeMs / 1000, "uptime_in_days", s.UptimeMs / (24 * 3600 * 1000)}
 	}},
 	{"Clients", func(c *conn, _ *api.Status) []any {
 		return []any{"connected_clients", c.server.count().open,
 			"blocked_clients", c.server.blocked.Load()}
 	}},
 	{"Memory", func(c *conn, s *api.Status) []any {
-		return []any{"used_memory", s.DataBytes, "maxmemory", s.Settings.MaxDataBytes,
-			"maxmemory_policy", "noeviction", "mem_allocator", "go",
+		peak := c.server.samplePeak(s.DataBytes)
+		return []any{"used_memory", s.DataBytes, "used_memory_human", formatMemory(s.DataBytes),
+			"used_memory_peak", peak, "used_memory_peak_human", formatMemory(peak),
+			"maxmemory", s.Settings.MaxDataBytes, "maxmemory_policy", "noeviction", "mem_allocator", "go",
 			"number_of_cached_scripts", countScripts(c, s), "used_memory_lua", 0}
 	}},
 	{"Persistence", func(*conn, *api.Status) []any { return []any{"loading", 0, "aof_enabled", 1} }},
@@ -50,6 +53,25 @@ var infoSections = []infoSection{
 	}},
 	{"Cluster", func(*conn, *api.Status) []any { return []any{"cluster_enabled", 0} }},
 	{"Keyspace", keyspaceLines},
+}
+
+// samplePeak records a size of the data, and returns the largest that it has recorded.
+func (s *Server) samplePeak(bytes uint64) uint64 {
+	for {
+		peak := s.peakBytes.Load()
+		if bytes <= peak || s.peakBytes.CompareAndSwap(peak, bytes) {
+			return max(peak, bytes)
+		}
+	}
+}
+
+// formatMemory formats a size as the fields of INFO that dashboards show, such as 1.50M.
+func formatMemory(bytes uint64) string {
+	if bytes < 1024 {
+		return fmt.Sprint(bytes, "B")
+	}
+	power := (bits.Len64(bytes) - 1) / 10
+	return fmt.Sprintf("%.2f%c", float64(bytes)/float64(uint64(1)<<(10*power)), "BKMGTPE"[power])
 }
 
 // info runs INFO [section...]. It needs no majority.

@@ -31,10 +31,11 @@ type Server struct {
 
 	scriptViews chan struct{} // like views
 
-	closing  atomic.Bool
-	blocked  atomic.Int64 // connections in a blocking command
-	commands atomic.Int64 // received since the start
-	warnedAt atomic.Int64 // Unix nanoseconds
+	closing   atomic.Bool
+	blocked   atomic.Int64  // connections in a blocking command
+	commands  atomic.Int64  // received since the start
+	peakBytes atomic.Uint64 // the largest used_memory that INFO has reported
+	warnedAt  atomic.Int64  // Unix nanoseconds
 
 	namedItself  atomic.Bool  // as the master, to a client of Sentinel
 	failedOverAt atomic.Int64 // Unix nanoseconds; see failOver
