@@ -1,0 +1,29 @@
+// Runs a plain job, a delayed one that fails once, and a flow.
+import assert from "node:assert/strict";
+import { FlowProducer, Queue, QueueEvents, Worker } from "bullmq";
+import { connection } from "./connection.mjs";
+
+async function send(job) {
+  if (job.name === "flaky" && job.attemptsMade === 0) throw new Error("the first attempt");
+  return job.name === "report" ? Object.values(await job.getChildrenValues()) : `sent to ${job.data.to}`;
+}
+
+const queue = new Queue("mails", { connection, defaultJobOptions: { removeOnComplete: 1000, removeOnFail: 5000 } });
+const worker = new Worker("mails", send, { connection });
+
+const events = new QueueEvents("mails", { connection, lastEventId: "0" });
+const flows = new FlowProducer({ connection });
+const all = [worker, queue, events, flows];
+for (const one of all) one.on("error", assert.ifError);
+
+const children = [{ name: "mail", queueName: "mails", data: { to: "cleo" } }];
+const jobs = [
+  await queue.add("mail", { to: "anna" }),
+  await queue.add("flaky", { to: "ben" }, { delay: 50, priority: 1, attempts: 2, backoff: 50 }),
+  (await flows.add({ name: "report", queueName: "mails", children })).job,
+];
+assert.deepEqual(await Promise.all(jobs.map((job) => job.waitUntilFinished(events))),
+  ["sent to anna", "sent to ben", ["sent to cleo"]]);
+assert.equal(await queue.getCompletedCount(), 4);
+assert.equal(await queue.getWorkersCount(), 1);
+for (const one of all) await one.close();

@@ -1,0 +1,35 @@
+# Starts Celery's worker on this module, and runs a task, a delayed one and a chord.
+import os
+import subprocess
+import sys
+
+import celery
+import kombu.transport.redis
+import redis
+
+kombu.transport.redis.Transport.connection_errors += (redis.ResponseError,)
+tls = {"ssl_ca_certs": "ca.pem", "ssl_cert_reqs": "required"}
+url = ";".join(f"sentinel://:{os.environ['TOKEN']}@{node}/1" for node in os.environ["NODES"].split(","))
+options = {"master_name": "drystone", "sentinel_kwargs": {"socket_timeout": 3, "ssl": True, **tls}}
+app = celery.Celery(broker=url, backend=url)
+app.conf.update(
+    broker_transport_options=options, result_backend_transport_options=options,
+    broker_use_ssl=tls, redis_backend_use_ssl=tls,
+    task_acks_late=True,
+)
+
+
+@app.task(name="total")
+def total(numbers):
+    return sum(numbers)
+
+
+if __name__ == "__main__":
+    worker = subprocess.Popen([sys.executable, "-m", "celery", "-A", "celery_job", "worker", "-c", "1"])
+    try:
+        assert total.delay([1, 2]).get(timeout=90) == 3
+        assert total.apply_async([[3, 4]], countdown=0.1).get(timeout=30) == 7
+        assert celery.chord([total.s([1, 2]), total.s([3, 4])])(total.s()).get(timeout=30) == 10
+    finally:
+        worker.terminate()
+    assert worker.wait() == 0

@@ -1,0 +1,8 @@
+import os
+
+import redis
+
+tls = {"ssl": True, "ssl_ca_certs": "ca.pem"}
+nodes = [node.split(":") for node in os.environ["NODES"].split(",")]
+sentinel = redis.Sentinel(nodes, sentinel_kwargs={"socket_timeout": 3, **tls})
+connection = sentinel.master_for("drystone", password=os.environ["TOKEN"], **tls)

@@ -1,0 +1,10 @@
+import rq
+
+from connection import connection
+
+queue = rq.Queue(connection=connection)
+worker = rq.Worker([queue], connection=connection)
+
+job = queue.enqueue("math.factorial", 5)
+worker.work(burst=True)
+assert job.return_value() == 120

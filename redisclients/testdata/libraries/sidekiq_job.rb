@@ -1,0 +1,28 @@
+# Sidekiq loads this file, runs a job and a scheduled one, which needs a script, and stops.
+require "sidekiq"
+
+token = ENV.fetch("TOKEN")
+nodes = ENV.fetch("NODES").split(",").map { |node| node.split(":") }
+redis = {
+  url: "rediss://drystone/2", password: token, ssl: true, ssl_params: {ca_file: "ca.pem"},
+  sentinels: nodes.map { |host, port| {host: host, port: port.to_i} },
+  sentinel_password: token, network_timeout: 5
+}
+Sidekiq.configure_client { |config| config.redis = redis }
+Sidekiq.configure_server { |config| config.redis = redis }
+
+class Mail
+  include Sidekiq::Worker
+
+  def perform(recipients)
+    return Mail.perform_in(0.1, recipients + ["ben"]) if recipients.one?
+    puts "sent to #{recipients.join(" and ")}"
+    Process.kill("TERM", Process.pid)
+  end
+end
+
+Sidekiq.configure_server do |config|
+  config.options[:poll_interval_average] = 0.2
+  config.error_handlers << proc { |error| warn error.full_message; exit!(1) }
+  config.on(:startup) { Mail.perform_async(["anna"]) }
+end
