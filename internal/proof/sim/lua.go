@@ -31,11 +31,19 @@ func isLuaScript(kind api.RequestKind, command []byte) bool {
 	return kind == api.MachineCommand && store.WriteOf(command) == redis.Operations.Of(redis.Eval{})
 }
 
+// isNoScript reports whether a request is an EVALSHA that has found no text, and so had no effect.
+func isNoScript(r *api.Request, result *api.Result) bool {
+	if !isLuaScript(r.Kind, r.Command) {
+		return false
+	}
+	reply, err := execution.DecodeReply(result.Reply)
+	return err == nil && reply.Code == execution.NoSuchKey
+}
+
 // markLuaScript notes how a Lua script has ended.
-func (t *truth) markLuaScript(result *api.Result) {
+func (t *truth) markLuaScript(r *api.Request, result *api.Result) {
 	w := t.world
-	reply, _ := execution.DecodeReply(result.Reply) // a refusal has none
-	w.reachIf(reply.Code == execution.NoSuchKey, markNoScript)
+	w.reachIf(isNoScript(r, result), markNoScript)
 	w.reachIf(bytes.Contains(result.Reply, []byte("-FAILED")), markScriptFailed)
 	w.reachIf(bytes.Contains(result.Reply, []byte("was undone")), markScriptUndone)
 	w.reachIf(result.Code == api.CodeLongScript, markLongScript)

@@ -48,7 +48,9 @@ func (c *clients) executed(b *api.Batch, r *api.Request, result *api.Result) {
 			"acknowledged", op, result.Index, op.floor)
 	}
 	c.checkPromises(named, &a.identity, result)
-	op.done = result
+	if r.Identity.Key == "" || !isNoScript(r, result) { // NOSCRIPT does not use up a key
+		op.done = result
+	}
 }
 
 // dropped is told of a request whose result is not kept any more: nobody can ask for it.

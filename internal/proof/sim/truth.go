@@ -76,7 +76,7 @@ func (t *truth) apply(e *raft.Entry) {
 				t.markLease(result.Reply)
 			}
 			if isLuaScript(r.Kind, r.Command) {
-				t.markLuaScript(result)
+				t.markLuaScript(r, result)
 			}
 			if result.Outcome == api.Applied && r.Kind != api.SettingsCommand {
 				w.clients.executed(&batches[i], r, result)
