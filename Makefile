@@ -95,6 +95,9 @@ fuzz: ## every decoder, FUZZTIME=10s each
 	      $(GO) test -count=1 -run "^$$f$$" $$pkg || exit 1; \
 	  done; done
 
+failover: ## the jobs of BullMQ, asynq and Celery that failovers lose, here and on Redis (Linux), 10 to 20 minutes; ONLY=drystone/asynq
+	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^TestFailover$$/$(ONLY)' -failover.full
+
 bench: ## benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
@@ -130,5 +133,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz bench bench-peers compare module
+.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz failover bench bench-peers compare module
 .DEFAULT_GOAL := help
