@@ -19,7 +19,7 @@ import (
 
 var (
 	batchJobs  = flag.Int("batch.jobs", 10_000, "jobs in each bulk operation of TestLargestBatches")
-	queueQuota = flag.String("queue.quota", "2MiB", "the quota that TestFullQueueDrains fills")
+	queueQuota = flag.String("queue.quota", "1MiB", "the quota that TestFullQueueDrains fills")
 )
 
 // TestLargestBatches runs the libraries' bulk operations at the default limits. The limits are

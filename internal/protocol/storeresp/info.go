@@ -36,6 +36,7 @@ var infoSections = []infoSection{
 		peak := c.server.samplePeak(s.DataBytes)
 		return []any{"used_memory", s.DataBytes, "used_memory_human", formatMemory(s.DataBytes),
 			"used_memory_peak", peak, "used_memory_peak_human", formatMemory(peak),
+			"used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*float64(s.DataBytes)/float64(max(peak, 1))),
 			"maxmemory", s.Settings.MaxDataBytes, "maxmemory_policy", "noeviction", "mem_allocator", "go",
 			"number_of_cached_scripts", countScripts(c, s), "used_memory_lua", 0}
 	}},

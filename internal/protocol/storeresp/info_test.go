@@ -13,5 +13,5 @@ func TestInfoForDashboards(t *testing.T) {
 	r.do("SET", "l", strings.Repeat("x", 768<<10))
 	r.run("INFO memory", "…used_memory_human:1.50M…")
 	r.do("DEL", "k")
-	r.run("INFO memory", "…used_memory_human:768.…K…used_memory_peak_human:1.50M…")
+	r.run("INFO memory", "…used_memory_human:768.…K…used_memory_peak_human:1.50M…_perc:50.00%…")
 }
