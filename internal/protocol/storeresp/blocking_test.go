@@ -2,6 +2,7 @@ package storeresp_test
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 )
@@ -58,4 +59,14 @@ func TestBlockingReadOfStreams(t *testing.T) {
 	if err != nil || len(reply.Elements) != 1 || len(reply.Elements[0].Elements[1].Elements) != 17 {
 		t.Errorf("got %.100s, %v, and not 17 entries", reply, err)
 	}
+}
+
+func TestBlockingEndsSilentlyAtHalfClose(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	for _, b := range c.block(0, "BZPOPMIN z 0; SET behind 1", "XREAD BLOCK 0 STREAMS s $") {
+		c.must(b.Conn.Conn.(*net.TCPConn).CloseWrite())
+		b.expectClosed()
+	}
+	c.connect(0).run("ZADD z 1 a", ":1", "ZCARD z; EXISTS behind", ":1; :0")
 }

@@ -103,10 +103,13 @@ func (c *conn) runAlone(p *plan, key string) error {
 		defer c.keep(0)
 	}
 	wait := time.Duration(p.WaitMs) * time.Millisecond
-	if _, e := c.execute(&request{span: own.all(), key: key, wait: wait}); e != nil {
-		return e
+	_, e := c.execute(&request{span: own.all(), key: key, wait: wait})
+	// As in Redis, a wait that the client ends by a half-close gets no reply. BullMQ stops its workers
+	// that way, and would report the error.
+	if e == nil || c.closing && e.Code == api.CodeExpired && !c.server.Gateway.IsDraining() {
+		return nil
 	}
-	return nil
+	return e
 }
 
 // runBlocking is runAlone for a command that may block, followed by its redis.Plan.Sequel.
