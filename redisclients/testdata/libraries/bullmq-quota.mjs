@@ -25,5 +25,6 @@ await new Promise((resolve) => {
 });
 await Promise.all(workers.map((worker) => worker.close()));
 assert.equal(await queue.getJobCountByTypes(), 0);
+await queue.trimEvents(100); // the events of tiny jobs alone exceed a small quota
 await add();
 await queue.close();
