@@ -1,9 +1,6 @@
 package drystonetest
 
 import (
-	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -11,7 +8,6 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/base/ports"
-	"github.com/drystone-store/drystone/internal/protocol/web"
 )
 
 // Cluster holds the nodes that [Start] started. The node at index i has the ID i+1. To stop a node,
@@ -91,17 +87,12 @@ func (c Cluster) Leader(t testing.TB) int {
 // test fails if that takes more than 30 seconds.
 func (c Cluster) Transfer(t testing.TB, i int) {
 	t.Helper()
-	body := fmt.Sprintf(`{"to":%d}`, c[i].Status().NodeID)
-	reply := httptest.NewRecorder()
+	var err error
 	for end := time.Now().Add(electionTimeout); c.Leader(t) != i; <-time.After(10 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("the node at index %d does not lead after %v: %s", i, electionTimeout, reply.Body)
+			t.Fatalf("the node at index %d does not lead after %v: %v", i, electionTimeout, err)
 		}
-		request := httptest.NewRequestWithContext(web.InProcess(t.Context()), http.MethodPost,
-			"http://localhost/v1/leader/transfer", strings.NewReader(body))
-		request.Header.Set("Content-Type", "application/json")
-		reply = httptest.NewRecorder()
-		c[i].ServeHTTP(reply, request)
+		_, err = c[i].TransferLeadership(t.Context(), c[i].Status().NodeID)
 	}
 }
 

@@ -27,18 +27,19 @@ lacks() {
 suite_fast() {
 	note "slow (make test-slow runs them)" "the race detector"
 	note "slow (make test-slow runs them)" "the browser tests"
-	note "slow (make test-slow runs them)" "the tests in bench and redisclients"
+	note "slow (make test-slow runs them)" "the tests in bench, redisclients and examples/sqlite"
 	# The packages that take longest begin first.
 	gotest ./internal/proof/e2e . ./internal/node ./drystonetest ./internal/proof/sim ./... || result=1
 	running=
 	for example in examples/*/; do
+		[ "$example" != examples/sqlite/ ] || continue # its driver takes long to compile
 		(cd "$example" && gotest .) &
 		running="$running $!"
 	done
 	for example in $running; do wait "$example" || result=1; done
 }
 
-# suite_slow runs the tests that call slow.Only, and those of two other modules.
+# suite_slow runs the tests that call slow.Only, and those of three other modules.
 suite_slow() {
 	files=$(find . -name '*_test.go' ! -path './browser/*' ! -path './redisclients/*' \
 		! -path '*/testdata/*' ! -path '*/.*' -exec grep -l 'slow\.Only(' {} +)
@@ -51,6 +52,7 @@ suite_slow() {
 	running=$!
 	TEST_SLOW=1 gotest -run "^($tests)\$" $others || result=1
 	(cd bench && gotest ./...) || result=1
+	(cd examples/sqlite && gotest .) || result=1
 	(cd redisclients && TEST_SLOW=1 gotest .) || result=1
 	wait $running || result=1
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -220,7 +219,7 @@ func (s *Server) Logger() *slog.Logger { return s.log }
 
 // Handler returns the HTTP API, for a caller that mounts it in its own http.Server. It accepts
 // requests until Close is called.
-func (s *Server) Handler() http.Handler { return s.api }
+func (s *Server) Handler() *web.API { return s.api }
 
 // Address returns the host:port on which the server listens for HTTP, or "" if it does not listen
 // because the caller serves Handler itself.

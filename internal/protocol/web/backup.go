@@ -58,10 +58,13 @@ func streamBackup(x *Exchange) {
 			panic(http.ErrAbortHandler)
 		}
 	} else {
-		x.api.downloadedAt.Store(new(time.Now()))
+		x.api.RecordBackup()
 	}
 	_ = w.control.SetWriteDeadline(time.Time{}) // the connection may be reused
 }
+
+// RecordBackup resets the age of the last backup in the status, after a complete one.
+func (a *API) RecordBackup() { a.downloadedAt.Store(new(time.Now())) }
 
 func sendBackupHeader(x *Exchange) {
 	h := x.Writer().Header()
