@@ -22,7 +22,7 @@ func TestBlockingKindsShareAName(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	r := c.connect(0)
-	b := c.block(1, "BLPOP k 0", "XREAD BLOCK 0 STREAMS k 5", "BZPOPMAX other k 0", "BZPOPMIN k 0",
+	b := c.block(1, "BLPOP k 0", "XREAD BLOCK 0 STREAMS k 5", "BZPOPMAX k 0", "BZPOPMIN other k 0",
 		"XREAD BLOCK 0 STREAMS k $", "XREAD COUNT 1 BLOCK 0 STREAMS other k 0 $; PING")
 	r.run("ZADD k 1 a", ":1")
 	b[2].expect("BZPOPMAX", `["k" "a" "1"]`)
