@@ -103,12 +103,19 @@ func (c *Client) exchange(ctx context.Context, k call, endpoint string, share ti
 		return reply{}, unreached(endpoint, false, fault)
 	}
 	c.head(req, &k, share)
-	resp, fault := c.http.Do(req)
+	resp, fault := c.roundTrip(req, &k)
 	if fault != nil {
 		sent := connections.Load() > 0
 		err := unreached(endpoint, sent, fault)
 		err.unmet = !sent && errors.Is(fault, errNotMet)
 		return reply{}, err
+	}
+	if stream, ok := resp.Body.(*responseStream); ok && resp.StatusCode == http.StatusOK &&
+		resp.Header.Get("Drystone-Index") != "" {
+		stream.detach()
+		r = reply{Meta: metaOf(resp.Header), stream: stream}
+		r.Endpoint, r.status = endpoint, resp.StatusCode
+		return r, nil
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {

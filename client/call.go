@@ -26,6 +26,7 @@ type call struct {
 	byName      bool              // of a Caller: some nodes may not have it yet, and it may wait
 	blocks      bool              // of a Caller: the operation is known to wait
 	makesRoom   bool              // it may be what ends table_full, so it does not wait for that
+	streams     bool              // the caller reads the response from reply.stream, after the call
 	patience    patience
 	readOptions ReadOptions // also in query
 
@@ -87,6 +88,8 @@ type reply struct {
 	Meta
 	body []byte
 	tag  string // its ETag
+
+	stream *responseStream // in place of body, if the call streams; the caller closes it
 }
 
 // WriteOptions are the options of all writes.
@@ -332,7 +335,7 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 		case !k.repeatable() && err.Outcome != OutcomeNotApplied:
 			return reply{}, progress.verdict(k, err)
 		case err.Code == codeNotReady && k.byName: // it waits on
-		case err.Code == codeNotFound && k.byName: // a node with a later program may have it
+		case err.Code == codeNotFound && (k.byName || k.streams): // a later release may have it
 			way.drop(e)
 		case err.Code == codeNeedsUpgrade && time.Since(progress.began) > upgradePatience,
 			err.Code == codeTableFull && k.makesRoom:

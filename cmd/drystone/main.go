@@ -79,6 +79,7 @@ func commands(g *command.Globals) (all []*cobra.Command) {
 			all = append(all, command.NewOperationCommand(g, o.Description))
 		}
 	}
+	group("change", newExportCommand(g))
 	group("look", newSimCommand(), newGeneralsCommand(),
 		newTortureCommand(), newCheckCommand(), newBenchCommand(g))
 	for _, c := range all {

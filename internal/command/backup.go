@@ -67,7 +67,7 @@ type download struct {
 	*Globals
 	command     *cobra.Command
 	path        string
-	progress    *progress
+	progress    *Progress
 	credentials httpclient.Credentials
 	nodes       []string // to try, in order
 
@@ -83,7 +83,7 @@ func (d *download) run(ctx context.Context) error {
 		return err
 	}
 	defer closeOut()
-	d.progress = startProgress(d.command, "receiving the backup")
+	d.progress = StartProgress(d.command, "receiving the backup")
 	defer d.progress.Stop()
 	h, err := d.fetch(ctx)
 	if err == nil && d.file != nil {

@@ -18,7 +18,7 @@ import (
 
 // openSource verifies a backup file, a subfolder or a data directory. Its errors are for
 // sourceFailure.
-func openSource(path string, p *progress) (*backup.Source, error) {
+func openSource(path string, p *Progress) (*backup.Source, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() && !backup.IsSubfolder(path) {
 		if found := findSubfolders(path); len(found) > 0 {
 			return nil, Errorf("%s is a folder of continuous backups, with a subfolder for each node",

@@ -25,7 +25,7 @@ func isBackup(path string) bool {
 
 // inspectBackup verifies a source, and prints what it can restore, or else its writes.
 func (g *Globals) inspectBackup(c *cobra.Command, path string, writes bool) error {
-	p := startProgress(c, "verifying")
+	p := StartProgress(c, "verifying")
 	var source *backup.Source
 	var err error
 	if path == "-" {

@@ -12,17 +12,17 @@ import (
 // progressInterval is how often a progress line is redrawn. A command that ends sooner shows none.
 const progressInterval = 250 * time.Millisecond
 
-// progress shows on standard error how many bytes a long command has processed. It shows nothing
+// Progress shows on standard error how many bytes a long command has processed. It shows nothing
 // unless that is a terminal.
-type progress struct {
+type Progress struct {
 	bytes atomic.Int64
 	// Stop erases the line. Call it before any other output; further calls do nothing.
 	Stop func()
 }
 
-// startProgress starts a progress line that begins with an activity, such as "reading".
-func startProgress(c *cobra.Command, activity string) *progress {
-	p := &progress{Stop: func() {}}
+// StartProgress starts a progress line that begins with an activity, such as "reading".
+func StartProgress(c *cobra.Command, activity string) *Progress {
+	p := &Progress{Stop: func() {}}
 	terminal := Terminal(c.ErrOrStderr())
 	if terminal == nil {
 		return p
@@ -56,4 +56,4 @@ func startProgress(c *cobra.Command, activity string) *progress {
 }
 
 // Add counts bytes. It is safe for concurrent use.
-func (p *progress) Add(bytes int) { p.bytes.Add(int64(bytes)) }
+func (p *Progress) Add(bytes int) { p.bytes.Add(int64(bytes)) }

@@ -91,10 +91,10 @@ func runRecover(c *cobra.Command, dir string, confirmed bool, cluster string) (
 	recovery.Survivor, error,
 ) {
 	if !confirmed {
-		defer startProgress(c, "reading").Stop()
+		defer StartProgress(c, "reading").Stop()
 		return recovery.Examine(dir)
 	}
-	defer startProgress(c, "recovering").Stop()
+	defer StartProgress(c, "recovering").Stop()
 	return recovery.Recover(dir, strings.ToLower(strings.TrimSpace(cluster)))
 }
 

@@ -48,25 +48,23 @@ back to --before, or if that time is in the future.`,
 	return c
 }
 
-// restoration is one run of the restore command.
+// restoration is one run of the restore command, or of ViewSource.
 type restoration struct {
 	*Globals
 	source, dir, before string
-	needsDatabase       bool // the source only refers to the state
+	needsDatabase       bool     // the source only refers to the state
+	pipe                *os.File // the source, if it is a named pipe
 }
 
 func (r *restoration) run(c *cobra.Command) error {
 	if r.dir == "" {
 		return Usagef("missing --dir: the data directory to write")
 	}
-	var before backup.Before
-	if c.Flags().Changed("before") { // an empty shell variable must not restore the mistake too
-		var err error
-		if before, err = parseBefore(r.before); err != nil {
-			return err
-		}
+	before, err := r.readBefore(c)
+	if err != nil {
+		return err
 	}
-	p := startProgress(c, "restoring")
+	p := StartProgress(c, "restoring")
 	source, selection, origin, err := r.restore(c, before, p)
 	p.Stop()
 	if err != nil {
@@ -103,7 +101,7 @@ func (r *restoration) run(c *cobra.Command) error {
 	return nil
 }
 
-func (r *restoration) restore(c *cobra.Command, before backup.Before, p *progress) (
+func (r *restoration) restore(c *cobra.Command, before backup.Before, p *Progress) (
 	source *backup.Source, selection *backup.Selection, origin storage.Origin, err error,
 ) {
 	if err = recovery.CheckTarget(r.dir); err != nil {
@@ -113,26 +111,10 @@ func (r *restoration) restore(c *cobra.Command, before backup.Before, p *progres
 		return nil, nil, origin, Errorf("--dir %s is within %s, which must stay unchanged", r.dir,
 			r.source).WithNext("Give a directory elsewhere.")
 	}
-	switch info, missing := os.Stat(r.source); {
-	case r.source == "-":
-		if stdin, ok := c.InOrStdin().(*os.File); ok && Terminal(stdin) != nil {
-			return nil, nil, origin, Errorf("standard input is a terminal, and a backup is binary")
-		}
-		r.source = "standard input"
-		source, err = backup.OpenStream(c.InOrStdin(), r.source, p.Add)
-	case missing == nil && !info.IsDir() && !info.Mode().IsRegular(): // a pipe can be read only once
-		var pipe *os.File
-		if pipe, err = os.Open(r.source); err == nil {
-			defer pipe.Close()
-			source, err = backup.OpenStream(pipe, r.source, p.Add)
-		}
-	default:
-		source, err = openSource(r.source, p)
-	}
-	if err != nil {
+	if source, err = r.open(c, p); err != nil {
 		return nil, nil, origin, err
 	}
-	defer source.Close()
+	defer r.close(source)
 	if selection, err = source.Select(before); err != nil {
 		return source, nil, origin, err
 	}
@@ -149,6 +131,40 @@ func (r *restoration) restore(c *cobra.Command, before backup.Before, p *progres
 		err = &targetError{err}
 	}
 	return source, selection, origin, err
+}
+
+func (r *restoration) readBefore(c *cobra.Command) (backup.Before, error) {
+	if !c.Flags().Changed("before") { // an empty shell variable must not restore the mistake too
+		return backup.Before{}, nil
+	}
+	return parseBefore(r.before)
+}
+
+// open opens the source, which may be a stream. If it succeeds, the caller must call close.
+func (r *restoration) open(c *cobra.Command, p *Progress) (source *backup.Source, err error) {
+	switch info, missing := os.Stat(r.source); {
+	case r.source == "-":
+		if stdin, ok := c.InOrStdin().(*os.File); ok && Terminal(stdin) != nil {
+			return nil, Errorf("standard input is a terminal, and a backup is binary")
+		}
+		r.source = "standard input"
+		return backup.OpenStream(c.InOrStdin(), r.source, p.Add)
+	case missing == nil && !info.IsDir() && !info.Mode().IsRegular(): // a pipe can be read only once
+		if r.pipe, err = os.Open(r.source); err != nil {
+			return nil, err
+		}
+		if source, err = backup.OpenStream(r.pipe, r.source, p.Add); err != nil {
+			r.pipe.Close()
+		}
+		return source, err
+	}
+	return openSource(r.source, p)
+}
+
+func (r *restoration) close(source *backup.Source) {
+	if source.Close(); r.pipe != nil {
+		r.pipe.Close()
+	}
 }
 
 // isWithin reports whether path is dir or lies below it, by their names.
@@ -178,7 +194,7 @@ func (r *restoration) explain(source *backup.Source, err error) *Failure {
 		now := time.Now()
 		return Errorf("--before %s is in the future, and would leave out nothing", r.before).
 			WithNext("Check the time zone: Z means UTC. It is now %s, and in this machine's zone\n%s. "+
-				"The source ends at %s.\nTo restore all of it, omit --before.",
+				"The source ends at %s.\nTo use all of it, omit --before.",
 				now.UTC().Format(time.RFC3339), now.Format("2006-01-02T15:04:05-07:00"),
 				formatPosition(source.Last()))
 	}

@@ -25,11 +25,11 @@ func (c *Call) FreezeBackup(ctx context.Context) (backup io.WriterTo, release fu
 	if e := c.checkRole(); e != nil {
 		return nil, nil, e
 	}
-	if e := c.awaitBackupSlot(ctx); e != nil {
+	if e := c.awaitSlot(ctx, g.backups, "backups"); e != nil {
 		return nil, nil, e
 	}
 	release = func() { <-g.backups }
-	e := c.awaitAcknowledged(ctx)
+	_, e := c.readAcknowledged(ctx, api.SettingsQuery)
 	if e == nil {
 		backup, e = c.freeze(ctx)
 	}
@@ -40,34 +40,38 @@ func (c *Call) FreezeBackup(ctx context.Context) (backup io.WriterTo, release fu
 	return backup, release, nil
 }
 
-// awaitBackupSlot waits for up to half of the call's timeout until another backup has ended.
-func (c *Call) awaitBackupSlot(ctx context.Context) *Error {
+// awaitSlot takes a slot for a backup or an export. It waits for up to half of the call's timeout.
+func (c *Call) awaitSlot(ctx context.Context, slots chan<- struct{}, of string) *Error {
 	g := c.gateway
 	ctx, cancel := context.WithTimeout(c.cancellation(ctx), c.timeout/2)
 	defer cancel()
 	select {
-	case g.backups <- struct{}{}:
+	case slots <- struct{}{}:
 		return nil
 	case <-g.draining.Done():
 		return c.Refusal(api.CodeDraining)
 	case <-ctx.Done():
-		return Errorf(api.CodeOverload, "The node is already streaming %d backups.", maxBackups).
+		return Errorf(api.CodeOverload, "The node is already streaming %d %s.", cap(slots), of).
 			Advise("Retry when one of them has ended, or use another node.")
 	}
 }
 
-// awaitAcknowledged waits until this node has applied all acknowledged writes. A linearizable read
-// alone is not enough: a node with a full disk has the leader answer it.
-func (c *Call) awaitAcknowledged(ctx context.Context) *Error {
+// readAcknowledged queries this node once it has applied all acknowledged writes. A linearizable
+// read alone is not enough: a node with a full disk has the leader answer it.
+func (c *Call) readAcknowledged(ctx context.Context, kind api.QueryKind) (
+	result api.ReadResult, _ *Error,
+) {
 	o := api.ReadOptions{Kind: api.SettingsQuery}
 	for range 2 {
 		s := api.Call{Read: true, Options: o, TimeoutMs: c.remainingMs()}
 		if c.gateway.node.Submit(c.cancellation(ctx), &s); s.Code() != "" {
-			return c.readError(s.Code(), o)
+			return api.ReadResult{}, c.readError(s.Code(), o)
 		}
-		o.Consistency, o.MinIndex = api.Stale, s.ReadResult.Index
+		s.ReadResult.LogTime = max(s.ReadResult.LogTime, result.LogTime)
+		result = s.ReadResult
+		o = api.ReadOptions{Kind: kind, Consistency: api.Stale, MinIndex: result.Index}
 	}
-	return nil
+	return result, nil
 }
 
 func (c *Call) freeze(ctx context.Context) (io.WriterTo, *Error) {

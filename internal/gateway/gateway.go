@@ -46,6 +46,8 @@ type Config struct {
 	MemoryBytes int64
 	// AtQuota reports whether the node's data has reached the setting max_data_bytes. It may be nil.
 	AtQuota func() bool
+	// HeapFull implements Gateway.HeapFull. It may be nil.
+	HeapFull func() bool
 	// VersionTimeout is how long a call waits for the cluster to reach the version that its operation
 	// needs. The default is 2 seconds.
 	VersionTimeout time.Duration
@@ -62,6 +64,7 @@ type Gateway struct {
 	drain    context.CancelFunc
 
 	backups    chan struct{} // holds an element for each backup that is being streamed
+	exports    chan struct{} // likewise for each export
 	scriptTurn chan struct{} // holds an element while a long script has its turn
 
 	observers []func(statemachine.Machine)
@@ -86,6 +89,7 @@ func New(node Node, c Config) *Gateway {
 		node: node, config: c, budget: budget.New(c.MaxInflightBytes),
 		replySizes: map[*operation.Description]*atomic.Int64{},
 		backups:    make(chan struct{}, maxBackups),
+		exports:    make(chan struct{}, maxExports),
 		scriptTurn: make(chan struct{}, 1),
 	}
 	g.tokens.Store(&tokenTable{})

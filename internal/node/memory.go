@@ -38,6 +38,14 @@ func (n *Node) AtQuota() bool {
 	return at.Settings.AtQuota(max(at.DataBytes, m.measuredBytes.Load()))
 }
 
+// HeapFull reports whether the node refuses writes because of the size of its heap.
+func (n *Node) HeapFull() (full bool) {
+	if m := n.joined(); m != nil {
+		m.space.with(func(*host.DiskSpace) { full = m.heapFull })
+	}
+	return full
+}
+
 // applied returns the applied state with the size of its data, and the heap.
 func (n *member) applied() (at host.State, heap host.Heap) {
 	at = *n.point.Load()

@@ -176,6 +176,9 @@ const (
 	// statemachine.EncodeDuplicateQuery makes the query. The reply is an encoded Fate: FateAbsent if
 	// the request would be executed. A leader of release 0.2 replies with nothing.
 	DuplicateQuery
+	// ViewQuery asks for ReadResult.View, a frozen copy of the machine. It has no query and no reply.
+	// It must be a stale read, which a node never sends to a peer.
+	ViewQuery
 )
 
 // Ready decodes the reply to a WaitQuery: it reports whether the command can run now.

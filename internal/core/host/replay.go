@@ -23,26 +23,14 @@ func Replay(id storage.Identity, src storage.Source, state *statemachine.State) 
 			err = statemachine.Recovered(p)
 		}
 	}()
-	a := Applier{State: state}
-	if err := a.load(src); err != nil {
+	if err := ApplySource(src, state); err != nil {
 		return meta, nil, err
-	}
-	if err := a.scan(src); err != nil {
-		return meta, nil, err
-	}
-	for e, err := range src.Entries {
-		if err == nil {
-			_, err = a.Apply([]raft.Entry{e})
-		}
-		if err != nil {
-			return meta, nil, err
-		}
 	}
 	if at := state.Point(); at.Index != uint64(id.Origin.Index) || at.Term != uint64(id.Origin.Term) {
 		return meta, nil, fmt.Errorf("it ends at entry %d of term %d, but the identity "+
 			"names %s", at.Index, at.Term, id.Origin)
 	}
-	base := id.Origin.Base()
+	a, base := Applier{State: state}, id.Origin.Base()
 	if _, err := a.Apply([]raft.Entry{{
 		Index: base.Index, Term: base.Term, Kind: raft.EntryConfig,
 		Data: raft.EncodeMembers(nil, members.First(id)),
@@ -50,6 +38,31 @@ func Replay(id storage.Identity, src storage.Source, state *statemachine.State) 
 		return meta, nil, err
 	}
 	return a.Freeze()
+}
+
+// ApplySource gives a new state the snapshot of a source, and applies the source's entries.
+func ApplySource(src storage.Source, state *statemachine.State) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = statemachine.Recovered(p)
+		}
+	}()
+	a := Applier{State: state}
+	if err := a.load(src); err != nil {
+		return err
+	}
+	if err := a.scan(src); err != nil {
+		return err
+	}
+	for e, err := range src.Entries {
+		if err == nil {
+			_, err = a.Apply([]raft.Entry{e})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // load gives the state the snapshot of restored data, or else its first configuration.

@@ -122,6 +122,14 @@ func (s *State) AnswerWithin(kind api.QueryKind, q []byte, maxReply uint64) ([]b
 // SetReadTime sets Context.ReadTime for the queries until the next entry.
 func (s *State) SetReadTime(logTime uint64) { s.context.ReadTime = logTime }
 
+// View returns the machine's Traits.View as of Point, or nil if it has none.
+func (s *State) View() any {
+	if s.traits.View == nil {
+		return nil
+	}
+	return s.traits.View(s.point)
+}
+
 // TakeView returns the Context.View of the last query, or nil.
 func (s *State) TakeView() (view any) {
 	view, s.context.View = s.context.View, nil
@@ -140,6 +148,9 @@ func (s *State) Answer(kind api.QueryKind, q []byte) []byte {
 		return s.encodedSettings()
 	case api.DuplicateQuery:
 		return s.encodeFate(s.duplicate(q))
+	case api.ViewQuery:
+		s.context.View = s.View()
+		return nil
 	}
 	id, err := api.DecodeRequestID(q)
 	if err != nil {

@@ -19,6 +19,8 @@ type Traits struct {
 	Warnings func() []warning.Warning
 	// Queues returns the totals of the store's stacks, in constant time.
 	Queues func() api.QueueStats
+	// View freezes the data in constant time, for an export. Any goroutine may read the result.
+	View func(at Point) any
 
 	// Understands is for a machine whose later versions add commands. A node that does not understand
 	// a command stops applying before the entry that holds it, and needs an upgrade; otherwise its

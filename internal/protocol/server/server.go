@@ -166,7 +166,7 @@ func Start(c Config) (*Server, error) {
 		Application: c.Application, Version: c.Node.Version, Events: s.events, Freeze: s.freeze,
 		Observe:          s.metrics.ObserveRequest,
 		MaxInflightBytes: c.Node.MaxInflight, Warnings: s.warnings,
-		MemoryBytes: c.Node.MemoryBytes, AtQuota: s.node.AtQuota,
+		MemoryBytes: c.Node.MemoryBytes, AtQuota: s.node.AtQuota, HeapFull: s.node.HeapFull,
 	})
 	s.conns.FitMemory(c.Node.MemoryBytes, s.keyring != nil)
 	tokens.follow(s.done)

@@ -20,6 +20,8 @@ var (
 	txnDocument []byte
 	//go:embed watch.json
 	watchDocument []byte
+	//go:embed export.json
+	exportDocument []byte
 )
 
 // OpenAPI returns the store's part of /openapi.json, for web.API.Describe.
@@ -28,7 +30,8 @@ func OpenAPI() []byte {
 	for _, o := range Operations {
 		generated.AddOperation(&o.Description, signature(o))
 	}
-	return openapi.Merge(stacksDocument, keysDocument, txnDocument, watchDocument, generated.JSON())
+	return openapi.Merge(stacksDocument, keysDocument, txnDocument, watchDocument, exportDocument,
+		generated.JSON())
 }
 
 // signature derives an operation's parameters, body and responses from its declaration.

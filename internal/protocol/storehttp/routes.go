@@ -27,6 +27,7 @@ func Routes(a *web.API) {
 	}
 	addWatch(a)
 	addLegacyRoutes(a)
+	a.Handle(exportOperation.Route, exportOperation, serveExport)
 	a.Describe(OpenAPI)
 	a.SetStoredFormatter(formatStored)
 }

@@ -67,6 +67,7 @@ var samples = map[string][]string{
 	"events":                 {"GET /v1/events?local=1", "GET /v1/events?past_ms=-1"},
 	"metrics":                {"GET /metrics"},
 	"backup":                 {"GET /v1/backup"},
+	"export":                 {"GET /v1/export", "GET /v1/export?prefix=f&type=key&db=0"},
 	"drystone.backup":        {"GET /v1/drystone.backup"},
 	"livez":                  {"GET /livez"},
 	"readyz":                 {"GET /readyz"},

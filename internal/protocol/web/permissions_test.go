@@ -23,7 +23,7 @@ var promisedRoles = []struct {
 }{
 	{`GET /(livez|readyz|openapi.json|errors.*|page/.*|)`, operation.Anyone},
 	{`GET /(metrics|v1/status.*|v1/members|v1/settings)`, operation.Monitor},
-	{`GET /v1/(watch|objects.*)|POST /s(Top|Size|Id)`, operation.Reader},
+	{`GET /v1/(watch|export|objects.*)|POST /s(Top|Size|Id)`, operation.Reader},
 	{`\w+ /v1/(sessions|requests|objects).*|POST /s(Create|Push|Pop)`, operation.Writer},
 	{`\w+ /v1/(members|leader|settings|events|faults|(drystone\.)?backup).*`, operation.Admin},
 }
@@ -196,7 +196,7 @@ func TestPrefixNarrowsListsAndWatches(t *testing.T) {
 			t.Errorf("%s: %d %s, want the names %q", sample, a.status, a.body, want)
 		}
 	}
-	for _, path := range []string{"/v1/kv", "/v1/stacks", "/v1/watch"} {
+	for _, path := range []string{"/v1/kv", "/v1/stacks", "/v1/watch", "/v1/export"} {
 		f.wantAccess("shop", "GET "+path+"?prefix=shopp", http.StatusForbidden)
 	}
 

@@ -240,7 +240,10 @@ func (s *Service) read(q []byte, o api.ReadOptions) api.ReadResult {
 			reply = api.EncodeFate(nil, api.Fate{State: api.FatePending})
 		}
 	}
-	return api.ReadResult{Reply: reply, Index: s.Index, Op: s.state.Point().Op, Term: 3, StaleMs: 7}
+	return api.ReadResult{
+		Reply: reply, Index: s.Index, Op: s.state.Point().Op, Term: 3, StaleMs: 7,
+		View: s.state.TakeView(),
+	}
 }
 
 // Status returns the node's status, once the log has been applied up to the given index.

@@ -1,4 +1,5 @@
 // The view Data: keys, stacks, decisions and the other types and databases of Redis, a page at a time. Each page takes one request.
+import { Export } from "./export.js";
 import { html } from "./html.js";
 import { Editor, KeyCard } from "./keyeditor.js";
 import { Detail, load, loaded, may, Open, Pager, Pages, refresh, rowsOf, Search } from "./listing.js";
@@ -55,6 +56,7 @@ export function Browser({ app }) {
           onClick=${choose(type)}>${t.title} <small>${count(m.counts?.[`${type}s`])}</small></button>`)}</span>
         <${Search} app=${app} pages=${m.pages} />
         <button type="button" onClick=${() => refresh(app)}>Refresh</button>
+        ${app.source.kind === "live" && html`<${Export} app=${app} db=${m.db} type=${m.type} pages=${m.pages} />`}
         ${m.type === "key" && may(app, "write") && html`<button type="button" class="strong" onClick=${() => { open(""); app.draw(); }}>New key</button>`}
       </div>
       ${loaded(reply, all ? objects : table)}

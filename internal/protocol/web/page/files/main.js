@@ -3,6 +3,7 @@ import { curl } from "./act.js";
 import { failure } from "./api.js";
 import { Details } from "./details.js";
 import { open, save } from "./events.js";
+import { download } from "./export.js";
 import { draw, repaint, spots } from "./flights.js";
 import { Help } from "./help.js";
 import { html } from "./html.js";
@@ -169,11 +170,7 @@ export class App {
   async save() {
     const { recording: r } = this;
     const blob = await save({ began: r.first, source: r.source, nodes: r.nodes, events: r.events });
-    const a = document.createElement("a");
-    a.href = URL.createObjectURL(blob);
-    a.download = `drystone-${new Date().toISOString().slice(0, 19).replaceAll(":", "-")}.jsonl.gz`;
-    a.click();
-    setTimeout(() => URL.revokeObjectURL(a.href), 10_000);
+    download(blob, "jsonl.gz");
   }
 
   /** @param {Blob} file */

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/store/export"
+)
+
+func newExportCommand(g *command.Globals) *cobra.Command {
+	var prefix string
+	c := &cobra.Command{
+		Use:   "export [SOURCE]",
+		Short: "Print the data of one moment as JSON lines",
+		Long: `Print the data of all types and databases as JSON lines, which drystone import reads. They
+show one moment. Reserved items appear as waiting, and TTLs and delays with the time that is left.
+
+Without SOURCE the data comes from the running cluster, within the token's prefix. --timeout
+limits the wait for a node to start the export, and not the transfer.
+
+SOURCE is a backup file (- for standard input), a subfolder of drystone serve --backup-to, or the
+data directory of a stopped node. It needs no server and is not changed, but all of its data is
+loaded into memory. --before leaves out that log index or time, and everything after it;
+drystone inspect SOURCE --writes lists the writes with their indexes and times.
+
+The exit status is 0 only if the export is complete.`,
+		Example: `  drystone export --prefix shop/ > shop.jsonl
+  drystone export backups/CLUSTERID-1 --before 8812 --prefix jobs | drystone import --merge`,
+		Args: func(c *cobra.Command, args []string) error {
+			switch {
+			case len(args) > 1:
+				return command.ExactArgs("SOURCE")(c, args)
+			case len(args) == 1 && args[0] == "":
+				return command.Usagef("SOURCE is empty: give a backup, or omit it for the running cluster")
+			case len(args) == 0 && c.Flags().Changed("before"):
+				return command.Usagef("--before needs a SOURCE: a running cluster has only its latest " +
+					"state").WithNext("Give a subfolder of --backup-to, or a stopped node's data directory.")
+			}
+			return nil
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+					return printExport(c, prefix, func(w io.Writer) error {
+						_, err := cl.Export(ctx, w, client.ExportOptions{Prefix: prefix})
+						return err
+					})
+				})
+			}
+			if _, err := os.Stat(args[0]); args[0] != "-" && errors.Is(err, os.ErrNotExist) {
+				return command.Errorf("the SOURCE %s does not exist", words.ShellPath(args[0])).WithNext(
+					"Give a backup to read. To export the cluster to a file, use `drystone export > %s`.",
+					words.ShellPath(args[0]))
+			}
+			view, err := g.ViewSource(c, args[0])
+			if err != nil {
+				return err
+			}
+			return printExport(c, prefix, func(w io.Writer) error {
+				return view.(export.Moment).Write(w, export.Filter{Prefix: prefix})
+			})
+		},
+	}
+	c.Flags().StringVar(&prefix, "prefix", "", "export only names with this prefix")
+	c.Flags().String("before", "",
+		"leave out this log index or RFC 3339 time of SOURCE, and everything after it")
+	return c
+}
+
+// printExport passes standard output to write. It shows the progress, unless the lines themselves
+// go to a terminal.
+func printExport(c *cobra.Command, prefix string, write func(io.Writer) error) error {
+	out := &exportOutput{to: c.OutOrStdout(), progress: command.StartProgress(c, "exporting")}
+	if command.Terminal(out.to) != nil {
+		out.progress.Stop()
+	}
+	err := write(out)
+	const framingLines = 2
+	if out.progress.Stop(); err == nil && prefix != "" && out.lines == framingLines {
+		c.PrintErrf("warning: no name has the prefix %s\n", words.Quote(prefix))
+	}
+	return err
+}
+
+// exportOutput counts the bytes and lines of an export.
+type exportOutput struct {
+	to       io.Writer
+	progress *command.Progress
+	lines    int
+}
+
+func (o *exportOutput) Write(b []byte) (int, error) {
+	o.progress.Add(len(b))
+	o.lines += bytes.Count(b, []byte{'\n'})
+	return o.to.Write(b)
+}

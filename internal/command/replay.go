@@ -1,0 +1,68 @@
+package command
+
+import (
+	"log/slog"
+	"os"
+	"runtime/debug"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/node/backup"
+)
+
+// replayGCPercent trades time for memory, because a replay often runs beside a node.
+const replayGCPercent = 40
+
+// ViewSource builds in memory the state that restore would give for a source and the command's flag
+// --before, and returns its statemachine.Traits.View. It writes no file. The error is a *Failure.
+func (g *Globals) ViewSource(c *cobra.Command, path string) (view any, _ error) {
+	r := &restoration{Globals: g, source: path, before: c.Flag("before").Value.String()}
+	before, err := r.readBefore(c)
+	if err != nil {
+		return nil, err
+	}
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(replayGCPercent)
+	}
+	state := statemachine.New(g.app.Machine(slog.New(slog.DiscardHandler)),
+		statemachine.Options{Members: members.Nodes})
+	p := StartProgress(c, "reading")
+	var selection *backup.Selection
+	source, err := r.open(c, p)
+	if err == nil {
+		defer r.close(source)
+		selection, err = r.replay(source, before, state)
+	}
+	if p.Stop(); err != nil {
+		f := r.explain(source, err)
+		f.Status, f.Text = ExitFailed, f.Text+"; nothing was written"
+		return nil, f
+	}
+	if selection.LeftOut == 0 && r.before != "" {
+		c.PrintErrf("warning: left out nothing: %s ends before %s, at %s.\nCheck the index, or the time "+
+			"and its zone. A write takes up to 5 s to reach a continuous backup.\n", r.source, r.before,
+			formatPosition(selection.Last))
+	} else if selection.LeftOut == 0 && source.Torn != nil {
+		c.PrintErrln(formatTornTail(source))
+	}
+	return state.View(), nil
+}
+
+func (r *restoration) replay(
+	source *backup.Source, before backup.Before, state *statemachine.State,
+) (*backup.Selection, error) {
+	if source.Service != "" && source.Service != r.app.API.DataName() {
+		return nil, Errorf("%s has the data of the service %s, not of the store", r.source,
+			words.Quote(source.Service)).WithNext("Only that service can read its state. Use " +
+			"`drystone restore`, and start the service with the result.")
+	}
+	selection, err := source.Select(before)
+	if err != nil {
+		return nil, err
+	}
+	return selection, host.ApplySource(selection.Source, state)
+}

@@ -1,0 +1,77 @@
+package e2e
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/proof/proc"
+)
+
+// exportedData returns the values of the keys in an export, and the sizes of its stacks.
+func exportedData(t *testing.T, export string) (keys map[string]string, stacks map[string]int) {
+	keys, stacks = map[string]string{}, map[string]int{}
+	for text := range strings.Lines(export) {
+		var line struct {
+			Type, Name, Value, Encoding string
+			Items                       []string
+		}
+		if err := json.Unmarshal([]byte(text), &line); err != nil {
+			t.Fatalf("%v: %s", err, text)
+		}
+		if line.Encoding != "" {
+			name, _ := base64.StdEncoding.DecodeString(line.Name)
+			value, _ := base64.StdEncoding.DecodeString(line.Value)
+			line.Name, line.Value = string(name), string(value)
+		}
+		switch line.Type {
+		case "key":
+			keys[line.Name] = line.Value
+		case "stack":
+			stacks[line.Name] += len(line.Items)
+		}
+	}
+	return keys, stacks
+}
+
+// TestExportReleased exports the directories and backups that the releases wrote, and compares them
+// with the data that each release reported.
+func TestExportReleased(t *testing.T) {
+	t.Parallel()
+	check := func(dir string, source ...string) string {
+		export := wantExit(t, 0, append([]string{"export"}, source...)...)
+		want := readExpected(t, dir)
+		keys, stacks := exportedData(t, export)
+		for name, key := range want.Keys {
+			if value, found := keys[name]; !found || value != string(key.Value) {
+				t.Errorf("%q: the key %q is %q, want %q", source, name, value, key.Value)
+			}
+		}
+		for _, lease := range want.Leases {
+			stacks[lease.Stack]--
+		}
+		for name, items := range want.Stacks {
+			if size, found := stacks[name]; !found || size != items.Size {
+				t.Errorf("%q: the stack %q has %d items, want %d", source, name, size, items.Size)
+			}
+		}
+		return export
+	}
+	for _, release := range []string{"2caf2db", "89072c3", proc.Release03} {
+		dir := t.TempDir()
+		proc.ReleasedData(t, release, "native", dir)
+		check(dir, filepath.Join(dir, "node-1"))
+	}
+	dir := t.TempDir()
+	proc.ReleasedBackups(t, proc.Release03, dir)
+	check(dir, filepath.Join(dir, "file.backup"))
+	want := readExpected(t, dir)
+	subfolder := filepath.Join(dir, "continuous", want.Cluster+"-1")
+	if check(dir, subfolder, "--before", fmt.Sprint(want.Mistake.Index)) !=
+		check(dir, subfolder, "--before", want.Mistake.Time) {
+		t.Error("two exports of one moment differ")
+	}
+}

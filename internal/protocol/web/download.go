@@ -1,0 +1,77 @@
+package web
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/gateway"
+)
+
+// Download describes a response of any length that a client saves as a file.
+type Download struct {
+	What        string // for the log, such as "a backup"
+	FileName    string
+	ContentType string
+}
+
+// SendDownload streams what write writes, and reports whether it has sent all of it. The writer
+// fails when the client stops reading, its token is revoked, or the node shuts down.
+func (x *Exchange) SendDownload(d Download, write func(io.Writer) error) bool {
+	w := &downloadWriter{Download: d, x: x, control: http.NewResponseController(x.w)}
+	if x.r.Method == http.MethodHead {
+		w.sendHeader()
+		return false
+	}
+	abort, stop := x.Call.UntilRevoked(x.api.gateway.Draining())
+	defer stop()
+	defer x.InterruptOn(abort)()
+	w.abort = abort
+	err := write(w)
+	if err != nil {
+		x.api.config.Logger.Warn(d.What+" was not sent completely", "request_id", x.Call.ID(),
+			"cause", err)
+		if !w.begun {
+			return x.Fail(gateway.Errorf(gateway.CodeInternal, "The node could not write its state: %q.",
+				err.Error()).Advise("Fix that, or use another node."))
+		}
+		// The content lacks its end. Abort the response too, so that curl reports a failure.
+		if x.r.Context().Value(http.ServerContextKey) != nil {
+			panic(http.ErrAbortHandler)
+		}
+	}
+	_ = w.control.SetWriteDeadline(time.Time{}) // the connection may be reused
+	return err == nil
+}
+
+type downloadWriter struct {
+	Download
+	x       *Exchange
+	control *http.ResponseController
+	abort   context.Context
+	begun   bool // the header is sent with the first bytes, so that an early failure gets a response
+}
+
+func (w *downloadWriter) sendHeader() {
+	h := w.x.Writer().Header()
+	h["Content-Type"], h["X-Content-Type-Options"] = []string{w.ContentType}, noSniff
+	h["Content-Disposition"] = []string{`attachment; filename="` + w.FileName + `"`}
+	h["X-Accel-Buffering"] = []string{"no"} // otherwise nginx would spool it to its own disk
+	w.x.w.WriteHeader(http.StatusOK)
+}
+
+// Push implements backup.Stream. The next Write reports an error.
+func (w *downloadWriter) Push() { _ = w.control.Flush() }
+
+func (w *downloadWriter) Write(b []byte) (int, error) {
+	if !w.begun {
+		w.begun = true
+		w.sendHeader()
+	}
+	_ = w.control.SetWriteDeadline(time.Now().Add(streamTimeoutFactor * w.x.api.writeTimeout))
+	if err := w.abort.Err(); err != nil { // after the deadline is set, as in SendEvents
+		return 0, err
+	}
+	return w.x.w.Write(b)
+}

@@ -1,0 +1,180 @@
+// Package export writes one moment of the store as JSON lines, in the format of
+// docs/reference/export.md. Equal states at equal log times give equal bytes.
+package export
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// Moment is the data of a store after one log entry.
+type Moment struct {
+	Data    *keyspace.Databases // frozen; one export at a time may use it
+	Index   uint64              // of the entry
+	LogTime uint64              // from which TTLs and delays count, in ms
+}
+
+// Filter selects objects. The zero value selects all.
+type Filter struct {
+	Prefix   string
+	Type     string // one of TypeNames, or ""
+	Database *int
+}
+
+// types has the types in the order of their lines.
+var types = [...]struct {
+	of    keyspace.Type
+	name  string
+	write func(*exporter, *keyspace.Object)
+}{
+	{keyspace.Key, "key", (*exporter).writeValue},
+	{keyspace.Stack, "stack", (*exporter).writeStack},
+	{keyspace.Decision, "decision", (*exporter).writeValue},
+	{keyspace.Hash, "hash", (*exporter).writeHash},
+	{keyspace.Set, "set", (*exporter).writeSet},
+	{keyspace.SortedSet, "zset", (*exporter).writeSortedSet},
+	{keyspace.Stream, "stream", (*exporter).writeStream},
+}
+
+// TypeNames returns the values that the field type can have.
+func TypeNames() (names []string) {
+	for _, t := range types {
+		names = append(names, t.name)
+	}
+	return names
+}
+
+const (
+	// frame begins the first and the last line.
+	frame = `{"format":"drystone export","version":1,"index":%d`
+	// maxTTL is the largest integer that a float64 tells from its neighbours.
+	maxTTL = 1<<53 - 1
+)
+
+// exporter is one run of Write.
+type exporter struct {
+	lineWriter
+	data keyspace.Editor
+}
+
+// Write writes the objects that a filter selects, in time proportional to their size. It stops at
+// the first error of w, and returns it.
+func (m Moment) Write(w io.Writer, f Filter) error {
+	x := &exporter{lineWriter: lineWriter{out: bufio.NewWriterSize(w, maxLinePayload)}}
+	x.data.Replace(m.Data, false)
+	x.data.Now = m.LogTime
+	fmt.Fprintf(x.out, frame+"}\n", m.Index)
+	for database := range operation.Databases {
+		if f.Database == nil || *f.Database == database {
+			x.data.Select(database)
+			x.writeDatabase(&f)
+		}
+	}
+	fmt.Fprintf(x.out, frame+`,"end":true}`+"\n", m.Index)
+	return x.out.Flush()
+}
+
+func (x *exporter) writeDatabase(f *Filter) {
+	var o keyspace.Object
+	for _, t := range types {
+		if f.Type != "" && f.Type != t.name {
+			continue
+		}
+		for o = range x.data.From(t.of, f.Prefix) {
+			if x.failed || !strings.HasPrefix(o.Name, f.Prefix) {
+				break
+			}
+			if x.data.Expired(o.Expires) {
+				continue
+			}
+			x.head = head{kind: t.name, name: o.Name, database: uint64(x.data.Database())}
+			if o.Expires > 0 {
+				x.head.ttlMs = min(o.Expires-x.data.Now, maxTTL)
+			}
+			t.write(x, &o)
+		}
+	}
+}
+
+func (x *exporter) writeValue(o *keyspace.Object) { x.writeValueLine(string(o.Value)) }
+
+func (x *exporter) writeStack(o *keyspace.Object) {
+	if o.List.Transient() {
+		x.head.extra = `,"transient":true`
+	}
+	x.beginList(items)
+	for value, deliveries := range x.data.WithReserved(o.List) {
+		if !x.add(element{deliveries: deliveries}, value) {
+			return
+		}
+	}
+	if x.writeListLine(); o.List.Delayed() == 0 {
+		return
+	}
+	x.beginList(delayed)
+	var after keyspace.DelayCursor
+	for range o.List.Delayed() {
+		item, at, _ := x.data.NextDelayed(o.List, after)
+		after[item.Clock] = item.Schedule
+		left := min(max(1, at-int64(x.data.Now)), keyspace.MaxDelayMs)
+		e := element{deliveries: item.Deliveries(), delayMs: uint64(left), end: item.End()}
+		if !x.add(e, string(item.Value)) {
+			return
+		}
+	}
+	x.writeListLine()
+}
+
+// writeDict calls add for each member of a keyspace.Dict, until it returns false.
+func (x *exporter) writeDict(o *keyspace.Object, l *list, add func(member, value string) bool) {
+	d := x.data.Dict(o.Type, o.Name)
+	if o.Type == keyspace.Stream {
+		x.head.extra = fmt.Sprintf(`,"last_id":"%s"`, redis.StreamIDOf(d.Head).Text())
+	}
+	x.beginList(l)
+	d.From(0)(add)
+	x.writeListLine()
+}
+
+func (x *exporter) writeHash(o *keyspace.Object) {
+	x.writeDict(o, fields, func(field, value string) bool { return x.add(element{}, field, value) })
+}
+
+func (x *exporter) writeSet(o *keyspace.Object) {
+	x.writeDict(o, members, func(member, _ string) bool { return x.add(element{}, member) })
+}
+
+func (x *exporter) writeSortedSet(o *keyspace.Object) {
+	x.writeDict(o, scores, func(member, score string) bool {
+		return x.add(element{label: formatScore(redis.DecodeScore(score))}, member)
+	})
+}
+
+// formatScore returns an integer in full, and otherwise the fewest digits that give the same score.
+func formatScore(score float64) string {
+	if math.IsInf(score, 0) || score == math.Trunc(score) && math.Abs(score) < 1e17 {
+		return redis.FormatScore(score)
+	}
+	return strconv.FormatFloat(score, 'g', -1, 64)
+}
+
+func (x *exporter) writeStream(o *keyspace.Object) {
+	var pairs []string
+	x.writeDict(o, entries, func(id, encoded string) bool {
+		d := codec.NewDecoder([]byte(encoded))
+		pairs = pairs[:0]
+		for range d.Count(1) {
+			pairs = append(pairs, d.String())
+		}
+		return x.add(element{label: string(redis.StreamIDOf(id).Text())}, pairs...)
+	})
+}

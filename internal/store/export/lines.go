@@ -1,0 +1,173 @@
+package export
+
+import (
+	"bufio"
+	"slices"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// A line has at most so many elements and bytes of them, or one larger element.
+const maxLineElements, maxLinePayload = 1000, 64 << 10
+
+// lineWriter splits objects into lines. It collects the strings of a line before it writes any,
+// because a single one that is not UTF-8 puts all into base64.
+type lineWriter struct {
+	out    *bufio.Writer // keeps its first error
+	failed bool
+	head   head
+
+	list     *list
+	elements []element
+	strings  []string // of all elements
+	payload  int
+	inBase64 bool
+}
+
+// head has the fields that every line of an object repeats.
+type head struct {
+	kind, name      string
+	database, ttlMs uint64
+	extra           string // further fields as JSON, each after a comma
+}
+
+// element is one item, field, member or entry.
+type element struct {
+	strings             []string
+	label               string // a score or an ID, which needs no escapes
+	deliveries, delayMs uint64
+	end                 keyspace.End
+}
+
+// list is a field with an array of elements.
+type list struct {
+	field string
+	write func(*lineWriter, *element)
+}
+
+var (
+	items   = &list{"items", (*lineWriter).writeSingle}
+	delayed = &list{"delayed", (*lineWriter).writeDelayed}
+	fields  = &list{"fields", (*lineWriter).writePairs}
+	members = &list{"members", (*lineWriter).writeSingle}
+	scores  = &list{"scores", (*lineWriter).writeScore}
+	entries = &list{"entries", (*lineWriter).writeEntry}
+)
+
+// beginList begins the lines of a list. Call add for each element, and then writeListLine.
+func (w *lineWriter) beginList(l *list) {
+	w.list, w.elements, w.strings, w.payload = l, w.elements[:0], w.strings[:0], 0
+}
+
+// add adds an element with its strings. It returns false once the output has failed.
+func (w *lineWriter) add(e element, strings ...string) bool {
+	size := 0
+	for _, s := range strings {
+		size += len(s) + len(`"",`)
+	}
+	if n := len(w.elements); n == maxLineElements || n > 0 && w.payload+size > maxLinePayload {
+		w.writeListLine()
+		w.beginList(w.list)
+	}
+	w.strings = append(w.strings, strings...)
+	e.strings = w.strings[len(w.strings)-len(strings):]
+	w.elements, w.payload = append(w.elements, e), w.payload+size
+	return !w.failed
+}
+
+func (w *lineWriter) writeValueLine(value string) {
+	w.beginLine(value)
+	w.raw(`,"value":`)
+	w.writeString(value)
+	w.endLine()
+}
+
+func (w *lineWriter) writeListLine() {
+	w.beginLine(w.strings...)
+	w.writeArray(w.list.field, w.list.write)
+	wasDelivered := func(e element) bool { return e.deliveries > 0 }
+	if w.list == items && slices.ContainsFunc(w.elements, wasDelivered) {
+		w.writeArray("deliveries", func(w *lineWriter, e *element) { w.writeNumber(e.deliveries) })
+	}
+	w.endLine()
+}
+
+// beginLine writes the head of a line that will have these strings.
+func (w *lineWriter) beginLine(strings ...string) {
+	w.inBase64 = needsBase64(w.head.name) || needsBase64(strings...)
+	w.raw(`{"type":"`, w.head.kind, `","name":`)
+	w.writeString(w.head.name)
+	w.writeUnlessZero("db", w.head.database)
+	w.writeUnlessZero("ttl_ms", w.head.ttlMs)
+	if w.inBase64 {
+		w.raw(`,"encoding":"base64"`)
+	}
+	w.raw(w.head.extra)
+}
+
+func (w *lineWriter) endLine() {
+	_, err := w.out.WriteString("}\n")
+	w.failed = err != nil
+}
+
+func (w *lineWriter) writeArray(field string, write func(*lineWriter, *element)) {
+	w.raw(`,"`, field, `":[`)
+	for i := range w.elements {
+		w.raw(","[:min(i, 1)])
+		write(w, &w.elements[i])
+	}
+	w.raw("]")
+}
+
+func (w *lineWriter) writeSingle(e *element) { w.writeString(e.strings[0]) }
+
+func (w *lineWriter) writePairs(e *element) {
+	for i := 0; i < len(e.strings); i += 2 {
+		w.raw(","[:min(i, 1)], "[")
+		w.writeString(e.strings[i])
+		w.raw(",")
+		w.writeString(e.strings[i+1])
+		w.raw("]")
+	}
+}
+
+func (w *lineWriter) writeScore(e *element) {
+	w.raw("[")
+	w.writeSingle(e)
+	w.raw(`,"`, e.label, `"]`)
+}
+
+func (w *lineWriter) writeEntry(e *element) {
+	w.raw(`{"id":"`, e.label, `","fields":[`)
+	w.writePairs(e)
+	w.raw("]}")
+}
+
+func (w *lineWriter) writeDelayed(e *element) {
+	w.raw(`{"value":`)
+	w.writeSingle(e)
+	w.writeUnlessZero("delay_ms", e.delayMs)
+	if e.end == keyspace.Bottom {
+		w.raw(`,"end":"bottom"`)
+	}
+	w.writeUnlessZero("deliveries", e.deliveries)
+	w.raw("}")
+}
+
+func (w *lineWriter) writeUnlessZero(field string, n uint64) {
+	if n > 0 {
+		w.raw(`,"`, field, `":`)
+		w.writeNumber(n)
+	}
+}
+
+func (w *lineWriter) writeNumber(n uint64) {
+	w.out.Write(strconv.AppendUint(w.out.AvailableBuffer(), n, 10))
+}
+
+func (w *lineWriter) raw(parts ...string) {
+	for _, part := range parts {
+		w.out.WriteString(part)
+	}
+}

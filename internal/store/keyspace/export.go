@@ -1,0 +1,108 @@
+package keyspace
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"sort"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+)
+
+// This file reads stacks as an export shows them. It changes nothing, so it works on a frozen fork.
+
+// End returns the end at which the item will enter its stack.
+func (d *Delayed) End() End { return d.end }
+
+// WithReserved yields the items of a list from the top down, each with its count of deliveries. The
+// reserved items are among them, where they would be if their leases ended now, oldest lease first.
+func (k *Keyspace) WithReserved(l *List) iter.Seq2[string, uint64] {
+	return func(yield func(string, uint64) bool) {
+		size, reserved := int(l.Size()), slices.Concat(k.returning(l, Top), k.returning(l, Bottom))
+		for above := 0; above <= size; above++ {
+			for ; len(reserved) > 0 && reserved[0].above == above; reserved = reserved[1:] {
+				if lease, _ := k.Lease(l.name, reserved[0].id); !yield(string(lease.Value), lease.Deliveries) {
+					return
+				}
+			}
+			if above < size {
+				if item, _ := k.itemAt(l, Top, above); !yield(item.Value, item.deliveries) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// returningLease is a lease whose item would return below so many of its list's items.
+type returningLease struct {
+	id    uint64
+	place int64
+	above int
+}
+
+// returning returns the leases that were taken from an end, from the top down, as putBack would
+// place their items.
+func (k *Keyspace) returning(l *List, end End) (leases []returningLease) {
+	if k.Reserved(l.name) == 0 {
+		return nil
+	}
+	for id, lease := range k.Leases(l.name, 0) {
+		if lease.end == end {
+			leases = append(leases, returningLease{id: id, place: lease.place})
+		}
+	}
+	slices.SortFunc(leases, func(a, b returningLease) int { // the outermost first
+		if end == Top {
+			a.place, b.place = b.place, a.place
+		}
+		return cmp.Or(cmp.Compare(a.place, b.place), cmp.Compare(b.id, a.id))
+	})
+	size, passed := int(l.Size()), 0
+	for i := range leases {
+		for ; passed < size; passed++ {
+			outer, returned := k.itemAt(l, end, passed)
+			if !returned || !further(outer.place, leases[i].place, end) {
+				break
+			}
+		}
+		if leases[i].above = passed; end == Bottom {
+			leases[i].above = size - passed
+		}
+	}
+	if end == Bottom {
+		slices.Reverse(leases)
+	}
+	return leases
+}
+
+// itemAt returns the item that has depth others between it and an end, and whether it has returned
+// to that end.
+func (k *Keyspace) itemAt(l *List, end End, depth int) (item Item, returned bool) {
+	height := depth
+	if end == Top {
+		height = int(l.Size()) - 1 - depth
+	}
+	slotsBelow := sort.Search(l.Slots(), func(rank int) bool { return l.slotHeight(rank) >= height })
+	if slotsBelow < l.Slots() && l.slotHeight(slotsBelow) == height {
+		key, r, _ := l.returns.At(slotsBelow)
+		at := slotOf(key)
+		item = Item{r.value, history{r.deliveries, at.end, at.place}}
+		return item, at.end == end && at.gap == l.gapAt(end)
+	}
+	if item.Value = l.Above(uint64(height)); k.stacks.returned.Len() > 0 {
+		position := l.gapAt(Bottom) + int64(height-slotsBelow)
+		if row, found := k.stacks.returned.Get(numbered(l.name, uint64(position))); found {
+			var h history
+			_ = codec.Decode(row, &h) // it was encoded here, or checked when it was restored
+			item.history, returned = h, h.end == end
+		}
+	}
+	return item, returned
+}
+
+// slotHeight returns how many items lie below the returned item with a rank.
+func (l *List) slotHeight(rank int) int {
+	key, _, _ := l.returns.At(rank)
+	return int(slotOf(key).gap-l.gapAt(Bottom)) + rank
+}
