@@ -53,6 +53,9 @@ func TestExportReleased(t *testing.T) {
 		for _, lease := range want.Leases {
 			stacks[lease.Stack]--
 		}
+		for _, due := range want.Due { // each has a lease too
+			stacks[due.Stack]--
+		}
 		for name, items := range want.Stacks {
 			if size, found := stacks[name]; !found || size != items.Size {
 				t.Errorf("%q: the stack %q has %d items, want %d", source, name, size, items.Size)

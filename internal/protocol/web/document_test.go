@@ -236,7 +236,7 @@ func (d *document) checkReply(at string, a answer, head bool) error {
 		return fmt.Errorf("a body of type %q is not documented", media)
 	}
 	var value any = a.body
-	if strings.HasSuffix(media, "json") {
+	if strings.HasSuffix(media, "/json") || strings.HasSuffix(media, "+json") {
 		var err error
 		if value, err = jsonschema.UnmarshalJSON(strings.NewReader(a.body)); err != nil {
 			return err

@@ -16,9 +16,10 @@ import (
 
 func TestExportFilters(t *testing.T) {
 	f := newFront(t)
-	for _, path := range []string{"kv/mail", "kv/shop.a", "kv/shop.b", "stacks/shop.s", "kv/zoo"} {
-		f.call("PUT", "/v1/"+path, nil)
+	for _, key := range []string{"mail", "shop.a", "shop.b", "zoo"} {
+		f.call("PUT", "/v1/kv/"+key, []byte("v"))
 	}
+	f.create("shop.s")
 	f.requireTokens(shopGrant, rootGrant)
 	for _, c := range [][3]string{
 		{"root", "", "mail shop.a shop.b zoo shop.s"}, {"root", "type=stack&db=0", "shop.s"},

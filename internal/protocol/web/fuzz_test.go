@@ -113,6 +113,10 @@ func wellSaid(t *testing.T, r *http.Request, a answer) (p problemBody) {
 		if length != "" || !strings.HasSuffix(a.body, "\n\n") {
 			t.Errorf("these are no events: %q, length %s", a.body, length)
 		}
+	case a.header.Get("Content-Type") == "application/x-ndjson":
+		if !strings.HasSuffix(a.body, `"end":true}`+"\n") {
+			t.Errorf("the export is cut: %q", a.body)
+		}
 	case length != fmt.Sprint(len(a.body)):
 		t.Errorf("Content-Length is %s, of %d bytes", length, len(a.body))
 	case a.header.Get("Content-Type") == "application/json" && !json.Valid([]byte(a.body)):

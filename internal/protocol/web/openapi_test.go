@@ -106,7 +106,7 @@ type day struct {
 }
 
 const reads = "listStacks describeStack top size items listKeys getKey getDecision watch " +
-	"leases delayed listDecisions browse listObjects readObject " +
+	"leases delayed listDecisions browse listObjects readObject export " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"
 
 var days = func() (all []day) {
