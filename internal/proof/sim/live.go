@@ -305,8 +305,9 @@ func (c *checker) ends() {
 	w := c.world
 	for i := w.probes; i < len(w.clients.ops); i++ {
 		op := &w.clients.ops[i]
-		overQuota := op.code == api.CodeNoSpace && w.hasQuota() // the model has checked the refusal
-		if op.outcome != api.Applied && op.code != api.CodeMustWait && !overQuota {
+		// The model has checked these refusals.
+		refused := op.code == api.CodeNoSpace && w.hasQuota() || op.code == api.CodeLongScript
+		if op.outcome != api.Applied && op.code != api.CodeMustWait && !refused {
 			w.fail(liveness, "a new %v on a healthy cluster ends with outcome %d", op, op.outcome)
 		}
 	}

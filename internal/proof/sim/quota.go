@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"math"
+
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/proof/model"
@@ -44,6 +46,9 @@ type sizedStore struct {
 
 func (s sizedStore) Apply(ctx *statemachine.Context, command []byte) []byte {
 	counted := *ctx
+	if ctx.Trial { // a node gives every trial an allowance, so that the store can undo it
+		counted.Allowance = math.MaxInt32
+	}
 	if s.counter.Apply(&counted, command); counted.OverQuota {
 		ctx.OverQuota, ctx.Steps = true, counted.Steps
 		return nil
