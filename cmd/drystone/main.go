@@ -79,7 +79,7 @@ func commands(g *command.Globals) (all []*cobra.Command) {
 			all = append(all, command.NewOperationCommand(g, o.Description))
 		}
 	}
-	group("change", newExportCommand(g))
+	group("change", newExportCommand(g), newImportCommand(g))
 	group("look", newSimCommand(), newGeneralsCommand(),
 		newTortureCommand(), newCheckCommand(), newBenchCommand(g))
 	for _, c := range all {

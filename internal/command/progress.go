@@ -15,7 +15,8 @@ const progressInterval = 250 * time.Millisecond
 // Progress shows on standard error how many bytes a long command has processed. It shows nothing
 // unless that is a terminal.
 type Progress struct {
-	bytes atomic.Int64
+	bytes   atomic.Int64
+	percent atomic.Uint64
 	// Stop erases the line. Call it before any other output; further calls do nothing.
 	Stop func()
 }
@@ -49,11 +50,17 @@ func StartProgress(c *cobra.Command, activity string) *Progress {
 				line += fmt.Sprintf(", %s, %s/s", formatSize(bytes),
 					formatSize(uint64(float64(bytes)/elapsed.Seconds())))
 			}
+			if percent := p.percent.Load(); percent > 0 {
+				line += fmt.Sprintf(", %d %%", percent)
+			}
 			fmt.Fprint(terminal, erase+line)
 		}
 	}()
 	return p
 }
+
+// SetPercent shows how much of the work is done, unless that is 0.
+func (p *Progress) SetPercent(percent uint64) { p.percent.Store(percent) }
 
 // Add counts bytes. It is safe for concurrent use.
 func (p *Progress) Add(bytes int) { p.bytes.Add(int64(bytes)) }

@@ -26,8 +26,9 @@ type Encoding uint8
 
 // The encodings of a body.
 const (
-	Raw  Encoding = iota // the body is one value
-	JSON                 // the body is a JSON document
+	Raw    Encoding = iota // the body is one value
+	JSON                   // the body is a JSON document
+	Binary                 // the body has any number of values, as the log holds them
 )
 
 // A JSON body may be larger than its value. Escaping turns one byte into up to six (\u0001), and
@@ -39,8 +40,11 @@ const (
 
 func (e Encoding) maxBytes(maxValueBytes uint64) uint64 {
 	maxValueBytes = min(maxValueBytes, 1<<48) // so that the product cannot overflow
-	if e == Raw {
+	switch e {
+	case Raw:
 		return maxValueBytes
+	case Binary:
+		return api.MaxRequestBytes
 	}
 	return jsonGrowth*maxValueBytes + jsonOverhead
 }
@@ -61,6 +65,9 @@ func (g *Gateway) CheckBodySize(e Encoding, size uint64) *Error {
 	switch limit, ok := g.BodyLimit(e, size); {
 	case ok:
 		return nil
+	case e == Binary:
+		return Errorf(api.CodeValueTooLarge, "The body has at least %d bytes; the maximum is %d.", size,
+			limit)
 	case e == Raw:
 		return g.tooLarge("The value has at least %d bytes; the setting "+
 			"max_value_bytes allows %d.", size, limit)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/importer"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
@@ -13,6 +14,9 @@ import (
 func setOf(encoded []byte) *execution.Set {
 	if len(encoded) > 0 && encoded[0]&statemachine.DialectBit != 0 {
 		return redis.Operations
+	}
+	if len(encoded) > 0 && execution.Kind(encoded[0]) == importer.Kind {
+		return importer.Operations
 	}
 	return native.Operations
 }
@@ -30,7 +34,7 @@ func ReadOf(query []byte) *execution.Operation { return setOf(query).Read(query)
 
 // OfKind returns the operation that gives replies of a kind, or nil. It prefers that of HTTP.
 func OfKind(kind execution.Kind) *execution.Operation {
-	if o := native.Operations.Write([]byte{byte(kind)}); o != nil {
+	if o := WriteOf([]byte{byte(kind)}); o != nil {
 		return o
 	}
 	return redis.StepOf([]byte{byte(kind) | statemachine.DialectBit})

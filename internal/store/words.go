@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/importer"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
@@ -68,6 +69,9 @@ func DescribeWrite(command []byte) (name string, names []string) {
 	if exec, ok := argument.(*redis.Exec); ok {
 		return o.Name + formatDatabases(exec.Steps...), exec.Written()
 	}
+	if batch, ok := argument.(*importer.Batch); ok {
+		return o.Name + formatWritten(batch.Databases()), batch.Names()
+	}
 	txn, ok := argument.(*native.Txn)
 	if !ok {
 		return o.Name + formatDatabases(command), operation.Names(argument)
@@ -93,6 +97,10 @@ func formatDatabases(steps ...[]byte) string {
 			written[operation.DatabaseOf(step)] = true
 		}
 	}
+	return formatWritten(written)
+}
+
+func formatWritten(written [operation.Databases]bool) string {
 	if !slices.Contains(written[1:], true) {
 		return ""
 	}

@@ -19,6 +19,12 @@ var notFuzzed = map[string]bool{
 // that makes the value with that interface. A test that calls the second reaches the first.
 var through = map[string]string{
 	"storage/snapshot.Read": "storage/snapshot.Open", // by io.ReadAll
+	"client.parseValue":     "client.parseObject",    // by importTypes
+	"client.parseStack":     "client.parseObject",    // by importTypes
+	"client.parseHash":      "client.parseObject",    // by importTypes
+	"client.parseSet":       "client.parseObject",    // by importTypes
+	"client.parseSortedSet": "client.parseObject",    // by importTypes
+	"client.parseStream":    "client.parseObject",    // by importTypes
 }
 
 // TestEveryDecoderIsFuzzed checks that a Fuzz function of the same package calls each decoder,

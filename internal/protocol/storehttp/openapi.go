@@ -30,6 +30,7 @@ func OpenAPI() []byte {
 	for _, o := range Operations {
 		generated.AddOperation(&o.Description, signature(o))
 	}
+	describeImport(&generated)
 	return openapi.Merge(stacksDocument, keysDocument, txnDocument, watchDocument, exportDocument,
 		generated.JSON())
 }

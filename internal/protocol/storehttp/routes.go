@@ -28,6 +28,7 @@ func Routes(a *web.API) {
 	addWatch(a)
 	addLegacyRoutes(a)
 	a.Handle(exportOperation.Route, exportOperation, serveExport)
+	addImport(a)
 	a.Describe(OpenAPI)
 	a.SetStoredFormatter(formatStored)
 }

@@ -80,6 +80,8 @@ var samples = map[string][]string{
 	"sCreate":                {"POST /sCreate new"},
 	"reserveMany":            {`POST /v1/reserve {"stacks":["full"],"count":2}`},
 	"cancel":                 {`POST /v1/stacks/full/cancel {"id":1}`},
+	"import":                 {"POST /v1/import?id=a&prefix=full"},
+	"checkImport":            {"POST /v1/import/check?id=a&prefix=full"},
 	"sPush":                  {"POST /sPush full,10"},
 	"sPop":                   {"POST /sPop full"},
 	"sTop":                   {"POST /sTop full"},
@@ -106,7 +108,7 @@ type day struct {
 }
 
 const reads = "listStacks describeStack top size items listKeys getKey getDecision watch " +
-	"leases delayed listDecisions browse listObjects readObject export " +
+	"leases delayed listDecisions browse listObjects readObject export checkImport " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"
 
 var days = func() (all []day) {
@@ -134,7 +136,7 @@ var days = func() (all []day) {
 		day{cluster: func(s *local) { s.Lose = true }, headers: "Idempotency-Key: k\r\n"},
 		day{cluster: func(s *local) {
 			s.Reply = execution.EncodeReply(nil, execution.Reply{Code: execution.WrongType})
-		}, never: "listStacks listKeys listDecisions browse watch listObjects readObject"},
+		}, never: "checkImport listStacks listKeys listDecisions browse watch listObjects readObject"},
 		day{headers: "Last-Event-ID: 99999\r\n", only: "watch"},
 		day{cluster: func(s *local) { s.StatusErr = fmt.Errorf("the node has stopped") }},
 		day{cluster: func(s *local) { s.View.LeaderID = 0 }},

@@ -21,13 +21,14 @@ type Checkpoint struct {
 	journal   journal
 	effect    Effect
 	scripts   scripts
+	imports   imports
 }
 
 // Checkpoint returns the state as it is now, for one RollBack within the same command.
 func (e *Editor) Checkpoint() Checkpoint {
 	e.undo.saved = 0
 	e.saveSelected()
-	return Checkpoint{len(e.undo.forks) - 1, e.journal, e.Effect, e.scripts}
+	return Checkpoint{len(e.undo.forks) - 1, e.journal, e.Effect, e.scripts, e.imports}
 }
 
 func (e *Editor) saveSelected() {
@@ -59,7 +60,7 @@ func (e *Editor) RollBack(to Checkpoint) {
 		k.fork()
 	}
 	u.forks, u.saved = slices.Delete(u.forks, to.firstFork, len(u.forks)), 0
-	e.journal, e.Effect, e.scripts = to.journal, to.effect, to.scripts
+	e.journal, e.Effect, e.scripts, e.imports = to.journal, to.effect, to.scripts, to.imports
 }
 
 // Release frees the memory of a checkpoint that is no longer needed. Of the earlier checkpoints,

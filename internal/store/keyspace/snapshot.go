@@ -21,7 +21,7 @@ const (
 	trackedFormat = 4 // the deletions in the head, and the traits of each stack
 	longFormat    = 5 // long values; the low-water mark in the head
 	delayedFormat = 6 // delayed items; the calendar in the head
-	dictsFormat   = 7 // hashes, sets, sorted sets and streams; databases; scripts
+	dictsFormat   = 7 // hashes, sets, sorted sets and streams; databases; scripts; imports
 	newestFormat  = 7
 )
 
@@ -56,7 +56,7 @@ func (d *Databases) WriteTo(to io.Writer) (int64, error) {
 			others, format = others|1<<n, max(format, other.format(), dictsFormat)
 		}
 	}
-	if d.ScriptCount() > 0 {
+	if d.ScriptCount() > 0 || d.imports.used() {
 		format = max(format, dictsFormat)
 	}
 	w.Write([]byte(snapshotMagic))
@@ -81,6 +81,7 @@ func (d *Databases) WriteTo(to io.Writer) (int64, error) {
 		d.byNumber[n].writeSections(w, format)
 	}
 	d.scripts.write(w)
+	d.imports.write(w)
 	w.Byte(0)
 	w.Uint64(d.Hash())
 	return w.Flush()
@@ -152,12 +153,17 @@ func (e *Editor) readDatabase(r *codec.Reader) {
 func (e *Editor) readSections(r *codec.Reader, format byte) {
 	lastTag, lastName := Type(0), ""
 	for tag := Type(r.Byte()); tag != 0 && r.Err() == nil; tag = Type(r.Byte()) {
-		if tag == scriptsTag && format >= dictsFormat {
+		if tag == importsTag && lastTag < tag && format >= dictsFormat {
+			e.imports.read(r)
+			lastTag = tag
+			continue
+		}
+		if tag == scriptsTag && lastTag <= tag && format >= dictsFormat {
 			e.scripts.readOne(r)
 			lastTag = tag
 			continue
 		}
-		if tag == databaseTag && lastTag != scriptsTag && format >= dictsFormat {
+		if tag == databaseTag && lastTag < scriptsTag && format >= dictsFormat {
 			e.readDatabase(r)
 			lastTag = 0
 			continue

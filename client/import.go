@@ -1,0 +1,159 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+)
+
+// ImportMode is what Import does with a name that exists. With the zero value, that is an error.
+type ImportMode string
+
+// The modes of Import. None changes an existing decision.
+const (
+	// ImportReplace replaces the existing object, whatever its type.
+	ImportReplace ImportMode = "replace"
+	// ImportSkipExisting leaves the existing object as it is.
+	ImportSkipExisting ImportMode = "skip-existing"
+	// ImportMerge puts items below those of an existing stack, and adds the members that another
+	// collection lacks. It keeps existing keys, members and TTLs, and an object of another type.
+	ImportMerge ImportMode = "merge"
+)
+
+// ImportOptions are the options of Import.
+type ImportOptions struct {
+	Mode    ImportMode
+	DryRun  bool // only check the input, and count what the import would do
+	Restart bool // start over, even if an import of the same input was interrupted
+
+	// ReceiptDir is an optional local directory. Before Import removes its progress from the cluster,
+	// it tries to create an empty file there, which ImportResult.Acknowledge deletes. While that file
+	// exists, the same input counts as imported. Without it, a process that dies during the last
+	// request imports everything again when it retries.
+	ReceiptDir string
+
+	// Progress, if not nil, is called often on the caller's goroutine. In the phase "reading", done
+	// counts bytes and total is 0. In "checking" and "importing", done rises to total.
+	Progress func(phase string, done, total uint64)
+}
+
+// ImportCounts counts objects by what an import has done with them.
+type ImportCounts struct {
+	Created  uint64 `json:"created"`
+	Replaced uint64 `json:"replaced"`
+	Merged   uint64 `json:"merged"`
+	Skipped  uint64 `json:"skipped"` // the existing object was kept, as the mode asks
+	// Conflicts were not imported because the name is a decision with another value or, with
+	// ImportMerge, has another type.
+	Conflicts uint64 `json:"conflicts"`
+}
+
+// ImportResult is the result of Import. Its counts include the earlier runs of a resumed import,
+// except with DryRun.
+type ImportResult struct {
+	ImportCounts
+	ConflictLine uint64 `json:"conflict_line,omitempty"` // the line of one of the Conflicts, or 0
+
+	Resumed bool `json:"resumed"` // another run had imported a part of the input
+	// AlreadyDone reports that a concurrent or unacknowledged run has finished the import. The counts
+	// are then 0.
+	AlreadyDone bool `json:"already_done"`
+	// Partial accompanies an error: a part of the input may have been imported.
+	Partial bool `json:"-"`
+
+	receipt string
+}
+
+// Acknowledge deletes the file in ImportOptions.ReceiptDir, so that the same input can be imported
+// anew. Call it once you have recorded that the import succeeded.
+func (r ImportResult) Acknowledge() {
+	if r.receipt != "" {
+		os.Remove(r.receipt)
+	}
+}
+
+// ImportError is an error of Import that concerns its input, and not a request.
+type ImportError struct {
+	Line   uint64 // from 1; 0 if it concerns no line
+	Detail string
+	Err    error // ErrExists, ErrForbidden, the error of the reader or of a file, or nil
+}
+
+// ErrExists means that Import has found a name that exists, and has no ImportMode.
+var ErrExists = errors.New("the name exists")
+
+// Error returns the line and the cause.
+func (e *ImportError) Error() string {
+	if e.Line == 0 {
+		return e.Detail
+	}
+	return fmt.Sprintf("line %d: %s", e.Line, e.Detail)
+}
+
+// Unwrap returns Err.
+func (e *ImportError) Unwrap() error { return e.Err }
+
+// Import writes the JSON lines of an export into the cluster; see docs/reference/import.md. It
+// needs the role write and cluster version 5. Options.Timeout limits each batch, not the whole.
+//
+// It reads and checks all of the input before the first write. An input above 4 MiB takes about its
+// own size in os.TempDir, and no more memory. A line may have 40 MiB.
+//
+// The error is an *ImportError or an *Error. After either, or after a crash, another Import of the
+// same data resumes where this one stopped, and writes nothing twice.
+func (c *Client) Import(ctx context.Context, r io.Reader, o ImportOptions) (ImportResult, error) {
+	if o.Progress == nil {
+		o.Progress = func(string, uint64, uint64) {}
+	}
+	run := &importRun{client: c, ctx: ctx, options: o, input: &importInput{}}
+	if err := run.send(checkPath, "advance", &importBatch{}); err != nil {
+		return ImportResult{}, err
+	}
+	input, err := readImport(&importReader{run: run, from: r},
+		importLimits{run.last.MaxValueBytes, run.last.TokenPrefix})
+	if err != nil {
+		return ImportResult{}, importError(err)
+	}
+	defer input.close()
+	run.input = input
+	err = run.do()
+	return run.result, importError(err)
+}
+
+// importError explains an error of the spool, and returns others as they are.
+func importError(err error) error {
+	switch err.(type) {
+	case nil, *Error, *ImportError:
+		return err
+	}
+	return &ImportError{Err: err, Detail: fmt.Sprintf("cannot keep a copy of the input in %s (%v): "+
+		"set TMPDIR to a directory with enough space", os.TempDir(), withoutPath(err))}
+}
+
+func withoutPath(err error) error {
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		return e.Err
+	}
+	return err
+}
+
+// importReader reports the progress of reading, and stops when the context ends.
+type importReader struct {
+	run   *importRun
+	from  io.Reader
+	bytes uint64
+}
+
+func (r *importReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	r.bytes += uint64(n)
+	r.run.options.Progress("reading", r.bytes, 0)
+	if err = cmp.Or(r.run.ctx.Err(), err); err != nil && err != io.EOF {
+		err = &ImportError{Err: err, Detail: fmt.Sprintf("cannot read the input: %v", withoutPath(err))}
+	}
+	return n, err
+}

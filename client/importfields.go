@@ -1,0 +1,196 @@
+package client
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The methods of this file convert the values of a line. After a mistake they return a harmless
+// result, and importParser.err has the first one.
+
+const maxNumber = 1 << 53
+
+// maxFields bounds the fields of an object. It is well above what any type has.
+const maxFields = 32
+
+type jsonField struct {
+	name  []byte // in lower case
+	value rawJSON
+}
+
+type jsonFields []jsonField
+
+// get returns the value of a field. One that is null counts as absent.
+func (f jsonFields) get(name string) rawJSON {
+	for i := range f {
+		if string(f[i].name) == name && !f[i].value.is('n') {
+			return f[i].value
+		}
+	}
+	return nil
+}
+
+func (p *importParser) failf(format string, args ...any) {
+	if p.err == nil {
+		p.err = lineError(p.part.line, format, args...)
+	}
+}
+
+// mismatch reports that a value is missing, or is not what it must be.
+func (p *importParser) mismatch(name string, v rawJSON, want string) {
+	if v == nil {
+		p.failf("%s is missing; it must be %s", name, want)
+	} else {
+		p.failf("%s must be %s, not %.60s", name, want, []byte(v))
+	}
+}
+
+// object appends the fields of an object to f.
+func (p *importParser) object(f jsonFields, name string, v rawJSON) jsonFields {
+	if !v.is('{') {
+		p.mismatch(name, v, "a JSON object")
+		return f
+	}
+	for s := v.content(); len(f) < maxFields; {
+		quoted := s.next()
+		if quoted == nil {
+			break
+		}
+		name := quoted.word()
+		if slices.ContainsFunc(name, func(b byte) bool { return 'A' <= b && b <= 'Z' }) {
+			name = bytes.ToLower(name)
+		}
+		if slices.ContainsFunc(f, func(other jsonField) bool { return bytes.Equal(other.name, name) }) {
+			p.failf("the field %.60q is given twice", name)
+		}
+		f = append(f, jsonField{name, s.next()})
+	}
+	return f
+}
+
+// only reports an unknown field, because a misspelled one would silently lose data.
+func (p *importParser) only(f jsonFields, of string, known ...string) {
+	for i := range f {
+		if !slices.Contains(known, string(f[i].name)) && (!f[i].value.is('n') || len(f) == maxFields) {
+			p.failf("unknown field %.60q; a %s has %s", f[i].name, of, strings.Join(known, ", "))
+		}
+	}
+}
+
+func (p *importParser) array(name string, v rawJSON) jsonSequence {
+	if !v.is('[') {
+		p.mismatch(name, v, "an array")
+		return nil
+	}
+	return v.content()
+}
+
+// pairs calls do for the pairs of an array, or for the names and values of an object.
+func (p *importParser) pairs(name string, v rawJSON, do func(first, second rawJSON)) {
+	if v.is('{') {
+		s := v.content()
+		for first := s.next(); first != nil; first = s.next() {
+			do(first, s.next())
+		}
+		return
+	}
+	for pair := range p.array(name, v).all {
+		var s jsonSequence
+		if pair.is('[') {
+			s = pair.content()
+		}
+		first, second := s.next(), s.next()
+		if second == nil || s.next() != nil {
+			p.mismatch("each of "+name, pair, `a pair such as ["a","1"]`)
+			return
+		}
+		do(first, second)
+	}
+}
+
+// text returns the bytes of a string, in the line's encoding.
+func (p *importParser) text(name string, v rawJSON) []byte {
+	if !v.is('"') {
+		p.mismatch(name, v, "a string in double quotes")
+		return nil
+	}
+	text, ok := v.unquote()
+	if !ok {
+		p.failf(`%s has half of a surrogate pair; use "encoding":"base64" for binary data`, name)
+	}
+	if !p.inBase64 {
+		return text
+	}
+	text, err := base64.StdEncoding.AppendDecode(nil, text)
+	if err != nil {
+		p.mismatch(name, v, `padded standard base64, like all strings of a line with "encoding"`)
+	}
+	return text
+}
+
+// value is like text, within the cluster's limit.
+func (p *importParser) value(name string, v rawJSON) []byte {
+	text := p.text(name, v)
+	if uint64(len(text)) > p.limits.maxValueBytes {
+		p.failf("%s is too large: it has %d bytes, and the setting max_value_bytes allows %d", name,
+			len(text), p.limits.maxValueBytes)
+	}
+	return text
+}
+
+// number returns an integer within bounds, or 0 if it is absent. It accepts 1e3 and 1000.0.
+func (p *importParser) number(name string, v rawJSON, minimum, maximum uint64) uint64 {
+	if v == nil || p.err != nil {
+		return 0
+	}
+	n, err := strconv.ParseFloat(string(v), 64)
+	if err != nil || n != math.Trunc(n) || n < float64(minimum) || n > float64(maximum) {
+		p.mismatch(name, v, fmt.Sprintf("an integer from %d to %d", minimum, maximum))
+		return 0
+	}
+	return uint64(n)
+}
+
+// choice reports whether a value is the word yes. Otherwise it must be the word no, or absent.
+func (p *importParser) choice(name string, v rawJSON, no, yes string) bool {
+	if len(v.word()) > 0 && !v.isWord(no) && !v.isWord(yes) {
+		p.mismatch(name, v, no+" or "+yes)
+	}
+	return v.isWord(yes)
+}
+
+// score returns eight bytes that sort like a score, as the store has them.
+func (p *importParser) score(v rawJSON) []byte {
+	score, err := strconv.ParseFloat(string(v.word()), 64)
+	if err != nil || math.IsNaN(score) {
+		p.mismatch("a score", v, `a number, such as "1.5" or "-inf"`)
+	}
+	if score < 0 {
+		return binary.BigEndian.AppendUint64(nil, ^math.Float64bits(score))
+	}
+	return binary.BigEndian.AppendUint64(nil, math.Float64bits(score)|1<<63)
+}
+
+// streamID returns the 16 bytes of an ID, or nil for 0-0.
+func (p *importParser) streamID(name string, v rawJSON) []byte {
+	first, second, _ := strings.Cut(string(v.word()), "-")
+	ms, badMs := strconv.ParseUint(first, 10, 64)
+	seq, badSeq := strconv.ParseUint(second, 10, 64)
+	if badMs != nil || badSeq != nil {
+		p.mismatch(name, v, `an ID such as "1800000000000-0"`)
+	}
+	if ms|seq == 0 {
+		return nil
+	}
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, ms), seq)
+}
+
+func formatStreamID(id []byte) []byte {
+	return fmt.Appendf(nil, "%d-%d", binary.BigEndian.Uint64(id), binary.BigEndian.Uint64(id[8:]))
+}

@@ -1,0 +1,125 @@
+package client
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"hash/maphash"
+	"io"
+)
+
+// This file turns the JSON lines of docs/reference/export.md into the parts that the store imports,
+// sorted by database and name, in constant memory.
+
+func lineError(line uint64, format string, args ...any) *ImportError {
+	return &ImportError{Line: line, Detail: fmt.Sprintf(format, args...)}
+}
+
+// importLimits are what a cluster accepts from a token.
+type importLimits struct {
+	maxValueBytes uint64
+	prefix        []byte
+}
+
+// importInput is a whole input whose lines are valid. Call close after use.
+type importInput struct {
+	id     string // a digest of the parts, which does not depend on how the lines are spelled
+	prefix []byte // common to all names
+	parts  uint64
+
+	spool spool
+}
+
+// readImport reads an input to its end. The error is an *ImportError, or that of the spool.
+func readImport(r io.Reader, limits importLimits) (*importInput, error) {
+	in, digest := &importInput{spool: spool{runBytes: 4 << 20}}, sha256.New()
+	var key, value, encoded []byte
+	err := parseLines(r, limits, func(p *importPart) error {
+		if in.parts++; in.parts == 1 {
+			in.prefix = bytes.Clone(p.name)
+		}
+		for !bytes.HasPrefix(p.name, in.prefix) {
+			in.prefix = in.prefix[:len(in.prefix)-1]
+		}
+		encoded = p.append(encoded[:0])
+		digest.Write(encoded)
+		key, value = p.appendRecord(key[:0], value[:0])
+		return in.spool.add(key, value)
+	})
+	if err != nil {
+		in.close()
+		return nil, err
+	}
+	in.id = hex.EncodeToString(digest.Sum(nil))
+	return in, nil
+}
+
+// close frees the temporary file.
+func (in *importInput) close() { in.spool.close() }
+
+// each calls do for all parts in order, until it returns an error. A part is valid during the call.
+// each returns an *ImportError if the lines of one name contradict each other.
+func (in *importInput) each(do func(*importPart) error) error {
+	var p importPart
+	o := importObject{seed: maphash.MakeSeed()}
+	return in.spool.each(func(key, value []byte) error {
+		p = partOf(key, value)
+		if p.continues = bytes.Equal(key, o.key); !p.continues {
+			o.key, o.first, o.members = append(o.key[:0], key...), p, nil
+		}
+		if err := o.add(&p); err != nil {
+			return err
+		}
+		return do(&p)
+	})
+}
+
+// importObject is the name whose parts are being read.
+type importObject struct {
+	key     []byte
+	first   importPart        // its slices are no longer valid
+	members map[uint64]uint64 // the hashes of members, and of their values
+	seed    maphash.Seed
+}
+
+// maxCompared bounds the members of one object that are remembered, to find those given twice.
+const maxCompared = 1 << 16
+
+// add returns an error if a part contradicts the earlier ones.
+func (o *importObject) add(p *importPart) *ImportError {
+	switch first := &o.first; {
+	case !p.continues:
+	case p.of != first.of:
+		return lineError(p.line, "%q is a %s here, and a %s on line %d", p.name, importTypes[p.of].name,
+			importTypes[first.of].name, first.line)
+	case p.of == typeKey, p.of == typeDecision, p.export != first.export && p.export*first.export > 0:
+		return lineError(p.line, "the %s %q is given twice, first on line %d", importTypes[p.of].name,
+			p.name,
+			first.line)
+	case p.ttlMs != first.ttlMs && p.ttlMs > 0:
+		return lineError(p.line, "ttl_ms of %q differs from that on line %d", p.name, first.line)
+	}
+	if p.of != typeHash && p.of != typeSortedSet && p.of != typeStream {
+		return nil
+	}
+	if o.members == nil {
+		o.members = map[uint64]uint64{}
+	}
+	for d := partDecoder(p.elements); len(d) > 0; {
+		member := d.bytes()
+		key, value := maphash.Bytes(o.seed, member), maphash.Bytes(o.seed, d.bytes())
+		if earlier, found := o.members[key]; found && earlier != value {
+			if p.of == typeStream {
+				member = formatStreamID(member)
+			}
+			return lineError(p.line, "the %s %q has %.60q twice, with different values",
+				importTypes[p.of].name,
+				p.name, member)
+		}
+		if len(o.members) < maxCompared {
+			o.members[key] = value
+		}
+	}
+	return nil
+}

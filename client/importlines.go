@@ -1,0 +1,128 @@
+package client
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"io"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// maxLineBytes bounds a line, without its ending.
+const maxLineBytes = 40 << 20
+
+const lineBufferBytes = 64 << 10
+
+// otherFormats has the first bytes of the files that are mistaken for an export.
+var otherFormats = []struct{ magic, cause string }{
+	{"\x1f\x8b", "is compressed with gzip: pipe it through `gunzip`"},
+	{"\x28\xb5\x2f\xfd", "is compressed with zstd: pipe it through `unzstd`"},
+	{"\xfd7zXZ", "is compressed with xz: pipe it through `unxz`"},
+	{"BZh", "is compressed with bzip2: pipe it through `bunzip2`"},
+	{"PK\x03\x04", "is a zip archive: unpack it"},
+	{"drystone backup\n", "is a backup, not an export: use `drystone export BACKUP | drystone import`"},
+	{"DSS1", "is a snapshot, not an export: use `drystone export DIRECTORY | drystone import`"},
+	{"REDIS0", "is an RDB file of Redis, not JSON lines"},
+	{"\xff\xfe\x00\x00", "is in UTF-32: save it as UTF-8"},
+	{"\x00\x00\xfe\xff", "is in UTF-32: save it as UTF-8"},
+}
+
+// lineReader splits text in UTF-8 or UTF-16 at LF or CRLF, or at CR if its beginning has only that.
+type lineReader struct {
+	from   *bufio.Reader
+	ending byte
+	number uint64 // of the last line
+	ended  bool   // the last line has no ending
+	line   []byte
+}
+
+func newLineReader(r io.Reader) (*lineReader, error) {
+	l := &lineReader{from: bufio.NewReaderSize(&stickyReader{from: r}, lineBufferBytes), ending: '\n'}
+	head, _ := l.from.Peek(16)
+	for _, f := range otherFormats {
+		if bytes.HasPrefix(head, []byte(f.magic)) {
+			return nil, lineError(1, "the input %s", f.cause)
+		}
+	}
+	switch {
+	case len(head) < 2:
+	case head[0] == 0xff && head[1] == 0xfe, head[0] != 0 && head[1] == 0:
+		l.from = bufio.NewReaderSize(&utf16Reader{from: l.from, order: binary.LittleEndian},
+			lineBufferBytes)
+	case head[0] == 0xfe && head[1] == 0xff, head[0] == 0 && head[1] != 0:
+		l.from = bufio.NewReaderSize(&utf16Reader{from: l.from, order: binary.BigEndian}, lineBufferBytes)
+	}
+	head, _ = l.from.Peek(lineBufferBytes)
+	if bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(head, '\r') >= 0 {
+		l.ending = '\r'
+	}
+	return l, nil
+}
+
+// next returns a line without a byte-order mark and surrounding space, or io.EOF.
+func (l *lineReader) next() ([]byte, error) {
+	for l.line = l.line[:0]; ; {
+		piece, err := l.from.ReadSlice(l.ending)
+		if len(l.line)+len(piece) > cap(l.line) { // append would grow it in many small steps
+			l.line = append(make([]byte, 0, min(4*len(l.line), maxLineBytes)+lineBufferBytes), l.line...)
+		}
+		switch l.line = append(l.line, piece...); {
+		case len(l.line) > maxLineBytes+len("\r\n"):
+			return nil, lineError(l.number+1, "the line is longer than the limit of %d MiB: spread a large "+
+				"object over several lines", maxLineBytes>>20)
+		case err == bufio.ErrBufferFull:
+		case err == nil, err == io.EOF && len(l.line) > 0:
+			l.number, l.ended = l.number+1, err != nil
+			return bytes.TrimSpace(bytes.TrimPrefix(l.line, []byte("\ufeff"))), nil
+		default:
+			return nil, err
+		}
+	}
+}
+
+// stickyReader repeats its first error, which a Peek would otherwise consume.
+type stickyReader struct {
+	from io.Reader
+	err  error
+}
+
+func (s *stickyReader) Read(p []byte) (n int, _ error) {
+	if s.err == nil {
+		n, s.err = s.from.Read(p)
+	}
+	return n, s.err
+}
+
+// utf16Reader converts UTF-16 to UTF-8. An invalid character becomes a byte that is invalid too.
+type utf16Reader struct {
+	from    *bufio.Reader
+	order   binary.ByteOrder
+	pending bytes.Buffer
+}
+
+func (u *utf16Reader) Read(p []byte) (int, error) {
+	for u.pending.Len() < len(p) {
+		next, err := u.from.Peek(4)
+		if err != nil && err != io.EOF {
+			return 0, err
+		} else if len(next) == 0 {
+			break
+		}
+		r, size := rune(-1), min(len(next), 2)
+		if size == 2 {
+			r = rune(u.order.Uint16(next))
+		}
+		if len(next) == 4 {
+			if pair := utf16.DecodeRune(r, rune(u.order.Uint16(next[2:]))); pair != utf8.RuneError {
+				r, size = pair, 4
+			}
+		}
+		if u.from.Discard(size); utf8.ValidRune(r) {
+			u.pending.WriteRune(r)
+		} else {
+			u.pending.WriteByte(0xff)
+		}
+	}
+	return u.pending.Read(p)
+}

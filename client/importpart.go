@@ -1,0 +1,96 @@
+package client
+
+import "encoding/binary"
+
+// The store's numbers for its types.
+const (
+	typeStack     = 1
+	typeKey       = 2
+	typeDecision  = 3
+	typeHash      = 8
+	typeSet       = 9
+	typeSortedSet = 10
+	typeStream    = 11
+)
+
+// A line is cut into parts of at most this size, or of one larger element. The cluster counts
+// progress in parts, so with other bounds an interrupted import would not resume.
+const maxPartElements, maxPartBytes = 256, 64 << 10
+
+// importPart is an object, or some of its elements.
+type importPart struct {
+	line     uint64
+	database byte
+	name     []byte
+	count    uint64 // of elements
+
+	export    uint64 // the first line of the export that it is in, or 0
+	continues bool   // the part before it has the same object
+	of        byte
+	transient bool
+	ttlMs     uint64
+	lastID    []byte
+	elements  []byte // a member and a value for each
+}
+
+// append appends the part as a batch has it (docs/internals/formats.md).
+func (p *importPart) append(dst []byte) []byte {
+	return p.appendContent(appendBool(appendBytes(append(dst, p.database), p.name), p.continues))
+}
+
+// size returns about how many bytes append adds.
+func (p *importPart) size() int { return len(p.name) + len(p.elements) }
+
+// strip removes the elements that the cluster does not need for a check.
+func (p *importPart) strip() {
+	if p.of != typeDecision {
+		p.count, p.elements = 0, nil
+	}
+}
+
+func (p *importPart) appendContent(dst []byte) []byte {
+	dst = binary.AppendUvarint(appendBool(append(dst, p.of), p.transient), p.ttlMs)
+	return appendBytes(binary.AppendUvarint(appendBytes(dst, p.lastID), p.count), p.elements)
+}
+
+// appendRecord appends the part as the spool has it.
+func (p *importPart) appendRecord(key, value []byte) ([]byte, []byte) {
+	value = binary.AppendUvarint(binary.AppendUvarint(value, p.line), p.export)
+	return append(append(key, p.database), p.name...), p.appendContent(value)
+}
+
+// partOf reverses appendRecord.
+func partOf(key, value []byte) importPart {
+	d := partDecoder(value)
+	return importPart{
+		database: key[0], name: key[1:], line: d.number(), export: d.number(), of: byte(d.number()),
+		transient: d.number() == 1, ttlMs: d.number(), lastID: d.bytes(), count: d.number(),
+		elements: d.bytes(),
+	}
+}
+
+func appendBytes(dst, b []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
+}
+
+func appendBool(dst []byte, b bool) []byte {
+	if b {
+		return append(dst, 1)
+	}
+	return append(dst, 0)
+}
+
+// partDecoder reads bytes that this process has encoded.
+type partDecoder []byte
+
+func (d *partDecoder) number() uint64 {
+	n, length := binary.Uvarint(*d)
+	*d = (*d)[length:]
+	return n
+}
+
+func (d *partDecoder) bytes() (b []byte) {
+	n := d.number()
+	b, *d = (*d)[:n], (*d)[n:]
+	return b
+}

@@ -1,0 +1,232 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+)
+
+const importPath, checkPath = "/v1/import", "/v1/import/check"
+
+// A batch takes a node a few milliseconds, so other clients hardly wait for it.
+const maxImportElements, maxImportBytes = 4096, 512 << 10
+
+// errImportFinished ends a run once the cluster reports that the import has finished.
+var errImportFinished = errors.New("the import has finished")
+
+// importRun is one call of Import.
+type importRun struct {
+	client  *Client
+	ctx     context.Context
+	options ImportOptions
+	input   *importInput
+	last    importReply
+	result  ImportResult
+}
+
+type importReply struct {
+	ImportCounts
+	Position, Op, Conflict uint64
+	Finished               bool
+	Mode                   ImportMode
+	MaxValueBytes          uint64 `json:"max_value_bytes"`
+	TokenPrefix            []byte `json:"token_prefix"`
+}
+
+// importBatch is the parts of the input after the first from.
+type importBatch struct {
+	from, elements uint64
+	body           []byte
+	lines          []uint64 // of each part
+}
+
+func (b *importBatch) end() uint64 { return b.from + uint64(len(b.lines)) }
+
+// do checks the input against the cluster, writes it, and removes the record of its progress.
+func (r *importRun) do() error {
+	if r.input.parts == 0 {
+		return nil
+	}
+	err := r.resume()
+	if err == nil {
+		err = r.eachBatch("checking", (*importPart).strip, r.check)
+	}
+	if err == nil && !r.options.DryRun {
+		err = r.writeAll()
+	}
+	if err == errImportFinished {
+		r.result, err = ImportResult{AlreadyDone: true}, nil
+	}
+	if r.result.Partial = r.result.Partial && err != nil; err == nil && !r.options.DryRun {
+		r.result.receipt = r.receipt()
+	}
+	return err
+}
+
+// resume finds out how far earlier runs have come.
+func (r *importRun) resume() error {
+	if err := r.send(checkPath, "advance", &importBatch{}); err != nil {
+		return err
+	}
+	o, earlier := &r.options, r.last.Mode
+	if o.Mode == ImportReplace && (earlier == ImportMerge || earlier == ImportSkipExisting) {
+		o.Restart = true // the earlier run may have kept objects that this one must replace
+	}
+	if _, err := os.Stat(r.receipt()); err == nil && r.last.Position == 0 && !o.Restart {
+		return errImportFinished
+	}
+	if r.result.Partial = r.last.Position > 0; o.Restart {
+		r.last.Position = 0
+	}
+	r.result.Resumed = r.last.Position > 0
+	return nil
+}
+
+// receipt returns the path of the file in ImportOptions.ReceiptDir, or "".
+func (r *importRun) receipt() string {
+	if r.options.ReceiptDir == "" {
+		return ""
+	}
+	r.client.pool.mu.Lock()
+	defer r.client.pool.mu.Unlock()
+	return filepath.Join(r.options.ReceiptDir, r.input.id+"-"+url.QueryEscape(r.client.pool.cluster))
+}
+
+func (r *importRun) writeAll() error {
+	receipt := r.receipt()
+	if r.result.ConflictLine = 0; r.options.Restart {
+		os.Remove(receipt)
+		if err := r.send(importPath, "restart", &importBatch{}); err != nil {
+			return err
+		}
+	}
+	if err := r.eachBatch("importing", func(*importPart) {}, r.write); err != nil {
+		return err
+	}
+	// The last batch has no data, so that the progress outlasts the reply to every batch with data.
+	if receipt != "" && os.MkdirAll(r.options.ReceiptDir, 0o700) == nil {
+		_ = os.WriteFile(receipt, nil, 0o600) // a read-only home directory must not fail the import
+	}
+	err := r.send(importPath, "finish", &importBatch{from: r.input.parts})
+	if err == errImportFinished {
+		return nil
+	}
+	return err
+}
+
+// eachBatch calls do for the batches of the parts that the cluster has not applied.
+func (r *importRun) eachBatch(
+	phase string, prepare func(*importPart), do func(*importBatch) error,
+) error {
+	b := &importBatch{}
+	flush := func() (err error) {
+		if b.end() > r.last.Position {
+			err = do(b)
+		}
+		r.options.Progress(phase, b.end(), r.input.parts)
+		// A failed attempt may still read the old body.
+		*b = importBatch{
+			from: b.end(), body: make([]byte, 0, min(cap(b.body), 2*maxImportBytes)), lines: b.lines[:0],
+		}
+		return err
+	}
+	err := r.input.each(func(p *importPart) (err error) {
+		prepare(p)
+		count := max(p.count, 1)
+		if b.elements > 0 &&
+			(b.elements+count > maxImportElements || len(b.body)+p.size() > maxImportBytes) {
+			err = flush()
+		}
+		b.body, b.lines, b.elements = p.append(b.body), append(b.lines, p.line), b.elements+count
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return flush()
+}
+
+func (r *importRun) check(b *importBatch) error {
+	action := "advance"
+	if r.options.Restart {
+		action = "restart"
+	}
+	if err := r.send(checkPath, action, b); err != nil {
+		return err
+	}
+	sum, more := &r.result, &r.last
+	sum.ImportCounts = ImportCounts{
+		sum.Created + more.Created, sum.Replaced + more.Replaced, sum.Merged + more.Merged,
+		sum.Skipped + more.Skipped, sum.Conflicts + more.Conflicts,
+	}
+	return r.noteConflict(b)
+}
+
+// write sends a batch until it is applied. The cluster ignores a first batch whose op is older than
+// its records; the reply has a newer one.
+func (r *importRun) write(b *importBatch) error {
+	for r.last.Position < b.end() {
+		if r.last.Position < b.from {
+			return &ImportError{Detail: "another client has restarted this import, or flushed the store"}
+		}
+		err := r.send(importPath, "advance", b)
+		r.result.Partial = r.result.Partial || r.last.Position > 0 || errors.Is(err, ErrUnknown)
+		if err == nil {
+			err = r.noteConflict(b)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteConflict records the conflict in the reply to a batch. Without a mode it is an error.
+func (r *importRun) noteConflict(b *importBatch) error {
+	if r.last.Conflict == 0 || r.last.Conflict > uint64(len(b.lines)) {
+		return nil
+	}
+	line := b.lines[r.last.Conflict-1]
+	if r.options.Mode != "" {
+		r.result.ConflictLine = cmp.Or(r.result.ConflictLine, line)
+		return nil
+	}
+	return r.input.each(func(p *importPart) error {
+		if p.line != line {
+			return nil
+		}
+		detail := fmt.Sprintf("the name %q already exists", p.name)
+		if p.database != 0 {
+			detail += fmt.Sprintf(" in database %d", p.database)
+		}
+		return &ImportError{line, detail, ErrExists}
+	})
+}
+
+// send sends a batch, with retries and failover, and stores the reply in r.last.
+func (r *importRun) send(path, action string, b *importBatch) error {
+	k := call{
+		method: http.MethodPost, path: path, body: b.body, contentType: bytesType,
+		write: path == importPath, idempotent: true, query: url.Values{
+			"id": {r.input.id}, "prefix": {string(r.input.prefix)}, "action": {action},
+			"mode": {string(cmp.Or(r.options.Mode, "refuse"))},
+		},
+	}
+	setNumber(k.query, "from", b.from)
+	setNumber(k.query, "since", r.last.Op)
+	if _, err := r.client.send(r.ctx, k, &r.last); err != nil {
+		return err
+	}
+	if k.write && r.last.Position > 0 {
+		r.result.ImportCounts = r.last.ImportCounts
+	}
+	if r.last.Finished && r.input.id != "" {
+		return errImportFinished
+	}
+	return nil
+}

@@ -1,0 +1,143 @@
+package storehttp
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/openapi"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/importer"
+)
+
+// The names of importer's modes, actions and outcomes.
+var (
+	importModes    = []string{"refuse", "replace", "skip-existing", "merge"}
+	importActions  = []string{"advance", "finish", "restart"}
+	importOutcomes = []string{"created", "replaced", "merged", "skipped", "conflicts"}
+)
+
+var importParameters = []openapi.Parameter{
+	{Name: "id", In: "query", Schema: stringSchema, Description: "A digest of the whole input."},
+	{Name: "prefix", In: "query", Schema: stringSchema,
+		Description: "The common prefix of all its names. With id, it identifies the progress."},
+	{Name: "mode", In: "query", Schema: openapi.Schema{Enum: importModes},
+		Description: "What to do with a name that exists."},
+	{Name: "action", In: "query", Schema: openapi.Schema{Enum: importActions},
+		Description: "Apply the parts, or remove the progress to finish or to start over."},
+	{Name: "from", In: "query", Schema: openapi.SchemaRef("Count"),
+		Description: "How many parts precede this batch."},
+	{Name: "since", In: "query", Schema: openapi.SchemaRef("Count"),
+		Description: "The op of an earlier reply. The batch has no effect if an import of the same " +
+			"input has finished after it."},
+}
+
+func addImport(a *web.API) {
+	for _, o := range importer.Operations.All {
+		a.Handle(o.Route, &o.Description, func(x *web.Exchange) { serveImport(x, o) })
+	}
+}
+
+func serveImport(x *web.Exchange, o *execution.Operation) {
+	x.Publish("")
+	batch, ok := readImportBatch(x, o)
+	if !ok || !x.Do(o.Encode(make([]byte, 0, 64+len(batch.Parts)), &batch)) {
+		return
+	}
+	reply, e := storeapi.Reply(&x.Call)
+	if !x.Check(e) {
+		return
+	}
+	var r importer.Result
+	_ = codec.Decode(reply.Values[0], &r) // this node has encoded it
+	body := fmt.Appendf(nil, `{"position":%d,"finished":%t,"op":%d,"mode":%q,"conflict":%d,`,
+		r.Position, r.Finished, r.Op, importModes[r.Mode], r.Conflict)
+	for i, outcome := range importOutcomes {
+		body = fmt.Appendf(body, "%q:%d,", outcome, r.Counts[i])
+	}
+	body = fmt.Appendf(body, `"max_value_bytes":%d,"token_prefix":%q}`+"\n", r.MaxValueBytes,
+		base64.StdEncoding.EncodeToString([]byte(x.Call.Principal().Prefix)))
+	x.Send(http.StatusOK, web.JSONType, body)
+}
+
+func readImportBatch(x *web.Exchange, o *execution.Operation) (b importer.Batch, ok bool) {
+	read := x.Parameters
+	if o.Read {
+		read = x.ReadParameters
+	} else if !x.BeginWrite() {
+		return b, false
+	}
+	p, _ := read("id", "prefix", "mode", "action", "from", "since")
+	b.Mode = importer.Mode(readChoice(&p, "mode", importModes))
+	b.Action = importer.Action(readChoice(&p, "action", importActions))
+	b.From, b.Since = p.Number("from", 0, 0, 1<<53), p.Number("since", 0, 0, math.MaxUint64)
+	// The prefix is a part of the ID, so that only a token that may write all names of an input can
+	// read or change its progress.
+	prefix, e := x.Call.AuthorizePrefix(p.Text("prefix"))
+	if !p.OK() || !x.Check(e) {
+		return b, false
+	}
+	id := sha256.Sum256(append(codec.AppendString(nil, prefix), p.Text("id")...))
+	b.ID = string(id[:])
+	if b.Parts, ok = x.ReadBody(gateway.Binary); !ok {
+		return b, false
+	}
+	if _, code := b.Validate(math.MaxUint64); code != execution.OK {
+		return b, x.Fail(gateway.Errorf(gateway.CodeBadRequest, "The body is not a binary batch of at "+
+			"most %d elements.", importer.MaxElements).
+			Advise("To import JSON lines, use `drystone import` or the Go client."))
+	}
+	return b, true
+}
+
+// readChoice returns the index of a parameter among its choices, of which the first is the default.
+func readChoice(p *web.Parameters, name string, choices []string) int {
+	i := slices.Index(choices, cmp.Or(words.Keyword(p.Text(name)), choices[0]))
+	if i < 0 {
+		p.Failf("The parameter %s is %s; it must be one of %s.", name, words.Quote(p.Text(name)),
+			strings.Join(choices, ", "))
+	}
+	return i
+}
+
+// describeImport adds the routes of imports to the OpenAPI document.
+func describeImport(d *openapi.Document) {
+	result := closedObject()
+	for _, name := range append([]string{"position", "op", "conflict", "max_value_bytes"},
+		importOutcomes...) {
+		result.Properties.Set(name, openapi.SchemaRef("Count"))
+	}
+	result.Properties.Set("finished", booleanSchema)
+	result.Properties.Set("mode", openapi.Schema{Enum: importModes})
+	result.Properties.Set("token_prefix", openapi.Schema{Type: "string", Description: "In base64."})
+	for _, o := range importer.Operations.All {
+		s := openapi.Signature{
+			Query: importParameters, Result: result, Headers: responseHeaders(o),
+			Problems: map[string]openapi.Response{
+				"408": openapi.ResponseRef("BodyTimeout"), "413": openapi.ResponseRef("TooLarge"),
+				"415": openapi.ResponseRef("MediaType"),
+			},
+		}
+		if delete(s.Headers, "Drystone-Op"); !o.Read {
+			s.Problems["409"] = openapi.ResponseRef("Conflict")
+		}
+		d.AddOperation(&o.Description, s)
+		// Signature.Body would also describe the read as a GET.
+		_, path := o.Path()
+		item, _ := d.Paths.Get(path)
+		item.Post.RequestBody = &openapi.RequestBody{
+			Description: "The parts, as described in docs/internals/formats.md.",
+			Content:     openapi.Content{openapi.OctetStream: {Schema: openapi.Schema{}}},
+		}
+	}
+}

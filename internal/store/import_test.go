@@ -1,0 +1,136 @@
+package store_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/importer"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// importPart returns a part of the object "q" with one element.
+func importPart(of keyspace.Type, continues bool, ttlMs uint64, member, value string) []byte {
+	p := append(codec.AppendBool([]byte{0, 1, 'q'}, continues), byte(of), 0)
+	p = append(binary.AppendUvarint(p, ttlMs), 0, 1)
+	return codec.AppendBytes(p, codec.AppendString(codec.AppendString(nil, member), value))
+}
+
+// importItem returns a batch that merges the item number from of an input into the stack "q".
+func importItem(input int, from, ttlMs uint64) importer.Batch {
+	return importer.Batch{
+		ID: fmt.Sprintf("%32d", input), Mode: importer.Merge, From: from,
+		Parts: importPart(keyspace.Stack, from > 0, ttlMs, "", fmt.Sprint(from)),
+	}
+}
+
+func (s jobStore) wantPosition(b importer.Batch, want uint64) (r importer.Result) {
+	s.t.Helper()
+	err := codec.Decode(s.write(importer.Write.Encode(nil, &b)).Values[0], &r)
+	if err != nil || r.Position != want {
+		s.t.Fatalf("%+v, %v, want the position %d", r, err, want)
+	}
+	return r
+}
+
+func TestImportProgressOutlastsSnapshotsAndTime(t *testing.T) {
+	s := newJobStore(t)
+	s.wantPosition(importItem(1, 0, 0), 1)
+	s.Store = restored(t, s.Snapshot())
+	s.pass(keyspace.MaxDelayMs)
+	s.wantPosition(importItem(1, 0, 0), 1)
+	s.wantPosition(importItem(1, 2, 0), 1)
+	s.wantPosition(importItem(1, 1, 0), 2)
+	s.wantItems("q", "0 1", 0)
+	s.do(redis.FlushAll{})
+	s.wantPosition(importItem(1, 2, 0), 0)
+}
+
+func TestImportOfAnObjectThatEndsMeanwhile(t *testing.T) {
+	s := newJobStore(t)
+	s.wantPosition(importItem(1, 0, 10), 1)
+	s.pass(10)
+	s.wantPosition(importItem(1, 1, 10), 2)
+	s.accepts(overHTTP(native.PutKey{Key: "q"}))
+	r := s.wantPosition(importItem(1, 2, 10), 3)
+	if r.Counts[importer.Conflicting] != 1 || s.read(native.GetKey{Key: "q"}).Code != execution.OK {
+		t.Errorf("the later key is not kept: %+v", r)
+	}
+}
+
+func TestImportAtTheQuota(t *testing.T) {
+	s := newJobStore(t)
+	s.ctx.Settings.MaxDataBytes = 1
+	s.wantPosition(importItem(1, 0, 0), 1)
+	b := importItem(1, 1, 0)
+	if command := importer.Write.Encode(nil, &b); s.accepts(command) || s.Frees(command) {
+		t.Error("a full store accepts a batch")
+	}
+	b.Action, b.Parts = importer.Finish, nil
+	if command := importer.Write.Encode(nil, &b); !s.accepts(command) || !s.Frees(command) {
+		t.Error("an import cannot finish in a full store")
+	}
+}
+
+func TestImportRecordsAreBounded(t *testing.T) {
+	t.Parallel()
+	s := newJobStore(t)
+	s.wantPosition(importItem(0, 0, 0), 1)
+	for input := range keyspace.MaxImports {
+		s.wantPosition(importer.Batch{ID: importItem(input+1, 0, 0).ID, Action: importer.Finish}, 0)
+	}
+	s.wantPosition(importItem(0, 1, 0), 2)
+	dropped := importItem(1, 0, 0)
+	r := s.wantPosition(dropped, 0) // it may be a late batch of the finished import
+	if dropped.Since = r.Op; r.Finished {
+		t.Error("the oldest finished import is still recorded")
+	}
+	s.wantPosition(dropped, 1)
+}
+
+func TestImportBatchIsBounded(t *testing.T) {
+	s, b := newJobStore(t), importItem(1, 0, 0)
+	b.Parts = bytes.Repeat(b.Parts, importer.MaxElements+1)
+	if code := s.write(importer.Write.Encode(nil, &b)).Code; code != execution.BadRequest {
+		t.Errorf("code %d", code)
+	}
+}
+
+func TestImportIsDescribed(t *testing.T) {
+	b := importItem(1, 0, 0)
+	b.Parts[0] = 3
+	name, names := store.DescribeWrite(importer.Write.Encode(nil, &b))
+	if name != "import@3" || !slices.Equal(names, []string{"q"}) {
+		t.Error(name, names)
+	}
+}
+
+// FuzzImportBatch checks that no batch leaves a state that its snapshot does not restore.
+func FuzzImportBatch(f *testing.F) {
+	f.Add(slices.Concat(importPart(keyspace.Stack, false, 9, "\x02\x00\x00", "v"),
+		importPart(keyspace.Stack, true, 9, "\x02\x01\x01", "v")))
+	f.Add(importPart(keyspace.Stream, false, 0, "0123456789abcdef", "\x02\x01k\x01v"))
+	for of := range keyspace.Stream {
+		f.Add(slices.Concat(importItem(0, 0, 0).Parts, importPart(of, false, 5, "", "12345678")))
+	}
+	f.Fuzz(func(t *testing.T, parts []byte) {
+		s := newJobStore(t)
+		for mode := range importer.Merge + 1 {
+			b := importItem(int(mode), 0, 0)
+			b.Mode, b.Parts = mode, parts
+			s.Query(&s.ctx, importer.Check.Encode(nil, &b))
+			s.write(importer.Write.Encode(nil, &b))
+			s.pass(2)
+			if again := restored(t, s.Snapshot()); again.Bytes() != s.Bytes() {
+				t.Fatalf("%d bytes are restored as %d", s.Bytes(), again.Bytes())
+			}
+		}
+	})
+}

@@ -1,0 +1,185 @@
+package importer
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// elementCost is charged before any work, so that a node's batch has room for only a few full
+// batches of imports, and refuses the others quickly.
+const elementCost = 2048
+
+func newResult(ctx *statemachine.Context, b *Batch, record *keyspace.ImportRecord) *Result {
+	r := &Result{
+		Op: ctx.Op, Finished: record.FinishedAt > b.Since, MaxValueBytes: ctx.Settings.MaxValueBytes,
+	}
+	_ = codec.Decode([]byte(record.Progress), &r.Progress) // without progress, all fields stay 0
+	return r
+}
+
+// check counts the outcomes of the parts that are not applied yet. Only a decision needs its
+// element for that.
+func check(x *execution.Execution, ctx *statemachine.Context, b Batch) execution.Reply {
+	if _, code := b.Validate(ctx.Settings.MaxValueBytes); code != execution.OK {
+		return execution.Reply{Code: code}
+	}
+	record, _ := x.Import(b.ID)
+	r, number := newResult(ctx, &b, &record), uint64(0)
+	if clear(r.Counts[:]); b.Action == Restart {
+		r.Position = 0
+	}
+	for p := range b.parts {
+		if number++; r.Finished || p.continues || b.From+number <= r.Position {
+			continue
+		}
+		x.Select(int(p.database))
+		o := x.Find(string(p.name))
+		outcome := b.Mode.outcome(&p, &o)
+		if r.Counts[outcome]++; outcome == Conflicting {
+			r.Conflict = cmp.Or(r.Conflict, number)
+		}
+	}
+	return r.reply()
+}
+
+// outcome returns what happens to the first part of an object, given what its name stands for.
+func (m Mode) outcome(p *part, o *keyspace.Object) Outcome {
+	switch {
+	case o.Type == 0:
+		return Created
+	case m == SkipExisting:
+		return Skipped
+	case m == Replace && !o.Permanent:
+		return Replaced
+	case m == Refuse, o.Type != p.of, o.Permanent && !bytes.Equal(o.Value, p.value()):
+		return Conflicting
+	case p.isString():
+		return Skipped
+	}
+	return Merged
+}
+
+func write(x *execution.Execution, ctx *statemachine.Context, b Batch) execution.Reply {
+	elements, code := b.Validate(ctx.Settings.MaxValueBytes)
+	if x.Cost += elements*elementCost + len(b.Parts); code != execution.OK || x.Overdrawn(0) {
+		return execution.Reply{Code: code}
+	}
+	record, droppedUntil := x.Import(b.ID)
+	r := newResult(ctx, &b, &record)
+	switch before := r.Position; {
+	case r.Finished, b.Since < droppedUntil, b.From > r.Position:
+	case b.Action == Finish:
+		r.Finished = true
+		x.SetImport(b.ID, keyspace.ImportRecord{FinishedAt: ctx.Op})
+	case b.Action == Restart && r.Position > 0 && record.ChangedAt <= b.Since:
+		r.Progress, record.Progress = Progress{}, ""
+		x.SetImport(b.ID, record)
+	case b.Action == Advance:
+		if r.advance(x, ctx, &b); r.Position > before {
+			record.Progress = string(codec.Encode(nil, &r.Progress))
+			x.SetImport(b.ID, record)
+		}
+	}
+	return r.reply()
+}
+
+// advance applies the parts from the position on.
+func (t *Result) advance(x *execution.Execution, ctx *statemachine.Context, b *Batch) {
+	number := uint64(0)
+	for p := range b.parts {
+		if number++; b.From+number <= t.Position {
+			continue
+		}
+		x.Select(int(p.database))
+		o, outcome := x.Find(string(p.name)), t.last
+		if !p.continues {
+			outcome = b.Mode.outcome(&p, &o)
+		} else if outcome < Skipped && o.Type != 0 && o.Type != p.of {
+			outcome = Conflicting // another client has taken the name since the last batch
+		}
+		if outcome == Conflicting {
+			if t.Conflict = cmp.Or(t.Conflict, number); b.Mode == Refuse {
+				return
+			}
+		}
+		if p.continues {
+			t.Counts[t.last]--
+		} else if t.expires = 0; p.ttlMs > 0 {
+			t.expires = x.Now + p.ttlMs
+		}
+		t.Counts[outcome]++
+		t.Position, t.Mode, t.last = t.Position+1, b.Mode, outcome
+		// The rest of an object that has expired meanwhile is left out.
+		if outcome < Skipped && (o.Type != 0 || !x.Expired(t.expires)) {
+			p.store(x, ctx, &o, outcome == Replaced && !p.continues, t.expires)
+		}
+	}
+}
+
+// store adds a part to the object of its name. Only a new object gets the deadline.
+func (p *part) store(
+	x *execution.Execution, ctx *statemachine.Context, o *keyspace.Object, replace bool,
+	expires uint64,
+) {
+	if p.of == keyspace.Key {
+		x.ReplaceByKey(o, p.value(), expires)
+		return
+	}
+	if replace {
+		x.Delete(o)
+	}
+	switch p.of {
+	case keyspace.Decision:
+		x.Decide(o.Name, ctx.Index, p.value())
+		return
+	case keyspace.Stack:
+		p.storeItems(x, ctx, o.Name)
+	default:
+		p.storeMembers(x, o.Name)
+	}
+	if expires > 0 && (replace || o.Type == 0) {
+		if created := x.Find(o.Name); created.Type != 0 {
+			x.SetDeadline(&created, expires)
+		}
+	}
+}
+
+func (p *part) storeItems(x *execution.Execution, ctx *statemachine.Context, name string) {
+	l, found := x.Stack(name)
+	if !found {
+		l = x.CreateStack(name)
+		x.SetTransient(l, p.transient)
+	}
+	l = x.Change(l)
+	for member, value := range p.elements {
+		if i, _ := readItem(member); i.delayMs > 0 {
+			x.ImportDelayed(ctx, l, value, i.deliveries, i.delayMs, i.end)
+		} else {
+			x.ImportItem(l, value, i.deliveries)
+			x.Offer(name, 1)
+		}
+	}
+}
+
+// storeMembers adds the members that a keyspace.Dict lacks.
+func (p *part) storeMembers(x *execution.Execution, name string) {
+	d := x.Dict(p.of, name)
+	d.Head = max(d.Head, string(p.lastID))
+	for member, value := range p.elements {
+		if d.Has(string(member)) {
+			continue
+		}
+		if d.Set(string(member), string(value)); p.of == keyspace.Stream {
+			d.Head = max(d.Head, string(member))
+		}
+		if p.of == keyspace.Stream || p.of == keyspace.SortedSet {
+			x.Offer(name, 1)
+		}
+	}
+	d.Save()
+}

@@ -1,0 +1,167 @@
+// Package importer has the store's operations for imports. A client sorts its input by name, cuts
+// it into numbered parts, checks them all, and then writes them in batches. The store records how
+// many parts of each input it has applied, and applies only the next ones. So a batch may be
+// retried, arrive late, or come from a second run, and needs no idempotency key.
+package importer
+
+import (
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+// Kind is the kind of both the write and the read.
+const Kind execution.Kind = 120
+
+// Since is the cluster version that added imports.
+const Since = 5
+
+// The operations. Reply.Values of both has one encoded Result. Neither can be a step of a
+// transaction.
+var (
+	Write = operation.Write(byte(Kind), write, Batch{}, operation.Description{
+		Name: "import", Route: "POST /v1/import",
+		Summary: "Apply one batch of an import, and record its progress",
+		Doc200:  "The progress of the import, with the counts of all its batches.",
+		Reply:   []string{"index"}, MinVersion: Since, Idempotent: true, Judged: true,
+		FreesIf: hasNoParts,
+	})
+	Check = operation.Read(byte(Kind), check, Batch{}, operation.Description{
+		Name: "checkImport", Route: "POST /v1/import/check",
+		Summary:    "Report what one batch of an import would do",
+		Doc200:     "The progress of the import, with the counts of this batch alone.",
+		MinVersion: Since, Role: operation.Writer,
+	})
+	Operations = operation.NewSet(Write, Check)
+)
+
+// Mode is what an import does with a name that exists.
+type Mode uint8
+
+// The modes.
+const (
+	Refuse Mode = iota
+	Replace
+	SkipExisting
+	Merge
+)
+
+// Action is what a batch does with the record of progress.
+type Action uint8
+
+// The actions. A write ignores its parts unless its action is Advance.
+const (
+	Advance Action = iota
+	Finish         // removes the progress, if it has reached Batch.From
+	Restart        // removes the progress, unless it has changed after Batch.Since
+)
+
+// IDBytes is the length of a Batch.ID.
+const IDBytes = 32
+
+// Batch is some consecutive parts of an input.
+type Batch struct {
+	ID     string // identifies the input
+	Mode   Mode
+	Action Action
+	From   uint64 // how many parts precede these
+	// Since is a Result.Op that this run has received. If an import of the same input has finished
+	// after it, the batch has no effect.
+	Since uint64
+	Parts []byte // see readPart
+}
+
+// Record is its encoding.
+func (b *Batch) Record(r *codec.Record) {
+	r.String(&b.ID)
+	r.Byte((*byte)(&b.Mode))
+	r.Byte((*byte)(&b.Action))
+	r.Uvarint(&b.From)
+	r.Uvarint(&b.Since)
+	r.Bytes(&b.Parts)
+}
+
+// Fields returns nothing: the routes have a handler of their own.
+func (*Batch) Fields() []operation.Field { return nil }
+
+// Names returns the names of the batch's objects.
+func (b *Batch) Names() (names []string) {
+	for p := range b.parts {
+		if n := len(names); n == 0 || names[n-1] != string(p.name) {
+			names = append(names, string(p.name))
+		}
+	}
+	return names
+}
+
+// Databases reports which databases the batch has parts for.
+func (b *Batch) Databases() (used [operation.Databases]bool) {
+	for p := range b.parts {
+		used[p.database] = true
+	}
+	return used
+}
+
+func hasNoParts(command []byte) bool {
+	var b Batch
+	return codec.Decode(command[1:], &b) == nil && len(b.Parts) == 0
+}
+
+// Outcome is what an import has done with one object.
+type Outcome uint8
+
+// The outcomes.
+const (
+	Created Outcome = iota
+	Replaced
+	Merged
+	Skipped     // the existing object stays, as the mode asks
+	Conflicting // it stays because it has another type, or is a decision with another value
+	outcomes
+)
+
+// Progress is the stored state of an unfinished import.
+type Progress struct {
+	Position uint64 // how many parts are applied
+	Mode     Mode   // of the last batch
+	Counts   [outcomes]uint64
+
+	// These describe the last object, which the next part may continue.
+	last    Outcome
+	expires uint64
+}
+
+// Record is its encoding.
+func (p *Progress) Record(r *codec.Record) {
+	r.Uvarint(&p.Position)
+	r.Byte((*byte)(&p.Mode))
+	for i := range p.Counts {
+		r.Uvarint(&p.Counts[i])
+	}
+	r.Byte((*byte)(&p.last))
+	r.Uvarint(&p.expires)
+}
+
+// Result is the reply to a batch.
+type Result struct {
+	Progress
+	Finished bool // an import of the input has finished after Batch.Since
+	Op       uint64
+	// Conflict numbers the batch's first Conflicting part, from 1, or is 0. With the mode Refuse that
+	// is the first whose name exists, and the batch has stopped there.
+	Conflict      uint64
+	MaxValueBytes uint64 // the setting
+}
+
+// Record is its encoding.
+func (t *Result) Record(r *codec.Record) {
+	t.Progress.Record(r)
+	r.Bool(&t.Finished)
+	r.Uvarint(&t.Op)
+	r.Uvarint(&t.Conflict)
+	r.Uvarint(&t.MaxValueBytes)
+}
+
+func (t *Result) reply() execution.Reply {
+	return execution.Reply{Values: [][]byte{codec.Encode(nil, t)}}
+}

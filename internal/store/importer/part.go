@@ -1,0 +1,142 @@
+package importer
+
+import (
+	"math"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// MaxElements bounds the elements of a batch. A part without any counts as one. Changing it needs
+// a cluster version.
+const MaxElements = 4096
+
+const (
+	streamIDBytes = 16
+	maxNumber     = 1 << 53 // of a position, a TTL or a count of deliveries
+)
+
+// part is an object, or some of its elements. Package client has the encoder, and
+// docs/internals/formats.md the format.
+type part struct {
+	database  byte
+	name      []byte
+	continues bool // the part before it has the same object
+	of        keyspace.Type
+	transient bool
+	ttlMs     uint64
+	lastID    []byte // of a stream; may be empty
+	count     uint64
+	encoded   []byte // a member and a value for each element
+}
+
+func readPart(d *codec.Decoder) part {
+	p := part{
+		d.Byte(), d.Bytes(), d.Bool(), keyspace.Type(d.Byte()), d.Bool(), d.Uvarint(), d.Bytes(),
+		d.Uvarint(), d.Bytes(),
+	}
+	if p.database >= operation.Databases || !keyspace.ValidName(p.name) || p.of.Class() == "" ||
+		p.ttlMs > maxNumber || p.count > MaxElements ||
+		len(p.lastID) > 0 && (len(p.lastID) != streamIDBytes || p.of != keyspace.Stream) ||
+		p.isString() && (p.continues || p.count > 1) {
+		d.Fail(codec.ErrMalformed)
+	}
+	return p
+}
+
+func (p *part) isString() bool { return p.of == keyspace.Key || p.of == keyspace.Decision }
+
+// parts yields the parts up to the first malformed one, and at most MaxElements.
+func (b *Batch) parts(yield func(part) bool) {
+	d := codec.NewDecoder(b.Parts)
+	for range MaxElements {
+		if p := readPart(&d); d.Err() != nil || !yield(p) {
+			return
+		}
+	}
+}
+
+func (p *part) elements(yield func(member, value []byte) bool) {
+	for d := codec.NewDecoder(p.encoded); d.Len() > 0 && yield(d.Bytes(), d.Bytes()); {
+	}
+}
+
+// value returns the value of a key or a decision.
+func (p *part) value() []byte {
+	d := codec.NewDecoder(p.encoded)
+	d.Bytes()
+	return d.Bytes()
+}
+
+// item is what the member of a stack's element holds. An empty member is the zero item.
+type item struct {
+	deliveries, delayMs uint64
+	end                 keyspace.End
+}
+
+func readItem(member []byte) (i item, valid bool) {
+	if len(member) == 0 {
+		return i, true
+	}
+	d := codec.NewDecoder(member)
+	i = item{d.Uvarint(), d.Uvarint(), keyspace.End(d.Byte())}
+	return i, d.End() == nil && i.end.Valid() && max(i.deliveries, i.delayMs) <= maxNumber
+}
+
+// Validate returns the number of elements, and BadRequest or TooLarge unless the batch is valid.
+func (b *Batch) Validate(maxValueBytes uint64) (elements int, code execution.Code) {
+	if len(b.ID) != IDBytes || b.Mode > Merge || b.Action > Restart || b.From > maxNumber {
+		return 0, execution.BadRequest
+	}
+	for d := codec.NewDecoder(b.Parts); d.Len() > 0; {
+		p := readPart(&d)
+		continuesNothing := p.continues && b.From == 0 && elements == 0
+		elements += int(max(p.count, 1))
+		if d.Err() != nil || elements > MaxElements || continuesNothing {
+			return 0, execution.BadRequest
+		}
+		e := codec.NewDecoder(p.encoded)
+		for range p.count {
+			if longest, valid := p.measure(e.Bytes(), e.Bytes()); !valid {
+				return 0, execution.BadRequest
+			} else if uint64(longest) > maxValueBytes {
+				return 0, execution.TooLarge
+			}
+		}
+		if e.End() != nil {
+			return 0, execution.BadRequest
+		}
+	}
+	return elements, execution.OK
+}
+
+// measure returns the length of the longest string in an element, and whether its type can hold it.
+func (p *part) measure(member, value []byte) (longest int, valid bool) {
+	switch p.of {
+	case keyspace.Stack:
+		i, valid := readItem(member)
+		return len(value), valid && (i.delayMs == 0 || p.database == 0)
+	case keyspace.Hash:
+		return max(len(member), len(value)), true
+	case keyspace.Set:
+		return len(member), len(value) == 0
+	case keyspace.SortedSet:
+		if len(value) != keyspace.ScoreBytes {
+			return 0, false
+		}
+		score := redis.DecodeScore(value)
+		return len(member), !math.IsNaN(score) && (score != 0 || !math.Signbit(score))
+	case keyspace.Stream:
+		d := codec.NewDecoder(value)
+		count := d.Count(1)
+		for range count {
+			longest = max(longest, len(d.Bytes()))
+		}
+		return longest, d.End() == nil && count > 0 && count%2 == 0 &&
+			len(member) == streamIDBytes && redis.StreamIDOf(member) != redis.StreamID{}
+	}
+	return len(value), len(member) == 0
+}

@@ -1,0 +1,120 @@
+package keyspace
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// MaxImports bounds the records of imports, which do not count towards the quota. Beyond it the
+// oldest is dropped, a finished one first. Changing it needs a cluster version.
+const MaxImports = 16_384
+
+// importsTag precedes the records of imports in a snapshot, after the scripts.
+const importsTag Type = 22
+
+// ImportRecord is the state of the imports of one input.
+type ImportRecord struct {
+	Progress   string // encoded by package importer; "" unless an import is unfinished
+	ChangedAt  uint64 // an op
+	FinishedAt uint64 // the op at which an import last finished, or 0
+}
+
+// age orders the records for eviction.
+func (r *ImportRecord) age() uint64 {
+	if r.Progress == "" {
+		return r.ChangedAt
+	}
+	return r.ChangedAt | 1<<63
+}
+
+// imports has the records, which all databases share. Each change forks the maps, so a copy of the
+// struct never changes.
+type imports struct {
+	byID  persistent.Map[string, ImportRecord]
+	byAge persistent.Map[uint64, string]
+	floor uint64 // the highest ChangedAt of a dropped record
+	sum   uint64 // of the hashes of the records
+}
+
+// Import returns the record with an ID. If there is none, it returns the zero record, and the op
+// up to which there may have been one.
+func (d *Databases) Import(id string) (r ImportRecord, droppedUntil uint64) {
+	if r, found := d.imports.byID.Get(id); found {
+		return r, 0
+	}
+	return r, d.imports.floor
+}
+
+// SetImport stores a record with the command's op as ChangedAt. A command may call it once.
+func (e *Editor) SetImport(id string, r ImportRecord) {
+	s := &e.imports
+	s.byID, s.byAge = s.byID.Fork(), s.byAge.Fork()
+	if _, found := s.byID.Get(id); found {
+		s.remove(id)
+	} else if s.byID.Len() >= MaxImports {
+		_, oldest, _ := s.byAge.Min()
+		s.floor = max(s.floor, s.remove(oldest).ChangedAt)
+	}
+	r.ChangedAt, e.byNumber[0].tracked = e.Op, true // as after a restore of dictsFormat
+	s.add(strings.Clone(id), r)
+}
+
+// flushImports drops all records.
+func (e *Editor) flushImports() {
+	if e.imports.byID.Len() > 0 {
+		e.imports = imports{floor: e.Op}
+	}
+}
+
+func (s *imports) add(id string, r ImportRecord) {
+	s.byID.Set(id, r)
+	s.byAge.Set(r.age(), id)
+	s.sum += r.hash(id)
+}
+
+func (s *imports) remove(id string) ImportRecord {
+	r, _ := s.byID.Get(id)
+	s.byID.Delete(id)
+	s.byAge.Delete(r.age())
+	s.sum -= r.hash(id)
+	return r
+}
+
+func (r *ImportRecord) hash(id string) uint64 {
+	const seed = 0x696d70 // "imp"
+	h := statemachine.Mix(statemachine.Mix(seed, r.ChangedAt), r.FinishedAt)
+	return statemachine.HashString(statemachine.HashString(h, id), r.Progress)
+}
+
+func (s *imports) hash() uint64 { return s.sum + s.floor }
+
+func (s *imports) used() bool { return s.byID.Len() > 0 || s.floor > 0 }
+
+func (s *imports) write(w *codec.Writer) {
+	if !s.used() {
+		return
+	}
+	w.Byte(byte(importsTag))
+	w.Uvarint(s.floor)
+	w.Uvarint(uint64(s.byID.Len()))
+	for id, r := range s.byID.All() {
+		w.String(id)
+		w.String(r.Progress)
+		w.Uvarint(r.ChangedAt)
+		w.Uvarint(r.FinishedAt)
+	}
+}
+
+func (s *imports) read(r *codec.Reader) {
+	s.floor = r.Uvarint()
+	for left, last := r.Uvarint(), ""; left > 0 && r.Err() == nil; left-- {
+		id, record := r.String(), ImportRecord{r.String(), r.Uvarint(), r.Uvarint()}
+		if s.add(id, record); id <= last || s.byAge.Len() != s.byID.Len() {
+			r.Fail(errContradiction)
+		}
+		last = id
+	}
+}

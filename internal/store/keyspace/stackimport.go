@@ -1,0 +1,31 @@
+package keyspace
+
+import "github.com/drystone-store/drystone/internal/core/statemachine"
+
+// ImportItem puts a copy of an item below all others of a list that Change has returned.
+func (e *Editor) ImportItem(l *List, value []byte, deliveries uint64) {
+	if deliveries == 0 {
+		e.Put(l, Bottom, Item{Value: string(value)})
+		return
+	}
+	above := l.gapAt(Bottom)
+	if key, _, found := l.returnedAt(Bottom); found {
+		above = slotOf(key).place
+	}
+	e.stacks.edit(l)
+	l.insert(Item{string(value), history{deliveries, Bottom, above - 1}})
+	e.stacks.edited(l)
+}
+
+// ImportDelayed adds a copy of a delayed item to a list that Change has returned. It gets an ID
+// from ctx.
+func (e *Editor) ImportDelayed(
+	ctx *statemachine.Context, l *List, value []byte, deliveries, delayMs uint64, end End,
+) {
+	e.stacks.setCalendar(ctx)
+	item := &Delayed{
+		LogClock, Schedule{e.Now + delayMs, ctx.NewID()}, value,
+		history{deliveries, end, l.gapAt(end)}, deliveries > 0,
+	}
+	e.stacks.editDelays(l, func() { e.addDelayed(l.delays, item) })
+}
