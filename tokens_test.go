@@ -20,6 +20,7 @@ import (
 func TestPermissionMatrixOfService(t *testing.T) {
 	t.Parallel()
 	grants, file := []auth.Grant{{Name: "admin", Role: operation.Admin}}, ""
+	grants = append(grants, auth.Grant{Name: "backup", Role: operation.BackupAgent})
 	for role := operation.Monitor; role < operation.Admin; role++ {
 		for _, prefix := range []string{"", "ta", "left"} {
 			grants = append(grants, auth.Grant{Name: role.String() + prefix, Role: role, Prefix: prefix})
@@ -63,7 +64,7 @@ func TestPermissionMatrixOfService(t *testing.T) {
 			switch {
 			case g.Role == 0:
 				want = 401
-			case g.Role < role || !strings.HasPrefix(name, g.Prefix):
+			case g.Role < role || g.Role == operation.BackupAgent || !strings.HasPrefix(name, g.Prefix):
 				want = 403
 			}
 			if n.ServeHTTP(w, r); w.Code != want {

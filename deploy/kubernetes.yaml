@@ -1,6 +1,7 @@
 # A cluster of three nodes, in any namespace. docs/operate/deploy.md has the steps.
 # It needs the Secret drystone-certs with the files from `drystone cert init`, and your image.
-# For the Redis port, enable the four list items that are commented out.
+# For the Redis port, enable the four list items that begin with "#-". For a continuous backup,
+# enable the lines that begin with "#backup".
 
 # The pods' DNS names. A node is ready only after it has reached the others, so the names must
 # resolve before that.
@@ -119,6 +120,7 @@ spec:
             - --certs=/etc/drystone/certs
             # Below the root of the volume, which belongs to root and may contain lost+found.
             - --dir=/var/lib/drystone/data
+            #backup - --backup-to=/var/backups/drystone
             # The names of the Service for clients. Add the name of an Ingress or load balancer.
             - --hostname=drystone
             - --hostname=drystone.$(POD_NAMESPACE)
@@ -170,6 +172,7 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /var/lib/drystone
+            #backup - {name: backup, mountPath: /var/backups/drystone}
             # Without subPath, so that changes of the Secret reach the running node.
             - name: certs
               mountPath: /etc/drystone/certs
@@ -188,3 +191,5 @@ spec:
         resources:
           requests:
             storage: 10Gi
+    #backup - metadata: {name: backup}
+    #backup   spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 50Gi}}}

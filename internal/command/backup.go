@@ -30,6 +30,7 @@ func newBackupCommand(g *Globals) *cobra.Command {
 		Short: "Save a backup of the cluster's data",
 		Long: `Save all of the cluster's data, with every write that was acknowledged before, to FILE.
 With -, write it to standard output. Any node can send the backup; it needs a majority.
+A token needs the role backup or admin.
 
 FILE gets mode 0600, and appears only when it is complete and verified. An existing FILE is
 replaced only then; a symbolic link is followed, and stays. The backup is not encrypted.

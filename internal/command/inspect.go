@@ -21,7 +21,7 @@ import (
 )
 
 func newInspectCommand(g *Globals) *cobra.Command {
-	var writes bool
+	var writes, who bool
 	c := &cobra.Command{
 		Use:   "inspect PATH",
 		Short: "Check a data directory or a backup without changing it",
@@ -33,6 +33,7 @@ and show what it can restore. The exit status is 0, or 5 if it is damaged or cut
 
 --writes prints a line for each write in a subfolder or a stopped node's data directory:
 INDEX TIME OPERATION NAME. drystone restore --before takes the index or the time.
+With --who, the name of the writer's token follows TIME, or - for a write without a token.
 
 Exit status for a data directory:
 0 clean; 6 torn tail (the last write was incomplete and never acknowledged, and the
@@ -40,11 +41,11 @@ next start truncates it); 5 corrupt (the output names the first bad file and off
 		Example: strings.ReplaceAll(`  NAME inspect NAME-1
   NAME inspect NAME-1 --json    one line per record
   NAME inspect today.backup
-  NAME inspect backups/CLUSTERID-1 --writes | tail`, "NAME", g.app.Name),
+  NAME inspect backups/CLUSTERID-1 --writes --who | tail`, "NAME", g.app.Name),
 		Args: ExactArgs("PATH"),
 		RunE: func(c *cobra.Command, args []string) error {
-			if writes || isBackup(args[0]) {
-				return g.inspectBackup(c, args[0], writes)
+			if writes = writes || who; writes || isBackup(args[0]) {
+				return g.inspectBackup(c, args[0], writes, who)
 			}
 			dir, err := dataDir(args[0])
 			if err != nil {
@@ -55,6 +56,7 @@ next start truncates it); 5 corrupt (the output names the first bad file and off
 		},
 	}
 	c.Flags().BoolVar(&writes, "writes", false, "list the writes: INDEX TIME OPERATION NAME")
+	c.Flags().BoolVar(&who, "who", false, "list the writes with the name of their token after TIME")
 	return c
 }
 

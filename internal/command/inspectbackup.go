@@ -24,7 +24,7 @@ func isBackup(path string) bool {
 }
 
 // inspectBackup verifies a source, and prints what it can restore, or else its writes.
-func (g *Globals) inspectBackup(c *cobra.Command, path string, writes bool) error {
+func (g *Globals) inspectBackup(c *cobra.Command, path string, writes, who bool) error {
 	p := StartProgress(c, "verifying")
 	var source *backup.Source
 	var err error
@@ -43,7 +43,7 @@ func (g *Globals) inspectBackup(c *cobra.Command, path string, writes bool) erro
 	case writes && source.Kind == backup.SourceFile:
 		c.PrintErrf("%s lists no writes: it has only %s\n", path, formatRange(&source.Ranges[0]))
 	case writes:
-		if err := g.printWrites(out, source); err != nil {
+		if err := g.printWrites(out, source, who); err != nil {
 			return sourceFailure(path, err)
 		}
 	case g.JSON:
@@ -83,8 +83,9 @@ func printSource(out io.Writer, s *backup.Source) {
 	fmt.Fprintln(out, "intact")
 }
 
-// printWrites prints a line for each write. It leaves an error of out to Globals.checkOutput.
-func (g *Globals) printWrites(out io.Writer, s *backup.Source) error {
+// printWrites prints a line for each write. With who, the line has the name of the writer's token,
+// which every request carries as its scope. It leaves an error of out to Globals.checkOutput.
+func (g *Globals) printWrites(out io.Writer, s *backup.Source, who bool) error {
 	lines := bufio.NewWriter(out)
 	defer lines.Flush()
 	return s.Writes(func(at backup.Position, r *api.Request) bool {
@@ -102,15 +103,23 @@ func (g *Globals) printWrites(out io.Writer, s *backup.Source) error {
 				raw = append(raw, []byte(name))
 			}
 			texts, encoding := JSONStrings(raw)
+			var writer *string
+			if who {
+				writer = &r.Identity.Scope
+			}
 			return PrintJSON(lines, struct {
 				Index     uint64   `json:"index"`
 				Time      string   `json:"time"`
+				Who       *string  `json:"who,omitempty"`
 				Operation string   `json:"operation"`
 				Names     []string `json:"names"`
 				Encoding  string   `json:"encoding,omitempty"`
-			}{at.Index, when, operation, texts, encoding}) == nil
+			}{at.Index, when, writer, operation, texts, encoding}) == nil
 		}
-		_, err := fmt.Fprintln(lines, at.Index, when, formatName(operation, false), formatNames(names))
+		if fmt.Fprintf(lines, "%d %s ", at.Index, when); who {
+			fmt.Fprint(lines, dash(formatName(r.Identity.Scope, false)), " ")
+		}
+		_, err := fmt.Fprintln(lines, formatName(operation, false), formatNames(names))
 		return err == nil
 	})
 }

@@ -28,6 +28,8 @@ The token is stored nowhere. Each role includes those before it:
   write    all writes, sessions, and the outcomes of requests
   admin    changes of members and settings, backups, events and faults
 
+The role backup includes only metrics, and allows backups, which have all data.
+
 Tokens are not replicated: copy the file to every node. A running node uses it
 within seconds. To revoke a token, delete its line. To rotate a token, add one
 with the same NAME, move the clients to it, and delete the old line.`,
@@ -38,7 +40,7 @@ with the same NAME, move the clients to it, and delete the old line.`,
 			path = cmp.Or(path, os.Getenv(g.app.env("tokens")))
 			switch err := grant.Validate(); {
 			case role == "":
-				return Usagef("missing --role: must be metrics, read, write or admin")
+				return Usagef("missing --role: must be metrics, backup, read, write or admin")
 			case err != nil:
 				return Usagef("%v", err)
 			case path == "":
@@ -54,8 +56,9 @@ with the same NAME, move the clients to it, and delete the old line.`,
 		},
 	}
 	f := add.Flags()
-	f.StringVar(&role, "role", "", "what the token may do: metrics, read, write or admin")
-	f.StringVar(&prefix, "prefix", "", "allow only names that start with this prefix; not for admin")
+	f.StringVar(&role, "role", "", "what the token may do: metrics, backup, read, write or admin")
+	f.StringVar(&prefix, "prefix", "",
+		"allow only names that start with this prefix; not for admin or backup")
 	f.StringVar(&path, "tokens", "", "tokens file; it is created if it does not exist")
 	c := Parent(&cobra.Command{Use: "token", Short: "Create tokens for clients"})
 	c.AddCommand(add)

@@ -69,7 +69,7 @@ func (f *serveFlags) tune(config *server.Config) {
 	c := &config.Node
 	c.Heartbeat, c.Election, c.DiskTimeout = f.heartbeat, f.election, f.diskTimeout
 	c.SnapshotCount, c.SnapshotBytes = f.snapshotEntries, int64(f.snapshotBytes)
-	c.UnsafeNoFsync = f.unsafeNoFsync
+	c.UnsafeNoFsync, c.HoldUpgrades = f.unsafeNoFsync, f.holdUpgrades
 	f.repair.tune(c)
 	c.Settings, c.Faults = f.settings(), f.enableFaults
 	if c.Settings.HasDefaultScriptLimits() { // so the settings keep the format of older releases

@@ -10,7 +10,7 @@ import (
 
 // Backup is the operation that streams a full backup.
 var Backup = &operation.Description{
-	Name: "backup", Route: "GET /v1/backup", Read: true, Role: operation.Admin,
+	Name: "backup", Route: "GET /v1/backup", Read: true, Role: operation.BackupAgent,
 }
 
 // maxBackups is how many backups a node streams at once. Each keeps a frozen state in memory, which

@@ -49,7 +49,7 @@ func (p *Principal) Authorize(op *operation.Description, encoded []byte) ([]byte
 
 func (c *Call) authorize() (e *Error) {
 	for _, part := range c.Parts { // the role may have been lowered since the protocol packed them
-		if needs := part.RequiredRole(); needs > c.caller.Principal.Role {
+		if needs := part.RequiredRole(); !c.caller.Principal.Role.Includes(needs) {
 			return c.caller.Principal.CheckRole(needs)
 		}
 	}
@@ -99,7 +99,7 @@ func (p *Principal) CheckRole(needs operation.Role) *Error {
 		return NewError(CodeUnauthenticated, "")
 	case p.Revoked():
 		return revoked()
-	case p.Role < needs:
+	case !p.Role.Includes(needs):
 		return Errorf(api.CodeForbidden, "The request needs the role %s, and the token has the role %s.",
 			needs, p.Role)
 	}

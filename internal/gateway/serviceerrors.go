@@ -33,7 +33,7 @@ var serviceErrors = Table{{
 	Title: "Operation not supported by all nodes",
 	Cause: "A member runs an older release that lacks the operation or a field of its input. All " +
 		"members execute the same log, so the log may only hold commands that every member " +
-		"supports.",
+		"supports. A member that runs with --hold-upgrades counts as the previous release.",
 	Effect: NoEffect,
 	Next:   "Run the same release on all nodes, then retry.",
 }, {

@@ -48,7 +48,7 @@ func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) 
 	}
 	app := g.Application()
 	s.Version, s.Reason = cmp.Or(s.Version, g.config.Version), app.renameCommands(s.Reason)
-	if c.caller.Principal.Role < operation.Admin {
+	if c.caller.Principal.Role != operation.Admin {
 		s.Flags = nil
 	} else {
 		s.TokensDigest = g.tokens.Load().digest
@@ -72,6 +72,7 @@ func (g *Gateway) complete(s *api.Status) {
 	if app.Status != nil {
 		s.Application = app.Status()
 	}
+	warnOfHold(s)
 	if s.Advice != "" {
 		s.Warn(warning.LargePlainCollection, s.Advice)
 	}

@@ -31,7 +31,8 @@ func (g *Gateway) SetTokens(tokens auth.Tokens, required bool) {
 	for hash, grant := range tokens {
 		c := former[hash]
 		p := &c.principal
-		if p.valid == nil || p.Name != grant.Name || p.Prefix != grant.Prefix || p.Role > grant.Role {
+		if p.valid == nil || p.Name != grant.Name || p.Prefix != grant.Prefix ||
+			!grant.Role.Includes(p.Role) {
 			p.valid, c.revoke = context.WithCancel(context.Background())
 		}
 		p.Name, p.Role, p.Prefix = grant.Name, grant.Role, grant.Prefix

@@ -96,3 +96,23 @@ func TestTokensDigest(t *testing.T) {
 		seen[got] = true
 	}
 }
+
+// A change from or to the role backup revokes the token, unless it only adds permissions.
+func TestRevocationOfBackupRole(t *testing.T) {
+	p := startCluster(t, 1)[0]
+	revokes := func(from, to operation.Role) bool {
+		p.SetTokens(only(auth.Grant{Name: "job", Role: from}), true)
+		principal := p.Authenticate("secret")
+		p.SetTokens(only(auth.Grant{Name: "job", Role: to}), true)
+		return principal.Revoked()
+	}
+	for role, want := range map[operation.Role][2]bool{
+		operation.Monitor: {false, true}, operation.Reader: {true, true},
+		operation.Writer: {true, true}, operation.Admin: {true, false},
+	} {
+		got := [2]bool{revokes(role, operation.BackupAgent), revokes(operation.BackupAgent, role)}
+		if got != want {
+			t.Errorf("from %s to backup, and back: revoked is %v", role, got)
+		}
+	}
+}

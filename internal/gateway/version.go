@@ -48,6 +48,9 @@ func (c *Call) RequireVersion(ctx context.Context, version uint64, feature strin
 		return e
 	}
 	s, _ := c.gateway.LocalStatus()
+	if e := heldError(&s, feature, version); e != nil {
+		return e
+	}
 	return Errorf(api.CodeNeedsUpgrade, "%s needs cluster version %d, and the cluster has version %d.",
 		feature, version, s.ClusterVersion)
 }
@@ -83,6 +86,9 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	if c.Operation.Dialect { // during an upgrade, each command of a Redis pipeline would wait in turn
 		awaited = min(version, api.JobsSince-1)
 	}
+	if len(s.HeldBy) > 0 {
+		awaited = min(awaited, api.HeldVersion)
+	}
 	for err == nil && s.ClusterVersion < awaited {
 		s, err = g.node.Status(short, s.Applied+1)
 	}
@@ -103,6 +109,9 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	feature := "The command"
 	if route := c.Operation.Route; route != "" {
 		feature = "The route " + route
+	}
+	if e := heldError(&s, feature, version); e != nil {
+		return e
 	}
 	code := api.CodeNeedsUpgrade
 	if version < api.JobsSince {

@@ -104,11 +104,15 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		return nil, err
 	}
 	c := &n.config
+	hello := wire.Hello{
+		Life: n.life, Peer: c.AdvertisePeer, HTTP: c.AdvertiseHTTP, RESP: c.AdvertiseRESP,
+		Knows: api.ClusterVersion, Service: c.Service,
+	}
+	if c.HoldUpgrades {
+		hello.Knows, hello.Features = api.HeldVersion, wire.FeatureHold
+	}
 	n.membership = host.Resume(opened, host.MembershipConfig{
-		Hello: wire.Hello{
-			Life: n.life, Peer: c.AdvertisePeer, HTTP: c.AdvertiseHTTP, RESP: c.AdvertiseRESP,
-			Knows: api.ClusterVersion, Service: c.Service,
-		},
+		Hello:   hello,
 		Cluster: c.Cluster, Join: c.Join, ElectionMs: ms(c.Election), HasPosition: c.HasPosition,
 	})
 	peers, err := transport.Start(transport.Config{

@@ -59,6 +59,14 @@ var (
 		"A CA of `--client-ca` is also trusted for peers, so a client can act as a node")
 )
 
+// Upgrades.
+var (
+	UpgradesHeld = declare("upgrades_held", advisory,
+		"The node runs with `--hold-upgrades`. [Finish the upgrade](cluster.md#upgrade), or roll it back")
+	HoldTooLate = declare("hold_too_late", advisory,
+		"`--hold-upgrades` has no effect, because the cluster version has already risen")
+)
+
 // Services.
 var (
 	UpgradePanicked = declare("upgrade_panicked", urgent,

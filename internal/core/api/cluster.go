@@ -13,3 +13,7 @@ package api
 //	5  the store judges a write at the quota by its effect; long values; anchors of SCAN;
 //	   a node-assigned request ID works as an idempotency key; scripts
 const ClusterVersion = 5
+
+// HeldVersion is the cluster version of the previous release. The cluster does not go beyond it
+// while a member runs with --hold-upgrades.
+const HeldVersion = ClusterVersion - 1

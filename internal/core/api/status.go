@@ -86,6 +86,8 @@ type Status struct {
 	StaleMs uint64 `json:"-"`
 	// LagMs is how far this node lags in applying the log, if that makes it unhealthy, or else 0.
 	LagMs uint64 `json:"-"`
+	// HeldBy lists the members that ran with --hold-upgrades when this node last met them.
+	HeldBy []uint64 `json:"-"`
 }
 
 // Application is how far an application has been upgraded. 0: it has no versions, or the node does

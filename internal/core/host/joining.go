@@ -209,7 +209,7 @@ func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire
 		return api.AdminRequest{Op: api.AdminRepair, Node: h.Node, Incarnation: h.Incarnation}, verdict
 	}
 	return api.AdminRequest{
-		Op: api.AdminJoin, Node: h.Node, Peer: h.Peer, Incarnation: h.Incarnation, Knows: h.Knows,
+		Op: api.AdminJoin, Node: h.Node, Peer: h.Peer, Incarnation: h.Incarnation, Knows: h.Supports(),
 	}, m.self.Outdated(h)
 }
 

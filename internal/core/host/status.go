@@ -74,6 +74,7 @@ type Disk struct {
 type Contact struct {
 	Peer, HTTP, RESP string // addresses
 	Connected        bool
+	HoldsUpgrades    bool
 	QuietMs          uint64 // since it was heard
 }
 
@@ -120,6 +121,9 @@ func (v *View) Status() api.Status {
 	s.Joint = len(r.Members.Next) > 0
 	for _, id := range r.Members.All() {
 		s.Members = append(s.Members, v.Member(r.Members, id))
+		if v.Contact(uint64(id)).HoldsUpgrades {
+			s.HeldBy = append(s.HeldBy, uint64(id))
+		}
 	}
 	return s
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -44,6 +45,7 @@ func (m *Membership) known(now, node uint64) Contact {
 	return Contact{
 		Peer: cmp.Or(h.Peer, held.Peer, m.config.Cluster[node]), HTTP: cmp.Or(c.http, h.HTTP),
 		RESP: h.RESP, Connected: c.connected, QuietMs: now - min(now, c.heardMs),
+		HoldsUpgrades: h.Features&wire.FeatureHold != 0,
 	}
 }
 

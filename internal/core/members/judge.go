@@ -70,7 +70,7 @@ func (n Self) Check(h wire.Hello) wire.HelloReply {
 // Outdated refuses a node whose program does not know the cluster's version, and so could not read
 // what the others send.
 func (n Self) Outdated(h wire.Hello) wire.HelloReply {
-	if h.Knows >= n.Version {
+	if h.Supports() >= n.Version {
 		return wire.HelloReply{}
 	}
 	return wire.HelloReply{Code: wire.HelloVersion, Detail: outdated(h.Node, h.Knows, n.Version)}

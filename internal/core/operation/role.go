@@ -1,21 +1,37 @@
 package operation
 
-// Role is a level of permission. Each role includes those before it.
+// Role is a level of permission. Compare roles with Includes.
 type Role uint8
 
-// The roles, in ascending order.
+// The roles. Their numbers are in the log, with each script.
 const (
-	Anyone  Role = 1 + iota // health checks and documentation
-	Monitor                 // status, members and settings
-	Reader                  // reads and watches
-	Writer                  // writes, sessions and the outcomes of requests
-	Admin                   // changes of members and settings, events and faults
+	Anyone      Role = 1 + iota // health checks and documentation
+	Monitor                     // status, members and settings
+	Reader                      // reads and watches
+	Writer                      // writes, sessions and the outcomes of requests
+	Admin                       // changes of members and settings, events and faults
+	BackupAgent                 // like Monitor, and backups
 )
+
+// TokenRoles are the roles that a token can have.
+var TokenRoles = []Role{Monitor, BackupAgent, Reader, Writer, Admin}
+
+// Includes reports whether r allows everything that other allows. Up to Admin, each role includes
+// those before it. BackupAgent includes Monitor, and no other role but Admin includes it.
+func (r Role) Includes(other Role) bool {
+	switch {
+	case other == BackupAgent:
+		return r == BackupAgent || r == Admin
+	case r == BackupAgent:
+		return other <= Monitor
+	}
+	return r >= other
+}
 
 // String returns the name that operators will type for the role. It names the permission ("read"),
 // and so differs from the constant, which names the holder (Reader).
 func (r Role) String() string {
-	return [...]string{"none", "none", "metrics", "read", "write", "admin"}[r]
+	return [...]string{"none", "none", "metrics", "read", "write", "admin", "backup"}[r]
 }
 
 // RequiredRole returns the lowest role that may call the operation.

@@ -55,6 +55,19 @@ const FeatureRepair = 1 << 2
 // database of one. A new cluster with this node would erase that database.
 const FeatureDatabase = 1 << 3
 
+// FeatureHold marks the Hello of a node that runs with --hold-upgrades. Its Knows is one less than
+// it supports, so no leader raises the cluster version beyond that.
+const FeatureHold = 1 << 4
+
+// Supports returns the highest cluster version at which the node can take part. A hold that comes
+// after the version was raised must not cost the cluster a member.
+func (h Hello) Supports() uint64 {
+	if h.Features&FeatureHold != 0 {
+		return h.Knows + 1
+	}
+	return h.Knows
+}
+
 // MaxJoinBytes bounds the body of an answer to FeatureJoin.
 const MaxJoinBytes = 1 << 20
 

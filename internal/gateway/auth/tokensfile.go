@@ -51,10 +51,12 @@ func (g Grant) Validate() error {
 	case g.Name[0] == '#' || !words.Printable(g.Name) || strings.ContainsFunc(g.Name, isSeparator):
 		return errors.New("the name must be UTF-8 without spaces or control characters, and must " +
 			"not start with #")
-	case g.Role < operation.Monitor || g.Role > operation.Admin:
-		return errors.New("the role must be metrics, read, write or admin")
+	case !slices.Contains(operation.TokenRoles, g.Role):
+		return errors.New("the role must be metrics, backup, read, write or admin")
 	case g.Role == operation.Admin && g.Prefix != "":
 		return errors.New("an admin token cannot have a prefix")
+	case g.Role == operation.BackupAgent && g.Prefix != "":
+		return errors.New("a backup token cannot have a prefix, because a backup has all data")
 	}
 	return nil
 }
@@ -71,7 +73,7 @@ func (g Grant) Line(token string) string {
 
 // RoleNamed returns the role with a name in any letter case, or 0 if a token cannot have it.
 func RoleNamed(name string) operation.Role {
-	for role := operation.Monitor; role <= operation.Admin; role++ {
+	for _, role := range operation.TokenRoles {
 		if words.Keyword(name) == role.String() {
 			return role
 		}

@@ -92,7 +92,7 @@ func (f *TokensFile) refresh(now time.Time) {
 				change = delayedChange{grant, now}
 			}
 			onlyAdds := !wasKnown ||
-				grant.Name == former.Name && grant.Prefix == former.Prefix && grant.Role > former.Role
+				grant.Name == former.Name && grant.Prefix == former.Prefix && grant.Role.Includes(former.Role)
 			switch {
 			case grant == former:
 			case (!onlyAdds || content.mayBeCut) && now.Sub(change.since) < revokeAfter:

@@ -87,6 +87,7 @@ type (
 		ID        string
 		Operation string
 		Name      string // of the stack, key or decision; "": none
+		Who       string // the name of the caller's token; "": none
 		Outcome   string // applied, not_applied, unknown; "": a read was answered
 		Code      string // why it was refused; "": it was not
 		Index     uint64 // in the log; 0: not known

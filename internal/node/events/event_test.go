@@ -30,6 +30,7 @@ func TestEventsAsJSON(t *testing.T) {
 		{Snapshot{What: "saved"}, "what to index term"},
 		{Request{Name: "a\n\x00"}, "id operation name outcome code index ms replayed"},
 		{Request{Name: "\xff"}, "id operation name name_encoding outcome code index ms replayed"},
+		{Request{Who: `"shop`}, "id operation name who outcome code index ms replayed"},
 		{Fault{}, "id fault healed text"}, {Skipped{7}, "count"},
 		{Absence{}, "up paused health reason"},
 		{stateOf(&raft.Status{}, []Entry{}, 1), "up paused role term vote leader commit applied " +

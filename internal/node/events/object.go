@@ -125,6 +125,9 @@ func (r Request) write(o *object) {
 		o.text("name", base64.StdEncoding.EncodeToString([]byte(r.Name)))
 		o.text("name_encoding", "base64")
 	}
+	if r.Who != "" {
+		o.text("who", r.Who)
+	}
 	o.text("outcome", r.Outcome)
 	o.text("code", r.Code)
 	o.number("index", r.Index)

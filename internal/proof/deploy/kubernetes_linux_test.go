@@ -115,7 +115,10 @@ type podSpec struct {
 			ContainerPort int
 		}
 		LivenessProbe, ReadinessProbe probe
-		VolumeMounts                  []struct{ Name, MountPath string }
+		VolumeMounts                  []struct {
+			Name, MountPath string
+			ReadOnly        bool
+		}
 	}
 	Volumes []struct {
 		Name   string
@@ -130,8 +133,11 @@ type probe struct {
 // validate returns the objects of the manifests by "kind/name".
 func (s apiServer) validate(t *testing.T) map[string]object {
 	objects := map[string]object{}
-	for _, file := range []string{"kubernetes.yaml", "kubernetes-restore.yaml"} {
-		for document := range strings.SplitSeq(withRedis(readFile(t, root, "deploy", file)), "\n---\n") {
+	for _, file := range []string{
+		"kubernetes.yaml", "kubernetes-restore.yaml", "kubernetes-rewind.yaml",
+	} {
+		manifest := strings.ReplaceAll(withRedis(readFile(t, root, "deploy", file)), "#backup ", "")
+		for document := range strings.SplitSeq(manifest, "\n---\n") {
 			accepted, err := s.dryRun(t, document)
 			must(t, err)
 			var o object
@@ -172,10 +178,13 @@ func (p pod) command(spec podSpec) *exec.Cmd {
 			run(t, dir, "sh", "-c", "ln -s ..data/* .")
 			continue
 		}
+		must(t, os.MkdirAll(dir, 0o755))
 		must(t, os.MkdirAll(filepath.Join(dir, "lost+found"), 0o700))
 		must(t, os.Chown(dir, 0, int(security.FSGroup)))
 		must(t, os.Chmod(dir, os.ModeSetgid|0o775))
-		volumes = append(volumes, mount.MountPath)
+		if !mount.ReadOnly {
+			volumes = append(volumes, mount.MountPath)
+		}
 	}
 	var args []string
 	for _, arg := range container.Args {
@@ -185,6 +194,17 @@ func (p pod) command(spec podSpec) *exec.Cmd {
 		args = append(args, arg)
 	}
 	return p.image.command(p.machine, security.RunAsUser, security.RunAsGroup, volumes, args)
+}
+
+// exec runs drystone in the pod's container, like `kubectl exec`, and returns its standard output.
+func (p pod) exec(spec podSpec, args ...string) (out string, err error) {
+	user := spec.SecurityContext
+	c := p.image.command(p.machine, user.RunAsUser, user.RunAsGroup, nil, args)
+	err = p.thread.Do(func() (err error) {
+		out, err = output(c)
+		return err
+	})
+	return out, err
 }
 
 func (p pod) eraseVolume() {
@@ -207,7 +227,7 @@ func (p pod) waitProbes(spec podSpec) {
 
 // TestKubernetes validates the manifests. It then runs the containers that the API server returned,
 // through the steps of docs/operate/deploy.md: first start, a full restart, a new volume,
-// and a restore.
+// a restore, and a restore to a moment.
 func TestKubernetes(t *testing.T) {
 	slow.Only(t)
 	t.Parallel()
@@ -287,4 +307,34 @@ func TestKubernetes(t *testing.T) {
 	}
 	startPods()
 	expect(t, "the restored key", operator.run(binary, "kv", "get", "color"), "red")
+
+	operator.run(binary, "kv", "put", "color", "blue")
+	cluster := regexp.MustCompile(`cluster: (\w+)`).FindStringSubmatch(operator.run(binary, "status"))
+	subfolder := "/var/backups/drystone/" + cluster[1] + "-1"
+	eventually(t, "the continuous backup has begun", func() error {
+		_, err := pods[0].exec(spec, "inspect", subfolder)
+		return err
+	})
+	operator.run(binary, "kv", "delete", "color")
+	var mistake []string
+	eventually(t, "the continuous backup has the deletion", func() error {
+		out, err := pods[0].exec(spec, "inspect", subfolder, "--writes", "--who")
+		mistake = regexp.MustCompile(`(\S+) admin deleteKey color`).FindStringSubmatch(out)
+		if mistake == nil {
+			return fmt.Errorf("it has %q, %v", out, err)
+		}
+		return nil
+	})
+	for i := range pods {
+		deletePod(i)
+	}
+	rewind := pods[0].command(objects["Pod/drystone-rewind"].Spec.podSpec)
+	for i, arg := range rewind.Args {
+		rewind.Args[i] = strings.NewReplacer("SUBFOLDER", subfolder, "MOMENT", mistake[1]).Replace(arg)
+	}
+	if status := pods[0].start(rewind).wait(); status != 0 {
+		t.Fatalf("the restore to a moment ended with exit status %d", status)
+	}
+	startPods()
+	expect(t, "the key before its deletion", operator.run(binary, "kv", "get", "color"), "blue")
 }

@@ -65,7 +65,7 @@ func followPages(t *testing.T, pages ...string) {
 				t.Log(page) // failures name only the line
 				text, err := os.ReadFile(filepath.Join(root, page))
 				must(t, err)
-				text = installing.ReplaceAll(text, []byte("\n## "))
+				text = offsite.ReplaceAll(installing.ReplaceAll(text, []byte("\n## ")), nil)
 				for _, s := range readSteps(t, withPorts(t, base, string(text))) {
 					s.typed = spared(s.typed, base)
 					m.follow(s)

@@ -68,9 +68,7 @@ func (l *mixedLoad) upgrade(c *proc.Cluster, oldVersion uint64) {
 	if want := l.changes.inOrder()[1:]; !slices.Equal(heard, want) {
 		t.Errorf("the watcher received %d changes, which differ from the %d made", len(heard), len(want))
 	}
-	if _, count, _ := getKey(t, c.Node(1), "rounds"); count != fmt.Sprint(l.rounds.Load()) {
-		t.Errorf("%d transactions counted to %s", l.rounds.Load(), count)
-	}
+	l.checkRounds(c.Node(1))
 	waitFor(t, "all TTLs to end", func() bool {
 		var list struct{ Keys []any }
 		read(t, c.Node(1).URL()+"/v1/kv?prefix=ttl", &list)
@@ -151,4 +149,11 @@ func (l *mixedLoad) round(urls []string) (calls []answered) {
 	call(http.MethodPost, "stacks/leased/reserve", `{"lease_ms":50,"max_deliveries":3}`)
 	l.rounds.Add(1)
 	return calls
+}
+
+// checkRounds checks that a node has the transaction of each round exactly once.
+func (l *mixedLoad) checkRounds(n *proc.Node) {
+	if _, count, _ := getKey(l.t, n, "rounds"); count != fmt.Sprint(l.rounds.Load()) {
+		l.t.Errorf("%d transactions counted to %s", l.rounds.Load(), count)
+	}
 }

@@ -55,7 +55,7 @@ func (c *conn) checkDatabase(argument []byte) (int, error) {
 
 // errNoDatabases aborts a transaction, whose other commands would run in the wrong database.
 var errNoDatabases = fmt.Errorf("ERR DB index is out of range: databases other than 0 need "+
-	"cluster version %d; upgrade every member", operation.DatabasesSince)
+	"cluster version %d; upgrade every member, without --hold-upgrades", operation.DatabasesSince)
 
 var anyCommand = operation.Description{Read: true, Role: operation.Anyone, MinVersion: redis.Since}
 

@@ -200,3 +200,25 @@ func TestPrefixNarrowsObjects(t *testing.T) {
 	n.match("the list", string(body),
 		`{"objects":[{"name":"shop/a","size":1,"type":"set"}],"databases":[2],"next":""}…`)
 }
+
+// The role backup gets the same refusals as the role metrics, and so no command on data.
+func TestBackupRoleMatrix(t *testing.T) {
+	t.Parallel()
+	n, _ := startWithTokens(t, 1)
+	r := n.connect(0)
+	r.run("AUTH root!", "+OK")
+	for _, c := range callsOf(r.do("COMMAND").Elements) {
+		command := c.with(-1, "")
+		if command == "quit" {
+			continue
+		}
+		codeFor := func(token string) string {
+			r.run("RESET; AUTH "+token, "+RESET; +OK")
+			return r.do(strings.Fields(command)...).ErrorCode()
+		}
+		got, want := codeFor("backup!"), codeFor("metrics!")
+		if got != want || got != "NOPERM" && (c.writes || slices.Contains(c.words, "NAME")) {
+			t.Errorf("%s: backup gets %q, and metrics %q", command, got, want)
+		}
+	}
+}

@@ -24,7 +24,8 @@ func (p *plan) Access() redis.Access {
 // checkGranted returns an error if a queued script may do more than the token allows by now.
 func (c *conn) checkGranted() *gateway.Error {
 	for _, access := range c.multi.granted {
-		if access.Role > c.principal.Role || !strings.HasPrefix(access.Prefix, c.principal.Prefix) {
+		if !c.principal.Role.Includes(access.Role) ||
+			!strings.HasPrefix(access.Prefix, c.principal.Prefix) {
 			return gateway.NewError(api.CodeForbidden,
 				"The token has been restricted since a script of this transaction was queued.")
 		}

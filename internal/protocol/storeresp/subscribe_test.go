@@ -77,11 +77,12 @@ func TestPubSubWhileBlockedOrSending(t *testing.T) {
 	s.expectClosed()
 }
 
-// startWithTokens starts nodes with the tokens root!, reader!, metrics! and shop!.
+// startWithTokens starts nodes with the tokens root!, reader!, metrics!, backup! and shop!.
 func startWithTokens(t *testing.T, size int) (_ *cluster, file string) {
 	file, lines := filepath.Join(t.TempDir(), "tokens"), ""
 	for name, rest := range map[string]string{
 		"root": "admin %s", "reader": "read %s", "metrics": "metrics %s", "shop": "write %s shop.",
+		"backup": "backup %s",
 	} {
 		hash := fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(name+"!")))
 		lines += name + " " + fmt.Sprintf(rest, hash) + "\n"

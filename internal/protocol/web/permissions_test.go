@@ -25,7 +25,14 @@ var promisedRoles = []struct {
 	{`GET /(metrics|v1/status.*|v1/members|v1/settings)`, operation.Monitor},
 	{`GET /v1/(watch|export|objects.*)|POST /s(Top|Size|Id)`, operation.Reader},
 	{`\w+ /v1/(sessions|requests|objects|import).*|POST /s(Create|Push|Pop)`, operation.Writer},
-	{`\w+ /v1/(members|leader|settings|events|faults|(drystone\.)?backup).*`, operation.Admin},
+	{`GET /v1/(drystone\.)?backup`, operation.BackupAgent},
+	{`\w+ /v1/(members|leader|settings|events|faults).*`, operation.Admin},
+}
+
+// includedRoles lists, for each role, the roles whose routes it may call.
+var includedRoles = map[string]string{
+	"metrics": "metrics", "backup": "metrics backup", "read": "metrics read",
+	"write": "metrics read write", "admin": "metrics backup read write admin",
 }
 
 func promisedRole(t *testing.T, o *documented) operation.Role {
@@ -46,7 +53,7 @@ func promisedRole(t *testing.T, o *documented) operation.Role {
 
 // everyGrant returns each role without a prefix, with one that allows "full", and with another.
 func everyGrant() (grants []auth.Grant) {
-	for role := operation.Monitor; role <= operation.Admin; role++ {
+	for _, role := range operation.TokenRoles {
 		for _, prefix := range []string{"", "fu", "other"} {
 			g := auth.Grant{Name: role.String() + prefix, Role: role, Prefix: prefix}
 			if g.Validate() == nil {
@@ -121,7 +128,8 @@ func TestPermissionMatrix(t *testing.T) {
 			case needs == operation.Anyone:
 			case g.Role == 0:
 				want = http.StatusUnauthorized
-			case g.Role < needs, g.Prefix == "other" && strings.Contains(sample, "full"):
+			case !strings.Contains(includedRoles[g.Role.String()], needs.String()),
+				g.Prefix == "other" && strings.Contains(sample, "full"):
 				want = http.StatusForbidden
 			}
 			for _, r := range requests {

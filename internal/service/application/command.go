@@ -43,13 +43,16 @@ func (o *Operation) Encode(in any) []byte {
 }
 
 // OperationName returns the name of the operation that a command calls, or "" for a control
-// command.
+// command that the nodes send by themselves.
 func OperationName(command []byte) string {
 	d := codec.NewDecoder(command)
-	if d.Byte() != kindOperation {
-		return ""
+	switch d.Byte() {
+	case kindOperation:
+		return d.String()
+	case kindHold:
+		return HoldUpgrades.Name
 	}
-	return d.String()
+	return ""
 }
 
 // decode returns the operation that a command or query calls, and a pointer to its input.

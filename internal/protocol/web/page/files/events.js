@@ -61,6 +61,7 @@
  * @property {string} [id]
  * @property {string} [operation]
  * @property {string} [name]
+ * @property {string} [who] the name of the request's token
  * @property {string} [outcome]
  * @property {string} [code]
  * @property {boolean} [replayed]

@@ -26,7 +26,8 @@ export function setToken(value) {
 /** @returns {Object<string,string>} the header that authenticates a request, if there is a token */
 export const authorization = () => (token ? { Authorization: `Bearer ${token}` } : {});
 
-const roles = ["metrics", "read", "write", "admin"];
+// The page takes no backups, so "backup" shows the same as "metrics".
+const roles = ["metrics", "backup", "read", "write", "admin"];
 
 /** Reports whether a role includes another. @type {(role:string, needed:string)=>boolean} */
 export const includes = (role, needed) => roles.indexOf(role) >= roles.indexOf(needed);

@@ -1,0 +1,40 @@
+package gateway
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// This file explains serve --hold-upgrades to operators and clients. The hold itself is in the
+// handshake; see wire.FeatureHold.
+
+// warnOfHold adds a warning to the status of a node that runs with the flag.
+func warnOfHold(s *api.Status) {
+	switch {
+	case !slices.Contains(s.HeldBy, s.NodeID):
+	case s.ClusterVersion > api.HeldVersion:
+		s.Warn(warning.HoldTooLate, fmt.Sprintf("it is too late for --hold-upgrades: the cluster "+
+			"already has version %d, which the previous release cannot read. Remove the flag. To roll "+
+			"back, restore a backup from before the upgrade", s.ClusterVersion))
+	case s.StaleMs != api.NeverHeardMs: // until it has caught up, it may still find a higher version
+		s.Warn(warning.UpgradesHeld, fmt.Sprintf("upgrades are held at cluster version %d by "+
+			"--hold-upgrades, so a rollback to the previous release is possible, and newer features are "+
+			"refused. To finish the upgrade, restart each node without the flag", api.HeldVersion))
+	}
+}
+
+// heldError returns the error for a feature whose cluster version the flag holds back, or nil if
+// it does not.
+func heldError(s *api.Status, feature string, version uint64) *Error {
+	if len(s.HeldBy) == 0 || version <= api.HeldVersion {
+		return nil
+	}
+	return Errorf(api.CodeNeedsUpgrade, "%s needs cluster version %d, and --hold-upgrades on %s "+
+		"keeps the cluster at version %d.", feature, version, words.Nodes(s.HeldBy), api.HeldVersion).
+		Advise("Run this release on every node without --hold-upgrades, then retry. After that, the " +
+			"upgrade cannot be rolled back.")
+}

@@ -1,0 +1,176 @@
+package e2e
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/proof/warningtest"
+)
+
+const (
+	holdFlag = "--hold-upgrades"
+	noRepair = "--self-repair=false" // a repair would hide a directory that a release cannot read
+)
+
+// restartAs stops a node if it runs, and starts a binary in its directory.
+func restartAs(n *proc.Node, binary string, flags ...string) {
+	if n.Running() {
+		n.Stop()
+	}
+	n.Upgrade(binary)
+	n.Start(flags...)
+	n.WaitReady()
+}
+
+func awaitClusterVersion(c *proc.Cluster, version uint64) {
+	for _, n := range c.Nodes {
+		n.WaitStatus("its version", func(s api.Status) bool { return s.ClusterVersion == version })
+	}
+}
+
+// TestRollback03 runs a cluster of release 0.3 with this release and the hold on all nodes, takes
+// it back node by node, and then upgrades it for good. HTTP and Redis clients write all the time.
+func TestRollback03(t *testing.T) {
+	slow.Only(t)
+	old, folder := proc.ReleasedAt(t, proc.Release03).Binary, t.TempDir()
+	c := proc.Start(t, proc.Options{Binary: old, RESP: true, Flags: append([]string{
+		noRepair, "--backup-to", folder, "--backup-every", "2s",
+	}, small...)})
+	redis := &redisLoad{t: t}
+	for _, n := range c.Nodes {
+		redis.addresses = append(redis.addresses, n.RESP)
+	}
+	load := &mixedLoad{t: t, redis: redis, client: newClient(t, proc.Patience, c.URLs()...)}
+	checkData := func(n *proc.Node) {
+		redis.checkData(n.RESP)
+		load.checkRounds(n)
+	}
+	restartAll := func(binary string, flags ...string) {
+		load.run(c, func() {
+			for _, n := range c.Nodes {
+				restartAs(n, binary, flags...)
+			}
+		})
+	}
+	load.run(c, func() {})
+	restartAll(proc.Binary(t), holdFlag)
+	load.run(c, func() { awaitCompaction(t, c) })
+	awaitClusterVersion(c, api.HeldVersion)
+
+	// Release 0.3 reads this release's backups, and the directory that it restores.
+	mustCall(t, "PUT", c.Node(1).URL()+"/v1/stacks/held", "held", "")
+	subfolder, _ := awaitWrite(t, folder, 1, "createStack held")
+	file := filepath.Join(t.TempDir(), "file")
+	wantExit(t, 0, "backup", file, "--endpoints", c.Node(1).HTTP)
+	restoreFor03 := func(restorer, source string) {
+		restored := proc.New(t, proc.Options{Binary: old, Nodes: 1, RESP: true})
+		restore := exec.Command(restorer, "restore", source, "--dir", restored.Node(1).Dir)
+		if out, err := restore.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", restore, err, out)
+		}
+		startAll(restored)
+		checkData(restored.Node(1))
+		killAll(restored)
+	}
+	restoreFor03(old, file)
+	restoreFor03(proc.Binary(t), subfolder)
+
+	for _, n := range c.Nodes {
+		load.run(c, func() {
+			if n.ID == 1 { // it crashes, and then needs a snapshot from this release
+				n.Kill()
+				awaitCompaction(t, c)
+			}
+			restartAs(n, old)
+		})
+		checkData(n)
+	}
+	mustCall(t, "PUT", c.Node(1).URL()+"/v1/stacks/back", "back", "")
+	subfolder, _ = awaitWrite(t, folder, 2, "createStack back")
+	restoreFor03(old, subfolder)
+
+	load.samples, redis.samples = nil, [3][]onceWrite{} // retrying them takes most of the time
+	restartAll(proc.Binary(t))
+	awaitClusterVersion(c, api.ClusterVersion)
+	checkData(c.Node(1))
+	t.Logf("%d rounds over HTTP, %d of Redis commands", load.rounds.Load(), redis.rounds)
+}
+
+// awaitCompaction waits until the running nodes have dropped the entries that they have now.
+func awaitCompaction(t *testing.T, c *proc.Cluster) {
+	last := now(t, c.WaitLeader()).LastIndex
+	for _, n := range c.Nodes {
+		if n.Running() {
+			n.WaitStatus("a snapshot", func(s api.Status) bool { return s.FirstIndex > last+1 })
+		}
+	}
+}
+
+// One node holds a new cluster back, here by its configuration file. Once the version has risen,
+// the flag is too late: the node warns, and still takes part, as does a new member.
+func TestHoldUpgrades(t *testing.T) {
+	t.Parallel()
+	config := filepath.Join(t.TempDir(), "drystone.toml")
+	if err := os.WriteFile(config, []byte("hold-upgrades = true\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := proc.New(t, proc.Options{Nodes: 2, RESP: true})
+	free, held := c.Node(1), c.Node(2)
+	free.Start()
+	held.Start("--config", config)
+	c.WaitReady()
+	awaitClusterVersion(c, api.HeldVersion)
+	watched := warningtest.Node{Get: held.Get, Log: held.Log}
+	message := warningtest.Expect(t, warning.UpgradesHeld, watched)
+	waitFor(t, "a healthy status that shows the hold", func() bool {
+		out, exit := runProgram(t, "status", "--check", "--endpoints", free.HTTP)
+		return exit == 0 && strings.Contains(out, message)
+	})
+	const cause = "--hold-upgrades on node 2"
+	hset := []string{"HSET", "hash", "f", "v"}
+	for _, n := range c.Nodes {
+		if got := retryRedis(t, []string{n.RESP}, hset); !strings.Contains(got.Text, cause) {
+			t.Errorf("node %d answers HSET with %v", n.ID, got)
+		}
+		waitFor(t, "the refusal of a delayed push", func() bool {
+			status, body, _ := post(n.URL()+"/v1/stacks/s/push?delay=1s", "", "v")
+			return status == http.StatusServiceUnavailable && strings.Contains(body, "needs_upgrade") &&
+				strings.Contains(body, cause)
+		})
+	}
+
+	restartAs(held, proc.Binary(t))
+	awaitClusterVersion(c, api.ClusterVersion)
+	restartAs(held, proc.Binary(t), holdFlag)
+	warningtest.Expect(t, warning.HoldTooLate, watched)
+	warningtest.ExpectGone(t, warning.UpgradesHeld, watched)
+	joiner := c.Add("--join", "--cluster", free.Peer)
+	joiner.Start(holdFlag)
+	joiner.WaitReady()
+	if got := retryRedis(t, []string{held.RESP}, hset); got.ErrorCode() != "" {
+		t.Errorf("after the upgrade, HSET gets %v", got)
+	}
+}
+
+func TestHoldUpgradesInOptions(t *testing.T) {
+	t.Parallel()
+	ports := proc.FreePorts(t, 2)
+	openJournal(t, drystone.Options{
+		Dir: t.TempDir(), Peer: proc.Loopback(ports[0]), HTTP: proc.Loopback(ports[1]),
+		Flags: []string{holdFlag},
+	})("a")
+	waitFor(t, "the held version", func() bool {
+		var s api.Status
+		read(t, "http://"+proc.Loopback(ports[1])+"/v1/status", &s)
+		return s.ClusterVersion == api.HeldVersion && strings.Contains(s.Warning, holdFlag)
+	})
+}
