@@ -135,6 +135,7 @@ func describeImport(d *openapi.Document) {
 		// Signature.Body would also describe the read as a GET.
 		_, path := o.Path()
 		item, _ := d.Paths.Get(path)
+		item.Post.Tags = []string{"stacks", "keys"}
 		item.Post.RequestBody = &openapi.RequestBody{
 			Description: "The parts, as described in docs/internals/formats.md.",
 			Content:     openapi.Content{openapi.OctetStream: {Schema: openapi.Schema{}}},
