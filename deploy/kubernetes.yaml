@@ -155,7 +155,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
-          # A new cluster limits its data to an eighth of the memory limit.
+          # A new cluster limits its data to a quarter of the memory limit.
           # There is no CPU limit, because throttling delays heartbeats.
           resources:
             requests:

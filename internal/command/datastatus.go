@@ -5,6 +5,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
 )
 
 // formatData returns the line of `status` about the size of the data and its quota, or "" if the
@@ -23,9 +24,9 @@ func (o *clusterView) formatData() string {
 	return ""
 }
 
-// formatQuotaWarning returns a line that warns of a quota well above an eighth of the memory of
+// formatQuotaWarning returns a line that warns of a quota well above its share of the memory of
 // the smallest node, or "".
-func (o *clusterView) formatQuotaWarning(quota uint64) string {
+func (o *clusterView) formatQuotaWarning(quota uint64, share gateway.QuotaShare) string {
 	var smallest *api.Status
 	for _, n := range o.Nodes {
 		if s := n.Status; s != nil && s.MemoryBytes > 0 &&
@@ -33,12 +34,12 @@ func (o *clusterView) formatQuotaWarning(quota uint64) string {
 			smallest = s
 		}
 	}
-	if smallest == nil || !smallest.QuotaExceedsMemory(quota) {
+	if smallest == nil || !share.Exceeded(quota, smallest.MemoryBytes) {
 		return ""
 	}
-	return fmt.Sprintf("warning: that is more than an eighth of the memory of node %d (%s), which "+
-		"may be full before the data reaches the quota. Set at most %s, or add memory\n",
-		smallest.NodeID, words.Size(smallest.MemoryBytes), words.Size(smallest.MemoryBytes/8))
+	return fmt.Sprintf("warning: that is more than %s of the memory of node %d (%s), which "+
+		"may be full before the data reaches the quota. Set at most %s, or add memory\n", share.Name,
+		smallest.NodeID, words.Size(smallest.MemoryBytes), words.Size(share.Of(smallest.MemoryBytes)))
 }
 
 // adviseMemory returns the steps for voters whose health is memory_full.
@@ -55,8 +56,8 @@ func (o *clusterView) adviseMemory(command string) (steps []string) {
 		}
 	}
 	if atQuota {
-		steps = append(steps, "Remove data; writes resume automatically. If every node has eight times "+
-			"as much memory, raise the limit with `"+command+" settings set max-data-bytes SIZE`.")
+		steps = append(steps, "Remove data; writes resume automatically. If every node has enough "+
+			"memory, raise the limit with `"+command+" settings set max-data-bytes SIZE`.")
 	}
 	if len(fullHeaps) > 0 {
 		steps = append(steps, "Remove data, or restart "+words.Nodes(fullHeaps)+" with more memory; "+

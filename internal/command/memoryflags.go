@@ -24,9 +24,9 @@ func (s *scaledSize) within(share int64) int64 {
 }
 
 // tuneMemory applies the flags whose defaults are shares of the node's memory, limit. At the quota,
-// the data, the log and the requests in flight together stay well below half of it, where the heap
-// counts as full. The deduplication table can hold all the data once more, so that a consumer with
-// idempotency keys can pop all of it.
+// the data, the log and the requests in flight together stay below host.Heap.MaxLive. The
+// deduplication table is not smaller than the quota of a small node, because a consumer with
+// idempotency keys moves the data there.
 func (f *serveFlags) tuneMemory(c *node.Config, limit int64) {
 	c.MemoryBytes = limit
 	c.SegmentBytes = f.segmentBytes.within(limit / 16) // a start reads whole segments
@@ -34,6 +34,6 @@ func (f *serveFlags) tuneMemory(c *node.Config, limit int64) {
 	c.TrailingBytes = f.trailingBytes.within(limit / 64)
 	c.Settings.MaxRequestsBytes = uint64(f.maxRequestsBytes.within(limit / 4))
 	if !f.maxDataBytes.given {
-		c.Settings.MaxDataBytes = uint64(limit / 8)
+		c.Settings.MaxDataBytes = f.app.API.QuotaShare().Of(uint64(limit))
 	}
 }

@@ -143,7 +143,7 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 	fs.DurationVar(&f.requestRetention, "request-retention", millis(settings.RequestRetentionMs),
 		"cluster setting: how long an idempotency key is kept to deduplicate retries")
 	fs.Var(&f.maxDataBytes, "max-data-bytes", "cluster setting: maximum size of the data, or 0 for "+
-		"no limit (default an eighth of the first leader's memory)")
+		"no limit (default "+f.app.API.QuotaShare().Name+" of the first leader's memory)")
 	f.maxScriptSteps, f.maxScriptBytes = api.DefaultScriptSteps, api.DefaultScriptBytes
 	if !f.app.isService() {
 		fs.Uint64Var(&f.maxScriptSteps, "max-script-steps", f.maxScriptSteps,

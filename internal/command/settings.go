@@ -95,7 +95,7 @@ effect, and only "drystone settings set" changes a setting.`,
 				if quota := change["max_data_bytes"]; quota > 0 {
 					ctx, cancel := context.WithTimeout(ctx, time.Second) // a node may hang
 					defer cancel()
-					c.PrintErr(observe(ctx, g).formatQuotaWarning(quota))
+					c.PrintErr(observe(ctx, g).formatQuotaWarning(quota, g.app.API.QuotaShare()))
 				}
 				return nil
 			})

@@ -20,6 +20,9 @@ type Application struct {
 	// one that puts upgrades on hold. They work like Operations, but get no generated subcommand.
 	Settings []*operation.Description
 
+	// CountsMemory means that data_bytes is about the memory that the data takes, as in the store.
+	CountsMemory bool
+
 	Errors     Table  // added to the built-in error table
 	ErrorsNote string // a paragraph for the introduction of the error table
 

@@ -77,11 +77,12 @@ func (g *Gateway) complete(s *api.Status) {
 		s.Warn(warning.LargePlainCollection, s.Advice)
 	}
 	s.Settings, s.MemoryBytes = app.ShownSettings(s.Settings), uint64(g.config.MemoryBytes)
-	if quota := s.Settings.MaxDataBytes; s.QuotaExceedsMemory(quota) {
-		s.Warn(warning.QuotaAboveMemory, fmt.Sprintf("max_data_bytes (%s) is more than an eighth of "+
+	share := app.QuotaShare()
+	if quota := s.Settings.MaxDataBytes; share.Exceeded(quota, s.MemoryBytes) {
+		s.Warn(warning.QuotaAboveMemory, fmt.Sprintf("max_data_bytes (%s) is more than %s of "+
 			"this node's memory (%s), which may be full before the data reaches the quota. Run `drystone "+
-			"settings set max-data-bytes` with at most %s, or add memory", words.Size(quota),
-			words.Size(s.MemoryBytes), words.Size(s.MemoryBytes/8)))
+			"settings set max-data-bytes` with at most %s, or add memory", words.Size(quota), share.Name,
+			words.Size(s.MemoryBytes), words.Size(share.Of(s.MemoryBytes))))
 	}
 	all := g.config.Warnings.Merge(s.Warnings)
 	s.Warning, s.Warnings = "", nil

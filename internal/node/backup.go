@@ -35,7 +35,32 @@ func (a *applier) freeze(deliver func(*backup.Full)) {
 		State:   state,
 		Applied: func() uint64 { return n.point.Load().Point.Index },
 	})
-	state.frozen <- a.State.Snapshot()
+	frozen := a.State.SnapshotOnce()
+	if a.traits.Builtin {
+		frozen = n.Spool(frozen)
+	}
+	state.frozen <- frozen
+}
+
+// minFreeForSpool is the disk space that a spool leaves free, besides that for two snapshots.
+const minFreeForSpool = 512 << 20
+
+// Spool wraps a state that the node has just frozen, so that a slow reader holds disk space in
+// place of memory that is short. The result can be written once; see backup.Spool.
+func (n *Node) Spool(frozen io.WriterTo) io.WriterTo {
+	m := n.joined()
+	if m == nil {
+		return frozen
+	}
+	op := m.point.Load().Point.Op
+	return &backup.Spool{State: frozen, Dir: n.config.Dir, ShouldSpill: func() bool {
+		at, heap := m.applied()
+		if !heap.Tight() || at.Point.Op == op {
+			return false
+		}
+		free, err := m.store.Free()
+		return err == nil && free > 2*int64(at.DataBytes)+minFreeForSpool
+	}}
 }
 
 // futureState is a state that the applier is about to freeze. It can be written once.

@@ -39,6 +39,7 @@ type member struct {
 	memory shared[memory]
 
 	measuredBytes atomic.Uint64 // a copy of memory.gauge.Bytes
+	backpressure  backpressure  // set under applier.snapshots
 
 	heapFull bool // guarded by space
 
@@ -176,7 +177,7 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 	n.roles.applier = role{step: n.applier.step, lendable: traits.Builtin}
 	n.roles.wake = make(chan struct{}, workerCount)
 	n.applier.traits = traits
-	n.memory.part.heap.Limit = c.MemoryBytes
+	n.memory.part.heap = host.Heap{Limit: c.MemoryBytes, Counted: traits.Bytes != nil}
 	n.applier.Foresee(restored.Raft.Entries)
 	n.applier.snapshots.part = host.Snapshots{
 		Due:       host.LogSize{Entries: int64(c.SnapshotCount), Bytes: c.SnapshotBytes},

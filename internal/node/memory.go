@@ -14,17 +14,22 @@ type memory struct {
 	gauge host.Gauge // used only if the machine does not count its own bytes
 }
 
-// SetHeap tells the node how much of its memory is in use. Call it periodically.
-func (n *Node) SetHeap(heap host.Heap) {
+// SetHeap tells the node how much of its memory is in use. Call it periodically. It returns the
+// size at which the heap is full, or 0 if that is not known.
+func (n *Node) SetHeap(heap host.Heap) (maxLive int64) {
 	m := n.joined()
 	if m == nil {
-		return
+		return 0
 	}
-	m.memory.with(func(s *memory) { s.heap = heap })
+	m.memory.with(func(s *memory) {
+		heap.Counted = s.heap.Counted
+		s.heap = heap
+	})
 	m.checkMemory()
 	if heap.Low() {
 		m.applier.wake() // a snapshot may be due, which frees the log
 	}
+	return heap.MaxLive()
 }
 
 // AtQuota reports whether the data has reached the setting max_data_bytes, as far as this node has

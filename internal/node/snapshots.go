@@ -29,6 +29,7 @@ func (a *applier) snapshotIfDue() {
 			s.Damaged()
 		}
 		due = s.Begin(n.now(), a.Applied, space)
+		n.backpressure.set(s.ShouldDelayWrites())
 	})
 	if !due {
 		return
@@ -52,7 +53,10 @@ func (a *applier) snapshotIfDue() {
 		}
 		n.learnSpace(host.ForSnapshot, err)
 		space := n.diskSpace()
-		a.snapshots.with(func(s *host.Snapshots) { s.End(n.now(), size, err != nil, space) })
+		a.snapshots.with(func(s *host.Snapshots) {
+			s.End(n.now(), size, err != nil, space)
+			n.backpressure.set(false)
+		})
 		if a.traits.Measure != nil {
 			a.wake() // a measurement may have waited
 		}
@@ -72,7 +76,10 @@ func (a *applier) snapshotIfDue() {
 }
 
 func (a *applier) shouldYield(written int64) (yield bool) {
-	a.snapshots.with(func(s *host.Snapshots) { yield = s.ShouldYield(a.node.now(), written) })
+	a.snapshots.with(func(s *host.Snapshots) {
+		yield = s.ShouldYield(a.node.now(), written)
+		a.node.backpressure.set(s.ShouldDelayWrites())
+	})
 	return yield
 }
 

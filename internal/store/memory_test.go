@@ -80,3 +80,49 @@ func benchmarkMemory(b *testing.B, value []byte, commands ...func(i int) native.
 	b.ReportMetric(live, "memory-B/value")
 	b.ReportMetric(written, "snapshot-B/value")
 }
+
+// TestSmallStackMemory also covers stacks that have had more items.
+func TestSmallStackMemory(t *testing.T) {
+	const stacks = 50_000
+	s, value := newRedisStore(t), []byte("0123456789")
+	before := liveBytes()
+	for i := range 2 * stacks {
+		name := fmt.Sprintf("stack-%06d", i%stacks)
+		if s.do(native.Push{Stack: name, Values: [][]byte{value}}); i >= stacks {
+			s.do(native.Pop{Stack: name, Count: 1})
+		}
+	}
+	live := (int64(liveBytes()) - int64(before)) / stacks
+	if live > 188 || s.BytesAt(5) != 182*stacks || s.BytesAt(4) != 310*stacks {
+		t.Errorf("a stack takes %d bytes, and counts %d, or %d at cluster version 4", live,
+			s.BytesAt(5)/stacks, s.BytesAt(4)/stacks)
+	}
+}
+
+// heapProbe records the live heap when so many bytes have been written.
+type heapProbe struct {
+	after int
+	live  uint64
+}
+
+func (p *heapProbe) Write(b []byte) (int, error) {
+	if p.after -= len(b); p.after <= 0 && p.live == 0 {
+		p.live = liveBytes()
+	}
+	return len(b), nil
+}
+
+func TestSnapshotOnceFreesWrittenRows(t *testing.T) {
+	const keys, valueBytes = 20_000, 400
+	s := newRedisStore(t)
+	for i := range keys {
+		s.do(native.PutKey{Key: fmt.Sprint(i), Value: make([]byte, valueBytes)})
+	}
+	frozen := s.Traits().SnapshotOnce()
+	s.Discard()
+	before, probe := liveBytes(), heapProbe{after: keys * valueBytes * 3 / 4}
+	if _, err := frozen.WriteTo(&probe); err != nil || probe.live > before-keys*valueBytes/2 {
+		t.Errorf("after three quarters, the heap has gone from %d to %d: %v", before, probe.live, err)
+	}
+	runtime.KeepAlive(frozen)
+}

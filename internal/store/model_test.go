@@ -345,7 +345,7 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 			for _, d := range x.Delayed {
 				count += len(d.Value) + 64
 			}
-			if count += 256; x.Expires > 0 {
+			if count += x.Overhead(ctx.Version); x.Expires > 0 {
 				count += len(name) + 25
 			}
 			for _, item := range x.Items {
@@ -379,7 +379,7 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 			count += len(binary.AppendUvarint(nil, x.Index)) + len(x.Value) + 16
 		}
 	}
-	if s.Bytes() != uint64(count) {
-		t.Fatalf("Bytes is %d, not %d", s.Bytes(), count)
+	if got := s.BytesAt(ctx.Version); got != uint64(count) {
+		t.Fatalf("Bytes is %d, not %d", got, count)
 	}
 }

@@ -209,7 +209,7 @@ func TestVersion4IsFixed(t *testing.T) {
 	for _, command := range mixedCommands(1, 4000) {
 		s.ctx.Op++
 		s.ctx.LogTime++
-		sum = digest(sum, s.Apply(&s.ctx, command), uint64(s.ctx.Cost), s.Hash(), s.Bytes())
+		sum = digest(sum, s.Apply(&s.ctx, command), uint64(s.ctx.Cost), s.Hash(), s.BytesAt(4))
 		if s.ExemptByKind(command) {
 			sum++
 		}

@@ -30,6 +30,11 @@ type Deque[T any] struct {
 // NewDequeAt returns an empty deque whose first item, pushed on top, will have position lo.
 func NewDequeAt[T any](lo int64) Deque[T] { return Deque[T]{lo: lo, hi: lo} }
 
+// NewDequeOf returns a deque with one item at a position, and with the capacity for another on top.
+func NewDequeOf[T any](position int64, item T) Deque[T] {
+	return Deque[T]{lo: position, hi: position + 1, top: append(make([]T, 0, 2), item)}
+}
+
 // Len returns the number of items.
 func (d *Deque[T]) Len() int { return int(d.hi - d.lo) }
 

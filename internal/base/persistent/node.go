@@ -55,23 +55,25 @@ func (m *Map[K, V]) split(n *node[K, V], i int) {
 	left := m.owned(n.kids[i])
 	assert(left.full() && !n.full(), "split needs a full kid below a node with room")
 	k, v := left.keys[minKeys], left.values[minKeys]
-	right := &node[K, V]{
-		epoch:  m.epoch,
-		keys:   slices.Clone(left.keys[minKeys+1:]),
-		values: slices.Clone(left.values[minKeys+1:]),
-	}
+	right := &node[K, V]{epoch: m.epoch}
+	left.keys, right.keys = halve(left.keys, minKeys)
+	left.values, right.values = halve(left.values, minKeys)
 	if !left.leaf() {
-		right.kids = slices.Clone(left.kids[minKeys+1:])
-		left.kids = slices.Delete(left.kids, minKeys+1, len(left.kids))
+		left.kids, right.kids = halve(left.kids, minKeys+1)
 	}
-	left.keys = slices.Delete(left.keys, minKeys, len(left.keys))
-	left.values = slices.Delete(left.values, minKeys, len(left.values))
 	left.count()
 	right.count()
 	n.kids[i] = left
 	n.keys = slices.Insert(n.keys, i, k)
 	n.values = slices.Insert(n.values, i, v)
 	n.kids = slices.Insert(n.kids, i+1, right)
+}
+
+// halve returns the first n elements of a full node's slice, and those after the median. The right
+// half gets the spare capacity, because keys often ascend, and always do in a restore.
+func halve[T any](s []T, n int) (left, right []T) {
+	left = slices.Clone(s[:n])
+	return left, slices.Delete(s, 0, minKeys+1)
 }
 
 // remove takes k, which is below n, out of the tree. Like removeMin and removeMax it is called

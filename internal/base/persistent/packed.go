@@ -328,7 +328,7 @@ func (p *page) replace(at, end, size int) []byte {
 	old := p.records
 	length := len(old) - (end - at) + size
 	if length > cap(old) || length < min(len(old), cap(old)/4) {
-		p.records = slices.Grow([]byte(nil), length+length/8)[:length]
+		p.records = slices.Grow([]byte(nil), max(length, min(length+length/8, pageBytes)))[:length]
 		copy(p.records, old[:at])
 	} else {
 		p.records = old[:max(length, len(old))]
@@ -368,7 +368,9 @@ func (m *Packed) divide(p *page, at, end, size int) {
 		q.records = make([]byte, 0, pageBytes) // it will fill as the one before did
 	}
 	q.records = append(q.records, p.records[cut:]...)
-	p.records = p.records[:cut]
+	if p.records = p.records[:cut]; !inOrder && cut < cap(p.records)*3/4 {
+		p.records = slices.Clone(p.records) // it may never grow again
+	}
 	var last []byte
 	for rest := p.records; len(rest) > 0; {
 		last, _, rest = split(rest)

@@ -6,9 +6,11 @@ var (
 		"The data takes 80 % of `max_data_bytes` or more. Remove data, or raise the "+
 			"[quota](sizing.md)")
 	QuotaAboveMemory = declare("quota_above_memory", advisory,
-		"`max_data_bytes` is more than an eighth of the node's memory, which may be full first")
+		"`max_data_bytes` is more than a quarter of the node's memory (an eighth for a service), "+
+			"which may be full first")
 	MemoryLow = declare("memory_low", advisory,
-		"The live heap takes half of the node's memory. Remove data, or add memory")
+		"The live heap takes three quarters of the node's memory (half for a service). "+
+			"Remove data, or add memory")
 	DeduplicationFilling = declare("deduplication_table_filling", urgent,
 		"The [deduplication table](../reference/requests.md#table-size) is more than half full")
 	DeduplicationFull = declare("deduplication_table_full", urgent,

@@ -70,9 +70,10 @@ type Status struct {
 	TokensDigest string `json:"tokens_digest,omitempty"`
 	// MemoryBytes is the memory that the node may use, or 0 if that is not known.
 	MemoryBytes uint64 `json:"memory_bytes,omitempty"`
-	// HeapBytes is the live heap, or 0 if that is not known. Writes are refused at half of
-	// MemoryBytes.
+	// HeapBytes is the live heap, or 0 if that is not known.
 	HeapBytes uint64 `json:"heap_bytes,omitempty"`
+	// MaxHeapBytes is the live heap at which writes are refused, or 0 if that is not known.
+	MaxHeapBytes uint64 `json:"max_heap_bytes,omitempty"`
 	// DiskFreeBytes is the free space for the data directory, or nil if that is not known.
 	DiskFreeBytes *uint64 `json:"disk_free_bytes,omitempty"`
 	// BackupAgeMs is the time since this node last completed a backup, continuous or downloaded. It is
@@ -111,12 +112,6 @@ func (s *Status) Warn(kind warning.Kind, message string) {
 	}
 	s.Warning += "; " + message
 	s.WarningAdvisory = s.WarningAdvisory && !kind.Urgent()
-}
-
-// QuotaExceedsMemory reports whether a value of max_data_bytes is well above an eighth of the
-// node's memory. An eighth may have been rounded up.
-func (s *Status) QuotaExceedsMemory(quota uint64) bool {
-	return s.MemoryBytes > 0 && quota > s.MemoryBytes/7
 }
 
 // Loads says that the node belongs to a cluster, and takes no part before it has loaded its data.

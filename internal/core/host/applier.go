@@ -118,7 +118,7 @@ func (a *Applier) Freeze() (raft.SnapshotMeta, io.WriterTo, error) {
 	return a.freeze(a.State.Snapshot)
 }
 
-// FreezeLocal is like Freeze, for a snapshot that only this node reads.
+// FreezeLocal is like Freeze, for a snapshot that only this node reads. It is written once.
 func (a *Applier) FreezeLocal() (raft.SnapshotMeta, io.WriterTo, error) {
 	return a.freeze(a.State.LocalSnapshot)
 }

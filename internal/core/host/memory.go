@@ -12,14 +12,25 @@ import (
 type Heap struct {
 	Live  int64
 	Limit int64 // 0: not known
+	// Counted means that the quota counts the memory of the data, and that a snapshot does not copy
+	// the state. That is true of the store, and not of a service.
+	Counted bool
 }
 
-// Low reports whether the live heap takes half of the memory. The other half is for garbage, and
-// for what arrives before writes stop.
-func (h Heap) Low() bool { return h.Limit > 0 && h.Live >= h.Limit/2 }
+// MaxLive returns the size at which the live heap is low on memory, or 0 if that is not known. The
+// rest is for garbage, for what arrives before writes stop, and for a copy of a service's state.
+func (h Heap) MaxLive() int64 {
+	if h.Counted {
+		return h.Limit / 4 * 3
+	}
+	return h.Limit / 2
+}
 
-// Tight reports whether a snapshot and a measurement of the state must take turns, because each may
-// hold a copy of a service's state.
+// Low reports whether the live heap has reached MaxLive.
+func (h Heap) Low() bool { return h.Limit > 0 && h.Live >= h.MaxLive() }
+
+// Tight reports whether frozen states must be short-lived. A snapshot and a measurement then take
+// turns, because each may hold a copy of a service's state.
 func (h Heap) Tight() bool { return h.Limit > 0 && h.Live >= h.Limit/3 }
 
 // Full reports whether the node must refuse writes, as with a full disk. An operator who has turned
@@ -55,8 +66,8 @@ func (h Heap) Warning(s *api.Settings) string {
 }
 
 func (h Heap) describe() string {
-	return fmt.Sprintf("the live heap (%s) takes half of the node's usable memory (%s) or more",
-		words.Size(uint64(h.Live)), words.Size(uint64(h.Limit)))
+	return fmt.Sprintf("the live heap (%s) takes %d %% of the node's usable memory (%s)",
+		words.Size(uint64(h.Live)), 100*h.Live/h.Limit, words.Size(uint64(h.Limit)))
 }
 
 // whyMemoryFull returns the reason for api.HealthMemoryFull, or "" if memory is not full.

@@ -22,6 +22,7 @@ type Snapshots struct {
 	applied   LogSize // the last that Begin was given
 	busyUntil uint64  // busyMs after that changed
 	urgent    bool    // the last one must free disk space or replace a damaged one
+	written   int64   // by the one that is being saved
 }
 
 // Begin says whether the state is to be saved now. If so, the snapshot has begun.
@@ -42,7 +43,7 @@ func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
 		return false
 	}
 	s.saved, s.again, s.saving, s.began = applied, false, true, now
-	s.wasFull = s.HeapFull
+	s.wasFull, s.written = s.HeapFull, 0
 	return true
 }
 
@@ -62,9 +63,18 @@ const (
 // writes for a moment, after it has written so many bytes. The log cannot be compacted until it is
 // done, so it does not yield if the log grows too fast, or if memory or disk space is short.
 func (s *Snapshots) ShouldYield(now uint64, written int64) bool {
+	s.written = written
 	logBytes := s.applied.HeapBytes - s.saved.HeapBytes
 	return now < s.busyUntil && s.LastBytes >= minPacedBytes &&
 		logBytes < written/6+maxLagBytes && !s.urgent && !s.Heap.Tight()
+}
+
+// ShouldDelayWrites reports whether new writes should wait for the snapshot that is being saved.
+// Until it is done, a write takes memory twice more: in the log, and for the data that it replaces.
+// So while memory is short, the log may grow only an eighth as fast as the snapshot.
+func (s *Snapshots) ShouldDelayWrites() bool {
+	return s.saving && s.Heap.Counted && s.Heap.Tight() &&
+		s.applied.HeapBytes-s.saved.HeapBytes > s.written/8+maxLagBytes
 }
 
 // maxBusyTransferRate is how many bytes of a snapshot a busy leader sends in a second.

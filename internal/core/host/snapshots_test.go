@@ -170,3 +170,27 @@ func TestSnapshotsFollowCostlyScripts(t *testing.T) {
 		t.Errorf("a snapshot is not due at %d steps", due)
 	}
 }
+
+func TestSnapshotDelaysWrites(t *testing.T) {
+	for heap, delays := range map[Heap]bool{
+		{Live: 2 << 30, Limit: 4 << 30, Counted: true}: true,
+		{Live: 1 << 30, Limit: 4 << 30, Counted: true}: false,
+		{Live: 2 << 30, Limit: 4 << 30}:                false,
+	} {
+		s := Snapshots{Due: LogSize{Entries: 1}, Heap: heap}
+		expect := func(when string, want bool) {
+			if s.ShouldDelayWrites() != want {
+				t.Errorf("%+v, %s: want %v", heap, when, want)
+			}
+		}
+		s.Begin(0, LogSize{Entries: 1}, DiskSpace{})
+		expect("at the start", false)
+		s.Begin(0, LogSize{Entries: 2, HeapBytes: 10 << 20}, DiskSpace{})
+		expect("the log is ahead", delays)
+		s.ShouldYield(0, 80<<20)
+		expect("the snapshot has caught up", false)
+		s.Begin(0, LogSize{Entries: 3, HeapBytes: 20 << 20}, DiskSpace{})
+		s.End(0, 80<<20, false, DiskSpace{})
+		expect("at the end", false)
+	}
+}

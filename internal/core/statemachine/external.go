@@ -44,11 +44,11 @@ func (s *State) Flush() {
 	}
 }
 
-// LocalSnapshot is like Snapshot, for this node's own disk. Of an External machine it has only a
-// reference.
+// LocalSnapshot is like SnapshotOnce, for this node's own disk. Of an External machine it has only
+// a reference.
 func (s *State) LocalSnapshot() io.WriterTo {
 	if s.traits.External == nil {
-		return s.Snapshot()
+		return s.SnapshotOnce()
 	}
 	f := s.snapshotWith(s.traits.External.Reference())
 	f.flags = referenceBit

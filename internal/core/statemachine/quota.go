@@ -7,7 +7,7 @@ func (s *State) DataBytes() (uint64, bool) {
 	if s.traits.Bytes == nil {
 		return 0, false
 	}
-	return s.traits.Bytes(), true
+	return s.traits.Bytes(s.point.Version), true
 }
 
 // Queues returns the result of Traits.Queues, or the zero value.

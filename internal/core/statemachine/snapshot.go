@@ -52,6 +52,14 @@ type header struct {
 // be written while Apply goes on, on another goroutine, more than once or never.
 func (s *State) Snapshot() io.WriterTo { return s.snapshotWith(s.machine.Snapshot()) }
 
+// SnapshotOnce is like Snapshot, but its result may be written only once, and holds less memory.
+func (s *State) SnapshotOnce() io.WriterTo {
+	if s.traits.SnapshotOnce == nil {
+		return s.Snapshot()
+	}
+	return s.snapshotWith(s.traits.SnapshotOnce())
+}
+
 func (s *State) snapshotWith(machine io.WriterTo) *frozen {
 	f := &frozen{version: s.version(), machine: machine, header: header{
 		point:       s.point,

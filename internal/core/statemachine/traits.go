@@ -3,6 +3,7 @@ package statemachine
 import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"io"
 )
 
 // Traits are the optional features of a Machine. A nil function or a false flag turns a feature
@@ -71,7 +72,7 @@ type Traits struct {
 	// Bytes returns the size of the data, in constant time and equally on every replica. The setting
 	// MaxDataBytes is then enforced in the log: from cluster version api.JudgedSince on by Apply,
 	// which sets Context.OverQuota. It needs ExemptByKind.
-	Bytes func() uint64
+	Bytes func(clusterVersion uint64) uint64
 	// ExemptByKind reports whether a command is accepted at the quota before that version.
 	ExemptByKind func(cmd []byte) bool
 	// Measure is for a machine without Bytes. Its node measures the data from time to time, and
@@ -84,6 +85,9 @@ type Traits struct {
 	// SetHeapTight lets the machine do without some memory while its node's heap is tight. That must
 	// not change what an entry does.
 	SetHeapTight func(tight bool)
+	// SnapshotOnce is like Machine.Snapshot, but its result is written at most once, and so can free
+	// its memory as it goes.
+	SnapshotOnce func() io.WriterTo
 	// Discard drops the data. Restore is called next.
 	Discard func()
 	// Prefetch loads into the CPU's cache what the next requests of a batch will need. It returns how

@@ -12,7 +12,8 @@ import (
 // Guard follows the memory limit of the process, and reports how much of it the heap takes.
 type Guard struct {
 	limit   atomic.Int64 // limits.usable
-	collect chan struct{}
+	soft    int64        // the last softLimit
+	collect chan bool    // false only fits the collector to a heap that may have grown
 	closing chan struct{}
 	closed  chan struct{}
 }
@@ -26,7 +27,7 @@ const ballastBytes = 32 << 20
 // closed. That concerns the whole process, so only a program that is nothing but a node sets fit.
 func NewGuard(fit bool) *Guard {
 	g := &Guard{
-		collect: make(chan struct{}, 1), closing: make(chan struct{}), closed: make(chan struct{}),
+		collect: make(chan bool, 1), closing: make(chan struct{}), closed: make(chan struct{}),
 	}
 	g.limit.Store(currentLimits().usable)
 	if fit {
@@ -45,16 +46,16 @@ func (g *Guard) Close() {
 // Usage returns the size of the live heap, and the memory that the heap can have, in bytes. limit
 // is 0 if it is not known.
 //
-// The size is as of the last garbage collection. While the heap with its garbage is above half of
-// the limit, Usage asks for another collection, because the live heap may be on either side of it.
-func (g *Guard) Usage() (live, limit int64) {
+// The size is as of the last garbage collection. While the heap with its garbage is above maxLive,
+// unless that is 0, Usage asks for another collection, because the live heap may be on either side.
+func (g *Guard) Usage(maxLive int64) (live, limit int64) {
 	live, withGarbage := heapBytes()
 	if limit = g.limit.Load(); limit == unlimited {
 		return live, 0
 	}
-	if withGarbage > limit/2 {
+	if withGarbage > limit/3 {
 		select {
-		case g.collect <- struct{}{}:
+		case g.collect <- maxLive > 0 && withGarbage > maxLive:
 		default:
 		}
 	}
@@ -87,10 +88,10 @@ func (g *Guard) run(fit bool) {
 			return
 		case <-second.C:
 			g.limit.Store(currentLimits().usable)
-		case <-g.collect:
+		case wanted := <-g.collect:
 			// Collect for a tenth of the time at most, and rarely if little has been allocated.
 			live, withGarbage := heapBytes()
-			if idle := time.Since(collected); idle > 10*took &&
+			if idle := time.Since(collected); wanted && idle > 10*took &&
 				(withGarbage-live > g.limit.Load()/32 || idle > 2*time.Second) {
 				began := time.Now()
 				runtime.GC()
@@ -117,7 +118,10 @@ func (g *Guard) affordsBallast() bool {
 func (g *Guard) fitCollector() {
 	if limit := g.limit.Load(); limit != unlimited {
 		live, _ := heapBytes()
-		debug.SetMemoryLimit(softLimit(limit, live))
+		if soft := softLimit(limit, live); soft != g.soft {
+			g.soft = soft
+			debug.SetMemoryLimit(soft)
+		}
 	}
 }
 

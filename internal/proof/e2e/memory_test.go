@@ -25,7 +25,7 @@ var (
 
 // TestQuota runs producers that never stop against three nodes of 400 MiB each. They get no_space,
 // no node ends, all nodes restart, pops go on, and writes resume. A node that was down while the
-// data was replaced catches up. By default the quota is small; -memory.full leaves it at an eighth
+// data was replaced catches up. By default the quota is small; -memory.full leaves it at its share
 // of the memory, and adds the remaining cases.
 func TestQuota(t *testing.T) {
 	slow.Only(t)
@@ -52,7 +52,10 @@ func TestQuota(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			o := steady()
 			o.Binary = withMemory(t, c.binary, 400)
-			quota := uint64(50 << 20)
+			quota := uint64(100 << 20)
+			if c.binary == service {
+				quota /= 2
+			}
 			if !*memoryFull {
 				quota, o.Flags = 3<<20, append(o.Flags, "--max-data-bytes=3MiB")
 			}

@@ -191,13 +191,22 @@ func (r redisRules) describe(name string) execution.Reply {
 		inRow, inTree := x.sizes()
 		o.Type, size, extra = x.Type, len(x.Members), 16+inRow+inTree
 	case *Stack:
-		o.Type, size, extra = keyspace.Stack, len(x.Items), 256
+		o.Type, size, extra = keyspace.Stack, len(x.Items), x.Overhead(r.ctx.Version)
 		for _, item := range x.Items {
 			extra += len(item.Value) + 32 + int(1-item.positions())*(25+32)
 		}
 	}
 	reply.Size, o.Bytes, o.Expires = uint64(size), uint64(len(name)+extra), expiryOf(thing)
 	return reply
+}
+
+// Overhead returns what a stack counts towards the quota, besides its name and its items.
+func (s *Stack) Overhead(version uint64) int {
+	if version >= 5 && s.Expires == 0 &&
+		(len(s.Items) == 0 || len(s.Items) == 1 && !s.Items[0].InSlot) {
+		return 128
+	}
+	return 256
 }
 
 func (r redisRules) delete(names ...string) (reply execution.Reply) {

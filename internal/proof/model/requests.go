@@ -83,7 +83,7 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 	case r.Try && l.traits.MustWait(r.Command):
 		return result, api.CodeMustWait
 	case r.Kind == api.MachineCommand && l.traits.Bytes != nil && l.Settings.MaxDataBytes > 0 &&
-		l.Version < 5 && l.traits.Bytes() >= l.Settings.MaxDataBytes &&
+		l.Version < 5 && l.traits.Bytes(l.Version) >= l.Settings.MaxDataBytes &&
 		!l.traits.ExemptByKind(r.Command):
 		return result, api.CodeNoSpace
 	case !l.roomFor(id):

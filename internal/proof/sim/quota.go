@@ -63,6 +63,6 @@ func (s sizedStore) Expire(ctx *statemachine.Context) {
 
 func (s sizedStore) Traits() statemachine.Traits {
 	t := s.Store.Traits()
-	t.Expire, t.Bytes, t.ExemptByKind = s.Expire, s.counter.Bytes, s.counter.ExemptByKind
+	t.Expire, t.Bytes, t.ExemptByKind = s.Expire, s.counter.BytesAt, s.counter.ExemptByKind
 	return t
 }

@@ -21,9 +21,9 @@ func (s *Server) watchHeap(guard *memory.Guard) {
 		case <-s.done:
 			return
 		case <-poll.C:
-			live, limit := guard.Usage()
+			live, limit := guard.Usage(s.maxHeapBytes.Load())
 			s.heapBytes.Store(uint64(live))
-			s.node.SetHeap(host.Heap{Live: live, Limit: limit})
+			s.maxHeapBytes.Store(s.node.SetHeap(host.Heap{Live: live, Limit: limit}))
 		}
 	}
 }

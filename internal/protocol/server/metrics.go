@@ -33,7 +33,7 @@ func (s *Server) authFailures() map[string]map[string]uint64 {
 
 // resources implements web.Config.Resources.
 func (s *Server) resources(status *api.Status) (backup time.Time) {
-	status.HeapBytes = s.heapBytes.Load()
+	status.HeapBytes, status.MaxHeapBytes = s.heapBytes.Load(), uint64(s.maxHeapBytes.Load())
 	if free := s.node.DiskFree(); free >= 0 {
 		status.DiskFreeBytes = new(uint64(free))
 	}

@@ -101,6 +101,7 @@ type Server struct {
 	conns   *gateway.Connections
 
 	heapBytes     atomic.Uint64 // live, at the last poll
+	maxHeapBytes  atomic.Int64  // see host.Heap.MaxLive
 	plainCommands atomic.Uint64 // of resp, that only Config.AllowPlain has let in
 
 	loaded chan struct{}

@@ -76,7 +76,7 @@ func TestWarningsOfTheQuota(t *testing.T) {
 	t.Parallel()
 	c := alone(t)
 	c.Node.Settings = api.DefaultSettings()
-	c.Node.Settings.MaxDataBytes, c.Node.MemoryBytes = 1<<30, 4<<30
+	c.Node.Settings.MaxDataBytes, c.Node.MemoryBytes = 1<<30, 2<<30
 	n := startWatched(t, c)
 	wantText(t, warningtest.Expect(t, warning.QuotaAboveMemory, n.Node), "at most 512.0 MiB")
 	n.send("PUT", "/v1/kv/k", "", strings.Repeat("x", 85_000))

@@ -18,6 +18,8 @@ import (
 
 // Application describes the store to the gateway: its errors, and how events show its commands.
 var Application = gateway.Application{
+	CountsMemory: true,
+
 	Errors:        errorTable,
 	ErrorsNote:    "The six legacy routes return the same errors as one line of text: `code: detail`.\n",
 	FormatCommand: store.Words,

@@ -8,7 +8,7 @@ import "github.com/drystone-store/drystone/internal/base/codec"
 func writeDicts(of Type) func(*Keyspace, *codec.Writer, byte) {
 	return func(k *Keyspace, w *codec.Writer, _ byte) {
 		c := &k.dicts[of-Hash]
-		for name, encoded := range c.rows.All() {
+		for name, encoded := range c.rows.Drain() {
 			d, row := Dict{in: c, name: string(name)}, splitDictRow(encoded)
 			d.load(&row)
 			w.Byte(byte(of))

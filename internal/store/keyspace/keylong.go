@@ -55,7 +55,7 @@ func (c *keys) removeLong(name string) {
 }
 
 func writeLongValues(k *Keyspace, w *codec.Writer, _ byte) {
-	for name, v := range k.keys.long.All() {
+	for name, v := range k.keys.long.Drain() {
 		w.Byte(byte(longRow))
 		w.String(name)
 		w.Bytes(v.bytes)

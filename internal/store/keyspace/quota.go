@@ -10,8 +10,8 @@ import (
 //
 //   - The payload is names and values. Only a command that takes an item may add to it, and only
 //     within the reserve, so that workers can drain a full queue.
-//   - The overhead is revisions, deadlines and leases. It may grow until the data reaches the
-//     ceiling. Past that, only a few leases can be open at a time.
+//   - The overhead is revisions, deadlines, leases and bodyBytes. It may grow until the data
+//     reaches the ceiling. Past that, only a few leases can be open at a time.
 //
 // Because the two are judged apart, a command cannot trade overhead that it frees for payload.
 //

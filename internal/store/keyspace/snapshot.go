@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -49,6 +50,24 @@ func (k *Keyspace) format() (format byte) {
 
 // WriteTo writes a snapshot of databases that Freeze has returned.
 func (d *Databases) WriteTo(to io.Writer) (int64, error) {
+	own := Draining{*d}
+	for n := range d.active.each {
+		own.frozen.byNumber[n] = new(*d.byNumber[n])
+	}
+	return own.WriteTo(to)
+}
+
+// Draining is frozen data that can be written once. It lets go of the rows that it has written, so
+// only the rest takes extra memory when it is overwritten meanwhile.
+type Draining struct{ frozen Databases }
+
+// FreezeDraining is like Freeze, for one snapshot.
+func (d *Databases) FreezeDraining() *Draining { return &Draining{*d.Freeze()} }
+
+// WriteTo writes the snapshot.
+func (s *Draining) WriteTo(to io.Writer) (int64, error) {
+	d, hash := s.frozen, s.frozen.Hash()
+	s.frozen = Databases{}
 	k, others := d.byNumber[0], numbers(0)
 	w, format := codec.NewWriter(to), k.format()
 	for n := range (d.active &^ 1).each {
@@ -83,11 +102,13 @@ func (d *Databases) WriteTo(to io.Writer) (int64, error) {
 	d.scripts.write(w)
 	d.imports.write(w)
 	w.Byte(0)
-	w.Uint64(d.Hash())
+	w.Uint64(hash)
 	return w.Flush()
 }
 
+// writeSections writes the records of a keyspace, and leaves it unusable.
 func (k *Keyspace) writeSections(w *codec.Writer, format byte) {
+	k.due = persistent.Packed{} // it follows from the records
 	for _, section := range sections[1:] {
 		section.write(k, w, format)
 	}

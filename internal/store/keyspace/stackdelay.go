@@ -125,6 +125,7 @@ func (l *List) findDelayed(id uint64) (clock Clock, at Schedule, found bool) {
 func (c *stacks) editDelays(l *List, edit func()) {
 	before := l.timers()
 	if c.edit(l); l.delays == nil {
+		l.expand()
 		l.delays = &delays{}
 	}
 	if edit(); l.Delayed() == 0 {

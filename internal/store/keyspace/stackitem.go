@@ -154,7 +154,7 @@ func readReturnedRow(e *Editor, r *codec.Reader, name string, _ byte) {
 	row := r.Bytes()
 	l, position, ok := e.ownerOf(name)
 	if !ok || codec.Decode(row, &h) != nil || h.deliveries == 0 || !h.end.Valid() ||
-		int64(position) < l.items.Lo() || int64(position) >= l.items.Hi() {
+		int64(position) < l.lo() || int64(position) >= l.hi() {
 		r.Fail(errContradiction)
 		return
 	}

@@ -49,9 +49,9 @@ type returnedItem struct {
 // gapAt returns the gap beyond an end of the deque.
 func (l *List) gapAt(end End) int64 {
 	if end == Top {
-		return l.items.Hi()
+		return l.hi()
 	}
-	return l.items.Lo()
+	return l.lo()
 }
 
 // returnedAt returns the outermost item at an end, if it is in a slot.
@@ -81,13 +81,14 @@ func (l *List) insert(item Item) {
 }
 
 func (l *List) setReturned(key string, item returnedItem) {
+	l.expand()
 	l.returns.Set(key, item)
 	l.countReturned(key, item, 1)
 }
 
 // countReturned takes an item into the stack's bytes and hash, or with -1 out of them.
 func (l *List) countReturned(key string, item returnedItem, times int) {
-	h := statemachine.Mix(statemachine.HashString(l.seed, key), item.deliveries)
+	h := statemachine.Mix(statemachine.HashString(l.seed(), key), item.deliveries)
 	l.sum += uint64(times) * statemachine.HashString(h, item.value)
 	l.bytes += uint64(times) * uint64(len(item.value)+slotBytes+2*itemBytes)
 }
@@ -96,7 +97,7 @@ func (l *List) countReturned(key string, item returnedItem, times int) {
 func (l *List) fromTop(offset uint64) iter.Seq[string] {
 	height := func(rank int) int { // how many items lie below the returned item of this rank
 		key, _, _ := l.returns.At(rank)
-		return int(slotOf(key).gap-l.items.Lo()) + rank
+		return int(slotOf(key).gap-l.lo()) + rank
 	}
 	return func(yield func(string) bool) {
 		i := int(l.Size() - 1 - offset)
@@ -107,7 +108,7 @@ func (l *List) fromTop(offset uint64) iter.Seq[string] {
 				_, item, _ := l.returns.At(returned)
 				more = yield(item.value)
 			} else {
-				more = yield(l.items.At(i - returned))
+				more = yield(l.inDeque(i - returned))
 			}
 		}
 	}
@@ -126,7 +127,7 @@ func (l *List) readSlots(r *codec.Reader) {
 	for left, last := r.Uvarint(), ""; left > 0 && r.Err() == nil; left-- {
 		key, deliveries, value := r.String(), r.Uvarint(), r.String()
 		if len(key) != slotBytes || key <= last || !slotOf(key).end.Valid() ||
-			slotOf(key).gap < l.items.Lo() || slotOf(key).gap > l.items.Hi() {
+			slotOf(key).gap < l.lo() || slotOf(key).gap > l.hi() {
 			r.Fail(errContradiction)
 			return
 		}

@@ -11,7 +11,7 @@ import (
 // cache. So operations find their stack through a hash index, and the copy of a stack that a
 // snapshot shares replaces it in an arena.
 type stackTable struct {
-	numbers persistent.Map[string, int] // by name
+	numbers persistent.Map[string, uint32] // by name
 	arena   persistent.Arena[*List]
 	// index is shared by all forks, and is right only for the newest. It is never ranged over.
 	// It is nil once frozen.
@@ -36,14 +36,14 @@ func (t *stackTable) search(name string) (*List, bool) {
 	if !found {
 		return nil, false
 	}
-	return t.arena.Get(number), true
+	return t.arena.Get(int(number)), true
 }
 
 // From yields the stacks whose names are at least from, in the order of their names.
 func (t *stackTable) From(from string) iter.Seq2[string, *List] {
 	return func(yield func(string, *List) bool) {
 		for name, number := range t.numbers.From(from) {
-			if !yield(name, t.arena.Get(number)) {
+			if !yield(name, t.arena.Get(int(number))) {
 				return
 			}
 		}
@@ -55,7 +55,7 @@ func (t *stackTable) fork() { t.numbers, t.arena = t.numbers.Fork(), t.arena.For
 
 // add adds a stack with a new name.
 func (t *stackTable) add(l *List) {
-	l.number = t.arena.Add(l)
+	l.number = uint32(t.arena.Add(l))
 	t.numbers.Set(l.name, l.number)
 	t.index[l.name] = l
 	t.note(l.name)
@@ -63,13 +63,13 @@ func (t *stackTable) add(l *List) {
 
 // replace puts the copy of a stack in its place.
 func (t *stackTable) replace(l *List) {
-	t.arena.Set(l.number, l)
+	t.arena.Set(int(l.number), l)
 	t.index[l.name] = l
 	t.note(l.name)
 }
 
 func (t *stackTable) remove(l *List) {
-	t.arena.Remove(l.number)
+	t.arena.Remove(int(l.number))
 	t.numbers.Delete(l.name)
 	delete(t.index, l.name)
 	t.note(l.name)
@@ -115,11 +115,14 @@ func (t *stackTable) prefetch(names [][]byte) (sum int) {
 		}
 	}
 	for _, l := range lists {
-		sum += int(l.epoch + l.Size() + l.sum + l.expires)
+		sum += int(l.epoch) + int(l.number)
 	}
 	for _, l := range lists {
-		if n := l.items.Len(); n > 0 {
-			sum += len(l.items.At(n - 1))
+		sum += int(l.Size() + l.expires)
+	}
+	for _, l := range lists {
+		if n := l.dequeLen(); n > 0 {
+			sum += len(l.inDeque(n - 1))
 		}
 	}
 	return sum

@@ -53,7 +53,7 @@ func (e *Editor) keepRow(row []byte) {
 }
 
 func (t *table) write(w *codec.Writer, tag Type) {
-	for name, row := range t.All() {
+	for name, row := range t.Drain() {
 		w.Byte(byte(tag))
 		w.Bytes(name)
 		w.Bytes(row)

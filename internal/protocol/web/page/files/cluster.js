@@ -73,7 +73,7 @@ function Member({ app, report: { id, status: s }, health, cluster }) {
     ...(s ? [
       ["release", `${s.version}, engine ${s.engine}`], ["up for", timeSpan(s.uptime_ms)],
       ["commit index", number(s.commit)], ["applied index", number(s.applied)],
-      s.heap_bytes && ["memory", usage(`memory of ${name(id)}`, s.heap_bytes, (s.memory_bytes || 0) / 2, size)],
+      s.heap_bytes && ["memory", usage(`memory of ${name(id)}`, s.heap_bytes, s.max_heap_bytes || (s.memory_bytes || 0) / 2, size)],
       ["disk", `log ${size(s.wal_bytes)}${s.disk_free_bytes === undefined ? "" : `, ${size(s.disk_free_bytes)} free`}`],
     ] : []),
   ].filter(Boolean);

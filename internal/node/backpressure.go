@@ -1,0 +1,41 @@
+package node
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// maxWriteDelay bounds the delay of a write, and so does a quarter of its timeout.
+const maxWriteDelay = time.Second
+
+// backpressure delays writes before the log; see host.Snapshots.ShouldDelayWrites.
+type backpressure struct {
+	released atomic.Pointer[chan struct{}] // nil while writes are not delayed
+}
+
+// set begins or ends the delay. Calls must not overlap.
+func (b *backpressure) set(delay bool) {
+	switch released := b.released.Load(); {
+	case delay && released == nil:
+		b.released.Store(new(make(chan struct{})))
+	case !delay && released != nil:
+		b.released.Store(nil)
+		close(*released)
+	}
+}
+
+// wait returns when a call may go on.
+func (b *backpressure) wait(ctx context.Context, c *api.Call) {
+	released := b.released.Load()
+	if released == nil || c.Read || c.Wait != nil || c.Request.Kind != api.MachineCommand {
+		return
+	}
+	select {
+	case <-*released:
+	case <-ctx.Done():
+	case <-time.After(time.Duration(min(ms(maxWriteDelay), c.TimeoutMs/4)) * time.Millisecond):
+	}
+}

@@ -1,0 +1,168 @@
+package keyspace
+
+import (
+	"github.com/drystone-store/drystone/internal/base/persistent"
+)
+
+// Many stacks never have more than one item. Such a List holds the item itself, and has no listBody
+// of its own, which halves its memory. Whether a list has a body may differ between replicas, so
+// nothing that is counted, hashed or stored depends on it.
+
+// listBody is the part of a List that a small stack does not need.
+type listBody struct {
+	deque    persistent.Deque[string]             // top is the top
+	returns  persistent.Map[string, returnedItem] // by slot
+	bytes    uint64                               // see List.itemsBytes
+	delays   *delays                              // nil without delayed items
+	expires  uint64                               // log time, ms; 0: never
+	seedMask uint64                               // see List.seed; 0 unless it was renamed
+}
+
+// noBody is shared by all lists without a body, and is only read. Call List.expand before a change.
+var noBody listBody
+
+// minShrunkStacks is the number of stacks from which a list gives up a body that it no longer
+// needs. Below it that would save little, and a busy queue would allocate one again and again.
+const minShrunkStacks = 4096
+
+func (l *List) hasBody() bool { return l.listBody != &noBody }
+
+// isSmall reports whether a stack counts without bodyBytes.
+func (l *List) isSmall() bool { return l.deque.Len() <= 1 && l.Slots() == 0 && l.expires == 0 }
+
+// expand gives a list a body, unless it has one.
+func (l *List) expand() {
+	if l.hasBody() {
+		return
+	}
+	l.listBody = &listBody{deque: persistent.NewDequeAt[string](l.lo()), bytes: l.itemsBytes()}
+	if l.inlineLen > 0 {
+		l.deque = persistent.NewDequeOf(int64(l.inlineLo), l.inline)
+	}
+	l.inline, l.inlineLo, l.inlineLen = "", 0, 0
+}
+
+// shrink drops the body of a list if it can do without.
+func (l *List) shrink() {
+	if !l.hasBody() || !l.isSmall() || l.delays != nil || l.seedMask != 0 || !fitsInline(l.lo()) {
+		return
+	}
+	if l.deque.Len() > 0 {
+		l.inline, l.inlineLen = l.deque.At(0), 1
+	}
+	l.inlineLo, l.listBody = int16(l.deque.Lo()), &noBody
+}
+
+// fitsInline reports whether inlineLo can hold a position and its neighbours.
+func fitsInline(position int64) bool { return max(position, -position) < 1<<15-1 }
+
+// startAt sets the position of the first item of a new list.
+func (l *List) startAt(position int64) {
+	if !l.hasBody() && fitsInline(position) {
+		l.inlineLo = int16(position)
+		return
+	}
+	l.expand()
+	l.deque = persistent.NewDequeAt[string](position)
+}
+
+// lo and hi bound the positions of the items that are not in slots. Either the deque or the inline
+// fields are zero.
+func (l *List) lo() int64 { return l.deque.Lo() + int64(l.inlineLo) }
+func (l *List) hi() int64 { return l.deque.Hi() + int64(l.inlineLo) + int64(l.inlineLen) }
+
+// dequeLen returns the number of items that are not in slots.
+func (l *List) dequeLen() int { return l.deque.Len() + int(l.inlineLen) }
+
+// inDeque returns the item at position lo+height.
+func (l *List) inDeque(height int) string {
+	if height < int(l.inlineLen) {
+		return l.inline
+	}
+	return l.deque.At(height)
+}
+
+// itemsBytes returns what the items count in Databases.Bytes.
+func (l *List) itemsBytes() uint64 {
+	return l.bytes + uint64(len(l.inline)) + uint64(l.inlineLen)*itemBytes
+}
+
+// seed returns the seed of the hashes of the items: the nameHash of the stack's first name.
+func (l *List) seed() uint64 { return l.nameHash ^ l.seedMask }
+
+func (l *List) setSeed(seed uint64) {
+	if seed != l.seed() {
+		l.expand()
+		l.seedMask = l.nameHash ^ seed
+	}
+}
+
+func (l *List) setExpires(expires uint64) {
+	if expires != l.expires {
+		l.expand()
+		l.expires = expires
+	}
+}
+
+func (l *List) add(item string, end End) {
+	position := l.hi()
+	if end == Bottom {
+		position = l.lo() - 1
+	}
+	l.sum += l.itemHash(position, item)
+	if !l.hasBody() {
+		if l.inlineLen == 0 && fitsInline(position) {
+			l.inline, l.inlineLo, l.inlineLen = item, int16(position), 1
+			return
+		}
+		l.expand()
+	}
+	if end == Top {
+		l.deque.PushTop(item)
+	} else {
+		l.deque.PushBottom(item)
+	}
+	l.bytes += uint64(len(item)) + itemBytes
+}
+
+// pop takes the item at an end off a deque that is not empty.
+func (l *List) pop(end End) (item string) {
+	position := int64(l.outermost(end))
+	if l.inlineLen > 0 {
+		item, l.inline, l.inlineLen = l.inline, "", 0
+		if end == Bottom {
+			l.inlineLo++
+		}
+	} else {
+		if end == Top {
+			item = l.deque.PopTop()
+		} else {
+			item = l.deque.PopBottom()
+		}
+		l.bytes -= uint64(len(item)) + itemBytes
+	}
+	l.sum -= l.itemHash(position, item)
+	return item
+}
+
+// set replaces the item at position lo+height.
+func (l *List) set(height int, item string) {
+	old, position := l.inDeque(height), l.lo()+int64(height)
+	l.sum += l.itemHash(position, item) - l.itemHash(position, old)
+	if l.hasBody() {
+		l.deque.Set(height, item)
+		l.bytes += uint64(len(item) - len(old))
+	} else {
+		l.inline = item
+	}
+}
+
+// fork returns a copy that may be changed. l may only be read from now on.
+func (l *List) fork(epoch uint64) *List {
+	fork := *l
+	if fork.epoch = epoch; l.hasBody() {
+		fork.listBody = new(*l.listBody)
+		fork.deque, fork.returns, fork.delays = l.deque.Fork(), l.returns.Fork(), l.delays.fork()
+	}
+	return &fork
+}
