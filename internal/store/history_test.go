@@ -55,6 +55,7 @@ func TestWhoWatchesMissesNothing(t *testing.T) {
 			ctx.Op++
 			ctx.Allowance = rapid.SampledFrom([]int{0, 0, 0, 40}).Draw(rt, "allowance")
 			s.Apply(&ctx, native.EncodeCommand(nil, drawCommand(rt)))
+			ctx.Op += ctx.ExtraOps // or two delayed items could get the same ID
 			switch rapid.IntRange(0, 5).Draw(rt, "then") {
 			case 0:
 				catchUp()
