@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"io"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 )
@@ -27,6 +28,15 @@ func (c *Call) FreezeExport(ctx context.Context) (release func(), _ *Error) {
 		return nil, e
 	}
 	return func() { c.Result.View = nil; <-slots }, c.resolveRead(&result)
+}
+
+// Spool wraps the writer of a frozen state, which then runs ahead of a slow client while memory is
+// short. It runs on another goroutine, and the result can be written once.
+func (g *Gateway) Spool(frozen io.WriterTo) io.WriterTo {
+	if g.config.Spool == nil {
+		return frozen
+	}
+	return g.config.Spool(frozen)
 }
 
 // HeapFull reports whether the node refuses writes because of the size of its heap.

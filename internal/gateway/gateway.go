@@ -48,6 +48,8 @@ type Config struct {
 	AtQuota func() bool
 	// HeapFull implements Gateway.HeapFull. It may be nil.
 	HeapFull func() bool
+	// Spool implements Gateway.Spool. It may be nil.
+	Spool func(frozen io.WriterTo) io.WriterTo
 	// VersionTimeout is how long a call waits for the cluster to reach the version that its operation
 	// needs. The default is 2 seconds.
 	VersionTimeout time.Duration

@@ -1,9 +1,10 @@
 package statemachine
 
 import (
+	"io"
+
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"io"
 )
 
 // Traits are the optional features of a Machine. A nil function or a false flag turns a feature

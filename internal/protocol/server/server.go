@@ -168,6 +168,7 @@ func Start(c Config) (*Server, error) {
 		Observe:          s.metrics.ObserveRequest,
 		MaxInflightBytes: c.Node.MaxInflight, Warnings: s.warnings,
 		MemoryBytes: c.Node.MemoryBytes, AtQuota: s.node.AtQuota, HeapFull: s.node.HeapFull,
+		Spool: s.node.Spool,
 	})
 	s.conns.FitMemory(c.Node.MemoryBytes, s.keyring != nil)
 	tokens.follow(s.done)

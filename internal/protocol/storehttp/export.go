@@ -36,9 +36,24 @@ func serveExport(x *web.Exchange) {
 	x.SetNumber("Drystone-Index", result.Index)
 	x.SetNumber("Drystone-Term", result.Term)
 	x.SetNumber("Drystone-Op", result.Op)
+	content := x.Gateway().Spool(&exportContent{moment, filter, x.Gateway()})
+	result.View = nil // so that the spool can free it
 	x.SendDownload(exportDownload, func(w io.Writer) error {
-		return moment.Write(&heapWatcher{to: w, gateway: x.Gateway()}, filter)
+		_, err := content.WriteTo(w)
+		return err
 	})
+}
+
+type exportContent struct {
+	moment  export.Moment
+	filter  export.Filter
+	gateway *gateway.Gateway
+}
+
+func (c *exportContent) WriteTo(to io.Writer) (int64, error) {
+	w := &heapWatcher{to: to, gateway: c.gateway}
+	err := c.moment.Write(w, c.filter)
+	return w.written, err
 }
 
 func readExportFilter(x *web.Exchange) (f export.Filter, ok bool) {
@@ -63,6 +78,7 @@ type heapWatcher struct {
 	to       io.Writer
 	gateway  *gateway.Gateway
 	hadSpace bool
+	written  int64
 }
 
 func (w *heapWatcher) Write(b []byte) (int, error) {
@@ -71,5 +87,7 @@ func (w *heapWatcher) Write(b []byte) (int, error) {
 	} else if w.hadSpace {
 		return 0, errHeapFull
 	}
-	return w.to.Write(b)
+	n, err := w.to.Write(b)
+	w.written += int64(n)
+	return n, err
 }
