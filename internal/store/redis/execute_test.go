@@ -47,7 +47,7 @@ func TestScriptCommands(t *testing.T) {
 		{"TIME", "*2 $10 1800000000 $6 123000", 389},
 		{"RPUSH l a b", ":2", 2190},
 		{"MGET k l none", "*3 $1 v _ _", 526},
-		{"LMOVE l m LEFT LEFT", "$1 a", 2207},
+		{"LMOVE l m LEFT LEFT", "$1 a", 1952},
 		{"BLMPOP 0 1 none LEFT", "_", 1950},
 		{"BLPOP none 0", "-ERR This Redis command is not allowed from script", 486},
 		{"SCAN 0 TYPE list", "*2 $1 0 *2 $1 l $1 m", 1072},
