@@ -123,7 +123,7 @@ func TestMainCommands(t *testing.T) {
 	}
 	again := time.NewTicker(10 * time.Millisecond)
 	defer again.Stop()
-	for end := time.Now().Add(proc.Patience); ; <-again.C {
+	for end := time.Now().Add(proc.Timeout); ; <-again.C {
 		if strings.Contains(d.Errors(), "a worker of jobs: this cannot be done") {
 			break
 		}

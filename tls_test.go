@@ -47,7 +47,7 @@ func TestOptionsSecureAService(t *testing.T) {
 	}
 	config.ServerName = "b.example"
 	c, err := client.New(client.Options{
-		Endpoints: []string{address}, TLS: config, Token: "secret", Timeout: proc.Patience,
+		Endpoints: []string{address}, TLS: config, Token: "secret", Timeout: proc.Timeout,
 	})
 	if err != nil {
 		t.Fatal(err)

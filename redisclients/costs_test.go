@@ -44,7 +44,7 @@ func BenchmarkCosts(b *testing.B) {
 	rows = slices.DeleteFunc(rows, func(row string) bool { return !wanted.MatchString(row) })
 	var columns [][]float64
 	for _, address := range []string{node.Node(1).RESP, startRedis(b)} {
-		conn := must(respclient.Dial(address, 10*proc.Patience))
+		conn := must(respclient.Dial(address, 10*proc.Timeout))
 		defer conn.Close()
 		for _, size := range []int{20_000, 200_000} {
 			replacer := fillForCosts(b, conn, size)

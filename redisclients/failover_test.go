@@ -214,9 +214,9 @@ func (r *jobTrial) count() (row string, lost []int) {
 
 func pollUntil(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	for end, again := time.Now().Add(proc.Patience), time.Tick(100*time.Millisecond); !done(); {
+	for end, again := time.Now().Add(proc.Timeout), time.Tick(100*time.Millisecond); !done(); {
 		if (<-again).After(end) {
-			t.Fatalf("waited %v for %s", proc.Patience, what)
+			t.Fatalf("waited %v for %s", proc.Timeout, what)
 		}
 	}
 }

@@ -127,7 +127,7 @@ func (f *failing) dial(token string) *respclient.Conn {
 
 // await repeats a command on new connections until it gets an error with a code, or none for "".
 func (f *failing) await(token, code string, command ...string) {
-	for end, again := time.Now().Add(proc.Patience), time.Tick(50*time.Millisecond); ; <-again {
+	for end, again := time.Now().Add(proc.Timeout), time.Tick(50*time.Millisecond); ; <-again {
 		c := f.dial(token)
 		reply := must(c.Do(command...))
 		if c.Close(); reply.ErrorCode() == code {
@@ -215,7 +215,7 @@ func (f *failing) run(way failureWay, cases []*twins) {
 	all.Wait()
 	end()
 	f.await(f.certs.Token, "", "SET", "watched", "changed")
-	other := must(respclient.Dial(f.redis, proc.Patience))
+	other := must(respclient.Dial(f.redis, proc.Timeout))
 	must(other.Do("SET", "watched", "changed"))
 	other.Close()
 	failed, closed := 0, 0

@@ -92,7 +92,7 @@ func jobFields(i int) []string {
 // store and in redis-server. Their names come in no order.
 func BenchmarkHashMemory(b *testing.B) {
 	const hashes, perPipeline = 1_000_000, 1000
-	conn, s := must(respclient.Dial(startRedis(b), 10*proc.Patience)), store.New()
+	conn, s := must(respclient.Dial(startRedis(b), 10*proc.Timeout)), store.New()
 	defer conn.Close()
 	measure := func() (ours, theirs float64) {
 		var m runtime.MemStats

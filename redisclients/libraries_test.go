@@ -95,7 +95,7 @@ func runLibrary(t *testing.T, dir string, environment []string, line ...string) 
 	defer cancel()
 	command := exec.CommandContext(ctx, line[0], line[1:]...)
 	command.Dir, command.Env = dir, append(os.Environ(), environment...)
-	command.WaitDelay = proc.Patience
+	command.WaitDelay = proc.Timeout
 	output, err := command.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", line, err, output)

@@ -39,7 +39,7 @@ func transcript(seed int, address string) (lines []string) {
 	g := generator{Rand: rand.New(rand.NewPCG(uint64(seed), 2))}
 	var conns [3]*respclient.Conn
 	for i := range conns {
-		conns[i] = must(respclient.Dial(address, proc.Patience))
+		conns[i] = must(respclient.Dial(address, proc.Timeout))
 		defer conns[i].Close()
 		defer exchange(conns[i], []string{"RESET"})
 		must(conns[i].Do("HELLO", fmt.Sprint(2+(seed+i)%2)))

@@ -69,7 +69,7 @@ func (w *writer) Write(line []byte) (int, error) {
 
 // awaitOther waits until the client has written at another node than this one.
 func (w *writer) awaitOther(t *testing.T, than uint64) (node uint64, since time.Time) {
-	for end, again := time.Now().Add(proc.Patience), time.Tick(10*time.Millisecond); ; <-again {
+	for end, again := time.Now().Add(proc.Timeout), time.Tick(10*time.Millisecond); ; <-again {
 		w.mu.Lock()
 		node, since = w.node, w.since
 		if w.mu.Unlock(); node != than {

@@ -76,8 +76,8 @@ func startRedis(t testing.TB) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { server.Wait() })
-	for end, again := time.Now().Add(proc.Patience), time.Tick(10*time.Millisecond); ; <-again {
-		conn, err := respclient.Dial(proc.Loopback(port), proc.Patience)
+	for end, again := time.Now().Add(proc.Timeout), time.Tick(10*time.Millisecond); ; <-again {
+		conn, err := respclient.Dial(proc.Loopback(port), proc.Timeout)
 		if err == nil {
 			conn.Close()
 			return proc.Loopback(port)

@@ -37,7 +37,7 @@ func drystone(t *testing.T, args ...string) (stdout, stderr string, status int) 
 // drystoneReads is drystone with standard input.
 func drystoneReads(t *testing.T, in io.Reader, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), proc.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), proc.Timeout)
 	defer cancel()
 	c := exec.CommandContext(ctx, self(t), args...)
 	c.Args[0] = "drystone"
@@ -142,7 +142,7 @@ func TestCheckDuringAReplacement(t *testing.T) {
 	all := strings.Join(c.URLs(), ",")
 	c.Node(2).Kill()
 	wantOK(t, "--endpoints", all, "--timeout", "1m", "member", "replace", "2")
-	for end := time.Now().Add(proc.Patience); ; { // a busy machine may have an election meanwhile
+	for end := time.Now().Add(proc.Timeout); ; { // a busy machine may have an election meanwhile
 		out, errs, status := drystone(t, "--endpoints", all, "status", "--check")
 		if status != command.ExitFailed || time.Now().After(end) {
 			t.Fatalf("exit status %d: %s%s", status, out, errs)

@@ -96,7 +96,7 @@ func (d *devRun) until(want string) {
 	again := time.NewTicker(20 * time.Millisecond)
 	defer again.Stop()
 	got := ""
-	for end := time.Now().Add(proc.Patience); time.Now().Before(end); <-again.C {
+	for end := time.Now().Add(proc.Timeout); time.Now().Before(end); <-again.C {
 		if got, _ = d.states(); got == want {
 			return
 		}
@@ -109,7 +109,7 @@ func (d *devRun) wait() string {
 	d.t.Helper()
 	select {
 	case <-d.Done():
-	case <-time.After(proc.Patience):
+	case <-time.After(proc.Timeout):
 		d.t.Fatal("dev does not end")
 	}
 	return process.Ending(d.Wait())
@@ -120,7 +120,7 @@ func gone(t *testing.T, pids []int) {
 	t.Helper()
 	again := time.NewTicker(5 * time.Millisecond)
 	defer again.Stop()
-	ctx, cancel := context.WithTimeout(context.Background(), proc.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), proc.Timeout)
 	defer cancel()
 	for _, pid := range pids {
 		for !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) && !zombie(pid) {

@@ -38,7 +38,7 @@ func TestLockAndWorkOnTerminal(t *testing.T) {
 		}
 		t.Cleanup(func() { cmd.Wait() })
 	}
-	screen.SetReadDeadline(time.Now().Add(proc.Patience))
+	screen.SetReadDeadline(time.Now().Add(proc.Timeout))
 	lines := bufio.NewScanner(screen)
 	for _, step := range [][2]string{
 		{"first", "\x1aa\n"}, {"got a", "b\n"}, {"got b", "c\n"}, {"got c"}, {"waiting", "\x03"},

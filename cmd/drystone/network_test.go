@@ -44,7 +44,7 @@ func TestProxyIsNamed(t *testing.T) {
 		for _, command := range []string{"push s a", "pop s", "--json size s", "status", "member list"} {
 			t.Run(name+"/"+command, func(t *testing.T) {
 				t.Parallel()
-				ctx, cancel := context.WithTimeout(t.Context(), proc.Patience)
+				ctx, cancel := context.WithTimeout(t.Context(), proc.Timeout)
 				defer cancel()
 				c := exec.CommandContext(ctx, self(t), append(strings.Fields(command),
 					"--endpoints", "node.example:12380,two.example:12380", "--timeout", "300ms")...)

@@ -23,7 +23,7 @@ func TestStopWhileItWaits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), proc.Patience)
+		ctx, cancel := context.WithTimeout(t.Context(), proc.Timeout)
 		defer cancel()
 		again := time.NewTicker(5 * time.Millisecond)
 		defer again.Stop()

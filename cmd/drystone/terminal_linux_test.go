@@ -198,7 +198,7 @@ func (s *shell) enter(keys string) string {
 // would act on the keys that edit a line.
 func (s *shell) awaitPrompt() {
 	raw, _ := s.screen.SyscallConn()
-	deadline := time.After(proc.Patience)
+	deadline := time.After(proc.Timeout)
 	for again := time.Tick(time.Millisecond); ; {
 		var mode *unix.Termios
 		raw.Control(func(fd uintptr) { mode, _ = unix.IoctlGetTermios(int(fd), unix.TCGETS) })
@@ -214,7 +214,7 @@ func (s *shell) awaitPrompt() {
 }
 
 func (s *shell) until(text string) string {
-	s.screen.SetReadDeadline(time.Now().Add(proc.Patience))
+	s.screen.SetReadDeadline(time.Now().Add(proc.Timeout))
 	var shown []byte
 	for buffer := make([]byte, 4096); !bytes.Contains(shown, []byte(text)); {
 		n, err := s.screen.Read(buffer)

@@ -14,7 +14,7 @@ func TestWatchList(t *testing.T) {
 	t.Parallel()
 	n := newMemoryNode(t, nil)
 	n.txn(`{"do":"put","key":"c/a","value":"1"},{"do":"put","key":"other","value":"2"}`)
-	ctx, cancel := context.WithTimeout(t.Context(), proc.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), proc.Timeout)
 	c := exec.CommandContext(ctx, self(t), "--endpoints", n.url,
 		"kv", "watch", "--prefix=c/", "--list")
 	out, err := c.StdoutPipe()

@@ -44,7 +44,7 @@ func exchange(t *testing.T, node, asked, want string, m memory, closes bool) (go
 	method, rest, _ := strings.Cut(asked, " ")
 	path, rest, _ := strings.Cut(rest, " ")
 	sent, body := headers(rest)
-	ctx, cancel := context.WithTimeout(t.Context(), proc.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), proc.Timeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, method, node+path, strings.NewReader(body))
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 // A command that has no end is interrupted once it has printed what it should.
 func command(t *testing.T, node, asked, want string, m memory) (got string, ok bool) {
 	asked, input, _ := strings.Cut(asked, " < ")
-	ctx, interrupt := context.WithTimeout(t.Context(), proc.Patience)
+	ctx, interrupt := context.WithTimeout(t.Context(), proc.Timeout)
 	defer interrupt()
 	c := exec.CommandContext(ctx, proc.Binary(t), words(asked)...)
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) }

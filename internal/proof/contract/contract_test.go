@@ -92,7 +92,7 @@ func follow(t *testing.T, table string, sign rune, do doer, at func(line int) *p
 		want, patient := strings.CutPrefix(want, "eventually ")
 		node := at(done)
 		got, ok := do(t, node.URL(), asked, want, m)
-		for began := time.Now(); !ok && patient && time.Since(began) < proc.Patience; {
+		for began := time.Now(); !ok && patient && time.Since(began) < proc.Timeout; {
 			got, ok = do(t, node.URL(), asked, want, m)
 		}
 		if !ok {

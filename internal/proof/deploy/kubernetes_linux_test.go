@@ -58,7 +58,7 @@ func startAPIServer(t *testing.T) apiServer {
 
 	config := &tls.Config{RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM([]byte(certificate))
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config}, Timeout: proc.Patience}
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config}, Timeout: proc.Timeout}
 	s := apiServer{caller{client, "https://" + proc.Loopback(ports[2]), token}}
 	s.waitOK(t, "/readyz")
 	s.send(t, "POST", "/api/v1/namespaces", `{"metadata":{"name":"`+namespace+`","labels":{

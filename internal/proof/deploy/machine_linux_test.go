@@ -204,7 +204,7 @@ func (m *machine) client(caFile string) *http.Client {
 	}
 	transport := &http.Transport{DialContext: dial, TLSClientConfig: config}
 	m.t.Cleanup(transport.CloseIdleConnections)
-	return &http.Client{Transport: transport, Timeout: proc.Patience}
+	return &http.Client{Transport: transport, Timeout: proc.Timeout}
 }
 
 // caller sends requests to one server.

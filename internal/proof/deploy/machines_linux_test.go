@@ -41,7 +41,7 @@ func printKey(key string) error {
 	config.RootCAs.AppendCertsFromPEM(ca)
 	c, err := client.New(client.Options{
 		Endpoints: strings.Split(os.Getenv("DRYSTONE_ENDPOINTS"), ","),
-		Token:     os.Getenv("DRYSTONE_TOKEN"), TLS: config, Timeout: proc.Patience,
+		Token:     os.Getenv("DRYSTONE_TOKEN"), TLS: config, Timeout: proc.Timeout,
 	})
 	if err != nil {
 		return err

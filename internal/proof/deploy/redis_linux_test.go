@@ -29,7 +29,7 @@ func (m *machine) awaitRedis(host, caFile, token, command, want string) {
 			return err
 		}
 		defer tcp.Close()
-		tcp.SetDeadline(time.Now().Add(proc.Patience))
+		tcp.SetDeadline(time.Now().Add(proc.Timeout))
 		conn := respclient.New(tls.Client(tcp, transport.TLSClientConfig))
 		conn.Do("AUTH", token) // if that fails, so does the command
 		if reply, err := conn.Do(strings.Fields(command)...); reply.String() != want {

@@ -17,8 +17,8 @@ import (
 	"github.com/drystone-store/drystone/internal/base/process"
 )
 
-// patience is the longest that a command takes, and that anything takes to be as the page shows it.
-const patience = time.Minute
+// waitTimeout limits the wait for a command, and for the output that the page shows.
+const waitTimeout = time.Minute
 
 // terminal is a shell, in which a page is followed from its beginning to its end.
 type terminal struct {
@@ -49,7 +49,7 @@ func openTerminal(t *testing.T, dir string, env []string) *terminal {
 		<-shell.Done()
 		out.Close()
 	})
-	must(t, out.SetReadDeadline(time.Now().Add(10*patience)))
+	must(t, out.SetReadDeadline(time.Now().Add(10*waitTimeout)))
 	return &terminal{t: t, dir: dir, in: in, out: bufio.NewReader(out)}
 }
 
@@ -104,7 +104,7 @@ func (m *terminal) follow(s step) {
 		m.runBeside(s)
 		return
 	}
-	for until := time.Now().Add(patience); ; {
+	for until := time.Now().Add(waitTimeout); ; {
 		printed, status := m.do(s.typed)
 		if s.shows == "" && status == 0 || s.shows != "" && isAsShown(s.shows, printed) {
 			return
@@ -130,7 +130,7 @@ func (m *terminal) runBeside(s step) {
 	if s.shows == "" && strings.Contains(s.typed, " dev ") {
 		s.shows = "…\nstop Ctrl-C…\n…"
 	}
-	for until := time.Now().Add(patience); s.shows != ""; {
+	for until := time.Now().Add(waitTimeout); s.shows != ""; {
 		printed, err := os.ReadFile(log)
 		must(m.t, err)
 		if isAsShown(s.shows, warnings.ReplaceAllString(string(printed), "")) {

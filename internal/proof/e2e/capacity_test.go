@@ -172,7 +172,7 @@ func (c *capacityRun) write(
 
 // sendPipeline sends encoded commands, and returns the first error among their replies.
 func sendPipeline(conn *respclient.Conn, encoded []byte, commands int) error {
-	conn.SetDeadline(time.Now().Add(proc.Patience))
+	conn.SetDeadline(time.Now().Add(proc.Timeout))
 	_, err := conn.Write(encoded)
 	for ; err == nil && commands > 0; commands-- {
 		var reply respclient.Reply
@@ -226,7 +226,7 @@ func (c *capacityRun) joinUnderLoad() {
 	n := c.Nodes[len(c.Nodes)-1]
 	n.Start()
 	load.Go(func() { c.rewriteAll(ctx, "c") })
-	for end, poll := time.Now().Add(5*proc.Patience), time.Tick(100*time.Millisecond); ; <-poll {
+	for end, poll := time.Now().Add(5*proc.Timeout), time.Tick(100*time.Millisecond); ; <-poll {
 		if s, _ := n.Status(ctx); s.Role == "follower" && s.DataBytes > c.quota/2 {
 			break
 		}

@@ -67,7 +67,7 @@ func pushUntilSentAway(address, stack string, client int, under chan<- struct{})
 		return 0, err
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(proc.Patience))
+	conn.SetDeadline(time.Now().Add(proc.Timeout))
 	r := bufio.NewReader(conn)
 	for n := 0; ; n++ {
 		if n == 10 {
@@ -106,7 +106,7 @@ func TestHalfClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(proc.Patience))
+	conn.SetDeadline(time.Now().Add(proc.Timeout))
 	go func() {
 		for n := range pushes {
 			fmt.Fprintf(conn, "POST /v1/stacks/s/push HTTP/1.1\r\nHost: localhost\r\n"+

@@ -20,7 +20,7 @@ func TestWaitMovesOnFromACutOffNode(t *testing.T) {
 	t.Parallel()
 	c := startLined(t, steady())
 	leader, cut := c.WaitLeader(), c.Followers()[0]
-	ctx, cancel := context.WithTimeout(t.Context(), 2*proc.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*proc.Timeout)
 	defer cancel()
 	connect := func(urls ...string) *client.Client {
 		cl, err := client.New(client.Options{Endpoints: urls, Fixed: true, Timeout: time.Minute})
@@ -62,7 +62,7 @@ func TestWaitMovesOnFromACutOffNode(t *testing.T) {
 			if result != "job <nil>" {
 				t.Errorf("a worker gets %s", result)
 			}
-		case <-time.After(proc.Patience):
+		case <-time.After(proc.Timeout):
 			t.Fatal("a worker still waits at the node that is cut off")
 		}
 	}

@@ -72,7 +72,7 @@ func retryRedis(t *testing.T, addresses []string, commands ...[]string) (last re
 	attempts := 0
 	eventually(t, func() (int, string, http.Header) {
 		attempts++
-		c, err := respclient.Dial(addresses[(attempts-1)%len(addresses)], proc.Patience)
+		c, err := respclient.Dial(addresses[(attempts-1)%len(addresses)], proc.Timeout)
 		if err != nil {
 			return 0, err.Error(), nil
 		}

@@ -272,7 +272,7 @@ func (want *expected) checkWrites(t *testing.T, n *proc.Node) {
 	if want.restored {
 		minRevision += 1 << 32
 	}
-	writer := newClient(t, proc.Patience, n.URL())
+	writer := newClient(t, proc.Timeout, n.URL())
 	for key, k := range want.Keys {
 		o := client.PutOptions{If: client.Condition{Revision: k.Revision}}
 		written, err := writer.Put(t.Context(), key, nil, o)

@@ -117,12 +117,12 @@ func (c crowded) stallAll(r stalled, awaitEnd bool) (took time.Duration) {
 	for first := range dialers {
 		all.Go(func() {
 			for i := first; i < len(conns); i += dialers {
-				conn, err := net.DialTimeout("tcp", address, proc.Patience)
+				conn, err := net.DialTimeout("tcp", address, proc.Timeout)
 				if err != nil {
 					return
 				}
 				conns[i] = conn
-				if conn.SetDeadline(time.Now().Add(proc.Patience)); c.tls != nil && !r.belowTLS {
+				if conn.SetDeadline(time.Now().Add(proc.Timeout)); c.tls != nil && !r.belowTLS {
 					conn = tls.Client(conn, c.tls)
 				}
 				io.WriteString(conn, r.sent) // the node may close the connection
@@ -152,7 +152,7 @@ func (c crowded) putOrdinary(when string) {
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: c.tls, DisableKeepAlives: true}}
 	var seen any
 	// At the limit on connections, a new one may be refused, or closed for the next one.
-	for end, again := time.Now().Add(proc.Patience), time.Tick(100*time.Millisecond); ; <-again {
+	for end, again := time.Now().Add(proc.Timeout), time.Tick(100*time.Millisecond); ; <-again {
 		request, _ := http.NewRequest("PUT", c.Node(1).URL()+"/v1/kv/ordinary", strings.NewReader("1"))
 		request.Header.Set("Authorization", "Bearer "+c.token)
 		reply, err := client.Do(request)

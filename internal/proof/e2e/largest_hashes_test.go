@@ -72,7 +72,7 @@ func survivesLargest(t *testing.T, largest func() (setUp [][]string, requests []
 	setUp, requests := largest()
 	conn := c.dialRESP(c.Node(1))
 	defer conn.Close()
-	for end := time.Now().Add(proc.Patience); len(setUp) > 0; {
+	for end := time.Now().Add(proc.Timeout); len(setUp) > 0; {
 		if reply, err := conn.Do(setUp[0]...); err == nil && reply.ErrorCode() == "" {
 			setUp = setUp[1:]
 		} else if err != nil || time.Now().After(end) {

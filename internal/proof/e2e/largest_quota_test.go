@@ -24,7 +24,7 @@ func TestLargestAtTheQuota(t *testing.T) {
 	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	n := c.Node(1)
-	conn, err := respclient.Dial(n.RESP, 10*proc.Patience)
+	conn, err := respclient.Dial(n.RESP, 10*proc.Timeout)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ func TestLargestFitsAnIdleNode(t *testing.T) {
 	} {
 		var got string
 		// A machine that is busy with other tests may need more than the deadline of a command.
-		for end := time.Now().Add(proc.Patience); time.Now().Before(end); {
+		for end := time.Now().Add(proc.Timeout); time.Now().Before(end); {
 			conn := c.dialRESP(c.Node(1))
 			conn.Do("SET", "small", "twenty bytes of value")
 			io.WriteString(conn, r.sent)
@@ -71,7 +71,7 @@ func TestLargestFitsAnIdleNode(t *testing.T) {
 }
 
 func (c limited) dialRESP(n *proc.Node) *respclient.Conn {
-	conn, err := respclient.Dial(n.RESP, proc.Patience)
+	conn, err := respclient.Dial(n.RESP, proc.Timeout)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -124,7 +124,7 @@ func isBusy(reply respclient.Reply) bool {
 // repeatOverRESP calls send until ctx ends. It connects again after an error.
 func repeatOverRESP(ctx context.Context, n *proc.Node, send func(*respclient.Conn) error) {
 	for again := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-again {
-		conn, err := respclient.Dial(n.RESP, proc.Patience)
+		conn, err := respclient.Dial(n.RESP, proc.Timeout)
 		if err != nil {
 			continue
 		}

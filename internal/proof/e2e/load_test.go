@@ -183,7 +183,7 @@ func eventually(t *testing.T, call func() (int, string, http.Header)) (int, stri
 	t.Helper()
 	pace := time.NewTicker(10 * time.Millisecond)
 	defer pace.Stop()
-	deadline := time.Now().Add(proc.Patience)
+	deadline := time.Now().Add(proc.Timeout)
 	for {
 		status, body, h := call()
 		if status != 0 && status < 500 {
@@ -220,7 +220,7 @@ func waitEqual(t *testing.T, urls []string) {
 	t.Helper()
 	pace := time.NewTicker(20 * time.Millisecond)
 	defer pace.Stop()
-	deadline := time.Now().Add(proc.Patience)
+	deadline := time.Now().Add(proc.Timeout)
 	for {
 		all := make([]status, 0, len(urls))
 		equal := true

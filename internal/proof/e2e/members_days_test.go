@@ -46,7 +46,7 @@ func waitFor(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	pace := time.NewTicker(time.Millisecond)
 	defer pace.Stop()
-	deadline := time.Now().Add(proc.Patience)
+	deadline := time.Now().Add(proc.Timeout)
 	for !ok() {
 		if time.Now().After(deadline) {
 			t.Fatalf("not in time: %s", what)

@@ -16,7 +16,7 @@ import (
 
 // patient has no timeout, since every request must be answered.
 var patient = &http.Client{
-	Timeout:   proc.Patience,
+	Timeout:   proc.Timeout,
 	Transport: &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute},
 }
 
@@ -226,7 +226,7 @@ func (x *traffic) goesOn(n int64) {
 	pace := time.NewTicker(time.Millisecond)
 	defer pace.Stop()
 	acked, reads := x.acked.Load()+n, x.reads.Load()+n/4
-	deadline := time.Now().Add(proc.Patience)
+	deadline := time.Now().Add(proc.Timeout)
 	for x.acked.Load() < acked || x.reads.Load() < reads {
 		if time.Now().After(deadline) {
 			x.t.Fatalf("the cluster stands still: %d of %d writes, %d of %d reads", x.acked.Load(),

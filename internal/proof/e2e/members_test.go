@@ -41,7 +41,7 @@ func waitVoters(t *testing.T, url string, want ...uint64) {
 	t.Helper()
 	pace := time.NewTicker(5 * time.Millisecond)
 	defer pace.Stop()
-	deadline := time.Now().Add(proc.Patience)
+	deadline := time.Now().Add(proc.Timeout)
 	for {
 		m, ok := membersOf(url)
 		if ok && !m.Joint && slices.Equal(m.voters(), want) && len(m.Members) == len(want) {

@@ -113,7 +113,7 @@ func (p producers) run() {
 // times in a row.
 func (p producers) fillUp(nodes []*proc.Node) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.t.Context(), 5*proc.Patience)
+	ctx, cancel := context.WithTimeout(p.t.Context(), 5*proc.Timeout)
 	var refused atomic.Int64
 	var clients sync.WaitGroup
 	defer clients.Wait()

@@ -49,7 +49,7 @@ func TestRollback03(t *testing.T) {
 	for _, n := range c.Nodes {
 		redis.addresses = append(redis.addresses, n.RESP)
 	}
-	load := &mixedLoad{t: t, redis: redis, client: newClient(t, proc.Patience, c.URLs()...)}
+	load := &mixedLoad{t: t, redis: redis, client: newClient(t, proc.Timeout, c.URLs()...)}
 	checkData := func(n *proc.Node) {
 		redis.checkData(n.RESP)
 		load.checkRounds(n)

@@ -204,7 +204,7 @@ func (s *sessions) live(o *session) {
 // fill opens sessions until one is refused, and returns them. It opens more than the limit at once:
 // one after the other, they would expire faster than a busy machine opens them.
 func (s *sessions) fill(limit uint64) (all []*session) {
-	for end := time.Now().Add(proc.Patience); s.full.Load() == 0 && !s.t.Failed(); {
+	for end := time.Now().Add(proc.Timeout); s.full.Load() == 0 && !s.t.Failed(); {
 		if time.Now().After(end) {
 			s.t.Errorf("%d sessions were opened, and none was refused", s.opened.Load())
 		}
@@ -242,7 +242,7 @@ func (s *sessions) openMany(idle []*session) {
 		}
 	}
 	for _, o := range idle {
-		limit := time.Now().Add(proc.Patience)
+		limit := time.Now().Add(proc.Timeout)
 		for !s.gone(o) && time.Now().Before(limit) {
 			s.call(http.MethodPost, "/v1/stacks/clock/push", "x") // time passes with entries
 			<-time.After(sessionTTL / 10)
@@ -365,7 +365,7 @@ func mustWarn(t *testing.T, c *proc.Cluster) {
 	t.Helper()
 	pace := time.NewTicker(20 * time.Millisecond)
 	defer pace.Stop()
-	limit := time.Now().Add(proc.Patience)
+	limit := time.Now().Add(proc.Timeout)
 	for {
 		warned := 0
 		for _, n := range c.Nodes {

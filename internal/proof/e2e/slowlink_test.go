@@ -38,7 +38,7 @@ func TestSlowLink(t *testing.T) {
 	defer pace.Stop()
 	await := func(what string, done func() bool) {
 		for ; !done(); <-pace.C {
-			if time.Since(began) > proc.Patience+3*time.Duration(state/rate)*time.Second {
+			if time.Since(began) > proc.Timeout+3*time.Duration(state/rate)*time.Second {
 				t.Fatalf("timeout while waiting for %s:\n%s\n%s", what, leader.Log(), away.Log())
 			}
 		}

@@ -120,7 +120,7 @@ func waitPart(t *testing.T, n *proc.Node) {
 	t.Helper()
 	pace := time.NewTicker(time.Millisecond)
 	defer pace.Stop()
-	limit := time.Now().Add(proc.Patience)
+	limit := time.Now().Add(proc.Timeout)
 	for {
 		parts, err := filepath.Glob(filepath.Join(n.Dir, "snap-*.part"))
 		if err != nil {

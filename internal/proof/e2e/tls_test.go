@@ -120,7 +120,7 @@ func (p *pushers) check(c *client.Client) {
 // secureClient returns a client that knows one node, and discovers the others.
 func secureClient(t *testing.T, n *proc.Node, config *tls.Config, token string) *client.Client {
 	c, err := client.New(client.Options{
-		Endpoints: []string{n.HTTP}, TLS: config, Token: token, Timeout: proc.Patience,
+		Endpoints: []string{n.HTTP}, TLS: config, Token: token, Timeout: proc.Timeout,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -138,7 +138,7 @@ func callOnce(config *tls.Config, token, method, url, body string) (status int, 
 		r.Header.Set("Content-Type", "application/json")
 	}
 	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}
-	status, reply, _ = sendBy(&http.Client{Transport: transport, Timeout: proc.Patience}, r)
+	status, reply, _ = sendBy(&http.Client{Transport: transport, Timeout: proc.Timeout}, r)
 	return status, reply
 }
 
@@ -241,7 +241,7 @@ func answersHello(n *proc.Node, config *tls.Config) bool {
 		return false
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(proc.Patience))
+	conn.SetDeadline(time.Now().Add(proc.Timeout))
 	if config != nil {
 		conn = tls.Client(conn, config)
 	}
@@ -267,7 +267,7 @@ func migrate(t *testing.T, upgradeFirst bool) {
 	oldClient := users{startUser(t, buildUser(t, old.Source), c.Node(1).HTTP, "0.2")}
 	plain := newPushers(t)
 	plainClient, err := client.New(client.Options{
-		Endpoints: []string{c.Node(2).HTTP}, Timeout: proc.Patience,
+		Endpoints: []string{c.Node(2).HTTP}, Timeout: proc.Timeout,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -117,13 +117,13 @@ func TestTokens(t *testing.T) {
 	}
 
 	shop, err := client.New(client.Options{
-		Endpoints: c.URLs(), Token: f.tokens["shop"], Timeout: proc.Patience,
+		Endpoints: c.URLs(), Token: f.tokens["shop"], Timeout: proc.Timeout,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer shop.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), proc.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), proc.Timeout)
 	defer cancel()
 	ended := make(chan error, 2)
 	go func() {

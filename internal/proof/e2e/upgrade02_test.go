@@ -28,8 +28,8 @@ func TestUpgrade02(t *testing.T) {
 // upgrade upgrades the nodes of a cluster that has oldVersion, under this load.
 func (l *mixedLoad) upgrade(c *proc.Cluster, oldVersion uint64) {
 	t := l.t
-	l.client = newClient(t, proc.Patience, c.URLs()...)
-	ctx, cancel := context.WithTimeout(t.Context(), 5*proc.Patience)
+	l.client = newClient(t, proc.Timeout, c.URLs()...)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*proc.Timeout)
 	l.changes.put(ctx, t, l.client, "watched/first", "")
 	after := fmt.Sprint("r", l.changes.inOrder()[0].revision)
 	var heard []change

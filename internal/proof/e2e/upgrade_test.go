@@ -234,7 +234,7 @@ func startUser(t *testing.T, binary, endpoints, name string) *user {
 // waitMore waits until some more pushes were acknowledged.
 func (u *user) waitMore() {
 	u.t.Helper()
-	patience := time.NewTimer(proc.Patience)
+	patience := time.NewTimer(proc.Timeout)
 	defer patience.Stop()
 	for want := u.pushes() + 20; u.pushes() < want; {
 		select {

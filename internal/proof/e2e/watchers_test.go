@@ -31,7 +31,7 @@ func TestWatchers(t *testing.T) {
 	c := proc.Start(t, proc.Options{Flags: []string{
 		"--snapshot-entries", "50", "--snapshot-bytes", "1KiB", "--trailing-bytes", "1KiB",
 	}})
-	limit := proc.Patience + time.Duration(*watcherKills)*10*time.Second
+	limit := proc.Timeout + time.Duration(*watcherKills)*10*time.Second
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
 	var all []*watcher

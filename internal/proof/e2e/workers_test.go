@@ -64,7 +64,7 @@ func TestWorkers(t *testing.T) {
 		<-time.After(rand.N(300 * time.Millisecond))
 		crew.kill(t, rand.IntN(len(crew.all)))
 	}
-	for limit := time.Now().Add(proc.Patience); ; <-time.After(100 * time.Millisecond) {
+	for limit := time.Now().Add(proc.Timeout); ; <-time.After(100 * time.Millisecond) {
 		crew.replace(t)
 		s, _, err := c.GetStack(ctx, "jobs", client.ReadOptions{})
 		if err != nil || time.Now().After(limit) {

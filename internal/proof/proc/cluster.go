@@ -105,7 +105,7 @@ func (c *Cluster) WaitReady() {
 // term. It does not ask paused nodes.
 func (c *Cluster) WaitLeader() *Node {
 	c.tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 	defer cancel()
 	again := time.NewTicker(poll)
 	defer again.Stop()

@@ -51,7 +51,7 @@ func StartDev(tb testing.TB, binary, dir string, flags ...string) *Dev {
 			tb.Error(err)
 		}
 	})
-	patience := time.NewTimer(Patience)
+	patience := time.NewTimer(Timeout)
 	defer patience.Stop()
 	again := time.NewTicker(poll)
 	defer again.Stop()

@@ -22,9 +22,9 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
-// Patience is the longest wait of this package. A test that waits longer fails, and prints the
+// Timeout is the longest wait of this package. A test that waits longer fails, and prints the
 // logs. It is long because the machine may be busy with other things.
-const Patience = 2 * time.Minute
+const Timeout = 2 * time.Minute
 
 const poll = 5 * time.Millisecond
 
@@ -133,7 +133,7 @@ func (n *Node) signal(sig syscall.Signal) {
 // Exited waits until the process has ended, and returns its exit status, -1 after a signal.
 func (n *Node) Exited() int {
 	n.tb.Helper()
-	patience := time.NewTimer(Patience)
+	patience := time.NewTimer(Timeout)
 	defer patience.Stop()
 	select {
 	case <-n.Process.Done():
@@ -203,7 +203,7 @@ func (n *Node) WaitStatus(what string, ok func(api.Status) bool) (s api.Status) 
 
 // Get returns the body of the node's response to a GET, or "" if there is none.
 func (n *Node) Get(path string) string {
-	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 	defer cancel()
 	reply, err := n.get(ctx, path)
 	if err != nil {
@@ -226,10 +226,10 @@ func (n *Node) get(ctx context.Context, path string) (*http.Response, error) {
 	return http.DefaultClient.Do(r)
 }
 
-// wait calls try until it succeeds. The test fails if the process ends or Patience is over.
+// wait calls try until it succeeds. The test fails if the process ends or Timeout is over.
 func (n *Node) wait(what string, try func(context.Context) error) {
 	n.tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 	defer cancel()
 	again := time.NewTicker(poll)
 	defer again.Stop()

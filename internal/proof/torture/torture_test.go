@@ -44,7 +44,7 @@ func read(t *testing.T, path string) *history.History {
 func TestRun(t *testing.T) {
 	t.Parallel()
 	// A busy machine needs a longer run for a history with everything that tamper changes.
-	for length := 3 * time.Second; length < proc.Patience; length *= 2 {
+	for length := 3 * time.Second; length < proc.Timeout; length *= 2 {
 		o := options(t)
 		o.For, o.Record = length, filepath.Join(t.TempDir(), "run.jsonl")
 		if r, faults := checkedRun(t, o); r.Acked >= 50 && r.Pushes >= 20 && faults >= 2 &&
