@@ -24,7 +24,7 @@ func TestTraitsMustBeComplete(t *testing.T) {
 		"Due and Expire":         {Expire: j.Expire},
 		"Dated needs Due":        {Dated: true},
 		"Metered and Withheld":   {Metered: true},
-		"Bytes and ExemptByKind": {Bytes: j.Hash},
+		"Bytes and ExemptByKind": {Bytes: func(uint64) uint64 { return j.Hash() }},
 	} {
 		t.Run(want, func(t *testing.T) {
 			defer func() {
