@@ -58,7 +58,7 @@ func TestAtTheQuota(t *testing.T) {
 	// With a quota of one byte, the cluster stays full whatever is freed.
 	c.expect(n, rawRequest{"PUT", "/v1/settings", `{"max_data_bytes":1}`, ""}, 200, "")
 	c.expect(n, rawRequest{"PUT", "/v1/settings", `{"max_sessions":9}`, ""}, 200,
-		`"max_data_bytes":1}`)
+		`"max_data_bytes":1,`)
 	for i, r := range []rawRequest{
 		{method: "POST", path: "/v1/txn", body: `{"then":[` + get + "," + del + "]}"},
 		{method: "POST", path: "/v1/stacks/s/pop"},

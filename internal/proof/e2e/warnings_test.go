@@ -17,7 +17,7 @@ func TestWarningOfLowMemory(t *testing.T) {
 		Nodes: 1, Env: []string{"GOMEMLIMIT=64MiB"},
 		Flags: []string{"--max-data-bytes=0", "--unsafe-no-fsync", "--log-format=json"},
 	}).Node(1)
-	fill(t, n.URL(), "jobs", 33<<20, 256<<10)
+	fill(t, n.URL(), "jobs", 49<<20, 256<<10)
 	warningtest.Expect(t, warning.MemoryLow, watched(n))
 }
 
