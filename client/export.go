@@ -7,12 +7,30 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 )
 
-// ExportOptions are the options of Export.
+// ExportOptions are the options of Export. An object must match each field that is set.
 type ExportOptions struct {
-	Prefix string // export only names with this prefix
+	Prefix   string // of the name
+	Name     string // the whole name
+	Type     string // key, stack, decision, hash, set, zset or stream
+	Database *int   // the Redis database, from 0 to 15
+}
+
+func (o *ExportOptions) query() url.Values {
+	q := url.Values{"prefix": {o.Prefix}}
+	if o.Name != "" {
+		q.Set("name", o.Name)
+	}
+	if o.Type != "" {
+		q.Set("type", o.Type)
+	}
+	if o.Database != nil {
+		q.Set("db", strconv.Itoa(*o.Database))
+	}
+	return q
 }
 
 const (
@@ -32,8 +50,7 @@ const (
 // ended. An error of w is returned as it is.
 func (c *Client) Export(ctx context.Context, w io.Writer, o ExportOptions) (Meta, error) {
 	r, failure := c.do(ctx, call{
-		method: http.MethodGet, path: "/v1/export", query: url.Values{"prefix": {o.Prefix}},
-		streams: true,
+		method: http.MethodGet, path: "/v1/export", query: o.query(), streams: true,
 	})
 	if failure != nil {
 		return Meta{}, failure

@@ -52,11 +52,27 @@ type ImportCounts struct {
 	Conflicts uint64 `json:"conflicts"`
 }
 
+// ImportObject identifies an object of an import.
+type ImportObject struct {
+	Name     string `json:"name"`
+	Database int    `json:"db,omitempty"` // the Redis database, from 0 to 15
+}
+
+// String returns the quoted name, with the database unless that is 0.
+func (o ImportObject) String() string {
+	if o.Database == 0 {
+		return fmt.Sprintf("%q", o.Name)
+	}
+	return fmt.Sprintf("%q in database %d", o.Name, o.Database)
+}
+
 // ImportResult is the result of Import. Its counts include the earlier runs of a resumed import,
 // except with DryRun.
 type ImportResult struct {
 	ImportCounts
 	ConflictLine uint64 `json:"conflict_line,omitempty"` // the line of one of the Conflicts, or 0
+	// Changed has the first 10 existing objects that this run's check found to be replaced or merged.
+	Changed []ImportObject `json:"changed,omitempty"`
 
 	Resumed bool `json:"resumed"` // another run had imported a part of the input
 	// AlreadyDone reports that a concurrent or unacknowledged run has finished the import. The counts

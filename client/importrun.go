@@ -32,6 +32,7 @@ type importRun struct {
 type importReply struct {
 	ImportCounts
 	Position, Op, Conflict uint64
+	Changed                []uint64
 	Finished               bool
 	Mode                   ImportMode
 	MaxValueBytes          uint64 `json:"max_value_bytes"`
@@ -42,10 +43,15 @@ type importReply struct {
 type importBatch struct {
 	from, elements uint64
 	body           []byte
-	lines          []uint64 // of each part
+	parts          []batchedPart
 }
 
-func (b *importBatch) end() uint64 { return b.from + uint64(len(b.lines)) }
+type batchedPart struct {
+	ImportObject
+	line uint64
+}
+
+func (b *importBatch) end() uint64 { return b.from + uint64(len(b.parts)) }
 
 // do checks the input against the cluster, writes it, and removes the record of its progress.
 func (r *importRun) do() error {
@@ -131,7 +137,7 @@ func (r *importRun) eachBatch(
 		r.options.Progress(phase, b.end(), r.input.parts)
 		// A failed attempt may still read the old body.
 		*b = importBatch{
-			from: b.end(), body: make([]byte, 0, min(cap(b.body), 2*maxImportBytes)), lines: b.lines[:0],
+			from: b.end(), body: make([]byte, 0, min(cap(b.body), 2*maxImportBytes)), parts: b.parts[:0],
 		}
 		return err
 	}
@@ -142,7 +148,8 @@ func (r *importRun) eachBatch(
 			(b.elements+count > maxImportElements || len(b.body)+p.size() > maxImportBytes) {
 			err = flush()
 		}
-		b.body, b.lines, b.elements = p.append(b.body), append(b.lines, p.line), b.elements+count
+		b.body, b.elements = p.append(b.body), b.elements+count
+		b.parts = append(b.parts, batchedPart{ImportObject{string(p.name), int(p.database)}, p.line})
 		return err
 	})
 	if err != nil {
@@ -163,6 +170,12 @@ func (r *importRun) check(b *importBatch) error {
 	sum.ImportCounts = ImportCounts{
 		sum.Created + more.Created, sum.Replaced + more.Replaced, sum.Merged + more.Merged,
 		sum.Skipped + more.Skipped, sum.Conflicts + more.Conflicts,
+	}
+	const maxChanged = 10
+	for _, number := range more.Changed {
+		if len(sum.Changed) < maxChanged && number-1 < uint64(len(b.parts)) {
+			sum.Changed = append(sum.Changed, b.parts[number-1].ImportObject)
+		}
 	}
 	return r.noteConflict(b)
 }
@@ -188,24 +201,15 @@ func (r *importRun) write(b *importBatch) error {
 
 // noteConflict records the conflict in the reply to a batch. Without a mode it is an error.
 func (r *importRun) noteConflict(b *importBatch) error {
-	if r.last.Conflict == 0 || r.last.Conflict > uint64(len(b.lines)) {
+	if r.last.Conflict == 0 || r.last.Conflict > uint64(len(b.parts)) {
 		return nil
 	}
-	line := b.lines[r.last.Conflict-1]
-	if r.options.Mode != "" {
-		r.result.ConflictLine = cmp.Or(r.result.ConflictLine, line)
-		return nil
+	p := b.parts[r.last.Conflict-1]
+	if r.options.Mode == "" {
+		return &ImportError{p.line, fmt.Sprintf("the name %s already exists", p), ErrExists}
 	}
-	return r.input.each(func(p *importPart) error {
-		if p.line != line {
-			return nil
-		}
-		detail := fmt.Sprintf("the name %q already exists", p.name)
-		if p.database != 0 {
-			detail += fmt.Sprintf(" in database %d", p.database)
-		}
-		return &ImportError{line, detail, ErrExists}
-	})
+	r.result.ConflictLine = cmp.Or(r.result.ConflictLine, p.line)
+	return nil
 }
 
 // send sends a batch, with retries and failover, and stores the reply in r.last.

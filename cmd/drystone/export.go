@@ -16,7 +16,6 @@ import (
 )
 
 func newExportCommand(g *command.Globals) *cobra.Command {
-	var prefix string
 	c := &cobra.Command{
 		Use:   "export [SOURCE]",
 		Short: "Print the data of one moment as JSON lines",
@@ -33,7 +32,7 @@ drystone inspect SOURCE --writes lists the writes with their indexes and times.
 
 The exit status is 0 only if the export is complete.`,
 		Example: `  drystone export --prefix shop/ > shop.jsonl
-  drystone export backups/CLUSTERID-1 --before 8812 --prefix jobs | drystone import --merge`,
+  drystone export backups/CLUSTERID-1 --before 8812 --name jobs | drystone import --merge`,
 		Args: func(c *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 1:
@@ -47,29 +46,33 @@ The exit status is 0 only if the export is complete.`,
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			filter, err := readExportFilter(c)
+			if err != nil {
+				return err
+			}
 			if len(args) == 0 {
 				return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-					return printExport(c, prefix, func(w io.Writer) error {
-						_, err := cl.Export(ctx, w, client.ExportOptions{Prefix: prefix})
+					return printExport(c, filter, func(w io.Writer) error {
+						_, err := cl.Export(ctx, w, client.ExportOptions(filter))
 						return err
 					})
 				})
 			}
 			if _, err := os.Stat(args[0]); args[0] != "-" && errors.Is(err, os.ErrNotExist) {
 				return command.Errorf("the SOURCE %s does not exist", words.ShellPath(args[0])).WithNext(
-					"Give a backup to read. To export the cluster to a file, use `drystone export > %s`.",
-					words.ShellPath(args[0]))
+					"Give a backup to read. To export the cluster to a file, use `drystone export > %s`.\n"+
+						"To select names, use --prefix or --name.", words.ShellPath(args[0]))
 			}
 			view, err := g.ViewSource(c, args[0])
 			if err != nil {
 				return err
 			}
-			return printExport(c, prefix, func(w io.Writer) error {
-				return view.(export.Moment).Write(w, export.Filter{Prefix: prefix})
+			return printExport(c, filter, func(w io.Writer) error {
+				return view.(export.Moment).Write(w, filter)
 			})
 		},
 	}
-	c.Flags().StringVar(&prefix, "prefix", "", "export only names with this prefix")
+	addExportFilter(c)
 	c.Flags().String("before", "",
 		"leave out this log index or RFC 3339 time of SOURCE, and everything after it")
 	return c
@@ -77,15 +80,15 @@ The exit status is 0 only if the export is complete.`,
 
 // printExport passes standard output to write. It shows the progress, unless the lines themselves
 // go to a terminal.
-func printExport(c *cobra.Command, prefix string, write func(io.Writer) error) error {
+func printExport(c *cobra.Command, filter export.Filter, write func(io.Writer) error) error {
 	out := &exportOutput{to: c.OutOrStdout(), progress: command.StartProgress(c, "exporting")}
 	if command.Terminal(out.to) != nil {
 		out.progress.Stop()
 	}
 	err := write(out)
 	const framingLines = 2
-	if out.progress.Stop(); err == nil && prefix != "" && out.lines == framingLines {
-		c.PrintErrf("warning: no name has the prefix %s\n", words.Quote(prefix))
+	if out.progress.Stop(); err == nil && filter != (export.Filter{}) && out.lines == framingLines {
+		c.PrintErrln("warning: no object matches, so the export is empty")
 	}
 	return err
 }

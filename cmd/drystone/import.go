@@ -33,7 +33,7 @@ A line may have 40 MiB. A large input takes about its own size in TMPDIR.
 If an import is interrupted, run it again with the same input, at any later
 time: it resumes, and writes nothing twice. --timeout applies to each batch.`,
 		Example: `  drystone import shop.jsonl
-  drystone export nightly.backup --prefix jobs | drystone import --merge
+  drystone export nightly.backup --name jobs | drystone import --merge
   echo '{"type":"key","name":"color","value":"red"}' | drystone import`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
@@ -50,7 +50,7 @@ time: it resumes, and writes nothing twice. --timeout applies to each batch.`,
 			"put items below existing ones; keep existing keys, members and TTLs"),
 	}
 	c.MarkFlagsMutuallyExclusive("replace", "skip-existing", "merge")
-	f.BoolVar(&o.DryRun, "dry-run", false, "only check the input, and count what would be imported")
+	f.BoolVar(&o.DryRun, "dry-run", false, "only check the input, and show what would be imported")
 	f.BoolVar(&o.Restart, "restart", false, "start over instead of resuming an interrupted import")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		for mode, given := range modes {
@@ -96,7 +96,7 @@ func runImport(g *command.Globals, c *cobra.Command, in io.Reader, o client.Impo
 		return cause
 	})
 	if cause != nil {
-		return importFailure(cause, err, result.Partial, g.JSON)
+		return importFailure(cause, err, result.Partial, !isRegular(file), g.JSON)
 	} else if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (p *importProgress) stop() {
 
 // importFailure adds to an error what was imported, and how to go on.
 // explained is the error as Globals.Call returns it.
-func importFailure(err, explained error, partial, asJSON bool) error {
+func importFailure(err, explained error, partial, piped, asJSON bool) error {
 	f, code, line := command.Errorf("%v", err), "bad_request", uint64(0)
 	request, isRequest := errors.AsType[*client.Error](err)
 	if input, ok := errors.AsType[*client.ImportError](err); ok {
@@ -189,6 +189,11 @@ func importFailure(err, explained error, partial, asJSON bool) error {
 		f.Status, outcome = command.ExitUnknown, client.OutcomeUnknown
 		effect = "The import is incomplete. Run it again with the same input: it resumes, and writes " +
 			"nothing twice."
+		if piped {
+			effect += "\nA new export of a running cluster, or without --before, is NOT the same input. " +
+				"Save that\nto a file, and import it with --replace: the other flags would leave a stack " +
+				"doubled or cut."
+		}
 	}
 	if f.Next = strings.TrimSpace(effect + "\n" + f.Next); asJSON {
 		text, _ := json.Marshal(struct {
@@ -224,6 +229,12 @@ func formatImport(r *client.ImportResult, o *client.ImportOptions) string {
 	}
 	if r.Skipped > 0 {
 		text += "; skipped " + words.Plural(int(r.Skipped), "existing name")
+	}
+	for _, object := range r.Changed {
+		text += fmt.Sprintf("\n  %s %s", o.Mode, object)
+	}
+	if more := int(r.Replaced+r.Merged) - len(r.Changed); more > 0 && len(r.Changed) > 0 {
+		text += fmt.Sprintf("\n  and %d more", more)
 	}
 	if r.Conflicts > 0 {
 		reason := "has another type, or is a decision with another value"

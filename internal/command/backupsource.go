@@ -65,6 +65,9 @@ func sourceFailure(path string, err error) *Failure {
 			"subfolder of another node."
 	case errors.Is(err, backup.ErrNewerFormat):
 		f = Errorf("%v", err).WithNext("Use that release, or a later one.")
+	case errors.Is(err, backup.ErrExport):
+		f = Errorf("%s is an export, not a backup", path).
+			WithNext("Read it into a running cluster with `drystone import`.")
 	case errors.Is(err, backup.ErrLogFile):
 		f = Errorf("%v", err).WithNext("Give the whole subfolder that it belongs to.")
 	case errors.Is(err, storage.ErrNoData):

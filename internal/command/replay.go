@@ -17,6 +17,8 @@ import (
 // replayGCPercent trades time for memory, because a replay often runs beside a node.
 const replayGCPercent = 40
 
+const backupDelay = "A write takes up to 5 s to reach a continuous backup."
+
 // ViewSource builds in memory the state that restore would give for a source and the command's flag
 // --before, and returns its statemachine.Traits.View. It writes no file. The error is a *Failure.
 func (g *Globals) ViewSource(c *cobra.Command, path string) (view any, _ error) {
@@ -44,8 +46,7 @@ func (g *Globals) ViewSource(c *cobra.Command, path string) (view any, _ error) 
 	}
 	if selection.LeftOut == 0 && r.before != "" {
 		c.PrintErrf("warning: left out nothing: %s ends before %s, at %s.\nCheck the index, or the time "+
-			"and its zone. A write takes up to 5 s to reach a continuous backup.\n", r.source, r.before,
-			formatPosition(selection.Last))
+			"and its zone. %s\n", r.source, r.before, formatPosition(selection.Last), backupDelay)
 	} else if selection.LeftOut == 0 && source.Torn != nil {
 		c.PrintErrln(formatTornTail(source))
 	}
@@ -63,6 +64,11 @@ func (r *restoration) replay(
 	selection, err := source.Select(before)
 	if err != nil {
 		return nil, err
+	}
+	// In a pipe to import, a warning about a mistyped index would come after the writes.
+	if before.Index > selection.Last.Index+1 {
+		return nil, Errorf("%s does not reach index %d: it ends at %s", r.source, before.Index,
+			formatPosition(selection.Last)).WithNext("Check the index. %s", backupDelay)
 	}
 	return selection, host.ApplySource(selection.Source, state)
 }

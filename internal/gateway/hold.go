@@ -7,13 +7,14 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
 // This file explains serve --hold-upgrades to operators and clients. The hold itself is in the
 // handshake; see wire.FeatureHold.
 
 // warnOfHold adds a warning to the status of a node that runs with the flag.
-func warnOfHold(s *api.Status) {
+func (g *Gateway) warnOfHold(s *api.Status) {
 	switch {
 	case !slices.Contains(s.HeldBy, s.NodeID):
 	case s.ClusterVersion > api.HeldVersion:
@@ -21,9 +22,16 @@ func warnOfHold(s *api.Status) {
 			"already has version %d, which the previous release cannot read. Remove the flag. To roll "+
 			"back, restore a backup from before the upgrade", s.ClusterVersion))
 	case s.StaleMs != api.NeverHeardMs: // until it has caught up, it may still find a higher version
+		condition := ""
+		for _, c := range g.tokens.Load().known {
+			if c.principal.Role == operation.BackupAgent {
+				condition = " once you remove the tokens with the role backup"
+			}
+		}
 		s.Warn(warning.UpgradesHeld, fmt.Sprintf("upgrades are held at cluster version %d by "+
-			"--hold-upgrades, so a rollback to the previous release is possible, and newer features are "+
-			"refused. To finish the upgrade, restart each node without the flag", api.HeldVersion))
+			"--hold-upgrades, so a rollback to the previous release is possible%s, and newer features are "+
+			"refused. To finish the upgrade, restart each node without the flag", api.HeldVersion,
+			condition))
 	}
 }
 

@@ -72,7 +72,7 @@ func (g *Gateway) complete(s *api.Status) {
 	if app.Status != nil {
 		s.Application = app.Status()
 	}
-	warnOfHold(s)
+	g.warnOfHold(s)
 	if s.Advice != "" {
 		s.Warn(warning.LargePlainCollection, s.Advice)
 	}

@@ -103,6 +103,9 @@ func (e *DamageError) Error() string {
 	return fmt.Sprintf("%s is %s at offset %d: %s", e.File, problem, e.Offset, e.Detail)
 }
 
+// ErrExport means that a file has the JSON lines of an export.
+var ErrExport = errors.New("it is an export, not a backup")
+
 // ErrNewerFormat means that a file is intact, but has a format version of a later release.
 var ErrNewerFormat = errors.New("a newer release wrote this backup")
 
@@ -199,6 +202,8 @@ func newDecoder(from io.Reader, file string) (*decoder, error) {
 	switch {
 	case err != nil && err != io.EOF:
 		return nil, err
+	case string(got) == `{"format":"drystone export"`[:len(magic)]:
+		return nil, ErrExport
 	case string(got) != magic[:len(got)]:
 		return nil, d.damaged("it does not begin like a drystone backup%s", guessContent(got))
 	case err != nil:

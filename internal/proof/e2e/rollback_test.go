@@ -174,3 +174,17 @@ func TestHoldUpgradesInOptions(t *testing.T) {
 		return s.ClusterVersion == api.HeldVersion && strings.Contains(s.Warning, holdFlag)
 	})
 }
+
+func TestHoldWarnsOfBackupTokens(t *testing.T) {
+	t.Parallel()
+	tokens := filepath.Join(t.TempDir(), "tokens")
+	out, exit := runProgram(t, "token", "add", "nightly", "--role", "backup", "--tokens", tokens)
+	if exit != 0 {
+		t.Fatal(out)
+	}
+	flags := []string{holdFlag, "--tokens", tokens, "--allow-plain"}
+	n := proc.Start(t, proc.Options{Nodes: 1, Flags: flags}).Node(1)
+	waitFor(t, "the warning", func() bool {
+		return strings.Contains(now(t, n).Warning, "remove the tokens with the role backup")
+	})
+}

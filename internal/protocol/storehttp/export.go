@@ -1,6 +1,7 @@
 package storehttp
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -57,7 +58,10 @@ func (c *exportContent) WriteTo(to io.Writer) (int64, error) {
 }
 
 func readExportFilter(x *web.Exchange) (f export.Filter, ok bool) {
-	p, _ := x.Parameters("prefix", "type", "db")
+	p, _ := x.Parameters("prefix", "name", "type", "db")
+	if f.Name = p.Text("name"); p.Has("name") && f.Name == "" {
+		p.Failf("The parameter name is empty.")
+	}
 	if f.Type = p.Text("type"); p.Has("type") && !slices.Contains(export.TypeNames(), f.Type) {
 		p.Failf("The parameter type is %s; it must be one of %s.", words.Quote(f.Type),
 			strings.Join(export.TypeNames(), ", "))
@@ -66,7 +70,7 @@ func readExportFilter(x *web.Exchange) (f export.Filter, ok bool) {
 		f.Database = new(int(p.Number("db", 0, 0, operation.Databases-1)))
 	}
 	var e *gateway.Error
-	f.Prefix, e = x.Call.AuthorizePrefix(p.Text("prefix"))
+	f.Prefix, e = x.Call.AuthorizePrefix(cmp.Or(p.Text("prefix"), f.Name))
 	return f, p.OK() && x.Check(e)
 }
 

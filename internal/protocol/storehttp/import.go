@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"math"
 	"net/http"
@@ -65,6 +66,8 @@ func serveImport(x *web.Exchange, o *execution.Operation) {
 	for i, outcome := range importOutcomes {
 		body = fmt.Appendf(body, "%q:%d,", outcome, r.Counts[i])
 	}
+	changed, _ := json.Marshal(slices.DeleteFunc(r.Changed[:], func(n uint64) bool { return n == 0 }))
+	body = fmt.Appendf(body, `"changed":%s,`, changed)
 	body = fmt.Appendf(body, `"max_value_bytes":%d,"token_prefix":%q}`+"\n", r.MaxValueBytes,
 		base64.StdEncoding.EncodeToString([]byte(x.Call.Principal().Prefix)))
 	x.Send(http.StatusOK, web.JSONType, body)
@@ -117,6 +120,8 @@ func describeImport(d *openapi.Document) {
 		importOutcomes...) {
 		result.Properties.Set(name, openapi.SchemaRef("Count"))
 	}
+	result.Properties.Set("changed",
+		openapi.Schema{Type: "array", Items: new(openapi.SchemaRef("Count"))})
 	result.Properties.Set("finished", booleanSchema)
 	result.Properties.Set("mode", openapi.Schema{Enum: importModes})
 	result.Properties.Set("token_prefix", openapi.Schema{Type: "string", Description: "In base64."})

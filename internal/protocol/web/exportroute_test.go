@@ -24,7 +24,8 @@ func TestExportFilters(t *testing.T) {
 	for _, c := range [][3]string{
 		{"root", "", "mail shop.a shop.b zoo shop.s"}, {"root", "type=stack&db=0", "shop.s"},
 		{"root", "db=1", ""}, {"shop", "", "shop.a shop.b shop.s"}, {"shop", "prefix=shop.b", "shop.b"},
-		{"shop", "prefix=s&type=key", "shop.a shop.b"},
+		{"shop", "prefix=s&type=key", "shop.a shop.b"}, {"shop", "name=shop.b", "shop.b"},
+		{"shop", "name=s", ""}, {"shop", "prefix=shop.&name=zoo", ""}, {"shop", "prefix=s&name=mail", ""},
 	} {
 		a := f.call("GET", "/v1/export?"+c[1], nil, as(c[0])...)
 		var names []string

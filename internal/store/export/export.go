@@ -26,6 +26,7 @@ type Moment struct {
 // Filter selects objects. The zero value selects all.
 type Filter struct {
 	Prefix   string
+	Name     string // the whole name, or ""
 	Type     string // one of TypeNames, or ""
 	Database *int
 }
@@ -89,8 +90,8 @@ func (x *exporter) writeDatabase(f *Filter) {
 		if f.Type != "" && f.Type != t.name {
 			continue
 		}
-		for o = range x.data.From(t.of, f.Prefix) {
-			if x.failed || !strings.HasPrefix(o.Name, f.Prefix) {
+		for o = range x.data.From(t.of, max(f.Prefix, f.Name)) {
+			if x.failed || !strings.HasPrefix(o.Name, f.Prefix) || f.Name != "" && o.Name != f.Name {
 				break
 			}
 			if x.data.Expired(o.Expires) {

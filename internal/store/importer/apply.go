@@ -33,6 +33,7 @@ func check(x *execution.Execution, ctx *statemachine.Context, b Batch) execution
 	if clear(r.Counts[:]); b.Action == Restart {
 		r.Position = 0
 	}
+	changed := r.Changed[:]
 	for p := range b.parts {
 		if number++; r.Finished || p.continues || b.From+number <= r.Position {
 			continue
@@ -42,6 +43,8 @@ func check(x *execution.Execution, ctx *statemachine.Context, b Batch) execution
 		outcome := b.Mode.outcome(&p, &o)
 		if r.Counts[outcome]++; outcome == Conflicting {
 			r.Conflict = cmp.Or(r.Conflict, number)
+		} else if (outcome == Replaced || outcome == Merged) && len(changed) > 0 {
+			changed[0], changed = number, changed[1:]
 		}
 	}
 	return r.reply()

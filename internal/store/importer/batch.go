@@ -151,6 +151,9 @@ type Result struct {
 	// is the first whose name exists, and the batch has stopped there.
 	Conflict      uint64
 	MaxValueBytes uint64 // the setting
+	// Changed numbers the first parts that would be Replaced or Merged, and is filled up with 0. Only
+	// Check sets it.
+	Changed [10]uint64
 }
 
 // Record is its encoding.
@@ -160,6 +163,9 @@ func (t *Result) Record(r *codec.Record) {
 	r.Uvarint(&t.Op)
 	r.Uvarint(&t.Conflict)
 	r.Uvarint(&t.MaxValueBytes)
+	for i := range t.Changed {
+		r.Uvarint(&t.Changed[i])
+	}
 }
 
 func (t *Result) reply() execution.Reply {
