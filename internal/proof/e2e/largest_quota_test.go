@@ -76,7 +76,8 @@ func TestLargestAtTheQuota(t *testing.T) {
 	}
 
 	overRESP := map[string]string{
-		"publish": "PUBLISH new v",
+		"publish": "PUBLISH new v", "loadScript": "SCRIPT LOAD return", "flushScripts": "SCRIPT FLUSH",
+		"eval": "EVAL redis.call('lpop',KEYS[1])redis.call('set',KEYS[2],ARGV[1]) 2 jobs new new",
 
 		"push": "LPUSH new v", "pop": "LPOP jobs", "putKey": "SET new v", "deleteKey": "DEL new",
 		"incrKey": "INCR new", "decide": "DECIDE new v", "setKey": "GETSET new v",
