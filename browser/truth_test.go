@@ -83,10 +83,10 @@ func TestOutageOnTimeline(t *testing.T) { // not parallel: it compares times
 	next := c.WaitLeader()
 	term := next.WaitStatus("a status", func(api.Status) bool { return true }).Term
 	line := regexp.MustCompile(`(?m)^(\S+ \S+) INF .* leader term=` + strconv.FormatUint(term, 10))
+	next.WaitStatus("the election in the log", func(api.Status) bool {
+		return line.MatchString(next.Log())
+	})
 	logged := line.FindStringSubmatch(next.Log())
-	if logged == nil {
-		t.Fatalf("no election in the log:\n%s", next.Log())
-	}
 	elected := must(time.ParseInLocation("2006-01-02 15:04:05.000", logged[1], time.Local))(t)
 
 	p.wait("band of the next leader", fmt.Sprintf(

@@ -58,7 +58,8 @@ func TestMembersLimitOnlyWrites(t *testing.T) {
 		}
 	}
 	r.do("SADD", "long", strings.Repeat("a", 100_000))
-	r.run("SSCAN long 0 MATCH *"+strings.Repeat("a", 1000)+"b", "-ERR …too much…")
+	// Ranges use up the steps fastest, which matters with the race detector.
+	r.run("SSCAN long 0 MATCH *["+strings.Repeat("a-a", 500)+"]b", "-ERR …too much…")
 }
 
 // A pipeline's request ends before a step that touches many members. The client does not notice.
