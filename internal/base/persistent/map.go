@@ -41,7 +41,10 @@ func (m *Map[K, V]) Get(k K) (V, bool) {
 }
 
 // Set gives k the value v.
-func (m *Map[K, V]) Set(k K, v V) {
+func (m *Map[K, V]) Set(k K, v V) { m.Swap(k, v) }
+
+// Swap is like Set, and returns the value that k had, and whether it had one.
+func (m *Map[K, V]) Swap(k K, v V) (old V, found bool) {
 	if m.root == nil {
 		m.root = &node[K, V]{epoch: m.epoch}
 	}
@@ -60,8 +63,8 @@ func (m *Map[K, V]) Set(k K, v V) {
 			i, found = slices.BinarySearch(n.keys, k)
 		}
 		if found {
-			n.values[i] = v
-			return
+			old, n.values[i] = n.values[i], v
+			return old, true
 		}
 		if n.leaf() {
 			n.keys = slices.Insert(n.keys, i, k)
@@ -70,7 +73,7 @@ func (m *Map[K, V]) Set(k K, v V) {
 			for _, n := range above[:depth+1] {
 				n.size++
 			}
-			return
+			return old, false
 		}
 		n.kids[i] = m.owned(n.kids[i])
 		n = n.kids[i]
@@ -79,9 +82,15 @@ func (m *Map[K, V]) Set(k K, v V) {
 
 // Delete removes k and reports whether it was there.
 func (m *Map[K, V]) Delete(k K) bool {
+	_, found := m.Take(k)
+	return found
+}
+
+// Take is like Delete, and also returns the value that k had.
+func (m *Map[K, V]) Take(k K) (old V, found bool) {
 	// Looked up first: a miss must not copy nodes.
-	if _, found := m.Get(k); !found {
-		return false
+	if old, found = m.Get(k); !found {
+		return old, false
 	}
 	m.root = m.owned(m.root)
 	m.remove(m.root, k)
@@ -93,7 +102,7 @@ func (m *Map[K, V]) Delete(k K) bool {
 			m.root = m.root.kids[0]
 		}
 	}
-	return true
+	return old, true
 }
 
 // Min returns the lowest key with its value, and whether there is one.

@@ -36,11 +36,14 @@ func (m *Map[K, V]) owned(n *node[K, V]) *node[K, V] {
 	return &node[K, V]{
 		epoch:  m.epoch,
 		size:   n.size,
-		keys:   slices.Clone(n.keys),
-		values: slices.Clone(n.values),
+		keys:   cloneForInsert(n.keys),
+		values: cloneForInsert(n.values),
 		kids:   slices.Clone(n.kids),
 	}
 }
+
+// cloneForInsert returns a copy that the insertion which often follows need not copy again.
+func cloneForInsert[T any](s []T) []T { return append(make([]T, 0, len(s)+1), s...) }
 
 // count sets the size of n by those of its kids.
 func (n *node[K, V]) count() {

@@ -43,10 +43,9 @@ func (e *Editor) bury(name string) {
 func (k *Keyspace) setDeletion(bucket, op uint64) {
 	d, seed := &k.deletions, statemachine.Mix(deletionSeed, bucket)
 	d.hash += statemachine.Mix(seed, op)
-	if old, found := d.ops.Get(bucket); found {
+	if old, found := d.ops.Swap(bucket, op); found {
 		d.hash -= statemachine.Mix(seed, old)
 	}
-	d.ops.Set(bucket, op)
 	k.tracked = true
 }
 
