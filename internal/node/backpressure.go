@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
 )
 
 // maxWriteDelay bounds the delay of a write, and so does a quarter of its timeout.
@@ -13,12 +14,14 @@ const maxWriteDelay = time.Second
 
 // backpressure delays writes before the log; see host.Snapshots.ShouldDelayWrites.
 type backpressure struct {
-	released atomic.Pointer[chan struct{}] // nil while writes are not delayed
+	released      atomic.Pointer[chan struct{}] // nil while writes are not delayed
+	delaysEntries atomic.Bool                   // host.Snapshots.ShouldDelayEntries
 }
 
-// set begins or ends the delay. Calls must not overlap.
-func (b *backpressure) set(delay bool) {
-	switch released := b.released.Load(); {
+// update begins or ends the delays. Calls must not overlap.
+func (b *backpressure) update(s *host.Snapshots) {
+	b.delaysEntries.Store(s.ShouldDelayEntries())
+	switch delay, released := s.ShouldDelayWrites(), b.released.Load(); {
 	case delay && released == nil:
 		b.released.Store(new(make(chan struct{})))
 	case !delay && released != nil:

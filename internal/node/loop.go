@@ -82,6 +82,7 @@ func (n *member) turn(ticked bool) {
 	}
 	l := &n.loop
 	l.events = n.inbox.take(l.events, false)
+	l.events.SnapshotBehind = n.backpressure.delaysEntries.Load()
 	if l.events.Ticked = ticked; ticked {
 		l.events.Calendar = uint64(max(0, time.Now().UnixMilli()))
 		l.events.Applying = n.applier.current.Load()

@@ -29,7 +29,7 @@ func (a *applier) snapshotIfDue() {
 			s.Damaged()
 		}
 		due = s.Begin(n.now(), a.Applied, space)
-		n.backpressure.set(s.ShouldDelayWrites())
+		n.backpressure.update(s)
 	})
 	if !due {
 		return
@@ -55,10 +55,10 @@ func (a *applier) snapshotIfDue() {
 		space := n.diskSpace()
 		a.snapshots.with(func(s *host.Snapshots) {
 			s.End(n.now(), size, err != nil, space)
-			n.backpressure.set(false)
+			n.backpressure.update(s)
 		})
-		if a.traits.Measure != nil {
-			a.wake() // a measurement may have waited
+		if a.traits.Measure != nil || err == nil {
+			defer a.wake() // a measurement or the next snapshot may have waited
 		}
 		if err == nil && a.traits.External != nil {
 			a.call(func() {
@@ -78,7 +78,7 @@ func (a *applier) snapshotIfDue() {
 func (a *applier) shouldYield(written int64) (yield bool) {
 	a.snapshots.with(func(s *host.Snapshots) {
 		yield = s.ShouldYield(a.node.now(), written)
-		a.node.backpressure.set(s.ShouldDelayWrites())
+		a.node.backpressure.update(s)
 	})
 	return yield
 }

@@ -75,7 +75,7 @@
 //	callers, waiting, queue           clients' requests; the steps of a waiter; the wait queues
 //	writer, applier                   group commit; applying entries and answering queries
 //	snapshots, shipper, catchup       when to take, send and compact behind a snapshot
-//	guard, space                      messages that must not reach Raft; a full disk
+//	guard, backlog, space             messages that must not reach Raft; a full disk
 //	membership, contacts, joining     identity, handshakes, forming and joining a cluster
 //	startup, repair                   checking the directory; quarantine and self-repair
 //	admin, execution, upkeep          membership changes: relayed, executed, begun by the leader

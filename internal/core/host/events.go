@@ -25,6 +25,8 @@ type Events struct {
 	Ticked    bool
 	Calendar  uint64 // with Ticked: what the node's shows, in ms since 1970
 	Applying  uint64 // with Ticked: see replica.Replica.SetApplying
+
+	SnapshotBehind bool // Snapshots.ShouldDelayEntries
 }
 
 // Received is what a peer sent in one piece.

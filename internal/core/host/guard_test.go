@@ -109,3 +109,34 @@ func TestMayStepFromAFormerLeader(t *testing.T) {
 		t.Error(h.Err())
 	}
 }
+
+// A follower takes no entries while committed ones fill its memory, or its snapshot is behind.
+func TestFollowerBackpressure(t *testing.T) {
+	h := follower(t)
+	h.config.MemoryBytes = unappliedMemoryShare << 20
+	message := func(b raft.Body) raft.Message { return raft.Message{From: 2, To: 1, Term: 3, Body: b} }
+	expect := func(when string, want bool) {
+		s := h.replica.Status()
+		if h.mayStep(&s, new(message(entry(7, 3, "x")))) != want ||
+			!h.mayStep(&s, new(message(raft.AppendEntries{}))) {
+			t.Errorf("%s: want %v", when, want)
+		}
+	}
+	large := entry(6, 3, string(make([]byte, 2<<20)))
+	large.PrevLogIndex, large.PrevLogTerm = 5, 3
+	h.replica.Engine().Step(message(large))
+	fx, _ := h.Ready(0)
+	expect("the commit may need the next entry", true)
+	h.replica.Engine().Step(message(raft.Heartbeat{Commit: 6}))
+	h.Handle(0, &Events{Persisted: fx.Append.Seq})
+	h.Ready(0)
+	expect("the applier is behind", false)
+	var done Applied
+	for i := range uint64(6) {
+		done.Entries = append(done.Entries, statemachine.EntryDone{Index: i + 1, Term: 3})
+	}
+	h.Handle(0, &Events{Applied: []Applied{done}, SnapshotBehind: true})
+	expect("the snapshot is behind", false)
+	h.Handle(0, &Events{})
+	expect("both have caught up", true)
+}

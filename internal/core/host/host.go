@@ -23,6 +23,9 @@ type Host struct {
 
 	catchingUp []raft.NodeID // followers for which this leader retains its log
 
+	unapplied      backlog
+	snapshotBehind bool // see Events
+
 	callers    callers
 	admin      admin
 	comparison comparison
@@ -74,7 +77,7 @@ func New(r *replica.Replica, c Config) *Host {
 // Handle takes what happened. now is monotonic, in ms.
 func (h *Host) Handle(now uint64, e *Events) {
 	r := h.replica
-	h.now, h.space = now, e.Space
+	h.now, h.space, h.snapshotBehind = now, e.Space, e.SnapshotBehind
 	r.Advance(now)
 	r.SetSpace(e.Space)
 	if e.Persisted > 0 {
@@ -220,8 +223,12 @@ func (h *Host) reportApplied(a *Applied) {
 		}
 		h.comparison.record(a.Entries[i].Index, a.Entries[i].Hash)
 	}
+	if n := len(a.Entries); n > 0 {
+		h.unapplied.removeUpTo(raft.Index(a.Entries[n-1].Index))
+	}
 	if r := a.Restored; r != nil {
 		h.replica.Restored(r.Point, r.Lookup)
+		h.unapplied.removeUpTo(raft.Index(r.Point.Index))
 		h.setApplied(r.Config)
 		h.comparison.record(r.Point.Index, r.Hash)
 		h.callers.queues.onRestored(r.Point.Index)
@@ -253,6 +260,7 @@ func (h *Host) Ready(now uint64) (Effects, bool) {
 	fx, more := h.replica.Ready()
 	h.takeAnswers(&fx)
 	h.resumeWoken()
+	h.unapplied.add(fx.Append.Entries, entryOverhead)
 	if fx.Append.Snapshot != nil {
 		h.received = fx.Append
 	}

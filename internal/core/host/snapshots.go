@@ -72,9 +72,17 @@ func (s *Snapshots) ShouldYield(now uint64, written int64) bool {
 // ShouldDelayWrites reports whether new writes should wait for the snapshot that is being saved.
 // Until it is done, a write takes memory twice more: in the log, and for the data that it replaces.
 // So while memory is short, the log may grow only an eighth as fast as the snapshot.
-func (s *Snapshots) ShouldDelayWrites() bool {
+func (s *Snapshots) ShouldDelayWrites() bool { return s.outrunBy(s.written/8 + maxLagBytes) }
+
+// ShouldDelayEntries is like ShouldDelayWrites, for the entries that a follower receives. Its bound
+// is higher, because the leader needs a heartbeat or two to resend a dropped entry.
+func (s *Snapshots) ShouldDelayEntries() bool { return s.outrunBy(s.written/8 + s.Heap.Limit/32) }
+
+// outrunBy reports whether memory is short, and more than so many bytes of the log were applied
+// since the snapshot that is being saved.
+func (s *Snapshots) outrunBy(logBytes int64) bool {
 	return s.saving && s.Heap.Counted && s.Heap.Tight() &&
-		s.applied.HeapBytes-s.saved.HeapBytes > s.written/8+maxLagBytes
+		s.applied.HeapBytes-s.saved.HeapBytes > logBytes
 }
 
 // maxBusyTransferRate is how many bytes of a snapshot a busy leader sends in a second.

@@ -189,7 +189,12 @@ func TestSnapshotDelaysWrites(t *testing.T) {
 		expect("the log is ahead", delays)
 		s.ShouldYield(0, 80<<20)
 		expect("the snapshot has caught up", false)
-		s.Begin(0, LogSize{Entries: 3, HeapBytes: 20 << 20}, DiskSpace{})
+		for i, logBytes := range []int64{20 << 20, 200 << 20} {
+			s.Begin(0, LogSize{Entries: int64(3 + i), HeapBytes: logBytes}, DiskSpace{})
+			if want := delays && i > 0; s.ShouldDelayEntries() != want {
+				t.Errorf("%+v, a follower that is %d bytes ahead: want %v", heap, logBytes, want)
+			}
+		}
 		s.End(0, 80<<20, false, DiskSpace{})
 		expect("at the end", false)
 	}

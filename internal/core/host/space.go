@@ -1,8 +1,6 @@
 package host
 
 import (
-	"slices"
-
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -36,8 +34,8 @@ type DiskSpace struct {
 	// Headroom is how many bytes must stay free for a database on the same disk, or 0. The log has
 	// its files preallocated, so the database would fail first, on all nodes at the same command.
 	Headroom int64
-	backlog  []backlogMark // the entries that the database has yet to store; oldest first
-	crowded  bool          // too little is free for the database
+	backlog  backlog // the entries that the database has yet to store
+	crowded  bool    // too little is free for the database
 
 	full      Use       // the uses that found no room the last time
 	refusedAt uint64    // when a received snapshot last found none, in ms
@@ -46,31 +44,11 @@ type DiskSpace struct {
 	left      api.Space // for requests
 }
 
-// backlogMark is the size of the entries of one write, which end at an index.
-type backlogMark struct {
-	last  raft.Index
-	bytes int64
-}
-
-// Appended adds entries to the backlog. Overwritten ones count until their index is applied.
-func (s *DiskSpace) Appended(entries []raft.Entry) {
-	var m backlogMark
-	for i := range entries {
-		m.last, m.bytes = entries[i].Index, m.bytes+int64(len(entries[i].Data))
-	}
-	// Small writes share a mark, so that an applier that hangs does not make the list long.
-	if n := len(s.backlog); n > 0 && s.backlog[n-1].bytes < 1<<20 {
-		last := &s.backlog[n-1]
-		last.last, last.bytes = max(last.last, m.last), last.bytes+m.bytes
-	} else if m.bytes > 0 {
-		s.backlog = append(s.backlog, m)
-	}
-}
+// Appended adds entries to the backlog.
+func (s *DiskSpace) Appended(entries []raft.Entry) { s.backlog.add(entries, 0) }
 
 // Applied removes the entries up to an index from the backlog.
-func (s *DiskSpace) Applied(index raft.Index) {
-	s.backlog = slices.DeleteFunc(s.backlog, func(m backlogMark) bool { return m.last <= index })
-}
+func (s *DiskSpace) Applied(index raft.Index) { s.backlog.removeUpTo(index) }
 
 // Crowded reports whether too little of the disk is free for the database.
 func (s *DiskSpace) Crowded() bool { return s.crowded }

@@ -1,0 +1,46 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/raft"
+)
+
+// backlog has the sizes of the entries that are appended but not applied, oldest first.
+type backlog []backlogMark
+
+// backlogMark is the size of the entries of one write, which end at an index.
+type backlogMark struct {
+	last  raft.Index
+	bytes int64
+}
+
+// add adds entries, each with an overhead. Overwritten ones count until their index is applied.
+func (b *backlog) add(entries []raft.Entry, overhead int64) {
+	var m backlogMark
+	for i := range entries {
+		m.last, m.bytes = entries[i].Index, m.bytes+int64(len(entries[i].Data))+overhead
+	}
+	// Small writes share a mark, so that an applier that hangs does not make the list long.
+	if n := len(*b); n > 0 && (*b)[n-1].bytes < 1<<20 {
+		last := &(*b)[n-1]
+		last.last, last.bytes = max(last.last, m.last), last.bytes+m.bytes
+	} else if m.bytes > 0 {
+		*b = append(*b, m)
+	}
+}
+
+// removeUpTo removes the entries up to an index.
+func (b *backlog) removeUpTo(index raft.Index) {
+	*b = slices.DeleteFunc(*b, func(m backlogMark) bool { return m.last <= index })
+}
+
+// bytesUpTo returns the size of the entries up to an index, to within about one mark.
+func (b backlog) bytesUpTo(index raft.Index) (bytes int64) {
+	for _, m := range b {
+		if m.last <= index {
+			bytes += m.bytes
+		}
+	}
+	return bytes
+}
