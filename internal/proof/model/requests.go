@@ -86,7 +86,7 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 		l.Version < 5 && l.traits.Bytes(l.Version) >= l.Settings.MaxDataBytes &&
 		!l.traits.ExemptByKind(r.Command):
 		return result, api.CodeNoSpace
-	case !l.roomFor(id):
+	case !l.roomFor(r):
 		return result, api.CodeTableFull
 	}
 	reply, code := l.execute(b, r)

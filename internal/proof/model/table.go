@@ -129,16 +129,18 @@ func (l *Log) keyNeeds(id api.RequestID) uint64 {
 	return need
 }
 
-// roomFor says whether the reply to a request of that name may be stored. With slots an eighth of
-// the room is not for keys.
-func (l *Log) roomFor(id api.RequestID) bool {
-	limit := l.Settings.MaxRequestsBytes
+// roomFor says whether the reply to a request may be stored. With slots an eighth of the room is
+// not for keys, and a quarter is never for keys whose reply may be large.
+func (l *Log) roomFor(r *api.Request) bool {
+	id, limit := r.Identity.RequestID(), l.Settings.MaxRequestsBytes
 	slot, number := l.slotOf(id)
 	switch {
 	case id.Session != 0:
 		return l.room(absent.bytes(), limit)
 	case id.Key == "":
 		return true
+	case number == 0 && r.MaxReply > api.SmallReply:
+		return l.room(l.keyNeeds(id), limit/4*3)
 	case number == 0 && l.Version >= slotsSince:
 		return l.room(l.keyNeeds(id), limit-limit/8)
 	case number == 0:
