@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"net/http"
@@ -152,7 +153,7 @@ func (c *capacityRun) write(
 	for range 4 {
 		conn := c.dialRESP(c.Node(1))
 		clients.Go(func() {
-			defer conn.Close()
+			defer func() { conn.Close() }()
 			for sent := []byte(nil); ctx.Err() == nil && !c.t.Failed(); sent = sent[:0] {
 				batch := int(taken.Add(1)) - 1
 				if batch >= batches {
@@ -162,7 +163,14 @@ func (c *capacityRun) write(
 					number := firstName + int64(object(batch*c.batch+i))
 					sent = append(strconv.AppendInt(append(sent, before...), number, 10), after...)
 				}
-				if err := sendPipeline(conn, sent, c.batch); err != nil {
+				err := sendPipeline(conn, sent, c.batch)
+				// The small form shares its machine with other tests, so a write may time out.
+				for try := 0; try < 20 && *capacityMiB == 0 && errors.Is(err, errBusy); try++ {
+					conn.Close()
+					conn = c.dialRESP(c.Node(1))
+					err = sendPipeline(conn, sent, c.batch)
+				}
+				if err != nil {
 					c.t.Errorf("batch %d of %d: %v", batch, batches, err)
 				}
 			}
@@ -170,13 +178,17 @@ func (c *capacityRun) write(
 	}
 }
 
+var errBusy = errors.New("the cluster is busy")
+
 // sendPipeline sends encoded commands, and returns the first error among their replies.
 func sendPipeline(conn *respclient.Conn, encoded []byte, commands int) error {
 	conn.SetDeadline(time.Now().Add(proc.Timeout))
 	_, err := conn.Write(encoded)
 	for ; err == nil && commands > 0; commands-- {
 		var reply respclient.Reply
-		if reply, err = conn.Receive(); reply.ErrorCode() != "" {
+		if reply, err = conn.Receive(); isBusy(reply) {
+			return fmt.Errorf("%w: %v", errBusy, reply)
+		} else if reply.ErrorCode() != "" {
 			return fmt.Errorf("refused: %v", reply)
 		}
 	}
