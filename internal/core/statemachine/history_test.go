@@ -268,3 +268,21 @@ func TestASnapshotIsTheStateOfItsMoment(t *testing.T) {
 		}
 	})
 }
+
+// Random histories rarely fill the table to where the limit on a key's reply matters.
+func TestModelFillsTheTableAlike(t *testing.T) {
+	for _, maxReply := range []uint64{0, api.SmallReply + 1} {
+		b, _ := openTwo()
+		for i := range uint64(100) {
+			b.Requests = append(b.Requests, api.Request{
+				Serial: 3 + i, Identity: api.Identity{Key: fmt.Sprint("k", i)}, MaxReply: maxReply,
+			})
+		}
+		s := step{raise: api.ClusterVersion, batches: []api.Batch{b}}
+		got := newReplica(t).applyStep(s).Batches[0]
+		want := model.NewLog(&journal{}).Apply(s.stamp, s.raise, s.batches)[0]
+		if !sameDone(want, got) || got.Results[len(got.Results)-1].Code != api.CodeTableFull {
+			t.Errorf("with MaxReply %d: got %v, want %v", maxReply, got, want)
+		}
+	}
+}
