@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/backup"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
@@ -238,17 +239,39 @@ func (c *capacityRun) joinUnderLoad() {
 	n := c.Nodes[len(c.Nodes)-1]
 	n.Start()
 	load.Go(func() { c.rewriteAll(ctx, "c") })
-	for end, poll := time.Now().Add(5*proc.Timeout), time.Tick(100*time.Millisecond); ; <-poll {
-		if s, _ := n.Status(ctx); s.Role == "follower" && s.DataBytes > c.quota/2 {
-			break
-		}
-		if c.alive("while a node joins"); time.Now().After(end) {
-			c.t.Fatalf("the new node has not caught up:\n%s", n.Log())
-		}
-	}
+	c.awaitVoter(n)
 	cancel()
 	load.Wait()
+	c.awaitApplied()
+}
+
+// awaitVoter waits until a node votes, and has loaded the data.
+func (c *capacityRun) awaitVoter(n *proc.Node) {
+	c.await(n, func(s api.Status) bool {
+		return (s.Role == "follower" || s.Role == "leader") && s.DataBytes > c.quota/2
+	})
+}
+
+// awaitApplied waits until all nodes have applied their logs, and have equal states.
+func (c *capacityRun) awaitApplied() {
+	for _, n := range c.Nodes {
+		c.awaitVoter(n)
+		c.await(n, func(s api.Status) bool { return s.Applied == s.LastIndex })
+	}
+	c.WaitReady()
 	waitEqual(c.t, c.URLs())
+}
+
+// await is like WaitStatus, with enough time to load and replay a gigabyte of small keys.
+func (c *capacityRun) await(n *proc.Node, done func(api.Status) bool) {
+	for end, poll := time.Now().Add(10*proc.Timeout), time.Tick(100*time.Millisecond); ; <-poll {
+		if s, err := n.Status(c.t.Context()); err == nil && done(s) {
+			return
+		}
+		if c.alive("while a node catches up"); c.t.Failed() || time.Now().After(end) {
+			c.t.Fatalf("node %d has not caught up", n.ID)
+		}
+	}
 }
 
 func (c *capacityRun) restartAndCompare() {
@@ -259,8 +282,7 @@ func (c *capacityRun) restartAndCompare() {
 	for _, n := range c.Nodes {
 		n.Start()
 	}
-	c.WaitReady()
-	waitEqual(c.t, c.URLs())
+	c.awaitApplied()
 	if after := now(c.t, c.Node(1)).DataBytes; after != before {
 		c.t.Errorf("the data had %d bytes, and has %d after the restart", before, after)
 	}
