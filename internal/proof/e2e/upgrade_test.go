@@ -234,14 +234,14 @@ func startUser(t *testing.T, binary, endpoints, name string) *user {
 // waitMore waits until some more pushes were acknowledged.
 func (u *user) waitMore() {
 	u.t.Helper()
-	patience := time.NewTimer(proc.Timeout)
-	defer patience.Stop()
+	timeout := time.NewTimer(proc.Timeout)
+	defer timeout.Stop()
 	for want := u.pushes() + 20; u.pushes() < want; {
 		select {
 		case <-u.told:
 		case <-u.ended:
 			u.t.Fatalf("the user with the %s client ended: %v", u.name, u.said["failed"])
-		case <-patience.C:
+		case <-timeout.C:
 			u.t.Fatalf("the user with the %s client gets no answers", u.name)
 		}
 	}

@@ -51,8 +51,8 @@ func StartDev(tb testing.TB, binary, dir string, flags ...string) *Dev {
 			tb.Error(err)
 		}
 	})
-	patience := time.NewTimer(Timeout)
-	defer patience.Stop()
+	timeout := time.NewTimer(Timeout)
+	defer timeout.Stop()
 	again := time.NewTicker(poll)
 	defer again.Stop()
 	for !strings.Contains(d.Banner(), "Ctrl-C") { // on the banner's last line
@@ -60,7 +60,7 @@ func StartDev(tb testing.TB, binary, dir string, flags ...string) *Dev {
 		case <-again.C:
 		case <-d.Done():
 			tb.Fatalf("drystone dev has ended: %s", d.Errors())
-		case <-patience.C:
+		case <-timeout.C:
 			tb.Fatalf("drystone dev prints no banner: %s", d.Errors())
 		}
 	}

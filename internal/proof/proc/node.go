@@ -133,11 +133,11 @@ func (n *Node) signal(sig syscall.Signal) {
 // Exited waits until the process has ended, and returns its exit status, -1 after a signal.
 func (n *Node) Exited() int {
 	n.tb.Helper()
-	patience := time.NewTimer(Timeout)
-	defer patience.Stop()
+	timeout := time.NewTimer(Timeout)
+	defer timeout.Stop()
 	select {
 	case <-n.Process.Done():
-	case <-patience.C:
+	case <-timeout.C:
 		n.tb.Fatalf("node %d did not end\n%s", n.ID, n.Log())
 	}
 	var exit *exec.ExitError
