@@ -41,7 +41,7 @@ func (h *Host) mayStep(before *raft.Status, m *raft.Message) bool {
 	switch b := m.Body.(type) {
 	case raft.AppendEntries:
 		switch {
-		case !h.hasRoomFor(b.Entries), len(b.Entries) > 0 && h.isBackedUp(before):
+		case !h.hasRoomFor(b.Entries), len(b.Entries) > 0 && h.mustDelayEntries(before):
 			return false
 		// A former leader's entry may have lost to one of an earlier term (Figure 8).
 		case m.Term >= before.Hard.CurrentTerm && forked(before, b.Entries):
@@ -97,10 +97,10 @@ func (h *Host) hasRoomFor(entries []raft.Entry) bool {
 // unappliedMemoryShare is the fraction of a follower's memory that may wait for its applier.
 const unappliedMemoryShare = 16
 
-// isBackedUp reports whether a follower must take no more entries for now. The log is in memory
+// mustDelayEntries reports whether a follower must drop new entries for now. The log is in memory
 // until it is applied and in a snapshot, and the majority may be faster at both. Neither depends on
 // further entries, so this ends by itself.
-func (h *Host) isBackedUp(s *raft.Status) bool {
+func (h *Host) mustDelayEntries(s *raft.Status) bool {
 	limit := h.config.MemoryBytes / unappliedMemoryShare
 	return h.snapshotBehind || limit > 0 && h.unapplied.bytesUpTo(s.Commit) > limit
 }
