@@ -191,8 +191,8 @@ func importFailure(err, explained error, partial, piped, asJSON bool) error {
 			"nothing twice."
 		if piped {
 			effect += "\nA new export of a running cluster, or without --before, is NOT the same input. " +
-				"Save that\nto a file, and import it with --replace: the other flags would leave a stack " +
-				"doubled or cut."
+				"Save that\nto a file, and import it with --replace, which discards other writes to those " +
+				"names.\nThe other flags would leave a stack doubled or cut."
 		}
 	}
 	if f.Next = strings.TrimSpace(effect + "\n" + f.Next); asJSON {
