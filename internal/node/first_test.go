@@ -178,6 +178,14 @@ func incarnation(id uint64) string { return strings.Repeat(string(rune('0'+id)),
 // haunt starts node 1 of the cluster, and ghosts of all others.
 func (c *cluster) haunt(formed map[uint64]string) map[uint64]*ghost {
 	c.t.Helper()
+	ghosts := c.startGhosts(formed)
+	c.start(1)
+	return ghosts
+}
+
+// startGhosts starts a ghost for each node but node 1.
+func (c *cluster) startGhosts(formed map[uint64]string) map[uint64]*ghost {
+	c.t.Helper()
 	ghosts := map[uint64]*ghost{}
 	for id, config := range c.configs {
 		if id == 1 {
@@ -199,7 +207,6 @@ func (c *cluster) haunt(formed map[uint64]string) map[uint64]*ghost {
 		c.t.Cleanup(tr.Close)
 		g.tr, ghosts[id] = tr, g
 	}
-	c.start(1)
 	return ghosts
 }
 
@@ -277,10 +284,11 @@ func TestDividedStart(t *testing.T) {
 // A refusal is forgotten when the peer takes this node after all.
 func TestRefusalEnds(t *testing.T) {
 	c := newCluster(t, 2)
-	g := c.haunt(nil)[2]
+	g := c.startGhosts(nil)[2]
 	g.change(nil, func() {
 		g.verdict = wire.HelloReply{Code: wire.HelloNotMember, Detail: "for now."}
 	})
+	c.start(1)
 	n := c.nodes[1]
 	eventually(t, "it is refused", func() bool {
 		return strings.HasSuffix(n.status().Reason, "node 2 rejected this node: for now")
@@ -288,5 +296,5 @@ func TestRefusalEnds(t *testing.T) {
 	g.change(map[raft.NodeID]string{1: c.configs[1].Cluster[1]}, func() {
 		g.verdict = wire.HelloReply{}
 	})
-	eventually(t, "it is not", func() bool { return !strings.Contains(n.status().Reason, "refuses") })
+	eventually(t, "it is not", func() bool { return !strings.Contains(n.status().Reason, "rejected") })
 }
