@@ -19,8 +19,9 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
-// otherPatterns has the commands that patterns lacks.
-const otherPatterns = `MULTI; EXEC; DISCARD; WATCH key; ONCE once EXEC; ONCE once INCR key
+// otherPatterns has the commands that patterns lacks. WATCH names a key that always changes later:
+// the commands run concurrently, so another key may change before it on only one of the servers.
+const otherPatterns = `MULTI; EXEC; DISCARD; WATCH watched; ONCE once EXEC; ONCE once INCR key
 DECIDE decision value; FLUSHDB; FLUSHALL; TIME; MEMORY USAGE key; HELLO 3; AUTH secret; RESET; QUIT
 READONLY; READWRITE; CLUSTER INFO; INFO server; CLIENT SETNAME name; CONFIG GET save; FUNCTION FLUSH
 COMMAND COUNT; PUBLISH nobody value; PUBSUB NUMPAT; SUBSCRIBE key; PSUBSCRIBE key; UNSUBSCRIBE
