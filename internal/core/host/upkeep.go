@@ -36,7 +36,7 @@ func (h *Host) tendMembers() {
 		h.drain()
 		return
 	}
-	due := h.promoter.Due(h.replica.Status(), h.now, h.config.Clock)
+	due := h.promoter.Due(h.replica.Status(), h.now, h.config.Clock, h.replica.ReportedAt)
 	switch {
 	case h.changing:
 	case due != 0:

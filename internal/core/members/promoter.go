@@ -3,14 +3,18 @@ package members
 import "github.com/drystone-store/drystone/raft"
 
 // Promoter decides when a learner becomes a voter: it has caught up with the leader's log, and has
-// stayed so for an election timeout (thesis §4.2.1).
+// stayed so for an election timeout (thesis §4.2.1). It must also have reported to the leader
+// since, which shows that it has restored its snapshot. Until then it accepts only as many entries
+// as fit in its memory, and could stall a majority that needs it.
 type Promoter struct {
 	since map[raft.NodeID]uint64 // ms; who has caught up, since when
 }
 
 // Due returns a learner to be promoted now; 0: there is none. A leader calls it at each tick. now
-// is monotonic, in ms.
-func (p *Promoter) Due(s raft.Status, now uint64, c Clock) (due raft.NodeID) {
+// is monotonic, in ms, and so is the time of a member's last report.
+func (p *Promoter) Due(
+	s raft.Status, now uint64, c Clock, reportedAt func(raft.NodeID) uint64,
+) (due raft.NodeID) {
 	before := p.since
 	p.since = nil
 	if s.Role != raft.Leader {
@@ -27,7 +31,7 @@ func (p *Promoter) Due(s raft.Status, now uint64, c Clock) (due raft.NodeID) {
 		if p.since == nil {
 			p.since = make(map[raft.NodeID]uint64)
 		}
-		if p.since[id] = since; due == 0 && now-since >= c.Election {
+		if p.since[id] = since; due == 0 && now-since >= c.Election && reportedAt(id) > since {
 			due = id
 		}
 	}

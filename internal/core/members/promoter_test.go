@@ -21,13 +21,16 @@ func TestPromoter(t *testing.T) {
 		{260, 990, 0}, {270, 990, 4},
 	} {
 		learner.Match = step.match
-		if got := p.Due(s, step.now, clock); got != step.want {
+		if got := p.Due(s, step.now, clock, reported(step.now)); got != step.want {
 			t.Errorf("at %d ms, with %d of %d entries: %d, want %d", step.now, step.match, s.LastIndex,
 				got, step.want)
 		}
 	}
+	if got := p.Due(s, 900, clock, reported(170)); got != 0 {
+		t.Errorf("%d is promoted without a report since it caught up", got)
+	}
 	s.Role = raft.Follower
-	if got := p.Due(s, 1000, clock); got != 0 {
+	if got := p.Due(s, 1000, clock, reported(1000)); got != 0 {
 		t.Errorf("a follower promotes %d", got)
 	}
 }
@@ -42,9 +45,13 @@ func TestPromoterAfterReconnect(t *testing.T) {
 		learner.Match = match
 		var p Promoter
 		clock := Clock{Election: 100, Quiet: 30}
-		p.Due(s, 0, clock)
-		if got := p.Due(s, 100, clock); got != want {
+		p.Due(s, 0, clock, reported(0))
+		if got := p.Due(s, 100, clock, reported(100)); got != want {
 			t.Errorf("with %d of %d entries: %d, want %d", match, s.LastIndex, got, want)
 		}
 	}
+}
+
+func reported(at uint64) func(raft.NodeID) uint64 {
+	return func(raft.NodeID) uint64 { return at }
 }

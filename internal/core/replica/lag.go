@@ -119,6 +119,22 @@ func (r *Replica) PeersBehind() (behind []raft.NodeID) {
 	return behind
 }
 
+// restoresAsLearner reports whether this node has no vote, and has not restored the snapshot that
+// it received. It then sends the leader no api.ReadAsk, which delays its promotion. It cannot
+// report a lag instead, because the cluster version is in that snapshot.
+func (r *Replica) restoresAsLearner() bool {
+	return r.applied < uint64(r.status.SnapshotIndex) && !r.status.Members.IsVoter(r.config.ID)
+}
+
+// ReportedAt returns when a member last sent this leader an api.ReadAsk, in ms, or 0. Each member
+// does so every Config.RetryMs, except for a learner that restores a snapshot.
+func (r *Replica) ReportedAt(id raft.NodeID) uint64 {
+	if r.observe(); r.lead == nil {
+		return 0
+	}
+	return r.lead.peers[id].reportedAt
+}
+
 // deferCampaign drops the pre-vote requests of a node that is behind, so that another node wins.
 func (r *Replica) deferCampaign(send []raft.Message) []raft.Message {
 	if !r.Behind() || r.lag.leaderless*r.config.TickMs >= deferElections*r.config.RetryMs {

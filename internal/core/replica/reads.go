@@ -111,7 +111,7 @@ func (r *Replica) askReads() {
 		q.round.id = 0 // of one for nobody, which is older than they are
 	}
 	due := len(q.round.readers) > 0 || r.now >= q.refreshAt
-	if due && q.round.id == 0 && r.route.leader != 0 && !q.refused {
+	if due && q.round.id == 0 && r.route.leader != 0 && !q.refused && !r.restoresAsLearner() {
 		q.round.id, q.round.askedAt = r.nextReadID(), r.now
 		q.refreshAt = r.now + r.config.RetryMs
 		if r.route.leader == r.config.ID {
