@@ -9,7 +9,7 @@ var (
 		"`max_data_bytes` is more than a quarter of the node's memory (an eighth for a service), "+
 			"which may be full first")
 	MemoryLow = declare("memory_low", advisory,
-		"The live heap takes three quarters of the node's memory (half for a service). "+
+		"The live heap takes two thirds of the node's memory (half for a service). "+
 			"Remove data, or add memory")
 	DeduplicationFilling = declare("deduplication_table_filling", urgent,
 		"The [deduplication table](../reference/requests.md#table-size) is more than half full")

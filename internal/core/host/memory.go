@@ -21,7 +21,7 @@ type Heap struct {
 // rest is for garbage, for what arrives before writes stop, and for a copy of a service's state.
 func (h Heap) MaxLive() int64 {
 	if h.Counted {
-		return h.Limit / 4 * 3
+		return h.Limit / 3 * 2
 	}
 	return h.Limit / 2
 }

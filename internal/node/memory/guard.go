@@ -128,4 +128,4 @@ func (g *Guard) fitCollector() {
 // softLimit returns the size at which the collector runs at the latest. It leaves room for thread
 // stacks and fragmentation, and rises with a live heap that is near it, or the collector would run
 // without a pause.
-func softLimit(limit, live int64) int64 { return min(max(limit/2, live+live/2), limit/10*9) }
+func softLimit(limit, live int64) int64 { return min(max(limit/2, live+live/2), limit/5*4) }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -71,6 +72,25 @@ func TestCapacity(t *testing.T) {
 			c.phase("join", c.joinUnderLoad)
 			c.phase("restart", c.restartAndCompare)
 		})
+	}
+}
+
+// TestThreadStacksLeaveRoom checks that thread stacks take little of ulimit -d, also with cgo, and
+// that the node keeps its ulimit -s.
+func TestThreadStacksLeaveRoom(t *testing.T) {
+	o := steady()
+	o.Nodes, o.Binary = 1, withMemory(t, proc.Binary(t), 512)
+	n := proc.Start(t, o).Node(1)
+	n.WaitStatus("the heap's limit", func(s api.Status) bool { return s.MaxHeapBytes > 0 })
+	if got := now(t, n).MaxHeapBytes >> 20; got < 248 {
+		t.Errorf("the heap is full at %d of 512 MiB", got)
+	}
+	stackLimit := func(pid int) string {
+		limits, _ := os.ReadFile(fmt.Sprintf("/proc/%d/limits", pid))
+		return regexp.MustCompile(`Max stack size +\w+`).FindString(string(limits))
+	}
+	if got, want := stackLimit(n.Pid()), stackLimit(os.Getpid()); got != want || got == "" {
+		t.Errorf("the node has %q, want %q", got, want)
 	}
 }
 

@@ -103,7 +103,7 @@ type limited struct {
 // restart kills all nodes, and starts them under the same limit.
 func (c limited) restart() {
 	for _, n := range c.Nodes {
-		c.t.Logf("node %d had %d MiB at most", n.ID, peakRSS(n))
+		c.t.Logf("node %d had %d MiB at most, and mapped %d", n.ID, peakRSS(n), mappedMiB(n))
 		n.Kill()
 	}
 	for _, n := range c.Nodes {
