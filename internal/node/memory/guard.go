@@ -118,7 +118,7 @@ func (g *Guard) affordsBallast() bool {
 func (g *Guard) fitCollector() {
 	if limit := g.limit.Load(); limit != unlimited {
 		live, _ := heapBytes()
-		if soft := softLimit(limit, live); soft != g.soft {
+		if soft := softLimit(limit, live, mappedBytes()); soft != g.soft {
 			g.soft = soft
 			debug.SetMemoryLimit(soft)
 		}
@@ -127,5 +127,12 @@ func (g *Guard) fitCollector() {
 
 // softLimit returns the size at which the collector runs at the latest. It leaves room for thread
 // stacks and fragmentation, and rises with a live heap that is near it, or the collector would run
-// without a pause.
-func softLimit(limit, live int64) int64 { return min(max(limit/2, live+live/2), limit/5*4) }
+// without a pause. The runtime never unmaps memory, and ulimit -d counts what is mapped. So once
+// fragmentation has used a part of that room, less garbage is allowed.
+func softLimit(limit, live, mapped int64) int64 {
+	garbage := live / 2
+	if mapped > limit/6*5 {
+		garbage = live / 4
+	}
+	return min(max(limit/2, live+garbage), limit/5*4)
+}

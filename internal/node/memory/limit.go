@@ -37,10 +37,15 @@ func (l *limits) lower(total, usable int64) {
 	l.total, l.usable = min(l.total, total), min(l.usable, usable)
 }
 
-func currentLimits() limits {
+// mappedBytes returns how much memory Go's runtime has mapped.
+func mappedBytes() int64 {
 	mapped := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}
 	metrics.Read(mapped)
-	l := limitsIn(os.DirFS("/"), int64(mapped[0].Value.Uint64()))
+	return int64(mapped[0].Value.Uint64())
+}
+
+func currentLimits() limits {
+	l := limitsIn(os.DirFS("/"), mappedBytes())
 	other := min(goLimit, systemMemory())
 	l.lower(other, other)
 	return l

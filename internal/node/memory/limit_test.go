@@ -72,8 +72,11 @@ func TestLimit(t *testing.T) {
 
 func TestSoftLimit(t *testing.T) {
 	for live, want := range map[int64]int64{0: 500, 300: 500, 500: 750, 990: 800} {
-		if got := softLimit(1000, live); got != want {
+		if got := softLimit(1000, live, 800); got != want {
 			t.Errorf("with %d of 1000 live, the soft limit is %d, not %d", live, got, want)
 		}
+	}
+	if got := softLimit(1000, 500, 900); got != 625 {
+		t.Errorf("with a fragmented heap, the soft limit is %d, not 625", got)
 	}
 }
