@@ -98,10 +98,7 @@ func (c *loadClient) stepRESP(in set, number int) history.Step {
 	if c.random.IntN(4) == 0 {
 		return c.collectionStep(in, number)
 	}
-	step := c.step(in, number)
-	for step.Do == history.Reserve {
-		step = c.step(in, number)
-	}
+	step := c.step(in, number, false)
 	if step.Do == history.Put {
 		_, step.Exists = c.expect(step.Key)
 	}
@@ -113,7 +110,7 @@ func (c *loadClient) stepHTTP(in set, number int) history.Step {
 	if c.random.IntN(7) == 0 {
 		return c.jobStep(in, c.value(number))
 	}
-	return c.step(in, number)
+	return c.step(in, number, true)
 }
 
 // value returns the unique value for a step of the current operation.
@@ -122,7 +119,7 @@ func (c *loadClient) value(number int) string {
 }
 
 // step draws an operation on one thing. Of several in one transaction each has a number.
-func (c *loadClient) step(in set, number int) history.Step {
+func (c *loadClient) step(in set, number int, withLeases bool) history.Step {
 	value := c.value(number)
 	do := func(operation string, a history.Args) history.Step {
 		return history.Step{Do: operation, Args: a}
@@ -139,6 +136,8 @@ func (c *loadClient) step(in set, number int) history.Step {
 		return do(history.Push, history.Args{Stack: in.stack(), Values: values})
 	case n < 35:
 		return do(history.Pop, history.Args{Stack: in.stack(), Count: few})
+	case n < 45 && !withLeases:
+		return c.step(in, number, false)
 	case n < 45 && c.leases[in.stack()] > 0:
 		return c.settle(in.stack())
 	case n < 45 && number == 0: // a transaction can reserve one
