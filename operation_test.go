@@ -202,6 +202,30 @@ func TestCallJobQueue(t *testing.T) {
 	}
 }
 
+// lateDeadline is a context that expires a second before the deadline that it reports.
+type lateDeadline struct{ context.Context }
+
+func (c lateDeadline) Deadline() (time.Time, bool) {
+	deadline, ok := c.Context.Deadline()
+	return deadline.Add(time.Second), ok
+}
+
+// On a busy machine, the caller's context may expire before the node's timer ends the wait.
+func TestCallExpiresBeforeTheNodesTimer(t *testing.T) {
+	s := newJobs()
+	n := newCluster(t, 1, func(_ int, o drystone.Options) (*drystone.Node, error) {
+		return s.app.Start(o)
+	}).node(0)
+	_, err := s.left.Call(within(t, time.Minute), n, nil)
+	for timeout := 200 * time.Millisecond; err == nil || errors.Is(err, client.ErrUnknown); {
+		_, err = s.take.Call(lateDeadline{within(t, timeout)}, n, time.Minute)
+		timeout *= 2 // the outcome is unknown if the log is slower
+	}
+	if !errors.Is(err, drystone.ErrNotReady) || !errors.Is(err, context.DeadlineExceeded) {
+		t.Error(err)
+	}
+}
+
 // A program without the application's types calls its operations by name, with its own types.
 func TestCallByName(t *testing.T) {
 	type plan struct {

@@ -238,7 +238,9 @@ func (c *Call) untilDeadline(margin time.Duration) *api.Wait {
 // waitError returns the error for a service's blocking call that ended without being executed. code
 // is the reason that the node gave.
 func (c *Call) waitError(ctx context.Context, code api.Code) *Error {
-	switch {
+	switch waited := code == api.CodeExpired || code == api.CodeMustWait; {
+	case waited && ctx.Err() == context.DeadlineExceeded:
+		// The timer of an in-process caller has fired before the node's.
 	case ctx.Err() != nil:
 		return c.cancelled()
 	case code != api.CodeMustWait:
