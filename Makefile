@@ -95,7 +95,7 @@ fuzz: ## every decoder, FUZZTIME=10s each
 	      $(GO) test -count=1 -run "^$$f$$" $$pkg || exit 1; \
 	  done; done
 
-failover: ## the jobs of BullMQ, asynq and Celery that failovers lose, here and on Redis (Linux), 10 to 20 minutes; ONLY=drystone/asynq
+failover: ## the jobs of BullMQ, asynq and Celery that failovers lose, here and on Redis (Linux), 7 to 20 minutes; ONLY=drystone/asynq
 	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^TestFailover$$/$(ONLY)' -failover.full
 
 bench: ## benchmarks
