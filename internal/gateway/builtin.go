@@ -45,7 +45,7 @@ var (
 	ChangeSettings = &operation.Description{
 		Name: "changeSettings", Route: "PUT /v1/settings", RequestKind: api.SettingsCommand,
 		Idempotent: true, Role: operation.Admin,
-		MinVersion: 3, // before cluster version 3, a change had to replace all settings
+		MinVersion: api.PartialSettingsSince,
 	}
 )
 

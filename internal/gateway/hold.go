@@ -13,36 +13,39 @@ import (
 // This file explains serve --hold-upgrades to operators and clients. The hold itself is in the
 // handshake; see wire.FeatureHold.
 
+// heldVersion returns the version at which the flag keeps the cluster.
+func heldVersion(s *api.Status) uint64 { return max(s.ClusterVersion, api.MinHeldVersion) }
+
 // warnOfHold adds a warning to the status of a node that runs with the flag.
 func (g *Gateway) warnOfHold(s *api.Status) {
 	switch {
 	case !slices.Contains(s.HeldBy, s.NodeID):
-	case s.ClusterVersion > api.HeldVersion:
+	case s.ClusterVersion > api.PreviousVersion:
 		s.Warn(warning.HoldTooLate, fmt.Sprintf("it is too late for --hold-upgrades: the cluster "+
 			"already has version %d, which the previous release cannot read. Remove the flag. To roll "+
 			"back, restore a backup from before the upgrade", s.ClusterVersion))
 	case s.StaleMs != api.NeverHeardMs: // until it has caught up, it may still find a higher version
 		condition := ""
 		for _, c := range g.tokens.Load().known {
-			if c.principal.Role == operation.BackupAgent {
+			if c.principal.Role == operation.BackupAgent && heldVersion(s) < api.BackupRoleSince {
 				condition = " once you remove the tokens with the role backup"
 			}
 		}
 		s.Warn(warning.UpgradesHeld, fmt.Sprintf("upgrades are held at cluster version %d by "+
-			"--hold-upgrades, so a rollback to the previous release is possible%s, and newer features are "+
-			"refused. To finish the upgrade, restart each node without the flag", api.HeldVersion,
-			condition))
+			"--hold-upgrades, so a rollback to release %s is possible%s, and newer features are "+
+			"refused. To finish the upgrade, restart each node without the flag", heldVersion(s),
+			api.ReleaseOf(heldVersion(s)), condition))
 	}
 }
 
 // heldError returns the error for a feature whose cluster version the flag holds back, or nil if
 // it does not.
 func heldError(s *api.Status, feature string, version uint64) *Error {
-	if len(s.HeldBy) == 0 || version <= api.HeldVersion {
+	if len(s.HeldBy) == 0 || version <= heldVersion(s) {
 		return nil
 	}
 	return Errorf(api.CodeNeedsUpgrade, "%s needs cluster version %d, and --hold-upgrades on %s "+
-		"keeps the cluster at version %d.", feature, version, words.Nodes(s.HeldBy), api.HeldVersion).
+		"keeps the cluster at version %d.", feature, version, words.Nodes(s.HeldBy), heldVersion(s)).
 		Advise("Run this release on every node without --hold-upgrades, then retry. After that, the " +
 			"upgrade cannot be rolled back.")
 }

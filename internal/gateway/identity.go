@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // A write with an identity, either an idempotency key or a sequence number in a session, is applied
@@ -57,7 +56,7 @@ func (c *Call) hasIdentity() bool { return c.identity.Key != "" || c.identity.Se
 // unguarded returns the call's write as deduplication compares it; see statemachine.Traits.
 func (c *Call) unguarded() api.Request {
 	r, strip := c.request(), c.Operation.WithoutGuard
-	if strip != nil && c.gateway.hasVersion(statemachine.GuardsSince) {
+	if strip != nil && c.gateway.hasVersion(api.GuardsSince) {
 		if bare := strip(r.Command); bare != nil {
 			r.Command = bare
 		}

@@ -12,7 +12,7 @@ import (
 
 // Three things make a write fail with no_space: data at the quota (max_data_bytes), a full heap and
 // a full disk. The node checks heap and disk. The gateway checks the quota, except for the writes
-// that the store judges in the log by their effect.
+// that the store judges in the log: by their effect, or by their kind before api.JudgedSince.
 //
 // Duplicates are detected in the log, so a write that is kept out of it needs a read for that. If
 // the read fails, the write gets the read's error: clients take no_space as final, and the write
@@ -33,8 +33,8 @@ func (c *Call) checkQuota(ctx context.Context) *Error {
 
 func (c *Call) refusedAtQuota() bool {
 	g, op := c.gateway, c.Operation
-	return g.config.AtQuota != nil && !op.Read && g.config.AtQuota() &&
-		!(op.Judged && g.hasVersion(api.JudgedSince)) && op.Adds(c.Encoded)
+	return g.config.AtQuota != nil && !op.Read && g.config.AtQuota() && !op.Judged &&
+		op.Adds(c.Encoded)
 }
 
 // recoverDuplicate replaces the refusal of a write for lack of space by the stored reply, if the

@@ -84,10 +84,10 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	}
 	awaited := version
 	if c.Operation.Dialect { // during an upgrade, each command of a Redis pipeline would wait in turn
-		awaited = min(version, api.JobsSince-1)
+		awaited = min(version, api.RedisSince)
 	}
 	if len(s.HeldBy) > 0 {
-		awaited = min(awaited, api.HeldVersion)
+		awaited = min(awaited, heldVersion(&s))
 	}
 	for err == nil && s.ClusterVersion < awaited {
 		s, err = g.node.Status(short, s.Applied+1)

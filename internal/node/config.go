@@ -77,7 +77,7 @@ type Config struct {
 	// or Load returns the damage. The command line sets it by default.
 	SelfRepair bool
 
-	// HoldUpgrades keeps the cluster version from rising above api.HeldVersion.
+	// HoldUpgrades keeps the cluster version from rising; see wire.FeatureHold.
 	HoldUpgrades bool
 
 	// ScrubInterval is how often a running node reads its files to find damage.

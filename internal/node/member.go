@@ -156,7 +156,9 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 		Settings:       c.Settings,
 		Lineage:        id.Lineage(),
 		Understands:    func(b *api.Batch) bool { return statemachine.Understands(&traits, b) },
-		Frees:          func(r *api.Request) bool { return statemachine.Frees(&traits, r) },
+		Frees: func(r *api.Request, version uint64) bool {
+			return statemachine.Frees(&traits, r, version)
+		},
 	}, c.Engine.New(c.raftConfig(id), restored.Raft), state.Point(), n.now())
 	n.space.part = host.DiskSpace{
 		Reserve: c.reserveBytes(), Segment: c.SegmentBytes, Headroom: c.headroom(),

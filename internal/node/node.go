@@ -109,7 +109,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		Knows: api.ClusterVersion, Service: c.Service,
 	}
 	if c.HoldUpgrades {
-		hello.Knows, hello.Features = api.HeldVersion, wire.FeatureHold
+		hello.Features = wire.FeatureHold
 	}
 	n.membership = host.Resume(opened, host.MembershipConfig{
 		Hello:   hello,

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/proof/model"
@@ -47,7 +48,7 @@ func inDatabase(database int, argument any) []byte {
 
 func newDatabases(t *testing.T) *redisStore {
 	s := newRedisStore(t)
-	s.ctx.Version = operation.DatabasesSince
+	s.ctx.Version = api.DatabasesSince
 	return s
 }
 

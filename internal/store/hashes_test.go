@@ -13,7 +13,7 @@ import (
 )
 
 func TestQuotaDrainsHashesAndSets(t *testing.T) {
-	s := newStoreOfVersion(t, redis.TypesSince)
+	s := newStoreOfVersion(t, api.TypesSince)
 	job := redis.Typed{Name: "job", Type: keyspace.Hash}
 	todo := redis.Typed{Name: "todo", Type: keyspace.Set}
 	s.do(redis.SetMembers{Typed: job, Elements: values("state", "queued", "tries", "1")})
@@ -46,7 +46,7 @@ func TestQuotaDrainsHashesAndSets(t *testing.T) {
 // BenchmarkMostMembers times the commands on sets that touch redis.MaxMembers members.
 func BenchmarkMostMembers(b *testing.B) {
 	s, set := store.New(), redis.Typed{Name: "set", Type: keyspace.Set}
-	ctx := &statemachine.Context{Version: redis.TypesSince, Settings: api.DefaultSettings()}
+	ctx := &statemachine.Context{Version: api.TypesSince, Settings: api.DefaultSettings()}
 	members := make([][]byte, redis.MaxMembers)
 	for round := range 4 {
 		for i := range members {

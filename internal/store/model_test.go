@@ -22,7 +22,6 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
-	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 func drawName(t *rapid.T) string {
@@ -267,7 +266,7 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			if ctx.Version < api.JobsSince {
 				encoded = withoutJobs(store.WriteOf(encoded), encoded)
 			}
-			if ctx.Version >= redis.Since && drawer.Below(4) < redisShare {
+			if ctx.Version >= api.RedisSince && drawer.Below(4) < redisShare {
 				encoded = drawer.Draw(false)
 			}
 			c := argumentOf(store.WriteOf(encoded), encoded)

@@ -24,7 +24,7 @@ type redisStore struct {
 }
 
 func newRedisStore(t *testing.T) *redisStore {
-	ctx := statemachine.Context{Version: redis.Since, Settings: api.DefaultSettings()}
+	ctx := statemachine.Context{Version: api.RedisSince, Settings: api.DefaultSettings()}
 	return &redisStore{store.New(), t, ctx}
 }
 

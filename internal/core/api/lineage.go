@@ -1,8 +1,5 @@
 package api
 
-// RestoreSince is the cluster version with which a restored cluster begins.
-const RestoreSince = 4
-
 // bootBits is the part of a boot number that counts a node's data directories and starts.
 const bootBits = 46
 

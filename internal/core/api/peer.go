@@ -54,9 +54,3 @@ func (ReadAsk) peerMessage()     {}
 func (ReadAnswer) peerMessage()  {}
 func (AdminAsk) peerMessage()    {}
 func (AdminAnswer) peerMessage() {}
-
-// TimedReadsSince is the cluster version that introduced ReadAnswer.LogTime.
-const TimedReadsSince = 4
-
-// LagSince is the cluster version that introduced ReadAsk.LagMs.
-const LagSince = 5

@@ -2,9 +2,6 @@ package api
 
 import "slices"
 
-// JobsSince is the cluster version that added delayed items, backoff, and reserves of many items.
-const JobsSince = 5
-
 // QueueStats counts the items of all stacks, for the metrics.
 type QueueStats struct {
 	Known bool // false for a service, which has no stacks

@@ -61,17 +61,6 @@ type Request struct {
 	Command  []byte // at most 1 GiB; the machine's own encoding
 }
 
-// MaxReplySince is the cluster version that introduced Request.MaxReply.
-const MaxReplySince = 4
-
-// OwnersSince is the cluster version from which the request IDs that nodes assign belong to a
-// scope, and a scoped retry of an unscoped write gets that write's reply.
-const OwnersSince = 4
-
-// RetryByIDSince is the cluster version from which the node-assigned ID of a write without a key or
-// session works as its idempotency key.
-const RetryByIDSince = 5
-
 // SmallReply is the length in bytes up to which a reply needs no part of a node's byte budget.
 const SmallReply = 32 << 10
 

@@ -12,22 +12,12 @@ import (
 // version 2 no MaxDataBytes, and version 3 no limits of scripts.
 const settingsVersion = 4
 
-// ScriptsSince is the cluster version that introduced scripts, and their settings.
-const ScriptsSince = 5
-
 // The defaults and the bounds of the limits of scripts. A default is in force while its setting is
 // 0, so changing one needs a cluster version.
 const (
 	DefaultScriptSteps, MinScriptSteps, MaxScriptSteps = 20_000_000, 1000, 200_000_000
 	DefaultScriptBytes, MinScriptBytes, MaxScriptBytes = 32 << 20, 64 << 10, 1 << 30
 )
-
-// QuotaSince is the cluster version that introduced Settings.MaxDataBytes.
-const QuotaSince = 4
-
-// JudgedSince is the cluster version from which on the store judges a write at the quota by its
-// effect, and not by its kind.
-const JudgedSince = 5
 
 // Settings change what an entry does, so they are replicated.
 type Settings struct {

@@ -22,9 +22,6 @@ const (
 	// CompareMs is how often a node compares its state with the others'.
 	CompareMs = 30_000
 
-	// compareSince is the cluster version from which all members answer api.AdminHash.
-	compareSince = 4
-
 	// compareAttempts is how many times per interval a node tries, until a comparison has a result.
 	compareAttempts = 10
 
@@ -77,7 +74,7 @@ func (h *Host) compareIfDue() {
 	first := c.next == 0 // the node is still connecting and replaying its log
 	c.next, c.id = h.now+timeoutMs, 0
 	own, known := c.hashAt(c.last)
-	if first || !known || h.draining || h.replica.Version() < compareSince {
+	if first || !known || h.draining || h.replica.Version() < api.CompareSince {
 		return
 	}
 	self := h.replica.Status().ID

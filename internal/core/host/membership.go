@@ -21,6 +21,7 @@ type Membership struct {
 	self     members.Self      // the identity, which is durable, and the configurations
 	next     *storage.Identity // it is being made durable; nil: none is
 	begun    bool              // the node may take part
+	founded  bool              // this process has formed the cluster
 	contacts []*contact
 	first    *storage.Bootstrap // whom it has met, until a cluster has formed
 	joining  *joining           // while it asks to be let into a cluster
@@ -133,6 +134,9 @@ func (m *Membership) Hello() wire.Hello {
 	if m.config.HasPosition && id.Cluster == "" {
 		h.Features |= wire.FeatureDatabase
 	}
+	if h.Features&wire.FeatureHold != 0 {
+		h.Knows, h.MaxVersion = m.knows(), h.Knows
+	}
 	o := id.Origin
 	if m.Quarantined() {
 		h.Features |= wire.FeatureRepair
@@ -172,6 +176,7 @@ func (m *Membership) Saved() {
 // enter makes this node a member. Its connections were accepted when any directory was as good as
 // another. They are made anew, before a word of consensus is said or heard.
 func (m *Membership) enter() {
+	m.founded = m.joining == nil
 	m.first, m.joining, m.self.Asking = nil, nil, false
 	m.self.Applied = members.ConfigurationOf(members.First(m.self.Identity))
 	m.hangUp()
@@ -231,15 +236,27 @@ func (m *Membership) leave(now uint64) {
 	}
 }
 
+// knows returns the version to which this node lets a leader raise the cluster. No leader lowers a
+// version, so api.MinHeldVersion holds every later one too, even before this node has read its log.
+func (m *Membership) knows() uint64 {
+	switch h := &m.config.Hello; {
+	case h.Features&wire.FeatureHold == 0:
+		return h.Knows
+	case (m.founded || m.first != nil && m.joining == nil) && !m.self.Identity.Restored():
+		return api.PreviousVersion
+	}
+	return api.MinHeldVersion
+}
+
 // KnownToAll is the highest cluster version that all members know, learners too.
 func (m *Membership) KnownToAll() uint64 {
 	if m.self.Version >= api.ClusterVersion {
 		return m.self.Version
 	}
 	// A leader that has just removed itself still has to read what it appends.
-	return min(m.config.Hello.Knows, members.KnownToAll(m.self.InForce, func(e members.Entry) uint64 {
+	return min(m.knows(), members.KnownToAll(m.self.InForce, func(e members.Entry) uint64 {
 		if e.Node == m.self.Identity.Node {
-			return m.config.Hello.Knows
+			return m.knows()
 		}
 		if c := m.contact(e.Node); c.trusted && c.connected && c.hello.Incarnation == e.Incarnation {
 			return c.hello.Knows

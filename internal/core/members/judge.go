@@ -73,7 +73,7 @@ func (n Self) Outdated(h wire.Hello) wire.HelloReply {
 	if h.Supports() >= n.Version {
 		return wire.HelloReply{}
 	}
-	return wire.HelloReply{Code: wire.HelloVersion, Detail: outdated(h.Node, h.Knows, n.Version)}
+	return wire.HelloReply{Code: wire.HelloVersion, Detail: outdated(h.Node, h.Supports(), n.Version)}
 }
 
 func outdated(node, knows, needs uint64) string {

@@ -9,8 +9,6 @@ import "github.com/drystone-store/drystone/internal/core/statemachine"
 const (
 	// Databases is the number of databases, which count from 0.
 	Databases = 16
-	// DatabasesSince is the cluster version that added the databases other than 0.
-	DatabasesSince = 5
 
 	databaseMark = 105 | statemachine.DialectBit // no operation may have this kind
 )

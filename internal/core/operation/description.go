@@ -19,8 +19,8 @@ type Description struct {
 	Frees      bool // it adds no data, so it is accepted at the quota, and with a full disk or heap
 	// FreesIf replaces Frees for a write that frees space only with some commands. It may be nil.
 	FreesIf func(command []byte) bool
-	// Judged is true if, from cluster version api.JudgedSince on, the write enters the log even at the
-	// quota, because the state machine judges it by its effect.
+	// Judged is true if the write enters the log even at the quota, because the state machine judges
+	// it: by its effect, or by its kind before api.JudgedSince.
 	Judged bool
 	// ReturnsValues marks a write whose reply may be large, such as a pop. If the reply would exceed
 	// api.Request.MaxReply, the state machine refuses the write and changes nothing.

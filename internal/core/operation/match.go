@@ -25,7 +25,7 @@ const (
 	codePresent
 	codeRevision // codeRevision+n requires revision n
 
-	codeList = math.MaxUint64 // a list of revisions follows; needs cluster version ListVersion
+	codeList = math.MaxUint64 // a list of revisions follows; see api.MatchListsSince
 )
 
 // The preconditions that do not name a revision.
@@ -38,12 +38,9 @@ var (
 // MostRevision is the highest possible revision.
 const MostRevision = 1 << 62
 
-// ListVersion is the first cluster version that supports a Match with a list of revisions.
-const ListVersion = 4
-
 // MatchRevision returns the precondition that an object has one of the given revisions. They are
 // sorted and deduplicated, so that a retry encodes to the same command. A Match with two or more
-// revisions needs cluster version ListVersion.
+// revisions needs cluster version api.MatchListsSince.
 func MatchRevision(ops ...uint64) Match {
 	ops = slices.Compact(slices.Sorted(slices.Values(ops)))
 	switch len(ops) {

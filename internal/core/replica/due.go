@@ -6,9 +6,6 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// dueSince is the cluster version from which on entries may hold calendars, or be for what is due.
-const dueSince = 3
-
 // isDue says whether a leader must append an entry unasked: something is due at a stamp, or would
 // come late by a wrong clock. Its earlier entries may do. A full disk keeps its room for elections.
 func (r *Replica) isDue(stamp uint64) bool {

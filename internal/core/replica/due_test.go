@@ -50,7 +50,7 @@ func timedWorld(t *testing.T, seed uint64) (w *world, l *node) {
 	o.dueMs = 300
 	w = newWorld(t, o)
 	for _, n := range w.nodes {
-		n.replica.Agree(n.replica.Status().Members, dueSince)
+		n.replica.Agree(n.replica.Status().Members, api.ExpirySince)
 	}
 	l = w.elect()
 	w.until(1000, "the settings are applied", func() bool { return l.state.Point().Op > 0 })
@@ -139,8 +139,8 @@ func TestTheCalendarIsCorrected(t *testing.T) {
 	if at := write(year2027); at.Calendar != 0 {
 		t.Errorf("members that do not know calendars get one: %+v", at)
 	}
-	l.replica.Agree(l.replica.Status().Members, dueSince)
-	if at := write(0); at.Version != dueSince || at.Calendar != 0 {
+	l.replica.Agree(l.replica.Status().Members, api.ExpirySince)
+	if at := write(0); at.Version != api.ExpirySince || at.Calendar != 0 {
 		t.Errorf("a leader without a calendar: %+v", at)
 	}
 	first := write(year2027)
@@ -172,7 +172,7 @@ func TestRollingRestartKeepsLogTime(t *testing.T) {
 		o.dueMs = 3_600_000
 		w := newWorld(t, o)
 		for _, n := range w.nodes {
-			n.replica.Agree(n.replica.Status().Members, dueSince)
+			n.replica.Agree(n.replica.Status().Members, api.ExpirySince)
 		}
 		l := w.elect()
 		w.push(l, 0)
@@ -196,7 +196,7 @@ func TestFrequentRestartsKeepLogTime(t *testing.T) {
 	o.dueMs = 30_000
 	w := newWorld(t, o)
 	n := w.elect()
-	n.replica.Agree(n.replica.Status().Members, dueSince)
+	n.replica.Agree(n.replica.Status().Members, api.ExpirySince)
 	w.push(n, 0)
 	w.until(1000, "something will be due", func() bool { return n.state.Point().Due > 0 })
 	for range 13 {

@@ -238,7 +238,7 @@ func (r *Replica) propose() {
 		return
 	}
 	correction := uint64(0)
-	if max(raise, l.raised, r.version) >= dueSince {
+	if max(raise, l.raised, r.version) >= api.ExpirySince {
 		// Each election loses some log time. If the calendar stayed behind by that, a restore to a
 		// wall-clock time would include the writes that came just after it.
 		correction = r.correction(stamp, 0)

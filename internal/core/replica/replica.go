@@ -31,7 +31,7 @@ type Config struct {
 	Understands func(*api.Batch) bool
 
 	// Frees says whether a request may be taken while there is little room on the disks; nil: none.
-	Frees func(*api.Request) bool
+	Frees func(q *api.Request, clusterVersion uint64) bool
 }
 
 // Replica is one node's part in the service. Its methods come from one goroutine; none blocks.

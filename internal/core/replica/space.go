@@ -42,7 +42,7 @@ func (r *Replica) fits(q *api.Request, s api.Space) bool {
 	if s < api.SpaceLow {
 		return s == api.SpaceEnough || len(q.Command) <= s.Largest()
 	}
-	return s == api.SpaceLow && r.config.Frees != nil && r.config.Frees(q)
+	return s == api.SpaceLow && r.config.Frees != nil && r.config.Frees(q, r.version)
 }
 
 // refusePending refuses what was never sent and has no room any more.

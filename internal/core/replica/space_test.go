@@ -123,7 +123,7 @@ func TestLargeRequest(t *testing.T) {
 // TestWhatFrees: where there is little room, what gives some back is taken.
 func TestWhatFrees(t *testing.T) {
 	o := defaults(1, 62)
-	o.config.Frees = func(q *api.Request) bool { return q.Kind == api.MachineCommand }
+	o.config.Frees = func(q *api.Request, _ uint64) bool { return q.Kind == api.MachineCommand }
 	w, l := quiet(t, o)
 	w.fill(api.SpaceLow, l)
 	taken := w.submit(l, 1000)

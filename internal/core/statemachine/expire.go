@@ -1,7 +1,6 @@
 package statemachine
 
-// timedSince is the cluster version from which on all members know that things fall due.
-const timedSince = 3
+import "github.com/drystone-store/drystone/internal/core/api"
 
 // expire lets the machine do what is due, before the requests of an entry. early: see Traits.Dated.
 func (s *State) expire(early bool) {
@@ -20,7 +19,7 @@ func (s *State) expire(early bool) {
 
 // due is when something is due next in the machine; 0: nothing is.
 func (s *State) due() uint64 {
-	if s.traits.Due == nil || s.point.Version < timedSince {
+	if s.traits.Due == nil || s.point.Version < api.ExpirySince {
 		return 0
 	}
 	return s.traits.Due()

@@ -30,14 +30,15 @@ func fingerprintOf(r *api.Request, bilingual bool) fingerprint {
 // fingerprint returns the fingerprint under which a request is looked up and stored.
 func (s *State) fingerprint(r *api.Request) fingerprint {
 	whole := fingerprintOf(r, s.traits.Bilingual)
-	if s.traits.WithoutGuard == nil || s.point.Version < GuardsSince || r.Kind != api.MachineCommand {
+	if s.traits.WithoutGuard == nil || s.point.Version < api.GuardsSince ||
+		r.Kind != api.MachineCommand {
 		return whole
 	}
 	bare := api.Request{Kind: r.Kind, Command: s.traits.WithoutGuard(r.Command)}
 	if bare.Command == nil {
 		return whole
 	}
-	if earlier, _ := s.recall(r, whole); earlier.Outcome == api.Applied { // before GuardsSince
+	if earlier, _ := s.recall(r, whole); earlier.Outcome == api.Applied { // before api.GuardsSince
 		return whole
 	}
 	return fingerprintOf(&bare, s.traits.Bilingual)
@@ -61,7 +62,7 @@ func (s *State) room(need uint64) bool { return s.roomWithin(need, s.settings.Ma
 // and fences, which must go on when others have filled the table with keys.
 func (s *State) keysLimit() uint64 {
 	limit := s.settings.MaxRequestsBytes
-	if s.point.Version >= 2 {
+	if s.point.Version >= api.SlotsSince {
 		limit -= limit / 8
 	}
 	return limit
@@ -69,7 +70,7 @@ func (s *State) keysLimit() uint64 {
 
 // keyNeeds is what another key counts, besides its reply.
 func (s *State) keyNeeds(id keyID) uint64 {
-	if s.point.Version >= 2 {
+	if s.point.Version >= api.SlotsSince {
 		return id.bytes() + keyRowBytes
 	}
 	return id.bytes() + rowBytes
@@ -77,7 +78,7 @@ func (s *State) keyNeeds(id keyID) uint64 {
 
 // keysBytes is what all keys and their replies count.
 func (s *State) keysBytes() uint64 {
-	if s.point.Version >= 2 {
+	if s.point.Version >= api.SlotsSince {
 		return s.keys.bytes - uint64(s.keys.Len())*(rowBytes-keyRowBytes)
 	}
 	return s.keys.bytes

@@ -9,8 +9,6 @@ import "github.com/drystone-store/drystone/internal/core/api"
 //
 // These constants decide what an entry does: changing one needs a cluster version.
 const (
-	meteredSince = 4
-
 	// batchBudget is spent by Context.Cost, and by the long replies of the node's earlier batches
 	// that it has not acknowledged.
 	batchBudget = 32 << 20
@@ -25,7 +23,7 @@ const (
 )
 
 // meters reports whether the costs of the machine's commands are bounded as of this entry.
-func (s *State) meters() bool { return s.traits.Metered && s.point.Version >= meteredSince }
+func (s *State) meters() bool { return s.traits.Metered && s.point.Version >= api.MeteredSince }
 
 // allowance returns Context.Allowance for the next request of the batch, and the code with which
 // the request is refused if it costs more.

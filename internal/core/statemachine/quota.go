@@ -26,10 +26,14 @@ func (s *State) overQuota(r *api.Request) bool {
 		s.settings.AtQuota(bytes) && !s.traits.ExemptByKind(r.Command)
 }
 
-// Frees reports whether a request is accepted while disk space or memory is short.
-func Frees(t *Traits, r *api.Request) bool {
+// Frees reports whether a request is accepted while disk space or memory is short. Before
+// api.JudgedSince, that includes all that the quota exempts, as in release 0.3.
+func Frees(t *Traits, r *api.Request, version uint64) bool {
 	if r.Kind != api.MachineCommand {
 		return r.Kind != api.OpenSession
+	}
+	if version < api.JudgedSince && t.ExemptByKind != nil && t.ExemptByKind(r.Command) {
+		return true
 	}
 	return t.Frees != nil && t.Frees(r.Command)
 }

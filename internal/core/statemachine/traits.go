@@ -101,7 +101,7 @@ type Traits struct {
 	Bilingual bool
 	// WithoutGuard returns a command without its guard, or nil if it has none. A guard is a condition
 	// that the caller reads anew for each attempt, such as the ops of Redis's WATCH. From cluster
-	// version GuardsSince on, deduplication ignores it, so that a retry gets the first reply.
+	// version api.GuardsSince on, deduplication ignores it, so that a retry gets the first reply.
 	WithoutGuard func(cmd []byte) []byte
 
 	// Builtin means that the machine runs no code of a service, which could block for any time. The
@@ -114,9 +114,6 @@ type Traits struct {
 	// External is set if the data is durable in files of the machine's own.
 	External External
 }
-
-// GuardsSince is explained at Traits.WithoutGuard.
-const GuardsSince = 5
 
 // DialectBit is explained at Traits.Bilingual.
 const DialectBit = 0x80

@@ -25,6 +25,7 @@ type Hello struct {
 	Life        uint64 // drawn at each of them: copies of a directory count alike
 	Features    uint64 // a bit each
 	Knows       uint64 // the highest cluster version it knows (api.ClusterVersion); 0 stands for 1
+	MaxVersion  uint64 // with FeatureHold: what Knows would be without the hold; 0 in release 0.4
 	Cluster     string // 32 hex digits; "" while the cluster is not formed
 	Incarnation string // of the data directory; 32 hex digits
 
@@ -55,15 +56,15 @@ const FeatureRepair = 1 << 2
 // database of one. A new cluster with this node would erase that database.
 const FeatureDatabase = 1 << 3
 
-// FeatureHold marks the Hello of a node that runs with --hold-upgrades. Its Knows is one less than
-// it supports, so no leader raises the cluster version beyond that.
+// FeatureHold marks the Hello of a node that runs with --hold-upgrades. Its Knows is less than
+// it supports, so no leader of any release raises the cluster version beyond that.
 const FeatureHold = 1 << 4
 
 // Supports returns the highest cluster version at which the node can take part. A hold that comes
 // after the version was raised must not cost the cluster a member.
 func (h Hello) Supports() uint64 {
 	if h.Features&FeatureHold != 0 {
-		return h.Knows + 1
+		return max(h.MaxVersion, h.Knows+1)
 	}
 	return h.Knows
 }
@@ -112,6 +113,7 @@ const (
 	tagOriginIndex = 10
 	tagOriginTerm  = 11
 	tagService     = 12
+	tagMaxVersion  = 13
 )
 
 // The tagged fields of a HelloReply.
@@ -140,7 +142,8 @@ func EncodeHello(dst []byte, h Hello) []byte {
 	dst = appendTagged(dst, tagOrigin, h.Origin)
 	dst = appendTaggedNumber(dst, tagOriginIndex, h.OriginIndex)
 	dst = appendTaggedNumber(dst, tagOriginTerm, h.OriginTerm)
-	return appendTagged(dst, tagService, h.Service)
+	dst = appendTagged(dst, tagService, h.Service)
+	return appendTaggedNumber(dst, tagMaxVersion, h.MaxVersion)
 }
 
 // appendTaggedNumber appends a tagged u64, unless it is 0.
@@ -194,6 +197,8 @@ func DecodeHello(b []byte) (Hello, error) {
 			h.OriginTerm = c.number(value)
 		case tagService:
 			h.Service = c.text(value)
+		case tagMaxVersion:
+			h.MaxVersion = c.number(value)
 		}
 	}
 	if err := c.err("hello"); err != nil {

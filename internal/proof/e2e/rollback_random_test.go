@@ -65,7 +65,7 @@ func TestRollbackRandom03(t *testing.T) {
 	c := proc.Start(t, proc.Options{Nodes: 2, RESP: true,
 		Env:   []string{"DRYSTONE_HOLD_UPGRADES=true", "DRYSTONE_MAX_SCRIPT_STEPS=7000"},
 		Flags: append([]string{noRepair, "--unsafe-no-fsync"}, small...)})
-	awaitClusterVersion(c, api.HeldVersion)
+	awaitClusterVersion(c, api.MinHeldVersion)
 	r := &randomRequests{t: t, Rand: rand.New(rand.NewPCG(1, 2)),
 		recent: map[string]string{"lease": "1", "id": "none"}}
 	held, other := c.Node(1), c.Node(2)

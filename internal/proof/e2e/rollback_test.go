@@ -64,7 +64,7 @@ func TestRollback03(t *testing.T) {
 	load.run(c, func() {})
 	restartAll(proc.Binary(t), holdFlag)
 	load.run(c, func() { awaitCompaction(t, c) })
-	awaitClusterVersion(c, api.HeldVersion)
+	awaitClusterVersion(c, api.MinHeldVersion)
 
 	// Release 0.3 reads this release's backups, and the directory that it restores.
 	mustCall(t, "PUT", c.Node(1).URL()+"/v1/stacks/held", "held", "")
@@ -128,7 +128,7 @@ func TestHoldUpgrades(t *testing.T) {
 	free.Start()
 	held.Start("--config", config)
 	c.WaitReady()
-	awaitClusterVersion(c, api.HeldVersion)
+	awaitClusterVersion(c, api.PreviousVersion)
 	watched := warningtest.Node{Get: held.Get, Log: held.Log}
 	message := warningtest.Expect(t, warning.UpgradesHeld, watched)
 	waitFor(t, "a healthy status that shows the hold", func() bool {
@@ -171,7 +171,7 @@ func TestHoldUpgradesInOptions(t *testing.T) {
 	waitFor(t, "the held version", func() bool {
 		var s api.Status
 		read(t, "http://"+proc.Loopback(ports[1])+"/v1/status", &s)
-		return s.ClusterVersion == api.HeldVersion && strings.Contains(s.Warning, holdFlag)
+		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, holdFlag)
 	})
 }
 

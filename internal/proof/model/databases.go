@@ -3,6 +3,7 @@ package model
 import (
 	"iter"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
@@ -48,7 +49,7 @@ func (r redisRules) flushAll() execution.Reply {
 
 // database draws a database, mostly 0.
 func (d *RedisDrawer) database() int {
-	if d.Version < operation.DatabasesSince {
+	if d.Version < api.DatabasesSince {
 		return 0
 	}
 	return oneOf(d, 0, 0, 0, 0, 0, 1, 1, operation.Databases-1)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -28,7 +29,7 @@ func (s *Store) Due() uint64 {
 // history that it is compared with has more than keyspace.MaxExpired of them in one entry.
 func (s *Store) Expire(ctx *statemachine.Context) {
 	all := s.dueAnywhere()
-	if ctx.Version >= boundedSince {
+	if ctx.Version >= api.BoundedSince {
 		// By deadline and database; then stacks and keys by name, and leases by stack and number.
 		slices.SortFunc(all, func(a, b dueIn) int {
 			x, y := min(a.lease, 1), min(b.lease, 1)

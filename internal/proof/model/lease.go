@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -67,7 +68,7 @@ func (s *Stack) reserveAs(
 		Item: now.take(c.End), Number: id, Ends: ctx.LogTime + min(c.LeaseMs, 1<<62),
 		Most: c.MaxDeliveries, Backoff: c.Backoff,
 	}
-	if l.returned() && ctx.Version >= boundedSince {
+	if l.returned() && ctx.Version >= api.BoundedSince {
 		place = l.Place
 	}
 	l.Deliveries++
@@ -131,7 +132,7 @@ func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) {
 		}
 		if l.Most == 0 || l.Deliveries < l.Most || there != nil && !isStack || len(dead) > 512 {
 			if c.DelayMs == 0 {
-				now.back(l.Item, ctx.Version >= boundedSince)
+				now.back(l.Item, ctx.Version >= api.BoundedSince)
 			} else {
 				at := keyspace.Schedule{At: ctx.LogTime + min(c.DelayMs, keyspace.MaxDelayMs), ID: lease}
 				now.Delayed = append(now.Delayed, Delayed{Item: l.Item, Schedule: at, Returns: true})

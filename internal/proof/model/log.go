@@ -162,12 +162,9 @@ func (l *Log) finish(batches []api.Batch) (all []Done) {
 	return all
 }
 
-// timedSince is the cluster version from which on things fall due in the machine.
-const timedSince = 3
-
 // Due returns the log time at which something is due next in the machine; 0: nothing is.
 func (l *Log) Due() uint64 {
-	if l.traits.Due == nil || l.Version < timedSince {
+	if l.traits.Due == nil || l.Version < api.ExpirySince {
 		return 0
 	}
 	return l.traits.Due()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -202,7 +203,7 @@ func (r redisRules) describe(name string) execution.Reply {
 
 // Overhead returns what a stack counts towards the quota, besides its name and its items.
 func (s *Stack) Overhead(version uint64) int {
-	if version >= 5 && s.Expires == 0 &&
+	if version >= api.SmallStacksSince && s.Expires == 0 &&
 		(len(s.Items) == 0 || len(s.Items) == 1 && !s.Items[0].InSlot) {
 		return 128
 	}

@@ -33,7 +33,7 @@ func (d *RedisDrawer) Draw(read bool) []byte {
 // operation draws an operation. Pushes are frequent, so that there are lists, and flushes are rare.
 func (d *RedisDrawer) operation() *execution.Operation {
 	o := oneOf(d, redis.Operations.All...)
-	for o.MinVersion > max(d.Version, redis.Since) {
+	for o.MinVersion > max(d.Version, api.RedisSince) {
 		o = oneOf(d, redis.Operations.All...)
 	}
 	if d.Below(5) == 0 || o.Role == operation.Admin && d.Below(4) > 0 {
@@ -151,7 +151,7 @@ func (d *RedisDrawer) exec(readOnly bool) (c redis.Exec) {
 		o := d.operation()
 		if o.Name != "exec" && o.Name != "readExec" && (o.Read || !readOnly) {
 			c.Steps = append(c.Steps, d.encode(o))
-			onMembers = onMembers || o.MinVersion > redis.Since && o.Name != "publish" && !o.Scripted
+			onMembers = onMembers || o.MinVersion > api.RedisSince && o.Name != "publish" && !o.Scripted
 		}
 	}
 	c.Pipelined = !readOnly && c.Watched == nil && d.Below(2) == 0 && !onMembers

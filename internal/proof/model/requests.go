@@ -83,7 +83,7 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 	case r.Try && l.traits.MustWait(r.Command):
 		return result, api.CodeMustWait
 	case r.Kind == api.MachineCommand && l.traits.Bytes != nil && l.Settings.MaxDataBytes > 0 &&
-		l.Version < 5 && l.traits.Bytes(l.Version) >= l.Settings.MaxDataBytes &&
+		l.Version < api.JudgedSince && l.traits.Bytes(l.Version) >= l.Settings.MaxDataBytes &&
 		!l.traits.ExemptByKind(r.Command):
 		return result, api.CodeNoSpace
 	case !l.roomFor(r):
@@ -112,7 +112,7 @@ func (l *Log) same(a, b *api.Request) bool {
 // unguarded returns a request as the table stores it; see statemachine.Traits.WithoutGuard.
 func (l *Log) unguarded(r *api.Request) *api.Request {
 	withoutGuard := l.traits.WithoutGuard
-	if withoutGuard == nil || l.Version < statemachine.GuardsSince || r.Kind != api.MachineCommand {
+	if withoutGuard == nil || l.Version < api.GuardsSince || r.Kind != api.MachineCommand {
 		return r
 	}
 	bare := *r

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -60,7 +61,7 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, execution.R
 		now.Transient = false
 		return now, execution.Reply{Size: s.Size()}
 	case native.Push:
-		if len(c.Values) > native.MaxValues && ctx.Version >= boundedSince {
+		if len(c.Values) > native.MaxValues && ctx.Version >= api.BoundedSince {
 			return s, execution.Reply{Code: execution.TooManyValues}
 		}
 		return s.pushLater(c, ctx)

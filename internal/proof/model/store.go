@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
@@ -38,7 +39,7 @@ func NewStore() *Store {
 
 // change makes a name stand for something else.
 func (s *Store) change(ctx *statemachine.Context, name string, now Thing) {
-	if s.things.set(ctx.Index, name, now); ctx.Version >= redis.Since {
+	if s.things.set(ctx.Index, name, now); ctx.Version >= api.RedisSince {
 		s.changed.set(ctx.Index, name, ctx.Op)
 	}
 }

@@ -74,16 +74,13 @@ func (t *table) removeIf(index uint64, which func(*row) bool) {
 	}
 }
 
-// From cluster version 2 on there are slots, and a key's row counts less than others.
-const (
-	slotsSince = 2
-	lighter    = 112
-)
+// From api.SlotsSince on, a key's row counts this much less than others.
+const lighter = 112
 
 // slotOf reads a key of the form slot:NAME:NUMBER; number 0: it is another one.
 func (m *Moment) slotOf(id api.RequestID) (slot api.RequestID, number uint64) {
 	const name, digits = len("slot:"), len("slot:") + 26 + 1
-	if m.Version < slotsSince || len(id.Key) <= digits || id.Key[:name] != "slot:" ||
+	if m.Version < api.SlotsSince || len(id.Key) <= digits || id.Key[:name] != "slot:" ||
 		id.Key[digits-1] != ':' {
 		return slot, 0
 	}
@@ -103,7 +100,7 @@ func (l *Log) Rows() uint64 {
 // Bytes returns what the rows count that are promised to be stored.
 func (l *Log) Bytes() uint64 {
 	bytes := l.keys.bytes + l.slots.bytes + l.numbers.bytes
-	if l.Version >= slotsSince {
+	if l.Version >= api.SlotsSince {
 		bytes -= lighter * uint64(len(l.keys.rows))
 	}
 	return bytes
@@ -123,7 +120,7 @@ func (l *Log) room(need, limit uint64) bool {
 // keyNeeds is what another key counts.
 func (l *Log) keyNeeds(id api.RequestID) uint64 {
 	need := (&row{id: id}).bytes()
-	if l.Version >= slotsSince {
+	if l.Version >= api.SlotsSince {
 		need -= lighter
 	}
 	return need
@@ -141,7 +138,7 @@ func (l *Log) roomFor(r *api.Request) bool {
 		return true
 	case number == 0 && r.MaxReply > api.SmallReply:
 		return l.room(l.keyNeeds(id), limit/4*3)
-	case number == 0 && l.Version >= slotsSince:
+	case number == 0 && l.Version >= api.SlotsSince:
 		return l.room(l.keyNeeds(id), limit-limit/8)
 	case number == 0:
 		return l.room(l.keyNeeds(id), limit)

@@ -3,14 +3,12 @@ package model
 import (
 	"bytes"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
-
-// boundedSince is the cluster version from which on results and pushes have bounds.
-const boundedSince = 4
 
 // txn does a transaction, and puts everything back if a step of it cannot be done.
 func (s *Store) txn(ctx *statemachine.Context, c native.Txn) execution.Reply {
@@ -34,7 +32,7 @@ func (s *Store) txn(ctx *statemachine.Context, c native.Txn) execution.Reply {
 		for _, row := range r.Rows() {
 			sum += len(row.Name) + len(row.Value)
 		}
-		if sum > execution.MaxReplyBytes && ctx.Version >= boundedSince {
+		if sum > execution.MaxReplyBytes && ctx.Version >= api.BoundedSince {
 			r.Code = execution.ResultsTooLarge
 		}
 		if r.Code != execution.OK {

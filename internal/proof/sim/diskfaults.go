@@ -105,7 +105,9 @@ func (f *flags) reserveBytes() int64 { return max(2*f.segmentBytes, 64<<10) }
 // storeTraits is shared by all runs, so only its functions that need no state may be called.
 var storeTraits = store.New().Traits()
 
-func frees(q *api.Request) bool { return statemachine.Frees(&storeTraits, q) }
+func frees(q *api.Request, version uint64) bool {
+	return statemachine.Frees(&storeTraits, q, version)
+}
 
 // fared takes how one use of the disk has, and tells the loop how much room is left. It returns
 // whether the disk was full, and whether the process has ended.

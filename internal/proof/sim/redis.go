@@ -19,7 +19,7 @@ import (
 func (c *clients) speaksRedis(op *operation) bool {
 	w := c.world
 	return w.Options.Seed%3 == 2 && op.client%2 == 0 && w.story == nil && !w.plan.stacksOnly &&
-		w.truth.Version >= redis.Since
+		w.truth.Version >= api.RedisSince
 }
 
 func (c *clients) drawRedis(op *operation) {
@@ -59,7 +59,7 @@ func (c *clients) drawForQueue(op *operation) {
 		redis.Move{From: queue, To: "moved"},
 		redis.PopAny{Stacks: [][]byte{[]byte("empty"), []byte(queue)}, Count: 1},
 		redis.PopAny{Stacks: [][]byte{[]byte(queue), []byte("empty")}, Count: 2}))
-	if c.world.truth.Version >= redis.TypesSince && r.below(3) == 0 {
+	if c.world.truth.Version >= api.TypesSince && r.below(3) == 0 {
 		add := redis.AddScored{
 			Name: sortedQueue, Members: push.Values, Scores: redis.Scores{}.With(float64(r.below(3))),
 		}

@@ -39,7 +39,7 @@ func (q *request) readPrecondition() bool {
 	}
 	var e *gateway.Error
 	if *dst, e = parseIfMatch(match); e == nil && dst.Revisions != nil {
-		e = q.Call.RequireVersion(q.Request().Context(), operation.ListVersion,
+		e = q.Call.RequireVersion(q.Request().Context(), api.MatchListsSince,
 			"If-Match with several revisions")
 		if e != nil && e.Code == api.CodeNeedsUpgrade {
 			e.Next = "Send one revision, or retry when all members are upgraded."

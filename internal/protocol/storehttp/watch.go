@@ -16,7 +16,6 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
-	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // A watch streams key changes as server-sent events until the client disconnects. Any node can
@@ -40,7 +39,7 @@ const (
 // because any read returns the latest op (write number). The changes come from the watch.Hub.
 var watchOperation = &operation.Description{
 	Name: "watch", Route: "GET /v1/watch", Read: true, QueryKind: api.SettingsQuery,
-	MinVersion: native.WatchNeeds,
+	MinVersion: api.KeysSince,
 }
 
 // watchStream is one client's watch request and its streaming response.

@@ -55,9 +55,11 @@ func (c *conn) checkDatabase(argument []byte) (int, error) {
 
 // errNoDatabases aborts a transaction, whose other commands would run in the wrong database.
 var errNoDatabases = fmt.Errorf("ERR DB index is out of range: databases other than 0 need "+
-	"cluster version %d; upgrade every member, without --hold-upgrades", operation.DatabasesSince)
+	"cluster version %d; upgrade every member, without --hold-upgrades", api.DatabasesSince)
 
-var anyCommand = operation.Description{Read: true, Role: operation.Anyone, MinVersion: redis.Since}
+var anyCommand = operation.Description{
+	Read: true, Role: operation.Anyone, MinVersion: api.RedisSince,
+}
 
 // requireDatabases returns an error unless the cluster version has databases other than 0.
 func (c *conn) requireDatabases() *gateway.Error {
@@ -72,7 +74,7 @@ func (c *conn) requireDatabases() *gateway.Error {
 	call.Operation = &anyCommand
 	e := call.Precheck(context.Background()) // it waits for a cluster that is just forming
 	if e == nil {
-		e = call.RequireVersion(context.Background(), operation.DatabasesSince, "This database")
+		e = call.RequireVersion(context.Background(), api.DatabasesSince, "This database")
 	}
 	c.hasDatabases = e == nil
 	return e
@@ -89,7 +91,7 @@ func (c *conn) lacksDatabases() bool {
 // keyspaceLines counts the names of each database in this node's state. It returns nothing if the
 // node cannot read its state, or if the caller may not read all names.
 func keyspaceLines(c *conn, s *api.Status) (lines []any) {
-	if c.principal.Prefix != "" || s.ClusterVersion < redis.Since {
+	if c.principal.Prefix != "" || s.ClusterVersion < api.RedisSince {
 		return nil
 	}
 	var counts redis.ReadExec
@@ -108,7 +110,7 @@ func keyspaceLines(c *conn, s *api.Status) (lines []any) {
 
 // databasesOf returns the number of databases that a cluster has.
 func databasesOf(s *api.Status) int {
-	if s.ClusterVersion < operation.DatabasesSince {
+	if s.ClusterVersion < api.DatabasesSince {
 		return 1
 	}
 	return operation.Databases

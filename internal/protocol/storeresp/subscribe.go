@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/pubsub"
@@ -98,7 +99,7 @@ func subscribe(c *conn, a [][]byte) error {
 // subscribeOperation is the linearizable read before a subscription.
 var subscribeOperation = func() operation.Description {
 	d := redis.Operations.Of(redis.Clock{}).Description
-	d.MinVersion = redis.PubSubSince
+	d.MinVersion = api.PubSubSince
 	return d
 }()
 

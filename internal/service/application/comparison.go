@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/service/exact"
 )
@@ -37,7 +38,7 @@ type comparisonStatus struct {
 // are persisted: do not rename them.
 type hashReport struct{ Node, At, Hash uint64 }
 
-// compareResults starts a comparison of only the writes and their results, from exactSince on.
+// compareResults starts a comparison of only the writes and their results, from api.ExactSince on.
 var compareResults = hashReport{Hash: 1}
 
 var hashReportType, comparisonStatusType = mustType[hashReport](), mustType[comparisonStatus]()
@@ -51,7 +52,7 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	if hashReportType.Decode(command[1:], &report) != nil {
 		return nil
 	}
-	if report == (hashReport{}) || report == compareResults && ctx.Version >= exactSince {
+	if report == (hashReport{}) || report == compareResults && ctx.Version >= api.ExactSince {
 		m.startComparison(ctx, report == compareResults)
 		return nil
 	}
@@ -93,7 +94,7 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 	*c = comparison{At: ctx.Op, Told: map[uint64]uint64{}, Split: c.Split}
 	m.stateHash = nil
 	switch {
-	case ctx.Version < exactSince:
+	case ctx.Version < api.ExactSince:
 		// A member may run drystone 0.2, which restores and hashes some states differently. So this
 		// node computes no hash. Otherwise old and new nodes could wrongly find that they have
 		// diverged, and stop.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/service/exact"
 )
@@ -52,7 +53,7 @@ func snapshotOf(t *testing.T, m statemachine.Machine) *bytes.Buffer {
 // While a member may run release 0.2, a node neither reports a hash nor stops because of one, and
 // its snapshots have the format of that release.
 func TestComparisonWithRelease02(t *testing.T) {
-	for version, upgraded := range map[uint64]bool{exactSince - 1: false, exactSince: true} {
+	for version, upgraded := range map[uint64]bool{api.ExactSince - 1: false, api.ExactSince: true} {
 		m, do, ctx := shopAt(version)
 		do("buy")
 		if extended := bytes.Contains(snapshotOf(t, m).Bytes(), []byte("\x02+{")); extended != upgraded {
@@ -77,7 +78,7 @@ func TestComparisonWithRelease02(t *testing.T) {
 func TestComparisonIgnoresPackageVariables(t *testing.T) {
 	var hashes [2]uint64
 	for i := range hashes {
-		m, do, ctx := shopAt(exactSince)
+		m, do, ctx := shopAt(api.ExactSince)
 		do("buy")
 		if i == 1 {
 			if err := m.Restore(snapshotOf(t, m)); err != nil {
@@ -104,7 +105,7 @@ func TestComparisonWithNewHash(t *testing.T) {
 	before := statemachine.New(a, statemachine.Options{})
 	after := statemachine.New(b, statemachine.Options{})
 	put := old.Operation("put").Encode(&pair{"k", "v"})
-	ctx := &statemachine.Context{Members: []uint64{1, 2}, Version: exactSince}
+	ctx := &statemachine.Context{Members: []uint64{1, 2}, Version: api.ExactSince}
 	a.Apply(ctx, put)
 	var saved bytes.Buffer
 	if _, err := before.Snapshot().WriteTo(&saved); err != nil {

@@ -3,6 +3,7 @@ package application
 import (
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -10,7 +11,7 @@ import (
 func TestComparisonDoesNotCopyLargeState(t *testing.T) {
 	type state struct{ Rows map[int]int }
 	app := New[state]("large")
-	m, at := app.NewMachine(), &statemachine.Context{Members: []uint64{1}, Version: exactSince}
+	m, at := app.NewMachine(), &statemachine.Context{Members: []uint64{1}, Version: api.ExactSince}
 	m.Apply(at, app.Announcement(1))
 	if m.Apply(at, hashReport{}.command()); m.stateHash == nil || m.comparisonStatus().Slow {
 		t.Fatal("a small state is not compared as a whole")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -41,13 +42,8 @@ type replicated struct {
 	Panics  panicHistory
 
 	Compared comparison
-	Exact    bool // the cluster version is at least exactSince
+	Exact    bool // the cluster version is at least api.ExactSince
 }
-
-// exactSince is the cluster version from which three rules apply: snapshots use the extended
-// encoding of package exact, nodes compare their states by exact.Frozen.Hash, and the strings in
-// the result of a write must be valid UTF-8.
-const exactSince = 4
 
 // stepKind is the kind of a step, which is one atomic change of the state. The values are stored in
 // the log and in snapshots, as part of a stepID.
@@ -106,7 +102,7 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) []byte {
 func (m *Machine) runStep(ctx *statemachine.Context, kind stepKind, command []byte) (reply []byte) {
 	m.Op++
 	m.restoredHash = 0
-	m.Exact = m.Exact || ctx.Version >= exactSince
+	m.Exact = m.Exact || ctx.Version >= api.ExactSince
 	switch kind {
 	case stepCommand:
 		reply = m.runCommand(ctx, command)
@@ -164,7 +160,7 @@ func (m *Machine) runOperation(ctx *statemachine.Context, encoded []byte) []byte
 		return refusalReply(refused)
 	}
 	result, err := jsonvalue.Write(out)
-	if err == nil && (o.Read || ctx.Version >= exactSince) {
+	if err == nil && (o.Read || ctx.Version >= api.ExactSince) {
 		err = jsonvalue.CheckStrings(result, out)
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -130,7 +131,7 @@ func TestRollbackUndoLogIsBounded(t *testing.T) {
 }
 
 func TestRollbackKeepsSharing(t *testing.T) {
-	m, do, _ := shopAt(exactSince)
+	m, do, _ := shopAt(api.ExactSince)
 	do("buy")
 	m.checkpoint()
 	do("panic")

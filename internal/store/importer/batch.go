@@ -6,15 +6,13 @@ package importer
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
 // Kind is the kind of both the write and the read.
 const Kind execution.Kind = 120
-
-// Since is the cluster version that added imports.
-const Since = 5
 
 // The operations. Reply.Values of both has one encoded Result. Neither can be a step of a
 // transaction.
@@ -23,14 +21,14 @@ var (
 		Name: "import", Route: "POST /v1/import",
 		Summary: "Apply one batch of an import, and record its progress",
 		Doc200:  "The progress of the import, with the counts of all its batches.",
-		Reply:   []string{"index"}, MinVersion: Since, Idempotent: true, Judged: true,
+		Reply:   []string{"index"}, MinVersion: api.ImportsSince, Idempotent: true, Judged: true,
 		FreesIf: hasNoParts,
 	})
 	Check = operation.Read(byte(Kind), check, Batch{}, operation.Description{
 		Name: "checkImport", Route: "POST /v1/import/check",
 		Summary:    "Report what one batch of an import would do",
 		Doc200:     "The progress of the import, with the counts of this batch alone.",
-		MinVersion: Since, Role: operation.Writer,
+		MinVersion: api.ImportsSince, Role: operation.Writer,
 	})
 	Operations = operation.NewSet(Write, Check)
 )

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -64,7 +65,7 @@ func (a *anchors) find(cursor uint64) string {
 func (e *Editor) NameOfCursor(cursor uint64, prefix string, spend func(cost int) bool) (
 	name string, ok bool,
 ) {
-	indexed, searched := e.Version >= IncrementalSince, 0
+	indexed, searched := e.Version >= api.IncrementalSince, 0
 	if indexed && isAnchor(cursor) {
 		for _, c := range e.all() {
 			name = max(name, c.shared().anchors.find(cursor))
@@ -91,5 +92,5 @@ func (e *Editor) NameOfCursor(cursor uint64, prefix string, spend func(cost int)
 // MayBeginPage reports whether every node can find a name by its cursor.
 func (e *Editor) MayBeginPage(name string) bool {
 	all, _ := e.Count()
-	return e.Version < IncrementalSince || isAnchor(CursorOf(name)) || all <= maxSmallScan
+	return e.Version < api.IncrementalSince || isAnchor(CursorOf(name)) || all <= maxSmallScan
 }

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -28,14 +29,14 @@ func bucketOf(name string) uint64 {
 
 // track sets an object's op of its last change to that of the command.
 func (e *Editor) track(changedAt *uint64) {
-	if e.Version >= BoundedSince {
+	if e.Version >= api.BoundedSince {
 		*changedAt, e.tracked = e.Op, true
 	}
 }
 
 // bury records that the command has deleted a name, or has made it permanent.
 func (e *Editor) bury(name string) {
-	if e.Version >= BoundedSince {
+	if e.Version >= api.BoundedSince {
 		e.setDeletion(bucketOf(name), e.Op)
 	}
 }

@@ -8,13 +8,14 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 func newTestEditor() *Editor {
 	e := &Editor{}
 	e.Replace(New(), false)
-	e.Op, e.Version = 1, IncrementalSince
+	e.Op, e.Version = 1, api.IncrementalSince
 	return e
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // keys is the collection of the type Key: a value under a name. Its row is revision and deadline as
@@ -166,7 +167,7 @@ func (c *keys) replace(e *Editor, o *Object, k *key) {
 // set stores a key, with the command's op as its revision.
 func (c *keys) set(e *Editor, name string, k *key) {
 	e.vacate(name)
-	if e.Version >= IncrementalSince && k.long.bytes == nil && len(k.value) > maxInlineBytes {
+	if e.Version >= api.IncrementalSince && k.long.bytes == nil && len(k.value) > maxInlineBytes {
 		k.long = longValue{}.append(k.value)
 		e.Cost += len(k.value)
 	}

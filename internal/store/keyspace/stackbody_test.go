@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // TestListBodyIsInvisible changes two equal stacks at random. One has a body after each step, and
@@ -25,7 +27,7 @@ func TestListBodyIsInvisible(t *testing.T) {
 			var seen [2][]any
 			for i, reshape := range []func(*List){(*List).expand, (*List).shrink} {
 				e := &editors[i]
-				e.Version, e.Op = SmallStacksSince, op+1
+				e.Version, e.Op = api.SmallStacksSince, op+1
 				frozen := e.Freeze()
 				l, _ := e.Stack("a")
 				l = e.Change(l)

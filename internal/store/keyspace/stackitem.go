@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // Item is an item that is not in its list. One with only a Value was never given out.
@@ -127,7 +128,7 @@ func (e *Editor) putBack(l *List, item Item) {
 		}
 		passed = append(passed, e.Take(l, item.end))
 	}
-	if e.Version >= BoundedSince && len(passed) == 0 {
+	if e.Version >= api.BoundedSince && len(passed) == 0 {
 		e.stacks.edit(l)
 		l.insert(item)
 		e.stacks.edited(l)

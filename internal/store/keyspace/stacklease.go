@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // DeadSuffix ends the name of the stack for items that were given out too often.
@@ -77,7 +78,7 @@ func (k *Keyspace) Reserved(stack string) uint64 {
 func (e *Editor) Reserve(l *List, end End, id uint64, lease Lease) Lease {
 	place := int64(l.outermost(end))
 	item := e.Take(l, end)
-	if e.Version >= BoundedSince {
+	if e.Version >= api.BoundedSince {
 		place = item.place // so it returns to the same place each time
 	}
 	lease.Deliveries, lease.Value = item.deliveries+1, []byte(item.Value)

@@ -56,16 +56,6 @@ const (
 	kindListDelayed
 )
 
-// withKeys is the cluster version that added keys, leases, decisions and transactions.
-const withKeys = 3
-
-// forOperators is the cluster version that added requeue, browse, and the lists of leases and
-// decisions.
-const forOperators = 4
-
-// WatchNeeds is the first cluster version in which keys can be watched.
-const WatchNeeds = withKeys
-
 // Operations declares the operations of HTTP. ARCHITECTURE.md explains how to add one.
 var Operations = operation.NewSet(
 	operation.Read(kindListStacks, listStacks, ListStacks{Limit: 100}, operation.Description{
@@ -146,7 +136,7 @@ var Operations = operation.NewSet(
 				"have higher IDs.",
 			Reply:      []string{"lease", "value", "deliveries", "empty"},
 			Frees:      true,
-			MinVersion: withKeys,
+			MinVersion: api.KeysSince,
 		}),
 	operation.Write(byte(KindAck), ack, Ack{}, operation.Description{
 		Name: "ack", Route: "POST /v1/stacks/{name}/ack", Type: "stack",
@@ -154,7 +144,7 @@ var Operations = operation.NewSet(
 		Doc200:     "The stack's size.",
 		Reply:      []string{"size", "index"},
 		Frees:      true,
-		MinVersion: withKeys,
+		MinVersion: api.KeysSince,
 	}),
 	operation.Write(byte(KindNack), nack, Nack{}, operation.Description{
 		Name: "nack", Route: "POST /v1/stacks/{name}/nack", Type: "stack",
@@ -162,7 +152,7 @@ var Operations = operation.NewSet(
 		Doc200:     "The stack's size.",
 		Reply:      []string{"size", "index"},
 		Frees:      true,
-		MinVersion: withKeys,
+		MinVersion: api.KeysSince,
 	}),
 	operation.Write(byte(KindExtend), extend, Extend{LeaseMs: 30_000}, operation.Description{
 		Name: "extend", Route: "POST /v1/stacks/{name}/extend", Type: "stack",
@@ -170,14 +160,14 @@ var Operations = operation.NewSet(
 		Doc200:     "The stack's size.",
 		Reply:      []string{"size", "index"},
 		Frees:      true,
-		MinVersion: withKeys,
+		MinVersion: api.KeysSince,
 	}),
 	operation.Read(kindListLeases, listLeases, ListLeases{Limit: 100}, operation.Description{
 		Name: "leases", Route: "GET /v1/stacks/{name}/leases", Type: "stack",
 		Summary:    "List the values that are reserved",
 		Doc200:     "One page of leases, oldest first.",
 		Reply:      []string{"leases", "next"},
-		MinVersion: forOperators,
+		MinVersion: api.OperatorsSince,
 	}),
 	operation.Write(byte(KindRequeue), requeue, Requeue{Count: MaxValues},
 		operation.Description{
@@ -186,7 +176,7 @@ var Operations = operation.NewSet(
 			Doc200:     "How many values were moved, and the stack's new size.",
 			Reply:      []string{"moved", "size", "index"},
 			Frees:      true,
-			MinVersion: forOperators,
+			MinVersion: api.OperatorsSince,
 		}),
 	operation.WriteWhen(byte(KindReserveMany), canReserveMany, reserveMany,
 		ReserveMany{Count: 1, Each: Reserve{End: keyspace.Bottom, LeaseMs: 30_000}},
@@ -222,7 +212,7 @@ var Operations = operation.NewSet(
 		Summary:    "List keys by name",
 		Doc200:     "One page of keys, sorted bytewise by name.",
 		Reply:      []string{"keys", "next"},
-		MinVersion: withKeys,
+		MinVersion: api.KeysSince,
 	}),
 	operation.Write(byte(KindPutKey), putKey, PutKey{}, operation.Description{
 		Name: "putKey", Route: "PUT /v1/kv/{name}", Type: "key",
@@ -231,7 +221,7 @@ var Operations = operation.NewSet(
 		Reply:       []string{"revision"},
 		LookupReply: []string{"revision", "index"},
 		AutoCreates: true,
-		MinVersion:  withKeys,
+		MinVersion:  api.KeysSince,
 	}),
 	operation.Read(kindGetKey, getKey, GetKey{}, operation.Description{
 		Name: "getKey", Route: "GET /v1/kv/{name}", Type: "key",
@@ -239,7 +229,7 @@ var Operations = operation.NewSet(
 		Doc200:     "The value's raw bytes.",
 		Reply:      []string{"value", "revision"},
 		AlwaysRaw:  true,
-		MinVersion: withKeys,
+		MinVersion: api.KeysSince,
 	}),
 	operation.Write(byte(KindDeleteKey), deleteKey, DeleteKey{}, operation.Description{
 		Name: "deleteKey", Route: "DELETE /v1/kv/{name}", Type: "key",
@@ -248,7 +238,7 @@ var Operations = operation.NewSet(
 		Reply:       []string{"deleted"},
 		LookupReply: []string{"deleted", "index"},
 		Frees:       true,
-		MinVersion:  withKeys,
+		MinVersion:  api.KeysSince,
 	}),
 	operation.Write(byte(KindIncrKey), incrKey, IncrKey{By: 1}, operation.Description{
 		Name: "incrKey", Route: "POST /v1/kv/{name}/incr", Type: "key",
@@ -257,7 +247,7 @@ var Operations = operation.NewSet(
 		Reply:       []string{"number"},
 		LookupReply: []string{"number", "revision", "index"},
 		AutoCreates: true,
-		MinVersion:  withKeys,
+		MinVersion:  api.KeysSince,
 	}),
 
 	operation.Read(kindListDecisions, listDecisions, ListDecisions{ListStacks{Limit: 100}},
@@ -266,7 +256,7 @@ var Operations = operation.NewSet(
 			Summary:    "List decisions by name",
 			Doc200:     "One page of decisions with their values, sorted bytewise by name.",
 			Reply:      []string{"decisions", "next"},
-			MinVersion: forOperators,
+			MinVersion: api.OperatorsSince,
 		}),
 	operation.Write(byte(KindDecide), Propose, Decide{}, operation.Description{
 		Name: "decide", Route: "POST /v1/decide/{name}", Type: "decision",
@@ -276,7 +266,7 @@ var Operations = operation.NewSet(
 		Doc200:      "The decided value, whether this proposal won, and the log index of the decision.",
 		Reply:       []string{"value", "won", "decided"},
 		AutoCreates: true,
-		MinVersion:  withKeys,
+		MinVersion:  api.KeysSince,
 	}),
 	operation.Read(kindGetDecision, getDecision, GetDecision{}, operation.Description{
 		Name: "getDecision", Route: "GET /v1/decide/{name}", Type: "decision",
@@ -284,7 +274,7 @@ var Operations = operation.NewSet(
 		Doc200: "The decided value and the log index of the decision. The field won is always " +
 			"false, because a read proposes nothing.",
 		Reply:      []string{"value", "won", "decided"},
-		MinVersion: withKeys,
+		MinVersion: api.KeysSince,
 	}),
 
 	operation.Read(kindBrowse, browse, Browse{ListStacks: ListStacks{Limit: 100}},
@@ -293,7 +283,7 @@ var Operations = operation.NewSet(
 			Summary:    "List stacks, keys or decisions with previews of their values, and count them",
 			Doc200:     "One page, sorted bytewise by name.",
 			Reply:      []string{"rows", "counts", "next"},
-			MinVersion: forOperators,
+			MinVersion: api.OperatorsSince,
 		}),
 
 	operation.Write(byte(KindTxn), txn, Txn{}, operation.Description{
@@ -303,7 +293,7 @@ var Operations = operation.NewSet(
 		Summary:    "Execute several operations atomically",
 		Doc200:     "Whether the conditions held, and the result of each step that was executed.",
 		Reply:      []string{"succeeded", "results", "index"},
-		MinVersion: withKeys,
+		MinVersion: api.KeysSince,
 	}),
 )
 

@@ -2,6 +2,7 @@ package native
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -59,7 +60,7 @@ func push(x *Execution, ctx *statemachine.Context, c Push) Reply {
 	if !keyspace.ValidName(c.Stack) || !c.End.Valid() {
 		return Reply{Code: execution.BadRequest}
 	}
-	if len(c.Values) > MaxValues && ctx.Version >= keyspace.BoundedSince {
+	if len(c.Values) > MaxValues && ctx.Version >= api.BoundedSince {
 		return Reply{Code: execution.TooManyValues}
 	}
 	if execution.TooLong(ctx, c.Values...) {

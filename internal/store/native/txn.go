@@ -2,10 +2,10 @@ package native
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
-	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // Txn does several operations as one request: all of them, or none.
@@ -79,13 +79,13 @@ func txn(x *Execution, ctx *statemachine.Context, c Txn) Reply {
 	before, sum := x.Checkpoint(), 0
 	t.count = len(c.Steps(t.Held))
 	for i, step := range c.Steps(t.Held) {
-		if ctx.Version >= keyspace.BoundedSince {
+		if ctx.Version >= api.BoundedSince {
 			x.ResetRoom()
 		}
 		r := doStep(x, ctx, step)
 		x.Cost += r.Cost()
 		if sum += r.ResultBytes(); sum > execution.MaxReplyBytes &&
-			ctx.Version >= keyspace.BoundedSince || x.Overdrawn(0) {
+			ctx.Version >= api.BoundedSince || x.Overdrawn(0) {
 			r.Code = execution.ResultsTooLarge
 		}
 		if r.Code != execution.OK {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
@@ -14,7 +15,7 @@ const (
 	kindReadBits execution.Kind = 55
 )
 
-var bitOperations = since(TypesSince,
+var bitOperations = since(api.TypesSince,
 	declareWrite(kindEditBits, "editBits", editBits, returnsValues),
 	declareRead(kindReadBits, "readBits", readBits),
 )

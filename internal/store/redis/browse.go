@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -20,7 +21,7 @@ const (
 
 // Routed has the operations that have an HTTP route and no command. With them the page shows every
 // type in every database, as Redis clients see it.
-var Routed = since(operation.DatabasesSince,
+var Routed = since(api.DatabasesSince,
 	operation.Read(byte(kindListObjects)|statemachine.DialectBit, listObjects,
 		ListObjects{native.ListStacks{Limit: PageRows}}, operation.Description{
 			Name: "listObjects", Route: "GET /v1/objects", Type: "key", Dialect: true,

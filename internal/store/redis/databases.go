@@ -3,6 +3,7 @@ package redis
 import (
 	"math"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -11,7 +12,7 @@ import (
 // The kind 105 marks the database of an operation; see operation.AppendDatabase.
 const kindFlushAll execution.Kind = 106
 
-var databaseOperations = since(operation.DatabasesSince,
+var databaseOperations = since(api.DatabasesSince,
 	declareWrite(kindFlushAll, "flushAll", flushAll, frees|adminOnly),
 )
 

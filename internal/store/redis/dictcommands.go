@@ -4,12 +4,10 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
-
-// TypesSince is the cluster version that added hashes, sets, sorted sets and streams.
-const TypesSince = 5
 
 // since keeps operations out of the log before a cluster version, and returns them.
 func since(version uint64, operations ...*execution.Operation) []*execution.Operation {
@@ -27,7 +25,7 @@ const (
 	kindScanType      execution.Kind = 56
 )
 
-var dictOperations = since(TypesSince,
+var dictOperations = since(api.TypesSince,
 	declareRead(kindGetMembers, "getMembers", getMembers),
 	declareWrite(kindDeleteMembers, "deleteMembers", deleteMembers, frees),
 	declareRead(kindScanMembers, "scanMembers", scanMembers),

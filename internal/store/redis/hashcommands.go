@@ -2,6 +2,7 @@ package redis
 
 import (
 	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -12,7 +13,7 @@ const (
 	kindIncrField   execution.Kind = 48
 )
 
-var hashOperations = since(TypesSince,
+var hashOperations = since(api.TypesSince,
 	declareWrite(kindSetMembers, "setMembers", setMembers, 0),
 	declareRead(kindListMembers, "listMembers", listMembers),
 	declareWrite(kindIncrField, "incrField", incrField, 0),

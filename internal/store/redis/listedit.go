@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -190,7 +191,7 @@ func setItem(x *Execution, ctx *statemachine.Context, c SetItem) Reply {
 		return Reply{Code: execution.TooLarge}
 	case count == 0:
 		return Reply{Code: execution.OutOfRange}
-	case x.Version >= keyspace.IncrementalSince && k.Slots() == 0:
+	case x.Version >= api.IncrementalSince && k.Slots() == 0:
 		return setInPlace(x, k, k.Size()-1-offset, string(c.Value))
 	}
 	return edit(x, k, offset, 1, func([]keyspace.Item) []keyspace.Item {

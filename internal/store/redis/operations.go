@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -13,9 +14,6 @@ type (
 	Execution = execution.Execution
 	Reply     = execution.Reply
 )
-
-// Since is the cluster version that added the operations of the Redis protocol.
-const Since = 4
 
 // The kinds that only Redis has, of writes and reads. Logs store them, with
 // statemachine.DialectBit. Package native has 40 and 41.
@@ -89,7 +87,7 @@ type argument[In any] interface {
 
 func description(name string, traits trait) operation.Description {
 	d := operation.Description{
-		Name: name, Dialect: true, MinVersion: Since, Reply: []string{"size", "values", "index"},
+		Name: name, Dialect: true, MinVersion: api.RedisSince, Reply: []string{"size", "values", "index"},
 		Frees: traits&frees != 0, ReturnsValues: traits&returnsValues != 0,
 		Scripted: traits&scripted != 0,
 	}

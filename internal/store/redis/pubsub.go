@@ -7,14 +7,12 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
-
-// PubSubSince is the cluster version that added Publish.
-const PubSubSince = 5
 
 const kindPublish execution.Kind = 110
 
@@ -37,7 +35,7 @@ var SentinelChannels = strings.Fields(`+switch-master +reset-master +sdown -sdow
 
 var pubsubOperations = func() []*execution.Operation {
 	o := declareWrite(kindPublish, "publish", publish, 0)
-	o.MinVersion = PubSubSince
+	o.MinVersion = api.PubSubSince
 	return []*execution.Operation{o}
 }()
 

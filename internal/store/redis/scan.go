@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -110,7 +111,7 @@ func (c *Count) Narrow(prefix string) { c.Prefix = operation.Narrow(c.Prefix, pr
 func countNames(x *Execution, _ *statemachine.Context, q Count) (r Reply) {
 	if q.Prefix == "" {
 		r.Reserved = uint64(x.Volatile())
-		if !x.Expired(x.Due()) || x.Version >= keyspace.IncrementalSince {
+		if !x.Expired(x.Due()) || x.Version >= api.IncrementalSince {
 			return countUnexpired(x, r)
 		}
 	}

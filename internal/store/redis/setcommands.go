@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -17,7 +18,7 @@ const (
 	kindStoreSets     execution.Kind = 53
 )
 
-var setOperations = since(TypesSince,
+var setOperations = since(api.TypesSince,
 	declareWrite(kindMoveMember, "moveMember", moveMember, 0),
 	declareWrite(kindPopMembers, "popMembers", popMembers, frees|returnsValues),
 	declareRead(kindSampleMembers, "sampleMembers", sampleMembers),

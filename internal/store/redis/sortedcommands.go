@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -19,7 +20,7 @@ const (
 	kindReadInterval   execution.Kind = 76
 )
 
-var sortedOperations = since(TypesSince,
+var sortedOperations = since(api.TypesSince,
 	declareWrite(kindAddScored, "addScored", addScored, 0),
 	declarePopScored(),
 	declareWrite(kindRemoveInterval, "removeInterval", removeInterval, frees),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -22,7 +23,7 @@ const (
 	kindReadStreams execution.Kind = 83
 )
 
-var streamOperations = since(TypesSince,
+var streamOperations = since(api.TypesSince,
 	declareWrite(kindAddEntry, "addEntry", addEntry, 0),
 	declareWrite(kindTrimStream, "trimStream", trimStream, frees),
 	declareRead(kindReadEntries, "readEntries", readEntries),

@@ -1,0 +1,72 @@
+package api
+
+// ClusterVersion is the highest cluster version that this release supports. Peer messages, stored
+// formats, and the effect, cost and hash of an entry change only with the cluster version. The
+// leader raises it by an entry (Entry.Raise) once every member supports the new one. From that
+// entry on, the new rules hold on every replica, and older releases can no longer take part.
+//
+// This file lists what each version added. A released version never changes: a new rule gets a
+// constant under the version of the next release, and a row in docs/internals/formats.md.
+const ClusterVersion = 6
+
+// With --hold-upgrades, a cluster keeps the version that it has, with two exceptions.
+const (
+	MinHeldVersion  = 4                  // an older cluster rises to this version
+	PreviousVersion = ClusterVersion - 1 // a new cluster begins with this version
+)
+
+// ReleaseOf returns the release that introduced a cluster version up to PreviousVersion.
+func ReleaseOf(version uint64) string {
+	return [ClusterVersion]string{1: "0.1", 2: "0.2", 3: "0.2", 4: "0.3", 5: "0.4"}[version]
+}
+
+// Version 2, of release 0.2.
+const (
+	SlotsSince = 2 // slots; idempotency keys count less, and leave an eighth of the table to others
+)
+
+// Version 3, of release 0.2.
+const (
+	ExpirySince          = 3 // entries carry the wall clock, and expire what is due
+	KeysSince            = 3 // keys, watches, decisions, transactions and reserved items
+	PartialSettingsSince = 3 // a change of the settings need not replace all of them
+)
+
+// Version 4, of release 0.3.
+const (
+	BoundedSince    = 4 // bounded results, pushes and expiry; slots of returned items; ops of changes
+	CompareSince    = 4 // members answer AdminHash, and compare their states
+	ExactSince      = 4 // services: the extended encoding and hash of package exact; UTF-8 results
+	MatchListsSince = 4 // a condition may list several revisions
+	MaxReplySince   = 4 // Request.MaxReply
+	MeteredSince    = 4 // the cost of a batch is bounded
+	OperatorsSince  = 4 // requeue, and the lists of leases, decisions and names
+	OwnersSince     = 4 // node-assigned request IDs have a scope; scoped retries of unscoped writes
+	QuotaSince      = 4 // Settings.MaxDataBytes
+	RedisSince      = 4 // the Redis protocol, with strings and lists
+	RestoreSince    = 4 // a cluster can begin with restored data
+	TimedReadsSince = 4 // ReadAnswer.LogTime
+)
+
+// Version 5, of release 0.4.
+const (
+	BackupRoleSince  = 5 // every member can load a tokens file with the role backup
+	DatabasesSince   = 5 // databases other than 0
+	GuardsSince      = 5 // deduplication ignores a command's guard, such as its watched names
+	ImportsSince     = 5 // imports
+	IncrementalSince = 5 // long values, anchors of SCAN, and changes of an item in place
+	JobsSince        = 5 // delayed items, backoff, and reserves of many items
+	JudgedSince      = 5 // the store judges a write at the quota by its effect, not by its kind
+	LagSince         = 5 // ReadAsk.LagMs
+	PubSubSince      = 5 // PUBLISH and subscriptions
+	RetryByIDSince   = 5 // a node-assigned request ID works as an idempotency key
+	ScriptsSince     = 5 // scripts and their settings
+	SmallStacksSince = 5 // a stack of at most one item counts less against the quota
+	TypesSince       = 5 // hashes, sets, sorted sets, streams and bit fields
+)
+
+// Version 6, of the next release.
+const (
+	HandlersSince = 6 // Redis commands that enter the log as their words: GETRANGE, ZRANGESTORE
+	ReturnsSince  = 6 // a popped item that reached no client is returned, also at the quota
+)
