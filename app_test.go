@@ -288,7 +288,7 @@ func TestTimerSeesDateAfterOutage(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.stop(0)
-			<-time.After(lasts + time.Second)
+			time.Sleep(lasts + time.Second)
 			c.start(0)
 			if over, err := first.Call(t.Context(), c.node(0), 0); err != nil || !over {
 				t.Errorf("the season is over: %v, %v", over, err)

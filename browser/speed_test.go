@@ -107,7 +107,7 @@ func (p *tab) whole() {
 // writes returns how many pushes a second several writers get done in a round.
 func writes(b *testing.B, c *client.Client) float64 {
 	const writers, round = 16, time.Second
-	<-time.After(round) // a page that was just opened or closed is busy with that
+	time.Sleep(round) // a page that was just opened or closed is busy with that
 	ctx, cancel := context.WithTimeout(b.Context(), round)
 	defer cancel()
 	var done atomic.Int64

@@ -30,7 +30,7 @@ func TestEveryStateIsSafe(t *testing.T) {
 		for i := range 10 {
 			value := fmt.Appendf(nil, "%d.%d", election, i)
 			must(store.Push(t.Context(), "jobs", [][]byte{value}, client.PushOptions{}))(t)
-			<-time.After(time.Duration(i) * 3 * time.Millisecond) // some are reported together
+			time.Sleep(time.Duration(i) * 3 * time.Millisecond) // some are reported together
 		}
 		leader := c.WaitLeader()
 		if leader.ID == 1 || election%2 == 0 {

@@ -55,7 +55,7 @@ func TestCallsWaitAsTheirCallers(t *testing.T) {
 	nothing := func(r *http.Request) *http.Response {
 		asked++
 		d, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout"))
-		<-time.After(d)
+		time.Sleep(d)
 		a := refusing(503, "not_ready")(r)
 		a.Header.Set("Retry-After", "1")
 		return a

@@ -103,10 +103,10 @@ func TestWaitInParts(t *testing.T) {
 		keys = append(keys, r.Header.Get("Idempotency-Key"))
 		asked := waitAsked(r)
 		if left := there - time.Since(began); left <= asked {
-			<-time.After(max(0, left))
+			time.Sleep(max(0, left))
 			return told(200, `{"values":["1"],"empty":false,"size":0}`)
 		}
-		<-time.After(asked)
+		time.Sleep(asked)
 		if len(keys)%2 == 0 {
 			return told(404, `{"code":"no_such_stack","outcome":"applied"}`)
 		}

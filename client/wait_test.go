@@ -95,7 +95,7 @@ func TestPopOutlivesTheTimeout(t *testing.T) { overPipes(t, testPopOutlivesTheTi
 
 func testPopOutlivesTheTimeout(t *testing.T) {
 	n := newNode(t, func(w http.ResponseWriter, r *http.Request) bool {
-		<-time.After(300 * time.Millisecond)
+		time.Sleep(300 * time.Millisecond)
 		return says(200, `{"values":["1"],"empty":false,"size":0,"index":7}`)(w, r)
 	})
 	c := newClient(t, 100*time.Millisecond, n.URL)

@@ -88,7 +88,7 @@ func (c Cluster) Leader(t testing.TB) int {
 func (c Cluster) Transfer(t testing.TB, i int) {
 	t.Helper()
 	var err error
-	for end := time.Now().Add(electionTimeout); c.Leader(t) != i; <-time.After(10 * time.Millisecond) {
+	for end := time.Now().Add(electionTimeout); c.Leader(t) != i; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("the node at index %d does not lead after %v: %v", i, electionTimeout, err)
 		}

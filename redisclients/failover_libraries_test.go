@@ -57,7 +57,7 @@ func startAsynqJobs(t *testing.T, sentinels []string, l *jobLedger) func(int) {
 	connection := asynq.RedisFailoverClientOpt{MasterName: "mymaster", SentinelAddrs: sentinels, DB: 1}
 	worker := asynq.NewServer(connection, asynq.Config{Concurrency: 4, LogLevel: asynq.FatalLevel})
 	must(0, worker.Start(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
-		<-time.After(5 * time.Millisecond)
+		time.Sleep(5 * time.Millisecond)
 		l.record("ran", must(strconv.Atoi(string(task.Payload()))))
 		return nil
 	})))

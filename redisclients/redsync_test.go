@@ -40,11 +40,11 @@ func TestRedsyncPartitions(t *testing.T) {
 					if grants[i/2].Add(1); holders.Add(1) > 1 {
 						t.Error("two clients hold the lock")
 					}
-					<-time.After(20 * time.Millisecond)
+					time.Sleep(20 * time.Millisecond)
 					holders.Add(-1)
 					lock.Unlock() // if it fails, the next failed TryLock releases the lock
 				}
-				<-time.After(rand.N(200 * time.Millisecond))
+				time.Sleep(rand.N(200 * time.Millisecond))
 			}
 		})
 	}

@@ -82,7 +82,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 // await waits until a condition on the receiver holds.
 func (r *receiver) await(what string, holds func() bool) {
 	r.t.Helper()
-	for end := time.Now().Add(time.Minute); ; <-time.After(5 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
 		r.mu.Lock()
 		done := holds()
 		if r.mu.Unlock(); done {

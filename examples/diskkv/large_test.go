@@ -30,7 +30,7 @@ func BenchmarkLargeState(b *testing.B) {
 	b.ReportMetric(c.restart().Seconds(), "restart-200MB-s")
 	c.fill(2e9)
 	b.ReportMetric(c.restart().Seconds(), "restart-2GB-s")
-	slowest, writes := c.underLoad(func() { <-time.After(10 * time.Second) })
+	slowest, writes := c.underLoad(func() { time.Sleep(10 * time.Second) })
 	b.ReportMetric(float64(writes)/10, "writes/s")
 	b.ReportMetric(float64(slowest.Milliseconds()), "slowest-write-ms")
 	slowest, _ = c.underLoad(func() { c.nodes[c.nodes[0].status().LeaderID-1].backup(io.Discard) })

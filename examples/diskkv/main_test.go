@@ -45,7 +45,7 @@ func TestKills(t *testing.T) {
 		})
 	}
 	for range *kills {
-		<-time.After(rand.N(400 * time.Millisecond))
+		time.Sleep(rand.N(400 * time.Millisecond))
 		victims := nodes
 		if i := rand.N(4); i < 3 {
 			victims = nodes[i : i+1]
@@ -53,7 +53,7 @@ func TestKills(t *testing.T) {
 		for _, n := range victims {
 			n.kill()
 		}
-		<-time.After(rand.N(300 * time.Millisecond))
+		time.Sleep(rand.N(300 * time.Millisecond))
 		for _, n := range victims {
 			n.start()
 		}

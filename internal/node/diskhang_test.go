@@ -295,7 +295,7 @@ func TestSlowDisks(t *testing.T) {
 func slowSync(pause time.Duration) func(disk.Op) error {
 	return func(op disk.Op) error {
 		if op.Kind == disk.OpDatasync {
-			<-time.After(pause)
+			time.Sleep(pause)
 		}
 		return nil
 	}

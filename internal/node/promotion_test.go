@@ -45,7 +45,7 @@ func TestNoPromotionDuringRestore(t *testing.T) {
 	})
 	c.start(2)
 	<-restoring
-	<-time.After(3 * election)
+	time.Sleep(3 * election)
 	if role := c.nodes[2].status().Role; role != "learner" {
 		t.Errorf("the node is a %s while it restores its snapshot", role)
 	}

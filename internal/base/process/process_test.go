@@ -21,7 +21,7 @@ func TestMain(m *testing.M) {
 		signal.Ignore(syscall.SIGTERM)
 	}
 	os.Stdout.WriteString("ready\n")
-	<-time.After(time.Hour)
+	time.Sleep(time.Hour)
 }
 
 // start starts this test binary as a child, and waits until it is ready.

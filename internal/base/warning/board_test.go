@@ -49,9 +49,9 @@ func TestDerivedWarningThatHoversIsLoggedOnce(t *testing.T) {
 			if all := b.Merge(nearQuota); !slices.Equal(all, nearQuota) || len(b.Merge(nil)) != 0 {
 				t.Fatalf("the warnings are %q, and then %q", all, b.Merge(nil))
 			}
-			<-time.After(relogAfter / 2)
+			time.Sleep(relogAfter / 2)
 		}
-		<-time.After(relogAfter)
+		time.Sleep(relogAfter)
 		b.Merge(nil)
 		b.Merge(nearQuota)
 		if n := strings.Count(log.String(), "warning=data_near_quota"); n != 2 {

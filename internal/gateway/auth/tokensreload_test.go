@@ -69,10 +69,10 @@ func TestTokensFileChanges(t *testing.T) {
 			}
 			done := make(chan struct{})
 			go f.Run(done)
-			<-time.After(time.Millisecond) // so that no write coincides with a poll
+			time.Sleep(time.Millisecond) // so that no write coincides with a poll
 			for _, s := range test.steps {
 				write(s.content)
-				<-time.After(s.lasts)
+				time.Sleep(s.lasts)
 			}
 			close(done)
 			synctest.Wait()

@@ -103,7 +103,7 @@ func TestWaitWhileMoving(t *testing.T) {
 				if err := c.WaitWhileMoving(t.Context(), 1000, 3*time.Second); err != nil {
 					t.Errorf("a claim gave up in a queue that moves: %v", err)
 				}
-				<-time.After(2 * time.Second)
+				time.Sleep(2 * time.Second)
 			})
 		}
 		all.Wait()
@@ -146,7 +146,7 @@ func TestRandomClaims(t *testing.T) {
 					if used, _ := b.Usage(); used > size+largest {
 						t.Errorf("%d bytes are used", used)
 					}
-					<-time.After(time.Duration(random.IntN(5)) * time.Millisecond)
+					time.Sleep(time.Duration(random.IntN(5)) * time.Millisecond)
 				}
 			})
 		}

@@ -108,7 +108,7 @@ func (n *testNode) freeze(context.Context) (*Full, error) {
 // apply applies entries, each in a millisecond of its own.
 func (n *testNode) apply(count int) {
 	for range count {
-		<-time.After(time.Millisecond)
+		time.Sleep(time.Millisecond)
 		n.mu.Lock()
 		n.applied++
 		if n.applied > n.commit {
@@ -130,7 +130,7 @@ func (n *testNode) install(index uint64) {
 }
 
 func (n *testNode) pass(d time.Duration) {
-	<-time.After(d)
+	time.Sleep(d)
 	synctest.Wait()
 }
 

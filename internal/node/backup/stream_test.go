@@ -21,7 +21,7 @@ func (s *timedStream) Push() { s.last, s.longest = time.Now(), max(s.longest, ti
 type lateState time.Duration
 
 func (d lateState) WriteTo(w io.Writer) (int64, error) {
-	<-time.After(time.Duration(d))
+	time.Sleep(time.Duration(d))
 	n, err := io.WriteString(w, "state")
 	return int64(n), err
 }

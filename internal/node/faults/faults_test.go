@@ -112,10 +112,10 @@ func TestDelay(t *testing.T) {
 		f, r := ofNode1()
 		f.Add(api.Fault{ID: "a", Link: []uint64{1, 2}, DelayMs: 100})
 		f.Send(2, beat(1))
-		<-time.After(60 * time.Millisecond)
+		time.Sleep(60 * time.Millisecond)
 		f.Send(2, beat(2))
 		r.want(t, 2)
-		<-time.After(60 * time.Millisecond)
+		time.Sleep(60 * time.Millisecond)
 		r.want(t, 2, 1)
 		f.Send(2, beat(3))
 		f.Heal("")
@@ -125,7 +125,7 @@ func TestDelay(t *testing.T) {
 		f.Add(api.Fault{ID: "a", Link: []uint64{1, 2}, DelayMs: 100})
 		f.Send(2, beat(5))
 		f.Close()
-		<-time.After(time.Second)
+		time.Sleep(time.Second)
 		r.want(t, 2)
 	})
 }
@@ -162,7 +162,7 @@ func TestStall(t *testing.T) {
 			return time.Since(began)
 		}
 		f.Add(api.Fault{ID: "a", Disk: 1, StallMs: 5000})
-		<-time.After(time.Minute)
+		time.Sleep(time.Minute)
 		if took := write(); took != 5*time.Second {
 			t.Errorf("a write took %v", took)
 		}

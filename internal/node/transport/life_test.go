@@ -32,7 +32,7 @@ func TestSilenceBreaksNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := pair(t)
 		a.tr.Send(2, []wire.Message{beat(1, 2, 1)})
-		<-time.After(time.Hour)
+		time.Sleep(time.Hour)
 		a.tr.Send(2, []wire.Message{beat(1, 2, 2)})
 		b.tr.Send(1, []wire.Message{beat(2, 1, 3)})
 		synctest.Wait()

@@ -90,7 +90,7 @@ func TestPausesBetweenDials(t *testing.T) {
 			}
 		})
 		h.tr.SetPeers(map[raft.NodeID]string{2: "nowhere"})
-		<-time.After(10 * time.Second)
+		time.Sleep(10 * time.Second)
 		pauses := d.pauses(t)
 		if len(pauses) < 50 {
 			t.Fatalf("dialled %d times in 10 s", len(pauses))
@@ -140,7 +140,7 @@ func TestRefusedPeerIsDialledSeldomUntilItLives(t *testing.T) {
 			}
 		})
 		a.tr.SetPeers(map[raft.NodeID]string{2: "b"})
-		<-time.After(10 * time.Second)
+		time.Sleep(10 * time.Second)
 		pauses := d.pauses(t)
 		if len(pauses) < 5 {
 			t.Fatalf("dialled %d times in 10 s", len(pauses))
@@ -186,7 +186,7 @@ func TestShortLivedConnectionsCountAsFailures(t *testing.T) {
 			}
 		}
 		s := receive(t, theirs)
-		<-time.After(shortLife)
+		time.Sleep(shortLife)
 		s.Close()
 		before := time.Now()
 		receive(t, theirs)
@@ -265,7 +265,7 @@ func TestAcceptIsTriedAgainWithPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &broke{pipes: newPipes(), accepts: dials{began: time.Now()}}
 		h := newHost(t, 1).start(func(c *Config) { c.Listener = b })
-		<-time.After(10 * time.Second)
+		time.Sleep(10 * time.Second)
 		h.tr.Close()
 		pauses := b.accepts.pauses(t)
 		if pauses[0] != 5*time.Millisecond || pauses[len(pauses)-1] != acceptPauseMax {
@@ -292,7 +292,7 @@ func TestPeerThatOwesAnAnswerIsDialledAnew(t *testing.T) {
 		sending.Go(func() {
 			for h.stats(2).Breaks == 0 {
 				h.tr.Send(2, []wire.Message{beat(1, 2, 1)})
-				<-time.After(time.Second)
+				time.Sleep(time.Second)
 			}
 		})
 		if _, err := io.Copy(io.Discard, s.r); err != nil {
@@ -326,7 +326,7 @@ func TestPeersThatAnswerAreKept(t *testing.T) {
 		for i := range uint64(30) {
 			a.tr.Send(2, []wire.Message{beat(1, 2, i)})
 			b.tr.Send(1, []wire.Message{beat(2, 1, i)})
-			<-time.After(2 * time.Second)
+			time.Sleep(2 * time.Second)
 		}
 		if lost := a.told().lost; len(lost) > 0 {
 			t.Errorf("lost %v", lost)

@@ -140,7 +140,7 @@ func TestTLSSlowLink(t *testing.T) {
 			t.Fatal(err)
 		}
 		b.wants(o)
-		<-time.After(time.Minute)
+		time.Sleep(time.Minute)
 		if got, lost := len(h2.told().received[1]), h1.told().lost; got != 1 || len(lost) > 0 {
 			t.Errorf("%d messages arrived; lost peers: %v", got, lost)
 		}

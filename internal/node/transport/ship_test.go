@@ -353,7 +353,7 @@ func TestShipBusyIsNotDead(t *testing.T) {
 		h2 := newHost(t, 2).start(func(c *Config) {
 			c.Listener = theirs
 			c.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return ours.dial(ctx) }
-		}, b.slowly(slow{commit: func() { <-time.After(25 * time.Second) }}))
+		}, b.slowly(slow{commit: func() { time.Sleep(25 * time.Second) }}))
 		meet(h1, h2)
 		if err := h1.tr.Ship(t.Context(), 2, s); err != nil {
 			t.Fatal(err)

@@ -95,7 +95,7 @@ func TestSendSlowLink(t *testing.T) {
 		defer h2.tr.Close()
 		h1.await("a connection", func() bool { return len(h1.met) == 2 })
 		h1.tr.Send(2, []wire.Message{{Peer: api.Forward{Batch: make([]byte, 256<<10)}}})
-		<-time.After(time.Minute)
+		time.Sleep(time.Minute)
 		if got, lost := len(h2.told().received[1]), h1.told().lost; got != 1 || len(lost) > 0 {
 			t.Errorf("%d messages arrived; lost peers: %v", got, lost)
 		}

@@ -157,7 +157,7 @@ func (s *storage) restart() {
 // await repeats a command until it succeeds.
 func (s *storage) await(command string) {
 	s.t.Helper()
-	for until := time.Now().Add(waitTimeout); ; <-time.After(100 * time.Millisecond) {
+	for until := time.Now().Add(waitTimeout); ; time.Sleep(100 * time.Millisecond) {
 		if out, status := s.do(command); status == 0 {
 			return
 		} else if time.Now().After(until) {
@@ -172,7 +172,7 @@ func (s *storage) during(upload step, change func()) {
 	s.armed.Store(true)
 	s.do(fmt.Sprintf("{ %s } >upload.log 2>&1 &", upload.typed))
 	for until := time.Now().Add(waitTimeout); s.armed.Load() && time.Now().Before(until); {
-		<-time.After(20 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond)
 	}
 	change()
 	s.gate <- struct{}{}

@@ -115,7 +115,7 @@ func (m *terminal) follow(s step) {
 				status, printed)
 			return
 		}
-		<-time.After(20 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond)
 	}
 }
 
@@ -139,6 +139,6 @@ func (m *terminal) runBeside(s step) {
 		if time.Now().After(until) {
 			m.t.Fatalf("line %d: $ %sshows\n%s\nand prints\n%s", s.line, s.typed, s.shows, printed)
 		}
-		<-time.After(20 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond)
 	}
 }

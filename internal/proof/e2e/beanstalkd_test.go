@@ -99,7 +99,7 @@ func (q *queuePair) run() (onSchedule bool) {
 	steps := []func(){q.put, q.put, q.put, q.reserve, q.release, q.touch, q.touch, q.delete, q.cancel}
 	for i := range *beanstalkdMoments {
 		moment := began.Add(2 * unit * time.Duration(i))
-		<-time.After(time.Until(moment))
+		time.Sleep(time.Until(moment))
 		q.trace = append(q.trace, fmt.Sprintf("at %v:", moment.Sub(began)))
 		q.put()
 		for range 14 {

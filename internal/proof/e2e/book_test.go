@@ -74,7 +74,7 @@ func (b *book) reader(client int, nodes []int, pause time.Duration) {
 		for i := 0; !b.stop.Load(); i++ {
 			op := history.Op{Client: client, Op: kinds[i%len(kinds)], Args: history.Args{Stack: b.name()}}
 			b.do(op, nodes[(client+i)%len(nodes)], b.patience)
-			<-time.After(rand.N(2 * pause))
+			time.Sleep(rand.N(2 * pause))
 		}
 	})
 }
@@ -102,9 +102,9 @@ func (b *book) writer(t *testing.T, client int, nodes []int, pause time.Duration
 						got.Code)
 					return
 				}
-				<-time.After(rand.N(20 * time.Millisecond))
+				time.Sleep(rand.N(20 * time.Millisecond))
 			}
-			<-time.After(rand.N(2 * pause))
+			time.Sleep(rand.N(2 * pause))
 		}
 	})
 }

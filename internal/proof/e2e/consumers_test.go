@@ -170,6 +170,6 @@ func untilOK(t *testing.T, web *http.Client, request func() *http.Request) strin
 			t.Errorf("%s %s: %d %s", r.Method, r.URL, status, body)
 			return "{}"
 		}
-		<-time.After(rand.N(20 * time.Millisecond))
+		time.Sleep(rand.N(20 * time.Millisecond))
 	}
 }

@@ -64,7 +64,7 @@ func TestCurl(t *testing.T) {
 		case e := <-ended:
 			t.Fatalf("it ended after %d attempts: %q, %v", seen.Load(), e.answer, e.err)
 		}
-		<-time.After(rand.N(15 * time.Millisecond))
+		time.Sleep(rand.N(15 * time.Millisecond))
 		leader.Kill()
 		leader.Start()
 		leader.WaitServing()

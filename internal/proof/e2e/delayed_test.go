@@ -190,7 +190,7 @@ func TestDelayedAcrossOutage(t *testing.T) {
 		callFor[any](t, stack+"/push", `{"values":[%q],"at":%q}`, value, at.Format(time.RFC3339Nano))
 	}
 	killAll(c)
-	<-time.After(outage)
+	time.Sleep(outage)
 	startAll(c)
 
 	callFor[any](t, route(c.Node(1), "stacks", "other")+"/push", `{"values":["writes work"]}`)

@@ -159,7 +159,7 @@ func TestSlowDisks(t *testing.T) {
 			}
 			l := &load{stack: "slow", urls: c.URLs(), each: 1 << 30, clients: 4}
 			l.start(t)
-			<-time.After(*diskSlow)
+			time.Sleep(*diskSlow)
 			waitFor(t, "an acknowledged write", func() bool { return l.acks.Load() > 0 })
 			l.stop.Store(true)
 			l.wait.Wait()

@@ -42,7 +42,7 @@ func TestFreeze(t *testing.T) {
 		// Half of the pauses are shorter than about three timeouts, and half are longer.
 		d := time.Duration(float64(election) * 0.5 * math.Pow(40, rand.Float64()))
 		leader.Pause()
-		<-time.After(d)
+		time.Sleep(d)
 		leader.Resume()
 		frozen += d
 	}

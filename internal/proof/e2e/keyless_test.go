@@ -135,7 +135,7 @@ func (b *blindClient) push(client int, v *blind) bool {
 			return false
 		}
 		b.node = rand.IntN(len(b.urls))
-		<-time.After(rand.N(20 * time.Millisecond))
+		time.Sleep(rand.N(20 * time.Millisecond))
 	}
 	b.t.Errorf("%s: refused for a minute", v.value)
 	return false

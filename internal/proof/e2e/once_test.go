@@ -133,7 +133,7 @@ func (o *onceClient) repeatDue(all bool) {
 			rest = append(rest, k)
 			continue
 		}
-		<-time.After(left)
+		time.Sleep(left)
 		if a, ok := o.settle(k); ok && a != k.first {
 			o.t.Errorf("%s under the key %s was answered %+v, and later %+v", k.call, k.key, k.first, a)
 		}
@@ -157,7 +157,7 @@ func (o *onceClient) settle(k *keyed) (answer, bool) {
 			o.t.Errorf("%s under the key %s: no answer within a minute: %+v, %v", k.call, k.key, a, err)
 			return a, false
 		}
-		<-time.After(rand.N(20 * time.Millisecond))
+		time.Sleep(rand.N(20 * time.Millisecond))
 	}
 }
 

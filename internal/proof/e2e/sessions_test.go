@@ -190,14 +190,14 @@ func (s *sessions) live(o *session) {
 			s.used.Add(1)
 		case status == http.StatusGone && since >= sessionTTL:
 			s.starved.Add(1) // the machine was so busy that the client used it too late
-			for o = nil; o == nil && !s.stop.Load(); <-time.After(sessionTTL / 20) {
+			for o = nil; o == nil && !s.stop.Load(); time.Sleep(sessionTTL / 20) {
 				o = s.open()
 			}
 		default:
 			s.t.Errorf("session %d was used %v ago, and is gone: %d %s", o.id, since, status, body)
 			return
 		}
-		<-time.After(rand.N(sessionTTL / 2))
+		time.Sleep(rand.N(sessionTTL / 2))
 	}
 }
 
@@ -230,7 +230,7 @@ func (s *sessions) openMany(idle []*session) {
 	for s.opened.Load() < int64(*sessionsOpened) && !s.t.Failed() {
 		o := s.open()
 		if o == nil {
-			<-time.After(sessionTTL / 20)
+			time.Sleep(sessionTTL / 20)
 		} else {
 			s.leave(o)
 			idle = append(idle, o)
@@ -245,7 +245,7 @@ func (s *sessions) openMany(idle []*session) {
 		limit := time.Now().Add(proc.Timeout)
 		for !s.gone(o) && time.Now().Before(limit) {
 			s.call(http.MethodPost, "/v1/stacks/clock/push", "x") // time passes with entries
-			<-time.After(sessionTTL / 10)
+			time.Sleep(sessionTTL / 10)
 		}
 		s.mustExecuteNothing(o)
 	}

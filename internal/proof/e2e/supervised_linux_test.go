@@ -132,7 +132,7 @@ func TestSupervisedOutage(t *testing.T) {
 	worker := w.spawn("work", "jobs", "--", "sh", "-c", `read job
 		if [ -e up ] && [ $job != poison0 ]; then echo $job >>done; else echo $job >>failed; exit 1; fi`)
 	w.await("a job fails", func() bool { return len(w.lines("failed")) > 1 })
-	<-time.After(outage)
+	time.Sleep(outage)
 	w.check(os.WriteFile(filepath.Join(w.dir, "up"), nil, 0o600))
 	up := time.Now()
 	w.await("all jobs are done", func() bool { return len(w.lines("done")) >= jobs })

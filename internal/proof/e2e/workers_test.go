@@ -61,10 +61,10 @@ func TestWorkers(t *testing.T) {
 			leader.Kill()
 			leader.Start()
 		}
-		<-time.After(rand.N(300 * time.Millisecond))
+		time.Sleep(rand.N(300 * time.Millisecond))
 		crew.kill(t, rand.IntN(len(crew.all)))
 	}
-	for limit := time.Now().Add(proc.Timeout); ; <-time.After(100 * time.Millisecond) {
+	for limit := time.Now().Add(proc.Timeout); ; time.Sleep(100 * time.Millisecond) {
 		crew.replace(t)
 		s, _, err := c.GetStack(ctx, "jobs", client.ReadOptions{})
 		if err != nil || time.Now().After(limit) {
@@ -188,7 +188,7 @@ func work(name string) error {
 		if strings.HasPrefix(value, "fatal") {
 			return nil
 		}
-		<-time.After(rand.N(100 * time.Millisecond))
+		time.Sleep(rand.N(100 * time.Millisecond))
 		key := fmt.Sprintf("%s-%d", name, n)
 		fmt.Println(key, value)
 		_, err = c.Ack(ctx, "jobs", item.Lease, client.WriteOptions{Key: key})

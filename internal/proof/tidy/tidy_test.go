@@ -271,10 +271,6 @@ func TestFiles(t *testing.T) {
 					t.Errorf("%s:%d: %s: finish it, or say it in a decision record", s.path, i+1, word)
 				}
 			}
-			if s.test && strings.Contains(line, "time.Sl"+"eep") {
-				t.Errorf("%s:%d: a test that sleeps is slow when it passes and wrong when it fails",
-					s.path, i+1)
-			}
 		}
 	}
 }

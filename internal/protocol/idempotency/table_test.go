@@ -22,10 +22,10 @@ func TestTableRetention(t *testing.T) {
 		}
 		check("a", refused, false, refused)
 		check("a", nil, false, nil)
-		<-time.After(Retention - time.Second)
+		time.Sleep(Retention - time.Second)
 		check("a", nil, true, nil)
 		check("b", nil, false, ErrTableFull)
-		<-time.After(time.Second)
+		time.Sleep(time.Second)
 		check("b", nil, false, nil)
 	})
 }

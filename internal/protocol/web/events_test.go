@@ -128,9 +128,9 @@ func TestEventsAfterSilence(t *testing.T) {
 				"http://localhost/v1/events?local=true", nil)
 			a.ServeHTTP(reply, r)
 		}()
-		<-time.After(web.KeepAliveInterval - web.FlushInterval/2)
+		time.Sleep(web.KeepAliveInterval - web.FlushInterval/2)
 		hub.Tell(events.Skipped{Count: 7})
-		<-time.After(2*web.KeepAliveInterval + web.FlushInterval)
+		time.Sleep(2*web.KeepAliveInterval + web.FlushInterval)
 		leave()
 		<-ended
 		if text := reply.Body.String(); !strings.Contains(text, `"count":7`) ||

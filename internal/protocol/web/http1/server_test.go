@@ -103,7 +103,7 @@ func TestTimeouts(t *testing.T) {
 				conn.send(c.first)
 				conn.receive()
 			}
-			if <-time.After(delay); c.late != "" {
+			if time.Sleep(delay); c.late != "" {
 				conn.send(c.late)
 			}
 			if conn.receive() != nil || time.Since(began) != c.want {
