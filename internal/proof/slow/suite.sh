@@ -29,7 +29,7 @@ suite_fast() {
 	note "slow (make test-slow runs them)" "the browser tests"
 	note "slow (make test-slow runs them)" "the tests in bench, redisclients and examples/sqlite"
 	# The packages that take longest begin first.
-	gotest ./internal/proof/e2e . ./internal/node ./drystonetest ./internal/proof/sim ./... || result=1
+	gotest ./internal/proof/e2e ./internal/proof/framework ./internal/node ./drystonetest ./internal/proof/sim ./... || result=1
 	running=
 	for example in examples/*/; do
 		[ "$example" != examples/sqlite/ ] || continue # its driver takes long to compile
@@ -73,7 +73,7 @@ race() {
 # suite_race covers the packages whose goroutines serve a request. The released service that it
 # skips is a program of its own, built without the detector.
 suite_race() {
-	race -skip TestReleasedService . ./client $(printf './internal/%s ' node node/transport \
+	race -skip TestReleasedService ./client $(printf './internal/%s ' proof/framework node node/transport \
 		service/application gateway gateway/budget command/logqueue protocol/server protocol/storeresp \
 		protocol/pubsub protocol/watch protocol/web protocol/web/http1)
 }

@@ -1,4 +1,4 @@
-package drystone_test
+package framework
 
 import (
 	"errors"
@@ -119,7 +119,8 @@ func TestNodeReadyAfterCatchingUp(t *testing.T) {
 		return answer.Code == http.StatusOK
 	}
 	until(t, "the node has heard how far the others are", func() bool {
-		return drystone.StaleMs(t.Context(), c.node(2)) != api.NeverHeardMs
+		s, _ := serverOf(c.node(2)).Node().Status(t.Context(), 0)
+		return s.StaleMs != api.NeverHeardMs
 	})
 	if ready() {
 		t.Error("it is ready before it has executed the log")

@@ -1,4 +1,4 @@
-package drystone_test
+package framework
 
 import (
 	"fmt"
@@ -52,7 +52,7 @@ func (p *releasedProgram) run(name string, args ...string) {
 
 // build builds the program with this tree in place of its release.
 func (p *releasedProgram) build() {
-	tree, err := os.Getwd()
+	tree, err := filepath.Abs("../../..")
 	p.must(err)
 	p.run("go", "mod", "edit", "-replace", "github.com/drystone-store/drystone="+tree)
 	p.run("go", "build", "-mod=mod", "-buildvcs=false", "-o", p.binary, ".")

@@ -1,4 +1,4 @@
-package drystone_test
+package framework
 
 import (
 	"errors"
@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // accounts is the state of a first release.
@@ -223,7 +224,7 @@ func TestUpgradeFixesPanickedUpgrade(t *testing.T) {
 	t.Parallel()
 	release := func(fixed bool) *drystone.App[votes] {
 		app := drystone.New[votes]("votes")
-		drystone.SetCompareInterval(app, 50*time.Millisecond)
+		application.Of(app).CompareInterval = 50 * time.Millisecond
 		drystone.Write(app, "vote", func(v *votes, ctx *drystone.Context, name string) (int, error) {
 			return v.For[name] + ctx.Version, nil
 		})
@@ -282,7 +283,7 @@ func TestUpgradeSingleNode(t *testing.T) {
 	o := drystone.Options{Dir: t.TempDir(), Flags: []string{"--election=100ms"}}
 	for release := 1; release <= 2; release++ {
 		app := drystone.New[votes]("votes")
-		drystone.SetCompareInterval(app, 10*time.Millisecond)
+		application.Of(app).CompareInterval = 10 * time.Millisecond
 		drystone.Write(app, "vote", func(v *votes, _ *drystone.Context, _ string) (int, error) {
 			return release, nil
 		})
@@ -410,9 +411,11 @@ func TestUpgradeRunsInNewCluster(t *testing.T) {
 // A member that never announces its release does not keep a new cluster from serving.
 func TestUpgradeStartsWithoutAnnouncement(t *testing.T) {
 	t.Parallel()
+	var silent *node.Node
 	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 		if i == 2 {
-			return drystone.StartUnannounced(release(2), o)
+			silent = startUnannounced(t, release(2), o)
+			return nil, nil
 		}
 		return release(2).Start(o)
 	})
@@ -420,7 +423,11 @@ func TestUpgradeStartsWithoutAnnouncement(t *testing.T) {
 	if err := c.node(0).Write(within(t, time.Minute), "write", nil, &saw); err != nil || saw != 2 {
 		t.Errorf("the first write sees version %d, %v", saw, err)
 	}
-	c.settle()
+	until(t, "that member has the same state", func() bool {
+		want := c.status(0)
+		got, _ := silent.Status(t.Context(), 0)
+		return want.Applied > 0 && got.Applied == want.Applied && got.StateHash == want.StateHash
+	})
 }
 
 // A new read may rely on the upgrade of its release, as a new write may.
@@ -443,7 +450,7 @@ func (c *cluster) restartWith(versions []int, version int, nodes ...int) {
 	c.t.Helper()
 	told := func() {
 		for i, version := range versions {
-			drystone.Announce(within(c.t, time.Minute), release(version), c.node(i), uint64(i+1))
+			announce(within(c.t, time.Minute), release(version), c.node(i), uint64(i+1))
 		}
 	}
 	told()

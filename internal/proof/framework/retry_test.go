@@ -1,4 +1,4 @@
-package drystone_test
+package framework
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 //go:build unix
 
-package drystone_test
+package framework
 
 import (
 	"context"

@@ -1,4 +1,6 @@
-package drystone_test
+// Package framework tests the public package drystone, with clusters in this process and with the
+// services of earlier releases in testdata.
+package framework
 
 import (
 	"context"

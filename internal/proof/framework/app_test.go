@@ -1,4 +1,4 @@
-package drystone_test
+package framework
 
 import (
 	"context"
@@ -11,9 +11,9 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
-
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // clock is a state that changes by itself.
@@ -172,7 +172,7 @@ func TestDivergenceStopsMinority(t *testing.T) {
 	t.Parallel()
 	for _, wrong := range []string{"", "eve", "somebody that nobody votes for"} {
 		app := drystone.New[votes]("votes")
-		drystone.SetCompareInterval(app, 50*time.Millisecond)
+		application.Of(app).CompareInterval = 50 * time.Millisecond
 		c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 			app := *app
 			drystone.Write(&app, "vote", func(v *votes, _ *drystone.Context, name string) (int, error) {
@@ -229,7 +229,7 @@ func TestDivergenceStopsMinority(t *testing.T) {
 func TestDivergenceWithoutMajorityWarns(t *testing.T) {
 	t.Parallel()
 	app := drystone.New[votes]("votes")
-	drystone.SetCompareInterval(app, 50*time.Millisecond)
+	application.Of(app).CompareInterval = 50 * time.Millisecond
 	var logs [3]warningtest.Log
 	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 		app := *app
@@ -283,7 +283,7 @@ func TestTimerSeesDateAfterOutage(t *testing.T) {
 			c := newCluster(t, 1, func(_ int, o drystone.Options) (*drystone.Node, error) {
 				return app.Start(o)
 			})
-			drystone.Announce(t.Context(), app, c.node(0), 1)
+			announce(t.Context(), app, c.node(0), 1)
 			if _, err := open.Call(t.Context(), c.node(0), 0); err != nil {
 				t.Fatal(err)
 			}
