@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
 // checkIndex fails unless the index has only pages of the map, each under its number.
@@ -15,7 +17,7 @@ func checkIndex(t *testing.T, m *Packed) {
 		return
 	}
 	current := map[*page]bool{}
-	for _, p := range m.pages.All() {
+	for _, p := range btree.All(&m.pages) {
 		current[p] = true
 	}
 	for number, p := range m.index.pages {

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"math/bits"
 	"slices"
+
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
 // pageBytes is how much the records of a page may take, unless there is only one.
@@ -18,7 +20,7 @@ const pageBytes = 1024
 type Packed struct {
 	// pages has each page under a key that is at most its first one, and above all of the page
 	// before. The first page has "".
-	pages  Map[string, *page]
+	pages  btree.Map[string, *page]
 	length int
 	epoch  uint64
 
@@ -74,7 +76,7 @@ func (m *Packed) Fork() Packed {
 		m.index.fork(m.epoch)
 	}
 	fork := *m
-	fork.pages, fork.epoch = m.pages.Fork(), m.epoch+1
+	fork.pages, fork.epoch = btree.Fork(&m.pages), m.epoch+1
 	return fork
 }
 
@@ -193,7 +195,7 @@ func (m *Packed) Delete(k string) bool {
 // First returns the lowest key without a search, or nil if there is none. It is valid until the
 // next change.
 func (m *Packed) First() []byte {
-	for _, p := range m.pages.All() {
+	for _, p := range btree.All(&m.pages) {
 		if len(p.records) > 0 {
 			k, _, _ := split(p.records)
 			return k
@@ -213,7 +215,7 @@ func (m *Packed) From(from string) iter.Seq2[[]byte, []byte] {
 			return
 		}
 		at, _ := p.find(from)
-		for _, p := range m.pages.From(first) {
+		for _, p := range btree.From(&m.pages, first) {
 			for rest := p.records[at:]; len(rest) > 0; {
 				k, v, next := split(rest)
 				if !yield(k, v) {
@@ -282,11 +284,11 @@ func (m *Packed) pageOf(k string) (first string, p *page, found bool) {
 			return m.drainedFrom, p, true
 		}
 	}
-	return m.pages.Floor(k)
+	return btree.Floor(&m.pages, k)
 }
 
 func (m *Packed) setPage(first string, p *page) {
-	m.pages.Set(first, p)
+	btree.Set(&m.pages, first, p)
 	m.drained = nil
 	if first >= m.topFrom {
 		m.topFrom, m.top = first, p
@@ -295,10 +297,10 @@ func (m *Packed) setPage(first string, p *page) {
 
 func (m *Packed) deletePage(first string, p *page) {
 	m.index.remove(p)
-	m.pages.Delete(first)
+	btree.Delete(&m.pages, first)
 	m.drained = nil
 	if first == m.topFrom {
-		m.topFrom, m.top, _ = m.pages.Floor(first)
+		m.topFrom, m.top, _ = btree.Floor(&m.pages, first)
 	}
 }
 
@@ -397,7 +399,7 @@ func (m *Packed) merge(first string, p *page) {
 		m.deletePage(first, p) // its keys are for the page before
 		return
 	}
-	for next, q := range m.pages.From(first) {
+	for next, q := range btree.From(&m.pages, first) {
 		if next == first {
 			continue
 		}
@@ -406,5 +408,20 @@ func (m *Packed) merge(first string, p *page) {
 			m.deletePage(next, q)
 		}
 		return
+	}
+}
+
+// Drain is like btree.Drain. The map must not be used afterwards.
+func (m *Packed) Drain() iter.Seq2[[]byte, []byte] {
+	return func(yield func(k, v []byte) bool) {
+		for _, p := range btree.Drain(&m.pages) {
+			for rest := p.records; len(rest) > 0; {
+				k, v, next := split(rest)
+				if !yield(k, v) {
+					return
+				}
+				rest = next
+			}
+		}
 	}
 }

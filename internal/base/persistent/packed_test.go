@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
 // TestPackedIsAMapOfItsMoment changes a map at random, in runs that ascend, descend or jump, and
@@ -84,14 +86,14 @@ func comparePacked(t *rapid.T, m *Packed, want map[string]string) {
 			t.Fatalf("Get(%s) is %q, %v", from, v, ok)
 		}
 	}
-	if first, p, _ := m.pages.Floor("\xff"); first != m.topFrom || p != m.top {
+	if first, p, _ := btree.Floor(&m.pages, "\xff"); first != m.topFrom || p != m.top {
 		t.Fatalf("the last page is from %q, and the top is another, from %q", first, m.topFrom)
 	}
-	if p, _ := m.pages.Get(m.drainedFrom); m.drained != nil && m.drained != p {
+	if p, _ := btree.Get(&m.pages, m.drainedFrom); m.drained != nil && m.drained != p {
 		t.Fatalf("the drained page is not the one from %q", m.drainedFrom)
 	}
 	last := []byte(nil)
-	for first, p := range m.pages.All() {
+	for first, p := range btree.All(&m.pages) {
 		if len(p.records) == 0 {
 			continue
 		}
@@ -137,7 +139,7 @@ func TestPackedTakesLittle(t *testing.T) {
 		for i := range records {
 			m.Delete(fmt.Sprintf("key-%08d", i*7_919%records))
 		}
-		if pages := m.pages.Len(); m.Len() > 1 || pages > 2 {
+		if pages := btree.Len(&m.pages); m.Len() > 1 || pages > 2 {
 			t.Errorf("%s: %d records and %d pages are left", name, m.Len(), pages)
 		}
 	}
@@ -184,7 +186,7 @@ func TestPackedGrowsInOrderByWholePages(t *testing.T) {
 		}
 	})
 	// A page needs itself, its records, its key, and its share of the tree.
-	if each := allocations / float64(m.pages.Len()); each > 4 {
+	if each := allocations / float64(btree.Len(&m.pages)); each > 4 {
 		t.Errorf("a page takes %.1f allocations", each)
 	}
 }

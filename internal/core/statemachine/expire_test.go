@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -35,7 +36,7 @@ func TestWhatIsDueIsDoneFirst(t *testing.T) {
 			t.Errorf("the request after two that were due is op %d", got.Op)
 		}
 		var lines []string
-		for line := range x.journal.lines.All() {
+		for line := range deque.All(&x.journal.lines) {
 			lines = append(lines, line)
 		}
 		last := lines[len(lines)-3:]

@@ -1,6 +1,9 @@
 package statemachine
 
-import "github.com/drystone-store/drystone/internal/core/api"
+import (
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
 
 // What is stored under a request's identity: by its key, or by its number in a client session.
 
@@ -105,7 +108,7 @@ func (s *State) remember(r *api.Request, print fingerprint, reply body) {
 }
 
 func (s *State) storeInSession(id uint64, reply *sessionReply) {
-	session, found := s.clients.rows.Get(id)
+	session, found := btree.Get(&s.clients.rows, id)
 	assert(found, "a reply for a session that is gone")
 	s.clients.change(session, s.epoch, func(own *clientSession) { own.add(reply) })
 }

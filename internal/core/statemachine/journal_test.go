@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -16,7 +16,7 @@ import (
 // word of its own does more: "panic", "random", "now", "long" with the length of its reply, and,
 // not understood, "later". After the command "a" two lines fall due, unless some are.
 type journal struct {
-	lines  persistent.Deque[string]
+	lines  deque.Deque[string]
 	hash   uint64
 	due    uint64
 	buffer []byte
@@ -68,33 +68,35 @@ func (j *journal) Expire(ctx *statemachine.Context) {
 }
 
 func (j *journal) note(line string) {
-	j.lines.PushTop(line)
+	deque.PushTop(&j.lines, line)
 	j.hash = statemachine.HashString(j.hash, line)
 }
 
 func (j *journal) Query(ctx *statemachine.Context, q []byte) []byte {
 	j.buffer = fmt.Appendf(j.buffer[:0], "%d/%d@%d %s %d", ctx.Index, ctx.Op, ctx.LogTime, q,
-		j.lines.Len())
+		deque.Len(&j.lines))
 	return j.buffer
 }
 
 func (j *journal) Understands(cmd []byte) bool { return !bytes.HasPrefix(cmd, []byte("later")) }
 
 // MustWait makes the command "b" wait for every third line.
-func (j *journal) MustWait(cmd []byte) bool { return string(cmd) == "b" && j.lines.Len()%3 != 0 }
+func (j *journal) MustWait(cmd []byte) bool {
+	return string(cmd) == "b" && deque.Len(&j.lines)%3 != 0
+}
 
 func (j *journal) Hash() uint64 { return j.hash + j.due }
 
 func (j *journal) Snapshot() io.WriterTo {
 	frozen := &journal{lines: j.lines, due: j.due}
-	j.lines = j.lines.Fork()
+	j.lines = deque.Fork(&j.lines)
 	return frozen
 }
 
 func (j *journal) WriteTo(to io.Writer) (int64, error) {
 	w := codec.NewWriter(to)
-	w.Uvarint(uint64(j.lines.Len()))
-	for line := range j.lines.All() {
+	w.Uvarint(uint64(deque.Len(&j.lines)))
+	for line := range deque.All(&j.lines) {
 		w.String(line)
 	}
 	w.Uvarint(j.due)

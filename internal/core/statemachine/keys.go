@@ -3,6 +3,7 @@ package statemachine
 import (
 	"crypto/sha256"
 
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -104,7 +105,7 @@ func (s *State) roomWithin(need, limit uint64) bool {
 func (s *State) giveWay() {
 	spare := s.settings.MaxRequestsBytes - min(s.settings.MaxRequestsBytes, s.RequestsBytes())
 	for s.kept.bytes > spare {
-		_, row, _ := s.kept.byAge.Min()
+		_, row, _ := btree.Min(&s.kept.byAge)
 		s.kept.remove(row)
 		if s.retriesByID() && !expired(row.storedAt, s.point.LogTime, s.settings.RequestRetentionMs) {
 			s.evicted.add(row)

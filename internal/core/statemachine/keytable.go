@@ -4,7 +4,7 @@ import (
 	"iter"
 	"math/bits"
 
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -48,7 +48,7 @@ type lookup struct {
 // keyRows is the part of a keyTable that snapshots share.
 type keyRows struct {
 	// chunks is keyed by order / chunkRows. Log time never falls, so expired rows come first.
-	chunks persistent.Map[uint64, *rowChunk]
+	chunks btree.Map[uint64, *rowChunk]
 	length int
 }
 
@@ -69,7 +69,7 @@ func (t *keyRows) Len() int { return t.length }
 // All yields the rows in the order of storing.
 func (t *keyRows) All() iter.Seq[storedRow] {
 	return func(yield func(storedRow) bool) {
-		for _, c := range t.chunks.All() {
+		for _, c := range btree.All(&t.chunks) {
 			for live := c.live; live != 0; live &= live - 1 {
 				if !yield(c.row(bits.TrailingZeros64(live))) {
 					return
@@ -82,7 +82,7 @@ func (t *keyRows) All() iter.Seq[storedRow] {
 // freeze returns the rows as they are now, in constant time.
 func (t *keyTable) freeze() keyRows {
 	now := t.keyRows
-	t.chunks = now.chunks.Fork()
+	t.chunks = btree.Fork(&now.chunks)
 	t.epoch++
 	return now
 }
@@ -123,7 +123,7 @@ func (t *keyTable) hashID(id keyID) uint64 {
 }
 
 func (t *keyTable) at(order uint64) storedRow {
-	c, _ := t.chunks.Get(order / chunkRows)
+	c, _ := btree.Get(&t.chunks, order/chunkRows)
 	return c.row(int(order % chunkRows))
 }
 
@@ -153,7 +153,7 @@ func (t *keyTable) openChunk() *rowChunk {
 	case last == nil:
 	case t.next%chunkRows > 0:
 		if last.live == 0 {
-			t.chunks.Set(last.number, last)
+			btree.Set(&t.chunks, last.number, last)
 			t.garbage += last.garbage
 		}
 		return t.owned(last)
@@ -164,7 +164,7 @@ func (t *keyTable) openChunk() *rowChunk {
 		}
 	}
 	t.last = newRowChunk(t.next/chunkRows, t.epoch, chunkRows, dataBytes)
-	t.chunks.Set(t.last.number, t.last)
+	btree.Set(&t.chunks, t.last.number, t.last)
 	return t.last
 }
 
@@ -175,7 +175,7 @@ func (t *keyTable) owned(c *rowChunk) *rowChunk {
 	}
 	own := *c
 	own.epoch = t.epoch
-	t.chunks.Set(own.number, &own)
+	btree.Set(&t.chunks, own.number, &own)
 	if t.last == c {
 		t.last = &own
 	}
@@ -203,7 +203,7 @@ func (t *keyTable) evict(logTime, retentionMs uint64) {
 
 // evictOne removes the oldest row if it has expired.
 func (t *keyTable) evictOne(logTime, retentionMs uint64) bool {
-	_, c, found := t.chunks.Min()
+	_, c, found := btree.Min(&t.chunks)
 	if !found {
 		return false
 	}
@@ -238,7 +238,7 @@ func (t *keyTable) remove(row storedRow) {
 		c.compact()
 	}
 	if c.live == 0 {
-		t.chunks.Delete(c.number)
+		btree.Delete(&t.chunks, c.number)
 	} else {
 		t.garbage += c.garbage
 	}

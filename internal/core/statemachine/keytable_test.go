@@ -9,6 +9,7 @@ import (
 	"testing"
 	"unsafe"
 
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -74,7 +75,8 @@ func TestKeyTableModel(t *testing.T) {
 	for table.evictOne(1, 1) {
 		want = want[1:]
 	}
-	left := len(want) + table.Len() + table.chunks.Len() + len(table.byHash) + len(table.collided)
+	left := len(want) + table.Len() + btree.Len(&table.chunks) + len(table.byHash) +
+		len(table.collided)
 	if left != 0 || table.hash != 0 || table.bytes != 0 || table.garbage%(2*maxGarbage) != 0 {
 		t.Errorf("the emptied table is %+v", table)
 	}
@@ -97,7 +99,7 @@ func TestKeyTableCompacts(t *testing.T) {
 		table.store(id, rowFields{state: api.FateApplied}, reply)
 	}
 	memory := 0
-	for _, c := range table.chunks.All() {
+	for _, c := range btree.All(&table.chunks) {
 		memory += cap(c.rows)*packedRowBytes + cap(c.data)
 	}
 	if limit := 3*int(table.bytes) + maxGarbage; memory > limit {

@@ -1,6 +1,10 @@
 package statemachine
 
-import "github.com/drystone-store/drystone/internal/core/api"
+import (
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
 
 // A restored cluster continues the state of an older one, which may have gone on after the backup.
 // Its first entry (api.Entry.Lineage) makes sure that nothing that the old cluster gave out, an op,
@@ -36,14 +40,14 @@ func (s *State) succeed(entry *api.Entry) {
 func (s *State) keepOnlyOriginals() {
 	old := s.kept
 	s.kept = newKeptTable()
-	for _, row := range old.byAge.All() {
+	for _, row := range btree.All(&old.byAge) {
 		if row.shortPrint() != 0 && api.IsOldBoot(row.id.boot, s.point.Lineage) {
 			s.kept.store(new(*row))
 		}
 	}
 	for _, session := range s.nodes.rows {
 		var serials []uint64
-		for batch := range session.results.All() {
+		for batch := range deque.All(&session.results) {
 			for i, print := range batch.prints {
 				if print != 0 && api.IsOldBoot(session.boot, s.point.Lineage) {
 					serials = append(serials, batch.results[i].Serial)

@@ -1,6 +1,9 @@
 package statemachine
 
-import "github.com/drystone-store/drystone/internal/core/api"
+import (
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
 
 // A machine bounds what one command costs, but an entry holds the commands of many clients. So from
 // cluster version 4 on, each batch has a budget. Once the batch has spent it, only cheap commands
@@ -55,7 +58,7 @@ func (n *nodeSession) outstanding(ack uint64) int {
 	}
 	sum := n.long
 	for number := n.acked + 1; sum > 0 && number <= min(ack, n.number); number++ {
-		sum -= n.results.At(int(number - n.acked - 1)).long
+		sum -= deque.At(&n.results, int(number-n.acked-1)).long
 	}
 	return sum
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -23,10 +23,10 @@ type nodeSession struct {
 	// kept for the retention after that.
 	retired   bool
 	retiredAt uint64
-	results   persistent.Deque[batchResults] // of batches acked+1 to number, from the bottom
-	owners    persistent.Deque[ownerRun]     // ascending by serial, from the bottom
-	sum       uint64                         // of the hashes of results and owners
-	long      int                            // sum of results[].long
+	results   deque.Deque[batchResults] // of batches acked+1 to number, from the bottom
+	owners    deque.Deque[ownerRun]     // ascending by serial, from the bottom
+	sum       uint64                    // of the hashes of results and owners
+	long      int                       // sum of results[].long
 }
 
 // batchResults are the results of one batch. They never change: snapshots and hosts share them.
@@ -110,7 +110,7 @@ func (t *nodeSessions) owned(i int, epoch uint64) *nodeSession {
 	row := t.rows[i]
 	if row.epoch != epoch {
 		fork := *row
-		fork.epoch, fork.results, fork.owners = epoch, row.results.Fork(), row.owners.Fork()
+		fork.epoch, fork.results, fork.owners = epoch, deque.Fork(&row.results), deque.Fork(&row.owners)
 		row, t.rows[i] = &fork, &fork
 	}
 	return row
@@ -155,18 +155,18 @@ func (n *nodeSession) add(results []api.Result, prints []shortPrint, ack uint64)
 		}
 		batch.hash = Mix(batch.hash, sum)
 	}
-	n.results.PushTop(batch)
+	deque.PushTop(&n.results, batch)
 	n.sum, n.long = n.sum+batch.hash, n.long+batch.long
 	// A node cannot know the results of this very batch yet.
 	for ack = min(ack, n.number-1); n.acked < ack; n.acked++ {
-		oldest := n.results.PopBottom()
+		oldest := deque.PopBottom(&n.results)
 		n.sum, n.long = n.sum-oldest.hash, n.long-oldest.long
 	}
 }
 
 // find returns the result of a request that is still kept, or nil, and its fingerprint.
 func (n *nodeSession) find(serial uint64) (*api.Result, shortPrint) {
-	for batch := range n.results.All() {
+	for batch := range deque.All(&n.results) {
 		if result, print := findResult(batch.results, batch.prints, serial); result != nil {
 			return result, print
 		}
@@ -197,8 +197,8 @@ func searchResults(results []api.Result, serial uint64) (int, bool) {
 // serial is the highest that has come out. Serials ascend, no batch is empty, and the newest one's
 // results are always here. Only the settings, first of all, have none.
 func (n *nodeSession) serial() uint64 {
-	for i := n.results.Len() - 1; i >= 0; i-- {
-		results := n.results.At(i).results
+	for i := deque.Len(&n.results) - 1; i >= 0; i-- {
+		results := deque.At(&n.results, i).results
 		if last := len(results) - 1; last >= 0 && results[last].Serial != 0 {
 			return results[last].Serial
 		}
@@ -211,7 +211,7 @@ func (n *nodeSession) lookup(number uint64) ([]api.Result, bool) {
 	if number <= n.acked || number > n.number {
 		return nil, false
 	}
-	return n.results.At(int(number - n.acked - 1)).results, true
+	return deque.At(&n.results, int(number-n.acked-1)).results, true
 }
 
 func hashResults(number uint64, results []api.Result) uint64 {

@@ -3,6 +3,7 @@ package statemachine_test
 import (
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -43,8 +44,8 @@ func TestBatchesComeInOrderOnce(t *testing.T) {
 				r.Point().Op)
 		}
 	}
-	if r.journal.lines.Len() != 6 {
-		t.Fatalf("%d commands were executed, not 6", r.journal.lines.Len())
+	if deque.Len(&r.journal.lines) != 6 {
+		t.Fatalf("%d commands were executed, not 6", deque.Len(&r.journal.lines))
 	}
 }
 

@@ -3,6 +3,7 @@ package statemachine
 import (
 	"sort"
 
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -34,37 +35,39 @@ func (s *State) ownerOf(r *api.Request) string {
 // recordOwners notes the owners of a batch that was just added to its node session.
 func (s *State) recordOwners(n *nodeSession, b *api.Batch) {
 	last := ""
-	if count := n.owners.Len(); count > 0 {
-		last = n.owners.At(count - 1).scope
+	if count := deque.Len(&n.owners); count > 0 {
+		last = deque.At(&n.owners, count-1).scope
 	}
 	for i := range b.Requests {
 		r := &b.Requests[i]
 		if owner := s.ownerOf(r); owner != last && r.Serial != 0 {
-			if n.owners.Len() == 0 {
+			if deque.Len(&n.owners) == 0 {
 				n.addOwner(ownerRun{}) // all earlier serials are unscoped
 			}
 			n.addOwner(ownerRun{r.Serial, b.Number, owner})
 			last, s.scoped = owner, true
 		}
 	}
-	for n.owners.Len() > maxOwnerRuns && n.owners.At(1).batch <= n.acked {
-		n.sum -= n.owners.PopBottom().hash()
+	for deque.Len(&n.owners) > maxOwnerRuns && deque.At(&n.owners, 1).batch <= n.acked {
+		n.sum -= deque.PopBottom(&n.owners).hash()
 	}
 }
 
 func (n *nodeSession) addOwner(r ownerRun) {
-	n.owners.PushTop(r)
+	deque.PushTop(&n.owners, r)
 	n.sum += r.hash()
 }
 
 // owner returns the scope of a serial that the session has passed. It returns false if the serial
 // is older than all runs.
 func (n *nodeSession) owner(serial uint64) (scope string, known bool) {
-	next := sort.Search(n.owners.Len(), func(i int) bool { return n.owners.At(i).first > serial })
+	next := sort.Search(deque.Len(&n.owners), func(i int) bool {
+		return deque.At(&n.owners, i).first > serial
+	})
 	if next == 0 {
-		return "", n.owners.Len() == 0
+		return "", deque.Len(&n.owners) == 0
 	}
-	return n.owners.At(next - 1).scope, true
+	return deque.At(&n.owners, next-1).scope, true
 }
 
 // isForeign reports whether a request is known to belong to another scope than id.scope.
@@ -104,8 +107,8 @@ func (s *State) recallUnscoped(r *api.Request, print fingerprint) (api.Result, b
 }
 
 func (n *nodeSession) writeOwners(w *replyWriter) {
-	w.Uvarint(uint64(n.owners.Len()))
-	for r := range n.owners.All() {
+	w.Uvarint(uint64(deque.Len(&n.owners)))
+	for r := range deque.All(&n.owners) {
 		w.Uvarint(r.first)
 		w.Uvarint(r.batch)
 		w.String(r.scope)

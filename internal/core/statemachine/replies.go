@@ -3,7 +3,7 @@ package statemachine
 import (
 	"encoding/binary"
 
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -97,7 +97,7 @@ func (r *keptRow) setShortPrint(print shortPrint) {
 type keptTable struct {
 	// byAge holds the rows in the order of storing. Log time never falls, so whatever has expired
 	// comes first.
-	byAge persistent.Map[uint64, *keptRow]
+	byAge btree.Map[uint64, *keptRow]
 	next  uint64 // order of the next row
 	// byID finds the row of an id. It is never ranged over.
 	byID  map[nodeRequest]*keptRow
@@ -125,7 +125,7 @@ func (t *keptTable) store(row *keptRow) {
 	}
 	row.order = t.next
 	t.next++
-	t.byAge.Set(row.order, row)
+	btree.Set(&t.byAge, row.order, row)
 	t.byID[row.id] = row
 	t.bytes += row.bytes()
 	t.hash += row.hash()
@@ -139,7 +139,7 @@ func (t *keptTable) evict(logTime, retentionMs uint64) {
 
 // evictOne removes the oldest row if it has expired.
 func (t *keptTable) evictOne(logTime, retentionMs uint64) bool {
-	_, row, found := t.byAge.Min()
+	_, row, found := btree.Min(&t.byAge)
 	if !found || !expired(row.storedAt, logTime, retentionMs) {
 		return false
 	}
@@ -148,7 +148,7 @@ func (t *keptTable) evictOne(logTime, retentionMs uint64) bool {
 }
 
 func (t *keptTable) remove(row *keptRow) {
-	t.byAge.Delete(row.order)
+	btree.Delete(&t.byAge, row.order)
 	delete(t.byID, row.id)
 	t.bytes -= row.bytes()
 	t.hash -= row.hash()

@@ -5,7 +5,7 @@ import (
 	"container/list"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -36,7 +36,7 @@ type sessionReply struct {
 
 // clientSessions are bounded by Settings.MaxSessions.
 type clientSessions struct {
-	rows persistent.Map[uint64, *clientSession] // by id
+	rows btree.Map[uint64, *clientSession] // by id
 	// byUse holds the ids, least recently used first. Log time never goes back, so expired ones are in
 	// front. The order of those used in one entry does not matter: they expire together.
 	byUse   *list.List
@@ -123,7 +123,7 @@ func newClientSessions() clientSessions { return clientSessions{byUse: list.New(
 
 // find returns a live session of this scope, or nil.
 func (t *clientSessions) find(id uint64, scope string) *clientSession {
-	row, found := t.rows.Get(id)
+	row, found := btree.Get(&t.rows, id)
 	if !found || row.scope != scope {
 		return nil
 	}
@@ -133,7 +133,7 @@ func (t *clientSessions) find(id uint64, scope string) *clientSession {
 // insert adds a session, the one used last.
 func (t *clientSessions) insert(row *clientSession) {
 	row.place = t.byUse.PushBack(row.id)
-	t.rows.Set(row.id, row)
+	btree.Set(&t.rows, row.id, row)
 	t.count(row)
 }
 
@@ -144,7 +144,7 @@ func (t *clientSessions) change(row *clientSession, epoch uint64, edit func(*cli
 		fork := *row
 		fork.epoch, fork.replies = epoch, slices.Clone(row.replies)
 		row = &fork
-		t.rows.Set(row.id, row)
+		btree.Set(&t.rows, row.id, row)
 	}
 	edit(row)
 	t.count(row)
@@ -153,7 +153,7 @@ func (t *clientSessions) change(row *clientSession, epoch uint64, edit func(*cli
 // remove ends a session, with its replies.
 func (t *clientSessions) remove(row *clientSession) {
 	t.discount(row)
-	t.rows.Delete(row.id)
+	btree.Delete(&t.rows, row.id)
 	t.byUse.Remove(row.place)
 }
 
@@ -163,7 +163,7 @@ func (t *clientSessions) oldest() *clientSession {
 	if front == nil {
 		return nil
 	}
-	row, _ := t.rows.Get(front.Value.(uint64))
+	row, _ := btree.Get(&t.rows, front.Value.(uint64))
 	return row
 }
 
@@ -217,7 +217,7 @@ func (s *State) openSession(scope string, command []byte) (reply []byte, code ap
 	switch {
 	case len(command) > 0:
 		return nil, api.CodeBadCommand
-	case uint64(s.clients.rows.Len()) >= s.settings.MaxSessions:
+	case uint64(btree.Len(&s.clients.rows)) >= s.settings.MaxSessions:
 		return nil, api.CodeTooManySessions
 	}
 	s.point.Op++

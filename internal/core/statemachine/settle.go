@@ -1,6 +1,9 @@
 package statemachine
 
-import "github.com/drystone-store/drystone/internal/core/api"
+import (
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
 
 // What became of a request, and how it is settled.
 
@@ -32,7 +35,7 @@ func (s *State) fateOfKey(id keyID) api.Fate {
 
 func (s *State) fateInSession(id api.RequestID) api.Fate {
 	session := s.clients.find(id.Session, id.Scope)
-	switch _, open := s.clients.rows.Get(id.Session); {
+	switch _, open := btree.Get(&s.clients.rows, id.Session); {
 	case session == nil && open && s.point.Version >= api.OwnersSince:
 		return api.Fate{State: api.FateForeign}
 	case session == nil && id.Session > s.point.Op:

@@ -5,7 +5,8 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -29,11 +30,11 @@ type frozen struct {
 	header  header
 	keys    keyRows
 	nodes   []*nodeSession
-	kept    persistent.Map[uint64, *keptRow]
+	kept    btree.Map[uint64, *keptRow]
 	evicted evictionMarks
 	slots   keyRows
 	fences  []nodeFence
-	clients persistent.Map[uint64, *clientSession]
+	clients btree.Map[uint64, *clientSession]
 	machine io.WriterTo
 }
 
@@ -78,8 +79,8 @@ func (s *State) freeze(f *frozen) {
 	s.epoch++
 	f.keys, f.slots = s.keys.freeze(), s.slots.freeze()
 	f.kept, f.clients = s.kept.byAge, s.clients.rows
-	s.kept.byAge = f.kept.Fork()
-	s.clients.rows = f.clients.Fork()
+	s.kept.byAge = btree.Fork(&f.kept)
+	s.clients.rows = btree.Fork(&f.clients)
 	f.nodes = append([]*nodeSession(nil), s.nodes.rows...)
 	f.fences, f.evicted = s.fences.rows, slices.Clone(s.evicted)
 }
@@ -159,8 +160,8 @@ func (r storedRow) writeReply(w *replyWriter) {
 
 // writeSettled writes what version 2 added.
 func (f *frozen) writeSettled(w *replyWriter) {
-	w.Uvarint(uint64(f.kept.Len()))
-	for _, row := range f.kept.All() {
+	w.Uvarint(uint64(btree.Len(&f.kept)))
+	for _, row := range btree.All(&f.kept) {
 		row.id.write(w, f.version)
 		w.Byte(byte(row.state))
 		w.String(string(row.code))
@@ -177,8 +178,8 @@ func (f *frozen) writeSettled(w *replyWriter) {
 		fence.nodeRequest.write(w, f.version)
 		w.Uvarint(fence.storedAt)
 	}
-	w.Uvarint(uint64(f.clients.Len()))
-	for _, session := range f.clients.All() {
+	w.Uvarint(uint64(btree.Len(&f.clients)))
+	for _, session := range btree.All(&f.clients) {
 		session.write(w)
 	}
 }
@@ -238,7 +239,7 @@ func (n *nodeSession) write(w *replyWriter, version byte) {
 	w.Bool(n.retired)
 	w.Uvarint(n.retiredAt)
 	// There are number-acked of them.
-	for batch := range n.results.All() {
+	for batch := range deque.All(&n.results) {
 		w.Uvarint(uint64(len(batch.results)))
 		for i := range batch.results {
 			writeResult(w, &batch.results[i])

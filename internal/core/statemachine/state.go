@@ -2,6 +2,7 @@ package statemachine
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
@@ -206,7 +207,7 @@ func (s *State) Config() []byte { return s.config }
 // Requests counts stored replies (of keys, in client sessions, and kept ones) and fences. Expired
 // ones are not found any more, but count until they are evicted, a thousand with each entry.
 func (s *State) Requests() uint64 {
-	rows := s.keys.Len() + s.slots.Len() + s.kept.byAge.Len() + len(s.fences.rows)
+	rows := s.keys.Len() + s.slots.Len() + btree.Len(&s.kept.byAge) + len(s.fences.rows)
 	return uint64(rows) + s.clients.replies
 }
 
@@ -215,7 +216,7 @@ func (s *State) Requests() uint64 {
 func (s *State) RequestsBytes() uint64 { return s.keysBytes() + s.slots.bytes + s.clients.bytes }
 
 // Sessions counts open client sessions.
-func (s *State) Sessions() uint64 { return uint64(s.clients.rows.Len()) }
+func (s *State) Sessions() uint64 { return uint64(btree.Len(&s.clients.rows)) }
 
 // Lookup returns the results of a node's batch: from when it is applied until the node has
 // acknowledged them with Batch.Ack, or its session is gone. They must not be changed.
@@ -337,7 +338,7 @@ func (s *State) version() byte {
 	if s.point.Version > 0 {
 		return 3
 	}
-	if s.keys.others+s.kept.byAge.Len()+len(s.fences.rows)+s.clients.rows.Len() > 0 {
+	if s.keys.others+btree.Len(&s.kept.byAge)+len(s.fences.rows)+btree.Len(&s.clients.rows) > 0 {
 		return 2
 	}
 	return 1

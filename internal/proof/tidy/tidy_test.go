@@ -10,6 +10,7 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -270,6 +271,22 @@ func TestFiles(t *testing.T) {
 				if strings.Contains(line, word) {
 					t.Errorf("%s:%d: %s: finish it, or say it in a decision record", s.path, i+1, word)
 				}
+			}
+		}
+	}
+}
+
+// TestGenericContainersHaveNoMethods keeps builds short; package persistent explains how.
+func TestGenericContainersHaveNoMethods(t *testing.T) {
+	generic := regexp.MustCompile(`^func \([^)]*\[`)
+	for _, s := range sources(t) {
+		if !within(s.room, []string{"base", "core/statemachine", "store/keyspace", "store/execution"}) {
+			continue
+		}
+		for i, line := range s.lines {
+			if generic.MatchString(line) {
+				t.Errorf("%s:%d: each importer would compile this method of a generic type again: "+
+					"make it a function", s.path, i+1)
 			}
 		}
 	}

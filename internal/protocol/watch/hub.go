@@ -15,7 +15,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -35,7 +35,7 @@ type Hub struct {
 	maxBytes int64 // of the history
 
 	mu       sync.Mutex
-	history  persistent.Deque[keyspace.Change] // the newest is the top
+	history  deque.Deque[keyspace.Change] // the newest is the top
 	bytes    int64
 	since    Position // the history has all changes after it
 	lastOp   uint64   // of the last change
@@ -70,11 +70,11 @@ func (h *Hub) Changed(changes []keyspace.Change) {
 	defer h.mu.Unlock()
 	for i := range changes {
 		c := &changes[i]
-		h.history.PushTop(*c)
+		deque.PushTop(&h.history, *c)
 		h.bytes, h.added, h.lastOp = h.bytes+bytesOf(c), h.added+bytesOf(c), c.Op
 		h.eachWatcher(c, (*Watcher).wake)
 		for h.bytes > h.maxBytes {
-			oldest := h.history.PopBottom()
+			oldest := deque.PopBottom(&h.history)
 			h.bytes, h.since = h.bytes-bytesOf(&oldest), positionOf(&oldest)
 			h.eachWatcher(&oldest, (*Watcher).hold)
 		}
@@ -93,7 +93,7 @@ func (h *Hub) Restored(lastOp uint64) {
 	if lastOp == h.lastOp {
 		return
 	}
-	h.history, h.bytes, h.since, h.lastOp = persistent.Deque[keyspace.Change]{}, 0, After(lastOp),
+	h.history, h.bytes, h.since, h.lastOp = deque.Deque[keyspace.Change]{}, 0, After(lastOp),
 		lastOp
 	for _, watchers := range h.byPrefix {
 		for w := range watchers {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -139,7 +140,7 @@ func TestScanSeesAFrozenHistory(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.put("k", mebibyte, 20)
-	if first := scanned.At(0); first.Op != 1 {
+	if first := deque.At(&scanned, 0); first.Op != 1 {
 		t.Errorf("the first change has become that of op %d", first.Op)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -59,7 +59,7 @@ func (w *Watcher) Next() ([]keyspace.Change, error) {
 	for w.confirm(); !w.ended && !w.idle; w.confirm() {
 		// After a fork only the new side may be changed, so the hub goes on with it.
 		history, held, after := h.history, w.held, w.sent
-		h.history, w.woken = history.Fork(), false
+		h.history, w.woken = deque.Fork(&history), false
 		h.mu.Unlock() // a scan may be long, and the applier must not wait for it
 		batch := w.scan(held, &history, after)
 		h.mu.Lock()
@@ -76,7 +76,7 @@ func (w *Watcher) Next() ([]keyspace.Change, error) {
 
 // scan returns a batch of the held changes and of those in the history after a position.
 func (w *Watcher) scan(
-	held []keyspace.Change, history *persistent.Deque[keyspace.Change], after Position,
+	held []keyspace.Change, history *deque.Deque[keyspace.Change], after Position,
 ) (batch []keyspace.Change) {
 	add := func(c keyspace.Change) bool {
 		if len(batch) >= batchChanges && c.Op != w.taken.Op {
@@ -92,11 +92,11 @@ func (w *Watcher) scan(
 			return batch
 		}
 	}
-	i := sort.Search(history.Len(), func(i int) bool {
-		c := history.At(i)
+	i := sort.Search(deque.Len(history), func(i int) bool {
+		c := deque.At(history, i)
 		return after.before(positionOf(&c))
 	})
-	for i < history.Len() && add(history.At(i)) {
+	for i < deque.Len(history) && add(deque.At(history, i)) {
 		i++
 	}
 	return batch

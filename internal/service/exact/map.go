@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"unsafe"
 
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
 // Map is an ordered map that is copied in constant time: a copy made by Type.Copy shares all that
@@ -18,7 +18,7 @@ import (
 type Map[K comparable, V any] struct{ rows *rows[V] }
 
 type rows[V any] struct {
-	persistent.Map[string, V]
+	btree.Map[string, V]
 	frozen bool    // it has a copy, and does not change any more
 	inner  []inner // the Maps in a value
 }
@@ -28,7 +28,7 @@ func (m *Map[K, V]) Len() int {
 	if m.rows == nil {
 		return 0
 	}
-	return m.rows.Len()
+	return btree.Len(&m.rows.Map)
 }
 
 // Get returns the value of k, and whether there is one.
@@ -36,7 +36,7 @@ func (m *Map[K, V]) Get(k K) (v V, found bool) {
 	if m.rows == nil {
 		return v, false
 	}
-	return m.rows.Get(textOf(k))
+	return btree.Get(&m.rows.Map, textOf(k))
 }
 
 // Set gives k the value v.
@@ -47,7 +47,7 @@ func (m *Map[K, V]) set(text string, v V) {
 	if len(rows.inner) > 0 {
 		v = *freeze(rows.inner, &v)
 	}
-	rows.Set(text, v)
+	btree.Set(&rows.Map, text, v)
 }
 
 // Delete removes k, and reports whether it was there.
@@ -55,28 +55,30 @@ func (m *Map[K, V]) Delete(k K) bool {
 	if m.rows == nil {
 		return false
 	}
-	return m.own().Delete(textOf(k))
+	return btree.Delete(&m.own().Map, textOf(k))
 }
 
 // All yields every key with its value, in ascending order. It shows the map as it was when the
 // loop began, also if the loop changes it.
 func (m *Map[K, V]) All() iter.Seq2[K, V] {
-	return m.walk(func(r *rows[V]) iter.Seq2[string, V] { return r.All() })
+	return m.walk(func(r *rows[V]) iter.Seq2[string, V] { return btree.All(&r.Map) })
 }
 
 // From yields the keys from k on, as All does.
 func (m *Map[K, V]) From(k K) iter.Seq2[K, V] {
-	return m.walk(func(r *rows[V]) iter.Seq2[string, V] { return r.From(textOf(k)) })
+	return m.walk(func(r *rows[V]) iter.Seq2[string, V] { return btree.From(&r.Map, textOf(k)) })
 }
 
 // Backward yields every key with its value, in descending order, as All does.
 func (m *Map[K, V]) Backward() iter.Seq2[K, V] {
-	return m.walk(func(r *rows[V]) iter.Seq2[string, V] { return r.Backward() })
+	return m.walk(func(r *rows[V]) iter.Seq2[string, V] { return btree.Backward(&r.Map) })
 }
 
 // BackwardFrom yields the keys from k on in descending order, as All does.
 func (m *Map[K, V]) BackwardFrom(k K) iter.Seq2[K, V] {
-	return m.walk(func(r *rows[V]) iter.Seq2[string, V] { return r.BackwardFrom(textOf(k)) })
+	return m.walk(func(r *rows[V]) iter.Seq2[string, V] {
+		return btree.BackwardFrom(&r.Map, textOf(k))
+	})
 }
 
 // Rank returns how many keys are below k.
@@ -84,7 +86,7 @@ func (m *Map[K, V]) Rank(k K) int {
 	if m.rows == nil {
 		return 0
 	}
-	return m.rows.Rank(textOf(k))
+	return btree.Rank(&m.rows.Map, textOf(k))
 }
 
 // At returns the key that has rank keys below it, with its value, and whether there is one.
@@ -92,7 +94,7 @@ func (m *Map[K, V]) At(rank int) (k K, v V, found bool) {
 	if rank < 0 || rank >= m.Len() {
 		return k, v, false
 	}
-	text, v, _ := m.rows.At(rank)
+	text, v, _ := btree.At(&m.rows.Map, rank)
 	return keyFrom[K](text), v, true
 }
 
@@ -119,7 +121,7 @@ func (m *Map[K, V]) own() *rows[V] {
 	case m.rows == nil:
 		m.rows = &rows[V]{inner: innerOf(reflect.TypeFor[V]())}
 	case m.rows.frozen:
-		m.rows = &rows[V]{Map: m.rows.Fork(), inner: m.rows.inner}
+		m.rows = &rows[V]{Map: btree.Fork(&m.rows.Map), inner: m.rows.inner}
 	}
 	return m.rows
 }
@@ -166,7 +168,7 @@ func (m *Map[K, V]) Encode(e *Encoder) {
 		return
 	}
 	row := mustType[V]()
-	for text, v := range m.rows.All() {
+	for text, v := range btree.All(&m.rows.Map) {
 		e.text(text)
 		row.encode(e, reflect.ValueOf(&v).UnsafePointer())
 	}
@@ -202,7 +204,7 @@ func (m *Map[K, V]) Rebuild(change func(unsafe.Pointer)) {
 	if m.rows = nil; old == nil {
 		return
 	}
-	for text, v := range old.All() {
+	for text, v := range btree.All(&old.Map) {
 		change(unsafe.Pointer(&v))
 		m.set(text, v)
 	}

@@ -2,7 +2,7 @@ package keyspace
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -19,7 +19,7 @@ const (
 
 // deletions has, for each bucket, the op at which one of its names was last deleted or decided.
 type deletions struct {
-	ops  persistent.Map[uint64, uint64]
+	ops  btree.Map[uint64, uint64]
 	hash uint64 // its part of the keyspace's hash
 }
 
@@ -44,7 +44,7 @@ func (e *Editor) bury(name string) {
 func (k *Keyspace) setDeletion(bucket, op uint64) {
 	d, seed := &k.deletions, statemachine.Mix(deletionSeed, bucket)
 	d.hash += statemachine.Mix(seed, op)
-	if old, found := d.ops.Swap(bucket, op); found {
+	if old, found := btree.Swap(&d.ops, bucket, op); found {
 		d.hash -= statemachine.Mix(seed, old)
 	}
 	k.tracked = true
@@ -57,14 +57,14 @@ func (e *Editor) ChangedSince(name string, op uint64) bool {
 	if e.stored(name, &o) && !o.Permanent {
 		return o.changedAt > op || e.Expired(o.Expires)
 	}
-	own, _ := e.deletions.ops.Get(bucketOf(name))
-	all, _ := e.deletions.ops.Get(allNames)
+	own, _ := btree.Get(&e.deletions.ops, bucketOf(name))
+	all, _ := btree.Get(&e.deletions.ops, allNames)
 	return max(own, all) > op
 }
 
 func (d *deletions) write(w *codec.Writer) {
-	w.Uvarint(uint64(d.ops.Len()))
-	for bucket, op := range d.ops.All() {
+	w.Uvarint(uint64(btree.Len(&d.ops)))
+	for bucket, op := range btree.All(&d.ops) {
 		w.Uvarint(bucket)
 		w.Uvarint(op)
 	}

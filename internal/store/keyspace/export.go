@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
 // This file reads stacks as an export shows them. It changes nothing, so it works on a frozen fork.
@@ -85,7 +86,7 @@ func (k *Keyspace) itemAt(l *List, end End, depth int) (item Item, returned bool
 	}
 	slotsBelow := sort.Search(l.Slots(), func(rank int) bool { return l.slotHeight(rank) >= height })
 	if slotsBelow < l.Slots() && l.slotHeight(slotsBelow) == height {
-		key, r, _ := l.returns.At(slotsBelow)
+		key, r, _ := btree.At(&l.returns, slotsBelow)
 		at := slotOf(key)
 		item = Item{r.value, history{r.deliveries, at.end, at.place}}
 		return item, at.end == end && at.gap == l.gapAt(end)
@@ -103,6 +104,6 @@ func (k *Keyspace) itemAt(l *List, end End, depth int) (item Item, returned bool
 
 // slotHeight returns how many items lie below the returned item with a rank.
 func (l *List) slotHeight(rank int) int {
-	key, _, _ := l.returns.At(rank)
+	key, _, _ := btree.At(&l.returns, rank)
 	return int(slotOf(key).gap-l.gapAt(Bottom)) + rank
 }

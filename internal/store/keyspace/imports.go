@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -33,8 +33,8 @@ func (r *ImportRecord) age() uint64 {
 // imports has the records, which all databases share. Each change forks the maps, so a copy of the
 // struct never changes.
 type imports struct {
-	byID  persistent.Map[string, ImportRecord]
-	byAge persistent.Map[uint64, string]
+	byID  btree.Map[string, ImportRecord]
+	byAge btree.Map[uint64, string]
 	floor uint64 // the highest ChangedAt of a dropped record
 	sum   uint64 // of the hashes of the records
 }
@@ -42,7 +42,7 @@ type imports struct {
 // Import returns the record with an ID. If there is none, it returns the zero record, and the op
 // up to which there may have been one.
 func (d *Databases) Import(id string) (r ImportRecord, droppedUntil uint64) {
-	if r, found := d.imports.byID.Get(id); found {
+	if r, found := btree.Get(&d.imports.byID, id); found {
 		return r, 0
 	}
 	return r, d.imports.floor
@@ -51,11 +51,11 @@ func (d *Databases) Import(id string) (r ImportRecord, droppedUntil uint64) {
 // SetImport stores a record with the command's op as ChangedAt. A command may call it once.
 func (e *Editor) SetImport(id string, r ImportRecord) {
 	s := &e.imports
-	s.byID, s.byAge = s.byID.Fork(), s.byAge.Fork()
-	if _, found := s.byID.Get(id); found {
+	s.byID, s.byAge = btree.Fork(&s.byID), btree.Fork(&s.byAge)
+	if _, found := btree.Get(&s.byID, id); found {
 		s.remove(id)
-	} else if s.byID.Len() >= MaxImports {
-		_, oldest, _ := s.byAge.Min()
+	} else if btree.Len(&s.byID) >= MaxImports {
+		_, oldest, _ := btree.Min(&s.byAge)
 		s.floor = max(s.floor, s.remove(oldest).ChangedAt)
 	}
 	r.ChangedAt, e.byNumber[0].tracked = e.Op, true // as after a restore of dictsFormat
@@ -64,21 +64,21 @@ func (e *Editor) SetImport(id string, r ImportRecord) {
 
 // flushImports drops all records.
 func (e *Editor) flushImports() {
-	if e.imports.byID.Len() > 0 {
+	if btree.Len(&e.imports.byID) > 0 {
 		e.imports = imports{floor: e.Op}
 	}
 }
 
 func (s *imports) add(id string, r ImportRecord) {
-	s.byID.Set(id, r)
-	s.byAge.Set(r.age(), id)
+	btree.Set(&s.byID, id, r)
+	btree.Set(&s.byAge, r.age(), id)
 	s.sum += r.hash(id)
 }
 
 func (s *imports) remove(id string) ImportRecord {
-	r, _ := s.byID.Get(id)
-	s.byID.Delete(id)
-	s.byAge.Delete(r.age())
+	r, _ := btree.Get(&s.byID, id)
+	btree.Delete(&s.byID, id)
+	btree.Delete(&s.byAge, r.age())
 	s.sum -= r.hash(id)
 	return r
 }
@@ -91,7 +91,7 @@ func (r *ImportRecord) hash(id string) uint64 {
 
 func (s *imports) hash() uint64 { return s.sum + s.floor }
 
-func (s *imports) used() bool { return s.byID.Len() > 0 || s.floor > 0 }
+func (s *imports) used() bool { return btree.Len(&s.byID) > 0 || s.floor > 0 }
 
 func (s *imports) write(w *codec.Writer) {
 	if !s.used() {
@@ -99,8 +99,8 @@ func (s *imports) write(w *codec.Writer) {
 	}
 	w.Byte(byte(importsTag))
 	w.Uvarint(s.floor)
-	w.Uvarint(uint64(s.byID.Len()))
-	for id, r := range s.byID.All() {
+	w.Uvarint(uint64(btree.Len(&s.byID)))
+	for id, r := range btree.All(&s.byID) {
 		w.String(id)
 		w.String(r.Progress)
 		w.Uvarint(r.ChangedAt)
@@ -112,7 +112,7 @@ func (s *imports) read(r *codec.Reader) {
 	s.floor = r.Uvarint()
 	for left, last := r.Uvarint(), ""; left > 0 && r.Err() == nil; left-- {
 		id, record := r.String(), ImportRecord{r.String(), r.Uvarint(), r.Uvarint()}
-		if s.add(id, record); id <= last || s.byAge.Len() != s.byID.Len() {
+		if s.add(id, record); id <= last || btree.Len(&s.byAge) != btree.Len(&s.byID) {
 			r.Fail(errContradiction)
 		}
 		last = id

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -16,7 +16,7 @@ import (
 type keys struct {
 	base
 	rows table
-	long persistent.Map[string, longValue]
+	long btree.Map[string, longValue]
 }
 
 type key struct {
@@ -36,7 +36,7 @@ func splitKey(row []byte) (revision, expires uint64, value []byte) {
 func (c *keys) get(name string) (k key) {
 	row, _ := c.rows.Get(name)
 	if _, k.expires, k.value = splitKey(row); len(k.value) == 0 {
-		k.long, _ = c.long.Get(name)
+		k.long, _ = btree.Get(&c.long, name)
 		if k.long.bytes != nil {
 			k.value = k.long.bytes
 		}
@@ -48,7 +48,7 @@ func (c *keys) get(name string) (k key) {
 func (c *keys) describe(name string, row []byte, o *Object) {
 	revision, expires, value := splitKey(row)
 	if o.CopyBytes = len(value); len(value) == 0 {
-		if long, found := c.long.Get(name); found {
+		if long, found := btree.Get(&c.long, name); found {
 			value = long.bytes
 		}
 	}
@@ -114,13 +114,13 @@ func (c *keys) clear() { *c = keys{rows: table{seed: 0x6b6579}} } // "key"
 
 func (c *keys) fork() {
 	c.rows.fork()
-	c.long = c.long.Fork()
+	c.long = btree.Fork(&c.long)
 }
 
 func (c *keys) freeze() { c.rows.freeze() }
 
 func (c *keys) format() byte {
-	if c.long.Len() > 0 {
+	if btree.Len(&c.long) > 0 {
 		return longFormat
 	}
 	return 1 // Keyspace.lastChange shows that there have been keys

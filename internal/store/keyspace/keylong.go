@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -42,20 +43,20 @@ func (v longValue) hash(name string) uint64 {
 
 // setLong adds the long value of a key that has none.
 func (c *keys) setLong(e *Editor, name string, v longValue) {
-	c.long.Set(strings.Clone(name), v)
+	btree.Set(&c.long, strings.Clone(name), v)
 	c.bytes, c.hash, e.tracked = c.bytes+uint64(len(v.bytes)), c.hash+v.hash(name), true
 }
 
 // removeLong removes the long value of a key, if it has one.
 func (c *keys) removeLong(name string) {
-	if v, found := c.long.Get(name); found {
-		c.long.Delete(name)
+	if v, found := btree.Get(&c.long, name); found {
+		btree.Delete(&c.long, name)
 		c.bytes, c.hash = c.bytes-uint64(len(v.bytes)), c.hash-v.hash(name)
 	}
 }
 
 func writeLongValues(k *Keyspace, w *codec.Writer, _ byte) {
-	for name, v := range k.keys.long.Drain() {
+	for name, v := range btree.Drain(&k.keys.long) {
 		w.Byte(byte(longRow))
 		w.String(name)
 		w.Bytes(v.bytes)

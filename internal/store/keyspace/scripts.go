@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -50,8 +50,8 @@ type Script struct {
 // scripts has the scripts, which all databases share. Each change forks the maps, so a copy of the
 // struct never changes.
 type scripts struct {
-	byNumber persistent.Map[uint64, *Script] // oldest first
-	numbers  persistent.Map[string, uint64]  // by digest
+	byNumber btree.Map[uint64, *Script] // oldest first
+	numbers  btree.Map[string, uint64]  // by digest
 	last     uint64
 	bytes    int
 	hash     uint64
@@ -59,26 +59,28 @@ type scripts struct {
 
 // Script returns the script with a digest, or nil.
 func (d *Databases) Script(digest string) *Script {
-	number, _ := d.scripts.numbers.Get(digest)
-	script, _ := d.scripts.byNumber.Get(number)
+	number, _ := btree.Get(&d.scripts.numbers, digest)
+	script, _ := btree.Get(&d.scripts.byNumber, number)
 	return script
 }
 
 // AllScripts yields the scripts with their numbers, oldest first.
-func (d *Databases) AllScripts() iter.Seq2[uint64, *Script] { return d.scripts.byNumber.All() }
+func (d *Databases) AllScripts() iter.Seq2[uint64, *Script] {
+	return btree.All(&d.scripts.byNumber)
+}
 
 // ScriptCount returns the number of scripts.
-func (d *Databases) ScriptCount() int { return d.scripts.numbers.Len() }
+func (d *Databases) ScriptCount() int { return btree.Len(&d.scripts.numbers) }
 
 // StoreScript makes a script the newest, and drops the oldest ones beyond MaxScriptsBytes.
 func (d *Databases) StoreScript(script *Script) {
 	s := &d.scripts
-	s.byNumber, s.numbers = s.byNumber.Fork(), s.numbers.Fork()
-	if number, found := s.numbers.Get(script.Digest); found {
+	s.byNumber, s.numbers = btree.Fork(&s.byNumber), btree.Fork(&s.numbers)
+	if number, found := btree.Get(&s.numbers, script.Digest); found {
 		s.remove(number)
 	}
 	for s.add(s.last+1, script); s.bytes > MaxScriptsBytes; {
-		oldest, _, _ := s.byNumber.Min()
+		oldest, _, _ := btree.Min(&s.byNumber)
 		s.remove(oldest)
 	}
 }
@@ -87,16 +89,16 @@ func (d *Databases) StoreScript(script *Script) {
 func (d *Databases) FlushScripts() { d.scripts = scripts{} }
 
 func (s *scripts) add(number uint64, script *Script) {
-	s.byNumber.Set(number, script)
-	s.numbers.Set(script.Digest, number)
+	btree.Set(&s.byNumber, number, script)
+	btree.Set(&s.numbers, script.Digest, number)
 	s.count(number, script, 1)
 	s.last = number
 }
 
 func (s *scripts) remove(number uint64) {
-	script, _ := s.byNumber.Get(number)
-	s.byNumber.Delete(number)
-	s.numbers.Delete(script.Digest)
+	script, _ := btree.Get(&s.byNumber, number)
+	btree.Delete(&s.byNumber, number)
+	btree.Delete(&s.numbers, script.Digest)
 	s.count(number, script, -1)
 }
 
@@ -108,7 +110,7 @@ func (s *scripts) count(number uint64, script *Script, times int) {
 }
 
 func (s *scripts) write(w *codec.Writer) {
-	for number, script := range s.byNumber.All() {
+	for number, script := range btree.All(&s.byNumber) {
 		w.Byte(byte(scriptsTag))
 		w.Uvarint(number)
 		w.String(script.Digest)
@@ -118,7 +120,7 @@ func (s *scripts) write(w *codec.Writer) {
 
 func (s *scripts) readOne(r *codec.Reader) {
 	number, script := r.Uvarint(), &Script{Digest: r.String(), Text: r.String()}
-	if _, found := s.numbers.Get(script.Digest); found || number <= s.last {
+	if _, found := btree.Get(&s.numbers, script.Digest); found || number <= s.last {
 		r.Fail(errContradiction)
 	}
 	s.add(number, script)

@@ -1,7 +1,8 @@
 package keyspace
 
 import (
-	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 )
 
 // Many stacks never have more than one item. Such a List holds the item itself, and has no listBody
@@ -10,12 +11,12 @@ import (
 
 // listBody is the part of a List that a small stack does not need.
 type listBody struct {
-	deque    persistent.Deque[string]             // top is the top
-	returns  persistent.Map[string, returnedItem] // by slot
-	bytes    uint64                               // see List.itemsBytes
-	delays   *delays                              // nil without delayed items
-	expires  uint64                               // log time, ms; 0: never
-	seedMask uint64                               // see List.seed; 0 unless it was renamed
+	deque    deque.Deque[string]             // top is the top
+	returns  btree.Map[string, returnedItem] // by slot
+	bytes    uint64                          // see List.itemsBytes
+	delays   *delays                         // nil without delayed items
+	expires  uint64                          // log time, ms; 0: never
+	seedMask uint64                          // see List.seed; 0 unless it was renamed
 }
 
 // noBody is shared by all lists without a body, and is only read. Call List.expand before a change.
@@ -28,16 +29,18 @@ const minShrunkStacks = 4096
 func (l *List) hasBody() bool { return l.listBody != &noBody }
 
 // isSmall reports whether a stack counts without bodyBytes.
-func (l *List) isSmall() bool { return l.deque.Len() <= 1 && l.Slots() == 0 && l.expires == 0 }
+func (l *List) isSmall() bool {
+	return deque.Len(&l.deque) <= 1 && l.Slots() == 0 && l.expires == 0
+}
 
 // expand gives a list a body, unless it has one.
 func (l *List) expand() {
 	if l.hasBody() {
 		return
 	}
-	l.listBody = &listBody{deque: persistent.NewDequeAt[string](l.lo()), bytes: l.itemsBytes()}
+	l.listBody = &listBody{deque: deque.NewAt[string](l.lo()), bytes: l.itemsBytes()}
 	if l.inlineLen > 0 {
-		l.deque = persistent.NewDequeOf(int64(l.inlineLo), l.inline)
+		l.deque = deque.NewOf(int64(l.inlineLo), l.inline)
 	}
 	l.inline, l.inlineLo, l.inlineLen = "", 0, 0
 }
@@ -47,10 +50,10 @@ func (l *List) shrink() {
 	if !l.hasBody() || !l.isSmall() || l.delays != nil || l.seedMask != 0 || !fitsInline(l.lo()) {
 		return
 	}
-	if l.deque.Len() > 0 {
-		l.inline, l.inlineLen = l.deque.At(0), 1
+	if deque.Len(&l.deque) > 0 {
+		l.inline, l.inlineLen = deque.At(&l.deque, 0), 1
 	}
-	l.inlineLo, l.listBody = int16(l.deque.Lo()), &noBody
+	l.inlineLo, l.listBody = int16(deque.Lo(&l.deque)), &noBody
 }
 
 // fitsInline reports whether inlineLo can hold a position and its neighbours.
@@ -63,23 +66,23 @@ func (l *List) startAt(position int64) {
 		return
 	}
 	l.expand()
-	l.deque = persistent.NewDequeAt[string](position)
+	l.deque = deque.NewAt[string](position)
 }
 
 // lo and hi bound the positions of the items that are not in slots. Either the deque or the inline
 // fields are zero.
-func (l *List) lo() int64 { return l.deque.Lo() + int64(l.inlineLo) }
-func (l *List) hi() int64 { return l.deque.Hi() + int64(l.inlineLo) + int64(l.inlineLen) }
+func (l *List) lo() int64 { return deque.Lo(&l.deque) + int64(l.inlineLo) }
+func (l *List) hi() int64 { return deque.Hi(&l.deque) + int64(l.inlineLo) + int64(l.inlineLen) }
 
 // dequeLen returns the number of items that are not in slots.
-func (l *List) dequeLen() int { return l.deque.Len() + int(l.inlineLen) }
+func (l *List) dequeLen() int { return deque.Len(&l.deque) + int(l.inlineLen) }
 
 // inDeque returns the item at position lo+height.
 func (l *List) inDeque(height int) string {
 	if height < int(l.inlineLen) {
 		return l.inline
 	}
-	return l.deque.At(height)
+	return deque.At(&l.deque, height)
 }
 
 // itemsBytes returns what the items count in Databases.Bytes.
@@ -118,9 +121,9 @@ func (l *List) add(item string, end End) {
 		l.expand()
 	}
 	if end == Top {
-		l.deque.PushTop(item)
+		deque.PushTop(&l.deque, item)
 	} else {
-		l.deque.PushBottom(item)
+		deque.PushBottom(&l.deque, item)
 	}
 	l.bytes += uint64(len(item)) + itemBytes
 }
@@ -135,9 +138,9 @@ func (l *List) pop(end End) (item string) {
 		}
 	} else {
 		if end == Top {
-			item = l.deque.PopTop()
+			item = deque.PopTop(&l.deque)
 		} else {
-			item = l.deque.PopBottom()
+			item = deque.PopBottom(&l.deque)
 		}
 		l.bytes -= uint64(len(item)) + itemBytes
 	}
@@ -150,7 +153,7 @@ func (l *List) set(height int, item string) {
 	old, position := l.inDeque(height), l.lo()+int64(height)
 	l.sum += l.itemHash(position, item) - l.itemHash(position, old)
 	if l.hasBody() {
-		l.deque.Set(height, item)
+		deque.Set(&l.deque, height, item)
 		l.bytes += uint64(len(item) - len(old))
 	} else {
 		l.inline = item
@@ -162,7 +165,8 @@ func (l *List) fork(epoch uint64) *List {
 	fork := *l
 	if fork.epoch = epoch; l.hasBody() {
 		fork.listBody = new(*l.listBody)
-		fork.deque, fork.returns, fork.delays = l.deque.Fork(), l.returns.Fork(), l.delays.fork()
+		fork.deque, fork.returns = deque.Fork(&l.deque), btree.Fork(&l.returns)
+		fork.delays = l.delays.fork()
 	}
 	return &fork
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -35,7 +36,7 @@ const MaxTakeCost = 2 * MaxNameBytes
 func (e *Editor) Take(l *List, end End) (item Item) {
 	e.stacks.edit(l)
 	if key, r, found := l.returnedAt(end); found {
-		l.returns.Delete(key)
+		btree.Delete(&l.returns, key)
 		l.countReturned(key, r, -1)
 		item = Item{r.value, history{r.deliveries, slotOf(key).end, slotOf(key).place}}
 	} else {

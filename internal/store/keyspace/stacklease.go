@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -69,7 +70,7 @@ func (k *Keyspace) Leases(stack string, from uint64) iter.Seq2[uint64, Lease] {
 
 // Reserved returns the number of leases of a stack.
 func (k *Keyspace) Reserved(stack string) uint64 {
-	count, _ := k.stacks.reserved.Get(stack)
+	count, _ := btree.Get(&k.stacks.reserved, stack)
 	return count
 }
 
@@ -144,9 +145,9 @@ func (e *Editor) countLease(name string, row []byte, times int) {
 	e.schedule(leaseRow, name, l.Ends, times)
 	stack, _, _ := splitNumbered(name)
 	if count := e.Reserved(stack) + uint64(times); count > 0 {
-		c.reserved.Set(stack, count)
+		btree.Set(&c.reserved, stack, count)
 	} else {
-		c.reserved.Delete(stack)
+		btree.Delete(&c.reserved, stack)
 	}
 }
 

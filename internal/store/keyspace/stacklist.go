@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -53,10 +54,10 @@ func (l *List) setName(name string) {
 func (l *List) Name() string { return l.name }
 
 // Size returns the number of items.
-func (l *List) Size() uint64 { return uint64(l.dequeLen() + l.returns.Len()) }
+func (l *List) Size() uint64 { return uint64(l.dequeLen() + btree.Len(&l.returns)) }
 
 // Slots returns how many of the items have returned into slots (stackslots.go).
-func (l *List) Slots() int { return l.returns.Len() }
+func (l *List) Slots() int { return btree.Len(&l.returns) }
 
 // Expires returns the stack's deadline, or 0.
 func (l *List) Expires() uint64 { return l.expires }
@@ -92,7 +93,7 @@ func (l *List) Walk(end End, offset uint64) iter.Seq[string] {
 
 // Above returns the item above so many others.
 func (l *List) Above(height uint64) (item string) {
-	if l.returns.Len() == 0 {
+	if btree.Len(&l.returns) == 0 {
 		return l.inDeque(int(height))
 	}
 	for item = range l.fromTop(l.Size() - 1 - height) {

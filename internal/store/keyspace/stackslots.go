@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -58,9 +59,9 @@ func (l *List) gapAt(end End) int64 {
 func (l *List) returnedAt(end End) (key string, item returnedItem, found bool) {
 	rank := 0
 	if end == Top {
-		rank = l.returns.Len() - 1
+		rank = btree.Len(&l.returns) - 1
 	}
-	key, item, found = l.returns.At(rank)
+	key, item, found = btree.At(&l.returns, rank)
 	return key, item, found && slotOf(key).gap == l.gapAt(end)
 }
 
@@ -71,7 +72,7 @@ func (l *List) insert(item Item) {
 	if item.end == Bottom {
 		at.tie, inward, outward = math.MinInt64, 0, -1
 	}
-	key, _, found := l.returns.At(l.returns.Rank(at.key()) + inward)
+	key, _, found := btree.At(&l.returns, btree.Rank(&l.returns, at.key())+inward)
 	if at.tie = 0; found {
 		if next := slotOf(key); next.gap == at.gap && next.end == at.end && next.place == at.place {
 			at.tie = next.tie + outward
@@ -82,7 +83,7 @@ func (l *List) insert(item Item) {
 
 func (l *List) setReturned(key string, item returnedItem) {
 	l.expand()
-	l.returns.Set(key, item)
+	btree.Set(&l.returns, key, item)
 	l.countReturned(key, item, 1)
 }
 
@@ -96,16 +97,16 @@ func (l *List) countReturned(key string, item returnedItem, times int) {
 // fromTop yields the items from the top down, after skipping offset, which is below the size.
 func (l *List) fromTop(offset uint64) iter.Seq[string] {
 	height := func(rank int) int { // how many items lie below the returned item of this rank
-		key, _, _ := l.returns.At(rank)
+		key, _, _ := btree.At(&l.returns, rank)
 		return int(slotOf(key).gap-l.lo()) + rank
 	}
 	return func(yield func(string) bool) {
 		i := int(l.Size() - 1 - offset)
-		returned := sort.Search(l.returns.Len(), func(rank int) bool { return height(rank) > i })
+		returned := sort.Search(btree.Len(&l.returns), func(rank int) bool { return height(rank) > i })
 		for more := true; more && i >= 0; i-- {
 			if returned > 0 && height(returned-1) == i {
 				returned--
-				_, item, _ := l.returns.At(returned)
+				_, item, _ := btree.At(&l.returns, returned)
 				more = yield(item.value)
 			} else {
 				more = yield(l.inDeque(i - returned))
@@ -115,8 +116,8 @@ func (l *List) fromTop(offset uint64) iter.Seq[string] {
 }
 
 func (l *List) writeSlots(w *codec.Writer) {
-	w.Uvarint(uint64(l.returns.Len()))
-	for key, item := range l.returns.All() {
+	w.Uvarint(uint64(btree.Len(&l.returns)))
+	for key, item := range btree.All(&l.returns) {
 		w.String(key)
 		w.Uvarint(item.deliveries)
 		w.String(item.value)

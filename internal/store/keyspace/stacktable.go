@@ -4,6 +4,8 @@ import (
 	"iter"
 
 	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/base/persistent/arena"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
 // stackTable holds the stacks. Lists and snapshots need their names in an ordered map that can be
@@ -11,8 +13,8 @@ import (
 // cache. So operations find their stack through a hash index, and the copy of a stack that a
 // snapshot shares replaces it in an arena.
 type stackTable struct {
-	numbers persistent.Map[string, uint32] // by name
-	arena   persistent.Arena[*List]
+	numbers btree.Map[string, uint32] // by name
+	arena   arena.Arena[*List]
 	// index is shared by all forks, and is right only for the newest. It is never ranged over.
 	// It is nil once frozen.
 	index map[string]*List
@@ -32,18 +34,18 @@ func (t *stackTable) Get(name string) (*List, bool) {
 
 // search is Get without the index.
 func (t *stackTable) search(name string) (*List, bool) {
-	number, found := t.numbers.Get(name)
+	number, found := btree.Get(&t.numbers, name)
 	if !found {
 		return nil, false
 	}
-	return t.arena.Get(int(number)), true
+	return arena.Get(&t.arena, int(number)), true
 }
 
 // From yields the stacks whose names are at least from, in the order of their names.
 func (t *stackTable) From(from string) iter.Seq2[string, *List] {
 	return func(yield func(string, *List) bool) {
-		for name, number := range t.numbers.From(from) {
-			if !yield(name, t.arena.Get(int(number))) {
+		for name, number := range btree.From(&t.numbers, from) {
+			if !yield(name, arena.Get(&t.arena, int(number))) {
 				return
 			}
 		}
@@ -51,26 +53,26 @@ func (t *stackTable) From(from string) iter.Seq2[string, *List] {
 }
 
 // fork makes t a fork of itself. A copy of t from before may only be read, but not with Get.
-func (t *stackTable) fork() { t.numbers, t.arena = t.numbers.Fork(), t.arena.Fork() }
+func (t *stackTable) fork() { t.numbers, t.arena = btree.Fork(&t.numbers), arena.Fork(&t.arena) }
 
 // add adds a stack with a new name.
 func (t *stackTable) add(l *List) {
-	l.number = uint32(t.arena.Add(l))
-	t.numbers.Set(l.name, l.number)
+	l.number = uint32(arena.Add(&t.arena, l))
+	btree.Set(&t.numbers, l.name, l.number)
 	t.index[l.name] = l
 	t.note(l.name)
 }
 
 // replace puts the copy of a stack in its place.
 func (t *stackTable) replace(l *List) {
-	t.arena.Set(int(l.number), l)
+	arena.Set(&t.arena, int(l.number), l)
 	t.index[l.name] = l
 	t.note(l.name)
 }
 
 func (t *stackTable) remove(l *List) {
-	t.arena.Remove(int(l.number))
-	t.numbers.Delete(l.name)
+	arena.Remove(&t.arena, int(l.number))
+	btree.Delete(&t.numbers, l.name)
 	delete(t.index, l.name)
 	t.note(l.name)
 }

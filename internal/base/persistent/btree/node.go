@@ -1,4 +1,4 @@
-package persistent
+package btree
 
 import (
 	"cmp"
@@ -24,12 +24,12 @@ type node[K cmp.Ordered, V any] struct {
 	kids   []*node[K, V] // nil in a leaf; otherwise one more than keys
 }
 
-func (n *node[K, V]) leaf() bool { return n.kids == nil }
-func (n *node[K, V]) full() bool { return len(n.keys) == maxKeys }
-func (n *node[K, V]) rich() bool { return len(n.keys) > minKeys }
+func leaf[K cmp.Ordered, V any](n *node[K, V]) bool { return n.kids == nil }
+func full[K cmp.Ordered, V any](n *node[K, V]) bool { return len(n.keys) == maxKeys }
+func rich[K cmp.Ordered, V any](n *node[K, V]) bool { return len(n.keys) > minKeys }
 
 // owned returns n, or a copy of it when n is shared with the map this one was forked from.
-func (m *Map[K, V]) owned(n *node[K, V]) *node[K, V] {
+func owned[K cmp.Ordered, V any](m *Map[K, V], n *node[K, V]) *node[K, V] {
 	if n.epoch == m.epoch {
 		return n
 	}
@@ -46,7 +46,7 @@ func (m *Map[K, V]) owned(n *node[K, V]) *node[K, V] {
 func cloneForInsert[T any](s []T) []T { return append(make([]T, 0, len(s)+1), s...) }
 
 // count sets the size of n by those of its kids.
-func (n *node[K, V]) count() {
+func count[K cmp.Ordered, V any](n *node[K, V]) {
 	n.size = len(n.keys)
 	for _, kid := range n.kids {
 		n.size += kid.size
@@ -54,18 +54,18 @@ func (n *node[K, V]) count() {
 }
 
 // split divides n's full kid i around its median, which moves up into n.
-func (m *Map[K, V]) split(n *node[K, V], i int) {
-	left := m.owned(n.kids[i])
-	assert(left.full() && !n.full(), "split needs a full kid below a node with room")
+func split[K cmp.Ordered, V any](m *Map[K, V], n *node[K, V], i int) {
+	left := owned(m, n.kids[i])
+	assert(full(left) && !full(n), "split needs a full kid below a node with room")
 	k, v := left.keys[minKeys], left.values[minKeys]
 	right := &node[K, V]{epoch: m.epoch}
 	left.keys, right.keys = halve(left.keys, minKeys)
 	left.values, right.values = halve(left.values, minKeys)
-	if !left.leaf() {
+	if !leaf(left) {
 		left.kids, right.kids = halve(left.kids, minKeys+1)
 	}
-	left.count()
-	right.count()
+	count(left)
+	count(right)
 	n.kids[i] = left
 	n.keys = slices.Insert(n.keys, i, k)
 	n.values = slices.Insert(n.values, i, v)
@@ -81,44 +81,44 @@ func halve[T any](s []T, n int) (left, right []T) {
 
 // remove takes k, which is below n, out of the tree. Like removeMin and removeMax it is called
 // on an owned node that is the root or rich, so that it may lose a key.
-func (m *Map[K, V]) remove(n *node[K, V], k K) {
+func remove[K cmp.Ordered, V any](m *Map[K, V], n *node[K, V], k K) {
 	n.size--
 	i, found := slices.BinarySearch(n.keys, k)
-	if n.leaf() {
+	if leaf(n) {
 		assert(found, "a key to remove was lost on the way down")
-		n.cut(i)
+		cut(n, i)
 		return
 	}
 	switch {
 	case !found:
-		m.remove(m.richKid(n, i), k)
-	case n.kids[i].rich():
-		n.keys[i], n.values[i] = m.removeMax(m.richKid(n, i))
-	case n.kids[i+1].rich():
-		n.keys[i], n.values[i] = m.removeMin(m.richKid(n, i+1))
+		remove(m, richKid(m, n, i), k)
+	case rich(n.kids[i]):
+		n.keys[i], n.values[i] = removeMax(m, richKid(m, n, i))
+	case rich(n.kids[i+1]):
+		n.keys[i], n.values[i] = removeMin(m, richKid(m, n, i+1))
 	default:
-		m.remove(m.merge(n, i), k)
+		remove(m, merge(m, n, i), k)
 	}
 }
 
-func (m *Map[K, V]) removeMin(n *node[K, V]) (K, V) {
+func removeMin[K cmp.Ordered, V any](m *Map[K, V], n *node[K, V]) (K, V) {
 	n.size--
-	if n.leaf() {
-		return n.cut(0)
+	if leaf(n) {
+		return cut(n, 0)
 	}
-	return m.removeMin(m.richKid(n, 0))
+	return removeMin(m, richKid(m, n, 0))
 }
 
-func (m *Map[K, V]) removeMax(n *node[K, V]) (K, V) {
+func removeMax[K cmp.Ordered, V any](m *Map[K, V], n *node[K, V]) (K, V) {
 	n.size--
-	if n.leaf() {
-		return n.cut(len(n.keys) - 1)
+	if leaf(n) {
+		return cut(n, len(n.keys)-1)
 	}
-	return m.removeMax(m.richKid(n, len(n.kids)-1))
+	return removeMax(m, richKid(m, n, len(n.kids)-1))
 }
 
 // cut removes the key at i of a leaf.
-func (n *node[K, V]) cut(i int) (K, V) {
+func cut[K cmp.Ordered, V any](n *node[K, V], i int) (K, V) {
 	k, v := n.keys[i], n.values[i]
 	n.keys = slices.Delete(n.keys, i, i+1)
 	n.values = slices.Delete(n.values, i, i+1)
@@ -127,88 +127,88 @@ func (n *node[K, V]) cut(i int) (K, V) {
 
 // richKid returns n's kid i, owned, after giving it a key to spare: from a sibling through n, or
 // by merging it with one.
-func (m *Map[K, V]) richKid(n *node[K, V], i int) *node[K, V] {
-	n.kids[i] = m.owned(n.kids[i])
+func richKid[K cmp.Ordered, V any](m *Map[K, V], n *node[K, V], i int) *node[K, V] {
+	n.kids[i] = owned(m, n.kids[i])
 	kid, last := n.kids[i], len(n.kids)-1
 	switch {
-	case kid.rich():
-	case i > 0 && n.kids[i-1].rich():
-		n.kids[i-1] = m.owned(n.kids[i-1])
+	case rich(kid):
+	case i > 0 && rich(n.kids[i-1]):
+		n.kids[i-1] = owned(m, n.kids[i-1])
 		left, end := n.kids[i-1], len(n.kids[i-1].keys)-1
 		kid.keys = slices.Insert(kid.keys, 0, n.keys[i-1])
 		kid.values = slices.Insert(kid.values, 0, n.values[i-1])
-		if !kid.leaf() {
+		if !leaf(kid) {
 			kid.kids = slices.Insert(kid.kids, 0, left.kids[end+1])
 			left.kids = slices.Delete(left.kids, end+1, end+2)
 		}
-		n.keys[i-1], n.values[i-1] = left.cut(end)
-		left.count()
-		kid.count()
-	case i < last && n.kids[i+1].rich():
-		n.kids[i+1] = m.owned(n.kids[i+1])
+		n.keys[i-1], n.values[i-1] = cut(left, end)
+		count(left)
+		count(kid)
+	case i < last && rich(n.kids[i+1]):
+		n.kids[i+1] = owned(m, n.kids[i+1])
 		right := n.kids[i+1]
 		kid.keys = append(kid.keys, n.keys[i])
 		kid.values = append(kid.values, n.values[i])
-		if !kid.leaf() {
+		if !leaf(kid) {
 			kid.kids = append(kid.kids, right.kids[0])
 			right.kids = slices.Delete(right.kids, 0, 1)
 		}
-		n.keys[i], n.values[i] = right.cut(0)
-		right.count()
-		kid.count()
+		n.keys[i], n.values[i] = cut(right, 0)
+		count(right)
+		count(kid)
 	case i < last:
-		return m.merge(n, i)
+		return merge(m, n, i)
 	default:
-		return m.merge(n, i-1)
+		return merge(m, n, i-1)
 	}
 	return kid
 }
 
 // merge joins n's kids i and i+1 around the key between them and returns the result, owned.
-func (m *Map[K, V]) merge(n *node[K, V], i int) *node[K, V] {
-	n.kids[i] = m.owned(n.kids[i])
+func merge[K cmp.Ordered, V any](m *Map[K, V], n *node[K, V], i int) *node[K, V] {
+	n.kids[i] = owned(m, n.kids[i])
 	left, right := n.kids[i], n.kids[i+1]
 	left.keys = append(append(left.keys, n.keys[i]), right.keys...)
 	left.values = append(append(left.values, n.values[i]), right.values...)
 	left.kids = append(left.kids, right.kids...)
 	left.size += 1 + right.size
 	assert(len(left.keys) <= maxKeys, "merged nodes hold too many keys")
-	n.cut(i)
+	cut(n, i)
 	n.kids = slices.Delete(n.kids, i+1, i+2)
 	return left
 }
 
 // ascend yields all keys in n and below. It returns false if yield did.
-func (n *node[K, V]) ascend(yield func(K, V) bool) bool {
+func ascend[K cmp.Ordered, V any](n *node[K, V], yield func(K, V) bool) bool {
 	if n == nil {
 		return true
 	}
 	for i, k := range n.keys {
-		if !n.leaf() && !n.kids[i].ascend(yield) {
+		if !leaf(n) && !ascend(n.kids[i], yield) {
 			return false
 		}
 		if !yield(k, n.values[i]) {
 			return false
 		}
 	}
-	return n.leaf() || n.kids[len(n.keys)].ascend(yield)
+	return leaf(n) || ascend(n.kids[len(n.keys)], yield)
 }
 
 // ascendFrom yields the keys in n and below that are not less than from. It returns false if yield
 // did.
-func (n *node[K, V]) ascendFrom(from K, yield func(K, V) bool) bool {
+func ascendFrom[K cmp.Ordered, V any](n *node[K, V], from K, yield func(K, V) bool) bool {
 	if n == nil {
 		return true
 	}
 	start, found := slices.BinarySearch(n.keys, from)
-	if !found && !n.leaf() && !n.kids[start].ascendFrom(from, yield) {
+	if !found && !leaf(n) && !ascendFrom(n.kids[start], from, yield) {
 		return false
 	}
 	for i := start; i < len(n.keys); i++ {
 		if !yield(n.keys[i], n.values[i]) {
 			return false
 		}
-		if !n.leaf() && !n.kids[i+1].ascend(yield) {
+		if !leaf(n) && !ascend(n.kids[i+1], yield) {
 			return false
 		}
 	}
@@ -216,40 +216,47 @@ func (n *node[K, V]) ascendFrom(from K, yield func(K, V) bool) bool {
 }
 
 // descend yields all keys in n and below, the highest first. It returns false if yield did.
-func (n *node[K, V]) descend(yield func(K, V) bool) bool {
+func descend[K cmp.Ordered, V any](n *node[K, V], yield func(K, V) bool) bool {
 	if n == nil {
 		return true
 	}
 	for i := len(n.keys) - 1; i >= 0; i-- {
-		if !n.leaf() && !n.kids[i+1].descend(yield) {
+		if !leaf(n) && !descend(n.kids[i+1], yield) {
 			return false
 		}
 		if !yield(n.keys[i], n.values[i]) {
 			return false
 		}
 	}
-	return n.leaf() || n.kids[0].descend(yield)
+	return leaf(n) || descend(n.kids[0], yield)
 }
 
 // descendFrom yields the keys in n and below that are not greater than from, the highest first. It
 // returns false if yield did.
-func (n *node[K, V]) descendFrom(from K, yield func(K, V) bool) bool {
+func descendFrom[K cmp.Ordered, V any](n *node[K, V], from K, yield func(K, V) bool) bool {
 	if n == nil {
 		return true
 	}
 	end, found := slices.BinarySearch(n.keys, from)
 	if found {
 		end++
-	} else if !n.leaf() && !n.kids[end].descendFrom(from, yield) {
+	} else if !leaf(n) && !descendFrom(n.kids[end], from, yield) {
 		return false
 	}
 	for i := end - 1; i >= 0; i-- {
 		if !yield(n.keys[i], n.values[i]) {
 			return false
 		}
-		if !n.leaf() && !n.kids[i].descend(yield) {
+		if !leaf(n) && !descend(n.kids[i], yield) {
 			return false
 		}
 	}
 	return true
+}
+
+// assert panics with msg unless ok.
+func assert(ok bool, msg string) {
+	if !ok {
+		panic("btree: " + msg)
+	}
 }

@@ -1,4 +1,4 @@
-package persistent
+package deque
 
 import (
 	"slices"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
 // TestDequeIsASliceOfItsMoment changes a deque at random and forks it now and then. It compares it,
@@ -18,7 +20,7 @@ func TestDequeIsASliceOfItsMoment(t *testing.T) {
 		}
 		var frozen []moment
 		lo := rapid.Int64Range(-100, 100).Draw(t, "lo")
-		d, next := NewDequeAt[int](lo), 0
+		d, next := NewAt[int](lo), 0
 		var want []int
 		for range rapid.IntRange(1, 30).Draw(t, "rounds") {
 			burst := rapid.IntRange(0, 300).Draw(t, "burst")
@@ -26,23 +28,23 @@ func TestDequeIsASliceOfItsMoment(t *testing.T) {
 			for range burst {
 				switch {
 				case do == 0:
-					d.PushTop(next)
+					PushTop(&d, next)
 					want = append(want, next)
 				case do == 1:
-					d.PushBottom(next)
+					PushBottom(&d, next)
 					want = slices.Insert(want, 0, next)
 					lo--
 				case len(want) == 0:
 				case do == 4:
-					d.Set(next*7%len(want), next)
+					Set(&d, next*7%len(want), next)
 					want[next*7%len(want)] = next
 				case do == 2:
-					if v := d.PopTop(); v != want[len(want)-1] {
+					if v := PopTop(&d); v != want[len(want)-1] {
 						t.Fatalf("PopTop is %d, not %d", v, want[len(want)-1])
 					}
 					want = want[:len(want)-1]
 				default:
-					if v := d.PopBottom(); v != want[0] {
+					if v := PopBottom(&d); v != want[0] {
 						t.Fatalf("PopBottom is %d, not %d", v, want[0])
 					}
 					want = slices.Delete(want, 0, 1)
@@ -50,13 +52,13 @@ func TestDequeIsASliceOfItsMoment(t *testing.T) {
 				}
 				next++
 			}
-			if d.Lo() != lo || d.Hi() != lo+int64(len(want)) {
-				t.Fatalf("positions are %d to %d, not from %d", d.Lo(), d.Hi(), lo)
+			if Lo(&d) != lo || Hi(&d) != lo+int64(len(want)) {
+				t.Fatalf("positions are %d to %d, not from %d", Lo(&d), Hi(&d), lo)
 			}
 			compareDeque(t, &d, want)
 			if rapid.Bool().Draw(t, "fork") {
 				frozen = append(frozen, moment{d, slices.Clone(want)})
-				d = d.Fork()
+				d = Fork(&d)
 			}
 		}
 		for i := range frozen {
@@ -66,15 +68,15 @@ func TestDequeIsASliceOfItsMoment(t *testing.T) {
 }
 
 func compareDeque(t *rapid.T, d *Deque[int], want []int) {
-	if d.Len() != len(want) {
-		t.Fatalf("Len is %d, not %d", d.Len(), len(want))
+	if Len(d) != len(want) {
+		t.Fatalf("Len is %d, not %d", Len(d), len(want))
 	}
-	if got := slices.Collect(d.All()); !slices.Equal(got, want) {
+	if got := slices.Collect(All(d)); !slices.Equal(got, want) {
 		t.Fatalf("All yields %v, not %v", got, want)
 	}
 	for i, v := range want {
-		if d.At(i) != v {
-			t.Fatalf("At(%d) is %d, not %d", i, d.At(i), v)
+		if At(d, i) != v {
+			t.Fatalf("At(%d) is %d, not %d", i, At(d, i), v)
 		}
 	}
 	if len(d.top) > 2*chunkItems || len(d.bottom) > 2*chunkItems {
@@ -85,27 +87,27 @@ func compareDeque(t *rapid.T, d *Deque[int], want []int) {
 // TestForksAreReadWhileTheLastOneChanges is for the race detector.
 func TestForksAreReadWhileTheLastOneChanges(t *testing.T) {
 	var d Deque[int]
-	var m Map[int, int]
+	var m btree.Map[int, int]
 	var readers sync.WaitGroup
 	for i := range 400 {
-		d.PushTop(i)
-		m.Set(i*7%400, i)
+		PushTop(&d, i)
+		btree.Set(&m, i*7%400, i)
 		if i%3 == 0 {
-			d.PopBottom()
-			m.Delete(i * 7 % 400)
+			PopBottom(&d)
+			btree.Delete(&m, i*7%400)
 		}
 		if i%20 == 0 {
 			oldDeque, oldMap := d, m
-			d, m = d.Fork(), m.Fork()
-			length, keys := d.Len(), m.Len()
+			d, m = Fork(&d), btree.Fork(&m)
+			length, keys := Len(&d), btree.Len(&m)
 			readers.Add(1)
 			go func() {
 				defer readers.Done()
-				if n := len(slices.Collect(oldDeque.All())); n != length {
+				if n := len(slices.Collect(All(&oldDeque))); n != length {
 					t.Errorf("a frozen deque has %d items, not %d", n, length)
 				}
 				n := 0
-				for range oldMap.All() {
+				for range btree.All(&oldMap) {
 					n++
 				}
 				if n != keys {
@@ -122,18 +124,18 @@ func TestForksAreReadWhileTheLastOneChanges(t *testing.T) {
 func TestAtAnEdgeAPushAndAPopMoveNothing(t *testing.T) {
 	var d Deque[int]
 	for i := range 10*chunkItems + 1 {
-		d.PushTop(i)
-		edge := d.Len()
-		d.PushTop(i)
-		d.PopTop()
+		PushTop(&d, i)
+		edge := Len(&d)
+		PushTop(&d, i)
+		PopTop(&d)
 		before := d.midHi
 		for range 3 {
-			d.PopTop()
-			d.PushTop(i)
-			d.PushTop(i)
-			d.PopTop()
+			PopTop(&d)
+			PushTop(&d, i)
+			PushTop(&d, i)
+			PopTop(&d)
 		}
-		if d.midHi != before || d.Len() != edge {
+		if d.midHi != before || Len(&d) != edge {
 			t.Fatalf("with %d items, pushes and pops at an edge moved a chunk", edge)
 		}
 	}
@@ -143,35 +145,17 @@ func BenchmarkDeque(b *testing.B) {
 	b.Run("push", func(b *testing.B) {
 		var d Deque[string]
 		for b.Loop() {
-			d.PushTop("value")
+			PushTop(&d, "value")
 		}
 	})
 	b.Run("queue", func(b *testing.B) {
 		var d Deque[string]
 		for range 100_000 {
-			d.PushTop("value")
+			PushTop(&d, "value")
 		}
 		for b.Loop() {
-			d.PushTop("value")
-			d.PopBottom()
-		}
-	})
-}
-
-func BenchmarkMap(b *testing.B) {
-	var m Map[uint64, int]
-	for i := range uint64(1 << 20) {
-		m.Set(i*0x9e3779b97f4a7c15, 1)
-	}
-	b.Run("get", func(b *testing.B) {
-		for i := uint64(0); b.Loop(); i++ {
-			m.Get((i & (1<<20 - 1)) * 0x9e3779b97f4a7c15)
-		}
-	})
-	b.Run("fork and set", func(b *testing.B) {
-		for i := uint64(0); b.Loop(); i++ {
-			m = m.Fork()
-			m.Set((i&(1<<20-1))*0x9e3779b97f4a7c15, 2)
+			PushTop(&d, "value")
+			PopBottom(&d)
 		}
 	})
 }

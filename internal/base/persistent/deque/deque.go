@@ -1,8 +1,12 @@
-package persistent
+// Package deque has a double-ended queue that forks in constant time. Package persistent has the
+// rules of forks, and explains why the operations are functions.
+package deque
 
 import (
 	"iter"
 	"slices"
+
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
 // chunkItems is how many items move between an end of a Deque and its middle at a time. An end
@@ -21,40 +25,40 @@ type Deque[T any] struct {
 	bottom, top []T
 	// middle maps the position of a chunk's first item to the chunk, which is never changed.
 	// Its chunks cover [midLo, midHi).
-	middle       Map[int64, *[chunkItems]T]
+	middle       btree.Map[int64, *[chunkItems]T]
 	midLo, midHi int64
 	// Whether bottom and top share memory with the deque this one was forked from.
 	bottomShared, topShared bool
 }
 
-// NewDequeAt returns an empty deque whose first item, pushed on top, will have position lo.
-func NewDequeAt[T any](lo int64) Deque[T] { return Deque[T]{lo: lo, hi: lo} }
+// NewAt returns an empty deque whose first item, pushed on top, will have position lo.
+func NewAt[T any](lo int64) Deque[T] { return Deque[T]{lo: lo, hi: lo} }
 
-// NewDequeOf returns a deque with one item at a position, and with the capacity for another on top.
-func NewDequeOf[T any](position int64, item T) Deque[T] {
+// NewOf returns a deque with one item at a position, and with the capacity for another on top.
+func NewOf[T any](position int64, item T) Deque[T] {
 	return Deque[T]{lo: position, hi: position + 1, top: append(make([]T, 0, 2), item)}
 }
 
 // Len returns the number of items.
-func (d *Deque[T]) Len() int { return int(d.hi - d.lo) }
+func Len[T any](d *Deque[T]) int { return int(d.hi - d.lo) }
 
 // Lo returns the position of the item at the bottom; Hi is one above that of the item on top.
-func (d *Deque[T]) Lo() int64 { return d.lo }
+func Lo[T any](d *Deque[T]) int64 { return d.lo }
 
 // Hi returns the position that the next item on top will have.
-func (d *Deque[T]) Hi() int64 { return d.hi }
+func Hi[T any](d *Deque[T]) int64 { return d.hi }
 
 // Fork returns a deque with the same content that may be changed; d may only be read from now on.
 // It takes constant time.
-func (d *Deque[T]) Fork() Deque[T] {
+func Fork[T any](d *Deque[T]) Deque[T] {
 	fork := *d
-	fork.middle = d.middle.Fork()
+	fork.middle = btree.Fork(&d.middle)
 	fork.bottomShared, fork.topShared = true, true
 	return fork
 }
 
 // PushTop adds v on top.
-func (d *Deque[T]) PushTop(v T) {
+func PushTop[T any](d *Deque[T], v T) {
 	own(&d.top, &d.topShared)
 	if len(d.top) == 2*chunkItems {
 		at := d.hi - 2*chunkItems
@@ -62,7 +66,7 @@ func (d *Deque[T]) PushTop(v T) {
 			d.midLo, d.midHi = at, at
 		}
 		assert(d.midHi == at, "the top end does not join the middle")
-		d.middle.Set(at, (*[chunkItems]T)(slices.Clone(d.top[:chunkItems])))
+		btree.Set(&d.middle, at, (*[chunkItems]T)(slices.Clone(d.top[:chunkItems])))
 		d.midHi += chunkItems
 		d.top = slices.Delete(d.top, 0, chunkItems)
 	}
@@ -71,7 +75,7 @@ func (d *Deque[T]) PushTop(v T) {
 }
 
 // PushBottom adds v at the bottom.
-func (d *Deque[T]) PushBottom(v T) {
+func PushBottom[T any](d *Deque[T], v T) {
 	own(&d.bottom, &d.bottomShared)
 	if len(d.bottom) == 2*chunkItems {
 		at := d.lo + chunkItems
@@ -81,7 +85,7 @@ func (d *Deque[T]) PushBottom(v T) {
 		assert(d.midLo == at+chunkItems, "the bottom end does not join the middle")
 		chunk := (*[chunkItems]T)(slices.Clone(d.bottom[:chunkItems]))
 		slices.Reverse(chunk[:])
-		d.middle.Set(at, chunk)
+		btree.Set(&d.middle, at, chunk)
 		d.midLo = at
 		d.bottom = slices.Delete(d.bottom, 0, chunkItems)
 	}
@@ -90,11 +94,11 @@ func (d *Deque[T]) PushBottom(v T) {
 }
 
 // PopTop removes the item on top and returns it. The deque must not be empty.
-func (d *Deque[T]) PopTop() T {
+func PopTop[T any](d *Deque[T]) T {
 	assert(d.lo < d.hi, "pop from an empty deque")
 	if len(d.top) == 0 && d.midLo < d.midHi {
 		d.midHi -= chunkItems
-		d.top, d.topShared = slices.Clone(d.take(d.midHi)[:]), false
+		d.top, d.topShared = slices.Clone(take(d, d.midHi)[:]), false
 		release(&d.bottom)
 	}
 	d.hi--
@@ -109,11 +113,11 @@ func (d *Deque[T]) PopTop() T {
 }
 
 // PopBottom removes the item at the bottom and returns it. The deque must not be empty.
-func (d *Deque[T]) PopBottom() T {
+func PopBottom[T any](d *Deque[T]) T {
 	assert(d.lo < d.hi, "pop from an empty deque")
 	if len(d.bottom) == 0 && d.midLo < d.midHi {
 		own(&d.bottom, &d.bottomShared)
-		d.bottom = append(d.bottom, d.take(d.midLo)[:]...)
+		d.bottom = append(d.bottom, take(d, d.midLo)[:]...)
 		slices.Reverse(d.bottom)
 		d.midLo += chunkItems
 	}
@@ -131,8 +135,8 @@ func (d *Deque[T]) PopBottom() T {
 }
 
 // At returns the item i places above the bottom one. i is at least 0 and below Len.
-func (d *Deque[T]) At(i int) T {
-	assert(i >= 0 && i < d.Len(), "position out of a deque")
+func At[T any](d *Deque[T], i int) T {
+	assert(i >= 0 && i < Len(d), "position out of a deque")
 	if i < len(d.bottom) {
 		return d.bottom[len(d.bottom)-1-i]
 	}
@@ -141,14 +145,14 @@ func (d *Deque[T]) At(i int) T {
 		return d.top[at-top]
 	}
 	in := (at - d.midLo) % chunkItems
-	chunk, found := d.middle.Get(at - in)
+	chunk, found := btree.Get(&d.middle, at-in)
 	assert(found, "a chunk is missing")
 	return chunk[in]
 }
 
 // Set replaces the item i places above the bottom one. i is at least 0 and below Len.
-func (d *Deque[T]) Set(i int, v T) {
-	assert(i >= 0 && i < d.Len(), "position out of a deque")
+func Set[T any](d *Deque[T], i int, v T) {
+	assert(i >= 0 && i < Len(d), "position out of a deque")
 	switch at, top := d.lo+int64(i), d.hi-int64(len(d.top)); {
 	case i < len(d.bottom):
 		own(&d.bottom, &d.bottomShared)
@@ -158,22 +162,22 @@ func (d *Deque[T]) Set(i int, v T) {
 		d.top[at-top] = v
 	default:
 		in := (at - d.midLo) % chunkItems
-		shared, _ := d.middle.Get(at - in)
+		shared, _ := btree.Get(&d.middle, at-in)
 		chunk := *shared
 		chunk[in] = v
-		d.middle.Set(at-in, &chunk)
+		btree.Set(&d.middle, at-in, &chunk)
 	}
 }
 
 // All yields the items from the bottom to the top.
-func (d *Deque[T]) All() iter.Seq[T] {
+func All[T any](d *Deque[T]) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		for i := len(d.bottom) - 1; i >= 0; i-- {
 			if !yield(d.bottom[i]) {
 				return
 			}
 		}
-		for _, chunk := range d.middle.All() {
+		for _, chunk := range btree.All(&d.middle) {
 			for i := range chunk {
 				if !yield(chunk[i]) {
 					return
@@ -189,10 +193,10 @@ func (d *Deque[T]) All() iter.Seq[T] {
 }
 
 // take removes the chunk at a position from the middle.
-func (d *Deque[T]) take(at int64) *[chunkItems]T {
-	chunk, found := d.middle.Get(at)
+func take[T any](d *Deque[T], at int64) *[chunkItems]T {
+	chunk, found := btree.Get(&d.middle, at)
 	assert(found, "a chunk is missing")
-	d.middle.Delete(at)
+	btree.Delete(&d.middle, at)
 	return chunk
 }
 
@@ -229,5 +233,12 @@ func popFirst[T any](end *[]T) T {
 func release[T any](end *[]T) {
 	if len(*end) == 0 && cap(*end) > 4 {
 		*end = nil
+	}
+}
+
+// assert panics with msg unless ok.
+func assert(ok bool, msg string) {
+	if !ok {
+		panic("deque: " + msg)
 	}
 }

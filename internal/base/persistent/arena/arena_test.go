@@ -1,4 +1,4 @@
-package persistent
+package arena
 
 import (
 	"maps"
@@ -12,7 +12,7 @@ func TestArenaModel(t *testing.T) {
 	want, wantFrozen := map[int]int{}, map[int]int{}
 	check := func(a *Arena[int], want map[int]int) {
 		for number, v := range want {
-			if got := a.Get(number); got != v {
+			if got := Get(a, number); got != v {
 				t.Fatalf("number %d has %d, want %d", number, got, v)
 			}
 		}
@@ -26,18 +26,18 @@ func TestArenaModel(t *testing.T) {
 			check(&frozen, wantFrozen)
 			check(&arena, want)
 			frozen, wantFrozen = arena, maps.Clone(want)
-			arena = frozen.Fork()
+			arena = Fork(&frozen)
 		case !used:
-			number = arena.Add(step)
+			number = Add(&arena, step)
 			if _, taken := want[number]; taken {
 				t.Fatalf("number %d is given out twice", number)
 			}
 			want[number] = step
 		case step%2 == 0:
-			arena.Set(number, step)
+			Set(&arena, number, step)
 			want[number] = step
 		default:
-			arena.Remove(number)
+			Remove(&arena, number)
 			delete(want, number)
 		}
 		peak = max(peak, len(want))

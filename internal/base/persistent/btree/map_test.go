@@ -1,4 +1,4 @@
-package persistent
+package btree
 
 import (
 	"maps"
@@ -27,11 +27,11 @@ func TestMapIsAMapOfItsMoment(t *testing.T) {
 			for i := range burst {
 				k := start + i*step
 				if add {
-					m.Set(k, i)
+					Set(&m, k, i)
 					want[k] = i
 				} else {
 					_, found := want[k]
-					if m.Delete(k) != found {
+					if Delete(&m, k) != found {
 						t.Fatalf("Delete(%d) is not %v", k, found)
 					}
 					delete(want, k)
@@ -40,7 +40,7 @@ func TestMapIsAMapOfItsMoment(t *testing.T) {
 			compareMap(t, &m, want)
 			if rapid.Bool().Draw(t, "fork") {
 				frozen = append(frozen, moment{m, maps.Clone(want)})
-				m = m.Fork()
+				m = Fork(&m)
 			}
 		}
 		for i := range frozen {
@@ -51,12 +51,12 @@ func TestMapIsAMapOfItsMoment(t *testing.T) {
 
 func compareMap(t *rapid.T, m *Map[int, int], want map[int]int) {
 	checkTree(t, m)
-	if m.Len() != len(want) {
-		t.Fatalf("Len is %d, not %d", m.Len(), len(want))
+	if Len(m) != len(want) {
+		t.Fatalf("Len is %d, not %d", Len(m), len(want))
 	}
 	keys := slices.Sorted(maps.Keys(want))
 	var got []int
-	for k, v := range m.All() {
+	for k, v := range All(m) {
 		if v != want[k] {
 			t.Fatalf("%d has %d, not %d", k, v, want[k])
 		}
@@ -65,13 +65,13 @@ func compareMap(t *rapid.T, m *Map[int, int], want map[int]int) {
 	if !slices.Equal(got, keys) {
 		t.Fatalf("All yields %v, not %v", got, keys)
 	}
-	if k, v, found := m.Min(); found != (len(keys) > 0) || found && (k != keys[0] || v != want[k]) {
+	if k, v, found := Min(m); found != (len(keys) > 0) || found && (k != keys[0] || v != want[k]) {
 		t.Fatalf("Min is %d, %d, %v", k, v, found)
 	}
 	from := rapid.IntRange(-1, 3100).Draw(t, "from")
 	at, _ := slices.BinarySearch(keys, from)
 	got = nil
-	for k := range m.From(from) {
+	for k := range From(m, from) {
 		if got = append(got, k); len(got) == 40 {
 			break
 		}
@@ -79,11 +79,11 @@ func compareMap(t *rapid.T, m *Map[int, int], want map[int]int) {
 	if !slices.Equal(got, keys[at:min(at+40, len(keys))]) {
 		t.Fatalf("From(%d) yields %v", from, got)
 	}
-	if rank := m.Rank(from); rank != at {
+	if rank := Rank(m, from); rank != at {
 		t.Fatalf("Rank(%d) is %d, not %d", from, rank, at)
 	}
 	got = nil
-	for k := range m.BackwardFrom(from) {
+	for k := range BackwardFrom(m, from) {
 		if got = append(got, k); len(got) == 40 {
 			break
 		}
@@ -96,7 +96,7 @@ func compareMap(t *rapid.T, m *Map[int, int], want map[int]int) {
 	if slices.Reverse(lower); !slices.Equal(got, lower) {
 		t.Fatalf("BackwardFrom(%d) yields %v", from, got)
 	}
-	if v, found := m.Get(from); found != (at < len(keys) && keys[at] == from) || v != want[from] {
+	if v, found := Get(m, from); found != (at < len(keys) && keys[at] == from) || v != want[from] {
 		t.Fatalf("Get(%d) is %d, %v", from, v, found)
 	}
 }
@@ -114,10 +114,10 @@ func checkTree(t *rapid.T, m *Map[int, int]) {
 			t.Fatal("a node is inconsistent")
 		}
 		size := n.size
-		if n.count(); n.size != size {
+		if count(n); n.size != size {
 			t.Fatalf("a node with %d keys in it and below says %d", n.size, size)
 		}
-		if n.leaf() {
+		if leaf(n) {
 			depths[depth] = true
 			return
 		}
@@ -141,11 +141,11 @@ func checkTree(t *rapid.T, m *Map[int, int]) {
 func TestForkCopiesOnlyWhatIsTouched(t *testing.T) {
 	var m Map[int, int]
 	for i := range 100_000 {
-		m.Set(i, i)
+		Set(&m, i, i)
 	}
 	frozen := m
-	m = m.Fork()
-	m.Set(50_000, -1)
+	m = Fork(&m)
+	Set(&m, 50_000, -1)
 	nodes := map[*node[int, int]]bool{}
 	var collect func(n *node[int, int])
 	collect = func(n *node[int, int]) {
@@ -160,7 +160,25 @@ func TestForkCopiesOnlyWhatIsTouched(t *testing.T) {
 	if copied := len(nodes) - shared; copied < 1 || copied > 5 {
 		t.Fatalf("one change copied %d of %d nodes", copied, shared)
 	}
-	if v, _ := frozen.Get(50_000); v != 50_000 {
+	if v, _ := Get(&frozen, 50_000); v != 50_000 {
 		t.Fatalf("the frozen map changed: %d", v)
 	}
+}
+
+func BenchmarkMap(b *testing.B) {
+	var m Map[uint64, int]
+	for i := range uint64(1 << 20) {
+		Set(&m, i*0x9e3779b97f4a7c15, 1)
+	}
+	b.Run("get", func(b *testing.B) {
+		for i := uint64(0); b.Loop(); i++ {
+			Get(&m, (i&(1<<20-1))*0x9e3779b97f4a7c15)
+		}
+	})
+	b.Run("fork and set", func(b *testing.B) {
+		for i := uint64(0); b.Loop(); i++ {
+			m = Fork(&m)
+			Set(&m, (i&(1<<20-1))*0x9e3779b97f4a7c15, 2)
+		}
+	})
 }
