@@ -115,8 +115,8 @@ func (f *serveFlags) register(fs *pflag.FlagSet) {
 	engines := f.app.engines()
 	fs.StringVar(&f.engine, "engine", engines[0].Name, "Raft implementation: "+engines.String()+
 		"; cannot be changed after the first start")
-	fs.BoolVar(&f.holdUpgrades, "hold-upgrades", false, "keep the cluster version of drystone's "+
-		"previous release, so that this node can be rolled back in place")
+	fs.BoolVar(&f.holdUpgrades, "hold-upgrades", false, "keep the cluster at its present version, "+
+		"so that this node can be rolled back in place to that version's release")
 	fs.BoolVar(&f.enableFaults, "enable-faults", false,
 		"enable fault injection at /v1/faults; requires a loopback address, or tokens")
 	fs.StringVar(&f.dev, "dev", "", "")

@@ -21,7 +21,7 @@ type Membership struct {
 	self     members.Self      // the identity, which is durable, and the configurations
 	next     *storage.Identity // it is being made durable; nil: none is
 	begun    bool              // the node may take part
-	founded  bool              // this process has formed the cluster
+	founded  bool              // this process has formed the cluster, without restored data
 	contacts []*contact
 	first    *storage.Bootstrap // whom it has met, until a cluster has formed
 	joining  *joining           // while it asks to be let into a cluster
@@ -176,7 +176,7 @@ func (m *Membership) Saved() {
 // enter makes this node a member. Its connections were accepted when any directory was as good as
 // another. They are made anew, before a word of consensus is said or heard.
 func (m *Membership) enter() {
-	m.founded = m.joining == nil
+	m.founded = m.joining == nil && m.self.Identity.Origin.IsZero()
 	m.first, m.joining, m.self.Asking = nil, nil, false
 	m.self.Applied = members.ConfigurationOf(members.First(m.self.Identity))
 	m.hangUp()
@@ -242,7 +242,7 @@ func (m *Membership) knows() uint64 {
 	switch h := &m.config.Hello; {
 	case h.Features&wire.FeatureHold == 0:
 		return h.Knows
-	case (m.founded || m.first != nil && m.joining == nil) && !m.self.Identity.Restored():
+	case m.founded:
 		return api.PreviousVersion
 	}
 	return api.MinHeldVersion
@@ -258,7 +258,10 @@ func (m *Membership) KnownToAll() uint64 {
 		if e.Node == m.self.Identity.Node {
 			return m.knows()
 		}
-		if c := m.contact(e.Node); c.trusted && c.connected && c.hello.Incarnation == e.Incarnation {
+		c := m.contact(e.Node)
+		// A held founder announces its version once it has found out whether the cluster is new.
+		undecided := c.hello.Cluster == "" && c.hello.Features&wire.FeatureHold != 0
+		if c.trusted && c.connected && c.hello.Incarnation == e.Incarnation && !undecided {
 			return c.hello.Knows
 		}
 		return 0
