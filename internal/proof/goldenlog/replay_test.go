@@ -1,0 +1,157 @@
+package goldenlog
+
+import (
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"log"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// entry is a line of a recording. Each begins at the state that the Setup entries have built.
+type entry struct {
+	Command string // as a client would type it
+	Mode    string
+	Encoded []byte
+	Result  string
+
+	Setup   bool   `json:",omitempty"`
+	Read    bool   `json:",omitempty"`
+	Trial   bool   `json:",omitempty"` // it has the small allowance of a first attempt
+	AtQuota bool   `json:",omitempty"`
+	LaterMs uint64 `json:",omitempty"` // so much time passes first
+}
+
+// player applies entries at one cluster version.
+type player struct {
+	version, op uint64
+	store       *store.Store
+	setup       bytes.Buffer // a snapshot
+}
+
+func newPlayer(version uint64) *player { return &player{version: version, store: store.New()} }
+
+const unixMs = 1_800_000_000_123
+
+// apply returns an entry's Result.
+func (p *player) apply(e *entry) string {
+	ctx := &statemachine.Context{
+		Index: p.op + 1, Op: p.op + 1, LogTime: 5000 + e.LaterMs, Now: unixMs + e.LaterMs,
+		Version: p.version, Trial: e.Trial,
+		Settings: api.Settings{MaxValueBytes: 8192, MaxScriptSteps: 2_000_000, MaxScriptBytes: 32 << 20},
+	}
+	if e.Trial {
+		ctx.Allowance = 4096
+	}
+	if e.AtQuota {
+		ctx.Settings.MaxDataBytes = p.store.Bytes()
+	}
+	s, before := p.store, p.store.Hash()
+	s.Expire(ctx)
+	run := s.Apply
+	if e.Read {
+		run = s.Query
+	}
+	reply := formatReply(run(ctx, e.Encoded))
+	result := fmt.Sprintf("%s cost=%d steps=%d refused=%t ops=%d bytes=%d hash=%016x", reply, ctx.Cost,
+		ctx.Steps, ctx.Overdrawn() || ctx.OverQuota, ctx.Op+ctx.ExtraOps-p.op, s.Bytes(), s.Hash())
+	if e.Setup {
+		p.op = ctx.Op + ctx.ExtraOps
+		p.setup.Reset()
+		must(s.Snapshot().WriteTo(&p.setup))
+	} else if s.Hash() != before {
+		must(0, s.Restore(bytes.NewReader(p.setup.Bytes())))
+	}
+	return result
+}
+
+func formatReply(reply []byte) string {
+	const maxBytes = 300
+	if len(reply) > maxBytes {
+		return fmt.Sprintf("%+q and more, %.8x", reply[:maxBytes], sha256.Sum256(reply))
+	}
+	return fmt.Sprintf("%+q", reply)
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		log.Panic(err)
+	}
+	return v
+}
+
+func pathOf(version uint64, extension string) string {
+	return fmt.Sprintf("testdata/version%d.%s", version, extension)
+}
+
+// released returns the versions that must have a recording, and the newest one if it has one.
+func released() (versions []uint64) {
+	for v := uint64(api.ScriptsSince); v <= api.ClusterVersion; v++ {
+		if _, err := os.Stat(pathOf(v, "jsonl.gz")); err == nil || v < api.ClusterVersion {
+			versions = append(versions, v)
+		}
+	}
+	return versions
+}
+
+func entriesOf(version uint64) iter.Seq[*entry] {
+	return func(yield func(*entry) bool) {
+		packed := must(os.ReadFile(pathOf(version, "jsonl.gz")))
+		for lines := json.NewDecoder(must(gzip.NewReader(bytes.NewReader(packed)))); lines.More(); {
+			var e entry
+			if must(0, lines.Decode(&e)); !yield(&e) {
+				return
+			}
+		}
+	}
+}
+
+func TestReleasedEntriesKeepTheirEffect(t *testing.T) {
+	for _, version := range released() {
+		p, count, failures := newPlayer(version), 0, 0
+		for e := range entriesOf(version) {
+			count++
+			if got := p.apply(e); got != e.Result {
+				t.Errorf("version %d: %s (%s):\n got %s\nwant %s", version, e.Command, e.Mode, got, e.Result)
+				if failures++; failures == 5 {
+					t.FailNow()
+				}
+			}
+		}
+		t.Logf("version %d: %d entries", version, count)
+	}
+}
+
+// A command that the recording never calls must be unknown to the scripts of its version.
+func TestNewCommandsHaveAVersion(t *testing.T) {
+	for _, version := range released() {
+		p, recorded := newPlayer(version), map[string]bool{}
+		for e := range entriesOf(version) {
+			if e.Setup {
+				p.apply(e)
+			}
+			name, rest, _ := strings.Cut(strings.ToLower(e.Command), " ")
+			subcommand, _, _ := strings.Cut(rest, " ")
+			recorded[name], recorded[name+"|"+subcommand] = true, true
+		}
+		for _, parent := range redis.Commands {
+			for _, cmd := range append(slices.Clone(parent.Subcommands), parent) {
+				call := evalOf(protectedCall, admin, bytes.Split([]byte(cmd.Name), []byte("|")))
+				if !recorded[cmd.Name] && !strings.Contains(p.apply(&entry{Encoded: call}), "Unknown Redis") {
+					t.Errorf("scripts of version %d can call %s: give it the next version", version, cmd.Name)
+				}
+			}
+		}
+	}
+}
