@@ -44,7 +44,8 @@ func simulate(t *testing.T, all *application.App, seen *tally) {
 	}
 	for seed := range uint64(clusters) {
 		o := sim.Options{Seed: seed + 1, Nodes: 3 + int(seed%2)*2, Duration: 5 * time.Second, MinOps: 100}
-		if r := sim.RunApplication(o, a); !r.OK() {
+		o.Application = a
+		if r := sim.Run(o); !r.OK() {
 			t.Fatalf("simulated cluster %d of %d, with %d nodes, violates %s: %s", seed+1, clusters,
 				r.Nodes, r.Property, r.Detail)
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/proof/logmodel"
 )
 
 // step is one entry of a history: what a command entry holds, or another kind with its data.
@@ -157,11 +157,11 @@ func (r *replica) applyStep(s step) statemachine.EntryDone {
 // each request after each entry, with the model's.
 func TestAStateDoesWhatTheModelDoes(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		r, m := newReplica(t), model.NewLog(&journal{})
-		config, all := "config 0", []model.Done(nil)
+		r, m := newReplica(t), logmodel.NewLog(&journal{})
+		config, all := "config 0", []logmodel.Done(nil)
 		for _, s := range drawHistory(rt) {
 			got := r.applyStep(s)
-			var done []model.Done
+			var done []logmodel.Done
 			if s.lineage == 0 {
 				done = m.Apply(s.stamp, s.raise, s.batches)
 			} else {
@@ -172,7 +172,7 @@ func TestAStateDoesWhatTheModelDoes(t *testing.T) {
 			if s.kind == statemachine.EntryConfig {
 				config = string(s.data)
 			}
-			own := slices.DeleteFunc(done, func(d model.Done) bool {
+			own := slices.DeleteFunc(done, func(d logmodel.Done) bool {
 				return d.Node != thisNode || d.Boot != thisBoot
 			})
 			if got.Index != m.Index || got.Term != 1 || got.LogTime != m.LogTime ||
@@ -185,11 +185,11 @@ func TestAStateDoesWhatTheModelDoes(t *testing.T) {
 	})
 }
 
-func sameDone(a model.Done, b statemachine.BatchDone) bool { return a.Same(&b) }
+func sameDone(a logmodel.Done, b statemachine.BatchDone) bool { return a.Same(&b) }
 
 // diffDone says how two outcomes of an entry differ. cmp is asked only then, for it takes its time.
 func diffDone(want, got statemachine.EntryDone) string {
-	same := func(a, b statemachine.BatchDone) bool { return (&model.Done{BatchDone: a}).Same(&b) }
+	same := func(a, b statemachine.BatchDone) bool { return (&logmodel.Done{BatchDone: a}).Same(&b) }
 	if want.Index == got.Index && want.Term == got.Term && want.LogTime == got.LogTime &&
 		slices.EqualFunc(want.Batches, got.Batches, same) {
 		return ""
@@ -198,7 +198,7 @@ func diffDone(want, got statemachine.EntryDone) string {
 }
 
 // compareState compares a State with the model, and with the results of all batches so far.
-func compareState(t *rapid.T, r *replica, m *model.Log, all []model.Done) {
+func compareState(t *rapid.T, r *replica, m *logmodel.Log, all []logmodel.Done) {
 	want := statemachine.Point{
 		Index: m.Index, Term: 1, Op: m.Op, LogTime: m.LogTime, Version: m.Version, Due: m.Due(),
 		Lineage: m.Lineage,
@@ -280,7 +280,7 @@ func TestModelFillsTheTableAlike(t *testing.T) {
 		}
 		s := step{raise: api.ClusterVersion, batches: []api.Batch{b}}
 		got := newReplica(t).applyStep(s).Batches[0]
-		want := model.NewLog(&journal{}).Apply(s.stamp, s.raise, s.batches)[0]
+		want := logmodel.NewLog(&journal{}).Apply(s.stamp, s.raise, s.batches)[0]
 		if !sameDone(want, got) || got.Results[len(got.Results)-1].Code != api.CodeTableFull {
 			t.Errorf("with MaxReply %d: got %v, want %v", maxReply, got, want)
 		}

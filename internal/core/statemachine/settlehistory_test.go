@@ -8,7 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/proof/logmodel"
 )
 
 // openTwo is how a history begins, so that there are sessions that something may happen to: those
@@ -81,7 +81,7 @@ func drawSettling(t *rapid.T, r *api.Request) {
 }
 
 // compareSettled asks for the fate of everything that a history may have named.
-func compareSettled(t *rapid.T, r *replica, m *model.Log) {
+func compareSettled(t *rapid.T, r *replica, m *logmodel.Log) {
 	if r.Sessions() != m.Sessions() || r.Requests() != m.Rows() || r.RequestsBytes() != m.Bytes() {
 		t.Fatalf("%d sessions, %d requests of %d bytes, not %d, %d of %d", r.Sessions(),
 			r.Requests(), r.RequestsBytes(), m.Sessions(), m.Rows(), m.Bytes())

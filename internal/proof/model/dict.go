@@ -120,7 +120,7 @@ func (r redisRules) save(name string, d *Dict) {
 
 // Members returns the number of members that a Dict had after an entry, or 0 if there was none.
 func (s *Store) Members(index uint64, name string) uint64 {
-	if d, is := s.things.at(index, name).(*Dict); is {
+	if d, is := s.things.At(index, name).(*Dict); is {
 		return uint64(len(d.Members))
 	}
 	return 0

@@ -35,7 +35,7 @@ func (s *Stack) reserve(c native.Reserve, ctx *statemachine.Context) (*Stack, ex
 // reserveMany has no bound on the bytes of its reply.
 func (s *Store) reserveMany(ctx *statemachine.Context, c native.ReserveMany) execution.Reply {
 	for _, name := range c.Stacks {
-		if s.Stack(ctx.Index, name) == nil && s.things.at(ctx.Index, name) != nil {
+		if s.Stack(ctx.Index, name) == nil && s.things.At(ctx.Index, name) != nil {
 			return execution.Reply{Code: execution.WrongType, Next: name}
 		}
 	}
@@ -110,7 +110,7 @@ func (s *Stack) settle(c native.Ack, then func(now *Stack, l Lease)) (*Stack, ex
 
 // nack ends a lease, unless there is none.
 func (s *Store) nack(ctx *statemachine.Context, c native.Nack) execution.Reply {
-	_, r := Do(s.things.at(ctx.Index, c.Stack), native.Ack{Stack: c.Stack, Lease: c.Lease}, ctx)
+	_, r := Do(s.things.At(ctx.Index, c.Stack), native.Ack{Stack: c.Stack, Lease: c.Lease}, ctx)
 	if r.Code == execution.OK {
 		s.giveBack(ctx, c)
 		r.Size = s.Stack(ctx.Index, c.Stack).Size()
@@ -123,7 +123,7 @@ func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) {
 	name, lease := c.Stack, c.Lease
 	now, _ := s.Stack(ctx.Index, name).settle(native.Ack{Lease: lease}, func(now *Stack, l Lease) {
 		dead := name + ".dead"
-		there := s.things.at(ctx.Index, dead)
+		there := s.things.At(ctx.Index, dead)
 		others, isStack := there.(*Stack)
 		if c.Uncounted {
 			l.Deliveries, l.Most = l.Deliveries-1, 0

@@ -88,7 +88,7 @@ func (s *Stack) listLeases(ctx *statemachine.Context, q native.ListLeases) execu
 func (s *Store) requeue(ctx *statemachine.Context, c native.Requeue) execution.Reply {
 	was, dead := s.Stack(ctx.Index, c.Stack), s.Stack(ctx.Index, c.Stack+".dead").clone()
 	switch {
-	case was == nil && s.things.at(ctx.Index, c.Stack) != nil:
+	case was == nil && s.things.At(ctx.Index, c.Stack) != nil:
 		return refuse(execution.WrongType)
 	case was == nil && dead.Size() == 0:
 		return refuse(execution.NoSuchStack)

@@ -23,7 +23,7 @@ type redisRules struct {
 }
 
 // raw returns what a name stands for over HTTP.
-func (r redisRules) raw(name string) Thing { return r.things.at(r.ctx.Index, name) }
+func (r redisRules) raw(name string) Thing { return r.things.At(r.ctx.Index, name) }
 
 // get returns what a name stands for under Redis's rules, where an empty stack is absent.
 func (r redisRules) get(name string) Thing {
@@ -128,7 +128,7 @@ func (r redisRules) do(argument any) execution.Reply {
 func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 	for _, w := range c.Watched {
 		r := redisRules{r.In(int(w.Database)), r.ctx}
-		changed := r.changed.at(r.ctx.Index, w.Name)
+		changed := r.changed.At(r.ctx.Index, w.Name)
 		if k, ok := r.raw(w.Name).(*Key); ok {
 			changed = k.Revision
 		}

@@ -56,10 +56,6 @@ var scriptDigests = func() (all []string) {
 }()
 
 const (
-	// entrySteps is how many steps of scripts fill an entry. The model counts only those of scripts
-	// that run into their limit: the others are far too short.
-	entrySteps = 10_000_000
-
 	compileError = "-ERR Error compiling script (new function): user_script:7: '<eof>' expected " +
 		"near 'end'"
 	limitError = "-ERR the script exceeded its limit of %d %s, and was undone; do less in each " +
@@ -86,19 +82,19 @@ func (r redisRules) doToScripts(argument any) (reply execution.Reply) {
 		if end == failsToCompile {
 			return scriptReply(compileError)
 		}
-		stored.set(r.ctx.Index, scriptDigests[end], true)
+		stored.Set(r.ctx.Index, scriptDigests[end], true)
 		return bulkReply(scriptDigests[end])
 	case redis.FindScripts:
 		for _, digest := range c.Digests {
-			found := oneIf(stored.at(r.ctx.Index, string(digest)))
+			found := oneIf(stored.At(r.ctx.Index, string(digest)))
 			reply.Values = append(reply.Values, fmt.Append(nil, found))
 		}
 		for digest := range stored {
-			reply.Size += oneIf(stored.at(r.ctx.Index, digest))
+			reply.Size += oneIf(stored.At(r.ctx.Index, digest))
 		}
 	case redis.FlushScripts:
 		for digest := range stored {
-			stored.set(r.ctx.Index, digest, false)
+			stored.Set(r.ctx.Index, digest, false)
 		}
 	}
 	return reply
@@ -115,14 +111,14 @@ func oneIf(holds bool) uint64 {
 func (r redisRules) eval(c redis.Eval, readOnly bool) execution.Reply {
 	end, stored := ending(slices.Index(scriptDigests, c.Digest)), r.In(0).scripts
 	switch {
-	case !c.HasText && !stored.at(r.ctx.Index, c.Digest):
+	case !c.HasText && !stored.At(r.ctx.Index, c.Digest):
 		return refuse(execution.NoSuchKey)
 	case end == failsToCompile:
 		return scriptReply(compileError)
 	case r.ctx.Trial && (end == exceedsBytes || end == exceedsSteps):
 		return refuse(execution.TooCostly)
 	case !readOnly:
-		stored.set(r.ctx.Index, c.Digest, true)
+		stored.Set(r.ctx.Index, c.Digest, true)
 	}
 	switch limits := r.ctx.Settings.WithScriptLimits(); {
 	case end == exceedsBytes:

@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/logmodel"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -18,9 +19,9 @@ import (
 
 // Store is what each name stands for. A write replaces it, and never changes it.
 type Store struct {
-	things  past[string, Thing]
-	changed past[string, uint64] // the op of each name's last change, as WATCH sees it
-	scripts past[string, bool]   // whether a digest has a text; only in database 0
+	things  logmodel.Past[string, Thing]
+	changed logmodel.Past[string, uint64] // the op of each name's last change, as WATCH sees it
+	scripts logmodel.Past[string, bool]   // whether a digest has a text; only in database 0
 
 	calendar uint64 // see calendarOf; as of the last write or expiry
 
@@ -33,26 +34,28 @@ type Thing any
 // NewStore returns an empty store.
 func NewStore() *Store {
 	return &Store{
-		things: past[string, Thing]{}, changed: past[string, uint64]{}, scripts: past[string, bool]{},
+		things:  logmodel.Past[string, Thing]{},
+		changed: logmodel.Past[string, uint64]{},
+		scripts: logmodel.Past[string, bool]{},
 	}
 }
 
 // change makes a name stand for something else.
 func (s *Store) change(ctx *statemachine.Context, name string, now Thing) {
-	if s.things.set(ctx.Index, name, now); ctx.Version >= api.RedisSince {
-		s.changed.set(ctx.Index, name, ctx.Op)
+	if s.things.Set(ctx.Index, name, now); ctx.Version >= api.RedisSince {
+		s.changed.Set(ctx.Index, name, ctx.Op)
 	}
 }
 
 // update is change for an operation of HTTP, which may have changed nothing, or only leases.
 func (s *Store) update(ctx *statemachine.Context, name string, now Thing) {
-	was := s.things.at(ctx.Index, name)
+	was := s.things.At(ctx.Index, name)
 	a, wasStack := was.(*Stack)
 	b, isStack := now.(*Stack)
 	switch {
 	case now == was:
 	case wasStack && isStack && a.Size() == b.Size() && a.Transient == b.Transient:
-		s.things.set(ctx.Index, name, now)
+		s.things.Set(ctx.Index, name, now)
 	default:
 		s.change(ctx, name, now)
 	}
@@ -62,14 +65,14 @@ func (s *Store) update(ctx *statemachine.Context, name string, now Thing) {
 func StoreOf(things iter.Seq2[string, Thing]) *Store {
 	s := NewStore()
 	for name, thing := range things {
-		s.things.set(0, name, thing)
+		s.things.Set(0, name, thing)
 	}
 	return s
 }
 
 // Stack returns a stack as it was after an entry, nil if there was none.
 func (s *Store) Stack(index uint64, name string) *Stack {
-	stack, _ := s.things.at(index, name).(*Stack)
+	stack, _ := s.things.At(index, name).(*Stack)
 	return stack
 }
 
@@ -165,7 +168,7 @@ func (s *Store) do(ctx *statemachine.Context, o *execution.Operation, encoded []
 		return "", nil, s.browse(ctx, q)
 	}
 	name = operation.Name(a)
-	now, reply = Do(s.things.at(ctx.Index, name), o.Value(a), ctx)
+	now, reply = Do(s.things.At(ctx.Index, name), o.Value(a), ctx)
 	return name, now, reply
 }
 
@@ -240,7 +243,7 @@ func limit(q native.ListStacks) uint64 {
 func named[T any](s *Store, index uint64, q native.ListStacks) iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
 		for _, name := range slices.Sorted(maps.Keys(s.things)) {
-			thing, ok := s.things.at(index, name).(T)
+			thing, ok := s.things.At(index, name).(T)
 			if ok && strings.HasPrefix(name, q.Prefix) && name > q.After && !yield(name, thing) {
 				return
 			}

@@ -14,10 +14,10 @@ import (
 func (s *Store) txn(ctx *statemachine.Context, c native.Txn) execution.Reply {
 	reply := execution.TxnReply{Held: true}
 	for _, condition := range c.If {
-		reply.Held = reply.Held && holds(s.things.at(ctx.Index, condition.Name), condition)
+		reply.Held = reply.Held && holds(s.things.At(ctx.Index, condition.Name), condition)
 	}
 	before := *s
-	before.things, before.changed = s.things.clone(), s.changed.clone()
+	before.things, before.changed = s.things.Clone(), s.changed.Clone()
 	sum := 0
 	for i, step := range c.Steps(reply.Held) {
 		o := native.Operations.Named(step.Do)

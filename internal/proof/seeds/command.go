@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/proof/sim"
+	"github.com/drystone-store/drystone/internal/proof/workload/storeload"
 )
 
 // Command is the body of `drystone sim`. Its fields are flags.
@@ -60,6 +61,7 @@ func (c Command) Run(out io.Writer) (ok bool, err error) {
 	if err := c.check(); err != nil {
 		return false, err
 	}
+	c.Store = storeload.New
 	switch {
 	case c.Scenario == "list":
 		return true, sim.ListScenarios(out)

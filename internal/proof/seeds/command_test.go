@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/proof/sim"
+	"github.com/drystone-store/drystone/internal/proof/workload/storeload"
 )
 
 // TestCommand: one run ends with a line about it, several with a summary.
@@ -79,7 +80,7 @@ func TestFailing(t *testing.T) {
 		t.Errorf("progress %q", progress.String())
 	}
 
-	short := sim.Options{Engine: forgetful}
+	short := sim.Options{Engine: forgetful, Store: storeload.New}
 	f := flag.NewFlagSet("", flag.PanicOnError)
 	f.Uint64Var(&short.Seed, "seed", 0, "")
 	f.IntVar(&short.Nodes, "nodes", 0, "")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/proof/sim"
+	"github.com/drystone-store/drystone/internal/proof/workload/storeload"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -25,7 +26,9 @@ var forgetful = replica.EngineKind{
 func failing(t *testing.T) iter.Seq[sim.Report] {
 	return func(yield func(sim.Report) bool) {
 		for seed := uint64(1); seed <= 100; seed++ {
-			r := sim.Run(sim.Options{Seed: seed, Nodes: 3, Duration: 8 * time.Second, Engine: forgetful})
+			r := sim.Run(sim.Options{
+				Seed: seed, Nodes: 3, Duration: 8 * time.Second, Engine: forgetful, Store: storeload.New,
+			})
 			if !r.OK() && r.Faults >= 10 && !yield(r) {
 				return
 			}

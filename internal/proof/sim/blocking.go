@@ -16,7 +16,7 @@ const strictWait = "Strict Wait"
 // blocks draws whether an operation of an application waits until it is ready. After the faults few
 // do, because the cluster must then complete operations at a certain rate.
 func (c *clients) blocks(op *operation) bool {
-	a := c.world.Options.application
+	a := c.world.Options.Application
 	if a.Waits == nil || op.about != nil || op.kind != api.MachineCommand || !a.Waits(op.command) {
 		return false
 	}
@@ -50,7 +50,7 @@ func (c *clients) drawAdmit() func(ask func([]byte) []byte) api.Code {
 	r := &c.random
 	var query []byte
 	if r.below(2) == 0 {
-		query = c.world.Options.application.Draw(r.below, true)
+		query = c.world.Options.Application.Draw(r.below, true)
 	}
 	code := api.Code("")
 	if r.below(8) == 0 {

@@ -15,7 +15,7 @@ func TestBlockingService(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range uint64(24) {
 		o := Options{Seed: seed + 1, Duration: 8 * time.Second, MinOps: 100, Service: true}
-		w := newWorld(o.withDefaults())
+		w := newWorld(o.onStore())
 		mustHold(t, w, fmt.Sprintf("seed %d", o.Seed))
 		taken := map[string]bool{}
 		for _, op := range w.clients.ops {

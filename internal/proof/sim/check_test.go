@@ -243,7 +243,7 @@ func TestOracleNotices(t *testing.T) {
 			c.checkPending(h, &c.attempts[question-1], api.EncodeFate(nil, api.Fate{State: api.FateAbsent}))
 		}},
 		"an item too many": {equalState, func(w *world, h *server, op *operation) {
-			w.truth.store.Apply(&statemachine.Context{Index: w.truth.Index, Settings: w.truth.Settings},
+			modelOf(w).Apply(&statemachine.Context{Index: w.truth.Index, Settings: w.truth.Settings},
 				native.EncodeCommand(nil,
 					native.Push{Stack: w.clients.names[0], Values: [][]byte{[]byte("x")}}))
 			w.truth.compare(h)

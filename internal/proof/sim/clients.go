@@ -53,7 +53,8 @@ type operation struct {
 	command []byte // or the query of a read
 	read    bool
 	stale   bool
-	redis   bool // it is an operation of redis.Operations
+	redis   bool   // it is an operation of the Redis protocol
+	trial   uint64 // see workload.Request.TrialReply
 	stack   int
 	waits   bool // until there is something for it
 	kind    api.RequestKind
@@ -96,6 +97,7 @@ type attempt struct {
 	identity  api.Identity
 	named     api.RequestID // what its node called it last
 	waits     bool          // for something, if it must
+	class     uint8         // api.Wait.Class
 	strict    *api.Wait     // how it waits, if it is an application's
 	slept     bool          // it was seen asleep in a wait queue
 	takenAt   uint64        // ms of its node's clock
@@ -233,7 +235,7 @@ func (c *clients) begin(i int) {
 		}
 		op.waits = op.waits && op.kind == api.MachineCommand
 	}
-	if c.world.Options.application != nil {
+	if c.world.Options.Application != nil {
 		op.waits = c.blocks(&op)
 	}
 	c.add(i, op)
@@ -315,7 +317,7 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 		if op.waits && c.random.below(8) > 0 { // or it is repeated without
 			s.Wait = c.wait(ticket, &a)
 		} else { // an application never executes a command that is not ready
-			s.Request.Try = w.Options.application != nil && op.kind == api.MachineCommand
+			s.Request.Try = w.Options.Application != nil && op.kind == api.MachineCommand
 		}
 		op.open++
 		c.cancelSoon(op, ticket)

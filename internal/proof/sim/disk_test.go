@@ -40,7 +40,7 @@ func quiet(nodes int) plan {
 
 // scripted is a short run of that plan.
 func scripted(seed uint64, nodes int) *world {
-	o := Options{Seed: seed, Duration: time.Second, MinOps: 30}.withDefaults()
+	o := Options{Seed: seed, Duration: time.Second, MinOps: 30}.onStore()
 	return newPlannedWorld(o, quiet(nodes), random{seed})
 }
 

@@ -4,11 +4,8 @@ import (
 	"errors"
 	"syscall"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/disk"
-	"github.com/drystone-store/drystone/internal/store"
 )
 
 // What a disk does wrong while a node uses it: an operation fails once, or there is no room. What
@@ -101,13 +98,6 @@ func (h *server) fill() {
 
 // reserveBytes is what is kept for a full disk: as little as will do, for these disks are small.
 func (f *flags) reserveBytes() int64 { return max(2*f.segmentBytes, 64<<10) }
-
-// storeTraits is shared by all runs, so only its functions that need no state may be called.
-var storeTraits = store.New().Traits()
-
-func frees(q *api.Request, version uint64) bool {
-	return statemachine.Frees(&storeTraits, q, version)
-}
 
 // fared takes how one use of the disk has, and tells the loop how much room is left. It returns
 // whether the disk was full, and whether the process has ended.

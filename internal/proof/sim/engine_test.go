@@ -28,7 +28,7 @@ func TestOtherEngine(t *testing.T) {
 		t.Errorf("nothing happened: %s", s.String())
 	}
 	o.Seed = 3
-	a, b := Run(o), Run(o)
+	a, b := Run(o.onStore()), Run(o.onStore())
 	if a.Digest != b.Digest || a.Steps != b.Steps {
 		t.Errorf("equal seeds, and digests %x and %x", a.Digest, b.Digest)
 	}

@@ -9,7 +9,7 @@ import (
 func TestFlagsDiffer(t *testing.T) {
 	p := quiet(5)
 	p.mixed = true
-	o := Options{Seed: 1, Duration: 2 * time.Second, MinOps: 50}.withDefaults()
+	o := Options{Seed: 1, Duration: 2 * time.Second, MinOps: 50}.onStore()
 	w := newPlannedWorld(o, p, random{o.Seed})
 	mustHold(t, w, "with flags of its own on each node")
 	others := map[flags]bool{}

@@ -20,7 +20,7 @@ func TestFlags(t *testing.T) {
 		if o.Clients > 0 {
 			want += " --clients 2"
 		}
-		o = o.withDefaults()
+		o = o.onStore()
 		if err := o.Check(); err != nil || o.Flags() != want {
 			t.Errorf("%q, want %q; %v", o.Flags(), want, err)
 		}
@@ -38,15 +38,15 @@ func TestFlags(t *testing.T) {
 
 // TestNothingLeft: a run without faults, network troubles or operators is one.
 func TestNothingLeft(t *testing.T) {
-	r := Run(Options{Seed: 4, Duration: 5 * time.Second, MinOps: 50, Only: "none"})
+	r := Run(Options{Seed: 4, Duration: 5 * time.Second, MinOps: 50, Only: "none"}.onStore())
 	if !r.OK() || r.Faults > 0 {
 		t.Errorf("%v: %d faults, %d struck", &r, r.Faults, r.Struck)
 	}
-	full := Run(Options{Seed: 4, Duration: 5 * time.Second, MinOps: 50})
+	full := Run(Options{Seed: 4, Duration: 5 * time.Second, MinOps: 50}.onStore())
 	if full.Struck == 0 {
 		t.Error("nothing struck in a run with faults")
 	}
-	half := Run(Options{Seed: 4, Duration: 5 * time.Second, MinOps: 50, Faults: "1"})
+	half := Run(Options{Seed: 4, Duration: 5 * time.Second, MinOps: 50, Faults: "1"}.onStore())
 	if half.Faults > 1 {
 		t.Errorf("%d faults where one was wanted", half.Faults)
 	}
@@ -56,9 +56,9 @@ func TestNothingLeft(t *testing.T) {
 func TestProgress(t *testing.T) {
 	var seen []time.Duration
 	o := Options{Seed: 4, Duration: 20 * time.Second, MinOps: 200}
-	plain := Run(o)
+	plain := Run(o.onStore())
 	o.OnProgress = func(now time.Duration) { seen = append(seen, now) }
-	r := Run(o)
+	r := Run(o.onStore())
 	if len(seen) < 2 || !slices.IsSorted(seen) || seen[len(seen)-1] > r.Simulated {
 		t.Errorf("told %v of %v", seen, r.Simulated)
 	}

@@ -87,7 +87,7 @@ func history(t *testing.T, w *world) map[int][]porcupine.Operation {
 // linearizableRun is a run whose history a general checker can digest: short, with faults, on
 // several stacks, and no value that is too large.
 func linearizableRun(seed uint64) *world {
-	o := Options{Seed: seed, Duration: 15 * time.Second, MinOps: 200}.withDefaults()
+	o := Options{Seed: seed, Duration: 15 * time.Second, MinOps: 200}.onStore()
 	chance := random{seed}
 	shape := chance.fork()
 	p := draw(&shape, 3)

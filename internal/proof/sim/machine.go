@@ -3,8 +3,9 @@ package sim
 import (
 	"fmt"
 
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/store"
 )
 
 const equalDraws = "Equal Draws" // a request draws the same everywhere, and no other does
@@ -12,14 +13,14 @@ const equalDraws = "Equal Draws" // a request draws the same everywhere, and no 
 // machine is the store, with a draw from the request's generator before each command: leases and
 // tokens would be made of such.
 type machine struct {
-	*store.Store
+	statemachine.Machine
 	draws *draws
 }
 
 // Apply implements statemachine.Machine.
 func (m *machine) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 	m.draws.drew(ctx.Op, ctx.Rand().Uint64())
-	return m.Store.Apply(ctx, cmd)
+	return m.Machine.Apply(ctx, cmd)
 }
 
 // draws are the numbers that requests drew on whatever replica.
@@ -60,10 +61,33 @@ type Application struct {
 	Differ func(a, b statemachine.Machine) (field string, yes bool)
 }
 
-// RunApplication runs a simulated cluster of an application, as Run does one of the store.
-func RunApplication(o Options, a *Application) Report {
-	o.application = a
-	return Run(o)
+// newMachine returns the empty state machine of a node.
+func (w *world) newMachine() statemachine.Machine {
+	if a := w.Options.Application; a != nil {
+		return a.New()
+	}
+	return &machine{w.truth.store.NewMachine(), &w.draws}
+}
+
+// draw draws an operation's command or query. In a third of the seeds, every other client of the
+// store uses the Redis protocol.
+func (c *clients) draw(op *operation) {
+	w := c.world
+	if a := w.Options.Application; a != nil {
+		op.command = a.Draw(c.random.below, op.read)
+		return
+	}
+	redis := w.Options.Seed%3 == 2 && op.client%2 == 0 && w.story == nil
+	r := w.truth.store.Draw(op.stack, op.read, redis)
+	op.command, op.waits, op.redis, op.trial = r.Encoded, r.Waits, r.Redis, r.TrialReply
+}
+
+// maxReply makes every other attempt of a Lua script a trial.
+func (op *operation) maxReply(ticket replica.Ticket) uint64 {
+	if ticket%2 == 0 && op.kind == api.MachineCommand {
+		return op.trial
+	}
+	return 0
 }
 
 // same fails if the state of a replica that has come as far as the log is another one.
@@ -71,7 +95,7 @@ func (t *truth) same(h *server) {
 	if t.application == nil || h.state.Point().Index != t.Index {
 		return
 	}
-	field, differ := t.world.Options.application.Differ(h.machine, t.application)
+	field, differ := t.world.Options.Application.Differ(h.machine, t.application)
 	if differ {
 		h.fail(equalState, "has a different %s at entry %d than a node that never stopped", field,
 			t.Index)

@@ -1,5 +1,7 @@
 package sim
 
+import "github.com/drystone-store/drystone/internal/proof/workload"
+
 // mark is a state that many seeds together must reach. If none does, nothing tests what happens
 // there.
 type mark uint8
@@ -128,22 +130,17 @@ var (
 	markSlotPassed      = newMark("slot passed")         // a request came after a newer one
 	markElsewhere       = newMark("read elsewhere")      // by the leader, for a full disk
 	markRaised          = newMark("version raised")      // although old programs took part
-	markLeaseLost       = newMark("lease lost")          // it had ended when it was acknowledged
-	markReturned        = newMark("item returned")       // and was given out again
-	markDelayed         = newMark("push delayed")
-	markBackedOff       = newMark("retry delayed") // by a backoff or a nack
-	markCancelled       = newMark("delay cancelled")
-	markReservedMany    = newMark("many reserved") // by one request
 
 	markRetryReplayed = newMark("retry by ID replayed") // a write without a key had been executed
 	markRetryExecuted = newMark("retry by ID executed") // it had been refused, or had not arrived
 	markOriginalLate  = newMark("original after retry") // it arrived, and got its retry's reply
 )
 
-// The ends of Lua scripts.
-var (
-	markNoScript     = newMark("unknown script") // EVALSHA got NOSCRIPT
-	markScriptFailed = newMark("script failed")  // and kept its writes
-	markScriptUndone = newMark("script undone")  // at a limit
-	markLongScript   = newMark("long script")    // a trial was refused
-)
+// storeMarks are reached by the store's workload.
+var storeMarks = func() map[workload.Mark]mark {
+	all := map[workload.Mark]mark{}
+	for _, m := range workload.Marks {
+		all[m] = newMark(string(m))
+	}
+	return all
+}()

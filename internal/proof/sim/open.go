@@ -1,12 +1,12 @@
 package sim
 
 import (
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -28,9 +28,10 @@ func (h *server) open() {
 	}
 	w.check.restored(h, &restored.Raft)
 	h.gotOver(&restored)
-	h.machine = &machine{store.New(), &w.draws}
-	if a := w.Options.application; a != nil {
-		h.machine = a.New()
+	h.machine = w.newMachine()
+	traits := h.machine.Traits()
+	frees := func(q *api.Request, version uint64) bool {
+		return statemachine.Frees(&traits, q, version)
 	}
 	h.state = statemachine.New(h.machine, statemachine.Options{
 		Node: uint64(h.id), Boot: h.identity.Boot,

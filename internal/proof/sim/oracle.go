@@ -5,7 +5,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/replica"
-	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/proof/logmodel"
 )
 
 // What clients rely on.
@@ -48,7 +48,8 @@ func (c *clients) executed(b *api.Batch, r *api.Request, result *api.Result) {
 			"acknowledged", op, result.Index, op.floor)
 	}
 	c.checkPromises(named, &a.identity, result)
-	if r.Identity.Key == "" || !isNoScript(r, result) { // NOSCRIPT does not use up a key
+	if r.Identity.Key == "" || !w.truth.isStoreCommand(r) ||
+		!w.truth.store.IsProvisional(r.Command, result.Reply) {
 		op.done = result
 	}
 }
@@ -119,9 +120,9 @@ func (c *clients) checkAnswer(h *server, a *attempt, op *operation, result *api.
 	case refused == (want != nil && want.Outcome == api.Applied):
 		h.fail(exactlyOnce, "answers the %v with %+v; the log says %+v", op, *result, want)
 	case refused && result.Index == 0: // it did not come to the log
-	case want == nil || !model.SameResult(result, want):
+	case want == nil || !logmodel.SameResult(result, want):
 		h.fail(rightAnswer, "answers the %v with %+v, %s; the log says %+v", op, *result,
-			inWords(result.Reply), want)
+			w.truth.format(result.Reply), want)
 	}
 	switch {
 	case refused:
@@ -185,7 +186,7 @@ func (c *clients) checkRead(h *server, a *attempt, op *operation, result *api.Re
 	want := w.truth.answer(op.command, result.Index)
 	if want != nil && !bytes.Equal(result.Reply, want) {
 		h.fail(rightAnswer, "reads %s at entry %d (stale: %v): %s; the log says %s", c.names[op.stack],
-			result.Index, op.stale, inWords(result.Reply), inWords(want))
+			result.Index, op.stale, w.truth.format(result.Reply), w.truth.format(want))
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
-	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -110,19 +109,7 @@ func sends(verb string) func(*story, *line) {
 		c := &s.world.clients
 		op, id := c.newOperation(len(c.all)), len(c.ops)
 		op.read, op.stale = verb == "read", l.Has("stale")
-		stack := c.names[op.stack]
-		switch verb {
-		case "push":
-			push := native.Push{Stack: stack, Values: [][]byte{[]byte(l.Values[0])}}
-			op.command = native.EncodeCommand(nil, push)
-		case "pop":
-			op.command = native.EncodeCommand(nil, native.Pop{Stack: stack, Count: 1})
-		case "decide":
-			decide := native.Decide{Name: "decision", Value: []byte(l.Values[0])}
-			op.command = native.EncodeCommand(nil, decide)
-		case "read":
-			op.command = native.EncodeQuery(nil, native.Items{Stack: stack, Limit: 1 << 20})
-		}
+		op.command = s.world.truth.store.Encode(verb, c.names[op.stack], l.Values)
 		if l.Has("keyed") {
 			op.key = "k" + strconv.Itoa(id)
 		}

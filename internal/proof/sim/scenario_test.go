@@ -19,7 +19,7 @@ func TestScenarios(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			for seed := range seeds {
-				r := Run(Options{Seed: seed + 1, Scenario: name})
+				r := Run(Options{Seed: seed + 1, Scenario: name}.onStore())
 				if !r.OK() {
 					t.Errorf("%s: %s\nreplay: %s", r.Property, r.Detail, r.Replay())
 				}
@@ -34,7 +34,7 @@ func play(t *testing.T, text string) *world {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newStoryWorld(Options{Seed: 3, Scenario: s.Name}.withDefaults(), s)
+	return newStoryWorld(Options{Seed: 3, Scenario: s.Name}.onStore(), s)
 }
 
 // TestScenarioFails: what a scenario expects and is not so breaks its property.
@@ -85,7 +85,7 @@ func TestScenarioList(t *testing.T) {
 			t.Errorf("%q is missing in\n%s", line, out.String())
 		}
 	}
-	r := Report{Options: Options{Seed: 5, Scenario: "chain"}.withDefaults()}
+	r := Report{Options: Options{Seed: 5, Scenario: "chain"}.onStore()}
 	if got, want := r.Replay(), "drystone sim --seed 5 --scenario chain --trace"; got != want {
 		t.Errorf("replay %q, want %q", got, want)
 	}

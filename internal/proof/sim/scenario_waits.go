@@ -10,7 +10,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/wire"
-	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -158,11 +157,11 @@ func (s *story) shown(name string) string {
 	if s.outcome(name) != "applied" {
 		return ""
 	}
-	reply, err := execution.DecodeReply(s.operation(name).result.Reply)
+	values, err := s.world.truth.store.Values(s.operation(name).result.Reply)
 	if err != nil {
 		s.fail("%v", err)
 	}
-	return cmp.Or(string(bytes.Join(reply.Values, []byte(" "))), nothing)
+	return cmp.Or(string(bytes.Join(values, []byte(" "))), nothing)
 }
 
 // facts are what became of the requests that a line names.

@@ -23,11 +23,11 @@ func TestScripts(t *testing.T) {
 			Only: "kill,power", Calm: "all"},
 	} {
 		path := "../../../raft/testdata/simulated/" + name + ".txt"
-		text, r := Script(o)
+		text, r := Script(o.onStore())
 		if !r.OK() {
 			t.Errorf("%s: %v", name, &r)
 		}
-		if again := Run(o); again.Digest != r.Digest {
+		if again := Run(o.onStore()); again.Digest != r.Digest {
 			t.Errorf("%s: a run that is written down is another than one that is not", name)
 		}
 		if *rewrite {
@@ -59,7 +59,7 @@ func TestScriptEnds(t *testing.T) {
 		"replaced-machine": "ends where the members change.",
 		"bit-rot":          "ends where the members change.",
 	} {
-		text, _ := Script(Options{Seed: 1, Scenario: name})
+		text, _ := Script(Options{Seed: 1, Scenario: name}.onStore())
 		if !strings.Contains(text, why) {
 			t.Errorf("%s: %q is missing in\n%s", name, why, text)
 		}

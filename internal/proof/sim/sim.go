@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/proof/workload"
 )
 
 // Options are what a run depends on: equal Options but Trace, equal runs. Each is a flag of
@@ -47,7 +48,9 @@ type Options struct {
 	OnProgress func(now time.Duration) // is called now and then; nil: nobody wants to know
 	StepsMax   uint64                  // the run ends unfinished after so many events; 0: it does not
 
-	application *Application // nil: the store
+	// The cluster runs Application, or Store if that is nil. These two are not flags.
+	Application *Application
+	Store       func(workload.Config) workload.Store
 }
 
 func (o Options) withDefaults() Options {
@@ -58,7 +61,7 @@ func (o Options) withDefaults() Options {
 	o.MinOps = cmp.Or(o.MinOps, 1000)
 	o.Engine = o.Engine.OrNative()
 	if o.Service {
-		o.application = jobService
+		o.Application = jobService
 	}
 	o.Only, o.Faults, o.Calm = cmp.Or(o.Only, "all"), cmp.Or(o.Faults, "all"), cmp.Or(o.Calm, "none")
 	return o

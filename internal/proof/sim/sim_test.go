@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/proof/workload/storeload"
 )
 
 // seedsOK runs seeds and fails for each that does not hold.
@@ -22,7 +25,7 @@ func seedsOK(t *testing.T, o Options, first uint64, count int) (s Summary) {
 func (s *Summary) run(t *testing.T, o Options, first uint64, count int) {
 	t.Helper()
 	o.Seed = first
-	for r := range Seeds(o, count, 0) {
+	for r := range Seeds(o.onStore(), count, 0) {
 		s.Add(&r)
 		if !r.OK() {
 			t.Errorf("%v\n%s: %s\nreplay: %s", &r, r.Property, r.Detail, r.Replay())
@@ -87,13 +90,13 @@ func TestSizes(t *testing.T) {
 func TestDeterminism(t *testing.T) {
 	for _, seed := range []uint64{3, 7, 12} {
 		o := Options{Seed: seed, Duration: 8 * time.Second, MinOps: 100}
-		plain := Run(o)
+		plain := Run(o.onStore())
 		var sums []uint64
 		for _, procs := range []int{1, 2} {
 			before := runtime.GOMAXPROCS(procs)
 			h := fnv.New64a()
 			o.Trace = h
-			r := Run(o)
+			r := Run(o.onStore())
 			runtime.GOMAXPROCS(before)
 			io.WriteString(h, r.String())
 			sums = append(sums, h.Sum64())
@@ -106,7 +109,8 @@ func TestDeterminism(t *testing.T) {
 			t.Errorf("seed %d: two traces differ", seed)
 		}
 	}
-	a, b := Run(Options{Seed: 3, Duration: time.Second}), Run(Options{Seed: 4, Duration: time.Second})
+	a := Run(Options{Seed: 3, Duration: time.Second}.onStore())
+	b := Run(Options{Seed: 4, Duration: time.Second}.onStore())
 	if a.Digest == b.Digest {
 		t.Error("two seeds, one run")
 	}
@@ -115,7 +119,7 @@ func TestDeterminism(t *testing.T) {
 // TestTraceColumns: the acting node's letter stands in its own column.
 func TestTraceColumns(t *testing.T) {
 	var out bytes.Buffer
-	Run(Options{Seed: 2, Nodes: 3, Duration: time.Second, MinOps: 10, Trace: &out})
+	Run(Options{Seed: 2, Nodes: 3, Duration: time.Second, MinOps: 10, Trace: &out}.onStore())
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	if len(lines) < 100 || !strings.HasPrefix(lines[0], "seed 2: 3 nodes") {
 		t.Fatalf("%d lines, the first: %q", len(lines), lines[0])
@@ -159,3 +163,11 @@ func TestReport(t *testing.T) {
 // In this run a node that lags is asked to replace a member that it does not know yet, and the
 // network delivers its messages again after the new directory has joined.
 func TestReplaceAtALaggingNode(t *testing.T) { seedsOK(t, Options{Engine: etcdEngine}, 238, 1) }
+
+// onStore returns complete options for a run of the store.
+func (o Options) onStore() Options {
+	o.Store = storeload.New
+	return o.withDefaults()
+}
+
+func modelOf(w *world) *model.Store { return w.truth.store.(*storeload.Store).Model }

@@ -9,37 +9,40 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/proof/model"
-	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/store/execution"
-	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/proof/logmodel"
+	"github.com/drystone-store/drystone/internal/proof/workload"
 	"github.com/drystone-store/drystone/raft"
 )
 
-// truth is what the committed log says, by package model. What clients are told, and what replicas
+// truth is what the committed log says, by the models. What clients are told, and what replicas
 // answer and hold, is compared with it.
 type truth struct {
-	*model.Log
-	store       *model.Store
+	*logmodel.Log
+	store       workload.Store       // nil: an application
 	application statemachine.Machine // nil: the store
 	world       *world
-	done        [][]model.Done // what became of the batches of each entry, by index - 1
+	done        [][]logmodel.Done // what became of the batches of each entry, by index - 1
 }
 
 // stream is one boot of one node.
 type stream struct{ node, boot uint64 }
 
 func newTruth(w *world) truth {
-	s := model.NewStore()
-	t := truth{Log: model.NewLog(s), store: s, world: w}
-	if w.hasQuota() {
-		t.Log = model.NewLog(sizedStore{s, store.New()})
+	if a := w.Options.Application; a != nil {
+		m := a.New()
+		return truth{Log: logmodel.NewLog(m), application: m, world: w}
 	}
-	if a := w.Options.application; a != nil {
-		t.application = a.New()
-		t.Log = model.NewLog(t.application)
-	}
-	return t
+	c := &w.clients
+	s := w.Options.Store(workload.Config{
+		Names: c.names, Stacks: w.plan.stacks, StacksOnly: w.plan.stacksOnly, Quota: w.hasQuota(),
+		Below: c.random.below, Value: c.value, Reach: func(m workload.Mark) { w.reach(storeMarks[m]) },
+	})
+	return truth{Log: s.Log(), store: s, world: w}
+}
+
+// isStoreCommand reports whether the store executes a request.
+func (t *truth) isStoreCommand(r *api.Request) bool {
+	return t.store != nil && r.Kind == api.MachineCommand
 }
 
 // decode reads an entry and its batches.
@@ -72,11 +75,8 @@ func (t *truth) apply(e *raft.Entry) {
 			r, result := &batches[i].Requests[k], &done[i].Results[k]
 			t.mark(r, result)
 			t.markRetries(&batches[i], r, result)
-			if r.Kind == api.MachineCommand {
-				t.markLease(result.Reply)
-			}
-			if isLuaScript(r.Kind, r.Command) {
-				t.markLuaScript(r, result)
+			if t.isStoreCommand(r) {
+				t.store.Observe(r.Command, result)
 			}
 			if result.Outcome == api.Applied && r.Kind != api.SettingsCommand {
 				w.clients.executed(&batches[i], r, result)
@@ -124,37 +124,12 @@ func (t *truth) mark(r *api.Request, result *api.Result) {
 	t.world.reach(m)
 }
 
-// markLease notes what a worker has met with a lease.
-func (t *truth) markLease(encoded []byte) {
-	reply, err := execution.DecodeReply(encoded)
-	switch {
-	case err != nil:
-	case reply.Code == execution.LeaseLost:
-		t.world.reach(markLeaseLost)
-	case reply.Deliveries > 1:
-		t.world.reach(markReturned)
-	case reply.FirstID > 0:
-		t.world.reach(markDelayed)
-	case reply.Kind == native.KindCancel && reply.Delayed > 0:
-		t.world.reach(markCancelled)
-	case reply.Kind == native.KindReserveMany && len(reply.Rows()) > 1:
-		t.world.reach(markReservedMany)
-	case reply.Kind == native.KindNack:
-		returns := func(d model.Delayed) bool { return d.Returns }
-		for _, name := range t.world.clients.names {
-			if k := t.store.Stack(t.Index, name); k != nil && slices.ContainsFunc(k.Delayed, returns) {
-				t.world.reach(markBackedOff)
-			}
-		}
-	}
-}
-
 // results compares what a replica says of its own batches in an entry with the log.
 func (t *truth) results(h *server, d *statemachine.EntryDone) {
-	own := slices.DeleteFunc(slices.Clone(t.done[d.Index-1]), func(done model.Done) bool {
+	own := slices.DeleteFunc(slices.Clone(t.done[d.Index-1]), func(done logmodel.Done) bool {
 		return done.Node != uint64(h.id) || done.Boot != h.identity.Boot
 	})
-	same := func(a model.Done, b statemachine.BatchDone) bool { return a.Same(&b) }
+	same := func(a logmodel.Done, b statemachine.BatchDone) bool { return a.Same(&b) }
 	if !slices.EqualFunc(own, d.Batches, same) {
 		h.fail(rightAnswer, "reports the results of its batches in entry %d as %+v; the log says %+v",
 			d.Index,
@@ -162,31 +137,20 @@ func (t *truth) results(h *server, d *statemachine.EntryDone) {
 	}
 }
 
-// size is how many items a stack had after an entry.
-func (t *truth) size(name string, index uint64) uint64 { return t.store.Stack(index, name).Size() }
-
 // compare checks a replica's whole content against the log.
 func (t *truth) compare(h *server) {
-	w := t.world
 	if got := h.state.RequestsBytes(); got != t.Bytes() {
 		h.fail(equalState, "counts %d bytes of stored replies; the log says %d", got, t.Bytes())
 	}
 	if got := h.state.Sessions(); got != t.Sessions() {
 		h.fail(equalState, "has %d client sessions; the log says %d", got, t.Sessions())
 	}
-	if t.application == nil {
-		t.compareDatabases(h)
+	if t.store == nil {
+		return
 	}
-	for _, o := range native.Operations.All {
-		for _, name := range w.clients.names {
-			if !o.Read || t.application != nil {
-				continue
-			}
-			query := w.clients.encode(o, name)
-			if got, want := h.state.Query(query), t.answer(query, t.Index); !bytes.Equal(got, want) {
-				h.fail(equalState, "has %s of %s as %s; the log says %s", o.Name, name, inWords(got),
-					inWords(want))
-			}
+	for what, query := range t.store.Queries() {
+		if got, want := h.state.Query(query), t.answer(query, t.Index); !bytes.Equal(got, want) {
+			h.fail(equalState, "has %s as %s; the log says %s", what, t.format(got), t.format(want))
 		}
 	}
 }
@@ -200,14 +164,13 @@ func (t *truth) answer(query []byte, index uint64) []byte {
 	default:
 		return nil
 	}
-	return t.store.Query(t.ContextAt(index), query)
+	return t.store.Answer(index, query)
 }
 
-// inWords is a reply for people.
-func inWords(reply []byte) string {
-	r, err := execution.DecodeReply(reply)
-	if err != nil {
-		return err.Error()
+// format returns a reply as text.
+func (t *truth) format(reply []byte) string {
+	if t.store == nil {
+		return fmt.Sprintf("%q", reply)
 	}
-	return fmt.Sprintf("%+v", r)
+	return t.store.Format(reply)
 }

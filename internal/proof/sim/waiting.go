@@ -7,7 +7,6 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/replica"
-	"github.com/drystone-store/drystone/internal/store"
 )
 
 // noOfferLost: as far as a node has applied the log, nobody sleeps there whose answer is known, nor
@@ -17,18 +16,17 @@ const noOfferLost = "No Offer Lost"
 // wait lets an attempt wait for an item.
 func (c *clients) wait(ticket replica.Ticket, a *attempt) *api.Wait {
 	w, r := c.world, &c.random
-	if w.Options.application != nil {
+	if w.Options.Application != nil {
 		return c.waitStrictly(ticket, a)
 	}
 	atMost, timeout := pick(r, uint64(100), 2000, 10_000), pick(r, 30, 300, a.timeoutMs)
 	if w.healing {
 		atMost, timeout = 200, a.timeoutMs
 	}
-	names := awaited(c.ops[a.op].command)
-	wait := &api.Wait{Names: names, AtMostMs: atMost, TimeoutMs: timeout}
-	wait.Class = store.WriteOf(c.ops[a.op].command).WaitClass
+	names, class := w.truth.store.Awaited(c.ops[a.op].command)
+	wait := &api.Wait{Names: names, Class: class, AtMostMs: atMost, TimeoutMs: timeout}
 	// It may look, recall, try, review and ask at its end.
-	a.waits, a.timeoutMs = true, atMost+8*wait.TimeoutMs
+	a.waits, a.class, a.timeoutMs = true, class, atMost+8*wait.TimeoutMs
 	// A client is tired by its own clock. By that of a slow node which stands still it would wait for
 	// more than a minute, and where nobody else asks for anything, nothing gets done meanwhile.
 	patience, unnoticed := int64(atMost+3*wait.TimeoutMs)*ms+3*second, false
@@ -77,7 +75,7 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 		id, _ := api.DecodeRequestID(q.Query) // the attempt's identity, or its key without a scope
 		want = api.EncodeFate(nil, w.truth.Fate(id, r.Index))
 	} else {
-		want = codec.AppendBool(nil, w.truth.store.MustWaitAt(r.Index, c.ops[a.op].command))
+		want = codec.AppendBool(nil, w.truth.store.MustWait(r.Index, c.ops[a.op].command))
 	}
 	if !bytes.Equal(r.Reply, want) {
 		h.fail(rightAnswer, "returns %v for the query of kind %d, ticket %d, at entry %d; the log "+
@@ -89,14 +87,9 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 // checkQueues checks that no offer is lost, by what the log says is there.
 func (c *clients) checkQueues(h *server) {
 	w, at := c.world, uint64(h.replica.Status().Applied)
-	var waiting, awake [2]uint64 // for the stack, and for sortedQueue
+	var waiting, awake [2]uint64 // in the order of workload.Store.Available
 	h.node.Queued(func(t replica.Ticket, id api.RequestID, sleeps bool) {
-		of := 0
-		if w.Options.application == nil {
-			if o := store.WriteOf(c.ops[c.attempts[t-1].op].command); o != nil && o.WaitClass != 0 {
-				of = 1
-			}
-		}
+		of := min(c.attempts[t-1].class, 1)
 		if waiting[of]++; !sleeps {
 			awake[of]++
 			return
@@ -119,14 +112,11 @@ func (c *clients) checkQueues(h *server) {
 	if awake == waiting {
 		return
 	}
-	if w.Options.application != nil {
+	if w.Options.Application != nil {
 		c.checkSleepers(h, at)
 		return
 	}
-	there := [...]uint64{
-		w.truth.size(c.names[w.plan.stacks], at), w.truth.store.Members(at, sortedQueue),
-	}
-	for of, items := range there {
+	for of, items := range w.truth.store.Available(at, c.names[w.plan.stacks]) {
 		if awake[of] < min(items, waiting[of]) {
 			w.fail(noOfferLost, "%d requests wait at n%d and only %d were woken, although at entry %d "+
 				"there are %d items",

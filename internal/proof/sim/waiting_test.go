@@ -22,7 +22,7 @@ func queueFor(w *world, h *server, items uint64) replica.Ticket {
 	stack := w.plan.stacks
 	c.names = append(c.names[:stack], "other")
 	push := native.Push{Stack: "other", Values: make([][]byte, items)}
-	w.truth.store.Apply(&statemachine.Context{Index: 1}, native.EncodeCommand(nil, push))
+	modelOf(w).Apply(&statemachine.Context{Index: 1}, native.EncodeCommand(nil, push))
 	c.ops = append(c.ops, operation{stack: stack, waits: true, command: popOther})
 	c.attempts = append(c.attempts,
 		attempt{op: len(c.ops) - 1, node: h.index, boot: h.boot, waits: true})
@@ -90,7 +90,7 @@ func TestNobodyWaitsForAnIllNode(t *testing.T) {
 		for i := range p.skew {
 			p.skew[i] = rateMin - rateTrue
 		}
-		o := Options{Seed: seed, Duration: time.Second, MinOps: 30}.withDefaults()
+		o := Options{Seed: seed, Duration: time.Second, MinOps: 30}.onStore()
 		w := newPlannedWorld(o, p, random{seed})
 		w.always(o.Duration.Microseconds()+1, func() {
 			x := &w.clients.all[0]

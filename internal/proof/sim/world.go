@@ -69,7 +69,6 @@ func newPlannedWorld(o Options, p plan, chance random) *world {
 	w.takeOut()
 	w.trace = tracer{out: o.Trace, world: w}
 	w.net = network{random: w.random.fork()}
-	w.truth = newTruth(w)
 	w.check = newChecker(w)
 	for i := range w.plan.nodes {
 		w.newHost(raft.NodeID(i + 1))
@@ -81,6 +80,7 @@ func newPlannedWorld(o Options, p plan, chance random) *world {
 	}
 	w.operators = operators{world: w, random: w.random.fork()}
 	w.clients = newClients(w)
+	w.truth = newTruth(w)
 	if o.Trace != nil {
 		w.trace.plan(w.plan)
 	}

@@ -8,11 +8,12 @@ import (
 )
 
 // TestTransitiveImports checks what layers cannot: that a package does not link another one through
-// any chain of imports.
+// any chain of imports. A ban on an internal package covers those below it.
 func TestTransitiveImports(t *testing.T) {
 	const internal = module + "internal/"
 	for pkg, banned := range map[string][]string{
 		".":                              {internal + "store"},
+		"./drystonetest":                 {internal + "store"},
 		"./internal/gateway":             {"net/http", internal + "store"},
 		"./internal/protocol/web":        {internal + "store"},
 		"./internal/store/...":           {"net", internal + "gateway"},
@@ -26,7 +27,9 @@ func TestTransitiveImports(t *testing.T) {
 			t.Fatalf("go list -deps %s: %v", pkg, err)
 		}
 		for _, path := range banned {
-			if slices.Contains(deps, path) {
+			if slices.ContainsFunc(deps, func(dep string) bool {
+				return dep == path || strings.HasPrefix(path, internal) && within(dep, []string{path})
+			}) {
 				t.Errorf("%s depends on %s", pkg, path)
 			}
 		}

@@ -48,7 +48,7 @@ var public = []string{".", "client", "drystonetest", "raft"}
 var pure = []string{"raft", "base/codec", "base/persistent", "base/resp", "core/api",
 	"core/etcdraft",
 	"core/host", "core/members", "core/operation", "core/replica", "core/statemachine", "store",
-	"proof/explore", "proof/model"}
+	"proof/explore", "proof/logmodel", "proof/model", "proof/workload"}
 
 var impureImports = []string{"time", "os", "net", "sync", "sync/atomic", "context", "log",
 	"log/slog", "math/rand", "crypto/rand", "runtime", "unsafe"}
@@ -56,7 +56,8 @@ var impureImports = []string{"time", "os", "net", "sync", "sync/atomic", "contex
 // stdlibOnly folders and packages import nothing from outside but golang.org/x/sys.
 var stdlibOnly = []string{"raft", "client", "base", "storage", "store", "service", "node",
 	"protocol", "core/api", "core/host", "core/members", "core/operation", "core/replica",
-	"core/statemachine", "core/wire", "gateway/auth", "gateway/budget", "proof/explore", "proof/model"}
+	"core/statemachine", "core/wire", "gateway/auth", "gateway/budget", "proof/explore",
+	"proof/logmodel", "proof/model"}
 
 // within reports whether a package is one of some, or below one of them.
 func within(room string, some []string) bool {

@@ -1,4 +1,4 @@
-package model
+package logmodel
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
@@ -35,7 +35,7 @@ func (l *Log) lookup(m *Moment, id api.RequestID) *row {
 		case !open || id.Seq <= c.acked:
 			return forgotten
 		}
-		x = l.numbers.past.at(m.Index, id)
+		x = l.numbers.past.At(m.Index, id)
 	default:
 		if x = l.keys.find(m, id); x != nil {
 			return x
@@ -74,7 +74,7 @@ func (l *Log) Result(id api.RequestID) *api.Result {
 
 // Known returns the same as of an entry, until the node has acknowledged it.
 func (l *Log) Known(id api.RequestID, index uint64) *api.Result {
-	n := l.nodes.at(index, stream{id.Node, id.Boot})
+	n := l.nodes.At(index, stream{id.Node, id.Boot})
 	if x := l.came[unscoped(id)]; x != nil && x.index <= index && !n.gone && id.Serial > n.acked {
 		return &x.result
 	}
@@ -94,8 +94,8 @@ func (l *Log) lookupAtNode(m *Moment, id api.RequestID) *row {
 	if x := l.fenceOf(m, id); x != nil {
 		return x
 	}
-	n := l.nodes.at(m.Index, stream{id.Node, id.Boot})
-	if n.last > 0 && id.Serial <= n.serial || n.last == 0 && id.Boot < l.boots.at(m.Index, id.Node) {
+	n := l.nodes.At(m.Index, stream{id.Node, id.Boot})
+	if n.last > 0 && id.Serial <= n.serial || n.last == 0 && id.Boot < l.boots.At(m.Index, id.Node) {
 		return forgotten
 	}
 	return absent

@@ -1,4 +1,6 @@
-package model
+// Package logmodel is the reference model of package statemachine: Log defines which requests of a
+// log are executed, and the status of each afterwards. It works with any machine.
+package logmodel
 
 import (
 	"bytes"
@@ -15,11 +17,11 @@ type Log struct {
 
 	machine Machine
 	traits  statemachine.Traits // of the machine
-	nodes   past[stream, node]
-	boots   past[uint64, uint64] // the newest boot of each node
+	nodes   Past[stream, node]
+	boots   Past[uint64, uint64] // the newest boot of each node
 	retired []stream             // of older boots, which are forgotten after the retention
 	came    map[api.RequestID]*arrival
-	clients past[uint64, client] // their sessions, by id
+	clients Past[uint64, client] // their sessions, by id
 	open    []uint64             // the sessions that are open
 
 	// What is stored, each under its own kind of name. Only the first three are promised to be.
@@ -27,14 +29,14 @@ type Log struct {
 	kept                 table // results whose callers were left without them, by their nodes' names
 	fences               table // of requests by their nodes' names
 
-	marks past[stream, mark]
+	marks Past[stream, mark]
 
 	lastCalendar uint64 // as of the entry before
 	steps        int64  // of the scripts of the last entry
 	provisional  bool   // see statemachine.Context; of the last command
 }
 
-// Machine executes commands. A statemachine.Machine with Traits.MustWait is one, and so is Store.
+// Machine executes commands. A statemachine.Machine with Traits.MustWait is one.
 type Machine interface {
 	Apply(ctx *statemachine.Context, command []byte) []byte
 	Traits() statemachine.Traits
@@ -109,14 +111,14 @@ func SameResult(a, b *api.Result) bool {
 // NewLog returns an empty log of commands for a machine in its initial state.
 func NewLog(m Machine) *Log {
 	l := &Log{
-		machine: m, nodes: past[stream, node]{}, boots: past[uint64, uint64]{},
-		came: map[api.RequestID]*arrival{}, clients: past[uint64, client]{},
-		marks: past[stream, mark]{},
+		machine: m, nodes: Past[stream, node]{}, boots: Past[uint64, uint64]{},
+		came: map[api.RequestID]*arrival{}, clients: Past[uint64, client]{},
+		marks: Past[stream, mark]{},
 	}
 	l.traits = m.Traits()
 	l.Settings = api.DefaultSettings()
 	for _, t := range []*table{&l.keys, &l.slots, &l.numbers, &l.kept, &l.fences} {
-		t.past = past[api.RequestID, *row]{}
+		t.past = Past[api.RequestID, *row]{}
 	}
 	return l
 }
@@ -192,13 +194,13 @@ func (l *Log) expire() {
 		}
 	}
 	l.expireMarks()
-	for len(l.retired) > 0 && l.due(l.nodes.at(l.Index, l.retired[0]).retiredAt) {
-		l.nodes.set(l.Index, l.retired[0], node{gone: true})
+	for len(l.retired) > 0 && l.due(l.nodes.At(l.Index, l.retired[0]).retiredAt) {
+		l.nodes.Set(l.Index, l.retired[0], node{gone: true})
 		l.retired = l.retired[1:]
 	}
 	for i := len(l.open) - 1; i >= 0; i-- {
 		id := l.open[i]
-		if l.LogTime-l.clients.at(l.Index, id).usedAt >= l.Settings.SessionTTLMs {
+		if l.LogTime-l.clients.At(l.Index, id).usedAt >= l.Settings.SessionTTLMs {
 			l.end(id)
 		}
 	}
@@ -215,9 +217,9 @@ func (l *Log) evict(t *table) bool {
 
 // status says how a batch meets what its node has sent before.
 func (l *Log) status(b *api.Batch) statemachine.BatchStatus {
-	n := l.nodes.at(l.Index, stream{b.Node, b.Boot})
+	n := l.nodes.At(l.Index, stream{b.Node, b.Boot})
 	switch {
-	case n.last == 0 && b.Boot < l.boots.at(l.Index, b.Node):
+	case n.last == 0 && b.Boot < l.boots.At(l.Index, b.Node):
 		return statemachine.BatchForgotten
 	case b.Number <= n.last:
 		return statemachine.BatchRepeated
@@ -234,7 +236,7 @@ func (l *Log) batch(b *api.Batch) Done {
 		return d
 	}
 	of := stream{b.Node, b.Boot}
-	n := l.nodes.at(l.Index, of)
+	n := l.nodes.At(l.Index, of)
 	for i := range b.Requests {
 		result, scope := l.request(b, &b.Requests[i]), l.scopeOf(&b.Requests[i])
 		d.Results = append(d.Results, result)
@@ -267,18 +269,18 @@ func (l *Log) batch(b *api.Batch) Done {
 		}
 	}
 	n.forgetOwners(min(b.Ack, b.Number-1))
-	l.nodes.set(l.Index, of, n)
+	l.nodes.Set(l.Index, of, n)
 	return d
 }
 
 // begin takes a stream for its node's newest. The one before is forgotten after the retention.
 func (l *Log) begin(of stream) {
-	if newest := l.boots.at(l.Index, of.node); newest > 0 {
+	if newest := l.boots.At(l.Index, of.node); newest > 0 {
 		older := stream{of.node, newest}
-		n := l.nodes.at(l.Index, older)
+		n := l.nodes.At(l.Index, older)
 		n.retiredAt = l.LogTime
-		l.nodes.set(l.Index, older, n)
+		l.nodes.Set(l.Index, older, n)
 		l.retired = append(l.retired, older)
 	}
-	l.boots.set(l.Index, of.node, of.boot)
+	l.boots.Set(l.Index, of.node, of.boot)
 }

@@ -1,4 +1,4 @@
-package model
+package logmodel
 
 import (
 	"slices"
@@ -55,7 +55,7 @@ func (l *Log) owner(m *Moment, id api.RequestID) (scope string, known bool) {
 	if l.Known(id, m.Index) != nil {
 		return l.came[unscoped(id)].scope, true
 	}
-	n := l.nodes.at(m.Index, stream{id.Node, id.Boot})
+	n := l.nodes.At(m.Index, stream{id.Node, id.Boot})
 	for _, o := range slices.Backward(n.owners) {
 		if o.serial <= id.Serial {
 			return o.scope, id.Serial <= n.serial
@@ -76,8 +76,8 @@ func (l *Log) HasUnscopedFence(id api.RequestID, index uint64) bool {
 
 // fenceOf returns the fence of a node-assigned ID, or nil. An unscoped fence holds in all scopes.
 func (l *Log) fenceOf(m *Moment, id api.RequestID) *row {
-	if x := l.fences.past.at(m.Index, id); x != nil {
+	if x := l.fences.past.At(m.Index, id); x != nil {
 		return x
 	}
-	return l.fences.past.at(m.Index, unscoped(id))
+	return l.fences.past.At(m.Index, unscoped(id))
 }

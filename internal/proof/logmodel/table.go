@@ -1,4 +1,4 @@
-package model
+package logmodel
 
 import (
 	"slices"
@@ -36,12 +36,12 @@ func (r *row) bytes() uint64 {
 type table struct {
 	rows  []*row
 	bytes uint64
-	past  past[api.RequestID, *row]
+	past  Past[api.RequestID, *row]
 }
 
 // find returns the row that a table had at some moment, nil if there was none or its time was over.
 func (t *table) find(m *Moment, id api.RequestID) *row {
-	r := t.past.at(m.Index, id)
+	r := t.past.At(m.Index, id)
 	if r == nil || m.due(r.storedAt) {
 		return nil
 	}
@@ -50,19 +50,19 @@ func (t *table) find(m *Moment, id api.RequestID) *row {
 
 // store adds a row, in place of one of that name.
 func (t *table) store(index uint64, r *row) {
-	if old := t.past.at(index, r.id); old != nil {
+	if old := t.past.At(index, r.id); old != nil {
 		t.remove(index, old)
 	}
 	t.rows = append(t.rows, r)
 	t.bytes += r.bytes()
-	t.past.set(index, r.id, r)
+	t.past.Set(index, r.id, r)
 }
 
 func (t *table) remove(index uint64, r *row) {
 	at := slices.Index(t.rows, r)
 	t.rows = slices.Delete(t.rows, at, at+1)
 	t.bytes -= r.bytes()
-	t.past.set(index, r.id, nil)
+	t.past.Set(index, r.id, nil)
 }
 
 // removeIf removes the rows for which which says so.

@@ -1,4 +1,4 @@
-package model
+package logmodel
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
@@ -51,7 +51,7 @@ func (l *Log) lookupOriginal(m *Moment, id api.RequestID) *row {
 		return x
 	case l.fenceOf(m, id) != nil:
 		return l.fenceOf(m, id)
-	case x == nil && id.Serial <= l.marks.at(m.Index, stream{id.Node, id.Boot}).serial:
+	case x == nil && id.Serial <= l.marks.At(m.Index, stream{id.Node, id.Boot}).serial:
 		return forgotten
 	}
 	return absent
@@ -114,14 +114,14 @@ func (l *Log) evictKept() {
 	l.kept.remove(l.Index, x)
 	if l.Version >= api.RetryByIDSince && !l.due(x.storedAt) {
 		of := stream{x.id.Node, x.id.Boot}
-		l.marks.set(l.Index, of, mark{max(x.id.Serial, l.marks.at(l.Index, of).serial), x.storedAt})
+		l.marks.Set(l.Index, of, mark{max(x.id.Serial, l.marks.At(l.Index, of).serial), x.storedAt})
 	}
 }
 
 func (l *Log) expireMarks() {
 	for of := range l.marks {
-		if m := l.marks.at(l.Index, of); m.serial != 0 && l.due(m.storedAt) {
-			l.marks.set(l.Index, of, mark{})
+		if m := l.marks.At(l.Index, of); m.serial != 0 && l.due(m.storedAt) {
+			l.marks.Set(l.Index, of, mark{})
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package model
+package logmodel
 
 import (
 	"maps"
@@ -17,8 +17,8 @@ func (l *Log) ApplyFirst(e api.Entry, batches []api.Batch) []Done {
 		}
 		l.keepOnlyOriginals()
 		for of := range l.nodes {
-			l.nodes.set(l.Index, of, node{gone: true})
-			l.boots.set(l.Index, of.node, 0)
+			l.nodes.Set(l.Index, of, node{gone: true})
+			l.boots.Set(l.Index, of.node, 0)
 		}
 		l.retired = nil
 		l.fences.removeIf(l.Index, func(*row) bool { return l.Version < api.RetryByIDSince })

@@ -1,4 +1,4 @@
-package model
+package logmodel
 
 import (
 	"bytes"
@@ -163,7 +163,7 @@ func (l *Log) execute(b *api.Batch, r *api.Request) (reply []byte, code api.Code
 		}
 		l.Op++
 		l.open = append(l.open, l.Op)
-		l.clients.set(l.Index, l.Op, client{open: true, scope: r.Identity.Scope, usedAt: l.LogTime})
+		l.clients.Set(l.Index, l.Op, client{open: true, scope: r.Identity.Scope, usedAt: l.LogTime})
 		return l.sessionInfo(l.Op), ""
 	case api.KeepSession, api.CloseSession:
 		d := codec.NewDecoder(r.Command)
@@ -183,6 +183,10 @@ func (l *Log) execute(b *api.Batch, r *api.Request) (reply []byte, code api.Code
 	}
 	return l.settle(b, r)
 }
+
+// entrySteps is how many steps of scripts fill an entry. The store's model counts only those of
+// scripts that run into their limit: the others are far too short.
+const entrySteps = 10_000_000
 
 // command executes a command of the machine, which may refuse it.
 func (l *Log) command(r *api.Request) (reply []byte, code api.Code) {
@@ -211,7 +215,7 @@ func (l *Log) Sessions() uint64 { return uint64(len(l.open)) }
 
 // session returns a session as it was at some moment, and whether it was open.
 func (l *Log) session(m *Moment, id uint64, scope string) (client, bool) {
-	c := l.clients.at(m.Index, id)
+	c := l.clients.At(m.Index, id)
 	return c, c.open && c.scope == scope
 }
 
@@ -235,7 +239,7 @@ func (l *Log) use(id *api.Identity) bool {
 		}
 	}
 	c.usedAt, c.acked = l.LogTime, max(c.acked, min(id.Ack, sent))
-	l.clients.set(l.Index, id.Session, c)
+	l.clients.Set(l.Index, id.Session, c)
 	l.numbers.removeIf(l.Index, func(r *row) bool {
 		return r.id.Session == id.Session && r.id.Seq <= c.acked
 	})
@@ -244,13 +248,13 @@ func (l *Log) use(id *api.Identity) bool {
 
 // beyond says whether a number is too far above what the client of a session has acknowledged.
 func (l *Log) beyond(id api.RequestID) bool {
-	c := l.clients.at(l.Index, id.Session)
+	c := l.clients.At(l.Index, id.Session)
 	return id.Session != 0 && id.Seq > c.acked+statemachine.SessionWindow
 }
 
 // end ends a session.
 func (l *Log) end(id uint64) {
-	l.clients.set(l.Index, id, client{})
+	l.clients.Set(l.Index, id, client{})
 	l.open = slices.DeleteFunc(l.open, func(other uint64) bool { return other == id })
 	l.numbers.removeIf(l.Index, func(r *row) bool { return r.id.Session == id })
 }

@@ -1,0 +1,49 @@
+package storeload
+
+import (
+	"bytes"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/proof/workload"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// drawWakingScript draws a Lua script that fills a stack or the sorted set for which clients wait.
+func (s *Store) drawWakingScript(queue string) []byte {
+	value := string(s.Value())
+	commands := [][]string{{"LPUSH", queue, value}, {"RPOP", queue}, {"ZADD", sortedQueue, "1", value}}
+	d := model.RedisDrawer{Below: s.Below}
+	return redis.Operations.Encode(nil, d.Script(pick(s, commands...), pick(s, commands...)))
+}
+
+func isLuaScript(command []byte) bool {
+	return store.WriteOf(command) == redis.Operations.Of(redis.Eval{})
+}
+
+// IsProvisional reports whether a command is an EVALSHA that has found no text.
+func (*Store) IsProvisional(command, encoded []byte) bool {
+	if !isLuaScript(command) {
+		return false
+	}
+	reply, err := execution.DecodeReply(encoded)
+	return err == nil && reply.Code == execution.NoSuchKey
+}
+
+// markLuaScript notes how a Lua script has ended.
+func (s *Store) markLuaScript(command []byte, result *api.Result) {
+	if s.IsProvisional(command, result.Reply) {
+		s.Reach(workload.NoScript)
+	}
+	if bytes.Contains(result.Reply, []byte("-FAILED")) {
+		s.Reach(workload.ScriptFailed)
+	}
+	if bytes.Contains(result.Reply, []byte("was undone")) {
+		s.Reach(workload.ScriptUndone)
+	}
+	if result.Code == api.CodeLongScript {
+		s.Reach(workload.LongScript)
+	}
+}

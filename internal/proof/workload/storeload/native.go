@@ -1,0 +1,169 @@
+package storeload
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/proof/workload"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// shares say how often a client asks for an operation, in a hundred writes or reads. One that is
+// not here comes on top, with newShare.
+var shares = map[string]int{
+	"createStack": 2, "deleteStack": 1, "push": 42, "pop": 55,
+	"top": 88, "items": 12, "describeStack": 0, "size": 0, "listStacks": 2,
+}
+
+const newShare = 5
+
+// drawNative draws an operation of HTTP on a stack, or on another object with its name.
+func (s *Store) drawNative(stack int, read bool) workload.Request {
+	name, queue := s.Names[stack], stack == s.Stacks
+	small := s.Model.Stack(s.log.Index, name).Size() < 20
+	var all []*execution.Operation
+	for _, o := range native.Operations.All {
+		share, known := shares[o.Name]
+		switch {
+		case o.Read != read, o.MinVersion > s.log.Version, o.MinVersion > 0 && s.StacksOnly:
+			continue
+		case !known:
+			share = newShare
+		case queue && o.MayWait(): // it is seldom full
+			share += 20
+		case small && o.Name == "push": // small ones grow
+			share += 30
+		case small && o.Name == "pop":
+			share -= 30
+		}
+		for range share {
+			all = append(all, o)
+		}
+	}
+	o := pick(s, all...)
+	return workload.Request{Encoded: s.encode(o, name), Waits: queue && o.MayWait() && s.Below(10) > 0}
+}
+
+// encode says what an operation does to the thing of that name: a write anything, a read shows all
+// that there is. Each type has names of its own, so that none is in another one's way.
+func (s *Store) encode(o *execution.Operation, name string) []byte {
+	a := o.New()
+	jobs := s.log.Version >= api.JobsSince && !s.StacksOnly
+	for _, f := range a.Fields() {
+		switch v := f.Value.(type) {
+		case *string:
+			if f.In == operation.Path {
+				*v = nameFor(o.Type, name)
+			} else if !o.Read {
+				*v = string(s.Value())
+			}
+		case *[][]byte:
+			for range 1 + s.Below(3) {
+				*v = append(*v, s.Value())
+			}
+		case *[]byte:
+			if *v = s.Value(); s.Below(2) == 0 {
+				*v = strconv.AppendInt(nil, int64(s.Below(100)), 10)
+			}
+		case *int64:
+			*v = int64(s.Below(9)) - 4
+		case *operation.Duration:
+			*v = pick(s, operation.Duration(0), 1, 100, 5000)
+		case *operation.Delay:
+			if jobs && f.In == operation.Body && s.Below(5) == 0 {
+				*v = pick(s, operation.Delay(1), 100, 1000, 5000)
+			}
+		case *operation.Time:
+			if jobs && f.In == operation.Body && s.Below(8) == 0 {
+				*v = operation.Time(s.log.Context().Now + pick(s, uint64(1), 500, 5000))
+			}
+		case *[]string:
+			*v = pick(s, []string{name}, []string{"empty", name}, []string{name, "empty", name})
+			if name != s.Names[len(s.Names)-1] { // no client waits
+				*v = append(*v, s.Names[0])
+			}
+		case *operation.Match:
+			*v = pick(s, operation.Anything, operation.Missing, operation.Present)
+		case *uint64:
+			if !strings.HasSuffix(f.Name, "backoff_ms") {
+				*v = s.number(o, f.Name, name)
+			} else if jobs {
+				*v = pick(s, uint64(0), 0, 20, 1000)
+			}
+		case *[]native.Condition:
+			*v = []native.Condition{pick(s,
+				native.Condition{Of: keyspace.Stack, Name: name, Is: native.HasSize},
+				native.Condition{Of: keyspace.Key, Name: nameFor("key", name), Is: native.Exists})}
+		case *[]native.Step:
+			for range 1 + s.Below(3) {
+				step := pick(s, native.Operations.All...)
+				if step != o && step.MinVersion <= s.log.Version {
+					*v = append(*v, native.Step{Do: step.Name, Encoded: s.encode(step, name)})
+				}
+			}
+		case operation.Choice:
+			*v.At = uint8(s.Below(len(v.Of)))
+		case *operation.Not:
+			*v = operation.Not(s.Below(10) == 0 && (jobs || o.Name != "nack"))
+		}
+	}
+	return o.Encode(nil, a)
+}
+
+// number is what an operation says of a stack in a field.
+func (s *Store) number(o *execution.Operation, field, name string) uint64 {
+	switch {
+	case o.Read:
+		return 0
+	case field == "lease_ms":
+		return pick(s, uint64(10), 500, 5000)
+	case field == "id":
+		if k := s.Model.Stack(s.log.Index, name); k != nil && len(k.Delayed) > 0 {
+			return pick(s, k.Delayed...).ID
+		}
+	case field == "lease":
+		if k := s.Model.Stack(s.log.Index, name); k != nil && len(k.Leases) > 0 {
+			return pick(s, k.Leases...).Number
+		}
+	}
+	return uint64(1 + s.Below(3))
+}
+
+// nameFor is the name of a thing of that type, beside the stack of this name.
+func nameFor(of, stack string) string {
+	if of == "stack" {
+		return stack
+	}
+	return of + " " + stack
+}
+
+// markLease notes what a worker has met with a lease.
+func (s *Store) markLease(encoded []byte) {
+	reply, err := execution.DecodeReply(encoded)
+	switch {
+	case err != nil:
+	case reply.Code == execution.LeaseLost:
+		s.Reach(workload.LeaseLost)
+	case reply.Deliveries > 1:
+		s.Reach(workload.Returned)
+	case reply.FirstID > 0:
+		s.Reach(workload.Delayed)
+	case reply.Kind == native.KindCancel && reply.Delayed > 0:
+		s.Reach(workload.Cancelled)
+	case reply.Kind == native.KindReserveMany && len(reply.Rows()) > 1:
+		s.Reach(workload.ReservedMany)
+	case reply.Kind == native.KindNack:
+		returns := func(d model.Delayed) bool { return d.Returns }
+		for _, name := range s.Names {
+			if k := s.Model.Stack(s.log.Index, name); k != nil && slices.ContainsFunc(k.Delayed, returns) {
+				s.Reach(workload.BackedOff)
+			}
+		}
+	}
+}

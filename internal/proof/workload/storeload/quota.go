@@ -1,0 +1,40 @@
+package storeload
+
+import (
+	"math"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+// sizedStore is the model of the store with a size. The model knows nothing of overheads, so the
+// size comes from a real store that applies the same log and is never restored from a snapshot. A
+// replica that counts differently after a restart refuses other writes than the model does.
+type sizedStore struct {
+	*model.Store
+	counter *store.Store
+}
+
+func (s sizedStore) Apply(ctx *statemachine.Context, command []byte) []byte {
+	counted := *ctx
+	if ctx.Trial { // a node gives every trial an allowance, so that the store can undo it
+		counted.Allowance = math.MaxInt32
+	}
+	if s.counter.Apply(&counted, command); counted.OverQuota {
+		ctx.OverQuota, ctx.Steps = true, counted.Steps
+		return nil
+	}
+	return s.Store.Apply(ctx, command)
+}
+
+func (s sizedStore) Expire(ctx *statemachine.Context) {
+	s.counter.Expire(new(*ctx))
+	s.Store.Expire(ctx)
+}
+
+func (s sizedStore) Traits() statemachine.Traits {
+	t := s.Store.Traits()
+	t.Expire, t.Bytes, t.ExemptByKind = s.Expire, s.counter.BytesAt, s.counter.ExemptByKind
+	return t
+}

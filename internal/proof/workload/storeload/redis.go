@@ -1,0 +1,57 @@
+package storeload
+
+import (
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// drawRedis draws an operation of the Redis protocol, on the same names as those of HTTP.
+func (s *Store) drawRedis(stack int, read bool) []byte {
+	now := s.log.Context()
+	d := model.RedisDrawer{
+		Below: s.Below, Now: now.Now, Op: now.Op, Version: s.log.Version,
+		Name: func() string {
+			name := pick(s, s.Names[stack], s.Names[s.Below(s.Stacks)])
+			return pick(s, name, name, nameFor("key", name), "other "+name)
+		},
+		Value: func() []byte { return pick(s, s.Value(), strconv.AppendInt(nil, int64(s.Below(3)), 10)) },
+	}
+	return d.Draw(read)
+}
+
+// sortedQueue is the sorted set for which clients wait. Some also wait for a sorted set under the
+// name of the stack, and must not take the wake-ups of its pops.
+const sortedQueue = "sorted queue"
+
+// drawForQueue draws a write that fills the stack for which clients wait, or waits for it. No
+// client fills the other list that some wait for.
+func (s *Store) drawForQueue(queue string) (command []byte, waits bool) {
+	push := native.Push{Stack: queue, Values: [][]byte{s.Value()}}
+	pop := native.Pop{Stack: queue, Count: 1, End: keyspace.Bottom}
+	both := redis.Exec{Steps: [][]byte{
+		redis.Operations.Encode(nil, push), redis.Operations.Encode(nil, pick[any](s, push, pop)),
+	}}
+	command = redis.Operations.Encode(nil, pick[any](s, push, both, pop,
+		redis.Move{From: s.Names[0], To: queue},
+		redis.Move{From: queue, To: "moved"},
+		redis.PopAny{Stacks: [][]byte{[]byte("empty"), []byte(queue)}, Count: 1},
+		redis.PopAny{Stacks: [][]byte{[]byte(queue), []byte("empty")}, Count: 2}))
+	if s.log.Version >= api.TypesSince && s.Below(3) == 0 {
+		add := redis.AddScored{
+			Name: sortedQueue, Members: push.Values, Scores: redis.Scores{}.With(float64(s.Below(3))),
+		}
+		sets := [][]byte{[]byte(sortedQueue), []byte(pick(s, sortedQueue, queue))}
+		take := redis.PopScored{Sets: sets, Count: 1}
+		command = redis.Operations.Encode(nil, pick[any](s, add, take))
+	}
+	if s.log.Version >= api.ScriptsSince && s.Below(6) == 0 {
+		command = s.drawWakingScript(queue)
+	}
+	names, _ := s.Awaited(command)
+	return command, len(names) > 0 && names[0] != s.Names[0] && s.Below(10) > 0
+}

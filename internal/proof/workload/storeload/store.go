@@ -1,0 +1,134 @@
+// Package storeload is the simulator's workload for the store.
+package storeload
+
+import (
+	"fmt"
+	"iter"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/logmodel"
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/proof/workload"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// Store implements workload.Store, which documents its methods.
+type Store struct {
+	workload.Config
+	Model *model.Store
+	log   *logmodel.Log
+}
+
+// New returns the workload of one run.
+func New(c workload.Config) workload.Store {
+	m := model.NewStore()
+	if c.Quota {
+		return &Store{c, m, logmodel.NewLog(sizedStore{m, store.New()})}
+	}
+	return &Store{c, m, logmodel.NewLog(m)}
+}
+
+func (*Store) NewMachine() statemachine.Machine { return store.New() }
+
+func (s *Store) Log() *logmodel.Log { return s.log }
+
+func (s *Store) Draw(name int, read, preferRedis bool) workload.Request {
+	r := workload.Request{Redis: true}
+	switch {
+	case !preferRedis || s.StacksOnly || s.log.Version < api.RedisSince:
+		return s.drawNative(name, read)
+	case name == s.Stacks:
+		r.Encoded, r.Waits = s.drawForQueue(s.Names[name])
+	default:
+		r.Encoded = s.drawRedis(name, read)
+	}
+	if !read && isLuaScript(r.Encoded) {
+		r.TrialReply = execution.MaxReplyBytes // no reply reaches it
+	}
+	return r
+}
+
+// pick draws one of the values.
+func pick[T any](s *Store, values ...T) T { return values[s.Below(len(values))] }
+
+func (*Store) Encode(verb, stack string, values []string) []byte {
+	switch verb {
+	case "push":
+		return native.EncodeCommand(nil, native.Push{Stack: stack, Values: [][]byte{[]byte(values[0])}})
+	case "pop":
+		return native.EncodeCommand(nil, native.Pop{Stack: stack, Count: 1})
+	case "decide":
+		return native.EncodeCommand(nil, native.Decide{Name: "decision", Value: []byte(values[0])})
+	}
+	return native.EncodeQuery(nil, native.Items{Stack: stack, Limit: 1 << 20})
+}
+
+func (*Store) Awaited(command []byte) (names []string, class uint8) {
+	switch o := store.WriteOf(command); {
+	case o == nil || !o.MayWait():
+		return nil, 0
+	case o.Awaited != nil:
+		return o.Awaited(command), o.WaitClass
+	default:
+		return o.Names(command), o.WaitClass
+	}
+}
+
+func (s *Store) Answer(index uint64, query []byte) []byte {
+	return s.Model.Query(s.log.ContextAt(index), query)
+}
+
+func (s *Store) MustWait(index uint64, command []byte) bool {
+	return s.Model.MustWaitAt(index, command)
+}
+
+func (s *Store) Available(index uint64, queue string) [2]uint64 {
+	return [2]uint64{s.Model.Stack(index, queue).Size(), s.Model.Members(index, sortedQueue)}
+}
+
+func (s *Store) Queries() iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		for n, database := range s.Model.Databases() {
+			queries := []any{redis.Count{}}
+			for name := range database.All(s.log.Index) {
+				queries = append(queries, redis.ReadObject{Name: name, Limit: redis.PageRows})
+			}
+			for _, q := range queries {
+				if !yield(fmt.Sprintf("%+v of database %d", q, n), redis.EncodeIn(nil, n, q)) {
+					return
+				}
+			}
+		}
+		for _, o := range native.Operations.All {
+			for _, name := range s.Names {
+				if o.Read && !yield(o.Name+" of "+name, s.encode(o, name)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (s *Store) Observe(command []byte, result *api.Result) {
+	s.markLease(result.Reply)
+	if isLuaScript(command) {
+		s.markLuaScript(command, result)
+	}
+}
+
+func (*Store) Values(reply []byte) ([][]byte, error) {
+	r, err := execution.DecodeReply(reply)
+	return r.Values, err
+}
+
+func (*Store) Format(reply []byte) string {
+	r, err := execution.DecodeReply(reply)
+	if err != nil {
+		return err.Error()
+	}
+	return fmt.Sprintf("%+v", r)
+}

@@ -1,0 +1,90 @@
+// Package workload is the interface between the simulator and the store. The simulator also runs
+// in the tests of every service, which would otherwise compile the store and Lua. Package
+// storeload has the implementation.
+package workload
+
+import (
+	"iter"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/logmodel"
+)
+
+// Store is the store's part in one simulated run: it draws the clients' requests, and has the model
+// against which replies and replicas are checked.
+type Store interface {
+	// NewMachine returns the empty state machine of a node.
+	NewMachine() statemachine.Machine
+	// Log returns the model of the log, to which the simulator applies each committed entry.
+	Log() *logmodel.Log
+
+	// Draw draws a command or a query on Config.Names[name], or on objects beside it.
+	Draw(name int, read, preferRedis bool) Request
+	// Encode returns the request for a scenario's verb: push, pop, decide or read.
+	Encode(verb, stack string, values []string) []byte
+	// Awaited returns the names on which a blocking command waits, and its api.Wait.Class.
+	Awaited(command []byte) (names []string, class uint8)
+
+	// Answer returns the model's reply to a query after an entry.
+	Answer(index uint64, query []byte) []byte
+	// MustWait reports whether a command would block after an entry.
+	MustWait(index uint64, command []byte) bool
+	// Available returns how many items blocked requests could take after an entry: first for wait
+	// class 0, from the stack named queue, and then for the other classes.
+	Available(index uint64, queue string) [2]uint64
+	// Queries yields queries that together read the whole state, each after its description.
+	Queries() iter.Seq2[string, []byte]
+	// Observe calls Config.Reach for the marks that the result of a command has reached.
+	Observe(command []byte, result *api.Result)
+
+	// IsProvisional reports whether a reply leaves the command's idempotency key unused.
+	IsProvisional(command, reply []byte) bool
+	// Values returns the values in a reply.
+	Values(reply []byte) ([][]byte, error)
+	// Format returns a reply as text.
+	Format(reply []byte) string
+}
+
+// Config describes a run to its Store.
+type Config struct {
+	Names      []string // the stacks; if clients block, one more name follows, on which they wait
+	Stacks     int
+	StacksOnly bool // use only the operations of the first cluster version
+	Quota      bool // the cluster has a small max_data_bytes
+
+	Below func(n int) int // draws from [0, n)
+	Value func() []byte   // draws a value that is unique in the run
+	Reach func(Mark)
+}
+
+// Request is a drawn command or query.
+type Request struct {
+	Encoded    []byte
+	Waits      bool   // it blocks until there is an item
+	Redis      bool   // it is an operation of the Redis protocol
+	TrialReply uint64 // for a script, the api.Request.MaxReply that makes an attempt a trial
+}
+
+// Mark is a state of the store that many seeds together must reach.
+type Mark string
+
+// The marks.
+const (
+	LeaseLost    Mark = "lease lost"    // it had ended when it was acknowledged
+	Returned     Mark = "item returned" // and was given out again
+	Delayed      Mark = "push delayed"
+	BackedOff    Mark = "retry delayed" // by a backoff or a nack
+	Cancelled    Mark = "delay cancelled"
+	ReservedMany Mark = "many reserved"  // by one request
+	NoScript     Mark = "unknown script" // EVALSHA got NOSCRIPT
+	ScriptFailed Mark = "script failed"  // and kept its writes
+	ScriptUndone Mark = "script undone"  // at a limit
+	LongScript   Mark = "long script"    // a trial was refused
+)
+
+// Marks lists all marks.
+var Marks = []Mark{
+	LeaseLost, Returned, Delayed, BackedOff, Cancelled, ReservedMany,
+	NoScript, ScriptFailed, ScriptUndone, LongScript,
+}
