@@ -231,7 +231,7 @@ func (want *expected) checkTokens(t *testing.T, n *proc.Node) {
 			{http.MethodGet, route(n, "kv", token.Prefix+"x")}: rank >= 1,
 			{http.MethodGet, route(n, "kv", "elsewhere")}:      rank >= 1 && token.Prefix == "",
 			{http.MethodPut, route(n, "kv", token.Prefix+"x")}: rank >= 2,
-			{http.MethodGet, n.URL() + "/v1/backup"}:           rank >= 3,
+			{http.MethodGet, n.URL() + "/v1/backup"}:           rank >= 3 || token.Role == "backup",
 		} {
 			if isAllowed(token.Token, request[0], request[1]) != allowed {
 				t.Errorf("%+v: %s should be allowed: %t", token, request, allowed)

@@ -65,6 +65,9 @@ type expected struct {
 		Time  string
 	}
 	RestoredCluster string `json:"restored_cluster_id"`
+
+	// From release 0.4 on.
+	V5 *expectedV5
 }
 
 // stackItems is a reply of /items.
@@ -113,12 +116,15 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	want.checkScopes(t, last)
 	want.checkWrites(t, last)
 	want.Redis.checkWrites(t, last)
+	if want.V5 != nil {
+		want.V5.check(t, last)
+	}
 	waitEqual(t, c.URLs())
 }
 
-// checkReplay applies the log of node 1 to its snapshot. A running cluster cannot show that state:
-// its first leader appends an entry at once.
-func (want *expected) checkReplay(t *testing.T, release, engine string) {
+// checkReplay applies the log of a node in an archive to its snapshot. A running cluster cannot
+// show that state: its first leader appends an entry at once.
+func (want *expected) checkReplay(t *testing.T, release, archive, node string) {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -126,19 +132,25 @@ func (want *expected) checkReplay(t *testing.T, release, engine string) {
 		}
 	}
 	home := t.TempDir()
-	proc.ReleasedData(t, release, engine, home)
-	dir, err := disk.OS(filepath.Join(home, "node-1"))
+	proc.ReleasedData(t, release, archive, home)
+	dir, err := disk.OS(filepath.Join(home, node))
 	must(err)
 	id, err := storage.LoadIdentity(dir)
 	must(err)
-	files, found, err := storage.Open(dir, id, storage.Options{SegmentBytes: 1 << 20})
+	files, found, err := storage.Open(dir, id, storage.Options{
+		SegmentBytes: 1 << 20, InitialMembers: membership.First(id),
+	})
 	must(err)
 	defer files.Close()
-	snapshot, err := found.Snapshot()
-	must(err)
-	defer snapshot.Close()
-	state := statemachine.New(store.New(), statemachine.Options{Node: 1, Members: membership.Nodes})
-	must(state.Restore(snapshot))
+	state := statemachine.New(store.New(), statemachine.Options{
+		Node: 1, Members: membership.Nodes, Config: raft.EncodeMembers(nil, found.Raft.Snapshot.Members),
+	})
+	if found.Snapshot != nil {
+		snapshot, err := found.Snapshot()
+		must(err)
+		defer snapshot.Close()
+		must(state.Restore(snapshot))
+	}
 	if at := state.Point().Index; at != want.SnapshotIndex || at < want.InSnapshot {
 		t.Errorf("the snapshot is of entry %d, not of %d", at, want.SnapshotIndex)
 	}
@@ -165,7 +177,8 @@ func (want *expected) httpNames(t *testing.T, n *proc.Node, kind string) (names 
 	for _, row := range slices.Concat(list.Stacks, list.Keys) {
 		name := row.Name + row.Key
 		isDue := slices.ContainsFunc(want.Due, func(d dueNames) bool { return d.Key == name })
-		if row.Encoding == "" && !strings.Contains(name, "/redis/") && !isDue {
+		isLater := strings.Contains(name, "/redis/") || strings.Contains(name, "/v5/")
+		if row.Encoding == "" && !isLater && !isDue {
 			names = append(names, name)
 		}
 	}

@@ -50,23 +50,30 @@ func TestReleasedData02(t *testing.T) { opensReleased(t, proc.Release02) }
 // TestReleasedData03 is the same for release 0.3, which adds the Redis protocol and tokens.
 func TestReleasedData03(t *testing.T) { opensReleased(t, proc.Release03) }
 
+// TestReleasedData04 is the same for release 0.4, which adds more types, scripts and databases.
+func TestReleasedData04(t *testing.T) { opensReleased(t, proc.Release04) }
+
 func opensReleased(t *testing.T, release string) {
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) {
 			dir := t.TempDir()
 			proc.ReleasedData(t, release, engine, dir)
 			want := readExpected(t, dir)
-			want.checkReplay(t, release, engine)
+			want.checkReplay(t, release, engine, "node-1")
 			want.startAndCheck(t, proc.Options{Dir: dir, Flags: []string{"--engine", engine}}, dir)
 		})
 	}
 	t.Parallel()
 }
 
-// TestReleasedBackups03: each form of backup that release 0.3 wrote gives a cluster with its data.
-func TestReleasedBackups03(t *testing.T) {
+func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
+
+func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
+
+// restoresReleased checks that each form of backup of a release gives a cluster with its data.
+func restoresReleased(t *testing.T, release string) {
 	dir := t.TempDir()
-	proc.ReleasedBackups(t, proc.Release03, dir)
+	proc.ReleasedBackups(t, release, dir)
 	want := readExpected(t, dir)
 	want.restored = true
 	subfolder := filepath.Join(dir, "continuous", want.Cluster+"-1")
@@ -107,6 +114,10 @@ func TestReleasedBackups03(t *testing.T) {
 // startAndCheck starts a cluster, and compares it with all of the expected state. It calls
 // t.Parallel. archive is the directory with the tokens file.
 func (want *expected) startAndCheck(t *testing.T, o proc.Options, archive string) *proc.Cluster {
+	awaitsExpiry := want.V5 == nil // the deadlines in the data of release 0.4 are too far off
+	if !awaitsExpiry {
+		t.Parallel()
+	}
 	// A repair would hide a directory that today's node cannot read.
 	o.RESP, o.Flags = true, append(o.Flags, "--self-repair=false")
 	var plain []string
@@ -120,8 +131,10 @@ func (want *expected) startAndCheck(t *testing.T, o proc.Options, archive string
 	}
 	c.WaitReady()
 	want.check(t, c)
-	t.Parallel()
-	want.checkExpiry(t, c)
+	if awaitsExpiry {
+		t.Parallel()
+		want.checkExpiry(t, c)
+	}
 	if want.Tokens != nil {
 		n := c.Node(1)
 		n.Kill()

@@ -9,14 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
-var heldRounds = flag.Int("held-rounds", 12, "rounds of 200 requests in TestRollbackRandom03")
+var heldRounds = flag.Int("held-rounds", 12, "rounds of 200 requests in TestRollbackRandom*")
 
-// The patterns of random requests, with those that need cluster version 5. Each <word> is drawn
+// The patterns of random requests, with those that need a later version. Each <word> is drawn
 // from heldWords.
 var (
 	heldCommands = regexp.MustCompile(`; |\n`).Split(`SET <k> <v>; SET <k> <v> PX <ms> GET
@@ -29,7 +28,9 @@ LRANGE <s> <n> <n>; LINDEX <s> <n>; LLEN <s>; DEL <k>; DEL <k> <s>; EXISTS <k> <
 RENAME <k> <k>; RENAME <s> <s>; RENAMENX <s> <k>; PEXPIRE <k> <ms>; PEXPIRE <s> <ms> LT; PTTL <s>
 EXPIREAT <k> 4000000000; PERSIST <s>; KEYS *; SCAN 0 COUNT 2; SCAN 0 TYPE <type>; DBSIZE; TIME
 DECIDE d <v>; <rare>; HSET <k> f <v>; SADD <k> <v>; ZADD <k> 1 <v>; XADD <k> * f <v>; SELECT <n>
-BITFIELD <k> SET u8 0 1; PUBLISH c <v>; EVAL return 0; SCRIPT FLUSH`, -1)
+BITFIELD <k> SET u8 0 1; PUBLISH c <v>; EVAL return 0; SCRIPT FLUSH; GETRANGE <k> 0 <n>
+ZRANGESTORE <k> <k> 0 <n>; EVAL return(redis.pcall(unpack(ARGV))) 0 GETRANGE <k> 0 <n>
+EVAL return(redis.call(unpack(ARGV))) 0 ZRANGESTORE <k> <k> 0 <n>`, -1)
 
 	heldRequests = regexp.MustCompile(`; |\n`).Split(`PUT stacks/<s>; DELETE stacks/<s>
 POST stacks/<s>/push {"values":["<v>","<v>"],"end":"<end>"}; POST stacks/<s>/pop {"count":<n>}
@@ -57,18 +58,44 @@ PUT settings {"max_data_bytes":<quota>}; POST requests/<id>/fence; DELETE reques
 	}
 )
 
-// TestRollbackRandom03 sends random requests to a held node of a new cluster, whose other node runs
-// release 0.3. Their states must stay equal. They swap releases, so each reads the other's files.
 func TestRollbackRandom03(t *testing.T) {
 	slow.Only(t)
 	old := proc.ReleasedAt(t, proc.Release03).Binary
-	c := proc.Start(t, proc.Options{Nodes: 2, RESP: true,
+	held, other := swapReleases(t, old, old, 4)
+
+	// Version 4 goes by a command's kind at the quota, so both releases refuse the same commands.
+	mustCall(t, "PUT", held.URL()+"/v1/settings", "unlimited", `{"max_data_bytes":0}`)
+	wantRedis(t, held, "OK", []any{"SET", "ballast", strings.Repeat("x", 2000)})
+	mustCall(t, "PUT", held.URL()+"/v1/settings", "quota", `{"max_data_bytes":1024}`)
+	plain := strings.NewReplacer("<n>", "1", "<ms>", "1", "<float>", "1")
+	for _, pattern := range heldCommands {
+		command := strings.Fields(plain.Replace(pattern))
+		for _, commands := range [][][]string{{command}, {{"MULTI"}, command, {"EXEC"}}} {
+			got := retryRedis(t, []string{held.RESP}, commands...)
+			want := retryRedis(t, []string{other.RESP}, commands...)
+			if (got.ErrorCode() == "OOM") != (want.ErrorCode() == "OOM") {
+				t.Errorf("at the quota, %q gets %v, and from release 0.3 %v", commands, got, want)
+			}
+		}
+	}
+}
+
+func TestRollbackRandom04(t *testing.T) {
+	slow.Only(t)
+	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release04).Binary, 5)
+}
+
+// swapReleases sends random requests to a held node of a cluster that the binary founder began. The
+// other node runs the binary old, and their states must stay equal. They swap binaries, so each
+// reads the other's files.
+func swapReleases(t *testing.T, founder, old string, version uint64) (held, other *proc.Node) {
+	c := proc.Start(t, proc.Options{Binary: founder, Nodes: 2, RESP: true,
 		Env:   []string{"DRYSTONE_HOLD_UPGRADES=true", "DRYSTONE_MAX_SCRIPT_STEPS=7000"},
 		Flags: append([]string{noRepair, "--unsafe-no-fsync"}, small...)})
-	awaitClusterVersion(c, api.MinHeldVersion)
+	awaitClusterVersion(c, version)
 	r := &randomRequests{t: t, Rand: rand.New(rand.NewPCG(1, 2)),
 		recent: map[string]string{"lease": "1", "id": "none"}}
-	held, other := c.Node(1), c.Node(2)
+	held, other = c.Node(1), c.Node(2)
 	for round := 0; round < *heldRounds && !t.Failed(); round++ {
 		if round%4 == 0 {
 			held, other = other, held
@@ -84,6 +111,7 @@ func TestRollbackRandom03(t *testing.T) {
 	if s := now(t, other); s.Op < uint64(*heldRounds)*100 || s.SnapshotIndex == 0 {
 		t.Errorf("only %d requests were executed, with a snapshot at index %d", s.Op, s.SnapshotIndex)
 	}
+	return held, other
 }
 
 // randomRequests ignores refusals. Most writes have an idempotency key, so that their replies are

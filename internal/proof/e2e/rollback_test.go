@@ -37,11 +37,20 @@ func awaitClusterVersion(c *proc.Cluster, version uint64) {
 	}
 }
 
-// TestRollback03 runs a cluster of release 0.3 with this release and the hold on all nodes, takes
-// it back node by node, and then upgrades it for good. HTTP and Redis clients write all the time.
 func TestRollback03(t *testing.T) {
 	slow.Only(t)
-	old, folder := proc.ReleasedAt(t, proc.Release03).Binary, t.TempDir()
+	rollBack(t, proc.Release03, 4)
+}
+
+func TestRollback04(t *testing.T) {
+	slow.Only(t)
+	rollBack(t, proc.Release04, 5)
+}
+
+// rollBack runs a cluster of an older release with this release and the hold on all nodes, takes
+// it back node by node, and then upgrades it for good. HTTP and Redis clients write all the time.
+func rollBack(t *testing.T, release string, version uint64) {
+	old, folder := proc.ReleasedAt(t, release).Binary, t.TempDir()
 	c := proc.Start(t, proc.Options{Binary: old, RESP: true, Flags: append([]string{
 		noRepair, "--backup-to", folder, "--backup-every", "2s",
 	}, small...)})
@@ -64,14 +73,14 @@ func TestRollback03(t *testing.T) {
 	load.run(c, func() {})
 	restartAll(proc.Binary(t), holdFlag)
 	load.run(c, func() { awaitCompaction(t, c) })
-	awaitClusterVersion(c, api.MinHeldVersion)
+	awaitClusterVersion(c, version)
 
-	// Release 0.3 reads this release's backups, and the directory that it restores.
+	// The older release reads this release's backups, and the directory that it restores.
 	mustCall(t, "PUT", c.Node(1).URL()+"/v1/stacks/held", "held", "")
 	subfolder, _ := awaitWrite(t, folder, 1, "createStack held")
 	file := filepath.Join(t.TempDir(), "file")
 	wantExit(t, 0, "backup", file, "--endpoints", c.Node(1).HTTP)
-	restoreFor03 := func(restorer, source string) {
+	restoreForOld := func(restorer, source string) {
 		restored := proc.New(t, proc.Options{Binary: old, Nodes: 1, RESP: true})
 		restore := exec.Command(restorer, "restore", source, "--dir", restored.Node(1).Dir)
 		if out, err := restore.CombinedOutput(); err != nil {
@@ -81,8 +90,8 @@ func TestRollback03(t *testing.T) {
 		checkData(restored.Node(1))
 		killAll(restored)
 	}
-	restoreFor03(old, file)
-	restoreFor03(proc.Binary(t), subfolder)
+	restoreForOld(old, file)
+	restoreForOld(proc.Binary(t), subfolder)
 
 	for _, n := range c.Nodes {
 		load.run(c, func() {
@@ -96,7 +105,7 @@ func TestRollback03(t *testing.T) {
 	}
 	mustCall(t, "PUT", c.Node(1).URL()+"/v1/stacks/back", "back", "")
 	subfolder, _ = awaitWrite(t, folder, 2, "createStack back")
-	restoreFor03(old, subfolder)
+	restoreForOld(old, subfolder)
 
 	load.samples, redis.samples = nil, [3][]onceWrite{} // retrying them takes most of the time
 	restartAll(proc.Binary(t))
@@ -115,22 +124,28 @@ func awaitCompaction(t *testing.T, c *proc.Cluster) {
 	}
 }
 
-// One node holds a new cluster back, here by its configuration file. Once the version has risen,
-// the flag is too late: the node warns, and still takes part, as does a new member.
+// One node holds a cluster of release 0.3 back, here by its configuration file. Once the version
+// has risen, the flag is too late: the node warns, and still takes part, as does a new member.
 func TestHoldUpgrades(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "drystone.toml")
 	if err := os.WriteFile(config, []byte("hold-upgrades = true\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := proc.New(t, proc.Options{Nodes: 2, RESP: true})
+	dir := t.TempDir()
+	proc.ReleasedData(t, proc.Release03, "native", dir)
+	c := proc.New(t, proc.Options{Dir: dir, RESP: true})
 	free, held := c.Node(1), c.Node(2)
 	free.Start()
+	c.Node(3).Start()
 	held.Start("--config", config)
 	c.WaitReady()
-	awaitClusterVersion(c, api.PreviousVersion)
+	awaitClusterVersion(c, 4)
 	watched := warningtest.Node{Get: held.Get, Log: held.Log}
 	message := warningtest.Expect(t, warning.UpgradesHeld, watched)
+	if !strings.Contains(message, "version 4") || !strings.Contains(message, "release 0.3") {
+		t.Errorf("the warning names another version or release: %s", message)
+	}
 	waitFor(t, "a healthy status that shows the hold", func() bool {
 		out, exit := runProgram(t, "status", "--check", "--endpoints", free.HTTP)
 		return exit == 0 && strings.Contains(out, message)
@@ -147,6 +162,7 @@ func TestHoldUpgrades(t *testing.T) {
 				strings.Contains(body, cause)
 		})
 	}
+	wantMovesAtQuota(t, held)
 
 	restartAs(held, proc.Binary(t))
 	awaitClusterVersion(c, api.ClusterVersion)
@@ -161,6 +177,19 @@ func TestHoldUpgrades(t *testing.T) {
 	}
 }
 
+// wantMovesAtQuota checks that workers can take jobs from a full store, as in release 0.3.
+func wantMovesAtQuota(t *testing.T, n *proc.Node) {
+	wantRedis(t, n, 3.0, []any{"ONCE", "fill", "RPUSH", "todo", "a", "b", "c"})
+	mustCall(t, "PUT", n.URL()+"/v1/settings", "lower", `{"max_data_bytes":1024}`)
+	wantRedis(t, n, "-OOM", []any{"SET", "more", "1"})
+	wantRedis(t, n, "c", []any{"ONCE", "c", "RPOPLPUSH", "todo", "doing"})
+	wantRedis(t, n, "b", []any{"ONCE", "b", "BLMOVE", "todo", "doing", "RIGHT", "LEFT", 10})
+	wantRedis(t, n, []any{"a"}, []any{"MULTI"}, []any{"RPOPLPUSH", "todo", "doing"},
+		[]any{"ONCE", "a", "EXEC"})
+	mustCall(t, "PUT", n.URL()+"/v1/settings", "raise", `{"max_data_bytes":0}`)
+}
+
+// A new cluster is held at the version of the previous release.
 func TestHoldUpgradesInOptions(t *testing.T) {
 	t.Parallel()
 	ports := proc.FreePorts(t, 2)
@@ -171,20 +200,36 @@ func TestHoldUpgradesInOptions(t *testing.T) {
 	waitFor(t, "the held version", func() bool {
 		var s api.Status
 		read(t, "http://"+proc.Loopback(ports[1])+"/v1/status", &s)
-		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, holdFlag)
+		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, "release 0.4")
 	})
 }
 
-func TestHoldWarnsOfBackupTokens(t *testing.T) {
+// A restored cluster is held at the version of its data, here by a node that began empty. Only
+// release 0.3 refuses tokens with the role backup.
+func TestHoldAfterRestore(t *testing.T) {
 	t.Parallel()
 	tokens := filepath.Join(t.TempDir(), "tokens")
-	out, exit := runProgram(t, "token", "add", "nightly", "--role", "backup", "--tokens", tokens)
-	if exit != 0 {
-		t.Fatal(out)
+	wantExit(t, 0, "token", "add", "nightly", "--role", "backup", "--tokens", tokens)
+	for release, version := range map[string]uint64{
+		proc.Release02: 4, proc.Release03: 4, proc.Release04: 5,
+	} {
+		dir := t.TempDir()
+		proc.ReleasedData(t, release, "etcd", dir)
+		c := proc.New(t, proc.Options{Nodes: 2, Flags: []string{
+			"--engine", "etcd", "--tokens", tokens, "--allow-plain",
+		}})
+		restoreDir(t, filepath.Join(dir, "node-1"), c.Node(1).Dir)
+		held := c.Node(2)
+		c.Node(1).Start()
+		held.Start(holdFlag)
+		c.WaitReady()
+		mustCall(t, "PUT", held.URL()+"/v1/stacks/held", "held", "")
+		s := held.WaitStatus("the hold", func(s api.Status) bool {
+			return s.ClusterVersion >= version && strings.Contains(s.Warning, holdFlag)
+		})
+		if s.ClusterVersion != version || strings.Contains(s.Warning, "role backup") != (version == 4) {
+			t.Errorf("the data of %s has version %d: %s", release, s.ClusterVersion, s.Warning)
+		}
+		killAll(c)
 	}
-	flags := []string{holdFlag, "--tokens", tokens, "--allow-plain"}
-	n := proc.Start(t, proc.Options{Nodes: 1, Flags: flags}).Node(1)
-	waitFor(t, "the warning", func() bool {
-		return strings.Contains(now(t, n).Warning, "remove the tokens with the role backup")
-	})
 }

@@ -31,6 +31,7 @@ const (
 	Release01 = "2caf2db"
 	Release02 = "89072c3"
 	Release03 = "2c4c30a6"
+	Release04 = "48d795b1"
 )
 
 var building sync.Mutex
@@ -62,8 +63,11 @@ func buildReleased(commit string) (r Release, err error) {
 	if err := unpack(commit+"/source.tar.gz", temp); err != nil {
 		return r, err
 	}
-	build := exec.Command("go", "build", "-buildvcs=false", "-gcflags=./...=-dwarf=false",
-		"-o", "drystone", "./cmd/drystone")
+	flags := "-gcflags=./...=-dwarf=false"
+	if commit == Release04 {
+		flags += " -N -l" // optimizing its generic code takes minutes
+	}
+	build := exec.Command("go", "build", "-buildvcs=false", flags, "-o", "drystone", "./cmd/drystone")
 	build.Dir, build.Env = temp, append(os.Environ(), "GOGC=400") // both shorten the build
 	if out, err := build.CombinedOutput(); err != nil {
 		return r, fmt.Errorf("%v: %s", err, out)

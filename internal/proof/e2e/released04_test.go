@@ -1,0 +1,89 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/proof/proc"
+)
+
+// TestReleasedRefusals04 replays a log of scripts that call commands which release 0.4 lacks, and
+// of transactions that exceed its limits. A release that lets one of them pass changes stored data.
+func TestReleasedRefusals04(t *testing.T) {
+	t.Parallel()
+	want := expected{Applied: 125, Op: 91, StateHash: "b5f2ad1d35c856ce"} // as release 0.4 replays it
+	want.checkReplay(t, proc.Release04, "refusals", "n1")
+}
+
+// TestReleasedExports04: each backup file of release 0.4 has the content that it exported from it.
+func TestReleasedExports04(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	proc.ReleasedBackups(t, proc.Release04, dir)
+	exports := map[string]string{"file": "export"}
+	for _, format := range []string{"state-8-store-5", "state-8-store-6", "state-8-store-7"} {
+		exports["formats/"+format] = "formats/" + format
+	}
+	for backup, export := range exports {
+		want, err := os.ReadFile(filepath.Join(dir, export+".jsonl"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if wantExit(t, 0, "export", filepath.Join(dir, backup+".backup")) != string(want) {
+			t.Errorf("the export of %s.backup differs from %s.jsonl", backup, export)
+		}
+	}
+}
+
+// expectedV5 is the data that needs cluster version 5. Its strings are as in expectedRedis. The
+// state hash and TestReleasedExports04 cover the content of the objects.
+type expectedV5 struct {
+	Objects map[string]struct { // by database and name
+		Type string
+		Size float64
+	}
+	Delayed map[string][]delayedItem
+	Flushed []string `json:"flushed_scripts"`
+	Scripts []struct {
+		Command []any
+		Reply   any
+	}
+	Once []struct {
+		Commands [][]any
+		Reply    any
+	}
+}
+
+type delayedItem struct {
+	ID, Deliveries uint64
+	Value          string
+}
+
+func (want *expectedV5) check(t *testing.T, n *proc.Node) {
+	for _, script := range want.Scripts {
+		wantRedis(t, n, script.Reply, script.Command)
+	}
+	for _, sha := range want.Flushed {
+		wantRedis(t, n, []any{0.0}, []any{"SCRIPT", "EXISTS", sha})
+	}
+	for _, once := range want.Once {
+		wantRedis(t, n, once.Reply, once.Commands...)
+	}
+	sizeCommands := map[string]string{
+		"string": "STRLEN", "list": "LLEN", "hash": "HLEN", "set": "SCARD", "zset": "ZCARD",
+		"stream": "XLEN",
+	}
+	for place, object := range want.Objects {
+		database, name, _ := strings.Cut(place, " ")
+		wantRedis(t, n, object.Size, []any{"SELECT", database}, []any{sizeCommands[object.Type], name})
+	}
+	for stack, items := range want.Delayed {
+		var got struct{ Delayed []delayedItem }
+		if read(t, route(n, "stacks", stack)+"/delayed", &got); !slices.Equal(got.Delayed, items) {
+			t.Errorf("%q has the delayed items %v, and had %v", stack, got.Delayed, items)
+		}
+	}
+}
