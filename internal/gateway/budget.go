@@ -146,23 +146,17 @@ func (g *Gateway) AwaitTurn(claim *budget.Claim, total int64) (refusal api.Code)
 	return api.CodeOverload
 }
 
-// retryLargeReply handles a call that the node refused because its reply would exceed the call's
-// size limit. It reserves more memory, raises the limit and resends the call, until the reply fits.
-// If the memory cannot be reserved, the call fails with api.CodeOverload or api.CodeDraining.
-func (c *Call) retryLargeReply(ctx context.Context, s *api.Call) {
+// raiseReplyLimit prepares the retry of a call whose reply exceeded its limit.
+func (c *Call) raiseReplyLimit(ctx context.Context, s *api.Call) (refusal api.Code) {
 	limit := &s.Request.MaxReply
 	if s.Read {
 		limit = &s.Options.MaxReply
 	}
-	for s.Code() == api.CodeLargeReply && *limit < anyReply {
-		var refusal api.Code
-		if *limit, refusal = c.claimLargerReply(ctx, *limit); refusal != "" {
-			s.Refuse(refusal)
-			return
-		}
-		s.TimeoutMs = c.remainingMs()
-		c.gateway.node.Submit(c.cancellation(ctx), s)
+	if *limit >= anyReply {
+		return api.CodeLargeReply
 	}
+	*limit, refusal = c.claimLargerReply(ctx, *limit)
+	return refusal
 }
 
 // claimLargerReply reserves more memory for a reply that did not fit in limit bytes. It reserves

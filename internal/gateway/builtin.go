@@ -58,7 +58,7 @@ func (c *Call) StoredReply(ctx context.Context, fence api.Fate, index uint64) (a
 		Kind: api.RequestQuery, Consistency: api.Stale, MinIndex: index, MaxReply: api.SmallReply,
 	}}
 	c.gateway.node.Submit(c.cancellation(ctx), &s)
-	c.retryLargeReply(ctx, &s)
+	c.retry(ctx, &s)
 	c.holdReply(len(s.ReadResult.Reply))
 	stored, err := api.DecodeFate(s.ReadResult.Reply)
 	return stored, s.ReadResult.Code == "" && err == nil && stored.Result.Op == fence.Result.Op

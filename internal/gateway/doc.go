@@ -30,8 +30,8 @@
 //     The token's name is the scope of the call's identity (scope.go).
 //  2. The version gate rejects commands that an older member could not execute (version.go).
 //  3. Memory for the reply is reserved from the byte budget (budget.go).
-//  4. The call is submitted to the node (execute.go). A blocking call joins the node's wait queue
-//     (wait.go).
+//  4. The call is submitted to the node, and resent if its reply or script needs a higher limit
+//     (execute.go). A blocking call joins the node's wait queue (wait.go).
 //  5. The node's result becomes a [Result] or an [Error] (outcome.go).
 //
 // The protocol encodes the result or error, and calls [Call.Finish].

@@ -1,7 +1,9 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 )
@@ -25,13 +27,40 @@ func (c *Call) execute(ctx context.Context) {
 	}
 	s := c.nodeCall()
 	c.gateway.node.Submit(c.cancellation(ctx), s)
-	c.retryLargeReply(ctx, s)
-	if e := c.retryScript(ctx, s); e != nil {
-		c.Fail(e)
-		return
-	}
+	c.retry(ctx, s)
 	c.recoverDuplicate(ctx, s)
 	c.resolve(s)
+}
+
+// retry resends a submitted call for as long as the node refuses it for a limit that the gateway
+// can lift: the size of its reply (budget.go), or the steps of its scripts (scripts.go). Such an
+// attempt has no effect. If retry gives up, it leaves the reason in s as a refusal.
+func (c *Call) retry(ctx context.Context, s *api.Call) {
+	for {
+		refusal := api.CodeLongScript // unless a case below prepares another attempt
+		switch code := s.Code(); {
+		case code == api.CodeLargeReply:
+			refusal = c.raiseReplyLimit(ctx, s)
+		case code == api.CodeLongScript:
+			if c.awaitScriptTurn(ctx) {
+				defer c.gateway.endScriptTurn(time.Now()) // once: without MaxReply, it is not a trial
+				s.Request.MaxReply = 0
+				refusal = cmp.Or(c.claimScriptReply(ctx), c.restartScript())
+			}
+		case code == api.CodeOverload && refusedInLog(&s.Result) && c.IsScripted(): // a full entry
+			if time.Since(c.arrived) <= maxScriptWait {
+				refusal = c.restartScript()
+			}
+		default:
+			return
+		}
+		if refusal != "" {
+			s.Refuse(refusal)
+			return
+		}
+		s.TimeoutMs = c.remainingMs()
+		c.gateway.node.Submit(c.cancellation(ctx), s)
+	}
 }
 
 // passesChecks checks the caller's permission, the cluster version and the quota, and reserves

@@ -96,6 +96,8 @@ func (c *Call) Refusal(code api.Code) *Error {
 		e.Outcome, e.RetrySafe = Unknown, true
 		return e.Advise("Read the state to check whether it was applied. To apply it again, use a " +
 			"new key.")
+	case api.CodeLongScript:
+		return NewError(api.CodeOverload, "Too many long scripts are waiting for their turn.")
 	case api.CodeKeyReused:
 		return KeyReused(key)
 	case api.CodeForbidden:

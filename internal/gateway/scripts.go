@@ -28,36 +28,13 @@ func (c *Call) IsScripted() bool {
 		slices.ContainsFunc(c.Parts, func(part *operation.Description) bool { return part.Scripted })
 }
 
-// retryScript resends a write that was refused in the log because its scripts lacked steps, since
-// most libraries would not. If it gives up, it returns the call's error.
-func (c *Call) retryScript(ctx context.Context, s *api.Call) *Error {
-	for c.lacksSteps(s) {
-		if s.Code() == api.CodeLongScript {
-			if !c.awaitScriptTurn(ctx) {
-				return tooManyScripts()
-			}
-			defer c.gateway.endScriptTurn(time.Now()) // once: without MaxReply, it is not a trial
-			s.Request.MaxReply = 0
-			if refusal := c.claimScriptReply(ctx); refusal != "" {
-				return c.Refusal(refusal)
-			}
-		} else if time.Since(c.arrived) > maxScriptWait {
-			return tooManyScripts()
-		}
-		if c.Abandoned != nil && c.Abandoned(time.Since(c.arrived)) {
-			return tooManyScripts()
-		}
-		c.deadline = time.Now().Add(c.timeout)
-		s.TimeoutMs = c.remainingMs()
-		c.gateway.node.Submit(c.cancellation(ctx), s)
-		c.retryLargeReply(ctx, s)
+// restartScript gives a script that has waited a new timeout, unless its client has given up.
+func (c *Call) restartScript() (refusal api.Code) {
+	if c.Abandoned != nil && c.Abandoned(time.Since(c.arrived)) {
+		return api.CodeLongScript
 	}
-	return nil
-}
-
-func (c *Call) lacksSteps(s *api.Call) bool {
-	return s.Code() == api.CodeLongScript ||
-		s.Code() == api.CodeOverload && refusedInLog(&s.Result) && c.IsScripted()
+	c.deadline = time.Now().Add(c.timeout)
+	return ""
 }
 
 // awaitScriptTurn reports whether the call has got the turn, which it must then end.
@@ -89,8 +66,4 @@ func (g *Gateway) endScriptTurn(began time.Time) {
 	} else {
 		<-g.scriptTurn
 	}
-}
-
-func tooManyScripts() *Error {
-	return NewError(api.CodeOverload, "Too many long scripts are waiting for their turn.")
 }

@@ -44,7 +44,7 @@ func (c *Call) recoverDuplicate(ctx context.Context, write *api.Call) {
 		return
 	}
 	s := c.lookUpDuplicate(ctx)
-	c.retryLargeReply(ctx, &s)
+	c.retry(ctx, &s)
 	if result, found := duplicateResult(&s); found {
 		write.Result = result
 	} else if s.Code() != "" {

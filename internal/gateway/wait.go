@@ -79,7 +79,7 @@ func (c *Call) waitForValue(ctx context.Context) {
 		// The value is too large for the reply limit. Reserve memory for it, and try again without
 		// blocking. If another caller has taken the value meanwhile, go back to waiting.
 		s.Wait, s.Request.Try = nil, true
-		if c.retryLargeReply(ctx, s); s.Result.Code != api.CodeMustWait {
+		if c.retry(ctx, s); s.Result.Code != api.CodeMustWait {
 			break
 		}
 	}
@@ -114,7 +114,7 @@ func (c *Call) waitForEntries(ctx context.Context) {
 			return
 		}
 		// A large reply is read again, and its entries may have been deleted by then.
-		c.retryLargeReply(ctx, s)
+		c.retry(ctx, s)
 		if c.resolve(s); c.Err != nil || !c.Operation.Empty(c.Result.Reply) {
 			return
 		}
@@ -214,7 +214,7 @@ func (c *Call) waitToRead(ctx context.Context) {
 			return
 		}
 		s.Wait = nil
-		c.retryLargeReply(ctx, s)
+		c.retry(ctx, s)
 		// The read was ready when its wait ended, but it may have run later, on a changed state: after
 		// a retry with a higher reply limit, or at the leader. If it is no longer ready, wait again.
 		if c.resolve(s); c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
