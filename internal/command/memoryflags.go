@@ -1,6 +1,9 @@
 package command
 
-import "github.com/drystone-store/drystone/internal/node"
+import (
+	"github.com/drystone-store/drystone/internal/base/shares"
+	"github.com/drystone-store/drystone/internal/node"
+)
 
 // scaledSize is a size flag whose default depends on the node's memory.
 type scaledSize struct {
@@ -29,10 +32,10 @@ func (s *scaledSize) within(share int64) int64 {
 // idempotency keys moves the data there.
 func (f *serveFlags) tuneMemory(c *node.Config, limit int64) {
 	c.MemoryBytes = limit
-	c.SegmentBytes = f.segmentBytes.within(limit / 16) // a start reads whole segments
-	c.MaxInflight = f.maxInflightBytes.within(limit / 16)
-	c.TrailingBytes = f.trailingBytes.within(limit / 64)
-	c.Settings.MaxRequestsBytes = uint64(f.maxRequestsBytes.within(limit / 4))
+	c.SegmentBytes = f.segmentBytes.within(shares.Segment.Of(limit))
+	c.MaxInflight = f.maxInflightBytes.within(shares.Inflight.Of(limit))
+	c.TrailingBytes = f.trailingBytes.within(shares.TrailingLog.Of(limit))
+	c.Settings.MaxRequestsBytes = uint64(f.maxRequestsBytes.within(shares.Deduplication.Of(limit)))
 	if !f.maxDataBytes.given {
 		c.Settings.MaxDataBytes = f.app.API.QuotaShare().Of(uint64(limit))
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node"
@@ -70,7 +71,7 @@ type serveFlags struct {
 func (f *serveFlags) register(fs *pflag.FlagSet) {
 	settings := api.DefaultSettings()
 	f.snapshotBytes, f.segmentBytes.byteSize = 64<<20, 64<<20
-	f.trailingBytes.byteSize, f.maxInflightBytes.byteSize = 16<<20, 64<<20
+	f.trailingBytes.byteSize, f.maxInflightBytes.byteSize = 16<<20, shares.MaxDefaultInflight
 	f.maxValueBytes = byteSize(settings.MaxValueBytes)
 	f.maxRequestsBytes.byteSize = byteSize(settings.MaxRequestsBytes)
 

@@ -13,23 +13,18 @@ var Backup = &operation.Description{
 	Name: "backup", Route: "GET /v1/backup", Read: true, Role: operation.BackupAgent,
 }
 
-// maxBackups is how many backups a node streams at once. Each keeps a frozen state in memory, which
-// shares less with the live state the longer it lasts.
-const maxBackups = 4
-
 // FreezeBackup returns a full backup with every write that was acknowledged before the call. The
 // call's timeout applies to this step, and not to the writing. The caller must call release when it
 // has written the backup.
 func (c *Call) FreezeBackup(ctx context.Context) (backup io.WriterTo, release func(), _ *Error) {
-	g := c.gateway
 	if e := c.checkRole(); e != nil {
 		return nil, nil, e
 	}
-	if e := c.awaitSlot(ctx, g.backups, "backups"); e != nil {
+	release, e := c.HoldFrozen(ctx, ForBackup, c.timeout/2)
+	if e != nil {
 		return nil, nil, e
 	}
-	release = func() { <-g.backups }
-	_, e := c.readAcknowledged(ctx, api.SettingsQuery)
+	_, e = c.readAcknowledged(ctx, api.SettingsQuery)
 	if e == nil {
 		backup, e = c.freeze(ctx)
 	}
@@ -38,22 +33,6 @@ func (c *Call) FreezeBackup(ctx context.Context) (backup io.WriterTo, release fu
 		return nil, nil, e
 	}
 	return backup, release, nil
-}
-
-// awaitSlot takes a slot for a backup or an export. It waits for up to half of the call's timeout.
-func (c *Call) awaitSlot(ctx context.Context, slots chan<- struct{}, of string) *Error {
-	g := c.gateway
-	ctx, cancel := context.WithTimeout(c.cancellation(ctx), c.timeout/2)
-	defer cancel()
-	select {
-	case slots <- struct{}{}:
-		return nil
-	case <-g.draining.Done():
-		return c.Refusal(api.CodeDraining)
-	case <-ctx.Done():
-		return Errorf(api.CodeOverload, "The node is already streaming %d %s.", cap(slots), of).
-			Advise("Retry when one of them has ended, or use another node.")
-	}
 }
 
 // readAcknowledged queries this node once it has applied all acknowledged writes. A linearizable

@@ -8,7 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 )
 
-// The byte budget limits the memory of all requests in flight at a node. A call reserves ("claims")
+// The byte budget limits the memory of the bodies and replies at a node. A call reserves ("claims")
 // bytes from it before it allocates its body or its reply. Small bodies and replies need no claim,
 // so ordinary requests never wait behind large ones.
 //
@@ -16,9 +16,6 @@ import (
 // size of its reply. If the reply would exceed that limit, the call is refused and changes nothing.
 // It then claims enough memory for one value and is resent. If it is refused again, it claims
 // enough for the largest possible reply.
-
-// DefaultBudgetBytes is the default of --max-inflight-bytes.
-const DefaultBudgetBytes = 64 << 20
 
 // MaxReplyBytes is the size of the largest reply that the store returns.
 const MaxReplyBytes = 16 << 20

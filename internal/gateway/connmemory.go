@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 )
 
@@ -63,10 +64,11 @@ func (b *Connections) FitMemory(bytes int64, hasTLS bool) {
 	if hasTLS {
 		each += tlsBytes
 	}
-	if m.maxConnections = int(min(bytes/4/each, math.MaxInt32)); bytes == 0 {
+	if m.maxConnections = int(min(shares.Connections.Of(bytes)/each, math.MaxInt32)); bytes == 0 {
 		m.maxConnections, bytes = math.MaxInt32, assumedMemory
 	}
-	m.shared, m.anonymous = budget.New(bytes/16), budget.New(bytes/128)
+	m.shared = budget.New(shares.ConnectionBuffers.Of(bytes))
+	m.anonymous = budget.New(shares.AnonymousBuffers.Of(bytes))
 }
 
 // charge is the memory that a connection holds. Its claim is for the part above freeConnBytes.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -104,9 +105,9 @@ func TestFailedCalls(t *testing.T) {
 func TestSmallReplyNeedsNoBudget(t *testing.T) {
 	p := startCluster(t, 1)[0]
 	hog := p.Budget().Claim()
-	hog.Set(gateway.DefaultBudgetBytes)
+	hog.Set(shares.MaxDefaultInflight)
 	expect(t, "replies", p.run(p.push("s", "a"), p.top("s"), p.pop("s")), "/1", "a/1", "a/0")
-	if used, _ := p.Budget().Usage(); used != gateway.DefaultBudgetBytes {
+	if used, _ := p.Budget().Usage(); used != shares.MaxDefaultInflight {
 		t.Errorf("%d bytes are claimed after the calls", used)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
@@ -39,8 +40,7 @@ type Config struct {
 	// Freeze returns the node's current state as a full backup. If it is nil, backups are refused.
 	Freeze func(context.Context) (io.WriterTo, error)
 
-	// MaxInflightBytes is the node's memory budget for all request bodies and replies in flight. If
-	// it is 0, DefaultBudgetBytes is used.
+	// MaxInflightBytes sizes the pools of package shares. The default is shares.MaxDefaultInflight.
 	MaxInflightBytes int64
 	// MemoryBytes is the node's memory, or 0 if that is not known.
 	MemoryBytes int64
@@ -65,8 +65,7 @@ type Gateway struct {
 	draining context.Context // cancelled when the node starts to shut down
 	drain    context.CancelFunc
 
-	backups    chan struct{} // holds an element for each backup that is being streamed
-	exports    chan struct{} // likewise for each export
+	frozen     frozenSlots
 	scriptTurn chan struct{} // holds an element while a long script has its turn
 
 	observers []func(statemachine.Machine)
@@ -82,16 +81,15 @@ type Gateway struct {
 // New returns a gateway to a node.
 func New(node Node, c Config) *Gateway {
 	if c.MaxInflightBytes == 0 {
-		c.MaxInflightBytes = DefaultBudgetBytes
+		c.MaxInflightBytes = shares.MaxDefaultInflight
 	}
 	if c.VersionTimeout == 0 {
 		c.VersionTimeout = 2 * time.Second
 	}
 	g := &Gateway{
-		node: node, config: c, budget: budget.New(c.MaxInflightBytes),
+		node: node, config: c, budget: budget.New(shares.ByteBudget.Of(c.MaxInflightBytes)),
 		replySizes: map[*operation.Description]*atomic.Int64{},
-		backups:    make(chan struct{}, maxBackups),
-		exports:    make(chan struct{}, maxExports),
+		frozen:     newFrozenSlots(),
 		scriptTurn: make(chan struct{}, 1),
 	}
 	g.tokens.Store(&tokenTable{})
@@ -111,6 +109,9 @@ func (g *Gateway) Application() *Application { return &g.config.Application }
 // Budget returns the node's memory budget for requests in flight. Use it to reserve memory that
 // belongs to no call, such as the events that a watcher has not read yet.
 func (g *Gateway) Budget() *budget.Budget { return g.budget }
+
+// MaxInflightBytes returns the value of --max-inflight-bytes.
+func (g *Gateway) MaxInflightBytes() int64 { return g.config.MaxInflightBytes }
 
 // MemoryBytes returns the node's memory, or 0 if that is not known.
 func (g *Gateway) MemoryBytes() int64 { return g.config.MemoryBytes }

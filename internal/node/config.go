@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
@@ -119,7 +120,7 @@ func (c *Config) setDefaults() error {
 	fill(&c.TrailingBytes, 16<<20)
 	fill(&c.SnapshotBytes, 64<<20)
 	fill(&c.SnapshotCount, 100_000)
-	fill(&c.MaxInflight, 64<<20)
+	fill(&c.MaxInflight, shares.MaxDefaultInflight)
 	fill(&c.Settings, api.DefaultSettings())
 	if c.PeerListener != nil {
 		c.PeerListen = c.PeerListener.Addr().String()

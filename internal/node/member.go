@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
@@ -149,7 +150,7 @@ func (n *member) restore(id storage.Identity, restored storage.Restored) error {
 	}
 	n.replica = replica.New(replica.Config{
 		ID: raft.NodeID(c.ID), Boot: n.boot,
-		MaxInflightBytes: int(c.MaxInflight), MaxEntryBytes: c.entryBytes(),
+		MaxInflightBytes: int(shares.QueuedRequests.Of(c.MaxInflight)), MaxEntryBytes: c.entryBytes(),
 		RetryMs:        ms(c.Election),
 		ApplyTimeoutMs: ms(c.ApplyTimeout),
 		TickMs:         max(1, ms(c.tick())),

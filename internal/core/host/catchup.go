@@ -3,6 +3,7 @@ package host
 import (
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -16,9 +17,6 @@ const (
 	// written during the transfer, unless the link is too slow to ever keep up with the writes.
 	retainSnapshots = 2
 	minRetainBytes  = 64 << 20
-
-	// In any case it takes at most this fraction of the node's memory.
-	retainMemoryShare = 6
 
 	// catchUpTimeoutMs is how long such a follower may be silent. Its connection may be down, or its
 	// heartbeats may wait behind a large entry.
@@ -57,7 +55,7 @@ func (h *Host) compact(meta raft.SnapshotMeta) {
 		}
 	}
 	if memory := h.config.MemoryBytes; memory > 0 {
-		maxBytes = min(maxBytes, memory/retainMemoryShare)
+		maxBytes = min(maxBytes, shares.RetainedLog.Of(memory))
 	}
 	engine.Retain(after, int(maxBytes))
 	engine.Compact(meta)

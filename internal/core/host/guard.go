@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -94,13 +95,10 @@ func (h *Host) hasRoomFor(entries []raft.Entry) bool {
 	return bytes == 0 || s.Durable == s.LastIndex && h.config.Store.Room()-bytes >= h.config.Reserve/8
 }
 
-// unappliedMemoryShare is the fraction of a follower's memory that may wait for its applier.
-const unappliedMemoryShare = 16
-
 // mustDelayEntries reports whether a follower must drop new entries for now. The log is in memory
 // until it is applied and in a snapshot, and the majority may be faster at both. Neither depends on
 // further entries, so this ends by itself.
 func (h *Host) mustDelayEntries(s *raft.Status) bool {
-	limit := h.config.MemoryBytes / unappliedMemoryShare
+	limit := shares.UnappliedLog.Of(h.config.MemoryBytes)
 	return h.snapshotBehind || limit > 0 && h.unapplied.bytesUpTo(s.Commit) > limit
 }

@@ -113,7 +113,7 @@ func TestMayStepFromAFormerLeader(t *testing.T) {
 // A follower takes no entries while committed ones fill its memory, or its snapshot is behind.
 func TestFollowerBackpressure(t *testing.T) {
 	h := follower(t)
-	h.config.MemoryBytes = unappliedMemoryShare << 20
+	h.config.MemoryBytes = 16 << 20 // shares.UnappliedLog is then 1 MiB
 	message := func(b raft.Body) raft.Message { return raft.Message{From: 2, To: 1, Term: 3, Body: b} }
 	expect := func(when string, want bool) {
 		s := h.replica.Status()

@@ -3,6 +3,7 @@ package host
 import (
 	"fmt"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -21,9 +22,9 @@ type Heap struct {
 // rest is for garbage, for what arrives before writes stop, and for a copy of a service's state.
 func (h Heap) MaxLive() int64 {
 	if h.Counted {
-		return h.Limit / 3 * 2
+		return shares.StoreHeap.Of(h.Limit)
 	}
-	return h.Limit / 2
+	return shares.ServiceHeap.Of(h.Limit)
 }
 
 // Low reports whether the live heap has reached MaxLive.
@@ -31,7 +32,7 @@ func (h Heap) Low() bool { return h.Limit > 0 && h.Live >= h.MaxLive() }
 
 // Tight reports whether frozen states must be short-lived. A snapshot and a measurement then take
 // turns, because each may hold a copy of a service's state.
-func (h Heap) Tight() bool { return h.Limit > 0 && h.Live >= h.Limit/3 }
+func (h Heap) Tight() bool { return h.Limit > 0 && h.Live >= shares.TightHeap.Of(h.Limit) }
 
 // Full reports whether the node must refuse writes, as with a full disk. An operator who has turned
 // the quota off gets only a warning.

@@ -1,6 +1,9 @@
 package host
 
-import "github.com/drystone-store/drystone/internal/core/api"
+import (
+	"github.com/drystone-store/drystone/internal/base/shares"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
 
 // Snapshots decides when a node saves a snapshot of its state (§7). It saves one at a time.
 type Snapshots struct {
@@ -76,7 +79,9 @@ func (s *Snapshots) ShouldDelayWrites() bool { return s.outrunBy(s.written/8 + m
 
 // ShouldDelayEntries is like ShouldDelayWrites, for the entries that a follower receives. Its bound
 // is higher, because the leader needs a heartbeat or two to resend a dropped entry.
-func (s *Snapshots) ShouldDelayEntries() bool { return s.outrunBy(s.written/8 + s.Heap.Limit/32) }
+func (s *Snapshots) ShouldDelayEntries() bool {
+	return s.outrunBy(s.written/8 + shares.LogDuringSnapshot.Of(s.Heap.Limit))
+}
 
 // outrunBy reports whether memory is short, and more than so many bytes of the log were applied
 // since the snapshot that is being saved.
@@ -106,7 +111,7 @@ func (s *Snapshots) BeginTransfer(now uint64) Transfer {
 func (s *Snapshots) ShouldThrottle(now uint64, t Transfer) bool {
 	maxLogBytes := t.Bytes/6 + maxLagBytes
 	if s.Heap.Limit > 0 {
-		maxLogBytes = min(maxLogBytes, s.Heap.Limit/retainMemoryShare/8)
+		maxLogBytes = min(maxLogBytes, shares.RetainedLog.Of(s.Heap.Limit)/8)
 	}
 	return now < s.busyUntil && t.Bytes > minPacedBytes+int64(now-t.began)*maxBusyTransferRate/1000 &&
 		s.applied.HeapBytes-t.logBytes < maxLogBytes && !s.Heap.Tight()
@@ -115,7 +120,7 @@ func (s *Snapshots) ShouldThrottle(now uint64, t Transfer) bool {
 // freesMemory reports whether a snapshot is due because the log since the last one, of logBytes,
 // takes too much of the node's memory. A restart needs that memory, too.
 func (s *Snapshots) freesMemory(now uint64, logBytes int64) bool {
-	share := s.Heap.Limit / 16
+	share := shares.LogSinceSnapshot.Of(s.Heap.Limit)
 	if s.Heap.Low() {
 		share /= 4
 	}

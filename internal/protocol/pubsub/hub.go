@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -52,7 +53,8 @@ type Hub struct {
 // NewHub returns a hub that draws on a budget.
 func NewHub(b *budget.Budget) *Hub {
 	return &Hub{
-		inbox: inbox{maxBytes: b.Size()}, index: newIndex(), charge: charge{budget: b},
+		inbox: inbox{maxBytes: shares.UnmatchedMessages.Of(b.Size())},
+		index: newIndex(), charge: charge{budget: b},
 		subscribers: map[*Subscriber]struct{}{},
 	}
 }
@@ -120,7 +122,7 @@ type delivery struct {
 
 // dispatch adds a message to the queues of its subscribers, and returns about how much work it was.
 func (h *Hub) dispatch(published keyspace.Message) (work int) {
-	for h.backlog > h.charge.budget.Size()/2 {
+	for h.backlog > shares.UnsentMessages.Of(h.charge.budget.Size()) {
 		h.slowest().end(ErrSlow)
 	}
 	m := &message{Message: published, bytes: bytesOf(published)}

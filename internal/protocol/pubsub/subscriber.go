@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
@@ -73,7 +74,7 @@ func (s *Subscriber) Add(topics []Topic) (added []bool, err error) {
 }
 
 // MaxSubscribedBytes returns how much memory all subscriptions may take.
-func (h *Hub) MaxSubscribedBytes() int64 { return h.charge.budget.Size() / 4 }
+func (h *Hub) MaxSubscribedBytes() int64 { return shares.Subscriptions.Of(h.charge.budget.Size()) }
 
 // Remove ends a subscription, and reports whether it existed. Its messages stay in the queue.
 func (s *Subscriber) Remove(t Topic) bool {

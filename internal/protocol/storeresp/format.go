@@ -1,10 +1,10 @@
 package storeresp
 
 import (
+	"context"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -46,16 +46,15 @@ func (f *formatter) write(r *request, steps int) (done int) {
 
 // writeFrom is like write for a read whose replies come from a view.
 func (f *formatter) writeFrom(view *redis.View, r *request) (done int, _ *gateway.Error) {
-	views, busy := f.conn.server.views, "sending %d large replies"
+	use := gateway.ForLargeReply
 	if f.conn.call.IsScripted() {
-		views, busy = f.conn.server.scriptViews, "running %d long read-only script"
+		use = gateway.ForScript
 	}
-	select {
-	case views <- struct{}{}:
-		defer func() { <-views }()
-	case <-time.After(requestTimeout):
-		return 0, gateway.Errorf(api.CodeOverload, "This node is already "+busy+".", cap(views))
+	release, e := f.conn.call.HoldFrozen(context.Background(), use, requestTimeout)
+	if e != nil {
+		return 0, e
 	}
+	defer release()
 	first, end := r.stepRange()
 	f.view = view
 	return f.write(r, end-first), nil

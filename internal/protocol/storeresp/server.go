@@ -9,27 +9,19 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/protocol/pubsub"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
-// maxViews is how many large reads a node streams at once. Each keeps an old state in memory.
-const maxViews = 4
-
-// maxScriptViews is the same for long read-only scripts. Each takes a core and max_script_bytes.
-const maxScriptViews = 1
-
 // Server serves one listener. It is safe for concurrent use.
 type Server struct {
 	server.Port
 	cursors cursors
 	kept    *budget.Budget // see memory.go
-	views   chan struct{}  // holds an element for each store.View in use
 	hub     *pubsub.Hub
-
-	scriptViews chan struct{} // like views
 
 	closing   atomic.Bool
 	blocked   atomic.Int64  // connections in a blocking command
@@ -52,9 +44,8 @@ type Server struct {
 // New returns a server that does not listen yet. Call it before the node loads its data.
 func New(port server.Port) server.Protocol {
 	s := &Server{
-		Port: port, kept: budget.New(port.Gateway.Budget().Size()),
-		views: make(chan struct{}, maxViews), conns: map[*conn]struct{}{},
-		hub: pubsub.NewHub(port.Gateway.Budget()), scriptViews: make(chan struct{}, maxScriptViews),
+		Port: port, kept: budget.New(shares.RedisState.Of(port.Gateway.MaxInflightBytes())),
+		conns: map[*conn]struct{}{}, hub: pubsub.NewHub(port.Gateway.Budget()),
 	}
 	port.Gateway.OnNewMachine(s.listenTo)
 	return s

@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"github.com/drystone-store/drystone/internal/base/persistent/deque"
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -47,11 +48,11 @@ type Hub struct {
 	turnover chan struct{}
 }
 
-// NewHub returns a hub that charges the backlogs of slow watchers to b. Its history takes at most a
-// sixteenth of the node's memory, unless that is given as 0.
+// NewHub returns a hub that charges the backlogs of slow watchers to b. Its history takes at most
+// its share of the node's memory, unless that is given as 0.
 func NewHub(b *budget.Budget, memoryBytes int64) *Hub {
 	return &Hub{
-		maxBytes: min(HistoryBytes, cmp.Or(memoryBytes/16, HistoryBytes)),
+		maxBytes: min(HistoryBytes, cmp.Or(shares.WatchHistory.Of(memoryBytes), HistoryBytes)),
 		budget:   b, since: After(0), byPrefix: map[string]map[*Watcher]struct{}{},
 		ofLength: map[int]int{}, turnover: make(chan struct{}),
 	}

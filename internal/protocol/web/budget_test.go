@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
@@ -61,7 +61,7 @@ func TestBudgetRefusesLargeRequests(t *testing.T) {
 	}
 	f.budgetIs("at rest", unused)
 	hog, ops := f.api.Gateway().Budget().Claim(), f.service.Ops()
-	hog.Set(gateway.DefaultBudgetBytes)
+	hog.Set(shares.MaxDefaultInflight)
 	for i, r := range requests {
 		a := send(i, "40ms")
 		for timeout := 80; a.status == 408; timeout *= 2 { // a busy machine sent the body too late

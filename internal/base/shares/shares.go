@@ -1,0 +1,65 @@
+// Package shares is the table of how a node divides its memory. docs/reference/limits.md has the
+// same table for operators.
+//
+// Shares are upper bounds and not reservations, so they add up to more than the whole. If too many
+// fill at once, the live heap reaches StoreHeap or ServiceHeap, and the node refuses writes.
+package shares
+
+// Share is a fraction.
+type Share struct{ numerator, denominator int64 }
+
+// Of returns the share of so many bytes.
+func (s Share) Of(bytes int64) int64 { return bytes / s.denominator * s.numerator }
+
+// Shares of the node's memory.
+var (
+	// The live heap.
+	StoreHeap   = Share{2, 3} // from here on, writes are refused
+	ServiceHeap = Share{1, 2} // the same for a service, whose snapshot may copy its state
+	TightHeap   = Share{1, 3} // from here on, frozen states must be short-lived
+
+	// The state.
+	StoreData     = Share{1, 4} // the default of --max-data-bytes
+	ServiceData   = Share{1, 8} // the same for a service
+	Deduplication = Share{1, 4} // the default of --max-requests-bytes
+	WatchHistory  = Share{1, 16}
+
+	// The log.
+	Segment           = Share{1, 16} // the default of --segment-bytes: a start reads whole segments
+	TrailingLog       = Share{1, 64} // the default of --trailing-bytes
+	UnappliedLog      = Share{1, 16} // committed entries that wait for a follower's applier
+	LogSinceSnapshot  = Share{1, 16} // makes the next snapshot due
+	LogDuringSnapshot = Share{1, 32} // by which a follower's log may outrun its snapshot
+	RetainedLog       = Share{1, 6}  // for followers that catch up
+
+	// Clients.
+	Connections       = Share{1, 4}   // at a fixed size each
+	ConnectionBuffers = Share{1, 16}  // their memory beyond that size
+	AnonymousBuffers  = Share{1, 128} // the same for connections that have shown no token
+	Inflight          = Share{1, 16}  // the default of --max-inflight-bytes
+)
+
+// MaxDefaultInflight is the default of --max-inflight-bytes on a node with enough memory.
+const MaxDefaultInflight = 64 << 20
+
+// Separate pools, as shares of --max-inflight-bytes. A request holds its body while it is queued,
+// and a client decides how long it blocks or keeps a transaction open. In a common pool, blocked
+// pops could therefore shut out the push that wakes them.
+var (
+	ByteBudget      = Share{1, 1} // large bodies and replies, watchers and subscribers
+	QueuedRequests  = Share{1, 1} // on their way through the log
+	BlockedRequests = Share{1, 1} // relative to QueuedRequests
+	RedisState      = Share{1, 1} // open transactions, and the names of blocked commands
+)
+
+// Shares of the byte budget.
+var (
+	Subscriptions     = Share{1, 4}
+	UnsentMessages    = Share{1, 2}
+	UnmatchedMessages = Share{1, 1} // in addition to the budget, which the applier must not wait for
+)
+
+// SharedFrozenStates limits the frozen states that a node streams to clients. Each kind of use has
+// one slot of its own, and they all share so many more. States are counted and not measured,
+// because each takes as much memory as the live state changes meanwhile.
+const SharedFrozenStates = 3

@@ -1,0 +1,68 @@
+package gateway
+
+import (
+	"context"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/shares"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// FrozenUse is a reason to keep a frozen state for a client. Such a state shares less memory with
+// the live one the longer it lasts, so a node limits their number.
+type FrozenUse uint8
+
+// The uses of a frozen state.
+const (
+	ForBackup FrozenUse = iota
+	ForExport
+	ForLargeReply
+	ForScript // a long read-only script
+	frozenUses
+)
+
+// frozenSlots are semaphores. Each use has a slot of its own, so that slow clients of one use
+// cannot starve another: a token with the role read must not be able to prevent a backup.
+type frozenSlots struct {
+	own    [frozenUses]chan struct{}
+	shared chan struct{}
+}
+
+func newFrozenSlots() frozenSlots {
+	s := frozenSlots{shared: make(chan struct{}, shares.SharedFrozenStates)}
+	for use := range s.own {
+		s.own[use] = make(chan struct{}, 1)
+	}
+	return s
+}
+
+// HoldFrozen takes a slot for a frozen state, and waits up to timeout for one. The caller must call
+// release when it has dropped the state.
+func (c *Call) HoldFrozen(ctx context.Context, use FrozenUse, timeout time.Duration) (
+	release func(), _ *Error,
+) {
+	own, shared := c.gateway.frozen.own[use], c.gateway.frozen.shared
+	busy := "streaming its maximum of backups, exports and large replies"
+	if use == ForScript { // it also takes a core and max_script_bytes
+		shared, busy = nil, "running 1 long read-only script"
+	}
+	for _, slots := range []chan struct{}{own, shared} { // in this order, even during a shutdown
+		select {
+		case slots <- struct{}{}:
+			return func() { <-slots }, nil
+		default:
+		}
+	}
+	select {
+	case own <- struct{}{}:
+		return func() { <-own }, nil
+	case shared <- struct{}{}:
+		return func() { <-shared }, nil
+	case <-c.gateway.draining.Done():
+		return nil, c.Refusal(api.CodeDraining)
+	case <-c.cancellation(ctx).Done():
+	case <-time.After(timeout):
+	}
+	return nil, Errorf(api.CodeOverload, "This node is already %s.", busy).
+		Advise("Retry when one of them has ended, or use another node.")
+}
