@@ -17,6 +17,16 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
+// decodeQuery is the inverse of native.EncodeQuery.
+func decodeQuery(encoded []byte) (native.Query, error) {
+	o := native.Operations.Read(encoded)
+	a, err := o.Decode(encoded)
+	if err != nil {
+		return nil, err
+	}
+	return o.Value(a).(native.Query), nil
+}
+
 func TestCommandsSurviveEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := drawCommand(t)
@@ -40,16 +50,16 @@ func TestQueriesSurviveEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q := drawQuery(t)
 		encoded := native.EncodeQuery([]byte("before"), q)[len("before"):]
-		got, err := native.DecodeQuery(encoded)
+		got, err := decodeQuery(encoded)
 		if diff := cmp.Diff(q, got); err != nil || diff != "" {
 			t.Fatalf("%v (-want +got):\n%s", err, diff)
 		}
 		for cut := range encoded {
-			if _, err := native.DecodeQuery(encoded[:cut]); err == nil {
+			if _, err := decodeQuery(encoded[:cut]); err == nil {
 				t.Fatalf("cut to %d of %d bytes it still decodes", cut, len(encoded))
 			}
 		}
-		if _, err := native.DecodeQuery(append(encoded, 0)); !errors.Is(err, codec.ErrTrailing) {
+		if _, err := decodeQuery(append(encoded, 0)); !errors.Is(err, codec.ErrTrailing) {
 			t.Fatalf("with a trailing byte: %v", err)
 		}
 	})
@@ -139,7 +149,7 @@ func FuzzDecodeQuery(f *testing.F) {
 	s := store.New()
 	apply(f, s, native.Push{Stack: "a", Values: values("1", "2", "3")})
 	f.Fuzz(func(t *testing.T, encoded []byte) {
-		q, err := native.DecodeQuery(encoded)
+		q, err := decodeQuery(encoded)
 		if err == nil && !bytes.Equal(native.EncodeQuery(nil, q), encoded) {
 			t.Fatalf("%+v has another encoding", q)
 		}

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/node/proxy"
+	"github.com/drystone-store/drystone/internal/proof/httpproxy"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -40,10 +40,10 @@ func newClient(t *testing.T, timeout time.Duration, endpoints ...string) *client
 
 // webLines returns the URLs of proxies in front of all nodes, which lose or repeat requests and
 // answers.
-func webLines(t *testing.T, c *proc.Cluster, f proxy.WebFaults) (urls []string) {
+func webLines(t *testing.T, c *proc.Cluster, f httpproxy.Faults) (urls []string) {
 	t.Helper()
 	for _, n := range c.Nodes {
-		web, err := proxy.ListenWeb(n.HTTP, f)
+		web, err := httpproxy.Listen(n.HTTP, f)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +65,7 @@ func pushValue(c *client.Client, stack, value string, o client.WriteOptions) (
 func TestClientReplies(t *testing.T) {
 	c := proc.Start(t, proc.Options{})
 	lossy := newClient(t, 30*time.Second,
-		webLines(t, c, proxy.WebFaults{Lose: 0.1, Repeat: 0.1, LoseReply: 0.2, CutReply: 0.1})...)
+		webLines(t, c, httpproxy.Faults{Lose: 0.1, Repeat: 0.1, LoseReply: 0.2, CutReply: 0.1})...)
 	const writers, each = 16, 8
 	var all sync.WaitGroup
 	var mu sync.Mutex

@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/proxy"
+	"github.com/drystone-store/drystone/internal/proof/httpproxy"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -58,7 +59,7 @@ func TestOnce(t *testing.T) {
 	c := startLined(t, proc.Options{Flags: small})
 	var urls []string
 	for _, n := range c.Nodes {
-		web, err := proxy.ListenWeb(n.HTTP, proxy.WebFaults{
+		web, err := httpproxy.Listen(n.HTTP, httpproxy.Faults{
 			Lose: 0.1, Cut: 0.1, Repeat: 0.1, LoseReply: 0.15, CutReply: 0.15,
 		})
 		if err != nil {

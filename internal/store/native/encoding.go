@@ -17,13 +17,3 @@ func DecodeCommand(encoded []byte) (Command, error) {
 
 // EncodeQuery appends the encoding of q to dst.
 func EncodeQuery(dst []byte, q Query) []byte { return Operations.Encode(dst, q) }
-
-// DecodeQuery decodes what EncodeQuery made.
-func DecodeQuery(encoded []byte) (Query, error) {
-	o := Operations.Read(encoded)
-	a, err := o.Decode(encoded)
-	if err != nil {
-		return nil, fmt.Errorf("decode query: %w", err)
-	}
-	return o.Value(a).(Query), nil
-}

@@ -1,4 +1,4 @@
-package proxy
+package httpproxy
 
 import (
 	"fmt"
@@ -9,13 +9,17 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"go.uber.org/goleak"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const manyRequests = 60
 
-// asked sends numbered requests through a Web, and waits until each has arrived so many times. It
+// asked sends numbered requests through a Proxy, and waits until each has arrived so many times. It
 // returns how often each arrived completely, and its answers.
-func asked(t *testing.T, f WebFaults, times int) (arrived map[string]int, answers []string) {
+func asked(t *testing.T, f Faults, times int) (arrived map[string]int, answers []string) {
 	t.Helper()
 	var mu sync.Mutex
 	arrived = map[string]int{}
@@ -34,7 +38,7 @@ func asked(t *testing.T, f WebFaults, times int) (arrived map[string]int, answer
 		fmt.Fprintf(w, "%s %s", r.URL.EscapedPath(), body)
 	}))
 	defer target.Close()
-	line, err := ListenWeb(target.Listener.Addr().String(), f)
+	line, err := Listen(target.Listener.Addr().String(), f)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +61,7 @@ func asked(t *testing.T, f WebFaults, times int) (arrived map[string]int, answer
 		}
 		answers = append(answers, answer)
 	}
-	// The second copy of a request may arrive later. Closing the Web would end it.
+	// The second copy of a request may arrive later. Closing the Proxy would end it.
 	patience := time.After(10 * time.Second)
 	for range times * manyRequests {
 		select {
@@ -73,18 +77,18 @@ func asked(t *testing.T, f WebFaults, times int) (arrived map[string]int, answer
 	return arrived, answers
 }
 
-func TestWeb(t *testing.T) {
+func TestFaults(t *testing.T) {
 	for _, x := range []struct {
 		name            string
-		faults          WebFaults
+		faults          Faults
 		arrive, answers int // of each request
 	}{
-		{"nothing", WebFaults{}, 1, 1},
-		{"lose", WebFaults{Lose: 1}, 0, 0},
-		{"cut", WebFaults{Cut: 1}, 0, 0},
-		{"repeat", WebFaults{Repeat: 1}, 2, 1},
-		{"lose replies", WebFaults{LoseReply: 1}, 1, 0},
-		{"cut replies", WebFaults{CutReply: 1}, 1, 0},
+		{"nothing", Faults{}, 1, 1},
+		{"lose", Faults{Lose: 1}, 0, 0},
+		{"cut", Faults{Cut: 1}, 0, 0},
+		{"repeat", Faults{Repeat: 1}, 2, 1},
+		{"lose replies", Faults{LoseReply: 1}, 1, 0},
+		{"cut replies", Faults{CutReply: 1}, 1, 0},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			arrived, answers := asked(t, x.faults, x.arrive)
@@ -102,9 +106,9 @@ func TestWeb(t *testing.T) {
 	}
 }
 
-// TestWebShares: with a small share of each fault, most requests succeed.
-func TestWebShares(t *testing.T) {
-	arrived, answers := asked(t, WebFaults{Lose: 0.1, Cut: 0.1, Repeat: 0.1, LoseReply: 0.1}, 0)
+// TestSmallShares: with a small share of each fault, most requests succeed.
+func TestSmallShares(t *testing.T) {
+	arrived, answers := asked(t, Faults{Lose: 0.1, Cut: 0.1, Repeat: 0.1, LoseReply: 0.1}, 0)
 	through := 0
 	for _, answer := range answers {
 		if answer != "" {

@@ -1,4 +1,6 @@
-package proxy
+// Package httpproxy stands between a test's client and a node, and loses, cuts and duplicates HTTP
+// requests.
+package httpproxy
 
 import (
 	"bytes"
@@ -11,10 +13,10 @@ import (
 	"time"
 )
 
-// WebFaults are the shares, from 0 to 1, of requests and answers with each fault. A request meets
+// Faults are the shares, from 0 to 1, of requests and answers with each fault. A request meets
 // at most one of Lose, Cut and Repeat, and an answer at most one of LoseReply and CutReply. If a
 // request or its answer is lost, the client sees the connection break.
-type WebFaults struct {
+type Faults struct {
 	Lose      float64 // the request does not arrive
 	Cut       float64 // only a part of the request arrives
 	Repeat    float64 // the request arrives twice, at the same time
@@ -22,11 +24,11 @@ type WebFaults struct {
 	CutReply  float64 // only a part of the answer comes back
 }
 
-// Web passes on HTTP requests to a target, with faults. An answer never arrives twice, since TCP
+// Proxy passes on HTTP requests to a target, with faults. An answer never arrives twice, since TCP
 // prevents that. It is safe for concurrent use.
-type Web struct {
+type Proxy struct {
 	target   string
-	faults   WebFaults
+	faults   Faults
 	listener net.Listener
 	server   *http.Server
 	upstream *http.Transport
@@ -35,56 +37,56 @@ type Web struct {
 	running  sync.WaitGroup
 }
 
-// ListenWeb opens a Web to a target, on a loopback port.
-func ListenWeb(target string, f WebFaults) (*Web, error) {
+// Listen opens a Proxy to a target, on a loopback port.
+func Listen(target string, f Faults) (*Proxy, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	w := &Web{
+	p := &Proxy{
 		target: target, faults: f, listener: l,
 		upstream: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64},
 	}
-	w.ctx, w.close = context.WithCancel(context.Background())
-	w.server = &http.Server{Handler: http.HandlerFunc(w.pass)}
-	w.running.Go(func() { w.server.Serve(l) })
-	return w, nil
+	p.ctx, p.close = context.WithCancel(context.Background())
+	p.server = &http.Server{Handler: http.HandlerFunc(p.pass)}
+	p.running.Go(func() { p.server.Serve(l) })
+	return p, nil
 }
 
 // Address returns the address at which it listens.
-func (w *Web) Address() string { return w.listener.Addr().String() }
+func (p *Proxy) Address() string { return p.listener.Addr().String() }
 
 // Close closes it and all its connections, and waits until its goroutines have ended.
-func (w *Web) Close() {
-	w.close()
+func (p *Proxy) Close() {
+	p.close()
 	patience, end := context.WithTimeout(context.Background(), time.Second)
 	defer end()
-	if w.server.Shutdown(patience) != nil {
-		w.server.Close() // closes also connections that were opened and never used
+	if p.server.Shutdown(patience) != nil {
+		p.server.Close() // closes also connections that were opened and never used
 	}
-	w.upstream.CloseIdleConnections()
-	w.running.Wait()
+	p.upstream.CloseIdleConnections()
+	p.running.Wait()
 }
 
 // pass passes on one request and its answer.
-func (w *Web) pass(out http.ResponseWriter, in *http.Request) {
+func (p *Proxy) pass(out http.ResponseWriter, in *http.Request) {
 	body, err := io.ReadAll(in.Body)
 	if err != nil {
 		return
 	}
-	f, n := &w.faults, rand.Float64()
+	f, n := &p.faults, rand.Float64()
 	switch {
 	case n < f.Lose:
 		breakOff(out, nil)
 		return
 	case n < f.Lose+f.Cut:
-		w.half(w.request(in, body))
+		p.half(p.request(in, body))
 		breakOff(out, nil)
 		return
 	case n < f.Lose+f.Cut+f.Repeat:
-		w.running.Go(func() { w.ask(in, body) })
+		p.running.Go(func() { p.ask(in, body) })
 	}
-	reply, answer := w.ask(in, body)
+	reply, answer := p.ask(in, body)
 	n = rand.Float64()
 	switch {
 	case reply == nil || n < f.LoseReply:
@@ -103,19 +105,19 @@ func (w *Web) pass(out http.ResponseWriter, in *http.Request) {
 	}
 }
 
-func (w *Web) request(in *http.Request, body []byte) *http.Request {
-	r, err := http.NewRequestWithContext(w.ctx, in.Method, "http://"+w.target+in.RequestURI,
+func (p *Proxy) request(in *http.Request, body []byte) *http.Request {
+	r, err := http.NewRequestWithContext(p.ctx, in.Method, "http://"+p.target+in.RequestURI,
 		bytes.NewReader(body))
 	if err != nil {
-		panic("proxy: a request that was read can't be made: " + err.Error())
+		panic("httpproxy: a request that was read can't be made: " + err.Error())
 	}
 	r.Header = in.Header.Clone()
 	return r
 }
 
 // ask passes on a request and reads the whole answer. The response is nil if there is none.
-func (w *Web) ask(in *http.Request, body []byte) (*http.Response, []byte) {
-	reply, err := w.upstream.RoundTrip(w.request(in, body))
+func (p *Proxy) ask(in *http.Request, body []byte) (*http.Response, []byte) {
+	reply, err := p.upstream.RoundTrip(p.request(in, body))
 	if err != nil {
 		return nil, nil
 	}
@@ -128,9 +130,9 @@ func (w *Web) ask(in *http.Request, body []byte) (*http.Response, []byte) {
 }
 
 // half passes on only the beginning of a request.
-func (w *Web) half(r *http.Request) {
-	d := net.Dialer{Timeout: dialTimeout}
-	up, err := d.DialContext(w.ctx, "tcp", w.target)
+func (p *Proxy) half(r *http.Request) {
+	d := net.Dialer{Timeout: 2 * time.Second}
+	up, err := d.DialContext(p.ctx, "tcp", p.target)
 	if err != nil {
 		return
 	}
