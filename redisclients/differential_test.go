@@ -36,7 +36,7 @@ TOUCH key key; TYPE key; RENAME key key; RENAMENX key key
 EXPIRE key seconds when? when?; PEXPIRE key ms when?
 EXPIREAT key at; PEXPIREAT key atms; PERSIST key; TTL key; PTTL key; EXPIRETIME key; PEXPIRETIME key
 KEYS glob; SCAN 0 COUNT 1000 filter?; DBSIZE; PING value?; ECHO value
-SELECT database; UNWATCH`, "\n")
+SELECT database; UNWATCH; GETRANGE key index index; GETRANGE key number number`, "\n")
 
 // Deadlines are far apart, so that GT and LT compare them alike on both sides.
 var words = map[string]string{

@@ -27,7 +27,12 @@ func init() {
 }
 
 // WriteOf returns the operation of an encoded command of either protocol, or nil.
-func WriteOf(command []byte) *execution.Operation { return setOf(command).Write(command) }
+func WriteOf(command []byte) *execution.Operation {
+	if set := setOf(command); set != redis.Operations {
+		return set.Write(command)
+	}
+	return redis.WriteOf(command)
+}
 
 // ReadOf returns the operation of an encoded query of either protocol, or nil.
 func ReadOf(query []byte) *execution.Operation { return setOf(query).Read(query) }

@@ -160,7 +160,8 @@ func planOf(arguments [][]byte) [][]byte {
 		return nil
 	}
 	var c connection
-	p := redis.Plan{Caller: &c, Name: cmd.Name}
+	p := redis.Plan{Caller: &c}
+	p.Name = cmd.Name
 	if cmd.Plan(&p, arguments); p.Err != nil {
 		return nil
 	}

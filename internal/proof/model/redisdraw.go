@@ -21,7 +21,8 @@ type RedisDrawer struct {
 
 func oneOf[T any](d *RedisDrawer, all ...T) T { return all[d.Below(len(all))] }
 
-// Draw returns an encoded query, or an encoded command. Every declared operation can be drawn.
+// Draw returns an encoded query, or an encoded command. Every declared operation can be drawn,
+// except for the commands with a handler, which are compared with redis-server instead.
 func (d *RedisDrawer) Draw(read bool) []byte {
 	for {
 		if o := d.operation(); o.Read == read {
@@ -33,7 +34,7 @@ func (d *RedisDrawer) Draw(read bool) []byte {
 // operation draws an operation. Pushes are frequent, so that there are lists, and flushes are rare.
 func (d *RedisDrawer) operation() *execution.Operation {
 	o := oneOf(d, redis.Operations.All...)
-	for o.MinVersion > max(d.Version, api.RedisSince) {
+	for o.MinVersion > max(d.Version, api.RedisSince) || hasHandler(o) {
 		o = oneOf(d, redis.Operations.All...)
 	}
 	if d.Below(5) == 0 || o.Role == operation.Admin && d.Below(4) > 0 {
@@ -44,6 +45,8 @@ func (d *RedisDrawer) operation() *execution.Operation {
 	}
 	return o
 }
+
+func hasHandler(o *execution.Operation) bool { return o.Name == "words" || o.Name == "readWords" }
 
 func (d *RedisDrawer) encode(o *execution.Operation) []byte {
 	return redis.EncodeIn(nil, d.database(), d.argument(o.Value(o.New())))

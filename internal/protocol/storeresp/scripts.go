@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Access returns the role and the prefix that a script takes into the log.
+// Access returns the role and the prefix that a script or a handler takes into the log.
 func (p *plan) Access() redis.Access {
 	c := p.conn
 	access := redis.Access{Role: c.principal.Role, Prefix: c.principal.Prefix}
@@ -27,7 +27,7 @@ func (c *conn) checkGranted() *gateway.Error {
 		if !c.principal.Role.Includes(access.Role) ||
 			!strings.HasPrefix(access.Prefix, c.principal.Prefix) {
 			return gateway.NewError(api.CodeForbidden,
-				"The token has been restricted since a script of this transaction was queued.")
+				"The token has been restricted since a command of this transaction was queued.")
 		}
 	}
 	return nil

@@ -1,6 +1,11 @@
 package redis
 
-import "github.com/drystone-store/drystone/internal/base/resp"
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
 
 // Command is a row of a table of commands. It has Plan or Subcommands, unless a connection runs it
 // in a way of its own.
@@ -12,6 +17,12 @@ type Command struct {
 
 	Plan        PlanFunc
 	Subcommands []*Command
+
+	// since is the cluster version below which scripts take the command for unknown. It is 0 for the
+	// commands that scripts have always had.
+	since     uint64
+	handler   handler              // see handled
+	operation *execution.Operation // of the handler
 }
 
 // PlanFunc turns the arguments of a command, with its name, into a plan. It must not keep them.
@@ -28,6 +39,7 @@ const (
 	Public     // it needs no token
 	NotInMulti // it is refused in a transaction
 	NotInScript
+	Frees // its handler adds no data, so it is accepted with a full disk or heap
 )
 
 var flagNames = []string{"readonly", "write", "blocking", "no_auth", "no_multi", "noscript"}
@@ -52,8 +64,9 @@ func data(name string, arity int, f Flags, keys KeyPositions, plan PlanFunc) *Co
 }
 
 // Container returns a command that has only subcommands.
+// It exists from the version of the first on.
 func Container(name string, subcommands ...*Command) *Command {
-	return &Command{Name: name, Arity: -2, Subcommands: subcommands}
+	return &Command{Name: name, Arity: -2, Subcommands: subcommands, since: subcommands[0].since}
 }
 
 // Commands has all commands on data. A connection adds its own to them.
@@ -106,6 +119,22 @@ func (t Table) LookUp(a [][]byte) (*Command, error) {
 // takes reports whether the command may have so many arguments, with its name.
 func (c *Command) takes(count int) bool {
 	return count == c.Arity || c.Arity <= 0 && count >= -c.Arity
+}
+
+// nameWords returns how many words name the command: 2 for a subcommand.
+func (c *Command) nameWords() int { return 1 + strings.Count(c.Name, "|") }
+
+// keysIn returns the keys among the arguments after the command's name.
+func (c *Command) keysIn(arguments [][]byte) (keys []string) {
+	skipped := int64(c.nameWords())
+	k, end := c.Keys, skipped+int64(len(arguments))
+	if k.last < 0 {
+		k.last += end
+	}
+	for i := k.first; i >= skipped && i <= k.last && i < end; i += k.step {
+		keys = append(keys, string(arguments[i-skipped]))
+	}
+	return keys
 }
 
 func (c *Command) subcommand(name []byte) *Command {

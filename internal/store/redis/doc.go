@@ -6,5 +6,9 @@
 // in an Exec, and formats the replies afterwards. A script does all three at once, within an entry:
 // see eval.go, and the files that begin with "script".
 //
+// A new command is a row and a handler, which parses, changes the data and replies while the entry
+// is applied: see call.go, and getRange for an example. Its plan and its operation follow from the
+// row (words.go). The older commands keep their own operations, because logs hold them.
+//
 // Each type has a file of operations and a file of commands. families.go lists them.
 package redis

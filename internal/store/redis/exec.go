@@ -71,14 +71,14 @@ func (c *Exec) Written() []string {
 }
 
 // WithoutGuard returns a command without the part in which a retry may differ, or nil if it has
-// none: an Exec without its watched names, or an Eval without its text.
+// none: an Exec without its watched names, an Eval without its text, or Words without the prefix.
 func WithoutGuard(command []byte) []byte {
 	// Nearly every write comes here, on every node. The byte after the kind is 0 if that part is
 	// missing, so such a command need not be decoded.
 	if _, rest := operation.SplitDatabase(command); len(rest) < 2 || rest[1] == 0 {
 		return nil
 	}
-	o := declared.Write(command)
+	o := WriteOf(command)
 	if o == nil || o.WithoutGuard == nil {
 		return nil
 	}
@@ -91,6 +91,8 @@ func WithoutGuard(command []byte) []byte {
 		c.Watched = nil
 	case *Eval:
 		c.HasText, c.Text = false, nil
+	case *Words:
+		c.Prefix = ""
 	}
 	return o.Encode(operation.AppendDatabase(nil, operation.DatabaseOf(command)), a)
 }
@@ -100,7 +102,7 @@ type ReadExec struct{ Exec }
 
 // StepOf returns the operation of an encoded command or query, or nil.
 func StepOf(step []byte) *execution.Operation {
-	if o := declared.Write(step); o != nil {
+	if o := WriteOf(step); o != nil {
 		return o
 	}
 	return declared.Read(step)

@@ -22,6 +22,7 @@ var families = []family{
 	{nameOperations, nameCommands},
 	{pubsubOperations, pubsubCommands},
 	{scriptOperations, scriptCommands},
+	{wordsOperations, nil},
 	{execOperations, nil},
 	{databaseOperations, nil},
 	{Routed, nil},

@@ -29,9 +29,9 @@ type Caller interface {
 
 // Plan is a command that is being turned into steps, which are operations, and a Format.
 type Plan struct {
+	parser
 	Caller   Caller
-	Name     string // of the command, in lower case
-	MayBlock bool   // the caller can wait for an item
+	MayBlock bool // the caller can wait for an item
 	InScript bool
 
 	Format Format
@@ -42,13 +42,18 @@ type Plan struct {
 	// Sequel, if set, runs after the step, which must run alone. If Format has written no reply,
 	// Sequel adds the step that does to an empty plan. It is set only if MayBlock.
 	Sequel func(*Plan)
-	// Err is the first error of the methods below, so a PlanFunc need not check each of them. A
+}
+
+// parser reads the arguments of a command, for a plan or a handler.
+type parser struct {
+	Name string // of the command, in lower case
+	// Err is the first error of its methods, so their callers need not check each of them. A
 	// ReplyError is the command's reply; any other means that it cannot even be queued.
 	Err error
 }
 
-// Fail sets the plan's error, unless it has one.
-func (p *Plan) Fail(err error) {
+// Fail sets the error, unless there is one.
+func (p *parser) Fail(err error) {
 	if p.Err == nil {
 		p.Err = err
 	}
@@ -111,12 +116,12 @@ func (p *Plan) value(argument []byte) []byte {
 }
 
 // Integer returns an integer argument.
-func (p *Plan) Integer(argument []byte) int64 {
+func (p *parser) Integer(argument []byte) int64 {
 	return p.IntegerFrom(math.MinInt64, argument, errNotAnInteger)
 }
 
 // IntegerFrom returns an integer argument. It fails with err unless that is at least least.
-func (p *Plan) IntegerFrom(least int64, argument []byte, err ReplyError) int64 {
+func (p *parser) IntegerFrom(least int64, argument []byte, err ReplyError) int64 {
 	n, ok := ParseInteger(argument)
 	if !ok || n < least {
 		p.Fail(err)
@@ -125,7 +130,7 @@ func (p *Plan) IntegerFrom(least int64, argument []byte, err ReplyError) int64 {
 }
 
 // end reads LEFT or RIGHT.
-func (p *Plan) end(argument []byte) keyspace.End {
+func (p *parser) end(argument []byte) keyspace.End {
 	if Is(argument, "right") {
 		return keyspace.Bottom
 	}

@@ -106,7 +106,7 @@ func parseDouble(text string) (number float64, inRange, ok bool) {
 }
 
 // score reads a score or a weight.
-func (p *Plan) score(argument []byte, invalid ReplyError) float64 {
+func (p *parser) score(argument []byte, invalid ReplyError) float64 {
 	score, inRange, _ := parseDouble(string(argument))
 	if !inRange {
 		p.Fail(invalid)

@@ -118,6 +118,18 @@ func priceOf(o *execution.Operation) (steps, cost int) {
 	return writeSteps, costPerStep
 }
 
+// chargeParsing charges the steps for the scores and timeouts that a command may parse.
+func (c *Command) chargeParsing(arguments [][]byte, charge func(steps int)) {
+	if c.Name[0] != 'z' && c.Flags&Blocking == 0 {
+		return
+	}
+	for _, argument := range arguments {
+		if isHardNumeral(argument) {
+			charge(numeralSteps + len(argument))
+		}
+	}
+}
+
 // isHardNumeral reports whether an argument may be a number whose rounding needs long arithmetic:
 // one with many digits, or with an exponent of three.
 func isHardNumeral(argument []byte) bool {

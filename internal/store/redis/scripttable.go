@@ -6,8 +6,7 @@ import (
 )
 
 // scriptTable has the commands of a script: those on data, and its own forms of a connection's.
-// It decides what an entry does, so a new command or option must be hidden from scripts until its
-// cluster version.
+// It decides what an entry does, so lookUpInScript hides a command until its cluster version.
 var scriptTable Table
 
 // notInScripts has the other commands of a connection. They depend on it, or on its node.
@@ -31,13 +30,13 @@ func init() {
 const errUnknownInScript ReplyError = "ERR Unknown Redis command called from script"
 
 // lookUpInScript is Table.LookUp with the errors that a script gets.
-func lookUpInScript(a [][]byte) (*Command, error) {
+func lookUpInScript(a [][]byte, version uint64) (*Command, error) {
 	cmd := scriptTable.Named(a[0])
 	if cmd != nil && cmd.Subcommands != nil && len(a) > 1 {
 		cmd = cmd.subcommand(a[1])
 	}
 	switch {
-	case cmd == nil:
+	case cmd == nil || cmd.since > version:
 		return nil, errUnknownInScript
 	case !cmd.takes(len(a)):
 		return nil, ReplyError("ERR Wrong number of args calling Redis command from script")

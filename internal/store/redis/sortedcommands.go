@@ -249,49 +249,58 @@ func formatRank(f *Formatter) {
 
 // planZRange plans ZRANGE, and its older forms, whose names imply the order and the direction.
 func planZRange(implied Order, reverse bool) PlanFunc {
-	general := implied == ByRank && !reverse
 	return func(p *Plan, a [][]byte) {
-		q, f := ReadInterval{Reverse: reverse}, formatElements
-		by, skip, count := implied, int64(0), int64(-1)
-		for o := a[4:]; len(o) > 0; o = o[1:] {
-			switch {
-			case Is(o[0], "withscores"):
-				q.WithScores, f = true, formatScored
-			case Is(o[0], "limit") && len(o) > 2:
-				skip, count, o = p.Integer(o[1]), p.Integer(o[2]), o[2:]
-			case general && !q.Reverse && Is(o[0], "rev"):
-				q.Reverse = true
-			case general && by == ByRank && Is(o[0], "byscore"):
-				by = ByScore
-			case general && by == ByRank && Is(o[0], "bylex"):
-				by = ByMember
-			default:
-				p.Fail(ErrSyntax)
-			}
+		if q := p.sortedRange(a[1:], implied, reverse, true); q.WithScores {
+			p.Step(q, formatScored)
+		} else {
+			p.Step(q, formatElements)
 		}
-		low, high := a[2], a[3]
-		switch {
-		case by == ByRank && count != -1:
-			p.Fail(ReplyError("ERR syntax error, LIMIT is only supported in combination with either " +
-				"BYSCORE or BYLEX"))
-		case by == ByMember && q.WithScores:
-			p.Fail(ReplyError("ERR syntax error, WITHSCORES not supported in combination with BYLEX"))
-		case by == ByRank:
-			skip = 0
-		case q.Reverse:
-			low, high = high, low
-		}
-		// A negative offset skips all members, and a negative count returns all.
-		q.Interval, q.Skip, q.Count = p.interval(a[1], by, low, high), uint64(skip), uint64(count)
-		p.Step(q, f)
 	}
 }
 
-func (p *Plan) interval(name []byte, by Order, low, high []byte) Interval {
+// sortedRange reads the key, the bounds and the options of ZRANGE. WITHSCORES is valid only if the
+// range is returned.
+func (p *parser) sortedRange(a [][]byte, implied Order, reverse, returned bool) ReadInterval {
+	q, general := ReadInterval{Reverse: reverse}, implied == ByRank && !reverse
+	by, skip, count := implied, int64(0), int64(-1)
+	for o := a[3:]; len(o) > 0; o = o[1:] {
+		switch {
+		case returned && Is(o[0], "withscores"):
+			q.WithScores = true
+		case Is(o[0], "limit") && len(o) > 2:
+			skip, count, o = p.Integer(o[1]), p.Integer(o[2]), o[2:]
+		case general && !q.Reverse && Is(o[0], "rev"):
+			q.Reverse = true
+		case general && by == ByRank && Is(o[0], "byscore"):
+			by = ByScore
+		case general && by == ByRank && Is(o[0], "bylex"):
+			by = ByMember
+		default:
+			p.Fail(ErrSyntax)
+		}
+	}
+	low, high := a[1], a[2]
+	switch {
+	case by == ByRank && count != -1:
+		p.Fail(ReplyError("ERR syntax error, LIMIT is only supported in combination with either " +
+			"BYSCORE or BYLEX"))
+	case by == ByMember && q.WithScores:
+		p.Fail(ReplyError("ERR syntax error, WITHSCORES not supported in combination with BYLEX"))
+	case by == ByRank:
+		skip = 0
+	case q.Reverse:
+		low, high = high, low
+	}
+	// A negative offset skips all members, and a negative count returns all.
+	q.Interval, q.Skip, q.Count = p.interval(a[0], by, low, high), uint64(skip), uint64(count)
+	return q
+}
+
+func (p *parser) interval(name []byte, by Order, low, high []byte) Interval {
 	return Interval{Name: string(name), By: by, Min: p.bound(by, low), Max: p.bound(by, high)}
 }
 
-func (p *Plan) bound(by Order, argument []byte) (b Bound) {
+func (p *parser) bound(by Order, argument []byte) (b Bound) {
 	if by == ByRank {
 		return Bound{Rank: p.Integer(argument)}
 	}

@@ -62,13 +62,18 @@ func (c *Interval) find(x *Execution, reverse bool) (keyspace.Dict, ranks, execu
 	case code != execution.OK:
 	case c.By > ByMember || math.IsNaN(c.Min.Score) || math.IsNaN(c.Max.Score):
 		code = execution.BadRequest
-	case c.By == ByRank:
-		offset, count := spanOf(int64(d.Len()), c.Min.Rank, c.Max.Rank)
-		s = ranks{0, d.Len()}.page(offset, count, reverse)
 	default:
-		s = ranks{c.Min.below(&d, c.By, c.Min.Open), c.Max.below(&d, c.By, !c.Max.Open)}
+		s = c.ranksIn(&d, reverse)
 	}
 	return d, s, code
+}
+
+func (c *Interval) ranksIn(d *keyspace.Dict, reverse bool) ranks {
+	if c.By == ByRank {
+		offset, count := spanOf(int64(d.Len()), c.Min.Rank, c.Max.Rank)
+		return ranks{0, d.Len()}.page(offset, count, reverse)
+	}
+	return ranks{c.Min.below(d, c.By, c.Min.Open), c.Max.below(d, c.By, !c.Max.Open)}
 }
 
 // below returns how many members are below the bound, or with orEqual not above it.

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -24,6 +25,7 @@ var stringCommands = []*Command{
 	data("get", 2, Reads, oneKey, planGet),
 	data("mget", -2, Reads, AllKeys, planMGet),
 	data("strlen", 2, Reads, oneKey, planStrLen),
+	handled(api.HandlersSince, "getrange", 4, Reads, oneKey, getRange),
 	data("set", -3, Writes, oneKey, planSet),
 	data("setnx", 3, Writes, oneKey, planSetNX),
 	data("setex", 4, Writes, oneKey, planSetEX(inSeconds)),
@@ -266,4 +268,16 @@ func planDecide(p *Plan, a [][]byte) {
 	default:
 		p.Fail(WrongArity(p.Name))
 	}
+}
+
+// getRange runs GETRANGE key start end. Unlike in LRANGE, an end before the first byte stands for
+// that byte.
+func getRange(c *call, a [][]byte) {
+	start, end := c.Integer(a[1]), c.Integer(a[2])
+	value := c.text(a[0])
+	if size := int64(len(value)); end < -size && (start >= 0 || start <= end) {
+		end = 0
+	}
+	offset, count := spanOf(int64(len(value)), start, end)
+	c.replyBulk(value[offset : offset+count])
 }

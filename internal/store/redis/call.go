@@ -1,0 +1,140 @@
+package redis
+
+import (
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// handler is the function of a command, for connections and scripts alike. It gets the arguments
+// after the command's name, and must not keep them.
+//
+// It needs no error handling: a method of call does not return if an argument was invalid, a name
+// is forbidden or has another type, or a limit is reached. So a handler parses, looks up and pays
+// first, and changes the data last. After a change it may only reply with one integer.
+type handler func(c *call, a [][]byte)
+
+// call is one run of a handler, and its only access to the data.
+type call struct {
+	parser
+	prefix string
+	writes bool
+	reply  Reply
+	// unchecked reaches every name. A test keeps it within this file.
+	unchecked *Execution
+}
+
+// callEnded is the panic with which a method of call ends its handler.
+type callEnded struct{}
+
+func runHandler(x *Execution, cmd *Command, w *Words) Reply {
+	c := call{parser: parser{Name: cmd.Name}, prefix: w.Prefix, writes: cmd.Flags&Writes != 0}
+	c.unchecked = x
+	c.run(cmd.handler, w.Arguments)
+	if c.reply.Code != execution.OK {
+		return Reply{Code: c.reply.Code}
+	} else if c.Err != nil {
+		c.reply.Values = nil
+		c.emit('-', []byte(c.Err.Error()))
+	}
+	return c.reply
+}
+
+func (c *call) run(h handler, arguments [][]byte) {
+	defer func() {
+		if p := recover(); p != nil && p != (callEnded{}) {
+			panic(p)
+		}
+	}()
+	h(c, arguments)
+}
+
+// require ends the handler with the parser's error if there is one, or else with a code unless ok.
+func (c *call) require(ok bool, code execution.Code) {
+	if c.Err == nil && !ok {
+		c.reply.Code = code
+	}
+	if c.Err != nil || !ok {
+		panic(callEnded{})
+	}
+}
+
+func (c *call) check(code execution.Code) { c.require(code == execution.OK, code) }
+
+// allowed returns a name if it is within the caller's prefix, whatever keys the row declares.
+func (c *call) allowed(name []byte) string {
+	c.Fail(checkPrefix(string(name), c.prefix))
+	c.check(execution.OK)
+	return string(name)
+}
+
+// text returns the value of a string, which is empty if the name is absent.
+func (c *call) text(name []byte) []byte {
+	o := lookUp(c.unchecked, c.allowed(name))
+	c.require(o.Type == 0 || isString(&o), execution.WrongType)
+	return o.Value
+}
+
+// dict returns an object to be read, which is empty if the name is absent.
+func (c *call) dict(of keyspace.Type, name []byte) *keyspace.Dict {
+	d, code := dictToSearch(c.unchecked, of, c.allowed(name))
+	c.check(code)
+	return &d
+}
+
+// replace stores the members that fill adds in place of whatever has a name, and returns their
+// number. Without members it deletes the name.
+func (c *call) replace(of keyspace.Type, name []byte, fill func(add func(m, v string) bool)) int {
+	x, to := c.unchecked, c.allowed(name)
+	if !c.writes {
+		c.Fail(errReadOnly)
+	}
+	d, code := dictToReplace(x, of, to)
+	c.check(code)
+	fill(func(member, value string) bool {
+		c.require(x.MayTouch(touches(&d)), execution.TooManyMembers)
+		c.require(x.MayCopy(len(member)+len(value)), execution.TooCostly)
+		d.Set(member, value)
+		return true
+	})
+	if c.check(execution.OK); d.Len() > 0 || lookUp(x, to).Type != 0 {
+		d.Save()
+		x.Offer(to, d.Len())
+	}
+	return d.Len()
+}
+
+func (c *call) replyInteger(n int) {
+	c.require(len(c.reply.Values) == 0 || c.unchecked.MayReturn(0), execution.ResultsTooLarge)
+	c.emit(':', strconv.AppendInt(nil, int64(n), 10))
+}
+
+func (c *call) replyBulk(b []byte) {
+	c.require(c.unchecked.MayReturn(len(b)), execution.ResultsTooLarge)
+	c.emit('$', b)
+}
+
+// emit adds an element to the reply: a key of elementWriters, and its content. So a stored reply
+// belongs to neither version of RESP, and a View can stream a large one.
+func (c *call) emit(kind byte, content []byte) {
+	element := append([]byte{kind}, content...)
+	if stream := c.unchecked.Stream; stream == nil {
+		c.reply.Values = append(c.reply.Values, element)
+	} else if !stream.Each(element) && c.Err == nil {
+		c.check(execution.ResultsTooLarge)
+	}
+}
+
+var elementWriters = map[byte]func(*resp.Writer, []byte){
+	':': writeDecimal,
+	'$': (*resp.Writer).Bulk,
+	'-': func(w *resp.Writer, text []byte) { w.Error(string(text)) },
+}
+
+func formatEmitted(f *Formatter) {
+	if !f.Failed(f.Next()) {
+		f.each(func(w *resp.Writer, element []byte) { elementWriters[element[0]](w, element[1:]) })
+	}
+}

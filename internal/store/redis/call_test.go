@@ -1,0 +1,67 @@
+package redis
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+func TestHandlerStaysWithinThePrefixDespiteItsRow(t *testing.T) {
+	copySet := func(c *call, a [][]byte) {
+		c.text(a[0])
+		c.replyInteger(c.replace(keyspace.Set, a[2], c.dict(keyspace.Set, a[1]).From(0)))
+	}
+	handled(api.HandlersSince, "keyless", 4, Writes, noKeys, copySet).declare()
+	handled(api.HandlersSince, "misflagged", 4, Reads, noKeys, copySet).declare()
+	defer delete(handlers, "keyless")
+	defer delete(handlers, "misflagged")
+	x, run := scriptRunner()
+	run("redis.call('sadd', 'my/s', 1) redis.call('sadd', 'secret', 1, 2)")
+	for command, want := range map[string]string{
+		"keyless secret my/s my/t": "-NOPERM", "keyless my/k secret my/t": "-NOPERM",
+		"keyless my/k my/s secret": "-NOPERM", "misflagged my/k my/s my/t": "-ERR Write",
+		"keyless my/k my/s my/t": ":1",
+	} {
+		a, before := bytes.Fields([]byte(command)), x.Hash()
+		w := Words{Prefix: "my/", Command: string(a[0]), Arguments: a[1:]}
+		r := w.run(x, &statemachine.Context{Version: api.HandlersSince}, w.Command == "misflagged")
+		var out resp.Writer
+		elementWriters[r.Values[0][0]](&out, r.Values[0][1:])
+		changed := x.Hash() != before
+		if !strings.HasPrefix(string(out.Bytes()), want) || changed != (want == ":1") {
+			t.Errorf("%s: got %q, want %s; changed: %t", command, out.Bytes(), want, changed)
+		}
+	}
+}
+
+func TestHandlersUseOnlyCheckedAccess(t *testing.T) {
+	paths, _ := filepath.Glob("*.go")
+	for _, path := range paths {
+		source, err := os.ReadFile(path)
+		if err != nil || bytes.Contains(source, []byte(".unchecked")) != strings.HasPrefix(path, "call") {
+			t.Errorf("%s: only call.go may use call.unchecked (%v)", path, err)
+		}
+	}
+}
+
+func TestHandlerIsDeclaredByItsRow(t *testing.T) {
+	handled(api.HandlersSince+1, "take", -3, Writes|Frees, allButLast, nil).declare()
+	defer delete(handlers, "take")
+	w := Words{Prefix: "a", Command: "take", Arguments: bytes.Fields([]byte("a ab 1"))}
+	encoded := EncodeIn(nil, 3, w)
+	o := WriteOf(encoded)
+	if o.Name != "take" || o.Adds(encoded) || o.MinVersion != api.HandlersSince+1 ||
+		strings.Join(o.Names(encoded), " ") != "a ab" {
+		t.Errorf("the operation is %+v, on %q", o.Description, o.Names(encoded))
+	}
+	if w.Prefix = ""; !bytes.Equal(WithoutGuard(encoded), EncodeIn(nil, 3, w)) {
+		t.Error("a retry with another prefix counts as another command")
+	}
+}
