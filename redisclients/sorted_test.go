@@ -20,6 +20,8 @@ ZCOUNT zset low high; ZRANGE zset index index REV? WITHSCORES?; ZRANGE zset 0 -1
 ZRANGE zset low high BYSCORE page? WITHSCORES?; ZRANGE zset high low REV BYSCORE page?
 ZREVRANGE zset index index WITHSCORES?; ZRANGEBYSCORE zset low high WITHSCORES? page?
 ZREVRANGEBYSCORE zset high low page? WITHSCORES?; ZREMRANGEBYSCORE zset low high
+ZRANGESTORE zset source index index REV? WITHSCORES?; ZRANGESTORE zset lex lexlow lexhigh BYLEX
+ZRANGESTORE zset zset low high BYSCORE page?; ZRANGESTORE zset zset high low BYSCORE REV page?
 ZREMRANGEBYRANK zset index index; ZPOPMIN zset index?; ZPOPMAX zset index?
 BZPOPMIN zset zset? wait; BZPOPMAX zset zset? wait; ZSCAN zset 0 COUNT 1000 filter?
 ZUNIONSTORE zset 2 zset source weights? aggregate?

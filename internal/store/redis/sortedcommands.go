@@ -49,6 +49,7 @@ var sortedCommands = []*Command{
 	data("bzpopmax", -3, Writes|Blocking|NotInScript, allButLast, planBZPop(true)),
 	data("zunionstore", -4, Writes, oneKey, planZStore(false)),
 	data("zinterstore", -4, Writes, oneKey, planZStore(true)),
+	handled(api.HandlersSince, "zrangestore", -5, Writes, twoKeys, zRangeStore),
 	data("zcard", 2, Reads, oneKey, planCountMembers(keyspace.SortedSet)),
 	data("zcount", 4, Reads, oneKey, planZCount(ByScore)),
 	data("zlexcount", 4, Reads, oneKey, planZCount(ByMember)),
@@ -256,6 +257,15 @@ func planZRange(implied Order, reverse bool) PlanFunc {
 			p.Step(q, formatElements)
 		}
 	}
+}
+
+// zRangeStore runs ZRANGESTORE destination source min max, with the options of ZRANGE.
+func zRangeStore(c *call, a [][]byte) {
+	q := c.sortedRange(a[1:], ByRank, false, false)
+	source := c.dict(keyspace.SortedSet, a[1])
+	c.replyInteger(c.replace(keyspace.SortedSet, a[0], func(add func(member, score string) bool) {
+		walk(source, q.ranksIn(source, q.Reverse).page(q.Skip, q.Count, q.Reverse), false, add)
+	}))
 }
 
 // sortedRange reads the key, the bounds and the options of ZRANGE. WITHSCORES is valid only if the
