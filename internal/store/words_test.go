@@ -1,10 +1,13 @@
 package store_test
 
 import (
+	"bytes"
+	"slices"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 func TestWords(t *testing.T) {
@@ -24,5 +27,13 @@ func TestWords(t *testing.T) {
 	}
 	if got := store.Words([]byte("\xff?")); got != "" {
 		t.Errorf("nonsense is %q", got)
+	}
+}
+
+func TestDescribeWriteOfAHandler(t *testing.T) {
+	w := redis.Words{Command: "zrangestore", Arguments: bytes.Fields([]byte("to from 0 -1"))}
+	name, names := store.DescribeWrite(redis.EncodeIn(nil, 2, w))
+	if name != "zrangestore@2" || !slices.Equal(names, []string{"to", "from"}) {
+		t.Errorf("got %s %q", name, names)
 	}
 }

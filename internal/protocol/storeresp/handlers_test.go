@@ -1,6 +1,7 @@
 package storeresp_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -21,4 +22,29 @@ func TestGetRange(t *testing.T) {
 	if got := r.do("EXEC").Texts(); !slices.Equal(got, slices.Repeat([]string{value}, 17)) {
 		t.Errorf("the large replies are %.20q", got)
 	}
+}
+
+func TestHandlerThatWrites(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	r, waiter := c.connect(0), c.connect(0)
+	waiter.send("BZPOPMIN to 0")
+	r.awaitBlocked(1)
+	r.run("ZADD z 1 a 2 b 3 c; ONCE k ZRANGESTORE to z 0 1 REV", ":3; :2")
+	waiter.expect("the blocked pop", `["to" "b" "2"]`)
+	r.run("HELLO 3; ONCE k zrangestore to z 0 1 REV; ZCARD to", "…; :2; :1",
+		`EVAL "return redis.call('zrangestore', 'z', 'z', 1, 2)" 0; ZRANGE z 0 -1`, `:2; ["b" "c"]`,
+		`EVAL_RO "return redis.call('zrangestore', 'z', 'z', 0, 0)" 0`, "-ERR Write commands…",
+		"DECIDE d 1; ZRANGESTORE d z 0 1; ZRANGESTORE to z x 1; ZCARD to", "…; -WRONGTYPE…; -ERR…; :1")
+
+	for part := range 2 {
+		add := []string{"ZADD", "large"}
+		for i := range 10_000 {
+			add = append(add, "1", fmt.Sprint(part, i))
+		}
+		r.do(add...)
+	}
+	r.run("ZRANGESTORE to large 0 -1; ZCARD to", "-ERR …at most 32768 members…; :1")
+	c.http(`PUT /v1/settings {"max_data_bytes":1048576}`, "", "200 …")
+	r.run("ZRANGESTORE new z 0 -1", "-OOM…", "ZRANGESTORE large large 0 0", ":1")
 }
