@@ -1,4 +1,4 @@
-// Command drystone is a replicated store for stacks, keys and decisions. One binary contains the
+// Command drystone is a replicated store for jobs, locks, stacks and keys. One binary contains the
 // node (serve), a local cluster (dev), the client commands (push, pop, …) and the test tools.
 //
 // Raw values are printed to standard output, one per line. All other messages go to standard error.
@@ -40,7 +40,7 @@ var engines = command.Engines{
 // app is the built-in store.
 var app = &command.App{
 	Name: "drystone", Version: version,
-	Short: "A fault-tolerant replicated store for stacks, keys and decisions",
+	Short: "A fault-tolerant replicated store for jobs, locks, stacks and keys",
 	Long: `drystone is a fault-tolerant store for stacks, keys and write-once decisions.
 It replicates data with Raft, so acknowledged writes survive the loss of any
 minority of the nodes.`,

@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	summary  = "fault-tolerant replicated store for stacks, keys and decisions"
+	summary  = "fault-tolerant replicated store for jobs, locks, stacks and keys"
 	sumsFile = "SHA256SUMS"
 )
 
