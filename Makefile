@@ -52,11 +52,11 @@ golden: ## rewrite the golden scripts; read the diff, commit only what you can e
 test test-slow race browser pictures: export GOFLAGS += -ldflags=-w
 SUITE = GO='$(GO)' sh internal/proof/slow/suite.sh
 
-test: ## the tests that need only Go and make; lists the skipped ones at the end
+test: ## the unit tests, and a sample of the simulator and of real clusters; needs only Go and make
 	@$(SUITE) fast
 
-test-slow: ## the rest: long runs of real clusters, the request path with the race detector, the browser
-	@$(SUITE) slow race browser
+test-slow: ## the rest: the simulator, real clusters, old releases, docs, examples, the race detector, the browser
+	@$(SUITE) long slow race browser
 
 race: ## all packages that start goroutines, with the race detector; needs a C compiler
 	@$(SUITE) raceall

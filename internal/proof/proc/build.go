@@ -56,9 +56,12 @@ func noteSources() error {
 }
 
 // Binary returns the path of a drystone that is built from this module, once for each test binary.
-// Main removes its directory.
+// Main removes its directory. `make test` builds one for all packages, and sets TEST_BINARY to it.
 func Binary(tb testing.TB) string {
 	tb.Helper()
+	if binary := os.Getenv("TEST_BINARY"); binary != "" {
+		return binary
+	}
 	build.once.Do(func() {
 		if build.err = noteSources(); build.err != nil {
 			return

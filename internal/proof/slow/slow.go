@@ -1,11 +1,11 @@
 // Package slow sorts tests into the two suites, and records each test that a run leaves out.
 //
-// `make test` passes with Go and make alone, in a few minutes. `make test-slow` runs the tests that
-// call [Only]. To run one of those by hand:
+// `make test` passes with Go and make alone, in a few minutes. `make test-slow` runs the long
+// packages that suite.sh lists, and the tests that call [Only]. To run one of those by hand:
 //
 //	TEST_SLOW=1 go test ./internal/proof/e2e -run TestChaos
 //
-// No test is skipped in any other way, so the Makefile can name all that a run left out.
+// No test is skipped in any other way, so the Makefile can report all that a run left out.
 package slow
 
 import (

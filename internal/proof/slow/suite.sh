@@ -1,14 +1,33 @@
 #!/bin/sh
-# Runs the suites that its arguments name (fast, slow, race, raceall, browser), then prints what was
-# left out and why. The Makefile calls it from the root of the repository. It installs nothing.
+# Runs the suites that its arguments name (fast, long, slow, race, raceall, browser), then prints what
+# was left out and why. The Makefile calls it from the root of the repository. It installs nothing.
 #
 # Package slow, in this directory, explains the variables TEST_*.
 set -u
 GO=${GO:-go}
-TEST_NOTES=$(mktemp) || exit 1
-export TEST_NOTES
-trap 'rm -f "$TEST_NOTES"' EXIT
+temp=$(mktemp -d) || exit 1
+export TEST_NOTES="$temp/notes" TEST_BINARY="$temp/drystone"
+: >"$TEST_NOTES"
+trap 'rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
+
+# The long suite runs these packages and examples. The fast suite runs all other packages, and of
+# the sampled ones the tests that $sample names.
+e2e=./internal/proof/e2e
+sampled="$e2e ./internal/proof/sim ./internal/proof/framework ./cmd/drystone"
+sample='TestAllKilled|TestSeedCalls|TestSnapshotCatchUp|TestReleasedData|TestReleasedRefusals04'
+sample="$sample|TestSeeds|TestScripts|TestCallJobQueue|TestLogLeaderStops|TestCommandReference"
+long="$sampled ./drystonetest ./internal/core/etcdraft"
+long="$long $(printf './internal/proof/%s ' docs torture mutants seeds deploy)"
+examples=$(ls -d examples/*/)
+
+# except prints its input without the lines that equal an argument.
+except() { grep -vxF "$(printf '%s\n' "$@")"; }
+
+# tests_in prints the names of the tests in some directories.
+tests_in() {
+	for dir; do cat "$dir"/*_test.go; done | sed -n 's/^func \(Test[^(]*\)(.*testing\.T).*/\1/p'
+}
 
 # gotest never takes results from the cache: a cached test would not record that it is left out.
 # `make check` runs vet. More packages than cores run at a time, since tests of clusters mostly wait.
@@ -25,18 +44,34 @@ lacks() {
 }
 
 suite_fast() {
-	note "slow (make test-slow runs them)" "the race detector"
-	note "slow (make test-slow runs them)" "the browser tests"
-	note "slow (make test-slow runs them)" "the tests in bench, redisclients and examples/sqlite"
+	for name in $(echo "$sample" | tr '|' ' '); do
+		tests_in $sampled | grep -x "$name" >/dev/null ||
+			{ echo "$0: the sample names $name, which does not exist" && result=1; }
+	done
+	gotest -short -run "^($sample)\$" $sampled &
+	running=$!
+	packages=$($GO list ./...) || result=1
 	# The packages that take longest begin first.
-	gotest ./internal/proof/e2e ./internal/proof/framework ./internal/node ./drystonetest ./internal/proof/sim ./... || result=1
-	running=
-	for example in examples/*/; do
-		[ "$example" != examples/sqlite/ ] || continue # its driver takes long to compile
+	gotest ./internal/node ./internal/protocol/web ./internal/store \
+		$(echo "$packages" | sed "s|^$($GO list -m)|.|" | except $long) || result=1
+	wait $running || result=1
+
+	modules=$(find bench browser redisclients -name '*_test.go' -exec dirname {} \; | sort -u)
+	unrun=$(($(tests_in $long $examples $modules | wc -l) - $(tests_in $sampled | grep -cxE "$sample")))
+}
+
+# suite_long runs what the fast suite leaves out by package, except the tests that call slow.Only.
+suite_long() {
+	# The tests of e2e take longest, and mostly wait. The others run beside them.
+	gotest $e2e &
+	running=$!
+	gotest $(printf '%s\n' $long | except $e2e) || result=1
+	for example in $examples; do
+		[ "$example" != examples/sqlite/ ] || continue # the slow suite has time to compile its driver
 		(cd "$example" && gotest .) &
 		running="$running $!"
 	done
-	for example in $running; do wait "$example" || result=1; done
+	for pid in $running; do wait "$pid" || result=1; done
 }
 
 # suite_slow runs the tests that call slow.Only, and those of three other modules.
@@ -45,9 +80,7 @@ suite_slow() {
 		! -path '*/testdata/*' ! -path '*/.*' -exec grep -l 'slow\.Only(' {} +)
 	tests=$(awk -F '[ (]' '/^func / { name = $2 } /slow\.Only\(/ && name ~ /^Test/ { print name }' $files |
 		sort -u | paste -s -d '|' -)
-	e2e=./internal/proof/e2e
-	others=$(for file in $files; do dirname "$file"; done | sort -u | grep -vxF $e2e)
-	# The tests of e2e take longest, and mostly wait. The others run beside them.
+	others=$(for file in $files; do dirname "$file"; done | sort -u | except $e2e)
 	TEST_SLOW=1 gotest -run "^($tests)\$" $e2e &
 	running=$!
 	TEST_SLOW=1 gotest -run "^($tests)\$" $others || result=1
@@ -96,26 +129,29 @@ suite_browser() {
 	lacks chromium "the browser tests" || result=1
 }
 
+echo "Building drystone and the tests. With an empty build cache, this takes a few minutes."
+GOGC=400 $GO build -o "$TEST_BINARY" ./cmd/drystone || exit 1
+
 failed=
+unrun=0 # the number of slow tests that did not even begin
 for suite in "$@"; do
 	result=0
 	"suite_$suite"
 	[ $result = 0 ] || failed="$failed $suite"
 done
 
-# The race suite leaves out the slow tests, which have run if the slow suite has.
-case " $* " in *" slow "*)
-	notes=$(grep -v '^slow ' "$TEST_NOTES")
-	printf '%s' "$notes" >"$TEST_NOTES"
-	;;
-esac
+# The other suites skip the slow tests, which have run if the slow suite has.
+slow=$((unrun + $(sort -u "$TEST_NOTES" | grep -c '^slow ')))
+case " $* " in *" slow "*) slow=0 ;; esac
+lacking=$(sort -u "$TEST_NOTES" | grep -v '^slow ')
 
 echo
 if [ -z "$failed" ]; then echo "All tests that ran have passed."; else echo "FAILED:$failed"; fi
-[ -s "$TEST_NOTES" ] || echo "Nothing was left out."
-sort -u "$TEST_NOTES" | awk -F '\t' '
+[ -n "$lacking" ] || [ $slow != 0 ] || echo "Nothing was left out."
+printf '%s' "$lacking" | awk -F '\t' '
 	$1 != reason { printf "%sLeft out, %s:\n ", (NR > 1 ? "\n" : ""), $1; reason = $1; width = 0; comma = "" }
 	width + length($2) > 94 { printf ",\n "; width = 0; comma = "" }
 	{ printf "%s %s", comma, $2; width += length($2) + 2; comma = "," }
 	END { if (NR > 0) print "" }'
+[ $slow = 0 ] || echo "Left out $slow slow tests: make test-slow runs them."
 [ -z "$failed" ]

@@ -86,9 +86,15 @@ type source struct {
 
 var fset = token.NewFileSet()
 
+// parsed is the result of sources, once a test has called it. The tests do not run in parallel.
+var parsed []source
+
 // sources are all Go files of the repository.
 func sources(t *testing.T) (all []source) {
 	t.Helper()
+	if parsed != nil {
+		return parsed
+	}
 	err := filepath.WalkDir(root, func(path string, d os.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -120,6 +126,7 @@ func sources(t *testing.T) (all []source) {
 	if len(all) < 50 {
 		t.Fatalf("found only %d Go files below %s", len(all), root)
 	}
+	parsed = all
 	return all
 }
 
