@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -51,6 +52,7 @@ type twins struct {
 	commands    [][]string
 	history     []string // the commands, with the node's replies
 	codes       []string // of the node's errors
+	inOutage    bool
 	mayClose    bool
 	loggedOut   bool // by RESET, which leaves a redis-server without a password usable
 }
@@ -208,6 +210,7 @@ func (f *failing) run(way failureWay, cases []*twins) {
 	}
 	var all sync.WaitGroup
 	for _, c := range cases {
+		c.inOutage = way.code == "CLUSTERDOWN"
 		all.Go(func() {
 			for _, command := range c.commands {
 				c.send(command)
@@ -246,20 +249,23 @@ func (f *failing) run(way failureWay, cases []*twins) {
 	}
 }
 
+// popsOrBlocks matches a word of the commands whose connection is closed in an outage.
+var popsOrBlocks = regexp.MustCompile(`^(B?(.M?POP|ZPOPM..)|BRPOPLPUSH|BLMOVE|BLOCK)$`)
+
 // send sends a command to the node, and its counterpart to redis-server.
 func (c *twins) send(command []string) {
 	reply, err := c.node.Do(command...)
 	c.history = append(c.history, fmt.Sprintf("%.20s: %.60s", command, reply))
 	code := reply.ErrorCode()
 	if err != nil {
+		c.mayClose = c.mayClose || c.inOutage && slices.ContainsFunc(command, popsOrBlocks.MatchString)
 		return
 	} else if code != "" {
 		c.codes = append(c.codes, code)
 	}
 	refused := slices.Contains(strings.Fields("NOPERM NOAUTH TRYAGAIN CLUSTERDOWN UNKNOWN"), code)
-	// The node ends a connection that is refused again, or blocks without a leader.
-	c.mayClose = c.mayClose || refused && code != "NOPERM" && len(c.codes) > 1 ||
-		code == "CLUSTERDOWN" && command[0][0] == 'B'
+	// The node ends a connection that is refused again.
+	c.mayClose = c.mayClose || refused && code != "NOPERM" && len(c.codes) > 1
 	if command[0] == "ONCE" && len(command) > 2 {
 		refused, command = refused || code != "" && command[2] != "EXEC", command[2:]
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -14,16 +15,21 @@ import (
 type respFlags struct {
 	listen, advertise string // "" if there is no such port
 	optional          bool   // a busy port is only a warning
+	wait              time.Duration
 }
+
+const minRESPWait, maxRESPWait = time.Second, 10 * time.Minute
 
 func (r *respFlags) register(fs *pflag.FlagSet) {
 	fs.StringVar(&r.listen, "resp", "", "address to listen on for the Redis protocol, such as "+
 		"127.0.0.1:6379, or off (default off)")
 	fs.StringVar(&r.advertise, "advertise-resp", "", "Redis address to advertise to clients and "+
 		"nodes (default the listen address)")
+	fs.DurationVar(&r.wait, "resp-wait", 0, "in an outage, let Redis commands wait this long, and "+
+		"then close their connection; use 20s for Celery, RQ and Sidekiq (default off)")
 	fs.BoolVar(&r.optional, "resp-if-free", false, "")
 	_ = fs.MarkHidden("resp-if-free") // only dev uses it, for its nodes
-	ZeroMeansDefault(fs, "resp", "advertise-resp")
+	ZeroMeansDefault(fs, "resp", "advertise-resp", "resp-wait")
 }
 
 // check brings both addresses into the form HOST:PORT.
@@ -33,6 +39,9 @@ func (r *respFlags) check() (err error) {
 	}
 	if r.listen == "" && r.advertise != "" {
 		return Usagef("--advertise-resp requires --resp")
+	}
+	if r.wait != 0 && (r.wait < minRESPWait || r.wait > maxRESPWait) {
+		return Usagef("--resp-wait must be from 1s to 10m, or 0 for off; it is %v", r.wait)
 	}
 	for i, address := range []*string{&r.listen, &r.advertise} {
 		if *address == "" {

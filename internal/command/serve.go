@@ -154,7 +154,7 @@ func (s *running) run() error {
 	config := s.config(listener, peers)
 	if resp != nil {
 		defer resp.Close()
-		config.RESP, config.NewRESP = resp, s.flags.app.RESP
+		config.RESP, config.NewRESP, config.RESPWait = resp, s.flags.app.RESP, s.flags.resp.wait
 		config.Hosts = append(config.Hosts, s.flags.resp.listen) // it may have a name
 		config.Node.AdvertiseRESP = s.plan.advertised(s.flags.resp.advertise, resp.Addr().String())
 	}

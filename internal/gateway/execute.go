@@ -48,7 +48,7 @@ func (c *Call) retry(ctx context.Context, s *api.Call) {
 				refusal = cmp.Or(c.claimScriptReply(ctx), c.restartScript())
 			}
 		case code == api.CodeOverload && refusedInLog(&s.Result) && c.IsScripted(): // a full entry
-			if time.Since(c.arrived) <= maxScriptWait {
+			if c.scriptWaitLeft() >= 0 {
 				refusal = c.restartScript()
 			}
 		default:
@@ -97,7 +97,7 @@ func (c *Call) nodeCall() *api.Call {
 		return s
 	}
 	c.submitted = true
-	s.Request = c.request()
+	s.Request, s.LateResult = c.request(), c.LateResult
 	if op.ReturnsValues && !c.ShortReply && c.gateway.hasVersion(api.MaxReplySince) {
 		s.Request.MaxReply = api.SmallReply
 	}

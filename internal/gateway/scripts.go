@@ -15,7 +15,8 @@ import (
 // script in the log at a time, so other requests never wait behind more than a few.
 
 const (
-	// maxScriptWait is how long a script waits for its turn, or for an entry with steps left.
+	// maxScriptWait is how long a script waits for its turn, or for an entry with steps left,
+	// unless its timeout is longer.
 	maxScriptWait = 5 * time.Second
 	// A turn that took longer than shortTurn is followed by a pause of the same length, up to
 	// maxTurnPause. That leaves time for other requests, and for slower nodes to catch up.
@@ -26,6 +27,10 @@ const (
 func (c *Call) IsScripted() bool {
 	return c.Operation.Scripted ||
 		slices.ContainsFunc(c.Parts, func(part *operation.Description) bool { return part.Scripted })
+}
+
+func (c *Call) scriptWaitLeft() time.Duration {
+	return max(maxScriptWait, c.timeout) - time.Since(c.arrived)
 }
 
 // restartScript gives a script that has waited a new timeout, unless its client has given up.
@@ -45,7 +50,7 @@ func (c *Call) awaitScriptTurn(ctx context.Context) bool {
 		return true
 	case <-c.cancellation(ctx).Done():
 	case <-c.gateway.draining.Done():
-	case <-time.After(maxScriptWait - time.Since(c.arrived)):
+	case <-time.After(c.scriptWaitLeft()):
 	}
 	return false
 }

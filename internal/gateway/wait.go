@@ -71,7 +71,9 @@ func (c *Call) waitForValue(ctx context.Context) {
 	for {
 		c.claim().Release()
 		s = c.nodeCall()
-		s.Wait = c.onNames(until)
+		if s.Wait = c.onNames(until); c.OnWake != nil {
+			s.Wait.Admit = func(operation.Ask) api.Code { return c.OnWake() }
+		}
 		c.gateway.node.Submit(ctx, s)
 		if c.deadline = time.Now().Add(c.timeout); s.Result.Code != api.CodeLargeReply {
 			break
@@ -127,6 +129,7 @@ func (c *Call) onNames(until time.Time) *api.Wait {
 	return &api.Wait{
 		Names: queues, Class: c.Operation.WaitClass, AtMostMs: milliseconds(time.Until(until)),
 		TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
+		CutOffMs: milliseconds(c.OutlastsOutage), GraceMs: milliseconds(c.WithdrawAfter),
 	}
 }
 

@@ -149,6 +149,7 @@ func (n *member) carryOut(fx *host.Effects, out outbox) {
 	n.shipper.push(fx)
 	n.administer(fx)
 	n.pending.answer(fx.Answers, fx.ReadAnswers)
+	n.pending.deliverLate(fx.LateResults)
 }
 
 // outbox groups messages by receiver, so that a burst is one packet a peer. It keeps its memory.

@@ -32,9 +32,10 @@ type pending struct {
 
 	mu       sync.Mutex
 	open     tickets
-	finished *submission // the submissions that unlock will wake
-	timer    *time.Timer // runs expireReads
-	expireAt uint64      // when the timer fires, in ms on the node's clock; 0 if it is stopped
+	followed map[uint64]func(api.Result) // api.Call.LateResult, by the serial of its write
+	finished *submission                 // the submissions that unlock will wake
+	timer    *time.Timer                 // runs expireReads
+	expireAt uint64                      // when the timer fires, in ms on the node's clock; 0 if it is stopped
 }
 
 // add assigns a ticket to s, and adds its call to e, the next input of the node's event loop.
@@ -86,6 +87,9 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 	for i := range writes {
 		if s := p.open.find(writes[i].Ticket); s != nil {
 			s.call.Result = writes[i].Result
+			if s.call.Result.Outcome == api.Unknown && s.call.LateResult != nil {
+				p.follow(s.call)
+			}
 			p.finish(s)
 		}
 	}
@@ -93,6 +97,18 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 		if s := p.open.find(reads[i].Ticket); s != nil {
 			s.call.ReadResult = reads[i].Result
 			p.finish(s)
+		}
+	}
+}
+
+// deliverLate passes results to the calls that have ended without them. Call it after answer.
+func (p *pending) deliverLate(results []api.Result) {
+	for _, r := range results {
+		p.mu.Lock()
+		deliver := p.followed[r.Serial]
+		delete(p.followed, r.Serial)
+		if p.mu.Unlock(); deliver != nil {
+			deliver(r)
 		}
 	}
 }
@@ -163,6 +179,13 @@ func (p *pending) expireBy(deadline, now uint64) {
 	} else {
 		p.timer.Reset(after)
 	}
+}
+
+func (p *pending) follow(c *api.Call) {
+	if p.followed == nil {
+		p.followed = map[uint64]func(api.Result){}
+	}
+	p.followed[c.Result.Serial] = c.LateResult
 }
 
 func (p *pending) refuse(s *submission, code api.Code) {

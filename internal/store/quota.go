@@ -10,11 +10,11 @@ import (
 )
 
 // neverAdds reports whether the quota need not judge a command (keyspace/quota.go). These are the
-// most frequent commands of a worker, and are spared the checkpoint.
+// most frequent commands of a worker, and are spared the checkpoint. A return only undoes pops.
 func neverAdds(a operation.Argument) bool {
 	switch a.(type) {
 	case *native.Pop, *redis.PopAny, *native.Ack, *native.Cancel, *redis.DeleteMembers,
-		*redis.PopMembers:
+		*redis.PopMembers, *redis.Return:
 		return true
 	}
 	return false

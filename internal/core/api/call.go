@@ -11,6 +11,10 @@ type Call struct {
 	TimeoutMs uint64 // counted from submission; a blocking call uses Wait.TimeoutMs instead
 	Wait      *Wait  // nil if the call does not block
 
+	// LateResult, if not nil, receives the result of a write that has ended with an unknown outcome,
+	// once the node has it. It runs in the node's event loop, and must not block.
+	LateResult func(Result)
+
 	// Set by the node.
 	Result     Result     // the result of a write
 	ID         RequestID  // the ID assigned to a write; zero if it was refused before it got one

@@ -36,10 +36,14 @@ type Wait struct {
 	// already on its way to the log. Otherwise the node waits for the write's result, because a
 	// client that has only half-closed its connection still wants the reply.
 	AbortOnCancel bool
+	// GraceMs, if not 0, implies AbortOnCancel once the write has slept, or is older than this.
+	GraceMs uint64
 
 	// EndIfCutOff refuses the request with CodeNoLeader if it sleeps at a node that has been out of
 	// date for some seconds. Nothing can wake it there, so its client should try another node.
 	EndIfCutOff bool
+	// CutOffMs is the least time out of date before EndIfCutOff takes effect.
+	CutOffMs uint64
 
 	// Admit, if not nil, runs each time a write that had to wait is about to be sent to the log. It
 	// returns the code with which to refuse the write, or "" to let it proceed.

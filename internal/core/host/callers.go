@@ -214,10 +214,10 @@ func (h *Host) cancel(t replica.Ticket) {
 	w.cancelled = true
 	switch {
 	case w.step == proposed:
-		if w.Wait != nil && w.Wait.AbortOnCancel {
+		if w.Wait != nil && w.Wait.AbortOnCancel || w.abandoned(h.now) {
 			h.replica.Leave(ownRead | t)
 		}
-	case w.step == sleeping || w.read != nil || w.strict():
+	case w.step == sleeping || w.read != nil || w.strict() || w.abandoned(h.now):
 		if w.step == querying {
 			h.replica.Leave(ownRead | t) // so that the read no longer counts toward MaxInflightBytes
 		}

@@ -15,6 +15,7 @@ type Effects struct {
 	Queries     []Query    // hand to the applier behind everything of Apply so far, in order
 	Answers     []Answer   // to callers
 	ReadAnswers []ReadAnswer
+	LateResults []api.Result // of requests whose Answer, here or earlier, had an unknown outcome
 }
 
 // Outgoing is a peer message and its receiver.
@@ -86,7 +87,7 @@ func (r *Replica) Ready() (Effects, bool) {
 
 // any says whether there is anything beside the engine's part.
 func (e *Effects) any() bool {
-	return len(e.Forward)+len(e.Queries)+len(e.Answers)+len(e.ReadAnswers) > 0
+	return len(e.Forward)+len(e.Queries)+len(e.Answers)+len(e.ReadAnswers)+len(e.LateResults) > 0
 }
 
 // onApply notes what is handed out to be applied.

@@ -326,6 +326,7 @@ func (r *Replica) finish(results []api.Result) {
 		assert(results[i].Serial == w.serial, "a result of another request")
 		if w.orphan {
 			o.orphans = append(o.orphans, w.serial)
+			r.out.LateResults = append(r.out.LateResults, results[i])
 		}
 		result := results[i]
 		if b.givenUp != "" && (result.Code == api.CodeBadCommand || result.Code == api.CodeFenced) {

@@ -21,6 +21,7 @@ type Sample struct {
 	// Counted since the node started.
 	LeaderChanges, Repairs, PlainRequests uint64
 	AuthFailures                          map[string]map[string]uint64 // by protocol and reason
+	Undelivered                           map[string]uint64            // popped items, by outcome
 
 	BacksUp    bool      // the node backs up continuously
 	LastBackup time.Time // zero before the first success
@@ -51,6 +52,10 @@ func (sample sampler) Collect(metrics chan<- prometheus.Metric) {
 			out.counter("auth_failures_total", "Requests and connections refused for their token or TLS.",
 				count, "protocol", protocol, "reason", reason)
 		}
+	}
+	for outcome, count := range s.Undelivered {
+		out.counter("undelivered_items_total", "Items that a Redis pop took, and no client received.",
+			count, "outcome", outcome)
 	}
 	if s.BacksUp {
 		out.gauge("backup_last_success_timestamp_seconds",

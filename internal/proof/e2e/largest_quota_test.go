@@ -94,7 +94,8 @@ func TestLargestAtTheQuota(t *testing.T) {
 		"trim": "LTRIM jobs 1 -1", "remove": "LREM jobs 1 j", "setItem": "LSET jobs 0 new",
 		"insert": "LINSERT jobs BEFORE j new", "delete": "DEL new new", "expire": "EXPIRE key 2000",
 		"rename": "RENAME key new", "flushAll": "PING", "deleteObject": "DEL new",
-		"exec": "PING", "flush": "PING", // each is a transaction; a flush would end the test
+		"return": "PING",                  // only a node sends it
+		"exec":   "PING", "flush": "PING", // each is a transaction; a flush would end the test
 	}
 	for _, o := range redis.Operations.All {
 		if command, found := overRESP[o.Name]; found && !o.Read {

@@ -59,7 +59,7 @@ func TestLargestFitsAnIdleNode(t *testing.T) {
 			if got = fmt.Sprint(len(reply.Elements), " elements"); len(reply.Elements) == 0 {
 				got = fmt.Sprint(reply, err)
 			}
-			if conn.Close(); reply.ErrorCode() != "CLUSTERDOWN" {
+			if conn.Close(); reply.ErrorCode() != "CLUSTERDOWN" && err != io.EOF {
 				break
 			}
 			c.t.Logf("%s: %s", r.name, got)

@@ -22,7 +22,7 @@ type RedisDrawer struct {
 func oneOf[T any](d *RedisDrawer, all ...T) T { return all[d.Below(len(all))] }
 
 // Draw returns an encoded query, or an encoded command. Every declared operation can be drawn,
-// except for the commands with a handler, which are compared with redis-server instead.
+// except for returns, which no client sends, and handlers, which are compared with redis-server.
 func (d *RedisDrawer) Draw(read bool) []byte {
 	for {
 		if o := d.operation(); o.Read == read {
@@ -34,7 +34,7 @@ func (d *RedisDrawer) Draw(read bool) []byte {
 // operation draws an operation. Pushes are frequent, so that there are lists, and flushes are rare.
 func (d *RedisDrawer) operation() *execution.Operation {
 	o := oneOf(d, redis.Operations.All...)
-	for o.MinVersion > max(d.Version, api.RedisSince) || hasHandler(o) {
+	for o.MinVersion > max(d.Version, api.RedisSince) || !isModelled(o) {
 		o = oneOf(d, redis.Operations.All...)
 	}
 	if d.Below(5) == 0 || o.Role == operation.Admin && d.Below(4) > 0 {
@@ -46,7 +46,9 @@ func (d *RedisDrawer) operation() *execution.Operation {
 	return o
 }
 
-func hasHandler(o *execution.Operation) bool { return o.Name == "words" || o.Name == "readWords" }
+func isModelled(o *execution.Operation) bool {
+	return o.Name != "words" && o.Name != "readWords" && o.Name != "return"
+}
 
 func (d *RedisDrawer) encode(o *execution.Operation) []byte {
 	return redis.EncodeIn(nil, d.database(), d.argument(o.Value(o.New())))

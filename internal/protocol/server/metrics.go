@@ -12,12 +12,16 @@ import (
 func (s *Server) sample() metrics.Sample {
 	status, _ := s.gateway.FullStatus()
 	lastBackup, backsUp := s.LastBackup()
-	return metrics.Sample{
+	sample := metrics.Sample{
 		Status: status, DiskFreeBytes: s.node.DiskFree(), Connections: s.conns.Usage().Open,
 		LeaderChanges: s.node.LeaderChanges(), Repairs: s.Repairs(), PlainRequests: s.PlainRequests(),
 		BacksUp: backsUp, LastBackup: lastBackup, CertificateExpiry: s.CertificateExpiry(),
 		AuthFailures: s.authFailures(),
 	}
+	if s.resp != nil {
+		sample.Undelivered = s.resp.Undelivered()
+	}
+	return sample
 }
 
 // authFailures returns the value of metrics.Sample.AuthFailures.

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"net"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
 )
@@ -13,10 +14,14 @@ import (
 type Protocol interface {
 	// Serve accepts connections until the listener fails. It returns nil after Shutdown.
 	Serve(net.Listener) error
+	// Stop moves the clients away before a planned stop, while the node still serves requests.
+	Stop(ctx context.Context)
 	// Shutdown closes the listener and the connections. It waits for replies until ctx ends.
 	Shutdown(ctx context.Context)
 	// AuthFailures returns the counts of the callers that the port has turned away.
 	AuthFailures() *gateway.AuthFailures
+	// Undelivered returns the value of metrics.Sample.Undelivered.
+	Undelivered() map[string]uint64
 }
 
 // Port is what a Protocol needs of its node.
@@ -26,12 +31,13 @@ type Port struct {
 	TLS     *tls.Config // nil: the port has no TLS
 	// Plain is not nil under Config.AllowPlain. It counts a request that only that has let in.
 	Plain     func()
-	HasTokens bool // the node has a tokens file
+	HasTokens bool          // the node has a tokens file
+	Wait      time.Duration // Config.RESPWait
 }
 
 // serveRESP starts the server of the Redis protocol. If its listener fails, failed gets the error.
 func (s *Server) serveRESP(c *Config, failed chan<- error) {
-	port := Port{Gateway: s.gateway, Log: s.log, HasTokens: c.Tokens != ""}
+	port := Port{Gateway: s.gateway, Log: s.log, HasTokens: c.Tokens != "", Wait: c.RESPWait}
 	if s.keyring != nil {
 		port.TLS = s.keyring.HTTPServer()
 	}

@@ -70,6 +70,8 @@ type Config struct {
 	// port has the TLS and the tokens of the HTTP port. The server closes the listener.
 	RESP    net.Listener
 	NewRESP func(Port) Protocol
+	// RESPWait, if not 0, is how long its commands wait in an outage, in place of an error.
+	RESPWait time.Duration
 }
 
 // Routes registers custom HTTP routes, such as those of the built-in store. A service's operations
@@ -341,6 +343,9 @@ var ErrCutOff = errors.New("requests in flight were aborted at the shutdown time
 func (s *Server) Close(ctx context.Context) (err error) {
 	s.end.Do(func() {
 		defer close(s.done)
+		if s.resp != nil {
+			s.resp.Stop(ctx)
+		}
 		s.gateway.Drain()
 		// Close the node first, which completes or aborts every request in flight. The HTTP server's
 		// shutdown then has no blocked handlers to wait for.

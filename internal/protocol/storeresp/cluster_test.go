@@ -36,6 +36,7 @@ type cluster struct {
 
 func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster {
 	c, dir, members := &cluster{t: t}, t.TempDir(), map[uint64]string{}
+	version := uint64(api.ClusterVersion)
 	free, err := ports.Free(size)
 	c.must(err)
 	for i, port := range free {
@@ -56,6 +57,9 @@ func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster 
 		if change != nil {
 			change(&config)
 		}
+		if config.Node.HoldUpgrades {
+			version = api.PreviousVersion
+		}
 		s, err := server.Start(config)
 		c.must(err)
 		t.Cleanup(func() { s.Close(context.Background()) })
@@ -63,7 +67,7 @@ func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster 
 	}
 	for _, s := range c.nodes {
 		c.await("the cluster version", func() bool {
-			return statusOf(s).ClusterVersion == api.ClusterVersion
+			return statusOf(s).ClusterVersion == version
 		})
 	}
 	return c

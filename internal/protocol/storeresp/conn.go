@@ -19,10 +19,6 @@ import (
 )
 
 const (
-	// requestTimeout is shorter than the timeouts after which clients resend a command, the shortest
-	// of which is 3 s. So they get UNKNOWN first.
-	requestTimeout = 2500 * time.Millisecond
-
 	// readStepTimeout is added for each step of a read, so that a huge MGET can finish on a slow
 	// machine. A read that its client resends does no harm.
 	readStepTimeout = 50 * time.Microsecond
@@ -50,10 +46,14 @@ type conn struct {
 	began  time.Time
 	shown  atomic.Pointer[clientInfo]
 
+	received atomic.Int64 // commands
+	done     atomic.Bool  // it has written its last reply
+
 	socket *socket
 	stream io.ReadWriter // socket, or TLS over it
 	in     resp.Reader
 	out    resp.Writer
+	outbox outbox // the sink of out
 
 	claim    budget.Claim  // for a large command and its reply, from the byte budget
 	kept     budget.Claim  // for a transaction or a blocked command; see Server.kept
@@ -74,7 +74,9 @@ type conn struct {
 	call     *gateway.Call // reused
 	format   formatter     // reused
 	refusals
-	closing bool // close once the replies have been sent
+	departure departure
+	inOnce    bool // the current command is ONCE
+	closing   bool // close once the replies have been sent
 
 	subscribed    subscriptions
 	askedSentinel atomic.Bool
@@ -98,7 +100,7 @@ func (c *conn) serve() {
 	if err != nil {
 		return
 	}
-	c.out.Sink = c.stream
+	c.outbox.stream, c.out.Sink = c.stream, &c.outbox
 	c.authenticate("")
 	if e := c.socket.CheckLimit(); e != nil {
 		refusal = "ERR max number of clients reached. " + e.Detail
@@ -126,7 +128,7 @@ func (c *conn) serve() {
 		case err == errQuiet:
 			c.shrink()
 			c.shrunk = true
-		case err == errStuck:
+		case err == errStuck, c.socket.interrupted.Load():
 			c.closing = true
 		default:
 			return
@@ -147,13 +149,14 @@ func (c *conn) endWith(text string) {
 // closes it too. A close with unread input is a reset, which can destroy replies.
 func (c *conn) hangUp() {
 	c.endSubscriptions()
-	if c.out.Flush() != nil {
+	if c.flush() != nil {
 		return
 	}
+	c.done.Store(true)
 	c.endTransaction()
 	c.shrink()
 	c.endTLS()
-	if c.principal.Role == 0 || c.server.Gateway.IsDraining() {
+	if c.principal.Role == 0 || c.server.stopping.Load() || c.socket.interrupted.Load() {
 		sockets.Linger(c.socket.Conn)
 	} else if c.socket.CloseWrite() == nil {
 		c.socket.SetReadDeadline(time.Now().Add(drainTimeout))
@@ -169,6 +172,7 @@ func (c *conn) close() {
 	if c.call != nil && c.call.Operation != nil {
 		c.call.Finish()
 	}
+	c.server.returns.add(c.outbox.takeUnwritten())
 	c.endSubscriptions()
 	c.claim.Release()
 	c.kept.Release()
@@ -218,13 +222,14 @@ func (c *conn) handshake() (refusal string, err error) {
 // Read is the source of c.in, which has parsed all commands that have arrived. So Read first
 // executes them, and sends their replies.
 func (c *conn) Read(p []byte) (int, error) {
-	c.flushPipeline()
-	if c.refusal != nil {
+	if c.flushPipeline(); c.closing {
+		return 0, errStuck
+	} else if c.refusal != nil {
 		if n, err := c.readRefused(p); n > 0 || err != nil {
 			return n, err
 		}
 	}
-	if err := c.out.Flush(); err != nil {
+	if err := c.flush(); err != nil {
 		return 0, err
 	}
 	c.holdBuffers()
@@ -266,6 +271,7 @@ func (c *conn) readUntil(p []byte, deadline time.Time) (int, error) {
 // handle plans a command, and queues or executes it.
 func (c *conn) handle(arguments [][]byte) {
 	c.server.commands.Add(1)
+	c.received.Add(1)
 	c.followTokens()
 	if c.server.Plain != nil && (c.plain || c.server.HasTokens && c.principal.Name == "") {
 		c.server.Plain()
@@ -292,9 +298,11 @@ func (c *conn) handle(arguments [][]byte) {
 		c.enqueue(cmd, arguments)
 	default:
 		c.flushPipeline()
+		c.inOnce = cmd.Name == "once"
 		if err := runners[cmd](c, arguments); err != nil {
 			c.writeError(err)
 		}
+		c.inOnce = false
 	}
 }
 
@@ -347,12 +355,11 @@ func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
 		p.discard()
 		into.addError(err)
 		err = nil
+	} else if p.Blocks && !c.multi.open {
+		c.runBlocking(p, err)
+		return
 	} else if err != nil {
 		p.discard()
-	} else if p.Blocks && !c.multi.open {
-		if err := c.runBlocking(p); err != nil {
-			c.writeError(err)
-		}
 	} else {
 		p.commit()
 	}

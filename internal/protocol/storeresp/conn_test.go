@@ -80,24 +80,23 @@ func TestOutcomesWithoutAMajority(t *testing.T) {
 			s.Close(context.Background())
 		}
 	}
-	blocked.send("BLPOP q 0.01")
+	blocked.send("BRPOPLPUSH q r 0.01")
 	before := statusOf(c.nodes[leader]).LastIndex
 	reply := r.do("INCR", "n")
 	inLog := statusOf(c.nodes[leader]).LastIndex > before
 	if code := reply.ErrorCode(); code != "UNKNOWN" && (inLog || code != "CLUSTERDOWN") {
 		t.Errorf("a write that is in the log (%v) gets %s", inLog, reply)
 	}
-	blocked.expect("a wait", "-CLUSTERDOWN …")
+	blocked.expectClosed()
 	r.run("GET n; PING; SET k 1", "-CLUSTERDOWN …Nothing was applied.; +PONG; -CLUSTERDOWN …")
 }
 
-func TestStoppingNodeAnswersBlockedClients(t *testing.T) {
+func TestStoppingNodeClosesBlockedClients(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	blocked := c.connect(0)
 	blocked.send("BLPOP q 0; INCR n")
 	c.connect(0).awaitBlocked(1)
 	c.nodes[0].Close(context.Background())
-	blocked.expect("at the stop", "-TRYAGAIN …; -TRYAGAIN …")
 	blocked.expectClosed()
 }
 

@@ -70,7 +70,7 @@ func (c *conn) requireDatabases() *gateway.Error {
 	}
 	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
 	defer call.Finish()
-	call.SetTimeout(requestTimeout)
+	call.SetAnyTimeout(c.defaultPolicy().timeout)
 	call.Operation = &anyCommand
 	e := call.Precheck(context.Background()) // it waits for a cluster that is just forming
 	if e == nil {

@@ -20,12 +20,16 @@
 // if its first reply is one of them. So these errors mean that nothing was applied, and all that
 // has arrived behind a refused command is refused too. A write whose outcome is unknown gets
 // UNKNOWN, before the clients' own timeouts. A connection that has been refused for a second, or
-// was blocked at a node that is cut off, is ended, so that its client connects again.
+// was blocked at a node that is cut off, is ended, so that its client connects again. Pops, blocking
+// commands, a planned stop and --resp-wait close the connection in place of such an error:
+// outage.go has the table.
 //
 // # How to read it
 //
 //	server, socket, conn       accepting; bytes, with read-ahead; the loop over commands
 //	memory, refusal            what a connection may hold; its state after a refusal
+//	outage, call, stop         when a request waits, fails or is closed; carrying that out; a stop
+//	leaving, outbox, returns   whether a client has left; its unwritten items; putting them back
 //	commands, plan             the connection's own commands; adding a command to a batch
 //	batch, execute, format     collecting plans; running them; passing on their replies
 //	multi, session, info       transactions; the connection's own commands; those about the node

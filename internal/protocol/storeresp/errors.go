@@ -66,6 +66,15 @@ func stopsPipeline(e *gateway.Error) bool {
 	return false
 }
 
+const adviceInPipeline = "It may take effect, but a popped item is put back. Read the data to " +
+	"find out, or use ONCE for a write that is safe to resend."
+
+// unknownInPipeline returns UNKNOWN without a request ID. The ID of a pipeline's request says
+// nothing of one command, because the request may end before it.
+func unknownInPipeline(detail string) *gateway.Error {
+	return gateway.NewError(api.CodeOutcomeUnknown, detail).Advise(adviceInPipeline)
+}
+
 var inRedisTerms = strings.NewReplacer("Idempotency-Key", "ONCE key")
 
 // formatError returns an error as the client gets it.
@@ -78,6 +87,8 @@ func formatError(err error) string {
 	switch {
 	case e.Outcome == gateway.Unknown && e.RetrySafe:
 		advice = " Send it again with the same ONCE key."
+	case e.Next == adviceInPipeline:
+		advice = " " + e.Next
 	case e.Outcome == gateway.Unknown:
 		advice = " It may take effect: `drystone request ID --fence` gives its outcome."
 	case e.Code == api.CodeKeyReused:

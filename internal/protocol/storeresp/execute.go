@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -103,17 +104,30 @@ func (c *conn) runAlone(p *plan, key string) error {
 		defer c.keep(0)
 	}
 	wait := time.Duration(p.WaitMs) * time.Millisecond
-	_, e := c.execute(&request{span: own.all(), key: key, wait: wait})
-	// As in Redis, a wait that the client ends by a half-close gets no reply. BullMQ stops its workers
-	// that way, and would report the error.
-	if e == nil || c.closing && e.Code == api.CodeExpired && !c.server.Gateway.IsDraining() {
-		return nil
+	if _, e := c.execute(&request{span: own.all(), key: key, wait: wait}); e != nil {
+		return e
 	}
-	return e
+	return nil
 }
 
-// runBlocking is runAlone for a command that may block, followed by its redis.Plan.Sequel.
-func (c *conn) runBlocking(p *plan) error {
+// runBlocking answers a command that may block. err is that of its plan.
+func (c *conn) runBlocking(p *plan, err error) {
+	if err == nil {
+		err = c.runWithSequel(p)
+	} else {
+		p.discard()
+		c.flushPipeline()
+	}
+	if e, ok := err.(*gateway.Error); ok { // it may have failed before it blocked
+		err = c.replyTo(policy{blocks: true}, e)
+	}
+	if err != nil {
+		c.writeError(err)
+	}
+}
+
+// runWithSequel is runAlone, followed by the command's redis.Plan.Sequel.
+func (c *conn) runWithSequel(p *plan) error {
 	first := *p
 	if err := c.runAlone(p, ""); err != nil || first.Sequel == nil || c.closing {
 		return err
@@ -137,15 +151,25 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	if first == end && len(r.watched) == 0 {
 		return f.write(r, 0), nil
 	}
-	if c.refusal != nil {
-		return 0, c.refusal
+	p := c.policyOf(r)
+	if c.outbox.muted || p.follows && c.out.Err() != nil {
+		return 0, errHangUp
+	} else if c.refusal != nil {
+		return 0, c.replyTo(p, c.refusal)
 	}
-	call := c.newCall(r)
+	call := c.newCall(r, p.timeout)
 	defer c.finish(call, r)
 	if call.IsScripted() {
 		call.Abandoned = c.hasAbandoned
 	}
-	if e := c.do(call); e != nil {
+	switch e := c.do(call, p); {
+	case e == nil:
+	case e.Outcome != gateway.Unknown:
+		return 0, e
+	case p.follows || call.Parts != nil && !r.atomic:
+		return 0, unknownInPipeline(e.Detail)
+	default:
+		e.Detail = "request " + call.ID() + " " + e.Detail
 		return 0, e
 	}
 	f.logTime, c.failingSince = call.Result.LogTime, time.Time{}
@@ -154,7 +178,11 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 		if r.split = call.IsScripted() && !r.atomic && r.to > r.from+1; r.split {
 			return 0, nil
 		}
-		return f.writeFrom(view, r)
+		done, e := f.writeFrom(view, r, p.timeout)
+		if e != nil {
+			e = c.replyTo(p, e)
+		}
+		return done, e
 	}
 	switch {
 	case call.Result.Queried && !call.Operation.Read: // its wait has ended
@@ -180,14 +208,14 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 var timedOut = execution.EncodeReply(nil, execution.Reply{Code: execution.NoSuchStack})
 
 // newCall returns the call of a request. A single step is sent as it is, and others in an Exec.
-func (c *conn) newCall(r *request) *gateway.Call {
+func (c *conn) newCall(r *request, timeout time.Duration) *gateway.Call {
 	if c.call == nil {
 		c.call = new(gateway.Call)
 	}
 	call := c.call
 	caller := gateway.Caller{Principal: c.principal, Conn: c.socket.Conn}
 	c.server.Gateway.InitCall(call, caller, time.Now())
-	call.SetTimeout(requestTimeout)
+	call.SetAnyTimeout(timeout)
 	if r.key != "" {
 		call.SetIdempotencyKey(r.key) // it fails only in a session
 	}
@@ -202,8 +230,7 @@ func (c *conn) newCall(r *request) *gateway.Call {
 	o := execOperation
 	if !writes {
 		o = readExecOperation
-		more := time.Duration(len(steps)) * readStepTimeout
-		call.SetTimeout(min(requestTimeout+more, gateway.MaxTimeout))
+		call.SetAnyTimeout(timeout + min(time.Duration(len(steps))*readStepTimeout, gateway.MaxTimeout))
 	}
 	call.Operation, call.Parts = &o.Description, parts
 	if writes && r.atomic && returnsValues {
@@ -211,45 +238,6 @@ func (c *conn) newCall(r *request) *gateway.Call {
 	}
 	call.Encoded = o.Encode(make([]byte, 0, len(r.encoded)+4*len(steps)+16), &exec)
 	return call
-}
-
-// do passes a call to the gateway. A blocking one ends when the client leaves.
-func (c *conn) do(call *gateway.Call) *gateway.Error {
-	ctx, stopDelivery := context.Background(), func() {}
-	if call.Wait > 0 {
-		c.out.Flush() // an error also ends the connection's reads
-		if c.holdBuffers(); c.socket.IsCharged() {
-			c.shrink()
-		}
-		c.socket.SetUploading(false)
-		var leave context.CancelCauseFunc
-		ctx, leave = context.WithCancelCause(ctx)
-		defer leave(nil)
-		defer c.socket.readAhead(leave)()
-		c.setBlocked(true)
-		defer c.setBlocked(false)
-		if c.subscribed.feed != nil {
-			stopDelivery = c.deliverWhileBlocked(leave)
-		}
-	}
-	// A client that times out resends its command, which is harmless only for a read.
-	call.WaitsItsTurn = call.Operation.Read
-	e := call.Do(ctx)
-	stopDelivery()
-	// A worker would block at this node again, while its jobs pile up at the others.
-	c.stuck = c.stuck || e != nil && call.Wait > 0 && e.Code == api.CodeNoLeader
-	if e != nil && stopsPipeline(e) && c.server.failOver() {
-		c.stuck = true
-	}
-	if e != nil && e.Outcome == gateway.Unknown {
-		e.Detail = "request " + call.ID() + " " + e.Detail
-	}
-	if e != nil && e.Outcome != gateway.Unknown && context.Cause(ctx) == errBacklog {
-		e = gateway.NewError(api.CodeOverload, "More than 32 KiB of commands have waited behind this "+
-			"blocking command for 10 s. Send blocking commands on a connection of their own.")
-	}
-	c.closing = c.closing || e != nil && ctx.Err() != nil // the commands behind it are dropped
-	return e
 }
 
 // finish releases a call, after its replies have been written.
@@ -260,6 +248,10 @@ func (c *conn) finish(call *gateway.Call, r *request) {
 			call.Parts = call.Parts[:done] // the others are sent again
 		}
 	}
+	if c.format.tracksPops && len(call.Result.Reply) > resp.FreeBytes {
+		c.out.Flush() // the outbox holds the reply, whose claim ends here
+	}
+	c.outbox.release()
 	call.Publish("")
 	call.Finish()
 	if c.format = (formatter{}); call.Reusable() {

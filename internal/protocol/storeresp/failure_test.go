@@ -137,7 +137,6 @@ func TestConnectionsEndAtANodeWithoutAMajority(t *testing.T) {
 	pooled.expect("the first command", "-CLUSTERDOWN …")
 	pooled.run("GET n", "-CLUSTERDOWN …")
 	pooled.expectClosed()
-	worker.expect("a worker", "-CLUSTERDOWN …; -CLUSTERDOWN …")
 	worker.expectClosed()
 }
 

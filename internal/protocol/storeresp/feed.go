@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node/sockets"
@@ -22,11 +21,6 @@ const (
 	feedBufferBytes, feedUnsentBytes = 8 << 10, 32 << 10
 	// busyReadTimeout is how long a connection looks for commands while messages are waiting.
 	busyReadTimeout = 100 * time.Microsecond
-
-	// cutOffMs is how long a node may be out of date before it ends its subscribers, as it ends
-	// blocked commands.
-	cutOffMs    = 3000
-	cutOffEvery = 250 * time.Millisecond
 )
 
 // Why subscriptions end, besides the causes of package pubsub.
@@ -178,24 +172,4 @@ func (s *Server) listenTo(m statemachine.Machine) {
 		s.hub.Skipped() // it may replace another one
 		machine.Listen(s.hub)
 	}
-}
-
-// endSubscribersIfCutOff runs until done is closed. A node that is cut off gets no messages, and
-// its subscribers could not tell that from silence.
-func (s *Server) endSubscribersIfCutOff(done <-chan struct{}) {
-	for again := time.Tick(cutOffEvery); ; {
-		select {
-		case <-done:
-			return
-		case <-again:
-		}
-		if s.hub.HasSubscribers() && s.isCutOff() {
-			s.hub.EndAll(errCutOff)
-		}
-	}
-}
-
-func (s *Server) isCutOff() bool {
-	status, _ := s.Gateway.LocalStatus()
-	return status.StaleMs > status.SilentMs+cutOffMs || status.Health == api.HealthQuarantined
 }

@@ -22,6 +22,9 @@ type formatter struct {
 	replies   [][]byte // from that step on, encoded; nil with a view
 	reply     execution.Reply
 	view      *redis.View
+
+	tracksPops bool    // the outbox needs the offsets of popped items
+	offsets    []int64 // those of the last reply, in the outbox
 }
 
 // write writes the replies to the commands whose steps are among the first so many, and returns how
@@ -45,12 +48,14 @@ func (f *formatter) write(r *request, steps int) (done int) {
 }
 
 // writeFrom is like write for a read whose replies come from a view.
-func (f *formatter) writeFrom(view *redis.View, r *request) (done int, _ *gateway.Error) {
+func (f *formatter) writeFrom(view *redis.View, r *request, timeout time.Duration) (
+	done int, _ *gateway.Error,
+) {
 	use := gateway.ForLargeReply
 	if f.conn.call.IsScripted() {
 		use = gateway.ForScript
 	}
-	release, e := f.conn.call.HoldFrozen(context.Background(), use, requestTimeout)
+	release, e := f.conn.call.HoldFrozen(context.Background(), use, timeout)
 	if e != nil {
 		return 0, e
 	}
@@ -67,6 +72,9 @@ func (f *formatter) Left() int { return f.end - f.step }
 func (f *formatter) Next() (_ *execution.Reply, elements int) {
 	if f.step++; f.view == nil {
 		f.reply, f.replies = storeapi.MustDecode(f.replies[0]), f.replies[1:]
+		if f.offsets = nil; f.tracksPops && redis.IsPop(f.batch.steps[f.step-1].operation) {
+			f.offsets = f.conn.outbox.addOffsets(f.conn.offset(), len(f.reply.Values))
+		}
 		return &f.reply, len(f.reply.Values)
 	}
 	return &f.reply, f.countElements()
@@ -93,7 +101,10 @@ func (f *formatter) query(each func([]byte) bool) execution.Reply {
 // Each writes the elements of the last reply.
 func (f *formatter) Each(w *resp.Writer, write func(*resp.Writer, []byte)) {
 	if f.view == nil {
-		for _, element := range f.reply.Values {
+		for i, element := range f.reply.Values {
+			if f.offsets != nil {
+				f.offsets[i] = f.conn.offset()
+			}
 			write(w, element)
 		}
 		return

@@ -35,9 +35,6 @@ const (
 
 	// uploadTimeout is how long a large command may take to arrive, while it holds memory.
 	uploadTimeout = 30 * time.Second
-	// A client whose command has waited for longer than stalledClient may have timed out, and resent
-	// the command on another connection.
-	stalledClient = time.Second
 )
 
 var errClientLeft = notSent("the client closed the connection while the command waited for memory.")

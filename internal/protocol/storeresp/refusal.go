@@ -26,14 +26,19 @@ type refusals struct {
 }
 
 // writeError sends an error. If clients retry it, or its outcome is unknown, the commands that have
-// arrived behind it are refused.
+// arrived behind it are refused. In an outage it may close the connection instead.
 func (c *conn) writeError(err error) {
+	e, ok := err.(*gateway.Error)
+	if ok && c.replyTo(c.defaultPolicy(), e) == errHangUp {
+		c.omitReplies()
+		return
+	}
 	c.server.countAuthFailure(err)
 	c.out.Error(formatError(err))
-	switch e, ok := err.(*gateway.Error); {
+	switch {
 	case !ok || !stopsPipeline(e):
 	case e.Outcome == gateway.Unknown:
-		c.refuseRest(notSent("the outcome of an earlier command in its pipeline is unknown."))
+		c.refuseRest(errBehindUnknown)
 	default:
 		c.refuseRest(e)
 	}

@@ -3,7 +3,6 @@ package storeresp
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
@@ -31,11 +30,6 @@ func (c *conn) checkGranted() *gateway.Error {
 		}
 	}
 	return nil
-}
-
-// hasAbandoned implements gateway.Call.Abandoned.
-func (c *conn) hasAbandoned(waited time.Duration) bool {
-	return c.queued+waited > stalledClient && c.socket.hasEnded()
 }
 
 // countScripts returns the number of scripts in this node's state, or 0 if it cannot read that.

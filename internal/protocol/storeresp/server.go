@@ -22,6 +22,14 @@ type Server struct {
 	cursors cursors
 	kept    *budget.Budget // see memory.go
 	hub     *pubsub.Hub
+	returns returns
+	pauses  pauses
+
+	stopping   atomic.Bool     // it gives out no more items
+	parking    context.Context // ends when the connections with such requests must close
+	endParking func()
+	running    context.Context // ends with Shutdown
+	shutDown   func()
 
 	closing   atomic.Bool
 	blocked   atomic.Int64  // connections in a blocking command
@@ -47,17 +55,19 @@ func New(port server.Port) server.Protocol {
 		Port: port, kept: budget.New(shares.RedisState.Of(port.Gateway.MaxInflightBytes())),
 		conns: map[*conn]struct{}{}, hub: pubsub.NewHub(port.Gateway.Budget()),
 	}
+	s.returns.ready = make(chan struct{}, 1)
+	s.parking, s.endParking = context.WithCancel(context.Background())
+	s.running, s.shutDown = context.WithCancel(context.Background())
 	port.Gateway.OnNewMachine(s.listenTo)
 	return s
 }
 
 // Serve accepts connections until l fails, and closes l. l must come from
-// gateway.Connections.Listen. After Shutdown, Serve returns nil.
+// gateway.Connections.Listen. After Stop or Shutdown, Serve returns nil.
 func (s *Server) Serve(l net.Listener) error {
 	defer l.Close()
-	done := make(chan struct{})
-	defer close(done)
-	go s.endSubscribersIfCutOff(done)
+	go s.watchForOutages(s.running.Done())
+	go s.returnItems(s.running)
 	s.mu.Lock()
 	s.listener = l
 	s.mu.Unlock()
@@ -108,11 +118,9 @@ func (s *Server) count() connectionCount {
 // Shutdown closes the listener, and each connection once it has answered the commands that it has
 // read. When ctx ends, it closes the others too.
 func (s *Server) Shutdown(ctx context.Context) {
-	s.mu.Lock()
-	if s.closing.Store(true); s.listener != nil {
-		s.listener.Close()
-	}
-	s.mu.Unlock()
+	s.closeListener()
+	s.endParking()
+	s.shutDown()
 	conns := s.connections()
 	for _, c := range conns {
 		c.socket.interrupt()
@@ -122,7 +130,18 @@ func (s *Server) Shutdown(ctx context.Context) {
 			c.socket.Close()
 		}
 	})()
-	s.open.Wait()
+	if s.open.Wait(); !s.returns.isIdle() {
+		s.Log.Warn("the node stops before it could put back popped items that reached no client",
+			"bytes", s.returns.bytes.Load(), "unresolved_requests", s.returns.following.Load())
+	}
+}
+
+func (s *Server) closeListener() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing.Store(true); s.listener != nil {
+		s.listener.Close()
+	}
 }
 
 // warnEvery is the minimum time between two warnings about clients.

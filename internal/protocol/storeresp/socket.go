@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
+	"github.com/drystone-store/drystone/internal/node/sockets"
 )
 
 const (
@@ -114,7 +115,7 @@ func (s *socket) Write(p []byte) (int, error) {
 }
 
 // readAhead reads on another goroutine until stop is called, or the node's budget allows no more.
-// It calls ended if the connection ends, or with errBacklog.
+// It calls ended if the connection ends or is interrupted, or with errBacklog.
 func (s *socket) readAhead(ended func(cause error)) (stop func()) {
 	if s.readsAhead { // a message is written during a blocking command
 		return func() {}
@@ -140,6 +141,9 @@ func (s *socket) readAhead(ended func(cause error)) (stop func()) {
 				s.ahead = s.ahead[:len(s.ahead)-1]
 			}
 			if errors.Is(err, os.ErrDeadlineExceeded) {
+				if s.interrupted.Load() {
+					ended(errStuck)
+				}
 				return
 			}
 			s.aheadErr = err
@@ -158,16 +162,7 @@ func (s *socket) readAhead(ended func(cause error)) (stop func()) {
 }
 
 // hasEnded reports whether the end of the connection has arrived, behind any bytes.
-func (s *socket) hasEnded() bool {
-	ended := make(chan error, 2)
-	defer s.readAhead(func(cause error) { ended <- cause })()
-	select {
-	case <-ended:
-		return true
-	case <-time.After(pipelineGap):
-		return false
-	}
-}
+func (s *socket) hasEnded() bool { return sockets.InputEnded(s.TCPConn) }
 
 // discard drops all input, until the connection ends or its read deadline passes.
 func (s *socket) discard() {

@@ -119,9 +119,10 @@ func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
 	} else if c.refusal != nil {
 		return nil, c.refusal
 	}
-	call.SetTimeout(requestTimeout)
+	p := c.defaultPolicy()
+	call.SetAnyTimeout(p.timeout)
 	call.Operation, call.Encoded = &subscribeOperation, redis.Operations.Encode(nil, redis.Clock{})
-	e := call.Do(context.Background())
+	e := c.attempt(context.Background(), &call, p)
 	if e == nil { // a node with a full disk reads through the leader, and may lag
 		_, e = call.Status(context.Background(), call.Result.Index)
 	}

@@ -73,7 +73,7 @@ func (d *deletions) write(w *codec.Writer) {
 func (k *Keyspace) readDeletions(r *codec.Reader) {
 	for left, next := r.Uvarint(), uint64(0); left > 0 && r.Err() == nil; left-- {
 		bucket, op := r.Uvarint(), r.Uvarint()
-		if bucket < next || bucket > allNames {
+		if bucket < next || bucket > maxDeletionRow {
 			r.Fail(errContradiction)
 			return
 		}

@@ -138,6 +138,7 @@ func (e *Editor) vacate(name string) {
 	}
 	var o Object
 	if e.stored(name, &o) && e.Expired(o.Expires) {
+		e.NotePurge(name, o.Type)
 		o.in.remove(e, name, Expired)
 	}
 }

@@ -27,6 +27,7 @@ func deleteStack(x *Execution, _ *statemachine.Context, c DeleteStack) Reply {
 	if !found {
 		return Reply{Code: x.Missing(c.Stack, execution.NoSuchStack)}
 	}
+	x.NotePurge(c.Stack, keyspace.Stack)
 	x.DeleteStack(k)
 	return Reply{}
 }

@@ -23,6 +23,7 @@ var families = []family{
 	{pubsubOperations, pubsubCommands},
 	{scriptOperations, scriptCommands},
 	{wordsOperations, nil},
+	{returnOperations, nil},
 	{execOperations, nil},
 	{databaseOperations, nil},
 	{Routed, nil},

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package sockets
+
+import "golang.org/x/sys/unix"
+
+// pollEnded is the event of poll(2) for the end of the input.
+const pollEnded = unix.POLLHUP

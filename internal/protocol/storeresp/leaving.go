@@ -1,0 +1,75 @@
+package storeresp
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// The end of a connection's input does not prove that its client has left: `echo LPOP q | nc` only
+// half-closes, and reads the reply. It has left if its command has also blocked, or has waited for
+// longer than stalledClient.
+
+// stalledClient is the wait after which a client may have timed out, and resent its command on
+// another connection.
+const stalledClient = time.Second
+
+var processStart = time.Now()
+
+// uptime is a monotonic time that fits an atomic.
+func uptime() int64 { return int64(time.Since(processStart)) }
+
+// hasAbandoned reports whether the client has given up on a command that has waited so long here.
+func (c *conn) hasAbandoned(waited time.Duration) bool {
+	return (c.queued+waited > stalledClient || c.server.pauses.recent()) && c.socket.hasEnded()
+}
+
+// departure notices that a client leaves while its request waits. A quick request costs no system
+// call and no allocation.
+type departure struct {
+	left    context.Context
+	timer   *time.Timer
+	waiting atomic.Bool
+}
+
+// watch returns a context that ends if the client leaves before the call of stop.
+func (d *departure) watch(s *socket) context.Context {
+	if d.timer == nil {
+		left, leave := context.WithCancel(context.Background())
+		d.left, d.timer = left, time.AfterFunc(time.Hour, func() {
+			switch {
+			case !d.waiting.Load():
+			case s.hasEnded():
+				leave()
+			default:
+				d.timer.Reset(retryBackoff)
+			}
+		})
+	}
+	d.waiting.Store(true)
+	d.timer.Reset(stalledClient)
+	return d.left
+}
+
+func (d *departure) stop() {
+	d.waiting.Store(false)
+	d.timer.Stop()
+}
+
+// pauses notices that the whole process has not run, as in a suspended virtual machine. Commands
+// have then waited in the kernel, before the node has read them.
+type pauses struct{ lastTick, resumed atomic.Int64 }
+
+// tick must be called several times within stalledClient.
+func (p *pauses) tick() {
+	now := uptime()
+	if last := p.lastTick.Load(); last != 0 && now-last > int64(stalledClient) {
+		p.resumed.Store(now)
+	}
+	p.lastTick.Store(now)
+}
+
+func (p *pauses) recent() bool {
+	since, last, resumed := uptime()-int64(stalledClient), p.lastTick.Load(), p.resumed.Load()
+	return last != 0 && last < since || resumed != 0 && resumed > since
+}

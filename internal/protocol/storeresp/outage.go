@@ -1,0 +1,141 @@
+package storeresp
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// This file decides how long a request waits in an outage, and whether it then gets an error or its
+// connection is closed. Clients resend a command after their own timeout, so a write needs UNKNOWN
+// before that. But an error ends the workers of Celery and RQ, which survive a closed connection.
+//
+//	request                  waits for     if it was not applied   if its outcome is unknown
+//	pops, with reads or not  10 s          close                   close
+//	other blocking commands  2.5 s         close                   UNKNOWN
+//	all others               2.5 s         an error                UNKNOWN
+//	all, with --resp-wait    that long     close                   close
+//	but ONCE                 that long     as without the flag     UNKNOWN
+//
+// A node that stops closes the connection in place of any refusal (stop.go). Whenever a pop outside
+// MULTI and ONCE gets no reply, the node follows it, and puts its items back (returns.go).
+
+const (
+	// requestTimeout is shorter than the timeouts after which clients resend a command, the shortest
+	// of which is 3 s.
+	requestTimeout = 2500 * time.Millisecond
+	popTimeout     = 10 * time.Second
+	// retryBackoff is the pause after a refusal that comes before the timeout.
+	retryBackoff = 100 * time.Millisecond
+
+	// cutOffMs is how long a node may be out of date before it ends its subscribers, as it ends
+	// blocked commands.
+	cutOffMs    = 3000
+	cutOffEvery = 250 * time.Millisecond
+)
+
+// policy is what happens to a request in an outage.
+type policy struct {
+	timeout time.Duration
+	waits   bool // it is retried until its timeout, and then its connection is closed
+	blocks  bool
+	follows bool // it has pops whose items are put back
+	takes   bool // it gives out items, by a pop or a move
+}
+
+// errHangUp stands for no reply: writeError closes the connection.
+var errHangUp = gateway.NewError(api.CodeDraining, "The connection is closed without a reply.")
+
+// errBehindUnknown refuses the rest of a pipeline.
+var errBehindUnknown = notSent("the outcome of an earlier command in its pipeline is unknown.")
+
+// defaultPolicy returns the policy of the current command, if that neither pops nor blocks.
+func (c *conn) defaultPolicy() policy {
+	wait := c.server.Wait
+	return policy{timeout: cmp.Or(wait, requestTimeout), waits: wait > 0 && !c.inOnce}
+}
+
+func (c *conn) policyOf(r *request) policy {
+	p := c.defaultPolicy()
+	if p.blocks = r.wait > 0; r.atomic {
+		return p
+	}
+	first, end := r.stepRange()
+	for _, s := range r.steps[first:end] {
+		pops := redis.IsPop(s.operation)
+		p.follows = p.follows || pops && r.key == ""
+		p.takes = p.takes || pops || s.operation.Waits && !s.operation.Read
+	}
+	// A client resends its whole pipeline, so the steps outside this request count too.
+	isOtherWrite := func(s step) bool { return !s.operation.Read && !redis.IsPop(s.operation) }
+	if p.follows && !p.waits && !slices.ContainsFunc(r.steps, isOtherWrite) {
+		p.timeout, p.waits = popTimeout, true
+	}
+	return p
+}
+
+// retries reports whether a refused request is tried again, if it has time left.
+func (c *conn) retries(p policy, e *gateway.Error) bool {
+	mustMove := e.Code == api.CodeDraining || e.Code == api.CodeQuarantined ||
+		p.blocks && e.Code == api.CodeNoLeader || c.socket.interrupted.Load()
+	return p.waits && !mustMove && e.Outcome == gateway.NotApplied && c.isOutage(e)
+}
+
+// replyTo returns the error that the client gets for a failure, or errHangUp.
+func (c *conn) replyTo(p policy, e *gateway.Error) *gateway.Error {
+	switch {
+	case e == errBehindUnknown && c.server.Wait == 0 && p.blocks:
+		// After a close, the client would resend the earlier command.
+		return unknownInPipeline("An earlier command in this pipeline has an unknown outcome.")
+	case e == errBehindUnknown && c.server.Wait == 0, !c.isOutage(e):
+	case p.waits, e.Outcome != gateway.Unknown && (p.blocks || e.Code == api.CodeDraining):
+		return errHangUp
+	}
+	return e
+}
+
+// isOutage reports whether an error is caused by an outage, a stop or another client's long script,
+// and not by a limit of a node that works.
+func (c *conn) isOutage(e *gateway.Error) bool {
+	switch e.Code {
+	case api.CodeOverload:
+		status, _ := c.server.Gateway.LocalStatus()
+		scripted := c.call != nil && c.call.Operation != nil && c.call.IsScripted()
+		return e == errBehindUnknown || e == errManyReturns || scripted ||
+			status.StaleMs > status.SilentMs
+	case api.CodeNoLeader, api.CodeOutcomeUnknown, api.CodeDraining, api.CodeQuarantined,
+		api.CodeExpired, gateway.CodeBehind:
+		return true
+	}
+	return false
+}
+
+// isCutOff reports whether the node has been out of date for so long that its clients should move.
+func (s *Server) isCutOff() bool {
+	status, _ := s.Gateway.LocalStatus()
+	return status.StaleMs > max(status.SilentMs+cutOffMs, uint64(s.Wait.Milliseconds())) ||
+		status.Health == api.HealthQuarantined
+}
+
+// watchForOutages runs until done is closed. A node that is cut off gets no messages, and its
+// subscribers could not tell that from silence.
+func (s *Server) watchForOutages(done <-chan struct{}) {
+	for again := time.Tick(cutOffEvery); ; {
+		s.pauses.tick()
+		select {
+		case <-done:
+			return
+		case <-again:
+		}
+		if s.hub.HasSubscribers() && s.isCutOff() {
+			s.hub.EndAll(errCutOff)
+		}
+		if s.Wait > 0 { // or each connection of a pool would wait that long in turn
+			s.failOver()
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package storeresp_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/store"
+)
+
+// stallingStore applies no command while its gate is locked, so outcomes stay unknown.
+type stallingStore struct {
+	*store.Store
+	gate    sync.Mutex
+	stalled atomic.Bool // a command waits at the gate
+}
+
+func (s *stallingStore) Apply(ctx *statemachine.Context, command []byte) []byte {
+	s.stalled.Store(true)
+	s.gate.Lock()
+	defer s.gate.Unlock()
+	s.stalled.Store(false)
+	return s.Store.Apply(ctx, command)
+}
+
+func startStalling(t *testing.T, change func(*server.Config)) (*cluster, *stallingStore) {
+	t.Parallel()
+	s := &stallingStore{Store: store.New()}
+	return startCluster(t, 1, func(c *server.Config) {
+		if c.Node.Machine = func() statemachine.Machine { return s }; change != nil {
+			change(c)
+		}
+	}), s
+}
+
+func (s *stallingStore) stall(t *testing.T) (resume func()) {
+	s.gate.Lock()
+	resume = sync.OnceFunc(s.gate.Unlock)
+	t.Cleanup(resume)
+	return resume
+}
+
+func (c client) halfClose() { c.cluster.must(c.Conn.Conn.(*net.TCPConn).CloseWrite()) }
+
+// awaitUndelivered waits until the first node has counted so many items.
+func (c *cluster) awaitUndelivered(outcome string, count int) {
+	c.t.Helper()
+	line := fmt.Sprintf("undelivered_items_total{outcome=%q} %d\n", outcome, count)
+	c.await(line, func() bool {
+		reply, err := http.Get("http://" + c.nodes[0].Address() + "/metrics")
+		c.must(err)
+		defer reply.Body.Close()
+		text, _ := io.ReadAll(reply.Body)
+		return strings.Contains(string(text), line)
+	})
+}
+
+func TestPopsOfAClientThatLeftAreReturned(t *testing.T) {
+	for _, held := range []bool{false, true} {
+		t.Run(fmt.Sprint("held=", held), func(t *testing.T) {
+			c, s := startStalling(t, func(c *server.Config) { c.Node.HoldUpgrades = held })
+			r, left := c.connect(0), c.connect(0)
+			r.run("SELECT 2; RPUSH l a b c d e; SADD s x; ZADD z 1 m 2.5 n", "+OK; :5; :1; :2")
+			left.run("SELECT 2", "+OK")
+			resume := s.stall(t)
+			left.send("LPOP l 2; LPOP l; LMPOP 2 none l RIGHT; SPOP s; ZPOPMAX z 2; PING")
+			c.await("the pops", s.stalled.Load)
+			left.halfClose()
+			left.expectClosed()
+			resume()
+			c.awaitUndelivered("returned", 7)
+			r.run("LRANGE l 0 -1; SMEMBERS s; ZRANGE z 0 -1 WITHSCORES",
+				`["a" "b" "c" "d" "e"]; ["x"]; ["m" "1" "n" "2.5"]`)
+		})
+	}
+}
+
+func TestPopWaitsLongerThanOtherWrites(t *testing.T) {
+	c, s := startStalling(t, nil)
+	worker, single, mixed := c.connect(0), c.connect(0), c.connect(0)
+	worker.run("RPUSH l a b; RPUSH purged a", ":2; :1")
+	resume := s.stall(t)
+	worker.send("LPOP l")
+	c.await("the pop", s.stalled.Load)
+	single.send("INCR n")
+	mixed.run("LPOP l; LPOP purged; DEL purged; BLPOP l 0",
+		"-UNKNOWN The…; -UNKNOWN The…; -UNKNOWN The…; -UNKNOWN An earlier…")
+	single.expect("a single write", "-UNKNOWN request …")
+	resume()
+	worker.expect("the pop", `"a"`)
+	c.awaitUndelivered("returned", 1)
+	c.awaitUndelivered("dropped", 1)
+	worker.run("LRANGE l 0 -1; EXISTS purged", `["b"]; :0`)
+}
+
+func TestHalfClosedClientGetsAReadyItem(t *testing.T) {
+	c := startCluster(t, 1, nil)
+	for pop, want := range map[string]string{"LPOP l": `"a"`, "BLPOP l 0": `["l" "a"]`} {
+		c.await("a pop that takes less than a second", func() bool {
+			r := c.connect(0)
+			r.do("RPUSH", "l", "a")
+			r.send(pop)
+			r.halfClose()
+			reply, _ := r.Receive()
+			return reply.String() == want
+		})
+	}
+}
+
+func TestUnwrittenItemsAreReturned(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	r, slow := c.connect(0), c.connect(0)
+	for i := range 15 {
+		r.do("RPUSH", "l", strings.Repeat(fmt.Sprintf("%x", i), 1<<20))
+	}
+	tcp := slow.Conn.Conn.(*net.TCPConn)
+	c.must(tcp.SetReadBuffer(64 << 10))
+	slow.send("LPOP l 15")
+	_, err := io.ReadFull(tcp, make([]byte, 1<<20+100)) // into the second item
+	c.must(err)
+	tcp.Close()
+	c.await("the return", func() bool { return r.do("LLEN", "l").Text != "0" })
+	items := r.do("LRANGE", "l", "0", "-1").Texts()
+	for i, item := range items {
+		if number := 15 - len(items) + i; number < 2 || item[:1] != fmt.Sprintf("%x", number) {
+			t.Errorf("item %d of %d begins with %s", i, len(items), item[:1])
+		}
+	}
+}
+
+func TestWaitClosesInPlaceOfAnError(t *testing.T) {
+	c, s := startStalling(t, func(c *server.Config) { c.RESPWait = 3 * time.Second })
+	r, once := c.connect(0), c.connect(0)
+	r.run("SET k 1", "+OK")
+	s.stall(t)
+	r.send("PING; INCR n; PING; MULTI")
+	once.run("ONCE key INCR n", "-UNKNOWN request key …")
+	r.expect("the reply before the write", "+PONG")
+	r.expectClosed()
+}
+
+func TestWaitOutlastsAnOutage(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, func(c *server.Config) { c.RESPWait, c.Node.Faults = 2*timeout, true })
+	worker, subscriber, r, left := c.connect(0), c.connect(0), c.connect(0), c.connect(0)
+	subscriber.run("SUBSCRIBE news", "…")
+	worker.send("BRPOP jobs 0")
+	r.awaitBlocked(1)
+	c.http(`POST /v1/faults {"cut":[1]}`, "", "20…")
+	c.await("the loss of the leader", func() bool { return statusOf(c.nodes[0]).LeaderID == 0 })
+	r.send("LPUSH jobs a; PUBLISH news b")
+	left.send("SET withdrawn 1")
+	left.halfClose()
+	left.expectClosed()
+	c.await("a long outage", func() bool { return statusOf(c.nodes[0]).StaleMs > 5000 })
+	c.http("DELETE /v1/faults", "", "20…")
+	r.expect("writes in the outage", ":1; :1")
+	worker.expect("the worker", `["jobs" "a"]`)
+	subscriber.expect("the subscriber", `["message" "news" "b"]`)
+	r.run("EXISTS withdrawn", ":0")
+}
+
+func TestStopGivesNoErrorAndLosesNoItem(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, nil)
+	var status api.Status
+	c.await("a leader", func() bool { status = statusOf(c.nodes[0]); return status.LeaderID != 0 })
+	leader := int(status.LeaderID - 1)
+	var pushed, popped atomic.Int64
+	var clients sync.WaitGroup
+	for _, command := range []string{"LPUSH q a", "LPUSH q a", "BRPOP q 0", "RPOP q", "BRPOP no 0"} {
+		r := c.connect(leader)
+		clients.Go(func() {
+			for {
+				switch reply, err := r.Do(strings.Fields(command)...); {
+				case err != nil:
+					return
+				case reply.Kind == '-':
+					t.Errorf("%s: %s", command, reply)
+				case reply.Kind == ':':
+					pushed.Add(1)
+				case strings.Contains(reply.String(), `"a"`):
+					popped.Add(1)
+				}
+			}
+		})
+	}
+	c.await("some jobs", func() bool { return popped.Load() > 20 })
+	c.must(c.nodes[leader].Close(context.Background()))
+	clients.Wait()
+	c.connect((leader+1)%3).run("LLEN q", fmt.Sprint(":", pushed.Load()-popped.Load()))
+}

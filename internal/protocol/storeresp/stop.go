@@ -1,0 +1,83 @@
+package storeresp
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+)
+
+// A planned stop gives no error. Workers record a job right after its pop, and lose it if that
+// fails. So the node first gives out no more items, and serves all other commands for a while. A
+// pop waits until its connection is closed, because that is where a worker survives it.
+
+const (
+	stopGrace = time.Second
+	// After stopGrace, a connection is closed once it has sent no command for stopQuiet, and at the
+	// latest after maxStopRounds of those.
+	stopQuiet, maxStopRounds = 50 * time.Millisecond, 10
+)
+
+// Stop moves the clients to other nodes while this one still works. It returns when they have their
+// replies, and all undelivered items are back; or after 4 s, or when ctx ends.
+func (s *Server) Stop(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 4*stopGrace)
+	defer cancel()
+	if s.stopping.Store(true); s.count().open > 0 {
+		s.handOver(ctx)
+		for end := time.Now().Add(stopGrace); s.count().open > 0 && time.Now().Before(end); {
+			if !sleep(ctx, stopQuiet) {
+				break
+			}
+		}
+	}
+	s.closeListener()
+	s.endParking()
+	s.interruptWhenQuiet(ctx)
+	for s.isBusy() && sleep(ctx, time.Millisecond) {
+	}
+}
+
+// handOver transfers the leadership, so that the sentinels announce another master.
+func (s *Server) handOver(ctx context.Context) {
+	if status, _ := s.Gateway.LocalStatus(); status.LeaderID != status.NodeID {
+		return
+	}
+	call := s.Gateway.NewCall(gateway.Caller{Principal: gateway.Trusted, InProcess: true})
+	defer call.Finish()
+	call.SetTimeout(stopGrace)
+	call.Operation = &anyCommand
+	call.Administer(ctx, api.AdminRequest{Op: api.AdminTransfer}) // if it fails, the node tries again
+}
+
+func (s *Server) interruptWhenQuiet(ctx context.Context) {
+	received := map[*conn]int64{}
+	for round, left := 0, s.connections(); len(left) > 0; round++ {
+		isLast := round == maxStopRounds || round > 0 && !sleep(ctx, stopQuiet)
+		left = slices.DeleteFunc(left, func(c *conn) bool {
+			before, seen := received[c]
+			if received[c] = c.received.Load(); !isLast && (!seen || before != received[c]) {
+				return false
+			}
+			c.socket.interrupt()
+			return true
+		})
+	}
+}
+
+// isBusy reports whether a connection or a return still needs the node.
+func (s *Server) isBusy() bool {
+	return slices.ContainsFunc(s.connections(), func(c *conn) bool { return !c.done.Load() }) ||
+		!s.returns.isIdle()
+}
+
+// park holds a request that would take an item from a node that stops.
+func (c *conn) park() *gateway.Error {
+	if c.flush(); c.subscribed.feed != nil {
+		defer c.deliverWhileBlocked(func(error) {})()
+	}
+	<-c.server.parking.Done()
+	return errHangUp
+}

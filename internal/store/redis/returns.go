@@ -1,0 +1,152 @@
+package redis
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+const kindReturn execution.Kind = 122
+
+// A return adds only what pops have freed, so it is accepted at the quota and with a full heap.
+var returnOperations = since(api.ReturnsSince,
+	declareWrite(kindReturn, "return", returnPops, frees),
+)
+
+// Return puts back items that reached no client. Only a node sends it. Reply.Size is the number of
+// items that it has dropped, because their name was purged or has another type.
+type Return struct {
+	noFields
+	Pops []Popped // the latest first
+}
+
+// Popped is what one pop has taken.
+type Popped struct {
+	Typed
+	Database uint64
+	End      keyspace.End // of a list
+	Op       uint64       // a purge after this op came after the pop
+	Elements [][]byte     // as in the pop's reply: in a sorted set, members and scores in turn
+}
+
+// Record encodes or decodes the command.
+func (c *Return) Record(r *codec.Record) { codec.List(r, &c.Pops) }
+
+// Record encodes or decodes the pop.
+func (p *Popped) Record(r *codec.Record) {
+	p.Typed.Record(r)
+	r.Uvarint(&p.Database)
+	r.Byte((*byte)(&p.End))
+	r.Uvarint(&p.Op)
+	r.Values(&p.Elements)
+}
+
+// Names returns the names that it touches.
+func (c *Return) Names() (names []string) {
+	for _, p := range c.Pops {
+		names = append(names, p.Name)
+	}
+	return names
+}
+
+// Width returns the number of elements of one item.
+func (p *Popped) Width() int {
+	if p.Type == keyspace.SortedSet {
+		return 2
+	}
+	return 1
+}
+
+// Items returns the number of items.
+func (p *Popped) Items() int { return len(p.Elements) / p.Width() }
+
+// Inverse returns the argument of the ordinary write that puts the items back. A member that exists
+// again keeps its score.
+func (p *Popped) Inverse() any {
+	switch p.Type {
+	case keyspace.Stack:
+		values := slices.Clone(p.Elements)
+		slices.Reverse(values)
+		return native.Push{Stack: p.Name, Values: values, End: p.End}
+	case keyspace.SortedSet:
+		c := AddScored{Name: p.Name, Options: OnlyNew}
+		for e := p.Elements; len(e) > 1 && len(e[1]) == keyspace.ScoreBytes; e = e[2:] {
+			c.Members, c.Scores = append(c.Members, e[0]), c.Scores.With(DecodeScore(e[1]))
+		}
+		return c
+	}
+	return SetMembers{Typed: Typed{p.Name, keyspace.Set}, Elements: p.Elements, IfAbsent: true}
+}
+
+func returnPops(x *Execution, ctx *statemachine.Context, c Return) (r Reply) {
+	anySize := *ctx // the setting may have been lowered since an item was stored
+	anySize.Settings.MaxValueBytes = api.MaxRequestBytes
+	for _, p := range c.Pops {
+		x.Select(int(p.Database % operation.Databases))
+		inverse := p.Inverse()
+		if x.PurgedSince(p.Name, p.Op) ||
+			declared.Of(inverse).DoValue(x, &anySize, inverse).Code != execution.OK {
+			r.Size += uint64(p.Items())
+		}
+	}
+	return r
+}
+
+// IsPop reports whether an operation takes items out of the store, so that only its reply has them.
+func IsPop(o *execution.Operation) bool {
+	kind := execution.KindOf(o)
+	return kind == native.KindPop || kind == KindPopAny || kind == kindPopMembers ||
+		kind == kindPopScored
+}
+
+// PoppedBy returns what the pops in an applied command or pipeline have taken, in order.
+func PoppedBy(command, reply []byte, op uint64) (all []Popped) {
+	steps, replies := [][]byte{command}, [][]byte{reply}
+	if a, _ := StepOf(command).Decode(command); execution.KindOf(StepOf(command)) == KindExec {
+		r, _ := execution.DecodeReply(reply) // this node has encoded both
+		steps, replies = a.(*Exec).Steps, r.Values
+	}
+	// The steps share one op. A purge with that op came after a pop, unless an earlier step may have
+	// made it.
+	written, anyWritten := map[string]bool{}, false
+	for i, reply := range replies {
+		switch o := StepOf(steps[i]); {
+		case IsPop(o):
+			p := poppedByStep(steps[i], reply)
+			if p.Op = op - 1; anyWritten || written[p.Name] {
+				p.Op = op
+			}
+			if len(p.Elements) > 0 {
+				all = append(all, p)
+			}
+		case !o.Read:
+			anyWritten = anyWritten || o.Scripted || o.Role == operation.Admin
+			for _, name := range o.Names(steps[i]) {
+				written[name] = true
+			}
+		}
+	}
+	return all
+}
+
+func poppedByStep(step, reply []byte) Popped {
+	r, _ := execution.DecodeReply(reply)
+	p := Popped{Database: uint64(operation.DatabaseOf(step)), Elements: r.Values}
+	switch a, _ := StepOf(step).Decode(step); c := a.(type) {
+	case *native.Pop:
+		p.Typed, p.End = Typed{c.Stack, keyspace.Stack}, c.End
+	case *PopAny:
+		p.Typed, p.End = Typed{r.Next, keyspace.Stack}, c.End
+	case *PopMembers:
+		p.Typed = Typed{c.Name, keyspace.Set}
+	case *PopScored:
+		p.Typed = Typed{r.Next, keyspace.SortedSet}
+	}
+	return p
+}
