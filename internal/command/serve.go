@@ -148,8 +148,6 @@ func (s *running) run() error {
 	if err != nil {
 		return err
 	}
-	listening()
-
 	s.plan.advertiseHTTP = s.plan.advertised(s.plan.advertiseHTTP, listener.Addr().String())
 	config := s.config(listener, peers)
 	if resp != nil {
@@ -158,6 +156,17 @@ func (s *running) run() error {
 		config.Hosts = append(config.Hosts, s.flags.resp.listen) // it may have a name
 		config.Node.AdvertiseRESP = s.plan.advertised(s.flags.resp.advertise, resp.Addr().String())
 	}
+	if r := &s.flags.resp; resp != nil && r.sentinel != "" {
+		if config.Sentinel, err = bind.Listen(asked, "Sentinel", r.sentinel, s.waits); err != nil {
+			return err
+		}
+		defer config.Sentinel.Close()
+		config.Hosts = append(config.Hosts, r.sentinel)
+		config.Node.AdvertiseSentinel = s.plan.advertised(r.advertiseSentinel,
+			config.Sentinel.Addr().String())
+	}
+	listening()
+
 	started := make(chan error, 1)
 	go func() {
 		var err error

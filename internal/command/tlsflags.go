@@ -149,7 +149,10 @@ func (f *serveFlags) checkSecurity(peer, http listenAddress) error {
 	if err := f.checkExposure(http, httpLacks); err != nil {
 		return err
 	}
-	return f.checkExposure(listenAddress{"--resp", f.resp.listen}, httpLacks)
+	if err := f.checkExposure(listenAddress{"--resp", f.resp.listen}, httpLacks); err != nil {
+		return err
+	}
+	return f.checkExposure(listenAddress{"--sentinel", f.resp.sentinel}, httpLacks)
 }
 
 // checkExposure refuses an address off loopback if its port lacks some protection.

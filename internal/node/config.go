@@ -50,6 +50,9 @@ type Config struct {
 	AdvertisePeer string       // what others are told; the listen address when empty
 	AdvertiseHTTP string
 	AdvertiseRESP string
+	// AdvertiseSentinel is the address of the port that is only a sentinel, if there is one.
+	AdvertiseSentinel string
+
 	Heartbeat     time.Duration // a leader speaks at least this often
 	Election      time.Duration // the election timeout is drawn from [Election, 2·Election)
 	DiskTimeout   time.Duration // a leader whose write hangs longer gives up leadership

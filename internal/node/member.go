@@ -61,6 +61,7 @@ type member struct {
 type observed struct {
 	status   raft.Status
 	staleMs  uint64
+	serves   bool // the leader does
 	lagMs    uint64
 	diverged bool
 }
@@ -225,6 +226,7 @@ func (n *member) observe() {
 	s := n.replica.Status()
 	n.seen.Store(&observed{
 		status: s, staleMs: n.replica.StaleMs(), lagMs: n.host.LagMs(), diverged: n.host.Diverged(),
+		serves: n.replica.LeaderServes(),
 	})
 	n.observeLeadership(&s)
 	if term := uint64(s.Hard.CurrentTerm); s.Leader != 0 && n.leaderTerm.Swap(term) != term {

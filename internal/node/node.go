@@ -106,6 +106,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	c := &n.config
 	hello := wire.Hello{
 		Life: n.life, Peer: c.AdvertisePeer, HTTP: c.AdvertiseHTTP, RESP: c.AdvertiseRESP,
+		Sentinel: c.AdvertiseSentinel, StartedMs: uint64(time.Now().UnixMilli()),
 		Knows: api.ClusterVersion, Service: c.Service,
 	}
 	if c.HoldUpgrades {

@@ -85,6 +85,8 @@ type Status struct {
 	SilentMs uint64 `json:"-"`
 	// StaleMs is how old this node's state may be, as a stale read says it.
 	StaleMs uint64 `json:"-"`
+	// LeaderServes is true if the leader has replayed its log, and has recently reached a majority.
+	LeaderServes bool `json:"-"`
 	// LagMs is how far this node lags in applying the log, if that makes it unhealthy, or else 0.
 	LagMs uint64 `json:"-"`
 	// HeldBy lists the members that ran with --hold-upgrades when this node last met them.
@@ -131,6 +133,9 @@ type MemberStatus struct {
 	// Responding is false if the member is not connected, or is silent although it should send to the
 	// answering node regularly. Followers send nothing to each other.
 	Responding bool `json:"responding,omitempty"`
+
+	Sentinel  string `json:"-"` // see wire.Hello
+	StartedMs uint64 `json:"-"`
 }
 
 // NeverHeardMs is the age of the state of a node that has not caught up with a leader since it

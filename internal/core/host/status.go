@@ -72,10 +72,12 @@ type Disk struct {
 
 // Contact is what a node knows of a peer, or of itself, from handshakes.
 type Contact struct {
-	Peer, HTTP, RESP string // addresses
-	Connected        bool
-	HoldsUpgrades    bool
-	QuietMs          uint64 // since it was heard
+	Peer, HTTP, RESP, Sentinel string // addresses
+
+	StartedMs     uint64
+	Connected     bool
+	HoldsUpgrades bool
+	QuietMs       uint64 // since it was heard
 }
 
 // Status is what the node says of itself.
@@ -131,6 +133,7 @@ func (v *View) Status() api.Status {
 func (v *View) member(id uint64, voter bool) api.MemberStatus {
 	c := v.Contact(id)
 	m := api.MemberStatus{ID: id, Voter: voter, Peer: c.Peer, HTTP: c.HTTP, RESP: c.RESP}
+	m.Sentinel, m.StartedMs = c.Sentinel, c.StartedMs
 	if c.Connected {
 		m.ContactMs = &c.QuietMs
 	}

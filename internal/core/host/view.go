@@ -45,7 +45,7 @@ func (m *Membership) known(now, node uint64) Contact {
 	return Contact{
 		Peer: cmp.Or(h.Peer, held.Peer, m.config.Cluster[node]), HTTP: cmp.Or(c.http, h.HTTP),
 		RESP: h.RESP, Connected: c.connected, QuietMs: now - min(now, c.heardMs),
-		HoldsUpgrades: h.Features&wire.FeatureHold != 0,
+		HoldsUpgrades: h.Features&wire.FeatureHold != 0, Sentinel: h.Sentinel, StartedMs: h.StartedMs,
 	}
 }
 

@@ -37,3 +37,7 @@ func (r *Replica) StaleMs() uint64 {
 	}
 	return r.now - r.age.since
 }
+
+// LeaderServes reports whether the current leader has answered a recent round of reads. It does so
+// only with a majority, and once it has applied the entries of all earlier terms.
+func (r *Replica) LeaderServes() bool { return r.now < r.reads.servesTo }

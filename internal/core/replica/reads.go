@@ -24,6 +24,7 @@ type reads struct {
 	granted []reader // need is known: they wait for that to be applied
 	counter uint64   // of ids
 
+	servesTo  uint64 // until when the last answer on this route shows that the leader serves
 	refreshAt uint64 // when a round begins though nobody reads
 	routeID   uint64 // the last id before the route was this one
 	committed uint64 // the newest index that a round named: its entry may be on its way here yet
@@ -203,6 +204,7 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 		r.sampleRoundTrip(round.askedAt)
 	}
 	r.learnSpace(m.Space)
+	r.reads.servesTo = r.now + 3*r.config.RetryMs // a round begins every RetryMs
 	r.age.answered(round.askedAt, m.Index, r.handed)
 	for i := range round.readers {
 		rd := round.readers[i]
@@ -228,6 +230,7 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 func (r *Replica) rerouteReads() {
 	q := &r.reads
 	q.round.id, q.refused, q.refreshAt, q.routeID = 0, false, 0, r.config.Boot<<32+q.counter
+	q.servesTo = 0
 	// An entry that was in flight may be lost with its leader, and its index never come.
 	q.granted = slices.DeleteFunc(q.granted, func(rd reader) bool {
 		lost := rd.flight > r.handed || r.awaitsExpiry(&rd) // the next leader's clock may be behind

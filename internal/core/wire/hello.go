@@ -30,7 +30,9 @@ type Hello struct {
 	Incarnation string // of the data directory; 32 hex digits
 
 	// Advertised addresses, host:port: hints for people and clients.
-	Peer, HTTP, RESP string
+	Peer, HTTP, RESP, Sentinel string
+	// StartedMs is the wall-clock time of the node's start, in Unix milliseconds; 0 up to release 0.4.
+	StartedMs uint64
 
 	// The restored data that the node has, or that its cluster began with: the old cluster's ID, and
 	// the index and term of the last entry. Origin is "" if nothing was restored.
@@ -114,6 +116,8 @@ const (
 	tagOriginTerm  = 11
 	tagService     = 12
 	tagMaxVersion  = 13
+	tagSentinel    = 14
+	tagStarted     = 15
 )
 
 // The tagged fields of a HelloReply.
@@ -143,7 +147,9 @@ func EncodeHello(dst []byte, h Hello) []byte {
 	dst = appendTaggedNumber(dst, tagOriginIndex, h.OriginIndex)
 	dst = appendTaggedNumber(dst, tagOriginTerm, h.OriginTerm)
 	dst = appendTagged(dst, tagService, h.Service)
-	return appendTaggedNumber(dst, tagMaxVersion, h.MaxVersion)
+	dst = appendTaggedNumber(dst, tagMaxVersion, h.MaxVersion)
+	dst = appendTagged(dst, tagSentinel, h.Sentinel)
+	return appendTaggedNumber(dst, tagStarted, h.StartedMs)
 }
 
 // appendTaggedNumber appends a tagged u64, unless it is 0.
@@ -199,6 +205,10 @@ func DecodeHello(b []byte) (Hello, error) {
 			h.Service = c.text(value)
 		case tagMaxVersion:
 			h.MaxVersion = c.number(value)
+		case tagSentinel:
+			h.Sentinel = c.text(value)
+		case tagStarted:
+			h.StartedMs = c.number(value)
 		}
 	}
 	if err := c.err("hello"); err != nil {

@@ -17,6 +17,7 @@ func hellos() []Hello {
 			Protocol: Protocol, Node: 1, To: 2, Boot: 3, Life: 4, Features: 1 << 63, MaxVersion: 6,
 			Cluster: strings.Repeat("c", 32), Incarnation: strings.Repeat("i", 32),
 			Peer: "127.0.0.1:12379", HTTP: "127.0.0.1:12380", RESP: "[::1]:12381",
+			Sentinel: "[::1]:26379", StartedMs: 1 << 41,
 		},
 	}
 }

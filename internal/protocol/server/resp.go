@@ -14,6 +14,8 @@ import (
 type Protocol interface {
 	// Serve accepts connections until the listener fails. It returns nil after Shutdown.
 	Serve(net.Listener) error
+	// ServeSentinel is like Serve, for a further port that only directs clients to the first.
+	ServeSentinel(net.Listener) error
 	// Stop moves the clients away before a planned stop, while the node still serves requests.
 	Stop(ctx context.Context)
 	// Shutdown closes the listener and the connections. It waits for replies until ctx ends.
@@ -35,7 +37,7 @@ type Port struct {
 	Wait      time.Duration // Config.RESPWait
 }
 
-// serveRESP starts the server of the Redis protocol. If its listener fails, failed gets the error.
+// serveRESP starts the server of the Redis protocol. If a listener fails, failed gets the error.
 func (s *Server) serveRESP(c *Config, failed chan<- error) {
 	port := Port{Gateway: s.gateway, Log: s.log, HasTokens: c.Tokens != "", Wait: c.RESPWait}
 	if s.keyring != nil {
@@ -45,11 +47,17 @@ func (s *Server) serveRESP(c *Config, failed chan<- error) {
 		port.Plain = func() { s.plainCommands.Add(1) }
 	}
 	s.resp = c.NewRESP(port)
-	listener, address := s.conns.Listen(c.RESP), c.RESP.Addr().String()
-	go func() {
-		if err := s.resp.Serve(listener); err != nil {
-			failed <- &ListenError{address, err}
-		}
-	}()
-	s.log.Info("listening for the Redis protocol", "resp", address, "tls", port.TLS != nil)
+	start := func(l net.Listener, serve func(net.Listener) error, message, key string) {
+		listener, address := s.conns.Listen(l), l.Addr().String()
+		go func() {
+			if err := serve(listener); err != nil {
+				failed <- &ListenError{address, err}
+			}
+		}()
+		s.log.Info(message, key, address, "tls", port.TLS != nil)
+	}
+	start(c.RESP, s.resp.Serve, "listening for the Redis protocol", "resp")
+	if c.Sentinel != nil {
+		start(c.Sentinel, s.resp.ServeSentinel, "listening as a sentinel", "sentinel")
+	}
 }

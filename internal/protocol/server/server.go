@@ -3,6 +3,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,6 +71,8 @@ type Config struct {
 	// port has the TLS and the tokens of the HTTP port. The server closes the listener.
 	RESP    net.Listener
 	NewRESP func(Port) Protocol
+	// Sentinel, if not nil, is like RESP for a port that is only a sentinel. It requires RESP.
+	Sentinel net.Listener
 	// RESPWait, if not 0, is how long its commands wait in an outage, in place of an error.
 	RESPWait time.Duration
 }
@@ -125,13 +128,13 @@ func Start(c Config) (*Server, error) {
 		if listener, err = net.Listen("tcp", c.HTTP); err != nil {
 			closeListener(c.Node.PeerListener)
 			closeListener(c.RESP)
+			closeListener(c.Sentinel)
 			return nil, fmt.Errorf("listen for HTTP: %w", err)
 		}
 	}
-	c.Node.Service, c.Node.HTTPListen = c.Application.DataName(), ""
-	if listener != nil {
-		c.Node.HTTPListen = listener.Addr().String()
-	}
+	c.Node.Service, c.Node.HTTPListen = c.Application.DataName(), addressOf(listener)
+	c.Node.AdvertiseRESP = cmp.Or(c.Node.AdvertiseRESP, addressOf(c.RESP))
+	c.Node.AdvertiseSentinel = cmp.Or(c.Node.AdvertiseSentinel, addressOf(c.Sentinel))
 	s := &Server{
 		events: events.NewHub(c.Node.ID), address: c.Node.HTTPListen,
 		conns: gateway.NewConnections(sockets.Descriptors, log), log: log,
@@ -163,6 +166,7 @@ func Start(c Config) (*Server, error) {
 		closeListener(c.Node.PeerListener)
 		closeListener(listener)
 		closeListener(c.RESP)
+		closeListener(c.Sentinel)
 		return nil, err
 	}
 	s.gateway = gateway.New(s.node, gateway.Config{
@@ -184,7 +188,7 @@ func Start(c Config) (*Server, error) {
 	})
 	s.declareRequests()
 	s.startBackup(&c)
-	served := make(chan error, 2)
+	served := make(chan error, 3)
 	if c.RESP != nil { // first, because the metrics read s.resp
 		s.serveRESP(&c, served)
 	}

@@ -93,7 +93,8 @@ func (c *Config) ownHosts() []string {
 	n := &c.Node
 	all := append([]string{
 		"localhost", "127.0.0.1", "::1", c.HTTP, n.HTTPListen, n.AdvertiseHTTP, n.AdvertiseRESP,
-		c.respListen(), n.PeerListen, n.AdvertisePeer, n.Cluster[n.ID],
+		n.AdvertiseSentinel, addressOf(c.RESP), addressOf(c.Sentinel),
+		n.PeerListen, n.AdvertisePeer, n.Cluster[n.ID],
 	}, c.Hosts...)
 	if c.listensEverywhere() {
 		all = append(all, machineName())
@@ -108,17 +109,18 @@ func (c *Config) ownHosts() []string {
 	return sortedSet(hosts)
 }
 
-// respListen returns the address of the Redis port, or "".
-func (c *Config) respListen() string {
-	if c.RESP == nil {
+// addressOf returns the address of a listener, or "" for nil.
+func addressOf(l net.Listener) string {
+	if l == nil {
 		return ""
 	}
-	return c.RESP.Addr().String()
+	return l.Addr().String()
 }
 
 // listensEverywhere reports whether a client port is open on all interfaces of this machine.
 func (c *Config) listensEverywhere() bool {
-	return isUnspecified(c.Node.HTTPListen) || isUnspecified(c.respListen())
+	return isUnspecified(c.Node.HTTPListen) || isUnspecified(addressOf(c.RESP)) ||
+		isUnspecified(addressOf(c.Sentinel))
 }
 
 func sortedSet(list []string) []string {

@@ -80,6 +80,7 @@ type conn struct {
 
 	subscribed    subscriptions
 	askedSentinel atomic.Bool
+	onlySentinel  bool // it came to the port of --sentinel
 }
 
 func newConn(s *Server, tcp *gateway.Conn, id int64) *conn {
@@ -251,7 +252,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		if c.followTokens(); c.principal.Role != 0 { // its token is in the file again
 			return c.Read(p)
 		}
-		if c.subscribed.events != 0 && !c.in.Incomplete() { // clients keep such a connection for good
+		if len(c.subscribed.events) > 0 && !c.in.Incomplete() { // clients never close such a connection
 			c.socket.loginBy, err = time.Now().Add(loginTimeout), errQuiet
 		}
 	}
@@ -313,9 +314,11 @@ func isHTTP(name []byte) bool { return redis.Is(name, "post") || redis.Is(name, 
 func (c *conn) checkAllowed(cmd *redis.Command) error {
 	switch {
 	case c.multi.open && cmd.Name == "discard": // after a revocation too: AUTH must follow it
-	case c.subscribed.events != 0 && cmd.Name == "ping": // the health check of a sentinel's client
+	case len(c.subscribed.events) > 0 && cmd.Name == "ping": // a health check of a sentinel
 	case c.principal.Role == 0 && cmd.Flags&redis.Public == 0:
 		return errNoAuth
+	case c.onlySentinel && !isOfSentinel(cmd):
+		return notOfSentinel(cmd)
 	case c.isListening():
 		return checkWhileListening(cmd)
 	case c.multi.open && cmd.Flags&redis.NotInMulti != 0:

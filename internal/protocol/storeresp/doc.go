@@ -35,6 +35,7 @@
 //	multi, session, info       transactions; the connection's own commands; those about the node
 //	databases                  SELECT, and the counts of INFO
 //	subscribe, feed, channels  subscriptions; sending their messages; counting them
-//	sentinel                   how clients find a node that has a leader
+//	master, events             which node the sentinels name; announcing a change
+//	sentinel, sentinelport     the command SENTINEL; the port that has little else
 //	errors, cursors            the gateway's errors; the names that SCAN's cursors stand for
 package storeresp

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node/sockets"
@@ -33,31 +34,35 @@ var (
 // feed brings messages to a connection, whose own goroutine writes them between two replies. It
 // implements pubsub.Client.
 type feed struct {
-	*pubsub.Subscriber
+	*pubsub.Subscriber // nil if the connection gets only events
+	leaveHub           func()
+	announced          *api.MemberStatus // the master at the last delivery
+
 	socket *socket
-	close  func()
 	ready  chan struct{} // holds an element after Wake
 
 	mu      sync.Mutex
 	reading bool // the connection waits for a command, and Wake must interrupt that
 }
 
-// openFeed returns a feed that counts as a blocked connection, and ends with the call's token.
-func (c *conn) openFeed(call *gateway.Call) (*feed, *gateway.Error) {
+// joinHub makes the feed a subscriber of the hub, which counts as a blocked connection, and ends
+// with the call's token.
+func (c *conn) joinHub(call *gateway.Call) *gateway.Error {
 	release, e := call.ReserveWait()
 	if e != nil {
-		return nil, e
+		return e
 	}
 	_ = sockets.LimitUnsent(c.socket.TCPConn, feedUnsentBytes) // without it, the kernel buffers more
-	f := &feed{socket: c.socket, ready: make(chan struct{}, 1)}
-	f.Subscriber = c.server.hub.NewSubscriber(f)
-	stop := context.AfterFunc(call.Revocation(), func() { f.End(errRevoked) })
-	f.close = func() {
+	f := c.subscribed.feed
+	subscriber := c.server.hub.NewSubscriber(f)
+	stop := context.AfterFunc(call.Revocation(), func() { subscriber.End(errRevoked) })
+	f.Subscriber, f.leaveHub = subscriber, func() {
 		stop()
-		f.End(errUnsubscribed)
+		subscriber.End(errUnsubscribed)
 		release()
+		f.Subscriber, f.leaveHub = nil, nil
 	}
-	return f, nil
+	return nil
 }
 
 // Wake makes the connection deliver its messages.
@@ -92,7 +97,7 @@ func (c *conn) readOrDeliver(p []byte, deadline time.Time) (int, error) {
 			c.socket.SetReadDeadline(time.Now().Add(busyReadTimeout))
 		}
 		// An idle connection may be closed for a new one.
-		c.socket.SetIdle(c.uploadBy.IsZero() && c.in.Incomplete())
+		c.socket.SetIdle(c.uploadBy.IsZero() && (c.in.Incomplete() || f.Subscriber == nil))
 		n, err := c.stream.Read(p)
 		c.socket.SetIdle(false)
 		woken := f.setReading(false)
@@ -122,6 +127,9 @@ func (c *conn) deliver() bool {
 	select {
 	case <-f.ready:
 	default:
+	}
+	if c.announce(f); f.Subscriber == nil {
+		return true
 	}
 	err := f.Deliver(c.writeMessage)
 	if err != nil {

@@ -24,7 +24,7 @@ type infoSection struct {
 var infoSections = []infoSection{
 	{"Server", func(c *conn, s *api.Status) []any {
 		_, port, _ := net.SplitHostPort(c.socket.LocalAddr().String())
-		return []any{"redis_version", redisVersion, "redis_mode", "standalone",
+		return []any{"redis_version", redisVersion, "redis_mode", c.mode(),
 			"drystone_version", s.Version, "process_id", os.Getpid(), "tcp_port", port,
 			"uptime_in_seconds", s.UptimeMs / 1000, "uptime_in_days", s.UptimeMs / (24 * 3600 * 1000)}
 	}},
@@ -83,7 +83,11 @@ func info(p *plan, a [][]byte) {
 	all := len(a) == 1 || names("all") || names("default") || names("everything")
 	status, _ := p.conn.server.Gateway.LocalStatus()
 	var sections []string
-	for _, section := range infoSections {
+	known := infoSections
+	if p.conn.onlySentinel {
+		known = sentinelSections
+	}
+	for _, section := range known {
 		if !all && !names(strings.ToLower(section.title)) {
 			continue
 		}

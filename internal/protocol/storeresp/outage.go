@@ -29,6 +29,8 @@ const (
 	// of which is 3 s.
 	requestTimeout = 2500 * time.Millisecond
 	popTimeout     = 10 * time.Second
+	// electionWait is how long SENTINEL waits for a master. Some clients time out after a second.
+	electionWait = 900 * time.Millisecond
 	// retryBackoff is the pause after a refusal that comes before the timeout.
 	retryBackoff = 100 * time.Millisecond
 
@@ -138,4 +140,53 @@ func (s *Server) watchForOutages(done <-chan struct{}) {
 			s.failOver()
 		}
 	}
+}
+
+// failOver reports whether the node is cut off, and may have clients of Sentinel. It then closes
+// the idle connections from before the cut, as Sentinel does at a failover. A pool asks for the
+// master only when it has none left, and would wait for a refusal on each.
+//
+// Any node may have named this one. But a client with a fixed address expects a refusal, so without
+// --resp-wait, this node must have seen Sentinel in use.
+func (s *Server) failOver() bool {
+	if !s.master.wasSelf.Load() || s.Wait == 0 && !s.master.wasAsked.Load() || !s.isCutOff() {
+		return false
+	}
+	now, last := time.Now().UnixNano(), s.failedOverAt.Load()
+	if now-last > int64(cutOffEvery) && s.failedOverAt.CompareAndSwap(last, now) {
+		for _, c := range s.connections() {
+			if c.socket.IsIdle() && time.Since(c.began) > cutOffMs*time.Millisecond &&
+				!c.askedSentinel.Load() && c.shown.Load().channels == 0 {
+				c.socket.interrupt()
+			}
+		}
+	}
+	return true
+}
+
+// awaitMaster waits for the end of an election. In a longer outage it returns at once, so that the
+// client asks the next sentinel.
+func (c *conn) awaitMaster() {
+	s, outageAfter := c.server, cutOffMs*time.Millisecond
+	if s.Wait > 0 { // there is an answer, and clients give a sentinel little time
+		outageAfter = electionWait
+	}
+	for end := time.Now().Add(electionWait); time.Now().Before(end) && !c.socket.interrupted.Load(); {
+		master, missingFor := s.refreshMaster()
+		if master != nil || missingFor > outageAfter || c.flush() != nil ||
+			!sleep(s.running, masterPollEvery) {
+			return
+		}
+	}
+}
+
+// namedMaster returns the master that the node self names, or nil. With --resp-wait, that is the
+// last one for so long, because clients fail without a master, but wait at one that stalls.
+func (s *Server) namedMaster(self uint64) *api.MemberStatus {
+	master, missingFor := s.refreshMaster()
+	last := s.master.last.Load()
+	if master == nil && last != nil && missingFor < s.Wait && (last.ID != self || !s.isLeaving()) {
+		return last
+	}
+	return master
 }

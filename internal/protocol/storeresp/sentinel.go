@@ -4,17 +4,13 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"time"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Sentinel is how Redis clients take several addresses, so each node is a sentinel too. Every node
-// takes writes: one that has a leader names itself as the master, and one without names none, so
-// that the client asks the next. Clients send no token to sentinels by default. Without one, they
-// learn no address but that of the node which they have reached.
+// Sentinel is how Redis clients take several addresses, so each node is a sentinel too. Clients send
+// no token to sentinels by default. Without one, they learn no address but the master's.
 
 var masterNames = []string{"drystone", "mymaster"}
 
@@ -24,16 +20,26 @@ func sentinelCommands() []*redis.Command {
 	public := func(name string, arity int, reply func(*sentinel, string)) *redis.Command {
 		cmd := local("sentinel|"+name, arity, func(p *plan, a [][]byte) {
 			p.conn.askedSentinel.Store(true)
+			p.conn.server.master.wasAsked.Store(true)
 			reply(newSentinel(p), redis.Excerpt(a[len(a)-1]))
 		})
 		cmd.Flags = redis.Public
 		return cmd
 	}
+	// Outside a transaction, a question about the master waits for an election.
+	waiting := func(cmd *redis.Command) *redis.Command {
+		runners[cmd] = func(c *conn, a [][]byte) error {
+			c.awaitMaster()
+			c.enqueue(cmd, a)
+			return nil
+		}
+		return cmd
+	}
 	return []*redis.Command{
 		redis.Container("sentinel",
-			public("get-master-addr-by-name", 3, (*sentinel).masterAddress),
-			public("master", 3, (*sentinel).master),
-			public("masters", 2, (*sentinel).masters),
+			waiting(public("get-master-addr-by-name", 3, (*sentinel).masterAddress)),
+			waiting(public("master", 3, (*sentinel).master)),
+			waiting(public("masters", 2, (*sentinel).masters)),
 			public("sentinels", 3, (*sentinel).sentinels),
 			public("replicas", 3, (*sentinel).replicas),
 			public("slaves", 3, (*sentinel).replicas)),
@@ -45,34 +51,48 @@ func sentinelCommands() []*redis.Command {
 // sentinel answers one command from the node's status.
 type sentinel struct {
 	*plan
-	status   api.Status
-	isMaster bool
-	self     api.MemberStatus
-	others   []api.MemberStatus // whose Redis address is known from their handshakes
-	majority int
+	status api.Status
+	named  *api.MemberStatus // the master, or nil
+	others []api.MemberStatus
 }
 
 func newSentinel(p *plan) *sentinel {
-	g := p.conn.server.Gateway
-	status, _ := g.LocalStatus()
-	s := &sentinel{plan: p, status: status}
-	s.isMaster = status.LeaderID != 0 && status.StaleMs <= status.SilentMs && !g.IsDraining()
-	s.self = api.MemberStatus{ID: status.NodeID, RESP: p.conn.socket.LocalAddr().String()}
+	c := p.conn
+	status, _ := c.server.Gateway.LocalStatus()
+	return &sentinel{p, status, c.server.namedMaster(status.NodeID), c.otherSentinels(&status)}
+}
+
+// otherSentinels returns the other members that have the connection's kind of port, with its
+// address in RESP.
+func (c *conn) otherSentinels(status *api.Status) (others []api.MemberStatus) {
+	for _, m := range status.Members {
+		if c.onlySentinel {
+			m.RESP = m.Sentinel
+		}
+		if m.RESP != "" && m.ID != status.NodeID {
+			others = append(others, m)
+		}
+	}
+	return others
+}
+
+// splitAddress splits an advertised address. If that stands for all interfaces, as it can at a
+// single node, the host is the one that the client has reached.
+func (c *conn) splitAddress(address string) (host, port string) {
+	if host, port, _ = net.SplitHostPort(address); host == "" || net.ParseIP(host).IsUnspecified() {
+		host, _, _ = net.SplitHostPort(c.socket.LocalAddr().String())
+	}
+	return host, port
+}
+
+func majorityOf(status *api.Status) int {
 	voters := 0
 	for _, m := range status.Members {
 		if m.Voter {
 			voters++
 		}
-		switch host, _, _ := net.SplitHostPort(m.RESP); {
-		case host == "" || net.ParseIP(host).IsUnspecified():
-		case m.ID == status.NodeID:
-			s.self = m
-		default:
-			s.others = append(s.others, m)
-		}
 	}
-	s.majority = voters/2 + 1
-	return s
+	return voters/2 + 1
 }
 
 func (s *sentinel) checkName(name string) {
@@ -82,29 +102,27 @@ func (s *sentinel) checkName(name string) {
 }
 
 func (s *sentinel) masterAddress(name string) {
-	if !s.isMaster || !slices.Contains(masterNames, name) {
+	if s.named == nil || !slices.Contains(masterNames, name) {
 		s.local.NullArray()
 		return
 	}
-	s.conn.server.namedItself.Store(true)
-	host, port, _ := net.SplitHostPort(s.self.RESP)
+	host, port := s.conn.splitAddress(s.named.RESP)
 	s.local.Array(2)
 	writeStrings(s.local, host, port)
 }
 
 func (s *sentinel) master(name string) {
-	if s.checkName(name); !s.isMaster {
+	if s.checkName(name); s.named == nil {
 		s.Fail(errNoSuchMaster + ": this node has no leader; ask another one")
 		return
 	}
-	s.conn.server.namedItself.Store(true)
-	writeInstance(s.local, name, s.self, "flags", "master", "role-reported", "master",
-		"num-slaves", 0, "num-other-sentinels", len(s.others), "quorum", s.majority,
-		"down-after-milliseconds", s.status.SilentMs, "config-epoch", 0)
+	s.writeInstance(name, *s.named, "flags", "master", "role-reported", "master",
+		"num-slaves", 0, "num-other-sentinels", len(s.others), "quorum", majorityOf(&s.status),
+		"down-after-milliseconds", s.status.SilentMs, "config-epoch", s.status.Term)
 }
 
 func (s *sentinel) masters(string) {
-	if !s.isMaster {
+	if s.named == nil {
 		s.local.Array(0)
 		return
 	}
@@ -124,7 +142,7 @@ func (s *sentinel) sentinels(name string) {
 		if !m.Responding {
 			flags = "s_down,sentinel,disconnected"
 		}
-		writeInstance(s.local, runID(m), m, "flags", flags)
+		s.writeInstance(runID(m), m, "flags", flags)
 	}
 }
 
@@ -137,36 +155,24 @@ func (s *sentinel) replicas(name string) {
 func runID(m api.MemberStatus) string { return fmt.Sprintf("%040x", m.ID) }
 
 // writeInstance writes a member as Sentinel describes a server. more has names and values in turn.
-func writeInstance(w *resp.Writer, name string, m api.MemberStatus, more ...any) {
-	host, port, _ := net.SplitHostPort(m.RESP)
+func (s *sentinel) writeInstance(name string, m api.MemberStatus, more ...any) {
+	host, port := s.conn.splitAddress(m.RESP)
 	fields := append([]any{"name", name, "ip", host, "port", port, "runid", runID(m)}, more...)
-	w.Map(len(fields) / 2)
+	s.local.Map(len(fields) / 2)
 	for _, field := range fields {
-		w.String(fmt.Sprint(field))
+		s.local.String(fmt.Sprint(field))
 	}
-}
-
-// failOver reports whether the node is cut off, and has clients of Sentinel. It then closes the
-// idle connections from before the cut, as Sentinel does at a failover. A pool asks for the master
-// only when it has none left, and would wait for a refusal on each.
-func (s *Server) failOver() bool {
-	if !s.namedItself.Load() || !s.isCutOff() {
-		return false
-	}
-	now, last := time.Now().UnixNano(), s.failedOverAt.Load()
-	if now-last > int64(cutOffEvery) && s.failedOverAt.CompareAndSwap(last, now) {
-		for _, c := range s.connections() {
-			if c.socket.IsIdle() && time.Since(c.began) > cutOffMs*time.Millisecond &&
-				!c.askedSentinel.Load() && c.shown.Load().channels == 0 {
-				c.socket.interrupt()
-			}
-		}
-	}
-	return true
 }
 
 // role plans ROLE. The replication offset is the applied index.
 func role(p *plan, _ [][]byte) {
+	if p.conn.onlySentinel {
+		p.local.Array(2)
+		p.local.String("sentinel")
+		p.local.Array(len(masterNames))
+		writeStrings(p.local, masterNames...)
+		return
+	}
 	status, _ := p.conn.server.Gateway.LocalStatus()
 	p.local.Array(3)
 	p.local.String("master")
@@ -182,5 +188,6 @@ func wait(p *plan, a [][]byte) {
 	} else if timeout < 0 {
 		p.Fail(redis.ReplyError("ERR timeout is negative"))
 	}
-	p.local.Integer(int64(newSentinel(p).majority - 1))
+	status, _ := p.conn.server.Gateway.LocalStatus()
+	p.local.Integer(int64(majorityOf(&status) - 1))
 }

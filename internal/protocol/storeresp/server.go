@@ -16,7 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
-// Server serves one listener. It is safe for concurrent use.
+// Server serves the Redis port of a node, and its sentinel port. It is safe for concurrent use.
 type Server struct {
 	server.Port
 	cursors cursors
@@ -37,16 +37,16 @@ type Server struct {
 	peakBytes atomic.Uint64 // the largest used_memory that INFO has reported
 	warnedAt  atomic.Int64  // Unix nanoseconds
 
-	namedItself  atomic.Bool  // as the master, to a client of Sentinel
+	master       masterView
 	failedOverAt atomic.Int64 // Unix nanoseconds; see failOver
 
 	authFailures gateway.AuthFailures
 
-	mu       sync.Mutex
-	listener net.Listener
-	conns    map[*conn]struct{}
-	lastID   int64
-	open     sync.WaitGroup // counts conns
+	mu        sync.Mutex
+	listeners []net.Listener
+	conns     map[*conn]struct{}
+	lastID    int64
+	open      sync.WaitGroup // counts conns
 }
 
 // New returns a server that does not listen yet. Call it before the node loads its data.
@@ -58,6 +58,7 @@ func New(port server.Port) server.Protocol {
 	s.returns.ready = make(chan struct{}, 1)
 	s.parking, s.endParking = context.WithCancel(context.Background())
 	s.running, s.shutDown = context.WithCancel(context.Background())
+	s.master.seenAt, s.master.feeds = time.Now(), map[*feed]struct{}{}
 	port.Gateway.OnNewMachine(s.listenTo)
 	return s
 }
@@ -65,16 +66,21 @@ func New(port server.Port) server.Protocol {
 // Serve accepts connections until l fails, and closes l. l must come from
 // gateway.Connections.Listen. After Stop or Shutdown, Serve returns nil.
 func (s *Server) Serve(l net.Listener) error {
-	defer l.Close()
 	go s.watchForOutages(s.running.Done())
 	go s.returnItems(s.running)
+	go s.watchMaster()
+	return s.accept(l, false)
+}
+
+func (s *Server) accept(l net.Listener, onlySentinel bool) error {
+	defer l.Close()
 	s.mu.Lock()
-	s.listener = l
+	s.listeners = append(s.listeners, l)
 	s.mu.Unlock()
 	for !s.closing.Load() {
 		socket, err := l.Accept()
 		if err == nil {
-			s.add(socket.(*gateway.Conn))
+			s.add(socket.(*gateway.Conn), onlySentinel)
 		} else if !s.closing.Load() {
 			return err
 		}
@@ -82,7 +88,7 @@ func (s *Server) Serve(l net.Listener) error {
 	return nil
 }
 
-func (s *Server) add(socket *gateway.Conn) {
+func (s *Server) add(socket *gateway.Conn, onlySentinel bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing.Load() {
@@ -91,6 +97,8 @@ func (s *Server) add(socket *gateway.Conn) {
 	}
 	s.lastID++
 	c := newConn(s, socket, s.lastID)
+	c.onlySentinel = onlySentinel
+	c.askedSentinel.Store(onlySentinel)
 	s.conns[c] = struct{}{}
 	s.open.Go(func() {
 		c.serve()
@@ -118,7 +126,7 @@ func (s *Server) count() connectionCount {
 // Shutdown closes the listener, and each connection once it has answered the commands that it has
 // read. When ctx ends, it closes the others too.
 func (s *Server) Shutdown(ctx context.Context) {
-	s.closeListener()
+	s.closeListeners()
 	s.endParking()
 	s.shutDown()
 	conns := s.connections()
@@ -136,11 +144,12 @@ func (s *Server) Shutdown(ctx context.Context) {
 	}
 }
 
-func (s *Server) closeListener() {
+func (s *Server) closeListeners() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing.Store(true); s.listener != nil {
-		s.listener.Close()
+	s.closing.Store(true)
+	for _, l := range s.listeners {
+		l.Close()
 	}
 }
 

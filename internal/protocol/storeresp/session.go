@@ -79,7 +79,7 @@ func (c *conn) logIn(user, token []byte) error {
 	if p.Role == 0 || p.Name != "" && string(user) != p.Name && string(user) != "default" {
 		return redis.ReplyError("WRONGPASS invalid username-password pair or user is disabled.")
 	}
-	if c.subscribed.feed != nil && string(token) != c.token && p.Name+c.principal.Name != "" {
+	if c.subscribed.usesHub() && string(token) != c.token && p.Name+c.principal.Name != "" {
 		return redis.ReplyError("ERR a subscriber cannot change its token; unsubscribe first")
 	}
 	c.authenticate(string(token))
@@ -136,12 +136,16 @@ func hello(c *conn, a [][]byte) error {
 	c.show(func(i *clientInfo) { i.name, i.protocol = info.name, info.protocol })
 	w := &c.out
 	w.RESP3 = info.protocol == 3
-	w.Map(7)
+	kind := []string{"mode", c.mode(), "role", "master", "modules"}
+	if c.onlySentinel {
+		kind = slices.Delete(kind, 2, 4)
+	}
+	w.Map(5 + len(kind)/2)
 	writeStrings(w, "server", "redis", "version", redisVersion, "proto")
 	w.Integer(int64(info.protocol))
 	w.String("id")
 	w.Integer(c.id)
-	writeStrings(w, "mode", "standalone", "role", "master", "modules")
+	writeStrings(w, kind...)
 	w.Array(0)
 	return nil
 }

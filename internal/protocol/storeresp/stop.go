@@ -33,7 +33,7 @@ func (s *Server) Stop(ctx context.Context) {
 			}
 		}
 	}
-	s.closeListener()
+	s.closeListeners()
 	s.endParking()
 	s.interruptWhenQuiet(ctx)
 	for s.isBusy() && sleep(ctx, time.Millisecond) {

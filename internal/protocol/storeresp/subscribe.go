@@ -3,7 +3,6 @@ package storeresp
 import (
 	"context"
 	"fmt"
-	"math/bits"
 	"slices"
 	"strings"
 	"time"
@@ -18,29 +17,21 @@ import (
 
 // subscriptions is a connection's state of SUBSCRIBE and PSUBSCRIBE.
 type subscriptions struct {
-	channels, patterns int // how many it has
-	// events has a bit for each of redis.SentinelChannels among the channels. They never have a
-	// message, so they need no token, no majority and no feed.
-	events uint64
-	feed   *feed // nil without other subscriptions
+	channels, patterns int            // how many it has
+	events             []pubsub.Topic // those that get only Sentinel's events; the hub has the others
+	feed               *feed          // nil without subscriptions
 }
 
 func (s *subscriptions) count() int { return s.channels + s.patterns }
 
-// eventBit returns a topic's bit in subscriptions.events, or 0.
-func eventBit(t pubsub.Topic) uint64 {
-	if i := slices.Index(redis.SentinelChannels, t.Name); i >= 0 && !t.IsPattern {
-		return 1 << i
-	}
-	return 0
-}
+func (s *subscriptions) usesHub() bool { return s.feed != nil && s.feed.Subscriber != nil }
 
 func subscribeCommands() []*redis.Command {
 	return []*redis.Command{
 		alone("subscribe", -2, redis.Public|redis.NotInMulti, subscribe),
 		alone("unsubscribe", -1, redis.Public|redis.NotInMulti, unsubscribe),
-		alone("psubscribe", -2, redis.NotInMulti, subscribe),
-		alone("punsubscribe", -1, redis.NotInMulti, unsubscribe),
+		alone("psubscribe", -2, redis.Public|redis.NotInMulti, subscribe),
+		alone("punsubscribe", -1, redis.Public|redis.NotInMulti, unsubscribe),
 	}
 }
 
@@ -74,18 +65,26 @@ func (c *conn) topicsOf(a [][]byte) (name string, topics []pubsub.Topic) {
 func subscribe(c *conn, a [][]byte) error {
 	defer c.afterSubscribing()
 	name, topics := c.topicsOf(a)
-	isEvent, fed := func(t pubsub.Topic) bool { return eventBit(t) != 0 }, topics
-	if slices.ContainsFunc(topics, isEvent) {
-		fed = slices.DeleteFunc(slices.Clone(topics), isEvent)
+	if err := c.checkEvents(topics); err != nil {
+		return err
+	}
+	s, fed := &c.subscribed, topics
+	if slices.ContainsFunc(topics, c.isEvent) {
+		fed = slices.DeleteFunc(slices.Clone(topics), c.isEvent)
+	}
+	if s.feed == nil {
+		s.feed = &feed{socket: c.socket, ready: make(chan struct{}, 1)}
+		c.server.master.follow(s.feed)
 	}
 	added, err := c.addTopics(fed)
 	if err != nil {
 		return err
 	}
 	for _, t := range topics {
-		s, bit := &c.subscribed, eventBit(t)
-		isNew := s.events&bit == 0
-		if s.events |= bit; bit == 0 {
+		var isNew bool
+		if c.isEvent(t) {
+			isNew = s.addEvent(t)
+		} else {
 			isNew, added = added[0], added[1:]
 		}
 		if isNew {
@@ -126,8 +125,8 @@ func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
 	if e == nil { // a node with a full disk reads through the leader, and may lag
 		_, e = call.Status(context.Background(), call.Result.Index)
 	}
-	if e == nil && c.subscribed.feed == nil {
-		c.subscribed.feed, e = c.openFeed(&call)
+	if e == nil && !c.subscribed.usesHub() {
+		e = c.joinHub(&call)
 	}
 	if e != nil {
 		return nil, e
@@ -183,8 +182,10 @@ func unsubscribe(c *conn, a [][]byte) error {
 		c.confirm(name, nil)
 	}
 	for _, t := range topics {
-		if s.events&eventBit(t) != 0 || s.feed != nil && s.feed.Remove(t) {
-			s.events &^= eventBit(t)
+		if i := s.eventIndex(t); i >= 0 {
+			s.events = slices.Delete(s.events, i, i+1)
+			s.note(t, -1)
+		} else if s.usesHub() && s.feed.Remove(t) {
 			s.note(t, -1)
 		}
 		if !c.deliver() { // no message of the topic may follow its confirmation
@@ -197,12 +198,12 @@ func unsubscribe(c *conn, a [][]byte) error {
 
 // all returns the patterns or the channels, sorted.
 func (s *subscriptions) all(patterns bool) (topics []pubsub.Topic) {
-	if s.feed != nil {
+	if s.usesHub() {
 		topics = s.feed.Topics(patterns)
 	}
-	for i, name := range redis.SentinelChannels {
-		if s.events&(1<<i) != 0 && !patterns {
-			topics = append(topics, pubsub.Topic{Name: name})
+	for _, t := range s.events {
+		if t.IsPattern == patterns {
+			topics = append(topics, t)
 		}
 	}
 	slices.SortFunc(topics, func(a, b pubsub.Topic) int { return strings.Compare(a.Name, b.Name) })
@@ -232,8 +233,11 @@ func (c *conn) confirm(command string, t *pubsub.Topic) {
 // afterSubscribing closes the feed if it is not needed, and updates CLIENT LIST.
 func (c *conn) afterSubscribing() {
 	s := &c.subscribed
-	if s.feed != nil && s.count() == bits.OnesCount64(s.events) {
-		s.feed.close()
+	if s.usesHub() && s.count() == len(s.events) {
+		s.feed.leaveHub()
+	}
+	if s.feed != nil && s.count() == 0 {
+		c.server.master.unfollow(s.feed)
 		s.feed = nil
 	}
 	c.show(func(i *clientInfo) { i.channels, i.patterns = s.channels, s.patterns })

@@ -91,7 +91,8 @@ func startWithTokens(t *testing.T, size int) (_ *cluster, file string) {
 		t.Fatal(err)
 	}
 	return startCluster(t, size, func(c *server.Config) {
-		c.Tokens, c.Node.AdvertiseRESP = file, fmt.Sprintf("node%d.invalid:6379", c.Node.ID)
+		advertiseNames(c)
+		c.Tokens = file
 	}), file
 }
 
@@ -99,7 +100,7 @@ func TestPubSubWithTokens(t *testing.T) {
 	t.Parallel()
 	c, file := startWithTokens(t, 1)
 	root, reader, shop := c.connect(0), c.connect(0), c.connect(0)
-	reader.run("SUBSCRIBE +sdown c; PSUBSCRIBE *; PUBSUB NUMPAT", "-NOAUTH …; -NOAUTH …; -NOAUTH …",
+	reader.run("SUBSCRIBE +sdown c; PUBSUB NUMPAT", "-NOAUTH …; -NOAUTH …",
 		"AUTH metrics!; SUBSCRIBE c; PUBSUB CHANNELS", "+OK; -NOPERM …; -NOPERM …",
 		"AUTH reader!; PUBLISH c m", "+OK; -NOPERM …",
 		"SUBSCRIBE x shop.x; PSUBSCRIBE x*", "[…:1]; […:2]; […:3]")
@@ -111,34 +112,4 @@ func TestPubSubWithTokens(t *testing.T) {
 	c.must(os.WriteFile(file, nil, 0o600))
 	shop.expectClosed()
 	reader.expectClosed()
-}
-
-func TestSentinel(t *testing.T) {
-	t.Parallel()
-	c, _ := startWithTokens(t, 3)
-	root, subscriber := c.connect(0), c.connect(0)
-	subscriber.run("AUTH root!; SUBSCRIBE c", "+OK; […:1]")
-	root.run("AUTH root!; ROLE; WAIT 5 0; WAIT 1 -1",
-		`+OK; ["master" :… []]; :1; -ERR timeout is neg…`,
-		"PUBLISH +switch-master m", "-ERR …reserved for Sentinel's events")
-	c.await("a master and the other members", func() bool {
-		return strings.Contains(root.do("SENTINEL", "master", "drystone").String(), `sentinels" "2"`)
-	})
-	root.run("SENTINEL sentinels drystone",
-		`[[…"ip" "node2.invalid" "port" "6379"…] […"ip" "node3.invalid"…]]`)
-	events, asker := c.connect(0), c.connect(0)
-	events.run("SUBSCRIBE +switch-master", `["subscribe" "+switch-master" :1]`)
-	asker.run("SENTINEL get-master-addr-by-name mymaster", `["node1.invalid" "6379"]`,
-		"SENTINEL get-master-addr-by-name x; SENTINEL master x",
-		"*nil; -ERR No such master with that name",
-		"SENTINEL masters", `[["name" "drystone" "ip" "node1.invalid"…] ["name" "mymaster"…]]`,
-		"SENTINEL sentinels drystone; SENTINEL replicas drystone; ROLE", "[]; []; -NOAUTH …")
-
-	c.nodes[1].Close(context.Background())
-	c.nodes[2].Close(context.Background())
-	subscriber.expectClosed()
-	root.run("SENTINEL get-master-addr-by-name drystone; SENTINEL masters", "*nil; []",
-		"SENTINEL master drystone; SUBSCRIBE c", "-ERR No such master…; -CLUSTERDOWN …")
-	asker.expectClosed() // its time without a token is over, and so would be that of events
-	events.run("PING; GET k; UNSUBSCRIBE", `["pong" ""]; -NOAUTH …; […"+switch-master" :0]`)
 }

@@ -1,0 +1,83 @@
+package storeresp
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/protocol/pubsub"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// Sentinel's events come from the node's own view, and not from the log or the hub. So they need no
+// token and no majority. They are not queued either: a slow subscriber gets only the latest master.
+
+const switchMaster = "+switch-master"
+
+// Limits on subscriptions.events, which draws on no budget.
+const maxEventTopics, maxEventTopicBytes = 64, 64
+
+var errManyEvents = redis.ReplyError(fmt.Sprintf("ERR a connection may have %d subscriptions to "+
+	"Sentinel's events, of at most %d bytes each; none was added", maxEventTopics, maxEventTopicBytes))
+
+// isEvent reports whether a topic gets nothing but events on this connection.
+func (c *conn) isEvent(t pubsub.Topic) bool {
+	switch {
+	case c.onlySentinel, c.subscribed.eventIndex(t) >= 0:
+		return true
+	case t.IsPattern:
+		return c.principal.Role == 0
+	}
+	return slices.Contains(redis.SentinelChannels, t.Name)
+}
+
+// eventIndex returns the position of a topic in s.events, or -1. A token's prefix does not count.
+func (s *subscriptions) eventIndex(t pubsub.Topic) int {
+	return slices.Index(s.events, pubsub.Topic{Name: t.Name, IsPattern: t.IsPattern})
+}
+
+// addEvent subscribes to a topic for events, and reports whether it is new.
+func (s *subscriptions) addEvent(t pubsub.Topic) bool {
+	isNew := s.eventIndex(t) < 0
+	if t.Prefix = ""; isNew {
+		s.events = append(s.events, t)
+	}
+	return isNew
+}
+
+// checkEvents returns an error if the events among the topics would exceed the limits.
+func (c *conn) checkEvents(topics []pubsub.Topic) error {
+	trial := subscriptions{events: slices.Clip(c.subscribed.events)}
+	for _, t := range topics {
+		if c.isEvent(t) && trial.addEvent(t) &&
+			(len(trial.events) > maxEventTopics || len(t.Name) > maxEventTopicBytes) {
+			return errManyEvents
+		}
+	}
+	return nil
+}
+
+// announce writes +switch-master if the master has changed since the last call. A node's first
+// master is announced as its own predecessor, for the clients that have asked too early.
+func (c *conn) announce(f *feed) {
+	master := c.server.master.last.Load()
+	if master == f.announced {
+		return
+	}
+	oldHost, oldPort := c.splitAddress(cmp.Or(f.announced, master).RESP)
+	host, port := c.splitAddress(master.RESP)
+	f.announced = master
+	topics := c.subscribed.events
+	if f.Subscriber != nil && (c.principal.Name == "" || c.askedSentinel.Load()) {
+		topics = slices.Concat(topics, f.Topics(true))
+	}
+	for _, name := range masterNames {
+		payload := fmt.Appendf(nil, "%s %s %s %s %s", name, oldHost, oldPort, host, port)
+		for _, t := range topics {
+			if t.Name == switchMaster || t.IsPattern && redis.MatchGlob([]byte(t.Name), switchMaster) {
+				c.writeMessage(t, keyspace.Message{Channel: switchMaster, Payload: payload})
+			}
+		}
+	}
+}

@@ -1,0 +1,35 @@
+package storeresp
+
+import (
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+func TestChooseMaster(t *testing.T) {
+	for name, c := range map[string]struct {
+		self, leader, down, want uint64
+		replays, stopping        bool
+	}{
+		"the leader":                    {self: 3, leader: 2, want: 2},
+		"an election":                   {self: 3},
+		"a leader that replays its log": {self: 3, leader: 2, replays: true},
+		"a leader that has died":        {self: 3, leader: 2, down: 2},
+		"a leader that stops":           {self: 2, leader: 2, stopping: true},
+		"a follower that stops":         {self: 3, leader: 2, stopping: true, want: 2},
+		"the oldest substitute":         {self: 2, leader: 1, want: 3},
+		"a substitute that has died":    {self: 2, leader: 1, down: 3, want: 2},
+		"a substitute that stops":       {self: 3, leader: 1, stopping: true, want: 2},
+	} {
+		s := api.Status{NodeID: c.self, LeaderID: c.leader, LeaderServes: !c.replays}
+		s.Members = []api.MemberStatus{
+			{ID: 1, Responding: true},
+			{ID: 2, Responding: c.down != 2, RESP: "b:1", StartedMs: 20},
+			{ID: 3, Responding: c.down != 3, RESP: "c:1", StartedMs: 10},
+		}
+		got := chooseMaster(&s, c.stopping)
+		if got == nil && c.want != 0 || got != nil && got.ID != c.want {
+			t.Errorf("%s: got %+v, want node %d", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,172 @@
+package storeresp_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/server"
+)
+
+const askMaster = "SENTINEL get-master-addr-by-name drystone"
+
+// advertiseNames gives a node an address that shows its ID, and a leader that a busy machine keeps.
+func advertiseNames(c *server.Config) {
+	c.Node.AdvertiseRESP, c.Node.Election = fmt.Sprintf("node%d.invalid:6379", c.Node.ID), time.Second
+}
+
+// awaitMaster waits until these nodes name a node. All are counted from 0.
+func (c *cluster) awaitMaster(master func() int, nodes ...int) {
+	c.t.Helper()
+	c.await("one master", func() bool {
+		want := fmt.Sprintf(`["node%d.invalid" "6379"]`, master()+1)
+		return !slices.ContainsFunc(nodes, func(node int) bool {
+			r := c.connect(node)
+			defer r.Close()
+			return r.do(strings.Fields(askMaster)...).String() != want
+		})
+	})
+}
+
+// elect makes a node the leader, and waits until some nodes name a master.
+func (c *cluster) elect(leader, master int, nodes ...int) {
+	c.t.Helper()
+	c.awaitMaster(func() int {
+		n, id := c.nodes[leader], uint64(leader+1)
+		if statusOf(n).LeaderID == id {
+			return master
+		}
+		ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
+		defer cancel()
+		n.Node().Administer(ctx, api.AdminRequest{Op: api.AdminTransfer, Node: id})
+		return -1
+	}, nodes...)
+}
+
+// expectSwitch receives the announcement of a change between two nodes, counted from 1.
+func (c client) expectSwitch(head string, from, to any) {
+	c.cluster.t.Helper()
+	for _, name := range []string{"drystone", "mymaster"} {
+		c.expect("the announcement", fmt.Sprintf(
+			`%s "+switch-master" "%s node%v.invalid 6379 node%v.invalid 6379"]`, head, name, from, to))
+	}
+}
+
+func TestSentinelReplies(t *testing.T) {
+	t.Parallel()
+	c, _ := startWithTokens(t, 3)
+	c.elect(1, 1, 0, 1, 2)
+	root, subscriber := c.connect(0), c.connect(0)
+	subscriber.run("AUTH root!; SUBSCRIBE c", "+OK; […:1]")
+	root.run("AUTH root!; ROLE; WAIT 5 0; WAIT 1 -1",
+		`+OK; ["master" :… []]; :1; -ERR timeout is neg…`,
+		"PUBLISH +switch-master m", "-ERR …reserved for Sentinel's events",
+		"MULTI; "+askMaster+"; EXEC", `+OK; +QUEUED; [["node2.invalid" "6379"]]`)
+	c.await("the other members", func() bool {
+		return strings.Contains(root.do("SENTINEL", "master", "drystone").String(), `sentinels" "2"`)
+	})
+	root.run("SENTINEL sentinels drystone",
+		`[[…"ip" "node2.invalid" "port" "6379"…] […"ip" "node3.invalid"…]]`)
+	events, asker := c.connect(0), c.connect(0)
+	events.run("SUBSCRIBE +sdown", `["subscribe" "+sdown" :1]`)
+	asker.run("SENTINEL get-master-addr-by-name mymaster", `["node2.invalid" "6379"]`,
+		"SENTINEL get-master-addr-by-name x; SENTINEL master x",
+		"*nil; -ERR No such master with that name",
+		"SENTINEL masters", `[["name" "drystone" "ip" "node2.invalid"…] ["name" "mymaster"…]]`,
+		"SENTINEL sentinels drystone; SENTINEL replicas drystone; ROLE", "[]; []; -NOAUTH …")
+
+	c.nodes[1].Close(context.Background())
+	c.nodes[2].Close(context.Background())
+	subscriber.expectClosed()
+	root.run(askMaster+"; SENTINEL masters", "*nil; []",
+		"SENTINEL master drystone; SUBSCRIBE c", "-ERR No such master…; -CLUSTERDOWN …")
+	asker.expectClosed() // its time without a token is over, and so would be that of events
+	events.run("PING; GET k; UNSUBSCRIBE", `["pong" ""]; -NOAUTH …; […"+sdown" :0]`)
+}
+
+func TestSentinelAnnouncements(t *testing.T) {
+	t.Parallel()
+	c, _ := startWithTokens(t, 3)
+	c.elect(0, 0, 0, 1, 2)
+	channel, pattern, asked, other := c.connect(1), c.connect(2), c.connect(0), c.connect(0)
+	channel.run("SUBSCRIBE +switch-master +switch-master", "[…:1]; […:1]")
+	pattern.run("PSUBSCRIBE * shop.*", "[…:1]; […:2]")
+	asked.run("HELLO 3 AUTH shop shop!; "+askMaster+"; PSUBSCRIBE *; BLPOP shop.q 0", "%…; […]; >[…]")
+	other.run("AUTH root!; PSUBSCRIBE *", "+OK; […:1]")
+
+	c.elect(1, 1, 0, 1, 2)
+	channel.expectSwitch(`["message"`, 1, 2)
+	pattern.expectSwitch(`["pmessage" "*"`, 1, 2)
+	asked.expectSwitch(`>["pmessage" "*"`, 1, 2)
+	c.connect(2).run("AUTH root!; PUBLISH shop.c m", "+OK; :0")
+	other.expect("no event", `["pmessage" "*" "shop.c" "m"]`)
+	asked.expect("messages too", `>["pmessage" "*" "shop.c" "m"]`)
+	for i := 3; i <= 64; i++ {
+		channel.run(fmt.Sprint("PSUBSCRIBE ", i), fmt.Sprintf("[…:%d]", i-1))
+	}
+	channel.run("PSUBSCRIBE a b; PSUBSCRIBE a", "-ERR …64 subscriptions…; […:64]")
+	pattern.run("PSUBSCRIBE "+strings.Repeat("*", 65), "-ERR …64 bytes…",
+		"PUNSUBSCRIBE; GET k", `[…"*" :1]; […"shop.*" :0]; -NOAUTH …`)
+
+	go c.nodes[1].Close(context.Background())
+	channel.expectSwitch(`["message"`, 2, "…") // from the node that stops
+	channel.expectClosed()
+}
+
+func TestSentinelLeaderWithoutPort(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, func(c *server.Config) {
+		if advertiseNames(c); c.Node.ID == 1 {
+			c.RESP.Close()
+			c.RESP, c.Node.AdvertiseRESP = nil, ""
+		}
+	})
+	c.elect(0, 1, 1, 2)
+	s := c.connect(2)
+	s.run("PSUBSCRIBE *", "[…:1]")
+	c.connect(2).run("PUBLISH c m", ":1")
+	s.expect("a message, as no token is required", `["pmessage" "*" "c" "m"]`)
+	c.nodes[1].Close(context.Background())
+	s.expectSwitch(`["pmessage" "*"`, 2, 3)
+}
+
+func TestSentinelKeepsMasterWhileWaiting(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 2, func(c *server.Config) { advertiseNames(c); c.RESPWait = timeout })
+	c.elect(0, 0, 0, 1)
+	c.nodes[1].Close(context.Background())
+	c.await("no leader", func() bool { return statusOf(c.nodes[0]).LeaderID == 0 })
+	c.connect(0).run(askMaster, `["node1.invalid" "6379"]`)
+}
+
+func TestSentinelPort(t *testing.T) {
+	t.Parallel()
+	var ports []string
+	c := startCluster(t, 2, func(c *server.Config) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if advertiseNames(c); err != nil {
+			t.Fatal(err)
+		}
+		c.Sentinel, ports = l, append(ports, l.Addr().String())
+	})
+	c.connect(0).run("INFO server", "…redis_mode:standalone…")
+	c.resp = ports
+	c.elect(0, 0, 0, 1)
+	_, otherPort, _ := net.SplitHostPort(ports[1])
+	s := c.connect(0)
+	s.run("ROLE; HELLO", `["sentinel" ["drystone" "mymaster"]]; […"mode" "sentinel" "modules" []]`,
+		"INFO", "…redis_mode:sentinel…status=ok,address=node1.invalid:6379,slaves=0,sentinels=2…",
+		"INFO replication keyspace; SENTINEL sentinels drystone", `""; [[…"port" "`+otherPort+`"…]]`)
+	for _, command := range []string{"GET k", "MULTI", "ONCE k INCR n", "PUBLISH c m", "EVAL x 0"} {
+		s.run(command, "-ERR unknown command …only a sentinel…")
+	}
+	s.run("SUBSCRIBE c; PSUBSCRIBE *", "[…:1]; […:2]")
+	go c.nodes[0].Close(context.Background())
+	s.expectSwitch(`["pmessage" "*"`, 1, 2)
+	s.expectClosed()
+}
