@@ -1,65 +1,63 @@
 package redisclients
 
 import (
-	"regexp"
-	"strconv"
-	"strings"
+	"context"
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/redis/go-redis/v9"
 )
 
-// broker is three servers, numbered from 0, that clients find through sentinels.
+// broker is three servers, numbered from 0, that clients find through sentinels. restart, transfer
+// and each heal return when all servers replicate again.
 type broker interface {
 	sentinels() []string
-	address(server int) string
+	server(server int) target
 	leader() int
 	// leaderWithClients returns the leader, after making sure that it is where the clients are.
 	leaderWithClients() int
-	// kill sends SIGKILL, and cut separates a server from all but its clients. heal returns when
-	// all servers replicate again.
+
+	restart(server int) // by SIGTERM
+	transfer()
+	stall(servers ...int) (heal func()) // by SIGSTOP
 	kill(server int) (heal func())
-	cut(server int) (heal func())
-	// poppedJobs returns the jobs of Celery whose pop is in the log that survived the faults. The
-	// broker cannot be used afterwards.
-	poppedJobs() map[int]bool
+	cut(server int) (heal func()) // from all but its clients
 }
 
-var brokerSystems = []struct {
-	name  string
-	start func(*testing.T) broker
-}{
-	{"drystone", func(t *testing.T) broker { return startDrystoneBroker(t) }},
-	{"redis", func(t *testing.T) broker { return startRedisBroker(t, 0) }},
-	{"redis-min-replicas", func(t *testing.T) broker { return startRedisBroker(t, 1) }},
+// brokerSystem is a kind of broker, and the events that it goes through.
+type brokerSystem struct {
+	name   string
+	start  func(*testing.T) broker
+	events []brokerEvent
 }
 
-// queryServer returns the reply to the last command, or the zero value if there is none.
-func queryServer(address string, commands ...string) (reply respclient.Reply) {
-	conn, err := respclient.Dial(address, 10*time.Second)
-	if err != nil {
-		return reply
+func startWaitingBroker(t *testing.T) broker { return startDrystoneBroker(t, "--resp-wait", "20s") }
+
+var (
+	// The stalls come last, because Redis's Sentinels do nothing for 30 s after one.
+	allEvents = []brokerEvent{rollingRestart, leaderKill, leaderCut, transfers, shortStalls, longStalls}
+
+	fullSystems = []brokerSystem{
+		{"drystone", startWaitingBroker, allEvents},
+		{"redis", startRedisBroker, allEvents},
+		{"drystone-no-wait", func(t *testing.T) broker { return startDrystoneBroker(t) },
+			[]brokerEvent{rollingRestart}},
 	}
-	defer conn.Close()
-	for _, command := range commands {
-		if reply, err = conn.Do(strings.Fields(command)...); err != nil {
-			return respclient.Reply{}
-		}
+	smallSystems = []brokerSystem{
+		{"drystone", startWaitingBroker, []brokerEvent{shortStalls, rollingRestart, leaderKill}},
 	}
-	return reply
+)
+
+// queryServer runs a command in a database, on a new connection.
+func queryServer(to target, database int, command ...any) *redis.Cmd {
+	client := redis.NewClient(&redis.Options{Addr: to.address, Password: to.token, TLSConfig: to.tls,
+		DB: database, ReadTimeout: 10 * time.Second, Protocol: 2, DisableIdentity: true})
+	defer client.Close()
+	return client.Do(context.Background(), command...)
 }
 
-// libraryConnections returns the number of a jobLibrary's connections to a server.
-func libraryConnections(address string) int {
-	return strings.Count(queryServer(address, "CLIENT LIST").Text, " db=1 ")
-}
-
-var celeryTaskID = regexp.MustCompile(`"id": ?"job-(\d+)"`)
-
-// markCeleryJob adds the job in a message of Celery, if there is one, to a set.
-func markCeleryJob(jobs map[int]bool, message string) {
-	if match := celeryTaskID.FindStringSubmatch(message); match != nil {
-		jobs[must(strconv.Atoi(match[1]))] = true
-	}
+// queryText returns the reply to a command, or "" after an error.
+func queryText(to target, command ...any) string {
+	text, _ := queryServer(to, 0, command...).Text()
+	return text
 }

@@ -2,50 +2,93 @@ package redisclients
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/core/members"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/storage/recovery"
-	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/raft"
 )
 
-type drystoneBroker struct{ *failover }
+type drystoneBroker struct {
+	*failover
+	servers []target
+}
 
-// startDrystoneBroker starts nodes that keep their whole log, for poppedJobs.
-func startDrystoneBroker(t *testing.T) drystoneBroker {
-	c, _ := startCluster(t, false, "--enable-faults", "--snapshot-bytes", "4GiB",
-		"--snapshot-entries", "1000000")
-	return drystoneBroker{&failover{t: t, cluster: c}}
+func startDrystoneBroker(t *testing.T, flags ...string) broker {
+	c, servers := startCluster(t, true, append(flags, "--enable-faults")...)
+	t.Cleanup(func() {
+		for _, n := range c.Nodes {
+			path := filepath.Join(t.ArtifactDir(), fmt.Sprintf("node%d.log", n.ID))
+			must(0, os.WriteFile(path, []byte(n.Log()), 0o600))
+		}
+	})
+	return drystoneBroker{&failover{t: t, cluster: c, access: servers[0]}, servers}
 }
 
 func (b drystoneBroker) sentinels() []string {
-	return []string{b.address(0), b.address(1), b.address(2)}
+	return []string{b.servers[0].address, b.servers[1].address, b.servers[2].address}
 }
 
-func (b drystoneBroker) address(server int) string { return b.cluster.Nodes[server].RESP }
+func (b drystoneBroker) server(server int) target { return b.servers[server] }
 
 func (b drystoneBroker) leader() int { return int(b.cluster.WaitLeader().ID - 1) }
 
-// leaderWithClients moves the leadership to the node with the most connections. Clients of a
-// follower would hardly notice the fault.
+// leaderWithClients moves the leadership to the node with the most connections of Celery and
+// Sidekiq, which stay at a former leader. Clients of a follower would hardly notice a fault.
 func (b drystoneBroker) leaderWithClients() int {
-	n := slices.MaxFunc(b.cluster.Nodes, func(m, n *proc.Node) int {
-		return libraryConnections(m.RESP) - libraryConnections(n.RESP)
-	})
+	var counts []int
+	for _, server := range b.servers {
+		list := queryText(server, "CLIENT", "LIST")
+		counts = append(counts, strings.Count(list, " db=1 ")+strings.Count(list, " db=2 "))
+	}
+	if slices.Max(counts) == 0 {
+		b.t.Fatal("the libraries are not connected")
+	}
+	server := slices.Index(counts, slices.Max(counts))
+	b.elect(server)
+	return server
+}
+
+func (b drystoneBroker) elect(server int) {
+	n := b.cluster.Nodes[server]
 	pollUntil(b.t, "the transfer of the leadership", func() bool {
-		if b.cluster.WaitLeader() == n {
+		if b.leader() == server {
 			return true
 		}
-		_ = exec.Command(proc.Binary(b.t), "leader", "transfer", fmt.Sprint(n.ID),
-			"--endpoints", n.HTTP).Run() // the next poll checks it
+		command := exec.Command(proc.Binary(b.t), "leader", "transfer", fmt.Sprint(n.ID),
+			"--endpoints", n.URL(), "--ca", b.access.ca)
+		command.Env = append(os.Environ(), "DRYSTONE_TOKEN="+b.access.token)
+		if output, err := command.CombinedOutput(); err != nil {
+			b.t.Logf("leader transfer: %s", output)
+		}
 		return false
 	})
-	return int(n.ID - 1)
+}
+
+func (b drystoneBroker) transfer() { b.elect((b.leader() + 1) % 3) }
+
+func (b drystoneBroker) restart(server int) {
+	n := b.cluster.Nodes[server]
+	if status := n.Stop(); status != 0 {
+		b.t.Errorf("node %d stops with status %d", n.ID, status)
+	}
+	n.Start()
+	b.cluster.WaitReady()
+}
+
+func (b drystoneBroker) stall(servers ...int) func() {
+	for _, server := range servers {
+		b.cluster.Nodes[server].Pause()
+	}
+	return func() {
+		for _, server := range servers {
+			b.cluster.Nodes[server].Resume()
+		}
+		b.cluster.WaitReady()
+	}
 }
 
 func (b drystoneBroker) kill(server int) func() {
@@ -64,39 +107,4 @@ func (b drystoneBroker) cut(server int) func() {
 		b.fault(n, "DELETE", "")
 		b.cluster.WaitReady()
 	}
-}
-
-// poppedJobs applies the leader's log to a new store.
-func (b drystoneBroker) poppedJobs() map[int]bool {
-	n := b.cluster.WaitLeader()
-	n.Kill()
-	log, release, err := recovery.Open(n.Dir)
-	must(0, err)
-	defer release()
-	if log.Content != nil {
-		b.t.Fatal("cannot count the pops: the leader has replaced a part of its log by a snapshot")
-	}
-	recorder := popRecorder{store.New(), map[int]bool{}}
-	state := statemachine.New(recorder, statemachine.Options{
-		Members: members.Nodes, Config: raft.EncodeMembers(nil, log.Snapshot.Members),
-	})
-	for e, err := range log.Entries {
-		must(0, err)
-		must(state.Apply(uint64(e.Index), uint64(e.Term), statemachine.EntryKind(e.Kind), e.Data))
-	}
-	return recorder.jobs
-}
-
-// popRecorder is a store that records the jobs which BRPOP returns.
-type popRecorder struct {
-	*store.Store
-	jobs map[int]bool
-}
-
-func (r popRecorder) Apply(ctx *statemachine.Context, command []byte) []byte {
-	reply := r.Store.Apply(ctx, command)
-	if name, _ := store.DescribeWrite(command); name == "popAny@1" {
-		markCeleryJob(r.jobs, string(reply))
-	}
-	return reply
 }

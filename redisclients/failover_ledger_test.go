@@ -1,59 +1,91 @@
 package redisclients
 
-import (
-	"slices"
-	"sync"
-)
+import "sync"
 
-// jobLedger counts what happens to each job, outside the broker. It is safe for concurrent use.
+// jobLedger records what happens to the jobs and workers of one library, outside the broker. It is
+// safe for concurrent use.
 type jobLedger struct {
-	mu     sync.Mutex
-	events map[string]map[int]int // by event and job
+	mu       sync.Mutex
+	jobs     []jobRecord // by number
+	exits    []int       // by event; the last event is the current one
+	progress jobProgress
 }
 
-func (l *jobLedger) record(event string, job int) {
+type jobRecord struct {
+	event, runs          int
+	acknowledged, failed bool
+}
+
+// jobProgress has the numbers of enqueues that began and ended, and the newest job that has run.
+type jobProgress struct{ sent, answered, newestRun int }
+
+// jobCounts is the result of a library in an event.
+type jobCounts struct {
+	acknowledged, failed, ranTwice, exits int
+	lost                                  []int // acknowledged, and never ran
+}
+
+func (l *jobLedger) beginEvent() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.events[event] == nil {
-		l.events[event] = map[int]int{}
+	l.exits = append(l.exits, 0)
+}
+
+func (l *jobLedger) newJob() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.jobs = append(l.jobs, jobRecord{event: len(l.exits) - 1})
+	l.progress.sent++
+	return len(l.jobs) - 1
+}
+
+// record stores an outcome of a job, and reports whether it is a known one.
+func (l *jobLedger) record(outcome string, job int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch outcome {
+	case "acknowledged", "failed":
+		l.jobs[job].acknowledged, l.jobs[job].failed = outcome != "failed", outcome == "failed"
+		l.progress.answered++
+	case "ran":
+		l.jobs[job].runs++
+		l.progress.newestRun = max(l.progress.newestRun, job)
+	default:
+		return false
 	}
-	l.events[event][job]++
+	return true
 }
 
-// jobs returns the number of distinct jobs with an event.
-func (l *jobLedger) jobs(event string) int {
+func (l *jobLedger) recordExit() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.events[event])
+	l.exits[len(l.exits)-1]++
 }
 
-func (l *jobLedger) has(event string, job int) bool {
+func (l *jobLedger) current() jobProgress {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.events[event][job] > 0
+	return l.progress
 }
 
-// neverRan returns the acknowledged jobs that have not run.
-func (l *jobLedger) neverRan() (jobs []int) {
+func (l *jobLedger) count(event int) jobCounts {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for job := range l.events["acknowledged"] {
-		if l.events["ran"][job] == 0 {
-			jobs = append(jobs, job)
+	counts := jobCounts{exits: l.exits[event]}
+	for number, job := range l.jobs {
+		switch {
+		case job.event != event:
+			continue
+		case job.failed:
+			counts.failed++
+		case job.acknowledged:
+			if counts.acknowledged++; job.runs == 0 {
+				counts.lost = append(counts.lost, number)
+			}
+		}
+		if job.runs > 1 {
+			counts.ranTwice++
 		}
 	}
-	slices.Sort(jobs)
-	return jobs
-}
-
-// ranTwice returns the number of jobs that have run more than once.
-func (l *jobLedger) ranTwice() (jobs int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, runs := range l.events["ran"] {
-		if runs > 1 {
-			jobs++
-		}
-	}
-	return jobs
+	return counts
 }

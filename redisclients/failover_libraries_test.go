@@ -5,14 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/hibiken/asynq"
@@ -26,106 +27,151 @@ func init() { logging.Disable() }
 
 var failoverStarter = process.NewStarter()
 
-// jobLibrary is a job library that is set up for Sentinel. It uses database 1, which distinguishes
-// its connections from all others.
+// jobLibrary is a job library with the settings of its guide. A job sleeps for 0.1 to 1.5 s, so
+// that some outlast the second for which a stopping node still serves.
 type jobLibrary struct {
-	name             string
-	start            startJobs
-	backlog          []string // the keys that exist while a job may still run
-	popsWithoutLease bool
+	name        string
+	start       func(*jobTrial, *jobQueue) // its producer and workers, which end with the test
+	concurrency int
+	hasLeases   bool
+	database    int
+	backlog     []any // the keys that exist while a job may still run
 }
 
-// startJobs starts a producer and a worker, which end with the test. enqueue does not wait. The
-// producer records each job as "acknowledged" or "failed", and the worker as "ran". A worker that
-// pops without a lease also records "received".
-type startJobs func(t *testing.T, sentinels []string, l *jobLedger) (enqueue func(job int))
+var jobLibraries = []jobLibrary{{
+	name: "BullMQ", start: jobProgram{"node", "failover_bullmq.mjs", 1}.start,
+	concurrency: 4, hasLeases: true, backlog: []any{"bull:jobs:wait", "bull:jobs:active"},
+}, {
+	name: "asynq", start: startAsynqJobs, concurrency: 4, hasLeases: true,
+	backlog: []any{"asynq:{default}:pending", "asynq:{default}:active", "asynq:{default}:retry"},
+}, {
+	name: "Celery", start: jobProgram{debianPython, "failover_celery.py", 1}.start,
+	concurrency: 4, database: 1, backlog: []any{"celery", "unacked"},
+}, {
+	name: "RQ", start: jobProgram{debianPython, "failover_rq.py", 2}.start,
+	concurrency: 2, backlog: []any{"rq:queue:default"},
+}, {
+	name: "Sidekiq", start: jobProgram{"/usr/bin/ruby", "failover_sidekiq.rb", 1}.start,
+	concurrency: 8, database: 2, backlog: []any{"queue:default", "retry"},
+}}
 
-func jobLibraries(scripts string) []jobLibrary {
-	return []jobLibrary{{
-		name: "BullMQ", start: jobProgram{"node", filepath.Join(scripts, "failover/bullmq.mjs")}.start,
-		backlog: []string{"bull:jobs:wait", "bull:jobs:active"},
-	}, {
-		name: "asynq", start: startAsynqJobs,
-		backlog: []string{"asynq:{default}:pending", "asynq:{default}:active", "asynq:{default}:retry"},
-	}, {
-		name: "Celery", start: jobProgram{debianPython, "testdata/failover/celery-jobs.py"}.start,
-		backlog: []string{"celery", "unacked"}, popsWithoutLease: true,
-	}}
+// jobQueue is a library at work. The library's start sets the functions.
+type jobQueue struct {
+	jobLibrary
+	jobLedger
+	enqueue func(job int) // does not wait
+	leased  func() []int  // optional: the jobs that return when their leases end
+	hung    chan struct{} // a send kills one worker
 }
 
-func startAsynqJobs(t *testing.T, sentinels []string, l *jobLedger) func(int) {
-	connection := asynq.RedisFailoverClientOpt{MasterName: "mymaster", SentinelAddrs: sentinels, DB: 1}
-	worker := asynq.NewServer(connection, asynq.Config{Concurrency: 4, LogLevel: asynq.FatalLevel})
-	must(0, worker.Start(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
-		time.Sleep(5 * time.Millisecond)
-		l.record("ran", must(strconv.Atoi(string(task.Payload()))))
-		return nil
-	})))
-	t.Cleanup(worker.Shutdown)
-	producer := asynq.NewClient(connection)
-	t.Cleanup(func() { producer.Close() })
-	return func(job int) {
-		go func() {
-			if _, err := producer.Enqueue(asynq.NewTask("job", fmt.Append(nil, job))); err != nil {
-				l.record("failed", job)
-			} else {
-				l.record("acknowledged", job)
-			}
-		}()
+// produce keeps a backlog, so that the workers are always busy. While they take no jobs, it still
+// enqueues one every 2 s. It does not retry a failed job, so any duplicate is the library's.
+func (q *jobQueue) produce(ctx context.Context) {
+	const maxInFlight, maxPause = 4, 2 * time.Second
+	var last time.Time
+	for tick := time.Tick(25 * time.Millisecond); ctx.Err() == nil; <-tick {
+		p := q.current()
+		isDue := p.sent-p.newestRun < 3*q.concurrency || time.Since(last) > maxPause
+		if isDue && p.sent-p.answered < maxInFlight {
+			last = time.Now()
+			q.enqueue(q.newJob())
+		}
 	}
 }
 
-// jobProgram is a command that takes a role and the sentinels. As a producer, it reads the numbers
-// of jobs from its input. In both roles, it prints lines of an event and a job.
-type jobProgram []string
+func startAsynqJobs(r *jobTrial, q *jobQueue) {
+	access := r.broker.server(0)
+	connection := asynq.RedisFailoverClientOpt{MasterName: "drystone",
+		SentinelAddrs: r.broker.sentinels(), Password: access.token, TLSConfig: access.tls}
+	worker := asynq.NewServer(connection,
+		asynq.Config{Concurrency: q.concurrency, LogLevel: asynq.FatalLevel})
+	must(0, worker.Start(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
+		time.Sleep(time.Duration(100+1400*math.Pow(rand.Float64(), 3)) * time.Millisecond)
+		q.record("ran", must(strconv.Atoi(string(task.Payload()))))
+		return nil
+	})))
+	producer, inspector := asynq.NewClient(connection), asynq.NewInspector(connection)
+	r.t.Cleanup(func() { worker.Shutdown(); producer.Close(); inspector.Close() })
+	q.enqueue = func(job int) {
+		go func() {
+			if _, err := producer.Enqueue(asynq.NewTask("job", fmt.Append(nil, job))); err != nil {
+				q.record("failed", job)
+			} else {
+				q.record("acknowledged", job)
+			}
+		}()
+	}
+	q.leased = func() (jobs []int) {
+		tasks, _ := inspector.ListActiveTasks("default") // the caller polls
+		for _, task := range tasks {
+			jobs = append(jobs, must(strconv.Atoi(string(task.Payload))))
+		}
+		return jobs
+	}
+}
 
-func (p jobProgram) start(t *testing.T, sentinels []string, l *jobLedger) func(int) {
+// jobProgram is a script in testdata/libraries whose argument is a role. A "producer" reads the
+// numbers of jobs from its input, and prints "acknowledged N" or "failed N". A "worker" prints
+// "ran N".
+type jobProgram struct {
+	interpreter, script string
+	workers             int
+}
+
+func (p jobProgram) start(r *jobTrial, q *jobQueue) {
+	t, access := r.t, r.broker.server(0)
 	stdin, jobs, inErr := os.Pipe()
-	events, stdout, outErr := os.Pipe()
+	outcomes, stdout, outErr := os.Pipe()
 	must(0, errors.Join(inErr, outErr))
-	stderr := must(os.Create(filepath.Join(t.ArtifactDir(), "library.log")))
+	log := must(os.Create(filepath.Join(t.ArtifactDir(), q.name+".log")))
+	q.enqueue = func(job int) { fmt.Fprintln(jobs, job) }
 	go func() {
-		for lines := bufio.NewScanner(events); lines.Scan(); {
-			event, job := "", 0
-			if _, err := fmt.Sscan(lines.Text(), &event, &job); err == nil {
-				l.record(event, job)
+		for lines := bufio.NewScanner(outcomes); lines.Scan(); {
+			outcome, job := "", 0
+			if _, err := fmt.Sscan(lines.Text(), &outcome, &job); err != nil || !q.record(outcome, job) {
+				fmt.Fprintln(log, lines.Text())
 			}
 		}
 	}()
-	runAs := func(role string) (exited bool) {
-		command := exec.Command(p[0], slices.Concat(p[1:], []string{role}, sentinels)...)
-		if command.Stdout, command.Stderr = stdout, stderr; role == "producer" {
+	runAs := func(role string, hung <-chan struct{}) (exited bool) {
+		command := exec.Command(p.interpreter, filepath.Join(r.scripts, p.script), role)
+		// Without SSL_CERT_FILE, Python parses all of the system's CAs for each connection.
+		command.Dir, command.Env = filepath.Dir(access.ca), append(os.Environ(), "TOKEN="+access.token,
+			"NODES="+strings.Join(r.broker.sentinels(), ","), "SSL_CERT_FILE="+access.ca)
+		if command.Stdout, command.Stderr = stdout, log; role == "producer" {
 			command.Stdin = stdin
 		}
 		child := must(failoverStarter.Start(command, nil))
 		select {
 		case <-child.Done():
-			return true
+		case <-hung:
 		case <-t.Context().Done():
-			syscall.Kill(-child.ID(), syscall.SIGKILL) // with its own children
-			child.Wait()
-			return false
 		}
+		syscall.Kill(-child.ID(), syscall.SIGKILL) // with its own children
+		child.Wait()
+		return t.Context().Err() == nil
 	}
 	var running sync.WaitGroup
 	running.Go(func() {
-		if runAs("producer") {
-			t.Error("the producer has exited")
+		if runAs("producer", nil) {
+			t.Errorf("the producer of %s has exited", q.name)
 		}
 	})
-	running.Go(func() { // restarts the worker, as a service manager would
-		for exits := 0; runAs("worker"); exits++ {
-			l.record("exit", exits)
-		}
-	})
+	for range p.workers {
+		running.Go(func() { // restarts the worker, as a service manager would
+			for runAs("worker", q.hung) {
+				q.recordExit()
+				time.Sleep(time.Second)
+			}
+		})
+	}
 	t.Cleanup(func() {
 		running.Wait()
-		for _, file := range []*os.File{stdin, jobs, events, stdout, stderr} {
+		for _, file := range []*os.File{stdin, jobs, outcomes, stdout, log} {
 			file.Close()
 		}
-		if log := must(os.ReadFile(stderr.Name())); t.Failed() {
-			t.Logf("the library's log ends with:\n%s", log[max(0, len(log)-4000):])
+		if text := must(os.ReadFile(log.Name())); t.Failed() {
+			t.Logf("the log of %s ends with:\n%s", q.name, text[max(0, len(text)-4000):])
 		}
 	})
-	return func(job int) { fmt.Fprintln(jobs, job) }
 }

@@ -1,7 +1,13 @@
 package redisclients
 
 import (
-	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"net"
@@ -10,9 +16,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/node/proxy"
 	"github.com/drystone-store/drystone/internal/proof/launch"
 	"github.com/drystone-store/drystone/internal/proof/slow"
@@ -23,50 +30,56 @@ import (
 const redisPeerHost = "127.0.0.2"
 
 const redisCommonConfig = `bind 127.0.0.1
-port %s
+port 0
+tls-port %[1]s
+tls-cert-file %[2]q
+tls-ca-cert-file %[2]q
+tls-key-file "%[2]s.key"
+tls-auth-clients no
+tls-replication yes
 bind-source-addr ` + redisPeerHost + `
 protected-mode no
 `
 
-// The last two settings keep the log readable for recordPops.
+const redisPassword = "jobs"
+
 const redisServerConfig = `appendonly yes
 appendfsync always
 save ""
-min-replicas-to-write %d
-min-replicas-max-lag 1
+requirepass ` + redisPassword + `
+masterauth ` + redisPassword + `
 repl-diskless-sync-delay 0
 replica-announce-ip 127.0.0.1
 replica-announce-port %s
-aof-use-rdb-preamble no
-auto-aof-rewrite-percentage 0
 `
 
 const redisSentinelConfig = `sentinel announce-ip 127.0.0.1
-sentinel monitor mymaster 127.0.0.1 %s 2
-sentinel down-after-milliseconds mymaster 2000
-sentinel failover-timeout mymaster 5000
+sentinel monitor drystone 127.0.0.1 %s 2
+sentinel auth-pass drystone ` + redisPassword + `
+sentinel down-after-milliseconds drystone 2000
+sentinel failover-timeout drystone 5000
 `
 
-// redisBroker is a master, two replicas, and three Sentinels, which no fault touches. A process
+// redisBroker is a master, two replicas, and three Sentinels, which only stalls touch. A process
 // listens at its node's RESP address. A server announces its Peer address, which is its proxy.
 type redisBroker struct {
 	t                 *testing.T
 	servers, monitors []*launch.Node
 	peerLinks         []*proxy.Line // to each server
-	popped            map[int]bool
+	access            target        // without an address or a password
 }
 
-func startRedisBroker(t *testing.T, minReplicas int) *redisBroker {
+func startRedisBroker(t *testing.T) broker {
 	probe, err := net.Listen("tcp", redisPeerHost+":0")
 	if err != nil {
 		slow.Lacks(t, "the loopback address "+redisPeerHost)
 	}
 	probe.Close()
-	b := &redisBroker{t: t, popped: map[int]bool{}}
+	b := &redisBroker{t: t, access: newRedisCertificate(t)}
 	for i := range 3 {
 		n := must(launch.NewNode(failoverStarter, t.TempDir(), uint64(i+1)))
 		b.servers, b.peerLinks = append(b.servers, n), append(b.peerLinks, startRedisProxy(t, n))
-		config := fmt.Sprintf(redisServerConfig, minReplicas, portOf(n.Peer))
+		config := fmt.Sprintf(redisServerConfig, portOf(n.Peer))
 		if i > 0 {
 			config += "replicaof 127.0.0.1 " + portOf(b.servers[0].Peer)
 		}
@@ -86,7 +99,7 @@ func portOf(address string) string { return address[strings.LastIndex(address, "
 
 // create writes a configuration file, in which Redis also saves its role, and starts the process.
 func (b *redisBroker) create(n *launch.Node, config string, flags ...string) {
-	config = fmt.Sprintf(redisCommonConfig, portOf(n.RESP)) + config
+	config = fmt.Sprintf(redisCommonConfig, portOf(n.RESP), b.access.ca) + config
 	must(0, os.Mkdir(n.Dir, 0o700))
 	must(0, os.WriteFile(filepath.Join(n.Dir, "redis.conf"), []byte(config), 0o600))
 	b.t.Cleanup(func() {
@@ -102,7 +115,7 @@ func (b *redisBroker) start(n *launch.Node, flags ...string) {
 	command.Dir = n.Dir
 	must(0, n.Start(command, nil))
 	pollUntil(b.t, "redis-server to start", func() bool {
-		return !n.Running() || queryServer(n.RESP, "PING").Text == "PONG"
+		return !n.Running() || queryText(b.target(n), "PING") == "PONG"
 	})
 	if !n.Running() {
 		b.t.Fatal("redis-server has exited; this test needs version 7 or later")
@@ -137,7 +150,7 @@ func startRedisProxy(t *testing.T, n *launch.Node) *proxy.Line {
 // replicates reports whether both replicas follow a master, and no server is rewriting its log.
 func (b *redisBroker) replicates(master int) bool {
 	for i, n := range b.servers {
-		info := queryServer(n.RESP, "INFO").Text
+		info := queryText(b.target(n), "INFO")
 		if i == master && strings.Count(info, "state=online") != 2 ||
 			i != master && !strings.Contains(info, "master_link_status:up") ||
 			!strings.Contains(info, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0") {
@@ -153,22 +166,30 @@ func (b *redisBroker) awaitHealthy() {
 		master := b.leader()
 		want := "status=ok,address=" + b.servers[master].Peer + ",slaves=2,sentinels=3"
 		return b.replicates(master) && !slices.ContainsFunc(b.monitors, func(n *launch.Node) bool {
-			return !strings.Contains(queryServer(n.RESP, "INFO sentinel").Text, want)
+			return !strings.Contains(queryText(b.target(n), "INFO", "sentinel"), want)
 		})
 	})
-	b.recordPops()
 }
 
 func (b *redisBroker) sentinels() []string {
 	return []string{b.monitors[0].RESP, b.monitors[1].RESP, b.monitors[2].RESP}
 }
 
-func (b *redisBroker) address(server int) string { return b.servers[server].RESP }
+func (b *redisBroker) server(server int) target { return b.target(b.servers[server]) }
+
+func (b *redisBroker) target(n *launch.Node) target {
+	to := b.access
+	if to.address = n.RESP; slices.Contains(b.servers, n) {
+		to.token = redisPassword
+	}
+	return to
+}
 
 func (b *redisBroker) leader() (server int) {
 	pollUntil(b.t, "a master", func() bool {
-		reply := queryServer(b.monitors[0].RESP, "SENTINEL get-master-addr-by-name mymaster")
-		address := strings.Join(reply.Texts(), ":")
+		reply, _ := queryServer(b.target(b.monitors[0]), 0,
+			"SENTINEL", "get-master-addr-by-name", "drystone").StringSlice()
+		address := strings.Join(reply, ":")
 		server = slices.IndexFunc(b.servers, func(n *launch.Node) bool { return n.Peer == address })
 		return server >= 0
 	})
@@ -193,37 +214,54 @@ func (b *redisBroker) cut(server int) func() {
 	}
 }
 
-func (b *redisBroker) poppedJobs() map[int]bool {
-	b.recordPops()
-	return b.popped
+func (b *redisBroker) restart(server int) {
+	must(b.servers[server].Process.Stop(time.Minute))
+	b.start(b.servers[server])
+	b.awaitHealthy()
 }
 
-// recordPops replays Celery's list from the master's append-only files. It runs after each
-// failover, because a server's files begin at its last full resynchronization.
-func (b *redisBroker) recordPops() {
-	var log []byte
-	for _, pattern := range []string{"*.base.aof", "*.incr.aof"} {
-		pattern = filepath.Join(b.servers[b.leader()].Dir, "appendonlydir", pattern)
-		for _, path := range must(filepath.Glob(pattern)) {
-			log = append(log, must(os.ReadFile(path))...)
+func (b *redisBroker) transfer() {
+	former := b.leader()
+	pollUntil(b.t, "another master", func() bool {
+		if b.leader() != former {
+			return true
+		}
+		queryText(b.target(b.monitors[0]), "SENTINEL", "FAILOVER", "drystone") // refused while one runs
+		return false
+	})
+	b.awaitHealthy()
+}
+
+// stall stops a Sentinel with each server, as if they shared a machine.
+func (b *redisBroker) stall(servers ...int) func() {
+	send := func(signal syscall.Signal) {
+		for _, server := range servers {
+			must(0, b.monitors[server].Process.Signal(signal))
+			must(0, b.servers[server].Process.Signal(signal))
 		}
 	}
-	var list []string // from right to left
-	commands := resp.Reader{Source: bytes.NewReader(log)}
-	for command, err := commands.Next(); err == nil; command, err = commands.Next() {
-		if len(command) < 2 || string(command[1]) != "celery" {
-			continue
-		}
-		switch string(command[0]) {
-		case "LPUSH":
-			list = append(list, string(command[2]))
-		case "RPUSH":
-			for _, message := range command[2:] {
-				list = slices.Insert(list, 0, string(message))
-			}
-		case "RPOP":
-			markCeleryJob(b.popped, list[0])
-			list = list[1:]
-		}
+	send(syscall.SIGSTOP)
+	return func() {
+		send(syscall.SIGCONT)
+		b.awaitHealthy()
 	}
+}
+
+// newRedisCertificate writes a self-signed certificate to ca.pem, and its key to ca.pem.key.
+func newRedisCertificate(t *testing.T) target {
+	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "redis"}, IPAddresses: []net.IP{{127, 0, 0, 1}},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
+	}
+	certificate := must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))
+	ca, roots := filepath.Join(t.TempDir(), "ca.pem"), x509.NewCertPool()
+	for path, block := range map[string]*pem.Block{
+		ca:          {Type: "CERTIFICATE", Bytes: certificate},
+		ca + ".key": {Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))},
+	} {
+		must(0, os.WriteFile(path, pem.EncodeToMemory(block), 0o600))
+	}
+	roots.AddCert(must(x509.ParseCertificate(certificate)))
+	return target{ca: ca, tls: &tls.Config{RootCAs: roots}}
 }

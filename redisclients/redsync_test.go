@@ -20,7 +20,9 @@ func TestRedsyncPartitions(t *testing.T) {
 	t.Parallel()
 	b := startDrystoneBroker(t)
 	lockAt := func(server int, name string) *redsync.Mutex {
-		c := redis.NewClient(&redis.Options{Addr: b.address(server), MaxRetries: -1})
+		to := b.server(server)
+		c := redis.NewClient(&redis.Options{Addr: to.address, Password: to.token, TLSConfig: to.tls,
+			MaxRetries: -1})
 		t.Cleanup(func() { c.Close() })
 		value := fmt.Sprint(rand.Uint64()) // fixed, so that a failed attempt undoes earlier ones too
 		return redsync.New(goredis.NewPool(c)).NewMutex(name, redsync.WithExpiry(time.Hour),

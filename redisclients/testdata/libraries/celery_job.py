@@ -4,18 +4,15 @@ import subprocess
 import sys
 
 import celery
-import kombu.transport.redis
-import redis
 
-kombu.transport.redis.Transport.connection_errors += (redis.ResponseError,)
 tls = {"ssl_ca_certs": "ca.pem", "ssl_cert_reqs": "required"}
 url = ";".join(f"sentinel://:{os.environ['TOKEN']}@{node}/1" for node in os.environ["NODES"].split(","))
-options = {"master_name": "drystone", "sentinel_kwargs": {"socket_timeout": 3, "ssl": True, **tls}}
+options = {"master_name": "drystone", "socket_timeout": 30, "sentinel_kwargs": {"socket_timeout": 3, "ssl": True, **tls}}
 app = celery.Celery(broker=url, backend=url)
 app.conf.update(
     broker_transport_options=options, result_backend_transport_options=options,
     broker_use_ssl=tls, redis_backend_use_ssl=tls,
-    task_acks_late=True,
+    redis_socket_timeout=30, task_acks_late=True,
 )
 
 

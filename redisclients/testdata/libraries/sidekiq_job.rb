@@ -1,15 +1,5 @@
 # Sidekiq loads this file, runs a job and a scheduled one, which needs a script, and stops.
-require "sidekiq"
-
-token = ENV.fetch("TOKEN")
-nodes = ENV.fetch("NODES").split(",").map { |node| node.split(":") }
-redis = {
-  url: "rediss://drystone/2", password: token, ssl: true, ssl_params: {ca_file: "ca.pem"},
-  sentinels: nodes.map { |host, port| {host: host, port: port.to_i} },
-  sentinel_password: token, network_timeout: 5
-}
-Sidekiq.configure_client { |config| config.redis = redis }
-Sidekiq.configure_server { |config| config.redis = redis }
+require_relative "connection"
 
 class Mail
   include Sidekiq::Worker
