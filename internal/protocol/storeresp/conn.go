@@ -47,6 +47,7 @@ type conn struct {
 	shown  atomic.Pointer[clientInfo]
 
 	received atomic.Int64 // commands
+	working  atomic.Bool  // a command or transaction has begun, and has no reply yet
 	done     atomic.Bool  // it has written its last reply
 
 	socket *socket
@@ -174,6 +175,7 @@ func (c *conn) close() {
 		c.call.Finish()
 	}
 	c.server.returns.add(c.outbox.takeUnwritten())
+	c.working.Store(false)
 	c.endSubscriptions()
 	c.claim.Release()
 	c.kept.Release()
@@ -234,6 +236,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	c.holdBuffers()
+	c.working.Store(c.multi.open || c.in.Incomplete())
 	deadline, timedOut := c.uploadBy, error(os.ErrDeadlineExceeded)
 	switch {
 	case !c.socket.loginBy.IsZero():
@@ -272,6 +275,7 @@ func (c *conn) readUntil(p []byte, deadline time.Time) (int, error) {
 // handle plans a command, and queues or executes it.
 func (c *conn) handle(arguments [][]byte) {
 	c.server.commands.Add(1)
+	c.working.Store(true)
 	c.received.Add(1)
 	c.followTokens()
 	if c.server.Plain != nil && (c.plain || c.server.HasTokens && c.principal.Name == "") {

@@ -171,6 +171,31 @@ func TestWaitOutlastsAnOutage(t *testing.T) {
 	r.run("EXISTS withdrawn", ":0")
 }
 
+// A pipeline may arrive in pieces, and redis-rb does not resend one that has a part of its replies.
+func TestStopDoesNotTakeASlowCommitForSilence(t *testing.T) {
+	t.Parallel()
+	for range 10 { // a busy machine can use up the second for which the node waits
+		s := &stallingStore{Store: store.New()}
+		c := startCluster(t, 1, func(c *server.Config) {
+			c.RESPWait, c.Node.Machine = timeout, func() statemachine.Machine { return s }
+		})
+		idle, r := c.connect(0), c.connect(0)
+		idle.run("SET n 0", "+OK")
+		resume := s.stall(t)
+		r.send("INCR n")
+		c.await("the write", s.stalled.Load)
+		r.send("INCR n")
+		go c.nodes[0].Close(context.Background())
+		idle.expectClosed()
+		resume()
+		r.Receive()
+		if reply, _ := r.Receive(); reply.String() == ":2" {
+			return
+		}
+	}
+	t.Error("the node closes the connection in the middle of a pipeline")
+}
+
 func TestStopGivesNoErrorAndLosesNoItem(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)

@@ -15,9 +15,10 @@ import (
 
 const (
 	stopGrace = time.Second
-	// After stopGrace, a connection is closed once it has sent no command for stopQuiet, and at the
-	// latest after maxStopRounds of those.
-	stopQuiet, maxStopRounds = 50 * time.Millisecond, 10
+	// After stopGrace, a connection is closed once it has been quiet for stopQuiet: a client that
+	// has just received a reply may be in the middle of a pipeline or a job. After half as long
+	// again, briefQuiet is enough, and after a second stopGrace all are closed.
+	stopQuiet, briefQuiet = 50 * time.Millisecond, 2 * time.Millisecond
 )
 
 // Stop moves the clients to other nodes while this one still works. It returns when they have their
@@ -34,7 +35,6 @@ func (s *Server) Stop(ctx context.Context) {
 		}
 	}
 	s.closeListeners()
-	s.endParking()
 	s.interruptWhenQuiet(ctx)
 	for s.isBusy() && sleep(ctx, time.Millisecond) {
 	}
@@ -53,17 +53,28 @@ func (s *Server) handOver(ctx context.Context) {
 }
 
 func (s *Server) interruptWhenQuiet(ctx context.Context) {
-	received := map[*conn]int64{}
-	for round, left := 0, s.connections(); len(left) > 0; round++ {
-		isLast := round == maxStopRounds || round > 0 && !sleep(ctx, stopQuiet)
-		left = slices.DeleteFunc(left, func(c *conn) bool {
-			before, seen := received[c]
-			if received[c] = c.received.Load(); !isLast && (!seen || before != received[c]) {
-				return false
+	defer s.endParking()
+	began, quiet := time.Now(), stopQuiet
+	for left := s.connections(); len(left) > 0; {
+		received := map[*conn]int64{} // of the connections that are quiet now
+		for _, c := range left {
+			if count := c.received.Load(); !c.working.Load() || c.shown.Load().blocked {
+				received[c] = count
 			}
-			c.socket.interrupt()
-			return true
+		}
+		isLast := !sleep(ctx, quiet) || time.Since(began) > stopGrace
+		left = slices.DeleteFunc(left, func(c *conn) bool {
+			before, wasQuiet := received[c]
+			ends := isLast || c.done.Load() || wasQuiet && before == c.received.Load()
+			if ends {
+				c.socket.interrupt()
+			}
+			return ends
 		})
+		// A worker whose pop ends uses its other connections at once, so they are closed first.
+		if s.endParking(); time.Since(began) > stopGrace/2 {
+			quiet = briefQuiet
+		}
 	}
 }
 
