@@ -198,7 +198,12 @@ func (c *conn) handshake() (refusal string, err error) {
 		return "", nil
 	}
 	c.socket.SetReadDeadline(time.Now().Add(handshakeTimeout))
+	c.socket.handshakePauses = &c.server.pauses
+	defer func() { c.socket.handshakePauses = nil }()
 	isTLS, err := sockets.BeginsWithTLS(c.socket.Conn)
+	if c.socket.extendHandshake(err) {
+		isTLS, err = sockets.BeginsWithTLS(c.socket.Conn)
+	}
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && c.server.Plain != nil:
 		// A pool may open a plain connection long before its first command.
@@ -253,6 +258,10 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 	if err == errNoLogin {
 		if c.followTokens(); c.principal.Role != 0 { // its token is in the file again
+			return c.Read(p)
+		}
+		if c.server.pauses.recent() { // the node has used up the client's time
+			c.socket.loginBy = time.Now().Add(loginTimeout)
 			return c.Read(p)
 		}
 		if len(c.subscribed.events) > 0 && !c.in.Incomplete() { // clients never close such a connection

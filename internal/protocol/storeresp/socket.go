@@ -45,6 +45,8 @@ type socket struct {
 	writeBy time.Time // when a stalled reply times out; zero if it has not stalled
 	loginBy time.Time // if not zero, the client has no role, and a stalled reply times out then
 	stalled func()    // called before a write blocks
+
+	handshakePauses *pauses // nil outside the TLS handshake
 }
 
 var past = time.Unix(1, 0)
@@ -74,7 +76,11 @@ func (s *socket) Read(p []byte) (int, error) {
 	case s.aheadErr != nil:
 		return 0, s.aheadErr
 	default:
-		return s.Conn.Read(p)
+		n, err := s.Conn.Read(p)
+		if n == 0 && s.extendHandshake(err) {
+			return s.Conn.Read(p)
+		}
+		return n, err
 	}
 	n := copy(p, s.ahead[0])
 	s.ahead[0], s.aheadBytes = s.ahead[0][n:], s.aheadBytes-int64(n)
@@ -84,6 +90,17 @@ func (s *socket) Read(p []byte) (int, error) {
 		s.claim.Set(max(0, s.aheadBytes-freeAheadBytes))
 	}
 	return n, nil
+}
+
+// extendHandshake reports whether a handshake has timed out while the process was paused, and then
+// sets a new deadline. RQ connects for each job after its pop, and loses the job if that fails.
+func (s *socket) extendHandshake(err error) bool {
+	p := s.handshakePauses
+	if p == nil || !errors.Is(err, os.ErrDeadlineExceeded) || !p.recent() {
+		return false
+	}
+	s.SetReadDeadline(time.Now().Add(handshakeTimeout))
+	return true
 }
 
 func (s *socket) Write(p []byte) (int, error) {
