@@ -35,7 +35,9 @@ func startWaitingBroker(t *testing.T) broker { return startDrystoneBroker(t, "--
 
 var (
 	// The stalls come last, because Redis's Sentinels do nothing for 30 s after one.
-	allEvents = []brokerEvent{rollingRestart, leaderKill, leaderCut, transfers, shortStalls, longStalls}
+	allEvents = []brokerEvent{
+		rollingRestart, leaderKill, leaderCut, transfers, shortStalls, longStalls,
+	}
 
 	fullSystems = []brokerSystem{
 		{"drystone", startWaitingBroker, allEvents},

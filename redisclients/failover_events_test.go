@@ -57,7 +57,7 @@ func (r *jobTrial) restartAll() {
 	r.awaitNewJobs()
 }
 
-// replaceLeader applies a fault to the leader for a duration, and at least until it has a successor.
+// replaceLeader applies a fault to the leader for a duration, and until it has a successor.
 func (r *jobTrial) replaceLeader(fault func(int) (heal func()), duration time.Duration) {
 	leader := r.broker.leaderWithClients()
 	heal := fault(leader)
