@@ -35,6 +35,7 @@ func (k *Keyring) acceptPeer() *tls.Config {
 		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
 		Certificates: []tls.Certificate{*k.peerCertificate()},
 		ClientAuth:   tls.RequireAndVerifyClientCert, ClientCAs: k.inForce.Load().peerCA.pool,
+		VerifyConnection: k.refuseClient,
 	}
 }
 
@@ -56,14 +57,18 @@ func (k *Keyring) verifyPeer(s tls.ConnectionState) error {
 
 // verify checks a chain that starts with the leaf. It fails with the error type of crypto/tls.
 func verify(chain []*x509.Certificate, o x509.VerifyOptions) error {
-	o.Intermediates = x509.NewCertPool()
-	for _, cert := range chain[1:] {
-		o.Intermediates.AddCert(cert)
-	}
-	if _, err := chain[0].Verify(o); err != nil {
+	if _, err := verifiedChains(chain, o); err != nil {
 		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
 	}
 	return nil
+}
+
+func verifiedChains(sent []*x509.Certificate, o x509.VerifyOptions) ([][]*x509.Certificate, error) {
+	o.Intermediates = x509.NewCertPool()
+	for _, cert := range sent[1:] {
+		o.Intermediates.AddCert(cert)
+	}
+	return sent[0].Verify(o)
 }
 
 // HTTPServer returns the configuration of the HTTP port, or nil if that port has no TLS.
@@ -83,6 +88,10 @@ func (k *Keyring) HTTPServer() *tls.Config {
 		}
 		if clientCA := k.inForce.Load().clientCA; clientCA != nil {
 			config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, clientCA.pool
+			config.VerifyConnection = func(s tls.ConnectionState) error {
+				k.noteSharedChain(s.PeerCertificates)
+				return nil
+			}
 		}
 		return config, nil
 	}}

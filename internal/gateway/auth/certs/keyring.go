@@ -3,6 +3,7 @@ package certs
 import (
 	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -58,6 +59,7 @@ type Keyring struct {
 
 	inForce     atomic.Pointer[selection]
 	peerChanges atomic.Uint64
+	sharedChain atomic.Pointer[[]*x509.Certificate] // see noteSharedChain
 }
 
 // signed is the certificate that the node has signed for itself, and the inputs of that.

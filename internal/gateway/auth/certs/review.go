@@ -64,7 +64,7 @@ func (k *Keyring) review(now time.Time) {
 		k.warn(warning.CertificateExpiring, "client CA",
 			next.clientCA.longestLived(now).checkExpiring(now))
 	}
-	k.warn(warning.SharedCA, "", next.checkSeparateCAs())
+	k.warn(warning.SharedCA, "", k.checkSeparateCAs(&next, now))
 	k.inForce.Store(&next)
 	if next.peer != former.peer || next.peerCA != former.peerCA {
 		k.peerChanges.Add(1)
@@ -93,20 +93,6 @@ func (k *Keyring) warn(kind warning.Kind, subject string, problem error) {
 	} else {
 		k.config.Warnings.Set(kind, subject, problem.Error())
 	}
-}
-
-// checkSeparateCAs returns an error if a CA is trusted for both clients and peers.
-func (s *selection) checkSeparateCAs() error {
-	if s.clientCA == nil || s.peerCA == nil {
-		return nil
-	}
-	for _, ca := range s.clientCA.list {
-		if slices.ContainsFunc(s.peerCA.list, ca.Equal) {
-			return fmt.Errorf("a CA in --client-ca %s is also trusted for peers, so a client with a "+
-				"certificate can act as a node: sign client certificates with another CA", s.clientCA.path)
-		}
-	}
-	return nil
 }
 
 // Expiry returns when the certificates in force expire, under the keys "http", "peer" and "ca". The
