@@ -22,3 +22,22 @@ func TestMembersAsOfTheLog(t *testing.T) {
 		}
 	}
 }
+
+// The node that is asked answers for a node ID without a directory, as the leader would.
+func TestReplaceWithoutDirectory(t *testing.T) {
+	c := newCluster(t, 2)
+	c.start(1)
+	c.start(2)
+	reserve := api.AdminRequest{Op: api.AdminAdd, Node: 4}
+	eventually(t, "node ID 4 is reserved", func() bool {
+		return c.nodes[1].Administer(t.Context(), reserve).Code == ""
+	})
+	for _, n := range c.nodes {
+		for id, want := range map[uint64]api.Code{4: "", 5: api.CodeNoSuchMember} {
+			r := n.Administer(t.Context(), api.AdminRequest{Op: api.AdminReplace, Node: id})
+			if r.Code != want || (r.Outcome == api.Applied && len(r.Members) >= 2) != (want == "") {
+				t.Errorf("node ID %d: %+v", id, r)
+			}
+		}
+	}
+}

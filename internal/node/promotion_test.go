@@ -6,10 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// slowRestore is a machine that calls wait before it restores a snapshot.
+// slowRestore is a machine that calls wait before it restores a snapshot or applies a command.
 type slowRestore struct {
 	tape
 	wait func()
@@ -20,9 +21,17 @@ func (m *slowRestore) Restore(r io.Reader) error {
 	return m.tape.Restore(r)
 }
 
-// TestNoPromotionDuringRestore checks that a learner with the whole log stays a learner until it
-// has restored its snapshot. As a voter, its backpressure could stall the majority.
-func TestNoPromotionDuringRestore(t *testing.T) {
+func (m *slowRestore) Apply(ctx *statemachine.Context, command []byte) []byte {
+	m.wait()
+	return m.tape.Apply(ctx, command)
+}
+
+func TestNoPromotionDuringRestore(t *testing.T) { testNoEarlyPromotion(t, true) }
+func TestNoPromotionDuringReplay(t *testing.T)  { testNoEarlyPromotion(t, false) }
+
+// testNoEarlyPromotion checks that a learner with the whole log stays a learner until it has the
+// state too, also if an operator asks. As a voter, its backpressure could stall the majority.
+func testNoEarlyPromotion(t *testing.T, compacted bool) {
 	c := newCluster(t, 2)
 	restoring, release := make(chan struct{}), make(chan struct{})
 	wait := sync.OnceFunc(func() {
@@ -34,20 +43,26 @@ func TestNoPromotionDuringRestore(t *testing.T) {
 	})
 	first, second := c.configs[1], c.configs[2]
 	delete(first.Cluster, 2) // the two share the map
-	first.SnapshotCount, first.TrailingBytes = 1, 1
+	if compacted {
+		first.SnapshotCount, first.TrailingBytes = 1, 1
+	}
 	second.Join = []string{first.Cluster[1]}
 	second.Machine = func() statemachine.Machine { return &slowRestore{wait: wait} }
 	c.configs[1], c.configs[2] = first, second
 	c.start(1)
 	eventually(t, "the log is compacted", func() bool {
 		do(t, c.nodes[1], "x")
-		return c.nodes[1].status().FirstIndex > 3
+		return !compacted || c.nodes[1].status().FirstIndex > 3
 	})
 	c.start(2)
 	<-restoring
 	time.Sleep(3 * election)
+	promote := api.AdminRequest{Op: api.AdminPromote, Node: 2}
+	if r := c.nodes[1].Administer(t.Context(), promote); r.Code != api.CodeLearnerBehind {
+		t.Errorf("the operator's request ends with %q %s", r.Code, r.Detail)
+	}
 	if role := c.nodes[2].status().Role; role != "learner" {
-		t.Errorf("the node is a %s while it restores its snapshot", role)
+		t.Errorf("the node is a %s although it has applied no command", role)
 	}
 	close(release)
 	eventually(t, "the learner is promoted", func() bool {

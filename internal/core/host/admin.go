@@ -89,6 +89,15 @@ func (h *Host) identify(x *relay) {
 	})
 }
 
+// replaceNothing answers the replacement of a node ID that has neither a directory nor a member. It
+// changes nothing, so it is not sent: a leader of an older release would remove a later joiner.
+func (h *Host) replaceNothing(node uint64, s *raft.Status) api.AdminReply {
+	if !h.applied.Roster.Vacant(node) {
+		return members.Refuse(api.CodeNoSuchMember, "node %d is not a member", node).Reply()
+	}
+	return h.describe(s, h.applied.Members, s.Applied)
+}
+
 // lost says that the connection to a peer broke: an answer may have been lost with it.
 func (a *admin) lost(peer raft.NodeID) {
 	for _, x := range a.relays {
@@ -131,8 +140,11 @@ func (h *Host) advanceRelay(x *relay) {
 		x.giveUp()
 	}
 	if x.identifyAt != 0 && uint64(s.Applied) >= x.identifyAt {
-		held, _ := h.applied.Roster.Holder(x.request.Node)
+		held, known := h.applied.Roster.Holder(x.request.Node)
 		x.request.Incarnation, x.identifyAt = held.Incarnation, 0
+		if !known && !members.IsMember(h.applied.Members, x.request.Node) {
+			x.reply = new(h.replaceNothing(x.request.Node, &s))
+		}
 	}
 	switch {
 	case x.reply != nil:

@@ -65,6 +65,9 @@ func (h *Host) reconfigure(x *execution) {
 	}
 	plan = members.Current(plan, q, h.replica.ClusterVersion)
 	plan = members.UnlessConnected(plan, q, h.connected)
+	if q.Op == api.AdminPromote {
+		plan = h.onceApplied(plan, x)
+	}
 	if !reach {
 		h.change(x, plan)
 		return
@@ -86,6 +89,23 @@ func (h *Host) reconfigure(x *execution) {
 	})
 }
 
+// onceApplied adds to the plan for a promotion that the learner must have applied the log. The plan
+// waits for the learner's next report, which is due within an election timeout.
+func (h *Host) onceApplied(plan members.Plan, x *execution) members.Plan {
+	id := raft.NodeID(x.request.Node)
+	waitUntil := h.now + min(2*h.config.Clock.Election, (x.until-h.now)/2)
+	return func(s raft.Status, r members.Roster) (raft.Members, *members.Refusal) {
+		to, verdict := plan(s, r)
+		if len(to.Voters) == 0 || h.promoter.HasApplied(id, h.replica.ReportedAt(id)) {
+			return to, verdict
+		}
+		verdict = members.Refuse(api.CodeLearnerBehind, "node %d has received the log, but has not "+
+			"applied it yet: it is promoted to voter automatically once it has", id)
+		verdict.Passing = h.now < waitUntil
+		return raft.Members{}, verdict
+	}
+}
+
 // change changes the members by a plan. A leader that is to be removed first hands over leadership.
 func (h *Host) change(x *execution, plan members.Plan) {
 	c := &members.Change{Next: plan, Where: func(e members.Entry) (address string) {
@@ -98,9 +118,11 @@ func (h *Host) change(x *execution, plan members.Plan) {
 	if !members.HandsOverFirst(x.request, s) {
 		return
 	}
-	if _, verdict := plan(s, members.RosterOf(s.Members)); verdict != nil && !verdict.Passing {
+	if to, verdict := plan(s, members.RosterOf(s.Members)); verdict != nil && !verdict.Passing {
 		x.end(verdict.Reply())
 		return
+	} else if verdict == nil && len(to.Voters) == 0 {
+		return // a late replacement, which meant an earlier directory
 	}
 	t := &members.Transfer{Clock: h.config.Clock}
 	x.next = func() {

@@ -4,7 +4,7 @@ import "github.com/drystone-store/drystone/raft"
 
 // Promoter decides when a learner becomes a voter: it has caught up with the leader's log, and has
 // stayed so for an election timeout (thesis §4.2.1). It must also have reported to the leader
-// since, which shows that it has restored its snapshot. Until then it accepts only as many entries
+// since, which shows that it has applied that log. Until then it accepts only as many entries
 // as fit in its memory, and could stall a majority that needs it.
 type Promoter struct {
 	since map[raft.NodeID]uint64 // ms; who has caught up, since when
@@ -31,9 +31,16 @@ func (p *Promoter) Due(
 		if p.since == nil {
 			p.since = make(map[raft.NodeID]uint64)
 		}
-		if p.since[id] = since; due == 0 && now-since >= c.Election && reportedAt(id) > since {
+		p.since[id] = since
+		if due == 0 && now-since >= c.Election && p.HasApplied(id, reportedAt(id)) {
 			due = id
 		}
 	}
 	return due
+}
+
+// HasApplied reports whether a learner has caught up, and has reported to the leader since.
+func (p *Promoter) HasApplied(id raft.NodeID, reportedAt uint64) bool {
+	since, caughtUp := p.since[id]
+	return caughtUp && reportedAt > since
 }

@@ -17,14 +17,23 @@ func KnownToAll(c *Configuration, told func(Entry) uint64) uint64 {
 	return common
 }
 
-// Current adds to the plan for a request that a joiner must be able to read the log. version
-// returns the cluster's version when the plan is carried out.
+// Current adds to the plan for a request that a joiner must be able to read the log, and that a
+// replacement must name the directory that it removes. version returns the cluster's version when
+// the plan is carried out.
 func Current(plan Plan, q api.AdminRequest, version func() uint64) Plan {
 	return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 		if needs := version(); q.Op == api.AdminJoin && q.Knows < needs {
 			verdict := Refuse(api.CodeMemberUnreachable, "%s", outdated(q.Node, q.Knows, needs))
 			verdict.Passing = true // of a leader that has yet to learn the version
 			return raft.Members{}, verdict
+		}
+		// Only release 0.1, of version 1, leaves out a directory that it knows.
+		_, held := r.Holder(q.Node)
+		if q.Op == api.AdminReplace && q.Incarnation == "" && held && IsMember(s.Members, q.Node) &&
+			version() > 1 {
+			return raft.Members{}, Refuse(api.CodeMemberExists, "node %d has joined since the "+
+				"replacement was requested, and stays: request it again only if this data directory is "+
+				"lost too", q.Node)
 		}
 		return plan(s, r)
 	}

@@ -56,3 +56,22 @@ func TestOutdatedNodesAreRefused(t *testing.T) {
 		}
 	}
 }
+
+// A replacement that names no directory was requested when its node ID had none. Only release 0.1
+// never names one.
+func TestLateReplacementSparesTheJoiner(t *testing.T) {
+	s, r := aLeader()
+	held, _ := r.Holder(4)
+	for _, c := range []struct {
+		incarnation string
+		version     uint64
+		want        api.Code
+	}{{"", 1, ""}, {"", api.ClusterVersion, api.CodeMemberExists}, {held.Incarnation, 5, ""}} {
+		q := api.AdminRequest{Op: api.AdminReplace, Node: 4, Incarnation: c.incarnation}
+		plan, _ := PlanFor(q, 30)
+		to, refused := Current(plan, q, func() uint64 { return c.version })(s, r)
+		if code(refused) != c.want || (len(to.Voters) > 0) != (c.want == "") {
+			t.Errorf("%+v: %v, %+v", c, to, refused)
+		}
+	}
+}

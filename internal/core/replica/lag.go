@@ -120,16 +120,19 @@ func (r *Replica) PeersBehind() (behind []raft.NodeID) {
 }
 
 // restoresAsLearner reports whether this node has no vote, and has not restored the snapshot that
-// it received. It then sends the leader no api.ReadAsk, which delays its promotion. It cannot
-// report a lag instead, because the cluster version is in that snapshot.
+// it received, or not applied the log up to its latest committed configuration. It then sends the
+// leader no api.ReadAsk, which delays its promotion. It cannot report a lag instead, because it may
+// not have applied the cluster version either.
 func (r *Replica) restoresAsLearner() bool {
-	return r.applied < uint64(r.status.SnapshotIndex) && !r.status.Members.IsVoter(r.config.ID)
+	s := &r.status
+	return r.applied < uint64(max(s.SnapshotIndex, min(s.MembersIndex, s.Commit))) &&
+		!s.Members.IsVoter(r.config.ID)
 }
 
-// ReportedAt returns when a member last sent this leader an api.ReadAsk, in ms, or 0. Each member
-// does so every Config.RetryMs, except for a learner that restores a snapshot.
+// ReportedAt returns when a member last sent this leader an api.ReadAsk, in ms; or 0 if it has not,
+// or was behind. Each member does so every Config.RetryMs, except as restoresAsLearner describes.
 func (r *Replica) ReportedAt(id raft.NodeID) uint64 {
-	if r.observe(); r.lead == nil {
+	if r.observe(); r.lead == nil || r.exceeds(r.lead.peers[id].lagMs, 1) {
 		return 0
 	}
 	return r.lead.peers[id].reportedAt
