@@ -96,11 +96,15 @@ func printVerdict(out io.Writer, h *history.History, r *check.Report) {
 		{check.Monotone, "log indexes never decrease"},
 		{check.Watched, fmt.Sprintf("%s to keys, each delivered to watchers once and in order",
 			words.Plural(r.Events, "change"))},
+		{check.Returned, fmt.Sprintf("%s left during a pop, %d without a reply; no item doubled, %d "+
+			"lost with a killed node", words.Plural(len(h.Departures), "client"), r.Unanswered,
+			r.LostInKills)},
 		{check.Linearizable, fmt.Sprintf("%s, the largest with %s; %s with an unknown outcome",
 			searched(r), words.Plural(r.Longest, "operation"), words.Plural(r.Open, "operation"))},
 	} {
 		switch texts := broken[x.property]; {
 		case x.property == check.Watched && r.Events == 0: // nobody did, or it is an old history
+		case x.property == check.Returned && len(h.Departures) == 0:
 		case len(texts) > 0:
 			t.Add("  "+x.property, "BROKEN", texts[0])
 			for _, text := range texts[1:min(len(texts), 5)] {

@@ -16,6 +16,9 @@ import (
 // stopPatience is how long a node may take to stop when it is asked to.
 const stopPatience = 15 * time.Second
 
+// returnTimeout is how long a stopping node waits for a majority, to put undelivered items back.
+const returnTimeout = 4 * time.Second
+
 // node is one `drystone serve`. Its process may end and be started again.
 type node struct {
 	*launch.Node // mu guards its Process
@@ -28,6 +31,9 @@ type node struct {
 	doomed  bool // a fault or the end of the run ends the process
 	claimed bool // a fault uses it
 	over    bool // it is not started again
+
+	started int               // processes so far
+	killed  map[int]time.Time // by process: when it was killed, or timed out in its stop
 }
 
 // start starts the process, and does not wait until it serves.
@@ -40,6 +46,7 @@ func (n *node) start() error {
 	cmd := exec.Command(n.binary, n.args...)
 	cmd.Args[0] = "drystone"
 	n.doomed = false
+	n.started++
 	return n.Start(cmd, n.ended)
 }
 
@@ -65,7 +72,31 @@ func (n *node) doom() *process.Process {
 func (n *node) kill() {
 	if p := n.doom(); p != nil {
 		_ = p.Kill() // fails only for a process of another user
+		n.noteKill()
 	}
+}
+
+func (n *node) noteKill() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.killed == nil {
+		n.killed = map[int]time.Time{}
+	}
+	n.killed[n.started] = time.Now()
+}
+
+// process returns the number of the node's latest process.
+func (n *node) process() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.started
+}
+
+// killedAt returns when a process was killed or timed out in its stop, or the zero time.
+func (n *node) killedAt(process int) time.Time {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.killed[process]
 }
 
 // finish kills the process. It can't be started again.
@@ -82,7 +113,11 @@ func (n *node) stop() (ok bool) {
 	if p == nil {
 		return true
 	}
+	began := time.Now()
 	killed, err := p.Stop(stopPatience)
+	if time.Since(began) >= returnTimeout {
+		n.noteKill()
+	}
 	return err == nil && !killed
 }
 

@@ -75,6 +75,7 @@ type Result struct {
 	Kept        string   // where the nodes' directories and logs are if something went wrong, or ""
 	Pushes      int      // acknowledged values
 	Stacks      int
+	Returned    int // undelivered items that nodes put back, by their metrics
 }
 
 // OK reports whether the run was complete and nothing went wrong.
@@ -229,7 +230,14 @@ func (r *run) live(ctx context.Context, names []string) {
 	helpers.Go(func() { r.hears.run(background) })
 	helpers.Go(func() { r.reportAlways(background) })
 	helpers.Go(func() { r.storm.respawn(background) })
+	helpers.Go(func() {
+		for ; background.Err() == nil; rest(background, time.Second) {
+			r.watch.countReturns(background)
+		}
+	})
 	r.load.start(ctx, r.options.Clients, r.options.Seed)
+	leaving := &departures{run: r}
+	leaving.startClients(ctx)
 
 	stormy, calm := context.WithTimeout(ctx, r.options.For)
 	defer calm()
@@ -240,7 +248,9 @@ func (r *run) live(ctx context.Context, names []string) {
 	r.load.wait.Wait()
 	if ctx.Err() == nil {
 		r.settle(ctx)
+		leaving.finish(ctx)
 	}
+	r.result.Returned = r.watch.countReturns(ctx)
 }
 
 // settle waits until all nodes agree, and then reads everything.
@@ -365,7 +375,8 @@ func (r *Result) String() string {
 		faults = append(faults, fmt.Sprintf("(%d diskfull faults made a node run out of space)",
 			r.DiskFull))
 	}
-	return fmt.Sprintf("ops=%d acked=%d refused=%d unknown=%d pushed=%d stacks=%d faults: %s "+
-		"elections=%d term=%d took=%s %s", r.Ops, r.Acked, r.Refused, r.Unknown, r.Pushes, r.Stacks,
-		strings.Join(faults, " "), max(0, r.Led-1), r.Term, r.At.Round(time.Millisecond), verdict)
+	return fmt.Sprintf("ops=%d acked=%d refused=%d unknown=%d pushed=%d stacks=%d returned=%d "+
+		"faults: %s elections=%d term=%d took=%s %s", r.Ops, r.Acked, r.Refused, r.Unknown, r.Pushes,
+		r.Stacks, r.Returned, strings.Join(faults, " "), max(0, r.Led-1), r.Term,
+		r.At.Round(time.Millisecond), verdict)
 }

@@ -48,7 +48,7 @@ func TestRun(t *testing.T) {
 		o := options(t)
 		o.For, o.Record = length, filepath.Join(t.TempDir(), "run.jsonl")
 		if r, faults := checkedRun(t, o); r.Acked >= 50 && r.Pushes >= 20 && faults >= 2 &&
-			r.Stacks >= 3 && slices.ContainsFunc(read(t, o.File).Ops, comparesInScript) {
+			r.Stacks >= 3 && r.Returned > 0 && slices.ContainsFunc(read(t, o.File).Ops, comparesInScript) {
 			tamper(t, o.File)
 			recorded(t, o.Record)
 			return
@@ -78,6 +78,9 @@ func checkedRun(t *testing.T, o Options) (r *Result, faults int) {
 	if len(h.Faults) != faults || int64(len(h.Ops)) != r.Ops || h.Header.Seed != 1 {
 		t.Errorf("the history has %d faults and %d operations, the run %d and %d", len(h.Faults),
 			len(h.Ops), faults, r.Ops)
+	}
+	if r.Returned > 0 && len(h.Departures) == 0 {
+		t.Error("the history has no departures")
 	}
 	if verdict := check.All(h, 20*time.Second); !verdict.OK() {
 		t.Errorf("%v, undecided %v", verdict.Problems, verdict.Undecided)

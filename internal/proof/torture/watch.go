@@ -3,7 +3,10 @@ package torture
 import (
 	"context"
 	"encoding/json"
+	"fmt"
+	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -32,12 +35,13 @@ type watch struct {
 	term     uint64          // the highest seen
 	led      map[uint64]bool // terms in which a node said that it was the leader
 	diskFull map[int]bool    // nodes that reported a full disk since the last sawDiskFull
+	returned map[[2]int]int  // undelivered items that were put back, by node and process
 }
 
 func newWatch(c *cluster) *watch {
 	return &watch{
 		cluster: c, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 4}},
-		led: map[uint64]bool{}, diskFull: map[int]bool{},
+		led: map[uint64]bool{}, diskFull: map[int]bool{}, returned: map[[2]int]int{},
 	}
 }
 
@@ -86,19 +90,49 @@ func (w *watch) look(ctx context.Context) []view {
 }
 
 func (w *watch) ask(ctx context.Context, n *node) (v view) {
+	v.ok = json.Unmarshal(w.get(ctx, n, "/v1/status"), &v.Status) == nil
+	return v
+}
+
+// get returns the body of a response, or nil if the request fails.
+func (w *watch) get(ctx context.Context, n *node, path string) []byte {
 	ctx, cancel := context.WithTimeout(ctx, watchPatience)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+"/v1/status", nil)
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+path, nil)
 	if err != nil {
-		return v
+		return nil
 	}
 	reply, err := w.http.Do(r)
 	if err != nil {
-		return v
+		return nil
 	}
 	defer reply.Body.Close()
-	v.ok = reply.StatusCode == http.StatusOK && json.NewDecoder(reply.Body).Decode(&v.Status) == nil
-	return v
+	body, err := io.ReadAll(reply.Body)
+	if err != nil || reply.StatusCode != http.StatusOK {
+		return nil
+	}
+	return body
+}
+
+// countReturns reads the nodes' metrics, and returns how many undelivered items they have put back.
+// It misses those between a process's last reading and its end.
+func (w *watch) countReturns(ctx context.Context) (sum int) {
+	const metric = `drystone_undelivered_items_total{outcome="returned"}`
+	for i, n := range w.cluster.nodes {
+		process, count := n.process(), 0.0
+		_, value, _ := strings.Cut(string(w.get(ctx, n, "/metrics")), metric)
+		if _, err := fmt.Sscan(value, &count); err == nil && n.process() == process {
+			w.mu.Lock()
+			w.returned[[2]int{i, process}] = int(count)
+			w.mu.Unlock()
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, count := range w.returned {
+		sum += count
+	}
+	return sum
 }
 
 // leading returns the last known leader, the highest term, and how many terms had a leader.

@@ -20,6 +20,7 @@ const (
 	Repeats      = "repeats"      // under one key there is one answer
 	Monotone     = "monotone"     // what begins later reflects no earlier index
 	Watched      = "watched"      // whoever watches keys hears each change once, in their order
+	Returned     = "returned"     // a client that leaves during a pop loses no item, and doubles none
 	Linearizable = "linearizable" // some order that fits the times explains all answers
 )
 
@@ -44,6 +45,8 @@ type Report struct {
 	Parts, Longest               int // checked each by itself; most operations in one
 	Open                         int // operations of unknown outcome
 	Unread                       int // stacks that could not be read completely at the end
+	Unanswered                   int // departures with a pop whose reply was not written
+	LostInKills                  int // items of those that are missing because of a kill
 	Took                         time.Duration
 
 	history *history.History
@@ -73,6 +76,7 @@ func Quick(h *history.History) *Report {
 	}
 	deeds := deedsOf(acts)
 	r.once(deeds)
+	r.departures(h)
 	r.watched(h.Events, deeds)
 	r.Problems = append(r.Problems, monotone(acts)...)
 	r.Took = time.Since(began)

@@ -189,6 +189,8 @@ func (t things) String() string {
 			text = string(x.Value)
 		case *collection:
 			text = strings.TrimPrefix(fmt.Sprint(*x), "map")
+		case *undelivered:
+			name, text = x.from, fmt.Sprint("undelivered ", x.values)
 		case position:
 			continue
 		}

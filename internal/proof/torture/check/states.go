@@ -32,7 +32,7 @@ func (s *states) add(all ...things) {
 
 // after returns the states after a request: none if its response cannot be explained, or if ctx
 // ends. Before it, the TTLs, leases and delays that can be over by its response may have ended, in
-// any order, or not.
+// any order, or not. Likewise, undelivered items may have been put back.
 func (s *states) after(ctx context.Context, r *request) *states {
 	before, after := newStates(s.all...), newStates()
 	for i := 0; i < len(before.all); i++ {
@@ -41,6 +41,7 @@ func (s *states) after(ctx context.Context, r *request) *states {
 		}
 		for _, name := range r.names {
 			before.add(before.all[i].ended(name, uint64(r.ret/1e6+clockSlackMs), r.part.version)...)
+			before.add(before.all[i].returned(name, r.context)...)
 		}
 		if ok, next := before.all[i].step(r); ok {
 			after.add(next)

@@ -11,9 +11,9 @@ import (
 )
 
 // Version is the version of the format. The first line of a file has it. In version 1 there are
-// only stacks, in version 2 only HTTP, and in version 3 no delays, batches, collections or
-// scripts.
-const Version = 4
+// only stacks, in version 2 only HTTP, in version 3 no delays, batches, collections or scripts,
+// and in version 4 no departures.
+const Version = 5
 
 // The operations, as the steps of a transaction call them.
 const (
@@ -283,15 +283,17 @@ type End struct {
 	Ops         int    `json:"ops"`
 	Faults      int    `json:"faults"`
 	Events      int    `json:"events,omitempty"`
+	Departures  int    `json:"departures,omitempty"`
 	AtNs        int64  `json:"at_ns"`
 	Interrupted bool   `json:"interrupted,omitempty"` // the run was, before its last reads
 }
 
 // History is a whole file.
 type History struct {
-	Header Header
-	Ops    []Op
-	Faults []Fault
-	Events []Event
-	End    End
+	Header     Header
+	Ops        []Op
+	Faults     []Fault
+	Events     []Event
+	Departures []Departure
+	End        End
 }

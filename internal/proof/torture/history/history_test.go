@@ -90,7 +90,7 @@ func TestNamesTheLine(t *testing.T) {
 		line     int
 		words    string
 	}{
-		{`"format":4`, `"format":5`, 1, "format 5"},
+		{`"format":5`, `"format":6`, 1, "format 6"},
 		{`{"type":"header"`, `{"type":"op"`, 1, "must begin with a header"},
 		{`"op":"push"`, `"op":"shove"`, 2, `unknown operation "shove"`},
 		{`"outcome":"applied"`, `"outcome":"perhaps"`, 2, `unknown outcome "perhaps"`},

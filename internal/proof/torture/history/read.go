@@ -86,6 +86,13 @@ func (h *History) add(line []byte, first bool) string {
 			return text
 		}
 		h.Events = append(h.Events, e)
+	case "departure":
+		var d Departure
+		if text := strictly(line, &d); text != "" {
+			return text
+		}
+		h.Departures = append(h.Departures, d)
+		return d.wrong()
 	case "fault":
 		var f Fault
 		if text := strictly(line, &f); text != "" {
@@ -104,6 +111,9 @@ func (h *History) add(line []byte, first bool) string {
 				"file has %d, %d and %d: lines are missing or were added", e.Ops, e.Faults, e.Events,
 				len(h.Ops),
 				len(h.Faults), len(h.Events))
+		} else if e.Departures != len(h.Departures) {
+			return fmt.Sprintf("the end record counts %d departures, but the file has %d: lines are "+
+				"missing or were added", e.Departures, len(h.Departures))
 		}
 	default:
 		return fmt.Sprintf("the record has the unknown type %q", head.Type)

@@ -43,6 +43,15 @@ func (w *Writer) Event(e Event) {
 	w.line(e)
 }
 
+// Departure adds a client that left while its pops waited.
+func (w *Writer) Departure(d Departure) {
+	d.Type = "departure"
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.end.Departures++
+	w.line(d)
+}
+
 // Fault adds a fault, and flushes.
 func (w *Writer) Fault(f Fault) {
 	f.Type = "fault"

@@ -1,0 +1,65 @@
+package check
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/proof/torture/history"
+)
+
+// undelivered is what a Redis pop without a reply has taken. Its node may put that back once, at
+// any later time, or never: the reply may have been written. A deletion does not end that, because
+// the store may forget it.
+type undelivered struct {
+	from   string
+	values []string // of a stack, the top last; or a member and its score
+	sorted bool
+}
+
+// noteUndelivered records the result of a request without a reply, if that is a pop outside MULTI,
+// scripts and ONCE. It changes t, which is not shared yet.
+func (t things) noteUndelivered(r *request, results []history.Result) {
+	op := r.op
+	if op.Op != history.Pop && op.Op != history.ZPopMin || op.Key != "" ||
+		r.part.version < api.ReturnsSince || len(results[0].Values) == 0 {
+		return
+	}
+	u := &undelivered{op.Args.Thing(), results[0].Values, op.Op == history.ZPopMin}
+	if u.sorted {
+		u.values = u.values[len(u.values)-2:] // BZPOPMIN returns the name first
+	} else {
+		slices.Reverse(u.values)
+	}
+	t["\x01"+strconv.FormatUint(r.context.Op, 10)] = u
+}
+
+// returned returns a state for each undelivered pop of a name, in which its items are back.
+func (t things) returned(name string, ctx statemachine.Context) (all []things) {
+	for key, thing := range t {
+		if u, ok := thing.(*undelivered); ok && u.from == name {
+			next := u.putBack(t, ctx)
+			delete(next, key)
+			all = append(all, next)
+		}
+	}
+	return all
+}
+
+func (u *undelivered) putBack(t things, ctx statemachine.Context) things {
+	if !u.sorted {
+		s := model.StoreOf(maps.All(t))
+		s.Apply(&ctx, encode(history.Push, &history.Args{Stack: u.from, Values: u.values}))
+		return maps.Collect(s.All(ctx.Index))
+	}
+	score, _ := strconv.ParseInt(u.values[1], 10, 64) // the model has formatted it
+	next, c := maps.Clone(t), collection{u.values[0]: score}
+	if was, found := t[u.from].(*collection); found {
+		maps.Copy(c, *was) // a member that exists again keeps its score
+	}
+	next[u.from] = &c
+	return next
+}

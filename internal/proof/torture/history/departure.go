@@ -1,0 +1,51 @@
+package history
+
+import "slices"
+
+// Departure is the whole life of a list, set or sorted set. It gets its items in one command, a
+// client sends pops and leaves, and the run reads the rest after the last fault. An item of a
+// sorted set is MEMBER=SCORE.
+type Departure struct {
+	Type  string   `json:"type"` // "departure"
+	Name  string   `json:"name"`
+	Items []string `json:"items"`
+	Added bool     `json:"added,omitempty"` // the items were acknowledged
+
+	Commands []string `json:"commands"` // sent in one write
+	Node     int      `json:"node"`
+	CallNs   int64    `json:"call_ns"`
+	ReturnNs int64    `json:"return_ns"`
+
+	Delivered []string `json:"delivered,omitempty"`
+	// Unanswered is the number of items that the pops without a reply, or with UNKNOWN, asked for.
+	Unanswered int `json:"unanswered,omitempty"`
+	// Unread is true if the client did not read to the end, so further replies may have been written.
+	Unread bool `json:"unread,omitempty"`
+	// KilledNs is when the process that got the pops was killed, or timed out in its stop; or 0.
+	KilledNs int64 `json:"killed_ns,omitempty"`
+
+	Stored []string `json:"stored,omitempty"`
+}
+
+// Missing returns the items that were certainly added, and are neither delivered nor stored.
+func (d *Departure) Missing() []string {
+	found := slices.Concat(d.Delivered, d.Stored)
+	if !d.Added && len(found) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(d.Items), func(item string) bool {
+		return slices.Contains(found, item)
+	})
+}
+
+// wrong returns what is impossible about a departure, or "".
+func (d *Departure) wrong() string {
+	const maxItems = 100
+	switch {
+	case d.Name == "" || len(d.Items) == 0 || len(d.Items) > maxItems:
+		return "a departure needs a name, and 1 to 100 items"
+	case d.CallNs < 0 || d.ReturnNs < d.CallNs || d.KilledNs < 0 || d.Unanswered < 0:
+		return "a departure has an invalid time or count"
+	}
+	return ""
+}
