@@ -52,7 +52,8 @@ func (t things) returned(name string, ctx statemachine.Context) (all []things) {
 func (u *undelivered) putBack(t things, ctx statemachine.Context) things {
 	if !u.sorted {
 		s := model.StoreOf(maps.All(t))
-		s.Apply(&ctx, encode(history.Push, &history.Args{Stack: u.from, Values: u.values}))
+		push := history.Op{Op: history.Push, Args: history.Args{Stack: u.from, Values: u.values}}
+		s.Apply(&ctx, encodeRESP(&push, true))
 		return maps.Collect(s.All(ctx.Index))
 	}
 	score, _ := strconv.ParseInt(u.values[1], 10, 64) // the model has formatted it
