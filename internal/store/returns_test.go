@@ -28,6 +28,13 @@ func TestReturnAfterOtherCommands(t *testing.T) {
 		{scored, "zadd q 1 a 2 b", "zpopmin q", 0, "zscore q a", "$1 1"},
 		{scored, "zadd q 1 a", "zadd q 7 a", 0, "zscore q a", "$1 7"},
 		{redis.PopMembers{Name: "q", Count: 1}, "sadd q a b", "unlink q", 1, "exists q", ":0"},
+		// A command that takes the last item is not a purge.
+		{list, "rpush q a b", "lrem q 0 b", 0, "lpop q", "$1 a"},
+		{list, "rpush q a b", "rpoplpush q other", 0, "lpop q", "$1 a"},
+		{scored, "zadd q 1 a 2 b", "zrem q b", 0, "zscore q a", "$1 1"},
+		{scored, "zadd q 1 a 2 b", "zremrangebyscore q 2 2", 0, "zscore q a", "$1 1"},
+		{redis.PopMembers{Name: "q", Count: 1}, "sadd q a b", "spop q 5", 0, "scard q", ":1"},
+		{list, "rpush q a b", "rename q other", 0, "lpop q", "$1 a"},
 	} {
 		s := newStoreOfVersion(t, api.ReturnsSince)
 		run := func(commands string) string {

@@ -226,3 +226,32 @@ func TestStopGivesNoErrorAndLosesNoItem(t *testing.T) {
 	clients.Wait()
 	c.connect((leader+1)%3).run("LLEN q", fmt.Sprint(":", pushed.Load()-popped.Load()))
 }
+
+// A pop may take more items than a push over HTTP may add.
+func TestLargePopIsReturned(t *testing.T) {
+	t.Parallel()
+	const count = 30_000
+	c := startCluster(t, 1, nil)
+	r, slow := c.connect(0), c.connect(0)
+	item := func(i int) string { return fmt.Sprintf("%0500d", i) }
+	for i := 0; i < count; {
+		push := []string{"RPUSH", "l"}
+		for end := i + 2000; i < end; i++ {
+			push = append(push, item(i))
+		}
+		r.do(push...)
+	}
+	tcp := slow.Conn.Conn.(*net.TCPConn)
+	c.must(tcp.SetReadBuffer(64 << 10))
+	slow.send(fmt.Sprint("LPOP l ", count))
+	_, err := io.ReadFull(tcp, make([]byte, 1))
+	c.must(err)
+	tcp.Close()
+	c.await("the return", func() bool { return r.do("LINDEX", "l", "10000").Text != "" })
+	items := r.do("LRANGE", "l", "0", "-1").Texts()
+	for i, got := range items {
+		if got != item(count-len(items)+i) {
+			t.Fatalf("item %d of %d is %s", i, len(items), strings.TrimLeft(got, "0"))
+		}
+	}
+}

@@ -38,6 +38,10 @@ func (s *Server) Stop(ctx context.Context) {
 	s.interruptWhenQuiet(ctx)
 	for s.isBusy() && sleep(ctx, time.Millisecond) {
 	}
+	if r := &s.returns; !r.isIdle() {
+		s.Log.Warn("stopping before all undelivered items are put back, so they may be lost",
+			"unresolved_pops", max(0, r.following.Load()), "bytes", r.bytes.Load())
+	}
 }
 
 // handOver transfers the leadership, so that the sentinels announce another master.
