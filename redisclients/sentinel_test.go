@@ -21,6 +21,8 @@ import (
 
 var timed = flag.Bool("timed", false, "TestSentinel checks its times, which needs a quiet machine")
 
+var jedis = flag.String("jedis", "", "the class path of Jedis, which TestSentinel then runs too")
+
 // TestSentinel gives clients all nodes as sentinels, and takes away the node that each one uses.
 func TestSentinel(t *testing.T) {
 	slow.Needs(t, debianPython)
@@ -83,14 +85,18 @@ func (w *writer) awaitOther(t *testing.T, than uint64) (node uint64, since time.
 func startFailover(t *testing.T, secure bool, scripts string) *failover {
 	c, nodes := startCluster(t, secure, "--enable-faults")
 	f := &failover{t: t, cluster: c, access: nodes[0]}
-	sentinels := []string{c.WaitLeader().RESP} // first, so that the kill takes an election
+	sentinels := []string{c.WaitLeader().RESP} // first, so that clients lose a sentinel too
 	for _, n := range c.Followers() {
 		sentinels = append(sentinels, n.RESP)
 	}
-	for name, line := range map[string][]string{
+	clients := map[string][]string{
 		"redis-py": {debianPython, "testdata/sentinel.py"},
 		"ioredis":  {"node", filepath.Join(scripts, "sentinel.mjs")},
-	} {
+	}
+	if *jedis != "" {
+		clients["Jedis"] = []string{"java", "-cp", *jedis, "testdata/JedisWriter.java"}
+	}
+	for name, line := range clients {
 		w := &writer{name: name}
 		command := exec.CommandContext(t.Context(), line[0], append(line[1:], sentinels...)...)
 		command.Env = append(os.Environ(), "REDIS_TOKEN="+f.access.token, "REDIS_CA="+f.access.ca)

@@ -180,6 +180,7 @@ func TestPackageCluster(t *testing.T) {
 	}
 	operator.waitHealthy(binary)
 	operator.run(binary, "kv", "put", "color", "red")
-	operator.awaitRedis("b", "certs/ca.pem", token, "SENTINEL get-master-addr-by-name drystone",
+	operator.run(binary, "leader", "transfer", "2")
+	operator.awaitRedis("a", "certs/ca.pem", token, "SENTINEL get-master-addr-by-name drystone",
 		`["b" "6379"]`)
 }

@@ -280,6 +280,7 @@ func TestKubernetes(t *testing.T) {
 	operator.run(binary, "kv", "put", "color", "red")
 	first := fmt.Sprintf("%s.%s.%s.svc", pods[0].name, set.ServiceName, namespace)
 	operator.resolve(first, pods[0].ip)
+	operator.run(binary, "leader", "transfer", "1")
 	operator.awaitRedis(service, "certs/ca.pem", token, "SENTINEL get-master-addr-by-name drystone",
 		fmt.Sprintf(`[%q "6379"]`, first))
 	operator.awaitRedis(first, "certs/ca.pem", token, "GET color", `"red"`)

@@ -29,7 +29,7 @@ type masterView struct {
 }
 
 // chooseMaster returns the leader, or nil while no leader serves. If the leader has no Redis port,
-// it returns the member with such a port that started first, so a restart never takes the role over.
+// it returns the member with such a port that started first, and so not one that has restarted.
 func chooseMaster(s *api.Status, stopping bool) *api.MemberStatus {
 	var others []*api.MemberStatus
 	for i := range s.Members {

@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Sentinel is how Redis clients take several addresses, so each node is a sentinel too. Clients send
-// no token to sentinels by default. Without one, they learn no address but the master's.
+// Sentinel is how Redis clients take several addresses, so each node is a sentinel too. Clients
+// send no token to sentinels by default. Without one, they learn no address but the master's.
 
 var masterNames = []string{"drystone", "mymaster"}
 

@@ -144,16 +144,21 @@ func TestSentinelKeepsMasterWhileWaiting(t *testing.T) {
 	c.connect(0).run(askMaster, `["node1.invalid" "6379"]`)
 }
 
-func TestSentinelPort(t *testing.T) {
-	t.Parallel()
-	var ports []string
-	c := startCluster(t, 2, func(c *server.Config) {
+// startWithSentinelPorts returns two nodes, and the addresses of their ports of --sentinel.
+func startWithSentinelPorts(t *testing.T) (c *cluster, ports []string) {
+	c = startCluster(t, 2, func(c *server.Config) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if advertiseNames(c); err != nil {
 			t.Fatal(err)
 		}
 		c.Sentinel, ports = l, append(ports, l.Addr().String())
 	})
+	return c, ports
+}
+
+func TestSentinelPort(t *testing.T) {
+	t.Parallel()
+	c, ports := startWithSentinelPorts(t)
 	c.connect(0).run("INFO server", "…redis_mode:standalone…")
 	c.resp = ports
 	c.elect(0, 0, 0, 1)
@@ -169,4 +174,37 @@ func TestSentinelPort(t *testing.T) {
 	go c.nodes[0].Close(context.Background())
 	s.expectSwitch(`["pmessage" "*"`, 1, 2)
 	s.expectClosed()
+}
+
+// TestSentinelClientsOfJavaAndDotNet sends what Jedis 7.5, Redisson 3.52 and StackExchange.Redis
+// 3.1 were recorded to send, and checks the parts of the replies that they depend on.
+func TestSentinelClientsOfJavaAndDotNet(t *testing.T) {
+	t.Parallel()
+	const ask, first = "SENTINEL GET-MASTER-ADDR-BY-NAME drystone", `["node1.invalid" "6379"]`
+	c, ports := startWithSentinelPorts(t)
+	c.resp = append(c.resp, ports[1])
+	c.elect(0, 0, 0, 1)
+
+	jedis, redisson, dotNet := c.connect(1), c.connect(1), c.connect(2)
+	jedis.run("CLIENT SETINFO LIB-NAME jedis; CLIENT SETINFO LIB-VER 7.5.3", "+OK; +OK",
+		ask, first, "SUBSCRIBE +switch-master", "[…:1]")
+	redisson.run("PING", "+PONG", ask, first, "SENTINEL SLAVES drystone", "[]",
+		"SENTINEL SENTINELS drystone", `[[…"ip" "node1.invalid" "port" "6379"…"flags" "sentinel"]]`)
+	dotNet.run("HELLO 3; SENTINEL MASTERS; INFO replication; INFO server; PING",
+		`%…"sentinel"…; [%…]; =txt:; …redis_mode:sentinel…; +PONG`,
+		"SUBSCRIBE +switch-master; SUBSCRIBE +sentinel", ">[…:1]; >[…:2]",
+		ask, first, "SENTINEL REPLICAS drystone", "[]")
+	c.connect(0).run("HELLO 3; CLIENT SETNAME a(SE.Redis-v3.1); CLIENT SETINFO lib-name SE.Redis",
+		`%…"standalone"…; +OK; +OK`,
+		"CLIENT ID; CONFIG GET replica-read-only; CONFIG GET databases", `:…; %…; %…"16"…`,
+		"SENTINEL MASTERS; INFO replication; INFO server", "[…]; …role:master…; …mode:standalone…",
+		"CLUSTER NODES; ECHO id; ROLE; INCR n", `-ERR …; "id"; ["master"…]; :1`)
+	worker := c.connect(0)
+	worker.run("PING; BLPOP jobs 0", "+PONG")
+
+	c.elect(1, 1, 0, 1)
+	jedis.expectSwitch(`["message"`, 1, 2)
+	dotNet.expectSwitch(`>["message"`, 1, 2)
+	redisson.run(ask, `["node2.invalid" "6379"]`, "RPUSH jobs j", ":1")
+	worker.expect("a job at the former master", `["jobs" "j"]`)
 }
