@@ -48,8 +48,7 @@ func TestRun(t *testing.T) {
 		o := options(t)
 		o.For, o.Record = length, filepath.Join(t.TempDir(), "run.jsonl")
 		if r, faults := checkedRun(t, o); r.Acked >= 50 && r.Pushes >= 20 && faults >= 2 &&
-			r.Stacks >= 3 && r.Returned > 0 && slices.ContainsFunc(read(t, o.File).Ops, comparesInScript) {
-			tamper(t, o.File)
+			r.Stacks >= 3 && r.Returned > 0 && tamper(t, o.File) {
 			recorded(t, o.Record)
 			return
 		}
@@ -88,8 +87,9 @@ func checkedRun(t *testing.T, o Options) (r *Result, faults int) {
 	return r, faults
 }
 
-// tamper changes one answer of a real history at a time.
-func tamper(t *testing.T, path string) {
+// tamper changes one answer of a real history at a time. It returns false if the history lacks an
+// operation for one of its changes.
+func tamper(t *testing.T, path string) (complete bool) {
 	t.Helper()
 	for _, x := range []struct {
 		name, property string
@@ -128,8 +128,8 @@ func tamper(t *testing.T, path string) {
 		i := slices.IndexFunc(h.Ops, func(op history.Op) bool { return x.at(&op) })
 		slices.Reverse(h.Ops)
 		if i < 0 {
-			t.Errorf("%s: the history has no such operation", x.name)
-			continue
+			t.Logf("%s: the history has no such operation", x.name)
+			return false
 		}
 		x.change(&h.Ops[len(h.Ops)-1-i])
 		verdict := check.All(h, 20*time.Second)
@@ -139,6 +139,7 @@ func tamper(t *testing.T, path string) {
 			t.Errorf("%s: %v, undecided %v", x.name, verdict.Problems, verdict.Undecided)
 		}
 	}
+	return true
 }
 
 func comparesInScript(op history.Op) bool {
