@@ -32,10 +32,11 @@ type pending struct {
 
 	mu       sync.Mutex
 	open     tickets
+	finished *submission // the submissions that unlock will wake
+	timer    *time.Timer // runs expireReads
+	expireAt uint64      // when the timer fires, in ms on the node's clock; 0 if it is stopped
+
 	followed map[uint64]func(api.Result) // api.Call.LateResult, by the serial of its write
-	finished *submission                 // the submissions that unlock will wake
-	timer    *time.Timer                 // runs expireReads
-	expireAt uint64                      // when the timer fires, in ms on the node's clock; 0 if it is stopped
 }
 
 // add assigns a ticket to s, and adds its call to e, the next input of the node's event loop.

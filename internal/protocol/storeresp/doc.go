@@ -20,8 +20,8 @@
 // if its first reply is one of them. So these errors mean that nothing was applied, and all that
 // has arrived behind a refused command is refused too. A write whose outcome is unknown gets
 // UNKNOWN, before the clients' own timeouts. A connection that has been refused for a second, or
-// was blocked at a node that is cut off, is ended, so that its client connects again. Pops, blocking
-// commands, a planned stop and --resp-wait close the connection in place of such an error:
+// was blocked at a node that is cut off, is ended, so that its client connects again. Pops,
+// blocking commands, a planned stop and --resp-wait close the connection in place of such an error:
 // outage.go has the table.
 //
 // # How to read it
