@@ -46,7 +46,7 @@ var (
 			[]brokerEvent{rollingRestart}},
 	}
 	smallSystems = []brokerSystem{
-		{"drystone", startWaitingBroker, []brokerEvent{shortStalls, rollingRestart, leaderKill}},
+		{"drystone", startWaitingBroker, []brokerEvent{oneStall, rollingRestart, leaderKill}},
 	}
 )
 

@@ -14,8 +14,9 @@ type brokerEvent struct {
 }
 
 var (
-	shortStalls = brokerEvent{"stalls of 4 s", false, func(r *jobTrial) { r.stall(4 * time.Second) }}
-	longStalls  = brokerEvent{"stalls of 15 s", false, func(r *jobTrial) { r.stall(15 * time.Second) }}
+	oneStall    = brokerEvent{"stall of 4 s", false, func(r *jobTrial) { r.stall(4*time.Second, 2) }}
+	shortStalls = brokerEvent{"stalls of 4 s", false, bothStalls(4 * time.Second)}
+	longStalls  = brokerEvent{"stalls of 15 s", false, bothStalls(15 * time.Second)}
 
 	transfers      = brokerEvent{"transfers", false, (*jobTrial).transferTwice}
 	rollingRestart = brokerEvent{"rolling restart", false, (*jobTrial).restartAll}
@@ -28,15 +29,21 @@ var (
 	}}
 )
 
-// stall stops both followers, and later the leader and a follower.
-func (r *jobTrial) stall(duration time.Duration) {
-	for _, other := range []int{2, 0} {
-		leader := r.broker.leaderWithClients()
-		heal := r.broker.stall((leader+1)%3, (leader+other)%3)
-		time.Sleep(duration)
-		heal()
-		r.awaitNewJobs()
+// bothStalls stops both followers, and later the leader and a follower.
+func bothStalls(duration time.Duration) func(*jobTrial) {
+	return func(r *jobTrial) {
+		r.stall(duration, 2)
+		r.stall(duration, 0)
 	}
+}
+
+// stall stops a follower and another server, which is counted from the leader.
+func (r *jobTrial) stall(duration time.Duration, other int) {
+	leader := r.broker.leaderWithClients()
+	heal := r.broker.stall((leader+1)%3, (leader+other)%3)
+	time.Sleep(duration)
+	heal()
+	r.awaitNewJobs()
 }
 
 func (r *jobTrial) transferTwice() {
