@@ -133,6 +133,9 @@ func runTorture(o torture.Options, stdout, stderr io.Writer) error {
 	if r.LeftOut != "" {
 		fmt.Fprintf(stderr, "skipped: %s", r.LeftOut)
 	}
+	if r.Returned > 0 {
+		fmt.Fprintf(stderr, "undelivered items that the nodes put back: %d\n", r.Returned)
+	}
 	const most = 10
 	for i, p := range r.Problems {
 		if i == most {

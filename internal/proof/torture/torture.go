@@ -375,8 +375,8 @@ func (r *Result) String() string {
 		faults = append(faults, fmt.Sprintf("(%d diskfull faults made a node run out of space)",
 			r.DiskFull))
 	}
-	return fmt.Sprintf("ops=%d acked=%d refused=%d unknown=%d pushed=%d stacks=%d returned=%d "+
+	return fmt.Sprintf("ops=%d acked=%d refused=%d unknown=%d pushed=%d stacks=%d "+
 		"faults: %s elections=%d term=%d took=%s %s", r.Ops, r.Acked, r.Refused, r.Unknown, r.Pushes,
-		r.Stacks, r.Returned, strings.Join(faults, " "), max(0, r.Led-1), r.Term,
+		r.Stacks, strings.Join(faults, " "), max(0, r.Led-1), r.Term,
 		r.At.Round(time.Millisecond), verdict)
 }
