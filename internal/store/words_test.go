@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
@@ -35,5 +36,14 @@ func TestDescribeWriteOfAHandler(t *testing.T) {
 	name, names := store.DescribeWrite(redis.EncodeIn(nil, 2, w))
 	if name != "zrangestore@2" || !slices.Equal(names, []string{"to", "from"}) {
 		t.Errorf("got %s %q", name, names)
+	}
+}
+
+// Stored replies and fingerprints leave out the protocol, so a kind must mean one write in both.
+func TestKindsAreUniqueAcrossProtocols(t *testing.T) {
+	for _, o := range redis.Operations.All {
+		if other := store.OfKind(execution.KindOf(o)); other.Name != o.Name {
+			t.Errorf("%s has the kind of %s", o.Name, other.Name)
+		}
 	}
 }

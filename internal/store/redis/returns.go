@@ -12,7 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-const kindReturn execution.Kind = 122
+const kindReturn execution.Kind = 123
 
 // A return adds only what pops have freed, so it is accepted at the quota and with a full heap.
 var returnOperations = since(api.ReturnsSince,

@@ -12,8 +12,8 @@ import (
 // file derives the rest of their declarations from their rows.
 
 const (
-	kindWords     execution.Kind = 120
-	kindReadWords execution.Kind = 121
+	kindWords     execution.Kind = 121
+	kindReadWords execution.Kind = 122
 )
 
 var wordsOperations = since(api.HandlersSince,
