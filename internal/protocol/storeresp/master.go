@@ -20,7 +20,7 @@ const masterPollEvery = 40 * time.Millisecond
 type masterView struct {
 	last     atomic.Pointer[api.MemberStatus] // nil before the first; replaced if its address changes
 	wasSelf  atomic.Bool                      // this node has been the master since its start
-	wasAsked atomic.Bool                      // a client has sent it SENTINEL
+	wasAsked atomic.Bool                      // a client has asked it for the master
 
 	mu       sync.Mutex
 	seenAt   time.Time          // when there last was a master, or else the start

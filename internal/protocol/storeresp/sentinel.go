@@ -20,7 +20,6 @@ func sentinelCommands() []*redis.Command {
 	public := func(name string, arity int, reply func(*sentinel, string)) *redis.Command {
 		cmd := local("sentinel|"+name, arity, func(p *plan, a [][]byte) {
 			p.conn.askedSentinel.Store(true)
-			p.conn.server.master.wasAsked.Store(true)
 			reply(newSentinel(p), redis.Excerpt(a[len(a)-1]))
 		})
 		cmd.Flags = redis.Public
@@ -29,6 +28,7 @@ func sentinelCommands() []*redis.Command {
 	// Outside a transaction, a question about the master waits for an election.
 	waiting := func(cmd *redis.Command) *redis.Command {
 		runners[cmd] = func(c *conn, a [][]byte) error {
+			c.server.master.wasAsked.Store(true)
 			c.awaitMaster()
 			c.enqueue(cmd, a)
 			return nil
