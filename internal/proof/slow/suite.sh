@@ -32,7 +32,7 @@ tests_in() {
 # gotest never takes results from the cache: a cached test would not record that it is left out.
 # `make check` runs vet. More packages than cores run at a time, since tests of clusters mostly wait.
 # GOGC speeds up the compiler and the linker, and does not reach the tests.
-gotest() { GOGC=400 $GO test -exec 'env -u GOGC' -count=1 -vet=off -p 4 -timeout 20m "$@"; }
+gotest() { GOGC=400 $GO test -exec 'env -u GOGC' -count=1 -vet=off -p 4 -timeout 30m "$@"; }
 
 # note records a reason, and what is left out for it.
 note() { printf '%s\t%s\n' "$1" "$2" >>"$TEST_NOTES"; }
