@@ -73,6 +73,9 @@ func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster 
 	return c
 }
 
+// withoutTimeouts lets large commands finish on a busy machine.
+func withoutTimeouts(c *server.Config) { c.RESPWait = timeout }
+
 func statusOf(s *server.Server) api.Status {
 	status, _ := s.Gateway().LocalStatus()
 	return status

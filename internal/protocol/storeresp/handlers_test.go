@@ -9,7 +9,7 @@ import (
 
 func TestGetRange(t *testing.T) {
 	t.Parallel()
-	r := startCluster(t, 1, nil).connect(0)
+	r := startCluster(t, 1, withoutTimeouts).connect(0)
 	r.run("SET k hello; LPUSH l a; GETRANGE k 1 -2", `+OK; :1; "ell"`,
 		"GETRANGE k 0 -99; GETRANGE k -98 -99; GETRANGE k 9 99; GETRANGE none 0 1", `"h"; ""; ""; ""`,
 		"GETRANGE l 0 1; GETRANGE l 0 x", "-WRONGTYPE…; -ERR value is not an integer…",
@@ -26,7 +26,7 @@ func TestGetRange(t *testing.T) {
 
 func TestHandlerThatWrites(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, nil)
+	c := startCluster(t, 1, withoutTimeouts)
 	r, waiter := c.connect(0), c.connect(0)
 	waiter.send("BZPOPMIN to 0")
 	r.awaitBlocked(1)

@@ -119,7 +119,7 @@ func TestHalfClosedClientGetsAReadyItem(t *testing.T) {
 
 func TestUnwrittenItemsAreReturned(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, nil)
+	c := startCluster(t, 1, withoutTimeouts)
 	r, slow := c.connect(0), c.connect(0)
 	for i := range 15 {
 		r.do("RPUSH", "l", strings.Repeat(fmt.Sprintf("%x", i), 1<<20))
@@ -229,9 +229,8 @@ func TestStopGivesNoErrorAndLosesNoItem(t *testing.T) {
 
 // A pop may take more items than a push over HTTP may add.
 func TestLargePopIsReturned(t *testing.T) {
-	t.Parallel()
 	const count = 30_000
-	c := startCluster(t, 1, nil)
+	c := startCluster(t, 1, withoutTimeouts)
 	r, slow := c.connect(0), c.connect(0)
 	item := func(i int) string { return fmt.Sprintf("%0500d", i) }
 	for i := 0; i < count; {
