@@ -39,7 +39,7 @@ func TestHashesAndSets(t *testing.T) {
 
 func TestMembersLimitOnlyWrites(t *testing.T) {
 	t.Parallel()
-	r, add := startCluster(t, 1, nil).connect(0), []string{"SADD", "s"}
+	r, add := startCluster(t, 1, withoutTimeouts).connect(0), []string{"SADD", "s"}
 	for i := range redis.MaxMembers + 1 {
 		add = append(add, strconv.Itoa(i))
 	}

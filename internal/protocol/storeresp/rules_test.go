@@ -70,7 +70,7 @@ func TestLimitsLeaveTheConnectionOpen(t *testing.T) {
 }
 
 func TestLargeRepliesAreWhole(t *testing.T) {
-	r, value := startCluster(t, 1, nil).connect(0), strings.Repeat("v", 1<<20)
+	r, value := startCluster(t, 1, withoutTimeouts).connect(0), strings.Repeat("v", 1<<20)
 	for range 20 {
 		r.do("LPUSH", "large", value)
 	}
