@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-const patience = 5 * time.Minute
+const timeout = 5 * time.Minute
 
 // node is a process with 512 MiB of memory.
 type node struct {
@@ -136,7 +136,7 @@ func (n *node) do(method, key, id, body string) (reply string) {
 }
 
 func (n *node) await(what string, holds func() bool) {
-	for end := time.Now().Add(patience); !holds(); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(timeout); !holds(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			panic(fmt.Sprintf("%s at %s takes too long; its log:\n%s", what, n.args, n.log()))
 		}

@@ -59,9 +59,9 @@ func (p *Proxy) Address() string { return p.listener.Addr().String() }
 // Close closes it and all its connections, and waits until its goroutines have ended.
 func (p *Proxy) Close() {
 	p.close()
-	patience, end := context.WithTimeout(context.Background(), time.Second)
+	ctx, end := context.WithTimeout(context.Background(), time.Second)
 	defer end()
-	if p.server.Shutdown(patience) != nil {
+	if p.server.Shutdown(ctx) != nil {
 		p.server.Close() // closes also connections that were opened and never used
 	}
 	p.upstream.CloseIdleConnections()

@@ -62,11 +62,11 @@ func asked(t *testing.T, f Faults, times int) (arrived map[string]int, answers [
 		answers = append(answers, answer)
 	}
 	// The second copy of a request may arrive later. Closing the Proxy would end it.
-	patience := time.After(10 * time.Second)
+	timeout := time.After(10 * time.Second)
 	for range times * manyRequests {
 		select {
 		case <-came:
-		case <-patience:
+		case <-timeout:
 			t.Fatal("not all have arrived")
 		}
 	}
