@@ -118,6 +118,18 @@ bench/out/.npm/node_modules: redisclients/testdata/package.json
 	npm install --prefix $(@D) --ignore-scripts --no-audit --no-fund
 	@touch $@
 
+record: build bench/out/.npm/node_modules ## record the logs of BullMQ's and asynq's jobs for make replay; RECORD='-backlog 100000'
+	$(BENCH) record $(RECORD)
+
+replay: ## the applier's time and allocations for each recorded job; AGAINST=COMMIT takes turns with its applier; REPLAY=-help
+	$(GO) build -C bench -o out/replay ./replay
+ifdef AGAINST
+	tree=$$(mktemp -d) && trap 'rm -rf "$$tree"' EXIT && git archive $(AGAINST) | tar -xC "$$tree" && \
+	  rm -rf "$$tree/bench/replay" && cp -R bench/replay "$$tree/bench" && \
+	  $(GO) build -C "$$tree/bench" -o '$(CURDIR)/bench/out/replay-against' ./replay
+endif
+	bench/out/replay $(if $(AGAINST),-against bench/out/replay-against) $(REPLAY) bench/out/*.log
+
 compare: build ## pushes per second and CPU per push: ./drystone against A=another-binary; COMPARE='-rounds 20'
 	$(BENCH) compare $(COMPARE) $(A)
 
@@ -133,5 +145,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz failover bench bench-peers compare module
+.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz failover bench bench-peers record replay compare module
 .DEFAULT_GOAL := help

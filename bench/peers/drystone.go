@@ -95,11 +95,11 @@ func (s *drystoneServer) awaitApplied(ctx context.Context) error {
 	})
 }
 
-// awaitUpgraded is like awaitApplied, and first waits for the cluster version that this program
-// has. Until then a new cluster refuses TTLs and transactions.
+// awaitUpgraded is like awaitApplied, and first waits until a new cluster has gone from version 1
+// to the version of its binary. Until then it refuses TTLs and transactions.
 func (s *drystoneServer) awaitUpgraded(ctx context.Context) error {
 	if err := s.await(ctx, "the cluster version", func() bool {
-		return s.status(ctx, s.nodes[0]).ClusterVersion >= api.ClusterVersion
+		return s.status(ctx, s.nodes[0]).ClusterVersion > 1
 	}); err != nil {
 		return err
 	}

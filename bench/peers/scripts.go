@@ -7,6 +7,7 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os/exec"
 	"sync"
 	"time"
@@ -45,7 +46,9 @@ func measureScripts(ctx context.Context, t *trial, leader func() (string, error)
 		}
 		if err := t.measure(ctx, workload, func() (load.Sample, error) {
 			if library, workers := splitWorkload(workload); library == "asynq" {
-				return measureAsynq(ctx, t.cluster, address, workers)
+				ctx, disconnect := context.WithCancel(ctx)
+				defer disconnect()
+				return openAsynq(ctx, asynqConnection(address), workers).measure(ctx, t.cluster, scriptCallers)
 			}
 			return measureBullMQ(ctx, t.cluster, address)
 		}); err != nil {
@@ -55,13 +58,14 @@ func measureScripts(ctx context.Context, t *trial, leader func() (string, error)
 	return nil
 }
 
-func measureAsynq(ctx context.Context, c *cluster, address string, workers int) (
-	load.Sample, error,
-) {
-	queue := fmt.Sprint("jobs", workers)
-	connection := asynq.RedisClientOpt{Addr: address, PoolSize: scriptCallers}
-	producer := asynq.NewClient(connection)
-	defer producer.Close()
+func asynqConnection(address string) asynq.RedisClientOpt {
+	return asynq.RedisClientOpt{Addr: address, PoolSize: scriptCallers}
+}
+
+// openAsynq returns a queue whose connections close when ctx ends.
+func openAsynq(ctx context.Context, connection asynq.RedisConnOpt, workers int) jobQueue {
+	queue, producer := fmt.Sprint("jobs", workers), asynq.NewClient(connection)
+	context.AfterFunc(ctx, func() { producer.Close() })
 	return jobQueue{
 		push: func(ctx context.Context, _ int, job []byte) error {
 			_, err := producer.EnqueueContext(ctx, asynq.NewTask("job", job), asynq.Queue(queue))
@@ -90,7 +94,7 @@ func measureAsynq(ctx context.Context, c *cluster, address string, workers int) 
 			running.Wait()
 			return context.Cause(ctx)
 		},
-	}.measure(ctx, c, scriptCallers)
+	}
 }
 
 //go:embed bullmq.mjs
@@ -99,27 +103,55 @@ var bullMQProgram string
 func measureBullMQ(ctx context.Context, c *cluster, address string) (s load.Sample, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout+c.warmUp+c.duration)
 	defer cancel()
-	command := exec.CommandContext(ctx, "node", "--input-type=module", "--eval", bullMQProgram,
-		address, fmt.Sprint(scriptCallers), fmt.Sprint(load.ValueBytes),
-		fmt.Sprint(c.warmUp.Milliseconds()), fmt.Sprint(c.duration.Milliseconds()))
-	var stderr bytes.Buffer
-	command.Dir, command.Stderr = c.npmDir, &stderr
-	stdout, err := command.StdoutPipe()
+	p, err := startBullMQ(ctx, c, bullMQProgram, address,
+		c.warmUp.Milliseconds(), c.duration.Milliseconds())
 	if err != nil {
 		return s, err
 	}
-	if err := command.Start(); err != nil {
-		return s, fmt.Errorf("%w (it needs Node.js, and BullMQ in %s)", err, c.npmDir)
-	}
-	samples := json.NewDecoder(stdout)
+	samples := json.NewDecoder(p.stdout)
 	warmUpErr := samples.Decode(&s)
 	all, leader := load.CPUTime(c.pids()...), load.CPUTime(c.pids()[0])
 	err = samples.Decode(&s)
 	jobs := s.PerSecond * s.Seconds
 	s.CPU = float64((load.CPUTime(c.pids()...) - all).Microseconds()) / jobs
 	s.LeaderCPU = float64((load.CPUTime(c.pids()[0]) - leader).Microseconds()) / jobs
-	if err := cmp.Or(command.Wait(), warmUpErr, err); err != nil {
-		return s, fmt.Errorf("node: %w: %s", err, &stderr)
+	return s, cmp.Or(p.wait(), warmUpErr, err)
+}
+
+// bullMQProcess is a running program of Node.js.
+type bullMQProcess struct {
+	command *exec.Cmd
+	stdin   io.Writer
+	stdout  io.Reader
+	stderr  bytes.Buffer
+}
+
+// startBullMQ passes a program the address, the number of callers, the size of a job, and more
+// arguments. The caller must call wait.
+func startBullMQ(ctx context.Context, c *cluster, program, address string, more ...any) (
+	_ *bullMQProcess, err error,
+) {
+	arguments := []string{"--input-type=module", "--eval", program, address}
+	for _, argument := range append([]any{scriptCallers, load.ValueBytes}, more...) {
+		arguments = append(arguments, fmt.Sprint(argument))
 	}
-	return s, nil
+	p := &bullMQProcess{command: exec.CommandContext(ctx, "node", arguments...)}
+	p.command.Dir, p.command.Stderr = c.npmDir, &p.stderr
+	if p.stdin, err = p.command.StdinPipe(); err != nil {
+		return nil, err
+	}
+	if p.stdout, err = p.command.StdoutPipe(); err != nil {
+		return nil, err
+	}
+	if err := p.command.Start(); err != nil {
+		return nil, fmt.Errorf("%w (it needs Node.js, and BullMQ in %s)", err, c.npmDir)
+	}
+	return p, nil
+}
+
+func (p *bullMQProcess) wait() error {
+	if err := p.command.Wait(); err != nil {
+		return fmt.Errorf("node: %w: %s", err, &p.stderr)
+	}
+	return nil
 }
