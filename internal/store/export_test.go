@@ -5,9 +5,11 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// MaxCost returns the upper bound on the cost of a command that is applied next.
-func (s *Store) MaxCost(ctx *statemachine.Context, cmd []byte) int {
+// Editor returns the editor of the store's data.
+func (s *Store) Editor() *keyspace.Editor { return &s.x.Editor }
+
+// Execute is Apply without a commit.
+func (s *Store) Execute(ctx *statemachine.Context, cmd []byte) []byte {
 	o := WriteOf(cmd)
-	defer s.decoderOf(o).Release()
-	return maxCost(&s.x, s.begin(ctx, o, cmd), keyspace.UnknownCost)
+	return s.answer(ctx, o, s.begin(ctx, o, cmd))
 }

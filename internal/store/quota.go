@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// neverAdds reports whether the quota need not judge a command (keyspace/quota.go). These are the
-// most frequent commands of a worker, and are spared the checkpoint. A return only undoes pops.
+// neverAdds reports whether the quota need not judge a command (keyspace/quota.go). A return only
+// undoes pops. Judging moves the low-water mark, so changing this list needs a cluster version.
 func neverAdds(a operation.Argument) bool {
 	switch a.(type) {
 	case *native.Pop, *redis.PopAny, *native.Ack, *native.Cancel, *redis.DeleteMembers,

@@ -100,6 +100,9 @@ func (m *Packed) Seek(k string) (value []byte, found bool) {
 	return m.sought.value()
 }
 
+// Locate is like Seek, but builds no index.
+func (m *Packed) Locate(k string) (value []byte, found bool) { return m.placeOf(k).value() }
+
 func (m *Packed) isSought(k string) bool { return m.sought.page != nil && m.sought.key == k }
 
 // search finds the place of k in the tree.

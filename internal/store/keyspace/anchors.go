@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/base/persistent"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -32,7 +31,7 @@ func isAnchor(cursor uint64) bool { return cursor%anchorGap == 0 }
 
 // anchors indexes the anchors among the names of one type. Its keys are a cursor and its name. It
 // follows from the names, so it is neither hashed nor written to snapshots.
-type anchors struct{ persistent.Packed }
+type anchors struct{ undoRows }
 
 func cursorKey(cursor uint64) string { return string(binary.BigEndian.AppendUint64(nil, cursor)) }
 

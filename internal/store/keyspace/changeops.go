@@ -18,10 +18,7 @@ const (
 )
 
 // deletions has, for each bucket, the op at which one of its names was last deleted or decided.
-type deletions struct {
-	ops  btree.Map[uint64, uint64]
-	hash uint64 // its part of the keyspace's hash
-}
+type deletions = undoMap[uint64, uint64]
 
 func bucketOf(name string) uint64 {
 	return statemachine.HashString(deletionSeed, name) % deletionBuckets
@@ -41,13 +38,22 @@ func (e *Editor) bury(name string) {
 	}
 }
 
-func (k *Keyspace) setDeletion(bucket, op uint64) {
-	d, seed := &k.deletions, statemachine.Mix(deletionSeed, bucket)
-	d.hash += statemachine.Mix(seed, op)
-	if old, found := btree.Swap(&d.ops, bucket, op); found {
-		d.hash -= statemachine.Mix(seed, old)
+func (e *Editor) setDeletion(bucket, op uint64) {
+	d, u, seed := &e.deletions, e.undo, statemachine.Mix(deletionSeed, bucket)
+	if u.isFull() {
+		saveMap(u, d)
 	}
-	k.tracked = true
+	e.deletionsHash, e.tracked = e.deletionsHash+statemachine.Mix(seed, op), true
+	revert := func(r *undoRecord) { btree.Delete(&r.target.(*deletions).Map, r.a) }
+	old, found := btree.Swap(&d.Map, bucket, op)
+	if found {
+		e.deletionsHash -= statemachine.Mix(seed, old)
+		revert = func(r *undoRecord) { btree.Set(&r.target.(*deletions).Map, r.a, r.b) }
+	}
+	if u.needs(d.epoch) {
+		r := u.add(d.epoch, 0, revert)
+		r.target, r.a, r.b = d, bucket, old
+	}
 }
 
 // ChangedSince reports whether a name has changed after an op. Expiry counts as a change, even
@@ -57,27 +63,27 @@ func (e *Editor) ChangedSince(name string, op uint64) bool {
 	if e.stored(name, &o) && !o.Permanent {
 		return o.changedAt > op || e.Expired(o.Expires)
 	}
-	own, _ := btree.Get(&e.deletions.ops, bucketOf(name))
-	all, _ := btree.Get(&e.deletions.ops, allNames)
+	own, _ := btree.Get(&e.deletions.Map, bucketOf(name))
+	all, _ := btree.Get(&e.deletions.Map, allNames)
 	return max(own, all) > op
 }
 
-func (d *deletions) write(w *codec.Writer) {
-	w.Uvarint(uint64(btree.Len(&d.ops)))
-	for bucket, op := range btree.All(&d.ops) {
+func (k *Keyspace) writeDeletions(w *codec.Writer) {
+	w.Uvarint(uint64(btree.Len(&k.deletions.Map)))
+	for bucket, op := range btree.All(&k.deletions.Map) {
 		w.Uvarint(bucket)
 		w.Uvarint(op)
 	}
 }
 
-func (k *Keyspace) readDeletions(r *codec.Reader) {
+func (e *Editor) readDeletions(r *codec.Reader) {
 	for left, next := r.Uvarint(), uint64(0); left > 0 && r.Err() == nil; left-- {
 		bucket, op := r.Uvarint(), r.Uvarint()
 		if bucket < next || bucket > maxDeletionRow {
 			r.Fail(errContradiction)
 			return
 		}
-		k.setDeletion(bucket, op)
+		e.setDeletion(bucket, op)
 		next = bucket + 1
 	}
 }

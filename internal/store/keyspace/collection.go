@@ -4,6 +4,8 @@ import "iter"
 
 // collection holds all objects of one type. Its methods do not look at deadlines.
 type collection interface {
+	// init prepares the zero collection, whose base is set.
+	init()
 	// shared returns the part that all collections have.
 	shared() *base
 	// traits returns what is the same for all objects.
@@ -16,15 +18,13 @@ type collection interface {
 	// count returns the number of objects, and how many of them are not Object.Empty.
 	count() (all, filled int)
 
-	// The next five methods are not called for a permanent type, and only with a name that exists.
+	// The next four methods are not called for a permanent type, and only with a name that exists.
 
 	remove(e *Editor, name string, why Event)
-	// maxRemoveCost bounds what remove adds to Editor.Cost, or returns UnknownCost.
-	maxRemoveCost(name string) int
 	// rename gives an object another name, with its deadline, in place of what has that name.
 	rename(e *Editor, from string, to Object)
 	setDeadline(e *Editor, name string, expires uint64)
-	// clear removes all objects in constant time. The caller clears the deadlines.
+	// clear removes all objects in constant time. The caller clears the base and the deadlines.
 	clear()
 
 	// fork makes the collection a fork of itself. A copy from before may only be read.
@@ -43,10 +43,15 @@ type traits struct {
 
 // base is the part that all collections have.
 type base struct {
+	sums
+	anchors anchors
+	undo    *undoLog
+}
+
+type sums struct {
 	bytes    uint64 // see Databases.Bytes; without deadlines
 	overhead uint64 // the part of bytes that is not payload; see quota.go
 	hash     uint64 // the sum over all objects
-	anchors  anchors
 }
 
 func (b *base) shared() *base { return b }

@@ -125,7 +125,7 @@ func TestDictRenameAndExpiryIgnoreTheSize(t *testing.T) {
 		t.Errorf("%+v at a cost of %d", o, e.Cost)
 	}
 	e.Expire(&statemachine.Context{LogTime: 5, Version: e.Version})
-	if e.Bytes() != 0 || e.Cost > 100 || btree.Len(&e.dicts[Set-Hash].trees) > 0 {
+	if e.Bytes() != 0 || e.Cost > 100 || btree.Len(&e.dicts[Set-Hash].trees.Map) > 0 {
 		t.Errorf("%d bytes are left, at a cost of %d", e.Bytes(), e.Cost)
 	}
 }

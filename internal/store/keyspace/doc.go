@@ -2,9 +2,10 @@
 // no operation and no protocol. The rules of HTTP and of Redis stand on the same mechanics here.
 //
 // Databases is the replicated state, with a Keyspace for each database. It knows its size and its
-// hash at all times, and forks in constant time, for a snapshot, a large read or a rollback. An
+// hash at all times, and forks in constant time, for a snapshot or a large read. An
 // Editor reads and changes the selected Keyspace at one moment, and records the cost, the changes
-// and the wake-ups of one command. The code of a type sees only that Keyspace.
+// and the wake-ups of one command. The code of a type sees only that Keyspace. An undo log lets
+// the Editor roll a command back (undo.go).
 //
 // Each type is a collection in a file of its own, and types.go is the only list of them. Whatever
 // concerns all types goes through that interface: lookup, deletion, renaming, deadlines, iteration,

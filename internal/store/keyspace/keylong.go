@@ -43,20 +43,22 @@ func (v longValue) hash(name string) uint64 {
 
 // setLong adds the long value of a key that has none.
 func (c *keys) setLong(e *Editor, name string, v longValue) {
-	btree.Set(&c.long, strings.Clone(name), v)
+	recordKey(c.undo, &c.long, name, 0)
+	btree.Set(&c.long.Map, strings.Clone(name), v)
 	c.bytes, c.hash, e.tracked = c.bytes+uint64(len(v.bytes)), c.hash+v.hash(name), true
 }
 
 // removeLong removes the long value of a key, if it has one.
 func (c *keys) removeLong(name string) {
-	if v, found := btree.Get(&c.long, name); found {
-		btree.Delete(&c.long, name)
+	if v, found := btree.Get(&c.long.Map, name); found {
+		recordKey(c.undo, &c.long, name, len(v.bytes))
+		btree.Delete(&c.long.Map, name)
 		c.bytes, c.hash = c.bytes-uint64(len(v.bytes)), c.hash-v.hash(name)
 	}
 }
 
 func writeLongValues(k *Keyspace, w *codec.Writer, _ byte) {
-	for name, v := range btree.Drain(&k.keys.long) {
+	for name, v := range btree.Drain(&k.keys.long.Map) {
 		w.Byte(byte(longRow))
 		w.String(name)
 		w.Bytes(v.bytes)

@@ -42,7 +42,7 @@ func (e *Editor) noteFlush() {
 // PurgedSince reports whether a name is known to have been purged after an op.
 func (e *Editor) PurgedSince(name string, op uint64) bool {
 	at := func(row uint64) uint64 {
-		value, _ := btree.Get(&e.deletions.ops, row)
+		value, _ := btree.Get(&e.deletions.Map, row)
 		return value
 	}
 	var o Object

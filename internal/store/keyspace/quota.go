@@ -62,16 +62,27 @@ func (e *Editor) AtQuota(settings *api.Settings) bool {
 	return atQuota
 }
 
-// Admits reports whether a quota of so many bytes admits what was done since a checkpoint. If not,
-// the caller must roll it back. It selects database 0.
-func (e *Editor) Admits(since Checkpoint, quota uint64) bool {
+// Usage is what Admits needs to know of the data before a command.
+type Usage struct {
+	bytes, payload       uint64
+	overheadRows, leases int
+}
+
+// Usage returns the current usage.
+func (d *Databases) Usage() Usage {
+	return Usage{d.Bytes(), d.payload(), d.overheadRows(), d.byNumber[0].stacks.leases.Len()}
+}
+
+// Admits reports whether a quota of so many bytes admits what the command has done. If not, the
+// caller must roll it back. It selects database 0.
+func (e *Editor) Admits(before Usage, quota uint64) bool {
 	e.Select(0)
-	before, effect := e.at(since), &e.Effect
-	if e.lowWater == 0 || before.Bytes() < e.lowWater {
-		e.lowWater, e.tracked = before.Bytes(), true
+	effect := &e.Effect
+	if e.lowWater == 0 || before.bytes < e.lowWater {
+		e.lowWater, e.tracked = before.bytes, true
 	}
 	switch bytes := e.Bytes(); {
-	case e.payload() > before.payload()+effect.deadStacks: // a lease can end at any time
+	case e.payload() > before.payload+effect.deadStacks: // a lease can end at any time
 		reserve := max(quota/reserveShare, minReserveBytes)
 		if effect.Scripted {
 			reserve = max(reserve, min(quota/scriptReserveShare, maxScriptReserveBytes))
@@ -82,9 +93,9 @@ func (e *Editor) Admits(since Checkpoint, quota uint64) bool {
 	case effect.mayCreateDead:
 		return false
 	}
-	leases, newRows := e.stacks.leases.Len(), e.overheadRows()-before.overheadRows()
+	leases, newRows := e.stacks.leases.Len(), e.overheadRows()-before.overheadRows
 	return newRows <= 0 ||
-		newRows <= leases-before.byNumber[0].stacks.leases.Len() && leases <= maxLeasesAtCeiling
+		newRows <= leases-before.leases && leases <= maxLeasesAtCeiling
 }
 
 // overheadRows counts the rows that repeat a name: one for each deadline, which a lease has too,

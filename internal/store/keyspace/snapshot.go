@@ -84,7 +84,7 @@ func (s *Draining) WriteTo(to io.Writer) (int64, error) {
 		w.Uvarint(k.lastChange)
 	}
 	if format >= trackedFormat {
-		k.deletions.write(w)
+		k.writeDeletions(w)
 	}
 	if format >= longFormat {
 		w.Uvarint(k.lowWater)
@@ -96,7 +96,7 @@ func (s *Draining) WriteTo(to io.Writer) (int64, error) {
 	for n := range others.each {
 		w.Byte(byte(databaseTag))
 		w.Byte(byte(n))
-		d.byNumber[n].deletions.write(w)
+		d.byNumber[n].writeDeletions(w)
 		d.byNumber[n].writeSections(w, format)
 	}
 	d.scripts.write(w)
@@ -108,7 +108,7 @@ func (s *Draining) WriteTo(to io.Writer) (int64, error) {
 
 // writeSections writes the records of a keyspace, and leaves it unusable.
 func (k *Keyspace) writeSections(w *codec.Writer, format byte) {
-	k.due = persistent.Packed{} // it follows from the records
+	k.due.Packed = persistent.Packed{} // it follows from the records
 	for _, section := range sections[1:] {
 		section.write(k, w, format)
 	}

@@ -29,13 +29,11 @@ func (h *history) Record(r *codec.Record) {
 	r.Varint(&h.place)
 }
 
-// MaxTakeCost is more than Take adds to Editor.Cost.
-const MaxTakeCost = 2 * MaxNameBytes
-
 // Take takes the item at an end off a list that Change has returned, and that is not empty.
 func (e *Editor) Take(l *List, end End) (item Item) {
-	e.stacks.edit(l)
+	e.stacks.editRecorded(l)
 	if key, r, found := l.returnedAt(end); found {
+		e.stacks.save(l)
 		btree.Delete(&l.returns, key)
 		l.countReturned(key, r, -1)
 		item = Item{r.value, history{r.deliveries, slotOf(key).end, slotOf(key).place}}
@@ -45,7 +43,7 @@ func (e *Editor) Take(l *List, end End) (item Item) {
 		} else {
 			item.place = int64(l.outermost(end))
 		}
-		item.Value = l.pop(end)
+		item.Value = e.stacks.pop(l, end)
 	}
 	e.stacks.edited(l)
 	return item
@@ -53,7 +51,8 @@ func (e *Editor) Take(l *List, end End) (item Item) {
 
 // Put puts an item at an end of a list that Change has returned. It keeps its deliveries.
 func (e *Editor) Put(l *List, end End, item Item) {
-	e.stacks.edit(l)
+	e.stacks.editRecorded(l)
+	e.stacks.recordPushes(l, end, 1)
 	l.add(item.Value, end)
 	e.stacks.edited(l)
 	if item.deliveries > 0 {

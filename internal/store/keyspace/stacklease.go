@@ -70,7 +70,7 @@ func (k *Keyspace) Leases(stack string, from uint64) iter.Seq2[uint64, Lease] {
 
 // Reserved returns the number of leases of a stack.
 func (k *Keyspace) Reserved(stack string) uint64 {
-	count, _ := btree.Get(&k.stacks.reserved, stack)
+	count, _ := btree.Get(&k.stacks.reserved.Map, stack)
 	return count
 }
 
@@ -144,10 +144,11 @@ func (e *Editor) countLease(name string, row []byte, times int) {
 	e.countRow(&c.base, &c.leases, name, row, len(l.Value)+itemBytes, times)
 	e.schedule(leaseRow, name, l.Ends, times)
 	stack, _, _ := splitNumbered(name)
+	recordKey(c.undo, &c.reserved, stack, 0)
 	if count := e.Reserved(stack) + uint64(times); count > 0 {
-		btree.Set(&c.reserved, stack, count)
+		btree.Set(&c.reserved.Map, stack, count)
 	} else {
-		btree.Delete(&c.reserved, stack)
+		btree.Delete(&c.reserved.Map, stack)
 	}
 }
 

@@ -25,7 +25,7 @@ func (end End) Valid() bool { return end == Top || end == Bottom }
 type List struct {
 	*listBody // never nil; see stackbody.go
 
-	epoch     uint64 // see stacks.epoch
+	epoch     uint64 // see undoLog
 	name      string
 	nameHash  uint64
 	sum       uint64 // of the hashes of the items
@@ -148,7 +148,11 @@ func (l *List) readTraits(r *codec.Reader) {
 	if changedAt == 0 && (seed != l.seed() || flags != 0) {
 		r.Fail(errContradiction)
 	}
-	l.changedAt, l.transient = changedAt, flags&1 != 0
 	l.setSeed(seed)
+	l.setTraits(changedAt, flags)
+}
+
+func (l *List) setTraits(changedAt, flags uint64) {
+	l.changedAt, l.transient = changedAt, flags&1 != 0
 	l.setExpires(flags >> 1)
 }

@@ -18,9 +18,7 @@ type stackTable struct {
 	// index is shared by all forks, and is right only for the newest. It is never ranged over.
 	// It is nil once frozen.
 	index map[string]*List
-
-	undoable bool     // a rollback may follow
-	changed  []string // the names that were set or deleted while the table was undoable
+	epoch uint64 // see undoLog
 }
 
 // Get returns the stack with a name, and whether there is one.
@@ -60,49 +58,23 @@ func (t *stackTable) add(l *List) {
 	l.number = uint32(arena.Add(&t.arena, l))
 	btree.Set(&t.numbers, l.name, l.number)
 	t.index[l.name] = l
-	t.note(l.name)
 }
 
-// replace puts the copy of a stack in its place.
-func (t *stackTable) replace(l *List) {
+// set adds a stack, or puts it in the place of the one with its name.
+func (t *stackTable) set(l *List) {
+	old, found := t.index[l.name]
+	if !found {
+		t.add(l)
+		return
+	}
+	l.number, t.index[l.name] = old.number, l
 	arena.Set(&t.arena, int(l.number), l)
-	t.index[l.name] = l
-	t.note(l.name)
 }
 
 func (t *stackTable) remove(l *List) {
 	arena.Remove(&t.arena, int(l.number))
 	btree.Delete(&t.numbers, l.name)
 	delete(t.index, l.name)
-	t.note(l.name)
-}
-
-// clear removes all stacks. The old index is left to an undo.
-func (t *stackTable) clear() {
-	*t = stackTable{index: map[string]*List{}, undoable: t.undoable, changed: t.changed}
-}
-
-func (t *stackTable) note(name string) {
-	if t.undoable {
-		t.changed = append(t.changed, name)
-	}
-}
-
-// undo makes the index right for before, from which t was forked while it was undoable.
-func (t *stackTable) undo(before *stackTable) {
-	for _, name := range t.changed[len(before.changed):] {
-		if l, found := before.search(name); found {
-			before.index[l.name] = l
-		} else {
-			delete(before.index, name)
-		}
-	}
-}
-
-// commit notes that no rollback follows.
-func (t *stackTable) commit() {
-	clear(t.changed)
-	t.undoable, t.changed = false, t.changed[:0]
 }
 
 // prefetch is like persistent.Packed.Prefetch, for the lists of names and their top items.

@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/persistent"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -14,7 +13,7 @@ const maxRowKept = 64 << 10
 
 // table has small rows under names: the keys, the decisions, or what stacks have besides items.
 type table struct {
-	persistent.Packed
+	undoRows
 	seed   uint64 // sets its hashes apart from others
 	frozen bool   // see collection.freeze
 }
@@ -28,7 +27,9 @@ func (t *table) Get(name string) (row []byte, found bool) {
 	return t.Seek(name)
 }
 
-func (t *table) fork() { t.Packed = t.Fork() }
+func (b *base) newTable(seed uint64) table {
+	return table{undoRows: undoRows{undo: b.undo}, seed: seed}
+}
 
 func (t *table) freeze() {
 	t.frozen = true

@@ -122,10 +122,7 @@ func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
 	}
 	if c.Pipelined {
 		x.SetLimits(maxPipelineCost, maxPipelineRoom)
-		x.Effect.Pipeline = true
-		if slices.ContainsFunc(c.Steps, isScript) {
-			return scriptPipeline(x, ctx, &c)
-		}
+		x.Effect.Pipeline, x.Scripts.Trial = true, true
 	}
 	return steps(x, ctx, &c, false)
 }
@@ -149,7 +146,11 @@ func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Repl
 	var r Reply
 	for _, step := range c.Steps {
 		x.Select(DatabaseOfStep(step, outer))
-		execStep(x, ctx, step, readOnly, &r)
+		if x.Effect.Pipeline && isScript(step) {
+			pipelinedScript(x, ctx, step, &r)
+		} else {
+			execStep(x, ctx, step, readOnly, &r)
+		}
 		if r.Code.ExceedsLimits() {
 			if readOnly || x.Overdrawn(0) || x.Scripts.Stopped && !c.Pipelined {
 				return Reply{Code: r.Code}
@@ -161,6 +162,21 @@ func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Repl
 		x.Values.Reset()
 	}
 	return Reply{Values: replies.All}
+}
+
+// pipelinedScript is execStep for a script in a pipeline, which ends before a script whose trial
+// is stopped.
+func pipelinedScript(x *Execution, ctx *statemachine.Context, step []byte, r *Reply) {
+	before, budget, cost := x.Checkpoint(), x.Budget, x.Cost
+	execStep(x, ctx, step, false, r)
+	if x.Scripts.Stopped && x.Scripts.Changed && !x.Overdrawn(0) {
+		budget.Scripts.Steps += x.Scripts.Steps // the log counts the earlier scripts twice
+		x.Budget, x.Cost = budget, cost
+		x.RollBack(before)
+	} else {
+		x.Release(before)
+	}
+	x.Scripts.Stopped = false
 }
 
 // execStep executes a step, and sets r to its reply.

@@ -1,0 +1,92 @@
+package keyspace
+
+// A rollback reverts pushes, pops and changes of traits one by one. Before any other change, the
+// list is forked. If a list's epoch is not before the checkpoint, there is a record that restores
+// whatever its name stood for.
+
+// save makes a rollback restore a whole list. The list keeps its address, which callers hold.
+func (c *stacks) save(l *List) {
+	if u := c.undo; u.needs(l.epoch) {
+		old := *l
+		u.add(l.epoch, listForkBytes, func(*undoRecord) {
+			*l = old
+			c.byName.set(l)
+		})
+		*l = *l.fork(u.epoch)
+	}
+}
+
+// listForkBytes is about what the first change to a forked list copies.
+const listForkBytes = 2048
+
+// record returns a new record for a list, or nil if the list needs none.
+func (c *stacks) record(l *List, bytes int, revert func(*undoRecord)) *undoRecord {
+	if c.undo.isFull() {
+		c.save(l)
+	}
+	if !c.undo.needs(l.epoch) {
+		return nil
+	}
+	r := c.undo.add(l.epoch, bytes, revert)
+	r.target = l
+	return r
+}
+
+// recordPushes precedes so many calls of List.add.
+func (c *stacks) recordPushes(l *List, end End, count int) {
+	if r := c.record(l, 0, revertPushes); r != nil {
+		r.a, r.b = uint64(end), uint64(count)
+	}
+}
+
+func revertPushes(r *undoRecord) {
+	for range r.b {
+		r.target.(*List).pop(End(r.a))
+	}
+}
+
+// pop is List.pop with a record.
+func (c *stacks) pop(l *List, end End) string {
+	r := c.record(l, 0, func(r *undoRecord) { r.target.(*List).add(r.value, End(r.a)) })
+	item := l.pop(end)
+	if r != nil {
+		r.a, r.value = uint64(end), item
+		c.undo.bytes += len(item)
+	}
+	return item
+}
+
+// recordTraits precedes a change of List.changedAt or List.flags.
+func (c *stacks) recordTraits(l *List) {
+	if r := c.record(l, 0, func(r *undoRecord) { r.target.(*List).setTraits(r.a, r.b) }); r != nil {
+		r.a, r.b = l.changedAt, l.flags()
+	}
+}
+
+// recordName precedes the removal or the replacement of a list.
+func (c *stacks) recordName(l *List) {
+	if c.undo.needs(l.epoch) {
+		c.undo.add(l.epoch, int(l.itemsBytes()), func(*undoRecord) { c.byName.set(l) })
+	}
+}
+
+// recordFreeName precedes the creation of a list.
+func (c *stacks) recordFreeName(name string) {
+	if c.undo.needs(c.byName.epoch) {
+		r := c.undo.add(c.byName.epoch, len(name), func(r *undoRecord) {
+			t := r.target.(*stackTable)
+			if l, found := t.Get(r.key); found {
+				t.remove(l)
+			}
+		})
+		r.target, r.key = &c.byName, name
+	}
+}
+
+// clearNames removes all lists.
+func (c *stacks) clearNames() {
+	if old := c.byName; c.undo.needs(old.epoch) {
+		c.undo.add(old.epoch, 0, func(*undoRecord) { c.byName = old })
+	}
+	c.byName = stackTable{index: map[string]*List{}, epoch: c.undo.epoch}
+}

@@ -1,0 +1,39 @@
+package keyspace
+
+import (
+	"strconv"
+	"testing"
+)
+
+func TestUndoLogIsBounded(t *testing.T) {
+	for _, nested := range []bool{false, true} {
+		e := newTestEditor()
+		largeSet(e, 1000)
+		l := e.CreateStack("l")
+		hash, outer := e.Hash(), e.Checkpoint()
+		edit := func(i int) {
+			e.SetKey("k", make([]byte, 900), uint64(1+i))
+			e.Put(e.Change(l), Top, Item{Value: "v"})
+			e.Take(l, Bottom)
+			d := e.Dict(Set, "d")
+			d.Set(strconv.Itoa(i), "")
+			d.Save()
+			e.bury(strconv.Itoa(i))
+		}
+		for i := range 10_000 {
+			if nested {
+				inner := e.Checkpoint()
+				edit(i)
+				e.Release(inner)
+			} else {
+				edit(i)
+			}
+		}
+		if u := e.undo; len(u.records)*undoRecordBytes+len(u.oldRows) > maxUndoBytes || len(u.sums) > 1 {
+			t.Errorf("%d records, %d bytes of rows, %d sums", len(u.records), len(u.oldRows), len(u.sums))
+		}
+		if e.RollBack(outer); e.Hash() != hash || e.Taken("k") || e.Find("d").Size != 1000 {
+			t.Error("the rollback has left changes")
+		}
+	}
+}
