@@ -103,7 +103,7 @@ bench: ## benchmarks
 
 BENCH = $(GO) build -C bench -o out/peers ./peers && bench/out/peers
 
-bench-peers: build bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, job queues, hashicorp/raft and a floor (Linux), 15 minutes; PEERS='-help'
+bench-peers: build bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues, hashicorp/raft and a floor (Linux), 15 minutes; PEERS='-help'
 	$(BENCH) $(PEERS)
 
 bench/out/etcd: bench/etcd/go.mod
@@ -130,6 +130,9 @@ ifdef AGAINST
 endif
 	bench/out/replay $(if $(AGAINST),-against bench/out/replay-against) $(REPLAY) bench/out/*.log
 
+instructions: build bench/out/.npm/node_modules ## a node's instructions for a job of BullMQ, beside redis-server's (valgrind); INSTRUCTIONS=-help
+	$(BENCH) instructions $(INSTRUCTIONS)
+
 compare: build ## pushes per second and CPU per push: ./drystone against A=another-binary; COMPARE='-rounds 20'
 	$(BENCH) compare $(COMPARE) $(A)
 
@@ -145,5 +148,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz failover bench bench-peers record replay compare module
+.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz failover bench bench-peers record replay instructions compare module
 .DEFAULT_GOAL := help

@@ -1,10 +1,26 @@
 // The closed loop of jobs.go for BullMQ. It prints two samples: the warm-up and the measurement.
 import { Queue, Worker } from "bullmq";
+import { Redis } from "ioredis";
 
 const [host, port] = process.argv[1].split(":");
 const [callers, valueBytes, warmUpMs, durationMs] = process.argv.slice(2).map(Number);
 const connection = { host, port: +port };
 const warmUpJobs = 3000; // for Node's compiler
+
+// With Valkey, a script returns after the waitCommands of valkey.go. They block the connection, so
+// the scripts of one turn of the event loop share them.
+if (process.argv.at(-1) === "true") {
+  const send = Redis.prototype.sendCommand;
+  Redis.prototype.sendCommand = function (command, ...rest) {
+    const reply = send.call(this, command, ...rest);
+    if (!command.name.startsWith("eval")) return reply;
+    this.durable ??= new Promise(setImmediate).then(() => {
+      this.durable = null;
+      return Promise.all([this.call("WAIT", 1, 0), this.call("WAITAOF", 1, 1, 0)]);
+    });
+    return Promise.all([reply, this.durable]).then(([result]) => result);
+  };
+}
 
 const handled = [];
 const queue = new Queue("jobs", { connection, defaultJobOptions: { removeOnComplete: true } });

@@ -24,6 +24,9 @@ type cluster struct {
 	dir     string
 	timeout time.Duration // of await
 	nodes   []*node       // after findLeader, the leader is the first
+
+	wrapper     []string // a command that runs each node's command
+	clientsWait bool     // Redis clients must send waitCommands after their writes
 }
 
 // node is one process. It listens only on loopback.
@@ -68,7 +71,7 @@ func (c *cluster) start(
 	ctx context.Context, command func(*node) []string, leads func(*node) bool,
 ) error {
 	for _, n := range c.nodes {
-		n.command = command(n)
+		n.command = slices.Concat(c.wrapper, command(n))
 		if err := n.start(); err != nil {
 			return err
 		}

@@ -15,6 +15,8 @@ import (
 // In the others, a worker finishes one job for each that is added, so the backlog stays constant.
 type countedLoad struct {
 	backlog, warmUp, jobs int
+	// packet is the number of scripts that BullMQ sends at a time; with 0, it depends on timing.
+	packet int
 	// endPhase is called after each phase, while the load pauses.
 	endPhase func() error
 }
@@ -25,7 +27,7 @@ var countedProgram string
 func (l countedLoad) runBullMQ(ctx context.Context, c *cluster, address string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	p, err := startBullMQ(ctx, c, countedProgram, address, l.backlog, l.warmUp, l.jobs)
+	p, err := startBullMQ(ctx, c, countedProgram, address, l.packet, l.backlog, l.warmUp, l.jobs)
 	if err != nil {
 		return err
 	}
@@ -39,12 +41,12 @@ func (l countedLoad) runBullMQ(ctx context.Context, c *cluster, address string) 
 	return p.wait()
 }
 
-func (l countedLoad) runAsynq(ctx context.Context, _ *cluster, address string) error {
+func (l countedLoad) runAsynq(ctx context.Context, c *cluster, address string) error {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	q, added := openAsynq(ctx, asynqConnection(address), 8), make(chan struct{})
+	q, added := openAsynq(ctx, c, address, 8), make(chan struct{})
 	for phase, jobs := range []int{l.backlog, l.warmUp, l.jobs} {
 		if phase == 1 {
 			workers.Go(func() {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/proof/respclient"
 )
 
 // redisWorkloads are COMMAND/CONNECTIONS. With a p in front, each sends 16 commands at a time.
@@ -35,21 +36,44 @@ type redisLoad func(ctx context.Context, t *trial, leader func() (string, error)
 
 // onRedis measures one redis-server that syncs each write before it replies.
 func (measure redisLoad) onRedis(ctx context.Context, t *trial) error {
-	n := t.nodes[0]
-	host, port, _ := net.SplitHostPort(n.HTTP)
-	if err := os.Mkdir(n.Dir, 0o700); err != nil {
-		return err
-	}
-	err := t.start(ctx, func(*node) []string {
-		return []string{"redis-server", "--bind", host, "--port", port, "--dir", n.Dir, "--save", "",
-			"--appendonly", "yes", "--appendfsync", "always"}
-	}, func(*node) bool {
-		return exec.CommandContext(ctx, "redis-cli", "-h", host, "-p", port, "ping").Run() == nil
-	})
+	err := startRedis(ctx, t.cluster, "redis-server", func(*node) []string { return nil })
 	if err != nil {
 		return fmt.Errorf("%w (it needs redis-server and Redis's tools)", err)
 	}
-	return measure(ctx, t, func() (string, error) { return n.HTTP, nil })
+	return measure(ctx, t, func() (string, error) { return t.nodes[0].HTTP, nil })
+}
+
+// startRedis starts servers that sync each write, and waits until the first one answers.
+func startRedis(ctx context.Context, c *cluster, program string, flags func(*node) []string) error {
+	for _, n := range c.nodes {
+		if err := os.Mkdir(n.Dir, 0o700); err != nil {
+			return err
+		}
+	}
+	return c.start(ctx, func(n *node) []string {
+		host, port, _ := net.SplitHostPort(n.HTTP)
+		return append([]string{program, "--bind", host, "--port", port, "--dir", n.Dir, "--save", "",
+			"--appendonly", "yes", "--appendfsync", "always"}, flags(n)...)
+	}, func(n *node) bool { return n.ID == 1 && askRedis(n, []string{"PING"}).Text == "PONG" })
+}
+
+// askRedis returns the reply to the last command, or the zero value after an error.
+func askRedis(n *node, commands ...[]string) (last respclient.Reply) {
+	if conn, err := respclient.Dial(n.HTTP, time.Second); err == nil {
+		defer conn.Close()
+		last, _ = exchange(conn, respclient.Encode(commands...), len(commands))
+	}
+	return last
+}
+
+// exchange sends a packet of commands, and returns the last reply. An error reply is an error.
+func exchange(conn *respclient.Conn, packet []byte, commands int) (r respclient.Reply, err error) {
+	for _, err = conn.Write(packet); err == nil && commands > 0; commands-- {
+		if r, err = conn.Receive(); r.ErrorCode() != "" {
+			return respclient.Reply{}, fmt.Errorf("the reply is %s", r)
+		}
+	}
+	return r, err
 }
 
 // onDrystone measures three nodes at the Redis port of their leader.

@@ -87,6 +87,9 @@ func formatSample(s load.Sample) string {
 	if s.PerSecond == 0 {
 		return formatNumber(s.Seconds) + " s"
 	}
+	if s.Instructions > 0 {
+		return formatNumber(s.Instructions) + " instructions"
+	}
 	text := fmt.Sprintf("%s/s, p50 %s ms, p99 %s ms, CPU %s µs/op", formatNumber(s.PerSecond),
 		formatNumber(s.P50), formatNumber(s.P99), formatNumber(s.CPU))
 	if s.Failures > 0 {

@@ -92,7 +92,7 @@ var rows = slices.Concat(
 		farRows,
 	),
 	inGroup(jobsGroup, jobRows()),
-	inGroup(scriptsGroup, scriptRows()),
+	inGroup(scriptsGroup, scriptRows(), valkeyRows()),
 	inGroup("large", []row{{
 		name: "items", title: "pushes and pops on 10 million items", metric: throughput, target: 0.8,
 		ours: "drystone-items many", baselines: []series{"drystone-items few"},
@@ -196,7 +196,8 @@ func selectSeries(rows []row, systems string) (wanted []series, _ error) {
 	for name := range strings.SplitSeq(systems, ",") {
 		before := len(kept)
 		for _, s := range wanted {
-			if s.system() == name || strings.HasPrefix(s.system(), name+"-") {
+			system, _, _ := strings.Cut(s.system(), "@")
+			if system == name || strings.HasPrefix(system, name+"-") {
 				kept = append(kept, s)
 			}
 		}

@@ -32,7 +32,8 @@ func scriptRows() (all []row) {
 		"BullMQ's jobs, one worker", "asynq's jobs, one worker", "asynq's jobs, 8 workers",
 	} {
 		name := scriptWorkloads[i]
-		all = append(all, newRow(name, title, throughput, 0.5, "drystone-lua "+name, "redis-lua "+name))
+		all = append(all,
+			newRow(name, title, throughput, noTarget, "drystone-lua "+name, "redis-lua "+name))
 	}
 	return all
 }
@@ -48,7 +49,7 @@ func measureScripts(ctx context.Context, t *trial, leader func() (string, error)
 			if library, workers := splitWorkload(workload); library == "asynq" {
 				ctx, disconnect := context.WithCancel(ctx)
 				defer disconnect()
-				return openAsynq(ctx, asynqConnection(address), workers).measure(ctx, t.cluster, scriptCallers)
+				return openAsynq(ctx, t.cluster, address, workers).measure(ctx, t.cluster, scriptCallers)
 			}
 			return measureBullMQ(ctx, t.cluster, address)
 		}); err != nil {
@@ -58,12 +59,13 @@ func measureScripts(ctx context.Context, t *trial, leader func() (string, error)
 	return nil
 }
 
-func asynqConnection(address string) asynq.RedisClientOpt {
-	return asynq.RedisClientOpt{Addr: address, PoolSize: scriptCallers}
-}
-
 // openAsynq returns a queue whose connections close when ctx ends.
-func openAsynq(ctx context.Context, connection asynq.RedisConnOpt, workers int) jobQueue {
+func openAsynq(ctx context.Context, c *cluster, address string, workers int) jobQueue {
+	plain := asynq.RedisClientOpt{Addr: address, PoolSize: scriptCallers}
+	var connection asynq.RedisConnOpt = plain
+	if c.clientsWait {
+		connection = waitingConnection{plain}
+	}
 	queue, producer := fmt.Sprint("jobs", workers), asynq.NewClient(connection)
 	context.AfterFunc(ctx, func() { producer.Close() })
 	return jobQueue{
@@ -104,7 +106,7 @@ func measureBullMQ(ctx context.Context, c *cluster, address string) (s load.Samp
 	ctx, cancel := context.WithTimeout(ctx, c.timeout+c.warmUp+c.duration)
 	defer cancel()
 	p, err := startBullMQ(ctx, c, bullMQProgram, address,
-		c.warmUp.Milliseconds(), c.duration.Milliseconds())
+		c.warmUp.Milliseconds(), c.duration.Milliseconds(), c.clientsWait)
 	if err != nil {
 		return s, err
 	}
