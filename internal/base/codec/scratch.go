@@ -27,6 +27,17 @@ func (s *Strings) Clone(text string) string {
 	return s.chunk.String()[s.chunk.Len()-len(text):]
 }
 
+// Builder returns a builder with space for a string of a length. The caller writes that many bytes,
+// and takes them from the end of the builder's String.
+func (s *Strings) Builder(length int) *strings.Builder {
+	if length == 0 || s.reserve(length) {
+		return &s.chunk
+	}
+	own := new(strings.Builder)
+	own.Grow(length)
+	return own
+}
+
 // reserve makes space in the chunk for a string, or returns false if it does not belong there.
 func (s *Strings) reserve(length int) bool {
 	if length == 0 || length > stringChunk/4 {

@@ -54,7 +54,7 @@ func (s *State) fail(message string) { s.raiseAt(0, message) }
 func (s *State) raiseAt(level int, message string) {
 	position := s.position(level)
 	s.AllocString(len(position) + len(message))
-	s.Raise(String(position + message))
+	s.Raise(s.String(position + message))
 }
 
 // position returns "chunk:line: " for the function so many calls up. It returns "" for a Go

@@ -151,15 +151,15 @@ func TestRunsAreIsolated(t *testing.T) {
 		group.Go(func() {
 			s := NewState(testGlobals)
 			for round := range 100 {
-				got, want := Nil, "false"
+				got, want := "", "false"
 				err := s.Run(ample, func() {
 					if round%2 == 0 {
 						want = strconv.Itoa(i)
 						s.SetGlobal("KEYS", Int(i))
 					}
-					got = s.Call(p.Value())
+					got, _ = s.Call(p.Value()).AsString()
 				})
-				if err != nil || got != String(want+"table: 0x000000000001") {
+				if err != nil || got != want+"table: 0x000000000001" {
 					t.Errorf("round %d with KEYS = %s: %v, %v", round, want, got, err)
 				}
 			}

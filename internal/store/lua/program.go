@@ -79,37 +79,39 @@ const allValues = -1
 type opcode uint8
 
 const (
-	opNothing    opcode = iota
-	opMove              // A = B
-	opClear             // b registers from a on = nil
-	opNewCell           // A = a cell that holds A
-	opGetCell           // A = the value in the cell B
-	opSetCell           // the value in the cell A = B
-	opGetUpvalue        // A = upvalue b
-	opSetUpvalue        // upvalue a = B
-	opGetGlobal         // A = _G[B]
-	opSetGlobal         // _G[A] = B
-	opGetIndex          // A = B[C]
-	opSetIndex          // A[B] = C
-	opMethod            // A, register a+1 = B[C], B
-	opNewTable          // A = a table for b positional items and c pairs
-	opSetItems          // A[c+1], A[c+2] and so on = the b registers after a
-	opClosure           // A = a closure of functions[b]
-	opVararg            // c registers from a on = ...
-	opArgTable          // A = {n = select('#', ...), ...}
-	opAdd               // A = B + C
-	opSubtract          // A = B - C
-	opMultiply          // A = B * C
-	opDivide            // A = B / C
-	opModulo            // A = B % C
-	opPower             // A = B ^ C
-	opNegate            // A = -B
-	opNot               // A = not B
-	opLength            // A = #B
-	opConcat            // A = the registers b to c, concatenated
-	opCall              // c registers from a on = A(the b registers after a)
-	opTailCall          // like opCall, but a Lua function takes over the frame
-	opReturn            // return b registers from a on
+	opNothing     opcode = iota
+	opMove               // A = B, which is a register
+	opConstant           // A = constants[b]
+	opClear              // b registers from a on = nil
+	opNewCell            // A = a cell that holds A
+	opGetCell            // A = the value in the cell B
+	opSetCell            // the value in the cell A = B
+	opGetUpvalue         // A = upvalue b
+	opSetUpvalue         // upvalue a = B
+	opGetGlobal          // A = _G[B]
+	opSetGlobal          // _G[A] = B
+	opGetIndex           // A = B[C]
+	opSetIndex           // A[B] = C
+	opMethod             // A, register a+1 = B[C], B
+	opNewTable           // A = a table for b positional items and c pairs
+	opSetItems           // A[c+1], A[c+2] and so on = the b registers after a
+	opClosure            // A = a closure of functions[b]
+	opCellClosure        // A = a cell that holds such a closure, which may capture the cell
+	opVararg             // c registers from a on = ...
+	opArgTable           // A = {n = select('#', ...), ...}
+	opAdd                // A = B + C
+	opSubtract           // A = B - C
+	opMultiply           // A = B * C
+	opDivide             // A = B / C
+	opModulo             // A = B % C
+	opPower              // A = B ^ C
+	opNegate             // A = -B
+	opNot                // A = not B
+	opLength             // A = #B
+	opConcat             // A = the registers b to c, concatenated
+	opCall               // c registers from a on = A(the b registers after a)
+	opTailCall           // like opCall, but a Lua function takes over the frame
+	opReturn             // return b registers from a on
 
 	// These jump to instruction a.
 	opJump

@@ -216,7 +216,7 @@ func (d *jsonDecoder) readNumber(text string) {
 	}
 	x := math.NaN()
 	if !startsWith(text[sign:], "nan") {
-		x, _ = d.s.ToNumber(lua.String(text[:sign+length]))
+		x, _ = d.s.ToNumber(d.s.String(text[:sign+length]))
 	}
 	d.emit(numberToken, sign+length, lua.Number(x))
 }

@@ -74,14 +74,14 @@ func stringChar(s *lua.State) {
 // stringDump returns only the signature of a binary chunk. As in Redis, nothing can load one.
 func stringDump(s *lua.State) {
 	s.CheckFunction(1)
-	s.Push(lua.String("\x1bLuaQ"))
+	s.Push(s.String("\x1bLuaQ"))
 }
 
 func stringRep(s *lua.State) {
 	text, n := s.CheckString(1), max(s.CheckInt(2), 0)
 	s.Step(bufferSteps)
 	s.AllocString(len(text) * n)
-	s.Push(lua.String(strings.Repeat(text, n)))
+	s.Push(s.String(strings.Repeat(text, n)))
 }
 
 // transform returns a function that changes a copy of its argument in place.

@@ -1,0 +1,94 @@
+package lua
+
+import "reflect"
+
+// maxKeptArenaBytes bounds each arena.
+const maxKeptArenaBytes = 16 << 10
+
+// arena has the memory for a run's first objects of one type; the others come from Go's heap. No
+// value outlives its run, so the next run gets the same memory, zeroed. An arena grows to what
+// earlier runs have needed, so a State that runs only once has none.
+type arena[T any] struct {
+	items  []T
+	used   int
+	missed int // the items that did not fit
+}
+
+func (a *arena[T]) one() *T {
+	if at := a.used; uint(at) < uint(len(a.items)) {
+		a.used++
+		return &a.items[at]
+	}
+	a.missed++
+	return new(T)
+}
+
+func (a *arena[T]) take(n int) []T {
+	if at := a.used; n <= len(a.items)-at {
+		a.used += n
+		return a.items[at : at+n : at+n]
+	}
+	a.missed += n
+	return make([]T, n)
+}
+
+// doubled returns a copy of items with twice the capacity.
+func (a *arena[T]) doubled(items []T) []T {
+	return append(a.take(max(2, 2*len(items)))[:0], items...)
+}
+
+// reset zeroes the items, and with grow makes space for those that did not fit.
+func (a *arena[T]) reset(grow bool) {
+	clear(a.items[:a.used])
+	if grow && a.missed > 0 {
+		limit := maxKeptArenaBytes / int(reflect.TypeFor[T]().Size())
+		if len(a.items) < limit {
+			a.items = make([]T, min(2*(a.used+a.missed), limit))
+		}
+	}
+	a.used, a.missed = 0, 0
+}
+
+// arenas is the memory that the runs of a State reuse. The zero value allocates from the heap.
+type arenas struct {
+	reused    bool // a run has ended
+	functions arena[function]
+	upvalues  arena[*Value]
+	values    arena[Value] // cells, and the lists of tables
+	tables    arena[Table]
+	entries   arena[entry]
+	buckets   arena[bucket]
+	boxes     arena[stringBox]
+	bytes     arena[byte]
+}
+
+func (a *arenas) reset() {
+	a.functions.reset(a.reused)
+	a.upvalues.reset(a.reused)
+	a.values.reset(a.reused)
+	a.tables.reset(a.reused)
+	a.entries.reset(a.reused)
+	a.buckets.reset(a.reused)
+	a.boxes.reset(a.reused)
+	a.bytes.reset(a.reused)
+	a.reused = true
+}
+
+// Buffer returns n zero bytes that are valid until the run ends. It does not count them.
+func (s *State) Buffer(n int) []byte { return s.bytes.take(n) }
+
+// String is like the function String, but faster, and its result is valid only during this run.
+func (s *State) String(text string) Value {
+	box := s.boxes.one()
+	box.text = text
+	return Value{ref: box}
+}
+
+// StringOf is like String, for a copy of b.
+func (s *State) StringOf(b []byte) Value { return s.String(s.texts.Of(b)) }
+
+// searchKey returns a string that is valid until the next call.
+func (s *State) searchKey(text string) Value {
+	s.key = stringBox{text: text}
+	return Value{ref: &s.key}
+}
