@@ -1,9 +1,6 @@
 package resp
 
-import (
-	"bytes"
-	"strconv"
-)
+import "bytes"
 
 // Token is a simple reply, or the head of an aggregate.
 type Token struct {
@@ -14,12 +11,21 @@ type Token struct {
 
 // Cut returns the first token of what a Writer has encoded, and the bytes after it.
 func Cut(encoded []byte) (t Token, rest []byte) {
-	end := bytes.IndexByte(encoded, '\r')
-	t.Kind, t.Text, rest = encoded[0], encoded[1:end], encoded[end+2:]
-	switch t.Kind {
+	end := 1
+	switch t.Kind = encoded[0]; t.Kind {
 	case ':', '*', '%', '~', '$', '=':
-		t.Number, _ = strconv.ParseInt(string(t.Text), 10, 64)
+		n, sign := int64(0), int64(1)
+		if encoded[end] == '-' {
+			sign, end = -1, end+1
+		}
+		for ; encoded[end] != '\r'; end++ {
+			n = 10*n + int64(encoded[end]-'0')
+		}
+		t.Number = sign * n
+	default:
+		end = bytes.IndexByte(encoded, '\r')
 	}
+	t.Text, rest = encoded[1:end], encoded[end+2:]
 	if (t.Kind == '$' || t.Kind == '=') && t.Number >= 0 {
 		t.Text, rest = rest[:t.Number], rest[t.Number+2:]
 	}

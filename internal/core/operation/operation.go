@@ -31,7 +31,6 @@ type Operation[S, R any] struct {
 	reset    func(Argument)          // gives an argument the default values
 	ready    func(*S, Argument) bool // nil if the operation never blocks
 	do       func(*S, *statemachine.Context, Argument) R
-	doValue  func(*S, *statemachine.Context, any) R
 }
 
 // argument constrains a type parameter to be *In and to implement Argument.
@@ -52,7 +51,6 @@ func Write[S, In, R any, P argument[In]](
 		reset: func(a Argument) { *a.(P) = defaults },
 		do:    func(s *S, ctx *statemachine.Context, a Argument) R { return do(s, ctx, *a.(P)) },
 	}
-	o.doValue = func(s *S, ctx *statemachine.Context, v any) R { return do(s, ctx, v.(In)) }
 	o.Names = o.names
 	if _, ok := o.New().(narrower); ok {
 		o.Narrow = o.narrow
@@ -73,13 +71,11 @@ func (o *Operation[S, R]) narrow(encoded []byte, prefix string) []byte {
 	return o.Encode(AppendDatabase(nil, DatabaseOf(encoded)), a)
 }
 
-// Narrowed returns a copy of an argument's struct, with its lists limited to a prefix.
-func (o *Operation[S, R]) Narrowed(argument any, prefix string) Argument {
-	a := o.point(argument)
+// NarrowLists limits the lists of an argument, if it has any, to a prefix.
+func NarrowLists(a Argument, prefix string) {
 	if n, ok := a.(narrower); ok {
 		n.Narrow(prefix)
 	}
-	return a
 }
 
 // names returns the object names that an encoded command or query touches (Description.Names).
@@ -116,6 +112,12 @@ func Read[S, In, R any, P argument[In]](
 // New returns a new argument that holds the default values.
 func (o *Operation[S, R]) New() Argument { return o.point(o.defaults) }
 
+// Reset gives an argument the default values.
+func (o *Operation[S, R]) Reset(a Argument) { o.reset(a) }
+
+// Argument returns an argument that points to a copy of a struct.
+func (o *Operation[S, R]) Argument(value any) Argument { return o.point(value) }
+
 // Value returns the struct that an argument points to.
 func (o *Operation[S, R]) Value(a Argument) any { return o.value(a) }
 
@@ -142,7 +144,7 @@ func (o *Operation[S, R]) Do(s *S, ctx *statemachine.Context, a Argument) R {
 
 // DoValue is like Do, but takes the argument's struct.
 func (o *Operation[S, R]) DoValue(s *S, ctx *statemachine.Context, argument any) R {
-	return o.doValue(s, ctx, argument)
+	return o.do(s, ctx, o.point(argument))
 }
 
 // MayWait reports whether the operation can block, which means that WriteWhen declared it.

@@ -120,15 +120,22 @@ func (x *Execution) MayReturn(bytes int) bool {
 	return true
 }
 
-// Emit adds an element to the reply of a read, and reports whether the read may go on.
-func (x *Execution) Emit(r *Reply, element string) bool {
+// Emit adds an element to the reply of a read, and reports whether the read may go on. The elements
+// are in x.Values, so only one reply can be built at a time.
+func (x *Execution) Emit(r *Reply, element string) bool { return x.EmitJoined(r, "", element) }
+
+// EmitJoined is Emit for the element head+tail.
+func (x *Execution) EmitJoined(r *Reply, head, tail string) bool {
 	switch {
 	case x.Stream != nil:
-		return x.Stream.Each([]byte(element))
-	case !x.MayReturn(len(element)):
+		return x.Stream.Each([]byte(head + tail))
+	case !x.MayReturn(len(head) + len(tail)):
 		return false
+	case len(r.Values) == 0:
+		x.Values.Reset()
 	}
-	r.Values = append(r.Values, []byte(element))
+	x.Values.addJoined(head, tail)
+	r.Values = x.Values.All
 	return true
 }
 

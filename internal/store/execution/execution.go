@@ -3,6 +3,7 @@
 package execution
 
 import (
+	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -13,10 +14,12 @@ type Execution struct {
 	keyspace.Editor
 	Budget
 
-	Values      Values // of the reply to a pop
-	StepReplies Values // the encoded replies to the steps of a Redis transaction
+	Values      Values     // of the reply to the current operation
+	Object      ObjectInfo // likewise
+	StepReplies Values     // the encoded replies to the steps of a Redis transaction
 	StepDecoder Decoder
-	Interpreter any // of scripts; nil until one runs
+	Strings     codec.Strings // for names and members on their way to the keyspace, which copies them
+	Interpreter any           // of scripts; nil until one runs
 }
 
 // Operation is the declaration of one of the store's operations.

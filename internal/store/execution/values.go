@@ -13,13 +13,26 @@ type Values struct {
 }
 
 // Add adds a copy of an item.
-func (v *Values) Add(item string) {
-	if start := len(v.memory); start+len(item) <= MaxKeptBytes {
-		v.memory = append(v.memory, item...)
-		v.All = append(v.All, v.memory[start:])
-	} else {
-		v.All = append(v.All, []byte(item))
+func (v *Values) Add(item string) { v.addJoined("", item) }
+
+func (v *Values) addJoined(head, tail string) {
+	start := len(v.memory)
+	if start+len(head)+len(tail) > MaxKeptBytes {
+		v.All = append(v.All, []byte(head+tail))
+		return
 	}
+	if head != "" {
+		v.memory = append(v.memory, head...)
+	}
+	v.memory = append(v.memory, tail...)
+	v.All = append(v.All, v.memory[start:])
+}
+
+// OnlyCopy is like Only, with a copy of the value.
+func (v *Values) OnlyCopy(value string) [][]byte {
+	v.Reset()
+	v.Add(value)
+	return v.All
 }
 
 // Only returns a list with one value, which it does not copy, in place of all others.

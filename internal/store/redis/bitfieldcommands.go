@@ -35,11 +35,11 @@ var formatBits = formatArray(func(w *resp.Writer, digits []byte) {
 
 func planBitField(mayWrite bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		switch c := (EditBits{string(a[1]), p.bitFields(a[2:])}); {
+		switch c := (EditBits{p.str(a[1]), p.bitFields(a[2:])}); {
 		case c.length() == 0:
-			p.Step(ReadBits{c}, formatBits)
+			addStep(p, ReadBits{c}, formatBits)
 		case mayWrite:
-			p.Step(c, formatBits)
+			addStep(p, c, formatBits)
 		default:
 			p.Fail(ReplyError("ERR BITFIELD_RO only supports the GET subcommand"))
 		}

@@ -35,20 +35,20 @@ var dictOperations = since(api.TypesSince,
 
 // planCountMembers plans a command like HLEN key.
 func planCountMembers(of keyspace.Type) PlanFunc {
-	return func(p *Plan, a [][]byte) { p.Step(CountMembers{Typed{string(a[1]), of}}, formatSize) }
+	return func(p *Plan, a [][]byte) { addStep(p, CountMembers{Typed{p.str(a[1]), of}}, formatSize) }
 }
 
 // planDeleteMembers plans a command like HDEL key member….
 func planDeleteMembers(of keyspace.Type) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		p.Step(DeleteMembers{Typed{string(a[1]), of}, a[2:]}, formatSize)
+		addStep(p, DeleteMembers{Typed{p.str(a[1]), of}, a[2:]}, formatSize)
 	}
 }
 
 // planGetMembers plans a command like HMGET key member….
 func planGetMembers(of keyspace.Type, withValues bool, f Format) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		p.Step(GetMembers{Typed{string(a[1]), of}, a[2:], withValues}, f)
+		addStep(p, GetMembers{Typed{p.str(a[1]), of}, a[2:], withValues}, f)
 	}
 }
 
@@ -87,10 +87,10 @@ func planScanMembers(of keyspace.Type, writeValue func(*resp.Writer, []byte)) Pl
 		}
 	}
 	return func(p *Plan, a [][]byte) {
-		q := ScanMembers{Typed: Typed{string(a[1]), of}, Cursor: p.cursor(a[2])}
+		q := ScanMembers{Typed: Typed{p.str(a[1]), of}, Cursor: p.cursor(a[2])}
 		if p.Err == nil {
 			q.Pattern, q.Count = p.scanOptions(a[3:], nil)
-			p.Step(q, format)
+			addStep(p, q, format)
 			p.failIf(a[1], of, writeEmptyPage)
 		}
 	}

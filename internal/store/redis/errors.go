@@ -2,6 +2,7 @@ package redis
 
 import (
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -26,7 +27,7 @@ const (
 )
 
 // storeErrors has the text for each code of the store that is an error in every command.
-var storeErrors = map[execution.Code]string{
+var storeErrors = [math.MaxUint8 + 1]string{
 	execution.WrongType:  errWrongType,
 	execution.TooLarge:   "ERR string exceeds maximum allowed size (max-value-bytes)",
 	execution.BadRequest: fmt.Sprintf("ERR a key must have 1 to %d bytes", keyspace.MaxNameBytes),

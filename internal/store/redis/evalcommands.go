@@ -34,7 +34,7 @@ func planEval(hasText, readOnly bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
 		c := Eval{HasText: hasText, Access: p.Caller.Access()}
 		if hasText {
-			c.Text, c.Digest = p.script(a[1]), DigestOf(a[1])
+			c.Text, c.Digest = p.scriptText(a[1]), DigestOf(a[1])
 		} else if c.Digest = Lowered(a[1]); len(a[1]) != 2*sha1.Size {
 			p.Fail(errNoScript)
 		}
@@ -47,14 +47,14 @@ func planEval(hasText, readOnly bool) PlanFunc {
 			c.Keys, c.Args = a[3:3+keys], a[3+keys:]
 		}
 		if readOnly || c.Role == operation.Reader {
-			p.Step(ReadEval{c}, formatScriptReply)
+			addStep(p, ReadEval{c}, formatScriptReply)
 		} else {
-			p.Step(c, formatScriptReply)
+			addStep(p, c, formatScriptReply)
 		}
 	}
 }
 
-func (p *Plan) script(text []byte) []byte {
+func (p *Plan) scriptText(text []byte) []byte {
 	if len(text) > keyspace.MaxScriptBytes {
 		p.Fail(errLongScript)
 	}
@@ -72,11 +72,11 @@ func formatScriptReply(f *Formatter) {
 }
 
 func planScriptLoad(p *Plan, a [][]byte) {
-	p.Step(LoadScript{Text: p.script(a[2])}, formatScriptReply)
+	addStep(p, LoadScript{Text: p.scriptText(a[2])}, formatScriptReply)
 }
 
 func planScriptExists(p *Plan, a [][]byte) {
-	p.Step(FindScripts{Digests: a[2:]}, func(f *Formatter) {
+	addStep(p, FindScripts{Digests: a[2:]}, func(f *Formatter) {
 		if !f.Failed(f.Next()) {
 			f.array(writeDecimal)
 		}
@@ -87,7 +87,7 @@ func planScriptFlush(p *Plan, a [][]byte) {
 	if len(a) > 3 || len(a) == 3 && !Is(a[2], "sync") && !Is(a[2], "async") {
 		p.Fail(ReplyError("ERR SCRIPT FLUSH only support SYNC|ASYNC option"))
 	}
-	p.Step(FlushScripts{}, formatOK)
+	addStep(p, FlushScripts{}, formatOK)
 }
 
 func planScriptKill(p *Plan, _ [][]byte) {

@@ -42,9 +42,9 @@ func setMembers(x *Execution, ctx *statemachine.Context, c SetMembers) (r Reply)
 	}
 	before, changed := d.Len(), false
 	for i := 0; i < len(c.Elements); i += width {
-		member, value := string(c.Elements[i]), ""
+		member, value := x.Strings.Of(c.Elements[i]), ""
 		if c.Type == keyspace.Hash {
-			value = string(c.Elements[i+1])
+			value = x.Strings.Of(c.Elements[i+1])
 		}
 		if !c.IfAbsent || !d.Has(member) {
 			d.Set(member, value)
@@ -118,11 +118,13 @@ func incrField(x *Execution, ctx *statemachine.Context, c IncrField) Reply {
 	if !found {
 		value = "0"
 	}
-	add := addIntegers
+	value = value[:min(len(value), maxFloatBytes)]
+	sum, cost := make([]byte, 0, maxNumberBytes), 0
 	if c.Float {
-		add = AddFloats
+		sum, cost, code = AddFloats([]byte(value), c.By)
+	} else {
+		sum, code = appendSum(sum, []byte(value), c.By)
 	}
-	sum, cost, code := add([]byte(value[:min(len(value), maxFloatBytes)]), c.By)
 	switch affordable := x.Spend(cost); {
 	case code != execution.OK:
 		return Reply{Code: code}
@@ -133,20 +135,21 @@ func incrField(x *Execution, ctx *statemachine.Context, c IncrField) Reply {
 	case !x.MayReturn(len(sum)):
 		return Reply{Code: execution.ResultsTooLarge}
 	}
-	d.Set(c.Field, string(sum))
+	value = x.Strings.Of(sum)
+	d.Set(c.Field, value)
 	d.Save()
-	return Reply{Values: x.Values.Only(sum)}
+	return Reply{Values: x.Values.OnlyCopy(value)}
 }
 
-// addIntegers is AddFloats for integers of 64 bits.
-func addIntegers(a, b []byte) (sum []byte, cost int, code execution.Code) {
+// appendSum appends the sum of two decimal integers of 64 bits.
+func appendSum(dst, a, b []byte) ([]byte, execution.Code) {
 	x, xValid := ParseInteger(a)
 	y, yValid := ParseInteger(b)
 	switch {
 	case !xValid || !yValid:
-		return nil, 0, execution.NotANumber
+		return nil, execution.NotANumber
 	case y > 0 && x+y < x, y < 0 && x+y > x:
-		return nil, 0, execution.Overflow
+		return nil, execution.Overflow
 	}
-	return strconv.AppendInt(nil, x+y, 10), 0, execution.OK
+	return strconv.AppendInt(dst, x+y, 10), execution.OK
 }

@@ -57,19 +57,19 @@ func planSetMembers(of keyspace.Type, ifAbsent bool, f Format) PlanFunc {
 		for _, element := range a[2:] {
 			p.value(element)
 		}
-		p.Step(SetMembers{Typed{string(a[1]), of}, a[2:], ifAbsent}, f)
+		addStep(p, SetMembers{Typed{p.str(a[1]), of}, a[2:], ifAbsent}, f)
 	}
 }
 
 func planListMembers(of keyspace.Type, members, values bool, f Format) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		p.Step(ListMembers{Typed{string(a[1]), of}, members, values}, f)
+		addStep(p, ListMembers{Typed{p.str(a[1]), of}, members, values}, f)
 	}
 }
 
 func planHIncrBy(p *Plan, a [][]byte) {
 	p.Integer(a[3])
-	p.Step(IncrField{string(a[1]), string(p.value(a[2])), a[3], false}, func(f *Formatter) {
+	addStep(p, IncrField{p.str(a[1]), p.str(p.value(a[2])), a[3], false}, func(f *Formatter) {
 		if r := f.Next(); r.Code == execution.NotANumber {
 			f.Error("ERR hash value is not an integer")
 		} else if !f.Failed(r) {
@@ -84,7 +84,7 @@ func planHIncrByFloat(p *Plan, a [][]byte) {
 	} else if by.IsInf() {
 		p.Fail(ReplyError("ERR value is NaN or Infinity"))
 	}
-	p.Step(IncrField{string(a[1]), string(p.value(a[2])), a[3], true}, func(f *Formatter) {
+	addStep(p, IncrField{p.str(a[1]), p.str(p.value(a[2])), a[3], true}, func(f *Formatter) {
 		switch r := f.Next(); {
 		case r.Code == execution.NotANumber:
 			f.Error("ERR hash value is not a float")

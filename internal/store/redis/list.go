@@ -131,9 +131,10 @@ func (c *PopAny) Names() []string { return namesOf(c.Stacks) }
 
 // firstPresent returns the first name that is not absent, and false if all are.
 func firstPresent(x *Execution, names [][]byte) (string, bool) {
-	for _, name := range names {
-		if _, code := list(x, string(name)); code != execution.NoSuchStack {
-			return string(name), true
+	for _, encoded := range names {
+		name := x.Strings.Of(encoded)
+		if _, code := list(x, name); code != execution.NoSuchStack {
+			return name, true
 		}
 	}
 	return "", false
@@ -229,7 +230,7 @@ func move(x *Execution, _ *statemachine.Context, c Move) Reply {
 	x.Put(to, c.ToEnd, keyspace.Item{Value: item})
 	x.Offer(to.Name(), 1)
 	x.Effect.Took = true
-	return Reply{Size: to.Size(), Values: [][]byte{[]byte(item)}}
+	return Reply{Size: to.Size(), Values: x.Values.OnlyCopy(item)}
 }
 
 // Range asks for the items from one index to another, both included.

@@ -48,20 +48,20 @@ func planPush(end keyspace.End, mustExist bool) PlanFunc {
 		for _, value := range a[2:] {
 			p.value(value)
 		}
-		p.Step(native.Push{Stack: string(a[1]), Values: a[2:], End: end, MustExist: mustExist},
+		addStep(p, native.Push{Stack: p.str(a[1]), Values: a[2:], End: end, MustExist: mustExist},
 			formatSize)
 	}
 }
 
 func planPop(end keyspace.End) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		c := native.Pop{Stack: string(a[1]), End: end, Count: 1}
+		c := native.Pop{Stack: p.str(a[1]), End: end, Count: 1}
 		switch len(a) {
 		case 2:
-			p.Step(c, formatValue)
+			addStep(p, c, formatValue)
 		case 3:
 			c.Count = uint64(p.IntegerFrom(0, a[2], "ERR value is out of range, must be positive"))
-			p.Step(c, formatPopped)
+			addStep(p, c, formatPopped)
 		default:
 			p.Fail(ReplyError(WrongArity(p.Name).Error()))
 		}
@@ -84,11 +84,11 @@ func planBlockingPop(end keyspace.End) PlanFunc {
 		names := a[1 : len(a)-1]
 		p.block(a[len(a)-1])
 		if len(names) > 1 {
-			p.Step(PopAny{Stacks: names, End: end, Count: 1}, formatNamed("", false))
+			addStep(p, PopAny{Stacks: names, End: end, Count: 1}, formatNamed("", false))
 			return
 		}
 		name := string(names[0]) // encoded like a pop over HTTP
-		p.Step(native.Pop{Stack: name, End: end, Count: 1}, formatNamed(name, false))
+		addStep(p, native.Pop{Stack: name, End: end, Count: 1}, formatNamed(name, false))
 	}
 }
 
@@ -112,13 +112,13 @@ func formatNamed(name string, several bool) Format {
 }
 
 // planLMPop plans LMPOP numkeys key... LEFT|RIGHT [COUNT count].
-func planLMPop(p *Plan, a [][]byte) { p.Step(p.popAny(a[1:]), formatNamed("", true)) }
+func planLMPop(p *Plan, a [][]byte) { addStep(p, p.popAny(a[1:]), formatNamed("", true)) }
 
 // planBLMPop plans the same with a timeout in front, which Redis checks last.
 func planBLMPop(p *Plan, a [][]byte) {
 	c := p.popAny(a[2:])
 	p.block(a[1])
-	p.Step(c, formatNamed("", true))
+	addStep(p, c, formatNamed("", true))
 }
 
 func (p *Plan) popAny(a [][]byte) (c PopAny) {
@@ -149,10 +149,10 @@ func (p *Plan) move(from, to []byte, fromEnd, toEnd keyspace.End, timeout [][]by
 	f := formatValue
 	if len(timeout) > 0 {
 		if p.block(timeout[0]); p.MayBlock {
-			f, p.Destination = formatAwaitedMove, string(to)
+			f, p.Destination = formatAwaitedMove, p.str(to)
 		}
 	}
-	p.Step(Move{From: string(from), To: string(to), FromEnd: fromEnd, ToEnd: toEnd}, f)
+	addStep(p, Move{From: p.str(from), To: p.str(to), FromEnd: fromEnd, ToEnd: toEnd}, f)
 }
 
 var (
@@ -179,10 +179,10 @@ const DoomedWaitMs = 1000
 // Doom shortens the wait of a move whose Destination is not a list, and makes it end in an error.
 func (p *Plan) Doom() { p.WaitMs, p.Format = DoomedWaitMs, formatDoomedMove }
 
-func planLLen(p *Plan, a [][]byte) { p.Step(Describe{Name: string(a[1])}, formatListLength) }
+func planLLen(p *Plan, a [][]byte) { addStep(p, Describe{Name: p.str(a[1])}, formatListLength) }
 
 func planLRange(p *Plan, a [][]byte) {
-	p.Step(Range{Stack: string(a[1]), Start: p.Integer(a[2]), Stop: p.Integer(a[3])},
+	addStep(p, Range{Stack: p.str(a[1]), Start: p.Integer(a[2]), Stop: p.Integer(a[3])},
 		formatElements)
 }
 
@@ -190,13 +190,13 @@ var formatItem, formatIndex = formatFirst((*resp.Writer).Bulk), formatFirst(writ
 
 func planLIndex(p *Plan, a [][]byte) {
 	index := p.Integer(a[2])
-	p.Step(Range{Stack: string(a[1]), Start: index, Stop: index}, formatItem)
+	addStep(p, Range{Stack: p.str(a[1]), Start: index, Stop: index}, formatItem)
 	p.failIf(a[1], keyspace.Stack, (*resp.Writer).Null)
 }
 
 func planLSet(p *Plan, a [][]byte) {
-	c := SetItem{Stack: string(a[1]), Value: p.value(a[3]), Index: p.Integer(a[2])}
-	p.Step(c, func(f *Formatter) {
+	c := SetItem{Stack: p.str(a[1]), Value: p.value(a[3]), Index: p.Integer(a[2])}
+	addStep(p, c, func(f *Formatter) {
 		switch r := f.Next(); {
 		case r.Code == execution.NoSuchStack:
 			f.Error(errNoSuchKey)
@@ -210,11 +210,11 @@ func planLSet(p *Plan, a [][]byte) {
 }
 
 func planLInsert(p *Plan, a [][]byte) {
-	c := Insert{Stack: string(a[1]), Pivot: a[3], Value: p.value(a[4]), Below: Is(a[2], "after")}
+	c := Insert{Stack: p.str(a[1]), Pivot: a[3], Value: p.value(a[4]), Below: Is(a[2], "after")}
 	if !c.Below && !Is(a[2], "before") {
 		p.Fail(ErrSyntax)
 	}
-	p.Step(c, func(f *Formatter) {
+	addStep(p, c, func(f *Formatter) {
 		if r := f.Next(); r.Code == execution.OutOfRange {
 			f.Integer(-1)
 		} else if !f.Failed(r) {
@@ -224,12 +224,12 @@ func planLInsert(p *Plan, a [][]byte) {
 }
 
 func planLTrim(p *Plan, a [][]byte) {
-	p.Step(Trim{Stack: string(a[1]), Start: p.Integer(a[2]), Stop: p.Integer(a[3])}, formatOK)
+	addStep(p, Trim{Stack: p.str(a[1]), Start: p.Integer(a[2]), Stop: p.Integer(a[3])}, formatOK)
 }
 
 func planLRem(p *Plan, a [][]byte) {
 	end, count := fromEitherEnd(p.Integer(a[2]))
-	p.Step(Remove{Stack: string(a[1]), Value: a[3], End: end, Count: count}, formatSize)
+	addStep(p, Remove{Stack: p.str(a[1]), Value: a[3], End: end, Count: count}, formatSize)
 }
 
 // fromEitherEnd splits a number that counts from the bottom if it is negative.
@@ -241,7 +241,7 @@ func fromEitherEnd(n int64) (keyspace.End, uint64) {
 }
 
 func planLPos(p *Plan, a [][]byte) {
-	q, f := Find{Stack: string(a[1]), Value: a[2], Count: 1}, formatIndex
+	q, f := Find{Stack: p.str(a[1]), Value: a[2], Count: 1}, formatIndex
 	for a = a[3:]; len(a) > 0 && p.Err == nil; a = a[min(2, len(a)):] {
 		switch {
 		case len(a) == 1:
@@ -261,7 +261,7 @@ func planLPos(p *Plan, a [][]byte) {
 			p.Fail(ErrSyntax)
 		}
 	}
-	p.Step(q, f)
+	addStep(p, q, f)
 }
 
 func formatIndexes(f *Formatter) {

@@ -51,16 +51,16 @@ var nameCommands = []*Command{
 
 func planDel(p *Plan, a [][]byte) {
 	if len(a) == 2 { // encoded like the deletion of a key over HTTP
-		p.Step(native.DeleteKey{Key: string(a[1])}, formatDone)
+		addStep(p, native.DeleteKey{Key: p.str(a[1])}, formatDone)
 	} else {
-		p.Step(Delete{Keys: a[1:]}, formatSize)
+		addStep(p, Delete{Keys: a[1:]}, formatSize)
 	}
 }
 
 // planExists plans EXISTS and TOUCH.
 func planExists(p *Plan, a [][]byte) {
 	for _, name := range a[1:] {
-		p.Step(Describe{Name: string(name)}, formatExisting)
+		addStep(p, Describe{Name: p.str(name)}, formatExisting)
 	}
 }
 
@@ -84,7 +84,7 @@ func planDescribe(write func(*Formatter, *execution.ObjectInfo)) PlanFunc {
 			write(f, r.Object)
 		}
 	}
-	return func(p *Plan, a [][]byte) { p.Step(Describe{Name: string(a[1])}, f) }
+	return func(p *Plan, a [][]byte) { addStep(p, Describe{Name: p.str(a[1])}, f) }
 }
 
 func writeType(f *Formatter, o *execution.ObjectInfo) {
@@ -134,7 +134,7 @@ var expireConditions = map[string]ExpireIf{
 
 func planExpire(unit timeUnit) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		c := Expire{Name: string(a[1])}
+		c := Expire{Name: p.str(a[1])}
 		for _, option := range a[3:] {
 			condition := expireConditions[Lowered(option)]
 			if c.If |= condition; condition == 0 {
@@ -148,12 +148,12 @@ func planExpire(unit timeUnit) PlanFunc {
 			p.Fail(ReplyError("ERR GT and LT options at the same time are not compatible"))
 		}
 		c.Expiry = p.expiry(unit, a[2], math.MinInt64)
-		p.Step(c, formatDone)
+		addStep(p, c, formatDone)
 	}
 }
 
 func planPersist(p *Plan, a [][]byte) {
-	p.Step(Expire{Name: string(a[1]), If: IfVolatile}, formatDone)
+	addStep(p, Expire{Name: p.str(a[1]), If: IfVolatile}, formatDone)
 }
 
 func planRename(ifAbsent bool) PlanFunc {
@@ -171,7 +171,7 @@ func planRename(ifAbsent bool) PlanFunc {
 		}
 	}
 	return func(p *Plan, a [][]byte) {
-		p.Step(Rename{From: string(a[1]), To: string(a[2]), IfAbsent: ifAbsent}, f)
+		addStep(p, Rename{From: p.str(a[1]), To: p.str(a[2]), IfAbsent: ifAbsent}, f)
 	}
 }
 
@@ -185,7 +185,7 @@ func planFlush(argument any) PlanFunc {
 	}
 }
 
-func planDBSize(p *Plan, _ [][]byte) { p.Step(Count{}, formatSize) }
+func planDBSize(p *Plan, _ [][]byte) { addStep(p, Count{}, formatSize) }
 
 func (p *Plan) pattern(argument []byte) []byte {
 	if len(argument) > MaxPatternBytes {
@@ -195,7 +195,7 @@ func (p *Plan) pattern(argument []byte) []byte {
 }
 
 func planKeys(p *Plan, a [][]byte) {
-	p.Step(Scan{Pattern: p.pattern(a[1]), Strings: true, Lists: true}, formatElements)
+	addStep(p, Scan{Pattern: p.pattern(a[1]), Strings: true, Lists: true}, formatElements)
 }
 
 func (p *Plan) cursor(argument []byte) uint64 {
@@ -238,11 +238,11 @@ func planScan(p *Plan, a [][]byte) {
 	})
 	for _, of := range keyspace.DictTypes {
 		if Is(class, of.Class()) {
-			p.Step(ScanType{q, of}, formatScan)
+			addStep(p, ScanType{q, of}, formatScan)
 			return
 		}
 	}
-	p.Step(q, formatScan)
+	addStep(p, q, formatScan)
 }
 
 func formatScan(f *Formatter) {
@@ -255,7 +255,7 @@ func formatScan(f *Formatter) {
 
 // planTime plans TIME. It is the cluster's, by which EXPIREAT goes.
 func planTime(p *Plan, _ [][]byte) {
-	p.Step(Clock{}, func(f *Formatter) {
+	addStep(p, Clock{}, func(f *Formatter) {
 		if r := f.Next(); !f.Failed(r) {
 			_, ms := f.now(r.Object)
 			f.time(ms)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -31,8 +32,8 @@ type Caller interface {
 type Plan struct {
 	parser
 	Caller   Caller
-	MayBlock bool // the caller can wait for an item
-	InScript bool
+	MayBlock bool           // the caller can wait for an item
+	script   *scriptCommand // the Caller, if that is a script
 
 	Format Format
 	Blocks bool  // the command waits until there is an item, if MayBlock
@@ -50,6 +51,17 @@ type parser struct {
 	// Err is the first error of its methods, so their callers need not check each of them. A
 	// ReplyError is the command's reply; any other means that it cannot even be queued.
 	Err error
+
+	strings *codec.Strings // may be nil
+}
+
+// str returns an argument as a string. In a script it shares its memory with others, like a string
+// from an execution.Decoder.
+func (p *parser) str(argument []byte) string {
+	if p.strings == nil {
+		return string(argument)
+	}
+	return p.strings.Of(argument)
 }
 
 // Fail sets the error, unless there is one.
@@ -66,6 +78,23 @@ func (p *Plan) Step(argument any, f Format) {
 	}
 }
 
+// addStep is like Plan.Step, but does not allocate for the first step of a command in a script.
+func addStep[In any, P argument[In]](p *Plan, in In, f Format) {
+	c := p.script
+	if c == nil || len(c.steps) > 0 || p.Err != nil {
+		p.Step(in, f)
+		return
+	}
+	first := &c.row.first
+	a, ok := first.argument.(P)
+	if !ok {
+		a = new(In)
+		*first = newScriptStep(declared.Of(in), a)
+	}
+	*a = in
+	p.Err, p.Format = c.add(first), f
+}
+
 // failIf replaces the plan's replyError by a read. Redis checks some arguments only once it has
 // found the name, so the error is the reply only if that has the wanted type.
 func (p *Plan) failIf(name []byte, wanted keyspace.Type, absent func(*resp.Writer)) {
@@ -74,7 +103,7 @@ func (p *Plan) failIf(name []byte, wanted keyspace.Type, absent func(*resp.Write
 		return
 	}
 	p.Err = nil
-	p.Step(Describe{Name: string(name)}, func(f *Formatter) {
+	addStep(p, Describe{Name: p.str(name)}, func(f *Formatter) {
 		switch r := f.Next(); {
 		case f.Failed(r):
 		case r.Object.Type == 0:
@@ -105,7 +134,7 @@ func (p *Plan) checkTypesFirst(names [][]byte, wanted ...keyspace.Type) {
 	}
 	p.Err = nil
 	for _, name := range names {
-		p.Step(Describe{Name: string(name)}, format)
+		addStep(p, Describe{Name: p.str(name)}, format)
 	}
 }
 

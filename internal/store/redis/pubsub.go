@@ -83,9 +83,9 @@ func checkPublishable(channel string) error {
 }
 
 func planPublish(p *Plan, a [][]byte) {
-	c := Publish{Channel: string(a[1]), Payload: p.value(a[2])}
+	c := Publish{Channel: p.str(a[1]), Payload: p.value(a[2])}
 	p.Fail(checkPublishable(c.Channel))
-	p.Step(c, func(f *Formatter) {
+	addStep(p, c, func(f *Formatter) {
 		if !f.Failed(f.Next()) {
 			f.Integer(int64(f.Replies.Receivers()))
 		}

@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/store/lua"
 )
 
 // Scores must have the same bits on every processor. So a product is converted with float64 before
@@ -66,17 +68,21 @@ func storedScore(score float64) string {
 
 // FormatScore formats a score as Redis 7.0 does, with C's %.17g.
 func FormatScore(score float64) string {
+	return string(appendScore(make([]byte, 0, maxNumberBytes), score))
+}
+
+func appendScore(dst []byte, score float64) []byte {
 	switch {
 	case math.IsInf(score, 1):
-		return "inf"
+		return append(dst, "inf"...)
 	case math.IsInf(score, -1):
-		return "-inf"
+		return append(dst, "-inf"...)
 	case score == 0 && math.Signbit(score):
-		return "-0"
+		return append(dst, "-0"...)
 	case math.Abs(score) < 1e17 && score == math.Trunc(score):
-		return strconv.FormatInt(int64(score), 10)
+		return strconv.AppendInt(dst, int64(score), 10)
 	}
-	return strconv.FormatFloat(score, 'g', 17, 64)
+	return strconv.AppendFloat(dst, score, 'g', 17, 64)
 }
 
 // spaces has the characters that C skips before a number.
@@ -85,6 +91,9 @@ const spaces = " \t\n\v\f\r"
 // parseDouble parses a number other than NaN, as C's strtod does. inRange is false if it has been
 // rounded to an infinity or to 0.
 func parseDouble(text string) (number float64, inRange, ok bool) {
+	if n, ok := lua.ParseDigits(text); ok {
+		return n, true, true
+	}
 	exponent := "eE"
 	if strings.ContainsAny(text, "xX") {
 		if exponent = "pP"; !strings.ContainsAny(text, exponent) {

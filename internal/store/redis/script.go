@@ -35,6 +35,7 @@ func interpreterOf(x *Execution) *interpreter {
 	if !ok {
 		in = &interpreter{x: x, state: lua.NewState(globals), out: resp.Writer{RESP3: true}}
 		in.state.Host, in.command.interpreter, x.Interpreter = in, in, in
+		in.command.format = Formatter{Writer: &in.replies, Replies: &in.command}
 	}
 	return in
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // scriptTable has the commands of a script: those on data, and its own forms of a connection's.
-// It decides what an entry does, so lookUpInScript hides a command until its cluster version.
+// It decides what an entry does, so a script does not find a command until its cluster version.
 var scriptTable Table
 
 // notInScripts has the other commands of a connection. They depend on it, or on its node.
@@ -29,14 +29,34 @@ func init() {
 
 const errUnknownInScript ReplyError = "ERR Unknown Redis command called from script"
 
-// lookUpInScript is Table.LookUp with the errors that a script gets.
-func lookUpInScript(a [][]byte, version uint64) (*Command, error) {
-	cmd := scriptTable.Named(a[0])
-	if cmd != nil && cmd.Subcommands != nil && len(a) > 1 {
+// scriptRow is a row of scriptTable, with the memory that one interpreter keeps for it.
+type scriptRow struct {
+	command *Command
+	first   scriptStep // see addStep; its argument is zero between two commands
+}
+
+// maxKeptRows bounds scriptCommand.rows, because a name can be spelled in many ways.
+const maxKeptRows = 128
+
+// lookUp is Table.LookUp with the errors that a script gets. It sets c.row.
+func (c *scriptCommand) lookUp() (*Command, error) {
+	a := c.arguments
+	if c.row = c.rows[string(a[0])]; c.row == nil {
+		cmd := scriptTable.Named(a[0])
+		if cmd == nil {
+			return nil, errUnknownInScript
+		} else if c.rows == nil || len(c.rows) == maxKeptRows {
+			c.rows = map[string]*scriptRow{}
+		}
+		c.row = &scriptRow{command: cmd}
+		c.rows[string(a[0])] = c.row
+	}
+	cmd := c.row.command
+	if cmd.Subcommands != nil && len(a) > 1 {
 		cmd = cmd.subcommand(a[1])
 	}
 	switch {
-	case cmd == nil || cmd.since > version:
+	case cmd == nil || cmd.since > c.ctx.Version:
 		return nil, errUnknownInScript
 	case !cmd.takes(len(a)):
 		return nil, ReplyError("ERR Wrong number of args calling Redis command from script")
@@ -63,11 +83,11 @@ func planScriptSelect(p *Plan, a [][]byte) {
 	database, err := ParseDatabase(a[1])
 	p.Fail(err)
 	p.Format = func(f *Formatter) {
-		p.Caller.(*scriptCommand).x.Select(database)
+		p.script.x.Select(database)
 		f.Status("OK")
 	}
 }
 
 func planScriptTime(p *Plan, _ [][]byte) {
-	p.Format = func(f *Formatter) { f.time(int64(p.Caller.(*scriptCommand).ctx.SteadyNow())) }
+	p.Format = func(f *Formatter) { f.time(int64(p.script.ctx.SteadyNow())) }
 }

@@ -56,17 +56,17 @@ func formatMembers(f *Formatter) {
 func planIsMember(f Format) PlanFunc { return planGetMembers(keyspace.Set, false, f) }
 
 func planSMove(p *Plan, a [][]byte) {
-	p.Step(MoveMember{From: string(a[1]), To: string(a[2]), Member: string(a[3])}, formatSize)
+	addStep(p, MoveMember{From: p.str(a[1]), To: p.str(a[2]), Member: p.str(a[3])}, formatSize)
 }
 
 // planSPop plans SPOP key [count].
 func planSPop(p *Plan, a [][]byte) {
 	switch len(a) {
 	case 2:
-		p.Step(PopMembers{string(a[1]), 1}, formatValue)
+		addStep(p, PopMembers{p.str(a[1]), 1}, formatValue)
 	case 3:
 		count := p.IntegerFrom(0, a[2], "ERR value is out of range, must be positive")
-		p.Step(PopMembers{string(a[1]), uint64(count)}, formatMembers)
+		addStep(p, PopMembers{p.str(a[1]), uint64(count)}, formatMembers)
 	default:
 		p.Fail(ErrSyntax)
 	}
@@ -74,10 +74,10 @@ func planSPop(p *Plan, a [][]byte) {
 
 // planSRandMember plans SRANDMEMBER key [count]. A negative count allows duplicates.
 func planSRandMember(p *Plan, a [][]byte) {
-	q := SampleMembers{Name: string(a[1]), Count: 1, Seed: p.Caller.Seed()}
+	q := SampleMembers{Name: p.str(a[1]), Count: 1, Seed: p.Caller.Seed()}
 	switch len(a) {
 	case 2:
-		p.Step(q, formatFirst((*resp.Writer).Bulk))
+		addStep(p, q, formatFirst((*resp.Writer).Bulk))
 	case 3:
 		count := p.Integer(a[2])
 		if count == math.MinInt64 {
@@ -85,7 +85,7 @@ func planSRandMember(p *Plan, a [][]byte) {
 				"9223372036854775807"))
 		}
 		q.Count, q.Distinct = uint64(max(count, -count)), count > 0
-		p.Step(q, formatElements)
+		addStep(p, q, formatElements)
 	default:
 		p.Fail(ErrSyntax)
 	}
@@ -99,11 +99,11 @@ func (p *Plan) sets(operator SetOperator, names [][]byte) CombineSets {
 }
 
 func planCombineSets(operator SetOperator) PlanFunc {
-	return func(p *Plan, a [][]byte) { p.Step(p.sets(operator, a[1:]), formatMembers) }
+	return func(p *Plan, a [][]byte) { addStep(p, p.sets(operator, a[1:]), formatMembers) }
 }
 
 func planStoreSets(operator SetOperator) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		p.Step(StoreSets{string(a[1]), p.sets(operator, a[2:])}, formatSize)
+		addStep(p, StoreSets{p.str(a[1]), p.sets(operator, a[2:])}, formatSize)
 	}
 }

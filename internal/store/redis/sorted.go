@@ -64,7 +64,7 @@ func addScored(x *Execution, ctx *statemachine.Context, c AddScored) (r Reply) {
 		return Reply{Code: execution.TooManyMembers}
 	}
 	for i := range c.Members {
-		member := string(c.Members[i])
+		member := x.Strings.Of(c.Members[i])
 		old, _ := d.Get(member)
 		score, allowed := o.apply(old, c.Scores.At(i))
 		switch {

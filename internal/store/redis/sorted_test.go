@@ -32,7 +32,8 @@ func newRequests(t *testing.T) *requests {
 type plainCommand struct{ scriptCommand }
 
 func (c *plainCommand) Next() (*Reply, int) {
-	execStep(c.x, c.ctx, Operations.Encode(nil, c.steps[c.next].argument), false, &c.reply)
+	step := c.steps[c.next]
+	execStep(c.x, c.ctx, step.operation.Encode(nil, step.argument), false, &c.reply)
 	c.next++
 	return &c.reply, len(c.reply.Values)
 }

@@ -79,7 +79,7 @@ func addOption(argument []byte) AddOptions {
 // planZAdd plans ZADD and ZINCRBY.
 func planZAdd(implied AddOptions) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		c, f := AddScored{Name: string(a[1]), Options: implied}, formatSize
+		c, f := AddScored{Name: p.str(a[1]), Options: implied}, formatSize
 		for a = a[2:]; len(a) > 0 && addOption(a[0]) != 0; a = a[1:] {
 			c.Options |= addOption(a[0])
 		}
@@ -95,12 +95,16 @@ func planZAdd(implied AddOptions) PlanFunc {
 		case o.Has(Increment):
 			f = formatNewScore
 		}
-		c.Scores, c.Members = make(Scores, 0, 8*len(a)/2), make([][]byte, 0, len(a)/2)
-		for ; len(a) > 1; a = a[2:] {
-			c.Scores = c.Scores.With(p.score(a[0], "ERR value is not a valid float"))
-			c.Members = append(c.Members, p.value(a[1]))
+		c.Scores = make(Scores, 0, 8*len(a)/2)
+		for i := 0; i+1 < len(a); i += 2 {
+			c.Scores = c.Scores.With(p.score(a[i], "ERR value is not a valid float"))
+			if p.value(a[i+1]); i == 0 {
+				c.Members = a[1:2:2] // a single member needs no list of its own
+			} else {
+				c.Members = append(c.Members, a[i+1])
+			}
 		}
-		p.Step(c, f)
+		addStep(p, c, f)
 	}
 }
 
@@ -140,6 +144,9 @@ func formatFlatScored(f *Formatter) {
 
 // eachScored writes the elements of the last reply, which are members and scores in turn.
 func (f *Formatter) eachScored(inPairs bool) {
+	if f.elements == 0 {
+		return
+	}
 	isScore := true
 	f.each(func(w *resp.Writer, element []byte) {
 		if isScore = !isScore; isScore {
@@ -155,7 +162,7 @@ func (f *Formatter) eachScored(inPairs bool) {
 
 func planZRemRange(by Order) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		p.Step(RemoveInterval{p.interval(a[1], by, a[2], a[3])}, formatSize)
+		addStep(p, RemoveInterval{p.interval(a[1], by, a[2], a[3])}, formatSize)
 	}
 }
 
@@ -168,14 +175,14 @@ func planZPop(highest bool) PlanFunc {
 			c.Count = uint64(p.IntegerFrom(0, a[2], "ERR value is out of range, must be positive"))
 			f = formatScored
 		}
-		p.Step(c, f)
+		addStep(p, c, f)
 	}
 }
 
 func planBZPop(highest bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
 		p.block(a[len(a)-1])
-		p.Step(PopScored{Sets: a[1 : len(a)-1], Highest: highest, Count: 1}, formatAwaitedMember)
+		addStep(p, PopScored{Sets: a[1 : len(a)-1], Highest: highest, Count: 1}, formatAwaitedMember)
 	}
 }
 
@@ -196,7 +203,7 @@ var aggregates = map[string]Aggregate{"sum": Sum, "min": Minimum, "max": Maximum
 // planZStore plans ZUNIONSTORE and ZINTERSTORE.
 func planZStore(intersect bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		c, count := CombineScored{To: string(a[1]), Intersect: intersect}, p.Integer(a[2])
+		c, count := CombineScored{To: p.str(a[1]), Intersect: intersect}, p.Integer(a[2])
 		if count < 1 {
 			p.Fail(ReplyError("ERR at least 1 input key is needed for '" + p.Name + "' command"))
 		} else if count > int64(len(a)-3) {
@@ -221,14 +228,14 @@ func planZStore(intersect bool) PlanFunc {
 				p.Fail(ErrSyntax)
 			}
 		}
-		p.Step(c, formatSize)
+		addStep(p, c, formatSize)
 		p.checkTypesFirst(c.From, keyspace.SortedSet, keyspace.Set)
 	}
 }
 
 func planZCount(by Order) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		p.Step(CountInterval{p.interval(a[1], by, a[2], a[3])}, formatSize)
+		addStep(p, CountInterval{p.interval(a[1], by, a[2], a[3])}, formatSize)
 	}
 }
 
@@ -236,7 +243,7 @@ func planZScore(f Format) PlanFunc { return planGetMembers(keyspace.SortedSet, t
 
 func planZRank(reverse bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		p.Step(GetRank{Name: string(a[1]), Member: a[2], Reverse: reverse}, formatRank)
+		addStep(p, GetRank{Name: p.str(a[1]), Member: a[2], Reverse: reverse}, formatRank)
 	}
 }
 
@@ -252,9 +259,9 @@ func formatRank(f *Formatter) {
 func planZRange(implied Order, reverse bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
 		if q := p.sortedRange(a[1:], implied, reverse, true); q.WithScores {
-			p.Step(q, formatScored)
+			addStep(p, q, formatScored)
 		} else {
-			p.Step(q, formatElements)
+			addStep(p, q, formatElements)
 		}
 	}
 }
@@ -307,7 +314,7 @@ func (p *parser) sortedRange(a [][]byte, implied Order, reverse, returned bool) 
 }
 
 func (p *parser) interval(name []byte, by Order, low, high []byte) Interval {
-	return Interval{Name: string(name), By: by, Min: p.bound(by, low), Max: p.bound(by, high)}
+	return Interval{Name: p.str(name), By: by, Min: p.bound(by, low), Max: p.bound(by, high)}
 }
 
 func (p *parser) bound(by Order, argument []byte) (b Bound) {

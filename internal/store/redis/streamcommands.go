@@ -127,7 +127,7 @@ func (o *trimOptions) check(p *Plan, required bool) Retention {
 
 // planXAdd plans XADD key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] id field value…
 func planXAdd(p *Plan, a [][]byte) {
-	c, options := AddEntry{TrimStream: TrimStream{Name: string(a[1])}}, trimOptions{}
+	c, options := AddEntry{TrimStream: TrimStream{Name: p.str(a[1])}}, trimOptions{}
 	for a = a[2:]; len(a) > 0; {
 		if taken := options.read(p, a); taken > 0 {
 			a = a[taken:]
@@ -146,7 +146,7 @@ func planXAdd(p *Plan, a [][]byte) {
 	for _, value := range c.Values {
 		p.value(value)
 	}
-	p.Step(c, formatNewID)
+	addStep(p, c, formatNewID)
 }
 
 func (p *Plan) newID(argument []byte) (StreamID, Generate) {
@@ -177,21 +177,21 @@ func planXTrim(p *Plan, a [][]byte) {
 			p.Fail(ErrSyntax)
 		}
 	}
-	p.Step(TrimStream{Name: string(a[1]), Retention: options.check(p, true)}, formatSize)
+	addStep(p, TrimStream{Name: p.str(a[1]), Retention: options.check(p, true)}, formatSize)
 }
 
 func planXDel(p *Plan, a [][]byte) {
-	c := DeleteMembers{Typed: Typed{string(a[1]), keyspace.Stream}}
+	c := DeleteMembers{Typed: Typed{p.str(a[1]), keyspace.Stream}}
 	for _, id := range a[2:] {
 		c.Members = append(c.Members, []byte(p.streamID(id, 0).Member()))
 	}
-	p.Step(c, formatSize)
+	addStep(p, c, formatSize)
 	p.failIf(a[1], keyspace.Stream, func(w *resp.Writer) { w.Integer(0) })
 }
 
 func planXRange(reverse bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		q, low, high := ReadEntries{Name: string(a[1]), Reverse: reverse}, a[2], a[3]
+		q, low, high := ReadEntries{Name: p.str(a[1]), Reverse: reverse}, a[2], a[3]
 		if reverse {
 			low, high = high, low
 		}
@@ -203,7 +203,7 @@ func planXRange(reverse bool) PlanFunc {
 				p.Fail(ErrSyntax)
 			}
 		}
-		p.Step(q, func(f *Formatter) {
+		addStep(p, q, func(f *Formatter) {
 			if r := f.Next(); r.Code == execution.OK && q.Count == 0 {
 				f.NullArray()
 			} else if !f.Failed(r) {

@@ -39,9 +39,10 @@ func StreamIDOf[T string | []byte](text T) StreamID {
 }
 
 // Text returns the ID as clients see it, such as 1800000000000-0.
-func (id StreamID) Text() []byte {
-	return strconv.AppendUint(append(strconv.AppendUint(make([]byte, 0, 24), id.Ms, 10), '-'),
-		id.Seq, 10)
+func (id StreamID) Text() []byte { return id.appendText(make([]byte, 0, 24)) }
+
+func (id StreamID) appendText(dst []byte) []byte {
+	return strconv.AppendUint(append(strconv.AppendUint(dst, id.Ms, 10), '-'), id.Seq, 10)
 }
 
 func (id StreamID) next() StreamID {

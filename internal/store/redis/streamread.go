@@ -38,7 +38,7 @@ func rankAfter(d *keyspace.Dict, id StreamID) int { return d.Rank(id.Member()+"\
 
 func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bool) bool {
 	return walk(d, s, reverse, func(member, value string) bool {
-		return x.Spend(len(value)) && x.Emit(r, member+value)
+		return x.Spend(len(value)) && x.EmitJoined(r, member, value)
 	})
 }
 

@@ -21,7 +21,7 @@ func planXRead(p *Plan, a [][]byte) {
 		switch {
 		case len(a) > 1 && Is(a[0], "count"):
 			q.Count = uint64(max(p.Integer(a[1]), 0))
-		case len(a) > 1 && Is(a[0], "block") && p.InScript:
+		case len(a) > 1 && Is(a[0], "block") && p.script != nil:
 			p.Fail(ReplyError("ERR " + string(name) +
 				" command is not allowed with BLOCK option from scripts"))
 		case len(a) > 1 && Is(a[0], "block"):
@@ -53,7 +53,7 @@ func planXRead(p *Plan, a [][]byte) {
 	if waitMs > 0 && p.MayBlock {
 		p.awaitEntries(q, waitMs)
 	} else {
-		p.Step(q, formatStreams)
+		addStep(p, q, formatStreams)
 	}
 }
 
@@ -83,7 +83,7 @@ const wokenCount = 1000
 // awaitEntries plans a blocking XREAD. Its first read does not wait: it checks the types, and finds
 // the IDs that $ stands for. If it finds no entry, a second read waits for one after those IDs.
 func (p *Plan) awaitEntries(q ReadStreams, waitMs int64) {
-	p.Step(q, func(f *Formatter) {
+	addStep(p, q, func(f *Formatter) {
 		r := f.Next()
 		if q.Waiting = r.Code == execution.OK && r.Size == 0; !q.Waiting {
 			f.streams(r)
@@ -103,7 +103,7 @@ func (p *Plan) awaitEntries(q ReadStreams, waitMs int64) {
 		}
 		if q.Waiting {
 			p.Blocks, p.WaitMs = true, waitMs
-			p.Step(q, formatStreams)
+			addStep(p, q, formatStreams)
 		}
 	}
 }

@@ -44,11 +44,11 @@ var stringCommands = []*Command{
 	data("decide", -2, Writes, oneKey, planDecide),
 }
 
-func planGet(p *Plan, a [][]byte) { p.Step(GetString{Key: string(a[1])}, formatValue) }
+func planGet(p *Plan, a [][]byte) { addStep(p, GetString{Key: p.str(a[1])}, formatValue) }
 
 func planMGet(p *Plan, a [][]byte) {
 	for _, key := range a[1:] {
-		p.Step(GetString{Key: string(key)}, formatValues)
+		addStep(p, GetString{Key: p.str(key)}, formatValues)
 	}
 }
 
@@ -64,7 +64,7 @@ func formatValues(f *Formatter) {
 }
 
 func planStrLen(p *Plan, a [][]byte) {
-	p.Step(Describe{Name: string(a[1])}, formatStringLength)
+	addStep(p, Describe{Name: p.str(a[1])}, formatStringLength)
 }
 
 var (
@@ -124,7 +124,7 @@ func (t *timeOptions) expiry(p *Plan, bare, without ExpiryMode) Expiry {
 }
 
 func planSet(p *Plan, a [][]byte) {
-	c := SetKey{Key: string(a[1]), Value: p.value(a[2])}
+	c := SetKey{Key: p.str(a[1]), Value: p.value(a[2])}
 	var times timeOptions
 	for a = a[3:]; len(a) > 0; {
 		taken := 1
@@ -145,7 +145,7 @@ func planSet(p *Plan, a [][]byte) {
 	}
 	c.Expiry = times.expiry(p, Unchanged, Never)
 	if c.Get {
-		p.Step(c, formatValue)
+		addStep(p, c, formatValue)
 	} else {
 		p.put(c, formatSet)
 	}
@@ -154,11 +154,11 @@ func planSet(p *Plan, a [][]byte) {
 // put adds a SetKey without Get. If HTTP could make the same write, it is encoded as there.
 func (p *Plan) put(c SetKey, f Format) {
 	if c.Expiry.Mode != Never && c.Expiry.Mode != After {
-		p.Step(c, f)
+		addStep(p, c, f)
 		return
 	}
 	ttl := operation.Duration(c.Expiry.Ms)
-	p.Step(native.PutKey{Key: c.Key, Value: c.Value, Match: c.Match, TTL: ttl}, f)
+	addStep(p, native.PutKey{Key: c.Key, Value: c.Value, Match: c.Match, TTL: ttl}, f)
 }
 
 func formatSet(f *Formatter) {
@@ -172,22 +172,22 @@ func formatSet(f *Formatter) {
 }
 
 func planSetNX(p *Plan, a [][]byte) {
-	p.put(SetKey{Key: string(a[1]), Value: p.value(a[2]), Match: operation.Missing}, formatDone)
+	p.put(SetKey{Key: p.str(a[1]), Value: p.value(a[2]), Match: operation.Missing}, formatDone)
 }
 
 func planSetEX(unit timeUnit) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		p.put(SetKey{Key: string(a[1]), Value: p.value(a[3]), Expiry: p.expiry(unit, a[2], 1)},
+		p.put(SetKey{Key: p.str(a[1]), Value: p.value(a[3]), Expiry: p.expiry(unit, a[2], 1)},
 			formatOK)
 	}
 }
 
 func planGetSet(p *Plan, a [][]byte) {
-	p.Step(SetKey{Key: string(a[1]), Value: p.value(a[2]), Get: true}, formatValue)
+	addStep(p, SetKey{Key: p.str(a[1]), Value: p.value(a[2]), Get: true}, formatValue)
 }
 
 func planGetDel(p *Plan, a [][]byte) {
-	p.Step(TakeKey{Key: string(a[1]), Expiry: Expiry{Mode: After}}, formatValue)
+	addStep(p, TakeKey{Key: p.str(a[1]), Expiry: Expiry{Mode: After}}, formatValue)
 }
 
 func planGetEX(p *Plan, a [][]byte) {
@@ -204,7 +204,7 @@ func planGetEX(p *Plan, a [][]byte) {
 		planGet(p, a)
 		return
 	}
-	p.Step(TakeKey{Key: string(a[1]), Expiry: times.expiry(p, Never, 0)}, formatValue)
+	addStep(p, TakeKey{Key: p.str(a[1]), Expiry: times.expiry(p, Never, 0)}, formatValue)
 	p.failIf(a[1], keyspace.Key, (*resp.Writer).Null)
 }
 
@@ -217,12 +217,12 @@ func planMSet(ifAbsent bool, f Format) PlanFunc {
 		for i := 1; i+1 < len(a); i += 2 {
 			c.Keys, c.Values = append(c.Keys, a[i]), append(c.Values, p.value(a[i+1]))
 		}
-		p.Step(c, f)
+		addStep(p, c, f)
 	}
 }
 
 func planAppend(p *Plan, a [][]byte) {
-	p.Step(Append{Key: string(a[1]), Value: p.value(a[2])}, formatSize)
+	addStep(p, Append{Key: p.str(a[1]), Value: p.value(a[2])}, formatSize)
 }
 
 // planIncr plans INCR and INCRBY, or with the sign -1 DECR and DECRBY.
@@ -235,7 +235,7 @@ func planIncr(sign int64) PlanFunc {
 		if by == math.MinInt64 && sign < 0 {
 			p.Fail(ReplyError("ERR decrement would overflow"))
 		}
-		p.Step(native.IncrKey{Key: string(a[1]), By: sign * by}, formatNumber)
+		addStep(p, native.IncrKey{Key: p.str(a[1]), By: sign * by}, formatNumber)
 	}
 }
 
@@ -246,7 +246,7 @@ func formatNumber(f *Formatter) {
 }
 
 func planIncrByFloat(p *Plan, a [][]byte) {
-	p.Step(IncrFloat{Key: string(a[1]), By: a[2]}, func(f *Formatter) {
+	addStep(p, IncrFloat{Key: p.str(a[1]), By: a[2]}, func(f *Formatter) {
 		switch r := f.Next(); {
 		case r.Code == execution.NotANumber:
 			f.Error("ERR value is not a valid float")
@@ -262,9 +262,9 @@ func planIncrByFloat(p *Plan, a [][]byte) {
 func planDecide(p *Plan, a [][]byte) {
 	switch len(a) {
 	case 2:
-		p.Step(native.GetDecision{Name: string(a[1])}, formatValue)
+		addStep(p, native.GetDecision{Name: p.str(a[1])}, formatValue)
 	case 3:
-		p.Step(native.Decide{Name: string(a[1]), Value: p.value(a[2])}, formatValue)
+		addStep(p, native.Decide{Name: p.str(a[1]), Value: p.value(a[2])}, formatValue)
 	default:
 		p.Fail(WrongArity(p.Name))
 	}
