@@ -77,7 +77,7 @@ func (u *undoRun) draw() []byte {
 	return u.drawer().Draw(false)
 }
 
-// underCheckpoint executes some commands and nested checkpoints, and returns the commands that stay.
+// underCheckpoint executes commands and nested checkpoints, and returns the commands that stay.
 func (u *undoRun) underCheckpoint(depth int) (kept []executed) {
 	e := u.s.Editor()
 	hash, usage, before := e.Hash(), e.Usage(), e.Checkpoint()

@@ -20,8 +20,8 @@ var appliedFiles = strings.Fields(`store/execution/*.go store/keyspace/*.go stor
 	core/statemachine/meter.go`)
 
 // unpinned matches the constants that name a version or a format, or size only a node's buffers.
-var unpinned = regexp.MustCompile(`Since$|Format$|Kept|Prefetched|Shrunk|Chunked|[uU]ndo|Cached|` +
-	`^(withKeys|forOperators|WatchNeeds|chunkBytes|listForkBytes)$`)
+var unpinned = regexp.MustCompile(`Since$|Format$|Kept|Prefetched|Shrunk|Chunked|[uU]ndo|` +
+	`^(withKeys|forOperators|WatchNeeds|chunkBytes|listForkBytes|radix)$`)
 
 // constants returns a line such as "redis.moveSteps = 16" for each untyped numeric constant, and
 // one for each error text.

@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -16,9 +15,6 @@ const (
 	allNames        = deletionBuckets // the bucket of a Flush that has deleted too many names to list
 	deletionSeed    = 0x64656c        // "del"
 )
-
-// deletions has, for each bucket, the op at which one of its names was last deleted or decided.
-type deletions = undoMap[uint64, uint64]
 
 func bucketOf(name string) uint64 {
 	return statemachine.HashString(deletionSeed, name) % deletionBuckets
@@ -39,20 +35,10 @@ func (e *Editor) bury(name string) {
 }
 
 func (e *Editor) setDeletion(bucket, op uint64) {
-	d, u, seed := &e.deletions, e.undo, statemachine.Mix(deletionSeed, bucket)
-	if u.isFull() {
-		saveMap(u, d)
-	}
+	seed := statemachine.Mix(deletionSeed, bucket)
 	e.deletionsHash, e.tracked = e.deletionsHash+statemachine.Mix(seed, op), true
-	revert := func(r *undoRecord) { btree.Delete(&r.target.(*deletions).Map, r.a) }
-	old, found := btree.Swap(&d.Map, bucket, op)
-	if found {
+	if old, found := e.deletions.swap(e.undo, bucket, op); found {
 		e.deletionsHash -= statemachine.Mix(seed, old)
-		revert = func(r *undoRecord) { btree.Set(&r.target.(*deletions).Map, r.a, r.b) }
-	}
-	if u.needs(d.epoch) {
-		r := u.add(d.epoch, 0, revert)
-		r.target, r.a, r.b = d, bucket, old
 	}
 }
 
@@ -63,14 +49,12 @@ func (e *Editor) ChangedSince(name string, op uint64) bool {
 	if e.stored(name, &o) && !o.Permanent {
 		return o.changedAt > op || e.Expired(o.Expires)
 	}
-	own, _ := btree.Get(&e.deletions.Map, bucketOf(name))
-	all, _ := btree.Get(&e.deletions.Map, allNames)
-	return max(own, all) > op
+	return max(e.deletions.get(bucketOf(name)), e.deletions.get(allNames)) > op
 }
 
 func (k *Keyspace) writeDeletions(w *codec.Writer) {
-	w.Uvarint(uint64(btree.Len(&k.deletions.Map)))
-	for bucket, op := range btree.All(&k.deletions.Map) {
+	w.Uvarint(uint64(k.deletions.length))
+	for bucket, op := range k.deletions.all {
 		w.Uvarint(bucket)
 		w.Uvarint(op)
 	}

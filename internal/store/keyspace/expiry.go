@@ -31,7 +31,8 @@ func (k *Keyspace) schedule(of Type, name string, at uint64, times int) {
 	if at == 0 {
 		return
 	}
-	due := string(append(binary.BigEndian.AppendUint64(nil, at), byte(of))) + name
+	head := binary.BigEndian.AppendUint64(make([]byte, 0, dueHeadBytes), at)
+	due := string(append(head, byte(of))) + name
 	if times > 0 {
 		k.due.Set(due, nil)
 	} else {

@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -41,10 +40,7 @@ func (e *Editor) noteFlush() {
 
 // PurgedSince reports whether a name is known to have been purged after an op.
 func (e *Editor) PurgedSince(name string, op uint64) bool {
-	at := func(row uint64) uint64 {
-		value, _ := btree.Get(&e.deletions.Map, row)
-		return value
-	}
+	at := e.deletions.get
 	var o Object
 	row, hash := purgeRow(name)
 	return at(lastFlushRow) > op || at(row) == hash && at(row+1) > op ||

@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/persistent"
@@ -119,13 +118,13 @@ func (m *undoRows) clear() {
 }
 
 // undoMap is a btree.Map whose changes can be rolled back, if recordKey or saveMap precedes each.
-type undoMap[K cmp.Ordered, V any] struct {
-	btree.Map[K, V]
+type undoMap[V any] struct {
+	btree.Map[string, V]
 	epoch uint64
 }
 
 // recordKey makes a rollback restore one key, whose value takes so many bytes.
-func recordKey[V any](u *undoLog, m *undoMap[string, V], key string, bytes int) {
+func recordKey[V any](u *undoLog, m *undoMap[V], key string, bytes int) {
 	if u.isFull() {
 		saveMap(u, m)
 	} else if u.needs(m.epoch) {
@@ -141,7 +140,7 @@ func recordKey[V any](u *undoLog, m *undoMap[string, V], key string, bytes int) 
 }
 
 // saveMap makes a rollback restore the whole map.
-func saveMap[K cmp.Ordered, V any](u *undoLog, m *undoMap[K, V]) {
+func saveMap[V any](u *undoLog, m *undoMap[V]) {
 	if u.needs(m.epoch) {
 		old := *m
 		u.add(m.epoch, 0, func(*undoRecord) { *m = old })
@@ -149,7 +148,7 @@ func saveMap[K cmp.Ordered, V any](u *undoLog, m *undoMap[K, V]) {
 	}
 }
 
-func clearMap[K cmp.Ordered, V any](u *undoLog, m *undoMap[K, V]) {
+func clearMap[V any](u *undoLog, m *undoMap[V]) {
 	saveMap(u, m)
-	m.Map = btree.Map[K, V]{}
+	m.Map = btree.Map[string, V]{}
 }

@@ -37,3 +37,22 @@ func TestUndoLogIsBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestNameFilterDropsOnlyDeletedNames(t *testing.T) {
+	e := newTestEditor()
+	e.SetKey("kept", nil, 0)
+	for i := range 5000 {
+		before := e.Checkpoint()
+		e.Delete(new(e.Find("kept")))
+		e.SetKey(strconv.Itoa(i), nil, 0)
+		e.RollBack(before)
+		e.Commit()
+	}
+	set := 0
+	for _, types := range e.filter.types {
+		set += int(types >> Key)
+	}
+	if !e.Taken("kept") || set > 1025 {
+		t.Errorf("%d slots are set, and the key is found: %v", set, e.Taken("kept"))
+	}
+}

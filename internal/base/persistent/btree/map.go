@@ -82,6 +82,24 @@ func Swap[K cmp.Ordered, V any](m *Map[K, V], k K, v V) (old V, found bool) {
 	}
 }
 
+// Append is Set without a search, for a key above all others. It does nothing and returns false if
+// k is not, or if a node would have to be split or copied.
+func Append[K cmp.Ordered, V any](m *Map[K, V], k K, v V) bool {
+	last := m.root
+	for last != nil && !leaf(last) {
+		last = last.kids[len(last.keys)]
+	}
+	if last == nil || last.epoch != m.epoch || full(last) || k <= last.keys[len(last.keys)-1] {
+		return false
+	}
+	for n := m.root; n != last; n = n.kids[len(n.keys)] { // the nodes above an owned leaf are owned
+		n.size++
+	}
+	last.keys, last.values = append(last.keys, k), append(last.values, v)
+	last.size, m.length = last.size+1, m.length+1
+	return true
+}
+
 // Delete removes k and reports whether it was there.
 func Delete[K cmp.Ordered, V any](m *Map[K, V], k K) bool {
 	_, found := Take(m, k)
@@ -96,6 +114,25 @@ func Take[K cmp.Ordered, V any](m *Map[K, V], k K) (old V, found bool) {
 	}
 	m.root = owned(m, m.root)
 	remove(m, m.root, k)
+	removed(m)
+	return old, true
+}
+
+// TakeAt removes the key with a rank, which must exist, and returns it with its value. The lowest
+// key needs no search.
+func TakeAt[K cmp.Ordered, V any](m *Map[K, V], rank int) (k K, v V) {
+	if m.root = owned(m, m.root); rank == 0 {
+		k, v = removeMin(m, m.root)
+	} else {
+		k, v, _ = At(m, rank)
+		remove(m, m.root, k)
+	}
+	removed(m)
+	return k, v
+}
+
+// removed notes that a key was removed, and drops an empty root.
+func removed[K cmp.Ordered, V any](m *Map[K, V]) {
 	m.length--
 	if len(m.root.keys) == 0 {
 		if leaf(m.root) {
@@ -104,7 +141,6 @@ func Take[K cmp.Ordered, V any](m *Map[K, V], k K) (old V, found bool) {
 			m.root = m.root.kids[0]
 		}
 	}
-	return old, true
 }
 
 // Min returns the lowest key with its value, and whether there is one.
