@@ -11,11 +11,12 @@ type Strings struct{ chunk strings.Builder }
 
 // Of returns string(b).
 func (s *Strings) Of(b []byte) string {
-	if !s.reserve(len(b)) {
+	if len(b) <= 1 || !s.fits(len(b)) && !s.reserve(len(b)) { // Go has a table of single bytes
 		return string(b)
 	}
+	start := s.chunk.Len()
 	s.chunk.Write(b)
-	return s.chunk.String()[s.chunk.Len()-len(b):]
+	return s.chunk.String()[start:]
 }
 
 // Clone returns a copy of text.
@@ -38,12 +39,16 @@ func (s *Strings) Builder(length int) *strings.Builder {
 	return own
 }
 
+func (s *Strings) fits(length int) bool {
+	return length <= stringChunk/4 && length <= s.chunk.Cap()-s.chunk.Len()
+}
+
 // reserve makes space in the chunk for a string, or returns false if it does not belong there.
 func (s *Strings) reserve(length int) bool {
 	if length == 0 || length > stringChunk/4 {
 		return false
 	}
-	if s.chunk.Cap()-s.chunk.Len() < length {
+	if !s.fits(length) {
 		s.chunk.Reset()
 		s.chunk.Grow(stringChunk)
 	}

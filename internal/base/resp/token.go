@@ -11,17 +11,10 @@ type Token struct {
 
 // Cut returns the first token of what a Writer has encoded, and the bytes after it.
 func Cut(encoded []byte) (t Token, rest []byte) {
-	end := 1
+	var end int
 	switch t.Kind = encoded[0]; t.Kind {
 	case ':', '*', '%', '~', '$', '=':
-		n, sign := int64(0), int64(1)
-		if encoded[end] == '-' {
-			sign, end = -1, end+1
-		}
-		for ; encoded[end] != '\r'; end++ {
-			n = 10*n + int64(encoded[end]-'0')
-		}
-		t.Number = sign * n
+		t.Number, end = NumberAt(encoded, 1)
 	default:
 		end = bytes.IndexByte(encoded, '\r')
 	}
@@ -30,6 +23,18 @@ func Cut(encoded []byte) (t Token, rest []byte) {
 		t.Text, rest = rest[:t.Number], rest[t.Number+2:]
 	}
 	return t, rest
+}
+
+// NumberAt returns the number that a Writer has encoded at an offset, and the offset of its CRLF.
+func NumberAt(encoded []byte, at int) (n int64, end int) {
+	sign := int64(1)
+	if encoded[at] == '-' {
+		sign, at = -1, at+1
+	}
+	for ; encoded[at] != '\r'; at++ {
+		n = 10*n + int64(encoded[at]-'0')
+	}
+	return sign * n, at
 }
 
 // Convert adds replies that another Writer has encoded in RESP3.

@@ -31,6 +31,7 @@ type Operation[S, R any] struct {
 	reset    func(Argument)          // gives an argument the default values
 	ready    func(*S, Argument) bool // nil if the operation never blocks
 	do       func(*S, *statemachine.Context, Argument) R
+	doInto   func(*S, *statemachine.Context, Argument, *R)
 }
 
 // argument constrains a type parameter to be *In and to implement Argument.
@@ -51,6 +52,7 @@ func Write[S, In, R any, P argument[In]](
 		reset: func(a Argument) { *a.(P) = defaults },
 		do:    func(s *S, ctx *statemachine.Context, a Argument) R { return do(s, ctx, *a.(P)) },
 	}
+	o.doInto = func(s *S, ctx *statemachine.Context, a Argument, r *R) { *r = do(s, ctx, *a.(P)) }
 	o.Names = o.names
 	if _, ok := o.New().(narrower); ok {
 		o.Narrow = o.narrow
@@ -140,6 +142,11 @@ func (o *Operation[S, R]) Decode(encoded []byte) (Argument, error) {
 // Do executes the operation on the state s.
 func (o *Operation[S, R]) Do(s *S, ctx *statemachine.Context, a Argument) R {
 	return o.do(s, ctx, a)
+}
+
+// DoInto is like Do, but copies a large reply less often. r escapes to the heap.
+func (o *Operation[S, R]) DoInto(s *S, ctx *statemachine.Context, a Argument, r *R) {
+	o.doInto(s, ctx, a, r)
 }
 
 // DoValue is like Do, but takes the argument's struct.

@@ -109,7 +109,9 @@ func (s *State) pushFrame(at, wanted, slots int) *frame {
 		s.fail("stack overflow")
 	}
 	held := t.held
-	s.hold(frameBytes + slots*slotBytes)
+	if t.held += frameBytes + slots*slotBytes; t.held > t.peak {
+		s.raisePeak()
+	}
 	if len(t.frames) == cap(t.frames) {
 		t.frames = appendDoubling(t.frames, frame{})
 	} else {
@@ -159,7 +161,11 @@ func (s *State) replace(closure *function, at, args int) {
 // leave ends the current frame, whose n results begin at first.
 func (t *thread) leave(first, n int) {
 	f := t.frame()
-	t.move(f.results, f.wanted, first, n)
+	if n == 1 && f.wanted == 1 {
+		t.stack[f.results], t.top = t.stack[first], f.results+1
+	} else {
+		t.move(f.results, f.wanted, first, n)
+	}
 	t.frames, t.held = t.frames[:len(t.frames)-1], f.heldBefore
 }
 

@@ -11,7 +11,8 @@
 //
 // Programs and Globals are immutable, and any number of goroutines may share them. A State belongs
 // to one goroutine at a time. Lua errors and limits are Go panics that State.Run recovers, so the
-// methods that count or raise may be called only during Run.
+// methods that count or raise may be called only during Run. The values of a run end with it,
+// because the next run reuses their memory.
 //
 // This package has the base library and coroutines. Package library has the other libraries.
 package lua

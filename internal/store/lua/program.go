@@ -51,6 +51,7 @@ func displayName(name string, width int) string {
 type prototype struct {
 	code       []instruction
 	constants  []Value
+	sources    []int32 // of opLoads
 	functions  []*prototype
 	captures   []int16       // for each upvalue: the outer function's register r, or its upvalue ^r
 	names      []operandName // in the order of the code
@@ -80,8 +81,8 @@ type opcode uint8
 
 const (
 	opNothing     opcode = iota
-	opMove               // A = B, which is a register
-	opConstant           // A = constants[b]
+	opMove               // A = B
+	opLoads              // the registers from a on = the operands sources[b:c]
 	opClear              // b registers from a on = nil
 	opNewCell            // A = a cell that holds A
 	opGetCell            // A = the value in the cell B

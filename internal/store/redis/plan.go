@@ -88,6 +88,10 @@ func addStep[In any, P argument[In]](p *Plan, in In, f Format) {
 	first := &c.row.first
 	a, ok := first.argument.(P)
 	if !ok {
+		*first, c.row.other = c.row.other, *first
+		a, ok = first.argument.(P)
+	}
+	if !ok {
 		a = new(In)
 		*first = newScriptStep(declared.Of(in), a)
 	}

@@ -33,6 +33,7 @@ const errUnknownInScript ReplyError = "ERR Unknown Redis command called from scr
 type scriptRow struct {
 	command *Command
 	first   scriptStep // see addStep; its argument is zero between two commands
+	other   scriptStep // the one before, because commands such as DEL choose between two operations
 }
 
 // maxKeptRows bounds scriptCommand.rows, because a name can be spelled in many ways.
