@@ -108,6 +108,7 @@ func (w *worker) reportRetry(err error) {
 // takeJobs reserves and starts jobs until the worker stops.
 func (w *worker) takeJobs(ctx context.Context) error {
 	var idle time.Duration // grows while there is no job
+	loaded := false        // the last reserve took several jobs
 	for !w.stopping() {
 		free := w.Concurrency - int(w.busy.Load())
 		if free == 0 {
@@ -118,13 +119,15 @@ func (w *worker) takeJobs(ctx context.Context) error {
 			continue
 		}
 		wait, sent := workerPoll, time.Now()
-		if w.UntilEmpty {
+		// A long poll begins with a round of reads. Under load, the stacks are rarely empty.
+		if w.UntilEmpty || loaded {
 			wait = idle
 		}
 		items, err := w.reserve(uint64(min(free, MaxReserveCount)), wait)
 		if err != nil {
 			return err
 		}
+		loaded = len(items) > 1
 		w.busy.Add(int64(len(items)))
 		for _, item := range items {
 			w.running.Go(func() { w.runJob(ctx, item, sent) })
