@@ -2,6 +2,7 @@ package storehttp
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -17,6 +18,33 @@ func TestListBinaryName(t *testing.T) {
 	got := string(appendStack(nil, "\xff", 3, &webjson.Pieces{}))
 	if want := `{"name":"/w==","size":3,"encoding":"base64"}`; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// Consecutive steps share a stepForm, which must keep nothing of the previous step.
+func TestStepsAreIndependent(t *testing.T) {
+	read := func(list string) (steps []native.Step) {
+		field := listField("then", &steps, new(stepReader).read)
+		if e := webjson.ReadObject([]byte(`{"then":[`+list+`]}`), field); e != nil {
+			t.Fatalf("%s: %v", list, e)
+		}
+		return steps
+	}
+	all := []string{
+		`{"do":"push","stack":"YQ==","name_encoding":"base64","values":["a","b"],"delay_ms":5}`,
+		`{"do":"push","stack":"b","value":"YQ==","encoding":"base64","end":"bottom"}`,
+		`{"do":"reserve","stacks":["a","b"],"count":3,"end":"top","lease_ms":500}`,
+		`{"do":"reserve","stacks":["c"]}`,
+		`{"do":"nack","stack":"a","lease":1,"count":false}`,
+		`{"do":"nack","stack":"a","lease":2}`,
+	}
+	for _, first := range all {
+		for _, second := range all {
+			got, want := read(first+","+second), append(read(first), read(second)...)
+			if !reflect.DeepEqual(got, want) {
+				t.Errorf("%s, %s: got %q, want %q", first, second, got, want)
+			}
+		}
 	}
 }
 

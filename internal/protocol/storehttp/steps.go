@@ -1,10 +1,13 @@
 package storehttp
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
@@ -60,6 +63,47 @@ func stepFields(a operation.Argument) []operation.Field {
 		_, waits := f.Value.(operation.Wait)
 		return waits || f.In == operation.Header || f.In == operation.Query && isDelay(f)
 	})
+}
+
+// stepForm parses the steps of one operation. It takes many allocations to build, so consecutive
+// steps share it, such as a worker's acknowledgements.
+type stepForm struct {
+	operation *execution.Operation
+	defaults  reflect.Value     // what argument points to before a step is read
+	fields    []operation.Field // pointers to the fields of argument
+	names     []*string         // the same for those that are strings
+	parsers   []webjson.Field
+
+	// Of the last step:
+	argument operation.Argument
+	values   [][]byte
+	delays   int
+}
+
+func newStepForm(o *execution.Operation, verb webjson.Field) *stepForm {
+	s := &stepForm{operation: o, argument: o.New(), defaults: reflect.ValueOf(o.New()).Elem()}
+	s.fields = stepFields(s.argument)
+	s.parsers = append(make([]webjson.Field, 0, len(s.fields)+4), verb)
+	for _, f := range s.fields {
+		if f.In == operation.Path {
+			f.Name = nameField(o)
+		}
+		if name, ok := f.Value.(*string); ok {
+			s.names = append(s.names, name)
+		}
+		s.parsers = append(s.parsers, countDelay(f, jsonField(f, &s.values, nil), &s.delays))
+		if f.Name == "values" {
+			s.parsers = append(s.parsers, webjson.SingleString("value", &s.values))
+		}
+	}
+	return s
+}
+
+// read parses the step at r, and returns the encoding of its names.
+func (s *stepForm) read(r *webjson.Reader) (encoding string, _ *gateway.Error) {
+	reflect.ValueOf(s.argument).Elem().Set(s.defaults)
+	s.values, s.delays = nil, 0
+	return readWithNames(r, s.names, &s.values, s.parsers)
 }
 
 func capitalize(name string) string { return strings.ToUpper(name[:1]) + name[1:] }

@@ -65,6 +65,7 @@ type stepReader struct {
 	scanners []webjson.Field // they set do and given
 	do       string          // of the current step
 	given    []string        // its other fields
+	form     *stepForm       // of the previous step, or nil
 }
 
 func invalid(format string, args ...any) *gateway.Error {
@@ -124,24 +125,12 @@ func (sr *stepReader) read(r *webjson.Reader, s *native.Step) *gateway.Error {
 	if e != nil {
 		return e
 	}
-	a := o.New()
-	var values [][]byte
-	var names []*string
-	declared, delays := stepFields(a), 0
-	fields := append(make([]webjson.Field, 0, len(declared)+4), sr.scanners[0])
-	for _, f := range declared {
-		if f.In == operation.Path {
-			f.Name = nameField(o)
-		}
-		if name, ok := f.Value.(*string); ok {
-			names = append(names, name)
-		}
-		fields = append(fields, countDelay(f, jsonField(f, &values, nil), &delays))
-		if f.Name == "values" {
-			fields = append(fields, webjson.SingleString("value", &values))
-		}
+	if sr.form == nil || sr.form.operation != o {
+		sr.form = newStepForm(o, sr.scanners[0])
 	}
-	encoding, e := readWithNames(r, names, &values, fields)
+	form := sr.form
+	encoding, e := form.read(r)
+	a, declared, values, delays := form.argument, form.fields, form.values, form.delays
 	if many, ok := a.(*native.ReserveMany); ok && e == nil {
 		sr.values += int(many.Count)
 	}
