@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -74,14 +75,37 @@ func (c *Client) attempt(ctx context.Context, k call, e *endpoint) (reply, *Erro
 
 // exchange sends a request and takes its reply, within a time.
 func (c *Client) exchange(ctx context.Context, k call, endpoint string, share time.Duration) (
-	r reply, err *Error,
+	reply, *Error,
 ) {
 	if c.isLocal(&k) {
 		return c.exchangeLocal(ctx, &k, endpoint, share)
 	}
+	if ctx.Err() != nil || share <= 0 {
+		return reply{}, unreached(endpoint, false, cmp.Or(ctx.Err(), context.DeadlineExceeded))
+	}
+	conn, request := c.preparePlain(&k, endpoint, share)
+	if conn == nil {
+		return c.exchangeHTTP(ctx, &k, endpoint, share, 0)
+	}
+	end := time.Now().Add(share)
+	r, err, broken := conn.exchangePlain(k.caller, request, endpoint, end)
+	if broken && (k.method == http.MethodGet || k.key != "") { // as in transport.RoundTrip
+		return c.exchangeHTTP(ctx, &k, endpoint, time.Until(end), 1)
+	}
+	if _, ok := ctx.Deadline(); err != nil && (k.caller.Err() != nil || ok && timeLeft(ctx) <= 0) {
+		<-ctx.Done() // the socket may have noticed the end of the call first
+	}
+	return r, err
+}
+
+// exchangeHTTP is exchange through net/http, for a request of which some copies were sent already.
+func (c *Client) exchangeHTTP(
+	ctx context.Context, k *call, endpoint string, share time.Duration, copies int32,
+) (r reply, err *Error) {
 	// If there was no connection yet, TLS handshake included, the request was not sent. After that it
 	// may have been sent, whatever the error says.
 	var connections atomic.Int32
+	connections.Store(copies)
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { connections.Add(1) },
 	})
@@ -94,16 +118,13 @@ func (c *Client) exchange(ctx context.Context, k call, endpoint string, share ti
 	}()
 	ctx, cancel := context.WithTimeout(ctx, share)
 	defer cancel()
-	target := endpoint + k.path
-	if len(k.query) > 0 {
-		target += "?" + k.query.Encode()
-	}
+	target := endpoint + k.target()
 	req, fault := http.NewRequestWithContext(ctx, k.method, target, bytes.NewReader(k.body))
 	if fault != nil {
 		return reply{}, unreached(endpoint, false, fault)
 	}
-	c.head(req, &k, share)
-	resp, fault := c.roundTrip(req, &k)
+	c.head(req, k, share)
+	resp, fault := c.roundTrip(req, k)
 	if fault != nil {
 		sent := connections.Load() > 0
 		err := unreached(endpoint, sent, fault)
@@ -117,6 +138,11 @@ func (c *Client) exchange(ctx context.Context, k call, endpoint string, share ti
 		r.Endpoint, r.status = endpoint, resp.StatusCode
 		return r, nil
 	}
+	return readReply(endpoint, resp)
+}
+
+// readReply reads and closes the body of a response.
+func readReply(endpoint string, resp *http.Response) (reply, *Error) {
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
 		body, fault := io.ReadAll(io.LimitReader(resp.Body, maxProblemBytes))
@@ -130,40 +156,48 @@ func (c *Client) exchange(ctx context.Context, k call, endpoint string, share ti
 		return reply{}, stranger(endpoint, resp.StatusCode)
 	}
 	body, fault := io.ReadAll(resp.Body)
-	raw := resp.Header.Get("Content-Type") == bytesType
-	if fault == nil && !raw && !json.Valid(body) {
-		fault = io.ErrUnexpectedEOF // cut short on its way
-	}
 	if fault != nil {
 		return reply{}, unreached(endpoint, true, fault)
 	}
-	r = reply{body: body, Meta: metaOf(resp.Header), tag: resp.Header.Get("ETag")}
-	r.Endpoint, r.status = endpoint, resp.StatusCode
-	return r, nil
+	r := replyOf(resp.Header)
+	r.body = body
+	return r.complete(endpoint, resp.StatusCode)
+}
+
+// complete checks a reply whose body has been read, and returns it with its origin.
+func (r *reply) complete(endpoint string, status int) (reply, *Error) {
+	if !r.raw && !json.Valid(r.body) { // cut short on its way
+		return reply{}, unreached(endpoint, true, io.ErrUnexpectedEOF)
+	}
+	r.Endpoint, r.status = endpoint, status
+	return *r, nil
 }
 
 func (c *Client) head(req *http.Request, k *call, share time.Duration) {
-	h := req.Header
+	c.setHeader(k, share, func(name, value string) { req.Header[name] = []string{value} })
+}
+
+// setHeader calls set for each header field of a request.
+func (c *Client) setHeader(k *call, share time.Duration, set func(name, value string)) {
 	for name, value := range k.headers {
-		h[name] = []string{value}
+		set(name, value)
 	}
 	if k.contentType != "" {
-		h["Content-Type"] = []string{k.contentType}
+		set("Content-Type", k.contentType)
 	}
 	if k.key != "" {
-		h["Idempotency-Key"] = []string{QuoteKey(k.key)}
+		set("Idempotency-Key", QuoteKey(k.key))
 	}
 	if k.session != nil {
-		number := func(n uint64) []string { return []string{strconv.FormatUint(n, 10)} }
-		h["Drystone-Session"] = []string{k.session.id}
-		h["Drystone-Seq"] = number(k.seq)
-		h["Drystone-Ack"] = number(k.session.ack())
+		set("Drystone-Session", k.session.id)
+		set("Drystone-Seq", strconv.FormatUint(k.seq, 10))
+		set("Drystone-Ack", strconv.FormatUint(k.session.ack(), 10))
 	}
 	if c.token != "" {
-		h["Authorization"] = []string{"Bearer " + c.token}
+		set("Authorization", "Bearer "+c.token)
 	}
 	timeout := nodeTimeout(share - k.patience.now)
-	h["Drystone-Timeout"] = []string{strconv.FormatInt(timeout.Milliseconds(), 10) + "ms"}
+	set("Drystone-Timeout", strconv.FormatInt(timeout.Milliseconds(), 10)+"ms")
 }
 
 // nodeTimeout returns the node's timeout for an attempt. It is a little less than the client waits,
@@ -172,19 +206,45 @@ func nodeTimeout(share time.Duration) time.Duration {
 	return max(time.Millisecond, min(share-min(share/10, 100*time.Millisecond), longestAsked))
 }
 
-func metaOf(h http.Header) Meta {
-	number := func(name string) uint64 {
-		n, _ := strconv.ParseUint(h.Get(name), 10, 64)
-		return n
+func metaOf(h http.Header) Meta { return replyOf(h).Meta }
+
+func replyOf(h http.Header) (r reply) {
+	for name, values := range h {
+		if len(values) > 0 {
+			r.setField(name, values[0])
+		}
 	}
-	return Meta{
-		Index: number("Drystone-Index"), Term: number("Drystone-Term"),
-		StaleMs: number("Drystone-Stale-Ms"), RequestID: h.Get("Drystone-Request-Id"),
-		Replayed: isReplay(h), Op: number("Drystone-Op"), hasOp: h.Get("Drystone-Op") != "",
-	}
+	return r
 }
 
-func isReplay(h http.Header) bool { return h.Get("Idempotency-Replayed") == "true" }
+// setField takes a header field of a response, and reports whether a reply has such a field.
+func (r *reply) setField(name, value string) bool {
+	number := func() uint64 {
+		n, _ := strconv.ParseUint(value, 10, 64)
+		return n
+	}
+	switch name {
+	case "Content-Type":
+		r.raw = value == bytesType
+	case "Drystone-Index":
+		r.Index = number()
+	case "Drystone-Op":
+		r.Op, r.hasOp = number(), value != ""
+	case "Drystone-Request-Id":
+		r.RequestID = value
+	case "Drystone-Stale-Ms":
+		r.StaleMs = number()
+	case "Drystone-Term":
+		r.Term = number()
+	case "Etag":
+		r.tag = value
+	case "Idempotency-Replayed":
+		r.Replayed = value == "true"
+	default:
+		return false
+	}
+	return true
+}
 
 // retryAfter reads the header of that name: seconds, or a date; 0 for none.
 func retryAfter(h http.Header) time.Duration {

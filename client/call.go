@@ -30,6 +30,9 @@ type call struct {
 	patience    patience
 	readOptions ReadOptions // also in query
 
+	// caller is the context of Client.do. That of an attempt adds only a deadline to it.
+	caller context.Context
+
 	binary bool          // body and reply are not JSON, and the result is a *[]byte; see LocalNode
 	early  *earlyAttempt // made before the call was built; may be nil
 
@@ -46,6 +49,14 @@ type call struct {
 	// If an attempt may have taken effect: until when the cluster knows its key. Zero if there was no
 	// such attempt, or the time is not known.
 	known time.Time
+}
+
+// target returns the path and the query.
+func (k *call) target() string {
+	if len(k.query) == 0 {
+		return k.path
+	}
+	return k.path + "?" + k.query.Encode()
 }
 
 // repeatable says whether a call may be sent again while its outcome is unknown.
@@ -88,6 +99,7 @@ type reply struct {
 	Meta
 	body []byte
 	tag  string // its ETag
+	raw  bool   // the body is a value, not JSON
 
 	stream *responseStream // in place of body, if the call streams; the caller closes it
 }
@@ -201,7 +213,7 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 	if out == nil {
 		return r.Meta, nil
 	}
-	if err := json.Unmarshal(r.body, out); err != nil {
+	if err := unmarshal(r.body, out); err != nil {
 		if k.byName && json.Valid(r.body) {
 			return r.Meta, unfitResult(k, err)
 		}
@@ -209,6 +221,16 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 		return r.Meta, (&attempts{}).verdict(k, e)
 	}
 	return r.Meta, nil
+}
+
+// unmarshal decodes JSON, and then calls out's method convert, if it has one. With a method
+// UnmarshalJSON, package json would scan the text two more times.
+func unmarshal(text []byte, out any) error {
+	err := json.Unmarshal(text, out)
+	if c, ok := out.(interface{ convert() error }); ok && err == nil {
+		return c.convert()
+	}
+	return err
 }
 
 // unfitResult says that the caller has another type for a result.
@@ -251,6 +273,7 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 		return early.reply, nil
 	}
 	k.patience.begin()
+	k.caller = ctx
 	caller, progress := ctx, attempts{began: early.began, doubt: k.again}
 	ctx, cancel := progress.limit(caller, c.timeout+k.patience.wait-time.Since(early.began))
 	defer func() { cancel() }()

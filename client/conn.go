@@ -30,6 +30,7 @@ type conn struct {
 	in        *bufio.Reader
 	out       *bufio.Writer
 	isQuiet   func() bool // reports whether the socket is open and has nothing to read
+	abort     func()      // closes the socket
 	expiry    *time.Timer // of its time in the pool; may be nil
 
 	received int  // bytes of the current response
@@ -39,6 +40,7 @@ type conn struct {
 func newConn(t *transport, o origin, socket, stream net.Conn) *conn {
 	c := &conn{transport: t, origin: o, socket: socket, stream: stream, isQuiet: newPeek(socket)}
 	c.in, c.out = bufio.NewReader(c), bufio.NewWriter(stream)
+	c.abort = func() { socket.Close() }
 	return c
 }
 
@@ -62,8 +64,7 @@ func (c *conn) close() {
 // roundTrip sends a request, and reads the header of its response. The connection returns to the
 // pool or is closed when the response's body ends or is closed, and is closed after an error.
 func (c *conn) roundTrip(r *http.Request) (*http.Response, error) {
-	b := &responseBody{conn: c, ctx: r.Context()}
-	b.detach = context.AfterFunc(b.ctx, func() { c.socket.Close() })
+	b := c.hold(r.Context())
 	// The response is read even if sending fails, because it may give the reason.
 	if r.ContentLength <= largeBodyBytes {
 		b.reusable = c.send(r)
@@ -71,7 +72,18 @@ func (c *conn) roundTrip(r *http.Request) (*http.Response, error) {
 		b.reusable, b.sent = true, make(chan bool, 1)
 		go func() { b.sent <- c.send(r) }()
 	}
-	response, err := c.receive(r)
+	return b.receive(r)
+}
+
+// hold returns the body of the next response. Until its release, ctx can close the connection.
+func (c *conn) hold(ctx context.Context) *responseBody {
+	c.received = 0
+	return &responseBody{conn: c, ctx: ctx, detach: context.AfterFunc(ctx, c.abort)}
+}
+
+// receive returns the response to r, with b as its body. r may be nil.
+func (b *responseBody) receive(r *http.Request) (*http.Response, error) {
+	response, err := b.conn.receive(r)
 	if err != nil {
 		b.release(false)
 		return nil, cmp.Or(b.ctx.Err(), err)
@@ -85,7 +97,7 @@ func (c *conn) send(r *http.Request) bool { return r.Write(c.out) == nil && c.ou
 
 // receive reads the header of the final response to r.
 func (c *conn) receive(r *http.Request) (*http.Response, error) {
-	c.received, c.inHeader = 0, true
+	c.inHeader = true
 	defer func() { c.inHeader = false }()
 	for {
 		response, err := http.ReadResponse(c.in, r)
@@ -103,6 +115,7 @@ type responseBody struct {
 	ctx      context.Context
 	detach   func() bool // stops ctx from closing the connection; false if it is too late
 	sent     chan bool   // for a large request, receives whether it was sent completely
+	timed    bool        // the socket has a deadline
 	reusable bool
 	err      error // what Read returns after release
 }
@@ -139,6 +152,9 @@ func (b *responseBody) release(ended bool) {
 		c.socket.SetWriteDeadline(time.Unix(1, 0)) // ends a send that the server no longer reads
 		reusable = <-b.sent && reusable
 		c.socket.SetWriteDeadline(time.Time{})
+	}
+	if b.timed {
+		c.socket.SetDeadline(time.Time{})
 	}
 	if reusable {
 		c.transport.putIdle(c)

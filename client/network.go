@@ -27,7 +27,8 @@ func errorOf(endpoint string, status int, header http.Header, body []byte) *Erro
 		e.retryAfter = min(e.retryAfter, lastRest)
 	}
 	e.hopeless = e.Code == codeTLSRequired // at this node; another may still take plain requests
-	e.Replayed, e.Op = isReplay(header), metaOf(header).Op
+	meta := metaOf(header)
+	e.Replayed, e.Op = meta.Replayed, meta.Op
 	return e
 }
 

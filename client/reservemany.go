@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"time"
@@ -44,9 +43,9 @@ func (c *Client) ReserveMany(ctx context.Context, stacks []string, count uint64,
 		return marshal(body)
 	}
 	err = c.inParts(ctx, o.WriteOptions, o.Wait, func(part time.Duration) (bool, error) {
-		var in struct{ Items reservedItems }
+		var in reservedReply
 		meta, err := c.write(ctx, k.waiting(part, ask), o.WriteOptions, &in)
-		r = ReservedBatch{meta, in.Items}
+		r = ReservedBatch{meta, in.items}
 		return len(r.Items) == 0, err
 	})
 	return r, err
@@ -63,29 +62,34 @@ func encodeStacks(stacks []string) (names []string, encoding string) {
 	return names, "base64"
 }
 
-type reservedItems []ReservedItem
-
-// UnmarshalJSON decodes a node's reply, including base64-encoded names and values.
-func (r *reservedItems) UnmarshalJSON(data []byte) error {
-	var rows []struct {
+// reservedReply is the JSON of a ReservedBatch.
+type reservedReply struct {
+	Rows []struct {
 		Stack        string `json:"stack"`
 		Lease        uint64 `json:"lease"`
 		Value        string `json:"value"`
 		Deliveries   uint64 `json:"deliveries"`
 		Encoding     string `json:"encoding"`
 		NameEncoding string `json:"name_encoding"`
+	} `json:"items"`
+
+	items []ReservedItem
+}
+
+// convert sets items from the rows, whose names and values may be base64-encoded.
+func (r *reservedReply) convert() error {
+	if r.Rows == nil {
+		return nil
 	}
-	if err := json.Unmarshal(data, &rows); err != nil {
-		return err
-	}
-	*r = make(reservedItems, len(rows))
-	for i, in := range rows {
+	items := make([]ReservedItem, len(r.Rows))
+	for i, in := range r.Rows {
 		stack, nameErr := decoded(in.Stack, in.NameEncoding)
 		value, err := decoded(in.Value, in.Encoding)
 		if err = cmp.Or(nameErr, err); err != nil {
 			return err
 		}
-		(*r)[i] = ReservedItem{string(stack), in.Lease, value, in.Deliveries}
+		items[i] = ReservedItem{string(stack), in.Lease, value, in.Deliveries}
 	}
+	r.items = items
 	return nil
 }

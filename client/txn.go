@@ -173,19 +173,19 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Encoding string
 
 		Lease, Deliveries, Reserved uint64
-		Items                       reservedItems
 		Cancelled                   bool
 		Delayed                     json.RawMessage
+		reservedReply
 	}
 	var list listReply
-	err := cmp.Or(json.Unmarshal(data, &in), json.Unmarshal(data, &list))
+	err := cmp.Or(unmarshal(data, &in), json.Unmarshal(data, &list))
 	if err != nil {
 		return err
 	}
 	*r = Result{
 		Empty: in.Empty, Size: in.Size, Revision: in.Revision, Won: in.Won, Lease: in.Lease,
 		Deliveries: in.Deliveries, Keys: list.Keys, Stacks: list.Stacks, Next: list.next,
-		Items: in.Items, Cancelled: in.Cancelled, Reserved: in.Reserved,
+		Items: in.items, Cancelled: in.Cancelled, Reserved: in.Reserved,
 	}
 	switch { // three operations have a field of this name
 	case len(in.Delayed) == 0:

@@ -1,0 +1,142 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Nearly every call is a small request on an open connection, to which a node responds with 200 and
+// a Content-Length. Building the Request and Response of net/http for it takes more CPU time than
+// the system calls do. So this file formats and parses those bytes, and leaves all else to net/http.
+
+// maxPlainBytes is the longest body that is allocated before it has arrived.
+const maxPlainBytes = 1 << 20
+
+// preparePlain returns an idle connection and the bytes of a request, or nil if the call needs
+// net/http.
+func (c *Client) preparePlain(k *call, endpoint string, share time.Duration) (*conn, []byte) {
+	t, own := c.http.Transport.(*transport)
+	if !own || c.http.Jar != nil || c.http.Timeout != 0 || k.caller == nil || k.streams ||
+		len(k.body) > largeBodyBytes {
+		return nil, nil
+	}
+	scheme, address, _ := strings.Cut(endpoint, "://")
+	host, _, _ := strings.Cut(address, "/")
+	conn := t.takeIdle(origin{scheme, host})
+	if conn == nil {
+		return nil, nil
+	}
+	b, valid := conn.out.AvailableBuffer(), true
+	line := func(parts ...string) {
+		for _, part := range parts {
+			b, valid = append(b, part...), valid && isPrintable(part)
+		}
+		b = append(b, "\r\n"...)
+	}
+	line(k.method, " ", address[len(host):], k.target(), " HTTP/1.1")
+	valid = valid && bytes.Count(b, []byte(" ")) == 2
+	line("Host: ", host)
+	line("User-Agent: Go-http-client/1.1")
+	if len(k.body) > 0 || k.method != http.MethodGet && k.method != http.MethodDelete {
+		line("Content-Length: ", strconv.Itoa(len(k.body)))
+	}
+	c.setHeader(k, share, func(name, value string) { line(name, ": ", value) })
+	if line(); !valid || len(b) > largeBodyBytes {
+		t.putIdle(conn)
+		return nil, nil
+	}
+	return conn, append(b, k.body...)
+}
+
+func isPrintable(s string) bool {
+	for i := range len(s) {
+		if s[i] < ' ' || s[i] > '~' {
+			return false
+		}
+	}
+	return true
+}
+
+// exchangePlain is like Client.exchange, for a request from preparePlain. broken reports that the
+// connection broke before the first byte of a response.
+func (c *conn) exchangePlain(
+	caller context.Context, request []byte, endpoint string, deadline time.Time,
+) (_ reply, _ *Error, broken bool) {
+	b := c.hold(caller)
+	b.timed = true
+	c.socket.SetDeadline(deadline)
+	_, fault := c.stream.Write(request)
+	b.reusable = fault == nil
+	_, fault = c.in.Peek(1) // even if sending has failed, because the response may give the reason
+	buffered, _ := c.in.Peek(c.in.Buffered())
+	if h, ok := parsePlainHead(buffered); ok {
+		c.in.Discard(h.length)
+		h.body = make([]byte, h.bodyLength)
+		if _, fault = io.ReadFull(c.in, h.body); fault == nil {
+			b.release(true)
+			r, err := h.complete(endpoint, http.StatusOK)
+			return r, err, false
+		}
+	} else if fault == nil {
+		response, fault := b.receive(nil)
+		if fault != nil {
+			return reply{}, unreached(endpoint, true, fault), false
+		}
+		r, err := readReply(endpoint, response)
+		return r, err, false
+	}
+	b.release(false)
+	broken = c.received == 0 && caller.Err() == nil && !errors.Is(fault, os.ErrDeadlineExceeded)
+	return reply{}, unreached(endpoint, true, cmp.Or(caller.Err(), fault)), broken
+}
+
+// plainHead is the status line and header of a response.
+type plainHead struct {
+	reply
+	length, bodyLength int
+}
+
+// parsePlainHead parses the start of a response. It reports false unless that has the whole head of
+// a success, with no other fields than a node sends.
+func parsePlainHead(start []byte) (h plainHead, ok bool) {
+	const status = "HTTP/1.1 200 OK\r\n"
+	h.length, h.bodyLength = bytes.Index(start, []byte("\r\n\r\n"))+4, -1
+	if h.length < len(status)+2 || string(start[:len(status)]) != status {
+		return h, false
+	}
+	names := make([]string, 0, 16)
+	for line := range strings.Lines(string(start[len(status) : h.length-2])) {
+		name, value, found := strings.Cut(strings.TrimSuffix(line, "\r\n"), ":")
+		if name == "ETag" {
+			name = "Etag" // as in an http.Header
+		}
+		value = strings.Trim(value, " ")
+		if !found || value == "" || !isPrintable(value) || slices.Contains(names, name) {
+			return h, false
+		}
+		names = append(names, name)
+		switch name {
+		case "Content-Length":
+			n, err := strconv.ParseUint(value, 10, 31)
+			if err != nil || n > maxPlainBytes {
+				return h, false
+			}
+			h.bodyLength = int(n)
+		case "Cache-Control", "Date", "Vary", "X-Content-Type-Options":
+		default:
+			if !h.setField(name, value) {
+				return h, false
+			}
+		}
+	}
+	return h, slices.Contains(names, "Drystone-Index") && h.bodyLength >= 0
+}
