@@ -9,27 +9,38 @@ const maxKeptArenaBytes = 16 << 10
 // value outlives its run, so the next run gets the same memory, zeroed. An arena grows to what
 // earlier runs have needed, so a State that runs only once has none.
 type arena[T any] struct {
-	items  []T
-	used   int
-	missed int // the items that did not fit
+	kept   []T
+	items  []T // kept, or after that a batch from the heap
+	used   int // of items
+	others int // that the run has taken, besides those
 }
 
+// arenaBatch is how many items a full arena allocates at once.
+const arenaBatch = 16
+
 func (a *arena[T]) one() *T {
-	if at := a.used; uint(at) < uint(len(a.items)) {
-		a.used++
-		return &a.items[at]
+	if a.used == len(a.items) {
+		a.addBatch()
 	}
-	a.missed++
-	return new(T)
+	a.used++
+	return &a.items[a.used-1]
 }
 
 func (a *arena[T]) take(n int) []T {
-	if at := a.used; n <= len(a.items)-at {
-		a.used += n
-		return a.items[at : at+n : at+n]
+	if n > len(a.items)-a.used {
+		if n > arenaBatch/4 {
+			a.others += n
+			return make([]T, n)
+		}
+		a.addBatch()
 	}
-	a.missed += n
-	return make([]T, n)
+	a.used += n
+	return a.items[a.used-n : a.used : a.used]
+}
+
+func (a *arena[T]) addBatch() {
+	a.others += a.used
+	a.items, a.used = make([]T, arenaBatch), 0
 }
 
 // doubled returns a copy of items with twice the capacity.
@@ -39,14 +50,14 @@ func (a *arena[T]) doubled(items []T) []T {
 
 // reset zeroes the items, and with grow makes space for those that did not fit.
 func (a *arena[T]) reset(grow bool) {
-	clear(a.items[:a.used])
-	if grow && a.missed > 0 {
-		limit := maxKeptArenaBytes / int(reflect.TypeFor[T]().Size())
-		if len(a.items) < limit {
-			a.items = make([]T, min(2*(a.used+a.missed), limit))
+	taken := a.used + a.others
+	clear(a.kept[:min(taken, len(a.kept))])
+	if grow && taken > len(a.kept) {
+		if limit := maxKeptArenaBytes / int(reflect.TypeFor[T]().Size()); len(a.kept) < limit {
+			a.kept = make([]T, min(2*taken, limit))
 		}
 	}
-	a.used, a.missed = 0, 0
+	a.items, a.used, a.others = a.kept, 0, 0
 }
 
 // arenas is the memory that the runs of a State reuse. The zero value allocates from the heap.
