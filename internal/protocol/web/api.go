@@ -131,8 +131,8 @@ func (a *API) Operations() []*operation.Description { return a.operations }
 // ServeHTTP serves one request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := exchanges.Get().(*Exchange)
-	x.api, x.w, x.r, x.path = a, w, r, sentPath(r.URL)
-	x.Call = a.gateway.NewCall(x.caller())
+	x.api, x.w, x.r, x.path, x.conn = a, w, r, sentPath(r.URL), connOf(r.Context())
+	a.gateway.InitCall(&x.Call, x.caller(), time.Now())
 	route, params := a.routes.find(x.path, x.paramSpace[:0])
 	x.params = params
 	x.serve(route)
@@ -157,8 +157,8 @@ func (x *Exchange) serve(route *Route) {
 	if !x.checkTLS() || !x.checkOrigin() || !x.checkConnectionLimit() {
 		return
 	}
-	if c := connOf(r.Context()); c != nil && x.Call.Principal().Name != "" {
-		c.SetAuthenticated()
+	if x.conn != nil && x.Call.Principal().Name != "" {
+		x.conn.SetAuthenticated()
 	}
 	e, ok := route.endpoint(r.Method)
 	x.Call.Operation = e.operation

@@ -54,9 +54,9 @@ func (x *Exchange) receiveBody(encoding gateway.Encoding) (body []byte, e *gatew
 	if !http1.BodyHasArrived(x.r) {
 		defer x.setBodyDeadline()()
 	}
-	if conn := connOf(x.r.Context()); conn != nil {
-		conn.SetUploading(true)
-		defer conn.SetUploading(false)
+	if x.conn != nil {
+		x.conn.SetUploading(true)
+		defer x.conn.SetUploading(false)
 	}
 	announced := x.r.ContentLength // -1 if the length is unknown
 	for int64(len(body)) != announced {

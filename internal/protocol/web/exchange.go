@@ -21,9 +21,10 @@ type Exchange struct {
 	// the operation that the route was registered with.
 	Call gateway.Call
 
-	api *API
-	w   http.ResponseWriter
-	r   *http.Request
+	api  *API
+	w    http.ResponseWriter
+	r    *http.Request
+	conn *gateway.Conn // see connOf
 
 	path       string            // the URL path as the client sent it, still percent-encoded
 	params     []string          // the path's wildcard segments, still percent-encoded
@@ -52,7 +53,7 @@ func InProcess(ctx context.Context) context.Context {
 func (x *Exchange) caller() gateway.Caller {
 	ctx := x.r.Context()
 	c := gateway.Caller{
-		Principal: gateway.Trusted, Conn: connOf(ctx), BasePath: x.basePath(),
+		Principal: gateway.Trusted, Conn: x.conn, BasePath: x.basePath(),
 		InProcess: ctx.Value(inProcessKey{}) != nil,
 	}
 	if !c.InProcess {

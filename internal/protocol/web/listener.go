@@ -137,11 +137,10 @@ func countedConn(c any) *gateway.Conn {
 // checkConnectionLimit refuses a request whose connection was accepted above the node's connection
 // limit. Health checks are still served, so that a supervisor does not restart a busy node.
 func (x *Exchange) checkConnectionLimit() bool {
-	c := connOf(x.r.Context())
-	if c == nil {
+	if x.conn == nil {
 		return true
 	}
-	e := c.CheckLimit()
+	e := x.conn.CheckLimit()
 	if e == nil {
 		return true
 	}

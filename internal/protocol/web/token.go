@@ -59,9 +59,9 @@ func (x *Exchange) failUnauthenticated() {
 func (x *Exchange) discardAfterResponse() {
 	c := http.NewResponseController(x.w)
 	if c.Flush() == nil && x.r.Header.Get("Expect") == "" {
-		if conn := connOf(x.r.Context()); conn != nil {
-			conn.SetUploading(true)
-			defer conn.SetUploading(false)
+		if x.conn != nil {
+			x.conn.SetUploading(true)
+			defer x.conn.SetUploading(false)
 		}
 		x.readToEnd()
 	}
