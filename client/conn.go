@@ -64,7 +64,7 @@ func (c *conn) close() {
 // roundTrip sends a request, and reads the header of its response. The connection returns to the
 // pool or is closed when the response's body ends or is closed, and is closed after an error.
 func (c *conn) roundTrip(r *http.Request) (*http.Response, error) {
-	b := c.hold(r.Context())
+	b := c.hold(r.Context(), time.Time{})
 	// The response is read even if sending fails, because it may give the reason.
 	if r.ContentLength <= largeBodyBytes {
 		b.reusable = c.send(r)
@@ -76,7 +76,9 @@ func (c *conn) roundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // hold returns the body of the next response. Until its release, ctx can close the connection.
-func (c *conn) hold(ctx context.Context) *responseBody {
+// The deadline, which may be zero, replaces that of the previous request.
+func (c *conn) hold(ctx context.Context, deadline time.Time) *responseBody {
+	c.socket.SetDeadline(deadline)
 	c.received = 0
 	return &responseBody{conn: c, ctx: ctx, detach: context.AfterFunc(ctx, c.abort)}
 }
@@ -115,7 +117,6 @@ type responseBody struct {
 	ctx      context.Context
 	detach   func() bool // stops ctx from closing the connection; false if it is too late
 	sent     chan bool   // for a large request, receives whether it was sent completely
-	timed    bool        // the socket has a deadline
 	reusable bool
 	err      error // what Read returns after release
 }
@@ -151,10 +152,6 @@ func (b *responseBody) release(ended bool) {
 	if b.sent != nil {
 		c.socket.SetWriteDeadline(time.Unix(1, 0)) // ends a send that the server no longer reads
 		reusable = <-b.sent && reusable
-		c.socket.SetWriteDeadline(time.Time{})
-	}
-	if b.timed {
-		c.socket.SetDeadline(time.Time{})
 	}
 	if reusable {
 		c.transport.putIdle(c)

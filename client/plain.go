@@ -16,7 +16,7 @@ import (
 
 // Nearly every call is a small request on an open connection, to which a node responds with 200 and
 // a Content-Length. Building the Request and Response of net/http for it takes more CPU time than
-// the system calls do. So this file formats and parses those bytes, and leaves all else to net/http.
+// the system calls. So this file formats and parses those bytes, and leaves all else to net/http.
 
 // maxPlainBytes is the longest body that is allocated before it has arrived.
 const maxPlainBytes = 1 << 20
@@ -71,9 +71,7 @@ func isPrintable(s string) bool {
 func (c *conn) exchangePlain(
 	caller context.Context, request []byte, endpoint string, deadline time.Time,
 ) (_ reply, _ *Error, broken bool) {
-	b := c.hold(caller)
-	b.timed = true
-	c.socket.SetDeadline(deadline)
+	b := c.hold(caller, deadline)
 	_, fault := c.stream.Write(request)
 	b.reusable = fault == nil
 	_, fault = c.in.Peek(1) // even if sending has failed, because the response may give the reason
