@@ -184,6 +184,7 @@ func execStep(x *Execution, ctx *statemachine.Context, step []byte, readOnly boo
 	o := StepOf(step)
 	a, err := x.StepDecoder.Decode(o, step)
 	defer x.StepDecoder.Release()
+	x.ReleaseDicts()
 	if err != nil || execution.KindOf(o) == KindExec || execution.KindOf(o) == kindReadExec ||
 		readOnly && !o.Read {
 		*r = Reply{Code: execution.BadRequest}
