@@ -13,7 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// A transaction goes on after a refused step, so such a step must pay for its work or do none.
+// In version 5 a transaction goes on after a refused step, which must pay for its work or do none.
 // Otherwise the scans of this test take an hour, and its lookups copy 30 GB.
 func TestRefusedStepsAreBounded(t *testing.T) {
 	hash, long := redis.Typed{Name: "h", Type: keyspace.Hash}, bytes.Repeat([]byte("a"), 1<<20)
@@ -29,7 +29,7 @@ func TestRefusedStepsAreBounded(t *testing.T) {
 		{get, get, execution.TooCostly},
 	} {
 		s := store.New()
-		ctx := &statemachine.Context{Settings: api.DefaultSettings(), Version: api.ClusterVersion, Op: 1}
+		ctx := &statemachine.Context{Settings: api.DefaultSettings(), Version: api.TypesSince, Op: 1}
 		s.Apply(ctx, redis.Operations.Encode(nil,
 			redis.SetMembers{Typed: hash, Elements: [][]byte{field, long, long, nil}}))
 		exec := redis.Exec{Steps: append(steps(c.first), slices.Repeat(steps(c.repeated), 30_000)...)}

@@ -43,6 +43,10 @@ func (s Settings) WithScriptLimits() Settings {
 	return s
 }
 
+// MaxReplyBytes returns what the setting MaxScriptBytes allows for the reply to a Redis write or
+// script, from cluster version RefusalsSince on. The limit is never below that of earlier versions.
+func (s *Settings) MaxReplyBytes() int { return int(s.MaxScriptBytes / 4) }
+
 // WithoutScriptLimits returns the settings as a cluster before ScriptsSince can hold them.
 func (s Settings) WithoutScriptLimits() Settings {
 	s.MaxScriptSteps, s.MaxScriptBytes = 0, 0

@@ -34,6 +34,20 @@ func (p Past[K, V]) At(index uint64, key K) (value V) {
 	return value
 }
 
+// Checkpoint returns a function that undoes all later changes.
+func (p Past[K, V]) Checkpoint() (restore func()) {
+	before, last := maps.Clone(p), make(map[K]change[V], len(p))
+	for key, all := range p {
+		last[key] = all[len(all)-1]
+	}
+	return func() {
+		clear(p)
+		for key, all := range before {
+			p[key], all[len(all)-1] = all, last[key]
+		}
+	}
+}
+
 // Clone returns a copy that later changes do not affect.
 func (p Past[K, V]) Clone() Past[K, V] {
 	all := maps.Clone(p)

@@ -40,6 +40,21 @@ func (s *Store) Databases() iter.Seq2[int, *Store] {
 	}
 }
 
+// checkpoint returns a function that takes all databases back to their present state.
+func (s *Store) checkpoint() (restore func()) {
+	var all []func()
+	for _, d := range s.Databases() {
+		all = append(all, d.things.Checkpoint(), d.changed.Checkpoint(), d.scripts.Checkpoint())
+	}
+	used := *s.databases
+	return func() {
+		*s.databases = used
+		for _, restore := range all {
+			restore()
+		}
+	}
+}
+
 func (r redisRules) flushAll() execution.Reply {
 	for _, database := range r.Databases() {
 		redisRules{database, r.ctx}.do(redis.Flush{})

@@ -139,7 +139,8 @@ func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 	if c.Pipelined {
 		r.ctx = asTrial(r.ctx)
 	}
-	for _, step := range c.Steps {
+	restore := r.checkpoint()
+	for i, step := range c.Steps {
 		o := cmp.Or(redis.Operations.Write(step), redis.Operations.Read(step))
 		a, _ := o.Decode(step) // a malformed step panics
 		result := redisRules{r.of(step), r.ctx}.do(o.Value(a))
@@ -147,11 +148,22 @@ func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 			break
 		} else if result.Code == execution.TooCostly { // in a read; the model has no trials of MULTI
 			return result
+		} else if !c.Pipelined && !r.ctx.Trial && r.isRefusal(result) {
+			restore()
+			result = redis.Refuse(result, r.ctx.Settings, false)
+			result.Size = uint64(i)
+			return result
 		}
 		result.Kind = execution.KindOf(o)
 		reply.Values = append(reply.Values, execution.EncodeReply(nil, result))
 	}
 	return reply
+}
+
+// isRefusal reports whether a reply undoes its whole script or transaction.
+func (r redisRules) isRefusal(reply execution.Reply) bool {
+	return r.ctx.Version >= api.RefusalsSince && (reply.Code == execution.Refused ||
+		reply.Code == execution.TooLarge || reply.Code == execution.HasLeases)
 }
 
 func expiryOf(thing Thing) uint64 {

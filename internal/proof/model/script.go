@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -107,9 +108,9 @@ func oneIf(holds bool) uint64 {
 	return 0
 }
 
-// eval undoes nothing: it does not run the commands of a script that will reach a limit.
 func (r redisRules) eval(c redis.Eval, readOnly bool) execution.Reply {
 	end, stored := ending(slices.Index(scriptDigests, c.Digest)), r.In(0).scripts
+	beforeText := r.checkpoint()
 	switch {
 	case !c.HasText && !stored.At(r.ctx.Index, c.Digest):
 		return refuse(execution.NoSuchKey)
@@ -120,26 +121,47 @@ func (r redisRules) eval(c redis.Eval, readOnly bool) execution.Reply {
 	case !readOnly:
 		stored.Set(r.ctx.Index, c.Digest, true)
 	}
-	switch limits := r.ctx.Settings.WithScriptLimits(); {
-	case end == exceedsBytes:
-		return scriptReply(limitError, limits.MaxScriptBytes, "bytes")
-	case end == exceedsSteps && r.ctx.Steps > 0:
-		return scriptReply(sharedLimitError)
-	case end == exceedsSteps:
-		r.ctx.Steps = int64(limits.MaxScriptSteps)
-		return scriptReply(limitError, limits.MaxScriptSteps, "steps")
-	}
+	restore := r.checkpoint()
 	var replies []string
 	for rest := c.Args; len(rest) > 0; {
 		words, _ := strconv.Atoi(string(rest[0]))
 		reply := r.commandInScript(rest[1:1+words], c.Access, readOnly)
+		if reply == refusedValue && r.ctx.Trial {
+			beforeText()
+			return refuse(execution.TooCostly)
+		} else if reply == refusedValue {
+			restore()
+			return redis.Refuse(refuse(execution.TooLarge), r.ctx.Settings, false)
+		}
 		replies, rest = append(replies, reply[:min(len(reply), 12)]), rest[1+words:]
 	}
-	if end == raisesError {
+	if end == exceedsBytes || end == exceedsSteps {
+		restore()
+		return r.limitReply(end)
+	} else if end == raisesError {
 		return scriptReply("-FAILED %d script: %s, on @user_script:7.", len(replies), c.Digest)
 	}
 	return bulkReply(strings.Join(replies, " "))
 }
+
+func (r redisRules) limitReply(end ending) execution.Reply {
+	limits, isShared := r.ctx.Settings.WithScriptLimits(), r.ctx.Steps > 0
+	if end == exceedsSteps {
+		r.ctx.Steps = int64(limits.MaxScriptSteps)
+	}
+	switch {
+	case r.ctx.Version >= api.RefusalsSince:
+		return redis.Refuse(refuse(execution.TooCostly), limits, end == exceedsBytes)
+	case end == exceedsBytes:
+		return scriptReply(limitError, limits.MaxScriptBytes, "bytes")
+	case isShared:
+		return scriptReply(sharedLimitError)
+	}
+	return scriptReply(limitError, limits.MaxScriptSteps, "steps")
+}
+
+// refusedValue is the result of commandInScript that ends the script.
+const refusedValue = "a value is too large"
 
 // commandInScript runs a command, and returns its reply as runCommands shows it. SELECT changes r.
 func (r *redisRules) commandInScript(words [][]byte, access redis.Access, readOnly bool) string {
@@ -163,6 +185,8 @@ func (r *redisRules) commandInScript(words [][]byte, access redis.Access, readOn
 		"RPOP":  native.Pop{Stack: name, End: keyspace.Bottom, Count: 1},
 		"ZADD":  redis.AddScored{Name: name, Members: values, Scores: redis.Scores{}.With(1)},
 	}[command]); {
+	case r.isRefusal(reply):
+		return refusedValue
 	case reply.Code == execution.WrongType:
 		return "WRONGTYPE"
 	case reply.Code == execution.TooLarge, reply.Code == execution.NotANumber,

@@ -350,7 +350,7 @@ func (c *conn) reject(arguments [][]byte, err error) {
 			err = execAborted(err)
 		}
 	} else if c.multi.open {
-		c.abortTransaction()
+		c.abortTransaction(err)
 	}
 	if isRefusal {
 		c.flushPipeline()
@@ -367,7 +367,7 @@ func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
 		into = &c.multi.batch
 	}
 	p, err := c.makePlan(into, cmd, arguments)
-	if _, isFinal := err.(redis.ReplyError); isFinal {
+	if _, isFinal := err.(redis.ReplyError); isFinal && redis.LimitOfError(err) == "" {
 		p.discard()
 		into.addError(err)
 		err = nil

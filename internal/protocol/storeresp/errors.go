@@ -15,11 +15,16 @@ import (
 var (
 	//lint:ignore ST1005 clients compare it with the text of Redis
 	errNoAuth          = errors.New("NOAUTH Authentication required.")
-	errCommandTooLarge = fmt.Errorf("ERR a command or a transaction may have at most %d MiB of "+
-		"names and values, %d MiB with %d bytes for each argument, %d commands and %d MiB of watched "+
-		"names", maxContentBytes>>20, maxCommandBytes>>20, itemBytes, redis.MaxExecSteps,
+	errCommandTooLarge = refusedAt(redis.RequestLimit,
+		"ERR a command or a transaction may have at most %d MiB of "+
+			"names and values, %d MiB with %d bytes for each argument, %d commands and %d MiB of watched "+
+			"names", maxContentBytes>>20, maxCommandBytes>>20, itemBytes, redis.MaxExecSteps,
 		maxWatchedBytes>>20)
 )
+
+func refusedAt(limit redis.Limit, format string, a ...any) error {
+	return redis.Refusal{Limit: limit, Text: fmt.Sprintf(format, a...)}
+}
 
 // execAborted returns the error of an EXEC that was refused, and has ended its transaction.
 func execAborted(cause error) error {
@@ -31,7 +36,8 @@ func (c *conn) valueTooLarge(limit uint64) error {
 	if e := c.server.Gateway.ValueLimitUnknown(); e != nil {
 		return e
 	}
-	return fmt.Errorf("ERR string exceeds maximum allowed size (max-value-bytes is %d)", limit)
+	return refusedAt(redis.ValueLimit, "ERR string exceeds maximum allowed size (max-value-bytes "+
+		"is %d); raise it with: drystone settings set max-value-bytes N", limit)
 }
 
 // prefixes has the first word of each error of the gateway. Any other is ERR.

@@ -23,8 +23,8 @@ type request struct {
 	key     string        // the idempotency key, or ""
 	wait    time.Duration // how long it may block
 
-	conflict bool // set by execute: a watched name has changed
-	split    bool // set by execute: the commands must be sent one by one
+	undone bool // set by execute: a watched name has changed, or a limit was reached
+	split  bool // set by execute: the commands must be sent one by one
 }
 
 var (
@@ -188,12 +188,19 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	case call.Result.Queried && !call.Operation.Read: // its wait has ended
 		f.replies = [][]byte{timedOut}
 	case call.Parts == nil:
+		if r.atomic && !call.Operation.Read && f.refused(storeapi.MustDecode(call.Result.Reply)) {
+			r.undone = true
+			return r.to - r.from, nil
+		}
 		f.replies = [][]byte{call.Result.Reply}
 	default:
 		reply := storeapi.MustDecode(call.Result.Reply)
 		if reply.Code == execution.RevisionMismatch {
-			r.conflict = true
+			r.undone = true
 			c.out.NullArray()
+			return r.to - r.from, nil
+		} else if reply.Code == execution.Refused {
+			r.undone = f.refused(reply)
 			return r.to - r.from, nil
 		} else if reply.Code != execution.OK {
 			return 0, gateway.NewError(api.CodeValueTooLarge, "The reply is too large to be read "+

@@ -47,6 +47,11 @@ func (f *formatter) write(r *request, steps int) (done int) {
 	return done
 }
 
+// refused writes the one error of a transaction that has reached a limit, and reports if it has.
+func (f *formatter) refused(r execution.Reply) bool {
+	return redis.LimitOf(&r) != "" && f.out.Failed(&r)
+}
+
 // writeFrom is like write for a read whose replies come from a view.
 func (f *formatter) writeFrom(view *redis.View, r *request, timeout time.Duration) (
 	done int, _ *gateway.Error,

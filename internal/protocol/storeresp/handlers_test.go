@@ -44,7 +44,8 @@ func TestHandlerThatWrites(t *testing.T) {
 		}
 		r.do(add...)
 	}
-	r.run("ZRANGESTORE to large 0 -1; ZCARD to", "-ERR …at most 32768 members…; :1")
+	c.http(`PUT /v1/settings {"max_script_steps":1000}`, "", "200 …")
+	r.run("ZRANGESTORE to large 0 -1; ZCARD to", "-ERR …max-script-steps…; :1")
 	c.http(`PUT /v1/settings {"max_data_bytes":1048576}`, "", "200 …")
 	r.run("ZRANGESTORE new z 0 -1", "-OOM…", "ZRANGESTORE large large 0 0", ":1")
 }

@@ -43,13 +43,14 @@ func TestMembersLimitOnlyWrites(t *testing.T) {
 	for i := range redis.MaxMembers + 1 {
 		add = append(add, strconv.Itoa(i))
 	}
-	refused := fmt.Sprintf("-ERR …at most %d members…", redis.MaxMembers)
+	const refused = "-ERR …max-script-steps…"
+	r.cluster.http(`PUT /v1/settings {"max_script_steps":1000}`, "", "200 …")
 	r.cluster.match("SADD", r.do(add...).String(), refused)
 	for part := range slices.Chunk(add[2:], 5000) {
 		r.do(append(add[:2:2], part...)...)
 	}
 	r.run("SUNIONSTORE t s; EXISTS t", refused+"; :0", "SPOP s 1000000", refused,
-		"SRANDMEMBER s -1000000", refused)
+		"SRANDMEMBER s -1000000", "-ERR …at most 32768 members…")
 	for _, read := range [][]string{
 		{"SMEMBERS", "s"}, {"SUNION", "s", "s"}, append([]string{"SMISMEMBER"}, add[1:]...),
 	} {
@@ -57,6 +58,8 @@ func TestMembersLimitOnlyWrites(t *testing.T) {
 			t.Errorf("%s has %d elements", read[0], got)
 		}
 	}
+	r.cluster.http(`PUT /v1/settings {"max_script_steps":20000000}`, "", "200 …")
+	r.run("SUNIONSTORE t s", fmt.Sprint(":", redis.MaxMembers+1))
 	r.do("SADD", "long", strings.Repeat("a", 100_000))
 	// Ranges use up the steps fastest, which matters with the race detector.
 	r.run("SSCAN long 0 MATCH *["+strings.Repeat("a-a", 500)+"]b", "-ERR …too much…")

@@ -40,8 +40,12 @@ func (c *conn) keepQueued() error {
 }
 
 // abortTransaction makes EXEC fail, and frees the transaction's memory.
-func (c *conn) abortTransaction() {
-	c.multi = transaction{open: true, failure: cmp.Or(c.multi.failure, error(errQueueFailed))}
+func (c *conn) abortTransaction(cause error) {
+	failure := error(errQueueFailed)
+	if redis.LimitOfError(cause) != "" {
+		failure = execAborted(cause)
+	}
+	c.multi = transaction{open: true, failure: cmp.Or(c.multi.failure, failure)}
 	c.kept.Release()
 }
 
@@ -115,7 +119,7 @@ func (c *conn) exec(key string) error {
 	if _, e := c.execute(&r); e != nil {
 		return e
 	}
-	if l := t.labels; l != nil && !r.conflict {
+	if l := t.labels; l != nil && !r.undone {
 		c.show(func(i *clientInfo) {
 			i.name, i.library, i.libraryVersion = l.name, l.library, l.libraryVersion
 			i.database = l.database

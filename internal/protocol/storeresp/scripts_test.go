@@ -48,7 +48,7 @@ func TestScriptsAreReplicated(t *testing.T) {
 		"COMMAND INFO evalsha", `[["evalsha" :-3 …noscript…`)
 	c.http(`PUT /v1/settings {"max_script_steps":200000001}`, "", "400 …")
 	c.http(`PUT /v1/settings {"max_script_bytes":65536}`, "", `200 …"max_script_steps":1000000,…`)
-	b.run(eval("return #('x'):rep(70000)"), "-ERR …65536 bytes…max-script-bytes")
+	b.run(eval("return #('x'):rep(70000)"), "-ERR …max-script-bytes sets (65536)…")
 }
 
 func TestScriptReplies(t *testing.T) {
@@ -65,7 +65,7 @@ func TestScriptReplies(t *testing.T) {
 		eval("#!lua flags=no-writes\n"+increment), "-ERR Write commands…on @user_script:2.")
 }
 
-func TestScriptLimitUndoesOnlyThatScript(t *testing.T) {
+func TestScriptLimitUndoesItsRequest(t *testing.T) {
 	c := startForScripts(t, 1)
 	r, watcher, listener := c.connect(0), c.connect(0), c.connect(0)
 	runaway := eval("redis.call('incr', 'n') redis.call('lpush', 'w', 1) " +
@@ -74,10 +74,10 @@ func TestScriptLimitUndoesOnlyThatScript(t *testing.T) {
 	listener.run("SUBSCRIBE c", "…")
 	mixed := strings.Join([]string{eval(increment), "INCR n", runaway, eval(increment)}, "; ")
 	r.run(runaway, undone, mixed, ":1; :2; "+undone+"; :3",
-		"MULTI; "+mixed+"; EXEC", "+OK; …; …; …; …; [:4 :5 "+undone+" :6]",
-		"INCR n; "+eval(pastTrial+increment)+"; INCR n", ":7; :8; :9",
-		"MULTI; "+runaway+"; "+eval(pastTrial)+"; EXEC", "+OK; …; …; [-ERR …split the transaction]",
-		eval("redis.call('incr', 'n') return ('x'):rep(100000)")+"; GET n", `"xxx…"; "10"`,
+		"MULTI; "+mixed+"; EXEC", "+OK; …; …; …; …; "+undone,
+		"INCR n; "+eval(pastTrial+increment)+"; INCR n", ":4; :5; :6",
+		"MULTI; "+runaway+"; EXEC", "+OK; …; "+undone,
+		eval("redis.call('incr', 'n') return ('x'):rep(100000)")+"; GET n", `"xxx…"; "7"`,
 		"SELECT 1; DBSIZE", "+OK; :0", eval("return redis.call('publish', 'c', 'kept')"), ":0")
 	listener.expect("the first message", `["message" "c" "kept"]`)
 	watcher.run("MULTI; LLEN w; EXEC; WATCH w", "+OK; +QUEUED; [:0]; +OK",

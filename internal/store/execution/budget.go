@@ -1,6 +1,9 @@
 package execution
 
-import "github.com/drystone-store/drystone/internal/store/keyspace"
+import (
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
 
 // Budget bounds what one command may cost and return. There are two ways to stay within it:
 //
@@ -8,6 +11,9 @@ import "github.com/drystone-store/drystone/internal/store/keyspace"
 //     overdrawn, the store rolls it back.
 //   - An operation of Redis may be one step of many, which must go on without it. So it asks Spend,
 //     MayCopy and MayReturn before it changes anything. These need the limits of SetLimits.
+//
+// From cluster version api.RefusalsSince on, those limits are only a floor for a write, which may
+// go on while it has steps left: see RaiseLimits.
 type Budget struct {
 	allowance int // of Cost; see statemachine.Context.Allowance
 	room      int // for more values in the reply; below 0 when the first ones took more
@@ -16,6 +22,17 @@ type Budget struct {
 	copies   int // see costPerCopy
 	members  int // see MayTouch
 	returned int // the bytes that MayReturn has admitted
+
+	touched                   int // members
+	extraSteps, maxExtraSteps int // see MayWork
+	maxSteps                  int // see RaiseLimits; 0 without it
+	memory                    int // that MayAllocate can still admit
+	// OutOfMemory is set if MayCopy or MayAllocate has failed for lack of memory.
+	OutOfMemory bool
+	// Walking makes Spend count steps as for an operation that walks the names.
+	Walking bool
+	// Whole forbids a pop to take fewer items than it would in Redis.
+	Whole bool
 
 	Requeued int // the bytes of the items that the command has requeued
 	Scripts  Scripts
@@ -48,6 +65,55 @@ const SearchCost = 128
 func (b *Budget) SetLimits(maxCost, room int) {
 	b.maxCost, b.copies, b.returned, b.room = maxCost, maxCost/costPerCopy, 0, room
 	b.members = maxCost / CostPerMember
+	b.maxExtraSteps, b.maxSteps, b.memory = maxCost/WalkCostPerStep, 0, min(maxCost, minMemory)
+}
+
+// The prices of operations in steps.
+const (
+	CostPerStep     = 16 // of Editor.Cost, and bytes of a reply
+	WalkCostPerStep = 2
+	MemberSteps     = 40
+)
+
+// minMemory is what MayAllocate admits for a write, whatever the setting.
+const minMemory = 32 << 20
+
+// RaiseLimits lets a command pass the limits of SetLimits, within so many steps and bytes.
+func (b *Budget) RaiseLimits(steps, bytes int) {
+	b.maxSteps, b.copies, b.memory = steps, max(b.copies, bytes/2), max(minMemory, bytes)
+}
+
+// Steps returns the work of the command's operations outside scripts.
+func (x *Execution) Steps() int { return x.Cost/CostPerStep + x.touched*MemberSteps + x.extraSteps }
+
+// hasSteps reports whether RaiseLimits allows so many more steps.
+func (x *Execution) hasSteps(more int) bool {
+	return x.Steps()+int(x.Scripts.SharedSteps)+more < x.maxSteps
+}
+
+// MayWork counts steps that Cost does not cover, and reports whether the command may go on. If not,
+// its code is TooCostly. Before cluster version api.RefusalsSince it counts nothing.
+func (x *Execution) MayWork(steps int) bool {
+	if x.Stream != nil {
+		return !x.Stream.Stopped()
+	} else if x.Version < api.RefusalsSince {
+		return true
+	} else if x.extraSteps+steps > x.maxExtraSteps && !x.hasSteps(steps) {
+		return false
+	}
+	x.extraSteps += steps
+	return true
+}
+
+// MayAllocate is like MayWork, for memory that the command is about to take.
+func (x *Execution) MayAllocate(bytes int) bool {
+	if x.Stream != nil || x.Version < api.RefusalsSince {
+		return true
+	}
+	if x.OutOfMemory = bytes > x.memory; !x.OutOfMemory {
+		x.memory -= bytes
+	}
+	return !x.OutOfMemory
 }
 
 // Room returns how many more bytes the reply may have.
@@ -77,13 +143,15 @@ func (x *Execution) Spend(cost int) bool {
 	if x.Stream != nil {
 		return !x.Stream.Stopped()
 	}
-	x.Cost += cost
-	return x.Cost <= x.maxCost && !x.Overdrawn(0)
+	if x.Cost += cost; x.Walking {
+		x.extraSteps += cost / WalkCostPerStep
+	}
+	return (x.Cost <= x.maxCost || x.hasSteps(0)) && !x.Overdrawn(0)
 }
 
 // MayCopy reports whether the command may put a stored value of this size again.
 func (x *Execution) MayCopy(bytes int) bool {
-	if bytes > x.copies {
+	if x.OutOfMemory = bytes > x.copies; x.OutOfMemory {
 		return false
 	}
 	x.copies -= bytes
@@ -96,10 +164,10 @@ func (x *Execution) MayTouch(members int) bool {
 	if x.Stream != nil {
 		return !x.Stream.Stopped()
 	}
-	if members > x.members {
+	if members > max(x.members, 0) && !x.hasSteps(members*MemberSteps) {
 		return false
 	}
-	x.members -= members
+	x.members, x.touched = x.members-members, x.touched+members
 	x.Cost += members * SearchCost
 	return !x.Overdrawn(0)
 }

@@ -108,6 +108,7 @@ const (
 	HasLeases  // a stack with reserved items cannot be renamed
 
 	TooManyMembers // see Execution.MayTouch
+	Refused        // a Redis request has reached a limit, and was undone whole
 
 	nextCode
 )

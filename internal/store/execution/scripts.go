@@ -12,19 +12,22 @@ type Scripts struct {
 	SharedSteps int64 // those that count towards the limit which the scripts of a MULTI share
 	Written     int64 // bytes
 
-	maxMembers, maxCopies int // of the current operation
+	maxCopies int // of the current operation
 }
 
-// BeginInScript gives an operation of a script limits of its own, and a Cost of 0. The caller must
-// restore Budget and Cost after the script.
-func (x *Execution) BeginInScript(maxCost, members, room int) {
+// BeginInScript gives an operation of a script limits of its own, and a Cost of 0. bytes is as for
+// RaiseLimits. The caller must restore Budget and Cost after the script.
+func (x *Execution) BeginInScript(steps, maxCost, bytes, room int) {
 	x.Values.Reset()
-	x.Cost, x.allowance, x.returned, x.Stream = 0, 0, 0, nil
-	x.maxCost, x.copies, x.members, x.room = maxCost, min(maxCost, 2*MaxReplyBytes), members, room
-	x.Scripts.maxMembers, x.Scripts.maxCopies = x.members, x.copies
+	x.Cost, x.allowance, x.returned, x.touched, x.extraSteps, x.Stream = 0, 0, 0, 0, 0, nil
+	x.maxCost, x.copies, x.room = maxCost, min(maxCost, 2*MaxReplyBytes), room
+	x.members, x.maxExtraSteps = steps/MemberSteps+2, steps
+	x.RaiseLimits(0, bytes)
+	x.Scripts.maxCopies = x.copies
 }
 
-// UsedInScript returns what MayTouch and MayCopy have admitted since BeginInScript.
-func (b *Budget) UsedInScript() (members, copied int) {
-	return b.Scripts.maxMembers - b.members, b.Scripts.maxCopies - b.copies
+// UsedInScript returns the steps of MayTouch and MayWork, and the bytes of MayCopy, since
+// BeginInScript.
+func (b *Budget) UsedInScript() (steps, copied int) {
+	return b.touched*MemberSteps + b.extraSteps, b.Scripts.maxCopies - b.copies
 }

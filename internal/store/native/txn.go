@@ -89,7 +89,6 @@ func txn(x *Execution, ctx *statemachine.Context, c Txn) Reply {
 			r.Code = execution.ResultsTooLarge
 		}
 		if r.Code != execution.OK {
-			// A pop may have been offered what is not there now. It waits on.
 			x.RollBack(before)
 			return Reply{Code: r.Code, Txn: &execution.TxnReply{Held: t.Held, Failed: uint64(i + 1)}}
 		}

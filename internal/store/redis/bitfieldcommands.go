@@ -51,7 +51,7 @@ func (p *Plan) bitFields(a [][]byte) (fields []BitField) {
 	for overflow := WrapBits; len(a) > 0 && p.Err == nil; {
 		switch set := Is(a[0], "set"); {
 		case len(fields) == MaxMembers:
-			p.Fail(ReplyError(fmt.Sprintf("ERR one command may have at most %d bit fields", MaxMembers)))
+			p.Fail(errManyFields)
 		case Is(a[0], "overflow") && len(a) >= 2:
 			mode := slices.Index([]string{"wrap", "sat", "fail"}, Lowered(a[1]))
 			if overflow, a = BitOverflow(mode), a[2:]; mode < 0 {
@@ -90,3 +90,6 @@ func (p *Plan) bitField(kind, offset []byte) BitField {
 	}
 	return f
 }
+
+var errManyFields = ReplyError(
+	fmt.Sprintf("ERR one command may have at most %d bit fields", MaxMembers))

@@ -88,7 +88,7 @@ func evaluate(x *Execution, ctx *statemachine.Context, c *Eval, readOnly bool) R
 	if c.Role > operation.Admin {
 		return Reply{Code: execution.BadRequest}
 	} else if !mayBegin(x, ctx, runSteps) {
-		return stopped(x, errRequestSteps)
+		return stopped(x, ctx, errRequestSteps)
 	}
 	script := x.Script(c.Digest)
 	if script == nil {
@@ -111,13 +111,13 @@ func newScript(x *Execution, ctx *statemachine.Context, text []byte) (
 	_ *keyspace.Script, failure Reply,
 ) {
 	if keyspace.ScriptSize(text) > keyspace.MaxScriptBytes {
-		return nil, errorReply(x, errLongScript)
+		return nil, limitReply(x, ctx, errLongScript)
 	} else if !mayBegin(x, ctx, lua.CompileCost(len(text)).Steps) {
-		return nil, stopped(x, errRequestSteps)
+		return nil, stopped(x, ctx, errRequestSteps)
 	}
 	script := &keyspace.Script{Digest: DigestOf(text), Text: string(text)}
 	if err := Compile(script); err != nil {
-		return nil, errorReply(x, err)
+		return nil, limitReply(x, ctx, err)
 	}
 	return script, Reply{}
 }
@@ -144,7 +144,7 @@ func (c *LoadScript) Record(r *codec.Record) { r.Bytes(&c.Text) }
 
 func loadScript(x *Execution, ctx *statemachine.Context, c LoadScript) (r Reply) {
 	if !mayBegin(x, ctx, runSteps+int64(len(c.Text)/hashedPerStep)) {
-		return stopped(x, errRequestSteps)
+		return stopped(x, ctx, errRequestSteps)
 	}
 	script := x.Script(DigestOf(c.Text))
 	if script == nil {

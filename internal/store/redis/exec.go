@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -11,8 +12,9 @@ import (
 )
 
 // Exec executes operations of Redis in order, as one request. A step that fails changes nothing,
-// and the others go on. Reply.Values has the encoded reply to each step. If a watched name has
-// changed, no step is executed, and the code is RevisionMismatch.
+// and the others go on, unless it has reached a limit (refusal.go). Reply.Values has the encoded
+// reply to each step. If a watched name has changed,
+// no step is executed, and the code is RevisionMismatch.
 type Exec struct {
 	noFields
 	Watched []Watch
@@ -122,9 +124,17 @@ func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
 	}
 	if c.Pipelined {
 		x.SetLimits(maxPipelineCost, maxPipelineRoom)
-		x.Effect.Pipeline, x.Scripts.Trial = true, true
+		x.Effect.Pipeline, x.Scripts.Trial, x.Whole = true, true, true
 	}
-	return steps(x, ctx, &c, false)
+	if c.Pipelined || ctx.Version < api.RefusalsSince {
+		return steps(x, ctx, &c, false)
+	}
+	x.Whole = true
+	before, r := x.Checkpoint(), steps(x, ctx, &c, false)
+	if r.Code == execution.Refused {
+		x.RollBack(before)
+	}
+	return r
 }
 
 func readExec(x *Execution, ctx *statemachine.Context, q ReadExec) Reply {
@@ -144,7 +154,7 @@ func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Repl
 	}
 	replies := &x.StepReplies
 	var r Reply
-	for _, step := range c.Steps {
+	for i, step := range c.Steps {
 		x.Select(DatabaseOfStep(step, outer))
 		if x.Effect.Pipeline && isScript(step) {
 			pipelinedScript(x, ctx, step, &r)
@@ -157,6 +167,11 @@ func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Repl
 			} else if c.Pipelined {
 				break
 			}
+		}
+		if x.Whole && !c.Pipelined && LimitOf(&r) != "" {
+			r = Refuse(r, ctx.Settings, x.OutOfMemory)
+			r.Size = uint64(i)
+			return r
 		}
 		replies.AddReply(&r)
 		x.Values.Reset()
@@ -190,7 +205,9 @@ func execStep(x *Execution, ctx *statemachine.Context, step []byte, readOnly boo
 		*r = Reply{Code: execution.BadRequest}
 		return
 	}
-	if x.Spend(keyspace.TouchCost) {
+	price, perStep := priceOf(o)
+	x.Walking = perStep != costPerStep
+	if x.Spend(keyspace.TouchCost) && x.MayWork(price) {
 		*r = o.Do(x, ctx, a)
 	} else {
 		*r = Reply{Code: execution.TooCostly}

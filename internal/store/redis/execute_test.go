@@ -89,7 +89,7 @@ func TestScriptIsUndoneAfterAPanic(t *testing.T) {
 	defer delete(scriptTable, "bug")
 	_, run := scriptRunner()
 	got := run("redis.call('set', 'k', 1) pcall(redis.call, 'bug')")
-	if after := run("return redis.call('get', 'k')"); got != "-"+string(errInterpreter) ||
+	if after := run("return redis.call('get', 'k')"); got != string(errInterpreter) ||
 		after != "_" {
 		t.Errorf("the script got %s, and left %s", got, after)
 	}

@@ -53,6 +53,9 @@ func (f *Formatter) array(write func(*resp.Writer, []byte)) {
 // that a condition did not hold, is no error.
 func (f *Formatter) Failed(r *Reply) bool {
 	text := storeErrors[r.Code]
+	if r.Code == execution.Refused {
+		text = string(r.Values[0])
+	}
 	if text != "" {
 		f.Error(text)
 	}

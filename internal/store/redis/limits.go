@@ -11,7 +11,7 @@ import (
 // cost bound what one request does between two entries. Those of writes decide what an entry does,
 // so changing one needs a cluster version.
 const (
-	// MaxWriteCost is the limit of a write, summed over a MULTI.
+	// MaxWriteCost is what a write may cost whatever the settings, summed over a MULTI.
 	MaxWriteCost = 256 << 20
 	// MaxMembers is how many members such a write may touch; see Execution.MayTouch.
 	MaxMembers = MaxWriteCost / execution.CostPerMember
@@ -25,11 +25,22 @@ const (
 
 // SetLimits sets the limits of a request for an operation.
 func SetLimits(x *Execution, ctx *statemachine.Context, o *execution.Operation) {
-	maxCost := MaxWriteCost
 	if o.Read {
-		maxCost, x.Scripts.Trial = maxReadCost, true
+		x.Scripts.Trial = true
+		x.SetLimits(maxReadCost, max(execution.MaxReplyBytes, roomForOneValue(ctx)))
+	} else if x.SetLimits(MaxWriteCost, roomOfWrite(ctx)); ctx.Version >= api.RefusalsSince {
+		settings := ctx.Settings.WithScriptLimits()
+		x.RaiseLimits(int(settings.MaxScriptSteps), int(settings.MaxScriptBytes))
 	}
-	x.SetLimits(maxCost, max(execution.MaxReplyBytes, roomForOneValue(ctx)))
+}
+
+// roomOfWrite returns the bytes that the reply to a write or a script may have.
+func roomOfWrite(ctx *statemachine.Context) int {
+	room := max(execution.MaxReplyBytes, roomForOneValue(ctx))
+	if ctx.Version >= api.RefusalsSince {
+		return max(room, ctx.Settings.MaxReplyBytes())
+	}
+	return room
 }
 
 func roomForOneValue(ctx *statemachine.Context) int {

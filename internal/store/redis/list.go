@@ -98,7 +98,7 @@ func popList(x *Execution, _ *statemachine.Context, c native.Pop) Reply {
 			break
 		}
 	}
-	if count == 0 || count < wanted && (x.Effect.Pipeline || x.Overdrawn(0)) {
+	if count == 0 || count < wanted && (x.Whole || x.Overdrawn(0)) {
 		return Reply{Code: execution.ResultsTooLarge}
 	}
 	k = x.Change(k)

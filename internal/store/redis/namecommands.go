@@ -189,7 +189,7 @@ func planDBSize(p *Plan, _ [][]byte) { addStep(p, Count{}, formatSize) }
 
 func (p *Plan) pattern(argument []byte) []byte {
 	if len(argument) > MaxPatternBytes {
-		p.Fail(ReplyError(fmt.Sprintf("ERR a pattern may have at most %d bytes", MaxPatternBytes)))
+		p.Fail(errLongPattern)
 	}
 	return argument
 }
@@ -268,3 +268,6 @@ func (f *Formatter) time(ms int64) {
 	f.String(strconv.FormatInt(ms/1000, 10))
 	f.String(strconv.FormatInt(ms%1000*1000, 10))
 }
+
+var errLongPattern = ReplyError(
+	fmt.Sprintf("ERR a pattern may have at most %d bytes", MaxPatternBytes))

@@ -103,7 +103,7 @@ func addStep[In any, P argument[In]](p *Plan, in In, f Format) {
 // found the name, so the error is the reply only if that has the wanted type.
 func (p *Plan) failIf(name []byte, wanted keyspace.Type, absent func(*resp.Writer)) {
 	invalid, ok := p.Err.(ReplyError)
-	if !ok {
+	if !ok || LimitOfError(invalid) != "" && (p.script == nil || p.script.refuses) {
 		return
 	}
 	p.Err = nil

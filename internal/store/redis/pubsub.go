@@ -77,7 +77,7 @@ func checkPublishable(channel string) error {
 	case len(channel) > MaxChannelBytes:
 		return ErrLongChannel
 	case slices.Contains(SentinelChannels, channel):
-		return ReplyError("ERR the channel '" + channel + "' is reserved for Sentinel's events")
+		return reservedChannel(channel)
 	}
 	return nil
 }
@@ -113,3 +113,7 @@ var scriptPubSub = Container("pubsub",
 
 // ChannelPrefix returns the bytes that every channel which matches a pattern begins with.
 func ChannelPrefix(pattern []byte) string { return literalPrefix(pattern) }
+
+func reservedChannel(channel string) ReplyError {
+	return ReplyError("ERR the channel '" + channel + "' is reserved for Sentinel's events")
+}

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -25,6 +26,8 @@ type scriptRun struct {
 	ctx      *statemachine.Context
 	access   Access
 	readOnly bool
+	refuses  bool // see refusal.go
+	maxRoom  int  // for the reply to a command
 	limits   lua.Cost
 	maxReply int                  // bytes
 	undo     *keyspace.Checkpoint // nil before the first write, and in a trial
@@ -51,7 +54,7 @@ func (in *interpreter) run(
 	}
 	in.scriptRun = scriptRun{
 		ctx: ctx, access: c.Access, readOnly: readOnly || p.noWrites, limits: limitsOfRun(x, ctx),
-		maxReply: x.Room(),
+		maxReply: x.Room(), maxRoom: roomOfWrite(ctx), refuses: ctx.Version >= api.RefusalsSince,
 	}
 	if x.Effect.Pipeline {
 		in.maxReply = maxPipelineRoom
@@ -61,7 +64,7 @@ func (in *interpreter) run(
 
 	// The commands of a script count as steps, and not towards the limits of the request.
 	budget, cost, database := x.Budget, x.Cost, x.Database()
-	x.MoveCost = moveSteps * costPerStep
+	x.MoveCost, x.Whole = moveSteps*costPerStep, x.Whole || in.refuses
 	limit := in.interpret(p, c)
 	budget.Scripts = x.Scripts
 	x.Budget, x.Cost = budget, cost
@@ -75,7 +78,10 @@ func (in *interpreter) run(
 		x.Release(*in.undo)
 	}
 	if x.Select(database); limit != nil {
-		return stopped(x, explainLimit(limit, in.limits, ctx.Settings))
+		if !in.refuses {
+			limit = explainLimit(limit, in.limits, ctx.Settings)
+		}
+		return stopped(x, ctx, limit)
 	}
 	return encodedReply(x, in.out.Bytes())
 }

@@ -93,7 +93,7 @@ func planSRandMember(p *Plan, a [][]byte) {
 
 func (p *Plan) sets(operator SetOperator, names [][]byte) CombineSets {
 	if len(names) > maxCombinedSets {
-		p.Fail(ReplyError(fmt.Sprintf("ERR one command may combine at most %d sets", maxCombinedSets)))
+		p.Fail(errManySets)
 	}
 	return CombineSets{Sets: names, Operator: operator}
 }
@@ -107,3 +107,6 @@ func planStoreSets(operator SetOperator) PlanFunc {
 		addStep(p, StoreSets{p.str(a[1]), p.sets(operator, a[2:])}, formatSize)
 	}
 }
+
+var errManySets = ReplyError(
+	fmt.Sprintf("ERR one command may combine at most %d sets", maxCombinedSets))

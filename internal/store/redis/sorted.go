@@ -147,7 +147,7 @@ func popScored(x *Execution, _ *statemachine.Context, c PopScored) Reply {
 		}
 		return code == execution.OK
 	})
-	if code != execution.OK && (count == 0 || x.Effect.Pipeline || x.Overdrawn(0)) {
+	if code != execution.OK && (count == 0 || x.Whole || x.Overdrawn(0)) {
 		return Reply{Code: code}
 	}
 	d.DeleteRange(ranks{0, d.Len()}.page(0, uint64(count), c.Highest).from, count)

@@ -80,6 +80,7 @@ func TestScoresAreTheSameOnEveryProcessor(t *testing.T) {
 
 func TestSortedSetPastTheLimit(t *testing.T) {
 	r := newRequests(t)
+	r.ctx.Settings.MaxScriptSteps = api.MinScriptSteps // so the limits of version 5 hold
 	d := r.x.NewDict(keyspace.SortedSet, "z")
 	for i := range MaxMembers + 2 {
 		d.Set(fmt.Sprint(i), EncodeScore(float64(i)))

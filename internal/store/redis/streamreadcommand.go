@@ -40,7 +40,7 @@ func planXRead(p *Plan, a [][]byte) {
 	}
 	names, ids := a[1:1+len(a)/2], a[1+len(a)/2:]
 	if len(names) > MaxStreams {
-		p.Fail(ReplyError("ERR XREAD may read at most " + strconv.Itoa(MaxStreams) + " streams"))
+		p.Fail(errManyStreams)
 		return
 	}
 	q.From = make([]Position, len(names))
@@ -138,3 +138,6 @@ func (f *Formatter) streams(r *Reply) {
 		w.Array(int(left))
 	})
 }
+
+var errManyStreams = ReplyError(
+	"ERR XREAD may read at most " + strconv.Itoa(MaxStreams) + " streams")

@@ -35,7 +35,7 @@ func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) 
 		return Reply{Code: execution.BadRequest}
 	}
 	v.x.Select(operation.DatabaseOf(query))
-	v.x.SetLimits(0, max(execution.MaxReplyBytes, roomForOneValue(&v.ctx))) // for a script
+	v.x.SetLimits(0, roomOfWrite(&v.ctx)) // for a script
 	v.x.Stream = &execution.Stream{Each: each, Stopped: stopped}
 	return o.Do(&v.x, &v.ctx, a)
 }

@@ -1,0 +1,137 @@
+package redis
+
+import (
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+// A program that is written for Redis does not expect our limits. So from cluster version
+// api.RefusalsSince on, a refusal that Redis would not make undoes the whole script or MULTI, and a
+// script cannot catch it. Its reply has the code Refused, the error's text as its value, the Limit
+// as Next, and in a MULTI the index of the step as Size.
+
+// Limit names a limit that Redis does not have. It is a label of a metric.
+type Limit string
+
+// The limits. The first three are settings.
+const (
+	StepsLimit     Limit = "max-script-steps"
+	BytesLimit     Limit = "max-script-bytes"
+	ValueLimit     Limit = "max-value-bytes"
+	NameLimit      Limit = "name" // of a key or a channel, or a pattern
+	RequestLimit   Limit = "request-bytes"
+	TextLimit      Limit = "script-text"
+	ArgumentsLimit Limit = "arguments"
+	LeasesLimit    Limit = "reserved-items"
+	BugLimit       Limit = "interpreter"
+)
+
+// limitsOfErrors has the errors whose text does not depend on a setting.
+var limitsOfErrors = map[ReplyError]Limit{
+	ErrLongChannel: NameLimit, errLongPattern: NameLimit, errLongScript: TextLimit,
+	errManyFields: ArgumentsLimit, errManySets: ArgumentsLimit, errManyStreams: ArgumentsLimit,
+	errInterpreter: BugLimit,
+}
+
+func init() {
+	for _, channel := range SentinelChannels {
+		limitsOfErrors[reservedChannel(channel)] = NameLimit
+	}
+}
+
+// LimitOfError returns the limit that is the cause of a plan's error, or "".
+func LimitOfError(err error) Limit {
+	if r, ok := err.(Refusal); ok {
+		return r.Limit
+	}
+	text, _ := err.(ReplyError)
+	return limitsOfErrors[text]
+}
+
+// LimitOf returns the limit that has refused an operation, or "".
+func LimitOf(r *Reply) Limit {
+	switch r.Code {
+	case execution.Refused:
+		return Limit(r.Next)
+	case execution.TooCostly, execution.TooManyMembers:
+		return StepsLimit
+	case execution.ResultsTooLarge:
+		return BytesLimit
+	case execution.TooLarge:
+		return ValueLimit
+	case execution.BadRequest:
+		return NameLimit
+	case execution.HasLeases:
+		return LeasesLimit
+	}
+	return ""
+}
+
+// Refusal is the error of a request that has reached a limit.
+type Refusal struct {
+	Limit Limit
+	Text  string
+}
+
+func (r Refusal) Error() string { return r.Text }
+
+func (r Refusal) reply() Reply {
+	return Reply{Code: execution.Refused, Values: [][]byte{[]byte(r.Text)}, Next: string(r.Limit)}
+}
+
+// exceeded returns the refusal at a setting. what is the subject of its sentence.
+func exceeded(limit Limit, settings api.Settings, what string) Refusal {
+	settings = settings.WithScriptLimits()
+	value, advice := settings.MaxValueBytes, "store less"
+	switch limit {
+	case StepsLimit:
+		value, advice = settings.MaxScriptSteps, "do less in each call"
+	case BytesLimit:
+		value, advice = settings.MaxScriptBytes, "read or write less in each call"
+	}
+	return Refusal{limit, fmt.Sprintf("ERR %s exceeded the limit that %s sets (%d), so the whole "+
+		"request was undone; %s, or raise it with: drystone settings set %[2]s N",
+		what, limit, value, advice)}
+}
+
+// refusalOf returns the refusal for the reply of an operation that has reached a limit.
+func refusalOf(r *Reply, settings api.Settings, outOfMemory bool) Refusal {
+	switch limit := LimitOf(r); {
+	case r.Code == execution.Refused:
+		return Refusal{limit, string(r.Values[0])}
+	case limit == BytesLimit:
+		return exceeded(limit, settings, "a reply")
+	case limit == StepsLimit && outOfMemory:
+		return exceeded(BytesLimit, settings, "the memory in use")
+	case limit == StepsLimit:
+		return exceeded(limit, settings, "the work")
+	case limit == ValueLimit:
+		return exceeded(limit, settings, "a value")
+	default:
+		return fixedRefusal(limit, storeErrors[r.Code])
+	}
+}
+
+// fixedRefusal returns the refusal at a limit that no setting raises.
+func fixedRefusal(limit Limit, text string) Refusal {
+	return Refusal{limit, text + "; the whole request was undone, and no setting changes this limit"}
+}
+
+// Refuse returns the reply to a request in which an operation has reached a limit. outOfMemory is
+// that of execution.Budget.
+func Refuse(r Reply, settings api.Settings, outOfMemory bool) Reply {
+	return refusalOf(&r, settings, outOfMemory).reply()
+}
+
+// FinishWrite counts the steps of a request's commands, and explains a limit that it has reached.
+func FinishWrite(x *Execution, ctx *statemachine.Context, r *Reply) {
+	if ctx.Version < api.RefusalsSince {
+		return
+	}
+	if x.Scripts.Steps += int64(x.Steps()); r.Code.ExceedsLimits() && !x.Scripts.Stopped {
+		*r = Refuse(*r, ctx.Settings, x.OutOfMemory)
+	}
+}
