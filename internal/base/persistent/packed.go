@@ -263,18 +263,17 @@ func (p *page) locate(k string) (at, end int) {
 
 // find returns where the record of k is. If there is none, it is empty, and where it would be.
 func (p *page) find(k string) (at, end int) {
-	for rest := p.records; len(rest) > 0; {
-		key, _, next := split(rest)
-		if string(key) >= k {
-			at, end = len(p.records)-len(rest), len(p.records)-len(next)
-			if string(key) > k {
+	for records := p.records; at < len(records); at = end {
+		head, length, value := lengths(records[at:])
+		key := records[at+head:][:length]
+		if end = at + head + length + value; string(key) >= k {
+			if string(key) != k {
 				end = at
 			}
 			return at, end
 		}
-		rest = next
 	}
-	return len(p.records), len(p.records)
+	return at, end
 }
 
 // pageOf returns the page for k, and its key in the map of pages. Only a new map has none.

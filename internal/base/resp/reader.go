@@ -185,7 +185,9 @@ func (r *Reader) readArray() error {
 		return ProtocolError("invalid multibulk length")
 	}
 	for ; count > 0 && err == nil; count-- {
-		err = r.readBulk()
+		if !r.takeShortBulk() {
+			err = r.readBulk()
+		}
 	}
 	return err
 }
@@ -193,6 +195,25 @@ func (r *Reader) readArray() error {
 func parseLength(digits []byte) (int64, bool) {
 	n, err := strconv.ParseInt(string(digits), 10, 64)
 	return n, err == nil && digits[0] != '+'
+}
+
+// takeShortBulk is readBulk for the usual argument: valid, whole in the buffer, below 10,000 bytes,
+// and admitted already. For any other it does nothing, and returns false.
+func (r *Reader) takeShortBulk() bool {
+	b, length, at := r.buffer[r.next:], 0, 1
+	for ; at < min(len(b), len("$9999")) && b[at]-'0' < 10; at++ {
+		length = 10*length + int(b[at]-'0')
+	}
+	end, size := at+2+length, len(r.content)+length
+	if at == 1 || end+2 > len(b) || b[0] != '$' || string(b[at:at+2]) != "\r\n" ||
+		string(b[end:end+2]) != "\r\n" || r.dropped != nil ||
+		size+argumentBytes*(len(r.ends)+1) > r.admitted {
+		return false
+	}
+	r.content = append(r.content, b[at+2:end]...)
+	r.ends = append(r.ends, size)
+	r.next += end + 2
+	return true
 }
 
 func (r *Reader) readBulk() error {

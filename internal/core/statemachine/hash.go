@@ -61,23 +61,20 @@ func hashRope(seed uint64, r *api.Rope) uint64 {
 
 // hashBlocks adds all whole blocks of 16 bytes to a hash, and returns the rest of s.
 func hashBlocks[T ~string | ~[]byte](h uint64, s T) (uint64, T) {
-	i := 0
-	for ; len(s)-i >= 16; i += 16 {
-		h = fold(word(s[i:i+8])^mixA^h, word(s[i+8:i+16])^mixB) ^ bits.RotateLeft64(h, 29)
+	for ; len(s) >= 16; s = s[16:] {
+		h = fold(word(s[:8])^mixA^h, word(s[8:16])^mixB) ^ bits.RotateLeft64(h, 29)
 	}
-	return h, s[i:]
+	return h, s
 }
 
 // hashTail finishes a hash with the last bytes, which are less than a block.
 func hashTail[T ~string | ~[]byte](h uint64, s T) uint64 {
-	i := 0
-	if len(s) >= 8 {
-		h = Mix(h, word(s[i:i+8]))
-		i += 8
+	if n := len(s); n >= 8 {
+		return Mix(Mix(h, word(s))^mixC, word(s[n-8:])>>uint(8*(16-n)))
 	}
 	var tail uint64
-	for shift := 0; i < len(s); i, shift = i+1, shift+8 {
-		tail |= uint64(s[i]) << shift
+	for i := len(s) - 1; i >= 0; i-- {
+		tail = tail<<8 | uint64(s[i])
 	}
 	return Mix(h^mixC, tail)
 }
