@@ -1,6 +1,8 @@
 package command
 
 import (
+	"github.com/spf13/pflag"
+
 	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/node"
 )
@@ -26,6 +28,20 @@ func (s *scaledSize) within(share int64) int64 {
 	return min(int64(s.byteSize), max(granule, share/granule*granule))
 }
 
+// raisedTo is like within, for a default that grows with share, in whole MiB, up to a maximum.
+func (s *scaledSize) raisedTo(share, maximum int64) uint64 {
+	if s.given {
+		return uint64(s.byteSize)
+	}
+	return uint64(max(int64(s.byteSize), min(share>>20<<20, maximum)))
+}
+
+// describeDefault makes the help show a text in place of a flag's default value.
+func describeDefault(fs *pflag.FlagSet, name, text string) {
+	f := fs.Lookup(name)
+	f.Usage, f.DefValue = f.Usage+" (default "+text+")", "0"
+}
+
 // tuneMemory applies the flags whose defaults are shares of the node's memory, limit. At the quota,
 // the data, the log and the requests in flight together stay below host.Heap.MaxLive. The
 // deduplication table is not smaller than the quota of a small node, because a consumer with
@@ -38,5 +54,13 @@ func (f *serveFlags) tuneMemory(c *node.Config, limit int64) {
 	c.Settings.MaxRequestsBytes = uint64(f.maxRequestsBytes.within(shares.Deduplication.Of(limit)))
 	if !f.maxDataBytes.given {
 		c.Settings.MaxDataBytes = f.app.API.QuotaShare().Of(uint64(limit))
+	}
+	s := &c.Settings
+	if f.resp.listen != "" {
+		s.MaxValueBytes = f.maxValueBytes.raisedTo(shares.RedisValue.Of(limit), shares.MaxDefaultValue)
+	}
+	s.MaxScriptBytes = f.maxScriptBytes.raisedTo(shares.Request.Of(limit), shares.MaxDefaultRequest)
+	if f.app.isService() {
+		*s = s.WithoutScriptLimits()
 	}
 }

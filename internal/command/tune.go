@@ -72,9 +72,6 @@ func (f *serveFlags) tune(config *server.Config) {
 	c.UnsafeNoFsync, c.HoldUpgrades = f.unsafeNoFsync, f.holdUpgrades
 	f.repair.tune(c)
 	c.Settings, c.Faults = f.settings(), f.enableFaults
-	if c.Settings.HasDefaultScriptLimits() { // so the settings keep the format of older releases
-		c.Settings = c.Settings.WithoutScriptLimits()
-	}
 	config.Tokens = f.tokensFile()
 	f.tls.tune(config)
 	f.tuneMemory(c, memory.Limit())

@@ -17,7 +17,7 @@ import (
 // It then claims enough memory for one value and is resent. If it is refused again, it claims
 // enough for the largest possible reply.
 
-// MaxReplyBytes is the size of the largest reply that the store returns.
+// MaxReplyBytes is the size of the largest reply that the store returns, except to a Redis write.
 const MaxReplyBytes = 16 << 20
 
 // FreeBodyBytes is the size of the largest request body that is not counted against the node's
@@ -163,11 +163,22 @@ func (c *Call) claimLargerReply(ctx context.Context, limit uint64) (uint64, api.
 	oneValue := min(c.gateway.cachedValueLimit(), api.MaxRequestBytes) + api.SmallReply
 	larger, bytes := oneValue, oneValue
 	if limit >= oneValue {
-		larger, bytes = anyReply, max(oneValue, MaxReplyBytes)
+		larger, bytes = anyReply, max(oneValue, c.largestReply())
 	}
 	c.holdReply(0) // release the memory for the smaller reply before waiting for more
 	return larger, c.waitForBudget(ctx, c.bodyClaim+int64(bytes))
 }
+
+// largestReply returns the size that the call's reply cannot exceed, unless it is one value.
+func (c *Call) largestReply() uint64 {
+	if !c.isRedisWrite() {
+		return MaxReplyBytes
+	}
+	s, _ := c.gateway.LocalStatus()
+	return uint64(max(MaxReplyBytes, s.Settings.MaxReplyBytes()))
+}
+
+func (c *Call) isRedisWrite() bool { return c.Operation.Dialect && !c.Operation.Read }
 
 // claimPredictedReply reserves memory for the reply to a service's write, based on the size of the
 // operation's recent replies. It has to predict the size, because such a write has already taken

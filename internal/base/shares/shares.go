@@ -24,6 +24,10 @@ var (
 	Deduplication = Share{1, 4} // the default of --max-requests-bytes
 	WatchHistory  = Share{1, 16}
 
+	// One Redis request.
+	Request    = Share{1, 16}  // the default of --max-script-bytes
+	RedisValue = Share{1, 256} // the default of --max-value-bytes with a Redis port
+
 	// The log.
 	Segment           = Share{1, 16} // the default of --segment-bytes: a start reads whole segments
 	TrailingLog       = Share{1, 64} // the default of --trailing-bytes
@@ -39,8 +43,12 @@ var (
 	Inflight          = Share{1, 16}  // the default of --max-inflight-bytes
 )
 
-// MaxDefaultInflight is the default of --max-inflight-bytes on a node with enough memory.
-const MaxDefaultInflight = 64 << 20
+// The defaults on a node with enough memory.
+const (
+	MaxDefaultInflight = 64 << 20
+	MaxDefaultRequest  = 256 << 20
+	MaxDefaultValue    = 8 << 20
+)
 
 // Separate pools, as shares of --max-inflight-bytes. A request holds its body while it is queued,
 // and a client decides how long it blocks or keeps a transaction open. In a common pool, blocked

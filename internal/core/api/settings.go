@@ -15,9 +15,15 @@ const settingsVersion = 4
 // The defaults and the bounds of the limits of scripts. A default is in force while its setting is
 // 0, so changing one needs a cluster version.
 const (
-	DefaultScriptSteps, MinScriptSteps, MaxScriptSteps = 20_000_000, 1000, 200_000_000
+	DefaultScriptSteps, MinScriptSteps, MaxScriptSteps = 20_000_000, 1000, 2_000_000_000
 	DefaultScriptBytes, MinScriptBytes, MaxScriptBytes = 32 << 20, 64 << 10, 1 << 30
 )
+
+// NewClusterSteps is the MaxScriptSteps that the first leader of a cluster sets by default.
+const NewClusterSteps = 200_000_000
+
+// maxStepsOfVersion5 is the highest MaxScriptSteps that release 0.4 can decode.
+const maxStepsOfVersion5 = 200_000_000
 
 // Settings change what an entry does, so they are replicated.
 type Settings struct {
@@ -28,7 +34,7 @@ type Settings struct {
 	RequestRetentionMs uint64 `json:"request_retention_ms"`
 	// MaxDataBytes is the quota of Status.DataBytes; 0: there is none.
 	MaxDataBytes uint64 `json:"max_data_bytes"`
-	// The limits of one script. 0 stands for the default, and in a SettingsChange for no change.
+	// The limits of a Redis request. 0 stands for the default, and in a SettingsChange for no change.
 	MaxScriptSteps uint64 `json:"max_script_steps,omitempty"`
 	MaxScriptBytes uint64 `json:"max_script_bytes,omitempty"`
 }
@@ -53,13 +59,27 @@ func (s Settings) WithoutScriptLimits() Settings {
 	return s
 }
 
+// AtVersion returns the nearest settings that a cluster of this version can hold.
+func (s Settings) AtVersion(version uint64) Settings {
+	if version < RefusalsSince {
+		s.MaxScriptSteps = min(s.MaxScriptSteps, maxStepsOfVersion5)
+	}
+	if version < ScriptsSince {
+		s = s.WithoutScriptLimits()
+	}
+	if version < QuotaSince {
+		s.MaxDataBytes = 0
+	}
+	return s
+}
+
 // HasDefaultScriptLimits reports whether WithoutScriptLimits would leave the same limits in force.
 func (s Settings) HasDefaultScriptLimits() bool {
 	return s.WithScriptLimits() == s.WithoutScriptLimits().WithScriptLimits()
 }
 
-// DefaultSettings are what a new cluster gets when no flag says otherwise, if its nodes do not know
-// their memory. They are also in force until a cluster has settings.
+// DefaultSettings are in force until a cluster has settings. The defaults of the flags begin with
+// them, and scale some with the node's memory.
 func DefaultSettings() Settings {
 	return Settings{
 		MaxValueBytes:      1 << 20,

@@ -106,13 +106,8 @@ func (r *Replica) proposeSettings() {
 		return
 	}
 	o.settings = true
-	settings := r.config.Settings
-	if version := r.agreedVersion(); version < api.ScriptsSince {
-		if settings = settings.WithoutScriptLimits(); version < api.QuotaSince {
-			settings.MaxDataBytes = 0
-		}
-		o.quotaOwed = version == 0 && settings != r.config.Settings
-	}
+	settings := r.config.Settings.AtVersion(r.agreedVersion())
+	o.quotaOwed = r.agreedVersion() == 0 && settings != r.config.Settings
 	// It has no serial: it overtakes what waits, and serials ascend in the stream.
 	c := call{waiter{deadline: never, internal: true}, api.Request{
 		Kind: api.SettingsCommand,
@@ -133,12 +128,12 @@ func (r *Replica) proposeOwedQuota() {
 		return
 	}
 	o.quotaOwed = false
-	flags := &r.config.Settings
-	owed := api.Settings{MaxDataBytes: flags.MaxDataBytes}
-	if r.raise() >= api.ScriptsSince {
-		owed.MaxScriptSteps, owed.MaxScriptBytes = flags.MaxScriptSteps, flags.MaxScriptBytes
+	flags := r.config.Settings.AtVersion(r.raise())
+	owed := api.Settings{
+		MaxDataBytes:   flags.MaxDataBytes,
+		MaxScriptSteps: flags.MaxScriptSteps, MaxScriptBytes: flags.MaxScriptBytes,
 	}
-	if r.raise() < api.QuotaSince || owed == (api.Settings{}) {
+	if owed == (api.Settings{}) {
 		return
 	}
 	o.serial++

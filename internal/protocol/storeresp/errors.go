@@ -16,10 +16,9 @@ var (
 	//lint:ignore ST1005 clients compare it with the text of Redis
 	errNoAuth          = errors.New("NOAUTH Authentication required.")
 	errCommandTooLarge = refusedAt(redis.RequestLimit,
-		"ERR a command or a transaction may have at most %d MiB of "+
-			"names and values, %d MiB with %d bytes for each argument, %d commands and %d MiB of watched "+
-			"names", maxContentBytes>>20, maxCommandBytes>>20, itemBytes, redis.MaxExecSteps,
-		maxWatchedBytes>>20)
+		"ERR a command or a transaction may have at most %d MiB, with %d bytes for each argument, "+
+			"%d commands and %d MiB of watched names; send less at once, because no setting changes this",
+		maxCommandBytes>>20, itemBytes, redis.MaxExecSteps, maxWatchedBytes>>20)
 )
 
 func refusedAt(limit redis.Limit, format string, a ...any) error {

@@ -20,8 +20,7 @@ import (
 // Bounds of a command or a MULTI.
 const (
 	maxCommandBytes = api.MaxRequestBytes // with 32 bytes for each argument or step
-	maxContentBytes = 6 << 20             // as in HTTP's largest body: the log copies it several times
-	maxWatchedBytes = maxContentBytes / 2 // with 32 bytes for each name
+	maxWatchedBytes = 3 << 20             // with 32 bytes for each name
 )
 
 const (
@@ -138,17 +137,4 @@ func (c *conn) keep(more int) error {
 // blockedBytes returns the memory of a blocked command with so many arguments and bytes.
 func blockedBytes(arguments, content int) int {
 	return arguments*waitQueueBytes + (commandCopies-1)*content
-}
-
-// checkContent returns an error if a command or a transaction has too many bytes in its arguments.
-func (c *conn) checkContent(bytes int) error {
-	const options = 2 * resp.FreeBytes
-	if bytes <= maxContentBytes+options {
-		return nil
-	}
-	// One value may be larger, by a setting.
-	if _, ok := c.server.Gateway.BodyLimit(gateway.Raw, uint64(bytes-options)); !ok {
-		return errCommandTooLarge
-	}
-	return nil
 }

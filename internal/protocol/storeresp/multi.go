@@ -13,7 +13,6 @@ type transaction struct {
 	batch
 	open    bool
 	failure error          // if not nil, the reply to EXEC; no commands are kept
-	content int            // the bytes in the arguments of the commands
 	labels  *clientInfo    // as queued commands have set them, or nil
 	granted []redis.Access // to the queued scripts
 
@@ -27,14 +26,11 @@ const errQueueFailed = redis.ReplyError(
 // keepQueued claims memory for the command that has just been queued, or returns why it cannot.
 func (c *conn) keepQueued() error {
 	t := &c.multi
-	if t.content += c.plan.content; t.failure != nil {
-		t.batch, t.content = batch{}, 0
+	if t.failure != nil {
+		t.batch = batch{}
 	}
 	if t.bytes()+t.watchedBytes > maxCommandBytes || len(t.steps) > redis.MaxExecSteps {
 		return errCommandTooLarge
-	}
-	if err := c.checkContent(t.content); err != nil {
-		return err
 	}
 	return c.keep(0)
 }

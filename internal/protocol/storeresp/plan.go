@@ -38,9 +38,6 @@ func (c *conn) makePlan(into *batch, cmd *redis.Command, arguments [][]byte) (*p
 	for _, argument := range arguments[1:] {
 		p.content += len(argument)
 	}
-	if err := c.checkContent(p.content); err != nil {
-		return p, err
-	}
 	cmd.Plan(&p.Plan, arguments)
 	return p, p.Err
 }

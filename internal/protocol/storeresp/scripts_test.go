@@ -46,7 +46,7 @@ func TestScriptsAreReplicated(t *testing.T) {
 		"SELECT 7; "+evalSHA(increment)+"; SELECT 0; GET n", "+OK; :1; +OK; $nil",
 		"SCRIPT KILL; SCRIPT HELP; SCRIPT LOAD +", "-NOTBUSY…; [+SCRIPT…; -ERR Error compiling…",
 		"COMMAND INFO evalsha", `[["evalsha" :-3 …noscript…`)
-	c.http(`PUT /v1/settings {"max_script_steps":200000001}`, "", "400 …")
+	c.http(`PUT /v1/settings {"max_script_steps":2000000001}`, "", "400 …")
 	c.http(`PUT /v1/settings {"max_script_bytes":65536}`, "", `200 …"max_script_steps":1000000,…`)
 	b.run(eval("return #('x'):rep(70000)"), "-ERR …max-script-bytes sets (65536)…")
 }

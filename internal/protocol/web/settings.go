@@ -76,7 +76,11 @@ func (x *Exchange) allowScriptLimits(s *api.Settings) bool {
 	if !s.HasScriptLimits() {
 		return true
 	}
-	e := x.Call.RequireVersion(x.r.Context(), api.ScriptsSince, "A setting for scripts")
+	version, feature := uint64(api.ScriptsSince), "A setting for scripts"
+	if s.AtVersion(version) != *s {
+		version, feature = api.RefusalsSince, "This value of max_script_steps"
+	}
+	e := x.Call.RequireVersion(x.r.Context(), version, feature)
 	switch {
 	case e == nil:
 	case s.HasDefaultScriptLimits() && e.Code == api.CodeNeedsUpgrade:
