@@ -148,6 +148,14 @@ groups:
           summary: "{{ $labels.instance }} still serves requests without TLS or a token"
           runbook_url: docs/operate/monitoring.md#drystoneplainrequests
 
+      - alert: DrystoneLimitRefusals
+        expr: increase(drystone_limit_refusals_total[10m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing Redis commands at the limit {{ $labels.limit }}"
+          runbook_url: docs/operate/monitoring.md#drystonelimitrefusals
+
       - alert: DrystoneWarning
         expr: drystone_warning > 0
         for: 5m

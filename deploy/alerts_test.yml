@@ -328,3 +328,16 @@ tests:
       - {series: 'drystone_warning{instance="a",job="drystone",kind="tokens_file_invalid"}', values: 1x59 0}
     alert_rule_test:
       - {alertname: DrystoneWarning, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_limit_refusals_total{instance="a",job="drystone",limit="max-script-steps"}', values: 0+1x60}
+      - {series: 'drystone_limit_refusals_total{instance="a",job="drystone",limit="name"}', values: 0x54 9x5}
+    alert_rule_test:
+      - alertname: DrystoneLimitRefusals
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone, limit: max-script-steps}
+            exp_annotations:
+              summary: "a keeps refusing Redis commands at the limit max-script-steps"
+              runbook_url: docs/operate/monitoring.md#drystonelimitrefusals

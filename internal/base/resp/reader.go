@@ -40,8 +40,11 @@ type DroppedError struct {
 	Head  [][]byte // the first bytes of its first arguments, which tell what the command was
 }
 
-// The size of DroppedError.Head.
-const headArguments, headBytes = 3, 16
+// The size of DroppedError.Head, which holds a script's digest and its first key.
+const (
+	headArguments = 4
+	HeadBytes     = 128
+)
 
 func (e *DroppedError) Error() string { return e.Cause.Error() }
 
@@ -294,7 +297,7 @@ func (r *Reader) drop(cause error) {
 // keepHead is like keep for a command that is dropped.
 func (r *Reader) keepHead(piece []byte) {
 	if last := &r.dropped.Head[len(r.dropped.Head)-1]; !r.headEnded {
-		*last = append(*last, piece[:min(len(piece), headBytes-len(*last))]...)
+		*last = append(*last, piece[:min(len(piece), HeadBytes-len(*last))]...)
 	}
 }
 

@@ -84,12 +84,13 @@ func TestReaderGoesOnAfterADroppedCommand(t *testing.T) {
 }
 
 func TestDroppedCommandKeepsItsHead(t *testing.T) {
+	cut := strings.Repeat("k", HeadBytes)
 	long := strings.Repeat("k", 2*FrugalBytes)
 	for want, arguments := range map[string][]string{
-		`["kkkkkkkkkkkkkkkk"]`:               {long},
-		`["EXEC" "kkkkkkkkkkkkkkkk"]`:        {"EXEC", long},
-		`["ONCE" "kkkkkkkkkkkkkkkk" "EXEC"]`: {"ONCE", long, "EXEC"},
-		`["a" "" "c"]`:                       {"a", "", "c", "d", long, "e"},
+		`["` + cut + `"]`:               {long},
+		`["EXEC" "` + cut + `"]`:        {"EXEC", long},
+		`["ONCE" "` + cut + `" "EXEC"]`: {"ONCE", long, "EXEC"},
+		`["a" "" "c" "d"]`:              {"a", "", "c", "d", long, "e"},
 	} {
 		var w Writer
 		w.Array(len(arguments))

@@ -15,6 +15,8 @@ var (
 		"The [deduplication table](../reference/requests.md#table-size) is more than half full")
 	DeduplicationFull = declare("deduplication_table_full", urgent,
 		"That table is full, and writes with a new idempotency key are refused")
+	LimitRefusals = declare("limit_refusals", advisory,
+		"Redis commands are [repeatedly refused](#slow-and-refused-commands) at one limit")
 )
 
 // The data directory.

@@ -23,7 +23,8 @@ func leaderSample() Sample {
 				{ID: 4, Responding: true, Lag: &none},
 			},
 		},
-		BacksUp: true, CertificateExpiry: map[string]time.Time{"ca": time.Unix(100, 0)},
+		LimitRefusals: map[string]uint64{"name": 1},
+		BacksUp:       true, CertificateExpiry: map[string]time.Time{"ca": time.Unix(100, 0)},
 		AuthFailures: map[string]map[string]uint64{"http": {"forbidden": 2}},
 	}
 }

@@ -22,6 +22,7 @@ type Sample struct {
 	LeaderChanges, Repairs, PlainRequests uint64
 	AuthFailures                          map[string]map[string]uint64 // by protocol and reason
 	Undelivered                           map[string]uint64            // popped items, by outcome
+	LimitRefusals                         map[string]uint64            // Redis commands, by limit
 
 	BacksUp    bool      // the node backs up continuously
 	LastBackup time.Time // zero before the first success
@@ -56,6 +57,10 @@ func (sample sampler) Collect(metrics chan<- prometheus.Metric) {
 	for outcome, count := range s.Undelivered {
 		out.counter("undelivered_items_total", "Items that a Redis pop took, and no client received.",
 			count, "outcome", outcome)
+	}
+	for limit, count := range s.LimitRefusals {
+		out.counter("limit_refusals_total", "Redis commands refused at a limit that Redis does not have.",
+			count, "limit", limit)
 	}
 	if s.BacksUp {
 		out.gauge("backup_last_success_timestamp_seconds",

@@ -189,6 +189,16 @@ func (h *Hub) Subscribers(channel string) int {
 	return 0
 }
 
+// TopicCounts returns how many channels and how many patterns have subscribers.
+func (h *Hub) TopicCounts() (channels, patterns int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, count := range &h.index.ofLength {
+		patterns += count
+	}
+	return len(h.index.topics) - patterns, patterns
+}
+
 // Each calls visit for each topic with a subscriber, in any order. visit must not block.
 func (h *Hub) Each(visit func(Topic)) {
 	h.mu.Lock()

@@ -19,7 +19,7 @@ func (s *Server) sample() metrics.Sample {
 		AuthFailures: s.authFailures(),
 	}
 	if s.resp != nil {
-		sample.Undelivered = s.resp.Undelivered()
+		sample.Undelivered, sample.LimitRefusals = s.resp.Undelivered(), s.resp.LimitRefusals()
 	}
 	return sample
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/gateway"
 )
 
@@ -24,6 +25,8 @@ type Protocol interface {
 	AuthFailures() *gateway.AuthFailures
 	// Undelivered returns the value of metrics.Sample.Undelivered.
 	Undelivered() map[string]uint64
+	// LimitRefusals returns the value of metrics.Sample.LimitRefusals.
+	LimitRefusals() map[string]uint64
 }
 
 // Port is what a Protocol needs of its node.
@@ -35,11 +38,15 @@ type Port struct {
 	Plain     func()
 	HasTokens bool          // the node has a tokens file
 	Wait      time.Duration // Config.RESPWait
+
+	Warnings       *warning.Board
+	MaxConnections func() int // of all protocols together
 }
 
 // serveRESP starts the server of the Redis protocol. If a listener fails, failed gets the error.
 func (s *Server) serveRESP(c *Config, failed chan<- error) {
 	port := Port{Gateway: s.gateway, Log: s.log, HasTokens: c.Tokens != "", Wait: c.RESPWait}
+	port.Warnings, port.MaxConnections = s.warnings, s.conns.Max
 	if s.keyring != nil {
 		port.TLS = s.keyring.HTTPServer()
 	}

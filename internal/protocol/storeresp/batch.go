@@ -19,7 +19,8 @@ type batch struct {
 // command end.
 type planned struct {
 	stepsEnd, localEnd int
-	format             redis.Format // nil if the reply is local
+	format             redis.Format  // nil if the reply is local
+	stats              *commandStats // nil for QUEUED, and for a rejected command
 }
 
 // step is an operation of redis.Operations.
@@ -50,18 +51,18 @@ func (b *batch) reset() {
 }
 
 // add ends a command, after its steps or its local reply have been added.
-func (b *batch) add(f redis.Format) {
-	b.commands = append(b.commands, planned{len(b.steps), len(b.local.Bytes()), f})
+func (b *batch) add(f redis.Format, stats *commandStats) {
+	b.commands = append(b.commands, planned{len(b.steps), len(b.local.Bytes()), f, stats})
 }
 
 func (b *batch) addStatus(text string) {
 	b.local.Status(text)
-	b.add(nil)
+	b.add(nil, nil)
 }
 
-func (b *batch) addError(err error) {
+func (b *batch) addError(err error, stats *commandStats) {
 	b.local.Error(formatError(err))
-	b.add(nil)
+	b.add(nil, stats)
 }
 
 // startOf returns where the steps and the local reply of a command begin.
@@ -80,6 +81,10 @@ func (b *batch) localReply(command int) []byte {
 
 // step returns the encoding of a step.
 func (b *batch) step(i int) []byte { return b.encoded[b.offsetOf(i):b.steps[i].end] }
+
+func (b *batch) subjectOf(step int) redis.Subject {
+	return redis.SubjectOf(b.steps[step].operation, b.step(step))
+}
 
 func (b *batch) offsetOf(step int) int {
 	if step == 0 {

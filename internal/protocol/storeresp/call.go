@@ -91,7 +91,7 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 	}
 	call.OutlastsOutage = c.server.Wait
 	call.OnWake = func() (refusal api.Code) {
-		if woken = true; c.server.stopping.Load() {
+		if woken = true; c.server.stopping.Load() || c.socket.killed.Load() {
 			return api.CodeDraining
 		}
 		return ""

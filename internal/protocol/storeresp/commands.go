@@ -68,11 +68,13 @@ func init() {
 			local("client|setname", 3, clientSetName),
 			local("client|setinfo", 4, clientSetInfo),
 			local("client|info", 2, clientInfoLine),
-			local("client|list", -2, clientList)),
+			local("client|list", -2, clientList),
+			alone("client|kill", -3, redis.NotInMulti, clientKill)),
 		redis.Container("config", local("config|get", -3, configGet), local("config|set", -4, configSet)),
 		redis.Container("function", local("function|flush", -2, replyOK)), // there are none
 		describing,
 		pubsubCommand(),
+		slowlogCommand(),
 	}, subscribeCommands(), sentinelCommands())
 	commands = redis.NewTable(allCommands)
 }

@@ -71,6 +71,7 @@ type conn struct {
 
 	pipeline batch // the commands that have arrived, and have no reply yet
 	multi    transaction
+	command  *commandStats // the current one
 	plan     plan          // of the current command
 	call     *gateway.Call // reused
 	format   formatter     // reused
@@ -88,7 +89,7 @@ func newConn(s *Server, tcp *gateway.Conn, id int64) *conn {
 	c := &conn{
 		server: s, id: id, began: time.Now(), claim: s.Gateway.Budget().Claim(), kept: s.kept.Claim(),
 	}
-	c.socket = &socket{Conn: tcp, claim: s.kept.Claim(), stalled: c.holdBuffers}
+	c.socket = &socket{Conn: tcp, stats: &s.stats, claim: s.kept.Claim(), stalled: c.holdBuffers}
 	c.stream = c.socket
 	c.in = resp.Reader{Source: c, Admit: c.admit}
 	c.shown.Store(&clientInfo{protocol: 2})
@@ -106,12 +107,13 @@ func (c *conn) serve() {
 	c.authenticate("")
 	if e := c.socket.CheckLimit(); e != nil {
 		refusal = "ERR max number of clients reached. " + e.Detail
+		c.server.stats.rejectedConnections.Add(1)
 	}
 	if refusal != "" {
 		c.out.Error(refusal)
 		c.closing = true
 	}
-	for !c.closing && c.out.Err() == nil {
+	for !c.closing && c.out.Err() == nil && !c.socket.killed.Load() {
 		arguments, err := c.in.Next()
 		dropped, isDropped := errors.AsType[*resp.DroppedError](err)
 		malformed, isMalformed := errors.AsType[resp.ProtocolError](err)
@@ -119,6 +121,8 @@ func (c *conn) serve() {
 		case err == nil:
 			c.handle(arguments)
 		case isDropped:
+			c.command = c.server.stats.commands[commands.Named(dropped.Head[0])]
+			c.recordIfLimit(dropped.Head, dropped.Cause)
 			c.reject(dropped.Head, dropped.Cause)
 			c.afterDropped(dropped.Head)
 		case isMalformed:
@@ -150,6 +154,7 @@ func (c *conn) endWith(text string) {
 // hangUp sends the replies, half-closes the connection, and discards its input until the client
 // closes it too. A close with unread input is a reset, which can destroy replies.
 func (c *conn) hangUp() {
+	c.countError()
 	c.endSubscriptions()
 	if c.flush() != nil {
 		return
@@ -300,7 +305,10 @@ func (c *conn) handle(arguments [][]byte) {
 	cmd, err := commands.LookUp(arguments)
 	if err == nil {
 		err = c.checkAllowed(cmd)
+	} else {
+		cmd = commands.Named(arguments[0])
 	}
+	c.command = c.server.stats.commands[cmd]
 	if err == nil && !c.multi.open && c.hasLeft() {
 		err = errClientLeft
 	}
@@ -313,9 +321,14 @@ func (c *conn) handle(arguments [][]byte) {
 	default:
 		c.flushPipeline()
 		c.inOnce = cmd.Name == "once"
+		c.command.calls.Add(1)
 		if err := runners[cmd](c, arguments); err != nil {
+			if c.command.failed.Add(1); !c.inOnce { // makePlan has recorded the command of ONCE
+				c.recordIfLimit(nil, err)
+			}
 			c.writeError(err)
 		}
+		c.countError()
 		c.inOnce = false
 	}
 }
@@ -343,6 +356,7 @@ func (c *conn) checkAllowed(cmd *redis.Command) error {
 // reject answers a command that cannot even be queued. That aborts a transaction, and ends it if
 // the command was meant to.
 func (c *conn) reject(arguments [][]byte, err error) {
+	c.command.rejected.Add(1)
 	c.server.countAuthFailure(err)
 	e, isRefusal := err.(*gateway.Error)
 	if isRefusal = isRefusal && stopsPipeline(e); isExec(arguments) {
@@ -356,7 +370,7 @@ func (c *conn) reject(arguments [][]byte, err error) {
 		c.flushPipeline()
 		c.writeError(err)
 	} else {
-		c.pipeline.addError(err)
+		c.pipeline.addError(err, nil)
 	}
 }
 
@@ -369,9 +383,10 @@ func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
 	p, err := c.makePlan(into, cmd, arguments)
 	if _, isFinal := err.(redis.ReplyError); isFinal && redis.LimitOfError(err) == "" {
 		p.discard()
-		into.addError(err)
+		into.addError(err, c.command)
 		err = nil
 	} else if p.Blocks && !c.multi.open {
+		c.command.calls.Add(1)
 		c.runBlocking(p, err)
 		return
 	} else if err != nil {
@@ -381,10 +396,13 @@ func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
 	}
 	if err == nil && c.multi.open {
 		err = c.keepQueued()
+		c.recordIfLimit(arguments, err)
 	}
 	if err != nil {
 		c.reject(nil, err)
 	} else if c.multi.open {
 		c.pipeline.addStatus("QUEUED")
+	} else {
+		c.command.calls.Add(1)
 	}
 }

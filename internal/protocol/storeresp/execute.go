@@ -72,8 +72,9 @@ func (c *conn) flushPipeline() {
 func (c *conn) fail(s span, e *gateway.Error) {
 	for i := s.from; i < s.to; i++ {
 		if s.commands[i].format == nil {
-			c.out.Raw(s.localReply(i))
+			c.writeLocal(s.batch, i)
 		} else {
+			s.commands[i].stats.failed.Add(1)
 			c.writeError(e)
 		}
 	}
@@ -96,7 +97,7 @@ func (c *conn) runAlone(p *plan, key string) error {
 		c.isNoList(p.Destination, api.Stale) && c.isNoList(p.Destination, api.Linearizable) {
 		p.Doom()
 	}
-	own.add(p.Format)
+	own.add(p.Format, c.command)
 	if p.Blocks {
 		if err := c.keep(blockedBytes(p.arguments, p.content)); err != nil {
 			return err
@@ -122,6 +123,7 @@ func (c *conn) runBlocking(p *plan, err error) {
 		err = c.replyTo(policy{blocks: true}, e)
 	}
 	if err != nil {
+		c.command.failed.Add(1)
 		c.writeError(err)
 	}
 }
@@ -162,7 +164,9 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	if call.IsScripted() {
 		call.Abandoned = c.hasAbandoned
 	}
-	switch e := c.do(call, p); {
+	slowID := c.server.slow.nextID.Load()
+	e := c.do(call, p)
+	switch c.claimSlow(r, call.Encoded, slowID); {
 	case e == nil:
 	case e.Outcome != gateway.Unknown:
 		return 0, e
@@ -188,7 +192,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	case call.Result.Queried && !call.Operation.Read: // its wait has ended
 		f.replies = [][]byte{timedOut}
 	case call.Parts == nil:
-		if r.atomic && !call.Operation.Read && f.refused(storeapi.MustDecode(call.Result.Reply)) {
+		if r.atomic && !call.Operation.Read && f.refused(r, storeapi.MustDecode(call.Result.Reply)) {
 			r.undone = true
 			return r.to - r.from, nil
 		}
@@ -200,7 +204,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 			c.out.NullArray()
 			return r.to - r.from, nil
 		} else if reply.Code == execution.Refused {
-			r.undone = f.refused(reply)
+			r.undone = f.refused(r, reply)
 			return r.to - r.from, nil
 		} else if reply.Code != execution.OK {
 			return 0, gateway.NewError(api.CodeValueTooLarge, "The reply is too large to be read "+
@@ -260,7 +264,9 @@ func (c *conn) finish(call *gateway.Call, r *request) {
 	}
 	c.outbox.release()
 	call.Publish("")
-	call.Finish()
+	if call.Finish(); r.wait == 0 {
+		r.addTime(call.Elapsed())
+	}
 	if c.format = (formatter{}); call.Reusable() {
 		*call = gateway.Call{}
 	} else {

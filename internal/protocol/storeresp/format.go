@@ -2,9 +2,11 @@ package storeresp
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -23,6 +25,11 @@ type formatter struct {
 	reply     execution.Reply
 	view      *redis.View
 
+	// Of the current command.
+	limit     redis.Limit // that a step has reached, or ""
+	limitStep int
+	viewTime  time.Duration
+
 	tracksPops bool    // the outbox needs the offsets of popped items
 	offsets    []int64 // those of the last reply, in the outbox
 }
@@ -39,17 +46,74 @@ func (f *formatter) write(r *request, steps int) (done int) {
 			break
 		}
 		if f.end = cmd.stepsEnd; cmd.format == nil {
-			f.out.Raw(r.localReply(r.from + done))
+			f.conn.writeLocal(r.batch, r.from+done)
 		} else {
 			cmd.format(&f.out)
+			f.record(r, r.from+done)
 		}
 	}
 	return done
 }
 
+// writeLocal writes the reply to a command without steps.
+func (c *conn) writeLocal(b *batch, command int) {
+	reply := b.localReply(command)
+	c.out.Raw(reply)
+	if c.noteEncoded(reply); c.countError() && b.commands[command].stats != nil {
+		b.commands[command].stats.failed.Add(1)
+	}
+}
+
+// record counts a command whose reply has been written, if it was slow or has failed.
+func (f *formatter) record(r *request, command int) {
+	c, stats := f.conn, r.commands[command].stats
+	start, _ := r.startOf(command)
+	if micros := f.viewTime.Microseconds(); micros > execution.SlowMicros {
+		c.server.slow.add(slowEntry{
+			micros: micros, Subject: r.subjectOf(start), sender: c.sender(stats.Name),
+		})
+	}
+	if c.countError() {
+		if stats.failed.Add(1); f.limit != "" {
+			first, _ := r.stepRange()
+			c.call.MarkAtLimit(start-first, f.end-first)
+			c.recordRefusal(f.limit, stats.Name, func() redis.Subject { return r.subjectOf(f.limitStep) })
+		}
+	}
+	f.limit, f.viewTime = "", 0
+}
+
+// inspectReply notes the last step's limit, and the error of its script.
+func (f *formatter) inspectReply() {
+	c, limit := f.conn, redis.LimitOf(&f.reply)
+	if limit == "" && f.batch.steps[f.step-1].operation.Scripted && len(f.reply.Values) > 0 {
+		if c.noteEncoded(f.reply.Values[0]); c.out.LastError != "" {
+			if status, _ := c.server.Gateway.LocalStatus(); status.ClusterVersion < api.RefusalsSince {
+				limit = redis.LimitOfScriptError(c.out.LastError)
+			}
+		}
+	}
+	if limit != "" && f.limit == "" {
+		f.limit, f.limitStep = limit, f.step-1
+	}
+}
+
 // refused writes the one error of a transaction that has reached a limit, and reports if it has.
-func (f *formatter) refused(r execution.Reply) bool {
-	return redis.LimitOf(&r) != "" && f.out.Failed(&r)
+func (f *formatter) refused(r *request, reply execution.Reply) bool {
+	c, limit := f.conn, redis.LimitOf(&reply)
+	if limit == "" || !f.out.Failed(&reply) {
+		return false
+	}
+	c.countError()
+	c.command.failed.Add(1)
+	if first, end := r.stepRange(); first < end {
+		step := first + int(min(reply.Size, uint64(end-first-1)))
+		culprit := slices.IndexFunc(r.commands, func(cmd planned) bool { return cmd.stepsEnd > step })
+		c.call.MarkAtLimit(0, end-first)
+		c.recordRefusal(limit, r.commands[culprit].stats.Name,
+			func() redis.Subject { return r.subjectOf(step) })
+	}
+	return true
 }
 
 // writeFrom is like write for a read whose replies come from a view.
@@ -80,13 +144,17 @@ func (f *formatter) Next() (_ *execution.Reply, elements int) {
 		if f.offsets = nil; f.tracksPops && redis.IsPop(f.batch.steps[f.step-1].operation) {
 			f.offsets = f.conn.outbox.addOffsets(f.conn.offset(), len(f.reply.Values))
 		}
+		f.inspectReply()
 		return &f.reply, len(f.reply.Values)
 	}
 	return &f.reply, f.countElements()
 }
 
 func (f *formatter) countElements() (elements int) {
+	began := time.Now() // only this pass is timed, because the second waits for the client
 	f.reply = f.query(func([]byte) bool { elements++; return true })
+	f.viewTime += time.Since(began)
+	f.inspectReply()
 	return elements
 }
 

@@ -4,13 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"math/bits"
-	"net"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -22,38 +21,56 @@ type infoSection struct {
 
 // Every node takes writes, so each is a master to a Redis client.
 var infoSections = []infoSection{
-	{"Server", func(c *conn, s *api.Status) []any {
-		_, port, _ := net.SplitHostPort(c.socket.LocalAddr().String())
-		return []any{"redis_version", redisVersion, "redis_mode", c.mode(),
-			"drystone_version", s.Version, "process_id", os.Getpid(), "tcp_port", port,
-			"uptime_in_seconds", s.UptimeMs / 1000, "uptime_in_days", s.UptimeMs / (24 * 3600 * 1000)}
-	}},
+	{"Server", serverLines},
 	{"Clients", func(c *conn, _ *api.Status) []any {
-		return []any{"connected_clients", c.server.count().open,
-			"blocked_clients", c.server.blocked.Load()}
+		return []any{"connected_clients", c.server.count().open, "cluster_connections", 0,
+			"maxclients", c.server.MaxConnections(), "blocked_clients", c.server.blocked.Load(),
+			"tracking_clients", 0}
 	}},
-	{"Memory", func(c *conn, s *api.Status) []any {
-		peak := c.server.samplePeak(s.DataBytes)
-		return []any{"used_memory", s.DataBytes, "used_memory_human", formatMemory(s.DataBytes),
-			"used_memory_peak", peak, "used_memory_peak_human", formatMemory(peak),
-			"used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*float64(s.DataBytes)/float64(max(peak, 1))),
-			"maxmemory", s.Settings.MaxDataBytes, "maxmemory_policy", "noeviction", "mem_allocator", "go",
-			"number_of_cached_scripts", countScripts(c, s), "used_memory_lua", 0}
+	{"Memory", memoryLines},
+	{"Persistence", func(_ *conn, s *api.Status) []any {
+		return append([]any{"loading", 0, "aof_enabled", 1, "aof_current_size", s.WALBytes},
+			zeros(`async_loading current_cow_peak current_cow_size rdb_bgsave_in_progress rdb_saves
+				aof_rewrite_in_progress aof_rewrite_scheduled aof_rewrites module_fork_in_progress`)...)
 	}},
-	{"Persistence", func(*conn, *api.Status) []any { return []any{"loading", 0, "aof_enabled", 1} }},
-	{"Stats", func(c *conn, _ *api.Status) []any {
-		return []any{"total_connections_received", c.server.count().accepted,
-			"total_commands_processed", c.server.commands.Load(), "evicted_keys", 0}
-	}},
+	{"Stats", statsLines},
 	{"Replication", func(*conn, *api.Status) []any {
-		return []any{"role", "master", "connected_slaves", 0}
+		return []any{"role", "master", "connected_slaves", 0, "master_failover_state", "no-failover",
+			"repl_backlog_active", 0}
 	}},
+	{"CPU", cpuLines},
+	{"Modules", func(*conn, *api.Status) []any { return nil }},
+	{"Commandstats", commandLines},
+	{"Errorstats", errorLines},
 	{"Raft", func(_ *conn, s *api.Status) []any {
 		return []any{"raft_node_id", s.NodeID, "raft_role", s.Role, "raft_leader_id", s.LeaderID,
 			"raft_term", s.Term, "raft_applied", s.Applied, "raft_health", s.Health}
 	}},
 	{"Cluster", func(*conn, *api.Status) []any { return []any{"cluster_enabled", 0} }},
 	{"Keyspace", keyspaceLines},
+}
+
+// zeros returns the fields, separated by spaces, that count features which a node does not have.
+func zeros(names string) (lines []any) {
+	for name := range strings.FieldsSeq(names) {
+		lines = append(lines, name, 0)
+	}
+	return lines
+}
+
+func memoryLines(c *conn, s *api.Status) []any {
+	peak, quota := c.server.samplePeak(s.DataBytes), s.Settings.MaxDataBytes
+	return slices.Concat([]any{
+		"used_memory", s.DataBytes, "used_memory_human", formatMemory(s.DataBytes),
+		"used_memory_peak", peak, "used_memory_peak_human", formatMemory(peak),
+		"used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*float64(s.DataBytes)/float64(max(peak, 1))),
+		"used_memory_dataset", s.DataBytes, "maxmemory", quota, "maxmemory_human", formatMemory(quota),
+		"maxmemory_policy", "noeviction", "mem_allocator", "go",
+		"number_of_cached_scripts", countScripts(c, s), "used_memory_lua", 0,
+	}, sizeIfKnown("used_memory_rss", residentBytes()),
+		sizeIfKnown("total_system_memory", uint64(c.server.Gateway.MemoryBytes())),
+		zeros(`number_of_functions number_of_libraries used_memory_functions mem_replication_backlog
+			mem_clients_slaves mem_cluster_links active_defrag_running lazyfree_pending_objects`))
 }
 
 // samplePeak records a size of the data, and returns the largest that it has recorded.
@@ -80,7 +97,7 @@ func info(p *plan, a [][]byte) {
 	names := func(word string) bool {
 		return slices.ContainsFunc(a[1:], func(section []byte) bool { return redis.Is(section, word) })
 	}
-	all := len(a) == 1 || names("all") || names("default") || names("everything")
+	all, defaults := names("all") || names("everything"), len(a) == 1 || names("default")
 	status, _ := p.conn.server.Gateway.LocalStatus()
 	var sections []string
 	known := infoSections
@@ -88,14 +105,15 @@ func info(p *plan, a [][]byte) {
 		known = sentinelSections
 	}
 	for _, section := range known {
-		if !all && !names(strings.ToLower(section.title)) {
+		isDefault := defaults && section.title != "Commandstats"
+		if !all && !isDefault && !names(strings.ToLower(section.title)) {
 			continue
 		}
-		text := "# " + section.title + "\r\n"
+		text := []byte("# " + section.title + "\r\n")
 		for pair := range slices.Chunk(section.lines(p.conn, &status), 2) {
-			text += fmt.Sprintf("%s:%v\r\n", pair...)
+			text = fmt.Appendf(text, "%s:%v\r\n", pair...)
 		}
-		sections = append(sections, text)
+		sections = append(sections, string(text))
 	}
 	p.local.Text(strings.Join(sections, "\r\n"))
 }
@@ -104,6 +122,8 @@ func info(p *plan, a [][]byte) {
 var parameters = map[string]string{
 	"appendonly": "yes", "appendfsync": "always", "maxmemory-policy": "noeviction",
 	"timeout": "0", "notify-keyspace-events": "",
+	"slowlog-log-slower-than": strconv.Itoa(execution.SlowMicros),
+	"slowlog-max-len":         strconv.Itoa(maxSlowEntries),
 }
 
 // tunings are the parameters that only concern how Redis stores its data, with its defaults. CONFIG
@@ -124,6 +144,7 @@ func configGet(p *plan, a [][]byte) {
 	status, _ := p.conn.server.Gateway.LocalStatus()
 	all := map[string]string{
 		"databases":          strconv.Itoa(databasesOf(&status)),
+		"maxclients":         strconv.Itoa(p.conn.server.MaxConnections()),
 		"maxmemory":          strconv.FormatUint(status.Settings.MaxDataBytes, 10),
 		"proto-max-bulk-len": strconv.FormatUint(status.Settings.MaxValueBytes, 10),
 	}

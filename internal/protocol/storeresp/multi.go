@@ -115,6 +115,11 @@ func (c *conn) exec(key string) error {
 	if _, e := c.execute(&r); e != nil {
 		return e
 	}
+	if !r.undone {
+		for _, cmd := range t.commands {
+			cmd.stats.calls.Add(1)
+		}
+	}
 	if l := t.labels; l != nil && !r.undone {
 		c.show(func(i *clientInfo) {
 			i.name, i.library, i.libraryVersion = l.name, l.library, l.libraryVersion
@@ -161,6 +166,8 @@ func watch(c *conn, a [][]byte) error {
 		err = c.runAlone(&c.plan, "")
 	}
 	if err != nil {
+		c.command.failed.Add(1)
+		c.recordIfLimit(a, err)
 		c.writeError(err)
 		c.refuseRest(errUnguarded)
 	}
@@ -205,6 +212,8 @@ func once(c *conn, a [][]byte) error {
 	if cmd.Flags&redis.Writes == 0 {
 		return redis.ReplyError("ERR ONCE needs a command that writes, and '" + cmd.Name + "' does not")
 	}
+	c.command = c.server.stats.commands[cmd]
+	c.command.calls.Add(1)
 	p, err := c.makePlan(&c.pipeline, cmd, a[2:])
 	if err != nil {
 		p.discard()

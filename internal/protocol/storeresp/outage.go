@@ -90,6 +90,8 @@ func (c *conn) retries(p policy, e *gateway.Error) bool {
 // replyTo returns the error that the client gets for a failure, or errHangUp.
 func (c *conn) replyTo(p policy, e *gateway.Error) *gateway.Error {
 	switch {
+	case c.socket.killed.Load():
+		return errHangUp
 	case e == errBehindUnknown && c.server.Wait == 0 && p.blocks:
 		// After a close, the client would resend the earlier command.
 		return unknownInPipeline("An earlier command in this pipeline has an unknown outcome.")
@@ -128,6 +130,8 @@ func (s *Server) isCutOff() bool {
 func (s *Server) watchForOutages(done <-chan struct{}) {
 	for again := time.Tick(cutOffEvery); ; {
 		s.pauses.tick()
+		s.stats.sample(s.commands.Load())
+		s.refused.endSeries(time.Now())
 		select {
 		case <-done:
 			return

@@ -38,7 +38,7 @@ var returnDigest = redis.DigestOf([]byte("return"))
 // nameless has the commands, or their parents, that take no name.
 var nameless = strings.Fields(`keys scan dbsize flushdb flushall time multi exec discard unwatch
 	once hello auth reset quit ping echo select readonly readwrite cluster info client config function
-	command unsubscribe punsubscribe pubsub sentinel role wait script`)
+	command unsubscribe punsubscribe pubsub sentinel role wait script slowlog`)
 
 // call is a command with the word NAME for each name.
 type call struct {

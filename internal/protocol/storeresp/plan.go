@@ -39,10 +39,11 @@ func (c *conn) makePlan(into *batch, cmd *redis.Command, arguments [][]byte) (*p
 		p.content += len(argument)
 	}
 	cmd.Plan(&p.Plan, arguments)
+	c.recordIfLimit(arguments, p.Err)
 	return p, p.Err
 }
 
-func (p *plan) commit() { p.batch.add(p.Format) }
+func (p *plan) commit() { p.batch.add(p.Format, p.conn.command) }
 
 // discard removes the plan's steps from its batch.
 func (p *plan) discard() {

@@ -2,6 +2,7 @@ package storeresp
 
 import (
 	"context"
+	"crypto/rand"
 	"maps"
 	"net"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/protocol/pubsub"
 	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // Server serves the Redis port of a node, and its sentinel port. It is safe for concurrent use.
@@ -24,6 +26,11 @@ type Server struct {
 	hub     *pubsub.Hub
 	returns returns
 	pauses  pauses
+
+	runID   string
+	stats   stats
+	slow    slowLog
+	refused limitLog
 
 	stopping   atomic.Bool     // it gives out no more items
 	parking    context.Context // ends when the connections with such requests must close
@@ -55,6 +62,9 @@ func New(port server.Port) server.Protocol {
 		Port: port, kept: budget.New(shares.RedisState.Of(port.Gateway.MaxInflightBytes())),
 		conns: map[*conn]struct{}{}, hub: pubsub.NewHub(port.Gateway.Budget()),
 	}
+	s.runID = redis.DigestOf([]byte(rand.Text()))
+	s.stats.init()
+	s.refused = limitLog{warnings: port.Warnings, limits: map[redis.Limit]limitCount{}}
 	s.returns.ready = make(chan struct{}, 1)
 	s.parking, s.endParking = context.WithCancel(context.Background())
 	s.running, s.shutDown = context.WithCancel(context.Background())

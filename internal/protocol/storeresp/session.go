@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
-	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -253,7 +252,7 @@ const clientLineBytes = 1024
 // clientList plans CLIENT LIST [TYPE type | ID id...]. Only an admin sees the connections of other
 // tokens.
 func clientList(p *plan, a [][]byte) {
-	c, all := p.conn, p.conn.server.connections()
+	c, all := p.conn, p.conn.visibleConnections()
 	switch {
 	case len(a) == 4 && redis.Is(a[2], "type"):
 		all = slices.DeleteFunc(all, func(other *conn) bool {
@@ -275,9 +274,7 @@ func clientList(p *plan, a [][]byte) {
 	}
 	var list strings.Builder
 	for _, other := range all {
-		if c.principal.Role == operation.Admin || other.shown.Load().user == c.principal.Name {
-			list.WriteString(other.describe())
-		}
+		list.WriteString(other.describe())
 	}
 	p.local.Text(list.String())
 }

@@ -33,7 +33,9 @@ var errBacklog = errors.New("a backlog has waited too long")
 // a client going that sends a long pipeline before it reads the first reply.
 type socket struct {
 	*gateway.Conn
+	stats       *stats
 	interrupted atomic.Bool // the server ends the connection: no more bytes are read
+	killed      atomic.Bool // by CLIENT KILL; it is interrupted too
 	readBy      time.Time   // the current read deadline
 
 	ahead      [][]byte // bytes that were read ahead, oldest first
@@ -69,7 +71,9 @@ func (s *socket) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-func (s *socket) Read(p []byte) (int, error) {
+func (s *socket) Read(p []byte) (int, error) { return s.stats.input.count(s.read(p)) }
+
+func (s *socket) read(p []byte) (int, error) {
 	s.writeBy = time.Time{}
 	switch {
 	case len(s.ahead) > 0:
@@ -103,7 +107,9 @@ func (s *socket) extendHandshake(err error) bool {
 	return true
 }
 
-func (s *socket) Write(p []byte) (int, error) {
+func (s *socket) Write(p []byte) (int, error) { return s.stats.output.count(s.write(p)) }
+
+func (s *socket) write(p []byte) (int, error) {
 	written := s.TryWrite(p)
 	if written == len(p) {
 		return written, nil
@@ -178,8 +184,8 @@ func (s *socket) readAhead(ended func(cause error)) (stop func()) {
 	}
 }
 
-// hasEnded reports whether the end of the connection has arrived, behind any bytes.
-func (s *socket) hasEnded() bool { return sockets.InputEnded(s.TCPConn) }
+// hasEnded reports whether the connection was killed, or its end has arrived, behind any bytes.
+func (s *socket) hasEnded() bool { return s.killed.Load() || sockets.InputEnded(s.TCPConn) }
 
 // discard drops all input, until the connection ends or its read deadline passes.
 func (s *socket) discard() {

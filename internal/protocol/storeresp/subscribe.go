@@ -159,12 +159,15 @@ func (c *conn) subscribeError(err error) error {
 	case nil:
 		return nil
 	case pubsub.ErrNoMemory:
-		return fmt.Errorf("ERR the subscriptions at this node may take at most %s, a quarter of "+
-			"--max-inflight-bytes; none was added: subscribe to less, or raise that limit",
+		return refusedAt(redis.SubscriptionsLimit,
+			"ERR the subscriptions at this node may take at most %s, a quarter of "+
+				"--max-inflight-bytes; none was added: subscribe to less, or raise that limit",
 			words.Size(uint64(c.server.hub.MaxSubscribedBytes())))
 	case pubsub.ErrWildcards:
-		return fmt.Errorf("ERR the patterns at this node may have at most %d bytes from their first "+
-			"wildcards on; none was added: use channels, or patterns like prefix*", pubsub.MaxWildcardBytes)
+		return refusedAt(redis.SubscriptionsLimit,
+			"ERR the patterns at this node may have at most %d bytes from their first "+
+				"wildcards on; none was added: use channels, or patterns like prefix*",
+			pubsub.MaxWildcardBytes)
 	}
 	c.closing = true
 	return fmt.Errorf("TRYAGAIN the connection's subscriptions have ended, because %w", err)

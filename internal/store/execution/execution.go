@@ -20,6 +20,7 @@ type Execution struct {
 	StepDecoder Decoder
 	Strings     codec.Strings // for names and members on their way to the keyspace, which copies them
 	Interpreter any           // of scripts; nil until one runs
+	Stopwatch   Stopwatch
 }
 
 // Operation is the declaration of one of the store's operations.

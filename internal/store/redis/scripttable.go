@@ -3,6 +3,8 @@ package redis
 import (
 	"slices"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // scriptTable has the commands of a script: those on data, and its own forms of a connection's.
@@ -21,6 +23,7 @@ func init() {
 		data("select", 2, 0, noKeys, planScriptSelect),
 		data("time", 1, 0, noKeys, planScriptTime),
 		scriptPubSub,
+		{Name: "slowlog", Arity: -1, Flags: NotInScript, since: api.RefusalsSince},
 	}))
 	for name := range strings.FieldsSeq(notInScripts) {
 		scriptTable[name] = &Command{Name: name, Arity: -1, Flags: NotInScript}

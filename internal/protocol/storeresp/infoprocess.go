@@ -1,0 +1,52 @@
+package storeresp
+
+import (
+	"fmt"
+	"math/bits"
+	"net"
+	"os"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// The fields of INFO that describe the process.
+
+func serverLines(c *conn, s *api.Status) []any {
+	_, port, _ := net.SplitHostPort(c.socket.LocalAddr().String())
+	return []any{"redis_version", redisVersion, "redis_mode", c.mode(), "drystone_version", s.Version,
+		"os", runtime.GOOS + " " + runtime.GOARCH, "arch_bits", bits.UintSize,
+		"process_id", os.Getpid(), "run_id", c.server.runID, "tcp_port", port,
+		"server_time_usec", time.Now().UnixMicro(),
+		"uptime_in_seconds", s.UptimeMs / 1000, "uptime_in_days", s.UptimeMs / (24 * 3600 * 1000)}
+}
+
+func cpuLines(*conn, *api.Status) []any {
+	var u syscall.Rusage
+	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
+		return nil
+	}
+	seconds := func(t syscall.Timeval) string { return fmt.Sprintf("%d.%06d", t.Sec, t.Usec) }
+	return []any{"used_cpu_sys", seconds(u.Stime), "used_cpu_user", seconds(u.Utime),
+		"used_cpu_sys_children", "0.000000", "used_cpu_user_children", "0.000000"}
+}
+
+// residentBytes returns the process's resident memory, or 0 on a system without /proc.
+func residentBytes() uint64 {
+	var size, pages uint64
+	text, _ := os.ReadFile("/proc/self/statm")
+	if _, err := fmt.Sscan(string(text), &size, &pages); err != nil {
+		return 0
+	}
+	return pages * uint64(os.Getpagesize())
+}
+
+// sizeIfKnown returns both forms of a size, or nothing for 0.
+func sizeIfKnown(name string, bytes uint64) []any {
+	if bytes == 0 {
+		return nil
+	}
+	return []any{name, bytes, name + "_human", formatMemory(bytes)}
+}

@@ -1,0 +1,26 @@
+package storeresp
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+func TestLimitLogRateAndWarning(t *testing.T) {
+	board := warning.NewBoard(slog.New(slog.DiscardHandler))
+	l := limitLog{warnings: board, limits: map[redis.Limit]limitCount{}}
+	for _, want := range []struct {
+		second      int64
+		logs, warns bool
+	}{{0, true, false}, {1, false, false}, {9, false, true}, {99, true, true}, {220, true, false}} {
+		now := time.Unix(want.second, 0)
+		l.endSeries(now)
+		_, logs := l.add(redis.NameLimit, now)
+		if warns := len(board.Messages()) > 0; logs != want.logs || warns != want.warns {
+			t.Errorf("logs %t and warns %t, want %+v", logs, warns, want)
+		}
+	}
+}
