@@ -331,7 +331,7 @@ func (p *page) replace(at, end, size int) []byte {
 	}
 	old := p.records
 	length := len(old) - (end - at) + size
-	if length > cap(old) || length < min(len(old), cap(old)/4) {
+	if length > cap(old) || length < min(len(old), cap(old)/2) {
 		p.records = slices.Grow([]byte(nil), max(length, min(length+length/8, pageBytes)))[:length]
 		copy(p.records, old[:at])
 	} else {
@@ -395,7 +395,7 @@ func (p *page) middle() int {
 	return at
 }
 
-// merge puts the records of the next page behind those of one that has few, if both have.
+// merge joins a page that has few records with each neighbour that has few too.
 func (m *Packed) merge(first string, p *page) {
 	if len(p.records) == 0 && first != "" {
 		m.deletePage(first, p) // its keys are for the page before
@@ -409,7 +409,17 @@ func (m *Packed) merge(first string, p *page) {
 			copy(p.replace(len(p.records), len(p.records), len(q.records)), q.records)
 			m.deletePage(next, q)
 		}
-		return
+		break
+	}
+	for previous, q := range btree.BackwardFrom(&m.pages, first) {
+		if previous == first {
+			continue
+		}
+		if n := len(q.records); n > 0 && n+len(p.records) <= pageBytes/2 {
+			copy(m.own(&place{first: previous, page: q}).replace(n, n, len(p.records)), p.records)
+			m.deletePage(first, p)
+		}
+		break
 	}
 }
 

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"iter"
+	"maps"
 
 	"github.com/drystone-store/drystone/internal/base/persistent"
 	"github.com/drystone-store/drystone/internal/base/persistent/arena"
@@ -18,6 +19,7 @@ type stackTable struct {
 	// index is shared by all forks, and is right only for the newest. It is never ranged over.
 	// It is nil once frozen.
 	index map[string]*List
+	peak  int    // the most names that index has had
 	epoch uint64 // see undoLog
 }
 
@@ -58,6 +60,7 @@ func (t *stackTable) add(l *List) {
 	l.number = uint32(arena.Add(&t.arena, l))
 	btree.Set(&t.numbers, l.name, l.number)
 	t.index[l.name] = l
+	t.peak = max(t.peak, len(t.index))
 }
 
 // set adds a stack, or puts it in the place of the one with its name.
@@ -75,6 +78,9 @@ func (t *stackTable) remove(l *List) {
 	arena.Remove(&t.arena, int(l.number))
 	btree.Delete(&t.numbers, l.name)
 	delete(t.index, l.name)
+	if t.peak > maxKept && len(t.index) < t.peak/4 { // a Go map never shrinks
+		t.index, t.peak = maps.Collect(t.From("")), len(t.index)
+	}
 }
 
 // prefetch is like persistent.Packed.Prefetch, for the lists of names and their top items.

@@ -96,6 +96,7 @@ func PushBottom[T any](d *Deque[T], v T) {
 // PopTop removes the item on top and returns it. The deque must not be empty.
 func PopTop[T any](d *Deque[T]) T {
 	assert(d.lo < d.hi, "pop from an empty deque")
+	compact(d)
 	if len(d.top) == 0 && d.midLo < d.midHi {
 		d.midHi -= chunkItems
 		d.top, d.topShared = slices.Clone(take(d, d.midHi)[:]), false
@@ -115,6 +116,7 @@ func PopTop[T any](d *Deque[T]) T {
 // PopBottom removes the item at the bottom and returns it. The deque must not be empty.
 func PopBottom[T any](d *Deque[T]) T {
 	assert(d.lo < d.hi, "pop from an empty deque")
+	compact(d)
 	if len(d.bottom) == 0 && d.midLo < d.midHi {
 		own(&d.bottom, &d.bottomShared)
 		d.bottom = append(d.bottom, take(d, d.midLo)[:]...)
@@ -135,39 +137,10 @@ func PopBottom[T any](d *Deque[T]) T {
 }
 
 // At returns the item i places above the bottom one. i is at least 0 and below Len.
-func At[T any](d *Deque[T], i int) T {
-	assert(i >= 0 && i < Len(d), "position out of a deque")
-	if i < len(d.bottom) {
-		return d.bottom[len(d.bottom)-1-i]
-	}
-	at, top := d.lo+int64(i), d.hi-int64(len(d.top))
-	if at >= top {
-		return d.top[at-top]
-	}
-	in := (at - d.midLo) % chunkItems
-	chunk, found := btree.Get(&d.middle, at-in)
-	assert(found, "a chunk is missing")
-	return chunk[in]
-}
+func At[T any](d *Deque[T], i int) T { return *Item(&Cursor[T]{}, d, i) }
 
 // Set replaces the item i places above the bottom one. i is at least 0 and below Len.
-func Set[T any](d *Deque[T], i int, v T) {
-	assert(i >= 0 && i < Len(d), "position out of a deque")
-	switch at, top := d.lo+int64(i), d.hi-int64(len(d.top)); {
-	case i < len(d.bottom):
-		own(&d.bottom, &d.bottomShared)
-		d.bottom[len(d.bottom)-1-i] = v
-	case at >= top:
-		own(&d.top, &d.topShared)
-		d.top[at-top] = v
-	default:
-		in := (at - d.midLo) % chunkItems
-		shared, _ := btree.Get(&d.middle, at-in)
-		chunk := *shared
-		chunk[in] = v
-		btree.Set(&d.middle, at-in, &chunk)
-	}
-}
+func Set[T any](d *Deque[T], i int, v T) { *Item(&Cursor[T]{Writes: true}, d, i) = v }
 
 // All yields the items from the bottom to the top.
 func All[T any](d *Deque[T]) iter.Seq[T] {
@@ -220,12 +193,18 @@ func popLast[T any](end *[]T) T {
 // popFirst removes the innermost item of an end: it is the other end's outermost one when there
 // is nothing between them.
 func popFirst[T any](end *[]T) T {
-	var zero T
 	v := (*end)[0]
-	(*end)[0] = zero
-	*end = (*end)[1:]
+	*end = slices.Delete(*end, 0, 1) // reslicing would hide the unused memory from compact
 	release(end)
 	return v
+}
+
+// compact frees the spare capacity of the ends if that is large for the number of items.
+func compact[T any](d *Deque[T]) {
+	if cap(d.bottom)+cap(d.top) > 3*Len(d)+4 {
+		d.bottom, d.top = append([]T(nil), d.bottom...), append([]T(nil), d.top...)
+		d.bottomShared, d.topShared = false, false
+	}
 }
 
 // release gives up the memory of an end that became empty, so that a million emptied deques cost
