@@ -10,9 +10,10 @@ const maxKeptArenaBytes = 16 << 10
 // earlier runs have needed, so a State that runs only once has none.
 type arena[T any] struct {
 	kept   []T
-	items  []T // kept, or after that a batch from the heap
-	used   int // of items
-	others int // that the run has taken, besides those
+	items  []T  // kept, or after that a batch from the heap
+	used   int  // of items
+	others int  // that the run has taken, besides those
+	single bool // each object is allocated alone; see arenas.bypass
 }
 
 // arenaBatch is how many items a full arena allocates at once.
@@ -20,7 +21,7 @@ const arenaBatch = 16
 
 func (a *arena[T]) one() *T {
 	if a.used == len(a.items) {
-		a.addBatch()
+		a.addBatch(1)
 	}
 	a.used++
 	return &a.items[a.used-1]
@@ -32,16 +33,21 @@ func (a *arena[T]) take(n int) []T {
 			a.others += n
 			return make([]T, n)
 		}
-		a.addBatch()
+		a.addBatch(n)
 	}
 	a.used += n
 	return a.items[a.used-n : a.used : a.used]
 }
 
-func (a *arena[T]) addBatch() {
+func (a *arena[T]) addBatch(n int) {
+	if !a.single {
+		n = arenaBatch
+	}
 	a.others += a.used
-	a.items, a.used = make([]T, arenaBatch), 0
+	a.items, a.used = make([]T, n), 0
 }
+
+func (a *arena[T]) bypass() { a.items, a.used, a.single = nil, 0, true }
 
 // doubled returns a copy of items with twice the capacity.
 func (a *arena[T]) doubled(items []T) []T {
@@ -52,12 +58,12 @@ func (a *arena[T]) doubled(items []T) []T {
 func (a *arena[T]) reset(grow bool) {
 	taken := a.used + a.others
 	clear(a.kept[:min(taken, len(a.kept))])
-	if grow && taken > len(a.kept) {
+	if grow && !a.single && taken > len(a.kept) {
 		if limit := maxKeptArenaBytes / int(reflect.TypeFor[T]().Size()); len(a.kept) < limit {
 			a.kept = make([]T, min(2*taken, limit))
 		}
 	}
-	a.items, a.used, a.others = a.kept, 0, 0
+	a.items, a.used, a.others, a.single = a.kept, 0, 0, false
 }
 
 // arenas is the memory that the runs of a State reuse. The zero value allocates from the heap.
@@ -85,13 +91,24 @@ func (a *arenas) reset() {
 	a.reused = true
 }
 
+// bypass makes the run allocate each object alone. In an arena or a batch, a dead object would stay
+// in memory with everything that it refers to.
+func (a *arenas) bypass() {
+	a.functions.bypass()
+	a.upvalues.bypass()
+	a.values.bypass()
+	a.tables.bypass()
+	a.entries.bypass()
+	a.boxes.bypass()
+}
+
 // Buffer returns n zero bytes that are valid until the run ends. It does not count them.
 func (s *State) Buffer(n int) []byte { return s.bytes.take(n) }
 
 // String is like the function String, but faster, and its result is valid only during this run.
 func (s *State) String(text string) Value {
 	box := s.boxes.one()
-	box.text = text
+	box.text, box.mark = text, newMark
 	return Value{ref: box}
 }
 

@@ -15,7 +15,9 @@ type thread struct {
 	peak   int // the maximum of held, which has been paid for
 
 	status      status
-	resumeDepth int // State.depth of the coroutine's own code; it cannot yield from deeper calls
+	mark        uint32  // see census
+	caller      *thread // that has resumed it, while it runs
+	resumeDepth int     // State.depth of the coroutine's own code; it cannot yield from deeper calls
 }
 
 // frame is a call in progress. Positions are indexes of the stack, which moves when it grows.
@@ -27,7 +29,8 @@ type frame struct {
 	results    int       // where the results go
 	wanted     int       // how many results, or allValues
 	heldBefore int
-	tailCalls  int // the frames that this one has replaced
+	tailCalls  int   // the frames that this one has replaced
+	began      int64 // State.allocated at the start of a Go function, or transparent
 }
 
 func (f *frame) instruction() *instruction { return &f.closure.proto.code[f.pc-1] }
@@ -52,6 +55,9 @@ func (s *State) hold(n int) {
 }
 
 func (s *State) raisePeak() {
+	if n := s.held - s.peak; int64(n) > s.left.Bytes {
+		s.collect(n) // without dropStale: the arguments of a new call may lie above all frames
+	}
 	s.Alloc(s.held - s.peak)
 	s.peak = s.held
 }
@@ -125,7 +131,8 @@ func (s *State) pushFrame(at, wanted, slots int) *frame {
 // callGo calls a Go function. If that yields, its frame stays until the coroutine is resumed.
 func (s *State) callGo(native GoFunction, at, args, wanted int) {
 	s.Step(callSteps)
-	s.pushFrame(at, wanted, args).args = args
+	f := s.pushFrame(at, wanted, args)
+	f.args, f.began = args, s.allocated()
 	first := at + 1 + args
 	s.top = first
 	native(s)

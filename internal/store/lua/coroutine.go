@@ -57,7 +57,7 @@ func coroutineResume(s *State) {
 
 func coroutineWrap(s *State) {
 	co := s.newCoroutine()
-	s.Push(s.NewFunc(func(s *State) {
+	s.Push(s.NewFunc(Value{ref: co}, 0, func(s *State) {
 		values, ok := s.resume(co, s.Args())
 		if !ok {
 			s.raiseFrom(1, values[0])
@@ -84,6 +84,7 @@ func (s *State) resume(co *thread, args []Value) (values []Value, ok bool) {
 		return []Value{s.NewString("C stack overflow")}, false
 	}
 	caller := s.thread
+	co.caller, caller.frame().began = caller, transparent
 	s.depth++
 	s.thread, caller.status, co.status, co.resumeDepth = co, normal, running, s.depth
 	err := s.Try(func() {
@@ -106,5 +107,6 @@ func (s *State) resume(co *thread, args []Value) (values []Value, ok bool) {
 	}
 	s.depth--
 	s.thread, caller.status = caller, running
+	co.caller, caller.frame().began = nil, s.allocated()
 	return values, err == nil
 }

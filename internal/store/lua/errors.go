@@ -91,6 +91,15 @@ func (s *State) Try(body func()) (caught *Error) {
 	return nil
 }
 
+// TryCall is like Try, for a Go function that holds no values outside the stack while body runs. So
+// a census can free the garbage of the functions that body calls.
+func (s *State) TryCall(body func()) *Error {
+	s.frame().began = transparent
+	err := s.Try(body)
+	s.frame().began = s.allocated()
+	return err
+}
+
 // noRegister stands for an operand that is not in a register, and so has no name.
 const noRegister = -1
 

@@ -14,11 +14,15 @@ import (
 
 // scriptRunner runs scripts on one keyspace, and returns their replies with spaces for line ends.
 func scriptRunner() (*Execution, func(text string, args ...[]byte) string) {
+	return newScriptRunner(false)
+}
+
+func newScriptRunner(trial bool) (*Execution, func(text string, args ...[]byte) string) {
 	x := &Execution{}
 	x.Replace(keyspace.New(), false)
 	ctx := &statemachine.Context{
 		Op: 1, LogTime: 5000, Now: 1_800_000_000_123, Version: api.ClusterVersion,
-		Settings: api.DefaultSettings(),
+		Settings: api.DefaultSettings(), Trial: trial,
 	}
 	return x, func(text string, args ...[]byte) string {
 		x.Begin(ctx)

@@ -60,6 +60,7 @@ func (in *interpreter) run(
 		in.maxReply = maxPipelineRoom
 	}
 	in.state.Seed = statemachine.Mix(statemachine.Mix(ctx.Op, ctx.ReadTime), uint64(x.Scripts.Steps))
+	in.state.Collects = in.refuses && !x.Scripts.Trial // a trial that reaches a limit is run again
 	defer in.release()
 
 	// The commands of a script count as steps, and not towards the limits of the request.
@@ -99,7 +100,7 @@ func (in *interpreter) interpret(p *program, c *Eval) (limit error) {
 		s.SetGlobal("KEYS", listOf(s, c.Keys))
 		s.SetGlobal("ARGV", listOf(s, c.Args))
 		var result lua.Value
-		if failure := s.Try(func() { result = s.Call(p.main) }); failure != nil {
+		if failure := s.TryCall(func() { result = s.Call(p.main) }); failure != nil {
 			in.writeFailure(failure, c.Digest)
 		} else {
 			in.writeValue(result, 0)

@@ -12,7 +12,7 @@ import (
 // These tests are not parallel, because some read the allocations of the whole process.
 
 func TestScriptCommandsRarelyAllocate(t *testing.T) {
-	_, run := scriptRunner()
+	_, run := newScriptRunner(true)
 	run("redis.call('set', 'key', 'value') redis.call('rpush', 'list', 'one', 'two')")
 	for _, command := range []string{
 		"'get', 'key'", "'EXISTS', 'key'", "'lrange', 'list', 0, -1", "'hmget', 'none', 'f1', 'f2'",

@@ -79,7 +79,7 @@ func jsonLibrary(own *jsonOptions) lua.Fields {
 }
 
 func jsonNew(s *lua.State) {
-	s.Alloc(jsonLibraryBytes)
+	s.AllocPinned(jsonLibraryBytes)
 	options := defaultJSONOptions
 	fields := jsonLibrary(&options)
 	t := s.NewTable(0, len(fields))

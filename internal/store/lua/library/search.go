@@ -69,8 +69,13 @@ func stringMatch(s *lua.State) {
 }
 
 func stringGmatch(s *lua.State) {
-	text, p, from := s.CheckString(1), patternOf(s, s.CheckString(2)), 0
-	s.Push(s.NewFunc(func(s *lua.State) {
+	subject, text, source := s.Arg(1), s.CheckString(1), s.CheckString(2)
+	if subject.Type() != lua.TypeString {
+		subject = s.String(text)
+	}
+	p, from := patternOf(s, source), 0
+	s.Push(s.NewFunc(subject, patternBytes+patternItemBytes*len(source), func(s *lua.State) {
+		text, _ := subject.AsString() // a census may have moved it
 		if start, end := p.search(s, text, from, false); end != noMatch {
 			from = max(end, start+1)
 			p.pushCaptures(s, text, text[start:end])

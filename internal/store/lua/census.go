@@ -1,0 +1,175 @@
+package lua
+
+import (
+	"math"
+	"strings"
+)
+
+// Go's collector frees a run's garbage, but at times that differ between nodes. So when a run
+// reaches its limit on bytes, a census counts the values that it can still reach, and the run goes
+// on from that count. The result decides what an entry does: see docs/internals/lua.md.
+//
+// A census cannot see the variables of a Go function. So all bytes count as held that were
+// allocated since the outermost Go function in progress began, unless that is transparent.
+
+const (
+	censusSteps = 100
+	objectSteps = 8 // for each string, table, closure and coroutine; each reference takes one more
+	// A census must leave this fraction of the limit free, or the next one would follow at once.
+	minFreeDivisor = 16
+
+	transparent = math.MaxInt64 // see frame.began
+	newMark     = 1             // of a string that no census has seen
+)
+
+// Cache is a State.Library with memory that a census can free.
+type Cache interface{ DropCache() }
+
+// census is one count of the reachable values. No result depends on the order of the visits.
+type census struct {
+	s       *State
+	mark    uint32 // of the objects that it has counted
+	bytes   int64
+	pending []any        // the objects whose references are not yet visited
+	strings []*stringBox // that may share the memory of dead strings
+}
+
+// allocated returns all bytes that the run has counted, including the freed ones.
+func (s *State) allocated() int64 { return s.limits.Bytes - s.left.Bytes + s.freed }
+
+// collect makes n more bytes available, or ends the run.
+func (s *State) collect(n int) {
+	if spare := s.limits.Bytes - s.limits.Bytes/minFreeDivisor - int64(n); s.Collects && n >= 0 {
+		if c := s.takeCensus(); c.bytes <= spare {
+			c.release()
+			return
+		}
+	}
+	s.left.Bytes = 0
+	panic(abort{ErrBytes})
+}
+
+// dropStale clears the slots that ended calls have left above the running function.
+func (s *State) dropStale() {
+	if len(s.frames) == 0 || s.frame().base == 0 { // the body of Run may hold a result there
+		return
+	}
+	end := s.top
+	if f := s.frame(); f.closure != nil {
+		end = max(end, f.base+f.closure.proto.registers)
+	}
+	clear(s.stack[min(end, len(s.stack)):])
+}
+
+func (s *State) takeCensus() *census {
+	s.Step(censusSteps)
+	s.censuses++
+	c, began := &census{s: s, mark: newMark + s.censuses}, s.allocated()
+	for t := s.thread; t != nil; t = t.caller {
+		c.visit(t)
+		for i := range t.frames {
+			if f := &t.frames[i]; f.closure == nil {
+				began = min(began, f.began)
+			}
+		}
+	}
+	c.bytes += s.pinned + s.allocated() - began
+	for _, i := range s.changed {
+		c.visit(s.globals.entries[i].value.ref)
+	}
+	for ref := range s.identities {
+		c.visit(ref)
+	}
+	for len(c.pending) > 0 {
+		ref := c.pending[len(c.pending)-1]
+		c.pending = c.pending[:len(c.pending)-1]
+		c.visitReferences(ref)
+	}
+	return c
+}
+
+// visit counts an object unless it was counted before. It never writes to one that runs share.
+func (c *census) visit(ref any) {
+	c.s.Step(1)
+	switch o := ref.(type) {
+	case *Value:
+		c.bytes += cellBytes
+		c.visit(o.ref)
+	case *stringBox:
+		if o.mark == newMark {
+			c.strings = append(c.strings, o)
+		}
+		if o.mark != 0 {
+			c.count(&o.mark, stringBytes+len(o.text))
+		}
+	case *Table:
+		slots, entries := max(len(o.list), cap(o.list)/2), max(len(o.entries), cap(o.entries)/2)
+		if !o.frozen && c.count(&o.mark, tableBytes+slots*slotBytes+entries*entryBytes) {
+			c.pending = append(c.pending, o)
+		}
+	case *function:
+		if len(o.upvalues) == 0 {
+			c.bytes += functionBytes
+		} else if c.count(&o.mark, functionBytes+upvalueBytes*len(o.upvalues)+int(o.bytes)) {
+			c.pending = append(c.pending, o)
+		}
+	case *thread:
+		if c.count(&o.mark, coroutineBytes+o.peak) {
+			c.pending = append(c.pending, o)
+		}
+	}
+}
+
+// count marks an object and adds its bytes. It reports whether the object had no mark yet.
+func (c *census) count(mark *uint32, bytes int) bool {
+	if *mark == c.mark {
+		return false
+	}
+	c.s.Step(objectSteps)
+	*mark, c.bytes = c.mark, c.bytes+int64(bytes)
+	return true
+}
+
+func (c *census) visitReferences(ref any) {
+	switch o := ref.(type) {
+	case *Table:
+		for _, v := range o.list {
+			c.visit(v.ref)
+		}
+		for _, e := range o.entries {
+			c.visit(e.key.ref)
+			c.visit(e.value.ref)
+		}
+		if o.meta != nil {
+			c.visit(o.meta)
+		}
+	case *function:
+		for _, cell := range o.upvalues {
+			c.visit(cell)
+		}
+	case *thread:
+		for _, v := range o.stack {
+			c.visit(v.ref)
+		}
+		for i := range o.frames {
+			if closure := o.frames[i].closure; closure != nil {
+				c.visit(closure)
+			}
+		}
+		clear(o.frames[len(o.frames):cap(o.frames)])
+	}
+}
+
+// release lets Go free all that the census has not counted, and gives those bytes back.
+func (c *census) release() {
+	s := c.s
+	for _, box := range c.strings {
+		s.Step(len(box.text) / allocatedPerStep)
+		box.text = strings.Clone(box.text)
+	}
+	if cache, ok := s.Library.(Cache); ok {
+		cache.DropCache()
+	}
+	s.arenas.bypass()
+	s.freed, s.left.Bytes = s.allocated()-c.bytes, s.limits.Bytes-c.bytes
+}
