@@ -129,3 +129,23 @@ func TestDictRenameAndExpiryIgnoreTheSize(t *testing.T) {
 		t.Errorf("%d bytes are left, at a cost of %d", e.Bytes(), e.Cost)
 	}
 }
+
+func TestRebuildWithoutEqualsDeleteRange(t *testing.T) {
+	for _, of := range []Type{SortedSet, Stream} {
+		for _, rank := range []int{0, 1, 150, 300} {
+			e := newTestEditor()
+			rebuilt, deleted := e.Dict(of, "d"), e.Dict(of, "other")
+			for i := range 1000 {
+				rebuilt.Set(strconv.Itoa(i), fmt.Sprintf("%08d", i%7))
+				deleted.Set(strconv.Itoa(i), fmt.Sprintf("%08d", i%7))
+			}
+			rebuilt.RebuildWithout(rank, 700)
+			deleted.DeleteRange(rank, 700)
+			if rebuilt.tree.hash != deleted.tree.hash || rebuilt.tree.bytes != deleted.tree.bytes {
+				t.Errorf("%s: the sums differ for rank %d", of.Class(), rank)
+			}
+			rebuilt.Save()
+			checkDict(t, e.Databases, of, maps.Collect(deleted.From(0)))
+		}
+	}
+}

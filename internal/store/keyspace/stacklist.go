@@ -79,16 +79,16 @@ func (l *List) At(end End) string {
 
 // Walk yields the items from an end, after skipping offset of them.
 func (l *List) Walk(end End, offset uint64) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		switch {
-		case offset >= l.Size():
-		case end == Top:
-			l.fromTop(offset)(yield)
-		default:
-			for i := offset; i < l.Size() && yield(l.Above(i)); i++ {
-			}
-		}
+	return func(yield func(string) bool) { l.walk(end, offset, yield) }
+}
+
+// heightOf returns how many items lie below the item at an offset from an end, and how that number
+// changes with each further offset.
+func (l *List) heightOf(end End, offset uint64) (height, inward int) {
+	if end == Top {
+		return int(l.Size() - 1 - offset), -1
 	}
+	return int(offset), 1
 }
 
 // Above returns the item above so many others.
@@ -96,7 +96,7 @@ func (l *List) Above(height uint64) (item string) {
 	if btree.Len(&l.returns) == 0 {
 		return l.inDeque(int(height))
 	}
-	for item = range l.fromTop(l.Size() - 1 - height) {
+	for item = range l.Walk(Bottom, height) {
 		break
 	}
 	return item

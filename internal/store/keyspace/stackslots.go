@@ -2,12 +2,12 @@ package keyspace
 
 import (
 	"encoding/binary"
-	"iter"
 	"math"
 	"sort"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -94,23 +94,41 @@ func (l *List) countReturned(key string, item returnedItem, times int) {
 	l.bytes += uint64(times) * uint64(len(item.value)+slotBytes+2*itemBytes)
 }
 
-// fromTop yields the items from the top down, after skipping offset, which is below the size.
-func (l *List) fromTop(offset uint64) iter.Seq[string] {
-	height := func(rank int) int { // how many items lie below the returned item of this rank
-		key, _, _ := btree.At(&l.returns, rank)
-		return int(slotOf(key).gap-l.lo()) + rank
+// slotAt returns the returned item of a rank and how many items lie below it, or a height of -1.
+func (l *List) slotAt(rank int) (value string, height int) {
+	key, item, found := btree.At(&l.returns, rank)
+	if !found {
+		return "", -1
 	}
-	return func(yield func(string) bool) {
-		i := int(l.Size() - 1 - offset)
-		returned := sort.Search(btree.Len(&l.returns), func(rank int) bool { return height(rank) > i })
-		for more := true; more && i >= 0; i-- {
-			if returned > 0 && height(returned-1) == i {
-				returned--
-				_, item, _ := btree.At(&l.returns, returned)
-				more = yield(item.value)
-			} else {
-				more = yield(l.inDeque(i - returned))
-			}
+	return item.value, int(slotOf(key).gap-l.lo()) + rank
+}
+
+// walk implements Walk: it merges the deque and the slots.
+func (l *List) walk(end End, offset uint64, yield func(string) bool) {
+	if offset >= l.Size() {
+		return
+	} else if !l.hasBody() {
+		yield(l.inline)
+		return
+	}
+	i, inward := l.heightOf(end, offset)
+	ahead := min(inward, 0) // the next slot has the rank below+ahead
+	below := sort.Search(l.Slots(), func(rank int) bool {
+		_, height := l.slotAt(rank)
+		return height >= i-ahead
+	})
+	var cursor deque.Cursor[string]
+	returned, height := l.slotAt(below + ahead)
+	for range l.Size() - offset {
+		item := returned
+		if i == height {
+			below += inward
+			returned, height = l.slotAt(below + ahead)
+		} else {
+			item = *deque.Item(&cursor, &l.deque, i-below)
+		}
+		if i += inward; !yield(item) {
+			return
 		}
 	}
 }

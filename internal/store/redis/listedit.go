@@ -1,8 +1,6 @@
 package redis
 
 import (
-	"slices"
-
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
@@ -11,51 +9,47 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// A stack changes only at its ends. So these operations take the items off the nearer end, up to
-// the place of the change, and put them back with their counts of deliveries.
+// The prices of an item from cluster version api.RefusalsSince on.
+const (
+	comparedCost  = 8 // in a search, besides its bytes if the lengths are equal
+	bulkMoveSteps = 2 // in place of moveSteps; see keyspace.Editor.EditsInBulk
 
-// mayTake reports whether the command can afford to take so many items from an end.
+	maxUnpaidCost = 4096 // a search pays for many items at once
+)
+
+// mayTake reports whether the command can afford to move or remove so many items at an end.
 func mayTake(x *Execution, k *keyspace.List, end keyspace.End, count uint64) bool {
+	cost := keyspace.TouchCost + x.MoveCost
+	if x.Version >= api.RefusalsSince {
+		steps := moveSteps
+		if cost = keyspace.TouchCost; x.EditsInBulk(k, count) {
+			steps = bulkMoveSteps
+		}
+		if !x.MayWork(steps * int(count)) {
+			return false
+		}
+	}
 	for item := range k.Walk(end, 0) {
 		if count == 0 {
 			break
 		}
-		if count--; !x.Spend(keyspace.TouchCost + x.MoveCost + len(item)) {
+		if count--; !x.Spend(cost + len(item)) {
 			return false
 		}
 	}
 	return true
 }
 
-// edit replaces the items from offset to offset+count by what change makes of them. Both lists
-// begin with the item that is nearest to the top.
-func edit(
-	x *Execution, k *keyspace.List, offset, count uint64, change func([]keyspace.Item) []keyspace.Item,
-) Reply {
-	end, outer := keyspace.Top, offset
-	if below := k.Size() - offset - count; below < outer {
-		end, outer = keyspace.Bottom, below
+// edit makes a change, whose Skip counts from the top, from the nearer end.
+func edit(x *Execution, k *keyspace.List, c keyspace.Edit) Reply {
+	if below := k.Size() - c.Skip - c.Count; below < c.Skip {
+		c.End, c.Skip = keyspace.Bottom, below
 	}
-	if !mayTake(x, k, end, outer+count) {
+	if !mayTake(x, k, c.End, c.Skip+c.Count) {
 		return Reply{Code: execution.TooCostly}
 	}
 	k = x.Change(k)
-	taken := make([]keyspace.Item, outer+count)
-	for i := range taken {
-		taken[i] = x.Take(k, end)
-	}
-	inner := taken[outer:]
-	if end == keyspace.Bottom {
-		slices.Reverse(inner)
-	}
-	if inner = change(inner); end == keyspace.Bottom {
-		slices.Reverse(inner)
-	}
-	for _, items := range [][]keyspace.Item{inner, taken[:outer]} {
-		for _, item := range slices.Backward(items) {
-			x.Put(k, end, item)
-		}
-	}
+	x.Edit(k, c)
 	shrunk(x, k)
 	return Reply{Size: k.Size()}
 }
@@ -89,8 +83,8 @@ func trim(x *Execution, _ *statemachine.Context, c Trim) Reply {
 	}
 	k = x.Change(k)
 	for end, n := range dropped {
-		for range n {
-			x.Take(k, keyspace.End(end))
+		if n > 0 {
+			x.Edit(k, keyspace.Edit{End: keyspace.End(end), Count: n})
 			x.Effect.Took = true
 		}
 	}
@@ -122,13 +116,21 @@ func (c *Remove) Fields() []operation.Field { return onlyName(&c.Stack) }
 func search(x *Execution, k *keyspace.List, end keyspace.End, value []byte, count uint64) (
 	first, last, matches uint64, code execution.Code,
 ) {
-	offset := uint64(0)
+	offset, unpaid, price, maxUnpaid := uint64(0), 0, comparedCost, maxUnpaidCost
+	if x.Version < api.RefusalsSince || k.Slots() > 0 {
+		price, maxUnpaid = keyspace.TouchCost, 0
+	}
 	for item := range k.Walk(end, 0) {
-		equal, affordable := compare(x, item, value)
-		if !affordable {
-			return 0, 0, 0, execution.TooCostly
+		if unpaid += price; len(item) == len(value) {
+			unpaid += len(item)
 		}
-		if equal {
+		if unpaid > maxUnpaid {
+			if !x.Spend(unpaid) {
+				return 0, 0, 0, execution.TooCostly
+			}
+			unpaid = 0
+		}
+		if item == string(value) {
 			if matches++; matches == 1 {
 				first = offset
 			}
@@ -137,6 +139,9 @@ func search(x *Execution, k *keyspace.List, end keyspace.End, value []byte, coun
 			}
 		}
 		offset++
+	}
+	if unpaid > 0 && !x.Spend(unpaid) {
+		return 0, 0, 0, execution.TooCostly
 	}
 	return first, last, matches, execution.OK
 }
@@ -154,9 +159,8 @@ func removeItems(x *Execution, _ *statemachine.Context, c Remove) Reply {
 	if c.End != keyspace.Top {
 		offset = k.Size() - 1 - last
 	}
-	r := edit(x, k, offset, last-first+1, func(items []keyspace.Item) []keyspace.Item {
-		return slices.DeleteFunc(items, func(i keyspace.Item) bool { return i.Value == string(c.Value) })
-	})
+	r := edit(x, k,
+		keyspace.Edit{Skip: offset, Count: last - first + 1, Value: c.Value, OnlyEqual: true})
 	if r.Code == execution.OK {
 		r.Size, x.Effect.Took = matches, true
 	}
@@ -194,9 +198,7 @@ func setItem(x *Execution, ctx *statemachine.Context, c SetItem) Reply {
 	case x.Version >= api.IncrementalSince && k.Slots() == 0:
 		return setInPlace(x, k, k.Size()-1-offset, string(c.Value))
 	}
-	return edit(x, k, offset, 1, func([]keyspace.Item) []keyspace.Item {
-		return []keyspace.Item{{Value: string(c.Value)}}
-	})
+	return edit(x, k, keyspace.Edit{Skip: offset, Count: 1, Value: c.Value, Insert: true})
 }
 
 // setInPlace replaces the item above so many others in a list without slots.
@@ -243,7 +245,5 @@ func insertItem(x *Execution, ctx *statemachine.Context, c Insert) Reply {
 	case c.Below:
 		offset++
 	}
-	return edit(x, k, offset, 0, func([]keyspace.Item) []keyspace.Item {
-		return []keyspace.Item{{Value: string(c.Value)}}
-	})
+	return edit(x, k, keyspace.Edit{Skip: offset, Value: c.Value, Insert: true})
 }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -53,12 +54,40 @@ func walk(d *keyspace.Dict, s ranks, reverse bool, visit func(member, value stri
 }
 
 // removeRanks removes some members, or none if that exceeds a limit. The caller saves the object.
+// It rebuilds the object from the members that stay if that is cheaper. A removed member counts as
+// one search, also in a sorted set, because its neighbour has left the path by score in the cache.
 func removeRanks(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 	pay := func(member, _ string) bool { return x.Spend(len(member)) }
+	searches := s.len()
+	if !d.Packed() {
+		searches = min(searches, touches(d)*(d.Len()-s.len()))
+	}
 	switch {
 	case s.len() == 0:
-		return execution.OK
 	case s.len() == d.Len():
+		d.DeleteRange(0, d.Len())
+	case x.Version < api.RefusalsSince:
+		return removeRanksV5(x, d, s)
+	case !x.MayTouch(searches):
+		return execution.TooManyMembers
+	case searches == s.len():
+		if !walk(d, s, false, pay) {
+			return execution.TooCostly
+		}
+		d.DeleteRange(s.from, s.len())
+	default:
+		if !walk(d, ranks{0, s.from}, false, pay) || !walk(d, ranks{s.to, d.Len()}, false, pay) {
+			return execution.TooCostly
+		}
+		d.RebuildWithout(s.from, s.len())
+	}
+	return execution.OK
+}
+
+// removeRanksV5 removes a part of an object at the prices of cluster version 5.
+func removeRanksV5(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
+	pay := func(member, _ string) bool { return x.Spend(len(member)) }
+	switch {
 	case s.len() > MaxMembers/touches(d):
 		return rebuildWithout(x, d, s)
 	case !x.MayTouch(touches(d) * s.len()):
@@ -70,8 +99,8 @@ func removeRanks(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 	return execution.OK
 }
 
-// rebuildWithout is removeRanks at the cost of the members that stay, so that one command can cut a
-// huge object down to a few.
+// rebuildWithout is removeRanksV5 at the cost of the members that stay, so that one command can cut
+// a huge object down to a few.
 func rebuildWithout(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 	if !x.MayTouch(touches(d) * (d.Len() - s.len())) {
 		return execution.TooManyMembers

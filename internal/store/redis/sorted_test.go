@@ -82,14 +82,14 @@ func TestSortedSetPastTheLimit(t *testing.T) {
 	r := newRequests(t)
 	r.ctx.Settings.MaxScriptSteps = api.MinScriptSteps // so the limits of version 5 hold
 	d := r.x.NewDict(keyspace.SortedSet, "z")
-	for i := range MaxMembers + 2 {
+	for i := range 2*MaxMembers + 2 {
 		d.Set(fmt.Sprint(i), EncodeScore(float64(i)))
 	}
 	d.Save()
 	limit := fmt.Sprint(MaxMembers, " members,")
-	r.expect(fmt.Sprint("ZREMRANGEBYRANK z 0 ", MaxMembers/2), limit, "ZUNIONSTORE z 1 z", limit,
-		"EXPIRE z 100", ":1", "ZREMRANGEBYRANK z 1 -2", fmt.Sprint(":", MaxMembers),
-		"ZRANK z 0", ":0", fmt.Sprint("ZRANK z ", MaxMembers+1), ":1", "TTL z", ":100")
+	r.expect(fmt.Sprint("ZREMRANGEBYRANK z 0 ", MaxMembers), limit, "ZUNIONSTORE z 1 z", limit,
+		"EXPIRE z 100", ":1", "ZREMRANGEBYRANK z 1 -2", fmt.Sprint(":", 2*MaxMembers),
+		"ZRANK z 0", ":0", fmt.Sprint("ZRANK z ", 2*MaxMembers+1), ":1", "TTL z", ":100")
 }
 
 func TestStreamIDsNeverGoBack(t *testing.T) {

@@ -1,0 +1,110 @@
+package keyspace
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/base/persistent/deque"
+)
+
+// A list changes only at its ends, so an edit moves all items between its place and an end. Each
+// moved item is hashed again, because its hash covers its position.
+
+// Edit is a change near an end of a list. It passes Skip items, and removes the next Count. With
+// OnlyEqual it keeps those that differ from Value. With Insert it adds Value in their place.
+type Edit struct {
+	End               End
+	Skip, Count       uint64
+	Value             []byte
+	OnlyEqual, Insert bool
+}
+
+func (c *Edit) removes(offset uint64, item string) bool {
+	return offset >= c.Skip && (!c.OnlyEqual || item == string(c.Value))
+}
+
+// minBulkItems is the size of an edit from which a fork is cheaper than an undo record for each
+// item. It decides the price of an edit, so changing it needs a cluster version.
+const minBulkItems = 16
+
+// EditsInBulk reports whether Edit moves so many items by chunks, which is several times as fast as
+// one by one. That needs a list in which no item has a count of deliveries.
+func (e *Editor) EditsInBulk(l *List, items uint64) bool {
+	if items < minBulkItems || l.Slots() > 0 {
+		return false
+	}
+	for row := range e.stacks.returned.From(numbered(l.name, 0)) {
+		name, _, _ := splitNumbered(string(row))
+		return name != l.name
+	}
+	return true
+}
+
+// Edit edits a list that Change has returned.
+func (e *Editor) Edit(l *List, c Edit) {
+	if !e.EditsInBulk(l, c.Skip+c.Count) {
+		e.editByItems(l, c)
+		return
+	}
+	e.stacks.edit(l)
+	if c.Count > 0 {
+		l.removeInBulk(c)
+	}
+	if c.Insert {
+		l.insertInBulk(c)
+	}
+	e.stacks.edited(l)
+}
+
+// editByItems takes the items off the end, and puts them back with their counts of deliveries.
+func (e *Editor) editByItems(l *List, c Edit) {
+	kept := slices.Grow(make([]Item, 0, minBulkItems), int(c.Skip))
+	for offset := range c.Skip + c.Count {
+		if item := e.Take(l, c.End); !c.removes(offset, item.Value) {
+			kept = append(kept, item)
+		}
+	}
+	if c.Insert {
+		e.Put(l, c.End, Item{Value: string(c.Value)})
+	}
+	for _, item := range slices.Backward(kept) {
+		e.Put(l, c.End, item)
+	}
+}
+
+// removeInBulk moves the items that stay inward, over the removed ones.
+func (l *List) removeInBulk(c Edit) {
+	reader, writer := deque.Cursor[string]{}, deque.Cursor[string]{Writes: true}
+	from, inward := l.heightOf(c.End, c.Skip+c.Count-1)
+	to, lo := from, l.lo()
+	for left := c.Skip + c.Count; left > 0; left, from = left-1, from-inward {
+		item := *deque.Item(&reader, &l.deque, from)
+		if l.sum -= l.itemHash(lo+int64(from), item); c.removes(left-1, item) {
+			l.bytes -= uint64(len(item)) + itemBytes
+			continue
+		}
+		*deque.Item(&writer, &l.deque, to) = item
+		l.sum += l.itemHash(lo+int64(to), item)
+		to -= inward
+	}
+	for ; to != from; to -= inward {
+		if c.End == Top {
+			deque.PopTop(&l.deque)
+		} else {
+			deque.PopBottom(&l.deque)
+		}
+	}
+}
+
+// insertInBulk moves the skipped items outward by one place.
+func (l *List) insertInBulk(c Edit) {
+	writer, carried := deque.Cursor[string]{Writes: true}, string(c.Value)
+	at, inward := l.heightOf(c.End, c.Skip)
+	for range c.Skip {
+		at -= inward
+		item, position := deque.Item(&writer, &l.deque, at), l.lo()+int64(at)
+		l.sum += l.itemHash(position, carried) - l.itemHash(position, *item)
+		l.bytes += uint64(len(carried) - len(*item))
+		*item, carried = carried, *item
+	}
+	l.add(carried, c.End)
+}
