@@ -98,6 +98,9 @@ fuzz: ## every decoder, FUZZTIME=10s each
 failover: ## the jobs and workers that restarts, stalls and failovers cost five libraries, here and on Redis (Linux), 15 minutes; ONLY=drystone/1
 	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^TestFailover$$/$(ONLY)' -failover.full
 
+housekeeping: ## the times of the libraries' bulk operations, here and on Redis; JOBS=100000 NODES=3 ONLY=BullMQ-drain
+	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^TestHousekeeping$$/$(ONLY)' -housekeeping.jobs $(or $(JOBS),100000) -housekeeping.nodes $(or $(NODES),3)
+
 bench: ## benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
@@ -148,5 +151,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz failover bench bench-peers record replay instructions compare module
+.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz failover housekeeping bench bench-peers record replay instructions compare module
 .DEFAULT_GOAL := help
