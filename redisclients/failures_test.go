@@ -27,7 +27,8 @@ DECIDE decision value; FLUSHDB; FLUSHALL; TIME; MEMORY USAGE key; HELLO 3; AUTH 
 READONLY; READWRITE; CLUSTER INFO; INFO server; CLIENT SETNAME name; CONFIG GET save; FUNCTION FLUSH
 COMMAND COUNT; PUBLISH nobody value; PUBSUB NUMPAT; SUBSCRIBE key; PSUBSCRIBE key; UNSUBSCRIBE
 PUNSUBSCRIBE; SENTINEL replicas drystone; ROLE; WAIT 0 0; EVAL return(1) 1 key; EVAL_RO return(1) 0
-EVALSHA unknown 1 key; EVALSHA_RO unknown 0; SCRIPT LOAD return(1); SCRIPT EXISTS unknown`
+EVALSHA unknown 1 key; EVALSHA_RO unknown 0; SCRIPT LOAD return(1); SCRIPT EXISTS unknown
+SLOWLOG LEN`
 
 // The states in which a command fails.
 var preludes = []string{
