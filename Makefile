@@ -104,6 +104,11 @@ housekeeping: ## the times of the libraries' bulk operations, here and on Redis;
 bench: ## benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
+prices: ## time for each step and heap for each counted byte of every Redis command's worst inputs; PRICES='-worst.rows ^z'
+	$(GO) test ./internal/store/redis -run '^$$' -bench WorstInputs -benchtime 1x $(PRICES)
+
+.PHONY: prices
+
 BENCH = $(GO) build -C bench -o out/peers ./peers && bench/out/peers
 
 bench-peers: build bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues, hashicorp/raft and a floor (Linux), 15 minutes; PEERS='-help'

@@ -222,3 +222,21 @@ func BenchmarkScriptJob(b *testing.B) {
 		})
 	}
 }
+
+func TestReadsOfOneStateDrawIndependently(t *testing.T) {
+	s := newStoreOfVersion(t, api.RefusalsSince)
+	s.do(evalOf("for i = 1, 52 do redis.call('sadd', 'deck', i) end"))
+	ctx := statemachine.Context{Version: api.RefusalsSince, Settings: api.DefaultSettings()}
+	for _, query := range []any{
+		redis.ReadEval{Eval: evalOf("return math.random(52)")},
+		redis.ReadExec{Exec: redis.Exec{Steps: steps(redis.SampleMembers{Name: "deck", Count: 1})}},
+	} {
+		replies := map[string]bool{}
+		for range 100 {
+			replies[string(s.Query(&ctx, overRedis(query)))] = true
+		}
+		if len(replies) < 35 {
+			t.Errorf("%T: 100 draws gave %d different replies", query, len(replies))
+		}
+	}
+}

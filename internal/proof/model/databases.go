@@ -57,7 +57,7 @@ func (s *Store) checkpoint() (restore func()) {
 
 func (r redisRules) flushAll() execution.Reply {
 	for _, database := range r.Databases() {
-		redisRules{database, r.ctx}.do(redis.Flush{})
+		redisRules{database, r.ctx, r.draws}.do(redis.Flush{})
 	}
 	return execution.Reply{}
 }

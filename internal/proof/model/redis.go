@@ -19,7 +19,8 @@ import (
 // on the size of replies, and takes all names for valid.
 type redisRules struct {
 	*Store
-	ctx *statemachine.Context
+	ctx   *statemachine.Context
+	draws *uint64 // the random pops of the request so far
 }
 
 // raw returns what a name stands for over HTTP.
@@ -127,7 +128,7 @@ func (r redisRules) do(argument any) execution.Reply {
 
 func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 	for _, w := range c.Watched {
-		r := redisRules{r.In(int(w.Database)), r.ctx}
+		r := redisRules{r.In(int(w.Database)), r.ctx, r.draws}
 		changed := r.changed.At(r.ctx.Index, w.Name)
 		if k, ok := r.raw(w.Name).(*Key); ok {
 			changed = k.Revision
@@ -143,7 +144,7 @@ func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 	for i, step := range c.Steps {
 		o := cmp.Or(redis.Operations.Write(step), redis.Operations.Read(step))
 		a, _ := o.Decode(step) // a malformed step panics
-		result := redisRules{r.of(step), r.ctx}.do(o.Value(a))
+		result := redisRules{r.of(step), r.ctx, r.draws}.do(o.Value(a))
 		if result.Code == execution.TooCostly && c.Pipelined {
 			break
 		} else if result.Code == execution.TooCostly { // in a read; the model has no trials of MULTI

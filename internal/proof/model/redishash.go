@@ -125,7 +125,7 @@ func (r redisRules) incrField(c redis.IncrField) (reply execution.Reply) {
 	if i := d.rank(c.Field); i >= 0 {
 		k.Value = []byte(d.Members[i].Value)
 	}
-	alone := redisRules{NewStore(), r.ctx}
+	alone := redisRules{NewStore(), r.ctx, r.draws}
 	alone.put("k", k)
 	if by, _ := strconv.ParseInt(string(c.By), 10, 64); c.Float {
 		reply = alone.doToString(redis.IncrFloat{Key: "k", By: c.By})

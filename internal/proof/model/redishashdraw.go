@@ -64,7 +64,8 @@ func (d *RedisDrawer) hashArgument(zero any) any {
 		return redis.PopMembers{Name: d.nameOf(set), Count: oneOf[uint64](d, 0, 1, 1, 2, 100)}
 	case redis.SampleMembers:
 		return redis.SampleMembers{
-			Name: d.nameOf(set), Count: uint64(d.Below(5)), Distinct: yes(), Seed: uint64(d.Below(100)),
+			Name: d.nameOf(set), Count: uint64(d.Below(5)), Distinct: yes(),
+			Seed: redis.MaxExecSteps + 1 + uint64(d.Below(100)), // the store varies a lower one
 		}
 	case redis.CombineSets:
 		return d.combineSets()

@@ -3,6 +3,7 @@ package model
 import (
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -14,7 +15,12 @@ func (r redisRules) doToSet(argument any) execution.Reply {
 	switch c := argument.(type) {
 	case redis.PopMembers:
 		return r.withDict(set(c.Name), func(d *Dict, reply *execution.Reply) {
-			reply.Values = d.sample(r.ctx.Op, c.Count, true)
+			seed := r.ctx.Op
+			if r.ctx.Version >= api.RefusalsSince && c.Count > 0 && len(d.Members) > 0 {
+				seed = statemachine.Mix(seed, *r.draws)
+				*r.draws++
+			}
+			reply.Values = d.sample(seed, c.Count, true)
 			r.doToMembers(redis.DeleteMembers{Typed: set(c.Name), Members: reply.Values})
 		})
 	case redis.SampleMembers:

@@ -135,10 +135,10 @@ func (s *Store) MustWaitAt(index uint64, command []byte) bool {
 		return false
 	}
 	if a, err := o.Decode(command); err == nil && o.Dialect {
-		return redisRules{s.of(command), ctx}.mustWait(o.Value(a))
+		return redisRules{s.of(command), ctx, new(uint64)}.mustWait(o.Value(a))
 	} else if many, ok := a.(*native.ReserveMany); ok {
 		return !slices.ContainsFunc(many.Stacks, func(name string) bool {
-			return redisRules{s, ctx}.get(name) != nil
+			return redisRules{s, ctx, new(uint64)}.get(name) != nil
 		})
 	}
 	_, _, reply := s.do(ctx, o, command)
@@ -155,7 +155,7 @@ func (s *Store) do(ctx *statemachine.Context, o *execution.Operation, encoded []
 		return "", nil, execution.Reply{Code: execution.BadRequest}
 	}
 	if o.Dialect {
-		return "", nil, redisRules{s.of(encoded), ctx}.do(o.Value(a))
+		return "", nil, redisRules{s.of(encoded), ctx, new(uint64)}.do(o.Value(a))
 	}
 	switch q := o.Value(a).(type) {
 	case native.ListStacks:

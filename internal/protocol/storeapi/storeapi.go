@@ -142,7 +142,8 @@ func replyError(
 	case execution.TooManyValues:
 		return gateway.Errorf(api.CodeValueTooLarge, "One push may have at most %d values.",
 			native.MaxValues)
-	case execution.TooCostly, execution.OutOfRange, execution.HasLeases, execution.TooManyMembers:
+	case execution.TooCostly, execution.OutOfRange, execution.HasLeases, execution.TooManyMembers,
+		execution.Refused:
 		return gateway.NewError(gateway.CodeBadRequest, "The Redis command had no effect: it was too "+
 			"costly, its index or pivot was not in the list, or its list had reserved items.")
 	case execution.TooLarge:

@@ -31,6 +31,8 @@ type Budget struct {
 	OutOfMemory bool
 	// Walking makes Spend count steps as for an operation that walks the names.
 	Walking bool
+	// InScript is set for the operations of a script.
+	InScript bool
 	// Whole forbids a pop to take fewer items than it would in Redis.
 	Whole bool
 
@@ -73,6 +75,7 @@ const (
 	CostPerStep     = 16 // of Editor.Cost, and bytes of a reply
 	WalkCostPerStep = 2
 	MemberSteps     = 40
+	returnSteps     = 4 // for an element of a reply
 )
 
 // minMemory is what MayAllocate admits for a write, whatever the setting.
@@ -105,14 +108,31 @@ func (x *Execution) MayWork(steps int) bool {
 	return true
 }
 
-// MayAllocate is like MayWork, for memory that the command is about to take.
+// Refund takes back steps of MayWork that the command has not needed.
+func (x *Execution) Refund(steps int) {
+	if x.Version >= api.RefusalsSince {
+		x.extraSteps -= steps
+	}
+}
+
+// StepsLeft returns the steps that the command may still take. It is for work that cannot be paid
+// for piece by piece.
+func (x *Execution) StepsLeft() int {
+	return max((x.maxCost-x.Cost)/CostPerStep, x.maxSteps-x.Steps()-int(x.Scripts.SharedSteps), 0)
+}
+
+// MayAllocate is like MayWork, for memory that the command is about to take and keep.
 func (x *Execution) MayAllocate(bytes int) bool {
-	if x.Stream != nil || x.Version < api.RefusalsSince {
-		return true
+	if !x.HasMemory(bytes) {
+		return false
 	}
-	if x.OutOfMemory = bytes > x.memory; !x.OutOfMemory {
-		x.memory -= bytes
-	}
+	x.memory -= bytes
+	return true
+}
+
+// HasMemory is like MayAllocate, for memory that is free again when the operation ends.
+func (x *Execution) HasMemory(bytes int) bool {
+	x.OutOfMemory = bytes > x.memory && x.Version >= api.RefusalsSince
 	return !x.OutOfMemory
 }
 
@@ -180,7 +200,9 @@ func (x *Execution) MayReturn(bytes int) bool {
 	if bytes += keyspace.TouchCost; bytes > x.room {
 		return false
 	}
-	x.room -= bytes
+	if x.room -= bytes; !x.InScript { // a script pays for its replies itself
+		x.extraSteps += returnSteps + bytes/CostPerStep
+	}
 	if x.returned += bytes; x.Overdrawn(x.returned) {
 		x.Cost += x.returned // so that the command is refused, and retried with more allowance
 		return false

@@ -12,6 +12,9 @@ type Scripts struct {
 	SharedSteps int64 // those that count towards the limit which the scripts of a MULTI share
 	Written     int64 // bytes
 
+	Draws uint64 // the request's random pops so far, also outside scripts
+	Nonce uint64 // differs for each query, so that it draws other numbers; 0 for a write
+
 	maxCopies int // of the current operation
 }
 
@@ -22,6 +25,9 @@ func (x *Execution) BeginInScript(steps, maxCost, bytes, room int) {
 	x.Cost, x.allowance, x.returned, x.touched, x.extraSteps, x.Stream = 0, 0, 0, 0, 0, nil
 	x.maxCost, x.copies, x.room = maxCost, min(maxCost, 2*MaxReplyBytes), room
 	x.members, x.maxExtraSteps = steps/MemberSteps+2, steps
+	if x.InScript = true; bytes > 0 { // a lack of steps must not look like one of memory
+		x.copies = minMemory
+	}
 	x.RaiseLimits(0, bytes)
 	x.Scripts.maxCopies = x.copies
 }

@@ -83,7 +83,7 @@ func (e *Editor) note(event Event, key string, value []byte) {
 	if e.selected != 0 {
 		return
 	}
-	if e.lastChange = e.Op; e.observer == nil {
+	if e.lastChange, e.events = e.Op, e.events+1; e.observer == nil {
 		return
 	}
 	part := uint64(1)

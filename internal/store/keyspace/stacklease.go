@@ -1,8 +1,10 @@
 package keyspace
 
 import (
+	"bytes"
 	"encoding/binary"
 	"iter"
+	"math"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
@@ -71,6 +73,32 @@ func (k *Keyspace) Leases(stack string, from uint64) iter.Seq2[uint64, Lease] {
 // Reserved returns the number of leases of a stack.
 func (k *Keyspace) Reserved(stack string) uint64 {
 	count, _ := btree.Get(&k.stacks.reserved.Map, stack)
+	return count
+}
+
+// DeliveryRows returns the number of leases and returned items of a stack. Deleting or renaming it
+// visits each. It returns 0 for a cluster version that does not charge for them.
+func (e *Editor) DeliveryRows(stack string) int {
+	if e.Version < api.RefusalsSince {
+		return 0
+	}
+	return int(e.Reserved(stack)) + e.ReturnedItems(stack, math.MaxInt)
+}
+
+// ReturnedItems counts the items of a stack that were given out before, up to a limit.
+func (k *Keyspace) ReturnedItems(stack string, limit int) int {
+	if k.stacks.returned.Len() == 0 {
+		return 0
+	}
+	first, count := numbered(stack, 0), 0
+	prefix := []byte(first[:len(first)-8])
+	k.stacks.returned.From(first)(func(name, _ []byte) bool {
+		if count == limit || !bytes.HasPrefix(name, prefix) {
+			return false
+		}
+		count++
+		return true
+	})
 	return count
 }
 

@@ -95,7 +95,7 @@ func (c *call) replace(of keyspace.Type, name []byte, fill func(add func(m, v st
 	c.check(code)
 	fill(func(member, value string) bool {
 		c.require(x.MayTouch(touches(&d)), execution.TooManyMembers)
-		c.require(x.MayCopy(len(member)+len(value)), execution.TooCostly)
+		c.require(mayStore(x, &d, len(member)+len(value)), execution.TooCostly)
 		d.Set(member, value)
 		return true
 	})

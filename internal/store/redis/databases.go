@@ -42,7 +42,7 @@ type FlushAll struct{ Flush }
 const allDatabasesCost = operation.Databases << 11
 
 func flushAll(x *Execution, _ *statemachine.Context, _ FlushAll) Reply {
-	if !x.Spend(allDatabasesCost) {
+	if !x.Spend(allDatabasesCost) || !x.MayWork(x.AllFlushedNames()*nameSteps) {
 		return Reply{Code: execution.TooCostly}
 	}
 	x.FlushAll()

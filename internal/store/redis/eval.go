@@ -169,6 +169,9 @@ type FindScripts struct {
 func (c *FindScripts) Record(r *codec.Record) { r.Values(&c.Digests) }
 
 func findScripts(x *Execution, _ *statemachine.Context, q FindScripts) Reply {
+	if !x.MayWork(len(q.Digests) * lookUpSteps) {
+		return Reply{Code: execution.TooCostly}
+	}
 	r := Reply{Size: uint64(x.ScriptCount())}
 	for _, digest := range q.Digests {
 		found := "0"

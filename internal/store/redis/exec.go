@@ -207,7 +207,7 @@ func execStep(x *Execution, ctx *statemachine.Context, step []byte, readOnly boo
 	}
 	price, perStep := priceOf(o)
 	x.Walking = perStep != costPerStep
-	if x.Spend(keyspace.TouchCost) && x.MayWork(price) {
+	if x.Spend(keyspace.TouchCost) && x.MayWork(price+surchargeOf(o)) {
 		lap := StartLap(x, o, step)
 		*r = o.Do(x, ctx, a)
 		x.Stopwatch.Stop(lap, o, step)

@@ -2,7 +2,6 @@ package redis
 
 import (
 	"bytes"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -46,7 +45,7 @@ func TestScriptCommands(t *testing.T) {
 		command, reply string
 		steps          int64
 	}{
-		{"set k v EX 10", "+OK", 2022},
+		{"set k v EX 10", "+OK", 2142},
 		{"PEXPIRETIME k", ":1800000010123", 365},
 		{"TIME", "*2 $10 1800000000 $6 123000", 389},
 		{"RPUSH l a b", ":2", 2190},
@@ -54,12 +53,12 @@ func TestScriptCommands(t *testing.T) {
 		{"LMOVE l m LEFT LEFT", "$1 a", 1952},
 		{"BLMPOP 0 1 none LEFT", "_", 1950},
 		{"BLPOP none 0", "-ERR This Redis command is not allowed from script", 486},
-		{"SCAN 0 TYPE list", "*2 $1 0 *2 $1 l $1 m", 1072},
+		{"SCAN 0 TYPE list", "*2 $1 0 *2 $1 l $1 m", 2072},
 		{"ZADD z 1 a 1e-300 b", ":2", 5216},
-		{"PUBLISH c m", ":0", 1916},
+		{"PUBLISH c m", ":0", 1920},
 		{"PUBSUB NUMSUB c", "*2 $1 c :0", 423},
 		{"MEMORY USAGE none", "_", 382},
-		{"INCR l", "-WRONGTYPE Operation against a key holding the wrong kind of value", 2052},
+		{"INCR l", "-WRONGTYPE Operation against a key holding the wrong kind of value", 2172},
 		{"LINDEX l x", "-ERR value is not an integer or out of range", 493},
 		{"GET", "-ERR Wrong number of args calling Redis command from script", 469},
 		{"SORT l", "-ERR Unknown Redis command called from script", 457},
@@ -96,32 +95,5 @@ func TestScriptIsUndoneAfterAPanic(t *testing.T) {
 	if after := run("return redis.call('get', 'k')"); got != string(errInterpreter) ||
 		after != "_" {
 		t.Errorf("the script got %s, and left %s", got, after)
-	}
-}
-
-// BenchmarkScriptLimit times endless loops of commands up to the default limits. All should take
-// about as long.
-func BenchmarkScriptLimit(b *testing.B) {
-	x, run := scriptRunner()
-	for part := range 10 {
-		run(`for i = ARGV[1] * 5000, ARGV[1] * 5000 + 4999 do
-			redis.call('set', 'k' .. i, i) redis.call('rpush', 'l', i) redis.call('sadd', 's', i)
-			redis.call('zadd', 'z', i / 7, i) redis.call('xadd', 'x', '*', 'f', i)
-			redis.call('hset', 'h', i % 120, i) end`, fmt.Append(nil, part))
-	}
-	for _, command := range []string{
-		"'ping'", "'nothing'", "'get','k'..i%50000", "'set','n'..i,i,'ex',i", "'lpush','n'..i,i",
-		"'hget','h',119", "'hset','h',119,i", "'hgetall','h'", "'hset','n'..i,1,1", "'zadd','z',i%977,i",
-		"'zrange','z',0,999,'withscores'", "'zunionstore','u',1,'z'", "'sinter','s','s'",
-		"'lrange','l',0,999", "'lpos','l','x'", "'linsert','l','after',25000,1", "'xadd','x','*',1,1",
-		"'xrange','x','-','+','count',99", "'keys','*x*y'", "'scan',0,'count',1", "'scan',i",
-		"'incrbyfloat','f',0.1", "'publish','c',i", "'flushall'", "'srandmember','s',999",
-	} {
-		b.Run(command, func(b *testing.B) {
-			for b.Loop() {
-				run("for i = 1, 1e9 do redis.pcall(" + command + ") end")
-			}
-			b.ReportMetric(float64(x.Scripts.Steps), "steps")
-		})
 	}
 }

@@ -7,13 +7,14 @@ import (
 // MaxPatternBytes bounds the pattern of a Scan. With the bound on names, it bounds one match.
 const MaxPatternBytes = 2048
 
-// maxMatchSteps ends a match without a result. Only a text that is longer than a name reaches it.
+// maxMatchSteps is enough for any pattern and any name, but not for a longer text.
 const maxMatchSteps = 8 << 20
 
 // matchGlob reports whether a name matches a pattern of Redis, and how many steps that took. In the
 // pattern, * stands for any bytes, ? for one, [a-z] and [^a-z] for one of a class, and a backslash
 // quotes the next byte. Only the last * is ever tried again, so the time is at most quadratic.
-func matchGlob(pattern []byte, name string) (matches bool, steps int) {
+// Above maxSteps there is no result.
+func matchGlob(pattern []byte, name string, maxSteps int) (matches bool, steps int) {
 	if len(pattern) > MaxPatternBytes {
 		return false, 0
 	}
@@ -34,7 +35,7 @@ func matchGlob(pattern []byte, name string) (matches bool, steps int) {
 		switch steps += length; {
 		case ok:
 			p, n = p+length, n+1
-		case afterStar < 0, steps > maxMatchSteps:
+		case afterStar < 0, steps > maxSteps:
 			return false, steps
 		default:
 			starTo++
@@ -46,7 +47,7 @@ func matchGlob(pattern []byte, name string) (matches bool, steps int) {
 
 // MatchGlob reports whether a name matches a pattern as in Redis's KEYS.
 func MatchGlob(pattern []byte, name string) bool {
-	matches, _ := matchGlob(pattern, name)
+	matches, _ := matchGlob(pattern, name, maxMatchSteps)
 	return matches
 }
 

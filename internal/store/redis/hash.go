@@ -39,6 +39,8 @@ func setMembers(x *Execution, ctx *statemachine.Context, c SetMembers) (r Reply)
 		return Reply{Code: execution.TooLarge}
 	case !x.MayTouch(len(c.Elements) / width):
 		return Reply{Code: execution.TooManyMembers}
+	case !mayAdd(x, &d, len(c.Elements)/width):
+		return Reply{Code: execution.TooCostly}
 	}
 	before, changed := d.Len(), false
 	for i := 0; i < len(c.Elements); i += width {

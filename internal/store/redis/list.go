@@ -100,6 +100,8 @@ func popList(x *Execution, _ *statemachine.Context, c native.Pop) Reply {
 	}
 	if count == 0 || count < wanted && (x.Whole || x.Overdrawn(0)) {
 		return Reply{Code: execution.ResultsTooLarge}
+	} else if count > 1 && !mayTakeReturned(x, k, count) {
+		return Reply{Code: execution.TooCostly}
 	}
 	k = x.Change(k)
 	x.Values.Reset()

@@ -19,6 +19,9 @@ const (
 
 // mayTake reports whether the command can afford to move or remove so many items at an end.
 func mayTake(x *Execution, k *keyspace.List, end keyspace.End, count uint64) bool {
+	if !mayTakeReturned(x, k, count) {
+		return false
+	}
 	cost := keyspace.TouchCost + x.MoveCost
 	if x.Version >= api.RefusalsSince {
 		steps := moveSteps

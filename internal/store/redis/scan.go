@@ -81,7 +81,7 @@ func scanFor(x *Execution, q Scan, wants func(keyspace.Type) bool) (r Reply) {
 			r.Next = n.Name
 			break
 		}
-		matches, steps := matchGlob(q.Pattern, n.Name)
+		matches, steps := matchGlob(q.Pattern, n.Name, maxMatchSteps)
 		if !x.Spend(keyspace.TouchCost + len(n.Name) + steps) {
 			return Reply{Code: execution.TooCostly}
 		}

@@ -60,6 +60,9 @@ func (in *interpreter) run(
 		in.maxReply = maxPipelineRoom
 	}
 	in.state.Seed = statemachine.Mix(statemachine.Mix(ctx.Op, ctx.ReadTime), uint64(x.Scripts.Steps))
+	if x.Scripts.Nonce != 0 {
+		in.state.Seed = statemachine.Mix(in.state.Seed, x.Scripts.Nonce)
+	}
 	in.state.Collects = in.refuses && !x.Scripts.Trial // a trial that reaches a limit is run again
 	defer in.release()
 

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -97,9 +98,16 @@ func popMembers(x *Execution, ctx *statemachine.Context, c PopMembers) Reply {
 		return Reply{Code: code}
 	case !x.MayTouch(wanted):
 		return Reply{Code: execution.TooManyMembers}
+	case !x.HasMemory(wanted * drawBytes), !x.MayWork(wanted * drawSteps):
+		return Reply{Code: execution.TooCostly}
+	}
+	seed := ctx.Op
+	if x.Version >= api.RefusalsSince {
+		seed = statemachine.Mix(seed, x.Scripts.Draws)
+		x.Scripts.Draws++
 	}
 	x.Values.Reset()
-	for rank := range drawRanks(ctx.Op, d.Len(), wanted, true) {
+	for rank := range drawRanks(seed, d.Len(), wanted, true) {
 		member, _ := d.At(rank)
 		if !x.MayReturn(len(member)) {
 			break
@@ -143,10 +151,18 @@ func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r 
 		return Reply{Code: code}
 	case q.Distinct && q.Count >= uint64(d.Len()):
 		return listMembers(x, ctx, ListMembers{Typed: Typed{q.Name, keyspace.Set}, Members: true})
-	case q.Count > MaxMembers: // also in a View
+	case q.Count > MaxMembers && // also in a View
+		(x.Version < api.RefusalsSince || q.Count > uint64(x.StepsLeft()/execution.MemberSteps)):
 		return Reply{Code: execution.TooManyMembers}
+	case q.Distinct && !x.HasMemory(int(q.Count)*drawBytes):
+		return Reply{Code: execution.TooCostly}
 	}
-	for rank := range drawRanks(statemachine.Mix(ctx.Op, q.Seed), d.Len(), int(q.Count), q.Distinct) {
+	seed := statemachine.Mix(ctx.Op, q.Seed)
+	// In a MULTI, Seed is only the index of the step, and two that do not write may have the same op.
+	if q.Seed <= MaxExecSteps && x.Scripts.Nonce != 0 {
+		seed = statemachine.Mix(seed, x.Scripts.Nonce)
+	}
+	for rank := range drawRanks(seed, d.Len(), int(q.Count), q.Distinct) {
 		if !x.MayTouch(1) {
 			return Reply{Code: execution.TooManyMembers}
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -12,7 +13,7 @@ import (
 // SetOperator is how CombineSets combines its sets.
 type SetOperator uint8
 
-// The operators, with the order of their results.
+// The operators, with the order of their results unless setFilter.merge is used.
 const (
 	SetUnion        SetOperator = iota // one set after the other
 	SetIntersection                    // that of the first smallest set
@@ -73,7 +74,7 @@ func storeSets(x *Execution, _ *statemachine.Context, c StoreSets) Reply {
 		return Reply{Code: code}
 	}
 	code = c.each(x, func(member string) execution.Code {
-		if !x.MayCopy(len(member)) {
+		if !mayStore(x, &d, len(member)) {
 			return execution.TooCostly
 		}
 		d.Set(member, "")
@@ -94,6 +95,8 @@ func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code
 		return execution.BadRequest
 	} else if !x.MayTouch(len(c.Sets)) {
 		return execution.TooManyMembers
+	} else if !x.MayWork(len(c.Sets) * sourceSteps) {
+		return execution.TooCostly
 	}
 	sets := make([]*keyspace.Dict, len(c.Sets))
 	for i, name := range c.Sets {
@@ -105,6 +108,9 @@ func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code
 	f := setFilter{x: x, seen: map[string]bool{}}
 	switch c.Operator {
 	case SetUnion:
+		if f.mustMerge(sets[:len(sets)-1]) {
+			return f.merge(sets, false, emit)
+		}
 		for i, d := range sets {
 			f.pass(d, i < len(sets)-1, emit)
 		}
@@ -113,13 +119,20 @@ func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code
 		f.searched, f.inAll = sets[1:], true
 		f.pass(sets[0], false, emit)
 	case SetDifference:
-		var larger []*keyspace.Dict
+		var smaller, larger []*keyspace.Dict
 		for _, d := range sets[1:] {
 			if d.Len() < sets[0].Len() {
-				f.pass(d, true, func(string) execution.Code { return execution.OK })
+				smaller = append(smaller, d)
 			} else {
 				larger = append(larger, d)
 			}
+		}
+		if f.mustMerge(smaller) {
+			f.searched = larger
+			return f.merge(slices.Concat(sets[:1], smaller), true, emit)
+		}
+		for _, d := range smaller {
+			f.pass(d, true, func(string) execution.Code { return execution.OK })
 		}
 		f.searched = append(f.searched, larger...)
 		f.pass(sets[0], false, emit)
@@ -138,6 +151,47 @@ type setFilter struct {
 
 // maxSeenMembers bounds the memory of a setFilter.
 const maxSeenMembers = 1 << 18
+
+// mustMerge reports whether some sets are too large for f.seen. Entries of earlier versions search
+// each of the remaining sets instead, and pay for that.
+func (f *setFilter) mustMerge(sets []*keyspace.Dict) bool {
+	return totalLen(sets) > maxSeenMembers && (f.x.Version >= api.RefusalsSince || f.x.Stream != nil)
+}
+
+func totalLen[S interface{ Len() int }](sets []S) (members int) {
+	for _, s := range sets {
+		members += s.Len()
+	}
+	return members
+}
+
+// merge emits the members of some sets that pass. With onlyFirst, no other set may have them.
+func (f *setFilter) merge(
+	sets []*keyspace.Dict, onlyFirst bool, emit func(string) execution.Code,
+) execution.Code {
+	if !f.x.MayTouch(totalLen(sets)) {
+		return execution.TooManyMembers
+	}
+	for _, d := range sets { // the merge begins by hashing a member of each
+		if d.Len() > 0 {
+			if first, _ := d.At(0); !f.maySearch(first) {
+				return f.code
+			}
+		}
+	}
+	previous, begun := "", false
+	for member, index := range mergeSets(sets) {
+		if begun && member == previous || onlyFirst && index > 0 {
+			f.maySearch(member)
+		} else if f.passes(member) {
+			f.code = emit(member)
+		}
+		if previous, begun = member, true; f.code != execution.OK {
+			break
+		}
+	}
+	return f.code
+}
 
 // pass emits the members of d that pass. With exclude, no member of d passes afterwards.
 func (f *setFilter) pass(d *keyspace.Dict, exclude bool, emit func(string) execution.Code) {

@@ -62,6 +62,8 @@ func addScored(x *Execution, ctx *statemachine.Context, c AddScored) (r Reply) {
 		return Reply{Code: execution.TooLarge}
 	case !x.MayTouch(touches(&d) * len(c.Members)):
 		return Reply{Code: execution.TooManyMembers}
+	case !mayAdd(x, &d, len(c.Members)):
+		return Reply{Code: execution.TooCostly}
 	}
 	for i := range c.Members {
 		member := x.Strings.Of(c.Members[i])

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -85,8 +86,8 @@ func (c *CombineScored) sources(x *Execution) (all []weighted, _ execution.Code)
 		d, code := dictToSearch(x, of, name)
 		if code != execution.OK {
 			return nil, code
-		} else if !x.MayCopy(o.CopyBytes) { // d has a copy of a packed object
-			return nil, execution.TooCostly
+		} else if !x.MayCopy(o.CopyBytes) || !x.HasMemory(i*sourceBytes) {
+			return nil, execution.TooCostly // d has a copy of a packed object
 		}
 		if all = append(all, weighted{&d, 1}); len(c.Weights) > 0 {
 			all[i].weight = c.Weights.At(i)
@@ -117,26 +118,40 @@ func combineScored(x *Execution, _ *statemachine.Context, c CombineScored) Reply
 	return Reply{Code: code}
 }
 
+// unite sums the scores in a map, so that each member enters the result only once.
 func (a Aggregate) unite(x *Execution, result *keyspace.Dict, sources []weighted) execution.Code {
-	members := 0
-	for _, s := range sources {
-		members = min(members+s.Len(), MaxMembers+1)
+	legacy, touched := x.Version < api.RefusalsSince, totalLen(sources)/listedPerTouch
+	if legacy {
+		touched = touches(result) * min(totalLen(sources), MaxMembers+1)
 	}
-	if !x.MayTouch(touches(result) * members) {
+	if !x.MayTouch(touched) {
 		return execution.TooManyMembers
 	}
+	var members []string
+	totals := map[string]float64{}
 	for _, s := range sources {
 		for member, value := range s.From(0) {
-			if !x.MayCopy(len(member)) {
-				return execution.TooCostly
-			}
 			score := zeroIfNaN(s.score(value))
-			if total, found := result.Get(member); found {
-				score = a.of(DecodeScore(total), score)
+			total, found := totals[member]
+			switch {
+			case !found && !legacy && !x.MayTouch(1):
+				return execution.TooManyMembers
+			case (!found || legacy) && !mayStore(x, result, len(member)), !x.Spend(0):
+				return execution.TooCostly
+			case found:
+				score = a.of(total, score)
+			default:
+				members = append(members, member)
 			}
-			result.Set(member, storedScore(score))
+			totals[member] = score
+			x.Cost += keyspace.TouchCost + len(member) + keyspace.ScoreBytes
 		}
 	}
+	paid := x.Cost // it includes what Set adds
+	for _, member := range members {
+		result.Set(member, storedScore(totals[member]))
+	}
+	x.Cost = paid
 	return execution.OK
 }
 
@@ -161,7 +176,7 @@ members:
 			}
 			total = a.of(total, s.score(other))
 		}
-		if !x.MayCopy(len(member)) {
+		if !mayStore(x, result, len(member)) {
 			return execution.TooCostly
 		}
 		result.Set(member, storedScore(total))

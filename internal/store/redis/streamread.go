@@ -2,10 +2,12 @@ package redis
 
 import (
 	"cmp"
+	"encoding/binary"
 	"math"
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -36,10 +38,25 @@ func (c *ReadEntries) Fields() []operation.Field { return onlyName(&c.Name) }
 // rankAfter returns the number of entries up to and including an ID.
 func rankAfter(d *keyspace.Dict, id StreamID) int { return d.Rank(id.Member()+"\x00", "") }
 
-func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bool) bool {
-	return walk(d, s, reverse, func(member, value string) bool {
-		return x.Spend(len(value)) && x.EmitJoined(r, member, value)
-	})
+func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bool) execution.Code {
+	code, current := execution.ResultsTooLarge, x.Version >= api.RefusalsSince
+	if walk(d, s, reverse, func(member, value string) bool {
+		paid := x.Spend(len(value))
+		if !paid && current {
+			code = execution.TooCostly
+		}
+		return paid && (!current || !x.InScript || mayDecode(x, value)) && x.EmitJoined(r, member, value)
+	}) {
+		return execution.OK
+	}
+	return code
+}
+
+// mayDecode takes room in the reply for each field and value of an entry, because a script gets
+// them all at once. A connection decodes an entry while it sends it.
+func mayDecode(x *Execution, entry string) bool {
+	count, _ := binary.Uvarint([]byte(entry[:min(len(entry), binary.MaxVarintLen32)]))
+	return x.MayReturn(int(count) * keyspace.TouchCost)
 }
 
 func readEntries(x *Execution, _ *statemachine.Context, q ReadEntries) (r Reply) {
@@ -48,8 +65,8 @@ func readEntries(x *Execution, _ *statemachine.Context, q ReadEntries) (r Reply)
 		return Reply{Code: cmp.Or(code, execution.NoSuchKey)}
 	}
 	s := ranks{d.Rank(q.Min.Member(), ""), rankAfter(&d, q.Max)}
-	if !emitEntries(x, &r, &d, s.page(0, q.Count, q.Reverse), q.Reverse) {
-		return Reply{Code: execution.ResultsTooLarge}
+	if code = emitEntries(x, &r, &d, s.page(0, q.Count, q.Reverse), q.Reverse); code != execution.OK {
+		return Reply{Code: code}
 	}
 	return r
 }
@@ -126,7 +143,10 @@ func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply)
 		case p.AtEnd:
 			lastIDs = append(lastIDs, d.Head)
 		case s.len() == 0:
-		case x.Emit(&r, strconv.Itoa(s.len())+" "+p.Name) && emitEntries(x, &r, &d, s, false):
+		case x.Emit(&r, strconv.Itoa(s.len())+" "+p.Name):
+			if code = emitEntries(x, &r, &d, s, false); code != execution.OK {
+				return Reply{Code: code}
+			}
 			r.Size++
 		default:
 			return Reply{Code: execution.ResultsTooLarge}

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -22,6 +23,7 @@ func NewView(x *Execution, ctx *statemachine.Context) *View {
 	}}
 	v.x.Replace(x.Freeze(), false)
 	v.x.Begin(&v.ctx)
+	v.x.Scripts.Nonce = x.Scripts.Nonce
 	return v
 }
 
@@ -35,7 +37,19 @@ func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) 
 		return Reply{Code: execution.BadRequest}
 	}
 	v.x.Select(operation.DatabaseOf(query))
-	v.x.SetLimits(0, roomOfWrite(&v.ctx)) // for a script
-	v.x.Stream = &execution.Stream{Each: each, Stopped: stopped}
-	return o.Do(&v.x, &v.ctx, a)
+	// These limits hold only for scripts, and for work and memory that the data does not bound.
+	settings := v.ctx.Settings.WithScriptLimits()
+	v.x.Cost, v.x.OutOfMemory = 0, false
+	v.x.SetLimits(0, roomOfWrite(&v.ctx))
+	v.x.RaiseLimits(int(settings.MaxScriptSteps), int(settings.MaxScriptBytes))
+	wasStopped := false
+	v.x.Stream = &execution.Stream{Each: each, Stopped: func() bool {
+		wasStopped = wasStopped || stopped()
+		return wasStopped
+	}}
+	r := o.Do(&v.x, &v.ctx, a)
+	if v.ctx.Version >= api.RefusalsSince && LimitOf(&r) == StepsLimit && !wasStopped {
+		return Refuse(r, settings, v.x.OutOfMemory)
+	}
+	return r
 }

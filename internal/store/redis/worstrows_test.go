@@ -1,0 +1,219 @@
+//go:build unix
+
+package redis
+
+import "slices"
+
+// worstFixtures has the Lua that fills the store. It runs for each i from 1 to the size n.
+var worstFixtures = map[string]string{
+	"none":    "",
+	"strings": "call('set', 'k' .. i, i, 'ex', 1000 + i)",
+	"names": `call('set', 'k' .. i, i) if i < 300 then call('sadd', 's' .. i, 1)
+		call('hset', 't' .. i, 1, 1) call('zadd', 'u' .. i, 1, 1) call('lpush', 'v' .. i, 1)
+		call('xadd', 'w' .. i, '*', 1, 1) end`,
+	"string": "if i == 1 then call('set', 'a', long) call('set', ('a'):rep(512), 1) end",
+	"list":   "call('rpush', 'a', i)",
+	"leases": "call('rpush', 'a', i)", // newWorstStore reserves the items
+	"nacked": "call('rpush', 'a', i)", // and returns them
+	"hash":   "call('hset', 'a', i, i) call('hset', 'p', packed(i), 1)",
+	"set":    "call('sadd', 'a', i) call('sadd', 'p', packed(i))",
+	"sets":   "for j = 1, 4 do call('sadd', 'k' .. i % 4000 + 1, i * 4 + j) end call('sadd', 'a', i)",
+	"zset":   "call('zadd', 'a', any(i) / 7e300, i) call('zadd', 'p', 0, packed(i))",
+	"stream": "call('xadd', 'a', i, 'f', i) if i <= 90 then call('xadd', 'p', i, '', '') end",
+	"wide":   "if i % 1000 == 1 then call('xadd', 'a', i, times(4000, '')) end",
+	"long": `if i <= 4 then call('hset', 'h', long .. i, long) call('sadd', 's', long .. i)
+		call('zadd', 'z', 0, long .. i) call('rpush', 'l', long .. i) end`,
+}
+
+// worstPrelude has the helpers of fixtures and rows. They take few steps, which would dilute those
+// of the command.
+const worstPrelude = `
+local call, n, C = redis.call, tonumber(ARGV[1]), ARGV[2]
+local long, last = ('a'):rep(n), 'member000227'
+local glob = '*' .. ('a'):rep(math.min(n / 10, 256)) .. 'b'
+local function any(i) return i * 7919 % n + 1 end
+local function packed(i) return 'member000' .. 100 + i % 128 end
+local repeated
+local function times(count, ...)
+	if not repeated then
+		repeated = {}
+		for _ = 1, count do for _, v in ipairs{...} do repeated[#repeated + 1] = v end end
+	end
+	return unpack(repeated)
+end
+local function some(i, prefix, count)
+	local t = {}
+	for j = 1, count or 100 do t[j] = prefix .. (i * 100 + j) * 7919 % n + 1 end
+	return unpack(t)
+end
+local function first(count)
+	local t = {}
+	for j = 1, count do t[j] = 'k' .. j end
+	return unpack(t)
+end
+`
+
+// worstRows has the inputs that take the most time for a step. Below the name of a fixture, each
+// line has some commands, and the arguments that a loop over i passes to each. Statements may
+// follow a semicolon. The name a is large, and p is as large as a packed object gets. Commands
+// that fail follow a PING.
+const worstRows = `
+none
+	ping echo: long
+	time dbsize flushdb flushall pubsub|channels pubsub|numpat:
+	flushall: ; for db = 0, 15 do call('select', db) call('set', 'a', 1) end
+	ping: ; redis.pcall('zunionstore', 'b', 999, times(1000, 'x'))
+	ping: ; redis.pcall('zadd', 'z', long, 1)
+	ping: ; redis.pcall('incrbyfloat', 'f', '1e4999')
+	select: i % 16
+	pubsub|numsub: times(1000, '')
+	publish: 'c', ''
+	publish: 'c', long
+	decide lpush sadd: 'k' .. i, i
+	incrbyfloat: 'f', '0.1'
+	incrbyfloat: 'f', '1e4900'
+	hincrbyfloat: 'h', 'f', '1e-4900'
+	zadd: 'z', '2.4703282292062327208828439643411068618252990130716238221279284125034e-324', 1
+	zadd: 'z', '9007199254740993.00000001', 1
+	zadd: 'z', times(500, '9007199254740993.0', 1)
+	mset: times(500, 'k', '')
+strings
+	get strlen type ttl pttl expiretime pexpiretime memory|usage incr decr: 'k' .. any(i)
+	getdel persist: 'k' .. any(i); call('set', 'k' .. any(i), 1, 'ex', 9)
+	setnx getset append incrby decrby expire pexpire: 'k' .. any(i), i
+	expireat pexpireat: 'k' .. any(i), 2e12 + i
+	set: 'k' .. any(i), i, 'ex', i
+	setex psetex: 'k' .. any(i), i, i
+	getex: 'k' .. any(i), 'ex', i
+	mget exists touch del unlink mset: some(i, 'k')
+	msetnx: some(i, i)
+	rename renamenx: 'k' .. any(i), 'b'; call(C, 'b', 'k' .. any(i))
+	lmpop: 100, times(101, 'left')
+	blpop brpop bzpopmin bzpopmax: times(100, '0')
+names
+	keys: '*'
+	keys: 'a'
+	scan: 0, 'count', 1
+	scan: i
+string
+	get: 'a'
+	getrange: 'a', 0, -1
+	set getset: 'a', long
+	keys: glob
+	bitfield: 'a', 'incrby', 'i64', 1, 1
+	bitfield: 'b', times(500, 'incrby', 'i64', 1, 1)
+	bitfield_ro: 'a', times(500, 'get', 'i64', 1)
+list
+	lpush rpush lpushx rpushx: 'a', times(1000, '')
+	lpop rpop: 'a', 100; call('rpush', 'a', times(100, ''))
+	lmpop: 1, 'a', 'left', 'count', 100; call('rpush', 'a', times(100, ''))
+	blmpop: 0, 1, 'a', 'left', 'count', 100; call('rpush', 'a', times(100, ''))
+	lmove: 'a', 'a', 'left', 'right'
+	blmove: 'a', 'a', 'left', 'right', 0
+	rpoplpush: 'a', 'a'
+	brpoplpush: 'a', 'a', 0
+	llen: 'a'
+	lindex lpos: 'a', any(i)
+	lrange: 'a', 0, -1
+	lset: 'a', any(i) - 1, i
+	linsert: 'a', 'before', n / 2, 'x'
+	lrem: 'a', 0, any(i)
+	ltrim: 'a', n / 4, -n / 4; do return end
+leases
+	del: 'a'; do return end
+	set: 'a', 1; do return end
+nacked
+	rename: 'a', 'b'; call(C, 'b', 'a')
+	ltrim: 'a', n / 4, -n / 4; do return end
+	lpop: 'a', n / 2; do return end
+	linsert: 'a', 'before', n / 2, 'x'
+hash
+	hset hmset hmget hdel: 'a', some(i, '')
+	hset hmget: 'p', times(500, last, '1')
+	hdel hmget: 'p', times(1000, 'member000999')
+	hget hexists hstrlen: 'p', last
+	hsetnx hincrby hincrbyfloat: 'p', last, 1
+	hlen hgetall hkeys hvals: 'a'
+	hscan: 'a', 0, 'count', n
+set
+	sadd: 'a', some(i, i)
+	srem smismember: 'a', some(i, '')
+	sadd smismember: 'p', times(1000, last)
+	sismember: 'p', last
+	scard smembers: 'a'
+	smove: 'p', 'b', last; call(C, 'b', 'p', last)
+	spop: 'a', n / 2; do return end
+	srandmember: 'a', n / 2
+	srandmember: 'p', -n
+	sscan: 'a', 0, 'count', n
+	sunion sinter sdiff: 'a', 'a'
+	sinter sdiff: times(1000, 'p')
+	sinter: 'b', times(1000, 'p')
+	sunionstore sinterstore sdiffstore: 'b', 'a'
+	sunionstore: 'b', 'p'
+sets
+	sunion sdiff: 'a', first(4000)
+	zunionstore: 'b', 1000, first(1000)
+zset
+	zadd: 'a', some(i, '')
+	zadd: 'p', times(250, '1', last, '2', last)
+	zincrby: 'a', 0.1, any(i)
+	zrem zmscore: 'a', some(i, '')
+	zscore zrank zrevrank: 'p', last
+	zcard: 'a'
+	zcount: 'p', 0, 1
+	zlexcount: 'p', '[' .. last, '[' .. last
+	zlexcount: 'a', '[' .. any(i), '[' .. i
+	zrange zrevrange: 'a', 0, -1, 'withscores'
+	zrangebyscore: 'a', 0, 1, 'withscores'
+	zrevrangebyscore: 'a', 1, 0, 'withscores'
+	zrangebylex zrevrangebylex zremrangebylex: 'p', '(' .. last, '(' .. last
+	zscan: 'a', 0, 'count', n
+	zpopmin zpopmax: 'a', n / 2; do return end
+	zremrangebyrank: 'a', 0, n / 2; do return end
+	zremrangebyscore: 'a', 0, n / 7e301; do return end
+	zunionstore zinterstore: 'b', 1, 'a'
+	zunionstore zinterstore: 'b', 1, 'p'
+	zunionstore: 'b', 8, times(8, 'a')
+	zinterstore: 'b', 100, times(100, 'p')
+	zrangestore: 'b', 'a', 0, -1
+stream
+	xadd: 'a', 'maxlen', n, '*', 'f', i
+	xadd: 'p', 'maxlen', 90, '*', '', ''
+	xtrim: 'a', 'maxlen', n / 2; do return end
+	xdel: 'a', some(i, '')
+	xlen: 'a'
+	xrange: 'a', '-', '+'
+	xread: 'streams', times(1000, '9')
+wide
+	xrange: 'a', '-', '+'
+	xrevrange: 'a', '+', '-'
+	xread: 'streams', 'a', 0
+long
+	hscan: 'h', 0, 'match', '*aaaaaaab'
+	sscan: 's', 0, 'match', '*[b-cd]'
+	hgetall: 'h'
+	sinter: 's', 's'
+	zunionstore zinterstore: 'b', 2, 'z', 'z'
+	zlexcount: 'z', '[' .. long, '+'
+	zrank: 'z', long .. 1
+	lpos: 'l', long .. 5
+`
+
+// outsideScripts has the rows of the commands on scripts, which a script cannot call. Each is the
+// step of a MULTI. SCRIPT KILL and SCRIPT HELP never reach the store.
+var outsideScripts = map[string]func(text []byte) any{
+	"eval":    func(text []byte) any { return evalOfText(text) },
+	"eval_ro": func(text []byte) any { return ReadEval{evalOfText(text)} },
+	"evalsha": func([]byte) any {
+		return Eval{Digest: DigestOf(nil), Args: make([][]byte, 999)}
+	},
+	"evalsha_ro":  func([]byte) any { return ReadEval{Eval{Digest: DigestOf(nil)}} },
+	"script|load": func(text []byte) any { return LoadScript{Text: text} },
+	"script|exists": func(text []byte) any {
+		return FindScripts{Digests: slices.Collect(slices.Chunk(text, 40))}
+	},
+	"script|flush": func([]byte) any { return FlushScripts{} },
+	"script|kill":  nil,
+	"script|help":  nil,
+}
