@@ -11,6 +11,9 @@ var (
 	MemoryLow = declare("memory_low", advisory,
 		"The live heap takes two thirds of the node's memory (half for a service). "+
 			"Remove data, or add memory")
+	ScriptsDropped = declare("scripts_dropped", advisory,
+		"The [texts of `SCRIPT LOAD`](../reference/scripts.md#stored-texts) have exceeded their "+
+			"bound since the last `SCRIPT FLUSH`")
 	DeduplicationFilling = declare("deduplication_table_filling", urgent,
 		"The [deduplication table](../reference/requests.md#table-size) is more than half full")
 	DeduplicationFull = declare("deduplication_table_full", urgent,

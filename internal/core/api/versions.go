@@ -70,4 +70,7 @@ const (
 	HandlersSince = 6 // Redis commands that enter the log as their words: GETRANGE, ZRANGESTORE
 	RefusalsSince = 6 // two settings bound a Redis request, and a limit undoes it whole
 	ReturnsSince  = 6 // a popped item that reached no client is returned, also at the quota
+
+	ScriptUsesSince   = 6 // the least recently used script goes; loaded ones have their own bound
+	SmallReserveSince = 6 // workers can register and take locks at the quota
 )

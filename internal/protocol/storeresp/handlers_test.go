@@ -47,5 +47,18 @@ func TestHandlerThatWrites(t *testing.T) {
 	c.http(`PUT /v1/settings {"max_script_steps":1000}`, "", "200 …")
 	r.run("ZRANGESTORE to large 0 -1; ZCARD to", "-ERR …max-script-steps…; :1")
 	c.http(`PUT /v1/settings {"max_data_bytes":1048576}`, "", "200 …")
-	r.run("ZRANGESTORE new z 0 -1", "-OOM…", "ZRANGESTORE large large 0 0", ":1")
+	r.run("ZRANGESTORE new large 0 999", "-OOM…", "ZRANGESTORE large large 0 0", ":1")
+}
+
+func TestSmallReserveOverBothProtocols(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	r := c.connect(0)
+	r.run("LPUSH jobs 1", ":1")
+	c.http(`PUT /v1/settings {"max_data_bytes":1}`, "", "200 …")
+	c.http(`PUT /v1/kv/lock?ttl=15s {"value":"anna"}`, "", "20…")
+	c.http(`PUT /v1/kv/key {"value":"anna"}`, "", "429 …")
+	r.run("SET a 1 NX EX 9; LPUSH jobs 2; SADD workers w; SET b 1", "+OK; -OOM…; :1; -OOM…",
+		"MULTI; SETNX b 1; EXPIRE b 9; EXEC", "+OK; …; …; [:1 :1]",
+		"MULTI; HSET job f v; LPUSH jobs 2; EXEC; EXISTS job", "+OK; …; …; -OOM…; :0")
 }

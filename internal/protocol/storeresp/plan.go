@@ -26,7 +26,7 @@ func (c *conn) newPlan(into *batch, name string) *plan {
 	into.local.RESP3 = c.out.RESP3
 	p := &c.plan
 	*p = plan{conn: c, batch: into, local: &into.local}
-	p.Caller, p.Name, p.MayBlock = p, name, !c.multi.open
+	p.Caller, p.Name, p.MayBlock, p.Cache = p, name, !c.multi.open, &c.server.scripts
 	return p
 }
 

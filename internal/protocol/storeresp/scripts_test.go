@@ -158,6 +158,6 @@ func TestScriptPrefixMatrix(t *testing.T) {
 		eval("return {redis.acl_check_cmd('get', 'shop/a'), redis.acl_check_cmd('get', 'a')}"),
 		"[:1 $nil]")
 	n.logInTo("reader", 3).run(inScript+"GET secret", `"1"`, inScript+"DEL secret", "-NOPERM…",
-		"SCRIPT LOAD return", "-NOPERM…")
+		"SCRIPT FLUSH", "-NOPERM…")
 	root.run(inScript+"FLUSHALL", "+OK")
 }

@@ -22,6 +22,7 @@ import (
 type Server struct {
 	server.Port
 	cursors cursors
+	scripts redis.ScriptCache
 	kept    *budget.Budget // see memory.go
 	hub     *pubsub.Hub
 	returns returns

@@ -126,8 +126,12 @@ func (e *Editor) KeepUp() {
 func (e *Editor) expireFirst() {
 	if _, of, name := splitDue(e.due.First()); of == leaseRow {
 		e.endLease(name)
-	} else {
+	} else if e.byNumber[0].small.used() == 0 {
 		e.vacate(name)
+	} else {
+		before := e.Usage()
+		e.vacate(name)
+		e.RefundSmallReserve(before)
 	}
 }
 

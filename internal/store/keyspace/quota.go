@@ -9,7 +9,8 @@ import (
 // and rolled back if it is refused. The data has two parts:
 //
 //   - The payload is names and values. Only a command that takes an item may add to it, and only
-//     within the reserve, so that workers can drain a full queue.
+//     within the reserve, so that workers can drain a full queue. From version 6 on, some other
+//     writes have a separate reserve (smallreserve.go).
 //   - The overhead is revisions, deadlines, leases and bodyBytes. It may grow until the data
 //     reaches the ceiling. Past that, only a few leases can be open at a time.
 //
@@ -38,62 +39,77 @@ type Effect struct {
 	Pipeline bool // its steps are separate commands, which must not use each other's reserve
 	Scripted bool // a script in it has written
 
+	added         additions
 	deadStacks    uint64 // the bytes of the dead-letter stacks that it has created
 	mayCreateDead bool   // it has begun a lease whose end would create a dead-letter stack
-}
-
-// payload returns Bytes without the overhead. An item counts the same whether it waits, is reserved
-// or has returned.
-func (d *Databases) payload() (sum uint64) {
-	for n := range d.active.each {
-		for _, c := range d.byNumber[n].all() {
-			sum += c.shared().bytes - c.shared().overhead
-		}
-	}
-	return sum
 }
 
 // AtQuota reports whether a command that begins now must pass Admits. Call it before each command.
 func (e *Editor) AtQuota(settings *api.Settings) bool {
 	atQuota := e.Version >= api.JudgedSince && settings.AtQuota(e.Bytes())
 	if !atQuota {
-		e.byNumber[0].lowWater = 0
+		e.byNumber[0].lowWater, e.byNumber[0].small = 0, smallReserve{}
 	}
+	e.Effect.added.recorded = atQuota && e.Version >= api.SmallReserveSince
 	return atQuota
 }
 
 // Usage is what Admits needs to know of the data before a command.
 type Usage struct {
-	bytes, payload       uint64
-	overheadRows, leases int
+	bytes uint64
+	// The payload of keys, of hashes, sets and sorted sets, and of the other types. An item counts
+	// the same whether it waits, is reserved or has returned.
+	keys, members, others uint64
+	overheadRows, leases  int
 }
+
+func (u *Usage) payload() uint64 { return u.keys + u.members + u.others }
 
 // Usage returns the current usage.
 func (d *Databases) Usage() Usage {
-	return Usage{d.Bytes(), d.payload(), d.overheadRows(), d.byNumber[0].stacks.leases.Len()}
+	u := Usage{
+		bytes: d.Bytes(), overheadRows: d.overheadRows(), leases: d.byNumber[0].stacks.leases.Len(),
+	}
+	for n := range d.active.each {
+		for _, c := range d.byNumber[n].all() {
+			switch payload := c.shared().bytes - c.shared().overhead; c.traits().of {
+			case Key:
+				u.keys += payload
+			case Hash, Set, SortedSet:
+				u.members += payload
+			default:
+				u.others += payload
+			}
+		}
+	}
+	return u
 }
 
 // Admits reports whether a quota of so many bytes admits what the command has done. If not, the
 // caller must roll it back. It selects database 0.
 func (e *Editor) Admits(before Usage, quota uint64) bool {
 	e.Select(0)
-	effect := &e.Effect
+	effect, after := &e.Effect, e.Usage()
 	if e.lowWater == 0 || before.bytes < e.lowWater {
 		e.lowWater, e.tracked = before.bytes, true
 	}
-	switch bytes := e.Bytes(); {
-	case e.payload() > before.payload+effect.deadStacks: // a lease can end at any time
+	e.small.shrinkTo(before.bytes - e.lowWater)
+	switch bytes := excess(after.bytes, e.small.used()); {
+	case after.payload() > before.payload()+effect.deadStacks: // a lease can end at any time
+		if !effect.Took {
+			return !effect.Pipeline && e.chargeSmallReserve(&before, &after, quota)
+		}
 		reserve := max(quota/reserveShare, minReserveBytes)
 		if effect.Scripted {
 			reserve = max(reserve, min(quota/scriptReserveShare, maxScriptReserveBytes))
 		}
-		return effect.Took && !effect.Pipeline && bytes <= e.lowWater+reserve
+		return !effect.Pipeline && bytes <= e.lowWater+reserve
 	case bytes <= e.lowWater+max(quota/ceilingShare, minCeilingBytes):
 		return true
 	case effect.mayCreateDead:
 		return false
 	}
-	leases, newRows := e.stacks.leases.Len(), e.overheadRows()-before.overheadRows
+	leases, newRows := after.leases, after.overheadRows-before.overheadRows
 	return newRows <= 0 ||
 		newRows <= leases-before.leases && leases <= maxLeasesAtCeiling
 }

@@ -1,10 +1,12 @@
 package keyspace
 
 import (
-	"iter"
+	"cmp"
+	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -14,8 +16,11 @@ import (
 const (
 	// MaxScriptBytes bounds the ScriptSize of one text.
 	MaxScriptBytes = 1 << 20
-	// MaxScriptsBytes bounds that of all texts, with ScriptOverhead for each.
+	// MaxScriptsBytes bounds that of the texts of EVAL, with ScriptOverhead for each. Before
+	// api.ScriptUsesSince it bounds all texts.
 	MaxScriptsBytes = 2 << 20
+	// MaxLoadedScriptsBytes is the same for the texts of SCRIPT LOAD.
+	MaxLoadedScriptsBytes = 8 << 20
 	// ScriptOverhead is what a script counts besides its text.
 	ScriptOverhead = 128
 )
@@ -47,81 +52,226 @@ type Script struct {
 	Compiled     any // follows from Text; nil after Read
 }
 
-// scripts has the scripts, which all databases share. Each change forks the maps, so a copy of the
-// struct never changes.
+// scripts has the scripts, which all databases share.
 type scripts struct {
-	byNumber btree.Map[uint64, *Script] // oldest first
-	numbers  btree.Map[string, uint64]  // by digest
-	last     uint64
-	bytes    int
-	hash     uint64
+	byDigest          btree.Map[string, storedScript]
+	loaded, evaluated scriptQueue
+	clock             uint64 // rises with each script that is stored or used
+	overflowed        bool   // a loaded script was dropped since the last flush
+	sum               uint64 // of the hashes
+	epoch             uint64 // see undo.go
+}
+
+// storedScript is a script with its times, by scripts.clock.
+type storedScript struct {
+	*Script
+	stored, used uint64
+	queued       uint64 // its key in its queue; differs between nodes
+	evaluated    bool   // it is from EVAL, and was never loaded
+}
+
+// scriptQueue orders scripts for eviction. A use leaves a script in its place, so that it allocates
+// nothing. The script moves to the time of its last use only when it reaches the front.
+type scriptQueue struct {
+	digests btree.Map[uint64, string]
+	bytes   int
 }
 
 // Script returns the script with a digest, or nil.
 func (d *Databases) Script(digest string) *Script {
-	number, _ := btree.Get(&d.scripts.numbers, digest)
-	script, _ := btree.Get(&d.scripts.byNumber, number)
-	return script
+	script, _ := btree.Get(&d.scripts.byDigest, digest)
+	return script.Script
 }
 
-// AllScripts yields the scripts with their numbers, oldest first.
-func (d *Databases) AllScripts() iter.Seq2[uint64, *Script] {
-	return btree.All(&d.scripts.byNumber)
+// AllScripts yields the scripts.
+func (d *Databases) AllScripts(yield func(*Script) bool) {
+	btree.All(&d.scripts.byDigest)(func(_ string, s storedScript) bool { return yield(s.Script) })
 }
 
 // ScriptCount returns the number of scripts.
-func (d *Databases) ScriptCount() int { return btree.Len(&d.scripts.numbers) }
+func (d *Databases) ScriptCount() int { return btree.Len(&d.scripts.byDigest) }
 
-// StoreScript makes a script the newest, and drops the oldest ones beyond MaxScriptsBytes.
-func (d *Databases) StoreScript(script *Script) {
-	s := &d.scripts
-	s.byNumber, s.numbers = btree.Fork(&s.byNumber), btree.Fork(&s.numbers)
-	if number, found := btree.Get(&s.numbers, script.Digest); found {
-		s.remove(number)
+// DroppedLoadedScripts reports whether MaxLoadedScriptsBytes was exceeded since the last flush.
+func (d *Databases) DroppedLoadedScripts() bool { return d.scripts.overflowed }
+
+// StoreScript stores the text of a SCRIPT LOAD or an EVAL, and drops the least recently used of
+// the same kind beyond their bound.
+func (e *Editor) StoreScript(script *Script, loaded bool) {
+	s, hasKinds := &e.scripts, e.Version >= api.ScriptUsesSince
+	s.save(e.undo)
+	if old, found := btree.Get(&s.byDigest, script.Digest); found {
+		s.remove(old)
 	}
-	for s.add(s.last+1, script); s.bytes > MaxScriptsBytes; {
-		oldest, _, _ := btree.Min(&s.byNumber)
-		s.remove(oldest)
+	s.clock++
+	s.add(storedScript{Script: script, stored: s.clock, used: s.clock, evaluated: hasKinds && !loaded})
+	switch {
+	case !hasKinds:
+		s.evict(&s.loaded, MaxScriptsBytes)
+	case !loaded:
+		s.evict(&s.evaluated, MaxScriptsBytes)
+	case s.loaded.bytes > MaxLoadedScriptsBytes:
+		s.evict(&s.loaded, MaxLoadedScriptsBytes)
+		s.overflowed = true
 	}
+}
+
+// UseScript makes a script the most recently used, if it is stored. It does nothing in a query.
+func (e *Editor) UseScript(digest string) {
+	s, u := &e.scripts, e.undo
+	if e.Version < api.ScriptUsesSince || !e.Logged {
+		return
+	}
+	script, found := btree.Get(&s.byDigest, digest)
+	if !found || script.used == s.clock {
+		return
+	}
+	if u.isFull() {
+		s.save(u)
+	} else if u.needs(s.epoch) {
+		r := u.add(s.epoch, 0, revertUse)
+		r.target, r.key, r.a = s, script.Digest, script.used
+	}
+	s.clock++
+	s.setUsed(script, s.clock)
+}
+
+func revertUse(r *undoRecord) {
+	s := r.target.(*scripts)
+	script, _ := btree.Get(&s.byDigest, r.key)
+	s.clock--
+	s.setUsed(script, r.a)
+}
+
+func (s *scripts) setUsed(script storedScript, used uint64) {
+	s.sum -= script.hashOfUse()
+	script.used = used
+	s.sum += script.hashOfUse()
+	btree.Set(&s.byDigest, script.Digest, script)
 }
 
 // FlushScripts drops all scripts.
-func (d *Databases) FlushScripts() { d.scripts = scripts{} }
-
-func (s *scripts) add(number uint64, script *Script) {
-	btree.Set(&s.byNumber, number, script)
-	btree.Set(&s.numbers, script.Digest, number)
-	s.count(number, script, 1)
-	s.last = number
+func (d *Databases) FlushScripts() {
+	d.scripts.save(d.undo)
+	d.scripts = scripts{epoch: d.scripts.epoch}
 }
 
-func (s *scripts) remove(number uint64) {
-	script, _ := btree.Get(&s.byNumber, number)
-	btree.Delete(&s.byNumber, number)
-	btree.Delete(&s.numbers, script.Digest)
-	s.count(number, script, -1)
+// save makes a rollback restore the whole table.
+func (s *scripts) save(u *undoLog) {
+	if u.needs(s.epoch) {
+		old := *s
+		u.add(s.epoch, 0, func(*undoRecord) { *s = old })
+		s.fork()
+		s.epoch = u.epoch
+	}
 }
 
-func (s *scripts) count(number uint64, script *Script, times int) {
+// fork keeps later changes from the earlier copies of s.
+func (s *scripts) fork() {
+	s.byDigest = btree.Fork(&s.byDigest)
+	s.loaded.digests = btree.Fork(&s.loaded.digests)
+	s.evaluated.digests = btree.Fork(&s.evaluated.digests)
+}
+
+func (s *scripts) evict(q *scriptQueue, maxBytes int) {
+	for q.bytes > maxBytes {
+		_, digest, _ := btree.Min(&q.digests)
+		if script, _ := btree.Get(&s.byDigest, digest); script.used == script.queued {
+			s.remove(script)
+		} else {
+			btree.Delete(&q.digests, script.queued)
+			s.enqueue(script)
+		}
+	}
+}
+
+func (s *scripts) queueOf(script storedScript) *scriptQueue {
+	if script.evaluated {
+		return &s.evaluated
+	}
+	return &s.loaded
+}
+
+func (s *scripts) enqueue(script storedScript) {
+	script.queued = script.used
+	btree.Set(&s.queueOf(script).digests, script.queued, script.Digest)
+	btree.Set(&s.byDigest, script.Digest, script)
+}
+
+func (s *scripts) add(script storedScript) {
+	s.enqueue(script)
+	s.count(script, 1)
+}
+
+func (s *scripts) remove(script storedScript) {
+	btree.Delete(&s.queueOf(script).digests, script.queued)
+	btree.Delete(&s.byDigest, script.Digest)
+	s.count(script, -1)
+}
+
+func (s *scripts) count(script storedScript, times int) {
 	const seed = 0x6c7561 // "lua"
-	hash := statemachine.HashString(statemachine.Mix(seed, number), script.Digest)
-	s.hash += uint64(times) * statemachine.HashString(hash, script.Text)
-	s.bytes += times * (ScriptSize(script.Text) + ScriptOverhead)
+	hash := statemachine.HashString(statemachine.Mix(seed, script.stored), script.Digest)
+	s.sum += uint64(times) * (statemachine.HashString(hash, script.Text) + script.hashOfUse())
+	s.queueOf(script).bytes += times * (ScriptSize(script.Text) + ScriptOverhead)
 }
 
-func (s *scripts) write(w *codec.Writer) {
-	for number, script := range btree.All(&s.byNumber) {
+// hasUse reports whether a script has state that cluster version 5 lacks.
+func (s storedScript) hasUse() bool { return s.evaluated || s.used != s.stored }
+
+func (s storedScript) hashOfUse() uint64 {
+	if !s.hasUse() {
+		return 0
+	}
+	seed := uint64(0x6c6f6164) // "load"
+	if s.evaluated {
+		seed = 0x6576616c // "eval"
+	}
+	return statemachine.Mix(statemachine.Mix(seed, s.stored), s.used)
+}
+
+func (s *scripts) hash() uint64 {
+	if s.overflowed {
+		return ^s.sum
+	}
+	return s.sum
+}
+
+// format returns the lowest format of a snapshot that can hold the scripts.
+func (s *scripts) format() (format byte) {
+	for _, script := range btree.All(&s.byDigest) {
+		if format = dictsFormat; script.hasUse() || s.overflowed {
+			return usesFormat
+		}
+	}
+	return format
+}
+
+func (s *scripts) write(w *codec.Writer, format byte) {
+	var all []storedScript
+	for _, script := range btree.All(&s.byDigest) {
+		all = append(all, script)
+	}
+	slices.SortFunc(all, func(a, b storedScript) int { return cmp.Compare(a.used, b.used) })
+	for _, script := range all {
 		w.Byte(byte(scriptsTag))
-		w.Uvarint(number)
+		w.Uvarint(script.used)
 		w.String(script.Digest)
 		w.String(script.Text)
+		if format >= usesFormat {
+			w.Uvarint(script.stored)
+			w.Bool(script.evaluated)
+		}
 	}
 }
 
-func (s *scripts) readOne(r *codec.Reader) {
-	number, script := r.Uvarint(), &Script{Digest: r.String(), Text: r.String()}
-	if _, found := btree.Get(&s.numbers, script.Digest); found || number <= s.last {
+func (s *scripts) readOne(r *codec.Reader, format byte) {
+	script := storedScript{used: r.Uvarint(), Script: &Script{Digest: r.String(), Text: r.String()}}
+	if script.stored = script.used; format >= usesFormat {
+		script.stored, script.evaluated = r.Uvarint(), r.Bool()
+	}
+	if _, found := btree.Get(&s.byDigest, script.Digest); found || script.used <= s.clock {
 		r.Fail(errContradiction)
 	}
-	s.add(number, script)
+	s.add(script)
+	s.clock = script.used // the most recently used script is never dropped
 }

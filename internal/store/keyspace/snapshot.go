@@ -23,7 +23,8 @@ const (
 	longFormat    = 5 // long values; the low-water mark in the head
 	delayedFormat = 6 // delayed items; the calendar in the head
 	dictsFormat   = 7 // hashes, sets, sorted sets and streams; databases; scripts; imports
-	newestFormat  = 7
+	usesFormat    = 8 // the uses of scripts; their overflow and the small reserve in the head
+	newestFormat  = 8
 )
 
 // databaseTag follows the records of database 0 for each other database that is not pristine, with
@@ -35,6 +36,8 @@ var errContradiction = errors.New("the snapshot is internally inconsistent")
 
 func (k *Keyspace) format() (format byte) {
 	switch {
+	case k.small.used() > 0:
+		format = usesFormat
 	case k.lowWater > 0:
 		format = longFormat
 	case k.tracked:
@@ -69,13 +72,13 @@ func (s *Draining) WriteTo(to io.Writer) (int64, error) {
 	d, hash := s.frozen, s.frozen.Hash()
 	s.frozen = Databases{}
 	k, others := d.byNumber[0], numbers(0)
-	w, format := codec.NewWriter(to), k.format()
+	w, format := codec.NewWriter(to), max(k.format(), d.scripts.format())
 	for n := range (d.active &^ 1).each {
 		if other := d.byNumber[n]; !other.pristine() {
 			others, format = others|1<<n, max(format, other.format(), dictsFormat)
 		}
 	}
-	if d.ScriptCount() > 0 || d.imports.used() {
+	if d.imports.used() {
 		format = max(format, dictsFormat)
 	}
 	w.Write([]byte(snapshotMagic))
@@ -92,6 +95,10 @@ func (s *Draining) WriteTo(to io.Writer) (int64, error) {
 	if format >= delayedFormat {
 		w.Uvarint(k.stacks.usedCalendar())
 	}
+	if format >= usesFormat {
+		k.small.write(w)
+		w.Bool(d.scripts.overflowed)
+	}
 	k.writeSections(w, format)
 	for n := range others.each {
 		w.Byte(byte(databaseTag))
@@ -99,7 +106,7 @@ func (s *Draining) WriteTo(to io.Writer) (int64, error) {
 		d.byNumber[n].writeDeletions(w)
 		d.byNumber[n].writeSections(w, format)
 	}
-	d.scripts.write(w)
+	d.scripts.write(w, format)
 	d.imports.write(w)
 	w.Byte(0)
 	w.Uint64(hash)
@@ -134,6 +141,10 @@ func Read(from io.Reader) (*Databases, error) {
 	}
 	if format >= delayedFormat {
 		e.stacks.calendar = r.Uvarint()
+	}
+	if format >= usesFormat {
+		e.small.read(r)
+		e.scripts.overflowed = r.Bool()
 	}
 	e.readSections(r, format)
 	if hash := r.Uint64(); r.Err() == nil && hash != e.Hash() {
@@ -180,7 +191,7 @@ func (e *Editor) readSections(r *codec.Reader, format byte) {
 			continue
 		}
 		if tag == scriptsTag && lastTag <= tag && format >= dictsFormat {
-			e.scripts.readOne(r)
+			e.scripts.readOne(r, format)
 			lastTag = tag
 			continue
 		}

@@ -99,11 +99,15 @@ func evaluate(x *Execution, ctx *statemachine.Context, c *Eval, readOnly bool) R
 		if script, failure = newScript(x, ctx, c.Text); script == nil {
 			return failure
 		} else if !readOnly {
-			x.StoreScript(script)
+			x.StoreScript(script, false)
 			x.Scripts.Changed = true
 		}
 	}
-	return interpreterOf(x).run(ctx, script, c, readOnly)
+	r := interpreterOf(x).run(ctx, script, c, readOnly)
+	if r.Code == execution.OK {
+		x.UseScript(script.Digest)
+	}
+	return r
 }
 
 // newScript compiles a text at the expense of the request. If it returns nil, failure is the reply.
@@ -133,7 +137,7 @@ func encodedReply(x *Execution, encoded []byte) Reply {
 	return Reply{Values: x.Values.Only(encoded)}
 }
 
-// LoadScript stores a script as the newest. Its reply is like that of Eval, and has the digest.
+// LoadScript stores a script as loaded. Its reply is like that of Eval, and has the digest.
 type LoadScript struct {
 	noNames
 	Text []byte
@@ -152,7 +156,7 @@ func loadScript(x *Execution, ctx *statemachine.Context, c LoadScript) (r Reply)
 			return r
 		}
 	}
-	x.StoreScript(script)
+	x.StoreScript(script, true)
 	var w resp.Writer
 	w.String(script.Digest)
 	return encodedReply(x, w.Bytes())

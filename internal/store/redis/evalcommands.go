@@ -4,6 +4,7 @@ import (
 	"crypto/sha1"
 	"fmt"
 
+	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -46,12 +47,22 @@ func planEval(hasText, readOnly bool) PlanFunc {
 		default:
 			c.Keys, c.Args = a[3:3+keys], a[3+keys:]
 		}
+		if cached := c.Role == operation.Reader && p.usesCache(); cached && hasText {
+			_ = p.Cache.load(c.Digest, c.Text) // the query runs without the cache, or reports the error
+		} else if cached {
+			c.Text, c.HasText = p.Cache.get(c.Digest)
+		}
 		if readOnly || c.Role == operation.Reader {
 			addStep(p, ReadEval{c}, formatScriptReply)
 		} else {
 			addStep(p, c, formatScriptReply)
 		}
 	}
+}
+
+// usesCache reports whether the caller's texts belong in the ScriptCache.
+func (p *Plan) usesCache() bool {
+	return p.Cache != nil && p.Caller.Access().Role == operation.Reader
 }
 
 func (p *Plan) scriptText(text []byte) []byte {
@@ -72,14 +83,39 @@ func formatScriptReply(f *Formatter) {
 }
 
 func planScriptLoad(p *Plan, a [][]byte) {
-	addStep(p, LoadScript{Text: p.scriptText(a[2])}, formatScriptReply)
+	if !p.usesCache() {
+		addStep(p, LoadScript{Text: p.scriptText(a[2])}, formatScriptReply)
+		return
+	}
+	digest := DigestOf(a[2])
+	p.Fail(p.Cache.load(digest, a[2]))
+	addStep(p, FindScripts{}, func(f *Formatter) { // the query checks the cluster version
+		if !f.Failed(f.Next()) {
+			f.String(digest)
+		}
+	})
 }
 
 func planScriptExists(p *Plan, a [][]byte) {
-	addStep(p, FindScripts{Digests: a[2:]}, func(f *Formatter) {
-		if !f.Failed(f.Next()) {
-			f.array(writeDecimal)
+	cached := make([]bool, len(a[2:]))
+	if p.usesCache() {
+		for i, digest := range a[2:] {
+			_, cached[i] = p.Cache.get(Lowered(digest))
 		}
+	}
+	addStep(p, FindScripts{Digests: a[2:]}, func(f *Formatter) {
+		if f.Failed(f.Next()) {
+			return
+		}
+		next := 0
+		f.array(func(w *resp.Writer, stored []byte) {
+			if cached[next] {
+				w.Integer(1)
+			} else {
+				writeDecimal(w, stored)
+			}
+			next++
+		})
 	})
 }
 
@@ -87,7 +123,9 @@ func planScriptFlush(p *Plan, a [][]byte) {
 	if len(a) > 3 || len(a) == 3 && !Is(a[2], "sync") && !Is(a[2], "async") {
 		p.Fail(ReplyError("ERR SCRIPT FLUSH only support SYNC|ASYNC option"))
 	}
-	addStep(p, FlushScripts{}, formatOK)
+	if addStep(p, FlushScripts{}, formatOK); p.Err == nil && p.Cache != nil {
+		p.Cache.flush()
+	}
 }
 
 func planScriptKill(p *Plan, _ [][]byte) {

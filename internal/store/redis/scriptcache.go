@@ -1,0 +1,84 @@
+package redis
+
+import (
+	"bytes"
+	linked "container/list"
+	"fmt"
+	"sync"
+
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Each EVALSHA copies its cached text into its query, so one text has a low bound.
+const maxCachedScriptBytes, maxScriptCacheBytes, cachedScriptOverhead = 64 << 10, 4 << 20, 256
+
+var errLongCachedScript = ReplyError(fmt.Sprintf("ERR a token with the role read can load a script "+
+	"of at most %d bytes; use EVAL_RO, or load it with the role write", maxCachedScriptBytes))
+
+// ScriptCache has the texts of the callers that may only read, and so cannot store them through the
+// log. It belongs to one node, and drops the least recently used. The zero value is empty. It is
+// safe for concurrent use.
+type ScriptCache struct {
+	compiling sync.Mutex // bounds the memory and the CPU time of compilers
+
+	mu       sync.Mutex
+	byDigest map[string]*linked.Element
+	order    linked.List // of cachedScript, the least recently used first
+	bytes    int
+}
+
+type cachedScript struct {
+	digest string
+	text   []byte
+}
+
+// get returns a text, which must not be changed, and counts that as a use.
+func (c *ScriptCache) get(digest string) (text []byte, found bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	element := c.byDigest[digest]
+	if element == nil {
+		return nil, false
+	}
+	c.order.MoveToBack(element)
+	return element.Value.(cachedScript).text, true
+}
+
+// load adds a copy of a text, unless it is too long or does not compile.
+func (c *ScriptCache) load(digest string, text []byte) error {
+	if _, found := c.get(digest); found {
+		return nil
+	} else if len(text) > maxCachedScriptBytes {
+		return errLongCachedScript
+	}
+	c.compiling.Lock()
+	defer c.compiling.Unlock()
+	err := Compile(&keyspace.Script{Text: string(text)})
+	if err == nil {
+		c.add(cachedScript{digest, bytes.Clone(text)})
+	}
+	return err
+}
+
+func (c *ScriptCache) add(script cachedScript) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byDigest == nil {
+		c.byDigest = map[string]*linked.Element{}
+	} else if c.byDigest[script.digest] != nil {
+		return
+	}
+	c.byDigest[script.digest] = c.order.PushBack(script)
+	for c.bytes += len(script.text) + cachedScriptOverhead; c.bytes > maxScriptCacheBytes; {
+		oldest := c.order.Remove(c.order.Front()).(cachedScript)
+		delete(c.byDigest, oldest.digest)
+		c.bytes -= len(oldest.text) + cachedScriptOverhead
+	}
+}
+
+func (c *ScriptCache) flush() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.order.Init()
+	c.byDigest, c.bytes = nil, 0
+}
