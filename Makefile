@@ -101,6 +101,9 @@ failover: ## the jobs and workers that restarts, stalls and failovers cost five 
 housekeeping: ## the times of the libraries' bulk operations, here and on Redis; JOBS=100000 NODES=3 ONLY=BullMQ-drain
 	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^TestHousekeeping$$/$(ONLY)' -housekeeping.jobs $(or $(JOBS),100000) -housekeeping.nodes $(or $(NODES),3)
 
+quota: ## the workers of five libraries start at the quota and drain their queues, 2 minutes; ONLY=RQ
+	cd redisclients && TEST_COMPLETE=1 $(GO) test -v -run '^TestWorkersStartAtTheQuota$$/$(ONLY)' -quota.libraries
+
 bench: ## benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
@@ -156,5 +159,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz failover housekeeping bench bench-peers record replay instructions compare module
+.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz failover quota housekeeping bench bench-peers record replay instructions compare module
 .DEFAULT_GOAL := help

@@ -28,7 +28,8 @@ func init() { logging.Disable() }
 var failoverStarter = process.NewStarter()
 
 // jobLibrary is a job library with the settings of its guide. A job sleeps for 0.1 to 1.5 s, so
-// that some outlast the second for which a stopping node still serves.
+// that some outlast the second for which a stopping node still serves. With the environment
+// variable SHORT_JOBS it does not sleep.
 type jobLibrary struct {
 	name        string
 	start       func(*jobTrial, *jobQueue) // its producer and workers, which end with the test
@@ -59,9 +60,10 @@ var jobLibraries = []jobLibrary{{
 type jobQueue struct {
 	jobLibrary
 	jobLedger
-	enqueue func(job int) // does not wait
-	leased  func() []int  // optional: the jobs that return when their leases end
-	hung    chan struct{} // a send kills one worker
+	enqueue func(job int)  // does not wait
+	leased  func() []int   // optional: the jobs that return when their leases end
+	hung    chan struct{}  // a send kills one worker
+	held    sync.WaitGroup // the workers wait for it before they start
 }
 
 // produce keeps a backlog, so that the workers are always busy. While they take no jobs, it still
@@ -85,13 +87,17 @@ func startAsynqJobs(r *jobTrial, q *jobQueue) {
 		SentinelAddrs: r.broker.sentinels(), Password: access.token, TLSConfig: access.tls}
 	worker := asynq.NewServer(connection,
 		asynq.Config{Concurrency: q.concurrency, LogLevel: asynq.FatalLevel})
-	must(0, worker.Start(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
-		time.Sleep(time.Duration(100+1400*math.Pow(rand.Float64(), 3)) * time.Millisecond)
+	run := func(_ context.Context, task *asynq.Task) error {
+		if os.Getenv("SHORT_JOBS") == "" {
+			time.Sleep(time.Duration(100+1400*math.Pow(rand.Float64(), 3)) * time.Millisecond)
+		}
 		q.record("ran", must(strconv.Atoi(string(task.Payload()))))
 		return nil
-	})))
+	}
+	var starting sync.WaitGroup
+	starting.Go(func() { q.held.Wait(); must(0, worker.Start(asynq.HandlerFunc(run))) })
 	producer, inspector := asynq.NewClient(connection), asynq.NewInspector(connection)
-	r.t.Cleanup(func() { worker.Shutdown(); producer.Close(); inspector.Close() })
+	r.t.Cleanup(func() { starting.Wait(); worker.Shutdown(); producer.Close(); inspector.Close() })
 	q.enqueue = func(job int) {
 		go func() {
 			if _, err := producer.Enqueue(asynq.NewTask("job", fmt.Append(nil, job))); err != nil {
@@ -159,6 +165,7 @@ func (p jobProgram) start(r *jobTrial, q *jobQueue) {
 	})
 	for range p.workers {
 		running.Go(func() { // restarts the worker, as a service manager would
+			q.held.Wait()
 			for runAs("worker", q.hung) {
 				q.recordExit()
 				time.Sleep(time.Second)

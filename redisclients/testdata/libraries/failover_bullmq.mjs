@@ -7,7 +7,7 @@ import { connection } from "./connection.mjs";
 const logError = (error) => console.error(new Date().toISOString(), error.message);
 
 if (process.argv[2] === "worker") {
-  const run = async (job) => console.log("ran", await setTimeout(100 + 1400 * Math.random() ** 3, job.data));
+  const run = async (job) => console.log("ran", await setTimeout(process.env.SHORT_JOBS ? 0 : 100 + 1400 * Math.random() ** 3, job.data));
   new Worker("jobs", run, { connection, concurrency: 4 }).on("error", logError);
 } else {
   const queue = new Queue("jobs", { connection, defaultJobOptions: { removeOnComplete: 1000, removeOnFail: 5000 } });

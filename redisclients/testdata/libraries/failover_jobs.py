@@ -10,7 +10,8 @@ def report(outcome, job):
 
 
 def run(job):
-    time.sleep(0.1 + 1.4 * random.random() ** 3)
+    if "SHORT_JOBS" not in os.environ:
+        time.sleep(0.1 + 1.4 * random.random() ** 3)
     report("ran", job)
 
 

@@ -10,7 +10,7 @@ class Job
   include Sidekiq::Worker
 
   def perform(job)
-    sleep 0.1 + 1.4 * rand**3
+    sleep 0.1 + 1.4 * rand**3 unless ENV["SHORT_JOBS"]
     print "ran #{job}\n"
   end
 end
