@@ -53,7 +53,7 @@ func TestScriptCommands(t *testing.T) {
 		{"LMOVE l m LEFT LEFT", "$1 a", 1952},
 		{"BLMPOP 0 1 none LEFT", "_", 1950},
 		{"BLPOP none 0", "-ERR This Redis command is not allowed from script", 486},
-		{"SCAN 0 TYPE list", "*2 $1 0 *2 $1 l $1 m", 2072},
+		{"SCAN 0 TYPE list", "*2 $1 0 *2 $1 l $1 m", 2102},
 		{"ZADD z 1 a 1e-300 b", ":2", 5216},
 		{"PUBLISH c m", ":0", 1920},
 		{"PUBSUB NUMSUB c", "*2 $1 c :0", 423},

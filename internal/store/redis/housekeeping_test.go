@@ -22,8 +22,8 @@ var housekeeping = []struct {
 		return redis.call('llen', 'k')`, ":0", 6616894},
 	{"LINSERT", fillList, "return redis.call('linsert', 'k', 'after', 1500, 'x')", ":3001", 10281},
 	{"LTRIM", fillList, "return redis.call('ltrim', 'k', 1000, -1000)", "+OK", 11117},
-	{"remove", fillZSet, "return redis.call('zremrangebyscore', 'k', 0, 18000)", ":18000", 912709},
-	{"rebuild", fillZSet, "return redis.call('zremrangebyrank', 'k', 0, -1001)", ":29000", 99146},
+	{"remove", fillZSet, "return redis.call('zremrangebyscore', 'k', 0, 18000)", ":18000", 1452709},
+	{"rebuild", fillZSet, "return redis.call('zremrangebyrank', 'k', 0, -1001)", ":29000", 159146},
 	{"garbage", "", "local s = '' for i = 1, 3000 do s = s .. 'job:' .. i .. ',' end return #s",
 		":25893", 2419226},
 }

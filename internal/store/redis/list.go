@@ -303,7 +303,7 @@ func find(x *Execution, _ *statemachine.Context, q Find) (r Reply) {
 			index = k.Size() - compared
 		}
 		equal, affordable := compare(x, item, q.Value)
-		if !affordable {
+		if !affordable || !mayVisit(x, k) {
 			return Reply{Code: execution.TooCostly}
 		}
 		if equal {

@@ -128,7 +128,7 @@ func search(x *Execution, k *keyspace.List, end keyspace.End, value []byte, coun
 			unpaid += len(item)
 		}
 		if unpaid > maxUnpaid {
-			if !x.Spend(unpaid) {
+			if !x.Spend(unpaid) || !mayVisit(x, k) {
 				return 0, 0, 0, execution.TooCostly
 			}
 			unpaid = 0

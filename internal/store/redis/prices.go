@@ -15,6 +15,7 @@ const (
 	pageSteps     = 1000 // for the first names of each type, which a scan merges
 	storeSteps    = 40   // for each tree to which a STORE command adds a member
 	sourceSteps   = 40   // for each set that is combined, because a packed one is copied
+	visitSteps    = 10   // for each name of a scan, and each item of a search among returned items
 	drawSteps     = 80   // for each member of SPOP
 
 	// A change of a tree with over cachedMembers takes uncachedSteps more.
@@ -63,5 +64,11 @@ func mayRemove(x *Execution, o *keyspace.Object) bool {
 // mayTakeReturned reports whether the command may take so many items from a list, each of which
 // may have been given out before.
 func mayTakeReturned(x *Execution, k *keyspace.List, items uint64) bool {
-	return x.MayWork(x.ReturnedItems(k.Name(), int(items)) * deliverySteps)
+	returned := k.Slots() + x.ReturnedItems(k.Name(), int(items))
+	return x.MayWork(min(returned, int(items)) * deliverySteps)
+}
+
+// mayVisit reports whether a search may go on to the next item. Returned items are in a tree.
+func mayVisit(x *Execution, k *keyspace.List) bool {
+	return k.Slots() == 0 || x.MayWork(visitSteps)
 }

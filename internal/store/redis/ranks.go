@@ -70,6 +70,8 @@ func removeRanks(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 		return removeRanksV5(x, d, s)
 	case !x.MayTouch(searches):
 		return execution.TooManyMembers
+	case d.Len() > cachedMembers && !x.MayWork(searches*uncachedSteps):
+		return execution.TooCostly
 	case searches == s.len():
 		if !walk(d, s, false, pay) {
 			return execution.TooCostly

@@ -65,13 +65,14 @@ func scanType(x *Execution, _ *statemachine.Context, q ScanType) Reply {
 }
 
 func scanFor(x *Execution, q Scan, wants func(keyspace.Type) bool) (r Reply) {
+	visit := func(cost int) bool { return x.Spend(cost) && x.MayWork(visitSteps) }
 	prefix := q.Prefix
 	if literal := literalPrefix(q.Pattern); strings.HasPrefix(literal, prefix) {
 		prefix = literal
 	}
 	if q.From == "" && q.Cursor != 0 {
 		var ok bool
-		if q.From, ok = x.NameOfCursor(q.Cursor, prefix, x.Spend); !ok {
+		if q.From, ok = x.NameOfCursor(q.Cursor, prefix, visit); !ok {
 			return Reply{Code: execution.TooCostly}
 		}
 	}
@@ -82,7 +83,7 @@ func scanFor(x *Execution, q Scan, wants func(keyspace.Type) bool) (r Reply) {
 			break
 		}
 		matches, steps := matchGlob(q.Pattern, n.Name, maxMatchSteps)
-		if !x.Spend(keyspace.TouchCost + len(n.Name) + steps) {
+		if !visit(keyspace.TouchCost + len(n.Name) + steps) {
 			return Reply{Code: execution.TooCostly}
 		}
 		if matches && wants(n.Type) && !x.Emit(&r, n.Name) {

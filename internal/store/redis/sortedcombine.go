@@ -118,9 +118,9 @@ func combineScored(x *Execution, _ *statemachine.Context, c CombineScored) Reply
 	return Reply{Code: code}
 }
 
-// unite sums the scores in a map, so that each member enters the result only once.
+// unite sums the scores first, so that each member enters the result only once.
 func (a Aggregate) unite(x *Execution, result *keyspace.Dict, sources []weighted) execution.Code {
-	legacy, touched := x.Version < api.RefusalsSince, totalLen(sources)/listedPerTouch
+	legacy, touched := x.Version < api.RefusalsSince, totalLen(sources)/2
 	if legacy {
 		touched = touches(result) * min(totalLen(sources), MaxMembers+1)
 	}
@@ -128,28 +128,29 @@ func (a Aggregate) unite(x *Execution, result *keyspace.Dict, sources []weighted
 		return execution.TooManyMembers
 	}
 	var members []string
-	totals := map[string]float64{}
+	var totals []float64
+	indexes := map[string]int{}
 	for _, s := range sources {
 		for member, value := range s.From(0) {
 			score := zeroIfNaN(s.score(value))
-			total, found := totals[member]
+			i, found := indexes[member]
 			switch {
 			case !found && !legacy && !x.MayTouch(1):
 				return execution.TooManyMembers
 			case (!found || legacy) && !mayStore(x, result, len(member)), !x.Spend(0):
 				return execution.TooCostly
 			case found:
-				score = a.of(total, score)
+				totals[i] = a.of(totals[i], score)
 			default:
-				members = append(members, member)
+				indexes[member] = len(members)
+				members, totals = append(members, member), append(totals, score)
 			}
-			totals[member] = score
 			x.Cost += keyspace.TouchCost + len(member) + keyspace.ScoreBytes
 		}
 	}
 	paid := x.Cost // it includes what Set adds
-	for _, member := range members {
-		result.Set(member, storedScore(totals[member]))
+	for i, member := range members {
+		result.Set(member, storedScore(totals[i]))
 	}
 	x.Cost = paid
 	return execution.OK

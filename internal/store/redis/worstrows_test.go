@@ -125,6 +125,10 @@ leases
 nacked
 	rename: 'a', 'b'; call(C, 'b', 'a')
 	ltrim: 'a', n / 4, -n / 4; do return end
+	lpos: 'a', 'x'
+	lrem: 'a', 0, 'x'
+	lrange: 'a', 0, -1
+	lindex: 'a', any(i)
 	lpop: 'a', n / 2; do return end
 	linsert: 'a', 'before', n / 2, 'x'
 hash
