@@ -10,16 +10,16 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-var atQuota = flag.Bool("quota.libraries", false, "run TestWorkersStartAtTheQuota")
+var atQuota = flag.Bool("quota.libraries", false, "run all libraries at the quota, not only asynq")
 
 // TestWorkersStartAtTheQuota lets each library's producer fill the quota, and only then starts its
 // workers. The producer keeps trying until the workers have run that backlog.
 func TestWorkersStartAtTheQuota(t *testing.T) {
-	if !*atQuota {
-		t.Skip("run `make quota`")
-	}
 	scripts := filepath.Join(installScripts(t), "libraries")
 	for _, library := range jobLibraries {
+		if !*atQuota && library.name != "asynq" {
+			continue
+		}
 		t.Run(library.name, func(t *testing.T) {
 			t.Setenv("SHORT_JOBS", "1")
 			b := startDrystoneBroker(t, append(stableLeader, "--max-data-bytes", "4MiB")...)

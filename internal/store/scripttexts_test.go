@@ -92,7 +92,7 @@ func TestScriptTextsAreUsedWithoutAllocation(t *testing.T) {
 	}
 }
 
-// A node of 512 MiB refuses writes from 341 MiB of heap on, and its data takes 128 MiB.
+// A node of 512 MiB may refuse writes from about half of that on, and its data takes 128 MiB.
 func TestScriptTextsFitASmallNode(t *testing.T) {
 	heap := func() int {
 		var m runtime.MemStats
@@ -108,7 +108,7 @@ func TestScriptTextsFitASmallNode(t *testing.T) {
 		}
 		const bounds = keyspace.MaxScriptsBytes + keyspace.MaxLoadedScriptsBytes
 		mib := (heap() - before) * (bounds >> 20) / keyspace.ScriptSize(text)
-		if t.Logf("a full table of %s takes %d MiB", dense, mib); mib > 180 {
+		if t.Logf("a full table of %s takes %d MiB", dense, mib); mib > 120 {
 			t.Error("that is too much")
 		}
 		runtime.KeepAlive(s)

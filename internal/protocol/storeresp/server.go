@@ -22,7 +22,7 @@ import (
 type Server struct {
 	server.Port
 	cursors cursors
-	scripts redis.ScriptCache
+	scripts scriptCache
 	kept    *budget.Budget // see memory.go
 	hub     *pubsub.Hub
 	returns returns

@@ -22,7 +22,7 @@ const (
 )
 
 // smallReserve has the bytes in use. No object records that it came from the reserve, so the bytes
-// are returned when any keys or members are removed, or when the data shrinks to its low-water mark.
+// are returned when any keys or members are removed, or the data shrinks to its low-water mark.
 type smallReserve struct{ keys, members halves }
 
 type halves struct{ short, long uint64 }

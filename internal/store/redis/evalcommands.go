@@ -48,9 +48,9 @@ func planEval(hasText, readOnly bool) PlanFunc {
 			c.Keys, c.Args = a[3:3+keys], a[3+keys:]
 		}
 		if cached := c.Role == operation.Reader && p.usesCache(); cached && hasText {
-			_ = p.Cache.load(c.Digest, c.Text) // the query runs without the cache, or reports the error
+			_ = p.Cache.Load(c.Digest, c.Text) // the query runs without the cache, or reports the error
 		} else if cached {
-			c.Text, c.HasText = p.Cache.get(c.Digest)
+			c.Text, c.HasText = p.Cache.Get(c.Digest)
 		}
 		if readOnly || c.Role == operation.Reader {
 			addStep(p, ReadEval{c}, formatScriptReply)
@@ -58,6 +58,14 @@ func planEval(hasText, readOnly bool) PlanFunc {
 			addStep(p, c, formatScriptReply)
 		}
 	}
+}
+
+// ScriptCache has the texts of the callers that may only read, and so cannot store them through the
+// log. It belongs to one node. Only queries depend on it.
+type ScriptCache interface {
+	Load(digest string, text []byte) error
+	Get(digest string) (text []byte, found bool)
+	Flush()
 }
 
 // usesCache reports whether the caller's texts belong in the ScriptCache.
@@ -88,7 +96,7 @@ func planScriptLoad(p *Plan, a [][]byte) {
 		return
 	}
 	digest := DigestOf(a[2])
-	p.Fail(p.Cache.load(digest, a[2]))
+	p.Fail(p.Cache.Load(digest, a[2]))
 	addStep(p, FindScripts{}, func(f *Formatter) { // the query checks the cluster version
 		if !f.Failed(f.Next()) {
 			f.String(digest)
@@ -100,7 +108,7 @@ func planScriptExists(p *Plan, a [][]byte) {
 	cached := make([]bool, len(a[2:]))
 	if p.usesCache() {
 		for i, digest := range a[2:] {
-			_, cached[i] = p.Cache.get(Lowered(digest))
+			_, cached[i] = p.Cache.Get(Lowered(digest))
 		}
 	}
 	addStep(p, FindScripts{Digests: a[2:]}, func(f *Formatter) {
@@ -124,7 +132,7 @@ func planScriptFlush(p *Plan, a [][]byte) {
 		p.Fail(ReplyError("ERR SCRIPT FLUSH only support SYNC|ASYNC option"))
 	}
 	if addStep(p, FlushScripts{}, formatOK); p.Err == nil && p.Cache != nil {
-		p.Cache.flush()
+		p.Cache.Flush()
 	}
 }
 

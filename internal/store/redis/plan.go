@@ -32,7 +32,7 @@ type Caller interface {
 type Plan struct {
 	parser
 	Caller   Caller
-	Cache    *ScriptCache   // of the caller's node; may be nil
+	Cache    ScriptCache    // of the caller's node; may be nil
 	MayBlock bool           // the caller can wait for an item
 	script   *scriptCommand // the Caller, if that is a script
 

@@ -1,29 +1,29 @@
-package redis
+package storeresp
 
 import (
 	"bytes"
-	linked "container/list"
+	"container/list"
 	"fmt"
 	"sync"
 
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // Each EVALSHA copies its cached text into its query, so one text has a low bound.
 const maxCachedScriptBytes, maxScriptCacheBytes, cachedScriptOverhead = 64 << 10, 4 << 20, 256
 
-var errLongCachedScript = ReplyError(fmt.Sprintf("ERR a token with the role read can load a script "+
-	"of at most %d bytes; use EVAL_RO, or load it with the role write", maxCachedScriptBytes))
+var errLongCachedScript = redis.ReplyError(fmt.Sprintf("ERR a token with the role read can load "+
+	"a script of at most %d bytes; use EVAL_RO, or a token that may write", maxCachedScriptBytes))
 
-// ScriptCache has the texts of the callers that may only read, and so cannot store them through the
-// log. It belongs to one node, and drops the least recently used. The zero value is empty. It is
-// safe for concurrent use.
-type ScriptCache struct {
+// scriptCache is a node's redis.ScriptCache. It drops the least recently used text. The zero value
+// is empty. It is safe for concurrent use.
+type scriptCache struct {
 	compiling sync.Mutex // bounds the memory and the CPU time of compilers
 
 	mu       sync.Mutex
-	byDigest map[string]*linked.Element
-	order    linked.List // of cachedScript, the least recently used first
+	byDigest map[string]*list.Element
+	order    list.List // of cachedScript, the least recently used first
 	bytes    int
 }
 
@@ -32,8 +32,8 @@ type cachedScript struct {
 	text   []byte
 }
 
-// get returns a text, which must not be changed, and counts that as a use.
-func (c *ScriptCache) get(digest string) (text []byte, found bool) {
+// Get returns a text, which must not be changed, and counts that as a use.
+func (c *scriptCache) Get(digest string) (text []byte, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	element := c.byDigest[digest]
@@ -44,27 +44,27 @@ func (c *ScriptCache) get(digest string) (text []byte, found bool) {
 	return element.Value.(cachedScript).text, true
 }
 
-// load adds a copy of a text, unless it is too long or does not compile.
-func (c *ScriptCache) load(digest string, text []byte) error {
-	if _, found := c.get(digest); found {
+// Load adds a copy of a text, unless it is too long or does not compile.
+func (c *scriptCache) Load(digest string, text []byte) error {
+	if _, found := c.Get(digest); found {
 		return nil
 	} else if len(text) > maxCachedScriptBytes {
 		return errLongCachedScript
 	}
 	c.compiling.Lock()
 	defer c.compiling.Unlock()
-	err := Compile(&keyspace.Script{Text: string(text)})
+	err := redis.Compile(&keyspace.Script{Text: string(text)})
 	if err == nil {
 		c.add(cachedScript{digest, bytes.Clone(text)})
 	}
 	return err
 }
 
-func (c *ScriptCache) add(script cachedScript) {
+func (c *scriptCache) add(script cachedScript) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byDigest == nil {
-		c.byDigest = map[string]*linked.Element{}
+		c.byDigest = map[string]*list.Element{}
 	} else if c.byDigest[script.digest] != nil {
 		return
 	}
@@ -76,7 +76,8 @@ func (c *ScriptCache) add(script cachedScript) {
 	}
 }
 
-func (c *ScriptCache) flush() {
+// Flush drops all texts.
+func (c *scriptCache) Flush() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.order.Init()
