@@ -50,7 +50,7 @@ func TestMembersLimitOnlyWrites(t *testing.T) {
 		r.do(append(add[:2:2], part...)...)
 	}
 	r.run("SUNIONSTORE t s; EXISTS t", refused+"; :0", "SPOP s 1000000", refused,
-		"SRANDMEMBER s -1000000", "-ERR …at most 32768 members…")
+		"SRANDMEMBER s -1000000", refused)
 	for _, read := range [][]string{
 		{"SMEMBERS", "s"}, {"SUNION", "s", "s"}, append([]string{"SMISMEMBER"}, add[1:]...),
 	} {
@@ -62,7 +62,7 @@ func TestMembersLimitOnlyWrites(t *testing.T) {
 	r.run("SUNIONSTORE t s", fmt.Sprint(":", redis.MaxMembers+1))
 	r.do("SADD", "long", strings.Repeat("a", 100_000))
 	// Ranges use up the steps fastest, which matters with the race detector.
-	r.run("SSCAN long 0 MATCH *["+strings.Repeat("a-a", 500)+"]b", "-ERR …too much…")
+	r.run("SSCAN long 0 MATCH *["+strings.Repeat("a-a", 500)+"]b", refused)
 }
 
 // A pipeline's request ends before a step that touches many members. The client does not notice.
