@@ -99,7 +99,7 @@ failover: ## the jobs and workers that restarts, stalls and failovers cost five 
 	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^TestFailover$$/$(ONLY)' -failover.full
 
 housekeeping: ## the times of the libraries' bulk operations, here and on Redis; JOBS=100000 NODES=3 ONLY=BullMQ-drain
-	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^TestHousekeeping$$/$(ONLY)' -housekeeping.jobs $(or $(JOBS),100000) -housekeeping.nodes $(or $(NODES),3)
+	cd redisclients && TEST_COMPLETE=1 TEST_SLOW=1 $(GO) test -timeout 0 -v -run '^TestHousekeeping$$/$(ONLY)' -housekeeping.jobs $(or $(JOBS),100000) -housekeeping.nodes $(or $(NODES),3)
 
 quota: ## the workers of five libraries start at the quota and drain their queues, 2 minutes; ONLY=RQ
 	cd redisclients && TEST_COMPLETE=1 $(GO) test -v -run '^TestWorkersStartAtTheQuota$$/$(ONLY)' -quota.libraries

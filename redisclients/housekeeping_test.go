@@ -55,6 +55,8 @@ var housekeeping = []struct {
 // TestHousekeeping prints the times of the libraries' largest operations here and on redis-server.
 // It fails if one fails, causes an election or disturbs a Celery worker, but not if it is slow.
 func TestHousekeeping(t *testing.T) {
+	slow.Only(t)
+	needFailoverPrograms(t)
 	c := proc.Start(t, proc.Options{Nodes: *housekeepingNodes, RESP: true,
 		Flags: append(strings.Fields(*housekeepingFlags), "--resp-wait", "20s")})
 	leader := c.WaitLeader()
@@ -121,7 +123,6 @@ type celeryWorker struct {
 }
 
 func startCelery(t *testing.T, address string) *celeryWorker {
-	slow.Needs(t, debianPython)
 	log := must(os.Create(filepath.Join(t.TempDir(), "celery.log")))
 	defer log.Close()
 	w := &celeryWorker{redis.NewClient(&redis.Options{Addr: address, DB: 1}), log.Name()}
