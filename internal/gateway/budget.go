@@ -111,7 +111,7 @@ func (c *Call) holdReply(bytes int) {
 func (c *Call) waitForBudget(ctx context.Context, total int64) (refusal api.Code) {
 	if began := time.Now(); c.WaitsItsTurn {
 		defer func() { c.deadline = c.deadline.Add(time.Since(began)) }()
-		return c.gateway.AwaitTurn(c.claim(), total)
+		return c.gateway.AwaitTurn(c.claim(), total, 0)
 	}
 	ctx, cancel := context.WithTimeout(c.cancellation(ctx), time.Until(c.deadline)/2)
 	defer cancel()
@@ -130,12 +130,12 @@ const stalledQueue, maxTurnWait = 2 * time.Second, 30 * time.Second
 
 // AwaitTurn grows a claim to total bytes, and returns "". It is for a protocol whose clients set no
 // timeout, and waits for as long as the claims before it are served. If that fails, it returns the
-// code with which to refuse the request.
-func (g *Gateway) AwaitTurn(claim *budget.Claim, total int64) (refusal api.Code) {
-	ctx, cancel := context.WithTimeout(g.draining, maxTurnWait)
+// code with which to refuse the request, but not before minWait.
+func (g *Gateway) AwaitTurn(claim *budget.Claim, total int64, minWait time.Duration) api.Code {
+	ctx, cancel := context.WithTimeout(g.draining, max(maxTurnWait, minWait))
 	defer cancel()
 	switch {
-	case claim.WaitWhileMoving(ctx, total, stalledQueue) == nil:
+	case claim.WaitWhileMoving(ctx, total, max(stalledQueue, minWait)) == nil:
 		return ""
 	case g.IsDraining():
 		return api.CodeDraining

@@ -33,7 +33,7 @@ func (c *Call) execute(ctx context.Context) {
 }
 
 // retry resends a submitted call for as long as the node refuses it for a limit that the gateway
-// can lift: the size of its reply (budget.go), or the steps of its scripts (scripts.go). Such an
+// can lift: the size of its reply (budget.go), or its steps (turns.go). Such an
 // attempt has no effect. If retry gives up, it leaves the reason in s as a refusal.
 func (c *Call) retry(ctx context.Context, s *api.Call) {
 	for {
@@ -42,13 +42,13 @@ func (c *Call) retry(ctx context.Context, s *api.Call) {
 		case code == api.CodeLargeReply:
 			refusal = c.raiseReplyLimit(ctx, s)
 		case code == api.CodeLongScript:
-			if c.awaitScriptTurn(ctx) {
-				defer c.gateway.endScriptTurn(time.Now()) // once: without MaxReply, it is not a trial
+			if c.awaitLongTurn(ctx) {
+				defer c.gateway.turns.end(time.Now()) // once: without MaxReply, it is not a trial
 				s.Request.MaxReply = 0
-				refusal = cmp.Or(c.claimScriptReply(ctx), c.restartScript())
+				refusal = cmp.Or(c.claimLongReply(ctx), c.restartScript())
 			}
-		case code == api.CodeOverload && refusedInLog(&s.Result) && c.IsScripted(): // a full entry
-			if c.scriptWaitLeft() >= 0 {
+		case c.foundEntryFull(&s.Result):
+			if c.turnWaitLeft() >= 0 {
 				refusal = c.restartScript()
 			}
 		default:
@@ -100,6 +100,9 @@ func (c *Call) nodeCall() *api.Call {
 	s.Request, s.LateResult = c.request(), c.LateResult
 	if op.ReturnsValues && !c.ShortReply && c.gateway.hasVersion(api.MaxReplySince) {
 		s.Request.MaxReply = api.SmallReply
+	} else if op.Dialect && c.gateway.clusterVersion.Load() >= api.RefusalsSince {
+		// This makes it a trial. In a held cluster, hasVersion would read the status for each write.
+		s.Request.MaxReply = anyReply
 	}
 	return s
 }

@@ -97,7 +97,7 @@ func (c *Call) Refusal(code api.Code) *Error {
 		return e.Advise("Read the state to check whether it was applied. To apply it again, use a " +
 			"new key.")
 	case api.CodeLongScript:
-		return NewError(api.CodeOverload, "Too many long scripts are waiting for their turn.")
+		return NewError(api.CodeOverload, "Too many long requests are waiting for their turn.")
 	case api.CodeKeyReused:
 		return KeyReused(key)
 	case api.CodeForbidden:

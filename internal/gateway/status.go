@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -17,9 +18,12 @@ import (
 const probeTimeout = 200 * time.Millisecond
 
 // LocalStatus returns the node's current status without blocking. It returns false if the node
-// fails to report its status.
+// fails to report its status. It refreshes the cached cluster version.
 func (g *Gateway) LocalStatus() (api.Status, bool) {
 	s, err := g.node.Status(context.Background(), 0)
+	for known := g.clusterVersion.Load(); known < s.ClusterVersion; known = g.clusterVersion.Load() {
+		g.clusterVersion.CompareAndSwap(known, s.ClusterVersion)
+	}
 	return s, err == nil
 }
 
@@ -84,10 +88,27 @@ func (g *Gateway) complete(s *api.Status) {
 			"settings set max-data-bytes` with at most %s, or add memory", words.Size(quota), share.Name,
 			words.Size(s.MemoryBytes), words.Size(share.Of(s.MemoryBytes))))
 	}
+	warnOfRequestLimits(s)
 	all := g.config.Warnings.Merge(s.Warnings)
 	s.Warning, s.Warnings = "", nil
 	for _, w := range all {
 		s.Warn(w.Kind, app.renameCommands(w.Message))
+	}
+}
+
+// warnOfRequestLimits warns if the cluster's settings allow requests that are too large for this
+// node, which must apply whatever the other nodes accept.
+func warnOfRequestLimits(s *api.Status) {
+	share := QuotaShare{"a sixteenth", shares.Request}
+	setting, bytes := "max-script-bytes", s.Settings.MaxScriptBytes
+	if bytes <= api.DefaultScriptBytes { // no default is lower, whatever the memory
+		setting, bytes = "max-value-bytes", s.Settings.MaxValueBytes
+	}
+	if share.Exceeded(bytes, s.MemoryBytes) {
+		s.Warn(warning.RequestAboveMemory, fmt.Sprintf("%s (%s) is more than %s of this node's memory "+
+			"(%s), so one large request may exhaust it. Run `drystone settings set %[1]s` with at most "+
+			"%[5]s, or add memory", setting, words.Size(bytes), share.Name, words.Size(s.MemoryBytes),
+			words.Size(share.Of(s.MemoryBytes))))
 	}
 }
 

@@ -124,9 +124,7 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 // hasVersion reports whether the cluster has reached a version, without waiting for it.
 func (g *Gateway) hasVersion(version uint64) bool {
 	if g.clusterVersion.Load() < version {
-		if s, ok := g.LocalStatus(); ok && s.ClusterVersion >= version {
-			g.clusterVersion.Store(s.ClusterVersion)
-		}
+		g.LocalStatus()
 	}
 	return g.clusterVersion.Load() >= version
 }

@@ -75,11 +75,13 @@ func (c *Call) waitForValue(ctx context.Context) {
 			s.Wait.Admit = func(operation.Ask) api.Code { return c.OnWake() }
 		}
 		c.gateway.node.Submit(ctx, s)
-		if c.deadline = time.Now().Add(c.timeout); s.Result.Code != api.CodeLargeReply {
+		c.deadline = time.Now().Add(c.timeout)
+		if r := &s.Result; r.Code != api.CodeLargeReply && r.Code != api.CodeLongScript &&
+			!c.foundEntryFull(r) {
 			break
 		}
-		// The value is too large for the reply limit. Reserve memory for it, and try again without
-		// blocking. If another caller has taken the value meanwhile, go back to waiting.
+		// The attempt has reached a limit that retry lifts, so try again without blocking. If another
+		// caller has taken the value meanwhile, go back to waiting.
 		s.Wait, s.Request.Try = nil, true
 		if c.retry(ctx, s); s.Result.Code != api.CodeMustWait {
 			break

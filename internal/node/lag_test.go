@@ -53,3 +53,40 @@ func TestHungApplierGivesUpLeadership(t *testing.T) {
 		return n.status().Health == api.HealthOK && transfer().Code == ""
 	})
 }
+
+// All nodes are busy for longer than the apply timeout, and the followers finish first. The leader
+// gets at least another timeout before it counts as hung.
+func TestSharedLagDelaysTheTransfer(t *testing.T) {
+	t.Parallel()
+	const timeout = time.Second
+	c, release, asked := newCluster(t, 3), map[uint64]func(){}, make(chan struct{}, 3)
+	for id := uint64(1); id <= 3; id++ {
+		config, held := c.configs[id], make(chan struct{})
+		release[id] = sync.OnceFunc(func() { close(held) })
+		defer release[id]()
+		config.ApplyTimeout = timeout
+		config.Machine = func() statemachine.Machine { return &tape{held: held, asked: asked} }
+		c.configs[id] = config
+		c.start(id)
+	}
+	leader := c.leader()
+	for _, n := range c.nodes {
+		eventually(t, "the version is raised", func() bool {
+			return n.status().ClusterVersion >= api.LagSince
+		})
+	}
+	began := time.Now()
+	for _, n := range c.nodes {
+		go n.Query(t.Context(), []byte("hold"), api.ReadOptions{Consistency: api.Stale})
+	}
+	for id, n := range c.nodes {
+		eventually(t, "it lags", func() bool { return n.status().Health == api.HealthDegraded })
+		if id != leader {
+			release[id]()
+		}
+	}
+	eventually(t, "another leads", func() bool { return c.nodes[leader].status().LeaderID != leader })
+	if took := time.Since(began); took < 2*timeout {
+		t.Errorf("the leader handed over after %v", took)
+	}
+}

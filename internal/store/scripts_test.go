@@ -136,7 +136,7 @@ func newScriptLog(t *testing.T) scriptLog {
 
 func (l scriptLog) apply(e api.Entry, requests ...api.Request) []api.Result {
 	index := l.Point().Index + 1
-	e.Raise = api.ScriptsSince
+	e.Raise = max(e.Raise, api.ScriptsSince)
 	e.Batches = [][]byte{api.EncodeBatch(nil,
 		api.Batch{Node: 1, Boot: 1, Number: index, Ack: index - 1, Requests: requests})}
 	done, err := l.Apply(index, 1, statemachine.EntryCommand, api.EncodeEntry(nil, e))

@@ -8,6 +8,9 @@ var (
 	QuotaAboveMemory = declare("quota_above_memory", advisory,
 		"`max_data_bytes` is more than a quarter of the node's memory (an eighth for a service), "+
 			"which may be full first")
+	RequestAboveMemory = declare("request_above_memory", advisory,
+		"`max_script_bytes` or `max_value_bytes` is more than a sixteenth of the node's memory, "+
+			"which one large request may exhaust. Lower the setting, or add memory")
 	MemoryLow = declare("memory_low", advisory,
 		"The live heap takes two thirds of the node's memory (half for a service). "+
 			"Remove data, or add memory")

@@ -33,7 +33,7 @@ func (r *Replica) handOver() {
 		// A peer may have been stuck ever since its last report.
 		mayBeBehind := r.exceeds(peer.lagMs+r.now-max(l.since, peer.reportedAt), 1)
 		return p.ID == r.config.ID || !s.Members.IsVoter(p.ID) || p.QuietTicks > quiet ||
-			peer.space >= needed || mayBeBehind
+			peer.space >= needed || mayBeBehind || r.space.own < api.SpaceLow && r.keptPace(peer)
 	})
 	if len(able) == 0 {
 		return

@@ -17,6 +17,7 @@ import (
 //	T      is lagging: it hands over any leadership, and is not healthy
 //
 // A leader hands over only to a voter that is not behind, so equally slow nodes keep their leader.
+// A long request delays all nodes, and the first to finish it is no better a leader: see keptPace.
 // All of this only drops messages and begins transfers, and so cannot harm Raft's safety.
 
 // deferElections is for how many times Config.RetryMs without a leader a node that is behind does
@@ -96,6 +97,23 @@ func (r *Replica) Lagging() bool { return r.exceeds(r.LagMs(), 5) }
 // lagsAsLeader reports whether this leader should hand over because of its lag.
 func (r *Replica) lagsAsLeader() bool {
 	return r.Lagging() || !r.leads() && r.exceeds(r.LagMs(), 2)
+}
+
+// sharedLag returns peer.sharedLagMs after a report.
+func (r *Replica) sharedLag(p peer) uint64 {
+	if !r.Behind() {
+		return 0
+	} else if !r.exceeds(p.lagMs, 1) {
+		return p.sharedLagMs
+	}
+	return max(p.sharedLagMs, min(p.lagMs, r.LagMs()))
+}
+
+// keptPace reports whether work that has also delayed a peer explains this leader's lag. The leader
+// may take twice as long as the peer plus T, but at most 6T longer.
+func (r *Replica) keptPace(p peer) bool {
+	shared, timeout := p.sharedLagMs, r.config.ApplyTimeoutMs
+	return r.leads() && shared > 0 && r.LagMs() <= shared+min(shared, 5*timeout)+timeout
 }
 
 // reportedLag returns the lag for the leader, or 0 if it may not know that field.

@@ -85,6 +85,8 @@ type peer struct {
 	space      api.Space
 	lagMs      uint64
 	reportedAt uint64
+	// sharedLagMs is the highest lag that it had together with the leader, since that fell behind.
+	sharedLagMs uint64
 
 	sentAt    uint64 // when it last got entries with content though it had no room
 	offeredAt uint64 // when it was last offered the leadership

@@ -21,7 +21,8 @@ const (
 
 	// entrySteps is spent by the scripts of an entry, also by those that are undone. After that,
 	// requests with scripts are refused with CodeOverload. A request with MaxReply is a trial: if its
-	// scripts need more than a few steps, it is refused with CodeLongScript.
+	// scripts need more than a few steps, it is refused with CodeLongScript. From cluster version
+	// api.RefusalsSince on, all this holds for plain Redis commands too, unless they are cheap.
 	entrySteps = 10_000_000
 )
 

@@ -115,9 +115,9 @@ func largestOverRESP() []respRequest {
 		{"MULTI of many steps", multi(many(redis.MaxExecSteps, "INCR", "n"))},
 		{"MULTI across databases", multi(strings.Repeat(many(1, "SELECT", "1")+many(1, "INCR", "n")+
 			many(1, "SELECT", "15")+many(1, "FLUSHDB"), redis.MaxExecSteps/2))},
-		{"an open MULTI", many(1, "MULTI") + many(5, "SET", key, value)},
-		{"LPUSH of large values", with(5, value, "LPUSH", stack)},
-		{"LPUSH past the limit", with(23, value, "LPUSH", stack)},
+		{"an open MULTI", many(1, "MULTI") + many(23, "SET", key, value)},
+		{"LPUSH of large values", with(23, value, "LPUSH", stack)},
+		{"LPUSH past the limit", with(25, value, "LPUSH", stack)},
 		{"LPUSH of many values", with(700_000, "v", "LPUSH", stack)},
 		{"LPOP", many(1, "LPOP", stack, "1000")},
 		{"WATCH", with(5000, key, "WATCH")},

@@ -87,6 +87,18 @@ func TestWarningsOfTheQuota(t *testing.T) {
 	warningtest.ExpectGone(t, warning.DataNearQuota, n.Node)
 }
 
+func TestWarningOfRequestLimits(t *testing.T) {
+	t.Parallel()
+	c := alone(t)
+	c.Node.Settings = api.DefaultSettings()
+	c.Node.Settings.MaxScriptBytes, c.Node.MemoryBytes = 256<<20, 2<<30
+	n := startWatched(t, c)
+	wantText(t, warningtest.Expect(t, warning.RequestAboveMemory, n.Node),
+		"max-script-bytes` with at most 128.0 MiB")
+	n.send("PUT", "/v1/settings", "", `{"max_script_bytes":134217728}`)
+	warningtest.ExpectGone(t, warning.RequestAboveMemory, n.Node)
+}
+
 func TestWarningsOfTheDeduplicationTable(t *testing.T) {
 	t.Parallel()
 	c := alone(t)

@@ -295,7 +295,7 @@ func (c *conn) readIn(database int, query any, role operation.Role, consistency 
 	description.Role = role
 	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
 	defer call.Finish()
-	call.SetTimeout(requestTimeout)
+	call.SetAnyTimeout(c.defaultPolicy().timeout)
 	call.Operation, call.Encoded = &description, redis.EncodeIn(nil, database, query)
 	call.Options.Consistency = consistency
 	if call.Do(context.Background()) != nil {

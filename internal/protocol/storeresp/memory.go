@@ -79,7 +79,7 @@ func (c *conn) admit(size resp.Size) error {
 	}
 	// Partial commands could fill the budget and block each other, so wait for all that is known.
 	began := time.Now()
-	refusal := g.AwaitTurn(&c.claim, commandCopies*int64(max(size.Held, size.Known)))
+	refusal := g.AwaitTurn(&c.claim, commandCopies*int64(max(size.Held, size.Known)), c.server.Wait)
 	c.queued, c.uploadBy = c.queued+time.Since(began), c.uploadBy.Add(time.Since(began))
 	if refusal != "" {
 		c.claim.Release()
@@ -126,7 +126,7 @@ func (c *conn) keep(more int) error {
 		c.kept.Set(claim)
 	case !c.kept.Try(claim):
 		began := time.Now()
-		refusal := c.server.Gateway.AwaitTurn(&c.kept, claim)
+		refusal := c.server.Gateway.AwaitTurn(&c.kept, claim, c.server.Wait)
 		if c.queued += time.Since(began); refusal != "" {
 			return overloaded(refusal, "transactions and blocked commands")
 		}

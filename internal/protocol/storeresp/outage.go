@@ -102,15 +102,16 @@ func (c *conn) replyTo(p policy, e *gateway.Error) *gateway.Error {
 	return e
 }
 
-// isOutage reports whether an error is caused by an outage, a stop or another client's long script,
-// and not by a limit of a node that works.
+// isOutage reports whether an error is caused by an outage, a stop or another client's long request,
+// and not by a limit of a node that works. Requests pile up behind a long one and fill every pool,
+// so with --resp-wait any overload counts.
 func (c *conn) isOutage(e *gateway.Error) bool {
 	switch e.Code {
 	case api.CodeOverload:
 		status, _ := c.server.Gateway.LocalStatus()
 		scripted := c.call != nil && c.call.Operation != nil && c.call.IsScripted()
 		return e == errBehindUnknown || e == errManyReturns || scripted ||
-			status.StaleMs > status.SilentMs
+			status.StaleMs > status.SilentMs || c.defaultPolicy().waits && e != c.refusal
 	case api.CodeNoLeader, api.CodeOutcomeUnknown, api.CodeDraining, api.CodeQuarantined,
 		api.CodeExpired, gateway.CodeBehind:
 		return true

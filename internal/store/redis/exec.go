@@ -123,7 +123,7 @@ func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
 		return Reply{Code: execution.BadRequest}
 	}
 	if c.Pipelined {
-		x.SetLimits(maxPipelineCost, maxPipelineRoom)
+		x.SetLimits(costInEntry(ctx, maxPipelineCost), maxPipelineRoom)
 		x.Effect.Pipeline, x.Scripts.Trial, x.Whole = true, true, true
 	}
 	if c.Pipelined || ctx.Version < api.RefusalsSince {

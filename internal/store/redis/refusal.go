@@ -131,6 +131,7 @@ func FinishWrite(x *Execution, ctx *statemachine.Context, r *Reply) {
 	if ctx.Version < api.RefusalsSince {
 		return
 	}
+	endTrial(x, ctx, r)
 	if x.Scripts.Steps += int64(x.Steps()); r.Code.ExceedsLimits() && !x.Scripts.Stopped {
 		*r = Refuse(*r, ctx.Settings, x.OutOfMemory)
 	}

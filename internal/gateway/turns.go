@@ -1,0 +1,113 @@
+package gateway
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+)
+
+// A Redis write may keep every node's applier busy for seconds, and its length is not known in
+// advance. So it is first sent as a trial, which is enough for nearly all. If it needs more steps,
+// it is refused and changes nothing. It then waits for its turn: each node has one long request in
+// the log at a time, so other requests never wait behind more than a few.
+
+const (
+	// maxScriptWait is how long a script waits for its turn, or for an entry with steps left,
+	// unless its timeout is longer.
+	maxScriptWait = 5 * time.Second
+	// A plain command keeps its deadline, and waits until it has only minTurnTime left.
+	minTurnTime = time.Second
+	// A turn that took longer than shortTurn is followed by a pause of the same length, up to
+	// maxTurnPause or a quarter of the turn. That leaves time for other requests, and for slower nodes
+	// to catch up.
+	shortTurn, maxTurnPause = 30 * time.Millisecond, 500 * time.Millisecond
+)
+
+// turns lets the long requests of a node run one at a time.
+type turns struct {
+	running      chan struct{} // a semaphore
+	waitingBytes atomic.Int64  // of the byte budget, held by the requests that wait
+}
+
+// IsScripted reports whether the call runs or compiles a script.
+func (c *Call) IsScripted() bool {
+	return c.Operation.Scripted ||
+		slices.ContainsFunc(c.Parts, func(part *operation.Description) bool { return part.Scripted })
+}
+
+// foundEntryFull reports whether a Redis write was refused for the work of those before it.
+func (c *Call) foundEntryFull(r *api.Result) bool {
+	return r.Code == api.CodeOverload && refusedInLog(r) && (c.isRedisWrite() || c.IsScripted())
+}
+
+func (c *Call) turnWaitLeft() time.Duration {
+	if !c.IsScripted() {
+		return time.Until(c.deadline) - min(minTurnTime, c.timeout/2)
+	}
+	return max(maxScriptWait, c.timeout) - time.Since(c.arrived)
+}
+
+// restartScript gives a script that has waited a new timeout, unless its client has given up.
+func (c *Call) restartScript() (refusal api.Code) {
+	if c.Abandoned != nil && c.Abandoned(time.Since(c.arrived)) {
+		return api.CodeLongScript
+	}
+	if c.IsScripted() {
+		c.deadline = time.Now().Add(c.timeout)
+	}
+	return ""
+}
+
+// awaitLongTurn reports whether the call has got the turn, which it must then end.
+func (c *Call) awaitLongTurn(ctx context.Context) bool {
+	t := &c.gateway.turns
+	c.holdReply(0)
+	select {
+	case t.running <- struct{}{}: // even with no time left to wait
+		return true
+	default:
+	}
+	t.waitingBytes.Add(c.bodyClaim)
+	defer t.waitingBytes.Add(-c.bodyClaim)
+	select {
+	case t.running <- struct{}{}:
+		return true
+	case <-c.cancellation(ctx).Done():
+	case <-c.gateway.draining.Done():
+	case <-time.After(c.turnWaitLeft()):
+	}
+	return false
+}
+
+// claimLongReply waits for memory only while other calls overdraw the byte budget, so the reply to
+// a long request may exceed it. Calls that wait for the turn do not count: they release nothing
+// until this one ends.
+func (c *Call) claimLongReply(ctx context.Context) (refusal api.Code) {
+	const checkEvery = 100 * time.Millisecond
+	g, ctx := c.gateway, c.cancellation(ctx)
+	for c.Operation.ReturnsValues {
+		if used, _ := g.budget.Usage(); used-g.turns.waitingBytes.Load()-c.bodyClaim <= g.budget.Size() {
+			break
+		} else if c.turnWaitLeft() < 0 || ctx.Err() != nil || g.IsDraining() {
+			return api.CodeOverload
+		}
+		briefly, cancel := context.WithTimeout(ctx, checkEvery)
+		err := c.claim().Wait(briefly, c.bodyClaim+int64(c.largestReply()))
+		if cancel(); err == nil {
+			break
+		}
+	}
+	return ""
+}
+
+func (t *turns) end(began time.Time) {
+	if took := time.Since(began); took > shortTurn {
+		time.AfterFunc(min(took, max(maxTurnPause, took/4)), func() { <-t.running })
+	} else {
+		<-t.running
+	}
+}
