@@ -48,7 +48,7 @@ func TestRetryLiftsEachLimit(t *testing.T) {
 		for _, code := range []api.Code{api.CodeLongScript, api.CodeOverload} {
 			e = run(true, code)
 			if e == nil || e.Code != api.CodeOverload || e.Outcome != gateway.NotApplied ||
-				!strings.Contains(e.Detail, "long scripts") || len(n.limits) != 1 {
+				!strings.Contains(e.Detail, "long requests") || len(n.limits) != 1 {
 				t.Errorf("abandoned after %s: %d attempts, %+v", code, len(n.limits), e)
 			}
 		}

@@ -36,7 +36,7 @@ func TestFailedWatchGuardsOnlyItsPipeline(t *testing.T) {
 	r := startCluster(t, 1, nil).connect(0)
 	watch := append([]string{"WATCH"}, slices.Repeat([]string{"w"}, 100_000)...)
 	r.cluster.must(r.Send(watch, []string{"MULTI"}, []string{"SET", "a", "1"}))
-	r.expect("too many names", "-ERR …watched names; +OK; +QUEUED")
+	r.expect("too many names", "-ERR …watched names…; +OK; +QUEUED")
 	r.run("EXEC", "-TRYAGAIN …WATCH…", "MULTI; EXISTS a; EXEC", "+OK; +QUEUED; [:0]")
 }
 
