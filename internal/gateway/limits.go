@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -126,4 +127,15 @@ func (g *Gateway) refreshValueLimit() uint64 {
 	}
 	g.maxValueBytes.Store(s.Settings.MaxValueBytes)
 	return s.Settings.MaxValueBytes
+}
+
+// RequestRoom returns the size of the largest request that this node has memory for beside its
+// data. One value always fits.
+func (g *Gateway) RequestRoom() int {
+	s, _ := g.LocalStatus()
+	if g.config.MemoryBytes == 0 {
+		return api.MaxRequestBytes
+	}
+	room := shares.RequestRoom(g.config.MemoryBytes, int64(s.DataBytes))
+	return int(min(max(room, int64(s.Settings.MaxValueBytes)), api.MaxRequestBytes))
 }

@@ -10,6 +10,19 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
+// awaitSnapshot delays a long request while memory is short and a snapshot is being saved. The
+// request may change every page, and the snapshot keeps the old ones until it has written them.
+func (a *applier) awaitSnapshot() {
+	const checkEvery = 10 * time.Millisecond
+	for end := time.Now().Add(a.node.config.ApplyTimeout / 2); time.Now().Before(end); {
+		var waits bool
+		a.snapshots.with(func(s *host.Snapshots) { waits = s.Saving() && s.Heap.Tight() })
+		if !waits || !a.node.sleep(checkEvery) {
+			return
+		}
+	}
+}
+
 // snapshotIfDue saves the state as it is, beside the applier.
 func (a *applier) snapshotIfDue() {
 	n, due := a.node, false

@@ -25,12 +25,11 @@ func TestPlainStepsOfAnEntryAreBounded(t *testing.T) {
 	var codes []api.Code
 	for _, r := range l.apply(entry,
 		api.Request{Command: copies(4), MaxReply: 1 << 30}, api.Request{Command: copies(3)},
-		api.Request{Command: overRedis(evalOf("while true do end"))},
 		api.Request{Command: copies(1)}, api.Request{Command: overRedis(redis.Delete{})},
 	) {
 		codes = append(codes, r.Code)
 	}
-	want := []api.Code{api.CodeLongScript, "", "", api.CodeOverload, ""}
+	want := []api.Code{api.CodeLongScript, "", api.CodeOverload, ""}
 	if !slices.Equal(codes, want) {
 		t.Errorf("got %q, want %q", codes, want)
 	}

@@ -43,6 +43,10 @@ var (
 	Inflight          = Share{1, 16}  // the default of --max-inflight-bytes
 )
 
+// RequestRoom returns the size of the largest request beside so much data. A request is copied
+// several times on its way through the log, and each node may send one at the same time.
+func RequestRoom(memory, data int64) int64 { return (memory - 3*data) / 20 }
+
 // The defaults on a node with enough memory.
 const (
 	MaxDefaultInflight = 64 << 20

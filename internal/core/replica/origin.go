@@ -240,11 +240,23 @@ func (r *Replica) rerouteBatches() {
 func (r *Replica) retryBatches() {
 	o := &r.origin
 	elsewhere := r.route.leader != 0 && r.route.leader != r.config.ID
-	if !elsewhere || len(o.ring) == 0 || r.now-o.sentAt < o.retryMs {
+	if !elsewhere || len(o.ring) == 0 || r.now-o.sentAt < o.retryMs || r.delaysLargeRetry() {
 		return
 	}
 	o.sent, o.blocked = 0, false
 	o.retryMs = min(2*o.retryMs, retryMaxFactor*r.config.RetryMs)
+}
+
+// delaysLargeRetry reports whether large batches need more time for their results. Each copy would
+// take memory at all nodes, and the result may only be waiting behind a long request.
+func (r *Replica) delaysLargeRetry() bool {
+	const bytesPerRetry = 4 << 20
+	o, bytes := &r.origin, uint64(0)
+	for i := range o.ring {
+		bytes += uint64(len(o.ring[i].encoded))
+	}
+	return !o.blocked && bytes >= bytesPerRetry &&
+		(r.now-o.sentAt < o.retryMs+bytes/bytesPerRetry*r.config.RetryMs || r.Behind())
 }
 
 // onRefusal: the leader did not take a batch. Nothing more is sent until retryMs has passed or

@@ -214,6 +214,10 @@ func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
 	ctx := s.context.enter(s.point, &s.settings)
 	ctx.Allowance, code = s.allowance(r)
 	ctx.Trial, ctx.EntryFull = s.meters() && r.MaxReply > 0, s.steps >= entrySteps
+	if !ctx.Trial && s.options.BeforeLong != nil && s.traits.Bilingual &&
+		ctx.Version >= api.RefusalsSince && len(r.Command) > 0 && r.Command[0]&DialectBit != 0 {
+		s.options.BeforeLong()
+	}
 	s.inMachine = true
 	reply = s.machine.Apply(ctx, r.Command)
 	assert(ctx.Op == s.point.Op, "a request keeps its op")

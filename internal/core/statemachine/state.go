@@ -37,6 +37,8 @@ type Options struct {
 
 	// Members reads the nodes of an encoded membership, for Context.Members; nil: nobody asks.
 	Members func(config []byte) []uint64
+	// BeforeLong, unless it is nil, is called before a Redis request that is no trial. It may wait.
+	BeforeLong func()
 }
 
 // State is everything that is replicated: the machine, and around it the stored replies, the node

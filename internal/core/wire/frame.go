@@ -7,6 +7,9 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
 )
 
 // HeaderBytes is what a frame adds to its body: length and checksum.
@@ -21,6 +24,30 @@ func AppendFrame(dst []byte, m Message) []byte {
 	dst = slices.Grow(dst, FrameBound(m))
 	start := len(dst)
 	return seal(EncodeMessage(append(dst, make([]byte, HeaderBytes)...), m), start)
+}
+
+// AppendFrameHead is like AppendFrame, but does not copy a batch or a last entry of more than
+// maxCopy bytes. It returns that as tail, which must be sent next.
+func AppendFrameHead(dst []byte, m Message, maxCopy int) (head, tail []byte) {
+	if f, ok := m.Peer.(api.Forward); ok && len(f.Batch) > maxCopy {
+		tail, f.Batch = f.Batch, nil
+		m.Peer = f
+	} else if m.Raft != nil {
+		a, _ := m.Raft.Body.(raft.AppendEntries)
+		if last := len(a.Entries) - 1; last >= 0 && len(a.Entries[last].Data) > maxCopy {
+			a.Entries, m.Raft = slices.Clone(a.Entries), new(*m.Raft)
+			tail, a.Entries[last].Data = a.Entries[last].Data, nil
+			m.Raft.Body = a
+		}
+	}
+	if head = AppendFrame(dst, m); tail != nil {
+		header, body := head[len(dst):], head[len(dst)+HeaderBytes:]
+		binary.LittleEndian.PutUint32(body[len(body)-4:], uint32(len(tail)))
+		binary.LittleEndian.PutUint32(header, uint32(len(body)+len(tail)))
+		sum := crc32.Update(crc32.Checksum(body, castagnoli), castagnoli, tail)
+		binary.LittleEndian.PutUint32(header[4:], sum)
+	}
+	return head, tail
 }
 
 // seal fills in the header of the frame that begins at start.

@@ -92,3 +92,20 @@ func TestFrameLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestFrameHeadAndTailAreTheFrame(t *testing.T) {
+	tails := 0
+	for _, m := range samples() {
+		want := AppendFrame([]byte("before"), m)
+		head, tail := AppendFrameHead([]byte("before"), m, 0)
+		if tail != nil {
+			tails++
+		}
+		if !bytes.Equal(append(head, tail...), want) || !bytes.HasSuffix(want, AppendFrame(nil, m)) {
+			t.Errorf("%s: got %x and %x, want %x", name(m), head, tail, want)
+		}
+	}
+	if tails < 2 {
+		t.Errorf("only %d samples have a tail", tails)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -13,17 +14,21 @@ import (
 // maxDirectBytes is the most that the caller of Send encodes and writes itself.
 const maxDirectBytes = 128 << 10
 
+// maxCopiedBytes is the largest entry or batch that is copied into its frame.
+const maxCopiedBytes = 1 << 20
+
 // sender writes messages to an established connection. If nothing is queued, the caller of Send
 // writes as much as the socket takes without blocking. All else is left to the dialer's goroutine.
 //
 // Its fields belong to the dialer's goroutine while peer.queue.writing is not 0, and are guarded by
 // peer.mu otherwise.
 type sender struct {
-	peer   *peer
-	link   *link
-	socket *sockets.Conn // nil if the connection cannot be written without blocking
-	write  writeFunc     // encrypts, if the connection has TLS, and calls toSocket
-	frames []byte
+	peer    *peer
+	link    *link
+	socket  *sockets.Conn // nil if the connection cannot be written without blocking
+	write   writeFunc     // encrypts, if the connection has TLS, and calls toSocket
+	frames  []byte
+	written int // the bytes of the frames that were written last
 
 	direct bool   // the caller of Send is writing
 	unsent []byte // the rest of a direct write, encrypted already
@@ -76,18 +81,31 @@ func (s *sender) sendDirect(messages []wire.Message) bool {
 }
 
 func (s *sender) writeFrames(messages []wire.Message) error {
-	s.frames = s.frames[:0]
-	for _, m := range messages {
-		s.frames = wire.AppendFrame(s.frames, m)
+	s.frames, s.written = s.frames[:0], 0
+	for i, m := range messages {
+		var tail []byte
+		s.frames, tail = wire.AppendFrameHead(s.frames, m, maxCopiedBytes)
+		if tail == nil && i < len(messages)-1 {
+			continue
+		}
+		s.written += len(s.frames) + len(tail)
+		if _, err := s.write(s.frames); err != nil {
+			return err
+		}
+		s.frames = s.frames[:0]
+		for piece := range slices.Chunk(tail, maxCopiedBytes) {
+			if _, err := s.write(piece); err != nil {
+				return err
+			}
+		}
 	}
-	_, err := s.write(s.frames)
-	return err
+	return nil
 }
 
 // count records the frames that were written last. The caller holds peer.mu.
 func (s *sender) count(frames int) {
 	s.peer.counters.sentFrames += uint64(frames)
-	s.peer.counters.sentBytes += uint64(len(s.frames))
+	s.peer.counters.sentBytes += uint64(s.written)
 }
 
 // run sends what is queued, a burst in one write, until the connection breaks or ctx ends.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
@@ -44,11 +45,23 @@ func TestLargestOfTheSettings(t *testing.T) {
 		return s.Settings.MaxScriptSteps == api.NewClusterSteps && s.ClusterVersion >= api.RefusalsSince
 	}).Settings
 	value := strings.Repeat("v", int(settings.MaxValueBytes)-1024)
-	inRequest := api.MaxRequestBytes / len(value)
 	inReply := max(execution.MaxReplyBytes, settings.MaxReplyBytes()) / len(value)
 	c.answerOf([]string{"SET", "large", value})
 	c.answerOf([]string{"RPUSH", "ordinary", "1"})
+	whole := inMulti(api.MaxRequestBytes/len(value), "SET", "large", value)
+	if reply := c.answerOf(whole...); reply.Kind != '*' {
+		t.Errorf("an empty node answers the largest MULTI with %s", reply)
+	}
+	c.crowdOverRESP("at empty nodes", string(respclient.Encode(whole...)))
 	groups := c.fillWithGroups()
+	full := now(t, c.Node(1))
+	room := int(shares.RequestRoom(int64(full.MemoryBytes), int64(full.DataBytes)))
+	if room = min(max(room, 6<<20), api.MaxRequestBytes); room < api.MaxRequestBytes-len(value) {
+		if reply := c.answerOf(whole...); !strings.Contains(reply.Text, "more memory") {
+			t.Errorf("a full node answers the largest MULTI with %s", reply)
+		}
+	}
+	inRequest := room / len(value)
 	eval := func(script string, argument int) [][]string {
 		return [][]string{{"EVAL", script, "0", fmt.Sprint(argument)}}
 	}
@@ -63,7 +76,7 @@ func TestLargestOfTheSettings(t *testing.T) {
 	}{
 		{"the largest MULTI", inMulti(inRequest, "SET", "large", value), ""},
 		{"the largest push", push(inRequest, value), "OOM"},
-		{"the most items", push(api.MaxRequestBytes/65, value[:32]), "OOM"},
+		{"the most items", push(api.MaxRequestBytes/43, value[:10]), "OOM"},
 		{"a MULTI's reply", inMulti(inReply, "GETEX", "large", "PERSIST"), ""},
 		{"a script's reply", eval("local t = {redis.call('get', 'large')} "+
 			"for i = 2, ARGV[1] + 0 do t[i] = t[1] end return t", inReply), ""},
@@ -73,14 +86,19 @@ func TestLargestOfTheSettings(t *testing.T) {
 		// A node whose heap is full for the moment refuses any write with OOM.
 		c.untilOverRESP(c.Node(1), r.name, func(*respclient.Conn) (bool, error) {
 			reply := c.answerOf(r.commands...)
-			return (reply.Kind == '-') == (r.refusal != "") && strings.Contains(reply.Text, r.refusal),
-				fmt.Errorf("%.300s", reply.Text)
+			expected := (reply.Kind == '-') == (r.refusal != "") && strings.Contains(reply.Text, r.refusal)
+			if !expected && reply.ErrorCode() != "OOM" {
+				t.Fatalf("%s: %.300s", r.name, reply.Text)
+			} else if !expected {
+				t.Logf("%s: %s", r.name, reply.Text)
+			}
+			return expected, nil
 		})
 		sent := string(respclient.Encode(r.commands...))
 		all = append(all, sent)
-		c.crowdAtQuota(r.name, sent)
+		c.crowdOverRESP(r.name, sent)
 	}
-	c.crowdAtQuota("all at once", all...)
+	c.crowdOverRESP("all at once", all...)
 
 	// Large entries make a snapshot due, and the scripts behind them run while it is saved.
 	rewrites := slices.Concat(inMulti(inRequest, "SET", "large", value), eval(rewriteDigits, groups),
@@ -122,8 +140,8 @@ func (c limited) fillWithGroups() (groups int) {
 	return groups
 }
 
-// crowdAtQuota sends the requests from many clients, which read slowly or never.
-func (c limited) crowdAtQuota(name string, requests ...string) {
+// crowdOverRESP sends the requests from many clients, which read slowly or never.
+func (c limited) crowdOverRESP(name string, requests ...string) {
 	var clients atomic.Int64
 	c.crowdOf(name, func(ctx context.Context, n *proc.Node, reads bool) {
 		stall(ctx, n.RESP, reads, requests[int(clients.Add(1))%len(requests)])

@@ -178,7 +178,7 @@ func (c limited) alive(when string) {
 	for _, n := range c.Nodes {
 		if log := n.Log(); !n.Running() {
 			at := max(0, strings.Index(log, "fatal error"))
-			c.t.Fatalf("%s: node %d has ended: %.200s", when, n.ID, log[at:])
+			c.t.Fatalf("%s: node %d has ended: %.3000s", when, n.ID, log[at:])
 		}
 	}
 }

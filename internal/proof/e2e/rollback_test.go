@@ -75,6 +75,12 @@ func rollBack(t *testing.T, release string, version uint64) {
 	load.run(c, func() { awaitCompaction(t, c) })
 	awaitClusterVersion(c, version)
 
+	if status, body := sendWithin("60s", c.Node(1), rawRequest{
+		"PUT", "/v1/settings", `{"max_script_steps":200000001}`, "",
+	}); !strings.Contains(body, "needs_upgrade") {
+		t.Errorf("a setting that the older release cannot decode gets %d %s", status, body)
+	}
+
 	// The older release reads this release's backups, and the directory that it restores.
 	mustCall(t, "PUT", c.Node(1).URL()+"/v1/stacks/held", "held", "")
 	subfolder, _ := awaitWrite(t, folder, 1, "createStack held")

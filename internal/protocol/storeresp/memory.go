@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // A connection's memory is charged to three budgets, by how long it is held:
@@ -20,6 +21,7 @@ import (
 // Bounds of a command or a MULTI.
 const (
 	maxCommandBytes = api.MaxRequestBytes // with 32 bytes for each argument or step
+	minContentBytes = 6 << 20             // of names and values, which fit however full the node is
 	maxWatchedBytes = 3 << 20             // with 32 bytes for each name
 )
 
@@ -58,7 +60,6 @@ func (c *conn) shrink() {
 
 // admit decides whether a command may take more memory. It implements resp.Reader.Admit.
 func (c *conn) admit(size resp.Size) error {
-	g := c.server.Gateway
 	if c.followTokens(); c.principal.Role == 0 {
 		return errNoAuth
 	}
@@ -70,11 +71,29 @@ func (c *conn) admit(size resp.Size) error {
 	if size.Known > maxCommandBytes {
 		return errCommandTooLarge
 	}
+	if !c.multi.open {
+		return c.claimCommand(size)
+	}
+	// EXEC holds Server.kept while it waits for the byte budget. If a queued command held that budget
+	// while it waits for Server.kept, two transactions could block each other.
+	c.beginUpload()
+	queued := c.queued
+	err := c.keep(size.Held)
+	c.uploadBy = c.uploadBy.Add(c.queued - queued)
+	return err
+}
+
+func (c *conn) beginUpload() {
 	if c.uploadBy.IsZero() {
 		c.uploadBy = time.Now().Add(uploadTimeout)
 		c.socket.SetUploading(true)
 	}
-	if c.claim.Try(commandCopies * int64(size.Held)) {
+}
+
+// claimCommand claims a command's memory from the byte budget.
+func (c *conn) claimCommand(size resp.Size) error {
+	g := c.server.Gateway
+	if c.beginUpload(); c.claim.Try(commandCopies * int64(size.Held)) {
 		return nil
 	}
 	// Partial commands could fill the budget and block each other, so wait for all that is known.
@@ -137,4 +156,19 @@ func (c *conn) keep(more int) error {
 // blockedBytes returns the memory of a blocked command with so many arguments and bytes.
 func blockedBytes(arguments, content int) int {
 	return arguments*waitQueueBytes + (commandCopies-1)*content
+}
+
+// checkContent returns an error if a command or a transaction has more bytes in its arguments than
+// the node has room for. room caches that for one request, and is 0 at first.
+func (c *conn) checkContent(bytes int, room *int) error {
+	const options = 2 * resp.FreeBytes
+	if bytes <= max(minContentBytes, *room)+options {
+		return nil
+	}
+	if *room = max(minContentBytes, c.server.Gateway.RequestRoom()); bytes <= *room+options {
+		return nil
+	}
+	return refusedAt(redis.RequestLimit, "OOM beside its data, this node has memory for a command or "+
+		"a transaction of at most %s; send less at once, remove data, or give the nodes more memory",
+		words.Size(uint64(*room)))
 }

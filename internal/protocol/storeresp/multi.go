@@ -13,6 +13,8 @@ type transaction struct {
 	batch
 	open    bool
 	failure error          // if not nil, the reply to EXEC; no commands are kept
+	content int            // the bytes in the arguments of the commands
+	room    int            // see checkContent
 	labels  *clientInfo    // as queued commands have set them, or nil
 	granted []redis.Access // to the queued scripts
 
@@ -26,11 +28,14 @@ const errQueueFailed = redis.ReplyError(
 // keepQueued claims memory for the command that has just been queued, or returns why it cannot.
 func (c *conn) keepQueued() error {
 	t := &c.multi
-	if t.failure != nil {
-		t.batch = batch{}
+	if t.content += c.plan.content; t.failure != nil {
+		t.batch, t.content = batch{}, 0
 	}
 	if t.bytes()+t.watchedBytes > maxCommandBytes || len(t.steps) > redis.MaxExecSteps {
 		return errCommandTooLarge
+	}
+	if err := c.checkContent(t.content, &t.room); err != nil {
+		return err
 	}
 	return c.keep(0)
 }
@@ -101,7 +106,7 @@ func (c *conn) exec(key string) error {
 		return t.failure
 	}
 	if bytes := t.bytes() + t.watchedBytes; bytes > resp.FreeBytes {
-		if err := c.admit(resp.Size{Held: bytes / 2}); err != nil { // two more copies
+		if err := c.claimCommand(resp.Size{Held: bytes / 2}); err != nil { // two more copies
 			return err
 		}
 	}

@@ -38,6 +38,9 @@ func (c *conn) makePlan(into *batch, cmd *redis.Command, arguments [][]byte) (*p
 	for _, argument := range arguments[1:] {
 		p.content += len(argument)
 	}
+	if err := c.checkContent(p.content, new(0)); err != nil {
+		return p, err
+	}
 	cmd.Plan(&p.Plan, arguments)
 	c.recordIfLimit(arguments, p.Err)
 	return p, p.Err

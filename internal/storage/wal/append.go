@@ -175,7 +175,7 @@ func (l *Log) writeGroup(buf []byte, full bool) error {
 // write writes a group that ends at end. After a file has grown, a sync also writes the journal of
 // the file system, which is slow. So a file without prepared room grows by many groups at a time.
 func (s *segment) write(file disk.File, group []byte, end int64) error {
-	if s.grows && end > s.ahead {
+	if s.grows && end > s.ahead && len(group) <= bufBytesKept {
 		ahead := min(end+aheadBytes, s.limit)
 		longer := append(slices.Clip(group), make([]byte, ahead-end)...)
 		_, err := file.WriteAt(longer, s.end)

@@ -99,7 +99,7 @@ func appendEntry(dst []byte, e raft.Entry) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(e.Data)))
 	dst = append64(dst, uint64(e.Index))
 	dst = append64(dst, uint64(e.Term))
-	dst = append(dst, e.Data...)
+	dst = append(slices.Grow(dst, len(e.Data)+3*sectorBytes), e.Data...) // the group's end fits too
 	return append(dst, noHeader[:padding(len(e.Data))]...)
 }
 

@@ -11,7 +11,7 @@ import (
 // value. Once the records have reached maxUndoBytes, a container is forked before its next change,
 // and needs no more records. So a small command copies nothing but the values that it overwrites,
 // and a large one keeps at most one old copy of each page. Nothing replicated depends on which of
-// the two ways is taken.
+// the two ways is taken. Small rows have a third way, which needs less memory: see setAside.
 //
 // Each container has the epoch in which it was created or last forked. If that is not before the
 // open checkpoint, a rollback drops or replaces the container as a whole.
@@ -28,6 +28,7 @@ type undoLog struct {
 	oldRows []byte
 	bytes   int // that the records keep in memory
 	sums    []savedSums
+	aside   map[*undoRows]*asideRows
 }
 
 // undoRecord reverts one change. The other fields are the arguments of revert, so that frequent
@@ -80,13 +81,56 @@ func (m *undoRows) record(key string) {
 	}
 	old, found := m.Locate(key)
 	if u.bytes+len(old) >= maxUndoBytes {
-		m.save()
+		if len(old) > maxUndoBytes/4 || !m.setAside(key, old, found) {
+			m.save()
+		}
 		return
 	}
 	r := u.add(m.epoch, len(key)+len(old), deleteRow)
 	if r.target, r.key = m, key; found {
 		r.revert, r.a, r.b = restoreRow, uint64(len(u.oldRows)), uint64(len(old))
 		u.oldRows = append(u.oldRows, old...)
+	}
+}
+
+// asideRows has the first old value of each row that has changed under one checkpoint.
+type asideRows struct {
+	epoch, since uint64 // of the undoLog
+	old, created persistent.Packed
+}
+
+// setAside keeps an old row once the records are full, and reports whether it could. With a fork, a
+// command that changes one row in each page would double the data. A command does this under only
+// one checkpoint for each map, so that it keeps no row twice.
+func (m *undoRows) setAside(key string, old []byte, found bool) bool {
+	u := m.undo
+	a := u.aside[m]
+	if a == nil {
+		if a = (&asideRows{epoch: u.epoch, since: u.since}); u.aside == nil {
+			u.aside = map[*undoRows]*asideRows{}
+		}
+		u.aside[m] = a
+		u.add(m.epoch, maxUndoBytes, func(*undoRecord) { a.restore(m) }) // no later row gets a record
+	} else if a.epoch != u.epoch || a.since != u.since {
+		return false
+	}
+	_, isKept := a.old.Locate(key)
+	switch _, isNew := a.created.Locate(key); {
+	case isKept || isNew:
+	case found:
+		a.old.Set(key, old)
+	default:
+		a.created.Set(key, nil)
+	}
+	return true
+}
+
+func (a *asideRows) restore(m *undoRows) {
+	for key := range a.created.All() {
+		m.Delete(string(key))
+	}
+	for key, value := range a.old.All() {
+		m.Set(string(key), value)
 	}
 }
 

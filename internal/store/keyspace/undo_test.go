@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -54,5 +55,38 @@ func TestNameFilterDropsOnlyDeletedNames(t *testing.T) {
 	}
 	if !e.Taken("kept") || set > 1025 {
 		t.Errorf("%d slots are set, and the key is found: %v", set, e.Taken("kept"))
+	}
+}
+
+func TestUndoOfManyRows(t *testing.T) {
+	e := newTestEditor()
+	put := func(from, to int, value string) {
+		for i := from; i < to; i++ {
+			e.SetKey(strconv.Itoa(i), []byte(value), 1)
+		}
+	}
+	saved := func() string {
+		var b strings.Builder
+		e.Freeze().WriteTo(&b)
+		return b.String()
+	}
+	put(0, 10_000, "old")
+	want := saved()
+	for _, endInner := range []func(Checkpoint){nil, e.Release, e.RollBack} {
+		outer := e.Checkpoint()
+		put(0, 8000, "first")
+		if put(5000, 12_000, "second"); len(e.undo.aside) == 0 {
+			t.Fatal("no rows were set aside")
+		}
+		if endInner != nil {
+			inner := e.Checkpoint()
+			put(7000, 13_000, "inner")
+			endInner(inner)
+		}
+		put(0, 14_000, "last")
+		e.RollBack(outer)
+		if e.Commit(); saved() != want {
+			t.Error("the rollback has left changes")
+		}
 	}
 }
