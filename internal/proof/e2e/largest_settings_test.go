@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -144,6 +145,9 @@ func (c limited) fillWithGroups() (groups int) {
 func (c limited) crowdOverRESP(name string, requests ...string) {
 	var clients atomic.Int64
 	c.crowdOf(name, func(ctx context.Context, n *proc.Node, reads bool) {
-		stall(ctx, n.RESP, reads, requests[int(clients.Add(1))%len(requests)])
+		if conn, err := net.Dial("tcp", n.RESP); err == nil {
+			conn.(*net.TCPConn).SetLinger(0) // or the next crowd waits for the rest of these uploads
+			stallOn(ctx, conn, reads, requests[int(clients.Add(1))%len(requests)])
+		}
 	})
 }

@@ -178,7 +178,7 @@ func (c limited) alive(when string) {
 	for _, n := range c.Nodes {
 		if log := n.Log(); !n.Running() {
 			at := max(0, strings.Index(log, "fatal error"))
-			c.t.Fatalf("%s: node %d has ended: %.3000s", when, n.ID, log[at:])
+			c.t.Fatalf("%s: node %d has ended: %.200s", when, n.ID, log[at:])
 		}
 	}
 }
@@ -235,10 +235,12 @@ func (c limited) crowdOf(name string, client func(_ context.Context, _ *proc.Nod
 // stall sends a request, and reads its reply slowly or not at all until ctx ends. The node may
 // refuse the request or close the connection, so errors are expected.
 func stall(ctx context.Context, address string, reads bool, request ...string) {
-	conn, err := net.Dial("tcp", address)
-	if err != nil {
-		return
+	if conn, err := net.Dial("tcp", address); err == nil {
+		stallOn(ctx, conn, reads, request...)
 	}
+}
+
+func stallOn(ctx context.Context, conn net.Conn, reads bool, request ...string) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	for _, part := range request {
