@@ -102,7 +102,7 @@ func (c *conn) replyTo(p policy, e *gateway.Error) *gateway.Error {
 	return e
 }
 
-// isOutage reports whether an error is caused by an outage, a stop or another client's long request,
+// isOutage reports whether an error is caused by an outage, a stop or a long request,
 // and not by a limit of a node that works. Requests pile up behind a long one and fill every pool,
 // so with --resp-wait any overload counts.
 func (c *conn) isOutage(e *gateway.Error) bool {
