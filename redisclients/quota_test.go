@@ -45,8 +45,8 @@ func TestWorkersStartAtTheQuota(t *testing.T) {
 			end := q.await(t, "the later jobs", false, func(c jobCounts) bool { return len(c.lost) == 0 })
 			t.Logf("a backlog of %d jobs and %d later ones ran, %d twice; %d refusals, %d exits",
 				full.acknowledged, end.acknowledged-full.acknowledged, end.ranTwice, end.failed, end.exits)
-			if full.acknowledged < 50 || end.failed == full.failed || end.exits > 0 {
-				t.Error("want a backlog, refusals after the start of the workers, and no exits")
+			if full.acknowledged < 50 || q.current().sent == backlog || end.exits > 0 {
+				t.Error("want a backlog, enqueues after the start of the workers, and no exits")
 			}
 		})
 	}
