@@ -63,6 +63,9 @@ func TestHousekeeping(t *testing.T) {
 	ready := func(s api.Status) bool { return s.ClusterVersion == api.ClusterVersion }
 	term := leader.WaitStatus("the cluster version", ready).Term
 	addresses := [...]string{leader.RESP, startRedis(t)}
+	// Redis's counterpart of --resp-wait: its error BUSY, after 5 s by default, ends a Celery worker.
+	run(t, nil, "redis-cli", "-u", "redis://"+addresses[1],
+		"config", "set", "lua-time-limit", "20000")
 	workers := [...]*celeryWorker{startCelery(t, addresses[0]), startCelery(t, addresses[1])}
 
 	table := "| operation | jobs | drystone, s | redis-server, s | ratio |\n|---|---|---|---|---|\n"
