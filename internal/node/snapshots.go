@@ -4,11 +4,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
+
+// beforeLongRequest frees memory if it is short. Such a request can allocate faster than a
+// collection that runs beside it frees the garbage of the previous one.
+func (a *applier) beforeLongRequest() {
+	a.awaitSnapshot()
+	if _, heap := a.node.applied(); heap.Limit > 0 && heap.Live >= heap.Limit/2 {
+		runtime.GC()
+	}
+}
 
 // awaitSnapshot delays a long request while memory is short and a snapshot is being saved. The
 // request may change every page, and the snapshot keeps the old ones until it has written them.

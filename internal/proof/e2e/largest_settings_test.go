@@ -75,14 +75,14 @@ func TestLargestOfTheSettings(t *testing.T) {
 		commands [][]string
 		refusal  string
 	}{
+		{"every page", eval(rewriteDigits, groups), ""},
+		{"every page, undone", eval(rewriteDigits+fillMemory, groups), pastBytes},
 		{"the largest MULTI", inMulti(inRequest, "SET", "large", value), ""},
 		{"the largest push", push(inRequest, value), "OOM"},
 		{"the most items", push(api.MaxRequestBytes/43, value[:10]), "OOM"},
 		{"a MULTI's reply", inMulti(inReply, "GETEX", "large", "PERSIST"), ""},
 		{"a script's reply", eval("local t = {redis.call('get', 'large')} "+
 			"for i = 2, ARGV[1] + 0 do t[i] = t[1] end return t", inReply), ""},
-		{"every page", eval(rewriteDigits, groups), ""},
-		{"every page, undone", eval(rewriteDigits+fillMemory, groups), pastBytes},
 	} {
 		// A node whose heap is full for the moment refuses any write with OOM.
 		c.untilOverRESP(c.Node(1), r.name, func(*respclient.Conn) (bool, error) {
