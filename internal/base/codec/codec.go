@@ -6,6 +6,7 @@ package codec
 import (
 	"encoding/binary"
 	"errors"
+	"math/bits"
 	"slices"
 )
 
@@ -175,6 +176,14 @@ func (d *Decoder) appendValues(values [][]byte) [][]byte {
 
 // AppendValues appends values as Decoder.Values reads them.
 func AppendValues(dst []byte, values [][]byte) []byte {
+	const large = 64 << 10
+	size := 0
+	for _, value := range values {
+		size += len(value) + 1 + bits.Len(uint(len(value)))/7
+	}
+	if size > large { // growing step by step would allocate five times as much
+		dst = slices.Grow(dst, size+large/64)
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(values)))
 	for _, value := range values {
 		dst = AppendBytes(dst, value)

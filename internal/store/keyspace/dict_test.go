@@ -81,7 +81,7 @@ func TestDictRollbacksAndSnapshots(t *testing.T) {
 			}
 			checkDict(t, restored, of, then)
 		}
-		if e.Delete(new(e.Find("d"))); e.Bytes() != 0 || e.payload() != 0 {
+		if e.Delete(new(e.Find("d"))); e.Bytes() != 0 || new(e.Usage()).payload() != 0 {
 			t.Errorf("%s: %d bytes are left", of.Class(), e.Bytes())
 		}
 	}
