@@ -96,7 +96,7 @@ func noSpaceError(s api.Status) *Error {
 	case s.Settings.MaxDataBytes == 0: // a full heap refuses nothing
 		return diskError(disks)
 	}
-	return NewError(api.CodeNoSpace, disks+" Or the live heap takes half of their memory, which "+
+	return NewError(api.CodeNoSpace, disks+" Or the live heap takes most of their memory, which "+
 		"counts as reaching max_data_bytes.")
 }
 

@@ -240,3 +240,17 @@ func TestReadsOfOneStateDrawIndependently(t *testing.T) {
 		}
 	}
 }
+
+func TestLongReplyIsDelivered(t *testing.T) {
+	l, settings := newScriptLog(t), api.DefaultSettings()
+	settings.MaxScriptBytes = 256 << 20
+	change := api.EncodeSettings(nil, api.SettingsChange{Settings: settings})
+	command := overRedis(evalOf("local s = ('x'):rep(2^23) return {s, s, s, s, s}"))
+	got := l.apply(api.Entry{Raise: api.RefusalsSince},
+		api.Request{Kind: api.SettingsCommand, Command: change}, api.Request{Command: command})[1].Reply
+	want := store.New().Apply(&statemachine.Context{Version: api.RefusalsSince, Settings: settings},
+		command)
+	if len(got) < statemachine.MaxDeliveredBytes || !slices.Equal(got, want) {
+		t.Errorf("the reply has %d bytes, want %d", len(got), len(want))
+	}
+}

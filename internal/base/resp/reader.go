@@ -63,8 +63,8 @@ type Reader struct {
 	filled     bool // the last read has filled the buffer
 	incomplete bool // a command has begun
 
-	content   []byte // the arguments, one after the other
-	ends      []int  // of each in content
+	content   []byte   // the arguments, one after the other
+	ends      []uint32 // of each in content
 	arguments [][]byte
 	admitted  int           // the Size.Held that needs no call of Admit
 	dropped   *DroppedError // not nil while the rest of the command is skipped
@@ -104,7 +104,7 @@ func (r *Reader) limit(usual int) int {
 // The error is a *DroppedError, a ProtocolError, or that of Source.
 func (r *Reader) Next() ([][]byte, error) {
 	for {
-		r.reset()
+		r.Release()
 		if r.next == len(r.buffer) {
 			if err := r.fill(); err != nil {
 				return nil, err
@@ -125,7 +125,8 @@ func (r *Reader) Next() ([][]byte, error) {
 			}
 			return nil, r.dropped
 		case len(r.ends) > 0:
-			start := 0
+			r.arguments = slices.Grow(r.arguments, len(r.ends))
+			start := uint32(0)
 			for _, end := range r.ends {
 				r.arguments, start = append(r.arguments, r.content[start:end:end]), end
 			}
@@ -134,8 +135,8 @@ func (r *Reader) Next() ([][]byte, error) {
 	}
 }
 
-// reset forgets the last command, and frees its memory if that was large.
-func (r *Reader) reset() {
+// Release forgets the last command, and frees its memory if that was large.
+func (r *Reader) Release() {
 	if cap(r.content)+argumentBytes*cap(r.ends) > FreeBytes {
 		r.content, r.ends, r.arguments = nil, nil, nil
 	}
@@ -214,7 +215,7 @@ func (r *Reader) takeShortBulk() bool {
 		return false
 	}
 	r.content = append(r.content, b[at+2:end]...)
-	r.ends = append(r.ends, size)
+	r.ends = append(r.ends, uint32(size))
 	r.next += end + 2
 	return true
 }
@@ -265,7 +266,10 @@ func (r *Reader) keep(piece []byte, left, length int) {
 			return
 		}
 		r.admitted = size.Held
-		r.content = slices.Grow(r.content, min(left, size.Held-held))
+		// Growing by a quarter, as append does, would leave four times the command as garbage.
+		if more := size.Held - held; len(r.content)+more > cap(r.content) {
+			r.content = append(make([]byte, 0, len(r.content)+max(more, len(r.content))), r.content...)
+		}
 	}
 	r.content = append(r.content, piece...)
 }
@@ -273,7 +277,7 @@ func (r *Reader) keep(piece []byte, left, length int) {
 func (r *Reader) endArgument() {
 	switch d := r.dropped; {
 	case d == nil:
-		r.ends = append(r.ends, len(r.content))
+		r.ends = append(r.ends, uint32(len(r.content)))
 	case len(d.Head) < headArguments:
 		d.Head = append(d.Head, nil)
 	default:
@@ -284,7 +288,7 @@ func (r *Reader) endArgument() {
 // drop frees what has been read of a command, except for its head.
 func (r *Reader) drop(cause error) {
 	r.dropped = &DroppedError{Cause: cause, Head: [][]byte{nil}}
-	start := 0
+	start := uint32(0)
 	for _, end := range r.ends[:min(len(r.ends), headArguments)] {
 		r.keepHead(r.content[start:end])
 		r.endArgument()

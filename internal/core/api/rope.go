@@ -22,6 +22,9 @@ type piece = unique.Handle[string]
 // Len returns the length in bytes.
 func (r *Rope) Len() int { return r.length }
 
+// First returns the first byte of a rope that is not empty.
+func (r *Rope) First() byte { return r.pieces[0].Value()[0] }
+
 // All yields the content, piece by piece.
 func (r *Rope) All() iter.Seq[string] {
 	return func(yield func(string) bool) {

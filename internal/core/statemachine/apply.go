@@ -218,7 +218,7 @@ func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
 		ctx.Version >= api.RefusalsSince && len(r.Command) > 0 && r.Command[0]&DialectBit != 0 {
 		s.options.BeforeLong()
 	}
-	s.inMachine = true
+	s.inMachine, ctx.PrefersRope = true, true
 	reply = s.machine.Apply(ctx, r.Command)
 	assert(ctx.Op == s.point.Op, "a request keeps its op")
 	s.inMachine = false

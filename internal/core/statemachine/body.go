@@ -11,8 +11,8 @@ const (
 	// longReply is the length above which a reply of a Metered machine is held as a rope.
 	longReply = 64 << 10
 
-	// MaxDeliveredBytes bounds the reply of a Metered machine that is handed to a caller. Only an
-	// entry from before cluster version 4 can have a longer one; see Traits.Withheld.
+	// MaxDeliveredBytes bounds the reply of a Metered machine that is handed to a caller. A
+	// longer one is delivered only if Traits.Withheld allows it.
 	MaxDeliveredBytes = 32 << 20
 )
 
@@ -73,7 +73,7 @@ func (s *State) hold(reply []byte) body {
 // delivery turns stored results into the results that callers get, which have no ropes. Duplicates
 // of one request share one copy of its reply.
 type delivery struct {
-	withheld func() []byte // see Traits
+	withheld func(first byte) []byte // see Traits
 	copies   map[*api.Rope][]byte
 }
 
@@ -82,8 +82,8 @@ func (s *State) delivery() delivery { return delivery{withheld: s.traits.Withhel
 func (d *delivery) result(r api.Result) api.Result {
 	switch rope := r.Rope; {
 	case rope == nil:
-	case rope.Len() > MaxDeliveredBytes:
-		r.Reply = d.withheld()
+	case rope.Len() > MaxDeliveredBytes && d.withheld(rope.First()) != nil:
+		r.Reply = d.withheld(rope.First())
 	default:
 		if d.copies == nil {
 			d.copies = map[*api.Rope][]byte{}

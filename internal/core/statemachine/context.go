@@ -49,8 +49,9 @@ type Context struct {
 	OverQuota bool
 
 	// LongReply may be set by a Metered machine whose reply is too long to be built in one piece. It
-	// replaces what Apply returns.
-	LongReply *api.Rope
+	// replaces what Apply returns. PrefersRope is set if a long reply would become a rope anyway.
+	LongReply   *api.Rope
+	PrefersRope bool
 
 	// View may be set by a query whose reply is too large to be built between two entries. It is a
 	// frozen copy of the machine, from which the caller at this node reads the reply itself.

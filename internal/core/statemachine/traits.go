@@ -67,8 +67,9 @@ type Traits struct {
 	// are stored without copies. It needs Withheld.
 	Metered bool
 	// Withheld returns the reply that a caller gets in place of one that is longer than
-	// MaxDeliveredBytes. That reply reports that the command was executed.
-	Withheld func() []byte
+	// MaxDeliveredBytes. That reply reports that the command was executed. It is nil for a reply
+	// that the settings have bounded, as its first byte shows, and which is delivered.
+	Withheld func(first byte) []byte
 
 	// Bytes returns the size of the data, in constant time and equally on every replica. The setting
 	// MaxDataBytes is then enforced in the log: from cluster version api.JudgedSince on by Apply,

@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node/memory"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -29,6 +30,8 @@ const (
 	// commandCopies is how often a command is in memory: as arguments, as a step, as a request, and in
 	// a batch of the log.
 	commandCopies = 4
+	// largeCommandBytes is the size from which a command waits for a garbage collection that is due.
+	largeCommandBytes = 1 << 20
 	// waitQueueBytes is about the memory of a name's wait queue.
 	waitQueueBytes = 256
 	// freeKeptBytes is how much a connection keeps without a claim, and the step by which that grows.
@@ -70,6 +73,9 @@ func (c *conn) admit(size resp.Size) error {
 	}
 	if size.Known > maxCommandBytes {
 		return errCommandTooLarge
+	}
+	if size.Known > largeCommandBytes {
+		defer memory.MakeRoom(int64(size.Known))
 	}
 	if !c.multi.open {
 		return c.claimCommand(size)
@@ -126,6 +132,9 @@ func (c *conn) afterCommand() {
 	}
 	if c.uploadBy.IsZero() && c.pipeline.bytes() < resp.FreeBytes {
 		return
+	}
+	if !c.uploadBy.IsZero() {
+		c.in.Release() // the steps have their own copy, and may wait for long
 	}
 	c.flushPipeline()
 	c.uploadBy = time.Time{}

@@ -9,6 +9,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // Transactions, with every reply byte for byte.
@@ -102,7 +103,9 @@ var txnScenes = []scene{
 		const get = `{"do":"get","key":"big"}`
 		return f.json("POST", "/v1/txn", `{"then":[`+strings.Repeat(get+",", 16)+get+`]}`)
 	}},
-	{"results_withheld", func(s *local) { s.Reply = store.New().Withheld() }, func(f *front) answer {
+	{"results_withheld", func(s *local) {
+		s.Reply = store.New().Withheld(byte(native.KindTxn))
+	}, func(f *front) answer {
 		return f.json("POST", "/v1/txn", `{"then":[{"do":"listKeys"}]}`)
 	}},
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -292,4 +293,22 @@ func (r *Reply) ResultBytes() (sum int) {
 // Cost is what it takes to build a reply, without the steps of a transaction.
 func (r *Reply) Cost() int {
 	return r.ResultBytes() + keyspace.TouchCost*(len(r.Values)+len(r.Stacks)+len(r.Keys)+len(r.Rows()))
+}
+
+// Rope returns the encoding of a reply that has only values, of at least minBytes, or else nil.
+func (r *Reply) Rope(minBytes int) *api.Rope {
+	if r.has() != hasValues || r.ResultBytes() < minBytes {
+		return nil
+	}
+	var b api.RopeBuilder
+	head := []byte{byte(r.Kind), byte(r.Code)}
+	for _, n := range [...]uint64{hasValues, r.Size, uint64(len(r.Values))} {
+		head = binary.AppendUvarint(head, n)
+	}
+	b.Append(head)
+	for _, value := range r.Values {
+		b.Append(binary.AppendUvarint(head[:0], uint64(len(value))))
+		b.Append(value)
+	}
+	return b.Rope()
 }

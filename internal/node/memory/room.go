@@ -1,0 +1,18 @@
+package memory
+
+import (
+	"runtime"
+	"runtime/metrics"
+)
+
+// MakeRoom waits for a garbage collection if the heap is near the collector's limit and has much
+// garbage. Call it before allocating so many bytes in large blocks. Such allocations can outrun a
+// concurrent collection, and the runtime never unmaps the memory that it then takes.
+func MakeRoom(bytes int64) {
+	s := []metrics.Sample{{Name: "/gc/gomemlimit:bytes"}}
+	metrics.Read(s)
+	limit := int64(s[0].Value.Uint64())
+	if live, all := heapBytes(); all+bytes > limit/4*3 && all-live > limit/32 {
+		runtime.GC()
+	}
+}
