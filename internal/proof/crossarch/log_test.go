@@ -60,6 +60,9 @@ func drawScript(i uint64) []byte {
 	})
 }
 
+// goldenEntries are of cluster version 5. A longer log is upgraded halfway.
+const goldenEntries = 200
+
 // applyLog returns a line for each entry, with the state hash, the steps and the reply. Before the
 // entry restoreAt, if there is one, it replaces the store by its snapshot.
 func applyLog(t *testing.T, entries, restoreAt uint64) (lines []string) {
@@ -71,6 +74,9 @@ func applyLog(t *testing.T, entries, restoreAt uint64) (lines []string) {
 		ctx := statemachine.Context{
 			Index: i, Op: i, LogTime: i, Now: 1<<40 + i, Version: api.ScriptsSince,
 			Settings: api.DefaultSettings(),
+		}
+		if i > max(goldenEntries, entries/2) {
+			ctx.Version = api.ClusterVersion
 		}
 		reply, err := execution.DecodeReply(s.Apply(&ctx, drawScript(i)))
 		if err != nil || len(reply.Values) != 1 || reply.Values[0][0] == '-' {
@@ -100,7 +106,7 @@ func must(t *testing.T, err error) {
 // TestGoldenLog pins the log's effect on whichever processor runs the tests. A change of luagen or
 // of floats.lua justifies -update; a change of the store needs a cluster version.
 func TestGoldenLog(t *testing.T) {
-	const path, entries = "testdata/log.golden", 200
+	const path, entries = "testdata/log.golden", goldenEntries
 	lines := applyLog(t, entries, entries/2)
 	got := fmt.Sprintf("state hash %.16s\nall hashes, steps and replies %x\n", lines[entries-1],
 		sha256.Sum256([]byte(strings.Join(lines, "\n"))))
