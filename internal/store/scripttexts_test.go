@@ -77,6 +77,7 @@ func TestScriptTextsGoLeastRecentlyUsedFirst(t *testing.T) {
 func TestScriptTextsAreUsedWithoutAllocation(t *testing.T) {
 	allocations := func(version uint64) float64 {
 		s := newStoreOfVersion(t, version)
+		s.ctx.Trial = true // like every first attempt; only that uses Lua's arenas in both versions
 		var commands [][]byte
 		for i := range 500 {
 			commands = append(commands, overRedis(evalOf(fmt.Sprint("return ", i))))

@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	entries  = flag.Uint64("entries", 200, "the length of the log in TestARM64")
+	entries  = flag.Uint64("entries", 300, "the length of the log in TestARM64")
 	expected = flag.String("expected", "", "set by TestARM64: a file with another processor's results")
 )
 
