@@ -13,9 +13,12 @@ import (
 
 // beforeLongRequest frees memory if it is short. Such a request can allocate faster than a
 // collection that runs beside it frees the garbage of the previous one.
-func (a *applier) beforeLongRequest() {
-	a.awaitSnapshot()
-	if _, heap := a.node.applied(); heap.Limit > 0 && heap.Live >= heap.Limit/2 {
+func (n *member) beforeLongRequest() {
+	if n.applier == nil { // restored data is replayed before the node runs
+		return
+	}
+	n.applier.awaitSnapshot()
+	if _, heap := n.applied(); heap.Limit > 0 && heap.Live >= heap.Limit/2 {
 		runtime.GC()
 	}
 }

@@ -21,6 +21,7 @@ func TestLargestAtTheQuota(t *testing.T) {
 	slow.Only(t)
 	o := steady()
 	o.Nodes, o.RESP, o.Binary = 1, true, withMemory(t, proc.Binary(t), 512)
+	o.Flags = append(o.Flags, "--resp-wait", "1m") // some of the transactions take seconds
 	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	n := c.Node(1)

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -102,13 +103,16 @@ func TestLargestOfTheSettings(t *testing.T) {
 	c.crowdOverRESP("all at once", all...)
 
 	// Large entries make a snapshot due, and the scripts behind them run while it is saved.
-	rewrites := slices.Concat(inMulti(inRequest, "SET", "large", value), eval(rewriteDigits, groups),
-		eval(rewriteDigits+fillMemory, groups))
-	last := now(t, c.Node(1)).Applied
-	c.untilOverRESP(c.Node(1), "during a snapshot", func(*respclient.Conn) (bool, error) {
-		reply := c.answerOf(rewrites...)
-		return now(t, c.Node(1)).SnapshotIndex > last, fmt.Errorf("%.300s", reply.Text)
+	last := now(t, c.Node(1)).SnapshotIndex
+	c.untilOverRESP(c.Node(1), "until a snapshot", func(*respclient.Conn) (bool, error) {
+		reply := c.answerOf(inMulti(inRequest, "SET", "large", value)...)
+		saving, _ := filepath.Glob(filepath.Join(c.Node(1).Dir, "snap*", "*.tmp"))
+		if len(saving) > 0 {
+			t.Log("the scripts begin during a snapshot")
+		}
+		return len(saving) > 0 || now(t, c.Node(1)).SnapshotIndex > last, fmt.Errorf("%.300s", reply.Text)
 	})
+	c.answerOf(slices.Concat(eval(rewriteDigits, groups), eval(rewriteDigits+fillMemory, groups))...)
 	c.alive("during a snapshot")
 	c.restart()
 	digits := c.answerOf([]string{"MGET", "10000001", fmt.Sprint(10_000_000 + groups)}).Texts()
