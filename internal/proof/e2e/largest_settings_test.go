@@ -106,7 +106,7 @@ func TestLargestOfTheSettings(t *testing.T) {
 	last := now(t, c.Node(1)).SnapshotIndex
 	c.untilOverRESP(c.Node(1), "until a snapshot", func(*respclient.Conn) (bool, error) {
 		reply := c.answerOf(inMulti(inRequest, "SET", "large", value)...)
-		saving, _ := filepath.Glob(filepath.Join(c.Node(1).Dir, "snap*", "*.tmp"))
+		saving, _ := filepath.Glob(filepath.Join(c.Node(1).Dir, "snap-*.tmp"))
 		if len(saving) > 0 {
 			t.Log("the scripts begin during a snapshot")
 		}

@@ -25,11 +25,14 @@ const (
 )
 
 // startForScripts starts a cluster in which an endless script ends soon.
-func startForScripts(t *testing.T, size int) *cluster {
+func startForScripts(t *testing.T, size int, options ...func(*server.Config)) *cluster {
 	t.Parallel()
 	c := startCluster(t, size, func(c *server.Config) {
 		c.Node.Settings = api.DefaultSettings()
 		c.Node.Settings.MaxScriptSteps = 1_000_000
+		for _, option := range options {
+			option(c)
+		}
 	})
 	c.http("GET /v1/settings", "",
 		`200 …"max_script_steps":1000000,"max_script_bytes":33554432}`)
@@ -86,7 +89,7 @@ func TestScriptLimitUndoesItsRequest(t *testing.T) {
 
 func TestScriptsInBulk(t *testing.T) {
 	const count, text = 1000, "for i = 1, 2000 do end " + increment
-	r := startForScripts(t, 1).connect(0)
+	r := startForScripts(t, 1, withoutTimeouts).connect(0)
 	bulk := eval(text) + strings.Repeat("; "+evalSHA(text), count-1)
 	r.run(bulk, strings.Repeat(":…; ", count-1)+":1000",
 		"MULTI; "+bulk+"; EXEC", "+OK; "+strings.Repeat("+QUEUED; ", count)+"[:1001 … :2000]",
