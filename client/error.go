@@ -124,6 +124,10 @@ type Error struct {
 	// Step is the number of the transaction step that failed, counted from 1, or 0.
 	Step int `json:"step,omitempty"`
 
+	// Acknowledged reports, with ErrLeaseLost, that an ack has ended the lease, so no other worker
+	// gets the item. False proves nothing: the cluster records only recent acks, from version 6 on.
+	Acknowledged bool `json:"acknowledged,omitempty"`
+
 	// Op is Meta.Op of a read that found nothing, as with ErrNoSuchKey; otherwise 0.
 	Op uint64 `json:"-"`
 

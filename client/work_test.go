@@ -19,7 +19,8 @@ func TestJobs(t *testing.T) {
 	address, stop := oneNode()
 	t.Cleanup(stop)
 	for name, test := range map[string]func(jobCase){
-		"Delayed": testDelayed, "Priority": testPriority, "Failures": testFailures,
+		"AckedByItself": testAckedByItself,
+		"Delayed":       testDelayed, "Priority": testPriority, "Failures": testFailures,
 		"LostLeaseInBatch": testLostLeaseInBatch, "Shutdown": testShutdown, "LongPoll": testLongPoll,
 		"LostReplies": testLostReplies, "WrongType": testWrongType, "Lock": testLock,
 	} {
@@ -143,9 +144,14 @@ func testLostLeaseInBatch(t jobCase) {
 	var calls atomic.Int64
 	var together sync.WaitGroup
 	together.Add(n)
-	o := client.WorkOptions{Concurrency: n, Lease: time.Hour}
+	o := client.WorkOptions{Concurrency: n, Lease: time.Hour, Backoff: -1}
 	reported := t.work(o, func(ctx context.Context, j *client.Job) error {
-		if calls.Add(1)%100 == 0 {
+		switch call := calls.Add(1); {
+		case j.Deliveries > 1:
+			return nil
+		case call%100 == 0:
+			t.ok(t.c.Nack(ctx, j.Stack, j.Lease, client.WriteOptions{}))
+		case call%50 == 0: // not reported
 			t.ok(t.c.Ack(ctx, j.Stack, j.Lease, client.WriteOptions{}))
 		}
 		together.Done()
@@ -155,6 +161,29 @@ func testLostLeaseInBatch(t jobCase) {
 	if len(reported) != 3 || !errors.Is(reported[0], client.ErrLeaseLost) {
 		t.Error(reported)
 	}
+}
+
+func testAckedByItself(t jobCase) {
+	const lease = 2 * time.Second
+	t.push(t.name, "a")
+	t.work(client.WorkOptions{Lease: lease}, func(ctx context.Context, j *client.Job) error {
+		if _, err := t.c.Ack(ctx, j.Stack, j.Lease, client.WriteOptions{}); err != nil {
+			return err
+		}
+		time.Sleep(lease / 2)
+		// On a busy machine a renewal may time out, but none may be refused.
+		if e, refused := errors.AsType[*client.Error](context.Cause(ctx)); refused {
+			t.Error(e)
+		}
+		t.push(t.name+"2", "a")
+		for stack, want := range map[string]bool{t.name: true, t.name + "2": false} {
+			_, err := t.c.Ack(t.ctx, stack, j.Lease, client.WriteOptions{})
+			if e, _ := errors.AsType[*client.Error](err); e == nil || e.Acknowledged != want {
+				t.Error(stack, err)
+			}
+		}
+		return nil
+	})
 }
 
 // However a worker stops, its job is returned uncounted, and it has reserved no other.

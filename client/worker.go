@@ -195,16 +195,24 @@ var errGoexit = errors.New("the function called runtime.Goexit")
 // runJob does a job whose reserve was first sent at a given time, and queues its result.
 func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) {
 	j := &Job{Stack: item.Stack, Value: item.Value, Lease: item.Lease, Deliveries: item.Deliveries}
+	var acked atomic.Bool // by the job itself, so its lease needs no more renewals
 	j.keeper = keeper{
 		ttl: w.Lease, lost: ErrLeaseLost, sent: sent,
 		renew: func(ctx context.Context, o WriteOptions) error {
+			if acked.Load() {
+				return nil
+			}
 			_, err := w.client.Extend(ctx, item.Stack, item.Lease, w.Lease, o)
+			if isAcknowledged(err) {
+				acked.Store(true)
+				return nil
+			}
 			return err
 		},
 	}
 	result := jobResult{stack: item.Stack, lease: item.Lease, outcome: jobReturned}
 	defer func() { w.results <- result }()
-	if j.keeper.confirm(w.taking, w.reportRetry) != nil || w.stopping() {
+	if j.keeper.confirm(w.taking, w.reportRetry) != nil || w.stopping() || acked.Load() {
 		return
 	}
 	held, stop := j.keeper.keep(ctx)
@@ -225,6 +233,8 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 			result.outcome, result.quick = jobDone, time.Since(began) < quickJob
 		case errors.Is(err, ErrStopWorker):
 			w.stop(err)
+		case acked.Load():
+			w.report(fmt.Errorf("lease %d of stack %q: %w: %w", j.Lease, j.Stack, errAcked, err))
 		case ctx.Err() == nil || p != nil:
 			if err == context.Canceled {
 				err = cmp.Or(context.Cause(held), err)

@@ -91,12 +91,23 @@ func (w *worker) sendBatch(ctx context.Context, batch []jobResult) {
 		}
 	case len(batch) > 1:
 		w.sendChunks(ctx, batch, (len(batch)+3)/4)
+	case isAcknowledged(err):
+		if r.outcome == jobFailed { // it was reported with a next attempt
+			w.report(fmt.Errorf("lease %d of stack %q: %w", r.lease, r.stack, errAcked))
+		}
 	case !errors.Is(err, ErrLeaseLost) && !errors.Is(err, ErrNoSuchStack):
 		w.stop(err)
 	case r.outcome != jobFailed: // which has been reported
 		w.report(fmt.Errorf("lease %d of stack %q: %w; its job may run again, unless it has "+
 			"acknowledged itself", r.lease, r.stack, ErrLeaseLost))
 	}
+}
+
+var errAcked = errors.New("the job failed after it had acknowledged itself, and is not retried")
+
+func isAcknowledged(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Acknowledged
 }
 
 // resultsCall builds the transaction without Fields, which costs more than the rest of a job.

@@ -30,6 +30,8 @@ type Error struct {
 	Next      string // what the caller should do
 	Refused   bool   // the error comes from a service's own code, so its text must not be altered
 	Step      int    // 1-based index of the transaction step that failed, or 0
+
+	Acknowledged bool // an ack has ended the lease that the request names
 }
 
 func (e *Error) Error() string { return e.Detail }

@@ -67,6 +67,7 @@ const (
 
 // Version 6, of the next release.
 const (
+	AcksSince     = 6 // a bounded record of the leases that were acknowledged
 	HandlersSince = 6 // Redis commands that enter the log as their words: GETRANGE, ZRANGESTORE
 	RefusalsSince = 6 // two settings bound a Redis request, and a limit undoes it whole
 	ReturnsSince  = 6 // a popped item that reached no client is returned, also at the quota

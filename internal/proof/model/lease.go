@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -106,6 +107,18 @@ func (s *Stack) settle(c native.Ack, then func(now *Stack, l Lease)) (*Stack, ex
 	now.Leases = slices.Delete(now.Leases, at, at+1)
 	then(now, s.Leases[at])
 	return now, execution.Reply{Size: now.Size()}
+}
+
+func ackKey(c native.Ack) string { return fmt.Sprint(c.Lease, " ", c.Stack) }
+
+// explainLoss changes the code of a lost lease that was acknowledged.
+func (s *Store) explainLoss(
+	ctx *statemachine.Context, c native.Ack, r execution.Reply,
+) execution.Reply {
+	if r.Code == execution.LeaseLost && s.acked.At(ctx.Index, ackKey(c)) {
+		r.Code = execution.LeaseAcked
+	}
+	return r
 }
 
 // nack ends a lease, unless there is none.

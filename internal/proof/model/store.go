@@ -23,6 +23,8 @@ type Store struct {
 	changed logmodel.Past[string, uint64] // the op of each name's last change, as WATCH sees it
 	scripts logmodel.Past[string, bool]   // whether a digest has a text; only in database 0
 
+	acked logmodel.Past[string, bool] // by ackKey; no history is long enough to forget one
+
 	calendar uint64 // see calendarOf; as of the last write or expiry
 
 	databases *[operation.Databases]*Store // shared by all of them; see In
@@ -36,6 +38,7 @@ func NewStore() *Store {
 	return &Store{
 		things:  logmodel.Past[string, Thing]{},
 		changed: logmodel.Past[string, uint64]{},
+		acked:   logmodel.Past[string, bool]{},
 		scripts: logmodel.Past[string, bool]{},
 	}
 }
@@ -107,13 +110,28 @@ func (s *Store) write(
 		case native.Txn:
 			return s.txn(ctx, c)
 		case native.Nack:
-			return s.nack(ctx, c)
+			return s.explainLoss(ctx, native.Ack{Stack: c.Stack, Lease: c.Lease}, s.nack(ctx, c))
+		case native.Extend:
+			return s.explainLoss(ctx, c.Ack, s.writeOne(ctx, o, command))
+		case native.Ack:
+			r := s.writeOne(ctx, o, command)
+			if r.Code == execution.OK && ctx.Version >= api.AcksSince {
+				s.acked.Set(ctx.Index, ackKey(c), true)
+			}
+			return s.explainLoss(ctx, c, r)
 		case native.ReserveMany:
 			return s.reserveMany(ctx, c)
 		case native.Requeue:
 			return s.requeue(ctx, c)
 		}
 	}
+	return s.writeOne(ctx, o, command)
+}
+
+// writeOne executes a write that changes at most the thing that it names.
+func (s *Store) writeOne(
+	ctx *statemachine.Context, o *execution.Operation, command []byte,
+) execution.Reply {
 	name, now, reply := s.do(ctx, o, command)
 	s.update(ctx, name, now)
 	return reply

@@ -18,6 +18,7 @@ func (s *Store) txn(ctx *statemachine.Context, c native.Txn) execution.Reply {
 	}
 	before := *s
 	before.things, before.changed = s.things.Clone(), s.changed.Clone()
+	before.acked = s.acked.Clone()
 	sum := 0
 	for i, step := range c.Steps(reply.Held) {
 		o := native.Operations.Named(step.Do)

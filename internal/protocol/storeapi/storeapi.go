@@ -113,6 +113,7 @@ var namedErrors = map[execution.Code]struct {
 	execution.LeaseLost: {
 		codeLeaseLost, "The stack %[2]s has no such lease: it has expired, or was acknowledged.",
 	},
+	execution.LeaseAcked: {codeLeaseLost, "The stack %[2]s has no such lease: it was acknowledged."},
 }
 
 // replyError converts an error code in the store's reply to a gateway error. A retry must get the
@@ -126,6 +127,7 @@ func replyError(
 			detail = fmt.Sprintf(named.format, objectType, words.Quote(name))
 		}
 		e := errorTable.Error(named.code, detail)
+		e.Acknowledged = code == execution.LeaseAcked
 		if errorTable.Allows(named.code, outcome) {
 			e.Outcome = outcome
 		}

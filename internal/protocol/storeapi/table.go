@@ -93,7 +93,7 @@ var errorTable = gateway.Table{{
 	Code: codeLeaseLost, Statuses: []int{410}, Outcomes: notApplied,
 	Title: "Lease lost",
 	Cause: "The lease expired before the value was acknowledged, or an earlier ack or nack " +
-		"ended it.",
+		"ended it. After a recent ack, the error has the field acknowledged.",
 	Effect: "The request had no effect. Unless the value was acknowledged earlier, it returned " +
 		"to its stack, and another worker may have reserved it.",
 	Next: "Stop or undo the processing of the value. To hold a value for longer, reserve it with " +

@@ -73,6 +73,9 @@ func formatProblem(e *gateway.Error, basePath, requestID string) []byte {
 	if e.Refused {
 		dst = append(dst, `,"refused":true`...)
 	}
+	if e.Acknowledged {
+		dst = append(dst, `,"acknowledged":true`...)
+	}
 	if e.Step > 0 {
 		dst = webjson.AppendNumber(dst, `,"step":`, uint64(e.Step))
 	}

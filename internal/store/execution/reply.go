@@ -110,6 +110,7 @@ const (
 
 	TooManyMembers // see Execution.MayTouch
 	Refused        // a Redis request has reached a limit, and was undone whole
+	LeaseAcked     // like LeaseLost, and it is known that an ack has ended the lease
 
 	nextCode
 )

@@ -11,9 +11,9 @@ import (
 // rows: one for the last flush, and for each slot the hash and the op of the name that was purged
 // last. A collision only makes the store forget a purge.
 const (
-	purgeSlots     = 1 << 12
-	lastFlushRow   = allNames + 1
-	maxDeletionRow = lastFlushRow + 2*purgeSlots
+	purgeSlots   = 1 << 12
+	lastFlushRow = allNames + 1
+	lastPurgeRow = lastFlushRow + 2*purgeSlots
 )
 
 // purgeRow returns the row for a name's hash. The next row has the op.

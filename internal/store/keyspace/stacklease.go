@@ -119,9 +119,6 @@ func (e *Editor) Reserve(l *List, end End, id uint64, lease Lease) Lease {
 	return lease
 }
 
-// Ack deletes a lease that exists, with its item.
-func (e *Editor) Ack(stack string, id uint64) { e.removeLease(numbered(stack, id)) }
-
 // Nack ends a lease that exists, as its time would. A delay other than 0 replaces the lease's
 // backoff. A delivery that is uncounted has no backoff, and is never the last.
 func (e *Editor) Nack(stack string, id, delayMs uint64, uncounted bool) {

@@ -42,6 +42,9 @@ func leased(x *Execution, c Ack) (*keyspace.List, execution.Code) {
 		return nil, x.Missing(c.Stack, execution.NoSuchStack)
 	}
 	if lease, found := x.Lease(c.Stack, c.Lease); !found || x.Expired(lease.Ends) {
+		if !found && x.Acked(c.Stack, c.Lease) {
+			return nil, execution.LeaseAcked
+		}
 		return nil, execution.LeaseLost
 	}
 	return k, execution.OK

@@ -148,7 +148,7 @@ func (s *Store) markLease(encoded []byte) {
 	reply, err := execution.DecodeReply(encoded)
 	switch {
 	case err != nil:
-	case reply.Code == execution.LeaseLost:
+	case reply.Code == execution.LeaseLost, reply.Code == execution.LeaseAcked:
 		s.Reach(workload.LeaseLost)
 	case reply.Deliveries > 1:
 		s.Reach(workload.Returned)

@@ -1,0 +1,41 @@
+package keyspace
+
+import (
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// A worker must stop a job whose lease has expired, but not a job that has acknowledged itself. So
+// the last rows of the table of deletions are a ring with a bit for each lease ID, which begins at
+// another place for each stack. Half of a row has the bits, and half the number of the lap. The
+// ring covers a million ops of one stack. A collision only makes the store forget acks.
+const (
+	ackRows, acksInRow = 1 << 15, 32
+
+	firstAckRow    = lastPurgeRow + 1
+	maxDeletionRow = lastPurgeRow + ackRows
+)
+
+// ackRow returns the row of a lease, its value without the acks of other laps, and the lease's bit.
+func (k *Keyspace) ackRow(stack string, id uint64) (row, value, bit uint64) {
+	block := statemachine.HashString(deletionSeed, stack) + id/acksInRow
+	row, value = firstAckRow+block%ackRows, block/ackRows<<acksInRow
+	if old := k.deletions.get(row); old>>acksInRow == value>>acksInRow {
+		value = old
+	}
+	return row, value, 1 << (id % acksInRow)
+}
+
+// Ack deletes a lease that exists, with its item.
+func (e *Editor) Ack(stack string, id uint64) {
+	if e.removeLease(numbered(stack, id)); e.Version >= api.AcksSince {
+		row, value, bit := e.ackRow(stack, id)
+		e.setDeletion(row, value|bit)
+	}
+}
+
+// Acked reports whether a lease is known to have been acknowledged.
+func (k *Keyspace) Acked(stack string, id uint64) bool {
+	_, value, bit := k.ackRow(stack, id)
+	return value&bit != 0
+}
