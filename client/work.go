@@ -24,6 +24,10 @@ const MaxConcurrency = 100_000
 // ErrStopWorker, its job is returned uncounted, and Work drains and returns that error.
 var ErrStopWorker = errors.New("the worker cannot continue")
 
+// ErrReturnJob is for a function of Work that fails through no fault of its job. If it returns an
+// error that wraps ErrReturnJob, the job is returned uncounted and without backoff.
+var ErrReturnJob = errors.New("the job is returned uncounted")
+
 // WorkOptions are the options of Work. Zero selects a field's default.
 type WorkOptions struct {
 	Concurrency int // how many jobs run at once; the default is 1
@@ -36,13 +40,17 @@ type WorkOptions struct {
 	// MaxDeliveries is the number of failed deliveries after which a job moves to the dead-letter
 	// stack NAME.dead. A negative value means no limit.
 	MaxDeliveries int
-	// JobTimeout ends the context of a job after this time. The default is no limit.
+	// JobTimeout ends the context of a job after this time. The default is no limit. A function
+	// that runs on keeps its lease and its slot, and is reported to OnError.
 	JobTimeout time.Duration
 	// UntilEmpty makes Work return when the stacks have no waiting, reserved or delayed item.
 	UntilEmpty bool
 	// Drain shuts the worker down gracefully when it is closed: Work takes no more jobs, and returns
 	// when the running ones have finished.
 	Drain <-chan struct{}
+	// DrainTimeout limits that wait: it then ends the contexts of the running jobs, and those that
+	// fail are returned uncounted. The default is no limit.
+	DrainTimeout time.Duration
 	// OnError gets the errors that the worker outlives, one at a time: a *JobError for each failed
 	// job, and other errors for outages and lost leases. The default prints them with package log.
 	OnError func(error)
@@ -114,8 +122,8 @@ func (c *Client) Work(
 		return invalidOptions(fmt.Sprintf("Concurrency must be between 1 and %d.", MaxConcurrency))
 	case o.Lease < MinTTL:
 		return invalidOptions(fmt.Sprintf("Lease must be at least %v.", MinTTL))
-	case o.MaxBackoff < 0 || o.JobTimeout < 0:
-		return invalidOptions("MaxBackoff and JobTimeout must not be negative.")
+	case o.MaxBackoff < 0 || o.JobTimeout < 0 || o.DrainTimeout < 0:
+		return invalidOptions("MaxBackoff, JobTimeout and DrainTimeout must not be negative.")
 	}
 	w := worker{
 		WorkOptions: o, client: c, stacks: stacks, do: do, freed: make(chan struct{}, 1),

@@ -22,6 +22,7 @@ func TestJobs(t *testing.T) {
 		"AckedByItself": testAckedByItself,
 		"Delayed":       testDelayed, "Priority": testPriority, "Failures": testFailures,
 		"LostLeaseInBatch": testLostLeaseInBatch, "Shutdown": testShutdown, "LongPoll": testLongPoll,
+		"Timeouts":    testTimeouts,
 		"LostReplies": testLostReplies, "WrongType": testWrongType, "Lock": testLock,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -205,6 +206,38 @@ func testShutdown(t jobCase) {
 		if cancel(); err != want {
 			t.Error(err)
 		}
+	}
+}
+
+// ErrReturnJob and the drain timeout cost no delivery. A function that ignores its timeout is
+// reported, and can still finish its job.
+func testTimeouts(t jobCase) {
+	t.push(t.name, "a")
+	drain, reported, calls := make(chan struct{}), make(chan error, 10), 0
+	do := func(ctx context.Context, j *client.Job) error {
+		if j.Deliveries != 1 {
+			t.Errorf("delivery %d after %d calls", j.Deliveries, calls)
+		}
+		switch calls++; calls {
+		case 1:
+			return client.ErrReturnJob
+		case 2:
+			close(drain)
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		select {
+		case <-reported:
+		case <-t.ctx.Done():
+		}
+		return nil
+	}
+	t.work(client.WorkOptions{Drain: drain, DrainTimeout: time.Millisecond}, do)
+	t.ok(nil, t.c.Work(t.ctx, []string{t.name}, do, client.WorkOptions{
+		UntilEmpty: true, JobTimeout: time.Millisecond, OnError: func(err error) { reported <- err },
+	}))
+	if calls != 3 || t.ctx.Err() != nil {
+		t.Error(calls, t.ctx.Err())
 	}
 }
 

@@ -18,6 +18,8 @@ const (
 	emptyPoll = time.Second
 	// outageNotice is the shortest time between two reports of requests that are retried.
 	outageNotice = 10 * time.Second
+	// overrunNotice is how long a function may run past its timeout before that is reported.
+	overrunNotice = 250 * time.Millisecond
 )
 
 // worker is a call of Work. One goroutine reserves a job for each free slot, each job runs in a
@@ -42,6 +44,8 @@ type worker struct {
 }
 
 func (w *worker) run(ctx context.Context) error {
+	ctx, stopJobs := context.WithCancel(ctx)
+	defer stopJobs()
 	w.taking, w.stopTaking = context.WithCancel(ctx)
 	sending, stopSending := context.WithCancel(context.WithoutCancel(ctx))
 	var background sync.WaitGroup
@@ -50,6 +54,15 @@ func (w *worker) run(ctx context.Context) error {
 		case <-w.Drain:
 			w.stopTaking()
 		case <-w.taking.Done():
+		}
+		if w.DrainTimeout > 0 {
+			select {
+			case <-time.After(w.DrainTimeout):
+				stopJobs()
+				w.report(fmt.Errorf("the drain timeout of %v has passed: stopping the running jobs, "+
+					"which keep their leases until they end", w.DrainTimeout))
+			case <-sending.Done():
+			}
 		}
 	})
 	background.Go(func() {
@@ -190,6 +203,21 @@ func (w *worker) isEmpty() (bool, error) {
 	return r.Succeeded, err
 }
 
+// watchOverrun reports a job that runs past its timeout, unless stop is called first.
+func (w *worker) watchOverrun(j *Job) (stop func()) {
+	reported := make(chan struct{})
+	timer := time.AfterFunc(max(w.JobTimeout, w.JobTimeout+overrunNotice), func() { // may overflow
+		defer close(reported)
+		w.report(fmt.Errorf("job of stack %q still runs after its timeout of %v, and keeps lease %d "+
+			"until it ends", j.Stack, w.JobTimeout, j.Lease))
+	})
+	return func() {
+		if !timer.Stop() {
+			<-reported
+		}
+	}
+}
+
 var errGoexit = errors.New("the function called runtime.Goexit")
 
 // runJob does a job whose reserve was first sent at a given time, and queues its result.
@@ -221,6 +249,7 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 		var cancel context.CancelFunc
 		held, cancel = context.WithTimeout(held, w.JobTimeout)
 		defer cancel()
+		defer w.watchOverrun(j)()
 	}
 	began, err := time.Now(), errGoexit
 	defer func() {
@@ -235,6 +264,7 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 			w.stop(err)
 		case acked.Load():
 			w.report(fmt.Errorf("lease %d of stack %q: %w: %w", j.Lease, j.Stack, errAcked, err))
+		case errors.Is(err, ErrReturnJob):
 		case ctx.Err() == nil || p != nil:
 			if err == context.Canceled {
 				err = cmp.Or(context.Cause(held), err)

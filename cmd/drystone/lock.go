@@ -26,6 +26,7 @@ const (
 
 func newLockCommand(g *command.Globals) *cobra.Command {
 	var o client.LockOptions
+	var grace time.Duration
 	c := &cobra.Command{
 		Use:   "lock NAME -- COMMAND...",
 		Short: "Run a command while holding a lock",
@@ -34,11 +35,12 @@ the key NAME, with a TTL that is renewed while the command runs.
 
 The command's environment has DRYSTONE_FENCING_TOKEN, a number that rises from
 holder to holder, and DRYSTONE_LOCK_VALUE, the key's value, for the condition of
-a transaction. Signals are forwarded to the command's process group.
+a transaction. A drystone in the command reaches the same cluster. Signals are
+forwarded to its process group. If it dies of Ctrl-C, so does this process.
 
-If the lock cannot be renewed, the group gets SIGTERM and then SIGKILL before the
-lock can expire. A pause of this process or its machine defeats that, and so does
-a process that leaves the group: let the protected resource check the token.
+If the lock cannot be renewed, the command's processes get SIGTERM and then
+SIGKILL before the lock can expire. A pause of this process or its machine defeats
+that, and so does a daemon: let the protected resource check the token.
 
 The exit status is the command's, or 128 plus the signal that killed it, or:
   1    the lock was not acquired, and the command did not run
@@ -48,7 +50,7 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
   drystone lock migrate --wait 0 -- ./migrate.sh`,
 		Args: namesAndCommand(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := cmp.Or(checkTTL("ttl", o.TTL), checkNotNegative(c, "wait")); err != nil {
+			if err := cmp.Or(checkTTL("ttl", o.TTL), checkNotNegative(c, "wait", "grace")); err != nil {
 				return err
 			}
 			if c.Flags().Changed("wait") && o.Wait == 0 {
@@ -69,6 +71,13 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 				ctx, cancel := context.WithCancel(context.Background())
 				defer cancel()
 				detach := context.AfterFunc(interrupted, cancel)
+				ctrlC, ran := notify(os.Interrupt), false
+				defer func() {
+					if signal.Stop(ctrlC); len(ctrlC) > 0 && !ran {
+						child.PropagateInterrupt()
+					}
+				}()
+				notify(syscall.SIGPIPE) // a warning without a reader must not prevent the release
 				l, err := cl.Lock(ctx, args[0], o)
 				if err != nil {
 					return acquireFailure(args[0], err)
@@ -77,10 +86,16 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 					syscall.SIGUSR1, syscall.SIGUSR2)
 				defer signal.Stop(signals)
 				if err = context.Canceled; detach() {
-					err = runLocked(l, o.TTL, args[1:], signals)
+					ran, err = true, runLocked(l, child.Command{
+						Args: args[1:], Env: g.Environment(), Signals: signals, TTL: o.TTL, Grace: grace,
+						OnLeftovers: func() { logLine{Message: formatLeftovers("the command", grace)}.print(c, g) },
+					})
 				}
 				if failed := l.Unlock(); failed != nil && !errors.Is(err, client.ErrLockLost) {
 					logLine{Message: formatUnlockError(args[0], failed)}.print(c, g)
+				}
+				if e, ok := errors.AsType[*child.ExitError](err); ok {
+					e.PropagateInterrupt()
 				}
 				return lockedCommandFailure(args[0], err)
 			})
@@ -90,14 +105,14 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 		"time until the lock of a crashed holder expires; renewed while the command runs")
 	c.Flags().DurationVar(&o.Wait, "wait", 0,
 		"give up after this time; 0 gives up at once (default no limit)")
+	addGraceFlag(c, &grace)
 	return c
 }
 
-func runLocked(l *client.Lock, ttl time.Duration, args []string, signals chan os.Signal) error {
-	cmd := child.Command{
-		Args: args, Interactive: true, Signals: signals, Expiry: l.Expiry, TTL: ttl,
-		Env: []string{fmt.Sprint("DRYSTONE_FENCING_TOKEN=", l.Token), "DRYSTONE_LOCK_VALUE=" + l.Value},
-	}
+func runLocked(l *client.Lock, cmd child.Command) error {
+	cmd.Interactive, cmd.Expiry = true, l.Expiry
+	cmd.Env = append(cmd.Env, fmt.Sprint("DRYSTONE_FENCING_TOKEN=", l.Token),
+		"DRYSTONE_LOCK_VALUE="+l.Value)
 	err := cmd.Run(l.Context())
 	if !errors.Is(err, client.ErrLockLost) && time.Now().After(l.Expiry()) {
 		return fmt.Errorf("%w: this process was paused past the TTL", client.ErrLockLost)

@@ -13,10 +13,11 @@ import (
 )
 
 // A command under lock reads the terminal, also in a pipeline, and the script gets it back. Ctrl-C
-// reaches such a command, but not the job of a worker.
+// ends such a command or the wait for the lock, and the calling script, but not a worker's job.
 func TestLockAndWorkOnTerminal(t *testing.T) {
 	t.Parallel()
-	ports := proc.FreePorts(t, 2)
+	proc.AllowInterrupts()
+	ports := proc.FreePorts(t, 3)
 	node := exec.CommandContext(t.Context(), "drystone", "serve", "--id", "1", "--dir", t.TempDir(),
 		"--http", proc.Loopback(ports[0]), "--cluster", proc.Loopback(ports[1]))
 	node.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -25,11 +26,16 @@ func TestLockAndWorkOnTerminal(t *testing.T) {
 		drystone lock l -- sh -c 'echo first; read a; echo "got $a"'
 		drystone lock l -- sh -c 'read a; echo "got $a"' | cat
 		read a; echo "got $a"
-		drystone lock l -- sh -c 'echo waiting; read a'; echo "status $?"
-		drystone push jobs v
 		trap : INT
+		bash -c 'drystone lock l -- sh -c "echo waiting; read a"; true'; echo "status $?"
+		bash -c 'echo waiting >file; drystone lock l -- tail -f file </dev/null; true'
+		echo "status $?"
+		bash -c 'drystone lock l --endpoints $CLOSED -- true; true'; echo "status $?"
+		drystone push jobs v
 		drystone work jobs -- sh -c 'echo working; sleep 0.3; echo finished'; echo "status $?"`)
-	script.Env = append(os.Environ(), "DRYSTONE_ENDPOINTS="+proc.Loopback(ports[0]))
+	script.Env = append(os.Environ(), "DRYSTONE_ENDPOINTS="+proc.Loopback(ports[0]),
+		"CLOSED="+proc.Loopback(ports[2]))
+	script.Dir = t.TempDir()
 	script.Stdin, script.Stdout, script.Stderr = tty, tty, tty
 	script.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	for _, cmd := range []*exec.Cmd{node, script} {
@@ -42,6 +48,7 @@ func TestLockAndWorkOnTerminal(t *testing.T) {
 	lines := bufio.NewScanner(screen)
 	for _, step := range [][2]string{
 		{"first", "\x1aa\n"}, {"got a", "b\n"}, {"got b", "c\n"}, {"got c"}, {"waiting", "\x03"},
+		{"status 130"}, {"waiting", "\x03"}, {"status 130"}, {"still trying", "\x03"},
 		{"status 130"}, {"working", "\x03"}, {"finished"}, {"status 0"},
 	} {
 		for !strings.Contains(lines.Text(), step[0]) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"strings"
@@ -39,6 +40,16 @@ func checkTTL(flag string, ttl time.Duration) error {
 		return command.Usagef("invalid --%s %v: must be at least %v", flag, ttl, client.MinTTL)
 	}
 	return nil
+}
+
+func addGraceFlag(c *cobra.Command, grace *time.Duration) {
+	c.Flags().DurationVar(grace, "grace", 3*time.Second,
+		"time for the command's remaining processes to end after its exit, and from SIGTERM to SIGKILL")
+}
+
+func formatLeftovers(subject string, grace time.Duration) string {
+	return fmt.Sprintf("warning: %s left processes running, which were ended (--grace %v); "+
+		"let it wait for them, or raise --grace", subject, grace)
 }
 
 // notify catches signals, except those that this process was started to ignore, as by nohup.

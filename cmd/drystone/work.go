@@ -20,6 +20,7 @@ import (
 
 func newWorkCommand(g *command.Globals) *cobra.Command {
 	var o client.WorkOptions
+	var grace time.Duration
 	c := &cobra.Command{
 		Use:   "work STACK... -- COMMAND...",
 		Short: "Run a command for each job of some stacks",
@@ -28,15 +29,20 @@ is served only when the earlier ones are empty.
 
 The job's value is on the command's standard input. Its environment has
 DRYSTONE_JOB_STACK, DRYSTONE_JOB_LEASE and DRYSTONE_JOB_DELIVERIES. Exit status 0
-acknowledges the job; any other returns it with backoff. If the command cannot be
-started, the worker exits with status 1, and the delivery is not counted.
+acknowledges the job; any other returns it with backoff. A drystone in the
+command reaches the same cluster.
 
-The lease is renewed while the command runs. If that fails, the command's process
-group gets SIGTERM and then SIGKILL before the lease can expire. The worker itself
-outlives failovers and outages.
+If the command cannot be started, or the reader of the output is gone, the worker
+exits with status 1, and the delivery is not counted. It retries after a
+transient cause, such as "text file busy".
+
+The lease is renewed while the command runs. If that fails, the command's
+processes get SIGTERM and then SIGKILL before the lease can expire. The worker
+itself outlives failovers and outages.
 
 After the first SIGTERM or Ctrl-C, the worker takes no more jobs and lets the
-running ones finish. The second stops them, and returns their jobs uncounted.`,
+running ones finish. The second, or the end of --drain-timeout, stops them and
+returns their jobs uncounted.`,
 		Example: `  drystone work urgent mails --concurrency 4 -- ./send.sh
   drystone work files --until-empty -- sh -c 'gzip -- "$(cat)"'`,
 		Args: namesAndCommand(client.MaxReserveStacks),
@@ -55,15 +61,24 @@ running ones finish. The second stops them, and returns their jobs uncounted.`,
 				logLine{Message: fmt.Sprintf("warning: %q is one stack; separate several stacks by spaces",
 					stacks[0])}.print(c, g)
 			}
+			if n := maxJobs(); n < o.Concurrency {
+				o.Concurrency = n
+				logLine{Message: fmt.Sprintf("warning: --concurrency is lowered to %d by the limit of "+
+					"open files; raise ulimit -n", n)}.print(c, g)
+			}
+			// Ctrl-C also ends a program that reads the log, such as tee. That must not kill the worker.
+			notify(syscall.SIGPIPE)
 			_, err := child.Find(program[0])
 			if err == nil {
 				err = g.Call(c, func(interrupted context.Context, cl *client.Client) error {
 					ctx, stop := untilSecondSignal(c, g)
 					defer stop()
 					o.Drain = interrupted.Done()
-					return cl.Work(ctx, stacks, func(ctx context.Context, j *client.Job) error {
-						return runJob(ctx, j, program, &o)
-					}, o)
+					r := jobRunner{
+						options: o, program: program, env: g.Environment(), grace: grace,
+						log: func(l logLine) { l.print(c, g) },
+					}
+					return cl.Work(ctx, stacks, r.run, o)
 				})
 			}
 			if e, ok := errors.AsType[*child.StartError](err); ok {
@@ -83,6 +98,9 @@ running ones finish. The second stops them, and returns their jobs uncounted.`,
 		"move a job to the dead-letter stack STACK.dead after `N` failures; 0 for no limit")
 	f.DurationVar(&o.JobTimeout, "job-timeout", 0,
 		"stop a command after this time, and fail its job (default no limit)")
+	f.DurationVar(&o.DrainTimeout, "drain-timeout", 0,
+		"stop the running commands this long after SIGTERM or Ctrl-C (default no limit)")
+	addGraceFlag(c, &grace)
 	f.BoolVar(&o.UntilEmpty, "until-empty", false,
 		"exit when the stacks have no waiting, reserved or delayed job")
 	return c
@@ -97,31 +115,23 @@ func checkWorkFlags(c *cobra.Command, o *client.WorkOptions) error {
 		return command.Usagef("invalid --max-backoff %v: must be greater than 0", o.MaxBackoff)
 	}
 	return cmp.Or(checkTTL("lease", o.Lease),
-		checkNotNegative(c, "backoff", "max-deliveries", "job-timeout"))
+		checkNotNegative(c, "backoff", "max-deliveries", "job-timeout", "drain-timeout", "grace"))
 }
 
-func runJob(ctx context.Context, j *client.Job, program []string, o *client.WorkOptions) error {
-	cmd := child.Command{Args: program, Input: j.Value, Expiry: j.Expiry, TTL: o.Lease, Env: []string{
-		"DRYSTONE_JOB_STACK=" + j.Stack,
-		fmt.Sprint("DRYSTONE_JOB_LEASE=", j.Lease),
-		fmt.Sprint("DRYSTONE_JOB_DELIVERIES=", j.Deliveries),
-	}}
-	err := cmd.Run(ctx)
-	if _, ok := errors.AsType[*child.StartError](err); ok {
-		return errors.Join(client.ErrStopWorker, err)
+// maxJobs returns how many jobs can run without taking the descriptors that their renewals need.
+func maxJobs() int {
+	const reserved, perJob = 24, 3 // a pipe and a connection
+	var files syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
+		return client.MaxConcurrency
 	}
-	if err == context.DeadlineExceeded {
-		return fmt.Errorf("stopped after the --job-timeout of %v", o.JobTimeout)
-	}
-	return err
+	return max(1, (int(min(files.Cur, 1<<30))-reserved)/perJob)
 }
 
 // untilSecondSignal returns a context that the second SIGINT, SIGTERM or SIGHUP cancels.
 func untilSecondSignal(c *cobra.Command, g *command.Globals) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := notify(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	// Ctrl-C also ends a program that reads the log, such as tee. That must not kill the jobs.
-	brokenPipe := notify(syscall.SIGPIPE)
 	go func() {
 		if _, ok := <-signals; !ok {
 			return
@@ -136,7 +146,6 @@ func untilSecondSignal(c *cobra.Command, g *command.Globals) (context.Context, f
 	}()
 	return ctx, func() {
 		cancel()
-		signal.Stop(brokenPipe)
 		signal.Stop(signals)
 		close(signals)
 	}

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -76,6 +77,25 @@ func (g *Globals) Credentials() (httpclient.Credentials, error) {
 		}
 	}
 	return httpclient.Credentials{Token: g.Token, TLS: g.tlsConfig}, nil
+}
+
+// Environment returns the variables with which a child process reaches the same cluster with the
+// same credentials, from any directory.
+func (g *Globals) Environment() (env []string) {
+	set := func(flag, value string) {
+		if name := g.app.env(flag); value != os.Getenv(name) {
+			env = append(env, name+"="+value)
+		}
+	}
+	set("endpoints", strings.Join(g.Servers(), ","))
+	set("token", g.Token)
+	for flag, path := range map[string]string{"ca": g.tls.ca, "client-cert": g.tls.cert} {
+		if dir, err := os.Getwd(); err == nil && path != "" && !filepath.IsAbs(path) {
+			path = dir + "/" + path // filepath.Join would resolve .. wrongly below a symbolic link
+		}
+		set(flag, path)
+	}
+	return env
 }
 
 // CheckTLS returns an error with advice if the TLS settings keep the client from the first node. It

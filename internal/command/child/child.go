@@ -1,6 +1,6 @@
 // Package child supervises the commands of `drystone work` and `drystone lock`. Each command leads
-// a process group, and the whole group ends with the command, before its lease, and on Linux with
-// this process.
+// a process group, which ends before the command's lease, and on Linux with this process. On Linux,
+// the other groups that its descendants form in its session end before the lease too.
 //
 // The first Run takes over all children of this process, which must start none in another way.
 package child
@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
+	"slices"
 	"syscall"
 	"time"
 
@@ -19,26 +21,24 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-const (
-	// grace is the longest time between SIGTERM and SIGKILL.
-	grace = 3 * time.Second
-	// killTimeout limits the wait for a process that SIGKILL does not end: it hangs in the kernel, or
-	// belongs to another user.
-	killTimeout = time.Second
-)
-
 // Command is a program to run. It shares the standard output and error of this process.
 type Command struct {
 	Args  []string // the program and its arguments
 	Env   []string // NAME=VALUE, in addition to the environment of this process
 	Input []byte   // its standard input, unless it is Interactive
-	// Interactive gives it the standard input and the terminal of this process.
+	// Interactive gives it the standard input and the terminal of this process, which must run no
+	// other command. Otherwise it gets a session of its own, which identifies its descendants.
 	Interactive bool
 	Signals     <-chan os.Signal // forwarded to its process group
 
 	// Expiry returns when its lease can expire. SIGKILL comes a tenth of TTL earlier, at the latest.
 	Expiry func() time.Time
 	TTL    time.Duration
+	// Grace is the time from its exit to SIGTERM for its remaining processes, and from any SIGTERM
+	// to SIGKILL.
+	Grace time.Duration
+	// OnLeftovers is called if processes had to be ended after its exit.
+	OnLeftovers func()
 }
 
 // StartError means that the program could not be started.
@@ -50,6 +50,15 @@ type StartError struct {
 // NotFound reports whether the program, or its interpreter, does not exist.
 func (e *StartError) NotFound() bool {
 	return errors.Is(e.Err, exec.ErrNotFound) || errors.Is(e.Err, os.ErrNotExist)
+}
+
+// Transient reports whether the cause usually passes: the file is being written, or a resource is
+// used up.
+func (e *StartError) Transient() bool {
+	errno, _ := errors.AsType[syscall.Errno](e.Err)
+	return slices.Contains([]syscall.Errno{
+		syscall.ETXTBSY, syscall.EMFILE, syscall.ENFILE, syscall.EAGAIN, syscall.ENOMEM, syscall.EINTR,
+	}, errno)
 }
 
 // Error returns the program and the cause.
@@ -67,7 +76,11 @@ func (e *StartError) Error() string {
 }
 
 // ExitError means that the program ended by itself, and failed.
-type ExitError struct{ wait syscall.WaitStatus }
+type ExitError struct {
+	wait        syscall.WaitStatus
+	interrupted bool // this process has forwarded a SIGINT
+	foreground  bool // the program had the terminal, so a Ctrl-C reached no other group
+}
 
 // Status returns the exit status as a shell does: after a signal, it is 128 plus its number.
 func (e *ExitError) Status() int {
@@ -85,8 +98,6 @@ func (e *ExitError) Error() string {
 	return fmt.Sprint("exit status ", e.Status())
 }
 
-var errNeedsTerminal = errors.New("the command tried to use the terminal, which a job cannot")
-
 // Find returns the path of a program, or a *StartError.
 func Find(program string) (string, error) {
 	path, err := exec.LookPath(program)
@@ -96,7 +107,7 @@ func Find(program string) (string, error) {
 	return path, err
 }
 
-// Run runs the command, and returns when its whole process group has ended. The error is a
+// Run runs the command, and returns when all its processes have ended. The error is a
 // *StartError or an *ExitError, or else the reason for which Run stopped the command: usually the
 // context.Cause of ctx.
 func (c *Command) Run(ctx context.Context) error {
@@ -104,64 +115,109 @@ func (c *Command) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
 	cmd := &exec.Cmd{
 		Path: path, Args: c.Args, Env: append(os.Environ(), c.Env...),
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
-		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
+		SysProcAttr: &syscall.SysProcAttr{Setpgid: c.Interactive, Setsid: !c.Interactive},
 	}
 	var tty *terminal
 	if c.Interactive {
 		tty = openTerminal(cmd.SysProcAttr)
 		defer tty.close()
-	} else {
+	}
+	g, err := c.start(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	defer g.close()
+	exited, err := c.wait(ctx, g, tty)
+	if exited {
+		if c.awaitLeftovers(ctx, g) {
+			return err
+		}
+		defer c.OnLeftovers()              // afterwards, because a log can block
+		if ctx.Err() == context.Canceled { // but a command that exited in time has met its timeout
+			err = context.Cause(ctx)
+		}
+	}
+	began := time.Now()
+	g.end(func() time.Duration { // renewals may still move the expiry
+		return min(c.Grace-time.Since(began), time.Until(c.Expiry())-c.TTL/10)
+	})
+	return err
+}
+
+// starting limits the concurrent starts, each of which needs extra descriptors and threads.
+var starting = make(chan struct{}, 2*runtime.GOMAXPROCS(0))
+
+// start starts the command, and feeds it its input.
+func (c *Command) start(ctx context.Context, cmd *exec.Cmd) (*group, error) {
+	starting <- struct{}{}
+	defer func() { <-starting }()
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	g := &group{exited: make(chan syscall.WaitStatus, 1), stopped: make(chan syscall.Signal, 1)}
+	var input *os.File
+	if !c.Interactive {
 		r, w, err := os.Pipe()
 		if err != nil {
-			return &StartError{c.Args[0], err}
+			return nil, &StartError{c.Args[0], err}
 		}
 		defer r.Close()
-		defer w.Close() // ends the write if the command has not read it all
-		cmd.Stdin = r
+		input, g.files = r, []*os.File{w} // closing w ends the write if the command has not read it all
 		go func() {
 			_, _ = w.Write(c.Input)
 			w.Close()
 		}()
 	}
-	g, untie, err := startTied(cmd)
-	if err != nil {
-		return &StartError{c.Args[0], err}
+	if err := g.startTied(cmd, input); err != nil {
+		g.close()
+		return nil, &StartError{c.Args[0], err}
 	}
-	defer untie()
-	err = c.wait(ctx, g, tty)
-	g.end(min(grace, time.Until(c.Expiry())-c.TTL/10))
-	return err
+	return g, nil
+}
+
+// awaitLeftovers reports whether the remaining processes of a command that has exited end by
+// themselves. A shell does not wait for a process substitution, which may still be writing.
+func (c *Command) awaitLeftovers(ctx context.Context, g *group) bool {
+	for began := time.Now(); g.alive(); {
+		waited := time.Since(began)
+		if waited >= c.Grace || ctx.Err() != nil {
+			return false
+		}
+		select {
+		case <-ctx.Done():
+		case s := <-c.Signals:
+			g.signalAll(s.(syscall.Signal))
+		case <-time.After(pollInterval(waited)):
+		}
+	}
+	return true
 }
 
 // wait returns when the group's leader has ended, or must be stopped.
-func (c *Command) wait(ctx context.Context, g *group, tty *terminal) error {
+func (c *Command) wait(ctx context.Context, g *group, tty *terminal) (exited bool, err error) {
+	interrupted := false
 	var lend <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
-			return context.Cause(ctx)
+			return false, context.Cause(ctx)
 		case status := <-g.exited:
 			if status.ExitStatus() == 0 {
-				return nil
+				return true, nil
 			}
-			return &ExitError{status}
+			return true, &ExitError{status, interrupted, tty != nil && tty.lent}
 		case s := <-c.Signals:
+			interrupted = interrupted || s == os.Interrupt
 			g.signal(s.(syscall.Signal))
 			g.signal(syscall.SIGCONT)
 		case s := <-g.stopped:
 			switch {
 			case s == syscall.SIGTSTP: // Ctrl-Z would hold the lock and the terminal for nothing
 				g.signal(syscall.SIGCONT)
-			case s == syscall.SIGSTOP:
-			case tty == nil:
-				return errNeedsTerminal
-			default:
+			case s != syscall.SIGSTOP && tty != nil:
 				lend = time.After(0)
 			}
 		case <-lend:
@@ -172,4 +228,12 @@ func (c *Command) wait(ctx context.Context, g *group, tty *terminal) error {
 			}
 		}
 	}
+}
+
+// OutputLost reports whether the standard output or error, which commands share, is a pipe, socket
+// or terminal whose other end is gone. Each command that writes to it would fail.
+func OutputLost() bool {
+	fds := []unix.PollFd{{Fd: 1, Events: unix.POLLOUT}, {Fd: 2, Events: unix.POLLOUT}}
+	_, _ = unix.Poll(fds, 0)
+	return (fds[0].Revents|fds[1].Revents)&(unix.POLLERR|unix.POLLHUP) != 0
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"syscall"
@@ -19,7 +20,7 @@ import (
 // The pipe must be armed when the group exists, but before the command can fork. So the child
 // begins as this program, under the name launcher, arms the pipe, and then executes the command.
 
-// launcher is followed by three file descriptors in one argument, a path, and the command's Args.
+// launcher is followed by four file descriptors in one argument, a path, and the command's Args.
 const launcher = "drystone-launcher"
 
 // The launcher runs in init, so that a job does not pay for the initialization of most packages.
@@ -27,12 +28,16 @@ func init() {
 	if len(os.Args) < 4 || os.Args[0] != launcher {
 		return
 	}
-	var a, b, report int
-	if _, err := fmt.Sscan(os.Args[1], &a, &b, &report); err != nil {
+	var a, b, report, input int
+	if _, err := fmt.Sscan(os.Args[1], &a, &b, &report, &input); err != nil {
 		return
 	}
 	syscall.CloseOnExec(report)
+	_, _ = syscall.Write(report, []byte{0}) // the runtime has started
 	err := cmp.Or(arm(a), arm(b))
+	if input != 0 {
+		err = cmp.Or(err, syscall.Dup3(input, 0, 0), syscall.Close(input))
+	}
 	if err == nil {
 		err = syscall.Exec(os.Args[2], os.Args[3:], os.Environ())
 	}
@@ -53,49 +58,65 @@ func fcntl(fd, command, arg int) error {
 
 func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
 
-// startTied starts a command whose group is killed when this process ends or calls untie.
-func startTied(cmd *exec.Cmd) (g *group, untie func(), err error) {
-	var tie [2]int
-	if err := syscall.Pipe2(tie[:], syscall.O_CLOEXEC); err != nil {
-		return nil, nil, err
+var errNoProc = errors.New("/proc is not mounted")
+
+// startTied starts a command whose group is killed when this process ends or calls close. If input
+// is not nil, it replaces the standard input.
+func (g *group) startTied(cmd *exec.Cmd, input *os.File) (err error) {
+	if g.find, err = newFinder(cmd.SysProcAttr.Setsid); err != nil {
+		return err
 	}
-	untie = func() {
-		syscall.Close(tie[0])
-		syscall.Close(tie[1])
+	var fds [4]int
+	if err := syscall.Pipe2(fds[:2], syscall.O_CLOEXEC); err != nil {
+		return err
 	}
-	failure, report, err := os.Pipe()
-	if err == nil {
-		defer failure.Close()
-		g, err = startLauncher(cmd, [3]int{tie[0], tie[1], int(report.Fd())})
-		report.Close()
-		var errno [1]byte
-		if n, _ := failure.Read(errno[:]); n > 0 { // a successful exec closes the pipe
-			err = syscall.Errno(errno[0])
-		}
-	}
+	g.files = append(g.files, os.NewFile(uintptr(fds[0]), "tie"), os.NewFile(uintptr(fds[1]), "tie"))
+	progress, report, err := os.Pipe()
 	if err != nil {
-		untie()
-		return nil, nil, err
+		return err
 	}
-	return g, untie, nil
+	defer progress.Close()
+	if fds[2] = int(report.Fd()); input != nil {
+		fds[3] = int(input.Fd())
+	}
+	err = g.startLauncher(cmd, fds)
+	if report.Close(); err != nil {
+		return err
+	}
+	switch reported, _ := io.ReadAll(progress); len(reported) { // a successful exec closes the pipe
+	case 0:
+		status := <-g.exited
+		if status.Exited() || status.Signal() == syscall.SIGABRT {
+			return syscall.EAGAIN // the launcher's runtime got no thread or memory
+		}
+		g.exited <- status
+	case 2:
+		return syscall.Errno(reported[1])
+	}
+	return nil
 }
 
 // startLauncher passes the descriptors under their own numbers. Cmd.ExtraFiles would replace those
-// that the user passes to the command, as with 3>file.
-func startLauncher(cmd *exec.Cmd, fds [3]int) (*group, error) {
+// that the user passes to the command, as with 3>file. The input cannot be Cmd.Stdin either:
+// package syscall may overwrite the descriptor after the highest one that it is given.
+func (g *group) startLauncher(cmd *exec.Cmd, fds [4]int) error {
 	groupsMu.Lock()
 	defer groupsMu.Unlock()
 	for _, fd := range fds {
+		if fd == 0 {
+			continue
+		}
 		if err := fcntl(fd, unix.F_SETFD, 0); err != nil {
-			return nil, err
+			return err
 		}
 		defer syscall.CloseOnExec(fd)
 	}
-	cmd.Args = append([]string{launcher, fmt.Sprint(fds[0], fds[1], fds[2]), cmd.Path}, cmd.Args...)
+	numbers := fmt.Sprint(fds[0], fds[1], fds[2], fds[3])
+	cmd.Args = append([]string{launcher, numbers, cmd.Path}, cmd.Args...)
 	cmd.Path = "/proc/self/exe" // valid even after an upgrade has replaced the file
-	g, err := startGroup(cmd)
+	err := g.start(cmd)
 	if errors.Is(err, os.ErrNotExist) {
-		err = errors.New("/proc is not mounted")
+		return errNoProc
 	}
-	return g, err
+	return err
 }

@@ -2,14 +2,20 @@
 
 package child
 
-import "os/exec"
+import (
+	"os"
+	"os/exec"
+)
 
 func adoptOrphans() {}
 
 // startTied starts a command. Only Linux can end its group when this process is killed.
-func startTied(cmd *exec.Cmd) (g *group, untie func(), err error) {
+func (g *group) startTied(cmd *exec.Cmd, input *os.File) error {
+	if input != nil {
+		cmd.Stdin = input
+	}
+	g.find = func(int) []int { return nil }
 	groupsMu.Lock()
 	defer groupsMu.Unlock()
-	g, err = startGroup(cmd)
-	return g, func() {}, err
+	return g.start(cmd)
 }

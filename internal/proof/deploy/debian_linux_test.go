@@ -33,6 +33,7 @@ func TestUnitIsValid(t *testing.T) {
 		t.Error("a misspelled key is not reported")
 	}
 	expect(t, "systemd-analyze verify", verify(unit), "")
+	expect(t, "the worker's unit", verify(readFile(t, root, "deploy/drystone-worker.service")), "")
 }
 
 // system is a scratch root file system on a machine, with its own dpkg database and users.

@@ -134,7 +134,7 @@ type probe struct {
 func (s apiServer) validate(t *testing.T) map[string]object {
 	objects := map[string]object{}
 	for _, file := range []string{
-		"kubernetes.yaml", "kubernetes-restore.yaml", "kubernetes-rewind.yaml",
+		"kubernetes.yaml", "kubernetes-restore.yaml", "kubernetes-rewind.yaml", "kubernetes-worker.yaml",
 	} {
 		manifest := strings.ReplaceAll(withRedis(readFile(t, root, "deploy", file)), "#backup ", "")
 		for document := range strings.SplitSeq(manifest, "\n---\n") {

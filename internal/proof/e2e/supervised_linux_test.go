@@ -181,7 +181,8 @@ func TestSupervisedKills(t *testing.T) {
 		workers.Go(func() {
 			for ctx.Err() == nil {
 				cmd := w.command(ctx, append([]string{"work", "jobs", "--concurrency", "2", "--lease", "2s",
-					"--backoff", "50ms", "--", "sh", "-c", `WORKER=$PPID exec "$@"`, "sh"}, program...)...)
+					"--backoff", "50ms", "--grace", "10ms",
+					"--", "sh", "-c", `WORKER=$PPID exec "$@"`, "sh"}, program...)...)
 				if err := cmd.Run(); cmd.ProcessState.ExitCode() != -1 {
 					t.Errorf("a worker has ended by itself: %v", err)
 					return

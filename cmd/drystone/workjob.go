@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/child"
+)
+
+const (
+	// startBackoff is the longest delay after a transient failure to start a command.
+	startBackoff = time.Second
+	// signalSkew is how much later than its jobs a worker may get a SIGTERM that is sent to all.
+	signalSkew = 250 * time.Millisecond
+)
+
+// jobRunner runs the command of `drystone work`, and decides which failures count against a job.
+type jobRunner struct {
+	options      client.WorkOptions
+	program, env []string
+	grace        time.Duration
+	log          func(logLine)
+	lastNotice   atomic.Int64 // of a transient start failure, in tens of seconds of Unix time
+}
+
+func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
+	if child.OutputLost() {
+		return r.stopWithoutOutput()
+	}
+	subject := fmt.Sprintf("job of stack %q (lease %d)", j.Stack, j.Lease)
+	log := func(message string) {
+		r.log(logLine{Message: message, Stack: j.Stack, Lease: j.Lease, Deliveries: j.Deliveries})
+	}
+	cmd := child.Command{
+		Args: r.program, Input: j.Value, Expiry: j.Expiry, TTL: r.options.Lease, Grace: r.grace,
+		OnLeftovers: func() { log(formatLeftovers(subject, r.grace)) },
+		Env: append([]string{
+			"DRYSTONE_JOB_STACK=" + j.Stack,
+			fmt.Sprint("DRYSTONE_JOB_LEASE=", j.Lease),
+			fmt.Sprint("DRYSTONE_JOB_DELIVERIES=", j.Deliveries),
+		}, r.env...),
+	}
+	err := cmd.Run(ctx)
+	start, _ := errors.AsType[*child.StartError](err)
+	exit, _ := errors.AsType[*child.ExitError](err)
+	switch {
+	case start != nil && start.Transient():
+		if now := time.Now().Unix() / 10; r.lastNotice.Swap(now) != now {
+			log(fmt.Sprintf("%v; the worker keeps retrying, and counts no delivery", start))
+		}
+		r.drainsWithin(startBackoff - rand.N(startBackoff*3/4))
+		return client.ErrReturnJob
+	case start != nil:
+		return errors.Join(client.ErrStopWorker, err)
+	case exit != nil && child.OutputLost():
+		return r.stopWithoutOutput()
+	case exit != nil && exit.Status() == 128+int(syscall.SIGTERM) && r.drainsWithin(signalSkew):
+		log(subject + " got SIGTERM while the worker stops, and is returned uncounted")
+		return client.ErrReturnJob
+	case err == context.DeadlineExceeded:
+		return fmt.Errorf("stopped after the --job-timeout of %v", r.options.JobTimeout)
+	}
+	return err
+}
+
+// stopWithoutOutput returns the result of a job that has no output to write to. Going on without
+// one could lose the results of all jobs.
+func (r *jobRunner) stopWithoutOutput() error {
+	if r.drainsWithin(signalSkew) { // the same signal has ended the reader
+		return client.ErrReturnJob
+	}
+	return errors.Join(client.ErrStopWorker,
+		command.Errorf("the reader of the worker's standard output or error is gone").WithNext(
+			"No delivery was counted for this. Restart the worker, or send its output to a file."))
+}
+
+// drainsWithin waits for the worker's first signal, and reports whether it came in time.
+func (r *jobRunner) drainsWithin(timeout time.Duration) bool {
+	select {
+	case <-r.options.Drain:
+		return true
+	case <-time.After(timeout):
+		return false
+	}
+}
