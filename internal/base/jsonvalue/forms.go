@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
-	"strings"
 	"time"
 )
 
@@ -40,22 +39,12 @@ func toNumber(value json.RawMessage) (json.RawMessage, error) {
 	return json.Marshal(int64(d))
 }
 
-// layouts are how people type times. Without a zone they are in UTC.
-var layouts = []string{
-	time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", "2006-01-02T15:04", time.DateOnly,
-}
-
 func toTime(value json.RawMessage) (json.RawMessage, error) {
 	var text string
 	if json.Unmarshal(value, &text) != nil {
 		return nil, fmt.Errorf(`%s is not a time: use a string, such as "2030-12-31T23:59:59Z"`, value)
 	}
-	typed := strings.Replace(strings.ToUpper(strings.TrimSpace(text)), " ", "T", 1)
-	for _, layout := range layouts {
-		at, err := time.Parse(layout, typed)
-		if err != nil {
-			continue
-		}
+	if at, ok := ParseTime(text, time.UTC); ok {
 		if year := at.UTC().Year(); year < 0 || year > 9999 { // JSON could not send it back in UTC
 			return nil, fmt.Errorf("%q is in the year %d in UTC; years must be 0 to 9999", text, year)
 		}

@@ -50,9 +50,12 @@ func checkDelays(a operation.Argument, count int) *gateway.Error {
 func parseDelay(f operation.Field, text string) *gateway.Error {
 	const roundUp = time.Millisecond - 1 // an item must not be early
 	if at, ok := f.Value.(*operation.Time); ok {
+		t, ok := jsonvalue.ParseTime(text, nil)
 		// In a query string, the plus sign of a zone arrives as a space unless it was escaped.
-		t, err := time.Parse(time.RFC3339, strings.ToUpper(strings.ReplaceAll(text, " ", "+")))
-		if err != nil {
+		if i := strings.LastIndexByte(text, ' '); !ok && i >= 0 {
+			t, ok = jsonvalue.ParseTime(text[:i]+"+"+text[i+1:], nil)
+		}
+		if !ok {
 			return invalid("%s is %s; it must be a time in RFC 3339 with a zone, such as "+
 				"2030-01-31T09:00:00Z.", f.Name, words.Quote(text))
 		}
