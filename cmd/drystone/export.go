@@ -27,7 +27,7 @@ limits the wait for a node to start the export, and not the transfer.
 
 SOURCE is a backup file (- for standard input), a subfolder of drystone serve --backup-to, or the
 data directory of a stopped node. It needs no server and is not changed, but all of its data is
-loaded into memory. --before leaves out that log index or time, and everything after it;
+loaded into memory. --before leaves out that write or time, and everything after it;
 drystone inspect SOURCE --writes lists the writes with their indexes and times.
 
 The exit status is 0 only if the export is complete.`,
@@ -74,7 +74,7 @@ The exit status is 0 only if the export is complete.`,
 	}
 	addExportFilter(c)
 	c.Flags().String("before", "",
-		"leave out this log index or RFC 3339 time of SOURCE, and everything after it")
+		"leave out this write (INDEX or INDEX.N) or time of SOURCE, and everything after it")
 	return c
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/storeresp"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -56,6 +57,9 @@ minority of the nodes.`,
 		{"push", "curl -d 10 URL/v1/stacks/jobs/push"}, {"pop", "drystone pop jobs"},
 	},
 	Shows: "/v1/stacks/STACK/items", Engines: engines, DescribeWrite: store.DescribeWrite,
+	Pipelines: &command.Pipelines{
+		Steps: redis.PipelineSteps, Cut: redis.CutPipeline, Executed: redis.ExecutedSteps,
+	},
 }
 
 func main() { os.Exit(app.Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }

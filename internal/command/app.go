@@ -46,6 +46,8 @@ type App struct {
 	// DescribeWrite returns the operation of an encoded command and the names that it changes, for
 	// inspect --writes. Only the store has it.
 	DescribeWrite func(command []byte) (operation string, names []string)
+	// Pipelines lets inspect --writes and --before treat each step as a write. Only the store has it.
+	Pipelines *Pipelines
 
 	// Try lists the commands that the dev banner suggests, as pairs of label and command line. The
 	// word URL is replaced by a node's URL.

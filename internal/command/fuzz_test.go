@@ -125,6 +125,7 @@ func FuzzConfig(f *testing.F) {
 func FuzzBefore(f *testing.F) {
 	for _, text := range []string{
 		"0", " 17\n", "2026-05-04 09:30:00.000001z", "0001-01-01T00:00:00Z", "2026-05-04T09:30:00", "",
+		"17.3", "0.1", "17.",
 	} {
 		f.Add(text)
 	}

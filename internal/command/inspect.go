@@ -32,7 +32,8 @@ For a backup file (- for standard input) or a subfolder of drystone serve --back
 and show what it can restore. The exit status is 0, or 5 if it is damaged or cut short.
 
 --writes prints a line for each write in a subfolder or a stopped node's data directory:
-INDEX TIME OPERATION NAME. drystone restore --before takes the index or the time.
+INDEX TIME OPERATION NAME. The later writes of a log entry have INDEX.N. drystone restore --before
+takes that field. For a data directory or Redis pipelines, all data is loaded into memory.
 With --who, the name of the writer's token follows TIME, or - for a write without a token.
 
 Exit status for a data directory:

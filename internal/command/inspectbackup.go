@@ -43,7 +43,7 @@ func (g *Globals) inspectBackup(c *cobra.Command, path string, writes, who bool)
 	case writes && source.Kind == backup.SourceFile:
 		c.PrintErrf("%s lists no writes: it has only %s\n", path, formatRange(&source.Ranges[0]))
 	case writes:
-		if err := g.printWrites(out, source, who); err != nil {
+		if err := g.printWrites(c, source, who); err != nil {
 			return sourceFailure(path, err)
 		}
 	case g.JSON:
@@ -84,44 +84,58 @@ func printSource(out io.Writer, s *backup.Source) {
 }
 
 // printWrites prints a line for each write. With who, the line has the name of the writer's token,
-// which every request carries as its scope. It leaves an error of out to Globals.checkOutput.
-func (g *Globals) printWrites(out io.Writer, s *backup.Source, who bool) error {
-	lines := bufio.NewWriter(out)
+// which every request carries as its scope. It leaves output errors to Globals.checkOutput.
+func (g *Globals) printWrites(c *cobra.Command, s *backup.Source, who bool) error {
+	lines := bufio.NewWriter(c.OutOrStdout())
 	defer lines.Flush()
-	return s.Writes(func(at backup.Position, r *api.Request) bool {
-		operation, names := g.app.describeWrite(s.Service, r)
-		if operation == "" {
-			return true
-		}
-		when := "-"
-		if !at.Time.IsZero() {
-			when = at.Time.UTC().Format(backup.TimeFormat)
-		}
-		if g.JSON {
-			var raw [][]byte
-			for _, name := range names {
-				raw = append(raw, []byte(name))
+	lister := writeLister{app: g.app, source: s, warnings: c.ErrOrStderr()}
+	return s.Entries(0, s.Last().Index, func(e *backup.Entry) bool {
+		var err error
+		for _, w := range lister.executed(e) {
+			if g.JSON {
+				err = w.printJSON(lines, who)
+			} else {
+				_, err = fmt.Fprintln(lines, w.format(who))
 			}
-			texts, encoding := JSONStrings(raw)
-			var writer *string
-			if who {
-				writer = &r.Identity.Scope
-			}
-			return PrintJSON(lines, struct {
-				Index     uint64   `json:"index"`
-				Time      string   `json:"time"`
-				Who       *string  `json:"who,omitempty"`
-				Operation string   `json:"operation"`
-				Names     []string `json:"names"`
-				Encoding  string   `json:"encoding,omitempty"`
-			}{at.Index, when, writer, operation, texts, encoding}) == nil
 		}
-		if fmt.Fprintf(lines, "%d %s ", at.Index, when); who {
-			fmt.Fprint(lines, dash(formatName(r.Identity.Scope, false)), " ")
-		}
-		_, err := fmt.Fprintln(lines, formatName(operation, false), formatNames(names))
 		return err == nil
 	})
+}
+
+func (w *write) formatTime() string {
+	if w.time.IsZero() {
+		return "-"
+	}
+	return w.time.UTC().Format(backup.TimeFormat)
+}
+
+func (w *write) format(who bool) string {
+	fields := []string{formatWriteID(w.index, w.number), w.formatTime()}
+	if who {
+		fields = append(fields, dash(formatName(w.who, false)))
+	}
+	return strings.Join(append(fields, formatName(w.operation, false), formatNames(w.names)), " ")
+}
+
+func (w *write) printJSON(out io.Writer, who bool) error {
+	var raw [][]byte
+	for _, name := range w.names {
+		raw = append(raw, []byte(name))
+	}
+	texts, encoding := JSONStrings(raw)
+	var writer *string
+	if who {
+		writer = &w.who
+	}
+	return PrintJSON(out, struct {
+		Index     uint64   `json:"index"`
+		Write     string   `json:"write"`
+		Time      string   `json:"time"`
+		Who       *string  `json:"who,omitempty"`
+		Operation string   `json:"operation"`
+		Names     []string `json:"names"`
+		Encoding  string   `json:"encoding,omitempty"`
+	}{w.index, formatWriteID(w.index, w.number), w.formatTime(), writer, w.operation, texts, encoding})
 }
 
 // describeWrite returns the operation of a request, and the names that it changes. service is

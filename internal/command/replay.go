@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -27,11 +28,7 @@ func (g *Globals) ViewSource(c *cobra.Command, path string) (view any, _ error) 
 	if err != nil {
 		return nil, err
 	}
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(replayGCPercent)
-	}
-	state := statemachine.New(g.app.Machine(slog.New(slog.DiscardHandler)),
-		statemachine.Options{Members: members.Nodes})
+	state := g.app.newState(nil)
 	p := StartProgress(c, "reading")
 	var selection *backup.Selection
 	source, err := r.open(c, p)
@@ -44,6 +41,7 @@ func (g *Globals) ViewSource(c *cobra.Command, path string) (view any, _ error) 
 		f.Status, f.Text = ExitFailed, f.Text+"; nothing was written"
 		return nil, f
 	}
+	c.PrintErr(r.warnings.String())
 	if selection.LeftOut == 0 && r.before != "" {
 		c.PrintErrf("warning: left out nothing: %s ends before %s, at %s.\nCheck the index, or the time "+
 			"and its zone. %s\n", r.source, r.before, formatPosition(selection.Last), backupDelay)
@@ -53,15 +51,24 @@ func (g *Globals) ViewSource(c *cobra.Command, path string) (view any, _ error) 
 	return state.View(), nil
 }
 
+// newState returns an empty state for a replay. See statemachine.Options for onExecuted.
+func (a *App) newState(onExecuted func(int, api.Result)) *statemachine.State {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(replayGCPercent)
+	}
+	return statemachine.New(a.Machine(slog.New(slog.DiscardHandler)),
+		statemachine.Options{Members: members.Nodes, OnExecuted: onExecuted})
+}
+
 func (r *restoration) replay(
-	source *backup.Source, before backup.Before, state *statemachine.State,
+	source *backup.Source, before cutoff, state *statemachine.State,
 ) (*backup.Selection, error) {
 	if source.Service != "" && source.Service != r.app.API.DataName() {
 		return nil, Errorf("%s has the data of the service %s, not of the store", r.source,
 			words.Quote(source.Service)).WithNext("Only that service can read its state. Use " +
 			"`drystone restore`, and start the service with the result.")
 	}
-	selection, err := source.Select(before)
+	selection, err := r.selectBefore(source, before)
 	if err != nil {
 		return nil, err
 	}

@@ -2,11 +2,9 @@ package command
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -28,13 +26,13 @@ func newRestoreCommand(g *Globals) *cobra.Command {
 drystone serve --backup-to, or the data directory of a stopped node. SOURCE is not changed. The
 nodes that start with DIR form a new cluster.
 
---before undoes a mistake: it leaves out that log index or time, and everything after it.
+--before undoes a mistake: it leaves out that write or time, and everything after it.
 drystone inspect SOURCE --writes lists the writes with their indexes and times.
 
 Nothing is written if DIR holds data, if SOURCE is damaged or cut short, if it does not reach
 back to --before, or if that time is in the future.`,
 		Example: strings.ReplaceAll(`  NAME restore today.backup --dir NAME-1
-  NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 4711
+  NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 4711.2
   NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 2026-05-04T09:30:00Z`, "NAME", g.app.Name),
 		Args: ExactArgs("SOURCE"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -44,7 +42,7 @@ back to --before, or if that time is in the future.`,
 	}
 	c.Flags().StringVar(&r.dir, "dir", "", "the data directory to write; it must be new or empty")
 	c.Flags().StringVar(&r.before, "before", "",
-		"leave out this log index or RFC 3339 time, and everything after it")
+		"leave out this write (INDEX or INDEX.N) or time, and everything after it")
 	return c
 }
 
@@ -54,6 +52,8 @@ type restoration struct {
 	source, dir, before string
 	needsDatabase       bool     // the source only refers to the state
 	pipe                *os.File // the source, if it is a named pipe
+
+	warnings strings.Builder // held back while the progress is shown
 }
 
 func (r *restoration) run(c *cobra.Command) error {
@@ -72,6 +72,7 @@ func (r *restoration) run(c *cobra.Command) error {
 		f.Status, f.Text = ExitFailed, f.Text+"; nothing was written"
 		return f
 	}
+	c.PrintErr(r.warnings.String())
 	if r.before != "" && selection.LeftOut == 0 {
 		c.PrintErrf("warning: left out nothing: %s ends before %s. If it has the write that you want "+
 			"to\nundo, so has %s: check the index, or the time and its zone.\n", r.source, r.before, r.dir)
@@ -85,10 +86,14 @@ func (r *restoration) run(c *cobra.Command) error {
 			TornTail bool   `json:"torn_tail"`
 		}{r.dir, source.Origin, selection.Last, selection.LeftOut, source.Torn != nil})
 	}
-	c.PrintErrf("restored everything up to %s\n", formatPosition(selection.Last))
+	firstLeftOut, part := formatWriteID(selection.Last.Index+1, 0), ""
+	if before.number > 0 {
+		firstLeftOut, part = formatWriteID(before.Index, before.number), "the earlier writes of "
+	}
+	c.PrintErrf("restored everything up to %s%s\n", part, formatPosition(selection.Last))
 	if selection.LeftOut > 0 {
-		c.PrintErrf("left out index %d and everything after it; the source ends at %s\n",
-			selection.Last.Index+1, formatPosition(source.Last()))
+		c.PrintErrf("left out index %s and everything after it; the source ends at %s\n",
+			firstLeftOut, formatPosition(source.Last()))
 	}
 	if source.Torn != nil && selection.LeftOut == 0 {
 		c.PrintErrln(formatTornTail(source))
@@ -101,7 +106,7 @@ func (r *restoration) run(c *cobra.Command) error {
 	return nil
 }
 
-func (r *restoration) restore(c *cobra.Command, before backup.Before, p *Progress) (
+func (r *restoration) restore(c *cobra.Command, before cutoff, p *Progress) (
 	source *backup.Source, selection *backup.Selection, origin storage.Origin, err error,
 ) {
 	if err = recovery.CheckTarget(r.dir); err != nil {
@@ -115,7 +120,7 @@ func (r *restoration) restore(c *cobra.Command, before backup.Before, p *Progres
 		return nil, nil, origin, err
 	}
 	defer r.close(source)
-	if selection, err = source.Select(before); err != nil {
+	if selection, err = r.selectBefore(source, before); err != nil {
 		return source, nil, origin, err
 	}
 	r.needsDatabase = source.Kind == backup.SourceDataDir && backup.NeedsDatabase(&selection.Source)
@@ -131,13 +136,6 @@ func (r *restoration) restore(c *cobra.Command, before backup.Before, p *Progres
 		err = &targetError{err}
 	}
 	return source, selection, origin, err
-}
-
-func (r *restoration) readBefore(c *cobra.Command) (backup.Before, error) {
-	if !c.Flags().Changed("before") { // an empty shell variable must not restore the mistake too
-		return backup.Before{}, nil
-	}
-	return parseBefore(r.before)
 }
 
 // open opens the source, which may be a stream. If it succeeds, the caller must call close.
@@ -210,27 +208,4 @@ func (r *restoration) explain(source *backup.Source, err error) *Failure {
 		return Errorf("%v", locked).WithNext("Stop that process, or give another directory.")
 	}
 	return Errorf("cannot restore into %s: %s", r.dir, words.File(target.error))
-}
-
-// parseBefore parses the value of --before: a log index, or a time in RFC 3339. As that standard
-// allows, a space may stand for the T, and letters may be lowercase.
-func parseBefore(text string) (backup.Before, error) {
-	value := strings.ToUpper(strings.TrimSpace(text))
-	if index, err := strconv.ParseUint(value, 10, 64); err == nil {
-		return backup.Before{Index: max(1, index)}, nil // nothing comes before either 0 or 1
-	}
-	value = strings.Replace(value, " ", "T", 1)
-	if t, err := time.Parse(time.RFC3339, value); err == nil {
-		if t.Unix() < 0 { // the zero time would mean that --before is absent
-			t = time.Unix(0, 0)
-		}
-		return backup.Before{Time: t}, nil
-	}
-	f := Usagef("invalid --before %s: must be a log index, or a time such as 2026-05-04T09:30:00Z",
-		words.Shell(text))
-	if local, err := time.ParseInLocation("2006-01-02T15:04:05", value, time.Local); err == nil {
-		f.Next = fmt.Sprintf("The time needs a zone. In this machine's zone it is %s.",
-			local.Format(time.RFC3339Nano))
-	}
-	return backup.Before{}, f
 }

@@ -99,6 +99,8 @@ func (s *State) applyBatches() (own []BatchDone, skipped []uint32) {
 		for j := range b.Requests {
 			if r := done.Results; r == nil || r[j].Outcome != api.Applied || r[j].Replayed {
 				skipped = append(skipped, number)
+			} else if s.options.OnExecuted != nil {
+				s.options.OnExecuted(int(number), r[j])
 			}
 			number++
 		}

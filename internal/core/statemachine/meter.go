@@ -1,6 +1,8 @@
 package statemachine
 
 import (
+	"math"
+
 	"github.com/drystone-store/drystone/internal/base/persistent/deque"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
@@ -40,6 +42,16 @@ func (s *State) allowance(r *api.Request) (int, api.Code) {
 		return int(r.MaxReply) + own, api.CodeLargeReply
 	}
 	return 0, ""
+}
+
+// Shorten returns a request with a part of its command. The part keeps the allowance of the whole,
+// which grows with the command's length.
+func Shorten(r api.Request, part []byte) api.Request {
+	if r.MaxReply > 0 {
+		r.MaxReply = min(r.MaxReply+2*uint64(len(r.Command)-len(part)), math.MaxInt32)
+	}
+	r.Command = part
+	return r
 }
 
 // longBytes sums the long replies of a batch. A duplicate shares the reply that is stored.

@@ -39,6 +39,9 @@ type Options struct {
 	Members func(config []byte) []uint64
 	// BeforeLong, unless it is nil, is called before a Redis request that is no trial. It may wait.
 	BeforeLong func()
+	// OnExecuted, unless it is nil, gets the result of each request that EntryDone.Skipped does not
+	// list, with its number in the entry.
+	OnExecuted func(request int, r api.Result)
 }
 
 // State is everything that is replicated: the machine, and around it the stored replies, the node

@@ -28,7 +28,7 @@ var ErrFuture = errors.New("that time is in the future")
 type Selection struct {
 	storage.Source
 	Last    Position // the last entry that it includes
-	LeftOut uint64   // how many later entries the source knows of
+	LeftOut uint64   // how many entries of the source it lacks, in whole or in part
 }
 
 // Select returns the newest snapshot before the given entry, and the entries up to that entry. The

@@ -4,31 +4,62 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
 )
 
-// Writes calls visit for each executed request after the start of a range, in log order, until it
-// returns false. The request is valid only during the call. Duplicates and requests that the log
-// refused are left out, as far as the source records that.
-func (s *Source) Writes(visit func(Position, *api.Request) bool) error {
-	more := true
-	for i := 0; more && i < len(s.Ranges); i++ {
+// Entries calls visit for each entry that the source has from index first to last, until it returns
+// false. The entry is valid only during the call.
+func (s *Source) Entries(first, last uint64, visit func(*Entry) bool) (err error) {
+	for i, more := 0, true; more && err == nil && i < len(s.Ranges); i++ {
 		r := &s.Ranges[i]
-		err := r.readEntries(r.First.Index+1, r.Last.Index, func(e *Entry) bool {
-			_, batches := decodeCommands(e)
-			var number uint32
-			for _, b := range batches {
-				for j := range b.Requests {
-					if _, skipped := slices.BinarySearch(e.Skipped, number); more && !skipped {
-						more = visit(e.position(), &b.Requests[j])
-					}
-					number++
-				}
-			}
+		err = r.readEntries(max(first, r.First.Index+1), min(last, r.Last.Index), func(e *Entry) bool {
+			more = visit(e)
 			return more
 		})
-		if err != nil {
-			return err
-		}
 	}
-	return nil
+	return err
+}
+
+// Requests returns the requests of all batches of the entry, including the skipped ones.
+func (e *Entry) Requests() (all []api.Request) {
+	_, batches := decodeCommands(e)
+	for _, b := range batches {
+		all = append(all, b.Requests...)
+	}
+	return all
+}
+
+// IsSkipped reports whether the source records that one of Requests was not executed.
+func (e *Entry) IsSkipped(request int) bool {
+	_, found := slices.BinarySearch(e.Skipped, uint32(request))
+	return found
+}
+
+// Extend adds the beginning of e, which is the entry after the selection. kept takes the place of
+// e.Requests, and lacks their last writesLeftOut writes.
+//
+// The result is another entry than e, so it gets another term, which differs for each cut. Nodes
+// take restored data with the same index and term for equal (storage.Origin).
+func (s *Selection) Extend(e *Entry, kept []api.Request, writesLeftOut int) {
+	content, batches := decodeCommands(e)
+	content.Batches = nil
+	for _, b := range batches {
+		if len(kept) == 0 {
+			break
+		}
+		n := min(len(b.Requests), len(kept))
+		b.Requests, kept = kept[:n], kept[n:]
+		content.Batches = append(content.Batches, api.EncodeBatch(nil, b))
+	}
+	cut, earlier := e.Entry, s.Entries
+	cut.Term, cut.Data = e.Term+raft.Term(writesLeftOut), api.EncodeEntry(nil, content)
+	s.Last = Position{uint64(cut.Index), uint64(cut.Term), e.Time}
+	s.Entries = func(yield func(raft.Entry, error) bool) {
+		for e, err := range earlier {
+			if !yield(e, err) || err != nil {
+				return
+			}
+		}
+		yield(cut, nil)
+	}
 }

@@ -69,7 +69,7 @@ func TestWho(t *testing.T) {
 		want = append(want, lines...)
 	}
 	pipeline("AUTH "+f.tokens["app"]+"; SET a 1; SET b 1; AUTH "+f.tokens["root"]+"; DEL a",
-		"app exec a b", "root deleteKey a")
+		"app putKey a", "app putKey b", "root deleteKey a")
 	pipeline("AUTH "+f.tokens["app"]+"; ONCE k INCR once", "app incrKey once")
 	pipeline("MULTI; INCR x; HSET y f 1; EXEC", "app exec x y")
 	pipeline("EVAL redis.call('del',KEYS[1]) 1 b", "app eval b")
@@ -88,7 +88,7 @@ func TestWho(t *testing.T) {
 		for line := range strings.Lines(wantExit(t, 0, "inspect", source, "--writes", "--who")) {
 			got = append(got, strings.SplitN(strings.TrimSpace(line), " ", 3)[2])
 		}
-		if got = slices.Compact(got); !slices.Equal(got, want) { // a directory also lists retries
+		if !slices.Equal(got, want) {
 			t.Errorf("%s lists\n%q, not\n%q", source, got, want)
 		}
 	}
