@@ -82,8 +82,11 @@ is 4 if the value is no longer delayed.`,
 		Args:    command.ExactArgs("STACK", "ID"),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := strconv.ParseUint(args[1], 10, 64)
-			if err != nil || id == 0 {
+			if err != nil {
 				return command.Usagef("invalid ID %q: must be an ID that push or delayed printed", args[1])
+			} else if id == 0 {
+				return command.NotFound("no delayed value has the ID 0: push prints it for values that " +
+					"were due at once")
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := cl.Cancel(ctx, args[0], id, g.Write())

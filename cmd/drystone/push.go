@@ -29,7 +29,7 @@ separated by NUL bytes and are pushed unchanged.
 
 With --delay or --at, the values are invisible until they are due, and their IDs
 for "drystone cancel" are printed instead of the size. With a delay of 0, or a
-time that has passed, it is an ordinary push.`,
+time that has passed, they are pushed at once, and 0 is printed, which is no ID.`,
 		Example: `  drystone push jobs one two
   printf 'any bytes' | drystone push jobs -
   ls | drystone push files --lines
@@ -55,9 +55,11 @@ time that has passed, it is an ordinary push.`,
 			if err := checkNotNegative(c, "delay"); err != nil {
 				return err
 			}
-			if c.Flags().Changed("at") && o.At.UnmarshalText([]byte(at)) != nil {
-				return command.Usagef("invalid --at %q: must be an RFC 3339 time with a zone, such as "+
-					"2030-01-31T09:00:00Z or 2030-01-31T09:00:00+01:00", at)
+			if c.Flags().Changed("at") {
+				var err error
+				if o.At, err = command.ParseTime("at", at, ""); err != nil {
+					return err
+				}
 			}
 			read := func() ([][]byte, error) { return g.Values(c, args[1:]) }
 			if lines || end.null {
@@ -87,9 +89,11 @@ time that has passed, it is an ordinary push.`,
 				if len(r.IDs) > 0 {
 					return command.PrintValues(c.OutOrStdout(), formatIDs(r.IDs))
 				}
-				if !o.At.IsZero() && len(values) > 0 {
-					c.PrintErrln("warning: the time of --at has passed, so the values were pushed at once; " +
-						"the output is the stack's size, not an ID")
+				if c.Flags().Changed("at") && len(values) > 0 {
+					c.PrintErrln("warning: the time of --at has passed, so the values were pushed at once")
+				}
+				if c.Flags().Changed("at") || c.Flags().Changed("delay") {
+					r.Size = 0 // a script would take the size for an ID
 				}
 				_, err = fmt.Fprintln(c.OutOrStdout(), r.Size)
 				return err
@@ -102,7 +106,7 @@ time that has passed, it is an ordinary push.`,
 	c.Flags().BoolVar(&mustExist, "must-exist", false, "fail if the stack does not exist")
 	c.Flags().DurationVar(&o.Delay, "delay", 0,
 		"deliver the values after this time, such as 10m or 2d")
-	c.Flags().StringVar(&at, "at", "", "deliver the values at `TIME`, in RFC 3339 with a zone")
+	c.Flags().StringVar(&at, "at", "", "deliver the values at `TIME`, such as 2030-01-31T09:00Z; it needs a zone")
 	c.MarkFlagsMutuallyExclusive("delay", "at")
 	return c
 }
