@@ -57,7 +57,7 @@ type Options struct {
 }
 
 // Client sends requests to a cluster, with retries and failover. It is safe for concurrent use. It
-// keeps no goroutine running; only a Session and a Lock have a keepalive timer.
+// keeps no goroutine running, except for an open Session and a held Lock.
 type Client struct {
 	pool    pool
 	token   string
@@ -65,6 +65,7 @@ type Client struct {
 	http    *http.Client
 	local   LocalNode // may be nil
 	doubts  doubts
+	guards  chan struct{} // a semaphore for the watches of held locks
 
 	keepReplies bool
 }
@@ -96,6 +97,7 @@ func New(o Options) (*Client, error) {
 		}
 	}
 	c.http = newHTTP(o.HTTP)
+	c.guards = make(chan struct{}, guardLimit(c.http))
 	if o.TLS != nil {
 		t, ok := c.http.Transport.(*http.Transport)
 		if !ok {

@@ -168,9 +168,9 @@ func (p *pool) failed(e *endpoint, err *Error) {
 	e.rested = now.Add(e.pause/2 + rand.N(e.pause/2))
 }
 
-// overloaded notes that the endpoint at a URL has refused a watch, and asks for a backoff. The next
-// call begins with another endpoint.
-func (p *pool) overloaded(url string, retryAfter time.Duration) {
+// leave notes that a watch has failed at the endpoint with a URL, which may ask for a backoff. The
+// next call begins with another endpoint.
+func (p *pool) leave(url string, retryAfter time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if i := slices.IndexFunc(p.all, func(e *endpoint) bool { return e.url == url }); i >= 0 {

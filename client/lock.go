@@ -32,6 +32,8 @@ type LockOptions struct {
 	Wait time.Duration
 	// OnError, if not nil, gets the transient errors after which the wait goes on.
 	OnError func(error)
+	// OnWait, if not nil, is called once if the lock has another holder and the wait begins.
+	OnWait func()
 }
 
 // Lock is a held lock, which is renewed until Unlock. It is safe for concurrent use.
@@ -43,16 +45,17 @@ type Lock struct {
 	// change the revision.
 	Value string
 
-	client *Client
-	name   string
-	keeper keeper
-	ctx    context.Context
-	stop   func()
+	client   *Client
+	name     string
+	endpoint string // the node that granted or refused the lock
+	keeper   keeper
+	ctx      context.Context
+	stop     func()
 }
 
 // Lock waits until it can create the key name, and holds it as a lock. The caller must call Unlock,
-// also if ctx ends. A waiter watches the key, and outlasts outages. Waiters are served in no
-// particular order, and the lock is not reentrant.
+// also if ctx ends. A waiter does not poll, outlasts outages, and leaves a node that hangs within
+// about the TTL. Waiters are served in no particular order, and the lock is not reentrant.
 //
 // Lock returns ErrLocked when o.Wait is over. It returns an *Error if the cluster was unavailable
 // until then, if ctx ends, or if a retry cannot help, as with ErrForbidden.
@@ -73,17 +76,26 @@ func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, e
 		trying, cancel = context.WithDeadline(ctx, end.Add(min(c.timeout, lastTryTimeout)))
 		defer cancel()
 	}
+	key := lockWatch{client: c, name: name, ttl: o.TTL}
 	for {
 		l, err := c.tryLock(trying, name, &o)
 		if err == nil {
-			held, stop := l.keeper.keep(ctx)
-			l.ctx, l.stop = held, sync.OnceFunc(stop)
+			renewed, stopRenewing := l.keeper.keep(ctx)
+			held, stopWatching := key.guard(renewed, l)
+			l.ctx, l.stop = held, sync.OnceFunc(func() { stopRenewing(); stopWatching() })
 			return l, nil
 		}
 		if !errors.Is(err, ErrRevisionMismatch) && !errors.Is(err, ErrLockLost) {
 			return nil, err
 		}
-		err = retry(waiting, o.OnError, func(WriteOptions) error { return c.awaitFree(waiting, name) })
+		if refusal, ok := errors.AsType[*Error](err); ok {
+			l.endpoint = refusal.Endpoint
+		}
+		if o.OnWait != nil && waiting.Err() == nil {
+			o.OnWait()
+			o.OnWait = nil
+		}
+		err = key.awaitTurn(waiting, l.endpoint, o.OnError)
 		if waiting.Err() != nil && ctx.Err() == nil {
 			return nil, ErrLocked
 		}
@@ -105,8 +117,9 @@ func (c *Client) tryLock(ctx context.Context, name string, o *LockOptions) (*Loc
 		ttl: o.TTL, lost: ErrLockLost, sent: time.Now(),
 		renew: func(ctx context.Context, w WriteOptions) error { return l.ifHeld(ctx, renewal, w) },
 	}
-	err := retry(ctx, o.OnError, func(w WriteOptions) error {
+	err := retryWithin(ctx, o.TTL, o.OnError, func(ctx context.Context, w WriteOptions) error {
 		r, err := c.Put(ctx, name, []byte(l.Value), PutOptions{w, Condition{Missing: true}, o.TTL})
+		l.endpoint = r.Endpoint
 		l.Token, _ = strconv.ParseUint(strings.TrimPrefix(r.Revision, "r"), 10, 64)
 		return err
 	})
@@ -120,27 +133,6 @@ func (c *Client) tryLock(ctx context.Context, name string, o *LockOptions) (*Loc
 		_ = l.release(ctx) // otherwise the key expires
 	}
 	return l, err
-}
-
-// awaitFree returns when the key may be missing.
-func (c *Client) awaitFree(ctx context.Context, name string) error {
-	v, err := c.Get(ctx, name, ReadOptions{})
-	if errors.Is(err, ErrNoSuchKey) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	for e, err := range c.Watch(ctx, WatchOptions{Prefix: name, After: strconv.FormatUint(v.Op, 10)}) {
-		if errors.Is(err, ErrCompacted) {
-			rest(ctx, 0, lastPause)
-			break
-		}
-		if err != nil || e.Key == name && e.Type != EventPut {
-			return err
-		}
-	}
-	return nil
 }
 
 // ifHeld executes a step if the key still has this holder's value, or returns ErrLockLost.
@@ -157,9 +149,12 @@ func (l *Lock) release(ctx context.Context) error {
 	return l.ifHeld(ctx, Fields{"do": "delete", "key": l.name}, WriteOptions{})
 }
 
-// Context returns the context for the work under the lock. If renewals fail, it ends a quarter of
-// the TTL before Expiry, and its context.Cause is ErrLockLost. It also ends with Unlock, and with
-// the context that was passed to Client.Lock. A process that is paused can miss its end: use Token.
+// Context returns the context for the work under the lock. It ends at once if the key is deleted or
+// overwritten, and a quarter of the TTL before Expiry if renewals fail. Its context.Cause is then
+// ErrLockLost. It also ends with Unlock, and with the context that was passed to Client.Lock.
+// A process that is paused can miss its end: use Token.
+//
+// A client watches up to 128 held locks at a time. The others notice a loss at their next renewal.
 func (l *Lock) Context() context.Context { return l.ctx }
 
 // Expiry returns the earliest time at which the lock can expire, on the local monotonic clock: one

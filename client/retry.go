@@ -37,6 +37,24 @@ func retry(ctx context.Context, report func(error), call func(WriteOptions) erro
 	}
 }
 
+// minCallTimeout gives each of three nodes its shortestShare.
+const minCallTimeout = 3 * shortestShare
+
+// retryWithin is retry with a timeout for each call, of which a node that hangs gets only its
+// share, whatever Options.Timeout is. The timeout doubles, in case the cluster is only slow.
+func retryWithin(
+	ctx context.Context, timeout time.Duration, report func(error),
+	call func(context.Context, WriteOptions) error,
+) error {
+	timeout = max(timeout, minCallTimeout)
+	return retry(ctx, report, func(o WriteOptions) error {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		timeout = 2 * min(timeout, time.Hour)
+		return call(ctx, o)
+	})
+}
+
 // permanent reports whether a call would fail in the same way after an outage has ended.
 func (e *Error) permanent() bool {
 	last := cmp.Or(e.masked, e)

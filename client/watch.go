@@ -132,7 +132,7 @@ func (w *watch) follow(ctx context.Context) error {
 		case refused != nil && refused.final():
 			return refused
 		case refused != nil && refused.Status == http.StatusTooManyRequests:
-			c.pool.overloaded(refused.Endpoint, refused.retryAfter)
+			c.pool.leave(refused.Endpoint, refused.retryAfter)
 		case w.last != before:
 			pause = firstPause
 		}
@@ -179,11 +179,18 @@ func untilAdmitted[T any](ctx context.Context, read func() (T, error)) (T, error
 // listen passes on the events of one node, until it sends no more. An error says that it sends
 // none.
 func (w *watch) listen(ctx context.Context, endpoint string) *Error {
+	return w.receive(ctx, endpoint, url.Values{"prefix": {w.prefix}}, watchSilence)
+}
+
+// receive is listen with any parameters. It leaves a node that sends nothing for timeout.
+func (w *watch) receive(
+	ctx context.Context, endpoint string, query url.Values, timeout time.Duration,
+) *Error {
 	ctx, cancel := context.WithCancel(mayDial(ctx))
 	defer cancel()
-	silence := time.AfterFunc(watchSilence, cancel)
+	silence := time.AfterFunc(timeout, cancel)
 	defer silence.Stop()
-	target := endpoint + "/v1/watch?" + url.Values{"prefix": {w.prefix}}.Encode()
+	target := endpoint + "/v1/watch?" + query.Encode()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
 	if err != nil {
 		return unreached(endpoint, false, err)
@@ -209,7 +216,7 @@ func (w *watch) listen(ctx context.Context, endpoint string) *Error {
 		if err != nil {
 			return nil
 		}
-		silence.Reset(watchSilence)
+		silence.Reset(timeout)
 		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": ")
 		switch name {
 		case "id":

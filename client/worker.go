@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// workerPoll is the length of a worker's long poll, and so how long a hung node can stall it.
-	workerPoll = 10 * time.Second
+	// A worker's long poll lasts two thirds of its lease, within these bounds. With the timeout of
+	// the reply, a hung node stalls the worker for about one lease.
+	minWorkerPoll, maxWorkerPoll = 2 * time.Second, 10 * time.Second
 	// emptyPoll is the longest time between the checks of UntilEmpty.
 	emptyPoll = time.Second
 	// outageNotice is the shortest time between two reports of requests that are retried.
@@ -131,7 +132,7 @@ func (w *worker) takeJobs(ctx context.Context) error {
 			}
 			continue
 		}
-		wait, sent := workerPoll, time.Now()
+		wait, sent := min(max(w.Lease/3*2, minWorkerPoll), maxWorkerPoll), time.Now()
 		// A long poll begins with a round of reads. Under load, the stacks are rarely empty.
 		if w.UntilEmpty || loaded {
 			wait = idle
@@ -162,11 +163,12 @@ func (w *worker) reserve(count uint64, wait time.Duration) ([]ReservedItem, erro
 		o.Backoff, o.MaxBackoff = w.Backoff, w.MaxBackoff
 	}
 	var batch ReservedBatch
-	err := retry(w.taking, w.reportRetry, func(identity WriteOptions) (err error) {
+	send := func(ctx context.Context, identity WriteOptions) (err error) {
 		o.WriteOptions = identity
-		batch, err = w.client.ReserveMany(w.taking, w.stacks, count, o)
+		batch, err = w.client.ReserveMany(ctx, w.stacks, count, o)
 		return err
-	})
+	}
+	err := retryWithin(w.taking, wait+max(w.Lease, minCallTimeout), w.reportRetry, send)
 	if e, ok := errors.AsType[*Error](err); ok && e.Outcome == OutcomeUnknown && w.stopping() {
 		// The request may have taken jobs. Fetch them, so that they can be returned uncounted.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(w.taking), cleanupTimeout)

@@ -66,6 +66,9 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 					errorLine(fmt.Errorf("still trying to get the lock: %w", err)).print(c, g)
 				}
 			}
+			if command.Terminal(c.ErrOrStderr()) != nil {
+				o.OnWait = func() { logLine{Message: fmt.Sprintf("waiting for lock %q", args[0])}.print(c, g) }
+			}
 			return g.Call(c, func(interrupted context.Context, cl *client.Client) error {
 				// A signal ends the wait. Once the command runs, the command decides what a signal means.
 				ctx, cancel := context.WithCancel(context.Background())

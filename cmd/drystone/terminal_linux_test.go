@@ -224,3 +224,21 @@ func (s *shell) until(text string) string {
 	}
 	return string(shown)
 }
+
+func TestTerminalShowsLockWait(t *testing.T) {
+	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))
+	onTerminal(t, "kv", "put", "l", "anna")
+	notices := func(wait time.Duration) int {
+		shown := onTerminal(t, "lock", "l", "--wait", wait.String(), "--", "true")
+		return strings.Count(shown, `waiting for lock "l"`)
+	}
+	if notices(0) != 0 {
+		t.Error("--wait 0 reports a wait")
+	}
+	// On a busy machine, a short wait may be over before the first reply.
+	for wait := 100 * time.Millisecond; notices(wait) != 1; wait *= 4 {
+		if wait > 5*time.Second {
+			t.Fatal("the wait is not reported once")
+		}
+	}
+}

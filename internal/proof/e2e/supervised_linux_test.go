@@ -274,19 +274,24 @@ if rm hang; then echo $0 >>hung; sleep 600; fi; sleep 0.1`
 	stop()
 	contenders.Wait()
 	w.awaitEnded("pids")
+	w.wantExclusion()
+	t.Logf("%d holders, %d partitions, %d locks lost, %d overlaps", len(w.lines("tokens")), 2*rounds,
+		lost.Load(), len(w.lines("overlaps")))
+}
+
+// wantExclusion checks that the holders of a lock had rising tokens, and did not overlap.
+func (w *workshop) wantExclusion() {
 	last := 0
 	for _, line := range w.lines("tokens") {
 		token, _ := strconv.Atoi(line)
 		if token <= last {
-			t.Errorf("token %s after %d", line, last)
+			w.t.Errorf("token %s after %d", line, last)
 		}
 		last = token
 	}
 	if overlaps := w.lines("overlaps"); len(overlaps) > 0 {
-		t.Errorf("these holders overlapped with another: %v", overlaps)
+		w.t.Errorf("these holders overlapped with another: %v", overlaps)
 	}
-	t.Logf("%d holders, %d partitions, %d locks lost, %d overlaps", len(w.lines("tokens")), 2*rounds,
-		lost.Load(), len(w.lines("overlaps")))
 }
 
 // cuttable returns endpoints that do not respond while cut is set. They hide the nodes' own

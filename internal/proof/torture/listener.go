@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 
 	"github.com/drystone-store/drystone/client"
@@ -52,6 +53,9 @@ func (l *listener) run(ctx context.Context) {
 }
 
 func (l *listener) hear(stream int, e *client.Event) {
+	if strings.HasPrefix(e.Key, GuestPrefix) {
+		return
+	}
 	event := history.Event{
 		Stream: stream, ID: e.ID, Event: e.Type, Key: e.Key, Value: string(e.Value), AtNs: l.now(),
 	}

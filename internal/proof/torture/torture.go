@@ -47,7 +47,14 @@ type Options struct {
 	Flags    map[string]string // for the history; may be nil
 	Dir      string            // for the nodes' directories; "" for the system's temporary directory
 	Progress func(Progress)    // called now and then; may be nil
+
+	// Guest, if not nil, is a further client, which may use the keys with GuestPrefix. Its context
+	// ends with the faults, and the run waits for it to return.
+	Guest func(faults context.Context, endpoints []string)
 }
+
+// GuestPrefix begins the keys that the history leaves out.
+const GuestPrefix = "guest/"
 
 // Progress says how far a run has come.
 type Progress struct {
@@ -243,6 +250,9 @@ func (r *run) live(ctx context.Context, names []string) {
 	defer calm()
 	stop := context.AfterFunc(ctx, r.cluster.finish) // an interrupted run ends at once
 	defer stop()
+	if guest := r.options.Guest; guest != nil {
+		r.load.wait.Go(func() { guest(stormy, r.hears.client.Endpoints()) })
+	}
 	r.storm.run(stormy, names)
 	r.load.stop.Store(true)
 	r.load.wait.Wait()

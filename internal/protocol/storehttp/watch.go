@@ -1,6 +1,7 @@
 package storehttp
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/protocol/watch"
 	"github.com/drystone-store/drystone/internal/protocol/web"
@@ -33,6 +35,8 @@ const (
 	// sends about one such ID per progressGap in total.
 	watchProgress = time.Second
 	progressGap   = 10 * time.Millisecond
+	// minHeartbeat bounds the cost of heartbeats, each of which is a local read.
+	minHeartbeat = 250 * time.Millisecond
 )
 
 // watchOperation describes the watch route to the gateway. Its query reads the settings, but only
@@ -50,6 +54,9 @@ type watchStream struct {
 	lost    context.Context // canceled when the watcher falls behind and misses a change
 	lastID  uint64          // the op (write number) in the last event ID sent
 	sentAt  time.Time
+
+	queued    bool          // see awaitTurn
+	heartbeat time.Duration // 0 for none
 }
 
 func addWatch(a *web.API) {
@@ -61,9 +68,21 @@ func addWatch(a *web.API) {
 }
 
 func (w *watchStream) serve() {
-	p, ok := w.Parameters("prefix", "from")
-	prefix, e := w.Call.AuthorizePrefix(p.Text("prefix"))
-	if !ok || !w.Check(e) {
+	p, ok := w.Parameters("prefix", "from", "key", "queue", "heartbeat")
+	if !ok || !w.readOptions(&p) {
+		return
+	}
+	name, e := w.Call.AuthorizePrefix(p.Text("prefix"))
+	subscribe := w.hub.Watch
+	if p.Has("key") {
+		name, subscribe = p.Text("key"), w.hub.WatchKey
+		e = cmp.Or(gateway.CheckName(name), w.Call.AuthorizeName(name))
+	}
+	if !w.Check(e) {
+		return
+	}
+	if w.queued {
+		w.awaitTurn(name)
 		return
 	}
 	after, ok := w.start(&p)
@@ -77,7 +96,7 @@ func (w *watchStream) serve() {
 	defer release()
 	lost, lose := context.WithCancel(context.Background())
 	defer lose()
-	watcher, err := w.hub.Watch(prefix, after, lose)
+	watcher, err := subscribe(name, after, lose)
 	if err != nil {
 		w.Fail(storeapi.Compacted(""))
 		return
@@ -85,6 +104,20 @@ func (w *watchStream) serve() {
 	defer watcher.Close()
 	w.watcher, w.lost = watcher, lost
 	w.run(after)
+}
+
+// readOptions reads queue and heartbeat, and refuses parameters that contradict each other.
+func (w *watchStream) readOptions(p *web.Parameters) bool {
+	if ms := p.Ms("heartbeat"); ms > 0 {
+		w.heartbeat = min(max(time.Duration(ms)*time.Millisecond, minHeartbeat), web.KeepAliveInterval)
+	}
+	switch w.queued = p.Bool("queue", false); {
+	case p.Has("key") && p.Has("prefix"):
+		p.Failf("The request has both key and prefix; send only one of them.")
+	case w.queued && (!p.Has("key") || p.Has("from")):
+		p.Failf("queue=true needs the parameter key, and cannot be combined with from.")
+	}
+	return p.OK()
 }
 
 // start returns the position after which the watch begins. It comes from Last-Event-ID or ?from,
@@ -152,9 +185,12 @@ func (w *watchStream) run(after watch.Position) {
 	}
 	progress, turnover := time.NewTimer(w.progressInterval()), w.hub.Turnover()
 	defer progress.Stop()
+	heartbeats := time.Tick(w.heartbeat)
 	for ok = w.send(webjson.Literal(first)); ok && w.catchUp(ctx); {
 		select {
 		case <-w.watcher.Ready():
+		case <-heartbeats:
+			ok = w.sendHeartbeat(ctx)
 		case <-turnover:
 			turnover = nil
 			progress.Reset(watchProgress - time.Since(w.sentAt))
@@ -181,6 +217,13 @@ func (w *watchStream) progressInterval() time.Duration {
 func (w *watchStream) send(events webjson.Renderer) bool {
 	w.sentAt = time.Now()
 	return w.SendEvents(w.lost, events)
+}
+
+// sendHeartbeat sends a comment if the node is up to date and its state machine responds. It
+// returns false if the watch must end.
+func (w *watchStream) sendHeartbeat(ctx context.Context) bool {
+	maxStale := min(max(2*w.heartbeat, time.Second), watchStale)
+	return w.Gateway().AwaitFresh(ctx, maxStale, w.heartbeat) && w.send(web.KeepAlive)
 }
 
 // catchUp sends all pending changes, and returns false if the watch must end. If it ends because

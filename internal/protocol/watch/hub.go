@@ -5,6 +5,8 @@
 // a position in the history, not a copy of it. A change that leaves the history before a watcher
 // has sent it is held for that watcher, at the cost of the node's byte budget.
 //
+// The waiters for a lock are not watchers. They form a queue, which a deletion wakes one at a time.
+//
 // The history is not replicated: a node has the changes that it has applied itself since it started
 // or restored a snapshot.
 package watch
@@ -46,6 +48,7 @@ type Hub struct {
 	watchers int
 	added    int64 // bytes since the last turnover
 	turnover chan struct{}
+	queues   map[string]*queue // by key
 }
 
 // NewHub returns a hub that charges the backlogs of slow watchers to b. Its history takes at most
@@ -54,7 +57,7 @@ func NewHub(b *budget.Budget, memoryBytes int64) *Hub {
 	return &Hub{
 		maxBytes: min(HistoryBytes, cmp.Or(shares.WatchHistory.Of(memoryBytes), HistoryBytes)),
 		budget:   b, since: After(0), byPrefix: map[string]map[*Watcher]struct{}{},
-		ofLength: map[int]int{}, turnover: make(chan struct{}),
+		ofLength: map[int]int{}, turnover: make(chan struct{}), queues: map[string]*queue{},
 	}
 }
 
@@ -74,6 +77,7 @@ func (h *Hub) Changed(changes []keyspace.Change) {
 		deque.PushTop(&h.history, *c)
 		h.bytes, h.added, h.lastOp = h.bytes+bytesOf(c), h.added+bytesOf(c), c.Op
 		h.eachWatcher(c, (*Watcher).wake)
+		h.updateQueue(c)
 		for h.bytes > h.maxBytes {
 			oldest := deque.PopBottom(&h.history)
 			h.bytes, h.since = h.bytes-bytesOf(&oldest), positionOf(&oldest)
@@ -87,7 +91,7 @@ func (h *Hub) Changed(changes []keyspace.Change) {
 }
 
 // Restored drops the history if the snapshot has changes that the hub has not seen, and ends the
-// watchers that may have missed them.
+// watchers that may have missed them. It wakes all waiters, whose keys may be gone.
 func (h *Hub) Restored(lastOp uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -96,6 +100,9 @@ func (h *Hub) Restored(lastOp uint64) {
 	}
 	h.history, h.bytes, h.since, h.lastOp = deque.Deque[keyspace.Change]{}, 0, After(lastOp),
 		lastOp
+	for _, q := range h.queues {
+		h.wake(q, q.waiters.Len())
+	}
 	for _, watchers := range h.byPrefix {
 		for w := range watchers {
 			if w.sent.before(h.since) {
@@ -124,13 +131,22 @@ func (h *Hub) Watchers() int {
 // The hub calls ended, which must not block, if the watcher loses a change. The caller must Close
 // the watcher.
 func (h *Hub) Watch(prefix string, after Position, ended func()) (*Watcher, error) {
+	return h.watch(prefix, false, after, ended)
+}
+
+// WatchKey is like Watch, for one key.
+func (h *Hub) WatchKey(key string, after Position, ended func()) (*Watcher, error) {
+	return h.watch(key, true, after, ended)
+}
+
+func (h *Hub) watch(prefix string, exact bool, after Position, ended func()) (*Watcher, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if after.before(h.since) {
 		return nil, ErrCompacted
 	}
 	w := &Watcher{
-		hub: h, prefix: prefix, sent: after, idle: after.Op > h.lastOp, onEnd: ended,
+		hub: h, prefix: prefix, exact: exact, sent: after, idle: after.Op > h.lastOp, onEnd: ended,
 		claim: h.budget.Claim(), ready: make(chan struct{}, 1),
 	}
 	if h.byPrefix[prefix] == nil {
@@ -161,7 +177,7 @@ func (h *Hub) eachWatcher(c *keyspace.Change, visit func(*Watcher, keyspace.Chan
 			return
 		}
 		for w := range h.byPrefix[c.Key[:length]] {
-			if !w.ended && w.sent.before(positionOf(c)) {
+			if !w.ended && w.matches(c.Key) && w.sent.before(positionOf(c)) {
 				visit(w, *c)
 			}
 		}

@@ -32,6 +32,7 @@ const (
 type Watcher struct {
 	hub    *Hub
 	prefix string
+	exact  bool // prefix is the whole key
 	onEnd  func()
 	ready  chan struct{}
 	taken  Position // the end of the batch that Next returned last
@@ -44,6 +45,10 @@ type Watcher struct {
 	held      []keyspace.Change // after sent, and no longer in the history
 	heldBytes int64
 	claim     budget.Claim
+}
+
+func (w *Watcher) matches(key string) bool {
+	return key == w.prefix || !w.exact && strings.HasPrefix(key, w.prefix)
 }
 
 // Ready returns a channel that receives when Next may have changes.
@@ -82,7 +87,7 @@ func (w *Watcher) scan(
 		if len(batch) >= batchChanges && c.Op != w.taken.Op {
 			return false
 		}
-		if w.taken = positionOf(&c); strings.HasPrefix(c.Key, w.prefix) {
+		if w.taken = positionOf(&c); w.matches(c.Key) {
 			batch = append(batch, c.Detached()) // a slow client keeps it for long
 		}
 		return true

@@ -207,6 +207,8 @@ func TestPrefixNarrowsListsAndWatches(t *testing.T) {
 	for _, path := range []string{"/v1/kv", "/v1/stacks", "/v1/watch", "/v1/export"} {
 		f.wantAccess("shop", "GET "+path+"?prefix=shopp", http.StatusForbidden)
 	}
+	f.wantAccess("shop", "GET /v1/watch?key=sho", http.StatusForbidden)
+	f.wantAccess("shop", "GET /v1/watch?key=sho&queue=true", http.StatusForbidden)
 
 	stream, received := f.stream("shop", "/v1/watch?from=1"), ""
 	for buffer := make([]byte, 4096); !strings.Contains(received, "shop.2"); {

@@ -164,3 +164,34 @@ func TestWatchFromTheFuture(t *testing.T) {
 	f.call("GET", "/v1/watch?from=3", nil).wantProblem(t, 410, "compacted", "not_applied")
 	f.watch("?from=2", "").passes("1")
 }
+
+func TestWatchQueue(t *testing.T) {
+	f := newFront(t)
+	wantTurn := func(w *watcher) {
+		t.Helper()
+		got := ""
+		for w.lines.Scan() {
+			got += strings.TrimPrefix(w.lines.Text(), ":")
+		}
+		if got != "event: freedata: {}" || w.lines.Err() != nil {
+			t.Errorf("received %q, %v", got, w.lines.Err())
+		}
+	}
+	f.call("PUT", "/v1/kv/lock2", []byte("x"))
+	wantTurn(f.watch("?key=lock&queue=true", ""))
+	f.call("PUT", "/v1/kv/lock", []byte("x"))
+	f.watch("?key=lock&queue=true", "") // this waiter hangs
+	second := f.watch("?key=lock&queue=true&heartbeat=1ms", "")
+	for range 6 {
+		if !second.lines.Scan() || len(second.lines.Text()) > 1 {
+			t.Fatalf("received %q in place of a heartbeat", second.lines.Text())
+		}
+	}
+	f.call("DELETE", "/v1/kv/lock", nil)
+	wantTurn(second)
+	for _, query := range []string{
+		"queue=true", "key=a&prefix=a", "key=a&queue=true&from=1", "key=a&queue=x", "heartbeat=-1s",
+	} {
+		f.call("GET", "/v1/watch?"+query, nil).wantProblem(t, 400, "bad_parameter", "not_applied")
+	}
+}

@@ -1,0 +1,124 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+const (
+	// A node sends a heartbeat every quarter of the lock's TTL, within these bounds. The client
+	// leaves the node when it has missed three.
+	minHeartbeat, maxHeartbeat = 250 * time.Millisecond, 10 * time.Second
+	// guardDelay is how long a lock is held before its key is watched. A shorter hold costs no
+	// connection.
+	guardDelay = 50 * time.Millisecond
+	// maxGuards is how many held locks a client watches at a time. Each takes a connection.
+	maxGuards = 128
+)
+
+// guardLimit returns maxGuards, or less if the watches would leave no connection for renewals.
+func guardLimit(h *http.Client) int {
+	if t, ok := h.Transport.(*http.Transport); ok && t.MaxConnsPerHost > 0 {
+		return min(maxGuards, t.MaxConnsPerHost/2)
+	}
+	return maxGuards
+}
+
+// lockWatch follows the key of a lock, first for the waiter and then for the holder.
+type lockWatch struct {
+	client *Client
+	name   string
+	ttl    time.Duration
+	legacy bool // a node of release 0.4 has refused the parameters key, queue and heartbeat
+}
+
+// awaitTurn returns when the key may be missing. It begins at the node that has refused the lock.
+func (w *lockWatch) awaitTurn(ctx context.Context, endpoint string, report func(error)) error {
+	return w.await(ctx, Meta{Endpoint: endpoint}, "", report)
+}
+
+// guard returns a context that ends when the key is deleted or overwritten. If the key cannot be
+// watched, the next renewal notices that.
+func (w *lockWatch) guard(parent context.Context, l *Lock) (held context.Context, stop func()) {
+	held, cancel := context.WithCancelCause(parent)
+	done := make(chan struct{})
+	start := time.AfterFunc(guardDelay, func() {
+		defer close(done)
+		select {
+		case w.client.guards <- struct{}{}:
+			defer func() { <-w.client.guards }()
+		case <-held.Done():
+			return
+		}
+		if w.await(held, Meta{Endpoint: l.endpoint, Op: l.Token}, l.Value, nil) == nil {
+			cancel(fmt.Errorf("%w: its key has expired, or was deleted or overwritten", ErrLockLost))
+		}
+	})
+	return held, func() {
+		if cancel(nil); !start.Stop() {
+			<-done
+		}
+	}
+}
+
+// await returns nil when the key is gone, or no longer has the value own. A waiter has no value.
+// seen has the node that last had the key, and the op at which it did, if that is known.
+func (w *lockWatch) await(ctx context.Context, seen Meta, own string, report func(error)) error {
+	for backoff := firstPause; !w.listen(ctx, seen, own); backoff = min(2*backoff, lastPause) {
+		rest(ctx, 0, backoff)
+		var v Value
+		err := retryWithin(ctx, w.ttl, report, func(ctx context.Context, _ WriteOptions) (err error) {
+			v, err = w.client.Get(ctx, w.name, ReadOptions{})
+			return err
+		})
+		if errors.Is(err, ErrNoSuchKey) || errors.Is(err, &Error{Code: codeWrongType}) {
+			return nil
+		}
+		if err != nil || own != "" && string(v.Value) != own {
+			return err
+		}
+		seen = v.Meta
+	}
+	return nil
+}
+
+// listen reads the events of one node, and reports whether they end the wait of await.
+func (w *lockWatch) listen(ctx context.Context, seen Meta, own string) (gone bool) {
+	heartbeat := min(max(w.ttl/4, minHeartbeat), maxHeartbeat)
+	query := url.Values{"key": {w.name}, "heartbeat": {heartbeat.String()}}
+	stream := watch{client: w.client, last: strconv.FormatUint(seen.Op, 10)}
+	switch {
+	case w.legacy && seen.Op == 0:
+		return false
+	case w.legacy:
+		query = url.Values{"prefix": {w.name}}
+	case own == "":
+		query.Set("queue", "true")
+		stream.last = ""
+	}
+	stream.yield = func(e Event, _ error) bool {
+		if e.Type == "free" {
+			gone = true
+			return true // the node ends the response, so the connection can be reused
+		}
+		gone = e.Key == w.name && (e.Type != EventPut || own != "" && string(e.Value) != own)
+		return !gone
+	}
+	switch refused := stream.receive(ctx, seen.Endpoint, query, 3*heartbeat); {
+	case gone || ctx.Err() != nil:
+	case refused == nil:
+		w.client.pool.leave(seen.Endpoint, 0)
+	case refused.Status == http.StatusBadRequest:
+		w.legacy = true
+	default:
+		// The backoff is for watches only: renewals and releases must still reach that node.
+		w.client.pool.leave(seen.Endpoint, 0)
+		rest(ctx, refused.retryAfter, firstPause)
+	}
+	return gone
+}
