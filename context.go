@@ -21,7 +21,7 @@ type Context struct {
 	// A read sees LogTime and Now as of the last write or the last run of the timer.
 	LogTime time.Duration
 
-	// Now is the leader's wall-clock time, in UTC. It is only as accurate as that node's clock, and
+	// Now is the wall-clock time that a majority of the nodes has reached, in UTC, to a second. It
 	// can go backwards. Use it for timestamps and dates, and LogTime for durations.
 	Now time.Time
 

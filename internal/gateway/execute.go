@@ -135,7 +135,7 @@ func (c *Call) resolveRead(r *api.ReadResult) *Error {
 	}
 	c.Result = Result{
 		Reply: r.Reply, Index: r.Index, Op: r.Op, Term: r.Term, StaleMs: r.StaleMs, Queried: true,
-		LogTime: r.LogTime, View: r.View,
+		LogTime: r.LogTime, Calendar: r.Calendar, View: r.View,
 	}
 	return nil
 }

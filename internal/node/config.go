@@ -98,6 +98,8 @@ type Config struct {
 
 	BackupQueue *backup.Queue // receives every applied entry; may be nil
 
+	WallClockError time.Duration // is added to the wall clock, in tests
+
 	Faults  bool           // Impose makes things go wrong on request
 	Witness faults.Witness // is told of that; nil: nobody is
 }

@@ -84,7 +84,7 @@ func (n *member) turn(ticked bool) {
 	l.events = n.inbox.take(l.events, false)
 	l.events.SnapshotBehind = n.backpressure.delaysEntries.Load()
 	if l.events.Ticked = ticked; ticked {
-		l.events.Calendar = uint64(max(0, time.Now().UnixMilli()))
+		l.events.Calendar = uint64(max(1, time.Now().Add(n.config.WallClockError).UnixMilli()))
 		l.events.Applying = n.applier.current.Load()
 	}
 	now := n.now()

@@ -67,7 +67,7 @@ func (n *Node) hostStatus() api.Status {
 	seen := c.seen.Load()
 	v.Applied, v.Heap = c.applied()
 	v.StaleMs, v.Applied.Diverged = seen.staleMs, v.Applied.Diverged || seen.diverged
-	v.LagMs, v.Self.LeaderServes = seen.lagMs, seen.serves
+	v.LagMs, v.Self.LeaderServes, v.Skew = seen.lagMs, seen.serves, seen.skew
 	space := c.diskSpace()
 	v.Disk = host.Disk{
 		Name: n.config.Dir, Space: space.Left(), Full: space.Full(), LogBytes: c.store.Bytes(),

@@ -182,6 +182,18 @@ func TestScriptTimeNeverGoesBack(t *testing.T) {
 	}
 }
 
+func TestScriptTimeReturnsAtTheUpgrade(t *testing.T) {
+	seconds := api.Request{Command: overRedis(evalOf("return 0 + redis.call('time')[1]"))}
+	for aheadMs, want := range map[uint64]string{2000: ":1002\r\n", 86_400_000: ":1000\r\n"} {
+		l := newScriptLog(t)
+		l.apply(api.Entry{Calendar: 1_000_000 + aheadMs}, seconds)
+		r := l.apply(api.Entry{Calendar: 1_000_000, Raise: api.MajorityClockSince}, seconds)
+		if got := decoded(t, r[0].Reply).Values[0]; string(got) != want {
+			t.Errorf("%d ms ahead: got %q, want %q", aheadMs, got, want)
+		}
+	}
+}
+
 func TestScriptIsDescribedByItsKeys(t *testing.T) {
 	c := evalOf("return 1")
 	c.Keys = [][]byte{[]byte("a"), {}, []byte("b")}

@@ -32,6 +32,13 @@ var (
 			"[rewrite](../reference/recovery.md#the-daily-check) it")
 )
 
+// Clocks.
+var (
+	ClockSkew = declare("clock_skew", advisory,
+		"A member's wall clock is more than 2 s from "+
+			"[the cluster's](../reference/data-model.md#the-wall-clock). Check NTP")
+)
+
 // Backups.
 var (
 	BackupFailing = declare("backup_failing", advisory,

@@ -34,6 +34,9 @@ type (
 		Space  Space  // of the cluster, with OK
 
 		LogTime uint64 // at the leader when it answered; 0 before cluster version TimedReadsSince
+		// Calendar is the Entry.Calendar that the log lacks, or 0. An idle cluster appends nothing, so
+		// its wall clock may be behind by the length of an outage. From MajorityClockSince on.
+		Calendar uint64
 	}
 	// AdminAsk carries an operator's request to the leader, in the nodes' own encoding. It may be
 	// asked again: none does anything twice.
@@ -46,7 +49,24 @@ type (
 		ID   uint64
 		Body []byte
 	}
+	// ClockAsk is a leader's poll of a member's wall clock, from MajorityClockSince on.
+	ClockAsk struct {
+		Term    uint64
+		AskedAt uint64    // monotonic ms at the leader
+		Skew    ClockSkew // the result of earlier polls
+	}
+	// ClockAnswer answers ClockAsk, whose first two fields it repeats.
+	ClockAnswer struct {
+		Term, AskedAt uint64
+		UnixMs        int64
+	}
 )
+
+// ClockSkew names a member whose wall clock disagrees with the cluster's, unless it is zero.
+type ClockSkew struct {
+	Node uint64
+	Ms   int64 // ahead; negative: behind
+}
 
 func (Forward) peerMessage()     {}
 func (Refusal) peerMessage()     {}
@@ -54,3 +74,5 @@ func (ReadAsk) peerMessage()     {}
 func (ReadAnswer) peerMessage()  {}
 func (AdminAsk) peerMessage()    {}
 func (AdminAnswer) peerMessage() {}
+func (ClockAsk) peerMessage()    {}
+func (ClockAnswer) peerMessage() {}

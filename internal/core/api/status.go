@@ -208,4 +208,6 @@ type ReadResult struct {
 	StaleMs uint64 // with Stale: since the node was up to date with a leader, or led a majority
 	LogTime uint64 // with Timed: the leader's log time when it confirmed the read; 0: not known
 	View    any    // see statemachine.Context.View
+
+	Calendar uint64 // with Timed: see ReadAnswer
 }

@@ -72,6 +72,8 @@ const (
 	RefusalsSince = 6 // two settings bound a Redis request, and a limit undoes it whole
 	ReturnsSince  = 6 // a popped item that reached no client is returned, also at the quota
 
+	MajorityClockSince = 6 // the wall clock in the log follows a majority; ClockAsk
+
 	ScriptUsesSince   = 6 // the least recently used script goes; loaded ones have their own bound
 	SmallReserveSince = 6 // workers can register and take locks at the quota
 )

@@ -109,7 +109,7 @@ func (a *Applier) Answer(q *replica.Query) api.ReadResult {
 	}
 	return api.ReadResult{
 		Reply: reply, Index: at.Index, Op: at.Op, Term: at.Term, StaleMs: q.StaleMs,
-		LogTime: q.LogTime, View: a.State.TakeView(),
+		LogTime: q.LogTime, Calendar: q.Calendar, View: a.State.TakeView(),
 	}
 }
 

@@ -67,7 +67,7 @@
 // Raft counts ticks. The host and the replica get monotonic milliseconds with each input, and all
 // their deadlines are in that time. Deadlines are checked at each tick, so an answer may be up to
 // one tick late. The wall clock comes in with a tick (Events.Calendar), and is only passed on to
-// the log. The state machine has a clock of its own: see package statemachine.
+// the replica. The state machine has a clock of its own: see package statemachine.
 //
 // # How to read it
 //

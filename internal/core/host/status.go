@@ -27,6 +27,7 @@ type View struct {
 	Raft    raft.Status
 	StaleMs uint64 // how old the state may be
 	LagMs   uint64 // see Host.LagMs
+	Skew    api.ClockSkew
 	Applied State
 	Disk    Disk
 	Heap    Heap
@@ -116,6 +117,9 @@ func (v *View) Status() api.Status {
 		s.Warn(w.Kind, w.Message)
 	}
 	v.addMemoryWarnings(&s)
+	if v.Skew.Node != 0 {
+		s.Warn(warning.ClockSkew, formatSkew(v.Skew))
+	}
 	s.ClusterVersion = max(1, at.Point.Version)
 	if at.SettingsSet {
 		s.Settings = at.Settings
@@ -279,4 +283,14 @@ func (a *State) tableWarning() (kind warning.Kind, message string) {
 			"it is full, writes with a new Idempotency-Key are rejected. %s", a.Used*100/a.Room, what)
 	}
 	return "", ""
+}
+
+func formatSkew(s api.ClockSkew) string {
+	direction := "ahead of"
+	if s.Ms < 0 {
+		direction, s.Ms = "behind", -s.Ms
+	}
+	return fmt.Sprintf("the wall clock of node %d is %s %s the cluster's, which follows a majority "+
+		"of the nodes: check the time synchronization (NTP) of all nodes", s.Node,
+		seconds(uint64(s.Ms)), direction)
 }

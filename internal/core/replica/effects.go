@@ -31,6 +31,7 @@ type Query struct {
 	Query    []byte
 	MaxReply uint64 // see api.ReadOptions
 	LogTime  uint64 // see api.ReadResult
+	Calendar uint64 // likewise
 	StaleMs  uint64 // of a stale read: how old the state may be, or statemachine.NeverHeardMs
 }
 
@@ -59,6 +60,7 @@ func (r *Replica) Ready() (Effects, bool) {
 	r.expire(r.now)
 	r.observe()
 	if r.lead != nil {
+		r.pollClocks()
 		r.propose()
 	} else {
 		r.sendForwards()

@@ -28,6 +28,8 @@ type leadership struct {
 	calendar uint64     // what one of its entries corrects the calendar to; 0: none does
 	restamp  bool       // a peer may have started, and lost the log time since the last entry
 
+	clocks clockPoll
+
 	asks  []ask     // for a read index, since the last round
 	round readRound // under way in the engine
 }
@@ -192,6 +194,9 @@ func (r *Replica) takeOwn() {
 func (r *Replica) propose() {
 	l := r.lead
 	if !r.leads() || r.now < r.nextEntryAt() || l.stalled || r.missingRequests() > 0 {
+		return
+	}
+	if r.awaitsClocks() {
 		return
 	}
 	if !r.fenced {

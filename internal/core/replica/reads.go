@@ -44,6 +44,7 @@ type reader struct {
 	asked      bool   // it waited for a round
 	timed      bool   // see api.ReadOptions.Timed
 	logTime    uint64 // if timed: the leader's, at the end of its round
+	calendar   uint64 // if timed: see api.ReadAnswer
 }
 
 func (q *reads) len() int { return len(q.waiting) + len(q.round.readers) + len(q.granted) }
@@ -122,7 +123,7 @@ func (r *Replica) askReads() {
 		}
 	}
 	l := r.lead
-	if !r.leads() || l.round.id != 0 || len(l.asks) == 0 {
+	if !r.leads() || l.round.id != 0 || len(l.asks) == 0 || r.awaitsClocks() {
 		return
 	}
 	id := r.nextReadID()
@@ -177,6 +178,7 @@ func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
 			}
 			if r.version >= api.TimedReadsSince {
 				m.LogTime = r.clock.read(r.now)
+				m.Calendar = r.pendingCorrection(m.LogTime)
 			}
 			if a.from == r.config.ID {
 				r.onReadAnswer(m)
@@ -211,7 +213,7 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 		rd := round.readers[i]
 		rd.need, rd.asked = max(rd.need, m.Index), true
 		if rd.timed {
-			rd.logTime = m.LogTime
+			rd.logTime, rd.calendar = m.LogTime, m.Calendar
 		}
 		if rd.kind == api.RequestQuery || rd.kind == api.PendingQuery {
 			// It may be in the log already. Who hears after this that nothing is known may rely on that.
@@ -266,6 +268,7 @@ func (r *Replica) serveReads() {
 		}
 		query := Query{
 			Ticket: rd.ticket, Kind: rd.kind, Query: rd.query, MaxReply: rd.maxReply, LogTime: rd.logTime,
+			Calendar: rd.calendar,
 		}
 		if rd.stale && !rd.asked { // else it sees all there was when it came
 			query.StaleMs = r.StaleMs()

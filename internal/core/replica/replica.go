@@ -6,7 +6,7 @@
 // one is in flight, or several on a slow network (pace.go). Answers come from the node's own apply
 // stream, never from the leader: the result came out, or the deadline passed (deadline.go). Reads
 // ask the leader for an index and wait until it is applied (reads.go). A node that is slow to apply
-// the log avoids the leadership (lag.go).
+// the log avoids the leadership (lag.go). The log's wall clock follows a majority (wallclock.go).
 package replica
 
 import (
@@ -124,6 +124,10 @@ func (r *Replica) Receive(from raft.NodeID, m api.PeerMessage) {
 		r.onReadAsk(from, m)
 	case api.ReadAnswer:
 		r.onReadAnswer(m)
+	case api.ClockAsk:
+		r.onClockAsk(from, m)
+	case api.ClockAnswer:
+		r.onClockAnswer(from, m)
 	default:
 		assert(false, "unknown peer message")
 	}
@@ -226,7 +230,7 @@ func (r *Replica) observe() {
 		r.onCommit(s.Commit)
 	}
 	if changed {
-		r.pace = pace{}
+		r.pace, r.calendar.skew = pace{}, api.ClockSkew{}
 		r.rerouteBatches()
 		r.rerouteReads()
 	}

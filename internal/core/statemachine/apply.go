@@ -32,8 +32,12 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 		}
 		// A new leader may know an earlier log time than the old one: log time never goes back.
 		s.point.LogTime = max(s.point.LogTime, entry.Stamp)
+		version := s.point.Version
 		s.point.Version = max(s.point.Version, entry.Raise)
 		s.setCalendar(cmp.Or(entry.Calendar, calendar))
+		if version < api.MajorityClockSince && s.point.Version >= api.MajorityClockSince {
+			s.dropClockFloor()
+		}
 	case EntryConfig:
 		s.configure(bytes.Clone(data))
 		done.Config = s.config
@@ -72,6 +76,14 @@ func (s *State) setCalendar(calendar uint64) {
 		p.ClockFloor = max(p.ClockFloor, p.Calendar+p.LogTime-p.LogTime/2)
 	}
 	p.Calendar = calendar
+}
+
+// dropClockFloor lets Context.SteadyNow go back, if a single leader's clock has put it far ahead.
+func (s *State) dropClockFloor() {
+	const maxAheadMs = 3000
+	if p := &s.point; p.ClockFloor+p.LogTime/2 > p.Calendar+p.LogTime+maxAheadMs {
+		p.ClockFloor = 0
+	}
 }
 
 // runBatches calls applyBatches on the goroutine that the machine needs.

@@ -19,7 +19,7 @@ type Context struct {
 	// entries written by older releases keep their effect.
 	Version uint64
 
-	// Now is what the leader's calendar shows, in ms since 1970, to a second or so. It is for people
+	// Now is the cluster's wall-clock time, in ms since 1970, to a second or so. It is for people
 	// who read records, and for nothing else: it may jump, and go back. 0: the cluster has had no
 	// calendar yet, for a member is older than cluster version 3.
 	Now uint64
@@ -72,7 +72,7 @@ func (c *Context) Overdrawn() bool {
 
 // SteadyNow is like Now, but never goes back in a Dated machine, from cluster version
 // api.ScriptsSince on. After the wall clock was set back, it runs at half speed until that has
-// caught up: if it stood still, so would rate limiters.
+// caught up: if it stood still, so would rate limiters. dropClockFloor is the one exception.
 func (c *Context) SteadyNow() uint64 {
 	logTime := max(c.LogTime, c.ReadTime)
 	return max(c.Now+logTime-c.LogTime, c.ClockFloor+logTime/2)

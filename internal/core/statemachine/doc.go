@@ -53,7 +53,7 @@
 // nodes loses the time since the last entry, so while any deadline is pending, an idle leader also
 // appends an entry periodically.
 //
-// The wall clock (Context.Now) is only for timestamps and dates. The leader writes its wall-clock
+// The wall clock (Context.Now) is only for timestamps and dates. The leader writes a majority's
 // time to the log when the time derived from the log is more than a second off. If the state
 // machine is Dated, its Traits.Expire runs at that entry.
 //

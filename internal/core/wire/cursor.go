@@ -64,21 +64,21 @@ func (c *cursor) skipTagged() {
 	}
 }
 
-// space reads the tagged fields of a body that may have a tagSpace, to its end. The body may also
-// have a u64 with numberTag, which is stored in number.
-func (c *cursor) space(numberTag uint8, number *uint64) (space api.Space) {
+// space reads the tagged fields of a body that may have a tagSpace, to its end. It also returns the
+// fields that are a u64, by tag.
+func (c *cursor) space() (space api.Space, numbers [tagCalendar + 1]uint64) {
 	var last uint8
 	for {
 		tag, value, ok := c.tagged(&last)
 		switch {
 		case !ok:
-			return space
+			return space, numbers
 		case tag == tagSpace && (len(value) != 1 || value[0] == 0 || value[0] > uint8(api.SpaceNone)):
 			c.fail()
 		case tag == tagSpace:
 			space = api.Space(value[0])
-		case tag == numberTag && len(value) == 8:
-			*number = binary.LittleEndian.Uint64(value)
+		case int(tag) < len(numbers) && len(value) == 8:
+			numbers[tag] = binary.LittleEndian.Uint64(value)
 		}
 	}
 }

@@ -164,6 +164,7 @@ func encodePeer(dst []byte, m api.PeerMessage) []byte {
 		dst = appendU64(dst, m.Clock)
 		dst = append(dst, bit(m.OK, flagOK))
 		dst = appendTaggedNumber(appendSpace(dst, m.Space), tagLogTime, m.LogTime)
+		dst = appendTaggedNumber(dst, tagCalendar, m.Calendar)
 	case api.AdminAsk:
 		dst = append(dst, Version, kindAdminAsk)
 		dst = appendU64(dst, m.ID)
@@ -172,6 +173,14 @@ func encodePeer(dst []byte, m api.PeerMessage) []byte {
 		dst = append(dst, Version, kindAdminReply)
 		dst = appendU64(dst, m.ID)
 		dst = appendBytes(dst, m.Body)
+	case api.ClockAsk:
+		dst = append(dst, Version, kindClockAsk)
+		dst = appendU64(appendU64(dst, m.Term), m.AskedAt)
+		dst = appendU64(appendU64(dst, m.Skew.Node), uint64(m.Skew.Ms))
+	case api.ClockAnswer:
+		dst = append(dst, Version, kindClockReply)
+		dst = appendU64(appendU64(dst, m.Term), m.AskedAt)
+		dst = appendU64(dst, uint64(m.UnixMs))
 	default:
 		assert(false, "a peer message of no known type")
 	}
@@ -189,15 +198,24 @@ func (c *cursor) peer(kind uint8) (Message, error) {
 		}
 	case kindReadAsk:
 		a := api.ReadAsk{ID: c.Uint64()}
-		a.Space = c.space(tagLag, &a.LagMs)
+		space, numbers := c.space()
+		a.Space, a.LagMs = space, numbers[tagLag]
 		m = a
 	case kindReadAnswer:
 		a := api.ReadAnswer{
 			ID: c.Uint64(), Index: c.Uint64(), Flight: c.Uint64(), Clock: c.Uint64(),
 			OK: c.flags(flagOK) != 0,
 		}
-		a.Space = c.space(tagLogTime, &a.LogTime)
+		space, numbers := c.space()
+		a.Space, a.LogTime, a.Calendar = space, numbers[tagLogTime], numbers[tagCalendar]
 		m = a
+	case kindClockAsk:
+		m = api.ClockAsk{
+			Term: c.Uint64(), AskedAt: c.Uint64(),
+			Skew: api.ClockSkew{Node: c.Uint64(), Ms: int64(c.Uint64())},
+		}
+	case kindClockReply:
+		m = api.ClockAnswer{Term: c.Uint64(), AskedAt: c.Uint64(), UnixMs: int64(c.Uint64())}
 	case kindAdminAsk:
 		m = api.AdminAsk{ID: c.Uint64(), Body: bytes.Clone(c.bytes())}
 	case kindAdminReply:

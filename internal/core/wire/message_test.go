@@ -56,9 +56,12 @@ func samples() []Message {
 		api.ReadAsk{ID: 26, LagMs: 27},
 		api.ReadAnswer{ID: 27, Index: 28, Flight: 32, Clock: 33, OK: true},
 		api.ReadAnswer{ID: 29},
+		api.ReadAnswer{ID: 29, Calendar: 39},
 		api.ReadAnswer{ID: 29, OK: true, Space: api.SpaceLow},
 		api.AdminAsk{ID: 30, Body: []byte("{}")},
 		api.AdminAnswer{ID: 31},
+		api.ClockAsk{Term: 32, AskedAt: 33, Skew: api.ClockSkew{Node: 34, Ms: -35}},
+		api.ClockAnswer{Term: 36, AskedAt: 37, UnixMs: 38},
 	} {
 		all = append(all, Message{Peer: m})
 	}
@@ -116,7 +119,7 @@ func withoutSpace(m Message) Message {
 	case api.ReadAsk:
 		return Message{Peer: api.ReadAsk{ID: p.ID}}
 	case api.ReadAnswer:
-		p.Space = 0
+		p.Space, p.Calendar = 0, 0
 		return Message{Peer: p}
 	}
 	return Message{}

@@ -56,6 +56,8 @@ const (
 	kindReadAnswer = 19
 	kindAdminAsk   = 20
 	kindAdminReply = 21
+	kindClockAsk   = 22
+	kindClockReply = 23
 
 	kindHello      = 32
 	kindHelloReply = 33
@@ -70,9 +72,10 @@ const (
 
 // The tagged fields of messages. Each is left out when it has nothing to say.
 const (
-	tagSpace   = 1 // ReadAsk, ReadAnswer: one byte
-	tagLogTime = 2 // ReadAnswer: a u64 other than 0
-	tagLag     = 3 // ReadAsk: a u64 other than 0
+	tagSpace    = 1 // ReadAsk, ReadAnswer: one byte
+	tagLogTime  = 2 // ReadAnswer: a u64 other than 0
+	tagLag      = 3 // ReadAsk: a u64 other than 0
+	tagCalendar = 4 // ReadAnswer: a u64 other than 0
 )
 
 // The bits of a flags byte. Others are refused: a later version adds tagged fields instead.

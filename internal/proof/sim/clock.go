@@ -21,13 +21,6 @@ func (c *watch) now(world int64) int64 {
 // clock is the node's own monotonic clock in ms, since it started.
 func (h *server) clock() uint64 { return uint64(h.watch.now(h.world.now) / ms) }
 
-// calendar is what the machine takes for the time of day, in ms since 1970. Each is wrong by hours
-// of its own, so that the log's calendar jumps with each new leader: nothing may depend on it.
-func (h *server) calendar() uint64 {
-	const year2027, hour = 1_800_000_000_000, 3_600_000
-	return year2027 + uint64(h.id)*hour + h.clock()
-}
-
 // local turns a span of the node's own time into the world's, at the present rate.
 func (h *server) local(span int64) int64 { return span * 1000 / h.watch.rate }
 

@@ -167,6 +167,7 @@ func successor(base *world) *world {
 	o := base.Options
 	o.Duration, o.MinOps = time.Second, 12
 	w := newPlannedWorld(o, base.plan, random{o.Seed + 1})
+	w.walls.startMs = base.trueMs() - epochMs
 	was, now := &base.check, &w.check
 	now.chain, now.configs = maps.Clone(was.chain), maps.Clone(was.configs)
 	now.committed = slices.Clone(was.committed)

@@ -27,6 +27,8 @@ func (h *server) remember(p packet, m api.PeerMessage) {
 		return
 	}
 	switch m.(type) {
+	case api.ClockAsk, api.ClockAnswer: // they would displace the messages about requests
+		return
 	case api.ReadAnswer, api.AdminAnswer:
 		if to := &p.conn.to.echo; len(to.answers) < echoAnswers {
 			to.answers = append(to.answers, p.copy())

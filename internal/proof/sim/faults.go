@@ -136,6 +136,8 @@ func (w *world) strike(f fault, h *server) {
 		w.lull()
 	case faultClock:
 		w.upset(h)
+	case faultWallClock:
+		w.jumpWallClock(h)
 	case faultTransfer:
 		if l := w.leader(); l != nil && h != l {
 			w.trace.line(l, "is asked to transfer leadership")

@@ -27,6 +27,7 @@ type server struct {
 	delays  applierDelays
 
 	watch  watch
+	wall   wallClock
 	ticks  int64
 	halted int64 // when it last crashed, was paused or went on: no deadline binds it across
 	ill    bool  // it stays as it is until all is well
@@ -220,7 +221,7 @@ func (h *server) resume() {
 func (h *server) onTick() {
 	h.world.after(h.local(10*ms), h, h.onTick)
 	h.ticks++
-	h.events.Ticked, h.events.Calendar = true, h.calendar()
+	h.events.Ticked = true
 	h.events.Applying = h.applier.step
 	h.wake()
 }

@@ -43,6 +43,7 @@ func (h *server) loop() {
 	c := &h.world.clients
 	asked := c.hands(h, e)
 	ticked := e.Ticked
+	e.Calendar = h.calendar()
 	h.node.Handle(now, e)
 	if slices.Contains(e.Lost, h.heard.leader) {
 		h.heard = heard{}
@@ -108,6 +109,7 @@ func (e watched) Propose(entry []byte) error {
 	s := e.Status()
 	err := e.Engine.Propose(entry)
 	if h := e.node; err == nil {
+		h.world.checkCorrection(h, entry, s.Members)
 		inFlight := h.proposed.Term == s.Hard.CurrentTerm && h.proposed.Index > s.Commit
 		h.world.reachIf(inFlight, markPipelined)
 		h.proposed = raft.Position{Index: s.LastIndex + 1, Term: s.Hard.CurrentTerm}

@@ -45,13 +45,14 @@ const (
 	faultVanish                  // a file is gone, emptied, cut or older on a machine that is down
 	faultSlowApply               // a state machine takes long for each entry
 	faultHang                    // a state machine hangs for up to a minute
+	faultWallClock               // a wall clock jumps by up to a day, either way
 	faultCount
 )
 
 var faultNames = [faultCount]string{"kill", "power", "blackout", "diskop", "syncerror",
 	"short-write", "read-error", "full", "rot", "pause",
 	"partition", "isolate", "clog", "reset", "stall", "transfer",
-	"stick", "wipe", "set-back", "lull", "clock", "vanish", "slow-apply", "hang"}
+	"stick", "wipe", "set-back", "lull", "clock", "vanish", "slow-apply", "hang", "wall-clock"}
 
 // plan is what a seed draws before its world begins: how large the cluster is, what goes wrong
 // in it and how often, and how tiny the limits are that code meets rarely in production. A
@@ -79,6 +80,8 @@ type plan struct {
 	skew       [hostsMax]int64   // by which a node's clock is faster at first, in thousandths
 	selfRepair bool              // the nodes run with --self-repair
 	mixed      bool              // each start of a node has flags of its own
+
+	allWallClocks bool // the wall clocks of all machines jump, and not only one
 
 	raft raft.Config // but ID, Seed and Trace
 	flags
@@ -238,6 +241,9 @@ func draw(r *random, nodes int) plan {
 	if r.below(3) == 0 { // the nodes are so far apart that several entries are in flight
 		p.delayMin = pick(r, 6*ms, 16*ms)
 		p.maxEntry, p.retryMs = pick(r, 500, 1<<20), max(p.retryMs, 100)
+	}
+	if !calm {
+		p.every[faultWallClock], p.allWallClocks = pick(r, 0, second, 4*second, 4*second), r.below(4) == 0
 	}
 	return p
 }

@@ -66,6 +66,7 @@ func (t *truth) apply(e *raft.Entry) {
 	}
 	t.Calendar = cmp.Or(entry.Calendar, t.Calendar)
 	done := t.Apply(entry.Stamp, entry.Raise, batches)
+	t.checkWallClock()
 	t.done = append(t.done, done)
 	for i := range done {
 		if done[i].Status != statemachine.BatchApplied {

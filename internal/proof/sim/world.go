@@ -23,6 +23,7 @@ type world struct {
 	clients    clients
 	truth      truth
 	draws      draws
+	walls      wallClocks
 	check      checker
 	trace      tracer
 	healing    bool // the safety phase is over: no more faults

@@ -200,3 +200,18 @@ func TestWarningOfANodeWithAnotherCA(t *testing.T) {
 	move(second)
 	warningtest.ExpectGone(t, warning.PeerRefusesCertificate, n.Node)
 }
+
+func TestWarningOfAWrongClock(t *testing.T) {
+	t.Parallel()
+	first, second := alone(t), alone(t)
+	second.Node.ID, first.Node.Cluster[2] = 2, second.Node.Cluster[1]
+	second.Node.Cluster, second.Node.WallClockError = first.Node.Cluster, 24*time.Hour
+	for _, n := range []watched{startWatched(t, first), startWatched(t, second)} {
+		message := warningtest.Expect(t, warning.ClockSkew, n.Node)
+		wantText(t, message, "of node 2 is 86")
+		wantText(t, message, "ahead")
+		if status := n.send("PUT", "/v1/kv/k", "", "x"); status >= 300 {
+			t.Errorf("a write got status %d", status)
+		}
+	}
+}

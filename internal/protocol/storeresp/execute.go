@@ -176,7 +176,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 		e.Detail = "request " + call.ID() + " " + e.Detail
 		return 0, e
 	}
-	f.logTime, c.failingSince = call.Result.LogTime, time.Time{}
+	f.logTime, f.calendar, c.failingSince = call.Result.LogTime, call.Result.Calendar, time.Time{}
 	if view, ok := call.Result.View.(*redis.View); ok {
 		// The scripts of a view share their limit, and keep those of other clients waiting.
 		if r.split = call.IsScripted() && !r.atomic && r.to > r.from+1; r.split {

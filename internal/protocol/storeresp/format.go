@@ -15,10 +15,11 @@ import (
 
 // formatter writes the replies to the commands of a request. It implements redis.Replies.
 type formatter struct {
-	out     redis.Formatter
-	conn    *conn
-	batch   *batch
-	logTime uint64 // see api.ReadResult
+	out      redis.Formatter
+	conn     *conn
+	batch    *batch
+	logTime  uint64 // see api.ReadResult
+	calendar uint64 // likewise
 
 	step, end int      // the next step, and the end of those of the current command
 	replies   [][]byte // from that step on, encoded; nil with a view
@@ -194,6 +195,9 @@ func (f *formatter) Each(w *resp.Writer, write func(*resp.Writer, []byte)) {
 
 // LogTime returns the leader's log time at a read, or 0.
 func (f *formatter) LogTime() uint64 { return f.logTime }
+
+// Calendar implements redis.Replies.
+func (f *formatter) Calendar() uint64 { return f.calendar }
 
 // CursorOf returns the cursor of a name, and has this node remember it.
 func (f *formatter) CursorOf(name string) uint64 { return f.conn.server.cursors.of(name) }

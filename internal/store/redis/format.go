@@ -19,6 +19,8 @@ type Replies interface {
 	Each(w *resp.Writer, write func(*resp.Writer, []byte))
 	// LogTime returns the leader's log time at a read, if that is known, and otherwise 0.
 	LogTime() uint64
+	// Calendar returns api.ReadResult.Calendar at a read, and otherwise 0.
+	Calendar() uint64
 	// Receivers returns how many subscriptions of this node match the last step, a Publish.
 	Receivers() int
 	// CursorOf returns the cursor of SCAN for a name, or 0 for "".
@@ -72,6 +74,9 @@ func (f *Formatter) skip() {
 // now returns the log time and the Unix time of a read, in ms.
 func (f *Formatter) now(o *execution.ObjectInfo) (logTime, unix int64) {
 	logTime = int64(max(o.LogTime, f.Replies.LogTime()))
+	if start := f.Replies.Calendar(); start > 0 {
+		return logTime, int64(start) + logTime
+	}
 	return logTime, int64(o.Now) + logTime - int64(o.LogTime)
 }
 

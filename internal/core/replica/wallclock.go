@@ -1,0 +1,235 @@
+package replica
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// The log's wall clock advances with log time, and leaders correct it (api.Entry.Calendar). From
+// api.MajorityClockSince on they correct it to the majority's time: the latest that the clocks of a
+// quorum have reached. A leader polls the members, and gets a lower and an upper bound of that
+// time. Between the two it leaves the log's clock alone. See docs/adr/0033-wall-clock.md.
+//
+// A wall clock is held as its zero: the Unix time in ms that it had at this node's monotonic 0.
+
+const (
+	calendarMs    = 1000 // by how much the log's wall clock may be off
+	ownClockMs    = 500  // a leader so near the majority's time uses its own clock, which is exact
+	skewWarningMs = 2000
+	clockPollMs   = 500
+	clockSampleMs = 3000 // for how long an answer counts
+)
+
+// calendar is this node's wall clock, and the log's.
+type calendar struct {
+	start uint64 // of log time, as of the entry applied last, in ms since 1970; 0: not known
+	zero  int64  // of this node's clock
+	known bool
+	dated bool          // things may be due by it: see statemachine.Traits.Dated
+	skew  api.ClockSkew // as the current leader has measured it
+}
+
+// clockBounds bounds the zero of a clock.
+type clockBounds struct{ low, high int64 }
+
+var unknownClock = clockBounds{math.MinInt64 / 4, math.MaxInt64 / 4}
+
+func (b clockBounds) isNarrow() bool { return b.high-b.low <= calendarMs }
+
+// clockSample is a member's latest answer.
+type clockSample struct {
+	clockBounds
+	node                raft.NodeID
+	askedAt, receivedAt uint64
+}
+
+// clockPoll is a leader's knowledge of the members' wall clocks.
+type clockPoll struct {
+	samples  []clockSample // including its own
+	majority clockBounds
+	current  bool       // majority was computed from these samples
+	members  raft.Index // and for the configuration of this entry
+
+	began, nextAt uint64 // monotonic ms; nextAt is 0 before the first poll
+	ready         bool   // enough members have answered once
+	skewed        bool   // at the previous poll
+}
+
+// record stores a sample, unless the member has answered a later poll.
+func (p *clockPoll) record(s clockSample) {
+	at := slices.IndexFunc(p.samples, func(old clockSample) bool { return old.node == s.node })
+	if at < 0 {
+		p.samples = append(p.samples, s)
+	} else if p.samples[at].askedAt <= s.askedAt {
+		p.samples[at] = s
+	}
+	p.current = false
+}
+
+func (p *clockPoll) boundsOf(id raft.NodeID) clockBounds {
+	for i := range p.samples {
+		if p.samples[i].node == id {
+			return p.samples[i].clockBounds
+		}
+	}
+	return unknownClock
+}
+
+// computeMajority bounds the majority's time. A member without a sample may have any time.
+func (p *clockPoll) computeMajority(m raft.Members) {
+	b := unknownClock
+	for _, s := range p.samples {
+		if m.Quorum(func(id raft.NodeID) bool { return p.boundsOf(id).low >= s.low }) {
+			b.low = max(b.low, s.low)
+		}
+		if !m.Quorum(func(id raft.NodeID) bool { return p.boundsOf(id).high > s.high }) {
+			b.high = min(b.high, s.high)
+		}
+	}
+	p.majority, p.current = b, true
+}
+
+// SetCalendar sets this node's wall-clock time, in ms since 1970; 0: it has none.
+func (r *Replica) SetCalendar(shown uint64) {
+	zero := int64(shown) - int64(r.now)
+	if r.lead != nil && zero != r.calendar.zero {
+		r.lead.clocks.current = false
+	}
+	r.calendar.zero, r.calendar.known = zero, shown > 0
+}
+
+// ClockSkew returns the member whose wall clock is furthest off, if that deserves a warning.
+func (r *Replica) ClockSkew() api.ClockSkew { return r.calendar.skew }
+
+// usesMajorityClock reports whether this leader's next entry follows the majority's time.
+func (r *Replica) usesMajorityClock() bool {
+	return r.calendar.known && max(r.version, r.lead.raised, r.raise()) >= api.MajorityClockSince
+}
+
+// awaitsClocks reports whether this leader must wait for its first poll. The log's clock may be
+// unset, or behind by the length of an outage.
+func (r *Replica) awaitsClocks() bool { return !r.lead.clocks.ready && r.usesMajorityClock() }
+
+// pollClocks updates the majority's time, and asks the members again when that is due.
+func (r *Replica) pollClocks() {
+	p := &r.lead.clocks
+	due := r.now >= p.nextAt
+	if p.current && p.members == r.status.MembersIndex && !due || !r.usesMajorityClock() {
+		return
+	}
+	if p.nextAt == 0 {
+		p.began = r.now
+	}
+	p.samples = slices.DeleteFunc(p.samples, func(s clockSample) bool {
+		return r.now-s.receivedAt > clockSampleMs
+	})
+	p.record(clockSample{clockBounds{r.calendar.zero, r.calendar.zero}, r.config.ID, r.now, r.now})
+	p.computeMajority(r.status.Members)
+	p.members = r.status.MembersIndex
+	// If the first quorum disagrees, the other members get a little time to decide.
+	p.ready = p.ready || p.majority.isNarrow() ||
+		p.majority.low != unknownClock.low && r.now-p.began >= r.config.RetryMs/2
+	if !due {
+		return
+	}
+	p.nextAt = r.now + max(1, min(clockPollMs, r.config.RetryMs/4))
+	if p.ready {
+		p.nextAt = r.now + clockPollMs
+		r.updateSkew()
+	}
+	ask := api.ClockAsk{Term: uint64(r.lead.term), AskedAt: r.now, Skew: r.calendar.skew}
+	for _, id := range r.status.Members.All() {
+		if id != r.config.ID {
+			r.send(id, ask)
+		}
+	}
+}
+
+func (r *Replica) onClockAsk(from raft.NodeID, m api.ClockAsk) {
+	c := &r.calendar
+	if r.observe(); r.route == (route{from, raft.Term(m.Term)}) {
+		c.skew = m.Skew
+	}
+	if c.known {
+		r.send(from, api.ClockAnswer{Term: m.Term, AskedAt: m.AskedAt, UnixMs: c.zero + int64(r.now)})
+	}
+}
+
+// onClockAnswer records a clock that was read between the poll and now. So a delayed answer only
+// has wider bounds.
+func (r *Replica) onClockAnswer(from raft.NodeID, m api.ClockAnswer) {
+	if r.observe(); r.lead != nil && r.lead.term == raft.Term(m.Term) {
+		b := clockBounds{m.UnixMs - int64(r.now), m.UnixMs - int64(m.AskedAt)}
+		r.lead.clocks.record(clockSample{b, from, m.AskedAt, r.now})
+	}
+}
+
+// updateSkew finds the clock that is furthest from the cluster's. It takes two polls to report one,
+// because the samples are outdated when all clocks have just been set together.
+func (r *Replica) updateSkew() {
+	p, worst := &r.lead.clocks, api.ClockSkew{}
+	cluster := min(max(r.logZero(r.clock.read(r.now)), p.majority.low), p.majority.high)
+	for _, s := range p.samples {
+		if off := min(max(cluster, s.low), s.high) - cluster; abs(off) > abs(worst.Ms) {
+			worst = api.ClockSkew{Node: uint64(s.node), Ms: off}
+		}
+	}
+	skewed := abs(worst.Ms) > skewWarningMs && p.majority.low != unknownClock.low
+	if !skewed || !p.skewed {
+		worst = api.ClockSkew{}
+	}
+	p.skewed, r.calendar.skew = skewed, worst
+}
+
+// logZero returns the zero of the log's wall clock, given the log time now.
+func (r *Replica) logZero(stamp uint64) int64 {
+	return int64(cmp.Or(r.lead.calendar, r.calendar.start)+stamp) - int64(r.now)
+}
+
+// trustedClock returns the bounds to which this leader corrects the log's wall clock.
+func (r *Replica) trustedClock() clockBounds {
+	own, b := r.calendar.zero, r.lead.clocks.majority
+	switch {
+	case !r.calendar.known || r.awaitsClocks():
+		return unknownClock
+	case !r.usesMajorityClock():
+		return clockBounds{own, own}
+	case abs(own-b.low) <= ownClockMs:
+		b.low = own
+	}
+	return b
+}
+
+// correction returns api.Entry.Calendar for an entry with a stamp. That is 0 if the log's clock is
+// at most lagMs behind, and at most calendarMs ahead.
+func (r *Replica) correction(stamp uint64, lagMs int64) uint64 {
+	b, zero := r.trustedClock(), r.logZero(stamp)
+	switch ahead := zero > b.high+calendarMs; {
+	case zero < b.low-lagMs, ahead && b.isNarrow():
+		zero = b.low
+	case ahead:
+		zero = b.high
+	default:
+		return 0
+	}
+	start := uint64(max(1, zero+int64(r.now)-int64(stamp)))
+	if start == cmp.Or(r.lead.calendar, r.calendar.start) { // it cannot go further back than 1970
+		return 0
+	}
+	return start
+}
+
+// pendingCorrection returns api.ReadAnswer.Calendar.
+func (r *Replica) pendingCorrection(stamp uint64) uint64 {
+	start := cmp.Or(r.correction(stamp, calendarMs), r.lead.calendar)
+	if r.version < api.MajorityClockSince || start == r.calendar.start {
+		return 0
+	}
+	return start
+}
+
+func abs(n int64) int64 { return max(n, -n) }
