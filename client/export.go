@@ -17,6 +17,10 @@ type ExportOptions struct {
 	Name     string // the whole name
 	Type     string // key, stack, decision, hash, set, zset or stream
 	Database *int   // the Redis database, from 0 to 15
+
+	// AbsoluteTimes adds the wall-clock time at which each TTL and delay ends, so that Import does
+	// not start them again. Release 0.4 can neither write nor import such an export.
+	AbsoluteTimes bool
 }
 
 func (o *ExportOptions) query() url.Values {
@@ -29,6 +33,9 @@ func (o *ExportOptions) query() url.Values {
 	}
 	if o.Database != nil {
 		q.Set("db", strconv.Itoa(*o.Database))
+	}
+	if o.AbsoluteTimes {
+		q.Set("absolute_times", "true")
 	}
 	return q
 }

@@ -30,6 +30,9 @@ type ImportOptions struct {
 	DryRun  bool // only check the input, and count what the import would do
 	Restart bool // start over, even if an import of the same input was interrupted
 
+	// RelativeTimes starts TTLs and delays again even if the input has their absolute times.
+	RelativeTimes bool
+
 	// ReceiptDir is an optional local directory. Before Import removes its progress from the cluster,
 	// it tries to create an empty file there, which ImportResult.Acknowledge deletes. While that file
 	// exists, the same input counts as imported. Without it, a process that dies during the last
@@ -37,7 +40,8 @@ type ImportOptions struct {
 	ReceiptDir string
 
 	// Progress, if not nil, is called often on the caller's goroutine. In the phase "reading", done
-	// counts bytes and total is 0. In "checking" and "importing", done rises to total.
+	// counts bytes and total is 0. In "checking", and then in "importing" or a dry run's "comparing",
+	// done rises to total.
 	Progress func(phase string, done, total uint64)
 }
 
@@ -73,6 +77,16 @@ type ImportResult struct {
 	ConflictLine uint64 `json:"conflict_line,omitempty"` // the line of one of the Conflicts, or 0
 	// Changed has the first 10 existing objects that this run's check found to be replaced or merged.
 	Changed []ImportObject `json:"changed,omitempty"`
+	// Expired counts the objects that were left out because their expires_at has passed.
+	Expired uint64 `json:"expired,omitempty"`
+
+	// Differing counts the objects in which ImportMerge keeps a value other than the input's, and
+	// FirstDiffering has the first 10. NotCompared reports that a node was too old to find them.
+	Differing      uint64         `json:"differing,omitempty"`
+	FirstDiffering []ImportObject `json:"first_differing,omitempty"`
+	NotCompared    bool           `json:"not_compared,omitempty"`
+	// OverQuotaBytes estimates by how much the data would exceed the quota. Only DryRun sets it.
+	OverQuotaBytes uint64 `json:"over_quota_bytes,omitempty"`
 
 	Resumed bool `json:"resumed"` // another run had imported a part of the input
 	// AlreadyDone reports that a concurrent or unacknowledged run has finished the import. The counts
@@ -129,8 +143,9 @@ func (c *Client) Import(ctx context.Context, r io.Reader, o ImportOptions) (Impo
 	if err := run.send(checkPath, "advance", &importBatch{}); err != nil {
 		return ImportResult{}, err
 	}
+	run.clock = newImportClock(&run.last)
 	input, err := readImport(&importReader{run: run, from: r},
-		importLimits{run.last.MaxValueBytes, run.last.TokenPrefix})
+		importLimits{run.last.MaxValueBytes, run.last.TokenPrefix, o.RelativeTimes})
 	if err != nil {
 		return ImportResult{}, importError(err)
 	}

@@ -115,6 +115,13 @@ func (e exported) merged(more exported) exported {
 	return e
 }
 
+// differs reports whether the order of a merge matters for a value.
+func (e exported) differs(other exported) bool {
+	a, b := e.merged(other), other.merged(e)
+	return a.Type != b.Type || a.Value != b.Value || !slices.Equal(a.Fields, b.Fields) ||
+		!slices.Equal(a.Scores, b.Scores)
+}
+
 // content returns the objects with a prefix, with their TTLs rounded up to hours.
 func (n *importNode) content(prefix string) map[string]exported {
 	var text strings.Builder
@@ -185,7 +192,11 @@ func TestImportAgainstModel(t *testing.T) {
 			text, objects := randomImport(r, prefix)
 			o := client.ImportOptions{Mode: importModes[min(r.IntN(5), 3)], DryRun: r.IntN(6) == 0}
 			next, want, wantErr := maps.Clone(model), client.ImportCounts{}, error(nil)
+			var differing uint64
 			for key, e := range objects {
+				if old, found := model[key]; found && o.Mode == client.ImportMerge && old.differs(e) {
+					differing++
+				}
 				switch old, found := model[key]; {
 				case !found:
 					next[key], want.Created = e, want.Created+1
@@ -203,7 +214,8 @@ func TestImportAgainstModel(t *testing.T) {
 				}
 			}
 			got, err := n.Import(t.Context(), strings.NewReader(text), o)
-			if !errors.Is(err, wantErr) || err == nil && got.ImportCounts != want {
+			if !errors.Is(err, wantErr) || err == nil && got.ImportCounts != want ||
+				got.Differing != differing {
 				t.Fatalf("seed %d, step %d: %+v, %v, want %+v, %v", seed, step, got, err, want, wantErr)
 			}
 			if err == nil && !o.DryRun {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // The methods of this file convert the values of a line. After a mistake they return a harmless
@@ -155,6 +156,21 @@ func (p *importParser) number(name string, v rawJSON, minimum, maximum uint64) u
 		return 0
 	}
 	return uint64(n)
+}
+
+// absoluteTime returns a time in Unix ms, or 0 if it is absent or the relative time is to be used.
+func (p *importParser) absoluteTime(name string, v rawJSON, relativeMs uint64) uint64 {
+	if v == nil {
+		return 0
+	}
+	t, err := time.Parse(time.RFC3339, strings.Replace(strings.ToUpper(string(v.word())), " ", "T", 1))
+	if err != nil {
+		p.mismatch(name, v, `an RFC 3339 time with a zone, such as "2030-01-31T09:00:00Z"`)
+	}
+	if p.limits.relativeTimes && relativeMs > 0 {
+		return 0
+	}
+	return uint64(max(t.UnixMilli(), 1))
 }
 
 // choice reports whether a value is the word yes. Otherwise it must be the word no, or absent.

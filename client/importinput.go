@@ -7,19 +7,28 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"math/bits"
 )
 
 // This file turns the JSON lines of docs/reference/export.md into the parts that the store imports,
-// sorted by database and name, in constant memory.
+// sorted by stage, database and name, in constant memory.
 
 func lineError(line uint64, format string, args ...any) *ImportError {
 	return &ImportError{Line: line, Detail: fmt.Sprintf(format, args...)}
 }
 
-// importLimits are what a cluster accepts from a token.
+// importLimits are what a cluster accepts from a token, and which times count.
 type importLimits struct {
 	maxValueBytes uint64
 	prefix        []byte
+	relativeTimes bool
+}
+
+// importStages orders the types, so that a worker finds the data of each job ID that it takes. The
+// cluster counts progress in parts, so another order needs another progressID.
+var importStages = [...]uint8{
+	typeKey: 1, typeDecision: 1, typeHash: 1, typeSet: 2, typeSortedSet: 4, typeStream: 4,
+	typeStack: 8,
 }
 
 // importInput is a whole input whose lines are valid. Call close after use.
@@ -27,6 +36,8 @@ type importInput struct {
 	id     string // a digest of the parts, which does not depend on how the lines are spelled
 	prefix []byte // common to all names
 	parts  uint64
+	stages uint8 // the bits of importStages that occur
+	byName bool  // ignore the stages, as release 0.4 did
 
 	spool spool
 }
@@ -42,6 +53,7 @@ func readImport(r io.Reader, limits importLimits) (*importInput, error) {
 		for !bytes.HasPrefix(p.name, in.prefix) {
 			in.prefix = in.prefix[:len(in.prefix)-1]
 		}
+		in.stages |= importStages[p.of]
 		encoded = p.append(encoded[:0])
 		digest.Write(encoded)
 		key, value = p.appendRecord(key[:0], value[:0])
@@ -58,15 +70,42 @@ func readImport(r io.Reader, limits importLimits) (*importInput, error) {
 // close frees the temporary file.
 func (in *importInput) close() { in.spool.close() }
 
+// staged reports whether the order of the parts may differ from the order of their names.
+func (in *importInput) staged() bool { return !in.byName && bits.OnesCount8(in.stages) > 1 }
+
+// progressID identifies the input and its order to the cluster.
+func (in *importInput) progressID() string {
+	if in.staged() {
+		return in.id + "-staged"
+	}
+	return in.id
+}
+
 // each calls do for all parts in order, until it returns an error. A part is valid during the call.
 // each returns an *ImportError if the lines of one name contradict each other.
 func (in *importInput) each(do func(*importPart) error) error {
+	if !in.staged() {
+		return in.eachOf(in.stages, do)
+	}
+	for left := in.stages; left != 0; left &= left - 1 {
+		if err := in.eachOf(1<<bits.TrailingZeros8(left), do); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachOf is like each for the objects of some stages, by database and name.
+func (in *importInput) eachOf(stages uint8, do func(*importPart) error) error {
 	var p importPart
 	o := importObject{seed: maphash.MakeSeed()}
 	return in.spool.each(func(key, value []byte) error {
 		p = partOf(key, value)
 		if p.continues = bytes.Equal(key, o.key); !p.continues {
 			o.key, o.first, o.members = append(o.key[:0], key...), p, nil
+		}
+		if importStages[o.first.of]&stages == 0 {
+			return nil
 		}
 		if err := o.add(&p); err != nil {
 			return err
@@ -99,6 +138,8 @@ func (o *importObject) add(p *importPart) *ImportError {
 			first.line)
 	case p.ttlMs != first.ttlMs && p.ttlMs > 0:
 		return lineError(p.line, "ttl_ms of %q differs from that on line %d", p.name, first.line)
+	case p.expiresAt != first.expiresAt && p.expiresAt > 0:
+		return lineError(p.line, "expires_at of %q differs from that on line %d", p.name, first.line)
 	}
 	if p.of != typeHash && p.of != typeSortedSet && p.of != typeStream {
 		return nil

@@ -22,22 +22,26 @@ func withCommonFields(own ...string) []string {
 	return append([]string{"type", "name", "db", "encoding"}, own...)
 }
 
+func withTTLFields(own ...string) []string {
+	return append(withCommonFields("ttl_ms", "expires_at"), own...)
+}
+
 // importTypes has the name, the fields and the parser of each type.
 var importTypes = [...]struct {
 	name   string
 	fields []string
 	parse  func(*importParser, jsonFields)
 }{
-	typeKey:       {"key", withCommonFields("ttl_ms", "value"), (*importParser).parseValue},
+	typeKey:       {"key", withTTLFields("value"), (*importParser).parseValue},
 	typeDecision:  {"decision", withCommonFields("value"), (*importParser).parseValue},
-	typeHash:      {"hash", withCommonFields("ttl_ms", "fields"), (*importParser).parseHash},
-	typeSet:       {"set", withCommonFields("ttl_ms", "members"), (*importParser).parseSet},
-	typeSortedSet: {"zset", withCommonFields("ttl_ms", "scores"), (*importParser).parseSortedSet},
+	typeHash:      {"hash", withTTLFields("fields"), (*importParser).parseHash},
+	typeSet:       {"set", withTTLFields("members"), (*importParser).parseSet},
+	typeSortedSet: {"zset", withTTLFields("scores"), (*importParser).parseSortedSet},
 	typeStream: {
-		"stream", withCommonFields("ttl_ms", "entries", "last_id"), (*importParser).parseStream,
+		"stream", withTTLFields("entries", "last_id"), (*importParser).parseStream,
 	},
 	typeStack: {
-		"stack", withCommonFields("ttl_ms", "items", "deliveries", "delayed", "transient"),
+		"stack", withTTLFields("items", "deliveries", "delayed", "transient"),
 		(*importParser).parseStack,
 	},
 }
@@ -150,6 +154,7 @@ func (p *importParser) parseObject(f jsonFields) {
 	p.inBase64 = p.choice("encoding", f.get("encoding"), "utf-8", "base64")
 	part.database = byte(p.number("db", f.get("db"), 0, maxDatabase))
 	part.ttlMs = p.number("ttl_ms", f.get("ttl_ms"), 1, maxNumber)
+	part.expiresAt = p.absoluteTime("expires_at", f.get("expires_at"), part.ttlMs)
 	switch part.name = p.text("name", f.get("name")); {
 	case p.err != nil:
 	case len(part.name) == 0 || len(part.name) > maxNameBytes:
@@ -183,7 +188,7 @@ func (p *importParser) flush() {
 	if p.err == nil {
 		p.err = p.emit(&p.part)
 	}
-	p.part.count, p.part.elements = 0, p.part.elements[:0]
+	p.part.count, p.part.elements, p.part.dueAt = 0, p.part.elements[:0], p.part.dueAt[:0]
 }
 
 func (p *importParser) parseValue(f jsonFields) { p.add(nil, p.value("value", f.get("value"))) }
@@ -212,14 +217,16 @@ func (p *importParser) parseStack(f jsonFields) {
 	var d jsonFields
 	for item := range p.array("delayed", delayed).all {
 		d = p.object(d[:0], "each of delayed", item)
-		if p.only(d, "delayed item", "value", "delay_ms", "end", "deliveries"); d.get("delay_ms") == nil {
+		p.only(d, "delayed item", "value", "delay_ms", "at", "end", "deliveries")
+		if d.get("delay_ms") == nil && d.get("at") == nil {
 			p.mismatch("delay_ms", nil, "a positive integer")
 		} else if p.part.database != 0 {
 			p.failf("only database 0 can have delayed items")
 		}
 		delayMs := p.number("delay_ms", d.get("delay_ms"), 1, maxNumber)
 		bottom := p.choice("end", d.get("end"), "top", "bottom")
-		p.addItem(d.get("value"), d.get("deliveries"), delayMs, bottom)
+		p.addItem(d.get("value"), d.get("deliveries"), max(delayMs, 1), bottom)
+		p.part.dueAt = binary.AppendUvarint(p.part.dueAt, p.absoluteTime("at", d.get("at"), delayMs))
 	}
 }
 

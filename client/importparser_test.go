@@ -43,7 +43,7 @@ func identify(t *testing.T, r io.Reader) (string, error) {
 	defer in.close()
 	return in.id, in.each(func(p *importPart) error {
 		b := importer.Batch{ID: in.id[:importer.IDBytes], From: 1, Parts: p.append(nil)}
-		if _, code := b.Validate(10); code != execution.OK {
+		if _, code := b.Validate(10, 5); code != execution.OK {
 			t.Errorf("the store refuses line %d with code %d", p.line, code)
 		}
 		return nil
@@ -74,7 +74,9 @@ func TestImportAsPeopleSave(t *testing.T) {
 		"numbers":         with("1000", "1e3", `"1.5"`, "1.50", `"db":3`, `"db":3.0`),
 		"defaults":        with(`"h"`, `"h","db":0,"ttl_ms":null,"value":null`, ":8", `:9,"name":"p"`),
 		"object":          with(`[["f","1"]]`, `{"f":"1"}`),
-		"two exports":     with(keyLine, keyLine+lastLine+"\ufeff"+firstLine),
+		"absolute times": with("1000,", `1000,"expires_at":"2001-01-01T00:00:00Z",`,
+			":5,", `:5,"at":"2040-01-01 09:00:00.5+01:00",`),
+		"two exports": with(keyLine, keyLine+lastLine+"\ufeff"+firstLine),
 	} {
 		if got, err := identify(t, iotest.OneByteReader(strings.NewReader(text))); got != want {
 			t.Errorf("%s: ID %s, %v", name, got, err)
@@ -108,6 +110,10 @@ var importMistakes = [][2]string{
 	{`{"type":"key","name":"a","encoding":"base64"}`, "line 1: name must be padded"},
 	{`{"type":"key","db":16}`, "line 1: db must be an integer from 0 to 15"},
 	{`{"type":"key","ttl_ms":-1}`, "line 1: ttl_ms must be"},
+	{`{"type":"key","expires_at":"2030-01-01T09:00:00"}`, "line 1: expires_at must be an RFC 3339"},
+	{`{"type":"stack","name":"s","delayed":[{"value":"","at":5}]}`, "line 1: at must be an RFC 3339"},
+	{stackLine + `{"type":"stack","name":"s","expires_at":"2030-01-01T09:00:00Z","items":[]}`,
+		`line 2: expires_at of "s" differs`},
 	{`{"type":"set","name":"a","members":[]}`, `line 1: the set "a" is empty`},
 	{`{"type":"zset","name":"a","scores":[["m","nan"]]}`, "line 1: a score must be"},
 	{`{"type":"stack","name":"a","items":["x"],"deliveries":[]}`, "line 1: deliveries must have"},

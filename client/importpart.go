@@ -31,6 +31,11 @@ type importPart struct {
 	ttlMs     uint64
 	lastID    []byte
 	elements  []byte // a member and a value for each
+
+	// Absolute times are in Unix ms, or 0. They are kept apart from the content, so that they change
+	// neither the input's ID nor where a line is cut.
+	expiresAt uint64
+	dueAt     []byte // a number for each delayed item
 }
 
 // append appends the part as a batch has it (docs/internals/formats.md).
@@ -56,6 +61,7 @@ func (p *importPart) appendContent(dst []byte) []byte {
 // appendRecord appends the part as the spool has it.
 func (p *importPart) appendRecord(key, value []byte) ([]byte, []byte) {
 	value = binary.AppendUvarint(binary.AppendUvarint(value, p.line), p.export)
+	value = appendBytes(binary.AppendUvarint(value, p.expiresAt), p.dueAt)
 	return append(append(key, p.database), p.name...), p.appendContent(value)
 }
 
@@ -63,9 +69,9 @@ func (p *importPart) appendRecord(key, value []byte) ([]byte, []byte) {
 func partOf(key, value []byte) importPart {
 	d := partDecoder(value)
 	return importPart{
-		database: key[0], name: key[1:], line: d.number(), export: d.number(), of: byte(d.number()),
-		transient: d.number() == 1, ttlMs: d.number(), lastID: d.bytes(), count: d.number(),
-		elements: d.bytes(),
+		database: key[0], name: key[1:], line: d.number(), export: d.number(), expiresAt: d.number(),
+		dueAt: d.bytes(), of: byte(d.number()), transient: d.number() == 1, ttlMs: d.number(),
+		lastID: d.bytes(), count: d.number(), elements: d.bytes(),
 	}
 }
 

@@ -27,10 +27,14 @@ type importRun struct {
 	input   *importInput
 	last    importReply
 	result  ImportResult
+	clock   importClock
+
+	lastDiffering ImportObject // an object may differ in several parts
 }
 
 type importReply struct {
 	ImportCounts
+	importForecast
 	Position, Op, Conflict uint64
 	Changed                []uint64
 	Finished               bool
@@ -42,16 +46,29 @@ type importReply struct {
 // importBatch is the parts of the input after the first from.
 type importBatch struct {
 	from, elements uint64
+	size           int    // of names and elements, before times are converted
+	now            uint64 // from which its TTLs and delays count, in Unix ms
 	body           []byte
 	parts          []batchedPart
 }
 
 type batchedPart struct {
 	ImportObject
-	line uint64
+	line    uint64
+	expired bool // it is the first part of an object that has expired
 }
 
 func (b *importBatch) end() uint64 { return b.from + uint64(len(b.parts)) }
+
+// expiredAfter counts the expired objects that begin after a position.
+func (b *importBatch) expiredAfter(position uint64) (count uint64) {
+	for i, p := range b.parts {
+		if p.expired && b.from+uint64(i) >= position {
+			count++
+		}
+	}
+	return count
+}
 
 // do checks the input against the cluster, writes it, and removes the record of its progress.
 func (r *importRun) do() error {
@@ -62,9 +79,12 @@ func (r *importRun) do() error {
 	if err == nil {
 		err = r.eachBatch("checking", (*importPart).strip, r.check)
 	}
-	if err == nil && !r.options.DryRun {
+	if err == nil && r.options.DryRun {
+		err = r.forecast()
+	} else if err == nil {
 		err = r.writeAll()
 	}
+	r.result.Created -= min(r.result.Created, r.result.Expired) // see importClock.skip
 	if err == errImportFinished {
 		r.result, err = ImportResult{AlreadyDone: true}, nil
 	}
@@ -76,7 +96,7 @@ func (r *importRun) do() error {
 
 // resume finds out how far earlier runs have come.
 func (r *importRun) resume() error {
-	if err := r.send(checkPath, "advance", &importBatch{}); err != nil {
+	if err := r.findProgress(); err != nil {
 		return err
 	}
 	o, earlier := &r.options, r.last.Mode
@@ -93,6 +113,22 @@ func (r *importRun) resume() error {
 	return nil
 }
 
+// findProgress reads the progress into r.last. If release 0.4 has begun the import, it selects that
+// release's order.
+func (r *importRun) findProgress() error {
+	since := r.last.Op
+	err := r.send(checkPath, "advance", &importBatch{})
+	if err != nil || r.last.Position > 0 || !r.input.staged() {
+		return err
+	}
+	staged := r.last
+	r.input.byName, r.last.Op = true, since
+	if err = r.send(checkPath, "advance", &importBatch{}); r.last.Position == 0 {
+		r.input.byName, r.last = false, staged
+	}
+	return err
+}
+
 // receipt returns the path of the file in ImportOptions.ReceiptDir, or "".
 func (r *importRun) receipt() string {
 	if r.options.ReceiptDir == "" {
@@ -105,11 +141,12 @@ func (r *importRun) receipt() string {
 
 func (r *importRun) writeAll() error {
 	receipt := r.receipt()
-	if r.result.ConflictLine = 0; r.options.Restart {
+	if r.result.ConflictLine, r.result.Expired = 0, 0; r.options.Restart {
 		os.Remove(receipt)
 		if err := r.send(importPath, "restart", &importBatch{}); err != nil {
 			return err
 		}
+		r.input.byName = r.input.byName && r.last.Position > 0
 	}
 	if err := r.eachBatch("importing", func(*importPart) {}, r.write); err != nil {
 		return err
@@ -125,19 +162,18 @@ func (r *importRun) writeAll() error {
 	return err
 }
 
-// eachBatch calls do for the batches of the parts that the cluster has not applied.
+// eachBatch calls do for all batches, including those that the cluster has applied.
 func (r *importRun) eachBatch(
 	phase string, prepare func(*importPart), do func(*importBatch) error,
 ) error {
-	b := &importBatch{}
-	flush := func() (err error) {
-		if b.end() > r.last.Position {
-			err = do(b)
-		}
+	b, expired := &importBatch{now: r.clock.now()}, false
+	flush := func() error {
+		err := do(b)
 		r.options.Progress(phase, b.end(), r.input.parts)
 		// A failed attempt may still read the old body.
 		*b = importBatch{
 			from: b.end(), body: make([]byte, 0, min(cap(b.body), 2*maxImportBytes)), parts: b.parts[:0],
+			now: r.clock.now(),
 		}
 		return err
 	}
@@ -145,11 +181,20 @@ func (r *importRun) eachBatch(
 		prepare(p)
 		count := max(p.count, 1)
 		if b.elements > 0 &&
-			(b.elements+count > maxImportElements || len(b.body)+p.size() > maxImportBytes) {
+			(b.elements+count > maxImportElements || b.size+p.size() > maxImportBytes) {
 			err = flush()
 		}
-		b.body, b.elements = p.append(b.body), b.elements+count
-		b.parts = append(b.parts, batchedPart{ImportObject{string(p.name), int(p.database)}, p.line})
+		if !p.continues {
+			expired = p.expiresAt > 0 && p.expiresAt <= b.now
+		}
+		b.size, b.elements = b.size+p.size(), b.elements+count
+		b.parts = append(b.parts,
+			batchedPart{ImportObject{string(p.name), int(p.database)}, p.line, expired && !p.continues})
+		if expired {
+			err = cmp.Or(err, r.clock.skip(p))
+		}
+		r.clock.convert(p, b.now)
+		b.body = p.append(b.body)
 		return err
 	})
 	if err != nil {
@@ -159,6 +204,9 @@ func (r *importRun) eachBatch(
 }
 
 func (r *importRun) check(b *importBatch) error {
+	if b.end() <= r.last.Position {
+		return nil
+	}
 	action := "advance"
 	if r.options.Restart {
 		action = "restart"
@@ -171,9 +219,9 @@ func (r *importRun) check(b *importBatch) error {
 		sum.Created + more.Created, sum.Replaced + more.Replaced, sum.Merged + more.Merged,
 		sum.Skipped + more.Skipped, sum.Conflicts + more.Conflicts,
 	}
-	const maxChanged = 10
+	sum.Expired += b.expiredAfter(more.Position)
 	for _, number := range more.Changed {
-		if len(sum.Changed) < maxChanged && number-1 < uint64(len(b.parts)) {
+		if len(sum.Changed) < maxImportNames && number-1 < uint64(len(b.parts)) {
 			sum.Changed = append(sum.Changed, b.parts[number-1].ImportObject)
 		}
 	}
@@ -183,6 +231,14 @@ func (r *importRun) check(b *importBatch) error {
 // write sends a batch until it is applied. The cluster ignores a first batch whose op is older than
 // its records; the reply has a newer one.
 func (r *importRun) write(b *importBatch) error {
+	r.result.Expired, r.last.Differing = r.result.Expired+b.expiredAfter(0), nil
+	// A batch that another run has applied is compared too: that run may have reported nothing.
+	writeCompares := r.last.ClusterVersion >= importDiffsSince && r.last.Position < b.end()
+	if r.options.Mode == ImportMerge && !writeCompares {
+		if _, err := r.compare("advance", b); err != nil {
+			return err
+		}
+	}
 	for r.last.Position < b.end() {
 		if r.last.Position < b.from {
 			return &ImportError{Detail: "another client has restarted this import, or flushed the store"}
@@ -195,6 +251,9 @@ func (r *importRun) write(b *importBatch) error {
 		if err != nil {
 			return err
 		}
+	}
+	if writeCompares {
+		r.noteDiffering(b, r.last.Differing)
 	}
 	return nil
 }
@@ -212,21 +271,27 @@ func (r *importRun) noteConflict(b *importBatch) error {
 	return nil
 }
 
-// send sends a batch, with retries and failover, and stores the reply in r.last.
-func (r *importRun) send(path, action string, b *importBatch) error {
+// request sends a batch, with retries and failover.
+func (r *importRun) request(path, action string, b *importBatch, reply *importReply) error {
 	k := call{
 		method: http.MethodPost, path: path, body: b.body, contentType: bytesType,
 		write: path == importPath, idempotent: true, query: url.Values{
-			"id": {r.input.id}, "prefix": {string(r.input.prefix)}, "action": {action},
+			"id": {r.input.progressID()}, "prefix": {string(r.input.prefix)}, "action": {action},
 			"mode": {string(cmp.Or(r.options.Mode, "refuse"))},
 		},
 	}
 	setNumber(k.query, "from", b.from)
 	setNumber(k.query, "since", r.last.Op)
-	if _, err := r.client.send(r.ctx, k, &r.last); err != nil {
+	_, err := r.client.send(r.ctx, k, reply)
+	return err
+}
+
+// send is like request, and stores the reply in r.last.
+func (r *importRun) send(path, action string, b *importBatch) error {
+	if err := r.request(path, action, b, &r.last); err != nil {
 		return err
 	}
-	if k.write && r.last.Position > 0 {
+	if path == importPath && r.last.Position > 0 {
 		r.result.ImportCounts = r.last.ImportCounts
 	}
 	if r.last.Finished && r.input.id != "" {

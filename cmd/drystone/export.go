@@ -87,7 +87,8 @@ func printExport(c *cobra.Command, filter export.Filter, write func(io.Writer) e
 	}
 	err := write(out)
 	const framingLines = 2
-	if out.progress.Stop(); err == nil && filter != (export.Filter{}) && out.lines == framingLines {
+	narrowed := filter != export.Filter{AbsoluteTimes: filter.AbsoluteTimes}
+	if out.progress.Stop(); err == nil && narrowed && out.lines == framingLines {
 		c.PrintErrln("warning: no object matches, so the export is empty")
 	}
 	return err

@@ -21,6 +21,8 @@ func addExportFilter(c *cobra.Command) {
 	f.StringArray("name", nil, "export only this `NAME`")
 	f.StringArray("type", nil, "export only this `TYPE`: "+strings.Join(export.TypeNames(), ", "))
 	f.StringArray("db", nil, "export only the Redis database with this `NUMBER`")
+	f.Bool("absolute-times", false,
+		"add the time at which each TTL and delay ends, for import to keep (default with --before)")
 	c.MarkFlagsMutuallyExclusive("prefix", "name")
 }
 
@@ -50,6 +52,9 @@ func readExportFilter(c *cobra.Command) (f export.Filter, _ error) {
 				return f, command.Usagef("--db must be a number from 0 to %d", operation.Databases-1)
 			}
 		}
+	}
+	if f.AbsoluteTimes = c.Flags().Changed("before"); c.Flags().Changed("absolute-times") {
+		f.AbsoluteTimes, _ = c.Flags().GetBool("absolute-times")
 	}
 	return f, nil
 }

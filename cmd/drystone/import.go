@@ -30,6 +30,9 @@ running cluster. A name that exists is an error, unless --replace,
 The whole input is checked before the first write, and an error names the line.
 A line may have 40 MiB. A large input takes about its own size in TMPDIR.
 
+Keys and hashes are written first, and stacks last. TTLs and delays end at their
+absolute times if the input has those, and expired objects are skipped.
+
 If an import is interrupted, run it again with the same input, at any later
 time: it resumes, and writes nothing twice. --timeout applies to each batch.`,
 		Example: `  drystone import shop.jsonl
@@ -52,6 +55,8 @@ time: it resumes, and writes nothing twice. --timeout applies to each batch.`,
 	c.MarkFlagsMutuallyExclusive("replace", "skip-existing", "merge")
 	f.BoolVar(&o.DryRun, "dry-run", false, "only check the input, and show what would be imported")
 	f.BoolVar(&o.Restart, "restart", false, "start over instead of resuming an interrupted import")
+	f.BoolVar(&o.RelativeTimes, "relative-times", false,
+		"start TTLs and delays again, even if the input has their absolute times")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		for mode, given := range modes {
 			if *given {
@@ -230,6 +235,10 @@ func formatImport(r *client.ImportResult, o *client.ImportOptions) string {
 	if r.Skipped > 0 {
 		text += "; skipped " + words.Plural(int(r.Skipped), "existing name")
 	}
+	if r.Expired > 0 {
+		text += fmt.Sprintf("; skipped %s, which --relative-times would import",
+			words.Plural(int(r.Expired), "expired object"))
+	}
 	for _, object := range r.Changed {
 		text += fmt.Sprintf("\n  %s %s", o.Mode, object)
 	}
@@ -247,5 +256,27 @@ func formatImport(r *client.ImportResult, o *client.ImportOptions) string {
 	if r.ConflictLine > 0 {
 		text += fmt.Sprintf("; see line %d", r.ConflictLine)
 	}
-	return text + "\n"
+	return text + "\n" + formatImportWarnings(r)
+}
+
+func formatImportWarnings(r *client.ImportResult) (text string) {
+	if r.Differing > 0 {
+		var names []string
+		for _, object := range r.FirstDiffering {
+			names = append(names, object.String())
+		}
+		if more := int(r.Differing) - len(names); more > 0 {
+			names = append(names, fmt.Sprintf("and %d more", more))
+		}
+		text += fmt.Sprintf("warning: in %s, --merge keeps a value that differs from the input's: %s\n",
+			words.Plural(int(r.Differing), "object"), strings.Join(names, ", "))
+	}
+	if r.NotCompared {
+		text += "note: a node of release 0.4 cannot compare the existing values with the input's\n"
+	}
+	if r.OverQuotaBytes > 0 {
+		text += fmt.Sprintf("warning: the input will not fit the quota, by about %s: remove data, or "+
+			"raise it with `drystone settings set max-data-bytes SIZE`\n", words.Size(r.OverQuotaBytes))
+	}
+	return text
 }

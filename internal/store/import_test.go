@@ -127,10 +127,45 @@ func FuzzImportBatch(f *testing.F) {
 			b.Mode, b.Parts = mode, parts
 			s.Query(&s.ctx, importer.Check.Encode(nil, &b))
 			s.write(importer.Write.Encode(nil, &b))
+			b.Action = importer.Finish
+			s.Query(&s.ctx, importer.Check.Encode(nil, &b))
 			s.pass(2)
 			if again := restored(t, s.Snapshot()); again.Bytes() != s.Bytes() {
 				t.Fatalf("%d bytes are restored as %d", s.Bytes(), again.Bytes())
 			}
 		}
 	})
+}
+
+func TestImportOfAnAbsoluteTimeNeedsItsVersion(t *testing.T) {
+	for version, want := range map[uint64]execution.Code{5: execution.BadRequest, 6: execution.OK} {
+		s, b := newJobStore(t), importItem(1, 0, 0)
+		s.ctx.Version, b.Parts = version, importPart(keyspace.Stack, false, 0, "\x00\x01\x00\x07", "v")
+		if got := s.write(importer.Write.Encode(nil, &b)).Code; got != want {
+			t.Errorf("version %d: code %d, want %d", version, got, want)
+		}
+	}
+}
+
+func TestImportForecastsItsSize(t *testing.T) {
+	for of, member := range map[keyspace.Type]string{
+		keyspace.Key: "", keyspace.Decision: "", keyspace.Stack: "\x00\x09\x00", keyspace.Hash: "f",
+	} {
+		s, b := newJobStore(t), importItem(1, 0, 0)
+		b.Parts = importPart(of, false, 0, member, "value")
+		forecast := func() (f importer.Forecast) {
+			check := b
+			check.Action = importer.Finish
+			reply, _ := execution.DecodeReply(s.Query(&s.ctx, importer.Check.Encode(nil, &check)))
+			_ = codec.Decode(reply.Values[1], &f)
+			return f
+		}
+		before, f := s.Bytes(), forecast()
+		if s.wantPosition(b, 1); f.AddedBytes != s.Bytes()-before {
+			t.Errorf("type %d: %+v, want %d bytes", of, f, s.Bytes()-before)
+		}
+		if f = forecast(); (f.AddedBytes > 0) != (of == keyspace.Stack) {
+			t.Errorf("type %d, merged again: %+v", of, f)
+		}
+	}
 }

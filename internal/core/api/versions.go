@@ -67,6 +67,9 @@ const (
 
 // Version 6, of the next release.
 const (
+	ImportDiffsSince = 6 // a merge reports the differing values that it keeps
+	ImportTimesSince = 6 // an imported item can be due by the wall clock
+
 	AcksSince     = 6 // a bounded record of the leases that were acknowledged
 	HandlersSince = 6 // Redis commands that enter the log as their words: GETRANGE, ZRANGESTORE
 	RefusalsSince = 6 // two settings bound a Redis request, and a limit undoes it whole

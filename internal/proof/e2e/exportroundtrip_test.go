@@ -100,7 +100,7 @@ func exportRoundTrip(t *testing.T, seed uint64) {
 		}
 	}
 	before := fmt.Sprint("--before=", at.Index+1)
-	offline := wantExit(t, 0, "export", follower.Dir, before)
+	offline := wantExit(t, 0, "export", follower.Dir, before, "--absolute-times=false")
 	if diff := cmp.Diff(comparableExport(export.String()), comparableExport(offline)); diff != "" {
 		t.Errorf("the export of the directory differs: %.3000s", diff)
 	}

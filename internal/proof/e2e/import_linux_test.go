@@ -174,3 +174,38 @@ func measureCommand(b *testing.B, args ...string) {
 	b.ReportMetric((s.UserTime() + s.SystemTime()).Seconds(), args[0]+"-cpu-s")
 	b.ReportMetric(float64(s.SysUsage().(*syscall.Rusage).Maxrss)/1024, args[0]+"-MiB")
 }
+
+// TestImportResumesRelease04 lets the quota interrupt an import of release 0.4, at a node of that
+// release. This release resumes it from the same lines with absolute times.
+func TestImportResumesRelease04(t *testing.T) {
+	slow.Only(t)
+	t.Parallel()
+	const count = 5000
+	old := proc.ReleasedAt(t, proc.Release04).Binary
+	n := proc.Start(t, proc.Options{
+		Nodes: 1, Binary: old, Flags: []string{"--max-data-bytes", "1MiB"},
+	}).WaitLeader()
+	const lines = `{"type":"stack","name":"a","items":["%0300d"]}
+{"type":"key","name":"expired%[1]d","ttl_ms":9000000,"value":""}
+{"type":"key","name":"job%[1]d","value":""}
+{"type":"stack","name":"later","delayed":[{"delay_ms":5,"value":""}]}`
+	first := exec.Command(old, "import", numberedLines(t, count, lines), "--merge", "--timeout=2s",
+		"--endpoints", n.HTTP)
+	if out, _ := first.CombinedOutput(); first.ProcessState.ExitCode() != 3 {
+		t.Fatalf("the import was not interrupted: %s", out)
+	}
+	wantExit(t, 0, "settings", "set", "max-data-bytes", "16MiB", "--endpoints", n.HTTP)
+	at := time.Now().Add(7_999 * time.Second).Format(time.RFC3339)
+	input := numberedLines(t, count, strings.NewReplacer(`"delay_ms"`, `"at":"`+at+`","delay_ms"`,
+		`"ttl_ms"`, `"expires_at":"2001-01-01T00:00:00Z","ttl_ms"`).Replace(lines))
+	for _, mode := range []string{"--merge", "--replace"} { // the second is a new import
+		out := wantExit(t, 0, "import", input, mode, "--endpoints", n.HTTP)
+		export := wantExit(t, 0, "export", "--endpoints", n.HTTP)
+		keys, _ := exportedData(t, export)
+		got, delayed := items(t, n.URL(), "a"), strings.Count(export, `"delay_ms":7`)
+		if strings.Contains(out, "resuming") != (mode == "--merge") || len(keys) != count ||
+			delayed != count || len(got) != count || len(slices.Compact(got)) != count {
+			t.Errorf("%s: %d keys, %d items and %d delayed: %s", mode, len(keys), len(got), delayed, out)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -68,6 +69,10 @@ func TestUndo(t *testing.T) {
 	t.Logf("in %v, beside %d writes: %s", time.Since(began), writes.Load()-before, out)
 	if stop(); err != nil {
 		t.Fatal(err)
+	}
+	if kept := regexp.MustCompile(`skipped (\d+) existing`).FindSubmatch(out); kept != nil &&
+		!strings.Contains(string(out), fmt.Sprintf("warning: in %s object", kept[1])) {
+		t.Error("the warning does not count each key that was written again")
 	}
 
 	got := do(u, "LRANGE", stack, "0", "-1")

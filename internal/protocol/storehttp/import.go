@@ -10,9 +10,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/openapi"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
@@ -35,7 +37,8 @@ var importParameters = []openapi.Parameter{
 	{Name: "mode", In: "query", Schema: openapi.Schema{Enum: importModes},
 		Description: "What to do with a name that exists."},
 	{Name: "action", In: "query", Schema: openapi.Schema{Enum: importActions},
-		Description: "Apply the parts, or remove the progress to finish or to start over."},
+		Description: "Apply the parts, or remove the progress to finish or to start over. With " +
+			"finish, a check estimates the size of the parts."},
 	{Name: "from", In: "query", Schema: openapi.SchemaRef("Count"),
 		Description: "How many parts precede this batch."},
 	{Name: "since", In: "query", Schema: openapi.SchemaRef("Count"),
@@ -68,9 +71,28 @@ func serveImport(x *web.Exchange, o *execution.Operation) {
 	}
 	changed, _ := json.Marshal(slices.DeleteFunc(r.Changed[:], func(n uint64) bool { return n == 0 }))
 	body = fmt.Appendf(body, `"changed":%s,`, changed)
+	if len(reply.Values) > 1 {
+		body = appendForecast(body, reply.Values[1])
+	}
 	body = fmt.Appendf(body, `"max_value_bytes":%d,"token_prefix":%q}`+"\n", r.MaxValueBytes,
 		base64.StdEncoding.EncodeToString([]byte(x.Call.Principal().Prefix)))
 	x.Send(http.StatusOK, web.JSONType, body)
+}
+
+// appendForecast appends the fields of an importer.Forecast.
+func appendForecast(body, encoded []byte) []byte {
+	var f importer.Forecast
+	_ = codec.Decode(encoded, &f) // this node has encoded it
+	numbers := []int{}
+	for i, differs := range f.Differs {
+		if differs != 0 {
+			numbers = append(numbers, i+1)
+		}
+	}
+	differing, _ := json.Marshal(numbers)
+	return fmt.Appendf(body,
+		`"differing":%s,"added_bytes":%d,"freed_bytes":%d,"cluster_version":%d,"now_ms":%d,`,
+		differing, f.AddedBytes, f.FreedBytes, f.Version, time.Now().UnixMilli())
 }
 
 func readImportBatch(x *web.Exchange, o *execution.Operation) (b importer.Batch, ok bool) {
@@ -95,7 +117,7 @@ func readImportBatch(x *web.Exchange, o *execution.Operation) (b importer.Batch,
 	if b.Parts, ok = x.ReadBody(gateway.Binary); !ok {
 		return b, false
 	}
-	if _, code := b.Validate(math.MaxUint64); code != execution.OK {
+	if _, code := b.Validate(math.MaxUint64, api.ClusterVersion); code != execution.OK {
 		return b, x.Fail(gateway.Errorf(gateway.CodeBadRequest, "The body is not a binary batch of at "+
 			"most %d elements.", importer.MaxElements).
 			Advise("To import JSON lines, use `drystone import` or the Go client."))
@@ -116,12 +138,13 @@ func readChoice(p *web.Parameters, name string, choices []string) int {
 // describeImport adds the routes of imports to the OpenAPI document.
 func describeImport(d *openapi.Document) {
 	result := closedObject()
-	for _, name := range append([]string{"position", "op", "conflict", "max_value_bytes"},
-		importOutcomes...) {
+	for _, name := range append([]string{"position", "op", "conflict", "max_value_bytes",
+		"added_bytes", "freed_bytes", "cluster_version", "now_ms"}, importOutcomes...) {
 		result.Properties.Set(name, openapi.SchemaRef("Count"))
 	}
-	result.Properties.Set("changed",
-		openapi.Schema{Type: "array", Items: new(openapi.SchemaRef("Count"))})
+	numbers := openapi.Schema{Type: "array", Items: new(openapi.SchemaRef("Count"))}
+	result.Properties.Set("changed", numbers)
+	result.Properties.Set("differing", numbers)
 	result.Properties.Set("finished", booleanSchema)
 	result.Properties.Set("mode", openapi.Schema{Enum: importModes})
 	result.Properties.Set("token_prefix", openapi.Schema{Type: "string", Description: "In base64."})

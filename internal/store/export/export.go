@@ -21,14 +21,18 @@ type Moment struct {
 	Data    *keyspace.Databases // frozen; one export at a time may use it
 	Index   uint64              // of the entry
 	LogTime uint64              // from which TTLs and delays count, in ms
+	// Calendar is the Unix time of log time 0, in ms, or 0 if the log has no wall clock.
+	Calendar uint64
 }
 
-// Filter selects objects. The zero value selects all.
+// Filter selects objects and their fields. The zero value selects all objects.
 type Filter struct {
 	Prefix   string
 	Name     string // the whole name, or ""
 	Type     string // one of TypeNames, or ""
 	Database *int
+
+	AbsoluteTimes bool // add expires_at and at
 }
 
 // types has the types in the order of their lines.
@@ -59,12 +63,15 @@ const (
 	frame = `{"format":"drystone export","version":1,"index":%d`
 	// maxTTL is the largest integer that a float64 tells from its neighbours.
 	maxTTL = 1<<53 - 1
+	// maxWallTime is the end of the year 9999, the last that RFC 3339 can express.
+	maxWallTime = 253402300799_999
 )
 
 // exporter is one run of Write.
 type exporter struct {
 	lineWriter
-	data keyspace.Editor
+	data     keyspace.Editor
+	calendar int64 // 0 without absolute times
 }
 
 // Write writes the objects that a filter selects, in time proportional to their size. It stops at
@@ -72,7 +79,9 @@ type exporter struct {
 func (m Moment) Write(w io.Writer, f Filter) error {
 	x := &exporter{lineWriter: lineWriter{out: bufio.NewWriterSize(w, maxLinePayload)}}
 	x.data.Replace(m.Data, false)
-	x.data.Now = m.LogTime
+	if x.data.Now = m.LogTime; f.AbsoluteTimes {
+		x.calendar = int64(m.Calendar)
+	}
 	fmt.Fprintf(x.out, frame+"}\n", m.Index)
 	for database := range operation.Databases {
 		if f.Database == nil || *f.Database == database {
@@ -100,10 +109,19 @@ func (x *exporter) writeDatabase(f *Filter) {
 			x.head = head{kind: t.name, name: o.Name, database: uint64(x.data.Database())}
 			if o.Expires > 0 {
 				x.head.ttlMs = min(o.Expires-x.data.Now, maxTTL)
+				x.head.expiresAt = x.wallTime(int64(min(o.Expires, maxTTL)))
 			}
 			t.write(x, &o)
 		}
 	}
+}
+
+// wallTime converts a log time to Unix ms. It returns 0 if the export has no absolute times.
+func (x *exporter) wallTime(logTime int64) int64 {
+	if x.calendar == 0 {
+		return 0
+	}
+	return min(x.calendar+logTime, maxWallTime)
 }
 
 func (x *exporter) writeValue(o *keyspace.Object) { x.writeValueLine(string(o.Value)) }
@@ -128,7 +146,7 @@ func (x *exporter) writeStack(o *keyspace.Object) {
 		after[item.Clock] = item.Schedule
 		left := min(max(1, at-int64(x.data.Now)), keyspace.MaxDelayMs)
 		e := element{deliveries: item.Deliveries(), delayMs: uint64(left), end: item.End()}
-		if !x.add(e, string(item.Value)) {
+		if e.at = x.wallTime(at); !x.add(e, string(item.Value)) {
 			return
 		}
 	}

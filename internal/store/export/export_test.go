@@ -31,7 +31,7 @@ func (s *testStore) put(name, value string, expires uint64) {
 // lines returns an export without its first and last line.
 func (s *testStore) lines(logTime uint64, f Filter) []string {
 	var out strings.Builder
-	_ = Moment{Data: s.Freeze(), LogTime: logTime}.Write(&out, f) // a Builder does not fail
+	_ = Moment{Data: s.Freeze(), LogTime: logTime, Calendar: 5000}.Write(&out, f) // it cannot fail
 	lines := strings.Split(out.String(), "\n")
 	return lines[1 : len(lines)-2]
 }
@@ -151,5 +151,23 @@ func TestCostFollowsTheOutput(t *testing.T) {
 	if n := testing.AllocsPerRun(1, func() { err = m.Write(closed, Filter{}) }); n > 10_000 ||
 		!errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("an export to a closed pipe takes %v allocations, and returns %v", n, err)
+	}
+}
+
+func TestAbsoluteTimes(t *testing.T) {
+	s, ctx := newStore(), &statemachine.Context{Now: 5000}
+	s.put("far", "", keyspace.LongestTTL)
+	s.put("near", "", 101)
+	l := s.CreateStack("s")
+	s.PushLater(ctx, l, keyspace.Top, [][]byte{{'b'}}, keyspace.WallClock, 5200)
+	s.PushLater(ctx, l, keyspace.Top, [][]byte{{'a'}}, keyspace.LogClock, 50)
+	got := strings.Join(s.lines(100, Filter{AbsoluteTimes: true}), "\n")
+	for _, want := range []string{
+		`"expires_at":"9999-12-31T23:59:59.999Z"`, `"ttl_ms":1,"expires_at":"1970-01-01T00:00:05.101Z"`,
+		`"delay_ms":1,"at":"1970-01-01T00:00:05.050Z"`, `"delay_ms":100,"at":"1970-01-01T00:00:05.200Z"`,
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %s in\n%s", want, got)
+		}
 	}
 }

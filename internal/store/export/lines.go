@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
@@ -29,6 +30,7 @@ type lineWriter struct {
 type head struct {
 	kind, name      string
 	database, ttlMs uint64
+	expiresAt       int64  // Unix ms, or 0
 	extra           string // further fields as JSON, each after a comma
 }
 
@@ -37,6 +39,7 @@ type element struct {
 	strings             []string
 	label               string // a score or an ID, which needs no escapes
 	deliveries, delayMs uint64
+	at                  int64 // Unix ms, or 0
 	end                 keyspace.End
 }
 
@@ -100,6 +103,7 @@ func (w *lineWriter) beginLine(strings ...string) {
 	w.writeString(w.head.name)
 	w.writeUnlessZero("db", w.head.database)
 	w.writeUnlessZero("ttl_ms", w.head.ttlMs)
+	w.writeTime("expires_at", w.head.expiresAt)
 	if w.inBase64 {
 		w.raw(`,"encoding":"base64"`)
 	}
@@ -148,6 +152,7 @@ func (w *lineWriter) writeDelayed(e *element) {
 	w.raw(`{"value":`)
 	w.writeSingle(e)
 	w.writeUnlessZero("delay_ms", e.delayMs)
+	w.writeTime("at", e.at)
 	if e.end == keyspace.Bottom {
 		w.raw(`,"end":"bottom"`)
 	}
@@ -159,6 +164,12 @@ func (w *lineWriter) writeUnlessZero(field string, n uint64) {
 	if n > 0 {
 		w.raw(`,"`, field, `":`)
 		w.writeNumber(n)
+	}
+}
+
+func (w *lineWriter) writeTime(field string, unixMs int64) {
+	if unixMs != 0 {
+		w.raw(`,"`, field, `":"`, words.Timestamp(unixMs), `"`)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -23,9 +24,9 @@ func newResult(ctx *statemachine.Context, b *Batch, record *keyspace.ImportRecor
 }
 
 // check counts the outcomes of the parts that are not applied yet. Only a decision needs its
-// element for that.
+// element for that. The Forecast covers the elements that the batch has.
 func check(x *execution.Execution, ctx *statemachine.Context, b Batch) execution.Reply {
-	if _, code := b.Validate(ctx.Settings.MaxValueBytes); code != execution.OK {
+	if _, code := b.Validate(ctx.Settings.MaxValueBytes, ctx.Version); code != execution.OK {
 		return execution.Reply{Code: code}
 	}
 	record, _ := x.Import(b.ID)
@@ -47,7 +48,7 @@ func check(x *execution.Execution, ctx *statemachine.Context, b Batch) execution
 			changed[0], changed = number, changed[1:]
 		}
 	}
-	return r.reply()
+	return r.reply(b.forecast(x, ctx))
 }
 
 // outcome returns what happens to the first part of an object, given what its name stands for.
@@ -68,12 +69,13 @@ func (m Mode) outcome(p *part, o *keyspace.Object) Outcome {
 }
 
 func write(x *execution.Execution, ctx *statemachine.Context, b Batch) execution.Reply {
-	elements, code := b.Validate(ctx.Settings.MaxValueBytes)
+	elements, code := b.Validate(ctx.Settings.MaxValueBytes, ctx.Version)
 	if x.Cost += elements*elementCost + len(b.Parts); code != execution.OK || x.Overdrawn(0) {
 		return execution.Reply{Code: code}
 	}
 	record, droppedUntil := x.Import(b.ID)
 	r := newResult(ctx, &b, &record)
+	var f *Forecast
 	switch before := r.Position; {
 	case r.Finished, b.Since < droppedUntil, b.From > r.Position:
 	case b.Action == Finish:
@@ -83,12 +85,15 @@ func write(x *execution.Execution, ctx *statemachine.Context, b Batch) execution
 		r.Progress, record.Progress = Progress{}, ""
 		x.SetImport(b.ID, record)
 	case b.Action == Advance:
+		if b.Mode == Merge && ctx.Version >= api.ImportDiffsSince {
+			f = b.forecast(x, ctx)
+		}
 		if r.advance(x, ctx, &b); r.Position > before {
 			record.Progress = string(codec.Encode(nil, &r.Progress))
 			x.SetImport(b.ID, record)
 		}
 	}
-	return r.reply()
+	return r.reply(f)
 }
 
 // advance applies the parts from the position on.
@@ -160,8 +165,10 @@ func (p *part) storeItems(x *execution.Execution, ctx *statemachine.Context, nam
 	}
 	l = x.Change(l)
 	for member, value := range p.elements {
-		if i, _ := readItem(member); i.delayMs > 0 {
-			x.ImportDelayed(ctx, l, value, i.deliveries, i.delayMs, i.end)
+		if i, _ := readItem(member); i.at > 0 {
+			x.ImportDelayed(ctx, l, value, i.deliveries, i.end, keyspace.WallClock, i.at)
+		} else if i.delayMs > 0 {
+			x.ImportDelayed(ctx, l, value, i.deliveries, i.end, keyspace.LogClock, x.Now+i.delayMs)
 		} else {
 			x.ImportItem(l, value, i.deliveries)
 			x.Offer(name, 1)

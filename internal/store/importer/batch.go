@@ -1,4 +1,4 @@
-// Package importer has the store's operations for imports. A client sorts its input by name, cuts
+// Package importer has the store's operations for imports. A client sorts its input, cuts
 // it into numbered parts, checks them all, and then writes them in batches. The store records how
 // many parts of each input it has applied, and applies only the next ones. So a batch may be
 // retried, arrive late, or come from a second run, and needs no idempotency key.
@@ -14,8 +14,8 @@ import (
 // Kind is the kind of both the write and the read.
 const Kind execution.Kind = 120
 
-// The operations. Reply.Values of both has one encoded Result. Neither can be a step of a
-// transaction.
+// The operations. Reply.Values of both has an encoded Result, and may then have a Forecast.
+// Neither can be a step of a transaction.
 var (
 	Write = operation.Write(byte(Kind), write, Batch{}, operation.Description{
 		Name: "import", Route: "POST /v1/import",
@@ -50,7 +50,7 @@ type Action uint8
 // The actions. A write ignores its parts unless its action is Advance.
 const (
 	Advance Action = iota
-	Finish         // removes the progress, if it has reached Batch.From
+	Finish         // removes the progress, if it has reached Batch.From; a check estimates sizes
 	Restart        // removes the progress, unless it has changed after Batch.Since
 )
 
@@ -166,6 +166,10 @@ func (t *Result) Record(r *codec.Record) {
 	}
 }
 
-func (t *Result) reply() execution.Reply {
-	return execution.Reply{Values: [][]byte{codec.Encode(nil, t)}}
+func (t *Result) reply(f *Forecast) execution.Reply {
+	values := [][]byte{codec.Encode(nil, t)}
+	if f != nil {
+		values = append(values, codec.Encode(nil, f))
+	}
+	return execution.Reply{Values: values}
 }

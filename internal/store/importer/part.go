@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -75,6 +76,7 @@ func (p *part) value() []byte {
 type item struct {
 	deliveries, delayMs uint64
 	end                 keyspace.End
+	at                  uint64 // Unix ms; if not 0, it takes the place of a delay
 }
 
 func readItem(member []byte) (i item, valid bool) {
@@ -82,12 +84,18 @@ func readItem(member []byte) (i item, valid bool) {
 		return i, true
 	}
 	d := codec.NewDecoder(member)
-	i = item{d.Uvarint(), d.Uvarint(), keyspace.End(d.Byte())}
-	return i, d.End() == nil && i.end.Valid() && max(i.deliveries, i.delayMs) <= maxNumber
+	i = item{d.Uvarint(), d.Uvarint(), keyspace.End(d.Byte()), 0}
+	if d.Len() > 0 {
+		if i.at = d.Uvarint(); i.at == 0 || i.delayMs == 0 {
+			return i, false
+		}
+	}
+	return i, d.End() == nil && i.end.Valid() && max(i.deliveries, i.delayMs, i.at) <= maxNumber
 }
 
-// Validate returns the number of elements, and BadRequest or TooLarge unless the batch is valid.
-func (b *Batch) Validate(maxValueBytes uint64) (elements int, code execution.Code) {
+// Validate returns the number of elements, and BadRequest or TooLarge unless the batch is valid
+// at a cluster version.
+func (b *Batch) Validate(maxValueBytes, version uint64) (elements int, code execution.Code) {
 	if len(b.ID) != IDBytes || b.Mode > Merge || b.Action > Restart || b.From > maxNumber {
 		return 0, execution.BadRequest
 	}
@@ -100,7 +108,7 @@ func (b *Batch) Validate(maxValueBytes uint64) (elements int, code execution.Cod
 		}
 		e := codec.NewDecoder(p.encoded)
 		for range p.count {
-			if longest, valid := p.measure(e.Bytes(), e.Bytes()); !valid {
+			if longest, valid := p.measure(e.Bytes(), e.Bytes(), version); !valid {
 				return 0, execution.BadRequest
 			} else if uint64(longest) > maxValueBytes {
 				return 0, execution.TooLarge
@@ -114,11 +122,12 @@ func (b *Batch) Validate(maxValueBytes uint64) (elements int, code execution.Cod
 }
 
 // measure returns the length of the longest string in an element, and whether its type can hold it.
-func (p *part) measure(member, value []byte) (longest int, valid bool) {
+func (p *part) measure(member, value []byte, version uint64) (longest int, valid bool) {
 	switch p.of {
 	case keyspace.Stack:
 		i, valid := readItem(member)
-		return len(value), valid && (i.delayMs == 0 || p.database == 0)
+		return len(value), valid && (i.delayMs == 0 || p.database == 0) &&
+			(i.at == 0 || version >= api.ImportTimesSince)
 	case keyspace.Hash:
 		return max(len(member), len(value)), true
 	case keyspace.Set:

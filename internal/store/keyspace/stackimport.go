@@ -17,14 +17,15 @@ func (e *Editor) ImportItem(l *List, value []byte, deliveries uint64) {
 	e.stacks.edited(l)
 }
 
-// ImportDelayed adds a copy of a delayed item to a list that Change has returned. It gets an ID
-// from ctx.
+// ImportDelayed adds a copy of a delayed item to a list that Change has returned. It is due
+// when the clock is past at, and gets an ID from ctx.
 func (e *Editor) ImportDelayed(
-	ctx *statemachine.Context, l *List, value []byte, deliveries, delayMs uint64, end End,
+	ctx *statemachine.Context, l *List, value []byte, deliveries uint64, end End, clock Clock,
+	at uint64,
 ) {
 	e.stacks.setCalendar(ctx)
 	item := &Delayed{
-		LogClock, Schedule{e.Now + delayMs, ctx.NewID()}, value,
+		clock, Schedule{at, ctx.NewID()}, value,
 		history{deliveries, end, l.gapAt(end)}, deliveries > 0,
 	}
 	e.stacks.editDelays(l, func() { e.addDelayed(l.delays, item) })

@@ -1,0 +1,65 @@
+package client
+
+// importDiffsSince is the cluster version from which the write of a merge reports differing values.
+const importDiffsSince = 6
+
+// maxImportNames bounds each list of objects in an ImportResult.
+const maxImportNames = 10
+
+// importForecast is the part of a reply that nodes of release 0.4 do not send.
+type importForecast struct {
+	Differing      []uint64
+	AddedBytes     uint64 `json:"added_bytes"`
+	FreedBytes     uint64 `json:"freed_bytes"`
+	ClusterVersion uint64 `json:"cluster_version"`
+	NowMs          int64  `json:"now_ms"`
+}
+
+// compare checks a batch with all its elements, and records the values that a merge keeps.
+func (r *importRun) compare(action string, b *importBatch) (reply importReply, _ error) {
+	if err := r.request(checkPath, action, b, &reply); err != nil {
+		return reply, err
+	}
+	if reply.ClusterVersion == 0 && r.options.Mode == ImportMerge && reply.Merged+reply.Skipped > 0 {
+		r.result.NotCompared = true
+	}
+	r.noteDiffering(b, reply.Differing)
+	return reply, nil
+}
+
+// noteDiffering counts the objects of some parts of a batch, which are numbered from 1.
+func (r *importRun) noteDiffering(b *importBatch, numbers []uint64) {
+	sum := &r.result
+	for _, number := range numbers {
+		if number-1 >= uint64(len(b.parts)) || b.parts[number-1].ImportObject == r.lastDiffering {
+			continue
+		}
+		r.lastDiffering = b.parts[number-1].ImportObject
+		if sum.Differing++; len(sum.FirstDiffering) < maxImportNames {
+			sum.FirstDiffering = append(sum.FirstDiffering, r.lastDiffering)
+		}
+	}
+}
+
+// forecast ends a dry run: it compares the values, and estimates whether the input fits the quota.
+func (r *importRun) forecast() error {
+	var added, freed uint64
+	err := r.eachBatch("comparing", func(*importPart) {}, func(b *importBatch) error {
+		reply, err := r.compare("finish", b)
+		if reply.ClusterVersion == 0 && reply.Replaced+reply.Skipped+reply.Conflicts == 0 {
+			reply.AddedBytes = uint64(len(b.body)) // without the overhead, which only a node can count
+		}
+		if b.end() > r.last.Position {
+			added, freed = added+reply.AddedBytes, freed+reply.FreedBytes
+		}
+		return err
+	})
+	if err != nil || added <= freed {
+		return err
+	}
+	s, err := r.client.Status(r.ctx, StatusOptions{})
+	if after, quota := s.DataBytes+added-freed, s.Settings["max_data_bytes"]; quota > 0 {
+		r.result.OverQuotaBytes = after - min(after, quota)
+	}
+	return err
+}

@@ -1,0 +1,96 @@
+package importer
+
+import (
+	"bytes"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Forecast compares all parts of a batch with the data, whatever the import's progress. A check
+// returns one, and from api.ImportDiffsSince on so does the write of a merge.
+type Forecast struct {
+	Version uint64 // of the cluster
+	// Differs has a byte for each part, with the mode Merge: 1 if the import would keep a value other
+	// than the part's, and otherwise 0.
+	Differs []byte
+	// The estimated change of the size that the quota limits, with the action Finish.
+	AddedBytes, FreedBytes uint64
+}
+
+// Record is its encoding.
+func (f *Forecast) Record(r *codec.Record) {
+	r.Uvarint(&f.Version)
+	r.Bytes(&f.Differs)
+	r.Uvarint(&f.AddedBytes)
+	r.Uvarint(&f.FreedBytes)
+}
+
+func (b *Batch) forecast(x *execution.Execution, ctx *statemachine.Context) *Forecast {
+	f := &Forecast{Version: ctx.Version}
+	if b.Mode == Merge {
+		for p := range b.parts {
+			f.Differs = codec.AppendBool(f.Differs, p.count > 0 && p.differs(x))
+		}
+	}
+	if b.Action == Finish {
+		f.AddedBytes, f.FreedBytes = b.estimate(x, ctx.Version)
+	}
+	return f
+}
+
+// differs reports whether the part's name, or one of its members, exists with another value.
+func (p *part) differs(x *execution.Execution) bool {
+	x.Select(int(p.database))
+	switch o := x.Find(string(p.name)); {
+	case o.Type != p.of:
+		return o.Type != 0
+	case p.isString():
+		return !bytes.Equal(o.Value, p.value())
+	case p.of.IsDict():
+		d := x.Dict(p.of, o.Name)
+		for member, value := range p.elements {
+			if kept, found := d.Get(string(member)); found && kept != string(value) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// estimate writes the new elements of a batch into an empty keyspace, which counts their size.
+func (b *Batch) estimate(x *execution.Execution, version uint64) (added, freed uint64) {
+	scratch, ctx := &execution.Execution{}, &statemachine.Context{Op: 1, Version: version}
+	scratch.Replace(keyspace.New(), false)
+	scratch.Begin(ctx)
+	for p := range b.parts {
+		x.Select(int(p.database))
+		o := x.Find(string(p.name))
+		switch outcome := b.Mode.outcome(&p, &o); {
+		case outcome >= Skipped:
+			continue
+		case outcome == Replaced && !p.continues:
+			freed += o.Bytes
+		case outcome == Merged && p.of.IsDict():
+			p.dropExisting(x.Dict(p.of, o.Name))
+		}
+		scratch.Select(int(p.database))
+		if o = scratch.Find(o.Name); o.Type == 0 || o.Type == p.of && !p.isString() {
+			p.store(scratch, ctx, &o, false, p.ttlMs)
+		}
+	}
+	return scratch.BytesAt(version), freed
+}
+
+// dropExisting removes the members that an object has from the part.
+func (p *part) dropExisting(d keyspace.Dict) {
+	var missing []byte
+	for member, value := range p.elements {
+		if !d.Has(string(member)) {
+			missing = codec.AppendBytes(codec.AppendBytes(missing, member), value)
+		}
+	}
+	p.encoded = missing
+}
