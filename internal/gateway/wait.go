@@ -132,6 +132,7 @@ func (c *Call) onNames(until time.Time) *api.Wait {
 		Names: queues, Class: c.Operation.WaitClass, AtMostMs: milliseconds(time.Until(until)),
 		TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
 		CutOffMs: milliseconds(c.OutlastsOutage), GraceMs: milliseconds(c.WithdrawAfter),
+		Pausable: c.Operation.Pausable,
 	}
 }
 

@@ -16,6 +16,8 @@ type Wait struct {
 	// Class separates requests that wait for different things under one name, such as for a stack and
 	// for a sorted set. An offer wakes only the requests of its class.
 	Class uint8
+	// Pausable means that an offer of a paused object passes this request by.
+	Pausable bool
 
 	// AtMostMs is how long the request may wait. After that it is refused with CodeMustWait. The
 	// exception, unless Strict is set, is a write with an idempotency key or in a session: it is

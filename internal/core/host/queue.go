@@ -56,6 +56,7 @@ type waitQueue struct {
 	// that added items to that object. Restoring a snapshot also sets offered, because the snapshot
 	// may cover such entries.
 	offered uint64
+	paused  bool // as of that entry; see api.Wait.Pausable
 
 	// These fields are used only if the queue is keyed by a command (isCommand).
 	changed  uint64 // index of the newest applied entry
@@ -134,6 +135,7 @@ func (qs *waitQueues) onRestored(index uint64) {
 			q.changed = index
 			qs.wakeAll(q)
 		} else {
+			q.paused = false
 			qs.wakeFirst(q, len(q.waiters))
 		}
 	}
@@ -148,6 +150,7 @@ func (qs *waitQueues) offer(index uint64, o statemachine.Offer) {
 	case q == nil || o.Count <= 0:
 		return
 	case q.waiters[0].read == nil:
+		q.paused = o.Paused
 		qs.wakeFirst(q, o.Count)
 	case q.offered != index: // one pass serves all offers of an entry
 		qs.wakeAll(q)
@@ -184,7 +187,7 @@ func (qs *waitQueues) wakeFirst(q *waitQueue, count int) (n int) {
 		if n == count {
 			break
 		}
-		if w.step == sleeping {
+		if w.step == sleeping && !(q.paused && w.Wait.Pausable) {
 			w.wokenBy = q
 			qs.wake(w)
 			n++

@@ -63,6 +63,7 @@ type Description struct {
 	Empty func(reply []byte) bool
 	// WaitClass is the api.Wait.Class of an operation with Probe or Empty.
 	WaitClass uint8
+	Pausable  bool // see api.Wait.Pausable
 
 	// MinVersion is the lowest cluster version at which the operation may be called, because all
 	// members then support it. It is 0 if every version supports the operation.

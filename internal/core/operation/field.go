@@ -14,13 +14,14 @@ type Field struct {
 	// query parameter is rejected.
 	Least, Most uint64
 	Strict      bool
+	Optional    bool // the number may be omitted, although its default is below Least
 }
 
 // Missing reports whether the caller has omitted a required number, which is the case if the
 // field's value is below its minimum.
 func (f *Field) Missing() bool {
 	n, ok := f.Value.(*uint64)
-	return ok && *n < f.Least
+	return ok && *n < f.Least && !f.Optional
 }
 
 // Place is the part of an HTTP request that carries a field.

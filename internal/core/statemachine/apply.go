@@ -18,7 +18,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	assert(index == s.point.Index+1, "an entry is not the log's next")
 	assert(term >= s.point.Term, "the terms of a log never fall")
 	done := EntryDone{Index: index, Term: term, Dated: s.traits.Dated}
-	calendar := s.point.Calendar
+	calendar, version := s.point.Calendar, s.point.Version
 	var entry api.Entry
 	switch kind {
 	case EntryCommand:
@@ -47,6 +47,9 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	}
 	s.point.Index, s.point.Term = index, term
 	s.steps, s.context.ReadTime = 0, 0
+	if s.point.Version > version && s.traits.Raised != nil {
+		s.traits.Raised(s.context.enter(s.point, &s.settings), version)
+	}
 	s.succeed(&entry)
 	s.keys.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.kept.evict(s.point.LogTime, s.settings.RequestRetentionMs)

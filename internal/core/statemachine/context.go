@@ -110,18 +110,19 @@ func (c *Context) NewID() uint64 {
 
 // Offer says that there is something now for which commands wait (MustWait): under which name, and
 // for how many commands it may be enough. It changes nothing that is replicated.
-func (c *Context) Offer(name string, count int) { c.OfferTo(0, name, count) }
+func (c *Context) Offer(name string, count int) { c.OfferTo(Offer{Name: name, Count: count}) }
 
-// OfferTo is Offer for the requests of one api.Wait.Class.
-func (c *Context) OfferTo(class uint8, name string, count int) {
+// OfferTo is Offer for only some requests.
+func (c *Context) OfferTo(o Offer) {
 	if !c.watched {
 		return
 	}
-	if n := len(c.offers); n > 0 && c.offers[n-1].Name == name && c.offers[n-1].Class == class {
-		c.offers[n-1].Count += count
+	if n := len(c.offers); n > 0 && c.offers[n-1].Name == o.Name && c.offers[n-1].Class == o.Class {
+		c.offers[n-1].Count += o.Count
+		c.offers[n-1].Paused = o.Paused
 		return
 	}
-	c.offers = append(c.offers, Offer{Name: name, Count: count, Class: class})
+	c.offers = append(c.offers, o)
 }
 
 // enter prepares the context for the next call of the machine.

@@ -50,7 +50,8 @@ type EntryDone struct {
 
 // Offer is something that requests wait for (MustWait).
 type Offer struct {
-	Name  string // under which they wait
-	Count int    // of requests that it may do for
-	Class uint8  // see api.Wait.Class
+	Name   string // under which they wait
+	Count  int    // of requests that it may do for
+	Class  uint8  // see api.Wait.Class
+	Paused bool   // it is not for requests with api.Wait.Pausable
 }

@@ -61,6 +61,8 @@ type Traits struct {
 	// all nodes were down. So while anything will be due, Expire also runs when the wall clock is
 	// corrected, and a leader appends an entry to correct it.
 	Dated bool
+	// Raised is called first in an entry that raises the cluster version from an earlier one.
+	Raised func(ctx *Context, from uint64)
 
 	// Metered is for a machine whose small commands can be expensive, or have very long replies. Its
 	// Apply sets Context.Cost, and changes nothing if that exceeds Context.Allowance. Its long replies

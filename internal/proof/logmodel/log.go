@@ -142,7 +142,11 @@ func (l *Log) next(stamp, raise uint64) {
 	l.moments = append(l.moments, l.Moment)
 	l.moments[l.Index].Calendar = l.lastCalendar // the caller has set that of the next entry
 	l.Index, l.steps = l.Index+1, 0
+	from := l.Version
 	l.LogTime, l.Version = max(l.LogTime, stamp), max(l.Version, raise)
+	if l.Version > from && l.traits.Raised != nil {
+		l.traits.Raised(l.Context(), from)
+	}
 }
 
 // finish does what is due, and then applies the entry's batches.

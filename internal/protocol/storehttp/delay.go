@@ -32,15 +32,29 @@ func countDelay(f operation.Field, parser webjson.Field, count *int) webjson.Fie
 	return onRead(parser, func() { *count++ })
 }
 
-// checkDelays validates what an argument has about delays. count is how many the request gave.
-func checkDelays(a operation.Argument, count int) *gateway.Error {
-	if count > 1 {
+// checkJobFields validates the fields of an argument that depend on each other, and cuts a long
+// error. delays is how many delays the request gave.
+func checkJobFields(a operation.Argument, delays int) *gateway.Error {
+	if delays > 1 {
 		return invalid("The request has more than one of delay_ms, delay and at; send only one.")
 	}
-	if list, ok := a.(*native.ListDelayed); ok {
-		if _, ok := list.Cursor(); !ok {
-			return invalid(`after is %s; it must be the field "next" of the previous page.`,
-				words.Quote(list.After))
+	const badCursor = `after is %s; it must be the field "next" of the previous page.`
+	switch c := a.(type) {
+	case *native.ListDelayed:
+		if _, ok := c.Cursor(); !ok {
+			return invalid(badCursor, words.Quote(c.After))
+		}
+	case *native.ListDead:
+		if _, ok := c.Cursor(); !ok {
+			return invalid(badCursor, words.Quote(c.After))
+		}
+	case *native.Cancel:
+		if (c.ID == 0) == (c.Job == 0) {
+			return invalid("The request must have exactly one of the fields id and job.")
+		}
+	case *native.Nack:
+		if c.Error = native.CutError(c.Error); c.Dead && (c.DelayMs > 0 || c.Uncounted) {
+			return invalid("With dead the value does not return, so omit delay_ms and count.")
 		}
 	}
 	return nil
@@ -95,10 +109,13 @@ func (q *request) readDelayParameters(p *web.Parameters) bool {
 
 // checkJobs validates the request's delays, and that the cluster's version supports all its fields.
 func (q *request) checkJobs() bool {
-	e := checkDelays(q.argument, q.delays)
-	if e == nil && (q.stepsNeedJobs || native.NeedsJobs(q.argument)) {
-		e = q.Call.RequireVersion(q.Request().Context(), api.JobsSince,
-			"A request with delayed items, backoff, an uncounted nack or a reserve of many items")
+	e := checkJobFields(q.argument, q.delays)
+	if version := max(q.stepsVersion, native.VersionOf(q.argument)); e == nil && version > 0 {
+		what := "A request with delayed items, backoff, an uncounted nack or a reserve of many items"
+		if version == api.QueuesSince {
+			what = "A request with a job's ID or error, a pause, or the list of queues or dead letters"
+		}
+		e = q.Call.RequireVersion(q.Request().Context(), version, what)
 	}
 	return q.Check(e)
 }

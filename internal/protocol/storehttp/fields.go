@@ -40,9 +40,9 @@ func readQuery(p *web.Parameters, fields []operation.Field) bool {
 		}
 	}
 	for _, f := range fields {
-		if s, ok := f.Value.(*string); ok && f.In == operation.Query && len(*s) > keyspace.MaxNameBytes {
-			p.Failf("The parameter %s is too long: %d bytes; the limit is %d.", f.Name, len(*s),
-				keyspace.MaxNameBytes)
+		limit := int(cmp.Or(f.Most, keyspace.MaxNameBytes))
+		if s, ok := f.Value.(*string); ok && f.In == operation.Query && len(*s) > limit {
+			p.Failf("The parameter %s is too long: %d bytes; the limit is %d.", f.Name, len(*s), limit)
 		}
 	}
 	return p.OK()
@@ -121,6 +121,8 @@ func jsonField(f operation.Field, values *[][]byte, waitMs *uint64) webjson.Fiel
 		return webjson.Duration(f.Name, (*uint64)(v))
 	case *operation.Not:
 		return webjson.Not(f.Name, (*bool)(v))
+	case *bool:
+		return webjson.Bool(f.Name, v)
 	case operation.Wait:
 		return webjson.Uint(f.Name, waitMs, 0)
 	}

@@ -29,9 +29,9 @@ type request struct {
 	waitMs   uint64
 	database uint64
 
-	nameEncoding  string // of a list of names in the body
-	delays        int    // how many of the given fields are delays
-	stepsNeedJobs bool   // see native.NeedsJobs
+	nameEncoding string // of a list of names in the body
+	delays       int    // how many of the given fields are delays
+	stepsVersion uint64 // see native.VersionOf
 
 	rawValue [1][]byte // backs values if the body is one value
 	reply    execution.Reply
@@ -47,7 +47,7 @@ type form struct {
 
 	parameters  []string        // the names of the fields in the query string
 	bodyFields  []webjson.Field // the parsers of the fields in a JSON body
-	showsExpiry bool            // the reply has expires_in_ms or due_in_ms
+	showsExpiry bool            // the reply has expires_in_ms, due_in_ms or oldest_ms
 }
 
 // newHandler returns the handler for an operation. It reuses its requests, because it takes many
@@ -70,7 +70,8 @@ func newRequest(o *execution.Operation) *request {
 		operation: o, argument: argument,
 		defaults: reflect.ValueOf(o.New()).Elem(),
 		showsExpiry: slices.Contains(o.Reply, "leases") || slices.Contains(o.Reply, "rows") ||
-			slices.Contains(o.Reply, "delayed") || slices.Contains(o.Reply, "objects"),
+			slices.Contains(o.Reply, "delayed") || slices.Contains(o.Reply, "objects") ||
+			slices.Contains(o.Reply, "queues"),
 	}}
 	q.fields = routeFields(o, argument, &q.database)
 	for _, f := range q.fields {

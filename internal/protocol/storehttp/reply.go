@@ -97,6 +97,11 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"delayedCount": func(dst []byte, a *response) []byte {
 		return strconv.AppendUint(dst, a.reply.Delayed, 10)
 	},
+	"queues":     appendQueues,
+	"dead":       func(dst []byte, a *response) []byte { return appendRows(dst, a, "job", formatDead) },
+	"job":        func(dst []byte, a *response) []byte { return strconv.AppendUint(dst, a.reply.Job, 10) },
+	"paused":     func(dst []byte, a *response) []byte { return strconv.AppendBool(dst, a.reply.Paused) },
+	"ifPaused":   func(dst []byte, _ *response) []byte { return append(dst, "true"...) },
 	"delayedIDs": appendDelayedIDs,
 	"cancelled": func(dst []byte, a *response) []byte {
 		return strconv.AppendBool(dst, a.reply.Delayed > 0)
@@ -131,6 +136,21 @@ func appendQuotedRevision(dst []byte, op uint64) []byte {
 	return append(webjson.AppendNumber(dst, `"r`, op), '"')
 }
 
+// isOmitted reports whether a field is optional, and has nothing to show.
+func isOmitted(field string, r *execution.Reply) bool {
+	switch field {
+	case "reserved":
+		return r.Reserved == 0
+	case "delayedCount", "delayedIDs":
+		return r.Delayed == 0
+	case "job":
+		return r.Job == 0
+	case "ifPaused":
+		return !r.Paused
+	}
+	return false
+}
+
 // appendReply appends a reply as a JSON object with the named fields.
 func appendReply(dst []byte, fields []string, a *response) []byte {
 	a.inBase64 = a.reply.Kind != redis.KindExec &&
@@ -138,9 +158,8 @@ func appendReply(dst []byte, fields []string, a *response) []byte {
 			!utf8.ValidString(a.name) && slices.Contains(fields, "name"))
 	a.appendResults = (*response).results
 	for i, f := range fields {
-		if f == "reserved" && a.reply.Reserved == 0 ||
-			(f == "delayedCount" || f == "delayedIDs") && a.reply.Delayed == 0 {
-			continue // omitted unless some of the stack's values are reserved, or delayed
+		if isOmitted(f, a.reply) {
+			continue
 		}
 		dst = append(dst, "{,"[min(i, 1)], '"')
 		dst = append(append(dst, cmp.Or(replySchemas[f].name, f)...), `":`...)

@@ -34,7 +34,8 @@ func appendRows(dst []byte, a *response, first string, format rowFormat) []byte 
 }
 
 func formatLease(dst []byte, row *execution.Row, a *response) []byte {
-	return appendExpiry(webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries), row, a)
+	dst = webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries)
+	return appendJob(appendExpiry(dst, row, a), row)
 }
 
 // appendItems appends the items of a ReserveMany. Name and value are encoded separately, as in a
@@ -47,7 +48,8 @@ func appendItems(dst []byte, a *response) []byte {
 		dst = webjson.AppendValue(append(dst, `{"stack":`...), row.Name, binaryName, a.out)
 		dst = webjson.AppendNumber(dst, `,"lease":`, row.Number)
 		dst = webjson.AppendValue(append(dst, `,"value":`...), row.Value, binaryValue, a.out)
-		if dst = webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries); binaryValue {
+		dst = webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries)
+		if dst = appendJob(dst, &row); binaryValue {
 			dst = append(dst, webjson.Base64Field...)
 		}
 		if binaryName {
@@ -60,7 +62,7 @@ func appendItems(dst []byte, a *response) []byte {
 
 func formatDelayed(dst []byte, row *execution.Row, a *response) []byte {
 	dst = webjson.AppendNumber(dst, `,"due_in_ms":`, timeLeft(row, a))
-	return webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries)
+	return appendJob(webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries), row)
 }
 
 func appendDelayedIDs(dst []byte, a *response) []byte {

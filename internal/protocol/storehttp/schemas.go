@@ -42,7 +42,7 @@ func fieldSchema(f operation.Field) openapi.Schema {
 		if f.In == operation.Query || f.Strict { // otherwise a number above the maximum is clamped
 			s.Maximum = f.Most
 		}
-		if !f.Missing() {
+		if *v >= f.Least {
 			s.Default = *v
 		}
 	case *operation.Delay:
@@ -57,6 +57,8 @@ func fieldSchema(f operation.Field) openapi.Schema {
 		s = openapi.Schema{Type: "integer", Default: *v}
 	case operation.Wait:
 		s = openapi.Schema{Type: "integer", Minimum: new(uint64(0)), Maximum: maxWaitMs, Default: 0}
+	case *bool:
+		s = openapi.Schema{Type: "boolean", Default: *v}
 	case *operation.Not:
 		s = openapi.Schema{Type: "boolean", Default: !*v}
 		if f.In == operation.Query {
@@ -188,6 +190,11 @@ var replySchemas = map[string]struct {
 	"delayed":      {schema: arrayOf(openapi.SchemaRef("DelayedItem"))},
 	"delayedCount": {schema: openapi.SchemaRef("Count"), name: "delayed"},
 	"delayedIDs":   {schema: arrayOf(openapi.Schema{Type: "integer"}), name: "delayed"},
+	"queues":       {schema: arrayOf(openapi.SchemaRef("Queue"))},
+	"dead":         {schema: arrayOf(openapi.SchemaRef("DeadItem"))},
+	"job":          {schema: openapi.SchemaRef("Job")},
+	"paused":       {schema: booleanSchema},
+	"ifPaused":     {schema: booleanSchema, name: "paused"},
 	"cancelled":    {schema: booleanSchema},
 	"next": {strings: true, schema: openapi.Schema{
 		Type:        "string",
@@ -207,7 +214,7 @@ func replySchema(fields []string) openapi.Schema {
 			panic("storehttp: the reply field " + field + " has no schema")
 		}
 		name := cmp.Or(f.name, field)
-		if field != "delayedIDs" {
+		if !isOmitted(field, &execution.Reply{}) {
 			object.Required = append(object.Required, name)
 		}
 		object.Properties.Set(name, f.schema)

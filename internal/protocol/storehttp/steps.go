@@ -71,7 +71,7 @@ type stepForm struct {
 	operation *execution.Operation
 	defaults  reflect.Value     // what argument points to before a step is read
 	fields    []operation.Field // pointers to the fields of argument
-	names     []*string         // the same for those that are strings
+	names     []*string         // the same for those that are names
 	parsers   []webjson.Field
 
 	// Of the last step:
@@ -88,7 +88,7 @@ func newStepForm(o *execution.Operation, verb webjson.Field) *stepForm {
 		if f.In == operation.Path {
 			f.Name = nameField(o)
 		}
-		if name, ok := f.Value.(*string); ok {
+		if name, ok := f.Value.(*string); ok && f.In != operation.Body {
 			s.names = append(s.names, name)
 		}
 		s.parsers = append(s.parsers, countDelay(f, jsonField(f, &s.values, nil), &s.delays))

@@ -28,7 +28,7 @@ func (q *request) readTxn(txn *native.Txn) bool {
 		listField("if", &txn.If, readCondition), listField("then", &txn.Then, then.read),
 		listField("else", &txn.Else, otherwise.read),
 	})
-	q.stepsNeedJobs = then.needsJobs || otherwise.needsJobs
+	q.stepsVersion = max(then.version, otherwise.version)
 	q.Call.ShortReply = !then.returnsValues && !otherwise.returnsValues
 	return ok
 }
@@ -58,8 +58,8 @@ func listField[T any](
 // stepReader reads the list of steps in a transaction's "then" or "else".
 type stepReader struct {
 	// Of all steps so far:
-	values        int  // that they store or reserve
-	needsJobs     bool // see native.NeedsJobs
+	values        int    // that they store or reserve
+	version       uint64 // see native.VersionOf
 	returnsValues bool
 
 	scanners []webjson.Field // they set do and given
@@ -146,11 +146,11 @@ func (sr *stepReader) read(r *webjson.Reader, s *native.Step) *gateway.Error {
 	case !setValues(declared, values):
 		return invalid("The step has no value.")
 	}
-	e = cmp.Or(checkNumbers(declared), decodeNameLists(declared, encoding), checkDelays(a, delays))
+	e = cmp.Or(checkNumbers(declared), decodeNameLists(declared, encoding), checkJobFields(a, delays))
 	if e != nil {
 		return e
 	}
-	sr.needsJobs = sr.needsJobs || native.NeedsJobs(a)
+	sr.version = max(sr.version, native.VersionOf(a))
 	sr.returnsValues = sr.returnsValues || o.Read || o.ReturnsValues
 	*s = native.Step{Do: o.Name, Encoded: o.Encode(nil, a)}
 	return nil

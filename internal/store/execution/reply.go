@@ -20,6 +20,7 @@ type Reply struct {
 	Kind     Kind // of the command that it answers; 0: of a query, or of what is no command
 	Code     Code
 	Created  bool     // of a write that may make something of that name: it did
+	Paused   bool     // of a stack
 	Size     uint64   // items in the stack afterwards
 	Values   [][]byte // popped, top, or listed; that of a key or a decision
 	Stacks   []StackInfo
@@ -30,6 +31,7 @@ type Reply struct {
 	Txn      *TxnReply
 
 	Lease      uint64 // of the item that was reserved; 0: there was none
+	Job        uint64 // see keyspace.Job
 	Deliveries uint64 // how often it was given out
 	Reserved   uint64 // items of the stack that are reserved now
 
@@ -130,6 +132,8 @@ const (
 	hasMoved
 	hasPage
 	hasDelayed // Delayed and FirstID
+	hasJob
+	isPaused
 )
 
 // has says which optional fields a reply has.
@@ -144,6 +148,8 @@ func (r *Reply) has() uint64 {
 		mark(hasObject, r.Object != nil) |
 		mark(hasMoved, r.Moved > 0) |
 		mark(hasDelayed, r.Delayed|r.FirstID > 0) |
+		mark(hasJob, r.Job > 0) |
+		mark(isPaused, r.Paused) |
 		mark(hasPage, r.Page != nil) |
 		mark(hasLease, r.Lease|r.Deliveries|r.Reserved > 0)
 }
@@ -203,6 +209,9 @@ func (r *Reply) Append(dst []byte) []byte {
 	if fields&hasDelayed != 0 {
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, r.Delayed), r.FirstID)
 	}
+	if fields&hasJob != 0 {
+		dst = binary.AppendUvarint(dst, r.Job)
+	}
 	if fields&hasPage != 0 {
 		dst = codec.Encode(dst, r.Page)
 	} else if fields&hasTxn != 0 {
@@ -216,7 +225,7 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	d := codec.NewDecoder(encoded)
 	r := Reply{Kind: Kind(d.Byte()), Code: Code(d.Byte())}
 	fields := d.Uvarint()
-	r.Created = fields&isCreated != 0
+	r.Created, r.Paused = fields&isCreated != 0, fields&isPaused != 0
 	r.Size = d.Uvarint()
 	if fields&hasValues != 0 {
 		r.Values = d.Values()
@@ -253,6 +262,9 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	if fields&hasDelayed != 0 {
 		r.Delayed, r.FirstID = d.Uvarint(), d.Uvarint()
 	}
+	if fields&hasJob != 0 {
+		r.Job = d.Uvarint()
+	}
 	var err error
 	if fields&hasPage != 0 {
 		r.Page = &Page{}
@@ -286,7 +298,7 @@ func (r *Reply) ResultBytes() (sum int) {
 		sum += len(info.Key)
 	}
 	for _, row := range r.Rows() {
-		sum += len(row.Name) + len(row.Value)
+		sum += len(row.Name) + len(row.Value) + len(row.Error)
 	}
 	return sum
 }

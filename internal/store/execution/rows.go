@@ -1,6 +1,8 @@
 package execution
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -17,6 +19,37 @@ type Row struct {
 	Reserved, Dead uint64 // of a stack: its leases, and the items of its dead-letter stack
 	Deliveries     uint64 // of an item
 	Delayed        uint64 // of a stack; Page encodes it
+
+	// The other fields are of cluster version api.QueuesSince.
+	Job      uint64 // see keyspace.Job
+	Error    string
+	FailedAt uint64
+
+	Database          uint64 // of a queue
+	Since             uint64 // see keyspace.Editor.WaitingSince
+	Paused, RedisOnly bool
+}
+
+// AgeMs returns the age of a queue at a log time. It is 0 if no item waits.
+func (w *Row) AgeMs(now uint64) uint64 {
+	if w.Size == 0 {
+		return 0
+	}
+	return now - min(now, w.Since)
+}
+
+func (w Row) hasExtension() bool {
+	return w.Job|w.FailedAt|w.Delayed|w.Database|w.Since > 0 || w.Error != "" || w.Paused ||
+		w.RedisOnly
+}
+
+func (w *Row) recordExtension(r *codec.Record) {
+	for _, n := range []*uint64{&w.Job, &w.FailedAt, &w.Delayed, &w.Database, &w.Since} {
+		r.Uvarint(n)
+	}
+	r.String(&w.Error)
+	r.Bool(&w.Paused)
+	r.Bool(&w.RedisOnly)
 }
 
 // Record is its encoding.
@@ -51,7 +84,13 @@ func (p *Page) Record(r *codec.Record) {
 			delayed[i] = &p.Rows[i].Delayed
 		}
 		r.Tail(delayed...)
+		return
 	}
+	r.Optional(func() bool { return slices.ContainsFunc(p.Rows, Row.hasExtension) }, func() {
+		for i := range p.Rows {
+			p.Rows[i].recordExtension(r)
+		}
+	})
 }
 
 // TxnReply is what a transaction came to.

@@ -88,12 +88,14 @@ func (k *Keyspace) itemAt(l *List, end End, depth int) (item Item, returned bool
 	if slotsBelow < l.Slots() && l.slotHeight(slotsBelow) == height {
 		key, r, _ := btree.At(&l.returns, slotsBelow)
 		at := slotOf(key)
-		item = Item{r.value, history{r.deliveries, at.end, at.place}}
-		return item, at.end == end && at.gap == l.gapAt(end)
+		return r.item(key), at.end == end && at.gap == l.gapAt(end)
 	}
-	if item.Value = l.Above(uint64(height)); k.stacks.returned.Len() > 0 {
+	if item.Value = l.Above(uint64(height)); k.stacks.returned.Len()+l.JobRows() > 0 {
 		position := l.gapAt(Bottom) + int64(height-slotsBelow)
-		if row, found := k.stacks.returned.Get(numbered(l.name, uint64(position))); found {
+		if row, found := l.jobAt(uint64(position)); found {
+			item.history, item.details = row.history, row.details
+			returned = row.deliveries > 0 && row.end == end
+		} else if row, found := k.stacks.returned.Get(numbered(l.name, uint64(position))); found {
 			var h history
 			_ = codec.Decode(row, &h) // it was encoded here, or checked when it was restored
 			item.history, returned = h, h.end == end

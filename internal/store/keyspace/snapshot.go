@@ -23,7 +23,7 @@ const (
 	longFormat    = 5 // long values; the low-water mark in the head
 	delayedFormat = 6 // delayed items; the calendar in the head
 	dictsFormat   = 7 // hashes, sets, sorted sets and streams; databases; scripts; imports
-	usesFormat    = 8 // the uses of scripts; their overflow and the small reserve in the head
+	usesFormat    = 8 // the uses of scripts; the small reserve; the jobs, ages and marks of stacks
 	newestFormat  = 8
 )
 
@@ -36,7 +36,7 @@ var errContradiction = errors.New("the snapshot is internally inconsistent")
 
 func (k *Keyspace) format() (format byte) {
 	switch {
-	case k.small.used() > 0:
+	case k.small.used() > 0, k.hasAges:
 		format = usesFormat
 	case k.lowWater > 0:
 		format = longFormat
@@ -116,6 +116,9 @@ func (s *Draining) WriteTo(to io.Writer) (int64, error) {
 // writeSections writes the records of a keyspace, and leaves it unusable.
 func (k *Keyspace) writeSections(w *codec.Writer, format byte) {
 	k.due.Packed = persistent.Packed{} // it follows from the records
+	if format >= usesFormat {
+		w.Uvarint(k.stacks.upgradedAt)
+	}
 	for _, section := range sections[1:] {
 		section.write(k, w, format)
 	}
@@ -182,8 +185,15 @@ func (e *Editor) readDatabase(r *codec.Reader) {
 	}
 }
 
+func (e *Editor) readUpgrade(r *codec.Reader, format byte) {
+	if e.hasAges = format >= usesFormat; e.hasAges {
+		e.stacks.upgradedAt = r.Uvarint()
+	}
+}
+
 func (e *Editor) readSections(r *codec.Reader, format byte) {
 	lastTag, lastName := Type(0), ""
+	e.readUpgrade(r, format)
 	for tag := Type(r.Byte()); tag != 0 && r.Err() == nil; tag = Type(r.Byte()) {
 		if tag == importsTag && lastTag < tag && format >= dictsFormat {
 			e.imports.read(r)
@@ -197,6 +207,7 @@ func (e *Editor) readSections(r *codec.Reader, format byte) {
 		}
 		if tag == databaseTag && lastTag < scriptsTag && format >= dictsFormat {
 			e.readDatabase(r)
+			e.readUpgrade(r, format)
 			lastTag = 0
 			continue
 		}

@@ -15,8 +15,12 @@ type listBody struct {
 	returns  btree.Map[string, returnedItem] // by slot
 	bytes    uint64                          // see List.itemsBytes
 	delays   *delays                         // nil without delayed items
+	jobs     *jobs                           // nil if no item has details
 	expires  uint64                          // log time, ms; 0: never
 	seedMask uint64                          // see List.seed; 0 unless it was renamed
+	above    *runs                           // see ages
+
+	cachedHash uint64 // of the name
 }
 
 // noBody is shared by all lists without a body, and is only read. Call List.expand before a change.
@@ -38,7 +42,9 @@ func (l *List) expand() {
 	if l.hasBody() {
 		return
 	}
-	l.listBody = &listBody{deque: deque.NewAt[string](l.lo()), bytes: l.itemsBytes()}
+	l.listBody = &listBody{
+		deque: deque.NewAt[string](l.lo()), bytes: l.itemsBytes(), cachedHash: l.nameHash(),
+	}
 	if l.inlineLen > 0 {
 		l.deque = deque.NewOf(int64(l.inlineLo), l.inline)
 	}
@@ -47,7 +53,8 @@ func (l *List) expand() {
 
 // shrink drops the body of a list if it can do without.
 func (l *List) shrink() {
-	if !l.hasBody() || !l.isSmall() || l.delays != nil || l.seedMask != 0 || !fitsInline(l.lo()) {
+	if !l.hasBody() || !l.isSmall() || l.delays != nil || l.jobs != nil || l.seedMask != 0 ||
+		!fitsInline(l.lo()) {
 		return
 	}
 	if deque.Len(&l.deque) > 0 {
@@ -91,12 +98,12 @@ func (l *List) itemsBytes() uint64 {
 }
 
 // seed returns the seed of the hashes of the items: the nameHash of the stack's first name.
-func (l *List) seed() uint64 { return l.nameHash ^ l.seedMask }
+func (l *List) seed() uint64 { return l.nameHash() ^ l.seedMask }
 
 func (l *List) setSeed(seed uint64) {
 	if seed != l.seed() {
 		l.expand()
-		l.seedMask = l.nameHash ^ seed
+		l.seedMask = l.nameHash() ^ seed
 	}
 }
 
@@ -166,7 +173,7 @@ func (l *List) fork(epoch uint64) *List {
 	if fork.epoch = epoch; l.hasBody() {
 		fork.listBody = new(*l.listBody)
 		fork.deque, fork.returns = deque.Fork(&l.deque), btree.Fork(&l.returns)
-		fork.delays = l.delays.fork()
+		fork.delays, fork.jobs = l.delays.fork(), l.jobs.fork()
 	}
 	return &fork
 }

@@ -56,7 +56,7 @@ func changeList(e *Editor, l *List, step int, end End, value string) {
 		e.SetItem(l, 0, value)
 	case step == 4:
 		e.Reserve(l, end, e.Op, Lease{Ends: 1000})
-		e.Nack(l.name, e.Op, 0, false)
+		e.Nack(l.name, e.Op, Failure{})
 	default:
 		e.Take(l, end)
 	}

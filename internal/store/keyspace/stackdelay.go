@@ -50,6 +50,7 @@ type Delayed struct {
 	Clock Clock
 	Schedule
 	Value []byte
+	Job   Job
 	history
 	returns bool // to its former place; otherwise it is pushed at history.end
 }
@@ -59,7 +60,9 @@ func (d *Delayed) Deliveries() uint64 { return d.deliveries }
 
 // Record encodes or decodes the item's row, which lacks the Clock and the Schedule.
 func (d *Delayed) Record(r *codec.Record) {
-	d.history.Record(r)
+	r.Uvarint(&d.deliveries)
+	d.Job.recordWith(r, &d.end)
+	r.Varint(&d.place)
 	r.Bool(&d.returns)
 	r.Bytes(&d.Value)
 }
@@ -72,28 +75,36 @@ func splitDelayed(clock Clock, key, row []byte) Delayed {
 
 // delays holds the delayed items of one list.
 type delays struct {
-	rows    [clocks]persistent.Packed // by Schedule
-	byID    persistent.Packed         // the Clock and the Schedule.At of each row
-	payload uint64
-	sum     uint64 // of the hashes of the rows
+	rows     [clocks]persistent.Packed // by Schedule
+	byID     persistent.Packed         // the Clock and the Schedule.At of each row
+	byJob    persistent.Packed         // Job.ID and ID as a key, for each row whose Job.ID is not 0
+	payload  uint64
+	overhead uint64
+	sum      uint64 // of the hashes of the rows
 }
 
 func (d *delays) fork() *delays {
 	if d == nil {
 		return nil
 	}
-	fork := &delays{byID: d.byID.Fork(), payload: d.payload, sum: d.sum}
+	fork := new(*d)
+	fork.byID, fork.byJob = d.byID.Fork(), d.byJob.Fork()
 	for clock := range clocks {
 		fork.rows[clock] = d.rows[clock].Fork()
 	}
 	return fork
 }
 
-// count takes an item into the sums, or with -1 out of them.
+// count takes an item into the sums and byJob, or with -1 out of them.
 func (d *delays) count(item *Delayed, row []byte, times int) {
 	seed := statemachine.Mix(statemachine.Mix(stackSeed+uint64(item.Clock), item.At), item.ID)
 	d.sum += uint64(times) * statemachine.HashBytes(seed, row)
 	d.payload += uint64(times * (len(item.Value) + itemBytes))
+	d.overhead += uint64(times * (delayedBytes + len(item.Job.Error)))
+	if item.Job.ID > 0 {
+		d.overhead += uint64(times * delayedBytes)
+		setOrDelete(&d.byJob, idKey(item.Job.ID)+idKey(item.ID), nil, times)
+	}
 }
 
 // Delayed returns the number of delayed items, which Size does not include.
@@ -108,6 +119,24 @@ func (l *List) Delayed() uint64 {
 func (l *List) HasDelayed(id uint64) bool {
 	_, _, found := l.findDelayed(id)
 	return found
+}
+
+// DelayOfJob returns the ID of the delayed item with a job's ID, or 0.
+func (l *List) DelayOfJob(job uint64) (id uint64) {
+	if l.delays == nil {
+		return 0
+	} else if id, found := findByJob(&l.delays.byJob, job); found {
+		return binary.BigEndian.Uint64(id)
+	} else if clock, at, found := l.findDelayed(job); found && l.delays.get(clock, at).Job.ID == 0 {
+		return job
+	}
+	return 0
+}
+
+// get returns an item that exists.
+func (d *delays) get(clock Clock, at Schedule) Delayed {
+	row, _ := d.rows[clock].Get(at.key())
+	return splitDelayed(clock, []byte(at.key()), row)
 }
 
 // findDelayed returns the clock and the schedule of the delayed item with an ID.
@@ -154,8 +183,9 @@ func (e *Editor) takeDelayed(d *delays, clock Clock, at Schedule) Item {
 	key := at.key()
 	row, _ := d.rows[clock].Get(key)
 	found := splitDelayed(clock, []byte(key), row)
-	item := Item{string(found.Value), found.history}
 	d.count(&found, row, -1)
+	found.Job.ID = e.JobID(found.Job, at.ID)
+	item := e.arriving(string(found.Value), found.history, found.Job)
 	e.Cost += len(row) + delayedCost
 	d.rows[clock].Delete(key)
 	d.byID.Delete(idKey(at.ID))

@@ -118,24 +118,42 @@ func (e *Editor) deliver(name string, count, maxCost int) (moved int) {
 		if !found || at >= int64(e.Now) {
 			break
 		}
-		var item Item
-		e.stacks.editDelays(l, func() { item = e.takeDelayed(l.delays, next.Clock, next.Schedule) })
-		if next.returns {
-			e.putBack(l, item)
-		} else {
-			e.Put(l, item.end, item)
-		}
-		e.Offer(l.name, 1)
+		e.deliverOne(l, next)
 		e.lateness.Observe(uint64(int64(e.Now) - at))
 	}
 	return moved
 }
 
-// Queues returns the totals of all stacks in database 0, in constant time.
+func (e *Editor) deliverOne(l *List, next Delayed) {
+	var item Item
+	e.stacks.editDelays(l, func() { item = e.takeDelayed(l.delays, next.Clock, next.Schedule) })
+	if next.returns {
+		e.putBack(l, item)
+	} else {
+		e.put(l, item.end, item)
+	}
+	e.Offer(l.name, 1)
+}
+
+// DeliverNow moves the delayed item with an ID into its stack, and reports whether there was one.
+func (e *Editor) DeliverNow(l *List, id uint64) bool {
+	clock, at, found := l.findDelayed(id)
+	if found {
+		l = e.Change(l)
+		e.deliverOne(l, l.delays.get(clock, at))
+	}
+	return found
+}
+
+// Queues returns the totals of all stacks, in constant time.
 func (e *Editor) Queues() api.QueueStats {
 	c := &e.byNumber[0].stacks
-	return api.QueueStats{
+	stats := api.QueueStats{
 		Known: true, Waiting: c.waiting, Reserved: uint64(c.leases.Len()), Delayed: c.delayed,
 		Dead: c.dead, Lateness: e.lateness,
 	}
+	for n := range (e.active &^ 1).each { // they have no dead letters, whatever a list's name is
+		stats.Waiting += e.byNumber[n].stacks.waiting + e.byNumber[n].stacks.dead
+	}
+	return stats
 }

@@ -10,7 +10,8 @@ import (
 // moved item is hashed again, because its hash covers its position.
 
 // Edit is a change near an end of a list. It passes Skip items, and removes the next Count. With
-// OnlyEqual it keeps those that differ from Value. With Insert it adds Value in their place.
+// OnlyEqual it keeps those that differ from Value. With Insert it adds Value in their place, with
+// the age of the last item that it has passed or removed.
 type Edit struct {
 	End               End
 	Skip, Count       uint64
@@ -27,9 +28,9 @@ func (c *Edit) removes(offset uint64, item string) bool {
 const minBulkItems = 16
 
 // EditsInBulk reports whether Edit moves so many items by chunks, which is several times as fast as
-// one by one. That needs a list in which no item has a count of deliveries.
+// one by one. That needs a list in which no item has a job or a count of deliveries.
 func (e *Editor) EditsInBulk(l *List, items uint64) bool {
-	if items < minBulkItems || l.Slots() > 0 {
+	if items < minBulkItems || l.Slots() > 0 || l.jobs != nil {
 		return false
 	}
 	for row := range e.stacks.returned.From(numbered(l.name, 0)) {
@@ -47,10 +48,14 @@ func (e *Editor) Edit(l *List, c Edit) {
 	}
 	e.stacks.edit(l)
 	if c.Count > 0 {
-		l.removeInBulk(c)
+		e.stacks.resizeRuns(l, func(count func(_, _ int64)) { l.removeInBulk(c, count) })
 	}
 	if c.Insert {
-		l.insertInBulk(c)
+		e.stacks.resizeRuns(l, func(count func(_, _ int64)) {
+			height, _ := l.heightOf(c.End, max(c.Skip, 1)-1)
+			count(l.lo()+int64(height), 1)
+			l.insertInBulk(c)
+		})
 	}
 	e.stacks.edited(l)
 }
@@ -58,21 +63,22 @@ func (e *Editor) Edit(l *List, c Edit) {
 // editByItems takes the items off the end, and puts them back with their counts of deliveries.
 func (e *Editor) editByItems(l *List, c Edit) {
 	kept := slices.Grow(make([]Item, 0, minBulkItems), int(c.Skip))
+	item := e.arriving("", history{}, Job{})
 	for offset := range c.Skip + c.Count {
-		if item := e.Take(l, c.End); !c.removes(offset, item.Value) {
+		if item = e.Take(l, c.End); !c.removes(offset, item.Value) {
 			kept = append(kept, item)
 		}
 	}
 	if c.Insert {
-		e.Put(l, c.End, Item{Value: string(c.Value)})
+		e.put(l, c.End, Item{string(c.Value), history{}, details{since: item.since}, item.hasDetails})
 	}
 	for _, item := range slices.Backward(kept) {
-		e.Put(l, c.End, item)
+		e.put(l, c.End, item)
 	}
 }
 
 // removeInBulk moves the items that stay inward, over the removed ones.
-func (l *List) removeInBulk(c Edit) {
+func (l *List) removeInBulk(c Edit, count func(position, items int64)) {
 	reader, writer := deque.Cursor[string]{}, deque.Cursor[string]{Writes: true}
 	from, inward := l.heightOf(c.End, c.Skip+c.Count-1)
 	to, lo := from, l.lo()
@@ -80,6 +86,7 @@ func (l *List) removeInBulk(c Edit) {
 		item := *deque.Item(&reader, &l.deque, from)
 		if l.sum -= l.itemHash(lo+int64(from), item); c.removes(left-1, item) {
 			l.bytes -= uint64(len(item)) + itemBytes
+			count(lo+int64(from), -1)
 			continue
 		}
 		*deque.Item(&writer, &l.deque, to) = item

@@ -1,19 +1,20 @@
 package keyspace
 
-import "github.com/drystone-store/drystone/internal/core/statemachine"
+import (
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
 
 // ImportItem puts a copy of an item below all others of a list that Change has returned.
 func (e *Editor) ImportItem(l *List, value []byte, deliveries uint64) {
 	if deliveries == 0 {
-		e.Put(l, Bottom, Item{Value: string(value)})
+		e.Put(l, Bottom, string(value), Job{})
 		return
 	}
-	above := l.gapAt(Bottom)
-	if key, _, found := l.returnedAt(Bottom); found {
-		above = slotOf(key).place
-	}
+	item := e.arriving(string(value), history{deliveries: deliveries}, Job{})
+	item.hasDetails = e.Version >= api.QueuesSince
 	e.stacks.edit(l)
-	l.insert(Item{string(value), history{deliveries, Bottom, above - 1}})
+	l.insertOutermost(Bottom, item)
 	e.stacks.edited(l)
 }
 
@@ -25,7 +26,7 @@ func (e *Editor) ImportDelayed(
 ) {
 	e.stacks.setCalendar(ctx)
 	item := &Delayed{
-		clock, Schedule{at, ctx.NewID()}, value,
+		clock, Schedule{at, ctx.NewID()}, value, Job{},
 		history{deliveries, end, l.gapAt(end)}, deliveries > 0,
 	}
 	e.stacks.editDelays(l, func() { e.addDelayed(l.delays, item) })

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -12,10 +11,12 @@ import (
 type Item struct {
 	Value string
 	history
+	details
+	hasDetails bool // otherwise it has no job, and a run holds its age
 }
 
 // history is what is known of an item that was given out and returned. In a deque, it is a row of
-// stacks.returned, under the position that the item has now.
+// stacks.returned or a jobRow, under the position that the item has now.
 type history struct {
 	deliveries uint64
 	end        End   // to which it returned
@@ -32,38 +33,67 @@ func (h *history) Record(r *codec.Record) {
 // Take takes the item at an end off a list that Change has returned, and that is not empty.
 func (e *Editor) Take(l *List, end End) (item Item) {
 	e.stacks.editRecorded(l)
-	if key, r, found := l.returnedAt(end); found {
+	if key, _, found := l.returnedAt(end); found {
 		e.stacks.save(l)
-		btree.Delete(&l.returns, key)
-		l.countReturned(key, r, -1)
-		item = Item{r.value, history{r.deliveries, slotOf(key).end, slotOf(key).place}}
-	} else {
-		if item.history, found = e.historyAt(l, end); found {
-			e.removeReturned(numbered(l.name, l.outermost(end)))
-		} else {
-			item.place = int64(l.outermost(end))
-		}
-		item.Value = e.stacks.pop(l, end)
+		item = l.takeSlot(key)
+		e.stacks.edited(l)
+		return item
 	}
+	position := l.outermost(end)
+	item.since = l.sinceAt(end)
+	if row, found := l.jobAt(position); found {
+		e.stacks.save(l)
+		l.countJob(position, row, -1)
+		item.history, item.details, item.hasDetails = row.history, row.details, true
+	} else if item.history, found = e.historyAt(l, end); found {
+		e.removeReturned(numbered(l.name, position))
+	}
+	if item.deliveries == 0 {
+		item.place = int64(position)
+	}
+	item.Value = e.stacks.pop(l, end)
 	e.stacks.edited(l)
 	return item
 }
 
-// Put puts an item at an end of a list that Change has returned. It keeps its deliveries.
-func (e *Editor) Put(l *List, end End, item Item) {
+// arriving returns an item that begins to wait now.
+func (e *Editor) arriving(value string, h history, job Job) Item {
+	return Item{value, h, details{job, e.arrival()}, job.ID > 0}
+}
+
+// Put pushes an item without deliveries onto an end of a list that Change has returned.
+func (e *Editor) Put(l *List, end End, value string, job Job) {
+	e.put(l, end, e.arriving(value, history{}, job))
+}
+
+// put is like Put, for an item that keeps its deliveries and its age.
+func (e *Editor) put(l *List, end End, item Item) {
 	e.stacks.editRecorded(l)
-	e.stacks.recordPushes(l, end, 1)
-	l.add(item.Value, end)
-	e.stacks.edited(l)
-	if item.deliveries > 0 {
-		e.setReturned(numbered(l.name, l.outermost(end)), codec.Encode(nil, new(item.history)))
+	switch {
+	case !item.hasDetails:
+		e.beginRun(l, end, item.since)
+		e.stacks.recordPushes(l, end, 1)
+		l.add(item.Value, end)
+		if item.deliveries > 0 {
+			e.setReturned(numbered(l.name, l.outermost(end)), codec.Encode(nil, new(item.history)))
+		}
+	case item.ID > 0 && l.isDead():
+		e.stacks.save(l)
+		l.insertOutermost(end, item)
+	default:
+		e.stacks.save(l)
+		l.add(item.Value, end)
+		l.countJob(l.outermost(end), jobRow{item.history, item.details}, 1)
 	}
+	e.stacks.edited(l)
 }
 
 // historyAt reports whether the item at an end of a list has returned into the deque.
 func (e *Editor) historyAt(l *List, end End) (history, bool) {
-	if _, _, inSlot := l.returnedAt(end); inSlot || e.stacks.returned.Len() == 0 {
+	if _, _, inSlot := l.returnedAt(end); inSlot || e.stacks.returned.Len()+l.JobRows() == 0 {
 		return history{}, false
+	} else if row, found := l.jobAt(l.outermost(end)); found {
+		return row.history, row.deliveries > 0
 	}
 	row, found := e.stacks.returned.Get(numbered(l.name, l.outermost(end)))
 	if !found {
@@ -95,13 +125,18 @@ const maxPassed = 100
 // returnItem ends a lease whose item was not acknowledged. The item returns after delayMs. If it
 // was given out too often, it goes to the dead-letter stack at once.
 func (e *Editor) returnItem(leaseName string, lease Lease, delayMs uint64) {
-	item := Item{string(lease.Value), history{lease.Deliveries, lease.end, lease.place}}
-	e.removeLease(leaseName)
 	from, id, _ := splitNumbered(leaseName)
+	job := lease.Job
+	job.ID = e.JobID(job, id)
+	item := e.arriving(string(lease.Value), history{lease.Deliveries, lease.end, lease.place}, job)
+	e.removeLease(leaseName)
 	l, _ := e.stacks.byName.Get(from)
 	if lease.isLast() {
 		if dead, ok := e.deadOf(from, min(lease.Ends, e.Now)); ok {
-			e.Put(e.Change(dead), Top, Item{Value: item.Value})
+			if job.ID > 0 {
+				job.FailedAt, job.Attempts = e.unixMs, lease.Deliveries
+			}
+			e.Put(e.Change(dead), Top, item.Value, job)
 			e.Offer(dead.name, 1)
 			return
 		}
@@ -112,7 +147,9 @@ func (e *Editor) returnItem(leaseName string, lease Lease, delayMs uint64) {
 		return
 	}
 	l = e.own(l)
-	later := &Delayed{LogClock, Schedule{e.Now + delayMs, id}, []byte(item.Value), item.history, true}
+	later := &Delayed{
+		LogClock, Schedule{e.Now + delayMs, id}, []byte(item.Value), lease.Job, item.history, true,
+	}
 	e.stacks.editDelays(l, func() { e.addDelayed(l.delays, later) })
 }
 
@@ -133,10 +170,10 @@ func (e *Editor) putBack(l *List, item Item) {
 		l.insert(item)
 		e.stacks.edited(l)
 	} else {
-		e.Put(l, item.end, item)
+		e.put(l, item.end, item)
 	}
 	for _, outer := range slices.Backward(passed) {
-		e.Put(l, outer.end, outer)
+		e.put(l, outer.end, outer)
 	}
 }
 

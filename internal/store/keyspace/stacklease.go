@@ -5,14 +5,12 @@ import (
 	"encoding/binary"
 	"iter"
 	"math"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
-
-// DeadSuffix ends the name of the stack for items that were given out too often.
-const DeadSuffix = ".dead"
 
 // Lease is an item that was given out, and returns unless it is acknowledged in time. Its ID is the
 // op that gave it out.
@@ -24,6 +22,7 @@ type Lease struct {
 	place         int64  // its position there
 	Value         []byte
 	Backoff       Backoff
+	Job           Job
 }
 
 // Record encodes or decodes the row of a lease.
@@ -31,7 +30,7 @@ func (l *Lease) Record(r *codec.Record) {
 	r.Uvarint(&l.Ends)
 	r.Uvarint(&l.Deliveries)
 	r.Uvarint(&l.MaxDeliveries)
-	r.Byte((*byte)(&l.end))
+	l.Job.recordWith(r, &l.end)
 	r.Varint(&l.place)
 	r.Bytes(&l.Value)
 	l.Backoff.Record(r)
@@ -111,7 +110,7 @@ func (e *Editor) Reserve(l *List, end End, id uint64, lease Lease) Lease {
 		place = item.place // so it returns to the same place each time
 	}
 	lease.Deliveries, lease.Value = item.deliveries+1, []byte(item.Value)
-	lease.end, lease.place = end, place
+	lease.end, lease.place, lease.Job = end, place, item.Job
 	e.setLease(numbered(l.name, id), &lease)
 	if dead := l.name + DeadSuffix; lease.isLast() && ValidName(dead) && !e.Taken(dead) {
 		e.Effect.mayCreateDead = true
@@ -119,17 +118,40 @@ func (e *Editor) Reserve(l *List, end End, id uint64, lease Lease) Lease {
 	return lease
 }
 
-// Nack ends a lease that exists, as its time would. A delay other than 0 replaces the lease's
-// backoff. A delivery that is uncounted has no backoff, and is never the last.
-func (e *Editor) Nack(stack string, id, delayMs uint64, uncounted bool) {
+// Failure is how a lease ends without an ack.
+type Failure struct {
+	DelayMs   uint64 // replaces the lease's backoff, unless it is 0
+	Uncounted bool   // the delivery has no backoff, and is never the last
+	Dead      bool   // the delivery is the last; this overrides the fields above
+	Error     string // at most MaxErrorBytes
+}
+
+// LeaseExpired is the error of a job whose lease has ended by itself.
+const LeaseExpired = "lease expired"
+
+// Nack ends a lease that exists, as its time would. At the quota the error is dropped.
+func (e *Editor) Nack(stack string, id uint64, f Failure) {
+	if e.Effect.added.recorded {
+		f.Error = ""
+	}
+	e.fail(stack, id, f)
+}
+
+func (e *Editor) fail(stack string, id uint64, f Failure) {
 	name := numbered(stack, id)
 	l, _ := e.lease(name)
-	if uncounted {
-		l.Deliveries, l.MaxDeliveries = l.Deliveries-1, 0
-	} else if delayMs == 0 {
-		delayMs = l.Backoff.delayMs(l.Deliveries, id)
+	if f.Dead {
+		l.MaxDeliveries, f.Uncounted = l.Deliveries, false
 	}
-	e.returnItem(name, l, min(delayMs, MaxDelayMs))
+	if f.Uncounted {
+		l.Deliveries, l.MaxDeliveries = l.Deliveries-1, 0
+	} else if f.DelayMs == 0 {
+		f.DelayMs = l.Backoff.delayMs(l.Deliveries, id)
+	}
+	if e.Version >= api.QueuesSince && (!f.Uncounted || f.Error != "") {
+		l.Job.Error = strings.Clone(f.Error)
+	}
+	e.returnItem(name, l, min(f.DelayMs, MaxDelayMs))
 }
 
 // Extend sets the log time at which a lease that exists ends.
@@ -142,7 +164,7 @@ func (e *Editor) Extend(stack string, id, ends uint64) {
 
 func (e *Editor) endLease(name string) {
 	stack, id, _ := splitNumbered(name)
-	e.Nack(stack, id, 0, false)
+	e.fail(stack, id, Failure{Error: LeaseExpired})
 }
 
 func (e *Editor) setLease(name string, l *Lease) {
@@ -175,19 +197,6 @@ func (e *Editor) countLease(name string, row []byte, times int) {
 	} else {
 		btree.Delete(&c.reserved.Map, stack)
 	}
-}
-
-// deadOf returns the dead-letter stack of another. It creates it, unless the name would be too long
-// or stands for something else. ended is the log time at which the item's lease ended.
-func (e *Editor) deadOf(name string, ended uint64) (l *List, ok bool) {
-	name += DeadSuffix
-	l, ok = e.stacks.byName.Get(name)
-	ok = ok && (l.expires == 0 || l.expires > ended)
-	if !ok && ValidName(name) && !e.Taken(name) {
-		e.Effect.deadStacks += uint64(len(name)) + stackBytes
-		return e.CreateStack(name), true
-	}
-	return l, ok
 }
 
 // numbered is the name of a row that belongs to a stack, such as a lease. The rows of a stack lie

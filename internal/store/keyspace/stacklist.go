@@ -27,16 +27,32 @@ type List struct {
 
 	epoch     uint64 // see undoLog
 	name      string
-	nameHash  uint64
 	sum       uint64 // of the hashes of the items
 	changedAt uint64 // the op of its last change; 0 if that was before cluster version 4
+	since     uint64 // see ages
 
 	inline    string // the item of a list without a body
 	inlineLo  int16  // its position
 	inlineLen uint8  // 0 or 1
 
-	transient bool
-	number    uint32 // in stackTable.arena; it differs between replicas
+	marks  marks
+	number uint32 // in stackTable.arena; it differs between replicas
+}
+
+// marks is a set of properties of a List.
+type marks uint8
+
+const (
+	transientMark marks = 1 << iota
+	pausedMark
+	nativeMark // a transient list that the operations of HTTP have used
+)
+
+func (m marks) with(mark marks, isSet bool) marks {
+	if isSet {
+		return m | mark
+	}
+	return m &^ mark
 }
 
 func newList(name string) *List {
@@ -47,7 +63,16 @@ func newList(name string) *List {
 
 // setName changes the name, and with it the seed.
 func (l *List) setName(name string) {
-	l.name, l.nameHash = strings.Clone(name), statemachine.HashString(stackSeed, name)
+	if l.name = strings.Clone(name); l.hasBody() {
+		l.cachedHash = statemachine.HashString(stackSeed, name)
+	}
+}
+
+func (l *List) nameHash() uint64 {
+	if l.hasBody() {
+		return l.cachedHash
+	}
+	return statemachine.HashString(stackSeed, l.name)
 }
 
 // Name returns the name of the stack.
@@ -64,7 +89,13 @@ func (l *List) Expires() uint64 { return l.expires }
 
 // Transient reports whether the Redis protocol has created the stack, and so deletes it when it
 // empties it.
-func (l *List) Transient() bool { return l.transient }
+func (l *List) Transient() bool { return l.marks&transientMark != 0 }
+
+// RedisOnly reports whether only Redis commands have pushed, popped and reserved its items.
+func (l *List) RedisOnly() bool { return l.marks == transientMark }
+
+// Paused reports whether reserves take the stack for empty.
+func (l *List) Paused() bool { return l.marks&pausedMark != 0 }
 
 // At returns the item at an end of a list that is not empty.
 func (l *List) At(end End) string {
@@ -105,12 +136,17 @@ func (l *List) Above(height uint64) (item string) {
 // hash covers the name, the items and their positions: those of an emptied stack too, for they
 // decide about the hash of what is pushed next.
 func (l *List) hash() uint64 {
-	h := statemachine.Mix(statemachine.Mix(l.nameHash, uint64(l.lo())), uint64(l.hi()))
+	name := l.nameHash()
+	h := statemachine.Mix(statemachine.Mix(name, uint64(l.lo())), uint64(l.hi()))
 	if l.changedAt > 0 {
-		h = statemachine.Mix(statemachine.Mix(statemachine.Mix(h, l.seed()), l.changedAt), l.flags())
+		h = statemachine.Mix(h, name^l.seedMask)
+		h = statemachine.Mix(statemachine.Mix(h, l.changedAt), l.flags())
 	}
 	if l.delays != nil {
 		h = statemachine.Mix(h, l.delays.sum)
+	}
+	if h += l.since + uint64(l.marks&^transientMark); l.above != nil {
+		h += l.above.hash
 	}
 	return statemachine.Mix(h, l.sum)
 }
@@ -129,12 +165,7 @@ func (l *List) outermost(end End) uint64 {
 }
 
 // flags returns the deadline and transient in one number.
-func (l *List) flags() uint64 {
-	if l.transient {
-		return l.expires<<1 | 1
-	}
-	return l.expires << 1
-}
+func (l *List) flags() uint64 { return l.expires<<1 | uint64(l.marks&transientMark) }
 
 // writeTraits writes what a list has from cluster version 4 on.
 func (l *List) writeTraits(w *codec.Writer) {
@@ -153,6 +184,6 @@ func (l *List) readTraits(r *codec.Reader) {
 }
 
 func (l *List) setTraits(changedAt, flags uint64) {
-	l.changedAt, l.transient = changedAt, flags&1 != 0
+	l.changedAt, l.marks = changedAt, l.marks.with(transientMark, flags&1 != 0)
 	l.setExpires(flags >> 1)
 }

@@ -45,6 +45,16 @@ func slotOf(key string) slot {
 type returnedItem struct {
 	value      string
 	deliveries uint64
+	details    *details // or nil; it is never changed
+}
+
+func (r returnedItem) item(key string) Item {
+	at := slotOf(key)
+	item := Item{Value: r.value, history: history{r.deliveries, at.end, at.place}}
+	if r.details != nil {
+		item.details, item.hasDetails = *r.details, true
+	}
+	return item
 }
 
 // gapAt returns the gap beyond an end of the deque.
@@ -78,7 +88,32 @@ func (l *List) insert(item Item) {
 			at.tie = next.tie + outward
 		}
 	}
-	l.setReturned(at.key(), returnedItem{item.Value, item.deliveries})
+	r := returnedItem{value: item.Value, deliveries: item.deliveries}
+	if item.hasDetails {
+		r.details = new(item.details)
+	}
+	l.setReturned(at.key(), r)
+}
+
+// insertOutermost puts an item into a slot beyond all items at an end.
+func (l *List) insertOutermost(end End, item Item) {
+	item.end, item.place = end, int64(l.outermost(end))
+	if key, _, found := l.returnedAt(end); found {
+		item.place = slotOf(key).place
+	}
+	if end == Top {
+		item.place++
+	} else {
+		item.place--
+	}
+	l.insert(item)
+}
+
+// takeSlot removes the item of a slot that has one.
+func (l *List) takeSlot(key string) Item {
+	r, _ := btree.Take(&l.returns, key)
+	l.countReturned(key, r, -1)
+	return r.item(key)
 }
 
 func (l *List) setReturned(key string, item returnedItem) {
@@ -90,6 +125,12 @@ func (l *List) setReturned(key string, item returnedItem) {
 // countReturned takes an item into the stack's bytes and hash, or with -1 out of them.
 func (l *List) countReturned(key string, item returnedItem, times int) {
 	h := statemachine.Mix(statemachine.HashString(l.seed(), key), item.deliveries)
+	if d := item.details; d != nil {
+		h = statemachine.HashBytes(h, codec.Encode(nil, d))
+		l.editJobs(times*(slotDetailsBytes+len(d.Error)), func(j *jobs) {
+			setOrDelete(&j.slots, idKey(d.ID)+key, nil, times)
+		})
+	}
 	l.sum += uint64(times) * statemachine.HashString(h, item.value)
 	l.bytes += uint64(times) * uint64(len(item.value)+slotBytes+2*itemBytes)
 }
@@ -133,16 +174,21 @@ func (l *List) walk(end End, offset uint64, yield func(string) bool) {
 	}
 }
 
-func (l *List) writeSlots(w *codec.Writer) {
+func (l *List) writeSlots(w *codec.Writer, format byte) {
 	w.Uvarint(uint64(btree.Len(&l.returns)))
 	for key, item := range btree.All(&l.returns) {
 		w.String(key)
 		w.Uvarint(item.deliveries)
 		w.String(item.value)
+		if format >= usesFormat {
+			if w.Bool(item.details != nil); item.details != nil {
+				w.Bytes(codec.Encode(nil, item.details))
+			}
+		}
 	}
 }
 
-func (l *List) readSlots(r *codec.Reader) {
+func (l *List) readSlots(r *codec.Reader, format byte) {
 	for left, last := r.Uvarint(), ""; left > 0 && r.Err() == nil; left-- {
 		key, deliveries, value := r.String(), r.Uvarint(), r.String()
 		if len(key) != slotBytes || key <= last || !slotOf(key).end.Valid() ||
@@ -150,7 +196,13 @@ func (l *List) readSlots(r *codec.Reader) {
 			r.Fail(errContradiction)
 			return
 		}
-		l.setReturned(key, returnedItem{value, deliveries})
+		item := returnedItem{value: value, deliveries: deliveries}
+		if format >= usesFormat && r.Bool() {
+			if item.details = new(details); codec.Decode(r.Bytes(), item.details) != nil {
+				r.Fail(errContradiction)
+			}
+		}
+		l.setReturned(key, item)
 		last = key
 	}
 }

@@ -53,6 +53,7 @@ func (c *stacks) pop(l *List, end End) string {
 		r.a, r.value = uint64(end), item
 		c.undo.bytes += len(item)
 	}
+	c.endRun(l)
 	return item
 }
 

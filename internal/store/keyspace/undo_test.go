@@ -14,7 +14,7 @@ func TestUndoLogIsBounded(t *testing.T) {
 		hash, outer := e.Hash(), e.Checkpoint()
 		edit := func(i int) {
 			e.SetKey("k", make([]byte, 900), uint64(1+i))
-			e.Put(e.Change(l), Top, Item{Value: "v"})
+			e.Put(e.Change(l), Top, "v", Job{})
 			e.Take(l, Bottom)
 			d := e.Dict(Set, "d")
 			d.Set(strconv.Itoa(i), "")

@@ -66,6 +66,8 @@ type Nack struct {
 	Lease     uint64
 	DelayMs   uint64 // until the item returns, in place of the lease's backoff
 	Uncounted bool   // the delivery does not count
+	Dead      bool   // the item goes to the dead letters at once
+	Error     string // why the delivery failed
 }
 
 func (Nack) command() {}
@@ -74,6 +76,10 @@ func (Nack) command() {}
 func (c *Nack) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	r.Uvarint(&c.Lease)
+	r.Optional(func() bool { return c.Dead || c.Error != "" }, func() {
+		r.Bool(&c.Dead)
+		r.String(&c.Error)
+	})
 	options := c.DelayMs << 1
 	if c.Uncounted {
 		options |= 1
@@ -91,7 +97,15 @@ func (c *Nack) Fields() []operation.Field {
 			"the lease's backoff applies, if it has one."),
 		{Name: "count", Value: (*operation.Not)(&c.Uncounted),
 			About: "If false, this delivery is not counted, and no backoff follows it."},
+		{Name: "error", Value: &c.Error,
+			About: "Why the delivery failed. It is cut to 1 KiB, and dropped at the quota."},
+		{Name: "dead", Value: &c.Dead, About: "If true, move the value to NAME.dead at once."},
 	}
+}
+
+// CutError returns as much of an error as a job stores.
+func CutError(text string) string {
+	return string(CutPreview([]byte(text), keyspace.MaxErrorBytes))
 }
 
 func nack(x *Execution, _ *statemachine.Context, c Nack) Reply {
@@ -99,7 +113,10 @@ func nack(x *Execution, _ *statemachine.Context, c Nack) Reply {
 	if code != execution.OK {
 		return Reply{Code: code}
 	}
-	x.Nack(c.Stack, c.Lease, c.DelayMs, c.Uncounted)
+	x.Nack(c.Stack, c.Lease, keyspace.Failure{
+		DelayMs: c.DelayMs, Uncounted: c.Uncounted, Dead: c.Dead,
+		Error: CutError(c.Error),
+	})
 	k, _ := x.Stack(c.Stack)
 	return Reply{Size: k.Size()}
 }

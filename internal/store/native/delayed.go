@@ -55,11 +55,12 @@ func listDelayed(x *Execution, _ *statemachine.Context, q ListDelayed) Reply {
 		if !found {
 			return Reply{Page: p}
 		}
-		if len(p.Rows) == listed(q.Limit) || !x.Fits(len(item.Value), len(p.Rows)) {
+		if len(p.Rows) == listed(q.Limit) || !x.Fits(len(item.Value)+len(item.Job.Error), len(p.Rows)) {
 			return Reply{Page: p, Next: FormatCursor(cursor)}
 		}
 		p.Rows = append(p.Rows, execution.Row{
 			Number: item.ID, Value: item.Value, Deliveries: item.Deliveries(), Expires: uint64(max(0, at)),
+			Job: x.JobID(item.Job, item.ID), Error: item.Job.Error,
 		})
 		cursor[item.Clock] = item.Schedule
 	}
@@ -69,6 +70,7 @@ func listDelayed(x *Execution, _ *statemachine.Context, q ListDelayed) Reply {
 type Cancel struct {
 	Stack string
 	ID    uint64
+	Job   uint64 // in place of ID; the item may also be dead
 }
 
 func (Cancel) command() {}
@@ -77,36 +79,26 @@ func (Cancel) command() {}
 func (c *Cancel) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	r.Uvarint(&c.ID)
+	r.Tail(&c.Job)
 }
 
 // Fields returns the inputs that callers set.
 func (c *Cancel) Fields() []operation.Field {
 	return []operation.Field{
 		NameField(&c.Stack),
-		{Name: "id", Value: &c.ID, Least: 1, About: "The ID that push returned, or that delayed lists."},
+		{Name: "id", Value: &c.ID, Least: 1, Optional: true,
+			About: "The ID that push returned, or that delayed lists."},
+		fieldJob(&c.Job, "In place of id: the job ID of a delayed or dead value."),
 	}
 }
 
 func cancel(x *Execution, _ *statemachine.Context, c Cancel) Reply {
+	if c.Job > 0 {
+		return cancelJob(x, c.Stack, c.Job)
+	}
 	o, code := find(x, c.Stack, keyspace.Stack, execution.NoSuchStack)
 	if code == execution.OK && x.Cancel(o.List, c.ID) {
 		return Reply{Delayed: 1}
 	}
 	return Reply{Code: code}
-}
-
-// NeedsJobs reports whether an argument must stay out of the log before cluster version
-// api.JobsSince. It does not look into a transaction.
-func NeedsJobs(a operation.Argument) bool {
-	switch c := a.(type) {
-	case *Push:
-		return c.DelayMs > 0 || c.At > 0
-	case *Nack:
-		return c.DelayMs > 0 || c.Uncounted
-	case *Reserve:
-		return c.Backoff != keyspace.Backoff{}
-	case *ReserveMany, *Cancel, *ListDelayed:
-		return true
-	}
-	return false
 }

@@ -40,6 +40,8 @@ const (
 	KindRequeue     execution.Kind = 14
 	KindReserveMany execution.Kind = 40
 	KindCancel      execution.Kind = 41
+	KindPause       execution.Kind = 60
+	KindResume      execution.Kind = 61
 )
 
 // The kinds of reads, which are numbered separately from writes.
@@ -54,6 +56,8 @@ const (
 	kindListDecisions
 	kindBrowse
 	kindListDelayed
+	kindListQueues
+	kindListDead
 )
 
 // Operations declares the operations of HTTP. ARCHITECTURE.md explains how to add one.
@@ -77,8 +81,8 @@ var Operations = operation.NewSet(
 		Name: "describeStack", Route: "GET /v1/stacks/{name}", Type: "stack",
 		Summary:     "Describe a stack",
 		Doc200:      "The stack's name and size.",
-		Reply:       []string{"name", "size", "reserved", "delayedCount"},
-		LookupReply: []string{"size", "reserved", "delayedCount"},
+		Reply:       []string{"name", "size", "reserved", "delayedCount", "ifPaused"},
+		LookupReply: []string{"size", "reserved", "delayedCount", "ifPaused"},
 	}),
 	operation.Write(byte(KindDeleteStack), deleteStack, DeleteStack{}, operation.Description{
 		Name: "deleteStack", Route: "DELETE /v1/stacks/{name}", Type: "stack",
@@ -129,12 +133,12 @@ var Operations = operation.NewSet(
 	operation.WriteWhen(byte(KindReserve), canReserve, reserve,
 		Reserve{LeaseMs: 30_000}, operation.Description{
 			Name: "reserve", Route: "POST /v1/stacks/{name}/reserve", Type: "stack",
-			ReturnsValues: true, Probe: probeStack,
+			ReturnsValues: true, Probe: probeStack, Pausable: true,
 
 			Summary: "Lease a value; it returns to the stack unless it is acknowledged in time",
 			Doc200: "The value and its lease ID, or null for both if the stack is empty. Later leases " +
 				"have higher IDs.",
-			Reply:      []string{"lease", "value", "deliveries", "empty"},
+			Reply:      []string{"lease", "value", "deliveries", "empty", "job"},
 			Frees:      true,
 			MinVersion: api.KeysSince,
 		}),
@@ -182,7 +186,7 @@ var Operations = operation.NewSet(
 		ReserveMany{Count: 1, Each: Reserve{End: keyspace.Bottom, LeaseMs: 30_000}},
 		operation.Description{
 			Name: "reserveMany", Route: "POST /v1/reserve", Type: "stack",
-			ReturnsValues: true, // package store sets its Probe
+			ReturnsValues: true, Pausable: true, // package store sets its Probe
 
 			Summary:    "Lease many values from several stacks, by priority; from the bottom by default",
 			Doc200:     "The values in the order taken, each with its own lease ID.",
@@ -199,12 +203,43 @@ var Operations = operation.NewSet(
 	}),
 	operation.Write(byte(KindCancel), cancel, Cancel{}, operation.Description{
 		Name: "cancel", Route: "POST /v1/stacks/{name}/cancel", Type: "stack",
-		Summary:     "Delete a delayed value",
+		Summary:     "Delete a delayed value, or a dead letter by its job ID",
 		Doc200:      "Whether the value was deleted; false if it is no longer delayed.",
 		Reply:       []string{"cancelled"},
 		LookupReply: []string{"cancelled", "index"},
 		Frees:       true,
 		MinVersion:  api.JobsSince,
+	}),
+	operation.Read(kindListQueues, listQueues, ListQueues{ListStacks{Limit: 100}},
+		operation.Description{
+			Name: "queues", Route: "GET /v1/queues", Type: "stack",
+			Summary:    "List the stacks of all databases with their counts and ages",
+			Doc200:     "One page, by database and name. NAME.dead is counted in the row of NAME.",
+			Reply:      []string{"queues", "next"},
+			MinVersion: api.QueuesSince,
+		}),
+	operation.Read(kindListDead, listDead, ListDead{Limit: 100}, operation.Description{
+		Name: "dead", Route: "GET /v1/stacks/{name}/dead", Type: "stack",
+		Summary:    "List the dead letters of a stack, with the cause of each",
+		Doc200:     "One page of the values of NAME.dead, oldest first.",
+		Reply:      []string{"dead", "next"},
+		MinVersion: api.QueuesSince,
+	}),
+	operation.Write(byte(KindPause), pause, Pause{}, operation.Description{
+		Name: "pause", Route: "POST /v1/stacks/{name}/pause", Type: "stack",
+		Summary:    "Make reserve take a stack for empty; pushes, pops and open leases go on",
+		Doc200:     "Whether the stack is paused now, and its size.",
+		Reply:      []string{"paused", "size", "index"},
+		Frees:      true,
+		MinVersion: api.QueuesSince,
+	}),
+	operation.Write(byte(KindResume), resume, Resume{}, operation.Description{
+		Name: "resume", Route: "POST /v1/stacks/{name}/resume", Type: "stack",
+		Summary:    "Let reserve take values from a paused stack again",
+		Doc200:     "Whether the stack is paused now, and its size.",
+		Reply:      []string{"paused", "size", "index"},
+		Frees:      true,
+		MinVersion: api.QueuesSince,
 	}),
 
 	operation.Read(kindListKeys, listKeys, ListKeys{Limit: 100}, operation.Description{

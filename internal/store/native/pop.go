@@ -59,7 +59,7 @@ func pop(x *Execution, _ *statemachine.Context, c Pop) Reply {
 	if count == 0 {
 		return Reply{}
 	}
-	k = x.Change(k)
+	k = x.Change(x.MarkNative(k))
 	x.Values.Reset()
 	for n := 0; uint64(n) < count && x.Fits(len(k.At(c.End)), n); n++ {
 		x.Values.Add(x.Take(k, c.End).Value)

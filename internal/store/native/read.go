@@ -48,7 +48,7 @@ func getStack(x *Execution, _ *statemachine.Context, q GetStack) Reply {
 		return Reply{Code: x.Missing(q.Stack, execution.NoSuchStack)}
 	}
 	r := Reply{Size: k.Size()}
-	r.Reserved, r.Delayed = x.Reserved(q.Stack), k.Delayed()
+	r.Reserved, r.Delayed, r.Paused = x.Reserved(q.Stack), k.Delayed(), k.Paused()
 	if q.WithTop && r.Size > 0 {
 		r.Values = [][]byte{[]byte(k.At(keyspace.Top))}
 	}

@@ -50,7 +50,7 @@ func listLeases(x *Execution, _ *statemachine.Context, q ListLeases) Reply {
 		x.Leases(q.Stack, after+1)(func(id uint64, lease keyspace.Lease) bool {
 			return yield(execution.Row{
 				Name: strconv.FormatUint(id, 10), Number: id, Value: lease.Value,
-				Deliveries: lease.Deliveries, Expires: lease.Ends,
+				Deliveries: lease.Deliveries, Expires: lease.Ends, Job: x.JobID(lease.Job, id),
 			})
 		})
 	}, q.Limit)
@@ -61,6 +61,7 @@ func listLeases(x *Execution, _ *statemachine.Context, q ListLeases) Reply {
 type Requeue struct {
 	Stack string
 	Count uint64
+	Job   uint64 // if not 0, only the dead or delayed item with this job ID is moved
 }
 
 func (Requeue) command() {}
@@ -69,6 +70,7 @@ func (Requeue) command() {}
 func (c *Requeue) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	r.Uvarint(&c.Count)
+	r.Tail(&c.Job)
 }
 
 // Fields are what callers say.
@@ -76,10 +78,13 @@ func (c *Requeue) Fields() []operation.Field {
 	return []operation.Field{NameField(&c.Stack), {
 		Name: "count", Value: &c.Count, Least: 1, Most: MaxValues,
 		About: "How many values to move at most. One request moves up to 10,000 values or 16 MiB.",
-	}}
+	}, fieldJob(&c.Job, "Move only the dead or delayed value with this job ID.")}
 }
 
 func requeue(x *Execution, _ *statemachine.Context, c Requeue) (r Reply) {
+	if c.Job > 0 {
+		return requeueJob(x, c.Stack, c.Job)
+	}
 	k, found := x.Stack(c.Stack)
 	dead, hasDead := x.Stack(c.Stack + keyspace.DeadSuffix)
 	switch {
@@ -96,9 +101,9 @@ func requeue(x *Execution, _ *statemachine.Context, c Requeue) (r Reply) {
 	k, dead = x.Change(k), x.Change(dead)
 	for ; r.Moved < min(c.Count, MaxValues) && dead.Size() > 0 &&
 		x.Requeued < execution.MaxReplyBytes; r.Moved++ {
-		item := x.Take(dead, keyspace.Bottom).Value
-		x.Put(k, keyspace.Top, keyspace.Item{Value: item})
-		x.Requeued, x.Cost = x.Requeued+len(item), x.Cost+keyspace.TouchCost+len(item)
+		item := x.Take(dead, keyspace.Bottom)
+		x.Put(k, keyspace.Top, item.Value, keyspace.Job{ID: item.ID})
+		x.Requeued, x.Cost = x.Requeued+len(item.Value), x.Cost+keyspace.TouchCost+len(item.Value)
 	}
 	x.Effect.Took = true
 	x.Offer(c.Stack, int(r.Moved))

@@ -56,7 +56,13 @@ func (c *Reserve) valid() bool {
 }
 
 // canReserve says whether a reserve need not wait, as canPop does.
-func canReserve(x *Execution, c Reserve) bool { return !c.valid() || hasItem(x, c.Stack) }
+func canReserve(x *Execution, c Reserve) bool { return !c.valid() || hasJob(x, c.Stack) }
+
+// hasJob is like hasItem, but takes a paused stack for empty.
+func hasJob(x *Execution, stack string) bool {
+	k, found := x.Stack(stack)
+	return hasItem(x, stack) && !(found && k.Paused())
+}
 
 func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 	k, found := x.Stack(c.Stack)
@@ -67,10 +73,10 @@ func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 		return Reply{Code: execution.BadRequest}
 	case !found:
 		return Reply{Code: x.Missing(c.Stack, execution.NoSuchStack)}
-	case k.Size() == 0:
+	case k.Size() == 0, k.Paused():
 		return Reply{}
 	}
-	k = x.Change(k)
+	k = x.Change(x.MarkNative(k))
 	id := ctx.Op
 	if ctx.ExtraOps > 0 { // an earlier step has given out higher IDs
 		id = ctx.NewID()
@@ -78,6 +84,7 @@ func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 	lease := c.lease(x, k, id)
 	return Reply{
 		Size: k.Size(), Values: [][]byte{lease.Value}, Lease: id, Deliveries: lease.Deliveries,
+		Job: x.JobID(lease.Job, id),
 	}
 }
 

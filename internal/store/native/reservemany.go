@@ -62,7 +62,7 @@ func (c *ReserveMany) valid() bool {
 
 func canReserveMany(x *Execution, c ReserveMany) bool {
 	return !c.valid() ||
-		slices.ContainsFunc(c.Stacks, func(name string) bool { return hasItem(x, name) })
+		slices.ContainsFunc(c.Stacks, func(name string) bool { return hasJob(x, name) })
 }
 
 func reserveMany(x *Execution, ctx *statemachine.Context, c ReserveMany) Reply {
@@ -76,16 +76,18 @@ func reserveMany(x *Execution, ctx *statemachine.Context, c ReserveMany) Reply {
 	}
 	p, cost := &execution.Page{}, x.Cost
 	for _, name := range c.Stacks {
-		for k, found := x.Stack(name); found && k.Size() > 0; {
+		for k, found := x.Stack(name); found && k.Size() > 0 && !k.Paused(); {
 			if n := len(p.Rows); uint64(n) == min(c.Count, MaxReserved) ||
 				!x.Fits(len(name)+len(k.At(c.Each.End)), n) {
 				return Reply{Page: p}
 			}
-			k = x.Change(k)
+			k = x.Change(x.MarkNative(k))
 			id := ctx.NewID()
 			lease := c.Each.lease(x, k, id)
-			p.Rows = append(p.Rows,
-				execution.Row{Name: name, Number: id, Value: lease.Value, Deliveries: lease.Deliveries})
+			p.Rows = append(p.Rows, execution.Row{
+				Name: name, Number: id, Value: lease.Value, Deliveries: lease.Deliveries,
+				Job: x.JobID(lease.Job, id),
+			})
 			// The reply's cost covers the leases, which have the same names and values. Counted twice, a
 			// usual batch would exceed api.SmallReply, and go through the log a second time.
 			x.Cost = cost

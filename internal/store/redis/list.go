@@ -222,17 +222,17 @@ func move(x *Execution, _ *statemachine.Context, c Move) Reply {
 		return Reply{Code: execution.ResultsTooLarge}
 	}
 	from = x.Change(from)
-	item := x.Take(from, c.FromEnd).Value
+	item := x.Take(from, c.FromEnd)
 	to := from
 	if c.From != c.To {
 		shrunk(x, from)
 		to, _ = list(x, c.To)
 		to = open(x, c.To, to)
 	}
-	x.Put(to, c.ToEnd, keyspace.Item{Value: item})
+	x.Put(to, c.ToEnd, item.Value, item.Job)
 	x.Offer(to.Name(), 1)
 	x.Effect.Took = true
-	return Reply{Size: to.Size(), Values: x.Values.OnlyCopy(item)}
+	return Reply{Size: to.Size(), Values: x.Values.OnlyCopy(item.Value)}
 }
 
 // Range asks for the items from one index to another, both included.

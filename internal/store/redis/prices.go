@@ -64,7 +64,7 @@ func mayRemove(x *Execution, o *keyspace.Object) bool {
 // mayTakeReturned reports whether the command may take so many items from a list, each of which
 // may have been given out before.
 func mayTakeReturned(x *Execution, k *keyspace.List, items uint64) bool {
-	returned := k.Slots() + x.ReturnedItems(k.Name(), int(items))
+	returned := k.Slots() + k.JobRows() + x.ReturnedItems(k.Name(), int(items))
 	return x.MayWork(min(returned, int(items)) * deliverySteps)
 }
 

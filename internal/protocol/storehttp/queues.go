@@ -1,0 +1,50 @@
+package storehttp
+
+import (
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+func appendQueues(dst []byte, a *response) []byte {
+	dst = append(dst, '[')
+	for i, row := range a.reply.Rows() {
+		inBase64 := !utf8.ValidString(row.Name)
+		dst = webjson.AppendValue(append(dst, `,{"name":`[1-min(i, 1):]...), row.Name, inBase64, a.out)
+		dst = webjson.AppendNumber(dst, `,"db":`, row.Database)
+		if dst = webjson.AppendNumber(dst, `,"waiting":`, row.Size); !row.RedisOnly {
+			dst = webjson.AppendNumber(dst, `,"reserved":`, row.Reserved)
+			dst = webjson.AppendNumber(dst, `,"delayed":`, row.Delayed)
+			dst = webjson.AppendNumber(dst, `,"dead":`, row.Dead)
+		}
+		dst = webjson.AppendNumber(dst, `,"oldest_ms":`, row.AgeMs(max(a.logTime, a.reply.Page.LogTime)))
+		if dst = strconv.AppendBool(append(dst, `,"paused":`...), row.Paused); inBase64 {
+			dst = append(dst, webjson.Base64Field...)
+		}
+		dst = append(dst, '}')
+	}
+	return append(dst, ']')
+}
+
+func formatDead(dst []byte, row *execution.Row, _ *response) []byte {
+	dst = webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries)
+	dst = append(webjson.AppendString(append(dst, `,"error":`...), row.Error), `,"failed_at":`...)
+	if row.FailedAt == 0 {
+		return append(dst, "null"...)
+	}
+	return time.UnixMilli(int64(row.FailedAt)).UTC().AppendFormat(dst, `"2006-01-02T15:04:05.000Z"`)
+}
+
+// appendJob appends the ID and the error of an item's job, as far as it has them.
+func appendJob(dst []byte, row *execution.Row) []byte {
+	if row.Job > 0 {
+		dst = webjson.AppendNumber(dst, `,"job":`, row.Job)
+	}
+	if row.Error != "" {
+		dst = webjson.AppendString(append(dst, `,"error":`...), row.Error)
+	}
+	return dst
+}

@@ -1,0 +1,200 @@
+package keyspace
+
+import (
+	"math/bits"
+	"slices"
+	"sort"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// A plain item does not store when it began to wait. Its list has runs of positions whose items
+// arrived at about the same time, and merges them as they grow old. A list that gets items all the
+// time has under 200 runs after a day, and under 350 for each end after ten years.
+
+const (
+	minAgeStepMs = 256
+	ageShare     = 12 // an age is too high by at most this part of it, or by minAgeStepMs
+
+	runBytes, runsBytes = 16, 32
+)
+
+// RoundSince rounds the log time since which an item waits down to a multiple of a power of two.
+// Times that are equal after rounding stay so for every later now.
+func RoundSince(since, now uint64) uint64 {
+	for step := uint64(1) << bits.Len64(excess(now, since)/ageShare); step > minAgeStepMs; step /= 2 {
+		if start := since &^ (step - 1); excess(now, start+step)/ageShare >= step {
+			return start
+		}
+	}
+	return since &^ (minAgeStepMs - 1)
+}
+
+// run covers the positions from its own to that of the next run.
+type run struct {
+	from  int64
+	since uint64
+}
+
+// ages is the runs of a List. A time of 0 is that of the upgrade to api.QueuesSince.
+type ages struct {
+	since uint64 // of the lowest run
+	above *runs  // nil if there is only one run
+}
+
+// runs is never changed, so forks and undo records share it.
+type runs struct {
+	all  []run
+	hash uint64
+}
+
+func (l *List) assign(a ages) {
+	if l.since = a.since; l.above != a.above {
+		l.expand()
+		l.above = a.above
+	}
+}
+
+func (l *List) upper() []run {
+	if l.above == nil {
+		return nil
+	}
+	return l.above.all
+}
+
+func (l *List) sinceAt(end End) uint64 {
+	if end == Bottom || l.above == nil {
+		return l.since
+	}
+	return l.above.all[len(l.above.all)-1].since
+}
+
+// agesOf takes over a slice of at least one run.
+func agesOf(all []run) ages {
+	if len(all) == 1 {
+		return ages{since: all[0].since}
+	}
+	above := &runs{all: all[1:]}
+	for _, r := range above.all {
+		above.hash += statemachine.Mix(statemachine.Mix(stackSeed, uint64(r.from)), r.since)
+	}
+	return ages{all[0].since, above}
+}
+
+// allRuns returns a copy of the runs, with space for one more.
+func (l *List) allRuns() []run {
+	return append(append(make([]run, 0, len(l.upper())+2), run{l.lo(), l.since}), l.upper()...)
+}
+
+// setAges is called during an edit of the list, like the next three methods.
+func (c *stacks) setAges(l *List, to ages) {
+	revert := func(r *undoRecord) { r.target.(*List).assign(ages{since: r.a}) }
+	if old := (ages{l.since, l.above}); old.above != nil {
+		revert = func(*undoRecord) { l.assign(old) }
+	}
+	if r := c.record(l, runBytes*len(l.upper()), revert); r != nil {
+		r.a = l.since
+	}
+	l.assign(to)
+}
+
+// beginRun precedes the push of at least one item that has waited since a time.
+func (e *Editor) beginRun(l *List, end End, since uint64) {
+	if since &^= minAgeStepMs - 1; since == l.sinceAt(end) {
+		return
+	} else if l.dequeLen() == 0 {
+		e.stacks.setAges(l, ages{since: since})
+		return
+	}
+	all := l.allRuns()
+	if end == Top {
+		all = append(all, run{l.hi(), since})
+	} else {
+		all = slices.Insert(all, 0, run{l.lo() - 1, since})
+	}
+	if since+minAgeStepMs > e.Now { // otherwise an edit only puts a run back
+		for i := range all {
+			all[i].since = RoundSince(all[i].since, e.Now)
+		}
+		all = slices.CompactFunc(all, func(a, b run) bool { return l.since == b.since })
+	}
+	e.stacks.setAges(l, agesOf(all))
+}
+
+// endRun follows a pop, and drops the run that it has emptied, if any.
+func (c *stacks) endRun(l *List) {
+	switch upper := l.upper(); {
+	case upper == nil:
+	case upper[0].from == l.lo():
+		c.setAges(l, agesOf(slices.Clone(upper)))
+	case upper[len(upper)-1].from == l.hi():
+		c.setAges(l, agesOf(l.allRuns()[:len(upper)]))
+	}
+}
+
+// resizeRuns calls edit, which reports each item that it adds or removes by its former position.
+func (c *stacks) resizeRuns(l *List, edit func(count func(position, items int64))) {
+	if l.above == nil {
+		edit(func(_, _ int64) {})
+		return
+	}
+	old := append(l.allRuns(), run{from: l.hi()})
+	added := make([]int64, len(old)-1)
+	edit(func(position, items int64) {
+		added[sort.Search(len(old), func(i int) bool { return old[i].from > position })-1] += items
+	})
+	kept, from := old[:0], l.lo()
+	for i := range added {
+		if size := old[i+1].from - old[i].from + added[i]; size > 0 {
+			kept, from = append(kept, run{from, old[i].since}), from+size
+		}
+	}
+	c.setAges(l, agesOf(slices.Clone(old[:max(1, len(kept))])))
+}
+
+// arrival returns the time since which an item waits that enters a list now.
+func (e *Editor) arrival() uint64 {
+	if e.Version < api.QueuesSince {
+		return 0
+	}
+	return e.Now
+}
+
+// BeginAges lets the items of earlier cluster versions wait from now.
+func (e *Editor) BeginAges() {
+	for n := range e.active.each {
+		if k := e.byNumber[n]; k.stacks.filled > 0 {
+			k.stacks.upgradedAt, k.hasAges, k.tracked = e.Now, true, true
+		}
+	}
+}
+
+// WaitingSince returns the rounded log time since which the older of the items at the two ends has
+// waited. The list must not be empty.
+func (e *Editor) WaitingSince(l *List) uint64 {
+	since := min(l.detailsAt(Top).since, l.detailsAt(Bottom).since)
+	return RoundSince(max(since, e.stacks.upgradedAt), e.Now)
+}
+
+func (l *List) writeAges(w *codec.Writer) {
+	w.Uvarint(l.since)
+	w.Uvarint(uint64(len(l.upper())))
+	for _, r := range l.upper() {
+		w.Uvarint(uint64(r.from - l.lo()))
+		w.Uvarint(r.since)
+	}
+}
+
+func (l *List) readAges(r *codec.Reader) {
+	all := []run{{l.lo(), r.Uvarint()}}
+	for left := r.Uvarint(); left > 0 && r.Err() == nil; left-- {
+		next := run{l.lo() + int64(r.Uvarint()), r.Uvarint()}
+		if next.from <= all[len(all)-1].from || next.from >= l.hi() {
+			r.Fail(errContradiction)
+		}
+		all = append(all, next)
+	}
+	l.assign(agesOf(all))
+}

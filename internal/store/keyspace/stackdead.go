@@ -1,0 +1,77 @@
+package keyspace
+
+import (
+	"iter"
+	"math"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+)
+
+// A dead-letter stack keeps its jobs in slots, so that one is found and removed in O(log n).
+
+// DeadSuffix ends the name of the stack for items that were given out too often.
+const DeadSuffix = ".dead"
+
+func (l *List) isDead() bool { return strings.HasSuffix(l.name, DeadSuffix) }
+
+// deadOf returns the dead-letter stack of another. It creates it, unless the name would be too long
+// or stands for something else. ended is the log time at which the item's lease ended.
+func (e *Editor) deadOf(name string, ended uint64) (l *List, ok bool) {
+	name += DeadSuffix
+	l, ok = e.stacks.byName.Get(name)
+	ok = ok && (l.expires == 0 || l.expires > ended)
+	if !ok && ValidName(name) && !e.Taken(name) {
+		e.Effect.deadStacks += uint64(len(name)) + stackBytes
+		return e.CreateStack(name), true
+	}
+	return l, ok
+}
+
+// TakeDead takes the item with a job's ID out of a dead-letter stack.
+func (e *Editor) TakeDead(l *List, job uint64) (item Item, found bool) {
+	if l.jobs == nil {
+		return Item{}, false
+	}
+	key, found := findByJob(&l.jobs.slots, job)
+	if found {
+		l = e.Change(l)
+		e.stacks.edit(l)
+		item = l.takeSlot(string(key))
+		e.stacks.edited(l)
+	}
+	return item, found
+}
+
+// Cursor is a place in a list that stays valid while items come and go. Cursors are ordered by
+// their fields, from bottom to top.
+type Cursor struct {
+	Gap        int64 // a position
+	Part       uint8 // 0 and 1: slots below it, which returned to Bottom and to Top; 2: its item
+	Place, Tie int64 // of a slot
+}
+
+// FirstCursor lies below all items.
+var FirstCursor = Cursor{Gap: math.MinInt64}
+
+const dequePart = 2
+
+// DeadAfter yields the items of a dead-letter stack above a cursor, from the bottom up. Only those
+// that TakeDead finds have a job's ID.
+func (l *List) DeadAfter(c Cursor) iter.Seq2[Cursor, Item] {
+	return func(yield func(Cursor, Item) bool) {
+		rank := btree.Rank(&l.returns, slot{c.Gap, Bottom - End(c.Part), c.Place, c.Tie}.key()+"\x00")
+		position := max(l.lo(), min(c.Gap, l.hi())+int64(min(c.Part/dequePart, 1)))
+		for more := true; more; {
+			if key, r, found := btree.At(&l.returns, rank); found && slotOf(key).gap <= position {
+				at := slotOf(key)
+				more = yield(Cursor{at.gap, uint8(Bottom - at.end), at.place, at.tie}, r.item(key))
+				rank++
+			} else if more = position < l.hi(); more {
+				more = yield(Cursor{Gap: position, Part: dequePart},
+					Item{Value: l.inDeque(int(position - l.lo()))})
+				position++
+			}
+		}
+	}
+}

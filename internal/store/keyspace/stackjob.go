@@ -1,0 +1,186 @@
+package keyspace
+
+import (
+	"cmp"
+	"encoding/binary"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// MaxErrorBytes bounds Job.Error.
+const MaxErrorBytes = 1024
+
+// Job is what an item carries once it has been delayed or reserved, from cluster version
+// api.QueuesSince on.
+type Job struct {
+	// ID is that of the item's first delay or lease, in whose row it is 0: see Editor.JobID.
+	ID    uint64
+	Error string // of its last counted delivery
+
+	// These are set when it becomes a dead letter.
+	FailedAt uint64 // Unix time, ms
+	Attempts uint64 // its deliveries until then
+}
+
+// Record is its encoding.
+func (j *Job) Record(r *codec.Record) {
+	r.Uvarint(&j.ID)
+	r.String(&j.Error)
+	r.Uvarint(&j.FailedAt)
+	r.Uvarint(&j.Attempts)
+}
+
+// recordWith encodes or decodes an End. Its highest bit marks that the job follows, so a row
+// without a job is the same as in earlier versions.
+func (j *Job) recordWith(r *codec.Record, end *End) {
+	const follows = 0x80
+	b := byte(*end)
+	if *j != (Job{}) {
+		b |= follows
+	}
+	if r.Byte(&b); b&follows != 0 {
+		j.Record(r)
+	}
+	*end = End(b &^ follows)
+}
+
+// JobID returns the ID of the job of a lease or a delay, or 0 before api.QueuesSince.
+func (e *Editor) JobID(j Job, leaseOrDelay uint64) uint64 {
+	if e.Version < api.QueuesSince {
+		return 0
+	}
+	return cmp.Or(j.ID, leaseOrDelay)
+}
+
+// details is what a waiting item may have besides its history.
+type details struct {
+	Job
+	since uint64 // the log time since which it waits, in place of that of its run
+}
+
+// Record is its encoding.
+func (d *details) Record(r *codec.Record) {
+	d.Job.Record(r)
+	r.Uvarint(&d.since)
+}
+
+// jobs holds the details of a list's items. It is a part of the list, so it is deleted and renamed
+// with it in constant time.
+type jobs struct {
+	rows  persistent.Packed // a jobRow for each such item of the deque, by position
+	slots persistent.Packed // for each such item in a slot, its job's ID and the slot as a key
+	bytes uint64
+}
+
+// The overhead of a list with jobs, and of the details of an item in a slot, besides its error.
+const jobsBytes, slotDetailsBytes = 384, 112
+
+type jobRow struct {
+	history
+	details
+}
+
+// Record is its encoding.
+func (j *jobRow) Record(r *codec.Record) {
+	j.history.Record(r)
+	j.details.Record(r)
+}
+
+func (j *jobs) fork() *jobs {
+	if j == nil {
+		return nil
+	}
+	return &jobs{j.rows.Fork(), j.slots.Fork(), j.bytes}
+}
+
+// JobRows returns how many items have details and are not in Slots.
+func (l *List) JobRows() int {
+	if l.jobs == nil {
+		return 0
+	}
+	return l.jobs.rows.Len()
+}
+
+// editJobs calls edit, which adds so many bytes. The list has been saved for a rollback.
+func (l *List) editJobs(bytes int, edit func(*jobs)) {
+	if l.jobs == nil {
+		l.expand()
+		l.jobs = &jobs{}
+	}
+	edit(l.jobs)
+	if l.jobs.bytes += uint64(bytes); l.jobs.bytes == 0 {
+		l.jobs = nil
+	}
+}
+
+// jobAt returns the row of a position in the deque.
+func (l *List) jobAt(position uint64) (jobRow, bool) {
+	if l.jobs != nil {
+		if encoded, found := l.jobs.rows.Get(idKey(position)); found {
+			var row jobRow
+			_ = codec.Decode(encoded, &row) // it was encoded here
+			return row, true
+		}
+	}
+	return jobRow{}, false
+}
+
+// countJob adds the row of a position, or with -1 removes it.
+func (l *List) countJob(position uint64, row jobRow, times int) {
+	key, encoded := idKey(position), codec.Encode(nil, &row)
+	l.sum += uint64(times) * statemachine.HashBytes(statemachine.Mix(^l.seed(), position), encoded)
+	l.editJobs(times*(len(key)+len(encoded)+rowBytes), func(j *jobs) {
+		setOrDelete(&j.rows, key, encoded, times)
+	})
+}
+
+func setOrDelete(m *persistent.Packed, key string, value []byte, times int) {
+	if times > 0 {
+		m.Set(key, value)
+	} else {
+		m.Delete(key)
+	}
+}
+
+// findByJob returns the rest of the first key that begins with a job's ID.
+func findByJob(m *persistent.Packed, job uint64) (rest []byte, found bool) {
+	for key := range m.From(idKey(job)) {
+		return key[8:], binary.BigEndian.Uint64(key) == job
+	}
+	return nil, false
+}
+
+// detailsAt returns the details of the item at an end of a list that is not empty.
+func (l *List) detailsAt(end End) details {
+	if key, r, found := l.returnedAt(end); found {
+		return r.item(key).details
+	} else if row, found := l.jobAt(l.outermost(end)); found {
+		return row.details
+	}
+	return details{since: l.sinceAt(end)}
+}
+
+func (l *List) writeJobs(w *codec.Writer) {
+	if w.Uvarint(uint64(l.JobRows())); l.jobs != nil {
+		for key, row := range l.jobs.rows.All() {
+			w.Uvarint(binary.BigEndian.Uint64(key) - uint64(l.lo()))
+			w.Bytes(row)
+		}
+	}
+}
+
+func (l *List) readJobs(r *codec.Reader) {
+	for left := r.Uvarint(); left > 0 && r.Err() == nil; left-- {
+		height := r.Uvarint()
+		row, twice := l.jobAt(uint64(l.lo()) + height)
+		if twice || height >= uint64(l.dequeLen()) || codec.Decode(r.Bytes(), &row) != nil ||
+			!row.end.Valid() {
+			r.Fail(errContradiction)
+			return
+		}
+		l.countJob(uint64(l.lo())+height, row, 1)
+	}
+}

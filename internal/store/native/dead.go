@@ -1,0 +1,118 @@
+package native
+
+import (
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// ListDead lists the dead letters of a stack, the oldest first.
+type ListDead ListLeases
+
+func (ListDead) query() {}
+
+// Record is its encoding.
+func (q *ListDead) Record(r *codec.Record) { (*ListLeases)(q).Record(r) }
+
+// Fields returns the inputs that callers set.
+func (q *ListDead) Fields() []operation.Field { return (*ListDelayed)(q).Fields() }
+
+const deadCursorFormat = "at%d.%d.%d.%d"
+
+// FormatDeadCursor returns the Reply.Next of a ListDead.
+func FormatDeadCursor(c keyspace.Cursor) string {
+	return fmt.Sprintf(deadCursorFormat, c.Gap, c.Part, c.Place, c.Tie)
+}
+
+// Cursor parses After, and reports whether it is empty or comes from FormatDeadCursor.
+func (q *ListDead) Cursor() (c keyspace.Cursor, ok bool) {
+	if q.After == "" {
+		return keyspace.FirstCursor, true
+	}
+	_, err := fmt.Sscanf(q.After, deadCursorFormat, &c.Gap, &c.Part, &c.Place, &c.Tie)
+	return c, err == nil && FormatDeadCursor(c) == q.After
+}
+
+func listDead(x *Execution, _ *statemachine.Context, q ListDead) Reply {
+	last, ok := q.Cursor()
+	if !ok || !keyspace.ValidName(q.Stack) {
+		return Reply{Code: execution.BadRequest}
+	}
+	p := &execution.Page{LogTime: x.Now}
+	dead, found := x.Stack(q.Stack + keyspace.DeadSuffix)
+	if !found {
+		if _, code := find(x, q.Stack, keyspace.Stack, execution.NoSuchStack); code != execution.OK {
+			return Reply{Code: code}
+		}
+		return Reply{Page: p}
+	}
+	for at, item := range dead.DeadAfter(last) {
+		if len(p.Rows) == listed(q.Limit) || !x.Fits(len(item.Value)+len(item.Error), len(p.Rows)) {
+			return Reply{Page: p, Next: FormatDeadCursor(last)}
+		}
+		last, p.Rows = at, append(p.Rows, execution.Row{
+			Value: []byte(item.Value), Deliveries: item.Attempts,
+			Number: item.ID, Error: item.Error, FailedAt: item.FailedAt,
+		})
+	}
+	return Reply{Page: p}
+}
+
+func fieldJob(at *uint64, about string) operation.Field {
+	return operation.Field{Name: "job", Value: at, Least: 1, Optional: true, About: about}
+}
+
+// takeDead takes a job out of the dead letters of a stack.
+func takeDead(x *Execution, stack string, job uint64) (item keyspace.Item, found bool) {
+	if dead, ok := x.Stack(stack + keyspace.DeadSuffix); ok {
+		item, found = x.TakeDead(dead, job)
+		x.Cost += len(item.Value)
+	}
+	return item, found
+}
+
+// findQueue is find for a stack that may be missing if it has a dead-letter stack.
+func findQueue(x *Execution, stack string) (*keyspace.List, execution.Code) {
+	o, code := find(x, stack, keyspace.Stack, execution.NoSuchStack)
+	if _, hasDead := x.Stack(stack + keyspace.DeadSuffix); hasDead && code == execution.NoSuchStack {
+		return nil, execution.OK
+	}
+	return o.List, code
+}
+
+// requeueJob makes one dead or delayed item wait now.
+func requeueJob(x *Execution, stack string, job uint64) (r Reply) {
+	k, code := findQueue(x, stack)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	if item, found := takeDead(x, stack, job); found {
+		if k == nil {
+			k = x.CreateStack(stack)
+		}
+		x.Put(x.Change(k), keyspace.Top, item.Value, keyspace.Job{ID: job})
+		x.Offer(stack, 1)
+		r.Moved, x.Effect.Took = 1, true
+	} else if k != nil && x.DeliverNow(k, k.DelayOfJob(job)) {
+		r.Moved = 1
+	}
+	if k, found := x.Stack(stack); found {
+		r.Size = k.Size()
+	}
+	return r
+}
+
+// cancelJob deletes one dead or delayed item.
+func cancelJob(x *Execution, stack string, job uint64) Reply {
+	k, code := findQueue(x, stack)
+	if code == execution.OK {
+		if _, found := takeDead(x, stack, job); found || k != nil && x.Cancel(k, k.DelayOfJob(job)) {
+			return Reply{Delayed: 1}
+		}
+	}
+	return Reply{Code: code}
+}

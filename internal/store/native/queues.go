@@ -1,0 +1,113 @@
+package native
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// ListQueues lists the stacks of all databases with their counts and ages, by database and name.
+// After comes from QueueCursor; any other string is a name in database 0.
+type ListQueues struct{ ListStacks }
+
+// Fields returns the inputs that callers set.
+func (q *ListQueues) Fields() []operation.Field {
+	fields := q.ListStacks.Fields()
+	fields[1].About = `To get the next page, pass the "next" field of the previous response.`
+	fields[1].Most = keyspace.MaxNameBytes + uint64(len("15:"))
+	return fields
+}
+
+// MaxFolded bounds the stacks without a row that one ListQueues passes. It then ends with Next.
+const MaxFolded = 10_000
+
+// QueueCursor returns the Reply.Next of a ListQueues that has ended at a stack.
+func QueueCursor(database int, name string) string { return strconv.Itoa(database) + ":" + name }
+
+// Cursor parses After.
+func (q *ListQueues) Cursor() (database int, name string) {
+	number, name, found := strings.Cut(q.After, ":")
+	if n, err := strconv.ParseUint(number, 10, 8); found && err == nil && n < operation.Databases {
+		return int(n), name
+	}
+	return 0, q.After
+}
+
+func listQueues(x *Execution, _ *statemachine.Context, q ListQueues) Reply {
+	defer x.Select(0)
+	p, folded := &execution.Page{LogTime: x.Now}, 0
+	lastDatabase, last := q.Cursor()
+	for database, after := lastDatabase, last; database < operation.Databases; database++ {
+		x.Select(database)
+		for stack := range objects(x, keyspace.Stack, ListStacks{Prefix: q.Prefix, After: after}) {
+			name, isListed := queueOf(x, stack.Name, q.Prefix)
+			if folded == MaxFolded ||
+				isListed && (len(p.Rows) == listed(q.Limit) || !x.Fits(len(name), len(p.Rows))) {
+				return Reply{Page: p, Next: QueueCursor(lastDatabase, last)}
+			}
+			if lastDatabase, last = database, stack.Name; isListed {
+				p.Rows = append(p.Rows, queueRow(x, name))
+			} else {
+				folded, x.Cost = folded+1, x.Cost+keyspace.TouchCost+len(name)
+			}
+		}
+		after = ""
+	}
+	return Reply{Page: p}
+}
+
+// queueOf returns the name of the row that counts a stack, and whether that row is listed at the
+// stack's place. The row of NAME stands at the place of NAME.dead if it has no other.
+func queueOf(x *Execution, stack, prefix string) (name string, isListed bool) {
+	if _, found := x.Stack(stack); !found {
+		return "", false
+	}
+	name, isDead := strings.CutSuffix(stack, keyspace.DeadSuffix)
+	if !isDead || x.Database() != 0 || len(name) < max(1, len(prefix)) {
+		return stack, true
+	}
+	_, found := x.Stack(name)
+	return name, !found || strings.HasSuffix(name[max(1, len(prefix)):], keyspace.DeadSuffix)
+}
+
+func queueRow(x *Execution, name string) execution.Row {
+	row := execution.Row{Name: name, Reserved: x.Reserved(name)}
+	row.Database = uint64(x.Database())
+	if l, found := x.Stack(name); found {
+		if row.Size, row.Delayed, row.Paused = l.Size(), l.Delayed(), l.Paused(); row.Size > 0 {
+			row.Since = x.WaitingSince(l)
+		}
+		row.RedisOnly = row.Database != 0 || l.RedisOnly() && row.Reserved+row.Delayed == 0
+	}
+	if dead, found := x.Stack(name + keyspace.DeadSuffix); found && row.Database == 0 {
+		row.Dead, row.RedisOnly = dead.Size(), false
+	}
+	return row
+}
+
+// Pause makes reserves take a stack for empty. The stack then stays when Redis commands empty it.
+type Pause struct{ CreateStack }
+
+// Resume ends a Pause.
+type Resume struct{ CreateStack }
+
+func pause(x *Execution, _ *statemachine.Context, c Pause) Reply {
+	return setPaused(x, c.Stack, true)
+}
+
+func resume(x *Execution, _ *statemachine.Context, c Resume) Reply {
+	return setPaused(x, c.Stack, false)
+}
+
+func setPaused(x *Execution, stack string, paused bool) Reply {
+	o, code := find(x, stack, keyspace.Stack, execution.NoSuchStack)
+	if code != execution.OK {
+		return Reply{Code: code}
+	}
+	x.SetPaused(o.List, paused)
+	return Reply{Size: o.Size, Paused: paused}
+}

@@ -1,0 +1,36 @@
+package native
+
+import (
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// VersionOf returns the cluster version before which an argument must stay out of the log, or 0 if
+// that is below api.JobsSince. It does not look into a transaction.
+func VersionOf(a operation.Argument) uint64 {
+	var jobs, queues bool
+	switch c := a.(type) {
+	case *Push:
+		jobs = c.DelayMs > 0 || c.At > 0
+	case *Nack:
+		jobs, queues = c.DelayMs > 0 || c.Uncounted, c.Dead || c.Error != ""
+	case *Reserve:
+		jobs = c.Backoff != keyspace.Backoff{}
+	case *ReserveMany, *ListDelayed:
+		jobs = true
+	case *Cancel:
+		jobs, queues = true, c.Job > 0
+	case *Requeue:
+		queues = c.Job > 0
+	case *ListQueues, *ListDead, *Pause, *Resume:
+		queues = true
+	}
+	switch {
+	case queues:
+		return api.QueuesSince
+	case jobs:
+		return api.JobsSince
+	}
+	return 0
+}
