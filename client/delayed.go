@@ -63,20 +63,23 @@ type DelayedItem struct {
 	Value      []byte
 	DueIn      time.Duration // at the time of the read
 	Deliveries uint64        // how many times the item was delivered so far
+	Job        uint64        // see Reserved.Job
+	Error      string        // why its last delivery failed
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded value.
 func (d *DelayedItem) UnmarshalJSON(data []byte) error {
 	var in struct {
-		ID, Deliveries  uint64
-		Value, Encoding string
-		DueInMs         int64 `json:"due_in_ms"`
+		ID, Deliveries, Job    uint64
+		Value, Encoding, Error string
+		DueInMs                int64 `json:"due_in_ms"`
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}
 	value, err := decoded(in.Value, in.Encoding)
-	*d = DelayedItem{in.ID, value, time.Duration(in.DueInMs) * time.Millisecond, in.Deliveries}
+	dueIn := time.Duration(in.DueInMs) * time.Millisecond
+	*d = DelayedItem{in.ID, value, dueIn, in.Deliveries, in.Job, in.Error}
 	return err
 }
 
@@ -105,7 +108,7 @@ func (c *Client) ListDelayed(ctx context.Context, stack string, o ListDelayedOpt
 	return out, err
 }
 
-// Cancelled is the result of Cancel.
+// Cancelled is the result of Cancel and CancelJob.
 type Cancelled struct {
 	Meta
 	Cancelled bool // false: the item is no longer delayed, and nothing was changed

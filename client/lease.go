@@ -56,6 +56,9 @@ type Reserved struct {
 	// use them as fencing tokens: it rejects a request with a lower ID than one it has seen.
 	Lease      uint64
 	Deliveries uint64 // how many times the item was delivered, including this time
+	// Job is the ID that an item gets when it is first delayed or reserved, and keeps through retries,
+	// dead letters and Requeue. It is 0 before cluster version 6.
+	Job uint64
 }
 
 // Reserve leases an item from a stack. Call Ack when the item is processed. If the lease expires
@@ -79,15 +82,15 @@ func (c *Client) Reserve(ctx context.Context, stack string, o ReserveOptions) (
 // UnmarshalJSON decodes a node's reply, including a base64-encoded value.
 func (r *Reserved) UnmarshalJSON(data []byte) error {
 	var in struct {
-		Lease, Deliveries uint64
-		Value, Encoding   string
-		Empty             bool
+		Lease, Deliveries, Job uint64
+		Value, Encoding        string
+		Empty                  bool
 	}
 	err := json.Unmarshal(data, &in)
 	if err == nil && !in.Empty {
 		r.Value, err = decoded(in.Value, in.Encoding)
 	}
-	r.Lease, r.Deliveries, r.Empty = in.Lease, in.Deliveries, in.Empty
+	r.Lease, r.Deliveries, r.Empty, r.Job = in.Lease, in.Deliveries, in.Empty, in.Job
 	return err
 }
 
@@ -114,9 +117,13 @@ type NackOptions struct {
 	Delay time.Duration
 	// Uncounted returns the item at once, and does not count this delivery. It excludes a Delay.
 	Uncounted bool
+	// Error is why the delivery failed. It is cut to MaxErrorBytes, and dropped at the quota.
+	Error string
+	// Dead moves the item to the dead letters at once. It excludes Delay and Uncounted.
+	Dead bool
 }
 
-// NackWith is like Nack, but can delay the item, or leave its delivery uncounted.
+// NackWith is like Nack, but has options. Error and Dead need cluster version 6.
 func (c *Client) NackWith(
 	ctx context.Context, stack string, lease uint64, o NackOptions,
 ) (Meta, error) {
@@ -126,6 +133,12 @@ func (c *Client) NackWith(
 	}
 	if o.Uncounted {
 		body["count"] = false
+	}
+	if o.Error != "" {
+		body["error"] = cutError(o.Error)
+	}
+	if o.Dead {
+		body["dead"] = true
 	}
 	return c.write(ctx, postJSON(stackPath(stack)+"/nack", body), o.WriteOptions, nil)
 }
@@ -155,6 +168,7 @@ type Lease struct {
 	Value      []byte
 	Deliveries uint64        // how many times the item was delivered, including this time
 	ExpiresIn  time.Duration // at the time of the read
+	Job        uint64        // see Reserved.Job
 }
 
 // LeasesOptions are the options of Leases.
@@ -177,13 +191,19 @@ func (c *Client) Leases(ctx context.Context, stack string, o LeasesOptions) (Lea
 	var in listReply
 	query := (&ListOptions{After: o.After, Limit: o.Limit}).query()
 	meta, err := c.read(ctx, stackPath(stack)+"/leases", query, o.ReadOptions, &in)
-	list := LeaseList{Meta: meta, Next: in.next}
-	for _, r := range in.rows {
+	return LeaseList{Meta: meta, Leases: in.leases(), Next: in.next}, err
+}
+
+func (l *listReply) leases() (all []Lease) {
+	for _, r := range l.rows {
+		if r.Lease == 0 { // a decision
+			continue
+		}
 		const maxMs = math.MaxInt64 / uint64(time.Millisecond)
 		expiresIn := time.Duration(min(r.ExpiresInMs, maxMs)) * time.Millisecond
-		list.Leases = append(list.Leases, Lease{r.Lease, []byte(r.Value), r.Deliveries, expiresIn})
+		all = append(all, Lease{r.Lease, []byte(r.Value), r.Deliveries, expiresIn, r.Job})
 	}
-	return list, err
+	return all
 }
 
 // RequeueOptions are the options of Requeue.
@@ -192,7 +212,7 @@ type RequeueOptions struct {
 	Count uint64 // the maximum number of items; 0 means as many as one request may move
 }
 
-// Requeued is the result of Requeue.
+// Requeued is the result of Requeue and RequeueJob.
 type Requeued struct {
 	Meta
 	Moved uint64 `json:"moved"`

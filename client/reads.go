@@ -27,6 +27,8 @@ type Stack struct {
 	Reserved uint64 `json:"reserved,omitempty"`
 	// Delayed is the number of items that are not due yet, with the same rules as Reserved.
 	Delayed uint64 `json:"delayed,omitempty"`
+	// Paused reports a Pause. Only GetStack sets it.
+	Paused bool `json:"paused,omitempty"`
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded name.
@@ -34,13 +36,14 @@ func (s *Stack) UnmarshalJSON(data []byte) error {
 	var in struct {
 		Name, Encoding          string
 		Size, Reserved, Delayed uint64
+		Paused                  bool
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}
 	name, err := decoded(in.Name, in.Encoding)
 	if err == nil {
-		s.Name, s.Size, s.Reserved, s.Delayed = string(name), in.Size, in.Reserved, in.Delayed
+		*s = Stack{string(name), in.Size, in.Reserved, in.Delayed, in.Paused}
 	}
 	return err
 }
@@ -94,7 +97,7 @@ func (c *Client) Items(ctx context.Context, stack string, offset, limit uint64, 
 	return ListedItems{Meta: meta, Values: in.bytes, Size: in.Size}, err
 }
 
-// ListOptions are the options of ListStacks, ListKeys and ListDecisions.
+// ListOptions are the options of ListStacks, ListQueues, ListKeys and ListDecisions.
 type ListOptions struct {
 	ReadOptions
 	Prefix string // list only names with this prefix
@@ -131,15 +134,16 @@ func (o *ListOptions) query() url.Values {
 type listReply struct {
 	Stacks []Stack
 	Keys   []Key
+	Queues []Queue
 	rows   []listedRow
 	next   string
 }
 
 // listedRow is a lease or a decision in a list.
 type listedRow struct {
-	Name, Value, Encoding    string
-	Lease, Deliveries, Index uint64
-	ExpiresInMs              uint64 `json:"expires_in_ms"`
+	Name, Value, Encoding         string
+	Lease, Deliveries, Index, Job uint64
+	ExpiresInMs                   uint64 `json:"expires_in_ms"`
 }
 
 // UnmarshalJSON takes the last name as text, or in base64 when the object says so.
@@ -147,6 +151,7 @@ func (l *listReply) UnmarshalJSON(data []byte) error {
 	var in struct {
 		Stacks            []Stack
 		Keys              []Key
+		Queues            []Queue
 		Leases, Decisions []listedRow
 		Next, Encoding    string
 	}
@@ -164,7 +169,7 @@ func (l *listReply) UnmarshalJSON(data []byte) error {
 	}
 	next, err := decoded(in.Next, in.Encoding)
 	if err == nil {
-		l.Stacks, l.Keys, l.next = in.Stacks, in.Keys, string(next)
+		l.Stacks, l.Keys, l.Queues, l.next = in.Stacks, in.Keys, in.Queues, string(next)
 	}
 	return err
 }

@@ -21,6 +21,7 @@ type ReservedItem struct {
 	Lease      uint64 // see Reserved.Lease
 	Value      []byte
 	Deliveries uint64 // how many times the item was delivered, including this time
+	Job        uint64 // see Reserved.Job
 }
 
 // ReservedBatch is the result of ReserveMany.
@@ -69,6 +70,7 @@ type reservedReply struct {
 		Lease        uint64 `json:"lease"`
 		Value        string `json:"value"`
 		Deliveries   uint64 `json:"deliveries"`
+		Job          uint64 `json:"job"`
 		Encoding     string `json:"encoding"`
 		NameEncoding string `json:"name_encoding"`
 	} `json:"items"`
@@ -88,7 +90,7 @@ func (r *reservedReply) convert() error {
 		if err = cmp.Or(nameErr, err); err != nil {
 			return err
 		}
-		items[i] = ReservedItem{string(stack), in.Lease, value, in.Deliveries}
+		items[i] = ReservedItem{string(stack), in.Lease, value, in.Deliveries, in.Job}
 	}
 	r.items = items
 	return nil

@@ -27,7 +27,7 @@ type Txn struct {
 //
 // The field value is a string or a []byte, or a type based on one, and values is a slice of these.
 // Names and values may be any bytes. The field ttl and those that end in _ms may be a
-// time.Duration, and at may be a time.Time.
+// time.Duration, and at may be a time.Time. The field error is cut as in NackOptions.
 type Fields map[string]any
 
 // nameFields are the fields that "name_encoding" applies to.
@@ -49,6 +49,8 @@ func (f Fields) MarshalJSON() ([]byte, error) {
 			}
 			values[name] = all
 			inBase64 = inBase64 || slices.ContainsFunc(all, notUTF8)
+		case isText && name == "error":
+			out[name] = cutError(text)
 		case isText && notUTF8(text) && !slices.Contains(nameFields, name):
 			return nil, fmt.Errorf("the field %s is not valid UTF-8: %q", name, text)
 		case isText:
@@ -148,13 +150,18 @@ type Result struct {
 	Revision string
 	Won      bool
 
-	Lease, Deliveries uint64 // of reserve
+	Lease, Deliveries, Job uint64 // of reserve
 
 	Items             []ReservedItem // of a reserve from several stacks
 	IDs               []uint64       // of a delayed push
 	Cancelled         bool           // of cancel
 	Reserved, Delayed uint64         // of describe
 	DelayedItems      []DelayedItem  // of delayed
+	DeadItems         []DeadItem     // of dead
+	Queues            []Queue        // of queues
+	Leases            []Lease        // of leases
+	Moved             uint64         // of requeue
+	Paused            bool           // of describe, pause and resume
 
 	Keys   []Key   // of listKeys
 	Stacks []Stack // of listStacks
@@ -173,7 +180,9 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Encoding string
 
 		Lease, Deliveries, Reserved uint64
-		Cancelled                   bool
+		Job, Moved                  uint64
+		Dead                        []DeadItem
+		Cancelled, Paused           bool
 		Delayed                     json.RawMessage
 		reservedReply
 	}
@@ -185,7 +194,8 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 	*r = Result{
 		Empty: in.Empty, Size: in.Size, Revision: in.Revision, Won: in.Won, Lease: in.Lease,
 		Deliveries: in.Deliveries, Keys: list.Keys, Stacks: list.Stacks, Next: list.next,
-		Items: in.items, Cancelled: in.Cancelled, Reserved: in.Reserved,
+		Items: in.items, Cancelled: in.Cancelled, Reserved: in.Reserved, Job: in.Job, Moved: in.Moved,
+		Paused: in.Paused, DeadItems: in.Dead, Queues: list.Queues, Leases: list.leases(),
 	}
 	switch { // three operations have a field of this name
 	case len(in.Delayed) == 0:

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"time"
 )
 
@@ -43,7 +42,8 @@ type WorkOptions struct {
 	// JobTimeout ends the context of a job after this time. The default is no limit. A function
 	// that runs on keeps its lease and its slot, and is reported to OnError.
 	JobTimeout time.Duration
-	// UntilEmpty makes Work return when the stacks have no waiting, reserved or delayed item.
+	// UntilEmpty makes Work return when the stacks have no waiting, reserved or delayed item, and
+	// none is paused.
 	UntilEmpty bool
 	// Drain shuts the worker down gracefully when it is closed: Work takes no more jobs, and returns
 	// when the running ones have finished.
@@ -58,6 +58,7 @@ type WorkOptions struct {
 
 // Job is one delivery of an item to a function of Work.
 type Job struct {
+	ID         uint64 // see Reserved.Job
 	Stack      string
 	Value      []byte
 	Lease      uint64 // the lease ID, which is a fencing token: see Reserved.Lease
@@ -70,33 +71,18 @@ type Job struct {
 // clock: one lease after the last confirmed renewal was sent.
 func (j *Job) Expiry() time.Time { return j.keeper.after(4) }
 
-// JobError reports a failed delivery.
-type JobError struct {
-	Job  *Job
-	Err  error // the function's error, or its panic with the stack trace
-	Dead bool  // it was the last delivery, so the job moves to the dead letters
-	// Backoff is the longest delay before the next attempt. The shortest is half of it.
-	Backoff time.Duration
-}
-
-// Error returns the job's stack, lease and delivery, its next attempt, and the cause.
-func (e *JobError) Error() string {
-	next := fmt.Sprintf("next attempt in %v to %v", e.Backoff/2, e.Backoff)
-	if e.Dead {
-		next = fmt.Sprintf("no next attempt: it moves to %q", e.Job.Stack+".dead")
-	} else if e.Backoff == 0 {
-		next = "next attempt at once"
+// String names the job for a log, by its ID and its stack.
+func (j *Job) String() string {
+	if j.ID == 0 {
+		return fmt.Sprintf("job of stack %q", j.Stack)
 	}
-	return fmt.Sprintf("job of stack %q failed (lease %d, delivery %d; %s): %v", e.Job.Stack,
-		e.Job.Lease, e.Job.Deliveries, next, e.Err)
+	return fmt.Sprintf("job %d of stack %q", j.ID, j.Stack)
 }
-
-// Unwrap returns Err.
-func (e *JobError) Unwrap() error { return e.Err }
 
 // Work calls do for each job of the stacks, oldest first, and takes from a later stack only when
 // the earlier ones are empty. If do returns nil, the job is acknowledged. If it returns an error or
-// panics, the job is retried with backoff. Delivery is at least once.
+// panics, the job is retried with backoff, and the cluster stores the text with the job. GiveUp and
+// RetryAfter override the backoff. Delivery is at least once.
 //
 // The function must return when its context ends. If the lease cannot be renewed, that happens a
 // quarter of the lease before Job.Expiry, and the context.Cause is ErrLeaseLost.
@@ -113,7 +99,7 @@ func (c *Client) Work(
 	o.Backoff = min(max(0, cmp.Or(o.Backoff, DefaultBackoff)), o.MaxBackoff)
 	o.MaxDeliveries = max(0, cmp.Or(o.MaxDeliveries, DefaultMaxDeliveries))
 	if o.OnError == nil {
-		o.OnError = func(err error) { log.Print("drystone: ", err) }
+		o.OnError = logError
 	}
 	switch {
 	case do == nil || len(stacks) == 0 || len(stacks) > MaxReserveStacks:
@@ -130,16 +116,4 @@ func (c *Client) Work(
 		results: make(chan jobResult, o.Concurrency),
 	}
 	return w.run(ctx)
-}
-
-// jobError adds to a job's error what the cluster does with the job.
-func (o *WorkOptions) jobError(j *Job, err error) *JobError {
-	if o.MaxDeliveries > 0 && j.Deliveries >= uint64(o.MaxDeliveries) {
-		return &JobError{Job: j, Err: err, Dead: true}
-	}
-	backoff := o.MaxBackoff
-	if doublings := j.Deliveries - 1; o.Backoff <= backoff>>doublings {
-		backoff = o.Backoff << doublings
-	}
-	return &JobError{Job: j, Err: err, Backoff: backoff}
 }

@@ -22,7 +22,8 @@ func TestJobs(t *testing.T) {
 		"AckedByItself": testAckedByItself,
 		"Delayed":       testDelayed, "Priority": testPriority, "Failures": testFailures,
 		"LostLeaseInBatch": testLostLeaseInBatch, "Shutdown": testShutdown, "LongPoll": testLongPoll,
-		"Timeouts":    testTimeouts,
+		"Timeouts": testTimeouts, "Causes": testCauses, "QueuePages": testQueuePages,
+		"Pause":       testPause,
 		"LostReplies": testLostReplies, "WrongType": testWrongType, "Lock": testLock,
 	} {
 		t.Run(name, func(t *testing.T) {

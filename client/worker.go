@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -179,12 +180,12 @@ func (w *worker) reserve(count uint64, wait time.Duration) ([]ReservedItem, erro
 	return batch.Items, err
 }
 
-// isEmpty reports whether the stacks had no item of any kind at one moment.
+// isEmpty reports whether the stacks had no item of any kind, and no pause, at one moment.
 func (w *worker) isEmpty() (bool, error) {
 	var t Txn
 	for _, name := range w.stacks {
 		s, _, err := w.client.GetStack(w.taking, name, ReadOptions{})
-		if err != nil && !errors.Is(err, ErrNoSuchStack) || s.Size+s.Reserved+s.Delayed > 0 {
+		if err != nil && !errors.Is(err, ErrNoSuchStack) || s.Size+s.Reserved+s.Delayed > 0 || s.Paused {
 			return false, err
 		}
 		t.If = append(t.If, Fields{"stack": name, "exists": err == nil})
@@ -198,7 +199,7 @@ func (w *worker) isEmpty() (bool, error) {
 	// Between the reads, another worker's job may have pushed its successor onto an earlier stack.
 	r, err := w.client.Txn(w.taking, t, WriteOptions{})
 	for _, s := range r.Results {
-		if s.Size+s.Reserved+s.Delayed > 0 {
+		if s.Size+s.Reserved+s.Delayed > 0 || s.Paused {
 			return false, nil
 		}
 	}
@@ -210,8 +211,8 @@ func (w *worker) watchOverrun(j *Job) (stop func()) {
 	reported := make(chan struct{})
 	timer := time.AfterFunc(max(w.JobTimeout, w.JobTimeout+overrunNotice), func() { // may overflow
 		defer close(reported)
-		w.report(fmt.Errorf("job of stack %q still runs after its timeout of %v, and keeps lease %d "+
-			"until it ends", j.Stack, w.JobTimeout, j.Lease))
+		w.report(fmt.Errorf("%v still runs after its timeout of %v, and keeps lease %d "+
+			"until it ends", j, w.JobTimeout, j.Lease))
 	})
 	return func() {
 		if !timer.Stop() {
@@ -224,7 +225,13 @@ var errGoexit = errors.New("the function called runtime.Goexit")
 
 // runJob does a job whose reserve was first sent at a given time, and queues its result.
 func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) {
-	j := &Job{Stack: item.Stack, Value: item.Value, Lease: item.Lease, Deliveries: item.Deliveries}
+	j := &Job{
+		ID: item.Job, Stack: item.Stack, Value: item.Value, Lease: item.Lease,
+		Deliveries: item.Deliveries,
+	}
+	if item.Job == 0 { // the function may change its value, and moveToDead needs the original
+		j.Value = bytes.Clone(item.Value)
+	}
 	var acked atomic.Bool // by the job itself, so its lease needs no more renewals
 	j.keeper = keeper{
 		ttl: w.Lease, lost: ErrLeaseLost, sent: sent,
@@ -240,8 +247,14 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 			return err
 		},
 	}
-	result := jobResult{stack: item.Stack, lease: item.Lease, outcome: jobReturned}
-	defer func() { w.results <- result }()
+	result := newResult(item, jobReturned)
+	defer func() {
+		if result.outcome == jobMoved {
+			w.freeSlots(1)
+		} else {
+			w.results <- result
+		}
+	}()
 	if j.keeper.confirm(w.taking, w.reportRetry) != nil || w.stopping() || acked.Load() {
 		return
 	}
@@ -265,14 +278,13 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 		case errors.Is(err, ErrStopWorker):
 			w.stop(err)
 		case acked.Load():
-			w.report(fmt.Errorf("lease %d of stack %q: %w: %w", j.Lease, j.Stack, errAcked, err))
+			w.report(fmt.Errorf("%v: %w: %w", result, errAcked, err))
 		case errors.Is(err, ErrReturnJob):
 		case ctx.Err() == nil || p != nil:
 			if err == context.Canceled {
 				err = cmp.Or(context.Cause(held), err)
 			}
-			result.outcome = jobFailed
-			w.report(w.jobError(j, err))
+			result = w.fail(ctx, item, w.jobError(j, err))
 		}
 	}()
 	err = w.do(held, j)

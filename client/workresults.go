@@ -24,6 +24,7 @@ const (
 	jobDone     jobOutcome = iota // ack
 	jobFailed                     // nack
 	jobReturned                   // nack, uncounted
+	jobMoved                      // by moveToDead, so nothing is left to send
 )
 
 type jobResult struct {
@@ -31,6 +32,21 @@ type jobResult struct {
 	lease   uint64
 	outcome jobOutcome
 	quick   bool // see quickJob
+	job     uint64
+
+	// Of jobFailed, as in NackOptions:
+	cause string
+	delay time.Duration
+	dead  bool
+}
+
+func newResult(item ReservedItem, outcome jobOutcome) jobResult {
+	return jobResult{stack: item.Stack, lease: item.Lease, job: item.Job, outcome: outcome}
+}
+
+// String names the job and its lease.
+func (r jobResult) String() string {
+	return fmt.Sprintf("%v (lease %d)", &Job{ID: r.job, Stack: r.stack}, r.lease)
 }
 
 // sendResults sends the results of jobs in batches, until their channel is closed.
@@ -86,20 +102,19 @@ func (w *worker) sendBatch(ctx context.Context, batch []jobResult) {
 	case err == nil:
 	case isTransient(err):
 		for _, r := range batch {
-			w.report(fmt.Errorf("the result of lease %d of stack %q is not confirmed, so its job may "+
-				"run again: %w", r.lease, r.stack, err))
+			w.report(fmt.Errorf("the result of %v is not confirmed, so it may run again: %w", r, err))
 		}
 	case len(batch) > 1:
 		w.sendChunks(ctx, batch, (len(batch)+3)/4)
 	case isAcknowledged(err):
 		if r.outcome == jobFailed { // it was reported with a next attempt
-			w.report(fmt.Errorf("lease %d of stack %q: %w", r.lease, r.stack, errAcked))
+			w.report(fmt.Errorf("%v: %w", r, errAcked))
 		}
 	case !errors.Is(err, ErrLeaseLost) && !errors.Is(err, ErrNoSuchStack):
 		w.stop(err)
 	case r.outcome != jobFailed: // which has been reported
-		w.report(fmt.Errorf("lease %d of stack %q: %w; its job may run again, unless it has "+
-			"acknowledged itself", r.lease, r.stack, ErrLeaseLost))
+		w.report(fmt.Errorf("%v: %w; the job may run again, unless it has acknowledged itself", r,
+			ErrLeaseLost))
 	}
 }
 
@@ -118,6 +133,9 @@ func resultsCall(batch []jobResult) call {
 		NameEncoding string `json:"name_encoding,omitempty"`
 		Lease        uint64 `json:"lease"`
 		Count        *bool  `json:"count,omitempty"`
+		Error        string `json:"error,omitempty"`
+		DelayMs      int64  `json:"delay_ms,omitempty"`
+		Dead         bool   `json:"dead,omitempty"`
 	}
 	steps := make([]step, len(batch))
 	for i, r := range batch {
@@ -126,6 +144,8 @@ func resultsCall(batch []jobResult) call {
 		switch r.outcome {
 		case jobDone:
 			steps[i].Do = "ack"
+		case jobFailed:
+			steps[i].Error, steps[i].DelayMs, steps[i].Dead = r.cause, milliseconds(r.delay), r.dead
 		case jobReturned:
 			steps[i].Count = new(false)
 		}

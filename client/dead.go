@@ -1,0 +1,76 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+)
+
+// DeadItem is a dead letter. One that was pushed onto NAME.dead, or that failed before cluster
+// version 6, has only its Value.
+type DeadItem struct {
+	Job        uint64 // the job ID, for RequeueJob and CancelJob
+	Value      []byte
+	Deliveries uint64
+	Error      string // why the last delivery failed
+	FailedAt   time.Time
+}
+
+// UnmarshalJSON decodes a node's reply, including a base64-encoded value.
+func (d *DeadItem) UnmarshalJSON(data []byte) error {
+	var in struct {
+		Job, Deliveries        uint64
+		Value, Encoding, Error string
+		FailedAt               time.Time `json:"failed_at"`
+	}
+	if err := json.Unmarshal(data, &in); err != nil {
+		return err
+	}
+	value, err := decoded(in.Value, in.Encoding)
+	*d = DeadItem{in.Job, value, in.Deliveries, in.Error, in.FailedAt}
+	return err
+}
+
+// ListDeadOptions are the options of ListDead.
+type ListDeadOptions struct {
+	ReadOptions
+	After string // the previous page's Next
+	Limit uint64 // the maximum number of items, up to 1000; 0 selects the node's default
+}
+
+// DeadList is one page of dead letters, the oldest first.
+type DeadList struct {
+	Meta
+	Items []DeadItem `json:"dead"`
+	Next  string     `json:"next"` // an opaque position for the next page; "" on the last page
+}
+
+// ListDead returns one page of the dead letters of a stack, or ErrNoSuchStack.
+func (c *Client) ListDead(ctx context.Context, stack string, o ListDeadOptions) (DeadList, error) {
+	var out DeadList
+	query := (&ListOptions{After: o.After, Limit: o.Limit}).query()
+	meta, err := c.read(ctx, stackPath(stack)+"/dead", query, o.ReadOptions, &out)
+	out.Meta = meta
+	return out, err
+}
+
+// RequeueJob makes one dead or delayed job wait in its stack now. If there is none with this job
+// ID, Moved is 0.
+func (c *Client) RequeueJob(ctx context.Context, stack string, job uint64, o WriteOptions) (
+	Requeued, error,
+) {
+	var out Requeued
+	meta, err := c.write(ctx, postJSON(stackPath(stack)+"/requeue", Fields{"job": job}), o, &out)
+	out.Meta = meta
+	return out, err
+}
+
+// CancelJob deletes one dead or delayed job. If there is none with this job ID, Cancelled is false.
+func (c *Client) CancelJob(ctx context.Context, stack string, job uint64, o WriteOptions) (
+	Cancelled, error,
+) {
+	var out Cancelled
+	meta, err := c.write(ctx, postJSON(stackPath(stack)+"/cancel", Fields{"job": job}), o, &out)
+	out.Meta = meta
+	return out, err
+}

@@ -1,0 +1,93 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+)
+
+// withMails returns a client of a new cluster that has these jobs in the stack "mails".
+func withMails(jobs ...string) (c *client.Client, stop func()) {
+	address, stopNode := oneNode()
+	c, err := client.New(client.Options{Endpoints: []string{address}})
+	must(err)
+	for _, job := range jobs {
+		_, err := c.Push(context.Background(), "mails", [][]byte{[]byte(job)}, client.PushOptions{})
+		must(err)
+	}
+	return c, func() {
+		c.Close()
+		stopNode()
+	}
+}
+
+func ExampleClient_Work() {
+	c, stop := withMails("to anna", "to ben")
+	defer stop()
+
+	send := func(ctx context.Context, job *client.Job) error {
+		fmt.Printf("sending %s\n", job.Value)
+		return nil // after an error or a panic, the job is retried with backoff
+	}
+	must(c.Work(context.Background(), []string{"mails"}, send, client.WorkOptions{UntilEmpty: true}))
+	// Output:
+	// sending to anna
+	// sending to ben
+}
+
+func ExampleGiveUp() {
+	c, stop := withMails("to nobody")
+	defer stop()
+	ctx := context.Background()
+
+	send := func(ctx context.Context, job *client.Job) error {
+		return client.GiveUp(errors.New("no such mailbox")) // a retry cannot help
+	}
+	must(c.Work(ctx, []string{"mails"}, send, client.WorkOptions{UntilEmpty: true}))
+
+	dead, err := c.ListDead(ctx, "mails", client.ListDeadOptions{})
+	must(err)
+	for _, d := range dead.Items {
+		fmt.Printf("%s, delivery %d: %s\n", d.Value, d.Deliveries, d.Error)
+	}
+	// Output: to nobody, delivery 1: no such mailbox
+}
+
+func ExampleRetryAfter() {
+	c, stop := withMails("to anna")
+	defer stop()
+
+	send := func(ctx context.Context, job *client.Job) error {
+		if job.Deliveries == 1 {
+			return client.RetryAfter(20*time.Millisecond, errors.New("rate limit exceeded"))
+		}
+		fmt.Printf("sending %s, delivery %d\n", job.Value, job.Deliveries)
+		return nil
+	}
+	must(c.Work(context.Background(), []string{"mails"}, send, client.WorkOptions{UntilEmpty: true}))
+	// Output: sending to anna, delivery 2
+}
+
+func ExampleClient_Lock() {
+	address, stop := oneNode()
+	defer stop()
+	c, err := client.New(client.Options{Endpoints: []string{address}})
+	must(err)
+	defer c.Close()
+
+	lock, err := c.Lock(context.Background(), "nightly-report", client.LockOptions{})
+	must(err)
+	// The lock's context ends before the lock can expire. The condition also rejects the write of a
+	// holder that was paused for longer; for another system, send lock.Token.
+	r, err := c.Txn(lock.Context(), client.Txn{
+		If:   []client.Fields{{"key": "nightly-report", "value": lock.Value}},
+		Then: []client.Fields{{"do": "put", "key": "report", "value": "17 orders"}},
+	}, client.WriteOptions{})
+	must(err)
+	fmt.Println("written:", r.Succeeded)
+	must(lock.Unlock())
+	// Output: written: true
+}

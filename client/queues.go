@@ -1,0 +1,69 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+)
+
+// Queue is the state of a stack and its dead letters.
+type Queue struct {
+	Name                             string
+	DB                               uint64 // the Redis database
+	Waiting, Reserved, Delayed, Dead uint64
+	// RedisOnly reports that only Redis commands have used the list. Reserved, Delayed and Dead are
+	// then unknown, because a job library stores those jobs elsewhere.
+	RedisOnly bool
+	// Oldest is the longer wait of the items at the two ends, to a second or a tenth of the wait.
+	Oldest time.Duration
+	Paused bool
+}
+
+// UnmarshalJSON decodes a node's reply, including a base64-encoded name.
+func (q *Queue) UnmarshalJSON(data []byte) error {
+	var in struct {
+		Name, Encoding             string
+		DB, Waiting, Delayed, Dead uint64
+		Reserved                   *uint64
+		OldestMs                   int64 `json:"oldest_ms"`
+		Paused                     bool
+	}
+	if err := json.Unmarshal(data, &in); err != nil {
+		return err
+	}
+	name, err := decoded(in.Name, in.Encoding)
+	*q = Queue{
+		Name: string(name), DB: in.DB, Waiting: in.Waiting, Delayed: in.Delayed, Dead: in.Dead,
+		Oldest: time.Duration(in.OldestMs) * time.Millisecond, Paused: in.Paused,
+	}
+	if q.RedisOnly = in.Reserved == nil; !q.RedisOnly {
+		q.Reserved = *in.Reserved
+	}
+	return err
+}
+
+// QueueList is one page of queues, sorted by database and name.
+type QueueList struct {
+	Meta
+	Queues []Queue
+	Next   string // an opaque ListOptions.After for the next page; "" on the last page
+}
+
+// ListQueues returns one page of the stacks of all databases. NAME.dead is counted in the queue
+// NAME, so a page before the last can be short or empty.
+func (c *Client) ListQueues(ctx context.Context, o ListOptions) (QueueList, error) {
+	var in listReply
+	meta, err := c.read(ctx, "/v1/queues", o.query(), o.ReadOptions, &in)
+	return QueueList{Meta: meta, Queues: in.Queues, Next: in.next}, err
+}
+
+// Pause makes reserves treat a stack as empty, until Resume. Pushes, pops and open leases go on.
+// It returns ErrNoSuchStack if the stack does not exist.
+func (c *Client) Pause(ctx context.Context, stack string, o WriteOptions) (Meta, error) {
+	return c.write(ctx, postJSON(stackPath(stack)+"/pause", Fields{}), o, nil)
+}
+
+// Resume ends a Pause, and wakes the stack's workers. A stack that is not paused is not an error.
+func (c *Client) Resume(ctx context.Context, stack string, o WriteOptions) (Meta, error) {
+	return c.write(ctx, postJSON(stackPath(stack)+"/resume", Fields{}), o, nil)
+}

@@ -1,0 +1,144 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// MaxErrorBytes is how much of an error's text the cluster stores with a job.
+const MaxErrorBytes = 1024
+
+// maxDelay is the longest delay that the cluster accepts.
+const maxDelay = 3653 * 24 * time.Hour
+
+// GiveUp wraps an error of a function of Work, so that the job moves to the dead letters at once.
+// The job fails even if err is nil. Before cluster version 6, the dead letter has no ID or error.
+func GiveUp(err error) error {
+	if err == nil {
+		err = errors.New("the worker gave up")
+	}
+	return &retryError{error: err, dead: true}
+}
+
+// RetryAfter wraps an error of a function of Work, so that the job is retried after d instead of
+// its backoff. The delivery counts towards MaxDeliveries. The job fails even if err is nil.
+func RetryAfter(d time.Duration, err error) error {
+	if err == nil {
+		err = errors.New("the worker asked for a retry")
+	}
+	return &retryError{error: err, delay: min(max(d, time.Millisecond), maxDelay)}
+}
+
+// retryError is an error that overrides the worker's retry policy.
+type retryError struct {
+	error
+	dead  bool
+	delay time.Duration
+}
+
+func (e *retryError) Unwrap() error { return e.error }
+
+// JobError reports a failed delivery.
+type JobError struct {
+	Job  *Job
+	Err  error // the function's error, or its panic with the stack trace
+	Dead bool  // the job moves to the dead letters, after its last delivery or GiveUp
+	// Backoff is the longest delay before the next attempt. The shortest is half of it, except that
+	// the delay of RetryAfter is exact.
+	Backoff time.Duration
+}
+
+// Error returns the job's ID, stack, lease and delivery, its next attempt, and the cause.
+func (e *JobError) Error() string {
+	next := fmt.Sprintf("next attempt in %v to %v", e.Backoff/2, e.Backoff)
+	switch r, _ := errors.AsType[*retryError](e.Err); {
+	case e.Dead:
+		next = fmt.Sprintf("no next attempt: it moves to %q", e.Job.Stack+".dead")
+	case e.Backoff == 0:
+		next = "next attempt at once"
+	case r != nil && !r.dead:
+		next = fmt.Sprint("next attempt in ", e.Backoff)
+	}
+	return fmt.Sprintf("%v failed (lease %d, delivery %d; %s): %v", e.Job, e.Job.Lease,
+		e.Job.Deliveries, next, e.Err)
+}
+
+// Unwrap returns Err.
+func (e *JobError) Unwrap() error { return e.Err }
+
+// jobError adds to a job's error what the cluster does with the job after an ordinary nack.
+func (o *WorkOptions) jobError(j *Job, err error) *JobError {
+	if o.MaxDeliveries > 0 && j.Deliveries >= uint64(o.MaxDeliveries) {
+		return &JobError{Job: j, Err: err, Dead: true}
+	}
+	backoff := o.MaxBackoff
+	if doublings := j.Deliveries - 1; o.Backoff <= backoff>>doublings {
+		backoff = o.Backoff << doublings
+	}
+	return &JobError{Job: j, Err: err, Backoff: backoff}
+}
+
+// fail reports a failed delivery, and returns its result. A nack may have an error, or give up,
+// only from cluster version 6 on. An item with a job ID proves that the cluster has that version.
+func (w *worker) fail(ctx context.Context, item ReservedItem, e *JobError) jobResult {
+	result := newResult(item, jobFailed)
+	if item.Job != 0 {
+		result.cause = cutError(fmt.Sprint(e.Err)) // package fmt survives a panic in Error
+	}
+	switch r, _ := errors.AsType[*retryError](e.Err); {
+	case r == nil || e.Dead:
+	case !r.dead:
+		result.delay, e.Backoff = r.delay, r.delay
+	case item.Job != 0:
+		result.dead, e.Dead, e.Backoff = true, true, 0
+	default:
+		if err := w.moveToDead(ctx, item); err != nil {
+			w.report(fmt.Errorf("%v: its move to the dead letters is not confirmed, so it may be "+
+				"retried: %w", result, err))
+		} else {
+			result.outcome, e.Dead, e.Backoff = jobMoved, true, 0
+		}
+	}
+	w.report(e)
+	return result
+}
+
+// moveToDead gives a job up with the operations of cluster version 5. The transaction is atomic, so
+// a nack after any error is safe: it returns the job, or finds that the lease has ended.
+func (w *worker) moveToDead(ctx context.Context, item ReservedItem) error {
+	ctx, cancel := context.WithTimeout(ctx, max(w.Lease, minCallTimeout))
+	defer cancel()
+	_, err := w.client.Txn(ctx, Txn{Then: []Fields{
+		{"do": "ack", "stack": item.Stack, "lease": item.Lease},
+		{"do": "push", "stack": item.Stack + ".dead", "value": item.Value},
+	}}, WriteOptions{})
+	return err
+}
+
+// cutError returns the start of an error's text as valid UTF-8, so that no text fails a nack.
+func cutError(text string) string {
+	text = strings.ToValidUTF8(text, "\uFFFD")
+	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), MaxErrorBytes)], ""))
+}
+
+// logError is the default OnError. An error may quote a job's data, so control characters are
+// escaped, and further lines are indented.
+func logError(err error) {
+	var line strings.Builder
+	for _, r := range err.Error() {
+		switch {
+		case r == '\n':
+			line.WriteString("\n\t")
+		case r == '\t' || strconv.IsGraphic(r):
+			line.WriteRune(r)
+		default:
+			line.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	log.Print("drystone: ", line.String())
+}
