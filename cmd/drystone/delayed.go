@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -24,7 +25,7 @@ func checkNotNegative(c *cobra.Command, flags ...string) error {
 }
 
 func newDelayedCommand(g *command.Globals) *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:   "delayed STACK",
 		Short: "List the delayed values of a stack",
 		Long: `List the values of a stack that are not due yet, the earliest first. These come
@@ -47,12 +48,17 @@ tabs.`,
 			})
 		},
 	}
+	return withDetailsFlag(c, "the job ID and the last error, before the value")
 }
 
 func printDelayed(c *cobra.Command, asJSON bool, d *client.DelayedItem) error {
 	if !asJSON {
-		_, err := fmt.Fprintf(c.OutOrStdout(), "%d\t%d\t%v\t%s\n", d.ID, d.Deliveries,
-			d.DueIn.Round(100*time.Millisecond), cell(c, string(d.Value)))
+		details := ""
+		if showsDetails(c) {
+			details = fmt.Sprintf("job %d\t%s\t", d.Job, errorCell(d.Error))
+		}
+		_, err := fmt.Fprintf(c.OutOrStdout(), "%d\t%d\t%v\t%s%s\n", d.ID, d.Deliveries,
+			d.DueIn.Round(100*time.Millisecond), details, cell(c, string(d.Value)))
 		return err
 	}
 	texts, encoding := command.JSONStrings([][]byte{d.Value})
@@ -62,7 +68,9 @@ func printDelayed(c *cobra.Command, asJSON bool, d *client.DelayedItem) error {
 		Encoding   string `json:"encoding,omitempty"`
 		DueInMs    int64  `json:"due_in_ms"`
 		Deliveries uint64 `json:"deliveries"`
-	}{d.ID, texts[0], encoding, d.DueIn.Milliseconds(), d.Deliveries})
+		Job        uint64 `json:"job,omitempty"`
+		Error      string `json:"error,omitempty"`
+	}{d.ID, texts[0], encoding, d.DueIn.Milliseconds(), d.Deliveries, d.Job, d.Error})
 }
 
 func formatIDs(ids []uint64) (lines [][]byte) {
@@ -73,23 +81,36 @@ func formatIDs(ids []uint64) (lines [][]byte) {
 }
 
 func newCancelCommand(g *command.Globals) *cobra.Command {
-	return &cobra.Command{
-		Use:   "cancel STACK ID",
-		Short: "Delete a delayed value before it is due",
-		Long: `Delete a delayed value, by the ID that push or delayed printed. The exit status
-is 4 if the value is no longer delayed.`,
-		Example: "  drystone cancel jobs 12",
-		Args:    command.ExactArgs("STACK", "ID"),
-		RunE: func(c *cobra.Command, args []string) error {
-			id, err := strconv.ParseUint(args[1], 10, 64)
-			if err != nil {
-				return command.Usagef("invalid ID %q: must be an ID that push or delayed printed", args[1])
-			} else if id == 0 {
-				return command.NotFound("no delayed value has the ID 0: push prints it for values that " +
-					"were due at once")
+	var job uint64
+	c := &cobra.Command{
+		Use:   "cancel STACK [ID]",
+		Short: "Delete a delayed value or a dead letter",
+		Long: `Delete a delayed value, by the ID that push or delayed printed. With --job in
+place of that ID, delete a dead or delayed job. The exit status is 4 if there is
+no such value.`,
+		Example: `  drystone cancel jobs 12
+  drystone cancel jobs --job 7`,
+		Args: func(c *cobra.Command, args []string) error {
+			if c.Flags().Changed("job") {
+				return cmp.Or(command.ExactArgs("STACK")(c, args), checkJobFlag(c, job))
+			}
+			return command.ExactArgs("STACK", "ID")(c, args)
+		},
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			id, noun, cancel, missing := job, "job", (*client.Client).CancelJob, noSuchJob(args[0], job)
+			if job == 0 {
+				if id, err = strconv.ParseUint(args[1], 10, 64); err != nil {
+					return command.Usagef("invalid ID %q: must be an ID that push or delayed printed", args[1])
+				} else if id == 0 {
+					return command.NotFound("no delayed value has the ID 0: push prints it for values that " +
+						"were due at once")
+				}
+				noun, cancel = "delayed value", (*client.Client).Cancel
+				missing = command.NotFound(fmt.Sprintf("stack %q has no delayed value %d: it may have "+
+					"become due, or been cancelled", args[0], id))
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-				r, err := cl.Cancel(ctx, args[0], id, g.Write())
+				r, err := cancel(cl, ctx, args[0], id, g.Write())
 				if err != nil {
 					return err
 				}
@@ -99,14 +120,15 @@ is 4 if the value is no longer delayed.`,
 						command.WriteMeta
 					}{r.Cancelled, w})
 				} else if r.Cancelled {
-					c.PrintErrf("delayed value %d of stack %q was cancelled\n", id, args[0])
+					c.PrintErrf("%s %d of stack %q was cancelled\n", noun, id, args[0])
 				}
 				if err == nil && !r.Cancelled {
-					return command.NotFound(fmt.Sprintf("stack %q has no delayed value %d: it may have "+
-						"become due, or been cancelled", args[0], id))
+					return missing
 				}
 				return err
 			})
 		},
 	}
+	c.Flags().Uint64Var(&job, "job", 0, "delete the dead or delayed job with this `ID`")
+	return c
 }

@@ -76,7 +76,8 @@ func commands(g *command.Globals) (all []*cobra.Command) {
 		newKVCommand(g), newDecideCommand(g), newDecisionsCommand(g), newTxnCommand(g))
 	group("use", newReserveCommand(g))
 	group("use", newLeaseCommands(g)...)
-	group("use", newLeasesCommand(g), newRequeueCommand(g))
+	group("use", newQueuesCommand(g), newLeasesCommand(g), newDeadCommand(g), newRequeueCommand(g))
+	group("use", newPauseCommands(g)...)
 	group("use", newDelayedCommand(g), newCancelCommand(g), newWorkCommand(g), newLockCommand(g))
 	for _, o := range native.Operations.All {
 		if o.Command.Use != "" {

@@ -90,7 +90,7 @@ The exit status is 4 if the stack is empty or does not exist.`,
 		"longest delay after a value's first nack or expiry, doubled after each further one")
 	c.Flags().DurationVar(&o.MaxBackoff, "max-backoff", 0, "upper limit of the backoff (default 1h)")
 	command.ZeroMeansDefault(c.Flags(), "max-backoff")
-	return c
+	return withDetailsFlag(c, "the job ID, after the lease")
 }
 
 func printReserved(c *cobra.Command, g *command.Globals, stack string, r client.Reserved) error {
@@ -104,21 +104,25 @@ func printReserved(c *cobra.Command, g *command.Globals, stack string, r client.
 			Encoding   string `json:"encoding,omitempty"`
 			Deliveries uint64 `json:"deliveries"`
 			Empty      bool   `json:"empty"`
+			Job        uint64 `json:"job,omitempty"`
 			command.WriteMeta
-		}{r.Lease, texts[0], encoding, r.Deliveries, r.Empty, w})
+		}{r.Lease, texts[0], encoding, r.Deliveries, r.Empty, r.Job, w})
 	case r.Empty:
 		return nil
 	}
-	printLease(c, stack, r.Lease, r.Deliveries)
+	printLease(c, stack, r.Lease, r.Deliveries, r.Job)
 	return command.PrintValues(c.OutOrStdout(), [][]byte{r.Value})
 }
 
-func printLease(c *cobra.Command, stack string, lease, deliveries uint64) {
-	times := ""
+func printLease(c *cobra.Command, stack string, lease, deliveries, job uint64) {
+	more := ""
 	if deliveries > 1 {
-		times = fmt.Sprintf(", delivered %d times", deliveries)
+		more = fmt.Sprintf(", delivered %d times", deliveries)
 	}
-	c.PrintErrf("lease %d of stack %q%s\n", lease, stack, times)
+	if job != 0 && showsDetails(c) {
+		more += fmt.Sprint(", job ", job)
+	}
+	c.PrintErrf("lease %d of stack %q%s\n", lease, stack, more)
 }
 
 // newLeaseCommands returns the commands ack, nack and extend.
@@ -153,7 +157,9 @@ func newNackCommand(g *command.Globals) *cobra.Command {
 	command.ZeroMeansDefault(c.Flags(), "delay")
 	c.Flags().BoolVar(&o.Uncounted, "uncounted", false,
 		"return the value at once, and do not count this delivery")
-	c.MarkFlagsMutuallyExclusive("delay", "uncounted")
+	c.Flags().StringVar(&o.Error, "error", "", "record this `TEXT` as the cause, cut to 1 KiB")
+	c.Flags().BoolVar(&o.Dead, "dead", false, "move the value to the dead letters at once")
+	c.MarkFlagsMutuallyExclusive("delay", "uncounted", "dead")
 	return c
 }
 

@@ -33,7 +33,7 @@ func printBatch(
 
 func printReservedItems(c *cobra.Command, items []client.ReservedItem) error {
 	for _, item := range items {
-		printLease(c, item.Stack, item.Lease, item.Deliveries)
+		printLease(c, item.Stack, item.Lease, item.Deliveries, item.Job)
 		if err := command.PrintValues(c.OutOrStdout(), [][]byte{item.Value}); err != nil {
 			return err
 		}
@@ -49,12 +49,13 @@ func printBatchJSON(c *cobra.Command, items []client.ReservedItem, w command.Wri
 		Value        string `json:"value"`
 		Encoding     string `json:"encoding,omitempty"`
 		Deliveries   uint64 `json:"deliveries"`
+		Job          uint64 `json:"job,omitempty"`
 	}
 	rows := make([]row, len(items))
 	for i, item := range items {
 		name, nameEncoding := jsonName(item.Stack)
 		texts, encoding := command.JSONStrings([][]byte{item.Value})
-		rows[i] = row{name, nameEncoding, item.Lease, texts[0], encoding, item.Deliveries}
+		rows[i] = row{name, nameEncoding, item.Lease, texts[0], encoding, item.Deliveries, item.Job}
 	}
 	return command.PrintJSON(c.OutOrStdout(), struct {
 		Items []row `json:"items"`

@@ -71,6 +71,7 @@ type logLine struct {
 	Time       string `json:"time"`
 	Message    string `json:"message"`
 	Stack      string `json:"stack,omitempty"`
+	Job        uint64 `json:"job,omitempty"`
 	Lease      uint64 `json:"lease,omitempty"`
 	Deliveries uint64 `json:"deliveries,omitempty"`
 	Dead       bool   `json:"dead,omitempty"`
@@ -88,6 +89,7 @@ func errorLine(err error) logLine {
 	l := logLine{Message: err.Error()}
 	if e, ok := errors.AsType[*client.JobError](err); ok {
 		l.Stack, l.Lease, l.Deliveries, l.Dead = e.Job.Stack, e.Job.Lease, e.Job.Deliveries, e.Dead
+		l.Job = e.Job.ID
 	}
 	return l
 }

@@ -114,17 +114,25 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 		s.Stack = string(name)
 	}
 	if r.Lease > 0 {
-		printLease(c, s.Stack, r.Lease, r.Deliveries)
+		printLease(c, s.Stack, r.Lease, r.Deliveries, r.Job)
 	}
 	err := printReservedItems(c, r.Items)
 	for i := 0; i < len(r.DelayedItems) && err == nil; i++ {
 		err = printDelayed(c, false, &r.DelayedItems[i])
+	}
+	for i := 0; i < len(r.DeadItems) && err == nil; i++ {
+		err = printDead(c, false, &r.DeadItems[i])
+	}
+	if r.Queues != nil {
+		err = printQueues(c, false, r.Queues)
 	}
 	if err != nil {
 		return err
 	}
 	var lines [][]byte
 	switch {
+	case s.Do == "pause" || s.Do == "resume":
+		c.PrintErrf("stack %q was %sd\n", s.Stack, s.Do)
 	case len(r.IDs) > 0:
 		lines = formatIDs(r.IDs)
 	case has.Cancelled != nil:

@@ -20,7 +20,7 @@ import (
 
 func newWorkCommand(g *command.Globals) *cobra.Command {
 	var o client.WorkOptions
-	var grace time.Duration
+	var r jobRunner
 	c := &cobra.Command{
 		Use:   "work STACK... -- COMMAND...",
 		Short: "Run a command for each job of some stacks",
@@ -28,9 +28,10 @@ func newWorkCommand(g *command.Globals) *cobra.Command {
 is served only when the earlier ones are empty.
 
 The job's value is on the command's standard input. Its environment has
-DRYSTONE_JOB_STACK, DRYSTONE_JOB_LEASE and DRYSTONE_JOB_DELIVERIES. Exit status 0
-acknowledges the job; any other returns it with backoff. A drystone in the
-command reaches the same cluster.
+DRYSTONE_JOB_ID, DRYSTONE_JOB_STACK, DRYSTONE_JOB_LEASE and
+DRYSTONE_JOB_DELIVERIES. Exit status 0 acknowledges the job; any other returns it
+with backoff, and is recorded as its error. A drystone in the command reaches the
+same cluster.
 
 If the command cannot be started, or the reader of the output is gone, the worker
 exits with status 1, and the delivery is not counted. It retries after a
@@ -47,7 +48,7 @@ returns their jobs uncounted.`,
   drystone work files --until-empty -- sh -c 'gzip -- "$(cat)"'`,
 		Args: namesAndCommand(client.MaxReserveStacks),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := checkWorkFlags(c, &o); err != nil {
+			if err := checkWorkFlags(c, &o, r.deadStatuses); err != nil {
 				return err
 			}
 			if !c.Flags().Changed("max-backoff") {
@@ -61,7 +62,7 @@ returns their jobs uncounted.`,
 				logLine{Message: fmt.Sprintf("warning: %q is one stack; separate several stacks by spaces",
 					stacks[0])}.print(c, g)
 			}
-			if n := maxJobs(); n < o.Concurrency {
+			if n := maxJobs(r.recordStderr); n < o.Concurrency {
 				o.Concurrency = n
 				logLine{Message: fmt.Sprintf("warning: --concurrency is lowered to %d by the limit of "+
 					"open files; raise ulimit -n", n)}.print(c, g)
@@ -74,10 +75,8 @@ returns their jobs uncounted.`,
 					ctx, stop := untilSecondSignal(c, g)
 					defer stop()
 					o.Drain = interrupted.Done()
-					r := jobRunner{
-						options: o, program: program, env: g.Environment(), grace: grace,
-						log: func(l logLine) { l.print(c, g) },
-					}
+					r.options, r.program, r.env = o, program, g.Environment()
+					r.log = func(l logLine) { l.print(c, g) }
 					return cl.Work(ctx, stacks, r.run, o)
 				})
 			}
@@ -100,13 +99,22 @@ returns their jobs uncounted.`,
 		"stop a command after this time, and fail its job (default no limit)")
 	f.DurationVar(&o.DrainTimeout, "drain-timeout", 0,
 		"stop the running commands this long after SIGTERM or Ctrl-C (default no limit)")
-	addGraceFlag(c, &grace)
+	addGraceFlag(c, &r.grace)
+	f.BoolVar(&r.recordStderr, "record-stderr", false,
+		"add the end of the command's standard error to a failed job's error")
+	f.IntSliceVar(&r.deadStatuses, "dead-status", nil,
+		"move a job to the dead letters at once after exit status `N`; repeatable")
 	f.BoolVar(&o.UntilEmpty, "until-empty", false,
-		"exit when the stacks have no waiting, reserved or delayed job")
+		"exit when the stacks have no waiting, reserved or delayed job, and none is paused")
 	return c
 }
 
-func checkWorkFlags(c *cobra.Command, o *client.WorkOptions) error {
+func checkWorkFlags(c *cobra.Command, o *client.WorkOptions, deadStatuses []int) error {
+	for _, status := range deadStatuses {
+		if status < 1 || status > 255 {
+			return command.Usagef("invalid --dead-status %d: must be between 1 and 255", status)
+		}
+	}
 	switch {
 	case o.Concurrency < 1 || o.Concurrency > client.MaxConcurrency:
 		return command.Usagef("invalid --concurrency %d: must be between 1 and %d", o.Concurrency,
@@ -119,8 +127,12 @@ func checkWorkFlags(c *cobra.Command, o *client.WorkOptions) error {
 }
 
 // maxJobs returns how many jobs can run without taking the descriptors that their renewals need.
-func maxJobs() int {
-	const reserved, perJob = 24, 3 // a pipe and a connection
+func maxJobs(recordStderr bool) int {
+	const reserved = 24
+	perJob := 3 // a pipe and a connection
+	if recordStderr {
+		perJob++
+	}
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
 		return client.MaxConcurrency

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -26,6 +28,8 @@ type jobRunner struct {
 	options      client.WorkOptions
 	program, env []string
 	grace        time.Duration
+	recordStderr bool
+	deadStatuses []int
 	log          func(logLine)
 	lastNotice   atomic.Int64 // of a transient start failure, in tens of seconds of Unix time
 }
@@ -34,18 +38,29 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 	if child.OutputLost() {
 		return r.stopWithoutOutput()
 	}
-	subject := fmt.Sprintf("job of stack %q (lease %d)", j.Stack, j.Lease)
+	subject := fmt.Sprintf("%v (lease %d)", j, j.Lease)
 	log := func(message string) {
-		r.log(logLine{Message: message, Stack: j.Stack, Lease: j.Lease, Deliveries: j.Deliveries})
+		r.log(logLine{
+			Message: message, Stack: j.Stack, Job: j.ID, Lease: j.Lease, Deliveries: j.Deliveries,
+		})
+	}
+	id := "" // before cluster version 6; a 0 would look like one job that runs again
+	if j.ID != 0 {
+		id = fmt.Sprint(j.ID)
 	}
 	cmd := child.Command{
 		Args: r.program, Input: j.Value, Expiry: j.Expiry, TTL: r.options.Lease, Grace: r.grace,
 		OnLeftovers: func() { log(formatLeftovers(subject, r.grace)) },
 		Env: append([]string{
+			"DRYSTONE_JOB_ID=" + id,
 			"DRYSTONE_JOB_STACK=" + j.Stack,
 			fmt.Sprint("DRYSTONE_JOB_LEASE=", j.Lease),
 			fmt.Sprint("DRYSTONE_JOB_DELIVERIES=", j.Deliveries),
 		}, r.env...),
+	}
+	var stderr outputTail
+	if r.recordStderr {
+		cmd.Stderr = &stderr
 	}
 	err := cmd.Run(ctx)
 	start, _ := errors.AsType[*child.StartError](err)
@@ -64,10 +79,36 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 	case exit != nil && exit.Status() == 128+int(syscall.SIGTERM) && r.drainsWithin(signalSkew):
 		log(subject + " got SIGTERM while the worker stops, and is returned uncounted")
 		return client.ErrReturnJob
+	case exit != nil && slices.Contains(r.deadStatuses, exit.Status()):
+		return client.GiveUp(stderr.addTo(err))
+	case exit != nil:
+		return stderr.addTo(err)
 	case err == context.DeadlineExceeded:
-		return fmt.Errorf("stopped after the --job-timeout of %v", r.options.JobTimeout)
+		return stderr.addTo(fmt.Errorf("stopped after the --job-timeout of %v", r.options.JobTimeout))
 	}
 	return err
+}
+
+// outputTail keeps as much of the end of an output as a job's error can hold.
+type outputTail []byte
+
+func (t *outputTail) Write(p []byte) (int, error) {
+	*t = append(*t, p[max(0, len(p)-client.MaxErrorBytes):]...)
+	*t = slices.Delete(*t, 0, max(0, len(*t)-client.MaxErrorBytes))
+	return len(p), nil
+}
+
+// addTo appends the output to an error. It drops the output's start, since the cluster would cut
+// its end.
+func (t *outputTail) addTo(err error) error {
+	text := strings.TrimSpace(strings.ToValidUTF8(string(*t), "\uFFFD"))
+	if text == "" {
+		return err
+	}
+	if space := client.MaxErrorBytes - len(err.Error()+": ..."); len(text) > space {
+		text = "..." + strings.ToValidUTF8(text[len(text)-space:], "")
+	}
+	return fmt.Errorf("%w: %s", err, text)
 }
 
 // stopWithoutOutput returns the result of a job that has no output to write to. Going on without

@@ -136,6 +136,8 @@ func (g *Globals) callFailure(err error) error {
 	case e.Code == "revision_mismatch":
 		f.Next = "The key was not changed. Run `" + g.command() + " kv get --json KEY` to see its " +
 			"current value and revision."
+	case e.Acknowledged:
+		f.Next = "The value was acknowledged and deleted, so it will not be delivered again."
 	case e.Code == "lease_lost":
 		f.Next = "Another worker may have the value now, so stop or undo any work that depends on it. " +
 			"To hold a value longer, use a longer --lease, or extend the lease before it expires."

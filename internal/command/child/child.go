@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"runtime"
@@ -30,6 +31,8 @@ type Command struct {
 	// other command. Otherwise it gets a session of its own, which identifies its descendants.
 	Interactive bool
 	Signals     <-chan os.Signal // forwarded to its process group
+	// Stderr, if not nil, gets a copy of its standard error until Run returns.
+	Stderr io.Writer
 
 	// Expiry returns when its lease can expire. SIGKILL comes a tenth of TTL earlier, at the latest.
 	Expiry func() time.Time
@@ -171,7 +174,17 @@ func (c *Command) start(ctx context.Context, cmd *exec.Cmd) (*group, error) {
 			w.Close()
 		}()
 	}
-	if err := g.startTied(cmd, input); err != nil {
+	var stderr *os.File
+	if c.Stderr != nil {
+		r, w, err := os.Pipe()
+		if err != nil {
+			g.close()
+			return nil, &StartError{c.Args[0], err}
+		}
+		defer w.Close()
+		stderr, g.flush = w, teeStderr(r, c.Stderr)
+	}
+	if err := g.startTied(cmd, input, stderr); err != nil {
 		g.close()
 		return nil, &StartError{c.Args[0], err}
 	}

@@ -20,7 +20,7 @@ import (
 // The pipe must be armed when the group exists, but before the command can fork. So the child
 // begins as this program, under the name launcher, arms the pipe, and then executes the command.
 
-// launcher is followed by four file descriptors in one argument, a path, and the command's Args.
+// launcher is followed by five file descriptors in one argument, a path, and the command's Args.
 const launcher = "drystone-launcher"
 
 // The launcher runs in init, so that a job does not pay for the initialization of most packages.
@@ -28,8 +28,8 @@ func init() {
 	if len(os.Args) < 4 || os.Args[0] != launcher {
 		return
 	}
-	var a, b, report, input int
-	if _, err := fmt.Sscan(os.Args[1], &a, &b, &report, &input); err != nil {
+	var a, b, report, input, stderr int
+	if _, err := fmt.Sscan(os.Args[1], &a, &b, &report, &input, &stderr); err != nil {
 		return
 	}
 	syscall.CloseOnExec(report)
@@ -37,6 +37,9 @@ func init() {
 	err := cmp.Or(arm(a), arm(b))
 	if input != 0 {
 		err = cmp.Or(err, syscall.Dup3(input, 0, 0), syscall.Close(input))
+	}
+	if stderr != 0 {
+		err = cmp.Or(err, syscall.Dup3(stderr, 2, 0), syscall.Close(stderr))
 	}
 	if err == nil {
 		err = syscall.Exec(os.Args[2], os.Args[3:], os.Environ())
@@ -61,12 +64,12 @@ func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
 var errNoProc = errors.New("/proc is not mounted")
 
 // startTied starts a command whose group is killed when this process ends or calls close. If input
-// is not nil, it replaces the standard input.
-func (g *group) startTied(cmd *exec.Cmd, input *os.File) (err error) {
+// or stderr is not nil, it replaces the standard input or error.
+func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) (err error) {
 	if g.find, err = newFinder(cmd.SysProcAttr.Setsid); err != nil {
 		return err
 	}
-	var fds [4]int
+	var fds [5]int
 	if err := syscall.Pipe2(fds[:2], syscall.O_CLOEXEC); err != nil {
 		return err
 	}
@@ -78,6 +81,9 @@ func (g *group) startTied(cmd *exec.Cmd, input *os.File) (err error) {
 	defer progress.Close()
 	if fds[2] = int(report.Fd()); input != nil {
 		fds[3] = int(input.Fd())
+	}
+	if stderr != nil {
+		fds[4] = int(stderr.Fd())
 	}
 	err = g.startLauncher(cmd, fds)
 	if report.Close(); err != nil {
@@ -99,7 +105,7 @@ func (g *group) startTied(cmd *exec.Cmd, input *os.File) (err error) {
 // startLauncher passes the descriptors under their own numbers. Cmd.ExtraFiles would replace those
 // that the user passes to the command, as with 3>file. The input cannot be Cmd.Stdin either:
 // package syscall may overwrite the descriptor after the highest one that it is given.
-func (g *group) startLauncher(cmd *exec.Cmd, fds [4]int) error {
+func (g *group) startLauncher(cmd *exec.Cmd, fds [5]int) error {
 	groupsMu.Lock()
 	defer groupsMu.Unlock()
 	for _, fd := range fds {
@@ -111,7 +117,7 @@ func (g *group) startLauncher(cmd *exec.Cmd, fds [4]int) error {
 		}
 		defer syscall.CloseOnExec(fd)
 	}
-	numbers := fmt.Sprint(fds[0], fds[1], fds[2], fds[3])
+	numbers := fmt.Sprint(fds[0], fds[1], fds[2], fds[3], fds[4])
 	cmd.Args = append([]string{launcher, numbers, cmd.Path}, cmd.Args...)
 	cmd.Path = "/proc/self/exe" // valid even after an upgrade has replaced the file
 	err := g.start(cmd)

@@ -10,7 +10,10 @@ import (
 func adoptOrphans() {}
 
 // startTied starts a command. Only Linux can end its group when this process is killed.
-func (g *group) startTied(cmd *exec.Cmd, input *os.File) error {
+func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) error {
+	if stderr != nil {
+		cmd.Stderr = stderr
+	}
 	if input != nil {
 		cmd.Stdin = input
 	}

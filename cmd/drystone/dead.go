@@ -1,0 +1,143 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command"
+)
+
+func newDeadCommand(g *command.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use:   "dead STACK",
+		Short: "List the dead letters of a stack, and why each failed",
+		Long: `List the values of the dead-letter stack STACK.dead, oldest first. Each line has
+the job ID, the number of deliveries, the time of the last failure, its error,
+and the value, separated by tabs. An error with control characters is quoted.
+
+A value that was pushed there, or failed before cluster version 6, has the ID 0.`,
+		Example: `  drystone dead jobs
+  drystone requeue jobs --job 12`,
+		Args: command.ExactArgs("STACK"),
+		RunE: func(c *cobra.Command, args []string) error {
+			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+				for o := (client.ListDeadOptions{Limit: itemsPage}); ; {
+					page, err := cl.ListDead(ctx, args[0], o)
+					for i := 0; i < len(page.Items) && err == nil; i++ {
+						err = printDead(c, g.JSON, &page.Items[i])
+					}
+					if o.After = page.Next; err != nil || page.Next == "" {
+						return err
+					}
+				}
+			})
+		},
+	}
+}
+
+func printDead(c *cobra.Command, asJSON bool, d *client.DeadItem) error {
+	var exact *string
+	when := "-"
+	if !d.FailedAt.IsZero() {
+		when, exact = d.FailedAt.Format(time.RFC3339), new(words.Timestamp(d.FailedAt.UnixMilli()))
+	}
+	if !asJSON {
+		_, err := fmt.Fprintf(c.OutOrStdout(), "%d\t%d\t%s\t%s\t%s\n", d.Job, d.Deliveries, when,
+			errorCell(d.Error), cell(c, string(d.Value)))
+		return err
+	}
+	texts, encoding := command.JSONStrings([][]byte{d.Value})
+	return command.PrintJSON(c.OutOrStdout(), struct {
+		Job        uint64  `json:"job"`
+		Value      string  `json:"value"`
+		Encoding   string  `json:"encoding,omitempty"`
+		Deliveries uint64  `json:"deliveries"`
+		Error      string  `json:"error"`
+		FailedAt   *string `json:"failed_at"`
+	}{d.Job, texts[0], encoding, d.Deliveries, d.Error, exact})
+}
+
+// errorCell formats a job's error as one field of a line, also in a pipe.
+func errorCell(text string) string { return command.QuoteCell(cmp.Or(text, "-")) }
+
+// checkJobFlag rejects --job 0, which must not be taken for all jobs.
+func checkJobFlag(c *cobra.Command, job uint64) error {
+	if c.Flags().Changed("job") && job == 0 {
+		return command.Usagef("invalid --job 0: must be at least 1; a value listed with 0 has no job ID")
+	}
+	return nil
+}
+
+func noSuchJob(stack string, job uint64) error {
+	return command.NotFound(fmt.Sprintf("stack %q has no dead or delayed job %d: it may be waiting, "+
+		"running or finished", stack, job))
+}
+
+func newRequeueCommand(g *command.Globals) *cobra.Command {
+	var o client.RequeueOptions
+	var job uint64
+	c := &cobra.Command{
+		Use:   "requeue STACK",
+		Short: "Move dead letters from STACK.dead back to the stack",
+		Long: `Move the oldest values of the dead-letter stack STACK.dead to the top of STACK,
+and print how many were moved. Their deliveries count from 0 again.
+
+This is one atomic request, which moves at most 10,000 values or 16 MiB. Run it
+again for the rest.
+
+With --job, make one dead or delayed job wait now. The exit status is 4 if there
+is no such job.`,
+		Example: `  drystone requeue jobs
+  drystone requeue jobs --count 10
+  drystone requeue jobs --job 12`,
+		Args: command.ExactArgs("STACK"),
+		RunE: func(c *cobra.Command, args []string) error {
+			if c.Flags().Changed("count") && o.Count == 0 {
+				return command.Usagef("invalid --count 0: must be at least 1")
+			}
+			if err := checkJobFlag(c, job); err != nil {
+				return err
+			}
+			o.WriteOptions = g.Write()
+			return g.Call(c, func(ctx context.Context, cl *client.Client) (err error) {
+				var r client.Requeued
+				if job != 0 {
+					r, err = cl.RequeueJob(ctx, args[0], job, o.WriteOptions)
+				} else {
+					r, err = cl.Requeue(ctx, args[0], o)
+				}
+				if err != nil {
+					return err
+				}
+				if w := g.RecordWrite(c, r.Meta); g.JSON {
+					err = command.PrintJSON(c.OutOrStdout(), struct {
+						Moved uint64 `json:"moved"`
+						Size  uint64 `json:"size"`
+						command.WriteMeta
+					}{r.Moved, r.Size, w})
+				}
+				switch {
+				case job != 0 && r.Moved == 0:
+					return cmp.Or(err, noSuchJob(args[0], job))
+				case g.JSON:
+					return err
+				case r.Moved == 0:
+					c.PrintErrf("nothing was moved: there are no dead letters in %q\n", args[0]+".dead")
+				}
+				c.PrintErrf("stack %q now has %s\n", args[0], words.Plural(int(r.Size), "value"))
+				_, err = fmt.Fprintln(c.OutOrStdout(), r.Moved)
+				return err
+			})
+		},
+	}
+	c.Flags().Uint64Var(&o.Count, "count", 0, "move at most `N` values (default all)")
+	c.Flags().Uint64Var(&job, "job", 0, "move only the dead or delayed job with this `ID`")
+	c.MarkFlagsMutuallyExclusive("count", "job")
+	return c
+}

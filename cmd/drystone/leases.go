@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command"
+)
+
+func newLeasesCommand(g *command.Globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "leases STACK",
+		Short: "List the reserved values of a stack",
+		Long: `List the reserved values of a stack, oldest first. Each line has the lease ID,
+the number of deliveries, the time until the lease expires, and the value,
+separated by tabs.`,
+		Example: "  drystone leases jobs",
+		Args:    command.ExactArgs("STACK"),
+		RunE: func(c *cobra.Command, args []string) error {
+			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+				for o := (client.LeasesOptions{Limit: itemsPage}); ; {
+					page, err := cl.Leases(ctx, args[0], o)
+					for i := 0; i < len(page.Leases) && err == nil; i++ {
+						err = printListedLease(c, g, &page.Leases[i])
+					}
+					if o.After = page.Next; err != nil || page.Next == "" {
+						return err
+					}
+				}
+			})
+		},
+	}
+	return withDetailsFlag(c, "the job ID, before the value")
+}
+
+func printListedLease(c *cobra.Command, g *command.Globals, l *client.Lease) error {
+	out := c.OutOrStdout()
+	if !g.JSON {
+		details := ""
+		if showsDetails(c) {
+			details = fmt.Sprintf("job %d\t", l.Job)
+		}
+		_, err := fmt.Fprintf(out, "%d\t%d\t%v\t%s%s\n", l.ID, l.Deliveries,
+			l.ExpiresIn.Round(100*time.Millisecond), details, cell(c, string(l.Value)))
+		return err
+	}
+	texts, encoding := command.JSONStrings([][]byte{l.Value})
+	return command.PrintJSON(out, struct {
+		Lease       uint64 `json:"lease"`
+		Value       string `json:"value"`
+		Encoding    string `json:"encoding,omitempty"`
+		Deliveries  uint64 `json:"deliveries"`
+		ExpiresInMs int64  `json:"expires_in_ms"`
+		Job         uint64 `json:"job,omitempty"`
+	}{l.ID, texts[0], encoding, l.Deliveries, l.ExpiresIn.Milliseconds(), l.Job})
+}
+
+// withDetailsFlag adds --details to a command whose plain output must stay the same for scripts.
+func withDetailsFlag(c *cobra.Command, what string) *cobra.Command {
+	c.Flags().Bool("details", false, "also print "+what+" (default on a terminal)")
+	return c
+}
+
+func showsDetails(c *cobra.Command) bool {
+	if !c.Flags().Changed("details") {
+		return command.Terminal(c.OutOrStdout()) != nil
+	}
+	details, _ := c.Flags().GetBool("details")
+	return details
+}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command"
+)
+
+func newQueuesCommand(g *command.Globals) *cobra.Command {
+	o := client.ListOptions{Limit: itemsPage}
+	c := &cobra.Command{
+		Use:   "queues",
+		Short: "List the stacks of all databases with their counts and ages",
+		Long: `List the stacks of all databases. DEAD is the size of NAME.dead. OLDEST is the
+longer wait of the values at the two ends. The line of a paused stack ends with
+"paused".
+
+A list that only Redis commands have used has "-" for RESERVED, DELAYED and
+DEAD: its job library stores those jobs elsewhere.`,
+		Example: "  drystone queues --prefix shop/",
+		Args:    command.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+				var all []client.Queue
+				for {
+					page, err := cl.ListQueues(ctx, o)
+					if err != nil {
+						return err
+					}
+					if all, o.After = append(all, page.Queues...), page.Next; page.Next == "" {
+						return printQueues(c, g.JSON, all)
+					}
+				}
+			})
+		},
+	}
+	c.Flags().StringVar(&o.Prefix, "prefix", "", "list only names with this prefix")
+	return c
+}
+
+func printQueues(c *cobra.Command, asJSON bool, queues []client.Queue) (err error) {
+	if asJSON {
+		for i := 0; i < len(queues) && err == nil; i++ {
+			err = printQueueJSON(c, queues[i])
+		}
+		return err
+	}
+	table := command.Table{
+		Header: []string{"NAME", "DB", "WAITING", "RESERVED", "DELAYED", "DEAD", "OLDEST", ""},
+	}
+	for _, q := range queues {
+		reserved, delayed, dead, paused := "-", "-", "-", ""
+		if !q.RedisOnly {
+			reserved, delayed, dead = fmt.Sprint(q.Reserved), fmt.Sprint(q.Delayed), fmt.Sprint(q.Dead)
+		}
+		if q.Paused {
+			paused = "paused"
+		}
+		table.Add(command.QuoteCell(q.Name), fmt.Sprint(q.DB), fmt.Sprint(q.Waiting), reserved, delayed,
+			dead, q.Oldest.Truncate(time.Second).String(), paused)
+	}
+	table.Print(c.OutOrStdout())
+	return nil
+}
+
+func printQueueJSON(c *cobra.Command, q client.Queue) error {
+	row := struct {
+		Name     string  `json:"name"`
+		Encoding string  `json:"encoding,omitempty"`
+		DB       uint64  `json:"db"`
+		Waiting  uint64  `json:"waiting"`
+		Reserved *uint64 `json:"reserved,omitempty"`
+		Delayed  *uint64 `json:"delayed,omitempty"`
+		Dead     *uint64 `json:"dead,omitempty"`
+		OldestMs int64   `json:"oldest_ms"`
+		Paused   bool    `json:"paused"`
+	}{DB: q.DB, Waiting: q.Waiting, OldestMs: q.Oldest.Milliseconds(), Paused: q.Paused}
+	if row.Name, row.Encoding = jsonName(q.Name); !q.RedisOnly {
+		row.Reserved, row.Delayed, row.Dead = &q.Reserved, &q.Delayed, &q.Dead
+	}
+	return command.PrintJSON(c.OutOrStdout(), row)
+}
+
+// newPauseCommands returns the commands pause and resume.
+func newPauseCommands(g *command.Globals) []*cobra.Command {
+	run := func(c *cobra.Command, args []string) error {
+		return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+			set, paused := cl.Resume, c.Name() == "pause"
+			if paused {
+				set = cl.Pause
+			}
+			meta, err := set(ctx, args[0], g.Write())
+			if err != nil {
+				return err
+			}
+			if w := g.RecordWrite(c, meta); g.JSON {
+				return command.PrintJSON(c.OutOrStdout(), struct {
+					Paused bool `json:"paused"`
+					command.WriteMeta
+				}{paused, w})
+			}
+			c.PrintErrf("stack %q was %sd\n", args[0], c.Name())
+			return nil
+		})
+	}
+	return []*cobra.Command{{
+		Use: "pause STACK", Short: "Stop the delivery of a stack's jobs to workers",
+		Long: `Make reserve and work treat a stack as empty, until "drystone resume". Pushes,
+pops, Redis commands and open leases go on, and work --until-empty keeps waiting.`,
+		Example: "  drystone pause jobs", Args: command.ExactArgs("STACK"), RunE: run,
+	}, {
+		Use: "resume STACK", Short: "Deliver the jobs of a paused stack again",
+		Example: "  drystone resume jobs", Args: command.ExactArgs("STACK"), RunE: run,
+	}}
+}
