@@ -31,7 +31,7 @@ func everyThing(m *model.Store, index uint64) iter.Seq2[string, model.Thing] {
 	}
 }
 
-func compareDatabases(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *model.Store) {
+func compareDatabases(t rapid.TB, ctx *statemachine.Context, s *store.Store, m *model.Store) {
 	for n, database := range m.Databases() {
 		for name := range database.All(ctx.Index) {
 			q := redis.EncodeIn(nil, n, redis.Describe{Name: name})

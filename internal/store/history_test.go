@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/protocol/watch"
 	"github.com/drystone-store/drystone/internal/store"
@@ -54,7 +55,7 @@ func TestWhoWatchesMissesNothing(t *testing.T) {
 			s.Expire(&ctx)
 			ctx.Op++
 			ctx.Allowance = rapid.SampledFrom([]int{0, 0, 0, 40}).Draw(rt, "allowance")
-			s.Apply(&ctx, native.EncodeCommand(nil, drawCommand(rt)))
+			s.Apply(&ctx, forVersion(api.JobsSince, overHTTP(drawCommand(rt))))
 			ctx.Op += ctx.ExtraOps // or two delayed items could get the same ID
 			switch rapid.IntRange(0, 5).Draw(rt, "then") {
 			case 0:

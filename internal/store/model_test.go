@@ -26,7 +26,7 @@ import (
 
 func drawName(t *rapid.T) string {
 	if rapid.Bool().Draw(t, "few names") {
-		return rapid.SampledFrom([]string{"a", "b"}).Draw(t, "stack")
+		return rapid.SampledFrom([]string{"a", "b", "a", "a.dead"}).Draw(t, "stack")
 	}
 	return fmt.Sprintf("s%d", rapid.IntRange(0, 60).Draw(t, "number"))
 }
@@ -63,7 +63,8 @@ func drawArgument(t *rapid.T, o *execution.Operation) any {
 		case *operation.Time:
 			*v = rapid.SampledFrom([]operation.Time{0, 0, 0, 0, 1<<40 + 200, 1<<40 + 900}).Draw(t, f.Name)
 		case *uint64:
-			if strings.HasSuffix(f.Name, "backoff_ms") && rapid.Bool().Draw(t, "no backoff") {
+			isOptional := strings.HasSuffix(f.Name, "backoff_ms") || f.Name == "job"
+			if isOptional && rapid.Bool().Draw(t, "omitted") {
 				continue
 			}
 			*v = rapid.SampledFrom([]uint64{1, 2, 100, 500, 1 << 63}).Draw(t, f.Name)
@@ -80,6 +81,8 @@ func drawArgument(t *rapid.T, o *execution.Operation) any {
 			*v = []byte(rapid.SampledFrom([]string{"", "1", "-9", "x", "more than 8 bytes"}).Draw(t, f.Name))
 		case operation.Choice:
 			*v.At = uint8(rapid.IntRange(0, len(v.Of)-1).Draw(t, f.Name))
+		case *bool:
+			*v = rapid.Bool().Draw(t, f.Name)
 		case *operation.Not:
 			*v = operation.Not(rapid.Bool().Draw(t, f.Name))
 		case *[][]byte:
@@ -136,6 +139,39 @@ func withoutJobs(o *execution.Operation, encoded []byte) []byte {
 		}
 	}
 	return o.Encode(nil, a)
+}
+
+// forVersion removes from a command what the gateway refuses at a cluster version.
+func forVersion(version uint64, encoded []byte) []byte {
+	if version < api.JobsSince {
+		encoded = withoutJobs(store.WriteOf(encoded), encoded)
+	}
+	if version < api.QueuesSince {
+		_, encoded = withoutQueues(store.WriteOf(encoded), encoded)
+	}
+	return encoded
+}
+
+func withoutQueues(o *execution.Operation, encoded []byte) (name string, _ []byte) {
+	if o.MinVersion >= api.QueuesSince {
+		return "createStack", overHTTP(native.CreateStack{Stack: "a"})
+	}
+	a, _ := o.Decode(encoded)
+	switch c := a.(type) {
+	case *native.Nack:
+		c.Dead, c.Error = false, ""
+	case *native.Requeue:
+		c.Job = 0
+	case *native.Cancel:
+		c.Job = 0
+	case *native.Txn:
+		for _, steps := range [][]native.Step{c.Then, c.Else} {
+			for i, step := range steps {
+				steps[i].Do, steps[i].Encoded = withoutQueues(native.Operations.Named(step.Do), step.Encoded)
+			}
+		}
+	}
+	return o.Name, o.Encode(nil, a)
 }
 
 // aboutLease makes a command that is about a lease of the stack "a" about one that there is.
@@ -246,27 +282,27 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			}
 		}
 		for range rapid.IntRange(1, 60).Draw(rt, "commands") {
+			from := ctx.Version
 			if rapid.IntRange(0, 9).Draw(rt, "upgrade") == 0 {
 				ctx.Version = min(ctx.Version+1, api.ClusterVersion)
 			}
 			ctx.Index++
 			ctx.Op += 2
-			ctx.LogTime += rapid.SampledFrom([]uint64{0, 1, 60}).Draw(rt, "ms")
+			ctx.LogTime += rapid.SampledFrom([]uint64{0, 1, 60, 0, 1, 300}).Draw(rt, "ms")
 			ctx.Now = 1<<40 + ctx.LogTime + rapid.SampledFrom([]uint64{0, 0, 0, 300}).Draw(rt, "clock")
 			if s.Due() != m.Due() {
 				rt.Fatalf("a key expires at %d, not %d", s.Due(), m.Due())
 			}
 			for _, timed := range []statemachine.Traits{m.Traits(), s.Traits(), other.Traits()} {
 				at := ctx
+				timed.Raised(&at, from)
 				timed.Expire(&at)
 				ops = at.Op
 			}
 			ctx.Op = ops
 			drawer := redisDrawer(rt, &ctx)
 			encoded := native.EncodeCommand(nil, aboutLease(rt, m.Stack(ctx.Index, "a"), drawCommand(rt)))
-			if ctx.Version < api.JobsSince {
-				encoded = withoutJobs(store.WriteOf(encoded), encoded)
-			}
+			encoded = forVersion(ctx.Version, encoded)
 			if ctx.Version >= api.RedisSince && drawer.Below(4) < redisShare {
 				encoded = drawer.Draw(false)
 			}
@@ -324,7 +360,7 @@ func restored(t testing.TB, view io.WriterTo) *store.Store {
 }
 
 // compareContent compares all that names stand for, and what they count.
-func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *model.Store) {
+func compareContent(t rapid.TB, ctx *statemachine.Context, s *store.Store, m *model.Store) {
 	count := 0
 	same := func(q native.Query) {
 		encoded := native.EncodeQuery(nil, q)
@@ -335,13 +371,18 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 	compareDatabases(t, ctx, s, m)
 	same(native.ListStacks{})
 	same(native.ListKeys{})
+	if ctx.Version >= api.QueuesSince {
+		same(native.ListQueues{})
+		count += bytesOfRuns(s, m, ctx.Index)
+	}
 	for name, thing := range everyThing(m, ctx.Index) {
 		count += len(name)
 		switch x := thing.(type) {
 		case *model.Stack:
 			same(native.Items{Stack: name})
 			same(native.ListDelayed{Stack: name})
-			count += min(len(x.Delayed), 1) * (768 + 2*len(name))
+			same(native.ListDead{Stack: name})
+			count += bytesOfJobs(x) + min(len(x.Delayed), 1)*(768+2*len(name))
 			for _, d := range x.Delayed {
 				count += len(d.Value) + 64
 			}
@@ -351,7 +392,7 @@ func compareContent(t *rapid.T, ctx *statemachine.Context, s *store.Store, m *mo
 			for _, item := range x.Items {
 				if count += len(item.Value) + 32; item.InSlot {
 					count += 25 + 32
-				} else if item.Deliveries > 0 {
+				} else if item.Deliveries > 0 && !item.Detailed {
 					row := append(binary.AppendUvarint(nil, item.Deliveries), byte(item.End))
 					count += 2 + len(name) + 8 + len(binary.AppendVarint(row, item.Place)) + 16
 				}

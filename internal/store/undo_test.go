@@ -71,8 +71,10 @@ func (u *undoRun) draw() []byte {
 	case n < 35:
 		c := rapid.Custom(drawCommand).Example(u.Int())
 		if _, isPermanent := c.(native.Decide); !isPermanent || u.IntN(10) == 0 {
-			return native.EncodeCommand(nil, c)
+			return forVersion(u.ctx.Version, overHTTP(c))
 		}
+	case n < 55:
+		return forVersion(u.ctx.Version, overHTTP(drawJobCommand(u.Rand, u.s)))
 	}
 	return u.drawer().Draw(false)
 }
@@ -137,7 +139,8 @@ func (u *undoRun) round() {
 	}
 	query := u.drawer().Draw(true)
 	u.same(store.ReadOf(query).Name, u.s.Query(new(u.ctx), query), u.twin.Query(new(u.ctx), query))
-	u.ctx.LogTime, u.ctx.Now = u.ctx.LogTime+10, u.ctx.Now+10
+	ms := uint64(10 + u.IntN(8)/7*300)
+	u.ctx.LogTime, u.ctx.Now = u.ctx.LogTime+ms, u.ctx.Now+ms
 	if u.IntN(3) == 0 {
 		u.twin.Expire(new(u.ctx))
 		u.s.Expire(&u.ctx)

@@ -40,7 +40,7 @@ func (s *Stack) byTime(calendar uint64) []Delayed {
 
 // pushLater is push for a command that may have a delay.
 func (s *Stack) pushLater(c native.Push, ctx *statemachine.Context) (*Stack, execution.Reply) {
-	now, r := s.push(c, ctx.Settings.MaxValueBytes)
+	now, r := s.push(c, ctx)
 	if r.Code != execution.OK || c.DelayMs == 0 && c.At <= ctx.Now {
 		return now, r
 	}
@@ -81,19 +81,20 @@ func (s *Stack) listDelayed(ctx *statemachine.Context, q native.ListDelayed) exe
 		cursor[d.Clock] = d.Schedule
 		p.Rows = append(p.Rows, execution.Row{
 			Number: d.ID, Value: d.Value, Deliveries: d.Deliveries, Expires: d.dueAt(calendarOf(ctx)) - 1,
+			Job: d.jobID(ctx, d.ID), Error: d.Job.Error,
 		})
 	}
 	return execution.Reply{Page: p}
 }
 
 // Deliver returns the stack after its delayed item with an ID has fallen due.
-func (s *Stack) Deliver(id uint64) *Stack {
+func (s *Stack) Deliver(ctx *statemachine.Context, name string, id uint64) *Stack {
 	d := s.Delayed[slices.IndexFunc(s.Delayed, func(d Delayed) bool { return d.ID == id })]
 	now, _ := s.cancel(id)
 	if d.Returns {
-		now.back(d.Item, true)
+		now.back(name, d.arriving(ctx, id), true)
 	} else {
-		now.put(Item{Value: d.Value}, d.End)
+		now.add(name, d.arriving(ctx, id), d.End)
 	}
 	return now
 }
@@ -108,7 +109,7 @@ func (s *Store) deliver(ctx *statemachine.Context) {
 	for name, stack := range named[*Stack](s, ctx.Index, native.ListStacks{}) {
 		for _, d := range stack.byTime(s.calendar) {
 			if d.dueAt(s.calendar) <= ctx.LogTime {
-				stack = stack.Deliver(d.ID)
+				stack = stack.Deliver(ctx, name, d.ID)
 			}
 		}
 		s.update(ctx, name, stack)

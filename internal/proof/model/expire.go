@@ -45,7 +45,7 @@ func (s *Store) Expire(ctx *statemachine.Context) {
 		case d.lease > 0 && !s.Stack(ctx.Index, d.name).hasLease(d.lease): // its stack has expired
 		case d.lease > 0:
 			ctx.NextOp()
-			s.giveBack(ctx, native.Nack{Stack: d.name, Lease: d.lease})
+			s.giveBack(ctx, native.Nack{Stack: d.name, Lease: d.lease, Error: "lease expired"})
 		default:
 			ctx.NextOp()
 			s.In(d.database).change(ctx, d.name, nil)

@@ -25,7 +25,7 @@ func (s *Stack) reserve(c native.Reserve, ctx *statemachine.Context) (*Stack, ex
 	switch _, again := s.find(ctx.Op); {
 	case again, slices.ContainsFunc(s.Delayed, func(d Delayed) bool { return d.ID == ctx.Op }):
 		return s, execution.Reply{Code: execution.BadRequest}
-	case s.Size() == 0:
+	case s.Reservable() == 0:
 		return s, execution.Reply{}
 	case ctx.ExtraOps > 0:
 		return s.reserveAs(ctx.NewID(), c, ctx)
@@ -43,10 +43,11 @@ func (s *Store) reserveMany(ctx *statemachine.Context, c native.ReserveMany) exe
 	p := &execution.Page{}
 	for _, name := range c.Stacks {
 		stack, r := s.Stack(ctx.Index, name), execution.Reply{}
-		for stack.Size() > 0 && uint64(len(p.Rows)) < min(c.Count, native.MaxReserved) {
+		for stack.Reservable() > 0 && uint64(len(p.Rows)) < min(c.Count, native.MaxReserved) {
 			stack, r = stack.reserveAs(ctx.NewID(), c.Each, ctx)
-			p.Rows = append(p.Rows,
-				execution.Row{Name: name, Number: r.Lease, Value: r.Values[0], Deliveries: r.Deliveries})
+			p.Rows = append(p.Rows, execution.Row{
+				Name: name, Number: r.Lease, Value: r.Values[0], Deliveries: r.Deliveries, Job: r.Job,
+			})
 			s.update(ctx, name, stack)
 		}
 	}
@@ -57,14 +58,8 @@ func (s *Store) reserveMany(ctx *statemachine.Context, c native.ReserveMany) exe
 func (s *Stack) reserveAs(
 	id uint64, c native.Reserve, ctx *statemachine.Context,
 ) (*Stack, execution.Reply) {
-	now := s.clone()
-	place := s.Bottom
-	if c.End == keyspace.Top {
-		place--
-		for _, item := range s.Items {
-			place += item.positions()
-		}
-	}
+	now, place := s.clone(), s.position(c.End)
+	now.markNative(ctx)
 	l := Lease{
 		Item: now.take(c.End), Number: id, Ends: ctx.LogTime + min(c.LeaseMs, 1<<62),
 		Most: c.MaxDeliveries, Backoff: c.Backoff,
@@ -77,6 +72,7 @@ func (s *Stack) reserveAs(
 	now.lease(l)
 	return now, execution.Reply{
 		Size: now.Size(), Values: [][]byte{l.Value}, Lease: l.Number, Deliveries: l.Deliveries,
+		Job: l.jobID(ctx, id),
 	}
 }
 
@@ -125,6 +121,9 @@ func (s *Store) explainLoss(
 func (s *Store) nack(ctx *statemachine.Context, c native.Nack) execution.Reply {
 	_, r := Do(s.things.At(ctx.Index, c.Stack), native.Ack{Stack: c.Stack, Lease: c.Lease}, ctx)
 	if r.Code == execution.OK {
+		if c.Error = native.CutError(c.Error); s.AtQuota {
+			c.Error = ""
+		}
 		s.giveBack(ctx, c)
 		r.Size = s.Stack(ctx.Index, c.Stack).Size()
 	}
@@ -138,14 +137,20 @@ func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) {
 		dead := name + ".dead"
 		there := s.things.At(ctx.Index, dead)
 		others, isStack := there.(*Stack)
-		if c.Uncounted {
+		if ctx.Version >= api.QueuesSince && (c.Dead || !c.Uncounted || c.Error != "") {
+			l.Job.Error = c.Error
+		}
+		if c.Dead {
+			l.Most = 1
+		}
+		if c.Uncounted && !c.Dead {
 			l.Deliveries, l.Most = l.Deliveries-1, 0
 		} else if c.DelayMs == 0 {
 			c.DelayMs = l.backoffMs()
 		}
 		if l.Most == 0 || l.Deliveries < l.Most || there != nil && !isStack || len(dead) > 512 {
 			if c.DelayMs == 0 {
-				now.back(l.Item, ctx.Version >= api.BoundedSince)
+				now.back(name, l.arriving(ctx, lease), ctx.Version >= api.BoundedSince)
 			} else {
 				at := keyspace.Schedule{At: ctx.LogTime + min(c.DelayMs, keyspace.MaxDelayMs), ID: lease}
 				now.Delayed = append(now.Delayed, Delayed{Item: l.Item, Schedule: at, Returns: true})
@@ -153,7 +158,10 @@ func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) {
 			return
 		}
 		others = others.clone()
-		others.put(Item{Value: l.Value}, keyspace.Top)
+		if ctx.Version >= api.QueuesSince {
+			l.Job.FailedAt, l.Job.Attempts = ctx.Now, l.Deliveries
+		}
+		others.add(dead, Item{Value: l.Value, Job: l.Job}.arriving(ctx, lease), keyspace.Top)
 		s.change(ctx, dead, others)
 	})
 	s.update(ctx, name, now)
@@ -161,7 +169,7 @@ func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) {
 
 // back puts an item back to the end from which it was taken, behind those that are back there and
 // had lain further out. It passes only items of one sort, and at most 100 that are in no slots.
-func (s *Stack) back(item Item, slots bool) {
+func (s *Stack) back(name string, item Item, slots bool) {
 	var passed []Item
 	for len(s.Items) > 0 && (len(passed) < 100 || passed[0].InSlot) {
 		outer := s.Items[len(s.Items)-1]
@@ -177,8 +185,15 @@ func (s *Stack) back(item Item, slots bool) {
 		passed = append(passed, s.take(item.End))
 	}
 	item.InSlot = slots && (len(passed) == 0 || passed[0].InSlot)
-	s.put(item, item.End)
-	for _, outer := range slices.Backward(passed) {
-		s.put(outer, outer.End)
+	item.Tie = 0
+	if inner := s.at(item.End); inner.InSlot && inner.End == item.End && inner.Place == item.Place {
+		item.Tie = inner.Tie + outward(item.End)
+	}
+	for _, next := range slices.Backward(append(passed, item)) {
+		if next.InSlot {
+			s.put(next, next.End)
+		} else {
+			s.add(name, next, next.End)
+		}
 	}
 }

@@ -77,7 +77,7 @@ func (s *Stack) listLeases(ctx *statemachine.Context, q native.ListLeases) execu
 		if l.Number > after {
 			rows = append(rows, execution.Row{
 				Name: strconv.FormatUint(l.Number, 10), Number: l.Number, Value: l.Value,
-				Deliveries: l.Deliveries, Expires: l.Ends,
+				Deliveries: l.Deliveries, Expires: l.Ends, Job: l.jobID(ctx, l.Number),
 			})
 		}
 	}
@@ -88,6 +88,8 @@ func (s *Stack) listLeases(ctx *statemachine.Context, q native.ListLeases) execu
 func (s *Store) requeue(ctx *statemachine.Context, c native.Requeue) execution.Reply {
 	was, dead := s.Stack(ctx.Index, c.Stack), s.Stack(ctx.Index, c.Stack+".dead").clone()
 	switch {
+	case c.Job > 0:
+		return s.requeueJob(ctx, c.Stack, c.Job)
 	case was == nil && s.things.At(ctx.Index, c.Stack) != nil:
 		return refuse(execution.WrongType)
 	case was == nil && dead.Size() == 0:
@@ -95,7 +97,7 @@ func (s *Store) requeue(ctx *statemachine.Context, c native.Requeue) execution.R
 	}
 	now, moved := was.clone(), min(c.Count, dead.Size(), native.MaxValues)
 	for range moved {
-		now.put(Item{Value: dead.take(keyspace.Bottom).Value}, keyspace.Top)
+		now.add(c.Stack, dead.take(keyspace.Bottom).requeued(ctx), keyspace.Top)
 	}
 	if s.update(ctx, c.Stack, now); moved > 0 {
 		s.update(ctx, c.Stack+".dead", dead)

@@ -62,7 +62,7 @@ func (r redisRules) doToList(argument any) execution.Reply {
 		} else if code == execution.WrongType || code != execution.OK && c.MustExist {
 			return refuse(code)
 		}
-		s, reply := s.push(c, r.ctx.Settings.MaxValueBytes)
+		s, reply := s.push(c, r.ctx)
 		reply.Created = r.raw(c.Stack) == nil
 		r.putList(c.Stack, s)
 		return reply
@@ -107,7 +107,7 @@ func (r redisRules) pop(c native.Pop) execution.Reply {
 		return execution.Reply{}
 	}
 	return r.withList(c.Stack, func(s *Stack) execution.Reply {
-		s, reply := s.Do(c, r.ctx)
+		s, reply := s.pop(c)
 		if c.Count > 0 {
 			r.putList(c.Stack, s)
 		}
@@ -121,20 +121,28 @@ func (r redisRules) move(c redis.Move) execution.Reply {
 		if code == execution.WrongType {
 			return refuse(code)
 		}
-		value := from.take(c.FromEnd).Value
+		item := from.take(c.FromEnd)
 		if c.From == c.To {
 			to = from
 		} else {
 			r.putList(c.From, from)
 		}
-		to.put(Item{Value: value}, c.ToEnd)
-		return execution.Reply{Size: r.putList(c.To, to).Size, Values: [][]byte{value}}
+		to.add(c.To, Item{Value: item.Value, Job: item.Job}.arriving(r.ctx, 0), c.ToEnd)
+		return execution.Reply{Size: r.putList(c.To, to).Size, Values: [][]byte{item.Value}}
 	})
 }
 
 func (r redisRules) editList(argument any) execution.Reply {
 	replace := func(name string, s *Stack, from, to int, value []byte) execution.Reply {
-		s.edit(from, to, func([]Item) []Item { return []Item{{Value: value}} })
+		inheriting := func(i Item) Item { return Item{Value: value, Since: i.Since, Detailed: i.Detailed} }
+		if from < to && !slices.ContainsFunc(s.Items, func(i Item) bool { return i.InSlot }) {
+			s.Items[len(s.Items)-to] = inheriting(s.Items[len(s.Items)-to])
+			return r.putList(name, s)
+		}
+		s.edit(name, from, to, func(passed, replaced []Item) []Item {
+			all := slices.Concat([]Item{{Since: r.ctx.LogTime}}, passed, replaced)
+			return []Item{inheriting(all[len(all)-1])}
+		})
 		return r.putList(name, s)
 	}
 	switch c := argument.(type) {
@@ -176,7 +184,7 @@ func (r redisRules) editList(argument any) execution.Reply {
 	return r.withList(c.Stack, func(s *Stack) execution.Reply {
 		at := first(s.indexes(c.Value, c.End, 0), c.Count)
 		if len(at) > 0 {
-			s.edit(slices.Min(at), slices.Max(at)+1, func(items []Item) []Item {
+			s.edit(c.Stack, slices.Min(at), slices.Max(at)+1, func(_, items []Item) []Item {
 				return slices.DeleteFunc(items, func(i Item) bool { return bytes.Equal(i.Value, c.Value) })
 			})
 			r.putList(c.Stack, s)
@@ -243,7 +251,7 @@ func (s *Stack) findAll(q redis.Find) (reply execution.Reply) {
 
 // edit replaces a range of offsets from the top by what change makes of its items. The items
 // between it and the nearer end get new positions.
-func (s *Stack) edit(from, to int, change func([]Item) []Item) {
+func (s *Stack) edit(name string, from, to int, change func(passed, items []Item) []Item) {
 	end, outer := keyspace.Top, from
 	if below := len(s.Items) - to; below < outer {
 		end, outer = keyspace.Bottom, below
@@ -252,8 +260,8 @@ func (s *Stack) edit(from, to int, change func([]Item) []Item) {
 	for range outer + to - from {
 		taken = append(taken, s.take(end))
 	}
-	for _, item := range slices.Backward(append(taken[:outer:outer], change(taken[outer:])...)) {
-		item.InSlot = false
-		s.put(item, end)
+	passed := taken[:outer:outer]
+	for _, item := range slices.Backward(append(passed, change(passed, taken[outer:])...)) {
+		s.add(name, item, end)
 	}
 }

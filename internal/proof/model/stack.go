@@ -20,6 +20,8 @@ type Stack struct {
 
 	Expires   uint64 // log time; 0: never
 	Transient bool   // the Redis protocol has created it
+	Native    bool   // it is transient, and HTTP has used it
+	Paused    bool
 }
 
 // Item is a value on a stack.
@@ -29,6 +31,11 @@ type Item struct {
 	End        keyspace.End
 	Place      int64 // if it was given out: its position then, at that end
 	InSlot     bool  // it returned under cluster version 4, and takes no position
+	Tie        int64 // orders slots of equal Place, in the cursors of dead letters
+
+	Job      keyspace.Job // its ID is 0 during the first lease or delay
+	Since    uint64       // the exact log time at which it began to wait
+	Detailed bool         // the quota counts its Job and Since
 }
 
 // returned reports whether the item has an End and a Place.
@@ -64,7 +71,11 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, execution.R
 		if len(c.Values) > native.MaxValues && ctx.Version >= api.BoundedSince {
 			return s, execution.Reply{Code: execution.TooManyValues}
 		}
-		return s.pushLater(c, ctx)
+		now, r := s.pushLater(c, ctx)
+		if r.Code == execution.OK {
+			now.markNative(ctx)
+		}
+		return now, r
 	case native.ListDelayed:
 		return s, s.listDelayed(ctx, c)
 	case native.ListLeases:
@@ -77,15 +88,18 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, execution.R
 	case native.DeleteStack:
 		return nil, execution.Reply{}
 	case native.Pop:
-		now, r := s.clone(), execution.Reply{}
-		for range min(c.Count, s.Size()) {
-			r.Values = append(r.Values, now.take(c.End).Value)
+		now, r := s.pop(c)
+		if len(r.Values) > 0 {
+			now.markNative(ctx)
 		}
-		r.Size = now.Size()
 		return now, r
+	case native.Pause:
+		return s.setPaused(true)
+	case native.Resume:
+		return s.setPaused(false)
 	case native.GetStack:
 		r := execution.Reply{Size: s.Size(), Reserved: uint64(len(s.Leases))}
-		r.Delayed = uint64(len(s.Delayed))
+		r.Delayed, r.Paused = uint64(len(s.Delayed)), s.Paused
 		if c.WithTop && r.Size > 0 {
 			r.Values = [][]byte{s.Items[r.Size-1].Value}
 		}
@@ -116,8 +130,17 @@ func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, execution.R
 	panic(fmt.Sprintf("the model has no %T", argument))
 }
 
-func (s *Stack) push(c native.Push, maxValueBytes uint64) (*Stack, execution.Reply) {
-	tooLarge := func(v []byte) bool { return uint64(len(v)) > maxValueBytes }
+func (s *Stack) pop(c native.Pop) (*Stack, execution.Reply) {
+	now, r := s.clone(), execution.Reply{}
+	for range min(c.Count, s.Size()) {
+		r.Values = append(r.Values, now.take(c.End).Value)
+	}
+	r.Size = now.Size()
+	return now, r
+}
+
+func (s *Stack) push(c native.Push, ctx *statemachine.Context) (*Stack, execution.Reply) {
+	tooLarge := func(v []byte) bool { return uint64(len(v)) > ctx.Settings.MaxValueBytes }
 	switch {
 	case slices.ContainsFunc(c.Values, tooLarge):
 		return s, execution.Reply{Code: execution.TooLarge}
@@ -126,7 +149,7 @@ func (s *Stack) push(c native.Push, maxValueBytes uint64) (*Stack, execution.Rep
 	}
 	now := s.clone()
 	for _, v := range c.Values {
-		now.put(Item{Value: v}, c.End)
+		now.put(Item{Value: v, Since: ctx.LogTime}, c.End)
 	}
 	return now, execution.Reply{Created: s == nil, Size: now.Size()}
 }
@@ -140,6 +163,28 @@ func (s *Stack) clone() *Stack {
 	now.Items, now.Leases = slices.Clone(s.Items), slices.Clone(s.Leases)
 	now.Delayed = slices.Clone(s.Delayed)
 	return &now
+}
+
+// at returns the item at an end, or the zero Item.
+func (s *Stack) at(end keyspace.End) Item {
+	if len(s.Items) == 0 {
+		return Item{}
+	} else if end == keyspace.Bottom {
+		return s.Items[0]
+	}
+	return s.Items[len(s.Items)-1]
+}
+
+// position returns the outermost position at an end.
+func (s *Stack) position(end keyspace.End) int64 {
+	place := s.Bottom
+	if end == keyspace.Top {
+		place--
+		for _, item := range s.Items {
+			place += item.positions()
+		}
+	}
+	return place
 }
 
 func (s *Stack) put(item Item, end keyspace.End) {

@@ -25,6 +25,9 @@ type Store struct {
 
 	acked logmodel.Past[string, bool] // by ackKey; no history is long enough to forget one
 
+	// AtQuota makes a nack drop its error. The caller sets it, because the model has no size.
+	AtQuota bool
+
 	calendar uint64 // see calendarOf; as of the last write or expiry
 
 	databases *[operation.Databases]*Store // shared by all of them; see In
@@ -57,7 +60,7 @@ func (s *Store) update(ctx *statemachine.Context, name string, now Thing) {
 	b, isStack := now.(*Stack)
 	switch {
 	case now == was:
-	case wasStack && isStack && a.Size() == b.Size() && a.Transient == b.Transient:
+	case wasStack && isStack && a.Size() == b.Size() && (a.Transient == b.Transient || b.Paused):
 		s.things.Set(ctx.Index, name, now)
 	default:
 		s.change(ctx, name, now)
@@ -121,6 +124,10 @@ func (s *Store) write(
 			return s.explainLoss(ctx, c, r)
 		case native.ReserveMany:
 			return s.reserveMany(ctx, c)
+		case native.Cancel:
+			if c.Job > 0 {
+				return s.cancelJob(ctx, c.Stack, c.Job)
+			}
 		case native.Requeue:
 			return s.requeue(ctx, c)
 		}
@@ -156,7 +163,8 @@ func (s *Store) MustWaitAt(index uint64, command []byte) bool {
 		return redisRules{s.of(command), ctx, new(uint64)}.mustWait(o.Value(a))
 	} else if many, ok := a.(*native.ReserveMany); ok {
 		return !slices.ContainsFunc(many.Stacks, func(name string) bool {
-			return redisRules{s, ctx, new(uint64)}.get(name) != nil
+			stack := s.Stack(index, name)
+			return stack.Reservable() > 0 || stack == nil && s.things.At(index, name) != nil
 		})
 	}
 	_, _, reply := s.do(ctx, o, command)
@@ -182,6 +190,10 @@ func (s *Store) do(ctx *statemachine.Context, o *execution.Operation, encoded []
 		return "", nil, s.listKeys(ctx.Index, native.ListStacks(q))
 	case native.ListDecisions:
 		return "", nil, s.listDecisions(ctx, q.ListStacks)
+	case native.ListQueues:
+		return "", nil, s.listQueues(ctx, q)
+	case native.ListDead:
+		return "", nil, s.listDead(ctx, q)
 	case native.Browse:
 		return "", nil, s.browse(ctx, q)
 	}
@@ -286,7 +298,7 @@ func (s *Store) WithoutGuard(command []byte) []byte {
 // Traits implements Machine.
 func (s *Store) Traits() statemachine.Traits {
 	return statemachine.Traits{
-		MustWait: s.MustWait, Due: s.Due, Expire: s.Expire, Dated: true,
+		MustWait: s.MustWait, Due: s.Due, Expire: s.Expire, Dated: true, Raised: s.Raised,
 		Bilingual: true, WithoutGuard: s.WithoutGuard,
 	}
 }

@@ -31,7 +31,7 @@ func (s *Store) txn(ctx *statemachine.Context, c native.Txn) execution.Reply {
 			sum += len(info.Key)
 		}
 		for _, row := range r.Rows() {
-			sum += len(row.Name) + len(row.Value)
+			sum += len(row.Name) + len(row.Value) + len(row.Error)
 		}
 		if sum > execution.MaxReplyBytes && ctx.Version >= api.BoundedSince {
 			r.Code = execution.ResultsTooLarge

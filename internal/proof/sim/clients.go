@@ -98,6 +98,7 @@ type attempt struct {
 	named     api.RequestID // what its node called it last
 	waits     bool          // for something, if it must
 	class     uint8         // api.Wait.Class
+	pausable  bool          // api.Wait.Pausable
 	strict    *api.Wait     // how it waits, if it is an application's
 	slept     bool          // it was seen asleep in a wait queue
 	takenAt   uint64        // ms of its node's clock

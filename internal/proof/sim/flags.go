@@ -62,6 +62,9 @@ const newerNeeded = "Cluster Version" // nobody gets an entry that its program d
 func (w *world) program(index int) (knows uint64) {
 	chance := random{w.Options.Seed*hostsMax + uint64(index)}
 	if w.story == nil && w.Options.Seed%3 == 0 && chance.below(2) == 0 {
+		if w.Options.Seed%9 == 0 { // the usual upgrade, from the last release
+			return api.ClusterVersion - 1
+		}
 		return 1 + uint64(chance.below(api.ClusterVersion-1))
 	}
 	return api.ClusterVersion

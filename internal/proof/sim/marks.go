@@ -131,6 +131,8 @@ var (
 	markElsewhere       = newMark("read elsewhere")      // by the leader, for a full disk
 	markRaised          = newMark("version raised")      // although old programs took part
 
+	markPopOvertakes = newMark("pop passes reserve") // both were blocked on a paused stack
+
 	markRetryReplayed = newMark("retry by ID replayed") // a write without a key had been executed
 	markRetryExecuted = newMark("retry by ID executed") // it had been refused, or had not arrived
 	markOriginalLate  = newMark("original after retry") // it arrived, and got its retry's reply

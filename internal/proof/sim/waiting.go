@@ -23,10 +23,10 @@ func (c *clients) wait(ticket replica.Ticket, a *attempt) *api.Wait {
 	if w.healing {
 		atMost, timeout = 200, a.timeoutMs
 	}
-	names, class := w.truth.store.Awaited(c.ops[a.op].command)
-	wait := &api.Wait{Names: names, Class: class, AtMostMs: atMost, TimeoutMs: timeout}
+	wait := new(w.truth.store.Awaited(c.ops[a.op].command))
+	wait.AtMostMs, wait.TimeoutMs, a.pausable = atMost, timeout, wait.Pausable
 	// It may look, recall, try, review and ask at its end.
-	a.waits, a.class, a.timeoutMs = true, class, atMost+8*wait.TimeoutMs
+	a.waits, a.class, a.timeoutMs = true, wait.Class, atMost+8*wait.TimeoutMs
 	// A client is tired by its own clock. By that of a slow node which stands still it would wait for
 	// more than a minute, and where nobody else asks for anything, nothing gets done meanwhile.
 	patience, unnoticed := int64(atMost+3*wait.TimeoutMs)*ms+3*second, false
@@ -87,9 +87,18 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 // checkQueues checks that no offer is lost, by what the log says is there.
 func (c *clients) checkQueues(h *server) {
 	w, at := c.world, uint64(h.replica.Status().Applied)
-	var waiting, awake [2]uint64 // in the order of workload.Store.Available
+	var waiting, awake [2]uint64       // in the order of workload.Store.Available
+	var reserves, awakeReserves uint64 // among those of class 0
+	overtakes := false                 // a pop was woken behind a reserve that sleeps
 	h.node.Queued(func(t replica.Ticket, id api.RequestID, sleeps bool) {
 		of := min(c.attempts[t-1].class, 1)
+		if a := &c.attempts[t-1]; a.pausable {
+			if reserves++; !sleeps {
+				awakeReserves++
+			}
+		} else if of == 0 && a.slept && !sleeps && reserves > awakeReserves {
+			overtakes = true
+		}
 		if waiting[of]++; !sleeps {
 			awake[of]++
 			return
@@ -116,7 +125,12 @@ func (c *clients) checkQueues(h *server) {
 		c.checkSleepers(h, at)
 		return
 	}
-	for of, items := range w.truth.store.Available(at, c.names[w.plan.stacks]) {
+	available, paused := w.truth.store.Available(at, c.names[w.plan.stacks])
+	if paused { // only pops can take the items
+		waiting[0], awake[0] = waiting[0]-reserves, awake[0]-awakeReserves
+		w.reachIf(overtakes && available[0] > 0, markPopOvertakes)
+	}
+	for of, items := range available {
 		if awake[of] < min(items, waiting[of]) {
 			w.fail(noOfferLost, "%d requests wait at n%d and only %d were woken, although at entry %d "+
 				"there are %d items",

@@ -23,16 +23,17 @@ type Store interface {
 	Draw(name int, read, preferRedis bool) Request
 	// Encode returns the request for a scenario's verb: push, pop, decide or read.
 	Encode(verb, stack string, values []string) []byte
-	// Awaited returns the names on which a blocking command waits, and its api.Wait.Class.
-	Awaited(command []byte) (names []string, class uint8)
+	// Awaited returns how a blocking command waits, without any times.
+	Awaited(command []byte) api.Wait
 
 	// Answer returns the model's reply to a query after an entry.
 	Answer(index uint64, query []byte) []byte
 	// MustWait reports whether a command would block after an entry.
 	MustWait(index uint64, command []byte) bool
 	// Available returns how many items blocked requests could take after an entry: first for wait
-	// class 0, from the stack named queue, and then for the other classes.
-	Available(index uint64, queue string) [2]uint64
+	// class 0, from the stack named queue, and then for the other classes. It also reports
+	// whether that stack is paused.
+	Available(index uint64, queue string) (items [2]uint64, paused bool)
 	// Queries yields queries that together read the whole state, each after its description.
 	Queries() iter.Seq2[string, []byte]
 	// Observe calls Config.Reach for the marks that the result of a command has reached.
@@ -81,10 +82,20 @@ const (
 	ScriptFailed Mark = "script failed"  // and kept its writes
 	ScriptUndone Mark = "script undone"  // at a limit
 	LongScript   Mark = "long script"    // a trial was refused
+
+	GivenUp       Mark = "job given up"      // by a nack with dead
+	JobRequeued   Mark = "job requeued"      // by its ID
+	JobCancelled  Mark = "job cancelled"     // likewise
+	JobKept       Mark = "job ID kept"       // in a later lease
+	PausedReserve Mark = "reserve paused"    // it got none of the items
+	DeadListed    Mark = "dead job listed"   // with its error
+	AgeListed     Mark = "queue age listed"  // of over a second
+	AgesBegun     Mark = "ages from upgrade" // items waited when version 5 ended
 )
 
 // Marks lists all marks.
 var Marks = []Mark{
 	LeaseLost, Returned, Delayed, BackedOff, Cancelled, ReservedMany,
 	NoScript, ScriptFailed, ScriptUndone, LongScript,
+	GivenUp, JobRequeued, JobCancelled, JobKept, PausedReserve, DeadListed, AgeListed, AgesBegun,
 }

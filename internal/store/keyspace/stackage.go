@@ -64,6 +64,9 @@ func (l *List) upper() []run {
 	return l.above.all
 }
 
+// ExtraRuns returns how many runs a list has besides the first.
+func (l *List) ExtraRuns() int { return len(l.upper()) }
+
 func (l *List) sinceAt(end End) uint64 {
 	if end == Bottom || l.above == nil {
 		return l.since
@@ -118,7 +121,7 @@ func (e *Editor) beginRun(l *List, end End, since uint64) {
 		for i := range all {
 			all[i].since = RoundSince(all[i].since, e.Now)
 		}
-		all = slices.CompactFunc(all, func(a, b run) bool { return l.since == b.since })
+		all = slices.CompactFunc(all, func(a, b run) bool { return a.since == b.since })
 	}
 	e.stacks.setAges(l, agesOf(all))
 }

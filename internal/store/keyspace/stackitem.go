@@ -81,6 +81,9 @@ func (e *Editor) put(l *List, end End, item Item) {
 		e.stacks.save(l)
 		l.insertOutermost(end, item)
 	default:
+		if item.deliveries == 0 {
+			item.history = history{} // it is never read
+		}
 		e.stacks.save(l)
 		l.add(item.Value, end)
 		l.countJob(l.outermost(end), jobRow{item.history, item.details}, 1)

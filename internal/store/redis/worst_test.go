@@ -79,7 +79,7 @@ func newWorstStore(t testing.TB, fixture string, size int) *testStore {
 		s.reserve("a", size-1)
 	}
 	for id := 1; fixture == "nacked" && id < size; id++ {
-		s.x.Nack("a", uint64(size-id), 0, false)
+		s.x.Nack("a", uint64(size-id), keyspace.Failure{})
 	}
 	s.x.Commit()
 	s.x.Observe(idleObserver{})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -60,13 +61,13 @@ func (t things) removeJitter(before things, r *request) {
 
 // delivered returns t after a delayed item of a stack has fallen due, for each that can by then.
 // The values of one push have consecutive IDs, and keep their order.
-func (t things) delivered(name string, s *model.Stack, by uint64) (all []things) {
+func (t things) delivered(name string, s *model.Stack, by, version uint64) (all []things) {
 	for _, d := range s.Delayed {
 		if d.At <= by && (d.Returns || !slices.ContainsFunc(s.Delayed, func(x model.Delayed) bool {
 			return !x.Returns && x.At == d.At && x.ID+1 == d.ID
 		})) {
 			next := maps.Clone(t)
-			next[name] = s.Deliver(d.ID)
+			next[name] = s.Deliver(&statemachine.Context{Version: version}, name, d.ID)
 			all = append(all, next)
 		}
 	}

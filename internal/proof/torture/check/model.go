@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
@@ -36,11 +37,12 @@ func (t things) ended(name string, by, version uint64) (all []things) {
 			all = append(all, next)
 		}
 	case *model.Stack:
-		all = t.delivered(name, x, by)
+		all = t.delivered(name, x, by, version)
 		for _, l := range x.Leases {
 			if l.Ends <= by {
 				s := model.StoreOf(maps.All(t))
 				nack := native.Nack{Stack: name, Lease: l.Number, DelayMs: minBackoffMs(l)}
+				nack.Error = keyspace.LeaseExpired
 				s.Apply(&statemachine.Context{Index: 1, Version: version, LogTime: l.Ends},
 					native.Operations.Encode(nil, nack))
 				// Leases that end in another order then give an equal state.

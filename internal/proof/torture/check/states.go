@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // states is the set of all that a part may be, given the responses so far. Delays and leases that
@@ -24,6 +25,7 @@ func newStates(all ...things) *states {
 
 func (s *states) add(all ...things) {
 	for _, t := range all {
+		t.dropUnobserved()
 		if hash := t.hash(); !slices.ContainsFunc(s.byHash[hash], t.equal) {
 			s.all, s.byHash[hash] = append(s.all, t), append(s.byHash[hash], t)
 		}
@@ -68,6 +70,33 @@ func (s *states) String() string {
 	}
 	slices.Sort(all)
 	return "{" + strings.Join(slices.Compact(all), ", ") + "}"
+}
+
+// dropUnobserved clears the details that no response of a history shows, so that they do not
+// multiply the states. It writes only to stacks that are not in a set yet.
+func (t things) dropUnobserved() {
+	drop := func(i *model.Item, keptError string) {
+		job := keyspace.Job{ID: min(i.Job.ID, unknownOp), Error: keptError}
+		if i.Since != 0 || i.Tie != 0 || i.Job != job {
+			i.Since, i.Tie, i.Job = 0, 0, job
+		}
+	}
+	for _, thing := range t {
+		if s, ok := thing.(*model.Stack); ok {
+			for i := range s.Items {
+				drop(&s.Items[i], "")
+			}
+			for i := range s.Leases {
+				drop(&s.Leases[i].Item, "")
+			}
+			for i := range s.Delayed {
+				drop(&s.Delayed[i].Item, s.Delayed[i].Job.Error)
+			}
+			if s.Native {
+				s.Native = false
+			}
+		}
+	}
 }
 
 // hash covers the number of names, and where the items of the stacks are.

@@ -18,6 +18,7 @@ import (
 // not here comes on top, with newShare.
 var shares = map[string]int{
 	"createStack": 2, "deleteStack": 1, "push": 42, "pop": 55,
+	"reserve": 10, "nack": 10, "pause": 2, "resume": 5,
 	"top": 88, "items": 12, "describeStack": 0, "size": 0, "listStacks": 2,
 }
 
@@ -55,12 +56,13 @@ func (s *Store) drawNative(stack int, read bool) workload.Request {
 func (s *Store) encode(o *execution.Operation, name string) []byte {
 	a := o.New()
 	jobs := s.log.Version >= api.JobsSince && !s.StacksOnly
+	queues := s.log.Version >= api.QueuesSince
 	for _, f := range a.Fields() {
 		switch v := f.Value.(type) {
 		case *string:
 			if f.In == operation.Path {
 				*v = nameFor(o.Type, name)
-			} else if !o.Read {
+			} else if !o.Read && (f.Name != "error" || queues && s.Below(4) > 0) {
 				*v = string(s.Value())
 			}
 		case *[][]byte:
@@ -71,6 +73,8 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 			if *v = s.Value(); s.Below(2) == 0 {
 				*v = strconv.AppendInt(nil, int64(s.Below(100)), 10)
 			}
+		case *bool:
+			*v = queues && s.Below(3) == 0
 		case *int64:
 			*v = int64(s.Below(9)) - 4
 		case *operation.Duration:
@@ -123,6 +127,8 @@ func (s *Store) number(o *execution.Operation, field, name string) uint64 {
 		return 0
 	case field == "lease_ms":
 		return pick(s, uint64(10), 500, 5000)
+	case field == "job":
+		return s.drawJob(name)
 	case field == "id":
 		if k := s.Model.Stack(s.log.Index, name); k != nil && len(k.Delayed) > 0 {
 			return pick(s, k.Delayed...).ID

@@ -18,6 +18,7 @@ type sizedStore struct {
 
 func (s sizedStore) Apply(ctx *statemachine.Context, command []byte) []byte {
 	counted := *ctx
+	s.AtQuota = ctx.Settings.AtQuota(s.counter.BytesAt(ctx.Version))
 	if ctx.Trial { // a node gives every trial an allowance, so that the store can undo it
 		counted.Allowance = math.MaxInt32
 	}
@@ -36,5 +37,9 @@ func (s sizedStore) Expire(ctx *statemachine.Context) {
 func (s sizedStore) Traits() statemachine.Traits {
 	t := s.Store.Traits()
 	t.Expire, t.Bytes, t.ExemptByKind = s.Expire, s.counter.BytesAt, s.counter.ExemptByKind
+	t.Raised = func(ctx *statemachine.Context, from uint64) {
+		s.counter.Traits().Raised(ctx, from)
+		s.Raised(ctx, from)
+	}
 	return t
 }

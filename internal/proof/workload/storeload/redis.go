@@ -52,6 +52,6 @@ func (s *Store) drawForQueue(queue string) (command []byte, waits bool) {
 	if s.log.Version >= api.ScriptsSince && s.Below(6) == 0 {
 		command = s.drawWakingScript(queue)
 	}
-	names, _ := s.Awaited(command)
+	names := s.Awaited(command).Names
 	return command, len(names) > 0 && names[0] != s.Names[0] && s.Below(10) > 0
 }

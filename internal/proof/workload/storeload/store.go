@@ -21,15 +21,17 @@ type Store struct {
 	workload.Config
 	Model *model.Store
 	log   *logmodel.Log
+
+	version uint64 // of the cluster, at the last call of Observe
 }
 
 // New returns the workload of one run.
 func New(c workload.Config) workload.Store {
 	m := model.NewStore()
 	if c.Quota {
-		return &Store{c, m, logmodel.NewLog(sizedStore{m, store.New()})}
+		return &Store{Config: c, Model: m, log: logmodel.NewLog(sizedStore{m, store.New()})}
 	}
-	return &Store{c, m, logmodel.NewLog(m)}
+	return &Store{Config: c, Model: m, log: logmodel.NewLog(m)}
 }
 
 func (*Store) NewMachine() statemachine.Machine { return store.New() }
@@ -67,27 +69,30 @@ func (*Store) Encode(verb, stack string, values []string) []byte {
 	return native.EncodeQuery(nil, native.Items{Stack: stack, Limit: 1 << 20})
 }
 
-func (*Store) Awaited(command []byte) (names []string, class uint8) {
+func (*Store) Awaited(command []byte) api.Wait {
 	switch o := store.WriteOf(command); {
 	case o == nil || !o.MayWait():
-		return nil, 0
+		return api.Wait{}
 	case o.Awaited != nil:
-		return o.Awaited(command), o.WaitClass
+		return api.Wait{Names: o.Awaited(command), Class: o.WaitClass, Pausable: o.Pausable}
 	default:
-		return o.Names(command), o.WaitClass
+		return api.Wait{Names: o.Names(command), Class: o.WaitClass, Pausable: o.Pausable}
 	}
 }
 
 func (s *Store) Answer(index uint64, query []byte) []byte {
-	return s.Model.Query(s.log.ContextAt(index), query)
+	reply := s.Model.Query(s.log.ContextAt(index), query)
+	s.markRows(reply)
+	return reply
 }
 
 func (s *Store) MustWait(index uint64, command []byte) bool {
 	return s.Model.MustWaitAt(index, command)
 }
 
-func (s *Store) Available(index uint64, queue string) [2]uint64 {
-	return [2]uint64{s.Model.Stack(index, queue).Size(), s.Model.Members(index, sortedQueue)}
+func (s *Store) Available(index uint64, queue string) (items [2]uint64, paused bool) {
+	k := s.Model.Stack(index, queue)
+	return [2]uint64{k.Size(), s.Model.Members(index, sortedQueue)}, k != nil && k.Paused
 }
 
 func (s *Store) Queries() iter.Seq2[string, []byte] {
@@ -105,7 +110,8 @@ func (s *Store) Queries() iter.Seq2[string, []byte] {
 		}
 		for _, o := range native.Operations.All {
 			for _, name := range s.Names {
-				if o.Read && !yield(o.Name+" of "+name, s.encode(o, name)) {
+				isKnown := o.MinVersion < api.QueuesSince || o.MinVersion <= s.log.Version
+				if o.Read && isKnown && !yield(o.Name+" of "+name, s.encode(o, name)) {
 					return
 				}
 			}
@@ -115,6 +121,8 @@ func (s *Store) Queries() iter.Seq2[string, []byte] {
 
 func (s *Store) Observe(command []byte, result *api.Result) {
 	s.markLease(result.Reply)
+	s.markJob(command, result.Reply)
+	s.markUpgrade()
 	if isLuaScript(command) {
 		s.markLuaScript(command, result)
 	}

@@ -1,0 +1,151 @@
+package model
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// jobID returns the ID of the item's job, which is that of its first lease or delay.
+func (i Item) jobID(ctx *statemachine.Context, leaseOrDelay uint64) uint64 {
+	if ctx.Version < api.QueuesSince {
+		return 0
+	}
+	return cmp.Or(i.Job.ID, leaseOrDelay)
+}
+
+// arriving returns the item as it begins to wait, after a lease or a delay unless that ID is 0.
+func (i Item) arriving(ctx *statemachine.Context, leaseOrDelay uint64) Item {
+	i.Job.ID, i.Since = i.jobID(ctx, leaseOrDelay), ctx.LogTime
+	i.Detailed = i.Job.ID > 0
+	return i
+}
+
+// add puts an item onto an end of the stack of that name. Dead jobs lie in slots.
+func (s *Stack) add(name string, item Item, end keyspace.End) {
+	if item.InSlot = item.Job.ID > 0 && strings.HasSuffix(name, ".dead"); item.InSlot {
+		item.End, item.Place, item.Tie = end, s.position(end)+outward(end), 0
+		if outer := s.at(end); outer.InSlot {
+			item.Place = outer.Place + outward(end)
+		}
+	} else if item.Deliveries == 0 {
+		item.End, item.Place = 0, 0
+	}
+	s.put(item, end)
+}
+
+func outward(end keyspace.End) int64 {
+	if end == keyspace.Top {
+		return 1
+	}
+	return -1
+}
+
+// findQueue returns the code of an operation that needs a stack or its dead letters.
+func (s *Store) findQueue(index uint64, name string) execution.Code {
+	switch {
+	case s.Stack(index, name) != nil:
+	case s.things.At(index, name) != nil:
+		return execution.WrongType
+	case s.Stack(index, name+".dead") == nil:
+		return execution.NoSuchStack
+	}
+	return execution.OK
+}
+
+// takeDead takes a job out of the dead letters of a stack.
+func (s *Store) takeDead(ctx *statemachine.Context, name string, job uint64) (Item, bool) {
+	dead := s.Stack(ctx.Index, name+".dead").clone()
+	for i, item := range dead.Items {
+		if item.InSlot && item.Job.ID == job {
+			dead.Items = slices.Delete(dead.Items, i, i+1)
+			s.change(ctx, name+".dead", dead)
+			return item, true
+		}
+	}
+	return Item{}, false
+}
+
+// delayOf returns the ID of a job's delay, or 0. The reserves of one transaction share an ID, so
+// after a move there may be two: the lowest counts, and a job's first delay last.
+func (s *Stack) delayOf(job uint64) uint64 {
+	var first, later uint64
+	for _, d := range s.Delayed {
+		if d.Job.ID == job {
+			later = min(cmp.Or(later, d.ID), d.ID)
+		} else if d.Job.ID == 0 && d.ID == job {
+			first = job
+		}
+	}
+	return cmp.Or(later, first)
+}
+
+// requeued returns a dead letter as it begins to wait again.
+func (i Item) requeued(ctx *statemachine.Context) Item {
+	return Item{Value: i.Value}.arriving(ctx, i.Job.ID)
+}
+
+func (s *Store) requeueJob(ctx *statemachine.Context, name string, job uint64) execution.Reply {
+	now := s.Stack(ctx.Index, name).clone()
+	if code := s.findQueue(ctx.Index, name); code != execution.OK {
+		return refuse(code)
+	} else if item, found := s.takeDead(ctx, name, job); found {
+		now.add(name, item.requeued(ctx), keyspace.Top)
+	} else if id := now.delayOf(job); id > 0 {
+		now = now.Deliver(ctx, name, id)
+	} else {
+		return execution.Reply{Size: now.Size()}
+	}
+	s.change(ctx, name, now)
+	return execution.Reply{Moved: 1, Size: now.Size()}
+}
+
+func (s *Store) cancelJob(ctx *statemachine.Context, name string, job uint64) execution.Reply {
+	if code := s.findQueue(ctx.Index, name); code != execution.OK {
+		return refuse(code)
+	} else if _, found := s.takeDead(ctx, name, job); found {
+		return execution.Reply{Delayed: 1}
+	}
+	was := s.Stack(ctx.Index, name).clone()
+	now, r := was.cancel(was.delayOf(job))
+	if r.Delayed > 0 {
+		s.update(ctx, name, now)
+	}
+	return r
+}
+
+// listDead has no bound on the bytes of its reply.
+func (s *Store) listDead(ctx *statemachine.Context, q native.ListDead) execution.Reply {
+	last, ok := q.Cursor()
+	dead := s.Stack(ctx.Index, q.Stack+".dead")
+	if !ok {
+		return refuse(execution.BadRequest)
+	} else if code := s.findQueue(ctx.Index, q.Stack); dead == nil && code != execution.OK {
+		return refuse(code)
+	}
+	dead = dead.clone()
+	p, position := &execution.Page{LogTime: ctx.LogTime}, dead.Bottom
+	for _, item := range dead.Items {
+		at, job := keyspace.Cursor{Gap: position, Part: 2}, keyspace.Job{}
+		if position += item.positions(); item.InSlot {
+			at.Part, at.Place, at.Tie, job = uint8(keyspace.Bottom-item.End), item.Place, item.Tie, item.Job
+		}
+		if cmp.Or(cmp.Compare(at.Gap, last.Gap), cmp.Compare(at.Part, last.Part),
+			cmp.Compare(at.Place, last.Place), cmp.Compare(at.Tie, last.Tie)) <= 0 {
+			continue
+		} else if uint64(len(p.Rows)) == limit(native.ListStacks{Limit: q.Limit}) {
+			return execution.Reply{Page: p, Next: native.FormatDeadCursor(last)}
+		}
+		last, p.Rows = at, append(p.Rows, execution.Row{
+			Value: item.Value, Number: job.ID, Deliveries: job.Attempts,
+			Error: job.Error, FailedAt: job.FailedAt,
+		})
+	}
+	return execution.Reply{Page: p}
+}

@@ -1,0 +1,85 @@
+package model
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// Raised lets the items of earlier cluster versions wait from the upgrade.
+func (s *Store) Raised(ctx *statemachine.Context, from uint64) {
+	if from >= api.QueuesSince || ctx.Version < api.QueuesSince {
+		return
+	}
+	for _, database := range s.Databases() {
+		for name, stack := range named[*Stack](database, ctx.Index, native.ListStacks{}) {
+			now := stack.clone()
+			for i := range now.Items {
+				now.Items[i].Since = ctx.LogTime
+			}
+			database.update(ctx, name, now)
+		}
+	}
+}
+
+// Reservable returns how many items reserves can take.
+func (s *Stack) Reservable() uint64 {
+	if s == nil || s.Paused {
+		return 0
+	}
+	return s.Size()
+}
+
+func (s *Stack) setPaused(paused bool) (*Stack, execution.Reply) {
+	now := s.clone()
+	now.Paused, now.Transient = paused, s.Transient && !paused
+	return now, execution.Reply{Size: s.Size(), Paused: paused}
+}
+
+// markNative records that an operation of HTTP has pushed or taken items.
+func (s *Stack) markNative(ctx *statemachine.Context) {
+	s.Native = s.Transient && ctx.Version >= api.QueuesSince
+}
+
+// listQueues has no bound on its bytes, or on the stacks that it passes.
+func (s *Store) listQueues(ctx *statemachine.Context, q native.ListQueues) execution.Reply {
+	p, next := &execution.Page{LogTime: ctx.LogTime}, ""
+	from, after := q.Cursor()
+	for n, database := range s.Databases() {
+		hasRow := map[string]bool{}
+		for stack := range named[*Stack](database, ctx.Index, native.ListStacks{Prefix: q.Prefix}) {
+			name := strings.TrimSuffix(stack, ".dead")
+			if n > 0 || name == "" || !strings.HasPrefix(name, q.Prefix) {
+				name = stack
+			}
+			if !hasRow[name] && (n > from || n == from && stack > after) {
+				if uint64(len(p.Rows)) == limit(q.ListStacks) {
+					return execution.Reply{Page: p, Next: next}
+				}
+				p.Rows = append(p.Rows, database.queueRow(ctx, n, name))
+			}
+			hasRow[name], next = true, native.QueueCursor(n, stack)
+		}
+	}
+	return execution.Reply{Page: p}
+}
+
+func (s *Store) queueRow(ctx *statemachine.Context, database int, name string) execution.Row {
+	k := s.Stack(ctx.Index, name).clone()
+	row := execution.Row{
+		Name: name, Database: uint64(database), Size: k.Size(), Paused: k.Paused,
+		Reserved: uint64(len(k.Leases)), Delayed: uint64(len(k.Delayed)),
+		Since: keyspace.RoundSince(min(k.at(keyspace.Top).Since, k.at(keyspace.Bottom).Since),
+			ctx.LogTime),
+	}
+	if dead := s.Stack(ctx.Index, name+".dead"); dead != nil && database == 0 {
+		row.Dead = dead.Size()
+	} else {
+		row.RedisOnly = k.Transient && !k.Native && row.Reserved+row.Delayed == 0
+	}
+	return row
+}

@@ -1,0 +1,70 @@
+package storeload
+
+import (
+	"cmp"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/workload"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// drawJob draws the ID of a dead or delayed job of a stack, one that is neither, or 0.
+func (s *Store) drawJob(name string) uint64 {
+	if s.log.Version < api.QueuesSince || s.Below(2) == 0 {
+		return 0
+	}
+	all := []uint64{1}
+	if k := s.Model.Stack(s.log.Index, name); k != nil {
+		for _, d := range k.Delayed {
+			all = append(all, cmp.Or(d.Job.ID, d.ID))
+		}
+	}
+	if k := s.Model.Stack(s.log.Index, name+keyspace.DeadSuffix); k != nil {
+		for _, item := range k.Items {
+			all = append(all, item.Job.ID)
+		}
+	}
+	return pick(s, all...)
+}
+
+func (s *Store) reachIf(is bool, m workload.Mark) {
+	if is {
+		s.Reach(m)
+	}
+}
+
+func (s *Store) markJob(command, reply []byte) {
+	r, err := execution.DecodeReply(reply)
+	if err != nil || r.Code != execution.OK {
+		return
+	}
+	a, _ := native.Operations.Write(command).Decode(command)
+	switch c := a.(type) {
+	case *native.Nack:
+		s.reachIf(c.Dead, workload.GivenUp)
+	case *native.Requeue:
+		s.reachIf(c.Job > 0 && r.Moved > 0, workload.JobRequeued)
+	case *native.Cancel:
+		s.reachIf(c.Job > 0 && r.Delayed > 0, workload.JobCancelled)
+	case *native.Reserve:
+		k := s.Model.Stack(s.log.Index, c.Stack)
+		s.reachIf(r.Lease == 0 && k.Reservable() < k.Size(), workload.PausedReserve)
+		s.reachIf(r.Job > 0 && r.Job < r.Lease, workload.JobKept)
+	}
+}
+
+func (s *Store) markRows(reply []byte) {
+	r, _ := execution.DecodeReply(reply) // the model has encoded it
+	for _, row := range r.Rows() {
+		s.reachIf(row.FailedAt > 0 && row.Error != "", workload.DeadListed)
+		s.reachIf(row.Since > 0 && row.AgeMs(r.Page.LogTime) > 1000, workload.AgeListed)
+	}
+}
+
+func (s *Store) markUpgrade() {
+	s.reachIf(s.version == api.QueuesSince-1 && s.log.Version > s.version &&
+		s.Model.Stack(s.log.Index-1, s.Names[0]).Size() > 0, workload.AgesBegun)
+	s.version = s.log.Version
+}
