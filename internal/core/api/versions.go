@@ -72,7 +72,7 @@ const (
 
 	AcksSince     = 6 // a bounded record of the leases that were acknowledged
 	HandlersSince = 6 // Redis commands that enter the log as their words: GETRANGE, ZRANGESTORE
-	QueuesSince   = 6 // the IDs, errors and ages of items; pauses; the lists of queues and dead letters
+	QueuesSince   = 6 // the IDs, errors and ages of items; pauses; lists of queues and dead letters
 	RefusalsSince = 6 // two settings bound a Redis request, and a limit undoes it whole
 	ReturnsSince  = 6 // a popped item that reached no client is returned, also at the quota
 

@@ -97,11 +97,19 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"delayedCount": func(dst []byte, a *response) []byte {
 		return strconv.AppendUint(dst, a.reply.Delayed, 10)
 	},
-	"queues":     appendQueues,
-	"dead":       func(dst []byte, a *response) []byte { return appendRows(dst, a, "job", formatDead) },
-	"job":        func(dst []byte, a *response) []byte { return strconv.AppendUint(dst, a.reply.Job, 10) },
-	"paused":     func(dst []byte, a *response) []byte { return strconv.AppendBool(dst, a.reply.Paused) },
-	"ifPaused":   func(dst []byte, _ *response) []byte { return append(dst, "true"...) },
+	"queues": appendQueues,
+	"dead": func(dst []byte, a *response) []byte {
+		return appendRows(dst, a, "job", formatDead)
+	},
+	"job": func(dst []byte, a *response) []byte {
+		return strconv.AppendUint(dst, a.reply.Job, 10)
+	},
+	"paused": func(dst []byte, a *response) []byte {
+		return strconv.AppendBool(dst, a.reply.Paused)
+	},
+	"ifPaused": func(dst []byte, _ *response) []byte {
+		return append(dst, "true"...)
+	},
 	"delayedIDs": appendDelayedIDs,
 	"cancelled": func(dst []byte, a *response) []byte {
 		return strconv.AppendBool(dst, a.reply.Delayed > 0)

@@ -28,18 +28,18 @@ func TestLeaseRoutes(t *testing.T) {
 		status     int
 		reply      string // of a problem: its code
 	}{
-		{0, "reserve", "", 200, `{"lease":3,"value":"3","deliveries":1,"empty":false}`},
+		{0, "reserve", "", 200, `{"lease":3,"value":"3","deliveries":1,"empty":false,"job":3}`},
 		{0, "ack", `{"lease":3}`, 200, `{"size":2,"index":4}`},
 		{0, "ack", `{"lease":3}`, 410, "lease_lost"},
 		{0, "reserve", `{"end":"bottom","lease_ms":50,"max_deliveries":2}`, 200,
-			`{"lease":6,"value":"1","deliveries":1,"empty":false}`},
+			`{"lease":6,"value":"1","deliveries":1,"empty":false,"job":6}`},
 		{49, "extend", `{"lease":6,"lease_ms":20}`, 200, `{"size":1,"index":7}`},
 		{68, "nack", `{"lease":6}`, 200, `{"size":2,"index":8}`},
 		{68, "reserve", `{"end":"bottom","lease_ms":50,"max_deliveries":2}`, 200,
-			`{"lease":9,"value":"1","deliveries":2,"empty":false}`},
+			`{"lease":9,"value":"1","deliveries":2,"empty":false,"job":6}`},
 		{118, "extend", `{"lease":9}`, 410, "lease_lost"}, // the end of the lease took op 10
 		{118, "reserve", `{"wait_ms":1000}`, 200,
-			`{"lease":12,"value":"2","deliveries":1,"empty":false}`},
+			`{"lease":12,"value":"2","deliveries":1,"empty":false,"job":12}`},
 		{118, "reserve", `{"wait_ms":1}`, 200, `{"lease":null,"value":null,"deliveries":0,"empty":true}`},
 		{118, "reserve", "", 200, `{"lease":null,"value":null,"deliveries":0,"empty":true}`},
 		{118, "nack", `{}`, 400, "bad_request"},
@@ -67,14 +67,14 @@ func TestRepeatedLeases(t *testing.T) {
 	f.json("POST", "/v1/stacks/q/push", `{"values":["1","2"]}`)
 	for range 2 {
 		f.call("POST", "/v1/stacks/q/reserve", nil, "Idempotency-Key", "r").
-			want(t, 200, `{"lease":3,"value":"2","deliveries":1,"empty":false}`+"\n")
+			want(t, 200, `{"lease":3,"value":"2","deliveries":1,"empty":false,"job":3}`+"\n")
 	}
 	for range 2 {
 		f.json("POST", "/v1/stacks/q/ack", `{"lease":3}`, "Idempotency-Key", "a").
 			want(t, 200, `{"size":1,"index":5}`+"\n")
 	}
 	f.call("GET", "/v1/requests/r", nil).want(t, 200, `{"outcome":"applied","result":`+
-		`{"lease":3,"value":"2","deliveries":1,"empty":false}}`+"\n")
+		`{"lease":3,"value":"2","deliveries":1,"empty":false,"job":3}}`+"\n")
 }
 
 // A value can be handed over: what was done is acknowledged and its result is pushed, or neither.

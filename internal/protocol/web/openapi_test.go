@@ -107,7 +107,8 @@ type day struct {
 	only    string // the one that can; "": all others do
 }
 
-const reads = "listStacks describeStack top size items listKeys getKey getDecision watch " +
+const reads = "queues dead " +
+	"listStacks describeStack top size items listKeys getKey getDecision watch " +
 	"leases delayed listDecisions browse listObjects readObject export checkImport " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"
 
@@ -136,7 +137,8 @@ var days = func() (all []day) {
 		day{cluster: func(s *local) { s.Lose = true }, headers: "Idempotency-Key: k\r\n"},
 		day{cluster: func(s *local) {
 			s.Reply = execution.EncodeReply(nil, execution.Reply{Code: execution.WrongType})
-		}, never: "checkImport listStacks listKeys listDecisions browse watch listObjects readObject"},
+		}, never: "queues " +
+			"checkImport listStacks listKeys listDecisions browse watch listObjects readObject"},
 		day{headers: "Last-Event-ID: 99999\r\n", only: "watch"},
 		day{cluster: func(s *local) { s.StatusErr = fmt.Errorf("the node has stopped") }},
 		day{cluster: func(s *local) { s.View.LeaderID = 0 }},

@@ -194,6 +194,7 @@ func TestPrefixNarrowsListsAndWatches(t *testing.T) {
 		"GET /v1/kv?after=shop.1":      "shop.2",
 		"GET /v1/kv?after=shop.2":      "",
 		"GET /v1/stacks?limit=2":       "shop.1s shop.2s",
+		"GET /v1/queues":               "shop.1s shop.2s",
 		`POST /v1/txn {"then":[{"do":"listKeys"},{"do":"listStacks"}]}`: "shop.1 shop.2 shop.1s shop.2s",
 	} {
 		a, got := f.sendAs("shop", sample), []string(nil)
