@@ -21,6 +21,9 @@ type ExportOptions struct {
 	// AbsoluteTimes adds the wall-clock time at which each TTL and delay ends, so that Import does
 	// not start them again. Release 0.4 can neither write nor import such an export.
 	AbsoluteTimes bool
+	// Details adds the errors of items, the time and deliveries of dead letters, and pauses. Importing
+	// them needs cluster version 6.
+	Details bool
 }
 
 func (o *ExportOptions) query() url.Values {
@@ -36,6 +39,9 @@ func (o *ExportOptions) query() url.Values {
 	}
 	if o.AbsoluteTimes {
 		q.Set("absolute_times", "true")
+	}
+	if o.Details {
+		q.Set("details", "true")
 	}
 	return q
 }

@@ -144,8 +144,10 @@ func (c *Client) Import(ctx context.Context, r io.Reader, o ImportOptions) (Impo
 		return ImportResult{}, err
 	}
 	run.clock = newImportClock(&run.last)
-	input, err := readImport(&importReader{run: run, from: r},
-		importLimits{run.last.MaxValueBytes, run.last.TokenPrefix, o.RelativeTimes})
+	input, err := readImport(&importReader{run: run, from: r}, importLimits{
+		maxValueBytes: run.last.MaxValueBytes, prefix: run.last.TokenPrefix,
+		relativeTimes: o.RelativeTimes, noDetails: run.last.ClusterVersion < importDetailsSince,
+	})
 	if err != nil {
 		return ImportResult{}, importError(err)
 	}

@@ -115,8 +115,8 @@ func (p *importParser) pairs(name string, v rawJSON, do func(first, second rawJS
 	}
 }
 
-// text returns the bytes of a string, in the line's encoding.
-func (p *importParser) text(name string, v rawJSON) []byte {
+// plainText returns the bytes of a string that is never in base64.
+func (p *importParser) plainText(name string, v rawJSON) []byte {
 	if !v.is('"') {
 		p.mismatch(name, v, "a string in double quotes")
 		return nil
@@ -125,6 +125,12 @@ func (p *importParser) text(name string, v rawJSON) []byte {
 	if !ok {
 		p.failf(`%s has half of a surrogate pair; use "encoding":"base64" for binary data`, name)
 	}
+	return text
+}
+
+// text returns the bytes of a string, in the line's encoding.
+func (p *importParser) text(name string, v rawJSON) []byte {
+	text := p.plainText(name, v)
 	if !p.inBase64 {
 		return text
 	}

@@ -22,6 +22,7 @@ type importLimits struct {
 	maxValueBytes uint64
 	prefix        []byte
 	relativeTimes bool
+	noDetails     bool // the cluster version is below importDetailsSince
 }
 
 // importStages orders the types, so that a worker finds the data of each job ID that it takes. The

@@ -41,7 +41,7 @@ var importTypes = [...]struct {
 		"stream", withTTLFields("entries", "last_id"), (*importParser).parseStream,
 	},
 	typeStack: {
-		"stack", withTTLFields("items", "deliveries", "delayed", "transient"),
+		"stack", withTTLFields("items", "deliveries", "delayed", "transient", "failures", "paused"),
 		(*importParser).parseStack,
 	},
 }
@@ -192,51 +192,6 @@ func (p *importParser) flush() {
 }
 
 func (p *importParser) parseValue(f jsonFields) { p.add(nil, p.value("value", f.get("value"))) }
-
-func (p *importParser) parseStack(f jsonFields) {
-	p.part.transient = p.choice("transient", f.get("transient"), "false", "true")
-	items, counts, delayed := f.get("items"), f.get("deliveries"), f.get("delayed")
-	var deliveries jsonSequence
-	if counts != nil {
-		deliveries = p.array("deliveries", counts)
-	}
-	tooFew := false
-	if items != nil || delayed == nil {
-		for item := range p.array("items", items).all {
-			count := deliveries.next()
-			tooFew = counts != nil && count == nil
-			p.addItem(item, count, 0, false)
-		}
-	}
-	if tooFew || deliveries.next() != nil {
-		p.failf("deliveries must have one number for each of items")
-	}
-	if delayed == nil {
-		return
-	}
-	var d jsonFields
-	for item := range p.array("delayed", delayed).all {
-		d = p.object(d[:0], "each of delayed", item)
-		p.only(d, "delayed item", "value", "delay_ms", "at", "end", "deliveries")
-		if d.get("delay_ms") == nil && d.get("at") == nil {
-			p.mismatch("delay_ms", nil, "a positive integer")
-		} else if p.part.database != 0 {
-			p.failf("only database 0 can have delayed items")
-		}
-		delayMs := p.number("delay_ms", d.get("delay_ms"), 1, maxNumber)
-		bottom := p.choice("end", d.get("end"), "top", "bottom")
-		p.addItem(d.get("value"), d.get("deliveries"), max(delayMs, 1), bottom)
-		p.part.dueAt = binary.AppendUvarint(p.part.dueAt, p.absoluteTime("at", d.get("at"), delayMs))
-	}
-}
-
-func (p *importParser) addItem(value, deliveries rawJSON, delayMs uint64, bottom bool) {
-	var member []byte
-	if n := p.number("deliveries", deliveries, 0, maxNumber); n > 0 || delayMs > 0 {
-		member = appendBool(binary.AppendUvarint(binary.AppendUvarint(nil, n), delayMs), bottom)
-	}
-	p.add(member, p.value("an item's value", value))
-}
 
 func (p *importParser) parseHash(f jsonFields) {
 	p.pairs("fields", f.get("fields"), func(name, value rawJSON) {

@@ -35,15 +35,17 @@ const (
 )
 
 // identify returns the ID of an input, and checks that the store accepts each of its parts.
-func identify(t *testing.T, r io.Reader) (string, error) {
-	in, err := readImport(r, importLimits{maxValueBytes: 10})
+func identify(t *testing.T, r io.Reader) (string, error) { return identifyAt(t, r, 5) }
+
+func identifyAt(t *testing.T, r io.Reader, version uint64) (string, error) {
+	in, err := readImport(r, importLimits{maxValueBytes: 10, noDetails: version < importDetailsSince})
 	if err != nil {
 		return "", err
 	}
 	defer in.close()
 	return in.id, in.each(func(p *importPart) error {
 		b := importer.Batch{ID: in.id[:importer.IDBytes], From: 1, Parts: p.append(nil)}
-		if _, code := b.Validate(10, 5); code != execution.OK {
+		if _, code := b.Validate(10, version); code != execution.OK {
 			t.Errorf("the store refuses line %d with code %d", p.line, code)
 		}
 		return nil
@@ -128,6 +130,27 @@ func TestImportMistakes(t *testing.T) {
 	for _, c := range importMistakes {
 		if _, err := identify(t, strings.NewReader(c[0])); !strings.HasPrefix(fmt.Sprint(err), c[1]) {
 			t.Errorf("%q: %v, want %s", c[0], err, c[1])
+		}
+	}
+}
+
+func TestImportDetails(t *testing.T) {
+	for _, c := range [][2]string{
+		{`"paused":true`, "<nil>"},
+		{`"encoding":"base64","failures":[{"error":"!` + strings.Repeat("é", 600) + `"}]`, "<nil>"},
+		{`"delayed":[{"value":"","delay_ms":1,"failure":{}}]`, "<nil>"},
+		{`"paused":true,"db":1`, "only database 0"},
+		{`"paused":true,"failures":[null,null]`, "failures must have one"},
+		{`"failures":["x"]`, "a failure must be a JSON object"},
+		{`"failures":[{"job":1}]`, `unknown field "job"`},
+		{`"failures":[{"failed_at":1}]`, "failed_at must be"},
+	} {
+		line := `{"type":"stack","name":"jobs","items":[""],` + c[0] + "}"
+		for version, want := range map[uint64]string{5: "need cluster version 6", 6: c[1]} {
+			_, err := identifyAt(t, strings.NewReader(line), version)
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%s at version %d: %v, want %s", line, version, err, want)
+			}
 		}
 	}
 }

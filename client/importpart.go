@@ -13,6 +13,8 @@ const (
 	typeStream    = 11
 )
 
+const markTransient, markPaused = 1, 2
+
 // A line is cut into parts of at most this size, or of one larger element. The cluster counts
 // progress in parts, so with other bounds an interrupted import would not resume.
 const maxPartElements, maxPartBytes = 256, 64 << 10
@@ -27,7 +29,7 @@ type importPart struct {
 	export    uint64 // the first line of the export that it is in, or 0
 	continues bool   // the part before it has the same object
 	of        byte
-	transient bool
+	mark      byte // of a stack, or 0
 	ttlMs     uint64
 	lastID    []byte
 	elements  []byte // a member and a value for each
@@ -54,7 +56,7 @@ func (p *importPart) strip() {
 }
 
 func (p *importPart) appendContent(dst []byte) []byte {
-	dst = binary.AppendUvarint(appendBool(append(dst, p.of), p.transient), p.ttlMs)
+	dst = binary.AppendUvarint(append(dst, p.of, p.mark), p.ttlMs)
 	return appendBytes(binary.AppendUvarint(appendBytes(dst, p.lastID), p.count), p.elements)
 }
 
@@ -70,7 +72,7 @@ func partOf(key, value []byte) importPart {
 	d := partDecoder(value)
 	return importPart{
 		database: key[0], name: key[1:], line: d.number(), export: d.number(), expiresAt: d.number(),
-		dueAt: d.bytes(), of: byte(d.number()), transient: d.number() == 1, ttlMs: d.number(),
+		dueAt: d.bytes(), of: byte(d.number()), mark: byte(d.number()), ttlMs: d.number(),
 		lastID: d.bytes(), count: d.number(), elements: d.bytes(),
 	}
 }

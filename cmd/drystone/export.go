@@ -87,7 +87,7 @@ func printExport(c *cobra.Command, filter export.Filter, write func(io.Writer) e
 	}
 	err := write(out)
 	const framingLines = 2
-	narrowed := filter != export.Filter{AbsoluteTimes: filter.AbsoluteTimes}
+	narrowed := filter != export.Filter{AbsoluteTimes: filter.AbsoluteTimes, Details: filter.Details}
 	if out.progress.Stop(); err == nil && narrowed && out.lines == framingLines {
 		c.PrintErrln("warning: no object matches, so the export is empty")
 	}

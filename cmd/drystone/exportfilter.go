@@ -23,6 +23,8 @@ func addExportFilter(c *cobra.Command) {
 	f.StringArray("db", nil, "export only the Redis database with this `NUMBER`")
 	f.Bool("absolute-times", false,
 		"add the time at which each TTL and delay ends, for import to keep (default with --before)")
+	f.Bool("details", false, "add the errors of jobs and the pauses of stacks, which release 0.4 "+
+		"cannot import")
 	c.MarkFlagsMutuallyExclusive("prefix", "name")
 }
 
@@ -56,5 +58,6 @@ func readExportFilter(c *cobra.Command) (f export.Filter, _ error) {
 	if f.AbsoluteTimes = c.Flags().Changed("before"); c.Flags().Changed("absolute-times") {
 		f.AbsoluteTimes, _ = c.Flags().GetBool("absolute-times")
 	}
+	f.Details, _ = c.Flags().GetBool("details")
 	return f, nil
 }

@@ -147,6 +147,22 @@ func TestImportOfAnAbsoluteTimeNeedsItsVersion(t *testing.T) {
 	}
 }
 
+func TestImportOfDetailsNeedsItsVersion(t *testing.T) {
+	paused := importPart(keyspace.Stack, false, 0, "", "v")
+	paused[5] = 2
+	failed := importPart(keyspace.Stack, false, 0, "\x00\x00\x80\x01e\x07\x02", "v")
+	for version, want := range map[uint64]execution.Code{5: execution.BadRequest, 6: execution.OK} {
+		for _, part := range [][]byte{paused, failed} {
+			s, b := newJobStore(t), importItem(1, 0, 0)
+			s.ctx.Version, b.Parts = version, part
+			if got := s.write(importer.Write.Encode(nil, &b)).Code; got != want {
+				t.Errorf("%q at version %d: code %d, want %d", part, version, got, want)
+			}
+			restored(t, s.Snapshot())
+		}
+	}
+}
+
 func TestImportForecastsItsSize(t *testing.T) {
 	for of, member := range map[keyspace.Type]string{
 		keyspace.Key: "", keyspace.Decision: "", keyspace.Stack: "\x00\x09\x00", keyspace.Hash: "f",

@@ -33,6 +33,7 @@ type Filter struct {
 	Database *int
 
 	AbsoluteTimes bool // add expires_at and at
+	Details       bool // add failures and pauses
 }
 
 // types has the types in the order of their lines.
@@ -72,12 +73,14 @@ type exporter struct {
 	lineWriter
 	data     keyspace.Editor
 	calendar int64 // 0 without absolute times
+	details  bool
 }
 
 // Write writes the objects that a filter selects, in time proportional to their size. It stops at
 // the first error of w, and returns it.
 func (m Moment) Write(w io.Writer, f Filter) error {
 	x := &exporter{lineWriter: lineWriter{out: bufio.NewWriterSize(w, maxLinePayload)}}
+	x.details = f.Details
 	x.data.Replace(m.Data, false)
 	if x.data.Now = m.LogTime; f.AbsoluteTimes {
 		x.calendar = int64(m.Calendar)
@@ -130,9 +133,12 @@ func (x *exporter) writeStack(o *keyspace.Object) {
 	if o.List.Transient() {
 		x.head.extra = `,"transient":true`
 	}
+	if x.details && o.List.Paused() && x.head.database == 0 {
+		x.head.extra += `,"paused":true`
+	}
 	x.beginList(items)
-	for value, deliveries := range x.data.WithReserved(o.List) {
-		if !x.add(element{deliveries: deliveries}, value) {
+	for item, deliveries := range x.data.WithReserved(o.List) {
+		if !x.add(element{deliveries: deliveries, failure: x.failureOf(item.Job)}, item.Value) {
 			return
 		}
 	}
@@ -146,11 +152,21 @@ func (x *exporter) writeStack(o *keyspace.Object) {
 		after[item.Clock] = item.Schedule
 		left := min(max(1, at-int64(x.data.Now)), keyspace.MaxDelayMs)
 		e := element{deliveries: item.Deliveries(), delayMs: uint64(left), end: item.End()}
-		if e.at = x.wallTime(at); !x.add(e, string(item.Value)) {
+		if e.at, e.failure = x.wallTime(at), x.failureOf(item.Job); !x.add(e, string(item.Value)) {
 			return
 		}
 	}
 	x.writeListLine()
+}
+
+// failureOf returns the part of a job that the export has.
+func (x *exporter) failureOf(j keyspace.Job) failure {
+	if !x.details {
+		return failure{}
+	}
+	return failure{
+		strings.ToValidUTF8(j.Error, "\ufffd"), int64(min(j.FailedAt, maxWallTime)), j.Attempts,
+	}
 }
 
 // writeDict calls add for each member of a keyspace.Dict, until it returns false.

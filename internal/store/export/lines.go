@@ -41,7 +41,17 @@ type element struct {
 	deliveries, delayMs uint64
 	at                  int64 // Unix ms, or 0
 	end                 keyspace.End
+	failure             failure
 }
+
+// failure is the last error of an item. Only a dead letter has the other fields.
+type failure struct {
+	text       string // never in base64
+	at         int64  // Unix ms
+	deliveries uint64
+}
+
+func (e element) hasFailed() bool { return e.failure != failure{} }
 
 // list is a field with an array of elements.
 type list struct {
@@ -65,7 +75,7 @@ func (w *lineWriter) beginList(l *list) {
 
 // add adds an element with its strings. It returns false once the output has failed.
 func (w *lineWriter) add(e element, strings ...string) bool {
-	size := 0
+	size := len(e.failure.text)
 	for _, s := range strings {
 		size += len(s) + len(`"",`)
 	}
@@ -92,6 +102,9 @@ func (w *lineWriter) writeListLine() {
 	wasDelivered := func(e element) bool { return e.deliveries > 0 }
 	if w.list == items && slices.ContainsFunc(w.elements, wasDelivered) {
 		w.writeArray("deliveries", func(w *lineWriter, e *element) { w.writeNumber(e.deliveries) })
+	}
+	if w.list == items && slices.ContainsFunc(w.elements, element.hasFailed) {
+		w.writeArray("failures", (*lineWriter).writeFailure)
 	}
 	w.endLine()
 }
@@ -157,6 +170,23 @@ func (w *lineWriter) writeDelayed(e *element) {
 		w.raw(`,"end":"bottom"`)
 	}
 	w.writeUnlessZero("deliveries", e.deliveries)
+	if e.hasFailed() {
+		w.raw(`,"failure":`)
+		w.writeFailure(e)
+	}
+	w.raw("}")
+}
+
+func (w *lineWriter) writeFailure(e *element) {
+	if !e.hasFailed() {
+		w.raw("null")
+		return
+	}
+	w.raw(`{"error":"`)
+	w.writeEscaped(e.failure.text)
+	w.raw(`"`)
+	w.writeTime("failed_at", e.failure.at)
+	w.writeUnlessZero("deliveries", e.failure.deliveries)
 	w.raw("}")
 }
 

@@ -122,6 +122,9 @@ func (t *Result) advance(x *execution.Execution, ctx *statemachine.Context, b *B
 		}
 		t.Counts[outcome]++
 		t.Position, t.Mode, t.last = t.Position+1, b.Mode, outcome
+		if outcome == Merged && p.mark == pausedMark {
+			p.mark = 0 // a merge does not stop the workers of an existing stack
+		}
 		// The rest of an object that has expired meanwhile is left out.
 		if outcome < Skipped && (o.Type != 0 || !x.Expired(t.expires)) {
 			p.store(x, ctx, &o, outcome == Replaced && !p.continues, t.expires)
@@ -161,16 +164,18 @@ func (p *part) storeItems(x *execution.Execution, ctx *statemachine.Context, nam
 	l, found := x.Stack(name)
 	if !found {
 		l = x.CreateStack(name)
-		x.SetTransient(l, p.transient)
+		x.SetTransient(l, p.mark == transientMark)
 	}
-	l = x.Change(l)
+	if l = x.Change(l); p.mark == pausedMark {
+		x.SetPaused(l, true)
+	}
 	for member, value := range p.elements {
 		if i, _ := readItem(member); i.at > 0 {
-			x.ImportDelayed(ctx, l, value, i.deliveries, i.end, keyspace.WallClock, i.at)
+			x.ImportDelayed(ctx, l, value, i.deliveries, i.end, keyspace.WallClock, i.at, i.job)
 		} else if i.delayMs > 0 {
-			x.ImportDelayed(ctx, l, value, i.deliveries, i.end, keyspace.LogClock, x.Now+i.delayMs)
+			x.ImportDelayed(ctx, l, value, i.deliveries, i.end, keyspace.LogClock, x.Now+i.delayMs, i.job)
 		} else {
-			x.ImportItem(l, value, i.deliveries)
+			x.ImportItem(ctx, l, value, i.deliveries, i.job)
 			x.Offer(name, 1)
 		}
 	}

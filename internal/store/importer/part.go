@@ -18,6 +18,9 @@ const MaxElements = 4096
 const (
 	streamIDBytes = 16
 	maxNumber     = 1 << 53 // of a position, a TTL or a count of deliveries
+
+	transientMark, pausedMark = 1, 2
+	failureFollows            = 0x80 // in the byte of an item's end
 )
 
 // part is an object, or some of its elements. Package client has the encoder, and
@@ -27,7 +30,7 @@ type part struct {
 	name      []byte
 	continues bool // the part before it has the same object
 	of        keyspace.Type
-	transient bool
+	mark      byte // of a stack, or 0
 	ttlMs     uint64
 	lastID    []byte // of a stream; may be empty
 	count     uint64
@@ -36,11 +39,12 @@ type part struct {
 
 func readPart(d *codec.Decoder) part {
 	p := part{
-		d.Byte(), d.Bytes(), d.Bool(), keyspace.Type(d.Byte()), d.Bool(), d.Uvarint(), d.Bytes(),
+		d.Byte(), d.Bytes(), d.Bool(), keyspace.Type(d.Byte()), d.Byte(), d.Uvarint(), d.Bytes(),
 		d.Uvarint(), d.Bytes(),
 	}
 	if p.database >= operation.Databases || !keyspace.ValidName(p.name) || p.of.Class() == "" ||
-		p.ttlMs > maxNumber || p.count > MaxElements ||
+		p.ttlMs > maxNumber || p.count > MaxElements || p.mark > pausedMark ||
+		p.mark == pausedMark && (p.of != keyspace.Stack || p.database != 0) ||
 		len(p.lastID) > 0 && (len(p.lastID) != streamIDBytes || p.of != keyspace.Stream) ||
 		p.isString() && (p.continues || p.count > 1) {
 		d.Fail(codec.ErrMalformed)
@@ -76,7 +80,9 @@ func (p *part) value() []byte {
 type item struct {
 	deliveries, delayMs uint64
 	end                 keyspace.End
-	at                  uint64 // Unix ms; if not 0, it takes the place of a delay
+	at                  uint64       // Unix ms; if not 0, it takes the place of a delay
+	failed              bool         // job is encoded
+	job                 keyspace.Job // without an ID
 }
 
 func readItem(member []byte) (i item, valid bool) {
@@ -84,13 +90,18 @@ func readItem(member []byte) (i item, valid bool) {
 		return i, true
 	}
 	d := codec.NewDecoder(member)
-	i = item{d.Uvarint(), d.Uvarint(), keyspace.End(d.Byte()), 0}
+	i = item{deliveries: d.Uvarint(), delayMs: d.Uvarint(), end: keyspace.End(d.Byte())}
+	if i.failed = i.end&failureFollows != 0; i.failed {
+		i.end &^= failureFollows
+		i.job = keyspace.Job{Error: d.String(), FailedAt: d.Uvarint(), Attempts: d.Uvarint()}
+	}
 	if d.Len() > 0 {
 		if i.at = d.Uvarint(); i.at == 0 || i.delayMs == 0 {
 			return i, false
 		}
 	}
-	return i, d.End() == nil && i.end.Valid() && max(i.deliveries, i.delayMs, i.at) <= maxNumber
+	return i, d.End() == nil && i.end.Valid() && len(i.job.Error) <= keyspace.MaxErrorBytes &&
+		max(i.deliveries, i.delayMs, i.at, i.job.FailedAt, i.job.Attempts) <= maxNumber
 }
 
 // Validate returns the number of elements, and BadRequest or TooLarge unless the batch is valid
@@ -103,7 +114,8 @@ func (b *Batch) Validate(maxValueBytes, version uint64) (elements int, code exec
 		p := readPart(&d)
 		continuesNothing := p.continues && b.From == 0 && elements == 0
 		elements += int(max(p.count, 1))
-		if d.Err() != nil || elements > MaxElements || continuesNothing {
+		if d.Err() != nil || elements > MaxElements || continuesNothing ||
+			p.mark == pausedMark && version < api.QueuesSince {
 			return 0, execution.BadRequest
 		}
 		e := codec.NewDecoder(p.encoded)
@@ -127,7 +139,7 @@ func (p *part) measure(member, value []byte, version uint64) (longest int, valid
 	case keyspace.Stack:
 		i, valid := readItem(member)
 		return len(value), valid && (i.delayMs == 0 || p.database == 0) &&
-			(i.at == 0 || version >= api.ImportTimesSince)
+			(i.at == 0 || version >= api.ImportTimesSince) && (!i.failed || version >= api.QueuesSince)
 	case keyspace.Hash:
 		return max(len(member), len(value)), true
 	case keyspace.Set:

@@ -15,19 +15,21 @@ import (
 // End returns the end at which the item will enter its stack.
 func (d *Delayed) End() End { return d.end }
 
-// WithReserved yields the items of a list from the top down, each with its count of deliveries. The
+// WithReserved yields the items of a list from the top down, with their deliveries and jobs. The
 // reserved items are among them, where they would be if their leases ended now, oldest lease first.
-func (k *Keyspace) WithReserved(l *List) iter.Seq2[string, uint64] {
-	return func(yield func(string, uint64) bool) {
+func (k *Keyspace) WithReserved(l *List) iter.Seq2[Item, uint64] {
+	return func(yield func(Item, uint64) bool) {
 		size, reserved := int(l.Size()), slices.Concat(k.returning(l, Top), k.returning(l, Bottom))
 		for above := 0; above <= size; above++ {
 			for ; len(reserved) > 0 && reserved[0].above == above; reserved = reserved[1:] {
-				if lease, _ := k.Lease(l.name, reserved[0].id); !yield(string(lease.Value), lease.Deliveries) {
+				lease, _ := k.Lease(l.name, reserved[0].id)
+				item := Item{Value: string(lease.Value), details: details{Job: lease.Job}}
+				if !yield(item, lease.Deliveries) {
 					return
 				}
 			}
 			if above < size {
-				if item, _ := k.itemAt(l, Top, above); !yield(item.Value, item.deliveries) {
+				if item, _ := k.itemAt(l, Top, above); !yield(item, item.deliveries) {
 					return
 				}
 			}

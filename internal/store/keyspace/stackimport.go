@@ -5,13 +5,20 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// ImportItem puts a copy of an item below all others of a list that Change has returned.
-func (e *Editor) ImportItem(l *List, value []byte, deliveries uint64) {
+// ImportItem puts a copy of an item below all others of a list that Change has returned. A dead
+// letter, or an item that has failed, gets a job ID from ctx.
+func (e *Editor) ImportItem(
+	ctx *statemachine.Context, l *List, value []byte, deliveries uint64, job Job,
+) {
+	isDead := l.isDead() && !l.Transient() && e.Database() == 0
+	if e.Version >= api.QueuesSince && (isDead || job != Job{}) {
+		job.ID = ctx.NewID()
+	}
 	if deliveries == 0 {
-		e.Put(l, Bottom, string(value), Job{})
+		e.Put(l, Bottom, string(value), job)
 		return
 	}
-	item := e.arriving(string(value), history{deliveries: deliveries}, Job{})
+	item := e.arriving(string(value), history{deliveries: deliveries}, job)
 	item.hasDetails = e.Version >= api.QueuesSince
 	e.stacks.edit(l)
 	l.insertOutermost(Bottom, item)
@@ -22,11 +29,11 @@ func (e *Editor) ImportItem(l *List, value []byte, deliveries uint64) {
 // when the clock is past at, and gets an ID from ctx.
 func (e *Editor) ImportDelayed(
 	ctx *statemachine.Context, l *List, value []byte, deliveries uint64, end End, clock Clock,
-	at uint64,
+	at uint64, job Job,
 ) {
 	e.stacks.setCalendar(ctx)
 	item := &Delayed{
-		clock, Schedule{at, ctx.NewID()}, value, Job{},
+		clock, Schedule{at, ctx.NewID()}, value, job,
 		history{deliveries, end, l.gapAt(end)}, deliveries > 0,
 	}
 	e.stacks.editDelays(l, func() { e.addDelayed(l.delays, item) })
