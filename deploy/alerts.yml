@@ -156,6 +156,30 @@ groups:
           summary: "{{ $labels.instance }} keeps refusing Redis commands at the limit {{ $labels.limit }}"
           runbook_url: docs/operate/monitoring.md#drystonelimitrefusals
 
+      # Needs serve --queue-metrics. A node without a leader may have outdated queues.
+      - alert: DrystoneQueueOld
+        expr: >-
+          max by (job, db, queue)
+          (drystone_queue_oldest_seconds unless on (job, instance) drystone_has_leader == 0) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "An item of {{ $labels.queue }} in database {{ $labels.db }} has waited for over 10 minutes"
+          runbook_url: docs/operate/monitoring.md#drystonequeueold
+
+      # Names the queue if --queue-metrics covers it, and otherwise goes by the cluster's total.
+      - alert: DrystoneDeadLettersRising
+        expr: >-
+          max by (job, queue) (drystone_queue_items{state="dead"})
+          > min_over_time(max by (job, queue) (drystone_queue_items{state="dead"})[15m:1m])
+          or on (job)
+          max by (job) (drystone_items_dead) > min_over_time(max by (job) (drystone_items_dead)[15m:1m])
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ or $labels.queue "A queue" }} has new dead letters'
+          runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+
       - alert: DrystoneWarning
         expr: drystone_warning > 0
         for: 5m

@@ -341,3 +341,44 @@ tests:
             exp_annotations:
               summary: "a keeps refusing Redis commands at the limit max-script-steps"
               runbook_url: docs/operate/monitoring.md#drystonelimitrefusals
+
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_queue_oldest_seconds{instance="a",job="drystone",db="0",queue="mails"}', values: 0+60x60}
+      - {series: 'drystone_queue_oldest_seconds{instance="b",job="drystone",db="0",queue="mails"}', values: 0+60x60}
+      - {series: 'drystone_queue_oldest_seconds{instance="a",job="drystone",db="1",queue="celery"}', values: 3x60}
+      - {series: 'drystone_queue_oldest_seconds{instance="c",job="drystone",db="1",queue="celery"}', values: 0+60x60}
+      - {series: 'drystone_has_leader{instance="c",job="drystone"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: DrystoneQueueOld, eval_time: 12m, exp_alerts: []}
+      - alertname: DrystoneQueueOld
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: drystone, db: "0", queue: mails}
+            exp_annotations:
+              summary: "An item of mails in database 0 has waited for over 10 minutes"
+              runbook_url: docs/operate/monitoring.md#drystonequeueold
+
+  # Node b restarts, then a job of mails dies, and then a job of a queue without metrics.
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_queue_items{instance="a",job="drystone",db="0",queue="mails",state="dead"}', values: 2x14 3x45}
+      - {series: 'drystone_items_dead{instance="a",job="drystone"}', values: 2x14 3x34 4x10}
+      - {series: 'drystone_items_dead{instance="b",job="drystone"}', values: 2 0 2x12 3x34 4x10}
+    alert_rule_test:
+      - {alertname: DrystoneDeadLettersRising, eval_time: 10m, exp_alerts: []}
+      - alertname: DrystoneDeadLettersRising
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: drystone, queue: mails}
+            exp_annotations:
+              summary: "mails has new dead letters"
+              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+      - {alertname: DrystoneDeadLettersRising, eval_time: 40m, exp_alerts: []}
+      - alertname: DrystoneDeadLettersRising
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: drystone}
+            exp_annotations:
+              summary: "A queue has new dead letters"
+              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising

@@ -17,6 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/etcdraft"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/protocol/storehttp"
 	"github.com/drystone-store/drystone/internal/protocol/storeresp"
@@ -52,6 +53,7 @@ minority of the nodes.`,
 	API:      storeapi.Application,
 	Routes:   storehttp.Routes,
 	RESP:     storeresp.New,
+	Queues:   &server.QueueListing{Query: storeapi.QueuesQuery, Decode: storeapi.DecodeQueues},
 	Commands: commands,
 	Try: [][2]string{
 		{"push", "curl -d 10 URL/v1/stacks/jobs/push"}, {"pop", "drystone pop jobs"},

@@ -35,6 +35,8 @@ type App struct {
 	Routes server.Routes
 	// RESP returns the server of the Redis protocol. If it is nil, a node has no such port.
 	RESP func(server.Port) server.Protocol
+	// Queues lists the queues for --queue-metrics. Only the store has it.
+	Queues *server.QueueListing
 
 	// Work, if not nil, runs in each node from the time the node has loaded its data until the context
 	// is cancelled. If it returns an error, the node exits.

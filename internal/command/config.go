@@ -119,10 +119,25 @@ func fillFromFile(flags *pflag.FlagSet, from sources, path string) error {
 		if from[f.Name] > fromFile {
 			continue
 		}
-		if err := f.Value.Set(value); err != nil {
+		if err := setFromTOML(f.Value, keys[key]); err != nil {
 			return Usagef("%s: %s = %s: %s", path, key, value, formatValueError(f, err))
 		}
 		from[f.Name] = fromFile
+	}
+	return nil
+}
+
+// setFromTOML sets a flag to a value that tomlText accepts. An array repeats a repeatable flag.
+func setFromTOML(flag pflag.Value, v any) error {
+	items, isArray := v.([]any)
+	if _, repeatable := flag.(pflag.SliceValue); !isArray || !repeatable {
+		items = []any{v}
+	}
+	for _, item := range items {
+		text, _ := tomlText(item)
+		if err := flag.Set(text); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -180,3 +180,12 @@ func TestSmallInflight(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestTOMLArrayRepeatsAFlag(t *testing.T) {
+	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+	got := flags.StringArray("prefix", nil, "")
+	err := setFromTOML(flags.Lookup("prefix").Value, []any{"a,b", ""})
+	if err != nil || !cmp.Equal(*got, []string{"a,b", ""}) {
+		t.Errorf("%q, %v", *got, err)
+	}
+}

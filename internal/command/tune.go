@@ -66,6 +66,7 @@ func (a *App) Tune(config *server.Config, flags []string) error {
 // directory and addresses.
 func (f *serveFlags) tune(config *server.Config) {
 	config.Backup = f.backup.options()
+	config.QueueMetrics, config.Queues = f.queueMetrics, f.app.Queues
 	c := &config.Node
 	c.Heartbeat, c.Election, c.DiskTimeout = f.heartbeat, f.election, f.diskTimeout
 	c.SnapshotCount, c.SnapshotBytes = f.snapshotEntries, int64(f.snapshotBytes)

@@ -23,6 +23,8 @@ var (
 		"That table is full, and writes with a new idempotency key are refused")
 	LimitRefusals = declare("limit_refusals", advisory,
 		"Redis commands are [repeatedly refused](#slow-and-refused-commands) at one limit")
+	TooManyQueues = declare("too_many_queues", advisory,
+		"More than 1,000 queues match [`--queue-metrics`](#queues), and the others have no metrics")
 )
 
 // The data directory.

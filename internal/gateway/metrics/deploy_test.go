@@ -28,7 +28,7 @@ func readFile(t *testing.T, path string) string {
 func allMetrics() []byte {
 	m := New(leaderSample)
 	m.DeclareRequest("push", "applied")
-	return m.Text()
+	return m.Text(Queue{Name: "a\"\\\n", HasAge: true}, Queue{Name: "\xff\x00"})
 }
 
 func promtool(t *testing.T, stdin []byte, args ...string) {

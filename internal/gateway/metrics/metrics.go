@@ -30,6 +30,7 @@ type Metrics struct {
 
 	scraping sync.Mutex // one scrape at a time, so that many at once cannot take every core
 	registry *prometheus.Registry
+	current  queueCollector
 }
 
 // New returns the metrics of a node. sample is called at each scrape, and must not wait for the
@@ -49,7 +50,7 @@ func New(sample func() Sample) *Metrics {
 	}
 	m.registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		m.requests, m.fsyncs, m.snapshots, sampler(sample),
+		m.requests, m.fsyncs, m.snapshots, sampler(sample), &m.current,
 	)
 	return m
 }
@@ -60,10 +61,11 @@ func (m *Metrics) ObserveFsync(d time.Duration) { m.fsyncs.Observe(d.Seconds()) 
 // ObserveSnapshot records how long it took to save a snapshot.
 func (m *Metrics) ObserveSnapshot(d time.Duration) { m.snapshots.Observe(d.Seconds()) }
 
-// Text returns all metrics in the Prometheus text format.
-func (m *Metrics) Text() []byte {
+// Text returns all metrics, with those of some queues, in the Prometheus text format.
+func (m *Metrics) Text(queues ...Queue) []byte {
 	m.scraping.Lock()
 	defer m.scraping.Unlock()
+	m.current.queues = queues
 	// If a collector fails, as that of the process does without file descriptors, Gather still returns
 	// the other metrics, and they are needed most then.
 	families, _ := m.registry.Gather()

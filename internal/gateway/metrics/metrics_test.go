@@ -16,6 +16,7 @@ func leaderSample() Sample {
 	return Sample{
 		Status: api.Status{
 			Version: "v1", Engine: "native", NodeID: 1, LeaderID: 1, Role: "leader",
+			Queues: api.QueueStats{Known: true},
 			Health: api.HealthDegraded, Members: []api.MemberStatus{
 				{ID: 1, Voter: true, Responding: true, Lag: &none},
 				{ID: 2, Voter: true, Responding: true, Lag: &none},
@@ -96,4 +97,18 @@ func TestDurationsOfAllOutcomesShareAHistogram(t *testing.T) {
 		`request_duration_seconds_bucket{operation="push",le="60"} 16`,
 		`request_duration_seconds_bucket{operation="push",le="+Inf"} 17`,
 		`request_duration_seconds_sum{operation="push"} 120.016`)
+}
+
+func TestQueueLabelsAreDistinctText(t *testing.T) {
+	m := New(leaderSample)
+	for name, label := range map[string]string{
+		"é\n\\": `é\n\\`, `"a"`: `\"a\"`, "\x1b": `\"\\x1b\"`, "\xff": `\"\\xff\"`,
+		`"\xff"`: `\"\\\"\\\\xff\\\"\"`,
+	} {
+		text := string(m.Text(Queue{Name: name, Database: 2, Waiting: 3, RedisOnly: true}))
+		want := `queue_items{db="2",queue="` + label + `",state="waiting"} 3`
+		if !strings.Contains(text, want) || strings.Count(text, "queue=") != 1 {
+			t.Errorf("%q: want only %s", name, want)
+		}
+	}
 }

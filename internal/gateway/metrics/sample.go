@@ -118,7 +118,8 @@ func (out output) capacity(s *Sample) {
 }
 
 func (out output) queues(q *api.QueueStats) {
-	out.gauge("items_waiting", "Items in all stacks, without dead letters.", float64(q.Waiting))
+	out.gauge("items_waiting", "Items that wait in the stacks of all databases, without dead letters.",
+		float64(q.Waiting))
 	out.gauge("items_reserved", "Items that have a lease.", float64(q.Reserved))
 	out.gauge("items_delayed", "Items that wait for a delay or a backoff to end.", float64(q.Delayed))
 	out.gauge("items_dead", "Items in dead-letter stacks.", float64(q.Dead))

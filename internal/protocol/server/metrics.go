@@ -1,12 +1,20 @@
 package server
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/metrics"
 )
+
+// scrape implements web.Config.Metrics.
+func (s *Server) scrape(tokenPrefix string) []byte {
+	isHidden := func(q metrics.Queue) bool { return !strings.HasPrefix(q.Name, tokenPrefix) }
+	return s.metrics.Text(slices.DeleteFunc(s.queues.read(), isHidden)...)
+}
 
 // sample reads the node's state for a scrape of its metrics.
 func (s *Server) sample() metrics.Sample {

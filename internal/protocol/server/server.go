@@ -67,6 +67,10 @@ type Config struct {
 	Application gateway.Application
 	Routes      Routes
 
+	// QueueMetrics has the prefixes of the queues that get their own metrics. It requires Queues.
+	QueueMetrics []string
+	Queues       *QueueListing
+
 	// RESP, if not nil, is the listener of the Redis protocol, and NewRESP returns its server. The
 	// port has the TLS and the tokens of the HTTP port. The server closes the listener.
 	RESP    net.Listener
@@ -96,6 +100,7 @@ type Server struct {
 
 	warnings *warning.Board
 	metrics  *metrics.Metrics
+	queues   *queueReader
 	keyring  *certs.Keyring // nil without TLS
 
 	backup *backup.Continuous // nil without Config.Backup
@@ -141,7 +146,7 @@ func Start(c Config) (*Server, error) {
 		warnings: warning.NewBoard(log),
 		loaded:   make(chan struct{}), done: make(chan struct{}),
 	}
-	s.metrics = metrics.New(s.sample)
+	s.metrics, s.queues = metrics.New(s.sample), newQueueReader(s, &c)
 	c.Node.ObserveFsync, c.Node.ObserveSnapshot = s.metrics.ObserveFsync, s.metrics.ObserveSnapshot
 	c.Node.Engine, c.Node.Witness = s.events.Watcher().Watch(c.Node.Engine), s.events
 	if newMachine := c.Node.Machine; newMachine != nil {
@@ -182,7 +187,7 @@ func Start(c Config) (*Server, error) {
 		Hosts:     append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
 		Resources: s.resources,
 		Logger:    log, Routes: c.Routes, Faults: s.node, Process: c.Process,
-		Metrics: s.metrics.Text,
+		Metrics: s.scrape,
 		Others:  s.otherNodes(), AllowPlain: c.AllowPlain, TLSOnly: c.requiresTLS(),
 		HasTokens: c.Tokens != "",
 	})
@@ -204,6 +209,9 @@ func Start(c Config) (*Server, error) {
 	}
 	if c.Node.PeerSecurity != nil {
 		go s.checkPeers(c.Node.PeerSecurity)
+	}
+	if len(c.QueueMetrics) > 0 {
+		go s.queues.poll()
 	}
 	go s.watchHeap(memory.NewGuard(c.FitCollector))
 	go s.run(served)

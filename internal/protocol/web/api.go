@@ -28,7 +28,7 @@ type Config struct {
 	Routes func(*API)   // adds the application's own routes; may be nil
 
 	// Metrics returns the Prometheus text for /metrics. If it is nil, that text is empty.
-	Metrics func() []byte
+	Metrics func(tokenPrefix string) []byte
 	// Resources adds the heap and the disk to a status, and returns when the continuous backup was
 	// last up to date, or the zero time. It may be nil.
 	Resources func(*api.Status) (backup time.Time)

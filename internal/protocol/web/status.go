@@ -42,7 +42,7 @@ var metricsType = []string{"text/plain; version=0.0.4; charset=utf-8"}
 func showMetrics(x *Exchange) {
 	var text []byte
 	if metrics := x.api.config.Metrics; metrics != nil {
-		text = metrics()
+		text = metrics(x.Call.Principal().Prefix)
 	}
 	x.Send(http.StatusOK, metricsType, text)
 }

@@ -1,0 +1,110 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway/metrics"
+)
+
+const (
+	maxMetricQueues = 1000
+
+	// queueReadTimeout bounds a scrape's wait for the leader, and then its wait for the applier.
+	queueReadTimeout = 750 * time.Millisecond
+	// queuePollEvery is how often the warning and the log clock are updated without a scrape.
+	queuePollEvery = 2 * time.Second
+)
+
+// QueueListing is the store's read of its queues. A service has none.
+type QueueListing struct {
+	// Query encodes a read of the first queues with a prefix.
+	Query func(prefix string, limit int) []byte
+	// Decode returns the queues of its reply, with their ages at a log time.
+	Decode func(reply []byte, logTime uint64) []metrics.Queue
+}
+
+// queueReader reads the queues of Config.QueueMetrics. It is safe for concurrent use.
+type queueReader struct {
+	server   *Server
+	listing  *QueueListing
+	prefixes []string                  // sorted; none begins with another
+	logStart atomic.Pointer[time.Time] // log time 0 on this node's monotonic clock
+}
+
+func newQueueReader(s *Server, c *Config) *queueReader {
+	r := &queueReader{server: s, listing: c.Queues}
+	for _, prefix := range slices.Sorted(slices.Values(c.QueueMetrics)) {
+		if n := len(r.prefixes); n == 0 || !strings.HasPrefix(prefix, r.prefixes[n-1]) {
+			r.prefixes = append(r.prefixes, prefix)
+		}
+	}
+	return r
+}
+
+func (r *queueReader) poll() {
+	ticker := time.NewTicker(queuePollEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			r.read()
+		case <-r.server.done:
+			return
+		}
+	}
+}
+
+// read returns the queues from this node's state, and updates the warning. It returns nil if the
+// state cannot be read in time.
+func (r *queueReader) read() (queues []metrics.Queue) {
+	if len(r.prefixes) == 0 {
+		return nil
+	}
+	status, _ := r.server.gateway.LocalStatus()
+	logTime := r.syncClock(&status)
+	ctx, cancel := context.WithTimeout(context.Background(), queueReadTimeout)
+	defer cancel()
+	for _, prefix := range r.prefixes {
+		query := r.listing.Query(prefix, maxMetricQueues+1-len(queues))
+		result := r.server.node.Query(ctx, query, api.ReadOptions{Consistency: api.Stale})
+		if result.Code != "" {
+			return nil
+		}
+		for _, q := range r.listing.Decode(result.Reply, logTime) {
+			q.HasAge = status.ClusterVersion >= api.QueuesSince
+			queues = append(queues, q)
+		}
+		if len(queues) > maxMetricQueues {
+			// The message has no names, because tokens with any prefix see it.
+			r.server.warnings.Set(warning.TooManyQueues, "", "more than 1,000 queues match "+
+				"--queue-metrics, and only the first 1,000 have metrics. Use longer prefixes, or delete "+
+				"unused stacks")
+			return queues[:maxMetricQueues]
+		}
+	}
+	r.server.warnings.Clear(warning.TooManyQueues, "")
+	return queues
+}
+
+// syncClock waits until the node has caught up, and returns the leader's log time, which advances
+// without entries too. If no leader answers, it extrapolates from the last answer, or returns 0.
+func (r *queueReader) syncClock(status *api.Status) uint64 {
+	if status.LeaderID != 0 && status.ClusterVersion >= api.TimedReadsSince {
+		ctx, cancel := context.WithTimeout(context.Background(), queueReadTimeout)
+		defer cancel()
+		options := api.ReadOptions{Consistency: api.Linearizable, Timed: true}
+		if now := r.server.node.Query(ctx, r.listing.Query("", 1), options).LogTime; now > 0 {
+			r.logStart.Store(new(time.Now().Add(-time.Duration(now) * time.Millisecond)))
+		}
+	}
+	if start := r.logStart.Load(); start != nil {
+		return uint64(time.Since(*start).Milliseconds())
+	}
+	return 0
+}

@@ -1,0 +1,59 @@
+package server
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/gateway/auth"
+	"github.com/drystone-store/drystone/internal/proof/warningtest"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+)
+
+func TestQueueMetricsAreBoundedAndNarrowed(t *testing.T) {
+	t.Parallel()
+	c, log := alone(t), &warningtest.Log{}
+	c.HTTP, c.Node.Logger, c.QueueMetrics = "127.0.0.1:0", log.Logger(), []string{"b", "a1", "a", "a"}
+	c.Queues = &QueueListing{storeapi.QueuesQuery, storeapi.DecodeQueues}
+	c.Tokens = writeFile(t, filepath.Join(t.TempDir(), "tokens"),
+		auth.Grant{Name: "all", Role: operation.Admin}.Line("all")+"\n"+
+			auth.Grant{Name: "shop", Role: operation.Writer, Prefix: "a99"}.Line("shop"))
+	s := start(t, c)
+	cl, err := client.New(client.Options{
+		Endpoints: []string{s.Address()}, Token: "all", Timeout: patience,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	replace := func(lines string) {
+		options := client.ImportOptions{Mode: client.ImportReplace}
+		if _, err := cl.Import(t.Context(), strings.NewReader(lines), options); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const stack = `{"type":"stack","name":"%s%d","items":["x"]}` + "\n"
+	lines := fmt.Appendf(nil, stack+stack, "b", 0, "unselected", 0)
+	for i := range maxMetricQueues {
+		lines = fmt.Appendf(lines, stack, "a", i)
+	}
+	replace(string(lines))
+	n := warningtest.InProcess(s.Handler(), "all", log)
+	warningtest.Expect(t, warning.TooManyQueues, n)
+	for token, want := range map[string]int{"all": maxMetricQueues, "shop": 11, "": 0} {
+		got := 0
+		for try := 0; try < 20 && got == 0; try++ { // a scrape of a stalled node has no queues
+			text := warningtest.InProcess(s.Handler(), token, log).Get("/metrics")
+			got = strings.Count(text, `state="waiting"`)
+		}
+		if got != want {
+			t.Errorf("the token %q sees %d queues, want %d", token, got, want)
+		}
+	}
+	replace(`{"type":"key","name":"b0","value":""}`)
+	warningtest.ExpectGone(t, warning.TooManyQueues, n)
+}

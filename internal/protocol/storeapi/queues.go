@@ -1,0 +1,26 @@
+package storeapi
+
+import (
+	"github.com/drystone-store/drystone/internal/gateway/metrics"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// QueuesQuery implements server.QueueListing.Query.
+func QueuesQuery(prefix string, limit int) []byte {
+	return native.EncodeQuery(nil,
+		native.ListQueues{ListStacks: native.ListStacks{Prefix: prefix, Limit: uint64(limit)}})
+}
+
+// DecodeQueues implements server.QueueListing.Decode.
+func DecodeQueues(reply []byte, logTime uint64) (queues []metrics.Queue) {
+	r, _ := execution.DecodeReply(reply) // this node has encoded it
+	for _, row := range r.Rows() {
+		queues = append(queues, metrics.Queue{
+			Name: row.Name, Database: row.Database, RedisOnly: row.RedisOnly,
+			Waiting: row.Size, Reserved: row.Reserved, Delayed: row.Delayed, Dead: row.Dead,
+			OldestMs: row.AgeMs(max(logTime, r.Page.LogTime)),
+		})
+	}
+	return queues
+}
