@@ -88,7 +88,7 @@ func TestReservedItemsAreWhereTheyWouldReturn(t *testing.T) {
 				leases = append(leases, id)
 			default:
 				i := r.IntN(len(leases))
-				s.Nack("s", leases[i], 0, false)
+				s.Nack("s", leases[i], keyspace.Failure{})
 				leases = slices.Delete(leases, i, i+1)
 			}
 		}
