@@ -183,7 +183,7 @@ func (c *loadClient) settle(stack string) history.Step {
 		a.LeaseMs = c.shortMs()
 		return history.Step{Do: history.Extend, Args: a}
 	case 2:
-		do, a.DelayMs = history.Nack, c.shortMs()
+		do, a.DelayMs, a.Error = history.Nack, c.shortMs(), "failed"
 	case 3:
 		do, a.Uncounted = history.Nack, true
 	}

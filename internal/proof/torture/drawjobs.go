@@ -15,6 +15,10 @@ func (c *loadClient) jobStep(in set, value string) history.Step {
 	}
 	s := history.Step{Do: history.Push, Args: history.Args{Stack: stack}}
 	switch n := c.random.IntN(10); {
+	case n == 9 && c.random.IntN(2) == 0:
+		if s.Do = history.Resume; c.random.IntN(5) == 0 {
+			s.Do = history.Pause
+		}
 	case n < 6 && c.leases[in.urgent()] > 0:
 		return c.settle(in.urgent())
 	case n < 4 && c.mayStartTimers():

@@ -38,6 +38,8 @@ var routes = map[string]route{
 	history.ReserveMany: {http.MethodPost, "/v1/reserve", ""},
 	history.Delayed:     {http.MethodGet, "/v1/stacks/", "/delayed?limit=1000"},
 	history.Cancel:      {http.MethodPost, "/v1/stacks/", "/cancel"},
+	history.Pause:       {http.MethodPost, "/v1/stacks/", "/pause"},
+	history.Resume:      {http.MethodPost, "/v1/stacks/", "/resume"},
 }
 
 func (c *Caller) request(ctx context.Context, op *history.Op, timeout time.Duration) *http.Request {
@@ -139,7 +141,7 @@ type answer struct {
 	Empty      bool
 	Size       *int
 	Reserved   int
-	Lease      uint64
+	Lease, Job uint64
 	Deliveries int
 	Revision   history.Revision
 	Won        bool
@@ -166,7 +168,7 @@ func (in *answer) result(do string, a *history.Args) (r history.Result, complete
 	}
 	switch {
 	case do == history.Reserve:
-		r.Lease, r.Deliveries = in.Lease, in.Deliveries
+		r.Lease, r.Deliveries, r.Job = in.Lease, in.Deliveries, in.Job
 		return r, r.Empty == (r.Lease == 0) && r.Empty == (len(r.Values) == 0)
 	case do == history.ReserveMany:
 		r.Items = append(r.Items, in.Items...)

@@ -80,7 +80,9 @@ func (t things) explainDelayed(name string, rows []execution.Row, told []history
 	for _, item := range told {
 		i := slices.IndexFunc(rows, func(r execution.Row) bool {
 			return string(r.Value) == item.Value && int(r.Deliveries) == item.Deliveries &&
-				(r.Number == item.ID || r.Number >= unknownOp)
+				(r.Number == item.ID || r.Number >= unknownOp) &&
+				item.Job == wantedJob(r.Job, item.Job) &&
+				(item.Job == 0 || r.Error == "" || r.Error == item.Error) // see dropUnobserved
 		})
 		if i < 0 {
 			return false

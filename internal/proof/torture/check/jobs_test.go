@@ -56,6 +56,26 @@ func TestJobs(t *testing.T) {
 			t.pass(either(ok, 59*time.Second, 58*time.Second))
 			t.pop(0, "a")
 		}},
+		{"paused", Linearizable, func(t *tale, ok bool) {
+			t.push("a", 1)
+			t.ask(either(ok, history.Resume, history.Pause), history.Args{}, history.Result{Size: 1})
+			t.batch(firstLease("s", "a", 7))
+		}},
+		{"job ID", Linearizable, func(t *tale, ok bool) {
+			t.delay(5, "a")
+			t.pass(time.Second)
+			item := firstLease("s", "a", 7)
+			item.Job = either[uint64](ok, 5, 7)
+			t.batch(item)
+		}},
+		{"error", Linearizable, func(t *tale, ok bool) {
+			t.push("a", 1)
+			t.batch(firstLease("s", "a", 7))
+			t.ask(history.Nack, history.Args{Lease: 7, DelayMs: 900, Error: "e"}, history.Result{})
+			t.ask(history.Delayed, history.Args{}, history.Result{Items: []history.Item{
+				{ID: 7, Job: 7, Value: "a", Deliveries: 1, Error: either(ok, "e", "")},
+			}})
+		}},
 		{"time ignored", Linearizable, func(t *tale, ok bool) {
 			t.push("a", 1).Args.At = either(ok, jobsBegan, jobsMinuteLater)
 		}},
@@ -120,7 +140,7 @@ func TestJobs(t *testing.T) {
 	} {
 		for _, ok := range []bool{true, false} {
 			var s tale
-			s.h.Header = history.Header{ClusterVersion: 5, Began: jobsBegan}
+			s.h.Header = history.Header{ClusterVersion: 6, Began: jobsBegan}
 			c.tell(&s, ok)
 			r := All(&s.h, limit)
 			found := slices.ContainsFunc(r.Problems, func(p Problem) bool {

@@ -130,7 +130,7 @@ func (t things) explain(do string, a *history.Args, r *execution.Reply, told *hi
 	case history.Pop, history.Top:
 		want.Empty = len(r.Values) == 0
 	case history.Reserve:
-		want.Empty, want.Size = len(r.Values) == 0, 0
+		want.Empty, want.Size, want.Job = len(r.Values) == 0, 0, wantedJob(r.Job, told.Job)
 	case history.Describe:
 		want.Reserved, want.Delayed = int(r.Reserved), int(r.Delayed)
 	case history.Push:
@@ -138,9 +138,13 @@ func (t things) explain(do string, a *history.Args, r *execution.Reply, told *hi
 			want.IDs = append(want.IDs, r.FirstID+i)
 		}
 	case history.ReserveMany:
-		for _, row := range r.Rows() {
+		if len(r.Rows()) != len(told.Items) {
+			return false
+		}
+		for i, row := range r.Rows() {
 			want.Items = append(want.Items, history.Item{
 				Stack: row.Name, Lease: row.Number, Value: string(row.Value), Deliveries: int(row.Deliveries),
+				Job: wantedJob(row.Job, told.Items[i].Job),
 			})
 		}
 		want.Empty = want.Items == nil
@@ -159,6 +163,15 @@ func (t things) explain(do string, a *history.Args, r *execution.Reply, told *hi
 		return true
 	}
 	return told.Revision == 0 || uint64(told.Revision) == r.Revision
+}
+
+// wantedJob returns the job ID that a response must have. Any is right if the job began in a
+// request with an unknown outcome, or if the history has no job IDs.
+func wantedJob(modelled, recorded uint64) uint64 {
+	if modelled >= unknownOp || recorded == 0 {
+		return recorded
+	}
+	return modelled
 }
 
 // learn gives the keys that an unknown op changed last their real revision.

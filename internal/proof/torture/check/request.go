@@ -101,11 +101,15 @@ func argument(do string, a *history.Args) any {
 		return native.ListDelayed{Stack: a.Stack}
 	case history.Cancel:
 		return native.Cancel{Stack: a.Stack, ID: a.ID}
+	case history.Pause:
+		return native.Pause{CreateStack: native.CreateStack{Stack: a.Stack}}
+	case history.Resume:
+		return native.Resume{CreateStack: native.CreateStack{Stack: a.Stack}}
 	case history.Ack:
 		return native.Ack{Stack: a.Stack, Lease: a.Lease}
 	case history.Nack:
 		return native.Nack{Stack: a.Stack, Lease: a.Lease, DelayMs: uint64(a.DelayMs),
-			Uncounted: a.Uncounted}
+			Uncounted: a.Uncounted, Error: a.Error}
 	case history.Extend:
 		return native.Extend{Ack: native.Ack{Stack: a.Stack, Lease: a.Lease}, LeaseMs: uint64(a.LeaseMs)}
 	case history.Put:

@@ -135,7 +135,8 @@ func resultInWords(do string, r *history.Result) string {
 		return fmt.Sprintf("%v, lease %d, delivery %d", r.Values, r.Lease, r.Deliveries)
 	case history.Describe:
 		return fmt.Sprintf("size %d, %d reserved and %d delayed", r.Size, r.Reserved, r.Delayed)
-	case history.Push, history.Size, history.Ack, history.Nack, history.Extend:
+	case history.Push, history.Size, history.Ack, history.Nack, history.Extend, history.Pause,
+		history.Resume:
 		return fmt.Sprintf("size %d", r.Size)
 	case history.Pop, history.Top, history.Items:
 		return fmt.Sprintf("%v, size %d", r.Values, r.Size)

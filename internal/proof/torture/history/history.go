@@ -33,6 +33,8 @@ const (
 	ReserveMany = "reserveMany" // several items, from several stacks
 	Delayed     = "delayed"     // the list of delayed items
 	Cancel      = "cancel"
+	Pause       = "pause"
+	Resume      = "resume"
 
 	Put    = "put"
 	Get    = "get" // a key, or what was decided
@@ -155,6 +157,7 @@ type Args struct {
 	MaxBackoffMs int      `json:"max_backoff_ms,omitempty"`
 	Uncounted    bool     `json:"uncounted,omitempty"` // a nack with "count":false
 	ID           uint64   `json:"id,omitempty"`        // of the item to cancel
+	Error        string   `json:"error,omitempty"`     // of a nack
 
 	Revision Revision `json:"revision,omitempty"` // what a put or delete expects of the key
 	Exists   *bool    `json:"exists,omitempty"`   // the same
@@ -218,6 +221,7 @@ type Result struct {
 	Delayed   int      `json:"delayed,omitempty"` // the number of delayed items
 	Items     []Item   `json:"items,omitempty"`   // of a batch, or of the list of delayed items
 	Cancelled bool     `json:"cancelled,omitempty"`
+	Job       uint64   `json:"job,omitempty"` // of the value that was reserved; 0: not recorded
 
 	Succeeded bool     `json:"succeeded,omitempty"` // the conditions held
 	Results   []Result `json:"results,omitempty"`   // of each step that was done
@@ -234,6 +238,8 @@ type Item struct {
 	ID         uint64 `json:"id,omitempty"`
 	Value      string `json:"value"`
 	Deliveries int    `json:"deliveries,omitempty"`
+	Job        uint64 `json:"job,omitempty"` // 0: neither it nor the error is recorded
+	Error      string `json:"error,omitempty"`
 }
 
 // Revision is that of a key, written as in r12. 0 is none.

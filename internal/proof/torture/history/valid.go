@@ -60,6 +60,7 @@ func (a *Args) wrong(operation string) string {
 	kind, name := "stack", a.Stack
 	switch operation {
 	case Push, Pop, Top, Size, Items, Reserve, Ack, Nack, Extend, Describe, Delayed, Cancel:
+	case Pause, Resume:
 	case ReserveMany, Move:
 		name = strings.Join(a.Stacks, "")
 	case Put, Delete, Incr:
