@@ -21,7 +21,7 @@ func reserveMany(count uint64, stacks ...string) native.ReserveMany {
 // jobStore is a store whose clocks a test moves.
 type jobStore struct{ *redisStore }
 
-func newJobStore(t *testing.T) jobStore {
+func newJobStore(t testing.TB) jobStore {
 	s := jobStore{newStoreOfVersion(t, api.JobsSince)}
 	s.ctx.LogTime, s.ctx.Now = 0, 1<<40
 	return s

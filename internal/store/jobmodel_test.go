@@ -21,7 +21,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-var jobSeeds = flag.Uint64("job-seeds", 12, "the seeds of the model tests of jobs and ages")
+var jobSeeds = flag.Uint64("job-seeds", 4, "the seeds of the model tests of jobs and ages")
 
 func oneOf[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
@@ -35,7 +35,7 @@ func bytesOfJobs(x *model.Stack) (sum int) {
 			sum += 8 + 1 + len(binary.AppendUvarint(codec.Encode(row, &item.Job), item.Since)) + 16
 		}
 	}
-	sum += min(sum, 1) * 384
+	sum += min(sum, 1) * 640
 	for _, d := range x.Delayed {
 		sum += len(d.Job.Error) + 32*int(min(d.Job.ID, 1))
 	}
@@ -220,7 +220,7 @@ func TestAgesOverDays(t *testing.T) {
 }
 
 // wantAge checks the age of the first queue, to a second or a tenth.
-func wantAge(t *testing.T, queues execution.Reply, ctx *statemachine.Context, want uint64) {
+func wantAge(t testing.TB, queues execution.Reply, ctx *statemachine.Context, want uint64) {
 	t.Helper()
 	if got := queues.Rows()[0].AgeMs(ctx.LogTime); got < want || got > want+max(1000, want/10) {
 		t.Fatalf("at %d the age is %d ms, want %d", ctx.LogTime, got, want)

@@ -53,7 +53,7 @@ func BenchmarkMemory(b *testing.B) {
 // benchmarkMemory does one command for each value, and then the next. The store has as many last
 // changes of keys as it keeps by then: how much they take does not depend on what it holds.
 func benchmarkMemory(b *testing.B, value []byte, commands ...func(i int) native.Command) {
-	ctx := &statemachine.Context{Settings: api.DefaultSettings()}
+	ctx := &statemachine.Context{Version: api.ClusterVersion, Settings: api.DefaultSettings()}
 	var live, written float64
 	for range b.N {
 		s := store.New()
@@ -65,7 +65,7 @@ func benchmarkMemory(b *testing.B, value []byte, commands ...func(i int) native.
 		before := liveBytes()
 		for _, command := range commands {
 			for i := range measured {
-				ctx.Op++
+				ctx.Op, ctx.LogTime = ctx.Op+1, uint64(i/10)
 				s.Apply(ctx, native.EncodeCommand(nil, command(i)))
 			}
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-func newStoreOfVersion(t *testing.T, version uint64) *redisStore {
+func newStoreOfVersion(t testing.TB, version uint64) *redisStore {
 	s := newRedisStore(t)
 	s.ctx.Version = version
 	return s

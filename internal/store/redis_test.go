@@ -19,11 +19,11 @@ import (
 // redisStore is a store of cluster version 4 with the default settings.
 type redisStore struct {
 	*store.Store
-	t   *testing.T
+	t   testing.TB
 	ctx statemachine.Context
 }
 
-func newRedisStore(t *testing.T) *redisStore {
+func newRedisStore(t testing.TB) *redisStore {
 	ctx := statemachine.Context{Version: api.RedisSince, Settings: api.DefaultSettings()}
 	return &redisStore{store.New(), t, ctx}
 }

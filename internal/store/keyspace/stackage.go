@@ -38,6 +38,10 @@ type run struct {
 	since uint64
 }
 
+func (r run) hash() uint64 {
+	return statemachine.Mix(statemachine.Mix(stackSeed, uint64(r.from)), r.since)
+}
+
 // ages is the runs of a List. A time of 0 is that of the upgrade to api.QueuesSince.
 type ages struct {
 	since uint64 // of the lowest run
@@ -81,7 +85,7 @@ func agesOf(all []run) ages {
 	}
 	above := &runs{all: all[1:]}
 	for _, r := range above.all {
-		above.hash += statemachine.Mix(statemachine.Mix(stackSeed, uint64(r.from)), r.since)
+		above.hash += r.hash()
 	}
 	return ages{all[0].since, above}
 }
@@ -131,10 +135,20 @@ func (c *stacks) endRun(l *List) {
 	switch upper := l.upper(); {
 	case upper == nil:
 	case upper[0].from == l.lo():
-		c.setAges(l, agesOf(slices.Clone(upper)))
+		c.setAges(l, ages{upper[0].since, l.above.without(upper[0], upper[1:])})
 	case upper[len(upper)-1].from == l.hi():
-		c.setAges(l, agesOf(l.allRuns()[:len(upper)]))
+		c.setAges(l, ages{l.since, l.above.without(upper[len(upper)-1], upper[:len(upper)-1])})
 	}
+}
+
+// without returns the rest of the runs. It copies them only now and then, to free the dropped ones.
+func (r *runs) without(dropped run, rest []run) *runs {
+	if len(rest) == 0 {
+		return nil
+	} else if len(rest)%16 == 1 {
+		rest = slices.Clone(rest)
+	}
+	return &runs{rest, r.hash - dropped.hash()}
 }
 
 // resizeRuns calls edit, which reports each item that it adds or removes by its former position.

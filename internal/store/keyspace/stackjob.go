@@ -76,7 +76,7 @@ type jobs struct {
 }
 
 // The overhead of a list with jobs, and of the details of an item in a slot, besides its error.
-const jobsBytes, slotDetailsBytes = 384, 112
+const jobsBytes, slotDetailsBytes = 640, 112
 
 type jobRow struct {
 	history
@@ -102,6 +102,14 @@ func (l *List) JobRows() int {
 		return 0
 	}
 	return l.jobs.rows.Len()
+}
+
+// DetailBytes returns about how much the details of so many items take at most.
+func (l *List) DetailBytes(items uint64) int {
+	if l.jobs == nil {
+		return 0
+	}
+	return int(min(l.jobs.bytes, items*MaxErrorBytes))
 }
 
 // editJobs calls edit, which adds so many bytes. The list has been saved for a rollback.

@@ -63,6 +63,8 @@ func pushList(x *Execution, ctx *statemachine.Context, c native.Push) Reply {
 		return Reply{Code: execution.TooLarge}
 	case code == execution.WrongType, code != execution.OK && c.MustExist:
 		return Reply{Code: code}
+	case !mayBeginRuns(x, k, 1):
+		return Reply{Code: execution.TooCostly}
 	}
 	created := k == nil
 	k = open(x, c.Stack, k)
@@ -209,7 +211,7 @@ func canMove(x *Execution, c Move) bool {
 
 func move(x *Execution, _ *statemachine.Context, c Move) Reply {
 	from, code := listToChange(x, c.From)
-	_, target := listToChange(x, c.To)
+	to, target := listToChange(x, c.To)
 	switch {
 	case target == execution.BadRequest, !c.FromEnd.Valid(), !c.ToEnd.Valid():
 		return Reply{Code: execution.BadRequest}
@@ -220,10 +222,12 @@ func move(x *Execution, _ *statemachine.Context, c Move) Reply {
 		return Reply{Code: execution.WrongType}
 	case !x.MayReturn(len(from.At(c.FromEnd))):
 		return Reply{Code: execution.ResultsTooLarge}
+	case !mayRewriteJob(x, from), !mayBeginRuns(x, to, 1):
+		return Reply{Code: execution.TooCostly}
 	}
 	from = x.Change(from)
 	item := x.Take(from, c.FromEnd)
-	to := from
+	to = from
 	if c.From != c.To {
 		shrunk(x, from)
 		to, _ = list(x, c.To)

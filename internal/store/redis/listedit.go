@@ -24,11 +24,11 @@ func mayTake(x *Execution, k *keyspace.List, end keyspace.End, count uint64) boo
 	}
 	cost := keyspace.TouchCost + x.MoveCost
 	if x.Version >= api.RefusalsSince {
-		steps := moveSteps
+		steps, runs := moveSteps, count
 		if cost = keyspace.TouchCost; x.EditsInBulk(k, count) {
-			steps = bulkMoveSteps
+			steps, runs = bulkMoveSteps, 1
 		}
-		if !x.MayWork(steps * int(count)) {
+		if !x.MayWork(steps*int(count)) || !mayBeginRuns(x, k, runs) {
 			return false
 		}
 	}
@@ -48,7 +48,8 @@ func edit(x *Execution, k *keyspace.List, c keyspace.Edit) Reply {
 	if below := k.Size() - c.Skip - c.Count; below < c.Skip {
 		c.End, c.Skip = keyspace.Bottom, below
 	}
-	if !mayTake(x, k, c.End, c.Skip+c.Count) {
+	if !mayTake(x, k, c.End, c.Skip+c.Count) || !x.MayAllocate(k.DetailBytes(c.Skip+c.Count)) ||
+		!mayBeginRuns(x, k, 1) {
 		return Reply{Code: execution.TooCostly}
 	}
 	k = x.Change(k)
@@ -206,7 +207,7 @@ func setItem(x *Execution, ctx *statemachine.Context, c SetItem) Reply {
 
 // setInPlace replaces the item above so many others in a list without slots.
 func setInPlace(x *Execution, k *keyspace.List, height uint64, item string) Reply {
-	if !x.Spend(keyspace.TouchCost + len(k.Above(height)) + len(item)) {
+	if !x.Spend(keyspace.TouchCost+len(k.Above(height))+len(item)) || !mayRewriteJob(x, k) {
 		return Reply{Code: execution.TooCostly}
 	}
 	x.SetItem(x.Change(k), int(height), item)

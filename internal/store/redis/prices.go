@@ -18,6 +18,8 @@ const (
 	visitSteps    = 10   // for each name of a scan, and each item of a search among returned items
 	drawSteps     = 80   // for each member of SPOP
 
+	runsPerStep = 3 // a new run of ages copies the others
+
 	// A change of a tree with over cachedMembers takes uncachedSteps more.
 	cachedMembers, uncachedSteps = 4096, 30
 
@@ -66,6 +68,18 @@ func mayRemove(x *Execution, o *keyspace.Object) bool {
 func mayTakeReturned(x *Execution, k *keyspace.List, items uint64) bool {
 	returned := k.Slots() + k.JobRows() + x.ReturnedItems(k.Name(), int(items))
 	return x.MayWork(min(returned, int(items)) * deliverySteps)
+}
+
+// mayBeginRuns reports whether the command may begin so many runs of ages in a list, or in nil.
+func mayBeginRuns(x *Execution, k *keyspace.List, count uint64) bool {
+	return k == nil || k.ExtraRuns() < runsPerStep ||
+		x.MayWork(min(int(count), k.ExtraRuns())*k.ExtraRuns()/runsPerStep)
+}
+
+// mayRewriteJob reports whether the command may move or replace one item, which may have a job.
+func mayRewriteJob(x *Execution, k *keyspace.List) bool {
+	bytes := k.DetailBytes(1)
+	return bytes == 0 || x.MayWork(deliverySteps) && x.MayAllocate(bytes)
 }
 
 // mayVisit reports whether a search may go on to the next item. Returned items are in a tree.

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"runtime"
 	"slices"
@@ -75,15 +76,32 @@ func newWorstStore(t testing.TB, fixture string, size int) *testStore {
 	s := newTestStore(t)
 	s.ctx.Settings.MaxScriptSteps, s.ctx.Settings.MaxScriptBytes = api.MaxScriptSteps, 1<<30
 	s.mustDo(worstLoop(worstFixtures[fixture], size, size, ""))
-	if fixture == "leases" || fixture == "nacked" {
+	returns := fixture == "nacked" || fixture == "jobs"
+	if fixture == "leases" || returns {
 		s.reserve("a", size-1)
 	}
-	for id := 1; fixture == "nacked" && id < size; id++ {
-		s.x.Nack("a", uint64(size-id), keyspace.Failure{})
+	for id := 1; returns && id < size; id++ {
+		s.x.Nack("a", uint64(size-id), keyspace.Failure{Error: longestError})
 	}
 	s.x.Commit()
+	switch fixture {
+	case "jobs":
+		s.mustDo(worstLoop("call('rpoplpush', 'a', 'a')", size, size, ""))
+	case "runs":
+		s.fillRuns()
+	}
 	s.x.Observe(idleObserver{})
 	return s
+}
+
+var longestError = strings.Repeat("e", keyspace.MaxErrorBytes)
+
+// fillRuns pushes onto both ends of a list for ten years, so that most items have their own age.
+func (s *testStore) fillRuns() {
+	for i := 330; i > 0; i-- {
+		s.mustDo(scriptOf(fmt.Sprintf("call('lpush', 'a', %d) call('rpush', 'a', 0)", i)))
+		s.ctx.LogTime += uint64(256 * math.Pow(1.056, float64(i)))
+	}
 }
 
 type idleObserver struct{}

@@ -15,6 +15,8 @@ var worstFixtures = map[string]string{
 	"list":   "call('rpush', 'a', i)",
 	"leases": "call('rpush', 'a', i)", // newWorstStore reserves the items
 	"nacked": "call('rpush', 'a', i)", // and returns them
+	"jobs":   "call('rpush', 'a', i)", // and moves them from slots into the deque
+	"runs":   "",                      // see fillRuns
 	"hash":   "call('hset', 'a', i, i) call('hset', 'p', packed(i), 1)",
 	"set":    "call('sadd', 'a', i) call('sadd', 'p', packed(i))",
 	"sets":   "for j = 1, 4 do call('sadd', 'k' .. i % 4000 + 1, i * 4 + j) end call('sadd', 'a', i)",
@@ -131,6 +133,20 @@ nacked
 	lindex: 'a', any(i)
 	lpop: 'a', n / 2; do return end
 	linsert: 'a', 'before', n / 2, 'x'
+	lmove: 'a', 'a.dead', 'left', 'right'; call(C, 'a.dead', 'a', 'right', 'right')
+jobs
+	lmove: 'a', 'a', 'left', 'right'
+	lset: 'a', any(i) - 1, i
+	lpop: 'a', n / 2; do return end
+	lpop: 'a'
+	ltrim: 'a', n / 4, -n / 4; do return end
+	linsert: 'a', 'before', n / 2, 'x'
+runs
+	lpush: 'a', 1; call('lpop', 'a')
+	lmove: 'a', 'a', 'left', 'right'; call(C, 'a', 'a', 'right', 'left')
+	lpop: 'a', 600; do return end
+	linsert: 'a', 'before', 14, 'x'; call('lrem', 'a', 1, 'x')
+	linsert: 'a', 'before', 20, 'x'; call('lrem', 'a', 1, 'x')
 hash
 	hset hmset hmget hdel: 'a', some(i, '')
 	hset hmget: 'p', times(500, last, '1')
