@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -118,86 +117,6 @@ func TestConcurrentEdit(t *testing.T) {
 		client.ErrNoSuchKey) {
 		t.Errorf("after the deletion: %v", err)
 	}
-}
-
-// A queue shows its waiting, reserved and dead items, and the dead ones can be requeued.
-func TestDeadLetters(t *testing.T) {
-	t.Parallel()
-	url := cluster(t, 3)
-	store, ctx := connect(t, url), t.Context()
-	for i := range 6 {
-		job := [][]byte{fmt.Appendf(nil, "invoice-%d", 1040+i)}
-		must(store.Push(ctx, "mail", job, client.PushOptions{}))(t)
-		must(store.Push(ctx, "thumbnails", job, client.PushOptions{}))(t)
-	}
-	for i := range 5 {
-		r := must(store.Reserve(ctx, "mail", client.ReserveOptions{Lease: time.Hour,
-			MaxDeliveries: 1}))(t)
-		if i < 3 {
-			must(store.Nack(ctx, "mail", r.Lease, client.WriteOptions{}))(t)
-		}
-	}
-	p := open(t, url+"#queues", 1440, 600)
-	counts := func(want string) {
-		p.wait("counts "+want, fmt.Sprintf(`[...document.querySelectorAll(".list tr:first-child td")]
-			.slice(0, 5).map((e) => e.innerText).join(" ") === %q`, want))
-	}
-	counts("mail 1 2 0 3")
-	p.press(".list", "mail")
-	p.press(".detail", "Reserved 2")
-	p.says("invoice-1042")
-	p.picture("queues.webp", "")
-	p.everyLook("leases")
-	p.press(".detail", "Requeue dead items")
-	p.press("#question", "Requeue")
-	p.says("Requeued 3 items.")
-	counts("mail 4 2 0 0")
-}
-
-// A queue lists its delayed items with their times, the earliest first, and cancels one.
-func TestDelayedItems(t *testing.T) {
-	t.Parallel()
-	url := cluster(t, 1)
-	store, ctx := connect(t, url), t.Context()
-	push := func(value string, count int, o client.DelayOptions) []uint64 {
-		values := slices.Repeat([][]byte{[]byte(value)}, count)
-		return must(store.PushDelayed(ctx, "mail", values, o))(t).IDs
-	}
-	at := time.Now().Add(5 * time.Hour)
-	reminders := push("reminder", 50, client.DelayOptions{Delay: 72 * time.Hour})
-	push("<b>to anna</b>", 1, client.DelayOptions{At: at})
-	p := open(t, url+"#queues", 1440, 600)
-	p.says("0\t0\t51\t0")
-	p.press(".list", "mail")
-	p.press(".detail", "Delayed 51")
-	rows := func(count int, first string) {
-		t.Helper()
-		p.wait(fmt.Sprintf("%d rows from %s", count, first), fmt.Sprintf(`((rows) => rows.length === %d &&
-			RegExp(%q, "s").test(rows[0].innerText))(document.querySelectorAll(".delayed tbody tr"))`,
-			count, first))
-	}
-	rows(50, "<b>to anna</b>.*5 h")
-	p.wait("time of the item", fmt.Sprintf(
-		`Math.abs(Date.parse(document.querySelector(".delayed time").dateTime) - %d) < 5000`,
-		at.UnixMilli()))
-	p.picture("delayed.png", "")
-	p.everyLook("delayed items")
-	p.press(".detail .pager", "Next")
-	rows(1, fmt.Sprintf("reminder.*ID %d.*3 d", reminders[49]))
-	p.press(".detail .pager", "Previous")
-	rows(50, "to anna")
-
-	p.press(".delayed", "Cancel")
-	p.press("#question", "Remove the item")
-	p.says("The item is cancelled.")
-	rows(50, "reminder")
-	p.says("0\t0\t50\t0")
-
-	p.press(".delayed", "Cancel")
-	must(store.Cancel(ctx, "mail", reminders[0], client.WriteOptions{}))(t)
-	p.press("#question", "Remove the item")
-	p.says("Nothing was changed")
-	rows(49, "reminder")
 }
 
 // The first page, a search and the next page each take one request, however many keys there are.

@@ -63,6 +63,15 @@ func TestToken(t *testing.T) {
 	p.press("#panel", "Push")
 	p.says("stack size 1")
 	p.says("Bearer $DRYSTONE_TOKEN")
+	pushInvoices(t, store, "shop/jobs", 1)
+	pushInvoices(t, store, "bank/jobs", 1)
+	p.failJob("shop/jobs", "out of stock")
+	p.view("queues")
+	p.queues("shop/jobs 0 1 0 0 1")
+	p.press(".list", "shop/jobs")
+	p.press(".detail", "Dead 1")
+	p.says("out of stock")
+	p.view("raft")
 	p.press(".source", "Forget token")
 
 	login("look")
@@ -97,8 +106,13 @@ func (p *tab) changesNothing() {
 			p.press(".list", name)
 		}
 		p.wait("content of "+view, `document.querySelector(".member, .detail :is(textarea, td)")`)
+		if view == "queues" {
+			p.press(".detail", "Dead 1")
+			p.says("out of stock")
+		}
 		if offer := value[string](p, `[...document.querySelectorAll(
-			".view :is(.strong, .danger, .member button, .editor :read-write)")].map((e) => e.outerHTML).join()`); offer != "" {
+			".view :is(.strong, .danger, .member button, .editor :read-write, .queues .detail .buttons)")]
+			.map((e) => e.outerHTML).join()`); offer != "" {
 			p.Errorf("%s offers %s", view, offer)
 		}
 	}

@@ -9,6 +9,7 @@ import { authorization } from "./token.js";
  * @property {any} body parsed, if it was JSON
  * @property {Headers|null} headers
  * @property {number} ms
+ * @property {number} [received] when it arrived, in Unix milliseconds
  * @property {Uint8Array<ArrayBuffer>} [bytes] the body as it was sent
  */
 
@@ -91,7 +92,7 @@ async function send(method, path, body, headers) {
     });
     const bytes = new Uint8Array(await r.arrayBuffer());
     const ms = performance.now() - began;
-    return { status: r.status, headers: r.headers, ms, bytes, body: parsed(bytes, r.headers.get("Content-Type") || "") };
+    return { status: r.status, headers: r.headers, ms, received: Date.now(), bytes, body: parsed(bytes, r.headers.get("Content-Type") || "") };
   } catch {
     const detail = `The node does not respond.${method === "GET" ? "" : " The request may or may not have taken effect."}`;
     return { status: 0, headers: null, ms: performance.now() - began, body: { detail } };

@@ -5,7 +5,7 @@ import { Editor, KeyCard } from "./keyeditor.js";
 import { Detail, load, loaded, may, Open, Pager, Pages, refresh, rowsOf, Search } from "./listing.js";
 import { pathOf } from "./names.js";
 import { DatabaseChoice, ObjectCard, Objects, objectsPath } from "./objects.js";
-import { StackCard } from "./queues.js";
+import { StackCard } from "./queuecard.js";
 import { decoded, number, shown, size, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */

@@ -13,6 +13,7 @@ import { Login } from "./login.js";
 import { Logs } from "./logs.js";
 import { modelOf, Modelled } from "./modelcalls.js";
 import { Player } from "./player.js";
+import { sampleQueues } from "./queuerows.js";
 import { layout, Ring } from "./ring.js";
 import { advance, fade, ratesAt, sceneAt } from "./scene.js";
 import { Side } from "./side.js";
@@ -329,6 +330,7 @@ function start() {
   });
   if (location.hash.startsWith("#model")) app.model(Number(location.hash.slice(6)) || 5);
   setInterval(() => app.recording.trim(), 5000);
+  setInterval(sampleQueues, 5000, app);
   const next = () => requestAnimationFrame(frame);
   const frame = (/** @type {number} */ now) => {
     if (app.hurried) setTimeout(next, busyMs - 16);

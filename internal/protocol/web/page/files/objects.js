@@ -54,7 +54,12 @@ export function Objects({ app, body, at, open, choose }) {
 }
 
 /** @param {{app:App, db:number, name:string, close:()=>void}} p */
-export function ObjectCard({ app, db, name, close }) {
+export function ObjectCard(p) {
+  return html`<${Detail} app=${p.app} title=${shown(p.name)} close=${p.close}><${ObjectContent} ...${p} /><//>`;
+}
+
+/** @param {{app:App, db:number, name:string, close:()=>void}} p */
+export function ObjectContent({ app, db, name, close }) {
   const path = pathOf("objects", name, `?db=${db}`);
   if (app.memory.object?.path !== path) app.memory.object = { path, offset: 0 };
   /** @type {{offset:number}} */
@@ -72,13 +77,12 @@ export function ObjectCard({ app, db, name, close }) {
     const columns = /** @type {("name"|"value")[]} */ (["name", "value"]).filter((column) => type[column]);
     const more = Boolean(type.units) && m.offset + membersShown < object.size;
     return html`<p class="none">A ${type.title} of ${amount(object)} in database ${db}.</p>
-      ${object.members.length > 0 && html`<table class="list"><thead><tr>${columns.map((column) => html`<th>${type[column]}</th>`)}</tr></thead>
+      ${object.members.length > 0 && html`<table class="list"><thead><tr>${columns.map((column) => html`<th class=${type[column] === "index" ? "index" : ""}>${type[column]}</th>`)}</tr></thead>
         <tbody>${object.members.map((/** @type {any} */ member) => html`<tr>${columns.map((column) => html`<td>${expandable(member[column], member.encoding)}
           ${member.truncated && column === columns.at(-1) && html`<small>Only the first 4 KiB are shown.</small>`}</td>`)}</tr>`)}</tbody></table>`}
       ${(more || m.offset > 0) && html`<div class="buttons pager"><button type="button" disabled=${m.offset === 0} onClick=${turn(-membersShown)}>Previous</button>
         <small>Page ${m.offset / membersShown + 1}</small><button type="button" disabled=${!more} onClick=${turn(membersShown)}>Next</button></div>`}
       ${may(app, "write") && object.type !== "decision" && html`<div class="buttons"><button type="button" class="danger" onClick=${remove(object)}>Delete</button></div>`}`;
   };
-  return html`<${Detail} app=${app} title=${shown(name)} close=${close}>
-    ${loaded(load(app, "object", `${path}&limit=${membersShown}&offset=${m.offset}`, 4000), content)}<//>`;
+  return loaded(load(app, "object", `${path}&limit=${membersShown}&offset=${m.offset}`, 4000), content);
 }

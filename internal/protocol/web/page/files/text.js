@@ -59,3 +59,11 @@ export function timeSpan(ms) {
     .find(([, of]) => ms >= 2 * of) || ["s", 1000];
   return `${number(Math.round(ms / length))} ${unit}`;
 }
+
+const dateAndTime = new Intl.DateTimeFormat("en", { dateStyle: "medium", timeStyle: "short", hourCycle: "h23" });
+
+/** A moment in the browser's time zone. @param {number} unixMs */
+export function localTime(unixMs) {
+  const at = new Date(unixMs);
+  return html`<time datetime=${at.toISOString()} title=${at.toString()}>${dateAndTime.format(at)}</time>`;
+}

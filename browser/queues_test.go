@@ -1,0 +1,237 @@
+package browser
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/respclient"
+)
+
+// refresh saves the wait until the page loads its data again.
+func (p *tab) refresh() {
+	p.Helper()
+	p.run(`import("./page/listing.js").then((m) => window.drystone && m.refresh(drystone))`)
+}
+
+// queues waits until the view Queues has these rows, without their ages.
+func (p *tab) queues(rows ...string) {
+	p.Helper()
+	p.refresh()
+	want := strings.Join(rows, ",")
+	p.wait("queues "+want, fmt.Sprintf(`[...document.querySelectorAll(".overview tbody tr")].map(
+		(r) => [...r.cells].slice(0, 6).map((e) => e.innerText).join(" ").replace(/\s+/g, " ")
+		).join() === %q`, want))
+}
+
+// failJob makes a queue's oldest item a dead letter, and returns the ID of its lease.
+func (p *tab) failJob(queue, cause string) uint64 {
+	p.Helper()
+	p.wait("page", "window.drystone")
+	return value[uint64](p, fmt.Sprintf(`(async (queue, error) => {
+		const post = async (route, body) => {
+			const path = "v1/stacks/" + encodeURIComponent(queue) + route;
+			const r = await drystone.source.call("POST", path, body);
+			if (r.status !== 200) throw new Error(r.body.detail);
+			return r.body;
+		};
+		const { lease } = await post("/reserve", { end: "bottom", max_deliveries: 1 });
+		await post("/nack", { lease, error: error || undefined });
+		return lease;
+	})(%q, %s)`, queue, must(json.Marshal(cause))(p)))
+}
+
+// uncut checks that no label, figure or date is cut, on a phone and on a desktop.
+func (p *tab) uncut(what string) {
+	p.Helper()
+	p.onBothScreens(func() {
+		if cut := value[string](p, `[...document.querySelectorAll(
+			"html, .view :is(table, th, .figure, button, small, figcaption, code)")]
+			.filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.innerText).join()`); cut != "" {
+			p.Errorf("%s, %d px: cut: %s", what, p.width, cut)
+		}
+		p.picture(fmt.Sprintf("%s-%d.png", what, p.width), "")
+	})
+}
+
+func pushInvoices(t *testing.T, store *client.Client, queue string, count int) {
+	t.Helper()
+	var values [][]byte
+	for i := range count {
+		values = append(values, fmt.Appendf(nil, "invoice-%d", 1040+i))
+	}
+	must(store.Push(t.Context(), queue, values, client.PushOptions{}))(t)
+}
+
+// Among the queues of all databases, an operator finds three failed jobs and their causes, retries
+// one, deletes one, and pauses the queue.
+func TestDeadLetters(t *testing.T) {
+	t.Parallel()
+	node := proc.Start(t, proc.Options{RESP: true}).WaitLeader()
+	store, ctx := connect(t, node.URL()), t.Context()
+	port := must(respclient.Dial(node.RESP, patience))(t)
+	defer port.Close()
+	redis := func(commands ...string) {
+		must(0, port.SetDeadline(time.Now().Add(patience)))(t)
+		for _, command := range commands {
+			if reply := must(port.Do(strings.Fields(command)...))(t); reply.ErrorCode() != "" {
+				t.Fatal(reply)
+			}
+		}
+	}
+	redis("LPUSH bull:video:wait 1 2", "SELECT 1", "LPUSH mail a b from-celery")
+	pushInvoices(t, store, "mail", 1000)
+	p := open(t, node.URL()+"/#queues", 1440, 720)
+	first := p.failJob("mail", "smtp: 550 no such mailbox")
+	p.failJob("mail", "exit status 1\n  File \"send.py\", line 12\nKeyError: 'address'")
+	p.failJob("mail", "render the PDF: context deadline exceeded")
+	must(store.Reserve(ctx, "mail", client.ReserveOptions{Lease: time.Hour}))(t)
+	const bull, celery, mail = "bull:video:wait 0 2 – – –", "mail 1 3 – – –", "mail 0 996 1 0 3"
+	p.queues(bull, mail, celery)
+	p.wait("age", `/^[1-9]\d* (s|min)$/.test(document.querySelector("td:last-child").innerText)`)
+	p.press("thead", "waiting")
+	p.queues(mail, celery, bull)
+	p.uncut("queues")
+	p.press("thead", "waiting")
+	p.queues(bull, celery, mail)
+
+	p.press("tr:nth-child(2)", "mail")
+	p.says("from-celery")
+	if value[bool](p, `/Dead|Delayed|Pause/.test(document.querySelector(".detail").innerText)`) {
+		t.Error("the card of a Redis list has counts or a pause that its library does not use")
+	}
+	p.picture("redis-list.png", "")
+
+	p.press("tr:nth-child(3)", "mail")
+	p.says("Waiting 996")
+	pushInvoices(t, store, "mail", 500)
+	p.queues(bull, celery, "mail 0 1,496 1 0 3")
+	p.says("peak 1,496")
+	p.wait("rising line", `document.querySelector(".curve path + path").getBBox().height > 20`)
+	p.says("from the top")
+	p.uncut("waiting")
+	p.press(".detail", "Reserved 1")
+	p.says("invoice-2039")
+	p.press(".detail", "Dead 3")
+	p.says("line 12\nKeyError: 'address'")
+	p.wait("date with its year", `((e) => e.innerText.includes(new Date(e.dateTime).getFullYear()) &&
+		Math.abs(Date.parse(e.dateTime) - Date.now()) < 3600e3)(document.querySelector(".jobs time"))`)
+	p.picture("queues.webp", "")
+	p.uncut("dead")
+	p.accessible("dead jobs")
+
+	redis("DEL mail") // in database 1
+	p.press(".jobs li:nth-child(2)", "Delete")
+	p.press("#question", "Delete the job")
+	p.says("Dead 2")
+	p.press(".jobs", "Retry")
+	p.press("#question", "Run the job")
+	p.says(fmt.Sprintf("Job %d is waiting now.", first))
+	p.wait("only the third job", `/^invoice-1042/.test(document.querySelector(".jobs").innerText)`)
+
+	const hostile = `</code><img src=x onerror="throw 1">&amp;`
+	p.failJob("mail", hostile+"\x1b[2J\u202e"+strings.Repeat("W", 900))
+	p.press(".detail", "Pause")
+	p.press("#question", "Pause the queue")
+	p.queues(bull, "mail paused 0 1,496 1 0 2")
+	p.says(hostile + `\u001b[2J\u202eWWW`)
+	p.uncut("hostile")
+	p.press(".detail", "Resume")
+	p.queues(bull, "mail 0 1,496 1 0 2")
+
+	// Dead letters outlive their stack, and their row then follows that of mail-2.
+	pushInvoices(t, store, "mail-2", 1)
+	redis("SELECT 0", "DEL mail", "RPUSH mail.dead by-hand")
+	p.refresh()
+	p.says("no job ID")
+	p.says("Waiting 0")
+	p.says("Dead 3")
+	p.press(".detail", "Requeue dead items")
+	p.press("#question", "Requeue")
+	p.queues("mail-2 0 1 0 0 0", bull, "mail 0 3 0 0 0")
+
+	redis("SELECT 1", "LPUSH mail a b c d")
+	p.queues("mail-2 0 1 0 0 0", bull, "mail 0 3 0 0 0", "mail 1 4 – – –")
+	p.press("tr:nth-child(4)", "mail")
+	p.says("peak 4")
+	p.wait("line that fell to 0 while the list was gone",
+		`document.querySelector(".curve path + path").getBBox().height > 80`)
+}
+
+// A cluster of version 5 shows its counts and dead letters, and offers no action of version 6.
+func TestQueuesBeforeUpgrade(t *testing.T) {
+	t.Parallel()
+	url := proc.Start(t, proc.Options{Nodes: 1, Flags: []string{"--hold-upgrades"}}).Node(1).URL()
+	store := connect(t, url)
+	pushInvoices(t, store, "mail", 3)
+	pushInvoices(t, store, "other", 1)
+	p := open(t, url+"/#queues", 1440, 600)
+	p.failJob("mail", "")
+	p.queues("mail 0 2 0 0 1", "other 0 1 – – –")
+	p.says("need cluster version 6")
+	p.press(".list", "mail")
+	p.press(".detail", "Dead 1")
+	p.says("invoice-1040")
+	p.picture("version5.png", "")
+	if value[bool](p, `/Pause|Retry/.test(document.querySelector(".detail").innerText)`) {
+		t.Error("the card offers an action of cluster version 6")
+	}
+	p.press(".detail", "Requeue dead items")
+	p.press("#question", "Requeue")
+	p.says("Waiting 3")
+}
+
+// A queue lists its delayed items with their times, the earliest first, and cancels one.
+func TestDelayedItems(t *testing.T) {
+	t.Parallel()
+	url := cluster(t, 1)
+	store, ctx := connect(t, url), t.Context()
+	push := func(value string, count int, o client.DelayOptions) []uint64 {
+		values := slices.Repeat([][]byte{[]byte(value)}, count)
+		return must(store.PushDelayed(ctx, "mail", values, o))(t).IDs
+	}
+	at := time.Now().Add(5 * time.Hour)
+	reminders := push("reminder", 50, client.DelayOptions{Delay: 72 * time.Hour})
+	push("<b>to anna</b>", 1, client.DelayOptions{At: at})
+	p := open(t, url+"#queues", 1440, 600)
+	p.queues("mail 0 0 0 51 0")
+	p.press(".list", "mail")
+	p.press(".detail", "Delayed 51")
+	rows := func(count int, first string) {
+		t.Helper()
+		p.wait(fmt.Sprintf("%d rows from %s", count, first), fmt.Sprintf(`((rows) => rows.length === %d &&
+			RegExp(%q, "s").test(rows[0].innerText))(document.querySelectorAll(".jobs li"))`,
+			count, first))
+	}
+	rows(50, "<b>to anna</b>.*5 h")
+	p.wait("time of the item", fmt.Sprintf(
+		`Math.abs(Date.parse(document.querySelector(".jobs time").dateTime) - %d) < 5000`,
+		at.UnixMilli()))
+	p.picture("delayed.png", "")
+	p.everyLook("delayed items")
+	p.press(".detail .pager", "Next")
+	rows(1, fmt.Sprintf("reminder.*job %d.*3 d", reminders[49]))
+	p.press(".detail .pager", "Previous")
+	rows(50, "to anna")
+
+	p.press(".jobs", "Cancel")
+	p.press("#question", "Remove the item")
+	p.says("The item is cancelled.")
+	rows(50, "reminder")
+	p.queues("mail 0 0 0 50 0")
+
+	p.press(".jobs", "Cancel")
+	must(store.Cancel(ctx, "mail", reminders[0], client.WriteOptions{}))(t)
+	p.press("#question", "Remove the item")
+	p.says("Nothing was changed")
+	rows(49, "reminder")
+
+	p.press(".jobs", "Run now")
+	p.press("#question", "Run the job")
+	p.queues("mail 0 1 0 48 0")
+}

@@ -1,0 +1,72 @@
+// The card of one queue: its age and length, its items, and the actions on all of them.
+import { failure } from "./api.js";
+import { html } from "./html.js";
+import { Dead, Delayed, Items, Leases } from "./jobs.js";
+import { LengthChart } from "./lengths.js";
+import { Detail, loaded, may, Pages, write } from "./listing.js";
+import { pathOf } from "./names.js";
+import { ObjectContent } from "./objects.js";
+import { hasQueueDetails, loadQueue } from "./queuerows.js";
+import { number, plural, shown, timeSpan } from "./text.js";
+
+/** @typedef {import("./main.js").App} App */
+/** @typedef {import("./queuerows.js").Queue} Queue */
+/** @typedef {"waiting"|"reserved"|"delayed"|"dead"} Part */
+
+const maxRequeued = 10_000; // by one request
+
+/** @type {[Part, string][]} */
+const parts = [["waiting", "Waiting"], ["reserved", "Reserved"], ["delayed", "Delayed"], ["dead", "Dead"]];
+
+/** @param {{app:App, db:number, name:string, close:()=>void}} p */
+export function StackCard({ app, db, name, close }) {
+  const { reply, row, exists } = loadQueue(app, { db, name });
+  return html`<${Detail} app=${app} title=${shown(name)} close=${close}>${loaded(reply, () => html`
+    <p class="none">${row.paused && html`<b class="paused">Paused: workers get no jobs. </b>`}
+      ${row.waiting === 0 ? "No item is waiting." : row.oldest_ms !== undefined && `The oldest item has waited ${timeSpan(row.oldest_ms)}.`}</p>
+    <${LengthChart} queue=${row} />
+    ${row.dead !== undefined || !hasQueueDetails(app) ? html`<${Parts} app=${app} row=${row} close=${close} />`
+      : exists && html`<${ObjectContent} app=${app} db=${db} name=${name} close=${close} />`}`)}<//>`;
+}
+
+/** @param {{app:App, row:Queue, close:()=>void}} p */
+function Parts({ app, row, close }) {
+  const { name } = row;
+  if (app.memory.stack?.name !== name) app.memory.stack = { name, part: "waiting", offset: 0, pages: new Pages() };
+  /** @type {{part:Part, offset:number, pages:Pages}} */
+  const m = app.memory.stack;
+  const choose = (/** @type {Part} */ part) => () => { Object.assign(m, { part, offset: 0, pages: new Pages() }); app.draw(); };
+  const Jobs = { waiting: null, reserved: Leases, delayed: Delayed, dead: hasQueueDetails(app) ? Dead : null }[m.part];
+  return html`<div class="choice">${parts.map(([part, title]) => html`<button type="button" key=${part}
+      aria-pressed=${part === m.part} onClick=${choose(part)}>${title} <small>${row[part] === undefined ? "–" : number(row[part] || 0)}</small></button>`)}</div>
+    ${may(app, "write") && html`<${Actions} app=${app} row=${row} onDead=${m.part === "dead"} close=${close} />`}
+    ${!row[m.part] ? html`<p class="none">There are none.</p>`
+      : Jobs ? html`<${Jobs} app=${app} name=${name} pages=${m.pages} />`
+      : html`<${Items} app=${app} name=${m.part === "dead" ? `${name}.dead` : name} position=${m} count=${row[m.part]} />`}`;
+}
+
+/** @param {{app:App, row:Queue, onDead:boolean, close:()=>void}} p */
+function Actions({ app, row: { name, waiting, reserved = 0, delayed = 0, dead = 0, paused }, onDead, close }) {
+  const togglePause = async () => {
+    if (!paused && !(await app.confirm("Pause the queue", html`Workers that reserve from ${shown(name)} will get no jobs until you resume it. Pushes, pops and running jobs go on.`))) return;
+    const r = await write(app, "POST", pathOf("stacks", name, paused ? "/resume" : "/pause"));
+    app.say(failure(r) || (paused ? "The queue is resumed." : "The queue is paused."));
+  };
+  const requeue = async () => {
+    const count = Math.min(dead, maxRequeued);
+    if (!(await app.confirm("Requeue", html`Workers of ${shown(name)} will get ${plural(count, "dead item")} again.`))) return;
+    const r = await write(app, "POST", pathOf("stacks", name, "/requeue"), { count });
+    app.say(failure(r) || `Requeued ${plural(r.body.moved, "item")}.`);
+  };
+  const remove = async () => {
+    const lost = onDead ? plural(dead, "dead item") : `${plural(waiting, "waiting item")}, ${plural(reserved, "reserved item")} and ${plural(delayed, "delayed item")}`;
+    if (!(await app.confirm(onDead ? "Delete the dead items" : "Delete the stack", html`${lost} of ${shown(name)} will be gone for good.`))) return;
+    const r = await write(app, "DELETE", pathOf("stacks", onDead ? `${name}.dead` : name));
+    app.say(failure(r) || "Deleted.");
+    if (!failure(r) && !onDead) close();
+  };
+  return html`<div class="buttons">
+    ${paused !== undefined && html`<button type="button" class=${paused ? "strong" : ""} onClick=${togglePause}>${paused ? "Resume" : "Pause"}</button>`}
+    ${dead > 0 && html`<button type="button" onClick=${requeue}>Requeue dead items</button>`}
+    ${(!onDead || dead > 0) && html`<button type="button" class="danger" onClick=${remove}>${onDead ? "Delete dead items" : "Delete stack"}</button>`}</div>`;
+}

@@ -1,0 +1,90 @@
+// Loads the counts of queues, and records their lengths.
+import { recordLength, recordMissing } from "./lengths.js";
+import { load, Pages, rowsOf } from "./listing.js";
+import { Live } from "./live.js";
+import { encodeName, pathOf } from "./names.js";
+
+/** @typedef {import("./main.js").App} App */
+/** @typedef {import("./api.js").Reply} Reply */
+/** @typedef {{db:number, name:string}} QueueName */
+
+/**
+ * A row of v1/queues. A figure that the cluster does not have is missing.
+ * @typedef {QueueName & {waiting:number, reserved?:number, delayed?:number, dead?:number, oldest_ms?:number, paused?:boolean}} Queue
+ */
+
+/** @typedef {Exclude<keyof Queue, "paused">} Column */
+
+export const refreshMs = 2000;
+const queuesSince = 6; // the cluster version
+const queuesShown = 200; // at a time
+
+/** The state of the view Queues. @type {(app:App)=>{pages:Pages, chosen:QueueName|null, column:Column, descending:boolean}} */
+export const queuesState = (app) => (app.memory.queues ||= { pages: new Pages(), chosen: null, column: "db", descending: false });
+
+/** @type {(a:QueueName, b:QueueName|null)=>boolean} */
+export const sameQueue = (a, b) => a.db === b?.db && a.name === b.name;
+
+/** Reports whether the cluster has ages, job IDs, errors and pauses. It notices the end of an upgrade. @param {App} app */
+export function hasQueueDetails(app) {
+  const status = app.source instanceof Live ? app.source.status : null;
+  return status?.cluster_version >= queuesSince || load(app, "version", "v1/status", 5 * refreshMs)?.body.cluster_version >= queuesSince;
+}
+
+/**
+ * Converts the stacks of v1/browse. That route cannot tell an idle queue from a list whose library
+ * keeps its jobs elsewhere, so three zeros count as unknown.
+ * @type {(body:any)=>Queue[]}
+ */
+function fromBrowse(body) {
+  const rows = rowsOf(body);
+  const counted = new Set(rows.map((row) => `${row.name}.dead`));
+  return rows.filter((row) => !counted.has(row.name)).map(({ name, size, reserved, delayed = 0, dead }) =>
+    ({ name, db: 0, waiting: size, ...(reserved + delayed + dead > 0 && { reserved, delayed, dead }) }));
+}
+
+/** @type {(app:App, slot:string, path:string)=>{reply:Reply|null, rows:Queue[]}} */
+function loadRows(app, slot, path) {
+  const reply = load(app, slot, path, refreshMs);
+  if (reply?.status !== 200) return { reply, rows: [] };
+  const { body } = reply;
+  if (!body.decoded) {
+    body.decoded = body.queues ? rowsOf({ rows: body.queues }) : fromBrowse(body);
+    for (const row of body.decoded) recordLength(row, reply.received);
+  }
+  return { reply, rows: body.decoded };
+}
+
+/** Loads the current page of the view Queues. @param {App} app */
+export function loadQueues(app) {
+  const { pages } = queuesState(app);
+  const { reply, rows } = loadRows(app, "queues", hasQueueDetails(app)
+    ? `v1/queues?prefix=${encodeName(pages.prefix)}&limit=${queuesShown}&after=${pages.afters.at(-1)}` : pages.browse("stack"));
+  if (reply?.status === 200 && !reply.body.next && pages.afters.length === 1) recordMissing(rows, pages.prefix, reply.received);
+  return { reply, rows };
+}
+
+/** Loads one queue. A missing one is empty, since Redis deletes a list with its last item. @type {(app:App, which:QueueName, slot?:string)=>{reply:Reply|null, row:Queue, exists:boolean}} */
+export function loadQueue(app, { db, name }, slot = "queue") {
+  const route = hasQueueDetails(app) ? `queues?after=${db}:` : "browse?type=stack";
+  const { reply, rows } = loadRows(app, slot, `v1/${route}&limit=1&prefix=${encodeName(name)}`);
+  const found = rows.find((row) => sameQueue(row, { db, name }));
+  const row = found || { db, name, waiting: 0 };
+  if (!found && reply?.status === 200) {
+    recordLength(row, reply.received);
+    // The row of a deleted stack with dead letters may follow other names with its prefix.
+    const dead = db === 0 ? load(app, `${slot} dead`, pathOf("stacks", `${name}.dead`), refreshMs) : null;
+    if (dead?.status === 200) Object.assign(row, { reserved: 0, delayed: 0, dead: dead.body.size });
+  }
+  return { reply, row, exists: Boolean(found) };
+}
+
+/** Records lengths while another view or tab is in front. The ring is exempt: it would show these requests. @param {App} app */
+export function sampleQueues(app) {
+  const { source, view } = app;
+  if (!(source instanceof Live) || source.closed || !source.data || !source.may("read")) return;
+  if (!view || view === "raft" || (view === "queues" && !document.hidden)) return;
+  const { chosen } = queuesState(app);
+  loadQueues(app);
+  if (chosen) loadQueue(app, chosen, "sample");
+}
