@@ -1,9 +1,6 @@
 package redis
 
 import (
-	"strconv"
-
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -12,8 +9,8 @@ import (
 // after the command's name, and must not keep them.
 //
 // It needs no error handling: a method of call does not return if an argument was invalid, a name
-// is forbidden or has another type, or a limit is reached. So a handler parses, looks up and pays
-// first, and changes the data last. After a change it may only reply with one integer.
+// is forbidden or has another type, or a limit is reached. A limit undoes the request, so a handler
+// may pay and reply after a change. Any other error must come before the first change and reply.
 type handler func(c *call, a [][]byte)
 
 // call is one run of a handler, and its only access to the data.
@@ -22,7 +19,7 @@ type call struct {
 	prefix string
 	writes bool
 	reply  Reply
-	// unchecked reaches every name. A test keeps it within this file.
+	// unchecked reaches every name. A test keeps it within the files call*.go.
 	unchecked *Execution
 }
 
@@ -37,7 +34,7 @@ func runHandler(x *Execution, cmd *Command, w *Words) Reply {
 		return Reply{Code: c.reply.Code}
 	} else if c.Err != nil {
 		c.reply.Values = nil
-		c.emit('-', []byte(c.Err.Error()))
+		c.emit([]byte("-" + c.Err.Error()))
 	}
 	return c.reply
 }
@@ -104,37 +101,4 @@ func (c *call) replace(of keyspace.Type, name []byte, fill func(add func(m, v st
 		x.Offer(to, d.Len())
 	}
 	return d.Len()
-}
-
-func (c *call) replyInteger(n int) {
-	c.require(len(c.reply.Values) == 0 || c.unchecked.MayReturn(0), execution.ResultsTooLarge)
-	c.emit(':', strconv.AppendInt(nil, int64(n), 10))
-}
-
-func (c *call) replyBulk(b []byte) {
-	c.require(c.unchecked.MayReturn(len(b)), execution.ResultsTooLarge)
-	c.emit('$', b)
-}
-
-// emit adds an element to the reply: a key of elementWriters, and its content. So a stored reply
-// belongs to neither version of RESP, and a View can stream a large one.
-func (c *call) emit(kind byte, content []byte) {
-	element := append([]byte{kind}, content...)
-	if stream := c.unchecked.Stream; stream == nil {
-		c.reply.Values = append(c.reply.Values, element)
-	} else if !stream.Each(element) && c.Err == nil {
-		c.check(execution.ResultsTooLarge)
-	}
-}
-
-var elementWriters = map[byte]func(*resp.Writer, []byte){
-	':': writeDecimal,
-	'$': (*resp.Writer).Bulk,
-	'-': func(w *resp.Writer, text []byte) { w.Error(string(text)) },
-}
-
-func formatEmitted(f *Formatter) {
-	if !f.Failed(f.Next()) {
-		f.each(func(w *resp.Writer, element []byte) { elementWriters[element[0]](w, element[1:]) })
-	}
 }

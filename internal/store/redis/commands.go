@@ -23,6 +23,17 @@ type Command struct {
 	since     uint64
 	handler   handler              // see handled
 	operation *execution.Operation // of the handler
+	findKeys  keyFinder            // may be nil
+}
+
+// keyFinder returns the keys that KeyPositions cannot describe. It gets the arguments after the
+// command's name, of which only the number has been checked.
+type keyFinder func(a [][]byte) [][]byte
+
+// withKeys gives a row more keys than those at its positions.
+func (c *Command) withKeys(find keyFinder) *Command {
+	c.findKeys = find
+	return c
 }
 
 // PlanFunc turns the arguments of a command, with its name, into a plan. It must not keep them.
@@ -133,6 +144,9 @@ func (c *Command) keysIn(arguments [][]byte) (keys []string) {
 	}
 	for i := k.first; i >= skipped && i <= k.last && i < end; i += k.step {
 		keys = append(keys, string(arguments[i-skipped]))
+	}
+	if c.findKeys != nil && c.takes(int(end)) {
+		keys = append(keys, namesOf(c.findKeys(arguments))...)
 	}
 	return keys
 }

@@ -1,0 +1,91 @@
+package redis
+
+import (
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+func (c *call) replyInteger(n int) { c.replyInt64(int64(n)) }
+
+// replyInt64 needs no room for a reply that is only this integer.
+func (c *call) replyInt64(n int64) {
+	c.require(len(c.reply.Values) == 0 || c.unchecked.MayReturn(0), execution.ResultsTooLarge)
+	c.emit(strconv.AppendInt([]byte{':'}, n, 10))
+}
+
+func (c *call) replyBulk(b []byte)      { replyElement(c, '$', b) }
+func (c *call) replyString(s string)    { replyElement(c, '$', s) }
+func (c *call) replyStatus(text string) { replyElement(c, '+', text) }
+func (c *call) replyDouble(n float64)   { replyElement(c, ',', EncodeScore(n)) }
+func (c *call) replyNull()              { replyElement(c, '_', "") }
+func (c *call) replyNullArray()         { replyElement(c, 'N', "") }
+func (c *call) replyArray(elements int) { replyElement(c, '*', strconv.Itoa(elements)) }
+func (c *call) replySet(elements int)   { replyElement(c, '~', strconv.Itoa(elements)) }
+func (c *call) replyMap(pairs int)      { replyElement(c, '%', strconv.Itoa(pairs)) }
+
+// replyPairs begins an array of pairs, which is flat in RESP2, as for WITHSCORES. Each pair is a
+// replyPairKey and a value.
+func (c *call) replyPairs(pairs int)    { replyElement(c, 'P', strconv.Itoa(pairs)) }
+func (c *call) replyPairKey(key string) { replyElement(c, 'p', key) }
+
+// replyNestedMap begins a map that is an array of pairs in RESP2, as for XREAD. Each pair is a
+// replyNestedKey and a value.
+func (c *call) replyNestedMap(pairs int)  { replyElement(c, 'M', strconv.Itoa(pairs)) }
+func (c *call) replyNestedKey(key string) { replyElement(c, 'm', key) }
+
+func replyElement[T string | []byte](c *call, kind byte, content T) {
+	c.require(c.unchecked.MayReturn(len(content)), execution.ResultsTooLarge)
+	c.emit(append(append(make([]byte, 0, 1+len(content)), kind), content...))
+}
+
+// emit adds an element to the reply: an index of elementWriters, and its content. So a stored reply
+// belongs to neither version of RESP, and a View can stream a large one.
+func (c *call) emit(element []byte) {
+	if stream := c.unchecked.Stream; stream == nil {
+		c.reply.Values = append(c.reply.Values, element)
+	} else if !stream.Each(element) && c.Err == nil {
+		c.check(execution.ResultsTooLarge)
+	}
+}
+
+var elementWriters = [...]func(*resp.Writer, []byte){
+	':': writeDecimal,
+	'$': (*resp.Writer).Bulk,
+	'+': func(w *resp.Writer, text []byte) { w.Status(string(text)) },
+	'-': func(w *resp.Writer, text []byte) { w.Error(string(text)) },
+	',': func(w *resp.Writer, n []byte) { w.Double(FormatScore(DecodeScore(n))) },
+	'_': func(w *resp.Writer, _ []byte) { w.Null() },
+	'N': func(w *resp.Writer, _ []byte) { w.NullArray() },
+	'*': headerWriter((*resp.Writer).Array, (*resp.Writer).Array),
+	'~': headerWriter((*resp.Writer).Array, (*resp.Writer).Set),
+	'%': headerWriter((*resp.Writer).Map, (*resp.Writer).Map),
+	'P': headerWriter((*resp.Writer).Map, (*resp.Writer).Array),
+	'M': headerWriter((*resp.Writer).Array, (*resp.Writer).Map),
+	'p': func(w *resp.Writer, key []byte) { writePairKey(w, key, w.RESP3) },
+	'm': func(w *resp.Writer, key []byte) { writePairKey(w, key, !w.RESP3) },
+}
+
+func headerWriter(resp2, resp3 func(*resp.Writer, int)) func(*resp.Writer, []byte) {
+	return func(w *resp.Writer, digits []byte) {
+		if n, _ := ParseInteger(digits); w.RESP3 {
+			resp3(w, int(n))
+		} else {
+			resp2(w, int(n))
+		}
+	}
+}
+
+func writePairKey(w *resp.Writer, key []byte, nested bool) {
+	if nested {
+		w.Array(2)
+	}
+	w.Bulk(key)
+}
+
+func formatEmitted(f *Formatter) {
+	if !f.Failed(f.Next()) {
+		f.each(func(w *resp.Writer, element []byte) { elementWriters[element[0]](w, element[1:]) })
+	}
+}
