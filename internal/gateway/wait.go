@@ -128,12 +128,16 @@ func (c *Call) waitForEntries(ctx context.Context) {
 // onNames returns the options for blocking on the call's names until a time.
 func (c *Call) onNames(until time.Time) *api.Wait {
 	queues := operation.QueueNames(operation.DatabaseOf(c.Encoded), c.awaited())
-	return &api.Wait{
+	w := &api.Wait{
 		Names: queues, Class: c.Operation.WaitClass, AtMostMs: milliseconds(time.Until(until)),
 		TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
 		CutOffMs: milliseconds(c.OutlastsOutage), GraceMs: milliseconds(c.WithdrawAfter),
 		Pausable: c.Operation.Pausable,
 	}
+	if c.Operation.WaitGroup != nil {
+		w.Group = c.Operation.WaitGroup(c.Encoded)
+	}
+	return w
 }
 
 // awaited returns the names on which the call waits.
@@ -148,7 +152,11 @@ func (c *Call) awaited() []string {
 // stack looked empty on this node, whose state may be stale, so probe checks with a linearizable
 // read. If the stack has a value after all, probe runs the pop or reserve.
 func (c *Call) probe(ctx context.Context) {
-	query, found := c.Operation.Probe(c.awaited())
+	names := c.awaited()
+	if c.Operation.WaitGroup != nil {
+		names = append(names, c.Operation.WaitGroup(c.Encoded))
+	}
+	query, found := c.Operation.Probe(names)
 	query = append(operation.AppendDatabase(nil, operation.DatabaseOf(c.Encoded)), query...)
 	r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), query, api.ReadOptions{})
 	switch e := c.resolveRead(&r); {

@@ -71,6 +71,7 @@ const (
 	ImportTimesSince = 6 // an imported item can be due by the wall clock
 
 	AcksSince     = 6 // a bounded record of the leases that were acknowledged
+	GroupsSince   = 6 // consumer groups, and the counters of streams
 	HandlersSince = 6 // Redis commands that enter the log as their words: GETRANGE, ZRANGESTORE
 	QueuesSince   = 6 // the IDs, errors and ages of items; pauses; lists of queues and dead letters
 	RefusalsSince = 6 // two settings bound a Redis request, and a limit undoes it whole

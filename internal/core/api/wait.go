@@ -16,6 +16,9 @@ type Wait struct {
 	// Class separates requests that wait for different things under one name, such as for a stack and
 	// for a sorted set. An offer wakes only the requests of its class.
 	Class uint8
+	// Group separates writes that do not compete for the items under a name, such as the consumer
+	// groups of a stream. An offer counts for each group. All requests of a class have one, or none.
+	Group string
 	// Pausable means that an offer of a paused object passes this request by.
 	Pausable bool
 

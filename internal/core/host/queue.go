@@ -26,6 +26,8 @@ type waitQueues struct {
 	// time.
 	byID  map[api.RequestID][]*waiter
 	woken []*waiter // the requests woken since the last call of takeWoken, in order
+
+	classOffered [2]uint64 // the arguments of the last offerToClass
 }
 
 // queueKey identifies a wait queue: by the name that its requests wait for, such as a stack's, or,
@@ -57,6 +59,8 @@ type waitQueue struct {
 	// may cover such entries.
 	offered uint64
 	paused  bool // as of that entry; see api.Wait.Pausable
+	// allAwake is the index of an entry whose further offers to groups find no sleeping request.
+	allAwake uint64
 
 	// These fields are used only if the queue is keyed by a command (isCommand).
 	changed  uint64 // index of the newest applied entry
@@ -145,10 +149,16 @@ func (qs *waitQueues) onRestored(index uint64) {
 // stack. It wakes the first o.Count requests that sleep in that object's wait queue, or all if they
 // are reads. Reads that differ in when they are ready need a class without writes.
 func (qs *waitQueues) offer(index uint64, o statemachine.Offer) {
+	if o.Name == "" && o.Class != 0 {
+		qs.offerToClass(index, o.Class)
+		return
+	}
 	q := qs.byKey[queueKey{name: o.Name, class: o.Class}]
 	switch {
 	case q == nil || o.Count <= 0:
 		return
+	case q.waiters[0].group() != "":
+		qs.wakeEachGroup(q, index, o.Count)
 	case q.waiters[0].read == nil:
 		q.paused = o.Paused
 		qs.wakeFirst(q, o.Count)
@@ -156,6 +166,38 @@ func (qs *waitQueues) offer(index uint64, o statemachine.Offer) {
 		qs.wakeAll(q)
 	}
 	q.offered = index
+}
+
+// offerToClass handles an offer without a name, which wakes all requests of its class.
+func (qs *waitQueues) offerToClass(index uint64, class uint8) {
+	if qs.classOffered == [2]uint64{index, uint64(class)} {
+		return
+	}
+	qs.classOffered = [2]uint64{index, uint64(class)}
+	for _, key := range slices.SortedFunc(maps.Keys(qs.byKey), queueKey.compare) {
+		if q := qs.byKey[key]; key.class == class {
+			q.offered = index
+			qs.wakeAll(q)
+		}
+	}
+}
+
+// wakeEachGroup is wakeFirst for each api.Wait.Group.
+func (qs *waitQueues) wakeEachGroup(q *waitQueue, index uint64, count int) {
+	if q.allAwake == index {
+		return
+	}
+	woken := map[string]int{}
+	for _, w := range q.waiters {
+		if w.step == sleeping && woken[w.group()] < count {
+			woken[w.group()]++
+			w.wokenBy = q
+			qs.wake(w)
+		}
+	}
+	if len(woken) == 0 {
+		q.allAwake = index
+	}
 }
 
 // resolve wakes the blocked requests with the given ID, because the entry at index has decided
@@ -182,10 +224,17 @@ func (qs *waitQueues) checkIfChanged(q *waitQueue) {
 
 // wakeFirst wakes the first count sleeping requests of q, and sets their wokenBy to q. It returns
 // how many it woke, which may be fewer than count.
-func (qs *waitQueues) wakeFirst(q *waitQueue, count int) (n int) {
+func (qs *waitQueues) wakeFirst(q *waitQueue, count int) int {
+	return qs.wakeFirstOf(q, "", count)
+}
+
+// wakeFirstOf is wakeFirst for the requests of one group, unless that is "".
+func (qs *waitQueues) wakeFirstOf(q *waitQueue, group string, count int) (n int) {
 	for _, w := range q.waiters {
 		if n == count {
 			break
+		} else if group != "" && w.group() != group {
+			continue
 		}
 		if w.step == sleeping && !(q.paused && w.Wait.Pausable) {
 			w.wokenBy = q
@@ -257,7 +306,7 @@ func (qs *waitQueues) leave(w *waiter, executed bool) {
 		case q.isCommand:
 			qs.checkIfChanged(q)
 		case q == wokenBy && !used:
-			qs.wakeFirst(q, 1)
+			qs.wakeFirstOf(q, w.group(), 1)
 		}
 	}
 	w.queues = nil

@@ -64,6 +64,9 @@ type Description struct {
 	// WaitClass is the api.Wait.Class of an operation with Probe or Empty.
 	WaitClass uint8
 	Pausable  bool // see api.Wait.Pausable
+	// WaitGroup returns the api.Wait.Group of a command. It may be nil. Otherwise Probe gets its
+	// result after the names.
+	WaitGroup func(command []byte) string
 
 	// MinVersion is the lowest cluster version at which the operation may be called, because all
 	// members then support it. It is 0 if every version supports the operation.

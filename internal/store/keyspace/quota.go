@@ -11,8 +11,8 @@ import (
 //   - The payload is names and values. Only a command that takes an item may add to it, and only
 //     within the reserve, so that workers can drain a full queue. From version 6 on, some other
 //     writes have a separate reserve (smallreserve.go).
-//   - The overhead is revisions, deadlines, leases and bodyBytes. It may grow until the data
-//     reaches the ceiling. Past that, only a few leases can be open at a time.
+//   - The overhead is revisions, deadlines, leases, consumer groups and bodyBytes. It may grow until
+//     the data reaches the ceiling. Past that, only a few leases or pending entries can be open.
 //
 // Because the two are judged apart, a command cannot trade overhead that it frees for payload.
 //
@@ -25,6 +25,7 @@ const (
 	reserveShare, minReserveBytes = 8, 16 << 10
 	ceilingShare, minCeilingBytes = 4, 16 << 20
 	maxLeasesAtCeiling            = 4096
+	groupBytesPastCeiling         = 1 << 20
 
 	// A script may use half of a small quota. BullMQ's workers log more bytes of events than a short
 	// job frees, until that log has reached its length.
@@ -42,6 +43,8 @@ type Effect struct {
 	added         additions
 	deadStacks    uint64 // the bytes of the dead-letter stacks that it has created
 	mayCreateDead bool   // it has begun a lease whose end would create a dead-letter stack
+	grewGroup     bool
+	manyPending   bool // it has added a pending entry to maxLeasesAtCeiling others
 }
 
 // AtQuota reports whether a command that begins now must pass Admits. Call it before each command.
@@ -94,6 +97,7 @@ func (e *Editor) Admits(before Usage, quota uint64) bool {
 		e.lowWater, e.tracked = before.bytes, true
 	}
 	e.small.shrinkTo(before.bytes - e.lowWater)
+	ceiling := e.lowWater + max(quota/ceilingShare, minCeilingBytes)
 	switch bytes := excess(after.bytes, e.small.used()); {
 	case after.payload() > before.payload()+effect.deadStacks: // a lease can end at any time
 		if !effect.Took {
@@ -104,9 +108,10 @@ func (e *Editor) Admits(before Usage, quota uint64) bool {
 			reserve = max(reserve, min(quota/scriptReserveShare, maxScriptReserveBytes))
 		}
 		return !effect.Pipeline && bytes <= e.lowWater+reserve
-	case bytes <= e.lowWater+max(quota/ceilingShare, minCeilingBytes):
+	case bytes <= ceiling:
 		return true
-	case effect.mayCreateDead:
+	case effect.mayCreateDead, effect.manyPending,
+		effect.grewGroup && bytes > ceiling+groupBytesPastCeiling:
 		return false
 	}
 	leases, newRows := after.leases, after.overheadRows-before.overheadRows

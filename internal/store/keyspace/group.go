@@ -1,0 +1,184 @@
+package keyspace
+
+import (
+	"iter"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// What a group, a consumer and a pending entry count in Keyspace.Bytes, besides the names.
+const groupBytes, consumerBytes, PendingBytes = 512, 256, 128
+
+const groupSeed = 0x67726f7570 // "group"
+
+// UnknownRead is the Group.Read of a group whose position has no known count.
+const UnknownRead = -1
+
+// Group is a consumer group of a stream. IDs are members of the stream, and times are log times,
+// which are negative before the cluster began. Like its Dict, it is a handle for one operation:
+// after a change call Save, and then Dict.Save or Dict.SaveQuietly.
+type Group struct {
+	Name string
+	groupState
+	d *Dict
+}
+
+type groupState struct {
+	LastID string // of the last entry that was delivered
+	Read   int64  // how many entries the stream has had up to LastID, or UnknownRead
+
+	consumers   *groupTree[Consumer]
+	pending     *groupTree[Pending]
+	bytes, hash uint64 // as of Save
+}
+
+func (g groupState) weight(string) (bytes, hash uint64) { return g.bytes, g.hash }
+
+// Consumer is a member of a group. It is valid until the group changes.
+type Consumer struct {
+	Name   string
+	SeenAt int64
+	ids    *groupTree[owned] // an index of groupState.pending
+}
+
+func (c Consumer) weight(name string) (bytes, hash uint64) {
+	hash = statemachine.Mix(statemachine.HashString(groupSeed, name), uint64(c.SeenAt))
+	return uint64(consumerBytes + len(name)), hash
+}
+
+// PendingCount returns the number of the consumer's pending entries.
+func (c Consumer) PendingCount() int { return c.ids.len() }
+
+type owned struct{}
+
+func (owned) weight(string) (bytes, hash uint64) { return 0, 0 }
+
+// Pending is an entry that was delivered and not acknowledged. The stream may no longer have it.
+type Pending struct {
+	Consumer    string
+	DeliveredAt int64
+	Deliveries  uint64
+}
+
+func (p Pending) weight(id string) (bytes, hash uint64) {
+	hash = statemachine.HashString(statemachine.HashString(groupSeed, id), p.Consumer)
+	return PendingBytes, statemachine.Mix(statemachine.Mix(hash, uint64(p.DeliveredAt)), p.Deliveries)
+}
+
+// Save puts the group into its stream.
+func (g *Group) Save() {
+	d := g.d
+	g.LastID = fullID(g.LastID)
+	ofConsumers, consumersHash := g.consumers.sums()
+	ofPending, pendingHash := g.pending.sums()
+	bytes := uint64(groupBytes+len(g.Name)) + ofConsumers + ofPending
+	d.e.Effect.grewGroup = d.e.Effect.grewGroup || bytes > g.bytes
+	g.bytes, g.hash = bytes, statemachine.HashString(groupSeed, g.LastID+g.Name)
+	for _, n := range [...]uint64{uint64(g.Read), consumersHash, pendingHash} {
+		g.hash = statemachine.Mix(g.hash, n)
+	}
+	d.groups = d.groups.with(d.in.undo, strings.Clone(g.Name), g.groupState)
+}
+
+// Waiting returns how many entries of the stream come after LastID.
+func (g *Group) Waiting() int { return g.d.Len() - g.d.Rank(g.LastID+"\x00", "") }
+
+// ConsumerCount returns the number of consumers.
+func (g *Group) ConsumerCount() int { return g.consumers.len() }
+
+// Consumer returns the consumer with a name, and whether there is one.
+func (g *Group) Consumer(name string) (Consumer, bool) { return g.consumers.get(name) }
+
+// Consumers yields the consumers in the order of their names.
+func (g *Group) Consumers() iter.Seq2[string, Consumer] { return g.consumers.from("") }
+
+// SetConsumer sets the time at which a consumer was last seen. It creates one that is absent.
+func (g *Group) SetConsumer(name string, seenAt int64) Consumer {
+	c, found := g.Consumer(name)
+	if !found {
+		c.Name = strings.Clone(name)
+	}
+	c.SeenAt = seenAt
+	g.consumers = g.consumers.with(g.d.in.undo, c.Name, c)
+	return c
+}
+
+// DeleteConsumer deletes a consumer with its pending entries. It takes time for each of those,
+// unless the group has no others.
+func (g *Group) DeleteConsumer(c Consumer) {
+	u := g.d.in.undo
+	if g.consumers = g.consumers.without(u, c.Name); c.PendingCount() == g.PendingCount() {
+		g.pending = nil
+		return
+	}
+	for id := range c.ids.from("") {
+		g.pending = g.pending.without(u, id)
+	}
+}
+
+// PendingCount returns the number of pending entries.
+func (g *Group) PendingCount() int { return g.pending.len() }
+
+// Pending returns the pending entry with an ID, and whether there is one.
+func (g *Group) Pending(id string) (Pending, bool) { return g.pending.get(id) }
+
+// PendingAt returns the ID of the pending entry with a rank, which must be below PendingCount.
+func (g *Group) PendingAt(rank int) string {
+	id, _, _ := btree.At(&g.pending.rows, rank)
+	return id
+}
+
+// PendingFrom yields the pending entries in order, from an ID on.
+func (g *Group) PendingFrom(id string) iter.Seq2[string, Pending] { return g.pending.from(id) }
+
+// PendingOf is like PendingFrom, for the entries of one consumer.
+func (g *Group) PendingOf(c Consumer, from string) iter.Seq2[string, Pending] {
+	return func(yield func(string, Pending) bool) {
+		for id := range c.ids.from(from) {
+			if p, _ := g.Pending(id); !yield(id, p) {
+				return
+			}
+		}
+	}
+}
+
+// SetPending adds or replaces a pending entry. It creates the consumer if that is absent.
+func (g *Group) SetPending(id string, p Pending) {
+	u, id := g.d.in.undo, strings.Clone(id)
+	c, found := g.Consumer(p.Consumer)
+	if !found {
+		c = g.SetConsumer(p.Consumer, p.DeliveredAt)
+	}
+	if old, found := g.Pending(id); found && old.Consumer != c.Name {
+		g.disown(id, old)
+	} else if !found && g.PendingCount() >= maxLeasesAtCeiling {
+		g.d.e.Effect.manyPending = true
+	}
+	p.Consumer = c.Name // all entries share its memory
+	g.pending = g.pending.with(u, id, p)
+	g.setIDs(c, c.ids.with(u, id, owned{}))
+}
+
+// DeletePending deletes a pending entry, and reports whether there was one.
+func (g *Group) DeletePending(id string) bool {
+	p, found := g.Pending(id)
+	if found {
+		g.disown(id, p)
+		g.pending = g.pending.without(g.d.in.undo, id)
+	}
+	return found
+}
+
+func (g *Group) disown(id string, p Pending) {
+	c, _ := g.Consumer(p.Consumer)
+	g.setIDs(c, c.ids.without(g.d.in.undo, id))
+}
+
+func (g *Group) setIDs(c Consumer, ids *groupTree[owned]) {
+	if c.ids != ids {
+		c.ids = ids
+		g.consumers = g.consumers.with(g.d.in.undo, c.Name, c)
+	}
+}

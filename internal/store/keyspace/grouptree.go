@@ -1,0 +1,113 @@
+package keyspace
+
+import (
+	"iter"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+)
+
+// weighed is a value of a groupTree.
+type weighed interface {
+	// weight returns what the value adds to the sums, which must not depend on later changes.
+	weight(key string) (bytes, hash uint64)
+}
+
+// groupTree is an ordered map with sums, which is forked and rolled back like a dictTree. Values
+// may point to other such trees. nil is empty. A change returns the tree to use from then on.
+type groupTree[V weighed] struct {
+	rows        btree.Map[string, V]
+	epoch       uint64 // see undoLog
+	bytes, hash uint64
+}
+
+func (t *groupTree[V]) len() int {
+	if t == nil {
+		return 0
+	}
+	return btree.Len(&t.rows)
+}
+
+func (t *groupTree[V]) sums() (bytes, hash uint64) {
+	if t == nil {
+		return 0, 0
+	}
+	return t.bytes, t.hash
+}
+
+func (t *groupTree[V]) get(key string) (v V, found bool) {
+	if t == nil {
+		return v, false
+	}
+	return btree.Get(&t.rows, key)
+}
+
+func (t *groupTree[V]) from(key string) iter.Seq2[string, V] {
+	return func(yield func(string, V) bool) {
+		if t != nil {
+			btree.From(&t.rows, key)(yield)
+		}
+	}
+}
+
+func (t *groupTree[V]) own(u *undoLog) *groupTree[V] {
+	if t == nil {
+		return &groupTree[V]{epoch: u.epoch}
+	} else if t.epoch < u.frozenAt || u.isFull() && u.needs(t.epoch) {
+		return &groupTree[V]{btree.Fork(&t.rows), u.epoch, t.bytes, t.hash}
+	}
+	return t
+}
+
+// with sets a key, which it keeps.
+func (t *groupTree[V]) with(u *undoLog, key string, v V) *groupTree[V] {
+	t = t.own(u)
+	old, found := t.put(key, v)
+	t.record(u, key, old, found)
+	return t
+}
+
+// without deletes a key.
+func (t *groupTree[V]) without(u *undoLog, key string) *groupTree[V] {
+	t = t.own(u)
+	old, found := t.take(key)
+	if t.record(u, key, old, found); t.len() == 0 {
+		return nil
+	}
+	return t
+}
+
+func (t *groupTree[V]) put(key string, v V) (old V, found bool) {
+	if !btree.Append(&t.rows, key, v) {
+		old, found = btree.Swap(&t.rows, key, v)
+	}
+	if t.count(key, v, 1); found {
+		t.count(key, old, -1)
+	}
+	return old, found
+}
+
+func (t *groupTree[V]) take(key string) (old V, found bool) {
+	if old, found = btree.Take(&t.rows, key); found {
+		t.count(key, old, -1)
+	}
+	return old, found
+}
+
+func (t *groupTree[V]) count(key string, v V, times int) {
+	bytes, hash := v.weight(key)
+	t.bytes, t.hash = t.bytes+uint64(times)*bytes, t.hash+uint64(times)*hash
+}
+
+func (t *groupTree[V]) record(u *undoLog, key string, old V, found bool) {
+	if !u.needs(t.epoch) {
+		return
+	}
+	u.add(t.epoch, undoRecordBytes+len(key), func(*undoRecord) {
+		if found {
+			t.put(strings.Clone(key), old)
+		} else {
+			t.take(key)
+		}
+	})
+}

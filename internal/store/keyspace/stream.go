@@ -1,0 +1,171 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"iter"
+	"math"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// streamState is what a Stream has besides entries and Head, from api.GroupsSince on.
+type streamState struct {
+	Added      uint64 // how many entries it has ever had; Save raises it to Len
+	MaxDeleted string // the highest ID that XDEL has deleted, or ""
+	groups     *groupTree[groupState]
+}
+
+// The head in a stream's row has up to three parts, which end at these offsets: the last ID; Added
+// and MaxDeleted; the bytes and the hash of the groups. Without the second part, Added is Len.
+const idBytes, countersEnd, groupsEnd = 16, 40, 56
+
+const zeroID = "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
+
+// GroupWaitClass is the api.Wait.Class of the consumers of groups.
+const GroupWaitClass = math.MaxUint8
+
+// fullID returns a copy of an ID, or the zero ID for "".
+func fullID(id string) string {
+	var full [idBytes]byte
+	copy(full[:], id)
+	return string(full[:])
+}
+
+func (d *Dict) hasCounters() bool {
+	return d.groups != nil || d.Added > uint64(d.Len()) || d.MaxDeleted > zeroID
+}
+
+func (d *Dict) appendHead(row []byte) []byte {
+	if d.in.of != Stream || !d.hasCounters() {
+		return codec.AppendString(row, d.Head)
+	}
+	var head [groupsEnd]byte
+	copy(head[:], d.Head)
+	binary.BigEndian.PutUint64(head[idBytes:], max(d.Added, uint64(d.Len())))
+	if copy(head[idBytes+8:], d.MaxDeleted); d.groups == nil {
+		return codec.AppendBytes(row, head[:countersEnd])
+	}
+	binary.BigEndian.PutUint64(head[countersEnd:], d.groups.bytes)
+	binary.BigEndian.PutUint64(head[countersEnd+8:], d.groups.hash)
+	return codec.AppendBytes(row, head[:])
+}
+
+// splitHead takes the counters out of a Head that was read from a row.
+func (d *Dict) splitHead(members uint64) (hasGroups bool) {
+	head := d.Head
+	if d.Added = members; len(head) >= countersEnd {
+		d.Head, d.MaxDeleted = head[:idBytes], head[idBytes+8:countersEnd]
+		d.Added = binary.BigEndian.Uint64([]byte(head[idBytes:][:8]))
+	}
+	return len(head) == groupsEnd
+}
+
+func (c *dicts) groupBytesOf(row *dictRow) uint64 {
+	if c.of != Stream || len(row.head) != groupsEnd {
+		return 0
+	}
+	return binary.BigEndian.Uint64(row.head[countersEnd:])
+}
+
+// setGroups gives a name groups, or none.
+func (c *dicts) setGroups(name string, t *groupTree[groupState], oldBytes uint64) {
+	if old, _ := btree.Get(&c.groups.Map, name); old == t {
+		return
+	}
+	if recordKey(c.undo, &c.groups, name, int(oldBytes)); t != nil {
+		btree.Set(&c.groups.Map, strings.Clone(name), t)
+	} else {
+		btree.Delete(&c.groups.Map, name)
+	}
+}
+
+// StreamsWithGroups yields the names of such streams in order, from a name on. It includes those
+// that have expired.
+func (k *Keyspace) StreamsWithGroups(from string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for name := range btree.From(&k.dicts[Stream-Hash].groups.Map, from) {
+			if !yield(name) {
+				return
+			}
+		}
+	}
+}
+
+func (k *Keyspace) hasGroups(name string) bool {
+	_, found := btree.Get(&k.dicts[Stream-Hash].groups.Map, name)
+	return found
+}
+
+// GroupCount returns the number of a stream's groups.
+func (d *Dict) GroupCount() int { return d.groups.len() }
+
+// GroupBytes returns what a stream's groups count in Keyspace.Bytes.
+func (d *Dict) GroupBytes() int {
+	bytes, _ := d.groups.sums()
+	return int(bytes)
+}
+
+// Group returns the group with a name. If it is not found, the result is a new one at the zero ID.
+func (d *Dict) Group(name string) (_ *Group, found bool) {
+	state, found := d.groups.get(name)
+	if !found {
+		state = groupState{LastID: zeroID, Read: UnknownRead}
+	}
+	return &Group{name, state, d}, found
+}
+
+// Groups yields the groups in the order of their names, from a name on.
+func (d *Dict) Groups(from string) iter.Seq[*Group] {
+	return func(yield func(*Group) bool) {
+		for name, state := range d.groups.from(from) {
+			if !yield(&Group{name, state, d}) {
+				return
+			}
+		}
+	}
+}
+
+// DeleteGroup deletes a group, whatever its size, in the time of one search.
+func (d *Dict) DeleteGroup(name string) {
+	d.groups = d.groups.without(d.in.undo, name)
+	d.WakeConsumers()
+}
+
+// CopyStreamState gives a new stream the last ID, the counters and the groups of another. It takes
+// as long as a SetPending for each PendingBytes of GroupBytes.
+func (d *Dict) CopyStreamState(from *Dict) {
+	d.Head, d.Added, d.MaxDeleted = from.Head, from.Added, from.MaxDeleted
+	for source := range from.Groups("") {
+		g, _ := d.Group(source.Name)
+		g.LastID, g.Read = source.LastID, source.Read
+		for name, c := range source.Consumers() {
+			g.SetConsumer(name, c.SeenAt)
+		}
+		for id, p := range source.PendingFrom("") {
+			g.SetPending(id, p)
+		}
+		g.Save()
+	}
+}
+
+// SaveQuietly is like Save for a stream whose entries are unchanged. As in Redis, WATCH notices
+// only if that creates the stream.
+func (d *Dict) SaveQuietly() {
+	if row, _ := d.in.rows.Get(d.name); d.exists {
+		d.store(splitDictRow(row).changedAt)
+	} else {
+		d.Save()
+	}
+}
+
+// WakeConsumers wakes all blocked consumers of a stream.
+func (d *Dict) WakeConsumers() { d.e.wakeConsumers(d.name) }
+
+// wakeConsumers wakes those of all streams if the name is "".
+func (e *Editor) wakeConsumers(name string) {
+	o := statemachine.Offer{Name: strings.Clone(name), Count: math.MaxInt32, Class: GroupWaitClass}
+	e.offers = append(e.offers, offer{o, e.selected})
+}
