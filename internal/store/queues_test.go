@@ -179,8 +179,12 @@ func BenchmarkQueueCalls(b *testing.B) {
 			after := native.FormatDeadCursor(keyspace.Cursor{Part: 1, Place: int64(i)})
 			return len(s.read(native.ListDead{Stack: "q", After: after, Limit: 100}).Page.Rows) == 100
 		})
-		run("requeue", func(i int) bool { return try(native.Requeue{Stack: "q", Job: jobs[i]}).Moved > 0 })
-		run("cancel", func(i int) bool { return try(native.Cancel{Stack: "q", Job: jobs[i]}).Delayed > 0 })
+		run("requeue", func(i int) bool {
+			return try(native.Requeue{Stack: "q", Job: jobs[i]}).Moved > 0
+		})
+		run("cancel", func(i int) bool {
+			return try(native.Cancel{Stack: "q", Job: jobs[i]}).Delayed > 0
+		})
 		run("pause", func(i int) bool {
 			return try(native.Pause{CreateStack: native.CreateStack{Stack: benchName(i / 10)}}).Paused
 		})

@@ -134,14 +134,14 @@ func (r redisRules) move(c redis.Move) execution.Reply {
 
 func (r redisRules) editList(argument any) execution.Reply {
 	replace := func(name string, s *Stack, from, to int, value []byte) execution.Reply {
-		inheriting := func(i Item) Item { return Item{Value: value, Since: i.Since, Detailed: i.Detailed} }
+		inherit := func(i Item) Item { return Item{Value: value, Since: i.Since, Detailed: i.Detailed} }
 		if from < to && !slices.ContainsFunc(s.Items, func(i Item) bool { return i.InSlot }) {
-			s.Items[len(s.Items)-to] = inheriting(s.Items[len(s.Items)-to])
+			s.Items[len(s.Items)-to] = inherit(s.Items[len(s.Items)-to])
 			return r.putList(name, s)
 		}
 		s.edit(name, from, to, func(passed, replaced []Item) []Item {
 			all := slices.Concat([]Item{{Since: r.ctx.LogTime}}, passed, replaced)
-			return []Item{inheriting(all[len(all)-1])}
+			return []Item{inherit(all[len(all)-1])}
 		})
 		return r.putList(name, s)
 	}
