@@ -19,8 +19,7 @@ for _, expected in ipairs(cjson.decode(ARGV[1])) do
 end
 for i, command in ipairs(cjson.decode(ARGV[held and 2 or 3])) do
 	if command[1] == 'move' then
-		replies[i] = redis.call('LPOP', command[2])
-		if replies[i] then redis.call('LPUSH', command[3], replies[i]) end
+		replies[i] = redis.call('LMOVE', command[2], command[3], 'LEFT', 'LEFT')
 	else
 		replies[i] = redis.pcall(unpack(command))
 	end
