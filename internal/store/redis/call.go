@@ -9,7 +9,7 @@ import (
 // after the command's name, and must not keep them.
 //
 // It needs no error handling: a method of call does not return if an argument was invalid, a name
-// is forbidden or has another type, or a limit is reached. A limit undoes the request, so a handler
+// is forbidden or has another type, or a limit is reached. A limit undoes the command, so a handler
 // may pay and reply after a change. Any other error must come before the first change and reply.
 type handler func(c *call, a [][]byte)
 
@@ -29,7 +29,11 @@ type callEnded struct{}
 func runHandler(x *Execution, cmd *Command, w *Words) Reply {
 	c := call{parser: parser{Name: cmd.Name}, prefix: w.Prefix, writes: cmd.Flags&Writes != 0}
 	c.unchecked = x
-	c.run(cmd.handler, w.Arguments)
+	if c.writes && !x.InScript { // a script is undone as a whole
+		c.runOrUndo(cmd.handler, w.Arguments)
+	} else {
+		c.run(cmd.handler, w.Arguments)
+	}
 	if c.reply.Code != execution.OK {
 		return Reply{Code: c.reply.Code}
 	} else if c.Err != nil {
@@ -37,6 +41,16 @@ func runHandler(x *Execution, cmd *Command, w *Words) Reply {
 		c.emit([]byte("-" + c.Err.Error()))
 	}
 	return c.reply
+}
+
+// runOrUndo undoes a handler that reaches a limit.
+func (c *call) runOrUndo(h handler, arguments [][]byte) {
+	before := c.unchecked.Checkpoint()
+	if c.run(h, arguments); LimitOf(&c.reply) != "" {
+		c.unchecked.RollBack(before)
+	} else {
+		c.unchecked.Release(before)
+	}
 }
 
 func (c *call) run(h handler, arguments [][]byte) {
