@@ -151,8 +151,8 @@ func TestDeadLetters(t *testing.T) {
 	p.says("no job ID")
 	p.says("Waiting 0")
 	p.says("Dead 3")
-	p.press(".detail", "Requeue dead items")
-	p.press("#question", "Requeue")
+	p.press(".detail", "Retry all dead items")
+	p.press("#question", "Retry all")
 	p.queues("mail-2 0 1 0 0 0", bull, "mail 0 3 0 0 0")
 
 	redis("SELECT 1", "LPUSH mail a b c d")
@@ -181,8 +181,8 @@ func TestQueuesBeforeUpgrade(t *testing.T) {
 	if value[bool](p, `/Pause|Retry/.test(document.querySelector(".detail").innerText)`) {
 		t.Error("the card offers an action of cluster version 6")
 	}
-	p.press(".detail", "Requeue dead items")
-	p.press("#question", "Requeue")
+	p.press(".detail", "Retry all dead items")
+	p.press("#question", "Retry all")
 	p.says("Waiting 3")
 }
 

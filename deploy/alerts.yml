@@ -168,10 +168,13 @@ groups:
           runbook_url: docs/operate/monitoring.md#drystonequeueold
 
       # Names the queue if --queue-metrics covers it, and otherwise goes by the cluster's total.
+      # A new queue may have dead letters in its first sample.
       - alert: DrystoneDeadLettersRising
         expr: >-
           max by (job, queue) (drystone_queue_items{state="dead"})
           > min_over_time(max by (job, queue) (drystone_queue_items{state="dead"})[15m:1m])
+          or max by (job, queue) (drystone_queue_items{state="dead"}) > 0
+          unless on (job, queue) drystone_queue_items offset 10m
           or on (job)
           max by (job) (drystone_items_dead) > min_over_time(max by (job) (drystone_items_dead)[15m:1m])
         for: 1m

@@ -382,3 +382,17 @@ tests:
             exp_annotations:
               summary: "A queue has new dead letters"
               runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+
+  - name: a new queue has dead letters from its first sample on
+    interval: 1m
+    input_series:
+      - {series: 'drystone_queue_items{instance="a",job="drystone",queue="new",db="0",state="dead"}', values: _x20 3x30}
+    alert_rule_test:
+      - alertname: DrystoneDeadLettersRising
+        eval_time: 23m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: drystone, queue: new}
+            exp_annotations:
+              summary: "new has new dead letters"
+              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+      - {alertname: DrystoneDeadLettersRising, eval_time: 40m, exp_alerts: []}

@@ -32,7 +32,8 @@ export function StackCard({ app, db, name, close }) {
 /** @param {{app:App, row:Queue, close:()=>void}} p */
 function Parts({ app, row, close }) {
   const { name } = row;
-  if (app.memory.stack?.name !== name) app.memory.stack = { name, part: "waiting", offset: 0, pages: new Pages() };
+  const first = row.dead && !row.waiting ? "dead" : "waiting";
+  if (app.memory.stack?.name !== name) app.memory.stack = { name, part: first, offset: 0, pages: new Pages() };
   /** @type {{part:Part, offset:number, pages:Pages}} */
   const m = app.memory.stack;
   const choose = (/** @type {Part} */ part) => () => { Object.assign(m, { part, offset: 0, pages: new Pages() }); app.draw(); };
@@ -54,7 +55,7 @@ function Actions({ app, row: { name, waiting, reserved = 0, delayed = 0, dead = 
   };
   const requeue = async () => {
     const count = Math.min(dead, maxRequeued);
-    if (!(await app.confirm("Requeue", html`Workers of ${shown(name)} will get ${plural(count, "dead item")} again.`))) return;
+    if (!(await app.confirm("Retry all", html`Workers of ${shown(name)} will get ${plural(count, "dead item")} again.`))) return;
     const r = await write(app, "POST", pathOf("stacks", name, "/requeue"), { count });
     app.say(failure(r) || `Requeued ${plural(r.body.moved, "item")}.`);
   };
@@ -67,6 +68,6 @@ function Actions({ app, row: { name, waiting, reserved = 0, delayed = 0, dead = 
   };
   return html`<div class="buttons">
     ${paused !== undefined && html`<button type="button" class=${paused ? "strong" : ""} onClick=${togglePause}>${paused ? "Resume" : "Pause"}</button>`}
-    ${dead > 0 && html`<button type="button" onClick=${requeue}>Requeue dead items</button>`}
+    ${dead > 0 && html`<button type="button" onClick=${requeue}>Retry all dead items</button>`}
     ${(!onDead || dead > 0) && html`<button type="button" class="danger" onClick=${remove}>${onDead ? "Delete dead items" : "Delete stack"}</button>`}</div>`;
 }
