@@ -41,6 +41,7 @@ func init() {
 		local("command|info", -2, commandInfo),
 		local("command|count", 2, commandCount),
 		local("command|list", 2, commandList),
+		local("command|getkeys", -4, commandGetKeys),
 		local("command|docs", -2, commandDocs),
 	}
 	allCommands = slices.Concat(redis.Commands, []*redis.Command{

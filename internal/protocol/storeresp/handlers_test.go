@@ -62,3 +62,24 @@ func TestSmallReserveOverBothProtocols(t *testing.T) {
 		"MULTI; SETNX b 1; EXPIRE b 9; EXEC", "+OK; …; …; [:1 :1]",
 		"MULTI; HSET job f v; LPUSH jobs 2; EXEC; EXISTS job", "+OK; …; …; -OOM…; :0")
 }
+
+func TestCopyWakesAndFollowsTheRules(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, withoutTimeouts)
+	r := c.connect(0)
+	b := c.block(0, "BZMPOP 0 2 none z MAX COUNT 2", "BLPOP l 0", "XREAD BLOCK 0 STREAMS x $")
+	r.run("SELECT 1; ZADD z 1 a 2 b 3 c; RPUSH l a b c; XADD x 1 f v", `+OK; :3; :3; "1-0"`,
+		"COPY z z DB 0; COPY l l DB 0; COPY x x DB 0; ZCARD z; SELECT 0", ":1; :1; :1; :3; +OK")
+	b[0].expect("BZMPOP", `["z" [["c" "3"] ["b" "2"]]]`)
+	b[1].expect("BLPOP", `["l" "a"]`)
+	b[2].expect("XREAD", `[["x" [["1-0" ["f" "v"]]]]]`)
+	r.run("DECIDE d 1; COPY d k; INCR k; COPY k d; COPY k d REPLACE", "…; :1; :2; :0; -WRONGTYPE…",
+		"SETBIT d 0 1; SETRANGE d 0 x; BITOP NOT d k", "-WRONGTYPE…; -WRONGTYPE…; -WRONGTYPE…",
+		`COPY k ""; SETBIT k 4294967295 1`, "-ERR a key must…; -ERR …max-value-bytes…",
+		"MULTI; DEL k; SETRANGE k 99999999 x; EXEC", "+OK; …; …; -ERR …max-value-bytes…", "GET k", `"2"`)
+	c.http(`POST /v1/stacks/l/reserve {}`, "", "200 …")
+	r.run("COPY l m; LRANGE m 0 -1; LPOP l; COPY m l", `:1; ["c"]; "c"; -WRONGTYPE…`)
+	c.http(`PUT /v1/settings {"max_data_bytes":1}`, "", "200 …")
+	r.run("COPY m n DB 5", "-OOM…", "SETBIT k 99 1", "-OOM…", "BITOP NOT n k", "-OOM…",
+		"SETBIT k 7 1; ZMPOP 1 z MIN", `:0; ["z" [["a" "1"]]]`)
+}

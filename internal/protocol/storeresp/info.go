@@ -208,6 +208,15 @@ func commandInfo(p *plan, a [][]byte) {
 	}
 }
 
+func commandGetKeys(p *plan, a [][]byte) {
+	keys, err := commands.KeysOf(a[2:])
+	p.Fail(err)
+	p.local.Array(len(keys))
+	for _, key := range keys {
+		p.local.String(key)
+	}
+}
+
 func commandCount(p *plan, _ [][]byte) { p.local.Integer(int64(len(allCommands))) }
 
 func commandList(p *plan, _ [][]byte) {

@@ -23,6 +23,10 @@ var forms = map[string]string{
 	"lmpop": "2 NAME NAME LEFT", "blmpop": ".001 2 NAME NAME LEFT", "decide": "NAME; NAME 1",
 	"set": "NAME 1; NAME 1 GET", "getex": "NAME; NAME EX 9", "del": "NAME; NAME NAME",
 	"blpop": "NAME .001; NAME NAME .001", "bitfield": "NAME GET u8 0; NAME SET u8 0 1",
+	"zmpop": "2 NAME NAME MIN", "bzmpop": ".001 2 NAME NAME MIN", "zdiffstore": "NAME 2 NAME NAME",
+	"zunion": "2 NAME NAME", "zinter": "2 NAME NAME", "zdiff": "2 NAME NAME",
+	"zintercard": "2 NAME NAME", "sintercard": "2 NAME NAME", "bitop": "OR NAME NAME NAME",
+	"copy":        "NAME shop/to; shop/from NAME DB 1",
 	"zunionstore": "NAME 2 NAME NAME", "zinterstore": "NAME 2 NAME NAME", "zlexcount": "NAME - +",
 	"zrangebylex": "NAME - +", "zrevrangebylex": "NAME + -", "zremrangebylex": "NAME - +",
 	"xadd": "NAME * f v", "xtrim": "NAME MAXLEN 0",
@@ -38,7 +42,7 @@ var returnDigest = redis.DigestOf([]byte("return"))
 // nameless has the commands, or their parents, that take no name.
 var nameless = strings.Fields(`keys scan dbsize flushdb flushall time multi exec discard unwatch
 	once hello auth reset quit ping echo select readonly readwrite cluster info client config function
-	command unsubscribe punsubscribe pubsub sentinel role wait script slowlog`)
+	command unsubscribe punsubscribe pubsub sentinel role wait script slowlog randomkey`)
 
 // call is a command with the word NAME for each name.
 type call struct {

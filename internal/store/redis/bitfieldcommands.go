@@ -21,6 +21,11 @@ var bitOperations = since(api.TypesSince,
 )
 
 var bitCommands = []*Command{
+	handled(api.HandlersSince, "getbit", 3, Reads, oneKey, getBit),
+	handled(api.HandlersSince, "setbit", 4, Writes, oneKey, setBit),
+	handled(api.HandlersSince, "bitcount", -2, Reads, oneKey, bitCount),
+	handled(api.HandlersSince, "bitpos", -3, Reads, oneKey, bitPos),
+	handled(api.HandlersSince, "bitop", -4, Writes, KeyPositions{2, -1, 1}, bitOp),
 	data("bitfield", -2, Writes, oneKey, planBitField(true)),
 	data("bitfield_ro", -2, Reads, oneKey, planBitField(false)),
 }
@@ -86,7 +91,7 @@ func (p *Plan) bitField(kind, offset []byte) BitField {
 		f.Offset *= uint64(f.Bits)
 	}
 	if !ok || !f.valid() {
-		p.Fail(ReplyError("ERR bit offset is not an integer or out of range"))
+		p.Fail(errBitOffset)
 	}
 	return f
 }

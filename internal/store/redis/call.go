@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -19,6 +20,8 @@ type call struct {
 	prefix string
 	writes bool
 	reply  Reply
+
+	maxValueBytes uint64
 	// unchecked reaches every name. A test keeps it within the files call*.go.
 	unchecked *Execution
 }
@@ -26,9 +29,9 @@ type call struct {
 // callEnded is the panic with which a method of call ends its handler.
 type callEnded struct{}
 
-func runHandler(x *Execution, cmd *Command, w *Words) Reply {
+func runHandler(x *Execution, ctx *statemachine.Context, cmd *Command, w *Words) Reply {
 	c := call{parser: parser{Name: cmd.Name}, prefix: w.Prefix, writes: cmd.Flags&Writes != 0}
-	c.unchecked = x
+	c.unchecked, c.maxValueBytes = x, ctx.Settings.MaxValueBytes
 	if c.writes && !x.InScript { // a script is undone as a whole
 		c.runOrUndo(cmd.handler, w.Arguments)
 	} else {
@@ -74,11 +77,29 @@ func (c *call) require(ok bool, code execution.Code) {
 
 func (c *call) check(code execution.Code) { c.require(code == execution.OK, code) }
 
+// expect ends the handler with an error unless ok.
+func (c *call) expect(ok bool, err ReplyError) {
+	if !ok {
+		c.Fail(err)
+	}
+	c.check(execution.OK)
+}
+
+func (c *call) paySteps(steps int) { c.require(c.unchecked.MayWork(steps), execution.TooCostly) }
+func (c *call) payBytes(read int)  { c.require(c.unchecked.Spend(read), execution.TooCostly) }
+func (c *call) payCopy(bytes int)  { c.require(c.unchecked.MayCopy(bytes), execution.TooCostly) }
+
 // allowed returns a name if it is within the caller's prefix, whatever keys the row declares.
 func (c *call) allowed(name []byte) string {
 	c.Fail(checkPrefix(string(name), c.prefix))
 	c.check(execution.OK)
 	return string(name)
+}
+
+// destination is like allowed, for a name that the handler will write.
+func (c *call) destination(name []byte) string {
+	c.expect(c.writes, errReadOnly)
+	return c.allowed(name)
 }
 
 // text returns the value of a string, which is empty if the name is absent.
@@ -98,16 +119,11 @@ func (c *call) dict(of keyspace.Type, name []byte) *keyspace.Dict {
 // replace stores the members that fill adds in place of whatever has a name, and returns their
 // number. Without members it deletes the name.
 func (c *call) replace(of keyspace.Type, name []byte, fill func(add func(m, v string) bool)) int {
-	x, to := c.unchecked, c.allowed(name)
-	if !c.writes {
-		c.Fail(errReadOnly)
-	}
+	x, to := c.unchecked, c.destination(name)
 	d, code := dictToReplace(x, of, to)
 	c.check(code)
 	fill(func(member, value string) bool {
-		c.require(x.MayTouch(touches(&d)), execution.TooManyMembers)
-		c.require(mayStore(x, &d, len(member)+len(value)), execution.TooCostly)
-		d.Set(member, value)
+		c.store(&d, member, value)
 		return true
 	})
 	if c.check(execution.OK); d.Len() > 0 || lookUp(x, to).Type != 0 {
@@ -115,4 +131,11 @@ func (c *call) replace(of keyspace.Type, name []byte, fill func(add func(m, v st
 		x.Offer(to, d.Len())
 	}
 	return d.Len()
+}
+
+// store pays for a member of a new object, and adds it.
+func (c *call) store(d *keyspace.Dict, member, value string) {
+	c.require(c.unchecked.MayTouch(touches(d)), execution.TooManyMembers)
+	c.require(mayStore(c.unchecked, d, len(member)+len(value)), execution.TooCostly)
+	d.Set(member, value)
 }

@@ -36,6 +36,23 @@ func (c *Command) withKeys(find keyFinder) *Command {
 	return c
 }
 
+// counted finds the keys that follow their number, which is at an index.
+func counted(index int) keyFinder {
+	return func(a [][]byte) [][]byte {
+		count, ok := ParseInteger(a[index])
+		if a = a[index+1:]; !ok || count < 0 || count > int64(len(a)) {
+			return nil
+		}
+		return a[:count]
+	}
+}
+
+// from keeps a row with a plan from scripts before a cluster version.
+func (c *Command) from(version uint64) *Command {
+	c.since = version
+	return c
+}
+
 // PlanFunc turns the arguments of a command, with its name, into a plan. It must not keep them.
 type PlanFunc = func(*Plan, [][]byte)
 
@@ -127,6 +144,27 @@ func (t Table) LookUp(a [][]byte) (*Command, error) {
 	return cmd, nil
 }
 
+// KeysOf returns the keys in a command with its arguments, for COMMAND GETKEYS.
+func (t Table) KeysOf(a [][]byte) ([]string, error) {
+	cmd := t.Named(a[0])
+	if cmd != nil && cmd.Subcommands != nil && len(a) > 1 {
+		cmd = cmd.subcommand(a[1])
+	}
+	switch {
+	case cmd == nil:
+		return nil, ReplyError("ERR Invalid command specified")
+	case cmd.Keys == noKeys && cmd.findKeys == nil:
+		return nil, ReplyError("ERR The command has no key arguments")
+	case !cmd.takes(len(a)):
+		return nil, ReplyError("ERR Invalid number of arguments specified for command")
+	}
+	a = a[cmd.nameWords():]
+	if cmd.findKeys != nil && len(cmd.findKeys(a)) == 0 && !strings.HasPrefix(cmd.Name, "eval") {
+		return nil, ReplyError("ERR Invalid arguments specified for command")
+	}
+	return cmd.keysIn(a), nil
+}
+
 // takes reports whether the command may have so many arguments, with its name.
 func (c *Command) takes(count int) bool {
 	return count == c.Arity || c.Arity <= 0 && count >= -c.Arity
@@ -167,6 +205,9 @@ func (c *Command) Describe(w *resp.Writer) {
 		if c.Flags&(1<<i) != 0 {
 			names = append(names, name)
 		}
+	}
+	if c.findKeys != nil {
+		names = append(names, "movablekeys")
 	}
 	w.Array(10)
 	w.String(c.Name)

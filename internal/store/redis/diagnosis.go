@@ -91,6 +91,10 @@ func (c *Command) SubjectIn(a [][]byte) (s Subject) {
 	}
 	if 0 < first && first < len(a) {
 		s.Key = Excerpt(a[first])
+	} else if c.findKeys != nil && c.takes(len(a)) {
+		if keys := c.findKeys(a[c.nameWords():]); len(keys) > 0 {
+			s.Key = Excerpt(keys[0])
+		}
 	}
 	return s
 }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"math"
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
@@ -100,4 +101,32 @@ func writeEmptyPage(w *resp.Writer) {
 	w.Array(2)
 	w.String("0")
 	w.Array(0)
+}
+
+// randomMembers runs a command like HRANDFIELD key [count [option]]. The option adds the values. A
+// negative count allows duplicates.
+func randomMembers(of keyspace.Type, option string) handler {
+	return func(c *call, a [][]byte) {
+		if len(a) == 1 {
+			randomMember(c, c.dict(of, a[0]))
+			return
+		}
+		wanted, withValues := c.sampleCount(a[1]), len(a) == 3 && Is(a[2], option)
+		count := int(min(max(wanted, -wanted), math.MaxInt))
+		c.expect(len(a) == 2 || withValues, ErrSyntax)
+		c.expect(!withValues || max(wanted, -wanted) <= math.MaxInt64/2, "ERR value is out of range")
+		d := c.dict(of, a[0])
+		if wanted > 0 || !d.Exists() {
+			count = min(count, d.Len())
+		}
+		c.replyMembers(of, count, withValues, c.sample(d, count, wanted > 0))
+	}
+}
+
+func randomMember(c *call, d *keyspace.Dict) {
+	for member := range c.sample(d, min(1, d.Len()), false) {
+		c.replyString(member)
+		return
+	}
+	c.replyNull()
 }

@@ -11,10 +11,10 @@ import (
 )
 
 var scriptCommands = []*Command{
-	data("eval", -3, Writes|NotInScript, noKeys, planEval(true, false)),
-	data("evalsha", -3, Writes|NotInScript, noKeys, planEval(false, false)),
-	data("eval_ro", -3, Reads|NotInScript, noKeys, planEval(true, true)),
-	data("evalsha_ro", -3, Reads|NotInScript, noKeys, planEval(false, true)),
+	data("eval", -3, Writes|NotInScript, noKeys, planEval(true, false)).withKeys(counted(1)),
+	data("evalsha", -3, Writes|NotInScript, noKeys, planEval(false, false)).withKeys(counted(1)),
+	data("eval_ro", -3, Reads|NotInScript, noKeys, planEval(true, true)).withKeys(counted(1)),
+	data("evalsha_ro", -3, Reads|NotInScript, noKeys, planEval(false, true)).withKeys(counted(1)),
 	Container("script",
 		data("script|load", 3, Writes|NotInScript, noKeys, planScriptLoad),
 		data("script|exists", -3, Reads|NotInScript, noKeys, planScriptExists),

@@ -25,12 +25,12 @@ var listCommands = []*Command{
 	data("rpushx", -3, Writes, oneKey, planPush(keyspace.Bottom, true)),
 	data("lpop", -2, Writes, oneKey, planPop(keyspace.Top)),
 	data("rpop", -2, Writes, oneKey, planPop(keyspace.Bottom)),
-	data("lmpop", -4, Writes, noKeys, planLMPop),
+	data("lmpop", -4, Writes, noKeys, planLMPop).withKeys(counted(0)),
 	data("lmove", 5, Writes, twoKeys, planLMove),
 	data("rpoplpush", 3, Writes, twoKeys, planRPopLPush),
 	data("blpop", -3, Writes|Blocking|NotInScript, allButLast, planBlockingPop(keyspace.Top)),
 	data("brpop", -3, Writes|Blocking|NotInScript, allButLast, planBlockingPop(keyspace.Bottom)),
-	data("blmpop", -5, Writes|Blocking, noKeys, planBLMPop),
+	data("blmpop", -5, Writes|Blocking, noKeys, planBLMPop).withKeys(counted(1)),
 	data("blmove", 6, Writes|Blocking|NotInScript, twoKeys, planLMove),
 	data("brpoplpush", 4, Writes|Blocking|NotInScript, twoKeys, planRPopLPush),
 	data("llen", 2, Reads, oneKey, planLLen),
@@ -122,21 +122,29 @@ func planBLMPop(p *Plan, a [][]byte) {
 }
 
 func (p *Plan) popAny(a [][]byte) (c PopAny) {
-	names := p.IntegerFrom(1, a[0], "ERR numkeys should be greater than 0")
+	c.Stacks, c.Count = p.multiPop(a, func(end []byte) { c.End = p.end(end) })
+	return c
+}
+
+const errNoKeys ReplyError = "ERR numkeys should be greater than 0"
+
+// multiPop reads numkeys key… end [COUNT count].
+func (p *Plan) multiPop(a [][]byte, readEnd func([]byte)) (_ [][]byte, count uint64) {
+	names := p.IntegerFrom(1, a[0], errNoKeys)
 	if p.Err != nil || names >= int64(len(a)-1) {
 		p.Fail(ErrSyntax)
-		return c
+		return nil, 0
 	}
-	c.Stacks, c.End, c.Count = a[1:1+names], p.end(a[1+names]), 1
-	options := a[2+names:]
+	readEnd(a[1+names])
+	count, options := 1, a[2+names:]
 	if len(options) >= 2 && Is(options[0], "count") {
-		c.Count = uint64(p.IntegerFrom(1, options[1], "ERR count should be greater than 0"))
+		count = uint64(p.IntegerFrom(1, options[1], "ERR count should be greater than 0"))
 		options = options[2:]
 	}
 	if len(options) > 0 {
 		p.Fail(ErrSyntax)
 	}
-	return c
+	return a[1 : 1+names], count
 }
 
 // planLMove plans LMOVE and BLMOVE.

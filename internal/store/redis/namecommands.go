@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -46,6 +47,10 @@ var nameCommands = []*Command{
 	data("flushdb", -1, Writes, noKeys, planFlush(Flush{})),
 	data("flushall", -1, Writes, noKeys, planFlush(FlushAll{})),
 	data("time", 1, Reads, noKeys, planTime),
+	handled(api.HandlersSince, "copy", -3, Writes, twoKeys, copyObject),
+	handled(api.HandlersSince, "randomkey", 1, Reads, noKeys, randomKey),
+	Container("object",
+		handled(api.HandlersSince, "object|encoding", 3, Reads, KeyPositions{2, 2, 1}, objectEncoding)),
 	Container("memory", data("memory|usage", -3, Reads, KeyPositions{2, 2, 1}, planMemoryUsage)),
 }
 
@@ -271,3 +276,79 @@ func (f *Formatter) time(ms int64) {
 
 var errLongPattern = ReplyError(
 	fmt.Sprintf("ERR a pattern may have at most %d bytes", MaxPatternBytes))
+
+// copyObject runs COPY source destination [DB database] [REPLACE].
+func copyObject(c *call, a [][]byte) {
+	database, replace := c.database(), false
+	for o := a[2:]; len(o) > 0; o = o[1:] {
+		if Is(o[0], "replace") {
+			replace = true
+			continue
+		}
+		c.expect(Is(o[0], "db") && len(o) > 1, ErrSyntax)
+		o = o[1:]
+		database, c.Err = ParseDatabase(o[0])
+	}
+	c.expect(database != c.database() || string(a[0]) != string(a[1]),
+		"ERR source and destination objects are the same")
+	if c.duplicate(a[0], a[1], database, replace) {
+		c.replyInteger(1)
+	} else {
+		c.replyInteger(0)
+	}
+}
+
+func randomKey(c *call, _ [][]byte) {
+	if name := c.randomName(); name != "" {
+		c.replyString(name)
+	} else {
+		c.replyNull()
+	}
+}
+
+// objectEncoding runs OBJECT ENCODING key. It replies with the nearest encoding of Redis 7.0.
+func objectEncoding(c *call, a [][]byte) {
+	switch of := c.typeOf(a[0]); of {
+	case 0:
+		c.replyNull()
+	case keyspace.Stack:
+		c.replyString("quicklist")
+	case keyspace.Stream:
+		c.replyString("stream")
+	case keyspace.Key, keyspace.Decision:
+		c.replyString(stringEncoding(c.text(a[0])))
+	default:
+		c.replyString(dictEncoding(c, c.dict(of, a[0])))
+	}
+}
+
+// The longest string, and the longest member or value, in the compact encodings of Redis.
+const maxEmbeddedBytes, maxListpackBytes = 44, 64
+
+func stringEncoding(value []byte) string {
+	if _, isInteger := ParseInteger(value); isInteger {
+		return "int"
+	} else if len(value) <= maxEmbeddedBytes {
+		return "embstr"
+	}
+	return "raw"
+}
+
+func dictEncoding(c *call, d *keyspace.Dict) string {
+	isSet := d.Type() == keyspace.Set
+	isCompact := d.Packed() && walk(d, ranks{0, d.Len()}, false, func(member, value string) bool {
+		if c.paySteps(visitSteps); isSet {
+			return stringEncoding([]byte(member)) == "int"
+		}
+		return max(len(member), len(value)) <= maxListpackBytes
+	})
+	switch {
+	case isCompact && isSet:
+		return "intset"
+	case isCompact:
+		return "listpack"
+	case d.Type() == keyspace.SortedSet:
+		return "skiplist"
+	}
+	return "hashtable"
+}

@@ -16,6 +16,7 @@ const (
 	storeSteps    = 40   // for each tree to which a STORE command adds a member
 	sourceSteps   = 40   // for each set that is combined, because a packed one is copied
 	visitSteps    = 10   // for each name of a scan, and each item of a search among returned items
+	sortSteps     = 40   // for each member that ZUNION, ZINTER or ZDIFF returns
 	drawSteps     = 80   // for each member of SPOP
 
 	runsPerStep = 3 // a new run of ages copies the others
@@ -23,10 +24,12 @@ const (
 	// A change of a tree with over cachedMembers takes uncachedSteps more.
 	cachedMembers, uncachedSteps = 4096, 30
 
-	memberBytes  = 80  // for each tree to which a member is added, besides its content
-	drawBytes    = 48  // for each distinct random member, until the command ends
-	sourceBytes  = 160 // likewise, for each source of a sorted set
-	messageBytes = 64  // for a published message, besides what earlier versions count
+	memberBytes    = 80  // for each tree to which a member is added, besides its content
+	drawBytes      = 48  // for each distinct random member, until the command ends
+	sourceBytes    = 160 // likewise, for each source of a sorted set
+	sortBytes      = 128 // likewise, for each member with sortSteps
+	groupCopyBytes = 384 // for a copied group or consumer, besides the price of a pending entry
+	messageBytes   = 64  // for a published message, besides what earlier versions count
 )
 
 // surchargeOf returns the steps that an operation takes in a script or a MULTI, besides priceOf.

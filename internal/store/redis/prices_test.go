@@ -187,6 +187,7 @@ func TestManySetsCombineInLinearSteps(t *testing.T) {
 func TestDrawsAreIndependent(t *testing.T) {
 	s := newTestStore(t)
 	s.fillSet("deck", 0, 52)
+	s.mustDo(wordsOf("zdiffstore sorted 1 deck"))
 	deal := StoreSets{"hand", CombineSets{Sets: [][]byte{[]byte("deck")}}}
 	check := func(name string, draws [][]byte) {
 		if n := len(slices.Compact(slices.Sorted(slices.Values(namesOf(draws))))); n < 35 {
@@ -196,6 +197,7 @@ func TestDrawsAreIndependent(t *testing.T) {
 	sample, random := "call('srandmember', 'deck')", "math.random(52)"
 	for _, pipelined := range []bool{false, true} {
 		for i, draw := range []any{PopMembers{"hand", 1}, scriptOf("return call('spop', 'hand')"),
+			ReadWords{wordsOf("zrandmember sorted")}, scriptOf("return call('zrandmember', 'sorted')"),
 			scriptOf("return " + sample), scriptOf("return " + random)} {
 			var draws [][]byte
 			for multi := multiOf(5, deal, draw); len(draws) < 200; {

@@ -30,10 +30,12 @@ func dictToSearch(x *Execution, of keyspace.Type, name string) (keyspace.Dict, e
 	return d, code
 }
 
+const sortedTrees = 2
+
 // touches returns what a change of one member counts for MayTouch. A sorted set has two trees.
 func touches(d *keyspace.Dict) int {
 	if d.Type() == keyspace.SortedSet {
-		return 2
+		return sortedTrees
 	}
 	return 1
 }

@@ -42,6 +42,7 @@ var setCommands = []*Command{
 	data("sunionstore", -3, Writes, AllKeys, planStoreSets(SetUnion)),
 	data("sinterstore", -3, Writes, AllKeys, planStoreSets(SetIntersection)),
 	data("sdiffstore", -3, Writes, AllKeys, planStoreSets(SetDifference)),
+	handled(api.HandlersSince, "sintercard", -3, Reads, noKeys, sInterCard).withKeys(counted(0)),
 	data("sscan", -3, Reads, oneKey, planScanMembers(keyspace.Set, (*resp.Writer).Bulk)),
 }
 
@@ -79,16 +80,33 @@ func planSRandMember(p *Plan, a [][]byte) {
 	case 2:
 		addStep(p, q, formatFirst((*resp.Writer).Bulk))
 	case 3:
-		count := p.Integer(a[2])
-		if count == math.MinInt64 {
-			p.Fail(ReplyError("ERR value is out of range, value must between -9223372036854775807 and " +
-				"9223372036854775807"))
-		}
+		count := p.sampleCount(a[2])
 		q.Count, q.Distinct = uint64(max(count, -count)), count > 0
 		addStep(p, q, formatElements)
 	default:
 		p.Fail(ErrSyntax)
 	}
+}
+
+// sampleCount reads a count that can be negated.
+func (p *parser) sampleCount(argument []byte) int64 {
+	count := p.Integer(argument)
+	if count == math.MinInt64 {
+		p.Fail(ReplyError("ERR value is out of range, value must between -9223372036854775807 and " +
+			"9223372036854775807"))
+	}
+	return count
+}
+
+// sInterCard runs SINTERCARD numkeys key… [LIMIT limit].
+func sInterCard(c *call, a [][]byte) {
+	count := c.IntegerFrom(1, a[0], errNoKeys)
+	c.expect(count < int64(len(a)), "ERR Number of keys can't be greater than number of args")
+	limit, sources := c.limitOption(a[1+count:]), c.sources(a[1:1+count])
+	for _, s := range sources {
+		c.require(!s.Exists() || s.Type() == keyspace.Set, execution.WrongType)
+	}
+	c.replyInt64(c.countCommon(sources, limit))
 }
 
 func (p *Plan) sets(operator SetOperator, names [][]byte) CombineSets {

@@ -76,9 +76,9 @@ func (s weighted) score(value string) float64 {
 	return float64(s.weight * DecodeScore(value)) // the conversion rounds; see score.go
 }
 
-// sources returns the sources, the smallest first. Redis adds in that order, and sums depend on it.
-func (c *CombineScored) sources(x *Execution) (all []weighted, _ execution.Code) {
-	for i, name := range c.Names()[:len(c.From)] {
+// sourcesOf returns the sorted sets and sets with some names, each with the weight 1.
+func sourcesOf(x *Execution, names [][]byte) (all []weighted, _ execution.Code) {
+	for i, name := range namesOf(names) {
 		o, of := lookUp(x, name), keyspace.SortedSet
 		if o.Type == keyspace.Set {
 			of = keyspace.Set
@@ -89,12 +89,40 @@ func (c *CombineScored) sources(x *Execution) (all []weighted, _ execution.Code)
 		} else if !x.MayCopy(o.CopyBytes) || !x.HasMemory(i*sourceBytes) {
 			return nil, execution.TooCostly // d has a copy of a packed object
 		}
-		if all = append(all, weighted{&d, 1}); len(c.Weights) > 0 {
-			all[i].weight = c.Weights.At(i)
-		}
+		all = append(all, weighted{&d, 1})
 	}
-	slices.SortStableFunc(all, func(a, b weighted) int { return a.Len() - b.Len() })
 	return all, execution.OK
+}
+
+func sortBySize(sources []weighted) {
+	slices.SortStableFunc(sources, func(a, b weighted) int { return a.Len() - b.Len() })
+}
+
+// scoredResult receives a union or an intersection.
+type scoredResult interface {
+	// admit pays for a member, and reports whether the command may go on.
+	admit(member string) bool
+	add(member string, score float64)
+}
+
+// storedResult is a scoredResult that becomes a sorted set.
+type storedResult struct {
+	x *Execution
+	d *keyspace.Dict
+}
+
+func (r storedResult) admit(member string) bool         { return mayStore(r.x, r.d, len(member)) }
+func (r storedResult) add(member string, score float64) { r.d.Set(member, storedScore(score)) }
+
+// combine begins with the smallest source. Redis adds in that order, and sums depend on it.
+func (c *CombineScored) combine(x *Execution, sources []weighted, to scoredResult) execution.Code {
+	for i := range len(c.Weights) / keyspace.ScoreBytes {
+		sources[i].weight = c.Weights.At(i)
+	}
+	if sortBySize(sources); c.Intersect {
+		return c.Aggregate.intersect(x, to, sources)
+	}
+	return c.Aggregate.unite(x, to, sources)
 }
 
 func combineScored(x *Execution, _ *statemachine.Context, c CombineScored) Reply {
@@ -104,11 +132,9 @@ func combineScored(x *Execution, _ *statemachine.Context, c CombineScored) Reply
 	} else if code != execution.OK {
 		return Reply{Code: code}
 	}
-	sources, code := c.sources(x)
-	if code == execution.OK && c.Intersect {
-		code = c.Aggregate.intersect(x, &result, sources)
-	} else if code == execution.OK {
-		code = c.Aggregate.unite(x, &result, sources)
+	sources, code := sourcesOf(x, c.From)
+	if code == execution.OK {
+		code = c.combine(x, sources, storedResult{x, &result})
 	}
 	if code == execution.OK && (result.Len() > 0 || lookUp(x, c.To).Type != 0) {
 		result.Save()
@@ -119,10 +145,10 @@ func combineScored(x *Execution, _ *statemachine.Context, c CombineScored) Reply
 }
 
 // unite sums the scores first, so that each member enters the result only once.
-func (a Aggregate) unite(x *Execution, result *keyspace.Dict, sources []weighted) execution.Code {
+func (a Aggregate) unite(x *Execution, result scoredResult, sources []weighted) execution.Code {
 	legacy, touched := x.Version < api.RefusalsSince, totalLen(sources)/2
 	if legacy {
-		touched = touches(result) * min(totalLen(sources), MaxMembers+1)
+		touched = sortedTrees * min(totalLen(sources), MaxMembers+1)
 	}
 	if !x.MayTouch(touched) {
 		return execution.TooManyMembers
@@ -137,7 +163,7 @@ func (a Aggregate) unite(x *Execution, result *keyspace.Dict, sources []weighted
 			switch {
 			case !found && !legacy && !x.MayTouch(1):
 				return execution.TooManyMembers
-			case (!found || legacy) && !mayStore(x, result, len(member)), !x.Spend(0):
+			case (!found || legacy) && !result.admit(member), !x.Spend(0):
 				return execution.TooCostly
 			case found:
 				totals[i] = a.of(totals[i], score)
@@ -150,16 +176,16 @@ func (a Aggregate) unite(x *Execution, result *keyspace.Dict, sources []weighted
 	}
 	paid := x.Cost // it includes what Set adds
 	for i, member := range members {
-		result.Set(member, storedScore(totals[i]))
+		result.add(member, totals[i])
 	}
 	x.Cost = paid
 	return execution.OK
 }
 
 func (a Aggregate) intersect(
-	x *Execution, result *keyspace.Dict, sources []weighted,
+	x *Execution, result scoredResult, sources []weighted,
 ) execution.Code {
-	if !x.MayTouch(touches(result) * sources[0].Len()) {
+	if !x.MayTouch(sortedTrees * sources[0].Len()) {
 		return execution.TooManyMembers
 	}
 members:
@@ -177,10 +203,10 @@ members:
 			}
 			total = a.of(total, s.score(other))
 		}
-		if !mayStore(x, result, len(member)) {
+		if !result.admit(member) {
 			return execution.TooCostly
 		}
-		result.Set(member, storedScore(total))
+		result.add(member, total)
 	}
 	return execution.OK
 }

@@ -47,9 +47,19 @@ var sortedCommands = []*Command{
 	data("zpopmax", -2, Writes, oneKey, planZPop(true)),
 	data("bzpopmin", -3, Writes|Blocking|NotInScript, allButLast, planBZPop(false)),
 	data("bzpopmax", -3, Writes|Blocking|NotInScript, allButLast, planBZPop(true)),
-	data("zunionstore", -4, Writes, oneKey, planZStore(false)),
-	data("zinterstore", -4, Writes, oneKey, planZStore(true)),
+	data("zmpop", -4, Writes, noKeys, planZMPop).from(api.HandlersSince).withKeys(counted(0)),
+	data("bzmpop", -5, Writes|Blocking, noKeys, planBZMPop).from(api.HandlersSince).
+		withKeys(counted(1)),
+	data("zunionstore", -4, Writes, oneKey, planZStore(false)).withKeys(counted(1)),
+	data("zinterstore", -4, Writes, oneKey, planZStore(true)).withKeys(counted(1)),
 	handled(api.HandlersSince, "zrangestore", -5, Writes, twoKeys, zRangeStore),
+	handled(api.HandlersSince, "zdiffstore", -4, Writes, oneKey, zDiffStore).withKeys(counted(1)),
+	handled(api.HandlersSince, "zunion", -3, Reads, noKeys, zCombine(false)).withKeys(counted(0)),
+	handled(api.HandlersSince, "zinter", -3, Reads, noKeys, zCombine(true)).withKeys(counted(0)),
+	handled(api.HandlersSince, "zdiff", -3, Reads, noKeys, zDiff).withKeys(counted(0)),
+	handled(api.HandlersSince, "zintercard", -3, Reads, noKeys, zInterCard).withKeys(counted(0)),
+	handled(api.HandlersSince, "zrandmember", -2, Reads, oneKey,
+		randomMembers(keyspace.SortedSet, "withscores")),
 	data("zcard", 2, Reads, oneKey, planCountMembers(keyspace.SortedSet)),
 	data("zcount", 4, Reads, oneKey, planZCount(ByScore)),
 	data("zlexcount", 4, Reads, oneKey, planZCount(ByMember)),
@@ -198,38 +208,35 @@ func formatAwaitedMember(f *Formatter) {
 	}
 }
 
-var aggregates = map[string]Aggregate{"sum": Sum, "min": Minimum, "max": Maximum}
+// planZMPop plans ZMPOP numkeys key… MIN|MAX [COUNT count].
+func planZMPop(p *Plan, a [][]byte) { addStep(p, p.popScored(a[1:]), formatNamedScored) }
 
-// planZStore plans ZUNIONSTORE and ZINTERSTORE.
-func planZStore(intersect bool) PlanFunc {
-	return func(p *Plan, a [][]byte) {
-		c, count := CombineScored{To: p.str(a[1]), Intersect: intersect}, p.Integer(a[2])
-		if count < 1 {
-			p.Fail(ReplyError("ERR at least 1 input key is needed for '" + p.Name + "' command"))
-		} else if count > int64(len(a)-3) {
+// planBZMPop plans the same with a timeout in front, which Redis checks last.
+func planBZMPop(p *Plan, a [][]byte) {
+	c := p.popScored(a[2:])
+	p.block(a[1])
+	addStep(p, c, formatNamedScored)
+}
+
+func (p *Plan) popScored(a [][]byte) (c PopScored) {
+	c.Sets, c.Count = p.multiPop(a, func(end []byte) {
+		if c.Highest = Is(end, "max"); !c.Highest && !Is(end, "min") {
 			p.Fail(ErrSyntax)
 		}
-		if p.Err != nil {
-			return
-		}
-		for c.From, a = a[3:3+count], a[3+count:]; len(a) > 0 && p.Err == nil; {
-			known := false
-			if len(a) > len(c.From) && Is(a[0], "weights") {
-				c.Weights = nil
-				for _, weight := range a[1 : 1+count] {
-					c.Weights = c.Weights.With(p.score(weight, "ERR weight value is not a float"))
-				}
-				known, a = true, a[1+count:]
-			} else if len(a) > 1 && Is(a[0], "aggregate") {
-				c.Aggregate, known = aggregates[Lowered(a[1])]
-				a = a[2:]
-			}
-			if !known {
-				p.Fail(ErrSyntax)
-			}
-		}
-		addStep(p, c, formatSize)
-		p.checkTypesFirst(c.From, keyspace.SortedSet, keyspace.Set)
+	})
+	return c
+}
+
+func formatNamedScored(f *Formatter) {
+	switch r := f.Next(); {
+	case f.Failed(r):
+	case f.elements == 0:
+		f.NullArray()
+	default:
+		f.Array(2)
+		f.String(r.Next)
+		f.Array(f.elements / 2)
+		f.eachScored(true)
 	}
 }
 

@@ -26,6 +26,8 @@ var stringCommands = []*Command{
 	data("mget", -2, Reads, AllKeys, planMGet),
 	data("strlen", 2, Reads, oneKey, planStrLen),
 	handled(api.HandlersSince, "getrange", 4, Reads, oneKey, getRange),
+	handled(api.HandlersSince, "substr", 4, Reads, oneKey, getRange),
+	handled(api.HandlersSince, "setrange", 4, Writes, oneKey, setRange).withValue(2),
 	data("set", -3, Writes, oneKey, planSet),
 	data("setnx", 3, Writes, oneKey, planSetNX),
 	data("setex", 4, Writes, oneKey, planSetEX(inSeconds)),
@@ -280,4 +282,17 @@ func getRange(c *call, a [][]byte) {
 	}
 	offset, count := spanOf(int64(len(value)), start, end)
 	c.replyBulk(value[offset : offset+count])
+}
+
+// setRange runs SETRANGE key offset value.
+func setRange(c *call, a [][]byte) {
+	offset, patch := c.Integer(a[1]), a[2]
+	c.expect(offset >= 0, "ERR offset is out of range")
+	length := len(c.textToChange(a[0]))
+	if len(patch) > 0 {
+		c.expect(offset <= (maxBitOffset+1)/8-int64(len(patch)),
+			"ERR string exceeds maximum allowed size (proto-max-bulk-len)")
+		length = c.overwrite(a[0], int(offset), patch)
+	}
+	c.replyInteger(length)
 }

@@ -60,6 +60,17 @@ func handled(
 	return cmd
 }
 
+// withValue makes a connection check the size of an argument that the handler stores, so that a
+// value that is too large never enters the log.
+func (c *Command) withValue(index int) *Command {
+	c.Plan = func(p *Plan, a [][]byte) {
+		if p.value(a[c.nameWords()+index]); p.Err == nil {
+			c.planWords(p, a)
+		}
+	}
+	return c
+}
+
 // The rows are part of Operations, so their own operations can only be derived afterwards.
 func init() {
 	for _, cmd := range handlers {
@@ -120,5 +131,5 @@ func (w *Words) run(x *Execution, ctx *statemachine.Context, isRead bool) Reply 
 	if !x.Spend(cost) {
 		return Reply{Code: execution.TooCostly}
 	}
-	return runHandler(x, cmd, w)
+	return runHandler(x, ctx, cmd, w)
 }

@@ -92,14 +92,28 @@ strings
 	rename renamenx: 'k' .. any(i), 'b'; call(C, 'b', 'k' .. any(i))
 	lmpop: 100, times(101, 'left')
 	blpop brpop bzpopmin bzpopmax: times(100, '0')
+	zmpop: 100, times(101, 'min')
+	bzmpop: 0, 100, times(101, 'min')
+	setbit setrange: 'k' .. any(i), 0, 1
+	copy: 'k' .. any(i), 'k' .. i, 'db', i % 15 + 1, 'replace'
+	bitop: 'or', 'b', some(i, 'k')
+	zunion zinter zdiff zintercard sintercard: 1000, times(1000, 'none')
 names
 	keys: '*'
 	keys: 'a'
 	scan: 0, 'count', 1
+	randomkey:
 	scan: i
 string
 	get: 'a'
-	getrange: 'a', 0, -1
+	getrange substr bitcount: 'a', 0, -1
+	getbit: 'a', i
+	setbit setrange: 'a', 0, i % 2
+	setrange: 'k' .. i, n, 1
+	bitpos: 'b', 1; if i == 1 then call('setbit', 'b', 8 * n, 1) end
+	bitop: 'xor', 'b', times(100, 'a')
+	bitop: 'not', 'b', 'a'
+	copy: 'a', 'k' .. i
 	set getset: 'a', long
 	keys: glob
 	bitfield: 'a', 'incrby', 'i64', 1, 1
@@ -114,6 +128,7 @@ list
 	blmove: 'a', 'a', 'left', 'right', 0
 	rpoplpush: 'a', 'a'
 	brpoplpush: 'a', 'a', 0
+	copy: 'a', 'b', 'replace'
 	llen: 'a'
 	lindex lpos: 'a', any(i)
 	lrange: 'a', 0, -1
@@ -127,6 +142,7 @@ leases
 nacked
 	rename: 'a', 'b'; call(C, 'b', 'a')
 	ltrim: 'a', n / 4, -n / 4; do return end
+	copy: 'a', 'b', 'replace'
 	lpos: 'a', 'x'
 	lrem: 'a', 0, 'x'
 	lrange: 'a', 0, -1
@@ -154,6 +170,11 @@ hash
 	hget hexists hstrlen: 'p', last
 	hsetnx hincrby hincrbyfloat: 'p', last, 1
 	hlen hgetall hkeys hvals: 'a'
+	copy: 'a', 'b', 'replace'
+	copy: 'p', 'b', 'replace'
+	hrandfield: 'a', n / 2, 'withvalues'
+	hrandfield: 'p', -n
+	object|encoding: 'p'
 	hscan: 'a', 0, 'count', n
 set
 	sadd: 'a', some(i, i)
@@ -170,9 +191,13 @@ set
 	sinter sdiff: times(1000, 'p')
 	sinter: 'b', times(1000, 'p')
 	sunionstore sinterstore sdiffstore: 'b', 'a'
+	sintercard zintercard zdiff: 2, 'a', 'a'
+	sintercard zintercard zinter zunion zdiff: 100, times(100, 'p')
+	zunion zinter zdiff: 1, 'a'
 	sunionstore: 'b', 'p'
 sets
 	sunion sdiff: 'a', first(4000)
+	zunion zdiff: 1001, 'a', first(1000)
 	zunionstore: 'b', 1000, first(1000)
 zset
 	zadd: 'a', some(i, '')
@@ -180,6 +205,7 @@ zset
 	zincrby: 'a', 0.1, any(i)
 	zrem zmscore: 'a', some(i, '')
 	zscore zrank zrevrank: 'p', last
+	copy: 'a', 'b', 'replace'
 	zcard: 'a'
 	zcount: 'p', 0, 1
 	zlexcount: 'p', '[' .. last, '[' .. last
@@ -196,12 +222,17 @@ zset
 	zunionstore zinterstore: 'b', 1, 'p'
 	zunionstore: 'b', 8, times(8, 'a')
 	zinterstore: 'b', 100, times(100, 'p')
+	zunion zinter zdiff: 1, 'a', 'withscores'
+	zdiffstore: 'b', 2, 'a', 'p'
+	zrandmember: 'a', n / 2, 'withscores'
+	zmpop: 1, 'a', 'max', 'count', n / 2; do return end
 	zrangestore: 'b', 'a', 0, -1
 stream
 	xadd: 'a', 'maxlen', n, '*', 'f', i
 	xadd: 'p', 'maxlen', 90, '*', '', ''
 	xtrim: 'a', 'maxlen', n / 2; do return end
 	xdel: 'a', some(i, '')
+	copy: 'a', 'b', 'replace'
 	xlen: 'a'
 	xrange: 'a', '-', '+'
 	xread: 'streams', times(1000, '9')
@@ -215,6 +246,9 @@ long
 	hgetall: 'h'
 	sinter: 's', 's'
 	zunionstore zinterstore: 'b', 2, 'z', 'z'
+	zunion zinter zdiff zintercard: 2, 'z', 's'
+	copy: 'z', 'b', 'replace'
+	hrandfield: 'h', -9, 'withvalues'
 	zlexcount: 'z', '[' .. long, '+'
 	zrank: 'z', long .. 1
 	lpos: 'l', long .. 5

@@ -1,0 +1,56 @@
+package keyspace
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// Names have no ranks, but their anchors are in the order of a hash. So a random name is drawn from
+// those that follow a random anchor. Changing one of these constants needs a cluster version.
+const (
+	minCandidates    = 16
+	maxSoughtAnchors = 256 // of each type
+)
+
+// RandomName returns a name with a prefix, or "" if there is none. The chances of the names are
+// only roughly equal. It calls visit for each name that it looks at.
+func (e *Editor) RandomName(prefix string, seed uint64, visit func(bytes int)) (name string) {
+	anchor := e.anchorFrom(CursorOf(cursorKey(seed)), prefix, visit)
+	if anchor == "" {
+		anchor = e.anchorFrom(0, prefix, visit)
+	}
+	candidates := uint64(0)
+	for lap, from := range [...]string{anchor, ""} {
+		for n := range e.Names(prefix, from) {
+			// Without an anchor, the prefix has a small share of the names, and all are candidates.
+			if visit(len(n.Name)); lap > 0 && n.Name >= anchor ||
+				anchor != "" && candidates >= minCandidates && isAnchor(CursorOf(n.Name)) {
+				return name
+			} else if n.Type == 0 {
+				continue
+			}
+			if candidates++; statemachine.Mix(seed, candidates)%candidates == 0 {
+				name = n.Name
+			}
+		}
+	}
+	return name
+}
+
+// anchorFrom returns the first anchor with a prefix from a cursor on, or "" if none is near.
+func (e *Editor) anchorFrom(cursor uint64, prefix string, visit func(bytes int)) string {
+	first := ""
+	for _, c := range e.all() {
+		sought := 0
+		for key := range c.shared().anchors.From(cursorKey(cursor)) {
+			visit(len(key))
+			if sought++; sought > maxSoughtAnchors || first != "" && string(key) > first {
+				break
+			} else if strings.HasPrefix(string(key[cursorBytes:]), prefix) {
+				first = string(key)
+			}
+		}
+	}
+	return first[min(cursorBytes, len(first)):]
+}
