@@ -28,6 +28,20 @@ var growAll = overRedis(evalOf(`for i = 1, 150 do
 	redis.pcall('set', 'k' .. i, i, 'px', 9 * i) redis.pcall('hincrby', 'h' .. i, 'f', 1)
 end`))
 
+// changeGroups runs random commands on consumer groups. Its reply depends on each consumer's index.
+var changeGroups = overRedis(evalOf(`local call, any = redis.pcall, math.random
+for i = 1, any(20) do
+	local s, g, c = any(2) == 1 and 'stream' or 'b', any(2), any(3)
+	call('xgroup', 'create', s, g, 0, 'mkstream')
+	local first = call('xpending', s, g)[2] or 0
+	call(unpack(({
+		{'xreadgroup', 'group', g, c, 'count', any(99), 'streams', s, '>'}, {'xadd', s, '*', 1, 1},
+		{'xautoclaim', s, g, c, 0, 0, 'count', any(99)}, {'xack', s, g, first}, {'xdel', s, first},
+		{'xgroup', 'delconsumer', s, g, c}, {'xgroup', 'setid', s, g, 0}, {'xgroup', 'destroy', s, 1},
+	})[any(8)]))
+end
+return call('xinfo', 'stream', 'stream', 'full', 'count', 0)`))
+
 // undoRun has a store that undoes commands, and a twin that gets only those that stay.
 type undoRun struct {
 	*rand.Rand
@@ -73,6 +87,8 @@ func (u *undoRun) draw() []byte {
 		if _, isPermanent := c.(native.Decide); !isPermanent || u.IntN(10) == 0 {
 			return forVersion(u.ctx.Version, overHTTP(c))
 		}
+	case n >= 90 && u.ctx.Version >= api.GroupsSince:
+		return changeGroups
 	case n < 55:
 		return forVersion(u.ctx.Version, overHTTP(drawJobCommand(u.Rand, u.s)))
 	}

@@ -111,8 +111,9 @@ func (c *conn) runAlone(p *plan, key string) error {
 	return nil
 }
 
-// runBlocking answers a command that may block. err is that of its plan.
+// runBlocking answers a command that may block, or has a sequel. err is that of its plan.
 func (c *conn) runBlocking(p *plan, err error) {
+	blocks := p.Blocks
 	if err == nil {
 		err = c.runWithSequel(p)
 	} else {
@@ -120,7 +121,7 @@ func (c *conn) runBlocking(p *plan, err error) {
 		c.flushPipeline()
 	}
 	if e, ok := err.(*gateway.Error); ok { // it may have failed before it blocked
-		err = c.replyTo(policy{blocks: true}, e)
+		err = c.replyTo(policy{blocks: blocks}, e)
 	}
 	if err != nil {
 		c.command.failed.Add(1)
@@ -140,7 +141,7 @@ func (c *conn) runWithSequel(p *plan) error {
 		p.discard()
 		return p.Err
 	}
-	return c.runAlone(p, "")
+	return c.runWithSequel(p)
 }
 
 // execute runs a request. Unless it fails, it writes the replies to its first commands, and returns

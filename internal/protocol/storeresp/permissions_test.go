@@ -30,12 +30,16 @@ var forms = map[string]string{
 	"zunionstore": "NAME 2 NAME NAME", "zinterstore": "NAME 2 NAME NAME", "zlexcount": "NAME - +",
 	"zrangebylex": "NAME - +", "zrevrangebylex": "NAME + -", "zremrangebylex": "NAME - +",
 	"xadd": "NAME * f v", "xtrim": "NAME MAXLEN 0",
-	"xread":   "STREAMS NAME NAME 0 0; BLOCK 1 STREAMS NAME NAME $ $; BLOCK 1 STREAMS NAME 0",
-	"publish": "NAME 1", "subscribe": "NAME NAME", "psubscribe": "NAME NAME",
+	"xread":         "STREAMS NAME NAME 0 0; BLOCK 1 STREAMS NAME NAME $ $; BLOCK 1 STREAMS NAME 0",
+	"xreadgroup":    "GROUP 1 c STREAMS NAME NAME > 0; GROUP 1 c BLOCK 1 STREAMS NAME >",
+	"xgroup|create": "NAME 2 0",
+	"publish":       "NAME 1", "subscribe": "NAME NAME", "psubscribe": "NAME NAME",
 	"pubsub|numsub": "NAME NAME", "keys": "*; secret*", "scan": "0 COUNT 999; 0 MATCH secret*",
 	"eval": "return 2 NAME NAME", "eval_ro": "return 2 NAME NAME",
 	"evalsha": returnDigest + " 1 NAME", "evalsha_ro": returnDigest + " 1 NAME",
 }
+
+var needGroup = strings.Fields("xgroup xinfo xreadgroup xpending xclaim xautoclaim")
 
 var returnDigest = redis.DigestOf([]byte("return"))
 
@@ -161,10 +165,13 @@ func (r client) refusesOutside(c call) (attempts int) {
 // acceptsInside checks that a call is valid, and that its reply shows nothing outside the prefix.
 func (r client) acceptsInside(c call, database int) {
 	t, command, named := r.cluster.t, c.with(-1, ""), slices.Contains(c.words, "NAME")
-	if !named && !slices.Contains(nameless, c.words[0]) {
+	if !named && !slices.Contains(nameless, c.words[0]) && !slices.Contains(c.words, "help") {
 		t.Fatalf("%s has no key in the table: add it to forms, or to nameless", command)
 	} else if command == "quit" {
 		return
+	}
+	if slices.Contains(needGroup, c.words[0]) {
+		command = fmt.Sprintf("DEL shop/%s; XGROUP CREATE shop/%[1]s 1 0 MKSTREAM; ", c.words[0]) + command
 	}
 	r.send(fmt.Sprintf("%s; RESET; AUTH shop; SELECT %d; ECHO end", command, database))
 	for text := ""; text != `"end"`; {

@@ -27,6 +27,7 @@ func (c *conn) newPlan(into *batch, name string) *plan {
 	p := &c.plan
 	*p = plan{conn: c, batch: into, local: &into.local}
 	p.Caller, p.Name, p.MayBlock, p.Cache = p, name, !c.multi.open, &c.server.scripts
+	p.Once = c.inOnce
 	return p
 }
 

@@ -19,7 +19,9 @@ type call struct {
 	parser
 	prefix string
 	writes bool
+	polls  bool // see Poll
 	reply  Reply
+	ctx    *statemachine.Context
 
 	maxValueBytes uint64
 	// unchecked reaches every name. A test keeps it within the files call*.go.
@@ -32,7 +34,8 @@ type callEnded struct{}
 func runHandler(x *Execution, ctx *statemachine.Context, cmd *Command, w *Words) Reply {
 	c := call{parser: parser{Name: cmd.Name}, prefix: w.Prefix, writes: cmd.Flags&Writes != 0}
 	c.unchecked, c.maxValueBytes = x, ctx.Settings.MaxValueBytes
-	if c.writes && !x.InScript { // a script is undone as a whole
+	c.ctx, c.polls = ctx, w.polls
+	if c.writes && !c.polls && !x.InScript { // a script is undone as a whole
 		c.runOrUndo(cmd.handler, w.Arguments)
 	} else {
 		c.run(cmd.handler, w.Arguments)

@@ -51,6 +51,7 @@ func (c *call) emit(element []byte) {
 }
 
 var elementWriters = [...]func(*resp.Writer, []byte){
+	'e': writeEntry,
 	':': writeDecimal,
 	'$': (*resp.Writer).Bulk,
 	'+': func(w *resp.Writer, text []byte) { w.Status(string(text)) },
@@ -84,8 +85,10 @@ func writePairKey(w *resp.Writer, key []byte, nested bool) {
 	w.Bulk(key)
 }
 
+func writeEmitted(w *resp.Writer, element []byte) { elementWriters[element[0]](w, element[1:]) }
+
 func formatEmitted(f *Formatter) {
 	if !f.Failed(f.Next()) {
-		f.each(func(w *resp.Writer, element []byte) { elementWriters[element[0]](w, element[1:]) })
+		f.each(writeEmitted)
 	}
 }

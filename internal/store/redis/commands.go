@@ -23,6 +23,7 @@ type Command struct {
 	since     uint64
 	handler   handler              // see handled
 	operation *execution.Operation // of the handler
+	isPolled  bool                 // see polled
 	findKeys  keyFinder            // may be nil
 }
 

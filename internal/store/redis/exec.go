@@ -93,6 +93,8 @@ func WithoutGuard(command []byte) []byte {
 		c.Watched = nil
 	case *Eval:
 		c.HasText, c.Text = false, nil
+	case *AwaitGroup:
+		c.Prefix = ""
 	case *Words:
 		c.Prefix = ""
 	}

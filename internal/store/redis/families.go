@@ -19,6 +19,7 @@ var families = []family{
 	{dictOperations, nil},
 	{sortedOperations, sortedCommands},
 	{streamOperations, streamCommands},
+	{groupOperations, groupCommands},
 	{nameOperations, nameCommands},
 	{pubsubOperations, pubsubCommands},
 	{scriptOperations, scriptCommands},

@@ -34,6 +34,7 @@ type Plan struct {
 	Caller   Caller
 	Cache    ScriptCache    // of the caller's node; may be nil
 	MayBlock bool           // the caller can wait for an item
+	Once     bool           // the command has an idempotency key, so it must be one write
 	script   *scriptCommand // the Caller, if that is a script
 
 	Format Format
@@ -42,7 +43,7 @@ type Plan struct {
 	// Destination is the name to which a move that blocks will push, or "". See Doom.
 	Destination string
 	// Sequel, if set, runs after the step, which must run alone. If Format has written no reply,
-	// Sequel adds the step that does to an empty plan. It is set only if MayBlock.
+	// Sequel adds the next step to an empty plan. It is set only if MayBlock.
 	Sequel func(*Plan)
 }
 

@@ -50,7 +50,7 @@ var streamCommands = []*Command{
 const errInvalidID ReplyError = "ERR Invalid stream ID specified as stream command argument"
 
 // streamID reads an ID. If that has only a time, its sequence number is seq.
-func (p *Plan) streamID(argument []byte, seq uint64) StreamID {
+func (p *parser) streamID(argument []byte, seq uint64) StreamID {
 	const maxBytes = 127
 	if len(argument) > maxBytes {
 		p.Fail(errInvalidID)
@@ -214,7 +214,7 @@ func planXRange(reverse bool) PlanFunc {
 }
 
 // idBound reads an end of a range, and returns the first or the last ID within it.
-func (p *Plan) idBound(argument []byte, upper bool) (id StreamID) {
+func (p *parser) idBound(argument []byte, upper bool) (id StreamID) {
 	text, open := bytes.CutPrefix(argument, []byte("("))
 	switch {
 	case Is(argument, "-"):

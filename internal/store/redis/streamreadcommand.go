@@ -14,6 +14,13 @@ import (
 // MaxStreams bounds the streams of one XREAD. A blocked one looks at all whenever one has changed.
 const MaxStreams = 10_000
 
+const errUnbalanced ReplyError = "ERR Unbalanced XREAD list of streams: for each stream key an " +
+	"ID or '$' must be specified."
+
+func blockInScript(name []byte) error {
+	return ReplyError("ERR " + string(name) + " command is not allowed with BLOCK option from scripts")
+}
+
 // planXRead plans XREAD [COUNT count] [BLOCK ms] STREAMS key… id…
 func planXRead(p *Plan, a [][]byte) {
 	name, q, waitMs := a[0], ReadStreams{}, int64(0)
@@ -22,8 +29,7 @@ func planXRead(p *Plan, a [][]byte) {
 		case len(a) > 1 && Is(a[0], "count"):
 			q.Count = uint64(max(p.Integer(a[1]), 0))
 		case len(a) > 1 && Is(a[0], "block") && p.script != nil:
-			p.Fail(ReplyError("ERR " + string(name) +
-				" command is not allowed with BLOCK option from scripts"))
+			p.Fail(blockInScript(name))
 		case len(a) > 1 && Is(a[0], "block"):
 			waitMs = p.timeoutMs(a[1])
 		case len(a) > 2 && Is(a[0], "group"), len(a) > 0 && Is(a[0], "noack"):
@@ -34,8 +40,7 @@ func planXRead(p *Plan, a [][]byte) {
 		}
 	}
 	if p.Err != nil || len(a)%2 == 0 {
-		p.Fail(ReplyError("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' " +
-			"must be specified."))
+		p.Fail(errUnbalanced)
 		return
 	}
 	names, ids := a[1:1+len(a)/2], a[1+len(a)/2:]
@@ -57,7 +62,7 @@ func planXRead(p *Plan, a [][]byte) {
 	}
 }
 
-func (p *Plan) timeoutMs(argument []byte) int64 {
+func (p *parser) timeoutMs(argument []byte) int64 {
 	ms := p.IntegerFrom(math.MinInt64, argument, "ERR timeout is not an integer or out of range")
 	if ms < 0 {
 		p.Fail(ReplyError("ERR timeout is negative"))

@@ -28,6 +28,8 @@ type Words struct {
 	Prefix    string   // of the caller's token
 	Command   string   // the name of its row
 	Arguments [][]byte // as a handler gets them
+
+	polls bool // set by a Poll
 }
 
 // ReadWords is a command with a handler that only reads.

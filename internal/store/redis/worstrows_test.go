@@ -22,7 +22,11 @@ var worstFixtures = map[string]string{
 	"sets":   "for j = 1, 4 do call('sadd', 'k' .. i % 4000 + 1, i * 4 + j) end call('sadd', 'a', i)",
 	"zset":   "call('zadd', 'a', any(i) / 7e300, i) call('zadd', 'p', 0, packed(i))",
 	"stream": "call('xadd', 'a', i, 'f', i) if i <= 90 then call('xadd', 'p', i, '', '') end",
-	"wide":   "if i % 1000 == 1 then call('xadd', 'a', i, times(4000, '')) end",
+	"groups": `call('xadd', 'a', i, 'f', i) call('xgroup', 'create', 'b', i, 0, 'mkstream')
+		call('xgroup', 'createconsumer', 'b', 1, i)
+		if i == 1 then call('xgroup', 'create', 'a', 'g', 0) call('xgroup', 'create', 'a', 'h', 0) end
+		call('xreadgroup', 'group', 'g', i % 2, 'streams', 'a', '>')`,
+	"wide": "if i % 1000 == 1 then call('xadd', 'a', i, times(4000, '')) end",
 	"long": `if i <= 4 then call('hset', 'h', long .. i, long) call('sadd', 's', long .. i)
 		call('zadd', 'z', 0, long .. i) call('rpush', 'l', long .. i) end`,
 }
@@ -236,6 +240,29 @@ stream
 	xlen: 'a'
 	xrange: 'a', '-', '+'
 	xread: 'streams', times(1000, '9')
+groups
+	xgroup|create: 'b', 'g' .. any(i) .. '.' .. i, 0
+	xgroup|setid: 'b', any(i), 0
+	xgroup|destroy: 'b', any(i)
+	xgroup|createconsumer xgroup|delconsumer: 'b', 1, any(i) * 2
+	xgroup|delconsumer: 'a', 'g', 0; do return end
+	xgroup|help xinfo|help:
+	xreadgroup: 'group', 'h', ('c'):rep(512), 'streams', 'a', '>'; do return end
+	xreadgroup: 'group', 'h', i, 'count', 1, 'streams', 'a', '>'
+	xreadgroup: 'group', 'g', 0, 'streams', 'a', 0
+	xack: 'a', 'g', some(i, '')
+	xclaim: 'a', 'g', i, 0, some(i, '')
+	xautoclaim: 'a', 'g', i, 0, 0, 'count', n, 'justid'
+	xautoclaim: 'a', 'g', i, 1e9, 0, 'count', n
+	xpending: 'a', 'g', '-', '+', n
+	xpending: 'a', 'g', 'idle', 1e9, '-', '+', 1, 0
+	xpending xinfo|consumers: 'b', 1
+	xinfo|groups: 'b'
+	xinfo|stream: 'a', 'full', 'count', 0
+	xsetid: 'a', n + i
+	xadd: 'b', '*', 'f', i
+	copy: 'a', 'c', 'replace'
+	copy: 'b', 'c', 'replace'
 wide
 	xrange: 'a', '-', '+'
 	xrevrange: 'a', '+', '-'

@@ -1,0 +1,246 @@
+package redis
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// streamCounters has what Redis derives a group's count of read entries from. Clients see when that
+// count is unknown, so these are Redis's rules, although ranks could give an exact lag.
+type streamCounters struct {
+	added, length int64
+	first, last   string
+	gap           string // the highest ID that was deleted between entries that exist, or ""
+}
+
+func countersOf(d *keyspace.Dict) streamCounters {
+	s := streamCounters{added: int64(d.Added), length: int64(d.Len())}
+	if s.last = StreamIDOf(d.Head).Member(); d.Len() > 0 {
+		if s.first, _ = d.At(0); d.MaxDeleted >= s.first {
+			s.gap = d.MaxDeleted
+		}
+	}
+	return s
+}
+
+// staysValid reports whether a count of read entries is known, and no deletion lies ahead of an ID.
+func (s *streamCounters) staysValid(read int64, id string) bool {
+	return read != keyspace.UnknownRead && s.gap < id
+}
+
+// addedUpTo returns how many entries the stream has had up to an ID, or keyspace.UnknownRead.
+func (s *streamCounters) addedUpTo(id string) int64 {
+	switch {
+	case s.added == 0, id == s.last, id < s.last && s.length == 0:
+		return s.added
+	case s.gap != "" || id > s.first:
+		return keyspace.UnknownRead
+	case id == s.first:
+		return s.added - s.length + 1
+	}
+	return s.added - s.length
+}
+
+// field begins a pair of a map, whose value the caller adds.
+func (c *call) field(name string) *call {
+	c.replyString(name)
+	return c
+}
+
+func replyPosition(c *call, g *keyspace.Group, s *streamCounters) {
+	c.field("last-delivered-id").replyID(g.LastID)
+	read := g.Read
+	if c.field("entries-read"); read == keyspace.UnknownRead {
+		c.replyNull()
+	} else {
+		c.replyInt64(read)
+	}
+	if s.added == 0 || !s.staysValid(read, g.LastID) {
+		read = s.addedUpTo(g.LastID)
+	}
+	if c.field("lag"); read == keyspace.UnknownRead {
+		c.replyNull()
+	} else {
+		c.replyInt64(s.added - read)
+	}
+}
+
+func existingStream(c *call, key []byte) (*keyspace.Dict, streamCounters) {
+	d := c.dict(keyspace.Stream, key)
+	c.rejectIf(!d.Exists(), errNoSuchKey)
+	return d, countersOf(d)
+}
+
+func xinfoGroups(c *call, a [][]byte) {
+	d, counters := existingStream(c, a[0])
+	c.replyArray(d.GroupCount())
+	for g := range d.Groups("") {
+		c.paySteps(listSteps)
+		c.replyMap(6)
+		c.field("name").replyString(g.Name)
+		c.field("consumers").replyInteger(g.ConsumerCount())
+		c.field("pending").replyInteger(g.PendingCount())
+		replyPosition(c, g, &counters)
+	}
+}
+
+func xinfoConsumers(c *call, a [][]byte) {
+	g := groupOfStream(c, a, errNoSuchKey)
+	c.replyArray(g.ConsumerCount())
+	for name, consumer := range g.Consumers() {
+		c.paySteps(listSteps)
+		c.replyMap(3)
+		c.field("name").replyString(name)
+		c.field("pending").replyInteger(consumer.PendingCount())
+		c.field("idle").replyInt64(c.idleSince(consumer.SeenAt))
+	}
+}
+
+// xinfoStream runs XINFO STREAM key [FULL [COUNT count]].
+func xinfoStream(c *call, a [][]byte) {
+	d, counters := existingStream(c, a[0])
+	full, count := len(a) > 1, 10
+	rejectSubcommandIf(c, full && !Is(a[1], "full") || len(a) > 2 && (len(a) != 4 || !Is(a[2], "count")))
+	if len(a) == 4 {
+		if n := c.Integer(a[3]); n == 0 {
+			count = math.MaxInt
+		} else if n > 0 {
+			count = int(min(n, math.MaxInt))
+		}
+	}
+	if full {
+		c.replyMap(9)
+	} else {
+		c.replyMap(10)
+	}
+	blocks := (d.Len() + blockEntries - 1) / blockEntries // clients require the fields of Redis's tree
+	c.field("length").replyInteger(d.Len())
+	c.field("radix-tree-keys").replyInteger(blocks)
+	c.field("radix-tree-nodes").replyInteger(blocks + 1)
+	c.field("last-generated-id").replyID(d.Head)
+	c.field("max-deleted-entry-id").replyID(d.MaxDeleted)
+	c.field("entries-added").replyInt64(counters.added)
+	if c.field("recorded-first-entry-id").replyID(counters.first); full {
+		replyStreamContent(c, d, &counters, count)
+		return
+	}
+	c.field("groups").replyInteger(d.GroupCount())
+	for i, name := range []string{"first-entry", "last-entry"} {
+		if c.field(name); d.Len() == 0 {
+			c.replyNull()
+		} else {
+			c.replyEntry(d.At(i * (d.Len() - 1)))
+		}
+	}
+}
+
+func replyStreamContent(c *call, d *keyspace.Dict, counters *streamCounters, count int) {
+	c.field("entries").replyArray(min(count, d.Len()))
+	walk(d, ranks{0, min(count, d.Len())}, false, func(id, entry string) bool {
+		c.paySteps(listSteps)
+		c.replyEntry(id, entry)
+		return true
+	})
+	c.field("groups").replyArray(d.GroupCount())
+	for g := range d.Groups("") {
+		c.paySteps(listSteps)
+		c.replyMap(7)
+		c.field("name").replyString(g.Name)
+		replyPosition(c, g, counters)
+		c.field("pel-count").replyInteger(g.PendingCount())
+		replyPending(c.field("pending"), g.PendingFrom(""), min(count, g.PendingCount()), true, c.unixMsAt)
+		c.field("consumers").replyArray(g.ConsumerCount())
+		for name, consumer := range g.Consumers() {
+			c.paySteps(listSteps)
+			c.replyMap(4)
+			c.field("name").replyString(name)
+			c.field("seen-time").replyInt64(c.unixMsAt(consumer.SeenAt))
+			c.field("pel-count").replyInteger(consumer.PendingCount())
+			replyPending(c.field("pending"), g.PendingOf(consumer, ""),
+				min(count, consumer.PendingCount()), false, c.unixMsAt)
+		}
+	}
+}
+
+// replyPending replies with the first count entries, whose times it converts.
+func replyPending(c *call, all pendingEntries, count int, owners bool, convert func(int64) int64) {
+	if c.replyArray(count); count == 0 {
+		return
+	}
+	for id, p := range all {
+		if c.paySteps(listSteps); owners {
+			c.replyArray(4)
+			c.replyID(id)
+			c.replyString(p.Consumer)
+		} else {
+			c.replyArray(3)
+			c.replyID(id)
+		}
+		c.replyInt64(convert(p.DeliveredAt))
+		c.replyInt64(int64(p.Deliveries))
+		if count--; count == 0 {
+			return
+		}
+	}
+}
+
+// xpending runs XPENDING key group [[IDLE ms] start end count [consumer]].
+func xpending(c *call, a [][]byte) {
+	o, minIdle := a[2:], int64(0)
+	if len(o) == 0 {
+		replyPendingSummary(c, existingGroup(c, a))
+		return
+	}
+	if c.rejectIf(len(o) < 3 || len(o) > 6, ErrSyntax); Is(o[0], "idle") {
+		minIdle, o = c.Integer(o[1]), o[2:]
+		c.rejectIf(len(o) < 3, ErrSyntax)
+	}
+	limit, from, to := c.Integer(o[2]), c.idBound(o[0], false).Member(), c.idBound(o[1], true).Member()
+	g := existingGroup(c, a)
+	all := g.PendingFrom(from)
+	if len(o) > 3 {
+		consumer, _ := g.Consumer(string(o[3]))
+		all = g.PendingOf(consumer, from)
+	}
+	matching := func(yield func(string, keyspace.Pending) bool) {
+		for id, p := range all {
+			if c.paySteps(listSteps); id > to || c.idleSince(p.DeliveredAt) >= minIdle && !yield(id, p) {
+				return
+			}
+		}
+	}
+	count := 0
+	if limit > 0 {
+		matching(func(string, keyspace.Pending) bool {
+			count++
+			return int64(count) < limit
+		})
+	}
+	replyPending(c, matching, count, true, c.idleSince)
+}
+
+func replyPendingSummary(c *call, g group) {
+	c.paySteps(g.ConsumerCount() * listSteps)
+	c.replyArray(4)
+	if c.replyInteger(g.PendingCount()); g.PendingCount() == 0 {
+		c.replyNull()
+		c.replyNull()
+		c.replyNullArray()
+		return
+	}
+	c.replyID(g.PendingAt(0))
+	c.replyID(g.PendingAt(g.PendingCount() - 1))
+	owners := 0
+	for _, consumer := range g.Consumers() {
+		owners += min(consumer.PendingCount(), 1)
+	}
+	c.replyArray(owners)
+	for name, consumer := range g.Consumers() {
+		if consumer.PendingCount() > 0 {
+			c.replyArray(2)
+			c.field(name).replyString(strconv.Itoa(consumer.PendingCount()))
+		}
+	}
+}

@@ -1,0 +1,211 @@
+package redis
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// Workers poll with XREADGROUP and XAUTOCLAIM. So a connection runs these in up to three requests:
+// a Poll, which is a read; the Words, if they would change anything; and an AwaitGroup, if the
+// command blocks and has found no entry.
+
+const (
+	kindPoll        execution.Kind = 84
+	kindAwaitGroup  execution.Kind = 85
+	kindProbeGroups execution.Kind = 86
+)
+
+var groupOperations = since(api.GroupsSince,
+	declarePoll(), declareAwaitGroup(), declareRead(kindProbeGroups, "probeGroups", probeGroups))
+
+// Poll runs a polled command as a read. If the command must write, Reply.Values is empty.
+type Poll struct{ Words }
+
+func declarePoll() *execution.Operation {
+	o := declareRead(kindPoll, "poll", poll)
+	o.Role = operation.Writer
+	return o
+}
+
+// mustWrite is the code with which endPoll ends a handler.
+const mustWrite = execution.RevisionMismatch
+
+// endPoll must precede the first change by the handler of a polled command.
+func (c *call) endPoll() { c.require(!c.polls, mustWrite) }
+
+func poll(x *Execution, ctx *statemachine.Context, q Poll) Reply {
+	if cmd := handlers[q.Command]; cmd == nil || !cmd.isPolled || x.Stream != nil {
+		return Reply{Code: execution.BadRequest}
+	}
+	q.polls = true
+	if r := q.run(x, ctx, false); r.Code != mustWrite && !r.Code.ExceedsLimits() {
+		return r
+	}
+	return Reply{}
+}
+
+// AwaitGroup is an XREADGROUP that can block.
+type AwaitGroup struct {
+	Words
+	Polled bool // its groups have existed, without new entries
+}
+
+// Record is its encoding.
+func (c *AwaitGroup) Record(r *codec.Record) {
+	c.Words.Record(r)
+	r.Bool(&c.Polled)
+}
+
+func declareAwaitGroup() *execution.Operation {
+	o := declareWait(kindAwaitGroup, "xreadgroup", canReadGroup, awaitGroup)
+	o.WaitClass, o.WithoutGuard = keyspace.GroupWaitClass, WithoutGuard
+	o.WaitGroup = func(command []byte) string {
+		a, _ := o.Decode(command) // this node has encoded it
+		// A group's name may be empty, which api.Wait.Group must not be.
+		return ":" + string(parseGroupRead(new(parser), a.(*AwaitGroup).Arguments).group)
+	}
+	o.Probe = func(names []string) ([]byte, func([]byte) bool) {
+		q := ProbeGroups{Group: names[len(names)-1][1:]}
+		for _, name := range names[:len(names)-1] {
+			q.Keys = append(q.Keys, []byte(name))
+		}
+		return EncodeIn(nil, 0, q), func(reply []byte) bool { return !foundNoEntries(reply) }
+	}
+	return o
+}
+
+func canReadGroup(x *Execution, c AwaitGroup) bool {
+	var p parser
+	r := parseGroupRead(&p, c.Arguments)
+	isHistory := func(id []byte) bool { return readAfter(&p, id) != maxStreamID }
+	return slices.ContainsFunc(r.ids, isHistory) || p.Err != nil ||
+		probeGroups(x, nil, ProbeGroups{Group: string(r.group), Keys: r.keys}).Size > 0
+}
+
+func awaitGroup(x *Execution, ctx *statemachine.Context, c AwaitGroup) Reply {
+	if !c.Polled {
+		return applyWords(x, ctx, c.Words)
+	}
+	r := parseGroupRead(new(parser), c.Arguments)
+	name := string(r.group)
+	for _, key := range r.keys {
+		x.ReleaseDicts()
+		d := x.Dict(keyspace.Stream, string(key))
+		if _, found := d.Group(name); !found {
+			text := "-NOGROUP the consumer group this client was blocked on no longer exists"
+			if !d.Exists() {
+				text = "-UNBLOCKED the stream key no longer exists"
+			}
+			return Reply{Values: x.Values.OnlyCopy(text)}
+		}
+	}
+	count := [][]byte{[]byte("count"), []byte(strconv.Itoa(wokenCount))} // the client's comes later
+	c.Arguments = append(count, c.Arguments...)
+	return applyWords(x, ctx, c.Words)
+}
+
+// ProbeGroups asks whether one of some streams lacks a group, or has new entries for it. Reply.Size
+// is then 1.
+type ProbeGroups struct {
+	noFields
+	Group string
+	Keys  [][]byte
+}
+
+// Record is its encoding.
+func (q *ProbeGroups) Record(r *codec.Record) {
+	r.String(&q.Group)
+	r.Values(&q.Keys)
+}
+
+// Names returns the streams.
+func (q *ProbeGroups) Names() []string { return namesOf(q.Keys) }
+
+func probeGroups(x *Execution, _ *statemachine.Context, q ProbeGroups) Reply {
+	for _, key := range q.Keys {
+		x.ReleaseDicts()
+		d := x.Dict(keyspace.Stream, string(key))
+		if g, found := d.Group(q.Group); !found || g.Waiting() > 0 {
+			return Reply{Size: 1}
+		}
+	}
+	return Reply{}
+}
+
+// polled makes connections begin a command with a Poll. wait returns how long the command blocks,
+// and is nil if it never does.
+func (c *Command) polled(wait func(*Plan, [][]byte) (ms int64)) *Command {
+	c.isPolled, c.Plan = true, func(p *Plan, a [][]byte) {
+		s := poller{cmd: c}
+		if wait != nil {
+			s.waitMs = wait(p, a)
+		}
+		s.words = Words{Prefix: p.Caller.Access().Prefix, Command: c.Name, Arguments: a[1:]}
+		switch {
+		case p.Err != nil:
+		case !p.MayBlock, p.Once && s.waitMs == 0:
+			c.planWords(p, a)
+		case p.Once:
+			s.planWait(p)
+		default:
+			s.planPoll(p)
+		}
+	}
+	return c
+}
+
+// poller plans the requests of a polled command.
+type poller struct {
+	cmd    *Command
+	words  Words
+	waitMs int64
+	next   func(*Plan) // nil once the reply is written
+}
+
+func (s *poller) planPoll(p *Plan) {
+	s.words.Arguments = slices.Clone(s.words.Arguments)
+	for i, argument := range s.words.Arguments {
+		s.words.Arguments[i] = bytes.Clone(argument)
+	}
+	p.Blocks, p.Sequel = s.waitMs > 0, s.planNext
+	p.Step(Poll{s.words}, s.format)
+}
+
+func (s *poller) planWrite(p *Plan) {
+	p.Blocks, p.Sequel = s.waitMs > 0, s.planNext
+	p.Err, p.Format = p.Caller.AddStep(s.cmd.operation, s.words), s.format
+}
+
+func (s *poller) planWait(p *Plan) {
+	p.Blocks, p.WaitMs, s.waitMs = true, s.waitMs, 0
+	p.Step(AwaitGroup{s.words, !p.Once}, s.format)
+}
+
+func (s *poller) planNext(p *Plan) {
+	if s.next != nil {
+		s.next(p)
+	}
+}
+
+func (s *poller) format(f *Formatter) {
+	r := f.Next()
+	switch s.next = nil; {
+	case f.Failed(r):
+	case r.Code != execution.OK: // the wait has timed out
+		f.NullArray()
+	case len(r.Values) == 0:
+		s.next = s.planWrite
+	case s.waitMs > 0 && r.Values[0][0] == 'N':
+		s.next = s.planWait
+	default:
+		f.each(writeEmitted)
+	}
+}
