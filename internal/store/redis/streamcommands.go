@@ -44,7 +44,7 @@ var streamCommands = []*Command{
 	data("xlen", 2, Reads, oneKey, planCountMembers(keyspace.Stream)),
 	data("xrange", -4, Reads, oneKey, planXRange(false)),
 	data("xrevrange", -4, Reads, oneKey, planXRange(true)),
-	data("xread", -4, Reads|Blocking, noKeys, planXRead),
+	data("xread", -4, Reads|Blocking, noKeys, planXRead).withKeys(keysAfterStreams),
 }
 
 const errInvalidID ReplyError = "ERR Invalid stream ID specified as stream command argument"

@@ -146,3 +146,13 @@ func (f *Formatter) streams(r *Reply) {
 
 var errManyStreams = ReplyError(
 	"ERR XREAD may read at most " + strconv.Itoa(MaxStreams) + " streams")
+
+// keysAfterStreams finds the keys of XREAD, which are the first half of what follows STREAMS.
+func keysAfterStreams(a [][]byte) [][]byte {
+	for i, argument := range a {
+		if rest := a[i+1:]; Is(argument, "streams") {
+			return rest[:len(rest)/2]
+		}
+	}
+	return nil
+}
