@@ -47,7 +47,11 @@ func (d *RedisDrawer) operation() *execution.Operation {
 }
 
 func isModelled(o *execution.Operation) bool {
-	return o.Name != "words" && o.Name != "readWords" && o.Name != "return"
+	switch o.Name {
+	case "words", "readWords", "poll", "xreadgroup", "probeGroups", "return":
+		return false
+	}
+	return true
 }
 
 func (d *RedisDrawer) encode(o *execution.Operation) []byte {
