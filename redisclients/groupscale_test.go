@@ -35,7 +35,9 @@ func (b groupBench) do(command ...string) respclient.Reply {
 	return r
 }
 
-func (b groupBench) run(a ...any) respclient.Reply { return b.do(strings.Fields(fmt.Sprint(a...))...) }
+func (b groupBench) run(a ...any) respclient.Reply {
+	return b.do(strings.Fields(fmt.Sprint(a...))...)
+}
 
 // printMedian prints the median time of some rounds.
 func printMedian(name string, rounds int, round func(int)) {
@@ -61,7 +63,7 @@ func BenchmarkGroups(t *testing.B) {
 				fmt.Sprint(i))
 			b.run("XREADGROUP GROUP g w", i*10/size, " STREAMS s >")
 		}
-		fmt.Printf("%d pending entries, %d blocked consumers in %d groups\n", size, size/1000, size/10_000)
+		fmt.Printf("%d pending, %d blocked consumers in %d groups\n", size, size/1000, size/10_000)
 		wake := b.blockConsumers(n.RESP, size/10_000)
 		for _, command := range scaledGroupCommands {
 			printMedian(command, 101, func(i int) {
@@ -76,7 +78,7 @@ func BenchmarkGroups(t *testing.B) {
 	}
 }
 
-// blockConsumers blocks ten consumers in each group, and returns a function that serves one of each.
+// blockConsumers blocks ten consumers in each group. Its result serves one of each.
 func (b groupBench) blockConsumers(address string, groups int) (wake func(int)) {
 	served := make(chan respclient.Reply, 10*groups)
 	for g := range groups {

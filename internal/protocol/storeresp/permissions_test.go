@@ -171,7 +171,8 @@ func (r client) acceptsInside(c call, database int) {
 		return
 	}
 	if slices.Contains(needGroup, c.words[0]) {
-		command = fmt.Sprintf("DEL shop/%s; XGROUP CREATE shop/%[1]s 1 0 MKSTREAM; ", c.words[0]) + command
+		command = fmt.Sprintf("DEL shop/%s; XGROUP CREATE shop/%[1]s 1 0 MKSTREAM; ", c.words[0]) +
+			command
 	}
 	r.send(fmt.Sprintf("%s; RESET; AUTH shop; SELECT %d; ECHO end", command, database))
 	for text := ""; text != `"end"`; {

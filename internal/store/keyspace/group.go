@@ -49,7 +49,7 @@ func (c Consumer) weight(name string) (bytes, hash uint64) {
 }
 
 // PendingCount returns the number of the consumer's pending entries.
-func (c Consumer) PendingCount() int { return c.ids.len() }
+func (c Consumer) PendingCount() int { return treeLen(c.ids) }
 
 type owned struct{}
 
@@ -71,28 +71,28 @@ func (p Pending) weight(id string) (bytes, hash uint64) {
 func (g *Group) Save() {
 	d := g.d
 	g.LastID = fullID(g.LastID)
-	ofConsumers, consumersHash := g.consumers.sums()
-	ofPending, pendingHash := g.pending.sums()
+	ofConsumers, consumersHash := treeSums(g.consumers)
+	ofPending, pendingHash := treeSums(g.pending)
 	bytes := uint64(groupBytes+len(g.Name)) + ofConsumers + ofPending
 	d.e.Effect.grewGroup = d.e.Effect.grewGroup || bytes > g.bytes
 	g.bytes, g.hash = bytes, statemachine.HashString(groupSeed, g.LastID+g.Name)
 	for _, n := range [...]uint64{uint64(g.Read), consumersHash, pendingHash} {
 		g.hash = statemachine.Mix(g.hash, n)
 	}
-	d.groups = d.groups.with(d.in.undo, strings.Clone(g.Name), g.groupState)
+	d.groups = treeWith(d.groups, d.in.undo, strings.Clone(g.Name), g.groupState)
 }
 
 // Waiting returns how many entries of the stream come after LastID.
 func (g *Group) Waiting() int { return g.d.Len() - g.d.Rank(g.LastID+"\x00", "") }
 
 // ConsumerCount returns the number of consumers.
-func (g *Group) ConsumerCount() int { return g.consumers.len() }
+func (g *Group) ConsumerCount() int { return treeLen(g.consumers) }
 
 // Consumer returns the consumer with a name, and whether there is one.
-func (g *Group) Consumer(name string) (Consumer, bool) { return g.consumers.get(name) }
+func (g *Group) Consumer(name string) (Consumer, bool) { return treeGet(g.consumers, name) }
 
 // Consumers yields the consumers in the order of their names.
-func (g *Group) Consumers() iter.Seq2[string, Consumer] { return g.consumers.from("") }
+func (g *Group) Consumers() iter.Seq2[string, Consumer] { return treeFrom(g.consumers, "") }
 
 // SetConsumer sets the time at which a consumer was last seen. It creates one that is absent.
 func (g *Group) SetConsumer(name string, seenAt int64) Consumer {
@@ -101,7 +101,7 @@ func (g *Group) SetConsumer(name string, seenAt int64) Consumer {
 		c.Name = strings.Clone(name)
 	}
 	c.SeenAt = seenAt
-	g.consumers = g.consumers.with(g.d.in.undo, c.Name, c)
+	g.consumers = treeWith(g.consumers, g.d.in.undo, c.Name, c)
 	return c
 }
 
@@ -109,20 +109,20 @@ func (g *Group) SetConsumer(name string, seenAt int64) Consumer {
 // unless the group has no others.
 func (g *Group) DeleteConsumer(c Consumer) {
 	u := g.d.in.undo
-	if g.consumers = g.consumers.without(u, c.Name); c.PendingCount() == g.PendingCount() {
+	if g.consumers = treeWithout(g.consumers, u, c.Name); c.PendingCount() == g.PendingCount() {
 		g.pending = nil
 		return
 	}
-	for id := range c.ids.from("") {
-		g.pending = g.pending.without(u, id)
+	for id := range treeFrom(c.ids, "") {
+		g.pending = treeWithout(g.pending, u, id)
 	}
 }
 
 // PendingCount returns the number of pending entries.
-func (g *Group) PendingCount() int { return g.pending.len() }
+func (g *Group) PendingCount() int { return treeLen(g.pending) }
 
 // Pending returns the pending entry with an ID, and whether there is one.
-func (g *Group) Pending(id string) (Pending, bool) { return g.pending.get(id) }
+func (g *Group) Pending(id string) (Pending, bool) { return treeGet(g.pending, id) }
 
 // PendingAt returns the ID of the pending entry with a rank, which must be below PendingCount.
 func (g *Group) PendingAt(rank int) string {
@@ -131,12 +131,14 @@ func (g *Group) PendingAt(rank int) string {
 }
 
 // PendingFrom yields the pending entries in order, from an ID on.
-func (g *Group) PendingFrom(id string) iter.Seq2[string, Pending] { return g.pending.from(id) }
+func (g *Group) PendingFrom(id string) iter.Seq2[string, Pending] {
+	return treeFrom(g.pending, id)
+}
 
 // PendingOf is like PendingFrom, for the entries of one consumer.
 func (g *Group) PendingOf(c Consumer, from string) iter.Seq2[string, Pending] {
 	return func(yield func(string, Pending) bool) {
-		for id := range c.ids.from(from) {
+		for id := range treeFrom(c.ids, from) {
 			if p, _ := g.Pending(id); !yield(id, p) {
 				return
 			}
@@ -157,8 +159,8 @@ func (g *Group) SetPending(id string, p Pending) {
 		g.d.e.Effect.manyPending = true
 	}
 	p.Consumer = c.Name // all entries share its memory
-	g.pending = g.pending.with(u, id, p)
-	g.setIDs(c, c.ids.with(u, id, owned{}))
+	g.pending = treeWith(g.pending, u, id, p)
+	g.setIDs(c, treeWith(c.ids, u, id, owned{}))
 }
 
 // DeletePending deletes a pending entry, and reports whether there was one.
@@ -166,19 +168,19 @@ func (g *Group) DeletePending(id string) bool {
 	p, found := g.Pending(id)
 	if found {
 		g.disown(id, p)
-		g.pending = g.pending.without(g.d.in.undo, id)
+		g.pending = treeWithout(g.pending, g.d.in.undo, id)
 	}
 	return found
 }
 
 func (g *Group) disown(id string, p Pending) {
 	c, _ := g.Consumer(p.Consumer)
-	g.setIDs(c, c.ids.without(g.d.in.undo, id))
+	g.setIDs(c, treeWithout(c.ids, g.d.in.undo, id))
 }
 
 func (g *Group) setIDs(c Consumer, ids *groupTree[owned]) {
 	if c.ids != ids {
 		c.ids = ids
-		g.consumers = g.consumers.with(g.d.in.undo, c.Name, c)
+		g.consumers = treeWith(g.consumers, g.d.in.undo, c.Name, c)
 	}
 }

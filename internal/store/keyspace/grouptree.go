@@ -21,28 +21,28 @@ type groupTree[V weighed] struct {
 	bytes, hash uint64
 }
 
-func (t *groupTree[V]) len() int {
+func treeLen[V weighed](t *groupTree[V]) int {
 	if t == nil {
 		return 0
 	}
 	return btree.Len(&t.rows)
 }
 
-func (t *groupTree[V]) sums() (bytes, hash uint64) {
+func treeSums[V weighed](t *groupTree[V]) (bytes, hash uint64) {
 	if t == nil {
 		return 0, 0
 	}
 	return t.bytes, t.hash
 }
 
-func (t *groupTree[V]) get(key string) (v V, found bool) {
+func treeGet[V weighed](t *groupTree[V], key string) (v V, found bool) {
 	if t == nil {
 		return v, false
 	}
 	return btree.Get(&t.rows, key)
 }
 
-func (t *groupTree[V]) from(key string) iter.Seq2[string, V] {
+func treeFrom[V weighed](t *groupTree[V], key string) iter.Seq2[string, V] {
 	return func(yield func(string, V) bool) {
 		if t != nil {
 			btree.From(&t.rows, key)(yield)
@@ -50,7 +50,7 @@ func (t *groupTree[V]) from(key string) iter.Seq2[string, V] {
 	}
 }
 
-func (t *groupTree[V]) own(u *undoLog) *groupTree[V] {
+func treeOwn[V weighed](t *groupTree[V], u *undoLog) *groupTree[V] {
 	if t == nil {
 		return &groupTree[V]{epoch: u.epoch}
 	} else if t.epoch < u.frozenAt || u.isFull() && u.needs(t.epoch) {
@@ -59,55 +59,55 @@ func (t *groupTree[V]) own(u *undoLog) *groupTree[V] {
 	return t
 }
 
-// with sets a key, which it keeps.
-func (t *groupTree[V]) with(u *undoLog, key string, v V) *groupTree[V] {
-	t = t.own(u)
-	old, found := t.put(key, v)
-	t.record(u, key, old, found)
+// treeWith sets a key, which it keeps.
+func treeWith[V weighed](t *groupTree[V], u *undoLog, key string, v V) *groupTree[V] {
+	t = treeOwn(t, u)
+	old, found := treePut(t, key, v)
+	treeRecord(t, u, key, old, found)
 	return t
 }
 
-// without deletes a key.
-func (t *groupTree[V]) without(u *undoLog, key string) *groupTree[V] {
-	t = t.own(u)
-	old, found := t.take(key)
-	if t.record(u, key, old, found); t.len() == 0 {
+// treeWithout deletes a key.
+func treeWithout[V weighed](t *groupTree[V], u *undoLog, key string) *groupTree[V] {
+	t = treeOwn(t, u)
+	old, found := treeTake(t, key)
+	if treeRecord(t, u, key, old, found); treeLen(t) == 0 {
 		return nil
 	}
 	return t
 }
 
-func (t *groupTree[V]) put(key string, v V) (old V, found bool) {
+func treePut[V weighed](t *groupTree[V], key string, v V) (old V, found bool) {
 	if !btree.Append(&t.rows, key, v) {
 		old, found = btree.Swap(&t.rows, key, v)
 	}
-	if t.count(key, v, 1); found {
-		t.count(key, old, -1)
+	if treeCount(t, key, v, 1); found {
+		treeCount(t, key, old, -1)
 	}
 	return old, found
 }
 
-func (t *groupTree[V]) take(key string) (old V, found bool) {
+func treeTake[V weighed](t *groupTree[V], key string) (old V, found bool) {
 	if old, found = btree.Take(&t.rows, key); found {
-		t.count(key, old, -1)
+		treeCount(t, key, old, -1)
 	}
 	return old, found
 }
 
-func (t *groupTree[V]) count(key string, v V, times int) {
+func treeCount[V weighed](t *groupTree[V], key string, v V, times int) {
 	bytes, hash := v.weight(key)
 	t.bytes, t.hash = t.bytes+uint64(times)*bytes, t.hash+uint64(times)*hash
 }
 
-func (t *groupTree[V]) record(u *undoLog, key string, old V, found bool) {
+func treeRecord[V weighed](t *groupTree[V], u *undoLog, key string, old V, found bool) {
 	if !u.needs(t.epoch) {
 		return
 	}
 	u.add(t.epoch, undoRecordBytes+len(key), func(*undoRecord) {
 		if found {
-			t.put(strings.Clone(key), old)
+			treePut(t, strings.Clone(key), old)
 		} else {
-			t.take(key)
+			treeTake(t, key)
 		}
 	})
 }

@@ -100,17 +100,11 @@ func (k *Keyspace) hasGroups(name string) bool {
 }
 
 // GroupCount returns the number of a stream's groups.
-func (d *Dict) GroupCount() int { return d.groups.len() }
-
-// GroupBytes returns what a stream's groups count in Keyspace.Bytes.
-func (d *Dict) GroupBytes() int {
-	bytes, _ := d.groups.sums()
-	return int(bytes)
-}
+func (d *Dict) GroupCount() int { return treeLen(d.groups) }
 
 // Group returns the group with a name. If it is not found, the result is a new one at the zero ID.
 func (d *Dict) Group(name string) (_ *Group, found bool) {
-	state, found := d.groups.get(name)
+	state, found := treeGet(d.groups, name)
 	if !found {
 		state = groupState{LastID: zeroID, Read: UnknownRead}
 	}
@@ -120,7 +114,7 @@ func (d *Dict) Group(name string) (_ *Group, found bool) {
 // Groups yields the groups in the order of their names, from a name on.
 func (d *Dict) Groups(from string) iter.Seq[*Group] {
 	return func(yield func(*Group) bool) {
-		for name, state := range d.groups.from(from) {
+		for name, state := range treeFrom(d.groups, from) {
 			if !yield(&Group{name, state, d}) {
 				return
 			}
@@ -130,25 +124,8 @@ func (d *Dict) Groups(from string) iter.Seq[*Group] {
 
 // DeleteGroup deletes a group, whatever its size, in the time of one search.
 func (d *Dict) DeleteGroup(name string) {
-	d.groups = d.groups.without(d.in.undo, name)
+	d.groups = treeWithout(d.groups, d.in.undo, name)
 	d.WakeConsumers()
-}
-
-// CopyStreamState gives a new stream the last ID, the counters and the groups of another. It takes
-// as long as a SetPending for each PendingBytes of GroupBytes.
-func (d *Dict) CopyStreamState(from *Dict) {
-	d.Head, d.Added, d.MaxDeleted = from.Head, from.Added, from.MaxDeleted
-	for source := range from.Groups("") {
-		g, _ := d.Group(source.Name)
-		g.LastID, g.Read = source.LastID, source.Read
-		for name, c := range source.Consumers() {
-			g.SetConsumer(name, c.SeenAt)
-		}
-		for id, p := range source.PendingFrom("") {
-			g.SetPending(id, p)
-		}
-		g.Save()
-	}
 }
 
 // SaveQuietly is like Save for a stream whose entries are unchanged. As in Redis, WATCH notices

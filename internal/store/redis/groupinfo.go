@@ -102,7 +102,8 @@ func xinfoConsumers(c *call, a [][]byte) {
 func xinfoStream(c *call, a [][]byte) {
 	d, counters := existingStream(c, a[0])
 	full, count := len(a) > 1, 10
-	rejectSubcommandIf(c, full && !Is(a[1], "full") || len(a) > 2 && (len(a) != 4 || !Is(a[2], "count")))
+	rejectSubcommandIf(c, full && !Is(a[1], "full"))
+	rejectSubcommandIf(c, len(a) > 2 && (len(a) != 4 || !Is(a[2], "count")))
 	if len(a) == 4 {
 		if n := c.Integer(a[3]); n == 0 {
 			count = math.MaxInt
@@ -150,7 +151,8 @@ func replyStreamContent(c *call, d *keyspace.Dict, counters *streamCounters, cou
 		c.field("name").replyString(g.Name)
 		replyPosition(c, g, counters)
 		c.field("pel-count").replyInteger(g.PendingCount())
-		replyPending(c.field("pending"), g.PendingFrom(""), min(count, g.PendingCount()), true, c.unixMsAt)
+		replyPending(c.field("pending"), g.PendingFrom(""),
+			min(count, g.PendingCount()), true, c.unixMsAt)
 		c.field("consumers").replyArray(g.ConsumerCount())
 		for name, consumer := range g.Consumers() {
 			c.paySteps(listSteps)
