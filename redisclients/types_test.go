@@ -23,7 +23,8 @@ ZMPOP 2 zset zset extreme count?; ZMPOP index zset extreme; BZMPOP wait 2 zset z
 ZUNION 2 zset source weights? aggregate? WITHSCORES?; ZUNION index source WITHSCORES?
 ZINTER 2 source zset WITHSCORES? aggregate? weights?; ZINTERCARD 2 source zset atmost?
 ZDIFF 2 source source WITHSCORES?; ZDIFF index source source?; ZDIFFSTORE zset 3 source source y
-COPY object key otherdb? REPLACE?; COPY object key REPLACE; OBJECT ENCODING onefield`
+COPY object key otherdb? REPLACE?; COPY object key REPLACE; OBJECT ENCODING onefield
+OBJECT REFCOUNT onehash`
 
 // typeSequences fills and reads the objects of typePatterns. Commands with a comma between them
 // have only one right reply if they run together.

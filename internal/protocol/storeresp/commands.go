@@ -71,7 +71,8 @@ func init() {
 			local("client|info", 2, clientInfoLine),
 			local("client|list", -2, clientList),
 			alone("client|kill", -3, redis.NotInMulti, clientKill)),
-		redis.Container("config", local("config|get", -3, configGet), local("config|set", -4, configSet)),
+		redis.Container("config", local("config|get", -3, configGet), local("config|set", -4, configSet),
+			adminRow("config|resetstat", 2, resetStats)),
 		redis.Container("function", local("function|flush", -2, replyOK)), // there are none
 		describing,
 		pubsubCommand(),

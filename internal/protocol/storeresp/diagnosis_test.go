@@ -85,6 +85,8 @@ func TestInfoCountsCommandsAndErrors(t *testing.T) {
 		r.do("EVAL_RO", fmt.Sprintf("return {err='%c%c x'}", 'A'+i/26, 'A'+i%26), "0")
 	}
 	r.run("HELLO 4; INFO errorstats", `-NOPROTO…; …_NOPROTO:count=1\r\nerrorstat_OTHER:count=88\r…`)
+	r.run("CONFIG RESETSTAT; SET k 1", "+OK; +OK", "INFO errorstats", `"# Errorstats\r\n"`,
+		"INFO commandstats", "…_set:calls=1,…rejected_calls=0,failed_calls=0…")
 }
 
 func TestClientKillFilters(t *testing.T) {
@@ -98,6 +100,7 @@ func TestClientKillFilters(t *testing.T) {
 	root, shop, byID, byAddress := as("root"), as("shop"), as("shop"), as("shop")
 	subscriber, reader := as("reader"), as("reader")
 	subscriber.run("SUBSCRIBE c", "…")
+	shop.run("CONFIG RESETSTAT", "-NOPERM…")
 	shop.run("SLOWLOG LEN; SLOWLOG GET; SLOWLOG RESET", "-NOPERM…; -NOPERM…; -NOPERM…",
 		"CLIENT KILL ID "+byID.do("CLIENT", "ID").Text, ":1",
 		"CLIENT KILL "+byAddress.LocalAddr().String(), "+OK",

@@ -112,13 +112,14 @@ func (c *conn) claimSlow(r *request, encoded []byte, fromID int64) {
 }
 
 func slowlogCommand() *redis.Command {
-	return redis.Container("slowlog", slowlogRow("get", -2, slowlogGet),
-		slowlogRow("len", 2, slowlogLen), slowlogRow("reset", 2, slowlogReset),
-		slowlogRow("help", 2, slowlogHelp))
+	return redis.Container("slowlog", adminRow("slowlog|get", -2, slowlogGet),
+		adminRow("slowlog|len", 2, slowlogLen), adminRow("slowlog|reset", 2, slowlogReset),
+		adminRow("slowlog|help", 2, slowlogHelp))
 }
 
-// slowlogRow returns a subcommand that runs after the commands before it, also in a transaction.
-func slowlogRow(name string, arity int, reply func(c *conn, count int64)) *redis.Command {
+// adminRow returns a subcommand for admins, with an optional count. It runs after the commands
+// before it, also in a transaction.
+func adminRow(name string, arity int, reply func(c *conn, count int64)) *redis.Command {
 	run := func(c *conn, count int64, err error) error {
 		if e := c.principal.CheckRole(operation.Admin); e != nil {
 			return e
@@ -127,7 +128,7 @@ func slowlogRow(name string, arity int, reply func(c *conn, count int64)) *redis
 		}
 		return err
 	}
-	cmd := local("slowlog|"+name, arity, func(p *plan, a [][]byte) {
+	cmd := local(name, arity, func(p *plan, a [][]byte) {
 		c := p.conn
 		count, err := parseSlowCount(a[2:])
 		p.Format = func(*redis.Formatter) {

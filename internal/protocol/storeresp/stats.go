@@ -56,10 +56,27 @@ func (s *stats) init() {
 			s.commands[cmd] = &commandStats{Command: cmd}
 		}
 	}
+	s.resetErrors()
+}
+
+func (s *stats) resetErrors() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.errors = map[string]int64{}
 	for code := range strings.FieldsSeq(ownErrorCodes) {
 		s.errors[code] = 0
 	}
+}
+
+// resetStats runs CONFIG RESETSTAT, which clears the sections commandstats and errorstats.
+func resetStats(c *conn, _ int64) {
+	for _, s := range c.server.stats.commands {
+		for _, counter := range []*atomic.Int64{&s.calls, &s.nanos, &s.rejected, &s.failed} {
+			counter.Store(0)
+		}
+	}
+	c.server.stats.resetErrors()
+	c.out.Status("OK")
 }
 
 // sample records the counters from which INFO derives its rates.

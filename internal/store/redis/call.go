@@ -22,8 +22,6 @@ type call struct {
 	polls  bool // see Poll
 	reply  Reply
 	ctx    *statemachine.Context
-
-	maxValueBytes uint64
 	// unchecked reaches every name. A test keeps it within the files call*.go.
 	unchecked *Execution
 }
@@ -33,8 +31,7 @@ type callEnded struct{}
 
 func runHandler(x *Execution, ctx *statemachine.Context, cmd *Command, w *Words) Reply {
 	c := call{parser: parser{Name: cmd.Name}, prefix: w.Prefix, writes: cmd.Flags&Writes != 0}
-	c.unchecked, c.maxValueBytes = x, ctx.Settings.MaxValueBytes
-	c.ctx, c.polls = ctx, w.polls
+	c.unchecked, c.ctx, c.polls = x, ctx, w.polls
 	if c.writes && !c.polls && !x.InScript { // a script is undone as a whole
 		c.runOrUndo(cmd.handler, w.Arguments)
 	} else {

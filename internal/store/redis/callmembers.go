@@ -39,7 +39,7 @@ func (c *call) sources(names [][]byte) []weighted {
 	return all
 }
 
-// countCommon returns the number of members that are in all sources, up to a limit unless that is 0.
+// countCommon returns how many members are in all sources, up to a limit unless that is 0.
 func (c *call) countCommon(sources []weighted, limit int64) (count int64) {
 	sortBySize(sources)
 	f := setFilter{x: c.unchecked, inAll: true}

@@ -50,7 +50,8 @@ var nameCommands = []*Command{
 	handled(api.HandlersSince, "copy", -3, Writes, twoKeys, copyObject),
 	handled(api.HandlersSince, "randomkey", 1, Reads, noKeys, randomKey),
 	Container("object",
-		handled(api.HandlersSince, "object|encoding", 3, Reads, KeyPositions{2, 2, 1}, objectEncoding)),
+		handled(api.HandlersSince, "object|encoding", 3, Reads, KeyPositions{2, 2, 1}, objectEncoding),
+		handled(api.HandlersSince, "object|refcount", 3, Reads, KeyPositions{2, 2, 1}, objectRefCount)),
 	Container("memory", data("memory|usage", -3, Reads, KeyPositions{2, 2, 1}, planMemoryUsage)),
 }
 
@@ -301,6 +302,15 @@ func copyObject(c *call, a [][]byte) {
 func randomKey(c *call, _ [][]byte) {
 	if name := c.randomName(); name != "" {
 		c.replyString(name)
+	} else {
+		c.replyNull()
+	}
+}
+
+// objectRefCount runs OBJECT REFCOUNT key. No two names share an object.
+func objectRefCount(c *call, a [][]byte) {
+	if c.typeOf(a[0]) != 0 {
+		c.replyInteger(1)
 	} else {
 		c.replyNull()
 	}

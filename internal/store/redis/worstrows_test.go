@@ -178,7 +178,7 @@ hash
 	copy: 'p', 'b', 'replace'
 	hrandfield: 'a', n / 2, 'withvalues'
 	hrandfield: 'p', -n
-	object|encoding: 'p'
+	object|encoding object|refcount: 'p'
 	hscan: 'a', 0, 'count', n
 set
 	sadd: 'a', some(i, i)
@@ -241,6 +241,8 @@ stream
 	xrange: 'a', '-', '+'
 	xread: 'streams', times(1000, '9')
 groups
+	copy: 'a', 'c', 'replace'
+	copy: 'b', 'c', 'replace'
 	xgroup|create: 'b', 'g' .. any(i) .. '.' .. i, 0
 	xgroup|setid: 'b', any(i), 0
 	xgroup|destroy: 'b', any(i)
