@@ -9,7 +9,9 @@ import (
 )
 
 // typeOf returns the type of a name, or 0 if it is absent.
-func (c *call) typeOf(name []byte) keyspace.Type { return lookUp(c.unchecked, c.allowed(name)).Type }
+func (c *call) typeOf(name []byte) keyspace.Type {
+	return lookUp(c.unchecked, c.allowed(name)).Type
+}
 
 func (c *call) database() int { return c.unchecked.Database() }
 

@@ -19,7 +19,7 @@ func TestCopyIsUndoneAtALimit(t *testing.T) {
 	s.fillSet("set", 0, MaxMembers+1)
 	s.mustDo(scriptOf("call('select', 1) call('set', 'to', 1)"))
 	s.ctx.Settings.MaxScriptSteps = 100_000
-	w, before := wordsOf("copy set to db 1 replace"), s.x.Bytes() // the hash has the scripts' texts too
+	w, before := wordsOf("copy set to db 1 replace"), s.x.Bytes() // the hash covers script texts
 	pipeline := multiOf(1, w)
 	pipeline.Pipelined = true
 	script := scriptOf("redis.pcall('copy', 'set', 'to', 'db', 1, 'replace')")
