@@ -107,6 +107,15 @@ func TestDeadLetters(t *testing.T) {
 	}
 	p.picture("redis-list.png", "")
 
+	redis("XADD orders * n 1", "XADD orders * n 2", "XGROUP CREATE orders billing 0",
+		"XGROUP CREATE orders stock $", "XREADGROUP GROUP billing ann COUNT 1 STREAMS orders >")
+	p.queues("orders group stock 1 0 0 – –", "orders group billing 1 1 1 – –", bull, celery, mail)
+	p.press("tr:nth-child(2)", "orders")
+	p.says("The group billing has a lag of 1, and 1 pending.")
+	p.uncut("group")
+	redis("DEL orders")
+	p.queues(bull, celery, mail)
+
 	p.press("tr:nth-child(3)", "mail")
 	p.says("Waiting 996")
 	pushInvoices(t, store, "mail", 500)

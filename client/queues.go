@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Queue is the state of a stack and its dead letters.
+// Queue is the state of a stack and its dead letters, or of a stream's consumer group.
 type Queue struct {
 	Name                             string
 	DB                               uint64 // the Redis database
@@ -17,6 +17,10 @@ type Queue struct {
 	// Oldest is the longer wait of the items at the two ends, to a second or a tenth of the wait.
 	Oldest time.Duration
 	Paused bool
+	// IsGroup reports that the queue is the consumer group Group of the stream Name. Waiting is then
+	// its lag, Reserved its pending entries, and Oldest the age of the next entry's ID.
+	IsGroup bool
+	Group   string
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded name.
@@ -24,6 +28,7 @@ func (q *Queue) UnmarshalJSON(data []byte) error {
 	var in struct {
 		Name, Encoding             string
 		DB, Waiting, Delayed, Dead uint64
+		Group                      *string
 		Reserved                   *uint64
 		OldestMs                   int64 `json:"oldest_ms"`
 		Paused                     bool
@@ -39,18 +44,22 @@ func (q *Queue) UnmarshalJSON(data []byte) error {
 	if q.RedisOnly = in.Reserved == nil; !q.RedisOnly {
 		q.Reserved = *in.Reserved
 	}
+	if q.IsGroup = in.Group != nil; q.IsGroup && err == nil {
+		name, err = decoded(*in.Group, in.Encoding)
+		q.Group = string(name)
+	}
 	return err
 }
 
-// QueueList is one page of queues, sorted by database and name.
+// QueueList is one page of queues, sorted by database, name and group.
 type QueueList struct {
 	Meta
 	Queues []Queue
 	Next   string // an opaque ListOptions.After for the next page; "" on the last page
 }
 
-// ListQueues returns one page of the stacks of all databases. NAME.dead is counted in the queue
-// NAME, so a page before the last can be short or empty.
+// ListQueues returns one page of the stacks and consumer groups of all databases. NAME.dead is
+// counted in the queue NAME, so a page before the last can be short or empty.
 func (c *Client) ListQueues(ctx context.Context, o ListOptions) (QueueList, error) {
 	var in listReply
 	meta, err := c.read(ctx, "/v1/queues", o.query(), o.ReadOptions, &in)

@@ -159,7 +159,7 @@ groups:
       # Needs serve --queue-metrics. A node without a leader may have outdated queues.
       - alert: DrystoneQueueOld
         expr: >-
-          max by (job, db, queue)
+          max by (job, db, queue, group)
           (drystone_queue_oldest_seconds unless on (job, instance) drystone_has_leader == 0) > 600
         for: 5m
         labels: {severity: warning}

@@ -2,8 +2,11 @@ package main
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
+	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -15,13 +18,16 @@ func newQueuesCommand(g *command.Globals) *cobra.Command {
 	o := client.ListOptions{Limit: itemsPage}
 	c := &cobra.Command{
 		Use:   "queues",
-		Short: "List the stacks of all databases with their counts and ages",
+		Short: "List stacks and consumer groups with their counts and ages",
 		Long: `List the stacks of all databases. DEAD is the size of NAME.dead. OLDEST is the
 longer wait of the values at the two ends. The line of a paused stack ends with
 "paused".
 
 A list that only Redis commands have used has "-" for RESERVED, DELAYED and
-DEAD: its job library stores those jobs elsewhere.`,
+DEAD: its job library stores those jobs elsewhere.
+
+Each consumer group of a stream has a line too, with its name under GROUP. Its
+lag is WAITING, and its pending entries are RESERVED.`,
 		Example: "  drystone queues --prefix shop/",
 		Args:    command.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -50,19 +56,24 @@ func printQueues(c *cobra.Command, asJSON bool, queues []client.Queue) (err erro
 		}
 		return err
 	}
-	table := command.Table{
-		Header: []string{"NAME", "DB", "WAITING", "RESERVED", "DELAYED", "DEAD", "OLDEST", ""},
+	header := []string{"NAME", "DB", "WAITING", "RESERVED", "DELAYED", "DEAD", "OLDEST"}
+	if slices.ContainsFunc(queues, func(q client.Queue) bool { return q.IsGroup }) {
+		header = append(header, "GROUP")
 	}
+	table := command.Table{Header: append(header, "")}
 	for _, q := range queues {
-		reserved, delayed, dead, paused := "-", "-", "-", ""
-		if !q.RedisOnly {
+		reserved, delayed, dead, group, paused := "-", "-", "-", "-", ""
+		if q.IsGroup {
+			reserved, group = fmt.Sprint(q.Reserved), command.QuoteCell(q.Group)
+		} else if !q.RedisOnly {
 			reserved, delayed, dead = fmt.Sprint(q.Reserved), fmt.Sprint(q.Delayed), fmt.Sprint(q.Dead)
 		}
 		if q.Paused {
 			paused = "paused"
 		}
-		table.Add(command.QuoteCell(q.Name), fmt.Sprint(q.DB), fmt.Sprint(q.Waiting), reserved, delayed,
-			dead, q.Oldest.Truncate(time.Second).String(), paused)
+		cells := []string{command.QuoteCell(q.Name), fmt.Sprint(q.DB), fmt.Sprint(q.Waiting), reserved,
+			delayed, dead, q.Oldest.Truncate(time.Second).String(), group}
+		table.Add(append(cells[:len(header)], paused)...)
 	}
 	table.Print(c.OutOrStdout())
 	return nil
@@ -71,6 +82,7 @@ func printQueues(c *cobra.Command, asJSON bool, queues []client.Queue) (err erro
 func printQueueJSON(c *cobra.Command, q client.Queue) error {
 	row := struct {
 		Name     string  `json:"name"`
+		Group    *string `json:"group,omitempty"`
 		Encoding string  `json:"encoding,omitempty"`
 		DB       uint64  `json:"db"`
 		Waiting  uint64  `json:"waiting"`
@@ -82,6 +94,13 @@ func printQueueJSON(c *cobra.Command, q client.Queue) error {
 	}{DB: q.DB, Waiting: q.Waiting, OldestMs: q.Oldest.Milliseconds(), Paused: q.Paused}
 	if row.Name, row.Encoding = jsonName(q.Name); !q.RedisOnly {
 		row.Reserved, row.Delayed, row.Dead = &q.Reserved, &q.Delayed, &q.Dead
+	}
+	if q.IsGroup {
+		row.Group, row.Delayed, row.Dead = &q.Group, nil, nil
+		if encode := base64.StdEncoding.EncodeToString; row.Encoding != "" || !utf8.ValidString(q.Group) {
+			row.Name, row.Group = encode([]byte(q.Name)), new(encode([]byte(q.Group)))
+			row.Encoding = "base64"
+		}
 	}
 	return command.PrintJSON(c.OutOrStdout(), row)
 }

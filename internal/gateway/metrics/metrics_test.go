@@ -112,3 +112,12 @@ func TestQueueLabelsAreDistinctText(t *testing.T) {
 		}
 	}
 }
+
+func TestQueueGroupsHaveALabel(t *testing.T) {
+	text := string(New(leaderSample).Text(Queue{Name: "list", RedisOnly: true},
+		Queue{Name: "s", Group: "g", IsGroup: true, Reserved: 2}, Queue{Name: "s", IsGroup: true}))
+	want := `queue_items{db="0",group="g",queue="s",state="reserved"} 2`
+	if !strings.Contains(text, want) || strings.Count(text, "queue=") != 5 {
+		t.Errorf("want five series, with %s:\n%s", want, text)
+	}
+}

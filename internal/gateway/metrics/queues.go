@@ -13,6 +13,8 @@ import (
 type Queue struct {
 	Name     string
 	Database uint64
+	Group    string
+	IsGroup  bool // of the counts, it has Waiting and Reserved
 
 	Waiting, Reserved, Delayed, Dead uint64
 	RedisOnly                        bool // of the counts, it has only Waiting
@@ -21,13 +23,18 @@ type Queue struct {
 	HasAge   bool
 }
 
-var (
-	queueItems = prometheus.NewDesc(prefix+"queue_items",
-		"Items of a queue that --queue-metrics selects.", []string{"queue", "db", "state"}, nil)
-	queueOldest = prometheus.NewDesc(prefix+"queue_oldest_seconds",
-		"The longer wait of the items at the two ends of a queue; 0 if none waits.",
-		[]string{"queue", "db"}, nil)
-)
+type queueDescs struct{ items, oldest *prometheus.Desc }
+
+var stackDescs, groupDescs = newQueueDescs("queue", "db"), newQueueDescs("queue", "db", "group")
+
+func newQueueDescs(labels ...string) queueDescs {
+	return queueDescs{
+		prometheus.NewDesc(prefix+"queue_items",
+			"Items of a queue that --queue-metrics selects.", append(labels, "state"), nil),
+		prometheus.NewDesc(prefix+"queue_oldest_seconds",
+			"The longer wait of the items at the two ends of a queue; 0 if none waits.", labels, nil),
+	}
+}
 
 // queueCollector holds the queues of the scrape in progress.
 type queueCollector struct{ queues []Queue }
@@ -35,31 +42,39 @@ type queueCollector struct{ queues []Queue }
 func (*queueCollector) Describe(chan<- *prometheus.Desc) {}
 
 func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
-	gauge := func(desc *prometheus.Desc, value float64, labels ...string) {
-		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, labels...)
-	}
 	for _, q := range c.queues {
-		name, db := q.Name, strconv.FormatUint(q.Database, 10)
-		if needsQuotes(name) {
-			name = strconv.Quote(name)
+		descs, labels := stackDescs, []string{formatLabel(q.Name), strconv.FormatUint(q.Database, 10)}
+		if q.IsGroup {
+			descs, labels = groupDescs, append(labels, formatLabel(q.Group))
 		}
-		gauge(queueItems, float64(q.Waiting), name, db, "waiting")
-		if !q.RedisOnly {
-			gauge(queueItems, float64(q.Reserved), name, db, "reserved")
-			gauge(queueItems, float64(q.Delayed), name, db, "delayed")
-			gauge(queueItems, float64(q.Dead), name, db, "dead")
+		gauge := func(desc *prometheus.Desc, n float64, state ...string) {
+			out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, n, append(labels, state...)...)
+		}
+		if gauge(descs.items, float64(q.Waiting), "waiting"); !q.RedisOnly {
+			gauge(descs.items, float64(q.Reserved), "reserved")
+		}
+		if !q.RedisOnly && !q.IsGroup {
+			gauge(descs.items, float64(q.Delayed), "delayed")
+			gauge(descs.items, float64(q.Dead), "dead")
 		}
 		if q.HasAge {
-			gauge(queueOldest, float64(q.OldestMs)/1000, name, db)
+			gauge(descs.oldest, float64(q.OldestMs)/1000)
 		}
 	}
 }
 
-// needsQuotes reports whether a name cannot be a label as it is: it is not UTF-8, has a control
-// character that the text format does not escape, or looks like the label of such a name.
+func formatLabel(name string) string {
+	if needsQuotes(name) {
+		return strconv.Quote(name)
+	}
+	return name
+}
+
+// needsQuotes reports whether a name cannot be a label as it is: it is empty, is not UTF-8, has a
+// control character that the text format does not escape, or looks like the label of such a name.
 func needsQuotes(name string) bool {
 	isUnsafe := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }
-	if !utf8.ValidString(name) || strings.ContainsFunc(name, isUnsafe) {
+	if name == "" || !utf8.ValidString(name) || strings.ContainsFunc(name, isUnsafe) {
 		return true
 	}
 	inner, err := strconv.Unquote(name)

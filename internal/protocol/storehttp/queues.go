@@ -12,11 +12,16 @@ import (
 func appendQueues(dst []byte, a *response) []byte {
 	dst = append(dst, '[')
 	for i, row := range a.reply.Rows() {
-		inBase64 := !utf8.ValidString(row.Name)
+		inBase64 := !utf8.ValidString(row.Name) || !utf8.Valid(row.Value)
 		dst = webjson.AppendValue(append(dst, `,{"name":`[1-min(i, 1):]...), row.Name, inBase64, a.out)
+		if row.IsGroup {
+			dst = webjson.AppendValue(append(dst, `,"group":`...), row.Value, inBase64, a.out)
+		}
 		dst = webjson.AppendNumber(dst, `,"db":`, row.Database)
 		if dst = webjson.AppendNumber(dst, `,"waiting":`, row.Size); !row.RedisOnly {
 			dst = webjson.AppendNumber(dst, `,"reserved":`, row.Reserved)
+		}
+		if !row.RedisOnly && !row.IsGroup {
 			dst = webjson.AppendNumber(dst, `,"delayed":`, row.Delayed)
 			dst = webjson.AppendNumber(dst, `,"dead":`, row.Dead)
 		}

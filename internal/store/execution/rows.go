@@ -28,6 +28,7 @@ type Row struct {
 	Database          uint64 // of a queue
 	Since             uint64 // see keyspace.Editor.WaitingSince
 	Paused, RedisOnly bool
+	IsGroup           bool // the queue is the consumer group Value of the stream Name
 }
 
 // AgeMs returns the age of a queue at a log time. It is 0 if no item waits.
@@ -40,7 +41,7 @@ func (w *Row) AgeMs(now uint64) uint64 {
 
 func (w Row) hasExtension() bool {
 	return w.Job|w.FailedAt|w.Delayed|w.Database|w.Since > 0 || w.Error != "" || w.Paused ||
-		w.RedisOnly
+		w.RedisOnly || w.IsGroup
 }
 
 func (w *Row) recordExtension(r *codec.Record) {
@@ -50,6 +51,7 @@ func (w *Row) recordExtension(r *codec.Record) {
 	r.String(&w.Error)
 	r.Bool(&w.Paused)
 	r.Bool(&w.RedisOnly)
+	r.Bool(&w.IsGroup)
 }
 
 // Record is its encoding.

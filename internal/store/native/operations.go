@@ -213,7 +213,7 @@ var Operations = operation.NewSet(
 	operation.Read(kindListQueues, listQueues, ListQueues{ListStacks{Limit: 100}},
 		operation.Description{
 			Name: "queues", Route: "GET /v1/queues", Type: "stack",
-			Summary:    "List the stacks of all databases with their counts and ages",
+			Summary:    "List stacks and consumer groups with their counts and ages",
 			Doc200:     "One page, by database and name. NAME.dead is counted in the row of NAME.",
 			Reply:      []string{"queues", "next"},
 			MinVersion: api.QueuesSince,

@@ -10,15 +10,15 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// ListQueues lists the stacks of all databases with their counts and ages, by database and name.
-// After comes from QueueCursor; any other string is a name in database 0.
+// ListQueues lists the stacks and consumer groups of all databases with their counts and ages, by
+// database, name and group. After is a Reply.Next; any other string is a name in database 0.
 type ListQueues struct{ ListStacks }
 
 // Fields returns the inputs that callers set.
 func (q *ListQueues) Fields() []operation.Field {
 	fields := q.ListStacks.Fields()
 	fields[1].About = `To get the next page, pass the "next" field of the previous response.`
-	fields[1].Most = keyspace.MaxNameBytes + uint64(len("15:"))
+	fields[1].Most = 2*keyspace.MaxNameBytes + uint64(len("512/15:"))
 	return fields
 }
 
@@ -28,7 +28,7 @@ const MaxFolded = 10_000
 // QueueCursor returns the Reply.Next of a ListQueues that has ended at a stack.
 func QueueCursor(database int, name string) string { return strconv.Itoa(database) + ":" + name }
 
-// Cursor parses After.
+// Cursor parses an After that QueueCursor has returned.
 func (q *ListQueues) Cursor() (database int, name string) {
 	number, name, found := strings.Cut(q.After, ":")
 	if n, err := strconv.ParseUint(number, 10, 8); found && err == nil && n < operation.Databases {
@@ -37,25 +37,31 @@ func (q *ListQueues) Cursor() (database int, name string) {
 	return 0, q.After
 }
 
-func listQueues(x *Execution, _ *statemachine.Context, q ListQueues) Reply {
+func listQueues(x *Execution, ctx *statemachine.Context, q ListQueues) Reply {
 	defer x.Select(0)
 	p, folded := &execution.Page{LogTime: x.Now}, 0
-	lastDatabase, last := q.Cursor()
-	for database, after := lastDatabase, last; database < operation.Databases; database++ {
+	last := q.place()
+	for database, after := last.database, last; database < operation.Databases; database++ {
 		x.Select(database)
-		for stack := range objects(x, keyspace.Stack, ListStacks{Prefix: q.Prefix, After: after}) {
-			name, isListed := queueOf(x, stack.Name, q.Prefix)
-			if folded == MaxFolded ||
-				isListed && (len(p.Rows) == listed(q.Limit) || !x.Fits(len(name), len(p.Rows))) {
-				return Reply{Page: p, Next: QueueCursor(lastDatabase, last)}
+		for at := range queuePlaces(x, q.Prefix, after) {
+			name, isListed := at.name, at.isGroup
+			if !at.isGroup {
+				name, isListed = queueOf(x, at.name, q.Prefix)
 			}
-			if lastDatabase, last = database, stack.Name; isListed {
+			if folded == MaxFolded || isListed &&
+				(len(p.Rows) == listed(q.Limit) || !x.Fits(len(name)+len(at.group), len(p.Rows))) {
+				return Reply{Page: p, Next: last.cursor()}
+			}
+			switch last = at; {
+			case at.isGroup:
+				p.Rows = append(p.Rows, groupRow(x, ctx, at))
+			case isListed:
 				p.Rows = append(p.Rows, queueRow(x, name))
-			} else {
+			default:
 				folded, x.Cost = folded+1, x.Cost+keyspace.TouchCost+len(name)
 			}
 		}
-		after = ""
+		after = queuePlace{}
 	}
 	return Reply{Page: p}
 }

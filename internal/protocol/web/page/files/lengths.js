@@ -13,7 +13,7 @@ const gapMs = 90_000; // a hidden tab's timers may run only once a minute
 const histories = new Map();
 
 /** @param {import("./queuerows.js").QueueName} queue */
-export const queueKey = ({ db, name }) => `${db}:${name}`;
+export const queueKey = ({ db, name, group }) => JSON.stringify([db, name, group]);
 
 /** @param {Queue} queue @param {number} [at] in Unix milliseconds */
 export function recordLength(queue, at = Date.now()) {

@@ -29,6 +29,15 @@ export function StackCard({ app, db, name, close }) {
       : exists && html`<${ObjectContent} app=${app} db=${db} name=${name} close=${close} />`}`)}<//>`;
 }
 
+/** @param {{app:App, db:number, name:string, group:string, row?:Queue, close:()=>void}} p */
+export function GroupCard({ app, db, name, group, row, close }) {
+  return html`<${Detail} app=${app} title=${shown(name)} close=${close}>
+    <p class="none">The group ${shown(group)} ${row ? `has a lag of ${number(row.waiting)}, and ${number(row.reserved || 0)} pending.` : "is not on this page of the list."}</p>
+    ${row && html`<${LengthChart} queue=${row} />`}
+    <p class="none">The stream, which all its groups share:</p>
+    <${ObjectContent} app=${app} db=${db} name=${name} close=${close} /><//>`;
+}
+
 /** @param {{app:App, row:Queue, close:()=>void}} p */
 function Parts({ app, row, close }) {
   const { name } = row;

@@ -2,18 +2,18 @@
 import { recordLength, recordMissing } from "./lengths.js";
 import { load, Pages, rowsOf } from "./listing.js";
 import { Live } from "./live.js";
-import { encodeName, pathOf } from "./names.js";
+import { encodeName, nameOf, pathOf } from "./names.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./api.js").Reply} Reply */
-/** @typedef {{db:number, name:string}} QueueName */
+/** @typedef {{db:number, name:string, group?:string}} QueueName */
 
 /**
  * A row of v1/queues. A figure that the cluster does not have is missing.
  * @typedef {QueueName & {waiting:number, reserved?:number, delayed?:number, dead?:number, oldest_ms?:number, paused?:boolean}} Queue
  */
 
-/** @typedef {Exclude<keyof Queue, "paused">} Column */
+/** @typedef {Exclude<keyof Queue, "paused"|"group">} Column */
 
 export const refreshMs = 2000;
 const queuesSince = 6; // the cluster version
@@ -23,7 +23,7 @@ const queuesShown = 200; // at a time
 export const queuesState = (app) => (app.memory.queues ||= { pages: new Pages(), chosen: null, column: "db", descending: false });
 
 /** @type {(a:QueueName, b:QueueName|null)=>boolean} */
-export const sameQueue = (a, b) => a.db === b?.db && a.name === b.name;
+export const sameQueue = (a, b) => a.db === b?.db && a.name === b.name && a.group === b.group;
 
 /** Reports whether the cluster has ages, job IDs, errors and pauses. It notices the end of an upgrade. @param {App} app */
 export function hasQueueDetails(app) {
@@ -50,7 +50,10 @@ function loadRows(app, slot, path) {
   const { body } = reply;
   if (!body.decoded) {
     body.decoded = body.queues ? rowsOf({ rows: body.queues }) : fromBrowse(body);
-    for (const row of body.decoded) recordLength(row, reply.received);
+    for (const row of body.decoded) {
+      row.group &&= nameOf(row.group, row.encoding);
+      recordLength(row, reply.received);
+    }
   }
   return { reply, rows: body.decoded };
 }
@@ -86,5 +89,5 @@ export function sampleQueues(app) {
   if (!view || view === "raft" || (view === "queues" && !document.hidden)) return;
   const { chosen } = queuesState(app);
   loadQueues(app);
-  if (chosen) loadQueue(app, chosen, "sample");
+  if (chosen && chosen.group === undefined) loadQueue(app, chosen, "sample");
 }

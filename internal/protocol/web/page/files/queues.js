@@ -1,10 +1,10 @@
-// The view Queues: the stacks of all databases, with their counts and ages.
+// The view Queues: the stacks and consumer groups of all databases, with their counts and ages.
 import { html } from "./html.js";
 import { queueKey } from "./lengths.js";
 import { loaded, Open, Pager, Search } from "./listing.js";
-import { StackCard } from "./queuecard.js";
+import { GroupCard, StackCard } from "./queuecard.js";
 import { hasQueueDetails, loadQueues, queuesState, sameQueue } from "./queuerows.js";
-import { number, timeSpan } from "./text.js";
+import { number, shown, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./queuerows.js").Column} Column */
@@ -34,7 +34,8 @@ export function Queues({ app }) {
         ${(note || paged) && html`<p class="none note">${paged && "Sorting applies to this page only. "}${note}</p>`}`;
       })}
     </section>
-    ${m.chosen && html`<${StackCard} key=${queueKey(m.chosen)} app=${app} ...${m.chosen} close=${() => (m.chosen = null)} />`}`;
+    ${m.chosen && html`<${m.chosen.group === undefined ? StackCard : GroupCard} key=${queueKey(m.chosen)} app=${app} ...${m.chosen}
+      row=${rows.find((row) => sameQueue(row, m.chosen))} close=${() => (m.chosen = null)} />`}`;
 }
 
 /** @param {{app:App, rows:Queue[]}} p */
@@ -52,7 +53,8 @@ function Table({ app, rows }) {
     <thead><tr>${columns.map(([column, title]) => html`<th class=${column === "name" ? "" : "figure"} aria-sort=${column !== m.column ? null : m.descending ? "descending" : "ascending"}>
       <button type="button" onClick=${sortBy(column)}>${title}</button></th>`)}</tr></thead>
     <tbody>${sorted.map((row) => html`<tr key=${queueKey(row)} class=${sameQueue(row, m.chosen) ? "chosen" : ""}>
-      <td><div class="name"><${Open} app=${app} name=${row.name} open=${() => (m.chosen = { db: row.db, name: row.name })} />${row.paused && html`<span class="badge warn">paused</span>`}</div></td>
+      <td><div class="name"><${Open} app=${app} name=${row.name} open=${() => (m.chosen = { db: row.db, name: row.name, group: row.group })} />${row.paused && html`<span class="badge warn">paused</span>`}</div>
+        ${row.group !== undefined && html`<div class="group">group ${shown(row.group)}</div>`}</td>
       ${[row.db, row.waiting, row.reserved, row.delayed].map((n) => html`<td class="figure">${count(n)}</td>`)}
       <td class=${`figure ${row.dead ? "why" : ""}`}>${count(row.dead)}</td>
       <td class="figure">${row.waiting > 0 && row.oldest_ms !== undefined ? timeSpan(row.oldest_ms) : "–"}</td></tr>`)}</tbody></table>`;
