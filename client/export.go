@@ -21,8 +21,8 @@ type ExportOptions struct {
 	// AbsoluteTimes adds the wall-clock time at which each TTL and delay ends, so that Import does
 	// not start them again. Release 0.4 can neither write nor import such an export.
 	AbsoluteTimes bool
-	// Details adds the errors of items, the time and deliveries of dead letters, and pauses. Importing
-	// them needs cluster version 6.
+	// Details adds the errors of items, the time and deliveries of dead letters, pauses, and the
+	// counts of streams without groups. Importing them needs cluster version 6.
 	Details bool
 }
 

@@ -151,6 +151,12 @@ func (o *importObject) add(p *importPart) *ImportError {
 	for d := partDecoder(p.elements); len(d) > 0; {
 		member := d.bytes()
 		key, value := maphash.Bytes(o.seed, member), maphash.Bytes(o.seed, d.bytes())
+		if p.mark == markGroup {
+			if len(member) == 0 { // a consumer
+				continue
+			}
+			key ^= maphash.Bytes(o.seed, p.head) // an ID may be pending in each group
+		}
 		if earlier, found := o.members[key]; found && earlier != value {
 			if p.of == typeStream {
 				member = formatStreamID(member)

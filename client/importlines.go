@@ -23,6 +23,7 @@ var otherFormats = []struct{ magic, cause string }{
 	{"PK\x03\x04", "is a zip archive: unpack it"},
 	{"drystone backup\n", "is a backup, not an export: use `drystone export BACKUP | drystone import`"},
 	{"DSS1", "is a snapshot, not an export: use `drystone export DIRECTORY | drystone import`"},
+	{"*2\r\n$6\r\nSELECT", "has Redis commands, not JSON lines: send it with `redis-cli --pipe`"},
 	{"REDIS0", "is an RDB file of Redis, not JSON lines"},
 	{"\xff\xfe\x00\x00", "is in UTF-32: save it as UTF-8"},
 	{"\x00\x00\xfe\xff", "is in UTF-32: save it as UTF-8"},

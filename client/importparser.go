@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"io"
@@ -38,7 +37,9 @@ var importTypes = [...]struct {
 	typeSet:       {"set", withTTLFields("members"), (*importParser).parseSet},
 	typeSortedSet: {"zset", withTTLFields("scores"), (*importParser).parseSortedSet},
 	typeStream: {
-		"stream", withTTLFields("entries", "last_id"), (*importParser).parseStream,
+		"stream", withTTLFields("entries", "last_id", "entries_added", "max_deleted_id", "group",
+			"consumers", "pending"),
+		(*importParser).parseStream,
 	},
 	typeStack: {
 		"stack", withTTLFields("items", "deliveries", "delayed", "transient", "failures", "paused"),
@@ -209,24 +210,4 @@ func (p *importParser) parseSortedSet(f jsonFields) {
 	p.pairs("scores", f.get("scores"), func(member, score rawJSON) {
 		p.add(p.value("a member", member), p.score(score))
 	})
-}
-
-func (p *importParser) parseStream(f jsonFields) {
-	if last := f.get("last_id"); last != nil {
-		p.part.lastID = p.streamID("last_id", last)
-	}
-	var e jsonFields
-	for entry := range p.array("entries", f.get("entries")).all {
-		e = p.object(e[:0], "each of entries", entry)
-		p.only(e, "stream entry", "id", "fields")
-		id, count, values := p.streamID("id", e.get("id")), uint64(0), []byte(nil)
-		p.pairs("fields", e.get("fields"), func(name, value rawJSON) {
-			values = appendBytes(values, p.value("a field", name))
-			values, count = appendBytes(values, p.value("a field's value", value)), count+2
-		})
-		if id == nil || count == 0 {
-			p.failf("a stream entry must have an ID above 0-0, and at least one field")
-		}
-		p.add(id, append(binary.AppendUvarint(nil, count), values...))
-	}
 }

@@ -13,7 +13,7 @@ const (
 	typeStream    = 11
 )
 
-const markTransient, markPaused = 1, 2
+const markTransient, markPaused, markGroup = 1, 2, 3
 
 // A line is cut into parts of at most this size, or of one larger element. The cluster counts
 // progress in parts, so with other bounds an interrupted import would not resume.
@@ -29,9 +29,9 @@ type importPart struct {
 	export    uint64 // the first line of the export that it is in, or 0
 	continues bool   // the part before it has the same object
 	of        byte
-	mark      byte // of a stack, or 0
+	mark      byte // of a stack or a stream, or 0
 	ttlMs     uint64
-	lastID    []byte
+	head      []byte // of a stream: its last ID, and then perhaps its counts and a group
 	elements  []byte // a member and a value for each
 
 	// Absolute times are in Unix ms, or 0. They are kept apart from the content, so that they change
@@ -46,7 +46,9 @@ func (p *importPart) append(dst []byte) []byte {
 }
 
 // size returns about how many bytes append adds.
-func (p *importPart) size() int { return len(p.name) + len(p.elements) }
+func (p *importPart) size() int {
+	return len(p.name) + max(0, len(p.head)-streamIDBytes) + len(p.elements)
+}
 
 // strip removes the elements that the cluster does not need for a check.
 func (p *importPart) strip() {
@@ -57,7 +59,7 @@ func (p *importPart) strip() {
 
 func (p *importPart) appendContent(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, p.of, p.mark), p.ttlMs)
-	return appendBytes(binary.AppendUvarint(appendBytes(dst, p.lastID), p.count), p.elements)
+	return appendBytes(binary.AppendUvarint(appendBytes(dst, p.head), p.count), p.elements)
 }
 
 // appendRecord appends the part as the spool has it.
@@ -73,7 +75,7 @@ func partOf(key, value []byte) importPart {
 	return importPart{
 		database: key[0], name: key[1:], line: d.number(), export: d.number(), expiresAt: d.number(),
 		dueAt: d.bytes(), of: byte(d.number()), mark: byte(d.number()), ttlMs: d.number(),
-		lastID: d.bytes(), count: d.number(), elements: d.bytes(),
+		head: d.bytes(), count: d.number(), elements: d.bytes(),
 	}
 }
 

@@ -16,9 +16,10 @@ import (
 )
 
 func newExportCommand(g *command.Globals) *cobra.Command {
+	var format exportFormat
 	c := &cobra.Command{
 		Use:   "export [SOURCE]",
-		Short: "Print the data of one moment as JSON lines",
+		Short: "Print the data of one moment as JSON lines or Redis commands",
 		Long: `Print the data of all types and databases as JSON lines, which drystone import reads. They
 show one moment. Reserved items appear as waiting, and TTLs and delays with the time that is left.
 
@@ -30,9 +31,13 @@ data directory of a stopped node. It needs no server and is not changed, but all
 loaded into memory. --before leaves out that write or time, and everything after it;
 drystone inspect SOURCE --writes lists the writes with their indexes and times.
 
+--format resp prints commands that build the same data in an empty Redis 7.0 or Valkey. Redis has
+no delayed items, so if there are any, it needs --delayed now or --delayed skip.
+
 The exit status is 0 only if the export is complete.`,
 		Example: `  drystone export --prefix shop/ > shop.jsonl
-  drystone export backups/CLUSTERID-1 --before 8812 --name jobs | drystone import --merge`,
+  drystone export backups/CLUSTERID-1 --before 8812 --name jobs | drystone import --merge
+  drystone export --format resp | redis-cli --pipe`,
 		Args: func(c *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 1:
@@ -50,42 +55,57 @@ The exit status is 0 only if the export is complete.`,
 			if err != nil {
 				return err
 			}
-			if len(args) == 0 {
-				return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-					return printExport(c, filter, func(w io.Writer) error {
-						_, err := cl.Export(ctx, w, client.ExportOptions(filter))
-						return err
-					})
-				})
-			}
-			if _, err := os.Stat(args[0]); args[0] != "-" && errors.Is(err, os.ErrNotExist) {
-				return command.Errorf("the SOURCE %s does not exist", words.ShellPath(args[0])).WithNext(
-					"Give a backup to read. To export the cluster to a file, use `drystone export > %s`.\n"+
-						"To select names, use --prefix or --name.", words.ShellPath(args[0]))
-			}
-			view, err := g.ViewSource(c, args[0])
-			if err != nil {
+			if err := format.validate(c, filter); err != nil {
 				return err
+			} else if format.name == "resp" {
+				return printRESP(c, args, g, filter, format.delayed)
 			}
-			return printExport(c, filter, func(w io.Writer) error {
-				return view.(export.Moment).Write(w, filter)
+			return withExport(c, args, g, func(write exportFunc) error {
+				return writeExport(c, c.OutOrStdout(), filter, write)
 			})
 		},
 	}
 	addExportFilter(c)
+	format.addFlags(c)
 	c.Flags().String("before", "",
 		"leave out this write (INDEX or INDEX.N) or time of SOURCE, and everything after it")
 	return c
 }
 
-// printExport passes standard output to write. It shows the progress, unless the lines themselves
-// go to a terminal.
-func printExport(c *cobra.Command, filter export.Filter, write func(io.Writer) error) error {
-	out := &exportOutput{to: c.OutOrStdout(), progress: command.StartProgress(c, "exporting")}
+// exportFunc writes the JSON lines of a cluster or a SOURCE.
+type exportFunc func(io.Writer, export.Filter) error
+
+// withExport opens the SOURCE in args, or else the running cluster, and calls do.
+func withExport(
+	c *cobra.Command, args []string, g *command.Globals, do func(exportFunc) error,
+) error {
+	if len(args) == 0 {
+		return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+			return do(func(w io.Writer, filter export.Filter) error {
+				_, err := cl.Export(ctx, w, client.ExportOptions(filter))
+				return err
+			})
+		})
+	}
+	if _, err := os.Stat(args[0]); args[0] != "-" && errors.Is(err, os.ErrNotExist) {
+		return command.Errorf("the SOURCE %s does not exist", words.ShellPath(args[0])).WithNext(
+			"Give a backup to read. To export the cluster to a file, use `drystone export > %s`.\n"+
+				"To select names, use --prefix or --name.", words.ShellPath(args[0]))
+	}
+	view, err := g.ViewSource(c, args[0])
+	if err != nil {
+		return err
+	}
+	return do(view.(export.Moment).Write)
+}
+
+// writeExport calls write. It shows the progress, unless the lines themselves go to a terminal.
+func writeExport(c *cobra.Command, to io.Writer, filter export.Filter, write exportFunc) error {
+	out := &exportOutput{to: to, progress: command.StartProgress(c, "exporting")}
 	if command.Terminal(out.to) != nil {
 		out.progress.Stop()
 	}
-	err := write(out)
+	err := write(out, filter)
 	const framingLines = 2
 	narrowed := filter != export.Filter{AbsoluteTimes: filter.AbsoluteTimes, Details: filter.Details}
 	if out.progress.Stop(); err == nil && narrowed && out.lines == framingLines {

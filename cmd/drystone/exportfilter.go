@@ -23,8 +23,8 @@ func addExportFilter(c *cobra.Command) {
 	f.StringArray("db", nil, "export only the Redis database with this `NUMBER`")
 	f.Bool("absolute-times", false,
 		"add the time at which each TTL and delay ends, for import to keep (default with --before)")
-	f.Bool("details", false, "add the errors of jobs and the pauses of stacks, which release 0.4 "+
-		"cannot import")
+	f.Bool("details", false, "add the errors of jobs, the pauses of stacks and the counts of "+
+		"streams, which release 0.4 cannot import")
 	c.MarkFlagsMutuallyExclusive("prefix", "name")
 }
 

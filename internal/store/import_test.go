@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/importer"
@@ -112,16 +113,31 @@ func TestImportIsDescribed(t *testing.T) {
 	}
 }
 
+// groupPart is the stream s with the group g, in which the consumer c has one pending entry.
+const groupPart = "\x00\x01s\x00\x0b\x03\x00" + "\x160123456789abcdef\x05\x00\x01g\x00\x00" +
+	"\x01\x16\x100123456789abcdef\x04\x01c\x09\x02"
+
+func TestImportOfAGroupNeedsItsVersion(t *testing.T) {
+	b := importItem(0, 0, 0)
+	b.Parts = []byte(groupPart)
+	for _, version := range []uint64{api.GroupsSince - 1, api.GroupsSince} {
+		if _, code := b.Validate(1, version); (code == execution.OK) != (version == api.GroupsSince) {
+			t.Errorf("version %d: %v", version, code)
+		}
+	}
+}
+
 // FuzzImportBatch checks that no batch leaves a state that its snapshot does not restore.
 func FuzzImportBatch(f *testing.F) {
 	f.Add(slices.Concat(importPart(keyspace.Stack, false, 9, "\x02\x00\x00", "v"),
 		importPart(keyspace.Stack, true, 9, "\x02\x01\x01", "v")))
 	f.Add(importPart(keyspace.Stream, false, 0, "0123456789abcdef", "\x02\x01k\x01v"))
+	f.Add([]byte(groupPart))
 	for of := range keyspace.Stream {
 		f.Add(slices.Concat(importItem(0, 0, 0).Parts, importPart(of, false, 5, "", "12345678")))
 	}
 	f.Fuzz(func(t *testing.T, parts []byte) {
-		s := newJobStore(t)
+		s := newQueueStore(t)
 		for mode := range importer.Merge + 1 {
 			b := importItem(int(mode), 0, 0)
 			b.Mode, b.Parts = mode, parts

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
@@ -33,7 +32,7 @@ type Filter struct {
 	Database *int
 
 	AbsoluteTimes bool // add expires_at and at
-	Details       bool // add failures and pauses
+	Details       bool // add failures, pauses, and the counts of streams without groups
 }
 
 // types has the types in the order of their lines.
@@ -62,8 +61,8 @@ func TypeNames() (names []string) {
 const (
 	// frame begins the first and the last line.
 	frame = `{"format":"drystone export","version":1,"index":%d`
-	// maxTTL is the largest integer that a float64 tells from its neighbours.
-	maxTTL = 1<<53 - 1
+	// maxNumber is the largest integer that a float64 tells from its neighbours.
+	maxNumber = 1<<53 - 1
 	// maxWallTime is the end of the year 9999, the last that RFC 3339 can express.
 	maxWallTime = 253402300799_999
 )
@@ -111,8 +110,8 @@ func (x *exporter) writeDatabase(f *Filter) {
 			}
 			x.head = head{kind: t.name, name: o.Name, database: uint64(x.data.Database())}
 			if o.Expires > 0 {
-				x.head.ttlMs = min(o.Expires-x.data.Now, maxTTL)
-				x.head.expiresAt = x.wallTime(int64(min(o.Expires, maxTTL)))
+				x.head.ttlMs = min(o.Expires-x.data.Now, maxNumber)
+				x.head.expiresAt = x.wallTime(int64(min(o.Expires, maxNumber)))
 			}
 			t.write(x, &o)
 		}
@@ -172,9 +171,6 @@ func (x *exporter) failureOf(j keyspace.Job) failure {
 // writeDict calls add for each member of a keyspace.Dict, until it returns false.
 func (x *exporter) writeDict(o *keyspace.Object, l *list, add func(member, value string) bool) {
 	d := x.data.Dict(o.Type, o.Name)
-	if o.Type == keyspace.Stream {
-		x.head.extra = fmt.Sprintf(`,"last_id":"%s"`, redis.StreamIDOf(d.Head).Text())
-	}
 	x.beginList(l)
 	d.From(0)(add)
 	x.writeListLine()
@@ -200,16 +196,4 @@ func formatScore(score float64) string {
 		return redis.FormatScore(score)
 	}
 	return strconv.FormatFloat(score, 'g', -1, 64)
-}
-
-func (x *exporter) writeStream(o *keyspace.Object) {
-	var pairs []string
-	x.writeDict(o, entries, func(id, encoded string) bool {
-		d := codec.NewDecoder([]byte(encoded))
-		pairs = pairs[:0]
-		for range d.Count(1) {
-			pairs = append(pairs, d.String())
-		}
-		return x.add(element{label: string(redis.StreamIDOf(id).Text())}, pairs...)
-	})
 }

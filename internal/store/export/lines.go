@@ -32,9 +32,11 @@ type head struct {
 	database, ttlMs uint64
 	expiresAt       int64  // Unix ms, or 0
 	extra           string // further fields as JSON, each after a comma
+
+	group *keyspace.Group // of the lines with its consumers and pending entries
 }
 
-// element is one item, field, member or entry.
+// element is one item, field, member, entry or consumer.
 type element struct {
 	strings             []string
 	label               string // a score or an ID, which needs no escapes
@@ -42,6 +44,8 @@ type element struct {
 	at                  int64 // Unix ms, or 0
 	end                 keyspace.End
 	failure             failure
+	idleMs              uint64
+	deleted             bool // the entry is pending, and no longer in its stream
 }
 
 // failure is the last error of an item. Only a dead letter has the other fields.
@@ -111,7 +115,8 @@ func (w *lineWriter) writeListLine() {
 
 // beginLine writes the head of a line that will have these strings.
 func (w *lineWriter) beginLine(strings ...string) {
-	w.inBase64 = needsBase64(w.head.name) || needsBase64(strings...)
+	g := w.head.group
+	w.inBase64 = needsBase64(w.head.name) || needsBase64(strings...) || g != nil && needsBase64(g.Name)
 	w.raw(`{"type":"`, w.head.kind, `","name":`)
 	w.writeString(w.head.name)
 	w.writeUnlessZero("db", w.head.database)
@@ -120,7 +125,9 @@ func (w *lineWriter) beginLine(strings ...string) {
 	if w.inBase64 {
 		w.raw(`,"encoding":"base64"`)
 	}
-	w.raw(w.head.extra)
+	if w.raw(w.head.extra); g != nil {
+		w.writeGroupField(g)
+	}
 }
 
 func (w *lineWriter) endLine() {

@@ -150,6 +150,8 @@ func (p *part) store(
 		return
 	case keyspace.Stack:
 		p.storeItems(x, ctx, o.Name)
+	case keyspace.Stream:
+		p.storeStream(x, o.Name)
 	default:
 		p.storeMembers(x, o.Name)
 	}
@@ -181,18 +183,14 @@ func (p *part) storeItems(x *execution.Execution, ctx *statemachine.Context, nam
 	}
 }
 
-// storeMembers adds the members that a keyspace.Dict lacks.
+// storeMembers adds the members that a hash, set or sorted set lacks.
 func (p *part) storeMembers(x *execution.Execution, name string) {
 	d := x.Dict(p.of, name)
-	d.Head = max(d.Head, string(p.lastID))
 	for member, value := range p.elements {
 		if d.Has(string(member)) {
 			continue
 		}
-		if d.Set(string(member), string(value)); p.of == keyspace.Stream {
-			d.Head = max(d.Head, string(member))
-		}
-		if p.of == keyspace.Stream || p.of == keyspace.SortedSet {
+		if d.Set(string(member), string(value)); p.of == keyspace.SortedSet {
 			x.Offer(name, 1)
 		}
 	}

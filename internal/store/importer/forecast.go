@@ -32,7 +32,7 @@ func (b *Batch) forecast(x *execution.Execution, ctx *statemachine.Context) *For
 	f := &Forecast{Version: ctx.Version}
 	if b.Mode == Merge {
 		for p := range b.parts {
-			f.Differs = codec.AppendBool(f.Differs, p.count > 0 && p.differs(x))
+			f.Differs = codec.AppendBool(f.Differs, (p.count > 0 || p.mark == groupMark) && p.differs(x))
 		}
 	}
 	if b.Action == Finish {
@@ -49,6 +49,8 @@ func (p *part) differs(x *execution.Execution) bool {
 		return o.Type != 0
 	case p.isString():
 		return !bytes.Equal(o.Value, p.value())
+	case p.mark == groupMark:
+		return p.groupDiffers(x.Dict(p.of, o.Name))
 	case p.of.IsDict():
 		d := x.Dict(p.of, o.Name)
 		for member, value := range p.elements {
@@ -86,9 +88,14 @@ func (b *Batch) estimate(x *execution.Execution, version uint64) (added, freed u
 
 // dropExisting removes the members that an object has from the part.
 func (p *part) dropExisting(d keyspace.Dict) {
+	has := func(member, _ []byte) bool { return d.Has(string(member)) }
+	if h, _ := p.streamHead(); p.mark == groupMark {
+		g, _ := d.Group(h.group)
+		has = func(id, value []byte) bool { return groupHas(g, id, value) }
+	}
 	var missing []byte
 	for member, value := range p.elements {
-		if !d.Has(string(member)) {
+		if !has(member, value) {
 			missing = codec.AppendBytes(codec.AppendBytes(missing, member), value)
 		}
 	}

@@ -19,8 +19,8 @@ const (
 	streamIDBytes = 16
 	maxNumber     = 1 << 53 // of a position, a TTL or a count of deliveries
 
-	transientMark, pausedMark = 1, 2
-	failureFollows            = 0x80 // in the byte of an item's end
+	transientMark, pausedMark, groupMark = 1, 2, 3
+	failureFollows                       = 0x80 // in the byte of an item's end
 )
 
 // part is an object, or some of its elements. Package client has the encoder, and
@@ -30,9 +30,9 @@ type part struct {
 	name      []byte
 	continues bool // the part before it has the same object
 	of        keyspace.Type
-	mark      byte // of a stack, or 0
+	mark      byte // of a stack or a stream, or 0
 	ttlMs     uint64
-	lastID    []byte // of a stream; may be empty
+	head      []byte // see streamHead
 	count     uint64
 	encoded   []byte // a member and a value for each element
 }
@@ -42,10 +42,11 @@ func readPart(d *codec.Decoder) part {
 		d.Byte(), d.Bytes(), d.Bool(), keyspace.Type(d.Byte()), d.Byte(), d.Uvarint(), d.Bytes(),
 		d.Uvarint(), d.Bytes(),
 	}
+	_, validHead := p.streamHead()
 	if p.database >= operation.Databases || !keyspace.ValidName(p.name) || p.of.Class() == "" ||
-		p.ttlMs > maxNumber || p.count > MaxElements || p.mark > pausedMark ||
+		p.ttlMs > maxNumber || p.count > MaxElements || p.mark > groupMark ||
 		p.mark == pausedMark && (p.of != keyspace.Stack || p.database != 0) ||
-		len(p.lastID) > 0 && (len(p.lastID) != streamIDBytes || p.of != keyspace.Stream) ||
+		!validHead || len(p.head) > 0 && p.of != keyspace.Stream ||
 		p.isString() && (p.continues || p.count > 1) {
 		d.Fail(codec.ErrMalformed)
 	}
@@ -115,7 +116,8 @@ func (b *Batch) Validate(maxValueBytes, version uint64) (elements int, code exec
 		continuesNothing := p.continues && b.From == 0 && elements == 0
 		elements += int(max(p.count, 1))
 		if d.Err() != nil || elements > MaxElements || continuesNothing ||
-			p.mark == pausedMark && version < api.QueuesSince {
+			p.mark == pausedMark && version < api.QueuesSince ||
+			len(p.head) > streamIDBytes && version < api.GroupsSince {
 			return 0, execution.BadRequest
 		}
 		e := codec.NewDecoder(p.encoded)
@@ -151,13 +153,17 @@ func (p *part) measure(member, value []byte, version uint64) (longest int, valid
 		score := redis.DecodeScore(value)
 		return len(member), !math.IsNaN(score) && (score != 0 || !math.Signbit(score))
 	case keyspace.Stream:
+		if p.mark == groupMark {
+			v, valid := readDelivery(value)
+			return 0, valid && len(v.consumer) <= keyspace.MaxNameBytes &&
+				(len(member) == 0 || isEntryID(member))
+		}
 		d := codec.NewDecoder(value)
 		count := d.Count(1)
 		for range count {
 			longest = max(longest, len(d.Bytes()))
 		}
-		return longest, d.End() == nil && count > 0 && count%2 == 0 &&
-			len(member) == streamIDBytes && redis.StreamIDOf(member) != redis.StreamID{}
+		return longest, d.End() == nil && count > 0 && count%2 == 0 && isEntryID(member)
 	}
 	return len(value), len(member) == 0
 }

@@ -1,0 +1,83 @@
+package respexport
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+)
+
+// maxLineBytes is above the longest line of an export.
+const maxLineBytes = 128 << 20
+
+// object identifies the object of a line.
+type object struct {
+	Type, Name string
+	DB         uint64
+}
+
+// line has the fields of docs/reference/export.md that Redis can store. Only its name is decoded.
+type line struct {
+	object
+	Encoding  string
+	TTLMs     uint64    `json:"ttl_ms"`
+	ExpiresAt time.Time `json:"expires_at"`
+
+	Value          string
+	Items, Members []string
+	Delayed        []struct{ Value, End string }
+	Fields, Scores [][2]string
+
+	streamFields
+}
+
+// decode returns the bytes of one of the line's strings.
+func (l *line) decode(s string) string {
+	if l.Encoding == "" {
+		return s
+	}
+	decoded, _ := base64.StdEncoding.DecodeString(s) // an exporter has encoded it
+	return string(decoded)
+}
+
+func (l *line) appendDecoded(dst []string, all ...string) []string {
+	for _, s := range all {
+		dst = append(dst, l.decode(s))
+	}
+	return dst
+}
+
+func (l *line) appendPairs(dst []string, pairs [][2]string) []string {
+	for _, pair := range pairs {
+		dst = l.appendDecoded(dst, pair[:]...)
+	}
+	return dst
+}
+
+// eachLine calls do for the lines that contain one of the markers, until it returns an error.
+func eachLine(export io.ReadSeeker, do func(*line) error, markers ...string) error {
+	if _, err := export.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	s := bufio.NewScanner(export)
+	s.Buffer(make([]byte, 256<<10), maxLineBytes)
+	isInLine := func(marker string) bool { return bytes.Contains(s.Bytes(), []byte(marker)) }
+	for number := 1; s.Scan(); number++ {
+		if !slices.ContainsFunc(markers, isInLine) {
+			continue
+		}
+		var l line
+		if err := json.Unmarshal(s.Bytes(), &l); err != nil {
+			return fmt.Errorf("line %d of the export is not valid: %w", number, err)
+		}
+		l.Name = l.decode(l.Name)
+		if err := do(&l); err != nil {
+			return err
+		}
+	}
+	return s.Err()
+}

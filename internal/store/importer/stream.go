@@ -1,0 +1,119 @@
+package importer
+
+import (
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// streamHead is what a part has of its stream besides the elements. An empty ID is 0-0. All but
+// lastID is of cluster version api.GroupsSince.
+type streamHead struct {
+	lastID, maxDeleted string
+	added              uint64
+
+	// With groupMark, the elements are the consumers and pending entries of this group.
+	group, delivered string
+	readPlusOne      uint64 // 0 if the count is unknown
+}
+
+func (p *part) streamHead() (h streamHead, valid bool) {
+	isID := func(id string) bool { return id == "" || len(id) == streamIDBytes }
+	if len(p.head) <= streamIDBytes {
+		h.lastID = string(p.head)
+		return h, isID(h.lastID) && p.mark != groupMark
+	}
+	d := codec.NewDecoder(p.head[streamIDBytes:])
+	h = streamHead{lastID: string(p.head[:streamIDBytes]), added: d.Uvarint(), maxDeleted: d.String()}
+	if p.mark == groupMark {
+		h.group, h.delivered, h.readPlusOne = d.String(), d.String(), d.Uvarint()
+	}
+	return h, d.End() == nil && isID(h.maxDeleted) && isID(h.delivered) && h.added <= maxNumber &&
+		h.readPlusOne <= maxNumber+1 && len(h.group) <= keyspace.MaxNameBytes
+}
+
+// delivery is the value of a group's element. Its member is the ID of a pending entry, or empty for
+// the consumer itself.
+type delivery struct {
+	consumer      string
+	idleMs, count uint64
+}
+
+func readDelivery(value []byte) (v delivery, valid bool) {
+	d := codec.NewDecoder(value)
+	v = delivery{d.String(), d.Uvarint(), d.Uvarint()}
+	return v, d.End() == nil && max(v.idleMs, v.count) <= maxNumber
+}
+
+func isEntryID(member []byte) bool {
+	return len(member) == streamIDBytes && redis.StreamIDOf(member) != redis.StreamID{}
+}
+
+// storeStream adds the entries, or the group and its elements, that a stream lacks.
+func (p *part) storeStream(x *execution.Execution, name string) {
+	d := x.Dict(p.of, name)
+	defer d.Save()
+	h, _ := p.streamHead()
+	d.Head, d.MaxDeleted = max(d.Head, h.lastID), max(d.MaxDeleted, h.maxDeleted)
+	if d.Added = max(d.Added, h.added); p.mark == groupMark {
+		p.storeGroup(&d, &h, int64(x.Now))
+		return
+	}
+	for member, value := range p.elements {
+		id := string(member)
+		if d.Has(id) {
+			continue
+		}
+		if h.added == 0 && d.Added > uint64(d.Len()) && d.Rank(id, "") == d.Len() {
+			d.Added++ // like XADD, so that the lag of the stream's groups counts the entry
+		}
+		d.Set(id, string(value))
+		d.Head = max(d.Head, id)
+		x.Offer(name, 1)
+	}
+}
+
+func (p *part) storeGroup(d *keyspace.Dict, h *streamHead, now int64) {
+	g, found := d.Group(h.group)
+	if !found {
+		g.LastID, g.Read = h.delivered, int64(h.readPlusOne)-1
+	}
+	for id, value := range p.elements {
+		v, _ := readDelivery(value)
+		switch at := now - int64(v.idleMs); {
+		case groupHas(g, id, value):
+		case len(id) == 0:
+			g.SetConsumer(v.consumer, at)
+		default:
+			g.SetPending(string(id),
+				keyspace.Pending{Consumer: v.consumer, DeliveredAt: at, Deliveries: v.count})
+		}
+	}
+	g.Save()
+}
+
+// groupHas reports whether a group has the consumer or the pending entry of an element.
+func groupHas(g *keyspace.Group, id, value []byte) (found bool) {
+	if len(id) > 0 {
+		_, found = g.Pending(string(id))
+	} else {
+		v, _ := readDelivery(value)
+		_, found = g.Consumer(v.consumer)
+	}
+	return found
+}
+
+// groupDiffers reports whether a stream has the part's group at another position, or one of its
+// pending entries with another consumer.
+func (p *part) groupDiffers(d keyspace.Dict) bool {
+	h, _ := p.streamHead()
+	g, found := d.Group(h.group)
+	for id, value := range p.elements {
+		v, _ := readDelivery(value)
+		if kept, found := g.Pending(string(id)); found && kept.Consumer != v.consumer {
+			return true
+		}
+	}
+	return found && redis.StreamIDOf(g.LastID) != redis.StreamIDOf(h.delivered)
+}
