@@ -11,7 +11,7 @@ import (
 //   - The payload is names and values. Only a command that takes an item may add to it, and only
 //     within the reserve, so that workers can drain a full queue. From version 6 on, some other
 //     writes have a separate reserve (smallreserve.go).
-//   - The overhead is revisions, deadlines, leases, consumer groups and bodyBytes. It may grow until
+//   - The overhead is revisions, deadlines, leases, groups and bodyBytes. It may grow until
 //     the data reaches the ceiling. Past that, only a few leases or pending entries can exist.
 //
 // Because the two are judged apart, a command cannot trade overhead that it frees for payload.
